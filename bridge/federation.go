@@ -11,6 +11,13 @@ import (
 // value is the federation's cluster name.
 const AttrVia = "livekit.via"
 
+// AttrImportedFrom identifies the room of another Dragoman from which a Federated participant comes. The puppets from
+// that room have the same value in attrExportedFrom.
+const (
+	AttrImportedFrom = "livekit.from"
+	attrExportedFrom = "livekit/own/bridge.link"
+)
+
 // TopicNotice is the topic of a Send whose data is a text that dialects show as a notice from the server.
 const TopicNotice = "notice/text"
 
@@ -23,6 +30,29 @@ func (m *member) actsOnlyLocally(t *member) bool { return t.IsRemote() && !m.Pro
 // isRelay reports whether a joining member is a hidden connection through which a federation serves its admitted
 // participants. A federation opens such connections at any time, so they pass the lock.
 func (m *member) isRelay(a admission) bool { return m.Kind.Hidden() && m.IsRemote() && a.isVerified() }
+
+// supersedes reports whether m is the puppet of a person whom this room's federation has imported too. Both arrive if
+// two installations list each other and start together. The puppet stays, because it makes one of the peerings yield.
+func (m *member) supersedes(imported *member) bool {
+	from := imported.Attrs[AttrImportedFrom]
+	isPuppet := m.Attrs[AttrVia] != "" && m.isInside() && !m.Away
+	return isPuppet && from != "" && from == m.Attrs[attrExportedFrom] && m.Name == imported.Name
+}
+
+// isSuperseded reports whether a joining member is in the room as a puppet.
+func (t *memberTable) isSuperseded(m *member) bool {
+	return m.Kind == Federated && slices.ContainsFunc(t.order, func(o *member) bool { return o.supersedes(m) })
+}
+
+// dropSuperseded removes the member that m supersedes. It runs before m is announced.
+func (r *room) dropSuperseded(m *member) {
+	if !m.IsRemote() {
+		return
+	}
+	if i := slices.IndexFunc(r.members.order, m.supersedes); i >= 0 {
+		r.remove(r.members.order[i], ByLoss, Errorf(Closed, "the participant has joined through its own server"))
+	}
+}
 
 // updateRemoteRecording sets Info.RemoteRecording after a change of the recorders.
 func (r *room) updateRemoteRecording() {

@@ -221,6 +221,7 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 
 // appendMember makes m the latest member, and notifies the others.
 func (r *room) appendMember(m *member) {
+	r.dropSuperseded(m)
 	m.Joined = r.members.uniqueJoinTime(m.Joined, r.decided.joinFloor())
 	if m.isInside() {
 		r.noteJoin(m)
@@ -295,6 +296,9 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 func (r *room) checkJoin(m, old *member, fresh bool) error {
 	if fresh && old != nil {
 		return Errorf(Exists, "a participant with that id is already in the room")
+	}
+	if r.members.isSuperseded(m) {
+		return Errorf(Exists, "the participant has already joined through its own server")
 	}
 	if (old == nil || !old.isInside() || old.Dependent) && m.isInside() && r.members.fullFor(m, r.spec.Max) {
 		return r.spec.errFull()

@@ -47,6 +47,7 @@ func (c Enter) apply(r *room, m *member) error {
 	r.gone = RemoveDeparted(r.gone, m.ID)
 	// Keep r.members.order sorted by the time of entering.
 	r.members.order = append(slices.DeleteFunc(r.members.order, func(o *member) bool { return o == m }), m)
+	r.dropSuperseded(m)
 	r.events.broadcastExcept(m, Joined{P: m.Participant})
 	r.events.sendTo(m, Entered{At: r.snapshot(m)})
 	return nil

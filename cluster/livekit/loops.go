@@ -101,10 +101,25 @@ func (p *peering) isRedundant() bool {
 	return exists && (connected && len(p.puppets) == 0 || site < f.cfg.Site || !p.server.isComplete())
 }
 
-// hasReverseRoute reports whether the remote participants are in the room as puppets, until their peering has yielded.
-func (r *roster) hasReverseRoute() bool {
-	return r.view.incoming[linkID(r.conn.ServerInfo().GetDebugInfo(), r.remoteRoom)]
+// siteDocPrefix and a server's name form the key of the room document that holds the server's site.
+const siteDocPrefix = "livekit/site/"
+
+// shareSite stores the server's site in the room. A redundant peering has no roster to report it, so a node that joins
+// the room later could not detect the redundancy.
+func (p *peering) shareSite() {
+	if site := p.room.federation.siteOf(p.server); site != p.sharedSite {
+		err := p.room.tryCommand(bridge.PutDoc{Key: siteDocPrefix + p.server.Name, Value: []byte(site), IfVersion: bridge.AnyVersion})
+		if !isRetryable(err) {
+			p.sharedSite = site
+		}
+	}
 }
+
+// remoteLink returns the linkID of the remote room.
+func (r *roster) remoteLink() string { return linkID(r.conn.ServerInfo().GetDebugInfo(), r.remoteRoom) }
+
+// hasReverseRoute reports whether the remote participants are in the room as puppets, until their peering has yielded.
+func (r *roster) hasReverseRoute() bool { return r.view.incoming[r.remoteLink()] }
 
 // federated reports whether a participant was imported from LiveKit, and from which server.
 func federated(p bridge.Participant) (server string, ok bool) {

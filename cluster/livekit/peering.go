@@ -30,6 +30,7 @@ type peering struct {
 
 	blocked      time.Time // since when checkOpen refuses the peering; zero if it does not
 	paused       bool      // blocked or redundant, so it has no connections
+	sharedSite   string    // see shareSite
 	access       accessReport
 	accessAt     time.Time
 	rules        atomic.Pointer[exportRules]
@@ -55,7 +56,13 @@ func newPeering(r *room, w desiredPeering) *peering {
 // reconcile starts and stops the roster and the puppets as needed.
 func (p *peering) reconcile(runs bool, sits map[bridge.ParticipantID]bool) {
 	p.checkOpen()
-	if p.paused = !p.blocked.IsZero() || p.isRedundant(); p.paused {
+	redundant := p.isRedundant()
+	if redundant && runs {
+		p.shareSite()
+	} else {
+		p.sharedSite = "" // the end of a meeting deletes the document
+	}
+	if p.paused = !p.blocked.IsZero() || redundant; p.paused {
 		p.access = accessReport{}
 	}
 	p.syncRoster(runs)

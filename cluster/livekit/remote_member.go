@@ -86,6 +86,9 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 		Room: r.room, ID: m.id, User: user, Name: name, Kind: bridge.Federated,
 		Dialect: dialect, Shows: shows, Attrs: attrs, Wake: r.wake, Grant: grant,
 	})
+	if bridge.CodeOf(err) == bridge.Exists { // its puppet has joined since the last view
+		return
+	}
 	if err != nil {
 		m.retry, m.refused = now.Add(retryTime), true
 		r.count.unseated.Add(1)

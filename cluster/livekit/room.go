@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -230,6 +231,10 @@ func (r *room) readEvents() bool {
 }
 
 func (r *room) doc(d bridge.Doc) {
+	if server, ok := strings.CutPrefix(d.Key, siteDocPrefix); ok && len(d.Value) > 0 {
+		r.federation.sites.Store(server, string(d.Value))
+		r.dirty = true
+	}
 	if d.Key != docKey {
 		return
 	}

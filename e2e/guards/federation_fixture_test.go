@@ -46,12 +46,19 @@ var quietSDK = sync.OnceFunc(quiet.SDK)
 // startSite starts a Dragoman with the default cluster name, which federates all rooms with the given servers.
 func startSite(t *testing.T, listed ...site) site {
 	quietSDK()
-	n := realnode.Start(t, realnode.Options{Config: func(c *config.Config) {
+	return siteAt(realnode.Start(t, realnode.Options{Config: siteConfig(listed...)}))
+}
+
+func siteConfig(listed ...site) func(*config.Config) {
+	return func(c *config.Config) {
 		c.Dialects = []config.Dialect{{Name: "livekit", Enabled: true, Settings: map[string]any{
 			"keys": []any{map[string]any{"key": siteKey, "secret": siteSecret}},
 		}}, {Name: "ahoy", Enabled: true}}
 		c.LiveKit = listing(listed...)
-	}})
+	}
+}
+
+func siteAt(n *realnode.Node) site {
 	return site{door: guest.Door{URL: "ws://" + n.Ports().HTTP + "/livekit", Key: siteKey, Secret: siteSecret}, admin: n.Admin(), node: n}
 }
 

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cmd/serve"
 	"dragoman/config"
+	realnode "dragoman/e2e/node"
 )
 
 func TestFederationWithLiveKit(t *testing.T) {
@@ -73,15 +75,40 @@ func TestFederationShowsNobodyTwice(t *testing.T) {
 			for _, c := range all {
 				t.Cleanup(c.Leave)
 			}
-			for settled := time.Now(); time.Since(settled) < time.Second; <-time.After(time.Millisecond) {
-				for _, c := range all {
-					if people := c.People(); len(people) > 1 || m.ctx.Err() != nil {
-						t.Fatalf("%s lists %v", c.Identity(), people)
-					} else if len(people) == 0 {
-						settled = time.Now()
-					}
-				}
-			}
+			m.listOnce(all[:]...)
 		})
+	}
+}
+
+// The second installation's peering is redundant on each of its nodes, also on one that joins the meeting later.
+func TestFederationShowsNobodyTwiceInCluster(t *testing.T) {
+	a := startSite(t)
+	nodes := realnode.Cluster(t, 3, siteConfig(a))
+	a.node.Reconfigure(t, func(c *config.Config) { c.LiveKit = listing(siteAt(nodes[0])) })
+	m := newMeeting(t)
+	all := []*guest.Client{m.join(a, "first")}
+	<-time.After(3 * time.Second) // in a simultaneous start, either peering may yield
+	for i, n := range nodes {
+		all = append(all, m.join(siteAt(n), strconv.Itoa(i)))
+		m.listOnce(all...)
+		for _, identity := range all[0].People() {
+			if !strings.HasPrefix(identity, "~") {
+				t.Fatalf("the second installation has sent the puppet %s", identity)
+			}
+		}
+	}
+}
+
+// listOnce waits until each client has listed the others for a second. It fails if a client ever lists more.
+func (m meeting) listOnce(all ...*guest.Client) {
+	m.Helper()
+	for settled := time.Now(); time.Since(settled) < time.Second; <-time.After(time.Millisecond) {
+		for _, c := range all {
+			if people := c.People(); len(people) >= len(all) || m.ctx.Err() != nil {
+				m.Fatalf("%s lists %v", c.Identity(), people)
+			} else if len(people) < len(all)-1 {
+				settled = time.Now()
+			}
+		}
 	}
 }
