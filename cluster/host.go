@@ -188,9 +188,6 @@ func (h *Host) Create(ctx context.Context, s bridge.Spec) error {
 	if err != nil {
 		return err
 	}
-	if _, err := h.lookUpAt(ctx, id, at); err == nil { // during a handover, either owner would create the room again
-		return bridge.Errorf(bridge.Exists, "the room already exists")
-	}
 	_, err = h.request(ctx, at.Owner, link.Create{Spec: s, Epoch: at.Epoch})
 	return err
 }
@@ -203,22 +200,9 @@ func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error
 	if err != nil {
 		return bridge.Info{}, err
 	}
-	return h.lookUpAt(ctx, id, at)
-}
-
-// lookUpAt requests a room's information from its owner. It waits for a room that may still be in transit to that node.
-func (h *Host) lookUpAt(ctx context.Context, id bridge.RoomID, at link.Located) (bridge.Info, error) {
-	for begun := time.Now(); ; {
-		answer, err := h.request(ctx, at.Owner, link.LookUp{Room: id, Epoch: at.Epoch})
-		mayArrive := bridge.CodeOf(err) == bridge.NotFound && placement.HasMoved(at.Epoch) && time.Since(begun) < handoverTime
-		if !mayArrive {
-			found, _ := answer.(link.Found)
-			return found.Info, err
-		}
-		if !bridge.Sleep(ctx, 10*time.Millisecond) {
-			return bridge.Info{}, interrupted(ctx.Err())
-		}
-	}
+	answer, err := h.request(ctx, at.Owner, link.LookUp{Room: id, Epoch: at.Epoch})
+	found, _ := answer.(link.Found)
+	return found.Info, err
 }
 
 // List returns the listed rooms of all reachable nodes, sorted by ID.

@@ -184,6 +184,13 @@ func TestRoomExistsDuringHandover(t *testing.T) {
 			owner.SetDraining(false)
 			time.Sleep(5 * time.Second) // in a synctest bubble
 		}
+		if err := c.people[0].Do(t.Context(), bridge.CloseRoom{}); err != nil {
+			t.Fatal(err)
+		}
+		begun := time.Now()
+		if _, err := c.Nodes[0].Lookup(t.Context(), room); bridge.CodeOf(err) != bridge.NotFound || time.Since(begun) > 0 {
+			t.Errorf("Lookup of the ended room = %v after %s, want NotFound without a wait", err, time.Since(begun))
+		}
 	})
 }
 

@@ -45,12 +45,16 @@ func (h *Host) markOwnedLocked(at link.Holding) {
 
 // markRunning triggers the announcement of a newly running room to its home node.
 func (h *Host) markRunning(room bridge.RoomID) {
-	h.mu.Lock()
-	home := h.owned[room].announcedTo
-	h.mu.Unlock()
-	if home == "" {
+	if !h.hasAnnounced(room) {
 		signal(h.news)
 	}
+}
+
+// hasAnnounced reports whether the room's home node knows that the room has started on this node.
+func (h *Host) hasAnnounced(room bridge.RoomID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.owned[room].announcedTo != ""
 }
 
 // movedTo returns the destination of a room that was handed over. It reports false if epoch belongs to a later
@@ -60,14 +64,6 @@ func (h *Host) movedTo(room bridge.RoomID, epoch uint64) (link.Holding, bool) {
 	defer h.mu.Unlock()
 	p, ok := h.moved[room]
 	return p.to, ok && placement.SameBirth(epoch, p.was) && epoch >= p.was
-}
-
-// lastMove returns the destination of a room that was recently handed over, regardless of its epoch.
-func (h *Host) lastMove(room bridge.RoomID) (to link.Holding, ok bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	p, ok := h.moved[room]
-	return p.to, ok
 }
 
 // pausedUntil returns the time until which a reopened room delays commands.

@@ -119,6 +119,10 @@ func (h *Host) answerCreate(ctx context.Context, _ bridge.NodeID, q link.Create)
 	if err != nil {
 		return nil, err
 	}
+	// During a handover, the room runs on neither node.
+	if _, err := h.answerLookUp(ctx, h.self, link.LookUp{Room: id, Epoch: q.Epoch}); err == nil {
+		return nil, bridge.Errorf(bridge.Exists, "the room already exists")
+	}
 	defer h.roomLocks.lock(id)()
 	h.markOwned(link.Holding{Room: id, Owner: h.self, Epoch: q.Epoch})
 	if err := h.local.Create(ctx, q.Spec); err != nil {
@@ -128,19 +132,28 @@ func (h *Host) answerCreate(ctx context.Context, _ bridge.NodeID, q link.Create)
 	return nil, nil // the response has no body
 }
 
+// answerLookUp follows a room that has left this node, and waits for one that is being handed to it.
 func (h *Host) answerLookUp(ctx context.Context, _ bridge.NodeID, q link.LookUp) (any, error) {
-	info, err := h.local.Lookup(ctx, q.Room)
-	if bridge.CodeOf(err) == bridge.NotFound {
-		to, gone := h.lastMove(q.Room)
-		returning := placement.SameBirth(q.Epoch, to.Epoch) && q.Epoch < to.Epoch
-		if gone && !returning { // the room's home node has not learned of the handover yet
-			info, err = h.lookUpAt(ctx, q.Room, link.Located{Owner: to.Owner, Epoch: to.Epoch})
+	for begun := time.Now(); ; {
+		mayArrive := placement.HasMoved(q.Epoch) && !h.hasAnnounced(q.Room) && time.Since(begun) < handoverTime
+		info, err := h.local.Lookup(ctx, q.Room)
+		if err == nil {
+			return link.Found{Info: info}, nil
+		}
+		if bridge.CodeOf(err) != bridge.NotFound {
+			return nil, err
+		}
+		to, gone := h.movedTo(q.Room, q.Epoch)
+		if gone || q.Epoch == 0 && to.Owner != "" { // the room's home node has not learned of the handover yet
+			return h.request(ctx, to.Owner, link.LookUp{Room: q.Room, Epoch: to.Epoch})
+		}
+		if !mayArrive {
+			return nil, err
+		}
+		if !bridge.Sleep(ctx, 10*time.Millisecond) {
+			return nil, interrupted(ctx.Err())
 		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	return link.Found{Info: info}, nil
 }
 
 func (h *Host) answerList(ctx context.Context, _ bridge.NodeID, q link.ListRooms) (any, error) {

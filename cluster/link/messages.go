@@ -74,7 +74,7 @@ type (
 	// LookUp asks a room's owner for its public information. The response is Found.
 	LookUp struct {
 		Room  bridge.RoomID
-		Epoch uint64 // as located; zero from an older version
+		Epoch uint64 // from Located; zero from an older version
 	}
 	// Found is the response to LookUp.
 	Found struct{ Info bridge.Info }

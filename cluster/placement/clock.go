@@ -14,7 +14,7 @@ const moveBits = 0xff
 func EpochAfterMove(epoch uint64) uint64 { return epoch - 1 }
 
 // HasMoved reports whether an epoch results from a handover.
-func HasMoved(epoch uint64) bool { return epoch&moveBits != moveBits }
+func HasMoved(epoch uint64) bool { return epoch != 0 && epoch&moveBits != moveBits }
 
 // SameBirth reports whether two epochs derive from the same creation of a room.
 func SameBirth(a, b uint64) bool { return a|moveBits == b|moveBits }
