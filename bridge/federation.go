@@ -39,18 +39,20 @@ func (m *member) supersedes(imported *member) bool {
 	return isPuppet && from != "" && from == m.Attrs[attrExportedFrom] && m.Name == imported.Name
 }
 
-// isSuperseded reports whether a joining member is in the room as a puppet.
+// isSuperseded reports whether the room already has a puppet of a joining member.
 func (t *memberTable) isSuperseded(m *member) bool {
 	return m.Kind == Federated && slices.ContainsFunc(t.order, func(o *member) bool { return o.supersedes(m) })
 }
 
-// dropSuperseded removes the member that m supersedes. It runs before m is announced.
+// dropSuperseded removes the members that m supersedes, before m is announced. Namesakes return with their own puppets.
 func (r *room) dropSuperseded(m *member) {
 	if !m.IsRemote() {
 		return
 	}
-	if i := slices.IndexFunc(r.members.order, m.supersedes); i >= 0 {
-		r.remove(r.members.order[i], ByLoss, Errorf(Closed, "the participant has joined through its own server"))
+	for _, o := range slices.Clone(r.members.order) {
+		if m.supersedes(o) {
+			r.remove(o, ByLoss, Errorf(Closed, "the participant has joined through its own server"))
+		}
 	}
 }
 

@@ -51,3 +51,13 @@ func TestPuppetSupersedesImportedParticipant(t *testing.T) {
 	equal(t, "away", puppet.Away(t.Context(), true, bridge.DefaultEmptyTimeout), nil)
 	r.Join(again)
 }
+
+func TestPuppetSupersedesNamesakesInFullRoom(t *testing.T) {
+	r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{Max: 2}})
+	imported := []*bridgetest.Member{r.Join(importRequest("Guest", "a")), r.Join(importRequest("Guest", "a"))}
+	r.Join(puppetRequest("Guest", "a"))
+	for _, m := range imported {
+		equal(t, "an imported session", bridge.CodeOf(m.Lost()), bridge.Closed)
+	}
+	r.Join(puppetRequest("Guest", "a"))
+}

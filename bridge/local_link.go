@@ -301,7 +301,9 @@ func (r *room) checkJoin(m, old *member, fresh bool) error {
 		return Errorf(Exists, "the participant has already joined through its own server")
 	}
 	if (old == nil || !old.isInside() || old.Dependent) && m.isInside() && r.members.fullFor(m, r.spec.Max) {
-		return r.spec.errFull()
+		if !slices.ContainsFunc(r.members.order, func(o *member) bool { return o.isInside() && m.supersedes(o) }) {
+			return r.spec.errFull()
+		}
 	}
 	return r.members.limitToParent(m)
 }

@@ -101,14 +101,16 @@ func (p *peering) isRedundant() bool {
 	return exists && (connected && len(p.puppets) == 0 || site < f.cfg.Site || !p.server.isComplete())
 }
 
-// siteDocPrefix and a server's name form the key of the room document that holds the server's site.
-const siteDocPrefix = "livekit/site/"
+// siteDocKey returns the key of the room document that holds the server's site. A reload may give a name another URL.
+func (s *server) siteDocKey() string {
+	return "livekit/site/" + uuid.NewSHA1(idNamespace(), []byte(s.URL)).String()
+}
 
 // shareSite stores the server's site in the room. A redundant peering has no roster to report it, so a node that joins
 // the room later could not detect the redundancy.
 func (p *peering) shareSite() {
 	if site := p.room.federation.siteOf(p.server); site != p.sharedSite {
-		err := p.room.tryCommand(bridge.PutDoc{Key: siteDocPrefix + p.server.Name, Value: []byte(site), IfVersion: bridge.AnyVersion})
+		err := p.room.tryCommand(bridge.PutDoc{Key: p.server.siteDocKey(), Value: []byte(site), IfVersion: bridge.AnyVersion})
 		if !isRetryable(err) {
 			p.sharedSite = site
 		}

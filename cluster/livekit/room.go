@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -231,9 +230,11 @@ func (r *room) readEvents() bool {
 }
 
 func (r *room) doc(d bridge.Doc) {
-	if server, ok := strings.CutPrefix(d.Key, siteDocPrefix); ok && len(d.Value) > 0 {
-		r.federation.sites.Store(server, string(d.Value))
-		r.dirty = true
+	for _, s := range r.federation.servers {
+		if d.Key == s.siteDocKey() && len(d.Value) > 0 {
+			r.federation.sites.Store(s.Name, string(d.Value))
+			r.dirty = true
+		}
 	}
 	if d.Key != docKey {
 		return

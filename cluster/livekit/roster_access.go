@@ -103,7 +103,7 @@ func (r *roster) syncLocals(listed map[bridge.ParticipantID]bool, now time.Time)
 // has refused, and also from newcomers while that server may refuse them.
 func (r *roster) memberAttrs(m *remoteMember) map[string]string {
 	attrs := m.info.localAttrs(r.server.Name, r.room)
-	if isDragoman(r.conn) {
+	if isDragoman(r.conn) && !m.info.isPuppet() {
 		attrs[bridge.AttrImportedFrom] = r.remoteLink()
 	}
 	var third string // the list of a third installation
