@@ -53,6 +53,7 @@ func (snd *sender) pausedBy(w bridge.LayerWish) bool {
 // initStream creates the outgoing stream. repair is the RTX SSRC, or 0 for none.
 func (snd *sender) initStream(ssrc, repair uint32) {
 	cfg := forward.DownConfig{SSRC: ssrc, Rate: 48000, Sound: snd.kind == audio, Writer: &snd.writer, Exact: !snd.flow.client, Due: &snd.flow.due}
+	cfg.Recordable = !snd.flow.client
 	if snd.kind == video {
 		cfg.Rate, cfg.Repair, snd.repair = 90000, repair, repair
 		cfg.Blank = snd.flow.placeholder

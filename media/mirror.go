@@ -103,7 +103,8 @@ func (m *mirrorTrack) copyTo(in *Inlet, t bridge.Track) {
 		}
 		h := rtp.Header{Version: 2, Marker: p.Marker, SequenceNumber: p.Seq, Timestamp: p.Timestamp}
 		raw = append(raw[:h.MarshalSize()], p.Payload...)
-		if _, err := h.MarshalTo(raw); err == nil && stream.Write(raw, p.Level, p.HasLevel) == nil && p.Arrived.Sub(reported) >= time.Second {
+		reportDue := p.Arrived.Sub(reported) >= time.Second && !p.Outdated
+		if _, err := h.MarshalTo(raw); err == nil && stream.Write(raw, p.Level, p.HasLevel) == nil && reportDue {
 			reported = p.Arrived
 			stream.SenderReport(rtp.NewAbsCaptureTimeExtension(p.Sampled).Timestamp, p.Timestamp) // the extension holds an NTP time
 		}

@@ -31,6 +31,7 @@ type OutletConfig struct {
 	// 6464). Errors are only counted.
 	Write func(h *rtp.Header, payload []byte, level uint8, hasLevel bool) error
 	// WriteTimed replaces Write for a consumer that needs each packet's codec and time. The same rules apply.
+	// It also gets audio that is too late to be played.
 	WriteTimed func(p *TimedPacket)
 }
 
@@ -48,6 +49,8 @@ type TimedPacket struct {
 	// Sampled is the time of Timestamp according to the publisher's sender reports (RFC 3550, 6.4.1), plus the
 	// shortest network delay. Until the first report it is derived from the arrival of the newest packet.
 	Sampled time.Time
+	// Outdated means that the audio has had a break since the last sender report, so that Sampled may be too early.
+	Outdated bool
 
 	format *codec.Format
 }
@@ -88,7 +91,9 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 	if cfg.WriteTimed != nil {
 		w = &timedWriter{outlet: o}
 	}
-	o.down = forward.NewDown(forward.DownConfig{SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: !cfg.Best, JoinAV1: cfg.JoinAV1, Writer: w})
+	o.down = forward.NewDown(forward.DownConfig{
+		SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: !cfg.Best, JoinAV1: cfg.JoinAV1, Writer: w, Recordable: cfg.WriteTimed != nil,
+	})
 	o.down.SetFormats(codec.DefaultTypes())
 	o.target.Store(&cfg.RID)
 	o.down.SetTarget(cfg.RID, false)
@@ -190,6 +195,7 @@ func (w *timedWriter) Write(p *forward.Packet) error {
 	w.out = TimedPacket{
 		format: f, Codec: f.Name, Rate: f.Rate, Seq: p.Seq, Timestamp: p.TS, Marker: p.Marker, Level: p.Level, HasLevel: p.HasLevel,
 		Payload: p.Body, Arrived: begin.Add(time.Duration(p.At)), Sampled: begin.Add(time.Duration(sampled)),
+		Outdated: w.outlet.down.IsOriginOutdated(),
 	}
 	if len(p.Head) > 0 {
 		w.buf = append(append(w.buf[:0], p.Head...), p.Body...)

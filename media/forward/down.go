@@ -59,6 +59,7 @@ type Down struct {
 
 	rate       int64 // of the RTP clock of the latest segment, in Hz
 	exact      bool  // never changes
+	recordable bool  // never changes
 	joins      bool  // see joinLayers; never changes
 	numbered   bool  // packets have transport-wide numbers, so only RTX can retransmit them
 	mismatch   bool
@@ -128,13 +129,15 @@ type DownConfig struct {
 	Due    *Due   // marked when Tick has something to do
 	// JoinAV1 joins the spatial layers of AV1 even with Exact.
 	JoinAV1 bool
+	// Recordable marks a recording, or a relay that may feed one. It also gets audio that is too late to be played.
+	Recordable bool
 }
 
 // NewDown creates a subscription. It sends nothing until it is added to a track and set live.
 func NewDown(cfg DownConfig) *Down {
 	d := &Down{
 		ssrc: cfg.SSRC, rate: int64(cfg.Rate), sound: cfg.Sound, exact: cfg.Exact, joins: cfg.JoinAV1 || !cfg.Exact, writer: cfg.Writer, soon: cfg.Due,
-		credit: maxCredit, repair: cfg.Repair, repairSeq: uint16(rand.N(1 << 15)), blank: blanker{frame: cfg.Blank},
+		credit: maxCredit, repair: cfg.Repair, repairSeq: uint16(rand.N(1 << 15)), blank: blanker{frame: cfg.Blank}, recordable: cfg.Recordable,
 	}
 	d.lastOut = 1<<32 | uint64(rand.N(1<<15))
 	d.lastTS = rand.Uint32()

@@ -65,6 +65,7 @@ type Layer struct {
 	layered  bool   // see picture
 	missing  missing
 	line     timeline
+	timing   audioTiming
 	counts   reception
 
 	measured struct {
@@ -162,6 +163,9 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	fresh = l.recordArrival(a.At)
 	newest := !l.begun || seq > l.high
 	l.trackSequence(seq, h, a, newest)
+	if newest && l.Codec == Sound && len(h.Payload) > 0 {
+		l.timing.addPacket(h.TS, a.At, &l.line)
+	}
 	p = l.ring.put(seq, h.Payload)
 	p.at, p.sent = a.At, SendTime(a.At)
 	p.ts, p.marker, p.pad = h.TS, h.Marker, h.Padding
@@ -311,6 +315,7 @@ func (l *Layer) SenderReport(ntp uint64, ts uint32, now int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.line.report(ts, at)
+	l.timing.addReport(l.source.clock.toLocal(at), now)
 	l.counts.lastReport, l.counts.reportAt = uint32(ntp>>16), now
 }
 

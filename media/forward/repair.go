@@ -77,6 +77,9 @@ func (d *Down) resend(s *segment, in uint64, now int64) bool {
 	if !s.layer.fetch(in, &p, room) || s.undecided(&p) {
 		return false
 	}
+	if d.sound && !d.recordable && s.layer.isTooLateToPlay(&p, now) {
+		return false
+	}
 	before := d.counts.Bytes
 	switch pt, ok := d.repairType(s); {
 	case ok && (p.n > 0 || d.numbered):

@@ -28,6 +28,7 @@ func (d *Down) Stats() DownStats {
 }
 
 // Report returns the values for a sender report (RFC 3550, 6.4.1) at now, or false if nothing has been sent.
+// See also Layer.awaitsReport.
 func (d *Down) Report(now int64) (ts, packets, octets uint32, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -36,6 +37,9 @@ func (d *Down) Report(now int64) (ts, packets, octets uint32, ok bool) {
 	}
 	ts = d.lastTS + ticks(now-d.lastAt, d.rate)
 	if d.current != nil {
+		if d.recordable && d.current.awaitsReport(now) {
+			return 0, 0, 0, false
+		}
 		ts = d.current.timestampAt(now) + d.now.ts
 	}
 	c := &d.counts
@@ -57,7 +61,7 @@ func (d *Down) Origin(p *Packet) (format int, sampled int64, ok bool) {
 }
 
 // ReportAhead returns the timestamp that a Down which has not sent yet will have at now. It reports false if the
-// track lacks the target layer.
+// track lacks the target layer, or that layer awaits a sender report.
 func (t *Track) ReportAhead(d *Down, now int64) (ts uint32, ok bool) {
 	s := t.Source()
 	if s == nil {
@@ -68,7 +72,7 @@ func (t *Track) ReportAhead(d *Down, now int64) (ts uint32, ok bool) {
 	defer d.mu.Unlock()
 	for _, l := range layers {
 		if l.RID == d.target && !d.begun {
-			return d.lastTS + l.timestampAt(now), true
+			return d.lastTS + l.timestampAt(now), !l.awaitsReport(now)
 		}
 	}
 	return 0, false

@@ -20,28 +20,3 @@ func TestAudioRingStoresPacketsOfAnySize(t *testing.T) {
 		}
 	}
 }
-
-func TestAudioIsRecoveredAfterALongLoss(t *testing.T) {
-	const before, lost, after = 10, 150, 50
-	track, src := NewTrack(), NewSource(newSink(), &Clock{})
-	track.Feed(src, 0)
-	l := src.Add(Spec{Codec: Sound, Format: 4, Rate: 48000, Repair: true})
-	var out record
-	subscribed(track, &out, 0)
-	now := int64(0)
-	push := func(from, count uint16) {
-		for seq := from; seq < from+count; seq++ {
-			now += ms
-			l.Push(rtp{seq: seq, ts: uint32(seq) * 960, payload: []byte{1, byte(seq)}}.header(t), Arrival{At: now})
-		}
-	}
-	push(0, before)
-	push(before+lost, after)
-	if nack := l.Tick(now, nil); len(nack) != lost {
-		t.Errorf("%d of %d packets were requested", len(nack), lost)
-	}
-	push(0, before+lost) // the first ones are duplicates
-	if len(out.packets) != before+lost+after {
-		t.Errorf("%d of %d packets were forwarded", len(out.packets), before+lost+after)
-	}
-}

@@ -127,8 +127,11 @@ func (l *Layer) pushAudio(p *packet, a Arrival) {
 		v.gated = true
 		return
 	case p.seq != l.high || a.restored || p.n == 0:
+		playable := !l.isTooLateToPlay(p, p.at)
 		for _, d := range *l.downs.Load() {
-			d.pushIfCurrent(l, p, a.Out)
+			if playable || d.recordable {
+				d.pushIfCurrent(l, p, a.Out)
+			}
 		}
 		return
 	case v.gated:

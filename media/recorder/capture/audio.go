@@ -9,6 +9,7 @@ import (
 	"github.com/thesyncim/gopus"
 	"github.com/zaf/g711"
 
+	"dragoman/media/forward"
 	"dragoman/media/mix"
 )
 
@@ -64,7 +65,7 @@ func newAudioTrack(onGap gapFunc) *audioTrack {
 func (a *audioTrack) progress(now time.Duration) time.Duration {
 	switch {
 	case len(a.clock.held) > 0:
-		return max(min(a.end, now), now-maxLate-lateWindow)
+		return max(min(a.end, now), now-maxLate-forward.MaxReportWait)
 	case a.end > 0:
 		return max(min(a.end, now), now-maxLate)
 	}

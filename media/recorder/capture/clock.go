@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"dragoman/media/forward"
 )
 
 const (
@@ -31,6 +33,9 @@ const (
 	maxHeld     = 4096
 	// maxJitter is the change of the delay within a window up to which the delay counts as constant.
 	maxJitter = 100 * time.Millisecond
+	// maxSteadyLag is the longest constant delay of a network. Beyond it, the clock of the sender reports has stood still
+	// too, as in a suspended laptop.
+	maxSteadyLag = 4 * time.Second
 )
 
 // trackClock maps a track's RTP timestamps to the capture's clock. It follows the sender reports, so that clock
@@ -38,7 +43,7 @@ const (
 //
 // A packet that is late by its timestamp has two explanations. After a stall, the next packets catch up, and the
 // timestamps are right. After a jump or a standstill of the timestamps, the delay stays. Late packets are held until
-// that is known.
+// that is known. The delay also stays on a slower route, so audio then waits for the next sender report.
 type trackClock struct {
 	emit func(p packet) // receives the packets in order, with their field at
 
@@ -58,7 +63,7 @@ func (c *trackClock) push(p packet) {
 		c.emit(p)
 	case isPadding:
 		last := c.held[len(c.held)-1]
-		p.ts, p.arrived, p.sampled = last.ts, last.arrived, last.sampled
+		p.ts, p.arrived, p.sampled, p.outdated = last.ts, last.arrived, last.sampled, last.outdated
 		c.held = append(c.held, p)
 	case !c.started || c.lateness(&p) > c.lag+maxStep:
 		c.held = append(c.held, p)
@@ -77,6 +82,9 @@ func (c *trackClock) lateness(p *packet) time.Duration { return p.arrived - c.pr
 func (c *trackClock) follow(p packet, maxLag time.Duration) {
 	p.at = c.predict(&p)
 	offset := p.reportedTime(maxLag) - p.at
+	if p.outdated {
+		offset = min(offset, 0)
+	}
 	if elapsed := (p.at - c.at).Abs(); offset.Abs() <= maxStep {
 		offset = min(offset*min(elapsed, smoothing)/smoothing, elapsed/maxSlew)
 	}
@@ -93,6 +101,8 @@ func (c *trackClock) isObserving(now time.Duration) bool {
 	switch {
 	case len(c.held) >= maxHeld || now-maxLate > first.arrived:
 		return false
+	case last.outdated:
+		return now-forward.MaxReportWait < first.arrived
 	case c.started:
 		return now-lateWindow < first.arrived
 	}
@@ -117,9 +127,17 @@ func (c *trackClock) expire(now time.Duration) {
 	for i := range c.held {
 		least = min(least, c.lateness(&c.held[i]))
 	}
-	switch growth := c.lateness(last) - c.lateness(first); {
-	case !c.started || growth.Abs() <= maxJitter || least > maxLate:
-		shift := min(last.reportedTime(maxLate)-c.predict(last), least)
+	growth, maxLag := c.lateness(last)-c.lateness(first), maxLate
+	isSteady := growth.Abs() <= maxJitter
+	if isSteady && c.started {
+		maxLag = maxSteadyLag
+	}
+	shift := last.reportedTime(maxLag) - c.predict(last)
+	switch {
+	case c.started && c.isBreakExplained(growth):
+		c.releaseShifted(shift)
+	case !c.started || isSteady || least > maxLate:
+		shift = min(shift, least)
 		c.started, c.at, c.lag = true, c.at+shift, least-shift
 	case growth > 0: // only the sender reports can tell slow timestamps from a growing delay
 		for _, p := range c.held {
@@ -128,6 +146,32 @@ func (c *trackClock) expire(now time.Duration) {
 		c.held = nil
 	}
 	c.release()
+}
+
+// isBreakExplained reports whether the held packets follow a break, and a sender report has arrived since or they do
+// not catch up.
+func (c *trackClock) isBreakExplained(growth time.Duration) bool {
+	if c.held[len(c.held)-1].outdated {
+		return growth >= -maxJitter
+	}
+	return slices.ContainsFunc(c.held, func(p packet) bool { return p.outdated })
+}
+
+// releaseShifted emits the held packets up to shift later than their timestamps. No packet moves beyond its arrival, or
+// further than its successor, so those between two standstills get their own shift.
+func (c *trackClock) releaseShifted(shift time.Duration) {
+	c.lag = forever
+	for i := range slices.Backward(c.held) {
+		p := &c.held[i]
+		shift = min(shift, c.lateness(p))
+		p.at = c.predict(p) + shift
+		c.lag = min(c.lag, p.arrived-p.at)
+	}
+	for _, p := range c.held {
+		c.ts, c.at = p.ts, p.at
+		c.emit(p)
+	}
+	c.held = nil
 }
 
 // release emits the held packets at the times of their timestamps.
@@ -146,9 +190,9 @@ func (c *trackClock) reset() {
 	c.started = false
 }
 
-// reportedTime returns the time of a packet by the sender reports, or its arrival if they are implausible.
+// reportedTime returns the time of a packet by the sender reports, or its arrival if they are outdated or implausible.
 func (p *packet) reportedTime(maxLag time.Duration) time.Duration {
-	if lag := p.arrived - p.sampled; lag > maxLag || lag < -maxLead {
+	if lag := p.arrived - p.sampled; p.outdated || lag > maxLag || lag < -maxLead {
 		return p.arrived
 	}
 	return p.sampled

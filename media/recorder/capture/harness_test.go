@@ -2,6 +2,7 @@ package capture
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math/rand/v2"
 	"os"
@@ -86,7 +87,7 @@ type testOutlet struct {
 func (r *rig) subscribe(cfg media.OutletConfig) (outlet, error) {
 	pub := r.pubs[cfg.Publication]
 	o := &testOutlet{r: r, pub: pub, track: pub.tracks[cfg.Track], write: cfg.WriteTimed}
-	o.down = forward.NewDown(forward.DownConfig{Sound: cfg.Track == bridge.Audio, Writer: o})
+	o.down = forward.NewDown(forward.DownConfig{Sound: cfg.Track == bridge.Audio, Writer: o, Recordable: true})
 	o.down.SetFormats(forward.Formats{})
 	o.down.SetLive(true)
 	o.track.Add(o.down, r.now())
@@ -98,7 +99,7 @@ func (o *testOutlet) Write(p *forward.Packet) error {
 	o.write(&media.TimedPacket{
 		Codec: testCodecs[format].name, Rate: testCodecs[format].rate, Seq: p.Seq, Timestamp: p.TS, Marker: p.Marker,
 		Payload: append(bytes.Clone(p.Head), p.Body...),
-		Arrived: o.r.epoch.Add(time.Duration(p.At)), Sampled: o.r.epoch.Add(time.Duration(sampled)),
+		Arrived: o.r.epoch.Add(time.Duration(p.At)), Sampled: o.r.epoch.Add(time.Duration(sampled)), Outdated: o.down.IsOriginOutdated(),
 	})
 	return nil
 }
@@ -159,6 +160,8 @@ type stream struct {
 	sendAt    func(at time.Duration) time.Duration
 	jump      func(at time.Duration) time.Duration // if set, it is added to the timestamps
 	noReports bool
+	reportGap time.Duration // default 1 s
+	suspends  bool          // jump also applies to the clock of the reports
 }
 
 // send sends a stream, with a sender report every second, until the test ends or stop is called.
@@ -189,7 +192,10 @@ func (p *publisher) send(s stream) (stop func()) {
 			if s.jump != nil {
 				ts += uint32(int64(s.jump(at).Seconds() * float64(c.rate)))
 			}
-			if n*s.interval%time.Second < s.interval && !s.noReports {
+			if s.suspends {
+				ntp += uint64(int64(s.jump(at).Seconds() * (1 << 32)))
+			}
+			if n*s.interval%cmp.Or(s.reportGap, time.Second) < s.interval && !s.noReports {
 				layer.SenderReport(ntp, ts+uint32(s.latency.Seconds()*float64(c.rate)), p.r.now())
 			}
 			payloads := payloader.Payload(1100, s.frame(at))

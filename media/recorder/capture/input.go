@@ -33,6 +33,7 @@ type packet struct {
 	restart          bool // packets before this one were not queued
 	payload          []byte
 	arrived, sampled time.Duration
+	outdated         bool          // sampled rests on a sender report from before a break
 	since            time.Duration // media from before this time must not be captured
 	quiet            bool          // audio without speech
 	gap              error         // why packets before this one are missing; nil: none is
@@ -87,7 +88,7 @@ func (in *input) push(p *media.TimedPacket) {
 	q.packets = append(q.packets, packet{
 		codec: p.Codec, rate: p.Rate, seq: p.Seq, ts: p.Timestamp, marker: p.Marker, restart: in.restart,
 		payload: q.data[at:], missing: in.dropped, quiet: p.HasLevel && p.Level >= quietLevel,
-		arrived: p.Arrived.Sub(in.start), sampled: p.Sampled.Sub(in.start), since: in.since,
+		arrived: p.Arrived.Sub(in.start), sampled: p.Sampled.Sub(in.start), outdated: p.Outdated, since: in.since,
 	})
 	in.restart, in.dropped = false, 0
 }

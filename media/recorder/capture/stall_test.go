@@ -12,7 +12,10 @@ import (
 	"dragoman/bridge"
 )
 
-const stallStart = 3 * time.Second
+const (
+	stallStart       = 3 * time.Second
+	browserReportGap = 7500 * time.Millisecond // the longest, for audio
+)
 
 // markedOpus is packets that end with their time.
 func markedOpus() stream {
@@ -59,7 +62,7 @@ func wantInPlace(t *testing.T, blocks []block, interval, length time.Duration) {
 
 func TestStallLosesNothing(t *testing.T) {
 	for _, length := range []time.Duration{500 * time.Millisecond, 3 * time.Second, 10 * time.Second} {
-		for i, speed := range []time.Duration{2, 2, 1000, 1000} {
+		for i, speed := range []time.Duration{2, 2, 1000, 1000, 2} {
 			reports := i%2 == 0
 			t.Run(fmt.Sprintf("%v speed %d reports %t", length, speed, reports), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
@@ -67,6 +70,9 @@ func TestStallLosesNothing(t *testing.T) {
 					p := r.publish("Ann", bridge.Camera, live, live)
 					for _, s := range []stream{p.fakeVP8(), markedOpus()} {
 						s.sendAt, s.noReports = stall(length, speed), !reports
+						if i == 4 {
+							s.reportGap = browserReportGap
+						}
 						p.send(s)
 					}
 					time.Sleep(2*stallStart + 2*length) // virtual time
@@ -125,6 +131,58 @@ func TestTimestampJumps(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The timestamps stand still while a microphone delivers nothing.
+func TestStalledMicrophone(t *testing.T) {
+	const s = time.Second
+	for name, c := range map[string]struct {
+		starts                 []time.Duration
+		length, end, reportGap time.Duration
+		suspends               bool
+	}{
+		"short":             {starts: []time.Duration{s}, length: s / 2, end: 12 * s, reportGap: browserReportGap},
+		"long":              {starts: []time.Duration{s}, length: 3 * s, end: 12 * s, reportGap: browserReportGap},
+		"very long":         {starts: []time.Duration{3 * s}, length: 20 * s, end: 35 * s, reportGap: browserReportGap},
+		"twice":             {starts: []time.Duration{s, 4 * s}, length: 2 * s, end: 12 * s, reportGap: browserReportGap},
+		"before the end":    {starts: []time.Duration{s}, length: 3 * s, end: 5 * s, reportGap: browserReportGap},
+		"no further report": {starts: []time.Duration{s}, length: s / 2, end: 20 * s, reportGap: time.Hour},
+		"suspended":         {starts: []time.Duration{s}, length: 10 * s, end: 45 * s, reportGap: browserReportGap, suspends: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r, mic := newRig(t, createFile), markedOpus()
+				mic.reportGap, mic.suspends = c.reportGap, c.suspends
+				mic.jump = func(at time.Duration) (sum time.Duration) {
+					for _, start := range c.starts {
+						if at >= start+c.length {
+							sum -= c.length
+						}
+					}
+					return sum
+				}
+				mic.frame = func(at time.Duration) []byte {
+					if mic.jump(at) != mic.jump(at+c.length) {
+						return nil
+					}
+					return markedOpus().frame(at)
+				}
+				r.publish("Ann", bridge.Camera, live, absent).send(mic)
+				time.Sleep(c.end) // virtual time
+				wantInPlace(t, readMarked(t, r.dir, r.finish()), audioFrame, c.end+mic.jump(c.end))
+			})
+		})
+	}
+}
+
+func TestSlowerRouteMovesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, s := newRig(t, createFile), markedOpus()
+		s.sendAt, s.reportGap = stall(time.Second, 1), browserReportGap
+		r.publish("Ann", bridge.Camera, live, absent).send(s)
+		time.Sleep(20 * time.Second) // virtual time
+		wantInPlace(t, readMarked(t, r.dir, r.finish()), audioFrame, 19*time.Second)
+	})
 }
 
 // A program may stamp its frames for 30 fps, and send only 25.
