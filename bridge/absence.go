@@ -61,7 +61,7 @@ func (a *Attendance) passesLock(at Stamp) bool {
 }
 
 // expireAdmissions starts the absences that have no time yet, ends the admissions that have expired, and schedules the
-// next expiry. A restart and nodes of older versions rely on the stored result.
+// next expiry. A restart relies on the stored result.
 func (t *attendanceTable) expireAdmissions() {
 	now := time.Now()
 	t.nextExpiry = time.Time{}

@@ -1,7 +1,7 @@
 package bridge
 
 // Amend is a command that changes another participant's name, attributes, hand and permissions. It applies all of
-// them or none. It requires Managing. NotSupported may mean that the room's owner is a node of an older version.
+// them or none. It requires Managing.
 type Amend struct {
 	Target      ParticipantID
 	Name        string            // empty: unchanged

@@ -1,7 +1,6 @@
 package bridge
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"time"
@@ -35,7 +34,7 @@ type Attendance struct {
 	Added    Permissions `json:"added,omitempty"`    // by a moderator
 	Removed  Permissions `json:"removed,omitempty"`  // by a moderator
 	Mutes    uint8       `json:"mutes,omitempty"`    // the force-muted tracks, as in Participant.ForcedMutes
-	_        bool        // reserves a field number that older nodes use
+	_        bool        // keeps the wire numbers of the following fields
 	Consent  Consent     `json:"consent,omitempty"`
 
 	Decided PersonalDecisions `json:"decided,omitzero"`
@@ -73,7 +72,7 @@ func (m *member) attends() bool {
 
 func (m *member) setGrant(g Grant) {
 	m.grant = g
-	m.attendance.Invitee = cmp.Or(g.Invitee, m.attendance.Invitee) // a node of an older version drops the field
+	m.attendance.Invitee = g.Invitee
 	m.attendance.Shared = m.Kind == Phone && m.User == "" || g.Kind == GrantStreamKey && g.Role == Listener
 	if g.Kind != GrantPassword {
 		m.attendance.Grant = g.ID

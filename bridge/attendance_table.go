@@ -105,8 +105,7 @@ func (t *attendanceTable) list() (all []Attendance) {
 	return all
 }
 
-// load is the reverse of list and listMutes, for a room without members. Older versions provide only
-// the forced mutes.
+// load is the reverse of list, for a room without members. Checkpoints of 0.3.0 and earlier have only the forced mutes.
 func (t *attendanceTable) load(all []Attendance, mutes []ForcedMute) {
 	if t.absent = slices.Clone(all); len(all) == 0 {
 		t.loadMutes(mutes)
@@ -115,7 +114,7 @@ func (t *attendanceTable) load(all []Attendance, mutes []ForcedMute) {
 }
 
 // reattach gives a member from another instance of the room its stored attendance, or else a new one.
-func (t *attendanceTable) reattach(m *member, was Member, applied PersonalDecisions, current *rules) {
+func (t *attendanceTable) reattach(m *member, was Member, applied PersonalDecisions, latest Stamp) {
 	m.attendance = Attendance{}
 	if i := slices.IndexFunc(t.absent, func(a Attendance) bool { return a.Visitor.ID == m.ID }); i >= 0 {
 		m.attendance = t.absent[i]
@@ -135,11 +134,8 @@ func (t *attendanceTable) reattach(m *member, was Member, applied PersonalDecisi
 				a.Base, a.Role = o.Base, m.Role
 			}
 		})
-		if current.spec.Realm == "" { // the room comes from a node of an older version; see Session.Proven
-			a.Proven = m.Role == Moderator && !current.spec.Public()
-		}
 	}
-	t.update(m, was, applied, current.decided.Latest)
+	t.update(m, was, applied, latest)
 }
 
 // update completes a member's attendance with the state that its node reports. That state reflects the
@@ -160,7 +156,7 @@ func (t *attendanceTable) update(m *member, was Member, applied PersonalDecision
 	}
 	a.Admitted, a.Absence, a.Consent = m.isInside() || m.admitted, Absence{}, m.Consent
 	a.Proven = a.Proven || m.Proven
-	m.Proven = a.Proven && m.Role == Moderator // a node of an older version drops the field
+	m.Proven = a.Proven && m.Role == Moderator
 	t.noteJoin(m)
 }
 

@@ -141,7 +141,12 @@ func TestMustWaitUsesTheAddressOnlyForAnonymousGuests(t *testing.T) {
 
 func TestAttendancesLoadFromTheMutesOfOlderVersions(t *testing.T) {
 	muted := []Attendance{{Visitor: guestAt(1, "Ann"), Mutes: 0b1001}, {Visitor: guestAt(2, "Ben"), Mutes: 0b0010}}
-	mutes := append(tableOf(muted, memberWith(Attendance{})).listMutes(), ForcedMute{Source: Screen + 1, Audio: true})
+	mutes := []ForcedMute{
+		{ID: nthID(1), Of: muted[0].Visitor, Audio: true},
+		{ID: nthID(1), Of: muted[0].Visitor, Source: Screen, Video: true},
+		{ID: nthID(2), Of: muted[1].Visitor, Video: true},
+		{Source: Screen + 1, Audio: true},
+	}
 	for _, attendances := range [][]Attendance{nil, muted} {
 		table := tableOf(nil)
 		table.load(attendances, mutes)
@@ -162,25 +167,19 @@ func TestReattach(t *testing.T) {
 	own, later, kicked := userAt(1, "ann"), userAt(2, "ann"), PersonalDecisions{Dropped: 1}
 	for name, c := range map[string]struct {
 		stored Attendance
-		spec   Spec
 		want   result
 	}{
-		"own":                   {stored: Attendance{Visitor: own, Base: Speaker}, want: result{base: Speaker}},
-		"proven":                {stored: Attendance{Visitor: own, Base: Moderator, Proven: true}, want: result{base: Moderator, proven: true}},
-		"duplicate kicked":      {stored: Attendance{Visitor: own, Base: Speaker, Decided: kicked}, want: result{base: Speaker, role: Moderator}},
-		"kicked, no promotion":  {stored: Attendance{Visitor: own, Base: Moderator, Decided: kicked}, want: result{base: Moderator}},
-		"kicked and demoted":    {stored: Attendance{Visitor: own, Base: Speaker, Role: Listener, Decided: kicked}, want: result{base: Speaker, role: Listener}},
-		"taken over":            {stored: Attendance{Visitor: later, Base: Speaker, Role: Moderator}, want: result{Speaker, Moderator, false, 1}},
-		"taken over, no role":   {stored: Attendance{Visitor: later, Base: Speaker}, want: result{Moderator, NoRole, false, 1}},
-		"another person":        {stored: Attendance{Visitor: userAt(2, "ben"), Base: Speaker, Role: Moderator}, want: result{Moderator, NoRole, false, 1}},
-		"closed room":           {spec: Spec{Keep: true, Invited: true, Realm: OperatorRealm}, want: result{Moderator, NoRole, false, 1}},
-		"closed, older version": {spec: Spec{Keep: true, Invited: true}, want: result{Moderator, NoRole, true, 1}},
+		"own":                  {stored: Attendance{Visitor: own, Base: Speaker}, want: result{base: Speaker}},
+		"proven":               {stored: Attendance{Visitor: own, Base: Moderator, Proven: true}, want: result{base: Moderator, proven: true}},
+		"duplicate kicked":     {stored: Attendance{Visitor: own, Base: Speaker, Decided: kicked}, want: result{base: Speaker, role: Moderator}},
+		"kicked, no promotion": {stored: Attendance{Visitor: own, Base: Moderator, Decided: kicked}, want: result{base: Moderator}},
+		"kicked and demoted":   {stored: Attendance{Visitor: own, Base: Speaker, Role: Listener, Decided: kicked}, want: result{base: Speaker, role: Listener}},
+		"taken over":           {stored: Attendance{Visitor: later, Base: Speaker, Role: Moderator}, want: result{Speaker, Moderator, false, 1}},
+		"taken over, no role":  {stored: Attendance{Visitor: later, Base: Speaker}, want: result{Moderator, NoRole, false, 1}},
+		"another person":       {stored: Attendance{Visitor: userAt(2, "ben"), Base: Speaker, Role: Moderator}, want: result{Moderator, NoRole, false, 1}},
 	} {
-		if !c.spec.Keep {
-			c.spec.Realm = GuestRealm
-		}
 		m, table := memberWith(Attendance{Visitor: own, Base: Moderator}), tableOf([]Attendance{c.stored})
-		table.reattach(m, Member{Participant: m.Participant, Key: "own"}, PersonalDecisions{}, &rules{spec: c.spec})
+		table.reattach(m, Member{Participant: m.Participant, Key: "own"}, PersonalDecisions{}, 0)
 		a := m.attendance
 		expectSame(t, name, result{a.Base, a.Role, m.Proven, len(table.absent)}, c.want)
 		expectSame(t, name+": key", a.Key, "own")

@@ -59,7 +59,7 @@ func (l banList) add(who identity, at Stamp) bool {
 	return true
 }
 
-// countPersons relies on the keys of one decision having one stamp. Those of older versions may have none.
+// countPersons relies on the keys of one decision having one stamp. Those stored by 0.3.0 and earlier have none.
 func (l banList) countPersons() (n int) {
 	seen := map[Stamp]bool{}
 	for _, at := range l {
@@ -104,7 +104,7 @@ func (l banList) check(m *member, p admission, knocks bool, known *attendanceTab
 }
 
 // wasBanned reports whether a ban has removed the client from this meeting. The banList lacks participant ids, and the
-// secrets of the guests that an older version has banned.
+// secrets of the guests that 0.4.0 or earlier has banned.
 func (t *attendanceTable) wasBanned(a *Attendance, d Decisions) bool {
 	return slices.ContainsFunc(t.absent, func(o Attendance) bool {
 		return o.isClient(a) && slices.ContainsFunc(d.Removals, func(k Removal) bool {
@@ -166,7 +166,7 @@ func (m *member) isBannedWith(t *member) bool {
 func (r *room) banMember(t *member) error {
 	defer r.announceRemoteBans(r.banned.hasRemote())
 	who := t.attendance.identity()
-	if who.account == "" && who.invitee == "" { // a node of an older version does not mark a link as personal
+	if who.account == "" && who.invitee == "" { // the guest may also have a personal PIN; see Grant.InvitedGuest
 		who.invitee = t.grant.InvitedGuest()
 	}
 	if !r.banned.add(who, r.stamp()) {

@@ -82,7 +82,7 @@ type GroupPlan struct {
 }
 
 // Commands that concern breakout groups. They require Managing, and can be sent from the main room or from a group.
-// Every change is broadcast as RoomChanged. NotSupported may mean that the room's owner is a node of an older version.
+// Every change is broadcast as RoomChanged.
 type (
 	// OpenBreakouts opens groups, and replaces any that are open. It ignores members that are not in the meeting. A
 	// member that cannot be moved stays in the main room, which is reported with MoveFailed.

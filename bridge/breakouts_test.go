@@ -207,13 +207,11 @@ func TestWaitingRoomReachesGroups(t *testing.T) {
 func TestUnmovableParticipantsStay(t *testing.T) {
 	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
 		far := w.add(bridge.JoinRequest{Name: "Far", Kind: bridge.Federated, Grant: bridge.Grant{Role: bridge.Speaker}})
-		_, old, err := w.AddMember(ctx(t), bridge.JoinRequest{Room: w.ID, Name: "Old"}, bridge.NewOutbox(0, nil))
-		expectCode(t, err, 0)
-		w.mo.Does(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Members: []bridge.ParticipantID{id(far), old.Self.ID}}}})
+		w.mo.Does(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Members: []bridge.ParticipantID{id(far)}}}})
 		got := w.settle()
-		equal(t, "notices", [2]int{len(eventsOf[bridge.MoveFailed](got[w.mo])), len(eventsOf[bridge.MoveFailed](got[w.ann]))}, [2]int{2, 0})
-		equal(t, "place", place(w.mo), "[Ann Bob Far Old]2")
-		expectCode(t, w.mo.Try(bridge.Transfer{Target: old.Self.ID, Room: "other"}), bridge.NotSupported)
+		equal(t, "notices", [2]int{len(eventsOf[bridge.MoveFailed](got[w.mo])), len(eventsOf[bridge.MoveFailed](got[w.ann]))}, [2]int{1, 0})
+		equal(t, "place", place(w.mo), "[Ann Bob Far]2")
+		expectCode(t, w.mo.Try(bridge.Transfer{Target: id(far), Room: "other"}), bridge.NotSupported)
 	})
 }
 

@@ -161,7 +161,7 @@ func (c *RecentChat) Missed(history []Said, other State) MissedChat {
 	missed := MissedChat{stored: idsOf(other.Chat)}
 	offered := allMessages(other)
 	for _, s := range offered {
-		// A message from the database or from an older node has no origin. Only its time shows that it may be known.
+		// A message from the database has no origin. Only its time shows that it may be known.
 		isNew := s.Seq > seen[s.Origin] || s.Origin == 0 && s.At.After(evictedUntil)
 		if isNew && !known[s.ID] && !c.has(s.ID) {
 			missed.Messages = append(missed.Messages, s)

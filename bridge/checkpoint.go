@@ -76,7 +76,7 @@ type Checkpoint struct {
 	Rejoining   []Visitor    `json:"rejoining,omitempty"` // participants that may bypass the lock
 	Banned      []Ban        `json:"banned,omitempty"`
 	Sent        []Ban        `json:"sent_to_waiting,omitempty"` // as in ReplicatedSettings
-	ForcedMutes []ForcedMute `json:"muted,omitempty"`           // for older versions
+	ForcedMutes []ForcedMute `json:"muted,omitempty"`           // only read; 0.3.0 and earlier stored no Attendances
 	Attendances []Attendance `json:"attendances,omitempty"`
 	Breakouts   *Breakouts   `json:"breakouts,omitempty"` // nil unless groups are open
 	Created     time.Time    `json:"created,omitzero"`
@@ -131,7 +131,7 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 
 // checkpoint returns the room's current checkpoint. It runs in the loop.
 func (r *room) checkpoint() Checkpoint {
-	c := Checkpoint{Spec: r.spec, Locked: r.lock.on, Banned: listKeys(r.banned), Sent: listKeys(r.attendances.sentBack), ForcedMutes: r.attendances.listMutes()}
+	c := Checkpoint{Spec: r.spec, Locked: r.lock.on, Banned: listKeys(r.banned), Sent: listKeys(r.attendances.sentBack)}
 	c.Created, c.Joined, c.Decided = r.created, r.firstJoin, r.decided
 	c.Ends = r.meetingEnd()
 	c.Recorded = !r.deadlines.recorders.IsZero() || slices.ContainsFunc(r.recorders, (*member).isRecordingService)

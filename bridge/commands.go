@@ -69,13 +69,11 @@ type (
 		Force   bool
 		Off     bool
 		// Enforce applies to a request for audio. If a target's client cannot signal a mute (PeerOptions.DetectMute), its
-		// session mutes it until the user has turned the microphone off and on. A node of an older version only asks.
+		// session mutes it until the user has turned the microphone off and on.
 		Enforce bool
-		// Once mutes the track of these connections instead of asking. Their clients may unmute it. A node of an older
-		// version only asks.
+		// Once mutes the track of these connections instead of asking. Their clients may unmute it.
 		Once bool
-		// Publication limits Once to one stream, which may be a screen. A node of an older version mutes all cameras
-		// instead, and refuses a screen.
+		// Publication limits Once to one stream, which may be a screen.
 		Publication PublicationID
 	}
 	// SetRole changes a participant's role. It requires Managing.
@@ -88,7 +86,7 @@ type (
 		Target      ParticipantID
 		Add, Remove Permissions
 		// For makes a service act as this participant. The participant can then also grant the permissions that it has
-		// only suspended, and needs no permission for its own Suspend. An owner of an older version ignores For and Suspend.
+		// only suspended, and needs no permission for its own Suspend.
 		For ParticipantID
 		// Suspend marks a change that the target may undo, so it is not part of the attendance. It requires For.
 		Suspend bool
@@ -177,7 +175,6 @@ type (
 	// gets that of Spec.DefinedSecrets, and overriding those requires Participant.Proven.
 	SetSecrets struct{ Secrets map[Role]Secret }
 	// Configure replaces the settings, except those that cannot change in a running room; see Settings.
-	// NotSupported means that the room's owner is a node of an older version.
 	Configure struct{ Settings Settings }
 	// Describe changes the title and the description. A nil field stays unchanged.
 	Describe struct {

@@ -52,8 +52,7 @@ func sameTracks(a, b Publication) bool {
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
 func SameSettings(a, b Info) bool {
 	return a.Settings == b.Settings && a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && maps.Equal(a.Attrs, b.Attrs) &&
-		a.PreviousEnd.Equal(b.PreviousEnd) && a.KnowsConsent == b.KnowsConsent && a.Realm == b.Realm && a.RemoteRecording == b.RemoteRecording &&
-		a.RemoteBans == b.RemoteBans &&
+		a.PreviousEnd.Equal(b.PreviousEnd) && a.Realm == b.Realm && a.RemoteRecording == b.RemoteRecording && a.RemoteBans == b.RemoteBans &&
 		a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
 }
 

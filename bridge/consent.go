@@ -47,8 +47,7 @@ func ChatConsent(text string) Consent {
 	return ConsentUnknown
 }
 
-// SetConsent gives or withdraws the sender's consent to being recorded. It requires no permission. NotSupported
-// means that the room's owner is a node of an older version.
+// SetConsent gives or withdraws the sender's consent to being recorded. It requires no permission.
 type SetConsent struct{ Consent Consent }
 
 func (c SetConsent) apply(r *room, m *member) error {
@@ -93,7 +92,7 @@ func (r *room) setConsent(m *member, answer Consent, by ParticipantID) {
 // that has not answered is included only under the rule ConsentNotice, and only if its client was notified.
 func (i Info) Records(p Participant) bool {
 	switch {
-	case !i.Recording || !i.KnowsConsent || p.Kind.Hidden() || p.Attrs[AttrCopy] != "":
+	case !i.Recording || p.Kind.Hidden() || p.Attrs[AttrCopy] != "":
 		return false
 	case p.Consent != ConsentUnknown:
 		return p.Consent == ConsentYes

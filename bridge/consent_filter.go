@@ -51,7 +51,7 @@ func (f *recordFilter) filterSnapshot(at Snapshot) Snapshot {
 }
 
 func (f *recordFilter) mayRecord(p Publication) bool {
-	if f.client && (p.Owner == f.self || f.room.Realm == "") { // an owner of an older version starts no recording for a client
+	if f.client && p.Owner == f.self {
 		return true
 	}
 	if f.client {

@@ -76,10 +76,6 @@ func TestUnrecordablePublications(t *testing.T) {
 	for _, p := range client.At.Publications {
 		equal(t, "it sees a participant who was not notified", p.ID == unaware, false)
 	}
-
-	info := rec.View.Room
-	info.KnowsConsent = false
-	equal(t, "at an older owner", info.Records(ann.At.Self), false)
 }
 
 func TestRecordingLastsUntilTheLastRecorderStops(t *testing.T) {

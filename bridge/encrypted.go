@@ -3,7 +3,6 @@ package bridge
 import "slices"
 
 // encryptedMark starts the id of an end-to-end encrypted publication, which is a UUID of version 8 (RFC 9562, 5.8).
-// The mark is part of the id because nodes of earlier releases drop unknown fields, also as a room's owner.
 var encryptedMark = [...]byte{0xe2, 0xee, 0xe2, 0xee}
 
 // TopicEncrypted is the topic of a Send without data, which announces that the sender's messages are end-to-end

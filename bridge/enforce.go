@@ -251,7 +251,7 @@ func (st *sessionState) updateOwnPub(pub PublicationID, note func(*ownPublicatio
 // It unmutes only tracks that it muted itself.
 func (st *sessionState) reportHeard(ctx context.Context) {
 	for _, c := range st.pendingReports() {
-		if err := st.link.Do(ctx, c); err != nil && CodeOf(err) != NotSupported { // an older owner lacks ReportCodec
+		if err := st.link.Do(ctx, c); err != nil {
 			continue // retried after the next event
 		}
 		switch c := c.(type) {

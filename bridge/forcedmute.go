@@ -71,26 +71,14 @@ func (t *attendanceTable) liftAbsentMutes(src Source, track Track, at Stamp) {
 	}
 }
 
-// listMutes returns the forced mutes in the form that older versions read.
-func (t *attendanceTable) listMutes() (all []ForcedMute) {
-	t.each(func(a *Attendance, _ *member) {
-		for _, src := range [...]Source{Camera, Screen} {
-			if audio, video := a.Mutes&muteBit(src, Audio) != 0, a.Mutes&muteBit(src, Video) != 0; audio || video {
-				all = append(all, ForcedMute{ID: a.Visitor.ID, Source: src, Audio: audio, Video: video, Of: a.Visitor})
-			}
-		}
-	})
-	return all
-}
-
-// loadMutes is the reverse of listMutes for a room without members.
+// loadMutes converts Checkpoint.ForcedMutes to attendances, in a room without members.
 func (t *attendanceTable) loadMutes(all []ForcedMute) {
 	for _, s := range all {
 		if s.Source > Screen {
 			continue
 		}
 		if n := len(t.absent); n == 0 || t.absent[n-1].Visitor.ID != s.ID {
-			s.Of.ID = s.ID // the oldest versions send only the ID
+			s.Of.ID = s.ID // Of may be empty
 			t.absent = append(t.absent, Attendance{Visitor: s.Of})
 		}
 		for track, on := range [...]bool{Audio: s.Audio, Video: s.Video} {

@@ -87,6 +87,8 @@ func (c Transfer) check(r *room, m, t *member) error {
 	switch {
 	case c.Room == r.id:
 		return errSameRoom()
+	case r.spec.Parent != "":
+		return Errorf(NotSupported, "a participant in a breakout room can be moved only from the main room")
 	case c.Role > Moderator:
 		return Errorf(BadRequest, "there is no such role")
 	case !m.isService() && (c.Role != NoRole || !c.ID.IsZero() || c.Create != nil):
@@ -112,8 +114,6 @@ func (m *member) checkMovable() error {
 		return Errorf(NotSupported, "a hidden participant cannot be moved")
 	case m.IsRemote():
 		return Errorf(NotSupported, "a participant on another server cannot be moved")
-	case !m.movable:
-		return Errorf(NotSupported, "a participant on a node of an older version cannot be moved")
 	}
 	return nil
 }
@@ -202,7 +202,7 @@ func (r *room) placeInGroup(m *member, last GroupID) {
 		m.Consent, m.attendance.Consent = ConsentUnknown, ConsentUnknown
 	}
 	m.In = GroupID{}
-	if m.movable && !m.waiting {
+	if !m.waiting {
 		m.In = r.breakouts.GroupOf(followedID(m.Participant, m.parent))
 	}
 }

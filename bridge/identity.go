@@ -117,8 +117,7 @@ func (a *Attendance) sharesRestrictions(b *Attendance) bool {
 // grant under which they were given.
 func (a *Attendance) sharesPrivileges(b *Attendance) bool { return a.Grant == b.Grant && a.isPerson(b) }
 
-// banKey is one piece of evidence as a map key. Invitees and secrets take the form of users, so that nodes of older
-// versions store them.
+// banKey is one piece of evidence as a map key. Invitees and secrets take the form of users, as in a stored Ban.
 type banKey struct {
 	user UserID
 	from netip.Prefix

@@ -51,8 +51,8 @@ type JoinRequest struct {
 	// NotFound if that group is not open. Once the room has had groups, such a client keeps the role of the member
 	// that it replaces (see ID) and bypasses the waiting room. Any other client joins the group that it is assigned to.
 	Group GroupID
-	// Parent and Movable are set by the session. Parent is the main room when Room is that of a group. Movable is
-	// false for the clients of nodes of an older version.
+	// Parent and Movable are set by the session. Parent is the main room when Room is that of a group. Only an owner of
+	// 0.5.0 reads Movable, and moves no member without it.
 	Parent  RoomID
 	Movable bool
 	// Person is the name of the person for whom this client joins, if Name differs from it, as for a second connection

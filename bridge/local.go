@@ -35,8 +35,6 @@ type LocalConfig struct {
 	// ReportCall receives a report for each client's session every MeasureInterval, and when the session leaves its room.
 	// Internal rooms are left out. It may be nil, and must neither block nor call the Local.
 	ReportCall func(CallReport)
-	// MixedVersions reports whether another node of the cluster runs a version without track serials. It may be nil.
-	MixedVersions func() bool
 	// LoginLimiter is consulted before a room checks a client's secret. If it is nil, attempts are not
 	// rate-limited.
 	LoginLimiter LoginLimiter

@@ -159,7 +159,6 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 		score:   -1,
 		since:   req.Since,
 		parent:  req.Of,
-		movable: req.Movable,
 	}
 	if m.since.IsZero() {
 		m.since = now
@@ -283,7 +282,7 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	m.out, m.since, m.pubs, m.score, m.expected = out, since, 0, -1, false
 	m.Away, m.Talking, m.MissedRecording = false, false, false
 	m.Attrs, m.attendance.Absence = maps.Clone(old.Attrs), Absence{}
-	if m.movable = req.Movable; !m.movable || r.breakouts.checkGroup(m.In) != nil {
+	if r.breakouts.checkGroup(m.In) != nil {
 		m.Participant = withoutGroup(m.Participant)
 	}
 	r.events.sendTo(old, Relocated{})

@@ -14,6 +14,7 @@ type LocalSession struct {
 	Self    ParticipantID
 	Kind    Kind
 	Dialect string
+	Shows   Features
 	Grant   Grant
 
 	state *sessionState
@@ -30,7 +31,7 @@ func (l *Local) SessionsWithHidden() []LocalSession {
 	l.mu.Lock()
 	list := make([]LocalSession, 0, len(l.sessions))
 	for s := range l.sessions {
-		list = append(list, LocalSession{Room: s.room, Self: s.self, Kind: s.kind, Dialect: s.dialect, Grant: s.route.req.Grant, state: s})
+		list = append(list, LocalSession{Room: s.room, Self: s.self, Kind: s.kind, Dialect: s.dialect, Shows: s.shows, Grant: s.route.req.Grant, state: s})
 	}
 	l.mu.Unlock()
 	slices.SortFunc(list, func(a, b LocalSession) int { return bytes.Compare(a.Self.uuid[:], b.Self.uuid[:]) })

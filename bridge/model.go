@@ -75,8 +75,8 @@ const (
 // Hidden reports whether participants of this kind are invisible to others and excluded from participant counts.
 func (k Kind) Hidden() bool { return k == Recorder || k == Service }
 
-// Features is the set of room features that a client can display, as declared by its dialect. The dialect drops or
-// converts events that its client cannot display; the room never does.
+// Features is the set of room features that a client can display, and of its limitations, as declared by its dialect.
+// The dialect drops or converts events that its client cannot display; the room never does.
 type Features uint32
 
 // The features that a client may support.
@@ -91,6 +91,9 @@ const (
 	ShowsEncrypted // end-to-end encrypted publications; the session hides them from other clients
 	ShowsBreakouts // the client changes its breakout group by joining again; see JoinRequest.Group
 	ShowsMoves     // the dialect replaces its whole view after a move to another room; see SessionMoved
+
+	NoUnmuteSignal // the client cannot signal that its user has unmuted; see Mute.Enforce
+	NoReconnect    // the client does not reconnect by itself, so a drain disconnects it last
 )
 
 // Has reports whether all of want can be shown.
@@ -206,8 +209,8 @@ type Publication struct {
 	// Except lists participants that may not receive the publication, because its owner's server has not admitted them.
 	// Shared, do not modify.
 	Except []ParticipantID
-	// AudioSerial and VideoSerial distinguish a track from earlier ones in its place. The publisher chooses them; see
-	// Session.KnowsSerials. A reader may miss the Absent state between two tracks, because events are merged.
+	// AudioSerial and VideoSerial distinguish a track from earlier ones in its place. The publisher chooses them.
+	// A reader may miss the Absent state between two tracks, because events are merged.
 	AudioSerial, VideoSerial uint32
 }
 
@@ -281,29 +284,27 @@ type Info struct {
 	Users     bool              // see Spec.Users
 	Public    bool              // see Spec.Public
 
-	NeverJoined, EmptyTimeout time.Duration // see Spec; zero if the room's owner runs an older version
+	NeverJoined, EmptyTimeout time.Duration // see Spec
 
-	// PreviousEnd is when the meeting before the latest one ended; see FindMeetingEnd. It is zero during the first
-	// meeting, and if the room's owner runs an older version.
+	// PreviousEnd is when the meeting before the latest one ended; see FindMeetingEnd. It is zero during the first meeting.
 	PreviousEnd time.Time
 
-	// KnowsConsent is false if the room's owner runs an older version, which drops Settings.Consent and
-	// Participant.Consent. Nothing may be recorded then.
+	// KnowsConsent is true for every running room. A node of 0.5.0 records nothing without it.
 	KnowsConsent bool
 
 	Breakouts *Breakouts // nil: the room has never had breakout groups
 	Parent    RoomID     // see Spec.Parent
 
-	Realm Realm // empty if the room's owner runs an older version
+	Realm Realm
 
 	RemoteRecording bool // with Recording: only a federated server records
 	RemoteBans      bool // the room has banned a participant of a federated server
 
-	Keep bool // see Spec.Keep; false if the room's owner runs an older version
+	Keep bool // see Spec.Keep
 
 	Waiting int // participants in the waiting room; set only by Host.Lookup
 
-	Census Census // set only by Host.Lookup and Host.List; zero if the room's owner runs an older version
+	Census Census // set only by Host.Lookup and Host.List
 
 	// Resumes is Created of the room from before a restart, if this room continues its recording. Only Lookup has the
 	// current value.
@@ -335,7 +336,7 @@ type Snapshot struct {
 	Hidden       []Participant // hidden clients, oldest first; only for this server's moderating services, and no event updates it
 	Elsewhere    []Participant // the participants in the meeting's other rooms; see Participant.In
 	Group        Group         // the session's breakout group; zero: the main room
-	Grant        Grant         // with which Self has joined; zero if the room's owner runs an older version
+	Grant        Grant         // with which Self has joined
 	Present      []Presence    // all clients, including waiting ones; only for AccessService, and no event updates it
 }
 

@@ -76,14 +76,14 @@ func TestTakenOverSessionFollowsNewAssignment(t *testing.T) {
 	})
 }
 
-// A node of an older version drops Spec.Parent, and applies only the remaining rules.
-func TestGroupIsClosedWithoutItsParent(t *testing.T) {
+func TestGroupIsClosed(t *testing.T) {
 	inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
 		w.open(0, members(w.ann), nil)
 		group, err := w.Lookup(ctx(t), w.ann.Room())
 		expectCode(t, err, 0)
 		equal(t, "requires an invitation", group.Invited, true)
 		equal(t, "main room", w.ann.MainRoom(), w.ID)
+		expectCode(t, bridge.RunCommands(ctx(t), w.Local, group.ID, "test", bridge.Transfer{Target: id(w.ann), Room: "other"}), bridge.NotSupported)
 	})
 }
 

@@ -15,7 +15,7 @@ const (
 	OperatorRealm Realm = "operator" // the configuration and the admin API
 	GuestRealm    Realm = "guest"    // all clients without an account
 	TokenRealm    Realm = "livekit"  // the holders of LiveKit API keys, and the names that room codes reserve for them
-	UnknownRealm  Realm = "unknown"  // a client's room from a node of an older version
+	UnknownRealm  Realm = "unknown"  // a client's room from a checkpoint of 0.3.0 or earlier
 )
 
 const userRealmPrefix = "user:"
@@ -48,7 +48,7 @@ func (r Realm) IsAdHoc() bool {
 	return r == GuestRealm || r == UnknownRealm || strings.HasPrefix(string(r), userRealmPrefix)
 }
 
-// realm returns Spec.Realm, or its substitute for a spec from a node of an older version.
+// realm returns Spec.Realm, or its substitute for a spec that 0.3.0 or earlier has stored.
 func (s Spec) realm() Realm {
 	if s.Creator.Client {
 		return cmp.Or(s.Realm, UnknownRealm)
@@ -99,9 +99,5 @@ func ErrUnproven(action string) error {
 		"this room; creating a room by name is not enough", action)
 }
 
-// Proven reports whether the session's participant is a proven moderator of its meeting; see Participant.Proven. A node
-// of an older version does not know that, so in its rooms every moderator is proven unless the room is public.
-func (s *Session) Proven() bool {
-	r := &s.state.route
-	return r.self.Proven || r.info.Realm == "" && r.self.Role == Moderator && !r.info.Public
-}
+// Proven reports whether the session's participant is a proven moderator of its meeting; see Participant.Proven.
+func (s *Session) Proven() bool { return s.state.route.self.Proven }

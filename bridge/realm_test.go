@@ -44,15 +44,8 @@ func TestDefinedPasswordCannotBeRemoved(t *testing.T) {
 	mustJoin(t, l, bridge.JoinRequest{Room: "room", Secret: "defined"})
 }
 
-func TestModeratorStaysProvenAfterAnOlderOwner(t *testing.T) {
-	l := newLocal(t, bridge.LocalConfig{})
-	p := bridge.Participant{ID: bridge.NewParticipantID(), Role: bridge.Moderator}
-	expectCode(t, l.Reopen(bridge.State{Settings: bridge.ReplicatedSettings{Spec: bridge.Spec{ID: "room"}}, Members: []bridge.Member{{Participant: p}}}), 0)
-	equal(t, "proven", mustJoin(t, l, asService()).At.Participants[0].Proven, true)
-}
-
 func TestUnknownRealmMatchesAnyClientsRealm(t *testing.T) {
-	equal(t, "a client's grant in an older node's room", bridge.UnknownRealm.Accepts(bridge.TokenRealm), true)
-	equal(t, "a grant from an older node's room", bridge.TokenRealm.Accepts(bridge.UnknownRealm), true)
-	equal(t, "the operator's grant in an older node's room", bridge.UnknownRealm.Accepts(bridge.OperatorRealm), false)
+	equal(t, "a client's grant in a room of 0.3.0", bridge.UnknownRealm.Accepts(bridge.TokenRealm), true)
+	equal(t, "a grant from a room of 0.3.0", bridge.TokenRealm.Accepts(bridge.UnknownRealm), true)
+	equal(t, "the operator's grant in a room of 0.3.0", bridge.UnknownRealm.Accepts(bridge.OperatorRealm), false)
 }

@@ -14,7 +14,7 @@ func (r *room) restoreState(s State) {
 	r.banned, r.attendances.sentBack = setOfKeys(e.Banned), setOfKeys(e.Sent)
 	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
 	r.breakouts = s.Room.Breakouts
-	r.attendances.load(e.Attendances, e.ForcedMutes)
+	r.attendances.load(e.Attendances, nil)
 	r.awaitReturn(rejoinTime)
 	r.lock.allowRejoin(time.Now(), e.Rejoining...)
 	now := time.Now()
@@ -100,10 +100,10 @@ func (r *room) claimMember(c Claim, out *Outbox, applied PersonalDecisions) (*me
 func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions) *member {
 	m := &member{
 		Participant: was.Participant, out: out, maxRole: was.Most, extra: was.Extra,
-		waiting: was.Waiting, admitted: was.Admitted, parent: was.Of, score: -1, movable: was.Movable,
+		waiting: was.Waiting, admitted: was.Admitted, parent: was.Of, score: -1,
 	}
 	m.Talking = false // the session that detects speech reports it again
-	r.attendances.reattach(m, was, applied, &r.rules)
+	r.attendances.reattach(m, was, applied, r.decided.Latest)
 	r.lock.cancelRejoin(m.ID)
 	r.members.insertByAge(m)
 	return m
@@ -209,7 +209,7 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox, applied PersonalDe
 	r.setGroup(m, c.Member.Participant.In)
 	old := m.Participant
 	m.Participant, m.out, m.since, m.expected = c.Member.Participant, out, c.Since, false
-	m.Joined, m.Talking, m.movable = old.Joined, false, c.Member.Movable
+	m.Joined, m.Talking = old.Joined, false
 	m.maxRole, m.extra, m.admitted, m.lastSaid = c.Member.Most, c.Member.Extra, c.Member.Admitted, c.LastSaid
 	r.attendances.update(m, c.Member, applied, r.decided.Latest)
 	delete(r.deadlines.away, m)

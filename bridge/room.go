@@ -69,7 +69,6 @@ type member struct {
 	pubs       int
 	parent     ParticipantID // the participant that this hidden member belongs to; may be zero
 	score      int           // connection quality; -1: unknown
-	movable    bool          // see JoinRequest.Movable
 	kick       Kicked        // the event that it received when it was kicked
 
 	congestion congestion

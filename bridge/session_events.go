@@ -177,7 +177,7 @@ func (st *sessionState) fromGroup(e Event) Event {
 // groupInfo returns the room that a client in a group sees: the main room, with the group's recording.
 func (st *sessionState) groupInfo(g *groupMembership) Info {
 	i := st.route.shownInfo(st.route.info)
-	i.Recording, i.KnowsConsent, i.Speaker = g.info.Recording, g.info.KnowsConsent, ParticipantID{}
+	i.Recording, i.Speaker = g.info.Recording, ParticipantID{}
 	return i
 }
 

@@ -209,26 +209,17 @@ func (st *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembershi
 	self, out := st.route.self, st.out.newSibling()
 	spec := Spec{
 		Settings: groupSettings(st.route.info.Settings, g.Name), Attrs: st.route.info.Attrs, Parent: st.room, Realm: st.route.info.Realm,
-		NeverJoined: groupTimeout, EmptyTimeout: groupTimeout,
-		Invited: true, // keeps the room closed on a node of an older version, which drops Parent
+		NeverJoined: groupTimeout, EmptyTimeout: groupTimeout, Invited: true,
 	}
 	link, at, err := st.route.admitter.AddMember(ctx, JoinRequest{
 		Room: g.Room, Create: &spec, Parent: st.room, ID: self.ID, User: self.User, Name: self.Name, Kind: self.Kind,
 		Dialect: self.Dialect, Shows: self.Shows, Remote: self.Remote, Attrs: self.Attrs, Dependent: self.Dependent,
 		Grant: Grant{Kind: GrantServer, Role: self.Role, Add: self.Can, Without: ^self.Can},
 	}, out)
-	if err == nil && at.Room.Parent != st.room {
-		_ = link.Leave(ctx, ByMove)
-		err = errOldGroupOwner()
-	}
 	if err != nil {
 		return nil, at, err
 	}
 	return &groupMembership{Group: g, link: link, out: out}, at, nil
-}
-
-func errOldGroupOwner() error {
-	return Errorf(NotSupported, "the breakout room runs on a node of an older version")
 }
 
 // changeGroup moves the session to a group, or to the main room for the zero Group. If the target refuses the session,
@@ -268,7 +259,7 @@ func (st *sessionState) changeGroup(ctx context.Context, g Group) error {
 func (st *sessionState) reportGroup(ctx context.Context, group GroupID) (view, main Snapshot, err error) {
 	err = retryUnavailable(ctx, func() error { return st.home.Do(ctx, ReportGroup{Group: group}) })
 	switch code := CodeOf(err); {
-	case code == 0, code == NotSupported && group.IsZero(): // an owner of an older version has no groups
+	case code == 0:
 		err = retryUnavailable(ctx, func() (err error) {
 			view, main, err = st.retakeView(ctx)
 			return err
@@ -310,8 +301,7 @@ func retryUnavailable(ctx context.Context, request func() error) error {
 	}
 }
 
-// syncGroup applies the rules of the main room to the session's membership in a group. If the group's room has moved to
-// a node that cannot do that, the session ends.
+// syncGroup applies the rules of the main room to the session's membership in a group.
 func (st *sessionState) syncGroup(ctx context.Context) {
 	if st.group == nil || !st.route.unsynced {
 		return
@@ -320,18 +310,12 @@ func (st *sessionState) syncGroup(ctx context.Context) {
 		st.route.withdrawn = false
 		_ = st.group.link.Do(ctx, SetConsent{}) // on failure the objection stays
 	}
-	switch err := st.group.link.Do(ctx, SyncGroup{Self: st.route.self, Settings: st.route.info.Settings}); CodeOf(err) {
-	case Unavailable:
+	err := st.group.link.Do(ctx, SyncGroup{Self: st.route.self, Settings: st.route.info.Settings})
+	if CodeOf(err) == Unavailable {
 		st.wakeAfter(moveRetry)
-	case NotSupported:
-		st.reportMoveFailure(ctx, errOldGroupOwner())
-		st.route.failed = st.route.info.Breakouts.orZero().Version
-		if st.changeGroup(ctx, Group{}) != nil {
-			st.abort()
-		}
-	default:
-		st.route.unsynced = false
+		return
 	}
+	st.route.unsynced = false
 }
 
 // enterInitialGroup completes the join of a session that the main room has placed in a group, and returns the room as

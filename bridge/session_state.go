@@ -26,6 +26,7 @@ type sessionState struct {
 	mediaOwner ParticipantID // the first value of self, by which the engine knows the client
 	kind       Kind
 	dialect    string
+	shows      Features
 	maxBitrate int      // the room's video limit in bit/s; 0: no limit
 	codecs     []string // the room's preferred codecs
 
@@ -69,7 +70,7 @@ type sessionState struct {
 func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {
 	st := &sessionState{
 		local: l, home: link, room: room, self: at.Self.ID, mediaOwner: at.Self.ID,
-		kind: at.Self.Kind, dialect: at.Self.Dialect, out: out,
+		kind: at.Self.Kind, dialect: at.Self.Dialect, shows: at.Self.Shows, out: out,
 		maxBitrate: at.Room.MaxBitrate, codecs: at.Room.Codecs(), waiting: at.Waiting, can: at.Self.Can,
 		showsEncrypted: at.Self.Shows.Has(ShowsEncrypted),
 

@@ -17,10 +17,10 @@ type ReplicatedSettings struct {
 	Ends        time.Time // the end time; may be zero
 	Locked      bool
 	Banned      []Ban
-	ForcedMutes []ForcedMute
+	_           []ForcedMute // keeps the wire numbers of the following fields
 	Sent        []Ban        // participants moved to the waiting room; they wait again when they rejoin
 	Rejoining   []Visitor    // disconnected by the server; they may bypass the lock
-	Attendances []Attendance // empty from a node of an older version, which reads ForcedMutes instead
+	Attendances []Attendance
 	Decided     Decisions
 }
 
@@ -97,7 +97,7 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 		Spec: r.spec, Created: r.created, Joined: r.firstJoin, Ends: r.deadlines.ends, Locked: r.lock.on, Decided: r.decided,
 	}
 	e.Banned, e.Sent = listKeys(r.banned), listKeys(r.attendances.sentBack)
-	e.ForcedMutes, e.Rejoining = r.attendances.listMutes(), slices.Clone(r.lock.rejoining)
+	e.Rejoining = slices.Clone(r.lock.rejoining)
 	e.Attendances = r.attendances.list()
 	return e
 }
@@ -131,7 +131,7 @@ func (r *room) state() State {
 	for _, m := range r.members.order {
 		s.Members = append(s.Members, Member{
 			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.parent,
-			Movable: m.movable, Records: slices.Contains(r.recorders, m), Grant: m.grant, Key: m.attendance.Key,
+			Movable: r.spec.Parent == "", Records: slices.Contains(r.recorders, m), Grant: m.grant, Key: m.attendance.Key,
 		})
 	}
 	for _, p := range r.pubs.order {

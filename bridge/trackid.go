@@ -15,8 +15,7 @@ func (p Publication) Serial(t Track) uint32 {
 	return p.AudioSerial
 }
 
-// TrackID returns 16 letters and digits that identify a track on all nodes. For the serial 0, they are those that older
-// versions derive.
+// TrackID returns 16 letters and digits that identify a track on all nodes.
 func (p Publication) TrackID(t Track) string {
 	kind := [...]string{"audio", "video"}[t]
 	if n := p.Serial(t); n != 0 {
@@ -28,10 +27,4 @@ func (p Publication) TrackID(t Track) string {
 	}
 	sum := sha256.Sum256(input)
 	return base32.StdEncoding.EncodeToString(sum[:10])
-}
-
-// KnowsSerials reports whether a new track may have a serial other than 0. A node of an older version drops serials, so
-// its clients would see another TrackID.
-func (s *Session) KnowsSerials() bool {
-	return s.state == nil || s.state.local.cfg.MixedVersions == nil || !s.state.local.cfg.MixedVersions()
 }

@@ -107,9 +107,9 @@ func (st *sessionState) reportUnplayable(c ReportUnplayable) bool {
 		return false
 	}
 	st.local.count.unplayable.Add(1)
-	// If the room's owner is unreachable or runs an older version, only the subscriber is notified.
+	// If the room's owner is unreachable, only the subscriber is notified.
 	err := st.do(c)
-	if code := CodeOf(err); code == NotSupported || code == Unavailable {
+	if CodeOf(err) == Unavailable {
 		st.out.Push(Unplayable{ID: c.ID, Track: c.Track, Why: c.Why, Codec: c.Codec})
 		return true
 	}

@@ -281,7 +281,8 @@ func TestOwnerDies(t *testing.T) {
 			t.Errorf("publications = %+v, before the failover %+v", now, media)
 		}
 		s, _, _ := bridgetest.Claim(t.Context(), owner.Local, room, bridge.NewNodeQueue(0), nil)
-		if e := s.Settings; !e.Locked || e.Spec.Secrets[bridge.Speaker] != "s" || len(s.Chat) != 1 || len(s.Docs) != 1 || len(e.ForcedMutes) != 1 {
+		isMuted := func(a bridge.Attendance) bool { return a.Mutes != 0 }
+		if e := s.Settings; !e.Locked || e.Spec.Secrets[bridge.Speaker] != "s" || len(s.Chat) != 1 || len(s.Docs) != 1 || !slices.ContainsFunc(e.Attendances, isMuted) {
 			t.Errorf("settings = %+v, chat = %+v", e, s.Chat)
 		}
 		if _, err := c.Nodes[1].Join(t.Context(), bridge.JoinRequest{Room: room, Secret: "s"}); bridge.CodeOf(err) != bridge.RoomLocked {

@@ -219,7 +219,7 @@ func (h *Host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) 
 	}
 	s.Creator.Client = true
 	if s.Invited {
-		s.Realm = cmp.Or(s.Realm, bridge.TokenRealm) // the dispatch rules of older versions name none
+		s.Realm = cmp.Or(s.Realm, bridge.TokenRealm) // the dispatch rules of 0.3.0 and earlier name none
 		return s, nil
 	}
 	until, err := h.reservedUntil(ctx, id)
@@ -263,7 +263,7 @@ func (h *Host) checkpointSpec(ctx context.Context, id bridge.RoomID) (*bridge.Sp
 		return nil, err
 	case c.Spec.Keep, !c.Spec.Ends.IsZero() && c.Spec.Ends.Before(time.Now()): // its definition is gone, or it is over
 		return nil, nil
-	case c.Spec.Realm != "", !c.Spec.Creator.Client: // older versions store neither the realm nor the creator
+	case c.Spec.Realm != "", !c.Spec.Creator.Client: // 0.3.0 and earlier stored neither the realm nor the creator
 	case c.Spec.Invited:
 		c.Spec.Realm = bridge.TokenRealm
 	default:

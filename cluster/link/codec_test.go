@@ -303,10 +303,10 @@ func TestReleasedFieldNumbers(t *testing.T) {
 		}
 		return all
 	}
-	reserved := []string{"bridge.Attendance 12 PassedOn bool"}
+	reserved := []string{"bridge.ReplicatedSettings 7 ForcedMutes []bridge.ForcedMute"} // 0.5.0 uses Attendances instead
 	current := append(fieldsOf("testdata/shapes.txt"), reserved...)
-	for _, field := range fieldsOf("testdata/shapes-4e2bb01.txt") {
-		if !slices.Contains(current, field) {
+	for _, field := range fieldsOf("testdata/shapes-8a28161.txt") {
+		if !slices.Contains(current, field) && !strings.HasPrefix(field, "bridge.ForcedMute ") {
 			t.Errorf("a released field has changed: %s", field)
 		}
 	}

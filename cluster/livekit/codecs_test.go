@@ -15,7 +15,7 @@ func TestImportedCodecs(t *testing.T) {
 			{Sid: "TR_v", Type: livekit.TrackType_VIDEO, MimeType: c[0]},
 			{MimeType: "audio/red", AudioFeatures: []livekit.AudioTrackFeature{livekit.AudioTrackFeature_TF_STEREO}},
 		}}
-		p.placeTracks("s", "r", nil, false)
+		p.placeTracks("s", "r", nil)
 		pub := p.publications()[0]
 		if pub.VideoCodec.Name != c[1] || pub.AudioCodec != (bridge.Codec{Name: "opus", Stereo: true}) || bridge.SamePublication(was, pub) {
 			t.Errorf("%q: %+v after %+v", c[0], pub, was)

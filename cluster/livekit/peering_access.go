@@ -49,7 +49,6 @@ func (p *peering) roomView() roomView {
 	r := p.room
 	v := roomView{
 		info: r.info, links: p.otherLinks(), incoming: p.incomingLinks(), names: map[bridge.ParticipantID]string{},
-		serials:  r.session != nil && r.session.KnowsSerials(),
 		guarded:  r.mayRefuse(),
 		exported: map[bridge.ParticipantID]bool{}, proven: map[bridge.ParticipantID]bool{{}: !r.unproven},
 	}
@@ -112,7 +111,7 @@ func (p *peering) updateRules() {
 func (p *peering) storeRules(into *atomic.Pointer[exportRules], refused []bridge.ParticipantID) {
 	info := p.room.info
 	next := &exportRules{accessReport: p.access, guarded: info.IsGuarded(), recording: bridge.Info{
-		Settings: bridge.Settings{Consent: info.Consent}, Recording: info.Recording, KnowsConsent: info.KnowsConsent,
+		Settings: bridge.Settings{Consent: info.Consent}, Recording: info.Recording,
 	}}
 	if !p.server.Import || info.Realm == "" { // there is no roster, or it runs an older version
 		next.accessReport = accessReport{Ready: true, Open: true}

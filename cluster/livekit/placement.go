@@ -48,7 +48,7 @@ func (p *participantInfo) deferReplacements(was participantInfo, now time.Time) 
 }
 
 // placeTracks sets p.places. A track stays where it was, so that it keeps its local identity.
-func (p *participantInfo) placeTracks(server string, room bridge.RoomID, was placement, serials bool) {
+func (p *participantInfo) placeTracks(server string, room bridge.RoomID, was placement) {
 	p.places = placement{}
 	var added, sourceless []*livekit.TrackInfo
 	for _, info := range p.tracks {
@@ -63,11 +63,7 @@ func (p *participantInfo) placeTracks(server string, room bridge.RoomID, was pla
 		}
 	}
 	for _, info := range append(added, sourceless...) { // so that the microphone is paired with the camera
-		at := place{trackKey: p.findPlace(server, room, info)}
-		if serials {
-			at.serial = crc32.ChecksumIEEE([]byte(info.Sid))
-		}
-		p.places[info.Sid] = at
+		p.places[info.Sid] = place{trackKey: p.findPlace(server, room, info), serial: crc32.ChecksumIEEE([]byte(info.Sid))}
 	}
 }
 

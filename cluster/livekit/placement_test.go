@@ -24,7 +24,7 @@ func TestTracksKeepTheirPlaces(t *testing.T) {
 		{video("TR_b"), video("TR_c"), voice},
 	} {
 		p := participantInfo{identity: "lucy", tracks: tracks}
-		p.placeTracks("s", "r", was, true)
+		p.placeTracks("s", "r", was)
 		old := trackIndex{server: "s", room: "r", cameras: map[string]string{"lucy": p.localAttrs("s", "r")[attrCamera]}}
 		for _, info := range tracks {
 			at := p.places[info.Sid]
@@ -41,7 +41,7 @@ func TestTracksKeepTheirPlaces(t *testing.T) {
 
 func TestMicrophoneIsPairedBeforeOtherAudio(t *testing.T) {
 	p := participantInfo{identity: "lucy", tracks: []*livekit.TrackInfo{{Sid: "TR_a"}, {Sid: "TR_b", Source: livekit.TrackSource_MICROPHONE}}}
-	p.placeTracks("s", "r", nil, true)
+	p.placeTracks("s", "r", nil)
 	if len(p.publications()) != 2 || p.places["TR_b"].pub != publicationID("s", "r", "lucy", bridge.Camera) {
 		t.Errorf("the places are %v", p.places)
 	}
@@ -56,7 +56,7 @@ func TestReplacedCameraKeepsItsPublication(t *testing.T) {
 			p.tracks = append(p.tracks, &livekit.TrackInfo{Sid: sid, Source: livekit.TrackSource_CAMERA, Type: livekit.TrackType_VIDEO})
 		}
 		p.deferReplacements(was, now)
-		p.placeTracks("s", "r", was.places, true)
+		p.placeTracks("s", "r", was.places)
 		was = p
 		return p.places
 	}

@@ -28,7 +28,6 @@ type roomView struct {
 	links           map[string]bool                 // see otherLinks
 	incoming        map[string]bool                 // see incomingLinks
 	names           map[bridge.ParticipantID]string // see bridge.Participant.ViewerName
-	serials         bool                            // see bridge.Session.KnowsSerials
 	transitRecorded bool                            // the members are forwarded to a server that records
 }
 

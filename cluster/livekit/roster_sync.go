@@ -104,7 +104,7 @@ func (r *roster) syncConnected(now time.Time) {
 			m.noticed, m.retry = noticeState{}, time.Time{}
 		}
 		p.deferReplacements(m.info, now)
-		p.placeTracks(r.server.Name, r.room, m.info.places, r.view.serials)
+		p.placeTracks(r.server.Name, r.room, m.info.places)
 		m.info = p
 		r.applyPendingMutes(m, now)
 		r.syncMember(m, now)

@@ -16,7 +16,7 @@ func TestMoveStartsFederation(t *testing.T) {
 	here := newSite(t, "here", settings(server, "there"))
 	lucy := server.Join(t, "from", "lucy", livekittest.JoinOptions{Name: "Lucy"})
 	lara := server.Join(t, "to", "lara", livekittest.JoinOptions{Name: "Lara"})
-	ann := here.join("from", "Ann", func(r *bridge.JoinRequest) { r.Movable = true })
+	ann := here.join("from", "Ann")
 	ann.sees("Lucy")
 	_, err := lucy.WaitNamed(ctx, "Ann")
 	must(t, err, bridge.AsService(ctx, here.host, "from", "admin", func(s *bridge.Session) error {

@@ -255,7 +255,7 @@ func TestPublications(t *testing.T) {
 		{ID: furtherPublicationID("s", "r", "lucy", "3"), Audio: bridge.Live},
 		{ID: publicationID("s", "r", "lucy", bridge.Screen), Source: bridge.Screen, Audio: bridge.Live},
 	}
-	p.placeTracks("s", "r", nil, false)
+	p.placeTracks("s", "r", nil)
 	got := p.publications()
 	for i := range got {
 		got[i].AudioDescription, got[i].VideoDescription = "", ""

@@ -35,7 +35,7 @@ func startAdmin(_ context.Context, s *Server) error {
 		Metrics: metricsHandler(s.env), Drain: s.drainer.drainNode, Reload: s.Reload, Peerings: s.federation,
 		Degraded: s.monitor.degraded, Load: s.monitor.loadReport, Pending: s.findPending, MovedID: livekit.MovedID,
 		Failures: s.taps.Failures, Unsupported: s.unsupported.Report, Taps: s.taps, Access: s.access,
-		Removed: s.configured, IsConfigured: s.configured.isConfigured, Closed: s.configured.holdName, LobbyURL: s.dialects.lobbyURL,
+		Removed: s.configured, IsConfigured: s.configured.isConfigured, LobbyURL: s.dialects.lobbyURL,
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
 		RoundTrips: func() map[string]float64 { return roundTrips(s.engine) },

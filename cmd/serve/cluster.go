@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"dragoman/bridge"
@@ -137,13 +136,4 @@ type clusterStats struct {
 	gossip membership.GossipStats
 	relays relay.Stats
 	faults int // see cluster.Host.RegistryFaults
-}
-
-// hasMixedVersions reports whether another node may run a version without track serials.
-func (s *Server) hasMixedVersions() bool {
-	if !s.life.up.Load() {
-		return true
-	}
-	isOld := func(n membership.Node) bool { return n.Version != s.version && !n.Capacity.Serials }
-	return s.node != nil && slices.ContainsFunc(s.node.Gossip.View().Nodes, isOld)
 }

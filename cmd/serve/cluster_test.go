@@ -182,10 +182,11 @@ func TestNodeDrain(t *testing.T) {
 
 // TestDrainOrder checks that the clients that do not reconnect are disconnected last.
 func TestDrainOrder(t *testing.T) {
+	features := map[string]bridge.Features{"ahoy": bridge.NoReconnect, "nkmedia": bridge.NoReconnect}
 	n := newCluster(t, "n0", "n1")[0]
 	sessions := map[*bridge.Session]string{}
 	for _, dialect := range []string{"ahoy", "spreed", "nkmedia", "k3k", "ahoy", "livekit", "nkmedia", "asn"} {
-		x, err := n.mounted.host.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}, Dialect: dialect})
+		x, err := n.mounted.host.Join(t.Context(), bridge.JoinRequest{Room: "demo", Create: &bridge.Spec{}, Dialect: dialect, Shows: features[dialect]})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -26,7 +26,6 @@ type configuredRooms struct {
 	// applied has the digest of the definition that each running room has; see pendingDigest.
 	applied    map[bridge.RoomID]string
 	emptySince map[bridge.RoomID]time.Time // of the removed rooms that run on this node
-	cursor     int64                       // of copyBans
 }
 
 // seedWait is how long a starting node waits for a link to another node before it creates rooms that may already
@@ -146,12 +145,8 @@ func (c *configuredRooms) List() (all []bridge.Info) {
 	return all
 }
 
-// prepareSpec returns the spec of a configured room, including the peerings set through the admin API. It also stores
-// the room's bans where an owner of an older version finds them.
+// prepareSpec returns the spec of a configured room, including the peerings set through the admin API.
 func (c *configuredRooms) prepareSpec(ctx context.Context, r catalog.Room) bridge.Spec {
-	if len(c.catalog.View().Unknown) > 0 {
-		_ = c.db.SyncKept(ctx, r.Room) // without the database, the room does not open either
-	}
 	out := r.Spec()
 	c.addPeerings(ctx, &out)
 	return out
@@ -179,6 +174,6 @@ func configuredRoomMetrics() []metric[*catalog.View] {
 	type v = *catalog.View
 	return []metric[v]{
 		newMetric(gauge, "config_differing_rooms", "Configured rooms that a running node lacks or defines differently.", func(s v) int64 { return int64(len(s.Differing())) }),
-		newMetric(gauge, "config_unknown_nodes", "Nodes whose configured rooms cannot be compared, because they run an older version.", func(s v) int64 { return int64(len(s.Unknown)) }),
+		newMetric(gauge, "config_unknown_nodes", "Nodes whose configured rooms cannot be compared, because they have not stored them yet.", func(s v) int64 { return int64(len(s.Unknown)) }),
 	}
 }

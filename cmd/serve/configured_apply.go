@@ -13,8 +13,8 @@ import (
 
 // This file applies the definitions to the running rooms. Every node does that, so each step can be repeated.
 
-// pendingDigest marks a room that is updated when it is empty. Either a setting cannot change during a meeting, or a node of
-// an older version has opened the room, whose differences may be a moderator's changes.
+// pendingDigest marks a room that is updated when it is empty. Either a setting cannot change during a meeting, or the room
+// was running before this node defined it, and its differences may be a moderator's changes.
 const pendingDigest = "pending"
 
 // maintain applies the changes of other nodes, and the changes that wait for a room to be empty.
@@ -34,38 +34,17 @@ func (c *configuredRooms) applyAll(ctx context.Context) (failed error) {
 	view := c.catalog.View()
 	maps.DeleteFunc(c.applied, func(id bridge.RoomID, _ string) bool { return view.Rooms[id].Digest == "" })
 	for id, r := range view.Rooms {
-		if c.needsUpdate(ctx, view, r) && c.catalog.View().Rooms[id].Digest == r.Digest {
+		if c.needsUpdate(ctx, r) && c.catalog.View().Rooms[id].Digest == r.Digest {
 			failed = cmp.Or(c.apply(ctx, r), failed)
 		}
 	}
-	return cmp.Or(c.closeRemoved(ctx, view), c.copyBans(ctx, view), failed)
+	return cmp.Or(c.closeRemoved(ctx, view), failed)
 }
 
-// copyBans protects the bans that owners of an older version have stored since the last call; see store.DB.SyncKept.
-func (c *configuredRooms) copyBans(ctx context.Context, view *catalog.View) error {
-	if len(view.Unknown) == 0 {
-		return nil
-	}
-	changed, next, err := c.db.CheckpointsOf(c.cfg.Cluster.Name).Changes(ctx, max(1, c.cursor))
-	for id := range changed {
-		if err == nil && c.isConfigured(id) {
-			err = c.db.SyncKept(ctx, id)
-		}
-	}
-	if err == nil {
-		c.cursor = next
-	}
-	return err
-}
-
-func (c *configuredRooms) needsUpdate(ctx context.Context, view *catalog.View, r catalog.Room) bool {
+func (c *configuredRooms) needsUpdate(ctx context.Context, r catalog.Room) bool {
 	applied := c.applied[r.Room]
 	if applied != r.Digest && applied != pendingDigest {
 		return true
-	}
-	if len(view.Unknown) > 0 { // only a running room keeps an older node from giving the name to a guest
-		info, err := c.allRooms.Lookup(ctx, r.Room)
-		return bridge.CodeOf(err) == bridge.NotFound || err == nil && isUnprotected(info, r)
 	}
 	rooms := bridge.Host(c.local) // each node checks the rooms that it runs
 	if applied == pendingDigest {
@@ -73,14 +52,6 @@ func (c *configuredRooms) needsUpdate(ctx context.Context, view *catalog.View, r
 	}
 	info, err := rooms.Lookup(ctx, r.Room)
 	return err == nil && (isUnprotected(info, r) || applied == pendingDigest && info.Members == 0)
-}
-
-// holdName reopens a closed configured room immediately if an older node could give its name to a guest.
-func (c *configuredRooms) holdName(ctx context.Context, id bridge.RoomID) {
-	view := c.catalog.View()
-	if r, ok := view.Rooms[id]; ok && len(view.Unknown) > 0 {
-		_ = c.open(ctx, r) // maintain tries again
-	}
 }
 
 // apply opens or updates a configured room. The caller holds c.mu.
@@ -131,12 +102,7 @@ const roomCloseTimeout = 2 * time.Second
 
 // reconfigureRoom applies the secrets and the settings that can change while a room is occupied.
 func reconfigureRoom(ctx context.Context, s *bridge.Session, is bridge.Spec) error {
-	err := s.Do(ctx, bridge.Configure{Settings: is.Settings})
-	if bridge.CodeOf(err) == bridge.NotSupported { // the room's owner is an older node, which can change only these settings
-		err = cmp.Or(s.Do(ctx, bridge.Describe{Title: &is.Title, About: &is.About}), s.Do(ctx, bridge.SetMax{Max: is.Max}),
-			s.Do(ctx, bridge.SetWaitingRoom{On: is.WaitingRoom}), s.Do(ctx, bridge.AllowHands{On: !is.NoHands}), s.Do(ctx, bridge.AllowChat{On: !is.NoChat}))
-	}
-	if err != nil {
+	if err := s.Do(ctx, bridge.Configure{Settings: is.Settings}); err != nil {
 		return err // invalid settings leave the passwords in force
 	}
 	return s.Do(ctx, bridge.SetSecrets{Secrets: is.Secrets})

@@ -161,7 +161,7 @@ func TestNodesWithDifferentFiles(t *testing.T) {
 			t.Errorf("differing rooms: %+v", got)
 		}
 	}
-	// A node of an older version opens the room for a guest, or from its own file.
+	// A node that has not read the definition opens the room for a guest, or from its own file.
 	for _, spec := range []bridge.Spec{{ID: "hall", Creator: bridge.Creator{Client: true}}, hallWith("").Spec()} {
 		a.expectAdmin(t, 204, "DELETE", "rooms/hall", nil, nil)
 		noError(t, bridge.IgnoreCode(b.node.Create(t.Context(), spec), bridge.Exists))

@@ -261,11 +261,11 @@ func (d *drainer) sessionClosers() (ends []func()) {
 	return ends
 }
 
-// drainRank orders the sessions of a drain. Ahoy and NkMEDIA come last, because their web clients do not reconnect.
+// drainRank orders the sessions of a drain. Clients that do not reconnect come last.
 // Otherwise hidden sessions come first: a client follows several rooms through such a session, and ending it closes
 // the client's connection.
 func drainRank(x bridge.LocalSession) (rank int) {
-	if x.Dialect == "ahoy" || x.Dialect == "nkmedia" {
+	if x.Shows.Has(bridge.NoReconnect) {
 		rank = 2
 	}
 	if !x.Kind.Hidden() {

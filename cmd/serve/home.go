@@ -33,7 +33,6 @@ func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 	if issuer, ok := s.auth.login.(*gate.OIDC); ok && l.SignIn && l.ClientID != "" {
 		c.OIDC = &gate.CodeClient{Issuer: issuer, ID: l.ClientID, Secret: l.ClientSecret}
 	}
-	c.MayErasePasswords = s.isClusterUpgraded
 	if _, ok := c.Passwords.(*gate.Callback); ok && c.OIDC == nil { // a stored refresh token looks like a password
 		s.life.spawn(s.erasePasswords)
 	}
@@ -94,21 +93,8 @@ func homeMetrics() []metric[*home.Counts] {
 	}
 }
 
-// isClusterUpgraded reports false while a node of an older version may run. That node ends a sign-in whose password is missing.
-func (s *Server) isClusterUpgraded() bool {
-	if !s.life.up.Load() {
-		return false
-	}
-	return s.node == nil || !s.node.IsJoining() && len(s.configured.catalog.View().Unknown) == 0
-}
-
-// erasePasswords erases the callback passwords that older versions have stored.
+// erasePasswords erases the callback passwords that 0.4.0 has stored.
 func (s *Server) erasePasswords(ctx context.Context) {
-	for ready := s.node == nil; !ready; ready = s.isClusterUpgraded() {
-		if !bridge.Sleep(ctx, 2*seedWait) { // the other nodes are unknown at first
-			return
-		}
-	}
 	if err := s.db.EraseSignInCredentials(ctx); err != nil && ctx.Err() == nil {
 		s.log.Warn("could not erase the passwords of earlier sign-ins; they expire after lobby.login_life", "err", err)
 	}

@@ -83,7 +83,7 @@ func (c *configuredRooms) remove(ctx context.Context, view *catalog.View, id bri
 		return "the stored room of this name applies", c.update(ctx, catalog.Room{Definition: c.db.NewDefinition(stored.Spec)})
 	}
 	if len(view.Unknown) > 0 {
-		return "it stays open, because the older version on " + strings.Join(view.Unknown, ", ") + " may define it", nil
+		return "it stays open, because the configured rooms of " + strings.Join(view.Unknown, ", ") + " are not known yet", nil
 	}
 	occupied, err := c.closeIfEmpty(ctx, id)
 	if occupied {

@@ -71,8 +71,6 @@ type Config struct {
 	Reload func(ctx context.Context) (Reloaded, error)
 	// Pending compares this node's configuration with its sources. It may be nil.
 	Pending func(context.Context) Pending
-	// Closed is called after a request has closed a room. It may be nil.
-	Closed func(context.Context, bridge.RoomID)
 	// IsConfigured reports whether a room is in the configuration of any node. It may be nil.
 	IsConfigured func(bridge.RoomID) bool
 	// Removed has the data of the rooms that have left the configuration. It may be nil.

@@ -22,7 +22,7 @@ type Node struct {
 	Answers bool     `json:"answers"` // false if the node is a member but unreachable
 	Rooms   []string `json:"rooms"`   // rooms that the node owns, except unlisted ones
 
-	// These are empty if the node is unreachable, or runs a version that does not report them.
+	// These are empty if the node is unreachable.
 	Keys        []string     `json:"keys,omitempty"` // IDs of the cluster keys; the first one encrypts
 	BrokenLinks []BrokenLink `json:"broken_links,omitempty"`
 }

@@ -292,14 +292,8 @@ func (d *Dialect) close(w http.ResponseWriter, r *http.Request) error {
 	if bridge.CodeOf(err) == bridge.Closed { // the room has already noticed its deletion
 		err = nil
 	}
-	if err == nil && forgotten == nil { // an owner of an older version has stored the bans again when the room ended
-		err = d.store.Checkpoints().Delete(r.Context(), id)
-	}
 	if err != nil && (forgotten != nil || bridge.CodeOf(err) != bridge.NotFound) {
 		return err
-	}
-	if d.cfg.Closed != nil {
-		d.cfg.Closed(r.Context(), id)
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil

@@ -130,7 +130,7 @@ func stoppedRoomOf(i bridge.Info) Room {
 }
 
 // PasswordStatus returns "yes" if every participant needs a password, "no" if the room has none, and otherwise a
-// description of the roles that need none. It uses Secured, because older nodes do not send PasswordGap.
+// description of the roles that need none. It uses Secured, because the admin API of 0.2.0 and earlier does not send PasswordGap.
 func (r Room) PasswordStatus() string {
 	if r.Requires != "" {
 		return r.Requires + " required"

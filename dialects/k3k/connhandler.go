@@ -55,7 +55,7 @@ var modules = map[string]map[string]handler{
 // Open implements dialects.ConnHandler.
 func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	h.conn, h.baseLog = c, c.Log
-	if h.claims.Admitted && h.claims.Last.Ended.IsZero() { // from an older version
+	if h.claims.Admitted && h.claims.Last.Ended.IsZero() { // stored by 0.3.0 or earlier
 		h.claims.Last.Ended = time.Now()
 	}
 	h.watchLogin()

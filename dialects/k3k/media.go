@@ -115,7 +115,7 @@ func (ms *membership) moderatorMute(ctx context.Context, q moderatorMute) error 
 func (ms *membership) mute(ctx context.Context, m *member, force bool) error {
 	one := []bridge.ParticipantID{m.info().ID}
 	if force {
-		if err := moderate.MuteOnce(ctx, ms.session, m.info().ID, m.info().Dialect); err != nil {
+		if err := moderate.MuteOnce(ctx, ms.session, bridge.Participant{ID: m.info().ID, Dialect: m.info().Dialect, Shows: m.info().Shows}); err != nil {
 			return err
 		}
 	}

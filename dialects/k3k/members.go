@@ -51,12 +51,13 @@ type participant struct {
 	Groups  string // as in bridge.AttrGroups
 	Owner   bool   // created the room
 	Consent bridge.Consent
+	Shows   bridge.Features
 }
 
 func internParticipant(p bridge.Participant) unique.Handle[participant] {
 	s := participant{
 		ID: p.ID, User: p.User, Name: p.Name, Dialect: p.Dialect, Kind: p.Kind, Role: p.Role, Can: p.Can, Joined: p.Joined.UnixNano(),
-		Avatar: p.Attrs[attrAvatar], Groups: p.Attrs[bridge.AttrGroups], Owner: p.Attrs[attrOwner] != "", Consent: p.Consent,
+		Avatar: p.Attrs[attrAvatar], Groups: p.Attrs[bridge.AttrGroups], Owner: p.Attrs[attrOwner] != "", Consent: p.Consent, Shows: p.Shows,
 	}
 	if !p.Hand.IsZero() {
 		s.Hand = p.Hand.UnixNano()

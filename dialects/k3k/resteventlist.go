@@ -41,7 +41,7 @@ func (srv *server) listEvents(r *request) (reply, error) {
 	return a, nil
 }
 
-// listMeetings returns a page of events. A finite series that was stored without its end, as older nodes store it,
+// listMeetings returns a page of events. A finite series that was stored without its end, as 0.2.0 and earlier did,
 // gets its end here. The page is read again if that series does not belong on it.
 func (srv *server) listMeetings(ctx context.Context, q persist.Query) (persist.Page, error) {
 	for {

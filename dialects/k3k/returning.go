@@ -27,13 +27,13 @@ type returnFields struct {
 	Key        string `json:"attendance_key"` // a Dragoman extension
 }
 
-// lastJoin identifies the meeting that a client has entered, and its grant there. It is zero in the tokens of older
-// versions.
+// lastJoin identifies the meeting that a client has entered, and its grant there. It is zero in the tokens of 0.3.0
+// and earlier.
 type lastJoin struct {
 	Created time.Time      `json:"created"` // of the room
 	Grant   bridge.GrantID `json:"grant,omitempty"`
-	Realm   bridge.Realm   `json:"realm,omitempty"` // empty if the room's owner runs an older version
-	Ended   time.Time      `json:"ended,omitzero"`  // of the membership
+	Realm   bridge.Realm   `json:"realm,omitempty"`
+	Ended   time.Time      `json:"ended,omitzero"` // of the membership
 }
 
 // isRecent reports whether the membership ended at most resumeLife ago. The token's own expiry does not show that,
@@ -58,7 +58,7 @@ func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnField
 func (c *ticketClaims) resume(was *resumptionRecord) {
 	c.ID, c.Key, c.Seen, c.Last = was.ID, cmp.Or(c.Key, was.Key), was.Seen, was.Last
 	c.Admitted = was.Admitted && was.Last.isRecent() && !was.Live // an open connection can still be kicked
-	if c.Admitted && c.Last.Ended.IsZero() {                      // from an older version
+	if c.Admitted && c.Last.Ended.IsZero() {                      // stored by 0.3.0 or earlier
 		c.Last.Ended = time.Now()
 	}
 }
@@ -67,7 +67,7 @@ func (c *ticketClaims) resume(was *resumptionRecord) {
 func (c *ticketClaims) dropAdmission() { c.Admitted, c.Secret = false, "" }
 
 // provesAdmission reports whether the client was inside with the given grant, and the room cannot know that: it has
-// ended since, or an older version is involved.
+// ended since, or 0.3.0 or earlier has stored the token.
 func (c ticketClaims) provesAdmission(room bridge.Info, grant bridge.GrantID) bool {
 	if !c.Last.isRecent() || room.Realm != "" && c.Last.Realm != "" && room.Realm != c.Last.Realm {
 		return false
@@ -75,7 +75,7 @@ func (c ticketClaims) provesAdmission(room bridge.Info, grant bridge.GrantID) bo
 	if c.Last.Created.IsZero() {
 		return c.Admitted
 	}
-	return c.Admitted && c.Last.Grant == grant && (room.Realm == "" || !room.Created.Equal(c.Last.Created))
+	return c.Admitted && c.Last.Grant == grant && !room.Created.Equal(c.Last.Created)
 }
 
 // grantOf returns the grant with which the holder of a ticket joins.
@@ -126,7 +126,7 @@ func (srv *server) checkMeeting(ctx context.Context, room bridge.RoomID) error {
 	return err
 }
 
-// isGuestOf reports whether the token was issued for an invite's grant. The tokens of older versions name no grant.
+// isGuestOf reports whether the token was issued for an invite's grant. The tokens of 0.3.0 and earlier name no grant.
 func (r *resumptionRecord) isGuestOf(grant bridge.GrantID) bool {
 	return !r.ByName && r.Caller == bridge.NoRole && (r.Grant.ID == grant || r.Grant.ID == "")
 }

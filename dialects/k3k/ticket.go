@@ -40,7 +40,7 @@ type ticketClaims struct {
 	Group      bridge.GroupID       `json:"group,omitzero"`    // the breakout room; zero: the main room
 	Mustang    bool                 `json:"mustang,omitempty"` // the login or the request came from Mustang
 	Caller     bridge.Role          `json:"caller,omitempty"`  // the role of a gateway's caller; zero for other clients
-	Grant      bridge.Grant         `json:"grant,omitzero"`    // zero for the owner, with ByName, and in the tickets of older versions
+	Grant      bridge.Grant         `json:"grant,omitzero"`    // zero for the owner, with ByName, and in the tickets of 0.3.0 and earlier
 
 	// State that survives a resumption.
 	Key      string    `json:"key,omitempty"` // see bridge.JoinRequest.Key
@@ -52,7 +52,7 @@ type ticketClaims struct {
 // resumptionRecord is the data that a resumption token refers to.
 type resumptionRecord struct {
 	ticketClaims
-	Live       bool `json:"live,omitempty"`       // a node of an older version has its connection open
+	Live       bool `json:"live,omitempty"`       // stored by 0.1.0 while its connection was open
 	Unfinished bool `json:"unfinished,omitempty"` // its connection is open, or has ended with its node
 }
 

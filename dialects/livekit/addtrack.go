@@ -117,9 +117,7 @@ const codecTime = time.Second
 func (u *uplink) announce(q *livekit.AddTrackRequest) error {
 	src, kind := placeOf(q)
 	t := &track{cid: q.GetCid(), kind: kind, pub: u.publicationFor(src, kind, q.GetEncryption() != livekit.Encryption_NONE)}
-	if u.membership.session.KnowsSerials() {
-		t.serial = t.pub.announced[kind]
-	}
+	t.serial = t.pub.announced[kind]
 	t.pub.announced[kind]++
 	sid := api.TrackSID(bridge.Publication{ID: t.pub.id, AudioSerial: t.serial, VideoSerial: t.serial}, kind)
 	t.info = announcedInfo(q, sid, u.mimeFor(kind, requestedCodec(q)))

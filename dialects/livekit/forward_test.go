@@ -87,7 +87,7 @@ func TestForwardingObeysTheDestination(t *testing.T) {
 		if e, _ := last[bridge.PublicationChanged](olga); e.Pub.Audio != bridge.Muted {
 			t.Errorf("the audio is %v after a request to mute", e.Pub.Audio)
 		}
-		if knocked.P.Consent = bridge.ConsentYes; (bridge.Info{Recording: true, KnowsConsent: true}).Records(knocked.P) {
+		if knocked.P.Consent = bridge.ConsentYes; (bridge.Info{Recording: true}).Records(knocked.P) {
 			t.Error("the copy is recorded with the consent of an earlier visit")
 		}
 		olga.do(bridge.Kick{Target: knocked.P.ID, Ban: true})

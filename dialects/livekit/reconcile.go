@@ -115,7 +115,7 @@ func (u *uplink) reconcile(ctx context.Context) error {
 		if err := u.confirm(t); err != nil {
 			return err
 		}
-		if t.adoptMute(inRoom[t.pub.id], true, u.membership.session.KnowsSerials()) || t.muteAsked {
+		if t.adoptMute(inRoom[t.pub.id], true) || t.muteAsked {
 			if err := u.muteClient(t); err != nil {
 				return err
 			}

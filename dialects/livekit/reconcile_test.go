@@ -4,14 +4,11 @@ import (
 	"maps"
 	"slices"
 	"testing"
-	"testing/synctest"
 
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
-	dialect "dragoman/dialects/livekit"
 	"dragoman/dialects/livekit/internal/api"
-	"dragoman/e2e/dialecttest"
 )
 
 // resumeAfter closes the client's WebSocket, calls gap, and resumes.
@@ -43,28 +40,6 @@ func TestTrackIsReplacedInOneEvent(t *testing.T) {
 			if len(offered) != 2 || !slices.Contains(offered, api.TrackSID(pub, bridge.Video)) || wish.NoMore {
 				t.Errorf("away=%t: offered %v with %+v, want the new camera", away, offered, wish)
 			}
-		}
-	})
-}
-
-// Beside a node of another version, a republished track has the sid that such a node derives, but no old preferences.
-func TestRepublishInMixedCluster(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := &world{dialecttest.New(t, dialecttest.Options{Rooms: bridge.LocalConfig{MixedVersions: func() bool { return true }}})}
-		w.Engine.Connects, w.Env.Dev = true, true
-		w.OpenForCrowd(dialect.New())
-		mo, ann, ben := w.guest("Mo"), w.join("ann"), w.join("ben")
-		ann.do(addTrack("mic", livekit.TrackSource_MICROPHONE))
-		for _, cid := range []string{"old", "new"} {
-			ann.do(offer("audio 0 mic", "video 1 -"))
-			ann.do(addTrack(cid, livekit.TrackSource_CAMERA))
-			ann.do(offer("audio 0 mic", "video 1 "+cid))
-			e, _ := last[bridge.Published](mo)
-			sid := api.DeriveSID(api.TrackPrefix, e.Pub.ID.String(), "video")
-			if !slices.Contains(slices.Collect(maps.Values(ben.offeredTracks())), sid) {
-				t.Errorf("the %s camera: offered %v, want %s", cid, ben.offeredTracks(), sid)
-			}
-			ben.do(`{"subscription":{"trackSids":["` + sid + `"]}}`)
 		}
 	})
 }

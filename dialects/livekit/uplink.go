@@ -332,7 +332,7 @@ func (u *uplink) publishDelayed(ctx context.Context, of *publication) error {
 // syncMute makes the client mute the tracks that another participant has muted or force-muted.
 func (u *uplink) syncMute(pub bridge.Publication, others bool) error {
 	for _, t := range u.tracks {
-		if t.adoptMute(pub, others, u.membership.session.KnowsSerials()) {
+		if t.adoptMute(pub, others) {
 			if err := u.muteClient(t); err != nil {
 				return err
 			}
@@ -342,11 +342,10 @@ func (u *uplink) syncMute(pub bridge.Publication, others bool) error {
 }
 
 // adoptMute mutes the track if the room has done so, and reports whether that is a change.
-func (t *track) adoptMute(pub bridge.Publication, others, serials bool) bool {
+func (t *track) adoptMute(pub bridge.Publication, others bool) bool {
 	state := pub.State(t.kind)
 	muted := state == bridge.ForceMuted || others && state == bridge.Muted
-	sameSerial := t.serial == pub.Serial(t.kind) || !serials && pub.Serial(t.kind) == 0 // the room may have moved to an older node
-	if t.pub.id != pub.ID || !sameSerial || t.info.Muted || !muted {
+	if t.pub.id != pub.ID || t.serial != pub.Serial(t.kind) || t.info.Muted || !muted {
 		return false
 	}
 	t.info.Muted = true

@@ -237,6 +237,7 @@ func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, _ error) {
 // join joins a room and routes its events to p.
 func (h *connHandler) join(ctx context.Context, req bridge.JoinRequest, p eventHandler) (*bridge.Session, error) {
 	req.Dialect = Name
+	req.Shows |= bridge.NoReconnect
 	x, err := h.conn.Join(ctx, req)
 	if err != nil {
 		return nil, err

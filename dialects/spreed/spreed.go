@@ -125,5 +125,5 @@ func (s *server) serveWebSocket(w http.ResponseWriter, r *http.Request) {
 	x.linger(r.Context())
 }
 
-// shows is the set of features that Spreed clients can display.
-const shows = bridge.ShowsTalking | bridge.ShowsTyping | bridge.ShowsPrivateChat
+// shows is the set of features of Spreed clients.
+const shows = bridge.ShowsTalking | bridge.ShowsTyping | bridge.ShowsPrivateChat | bridge.NoUnmuteSignal

@@ -112,7 +112,10 @@ func (s *Service) hasKey(r *http.Request) bool {
 
 // joinRequest returns the join of an encoder or a player, with only the permissions that it can use.
 func joinRequest(room bridge.RoomID, play bool) bridge.JoinRequest {
-	req := bridge.JoinRequest{Room: room, Dialect: Name, Name: "Stream", Grant: bridge.Grant{Role: bridge.Speaker, Without: bridge.Listener.Permissions()}}
+	req := bridge.JoinRequest{
+		Room: room, Dialect: Name, Name: "Stream", Shows: bridge.NoUnmuteSignal,
+		Grant: bridge.Grant{Role: bridge.Speaker, Without: bridge.Listener.Permissions()},
+	}
 	if play {
 		req.Name, req.Grant.Role, req.Grant.Without = "Viewer", bridge.Listener, req.Grant.Without&^bridge.Subscribing
 	}

@@ -13,7 +13,7 @@ type View struct {
 	Rooms map[bridge.RoomID]Room
 	// Former has the names that were configured once, and are neither in Rooms nor stored.
 	Former map[bridge.RoomID]bool
-	// Unknown names the nodes that do not publish their rooms, because they run an older version or are starting.
+	// Unknown names the nodes that do not publish their rooms, because they are starting or cannot reach the database.
 	Unknown []string
 }
 

@@ -9,13 +9,16 @@ import (
 	"dragoman/dialects"
 )
 
-// MuteOnce mutes one connection's microphone so that its user can unmute it. It skips the dialects whose clients cannot
+// MuteOnce mutes one connection's microphone so that its user can unmute it. It skips the clients that cannot
 // signal an unmute. They need bridge.Mute.Enforce.
-func MuteOnce(ctx context.Context, s *bridge.Session, target bridge.ParticipantID, dialect string) error {
-	if dialect == "ahoy" || dialect == "spreed" || dialect == "whip" {
+func MuteOnce(ctx context.Context, s *bridge.Session, target bridge.Participant) error {
+	if target.Shows.Has(bridge.NoUnmuteSignal) {
 		return nil
 	}
-	return s.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{target}, Track: bridge.Audio, Once: true})
+	if d := target.Dialect; d == "ahoy" || d == "spreed" || d == "whip" { // a node of 0.5.0 does not set the feature
+		return nil
+	}
+	return s.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{target.ID}, Track: bridge.Audio, Once: true})
 }
 
 // StopRecordings stops all recordings of a session's room. The caller checks the permission.

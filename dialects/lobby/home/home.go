@@ -47,8 +47,6 @@ type Config struct {
 	Recheck         gate.Rechecker  // New sets its Confirm
 	Limits          schedule.Limits // requires ListUnscheduled; New sets Budget and Refused
 	Room            bridge.Settings // Max, MaxBitrate and Limit of new rooms
-	// MayErasePasswords reports whether no node needs the callback passwords that older versions have stored.
-	MayErasePasswords func() bool
 }
 
 // Counts holds the metrics of a Server.

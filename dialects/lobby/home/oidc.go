@@ -17,8 +17,7 @@ import (
 const (
 	callbackPath = root + "oidc/callback"
 
-	// verifierCookie holds the verifier of the latest request, for nodes of older versions. With a suffix, it holds the
-	// request of one tab.
+	// verifierCookie with a suffix holds the request of one tab.
 	verifierCookie = "dragoman-sign-in"
 	verifierLife   = 30 * time.Minute // the time that a user has at the identity provider
 	requestFormat  = "%t-%t-%t-%s"
@@ -68,16 +67,11 @@ func (s *Server) storeRequest(r *request, q gate.AuthRequest) {
 		s.setCookie(r, requestCookie(strings.TrimPrefix(c.Name, prefix)), "", 0)
 	}
 	s.setCookie(r, requestCookie(q.State()), fmt.Sprintf(requestFormat, q.Offline, q.Consent, q.Login, string(q.Verifier)), verifierLife)
-	s.setCookie(r, verifierCookie, string(q.Verifier), verifierLife)
 }
 
-// takeRequest returns the request that a response belongs to, or the zero value, and deletes its cookies.
+// takeRequest returns the request that a response belongs to, or the zero value, and deletes its cookie.
 func (s *Server) takeRequest(r *request) (q gate.AuthRequest) {
 	state := r.FormValue("state")
-	if latest := (gate.AuthRequest{Verifier: bridge.Secret(s.readCookie(r.Request, verifierCookie))}); latest.State() == state {
-		q = latest
-		s.setCookie(r, verifierCookie, "", 0)
-	}
 	if value := s.readCookie(r.Request, requestCookie(state)); value != "" {
 		_, _ = fmt.Sscanf(value, requestFormat, &q.Offline, &q.Consent, &q.Login, (*string)(&q.Verifier)) // Finish refuses another verifier
 		s.setCookie(r, requestCookie(state), "", 0)

@@ -11,8 +11,8 @@ import (
 
 func isOIDCUser(user bridge.UserID) bool { return strings.HasPrefix(string(user), "oidc:") }
 
-// checkedSignIn returns the sign-in for the Rechecker. Only a refresh token is checked, and never the password that an
-// older version has stored.
+// checkedSignIn returns the sign-in for the Rechecker. Only a refresh token is checked, and never the password that
+// 0.4.0 has stored.
 func (u *session) checkedSignIn() gate.SignIn {
 	in := u.SignIn
 	if !isOIDCUser(u.User) {
@@ -21,9 +21,9 @@ func (u *session) checkedSignIn() gate.SignIn {
 	return in
 }
 
-// erasePassword deletes the callback password that an older version has stored for a session, and its key in the cookie.
+// erasePassword deletes the callback password that 0.4.0 has stored for a session, and its key in the cookie.
 func (s *Server) erasePassword(ctx context.Context, r *request, u session) {
-	if u.Key == "" || isOIDCUser(u.User) || !s.cfg.MayErasePasswords() {
+	if u.Key == "" || isOIDCUser(u.User) {
 		return
 	}
 	_ = s.cfg.Recheck.DeleteCredential(ctx, u.SignIn) // without the key it is unreadable, and it expires

@@ -18,7 +18,7 @@ const (
 
 	// attrCreator is the room attribute by which the guest who has created the room is recognized.
 	attrCreator = Name + "/creator"
-	// attrCreatorName excludes the next user of that guest's browser. Rooms of older versions lack it.
+	// attrCreatorName excludes the next user of that guest's browser. Checkpoints of 0.4.0 and earlier lack it.
 	attrCreatorName = Name + "/creator-name"
 
 	minKeyLength = 16 // bytes

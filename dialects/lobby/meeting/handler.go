@@ -23,8 +23,6 @@ const (
 type storedVisit struct {
 	Ended string `json:"ended,omitempty"` // why the session has ended; the page may not have received that
 	Token string `json:"token,omitempty"` // resumes the session
-	// OldOwner is set if the room's owner runs an older version, which stores neither kicks nor the end of a meeting.
-	OldOwner bool `json:"old_owner,omitempty"`
 }
 
 // connHandler serves one WebSocket.
@@ -121,9 +119,6 @@ func (h *connHandler) resume(ctx context.Context, encryptedReceipt []byte) (*bri
 	if reason := h.server.findEnd(ctx, encryptedReceipt); reason != "" {
 		return nil, h.end(reason)
 	}
-	if bridge.CodeOf(err) == bridge.NotFound && was.OldOwner {
-		return nil, h.end("missed")
-	}
 	return nil, nil
 }
 
@@ -167,7 +162,6 @@ func (h *connHandler) Close(ctx context.Context, c *dialects.Conn, err error) {
 	if ms := h.membership; ms != nil && !ms.waiting && h.ended == "" && !left && errors.Is(err, dialects.ErrGone) {
 		c.Release(ms.session)
 		ms.session.Memo = ms
-		visit.OldOwner = ms.room.Realm == ""
 		visit.Token = string(ms.session.Detach(ctx, resumeTime))
 	}
 	if visit.Ended == "" && visit.Token == "" {

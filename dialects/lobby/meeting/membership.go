@@ -32,6 +32,7 @@ type membership struct {
 // member holds what the moderator's requests need to know of another participant.
 type member struct {
 	role    bridge.Role
+	shows   bridge.Features
 	dialect string
 }
 
@@ -81,7 +82,7 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 		return ms.startWaiting()
 	}
 	for _, p := range at.Participants {
-		ms.members.Put(p.ID, member{p.Role, p.Dialect})
+		ms.members.Put(p.ID, member{p.Role, p.Shows, p.Dialect})
 	}
 	if err := ms.resumeUplinks(); err != nil {
 		return err
@@ -168,7 +169,7 @@ func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	if e.P.Kind.Hidden() {
 		return nil
 	}
-	ms.members.Put(e.P.ID, member{e.P.Role, e.P.Dialect})
+	ms.members.Put(e.P.ID, member{e.P.Role, e.P.Shows, e.P.Dialect})
 	return ms.sendMember("member", e.P, false)
 }
 

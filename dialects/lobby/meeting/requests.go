@@ -96,7 +96,7 @@ func breakoutsCommand(q request) bridge.Command {
 // mute turns a participant's microphone off. The participant may turn it on again.
 func (ms *membership) mute(ctx context.Context, q request) error {
 	if m := ms.members.Get(q.Target); m != nil {
-		if err := moderate.MuteOnce(ctx, ms.session, q.Target, m.dialect); err != nil {
+		if err := moderate.MuteOnce(ctx, ms.session, bridge.Participant{ID: q.Target, Dialect: m.dialect, Shows: m.shows}); err != nil {
 			return err
 		}
 	}

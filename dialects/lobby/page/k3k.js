@@ -359,7 +359,6 @@ export class Client extends Emitter {
         await this.#enter();
         return;
       } catch (e) {
-        if (e.code === "running" && tries > 2) this.resumption = undefined; // a node of an older version refuses it; the key suffices
         if (e.code !== "unreachable" && e.code !== "running") {
           this.over("lost", e.message);
           return;

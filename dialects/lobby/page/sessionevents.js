@@ -9,7 +9,6 @@ export const endings = new Map([
   ["revoked", text("over.revoked")],
   ["time_limit", text("over.timeLimit")],
   ["closed", text("over.closed")],
-  ["missed", text("over.missed")],
   ["full", text("refused.full")],
 ]);
 

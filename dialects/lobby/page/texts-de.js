@@ -319,7 +319,6 @@ export default {
   "over.endedBy": "{name} hat die Besprechung beendet.",
   "over.timeLimit": "Der Raum hat sein Zeitlimit erreicht.",
   "over.closed": "Der Raum ist geschlossen.",
-  "over.missed": "Ihre Teilnahme endete, während die Verbindung unterbrochen war.",
   "over.noAccess": "Sie konnten nicht wieder verbunden werden: Ihr Link oder Passwort gilt nicht mehr.",
   "over.elsewhere": "Sie sind diesem Raum an anderer Stelle beigetreten.",
   "leave.title": "Nur Sie moderieren noch",

@@ -319,7 +319,6 @@ export default {
   "over.endedBy": "{name} has ended the meeting.",
   "over.timeLimit": "The room has reached its time limit.",
   "over.closed": "The room is closed.",
-  "over.missed": "Your session ended while you were disconnected.",
   "over.noAccess": "You could not be reconnected: your link or password is no longer valid.",
   "over.elsewhere": "You have joined this room from elsewhere.",
   "leave.title": "You are the last moderator",
