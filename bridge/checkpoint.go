@@ -131,20 +131,19 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 
 // checkpoint returns the room's current checkpoint. It runs in the loop.
 func (r *room) checkpoint() Checkpoint {
-	c := Checkpoint{Spec: r.spec, Locked: r.lock.on, Banned: listKeys(r.banned), Sent: listKeys(r.attendances.sentBack)}
-	c.Created, c.Joined, c.Decided = r.created, r.firstJoin, r.decided
+	c := r.encode()
 	c.Ends = r.meetingEnd()
 	c.Recorded = !r.deadlines.recorders.IsZero() || slices.ContainsFunc(r.recorders, (*member).isRecordingService)
 	if r.chat.archive.isTemporary() && len(r.chat.stored) > 0 {
 		c.ChatFrom = cmp.Or(r.chat.from, r.created)
 	}
-	if c.Attendances = r.attendances.list(); r.breakouts.IsOpen() {
+	if r.breakouts.IsOpen() {
 		c.Breakouts = r.breakouts
 	}
 	if !r.lock.on {
+		c.Rejoining = nil
 		return c
 	}
-	c.Rejoining = slices.Clone(r.lock.rejoining)
 	for _, m := range r.members.order {
 		if m.isInside() && !m.attendance.hasLeft() {
 			c.Rejoining = append(c.Rejoining, visitorOf(m.Participant))
@@ -196,19 +195,15 @@ func (r *room) restore(c Checkpoint) {
 	if !r.restoreTimeLimit(c) {
 		c = c.Lasting()
 	}
+	c.Attendances = c.resumedAttendances()
+	r.decode(c)
 	// The values of a definition must not count as a moderator's decisions.
-	if r.decided = c.Decided; c.Spec.Settings != r.spec.Settings {
+	if c.Spec.Settings != r.spec.Settings {
 		r.decided.Settings = nil
 	}
 	if !maps.Equal(c.Spec.Secrets, r.spec.Secrets) {
 		r.decided.Secrets = 0
 	}
-	r.banned = setOfKeys(c.Banned)
-	r.lock.on, r.attendances.sentBack = c.Locked, setOfKeys(c.Sent)
-	r.lock.allowRejoin(time.Now(), c.Rejoining...)
-	r.breakouts = c.Breakouts
-	r.attendances.load(c.resumedAttendances(), c.ForcedMutes)
-	r.awaitReturn(rejoinTime)
 	r.chat.from = c.findChat(r.spec)
 	if c.Recorded && time.Since(c.Saved) <= restartLife {
 		r.resumes = c.Created

@@ -13,7 +13,7 @@ func (d *deadlines) next(others ...time.Time) time.Time {
 			next = t
 		}
 	}
-	for _, t := range [...]time.Time{d.ends, d.warn, d.empty, d.absent, d.recorders} {
+	for _, t := range [...]time.Time{d.warn, d.empty, d.absent, d.recorders} {
 		sooner(t)
 	}
 	for _, t := range others {
@@ -45,7 +45,7 @@ func (r *room) noteJoin(m *member) {
 	if r.spec.Limit <= 0 {
 		return
 	}
-	if end := now.Add(r.spec.Limit); r.deadlines.ends.IsZero() || end.Before(r.deadlines.ends) {
+	if end := now.Add(r.spec.Limit); r.ends.IsZero() || end.Before(r.ends) {
 		r.setEnd(end, now)
 		r.events.broadcast(Ending{At: end})
 	}
@@ -53,18 +53,18 @@ func (r *room) noteJoin(m *member) {
 
 // setEnd sets the room's end time; zero means none.
 func (r *room) setEnd(t, now time.Time) {
-	r.deadlines.ends = t
+	r.ends = t
 	r.changes.mark()
-	r.deadlines.scheduleWarning(now)
+	r.deadlines.scheduleWarning(r.ends, now)
 }
 
-func (d *deadlines) scheduleWarning(now time.Time) {
+func (d *deadlines) scheduleWarning(ends, now time.Time) {
 	d.warn = time.Time{}
-	if d.ends.IsZero() {
+	if ends.IsZero() {
 		return
 	}
 	for _, before := range endWarnings() {
-		if t := d.ends.Add(-before); t.After(now) {
+		if t := ends.Add(-before); t.After(now) {
 			d.warn = t
 			return
 		}

@@ -22,7 +22,7 @@ func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 		created:  time.Now(),
 	}
 	r.events.members = &r.members
-	r.attendances = attendanceTable{members: &r.members, changes: &r.changes, inGroup: s.Parent != "", sentBack: banList{}}
+	r.meeting = r.newMeeting()
 	if !s.Keep {
 		r.deadlines.empty = r.created.Add(s.NeverJoined)
 	}
@@ -37,7 +37,7 @@ func (r *room) loop(stop <-chan struct{}) {
 	defer timer.Stop()
 	for !r.over {
 		r.saveCheckpoint()
-		next := r.deadlines.next(r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends)
+		next := r.deadlines.next(r.ends, r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends)
 		if next != r.deadlines.armed {
 			r.deadlines.armed = next
 			timer.Reset(time.Until(next))
@@ -134,7 +134,7 @@ func (r *room) expire(now time.Time) {
 	}
 	r.expireAttendances(past)
 	switch {
-	case past(r.deadlines.ends):
+	case past(r.ends):
 		r.endMeeting(ByTimeLimit)
 	case past(r.deadlines.empty) && takeCensus(r.members.order).Hidden > 0:
 		r.deadlines.empty = time.Time{} // the departure of such a client restarts the timeout
@@ -143,8 +143,8 @@ func (r *room) expire(now time.Time) {
 	case past(r.deadlines.empty):
 		r.end(Unused)
 	case past(r.deadlines.warn):
-		r.deadlines.scheduleWarning(now)
-		r.events.broadcast(Ending{At: r.deadlines.ends})
+		r.deadlines.scheduleWarning(r.ends, now)
+		r.events.broadcast(Ending{At: r.ends})
 	}
 }
 

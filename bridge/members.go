@@ -97,3 +97,6 @@ func (t *memberTable) limitToParent(m *member) error {
 	m.Can &= of.Can
 	return nil
 }
+
+// isService reports whether a member is an internal service; see JoinRequest.isTrustedService.
+func (m *member) isService() bool { return m.Kind.Hidden() && m.maxRole != NoRole && m.parent.IsZero() }

@@ -9,11 +9,7 @@ import (
 
 // checkpoint returns the part of a state that a checkpoint has too.
 func (s State) checkpoint() Checkpoint {
-	e := s.Settings
-	c := Checkpoint{
-		Spec: e.Spec, Created: e.Created, Joined: e.Joined, Decided: e.Decided,
-		Locked: e.Locked, Rejoining: slices.Clone(e.Rejoining), Banned: e.Banned, Attendances: e.Attendances,
-	}
+	c := s.Settings.checkpoint()
 	for _, m := range s.Members {
 		if c.Locked && !m.Waiting && !m.Participant.Kind.Hidden() {
 			c.Rejoining = append(c.Rejoining, visitorOf(m.Participant))

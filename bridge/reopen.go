@@ -10,13 +10,9 @@ import (
 func (r *room) restoreState(s State) {
 	e := s.Settings
 	r.events.version = s.Version + 1<<20 // newer than any version that the previous instance has sent
-	r.created, r.firstJoin, r.lock.on, r.decided = e.Created, e.Joined, e.Locked, e.Decided
-	r.banned, r.attendances.sentBack = setOfKeys(e.Banned), setOfKeys(e.Sent)
+	r.decode(e.checkpoint())
+	r.created, r.firstJoin, r.breakouts = e.Created, e.Joined, s.Room.Breakouts
 	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
-	r.breakouts = s.Room.Breakouts
-	r.attendances.load(e.Attendances, nil)
-	r.awaitReturn(rejoinTime)
-	r.lock.allowRejoin(time.Now(), e.Rejoining...)
 	now := time.Now()
 	r.setEnd(e.Ends, now)
 	r.deadlines.empty = now.Add(r.emptyGrace())

@@ -11,6 +11,7 @@ import (
 // room is one running room. Its loop goroutine owns every field but requests, quit and idle.
 type room struct {
 	rules
+	meeting
 	id    RoomID
 	log   *slog.Logger
 	count *counters
@@ -20,7 +21,6 @@ type room struct {
 	idle     atomic.Bool   // no participant is inside or waiting
 
 	members     memberTable
-	attendances attendanceTable
 	lock        roomLock
 	events      announcer
 	pubs        publicationTable
@@ -31,14 +31,12 @@ type room struct {
 	changes     pendingChanges
 	checkpoints *checkpointer // nil: the room has no checkpoints
 
-	creator   Creator // see Spec.chargedTo; never changes
-	memory    *Quota  // see LocalConfig.Memory
-	charged   int     // bytes of the creator's usage
-	created   time.Time
-	firstJoin time.Time // time of the first join
-	priorEnd  time.Time // see Info.PreviousEnd
-	speaker   ParticipantID
-	breakouts *Breakouts // replaced on every change; may be nil
+	creator  Creator // see Spec.chargedTo; never changes
+	memory   *Quota  // see LocalConfig.Memory
+	charged  int     // bytes of the creator's usage
+	created  time.Time
+	priorEnd time.Time // see Info.PreviousEnd
+	speaker  ParticipantID
 
 	recorders       []*member
 	recording       bool      // the room has recorders, or expects them after a failover
@@ -191,7 +189,6 @@ func (m *member) checkPermission(want Permissions) error {
 
 // deadlines holds a room's timers. A zero time is inactive.
 type deadlines struct {
-	ends      time.Time // the end of the room, if it has one
 	warn      time.Time // when to send the next Ending warning
 	empty     time.Time // when the empty room ends
 	away      map[*member]time.Time
@@ -203,7 +200,7 @@ type deadlines struct {
 // info returns the public state of the room.
 func (r *room) info() Info {
 	i := r.spec.Info()
-	i.ID, i.Locked, i.Members, i.Ends = r.id, r.lock.on, r.members.inside, r.deadlines.ends
+	i.ID, i.Locked, i.Members, i.Ends = r.id, r.lock.on, r.members.inside, r.ends
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
 	i.Resumes = r.resumes
 	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.banned.hasRemote()

@@ -172,7 +172,7 @@ func (c SetEnd) apply(r *room, m *member) error {
 	if !c.At.IsZero() && !c.At.After(now) {
 		return Errorf(BadRequest, "the end time is in the past")
 	}
-	if !c.At.Equal(r.deadlines.ends) {
+	if !c.At.Equal(r.ends) {
 		r.setEnd(c.At, now)
 		r.events.broadcast(Ending(c))
 	}

@@ -93,13 +93,19 @@ type Subscription struct {
 
 // replicatedSettings returns the room's ReplicatedSettings. It runs in the loop.
 func (r *room) replicatedSettings() ReplicatedSettings {
-	e := ReplicatedSettings{
-		Spec: r.spec, Created: r.created, Joined: r.firstJoin, Ends: r.deadlines.ends, Locked: r.lock.on, Decided: r.decided,
+	c := r.encode()
+	return ReplicatedSettings{
+		Spec: c.Spec, Created: c.Created, Joined: c.Joined, Ends: r.ends, Decided: c.Decided,
+		Locked: c.Locked, Rejoining: c.Rejoining, Banned: c.Banned, Attendances: c.Attendances, Sent: c.Sent,
 	}
-	e.Banned, e.Sent = listKeys(r.banned), listKeys(r.attendances.sentBack)
-	e.Rejoining = slices.Clone(r.lock.rejoining)
-	e.Attendances = r.attendances.list()
-	return e
+}
+
+// checkpoint returns the result of room.encode from which e was filled.
+func (e ReplicatedSettings) checkpoint() Checkpoint {
+	return Checkpoint{
+		Spec: e.Spec, Created: e.Created, Joined: e.Joined, Decided: e.Decided,
+		Locked: e.Locked, Rejoining: slices.Clone(e.Rejoining), Banned: e.Banned, Attendances: e.Attendances, Sent: e.Sent,
+	}
 }
 
 // listKeys converts a set of ban keys to a sorted list.

@@ -7,10 +7,10 @@ import "time"
 // meetingEnd returns Checkpoint.Ends.
 func (r *room) meetingEnd() *time.Time {
 	limited := r.spec.Limit > 0 && !r.firstJoin.IsZero()
-	if !limited && r.deadlines.ends.Equal(r.spec.Ends) {
+	if !limited && r.ends.Equal(r.spec.Ends) {
 		return nil
 	}
-	return new(r.deadlines.ends)
+	return new(r.ends)
 }
 
 // endUnder returns the end of the checkpoint's meeting in a room with the spec s, whose definition may have changed. It

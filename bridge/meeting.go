@@ -5,6 +5,39 @@ import (
 	"time"
 )
 
+// meeting holds the state that ends with a meeting. It outlasts connections, a failover and a restart.
+type meeting struct {
+	attendances attendanceTable
+	breakouts   *Breakouts // replaced on every change; may be nil
+	firstJoin   time.Time
+	ends        time.Time // may be zero
+}
+
+func (r *room) newMeeting() meeting {
+	return meeting{
+		attendances: attendanceTable{members: &r.members, changes: &r.changes, inGroup: r.spec.Parent != "", sentBack: banList{}},
+		breakouts:   r.breakouts, // closed; clients rely on its counters
+	}
+}
+
+// encode returns the rules and the meeting, as both the store and the other nodes receive them.
+func (r *room) encode() Checkpoint {
+	return Checkpoint{
+		Spec: r.spec, Created: r.created, Decided: r.decided, Banned: listKeys(r.banned),
+		Locked: r.lock.on, Rejoining: slices.Clone(r.lock.rejoining),
+		Joined: r.firstJoin, Attendances: r.attendances.list(), Sent: listKeys(r.attendances.sentBack),
+	}
+}
+
+// decode is the reverse of encode, for a room without members. The caller restores the settings and the times.
+func (r *room) decode(c Checkpoint) {
+	r.decided, r.banned, r.lock.on = c.Decided, setOfKeys(c.Banned), c.Locked
+	r.lock.allowRejoin(time.Now(), c.Rejoining...)
+	r.breakouts, r.attendances.sentBack = c.Breakouts, setOfKeys(c.Sent)
+	r.attendances.load(c.Attendances, c.ForcedMutes)
+	r.awaitReturn(rejoinTime)
+}
+
 // endMeeting closes the room. A room with Spec.Keep is reset instead, unless its fixed end time has been reached.
 func (r *room) endMeeting(why Reason) {
 	now := time.Now()
@@ -39,16 +72,12 @@ func (r *room) resetMeeting(why Reason, now time.Time) {
 		r.docs.put(deleted)
 		r.events.broadcast(DocChanged{Doc: deleted})
 	}
-	clear(r.attendances.sentBack)
 	r.expireRejoining()
 	r.endAttendances()
-	r.gone, r.firstJoin = nil, time.Time{}
+	r.gone, r.meeting = nil, r.newMeeting()
 	r.setEnd(r.spec.Ends, now)
 	r.log.Info("meeting ended", "reason", why.String())
 }
-
-// isService reports whether a member is an internal service; see JoinRequest.isTrustedService.
-func (m *member) isService() bool { return m.Kind.Hidden() && m.maxRole != NoRole && m.parent.IsZero() }
 
 // endAttendances deletes the state of a meeting whose participants have not returned.
 func (r *room) endAttendances() {
