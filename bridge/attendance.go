@@ -55,7 +55,9 @@ func hashKey(room RoomID, key Secret) string {
 
 // isPlain reports whether the attendance holds no decision of a moderator, other than admission, and no objection.
 func (a *Attendance) isPlain() bool {
-	return a.Role == NoRole && a.Added|a.Removed == 0 && a.Mutes == 0 && a.Consent != ConsentNo
+	restricted := a.Mutes != 0 || a.isSentBack()
+	keepsRole := a.Role == NoRole && a.Added|a.Removed == 0
+	return keepsRole && !restricted && a.Consent != ConsentNo
 }
 
 func (a *Attendance) dropPrivileges(at Stamp) {

@@ -14,7 +14,6 @@ type attendanceTable struct {
 	changes    *pendingChanges
 	inGroup    bool         // the room is a breakout group; only the main room connects a person's attendances
 	absent     []Attendance // oldest first
-	sentBack   banList      // persons moved to the waiting room; they wait again when they rejoin
 	nextExpiry time.Time    // when the next admission of an absent person ends
 }
 
@@ -158,27 +157,4 @@ func (t *attendanceTable) update(m *member, was Member, applied PersonalDecision
 	a.Proven = a.Proven || m.Proven
 	m.Proven = a.Proven && m.Role == Moderator
 	t.noteJoin(m)
-}
-
-// mustWait reports whether a participant was moved to the waiting room and has not been admitted since. Leaving
-// and rejoining does not bypass that.
-func (t *attendanceTable) mustWait(m *member) bool {
-	scope, _ := t.sentBack.find(m.attendance.identity())
-	return scope != notBanned
-}
-
-// setMustWait records whether a person must wait again when it rejoins.
-func (t *attendanceTable) setMustWait(a *Attendance, on bool) {
-	t.changes.mark()
-	who := a.identity()
-	if who.account != "" || on && !who.isAnonymous() {
-		who.address = banKey{}
-	}
-	if on {
-		t.sentBack.add(who, a.Decided.SentBack)
-		return
-	}
-	for _, key := range who.keys() {
-		delete(t.sentBack, key)
-	}
 }

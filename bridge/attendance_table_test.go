@@ -116,29 +116,6 @@ func TestExpireAdmissions(t *testing.T) {
 	})
 }
 
-func TestMustWaitUsesTheAddressOnlyForAnonymousGuests(t *testing.T) {
-	user := Attendance{Visitor: Visitor{User: "ann", From: nthAddress(1)}}
-	neighbour := memberWith(Attendance{Visitor: guestAt(2, "Ben")})
-	for name, c := range map[string]struct {
-		person         Attendance
-		blocks, clears bool // the address
-	}{
-		"anonymous": {Attendance{Visitor: guestAt(1, "Ann")}, true, true},
-		"key":       {Attendance{Visitor: guestAt(1, "Ann"), Key: "own"}, false, true},
-		"account":   {user, false, false},
-	} {
-		table := tableOf(nil)
-		table.setMustWait(&c.person, true)
-		expectSame(t, name+": replicated", table.changes.unsent, true)
-		expectSame(t, name+": waits", table.mustWait(memberWith(c.person)), true)
-		expectSame(t, name+": blocks", table.mustWait(neighbour), c.blocks)
-		table.setMustWait(&neighbour.attendance, true)
-		table.setMustWait(&c.person, false)
-		expectSame(t, name+": waits after its admission", table.mustWait(memberWith(c.person)), false)
-		expectSame(t, name+": clears", !table.mustWait(neighbour), c.clears)
-	}
-}
-
 func TestAttendancesLoadFromTheMutesOfOlderVersions(t *testing.T) {
 	muted := []Attendance{{Visitor: guestAt(1, "Ann"), Mutes: 0b1001}, {Visitor: guestAt(2, "Ben"), Mutes: 0b0010}}
 	mutes := []ForcedMute{

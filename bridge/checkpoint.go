@@ -103,7 +103,7 @@ func (c Checkpoint) restricts() bool {
 	matters := func(a Attendance) bool {
 		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions()
 	}
-	if c.Locked || len(c.Banned)+len(c.Sent) > 0 || c.Breakouts != nil || c.Ends != nil || slices.ContainsFunc(c.Attendances, matters) {
+	if c.Locked || len(c.Banned) > 0 || c.Breakouts != nil || c.Ends != nil || slices.ContainsFunc(c.Attendances, matters) {
 		return true
 	}
 	return c.Recorded || !c.ChatFrom.IsZero() || c.hasDecisions()
@@ -111,7 +111,7 @@ func (c Checkpoint) restricts() bool {
 
 func (c Checkpoint) hasDecisions() bool {
 	d := c.Decided // another copy of the room may lack these
-	return max(d.Ended, d.Locked, d.Unlocked, d.Unbanned, d.Secrets, d.Settings["waiting_room"]) != 0 || len(d.Removals) > 0 || c.Spec.needsCheckpoint()
+	return max(d.Ended, d.Locked, d.Unlocked, d.Unbanned, d.Secrets, d.Settings[keyWaitingRoom]) != 0 || len(d.Removals) > 0 || c.Spec.needsCheckpoint()
 }
 
 // needsCheckpoint is false for a room with Keep, which is opened from its definition.

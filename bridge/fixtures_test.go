@@ -42,7 +42,7 @@ func tableOf(absent []Attendance, members ...*member) *attendanceTable {
 	for _, m := range members {
 		present.insertByAge(m)
 	}
-	return &attendanceTable{members: present, changes: &pendingChanges{}, sentBack: banList{}, absent: append([]Attendance(nil), absent...)}
+	return &attendanceTable{members: present, changes: &pendingChanges{}, absent: append([]Attendance(nil), absent...)}
 }
 
 // numbersOf is the inverse of nthID.

@@ -189,7 +189,7 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	if m.grant.Expired() && !m.outlastsGrant(returns) {
 		return errExpired()
 	}
-	if err := r.decideWaiting(m, old, a); err != nil {
+	if err := r.decideWaiting(m, old, a, r.findSentBack(past)); err != nil {
 		return err
 	}
 	if err := cmp.Or(r.lock.check(m, a, past, &r.attendances, r.decided.Locked), r.checkJoin(m, old, fresh)); err != nil {
@@ -249,18 +249,21 @@ func (r *room) countMember(m *member) {
 }
 
 // decideWaiting determines whether a new member starts in the waiting room.
-func (r *room) decideWaiting(m, old *member, a admission) error {
+func (r *room) decideWaiting(m, old *member, a admission, sentBack Stamp) error {
 	if r.changesGroup(m, old) {
 		m.Role, m.Can, m.attendance.Proven = old.Role, old.Can, old.Proven
 		return nil
 	}
 	m.readmitted = m.attendance.Admitted && !a.isVerified()
 	passes := m.attendance.Admitted || a.isVerified()
-	waits := m.NearBan || !passes && (r.spec.needsAdmission(m) || r.attendances.mustWait(m))
+	waits := m.NearBan || !passes && (r.spec.needsAdmission(m) || sentBack != 0)
 	if waits && m.Kind.Hidden() && m.parent.IsZero() {
 		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
 	}
 	m.waiting = waits && !m.Kind.Hidden()
+	if m.waiting {
+		m.attendance.Decided.SentBack.advance(sentBack)
+	}
 	return nil
 }
 

@@ -15,7 +15,7 @@ type meeting struct {
 
 func (r *room) newMeeting() meeting {
 	return meeting{
-		attendances: attendanceTable{members: &r.members, changes: &r.changes, inGroup: r.spec.Parent != "", sentBack: banList{}},
+		attendances: attendanceTable{members: &r.members, changes: &r.changes, inGroup: r.spec.Parent != ""},
 		breakouts:   r.breakouts, // closed; clients rely on its counters
 	}
 }
@@ -25,7 +25,7 @@ func (r *room) encode() Checkpoint {
 	return Checkpoint{
 		Spec: r.spec, Created: r.created, Decided: r.decided, Banned: listKeys(r.banned),
 		Locked: r.lock.on, Rejoining: slices.Clone(r.lock.rejoining),
-		Joined: r.firstJoin, Attendances: r.attendances.list(), Sent: listKeys(r.attendances.sentBack),
+		Joined: r.firstJoin, Attendances: r.attendances.list(), Sent: r.listSentBack(),
 	}
 }
 
@@ -33,8 +33,9 @@ func (r *room) encode() Checkpoint {
 func (r *room) decode(c Checkpoint) {
 	r.decided, r.banned, r.lock.on = c.Decided, setOfKeys(c.Banned), c.Locked
 	r.lock.allowRejoin(time.Now(), c.Rejoining...)
-	r.breakouts, r.attendances.sentBack = c.Breakouts, setOfKeys(c.Sent)
+	r.breakouts = c.Breakouts
 	r.attendances.load(c.Attendances, c.ForcedMutes)
+	r.attendances.loadSentBack(c.Sent)
 	r.awaitReturn(rejoinTime)
 }
 

@@ -51,18 +51,17 @@ func (t *attendanceTable) adoptDecisions(a, o *Attendance, absent bool) {
 	if !same {
 		return
 	}
-	t.adoptPrivileges(a, o)
+	a.adoptPrivileges(o)
 	if absent && o.Decided.Dropped > max(a.Decided.Dropped, a.Decided.Admitted, a.Decided.Role) {
 		a.dropPrivileges(o.Decided.Dropped)
 	}
 }
 
 // adoptPrivileges is the part of adoptDecisions for the role and the admission of one person.
-func (t *attendanceTable) adoptPrivileges(a, o *Attendance) {
+func (a *Attendance) adoptPrivileges(o *Attendance) {
 	d, from := &a.Decided, o.Decided
 	if d.SentBack.advance(from.SentBack) && d.SentBack > d.Admitted {
 		a.Admitted = false
-		t.setMustWait(a, true)
 	}
 	if a.Grant != o.Grant {
 		return
@@ -70,7 +69,6 @@ func (t *attendanceTable) adoptPrivileges(a, o *Attendance) {
 	dropped := max(d.Dropped, from.Dropped)
 	if from.Admitted > max(dropped, d.SentBack) && d.Admitted.advance(from.Admitted) {
 		a.Admitted = true
-		t.setMustWait(a, false)
 	}
 	if from.Role > dropped && d.Role.advance(from.Role) {
 		a.Role, a.Added, a.Removed, a.Proven = o.Role, o.Added, o.Removed, o.Proven

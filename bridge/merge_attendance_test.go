@@ -64,10 +64,9 @@ func TestAdoptDecisions(t *testing.T) {
 		c.want.Visitor = c.local.Visitor
 		table := tableOf(nil)
 		table.inGroup = c.inGroup
-		table.setMustWait(&c.local, c.local.Decided.SentBack != 0)
 		table.adoptDecisions(&c.local, &c.other, !c.present)
 		expectSame(t, name, c.local, c.want)
-		expectSame(t, name+": must wait", table.mustWait(memberWith(c.local)), c.waits)
+		expectSame(t, name+": must wait", c.local.isSentBack(), c.waits)
 	}
 }
 

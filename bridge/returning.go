@@ -172,8 +172,14 @@ func (r *room) recognizeByName(m *member, first bool) {
 		r.treatAsNewcomer(m)
 		return
 	}
+	r.inheritByName(m)
+}
+
+// inheritByName applies the restrictions and the breakout group of the attendances that match a guest's name.
+func (r *room) inheritByName(m *member) {
+	a := &m.attendance
 	past := r.attendances.findEarlier(a)
-	group := a.inherit(past, r.breakouts, m.Proven)
+	group, sentBack := a.inherit(past, r.breakouts, m.Proven), r.findSentBack(past)
 	r.attendances.takeOverAbsent(m, past)
 	r.applyMutes(m, ParticipantID{})
 	r.setConsent(m, a.Consent, ParticipantID{})
@@ -183,6 +189,10 @@ func (r *room) recognizeByName(m *member, first bool) {
 	}
 	if r.breakouts.GroupOf(m.ID).IsZero() && m.checkMovable() == nil && !m.choosesGroup() {
 		r.assign(m.ID, group, ParticipantID{})
+	}
+	if sentBack > a.Decided.Admitted && !m.Proven {
+		a.Admitted, a.Decided.SentBack = false, sentBack
+		r.sendToWaiting(m)
 	}
 }
 

@@ -46,6 +46,8 @@ type Settings struct {
 	AutoRecord bool `json:"auto_record,omitempty"`
 }
 
+const keyWaitingRoom = "waiting_room"
+
 func settingKey(f reflect.StructField) string {
 	key, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 	return key

@@ -18,7 +18,7 @@ type ReplicatedSettings struct {
 	Locked      bool
 	Banned      []Ban
 	_           []ForcedMute // keeps the wire numbers of the following fields
-	Sent        []Ban        // participants moved to the waiting room; they wait again when they rejoin
+	Sent        []Ban        // see listSentBack
 	Rejoining   []Visitor    // disconnected by the server; they may bypass the lock
 	Attendances []Attendance
 	Decided     Decisions

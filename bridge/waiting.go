@@ -10,9 +10,34 @@ func (s *Spec) needsAdmission(m *member) bool {
 	return s.WaitingRoom || s.Invited && m.grant.Waits
 }
 
+// isSentBack reports whether a moderator has sent the person to the waiting room, and has not admitted it since.
+func (a *Attendance) isSentBack() bool { return a.Decided.SentBack > a.Decided.Admitted }
+
+// findSentBack returns when the person of these attendances was sent to the waiting room. It returns zero if the person
+// was admitted afterwards, or the waiting room was switched.
+func (r *room) findSentBack(past []earlier) (at Stamp) {
+	released := r.decided.Settings[keyWaitingRoom]
+	for _, o := range past {
+		at.advance(o.Decided.SentBack)
+		released.advance(o.Decided.Admitted)
+	}
+	if at <= released {
+		return 0
+	}
+	return at
+}
+
+// loadSentBack converts the accounts in the Checkpoint.Sent of 0.3.0 and earlier, which have no stamps, to attendances.
+func (t *attendanceTable) loadSentBack(all []Ban) {
+	for _, b := range all {
+		if b.At == 0 && b.User != "" {
+			t.absent = append(t.absent, Attendance{Visitor: Visitor{ID: NewParticipantID(), User: b.User}, Decided: PersonalDecisions{SentBack: 1}})
+		}
+	}
+}
+
 // admitWaiting allows a waiting member, and the other connections of its person, to Enter.
 func (r *room) admitWaiting(m *member) {
-	r.attendances.setMustWait(&m.attendance, false)
 	at := r.stamp()
 	r.attendances.changePerson(m, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
 		if a.Admitted, a.Decided.Admitted = true, at; o != nil {
@@ -99,12 +124,12 @@ func (c SendToWaiting) apply(r *room, m *member) error {
 }
 
 func (r *room) sendToWaiting(t *member) {
+	r.changes.mark()
 	switch {
 	case t.waiting && !t.admitted:
 		return
 	case t.waiting:
 		t.admitted = false
-		r.attendances.setMustWait(&t.attendance, true)
 		r.events.sendTo(t, Knocked{P: t.Participant})
 		r.events.announceWaiting(t, false)
 		return
@@ -116,9 +141,7 @@ func (r *room) sendToWaiting(t *member) {
 		r.deadlines.away[t] = away
 	}
 	t.waiting = true
-	r.changes.unsaved = r.changes.unsaved || r.lock.on
 	r.members.waiting++
-	r.attendances.setMustWait(&t.attendance, true)
 	r.removeHidden(func(o *member) bool { return o.parent == t.ID })
 	r.announceDeparture(t, false, ByModerator)
 	t.Participant = withoutGroup(t.Participant)
@@ -142,7 +165,6 @@ func (c SetWaitingRoom) apply(r *room, m *member) error {
 
 // applyWaitingRoom runs after the waiting room was switched on or off.
 func (r *room) applyWaitingRoom() {
-	clear(r.attendances.sentBack)
 	for _, o := range slices.Clone(r.members.order) {
 		knocks := o.waiting && !o.admitted
 		if knocks && !r.spec.needsAdmission(o) && !o.attendance.mayBeBanned() {
