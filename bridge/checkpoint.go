@@ -3,7 +3,6 @@ package bridge
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 )
@@ -85,6 +84,8 @@ type Checkpoint struct {
 	Ends        *time.Time   `json:"ends,omitempty"`     // by the time limit or SetEnd; zero: none; nil: Spec.Ends
 	Recorded    bool         `json:"recorded,omitempty"` // by a recording service
 	ChatFrom    time.Time    `json:"chat_from,omitzero"` // older messages under MeetingChat are of other meetings; zero: all are
+
+	Defined *Settings `json:"defined,omitempty"` // of the definition; nil: the changes of moderators are unknown or over
 }
 
 // KeptCheckpointLife is how long the bans and the lock of a room with Spec.Keep outlast its last run.
@@ -106,7 +107,7 @@ func (c Checkpoint) restricts() bool {
 	if c.Locked || len(c.Banned) > 0 || c.Breakouts != nil || c.Ends != nil || slices.ContainsFunc(c.Attendances, matters) {
 		return true
 	}
-	return c.Recorded || !c.ChatFrom.IsZero() || c.hasDecisions()
+	return c.Recorded || !c.ChatFrom.IsZero() || c.hasDecisions() || c.overridesDefinition()
 }
 
 func (c Checkpoint) hasDecisions() bool {
@@ -167,7 +168,11 @@ func (c Checkpoint) current() Checkpoint {
 
 // Lasting returns the part of a checkpoint that outlasts a meeting.
 func (c Checkpoint) Lasting() Checkpoint {
-	return Checkpoint{Spec: c.Spec, Saved: c.Saved, Created: c.Created, Decided: c.Decided, Banned: c.Banned, Locked: c.Locked && len(c.Rejoining) == 0}
+	lasting := Checkpoint{Spec: c.Spec, Saved: c.Saved, Created: c.Created, Decided: c.Decided, Banned: c.Banned}
+	if c.Spec.Keep {
+		lasting.Defined, lasting.Locked = c.Defined, c.Locked && len(c.Rejoining) == 0
+	}
+	return lasting
 }
 
 // restoreRecord initializes a new room from the store. The caller has chosen the Spec.
@@ -180,7 +185,9 @@ func (r *room) restoreRecord(rec RoomRecord) {
 	if cp.loaded, cp.stored = true, c != nil; c != nil && c.belongsTo(r.spec) {
 		r.restore(*c)
 	} else if kept := rec.findKept(); kept != nil && (r.spec.Keep || r.spec.Inherits) {
-		r.restore(kept.Lasting())
+		lasting := kept.Lasting()
+		lasting.Defined = nil
+		r.restore(lasting)
 	}
 	if rec.Retired != nil {
 		r.created = Stamp(rec.Retired.Saved.UnixNano()).after(r.created)
@@ -197,13 +204,7 @@ func (r *room) restore(c Checkpoint) {
 	}
 	c.Attendances = c.resumedAttendances()
 	r.decode(c)
-	// The values of a definition must not count as a moderator's decisions.
-	if c.Spec.Settings != r.spec.Settings {
-		r.decided.Settings = nil
-	}
-	if !maps.Equal(c.Spec.Secrets, r.spec.Secrets) {
-		r.decided.Secrets = 0
-	}
+	r.restoreSettings(c)
 	r.chat.from = c.findChat(r.spec)
 	if c.Recorded && time.Since(c.Saved) <= restartLife {
 		r.resumes = c.Created

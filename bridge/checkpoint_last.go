@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -99,11 +100,9 @@ func (s *lastState) lastCheckpoint(rec RoomRecord, epoch int64) Checkpoint {
 		return c
 	case !s.own.Spec.Keep:
 		return Checkpoint{}
-	case len(c.Attendances) > 0:
-		return Checkpoint{Spec: c.Spec, Created: c.Created, Banned: c.Banned, Decided: c.Decided}
 	}
-	c.Joined, c.Ends, c.Recorded = time.Time{}, nil, false
-	return c
+	c.Locked = c.Locked && len(c.Attendances) == 0
+	return c.Lasting()
 }
 
 // combine returns a stored checkpoint with the later decisions of the ended room's own.
@@ -115,6 +114,7 @@ func (s *lastState) combine(stored, own Checkpoint) Checkpoint {
 	scratch := newRoom(stored.Spec, 0, slog.New(slog.DiscardHandler), new(counters))
 	scratch.restore(stored)
 	scratch.created, scratch.firstJoin = stored.Created, stored.Joined
+	scratch.defined = *cmp.Or(stored.Defined, &stored.Spec.Settings)
 	own.Decided.Closed = 0
 	scratch.mergeCheckpoint(own)
 	return scratch.checkpoint()

@@ -173,18 +173,26 @@ type (
 	Lock struct{ On bool }
 	// SetSecrets replaces all secrets. Without any, the room is open. If a participant sends it, a role without a secret
 	// gets that of Spec.DefinedSecrets, and overriding those requires Participant.Proven.
-	SetSecrets struct{ Secrets map[Role]Secret }
-	// Configure replaces the settings, except those that cannot change in a running room; see Settings.
+	SetSecrets struct {
+		Secrets     map[Role]Secret
+		IfRedefined bool // a moderator's secrets stay if the definition already has these
+	}
+	// Configure replaces the settings, except those that cannot change in a running room; see Settings. From a
+	// service they are the room's new definition, and replace only the keys in which the previous one differs.
 	Configure struct{ Settings Settings }
 	// Describe changes the title and the description. A nil field stays unchanged.
 	Describe struct {
 		Title, About *string
 		LongAbout    bool // see Spec.LongAbout
+		Defines      bool // the room's definition has changed in this way
 	}
 	// SetEnd sets the room's end time; zero means none.
 	SetEnd struct{ At time.Time }
 	// SetWaitingRoom enables or disables the waiting room. Disabling it admits all waiting participants.
-	SetWaitingRoom struct{ On bool }
+	SetWaitingRoom struct {
+		On      bool
+		Defines bool // see Describe
+	}
 	// AllowHands enables or disables raising hands. Disabling it lowers all hands.
 	AllowHands struct{ On bool }
 	// AllowChat enables or disables chat.

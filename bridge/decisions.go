@@ -36,6 +36,7 @@ type Decisions struct {
 	Secrets  Stamp            `json:"secrets,omitempty"`
 	Settings map[string]Stamp `json:"settings,omitempty"` // by key
 	Removals []Removal        `json:"removals,omitempty"` // the latest MaxBans, oldest first
+	Defined  Stamp            `json:"defined,omitempty"`  // the settings of the definition
 }
 
 // A Removal ends a membership in all copies of a room.

@@ -71,6 +71,7 @@ type Local struct {
 	preferRoom  atomic.Pointer[func(RoomID) bool]
 	grantCheck  atomic.Pointer[func(context.Context, Grant) error]
 	resolveSpec atomic.Pointer[func(context.Context, RoomID, *Spec) (*Spec, error)]
+	configured  atomic.Pointer[func(RoomID) (Settings, bool)]
 
 	mu       sync.Mutex // held only for short lookups and updates
 	closed   bool

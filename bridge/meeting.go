@@ -23,7 +23,7 @@ func (r *room) newMeeting() meeting {
 // encode returns the rules and the meeting, as both the store and the other nodes receive them.
 func (r *room) encode() Checkpoint {
 	return Checkpoint{
-		Spec: r.spec, Created: r.created, Decided: r.decided, Banned: listKeys(r.banned),
+		Spec: r.spec, Defined: new(r.defined), Created: r.created, Decided: r.decided, Banned: listKeys(r.banned),
 		Locked: r.lock.on, Rejoining: slices.Clone(r.lock.rejoining),
 		Joined: r.firstJoin, Attendances: r.attendances.list(), Sent: r.listSentBack(),
 	}

@@ -1,5 +1,7 @@
 package bridge
 
+import "reflect"
+
 // This file serves the nodes of release 0.5.0 in a mixed cluster, and a rollback to it. It expires with that release.
 
 // listSentBack returns the evidence of the persons who were sent to the waiting room. 0.5.0 does not take that from
@@ -18,4 +20,29 @@ func (r *room) listSentBack() (all []Ban) {
 		}
 	})
 	return all
+}
+
+// ResolveSettings sets the function that returns the settings of a configured room. It must not block.
+func (l *Local) ResolveSettings(find func(RoomID) (Settings, bool)) { l.configured.Store(&find) }
+
+func (l *Local) inferConfigured(r *room) {
+	if find := l.configured.Load(); find != nil && r.spec.Keep {
+		if s, ok := (*find)(r.id); ok {
+			r.inferDefinition(s)
+		}
+	}
+}
+
+// inferDefinition completes a room that comes from a node of 0.5.0, which has only the running settings. A key that a
+// command has set to another value than that of the definition counts as a moderator's change.
+func (r *room) inferDefinition(current Settings) {
+	if !r.lacksDefinition {
+		return
+	}
+	r.lacksDefinition = false
+	for f, v := range reflect.ValueOf(&r.defined).Elem().Fields() {
+		if r.decided.Settings[settingKey(f)] != 0 {
+			v.Set(reflect.ValueOf(current).FieldByIndex(f.Index))
+		}
+	}
 }

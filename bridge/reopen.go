@@ -12,6 +12,7 @@ func (r *room) restoreState(s State) {
 	r.events.version = s.Version + 1<<20 // newer than any version that the previous instance has sent
 	r.decode(e.checkpoint())
 	r.created, r.firstJoin, r.breakouts = e.Created, e.Joined, s.Room.Breakouts
+	r.defined, r.lacksDefinition = *cmp.Or(e.Defined, &r.spec.Settings), e.Defined == nil
 	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
 	now := time.Now()
 	r.setEnd(e.Ends, now)

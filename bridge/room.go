@@ -38,6 +38,8 @@ type room struct {
 	priorEnd time.Time // see Info.PreviousEnd
 	speaker  ParticipantID
 
+	lacksDefinition bool // see inferDefinition
+
 	recorders       []*member
 	recording       bool      // the room has recorders, or expects them after a failover
 	remoteRecording bool      // see Info.RemoteRecording

@@ -9,8 +9,9 @@ import (
 
 // rules holds the decisions that outlast a meeting, and their results.
 type rules struct {
-	spec           Spec   // Secrets and Attrs are never modified in place
-	secretsVersion uint64 // counts changes of spec.Secrets
+	spec           Spec     // Secrets and Attrs are never modified in place
+	defined        Settings // of the definition; spec.Settings adds the changes of moderators
+	secretsVersion uint64   // counts changes of spec.Secrets
 	banned         banList
 	decided        Decisions
 }
@@ -42,6 +43,9 @@ func mergeSettings(r rules, other Checkpoint) rules {
 			v.Set(reflect.ValueOf(other.Spec.Settings).FieldByIndex(f.Index))
 			r.decided.setSetting(key, other.Decided.Settings[key])
 		}
+	}
+	if other.Defined != nil && r.decided.Defined.advance(other.Decided.Defined) {
+		r.defined = *other.Defined
 	}
 	r.spec.LongAbout = r.spec.LongAbout || len(r.spec.About) > MaxAbout
 	if r.decided.Secrets.advance(other.Decided.Secrets) {

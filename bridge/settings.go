@@ -74,8 +74,6 @@ func (s Settings) Reconfigured(next Settings) (_ Settings, deferred []string) {
 	return next, deferred
 }
 
-func (c Configure) apply(r *room, m *member) error { return r.configure(m, c.Settings, false) }
-
 // configure replaces the settings. A description above MaxAbout needs longAbout, unless it is unchanged.
 func (r *room) configure(m *member, next Settings, longAbout bool) error {
 	s, _ := r.spec.Reconfigured(next)
@@ -148,10 +146,11 @@ func (c SetSecrets) apply(r *room, m *member) error {
 	if err == nil && !m.isService() {
 		secrets, err = r.spec.withDefinedSecrets(m, secrets)
 	}
-	if err != nil {
+	if err != nil || c.IfRedefined && r.spec.defines(secrets) {
 		return err
 	}
-	if r.spec.Secrets = secrets; m.isService() {
+	r.spec.Secrets = secrets
+	if m.isService() {
 		r.spec.defineSecrets()
 	}
 	r.secretsVersion++
@@ -163,7 +162,13 @@ func (c SetSecrets) apply(r *room, m *member) error {
 func (c Describe) apply(r *room, m *member) error {
 	s := r.spec.Settings
 	s.Title, s.About = *cmp.Or(c.Title, &s.Title), *cmp.Or(c.About, &s.About)
-	return r.configure(m, s, c.LongAbout)
+	if err := r.configure(m, s, c.LongAbout); err != nil || !c.Defines {
+		return err
+	}
+	d := r.defined
+	d.Title, d.About = SingleLine(*cmp.Or(c.Title, &d.Title)), *cmp.Or(c.About, &d.About)
+	r.setDefined(d)
+	return nil
 }
 
 func (c SetEnd) apply(r *room, m *member) error {
@@ -190,7 +195,7 @@ func (c SetMax) apply(r *room, m *member) error {
 	}
 	s := r.spec.Settings
 	s.Max = c.Max
-	return Configure{s}.apply(r, m)
+	return r.configure(m, s, false)
 }
 
 func (c CloseRoom) apply(r *room, m *member) error {

@@ -22,6 +22,7 @@ type ReplicatedSettings struct {
 	Rejoining   []Visitor    // disconnected by the server; they may bypass the lock
 	Attendances []Attendance
 	Decided     Decisions
+	Defined     *Settings // nil from a node of 0.5.0
 }
 
 func (ReplicatedSettings) key() string { return "estate" }
@@ -95,7 +96,7 @@ type Subscription struct {
 func (r *room) replicatedSettings() ReplicatedSettings {
 	c := r.encode()
 	return ReplicatedSettings{
-		Spec: c.Spec, Created: c.Created, Joined: c.Joined, Ends: r.ends, Decided: c.Decided,
+		Spec: c.Spec, Defined: c.Defined, Created: c.Created, Joined: c.Joined, Ends: r.ends, Decided: c.Decided,
 		Locked: c.Locked, Rejoining: c.Rejoining, Banned: c.Banned, Attendances: c.Attendances, Sent: c.Sent,
 	}
 }
@@ -103,7 +104,7 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 // checkpoint returns the result of room.encode from which e was filled.
 func (e ReplicatedSettings) checkpoint() Checkpoint {
 	return Checkpoint{
-		Spec: e.Spec, Created: e.Created, Joined: e.Joined, Decided: e.Decided,
+		Spec: e.Spec, Defined: e.Defined, Created: e.Created, Joined: e.Joined, Decided: e.Decided,
 		Locked: e.Locked, Rejoining: slices.Clone(e.Rejoining), Banned: e.Banned, Attendances: e.Attendances, Sent: e.Sent,
 	}
 }

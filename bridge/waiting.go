@@ -153,6 +153,11 @@ func (c SetWaitingRoom) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
+	if c.Defines {
+		d := r.defined
+		d.WaitingRoom = c.On
+		r.setDefined(d)
+	}
 	if r.spec.WaitingRoom == c.On {
 		return nil
 	}

@@ -19,10 +19,10 @@ func (s *Service) updateRunningRoom(ctx context.Context, a Actor, was, now bridg
 		commands = append(commands, bridge.SetSecrets{Secrets: now.Secrets})
 	}
 	if was.WaitingRoom != now.WaitingRoom && !a.WaitingRoomAtStart {
-		commands = append(commands, bridge.SetWaitingRoom{On: now.WaitingRoom})
+		commands = append(commands, bridge.SetWaitingRoom{On: now.WaitingRoom, Defines: true})
 	}
 	if was.Title != now.Title {
-		commands = append(commands, bridge.Describe{Title: &now.Title})
+		commands = append(commands, bridge.Describe{Title: &now.Title, Defines: true})
 	}
 	if len(commands) == 0 {
 		return nil

@@ -100,12 +100,13 @@ func (c *configuredRooms) update(ctx context.Context, r catalog.Room) error {
 // roomCloseTimeout is how long a closed room may take to disappear.
 const roomCloseTimeout = 2 * time.Second
 
-// reconfigureRoom applies the secrets and the settings that can change while a room is occupied.
+// reconfigureRoom applies the secrets and the settings that can change while a room is occupied. A moderator's changes
+// of other keys stay.
 func reconfigureRoom(ctx context.Context, s *bridge.Session, is bridge.Spec) error {
 	if err := s.Do(ctx, bridge.Configure{Settings: is.Settings}); err != nil {
 		return err // invalid settings leave the passwords in force
 	}
-	return s.Do(ctx, bridge.SetSecrets{Secrets: is.Secrets})
+	return s.Do(ctx, bridge.SetSecrets{Secrets: is.Secrets, IfRedefined: true})
 }
 
 // Enforce implements access.Configured.
