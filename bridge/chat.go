@@ -37,7 +37,7 @@ func (c Say) apply(r *room, m *member) error {
 func (c Say) deliver(r *room, m, to *member) error {
 	said := Said{
 		ID: c.ID, From: m.ID, User: m.User, Name: m.Name, To: c.To, Group: c.Group,
-		Text: c.Text, Attrs: maps.Clone(c.Attrs), At: time.Now(),
+		Text: c.Text, Attrs: maps.Clone(c.Attrs), At: max(r.chat.boundary, r.decided.Cleared).notBefore(time.Now()),
 	}
 	public := to == nil && c.Group == ""
 	receives := func(o *member) bool {
@@ -162,11 +162,17 @@ func (c ClearChat) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
+	r.clearChat(m.actorID())
+	return nil
+}
+
+func (r *room) clearChat(by ParticipantID) {
+	r.decided.Cleared.advance(r.chat.drawBoundary())
+	r.changes.mark()
 	r.chat.stored, r.chat.bytes = nil, 0
 	r.chat.recent.Clear()
 	r.updateHistory(0, r.chat.archive.clear)
-	r.events.broadcast(ChatCleared{By: m.actorID()})
-	return nil
+	r.events.broadcast(ChatCleared{By: by})
 }
 
 func (c Send) apply(r *room, m *member) error {

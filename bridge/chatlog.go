@@ -17,6 +17,7 @@ type chatLog struct {
 	merged      bool      // has taken over the chat of another instance
 	from        time.Time // Checkpoint.ChatFrom before a restart
 	archive     *archive  // persists the chat; may be nil
+	boundary    Stamp     // no new message is dated earlier; see drawBoundary
 }
 
 // alreadySaid reports whether a message was delivered by another instance of the room. The sender's node may
@@ -52,4 +53,18 @@ func (c *chatLog) load(past []Said, most int) {
 		c.store(s, most)
 		c.count = max(c.count, s.Number)
 	}
+}
+
+// drawBoundary returns a time that is after all stored messages, and not after any future one, even if the clocks of the
+// room's owners differ. It is a whole microsecond, which is the resolution of the store.
+func (c *chatLog) drawBoundary() Stamp {
+	c.boundary.advance(stampOf(time.Now().Truncate(time.Microsecond)))
+	for _, s := range c.stored {
+		c.boundary.advance(stampOf(s.At.Truncate(time.Microsecond).Add(time.Microsecond)))
+	}
+	return c.boundary
+}
+
+func (r *room) isCleared(s Said) bool {
+	return r.decided.Cleared != 0 && stampOf(s.At) < r.decided.Cleared
 }

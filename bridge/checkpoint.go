@@ -85,7 +85,8 @@ type Checkpoint struct {
 	Recorded    bool         `json:"recorded,omitempty"` // by a recording service
 	ChatFrom    time.Time    `json:"chat_from,omitzero"` // older messages under MeetingChat are of other meetings; zero: all are
 
-	Defined *Settings `json:"defined,omitempty"` // of the definition; nil: the changes of moderators are unknown or over
+	Defined *Settings   `json:"defined,omitempty"` // of the definition; nil: the changes of moderators are unknown or over
+	Docs    []storedDoc `json:"documents,omitempty"`
 }
 
 // KeptCheckpointLife is how long the bans and the lock of a room with Spec.Keep outlast its last run.
@@ -98,16 +99,19 @@ const (
 	restartLife = checkpointRefresh + 5*time.Minute
 )
 
-// restricts reports whether losing the checkpoint would change a participant's access, role, consent or group, or
-// the meeting's end, recording or chat.
+// restricts reports whether the checkpoint has any state that the room would lack if it were opened without it.
 func (c Checkpoint) restricts() bool {
+	hasRules := c.Locked || len(c.Banned) > 0 || c.overridesDefinition()
+	return hasRules || c.hasDecisions() || c.hasMeeting()
+}
+
+func (c Checkpoint) hasMeeting() bool {
 	matters := func(a Attendance) bool {
 		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions()
 	}
-	if c.Locked || len(c.Banned) > 0 || c.Breakouts != nil || c.Ends != nil || slices.ContainsFunc(c.Attendances, matters) {
-		return true
-	}
-	return c.Recorded || !c.ChatFrom.IsZero() || c.hasDecisions() || c.overridesDefinition()
+	hasContent := c.Recorded || !c.ChatFrom.IsZero() || len(c.Docs) > 0
+	isModerated := c.Breakouts != nil || c.Ends != nil
+	return hasContent || isModerated || slices.ContainsFunc(c.Attendances, matters)
 }
 
 func (c Checkpoint) hasDecisions() bool {
@@ -133,7 +137,7 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 // checkpoint returns the room's current checkpoint. It runs in the loop.
 func (r *room) checkpoint() Checkpoint {
 	c := r.encode()
-	c.Ends = r.meetingEnd()
+	c.Ends, c.Docs = r.meetingEnd(), r.listStoredDocs()
 	c.Recorded = !r.deadlines.recorders.IsZero() || slices.ContainsFunc(r.recorders, (*member).isRecordingService)
 	if r.chat.archive.isTemporary() && len(r.chat.stored) > 0 {
 		c.ChatFrom = cmp.Or(r.chat.from, r.created)
@@ -205,6 +209,7 @@ func (r *room) restore(c Checkpoint) {
 	c.Attendances = c.resumedAttendances()
 	r.decode(c)
 	r.restoreSettings(c)
+	r.mergeStoredDocs(c.Docs)
 	r.chat.from = c.findChat(r.spec)
 	if c.Recorded && time.Since(c.Saved) <= restartLife {
 		r.resumes = c.Created

@@ -79,7 +79,7 @@ func (s *lastState) retiredCheckpoint() *Checkpoint {
 		return nil
 	}
 	c := s.own
-	c.Saved = time.Now()
+	c.Saved, c.Breakouts, c.Docs = time.Now(), nil, nil
 	return &c
 }
 
@@ -116,6 +116,8 @@ func (s *lastState) combine(stored, own Checkpoint) Checkpoint {
 	scratch.created, scratch.firstJoin = stored.Created, stored.Joined
 	scratch.defined = *cmp.Or(stored.Defined, &stored.Spec.Settings)
 	own.Decided.Closed = 0
-	scratch.mergeCheckpoint(own)
+	if scratch.mergeCheckpoint(own) {
+		scratch.mergeStoredDocs(own.Docs)
+	}
 	return scratch.checkpoint()
 }

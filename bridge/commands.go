@@ -161,6 +161,7 @@ type (
 		Key       string
 		Value     []byte
 		IfVersion uint64
+		Lifetime  Lifetime // only a hidden participant chooses it; the documents of the others have ForMeeting
 	}
 )
 

@@ -71,32 +71,42 @@ func (d *deadlines) scheduleWarning(ends, now time.Time) {
 	}
 }
 
-// checkEmpty runs after a member has left. It unlocks the room if no participant is inside, because none could
-// unlock it later. If no participant is waiting either, it starts the empty-room timeout. A room with Spec.Keep
-// has that timeout only while dependents are left in it.
-func (r *room) checkEmpty(left *member, why Reason, now time.Time) {
+// checkEmpty runs after a member has left the room or, if waited is set, the waiting room. If no participant is inside,
+// it unlocks the room, because none could unlock it later, and starts the timeout of the meeting. If no participant is
+// waiting either, it starts that of the room. A room with Spec.Keep has the latter only while dependents are left in it.
+func (r *room) checkEmpty(left *member, waited bool, why Reason, now time.Time) {
 	if !left.Kind.Hidden() {
 		r.unlockIfEmpty()
 	}
-	if r.members.isOccupied() {
+	if r.members.holdsMeeting() {
 		return
 	}
-	if !left.Dependent {
-		timeout := r.spec.EmptyTimeout
-		if left.isDisplaced(why) || left.Consent == ConsentNo {
-			timeout = max(timeout, reclaimGrace) // some rooms would end before the client has reconnected
-		}
-		r.deadlines.empty = now.Add(timeout)
-		if left.isDisplaced(why) {
-			timeout = rejoinTime
-		}
-		if !left.Kind.Hidden() {
-			r.awaitReturn(timeout)
-		}
+	forRoom, forMeeting := left.returnTimes(why, r.spec.EmptyTimeout)
+	isExpiring := waited && !r.deadlines.absent.IsZero()
+	if isExpiring {
+		forRoom = min(forRoom, r.deadlines.absent.Sub(now))
+	} else if left.occupies() {
+		r.awaitReturn(forMeeting)
 	}
-	if r.spec.Keep && !r.members.hasDependents() {
+	switch {
+	case r.members.isOccupied():
+	case r.spec.Keep && !r.members.hasDependents():
 		r.deadlines.empty = time.Time{}
+	case !left.Dependent:
+		r.deadlines.empty = now.Add(forRoom)
 	}
+}
+
+// returnTimes returns how long an empty room and its meeting wait for a member that has left.
+func (m *member) returnTimes(why Reason, usual time.Duration) (forRoom, forMeeting time.Duration) {
+	extended := max(usual, reclaimGrace) // some rooms would end before the client has reconnected
+	switch {
+	case m.isDisplaced(why):
+		return extended, rejoinTime
+	case m.Consent == ConsentNo:
+		return extended, extended
+	}
+	return usual, usual
 }
 
 func (c Touch) apply(r *room, m *member) error {

@@ -37,6 +37,7 @@ type Decisions struct {
 	Settings map[string]Stamp `json:"settings,omitempty"` // by key
 	Removals []Removal        `json:"removals,omitempty"` // the latest MaxBans, oldest first
 	Defined  Stamp            `json:"defined,omitempty"`  // the settings of the definition
+	Cleared  Stamp            `json:"cleared,omitempty"`  // no copy restores the chat from before then
 }
 
 // A Removal ends a membership in all copies of a room.
@@ -77,6 +78,14 @@ func (d Decisions) joinFloor() Stamp {
 func (s Stamp) after(t time.Time) time.Time {
 	if s.covers(t) {
 		return time.Unix(0, int64(s)+1)
+	}
+	return t
+}
+
+// notBefore returns t, or the time of s if that is later.
+func (s Stamp) notBefore(t time.Time) time.Time {
+	if stampOf(t) < s {
+		return time.Unix(0, int64(s))
 	}
 	return t
 }

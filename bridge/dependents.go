@@ -11,6 +11,13 @@ func (m *member) occupies() bool { return !m.Kind.Hidden() && !m.Dependent }
 
 func (t *memberTable) isOccupied() bool { return slices.ContainsFunc(t.order, (*member).occupies) }
 
+// holdsMeeting reports whether a member prolongs the meeting.
+func (m *member) holdsMeeting() bool { return m.occupies() && !m.waiting }
+
+func (t *memberTable) holdsMeeting() bool {
+	return slices.ContainsFunc(t.order, (*member).holdsMeeting)
+}
+
 func (t *memberTable) hasDependents() bool {
 	return slices.ContainsFunc(t.order, func(m *member) bool { return m.Dependent && !m.Kind.Hidden() })
 }
@@ -40,6 +47,8 @@ func (t *memberTable) fullFor(m *member, limit int) bool {
 // with Spec.Keep has no timeout, so a dependent starts one.
 func (r *room) noteArrival(m *member) {
 	switch {
+	case m.waiting && !m.Dependent:
+		r.deadlines.empty = time.Time{}
 	case !m.Dependent:
 		r.deadlines.empty, r.deadlines.absent = time.Time{}, time.Time{}
 	case r.deadlines.empty.IsZero() && !r.members.isOccupied():

@@ -7,6 +7,27 @@ import (
 	"unicode/utf8"
 )
 
+// Lifetime is how long a document lasts unless it is deleted. Its values are stored.
+type Lifetime uint8
+
+// The lifetimes. All of them outlast a failover.
+const (
+	// UntilDisconnect is for the state of connected programs. It ends when the room disconnects all participants, by
+	// CloseRoom, the time limit or a restart.
+	UntilDisconnect Lifetime = iota
+	ForMeeting
+	ForRoom
+)
+
+// storedDoc is the stored form of a Doc.
+type storedDoc struct {
+	Key      string        `json:"key"`
+	Value    []byte        `json:"value"`
+	Version  uint64        `json:"version"`
+	Owner    ParticipantID `json:"owner,omitzero"`
+	Lifetime Lifetime      `json:"lifetime"`
+}
+
 // documents holds the shared documents of a room.
 type documents struct {
 	byKey map[string]Doc
@@ -38,16 +59,63 @@ func (c PutDoc) apply(r *room, m *member) error {
 	if err := r.docs.check(c, old); err != nil {
 		return err
 	}
-	n := Doc{Key: c.Key, Value: slices.Clone(c.Value), Version: old.Version + 1, Owner: old.Owner}
+	n := Doc{Key: c.Key, Value: slices.Clone(c.Value), Version: old.Version + 1, Owner: old.Owner, Lifetime: c.Lifetime}
+	if !m.Kind.Hidden() {
+		n.Lifetime = ForMeeting
+	}
 	if !exists {
 		n.Owner = m.ID
 	}
 	if err := r.checkMemory(n.size() - old.size()); err != nil {
 		return err
 	}
-	r.docs.put(n)
-	r.events.broadcast(DocChanged{Doc: n, By: m.actorID()})
+	r.setDoc(n, m.actorID())
 	return nil
+}
+
+// setDoc stores and announces a document. Those of a meeting are checkpointed in batches, because each vote changes one.
+func (r *room) setDoc(d Doc, by ParticipantID) {
+	d.Lifetime = inferLifetime(d)
+	switch max(d.Lifetime, r.docs.byKey[d.Key].Lifetime) {
+	case ForRoom:
+		r.changes.mark()
+	case ForMeeting:
+		r.changes.markSoon()
+	}
+	r.docs.put(d)
+	r.events.broadcast(DocChanged{Doc: d, By: by})
+}
+
+func (r *room) deleteDocs(with Lifetime) {
+	for _, d := range r.docs.list() {
+		if d.Lifetime == with {
+			r.setDoc(Doc{Key: d.Key, Version: d.Version + 1, Owner: d.Owner}, ParticipantID{})
+		}
+	}
+}
+
+// mergeDoc takes over a document of another instance of the room, if it is newer.
+func (r *room) mergeDoc(d Doc) {
+	if old := r.docs.byKey[d.Key]; d.Version > old.Version && r.docs.bytes-old.size()+d.size() <= MaxDocs {
+		r.setDoc(d, ParticipantID{})
+	}
+}
+
+// listStoredDocs returns Checkpoint.Docs. In a room with Spec.Keep, the writer of a ForRoom document also changes the
+// definition, from which the room opens.
+func (r *room) listStoredDocs() (all []storedDoc) {
+	for _, d := range r.docs.list() {
+		if d.Lifetime == ForMeeting || d.Lifetime == ForRoom && !r.spec.Keep {
+			all = append(all, storedDoc(d))
+		}
+	}
+	return all
+}
+
+func (r *room) mergeStoredDocs(all []storedDoc) {
+	for _, d := range all {
+		r.mergeDoc(Doc(d))
+	}
 }
 
 // size returns the bytes that a document counts towards MaxDocs; 0 for the zero Doc.

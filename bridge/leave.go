@@ -73,7 +73,7 @@ func (r *room) announceDeparture(m *member, waited bool, why Reason) {
 		r.gone = AddDeparted(r.gone, m.Participant, time.Now())
 		r.events.announceLeft(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
 	}
-	r.checkEmpty(m, why, time.Now())
+	r.checkEmpty(m, waited, why, time.Now())
 }
 
 // setAway records that a member's connection is lost or restored.

@@ -133,6 +133,11 @@ func (r *room) expire(now time.Time) {
 		r.closeBreakouts(true)
 	}
 	r.expireAttendances(past)
+	r.expireRoom(now, past)
+}
+
+// expireRoom handles the first deadline of the room or its meeting that has passed.
+func (r *room) expireRoom(now time.Time, past func(time.Time) bool) {
 	switch {
 	case past(r.ends):
 		r.endMeeting(ByTimeLimit)
@@ -142,6 +147,8 @@ func (r *room) expire(now time.Time) {
 		r.resetMeeting(Unused, now)
 	case past(r.deadlines.empty):
 		r.end(Unused)
+	case past(r.deadlines.absent):
+		r.expireMeeting(now)
 	case past(r.deadlines.warn):
 		r.deadlines.scheduleWarning(r.ends, now)
 		r.events.broadcast(Ending{At: r.ends})
@@ -151,9 +158,6 @@ func (r *room) expire(now time.Time) {
 func (r *room) expireAttendances(past func(time.Time) bool) {
 	if past(r.lock.rejoinEnds) {
 		r.expireRejoining()
-	}
-	if past(r.deadlines.absent) {
-		r.endAttendances()
 	}
 	if past(r.attendances.nextExpiry) {
 		r.attendances.expireAdmissions()

@@ -49,15 +49,20 @@ func (r *room) endMeeting(why Reason) {
 	r.resetMeeting(why, now)
 }
 
-// resetMeeting removes all members except internal services. Settings, chat and bans remain.
+// resetMeeting removes all members except internal services, and replaces the meeting.
 func (r *room) resetMeeting(why Reason, now time.Time) {
-	var gone []*member
-	r.members.order = slices.DeleteFunc(slices.Clone(r.members.order), func(m *member) bool {
-		if !m.isService() {
-			gone = append(gone, m)
-		}
-		return !m.isService()
-	})
+	r.disconnectAll(why, func(m *member) bool { return !m.isService() })
+	r.deleteDocs(UntilDisconnect)
+	r.expireRejoining()
+	r.replaceMeeting(now)
+	r.gone = nil
+	r.log.Info("meeting ended", "reason", why.String())
+}
+
+// disconnectAll removes the matching members at the end of a meeting, without announcing that to each other.
+func (r *room) disconnectAll(why Reason, match func(*member) bool) {
+	gone := slices.DeleteFunc(slices.Clone(r.members.order), func(m *member) bool { return !match(m) })
+	r.members.order = slices.DeleteFunc(slices.Clone(r.members.order), match)
 	for _, m := range gone {
 		r.events.sendTo(m, Ended{Reason: why})
 		m.out.End(Errorf(Closed, "the meeting has ended"))
@@ -68,26 +73,34 @@ func (r *room) resetMeeting(why Reason, now time.Time) {
 		r.count.participants.Add(-1)
 		r.announceDeparture(m, m.waiting, why)
 	}
-	for _, d := range r.docs.list() {
-		deleted := Doc{Key: d.Key, Version: d.Version + 1, Owner: d.Owner}
-		r.docs.put(deleted)
-		r.events.broadcast(DocChanged{Doc: deleted})
+}
+
+// expireMeeting ends a meeting whose participants have not returned. Waiting participants keep their place, but nothing
+// continues that would have ended without them.
+func (r *room) expireMeeting(now time.Time) {
+	if r.members.isOccupied() && !slices.ContainsFunc(r.members.order, (*member).isHiddenOccupant) {
+		r.disconnectAll(Unused, func(m *member) bool { return m.Dependent && m.isInside() })
+		if !r.spec.Keep {
+			r.stopRecording(ParticipantID{})
+			r.clearChat(ParticipantID{})
+		}
 	}
-	r.expireRejoining()
-	r.endAttendances()
-	r.gone, r.meeting = nil, r.newMeeting()
-	r.setEnd(r.spec.Ends, now)
-	r.log.Info("meeting ended", "reason", why.String())
+	r.replaceMeeting(now)
 }
 
-// endAttendances deletes the state of a meeting whose participants have not returned.
-func (r *room) endAttendances() {
-	r.attendances.absent, r.deadlines.absent = nil, time.Time{}
+// replaceMeeting deletes all state of the meeting, and notifies the remaining members.
+func (r *room) replaceMeeting(now time.Time) {
 	r.closeBreakouts(false)
-	r.changes.mark()
+	r.deleteDocs(ForMeeting)
+	was := r.meeting
+	r.meeting, r.deadlines.absent = r.newMeeting(), time.Time{}
+	r.setEnd(r.spec.Ends, now)
+	if !r.ends.Equal(was.ends) {
+		r.events.broadcast(Ending{At: r.ends})
+	}
 }
 
-// awaitReturn keeps the attendances of an empty room for at least the given time and the room's EmptyTimeout.
+// awaitReturn continues the meeting of an empty room for at least the given time and the room's EmptyTimeout.
 func (r *room) awaitReturn(d time.Duration) {
 	r.deadlines.absent = time.Now().Add(max(d, r.spec.EmptyTimeout))
 }

@@ -42,7 +42,7 @@ func (r *room) mergeCheckpoint(c Checkpoint) bool {
 	if current {
 		r.mergeMeeting(c, before)
 	}
-	if len(r.attendances.absent) > 0 && r.deadlines.absent.IsZero() && !r.members.isOccupied() {
+	if len(r.attendances.absent) > 0 && r.deadlines.absent.IsZero() && !r.members.holdsMeeting() {
 		r.awaitReturn(rejoinTime)
 	}
 	if removes {

@@ -343,10 +343,11 @@ type Snapshot struct {
 // Doc is a shared document of a room, such as a poll or a timer. The room stores it and orders its versions; only
 // dialects interpret it.
 type Doc struct {
-	Key     string // "<dialect or feature>/<name>"
-	Value   []byte // shared, do not modify
-	Version uint64 // counts from 1
-	Owner   ParticipantID
+	Key      string // "<dialect or feature>/<name>"
+	Value    []byte // shared, do not modify
+	Version  uint64 // counts from 1
+	Owner    ParticipantID
+	Lifetime Lifetime
 }
 
 // Departed is a participant that has left a room.

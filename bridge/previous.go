@@ -1,6 +1,9 @@
 package bridge
 
-import "reflect"
+import (
+	"reflect"
+	"strings"
+)
 
 // This file serves the nodes of release 0.5.0 in a mixed cluster, and a rollback to it. It expires with that release.
 
@@ -45,4 +48,15 @@ func (r *room) inferDefinition(current Settings) {
 			v.Set(reflect.ValueOf(current).FieldByIndex(f.Index))
 		}
 	}
+}
+
+// inferLifetime returns the lifetime of a document that may come from a node of 0.5.0, which drops the field.
+func inferLifetime(d Doc) Lifetime {
+	switch {
+	case d.Key == "livekit/peerings":
+		return ForRoom
+	case strings.HasPrefix(d.Key, "k3k/"):
+		return ForMeeting
+	}
+	return d.Lifetime
 }

@@ -31,12 +31,7 @@ func (r *room) mergeChatAndDocs(s State) {
 	r.mergeBreakouts(s.Room.Breakouts)
 	r.mergeChat(s)
 	for _, d := range s.Docs {
-		old := r.docs.byKey[d.Key]
-		if d.Version <= old.Version || r.docs.bytes-old.size()+d.size() > MaxDocs {
-			continue
-		}
-		r.docs.put(d)
-		r.events.broadcast(DocChanged{Doc: d})
+		r.mergeDoc(d)
 	}
 }
 
@@ -76,7 +71,7 @@ func (r *room) claimMember(c Claim, out *Outbox, applied PersonalDecisions) (*me
 	if !m.Dependent {
 		r.deadlines.empty = time.Time{}
 	}
-	if m.occupies() {
+	if m.holdsMeeting() {
 		r.deadlines.absent = time.Time{}
 	}
 	r.changes.unsaved = true
@@ -140,6 +135,7 @@ func (r *room) resubscribe(m *member, watches []Subscription) {
 // have missed more than that instance still has are notified first.
 func (r *room) mergeChat(s State) {
 	missed := r.chat.recent.Missed(r.chat.stored, s)
+	missed.Messages = slices.DeleteFunc(missed.Messages, r.isCleared)
 	r.chat.recent.merge(missed.Messages, s.Marks, r.chat.catchUp)
 	r.chat.merged = true
 	// Members whose nodes have yet to attach compare their own copy of the chat then.

@@ -195,7 +195,7 @@ type deadlines struct {
 	empty     time.Time // when the empty room ends
 	away      map[*member]time.Time
 	recorders time.Time // the end of the wait for a recorder after a failover
-	absent    time.Time // when the attendances of the empty room end
+	absent    time.Time // when the meeting ends, because no participant is inside
 	armed     time.Time // the time that the loop's timer is set to
 }
 

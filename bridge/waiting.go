@@ -66,6 +66,7 @@ func (c Enter) apply(r *room, m *member) error {
 	m.Joined = r.members.uniqueJoinTime(time.Now(), r.decided.joinFloor())
 	r.noteJoin(m)
 	m.waiting, m.admitted, m.NearBan = false, false, false
+	r.noteArrival(m)
 	r.members.waiting--
 	r.members.inside++
 	r.changes.unsaved = r.changes.unsaved || r.lock.on

@@ -298,7 +298,7 @@ func (f *Federation) updateOverrides(
 				value = []byte("{}") // an empty value would delete the document, and the attribute would apply again
 			}
 			if err == nil && (len(value) > 0 || was.Version > 0) {
-				err = s.Do(ctx, bridge.PutDoc{Key: docKey, Value: value, IfVersion: was.Version})
+				err = s.Do(ctx, bridge.PutDoc{Key: docKey, Value: value, IfVersion: was.Version, Lifetime: bridge.ForRoom})
 			}
 			return err
 		})
