@@ -1,7 +1,7 @@
 package bridge
 
 // Amend is a command that changes another participant's name, attributes, hand and permissions. It applies all of
-// them or none. It requires Managing.
+// them or none. It requires Managing. A name that a participant gives to a guest or a caller lasts for the meeting.
 type Amend struct {
 	Target      ParticipantID
 	Name        string            // empty: unchanged
@@ -53,6 +53,9 @@ func (c Amend) apply(r *room, m *member) error {
 	}
 	if what := ParticipantChanges(before, after) & (NameChanged | AttrsChanged); what != 0 {
 		r.events.announceChange(t, what, m.actorID())
+	}
+	if t.Name != before.Name {
+		r.storeGivenName(m, t)
 	}
 	if c.Hand != nil && raises == t.Hand.IsZero() {
 		r.setHand(t, raises, m.actorID())

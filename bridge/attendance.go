@@ -43,6 +43,9 @@ type Attendance struct {
 	TemporaryKey bool     `json:"temporary_key,omitempty"` // see JoinRequest.TemporaryKey
 	BanCheck     BanCheck `json:"ban_check,omitempty"`
 	Absence      Absence  `json:"absence,omitzero"`
+
+	Kind Kind   `json:"kind,omitempty"`
+	Name string `json:"name,omitempty"` // that a moderator has given in place of Visitor.Name; may be empty
 }
 
 func hashKey(room RoomID, key Secret) string {
@@ -55,7 +58,7 @@ func hashKey(room RoomID, key Secret) string {
 
 // isPlain reports whether the attendance holds no decision of a moderator, other than admission, and no objection.
 func (a *Attendance) isPlain() bool {
-	restricted := a.Mutes != 0 || a.isSentBack()
+	restricted := a.Mutes != 0 || a.Name != "" || a.isSentBack()
 	keepsRole := a.Role == NoRole && a.Added|a.Removed == 0
 	return keepsRole && !restricted && a.Consent != ConsentNo
 }
@@ -73,10 +76,15 @@ func (m *member) attends() bool {
 }
 
 func (m *member) setGrant(g Grant) {
-	m.grant = g
+	m.grant, m.attendance.Kind = g, m.Kind
 	m.attendance.Invitee = g.Invitee
 	m.attendance.Shared = m.Kind == Phone && m.User == "" || g.Kind == GrantStreamKey && g.Role == Listener
 	if g.Kind != GrantPassword {
 		m.attendance.Grant = g.ID
 	}
+}
+
+// isGuest reports whether the person has not signed in. That includes all callers.
+func (a *Attendance) isGuest() bool {
+	return a.Kind == Phone || a.Kind == Guest || a.identity().account == ""
 }

@@ -85,8 +85,9 @@ type Checkpoint struct {
 	Recorded    bool         `json:"recorded,omitempty"` // by a recording service
 	ChatFrom    time.Time    `json:"chat_from,omitzero"` // older messages under MeetingChat are of other meetings; zero: all are
 
-	Defined *Settings   `json:"defined,omitempty"` // of the definition; nil: the changes of moderators are unknown or over
-	Docs    []storedDoc `json:"documents,omitempty"`
+	Defined *Settings        `json:"defined,omitempty"` // of the definition; nil: the changes of moderators are unknown or over
+	Docs    []storedDoc      `json:"documents,omitempty"`
+	Meeting MeetingDecisions `json:"meeting,omitzero"`
 }
 
 // KeptCheckpointLife is how long the bans and the lock of a room with Spec.Keep outlast its last run.
@@ -110,7 +111,7 @@ func (c Checkpoint) hasMeeting() bool {
 		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions()
 	}
 	hasContent := c.Recorded || !c.ChatFrom.IsZero() || len(c.Docs) > 0
-	isModerated := c.Breakouts != nil || c.Ends != nil
+	isModerated := c.Breakouts != nil || c.Ends != nil || c.Meeting != MeetingDecisions{}
 	return hasContent || isModerated || slices.ContainsFunc(c.Attendances, matters)
 }
 

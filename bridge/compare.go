@@ -51,9 +51,14 @@ func sameTracks(a, b Publication) bool {
 
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
 func SameSettings(a, b Info) bool {
-	return a.Settings == b.Settings && a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && maps.Equal(a.Attrs, b.Attrs) &&
-		a.PreviousEnd.Equal(b.PreviousEnd) && a.Realm == b.Realm && a.RemoteRecording == b.RemoteRecording && a.RemoteBans == b.RemoteBans &&
-		a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
+	sameSpec := a.Settings == b.Settings && a.Realm == b.Realm && maps.Equal(a.Attrs, b.Attrs)
+	sameAccess := a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && a.RemoteBans == b.RemoteBans
+	return sameSpec && sameAccess && sameMeeting(a, b)
+}
+
+func sameMeeting(a, b Info) bool {
+	sameDecisions := a.Microphones.Equal(b.Microphones) && a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
+	return sameDecisions && a.PreviousEnd.Equal(b.PreviousEnd) && a.RemoteRecording == b.RemoteRecording
 }
 
 // SamePublications reports whether two lists have the same publications in the same order and state.

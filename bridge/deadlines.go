@@ -82,11 +82,11 @@ func (r *room) checkEmpty(left *member, waited bool, why Reason, now time.Time) 
 		return
 	}
 	forRoom, forMeeting := left.returnTimes(why, r.spec.EmptyTimeout)
-	isExpiring := waited && !r.deadlines.absent.IsZero()
-	if isExpiring {
-		forRoom = min(forRoom, r.deadlines.absent.Sub(now))
-	} else if left.occupies() {
-		r.awaitReturn(forMeeting)
+	if left.occupies() {
+		r.heldOpen = waited && !r.deadlines.absent.IsZero()
+		if !r.heldOpen {
+			r.awaitReturn(forMeeting)
+		}
 	}
 	switch {
 	case r.members.isOccupied():

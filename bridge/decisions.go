@@ -125,6 +125,7 @@ type PersonalDecisions struct {
 	Camera      Stamp `json:"camera,omitempty"`
 	ScreenAudio Stamp `json:"screen_audio,omitempty"`
 	ScreenVideo Stamp `json:"screen_video,omitempty"`
+	Name        Stamp `json:"name,omitempty"`
 }
 
 // mute returns the stamp of a track's forced mute.

@@ -52,6 +52,9 @@ func (c PutDoc) apply(r *room, m *member) error {
 	if err := m.checkPermission(0); err != nil {
 		return err
 	}
+	if c.Key == microphonesDoc {
+		return r.putMicrophonesDoc(m, c.Value)
+	}
 	old, exists := r.docs.byKey[c.Key]
 	if !m.Can.Has(SendingData) && (!exists || old.Owner != m.ID) {
 		return Errorf(Forbidden, "you are not allowed to do that")

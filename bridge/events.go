@@ -206,6 +206,8 @@ type (
 		Banned bool
 		Reason string
 		Local  bool // a remote participant stays on its own server, because the moderator is not proven
+
+		Debriefed bool // by Debrief
 	}
 	// MuteAsked asks a participant to mute a track.
 	MuteAsked struct {

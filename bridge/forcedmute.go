@@ -4,8 +4,11 @@ func muteBit(src Source, t Track) uint8 { return 1 << (2*uint8(src) + uint8(t)) 
 
 // isForceMuted reports whether a moderator has force-muted a track. A muted microphone also mutes screen audio, which
 // could carry the same voice.
-func (m *member) isForceMuted(src Source, t Track) bool {
+func (r *room) isForceMuted(m *member, src Source, t Track) bool {
 	mutes := m.attendance.Mutes
+	if r.disablesMicrophone(m) {
+		mutes |= muteBit(Camera, Audio)
+	}
 	return mutes&muteBit(src, t) != 0 || t == Audio && mutes&muteBit(Camera, Audio) != 0
 }
 
@@ -24,7 +27,7 @@ func (r *room) forceMute(t *member, src Source, track Track, on bool, by Partici
 	})
 }
 
-// applyMutes updates a member's streams to the forced mutes of its attendance.
+// applyMutes updates a member's streams to the forced mutes of its attendance and of the meeting.
 func (r *room) applyMutes(m *member, by ParticipantID) {
 	if m.exportMutes() {
 		r.events.announceChange(m, PresenceChanged, ParticipantID{})
@@ -34,7 +37,7 @@ func (r *room) applyMutes(m *member, by ParticipantID) {
 			continue
 		}
 		for _, track := range tracks() {
-			switch state, muted := p.State(track), m.isForceMuted(p.Source, track); {
+			switch state, muted := p.State(track), r.isForceMuted(m, p.Source, track); {
 			case muted && state != Absent:
 				r.setTrack(p, track, ForceMuted, by)
 			case !muted && state == ForceMuted:

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"net/netip"
 	"strings"
 )
@@ -72,7 +73,13 @@ func (a *Attendance) compare(b *Attendance, succeeds bool) match {
 	case x.sharesSecret(y):
 		return a.compareNames(b)
 	}
-	return likelyIf(a.Visitor.isNamesake(b.Visitor) && a.matchesByName(b, succeeds))
+	return likelyIf(a.isNamesake(b) && a.matchesByName(b, succeeds))
+}
+
+func (a *Attendance) isNamesake(b *Attendance) bool {
+	renamed := a.Visitor
+	renamed.Name = cmp.Or(a.Name, renamed.Name)
+	return a.Visitor.isNamesake(b.Visitor) || renamed.isNamesake(b.Visitor)
 }
 
 func (a *Attendance) hasOtherKey(b *Attendance) bool {
@@ -91,7 +98,8 @@ func (a *Attendance) compareRejoined(b *Attendance) match {
 // compareNames distinguishes the users of one browser or link. Some clients send their name only after joining.
 func (a *Attendance) compareNames(b *Attendance) match {
 	v, w := a.Visitor, b.Visitor
-	sameName := v.Name == "" || w.Name == "" || strings.EqualFold(v.Name, w.Name)
+	isUnnamed := v.Name == "" || w.Name == ""
+	sameName := isUnnamed || a.hasName(w.Name) || b.hasName(v.Name)
 	if sameName && v.User == w.User {
 		return samePerson
 	}

@@ -7,10 +7,12 @@ import (
 
 // meeting holds the state that ends with a meeting. It outlasts connections, a failover and a restart.
 type meeting struct {
+	current     MeetingDecisions
 	attendances attendanceTable
 	breakouts   *Breakouts // replaced on every change; may be nil
 	firstJoin   time.Time
 	ends        time.Time // may be zero
+	heldOpen    bool      // a waiting participant has postponed the end of the empty room beyond that of the meeting
 }
 
 func (r *room) newMeeting() meeting {
@@ -25,7 +27,7 @@ func (r *room) encode() Checkpoint {
 	return Checkpoint{
 		Spec: r.spec, Defined: new(r.defined), Created: r.created, Decided: r.decided, Banned: listKeys(r.banned),
 		Locked: r.lock.on, Rejoining: slices.Clone(r.lock.rejoining),
-		Joined: r.firstJoin, Attendances: r.attendances.list(), Sent: r.listSentBack(),
+		Meeting: r.current, Joined: r.firstJoin, Attendances: r.attendances.list(), Sent: r.listSentBack(),
 	}
 }
 
@@ -33,7 +35,7 @@ func (r *room) encode() Checkpoint {
 func (r *room) decode(c Checkpoint) {
 	r.decided, r.banned, r.lock.on = c.Decided, setOfKeys(c.Banned), c.Locked
 	r.lock.allowRejoin(time.Now(), c.Rejoining...)
-	r.breakouts = c.Breakouts
+	r.current, r.breakouts = c.Meeting, c.Breakouts
 	r.attendances.load(c.Attendances, c.ForcedMutes)
 	r.attendances.loadSentBack(c.Sent)
 	r.awaitReturn(rejoinTime)
@@ -78,7 +80,8 @@ func (r *room) disconnectAll(why Reason, match func(*member) bool) {
 // expireMeeting ends a meeting whose participants have not returned. Waiting participants keep their place, but nothing
 // continues that would have ended without them.
 func (r *room) expireMeeting(now time.Time) {
-	if r.members.isOccupied() && !slices.ContainsFunc(r.members.order, (*member).isHiddenOccupant) {
+	hasWaiting := r.heldOpen || r.members.isOccupied()
+	if hasWaiting && !r.firstJoin.IsZero() && !slices.ContainsFunc(r.members.order, (*member).isHiddenOccupant) {
 		r.disconnectAll(Unused, func(m *member) bool { return m.Dependent && m.isInside() })
 		if !r.spec.Keep {
 			r.stopRecording(ParticipantID{})
@@ -97,6 +100,9 @@ func (r *room) replaceMeeting(now time.Time) {
 	r.setEnd(r.spec.Ends, now)
 	if !r.ends.Equal(was.ends) {
 		r.events.broadcast(Ending{At: r.ends})
+	}
+	if r.current != was.current {
+		r.applyMeetingDecisions(ParticipantID{})
 	}
 }
 

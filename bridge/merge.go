@@ -72,6 +72,10 @@ func (r *room) applyRules(next rules) {
 // mergeMeeting merges the state that ends with a meeting. The lock follows the attendances, because it lapses if they
 // move the last member to the waiting room.
 func (r *room) mergeMeeting(c Checkpoint, before Decisions) {
+	if merged := r.current.merge(c.Meeting); merged != r.current {
+		r.current = merged
+		r.applyMeetingDecisions(ParticipantID{})
+	}
 	applied := r.attendances.merge(c.Attendances)
 	for _, m := range slices.Clone(r.members.order) {
 		if m.attends() && r.members.has(m) {

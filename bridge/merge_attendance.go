@@ -52,6 +52,9 @@ func (t *attendanceTable) adoptDecisions(a, o *Attendance, absent bool) {
 		return
 	}
 	a.adoptPrivileges(o)
+	if a.Decided.Name.advance(o.Decided.Name) {
+		a.Name = o.Name
+	}
 	if absent && o.Decided.Dropped > max(a.Decided.Dropped, a.Decided.Admitted, a.Decided.Role) {
 		a.dropPrivileges(o.Decided.Dropped)
 	}
@@ -86,6 +89,9 @@ func (r *room) applyDecisions(m *member, applied PersonalDecisions) {
 	}
 	r.setConsent(m, a.Consent, ParticipantID{})
 	r.applyMutes(m, ParticipantID{})
+	if d.Name > applied.Name {
+		r.applyGivenName(m)
+	}
 	if d.Role > applied.Role {
 		most, can := m.roleLimit(), m.Can
 		role := min(cmp.Or(a.Role, a.Base), most)

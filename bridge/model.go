@@ -309,6 +309,8 @@ type Info struct {
 	// Resumes is Created of the room from before a restart, if this room continues its recording. Only Lookup has the
 	// current value.
 	Resumes time.Time
+
+	Microphones *MicrophoneRule // nil unless microphones are disabled
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -101,18 +101,24 @@ func (c Kick) apply(r *room, m *member) error {
 	}
 	for _, o := range slices.Clone(r.members.order) {
 		if r.members.has(o) && (o == t || o != m && c.alsoRemoves(o, t)) {
-			r.attendances.dropPrivileges(o, r.stamp())
-			r.decided.addRemovals(Removal{ID: o.ID, At: r.stamp(), Banned: c.Ban, Local: m.actsOnlyLocally(o)})
-			o.kick = Kicked{By: m.actorIDFor(o), Banned: c.Ban, Reason: c.Reason, Local: m.actsOnlyLocally(o)}
-			if !r.members.has(m) { // the sender has removed itself
-				o.kick.By = ParticipantID{}
-			}
-			r.events.sendTo(o, o.kick)
-			r.remove(o, ByModerator, Errorf(Closed, "you have been removed from the room"))
+			r.kickMember(m, o, Kicked{Banned: c.Ban, Reason: c.Reason})
 		}
 	}
 	r.removeHidden(func(o *member) bool { return o.observesFor(t) })
 	return nil
+}
+
+// kickMember removes t on behalf of m. It completes the notice that t receives.
+func (r *room) kickMember(m, t *member, notice Kicked) {
+	notice.Local = m.actsOnlyLocally(t)
+	if r.members.has(m) { // the sender may have removed itself
+		notice.By = m.actorIDFor(t)
+	}
+	r.attendances.dropPrivileges(t, r.stamp())
+	r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp(), Banned: notice.Banned, Local: notice.Local})
+	t.kick = notice
+	r.events.sendTo(t, notice)
+	r.remove(t, ByModerator, Errorf(Closed, "you have been removed from the room"))
 }
 
 // observesFor reports whether a hidden member without a parent may belong to the client of t.

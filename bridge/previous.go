@@ -1,7 +1,9 @@
 package bridge
 
 import (
+	"encoding/json"
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -59,4 +61,43 @@ func inferLifetime(d Doc) Lifetime {
 		return ForMeeting
 	}
 	return d.Lifetime
+}
+
+// microphonesDoc is the document in which the k3k dialect of 0.5.0 has the MicrophoneRule.
+const microphonesDoc = "k3k/force_mute"
+
+func (r *room) putMicrophonesDoc(m *member, value []byte) error {
+	if len(value) == 0 {
+		return EnableMicrophones{}.apply(r, m)
+	}
+	var rule MicrophoneRule
+	if json.Unmarshal(value, &rule) != nil {
+		return Errorf(BadRequest, "the list of the participants who may speak is invalid")
+	}
+	return DisableMicrophones{Allowed: rule.Allowed}.apply(r, m)
+}
+
+// importMicrophones takes the rule from the document of another instance, unless the meeting has a decision.
+func (r *room) importMicrophones(d Doc) {
+	var rule *MicrophoneRule
+	if r.current.Microphones.At == 0 && json.Unmarshal(d.Value, &rule) == nil {
+		r.mergeDoc(d)
+		r.current.Microphones = Decision[*MicrophoneRule]{Value: rule, At: 1}
+		r.applyMeetingDecisions(ParticipantID{})
+	} else if slices.Equal(d.Value, r.encodeMicrophones()) {
+		r.mergeDoc(d)
+	}
+}
+
+func (r *room) exportMicrophones(by ParticipantID) {
+	if old, value := r.docs.byKey[microphonesDoc], r.encodeMicrophones(); !slices.Equal(old.Value, value) {
+		r.setDoc(Doc{Key: microphonesDoc, Value: value, Version: old.Version + 1, Owner: by}, by)
+	}
+}
+
+func (r *room) encodeMicrophones() (value []byte) {
+	if rule := r.current.Microphones.Value; rule != nil { // the list must not be null, and ids always encode
+		value, _ = json.Marshal(MicrophoneRule{Allowed: append([]ParticipantID{}, rule.Allowed...), By: rule.By})
+	}
+	return value
 }

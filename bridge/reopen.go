@@ -31,7 +31,11 @@ func (r *room) mergeChatAndDocs(s State) {
 	r.mergeBreakouts(s.Room.Breakouts)
 	r.mergeChat(s)
 	for _, d := range s.Docs {
-		r.mergeDoc(d)
+		if d.Key == microphonesDoc {
+			r.importMicrophones(d)
+		} else {
+			r.mergeDoc(d)
+		}
 	}
 }
 
@@ -105,9 +109,12 @@ func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions)
 func (r *room) republish(m *member, pubs []Publication) {
 	for _, p := range pubs {
 		if checkStored(p) == nil && r.pubs.byID[p.ID] == nil && m.pubs < MaxPublications && !m.waiting {
-			m.adoptPublication(&p)
+			r.adoptPublication(m, &p)
 			r.publish(m, p)
 		}
+	}
+	if r.current.Microphones.At != 0 { // the member's node may have missed that they were enabled
+		r.applyMutes(m, ParticipantID{})
 	}
 }
 
@@ -231,7 +238,7 @@ func (r *room) syncPublication(p *publication, sends []Publication) {
 		return
 	}
 	is := sends[i]
-	p.owner.adoptPublication(&is)
+	r.adoptPublication(p.owner, &is)
 	if !SamePublication(p.Publication, is) {
 		p.Publication = is
 		r.events.broadcast(PublicationChanged{Pub: is})

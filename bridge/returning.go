@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strings"
 )
 
 // This file applies a person's attendance to a member that joins (DECISIONS.md 5).
@@ -97,6 +96,7 @@ func (a *Attendance) inherit(past []earlier, groups *Breakouts, verified bool) (
 		if same || !certain {
 			group, certain = groups.GroupOf(o.Visitor.ID), same
 		}
+		a.inheritName(o)
 		a.addRestrictions(o.Attendance, verified && !same)
 		if same && a.Consent == ConsentUnknown {
 			a.Consent = o.Consent
@@ -132,6 +132,9 @@ func (t *attendanceTable) restoreRestrictions(m *member, p admission, past []ear
 		return GroupID{}
 	}
 	group = a.inherit(past, groups, p.isVerified())
+	if m.Name != "" { // otherwise Rename applies it
+		m.Name = cmp.Or(a.Name, m.Name)
+	}
 	if a.Role != NoRole && a.Role < m.Role {
 		m.Role, m.Can = m.attendedRole()
 	}
@@ -160,15 +163,15 @@ func (t *attendanceTable) takeOverAbsent(m *member, past []earlier) {
 
 // recognizeByName applies a guest's attendance when the guest first gives a name. Clients of some dialects do that only
 // after joining.
-func (r *room) recognizeByName(m *member, first bool) {
+func (r *room) recognizeByName(m *member, name string, first bool) {
 	a := &m.attendance
-	expected := a.Visitor.Name
-	a.Visitor.Name = m.Name
+	isOther := a.Visitor.Name != "" && !a.hasName(name)
+	a.Visitor.Name = name
 	r.changes.markSoon()
 	if !first || m.User != "" || !m.attends() {
 		return
 	}
-	if expected != "" && !strings.EqualFold(expected, m.Name) {
+	if isOther {
 		r.treatAsNewcomer(m)
 		return
 	}
@@ -181,6 +184,7 @@ func (r *room) inheritByName(m *member) {
 	past := r.attendances.findEarlier(a)
 	group, sentBack := a.inherit(past, r.breakouts, m.Proven), r.findSentBack(past)
 	r.attendances.takeOverAbsent(m, past)
+	r.applyGivenName(m)
 	r.applyMutes(m, ParticipantID{})
 	r.setConsent(m, a.Consent, ParticipantID{})
 	role, can := m.attendedRole()

@@ -126,6 +126,9 @@ func (r *room) setPermissions(t *member, role Role, can Permissions, by Particip
 	}
 	r.events.announceChange(t, what, by)
 	r.events.syncWaitingList(t, had)
+	if r.current.Microphones.Value != nil {
+		r.applyMutes(t, by)
+	}
 	for _, o := range r.members.order {
 		if o.parent == t.ID {
 			r.setPermissions(o, o.Role, o.Can&can, ParticipantID{})

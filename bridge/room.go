@@ -204,7 +204,7 @@ func (r *room) info() Info {
 	i := r.spec.Info()
 	i.ID, i.Locked, i.Members, i.Ends = r.id, r.lock.on, r.members.inside, r.ends
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
-	i.Resumes = r.resumes
+	i.Resumes, i.Microphones = r.resumes, r.current.Microphones.Value
 	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.banned.hasRemote()
 	i.KnowsConsent = true
 	return i

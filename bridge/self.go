@@ -10,19 +10,6 @@ import (
 // the join; SetAttrs refuses it.
 const AttrGroups = "groups"
 
-func (c Rename) apply(r *room, m *member) error {
-	if err := checkName(c.Name); err != nil {
-		return err
-	}
-	if name := SingleLine(c.Name); m.Name != name {
-		first := m.Name == ""
-		m.Name = name
-		r.events.announceChange(m, NameChanged, m.actorID())
-		r.recognizeByName(m, first)
-	}
-	return nil
-}
-
 // mergeAttrs returns a copy of old with the changes applied; an empty value removes an attribute.
 func mergeAttrs(old, changes map[string]string) (map[string]string, error) {
 	if _, ok := changes[AttrGroups]; ok {

@@ -174,10 +174,10 @@ func (st *sessionState) fromGroup(e Event) Event {
 	return e
 }
 
-// groupInfo returns the room that a client in a group sees: the main room, with the group's recording.
+// groupInfo returns the room that a client in a group sees: the main room, with the group's recording and microphones.
 func (st *sessionState) groupInfo(g *groupMembership) Info {
 	i := st.route.shownInfo(st.route.info)
-	i.Recording, i.Speaker = g.info.Recording, ParticipantID{}
+	i.Recording, i.Microphones, i.Speaker = g.info.Recording, g.info.Microphones, ParticipantID{}
 	return i
 }
 

@@ -23,6 +23,7 @@ type ReplicatedSettings struct {
 	Attendances []Attendance
 	Decided     Decisions
 	Defined     *Settings // nil from a node of 0.5.0
+	Meeting     MeetingDecisions
 }
 
 func (ReplicatedSettings) key() string { return "estate" }
@@ -96,7 +97,7 @@ type Subscription struct {
 func (r *room) replicatedSettings() ReplicatedSettings {
 	c := r.encode()
 	return ReplicatedSettings{
-		Spec: c.Spec, Defined: c.Defined, Created: c.Created, Joined: c.Joined, Ends: r.ends, Decided: c.Decided,
+		Spec: c.Spec, Defined: c.Defined, Created: c.Created, Joined: c.Joined, Ends: r.ends, Decided: c.Decided, Meeting: c.Meeting,
 		Locked: c.Locked, Rejoining: c.Rejoining, Banned: c.Banned, Attendances: c.Attendances, Sent: c.Sent,
 	}
 }
@@ -104,7 +105,7 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 // checkpoint returns the result of room.encode from which e was filled.
 func (e ReplicatedSettings) checkpoint() Checkpoint {
 	return Checkpoint{
-		Spec: e.Spec, Defined: e.Defined, Created: e.Created, Joined: e.Joined, Decided: e.Decided,
+		Spec: e.Spec, Defined: e.Defined, Created: e.Created, Joined: e.Joined, Decided: e.Decided, Meeting: e.Meeting,
 		Locked: e.Locked, Rejoining: slices.Clone(e.Rejoining), Banned: e.Banned, Attendances: e.Attendances, Sent: e.Sent,
 	}
 }

@@ -62,7 +62,7 @@ func (c Publish) apply(r *room, m *member) error {
 	case old == nil && m.pubs >= MaxPublications:
 		return Errorf(TooMany, "a participant may publish at most %d streams", MaxPublications)
 	}
-	m.adoptPublication(&p)
+	r.adoptPublication(m, &p)
 	p.inheritCodecs(old)
 	switch {
 	case old == nil:
@@ -78,11 +78,11 @@ func (c Publish) apply(r *room, m *member) error {
 }
 
 // adoptPublication sets the member as a stream's owner and applies the member's forced mutes to it.
-func (m *member) adoptPublication(p *Publication) {
+func (r *room) adoptPublication(m *member, p *Publication) {
 	p.Owner = m.ID
 	p.Layers = slices.Clone(p.Layers)
 	for _, t := range tracks() {
-		if p.State(t) != Absent && m.isForceMuted(p.Source, t) {
+		if p.State(t) != Absent && r.isForceMuted(m, p.Source, t) {
 			p.set(t, ForceMuted)
 		}
 	}
@@ -188,6 +188,8 @@ func (c SetTrack) apply(r *room, m *member) error {
 		return err
 	case p.State(c.Track) == ForceMuted && c.Muted:
 		return nil // already muted
+	case c.Track == Audio && r.disablesMicrophone(m):
+		return Errorf(Forbidden, "a moderator has disabled the microphones")
 	case p.State(c.Track) == ForceMuted:
 		return Errorf(Forbidden, "a moderator has muted you")
 	}

@@ -32,6 +32,9 @@ func (c Checkpoint) endUnder(s Spec) *time.Time {
 func (r *room) restoreTimeLimit(c Checkpoint) bool {
 	end, now := c.endUnder(r.spec), time.Now()
 	if end == nil {
+		if r.spec.Limit <= 0 {
+			r.firstJoin = c.Joined
+		}
 		return true
 	}
 	if !end.IsZero() && !end.After(now) {

@@ -118,6 +118,10 @@ func commands() map[string]any {
 		"ReportGroup":       bridge.ReportGroup{},
 		"ReportMoveFailure": bridge.ReportMoveFailure{},
 		"SyncGroup":         bridge.SyncGroup{},
+
+		"DisableMicrophones": bridge.DisableMicrophones{},
+		"EnableMicrophones":  bridge.EnableMicrophones{},
+		"Debrief":            bridge.Debrief{},
 	}
 }
 

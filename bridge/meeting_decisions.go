@@ -1,0 +1,40 @@
+package bridge
+
+import "reflect"
+
+// MeetingDecisions holds the decisions that apply to a whole meeting. Every field is a Decision. An appended field is
+// stored, replicated, merged and reset without further code. The JSON form is the stored form.
+type MeetingDecisions struct {
+	Microphones Decision[*MicrophoneRule] `json:"microphones,omitzero"`
+}
+
+// A Decision is a value with the time at which it was set. The value is never modified in place.
+type Decision[T comparable] struct {
+	Value T     `json:"value"`
+	At    Stamp `json:"at"`
+}
+
+// decide returns a new decision of a room.
+func decide[T comparable](r *room, value T) Decision[T] { return Decision[T]{value, r.stamp()} }
+
+// merge returns the later decision on each subject.
+func (d MeetingDecisions) merge(other MeetingDecisions) MeetingDecisions {
+	for f, v := range reflect.ValueOf(&d).Elem().Fields() {
+		if o := reflect.ValueOf(other).FieldByIndex(f.Index); o.FieldByName("At").Int() > v.FieldByName("At").Int() {
+			v.Set(o)
+		}
+	}
+	return d
+}
+
+// applyMeetingDecisions notifies and updates the members after a change of r.current.
+func (r *room) applyMeetingDecisions(by ParticipantID) {
+	r.changes.mark()
+	r.events.broadcast(RoomChanged{Room: r.info(), By: by})
+	r.exportMicrophones(by)
+	for _, m := range r.members.order {
+		if m.pubs > 0 {
+			r.applyMutes(m, by)
+		}
+	}
+}
