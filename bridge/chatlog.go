@@ -48,7 +48,8 @@ func (c *chatLog) trim(most int) {
 
 // load restores the chat that an earlier process stored for this room.
 func (c *chatLog) load(past []Said, most int) {
-	slices.SortStableFunc(past, func(a, b Said) int { return cmp.Compare(a.Number, b.Number) })
+	// A room that was reopened without its chat has used some numbers again.
+	slices.SortStableFunc(past, func(a, b Said) int { return cmp.Or(compareTimes(a, b), cmp.Compare(a.Number, b.Number)) })
 	for _, s := range past {
 		c.store(s, most)
 		c.count = max(c.count, s.Number)

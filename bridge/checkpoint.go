@@ -35,10 +35,11 @@ type RoomRecord struct {
 	Keep bool
 
 	// Replace ignores these fields.
-	Kept    *Checkpoint     // the Lasting part of a configured room's checkpoint, which other rooms of its name do not replace
-	Foreign bool            // another cluster has written Checkpoint, so it is not from a copy of this room
-	Rekeyed Stamp           // when the passwords of the stored room last changed
-	Secrets map[Role]Secret // those passwords
+	Kept       *Checkpoint     // the Lasting part of a configured room's checkpoint, which other rooms of its name do not replace
+	Foreign    bool            // another cluster has written Checkpoint, so it is not from a copy of this room
+	Rekeyed    Stamp           // when the passwords of the stored room last changed
+	Secrets    map[Role]Secret // those passwords
+	Definition *Spec           // of the stored room of this name, with its Realm; may be nil
 }
 
 // findKept returns the last checkpoint of the name's room with Spec.Keep, or nil.
@@ -199,6 +200,10 @@ func (r *room) restoreRecord(rec RoomRecord) {
 	}
 	r.decided.Closed.advance(rec.Closed)
 	r.created = r.decided.Closed.after(r.created)
+	if r.spec.Stored && r.spec.Keep { // a deletion since the read has found no room to close
+		cp.stale.Store(true)
+		cp.wakeWriter()
+	}
 }
 
 // restore applies the checkpoint of a room's previous instance.

@@ -14,12 +14,15 @@ const checkpointRetry = 2 * time.Second
 // waits for the store.
 type checkpointer struct {
 	store Checkpoints
+	chat  History // may be nil
 	room  *room
 	keep  bool          // Spec.Keep
 	wake  chan struct{} // capacity 1
 	done  chan struct{}
 	epoch atomic.Int64 // of the record that the room has last written or merged
 	stale atomic.Bool  // the record must be merged before the next write
+
+	unreconciled *openedCopy // owned by the goroutine once it runs; may be nil
 
 	// Owned by the room's loop.
 	stop   context.CancelFunc // nil until the goroutine runs
@@ -36,7 +39,7 @@ func (l *Local) newCheckpointer(r *room) *checkpointer {
 	if !l.hasCheckpoints(r.spec) {
 		return nil
 	}
-	return &checkpointer{store: l.cfg.Checkpoints, room: r, keep: r.spec.Keep, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	return &checkpointer{store: l.cfg.Checkpoints, chat: l.cfg.History, room: r, keep: r.spec.Keep, wake: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
 // put queues a checkpoint; one without restrictions deletes the stored one. The returned function,
@@ -120,11 +123,7 @@ func (cp *checkpointer) sync(running context.Context) error {
 	defer cancel()
 	for {
 		if cp.stale.Swap(false) {
-			rec, err := cp.store.Read(ctx, cp.room.id)
-			if err == nil {
-				err = cp.room.do(running, request{call: func(r *room) error { return r.mergeRecord(rec) }})
-			}
-			if err != nil {
+			if err := cp.mergeStored(ctx, running); err != nil {
 				cp.stale.Store(true)
 				return err
 			}
@@ -134,6 +133,20 @@ func (cp *checkpointer) sync(running context.Context) error {
 		}
 		cp.stale.Store(true)
 	}
+}
+
+func (cp *checkpointer) mergeStored(ctx, running context.Context) error {
+	rec, err := cp.store.Read(ctx, cp.room.id)
+	from := cp.unreconciled
+	var past []Said
+	if err == nil && from != nil {
+		past, err = loadHistory(ctx, cp.chat, from.spec, rec.Checkpoint)
+	}
+	if err != nil {
+		return err
+	}
+	cp.unreconciled = nil
+	return cp.room.do(running, request{call: func(r *room) error { return r.mergeRecord(rec, from, past) }})
 }
 
 func (cp *checkpointer) write(ctx context.Context) error {
@@ -164,14 +177,17 @@ func (cp *checkpointer) replace(ctx context.Context, rec RoomRecord, c Checkpoin
 }
 
 // mergeRecord applies the decisions that another owner has stored. The result is written only if the record lacks
-// something, because two owners would otherwise write in turn forever.
-func (r *room) mergeRecord(rec RoomRecord) error {
+// something, because two owners would otherwise write in turn forever. See reconcile for from, which may be nil, and past.
+func (r *room) mergeRecord(rec RoomRecord, from *openedCopy, past []Said) error {
 	cp, c := r.checkpoints, rec.Checkpoint
 	if rec.Epoch != 0 && rec.Epoch == cp.epoch.Load() {
 		return nil
 	}
 	if r.applyRecord(rec); r.over {
 		return errRoomOver()
+	}
+	if from != nil {
+		r.reconcile(*from, rec, past)
 	}
 	cp.epoch.Store(rec.Epoch)
 	cp.mu.Lock()
@@ -184,6 +200,9 @@ func (r *room) mergeRecord(rec RoomRecord) error {
 }
 
 func (r *room) applyRecord(rec RoomRecord) {
+	if r.spec.Stored && rec.Definition == nil && rec.Closed > r.decided.Closed { // it was deleted while it opened
+		rec.Closed.advance(stampOf(r.created))
+	}
 	if r.applyClosing(rec.Closed) {
 		return
 	}
@@ -194,7 +213,13 @@ func (r *room) applyRecord(rec RoomRecord) {
 	if c := rec.Checkpoint; isCopy(c) && !rec.Foreign {
 		r.mergeCheckpoint(c.current())
 	}
-	if rec.Rekeyed.covers(r.created) && r.decided.Secrets.advance(rec.Rekeyed) {
+	r.applyStoredSecrets(rec)
+}
+
+// applyStoredSecrets applies a change of a stored room's passwords whose command has not reached this copy.
+func (r *room) applyStoredSecrets(rec RoomRecord) {
+	isOutdated := rec.Rekeyed.covers(r.created) || r.spec.Stored && !r.spec.defines(rec.Secrets)
+	if isOutdated && r.decided.Secrets.advance(rec.Rekeyed) {
 		r.decided.Latest.advance(rec.Rekeyed)
 		r.spec.Secrets = rec.Secrets
 		r.spec.defineSecrets()

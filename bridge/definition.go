@@ -33,6 +33,7 @@ func (c Configure) apply(r *room, m *member) error {
 	if err := r.configure(m, running, false); err != nil {
 		return err
 	}
+	r.spec.Stored = false // the configuration takes precedence over a kept room of its name
 	r.setDefined(defined)
 	return nil
 }

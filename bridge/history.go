@@ -42,17 +42,17 @@ func (c Checkpoint) findChat(s Spec) time.Time {
 }
 
 // loadHistory returns the chat messages that earlier processes stored for a room. Its checkpoint may be nil.
-func (l *Local) loadHistory(ctx context.Context, s Spec, c *Checkpoint) (past []Said, err error) {
-	if l.cfg.History == nil || s.KeepChat == 0 {
+func loadHistory(ctx context.Context, h History, s Spec, c *Checkpoint) (past []Said, err error) {
+	if h == nil || s.KeepChat == 0 {
 		return nil, nil
 	}
 	if s.Keep || s.Inherits {
-		past, err = l.cfg.History.Last(ctx, s.ID, s.KeepChat)
+		past, err = h.Last(ctx, s.ID, s.KeepChat)
 	}
 	if err != nil || c == nil || c.findChat(s).IsZero() {
 		return past, err
 	}
-	own, err := l.cfg.History.Last(ctx, MeetingChat+s.ID, s.KeepChat)
+	own, err := h.Last(ctx, MeetingChat+s.ID, s.KeepChat)
 	isEarlier := func(m Said) bool { return m.At.UnixMicro() < c.ChatFrom.UnixMicro() } // of a meeting that a crash has ended
 	return append(past, slices.DeleteFunc(own, isEarlier)...), err
 }

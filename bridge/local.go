@@ -151,7 +151,7 @@ func (l *Local) Create(ctx context.Context, s Spec) error {
 	if err != nil {
 		return err
 	}
-	restore, err := l.loadRoom(ctx, s)
+	restore, err := l.loadRoom(ctx, &s)
 	if err != nil {
 		return err
 	}
@@ -162,19 +162,6 @@ func (l *Local) Create(ctx context.Context, s Spec) error {
 	}
 	_, err = l.openNewRoom(s, restore)
 	return err
-}
-
-// loadRoom reads the stored chat and checkpoint of a room, and returns a function that applies them.
-func (l *Local) loadRoom(ctx context.Context, s Spec) (func(*room), error) {
-	saved, err := l.loadRecord(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	past, err := l.loadHistory(ctx, s, saved.Checkpoint)
-	return func(r *room) {
-		r.chat.load(past, r.spec.KeepChat)
-		r.restoreRecord(saved)
-	}, err
 }
 
 // openNewRoom is openRoom within the creator's limits, which do not apply to a room that comes from another node.

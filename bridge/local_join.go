@@ -180,7 +180,7 @@ func (l *Local) findOrCreateRoom(ctx context.Context, req JoinRequest) (*room, e
 	}
 	restore := func(*room) {}
 	if !req.isTrustedService() { // the liveness probe opens a room, and must not depend on the store
-		if restore, err = l.loadRoom(ctx, s); err != nil {
+		if restore, err = l.loadRoom(ctx, &s); err != nil {
 			return nil, err
 		}
 	}

@@ -259,6 +259,10 @@ type Spec struct {
 
 	// Inherits makes a room without Keep start with the chat and the bans that a room with Keep has left under its name.
 	Inherits bool `json:"inherits,omitempty"`
+
+	// Stored marks the spec of a stored room. The caller may have it from an outdated copy, so the node that opens the room
+	// reads it again.
+	Stored bool `json:"-"`
 }
 
 // Creator identifies the client that creates a room, by user and address.

@@ -38,6 +38,7 @@ func (l *Local) Reopen(s State) error {
 		if r.checkpoints != nil {
 			r.checkpoints.loaded, r.checkpoints.stored = true, true // by the previous node, possibly
 			r.checkpoints.stale.Store(true)
+			r.checkpoints.unreconciled = &openedCopy{spec: spec, defined: r.decided.Defined, partial: len(s.Members) == 0}
 		}
 	})
 	return err

@@ -246,6 +246,7 @@ func (h *Host) definedSpec(ctx context.Context, id bridge.RoomID) (*bridge.Spec,
 	switch bridge.CodeOf(err) {
 	case 0:
 		r.Spec.Realm, r.Spec.Creator.Client = r.Realm(), !r.Spec.Keep // only the operator stores rooms with Keep
+		r.Spec.Stored = true
 		return &r.Spec, nil
 	case bridge.NotFound, bridge.BadRequest:
 		return nil, nil

@@ -40,14 +40,27 @@ func (s checkpoints) Read(ctx context.Context, room bridge.RoomID) (rec bridge.R
 				return err
 			}
 		}
-		if rec.Rekeyed != 0 {
-			if rec.Secrets, err = s.loadSecrets(ctx, tx, room); errors.Is(err, sql.ErrNoRows) {
-				rec.Rekeyed, err = 0, nil
-			}
-		}
-		return err
+		return s.readDefinition(ctx, tx, room, &rec)
 	})
 	return rec, err
+}
+
+// readDefinition adds the stored room of a name to its record.
+func (s checkpoints) readDefinition(ctx context.Context, tx *sql.Tx, room bridge.RoomID, rec *bridge.RoomRecord) error {
+	stored, err := s.scanRoom(tx.QueryRowContext(ctx, `SELECT `+roomColumns+` FROM rooms WHERE id = $1`, string(room)))
+	if errors.Is(err, sql.ErrNoRows) {
+		rec.Rekeyed = 0
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	stored.Spec.Realm = stored.Realm()
+	rec.Definition = &stored.Spec
+	if rec.Rekeyed != 0 {
+		rec.Secrets = stored.Spec.Secrets
+	}
+	return nil
 }
 
 func (db *DB) loadSecrets(ctx context.Context, tx *sql.Tx, room bridge.RoomID) (map[bridge.Role]bridge.Secret, error) {

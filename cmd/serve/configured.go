@@ -124,7 +124,8 @@ func (c *configuredRooms) restoreRooms(ctx context.Context) {
 		c.log.Error("could not read the permanent rooms from the database", "err", err)
 	}
 	for _, r := range rooms {
-		if err := c.allRooms.Create(ctx, r.Spec); bridge.IgnoreCode(err, bridge.Exists) != nil && c.life.ctx.Err() == nil {
+		r.Spec.Stored = true // it may have been changed or deleted since
+		if err := c.allRooms.Create(ctx, r.Spec); bridge.IgnoreCode(err, bridge.Exists, bridge.NotFound) != nil && c.life.ctx.Err() == nil {
 			c.log.Warn("could not restore a permanent room", "room", string(r.Spec.ID), "err", err)
 		}
 	}

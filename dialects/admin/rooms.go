@@ -240,6 +240,7 @@ func (d *Dialect) createRoom(ctx context.Context, spec bridge.Spec) error {
 	if err := d.store.Rooms().Create(ctx, persist.StoredRoom{Spec: spec}); err != nil {
 		return err
 	}
+	spec.Stored = true
 	// A join or a starting node may have opened the room from the store meanwhile.
 	err := d.host.Create(ctx, spec)
 	if err == nil || bridge.CodeOf(err) == bridge.Exists && d.isRunningAs(ctx, spec) {
