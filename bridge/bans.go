@@ -2,11 +2,7 @@ package bridge
 
 import "slices"
 
-// MaxBans is the maximum number of participants that one room can ban. Further bans are refused.
-const MaxBans = 1000
-
-// banList holds the evidence of persons, with the time of the decision about them.
-type banList map[banKey]Stamp
+// This file decides which clients a room's bans refuse.
 
 // banScope is the way in which an entry of a banList concerns a client.
 type banScope uint8
@@ -19,10 +15,10 @@ const (
 )
 
 func (l banList) find(who identity) (banScope, Stamp) {
-	secretAt, bySecret := l[who.secretKey()]
-	linkAt, byLink := l[banKey{user: who.invitee}]
-	addressAt, byAddress := l[who.address]
-	accountAt, byAccount := l[banKey{user: who.account}]
+	secretAt, bySecret := l.lookUp(who.secretKey())
+	linkAt, byLink := l.lookUp(banKey{user: who.invitee})
+	addressAt, byAddress := l.lookUp(who.address)
+	accountAt, byAccount := l.lookUp(banKey{user: who.account})
 	switch {
 	case byAccount:
 		return bannedPerson, accountAt
@@ -41,34 +37,6 @@ func (l banList) find(who identity) (banScope, Stamp) {
 		return bannedPlace, addressAt
 	}
 	return notBanned, 0
-}
-
-// add records a person. It reports false if the list has MaxBans other persons.
-func (l banList) add(who identity, at Stamp) bool {
-	keys := who.keys()
-	isNew := func(key banKey) bool {
-		_, known := l[key]
-		return !known
-	}
-	if len(l) >= MaxBans && slices.ContainsFunc(keys, isNew) && l.countPersons() >= MaxBans {
-		return false
-	}
-	for _, key := range keys {
-		l[key] = at
-	}
-	return true
-}
-
-// countPersons relies on the keys of one decision having one stamp. Those stored by 0.3.0 and earlier have none.
-func (l banList) countPersons() (n int) {
-	seen := map[Stamp]bool{}
-	for _, at := range l {
-		if at == 0 || !seen[at] {
-			n++
-		}
-		seen[at] = true
-	}
-	return n
 }
 
 // BanCheck records how a person has joined although a ban covers its address or link. Its values are stored.
@@ -95,7 +63,7 @@ func (l banList) check(m *member, p admission, knocks bool, known *attendanceTab
 		return errBanned()
 	case known.attendsApart(m, at), scope == bannedPlace && p.isVerified():
 		a.BanCheck = banSpared
-	case scope == bannedPlace && knocks:
+	case scope == bannedLink || knocks: // a link may have gone to a mailing list
 		a.BanCheck, m.NearBan = banKnocks, true
 	default:
 		return errBanned()
@@ -108,9 +76,13 @@ func (l banList) check(m *member, p admission, knocks bool, known *attendanceTab
 func (t *attendanceTable) wasBanned(a *Attendance, d Decisions) bool {
 	return slices.ContainsFunc(t.absent, func(o Attendance) bool {
 		return o.isClient(a) && slices.ContainsFunc(d.Removals, func(k Removal) bool {
-			return k.ID == o.Visitor.ID && k.Banned && k.At > d.Unbanned
+			return k.ID == o.Visitor.ID && d.isBanInForce(k)
 		})
 	})
+}
+
+func (d Decisions) isBanInForce(k Removal) bool {
+	return k.Banned && k.At > d.Unbanned && !slices.Contains(d.Lifted, k.Ban)
 }
 
 // isClient reports whether two attendances have the same account or secret, and no other evidence that differs.
@@ -160,27 +132,4 @@ func (l banList) findEvaded(m *member, known *attendanceTable) (Stamp, bool) {
 // isBannedWith reports whether a member is another connection of t's person or account.
 func (m *member) isBannedWith(t *member) bool {
 	return m.attends() && (m.User != "" && m.User == t.User || t.attendance.sharesRestrictions(&m.attendance))
-}
-
-// banMember prevents a participant from rejoining.
-func (r *room) banMember(t *member) error {
-	defer r.announceRemoteBans(r.banned.hasRemote())
-	who := t.attendance.identity()
-	if who.account == "" && who.invitee == "" { // the guest may also have a personal PIN; see Grant.InvitedGuest
-		who.invitee = t.grant.InvitedGuest()
-	}
-	if !r.banned.add(who, r.stamp()) {
-		return Errorf(TooMany, "the room has reached its maximum number of bans")
-	}
-	return nil
-}
-
-func (LiftBans) apply(r *room, m *member) error {
-	if err := m.checkPermission(Kicking); err != nil {
-		return err
-	}
-	defer r.announceRemoteBans(r.banned.hasRemote())
-	clear(r.banned)
-	r.decided.Unbanned = r.stamp()
-	return nil
 }

@@ -1,14 +1,13 @@
 package bridge
 
 import (
-	"fmt"
 	"testing"
 	"time"
 )
 
 // sampleBans has one entry for each kind of evidence.
 func sampleBans() banList {
-	return banList{{user: "eve"}: 11, {user: "guest:link"}: 12, {user: "secret:key"}: 13, {from: nthAddress(1)}: 14}
+	return banList{}.with(Ban{User: "eve", At: 11}, Ban{User: "guest:link", At: 12}, Ban{User: "secret:key", At: 13}, Ban{From: nthAddress(1), At: 14})
 }
 
 func TestBanListFind(t *testing.T) {
@@ -40,14 +39,9 @@ func TestBanListFind(t *testing.T) {
 }
 
 func TestBanListCountsPersons(t *testing.T) {
-	stamped, unstamped := banList{}, banList{}
-	for n := range MaxBans + 1 {
-		name := fmt.Sprint(n)
-		expectSame(t, "two keys of "+name, stamped.add(identity{account: UserID(name), secret: name}, Stamp(n+1)), n < MaxBans)
-		expectSame(t, "no stamp for "+name, unstamped.add(identity{account: UserID(name)}, 0), n < MaxBans)
-	}
-	expectSame(t, "keys", len(stamped), 2*MaxBans)
-	expectSame(t, "a known person in a full list", stamped.add(identity{account: "0"}, 1), true)
+	l := banList{}.with(Ban{User: "ann", At: 1}, Ban{From: nthAddress(1), At: 1}, Ban{From: nthAddress(1), At: 2}, Ban{User: "ben"}, Ban{User: "cy"}, Ban{})
+	expectSame(t, "persons", l.countPersons(), 4)
+	expectSame(t, "records", len(l.records(Spec{})), 4)
 }
 
 func TestBanListCheck(t *testing.T) {
@@ -77,9 +71,9 @@ func TestBanListCheck(t *testing.T) {
 		"address":                 {joins: guest, want: refused},
 		"address, knocks":         {joins: guest, knocks: true, want: banKnocks},
 		"address, moderator":      {joins: guest, admission: moderator, want: banSpared},
-		"link":                    {joins: forwarded, admission: moderator, knocks: true, want: refused},
+		"link":                    {joins: forwarded, admission: moderator, want: banKnocks},
 		"link, attends":           {joins: forwarded, absent: Attendance{Visitor: before, Key: "own", Invitee: "guest:link"}, want: banSpared},
-		"link, attended without":  {joins: forwarded, absent: attended, want: refused},
+		"link, attended without":  {joins: forwarded, absent: attended, want: banKnocks},
 		"attends":                 {joins: keyed, absent: attended, want: banSpared},
 		"attends with its id":     {joins: guest, absent: guest, want: banSpared},
 		"browser of a user":       {joins: keyed, absent: Attendance{Visitor: userAt(1, "ann"), Key: "own"}, want: refused},

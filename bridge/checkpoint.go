@@ -17,7 +17,7 @@ type Checkpoints interface {
 	Replace(ctx context.Context, room RoomID, rec RoomRecord, expires time.Time) (epoch int64, err error)
 	// Changes returns at least the epochs that have changed since the call that returned cursor; none for the cursor 0.
 	Changes(ctx context.Context, cursor int64) (epochs map[RoomID]int64, next int64, err error)
-	// Load returns NotFound if the room has no checkpoint or it has expired.
+	// Load returns NotFound if the room has no checkpoint or it has expired or IsOver.
 	Load(ctx context.Context, room RoomID) (Checkpoint, error)
 	// Delete succeeds also if the room has no checkpoint.
 	Delete(ctx context.Context, room RoomID) error
@@ -33,9 +33,12 @@ type RoomRecord struct {
 	Retired *Checkpoint
 	// Keep is set for Replace by a room with Spec.Keep.
 	Keep bool
+	// OfUser is set for Replace by a user's stored room.
+	OfUser bool
 
 	// Replace ignores these fields.
 	Kept       *Checkpoint     // the Lasting part of a configured room's checkpoint, which other rooms of its name do not replace
+	Bans       *Checkpoint     // the Lasting part of a user's stored room, whose Checkpoint an owner of 0.5.0 deletes with the meeting
 	Foreign    bool            // another cluster has written Checkpoint, so it is not from a copy of this room
 	Rekeyed    Stamp           // when the passwords of the stored room last changed
 	Secrets    map[Role]Secret // those passwords
@@ -89,9 +92,10 @@ type Checkpoint struct {
 	Defined *Settings        `json:"defined,omitempty"` // of the definition; nil: the changes of moderators are unknown or over
 	Docs    []storedDoc      `json:"documents,omitempty"`
 	Meeting MeetingDecisions `json:"meeting,omitzero"`
+	Over    bool             `json:"over,omitempty"` // see IsOver
 }
 
-// KeptCheckpointLife is how long the bans and the lock of a room with Spec.Keep outlast its last run.
+// KeptCheckpointLife is how long the bans and other rules of a configured or stored room outlast its last run.
 const KeptCheckpointLife = 400 * 24 * time.Hour
 
 const (
@@ -118,7 +122,7 @@ func (c Checkpoint) hasMeeting() bool {
 
 func (c Checkpoint) hasDecisions() bool {
 	d := c.Decided // another copy of the room may lack these
-	return max(d.Ended, d.Locked, d.Unlocked, d.Unbanned, d.Secrets, d.Settings[keyWaitingRoom]) != 0 || len(d.Removals) > 0 || c.Spec.needsCheckpoint()
+	return max(d.Ended, d.Locked, d.Unlocked, d.Unbanned, d.Secrets, d.Settings[keyWaitingRoom]) != 0 || len(d.Removals)+len(d.Lifted) > 0 || c.Spec.needsCheckpoint()
 }
 
 // needsCheckpoint is false for a room with Keep, which is opened from its definition.
@@ -127,7 +131,7 @@ func (s Spec) needsCheckpoint() bool {
 }
 
 func (c Checkpoint) expiry(now time.Time) time.Time {
-	if c.Spec.Keep {
+	if c.Spec.Keep || c.LastingBans() != nil {
 		return now.Add(KeptCheckpointLife)
 	}
 	if ends := c.Spec.Ends; !ends.IsZero() && ends.Before(now.Add(checkpointLife)) {
@@ -172,13 +176,31 @@ func (c Checkpoint) current() Checkpoint {
 	return c.Lasting()
 }
 
-// Lasting returns the part of a checkpoint that outlasts a meeting.
+// Lasting returns the part of a checkpoint that outlasts a meeting. A room without Spec.Keep leaves only bans.
 func (c Checkpoint) Lasting() Checkpoint {
-	lasting := Checkpoint{Spec: c.Spec, Saved: c.Saved, Created: c.Created, Decided: c.Decided, Banned: c.Banned}
-	if c.Spec.Keep {
-		lasting.Defined, lasting.Locked = c.Defined, c.Locked && len(c.Rejoining) == 0
+	lasting := Checkpoint{Spec: c.Spec, Saved: c.Saved, Created: c.Created, Banned: banList(c.Banned).lasting(c.Spec.Keep)}
+	if d := c.Decided; c.Spec.Keep {
+		lasting.Decided, lasting.Defined, lasting.Locked = d, c.Defined, c.Locked && len(c.Rejoining) == 0
+	} else {
+		lasting.Decided, lasting.Over = Decisions{Latest: d.Latest, Closed: d.Closed, Unbanned: d.Unbanned, Lifted: d.Lifted}, true
 	}
 	return lasting
+}
+
+// IsOver reports whether the room has ended, so that its checkpoint is stored only for its bans.
+func (c Checkpoint) IsOver() bool {
+	return c.Over || !c.Spec.Keep && len(c.Banned) > 0 && time.Since(c.Saved) > checkpointLife
+}
+
+// LastingBans returns RoomRecord.Bans for the checkpoint of a user's stored room. It accepts and may return nil.
+func (c *Checkpoint) LastingBans() *Checkpoint {
+	if c == nil || !c.Spec.Stored || c.Spec.Keep {
+		return nil
+	}
+	if lasting := c.Lasting(); len(lasting.Banned) > 0 {
+		return &lasting
+	}
+	return nil
 }
 
 // restoreRecord initializes a new room from the store. The caller has chosen the Spec.
@@ -195,6 +217,7 @@ func (r *room) restoreRecord(rec RoomRecord) {
 		lasting.Defined = nil
 		r.restore(lasting)
 	}
+	r.mergeLastingBans(rec)
 	if rec.Retired != nil {
 		r.created = Stamp(rec.Retired.Saved.UnixNano()).after(r.created)
 	}
@@ -203,6 +226,13 @@ func (r *room) restoreRecord(rec RoomRecord) {
 	if r.spec.Stored && r.spec.Keep { // a deletion since the read has found no room to close
 		cp.stale.Store(true)
 		cp.wakeWriter()
+	}
+}
+
+func (r *room) mergeLastingBans(rec RoomRecord) {
+	if rec.Bans != nil && rec.defines(r.spec) {
+		merged, _ := mergeRules(r.rules, *rec.Bans)
+		r.applyRules(merged)
 	}
 }
 

@@ -67,7 +67,8 @@ func (cp *checkpointer) writeLastState(s *lastState) error {
 		}
 		c := s.lastCheckpoint(rec, cp.epoch.Load())
 		c.Decided.Closed = max(rec.Closed, s.own.Decided.Closed)
-		if err := cp.replace(ctx, RoomRecord{Epoch: rec.Epoch, Retired: s.retiredCheckpoint()}, c); CodeOf(err) != Moved {
+		next := RoomRecord{Epoch: rec.Epoch, Retired: s.retiredCheckpoint(), OfUser: s.own.Spec.Stored && !s.own.Spec.Keep}
+		if err := cp.replace(ctx, next, c); CodeOf(err) != Moved {
 			return err
 		}
 	}
@@ -84,21 +85,23 @@ func (s *lastState) retiredCheckpoint() *Checkpoint {
 }
 
 // lastCheckpoint returns the checkpoint that an ended room leaves. That is an empty one if the room has ended permanently,
-// but a room with Spec.Keep retains its bans until its definition is deleted. The room has last seen the given epoch.
+// but a configured or stored room retains its bans until its definition is deleted. The room has last seen the given epoch.
 func (s *lastState) lastCheckpoint(rec RoomRecord, epoch int64) Checkpoint {
 	c := s.own
 	if rec.Closed.covers(s.own.Created) { // the definition may have been deleted
 		c = Checkpoint{Spec: s.own.Spec, Created: s.own.Created}
 	}
 	if other := rec.Checkpoint; other != nil && !rec.Foreign && rec.Epoch != epoch {
-		if c = s.combine(*other, c); !s.own.Decided.Closed.covers(other.Created) {
+		c = s.combine(*other, c)
+		c.Spec.Stored = s.own.Spec.Stored
+		if !other.Over && !s.own.Decided.Closed.covers(other.Created) {
 			return c // of a copy that is still running
 		}
 	}
 	switch {
 	case s.continues:
 		return c
-	case !s.own.Spec.Keep:
+	case !s.own.Spec.Keep && (rec.Definition == nil || c.LastingBans() == nil):
 		return Checkpoint{}
 	}
 	c.Locked = c.Locked && len(c.Attendances) == 0

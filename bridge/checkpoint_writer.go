@@ -157,7 +157,7 @@ func (cp *checkpointer) write(ctx context.Context) error {
 	if !pending {
 		return nil
 	}
-	err := cp.replace(ctx, RoomRecord{Epoch: cp.epoch.Load()}, c)
+	err := cp.replace(ctx, RoomRecord{Epoch: cp.epoch.Load(), OfUser: c.Spec.Stored && !c.Spec.Keep}, c)
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
 	cp.pending = cp.pending || err != nil
@@ -213,6 +213,7 @@ func (r *room) applyRecord(rec RoomRecord) {
 	if c := rec.Checkpoint; isCopy(c) && !rec.Foreign {
 		r.mergeCheckpoint(c.current())
 	}
+	r.mergeLastingBans(rec)
 	r.applyStoredSecrets(rec)
 }
 

@@ -94,13 +94,13 @@ type (
 	// LowerHands lowers the hands of the targets, or all hands without Targets. It requires MutingOthers.
 	LowerHands struct{ Targets []ParticipantID }
 	// Kick removes a participant from the room or the waiting room. A ban removes all connections of the person,
-	// who cannot rejoin while the room exists. It requires Kicking.
+	// who cannot rejoin; see BanRecord. It requires Kicking.
 	Kick struct {
 		Target ParticipantID
 		Ban    bool
 		Reason string
 	}
-	// LiftBans lifts all bans of the room. It requires Kicking.
+	// LiftBans lifts all bans of the room. It requires Kicking and, unless the realm IsAdHoc, Participant.Proven.
 	LiftBans struct{}
 	// Admit admits or rejects a participant in the waiting room. It requires Admitting.
 	Admit struct {

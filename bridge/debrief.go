@@ -64,7 +64,7 @@ func (r *room) debriefMember(m, t *member, at Stamp) {
 		t.attendance.Admitted, t.attendance.Decided.SentBack = false, at
 		r.sendToWaiting(t)
 	default:
-		r.kickMember(m, t, Kicked{Debriefed: true})
+		r.kickMember(m, t, Kicked{Debriefed: true}, "")
 		r.removeHidden(func(o *member) bool { return o.observesFor(t) })
 	}
 }

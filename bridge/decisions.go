@@ -25,7 +25,7 @@ func (s *Stamp) advance(other Stamp) bool {
 }
 
 // Decisions records when moderators last changed the rules of a room. When two copies of a room merge, the later decision
-// on each subject applies. The JSON form is the stored form. The map and the slice are never modified in place.
+// on each subject applies. The JSON form is the stored form. The map and the slices are never modified in place.
 type Decisions struct {
 	Latest   Stamp            `json:"latest,omitempty"` // includes the stamps of bans and attendances
 	Closed   Stamp            `json:"closed,omitempty"` // the rooms of this name that were created until then are over
@@ -38,6 +38,7 @@ type Decisions struct {
 	Removals []Removal        `json:"removals,omitempty"` // the latest MaxBans, oldest first
 	Defined  Stamp            `json:"defined,omitempty"`  // the settings of the definition
 	Cleared  Stamp            `json:"cleared,omitempty"`  // no copy restores the chat from before then
+	Lifted   []BanID          `json:"lifted,omitempty"`   // the latest MaxBans
 }
 
 // A Removal ends a membership in all copies of a room.
@@ -47,6 +48,7 @@ type Removal struct {
 	Banned bool          `json:"banned,omitempty"`
 	Ended  bool          `json:"-"`               // the meeting is over; only in State.Refused
 	Local  bool          `json:"local,omitempty"` // see Kicked.Local
+	Ban    BanID         `json:"ban,omitempty"`   // with Banned; 0.5.0 drops it
 }
 
 // Notice returns the last event of the removed member, and the error with which its session ends.
@@ -94,7 +96,7 @@ func (s Stamp) notBefore(t time.Time) time.Time {
 func (d *Decisions) addRemovals(more ...Removal) bool {
 	was, all := d.Removals, slices.Concat(d.Removals, more)
 	slices.SortStableFunc(all, func(a, b Removal) int { return cmp.Compare(a.At, b.At) })
-	all = slices.Compact(all)
+	all = slices.CompactFunc(all, func(a, b Removal) bool { return a.ID == b.ID && a.At == b.At })
 	d.Removals = all[max(0, len(all)-MaxBans):]
 	return !slices.Equal(was, d.Removals)
 }

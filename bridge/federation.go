@@ -118,17 +118,10 @@ func (c Say) Unstored() Say {
 }
 
 func (l banList) hasRemote() bool {
-	for key := range l {
-		if strings.HasPrefix(string(key.user), FederatedUserPrefix) || strings.HasSuffix(string(key.user), pseudonymMark) {
+	for _, b := range l {
+		if strings.HasPrefix(string(b.User), FederatedUserPrefix) || strings.HasSuffix(string(b.User), pseudonymMark) {
 			return true
 		}
 	}
 	return false
-}
-
-// announceRemoteBans broadcasts Info.RemoteBans if it differs from its previous value.
-func (r *room) announceRemoteBans(previous bool) {
-	if r.banned.hasRemote() != previous {
-		r.events.broadcast(RoomChanged{Room: r.info()})
-	}
 }

@@ -143,9 +143,11 @@ type Presence struct {
 	Grant   Grant
 }
 
+func (m *member) isAccessService() bool { return m.Dialect == AccessService && m.seesHidden() }
+
 // listPresent returns Snapshot.Present for a member.
 func (t *memberTable) listPresent(m *member) (all []Presence) {
-	if m.Dialect != AccessService || !m.seesHidden() {
+	if !m.isAccessService() {
 		return nil
 	}
 	for _, o := range t.order {

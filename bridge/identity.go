@@ -131,11 +131,13 @@ type banKey struct {
 	from netip.Prefix
 }
 
+const secretPrefix = "secret:"
+
 func (who identity) secretKey() banKey {
 	if who.secret == "" {
 		return banKey{}
 	}
-	return banKey{user: UserID("secret:" + who.site + who.secret)}
+	return banKey{user: UserID(secretPrefix + who.site + who.secret)}
 }
 
 // keys returns the evidence that exists, best first.

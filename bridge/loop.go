@@ -9,7 +9,7 @@ import (
 func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 	r := &room{
 		id:       s.ID,
-		rules:    rules{spec: s, defined: s.Settings, banned: banList{}},
+		rules:    rules{spec: s, defined: s.Settings},
 		creator:  s.chargedTo(),
 		log:      log.With("room", string(s.ID)),
 		count:    count,

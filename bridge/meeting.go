@@ -25,7 +25,7 @@ func (r *room) newMeeting() meeting {
 // encode returns the rules and the meeting, as both the store and the other nodes receive them.
 func (r *room) encode() Checkpoint {
 	return Checkpoint{
-		Spec: r.spec, Defined: new(r.defined), Created: r.created, Decided: r.decided, Banned: listKeys(r.banned),
+		Spec: r.spec, Defined: new(r.defined), Created: r.created, Decided: r.decided, Banned: r.banned,
 		Locked: r.lock.on, Rejoining: slices.Clone(r.lock.rejoining),
 		Meeting: r.current, Joined: r.firstJoin, Attendances: r.attendances.list(), Sent: r.listSentBack(),
 	}
@@ -33,7 +33,7 @@ func (r *room) encode() Checkpoint {
 
 // decode is the reverse of encode, for a room without members. The caller restores the settings and the times.
 func (r *room) decode(c Checkpoint) {
-	r.decided, r.banned, r.lock.on = c.Decided, setOfKeys(c.Banned), c.Locked
+	r.decided, r.banned, r.lock.on = c.Decided, banList{}.with(c.Banned...), c.Locked
 	r.lock.allowRejoin(time.Now(), c.Rejoining...)
 	r.current, r.breakouts = c.Meeting, c.Breakouts
 	r.attendances.load(c.Attendances, c.ForcedMutes)
@@ -95,6 +95,7 @@ func (r *room) expireMeeting(now time.Time) {
 func (r *room) replaceMeeting(now time.Time) {
 	r.closeBreakouts(false)
 	r.deleteDocs(ForMeeting)
+	r.setBans(r.banned.lasting(r.spec.Keep))
 	was := r.meeting
 	r.meeting, r.deadlines.absent = r.newMeeting(), time.Time{}
 	r.setEnd(r.spec.Ends, now)

@@ -131,7 +131,7 @@ type Participant struct {
 	// defined passwords and starting the recorder require it; see Session.Proven.
 	Proven bool
 
-	// NearBan marks a participant who waits because it has the address or the browser of a banned person.
+	// NearBan marks a participant who waits because it has the address, the link or the browser of a banned person.
 	NearBan bool
 	// Device is a hash of the room's name and a lasting JoinRequest.Key, for Pseudonym. It may be empty.
 	Device string
@@ -344,6 +344,7 @@ type Snapshot struct {
 	Group        Group         // the session's breakout group; zero: the main room
 	Grant        Grant         // with which Self has joined
 	Present      []Presence    // all clients, including waiting ones; only for AccessService, and no event updates it
+	Bans         *[]BanRecord  // the same; nil from an owner of 0.5.0
 }
 
 // Doc is a shared document of a room, such as a poll or a timer. The room stores it and orders its versions; only

@@ -94,14 +94,16 @@ func (c Kick) apply(r *room, m *member) error {
 	if len(c.Reason) > MaxName {
 		return Errorf(BadRequest, "the reason is longer than %d bytes", MaxName)
 	}
+	var ban BanID
 	if c.Ban {
-		if err := r.banMember(t); err != nil {
+		var err error
+		if ban, err = r.banMember(m, t); err != nil {
 			return err
 		}
 	}
 	for _, o := range slices.Clone(r.members.order) {
 		if r.members.has(o) && (o == t || o != m && c.alsoRemoves(o, t)) {
-			r.kickMember(m, o, Kicked{Banned: c.Ban, Reason: c.Reason})
+			r.kickMember(m, o, Kicked{Banned: c.Ban, Reason: c.Reason}, ban)
 		}
 	}
 	r.removeHidden(func(o *member) bool { return o.observesFor(t) })
@@ -109,13 +111,13 @@ func (c Kick) apply(r *room, m *member) error {
 }
 
 // kickMember removes t on behalf of m. It completes the notice that t receives.
-func (r *room) kickMember(m, t *member, notice Kicked) {
+func (r *room) kickMember(m, t *member, notice Kicked, ban BanID) {
 	notice.Local = m.actsOnlyLocally(t)
 	if r.members.has(m) { // the sender may have removed itself
 		notice.By = m.actorIDFor(t)
 	}
 	r.attendances.dropPrivileges(t, r.stamp())
-	r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp(), Banned: notice.Banned, Local: notice.Local})
+	r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp(), Banned: notice.Banned, Local: notice.Local, Ban: ban})
 	t.kick = notice
 	r.events.sendTo(t, notice)
 	r.remove(t, ByModerator, Errorf(Closed, "you have been removed from the room"))

@@ -248,7 +248,7 @@ func (r *room) snapshot(m *member) Snapshot {
 		}
 	}
 	s.Chat, s.Gone = slices.Clone(r.chat.stored), slices.Clip(r.gone)
-	s.Docs = r.docs.list()
+	s.Docs, s.Bans = r.docs.list(), r.listBans(m)
 	return s
 }
 

@@ -1,7 +1,6 @@
 package bridge
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -33,7 +32,8 @@ func mergeRules(local rules, other Checkpoint) (merged rules, removes bool) {
 		d.Unlocked.advance(other.Decided.Unlocked)
 	}
 	kicks := d.addRemovals(other.Decided.Removals...)
-	merged.banned, removes = local.banned.merge(setOfKeys(other.Banned), d.Unbanned)
+	d.addLifted(other.Decided.Lifted...)
+	merged.banned, removes = local.banned.merge(other.Banned, *d)
 	return merged, removes || kicks
 }
 
@@ -54,19 +54,6 @@ func mergeSettings(r rules, other Checkpoint) rules {
 		r.secretsVersion++
 	}
 	return r
-}
-
-// merge returns the bans of both lists since the latest unban, and reports whether other has a new one. The result can
-// exceed MaxBans, because no ban may be lost.
-func (l banList) merge(other banList, unbanned Stamp) (merged banList, added bool) {
-	merged = maps.Clone(l)
-	for key, at := range other {
-		if known, ok := l[key]; !ok || at > known {
-			merged[key], added = at, true
-		}
-	}
-	maps.DeleteFunc(merged, func(_ banKey, at Stamp) bool { return at < unbanned })
-	return merged, added
 }
 
 // mergeLock returns the lock after the later of locking and unlocking; d holds the local decisions before the merge. A

@@ -26,7 +26,6 @@ func TestMergeRules(t *testing.T) {
 	stamped := func(d Decisions) rules { return rules{decided: d} }
 	banning := func(l banList, unbanned Stamp) rules { return rules{banned: l, decided: Decisions{Unbanned: unbanned}} }
 	kicking := func(all ...Removal) rules { return stamped(Decisions{Removals: all}) }
-	ann, ben := banKey{user: "ann"}, banKey{user: "ben"}
 	first, second := Removal{ID: nthID(1), At: 1}, Removal{ID: nthID(2), At: 2}
 	stamps := Decisions{Latest: 9, Ended: 4, Locked: 6, Unlocked: 7, Unbanned: 8}
 	for name, c := range map[string]struct {
@@ -46,16 +45,16 @@ func TestMergeRules(t *testing.T) {
 		"later stamps":           {rules{}, stamped(stamps), stamped(stamps), false},
 		"earlier stamps":         {stamped(stamps), rules{}, stamped(stamps), false},
 		"lock of a past meeting": {stamped(Decisions{Ended: 5}), stamped(Decisions{Locked: 6, Unlocked: 7}), stamped(Decisions{Ended: 5}), false},
-		"bans of both":           {banning(banList{ann: 1}, 0), banning(banList{ben: 2}, 0), banning(banList{ann: 1, ben: 2}, 0), true},
-		"known ban":              {banning(banList{ann: 1}, 0), banning(banList{ann: 1}, 0), banning(banList{ann: 1}, 0), false},
-		"repeated ban":           {banning(banList{ann: 1}, 0), banning(banList{ann: 2}, 0), banning(banList{ann: 2}, 0), true},
-		"ban without a stamp":    {banning(banList{}, 0), banning(banList{ann: 0}, 0), banning(banList{ann: 0}, 0), true},
-		"remote unban":           {banning(banList{ann: 1, ben: 3}, 0), banning(nil, 2), banning(banList{ben: 3}, 2), false},
-		"local unban":            {banning(banList{}, 2), banning(banList{ann: 1, ben: 3}, 0), banning(banList{ben: 3}, 2), true},
+		"bans of both":           {banning(banList{{User: "ann", At: 1}}, 0), banning(banList{{User: "ben", At: 2}}, 0), banning(banList{{User: "ann", At: 1}, {User: "ben", At: 2}}, 0), true},
+		"known ban":              {banning(banList{{User: "ann", At: 1}}, 0), banning(banList{{User: "ann", At: 1}}, 0), banning(banList{{User: "ann", At: 1}}, 0), false},
+		"repeated ban":           {banning(banList{{User: "ann", At: 1}}, 0), banning(banList{{User: "ann", At: 2}}, 0), banning(banList{{User: "ann", At: 1}, {User: "ann", At: 2}}, 0), true},
+		"ban without a stamp":    {banning(banList{}, 0), banning(banList{{User: "ann", At: 0}}, 0), banning(banList{{User: "ann", At: 0}}, 0), true},
+		"remote unban":           {banning(banList{{User: "ann", At: 1}, {User: "ben", At: 3}}, 0), banning(nil, 2), banning(banList{{User: "ben", At: 3}}, 2), false},
+		"local unban":            {banning(banList{}, 2), banning(banList{{User: "ann", At: 1}, {User: "ben", At: 3}}, 0), banning(banList{{User: "ben", At: 3}}, 2), true},
 		"kicks of both":          {kicking(second), kicking(first), kicking(first, second), true},
 		"known kick":             {kicking(first, second), kicking(first), kicking(first, second), false},
 	} {
-		other := Checkpoint{Spec: c.other.spec, Decided: c.other.decided, Banned: listKeys(c.other.banned), Joined: time.Unix(0, 5)}
+		other := Checkpoint{Spec: c.other.spec, Decided: c.other.decided, Banned: c.other.banned, Joined: time.Unix(0, 5)}
 		arguments := fmt.Sprint(c.local, other)
 		got, removes := mergeRules(c.local, other)
 		expectSame(t, name, got, c.want)
@@ -72,7 +71,7 @@ func TestMergeKeepsAllBansAndTheLatestKicks(t *testing.T) {
 		other.Banned = append(other.Banned, Ban{User: UserID(fmt.Sprint(n)), At: n + 2})
 		other.Decided.Removals = append(other.Decided.Removals, Removal{At: n + 2})
 	}
-	got, _ := mergeRules(rules{banned: banList{{user: "ann"}: 1}, decided: Decisions{Removals: []Removal{{At: 1}}}}, other)
+	got, _ := mergeRules(rules{banned: banList{{User: "ann", At: 1}}, decided: Decisions{Removals: []Removal{{At: 1}}}}, other)
 	expectSame(t, "bans", len(got.banned), MaxBans+1)
 	expectSame(t, "kicks", got.decided.Removals, other.Decided.Removals)
 }

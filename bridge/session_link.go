@@ -62,7 +62,8 @@ func (l sessionLink) routeCommand(ctx context.Context, c Command) error {
 // concernsMeeting reports whether a command that is sent from a breakout group goes to the main room.
 func concernsMeeting(c Command) bool {
 	switch c.(type) {
-	case Enter, EndAdmission, Rename, SetAttrs, Mute, SetRole, Permit, Amend, Kick, Debrief, LiftBans, Admit, SendToWaiting, MoveTo, Transfer,
+	case Enter, EndAdmission, Rename, SetAttrs, Mute, SetRole, Permit, Amend, Kick, MoveTo, Transfer,
+		Debrief, LiftBans, LiftBan, Admit, SendToWaiting,
 		Lock, SetSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, SetMax, CloseRoom,
 		OpenBreakouts, AssignGroup, CloseBreakouts, MessageBreakouts:
 		return true

@@ -1,8 +1,6 @@
 package bridge
 
 import (
-	"cmp"
-	"net/netip"
 	"slices"
 	"time"
 )
@@ -27,13 +25,6 @@ type ReplicatedSettings struct {
 }
 
 func (ReplicatedSettings) key() string { return "estate" }
-
-// Ban is one piece of evidence of a banned person: an address, or an account, an invitee or a secret as User.
-type Ban struct {
-	User UserID       `json:"user,omitempty"`
-	From netip.Prefix `json:"from,omitzero"`
-	At   Stamp        `json:"at,omitempty"`
-}
 
 // ForcedMute records which tracks of one source a moderator has force-muted.
 type ForcedMute struct {
@@ -108,28 +99,6 @@ func (e ReplicatedSettings) checkpoint() Checkpoint {
 		Spec: e.Spec, Defined: e.Defined, Created: e.Created, Joined: e.Joined, Decided: e.Decided, Meeting: e.Meeting,
 		Locked: e.Locked, Rejoining: slices.Clone(e.Rejoining), Banned: e.Banned, Attendances: e.Attendances, Sent: e.Sent,
 	}
-}
-
-// listKeys converts a set of ban keys to a sorted list.
-func listKeys(keys banList) []Ban {
-	var all []Ban
-	for k, at := range keys {
-		all = append(all, Ban{User: k.user, From: k.from, At: at})
-	}
-	slices.SortFunc(all, func(a, b Ban) int {
-		return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.From.String(), b.From.String()))
-	})
-	return all
-}
-
-// setOfKeys is the inverse of listKeys.
-func setOfKeys(all []Ban) banList {
-	keys := make(banList, len(all))
-	for _, b := range all {
-		keys[banKey{user: b.User, from: b.From}] = b.At
-	}
-	delete(keys, banKey{}) // it would match all missing evidence
-	return keys
 }
 
 // state returns the complete room state. It runs in the loop.

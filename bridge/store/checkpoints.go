@@ -74,6 +74,9 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (checkpoint, error) {
 func (s checkpoints) Load(ctx context.Context, room bridge.RoomID) (c bridge.Checkpoint, err error) {
 	err = s.readTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
 		row, err := s.loadCheckpoint(ctx, tx, room, s.checkpointHash(room))
+		if row.IsOver() {
+			return sql.ErrNoRows
+		}
 		c = row.Checkpoint
 		return err
 	})

@@ -60,7 +60,10 @@ func (s checkpoints) readDefinition(ctx context.Context, tx *sql.Tx, room bridge
 	if rec.Rekeyed != 0 {
 		rec.Secrets = stored.Spec.Secrets
 	}
-	return nil
+	if !stored.Spec.Keep {
+		rec.Bans, err = s.loadBans(ctx, tx, room)
+	}
+	return err
 }
 
 func (db *DB) loadSecrets(ctx context.Context, tx *sql.Tx, room bridge.RoomID) (map[bridge.Role]bridge.Secret, error) {
@@ -91,6 +94,9 @@ func (s checkpoints) Replace(ctx context.Context, room bridge.RoomID, rec bridge
 			}
 		}
 		if err := s.updateKept(ctx, tx, room, rec); err != nil {
+			return err
+		}
+		if err := s.updateBans(ctx, tx, room, rec); err != nil {
 			return err
 		}
 		if rec.Checkpoint == nil {

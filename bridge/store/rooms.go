@@ -216,6 +216,9 @@ func (db *DB) deleteRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) erro
 	if err := db.deleteCheckpoint(ctx, tx, id); err != nil {
 		return err
 	}
+	if err := db.deleteBans(ctx, tx, id); err != nil {
+		return err
+	}
 	if err := db.deleteRoomData(ctx, tx, id); err != nil {
 		return err
 	}

@@ -122,6 +122,7 @@ func commands() map[string]any {
 		"DisableMicrophones": bridge.DisableMicrophones{},
 		"EnableMicrophones":  bridge.EnableMicrophones{},
 		"Debrief":            bridge.Debrief{},
+		"LiftBan":            bridge.LiftBan{},
 	}
 }
 

@@ -1,0 +1,159 @@
+package bridge
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// BanRecord is the ban of one person, as moderators and operators see it. It contains no address and no secret.
+type BanRecord struct {
+	ID BanID
+	// Name is the person's, and By the moderator's. Both are empty for a ban that 0.5.0 or earlier has stored.
+	Name, By string
+	At       time.Time // zero for a ban that 0.3.0 or earlier has stored
+
+	// These fields are the evidence that still counts.
+	Account                UserID
+	Link, Browser, Address bool
+
+	AddressOnly bool // only the address identifies the person, so the ban also affects other guests there
+	ForMeeting  bool // the whole ban ends with the meeting
+}
+
+// LiftBan is the command that lifts one ban. It requires the same as LiftBans, and returns NotFound for an unknown ban. An
+// owner of 0.5.0 returns NotSupported.
+type LiftBan struct{ ID BanID }
+
+// records returns the bans of a room, oldest first.
+func (l banList) records(room Spec) (all []BanRecord) {
+	index := map[BanID]int{}
+	for _, b := range slices.SortedStableFunc(slices.Values(l), func(a, b Ban) int { return cmp.Compare(a.At, b.At) }) {
+		id := b.id()
+		if _, known := index[id]; !known {
+			index[id] = len(all)
+			all = append(all, BanRecord{ID: id, AddressOnly: true, ForMeeting: true})
+		}
+		rec := &all[index[id]]
+		rec.addEvidence(b)
+		if room.outlastsMeetings() && !b.endsWithMeeting(room.Keep) {
+			rec.ForMeeting = false
+		}
+	}
+	return all
+}
+
+func (rec *BanRecord) addEvidence(b Ban) {
+	rec.Name, rec.By = cmp.Or(rec.Name, b.Details.Name), cmp.Or(rec.By, b.Details.By)
+	if b.At != 0 {
+		rec.At = time.Unix(0, int64(b.At))
+	}
+	switch user := string(b.User); {
+	case b.isAddress() || b.Details.Anonymous:
+		rec.Address = true
+		return
+	case strings.HasPrefix(user, secretPrefix):
+		rec.Browser = true
+	case strings.HasPrefix(user, inviteePrefix):
+		rec.Link = true
+	case b.Details.ForMeeting: // a federated server's pseudonym of an address
+		rec.Address = true
+	default:
+		rec.Account = b.User
+	}
+	rec.AddressOnly = false
+}
+
+// listBans returns Snapshot.Bans for a member.
+func (r *room) listBans(m *member) *[]BanRecord {
+	if !m.isAccessService() {
+		return nil
+	}
+	return new(r.banned.records(r.spec))
+}
+
+// ListBans returns the bans of a room as the store has them.
+func (rec RoomRecord) ListBans() []BanRecord {
+	var stored rules
+	if c := cmp.Or(rec.Checkpoint, rec.Kept); c != nil {
+		stored = rules{spec: c.Spec, banned: banList{}.with(c.current().Banned...), decided: c.Decided}
+	}
+	if rec.Bans != nil {
+		stored, _ = mergeRules(stored, *rec.Bans)
+	}
+	stored.spec.Stored = rec.Definition != nil
+	return stored.banned.records(stored.spec)
+}
+
+// outlastsMeetings reports whether the room has a definition, from which its next meeting starts.
+func (s Spec) outlastsMeetings() bool { return s.Keep || s.Stored }
+
+// banMember prevents t from rejoining, on behalf of m.
+func (r *room) banMember(m, t *member) (BanID, error) {
+	if len(r.banned) >= MaxBans && r.banned.countPersons() >= MaxBans {
+		return "", Errorf(TooMany, "cannot ban: the room already has %d bans; lift some of them", MaxBans)
+	}
+	who := t.attendance.identity()
+	ban := Ban{At: r.stamp(), Details: BanDetails{Name: t.Name, By: m.Name, Anonymous: who.isAnonymous()}}
+	var evidence []Ban
+	for _, key := range who.keys() {
+		ban.User, ban.From = key.user, key.from
+		ban.Details.ForMeeting = key == who.address && !who.isAnonymous() || key == who.secretKey() && who.temporary
+		evidence = append(evidence, ban)
+	}
+	r.setBans(r.banned.with(evidence...))
+	return ban.id(), nil
+}
+
+func (r *room) setBans(next banList) {
+	hadRemote := r.banned.hasRemote()
+	r.banned = next
+	r.changes.mark()
+	if next.hasRemote() != hadRemote {
+		r.events.broadcast(RoomChanged{Room: r.info()})
+	}
+}
+
+// checkUnban requires a proven moderator in a defined room, whose bans may be its owner's.
+func (r *room) checkUnban(m *member) error {
+	if err := m.checkPermission(Kicking); err != nil {
+		return err
+	}
+	if !m.Proven && !r.spec.realm().IsAdHoc() {
+		return ErrUnproven("lift bans")
+	}
+	return nil
+}
+
+func (LiftBans) apply(r *room, m *member) error {
+	if err := r.checkUnban(m); err != nil {
+		return err
+	}
+	r.decided.Unbanned = r.stamp()
+	r.setBans(nil)
+	return nil
+}
+
+func (c LiftBan) apply(r *room, m *member) error {
+	if err := r.checkUnban(m); err != nil {
+		return err
+	}
+	rest := r.banned.without(func(b Ban) bool { return b.id() == c.ID })
+	isRetry := slices.Contains(r.decided.Lifted, c.ID)
+	if len(rest) == len(r.banned) && !isRetry {
+		return Errorf(NotFound, "there is no such ban")
+	}
+	r.decided.addLifted(c.ID)
+	r.setBans(rest)
+	return nil
+}
+
+func (d *Decisions) addLifted(ids ...BanID) {
+	for _, id := range ids {
+		if !slices.Contains(d.Lifted, id) {
+			d.Lifted = append(slices.Clip(d.Lifted), id)
+		}
+	}
+	d.Lifted = d.Lifted[max(0, len(d.Lifted)-MaxBans):]
+}
