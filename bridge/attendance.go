@@ -46,6 +46,9 @@ type Attendance struct {
 
 	Kind Kind   `json:"kind,omitempty"`
 	Name string `json:"name,omitempty"` // that a moderator has given in place of Visitor.Name; may be empty
+
+	Chat      ChatLimit `json:"chat,omitzero"`
+	ReadUntil Stamp     `json:"read_until,omitempty"` // when the person last left a room with Spec.HidesEarlierChat
 }
 
 func hashKey(room RoomID, key Secret) string {

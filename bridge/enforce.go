@@ -307,7 +307,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 		st.followRoute(ctx, keep != nil)
 		events = append(events, st.takePending()...)
 	}
-	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(events)))
+	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(st.limitEvents(events))))
 	if err == nil {
 		st.updateCameras()
 		st.reportHeard(ctx)
@@ -319,6 +319,11 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 	}
 	st.finish(reasonOfEnd(events, err))
 	return events, err
+}
+
+// filterSnapshot returns the part of a snapshot that is meant for the dialect.
+func (st *sessionState) filterSnapshot(at Snapshot) Snapshot {
+	return st.recordable.filterSnapshot(st.viewers.filterSnapshot(st.withoutEncrypted(st.limitSnapshot(at))))
 }
 
 // reasonOfEnd returns why a session has ended, given its last events and its error.

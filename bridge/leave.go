@@ -12,6 +12,7 @@ func (r *room) remove(m *member, why Reason, err error) {
 		r.lock.allowRejoin(time.Now(), visitorOf(m.Participant))
 		r.changes.mark()
 	}
+	r.endReading(m)
 	r.attendances.store(m)
 	r.changes.unsaved = r.changes.unsaved || r.lock.on // the checkpoint lists the participants inside
 	m.out.End(err)

@@ -206,6 +206,7 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	}
 	r.placeInGroup(m, r.attendances.restoreRestrictions(m, a, past, r.breakouts))
 	r.noteRejoined(m)
+	r.inheritChatLimit(m, past)
 	r.carryMicrophone(m, past)
 	r.attendances.takeOverAbsent(m, past)
 	if old == nil || !r.replaceMember(old, m) {

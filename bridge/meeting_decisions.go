@@ -6,6 +6,7 @@ import "reflect"
 // stored, replicated, merged and reset without further code. The JSON form is the stored form.
 type MeetingDecisions struct {
 	Microphones Decision[*MicrophoneRule] `json:"microphones,omitzero"`
+	ChatShared  Decision[bool]            `json:"chat_shared,omitzero"`
 }
 
 // A Decision is a value with the time at which it was set. The value is never modified in place.
@@ -32,6 +33,7 @@ func (r *room) applyMeetingDecisions(by ParticipantID) {
 	r.changes.mark()
 	r.events.broadcast(RoomChanged{Room: r.info(), By: by})
 	r.exportMicrophones(by)
+	r.revealChat(func(*member) bool { return r.current.ChatShared.Value })
 	for _, m := range r.members.order {
 		if m.pubs > 0 {
 			r.applyMutes(m, by)

@@ -71,7 +71,7 @@ func (a *Attendance) adoptPrivileges(o *Attendance) {
 	}
 	dropped := max(d.Dropped, from.Dropped)
 	if from.Admitted > max(dropped, d.SentBack) && d.Admitted.advance(from.Admitted) {
-		a.Admitted = true
+		a.Admitted, a.Chat = true, o.Chat
 	}
 	if from.Role > dropped && d.Role.advance(from.Role) {
 		a.Role, a.Added, a.Removed, a.Proven = o.Role, o.Added, o.Removed, o.Proven

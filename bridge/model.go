@@ -137,6 +137,9 @@ type Participant struct {
 	Device string
 	// Invitee is Grant.Invitee, for Pseudonym.
 	Invitee UserID
+
+	// Chat passes the participant's limit to its session. Other sessions may have an outdated value.
+	Chat ChatLimit
 }
 
 // Size limits of data from participants.
@@ -263,6 +266,9 @@ type Spec struct {
 	// Stored marks the spec of a stored room. The caller may have it from an outdated copy, so the node that opens the room
 	// reads it again.
 	Stored bool `json:"-"`
+
+	// HidesEarlierChat lets a guest who had to be admitted read the chat only from that admission on; see ChatLimit.
+	HidesEarlierChat bool `json:"hides_earlier_chat,omitempty"`
 }
 
 // Creator identifies the client that creates a room, by user and address.
@@ -315,6 +321,9 @@ type Info struct {
 	Resumes time.Time
 
 	Microphones *MicrophoneRule // nil unless microphones are disabled
+
+	HidesEarlierChat bool // see Spec.HidesEarlierChat
+	ChatShared       bool // a moderator has suspended HidesEarlierChat for this meeting
 }
 
 // Remaining returns how long the room has before its end, and false when it has

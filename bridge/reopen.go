@@ -100,6 +100,7 @@ func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions)
 	}
 	m.Talking = false // the session that detects speech reports it again
 	r.attendances.reattach(m, was, applied, r.decided.Latest)
+	r.restoreChatLimit(m)
 	r.lock.cancelRejoin(m.ID)
 	r.members.insertByAge(m)
 	return m
@@ -212,6 +213,7 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox, applied PersonalDe
 	m.Joined, m.Talking = old.Joined, false
 	m.maxRole, m.extra, m.admitted, m.lastSaid = c.Member.Most, c.Member.Extra, c.Member.Admitted, c.LastSaid
 	r.attendances.update(m, c.Member, applied, r.decided.Latest)
+	r.restoreChatLimit(m)
 	delete(r.deadlines.away, m)
 	if m.Away {
 		r.deadlines.startGrace(m, reclaimGrace)

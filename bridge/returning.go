@@ -216,4 +216,5 @@ func (r *room) treatAsNewcomer(m *member) {
 		a.Admitted = false
 		r.sendToWaiting(m)
 	}
+	a.ReadUntil = 0
 }

@@ -126,6 +126,9 @@ func (r *room) setPermissions(t *member, role Role, can Permissions, by Particip
 	}
 	r.events.announceChange(t, what, by)
 	r.events.syncWaitingList(t, had)
+	if role == Moderator {
+		r.revealChat(func(o *member) bool { return o == t || o.parent == t.ID })
+	}
 	if r.current.Microphones.Value != nil {
 		r.applyMutes(t, by)
 	}

@@ -206,7 +206,7 @@ func (r *room) info() Info {
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
 	i.Resumes, i.Microphones = r.resumes, r.current.Microphones.Value
 	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.banned.hasRemote()
-	i.KnowsConsent = true
+	i.KnowsConsent, i.ChatShared = true, r.current.ChatShared.Value
 	return i
 }
 

@@ -64,7 +64,7 @@ func concernsMeeting(c Command) bool {
 	switch c.(type) {
 	case Enter, EndAdmission, Rename, SetAttrs, Mute, SetRole, Permit, Amend, Kick, MoveTo, Transfer,
 		Debrief, LiftBans, LiftBan, Admit, SendToWaiting,
-		Lock, SetSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, SetMax, CloseRoom,
+		Lock, SetSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, ShareChat, SetMax, CloseRoom,
 		OpenBreakouts, AssignGroup, CloseBreakouts, MessageBreakouts:
 		return true
 	}

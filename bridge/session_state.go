@@ -36,6 +36,7 @@ type sessionState struct {
 	route      route
 	pending    []Event // already enforced; the next Drain returns them first
 	viewers    viewerFilter
+	chat       ChatLimit
 	recordable *recordFilter // nil unless the session is a recording service
 
 	showsEncrypted  bool // the participant has ShowsEncrypted

@@ -67,6 +67,11 @@ type openedCopy struct {
 // adoptDefinition applies a stored definition, unless a command has brought one since the given time, which may be newer.
 func (r *room) adoptDefinition(d Spec, since Stamp) {
 	r.spec.Stored = true
+	if d.HidesEarlierChat && !r.spec.HidesEarlierChat { // a node of 0.5.0 has dropped it
+		r.spec.HidesEarlierChat = true
+		r.changes.mark()
+		r.events.broadcast(RoomChanged{Room: r.info()})
+	}
 	r.inferDefinition(d.Settings)
 	defined, running := r.planDefinition(d.Settings)
 	if defined == r.defined || r.decided.Defined != since {

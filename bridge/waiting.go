@@ -38,9 +38,10 @@ func (t *attendanceTable) loadSentBack(all []Ban) {
 
 // admitWaiting allows a waiting member, and the other connections of its person, to Enter.
 func (r *room) admitWaiting(m *member) {
-	at := r.stamp()
+	at, limit := r.stamp(), r.nextChatLimit(m)
 	r.attendances.changePerson(m, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
-		if a.Admitted, a.Decided.Admitted = true, at; o != nil {
+		a.Admitted, a.Decided.Admitted, a.Chat = true, at, limit
+		if o != nil {
 			r.allowEnter(o)
 		}
 	})
@@ -66,6 +67,7 @@ func (c Enter) apply(r *room, m *member) error {
 	m.Joined = r.members.uniqueJoinTime(time.Now(), r.decided.joinFloor())
 	r.noteJoin(m)
 	m.waiting, m.admitted, m.NearBan = false, false, false
+	r.applyChatLimit(m)
 	r.noteArrival(m)
 	r.members.waiting--
 	r.members.inside++
@@ -135,6 +137,7 @@ func (r *room) sendToWaiting(t *member) {
 		r.events.announceWaiting(t, false)
 		return
 	}
+	r.endReading(t)
 	t.Talking, t.Hand = false, time.Time{}
 	away, lost := r.deadlines.away[t]
 	r.releaseMember(t)

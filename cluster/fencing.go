@@ -43,7 +43,7 @@ func (es *edgeStream) mayBeOutdated(request any) bool {
 	switch request.(type) {
 	case bridge.Lock, bridge.Kick, bridge.LiftBans, bridge.CloseRoom, bridge.SetConsent, bridge.Mute, bridge.SetRole, bridge.Permit,
 		bridge.Amend, bridge.Admit, bridge.SendToWaiting, bridge.SetSecrets, bridge.SetWaitingRoom, bridge.Configure,
-		bridge.DisableMicrophones, bridge.EnableMicrophones, bridge.Debrief,
+		bridge.DisableMicrophones, bridge.EnableMicrophones, bridge.Debrief, bridge.ShareChat, bridge.ClearChat,
 		bridge.AllowChat, bridge.AllowHands, bridge.SetMax, bridge.Describe, bridge.Say: // a Say can give consent
 		resumed := es.host.hangs.lastResumed(es.host.cfg.Beat)
 		return resumed.After(es.opened) && time.Since(resumed) < commandTimeout

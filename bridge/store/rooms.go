@@ -55,8 +55,16 @@ func (r *roomScan) room(s encrypter) (_ persist.StoredRoom, err error) {
 	if r.Spec.Consent == "" && r.Spec.Unlisted && !r.Creator.IsZero() {
 		r.Spec.Consent = bridge.ConsentAsk
 	}
+	r.Spec.HidesEarlierChat = r.Spec.HidesEarlierChat || r.isFromLobby()
 	r.Spec.Secrets, err = s.decryptSecrets(r.Spec.ID, r.sealed)
 	return r.StoredRoom, err
+}
+
+// isFromLobby recognizes the rooms that the lobby of 0.5.0 or earlier has stored. Those of k3k have an EmptyTimeout, and
+// those of asn keep no chat.
+func (r *roomScan) isFromLobby() bool {
+	isHosted := !r.Creator.IsZero() && r.Spec.Invited && r.Spec.Unlisted
+	return isHosted && r.Spec.KeepChat > 0 && r.Spec.EmptyTimeout == 0
 }
 
 func (db *DB) scanRoom(r row) (persist.StoredRoom, error) {

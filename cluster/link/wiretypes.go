@@ -122,6 +122,7 @@ func commands() map[string]any {
 		"DisableMicrophones": bridge.DisableMicrophones{},
 		"EnableMicrophones":  bridge.EnableMicrophones{},
 		"Debrief":            bridge.Debrief{},
+		"ShareChat":          bridge.ShareChat{},
 		"LiftBan":            bridge.LiftBan{},
 	}
 }
@@ -150,6 +151,7 @@ func events() map[string]any {
 		"Said":               bridge.Said{},
 		"ChatCleared":        bridge.ChatCleared{},
 		"ChatGap":            bridge.ChatGap{},
+		"ChatRevealed":       bridge.ChatRevealed{},
 		"SeenBy":             bridge.SeenBy{},
 		"TypingNow":          bridge.TypingNow{},
 		"Data":               bridge.Data{},

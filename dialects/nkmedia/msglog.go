@@ -223,7 +223,11 @@ func (h *connHandler) messageLog(ctx context.Context, q *request) (any, error) {
 	}
 	all := []json.RawMessage{}
 	err = h.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
-		for _, e := range x.At.Chat {
+		chat := x.At.Chat
+		if ms != nil {
+			chat = ms.session.ReadableChat(chat)
+		}
+		for _, e := range chat {
 			one, err := logEntry(e)
 			if err != nil {
 				return err
