@@ -64,7 +64,7 @@ func (rec RoomRecord) FindEnd(id ParticipantID, joined time.Time) Event {
 	}
 	for _, k := range d.Removals {
 		if k.ID == id && k.At.covers(joined) {
-			return Kicked{Banned: k.Banned}
+			return Kicked{Banned: k.Banned, Debriefed: k.Debriefed}
 		}
 	}
 	return nil

@@ -122,7 +122,7 @@ func (c Touch) apply(r *room, m *member) error {
 
 // emptyGrace returns how long the room may stay empty.
 func (r *room) emptyGrace() time.Duration {
-	if r.firstJoin.IsZero() {
+	if r.firstJoin.IsZero() && len(r.gone) == 0 {
 		return r.spec.NeverJoined
 	}
 	return r.spec.EmptyTimeout

@@ -43,12 +43,13 @@ type Decisions struct {
 
 // A Removal ends a membership in all copies of a room.
 type Removal struct {
-	ID     ParticipantID `json:"id"`
-	At     Stamp         `json:"at"`
-	Banned bool          `json:"banned,omitempty"`
-	Ended  bool          `json:"-"`               // the meeting is over; only in State.Refused
-	Local  bool          `json:"local,omitempty"` // see Kicked.Local
-	Ban    BanID         `json:"ban,omitempty"`   // with Banned; 0.5.0 drops it
+	ID        ParticipantID `json:"id"`
+	At        Stamp         `json:"at"`
+	Banned    bool          `json:"banned,omitempty"`
+	Ended     bool          `json:"-"`               // the meeting is over; only in State.Refused
+	Local     bool          `json:"local,omitempty"` // see Kicked.Local
+	Ban       BanID         `json:"ban,omitempty"`   // with Banned; 0.5.0 drops it
+	Debriefed bool          `json:"debriefed,omitempty"`
 }
 
 // Notice returns the last event of the removed member, and the error with which its session ends.
@@ -56,7 +57,7 @@ func (k Removal) Notice() (Event, error) {
 	if k.Ended {
 		return Ended{Reason: ByEnd}, errRoomOver()
 	}
-	return Kicked{Banned: k.Banned, Local: k.Local}, Errorf(Closed, "you have been removed from the room")
+	return Kicked{Banned: k.Banned, Local: k.Local, Debriefed: k.Debriefed}, Errorf(Closed, "you have been removed from the room")
 }
 
 // stamp returns the stamp of a new decision.

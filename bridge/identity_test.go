@@ -110,7 +110,7 @@ func TestBanFollowsThePerson(t *testing.T) {
 		want string
 	}{
 		"the browser at home":             {atHome(alex("a", "")), "banned"},
-		"the link in another browser":     {atHome(alex("new", "1")), "banned"},
+		"the link in another browser":     {atHome(alex("new", "1")), "waiting"},
 		"another link in the browser":     {alex("a", "2"), "banned"},
 		"a moderator link in the browser": {bannedModerator, "banned"},
 		"the invitee's account":           {atHome(withUser(alex("a", "1"), "u")), "banned"},

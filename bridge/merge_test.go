@@ -127,7 +127,7 @@ func TestStaleOwnerDoesNotOverwrite(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := &memoryCheckpoints{}
 				s := &split{T: t, stale: startRoom(t, store, true)}
-				s.decide(s.stale, bridge.SetWaitingRoom{On: true})
+				s.decide(s.stale, bridge.AllowChat{})
 				moderate(t, startRoom(t, store, true))
 				write(s)
 				expectCode(t, joinError(t, startRoom(t, store.afterCrash(), true), userAt("eve", "192.0.2.9")), bridge.Banned)

@@ -117,7 +117,7 @@ func (r *room) kickMember(m, t *member, notice Kicked, ban BanID) {
 		notice.By = m.actorIDFor(t)
 	}
 	r.attendances.dropPrivileges(t, r.stamp())
-	r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp(), Banned: notice.Banned, Local: notice.Local, Ban: ban})
+	r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp(), Banned: notice.Banned, Local: notice.Local, Ban: ban, Debriefed: notice.Debriefed})
 	t.kick = notice
 	r.events.sendTo(t, notice)
 	r.remove(t, ByModerator, Errorf(Closed, "you have been removed from the room"))

@@ -16,7 +16,7 @@ const epochLife = 7 * 24 * time.Hour
 // allClusters is the scope of the changes of a stored room.
 const allClusters = ""
 
-// retiredHash is the key of RoomRecord.Retired, which neither Load nor an older version must find.
+// retiredHash is the key of RoomRecord.Retired, which Load must not find.
 func (s checkpoints) retiredHash(room bridge.RoomID) string {
 	return "retired " + s.crypt.hash(bridge.Secret(s.scope+"\x00"+string(room)))
 }

@@ -40,7 +40,7 @@ func (s checkpoints) updateKept(ctx context.Context, tx *sql.Tx, room bridge.Roo
 	if !current {
 		return err
 	}
-	return s.putKept(ctx, tx, room, c) // older versions write no copy
+	return s.putKept(ctx, tx, room, c) // 0.4.0 and earlier wrote no copy
 }
 
 // putKept copies the bans and the lock of c, which may be nil. A stored room needs no copy, because its name is never free.
@@ -55,27 +55,8 @@ func (s checkpoints) putKept(ctx context.Context, tx *sql.Tx, room bridge.RoomID
 	return s.put(ctx, tx, s.keptHash(room), c.Lasting(), c.Saved.Add(bridge.KeptCheckpointLife))
 }
 
-// SyncKept restores a configured room's checkpoint from RoomRecord.Kept, or the reverse. An owner of an older version
-// neither reads nor writes that copy.
-func (db *DB) SyncKept(ctx context.Context, room bridge.RoomID) error {
-	s := checkpoints{DB: db}
-	return db.writeTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
-		if _, err := lockEpoch(ctx, tx, room, allClusters); err != nil {
-			return err
-		}
-		c, current, err := db.loadKept(ctx, tx, room)
-		switch {
-		case c == nil:
-			return err
-		case current:
-			return s.putKept(ctx, tx, room, c)
-		}
-		return s.put(ctx, tx, db.checkpointHash(room), *c, c.Saved.Add(bridge.KeptCheckpointLife))
-	})
-}
-
-// ListConfiguredNames returns the sorted names that are or were in a configuration, except those of stored rooms. Older
-// versions record no definitions, so their rooms are found by their data.
+// ListConfiguredNames returns the sorted names that are or were in a configuration, except those of stored rooms. Releases up
+// to 0.4.0 recorded no definitions, so their rooms are found by their data.
 func (db *DB) ListConfiguredNames(ctx context.Context) (names []bridge.RoomID, err error) {
 	err = db.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
 		names, err = collect(ctx, tx, func(r row) (id bridge.RoomID, err error) { return id, r.Scan(&id) },

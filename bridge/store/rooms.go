@@ -51,7 +51,7 @@ func (r *roomScan) columns() []any {
 }
 
 func (r *roomScan) room(s encrypter) (_ persist.StoredRoom, err error) {
-	// Older versions store no consent rule. Of the rooms that users create, only those of k3k are unlisted.
+	// 0.2.0 and earlier stored no consent rule. Of the rooms that users create, only those of k3k are unlisted.
 	if r.Spec.Consent == "" && r.Spec.Unlisted && !r.Creator.IsZero() {
 		r.Spec.Consent = bridge.ConsentAsk
 	}
