@@ -23,8 +23,8 @@ const (
 	settleTime = time.Minute
 )
 
-// ListRegistrations returns the registrations in this node's database, including expired ones. A node of a version that
-// does not register is listed with its name in place of its ID.
+// ListRegistrations returns the registrations in this node's database, including expired ones. A node of 0.3.0 or earlier
+// does not register, and is listed with its name in place of its ID, so that it is refused for its release.
 type ListRegistrations func(context.Context) ([]Registration, error)
 
 // Discovery is the membership.Directory of a node with a database. It finds the registered nodes, and keeps this node

@@ -65,7 +65,6 @@ func (p *roomProxy) applyEvent(env *link.Envelope, e bridge.Event) {
 		p.mirror.apply(e)
 		return
 	}
-	// An owner that runs the first release may split an event's recipients over two messages.
 	applied := p.mirror.version == env.Version
 	for _, n := range env.To {
 		mb := p.members[n]

@@ -44,8 +44,7 @@ func (h *Host) CheckLinks() error {
 // IsJoining reports whether this node has yet to link with the nodes that were running when it started.
 func (h *Host) IsJoining() bool { return h.registry.Load().joining != nil }
 
-// Inspect returns the link faults and key IDs of all reachable nodes, including this one. It omits nodes of
-// versions that do not report them.
+// Inspect returns the link faults and key IDs of all reachable nodes, including this one.
 func (h *Host) Inspect(ctx context.Context) map[bridge.NodeID]link.Inspected {
 	return requestAll[link.Inspected](ctx, h, h.usableNodes(false), link.Inspect{})
 }

@@ -169,8 +169,8 @@ func (h *Host) locate(ctx context.Context, room bridge.RoomID, create bool) (lin
 	}
 }
 
-// isHomeOf reports whether this node is a room's home. Breakout groups use such rooms, so that they do not open on a
-// node of an older version.
+// isHomeOf reports whether this node is a room's home. Breakout groups use such rooms, so that opening them needs no
+// other node.
 func (h *Host) isHomeOf(room bridge.RoomID) bool {
 	home, ok := placement.Home(room, h.usableNodes(true))
 	return !ok || home.ID == h.self
@@ -275,7 +275,7 @@ func requestAll[T any](ctx context.Context, h *Host, nodes []membership.Node, qu
 		all.Go(func() {
 			answer, err := h.request(ctx, n.ID, question)
 			response, ok := answer.(T)
-			if bridge.CodeOf(err) == bridge.NotSupported { // the node runs an older version
+			if bridge.CodeOf(err) == bridge.NotSupported { // see Config.Report
 				return
 			}
 			if err != nil || !ok {

@@ -33,7 +33,7 @@ type Registration struct {
 	Oldest    bridge.NodeID // the one of them that started first
 	Draining  bool
 	Age       time.Duration // since the last renewal
-	Gossip    string        // host:port; empty for an older version
+	Gossip    string        // host:port; empty if 0.4.0 or earlier has stored it
 	Confirmed bool          // the node has written it to this very database, so it was not copied from another
 }
 

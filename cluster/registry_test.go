@@ -116,7 +116,7 @@ func TestIsolationDuringADatabaseOutage(t *testing.T) {
 	})
 }
 
-// The last node does not register, like one of an earlier release.
+// The last node does not register.
 func TestANodeWithADifferentDatabaseWithdraws(t *testing.T) {
 	withCluster(t, 4, func(t *testing.T, c *testCluster) {
 		watchRegistry(t, c.Nodes[1:3]...)

@@ -11,7 +11,7 @@ type Bus struct {
 }
 
 // NewBus returns a dialect's bus. Derive room and password from Env.IDs, so that clients cannot join it. Both must
-// be the same on all nodes of a cluster, including nodes of an older version.
+// be the same on all nodes of a cluster, including nodes of the previous release.
 func NewBus(dialect string, room bridge.RoomID, password bridge.Secret) Bus {
 	b := Bus{Room: room, dialect: dialect}
 	b.Spec.Keep, b.Spec.Unlisted = true, true // hidden participants do not count, so the room is always empty

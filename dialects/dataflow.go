@@ -118,7 +118,6 @@ func (f *DataFlow) reportCongestion(ctx context.Context) {
 	if on {
 		f.reported = time.Now()
 	}
-	// An owner of an older version refuses the command. Limits.DataBuffer then is the only bound.
 	if err := f.session.Do(ctx, bridge.ReportCongestion{On: on}); err != nil {
 		f.conn.Log.Debug("congestion report failed", "err", err)
 	}

@@ -1091,7 +1091,7 @@ components:
               room: {type: string}
               nodes: {type: array, items: {type: string}, description: The nodes whose definition applies.}
               others: {type: array, items: {type: string}, description: "The nodes with another definition, or none."}
-        unknown_nodes: {type: array, items: {type: string}, description: Nodes whose version does not publish its configured rooms.}
+        unknown_nodes: {type: array, items: {type: string}, description: Nodes that have not stored their configured rooms yet.}
     Revoke:
       type: object
       additionalProperties: false

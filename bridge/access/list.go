@@ -28,7 +28,6 @@ const (
 	KindOwner   bridge.GrantKind = "owner"   // the account that has stored the room
 	KindAccount bridge.GrantKind = "account" // any account; see bridge.Spec.Users
 	KindInvitee bridge.GrantKind = "invitee" // an attendee of the room's meeting
-	KindUnknown bridge.GrantKind = "unknown" // the room's owner runs an older version
 )
 
 // An Entry is a grant of a room, with the participants that have joined with it.
@@ -118,11 +117,6 @@ func (l *grantList) add(g bridge.Grant, remove func(context.Context) error) *Ent
 // addSessions adds each participant to the entry of its grant. A grant that is not stored, such as a token's, gets one.
 func (l *grantList) addSessions(ctx context.Context) error {
 	at, err := bridge.ReadRoom(ctx, l.host.Host, l.room.ID, bridge.AccessService)
-	if at.Room.Realm == "" {
-		for _, p := range slices.Concat(at.Participants, at.Elsewhere, at.Knocking, at.Hidden) {
-			at.Present = append(at.Present, bridge.Presence{ID: p.ID, Name: p.Name, Dialect: p.Dialect, Grant: bridge.Grant{Kind: KindUnknown}})
-		}
-	}
 	for _, p := range at.Present {
 		e := l.entryOf(p)
 		e.Sessions = append(e.Sessions, p)
@@ -151,7 +145,7 @@ func (l *grantList) entryOf(p bridge.Presence) *Entry {
 	if g.Kind != bridge.GrantToken || p.Dialect != liveKit {
 		return l.add(g, nil)
 	}
-	return l.add(g, func(ctx context.Context) error { // also reaches tokens without an issue time, and older nodes
+	return l.add(g, func(ctx context.Context) error { // also reaches tokens without an issue time
 		_, err := l.host.cfg.Revocations.Revoke(ctx, p.User, gate.DefaultRefuseUndated)
 		return err
 	})

@@ -63,7 +63,7 @@ func (r revocation) covers(issued time.Time) bool {
 const revocationLife = 100 * 365 * 24 * time.Hour
 
 // revocationTicket returns the ticket under which a user's revocation is stored. Its length must
-// not be 64: the k3k dialect of older versions redeems any ticket of that length that a client names.
+// not be 64: the k3k dialect of 0.2.0 redeems any ticket of that length that a client names.
 func revocationTicket(user bridge.UserID) bridge.Secret {
 	sum := sha256.Sum256([]byte(user))
 	return bridge.Secret("revocation/" + hex.EncodeToString(sum[:]))

@@ -87,7 +87,7 @@ func (w *Webhooks) sweep(ctx context.Context, room bridge.RoomID) {
 		case slices.ContainsFunc(live, func(in *persist.RoomInstance) bool { return in.Version == 0 }):
 			// A new instance is about to replace them.
 		case running && !slices.ContainsFunc(live, func(in *persist.RoomInstance) bool { return !in.Retired }):
-			// The owner runs an older version, which reports the room itself, or it cannot reach the store.
+			// The owner has no webhooks configured, or cannot reach the store.
 			for _, in := range r.Instances {
 				in.Retired, in.Expires = true, r.Now.Add(instanceLease)
 			}

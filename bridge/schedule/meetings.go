@@ -49,7 +49,7 @@ func (s *Service) Create(ctx context.Context, a Actor, m persist.Meeting) (Resul
 	return s.notify(ctx, a, m, invitation), nil
 }
 
-// markDialIn sets attrDialIn. Older versions gave asn's meetings no PIN, so those get one at their next change.
+// markDialIn sets attrDialIn. 0.4.0 and earlier gave asn's meetings no PIN, so those get one at their next change.
 func (s *Service) markDialIn(m *persist.Meeting) {
 	if s.env.Telephone != "" && mail.IsConference(*m) {
 		attrs := map[string]string{attrDialIn: "true"}

@@ -39,7 +39,8 @@ type field struct {
 }
 
 // fixedNumbers lists, from number 1, the fields of the structs whose declaration order has changed, as released nodes
-// expect them. "!" marks an inverted field. A field that is not listed has its index plus 32, or plus 64 if it is a setting.
+// expect them. "!" marks an inverted field, and "-" a retired number.
+// A field that is not listed has its index plus 32, or plus 64 if it is a setting.
 var fixedNumbers = map[reflect.Type]string{
 	reflect.TypeFor[bridge.Spec](): "ID Title About Secrets Default Max Ends Limit WaitingRoom NoHands NoChat MaxBitrate " +
 		"NeverJoined EmptyTimeout Keep KeepChat Unlisted Home Attrs Invited Creator Users",
@@ -47,8 +48,8 @@ var fixedNumbers = map[reflect.Type]string{
 		"Recording Created Speaker Unlisted Attrs Home Invited Users Public",
 	reflect.TypeFor[bridge.Participant](): "ID User Name Kind Role Can Dialect Shows Hand Talking Away Joined Remote Attrs " +
 		"Dependent Quality",
-	reflect.TypeFor[JoinRequest](): "Room Create ID New Again User Name Kind Dialect Shows Remote Attrs Secret AtMost Add Without " +
-		"Since Wake Invited Of Authorized Private Dependent Group Parent Movable Person PassesLock Grant Key",
+	reflect.TypeFor[JoinRequest](): "Room Create ID New Again User Name Kind Dialect Shows Remote Attrs Secret - - - " +
+		"Since Wake - Of - - Dependent Group Parent Movable Person - Grant Key",
 }
 
 // numberFields returns the fields of a struct in the order of their numbers.

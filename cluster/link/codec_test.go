@@ -303,7 +303,11 @@ func TestReleasedFieldNumbers(t *testing.T) {
 		}
 		return all
 	}
-	reserved := []string{"bridge.ReplicatedSettings 7 ForcedMutes []bridge.ForcedMute"} // 0.5.0 uses Attendances instead
+	reserved := []string{ // 0.5.0 ignores them beside Attendances and Grant
+		"bridge.ReplicatedSettings 7 ForcedMutes []bridge.ForcedMute",
+		"link.JoinRequest 14 AtMost bridge.Role", "link.JoinRequest 15 Add bridge.Permissions", "link.JoinRequest 16 Without bridge.Permissions",
+		"link.JoinRequest 19 Invited bool", "link.JoinRequest 21 Authorized bool", "link.JoinRequest 22 Private bool", "link.JoinRequest 28 PassesLock bool",
+	}
 	current := append(fieldsOf("testdata/shapes.txt"), reserved...)
 	for _, field := range fieldsOf("testdata/shapes-8a28161.txt") {
 		if !slices.Contains(current, field) && !strings.HasPrefix(field, "bridge.ForcedMute ") {

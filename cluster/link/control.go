@@ -126,13 +126,12 @@ func (m *Mesh) runControl(live *session, stream raw) (up bool, err error) {
 	if err := s.Send(&Envelope{Body: Hello{Proto: Proto, Detours: true}}); err != nil && !errors.Is(err, io.EOF) {
 		return false, err // after io.EOF, awaitHello returns the peer's reason
 	}
-	hello, err := m.awaitHello(s, received, heard)
-	if err != nil {
+	if err := m.awaitHello(s, received, heard); err != nil {
 		return false, err
 	}
 	live.since, live.calls, live.waiting = time.Now(), make(chan uint64), map[uint64]chan *Stream{}
 	live.wake = make(chan struct{}, 1)
-	if !m.addSession(live, hello) {
+	if !m.addSession(live) {
 		return false, status.Error(codes.AlreadyExists, "a link to this node already exists")
 	}
 	log := m.cfg.Log.With("remote_node", string(s.Peer))
@@ -148,22 +147,22 @@ func (m *Mesh) runControl(live *session, stream raw) (up bool, err error) {
 	return true, err
 }
 
-func (m *Mesh) awaitHello(s *Stream, received <-chan *Envelope, heard <-chan error) (Hello, error) {
+func (m *Mesh) awaitHello(s *Stream, received <-chan *Envelope, heard <-chan error) error {
 	timer := time.NewTimer(m.timeout())
 	defer timer.Stop()
 	select {
 	case e := <-received:
 		hello, ok := e.Body.(Hello)
 		if !ok || hello.Proto != Proto {
-			return hello, status.Error(codes.FailedPrecondition, fmt.Sprintf("the node does not support link protocol version %d", Proto))
+			return status.Error(codes.FailedPrecondition, fmt.Sprintf("the node does not support link protocol version %d", Proto))
 		}
-		return hello, nil
+		return nil
 	case err := <-heard:
-		return Hello{}, err
+		return err
 	case <-timer.C:
-		return Hello{}, context.DeadlineExceeded
+		return context.DeadlineExceeded
 	case <-s.ctx.Done():
-		return Hello{}, s.ctx.Err()
+		return s.ctx.Err()
 	}
 }
 

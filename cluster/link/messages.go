@@ -11,7 +11,7 @@ type (
 	// Hello is the first message of a control stream in each direction.
 	Hello struct {
 		Proto   uint8
-		Detours bool // the sender accepts a direct and a forwarded connection from one node at the same time
+		Detours bool // always true; without it, a node of 0.5.0 accepts no forwarded connection beside the direct one
 	}
 	// Beat is the heartbeat, sent every Config.Beat unless both ends are idle.
 	Beat struct {
@@ -74,7 +74,7 @@ type (
 	// LookUp asks a room's owner for its public information. The response is Found.
 	LookUp struct {
 		Room  bridge.RoomID
-		Epoch uint64 // from Located; zero from an older version
+		Epoch uint64 // from Located
 	}
 	// Found is the response to LookUp.
 	Found struct{ Info bridge.Info }
@@ -147,8 +147,8 @@ type (
 	RelayWatch struct {
 		Room bridge.RoomID
 		ID   bridge.PublicationID
-		// Encrypted confirms that the node recognizes the publication as end-to-end encrypted. Nodes of earlier
-		// releases do not, and would forward it to clients of all dialects.
+		// Encrypted confirms that the node recognizes the publication as end-to-end encrypted. A node of 0.5.0
+		// relays no such publication without it.
 		Encrypted bool
 	}
 	// RelayTake requests a layer and assigns its SSRC.

@@ -49,18 +49,12 @@ func (p *peer) slot(via bridge.NodeID) **session {
 }
 
 // addSession starts using a session. It reports false if the peer cannot have that session now.
-func (m *Mesh) addSession(s *session, hello Hello) bool {
+func (m *Mesh) addSession(s *session) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := s.peer
 	other := p.route()
 	if *p.slot(s.via) != nil || p.ctx.Err() != nil {
-		return false
-	}
-	if other != nil && !hello.Detours { // the peer accepts one session only
-		if s.via == "" {
-			other.end() // the next direct attempt succeeds
-		}
 		return false
 	}
 	*p.slot(s.via), p.rejected = s, false

@@ -23,7 +23,6 @@ const (
 	attrIdentity  = "livekit.identity"
 	attrKind      = "livekit.kind"      // person, agent, ingress, sip, bridge
 	attrEncrypted = "livekit.encrypted" // "true" if a track is end-to-end encrypted and cannot be forwarded
-	attrCamera    = "livekit.camera"    // SID of the first camera, if there are others; for nodes of older versions
 )
 
 // attrVia marks the puppets of another federation that has joined a local room through the LiveKit dialect.
@@ -124,7 +123,7 @@ func layersOf(info *livekit.TrackInfo) (layers []bridge.Layer) {
 }
 
 // localAttrs returns the participant's attributes in the local room.
-func (p participantInfo) localAttrs(server string, room bridge.RoomID) map[string]string {
+func (p participantInfo) localAttrs(server string) map[string]string {
 	attrs := map[string]string{attrServer: server, attrIdentity: p.identity, attrKind: kindOf(p.kind)}
 	for _, key := range []string{attrCluster, attrDialect, attrPath, attrSites, attrLink} { // a bridge participant's origin
 		if v := p.attrs[key]; p.isPuppet() && v != "" && len(v) <= maxAttr && utf8.ValidString(v) {
@@ -132,9 +131,6 @@ func (p participantInfo) localAttrs(server string, room bridge.RoomID) map[strin
 		}
 	}
 	p.addApplicationAttrs(attrs)
-	if sid := p.firstCamera(server, room); sid != "" {
-		attrs[attrCamera] = sid
-	}
 	if slices.ContainsFunc(p.tracks, func(t *livekit.TrackInfo) bool { return t.Encryption != livekit.Encryption_NONE }) {
 		attrs[attrEncrypted] = "true"
 	}

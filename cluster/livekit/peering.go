@@ -241,7 +241,7 @@ func (p *peering) applyRemoteKick(id bridge.ParticipantID) {
 // isAuthenticatedModerator reports whether a participant is a proven moderator in a room with a moderator password.
 // Without one, every participant is a moderator.
 func (p *peering) isAuthenticatedModerator(who bridge.Participant) bool {
-	return who.Role >= bridge.Moderator && p.room.info.Secured[bridge.Moderator] && (who.Proven || p.room.info.Realm == "")
+	return who.Role >= bridge.Moderator && p.room.info.Secured[bridge.Moderator] && who.Proven
 }
 
 // applyRemoteMute asks a local participant to mute a track that a LiveKit moderator has muted. This includes
@@ -254,8 +254,8 @@ func (p *peering) applyRemoteMute(id bridge.PublicationID, t bridge.Track) {
 		return
 	}
 	targets := []bridge.ParticipantID{pub.Owner}
-	once := bridge.Mute{Targets: targets, Source: pub.Source, Track: t, Once: true, Publication: id}
-	if pub.Description(t) != "" && p.room.tryCommand(once) == nil { // an owner of an older version refuses a screen
+	if pub.Description(t) != "" {
+		p.room.do(bridge.Mute{Targets: targets, Source: pub.Source, Track: t, Once: true, Publication: id})
 		return
 	}
 	p.room.do(bridge.Mute{Targets: targets, Source: pub.Source, Track: t, Force: force})
@@ -300,8 +300,8 @@ func (p *peering) syncViews(wishes map[bridge.PublicationID]media.Demand, foreig
 		}
 		p.views = newViews(viewsConfig{
 			engine: p.room.federation.cfg.Media, room: p.room.id, log: p.room.log.With("livekit", p.server.Name), dial: p.dial,
-			ids: func(identity string, info *livekit.TrackInfo) bridge.PublicationID {
-				return p.index.Load().find(identity, info)
+			ids: func(_ string, info *livekit.TrackInfo) bridge.PublicationID {
+				return p.index.Load().bySID[info.Sid]
 			},
 			speakers: func(who []string) { p.room.post(func() { p.reportSpeakers(who) }) },
 		})

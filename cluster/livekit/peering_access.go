@@ -113,7 +113,7 @@ func (p *peering) storeRules(into *atomic.Pointer[exportRules], refused []bridge
 	next := &exportRules{accessReport: p.access, guarded: info.IsGuarded(), recording: bridge.Info{
 		Settings: bridge.Settings{Consent: info.Consent}, Recording: info.Recording,
 	}}
-	if !p.server.Import || info.Realm == "" { // there is no roster, or it runs an older version
+	if !p.server.Import { // there is no roster
 		next.accessReport = accessReport{Ready: true, Open: true}
 	} else {
 		next.viewers = p.listViewers(refused)

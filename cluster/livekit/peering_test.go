@@ -44,7 +44,7 @@ func (f peeringFixture) join(req bridge.JoinRequest) *bridge.Session {
 func (f peeringFixture) importMember(p participantInfo) *bridge.Session {
 	user, grant := p.identify("there", true)
 	defer f.room.readEvents()
-	return f.join(bridge.JoinRequest{ID: participantID("there", p.identity), Kind: bridge.Federated, User: user, Grant: grant, Attrs: p.localAttrs("there", "r")})
+	return f.join(bridge.JoinRequest{ID: participantID("there", p.identity), Kind: bridge.Federated, User: user, Grant: grant, Attrs: p.localAttrs("there")})
 }
 
 // received returns the data with a topic that Ann has received since the last call.

@@ -90,23 +90,6 @@ func isForwardable(info *livekit.TrackInfo) bool {
 	return info != nil && info.Type != livekit.TrackType_DATA && info.Encryption == livekit.Encryption_NONE
 }
 
-// firstCamera returns the value of attrCamera.
-func (p participantInfo) firstCamera(server string, room bridge.RoomID) string {
-	first, further := "", false
-	for _, info := range p.tracks {
-		switch p.places[info.Sid].trackKey {
-		case trackKey{publicationID(server, room, p.identity, bridge.Camera), bridge.Video}:
-			first = info.Sid
-		case trackKey{furtherPublicationID(server, room, p.identity, info.Sid), bridge.Video}:
-			further = true
-		}
-	}
-	if !further {
-		return ""
-	}
-	return cmp.Or(first, "none")
-}
-
 // describeTrack returns the description of an imported track, which the LiveKit dialect shows to its clients.
 //
 //nolint:staticcheck // clients still read the deprecated fields
@@ -137,15 +120,11 @@ func readDescription(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo 
 
 // trackIndex finds the publications in which the roster has placed the tracks of a LiveKit room. It is not modified.
 type trackIndex struct {
-	server string
-	room   bridge.RoomID
-	bySID  map[string]bridge.PublicationID
-	// A roster of an older version writes no descriptions. cameras has the attrCamera of its members, by identity.
-	cameras map[string]string
+	bySID map[string]bridge.PublicationID
 }
 
 func (p *peering) indexTracks() *trackIndex {
-	x := &trackIndex{server: p.server.Name, room: p.room.id, bySID: map[string]bridge.PublicationID{}, cameras: map[string]string{}}
+	x := &trackIndex{bySID: map[string]bridge.PublicationID{}}
 	for id, pub := range p.room.pubs {
 		who := p.room.people[pub.Owner]
 		for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
@@ -154,22 +133,8 @@ func (p *peering) indexTracks() *trackIndex {
 			}
 			if info := readDescription(pub, t); info != nil {
 				x.bySID[info.Sid] = id
-			} else {
-				x.cameras[who.Attrs[attrIdentity]] = who.Attrs[attrCamera]
 			}
 		}
 	}
 	return x
-}
-
-// find returns the zero ID for a track that the local room does not have.
-func (x *trackIndex) find(identity string, info *livekit.TrackInfo) bridge.PublicationID {
-	camera, old := x.cameras[identity]
-	switch src, kind := sourceOf(info); {
-	case !old:
-		return x.bySID[info.Sid]
-	case camera == "" || info.Sid == camera || src != bridge.Camera || kind != bridge.Video:
-		return publicationID(x.server, x.room, identity, src)
-	}
-	return furtherPublicationID(x.server, x.room, identity, info.Sid)
 }

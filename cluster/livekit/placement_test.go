@@ -9,7 +9,7 @@ import (
 	"dragoman/bridge"
 )
 
-// A track keeps its identity while others come and go, and a node of an older version finds each camera.
+// A track keeps its identity while others come and go.
 func TestTracksKeepTheirPlaces(t *testing.T) {
 	video := func(sid string) *livekit.TrackInfo {
 		return &livekit.TrackInfo{Sid: sid, Source: livekit.TrackSource_CAMERA, Type: livekit.TrackType_VIDEO}
@@ -25,15 +25,12 @@ func TestTracksKeepTheirPlaces(t *testing.T) {
 	} {
 		p := participantInfo{identity: "lucy", tracks: tracks}
 		p.placeTracks("s", "r", was)
-		old := trackIndex{server: "s", room: "r", cameras: map[string]string{"lucy": p.localAttrs("s", "r")[attrCamera]}}
 		for _, info := range tracks {
 			at := p.places[info.Sid]
 			if before, known := was[info.Sid]; known && before != at || !known && seen[at] != "" {
 				t.Errorf("step %d: %s has moved, or has the identity of another track", step, info.Sid)
 			}
-			if seen[at] = info.Sid; old.find("lucy", info) != at.pub {
-				t.Errorf("step %d: an older node looks for %s in another publication", step, info.Sid)
-			}
+			seen[at] = info.Sid
 		}
 		was = p.places
 	}

@@ -20,7 +20,6 @@ const (
 	listTime    = 10 * time.Second // interval of ListParticipants calls
 	speakerTime = 12 * time.Second // a node's speaker report expires after this
 	maxNotes    = 1024
-	maxKeys     = 512 // number of recent public messages to remember
 )
 
 // roster adds the participants of a LiveKit room to the local room. It runs on the room's owner node while the
@@ -70,7 +69,6 @@ type roster struct {
 	stale   map[string]bool          // SIDs that the SDK lists but the API does not
 	members map[string]*remoteMember // by identity
 	speaks  map[bridge.ParticipantID]speakers
-	keys    []string // keys of recent public messages
 	early   []earlyChat
 
 	view       roomView

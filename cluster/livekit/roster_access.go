@@ -101,7 +101,7 @@ func (r *roster) syncLocals(listed map[bridge.ParticipantID]bool, now time.Time)
 // memberAttrs returns a member's attributes in the local room. They hide it from the local participants that its server
 // has refused, and also from newcomers while that server may refuse them.
 func (r *roster) memberAttrs(m *remoteMember) map[string]string {
-	attrs := m.info.localAttrs(r.server.Name, r.room)
+	attrs := m.info.localAttrs(r.server.Name)
 	if isDragoman(r.conn) && !m.info.isPuppet() {
 		attrs[bridge.AttrImportedFrom] = r.remoteLink()
 	}

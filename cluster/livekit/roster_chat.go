@@ -28,11 +28,6 @@ func (r *roster) handleChat(c chat, recipient bridge.ParticipantID) {
 	}
 	now := time.Now()
 	c.guarded = c.guarded || r.conn != nil && r.conn.Metadata() == streamGuarded
-	if recipient.IsZero() {
-		r.keys = append(r.keys[max(0, len(r.keys)+1-maxKeys):], c.from+"/"+c.key)
-	} else if slices.Contains(r.keys, c.from+"/"+c.key) {
-		return // a node of an older version takes a delayed public message for a private one
-	}
 	if len(r.early) >= maxEarly {
 		r.deliverChat(r.early[0])
 		r.early = slices.Delete(r.early, 0, 1)

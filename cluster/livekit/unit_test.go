@@ -259,11 +259,12 @@ func TestPublications(t *testing.T) {
 	got := p.publications()
 	for i := range got {
 		got[i].AudioDescription, got[i].VideoDescription = "", ""
+		got[i].AudioSerial, got[i].VideoSerial = 0, 0
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("streams are %+v, want %+v", got, want)
 	}
-	if a := p.localAttrs("s", "r"); a[attrEncrypted] != "true" || a[attrServer] != "s" {
+	if a := p.localAttrs("s"); a[attrEncrypted] != "true" || a[attrServer] != "s" {
 		t.Errorf("attributes are %v", a)
 	}
 	pub, ok := permitted(want[0], bridge.PublishVideo)

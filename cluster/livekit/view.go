@@ -305,9 +305,6 @@ func (v *view) scanTracks(room *lksdk.Room) map[target]remoteTrack {
 			}
 			_, track := sourceOf(info)
 			at := target{pub: v.views.cfg.ids(rp.Identity(), info), track: track}
-			if other, is := all[at]; is && other.pub.SID() < pub.SID() {
-				continue // a roster of an older version has no place for the second; pick the same one on all connections
-			}
 			all[at] = remoteTrack{pub, rp}
 			of := known[at.pub]
 			of[track] = info

@@ -58,16 +58,3 @@ func TestPublicationMustBelongToRoom(t *testing.T) {
 		t.Error("the refusal of the other room's publication would not be sent")
 	}
 }
-
-// A node of an earlier release does not recognize an encrypted publication, and must not get it.
-func TestEncryptedPublicationNeedsConfirmation(t *testing.T) {
-	s := newServer(&Relays{}, &lane{})
-	id := bridge.NewEncryptedPublicationID()
-	refused := s.apply(link.RelayPull{Watch: []link.RelayWatch{{Room: "r", ID: id}}, Take: []link.RelayTake{{ID: id, SSRC: 7}}})
-	if len(s.watches) != 0 || !slices.Equal(refused, []uint32{7}) {
-		t.Errorf("%d watches, refused %v", len(s.watches), refused)
-	}
-	if s.apply(link.RelayPull{Watch: []link.RelayWatch{{Room: "r", ID: id, Encrypted: true}}}); len(s.watches) != 1 {
-		t.Error("a node that recognizes the encryption cannot watch the publication")
-	}
-}

@@ -141,9 +141,7 @@ func (s *server) apply(q link.RelayPull) (refused []uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, w := range q.Watch {
-		if w.Encrypted == w.ID.Encrypted() { // without a watch, the node gets no offer and no layer
-			s.watches[w.ID] = &watched{room: w.Room}
-		}
+		s.watches[w.ID] = &watched{room: w.Room}
 	}
 	for _, ssrc := range q.Drop {
 		s.drop(ssrc)

@@ -27,8 +27,7 @@ func (r *Relays) needsTunnel(node bridge.NodeID) bool {
 	return detoured || r.blocked[node]
 }
 
-// requestTunnel asks a lane's node for a tunnel, starts it, and returns the remote parameters to connect to. A node
-// of an earlier release responds with its ordinary candidates.
+// requestTunnel asks a lane's node for a tunnel, starts it, and returns the remote parameters to connect to.
 func (r *Relays) requestTunnel(ctx context.Context, l *lane) (link.RelayEnd, error) {
 	s, err := r.cfg.Cluster.Open(l.ctx, l.node)
 	if err != nil {
@@ -39,7 +38,7 @@ func (r *Relays) requestTunnel(ctx context.Context, l *lane) (link.RelayEnd, err
 	q.Tunnel = true
 	remote, err := asRelayEnd(s.Ask(q))
 	var socket net.Conn
-	if err == nil && remote.Tunnel {
+	if err == nil {
 		socket, err = r.openTunnelSocket(l, &remote)
 	}
 	if socket == nil {

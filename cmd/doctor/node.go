@@ -73,7 +73,7 @@ func compareRooms(pending admin.Pending) (found []Finding) {
 		found = append(found, Finding{what, "warn", text, "give all nodes the same rooms, and reload them"})
 	}
 	if nodes := strings.Join(pending.UnknownNodes, ", "); nodes != "" {
-		found = append(found, Finding{what, "warn", "not compared with the older version on " + nodes, "finish the upgrade before you remove or rename a room"})
+		found = append(found, Finding{what, "warn", "not compared with " + nodes + ", whose rooms are not in the database", "wait for the start of those nodes, or check their store.url"})
 	}
 	return found
 }

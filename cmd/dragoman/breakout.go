@@ -51,7 +51,7 @@ func breakoutOpen(n *adminTarget) *cobra.Command {
 				return err
 			}
 			for _, p := range b.Unmoved {
-				c.PrintErrf("warning: %q stays in the main room: it is on another server, or on a node of an older version\n", p.Name)
+				c.PrintErrf("warning: %q stays in the main room: it is on another server\n", p.Name)
 			}
 			return writeOutput(c, output, b, func(t *table) { writeBreakouts(t, b) })
 		},

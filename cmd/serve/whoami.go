@@ -19,7 +19,7 @@ type Whoami struct {
 	Node   string `json:"node"`   // random ID of the responding server
 	Remote string `json:"remote"` // the client's IP address
 	Scheme string `json:"scheme"` // http, https
-	Host   string `json:"host"`   // the request's host; older nodes omit it
+	Host   string `json:"host"`   // the request's host
 }
 
 // serveWhoami responds with a Whoami, over a WebSocket if the request is an upgrade.

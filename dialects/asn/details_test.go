@@ -64,7 +64,7 @@ func TestDetailsOfOthersRefused(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		ann := w.joinClient("Ann", new(w.token("alice")))
 		bob := w.joinClient("Bob", nil)
-		silent := w.Join(bridge.JoinRequest{Room: "c-1", Dialect: asn.Name}).At.Self.ID.String() // as on a node of an older version
+		silent := w.Join(bridge.JoinRequest{Room: "c-1", Dialect: asn.Name}).At.Self.ID.String() // no handler confirms the change
 		for name, c := range map[string]struct {
 			by           *testClient
 			target, name string

@@ -13,8 +13,7 @@ import (
 )
 
 // attrOnly is the attribute that holds a client's subscription permissions. It decides which tracks LiveKit
-// clients are offered, also on nodes of the previous release. bridge.Audience enforces the same rule for all
-// dialects.
+// clients are offered. bridge.Audience enforces the same rule for all dialects.
 const attrOnly = "livekit/only"
 
 // subscribers lists the participants that a client allows to receive its tracks.

@@ -15,7 +15,7 @@ import (
 )
 
 // topicChat carries the original packets of a new chat message. The room also delivers a translated copy as
-// bridge.Said, and a client gets one of the two. Nodes of an older version ignore this topic and use the copy.
+// bridge.Said, and a client gets one of the two.
 const topicChat = Name + "/chat"
 
 // maxForwarded is the number of forwarded chat messages whose copy a receiver expects.

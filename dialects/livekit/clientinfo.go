@@ -10,7 +10,7 @@ import (
 )
 
 // attrClient is the participant attribute that holds a client's client_protocol and capabilities, separated by
-// commas. Participants of other dialects lack it, as do those whose node is of an older version.
+// commas. Participants of other dialects lack it.
 const attrClient = "livekit/client"
 
 // inlineProtocol is the first client_protocol that supports stream content in the header (PROTOCOL.md 13.2).

@@ -20,7 +20,6 @@ const (
 	topicPacket              = Name + "/packet" // a reliable DataPacket
 	topicLossy               = Name + "/lossy"  // a lossy DataPacket
 	topicYield               = Name + "/yield"  // close the connection, because its client has reconnected
-	topicUpdateParticipant   = Name + "/be"     // an UpdateParticipantRequest to apply
 	topicUpdateSubscriptions = Name + "/take"   // an UpdateSubscriptionsRequest to apply
 	lossyWindow              = 200 * time.Millisecond
 )
@@ -290,18 +289,6 @@ func (ms *membership) onServiceMessage(ctx context.Context, e bridge.Data) error
 	switch e.Topic {
 	case topicYield:
 		return ms.yield()
-	case topicUpdateParticipant:
-		q := &livekit.UpdateParticipantRequest{}
-		if proto.Unmarshal(e.Data, q) != nil {
-			return nil
-		}
-		if p := q.GetPermission(); p != nil {
-			ms.storeGrants(ctx, p)
-		}
-		err := ms.applyMetadata(ctx, &livekit.UpdateParticipantMetadata{Name: q.GetName(), Metadata: q.GetMetadata(), Attributes: q.GetAttributes()})
-		if err != nil {
-			ms.log().Info("could not apply RoomService UpdateParticipant", "err", err)
-		}
 	case topicUpdateSubscriptions:
 		q := &livekit.UpdateSubscriptionsRequest{}
 		if proto.Unmarshal(e.Data, q) != nil {

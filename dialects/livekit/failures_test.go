@@ -3,13 +3,10 @@ package livekit_test
 import (
 	"context"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
-	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
-	"github.com/twitchtv/twirp"
 
 	"dragoman/bridge"
 	dialect "dragoman/dialects/livekit"
@@ -75,27 +72,6 @@ func TestFailedUnmuteIsReported(t *testing.T) {
 		if r.GetReason() == livekit.RequestResponse_OK || !lastReceived(ann, (*livekit.SignalResponse).GetMute).GetMuted() {
 			t.Errorf("the client was not muted again after a failed unmute: %v", r)
 		}
-	})
-}
-
-// A room owner that runs an older version does not support Amend.
-func TestUpdateParticipantWithAnOlderOwner(t *testing.T) {
-	var refused atomic.Bool
-	withFailingCommands(t, func(c bridge.Command) error {
-		if _, ok := c.(bridge.Amend); !ok {
-			return nil
-		}
-		refused.Store(true)
-		return bridge.Errorf(bridge.NotSupported, "unknown command")
-	}, func(w *world) {
-		ann := w.join("ann")
-		grant := &auth.VideoGrant{CanPublishSources: []string{"screen_share"}}
-		_, err := w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Name: "Ann Lee", Permission: grant.ToPermission()})
-		if got := ann.refreshedSources(); err != nil || !refused.Load() || ann.participantNamed("Ann Lee") == nil || len(got) != 1 {
-			t.Errorf("sources %v, error %v", got, err)
-		}
-		_, err = w.updateParticipant(&livekit.UpdateParticipantRequest{Identity: "ann", Metadata: strings.Repeat("m", 600_000)})
-		wantTwirpError(t, "large metadata", err, twirp.InvalidArgument, "524288")
 	})
 }
 

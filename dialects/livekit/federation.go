@@ -182,7 +182,7 @@ func (ms *membership) puppetDestinations(e bridge.Said) []string {
 
 // chatCommands returns the commands that deliver a complete chat message.
 func (ms *membership) chatCommands(s *chatStream, say bridge.Say) (all []bridge.Command) {
-	if s.public && ms.room.Realm != "" { // an owner of an older version ignores Say.Except
+	if s.public {
 		say.ID = api.MessageID(ms.self.ID, s.id, bridge.ParticipantID{})
 		say.Attrs[attrHiddenReaders] = s.hidden
 		for id := range ms.members.All() { // includes the sender, so the room never stores the message

@@ -14,7 +14,7 @@ import (
 )
 
 // attrGrants is the participant attribute that holds grants as a decimal number. Participants of
-// other dialects lack it, as do those whose node is of an older version.
+// other dialects lack it, as do forwarded ones.
 const attrGrants = "livekit/grants"
 
 // grants are the parts of a ParticipantPermission that bridge.Permissions cannot express. Bit n

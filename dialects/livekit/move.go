@@ -60,7 +60,7 @@ func (s service) MoveParticipant(ctx context.Context, q *livekit.MoveParticipant
 		}
 		p := all[i]
 		if api.IsNative(p) && !p.Shows.Has(bridge.ShowsMoves) {
-			return twirp.FailedPrecondition.Errorf("cannot move the participant: its client needs protocol %d or later, on a node of this version", moveProtocol)
+			return twirp.FailedPrecondition.Errorf("cannot move the participant: its client needs protocol %d or later", moveProtocol)
 		}
 		c.Target, c.Role, c.ID = p.ID, min(p.Role, bridge.Speaker), MovedID(p, c.Room)
 		return x.Transfer(ctx, c)

@@ -202,7 +202,7 @@ func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipa
 	err := s.server.withMeeting(ctx, room, func(x *bridge.Session) error {
 		_, ids := participantInfos(x.At)
 		id, listed := ids[q.GetIdentity()]
-		if !listed { // in the waiting room, or hidden in a room whose owner runs an older version
+		if !listed { // in the waiting room
 			id = api.ParticipantID(room, q.GetIdentity())
 		}
 		return x.Do(ctx, bridge.Kick{Target: id})

@@ -1,7 +1,6 @@
 package livekit
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -26,7 +25,7 @@ func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdatePartici
 		if err != nil {
 			return err
 		}
-		if err := applyAmendment(ctx, x, p, c, q); err != nil {
+		if err := applyAmendment(ctx, x, p, c); err != nil {
 			return err
 		}
 		if c.Hand != nil && !*c.Hand {
@@ -94,27 +93,17 @@ func checkPermission(p bridge.Participant, want *livekit.ParticipantPermission) 
 		return twirp.FailedPrecondition.Errorf("cannot change permission.hidden of an encoder or a participant of another dialect: send %t", p.Kind.Hidden())
 	case wider && !known:
 		return bridge.Errorf(bridge.NotSupported,
-			"cannot enforce these sources for participants of other dialects or on older nodes: list screen_share and screen_share_audio together, and omit unknown")
+			"cannot enforce these sources for forwarded participants or those of other dialects: list screen_share and screen_share_audio together, and omit unknown")
 	}
 	return nil
 }
 
-// applyAmendment runs c. If the room's owner or the participant's node runs an older version, it sends the request
-// to the participant's session, which applies it asynchronously.
-func applyAmendment(ctx context.Context, x *bridge.Session, p bridge.Participant, c bridge.Amend, q *livekit.UpdateParticipantRequest) error {
-	permit := bridge.Permit{Target: p.ID, Add: c.Add, Remove: c.Remove}
-	if !api.IsNative(p) {
-		return x.Do(ctx, permit)
+// applyAmendment runs c. A participant without attrGrants gets only the permissions.
+func applyAmendment(ctx context.Context, x *bridge.Session, p bridge.Participant, c bridge.Amend) error {
+	if _, known := grantsOf(p); known && api.IsNative(p) {
+		return x.Do(ctx, c)
 	}
-	if _, known := grantsOf(p); known {
-		if err := x.Do(ctx, c); bridge.CodeOf(err) != bridge.NotSupported {
-			return err
-		}
-	}
-	if err := sendToSession(ctx, x, p, topicUpdateParticipant, q); err != nil {
-		return err
-	}
-	return x.Do(ctx, permit)
+	return x.Do(ctx, bridge.Permit{Target: p.ID, Add: c.Add, Remove: c.Remove})
 }
 
 // sendToSession sends a RoomService request to a participant's session. A session without a
@@ -128,15 +117,6 @@ func sendToSession(ctx context.Context, x *bridge.Session, p bridge.Participant,
 		return err
 	}
 	return x.Do(ctx, bridge.Send{To: p.ID, Topic: topic, Data: raw})
-}
-
-// storeGrants applies a permission that arrived as topicUpdateParticipant.
-func (ms *membership) storeGrants(ctx context.Context, p *livekit.ParticipantPermission) {
-	_, g := splitPermission(p)
-	g = g&^grantRecorder | ms.me.view().grants&grantRecorder
-	if err := ms.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrGrants: g.encode()}}); err != nil {
-		ms.log().Warn("could not store the participant's grants", "err", err)
-	}
 }
 
 // MutePublishedTrack implements livekit.RoomService. LiveKit clients, also federated ones, may unmute themselves afterwards.
@@ -174,19 +154,9 @@ func setMuted(ctx context.Context, x *bridge.Session, p bridge.Participant, pub 
 	case !muted && (unmutesItself(p) || state == bridge.Muted && !federated):
 		return twirp.FailedPrecondition.Error("remote unmute is not supported: only the participant can unmute its track")
 	case muted && (unmutesItself(p) || federated):
-		return muteOnce(ctx, x, c, pub.ID)
+		c.Once, c.Publication = true, pub.ID
+		return x.Do(ctx, c)
 	}
 	c.Force, c.Off = muted, !muted
 	return x.Do(ctx, c)
-}
-
-// muteOnce mutes one track, which its owner may unmute. A room on a node of an older version can only force-mute a screen.
-func muteOnce(ctx context.Context, x *bridge.Session, c bridge.Mute, pub bridge.PublicationID) error {
-	c.Once, c.Publication = true, pub
-	if err := x.Do(ctx, c); bridge.CodeOf(err) != bridge.BadRequest {
-		return err
-	}
-	force, lift := c, c
-	force.Force, lift.Off = true, true
-	return cmp.Or(x.Do(ctx, force), x.Do(ctx, lift))
 }

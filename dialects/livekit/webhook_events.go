@@ -55,8 +55,8 @@ func (w *webhookEvents) count(p bridge.Participant, n int) {
 	}
 }
 
-// emit adds an event. The first room_started and participant_joined have the ids that nodes of older versions
-// derive, because those repeat the events when they take a room over. All other ids are random: a receiver that
+// emit adds an event. The first room_started and participant_joined have derived ids, so that a receiver
+// recognizes them if another node repeats them. All other ids are random: a receiver that
 // ignores known ids must not miss the return of a participant that it has seen leave.
 func (w *webhookEvents) emit(kind string, user bridge.UserID, p *livekit.ParticipantInfo, t *livekit.TrackInfo) {
 	room, unique := listedRoom(w.room), rand.Text()

@@ -265,14 +265,14 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) err
 }
 
 // isClosedToRule reports whether a room refuses the callers of a rule that does not name it. The rooms of the rule's own
-// application require an invitation too, but admit them. An older version's room counts as one unless it is stored.
+// application require an invitation too, but admit them. A room of UnknownRealm counts as one unless it is stored.
 func (c *call) isClosedToRule(ctx context.Context, room bridge.Info) bool {
 	switch {
 	case room.Secured[bridge.Speaker] || room.Secured[bridge.Listener]:
 		return true
 	case !room.Invited || room.Realm == bridge.TokenRealm:
 		return false
-	case room.Realm != "" && room.Realm != bridge.UnknownRealm:
+	case room.Realm != bridge.UnknownRealm:
 		return true
 	}
 	_, err := c.server.env.Schedule().Rooms().Get(ctx, room.ID)

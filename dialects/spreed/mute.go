@@ -37,7 +37,7 @@ func (m *meeting) isMutedCall(x *member) bool {
 	return x.Attrs[attrReroutes] != "" && (m.self.Attrs[attrMuted] != "" || x.Attrs[attrMuted] != "")
 }
 
-// escapesMute reports whether the call with a member stays direct, because its node runs an older version.
+// escapesMute reports whether the call with a member stays direct, because its node has another value of peers.
 func (m *meeting) escapesMute(x *member) bool {
 	return m.callsDirectly(x) && x.Attrs[attrReroutes] == ""
 }

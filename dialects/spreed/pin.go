@@ -37,7 +37,7 @@ func (h *connHandler) onRoom(ctx context.Context, r wire.Request) error {
 // clients would otherwise report that the room is open.
 func (m *meeting) setPIN(ctx context.Context, pin bridge.Secret) error {
 	code := m.handler.defaultSecret()
-	if pin != "" || !mayDefineSecrets(m.room.Realm) {
+	if pin != "" || m.room.Realm.IsAdHoc() {
 		return m.setSecrets(ctx, cmp.Or(pin, code))
 	}
 	if err := m.setSecrets(ctx, ""); err != nil {
@@ -53,10 +53,6 @@ func (m *meeting) setPIN(ctx context.Context, pin bridge.Secret) error {
 	}
 	return nil
 }
-
-// mayDefineSecrets reports whether a realm's rooms can have passwords that participants cannot remove. Rooms on nodes
-// of older versions have no realm.
-func mayDefineSecrets(r bridge.Realm) bool { return r != "" && !r.IsAdHoc() }
 
 // setSecrets replaces all secrets of the room, so the client must know the moderators' secret, if there is one.
 func (m *meeting) setSecrets(ctx context.Context, pin bridge.Secret) error {

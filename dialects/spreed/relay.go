@@ -13,7 +13,7 @@ import (
 // of peers: relay. This file brings that media to the server while the room is being recorded (DECISIONS.md 20).
 
 // attrReroutes marks a session whose handler routes calls through the server for a recording or a mute. Both handlers of
-// a call must agree on its route, and nodes of older versions do not reroute.
+// a call must agree on its route, and only nodes with peers: relay reroute.
 const attrReroutes = "spreed/reroutes"
 
 // recorderName is the name of the member that a client calls to be recorded.

@@ -127,7 +127,6 @@ func (r Registry) OfModerator(ctx context.Context, s *bridge.Session) (persist.D
 	room, err := r.env.Host.Lookup(ctx, n.Room)
 	switch {
 	case err != nil, room.Realm == cmp.Or(n.Realm, bridge.OperatorRealm), n.Realm == "" && room.Realm == bridge.TokenRealm:
-	case room.Realm == "" && !room.Public && !room.Users: // the room's owner runs an older version
 	case n.Realm == "":
 		_, err = r.env.Store.Rooms().Get(ctx, n.Room)
 	default:

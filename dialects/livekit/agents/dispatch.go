@@ -125,8 +125,8 @@ func removeDispatch(ctx context.Context, x *bridge.Session, a *livekit.AgentDisp
 // during the first meeting.
 func meetingStart(at bridge.Snapshot) time.Time {
 	occupies := func(p bridge.Participant) bool { return !p.Dependent && !p.Kind.Hidden() }
-	// The room records the previous end when a meeting starts, unless its owner runs an older version.
-	recorded := at.Room.EmptyTimeout != 0 && (occupies(at.Self) || slices.ContainsFunc(at.Participants, occupies))
+	// The room records the previous end when a meeting starts.
+	recorded := occupies(at.Self) || slices.ContainsFunc(at.Participants, occupies)
 	if end := bridge.FindMeetingEnd(at.Gone, at.Participants); !recorded && end.After(at.Room.PreviousEnd) {
 		return end
 	}

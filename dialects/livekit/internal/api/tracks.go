@@ -48,8 +48,7 @@ func TrackInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
 	return i
 }
 
-// derivedInfo returns the TrackInfo of a track without a description: one of another dialect, or one in a room whose
-// owner runs an older version.
+// derivedInfo returns the TrackInfo of a track without a description, which is one of another dialect.
 //
 //nolint:staticcheck // old clients read the deprecated fields
 func derivedInfo(pub bridge.Publication, t bridge.Track) *livekit.TrackInfo {
