@@ -74,7 +74,9 @@ type registryState struct {
 	faults    []string
 	unready   error
 	joining   error // not nil until this node has linked with the nodes that started before it
-	withdrawn bool  // this node has the wrong database
+	withdrawn bool  // this node has the wrong database or release
+
+	unsupported map[bridge.NodeID]time.Time // since when a member has been incompatible
 }
 
 func (r *registryState) has(n membership.Node) bool {
@@ -125,7 +127,7 @@ func (h *Host) applyRegistry(before, now *registryState) {
 	h.registry.Store(now)
 	if gossip, ok := h.cfg.Members.(*membership.Gossip); ok {
 		if now.withdrawn != before.withdrawn {
-			gossip.Withdraw(now.withdrawn) // rooms on this node would use the wrong database
+			gossip.Withdraw(now.withdrawn) // the other side then places no rooms here, and stays ready
 		}
 		if len(now.missing) > len(before.missing) {
 			gossip.Rejoin()
@@ -165,6 +167,7 @@ func (h *Host) compareRegistry(ctx context.Context, before *registryState, regis
 		r.joining = r.findAwaited(nodes)
 	}
 	r.addStrangers(h.cfg.Discovery.listStrangers(h.cfg.Members.View()))
+	r.addUnsupported(before, h.cfg.Members.View(), reached, self.Version)
 	r.withdrawn = r.unready != nil
 	r.findPartition(before, h.cfg.Members.View(), reached)
 	return r

@@ -176,7 +176,7 @@ func NewElsewhere(cfg bridge.LocalConfig) (*Elsewhere, error) {
 	machines := [2]*Host{net.Host(), net.Host()}
 	for i, name := range []string{"edge", "owner"} {
 		view.Nodes = append(view.Nodes, membership.Node{
-			ID: bridge.NodeID(name + "-0"), Name: name, Link: machines[i].At(LinkPort), Proto: membership.Proto,
+			ID: bridge.NodeID(name + "-0"), Name: name, Link: machines[i].At(LinkPort), Proto: membership.Proto, Release: membership.Release,
 		})
 	}
 	view.Nodes[0].State = membership.Draining // so that no room is placed there

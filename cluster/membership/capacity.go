@@ -5,9 +5,9 @@ const MaxURL = 128
 
 // Capacity describes which new clients a node can serve.
 type Capacity struct {
-	Known   bool   // false for a node that is starting, or of a release that does not report it
+	Known   bool   // false for a node that is starting
 	NoStore bool   // the node cannot use the database
-	Serials bool   // the node knows bridge.Publication.Serial; release 0.4 does not
+	Serials bool   // set since 0.5.0, which uses no bridge.Publication.Serial beside a node without it
 	Level   uint8  // a load.Level
 	Percent uint8  // load, rounded so that it changes rarely
 	URL     string // at which clients reach this very node; may be empty
@@ -38,15 +38,16 @@ func appendCapacity(b []byte, c Capacity) []byte {
 	return append(append(b, flags, c.Level, c.Percent, byte(len(c.URL))), c.URL...)
 }
 
-// parseCapacity decodes the end of a node's metadata. It returns the zero value if b is incomplete.
-func parseCapacity(b []byte) Capacity {
+// parseCapacity decodes the optional capacity, and returns the remaining bytes.
+func parseCapacity(b []byte) (_ Capacity, rest []byte) {
 	if len(b) < 4 || b[0]&capacityKnown == 0 || len(b) < 4+int(b[3]) {
-		return Capacity{}
+		return Capacity{}, b
 	}
+	end := 4 + int(b[3])
 	return Capacity{
 		Known: true, NoStore: b[0]&capacityNoStore != 0, Serials: b[0]&capacitySerials != 0,
-		Level: b[1], Percent: b[2], URL: string(b[4 : 4+int(b[3])]),
-	}
+		Level: b[1], Percent: b[2], URL: string(b[4:end]),
+	}, b[end:]
 }
 
 // SetCapacity sets this node's capacity. A change of Percent alone is announced within loadInterval, any other

@@ -282,7 +282,7 @@ func (g *Gossip) logChange(old *View, nodes []Node) {
 		switch was, known := old.Get(n.ID); {
 		case !known && n.ID != g.id:
 			g.log.Info("node joined", "remote_node", string(n.ID), "link", n.Link, "version", n.Version)
-			if !n.Compatible() && n.Name != ProbeName {
+			if n.Proto != Proto && n.Name != ProbeName {
 				g.log.Warn("not linking to a node with an incompatible protocol version", "remote_node", string(n.ID), "proto", n.Proto)
 			}
 		case known && was.State != n.State:

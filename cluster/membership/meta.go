@@ -3,12 +3,15 @@ package membership
 import "dragoman/bridge"
 
 // metaVersion is the first byte of a node's metadata. It is followed by Proto, State, Load and three
-// length-prefixed strings, and optionally Links and a Capacity. Later releases may append fields without changing
+// length-prefixed strings, and optionally Links, a Capacity and Release. Later releases may append fields without changing
 // the version.
 const metaVersion = 1
 
 // linksTag precedes Node.Links, directly after the strings. Both are omitted if the count is 0.
 const linksTag = 0x80
+
+// releaseTag precedes Node.Release. It lacks the bit capacityKnown, so no release mistakes it for a Capacity.
+const releaseTag = 0x82
 
 // appendMeta appends a node's gossip metadata to b.
 func appendMeta(b []byte, n Node) ([]byte, error) {
@@ -26,7 +29,11 @@ func appendMeta(b []byte, n Node) ([]byte, error) {
 	if n.Links > 0 {
 		b = append(b, linksTag, n.Links)
 	}
-	return appendCapacity(b, n.Capacity), nil
+	b = appendCapacity(b, n.Capacity)
+	if n.Release > 0 {
+		b = append(b, releaseTag, n.Release)
+	}
+	return b, nil
 }
 
 // parseMeta decodes gossip metadata into n.
@@ -50,16 +57,17 @@ func parseMeta(b []byte, n *Node) error {
 		*text = string(b[1 : 1+b[0]])
 		b = b[1+b[0]:]
 	}
-	n.Links, b = parseLinks(b)
+	n.Links, b = parseTagged(b, linksTag)
 	n.Proto, n.State, n.Load = meta.Proto, meta.State, meta.Load
 	n.Link, n.Media, n.Version = meta.Link, meta.Media, meta.Version
-	n.Capacity = parseCapacity(b)
+	n.Capacity, b = parseCapacity(b)
+	n.Release, _ = parseTagged(b, releaseTag)
 	return nil
 }
 
-// parseLinks decodes the optional count of links, and returns the remaining bytes.
-func parseLinks(b []byte) (count uint8, rest []byte) {
-	if len(b) < 2 || b[0] != linksTag {
+// parseTagged decodes an optional byte that follows its tag, and returns the remaining bytes.
+func parseTagged(b []byte, tag byte) (value uint8, rest []byte) {
+	if len(b) < 2 || b[0] != tag {
 		return 0, b
 	}
 	return b[1], b[2:]

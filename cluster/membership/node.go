@@ -51,15 +51,13 @@ type Node struct {
 	Media   string        // host:port for relays; may be empty
 	Version string        // program version
 	Proto   uint8         // see Proto; 0 if the metadata cannot be parsed
+	Release uint8         // see Release; 0 from 0.5.0 and earlier
 	State   State
 	Load    uint8 // load class, from 0 (idle) to 255 (full)
 	Links   uint8 // number of other nodes that the node reaches, at most 255
 
 	Capacity Capacity
 }
-
-// Compatible reports whether the node uses this node's link protocol version.
-func (n Node) Compatible() bool { return n.Proto == Proto }
 
 // View is an immutable snapshot of the cluster's members.
 type View struct {

@@ -63,7 +63,7 @@ func prepareGossip(cfg GossipConfig) (*Gossip, error) {
 	}
 	g.log = cfg.Log.With("node", string(g.id))
 	g.logWriter = &logWriter{log: g.log, rejected: &g.rejected}
-	g.self = Node{ID: g.id, Name: cfg.Node, Link: cfg.Link, Media: cfg.Media, Version: cfg.Version, Proto: Proto}
+	g.self = Node{ID: g.id, Name: cfg.Node, Link: cfg.Link, Media: cfg.Media, Version: cfg.Version, Proto: Proto, Release: Release}
 	if err := g.encodeSelf(); err != nil {
 		return nil, err
 	}

@@ -27,6 +27,9 @@ func checkPeers(ctx context.Context, c *checkup, nodes []membership.Node) []Find
 
 func checkPeer(ctx context.Context, s cluster.Settings, n membership.Node) Finding {
 	what := "node " + n.Name
+	if n.HasKnownRelease() && !n.Compatible() {
+		return Finding{what, "fail", "runs version " + n.Version + ", which cannot form a cluster with this one", "upgrade one release at a time, or stop all nodes first"}
+	}
 	for _, port := range []struct{ name, address, key, own string }{
 		{"gossip", n.Gossip, "cluster.advertise", s.Advertise}, {"link", n.Link, "cluster.link.advertise", s.Link.Advertise},
 	} {
@@ -44,7 +47,7 @@ func checkPeer(ctx context.Context, s cluster.Settings, n membership.Node) Findi
 func checkSharedStore(c *checkup, peers []membership.Node) []Finding {
 	var missing []string
 	for _, n := range peers {
-		registers := n.Capacity.Known && !n.Capacity.NoStore // versions that report no capacity do not register
+		registers := n.Capacity.Known && !n.Capacity.NoStore // a starting node has not registered yet
 		if errors.Is(c.storeErr, store.ErrNoStore) || c.storeErr == nil && registers && !slices.Contains(c.storeNodes, n.Name) {
 			missing = append(missing, n.Name)
 		}

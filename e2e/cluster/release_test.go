@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects/admin"
@@ -99,4 +101,36 @@ func (p *person) audioState() (state string) {
 		return state != ""
 	})
 	return state
+}
+
+// TestUnsupportedRelease skips a release. The running node keeps serving, and the new one takes over when it has stopped.
+func TestUnsupportedRelease(t *testing.T) {
+	c := newTestCluster(t)
+	old := &node{t: c, name: "old", binary: "../../bin/dragoman-4e2bb01"}
+	c.nodes = []*node{old}
+	old.start()
+	old.do(http.MethodPost, "rooms", map[string]any{"id": "board", "keep": true})
+	current := c.add("new")
+	const refusal = "old runs version 0.4.0-dev, which cannot form a cluster with this node's version 0."
+	c.until("the new node refuses the old one", func() bool { return strings.Contains(current.get("readyz"), refusal) })
+	<-time.After(15 * time.Second) // a missing link affects the old node's readiness after 10 s
+	if links := c.sumMetric("cluster_links"); links != 0 || !old.isReady() || current.isReady() {
+		t.Errorf("%d links; old: %s; new: %s", links, old.get("readyz"), current.get("readyz"))
+	}
+	c.enterByLink(old, old, dialect(t, "ahoy"), "board", "Ann")
+
+	old.stop()
+	c.until("the new node is ready", current.isReady)
+	c.enterByLink(current, current, dialect(t, "ahoy"), "board", "Ben")
+	current.stop()
+	if log := current.cmd.Stderr.(*tail).buf.String(); !strings.Contains(log, refusal) || !strings.Contains(log, "stop all nodes") {
+		t.Error("the log lacks the versions or the advice")
+	}
+}
+
+func (n *node) isReady() bool {
+	resp, err := http.Get("http://" + n.ports.Admin + "/readyz")
+	n.t.check(err)
+	defer resp.Body.Close()
+	return resp.StatusCode == http.StatusOK
 }
