@@ -120,13 +120,15 @@ func reportBreaks(t *testing.T, title string, was, is answers) {
 	}
 }
 
-func recordedAnswers(t *testing.T) answers {
-	return parseJSON[answers](t, read(t, previousData, "answers.json"))
+func recordedAnswers(t *testing.T, dir string) answers {
+	return parseJSON[answers](t, read(t, dir, "answers.json"))
 }
 
-// TestPreviousAnswers compares this build with the recorded answers of the previous release.
+// TestPreviousAnswers compares this build with the recorded answers of each release.
 func TestPreviousAnswers(t *testing.T) {
-	reportBreaks(t, "break", recordedAnswers(t), collectAnswers(t, thisBuild))
+	forEachRelease(t, func(t *testing.T, dir string) {
+		reportBreaks(t, "break", recordedAnswers(t, dir), collectAnswers(t, thisBuild, dir))
+	})
 }
 
 func TestFindBreaks(t *testing.T) {

@@ -13,7 +13,9 @@ import (
 	"maps"
 	"net"
 	"os"
+	"path"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -21,18 +23,18 @@ import (
 	"dragoman/dialects/sip/siptest"
 )
 
-// installPreviousData returns an installation with a copy of the previous release's data.
-func installPreviousData(t *testing.T) *installation {
+// installData returns an installation with a copy of a release's data.
+func installData(t *testing.T, dir string) *installation {
 	n := newInstallation(t)
-	n.check(os.CopyFS(n.vars["data"], os.DirFS(previousData+"data")))
-	maps.Copy(n.vars, parseJSON[map[string]string](t, read(t, previousData, "manifest.json")))
-	n.redateCheckpoints()
+	n.check(os.CopyFS(n.vars["data"], os.DirFS(dir+"data")))
+	maps.Copy(n.vars, parseJSON[map[string]string](t, read(t, dir, "manifest.json")))
+	n.redateCheckpoints(time.Now())
 	return n
 }
 
-// redateCheckpoints makes the release's node seem to have stopped just now, because a meeting is over after an hour.
+// redateCheckpoints makes the release's node seem to have stopped at the given time, because a meeting is over after an hour.
 // It uses no code of this build, so the records keep the release's form.
-func (n *installation) redateCheckpoints() {
+func (n *installation) redateCheckpoints(stopped time.Time) {
 	key, _ := hkdf.Key(sha256.New, []byte(releaseKey), nil, "dragoman store seal", 32)
 	block, _ := aes.NewCipher(key)
 	aead, _ := cipher.NewGCMWithRandomNonce(block)
@@ -40,27 +42,50 @@ func (n *installation) redateCheckpoints() {
 	n.check(err)
 	defer db.Close()
 	var rows string
-	n.check(db.QueryRow(`SELECT json_group_object(hash, value) FROM tickets WHERE hash LIKE 'room %'`).Scan(&rows))
+	n.check(db.QueryRow(`SELECT json_group_object(hash, value) FROM tickets WHERE hash LIKE 'room %' OR hash LIKE 'kept %'`).Scan(&rows))
 	for hash, value := range parseJSON[map[string]string](n.T, rows) {
 		encrypted, _ := base64.RawStdEncoding.DecodeString(strings.TrimPrefix(value, "1."))
 		plain, err := aead.Open(nil, nil, encrypted, []byte("ticket "+hash))
 		n.check(err)
-		plain = regexp.MustCompile(`"saved":"[^"]+"`).ReplaceAll(plain, fmt.Appendf(nil, `"saved":%q`, time.Now().Format(time.RFC3339Nano)))
+		plain = redate(plain, stopped)
 		value = "1." + base64.RawStdEncoding.EncodeToString(aead.Seal(nil, nil, plain, []byte("ticket "+hash)))
 		_, err = db.Exec(`UPDATE tickets SET value = $1, expires = $2 WHERE hash = $3`, value, time.Now().Add(time.Hour).UnixMicro(), hash)
 		n.check(err)
 	}
 }
 
-func TestPreviousData(t *testing.T) {
-	n := installPreviousData(t)
-	n.do("dragoman store backup $tmp/before-upgrade.backup")
-	n.do("dragoman config check")
-	n.start(thisBuild)
-	n.useData()
+// redate sets the time of a checkpoint, and shifts its absences by the same amount.
+func redate(checkpoint []byte, to time.Time) []byte {
+	saved, _ := time.Parse(time.RFC3339Nano, stepResult{text: string(checkpoint)}.get("saved"))
+	checkpoint = regexp.MustCompile(`"absence":\{[^}]*`).ReplaceAllFunc(checkpoint, func(absence []byte) []byte {
+		return regexp.MustCompile(`\d{19}`).ReplaceAllFunc(absence, func(digits []byte) []byte {
+			stamp, _ := strconv.ParseInt(string(digits), 10, 64)
+			return strconv.AppendInt(nil, stamp+int64(to.Sub(saved)), 10)
+		})
+	})
+	return regexp.MustCompile(`"saved":"[^"]+"`).ReplaceAll(checkpoint, fmt.Appendf(nil, `"saved":%q`, to.Format(time.RFC3339Nano)))
 }
 
-// useData uses everything that writeData has stored.
+func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
+	for _, dir := range []string{data040, previousData} {
+		t.Run(path.Base(dir), func(t *testing.T) { test(t, dir) })
+	}
+}
+
+func TestPreviousData(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, dir string) {
+		n := installData(t, dir)
+		n.do("dragoman store backup $tmp/before-upgrade.backup")
+		n.do("dragoman config check")
+		n.start(thisBuild)
+		n.useData()
+		if dir != data040 {
+			n.useLastingData()
+		}
+	})
+}
+
+// useData uses the part of writeData that the data of 0.4.0 has too.
 func (n *installation) useData() {
 	n.do("dragoman store check")
 	n.rejoinBoard()

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,7 +21,7 @@ import (
 )
 
 // make test-long builds the releases.
-const previousRelease, release030, release040 = "../../bin/dragoman-4e2bb01", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
+const previousRelease, release030, release040 = "../../bin/dragoman-8a28161", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
 
 var recordRelease = flag.Bool("record-release", false, "write the previous release's answers, and its data if that is missing")
 
@@ -29,7 +30,7 @@ func TestPreviousReleaseAnswers(t *testing.T) {
 	if _, err := os.Stat(previousData + "data"); err != nil && *recordRelease {
 		recordData(t)
 	}
-	was := collectAnswers(t, previousRelease)
+	was := collectAnswers(t, previousRelease, previousData)
 	for step, a := range was {
 		if a.refusal != "" {
 			t.Fatalf("the release refuses %s: %s", step, a.refusal)
@@ -39,8 +40,8 @@ func TestPreviousReleaseAnswers(t *testing.T) {
 	if *recordRelease {
 		writeJSONFile(t, previousData+"answers.json", was)
 	}
-	reportBreaks(t, "answers.json is outdated", was, recordedAnswers(t))
-	reportBreaks(t, "break", was, collectAnswers(t, thisBuild))
+	reportBreaks(t, "answers.json is outdated", was, recordedAnswers(t, previousData))
+	reportBreaks(t, "break", was, collectAnswers(t, thisBuild, previousData))
 }
 
 // The benchmark needs real time, so the gate omits it.
@@ -58,12 +59,12 @@ func TestPreviousReleaseBench(t *testing.T) {
 
 // TestKnownBreaksAreFound compares two releases whose differences are known.
 func TestKnownBreaksAreFound(t *testing.T) {
-	was := collectAnswers(t, release030)
-	found := strings.Join(findBreaks(was, collectAnswers(t, release040)), "\n")
+	was := collectAnswers(t, release030, data040)
+	found := strings.Join(findBreaks(was, collectAnswers(t, release040, data040)), "\n")
 	t.Log("\n" + found)
 	contains(t, found, "config show -o json: .config.recording is gone", ".config.cluster.catch_up.bytes was number, is string")
 
-	remaining := strings.Join(findBreaks(was, collectAnswers(t, thisBuild)), "\n") + "\n"
+	remaining := strings.Join(findBreaks(was, collectAnswers(t, thisBuild, data040)), "\n") + "\n"
 	if strings.Count(remaining, "\n") != strings.Count(remaining, "was number, is string") {
 		t.Errorf("this build differs from 0.3.0 in more than the form of sizes:\n%s", remaining)
 	}
@@ -77,7 +78,8 @@ func TestPreviousReleaseRollback(t *testing.T) {
 			n.writeData(binaries[0])
 			for _, binary := range []string{binaries[1], binaries[0]} {
 				n.start(binary)
-				if n.useData(); n.Failed() {
+				n.useData()
+				if n.useLastingData(); n.Failed() {
 					n.Fatalf("failed with the binary %q", binary)
 				}
 				n.stop()
@@ -88,9 +90,9 @@ func TestPreviousReleaseRollback(t *testing.T) {
 
 // At its start, release 0.4.0 deletes the data of the rooms that it had configured and now lacks.
 func TestPreviousReleaseKeepsRemovedRoom(t *testing.T) {
-	n := installPreviousData(t)
+	n := installData(t, data040)
 	misspelt := write(t, "dragoman.yaml", strings.Replace(n.expand(releaseConfig), "hall", "hlal", 1))
-	for _, binary := range []string{thisBuild, previousRelease} {
+	for _, binary := range []string{thisBuild, previousRelease, release040} {
 		n.start(binary, "--config", misspelt)
 		n.stop()
 	}
@@ -117,7 +119,7 @@ func recordData(t *testing.T) {
 	writeJSONFile(t, previousData+"manifest.json", n.vars)
 }
 
-// writeData starts a node, creates the data that useData expects, and stops the node during three meetings.
+// writeData starts a node, creates the data that useData and useLastingData expect, and stops the node during three meetings.
 func (n *installation) writeData(binary string) {
 	hash, _ := bcrypt.GenerateFromPassword([]byte("open sesame"), bcrypt.MinCost)
 	var users []byte
@@ -127,6 +129,8 @@ func (n *installation) writeData(binary string) {
 	n.check(os.WriteFile(n.expand("$data/users"), users, 0o600))
 	n.start(binary)
 	n.scheduleMeeting()
+	n.holdSeries()
+	n.removeAnnex()
 	n.recordHall()
 	n.holdMeetings()
 	n.stop()
@@ -152,18 +156,57 @@ func (n *installation) scheduleMeeting() {
 	n.vars["hostCode"] = createCode("$planning")
 	number := n.do("GET /api/v1/rooms/$planning/dial-in")
 	n.vars["dialInID"], n.vars["roomPIN"] = number.get("id"), number.get("pin")
-	for n.vars["gusPIN"] == "" || n.vars["joePIN"] == "" {
+	n.awaitInvitations("", "gus", "joe")
+}
+
+// awaitInvitations stores the mailed code and PIN of each invitee, in variables with a prefix.
+func (n *installation) awaitInvitations(prefix string, names ...string) {
+	for slices.ContainsFunc(names, func(name string) bool { return n.vars[prefix+name+"PIN"] == "" }) {
 		select {
 		case m := <-n.mails:
 			text, _ := io.ReadAll(quotedprintable.NewReader(strings.NewReader(m.Data)))
 			if found := regexp.MustCompile(`(?s)/invite/([\w-]{36}).*?personal PIN: (\d{10})`).FindStringSubmatch(string(text)); found != nil {
-				name := strings.TrimSuffix(m.To, "@example.org")
+				name := prefix + strings.TrimSuffix(m.To, "@example.org")
 				n.vars[name+"Code"], n.vars[name+"PIN"] = found[1], found[2]
 			}
 		case <-n.deadline().Done():
 			n.Fatal("an invitation with a link and a PIN is missing")
 		}
 	}
+}
+
+// holdSeries schedules a series, cancels its second date, and bans an account, a personal link and a browser.
+func (n *installation) holdSeries() {
+	n.vars["joeCookie"] = n.do(`POST /lobby/home/api/session {"user": "joe", "password": "open sesame"}`).cookie
+	created := n.do(`POST /lobby/home/api/meetings {"title": "Seminar", "zone": "Europe/Berlin", "repeat": "weekly", "until": "2099-04-06",
+		"starts": "2099-03-16T09:00:00Z", "ends": "2099-03-16T10:00:00Z", "invitees": ["liv@example.org", "joe@example.org"]}`)
+	n.vars["seminar"] = created.get("room")
+	n.vars["series"] = n.do("GET /lobby/home/api/meetings?from=2099-03-01T00:00:00Z").get("items.0.id")
+	n.awaitInvitations("seminar_", "liv", "joe")
+	n.do("DELETE /lobby/home/api/meetings/$series/dates/" + n.do("GET /lobby/home/api/meetings/$series/dates").get("items.1.date"))
+	_, n.vars["address"], _ = strings.Cut(n.do("POST /lobby/home/api/rooms/$seminar/address {}").get("url"), "invite=")
+	n.vars["seminarCode"] = path.Base(n.do("POST /lobby/home/api/rooms/$seminar/links {}").get("url"))
+	for _, tab := range []lobbyTab{
+		n.visitWith(n.headerOf("192.0.2.1", "$joeCookie"), "snapshot", "Joe", `"room": "$seminar"`),
+		n.visit("snapshot", "Liv", `"invite": "$seminar_livCode"`),
+		n.visit("snapshot", "Bea", `"invite": "$seminarCode"`),
+	} {
+		n.do("dragoman room ban $seminar " + tab.received["snapshot"].get("data.self.id"))
+	}
+}
+
+// removeAnnex leaves chat in a configured room, and removes it. A guest without a key is banned there and in hall.
+func (n *installation) removeAnnex() {
+	n.configureAnnex(true)
+	amy := n.publish("Amy", "annex", "")
+	n.check(amy.Say(n.deadline(), "", "said before the removal"))
+	for _, room := range []string{"annex", "hall"} {
+		n.check(n.joinWithoutKey(room, "Zed", bannedAddress))
+		n.find(room, "Zed")
+		n.do("dragoman room ban " + room + " Zed")
+	}
+	n.check(amy.Leave(n.deadline()))
+	n.configureAnnex(false)
 }
 
 func (n *installation) recordHall() {
@@ -210,7 +253,7 @@ func (n *installation) holdMeetings() {
 
 // TestPreviousReleasesAndRevokedUsers checks the manual's statements about a rollback after "user revoke".
 func TestPreviousReleasesAndRevokedUsers(t *testing.T) {
-	n := installPreviousData(t)
+	n := installData(t, data040)
 	verify := func(binary string, valid map[string]bool) {
 		t.Helper()
 		n.stop()

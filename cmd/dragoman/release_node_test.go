@@ -29,7 +29,8 @@ import (
 
 const (
 	// previousData holds the data and the answers of the previous release; see its README.
-	previousData = "../../e2e/testdata/4e2bb01/"
+	previousData = "../../e2e/testdata/8a28161/"
+	data040      = "../../e2e/testdata/4e2bb01/"
 	thisBuild    = ""
 	releaseKey   = "a-key-that-protects-only-these-tests"
 )
@@ -250,7 +251,12 @@ type lobbyTab struct {
 // browser's key, and its first letter the address.
 func (n *installation) visit(want, name, fields string) lobbyTab {
 	n.Helper()
-	ws, _, err := websocket.DefaultDialer.Dial("ws://"+n.ports.HTTP+"/lobby/meeting", http.Header{"X-Forwarded-For": {fmt.Sprint("192.0.2.", name[0])}})
+	return n.visitWith(http.Header{"X-Forwarded-For": {fmt.Sprint("192.0.2.", name[0])}}, want, name, fields)
+}
+
+func (n *installation) visitWith(header http.Header, want, name, fields string) lobbyTab {
+	n.Helper()
+	ws, _, err := websocket.DefaultDialer.Dial("ws://"+n.ports.HTTP+"/lobby/meeting", header)
 	n.check(err)
 	n.Cleanup(func() { ws.Close() })
 	tab := lobbyTab{n, ws, map[string]stepResult{}}

@@ -9,15 +9,18 @@ import (
 	"dragoman/dialects/ahoy/client"
 )
 
-// collectAnswers runs the commands and routes with valid input, on the previous release's data. After changing a step,
+// collectAnswers runs the commands and routes with valid input, on a release's data. After changing a step,
 // record the answers again; see the data's README.
-func collectAnswers(t *testing.T, binary string) answers {
-	n := installPreviousData(t)
+func collectAnswers(t *testing.T, binary, dir string) answers {
+	n := installData(t, dir)
 	n.start(binary)
 	n.askAboutData()
 	n.askAboutAccess()
 	n.askAboutMeeting()
 	n.askAboutNode()
+	if dir != data040 {
+		n.askAboutAdditionsOf050()
+	}
 	n.stop()
 	n.ask("dragoman store backup $tmp/backup", "dragoman store check $tmp/backup -o json", "dragoman store erase-user file:joe")
 
@@ -115,6 +118,14 @@ func (n *installation) askAboutRecorder() {
 	n.vars["running"] = n.ask(`POST /api/v1/recorder {"room": "demo", "audio_only": true}`).get("id")
 	n.await("GET "+running, `"active"`)
 	n.ask("POST "+running+"/pause {}", "POST "+running+"/resume {}", "POST "+running+"/stop {}", "DELETE /api/v1/recorder/$recording")
+}
+
+func (n *installation) askAboutAdditionsOf050() {
+	n.vars["password"] = write(n.T, "password", "another one")
+	n.ask("dragoman node failures -o json", "GET /api/v1/removed-rooms", "dragoman room removed -o json", "DELETE /api/v1/removed-rooms/annex",
+		`POST /api/v1/rooms/board/passwords {"password": "a new one"}`, "dragoman room password board --password-file $password",
+		`POST /api/v1/users/restore {"user": "file:rex"}`, "dragoman user restore file:jane -o json",
+		"dragoman store queue hold -o json", "dragoman store queue show -o json", "dragoman store queue release -o json", "dragoman store queue discard -o json")
 }
 
 func (n *installation) askAboutNode() {

@@ -26,7 +26,7 @@ func (n *installation) lists(args string, want ...string) {
 
 // Jane organizes a meeting. Gus is invited as a guest, and Joe has an account.
 func TestUserRestore(t *testing.T) {
-	n := installPreviousData(t)
+	n := installData(t, data040)
 	n.start(thisBuild)
 	ofJane := []string{"invitation", "invitation gus", "invitation joe", "pin", "pin gus", "pin joe"}
 	n.lists("revoke file:jane --logins-only")
@@ -68,6 +68,6 @@ func TestUserRestore(t *testing.T) {
 	n.do("dragoman user restore file:jane")
 	n.useCodes("refused", "hostCode")
 
-	n.lists("restore file:rex", "invitation", "pin") // revoked by the previous release
+	n.lists("restore file:rex", "invitation", "pin") // revoked by 0.4.0
 	n.useCodes("snapshot", "revokedHostCode")
 }

@@ -230,7 +230,7 @@ func (l *laptop) get(server, url string, alpn []string) string {
 	return string(body)
 }
 
-// TestUpgradedSite runs this build with the files of the previous release. Without a proxy it gains port 443.
+// TestUpgradedSite runs this build with the files of release 0.4.0. Without a proxy it gains port 443.
 func TestUpgradedSite(t *testing.T) {
 	program := buildProgram(t)
 	previous, err := filepath.Abs("../../bin/dragoman-4e2bb01")

@@ -19,7 +19,7 @@ import (
 )
 
 // previousRelease is built by make test-long.
-const previousRelease = "../../bin/dragoman-4e2bb01"
+const previousRelease = "../../bin/dragoman-8a28161"
 
 // TestPreviousRelease holds a meeting on a node of the previous release and a current one, with either as the owner. The
 // room has a password, and each client uses a link that the other node has issued. The owner is then killed.
@@ -133,4 +133,25 @@ func (n *node) isReady() bool {
 	n.t.check(err)
 	defer resp.Body.Close()
 	return resp.StatusCode == http.StatusOK
+}
+
+// An Ahoy client cannot signal an unmute, and a node of 0.5.0 does not declare that. Its user must still be able to unmute.
+func TestPreviousReleaseClientUnmutes(t *testing.T) {
+	c := newTestCluster(t)
+	c.nodes = []*node{{t: c, name: "previous", binary: previousRelease}}
+	c.nodes[0].start()
+	current := c.add("current")
+	c.waitForCluster()
+	moderator := c.enter(current, dialect(t, "k3k"), "class", "Mona")
+	for _, n := range c.nodes {
+		p := c.enter(n, dialect(t, "ahoy"), "class", "Guest of "+n.name)
+		c.waitForMedia([]*person{moderator, p})
+		c.do("the moderator mutes", func(ctx context.Context) error { return moderator.Driver.(driver.Muter).MuteOther(ctx, p.Name, true) })
+		c.until(p.Name+" is muted", func() bool { return p.audioState() == "muted" })
+		c.do("microphone off", func(ctx context.Context) error { return p.Mute(ctx, true) })
+		<-time.After(5 * time.Second) // the node detects the silence
+		c.do("microphone on", func(ctx context.Context) error { return p.Mute(ctx, false) })
+		c.until(p.Name+" is heard", func() bool { return p.audioState() == "live" })
+	}
+	current.stop() // a build with coverage writes its counters now
 }

@@ -92,9 +92,9 @@ func TestRollingChangeOfTheConfiguration(t *testing.T) {
 func TestDifferentFilesDuringAnUpgrade(t *testing.T) {
 	c := installCluster(t, "new", "old")
 	current, old := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-4e2bb01")
+	released, err := filepath.Abs("../../bin/dragoman-8a28161")
 	must(t, err)
-	old.useRelease(released)
+	old.binary = released
 	current.configure("%s", teamRoomsWith("pw"))
 	c.start()
 	for _, room := range teamRooms {
@@ -104,7 +104,6 @@ func TestDifferentFilesDuringAnUpgrade(t *testing.T) {
 			t.Fatalf("the older node has given %s to a guest", room)
 		}
 		old.run("room", "close", room)
-		old.admitsStranger(room) // it may, until the newer node notices
 		if current.admitsStranger(room) || old.admitsStranger(room) {
 			t.Fatalf("%s admits a guest without the password", room)
 		}
@@ -114,7 +113,7 @@ func TestDifferentFilesDuringAnUpgrade(t *testing.T) {
 	old.configure("%s", teamRoomsWith("pw"))
 	old.run("node", "reload")
 	current.configure(`rooms: []`)
-	current.prints(current.run("node", "reload"), "the older version on old may define it")
+	current.run("node", "reload")
 	for _, room := range teamRooms {
 		old.findsByName(room)
 		old.run("room", "close", room)

@@ -5,12 +5,9 @@ package days
 import (
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
-	"time"
 )
 
 // TestMeetingDuringAnUpgrade holds a meeting on a node of the previous release and a current one, each as the room's owner.
@@ -19,9 +16,9 @@ func TestMeetingDuringAnUpgrade(t *testing.T) {
 	defer accounts.Close()
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-4e2bb01")
+	released, err := filepath.Abs("../../bin/dragoman-8a28161")
 	must(t, err)
-	old.useRelease(released)
+	old.binary = released
 	c.configure(`{dialects: [{name: nkmedia, callback: %q}], drain: {spread: 0s}}`, accounts.URL)
 	old.start()
 
@@ -45,8 +42,6 @@ func TestMeetingDuringAnUpgrade(t *testing.T) {
 	visitor.leave()
 	teacher.sees("member", `"name":"Visitor","moderator":false,"listener":false,"talking":false,"quality":0,"gone":true`)
 
-	// The older node still needs the host's stored password.
-	<-time.After(12 * time.Second)
 	for _, n := range []*clusterNode{current, old} {
 		if _, body := n.request(signedIn, "GET", "/lobby/home/api/session", ""); !strings.Contains(body, `"name"`) {
 			t.Errorf("the host is signed out: %s", body)
@@ -62,13 +57,4 @@ func TestMeetingDuringAnUpgrade(t *testing.T) {
 	banned.is("banned", banned.reload())
 	pupil.site = old.site
 	pupil.is(inside, pupil.reload())
-}
-
-// useRelease selects a released program, and removes the keys that its config init did not write.
-func (s *site) useRelease(program string) {
-	s.t.Helper()
-	s.binary = program
-	text, err := os.ReadFile(s.file("dragoman.yaml"))
-	must(s.t, err)
-	must(s.t, os.WriteFile(s.file("dragoman.yaml"), regexp.MustCompile(`(?m)^ +(media_port|return_to):.*\n`).ReplaceAll(text, nil), 0o600))
 }

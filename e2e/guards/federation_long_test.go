@@ -30,6 +30,12 @@ func TestFederationThroughLiveKit(t *testing.T) {
 }
 
 func TestFederationWithPreviousRelease(t *testing.T) {
+	for _, commit := range []string{"4e2bb01", "8a28161"} {
+		t.Run(commit, func(t *testing.T) { testFederationWithRelease(t, "../../bin/dragoman-"+commit) })
+	}
+}
+
+func testFederationWithRelease(t *testing.T, binary string) {
 	m, dir := newMeeting(t), t.TempDir()
 	file, portsFile := filepath.Join(dir, "dragoman.yaml"), filepath.Join(dir, "ports.json")
 	m.must(os.WriteFile(file, fmt.Appendf(nil, `
@@ -39,7 +45,7 @@ media: {udp: "127.0.0.1:0", tcp: "127.0.0.1:0"}
 sip: {listen: "127.0.0.1:0"}
 dialects: [{name: livekit, keys: [{key: %s, secret: %s}]}]
 `, siteKey, siteSecret), 0o600))
-	cmd := exec.CommandContext(t.Context(), "../../bin/dragoman-4e2bb01", "serve", "--dev", "-c", file, "--ports-file", portsFile)
+	cmd := exec.CommandContext(t.Context(), binary, "serve", "--dev", "-c", file, "--ports-file", portsFile)
 	cmd.Stderr, cmd.Env = t.Output(), append(os.Environ(), "TMPDIR="+dir)
 	m.must(cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the context kills it

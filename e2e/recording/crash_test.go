@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge/recording"
 	"dragoman/cmd/serve"
 	"dragoman/config"
 	"dragoman/e2e/node"
@@ -100,8 +101,13 @@ func TestKill(t *testing.T) {
 }
 
 func TestUnfinishedRecordingOfPreviousRelease(t *testing.T) {
+	t.Run("0.4.0", func(t *testing.T) { finishRecordingOf(t, "../../bin/dragoman-4e2bb01", false) }) // it has not stored the consent
+	t.Run("0.5.0", func(t *testing.T) { finishRecordingOf(t, "../../bin/dragoman-8a28161", true) })
+}
+
+func finishRecordingOf(t *testing.T, binary string, continues bool) {
 	data, web, api, media := t.TempDir(), vacant.Addr(t), vacant.Addr(t), vacant.Addr(t)
-	old := exec.CommandContext(t.Context(), "../../bin/dragoman-4e2bb01", "serve", "--dev", "--http-listen", web, "--admin-listen", api, "--media-udp", media, "--media-tcp", media)
+	old := exec.CommandContext(t.Context(), binary, "serve", "--dev", "--http-listen", web, "--admin-listen", api, "--media-udp", media, "--media-tcp", media)
 	old.Env = []string{"DRAGOMAN_DATA_DIR=" + data, "DRAGOMAN_RECORDER_DIR=" + filepath.Join(data, "recordings")}
 	old.Stderr = t.Output()
 	check(t, old.Start())
@@ -116,7 +122,12 @@ func TestUnfinishedRecordingOfPreviousRelease(t *testing.T) {
 	_ = old.Wait()
 
 	n := startNode(t, data, "ffmpeg")
-	join(t, "ahoy", n.Ports().HTTP, "Ann", synth.Config{Sparse: true}) // that release has not stored the consent, so the recording ends
+	join(t, "ahoy", n.Ports().HTTP, "Ann", synth.Config{Sparse: true})
+	if continues {
+		<-time.After(5 * time.Second)
+		_, err := node.Operator(n.Admin()).ControlRecording(t.Context(), id, recording.Stop)
+		check(t, err)
+	}
 	r, dir := download(t, node.Operator(n.Admin()), id)
 	checkSync(t, filepath.Join(dir, r.Files[0].Name), "Ann", 1000, image.Pt(20, 20), 2*time.Second)
 }
