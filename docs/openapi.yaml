@@ -142,9 +142,24 @@ paths:
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/bans":
     parameters: [{$ref: "#/components/parameters/room"}]
+    get:
+      operationId: listBans
+      summary: List the bans of a room, which need not be running
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Bans"}}}}
+        default: {$ref: "#/components/responses/Error"}
     delete:
       operationId: liftBans
       summary: Lift all bans
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/bans/{ban}":
+    parameters:
+      - {$ref: "#/components/parameters/room"}
+      - {name: ban, in: path, required: true, description: The ID of a ban., schema: {type: string}}
+    delete:
+      operationId: liftBan
+      summary: Lift one ban
+      description: The status is 501 while the room runs on a node of release 0.5.0.
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/mute":
     parameters: [{$ref: "#/components/parameters/room"}]
@@ -804,6 +819,27 @@ components:
       properties:
         moderator: {type: boolean}
         valid_for: {type: string, description: "A duration, or 0 for a link that does not expire. Default 168h."}
+    Bans:
+      type: object
+      additionalProperties: false
+      required: [bans]
+      properties:
+        bans: {type: array, items: {$ref: "#/components/schemas/Ban"}}
+        redacted: {type: boolean, description: "The key is read-only, so the bans lack name, by and account."}
+    Ban:
+      type: object
+      description: One banned person. A ban from release 0.5.0 or earlier may lack name, by and at.
+      additionalProperties: false
+      required: [id, evidence, address_only, until]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        by: {type: string, description: "The moderator's name, or admin for this API."}
+        at: {type: string, format: date-time}
+        account: {type: string}
+        evidence: {type: array, description: What the ban applies to now., items: {type: string, enum: [account, link, browser, address]}}
+        address_only: {type: boolean, description: The IP address is the only evidence.}
+        until: {type: string, enum: [lifted, meeting_end]}
     Grants:
       type: object
       additionalProperties: false

@@ -21,6 +21,18 @@ func (c *Client) RevokeInvite(ctx context.Context, room, code string) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/invites/revoke", admin.Invite{Code: code}, nil)
 }
 
+// Bans lists the bans of a room.
+func (c *Client) Bans(ctx context.Context, room string) (admin.Bans, error) {
+	var list admin.Bans
+	err := c.Do(ctx, http.MethodGet, roomPath(room)+"/bans", nil, &list)
+	return list, err
+}
+
+// LiftBan lifts one ban.
+func (c *Client) LiftBan(ctx context.Context, room, id string) error {
+	return c.Do(ctx, http.MethodDelete, roomPath(room)+"/bans/"+url.PathEscape(id), nil, nil)
+}
+
 // LiftBans lifts all bans in a room.
 func (c *Client) LiftBans(ctx context.Context, room string) error {
 	return c.Do(ctx, http.MethodDelete, roomPath(room)+"/bans", nil, nil)

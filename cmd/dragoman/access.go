@@ -122,17 +122,3 @@ func roomLink(t *adminTarget) *cobra.Command {
 	c.Flags().StringVar(&revoke, "revoke", "", "invalidate this `link` instead of creating one")
 	return c
 }
-
-func roomUnban(t *adminTarget) *cobra.Command {
-	return &cobra.Command{
-		Use: "unban ROOM", Short: "Lift all bans in a room", Args: cobra.ExactArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			client, err := t.client()
-			if err != nil {
-				return err
-			}
-			return client.LiftBans(c.Context(), args[0])
-		},
-		ValidArgsFunction: t.completeRooms,
-	}
-}

@@ -26,7 +26,7 @@ func roomKick(t *adminTarget) *cobra.Command {
 		},
 		ValidArgsFunction: t.completeParticipants,
 	}
-	c.Flags().BoolVar(&kick.Ban, "ban", false, "refuse this person, and unknown guests at its address, until the room ends or \"room unban\" is run")
+	c.Flags().BoolVar(&kick.Ban, "ban", false, "also refuse the return of this person, as \"room ban\" does")
 	c.Flags().StringVar(&kick.Reason, "reason", "", "reason shown to the participant, if the client supports it")
 	return c
 }
@@ -34,7 +34,8 @@ func roomKick(t *adminTarget) *cobra.Command {
 func roomBan(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
 		Use: "ban ROOM WHO", Short: "Kick a participant, and refuse its return", Args: cobra.ExactArgs(2),
-		Long: "Kicks a participant, and refuses this person, and unknown guests at its address,\nuntil the room ends or \"room unban\" is run.\n" +
+		Long: "Kicks a participant, and refuses this person until \"room unban\" is run. In a room that is neither configured nor stored,\n" +
+			"the ban ends with the meeting. It also affects unknown guests at the same address; \"room bans\" shows for how long.\n" +
 			"WHO is a display name, or an ID from \"dragoman room show\".",
 		RunE: func(c *cobra.Command, args []string) error {
 			return withParticipants(c.Context(), t, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {

@@ -83,7 +83,3 @@ func (d *Dialect) revokeInvite(w http.ResponseWriter, r *http.Request) error {
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
-
-func (d *Dialect) liftBans(w http.ResponseWriter, r *http.Request) error {
-	return d.command(w, r, bridge.LiftBans{})
-}

@@ -175,6 +175,8 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"POST /api/v1/rooms/{room}/mute":                d.mute,
 		"POST /api/v1/rooms/{room}/lock":                d.lock,
 		"POST /api/v1/rooms/{room}/passwords":           d.changePasswords,
+		"GET /api/v1/rooms/{room}/bans":                 d.listBans,
+		"DELETE /api/v1/rooms/{room}/bans/{ban}":        d.liftBan,
 		"DELETE /api/v1/rooms/{room}/bans":              d.liftBans,
 		"POST /api/v1/rooms/{room}/invites":             d.createInvite,
 		"POST /api/v1/rooms/{room}/invites/revoke":      d.revokeInvite,

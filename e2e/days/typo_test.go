@@ -3,6 +3,7 @@
 package days
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -27,6 +28,9 @@ func TestTypo(t *testing.T) {
 	s.stop()
 	s.configure(`rooms: []`)
 	s.start().prints(s.run("room", "removed"), "board chat messages: 1")
+	s.prints(s.run("room", "bans", "board"), "Eve", "admin")
+	_, err := s.try("room", "unban", "board", "Eve")
+	s.prints(fmt.Sprint(err), "has left the configuration")
 	s.stop()
 	s.configure(rooms, "board")
 	s.start().hasChatAndBan("board", "pw")

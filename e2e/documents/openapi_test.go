@@ -82,6 +82,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"Spec": admin.Spec{}, "Room": admin.Room{}, "Participant": admin.Participant{}, "Stream": admin.Stream{}, "Way": admin.JoinMethod{},
 		"Kick": admin.Kick{}, "Mute": admin.Mute{}, "Lock": admin.Lock{}, "Move": admin.Move{}, "Passwords": admin.Passwords{},
 		"Admit": admin.Admit{}, "LinkRequest": admin.LinkRequest{}, "Link": admin.Link{},
+		"Bans": admin.Bans{}, "Ban": admin.Ban{},
 		"Grants": admin.Grants{}, "Grant": admin.Grant{}, "GrantSession": admin.GrantSession{}, "UnsupportedRequest": admin.UnsupportedRequest{},
 		"InviteRequest": admin.InviteRequest{}, "Invite": admin.Invite{}, "Revoke": admin.Revoke{}, "Revoked": admin.Revoked{},
 		"Breakouts": admin.Breakouts{}, "Group": admin.Group{}, "OpenBreakouts": admin.OpenBreakouts{}, "GroupSpec": admin.GroupSpec{},
@@ -248,6 +249,8 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("POST "+room+"/breakouts/message", `{"text": "Two minutes left"}`, 204)
 	c.call("DELETE "+room+"/breakouts", "", 204)
 	c.call("POST "+room+"/kick", `{`+participant+`, "ban": true}`, 204)
+	c.params["ban"] = string(decode[admin.Bans](t, c.call("GET "+room+"/bans", "", 200)).Bans[0].ID)
+	c.call("DELETE "+room+"/bans/{ban}", "", 204)
 	c.call("DELETE "+room+"/bans", "", 204)
 	c.call("POST "+room+"/peerings", `{"server": "main"}`, 501)
 	c.call("DELETE "+room+"/peerings/{server}", "", 501)

@@ -203,7 +203,7 @@ function row(room, p) {
 }
 
 async function liftBans(room) {
-  if (!confirm(`Lift all bans in ${room.id}?`)) return;
+  if (!confirm(`Lift all bans in ${room.id}? “Access and links” lists them, and lifts a single one.`)) return;
   await act("DELETE", inRoom(room.id, "/bans"));
   if (!$("problem").textContent) note(`the bans in ${room.id} are lifted`);
 }

@@ -1,5 +1,6 @@
 // The dialog that lists who can enter a room, and creates links.
 
+import { showBans } from "./bans.js";
 import { act, call, el } from "./common.js";
 import { button, byId, cell, clip, show } from "./table.js";
 
@@ -92,6 +93,11 @@ async function refresh() {
     if (requested !== path) return;
     byId("grants-state").textContent = grants.length ? "" : "There are no grants.";
     show("grants-list", titles, grants.map(row));
+    const { bans } = await call("GET", requested + "/bans").then((r) => r.json(), (e) => {
+      if (e.status !== 404) throw e;
+      return { bans: [] }; // a name can have grants without a room
+    });
+    if (requested === path) showBans(bans, path, refresh);
   } catch (e) {
     byId("grants-state").textContent = /** @type {Error} */ (e).message;
   }
@@ -107,6 +113,7 @@ export function showGrants(room) {
   byId("grants-title").textContent = `Access to ${room}`;
   byId("grants-problem").textContent = byId("grants-state").textContent = "";
   show("grants-list", titles, []);
+  showBans([], path, refresh);
   dialog.showModal();
   refresh();
 }
