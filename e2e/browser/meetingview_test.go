@@ -118,8 +118,11 @@ func TestTrueState(t *testing.T) {
 	mona.presses("#confirm-ok", "")
 	hall.shows("#ended", "A moderator has banned you")
 	hall.submitsForm().shows("#problem", "You have been banned")
+	mona.presses("#show-bans", "")
+	mona.shows("#ban-list", "Hall")
 	mona.presses("#lift-bans", "")
-	mona.shows("#status", "Nobody is banned")
+	mona.presses("#confirm-ok", "")
+	mona.shows("#bans-state", "Nobody is banned")
 	hall.submitsForm().shows("#admission", "waiting room")
 }
 

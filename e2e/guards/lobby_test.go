@@ -15,10 +15,12 @@ import (
 // TestLobbyGuards tests every request of the lobby's meeting view under every rule.
 func TestLobbyGuards(t *testing.T) {
 	const own = "only affects the sender's peer connection"
+	const role = "TestModeratorsOnly checks the role"
 	l := &dialectTable{name: lobby.Name, enter: lobbyEnter, react: lobbyReact, routes: lobbyRoutes(), idle: map[string]string{
 		"join": "joins the room", "leave": "leaves the room", "ping": "keeps the connection", "unpublish": own, "candidate": own, "answer": own, "watch": own,
 		"dialIn": "only reads; TestModeratorsOnly checks the role", "liftBans": "TestModeratorsOnly checks the role",
 		"assign": "TestModeratorsOnly checks the role", "visit": "TestVisitingGroups checks it",
+		"bans": role, "previewBan": role, "liftBan": role, "shareChat": role, "noMicrophones": role, "endSpeaking": role,
 	}}
 	compare(t, l.name, l.listedRequests(), lobby.Requests())
 	common := commonRoutes(l)
@@ -43,6 +45,9 @@ func lobbyEnter(p *person) {
 		p.vars["key"] = rand.Text()
 	}
 	p.vars["winnie"], p.vars["camera"] = p.s.winnie.id().String(), p.s.camera.String()
+	if x, ok := p.s.findByName("Piet"); ok {
+		p.vars["piet"] = x.ID.String()
+	}
 	p.send(`{"type":"join","room":"$room","name":"$name","password":"$secret","key":"$key","visit":"$visit"}`)
 }
 
@@ -66,6 +71,8 @@ func lobbyRoutes() []route {
 	}
 	const winnie, on, text = `,"target":"$winnie"`, `,"on":true`, `,"text":"` + actorText + `"`
 	sdp := `,"sdp":"` + offer("sendonly") + `"`
+	renameGuest := row("renameGuest", "", `,"target":"$piet","name":"`+actorText+`"`, renamesOther)
+	renameGuest.peer = true // Winnie has an account
 	return []route{
 		row("publish", "", sdp+`,"audio":1`, speaks),
 		row("publish", "  a camera", sdp+`,"video":1`, films),
@@ -76,6 +83,8 @@ func lobbyRoutes() []route {
 		row("say", "  privately", text+winnie, whispers),
 		row("hand", "", on, raisesHand),
 		row("rename", "", `,"name":"`+actorText+`"`, renames),
+		renameGuest,
+		row("clearChat", "", "", clearsChat),
 		row("consent", "", on, consents),
 		row("admit", "", `,"target":"$knut"`, admits),
 		row("kick", "", winnie, kicks),

@@ -115,7 +115,7 @@ func (s *Server) createMeeting(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&form); err != nil {
 		return nil, err
 	}
-	m := persist.Meeting{ID: persist.NewMeetingID(), Room: schedule.NewRoom(r.user.account(), s.cfg.Room), Organizer: persist.Contact{Name: r.user.Name, Mail: r.user.Mail}}
+	m := persist.Meeting{ID: persist.NewMeetingID(), Room: s.newRoom(r), Organizer: persist.Contact{Name: r.user.Name, Mail: r.user.Mail}}
 	if err := form.applyTo(&m, nil); err != nil {
 		return nil, err
 	}

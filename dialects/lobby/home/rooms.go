@@ -11,7 +11,7 @@ import (
 	"dragoman/bridge/schedule"
 )
 
-// keptChat is the number of chat messages that a late joiner receives.
+// keptChat is the number of chat messages that a meeting stores.
 const keptChat = 200
 
 // roomForm holds the settings of a room that its owner chooses.
@@ -53,12 +53,18 @@ func (s *Server) listRooms(ctx context.Context, r *request) (any, error) {
 	return doc, err
 }
 
+func (s *Server) newRoom(r *request) persist.StoredRoom {
+	room := schedule.NewRoom(r.user.account(), s.cfg.Room)
+	room.Spec.HidesEarlierChat = true
+	return room
+}
+
 func (s *Server) createRoom(ctx context.Context, r *request) (any, error) {
 	var form roomForm
 	if err := r.decode(&form); err != nil {
 		return nil, err
 	}
-	room := schedule.NewRoom(r.user.account(), s.cfg.Room)
+	room := s.newRoom(r)
 	if err := form.applyTo(&room); err != nil {
 		return nil, err
 	}

@@ -158,6 +158,7 @@ func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, q 
 // createRoom creates a room whose only moderator is the holder of the request's key.
 func (h *connHandler) createRoom(ctx context.Context, req bridge.JoinRequest, nameHash string) error {
 	spec := *h.server.Policy.Create
+	spec.HidesEarlierChat = true
 	password, mark := creatorSecret(req)
 	spec.ID, spec.Default, spec.Creator = req.Room, bridge.Speaker, bridge.Creator{Remote: h.conn.Remote}
 	spec.Attrs, spec.Secrets = map[string]string{attrCreator: mark, attrCreatorName: nameHash}, map[bridge.Role]bridge.Secret{bridge.Moderator: password}

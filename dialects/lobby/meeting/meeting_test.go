@@ -15,7 +15,7 @@ func TestEveryEvent(t *testing.T) {
 	t.Chdir("..") // EveryEvent reads source files relative to a dialect's folder
 	const absent = "the page has no such feature"
 	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
-		"TypingNow": absent, "SeenBy": absent, "ChatCleared": absent, "PeerChannel": absent, "PeerMessage": absent,
+		"TypingNow": absent, "SeenBy": absent, "PeerChannel": absent, "PeerMessage": absent,
 		"Wanted":        "the page sends all layers",
 		"HandsLowered":  "a Changed event follows for each participant",
 		"PeerCandidate": "candidates are included in the SDP",
@@ -68,14 +68,16 @@ func TestModeratorsOnly(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
 		host, guest := w.join(), w.join()
 		host.expect("", "openBreakouts", fields{"groups": []fields{{"name": "Red"}}})
-		for _, kind := range []string{"liftBans", "assign"} {
-			q := fields{"target": guest.Self.ID}
+		for _, kind := range []string{"bans", "previewBan", "liftBans", "shareChat", "noMicrophones", "endSpeaking", "assign"} {
+			q := fields{"target": guest.Self.ID, "on": true}
 			guest.expect("forbidden", kind, q)
 			host.expect("", kind, q)
 		}
 		host.expect("forbidden", "dialIn", nil)
 		must(t, w.Rooms.Create(t.Context(), bridge.Spec{ID: "defined", Settings: bridge.Settings{Default: bridge.Moderator}}))
-		w.join(fields{"room": "defined"}).expect("forbidden", "liftBans", nil)
+		for _, kind := range []string{"bans", "liftBan", "liftBans"} {
+			w.join(fields{"room": "defined"}).expect("forbidden", kind, nil)
+		}
 	})
 }
 

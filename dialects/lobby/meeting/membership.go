@@ -22,6 +22,8 @@ type membership struct {
 	members *bridge.Roster[bridge.ParticipantID, member] // the others in the client's room
 	notices notice.Feed
 
+	chosenName string // of the last rename request; a breakout room does not report the author of a change
+
 	group     bridge.GroupID // zero: the main room
 	lastGroup bridge.GroupID // the latest group that was not zero
 
@@ -34,6 +36,7 @@ type member struct {
 	role    bridge.Role
 	shows   bridge.Features
 	dialect string
+	guest   bool
 }
 
 // renderers maps room events to their handlers. TestEveryEvent lists the events that are ignored.
@@ -55,6 +58,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onTalking),
 	dialects.On((*membership).onQuality),
 	dialects.On((*membership).onSaid),
+	dialects.On((*membership).onChatCleared),
 	dialects.On((*membership).onMuteAsked),
 	dialects.On((*membership).onPublished),
 	dialects.On((*membership).onPublicationChanged),
@@ -82,7 +86,7 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 		return ms.startWaiting()
 	}
 	for _, p := range at.Participants {
-		ms.members.Put(p.ID, member{p.Role, p.Shows, p.Dialect})
+		ms.members.Put(p.ID, member{p.Role, p.Shows, p.Dialect, isGuest(p)})
 	}
 	if err := ms.resumeUplinks(); err != nil {
 		return err
@@ -129,8 +133,16 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 	return ms.send("notice", fields{"text": n.Text})
 }
 
+// describeEnd returns the page's name for the last event of a session, or "" if the page should reconnect.
+func describeEnd(e bridge.Event) string {
+	if kicked, ok := e.(bridge.Kicked); ok && kicked.Debriefed {
+		return "debriefed"
+	}
+	return notice.SessionEvent(e)
+}
+
 func endSession[E bridge.Event](ms *membership, _ context.Context, e E) error { //nolint:revive // the signature of a method expression
-	if reason := notice.SessionEvent(e); reason != "" {
+	if reason := describeEnd(e); reason != "" {
 		return ms.handler.end(reason)
 	}
 	return errReconnect
@@ -169,7 +181,7 @@ func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	if e.P.Kind.Hidden() {
 		return nil
 	}
-	ms.members.Put(e.P.ID, member{e.P.Role, e.P.Shows, e.P.Dialect})
+	ms.members.Put(e.P.ID, member{e.P.Role, e.P.Shows, e.P.Dialect, isGuest(e.P)})
 	return ms.sendMember("member", e.P, false)
 }
 
@@ -180,11 +192,18 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 	case e.P.ID != ms.self.ID || ms.waiting:
 		return nil
 	}
-	could := ms.self.Can
-	if ms.self = e.P; (could ^ e.P.Can).Has(bridge.Subscribing) {
+	was := ms.self
+	if ms.self = e.P; (was.Can ^ e.P.Can).Has(bridge.Subscribing) {
 		ms.markChanged(slices.Collect(maps.Values(ms.down.streams))...)
 	}
-	return ms.send("self", selfOf(e.P))
+	err := ms.send("self", selfOf(e.P))
+	if was.Name != e.P.Name && e.By != e.P.ID && e.P.Name != ms.chosenName {
+		err = cmp.Or(err, ms.send("renamed", fields{"name": e.P.Name}))
+	}
+	if rule := ms.room.Microphones; rule.Disables(was) != rule.Disables(e.P) {
+		err = cmp.Or(err, ms.sendRoom())
+	}
+	return err
 }
 
 func (ms *membership) sendMember(kind string, p bridge.Participant, gone bool) error {
@@ -245,7 +264,13 @@ func (ms *membership) onQuality(_ context.Context, e bridge.Quality) error {
 }
 
 func (ms *membership) onSaid(_ context.Context, e bridge.Said) error {
-	return ms.sendShared("chat", chatOf(e))
+	d := chatOf(e)
+	d.Earlier = ms.room.HidesEarlierChat && e.At.Before(ms.self.Joined)
+	return ms.sendShared("chat", d)
+}
+
+func (ms *membership) onChatCleared(context.Context, bridge.ChatCleared) error {
+	return ms.send("chatCleared", fields{})
 }
 
 func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/dialects/notice"
 )
 
 // storeTimeout limits each optional access to the store during a join. A running room must not depend on the store.
@@ -58,7 +57,7 @@ func (srv *Server) findEnd(ctx context.Context, encrypted []byte) string {
 		srv.Env.Log.Warn("could not read the room's record; a reconnecting page will join again", "room", was.Room, "err", err)
 	}
 	if last := record.FindEnd(was.ID, was.Joined); last != nil {
-		return notice.SessionEvent(last)
+		return describeEnd(last)
 	}
 	if !was.Ends.IsZero() && time.Now().After(was.Ends) {
 		return "time_limit"

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -20,7 +21,6 @@ var commands = map[string]func(q request) bridge.Command{
 		return bridge.Say{ID: bridge.NewMessageID(), To: q.Target, Text: q.Text}
 	},
 	"hand":           func(q request) bridge.Command { return bridge.RaiseHand{Up: q.On} },
-	"rename":         func(q request) bridge.Command { return bridge.Rename{Name: q.Name} },
 	"consent":        consentCommand,
 	"admit":          func(q request) bridge.Command { return bridge.Admit{Target: q.Target, OK: true} },
 	"kick":           func(q request) bridge.Command { return bridge.Kick{Target: q.Target} },
@@ -32,6 +32,9 @@ var commands = map[string]func(q request) bridge.Command{
 	"lowerHands":     func(request) bridge.Command { return bridge.LowerHands{} },
 	"lock":           func(q request) bridge.Command { return bridge.Lock{On: q.On} },
 	"waitingRoom":    func(q request) bridge.Command { return bridge.SetWaitingRoom{On: q.On} },
+	"noMicrophones":  microphonesCommand,
+	"clearChat":      func(request) bridge.Command { return bridge.ClearChat{} },
+	"shareChat":      func(q request) bridge.Command { return bridge.ShareChat{On: q.On} },
 	"openBreakouts":  breakoutsCommand,
 	"assign":         func(q request) bridge.Command { return bridge.AssignGroup{Target: q.Target, Group: q.Group} },
 	"broadcast":      func(q request) bridge.Command { return bridge.MessageBreakouts{Text: q.Text} },
@@ -50,6 +53,12 @@ var handlers = map[string]func(*membership, context.Context, request) error{
 	"resetDownlink": func(ms *membership, _ context.Context, _ request) error { ms.resetDownlink(); return nil },
 	"mute":          (*membership).mute,
 	"allowSpeaking": (*membership).allowSpeaking,
+	"endSpeaking":   (*membership).endSpeaking,
+	"rename":        (*membership).rename,
+	"renameGuest":   (*membership).renameGuest,
+	"bans":          (*membership).sendBans,
+	"previewBan":    (*membership).previewBan,
+	"liftBan":       (*membership).liftBan,
 	"liftBans":      (*membership).liftBans,
 	"visit":         (*membership).visit,
 	"record":        (*membership).record,
@@ -103,7 +112,7 @@ func (ms *membership) mute(ctx context.Context, q request) error {
 	return ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{q.Target}, Track: bridge.Audio, Enforce: true})
 }
 
-// allowSpeaking makes a listener a speaker, and lifts a forced mute.
+// allowSpeaking makes a listener a speaker, exempts it from disabled microphones, and lifts a forced mute.
 func (ms *membership) allowSpeaking(ctx context.Context, q request) error {
 	var grant bridge.Command = bridge.Permit{Target: q.Target, Add: bridge.PublishAudio}
 	if ms.members.Value(q.Target).role == bridge.Listener {
@@ -112,16 +121,33 @@ func (ms *membership) allowSpeaking(ctx context.Context, q request) error {
 	if err := ms.session.Do(ctx, grant); err != nil {
 		return err
 	}
+	if ms.room.Microphones != nil {
+		if err := ms.setExempt(ctx, q.Target, true); err != nil {
+			return err
+		}
+	}
 	return ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{q.Target}, Track: bridge.Audio, Off: true})
 }
 
-// liftBans requires a proven moderator in a defined room, whose bans may be the operator's.
-func (ms *membership) liftBans(ctx context.Context, _ request) error {
-	if !ms.session.Proven() && !ms.room.Realm.IsAdHoc() {
-		return bridge.ErrUnproven("lift bans")
-	}
-	return ms.session.Do(ctx, bridge.LiftBans{})
+func (ms *membership) rename(ctx context.Context, q request) error {
+	ms.chosenName = bridge.SingleLine(q.Name)
+	return ms.session.Do(ctx, bridge.Rename{Name: q.Name})
 }
+
+// renameGuest changes the name of another participant, unless an account provides it.
+func (ms *membership) renameGuest(ctx context.Context, q request) error {
+	switch m := ms.members.Get(q.Target); {
+	case m == nil:
+		return errNoParticipant()
+	case !m.guest:
+		return bridge.Errorf(bridge.Forbidden, "only guests and callers can be renamed")
+	case strings.TrimSpace(q.Name) == "":
+		return bridge.Errorf(bridge.BadRequest, "the name is empty")
+	}
+	return ms.session.Do(ctx, bridge.Amend{Target: q.Target, Name: q.Name})
+}
+
+func errNoParticipant() error { return bridge.Errorf(bridge.NotFound, "the participant has left") }
 
 func (ms *membership) mayVisit(group bridge.GroupID) bool {
 	return ms.handler.server.Policy.AnyGroup || group.IsZero() || group == ms.lastGroup

@@ -19,6 +19,7 @@ type request struct {
 	Text    string               `json:"text"`
 	Group   bridge.GroupID       `json:"group"`
 	Groups  groupPlans           `json:"groups"`
+	Ban     bridge.BanID         `json:"ban"`
 	Seconds int32                `json:"seconds"`
 
 	Recordings bool `json:"recordings"` // the reply to a moderator's ping reports whether another room is being recorded
@@ -114,14 +115,19 @@ type memberDoc struct {
 	Gone      bool                 `json:"gone,omitempty"`
 
 	NoControls bool `json:"noControls,omitempty"` // the client could not moderate
+	Guest      bool `json:"guest,omitempty"`      // a moderator can rename it
 }
 
 func memberOf(p bridge.Participant) memberDoc {
 	return memberDoc{
 		ID: p.ID, Name: p.Name, Moderator: p.Role == bridge.Moderator, Listener: !p.Can.Has(bridge.PublishAudio),
 		Hand: p.Hand, Talking: p.Talking, Quality: p.Quality, Group: p.In, NearBan: p.NearBan,
-		NoControls: p.Kind != bridge.Person && p.Kind != bridge.Guest || p.Dialect == "whip",
+		NoControls: p.Kind != bridge.Person && p.Kind != bridge.Guest || p.Dialect == "whip", Guest: isGuest(p),
 	}
+}
+
+func isGuest(p bridge.Participant) bool {
+	return p.Kind == bridge.Guest || p.Kind == bridge.Phone || p.Kind == bridge.Person && p.User == ""
 }
 
 type selfDoc struct {
@@ -155,6 +161,16 @@ type roomDoc struct {
 	Groups      []groupDoc     `json:"groups"`
 	Group       bridge.GroupID `json:"group,omitzero"` // the one that the client is in
 	GroupsEnd   time.Time      `json:"groupsEnd,omitzero"`
+
+	Chat        chatRulesDoc    `json:"chat"`
+	Microphones *microphonesDoc `json:"microphones,omitempty"` // nil: enabled
+}
+
+type chatRulesDoc struct {
+	Off          bool `json:"off"`
+	Kept         int  `json:"kept"` // the maximum number of stored messages
+	HidesEarlier bool `json:"hidesEarlier"`
+	Shared       bool `json:"shared"`
 }
 
 type groupDoc struct {
@@ -168,6 +184,7 @@ func (ms *membership) roomDoc() roomDoc {
 	d := roomDoc{
 		ID: r.ID, Title: cmp.Or(r.Title, string(r.ID)), Locked: r.Locked, WaitingRoom: r.WaitingRoom, Hands: !r.NoHands,
 		Recording: r.Recording, Consent: cmp.Or(r.Consent, bridge.ConsentNotice), Ends: r.Ends, Groups: []groupDoc{}, Group: ms.group,
+		Chat: chatRulesDoc{r.NoChat, r.KeepChat, r.HidesEarlierChat, r.ChatShared}, Microphones: ms.microphonesDoc(),
 	}
 	if r.Breakouts.IsOpen() {
 		d.GroupsEnd = r.Breakouts.Ends
@@ -206,9 +223,13 @@ type chatDoc struct {
 	Name string               `json:"name"`
 	Text string               `json:"text"`
 	At   time.Time            `json:"at"`
+
+	Earlier bool `json:"earlier,omitempty"` // in an event: the message was withheld until now
 }
 
-func chatOf(e bridge.Said) chatDoc { return chatDoc{e.ID, e.From, e.To, e.Name, e.Text, e.At} }
+func chatOf(e bridge.Said) chatDoc {
+	return chatDoc{ID: e.ID, From: e.From, To: e.To, Name: e.Name, Text: e.Text, At: e.At}
+}
 
 // convert maps a list. The result is never nil, so it is encoded as an array.
 func convert[A, B any](list []A, f func(A) B) []B {

@@ -9,12 +9,14 @@ const STORAGE = "dragoman-attendances";
 const MAX_ROOMS = 20;
 const MAX_RENAMES = 10;
 const LIFETIME = 24 * 3600e3; // ms after the last change
+const BAN_LIFETIME = 400 * LIFETIME; // as on the server. With a new key, a banned guest would be unknown at a series' next date
 
 /**
  * @typedef {object} State
  * @property {string} key the secret by which the server recognizes the user
  * @property {number} changed in ms since the epoch
  * @property {boolean} [joined] the user has been inside, so an expired link may still admit
+ * @property {boolean} [banned] since the user was last inside
  * @property {string} [roomID] k3k's, which an expired invitation no longer reveals
  * @property {Record<import("./types.js").Kind, boolean>} [muted]
  * @property {boolean} [hand] it is raised
@@ -28,7 +30,7 @@ function loadStates() {
   try {
     /** @type {[string, State][]} */
     const all = JSON.parse(loadPreferences(STORAGE).rooms ?? "[]");
-    return all.filter(([, state]) => Date.now() - state.changed < LIFETIME);
+    return all.filter(([, state]) => Date.now() - state.changed < (state.banned ? BAN_LIFETIME : LIFETIME));
   } catch {
     return [];
   }

@@ -8,7 +8,7 @@ import { formatTime, text as tr } from "./texts.js";
 
 const KEPT = 500; // messages
 
-export const chat = []; // {from, name, text, own}
+export const chat = []; // {from, name, text, own, direct, group, sent}, in the order of the lines
 
 let session = null;
 let recipient = null; // of private messages: {id, name}
@@ -16,8 +16,7 @@ let recipient = null; // of private messages: {id, name}
 export function forget() {
   chat.length = 0;
   $("lines").replaceChildren();
-  $("unread").hidden = true;
-  $("unread").textContent = "";
+  showUnread(0);
   address(null);
 }
 
@@ -63,20 +62,40 @@ export function wireChat(meeting) {
 
 const linked = (text) => splitLinks(text).map((part) => (part.href ? el("a", { href: part.href, target: "_blank", rel: "noopener noreferrer" }, part.text) : part.text));
 
-export function line({ from, name, text, own, private: direct, to, at }) {
-  chat.push({ from, name, text, own: !!own });
+// clearChat removes the public messages of the main room or a breakout room: all, or those before a time.
+export function clearChat({ group, before } = {}) {
+  const count = chat.length;
+  for (let i = count - 1; i >= 0; i--) {
+    const m = chat[i], stays = m.direct || m.from === "server" || m.group !== group || m.sent >= Date.parse(before);
+    if (stays) continue;
+    chat.splice(i, 1);
+    $("lines").children[i].remove();
+  }
+  if (chat.length === count) return;
+  for (const toast of document.querySelectorAll(".toast.chat")) toast.remove();
+  showUnread(Math.min(Number($("unread").textContent), chat.length));
+}
+
+function showUnread(count) {
+  $("unread").hidden = count === 0;
+  $("unread").textContent = count ? String(count) : "";
+}
+
+// line shows a message. An earlier one is inserted by its time on the server, and is not announced.
+export function line({ from, name, text, own, private: direct, to, group, at, earlier = !!at }) {
+  const sent = at ? new Date(at).getTime() : undefined, next = earlier ? chat.findIndex((m) => m.sent > sent) : -1;
+  chat.splice(next < 0 ? chat.length : next, 0, { from, name, text, own: !!own, direct, group, sent });
   chat.splice(0, chat.length - KEPT);
   const author = direct ? tr(own ? "chat.privateTo" : "chat.privateFrom", { name: own ? to : name }) : own ? tr("chat.you") : name;
   const reply = direct && !own ? el("button", { type: "button", className: "link", onclick: () => whisper({ id: from, name }) }, tr("chat.reply")) : null;
   const box = $("lines"), follows = own || box.scrollHeight - box.scrollTop - box.clientHeight < 60;
-  box.append(el("div", { className: "line" + (own ? " own" : "") + (direct ? " private" : "") },
+  box.insertBefore(el("div", { className: "line" + (own ? " own" : "") + (direct ? " private" : "") },
     el("span", { className: "who" }, el("bdi", {}, author), " ", el("time", {}, formatTime(at ? new Date(at) : new Date()))),
-    el("span", { className: "what", dir: "auto" }, ...linked(text)), reply));
+    el("span", { className: "what", dir: "auto" }, ...linked(text)), reply), box.children[next] ?? null);
   while (box.childElementCount > KEPT) box.firstElementChild.remove();
   if (follows) box.scrollTop = box.scrollHeight;
-  if (own || at || !$("chat").hidden && !$("side").hidden) return; // at marks the history
-  $("unread").hidden = false;
-  $("unread").textContent = String(Number($("unread").textContent || 0) + 1);
+  if (own || earlier || !$("chat").hidden && !$("side").hidden) return;
+  showUnread(Number($("unread").textContent) + 1);
   announce(tr("chat.new", { name, text }));
   const exposed = direct && $("share").ariaPressed === "true"; // the shared screen may show this page
   if (from !== "server") showToast("chat", author, exposed ? "" : text);

@@ -54,8 +54,14 @@ export class Controls {
 
   /** @param {import("./types.js").Kind} kind */
   #toggleDevice(kind) {
-    if (this.#session.client()?.blocked?.(kind)) showStatus(text(`moderated.blocked.${kind}`));
+    if (this.#session.client()?.blocked?.(kind)) showStatus(this.#describeBlock(kind));
     else this.#media.setMuted(kind, !this.#media.muted[kind]).catch((e) => showStatus(e.message));
+  }
+
+  /** @param {import("./types.js").Kind} kind */
+  #describeBlock(kind) {
+    const byRule = kind === "audio" && this.#session.client()?.room?.microphones?.own;
+    return text(byRule ? "microphones.disabled" : `moderated.blocked.${kind}`);
   }
 
   /**
@@ -102,7 +108,7 @@ export class Controls {
     }
     if (silenced === this.#silenced) return;
     this.#silenced = silenced;
-    if (silenced) return showBriefBanner("silenced", text("moderated.blocked.audio"), button(text("meeting.dismiss"), () => hideBanner("silenced")));
+    if (silenced) return showBriefBanner("silenced", this.#describeBlock("audio"), button(text("meeting.dismiss"), () => hideBanner("silenced")));
     hideBanner("silenced");
     if (client) showStatus(text("moderated.maySpeak"));
   }

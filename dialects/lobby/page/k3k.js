@@ -438,5 +438,6 @@ const messages = {
   "moderation/left_waiting_room": (c, m) => c.knocked(m.id),
   "moderation/kicked": (c, m) => (m.reason === "revoked" ? c.over("revoked", tr("over.revoked")) : c.over("kicked", tr(c.id ? "over.kicked" : "waiting.rejected"))),
   "moderation/banned": (c) => c.over("banned", tr("over.banned")),
+  "chat/history_cleared": (c) => c.emit("chatCleared", {}),
   "moderation/session_ended": (c, m) => c.over("kicked", tr("over.endedBy", { name: c.label(m.issued_by) })),
 };

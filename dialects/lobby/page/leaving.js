@@ -75,7 +75,7 @@ async function followRecordings(room) {
 }
 
 /** @type {Record<string, import("./texts.js").TextKey | undefined>} by the reason why a session has ended */
-const headings = { left: "ended.left", closed: "ended.over", ended: "ended.over", time_limit: "ended.over" };
+const headings = { left: "ended.left", closed: "ended.over", ended: "ended.over", time_limit: "ended.over", debriefed: "ended.over" };
 
 /**
  * Replaces the join form with the page that follows a meeting.

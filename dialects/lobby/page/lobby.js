@@ -7,7 +7,8 @@ import { Stage } from "./stage.js";
 import { expose } from "./testing.js";
 import { ask, askAccount } from "./ask.js";
 import { choice, fill, fillNewRoom, refreshEntrance, remember, site } from "./entrance.js";
-import { forget, line, say, whisper, wireChat } from "./chat.js";
+import { clearChat, forget, line, say, whisper, wireChat } from "./chat.js";
+import { showChatRules, wireChatRules } from "./chatrules.js";
 import { comeBack } from "./returning.js";
 import { showAudioFault } from "./audiofault.js";
 import { Watch } from "./watch.js";
@@ -24,7 +25,7 @@ import { showInvitation } from "./invitation.js";
 import { requestLeave, showEnd, updateLeaving } from "./leaving.js";
 import { LocalMedia, kinds } from "./localmedia.js";
 import { Moderation } from "./moderation.js";
-import { hideBanner, showBanner, showStatus as status } from "./notices.js";
+import { hideBanner, hideFailure, showBanner, showFailure, showStatus as status } from "./notices.js";
 import { showOtherClients } from "./otherclients.js";
 import { Playback } from "./playback.js";
 import { Presence } from "./presence.js";
@@ -64,9 +65,10 @@ const network = new Network(() => (state === "joined" ? client : null));
 
 // run calls the client, and shows a failure.
 async function run(action) {
+  hideFailure();
   try {
     if (client) await action(client);
-  } catch (e) { status(e.message); }
+  } catch (e) { showFailure(e.message); }
 }
 
 function setState(s) {
@@ -125,6 +127,7 @@ async function enter(mine, learn) {
     } catch (e) {
       if (client === c) client = null; // what it still says is nobody's business
       c.leave();
+      if (e.code === "banned") mine.attendance.store({ banned: true });
       // Spreed reports a locked room as a wrong password, too.
       if (e.code === "password" && mine.want.key && c.dialect !== "spreed") throw new Error(tr("entrance.linkInvalid"));
       if (e.code === "password" && mine.room.no_password && c.dialect === "lobby") {
@@ -168,6 +171,7 @@ function listen(c) {
       gallery.repeatRequest(x.id);
     },
     chat: line,
+    chatCleared: clearChat,
     problem: (x) => status(x.text, x.lasting),
     slow: () => status(tr("meeting.slow")),
     notice: (x) => notice(c, x.text),
@@ -185,7 +189,10 @@ function listen(c) {
       breakouts.update();
       updateLeaving(c);
     },
-    over: left,
+    over(x) {
+      if (x.why === "banned") visit?.attendance.store({ banned: true });
+      left(x);
+    },
   };
   for (const [event, handle] of Object.entries(handlers)) c.on(event, (x) => { if (c === client) handle(x); });
 }
@@ -230,7 +237,7 @@ function entered(c, x) {
   setState("joined");
   visit.roomName ??= want.room || c.room?.id || x.roomID;
   gallery.setAudioOnly(!!visit.attendance.state.audioOnly);
-  if (visit.attendance.store({ joined: true, roomID: x.roomID }).hand) c.raiseHand?.(true).catch(() => {}); // hands may be off
+  if (visit.attendance.store({ joined: true, banned: false, roomID: x.roomID }).hand) c.raiseHand?.(true).catch(() => {}); // hands may be off
   showRoom({ title: visit.title || x.title || want.room || tr("meeting.title"), locked: !!x.locked });
   $("badge").textContent = dialect.title;
   stage.change({ id: c.id, name: want.name, self: true, hand: false });
@@ -263,6 +270,7 @@ function showRoom(room) {
 function showRights(c) {
   controls.showButtons();
   moderation.showControls();
+  showChatRules(c);
   if (c) stage.change({ id: c.id, moderator: !!c.can.kick });
   const chats = able(c).chat;
   if (!chats && !$("chat").hidden) show("people");
@@ -381,6 +389,7 @@ function wire() {
   new Panel(frames);
   wireTabs();
   wireChat(session);
+  wireChatRules(session);
   network.listen();
 }
 

@@ -2,6 +2,7 @@
 
 import { Downlink } from "./downlink.js";
 import { hasWebRTC, kinds } from "./localmedia.js";
+import { describeRoomChange } from "./roomchanges.js";
 import { RoomView } from "./roomview.js";
 import { endings } from "./sessionevents.js";
 import { Signalling } from "./signalling.js";
@@ -142,6 +143,8 @@ export class Client extends Emitter {
     ended: ({ reason }) => this.over(reason, reason === "kicked" && !this.id ? text("waiting.rejected") : endings.get(reason) ?? text("over.ended")),
     room: (room) => {
       if (room.recording !== this.room?.recording) this.emit("recording", { on: room.recording });
+      const change = describeRoomChange(this.room ?? room, room);
+      if (change) this.emit("problem", { text: change });
       this.room = room;
       this.#showState();
     },
@@ -172,7 +175,12 @@ export class Client extends Emitter {
       else this.#knocking.add(member.id);
       this.emit("knock", member);
     },
-    chat: (message) => this.#showChat({ ...message, at: undefined }),
+    chat: (message) => this.#showChat(message),
+    chatCleared: () => {
+      this.emit("chatCleared", { group: this.room?.group });
+      this.emit("problem", { text: text("chat.cleared") });
+    },
+    renamed: ({ name }) => this.emit("problem", { text: text("moderated.renamed", { name }) }),
     notice: (notice) => this.emit("notice", notice),
     audio: (state) => this.emit("audio", state),
     slow: () => this.emit("slow", {}),
@@ -202,7 +210,7 @@ export class Client extends Emitter {
     this.#view.load(members, streams);
     this.#showState();
     for (const member of knocking) this.emit("knock", member);
-    for (const message of chat) this.#showChat(message);
+    this.#loadChat(chat, resumed);
     if (this.#shared && !self.can.screen) this.#stopSending(true, text("moderated.screen"));
     this.#camera.sync();
     this.#screen.sync();
@@ -215,7 +223,7 @@ export class Client extends Emitter {
     this.can = {
       screen, whisper, kick, admit, ban: kick, hand: hand && room.hands, muteOthers: mute, lowerHands: mute, lock: manage, promote: manage,
       waitingRoom: manage, breakouts: manage, end: manage, record: manage && (this.#recorder || room.recording), screenAudio: true, idleUplink: true,
-      rename: true,
+      rename: true, renameGuests: manage, manageChat: manage, microphones: mute,
     };
     this.#adoptName(this.#self.name);
     this.emit("can", {});
@@ -238,11 +246,23 @@ export class Client extends Emitter {
     this.emit("renamed", { name, firstName });
   }
 
+  /**
+   * @param {import("./signalling.js").ChatMessage[]} stored
+   * @param {boolean} resumed
+   */
+  #loadChat(stored, resumed) {
+    // A room that has neither restarted nor evicted messages lacks only those that were cleared during the outage.
+    const isComplete = resumed && stored.length < (this.room?.chat?.kept ?? 0);
+    if (isComplete) this.emit("chatCleared", { group: this.room?.group, before: stored[0]?.at });
+    for (const message of stored) this.#showChat({ ...message, earlier: true });
+  }
+
   /** @param {import("./signalling.js").ChatMessage} message */
   #showChat({ id, to, ...message }) {
     if (this.#read.has(id)) return;
     if (this.#read.add(id).size > MAX_READ) this.#read.delete(this.#read.values().next().value ?? "");
-    this.emit("chat", { ...message, own: message.from === this.id, private: !!to, to: this.#view.members.get(to ?? "")?.name ?? text("people.somebody") });
+    const recipient = this.#view.members.get(to ?? "")?.name ?? text("people.somebody");
+    this.emit("chat", { ...message, earlier: !!message.earlier, group: this.room?.group, own: message.from === this.id, private: !!to, to: recipient });
   }
 
   /**
@@ -264,10 +284,19 @@ export class Client extends Emitter {
   }
 
   /** @param {Kind} kind */
-  blocked(kind) { return !!this.#self && (!this.#self.can[kind] || this.#view.isForceMuted(this.id, kind)); }
+  blocked(kind) {
+    if (kind === "audio" && this.room?.microphones?.own) return true;
+    return !!this.#self && (!this.#self.can[kind] || this.#view.isForceMuted(this.id, kind));
+  }
 
   /** @param {string} id */
-  isSilenced(id) { return !!this.#view.members.get(id)?.listener || this.#view.isForceMuted(id, "audio"); }
+  isSilenced(id) {
+    const member = this.#view.members.get(id), disabled = this.room?.microphones?.allowed.includes(id) === false && !member?.moderator;
+    return disabled || !!member?.listener || this.#view.isForceMuted(id, "audio");
+  }
+
+  /** @param {string} id */
+  isGuest(id) { return !!this.#view.members.get(id)?.guest; }
 
   /** @param {string} id */
   screensOf(id) { return this.#view.streamsOf(id).filter((s) => s.screen).map((s) => s.id); }
@@ -338,7 +367,13 @@ export class Client extends Emitter {
   admit = this.#action("admit", "target");
   kick = this.#action("kick", "target");
   ban = this.#action("ban", "target");
+  liftBan = this.#action("liftBan", "ban");
   liftBans = this.#action("liftBans");
+  clearChat = this.#action("clearChat");
+  shareChat = this.#action("shareChat", "on");
+  renameGuest = this.#action("renameGuest", "target", "name");
+  disableMicrophones = this.#action("noMicrophones", "on");
+  endSpeaking = this.#action("endSpeaking", "target");
   allowSpeaking = this.#action("allowSpeaking", "target");
   stopStream = this.#action("stopStream", "stream");
   lowerHand = this.#action("lowerHand", "target");
@@ -370,6 +405,11 @@ export class Client extends Emitter {
 
   /** @param {string[]} ids */
   async muteOthers(ids) { await Promise.all(ids.map((target) => this.#signalling.request("mute", { target }))); }
+
+  async listBans() { return (await this.#signalling.request("bans")).bans; }
+
+  /** @param {string} target */
+  async previewBan(target) { return (await this.#signalling.post("previewBan", { target }))?.ban; }
 
   async dialIn() {
     if (!this.can.admit) return null;

@@ -1,10 +1,10 @@
 // The moderator's controls for the whole room, and the list of waiting participants.
 
 import { ask } from "./ask.js";
+import { showBans } from "./bans.js";
 import { playChime } from "./chime.js";
 import { confirmAction } from "./confirm.js";
 import { button, byId, create, isPressed, keepFocus, setPressed } from "./elements.js";
-import { showStatus } from "./notices.js";
 import { text } from "./texts.js";
 
 export class Moderation {
@@ -19,7 +19,8 @@ export class Moderation {
     byId("lock").onclick = () => run((c) => toggleLock(c));
     byId("waiting-room").onclick = () => run((c) => c.setWaitingRoom(!isPressed("waiting-room")));
     byId("lower-hands").onclick = () => run((c) => c.lowerHands());
-    byId("lift-bans").onclick = () => run((c) => c.liftBans().then(() => showStatus(text("moderate.bansLifted"))));
+    byId("no-microphones").onclick = () => run((c) => c.disableMicrophones(!isPressed("no-microphones")));
+    byId("show-bans").onclick = () => showBans(session);
     byId("end-meeting").onclick = async () => await confirmAction(text("moderate.endTitle"), text("moderate.endText"), text("moderate.end")) && run((c) => c.end());
     byId("hide-door").onclick = () => collapseWaiting(true);
     byId("show-door").onclick = () => collapseWaiting(false);
@@ -32,13 +33,14 @@ export class Moderation {
     const can = this.#session.client()?.can ?? {};
     const offered = {
       "lock": can.lock || can.secret, "waiting-room": can.waitingRoom, "mute-all": can.muteOthers, "record": can.record, "breakouts": can.breakouts,
-      "lift-bans": can.ban, "end-meeting": can.end,
+      "no-microphones": can.microphones, "show-bans": can.ban, "end-meeting": can.end,
     };
     keepFocus(() => {
       for (const [id, on] of Object.entries(offered)) byId(id).hidden = !on;
       byId("moderation").hidden = !Object.values(offered).some(Boolean);
     });
     byId("lock-label").textContent = text(can.secret ? "moderate.pin" : "moderate.lock");
+    setPressed("no-microphones", !!this.#session.client()?.room?.microphones);
     if (!can.admit) this.clearWaiting();
   }
 

@@ -22,6 +22,22 @@ export function showStatus(message, lasting = false) {
 }
 
 /**
+ * Shows why a request has failed. An open dialog would cover the status line, so it shows the message itself.
+ * @param {string} message
+ */
+export function showFailure(message) {
+  const dialog = document.querySelector("dialog[open]");
+  hideFailure();
+  if (!dialog) return showStatus(message);
+  const alert = create("p", { id: "failure", role: "alert" }, message);
+  dialog.append(alert);
+  dialog.addEventListener("close", () => alert.remove(), { once: true });
+  alert.scrollIntoView({ block: "nearest" });
+}
+
+export function hideFailure() { document.getElementById("failure")?.remove(); }
+
+/**
  * Shows a banner, or replaces the one with the same name.
  * @param {string} name
  * @param {string} message

@@ -1,13 +1,14 @@
 // The list of participants, and the dialog with the actions for one of them.
 
-import { confirmAction } from "./confirm.js";
+import { requestBan } from "./bans.js";
 import { icon } from "./dom.js";
 import { button, byId, coalesce, create, dialogById, keepFocus, labelledIcon } from "./elements.js";
 import { QualityMeter } from "./quality.js";
-import { showRename } from "./rename.js";
+import { showRename, showRenameGuest } from "./rename.js";
 import { text } from "./texts.js";
 
 /** @typedef {import("./types.js").Person} Person */
+/** @typedef {[offered: boolean | undefined, label: import("./texts.js").TextKey, act: () => unknown, className?: string]} Action */
 
 const QUALITY_INTERVAL = 4000; // ms
 
@@ -105,12 +106,25 @@ export class Roster {
     return entry.row;
   }
 
+  /**
+   * @param {Person} p
+   * @returns {Action[]}
+   */
+  #listGuestActions(p) {
+    const client = this.#session.client();
+    if (!client || p.self) return [];
+    const isExempt = !p.moderator && client.room?.microphones?.allowed.includes(p.id);
+    return [
+      [client.can.microphones && isExempt, "microphones.disableOne", () => this.#session.run((c) => c.endSpeaking(p.id))],
+      [client.can.renameGuests && client.isGuest(p.id), "rename.guest", () => showRenameGuest(this.#session, p)],
+    ];
+  }
+
   /** @param {Person} p */
   #showActions(p) {
     const { client, run } = this.#session, can = p.self ? {} : client()?.can ?? {}, dialog = dialogById("person");
     const screens = client()?.screensOf?.(p.id) ?? [];
-    const ban = async () => await confirmAction(text("moderate.banTitle", { name: p.name }), text("moderate.banText"), text("moderate.ban")) && run((c) => c.ban(p.id));
-    /** @type {[boolean | undefined, import("./texts.js").TextKey, () => unknown, string?][]} */
+    /** @type {Action[]} */
     const actions = [
       [true, this.#gallery.pinned === p.id ? "people.unpin" : "people.pin", () => this.#gallery.togglePin(p.id)],
       [p.self && client()?.can.rename, "rename.title", () => showRename(this.#session)],
@@ -119,10 +133,11 @@ export class Roster {
       [can.muteOthers && !p.muted, "moderate.mute", () => run((c) => c.muteOthers([p.id]))],
       [can.muteOthers && screens.length > 0, "moderate.stopScreen", () => run((c) => Promise.all(screens.map((id) => c.stopStream(id))))],
       [can.promote && client()?.isSilenced?.(p.id), "moderate.allowSpeaking", () => run((c) => c.allowSpeaking(p.id))],
+      ...this.#listGuestActions(p),
       [can.promote && !p.moderator, "moderate.promote", () => run((c) => c.promote(p.id, true))],
       [can.promote && p.moderator, "moderate.demote", () => run((c) => c.promote(p.id, false))],
       [can.kick, "moderate.kick", () => run((c) => c.kick(p.id)), "danger"],
-      [can.ban, "moderate.ban", ban, "danger"],
+      [can.ban, "moderate.ban", () => run((c) => requestBan(c, p)), "danger"],
     ];
     byId("person-title").textContent = p.name;
     byId("person-actions").replaceChildren(...actions.filter(([offered]) => offered).map(([, key, act, className]) => button(text(key), () => {

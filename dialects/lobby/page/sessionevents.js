@@ -6,6 +6,7 @@ import { text } from "./texts.js";
 export const endings = new Map([
   ["kicked", text("over.kicked")],
   ["banned", text("over.banned")],
+  ["debriefed", text("over.debriefed")],
   ["revoked", text("over.revoked")],
   ["time_limit", text("over.timeLimit")],
   ["closed", text("over.closed")],

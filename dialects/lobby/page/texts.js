@@ -52,3 +52,9 @@ export function translatePage() {
  * @param {Date} at
  */
 export const formatTime = (at) => at.toLocaleTimeString([], { hour: "2-digit", minute: "2-digit" });
+
+/**
+ * Formats a date with its time in the user's locale.
+ * @param {Date} at
+ */
+export const formatDate = (at) => at.toLocaleString([], { dateStyle: "medium", timeStyle: "short" });

@@ -32,9 +32,12 @@
 
 /** @typedef {{tel: string, id: string, password: string}} DialIn */
 
+/** @typedef {{id: string, name?: string, by?: string, at?: string, addressOnly: boolean, forMeeting: boolean}} Ban */
+
 /**
  * @typedef {"kick" | "lock" | "secret" | "admit" | "screen" | "chat" | "whisper" | "hand" | "muteOthers" | "promote"
- *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera" | "idleUplink" | "screenAudio" | "ban" | "end" | "rename"} Capability
+ *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera" | "idleUplink" | "screenAudio" | "ban" | "end" | "rename"
+ *   | "renameGuests" | "manageChat" | "microphones"} Capability
  */
 
 /**
@@ -78,9 +81,18 @@
  * @property {(room: string | null) => Promise<void>} visit
  * @property {() => Promise<DialIn | "unproven" | null>} [dialIn]
  * @property {(id: string) => Promise<void>} ban
+ * @property {(id: string) => Promise<Ban | undefined>} previewBan the effect that a ban of a participant would have, if the server knows it
+ * @property {() => Promise<Ban[]>} listBans
+ * @property {(ban: string) => Promise<void>} liftBan
  * @property {() => Promise<void>} liftBans
+ * @property {() => Promise<void>} clearChat
+ * @property {(on: boolean) => Promise<void>} shareChat
+ * @property {(on: boolean) => Promise<void>} disableMicrophones
+ * @property {(id: string) => Promise<void>} endSpeaking reverts allowSpeaking while microphones are disabled
+ * @property {(id: string) => boolean} isGuest
+ * @property {(id: string, name: string) => Promise<void>} renameGuest
  * @property {() => Promise<void>} end
- * @property {{id: string}} [room]
+ * @property {{id: string} & Partial<import("./signalling.js").Room>} [room]
  * @property {(kind: Kind) => boolean} [blocked] whether the server drops the user's media of this kind
  * @property {(id: string) => boolean} [isSilenced] whether a participant needs allowSpeaking
  * @property {(id: string) => Promise<void>} allowSpeaking

@@ -24,3 +24,15 @@ test("without storage, the key lasts for the visit", () => {
   const attendance = new Attendance({ room: "a" });
   assert.equal(attendance.store().key, attendance.store({ joined: true }).key);
 });
+
+test("a banned browser keeps its key until it has joined again", (t) => {
+  let stored = "{}", now = Date.now();
+  useStorage({ getItem: () => stored, setItem: (_, value) => { stored = value; } });
+  t.mock.method(Date, "now", () => now);
+  const { key } = new Attendance({ room: "a" }).store({ banned: true });
+  now += 31 * 24 * 3600e3;
+  assert.equal(new Attendance({ invite: "another link" }).store().key, key);
+  assert.equal(new Attendance({ room: "a" }).store({ banned: false }).key, key);
+  now += 25 * 3600e3;
+  assert.notEqual(keyOf("a"), key);
+});
