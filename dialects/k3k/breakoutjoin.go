@@ -65,7 +65,9 @@ func (ms *membership) holdForSwitch(ctx context.Context, cause error) {
 	maySwitch := ms.breakout.shown && (ms.room.Breakouts.IsOpen() || !ms.handler.claims.Group.IsZero())
 	if c, ok := errors.AsType[*websocket.CloseError](cause); ok && c.Code == websocket.CloseNormalClosure {
 		ms.session.EndAdmission(ctx, bridge.EndAdmission{MayReload: maySwitch}) // the protocol has no request to leave
-		ms.handler.claims.Admitted = ms.handler.claims.Admitted && maySwitch
+		if !maySwitch {
+			ms.handler.claims.Admitted, ms.handler.claims.Consent = false, bridge.ConsentUnknown
+		}
 	}
 	if !maySwitch || !errors.Is(cause, dialects.ErrGone) {
 		return

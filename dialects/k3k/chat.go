@@ -33,6 +33,10 @@ func (ms *membership) sendMessage(ctx context.Context, q sendMessageCommand) err
 	if *q.Content == "" {
 		return nil
 	}
+	if answer := bridge.ChatConsent(*q.Content); answer != bridge.ConsentUnknown && ms.notices.IsRecording() {
+		ms.consent.byChat = answer != ms.consent.inRoom
+		return ms.answerConsent(ctx, answer)
+	}
 	m := bridge.Say{ID: bridge.NewMessageID(), Text: bridge.Truncate(*q.Content, longestMessage)}
 	switch q.Scope {
 	case group:

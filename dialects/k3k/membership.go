@@ -36,6 +36,7 @@ type membership struct {
 	forceMute     *forceMute // nil unless microphones are disabled
 	handsReset    *issuedBy  // the moderator who is lowering hands, perhaps also the client's; may be nil
 	breakout      breakoutView
+	consent       consentState
 	noticeSender  bridge.ParticipantID // zero until the first notice
 
 	notices notice.Feed
@@ -61,6 +62,7 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 		publications:  map[sessionType]*publication{},
 		subscriptions: map[sessionKey]*subscription{},
 		breakout:      breakoutView{shown: at.Self.Shows.Has(bridge.ShowsBreakouts)},
+		consent:       consentState{inRoom: at.Self.Consent},
 	}
 	ms.queue.urgent = ms.urgentSessions
 	var err error
@@ -86,6 +88,7 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 		ms.loadDoc(d)
 	}
 	ms.notices.Attach(h.conn, session, at, ms.showNotice)
+	ms.scheduleConsent(0)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot
 	return ms, nil
 }

@@ -14,7 +14,7 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 	case ms.handler.membership != ms: // sent to the waiting room
 		return nil
 	case n.Topic == notice.Recording && (ms.handler.modern || ms.handler.wantsRoomInfo):
-		return nil
+		return ms.showRecordingNotice(n)
 	case n.Topic == notice.Activity && !ms.handler.wantsRoomInfo: // the lobby has no polls or timers
 		return nil
 	case n.Lasting:

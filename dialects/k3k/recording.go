@@ -15,7 +15,7 @@ const nsRecording = "recording"
 
 // recordingActions maps the actions of the recording namespace to their handlers (PROTOCOL.md 11.2).
 var recordingActions = map[string]handler{
-	"start":        decoded((*membership).startRecording),
+	"start":        decoded((*membership).start),
 	"stop":         decoded((*membership).stopRecording),
 	"set_consent":  decoded((*membership).setConsent),
 	"start_stream": decoded((*membership).startStream),
@@ -95,11 +95,16 @@ func streamStatus(on bool) string {
 	return "inactive"
 }
 
+// start handles the action of frontends before 1.15.
+func (ms *membership) start(ctx context.Context, _ noFields) error {
+	return ms.startRecording(ctx, true)
+}
+
 func (ms *membership) startStream(ctx context.Context, q streamCommand) error {
 	if !slices.Contains(q.IDs, recordingTarget()) {
 		return refuse("invalid_recording_id")
 	}
-	return ms.startRecording(ctx, noFields{})
+	return ms.startRecording(ctx, false)
 }
 
 func (ms *membership) stopStream(ctx context.Context, q streamCommand) error {
@@ -117,8 +122,8 @@ func (m *member) consent() *consentDoc {
 	return nil
 }
 
-// startRecording handles start. The client receives started when the recorder is in the room.
-func (ms *membership) startRecording(ctx context.Context, _ noFields) error {
+// startRecording starts the recorder. The client receives started when the recorder is in the room.
+func (ms *membership) startRecording(ctx context.Context, asksEachTime bool) error {
 	me := ms.me.info()
 	switch {
 	case !me.Can.Has(bridge.Managing):
@@ -129,6 +134,9 @@ func (ms *membership) startRecording(ctx context.Context, _ noFields) error {
 		return ms.reportRecordingFailure("The recording could not be started: ", bridge.ErrUnproven("use the recorder"))
 	}
 	room, err := ms.handler.server.env.Host.Lookup(ctx, ms.session.Room()) // after a move, this is not the room that the client sees
+	if err == nil {
+		err = ms.shareConsentStyle(ctx, asksEachTime)
+	}
 	if err == nil {
 		_, err = ms.handler.server.env.Recorder.Start(ctx, recording.Request{
 			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: me.User, ByName: me.Name, Starter: me.ID,
@@ -150,15 +158,6 @@ func (ms *membership) stopRecording(ctx context.Context, q recordingRef) error {
 		return refuse("invalid_recording_id")
 	}
 	return ms.reportRecordingFailure("The recording could not be stopped: ", moderate.StopRecordings(ctx, ms.handler.conn, ms.session))
-}
-
-// setConsent handles set_consent. The other clients receive update.
-func (ms *membership) setConsent(ctx context.Context, q consentCommand) error {
-	answer := bridge.ConsentNo
-	if *q.Consent {
-		answer = bridge.ConsentYes
-	}
-	return ms.reportRecordingFailure("Your answer was not accepted: ", ms.session.Do(ctx, bridge.SetConsent{Consent: answer}))
 }
 
 // reportRecordingFailure reports err, which may be nil, as a chat line. The protocol has no code for such failures,

@@ -45,7 +45,9 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 	if err := renderers.Render(ctx, ms, e); err != nil {
 		return err
 	}
-	return ms.notices.Observe(ctx, e)
+	err := ms.notices.Observe(ctx, e)
+	ms.scheduleConsent(0)
+	return err
 }
 
 // onEnded closes the connection when the room ends. On a shutdown the close code makes clients reconnect
@@ -190,6 +192,9 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 // present (PROTOCOL.md 7.3, 8.2).
 func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 	if e.P.ID == ms.me.info().ID {
+		if e.Changes&bridge.ConsentChanged != 0 {
+			ms.onOwnConsent(ctx, e.P.Consent, e.By)
+		}
 		return ms.selfChanged(e.P)
 	}
 	m := ms.changeMember(e.P.ID, func(m *member) { m.update(ms.session, e.P) })

@@ -57,6 +57,7 @@ func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnField
 // resume copies the state that survives a resumption.
 func (c *ticketClaims) resume(was *resumptionRecord) {
 	c.ID, c.Key, c.Seen, c.Last = was.ID, cmp.Or(c.Key, was.Key), was.Seen, was.Last
+	c.Consent = was.Consent
 	c.Admitted = was.Admitted && was.Last.isRecent() && !was.Live // an open connection can still be kicked
 	if c.Admitted && c.Last.Ended.IsZero() {                      // stored by 0.3.0 or earlier
 		c.Last.Ended = time.Now()

@@ -26,6 +26,8 @@ const (
 // loadDoc restores the state in a document of the snapshot.
 func (ms *membership) loadDoc(d bridge.Doc) {
 	switch d.Key {
+	case docAsksEachTime:
+		ms.consent.asksEachTime = len(d.Value) > 0
 	case docForceMute:
 		ms.forceMute = readForceMute(d)
 	case docTimer:
@@ -40,6 +42,8 @@ func (ms *membership) loadDoc(d bridge.Doc) {
 // onDocChanged notifies the client of a changed document.
 func (ms *membership) onDocChanged(ctx context.Context, e bridge.DocChanged) error {
 	switch e.Doc.Key {
+	case docAsksEachTime:
+		ms.loadDoc(e.Doc)
 	case docForceMute:
 		return ms.onForceMuteChanged(ctx, e)
 	case docTimer:

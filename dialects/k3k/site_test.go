@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/gorilla/websocket"
+
 	"dragoman/bridge"
 	"dragoman/bridge/access"
 	"dragoman/bridge/gate"
@@ -79,6 +81,7 @@ type tab struct {
 	id, resumption string
 	send           func(any) error
 	close          func() error
+	write          func(kind int, data []byte) error
 	frames         chan string
 }
 
@@ -89,7 +92,7 @@ func (s *site) connect(a attempt, name string) (*tab, string) {
 	ws, _, err := dialecttest.Dialer(s.world, "ticket#"+a.Ticket, client.LaterProtocol).Dial("ws://k3k.test/signaling", nil)
 	must(s.t, err)
 	s.t.Cleanup(func() { ws.Close() })
-	c := &tab{site: s, resumption: a.Resumption, send: ws.WriteJSON, close: ws.Close, frames: make(chan string, 1000)}
+	c := &tab{site: s, resumption: a.Resumption, send: ws.WriteJSON, close: ws.Close, write: ws.WriteMessage, frames: make(chan string, 1000)}
 	go func() {
 		for {
 			_, data, err := ws.ReadMessage()
@@ -145,6 +148,12 @@ func (c *tab) act(namespace, action string, payload fields) string {
 	payload["action"] = action
 	must(c.site.t, c.send(fields{"namespace": namespace, "payload": payload}))
 	return c.read()
+}
+
+// hangUp closes the connection as the page does when its user leaves or changes the breakout room.
+func (c *tab) hangUp() {
+	must(c.site.t, c.write(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")))
+	synctest.Wait()
 }
 
 func (c *tab) drop() {

@@ -43,10 +43,11 @@ type ticketClaims struct {
 	Grant      bridge.Grant         `json:"grant,omitzero"`    // zero for the owner, with ByName, and in the tickets of 0.3.0 and earlier
 
 	// State that survives a resumption.
-	Key      string    `json:"key,omitempty"` // see bridge.JoinRequest.Key
-	Last     lastJoin  `json:"last,omitzero"`
-	Admitted bool      `json:"admitted,omitempty"` // admitted from the waiting room
-	Seen     readMarks `json:"seen,omitzero"`
+	Key      string         `json:"key,omitempty"` // see bridge.JoinRequest.Key
+	Last     lastJoin       `json:"last,omitzero"`
+	Admitted bool           `json:"admitted,omitempty"` // admitted from the waiting room
+	Seen     readMarks      `json:"seen,omitzero"`
+	Consent  bridge.Consent `json:"consent,omitempty"` // the answer that the page has stored
 }
 
 // resumptionRecord is the data that a resumption token refers to.
@@ -188,7 +189,9 @@ func (h *connHandler) releaseResumption(ctx context.Context, cause error) {
 	}
 	r, life := resumptionRecord{ticketClaims: h.claims}, resumeLife
 	hangup, ok := errors.AsType[*dialects.Hangup](cause)
-	if final := errors.Is(cause, dialects.ErrGone) || ok && hangup.Code == websocket.CloseNormalClosure; !final {
+	if ok && hangup.Code == websocket.CloseNormalClosure {
+		r.Consent = bridge.ConsentUnknown // the page hangs up
+	} else if !errors.Is(cause, dialects.ErrGone) {
 		r.Unfinished, life = true, restartLife
 	}
 	if err := h.server.storeToken(ctx, r.Resumption, r, time.Now().Add(life)); err != nil {

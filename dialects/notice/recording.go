@@ -19,6 +19,10 @@ const (
 	maxOmittedList = 10               // names in one notice
 )
 
+// RepeatedConsent is the notice for a user whose client asks for consent only once.
+const RepeatedConsent = "This meeting is being recorded, including you, because you consented earlier. To be left out, send " +
+	bridge.ChatConsentNo + " in the chat."
+
 // recordingState is a Feed's view of the room's recording.
 type recordingState struct {
 	room     bridge.Info // only the fields about recording
@@ -77,13 +81,13 @@ func (f *Feed) observeRecording(ctx context.Context, e bridge.Event) error {
 }
 
 func (f *Feed) setRoom(i bridge.Info, recording bool) {
-	f.room = bridge.Info{Settings: bridge.Settings{Consent: i.Consent}, KnowsConsent: i.KnowsConsent, Recording: recording, RemoteRecording: i.RemoteRecording}
+	f.room = bridge.Info{Settings: bridge.Settings{Consent: i.Consent}, Recording: recording, RemoteRecording: i.RemoteRecording}
 }
 
 // track stores whether a recording would include a participant.
 func (f *Feed) track(p bridge.Participant) {
 	room := f.room
-	room.Recording, room.KnowsConsent = true, true
+	room.Recording = true
 	_, known := f.omitted[p.ID]
 	switch {
 	case p.ID == f.self.ID:
@@ -146,8 +150,6 @@ func (f *Feed) ownNotice() Notice {
 	switch {
 	case !f.room.Recording:
 		return Notice{Text: "The recording has ended."}
-	case !f.room.KnowsConsent: // the room does not understand the chat commands
-		return Notice{Label: recorded + ".", Text: recorded + "."}
 	case f.room.Records(self):
 		return Notice{
 			Label: recorded,
@@ -163,7 +165,7 @@ func (f *Feed) ownNotice() Notice {
 // reportOmitted notifies a moderator of the participants that are not recorded, if the list has changed.
 func (f *Feed) reportOmitted(ctx context.Context) error {
 	f.scheduled = false
-	if !f.room.Recording || f.room.RemoteRecording || !f.room.KnowsConsent || f.waiting || !f.self.Can.Has(bridge.Managing) {
+	if !f.room.Recording || f.room.RemoteRecording || f.waiting || !f.self.Can.Has(bridge.Managing) {
 		return nil
 	}
 	list := f.omittedNames()

@@ -1,0 +1,156 @@
+package k3k
+
+import (
+	"context"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects/notice"
+)
+
+// From 1.15 the web frontend asks for consent once, and stores the answer until its user hangs up. The room needs an
+// answer for each recording, so the connection repeats it (DECISIONS.md 27).
+
+// docAsksEachTime is the key of a room document that exists if a frontend before 1.15 has started the latest
+// recording. A site has one frontend, so the other pages of unknown version ask for each recording too.
+const docAsksEachTime = Name + "/asks_each_time"
+
+const (
+	consentRetry = 2 * time.Second  // after the room has not accepted a repeated answer
+	dialogTime   = 15 * time.Second // for the page's dialog, before a chat line explains how to answer
+)
+
+// consentState is a membership's part of the consent. The answer itself is in ticketClaims.
+type consentState struct {
+	inRoom       bridge.Consent // the room's value, including commands whose event is still unread
+	asksEachTime bool           // docAsksEachTime exists
+	scheduled    bool           // a timer will call repeatConsent
+	byChat       bool           // the user has answered in the chat, and awaits the confirmation there
+	cancelNotice func()         // may be nil
+}
+
+// setConsent handles set_consent. The other clients receive update.
+func (ms *membership) setConsent(ctx context.Context, q consentCommand) error {
+	answer := bridge.ConsentNo
+	if *q.Consent {
+		answer = bridge.ConsentYes
+	}
+	return ms.answerConsent(ctx, answer)
+}
+
+// answerConsent applies the user's answer. It stores the answer even if the room is unreachable, as the page does.
+func (ms *membership) answerConsent(ctx context.Context, answer bridge.Consent) error {
+	err := ms.sendConsent(ctx, answer)
+	ms.handler.storeConsent(ctx, answer)
+	ms.scheduleConsent(consentRetry)
+	return ms.reportRecordingFailure("Your answer was not accepted: ", err)
+}
+
+func (ms *membership) sendConsent(ctx context.Context, answer bridge.Consent) error {
+	err := ms.session.Do(ctx, bridge.SetConsent{Consent: answer})
+	if err == nil {
+		ms.consent.inRoom = answer
+	}
+	return err
+}
+
+// storeConsent writes the answer to the resumption token immediately, because the node may crash.
+func (h *connHandler) storeConsent(ctx context.Context, answer bridge.Consent) {
+	if h.claims.Consent == answer || !h.frontend.mayHave(sinceStreams) {
+		return
+	}
+	h.claims.Consent = answer
+	if !h.isRedeemed(ctx) {
+		h.storeResumption(ctx)
+	}
+}
+
+// onOwnConsent follows the room's value. A different answer from another device replaces the page's.
+func (ms *membership) onOwnConsent(ctx context.Context, answer bridge.Consent, by bridge.ParticipantID) {
+	ms.consent.inRoom = answer
+	contradicts := answer != bridge.ConsentUnknown && answer != ms.handler.claims.Consent
+	if contradicts && by != ms.me.info().ID {
+		ms.handler.storeConsent(ctx, bridge.ConsentUnknown)
+	}
+}
+
+// asksOnce reports whether the client is taken for a page that stores its answer.
+func (ms *membership) asksOnce() bool {
+	f := ms.handler.frontend
+	return !f.mayLack(sinceStreams) || f.mayHave(sinceStreams) && !ms.consent.asksEachTime
+}
+
+// shareConsentStyle updates docAsksEachTime before a page of unknown version starts a recording.
+func (ms *membership) shareConsentStyle(ctx context.Context, asksEachTime bool) error {
+	f := ms.handler.frontend
+	isUnknown := f.mayHave(sinceStreams) && f.mayLack(sinceStreams)
+	if !isUnknown || asksEachTime == ms.consent.asksEachTime {
+		return nil
+	}
+	c := bridge.PutDoc{Key: docAsksEachTime, IfVersion: bridge.AnyVersion}
+	if asksEachTime {
+		c.Value = []byte("true")
+	}
+	return ms.session.Do(ctx, c)
+}
+
+// roomLacksConsent reports whether the stored answer must be repeated. A consent never replaces an objection.
+func (ms *membership) roomLacksConsent() bool {
+	switch ms.handler.claims.Consent {
+	case bridge.ConsentNo:
+		return ms.consent.inRoom != bridge.ConsentNo
+	case bridge.ConsentYes:
+		return ms.consent.inRoom == bridge.ConsentUnknown && ms.notices.IsRecording() && ms.asksOnce()
+	}
+	return false
+}
+
+// scheduleConsent repeats the answer after a delay, if necessary. Even a zero delay lets the current batch of events
+// pass, which may contain an objection.
+func (ms *membership) scheduleConsent(delay time.Duration) {
+	if !ms.consent.scheduled && ms.roomLacksConsent() {
+		ms.consent.scheduled = true
+		ms.handler.conn.After(delay, ms.repeatConsent)
+	}
+}
+
+func (ms *membership) repeatConsent(ctx context.Context) error {
+	ms.consent.scheduled = false
+	if ms.handler.membership != ms || !ms.roomLacksConsent() {
+		return nil
+	}
+	answer := ms.handler.claims.Consent
+	if err := ms.sendConsent(ctx, answer); err != nil {
+		ms.log().Debug("could not repeat the answer to a recording; retrying", "err", err)
+		ms.scheduleConsent(consentRetry)
+		return nil
+	}
+	if answer == bridge.ConsentNo {
+		return nil
+	}
+	return ms.sendNotice(notice.RepeatedConsent)
+}
+
+// showRecordingNotice handles the notice of a recording for a page that announces recordings itself. A user who does
+// not consent in time gets a chat line, because the page may hold an answer that the server has lost.
+func (ms *membership) showRecordingNotice(n notice.Notice) error {
+	c := &ms.consent
+	if c.cancelNotice != nil {
+		c.cancelNotice()
+		c.cancelNotice = nil
+	}
+	if !ms.handler.frontend.mayHave(sinceStreams) || n.Label == "" {
+		return nil
+	}
+	if c.byChat {
+		c.byChat = false
+		return ms.sendNotice(n.Text)
+	}
+	c.cancelNotice = ms.handler.conn.After(dialogTime, func(context.Context) error {
+		if ms.handler.membership != ms || c.inRoom == bridge.ConsentYes {
+			return nil
+		}
+		return ms.sendNotice(n.Text)
+	})
+	return nil
+}
