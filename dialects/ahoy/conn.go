@@ -113,7 +113,10 @@ func (h *connHandler) handleRequest(ctx context.Context, m message, do handler) 
 		}
 		h.conn.Log.Debug("request refused", "request", m.kind, "code", o.status, "err", err)
 		h.conn.Refused()
-		return h.reply(m, h.errorBody(err, &o), o)
+		if failed := h.reply(m, h.errorBody(err, &o), o); failed != nil {
+			return failed
+		}
+		return h.noteRefusal(ctx, m.kind, err)
 	}
 	if !a.later {
 		if err := h.reply(m, a.body, outcome{statusOK, "OK"}); err != nil {

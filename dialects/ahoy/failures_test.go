@@ -39,3 +39,17 @@ func TestFailedSubscriptionIsNoted(t *testing.T) {
 		ann.expectNothing()
 	})
 }
+
+func TestWebUIReadsRefusalsInTheChat(t *testing.T) {
+	inWorld(t, func(*world) {}, func(_ *testing.T, w *world) {
+		w.Join(bridge.JoinRequest{Room: "r", Name: "z", Create: &bridge.Spec{Settings: bridge.Settings{NoChat: true, Default: bridge.Speaker}}})
+		ann := w.dial()
+		ann.send(object{"messageType": "CONFERENCE_JOIN_request", "conferenceID": "r", "name": "Ann", "transactionID": strings.Repeat("a", 32)})
+		ann.expect("CONFERENCE_JOIN_response", nil)
+		ann.request("CHAT_MESSAGE_request", object{"message": object{"text": "hello"}})
+		ann.expectNote("Your message was not delivered")
+		ann.request("CONFERENCE_LOCK_request", object{"lock": true})
+		ann.expectNote("Your request was refused")
+		ann.expectNothing()
+	})
+}

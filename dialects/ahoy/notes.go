@@ -168,3 +168,16 @@ func (ms *membership) noteFailure(what string, cause error) error {
 	ms.lastFailure = time.Now()
 	return ms.sendNote(ms.me, what+": "+bridge.MessageOf(cause))
 }
+
+// noteRefusal sends a notice about a refused request to ahoy-ui, which reads no response during a conference. The
+// page sends MEDIA_request by itself, also for a member that has just left.
+func (h *connHandler) noteRefusal(ctx context.Context, request string, cause error) error {
+	if !h.isWebUI || h.membership == nil || request == mediaRequest {
+		return nil
+	}
+	text := notice.Refused(bridge.MessageOf(cause))
+	if request == chatRequest {
+		text = notice.Undelivered(cause)
+	}
+	return h.membership.showNotice(ctx, notice.Notice{Text: text})
+}

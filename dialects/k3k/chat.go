@@ -53,15 +53,19 @@ func (ms *membership) sendMessage(ctx context.Context, q sendMessageCommand) err
 }
 
 // reportUndelivered reports a chat message that the room has not accepted. The web client displays
-// no errors of this namespace, so a chat line follows unless the protocol has a code for the cause.
+// no errors of this namespace, so a chat line follows.
 func (ms *membership) reportUndelivered(cause error) error {
+	code := wireErrorOf(cause).code
 	switch bridge.CodeOf(cause) {
 	case bridge.NotSupported: // chat is off, or the recipient cannot display private messages
-		return refuse("chat_disabled")
+		code = "chat_disabled"
+		if !ms.handler.isWebFrontend() {
+			return refuse(code)
+		}
 	case bridge.Forbidden:
 		return cause
 	}
-	if err := ms.handler.reportError(nsChat, refuse(wireErrorOf(cause).code)); err != nil {
+	if err := ms.handler.reportError(nsChat, refuse(code)); err != nil {
 		return err
 	}
 	return ms.sendNotice(notice.Undelivered(cause))

@@ -103,7 +103,7 @@ func (h *connHandler) reportError(namespace string, err error) error {
 		if r.of != nil {
 			d.Source, d.Sort = &r.of.who, r.of.sort
 		}
-		return h.send(namespace, "error", d)
+		return h.sendRefusal(namespace, d, err)
 	}
 	if errors.Is(err, errBadPayload) {
 		h.countRefusal(namespace, err)
@@ -117,7 +117,7 @@ func (h *connHandler) reportError(namespace string, err error) error {
 	if code == "" {
 		return nil
 	}
-	return h.send(namespace, "error", errorDoc{Error: code})
+	return h.sendRefusal(namespace, errorDoc{Error: code}, err)
 }
 
 func (h *connHandler) countRefusal(namespace string, err error) {

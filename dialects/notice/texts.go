@@ -47,6 +47,9 @@ func Undelivered(err error) string {
 	return "Your message was not delivered: " + bridge.MessageOf(err) + "."
 }
 
+// Refused returns the text for a refusal that the user's client does not display.
+func Refused(reason string) string { return "Your request was refused: " + reason + "." }
+
 // brief returns a notice whose label is its text, cut to the length of a name.
 func brief(topic Topic, text string) Notice {
 	return Notice{Topic: topic, Text: text, Label: strings.ToValidUTF8(text[:min(len(text), bridge.MaxName)], "")}

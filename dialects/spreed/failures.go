@@ -2,6 +2,7 @@ package spreed
 
 import (
 	"errors"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
@@ -15,7 +16,23 @@ func (h *connHandler) reportFailure(err error) error {
 	if !dialects.IsServerFailure(err) {
 		return h.ignoreRefusal(err)
 	}
-	return h.sendError("", err)
+	if failed := h.sendError("", err); failed != nil || h.meeting == nil {
+		return failed
+	}
+	return h.meeting.noteRefusal(bridge.MessageOf(err))
+}
+
+// refusalGap is the minimum time between two notices with the same reason. One action can fail on each of a client's calls.
+const refusalGap = 10 * time.Second
+
+// noteRefusal sends a notice about a refusal, because the web client only logs an Error.
+func (m *meeting) noteRefusal(reason string) error {
+	isRepeated := reason == m.lastRefusal && time.Since(m.refusedAt) < refusalGap
+	if isRepeated || !m.handler.cfg.Notes || !m.handler.isPage() {
+		return nil
+	}
+	m.lastRefusal, m.refusedAt = reason, time.Now()
+	return m.sendNotice(notice.Refused(reason))
 }
 
 // sendError counts and logs a failure, and sends it as an Error.

@@ -2,6 +2,7 @@ package spreed_test
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -121,4 +122,21 @@ func TestPendingOffersAreBounded(t *testing.T) {
 		steps = append(steps, sends("Offer", fmt.Sprintf(`{"To":"${callee%d}","Type":"Offer","Offer":{"type":"offer","sdp":"v=0%s"}}`, i, strings.Repeat("x", 900<<10))))
 	}
 	play(t, nil, append(steps, receivedError("bad_request", "limits.pending_size"), received(`"Type":"Bye"`))...)
+}
+
+func TestPageReadsRefusalsInTheChat(t *testing.T) {
+	inEachTopology(t, nil, func(_ *testing.T, w *world) {
+		dan := w.openTab(nil, nil).join().expect("Welcome")
+		cleo := w.openTab(nil, http.Header{"User-Agent": {"Mozilla/5.0"}}).join().expect("Welcome")
+		w.Join(bridge.ServiceRequest("team", "test")).Must(bridge.Permit{Target: cleo.participantID(), Remove: bridge.Managing | bridge.PublishScreen})
+		cleo.expect().send("Room", `"Name":"team","Credentials":{"PIN":"9"}`).expect("Error", "Your request was refused")
+		cleo.call(dan.self.ID)
+		dan.expect("Offer").answer(cleo.self.ID).expect()
+		for _, want := range []string{"not allowed to share your screen", "!refused"} {
+			for _, p := range w.Engine.Of(cleo.participantID()) {
+				p.Fire(bridge.PeerMessage{Label: "default", Text: true, Data: []byte(`{"Type":"Screenshare","Screenshare":{"id":"U"}}`)})
+			}
+			cleo.expect(want)
+		}
+	})
 }

@@ -35,7 +35,10 @@ type meeting struct {
 	relay   relayRecording
 	blocked []kickedMember
 	muted   bool // a moderator has muted the client at least once; see announceMute
-	moved   bool // the session moved to another node, or to another connection of the same client
+
+	lastRefusal string // the reason in the latest notice of noteRefusal
+	refusedAt   time.Time
+	moved       bool // the session moved to another node, or to another connection of the same client
 
 	notices notice.Feed
 }

@@ -21,7 +21,10 @@ func (h *connHandler) onRoom(ctx context.Context, r wire.Request) error {
 	doc := wire.Room{Type: m.key.Kind, Name: m.name, Credentials: r.Room.Credentials}
 	if doc.Credentials != nil {
 		if err := m.setPIN(ctx, bridge.Secret(doc.Credentials.PIN)); err != nil {
-			return h.reply(r.Iid, toWireError(err))
+			if failed := h.reply(r.Iid, toWireError(err)); failed != nil {
+				return failed
+			}
+			return m.noteRefusal(bridge.MessageOf(err))
 		}
 	}
 	if err := h.reply(r.Iid, doc); err != nil {
