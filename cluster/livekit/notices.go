@@ -18,6 +18,9 @@ const (
 	noticeAdmitted      = "The other server of this meeting has admitted you."
 	noticeDeleted       = "The other server has ended its part of this meeting. Its participants appear again if they return."
 	noticeForceMuted    = "A moderator on the other server has muted you. Its participants do not receive the muted audio or video until the moderator allows it."
+	noticeMicrophoneOff = "On the other server: A moderator has disabled microphones. The others cannot hear you."
+	noticeMicrophoneOn  = "On the other server: Microphones are enabled again. If the others cannot hear you, turn yours off and on."
+	noticeRenamed       = "On the other server: A moderator has changed your name to "
 	noticeGap           = "The connection between the servers of this meeting was interrupted. Messages from that time may not have reached the other server."
 	noticeLostChat      = "Your message was not delivered to the other server: "
 	noticeLostData      = "Data from your application was not delivered to the other server: "
@@ -75,12 +78,13 @@ func (r *roster) notifyRemote(text string, members ...*remoteMember) {
 	}
 }
 
-// noticeState holds the latest notices about a participant's admission, the recording, encrypted tracks and forced mutes.
-type noticeState [4]string
+// noticeState holds the latest notices about a participant's admission, the recording, encrypted tracks, forced mutes
+// and disabled microphones.
+type noticeState [5]string
 
 // change moves to the next state, and returns the notices to send. An empty entry ends the previous notice.
 func (s *noticeState) change(next noticeState) (texts []string) {
-	for i, ending := range (noticeState{noticeAdmitted, noticeStopped}) {
+	for i, ending := range (noticeState{noticeAdmitted, noticeStopped, 4: noticeMicrophoneOn}) {
 		switch {
 		case next[i] == s[i]:
 		case next[i] != "":
@@ -112,7 +116,9 @@ func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool) (s no
 	if m.attrs[attrEncrypted] != "" {
 		s[2] = noticeEncrypted
 	}
-	if len(m.forcedTracks()) > 0 {
+	if m.microphones.Disables(bridge.Participant{ID: m.id}) {
+		s[4] = noticeMicrophoneOff
+	} else if len(m.forcedTracks()) > 0 {
 		s[3] = noticeForceMuted
 	}
 	return s

@@ -31,6 +31,9 @@ type remoteMember struct {
 	noticed noticeState
 	away    bool
 	talking bool
+
+	microphones *bridge.MicrophoneRule // of the local room
+
 	// The state last sent to the local room.
 	name  string
 	attrs map[string]string
@@ -99,7 +102,7 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 	self := session.At.Self
 	m.session, m.can, m.waiting = session, self.Can, session.At.Waiting
 	m.name, m.attrs, m.hand, m.away, m.talking, m.removed = name, attrs, false, false, false, ""
-	m.refused, m.consent = false, self.Consent
+	m.refused, m.consent, m.microphones = false, self.Consent, session.At.Room.Microphones
 	clear(m.sent)
 	r.seated.Add(1)
 	signal(r.wake) // read the events that arrived during the join
@@ -306,8 +309,10 @@ func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 		}
 	case bridge.Admitted:
 		r.do(m, bridge.Enter{})
+	case bridge.RoomChanged:
+		m.microphones = e.Room.Microphones
 	case bridge.Entered:
-		m.waiting, m.can = false, e.At.Self.Can
+		m.waiting, m.can, m.microphones = false, e.At.Self.Can, e.At.Room.Microphones
 		clear(m.cut)
 		signal(r.feed.changed)
 	case bridge.Knocked:
@@ -321,6 +326,9 @@ func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 // handleChanged handles a change to a member's role or hand in the local room.
 func (r *roster) handleChanged(m *remoteMember, e bridge.Changed) {
 	m.consent = e.P.Consent
+	if e.Changes&bridge.NameChanged != 0 && e.By != m.id {
+		r.notifyRemote(noticeRenamed+`"`+e.P.Name+`".`, m)
+	}
 	if e.Changes&bridge.RoleChanged != 0 {
 		m.can = e.P.Can
 		clear(m.cut) // a restored permission allows the ended publications again

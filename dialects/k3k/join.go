@@ -74,7 +74,8 @@ func (h *connHandler) join(ctx context.Context, payload json.RawMessage) error {
 	}
 	if session.At.Waiting {
 		h.wait = &waitingJoin{session: session}
-		if h.claims.Admitted = h.claims.provesAdmission(session.At.Room, session.Grant().ID); h.claims.Admitted {
+		h.claims.Admitted = h.claims.provesAdmission(session.At.Room, session.Grant().ID) && !h.server.mayBeDebriefed(ctx, h.claims.Room)
+		if h.claims.Admitted {
 			return h.readmit(ctx)
 		}
 		return h.send(nsModeration, "in_waiting_room", nil)

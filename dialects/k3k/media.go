@@ -144,6 +144,9 @@ func (ms *membership) onForceMuted(e bridge.PublicationChanged) error {
 	if p == nil || p.pub != e.Pub.ID || e.Pub.Audio != bridge.ForceMuted || e.By == ms.me.info().ID {
 		return nil
 	}
+	if ms.notices.IsMicrophoneDisabled() {
+		return ms.muteDisabledMicrophone()
+	}
 	if by := ms.members.Get(e.By); by != nil && by.info().Dialect == Name {
 		return nil
 	}

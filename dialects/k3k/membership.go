@@ -33,8 +33,8 @@ type membership struct {
 	focus         focus
 	timer         *timer // nil if the room has no timer
 	poll          *poll
-	forceMute     *forceMute // nil unless microphones are disabled
-	handsReset    *issuedBy  // the moderator who is lowering hands, perhaps also the client's; may be nil
+	ruleInDoc     *bridge.MicrophoneRule // the content of docForceMute, or nil
+	handsReset    *issuedBy              // the moderator who is lowering hands, perhaps also the client's; may be nil
 	breakout      breakoutView
 	consent       consentState
 	noticeSender  bridge.ParticipantID // zero until the first notice
@@ -196,7 +196,7 @@ func (ms *membership) buildJoinSuccess(at bridge.Snapshot, members []*member) jo
 		}
 	}
 	if ms.handler.frontend.mayHave(sinceSpeakers) {
-		j.Media.Speakers, j.Media.ForceMute = ms.focus.speakers(), ms.forceMute.state()
+		j.Media.Speakers, j.Media.ForceMute = ms.focus.speakers(), ms.forceMuteState()
 	}
 	for _, m := range members {
 		d := ms.joinedPerson(m)

@@ -1,16 +1,13 @@
 package k3k
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
 	"strings"
 
-	"github.com/gorilla/websocket"
-
 	"dragoman/bridge"
-	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 // moderationActions maps the actions of the moderation namespace to their handlers. Actions from clients that are
@@ -89,76 +86,36 @@ func (ms *membership) sendToWaiting(ctx context.Context, q target) error {
 // Topics of the data messages that k3k connections send each other through the room.
 const (
 	topicName    = Name + "/name"
-	topicDebrief = Name + "/debrief"
+	topicDebrief = notice.DebriefTopic
 )
 
-// changeName handles change_display_name. No other dialect has this feature, so only k3k guests can be renamed.
+// changeName handles change_display_name, for a guest or a caller of any dialect.
 func (ms *membership) changeName(ctx context.Context, q rename) error {
 	name := strings.Join(strings.Fields(*q.Name), " ")
-	m := ms.member(q.Target)
+	m, err := ms.memberOfMeeting(ctx, q.Target)
 	switch {
-	case m == nil || !ms.me.info().Can.Has(bridge.Managing):
-		return nil
-	case m.info().User != "" || m.info().Dialect != Name:
+	case m == nil:
+		return err
+	case m.kind() == kindUser:
 		return refuse("cannot_change_name_of_registered_users")
 	case name == "" || len(name) > longestName:
 		return refuse("invalid_display_name")
 	}
-	return ms.session.Do(ctx, bridge.Send{To: q.Target, Topic: topicName, Data: []byte(name)})
+	if err := ms.session.Do(ctx, bridge.Amend{Target: q.Target, Name: name}); err != nil || m.info().Dialect != Name {
+		return err
+	}
+	// A node of 0.5.0 notifies its client only after this message. The target may be in another breakout room.
+	_ = ms.session.Do(ctx, bridge.Send{To: q.Target, Topic: topicName, Data: []byte(name)})
+	return nil
 }
 
-// debrief handles the debrief action: it enables the waiting room and removes the participants in scope. k3k
-// clients in the sender's room receive the reason; all other clients are kicked.
-func (ms *membership) debrief(ctx context.Context, q debrief) error {
-	if err := ms.session.Do(ctx, bridge.SetWaitingRoom{On: true}); err != nil {
-		return err
+// sendOwnName notifies the client if an event changes its name. The protocol has no request to rename oneself.
+func (ms *membership) sendOwnName(e bridge.Changed) error {
+	d := renamedDoc{e.P.ID, issuedBy{e.By}, ms.me.info().Name, e.P.Name}
+	if d.New == d.Old {
+		return nil
 	}
-	if err := ms.session.Do(ctx, bridge.Send{Topic: topicDebrief, Data: []byte(q.Scope)}); err != nil {
-		return err
-	}
-	elsewhere, err := ms.membersElsewhere(ctx)
-	if err != nil {
-		return err
-	}
-	here := ms.members.Values()
-	slices.SortFunc(here, func(a, b *member) int { return cmp.Compare(a.info().Joined, b.info().Joined) })
-	for _, m := range slices.Concat(here, elsewhere) {
-		if notified := m.info().Dialect == Name && ms.members.Get(m.info().ID) != nil; notified || !q.Scope.includes(m) {
-			continue
-		}
-		err := ms.session.Do(ctx, bridge.Kick{Target: m.info().ID})
-		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
-			return err
-		}
-	}
-	return ms.onDebrief(ctx, q.Scope, ms.me.info().ID)
-}
-
-// includes reports whether the scope includes a member.
-func (k kickScope) includes(m *member) bool {
-	switch k {
-	case kickAll:
-		return true
-	case kickUsers:
-		return !m.isModerator()
-	}
-	return m.role() == kindGuest
-}
-
-// onDebrief ends the client's session if it is in scope, and otherwise sends debriefing_started.
-func (ms *membership) onDebrief(ctx context.Context, scope kickScope, by bridge.ParticipantID) error {
-	if !scope.includes(ms.me) {
-		return ms.handler.send(nsModeration, "debriefing_started", issuedBy{by})
-	}
-	ms.handler.claims.dropAdmission()
-	// Unlike leaving, a kick ends the admission from the waiting room.
-	if err := ms.handler.server.runAsModerator(ctx, ms.session.MainRoom(), bridge.Kick{Target: ms.me.info().ID}); bridge.IgnoreGone(err) != nil {
-		return err
-	}
-	if err := ms.handler.send(nsModeration, "session_ended", issuedBy{by}); err != nil {
-		return err
-	}
-	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
+	return ms.handler.sendSince(sinceRenameEvent, nsModeration, "display_name_changed", d)
 }
 
 // topics maps the topics of data messages between k3k connections to their handlers. Only moderators send them.
@@ -171,11 +128,10 @@ var topics = map[string]func(*membership, context.Context, bridge.Data) error{
 		return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: e.From, Force: d.Force})
 	},
 	topicName: func(t *membership, ctx context.Context, e bridge.Data) error {
-		d := renamedDoc{t.me.info().ID, issuedBy{e.From}, t.me.info().Name, string(e.Data)}
-		if err := t.session.Do(ctx, bridge.Rename{Name: d.New}); err != nil {
-			return err
+		if string(e.Data) == t.me.info().Name {
+			return nil
 		}
-		return t.handler.sendSince(sinceRenameEvent, nsModeration, "display_name_changed", d)
+		return t.session.Do(ctx, bridge.Rename{Name: string(e.Data)}) // for a moderator on a node of 0.5.0
 	},
 	topicDebrief: func(t *membership, ctx context.Context, e bridge.Data) error {
 		var scope kickScope

@@ -15,8 +15,10 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 		return nil
 	case n.Topic == notice.Recording && (ms.handler.modern || ms.handler.wantsRoomInfo):
 		return ms.showRecordingNotice(n)
-	case n.Topic == notice.Activity && !ms.handler.wantsRoomInfo: // the lobby has no polls or timers
+	case ms.handler.omitsNotice(n.Topic):
 		return nil
+	case n.Topic == notice.Microphones && ms.handler.isWebFrontend(): // a marker would take a tile
+		return ms.sendNotice(n.Text)
 	case n.Lasting:
 		return ms.replaceMarker(n)
 	case n.Topic == notice.Invitation && !ms.queue.unpaced: // Mustang
@@ -30,6 +32,20 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 		return ms.sendNoticeFrames(&p, p.ID, n.Text, nil)
 	}
 	return ms.sendNotice(n.Text)
+}
+
+// omitsNotice reports whether the client shows a topic by the protocol's own messages, or could not show its notice.
+func (h *connHandler) omitsNotice(topic notice.Topic) bool {
+	switch topic {
+	case notice.Activity, notice.Debriefing:
+		return !h.wantsRoomInfo // the lobby's client has neither
+	case notice.Microphones:
+		return !h.frontend.mayLack(sinceForceMute)
+	case notice.Renamed:
+		hasChat := h.isWebFrontend() || h.wantsRoomInfo
+		return !hasChat || !h.frontend.mayLack(sinceRenameEvent)
+	}
+	return false
 }
 
 // replaceMarker sends a lasting notice from a participant whose name is its label, because Mustang has no chat.

@@ -32,6 +32,7 @@ type publication struct {
 	up         bool
 	live       []bridge.PeerTrack // track events to report after webrtc_up
 	published  bool               // published in the room
+	audioOn    bool               // the client sends audio, even if the room drops it
 
 	received       [2]bool // whether audio [0] and video [1] packets are arriving
 	times          int     // number of webrtc_up messages sent
@@ -181,7 +182,11 @@ func (p *publication) publishState(ctx context.Context, q stateCommand) error {
 	if p.kinds[bridge.Video] {
 		pub.Video = trackState(*q.State.Video)
 	}
-	return p.membership.session.Do(ctx, bridge.Publish{Publication: pub})
+	p.audioOn = pub.Audio == bridge.Live
+	if err := p.membership.session.Do(ctx, bridge.Publish{Publication: pub}); err != nil {
+		return err
+	}
+	return p.membership.muteDisabledMicrophone()
 }
 
 func trackState(on bool) bridge.TrackState {

@@ -92,6 +92,9 @@ func (h *connHandler) onKicked(e bridge.Kicked) error {
 	if reason := notice.SessionEvent(e); h.wantsRoomInfo && reason != message {
 		fields = kickedDoc{reason}
 	}
+	if e.Debriefed && h.modern {
+		message, fields = "session_ended", issuedBy{e.By}
+	}
 	if err := h.send(nsModeration, message, fields); err != nil {
 		return err
 	}
@@ -99,8 +102,11 @@ func (h *connHandler) onKicked(e bridge.Kicked) error {
 }
 
 func (ms *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
-	was := ms.room
+	was, rule := ms.room, ms.microphones()
 	ms.room = e.Room
+	if err := ms.sendMicrophoneChange(rule, e.By); err != nil {
+		return err
+	}
 	by := issuedBy{e.By}
 	for _, change := range []struct {
 		namespace, on, off string
@@ -194,6 +200,9 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 	if e.P.ID == ms.me.info().ID {
 		if e.Changes&bridge.ConsentChanged != 0 {
 			ms.onOwnConsent(ctx, e.P.Consent, e.By)
+		}
+		if err := ms.sendOwnName(e); err != nil {
+			return err
 		}
 		return ms.selfChanged(e.P)
 	}

@@ -29,7 +29,7 @@ func (ms *membership) loadDoc(d bridge.Doc) {
 	case docAsksEachTime:
 		ms.consent.asksEachTime = len(d.Value) > 0
 	case docForceMute:
-		ms.forceMute = readForceMute(d)
+		ms.ruleInDoc = readForceMute(d)
 	case docTimer:
 		ms.timer = readTimer(d)
 		ms.timer.scheduleEnd(ms)

@@ -24,16 +24,19 @@ type Topic uint8
 
 // The topics.
 const (
-	General    Topic = iota
-	Chat             // messages are missing
-	Move             // the user is in another room
-	Invitation       // the user is asked to join another room
-	Restart          // the node restarts
-	Recording        // the room is recorded, with or without the user
-	Activity         // a poll or a timer
-	Waiting          // the user is in the waiting room
-	Mute             // a moderator has muted the user, who may unmute
-	Audio            // the user is not heard, or does not hear
+	General     Topic = iota
+	Chat              // messages are missing
+	Move              // the user is in another room
+	Invitation        // the user is asked to join another room
+	Restart           // the node restarts
+	Recording         // the room is recorded, with or without the user
+	Activity          // a poll or a timer
+	Waiting           // the user is in the waiting room
+	Mute              // a moderator has muted the user, who may unmute
+	Audio             // the user is not heard, or does not hear
+	Microphones       // a moderator has disabled or enabled microphones
+	Renamed           // a moderator has changed the user's name
+	Debriefing        // a moderator ends the meeting for some participants
 )
 
 // The sender of notices.
@@ -79,6 +82,7 @@ type Feed struct {
 	waiting    bool
 	activities map[string]activity // the running ones, by document key
 	recordingState
+	moderationState
 }
 
 // Attach starts with a snapshot of a session that c has attached. Notices about the snapshot are shown after the
@@ -91,6 +95,7 @@ func (f *Feed) Attach(c *dialects.Conn, s *bridge.Session, at bridge.Snapshot, s
 	}
 	f.conn, f.session, f.show, f.self, f.waiting = c, s, show, at.Self, at.Waiting
 	f.loadRecording(at)
+	f.loadModeration(at)
 	f.loadActivities(at.Docs)
 }
 
@@ -107,7 +112,11 @@ func (f *Feed) Observe(ctx context.Context, e bridge.Event) error {
 	if e, ok := e.(bridge.DocChanged); ok {
 		return f.observeDoc(ctx, e.Doc)
 	}
-	return f.observeRecording(ctx, e)
+	oldName := f.self.Name
+	if err := f.observeRecording(ctx, e); err != nil {
+		return err
+	}
+	return f.observeModeration(ctx, e, oldName)
 }
 
 // after calls do later, unless the session has left the connection by then.

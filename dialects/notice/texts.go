@@ -27,9 +27,7 @@ func ForEvent(e bridge.Event) (Notice, bool) {
 			return Notice{Topic: Mute, Text: "A moderator has muted you. To speak again, turn your microphone off, wait three seconds, and turn it on."}, true
 		}
 	case bridge.Data:
-		if e.Topic == bridge.TopicNotice {
-			return brief(General, string(e.Data)), true
-		}
+		return dataNotice(e)
 	case bridge.Invited:
 		return brief(Invitation, fmt.Sprintf("A moderator asks you to join the room %q.", e.Room)), true
 	case bridge.SessionMoved:
@@ -38,6 +36,16 @@ func ForEvent(e bridge.Event) (Notice, bool) {
 		return brief(General, cmp.Or(e.Name, "A participant")+" was not moved: "+e.Text+"."), true
 	case bridge.Unplayable:
 		return brief(General, unplayableText(e)), true
+	}
+	return Notice{}, false
+}
+
+func dataNotice(e bridge.Data) (Notice, bool) {
+	switch e.Topic {
+	case bridge.TopicNotice:
+		return brief(General, string(e.Data)), true
+	case DebriefTopic:
+		return brief(Debriefing, "A moderator has started a debriefing. The waiting room is on."), true
 	}
 	return Notice{}, false
 }

@@ -133,6 +133,8 @@ func (c *call) setAudioState(is bridge.TrackState) {
 		c.interrupt(promptUnmuted)
 	case is == bridge.ForceMuted:
 		c.play(promptForceMuted)
+	case was == bridge.ForceMuted && is == bridge.Muted:
+		c.play(promptHelp) // the caller may unmute again
 	case was == bridge.Live:
 		c.play(promptMuted)
 	}

@@ -218,10 +218,10 @@ func ua(m *member) string {
 // statusOf returns a member's Status. The Status of a Spreed session is forwarded unchanged.
 func statusOf(m *member) json.RawMessage {
 	if said, ok := m.Attrs[attrStatus]; !m.virtual() {
-		if !ok {
+		if !ok && m.Name == "" {
 			return nil
 		}
-		return json.RawMessage(said)
+		return withDisplayName(said, m.Name)
 	}
 	view := struct {
 		DisplayName  string  `json:"displayName"`

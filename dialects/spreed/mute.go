@@ -27,7 +27,8 @@ func (m *meeting) announceMute(ctx context.Context) {
 		return
 	}
 	p := m.streams[m.calls.up.id]
-	if m.muted = m.muted || p.Audio == bridge.ForceMuted || p.Video == bridge.ForceMuted; m.muted {
+	isForced := p.Audio == bridge.ForceMuted || p.Video == bridge.ForceMuted || m.notices.IsMicrophoneDisabled()
+	if m.muted = m.muted || isForced; m.muted {
 		_ = m.handler.ignoreRefusal(m.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrMuted: "1"}}))
 	}
 }

@@ -96,3 +96,29 @@ func TestCameraResumesAfterAForcedMute(t *testing.T) {
 		}
 	})
 }
+
+func TestDisabledMicrophonesEndDirectAudio(t *testing.T) {
+	for _, roomType := range []string{"Conference", "Room"} {
+		withDirectCall(t, roomType, func(do func(bridge.Command), cleo, dan *tab) {
+			do(bridge.DisableMicrophones{Allowed: []bridge.ParticipantID{dan.participantID()}})
+			cleo.expect("Bye", "has disabled microphones").answer(dan.self.ID)
+			dan.expect("Bye", "!Answer", "!has disabled").call(cleo.self.ID)
+			cleo.expect("Offer", "!of-the-client").answer(dan.self.ID)
+			dan.expect("Answer", "!of-the-client")
+			cleo.fire(dan.self.ID, dialecttest.Act{Text: "track", Track: "audio", On: true}).expect()
+			if !cleo.expect().publishes(bridge.Camera, bridge.Audio, bridge.ForceMuted) {
+				t.Error("the microphone is not force-muted")
+			}
+			for kind, want := range map[string]string{"audio": "!Offer", "video": "Offer"} {
+				cleo.send("Offer", `"To":%q,"Type":"Offer","Offer":{"type":"offer","_token":"U","sdp":"v=0\r\nm=%s 9 RTP/SAVPF 96\r\n"}`, dan.self.ID, kind)
+				dan.expect(want)
+			}
+			late := cleo.w.openTab(nil, nil).join().expect("has disabled microphones").call(dan.self.ID)
+			dan.expect(late.self.ID, "!of-the-client")
+			do(bridge.EnableMicrophones{})
+			if !cleo.expect("enabled again").publishes(bridge.Camera, bridge.Audio, bridge.Live) {
+				t.Error("the microphone does not resume")
+			}
+		})
+	}
+}

@@ -48,6 +48,8 @@ func (h *connHandler) mustDropSDP(r route, d wire.Description, err error) bool {
 	switch {
 	case r.member == nil || r.to.virtual:
 		return false
+	case h.meeting.notices.IsMicrophoneDisabled() && (err != nil || d.Token != "" && sendsAudio(d.SDP)):
+		return true
 	case err != nil:
 		return !h.meeting.directPermissions(h.meeting.self.ID, h.meeting.self.Can).Has(bridge.PublishScreen)
 	}

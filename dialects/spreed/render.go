@@ -200,10 +200,7 @@ func (m *meeting) onChanged(ctx context.Context, e bridge.Changed) error {
 		return nil
 	}
 	defer m.shareMember(x)
-	told := x.Attrs[attrBroadcastRev] != e.P.Attrs[attrBroadcastRev]
-	if x.virtual() {
-		told = e.Changes&(bridge.NameChanged|bridge.AttrsChanged) != 0
-	}
+	told := changesStatus(x, e)
 	was := x.Can
 	raised := !x.raised && !e.P.Hand.IsZero()
 	x.update(e.P)
@@ -226,6 +223,15 @@ func (m *meeting) onChanged(ctx context.Context, e bridge.Changed) error {
 		return m.restartRestrictedCalls(ctx, was, x.Can, x)
 	}
 	return nil
+}
+
+// changesStatus reports whether clients get a Status for an event that has not been applied to x yet.
+func changesStatus(x *member, e bridge.Changed) bool {
+	if x.virtual() {
+		return e.Changes&(bridge.NameChanged|bridge.AttrsChanged) != 0
+	}
+	isRenamedByOther := e.Changes&bridge.NameChanged != 0 && e.By != e.P.ID
+	return isRenamedByOther || x.Attrs[attrBroadcastRev] != e.P.Attrs[attrBroadcastRev]
 }
 
 func (m *meeting) onPublished(ctx context.Context, e bridge.Published) error {

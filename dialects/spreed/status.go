@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"strconv"
+	"strings"
 
 	"dragoman/bridge"
 	"dragoman/dialects/spreed/wire"
@@ -89,6 +90,27 @@ func sanitizeName(status json.RawMessage) json.RawMessage {
 	changed, err := json.Marshal(fields)
 	if err != nil {
 		return status
+	}
+	return changed
+}
+
+// withDisplayName returns a client's status with its name in the room, which a moderator may have changed.
+func withDisplayName(status, name string) json.RawMessage {
+	raw := json.RawMessage(status)
+	if name == "" || strings.Contains(status, `"displayName":"`+name+`"`) { // the usual case needs no decoding
+		return raw
+	}
+	if bridge.Truncate(parseStatus(raw).DisplayName, bridge.MaxName) == name {
+		return raw
+	}
+	var fields map[string]any
+	if json.Unmarshal(raw, &fields) != nil || fields == nil {
+		fields = map[string]any{}
+	}
+	fields["displayName"] = name
+	changed, err := json.Marshal(fields)
+	if err != nil {
+		return raw // encoding decoded values cannot fail
 	}
 	return changed
 }

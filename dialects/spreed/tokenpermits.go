@@ -64,6 +64,15 @@ func mediaDirections(sdp string) (sends, gets bool) {
 	return both || slices.Contains(ways, "sendonly"), both || slices.Contains(ways, "recvonly")
 }
 
+// sendsAudio reports whether the author of an SDP can send audio with it. The web client's token connections have none.
+func sendsAudio(sdp string) bool {
+	sections := strings.Split(sdp, "\nm=")
+	return slices.ContainsFunc(sections[1:], func(section string) bool {
+		sends, _ := mediaDirections(sections[0] + "\nm=" + section)
+		return sends && strings.HasPrefix(section, "audio")
+	})
+}
+
 // mayTalk reports whether a participant may send audio and video. If not, its media must go
 // through the bridge, where it can be stopped.
 func mayTalk(can bridge.Permissions) bool { return can.Has(bridge.PublishAudio | bridge.PublishVideo) }

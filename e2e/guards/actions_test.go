@@ -120,6 +120,10 @@ var (
 		name: "kicks a participant", command: bridge.Kick{}, needs: bridge.Kicking,
 		done: func(s *fixture) bool { return gotEvent[bridge.Kicked](s.winnie, nil) },
 	}
+	debriefs = &action{
+		name: "starts a debriefing", command: bridge.Debrief{}, needs: bridge.Kicking | bridge.Managing,
+		done: func(s *fixture) bool { return gotEvent[bridge.Kicked](s.winnie, nil) },
+	}
 	admits = &action{
 		name: "admits a participant", command: bridge.Admit{}, needs: bridge.Admitting,
 		setup: func(s *fixture) {
@@ -138,7 +142,7 @@ var (
 		},
 	}
 	renamesOther = &action{
-		name: "renames another", needs: bridge.Managing, command: bridge.Rename{},
+		name: "renames another", needs: bridge.Managing, command: bridge.Amend{},
 		done: func(s *fixture) bool {
 			return gotEvent(s.winnie, func(e bridge.Changed) bool { return strings.Contains(e.P.Name, actorText) })
 		},
@@ -238,6 +242,7 @@ func actions() []*action {
 		endsStream, mutes, setsRole, permits, lowersHands, kicks, admits, sendsToWait, renamesOther, takesOver, invites, says, whispers, types,
 		hasSeen, clearsChat, sends, puts, locks, setsSecrets, describes, setsWaiting, allowsHands, allowsChat, setsMax,
 		setsEnd, records, stopsRecording, consents, endsRoom, opensGroups, closesGroups, messagesGroups, entersGroup,
+		disablesMicrophones, enablesMicrophones, debriefs,
 	}
 }
 
@@ -247,12 +252,13 @@ var byServer = map[string]string{
 	"ReportCongestion":  "the server sends it for a slow data channel",
 	"ReportCodec":       "the session sends it for the codec that the engine receives",
 	"ReportUnplayable":  "the session sends it for a track that its client cannot play",
-	"Amend":             "only RoomService sends it, for the holder of an API key",
 	"ReportQuality":     "the server sends it for a participant's connection quality",
 	"Unsubscribe":       "it only ends the sender's own subscription",
 	"Want":              "it only affects the sender's own subscription",
 	"Configure":         "only a configuration reload sends it",
 	"LiftBans":          "only the admin API and the lobby send it; see TestModeratorsOnly",
+	"LiftBan":           "as LiftBans",
+	"ShareChat":         "only the lobby sends it",
 	"Transfer":          "only the admin API and RoomService send it",
 	"AssignGroup":       "only the admin API and the lobby send it; see TestModeratorsOnly",
 	"ReportGroup":       "the session sends it when it has moved",

@@ -85,6 +85,8 @@ func rules() []rule {
 			name: "force-muted, and rejoins", after: func(s *fixture) { forceMute(s); kickOthers(false)(s) }, again: true,
 			may: func(d *action, _ bridge.Permissions) (bool, bool) { return false, d.voice },
 		},
+		rule{name: "while microphones are disabled", after: disableMicrophones, may: allowsOnlyVideo},
+		rule{name: "joins while microphones are disabled", before: disableMicrophones, may: allowsOnlyVideo},
 		rule{
 			name: "outside the audience", before: restrictAudience,
 			may: func(d *action, _ bridge.Permissions) (bool, bool) { return false, d == receives },
@@ -207,6 +209,7 @@ var ofSpec = map[string]string{
 	"Parent": "", "Creator": "", "MaxBitrate": "", "NeverJoined": "", "EmptyTimeout": "", "Ends": "", "Limit": "",
 	"AutoRecord": "", "Consent": "", // TestConsent covers the rule, which restricts recorders
 	"Realm": "", "DefinedSecrets": "", // they restrict grants and SetSecrets; bridge/realm_test.go covers both
+	"Stored": "", "HidesEarlierChat": "", // the session filters the chat for all dialects
 	"Default": "a speaker", "Secrets": "without the PIN", "Max": "room is full", "WaitingRoom": "waiting",
 	"NoHands": "while hands are off", "NoChat": "while chat is off", "Unlisted": "unlisted", "Invited": "not invited", "Users": "without an account",
 }

@@ -46,8 +46,13 @@ func TestCallers(t *testing.T) {
 		"no Subscribing":  {after: without(bridge.Subscribing), want: callerEffects{true, false, true, true}},
 		"no RaisingHand":  {after: without(bridge.RaisingHand), want: callerEffects{true, true, true, false}},
 		"force-muted":     {after: func(bridge.ParticipantID) bridge.Command { return bridge.Mute{Force: true} }, want: callerEffects{true, true, false, true}},
-		"sent to wait":    {after: func(id bridge.ParticipantID) bridge.Command { return bridge.SendToWaiting{Target: id} }},
-		"kicked":          {after: func(id bridge.ParticipantID) bridge.Command { return bridge.Kick{Target: id} }},
+		"no microphones":  {before: bridge.DisableMicrophones{}, want: callerEffects{true, true, false, true}},
+		"microphones again": {
+			before: bridge.DisableMicrophones{}, after: func(bridge.ParticipantID) bridge.Command { return bridge.EnableMicrophones{} },
+			want: callerEffects{true, true, true, true},
+		},
+		"sent to wait": {after: func(id bridge.ParticipantID) bridge.Command { return bridge.SendToWaiting{Target: id} }},
+		"kicked":       {after: func(id bridge.ParticipantID) bridge.Command { return bridge.Kick{Target: id} }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
