@@ -145,8 +145,23 @@ func (c LiftBan) apply(r *room, m *member) error {
 		return Errorf(NotFound, "there is no such ban")
 	}
 	r.decided.addLifted(c.ID)
+	r.spareUnbanned(c.ID)
 	r.setBans(rest)
 	return nil
+}
+
+// spareUnbanned lets the person of a lifted ban pass the ban of another person at the same address.
+func (r *room) spareUnbanned(id BanID) {
+	for _, k := range r.decided.Removals {
+		if k.Ban != id {
+			continue
+		}
+		r.attendances.each(func(a *Attendance, _ *member) {
+			if a.Visitor.ID == k.ID {
+				a.BanCheck = banSpared
+			}
+		})
+	}
 }
 
 func (d *Decisions) addLifted(ids ...BanID) {

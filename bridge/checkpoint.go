@@ -130,6 +130,9 @@ func (s Spec) needsCheckpoint() bool {
 	return !s.Keep && (len(s.Secrets) > 0 || s.Invited || s.Users || s.WaitingRoom || s.Default == Listener || s.Default == Speaker)
 }
 
+// RetiredExpiry returns when the checkpoint expires as RoomRecord.Retired, which has the names of the last participants.
+func (c Checkpoint) RetiredExpiry() time.Time { return c.Saved.Add(checkpointLife) }
+
 func (c Checkpoint) expiry(now time.Time) time.Time {
 	if c.Spec.Keep || c.LastingBans() != nil {
 		return now.Add(KeptCheckpointLife)

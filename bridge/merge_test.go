@@ -58,6 +58,30 @@ var mergeCases = map[string]struct {
 		},
 		func(s bridge.State) bool { return len(s.Members) == 1 && s.Members[0].Participant.Name == "Ann" },
 	},
+	"one ban is lifted": {
+		func(s *split) {
+			s.decide(s.stale, bridge.Kick{Target: mustJoin(s.T, s.stale, userAt("eve", "192.0.2.9")).At.Self.ID, Ban: true})
+			s.decide(s.current, bridge.LiftBan{ID: s.merge(s.stale, s.current).Settings.Decided.Removals[0].Ban})
+		},
+		func(s bridge.State) bool { return len(s.Settings.Banned) == 0 },
+	},
+	"decisions of the meeting": {
+		func(s *split) {
+			s.decide(s.stale, bridge.DisableMicrophones{})
+			s.decide(s.stale, bridge.ShareChat{On: true})
+			s.decide(s.current, bridge.EnableMicrophones{})
+		},
+		func(s bridge.State) bool { return s.Room.ChatShared && s.Room.Microphones == nil && len(s.Docs) == 0 },
+	},
+	"a new definition": {
+		func(s *split) {
+			s.decide(s.stale, bridge.AllowChat{})
+			s.decide(s.current, bridge.Configure{Settings: bridge.Settings{Max: 7}})
+		},
+		func(s bridge.State) bool {
+			return s.Room.Max == 7 && s.Room.NoChat && *s.Settings.Defined == bridge.Settings{Max: 7}
+		},
+	},
 	"kick": {
 		func(s *split) { s.decide(s.current, bridge.Kick{Target: s.ann}) },
 		func(s bridge.State) bool { return len(s.Members) == 0 },

@@ -89,7 +89,7 @@ func (s checkpoints) Replace(ctx context.Context, room bridge.RoomID, rec bridge
 			return err
 		}
 		if rec.Retired != nil {
-			if err := s.put(ctx, tx, s.retiredHash(room), *rec.Retired, expires); err != nil {
+			if err := s.put(ctx, tx, s.retiredHash(room), *rec.Retired, rec.Retired.RetiredExpiry()); err != nil {
 				return err
 			}
 		}
