@@ -201,13 +201,13 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	if err := r.breakouts.checkGroup(m.In); err != nil && m.choosesGroup() {
 		return err
 	}
+	r.carryMicrophone(m, past)
 	if old != nil {
 		r.events.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
 	}
 	r.placeInGroup(m, r.attendances.restoreRestrictions(m, a, past, r.breakouts))
 	r.noteRejoined(m)
 	r.inheritChatLimit(m, past)
-	r.carryMicrophone(m, past)
 	r.attendances.takeOverAbsent(m, past)
 	if old == nil || !r.replaceMember(old, m) {
 		r.appendMember(m)
