@@ -85,11 +85,17 @@ func (l banList) lookUp(key banKey) (at Stamp, found bool) {
 }
 
 // lasting returns the evidence that outlasts a meeting. An address can do so only in a room with Spec.Keep.
-func (l banList) lasting(keep bool) banList {
-	return l.without(func(b Ban) bool { return b.endsWithMeeting(keep) })
+func (l banList) lasting(room Spec) banList {
+	return l.without(func(b Ban) bool { return b.endsWithMeeting(room) })
 }
 
-func (b Ban) endsWithMeeting(keep bool) bool { return b.Details.ForMeeting || !keep && b.isAddress() }
+func (b Ban) endsWithMeeting(room Spec) bool {
+	isPassingAddress := !room.Keep && b.isAddress()
+	return b.Details.ForMeeting || isPassingAddress || room.isOwnedBy(b.User)
+}
+
+// isOwnedBy reports whether a user has stored the room. That user could not enter to lift a lasting ban.
+func (s Spec) isOwnedBy(user UserID) bool { return user != "" && s.Realm == Realm(AccountIssuer(user)) }
 
 // merge returns the bans of both lists that no decision has ended, and reports whether other has a new one. The result can
 // exceed MaxBans, because no ban may be lost.

@@ -37,7 +37,7 @@ func (l banList) records(room Spec) (all []BanRecord) {
 		}
 		rec := &all[index[id]]
 		rec.addEvidence(b)
-		if room.outlastsMeetings() && !b.endsWithMeeting(room.Keep) {
+		if room.outlastsMeetings() && !b.endsWithMeeting(room) {
 			rec.ForMeeting = false
 		}
 	}
@@ -57,7 +57,7 @@ func (rec *BanRecord) addEvidence(b Ban) {
 		rec.Browser = true
 	case strings.HasPrefix(user, inviteePrefix):
 		rec.Link = true
-	case b.Details.ForMeeting: // a federated server's pseudonym of an address
+	case b.Details.ForMeeting && strings.HasSuffix(user, pseudonymMark): // a federated server's pseudonym of an address
 		rec.Address = true
 	default:
 		rec.Account = b.User
@@ -99,7 +99,9 @@ func (r *room) banMember(m, t *member) (BanID, error) {
 	var evidence []Ban
 	for _, key := range who.keys() {
 		ban.User, ban.From = key.user, key.from
-		ban.Details.ForMeeting = key == who.address && !who.isAnonymous() || key == who.secretKey() && who.temporary
+		isExtraAddress := key == who.address && !who.isAnonymous()
+		isTemporary := key == who.secretKey() && who.temporary
+		ban.Details.ForMeeting = isExtraAddress || isTemporary || r.spec.isOwnedBy(who.account)
 		evidence = append(evidence, ban)
 	}
 	r.setBans(r.banned.with(evidence...))

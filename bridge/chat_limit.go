@@ -76,9 +76,10 @@ func (r *room) inheritChatLimit(m *member, past []earlier) {
 		return
 	}
 	a := &m.attendance
+	var admitted Stamp // the person may also wait under another grant
 	for _, o := range past {
-		if o.match == samePerson {
-			a.Chat, a.ReadUntil = o.Chat, o.ReadUntil
+		if o.match == samePerson && o.Decided.Admitted >= admitted {
+			a.Chat, a.ReadUntil, admitted = o.Chat, o.ReadUntil, o.Decided.Admitted
 		}
 	}
 	if of := r.members.byID[m.parent]; of != nil {

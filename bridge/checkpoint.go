@@ -43,6 +43,7 @@ type RoomRecord struct {
 	Rekeyed    Stamp           // when the passwords of the stored room last changed
 	Secrets    map[Role]Secret // those passwords
 	Definition *Spec           // of the stored room of this name, with its Realm; may be nil
+	DefinedAt  time.Time       // when that room was created
 }
 
 // findKept returns the last checkpoint of the name's room with Spec.Keep, or nil.
@@ -121,7 +122,10 @@ func (c Checkpoint) hasMeeting() bool {
 }
 
 func (c Checkpoint) hasDecisions() bool {
-	d := c.Decided // another copy of the room may lack these
+	d := c.Decided                     // another copy of the room may lack these
+	if c.Spec.Keep && d.Cleared != 0 { // the deletion of the stored messages may have failed
+		return true
+	}
 	return max(d.Ended, d.Locked, d.Unlocked, d.Unbanned, d.Secrets, d.Settings[keyWaitingRoom]) != 0 || len(d.Removals)+len(d.Lifted) > 0 || c.Spec.needsCheckpoint()
 }
 
@@ -179,9 +183,19 @@ func (c Checkpoint) current() Checkpoint {
 	return c.Lasting()
 }
 
+// currentAfter is current for a room whose meeting has ended at the given time, which the store may have missed.
+func (c Checkpoint) currentAfter(replaced Stamp) Checkpoint {
+	if replaced == 0 || stampOf(c.Saved) >= replaced {
+		return c.current()
+	}
+	lasting := c.Lasting()
+	lasting.Decided = c.Decided
+	return lasting
+}
+
 // Lasting returns the part of a checkpoint that outlasts a meeting. A room without Spec.Keep leaves only bans.
 func (c Checkpoint) Lasting() Checkpoint {
-	lasting := Checkpoint{Spec: c.Spec, Saved: c.Saved, Created: c.Created, Banned: banList(c.Banned).lasting(c.Spec.Keep)}
+	lasting := Checkpoint{Spec: c.Spec, Saved: c.Saved, Created: c.Created, Banned: banList(c.Banned).lasting(c.Spec)}
 	if d := c.Decided; c.Spec.Keep {
 		lasting.Decided, lasting.Defined, lasting.Locked = d, c.Defined, c.Locked && len(c.Rejoining) == 0
 	} else {
@@ -214,7 +228,11 @@ func (r *room) restoreRecord(rec RoomRecord) {
 	}
 	cp.epoch.Store(rec.Epoch)
 	if cp.loaded, cp.stored = true, c != nil; c != nil && c.belongsTo(r.spec) {
-		r.restore(*c)
+		last := *c
+		if r.spec.Stored && !c.Saved.After(rec.DefinedAt) && c.Created.Before(rec.DefinedAt) { // of an earlier room of this name
+			last.Defined = nil
+		}
+		r.restore(last)
 	} else if kept := rec.findKept(); kept != nil && (r.spec.Keep || r.spec.Inherits) {
 		lasting := kept.Lasting()
 		lasting.Defined = nil

@@ -211,7 +211,7 @@ func (r *room) applyRecord(rec RoomRecord) {
 		r.mergeCheckpoint(*c)
 	}
 	if c := rec.Checkpoint; isCopy(c) && !rec.Foreign {
-		r.mergeCheckpoint(c.current())
+		r.mergeCheckpoint(c.currentAfter(r.decided.Replaced))
 	}
 	r.mergeLastingBans(rec)
 	r.applyStoredSecrets(rec)

@@ -39,6 +39,8 @@ type Decisions struct {
 	Defined  Stamp            `json:"defined,omitempty"`  // the settings of the definition
 	Cleared  Stamp            `json:"cleared,omitempty"`  // no copy restores the chat from before then
 	Lifted   []BanID          `json:"lifted,omitempty"`   // the latest MaxBans
+	// Replaced is when this copy last ended a meeting for any reason. It is not merged, because another copy may continue.
+	Replaced Stamp `json:"replaced,omitempty"`
 }
 
 // A Removal ends a membership in all copies of a room.

@@ -45,6 +45,21 @@ func (r *room) setDefined(s Settings) {
 	}
 }
 
+// resetSettings discards the changes of moderators, except for a waiting room, whose participants keep their place.
+func (r *room) resetSettings() {
+	was, next := r.spec.Settings, r.rules
+	next.spec.Settings = r.defined
+	next.spec.WaitingRoom = next.spec.WaitingRoom || was.WaitingRoom
+	if r.spec.DefinedSecrets != nil && !r.spec.defines(r.spec.Secrets) {
+		next.spec.Secrets = maps.Clone(r.spec.DefinedSecrets)
+		maps.DeleteFunc(next.spec.Secrets, func(_ Role, s Secret) bool { return s == "" })
+		next.secretsVersion++
+		next.decided.Secrets++
+	}
+	r.applyRules(next)
+	r.stampSettings(was)
+}
+
 // defines reports whether these secrets are those of the room's definition.
 func (s *Spec) defines(secrets map[Role]Secret) bool {
 	differs := func(role Role) bool { return s.DefinedSecrets[role] != secrets[role] }

@@ -104,11 +104,11 @@ func (r *room) mergeDoc(d Doc) {
 	}
 }
 
-// listStoredDocs returns Checkpoint.Docs. In a room with Spec.Keep, the writer of a ForRoom document also changes the
-// definition, from which the room opens.
+// listStoredDocs returns Checkpoint.Docs. The writer of a ForRoom document also changes the definition, if the room
+// has one, because Checkpoint.Lasting has no documents.
 func (r *room) listStoredDocs() (all []storedDoc) {
 	for _, d := range r.docs.list() {
-		if d.Lifetime == ForMeeting || d.Lifetime == ForRoom && !r.spec.Keep {
+		if d.Lifetime != UntilDisconnect {
 			all = append(all, storedDoc(d))
 		}
 	}

@@ -146,6 +146,9 @@ func (r *room) expireRoom(now time.Time, past func(time.Time) bool) {
 	case past(r.deadlines.empty) && r.spec.Keep && r.members.hasDependents():
 		r.resetMeeting(Unused, now)
 	case past(r.deadlines.empty):
+		if past(r.deadlines.absent) {
+			r.attendances.absent = nil // RoomRecord.Retired must not admit them to another copy
+		}
 		r.end(Unused)
 	case past(r.deadlines.absent):
 		r.expireMeeting(now)

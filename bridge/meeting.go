@@ -86,6 +86,7 @@ func (r *room) expireMeeting(now time.Time) {
 		if !r.spec.Keep {
 			r.stopRecording(ParticipantID{})
 			r.clearChat(ParticipantID{})
+			r.resetSettings()
 		}
 	}
 	r.replaceMeeting(now)
@@ -95,7 +96,15 @@ func (r *room) expireMeeting(now time.Time) {
 func (r *room) replaceMeeting(now time.Time) {
 	r.closeBreakouts(false)
 	r.deleteDocs(ForMeeting)
-	r.setBans(r.banned.lasting(r.spec.Keep))
+	r.setBans(r.banned.lasting(r.spec))
+	if !r.firstJoin.IsZero() {
+		r.decided.Replaced = stampOf(now)
+		for _, m := range r.members.order {
+			if m.waiting {
+				r.resetAttendance(m)
+			}
+		}
+	}
 	was := r.meeting
 	r.meeting, r.deadlines.absent = r.newMeeting(), time.Time{}
 	r.setEnd(r.spec.Ends, now)
@@ -104,6 +113,20 @@ func (r *room) replaceMeeting(now time.Time) {
 	}
 	if r.current != was.current {
 		r.applyMeetingDecisions(ParticipantID{})
+	}
+}
+
+// resetAttendance makes a member that has waited beyond the end of a meeting a newcomer to the next one.
+func (r *room) resetAttendance(m *member) {
+	was := m.attendance
+	m.attendance = Attendance{Visitor: was.Visitor, Key: was.Key, TemporaryKey: was.TemporaryKey, Base: was.Base, BanCheck: was.BanCheck}
+	m.attendance.Proven = was.Proven && was.Base == Moderator
+	m.setGrant(m.grant)
+	r.sendToWaiting(m)
+	r.setPermissions(m, was.Base, (was.Base.Permissions()|m.extra)&^m.grant.Without, ParticipantID{})
+	r.setConsent(m, ConsentUnknown, ParticipantID{})
+	if was.Name != "" {
+		r.setName(m, was.Visitor.Name, ParticipantID{})
 	}
 }
 

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"context"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -100,4 +101,21 @@ func (r *room) encodeMicrophones() (value []byte) {
 		value, _ = json.Marshal(MicrophoneRule{Allowed: append([]ParticipantID{}, rule.Allowed...), By: rule.By})
 	}
 	return value
+}
+
+// ReleaseMicrophones prepares the handover of a room to a node of 0.5.0, which would never lift the forced mutes of a
+// MicrophoneRule. They become ordinary mutes. The document stays, so that k3k's moderators enforce the rule there.
+func (l *Local) ReleaseMicrophones(ctx context.Context, id RoomID) error {
+	return l.call(ctx, id, func(r *room) error {
+		if r.current.Microphones.Value == nil {
+			return nil
+		}
+		r.current.Microphones = Decision[*MicrophoneRule]{}
+		r.changes.mark()
+		r.events.broadcast(RoomChanged{Room: r.info()})
+		for _, m := range r.members.order {
+			r.applyMutes(m, ParticipantID{})
+		}
+		return nil
+	})
 }

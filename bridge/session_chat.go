@@ -5,10 +5,8 @@ import "slices"
 // This file applies a ChatLimit to a session. The room cannot do that, because nodes derive their copy of its chat from
 // snapshots and events. The limit of the main room also applies in a breakout group.
 
-// ReadableChat returns those of the room's messages that the session's participant may read.
-func (s *Session) ReadableChat(all []Said) []Said {
-	return slices.DeleteFunc(slices.Clone(all), s.state.chat.hides)
-}
+// HidesChat reports whether the participant must not read a message that the dialect has from another session.
+func (s *Session) HidesChat(said Said) bool { return s.state.chat.hides(said) }
 
 // limitSnapshot takes over the current limit, and removes the hidden messages and the participants who had left by then.
 func (st *sessionState) limitSnapshot(at Snapshot) Snapshot {

@@ -73,7 +73,10 @@ func (m *mirror) state() bridge.State {
 	s := bridge.State{Version: m.version, Settings: m.settings, Room: m.room, Publications: m.pubs, Chat: m.chat, Docs: m.docs, Gone: m.gone}
 	m.recent.CopyTo(&s)
 	if !m.live {
-		return s // the participant list is unknown, and m.room is stale
+		// The participants are unknown, and the rest of the meeting is stale. The new owner reads it from the store.
+		s.Room.Breakouts = nil
+		s.Docs = slices.DeleteFunc(slices.Clone(s.Docs), func(d bridge.Doc) bool { return d.Lifetime == bridge.ForMeeting })
+		return s
 	}
 	s.Settings.Locked = m.room.Locked
 	for _, p := range slices.Concat(m.people, m.inGroups) {

@@ -31,6 +31,7 @@ func (v *View) applyMoves(e bridge.Event) (bool, error) {
 func (v *View) moved(e bridge.SessionMoved) (err error) {
 	own := slices.DeleteFunc(slices.Clone(v.Publications), func(p bridge.Publication) bool { return p.Owner != v.Self.ID })
 	if e.Title == "" || !e.At.Self.Shows.Has(bridge.ShowsMoves) {
+		v.Self.Chat = e.At.Self.Chat
 		v.Chat, v.Self.Joined, v.Self.Talking, v.Self.Quality = e.At.Chat, e.At.Self.Joined, e.At.Self.Talking, e.At.Self.Quality
 		err = v.Diff(e.At)
 	}

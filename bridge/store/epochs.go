@@ -56,7 +56,7 @@ func (s checkpoints) readDefinition(ctx context.Context, tx *sql.Tx, room bridge
 		return err
 	}
 	stored.Spec.Realm = stored.Realm()
-	rec.Definition = &stored.Spec
+	rec.Definition, rec.DefinedAt = &stored.Spec, stored.Created
 	if rec.Rekeyed != 0 {
 		rec.Secrets = stored.Spec.Secrets
 	}

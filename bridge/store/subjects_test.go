@@ -54,8 +54,8 @@ func fillValue(v reflect.Value, n *int) {
 			fillValue(v.Field(i), n)
 		}
 		if spec, is := v.Addr().Interface().(*bridge.Spec); is {
-			spec.Parent = ""          // the room of a breakout group is never stored
-			spec.DefinedSecrets = nil // derived when the room opens
+			spec.Parent = ""                              // the room of a breakout group is never stored
+			spec.DefinedSecrets, spec.Stored = nil, false // derived when the room opens
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 
 	"dragoman/bridge"
 )
@@ -198,6 +199,9 @@ func (w *watch) onSaid(ctx context.Context, e bridge.Said) error {
 	if e.Number == 0 || !w.mayRead() {
 		return nil
 	}
+	if ms := w.membershipIn(w.room); ms != nil && ms.session.HidesChat(e) {
+		return nil
+	}
 	type key [7]any
 	k := key{e.Number, e.At, e.From, e.Name, e.Text, e.Attrs[attrMessage], e.Attrs[attrAPI]}
 	body, err := w.session.EncodeOnce(k, func() ([]byte, error) { return logEntry(e) })
@@ -225,7 +229,7 @@ func (h *connHandler) messageLog(ctx context.Context, q *request) (any, error) {
 	err = h.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
 		chat := x.At.Chat
 		if ms != nil {
-			chat = ms.session.ReadableChat(chat)
+			chat = slices.DeleteFunc(slices.Clone(chat), ms.session.HidesChat)
 		}
 		for _, e := range chat {
 			one, err := logEntry(e)
