@@ -1287,7 +1287,7 @@ components:
           additionalProperties: false
           required: [step, percent]
           properties:
-            step: {type: string, enum: [collecting, queued, composing, uploading]}
+            step: {type: string, enum: [collecting, queued, mixing, composing, uploading]}
             percent: {type: integer}
             remaining_seconds: {type: integer, description: An estimate for the step.}
         retry_at: {type: string, format: date-time, description: The earliest time of the next automatic attempt.}

@@ -235,7 +235,8 @@ type Step string
 // The steps.
 const (
 	Collecting Step = "collecting" // copying captured files from other nodes or from S3
-	Queued     Step = "queued"     // waiting for shorter compositions
+	Queued     Step = "queued"     // waiting for shorter mixes and compositions
+	Mixing     Step = "mixing"
 	Composing  Step = "composing"
 	Uploading  Step = "uploading"
 )

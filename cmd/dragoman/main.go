@@ -16,9 +16,11 @@ import (
 	"dragoman/cmd/bench"
 	"dragoman/cmd/ctl"
 	"dragoman/config"
+	"dragoman/media/recorder/capture"
 )
 
 func main() {
+	capture.ServeMix()
 	quiet.SDK() // Dragoman logs the SDK's failures itself
 	// "dragoman bench" runs this program again as the engine under test.
 	if ran, err := bench.Engine(); ran {

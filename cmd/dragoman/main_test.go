@@ -35,12 +35,14 @@ import (
 	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/vacant"
 	"dragoman/media/mediatest"
+	"dragoman/media/recorder/capture"
 )
 
 // runMain is the environment variable that makes the test binary run main.
 const runMain = "TEST_RUN_MAIN"
 
 func TestMain(m *testing.M) {
+	capture.ServeMix()
 	if os.Getenv(runMain) != "" {
 		main()
 		return

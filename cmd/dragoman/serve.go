@@ -19,6 +19,7 @@ import (
 	"dragoman/config"
 	"dragoman/dialects/all"
 	"dragoman/media"
+	"dragoman/media/recorder/capture"
 )
 
 // configSource holds the flags that select a command's configuration.
@@ -112,7 +113,7 @@ func serveCommand() *cobra.Command {
 		tuneRuntime(loaded.Runtime)
 		server, err := serve.New(loaded.Config, serve.Options{
 			Log: log, Version: buildVersion(), Read: func() (config.Config, error) { return src.reload(log) },
-			Waiting: systemdNotifier{log}.waiting,
+			Waiting: systemdNotifier{log}.waiting, MixProgram: capture.OwnProgram(),
 			Tune: func(now config.Config) {
 				lines.setLevels(now.Log)
 				tuneRuntime(now.Runtime)

@@ -81,6 +81,7 @@ func recorderConfig(s *Server) recorder.Config {
 	c := recorder.Config{
 		Dir: r.Dir, Keep: r.Keep, MaxDuration: r.MaxDuration, MaxActive: r.MaxActive, MaxQueued: r.MaxQueued, MinFree: uint64(r.MinFree),
 		FFmpeg: r.FFmpeg, DiscardTracks: r.DiscardTracks, S3: RecorderBucket(r), S3Prefix: r.S3.Prefix, S3Endpoints: r.S3Endpoints,
+		MixProgram: s.mixer, Workers: s.countRecorderWorkers,
 		ActiveBudget: s.budgets.activeRecordings, StartBudget: s.budgets.recordings,
 		Rooms: s.allRooms(), Media: s.engine, Store: s.db.Recordings(), Tickets: s.db.Tickets(), Log: s.log.With("part", "recorder"),
 		TicketKey: bridge.Secret("recorder/" + hex.EncodeToString(s.key)), DiskFree: diskFree, Timelines: s.recorder.timelines,
@@ -92,6 +93,20 @@ func recorderConfig(s *Server) recorder.Config {
 		c.Node, c.NodeName, c.Cluster = self.ID, self.Name, reportLinks{s.node, recorderTopic}
 	}
 	return c
+}
+
+// countRecorderWorkers returns the number of processes that may finish recordings concurrently. Their low priority does
+// not protect the node from the limits of its cgroup: an exhausted CPU quota stops all of its processes.
+func (e *env) countRecorderWorkers() int {
+	const memoryPerWorker = 1 << 30 // most of it is for the node
+	workers := e.cores
+	if quota := e.cpuQuota.Load(); quota > 0 {
+		workers = min(workers, int(quota/1000/2))
+	}
+	if limit := e.memoryLimit.Load(); limit > 0 {
+		workers = min(workers, int(limit/memoryPerWorker))
+	}
+	return max(workers, 1)
 }
 
 // RecorderBucket returns the bucket of recorder.s3.

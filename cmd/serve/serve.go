@@ -83,6 +83,8 @@ type Options struct {
 	Tune func(config.Config)
 	// Waiting, which may be nil, is called with the reason while Start waits for the database.
 	Waiting func(reason string)
+	// MixProgram mixes the audio of recordings; see capture.MixOptions.Program.
+	MixProgram string
 }
 
 // env holds the state that all components of a server share.
@@ -109,6 +111,7 @@ type Server struct {
 	reloader reloader
 	shutdown func() error
 	waiting  func(reason string) // see Options.Waiting
+	mixer    string              // see Options.MixProgram
 
 	// New builds these components, which open nothing.
 	taps     *tap.Hub
@@ -166,6 +169,7 @@ func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, e
 	e.cores = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // before the media engine raises GOMAXPROCS
 	s := &Server{env: e, reloader: reloader{read: o.Read, tune: o.Tune}, taps: newTaps(cfg.Transcripts, o.Log), dialects: newDialectSet(e, o.Dialects)}
 	s.waiting = o.Waiting
+	s.mixer = o.MixProgram
 	s.shutdown = sync.OnceValue(func() error {
 		defer e.log.Info("stopped")
 		return e.life.shutdown()

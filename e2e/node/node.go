@@ -25,6 +25,8 @@ type Options struct {
 	Config func(c *config.Config)
 	// Level is the log level; the default is info. The log is shown if the test fails.
 	Level slog.Level
+	// MixProgram is as in serve.Options.
+	MixProgram string
 }
 
 // Node is a running server.
@@ -44,7 +46,7 @@ func Start(t testing.TB, o Options) *Node {
 		o.Config(&cfg)
 	}
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: o.Level}))
-	s, err := serve.New(cfg, serve.Options{Log: log, Version: "test", Read: func() (config.Config, error) { return cfg, nil }})
+	s, err := serve.New(cfg, serve.Options{Log: log, Version: "test", MixProgram: o.MixProgram, Read: func() (config.Config, error) { return cfg, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}

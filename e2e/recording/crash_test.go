@@ -31,7 +31,7 @@ const dataEnv, ffmpegEnv = "RECORDING_TEST_DATA", "RECORDING_TEST_FFMPEG"
 const advertiseEnv = "RECORDING_TEST_ADVERTISE"
 
 func startNode(tb testing.TB, dir, ffmpeg string) *node.Node {
-	return node.Start(tb, node.Options{Config: func(c *config.Config) {
+	return node.Start(tb, node.Options{MixProgram: capture.OwnProgram(), Config: func(c *config.Config) {
 		c.DataDir, c.Recorder.Dir, c.Recorder.MinFree = dir, filepath.Join(dir, "recordings"), 0
 		c.Recorder.FFmpeg = ffmpeg
 		if addr := os.Getenv(advertiseEnv); addr != "" {

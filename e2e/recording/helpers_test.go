@@ -18,6 +18,7 @@ import (
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/testkit"
+	"dragoman/media/recorder/capture"
 	"dragoman/media/recorder/capture/capturetest"
 	"dragoman/media/synth"
 )
@@ -25,6 +26,7 @@ import (
 const room = "recorded"
 
 func TestMain(m *testing.M) {
+	capture.ServeMix()
 	quiet.SDK()
 	os.Exit(m.Run())
 }

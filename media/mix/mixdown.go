@@ -20,6 +20,9 @@ type Track struct {
 	Start time.Duration // in the mix
 	// Packets yields the packets in order, with their times since Start. A packet without data stands for a lost one.
 	Packets iter.Seq2[time.Duration, []byte]
+	// Level, which may be nil, returns the audio level at a time of the mix, in -dBov. While the level is unknown, the track
+	// is decoded to measure it.
+	Level func(at time.Duration) (level uint8, known bool)
 }
 
 // Mixdown mixes the loudest tracks at each moment into Opus packets of FrameDuration, until the last track has ended.
@@ -36,6 +39,7 @@ func Mixdown(tracks []Track, write func(at time.Duration, packet []byte) error) 
 		for ; len(tracks) > 0 && tracks[0].Start <= at; tracks = tracks[1:] {
 			m.playing = append(m.playing, newTrackReader(tracks[0], &m.decoders))
 		}
+		m.preselect(at)
 		packet, err := m.mixFrame()
 		if err == nil {
 			err = write(at, packet)
@@ -50,6 +54,7 @@ func Mixdown(tracks []Track, write func(at time.Duration, packet []byte) error) 
 // mixdown is the state of Mixdown.
 type mixdown struct {
 	playing  []*trackReader
+	ranked   []*trackReader // scratch space of preselect
 	decoders pool[decoder]
 	encoder  encoder // nil at the start and after a failure
 	out      output
@@ -110,10 +115,14 @@ type trackReader struct {
 	pcm      []float32     // not mixed yet
 	end      time.Duration // of pcm
 	loudness float32       // as in voice
+
+	level    func(time.Duration) (uint8, bool)
+	expected float32 // loudness, according to level
+	skipped  bool    // packets count as silence
 }
 
 func newTrackReader(t Track, decoders *pool[decoder]) *trackReader {
-	r := &trackReader{decoders: decoders}
+	r := &trackReader{decoders: decoders, level: t.Level}
 	r.next, r.stop = iter.Pull2(t.Packets)
 	r.at, r.packet, r.more = r.next()
 	return r
@@ -133,6 +142,10 @@ func (r *trackReader) decodeFrame() {
 			r.decoder = nil // its state is unknown, so it does not return to the pool
 		}
 	}
+	if r.skipped {
+		r.loudness = 0
+		return
+	}
 	r.loudness = max(float32(silentLevel-levelOf(r.pcm[:stereoFrame])), r.loudness-loudnessDecay)
 }
 
@@ -147,7 +160,7 @@ func (r *trackReader) appendSilence(ticks int64) []float32 {
 func (r *trackReader) decode(packet []byte, pcm []float32) (err error) {
 	switch {
 	case len(pcm) == 0:
-	case len(packet) > len(opusSilence):
+	case len(packet) > len(opusSilence) && !r.skipped:
 		if r.decoder == nil {
 			if r.decoder, err = r.decoders.get(); err != nil {
 				return err
@@ -156,7 +169,7 @@ func (r *trackReader) decode(packet []byte, pcm []float32) (err error) {
 		r.conceal = maxConcealment
 		return decodePacket(r.decoder, packet, pcm)
 	case r.decoder == nil:
-	case len(packet) <= maxDTXPayload && r.conceal > 0:
+	case len(packet) <= maxDTXPayload && r.conceal > 0 && !r.skipped:
 		r.conceal -= int64(len(pcm) / 2)
 		return concealLoss(r.decoder, r.findRedundancy(len(pcm)/2), pcm)
 	default:

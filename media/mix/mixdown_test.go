@@ -10,7 +10,7 @@ import (
 
 // toneTrack has a tone in each channel for half a second. One packet is lost, one is invalid and one is missing.
 func toneTrack(start time.Duration, left, right, amplitude float64) Track {
-	return Track{start, func(yield func(time.Duration, []byte) bool) {
+	return Track{Start: start, Packets: func(yield func(time.Duration, []byte) bool) {
 		e, _ := newStereoEncoder()
 		frame, payload := make([]float32, stereoFrame), make([]byte, maxPayload)
 		for i := range frame {
@@ -57,6 +57,39 @@ func TestMixdown(t *testing.T) {
 			}
 			sides[0].expect(t, all, c.left...)
 			sides[1].expect(t, all, c.right...)
+		})
+	}
+}
+
+// The levels contradict the audio, which shows the tracks that were decoded.
+func TestMixdownDecodesOnlySelectedTracks(t *testing.T) {
+	all := []float64{400, 700, 1100, 1500, 2500}
+	for name, c := range map[string]struct {
+		level func(time.Duration) (uint8, bool) // of the loudest track
+		want  []float64
+	}{
+		"quiet":          {func(time.Duration) (uint8, bool) { return 60, true }, all[1:]},
+		"unknown":        {func(time.Duration) (uint8, bool) { return 60, false }, all[:4]},
+		"starts to talk": {func(at time.Duration) (uint8, bool) { return 60 - 50*uint8(min(at/(2*selectionLead), 1)), true }, all[:4]},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var tracks []Track
+			for i, hertz := range all {
+				tracks = append(tracks, toneTrack(0, hertz, hertz, []float64{0.15, 0.15, 0.15, 0.15, 0.09}[i]))
+				tracks[i].Level = func(time.Duration) (uint8, bool) { return uint8(20 + i), true }
+			}
+			tracks[0].Level = c.level
+			d, _ := newOpusDecoder(clockRate)
+			heard, pcm := sink{rate: clockRate}, make([]float32, frameTicks)
+			err := Mixdown(tracks, func(_ time.Duration, packet []byte) error {
+				err := d.decode(packet, pcm)
+				heard.pcm = append(heard.pcm, pcm...)
+				return err
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			heard.expect(t, all, c.want...)
 		})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"path"
@@ -49,8 +48,7 @@ func (j *job) attempt(last bool) *finisher {
 		f.repair()
 	}
 	if f.err == nil && f.e.Format != recording.Native {
-		f.setProgress(func() recording.Progress { return recording.Progress{Step: recording.Composing} })
-		f.step, f.err = "composing", j.service.mixAudio(j.ctx, f.parts)
+		f.step, f.err = "composing", j.service.mixAudio(j.ctx, f.parts, j.setProgress)
 	}
 	if err := f.listFiles(); err != nil {
 		f.step, f.err = "reading", rootCause(err)
@@ -224,54 +222,30 @@ func composeOptions(r recording.Request, ffmpeg string) capture.ComposeOptions {
 	return o
 }
 
-// mixAudio writes the mixes that parts lack. If there is nothing to mix, it succeeds on a full disk too.
-func (s *Service) mixAudio(ctx context.Context, parts []string) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer s.watchWorkSpace(ctx, cancel)()
-	return capture.Mix(ctx, parts...)
-}
-
 func (f *finisher) compose(name string) error {
 	s := f.service
-	ctx, cancel := context.WithCancelCause(f.ctx)
-	defer cancel(nil)
-	defer s.watchWorkSpace(ctx, cancel)()
-	if err := context.Cause(ctx); err != nil {
+	options := composeOptions(f.e.Request, s.cfg.FFmpeg)
+	options.Workers = s.queue.countSlots()
+	w, stop := s.startWork(f.ctx, options.Workers, f.e.Duration)
+	defer stop()
+	if err := context.Cause(w.ctx); err != nil {
 		return err
 	}
-	limit := time.Hour + 20*f.e.Duration // for one run; FFmpeg gets only idle CPU time
-	watchdog := time.AfterFunc(limit, func() { cancel(fmt.Errorf("FFmpeg has not finished within %s", limit.Round(time.Minute))) })
-	defer watchdog.Stop()
-	place := &turn{}
-	defer s.queue.leave(place)
-	options := composeOptions(f.e.Request, s.cfg.FFmpeg)
 	options.Parts = slices.DeleteFunc(slices.Clone(f.parts), func(dir string) bool { return dir == f.directory() })
+	f.setProgress(func() recording.Progress { return recording.Progress{Step: recording.Composing} })
 	if f.e.Format != recording.Ogg {
+		options.Finished = w.leave
 		options.Progress = func(p capture.Progress) error {
-			watchdog.Stop()
-			defer watchdog.Reset(limit)
-			return f.awaitTurn(ctx, place, p)
+			f.setProgress(w.measure(recording.Composing, p))
+			return w.awaitTurn(p.Worker, p.Cost)
 		}
 	}
-	done, err := capture.Compose(ctx, f.directory(), s.dir.absolute(capturePath(f.id, name)), options)
+	done, err := capture.Compose(w.ctx, f.directory(), s.dir.absolute(capturePath(f.id, name)), options)
 	if err != nil {
-		return cmp.Or(context.Cause(ctx), err)
+		return cmp.Or(context.Cause(w.ctx), err)
 	}
 	if f.e.Warnings = done.Warnings[:min(len(done.Warnings), 3)]; !slices.Equal(f.e.Warnings, f.was.Warnings) {
 		_ = f.save(func(e *recording.Entry) { e.Warnings = f.e.Warnings }) // for an attempt that finds the result
 	}
 	return nil
-}
-
-// awaitTurn publishes a composition's progress, and lets shorter ones run first.
-func (f *finisher) awaitTurn(ctx context.Context, place *turn, p capture.Progress) error {
-	f.setProgress(func() recording.Progress {
-		remaining, runs := f.service.queue.estimate(place)
-		if !runs {
-			return recording.Progress{Step: recording.Queued, Done: p.Done, Remaining: remaining}
-		}
-		return recording.Progress{Step: recording.Composing, Done: p.Done, Remaining: remaining}
-	})
-	return f.service.queue.await(ctx, place, p.Remaining)
 }

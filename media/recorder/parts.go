@@ -218,7 +218,7 @@ func (s *Service) mixForOlderNode(id bridge.UUID) error {
 		return errInUse
 	}
 	defer s.mixing.Unlock()
-	return s.mixAudio(s.ctx, s.dir.listParts(id))
+	return s.mixAudio(s.ctx, s.dir.listParts(id), func(func() recording.Progress) {})
 }
 
 // serveDiscard serves opDiscard. The store decides, because the request may be outdated.

@@ -11,16 +11,19 @@ import (
 // agingDivisor prevents starvation: a composition that has waited this many times its own length precedes all new ones.
 const agingDivisor = 4
 
-// queue lets one composition run at a time, the shortest first. The zero value is ready.
+// queue lets one step run in each slot, the shortest work first. The zero value has one slot.
 type queue struct {
+	slots func() int // may be nil
+
 	mu      sync.Mutex
-	running *turn
+	running []*turn
 	waiting []*turn
 }
 
-// turn is one composition's place in a queue. The queue's lock guards it.
+// turn is one worker's place in a queue. The queue's lock guards it.
 type turn struct {
-	remaining time.Duration
+	work      *work
+	remaining time.Duration // CPU time of the whole work
 	waited    time.Duration // before since
 	since     time.Time
 	granted   chan struct{}
@@ -35,6 +38,11 @@ func (t *turn) rank(now time.Time) time.Duration {
 func (q *queue) await(ctx context.Context, t *turn, remaining time.Duration) error {
 	q.mu.Lock()
 	t.remaining, t.since, t.granted = remaining, time.Now(), make(chan struct{})
+	for _, o := range q.waiting {
+		if o.work == t.work {
+			o.remaining = remaining
+		}
+	}
 	q.waiting = append(q.waiting, t)
 	q.advance(t)
 	q.mu.Unlock()
@@ -52,31 +60,42 @@ func (q *queue) leave(t *turn) {
 	q.advance(t)
 }
 
-// advance grants the next turn, unless another one than yielding runs. It needs q.mu.
-func (q *queue) advance(yielding *turn) {
-	if q.running == yielding {
-		q.running = nil
+func (q *queue) countSlots() int {
+	if q.slots == nil {
+		return 1
 	}
-	if q.running != nil || len(q.waiting) == 0 {
-		return
-	}
-	now := time.Now()
-	slices.SortStableFunc(q.waiting, func(a, b *turn) int { return cmp.Compare(a.rank(now), b.rank(now)) })
-	q.running, q.waiting = q.waiting[0], q.waiting[1:]
-	q.running.waited += now.Sub(q.running.since)
-	q.running.since = now
-	close(q.running.granted)
+	return max(1, q.slots())
 }
 
-// estimate returns the time until t has finished, and whether it runs now.
-func (q *queue) estimate(t *turn) (remaining time.Duration, runs bool) {
+// advance frees the slot of yielding, and grants the free slots. It needs q.mu.
+func (q *queue) advance(yielding *turn) {
+	q.running = slices.DeleteFunc(q.running, func(o *turn) bool { return o == yielding })
+	now := time.Now()
+	slices.SortStableFunc(q.waiting, func(a, b *turn) int { return cmp.Compare(a.rank(now), b.rank(now)) })
+	for len(q.waiting) > 0 && len(q.running) < q.countSlots() {
+		t := q.waiting[0]
+		q.running, q.waiting = append(q.running, t), q.waiting[1:]
+		t.waited += now.Sub(t.since)
+		t.since = now
+		close(t.granted)
+	}
+}
+
+// estimateWait returns whether w runs now, or else the time that the work before it takes.
+func (q *queue) estimateWait(w *work) (wait time.Duration, runs bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	now := time.Now()
-	for _, o := range append([]*turn{q.running}, q.waiting...) {
-		if o != nil && o.rank(now) <= t.rank(now) {
-			remaining += o.remaining
+	all := slices.Concat(q.running, q.waiting)
+	at := slices.IndexFunc(all, func(t *turn) bool { return t.work == w })
+	if at < len(q.running) {
+		return 0, true
+	}
+	now, counted := time.Now(), map[*work]bool{}
+	for _, o := range all[:at] {
+		if !counted[o.work] && o.rank(now) <= all[at].rank(now) {
+			counted[o.work] = true
+			wait += o.remaining
 		}
 	}
-	return remaining, q.running == t
+	return wait / time.Duration(q.countSlots()), false
 }

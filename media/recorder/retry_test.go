@@ -230,3 +230,19 @@ func TestUploadWithoutFFmpegFreesAFullDisk(t *testing.T) {
 		t.Errorf("%d objects, files %v", s3.count(), filesIn(s))
 	}
 }
+
+func TestMixWaitsInTheQueue(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	s, ann, other := w.node("a", w.withFFmpeg("exec sleep 600"), func(c *Config) { c.MixProgram = c.FFmpeg }), w.join("Ann"), &turn{}
+	w.ok(s.queue.await(t.Context(), other, 0))
+	id := w.start(s, recording.Request{})
+	w.talk(ann)
+	w.control(s, id, recording.Stop)
+	for _, step := range []recording.Step{recording.Queued, recording.Mixing} {
+		w.await(string(step), func() bool {
+			r, _ := s.Get(t.Context(), id)
+			return r.Progress.Step == step && r.Progress.Remaining > 0
+		})
+		s.queue.leave(other)
+	}
+}

@@ -28,6 +28,7 @@ type Config struct {
 	MaxActive, MaxQueued int
 	MinFree              uint64
 	FFmpeg               string // the program's name or path; empty: none
+	MixProgram           string // see capture.MixOptions.Program
 	DiscardTracks        bool
 	S3                   recording.S3 // no Bucket: none
 	S3Prefix             string
@@ -48,6 +49,8 @@ type Config struct {
 	Log       *slog.Logger
 	// DiskFree returns the free bytes of a directory's file system.
 	DiskFree func(dir string) (n uint64, known bool)
+	// Workers returns the number of processes that may mix or compose concurrently. nil means one.
+	Workers func() int
 	// Draining reports whether the node refuses new work.
 	Draining func() bool
 	// Notify is called after a recording's new state or new result has been stored.
@@ -103,6 +106,7 @@ var _ recording.Service = (*Service)(nil)
 func New(cfg Config) (*Service, error) {
 	s := &Service{cfg: cfg, log: cfg.Log, holder: rand.Text(), quickRetries: quickRetries, jobs: map[bridge.UUID]*job{}, notices: map[roomNotice]time.Time{}}
 	s.opened, s.restartWait = time.Now(), restartWait
+	s.queue.slots = cfg.Workers
 	var err error
 	if cfg.S3.Bucket != "" {
 		if s.bucket, err = newBucket(cfg.S3, cfg.S3Prefix); err != nil {

@@ -34,6 +34,7 @@ const (
 type audioPacket struct {
 	at, length time.Duration
 	data       []byte
+	level      uint8 // as in packet
 }
 
 // audioTrack places the packets of one input on the capture's clock, without overlaps.
@@ -107,13 +108,13 @@ func (a *audioTrack) addOpus(p packet) error {
 	a.ts, a.at = p.ts, at
 	switch {
 	case p.at < p.since-audioFrame || at < 0:
-	case at < a.end && (p.quiet || a.end >= a.nextDrop):
+	case at < a.end && (p.level >= quietLevel || a.end >= a.nextDrop):
 		a.nextDrop = a.end + dropInterval
 	case a.end > p.arrived+maxLate:
 		return errors.New("the audio arrives faster than it plays")
 	default:
 		at = max(at, a.end)
-		a.packets = append(a.packets, audioPacket{at: at, length: length, data: p.payload})
+		a.packets = append(a.packets, audioPacket{at: at, length: length, data: p.payload, level: p.level})
 		a.end = at + length
 	}
 	return nil

@@ -71,14 +71,6 @@ func benchCapture(b *testing.B, inputs string, kinds []string) string {
 func BenchmarkCompose(b *testing.B) {
 	inputs := cmp.Or(os.Getenv("RECORD_KEEP"), b.TempDir())
 	benchInputs(b, inputs)
-	cpu := func() (sum time.Duration) {
-		for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
-			var u syscall.Rusage
-			syscall.Getrusage(who, &u)
-			sum += time.Duration(u.Utime.Nano() + u.Stime.Nano())
-		}
-		return sum
-	}
 	for _, c := range []struct {
 		name, sources string
 		opts          ComposeOptions
@@ -91,28 +83,25 @@ func BenchmarkCompose(b *testing.B) {
 		{name: "five1080p", sources: strings.Repeat("camera ", 5), opts: ComposeOptions{Width: 1920, Height: 1080}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			dir, start, size := benchCapture(b, inputs, strings.Fields(c.sources)), cpu(), int64(0)
+			dir, start, size := benchCapture(b, inputs, strings.Fields(c.sources)), totalCPU(), int64(0)
 			for b.Loop() {
 				result, err := Compose(b.Context(), dir, filepath.Join(inputs, c.name+extMP4), c.opts)
 				if size = result.Size; err != nil || len(result.Warnings) > 0 {
 					b.Fatal(result.Warnings, err)
 				}
 			}
-			b.ReportMetric((cpu()-start).Seconds()/float64(b.N)/benchLength.Seconds(), "cores")
+			b.ReportMetric((totalCPU()-start).Seconds()/float64(b.N)/benchLength.Seconds(), "cores")
 			b.ReportMetric(float64(size)/125/benchLength.Seconds(), "kbit/s")
 		})
 	}
 }
 
-// BenchmarkMix reports the time per second of a meeting in which five participants talk continuously.
-func BenchmarkMix(b *testing.B) {
-	dir, x := b.TempDir(), &Index{Ended: true, Duration: benchLength, Files: slices.Repeat([]File{{Name: "voice.ogg", Audio: "opus"}}, 5)}
-	capturetest.FFmpeg(b, "-filter_complex", "anoisesrc=c=pink:a=0.2,tremolo=3:1", "-c:a", "libopus", "-application", "voip", "-b:a", "32k",
-		"-t", seconds(benchLength), filepath.Join(dir, x.Files[0].Name))
-	for b.Loop() {
-		if err := writeMix(b.Context(), dir, x); err != nil {
-			b.Fatal(err)
-		}
+// totalCPU returns the CPU time of this process and its finished children.
+func totalCPU() (sum time.Duration) {
+	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
+		var u syscall.Rusage
+		syscall.Getrusage(who, &u)
+		sum += time.Duration(u.Utime.Nano() + u.Stime.Nano())
 	}
-	b.ReportMetric(b.Elapsed().Seconds()/float64(b.N)/benchLength.Seconds(), "cores")
+	return sum
 }

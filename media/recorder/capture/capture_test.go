@@ -356,7 +356,7 @@ func TestRepair(t *testing.T) {
 		if err != nil || !x.Ended || x.Failure != "the capture was interrupted" || len(x.Files) != 3 || x.Duration < crash-5*time.Second {
 			t.Fatalf("%+v, %v", x, err)
 		}
-		if err := Mix(t.Context(), dir); err != nil {
+		if err := Mix(t.Context(), MixOptions{}, dir); err != nil {
 			t.Fatal(err)
 		}
 		for _, f := range append(x.Files, File{Name: MixFile}) {

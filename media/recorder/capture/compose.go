@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"dragoman/media/recorder/capture/label"
@@ -42,8 +43,12 @@ type ComposeOptions struct {
 
 	// Parts are the directories of further captures of the same recording, in any order. Their start times place them.
 	Parts []string
-	// Progress, if set, is called before each step, while FFmpeg is not running. It may block. Compose returns its error.
+	// Workers is the number of concurrent runs of FFmpeg; default 1.
+	Workers int
+	// Progress, if set, is called by each worker before each of its steps. It may block. Compose returns its error.
 	Progress func(Progress) error
+	// Finished, if set, is called by a worker that has no further step while others continue.
+	Finished func(worker int)
 }
 
 // Composition describes the result of Compose.
@@ -109,6 +114,7 @@ type composer struct {
 	adaptsRate bool           // no frame rate was requested
 	enlarged   bool           // the size was chosen for a screen
 	work       string         // FFmpeg's working directory; it sees only relative, generated file names
+	painting   sync.Mutex     // guards painter
 	painter    *label.Painter // nil until a name is drawn
 	meter      meter
 	warnings   warnings
@@ -146,7 +152,7 @@ func (c *composer) plan(ctx context.Context, dirs []string) (err error) {
 	if err := c.opts.Validate(); err != nil {
 		return permanentError{err}
 	}
-	if err := Mix(ctx, dirs...); err != nil {
+	if err := Mix(ctx, MixOptions{}, dirs...); err != nil {
 		return err
 	}
 	if c.parts, err = readParts(dirs); err != nil {
@@ -233,10 +239,12 @@ func relativePath(from, to string) (_ string, err error) {
 
 // writeResult encodes the video, joins it with the audio, and returns the size of the result.
 func (c *composer) writeResult(ctx context.Context, out string) (int64, error) {
-	if err := c.renderPieces(ctx); err != nil {
+	worker, err := c.renderPieces(ctx)
+	if err != nil {
 		return 0, err
 	}
-	if err := c.meter.report(); err != nil {
+	c.meter.workers = 1
+	if err := c.meter.report(worker); err != nil {
 		return 0, err
 	}
 	var inputs, output []string

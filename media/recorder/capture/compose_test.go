@@ -67,10 +67,13 @@ func TestScenesFollowSpeakers(t *testing.T) {
 	for _, layout := range []Layout{Grid, Speaker} {
 		var got []string
 		for _, s := range newStage(x, &ComposeOptions{Layout: layout, Width: 1280, Height: 720}).planScenes(0, x.Duration) {
-			got = append(got, fmt.Sprintf("%v:%s", s.to, s.tiles[len(s.tiles)-1].name))
+			n := len(s.tiles)
+			got = append(got, fmt.Sprintf("%v:%s,%s", s.to, s.tiles[n-2].name, s.tiles[n-1].name))
 		}
-		first := map[Layout]string{Grid: "15", Speaker: "0"}[layout]
-		if want := "10s:" + first + " 30s:20 1m30s:29 2m30s:29 3m0s:29"; strings.Join(got, " ") != want {
+		want := map[Layout]string{
+			Grid: "10s:14,15 30s:14,20 1m30s:29,20 2m30s:29,20 3m0s:29,20", Speaker: "10s:5,0 30s:0,20 1m30s:0,29 2m30s:0,29 3m0s:0,29",
+		}[layout]
+		if strings.Join(got, " ") != want {
 			t.Errorf("%s: %v, want %s", layout, got, want)
 		}
 	}
@@ -106,7 +109,7 @@ func fakeFFmpeg(t *testing.T, script string) string {
 func TestFFmpegSeesNoNamesAndNoEnvironment(t *testing.T) {
 	t.Setenv("DRAGOMAN_SECRET", "Mallory")
 	dir := placeholderCapture(t, "Mallory'\n;")
-	ffmpeg := fakeFFmpeg(t, `echo "$@ $DRAGOMAN_SECRET" >> ../calls; cat label-0.rgba > ../label; `+writeOutput)
+	ffmpeg := fakeFFmpeg(t, `echo "$@ $DRAGOMAN_SECRET" >> ../calls; cat label-0-0.rgba > ../label; `+writeOutput)
 	result, err := Compose(t.Context(), dir, filepath.Join(dir, "out.mp4"), ComposeOptions{FFmpeg: ffmpeg})
 	if err != nil || result.Size != 5 || result.Duration != time.Second {
 		t.Fatal(result, err)

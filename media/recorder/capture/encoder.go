@@ -57,13 +57,13 @@ func (c *composer) encoderArgs(p piece) []string {
 	keySeconds, subpixel, quantizer := 2.0, 1, "26"
 	if p.rate < c.opts.FrameRate { // key frames are most of the size of slides, and little moves
 		keySeconds, subpixel = 10, 0
-	} else if c.enlarged && !slices.ContainsFunc(p.tiles, func(t tile) bool { return t.screen }) {
+	} else if c.enlarged && !slices.ContainsFunc(p.shots, func(s shot) bool { return s.screen }) {
 		quantizer = "29" // the same quality as at the default size
 	}
 	interval := max(1, int(cmp.Or(o.KeyFrameSeconds, keySeconds)*float64(p.rate)))
 	args := []string{"-frames:v", strconv.Itoa(p.frames), "-r", strconv.Itoa(p.rate), "-g", strconv.Itoa(interval), "-pix_fmt", "yuv420p"}
-	if c.opts.Format == WebM { // the threads of libvpx spin while they wait, which stalls it on a busy host
-		return append(args, "-c:v", "libvpx", "-threads", "1", "-deadline", "realtime", "-cpu-used", "-8",
+	if c.opts.Format == WebM {
+		return append(args, "-c:v", "libvpx", "-deadline", "realtime", "-cpu-used", "-8",
 			"-b:v", fmt.Sprint(cmp.Or(o.VideoBitrate, 1500), "k"), "-f", "webm")
 	}
 	if o.VideoBitrate == 0 {
@@ -74,6 +74,15 @@ func (c *composer) encoderArgs(p piece) []string {
 	// stitchable, fps and force-cfr give all pieces the same parameter sets, of which an MP4 track has one pair.
 	profile := cmp.Or(o.Profile, "high")
 	params := fmt.Sprintf("%s:subme=%d:stitchable=1:fps=%d:force-cfr=1", x264Tools[profile], subpixel, c.opts.FrameRate)
-	return append(args, "-c:v", "libx264", "-threads", "2", "-preset", "ultrafast", "-profile:v", profile, "-x264-params", params,
+	return append(args, "-c:v", "libx264", "-preset", "ultrafast", "-profile:v", profile, "-x264-params", params,
 		"-video_track_timescale", strconv.Itoa(1000*c.opts.FrameRate), "-f", "mp4")
+}
+
+// encoderThreads returns the number of threads of a video encoder. A second one costs CPU time, so it is only for a short
+// recording that leaves workers unused. The threads of libvpx spin while they wait, which stalls it on a busy host.
+func (c *composer) encoderThreads() string {
+	if c.opts.Format == MP4 && 2*len(c.pieces) <= c.opts.Workers {
+		return "2"
+	}
+	return "1"
 }

@@ -1,7 +1,6 @@
 package capture
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"image"
@@ -35,37 +34,71 @@ type graph struct {
 	filters strings.Builder
 	args    []string
 	inputs  int
+	worker  int
 	rate    int // at the end of the filters
 }
 
-// runScene runs FFmpeg with a piece's inputs and filter graph. The slowest tiles are drawn first, at their own rate.
-func (c *composer) runScene(ctx context.Context, p piece, output []string) (warnings, error) {
-	background, placeholder := "0x111111", "0x2b2f36"
-	if c.opts.Light {
-		background, placeholder = "0xffffff", "0xd9dce1"
-	}
-	g := &graph{args: []string{"-copyts"}, rate: 1}
-	fmt.Fprintf(&g.filters, "color=c=%s:s=%dx%d:r=1,format=yuv420p", background, c.opts.Width, c.opts.Height)
+// runPiece runs FFmpeg with a piece's inputs and filter graph. Each box is drawn separately and copied to the frame once,
+// because the filter overlay copies all of the frame that it draws on.
+func (c *composer) runPiece(ctx context.Context, p piece, output []string) (warnings, error) {
+	g := &graph{args: []string{"-copyts"}, worker: p.worker}
 	var labels warnings
-	for _, t := range slices.SortedStableFunc(slices.Values(p.tiles), func(a, b tile) int { return cmp.Compare(p.tileRate(a), p.tileRate(b)) }) {
-		g.setRate(p.tileRate(t))
-		if b := t.box; t.video.file == "" {
-			fmt.Fprintf(&g.filters, ",drawbox=x=%d:y=%d:w=%d:h=%d:c=%s:t=fill", b.x, b.y, b.w, b.h, placeholder)
-		} else {
-			t.box = b.fit(t.video.aspect)
-			g.addVideo(p, t)
-		}
-		complete, err := c.addLabel(g, t)
+	cells := map[box][]string{} // the outputs of the shots
+	for i, s := range p.shots {
+		complete, err := c.addShot(g, p, s)
 		if err != nil {
 			return nil, err
 		}
 		if !complete {
 			labels.add("some names are incomplete, because the server has no font for their script")
 		}
+		name := fmt.Sprintf("[s%d]", i)
+		g.filters.WriteString(name + ";")
+		cells[s.box] = append(cells[s.box], name)
 	}
-	g.setRate(p.rate)
+	stack, layout := "[canvas];[canvas]", "0_0"
+	for i, b := range p.listBoxes() {
+		fmt.Fprintf(&g.filters, "%sconcat=n=%d,settb=1/%d,setpts=N[c%d];", strings.Join(cells[b], ""), len(cells[b]), p.rate, i)
+		stack += fmt.Sprintf("[c%d]", i)
+		layout += fmt.Sprintf("|%d_%d", b.x, b.y)
+	}
+	background, _ := c.colors()
+	g.addColor(background, box{w: c.opts.Width, h: c.opts.Height}, p.rate)
+	if len(cells) > 0 {
+		fmt.Fprintf(&g.filters, "%sxstack=inputs=%d:layout=%s", stack, 1+len(cells), layout)
+	}
 	found, err := c.runFFmpeg(ctx, slices.Concat(g.args, []string{"-filter_complex", g.filters.String() + outputTags}, output))
 	return append(found, labels...), err
+}
+
+func (c *composer) colors() (background, placeholder string) {
+	if c.opts.Light {
+		return "0xffffff", "0xd9dce1"
+	}
+	return "0x111111", "0x2b2f36"
+}
+
+// addShot adds a chain with exactly the frames of a shot, in the size of its box. It returns the result of addLabel.
+func (c *composer) addShot(g *graph, p piece, s shot) (complete bool, err error) {
+	background, placeholder := c.colors()
+	s.box.x, s.box.y = 0, 0
+	if s.video.file == "" {
+		g.addColor(placeholder, s.box, p.tileRate(s.tile))
+	} else {
+		g.addColor(background, s.box, p.tileRate(s.tile))
+		s.box = s.box.fit(s.video.aspect)
+		g.addVideo(p, s)
+	}
+	complete, err = c.addLabel(g, s.tile)
+	g.setRate(p.rate)
+	fmt.Fprintf(&g.filters, ",trim=end_frame=%d", s.end-s.first)
+	return complete, err
+}
+
+// addColor starts a chain.
+func (g *graph) addColor(color string, b box, rate int) {
+	g.rate = rate
+	fmt.Fprintf(&g.filters, "color=c=%s:s=%dx%d:r=%d,format=yuv420p", color, b.w, b.h, rate)
 }
 
 func (g *graph) setRate(rate int) {
@@ -85,8 +118,8 @@ func (g *graph) overlayInput(demuxer, name, filters string, x, y int) {
 // addVideo draws a tile's video. Decoding starts at the preceding key frame, and overlay repeats the latest frame. So a
 // static screen and a gap need no special case. Half a frame is subtracted to select the nearest one. The first frame
 // also covers the time before it.
-func (g *graph) addVideo(p piece, t tile) {
-	offset := p.from - t.video.start
+func (g *graph) addVideo(p piece, t shot) {
+	offset := p.from + p.duration(t.first) - t.video.start
 	g.args = append(g.args, "-an", "-reinit_filter", "0", "-max_pixels", maxPixels)
 	if offset > 0 {
 		g.args = append(g.args, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(offset))
@@ -103,6 +136,7 @@ func (g *graph) addVideo(p piece, t tile) {
 		if scaler = "bilinear"; t.box.w < smallTile {
 			scaler = "area"
 		}
+		t.box = t.box.withGap()
 	}
 	filters += fmt.Sprintf("scale=%d:%d:flags=%s:out_range=tv:out_color_matrix=bt601,format=yuva420p", t.box.w, t.box.h, scaler)
 	g.overlayInput(demuxers[filepath.Ext(t.video.file)], filepath.Join(p.part.relative, t.video.file), filters, t.box.x, t.box.y)
@@ -129,7 +163,7 @@ func (c *composer) addLabel(g *graph, t tile) (complete bool, err error) {
 	case t.screen && b.w > c.opts.Width/2 && y+2*h <= c.opts.Height: // below the screen, where it hides no text
 		y += h
 	}
-	name := fmt.Sprintf("label-%d.rgba", g.inputs)
+	name := fmt.Sprintf("label-%d-%d.rgba", g.worker, g.inputs)
 	g.args = append(g.args, "-pixel_format", "rgba", "-video_size", fmt.Sprintf("%dx%d", w, h))
 	g.overlayInput("rawvideo", name, "format=yuva420p", even(x), even(y))
 	return complete, os.WriteFile(filepath.Join(c.work, name), img.Pix, 0o600)
@@ -140,6 +174,8 @@ func (c *composer) drawName(name string, style label.Style) (img *image.NRGBA, c
 	if name == "" {
 		return nil, true, nil
 	}
+	c.painting.Lock()
+	defer c.painting.Unlock()
 	if c.painter == nil {
 		if c.painter, err = label.NewPainter(label.SystemDirs()); err != nil {
 			return nil, false, err

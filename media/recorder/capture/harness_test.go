@@ -20,6 +20,11 @@ import (
 	"dragoman/media/forward"
 )
 
+func TestMain(m *testing.M) {
+	ServeMix()
+	os.Exit(m.Run())
+}
+
 // rig is a capture of simulated publishers, for a synctest bubble. Packets pass through package forward, which
 // evaluates the sender reports; the engine itself needs sockets and so cannot run in virtual time.
 type rig struct {

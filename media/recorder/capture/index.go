@@ -39,6 +39,7 @@ const (
 	EventFile    = "file"    // the source continues in a new file: Source, File, Audio, Video
 	EventSize    = "size"    // first frame of a file, or a new resolution: Source, Width, Height
 	EventRate    = "rate"    // the frame rate of a screen: Source, Rate
+	EventLevels  = "levels"  // Source, Levels
 	EventGap     = "gap"     // Source, Track, Length, Reason
 	EventSpeaker = "speaker" // Participant
 	EventPause   = "pause"   // a composition omits the time until EventResume
@@ -73,6 +74,7 @@ type Event struct {
 	Reason      string               `json:"reason,omitzero"`
 	Length      int64                `json:"length,omitzero"`     // milliseconds
 	StoreTime   time.Time            `json:"store_time,omitzero"` // Time on the clock that all nodes share
+	Levels      []byte               `json:"levels,omitzero"`     // see levelMeter
 }
 
 func (e *Event) at() time.Duration { return time.Duration(e.Millis) * time.Millisecond }
@@ -104,7 +106,9 @@ type Index struct {
 	Failure  string  // why the capture ended early; empty if it did not
 	HasMix   bool    // MixFile exists
 	Files    []File  // of the sources, in the order of their start
-	Events   []Event // sorted by time
+	Events   []Event // sorted by time; without EventLevels
+
+	levels map[int]levelTrack // by source
 }
 
 // File is a file with media of one publication.
@@ -115,6 +119,8 @@ type File struct {
 	Start        time.Duration
 	Audio, Video string // the codecs; empty: no such track
 	Size         int64  // bytes
+
+	source int
 }
 
 // ReadIndex reads the index of a capture's directory. It omits files that do not exist.
@@ -124,16 +130,21 @@ func ReadIndex(dir string) (*Index, error) {
 		return nil, fmt.Errorf("cannot read the recording's index: %w", err)
 	}
 	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.Millis, b.Millis) })
-	x := &Index{Start: events[0].Time, Events: events}
+	x := &Index{Start: events[0].Time, levels: map[int]levelTrack{}}
 	mix, err := os.Stat(filepath.Join(dir, MixFile))
 	x.HasMix = err == nil && !mix.IsDir()
 	sources := map[int]Event{}
 	for _, e := range events {
+		if e.Type == EventLevels {
+			x.levels[e.Source] = append(x.levels[e.Source], e)
+			continue
+		}
+		x.Events = append(x.Events, e)
 		if e.Type == EventSource {
 			sources[e.Source] = e
 		}
 	}
-	for _, e := range events {
+	for _, e := range x.Events {
 		if !x.Ended {
 			x.Duration = e.at()
 		}
@@ -147,7 +158,7 @@ func ReadIndex(dir string) (*Index, error) {
 			src := sources[e.Source]
 			x.Files = append(x.Files, File{
 				Name: e.File, Publication: src.Publication, Participant: src.Participant, Start: e.at(),
-				Audio: e.Audio, Video: e.Video, Size: info.Size(),
+				Audio: e.Audio, Video: e.Video, Size: info.Size(), source: e.Source,
 			})
 		}
 	}

@@ -35,7 +35,7 @@ type packet struct {
 	arrived, sampled time.Duration
 	outdated         bool          // sampled rests on a sender report from before a break
 	since            time.Duration // media from before this time must not be captured
-	quiet            bool          // audio without speech
+	level            uint8         // of audio, in -dBov, or unknownLevel
 	gap              error         // why packets before this one are missing; nil: none is
 	missing          int           // the number of those packets
 	extraWait        time.Duration // for the packets before this one; set by reorderer
@@ -83,11 +83,14 @@ func (in *input) push(p *media.TimedPacket) {
 		in.counts.dropped.Add(1)
 		return
 	}
-	at := len(q.data)
+	at, level := len(q.data), uint8(unknownLevel)
+	if p.HasLevel {
+		level = p.Level & silentLevel // without the voice bit
+	}
 	q.data = append(q.data, p.Payload...)
 	q.packets = append(q.packets, packet{
 		codec: p.Codec, rate: p.Rate, seq: p.Seq, ts: p.Timestamp, marker: p.Marker, restart: in.restart,
-		payload: q.data[at:], missing: in.dropped, quiet: p.HasLevel && p.Level >= quietLevel,
+		payload: q.data[at:], missing: in.dropped, level: level,
 		arrived: p.Arrived.Sub(in.start), sampled: p.Sampled.Sub(in.start), outdated: p.Outdated, since: in.since,
 	})
 	in.restart, in.dropped = false, 0

@@ -40,6 +40,16 @@ func (b box) fit(aspect int) box {
 	return box{b.x + even((b.w-w)/2), b.y + even((b.h-h)/2), w, h}
 }
 
+// withGap extends a box at the origin under the gap around it, if that gives it exactly 16:9. The cells of a grid often
+// have the size of a simulcast layer, and cropping that is faster and sharper than scaling it.
+func (b box) withGap() box {
+	cell := box{-tileGap / 2, -tileGap / 2, b.w + tileGap, b.h + tileGap}
+	if b.x == 0 && b.y == 0 && cell.w*9 == cell.h*16 {
+		return cell
+	}
+	return b
+}
+
 // arrange returns the visible tiles with their places.
 func (st *stage) arrange() []tile {
 	screens, cameras := st.tiles()
@@ -52,12 +62,12 @@ func (st *stage) arrange() []tile {
 	case len(screens) > 0:
 		main, screens = screens[len(screens)-1], screens[:len(screens)-1]
 	case layout == Grid || len(cameras) == 0:
-		return placeGrid(st.mostRelevant(cameras, maxGridTiles), canvas, 0)
+		return placeGrid(st.keepPlaces(st.mostRelevant(cameras, maxGridTiles)), canvas, 0)
 	default:
 		main = st.mostRelevant(cameras, 1)[0]
 		cameras = slices.DeleteFunc(cameras, func(t tile) bool { return t == main })
 	}
-	side := st.mostRelevant(append(screens, cameras...), maxSideTiles)
+	side := st.keepPlaces(st.mostRelevant(append(screens, cameras...), maxSideTiles))
 	if layout == Single {
 		main.name = ""
 	}

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
+	"slices"
 	"time"
 
 	"dragoman/media/mix"
@@ -20,56 +20,113 @@ const partialMix = "partial.ogg"
 // maxUnended bounds the mix of a capture whose index has no end, because a damaged file can have any time.
 const maxUnended = 7 * 24 * time.Hour
 
-// mixing limits all calls of Mix to one core, which they take in turns. Many meetings end at the same time.
-var mixing sync.Mutex
+// mixStep is the audio between two calls of MixOptions.Progress.
+const mixStep = 20 * time.Second
+
+// MixOptions configures Mix.
+type MixOptions struct {
+	// Program is a program that calls ServeMix, and is run at the lowest priority. If it is empty, the caller's process mixes.
+	Program string
+	// Progress is as in ComposeOptions. It is not called if there is nothing to mix.
+	Progress func(Progress) error
+}
+
+// packetFunc takes the packets of a mix, which it must not retain.
+type packetFunc = func(at time.Duration, packet []byte) error
 
 // Mix writes the MixFile of each capture that has audio and lacks that file. It needs no FFmpeg. No capture or other call
 // may be writing to the directories.
-func Mix(ctx context.Context, dirs ...string) error {
-	for _, dir := range dirs {
-		x, err := ReadIndex(dir)
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errInvalidIndex) { // Compose reports it
-			continue
-		}
-		if err == nil && !x.HasMix {
-			err = writeMix(ctx, dir, x)
-		}
-		if err != nil {
-			return fmt.Errorf("cannot mix the audio: %w", err)
-		}
+func Mix(ctx context.Context, opts MixOptions, dirs ...string) error {
+	m := &mixer{program: opts.Program, meter: meter{notify: opts.Progress, total: runCost, workers: 1}}
+	parts, err := findUnmixed(dirs)
+	for _, p := range parts {
+		m.meter.total += mixCost * p.Duration.Seconds()
+	}
+	for i := 0; err == nil && i < len(parts); i++ {
+		err = m.writeMix(ctx, parts[i])
+	}
+	if err != nil {
+		return fmt.Errorf("cannot mix the audio: %w", err)
 	}
 	return nil
 }
 
-func writeMix(ctx context.Context, dir string, x *Index) error {
-	partial, final := filepath.Join(dir, partialMix), filepath.Join(dir, MixFile)
-	sources := &audioSources{dir: dir, index: x}
-	tracks := sources.listTracks()
-	if len(tracks) == 0 {
-		return os.RemoveAll(final) // see newSession
+// findUnmixed returns the captures that need a mix, and removes the placeholder of those without audio; see newSession.
+func findUnmixed(dirs []string) (parts []*part, _ error) {
+	for _, dir := range dirs {
+		switch x, err := ReadIndex(dir); {
+		case errors.Is(err, fs.ErrNotExist) || errors.Is(err, errInvalidIndex): // Compose reports it
+		case err != nil:
+			return nil, err
+		case x.HasMix:
+		case slices.ContainsFunc(x.Files, func(f File) bool { return f.Audio != "" }):
+			parts = append(parts, &part{Index: x, dir: dir})
+		default:
+			if err := os.RemoveAll(filepath.Join(dir, MixFile)); err != nil {
+				return nil, err
+			}
+		}
 	}
+	return parts, nil
+}
+
+// mixer is one run of Mix.
+type mixer struct {
+	program   string
+	meter     meter
+	stepStart time.Time
+}
+
+func (m *mixer) startStep() error {
+	err := m.meter.report(0)
+	m.stepStart = time.Now()
+	return err
+}
+
+func (m *mixer) writeMix(ctx context.Context, p *part) (err error) {
+	if err := m.startStep(); err != nil {
+		return err
+	}
+	partial, final := filepath.Join(p.dir, partialMix), filepath.Join(p.dir, MixFile)
 	_ = os.Remove(partial) // it exists after a crash
 	defer func() { _ = os.Remove(partial) }()
-	d := &disk{dir: dir, create: createFile, counts: &counters{}}
+	d := &disk{dir: p.dir, create: createFile, counts: &counters{}}
 	out := d.open(partialMix)
 	f := mediaFile{out: out, muxer: newOggMuxer(out, 2, mix.PreSkip), hasAudio: true}
-	mixing.Lock()
-	err := mix.Mixdown(tracks, func(at time.Duration, packet []byte) error {
+	write := func(at time.Duration, packet []byte) error {
 		if at%flushInterval == 0 {
-			mixing.Unlock()
 			f.muxer.flush()
-			mixing.Lock()
 		}
 		f.writeAudio(audioPacket{at: at, length: audioFrame, data: packet})
-		return cmp.Or(context.Cause(ctx), d.err, sources.err)
-	})
-	mixing.Unlock()
-	f.fillAudio(x.Duration)
+		if at > 0 && at%mixStep == 0 {
+			m.meter.add(mixCost*mixStep.Seconds(), time.Since(m.stepStart))
+			return m.startStep()
+		}
+		return cmp.Or(context.Cause(ctx), d.err)
+	}
+	if m.program == "" {
+		err = mixCapture(p.dir, write)
+	} else {
+		err = mixInChild(ctx, m.program, p.dir, write)
+	}
+	if err == nil {
+		f.fillAudio(p.Duration)
+	}
 	f.close()
 	if err := cmp.Or(err, d.err); err != nil {
 		return err
 	}
 	return errors.Join(os.RemoveAll(final), os.Rename(partial, final))
+}
+
+// mixCapture computes the packets of a capture's mix.
+func mixCapture(dir string, write packetFunc) error {
+	x, err := ReadIndex(dir)
+	if err != nil {
+		return err
+	}
+	sources := &audioSources{dir: dir, index: x}
+	return mix.Mixdown(sources.listTracks(), func(at time.Duration, packet []byte) error { return cmp.Or(write(at, packet), sources.err) })
 }
 
 // audioSources reads the audio of a capture's files.
@@ -82,7 +139,8 @@ type audioSources struct {
 func (s *audioSources) listTracks() (tracks []mix.Track) {
 	for _, f := range s.index.Files {
 		if f.Audio != "" {
-			tracks = append(tracks, mix.Track{Start: f.Start, Packets: func(yield func(time.Duration, []byte) bool) { s.read(f, yield) }})
+			packets := func(yield func(time.Duration, []byte) bool) { s.read(f, yield) }
+			tracks = append(tracks, mix.Track{Start: f.Start, Packets: packets, Level: s.index.levels[f.source].levelAt})
 		}
 	}
 	return tracks

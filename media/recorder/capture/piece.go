@@ -2,7 +2,6 @@ package capture
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -12,100 +11,50 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"dragoman/media/recorder/capture/label"
 )
 
-const (
-	// partialFile is the output of the running FFmpeg, in the working directory.
-	partialFile = "partial"
-	// notesSuffix is added to the name of a piece for the file with its fingerprint and its warnings, one per line.
-	notesSuffix = ".txt"
-)
+// notesSuffix is added to the name of a piece for the file with its fingerprint and its warnings, one per line.
+const notesSuffix = ".txt"
 
-// piece is a scene as one run of FFmpeg encodes it.
-type piece struct {
-	scene
-	part         *part
-	rate, frames int
-	screenRate   int    // 0: rate
-	name         string // of the file; a hash of its content's description, so that a later attempt can reuse the file
-}
+// partialFile returns the output of the running FFmpeg, in the working directory.
+func (p *piece) partialFile() string { return fmt.Sprint("partial-", p.worker) }
 
-// planPieces returns the scenes of all clips, aligned with the frames of the result.
-func (c *composer) planPieces() (pieces []piece) {
-	rate := time.Duration(c.opts.FrameRate)
-	nextFrame := func(at time.Duration) time.Duration { return (at*rate + time.Second - 1) / time.Second }
-	var st *stage
-	for i, clip := range c.clips {
-		if i == 0 || c.clips[i-1].part != clip.part {
-			st = newStage(clip.part.Index, &c.opts)
-		}
-		shift := clip.at - clip.from
-		for _, s := range st.planScenes(clip.from, clip.to) {
-			first, end := nextFrame(s.from+shift), nextFrame(s.to+shift)
-			if first == end {
-				continue
-			}
-			s.from, s.to = (first*time.Second/rate).Round(time.Microsecond)-shift, (end*time.Second/rate).Round(time.Microsecond)-shift
-			p := piece{scene: s, part: clip.part, rate: c.opts.FrameRate, frames: int(end - first)}
-			if c.adaptsRate {
-				p.reduceRate()
-			}
-			description := fmt.Append(nil, p.part.Start.UnixNano(), p.part.Files, s, c.opts.Width, c.opts.Height, c.opts.Light, c.encoderArgs(p))
-			p.name = fmt.Sprintf("piece-%.12x.%s", sha256.Sum256(description), c.opts.Format)
-			pieces = append(pieces, p)
-		}
-	}
-	return pieces
-}
-
-// renderPieces encodes the pieces that no earlier attempt has finished.
-func (c *composer) renderPieces(ctx context.Context) error {
-	var missing []piece
-	for _, p := range c.pieces {
+// renderPieces encodes the pieces that no earlier attempt has finished; see renderConcurrently.
+func (c *composer) renderPieces(ctx context.Context) (lastWorker int, err error) {
+	var missing []*piece
+	for i, p := range c.pieces {
 		cost := c.estimateCost(p)
 		c.meter.total += cost
 		if found, ok := c.findFinished(p); ok {
 			c.meter.reused += cost
-			c.warnings.add(found...)
+			c.pieces[i].warnings = found
 		} else {
-			missing = append(missing, p)
+			missing = append(missing, &c.pieces[i])
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("composition stopped: %w", context.Cause(ctx))
+			return 0, fmt.Errorf("composition stopped: %w", context.Cause(ctx))
 		}
 	}
-	for _, p := range missing {
-		if err := c.meter.report(); err != nil {
-			return err
-		}
-		start := time.Now()
-		found, err := c.renderPiece(ctx, p)
-		if err != nil {
-			return err
-		}
-		if err := c.storePiece(p, found); err != nil {
-			return err
-		}
-		c.warnings.add(found...)
-		c.meter.add(c.estimateCost(p), time.Since(start))
+	lastWorker, err = c.renderConcurrently(ctx, missing)
+	for _, p := range c.pieces {
+		c.warnings.add(p.warnings...)
 	}
-	return nil
+	return lastWorker, err
 }
 
 // storePiece makes partialFile the finished piece.
-func (c *composer) storePiece(p piece, found warnings) error {
+func (c *composer) storePiece(p piece) error {
 	path := filepath.Join(c.work, p.name)
-	if _, err := commitFile(filepath.Join(c.work, partialFile), path); err != nil {
+	if _, err := commitFile(filepath.Join(c.work, p.partialFile()), path); err != nil {
 		return err
 	}
 	sum, err := c.fingerprint(p)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(path+notesSuffix, []byte(sum+"\n"+strings.Join(found, "\n")), 0o600)
+	return os.WriteFile(path+notesSuffix, []byte(sum+"\n"+strings.Join(p.warnings, "\n")), 0o600)
 }
 
 // findFinished returns the warnings of a piece that an earlier attempt has stored, if the piece is still valid.
@@ -130,8 +79,8 @@ func (c *composer) fingerprint(p piece) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	complete := make([]bool, len(p.tiles))
-	for i, t := range p.tiles {
+	complete := make([]bool, len(p.shots))
+	for i, t := range p.shots {
 		if _, complete[i], err = c.drawName(t.name, label.Style{Size: 10, MaxWidth: 1000}); err != nil {
 			return "", err
 		}
@@ -143,14 +92,14 @@ func (c *composer) fingerprint(p piece) (string, error) {
 
 // renderPiece encodes a piece into partialFile. If that fails, it replaces the video that cannot be read and tries again.
 func (c *composer) renderPiece(ctx context.Context, p piece) (warnings, error) {
-	output := append(c.encoderArgs(p), partialFile)
-	found, failure := c.runScene(ctx, p, output)
+	output := append(c.encoderArgs(p), "-threads", c.encoderThreads(), p.partialFile())
+	found, failure := c.runPiece(ctx, p, output)
 	if !isRejection(failure) {
 		return found, failure
 	}
-	p.tiles = slices.Clone(p.tiles)
+	p.shots = slices.Clone(p.shots)
 	var omitted warnings
-	for i, t := range p.tiles {
+	for i, t := range p.shots {
 		if t.video.file == "" {
 			continue
 		}
@@ -160,30 +109,30 @@ func (c *composer) renderPiece(ctx context.Context, p piece) (warnings, error) {
 		}
 		if damaged {
 			omitted.add("part of " + t.video.file + " cannot be read and was left out")
-			p.tiles[i].video = video{}
+			p.shots[i].video = video{}
 		}
 	}
 	if len(omitted) == 0 {
 		return nil, failure
 	}
-	found, err := c.runScene(ctx, p, output)
+	found, err := c.runPiece(ctx, p, output)
 	return append(omitted, found...), err
 }
 
 // isDamaged reports whether FFmpeg fails because of a tile's video. A temporary fault must not remove video from the
 // result, so FFmpeg has to work without the video immediately before it fails with it.
-func (c *composer) isDamaged(ctx context.Context, p piece, t tile) (bool, error) {
+func (c *composer) isDamaged(ctx context.Context, p piece, t shot) (bool, error) {
 	f, err := os.Open(filepath.Join(p.part.dir, t.video.file))
 	if err != nil {
 		return false, err
 	}
 	f.Close()
-	p.tiles = nil
-	if _, err := c.runScene(ctx, p, []string{"-frames:v", "1", "-f", "null", os.DevNull}); err != nil {
+	p.shots = nil
+	if _, err := c.runPiece(ctx, p, []string{"-frames:v", "1", "-f", "null", os.DevNull}); err != nil {
 		return false, err
 	}
-	p.tiles = []tile{t}
-	if _, err = c.runScene(ctx, p, []string{"-frames:v", strconv.Itoa(p.frames), "-f", "null", os.DevNull}); isRejection(err) {
+	p.shots = []shot{t}
+	if _, err = c.runPiece(ctx, p, []string{"-frames:v", strconv.Itoa(t.end - t.first), "-f", "null", os.DevNull}); isRejection(err) {
 		return true, nil
 	}
 	return false, err

@@ -1,9 +1,14 @@
 package capture
 
 import (
+	"fmt"
+	"os"
 	"os/exec"
 	"runtime"
+	"strconv"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // runAtLowPriority runs a command at the lowest priority, and has it killed if this process dies. Signals
@@ -15,7 +20,21 @@ func runAtLowPriority(cmd *exec.Cmd) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	// FFmpeg starts its threads much later, and they inherit the priority. The call fails only if the child has ended.
-	_ = syscall.Setpriority(syscall.PRIO_PROCESS, cmd.Process.Pid, 19)
+	lowerPriority(cmd.Process.Pid)
 	return cmd.Wait()
+}
+
+// lowerPriority gives all threads of a child the policy SCHED_IDLE, under which any other thread preempts them
+// immediately. Later threads inherit it. If a sandbox refuses the policy, the nice value remains.
+func lowerPriority(pid int) {
+	const nicest = 19
+	idle := unix.SchedAttr{Policy: unix.SCHED_IDLE, Nice: nicest}
+	_ = unix.Setpriority(unix.PRIO_PGRP, pid, nicest) // it fails only if the child has ended
+	_ = unix.SchedSetAttr(pid, &idle, 0)
+	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+	for _, thread := range threads {
+		if id, err := strconv.Atoi(thread.Name()); err == nil {
+			_ = unix.SchedSetAttr(id, &idle, 0)
+		}
+	}
 }

@@ -71,21 +71,20 @@ func (x *Index) highestRate(source int, from, to time.Duration) (rate int) {
 }
 
 // reduceRate lowers the frame rate of a piece that shows slides, a large grid or no video, because encoding costs time per frame.
-func (p *piece) reduceRate() {
-	for _, t := range p.tiles {
+func (p *piece) reduceRate(tiles []tile) {
+	for _, t := range tiles {
 		if t.screen {
 			p.screenRate = max(p.screenRate, p.part.highestRate(t.video.source, p.from, p.to))
 		}
 	}
 	switch {
-	case !slices.ContainsFunc(p.tiles, func(t tile) bool { return !t.screen && t.video.file != "" }):
+	case !slices.ContainsFunc(tiles, func(t tile) bool { return !t.screen && t.video.file != "" }):
 		p.rate = max(p.screenRate, stillRate)
 	case p.screenRate != 0: // the cameras are thumbnails
 		p.rate = max(p.screenRate, reducedRate)
-	case len(p.tiles) >= largeGrid && p.tiles[0].box.w == p.tiles[len(p.tiles)-1].box.w:
+	case len(tiles) >= largeGrid && tiles[0].box.w == tiles[len(tiles)-1].box.w:
 		p.rate = reducedRate
 	}
-	p.frames = max(1, p.frames*p.rate/fullRate)
 }
 
 // tileRate returns how often per second a tile is drawn.

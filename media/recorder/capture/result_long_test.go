@@ -50,8 +50,8 @@ func TestPartsSurviveFaults(t *testing.T) {
 		os.Remove(filepath.Join(dir, "calls"))
 		opts := ComposeOptions{Format: format, Parts: []string{later}, Width: 320, Height: 180}
 		opts.FFmpeg = fakeFFmpeg(t, `echo >> ../calls; case $(($(wc -l < ../calls))) in
-			2) (until [ -e partial ]; do sleep 0.05; done; kill $$) 2>&- & set -- -readrate 0.05 "$@";;
-			3) ln -s /dev/full partial;;
+			2) (until [ -e partial-0 ]; do sleep 0.05; done; kill $$) 2>&- & set -- -readrate 0.05 "$@";;
+			3) ln -s /dev/full partial-0;;
 			esac; exec '`+program+`' "$@"`)
 		for _, full := range []bool{false, true} {
 			if _, err := Compose(t.Context(), dir, filepath.Join(dir, "out"), opts); err == nil || IsPermanent(err) || errors.Is(err, syscall.ENOSPC) != full {

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// minScene merges changes that follow each other closely, because each scene costs a run of FFmpeg.
+	// minScene merges changes that follow each other closely, because each scene starts a decoder or a run of FFmpeg.
 	minScene = 500 * time.Millisecond
 	// cutMargin is the time before a cut in which changes are ignored, such as the mutes of a pause.
 	cutMargin = 100 * time.Millisecond
@@ -56,6 +56,7 @@ type stage struct {
 	files   map[string]bool // those that exist
 	sources map[int]*sourceState
 	spoke   map[bridge.ParticipantID]int64 // when each participant last became the speaker
+	places  []tile                         // the previous result of keepPlaces
 }
 
 func newStage(x *Index, opts *ComposeOptions) *stage {
@@ -168,4 +169,28 @@ func (st *stage) mostRelevant(tiles []tile, n int) []tile {
 		return cmp.Or(cmp.Compare(st.spoke[b.participant], st.spoke[a.participant]), min(b.video.aspect, 1)-min(a.video.aspect, 1))
 	})
 	return slices.DeleteFunc(slices.Clone(tiles), func(t tile) bool { return !slices.Contains(ranked[:n], t) })
+}
+
+// keepPlaces orders tiles so that a newcomer takes the place of the tile that it replaces, and the others do not move.
+// If the number of tiles changes, all move anyway, and return to their given order.
+func (st *stage) keepPlaces(tiles []tile) []tile {
+	rest := slices.Clone(tiles)
+	if len(tiles) != len(st.places) {
+		st.places = rest
+		return tiles
+	}
+	var vacant []int
+	for place, was := range st.places {
+		i := slices.IndexFunc(rest, func(t tile) bool { return t.participant == was.participant && t.screen == was.screen })
+		if i < 0 {
+			vacant = append(vacant, place)
+			continue
+		}
+		st.places[place] = rest[i]
+		rest = slices.Delete(rest, i, i+1)
+	}
+	for i, place := range vacant {
+		st.places[place] = rest[i]
+	}
+	return slices.Clone(st.places)
 }

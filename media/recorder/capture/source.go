@@ -55,6 +55,7 @@ type source struct {
 	file     *mediaFile // nil: none
 	files    int
 	rate     rateMeter
+	levels   levelMeter
 	hasAudio bool // the audio track has existed
 }
 
@@ -107,6 +108,7 @@ func (s *source) close() {
 	s.writeUntil(s.removed)
 	s.video.endGap(s.removed)
 	s.noteRate(s.removed)
+	s.noteLevels()
 	s.closeFile()
 }
 
@@ -148,6 +150,7 @@ func (s *source) writeAudio(p audioPacket, upcoming []frame) {
 		s.audio.onGap(p.at, late, errTooLate)
 	}
 	s.file.writeAudio(p)
+	s.addLevel(p)
 }
 
 func (f *mediaFile) writeAudio(p audioPacket) {

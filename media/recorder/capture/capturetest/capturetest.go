@@ -71,12 +71,18 @@ func Video(tb testing.TB, codec, color string, width, height int) Clip {
 		}
 		return clip
 	}
-	const fileHeader, frameHeader = 32, 12
-	for ivf := FFmpeg(tb, append(args, "-f", "ivf", "-")...)[fileHeader:]; len(ivf) > 0; {
-		end := frameHeader + binary.LittleEndian.Uint32(ivf)
-		clip.Frames, ivf = append(clip.Frames, ivf[frameHeader:end]), ivf[end:]
-	}
+	clip.Frames = SplitIVF(FFmpeg(tb, append(args, "-f", "ivf", "-")...))
 	return clip
+}
+
+// SplitIVF returns the frames of an IVF file.
+func SplitIVF(ivf []byte) (frames [][]byte) {
+	const fileHeader, frameHeader = 32, 12
+	for ivf = ivf[fileHeader:]; len(ivf) > 0; {
+		end := frameHeader + binary.LittleEndian.Uint32(ivf)
+		frames, ivf = append(frames, ivf[frameHeader:end]), ivf[end:]
+	}
+	return frames
 }
 
 // Audio encodes an Opus clip with a beep of a frequency, in Hz, over a faint tone.
