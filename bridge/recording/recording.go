@@ -17,8 +17,8 @@ import (
 type Service interface {
 	// Start validates and stores a request, and returns the recording in the state Starting. It becomes Active when
 	// the room has been notified, which precedes any capture. Start returns NotFound for an unknown room, participant
-	// or track; Exists for a Key in use; NotSupported if the format needs FFmpeg, which is missing, or the room's
-	// owner is too old; Forbidden for a track that may not be recorded or an S3 endpoint that is not listed; TooMany
+	// or track; Exists for a Key in use; NotSupported if the format needs FFmpeg, which is missing;
+	// Forbidden for a track that may not be recorded or an S3 endpoint that is not listed; TooMany
 	// at a limit; and Unavailable while the disk is full or the node drains.
 	Start(ctx context.Context, req Request) (Recording, error)
 	// Control pauses, resumes or stops the capture. It returns Closed if the capture has ended. After Stop, the

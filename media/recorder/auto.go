@@ -47,9 +47,6 @@ func (s *Service) SetPlan(ctx context.Context, room bridge.RoomID, dialect strin
 	if err != nil {
 		return err
 	}
-	if !info.KnowsConsent {
-		return errOldOwner
-	}
 	value, err := json.Marshal(storedPlan{dialect, plan})
 	if err != nil {
 		return err

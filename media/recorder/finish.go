@@ -48,7 +48,7 @@ func (j *job) attempt(last bool) *finisher {
 		f.repair()
 	}
 	if f.err == nil && f.e.Format != recording.Native {
-		f.step, f.err = "composing", j.service.mixAudio(j.ctx, f.parts, j.setProgress)
+		f.step, f.err = "composing", j.mixAudio(f.parts)
 	}
 	if err := f.listFiles(); err != nil {
 		f.step, f.err = "reading", rootCause(err)

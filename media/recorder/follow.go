@@ -179,8 +179,6 @@ func (f *follower) drain() ending {
 		return shutDown
 	case cmp.Or(err, f.failure) != nil:
 		return ending{recording.Failed, "the capture was interrupted: " + bridge.MessageOf(cmp.Or(err, f.failure)), true}
-	case !f.room.KnowsConsent:
-		return ending{recording.Failed, errOldOwner.Msg, true}
 	case !f.room.Recording && !f.isAnnounced():
 		return ending{recording.Failed, "the room no longer shows that it is being recorded", true}
 	case f.hasSubjectEnded():
@@ -219,8 +217,6 @@ func (f *follower) areHiddenTracksGone() bool {
 
 func (f *follower) apply(event bridge.Event) {
 	switch e := event.(type) {
-	case bridge.RoomChanged:
-		f.room.KnowsConsent = e.Room.KnowsConsent
 	case bridge.Recording:
 		f.room.Recording = e.On
 	case bridge.Joined:

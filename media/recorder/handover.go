@@ -46,7 +46,7 @@ func (j *job) handOver(ctx context.Context) {
 	rand.Shuffle(len(nodes), func(a, b int) { nodes[a], nodes[b] = nodes[b], nodes[a] })
 	for _, node := range nodes {
 		volume, err := s.cfg.Cluster.Request(ctx, node, nodeRequest{ID: j.id, Op: opContinue, Epoch: e.Epoch}.encode())
-		if err != nil || len(volume) == 0 { // an older version responds with nothing
+		if err != nil || len(volume) == 0 {
 			continue
 		}
 		if string(volume) != s.dir.volume {
@@ -109,7 +109,7 @@ func (j *job) replaceHolder(ctx context.Context, seen recording.Entry) (*bridge.
 	if err != nil {
 		return nil, err
 	}
-	if room := session.At.Room; !room.Recording || !room.KnowsConsent || !isSameRoom(room, seen.RoomCreated) && !s.isRestartedRoom(ctx, seen) {
+	if room := session.At.Room; !room.Recording || !isSameRoom(room, seen.RoomCreated) && !s.isRestartedRoom(ctx, seen) {
 		leave(ctx, session)
 		return nil, errEnded
 	}

@@ -200,25 +200,11 @@ func (s *Service) serveList(r nodeRequest) ([]byte, error) {
 		}
 		return nil, errInUse
 	}
-	if !r.Mixes {
-		if err := s.mixForOlderNode(r.ID); err != nil {
-			return nil, err
-		}
-	}
 	files, err := s.dir.listCaptured(capturePath(r.ID, ""), "")
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(files)
-}
-
-// mixForOlderNode mixes a recording's local parts. It continues after the request's timeout, because that node retries.
-func (s *Service) mixForOlderNode(id bridge.UUID) error {
-	if !s.mixing.TryLock() {
-		return errInUse
-	}
-	defer s.mixing.Unlock()
-	return s.mixAudio(s.ctx, s.dir.listParts(id), func(func() recording.Progress) {})
 }
 
 // serveDiscard serves opDiscard. The store decides, because the request may be outdated.

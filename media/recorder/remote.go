@@ -38,7 +38,7 @@ type nodeRequest struct {
 	Offset int64            `json:"offset,omitempty"`
 	Op     string           `json:"op,omitempty"`
 	Epoch  int              `json:"epoch,omitempty"`
-	Mixes  bool             `json:"mixes,omitempty"` // the sender can mix a part; older versions cannot
+	Mixes  bool             `json:"mixes,omitempty"` // always set with opList; release 0.5.0 would mix the part otherwise
 }
 
 func (r nodeRequest) encode() []byte {

@@ -91,7 +91,6 @@ type Service struct {
 	notices map[roomNotice]time.Time // when they were sent
 
 	discarding  sync.Mutex // orders the deletion of a remnant and the return of its recording to this node
-	mixing      sync.Mutex // held by mixForOlderNode
 	uncollected sync.Map   // the keys are the ids of the recordings that were handed over to another volume
 
 	diskFull, diskRecovered atomic.Bool // see watchDisk

@@ -199,8 +199,6 @@ func TestStartRefuses(t *testing.T) {
 	if w.wantCode(bridge.TooMany, err); s.Stats().Refused != 1 {
 		t.Errorf("%+v", s.Stats())
 	}
-	_, err = findSubject(recording.Request{}, bridge.Snapshot{})
-	w.wantCode(bridge.NotSupported, err)
 }
 
 func TestNothingIsOverwritten(t *testing.T) {

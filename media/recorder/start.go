@@ -77,14 +77,10 @@ func leave(ctx context.Context, session *bridge.Session) {
 	_ = session.Leave(ctx, bridge.ByWish) // an unreachable room removes the member by itself
 }
 
-var errOldOwner = bridge.Errorf(bridge.NotSupported, "the room runs on a node of an older version, which cannot enforce consent to recording")
-
 // findSubject checks that a request's subject can be recorded. Unless that is the whole room, it returns the
 // participants that the recording ends with.
 func findSubject(req recording.Request, at bridge.Snapshot) (owners []bridge.ParticipantID, err error) {
 	switch {
-	case !at.Room.KnowsConsent:
-		return nil, errOldOwner
 	case req.Scope == recording.Room:
 		return nil, nil
 	case req.Scope == recording.Participant:
@@ -176,9 +172,7 @@ func (j *job) announce(ctx context.Context, target *recording.S3) (*bridge.Sessi
 	if err != nil {
 		return nil, err
 	}
-	if err = errOldOwner; session.At.Room.KnowsConsent {
-		err = j.resetStaleConsent(ctx, session)
-	}
+	err = j.resetStaleConsent(ctx, session)
 	if err == nil {
 		err = session.Do(ctx, bridge.Record{On: true})
 	}

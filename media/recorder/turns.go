@@ -61,11 +61,11 @@ func (w *work) measure(step recording.Step, p capture.Progress) func() recording
 }
 
 // mixAudio writes the mixes that parts lack. If there is nothing to mix, it does not wait, and succeeds on a full disk too.
-func (s *Service) mixAudio(ctx context.Context, parts []string, setProgress func(func() recording.Progress)) error {
-	w, stop := s.startWork(ctx, 1, time.Minute)
+func (j *job) mixAudio(parts []string) error {
+	w, stop := j.service.startWork(j.ctx, 1, time.Minute)
 	defer stop()
-	return capture.Mix(w.ctx, capture.MixOptions{Program: s.cfg.MixProgram, Progress: func(p capture.Progress) error {
-		setProgress(w.measure(recording.Mixing, p))
+	return capture.Mix(w.ctx, capture.MixOptions{Program: j.service.cfg.MixProgram, Progress: func(p capture.Progress) error {
+		j.setProgress(w.measure(recording.Mixing, p))
 		return w.awaitTurn(0, p.Cost)
 	}}, parts...)
 }
