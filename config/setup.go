@@ -21,6 +21,8 @@ type Setup struct {
 	DataDir           string
 	KeyHash           string // hash of an admin API key; may be empty
 	UserFile          string // for the lobby, if no dialect has one; may be empty
+	// Obstacle is why the proxy cannot carry media on port 443; may be empty.
+	Obstacle string
 }
 
 // SetupDialect is an enabled dialect, with an optional host name of its own.
@@ -75,7 +77,9 @@ func (s Setup) SharedPortFiles() []string {
 }
 
 // sharesPort reports whether port 443 carries media. TURN over plain TCP would then only cost allocations.
-func (s Setup) sharesPort() bool { return s.Proxy == "" || s.SharedPortFiles() != nil }
+func (s Setup) sharesPort() bool {
+	return s.Proxy == "" || s.SharedPortFiles() != nil && s.Obstacle == ""
+}
 
 // FillSample returns a reverse proxy's sample with the site's host names, or "" for an unknown name.
 func (s Setup) FillSample(name string) string {
@@ -97,7 +101,7 @@ func (s Setup) Write(w io.Writer) error {
 		if s.sharesPort() {
 			fmt.Fprintf(&b, "  media_port: 443 # needs %s\n", strings.Join(s.SharedPortFiles(), " and "))
 		}
-		if s.Proxy == "nginx" {
+		if s.Proxy == "nginx" && s.sharesPort() {
 			b.WriteString("  return_to: 127.0.0.1:8443 # for HTTPS that nginx cannot tell from TURN\n")
 		}
 	case s.ACME:
@@ -180,7 +184,7 @@ func (s Setup) Ports() []FirewallRule {
 	if !s.sharesPort() {
 		all = append(all, FirewallRule{"3478/tcp", "TURN", web.To})
 	}
-	if inner := map[string]string{"nginx": "8443-8444/tcp", "haproxy": "8443/tcp"}[s.Proxy]; inner != "" {
+	if inner := map[string]string{"nginx": "8443-8444/tcp", "haproxy": "8443/tcp"}[s.Proxy]; inner != "" && s.sharesPort() {
 		all = append(all, FirewallRule{inner, "used by " + s.Proxy + " to share port 443", "this host"})
 	}
 	if s.Proxy != "" {

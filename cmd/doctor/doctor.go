@@ -67,6 +67,7 @@ func Run(ctx context.Context, o Options) ([]Finding, error) {
 	}
 	c.cfg, c.files, c.inlineSecret = loaded.Config, loaded.Files(), loaded.HasInlineSecret()
 	c.adminKey = cmp.Or(o.AdminKey, FindAdminKey(c.cfg.Admin.Keys, c.files[""])) // only root may be able to read it
+	found = append(found, checkNginx(ctx, c)...)
 	if err := switchUser(o.User, c.unit, c.cfg.DataDir); err != nil {
 		return nil, err
 	}

@@ -33,6 +33,7 @@ func configInit() *cobra.Command {
 		s        config.Setup
 		dialects []string
 		ask      bool
+		share    bool
 	)
 	c := &cobra.Command{
 		Use: "init [FILE]", Short: "Write a configuration file", Args: cobra.MaximumNArgs(1),
@@ -53,6 +54,7 @@ func configInit() *cobra.Command {
 	f.StringArrayVar(&dialects, "dialect", nil, "dialect to enable, as NAME or NAME=HOST to give it its own host name; may be repeated (default all)")
 	f.StringVar(&s.Address, "address", "", "public IP address for media, if the host is behind NAT")
 	f.StringVar(&s.DataDir, "data-dir", "/var/lib/dragoman", "directory for persistent data")
+	f.BoolVar(&share, "share-port", false, "with --proxy nginx: carry media on port 443 even if this host's nginx does not allow it yet")
 	f.BoolVar(&ask, "ask", false, "prompt for missing values even if standard input is not a terminal")
 	_ = c.RegisterFlagCompletionFunc("proxy", cobra.FixedCompletions(config.Proxies(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -67,13 +69,16 @@ func configInit() *cobra.Command {
 			}
 		}
 		if s.Domain == "" {
-			if slices.ContainsFunc([]string{"proxy", "acme", "acme-mail", "cert-file", "key-file", "dialect", "address", "data-dir"}, f.Changed) {
+			if slices.ContainsFunc([]string{"proxy", "acme", "acme-mail", "cert-file", "key-file", "dialect", "address", "data-dir", "share-port"}, f.Changed) {
 				return usageError{errors.New("these flags require --domain")}
 			}
 			return writeNew(file, 0o640, c.OutOrStdout(), func(w io.Writer) error { return config.WriteSample(w, sections()) })
 		}
 		if err := errors.Join(checkCertificateSource(s), addDialects(&s, dialects)); err != nil {
 			return usageError{err}
+		}
+		if s.Proxy == "nginx" && !share {
+			s.Obstacle = findSharingObstacle(c.Context())
 		}
 		return writeSetup(c, s, file)
 	}
@@ -245,11 +250,17 @@ func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 	if !fileExists(users) {
 		files = append(files, setupFile{users, "user accounts", 0o640, "# One user per line: name:hash Full Name <mail>. Generate the hash with \"dragoman token hash\".\n"})
 	}
+	plain, shared := ", without media on port 443", ", with media on port 443"
+	if s.Obstacle == "" {
+		shared += " (recommended)"
+	} else {
+		plain += " (recommended)"
+	}
 	if name, text := s.ProxyFile(); name != "" {
-		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy + ", without media on port 443", 0o640, text}.forInstalledCaddy())
+		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy + plain, 0o640, text}.forInstalledCaddy())
 	}
 	for _, name := range s.SharedPortFiles() {
-		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy + ", with media on port 443 (recommended)", 0o640, s.FillSample(name)})
+		files = append(files, setupFile{filepath.Join(dir, name), "for " + s.Proxy + shared, 0o640, s.FillSample(name)})
 	}
 	var text strings.Builder
 	err = s.Write(&text)
@@ -288,7 +299,11 @@ func writeSetup(c *cobra.Command, s config.Setup, file string) error {
 		for _, f := range files {
 			t.row("written", f.name, f.purpose)
 		}
-		if shared := s.SharedPortFiles(); shared != nil {
+		if shared := s.SharedPortFiles(); s.Obstacle != "" {
+			t.row()
+			t.row("Install nginx.conf. This nginx cannot carry media on port 443, because " + s.Obstacle)
+			t.row(`Guests whose network allows only port 443 then have no audio or video: see "Media on port 443" in docs/network.md.`)
+		} else if shared != nil {
 			t.row()
 			t.row("Install " + strings.Join(shared, " and ") + ", so that guests whose network allows only port 443 have audio and video.")
 			t.row("Other sites on this proxy can then no longer listen on port 443 themselves: " + shared[len(shared)-1] + " says what to change.")

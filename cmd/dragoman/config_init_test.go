@@ -15,7 +15,7 @@ import (
 func TestSetup(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "dragoman.yaml")
-	text := want(t, exitOK, "config", "init", file, "--domain", "meet.example.org", "--proxy", "nginx", "--dialect", "ahoy=uc.example.org", "--dialect", "k3k", "--data-dir", dir)
+	text := want(t, exitOK, "config", "init", file, "--domain", "meet.example.org", "--proxy", "nginx", "--share-port", "--dialect", "ahoy=uc.example.org", "--dialect", "k3k", "--data-dir", dir)
 	contains(t, text, "admin.key", "nginx.conf", "nginx-443.conf", "nginx-443-stream.conf", "Other sites", "443/tcp", "7000/udp", "3478/udp", "this host")
 	l, err := config.Load(config.Options{File: file, Sections: sections()})
 	if err != nil {
