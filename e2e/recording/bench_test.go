@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,8 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/recording"
+	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
@@ -62,18 +65,16 @@ func (l *latencies) take() (sorted []time.Duration) {
 	return sorted
 }
 
-// BenchmarkCapture measures a node in its own process during a meeting of ten, alternately with and without a
-// recording. All ten talk all the time. The last recording lasts 43 s, to show its memory. Use -benchtime=1x.
-func BenchmarkCapture(b *testing.B) {
-	const rounds, settle, window = 3, 2 * time.Second, 5 * time.Second
-	process, ports := startProcess(b, b.TempDir(), "")
-	operator, pid := node.Operator("http://"+ports.Admin), process.Process.Pid
+const rounds, settle, window = 3, 2 * time.Second, 5 * time.Second
+
+// startMeetingOfTen returns a function that measures the meeting once, and adds the figures to results.
+func startMeetingOfTen(b *testing.B, addr string, pid int, results map[string][]float64) func(mode string) {
 	var delays latencies
 	media := synth.Config{Bitrate: 800_000, Departures: new(synth.Departures), OnDelay: delays.add, Real: realAudio{capturetest.Audio(b, 440)}}
 	var members []driver.Member
 	for i := range 10 {
 		name := fmt.Sprint("Participant ", i)
-		members = append(members, driver.Member{Driver: join(b, "ahoy", ports.HTTP, name, media), Name: name})
+		members = append(members, driver.Member{Driver: join(b, "ahoy", addr, name, media), Name: name})
 	}
 	ctx, cancel := context.WithTimeout(b.Context(), testkit.Timeout)
 	defer cancel()
@@ -85,8 +86,7 @@ func BenchmarkCapture(b *testing.B) {
 			}
 		}
 	}
-	results := map[string][]float64{}
-	measure := func(mode string) {
+	return func(mode string) {
 		time.Sleep(settle) //nolint:forbidigo // a period of the measurement
 		delays.take()
 		before, _ := readUsage(b, pid)
@@ -103,6 +103,23 @@ func BenchmarkCapture(b *testing.B) {
 			results[mode+"-"+unit] = append(results[mode+"-"+unit], value)
 		}
 	}
+}
+
+func reportMedians(b *testing.B, results map[string][]float64) {
+	for unit, values := range results {
+		slices.Sort(values)
+		b.Logf("%s: %.3f", unit, values)
+		b.ReportMetric(values[rounds/2], unit)
+	}
+}
+
+// BenchmarkCapture measures a node in its own process during a meeting of ten, alternately with and without a
+// recording. All ten talk all the time. The last recording lasts 43 s, to show its memory. Use -benchtime=1x.
+func BenchmarkCapture(b *testing.B) {
+	process, ports := startProcess(b, b.TempDir(), "")
+	operator, pid := node.Operator("http://"+ports.Admin), process.Process.Pid
+	results := map[string][]float64{}
+	measure := startMeetingOfTen(b, ports.HTTP, pid, results)
 	for round := range rounds {
 		measure("off")
 		id := startRecording(b, operator)
@@ -115,9 +132,40 @@ func BenchmarkCapture(b *testing.B) {
 		_, err := operator.ControlRecording(b.Context(), id, "stop")
 		check(b, err)
 	}
-	for unit, values := range results {
-		slices.Sort(values)
-		b.Logf("%s: %.3f", unit, values)
-		b.ReportMetric(values[rounds/2], unit)
+	reportMedians(b, results)
+}
+
+// BenchmarkFinishing starts a meeting of ten while its node mixes and composes on all cores, and measures it then and
+// afterwards. Use -benchtime=1x.
+func BenchmarkFinishing(b *testing.B) {
+	process, ports := startProcess(b, b.TempDir(), "ffmpeg")
+	operator := node.Operator("http://" + ports.Admin)
+	recorded := join(b, "ahoy", ports.HTTP, "Ann", synth.Config{Real: newClips(b, "red", 1000)})
+	var ids []string
+	for range min(4*runtime.NumCPU(), 32) {
+		ids = append(ids, startRecording(b, operator))
 	}
+	time.Sleep(20 * time.Second) //nolint:forbidigo // the length of the recordings
+	for _, id := range ids {
+		_, err := operator.ControlRecording(b.Context(), id, "stop")
+		check(b, err)
+	}
+	check(b, recorded.Leave(b.Context()))
+	results := map[string][]float64{}
+	measure := startMeetingOfTen(b, ports.HTTP, process.Process.Pid, results)
+	for range rounds {
+		measure("finishing")
+	}
+	all, err := operator.Recordings(b.Context(), recording.Filter{})
+	check(b, err)
+	if !slices.ContainsFunc(all.Recordings, func(r admin.MediaRecording) bool { return r.State == recording.Ending }) {
+		b.Error("the recordings have finished before the end of the measurement")
+	}
+	for _, id := range ids {
+		waitFor(b, operator, id, func(r admin.MediaRecording) bool { return r.State == recording.Complete })
+	}
+	for range rounds {
+		measure("idle")
+	}
+	reportMedians(b, results)
 }
