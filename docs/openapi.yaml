@@ -492,6 +492,24 @@ paths:
       responses:
         "200": {description: Queued., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecording"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/recorder/unshared:
+    get:
+      operationId: listUnsharedMediaRecordings
+      summary: List the oldest 1000 recordings whose files only one node of a cluster has
+      parameters:
+        - {name: node, in: query, description: The node's name or ID; by default this node., schema: {type: string}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecordings"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/recorder/{id}/move":
+    parameters: [{$ref: "#/components/parameters/recording"}]
+    post:
+      operationId: moveMediaRecording
+      summary: Move a finished recording from another node's directory to this node's; responds after the copy
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: Moved., content: {application/json: {schema: {$ref: "#/components/schemas/MediaRecording"}}}}
+        default: {$ref: "#/components/responses/Error"}
   "/api/v1/recorder/{id}/files/{name}":
     parameters:
       - {$ref: "#/components/parameters/recording"}

@@ -40,6 +40,15 @@ type Service interface {
 	SetPlan(ctx context.Context, room bridge.RoomID, dialect string, plan []byte, samples ...Request) error
 }
 
+// Mover is a Service that moves recordings between the directories of a cluster's nodes.
+type Mover interface {
+	// ListUnshared returns up to MaxPage ended recordings whose files only one running node has, and the number of all.
+	// node is its name or ID, or "" for the local one. Without a cluster, the error is NotSupported.
+	ListUnshared(ctx context.Context, node string) (page []Recording, total int, err error)
+	// MoveHere moves the files of a finished recording to the local node.
+	MoveHere(ctx context.Context, id bridge.UUID) (Recording, error)
+}
+
 // Action is an operation on a recording.
 type Action string
 

@@ -16,6 +16,8 @@ type Store interface {
 	Get(ctx context.Context, id bridge.UUID) (Entry, error)
 	// List omits deleted entries; see Service.List.
 	List(ctx context.Context, f Filter) (page []Recording, total int, err error)
+	// ListVolume returns up to MaxPage ended recordings that have files in a volume, oldest first, and the number of all.
+	ListVolume(ctx context.Context, volume string) (page []Recording, total int, err error)
 	// Latest returns the room's newest entry with a Key, in any state.
 	Latest(ctx context.Context, room bridge.RoomID, key string) (Entry, error)
 	// Change stores the result of change. The entry's ID, Room, Key, Group, Dialect, By and ByName cannot change.

@@ -75,3 +75,18 @@ func (c *Client) DownloadRecording(ctx context.Context, id, name string, to io.W
 	_, err = io.Copy(to, resp.Body)
 	return err
 }
+
+// UnsharedRecordings lists the recordings whose files only one node of a cluster has; "" is the client's node.
+func (c *Client) UnsharedRecordings(ctx context.Context, node string) (out admin.MediaRecordings, err error) {
+	err = c.Do(ctx, http.MethodGet, "/api/v1/recorder/unshared?node="+url.QueryEscape(node), nil, &out)
+	return out, err
+}
+
+// MoveRecording moves a recording's files to the client's node. It has no default timeout.
+func (c *Client) MoveRecording(ctx context.Context, id string) error {
+	patient := *c
+	if patient.HTTP == nil {
+		patient.HTTP = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	}
+	return patient.Do(ctx, http.MethodPost, recordingPath(id)+"/move", struct{}{}, nil)
+}

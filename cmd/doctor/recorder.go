@@ -3,10 +3,12 @@ package doctor
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"strings"
 	"time"
 
+	"dragoman/cmd/ctl"
 	"dragoman/cmd/serve"
 	"dragoman/media/recorder"
 	"dragoman/media/recorder/capture"
@@ -29,6 +31,7 @@ func checkRecorder(ctx context.Context, c *checkup) []Finding {
 	if found[1].Grade == "ok" {
 		found = append(found, checkFonts(label.SystemDirs()))
 	}
+	found = append(found, checkUnshared(ctx, c)...)
 	if r.S3.Bucket == "" {
 		return found
 	}
@@ -38,6 +41,24 @@ func checkRecorder(ctx context.Context, c *checkup) []Finding {
 		return append(found, Finding{"recorder.s3", "fail", "cannot use bucket " + r.S3.Bucket + ": " + err.Error(), "create the bucket, or correct recorder.s3"})
 	}
 	return append(found, Finding{"recorder.s3", "ok", "bucket " + r.S3.Bucket + " exists and accepts the credentials", ""})
+}
+
+// checkUnshared counts the recordings that a cluster would lose with this node.
+func checkUnshared(ctx context.Context, c *checkup) []Finding {
+	const what = "recordings"
+	if !c.running || !c.cfg.Cluster.Enabled() {
+		return nil
+	}
+	switch list, err := (&ctl.Client{Base: c.admin, Key: c.adminKey}).UnsharedRecordings(ctx, ""); {
+	case err != nil:
+		return []Finding{{what, "warn", "cannot count those that only this node has: " + err.Error(), ""}}
+	case list.Total > 0:
+		return []Finding{{
+			what, "warn", fmt.Sprintf("%d only on this node, and unavailable while it is stopped", list.Total),
+			`set recorder.s3 or share recorder.dir; before you remove this node, run "dragoman recorder move NODE" on another one`,
+		}}
+	}
+	return []Finding{{what, "ok", "none is only on this node", ""}}
 }
 
 func checkRecorderDir(c *checkup) Finding {

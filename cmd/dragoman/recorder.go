@@ -26,7 +26,7 @@ func recorderCommand() *cobra.Command {
 	t := nodeFlags(c)
 	c.AddCommand(recorderStart(t), recorderControl(t, recording.Stop, "Stop"), recorderControl(t, recording.Pause, "Pause"),
 		recorderControl(t, recording.Resume, "Resume"), recorderRetry(t), recorderList(t), recorderShow(t), recorderDownload(t),
-		recorderLink(t), recorderDelete(t))
+		recorderLink(t), recorderMove(t), recorderDelete(t))
 	return c
 }
 

@@ -85,6 +85,8 @@ func (d *Dialect) mountRecorder(mux *http.ServeMux, service recording.Service) {
 	mux.Handle("POST /api/v1/recorder/{id}/pause", a.control(recording.Pause))
 	mux.Handle("POST /api/v1/recorder/{id}/resume", a.control(recording.Resume))
 	mux.Handle("POST /api/v1/recorder/{id}/retry", a.control(recording.Retry))
+	mux.Handle("GET /api/v1/recorder/unshared", d.guard(a.listUnshared))
+	mux.Handle("POST /api/v1/recorder/{id}/move", a.withID(a.moveRecording))
 	mux.Handle("GET /api/v1/recorder/{id}/files/{name}", a.withID(a.serveFile))
 }
 

@@ -94,6 +94,14 @@ func (d *directory) linkNew(from, to string) error {
 	return err
 }
 
+// replace renames a file, and creates the directories of its new name.
+func (d *directory) replace(from, to string) error {
+	if err := d.root.MkdirAll(path.Dir(to), dirMode); err != nil {
+		return err
+	}
+	return d.root.Rename(from, to)
+}
+
 // removeResult removes a file, and the directories that this leaves empty.
 func (d *directory) removeResult(name string) error {
 	if err := d.root.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -129,7 +129,7 @@ func TestDeletionReachesTheLostNode(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
 	a, b := w.node("a"), w.node("b")
 	id := w.loseRecorder(a, b, recording.Request{})
-	_, err := a.serveDiscard(t.Context(), id)
+	_, err := a.serveDiscard(t.Context(), id, "")
 	w.wantCode(bridge.Unavailable, err)
 	w.ok(b.Delete(t.Context(), id))
 	(&sweeper{Service: a}).sweep()

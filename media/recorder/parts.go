@@ -184,8 +184,12 @@ func (d *directory) writeAtomically(name string, content io.Reader) error {
 
 // discardRemnant reports whether a node has deleted a recording's files from a volume.
 func (s *Service) discardRemnant(ctx context.Context, id bridge.UUID, volume string) bool {
-	return slices.ContainsFunc(s.findVolume(ctx, volume), func(node bridge.NodeID) bool {
-		response, err := s.cfg.Cluster.Request(ctx, node, nodeRequest{ID: id, Op: opDiscard, Volume: volume}.encode())
+	return s.requestDiscard(ctx, nodeRequest{ID: id, Op: opDiscard, Volume: volume})
+}
+
+func (s *Service) requestDiscard(ctx context.Context, r nodeRequest) bool {
+	return slices.ContainsFunc(s.findVolume(ctx, r.Volume), func(node bridge.NodeID) bool {
+		response, err := s.cfg.Cluster.Request(ctx, node, r.encode())
 		return err == nil && string(response) == opDiscard
 	})
 }
@@ -208,7 +212,7 @@ func (s *Service) serveList(r nodeRequest) ([]byte, error) {
 }
 
 // serveDiscard serves opDiscard. The store decides, because the request may be outdated.
-func (s *Service) serveDiscard(ctx context.Context, id bridge.UUID) ([]byte, error) {
+func (s *Service) serveDiscard(ctx context.Context, id bridge.UUID, result string) ([]byte, error) {
 	s.discarding.Lock()
 	defer s.discarding.Unlock()
 	e, err := s.cfg.Store.Get(ctx, id)
@@ -218,7 +222,10 @@ func (s *Service) serveDiscard(ctx context.Context, id bridge.UUID) ([]byte, err
 	if s.findJob(id) != nil || !e.Deleted && !slices.Contains(e.Remnants, recording.Remnant{Volume: s.dir.volume, Copied: true}) {
 		return nil, errInUse
 	}
-	return []byte(opDiscard), s.removeCaptured(id)
+	if result != "" {
+		err = s.dir.removeResult(result)
+	}
+	return []byte(opDiscard), errors.Join(err, s.removeCaptured(id))
 }
 
 func (s *Service) removeCaptured(id bridge.UUID) error {

@@ -26,7 +26,8 @@ const (
 	opContinue = "continue" // take over the capture, if it has the Epoch
 	opHolds    = "holds"    // confirm that the node has a job
 	opList     = "list"     // list the captured files in Volume, for the holder with the Epoch
-	opDiscard  = "discard"  // delete them
+	opDiscard  = "discard"  // delete them, and the result at Path, if that is set
+	opVolume   = "volume"   // return the volume, if the node is Node
 )
 
 // nodeRequest has an Action, an Op, a Path to read, or none: then a non-empty response confirms access to Volume.
@@ -37,6 +38,7 @@ type nodeRequest struct {
 	Path   string           `json:"path,omitempty"`
 	Offset int64            `json:"offset,omitempty"`
 	Op     string           `json:"op,omitempty"`
+	Node   string           `json:"node,omitempty"`
 	Epoch  int              `json:"epoch,omitempty"`
 	Mixes  bool             `json:"mixes,omitempty"` // always set with opList; release 0.5.0 would mix the part otherwise
 }
@@ -70,15 +72,21 @@ func (s *Service) Respond(ctx context.Context, request []byte) ([]byte, error) {
 		return []byte(opHolds), nil
 	case r.Op == opContinue:
 		return s.acceptHandover(ctx, r)
+	case r.Op == opVolume && s.isNamed(r.Node):
+		return []byte(s.dir.volume), nil
 	case r.Volume != s.dir.volume || s.ctx.Err() != nil:
 		return nil, nil
 	case r.Op == opList:
 		return s.serveList(r)
 	case r.Op == opDiscard:
-		return s.serveDiscard(ctx, r.ID)
+		return s.serveDiscard(ctx, r.ID, r.Path)
 	case r.Path == "":
 		return []byte{1}, nil
 	}
+	return s.readChunk(r)
+}
+
+func (s *Service) readChunk(r nodeRequest) ([]byte, error) {
 	f, err := s.openLocal(r.Path)
 	if err != nil {
 		return nil, err
