@@ -121,7 +121,10 @@ func drain(c *cobra.Command, t *adminTarget, args []string, on bool) error {
 	if len(args) > 0 {
 		name = args[0]
 	}
-	return client.Drain(c.Context(), name, on)
+	if err = client.Drain(c.Context(), name, on); err == nil && on {
+		warnOfUnsharedRecordings(c, client, name)
+	}
+	return err
 }
 
 func nodeReload(n *adminTarget) *cobra.Command {

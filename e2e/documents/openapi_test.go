@@ -203,6 +203,8 @@ func callRecorder(c *apiClient) {
 	c.call("POST "+one+"/links/revoke", `{"key": "`+link.Key+`"}`, 204)
 	c.call("DELETE "+one+"/links", "", 204)
 	c.call("POST "+one+"/retry", `{}`, 400)
+	c.call("POST "+one+"/move", `{}`, 400)
+	c.call("GET /api/v1/recorder/unshared", "", 200)
 	c.call("DELETE "+one, "", 400)
 	for _, action := range []string{"pause", "resume", "stop"} {
 		c.call("POST "+one+"/"+action, `{}`, 200)
