@@ -222,3 +222,25 @@ func TestComposeMeeting(t *testing.T) {
 		}
 	}
 }
+
+// All shots but the first start in the middle of a piece, and between two key frames.
+func TestShotsStayInSync(t *testing.T) {
+	red, blue, audio := capturetest.Video(t, "VP8", "red", 160, 90), capturetest.Video(t, "VP8", "blue", 160, 90), capturetest.Audio(t, 1000)
+	dir := capture(t, func(r *rig) {
+		ann, ben := r.publish("Ann", bridge.Camera, live, live), r.publish("Ben", bridge.Camera, absent, live)
+		ann.send(clipStream("opus", audio))
+		ann.send(clipStream("VP8", red))
+		ben.send(clipStream("VP8", blue))
+		for _, p := range []*publisher{ann, ben, ann, ben} {
+			r.SetSpeaker(p.Participant)
+			time.Sleep(2130 * time.Millisecond) // virtual time
+		}
+	})
+	out := compose(t, dir, ComposeOptions{Format: MP4, Layout: Speaker, Width: 320, Height: 180})
+	checkSync(t, out, image.Pt(10, 30), 2*second)
+	for at, want := range map[time.Duration]string{2080: "red", 2130: "blue", 4220: "blue", 4260: "red"} {
+		if got := capturetest.ColorAt(capturetest.Frame(t, out, at*time.Millisecond, 320, 180), 10, 30); got != want {
+			t.Errorf("at %d ms: %s, want %s", at, got, want)
+		}
+	}
+}
