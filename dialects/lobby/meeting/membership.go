@@ -127,7 +127,8 @@ func (ms *membership) iceServers() []fields {
 
 // showNotice sends the notices for which the page has no text of its own.
 func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
-	if n.Topic == notice.Recording || n.Topic == notice.Move || n.Topic == notice.Mute || n.Topic == notice.Audio {
+	switch n.Topic {
+	case notice.Recording, notice.Move, notice.Mute, notice.Audio, notice.Microphones, notice.Renamed:
 		return nil
 	}
 	return ms.send("notice", fields{"text": n.Text})
