@@ -20,7 +20,7 @@ func TestLobbyGuards(t *testing.T) {
 		"join": "joins the room", "leave": "leaves the room", "ping": "keeps the connection", "unpublish": own, "candidate": own, "answer": own, "watch": own,
 		"dialIn": "only reads; TestModeratorsOnly checks the role", "liftBans": "TestModeratorsOnly checks the role",
 		"assign": "TestModeratorsOnly checks the role", "visit": "TestVisitingGroups checks it",
-		"bans": role, "previewBan": role, "liftBan": role, "shareChat": role, "noMicrophones": role, "endSpeaking": role,
+		"bans": role, "previewBan": role, "liftBan": role, "shareChat": role, "endSpeaking": role,
 	}}
 	compare(t, l.name, l.listedRequests(), lobby.Requests())
 	common := commonRoutes(l)
@@ -90,6 +90,8 @@ func lobbyRoutes() []route {
 		row("kick", "", winnie, kicks),
 		row("ban", "", winnie, kicks),
 		row("mute", "", winnie, mutes),
+		row("noMicrophones", "", on, disablesMicrophones),
+		row("noMicrophones", "  off", "", enablesMicrophones),
 		row("promote", "", winnie, setsRole),
 		after(setWinniesRole(bridge.Moderator), row("demote", "", winnie, setsRole)),
 		after(setWinniesRole(bridge.Listener), row("allowSpeaking", "", winnie, setsRole)),

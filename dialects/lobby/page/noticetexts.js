@@ -22,6 +22,7 @@ const notices = [
   ["notice.link", {}],
   ["notice.omitted", {}],
   ["notice.noneOmitted", {}],
+  ["notice.debriefing", {}],
 ];
 
 /** @type {TextKey[]} */

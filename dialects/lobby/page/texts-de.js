@@ -279,6 +279,7 @@ export default {
   "notice.link": "Speichern Sie diesen Link, um Ihre Aufzeichnung später anzusehen: {value}",
   "notice.omitted": "Nicht aufgezeichnet: {value}. Wer aufgezeichnet werden möchte, kann im Chat /consent yes senden.",
   "notice.noneOmitted": "Alle anderen werden jetzt aufgezeichnet.",
+  "notice.debriefing": "Die Moderation hat eine Nachbesprechung begonnen. Der Warteraum ist eingeschaltet.",
   "reason.empty": "Es wurde weder Ton noch Bild aufgenommen",
   "reason.diskFull": "Der Speicher des Servers ist fast voll",
   "reason.diskWasFull": "Bei vollem Speicher wurde nichts aufgenommen",

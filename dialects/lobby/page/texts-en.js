@@ -279,6 +279,7 @@ export default {
   "notice.link": "Save this link to watch your recording later: {value}",
   "notice.omitted": "Not recorded: {value}. A participant can send /consent yes in the chat to be included.",
   "notice.noneOmitted": "All other participants are recorded now.",
+  "notice.debriefing": "A moderator has started a debriefing. The waiting room is on.",
   "reason.empty": "no audio or video was captured",
   "reason.diskFull": "the server's disk is almost full",
   "reason.diskWasFull": "nothing was captured while the disk was full",
