@@ -12,7 +12,9 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -25,7 +27,8 @@ import (
 // engine holds the differences between SQLite and PostgreSQL.
 type engine struct {
 	name          string
-	read, write   *sql.DB // the same pool for PostgreSQL
+	read, write   *sql.DB    // the same pool for PostgreSQL
+	connector     *connector // nil for SQLite
 	queues        writeQueues
 	snapshot      *sql.TxOptions  // options of a read-only transaction
 	forUpdate     string          // suffix of a SELECT that locks its rows
@@ -40,13 +43,15 @@ type engine struct {
 
 // Classes of database errors.
 const (
-	stateOther       = iota
-	stateDuplicate   // unique constraint violation
-	stateForeignKey  // foreign key violation
-	stateConflict    // serialization failure or deadlock; retry
-	stateUnavailable // unreachable or too busy
-	stateDiskFull    // the disk is full
-	stateReadOnly    // a standby, or a read-only file system
+	stateOther         = iota
+	stateDuplicate     // unique constraint violation
+	stateForeignKey    // foreign key violation
+	stateConflict      // serialization failure or deadlock; retry
+	stateUnavailable   // unreachable or too busy
+	stateDiskFull      // the disk is full
+	stateReadOnly      // a standby, or a read-only file system
+	stateNoConnections // the server, the database or the user has reached its connection limit
+	stateRejected      // the user or the password is invalid
 )
 
 // open opens the database of a URL.
@@ -155,8 +160,7 @@ func sqliteState(err error) int {
 func openPostgres(text string) (engine, error) {
 	cfg, err := pgx.ParseConfig(text)
 	if err != nil {
-		// The error contains the URL, and pgx can only guess which part is the password.
-		return engine{}, errors.New("invalid PostgreSQL URL: expected postgres://user:password@host:5432/database?sslmode=verify-full")
+		return engine{}, errInvalidURL
 	}
 	if cfg.ConnectTimeout == 0 {
 		cfg.ConnectTimeout = 5 * time.Second
@@ -172,11 +176,12 @@ func openPostgres(text string) (engine, error) {
 	if cfg.ValidateConnect == nil { // among several hosts, select the writable one
 		cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	}
-	h := sql.OpenDB(newHostRotation(*cfg))
+	c := newConnector(*cfg)
+	h := sql.OpenDB(c)
 	setPoolSize(h, maxPoolShare)
 	h.SetConnMaxIdleTime(poolIdleTime)
 	return engine{
-		name: "postgres", read: h, write: h, state: postgresState, forUpdate: ` FOR UPDATE`,
+		name: "postgres", read: h, write: h, connector: c, state: postgresState, forUpdate: ` FOR UPDATE`,
 		countTable:    `SELECT COUNT(to_regclass($1))`,
 		snapshot:      &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true},
 		migrationLock: `SELECT pg_advisory_xact_lock(7310579611)`, // an arbitrary lock id that no other code uses
@@ -189,14 +194,21 @@ func openPostgres(text string) (engine, error) {
 // whole classes.
 var postgresStates = map[string]int{
 	"23505": stateDuplicate, "23503": stateForeignKey, "40001": stateConflict, "40P01": stateConflict,
-	"53100": stateDiskFull, "25006": stateReadOnly,
-	"08": stateUnavailable, "53": stateUnavailable, "57": stateUnavailable, "58": stateUnavailable,
+	"53100": stateDiskFull, "25006": stateReadOnly, "53300": stateNoConnections, "28": stateRejected,
+	"25P03": stateConflict, // the transaction was idle for too long, and was rolled back
+	"08":    stateUnavailable, "53": stateUnavailable, "57": stateUnavailable, "58": stateUnavailable,
 }
 
 func postgresState(err error) int {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
 		return stateOther
+	}
+	switch pooler := e.Code == "08P01"; { // PgBouncer has one code for all errors
+	case pooler && strings.Contains(e.Message, "no more connections"):
+		return stateNoConnections
+	case pooler && strings.Contains(e.Message, "authentication failed"):
+		return stateRejected
 	}
 	if s, known := postgresStates[e.Code]; known {
 		return s
@@ -237,23 +249,50 @@ func (db *DB) classify(what string, err error) *bridge.Error {
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "no space left on the disk of the database", Err: err}
 	case stateReadOnly:
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "the database is read-only", Err: err}
+	case stateNoConnections:
+		return &bridge.Error{Code: bridge.Unavailable, Msg: "the database accepts no more connections", Err: err}
+	case stateRejected:
+		return &bridge.Error{Code: bridge.Unavailable, Msg: LoginRejected, Err: err}
 	case stateConflict, stateUnavailable:
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "the database is busy", Err: err}
 	}
 	if unreachable(err) {
-		return &bridge.Error{Code: bridge.Unavailable, Msg: "the database did not answer in time", Err: err}
+		return &bridge.Error{Code: bridge.Unavailable, Msg: describeUnreachable(err), Err: err}
 	}
 	return &bridge.Error{Code: bridge.Internal, Msg: "internal database error", Err: err}
 }
 
-// IsTemporary reports whether Open failed because PostgreSQL is unreachable, starting, read-only or out of
+// LoginRejected is the message of the error for an invalid user or password.
+const LoginRejected = "the database rejected the user or password in store.url"
+
+// describeUnreachable names the cause without the host, because clients and /readyz show the text.
+func describeUnreachable(err error) string {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	_, unresolved := errors.AsType[*net.DNSError](err)
+	_, refused := errors.AsType[*pgconn.PgError](err)
+	switch {
+	case untrusted:
+		return "the certificate of the database is not trusted"
+	case unresolved:
+		return "cannot resolve the host name of the database"
+	case errors.Is(err, pgconn.ErrReadOnlyConnection):
+		return "the database is read-only"
+	case refused || errors.Is(err, syscall.ECONNREFUSED):
+		return "the database refused the connection"
+	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET):
+		return "the database closed the connection"
+	}
+	return "the database did not answer in time"
+}
+
+// IsTemporary reports whether a call failed because PostgreSQL is unreachable, starting, read-only or out of
 // connections. A rejected password, database name or certificate is not temporary.
 func IsTemporary(err error) bool {
 	if _, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return postgresState(err) == stateUnavailable || postgresState(err) == stateReadOnly
+		return slices.Contains([]int{stateUnavailable, stateReadOnly, stateNoConnections, stateConflict}, postgresState(err))
 	}
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return !untrusted && (unreachable(err) || errors.Is(err, io.ErrUnexpectedEOF))
+	return !untrusted && unreachable(err)
 }
 
 func unreachable(err error) bool {
@@ -263,7 +302,10 @@ func unreachable(err error) bool {
 	if _, ok := errors.AsType[*pgconn.ConnectError](err); ok {
 		return true
 	}
-	for _, e := range []error{context.Canceled, context.DeadlineExceeded, driver.ErrBadConn, sql.ErrConnDone, os.ErrDeadlineExceeded} {
+	for _, e := range []error{
+		context.Canceled, context.DeadlineExceeded, driver.ErrBadConn, sql.ErrConnDone, os.ErrDeadlineExceeded,
+		io.ErrUnexpectedEOF, pgconn.ErrConnClosed, sql.ErrTxDone,
+	} {
 		if errors.Is(err, e) {
 			return true
 		}

@@ -33,3 +33,6 @@ func (db *DB) Size(ctx context.Context) (n int64, err error) {
 	err = db.read.QueryRowContext(ctx, query).Scan(&n)
 	return n, err
 }
+
+// CloseIdleConnections makes the next call connect.
+func (db *DB) CloseIdleConnections() { db.closeIdleConnections() }

@@ -15,9 +15,13 @@ const NodeLease = 30 * time.Second
 // RegisterNode records that a node is running, so that Restore and RotateKey can refuse to break it. The node
 // repeats the call within NodeLease. The call also adapts the connection pool to the number of nodes.
 func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
+	db.nodeID.Store(id)
 	err := db.writeTx(ctx, "node", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := db.nowMicros(ctx, tx)
 		if err != nil {
+			return err
+		}
+		if _, err := db.recordLocation(ctx, tx); err != nil { // a database that moves under a running node is no copy
 			return err
 		}
 		if _, err := tx.ExecContext(ctx, `DELETE FROM open_nodes WHERE expires <= $1`, now); err != nil {
@@ -26,9 +30,6 @@ func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
 		_, err = tx.ExecContext(ctx, `INSERT INTO open_nodes (id, name, key_id, expires, older) VALUES ($1, $2, $3, $4, 0)
 			ON CONFLICT (id) DO UPDATE SET expires = excluded.expires`, id, name, db.crypt.keys[0].id(), now+NodeLease.Microseconds())
 		if err != nil {
-			return err
-		}
-		if _, err := db.recordLocation(ctx, tx); err != nil { // a database that moves under a running node is no copy
 			return err
 		}
 		return db.resizePool(ctx, tx)

@@ -152,6 +152,7 @@ func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts
 	if len(db.newer) > 0 {
 		return covered, nil, errNewerSchema(db.newer)
 	}
+	ctx = withServerTimeouts(ctx, idleTimeouts)
 	if _, err := migrate(ctx, db.engine, loadMigrations()); err != nil {
 		return covered, nil, err
 	}

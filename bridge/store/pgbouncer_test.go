@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -56,5 +57,21 @@ func TestPgBouncer(t *testing.T) {
 	}
 	if is := must(db.Agreed(ctx, "p1"))(t); is != "1" {
 		t.Errorf("agreed: %q", is)
+	}
+}
+
+// A node hangs while it holds a row's lock. The limit is below the 15 s after which its own client would roll back.
+func TestServerEndsAHangingTransaction(t *testing.T) {
+	direct := newPostgresDatabase(t)
+	for room, url := range map[bridge.RoomID]string{"direct": direct, "pooled": must(postgres.server.Pool(t.Context(), direct))(t)} {
+		lost, healthy := open(t, url), open(t, url)
+		ok(t, lost.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: room}}))
+		ctx, cancel := context.WithTimeout(t.Context(), 12*time.Second)
+		lost.Rooms().Change(t.Context(), room, func(*persist.StoredRoom) error {
+			_, err := healthy.Rooms().Change(ctx, room, func(*persist.StoredRoom) error { return nil })
+			ok(t, err)
+			return context.Canceled
+		})
+		cancel()
 	}
 }

@@ -27,6 +27,7 @@ func (db *DB) RotateKey(ctx context.Context, r Rotation) (n Secrets, err error) 
 	if len(db.newer) > 0 {
 		return n, errNewerSchema(db.newer)
 	}
+	ctx = withServerTimeouts(ctx, idleTimeouts)
 	if _, err := migrate(ctx, db.engine, loadMigrations()); err != nil {
 		return n, err
 	}

@@ -45,7 +45,8 @@ type DB struct {
 	hang   hangState
 	opened int64 // by nowMicros
 
-	sharesPool bool // the pool's size follows the number of nodes
+	sharesPool bool         // the pool's size follows the number of nodes
+	nodeID     atomic.Value // a string; see RegisterNode
 }
 
 var _ persist.Store = (*DB)(nil)
@@ -101,7 +102,7 @@ func openWith(ctx context.Context, cfg Config, prepare func(*DB, context.Context
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err = awaitFirstConnection(ctx, db.write); err == nil {
-		err = prepare(db, ctx)
+		err = prepare(db, withServerTimeouts(ctx, idleTimeouts))
 	}
 	if err != nil {
 		_ = db.Close() // the first error is more informative
@@ -178,7 +179,9 @@ func (db *DB) Ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var n int64 // without a transaction, which would triple the round trips of an idle node
-	return db.wrapError("database", db.read.QueryRowContext(ctx, `SELECT COUNT(*) FROM meta`).Scan(&n))
+	return db.wrapError("database", awaitConnection(ctx, func() error {
+		return db.read.QueryRowContext(ctx, `SELECT COUNT(*) FROM meta`).Scan(&n)
+	}))
 }
 
 // Stats holds the metrics of a DB.
@@ -217,6 +220,7 @@ const maxAttempts = 5
 func (db *DB) writeTx(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	ctx = withServerTimeouts(ctx, writeTimeouts)
 	db.waited.Add(uint64(len(db.queues.all)))
 	if err := db.queues.all.enter(ctx); err != nil {
 		return db.wrapError(what, err)
@@ -241,11 +245,16 @@ func (db *DB) writeTx(ctx context.Context, what string, f func(context.Context, 
 func (db *DB) readTx(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	ctx = withServerTimeouts(ctx, idleTimeouts)
 	return db.wrapError(what, db.hang.interrupt(ctx, func(ctx context.Context) error { return runTx(ctx, db.read, db.snapshot, f) }))
 }
 
 func runTx(ctx context.Context, h *sql.DB, o *sql.TxOptions, f func(context.Context, *sql.Tx) error) error {
-	tx, err := h.BeginTx(ctx, o)
+	var tx *sql.Tx
+	err := awaitConnection(ctx, func() (err error) {
+		tx, err = h.BeginTx(ctx, o)
+		return err
+	})
 	if err != nil {
 		return err
 	}

@@ -5,10 +5,12 @@ import (
 	"database/sql"
 )
 
-// Usable returns an error if the database does not accept writes. It performs a write that changes nothing.
+// Usable returns an error if the database does not accept writes. It rewrites only the row of RegisterNode, so that
+// it waits for no other node.
 func (db *DB) Usable(ctx context.Context) error {
 	return db.writeTx(ctx, "database", func(ctx context.Context, tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, `UPDATE meta SET value = value`)
+		id, _ := db.nodeID.Load().(string)
+		_, err := tx.ExecContext(ctx, `UPDATE open_nodes SET expires = expires WHERE id = $1`, id)
 		return err
 	})
 }
