@@ -36,6 +36,8 @@ type Store interface {
 	Meetings() Meetings
 	Rooms() Rooms
 	Invites() Invites
+	// IdentitySince returns the time from which all personal links are known to derive from the current identity key.
+	IdentitySince() time.Time
 }
 
 // Tickets stores values under short-lived secrets that are valid on every node. The secrets are stored as hashes,

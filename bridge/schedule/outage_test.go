@@ -2,6 +2,7 @@ package schedule_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"testing"
 	"time"
 
@@ -127,3 +128,31 @@ func TestFailedCreationSendsNoInvitation(t *testing.T) {
 		s.expectMails()
 	})
 }
+
+func TestRemovalKeepsTheLinksOfAnEarlierKey(t *testing.T) {
+	onSite(t, func(s *site) {
+		m := s.create(0, invitee("ben"), invitee("cleo"))
+		store := func(code persist.InviteCode, age time.Duration) persist.InviteCode {
+			hasCode(s.t, 0, s.db.Invites().Create(s.ctx, persist.Invite{Code: code, Room: m.Room.Spec.ID, Created: time.Now().Add(-age), Active: true}))
+			return code
+		}
+		ofEarlierKey := store(persist.DerivedInviteCode([16]byte{1}), 3*day)
+		ofBen := store(mailed.Code(hashKeys{}, m.Room.Spec.ID, "ben@example.org"), 2*day)
+		ofFormerAddress := store(mailed.Code(hashKeys{}, m.Room.Spec.ID, "former@example.org"), day)
+		s.env.Store, s.env.IDs = storeWithNewKey{s.db}, hashKeys{}
+		hasCode(s.t, 0, schedule.New(s.env).RemoveAttendees(s.ctx, s.ann, m.ID, isBen))
+		for code, want := range map[persist.InviteCode]bool{ofEarlierKey: true, ofBen: false, ofFormerAddress: false} {
+			link, err := s.Invites().Get(s.ctx, code)
+			hasCode(s.t, 0, err)
+			s.expect("the link of "+link.Created.String()+" is active", link.Active, want)
+		}
+	})
+}
+
+type storeWithNewKey struct{ persist.Store }
+
+func (storeWithNewKey) IdentitySince() time.Time { return time.Now() }
+
+type hashKeys struct{}
+
+func (hashKeys) Key(use string) []byte { return new(sha256.Sum256([]byte(use)))[:] }

@@ -46,7 +46,7 @@ func (db *DB) Backup(ctx context.Context, to io.Writer, identity []byte) (all Co
 		if err != nil {
 			return err
 		}
-		h := backupHeader{backupFormat, backupVersion, time.Now().UTC(), s, nil, keyring{Hash: ring.Hash, Identity: identity}}
+		h := backupHeader{backupFormat, backupVersion, time.Now().UTC(), s, nil, keyring{Hash: ring.Hash, Identity: identity, Pinned: ring.Pinned}}
 		for i := range db.crypt.keys {
 			h.Keys = append(h.Keys, db.crypt.keys[(active.index+i)%len(db.crypt.keys)].raw)
 		}

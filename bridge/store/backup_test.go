@@ -133,7 +133,7 @@ func TestBackupUnderWrites(t *testing.T) {
 		var data []byte
 		acknowledged, _ := underWrites(t, db, func() { data = backUp(t, db) })
 		forEachURL(t, func(t *testing.T, url string) {
-			ok(t, restore(t, data, url, newKey, store.RestoreOptions{Cluster: true}))
+			ok(t, restore(t, data, url, newKey, store.RestoreOptions{}))
 			restored := openAs(t, url, newKey)
 			for _, line := range acknowledged {
 				expectStored(t, restored, line)

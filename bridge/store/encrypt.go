@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"dragoman/bridge"
 )
@@ -24,10 +25,12 @@ import (
 const MinKey = 16
 
 // keyring holds the keys that a rotation preserves, because hashes and clients' IDs cannot be computed again. They
-// are derived from the database's first key. From the first rotation on they are stored, encrypted.
+// are derived from the database's first key. Once they differ or are pinned, they are stored, encrypted.
 type keyring struct {
 	Hash     []byte `json:"hash"`     // HMAC key of lookup keys
 	Identity []byte `json:"identity"` // see DB.IdentityKey
+	// Pinned is since when all nodes use Identity. Older versions drop it when they rewrite the keyring.
+	Pinned time.Time `json:"pinned,omitzero"`
 }
 
 // dataKey is an AES key, derived from a configured key.
@@ -195,9 +198,6 @@ func (s encrypter) confirmKey(ctx context.Context, tx *sql.Tx, used *activeKey) 
 	s.active.Store(active)
 	return errKeyRotated
 }
-
-// IdentityKey returns the key from which the nodes of a cluster derive clients' IDs and tokens.
-func (db *DB) IdentityKey() []byte { return db.crypt.ring.Identity }
 
 // UsesPreviousKey reports whether the database is encrypted with one of Config.PreviousKeys.
 func (db *DB) UsesPreviousKey() bool { return db.crypt.active.Load().index > 0 }

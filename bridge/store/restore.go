@@ -64,7 +64,6 @@ func (b *Backup) IdentityKey() []byte { return b.header.Keyring.Identity }
 // RestoreOptions holds the parameters of Restore.
 type RestoreOptions struct {
 	Replace bool // delete the records that the database has
-	Cluster bool // the nodes take their identity key from the database
 }
 
 // ErrNotEmpty reports that Restore would delete records.
@@ -93,7 +92,7 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 		if err := markIfCopy(ctx, tx, b.header.Migrations, own); err != nil {
 			return err
 		}
-		return b.adoptKey(ctx, db, tx, o.Cluster)
+		return b.adoptKey(ctx, db, tx)
 	})
 	return all, errors.Join(err, db.Close())
 }
@@ -209,10 +208,10 @@ func (b *Backup) readRow(columns int) (values []any, err error) {
 }
 
 // adoptKey encrypts the restored values with the configured key.
-func (b *Backup) adoptKey(ctx context.Context, db *DB, tx *sql.Tx, cluster bool) error {
+func (b *Backup) adoptKey(ctx context.Context, db *DB, tx *sql.Tx) error {
 	key, ring := db.crypt.keys[0], b.header.Keyring
-	if !cluster && bytes.Equal(ring.Hash, key.derived.Hash) {
-		ring = key.derived // a single node reads its identity key from a file
+	if ring.Pinned.IsZero() {
+		ring.Pinned = truncateTime(time.Now())
 	}
 	_, newer, err := b.header.Migrations.resolve(loadMigrations())
 	if err != nil {
@@ -224,7 +223,7 @@ func (b *Backup) adoptKey(ctx context.Context, db *DB, tx *sql.Tx, cluster bool)
 	if _, err := visitSecrets(ctx, tx, b.header.Migrations, b.keys, &key); err != nil {
 		return err
 	}
-	if !key.derives(ring) {
+	if !key.derivesHash(ring) {
 		if _, err := migrateTx(ctx, db.engine, tx, loadMigrations()); err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Secrets counts the encrypted values of a database.
@@ -18,7 +19,7 @@ type Secrets struct {
 // Rotation holds the parameters of RotateKey.
 type Rotation struct {
 	Identity []byte // the identity key to store; see DB.IdentityKey
-	Offline  bool   // refuse while a node is running
+	Offline  bool   // Identity is new, so refuse while a node is running
 }
 
 // RotateKey encrypts the database with Config.Key, in one transaction. Running nodes that have this key switch to
@@ -80,32 +81,36 @@ func (db *DB) rotateKey(ctx context.Context, tx *sql.Tx, r Rotation) (n Secrets,
 	if n, err = visitSecrets(ctx, tx, s, db.crypt.keys, &key); err != nil {
 		return n, err
 	}
-	return n, writeKeys(ctx, tx, key, keyring{Hash: ring.Hash, Identity: r.Identity})
+	if r.Offline {
+		ring.Pinned = truncateTime(time.Now())
+	}
+	ring.Identity = r.Identity
+	return n, writeKeys(ctx, tx, key, ring)
 }
 
-// writeKeys makes key the database's key. It stores the keyring unless that is derived from the key.
+const putMeta = `INSERT INTO meta (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = excluded.value`
+
+// writeKeys makes key the database's key, and stores the keyring.
 func writeKeys(ctx context.Context, tx *sql.Tx, key dataKey, ring keyring) error {
-	if err := execAll(ctx, tx, `DELETE FROM meta WHERE name = 'keyring'`); err != nil {
+	if _, err := tx.ExecContext(ctx, putMeta, "key", key.encrypt("meta key", []byte(keyCheckValue))); err != nil {
 		return err
 	}
-	const put = `INSERT INTO meta (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = excluded.value`
-	if _, err := tx.ExecContext(ctx, put, "key", key.encrypt("meta key", []byte(keyCheckValue))); err != nil || key.derives(ring) {
-		return err
-	}
-	data, err := json.Marshal(ring)
-	if err != nil {
-		return err
-	}
-	if _, err := tx.ExecContext(ctx, put, "keyring", key.encrypt("meta keyring", data)); err != nil {
+	if err := writeKeyring(ctx, tx, key, ring); err != nil || key.derivesHash(ring) {
 		return err
 	}
 	// A version without keyrings would compute other hashes, and miss all bans and revocations.
 	return requireMigration(ctx, tx, firstAdditive)
 }
 
-func (k dataKey) derives(ring keyring) bool {
-	return slices.Equal(k.derived.Hash, ring.Hash) && slices.Equal(k.derived.Identity, ring.Identity)
+func writeKeyring(ctx context.Context, tx *sql.Tx, key dataKey, ring keyring) error {
+	data, err := json.Marshal(ring)
+	if err == nil {
+		_, err = tx.ExecContext(ctx, putMeta, "keyring", key.encrypt("meta keyring", data))
+	}
+	return err
 }
+
+func (k dataKey) derivesHash(ring keyring) bool { return slices.Equal(k.derived.Hash, ring.Hash) }
 
 // visitSecrets decrypts all encrypted values. Unless to is nil, it encrypts them again with that key.
 func visitSecrets(ctx context.Context, tx *sql.Tx, s schema, keys []dataKey, to *dataKey) (n Secrets, err error) {

@@ -143,7 +143,7 @@ func tokenASN() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if loaded.DataDir == "" && !loaded.Cluster.Enabled() {
+		if loaded.DataDir == "" && loaded.Store.URL == "" {
 			return errors.New("data_dir is not set: without it the node generates a new key at every start, and would reject this token")
 		}
 		ids, err := serve.IDs(c.Context(), loaded.Config)

@@ -24,7 +24,8 @@ func startAccess(ctx context.Context, s *Server) error {
 	if err != nil || len(names) == 0 && s.node != nil { // other nodes may serve LiveKit's clients
 		return err
 	}
-	return s.access.SetAPIKeys(ctx, names)
+	err = s.access.SetAPIKeys(ctx, names)
+	return s.repeatDuringOutage(ctx, err, func() error { return s.access.SaveAPIKeys(ctx) })
 }
 
 func liveKitKeyNames(cfg *config.Config) (names []string, err error) {

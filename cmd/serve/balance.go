@@ -13,6 +13,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
+	"dragoman/bridge/store"
 	"dragoman/cluster/load"
 	"dragoman/cluster/membership"
 	"dragoman/cmd/serve/listen"
@@ -132,6 +133,8 @@ func (m *monitor) degraded() []string {
 	all := m.linkFaults()
 	if err := m.db.health.state(); err != nil {
 		all = append(all, bridge.MessageOf(err)+"; only running rooms are served")
+	} else if m.db.IsLoginRejected() {
+		all = append(all, store.LoginRejected)
 	}
 	return all
 }

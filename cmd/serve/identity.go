@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -11,15 +12,15 @@ import (
 	"path/filepath"
 	"strings"
 
+	"dragoman/bridge/store"
 	"dragoman/config"
 	"dragoman/dialects"
 )
 
 const keySize = 32
 
-// identityKey returns the key that protects IDs and tokens. It is stored in the data directory, so that clients'
-// IDs and tokens stay valid after a restart; without a data directory it is random. In a cluster it must be the
-// same on all nodes, so startStore replaces it with the store's.
+// identityKey returns the key of a node that has not opened its store; startStore replaces it with the store's. Without
+// store.key it also encrypts the store, so it is created in the data directory.
 func identityKey(cfg config.Config) ([]byte, error) {
 	key := make([]byte, keySize)
 	rand.Read(key)
@@ -31,6 +32,9 @@ func identityKey(cfg config.Config) ([]byte, error) {
 	}
 	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create the data directory: %w", err)
+	}
+	if cfg.Store.Key != "" {
+		return peekIdentityKey(cfg)
 	}
 	name := identityFile(cfg)
 	// The file is written only once. With O_EXCL, a second process reads the first one's key.
@@ -80,10 +84,35 @@ func checkIdentityFile(cfg config.Config) error {
 	return nil
 }
 
+// readLocalIdentity reads the key file, if there is a valid one. identityKey reports an invalid one.
+func readLocalIdentity(cfg config.Config) store.LocalIdentity {
+	local := store.LocalIdentity{Cluster: cfg.Cluster.Enabled()}
+	if cfg.DataDir != "" {
+		local.Key, _ = readKey(identityFile(cfg))
+	}
+	return local
+}
+
+// copyIdentityToFile updates the key file of a single node, which older versions use after a rollback.
+func (d *database) copyIdentityToFile(e *env) error {
+	local := readLocalIdentity(e.cfg).Key
+	if local != nil && !bytes.Equal(local, d.IdentityKey()) {
+		e.log.Info("identity.key differs from the store's identity key; using the store's", "file", identityFile(e.cfg))
+		if e.cfg.Store.Key == "" || d.UsesPreviousKey() { // the file may be needed to decrypt the store
+			return nil
+		}
+	}
+	if err := replaceIdentityFile(e.cfg, d.IdentityKey()); err != nil {
+		return fmt.Errorf("cannot write the identity key: %w", err)
+	}
+	return nil
+}
+
 // IDs returns the generator of IDs and tokens that a node with this configuration uses. The configuration must
-// have a data directory or a cluster.
+// have a persistent store. A single node's key file spares it the database.
 func IDs(ctx context.Context, cfg config.Config) (dialects.IDs, error) {
-	if !cfg.Cluster.Enabled() {
+	local := readLocalIdentity(cfg)
+	if cfg.Store.Key == "" || local.Key != nil && !local.Cluster {
 		key, err := identityKey(cfg)
 		return dialects.NewIDs(key), err
 	}
@@ -91,7 +120,8 @@ func IDs(ctx context.Context, cfg config.Config) (dialects.IDs, error) {
 	if err != nil {
 		return dialects.IDs{}, err
 	}
-	return dialects.NewIDs(db.IdentityKey()), db.Close()
+	key, err := db.FindIdentity(ctx, local)
+	return dialects.NewIDs(key), errors.Join(err, db.Close())
 }
 
 func readKey(name string) ([]byte, error) {
@@ -100,7 +130,7 @@ func readKey(name string) ([]byte, error) {
 		return nil, fmt.Errorf("cannot read the identity key: %w", err)
 	}
 	if len(key) != keySize {
-		return nil, fmt.Errorf("invalid identity key: %s has %d bytes instead of %d: restore it, or remove it to give all clients new IDs", name, len(key), keySize)
+		return nil, fmt.Errorf("invalid identity key: %s has %d bytes instead of %d: restore it, or remove it if store.key is set", name, len(key), keySize)
 	}
 	return key, nil
 }

@@ -46,8 +46,8 @@ func OpenMaintenance(ctx context.Context, cfg config.Config) (m *Maintenance, er
 	if m.DB, err = store.OpenExisting(ctx, c); err != nil {
 		return nil, withKeyAdvice(err, cfg)
 	}
-	if m.identity == nil {
-		m.identity = m.IdentityKey()
+	if m.identity, err = m.FindIdentity(ctx, readLocalIdentity(cfg)); err != nil {
+		return nil, errors.Join(err, m.Close())
 	}
 	return m, nil
 }
@@ -106,7 +106,7 @@ func Restore(ctx context.Context, cfg config.Config, b *store.Backup, replace bo
 	file, isSQLite := strings.CutPrefix(c.URL, "sqlite:")
 	_, err = os.Stat(file)
 	created := isSQLite && errors.Is(err, fs.ErrNotExist)
-	counts, err := b.Restore(ctx, c, store.RestoreOptions{Replace: replace, Cluster: cfg.Cluster.Enabled()})
+	counts, err := b.Restore(ctx, c, store.RestoreOptions{Replace: replace})
 	switch {
 	case err != nil && created:
 		_ = os.Remove(file) // it may not exist

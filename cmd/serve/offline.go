@@ -32,9 +32,9 @@ func WithStore(ctx context.Context, cfg config.Config, dryRun bool, use func(dia
 	if err != nil {
 		return err
 	}
-	key := s.key
-	if cfg.Cluster.Enabled() {
-		key = db.IdentityKey()
+	key, err := db.FindIdentity(ctx, readLocalIdentity(cfg))
+	if err != nil {
+		return errors.Join(err, db.Close())
 	}
 	return errors.Join(use(dialects.Env{Store: db, IDs: dialects.NewIDs(key), Revocations: db.revoked}), db.Close())
 }

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+
 	"dragoman/bridge"
 	"dragoman/bridge/store/pgtest"
 	"dragoman/config"
@@ -192,4 +194,82 @@ func TestStartWaitsForTheDatabase(t *testing.T) {
 		s.Close()
 		u.User = url.UserPassword("postgres", "wrong")
 	}
+}
+
+func newPostgresConfig(t *testing.T) (config.Config, *url.URL) {
+	postgres, err := pgtest.Start(t.Context())
+	noError(t, err)
+	t.Cleanup(func() { postgres.Close() })
+	at, err := postgres.Database(t.Context())
+	noError(t, err)
+	c := free()
+	c.Store = config.Store{URL: bridge.Secret(at), Key: "a key of enough characters"}
+	u, _ := url.Parse(at)
+	return c, u
+}
+
+// connectAsAdmin returns a function that runs statements in another session.
+func connectAsAdmin(t *testing.T, u *url.URL) func(string) {
+	conn, err := pgx.Connect(t.Context(), u.String())
+	noError(t, err)
+	t.Cleanup(func() { conn.Close(context.Background()) })
+	return func(statements string) {
+		_, err := conn.Exec(t.Context(), statements)
+		noError(t, err)
+	}
+}
+
+const endSessions = `SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE application_name = 'dragoman'`
+
+// The database is unavailable for each service in turn, until the node reports that it waits.
+func TestStartOutlastsBriefOutages(t *testing.T) {
+	c, u := newPostgresConfig(t)
+	c.Rooms = []config.Room{{Name: "hall"}}
+	alter := "ALTER DATABASE " + u.Path[1:] + " SET default_transaction_read_only = "
+	exec := connectAsAdmin(t, u)
+	s, err := New(c, Options{Waiting: func(string) { exec(alter + "off") }})
+	noError(t, err)
+	var list []service
+	for _, start := range services() {
+		list = append(list, func(ctx context.Context, s *Server) error {
+			exec(alter + "on")
+			exec(endSessions)
+			return start(ctx, s)
+		})
+	}
+	noError(t, s.start(t.Context(), list))
+	exec(alter + "off")
+	s.Close()
+}
+
+func TestReloadTakesANewPassword(t *testing.T) {
+	c, u := newPostgresConfig(t)
+	exec := connectAsAdmin(t, u)
+	s, err := New(c, Options{Read: func() (config.Config, error) {
+		c.Store.URL = bridge.Secret(u.String())
+		return c, nil
+	}})
+	noError(t, err, s.Start(t.Context()))
+	defer s.Close()
+	expect := func(taken, restart int, ready string) {
+		t.Helper()
+		if r, err := s.Reload(t.Context()); err != nil || len(r.Taken) != taken || len(r.Restart) != restart {
+			t.Fatalf("%+v, %v", r, err)
+		}
+		wait(t, ready, func() bool {
+			_, text := get(t, "http://"+s.Ports().Admin+"/readyz")
+			return strings.Contains(text, ready) && (ready != "ok" || text == "ok\n")
+		})
+	}
+	exec(`ALTER USER postgres PASSWORD 'second'`)
+	exec(endSessions)
+	expect(0, 0, "rejected the user or password")
+	u.User = url.UserPassword("postgres", "second")
+	expect(1, 0, "ok")
+	u.User = url.UserPassword("postgres", "third") // the order of the manual
+	expect(1, 0, "degraded: the database rejected")
+	exec(`ALTER USER postgres PASSWORD 'third'`)
+	expect(0, 0, "ok")
+	u.Path = "/another"
+	expect(0, 1, "ok")
 }

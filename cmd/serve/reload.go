@@ -44,6 +44,7 @@ func reloadables() []reloadable {
 		{"log.parts", func(to, from *config.Config) { to.Log.Parts = from.Log.Parts }, tune},
 		{"runtime.", func(to, from *config.Config) { to.Runtime = from.Runtime }, tune},
 		{"media.advertise", func(to, from *config.Config) { to.Media.Advertise = from.Media.Advertise }, applyAdvertise},
+		{"store.url", copyStoreLogin, applyStoreLogin},
 		{"drain.", func(to, from *config.Config) { to.Drain = from.Drain }, nil},
 		{"retention.", func(to, from *config.Config) { to.Retention = from.Retention }, nil},
 		{"history.", func(to, from *config.Config) { to.History = from.History }, nil},
@@ -95,6 +96,7 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 				return out, err
 			}
 		}
+		keys = slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(later, key) })
 		out.Taken, out.Restart = append(out.Taken, keys...), append(out.Restart, later...)
 	}
 	if slices.Contains(changed, "rooms") {

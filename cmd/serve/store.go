@@ -31,31 +31,43 @@ type database struct {
 
 // startStore opens the database, registers the node in it, and watches its health and the revoked logins in it.
 func startStore(ctx context.Context, s *Server) error {
-	db, err := awaitStore(ctx, s.env, s.waiting)
-	if err != nil {
+	if err := awaitStore(ctx, s); err != nil {
 		return err
 	}
-	s.db = db
+	db := s.db
 	s.life.onClose(func(context.Context) error { return db.Close() })
-	if s.cfg.Cluster.Enabled() {
-		s.key = db.IdentityKey()
+	s.key = db.IdentityKey()
+	if err := db.copyIdentityToFile(s.env); err != nil {
+		return err
 	}
 	if db.UsesPreviousKey() {
 		s.log.Warn(`the store is still encrypted with the previous key; run "dragoman store rotate-key" when all nodes have the new store.key`)
 	}
 	db.warnOfUnusedSQLite(ctx, s.env)
-	if err := holdCopiedQueues(ctx, s); err != nil {
-		return fmt.Errorf("cannot check whether the store is a copy: %w", err)
-	}
 	if db.scratch == "" {
 		db.register(ctx, s.env)
 	}
 	s.life.spawn(func(ctx context.Context) { db.watchHealth(ctx, s.log) })
+	s.life.spawn(func(ctx context.Context) { db.watchLogin(ctx, s.log) })
 	db.startFallback(s)
 	s.life.spawn(db.revoked.Run)
 	export(s.metrics, storeMetrics(), db.Stats)
 	export(s.metrics, healthMetrics(), db.health.stats)
 	export(s.metrics, heldMetrics(), db.held.Load)
+	return nil
+}
+
+// prepareStore sets s.db, and runs the steps that must precede all other use of it. It can be repeated after an error.
+func prepareStore(ctx context.Context, s *Server) (err error) {
+	if s.db, err = openStore(ctx, s.env); err != nil {
+		return err
+	}
+	if err := s.db.PinIdentity(ctx, readLocalIdentity(s.cfg)); err != nil {
+		return errors.Join(fmt.Errorf("cannot store the identity key: %w", err), s.db.Close())
+	}
+	if err := holdCopiedQueues(ctx, s); err != nil {
+		return errors.Join(fmt.Errorf("cannot check whether the store is a copy: %w", err), s.db.Close())
+	}
 	return nil
 }
 

@@ -37,6 +37,10 @@ func holdCopiedQueues(ctx context.Context, s *Server) error {
 // watchHeldQueues reports held mail and webhooks until there are none. It releases them when this node has replaced
 // the original, as after a disaster.
 func watchHeldQueues(ctx context.Context, s *Server) error {
+	return s.runStoreStep(ctx, func() error { return startHeldWatch(ctx, s) })
+}
+
+func startHeldWatch(ctx context.Context, s *Server) error {
 	held, err := s.db.Held(ctx)
 	if err != nil {
 		return err

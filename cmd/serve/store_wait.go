@@ -20,30 +20,45 @@ import (
 const storeWaitReason = "waiting for the database (store.url)"
 
 // awaitStore opens the database. While PostgreSQL is unavailable, it retries and reports the node as unready.
-func awaitStore(ctx context.Context, e *env, waiting func(reason string)) (*database, error) {
-	db, err := openStore(ctx, e)
-	if !strings.HasPrefix(storeURL(e.cfg), "postgres") || !store.IsTemporary(err) {
-		return db, err
+func awaitStore(ctx context.Context, s *Server) error {
+	prepare := func() error { return prepareStore(ctx, s) }
+	err := prepare()
+	if !s.isStoreOutage(err) {
+		return err
 	}
-	stop, failed := serveUnready(ctx, e)
+	stop, failed := serveUnready(ctx, s.env)
 	if failed != nil {
-		return nil, errors.Join(err, failed)
+		return errors.Join(err, failed)
 	}
 	defer stop()
+	return s.repeatDuringOutage(ctx, err, prepare)
+}
+
+func (e *env) isStoreOutage(err error) bool {
+	return strings.HasPrefix(storeURL(e.cfg), "postgres") && store.IsTemporary(err)
+}
+
+// runStoreStep runs a step of the start-up, and repeats it while PostgreSQL is unavailable.
+func (s *Server) runStoreStep(ctx context.Context, step func() error) error {
+	return s.repeatDuringOutage(ctx, step(), step)
+}
+
+// repeatDuringOutage is runStoreStep for a step that has returned err.
+func (s *Server) repeatDuringOutage(ctx context.Context, err error, step func() error) error {
 	reports := rate.Sometimes{Interval: 30 * time.Second}
-	for ; store.IsTemporary(err); db, err = openStore(ctx, e) {
+	for ; s.isStoreOutage(err); err = step() {
 		reports.Do(func() {
 			cause := strings.Join(strings.Fields(err.Error()), " ")
-			e.log.Error("database unavailable; waiting for it before starting", "err", cause)
-			if waiting != nil {
-				waiting(storeWaitReason + ": " + cause)
+			s.log.Error("database unavailable; waiting for it before starting", "err", cause)
+			if s.waiting != nil {
+				s.waiting(storeWaitReason + ": " + cause)
 			}
 		})
-		if !bridge.Sleep(ctx, storeCheckInterval) || e.life.closing.Load() {
-			return nil, errors.Join(ctx.Err(), err)
+		if !bridge.Sleep(ctx, storeCheckInterval) || s.life.closing.Load() {
+			return errors.Join(ctx.Err(), err)
 		}
 	}
-	return db, err
+	return err
 }
 
 // serveUnready opens the admin listener with only the health checks, until stop is called.

@@ -34,7 +34,11 @@ func startTLS(ctx context.Context, s *Server) error {
 		}}
 		return nil
 	}
-	a, err := certs.NewACME(ctx, s.cfg, s.db.DB, s.log)
+	var a *certs.ACME
+	err := s.runStoreStep(ctx, func() (err error) {
+		a, err = certs.NewACME(ctx, s.cfg, s.db.DB, s.log)
+		return err
+	})
 	if err != nil {
 		return err
 	}

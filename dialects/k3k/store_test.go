@@ -46,6 +46,7 @@ func (m *memory) DialIns() persist.DialIns        { return dialIns{memory: m} }
 func (m *memory) Checkpoints() bridge.Checkpoints { return nil }
 func (m *memory) History() bridge.History         { return nil }
 func (m *memory) Tickets() persist.Tickets        { return tickets{m} }
+func (m *memory) IdentitySince() time.Time        { return time.Time{} }
 func (m *memory) Ready(context.Context) error     { return nil }
 
 func (m *memory) with(f func() error) error {

@@ -3,6 +3,7 @@
 package mailed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -13,7 +14,7 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// Code returns the invite code in the mails to an address. It is derived from the cluster's key, so it is the same
+// Code returns the invite code in the mails to an address. It is derived from the identity key, so it is the same
 // in every mail about the room.
 func Code(ids Keys, room bridge.RoomID, address string) persist.InviteCode {
 	return persist.DerivedInviteCode([16]byte(ids.Key("mailed-invite\x00" + string(room) + "\x00" + strings.ToLower(address))))
@@ -39,36 +40,65 @@ func (l Links) Withdraw(ctx context.Context, m persist.Meeting, before []persist
 		creators[account] = !account.IsZero() && account != m.Room.Creator
 		errs = append(errs, err, l.env.Revocations.RetireGrant(ctx, a.InvitationTo(m).ID))
 	}
-	return errors.Join(append(errs, l.revokeStale(ctx, m.Room.Spec.ID, creators))...)
+	return errors.Join(append(errs, l.revokeStale(ctx, m.Room.Spec.ID, removed, creators))...)
 }
 
 // revokeStale revokes the invites of the given creators, and the personal invites that do not belong to the current
 // address of an attendee.
-func (l Links) revokeStale(ctx context.Context, room bridge.RoomID, creators map[persist.AccountID]bool) error {
+func (l Links) revokeStale(ctx context.Context, room bridge.RoomID, removed []persist.Attendee, creators map[persist.AccountID]bool) error {
 	// An attendee is stored before its invite, so reading in this order never revokes a concurrent invitation.
-	stale, err := l.ListActive(ctx, room)
-	stale = slices.DeleteFunc(stale, func(i persist.Invite) bool { return !i.Code.Derived() && !creators[i.Creator] })
-	if err != nil || len(stale) == 0 {
+	invites, err := l.ListActive(ctx, room)
+	invites = slices.DeleteFunc(invites, func(i persist.Invite) bool { return !i.Code.Derived() && !creators[i.Creator] })
+	if err != nil || len(invites) == 0 {
 		return err
 	}
 	m, err := l.env.Store.Meetings().OfRoom(ctx, room, persist.AccountID{})
 	if err != nil {
 		return err
 	}
-	for _, a := range m.Attendees {
-		who, err := l.ContactOf(ctx, a)
-		if err != nil {
-			return err
-		}
-		current := Code(l.env.IDs, room, who.Mail)
-		stale = slices.DeleteFunc(stale, func(i persist.Invite) bool { return i.Code == current })
+	current, currentErr := l.deriveCodes(ctx, room, m.Attendees)
+	withdrawn, err := l.deriveCodes(ctx, room, removed)
+	if err := cmp.Or(currentErr, err); err != nil {
+		return err
 	}
-	for _, i := range stale {
+	since := l.findKeyStart(invites, current, withdrawn)
+	for _, i := range invites {
+		// The link of an earlier identity key matches no address, but may belong to any attendee.
+		unknown := i.Code.Derived() && i.Created.Before(since) && len(current) > 0
+		if current[i.Code] || unknown {
+			continue
+		}
 		if err := l.RevokeInvite(ctx, i.Code, m.Creator); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// codeSet holds the personal invite codes of attendees.
+type codeSet map[persist.InviteCode]bool
+
+func (l Links) deriveCodes(ctx context.Context, room bridge.RoomID, attendees []persist.Attendee) (codeSet, error) {
+	codes := codeSet{}
+	for _, a := range attendees {
+		who, err := l.ContactOf(ctx, a)
+		if err != nil {
+			return nil, err
+		}
+		codes[Code(l.env.IDs, room, who.Mail)] = true
+	}
+	return codes, nil
+}
+
+// findKeyStart returns the earliest time at which the current identity key is known to have been in use.
+func (l Links) findKeyStart(invites []persist.Invite, current, withdrawn codeSet) time.Time {
+	since := l.env.Store.IdentitySince()
+	for _, i := range invites {
+		if (current[i.Code] || withdrawn[i.Code]) && i.Created.Before(since) {
+			since = i.Created
+		}
+	}
+	return since
 }
 
 // IsActive reports whether neither an invite nor its issuer is revoked.
