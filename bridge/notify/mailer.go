@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net/mail"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +26,7 @@ type Mailer struct {
 	in            chan []persist.QueuedMail // newly queued mails
 	work          chan []persist.QueuedMail // batches for the senders
 	again         chan time.Duration        // the delay until a failed mail's retry
+	staged        chan struct{}             // signals mails that may never reach in; capacity 1
 	ctx           context.Context           // when it is done, no new work starts
 	stop          context.CancelFunc
 	sessionCtx    context.Context // aborts SMTP sessions; cancelled shortly after ctx
@@ -65,7 +65,7 @@ func New(cfg Config, mails persist.Mails, o Options) *Mailer {
 	m := &Mailer{
 		cfg: cfg, o: o, log: o.Log, mails: mails, holder: rand.Text(),
 		in: make(chan []persist.QueuedMail), work: make(chan []persist.QueuedMail),
-		again: make(chan time.Duration), waiters: map[string]chan error{},
+		staged: make(chan struct{}, 1), again: make(chan time.Duration), waiters: map[string]chan error{},
 	}
 	from := cfg.Sender()
 	m.from = &mail.Address{Name: from.Name, Address: from.Mail}
@@ -116,48 +116,6 @@ func (m *Mailer) Poll() {
 // Address implements persist.Addressed.
 func (m *Mailer) Address() persist.Contact { return m.cfg.Sender() }
 
-// Post implements persist.Mailer.
-func (m *Mailer) Post(ctx context.Context, mails []persist.Mail) []error {
-	errs := make([]error, len(mails))
-	results := make([]chan error, len(mails)) // nil: the mail was not queued
-	var letters []persist.QueuedMail
-	for i, one := range mails {
-		if _, errs[i] = parseRecipient(one.To.Mail); errs[i] != nil {
-			m.refused.Add(1)
-			continue
-		}
-		one.To.Name = oneLine(one.To.Name) // not every database can store control characters
-		results[i] = make(chan error, 1)
-		letters = append(letters, persist.QueuedMail{ID: rand.Text(), Mail: one, Written: time.Now()})
-		m.setWaiter(letters[len(letters)-1].ID, results[i])
-	}
-	if len(letters) == 0 {
-		return errs
-	}
-	defer func() {
-		for _, l := range letters {
-			m.setWaiter(l.ID, nil)
-		}
-	}()
-	refusals := map[bool]error{} // by Mail.Cancels
-	for _, cancels := range []bool{false, true} {
-		batch := slices.DeleteFunc(slices.Clone(letters), func(l persist.QueuedMail) bool { return l.Cancels != cancels })
-		if len(batch) > 0 {
-			refusals[cancels] = m.queueWithinBudget(ctx, batch)
-		}
-	}
-	for i, result := range results {
-		switch err := refusals[mails[i].Cancels]; {
-		case result == nil:
-		case err != nil:
-			errs[i] = err
-		default:
-			errs[i] = awaitResult(ctx, result)
-		}
-	}
-	return errs
-}
-
 // awaitResult waits for a mail's delivery result. It returns nil if ctx is done while the mail is still queued.
 func awaitResult(ctx context.Context, result <-chan error) error {
 	select {
@@ -206,53 +164,6 @@ func clientOf(sender persist.AccountID, remote netip.Addr) bridge.Creator {
 	return bridge.Creator{User: bridge.UserID(sender.String()), Remote: remote}
 }
 
-// cancellationReserve is the number of cancellations by which the queue may exceed Config.Queue.
-const cancellationReserve = 10_000
-
-// queueWithinBudget queues all mails or none, so that the attendees of a meeting have the same information.
-func (m *Mailer) queueWithinBudget(ctx context.Context, letters []persist.QueuedMail) error {
-	who := clientOf(letters[0].Sender, letters[0].Remote)
-	budget, capacity := m.o.Budget, m.cfg.Queue
-	if letters[0].Cancels {
-		budget, capacity = m.o.Cancellations, capacity+cancellationReserve
-		who.Remote = netip.Addr{} // another account at the address must not block them
-	}
-	if err := budget.TakeN(who, len(letters)); err != nil {
-		m.log.Warn("cannot queue mail", "mails", len(letters), "account", string(who.User), "err", err)
-		return err
-	}
-	err := m.queue(ctx, letters, capacity)
-	if err != nil {
-		budget.Add(who, -len(letters))
-	}
-	return err
-}
-
-// queue stores mails and passes them to the dispatcher. If the dispatcher has stopped, another process sends them.
-func (m *Mailer) queue(ctx context.Context, letters []persist.QueuedMail, capacity int) error {
-	if m.ctx.Err() != nil {
-		m.refused.Add(int64(len(letters)))
-		return bridge.Errorf(bridge.Unavailable, "the server is shutting down")
-	}
-	m.counting.Lock()
-	err := m.mails.Put(ctx, m.holder, leaseTime, letters, capacity)
-	if err == nil {
-		m.waiting += int64(len(letters))
-	}
-	m.counting.Unlock()
-	if err != nil {
-		m.refused.Add(int64(len(letters)))
-		m.log.Warn("cannot queue mail", "mails", len(letters), "err", err)
-		return err
-	}
-	m.held.Add(int64(len(letters)))
-	select {
-	case m.in <- letters:
-	case <-m.ctx.Done():
-	}
-	return nil
-}
-
 // dispatch passes mails to the senders: new mails first, then those in the store that are due.
 func (m *Mailer) dispatch() {
 	var ready []persist.QueuedMail
@@ -271,7 +182,9 @@ func (m *Mailer) dispatch() {
 		select {
 		case letters := <-m.in:
 			ready = append(ready, letters...)
-			due.setIfEarlier(leaseTime) // in case the lease on them is lost
+			due.setIfEarlier(0) // corrects waiting, and schedules a poll for the end of their lease
+		case <-m.staged:
+			due.setIfEarlier(leaseTime)
 		case work <- first:
 			ready = ready[len(first):]
 		case pause := <-m.again:
@@ -332,6 +245,16 @@ func (m *Mailer) runSender() {
 	}
 }
 
+// skipIfDeleted reports whether a leased mail has left the queue, as a cancelled invitation does. In doubt it is sent.
+func (m *Mailer) skipIfDeleted(l persist.QueuedMail) bool {
+	if queued, err := m.mails.Has(m.ctx, l.ID); queued || err != nil {
+		return false
+	}
+	m.held.Add(-1)
+	m.sendResult(l.ID, nil)
+	return true
+}
+
 // recordResult records the result of a delivery attempt, before the next mail is sent.
 func (m *Mailer) recordResult(l persist.QueuedMail, began time.Time, err error) {
 	if err != nil && m.sessionCtx.Err() != nil {
@@ -367,7 +290,7 @@ func (m *Mailer) recordResult(l persist.QueuedMail, began time.Time, err error) 
 		defer m.counting.Unlock()
 		err := m.mails.Drop(ctx, l.ID)
 		if err == nil {
-			m.waiting--
+			m.waiting = max(m.waiting-1, 0)
 		}
 		return err
 	})

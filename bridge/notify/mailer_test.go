@@ -416,3 +416,30 @@ func TestValidate(t *testing.T) {
 		}
 	}
 }
+
+// The caller has lost the response to its commit, so it never calls Send.
+func TestStagedMailIsSentAfterItsLease(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, o *testServer, m *notify.Mailer) {
+		synctest.Wait()
+		m.Stage(t.Context(), []persist.Mail{to("zoe@example.org")})
+		time.Sleep(61 * time.Second) // virtual time
+		if got := o.mails(); len(got) != 1 {
+			t.Errorf("%d mails", len(got))
+		}
+	})
+}
+
+func TestLeasedInvitationDoesNotFollowItsCancellation(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, o *testServer, m *notify.Mailer) {
+		one := to("zoe@example.org")
+		one.Topic = "meeting/"
+		invitation := m.Stage(t.Context(), []persist.Mail{one})
+		one.Cancels, one.Subject = true, "Cancelled"
+		m.Post(t.Context(), []persist.Mail{one})
+		invitation.Send(t.Context())
+		synctest.Wait()
+		if got := o.mails(); len(got) != 1 || !strings.Contains(got[0].data, "Cancelled") || m.Stats().Waiting != 0 {
+			t.Errorf("%+v, %+v", got, m.Stats())
+		}
+	})
+}

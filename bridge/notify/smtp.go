@@ -66,6 +66,9 @@ func (m *Mailer) sendBatch(letters []persist.QueuedMail) int {
 		if m.ctx.Err() != nil {
 			break
 		}
+		if m.skipIfDeleted(l) {
+			continue
+		}
 		err := s.deliver(l)
 		if i > 0 && errors.Is(err, errEnded) {
 			return i

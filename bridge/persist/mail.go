@@ -17,6 +17,9 @@ type Mail struct {
 	Sender   AccountID  // the account that caused the mail, for its share of the queue; zero: the server
 	Remote   netip.Addr // the address of Sender's client, for its budget; not stored
 	Cancels  bool       // withdraws an invitation, and is accepted even if other mail is refused; not stored
+	// Topic names the meeting or date of an invitation. A mail that Cancels deletes the recipient's queued invitations whose
+	// Topic starts with its own. It may be empty.
+	Topic string
 }
 
 // A Mailer delivers mail to an SMTP server.
@@ -26,6 +29,20 @@ type Mailer interface {
 	// queued, BadRequest for an invalid address, TooMany if the queue is full or the sender's budget is used, and
 	// Unavailable if the server did not accept it. The mails count against the budget of the first one's sender.
 	Post(ctx context.Context, mails []Mail) []error
+}
+
+// A Staging Mailer can queue mails in the transaction of their change.
+type Staging interface {
+	// Stage is the first half of Post, for the context of Store.Atomically. Call one method of the result.
+	Stage(ctx context.Context, mails []Mail) StagedMails
+}
+
+// StagedMails are mails whose transaction has yet to end.
+type StagedMails interface {
+	// Send is the second half of Post, after the commit. Without it, the mails are sent when their lease expires.
+	Send(ctx context.Context) []error
+	// Discard refunds the budget after a rollback.
+	Discard()
 }
 
 // An Addressed Mailer reports its sender address, which is the fallback address for replies.
@@ -65,6 +82,8 @@ type Mails interface {
 	Hold(ctx context.Context, holder string, hold time.Duration) error
 	// Later records a failed attempt and schedules the mail's retry after pause.
 	Later(ctx context.Context, id string, pause time.Duration) error
+	// Has reports whether a mail is still queued.
+	Has(ctx context.Context, id string) (bool, error)
 	// Drop deletes a mail from the queue.
 	Drop(ctx context.Context, id string) error
 }

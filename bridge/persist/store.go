@@ -36,6 +36,9 @@ type Store interface {
 	Meetings() Meetings
 	Rooms() Rooms
 	Invites() Invites
+	// Atomically stores all changes that f makes with its context, or none if f or the database fails. f runs again if the
+	// transaction is retried. It must use the store only with that context, from one goroutine, and wait for nothing else.
+	Atomically(ctx context.Context, f func(context.Context) error) error
 	// IdentitySince returns the time from which all personal links are known to derive from the current identity key.
 	IdentitySince() time.Time
 }

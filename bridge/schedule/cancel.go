@@ -67,11 +67,16 @@ func (s *Service) remove(ctx context.Context, a Actor, m persist.Meeting, reason
 		return Result{}, err
 	}
 	records, err := s.describeCancelled(ctx, m)
-	if err == nil {
-		err = store(ctx)
-	}
 	if err != nil {
 		return Result{}, err
+	}
+	a.Silent = a.Silent || m.Cancelled || m.ID.IsZero()
+	a.revise(&m)
+	r, err := s.commit(ctx, a, func(ctx context.Context) ([]mail.Notice, error) {
+		return []mail.Notice{{Kind: mail.Cancellation, Meeting: m, To: m.Attendees, ToOrganizer: true, Reason: reason}}, store(ctx)
+	})
+	if err != nil {
+		return r, err
 	}
 	room := m.Room.Spec.ID
 	if _, err = s.FindRoom(ctx, room); bridge.CodeOf(err) == bridge.NotFound { // else another imported meeting may have the room
@@ -79,10 +84,7 @@ func (s *Service) remove(ctx context.Context, a Actor, m persist.Meeting, reason
 		err = errors.Join(err, s.runCommands(ctx, room, bridge.CloseRoom{Reason: bridge.ByEnd}))
 		err = errors.Join(err, s.Links.RevokeAll(ctx, room, a.Account)) // afterwards, so that guests see the meeting end
 	}
-	a.Silent = a.Silent || m.Cancelled || m.ID.IsZero()
-	a.DefersMail = a.DefersMail && err == nil
-	a.revise(&m)
-	return s.notify(ctx, a, m, mail.Notice{Kind: mail.Cancellation, Meeting: m, To: m.Attendees, ToOrganizer: true, Reason: reason}), err
+	return a.sendMail(ctx, r, err)
 }
 
 // cancelledRecords holds the records of one meeting.

@@ -57,23 +57,40 @@ func (s *Service) ChangeInstance(ctx context.Context, a Actor, r series.Recurrin
 	if err != nil {
 		return Result{}, err
 	}
-	if !exists {
-		err = s.env.Store.Meetings().Create(ctx, x)
-	}
-	if exists || bridge.CodeOf(err) == bridge.Exists { // Exists: a concurrent request was first
-		_, err = s.env.Store.Meetings().Change(ctx, x.ID, func(x *persist.Meeting) error {
-			r.Apply(x, c, a.Account)
-			return nil
-		})
-	}
+	saved, err := s.commit(ctx, a, func(ctx context.Context) ([]mail.Notice, error) {
+		changed, err := s.storeException(ctx, r, x, func(x *persist.Meeting) { r.Apply(x, c, a.Account) })
+		if err != nil {
+			return nil, err
+		}
+		return []mail.Notice{mail.OfChange(was, changed.Instance(start))}, nil
+	})
 	if err == nil {
-		r, err = s.StoreLastEnd(ctx, r.Meeting, 1)
+		err = s.updateLastEnd(ctx, r.Meeting)
+	}
+	return a.sendMail(ctx, saved, err)
+}
+
+// storeException creates x, or edits it if it exists. It returns the new revision of the series.
+func (s *Service) storeException(ctx context.Context, r series.Recurring, x persist.Meeting, edit func(*persist.Meeting)) (series.Recurring, error) {
+	meetings := s.env.Store.Meetings()
+	m, err := meetings.Change(ctx, r.ID, func(m *persist.Meeting) error { // its lock serializes concurrent requests
+		m.Sequence++
+		return nil
+	})
+	if err != nil {
+		return r, err
+	}
+	_, err = meetings.Change(ctx, x.ID, func(x *persist.Meeting) error {
+		edit(x)
+		return nil
+	})
+	if bridge.CodeOf(err) == bridge.NotFound {
+		err = meetings.Create(ctx, x)
 	}
 	if err != nil {
-		return Result{}, err
+		return r, err
 	}
-	m := r.Instance(start)
-	return s.notify(ctx, a, m, mail.OfChange(was, m)), nil
+	return s.LoadSeries(ctx, m)
 }
 
 // StoreLastEnd stores the end of a series' last instance, which an exception may have moved, and adds revisions to
@@ -130,14 +147,21 @@ func (s *Service) carryExceptions(ctx context.Context, was, m persist.Meeting) e
 // Reschedule deletes the exceptions of the instances that a changed meeting no longer has, and stores the end of a
 // series. Only an import needs to call it.
 func (s *Service) Reschedule(ctx context.Context, m persist.Meeting) error {
+	if err := s.pruneExceptions(ctx, m); err != nil {
+		return err
+	}
+	return s.updateLastEnd(ctx, m)
+}
+
+func (s *Service) pruneExceptions(ctx context.Context, m persist.Meeting) error {
 	exceptions, err := s.env.Store.Meetings().Exceptions(ctx, m.ID)
-	if err != nil {
+	if err != nil || len(exceptions) == 0 {
 		return err
 	}
 	remains := map[int64]bool{}
 	if dates, err := series.OfStored(m); err == nil && len(m.Recurrence) > 0 {
 		for start := range dates.Starts() {
-			if len(exceptions) == 0 || start.After(exceptions[len(exceptions)-1].Occurrence) {
+			if start.After(exceptions[len(exceptions)-1].Occurrence) {
 				break
 			}
 			remains[start.Unix()] = true
@@ -151,6 +175,11 @@ func (s *Service) Reschedule(ctx context.Context, m persist.Meeting) error {
 			return err
 		}
 	}
-	_, err = s.StoreLastEnd(ctx, m, 0)
+	return nil
+}
+
+// updateLastEnd expands a whole series, which takes too long for the transaction of a change.
+func (s *Service) updateLastEnd(ctx context.Context, m persist.Meeting) error {
+	_, err := s.StoreLastEnd(ctx, m, 0)
 	return bridge.IgnoreCode(err, bridge.NotFound)
 }

@@ -31,22 +31,20 @@ func (s *Service) Create(ctx context.Context, a Actor, m persist.Meeting) (Resul
 	if err == nil {
 		err = s.checkRoomLimits(ctx, a)
 	}
-	if err == nil {
-		err = s.env.Store.Meetings().Create(ctx, m)
-	}
 	if err != nil {
 		return Result{}, err
 	}
-	if a.AlwaysDialIn || s.env.Telephone != "" {
-		err = s.addDialIn(ctx, m.Room)
-	}
-	if err == nil && a.AddsAddress {
-		_, err = s.addAddress(ctx, a, m.Room, true)
-	}
-	if err != nil { // the user will create the meeting again, which must not invite the attendees twice
-		return Result{Meeting: m}, err
-	}
-	return s.notify(ctx, a, m, invitation), nil
+	r, err := s.commit(ctx, a, func(ctx context.Context) ([]mail.Notice, error) {
+		err := s.env.Store.Meetings().Create(ctx, m)
+		if err == nil && (a.AlwaysDialIn || s.env.Telephone != "") {
+			err = s.addDialIn(ctx, m.Room)
+		}
+		if err == nil && a.AddsAddress {
+			_, err = s.addAddress(ctx, a, m.Room, true)
+		}
+		return []mail.Notice{invitation}, err
+	})
+	return a.sendMail(ctx, r, err)
 }
 
 // markDialIn sets attrDialIn. 0.4.0 and earlier gave asn's meetings no PIN, so those get one at their next change.
@@ -102,34 +100,38 @@ func (s *Service) RemoveAttendees(ctx context.Context, a Actor, id persist.Meeti
 	return err
 }
 
-// change derives all effects from the old and the new meeting. Their order is: permission and budget, store, revocation,
-// running room, mail.
+// change derives all effects from the old and the new meeting. Their order is: permission and budget, store with the
+// mail queue, revocation, running room, delivery.
 func (s *Service) change(ctx context.Context, a Actor, id persist.MeetingID, edit func(was persist.Meeting, m *persist.Meeting) error) (Result, error) {
 	ctx, cancel := detach(ctx)
 	defer cancel()
 	var was persist.Meeting
-	m, err := s.env.Store.Meetings().Change(ctx, id, func(m *persist.Meeting) error {
-		if m.Cancelled {
-			return ErrCancelled
+	r, err := s.commit(ctx, a, func(ctx context.Context) ([]mail.Notice, error) {
+		m, err := s.env.Store.Meetings().Change(ctx, id, func(m *persist.Meeting) error {
+			if m.Cancelled {
+				return ErrCancelled
+			}
+			if err := a.checkOwner(*m); err != nil {
+				return err
+			}
+			was = *m
+			m.Attendees = slices.Clone(m.Attendees)
+			return edit(was, m)
+		})
+		if err != nil {
+			return nil, err
 		}
-		if err := a.checkOwner(*m); err != nil {
-			return err
-		}
-		was = *m
-		m.Attendees = slices.Clone(m.Attendees)
-		return edit(was, m)
+		update, invitation, removal := a.noticesOf(was, m)
+		return []mail.Notice{update, invitation, removal}, s.updateMailedRecords(ctx, was, m)
 	})
 	if err != nil {
-		return Result{}, err
+		return r, err
 	}
+	m := r.Meeting
 	if !series.SameSchedule(was, m) {
-		err = s.carryExceptions(ctx, was, m)
-		err = errors.Join(err, s.Reschedule(ctx, m))
+		err = s.updateLastEnd(ctx, m)
 	}
-	if was.Attrs[attrDialIn] != m.Attrs[attrDialIn] {
-		err = errors.Join(err, s.addDialIn(ctx, m.Room))
-	}
-	update, invitation, removal := a.noticesOf(was, m)
+	_, _, removal := a.noticesOf(was, m)
 	if len(removal.To) > 0 {
 		a.Limits.Budget.Add(a.Client, len(removal.To)) // each leaves a revocation in the store
 	}
@@ -139,8 +141,20 @@ func (s *Service) change(ctx context.Context, a Actor, id persist.MeetingID, edi
 	}
 	err = errors.Join(err, s.updateRunningRoom(ctx, a, was.Room.Spec, m.Room.Spec))
 	err = errors.Join(err, s.updateRunningRoles(ctx, changedRoles(was, m, a.SetsRoleOf), m))
-	a.DefersMail = a.DefersMail && err == nil
-	return s.notify(ctx, a, m, update, invitation, removal), err
+	return a.sendMail(ctx, r, err)
+}
+
+// updateMailedRecords adapts the other records that the mails about a changed meeting show.
+func (s *Service) updateMailedRecords(ctx context.Context, was, m persist.Meeting) (err error) {
+	if !series.SameSchedule(was, m) {
+		if err = s.carryExceptions(ctx, was, m); err == nil {
+			err = s.pruneExceptions(ctx, m)
+		}
+	}
+	if err == nil && was.Attrs[attrDialIn] != m.Attrs[attrDialIn] {
+		err = s.addDialIn(ctx, m.Room)
+	}
+	return err
 }
 
 func (a Actor) revise(m *persist.Meeting) {

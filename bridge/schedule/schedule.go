@@ -97,15 +97,33 @@ func (s *Service) FormatCalendar(ctx context.Context, a Actor, m persist.Meeting
 	return s.newSender(a).FormatCalendar(ctx, m)
 }
 
-// notify sends the mails about a stored change.
-func (s *Service) notify(ctx context.Context, a Actor, m persist.Meeting, notices ...mail.Notice) Result {
-	r := Result{Meeting: m}
-	if a.Silent {
-		return r
+// commit stores a change and its mails in one transaction. write follows the rules of persist.Store.Atomically, and
+// returns at least one notice, whose meeting is the result. The caller applies the other effects, and then calls sendMail.
+func (s *Service) commit(ctx context.Context, a Actor, write func(context.Context) ([]mail.Notice, error)) (r Result, err error) {
+	err = s.env.Store.Atomically(ctx, func(ctx context.Context) error {
+		r.Discard() // the mails of a previous attempt
+		notices, err := write(ctx)
+		if err != nil {
+			return err
+		}
+		r.Meeting = notices[0].Meeting
+		if !a.Silent {
+			r.Outbox = s.newSender(a).Build(ctx, r.Meeting, notices)
+			r.Stage(ctx)
+		}
+		return nil
+	})
+	if err != nil {
+		r.Discard()
+		return Result{}, err
 	}
-	r.Outbox = s.newSender(a).Build(ctx, m, notices)
-	if !a.DefersMail {
+	return r, nil
+}
+
+// sendMail sends the mails of a change unless the API does, and passes on the error of the other effects.
+func (a Actor) sendMail(ctx context.Context, r Result, err error) (Result, error) {
+	if !a.DefersMail || err != nil {
 		r.Send(ctx)
 	}
-	return r
+	return r, err
 }

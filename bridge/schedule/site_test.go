@@ -42,18 +42,20 @@ type site struct {
 	ctx   context.Context
 	env   mailed.Env
 	db    *store.DB
+	url   string
 	inbox mailbox
 	ann   schedule.Actor
 }
 
 func onSite(t *testing.T, f func(*site)) {
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: "0123456789abcdef0123456789abcdef"})
+		url := storetest.URL(t)
+		db, err := store.Open(t.Context(), store.Config{URL: url, Key: "0123456789abcdef0123456789abcdef"})
 		hasCode(t, 0, err)
 		defer db.Close()
 		rooms, log := bridge.NewLocal(bridge.LocalConfig{}), slog.New(slog.DiscardHandler)
 		defer rooms.Close(t.Context())
-		s := &site{t: t, ctx: t.Context(), db: db}
+		s := &site{t: t, ctx: t.Context(), db: db, url: url}
 		s.ann.Account, s.ann.Client.User = persist.AccountOf("test:ann"), "test:ann"
 		s.env = mailed.Env{
 			Store: db, Host: rooms, IDs: idleNode{}, Log: log, Mail: &s.inbox,

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"database/sql"
 	"errors"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -24,10 +25,14 @@ type mailBody struct {
 	Text     string  `json:"text,omitempty"`
 	Calendar string  `json:"calendar,omitempty"`
 	Method   string  `json:"method,omitempty"`
+	Topic    string  `json:"topic,omitempty"` // empty in a cancellation, which nothing supersedes
 }
 
 func bodyOfMail(m persist.Mail) mailBody {
-	return mailBody{ReplyTo: contact(m.ReplyTo), Subject: m.Subject, Text: m.Text, Calendar: m.Calendar, Method: m.Method}
+	if m.Cancels {
+		m.Topic = ""
+	}
+	return mailBody{ReplyTo: contact(m.ReplyTo), Subject: m.Subject, Text: m.Text, Calendar: m.Calendar, Method: m.Method, Topic: m.Topic}
 }
 
 // senderShare limits one sender to 1/senderShare of the queue.
@@ -38,6 +43,9 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := s.nowMicros(ctx, tx)
 		if err != nil {
+			return err
+		}
+		if err := s.dropSuperseded(ctx, tx, letters); err != nil {
 			return err
 		}
 		if err := checkQueueCapacity(ctx, tx, letters, most); err != nil {
@@ -67,6 +75,31 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 		}
 		return insert(ctx, tx, `INSERT INTO letters (id, mail, sender, name, address, written, queued, due, holder, tries) VALUES `, rows)
 	})
+}
+
+// dropSuperseded deletes the queued invitations that the given mails cancel, also leased and held ones.
+func (s mails) dropSuperseded(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail) error {
+	recipients := map[string][]string{} // by topic
+	for _, l := range letters {
+		if l.Cancels && l.Topic != "" {
+			recipients[l.Topic] = append(recipients[l.Topic], mailKey(l.To.Mail))
+		}
+	}
+	for topic, addresses := range recipients {
+		queued, err := collect(ctx, tx, func(r row) (l persist.QueuedMail, err error) {
+			err = r.Scan(&l.ID, &l.To.Mail)
+			return l, err
+		}, `SELECT id, address FROM letters WHERE mail IN (SELECT id FROM mails WHERE body LIKE $1) ORDER BY mail`, `%"topic":"`+topic+`%`)
+		for _, l := range queued {
+			if err == nil && slices.Contains(addresses, mailKey(l.To.Mail)) {
+				err = s.dropLetter(ctx, tx, l.ID)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkQueueCapacity returns TooMany if the mails exceed the queue's limit or a sender's share.
@@ -165,20 +198,31 @@ func (s mails) setDue(ctx context.Context, in time.Duration, statement, arg stri
 	})
 }
 
-// Drop implements persist.Mails. A body is deleted with its last queued mail.
-func (s mails) Drop(ctx context.Context, id string) error {
-	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
-		var mail string
-		err := tx.QueryRowContext(ctx, `SELECT id FROM mails WHERE id = (SELECT mail FROM letters WHERE id = $1)`+s.forUpdate, id).Scan(&mail)
-		if errors.Is(err, sql.ErrNoRows) {
-			return nil
-		}
-		if err == nil {
-			_, err = tx.ExecContext(ctx, `DELETE FROM letters WHERE id = $1`, id)
-		}
-		if err == nil {
-			_, err = tx.ExecContext(ctx, `DELETE FROM mails WHERE id = $1 AND NOT EXISTS (SELECT 1 FROM letters WHERE mail = $1)`, mail)
-		}
-		return err
+// Has implements persist.Mails.
+func (s mails) Has(ctx context.Context, id string) (has bool, err error) {
+	err = s.readTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
+		return tx.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM letters WHERE id = $1)`, id).Scan(&has)
 	})
+	return has, err
+}
+
+// Drop implements persist.Mails.
+func (s mails) Drop(ctx context.Context, id string) error {
+	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error { return s.dropLetter(ctx, tx, id) })
+}
+
+// dropLetter also deletes the body with its last queued mail.
+func (s mails) dropLetter(ctx context.Context, tx *sql.Tx, id string) error {
+	var mail string
+	err := tx.QueryRowContext(ctx, `SELECT id FROM mails WHERE id = (SELECT mail FROM letters WHERE id = $1)`+s.forUpdate, id).Scan(&mail)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
+	}
+	if err == nil {
+		_, err = tx.ExecContext(ctx, `DELETE FROM letters WHERE id = $1`, id)
+	}
+	if err == nil {
+		_, err = tx.ExecContext(ctx, `DELETE FROM mails WHERE id = $1 AND NOT EXISTS (SELECT 1 FROM letters WHERE mail = $1)`, mail)
+	}
+	return err
 }

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -117,5 +118,48 @@ func TestReleasedStore(t *testing.T) {
 			t.Errorf("the ticket stands for %q", value)
 		}
 		ok(t, db.Mails().Put(ctx, "a", 0, letters("ann", 0, 1), 10))
+	})
+}
+
+func TestAtomically(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		db := open(t, url)
+		create := func(m persist.Meeting, result error) error {
+			return db.Atomically(t.Context(), func(ctx context.Context) error {
+				ok(t, db.Meetings().Create(ctx, m))
+				fails(t, bridge.Exists, db.Meetings().Create(ctx, m))
+				must(db.Meetings().Get(ctx, m.ID, persist.AccountID{}))(t)
+				_ = db.Mails().Put(ctx, "a", time.Hour, letters("ann", 0, 1), 100) // a caller may ignore the error
+				return result
+			})
+		}
+		same(t, create(meeting("refused"), os.ErrInvalid), os.ErrInvalid)
+		same(t, rowsOf(t, url, "letters"), 0)
+		ok(t, create(meeting("stored"), nil))
+		same(t, rowsOf(t, url, "letters"), 1)
+		exec(t, url, `DROP TABLE letters`)
+		fails(t, bridge.Internal, create(meeting("without its mail"), nil))
+		same(t, rowsOf(t, url, "meetings"), 1)
+	})
+}
+
+func TestCancellationSupersedesInvitations(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		put := func(id, to, topic string, cancels bool) {
+			mail := persist.Mail{To: persist.Contact{Mail: to}, Topic: topic, Cancels: cancels, Text: `"topic":"a/`}
+			ok(t, db.Mails().Put(t.Context(), "node", 0, []persist.QueuedMail{{ID: id, Mail: mail}}, 100))
+		}
+		put("series", "ann@example.org", "a/", false)
+		put("date", "ann@example.org", "a/1/", false)
+		put("other meeting", "ann@example.org", "b/", false)
+		put("other guest", "ben@example.org", "a/", false)
+		ok(t, db.HoldQueues(t.Context()))
+		put("cancelled date", "ben@example.org", "a/1/", true)
+		put("cancelled series", "Ann@example.org", "a/", true)
+		for id, want := range map[string]bool{"series": false, "date": false, "other meeting": true, "other guest": true, "cancelled series": true} {
+			if has := must(db.Mails().Has(t.Context(), id))(t); has != want {
+				t.Errorf("%s is queued: %v", id, has)
+			}
+		}
 	})
 }

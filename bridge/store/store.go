@@ -218,8 +218,16 @@ const maxAttempts = 5
 // writeTx runs f in a transaction, which is on disk if the result is nil. The what argument names the record type
 // for error messages.
 func (db *DB) writeTx(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
+	if shared := db.findSharedTx(ctx); shared != nil {
+		return shared.run(what, withSavepoint(f))
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	return db.runWrite(ctx, what, f)
+}
+
+// runWrite is writeTx without its timeout.
+func (db *DB) runWrite(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
 	ctx = withServerTimeouts(ctx, writeTimeouts)
 	db.waited.Add(uint64(len(db.queues.all)))
 	if err := db.queues.all.enter(ctx); err != nil {
@@ -243,6 +251,9 @@ func (db *DB) writeTx(ctx context.Context, what string, f func(context.Context, 
 
 // readTx runs f in a read-only transaction with a consistent snapshot.
 func (db *DB) readTx(ctx context.Context, what string, f func(context.Context, *sql.Tx) error) error {
+	if shared := db.findSharedTx(ctx); shared != nil {
+		return shared.run(what, f)
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	ctx = withServerTimeouts(ctx, idleTimeouts)

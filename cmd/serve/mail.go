@@ -10,6 +10,7 @@ import (
 // Dialects find these by type assertions.
 var (
 	_ persist.Addressed = (*notify.Mailer)(nil)
+	_ persist.Staging   = (*notify.Mailer)(nil)
 	_ persist.Budgeted  = (*notify.Mailer)(nil)
 )
 

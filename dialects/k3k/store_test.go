@@ -49,6 +49,8 @@ func (m *memory) Tickets() persist.Tickets        { return tickets{m} }
 func (m *memory) IdentitySince() time.Time        { return time.Time{} }
 func (m *memory) Ready(context.Context) error     { return nil }
 
+func (m *memory) Atomically(ctx context.Context, f func(context.Context) error) error { return f(ctx) }
+
 func (m *memory) with(f func() error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -215,12 +215,20 @@ func (s Sender) newMail(d *draft, to ical.Person, link, dialIn string) persist.M
 	n := d.Notice
 	mail := persist.Mail{
 		To: persist.Contact{Name: to.Name, Mail: to.Mail}, ReplyTo: d.organizer, Subject: n.subject(), Text: mailText(n, d.organizer, link, dialIn),
-		Sender: s.Account, Remote: s.Remote, Cancels: !n.invites(),
+		Sender: s.Account, Remote: s.Remote, Cancels: !n.invites(), Topic: topicOf(n.Meeting),
 	}
 	if d.entry != nil {
 		mail.Calendar, mail.Method = d.formatCalendar(to, link, dialIn), d.entry.Method
 	}
 	return mail
+}
+
+// topicOf returns the Mail.Topic of a meeting. That of a date starts with that of its series.
+func topicOf(m persist.Meeting) string {
+	if m.Series.IsZero() {
+		return m.ID.String() + "/"
+	}
+	return m.Series.String() + "/" + m.Occurrence.UTC().Format(time.RFC3339)
 }
 
 // formatCalendar returns a recipient's calendar object. One that lists all attendees is large, so it omits the personal

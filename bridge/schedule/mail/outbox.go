@@ -23,16 +23,39 @@ type Outbox struct {
 
 	env     mailed.Env
 	meeting persist.MeetingID
+	staged  persist.StagedMails // nil unless Stage has queued Mails
 }
 
-// Send queues the mails, and waits briefly for the mail server.
+// Stage queues the mails in the transaction of their change, if the mailer supports that.
+func (o *Outbox) Stage(ctx context.Context) {
+	if mailer, ok := o.env.Mail.(persist.Staging); ok && len(o.Mails) > 0 {
+		o.staged = mailer.Stage(ctx, o.Mails)
+	}
+}
+
+// Discard empties the Outbox after its transaction has failed.
+func (o *Outbox) Discard() {
+	if o.staged != nil {
+		o.staged.Discard()
+	}
+	*o = Outbox{}
+}
+
+func (o *Outbox) post(ctx context.Context) []error {
+	if o.staged != nil {
+		return o.staged.Send(ctx)
+	}
+	return o.env.Mail.Post(ctx, o.Mails)
+}
+
+// Send starts the delivery of the mails, and waits briefly for the mail server.
 func (o *Outbox) Send(ctx context.Context) {
 	if len(o.Mails) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, mailTimeout)
 	defer cancel()
-	for i, err := range o.env.Mail.Post(ctx, o.Mails) {
+	for i, err := range o.post(ctx) {
 		if err != nil {
 			o.addFailure(o.Mails[i].To.Mail, err)
 		}
