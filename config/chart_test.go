@@ -30,11 +30,13 @@ type object struct {
 	Spec     struct {
 		Replicas    int
 		ServiceName string `yaml:"serviceName"`
+		Policy      string `yaml:"podManagementPolicy"`
 		Selector    any
 		Template    struct {
 			Metadata struct{ Labels map[string]string }
 			Spec     struct {
-				Grace      int `yaml:"terminationGracePeriodSeconds"`
+				Grace      int            `yaml:"terminationGracePeriodSeconds"`
+				Other      map[string]any `yaml:",inline"`
 				Containers []struct {
 					Image string
 					Args  []string
@@ -220,7 +222,7 @@ func TestChartHidesPlainHTTPAndMetrics(t *testing.T) {
 	}
 }
 
-// serveKubernetes starts an API server that has one ConfigMap or Secret, and returns Helm's flags for it.
+// serveKubernetes starts an API server that has one ConfigMap, Secret or StatefulSet, and returns Helm's flags for it.
 func serveKubernetes(t *testing.T, kind, data string) []string {
 	path := map[string]string{"ConfigMap": "configmaps/meet", "Secret": "secrets/dragoman"}[kind]
 	resources := func(version string, kinds ...string) string {
@@ -238,6 +240,9 @@ func serveKubernetes(t *testing.T, kind, data string) []string {
 		"/apis/policy/v1": resources("policy/v1", "PodDisruptionBudget"),
 	}
 	responses["/api/v1/namespaces/default/"+path] = fmt.Sprintf(`{"apiVersion":"v1","kind":%q,"data":{%s}}`, kind, data)
+	if kind == "StatefulSet" {
+		responses["/apis/apps/v1/namespaces/default/statefulsets/meet"] = `{"apiVersion":"apps/v1","kind":"StatefulSet","spec":{` + data + `}}`
+	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		if responses[r.URL.Path] == "" {
@@ -282,6 +287,35 @@ func TestChartSelectsImageVariant(t *testing.T) {
 		}
 		if got := all["StatefulSet meet"].Spec.Template.Spec.Containers[0].Image; got != want {
 			t.Errorf("%s: the image is %s, want %s", values, got, want)
+		}
+	}
+}
+
+// Kubernetes refuses an upgrade that changes the policy.
+func TestChartKeepsItsPodManagementPolicy(t *testing.T) {
+	for _, c := range []struct{ kind, data, want string }{
+		{"Secret", "", "Parallel"},
+		{"StatefulSet", `"podManagementPolicy":"OrderedReady"`, "OrderedReady"},
+		{"StatefulSet", `"podManagementPolicy":"Parallel"`, "Parallel"},
+	} {
+		all, err := renderChart(t, serveKubernetes(t, c.kind, c.data)...)
+		if got := all["StatefulSet meet"].Spec.Policy; got != c.want {
+			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
+	}
+}
+
+func TestChartPassesPodFields(t *testing.T) {
+	for field, value := range map[string]string{
+		"imagePullSecrets": "imagePullSecrets[0].name", "nodeSelector": "nodeSelector.pool", "tolerations": "tolerations[0].key",
+		"topologySpreadConstraints": "topologySpreadConstraints[0].topologyKey", "affinity": "affinity.nodeAffinity.key",
+		"priorityClassName": "priorityClassName", "serviceAccountName": "serviceAccountName", "volumes": "recorder.existingClaim",
+	} {
+		all, err := renderChart(t, "--set", value+"=example,podLabels.team=video,podAnnotations.a=b,storage.className=fast")
+		pod := all["StatefulSet meet"].Spec.Template
+		has := func(field, text string) bool { return strings.Contains(fmt.Sprint(pod.Spec.Other[field]), text) }
+		if !has(field, "example") || !has("affinity", "podAntiAffinity") || pod.Metadata.Labels["team"] != "video" {
+			t.Errorf("%s: %+v, %v", value, pod, err)
 		}
 	}
 }

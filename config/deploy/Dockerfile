@@ -1,6 +1,9 @@
 # An image with the program alone: docker build -f config/deploy/Dockerfile -t dragoman .
 # With FFmpeg and fonts, to compose recordings: add --target ffmpeg, and tag it dragoman:latest-ffmpeg.
-FROM golang:1.26 AS build
+ARG GO_IMAGE=golang:1.26
+ARG DEBIAN_IMAGE=debian:12-slim
+
+FROM $GO_IMAGE AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
@@ -12,7 +15,7 @@ RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /root-of-image/dragoman
  && install -d -m 1777 /root-of-image/tmp \
  && install -D /etc/ssl/certs/ca-certificates.crt /root-of-image/etc/ssl/certs/ca-certificates.crt
 
-FROM debian:12-slim AS ffmpeg
+FROM $DEBIAN_IMAGE AS ffmpeg
 RUN apt-get update \
  && apt-get install -y --no-install-recommends ffmpeg fonts-noto-core fonts-noto-cjk fonts-noto-color-emoji \
  && rm -rf /var/lib/apt/lists/*

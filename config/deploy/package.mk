@@ -14,11 +14,11 @@ RELEASE    := CGO_ENABLED=0 GOOS=linux $(GO) build -buildvcs=auto -trimpath -ldf
 # The binary to install. By default it is built first.
 BINARY     ?= bin/release/$(HERE)/dragoman
 
-.PHONY: install package image image-ffmpeg caddy pgbouncer fail2ban pebble helm systemd FORCE
+.PHONY: install package image image-ffmpeg caddy pgbouncer fail2ban pebble helm promtool systemd FORCE
 
 # The programs that the tests of the samples need. Debian has no Helm.
-export PATH := $(CURDIR)/bin/helm/bin:$(PATH)
-test-long: caddy pgbouncer fail2ban pebble helm systemd
+export PATH := $(CURDIR)/bin/helm/bin:$(CURDIR)/bin/prometheus/usr/bin:$(PATH)
+test-long: caddy pgbouncer fail2ban pebble helm promtool systemd
 
 caddy:
 	@command -v caddy >/dev/null 2>&1 || $(call install,caddy)
@@ -34,6 +34,11 @@ pebble:
 
 systemd:
 	@command -v systemd-analyze >/dev/null 2>&1 || $(call install,systemd)
+
+promtool: # unpacked, not installed: Debian 12 has it in the package that starts a Prometheus server
+	@command -v promtool >/dev/null 2>&1 || { echo "promtool is missing: unpacking Debian's package into bin/prometheus"; \
+	  mkdir -p bin/prometheus && cd bin/prometheus && apt-get update -qq && \
+	  { apt-get download -qq promtool 2>/dev/null || apt-get download -qq prometheus; } && dpkg-deb -x prom*.deb .; }
 
 helm: # from conda-forge, or else built by Go, which takes some minutes
 	@command -v helm >/dev/null 2>&1 || \
@@ -63,8 +68,12 @@ bin/release/%/dragoman: FORCE
 	@mkdir -p $(@D)
 	GOARCH=$* $(RELEASE) -o $@ ./cmd/dragoman
 
-image: ## build the container image dragoman
-	docker build -f $(DEPLOY)/Dockerfile -t dragoman .
+# The default image format of podman and buildah has no HEALTHCHECK.
+BUILDER     ?= $(firstword $(foreach b,docker podman buildah,$(shell command -v $(b))) docker)
+BUILD_IMAGE  = BUILDAH_FORMAT=docker $(BUILDER) build -f $(DEPLOY)/Dockerfile $(IMAGE_FLAGS)
+
+image: ## build the container image dragoman with docker, podman or buildah
+	$(BUILD_IMAGE) -t dragoman .
 
 image-ffmpeg: ## build the image dragoman:latest-ffmpeg, which composes recordings
-	docker build -f $(DEPLOY)/Dockerfile --target ffmpeg -t dragoman:latest-ffmpeg .
+	$(BUILD_IMAGE) --target ffmpeg -t dragoman:latest-ffmpeg .

@@ -5,6 +5,8 @@ image:
   # true: use the tag TAG-ffmpeg, the variant with FFmpeg and fonts ("make image-ffmpeg").
   ffmpeg: false
   pullPolicy: IfNotPresent
+# For a private registry: [{name: SECRET}].
+imagePullSecrets: []
 
 # Several replicas form a cluster, and need a shared database (see secrets).
 replicas: 1
@@ -41,18 +43,38 @@ drain:
   spread: 60
 
 recorder:
-  # Record meetings into each pod's volume; raise storage.size too. Composing one MP4 file needs image.ffmpeg.
+  # Record meetings into each pod's volume, which is unreachable after scaling down. With several replicas, also set
+  # config.recorder.s3 or existingClaim. Composing one MP4 file needs image.ffmpeg.
   enabled: false
+  # A PersistentVolumeClaim for the recordings of all pods; ReadWriteMany for several. Move existing recordings into it.
+  existingClaim: ""
 
 # Further keys of dragoman.yaml. For example, "history: {retention: 14d}" turns on the call history, which stores
 # personal data.
 config: {}
 
 storage:
-  # For a single node without an external database.
+  # Each pod's volume, for SQLite and recordings. Kubernetes refuses to change these two values after the installation;
+  # to grow a volume, edit the claim data-RELEASE-N instead.
   size: 1Gi
+  className: ""
 
 resources: {}
+
+# These are passed to the pods. Select hosts that clients can reach, because media goes directly to them.
+nodeSelector: {}
+tolerations: []
+# A podAntiAffinity replaces the default of one pod per host.
+affinity: {}
+topologySpreadConstraints: []
+priorityClassName: ""
+serviceAccountName: ""
+podAnnotations: {}
+podLabels: {}
+
+# null: Parallel for a new release, so that a busy or lost pod delays no other. An installed release keeps its policy,
+# because Kubernetes refuses a change. With "helm template", set OrderedReady for a release from chart 0.2.0 or older.
+podManagementPolicy: null
 
 # For the Prometheus Operator.
 serviceMonitor: false

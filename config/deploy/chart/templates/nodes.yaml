@@ -1,3 +1,7 @@
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $policy := empty $installed | ternary "Parallel" (dig "spec" "podManagementPolicy" "OrderedReady" $installed) }}
+{{- $affinity := .Values.affinity | default dict }}
+{{- $recordings := dig "existingClaim" "" (.Values.recorder | default dict) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -5,24 +9,35 @@ metadata:
   labels: {{- include "dragoman.labels" . | nindent 4 }}
 spec:
   replicas: {{ .Values.replicas }}
+  podManagementPolicy: {{ .Values.podManagementPolicy | default $policy }}
   serviceName: {{ .Release.Name }}-nodes
   selector:
     matchLabels: {{- include "dragoman.labels" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "dragoman.labels" . | nindent 8 }}
+        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
+        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
         checksum/config: {{ include (print $.Template.BasePath "/config.yaml") . | sha256sum }}
     spec:
       # Meetings that are running go on for drain.timeout, and the last clients leave over drain.spread.
       terminationGracePeriodSeconds: {{ add .Values.drain.timeout .Values.drain.spread 60 }}
       securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
-      affinity: # one pod per host, because media uses a host port
-        podAntiAffinity:
+      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" "serviceAccountName" }}
+      {{- with index $.Values $key }}
+      {{ $key }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
+      affinity:
+        {{- with $affinity }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- if not (hasKey $affinity "podAntiAffinity") }}
+        podAntiAffinity: # one pod per host, because media uses a host port
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {{- include "dragoman.labels" . | nindent 18 }}
+        {{- end }}
       # Clients send media directly to the host, because a Service cannot route UDP to a given pod.
       hostNetwork: {{ .Values.hostNetwork }}
       dnsPolicy: ClusterFirstWithHostNet
@@ -71,7 +86,14 @@ spec:
             - {name: secrets, mountPath: /run/secrets/dragoman}
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
+            {{- if $recordings }}
+            - {name: recordings, mountPath: /data/recordings}
+            {{- end }}
       volumes:
+        {{- with $recordings }}
+        - name: recordings
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
         - name: tmp
           emptyDir: {}
         - name: config
@@ -82,6 +104,9 @@ spec:
     - metadata: {name: data}
       spec:
         accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
         resources: {requests: {storage: {{ .Values.storage.size }}}}
 ---
 # Stop one node at a time, so that the others can take over its rooms.

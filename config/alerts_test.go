@@ -1,0 +1,45 @@
+//go:build long
+
+package config
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestAlertRules(t *testing.T) {
+	for _, args := range []string{"check rules --lint-fatal deploy/alerts.yaml", "test rules testdata/alerts_test.yaml"} {
+		if out, err := exec.Command("promtool", strings.Fields(args)...).CombinedOutput(); err != nil {
+			t.Errorf("promtool %s: %v (\"make test-long\" installs it)\n%s", args, err, out)
+		}
+	}
+}
+
+func TestAlertRulesMatchTheManual(t *testing.T) {
+	read := func(name string) string {
+		data, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(data)
+	}
+	metric, rules := regexp.MustCompile(`dragoman_\w+`), read("deploy/alerts.yaml")
+	for _, name := range metric.FindAllString(rules, -1) {
+		if !strings.Contains(read("../docs/metrics.md"), "`"+name+"`") {
+			t.Errorf("there is no metric %s", name)
+		}
+	}
+	pages, _ := filepath.Glob("../docs/*.md")
+	for _, page := range pages {
+		advice := regexp.MustCompile(`(?i)alert (on|if|when) [^.|]*`).FindAllString(read(page), -1)
+		for _, name := range metric.FindAllString(strings.Join(advice, " "), -1) {
+			if !strings.Contains(rules, name) {
+				t.Errorf("%s recommends an alert on %s, which has no rule", page, name)
+			}
+		}
+	}
+}

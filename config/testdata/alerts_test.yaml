@@ -1,0 +1,39 @@
+# For "promtool test rules": every alert fires for the sick node, and none for the healthy one.
+rule_files: [../deploy/alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="healthy"}', values: 1x70}
+      - {series: 'up{instance="sick"}', values: 1 0+0x70}
+      - {series: 'dragoman_store_usable{instance="healthy"}', values: 1x68 0 1}
+      - {series: 'dragoman_store_usable{instance="sick"}', values: 0+0x70}
+      - {series: 'dragoman_store_held_records{instance="healthy"}', values: 0+0x70}
+      - {series: 'dragoman_store_held_records{instance="sick"}', values: 1x70}
+      - {series: 'dragoman_cluster_divided_nodes{instance="healthy"}', values: 0+0x70}
+      - {series: 'dragoman_cluster_divided_nodes{instance="sick"}', values: 1x70}
+      - {series: 'dragoman_cluster_links_down{instance="healthy"}', values: 0+0x70}
+      - {series: 'dragoman_cluster_links_down{instance="sick"}', values: 1x70}
+      - {series: 'dragoman_cluster_links_detoured{instance="healthy"}', values: 0+0x70}
+      - {series: 'dragoman_cluster_links_detoured{instance="sick"}', values: 1x70}
+      - {series: 'dragoman_relay_lanes_tunneled{instance="healthy"}', values: 0+0x70}
+      - {series: 'dragoman_relay_lanes_tunneled{instance="sick"}', values: 1x70}
+      - {series: 'dragoman_config_differing_rooms{instance="healthy"}', values: 0+0x70}
+      - {series: 'dragoman_config_differing_rooms{instance="sick"}', values: 1x70}
+      - {series: 'dragoman_webhooks_gone_receivers{instance="healthy"}', values: 0+0x70}
+      - {series: 'dragoman_webhooks_gone_receivers{instance="sick"}', values: 1x70}
+      - {series: 'dragoman_webhooks_queued{instance="healthy"}', values: 3x70}
+      - {series: 'dragoman_webhooks_queued{instance="sick"}', values: 3x70}
+      - {series: 'dragoman_webhooks_retried_total{instance="healthy"}', values: 5x70}
+      - {series: 'dragoman_webhooks_retried_total{instance="sick"}', values: 0+1x70}
+      - {series: 'dragoman_webhooks_failed_total{instance="healthy"}', values: 5x70}
+      - {series: 'dragoman_webhooks_failed_total{instance="sick"}', values: 0+1x70}
+      - {series: 'dragoman_webhooks_lost_total{instance="healthy"}', values: 5x70}
+      - {series: 'dragoman_webhooks_lost_total{instance="sick"}', values: 0+1x70}
+      - {series: 'dragoman_certificate_expiry_timestamp_seconds{instance="healthy"}', values: 2000000x70}
+      - {series: 'dragoman_certificate_expiry_timestamp_seconds{instance="sick"}', values: 1000000x70}
+      - {series: 'dragoman_turn_certificate_expiry_timestamp_seconds{instance="healthy"}', values: 2000000x70}
+      - {series: 'dragoman_turn_certificate_expiry_timestamp_seconds{instance="sick"}', values: 1000000x70}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing"})
+        eval_time: 69m
+        exp_samples: [{labels: '{instance="sick"}', value: 14}]
