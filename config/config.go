@@ -264,14 +264,14 @@ type Store struct {
 	// Database URL: sqlite:/path/to/file or postgres://user:password@host:5432/database. Empty: a SQLite file in
 	// data_dir or, without data_dir, a temporary file that is deleted on exit.
 	URL bridge.Secret
-	// Encryption key, at least 16 bytes, for room passwords and tickets in the database. In a cluster it also
+	// Encryption key, at least 16 bytes, for room passwords and tickets in the database. It also
 	// protects clients' IDs and tokens. All nodes that share a database need the same key. Empty: derived from a
 	// key that is generated in data_dir.
 	Key bridge.Secret
 	// The key that store.key replaces, needed until "dragoman store rotate-key" has run. Empty: none.
 	PreviousKey bridge.Secret
-	// Maximum number of this node's connections to PostgreSQL. 0: the running nodes share 80% of the server's
-	// max_connections, with 2 to 16 each.
+	// Maximum number of this node's connections to PostgreSQL. 0: the running nodes share 80% of the lowest
+	// connection limit of the server, the database and the user, with 2 to 16 each.
 	MaxConnections int
 }
 

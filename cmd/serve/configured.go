@@ -46,7 +46,7 @@ func startConfiguredRooms(ctx context.Context, s *Server) error {
 		s.log.Warn("could not register the configured rooms in the database; retrying", "err", err)
 	}
 	if s.node == nil {
-		if err := c.openAll(ctx); err != nil {
+		if err := s.runStoreStep(ctx, func() error { return c.openAll(ctx) }); err != nil {
 			return err
 		}
 	}
