@@ -29,7 +29,8 @@ func (s *Server) findPending(ctx context.Context) admin.Pending {
 		if s.isRetiredKey(key, &read) {
 			continue
 		}
-		if isReloadable(key) {
+		otherDatabase := key == "store.url" && !hasSameDatabase(s.currentConfig(), &read)
+		if isReloadable(key) && !otherDatabase {
 			p.Reload = append(p.Reload, key)
 		} else {
 			p.Restart = append(p.Restart, key)

@@ -253,6 +253,9 @@ func TestReloadTakesANewPassword(t *testing.T) {
 	defer s.Close()
 	expect := func(taken, restart int, ready string) {
 		t.Helper()
+		if p := s.findPending(t.Context()); len(p.Reload) != taken || len(p.Restart) != restart {
+			t.Errorf("pending: %+v", p)
+		}
 		if r, err := s.Reload(t.Context()); err != nil || len(r.Taken) != taken || len(r.Restart) != restart {
 			t.Fatalf("%+v, %v", r, err)
 		}

@@ -13,9 +13,13 @@ import (
 // loginRetryInterval is the time between attempts with a login that the database has rejected.
 const loginRetryInterval = 5 * time.Second
 
+func hasSameDatabase(a, b *config.Config) bool {
+	return store.DiffersOnlyInLogin(string(a.Store.URL), string(b.Store.URL))
+}
+
 // copyStoreLogin takes a new store.url if it names the same database.
 func copyStoreLogin(to, from *config.Config) {
-	if store.DiffersOnlyInLogin(string(to.Store.URL), string(from.Store.URL)) {
+	if hasSameDatabase(to, from) {
 		to.Store.URL = from.Store.URL
 	}
 }
