@@ -63,7 +63,9 @@ type Stats struct {
 
 // Host implements bridge.Host for all rooms of a cluster. Local and remote rooms behave the same.
 type Host struct {
-	registry atomic.Pointer[registryState] // see WatchRegistry
+	registry    atomic.Pointer[registryState] // see WatchRegistry
+	unfit       atomic.Bool                   // see SetUnfit
+	withdrawing sync.Mutex                    // orders the calls of announceWithdrawal
 
 	cfg       Config
 	self      bridge.NodeID

@@ -61,8 +61,8 @@ func (h *Host) reconcile(all bool) {
 	for home, a := range h.unannounced(h.usableNodes(true), time.Now(), all) {
 		h.tasks.Go(func() { h.announce(home, *a) })
 	}
-	if h.isDraining() {
-		_ = h.Evacuate(h.ctx) // rooms that arrived after the drain started
+	if h.isDraining() || h.unfit.Load() {
+		_ = h.Evacuate(h.ctx) // also the rooms that arrived after the drain started
 	}
 	h.dir.Sweep(h.self)
 	for _, p := range h.proxies() {

@@ -125,13 +125,11 @@ func (h *Host) WatchRegistry(ctx context.Context, register Register) {
 // applyRegistry publishes a new state, and logs its differences.
 func (h *Host) applyRegistry(before, now *registryState) {
 	h.registry.Store(now)
-	if gossip, ok := h.cfg.Members.(*membership.Gossip); ok {
-		if now.withdrawn != before.withdrawn {
-			gossip.Withdraw(now.withdrawn) // the other side then places no rooms here, and stays ready
-		}
-		if len(now.missing) > len(before.missing) {
-			gossip.Rejoin()
-		}
+	if now.withdrawn != before.withdrawn {
+		h.announceWithdrawal()
+	}
+	if gossip, ok := h.cfg.Members.(*membership.Gossip); ok && len(now.missing) > len(before.missing) {
+		gossip.Rejoin()
 	}
 	for _, fault := range now.faults {
 		if !slices.Contains(before.faults, fault) {

@@ -139,18 +139,43 @@ func (m *monitor) degraded() []string {
 	return all
 }
 
-// outageNoticeTime is the time in which all nodes notice a common outage and announce it.
+// outageNoticeTime is the time in which all nodes notice the start or the end of a common outage, and announce it.
 const outageNoticeTime = 6 * time.Second
+
+// updateFitness decides both the readiness of a cluster node and whether it runs rooms. The node is unfit while it
+// cannot use the database and another node can.
+func (m *monitor) updateFitness(now time.Time) {
+	if m.node == nil {
+		return
+	}
+	hasStore := func(c membership.Capacity) bool { return !c.NoStore }
+	isWorse := m.db.health.state() != nil && slices.ContainsFunc(m.otherNodes(), hasStore)
+	if !isWorse {
+		m.worseSince = time.Time{}
+	} else if m.worseSince.IsZero() {
+		m.worseSince = now
+	}
+	unfit := isWorse && now.Sub(m.worseSince) >= outageNoticeTime
+	if m.unfit.Swap(unfit) == unfit {
+		return
+	}
+	m.node.SetUnfit(unfit)
+	if unfit {
+		m.log.Warn("handing over all rooms: only other nodes can use the database")
+	} else {
+		m.log.Info("accepting rooms again")
+	}
+}
 
 // storeUnready returns the database's error if that makes the node unready: another node can use the database, or
 // there is no room that the node could serve without it.
 func (m *monitor) storeUnready() error {
-	lasted, err := m.db.health.outage()
+	err := m.db.health.state()
 	switch {
 	case err == nil:
 		return nil
 	case m.node != nil: // rooms may run on any node
-		if lasted > outageNoticeTime && slices.ContainsFunc(m.otherNodes(), func(c membership.Capacity) bool { return !c.NoStore }) {
+		if m.unfit.Load() {
 			return err
 		}
 		return nil

@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	runtimemetrics "runtime/metrics"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -29,11 +30,17 @@ type monitor struct {
 	relays  *relay.Relays    // likewise
 	drainer *drainer
 	load    *load.Controller
+
+	unfit      atomic.Bool // see updateFitness
+	worseSince time.Time   // since when only other nodes have had the database; only updateFitness accesses it
 }
 
 // startLoad starts measuring the node's load, and gossips it in a cluster.
 func startLoad(_ context.Context, s *Server) error {
-	m := &monitor{s.env, s.db, s.engine, s.rooms, s.node, s.relays, s.drainer, load.New(s.loadLimits, s.slots.Count)}
+	m := &monitor{
+		env: s.env, db: s.db, engine: s.engine, rooms: s.rooms, node: s.node, relays: s.relays, drainer: s.drainer,
+		load: load.New(s.loadLimits, s.slots.Count),
+	}
 	s.monitor = m
 	m.gossipLoad(m.load.Status())
 	s.life.spawn(m.watchLoad)
@@ -68,6 +75,7 @@ func (m *monitor) watchLoad(ctx context.Context) {
 		m.load.Record(u)
 		status := m.load.Status()
 		m.gossipLoad(status)
+		m.updateFitness(now)
 		logLoadChange(m.log, level, status)
 		level = status.Level
 	}

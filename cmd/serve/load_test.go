@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -178,7 +179,10 @@ func TestCPUIsMeasured(t *testing.T) {
 // overwrite it.
 func withoutStore(s *Server, age time.Duration) *monitor {
 	db := &database{health: dbHealth{err: bridge.Errorf(bridge.Unavailable, "the database did not answer in time"), since: time.Now().Add(-age)}}
-	return &monitor{env: s.env, db: db, rooms: s.rooms, node: s.node, drainer: s.drainer, load: s.monitor.load}
+	m := &monitor{env: s.env, db: db, rooms: s.rooms, node: s.node, drainer: s.drainer, load: s.monitor.load}
+	m.updateFitness(db.health.since)
+	m.updateFitness(time.Now())
+	return m
 }
 
 func TestReadinessOfOneNodeWithoutTheStore(t *testing.T) {
@@ -198,14 +202,33 @@ func TestReadinessOfAClusterWithoutTheStore(t *testing.T) {
 	if err := withoutStore(nodes[0], 0).checkReady(); err != nil {
 		t.Errorf("before the other node can have noticed the outage: %v", err)
 	}
+	createRooms := func(prefix string) {
+		for i := range 20 {
+			noError(t, nodes[1].node.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(fmt.Sprint(prefix, i))}))
+		}
+	}
+	wait(t, "the first node is known", nodes[1].node.HasOtherNodes)
+	createRooms("before")
+	if len(nodes[0].rooms.Rooms()) == 0 {
+		t.Fatal("a healthy node got no room")
+	}
 	cut := withoutStore(nodes[0], time.Minute)
+	wait(t, "the rooms have moved", func() bool { return len(nodes[0].rooms.Rooms()) == 0 && !nodes[1].node.HasOtherNodes() })
+	createRooms("during")
+	if rooms := nodes[0].rooms.Rooms(); len(rooms) > 0 {
+		t.Errorf("the node without the database runs %v", rooms)
+	}
+	join(t, ahoy(nodes[0]), "before0", "Ann")
 	if cut.checkReady() == nil {
 		t.Error("the node is ready although only the other node has the database")
 	}
 	if err := nodes[1].db.DB.Close(); err != nil {
 		t.Fatal(err)
 	}
-	wait(t, "the node is ready because no node has the database", func() bool { return cut.checkReady() == nil })
+	wait(t, "the node is ready because no node has the database", func() bool {
+		cut.updateFitness(time.Now())
+		return cut.checkReady() == nil && nodes[1].node.HasOtherNodes()
+	})
 	if status, text := get(t, "http://"+nodes[1].Ports().Admin+"/readyz"); status == 200 && !strings.Contains(text, "degraded: ") {
 		t.Errorf("/readyz hides the outage: %s", text)
 	}

@@ -68,13 +68,6 @@ func (h *dbHealth) state() error {
 	return h.err
 }
 
-// outage returns the error of the last check, and for how long the checks have failed.
-func (h *dbHealth) outage() (time.Duration, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return time.Since(h.since), h.err
-}
-
 // record stores the result of a check, and logs each change of state once.
 func (h *dbHealth) record(wrong error, log *slog.Logger) {
 	h.mu.Lock()
