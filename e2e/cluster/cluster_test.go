@@ -32,6 +32,9 @@ var world struct {
 	database *pgtest.Server
 }
 
+// binaryVariable names a program to test instead of a new build. The nodes inherit it, so it lacks their prefix.
+const binaryVariable = "CLUSTER_TEST_BINARY"
+
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 // run builds the program and starts a PostgreSQL.
@@ -42,11 +45,12 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	world.binary = filepath.Join(dir, "dragoman")
-	build := exec.Command("go", "build", "-o", world.binary, "dragoman/cmd/dragoman")
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
-		return 1
+	if world.binary = os.Getenv(binaryVariable); world.binary == "" {
+		world.binary = filepath.Join(dir, "dragoman")
+		if out, err := exec.Command("go", "build", "-o", world.binary, "dragoman/cmd/dragoman").CombinedOutput(); err != nil {
+			fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
+			return 1
+		}
 	}
 	if world.database, err = pgtest.Start(context.Background()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
