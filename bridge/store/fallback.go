@@ -109,6 +109,9 @@ func (f *Fallback) findLocal(key recordKey) (r copiedRecord, err error) {
 // runQuery keeps an unusable database from delaying a join. The query is still sent unless the database hangs: a
 // read-only one responds.
 func (f *Fallback) runQuery(ctx context.Context, query func(context.Context) error) error {
+	if f.findSharedTx(ctx) != nil { // a read that fails must also fail the transaction
+		return query(ctx)
+	}
 	if f.cfg.Down() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, outageQueryTimeout)
