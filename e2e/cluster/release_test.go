@@ -128,13 +128,6 @@ func TestUnsupportedRelease(t *testing.T) {
 	}
 }
 
-func (n *node) isReady() bool {
-	resp, err := http.Get("http://" + n.ports.Admin + "/readyz")
-	n.t.check(err)
-	defer resp.Body.Close()
-	return resp.StatusCode == http.StatusOK
-}
-
 // An Ahoy client cannot signal an unmute, and a node of 0.5.0 does not declare that. Its user must still be able to unmute.
 func TestPreviousReleaseClientUnmutes(t *testing.T) {
 	c := newTestCluster(t)
