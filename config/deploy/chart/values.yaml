@@ -46,7 +46,8 @@ recorder:
   # Record meetings into each pod's volume, which is unreachable after scaling down. With several replicas, also set
   # config.recorder.s3 or existingClaim. Composing one MP4 file needs image.ffmpeg.
   enabled: false
-  # A PersistentVolumeClaim for the recordings of all pods; ReadWriteMany for several. Move existing recordings into it.
+  # A PersistentVolumeClaim for the recordings of all pods; ReadWriteMany for several.
+  # For existing recordings, see "Move recordings off a node" in docs/recording.md.
   existingClaim: ""
 
 # Further keys of dragoman.yaml. For example, "history: {retention: 14d}" turns on the call history, which stores
