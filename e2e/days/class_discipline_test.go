@@ -52,8 +52,7 @@ func TestClassWithAMistakenBan(t *testing.T) {
 	teacher.do("bans", nil)
 	mistake := teacher.sees("reply", `"name":"Eva","by":"Teacher"`)["bans"].([]any)[0].(fields)
 	teacher.do("liftBan", fields{"ban": mistake["id"]})
-	eva.is(waiting, eva.reload()) // Eve's ban covers the address
-	teacher.admit(eva)
+	eva.is(inside, eva.reload()) // although Eve's ban covers the address
 	eve.is("banned", eve.reload())
 
 	// Only the address identifies a visitor who uses OpenTalk. The question before the ban and the list say so.
