@@ -29,7 +29,9 @@ func checkClients(ctx context.Context, c *checkup) []Finding {
 	found := checkPublic(ctx, c, r)
 	arrived := r.Arrived
 	if c.running {
-		arrived = func() uint64 { return scrapeUnknownPackets(ctx, c.admin) }
+		arrived = func() uint64 {
+			return scrapeMetric(ctx, c.admin, `dragoman_media_dropped_packets_total{reason="unknown"}`)
+		}
 	}
 	paths := checkPaths(ctx, c, r)
 	if !c.running && c.cfg.TLS.Mode == "acme" && c.cfg.Media.TURN.CertFile == "" { // no certificate yet
@@ -95,8 +97,8 @@ func checkNodeURL(ctx context.Context, c *checkup, node string) []Finding {
 	return []Finding{{what, "ok", root + " reaches this node", ""}}
 }
 
-// scrapeUnknownPackets returns a running node's count of media packets from unknown addresses, or 0 on error.
-func scrapeUnknownPackets(ctx context.Context, admin string) (n uint64) {
+// scrapeMetric returns the value of a running node's series, or 0 on error.
+func scrapeMetric(ctx context.Context, admin, series string) (n uint64) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, admin+"/metrics", http.NoBody)
 	if err != nil {
 		return 0
@@ -108,7 +110,7 @@ func scrapeUnknownPackets(ctx context.Context, admin string) (n uint64) {
 	}
 	defer answer.Body.Close()
 	for lines := bufio.NewScanner(answer.Body); lines.Scan(); {
-		if value, ok := strings.CutPrefix(lines.Text(), `dragoman_media_dropped_packets_total{reason="unknown"} `); ok {
+		if value, ok := strings.CutPrefix(lines.Text(), series+" "); ok {
 			count, _ := strconv.ParseFloat(value, 64)
 			n = uint64(count)
 		}
