@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 // docDebriefed is the key of a room document that exists once the meeting has had a debriefing. After a restart, a
@@ -28,6 +29,7 @@ func (ms *membership) debrief(ctx context.Context, q debrief) error {
 		bridge.SetWaitingRoom{On: true},
 		bridge.PutDoc{Key: docDebriefed, Value: []byte("true"), IfVersion: bridge.AnyVersion},
 		bridge.Send{Topic: topicDebrief, Data: []byte(q.Scope)},
+		bridge.Send{Topic: notice.DebriefTopic},
 	} {
 		if err := ms.session.Do(ctx, c); err != nil {
 			return err

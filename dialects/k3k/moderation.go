@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"dragoman/bridge"
-	"dragoman/dialects/notice"
 )
 
 // moderationActions maps the actions of the moderation namespace to their handlers. Actions from clients that are
@@ -86,7 +85,7 @@ func (ms *membership) sendToWaiting(ctx context.Context, q target) error {
 // Topics of the data messages that k3k connections send each other through the room.
 const (
 	topicName    = Name + "/name"
-	topicDebrief = notice.DebriefTopic
+	topicDebrief = Name + "/debrief"
 )
 
 // changeName handles change_display_name, for a guest or a caller of any dialect.

@@ -7,7 +7,7 @@ import (
 )
 
 // DebriefTopic is the topic of the data message with which a k3k moderator's connection announces a debriefing.
-const DebriefTopic = "k3k/debrief"
+const DebriefTopic = "notice/debrief" // a topic with the prefix k3k would reach no other dialect
 
 // moderationState is a Feed's view of the moderators' decisions about its user.
 type moderationState struct {
