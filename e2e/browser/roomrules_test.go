@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"dragoman/dialects/admin"
 	"dragoman/e2e/node"
 )
 
@@ -155,4 +156,31 @@ func liftsOneBan(jane, eve, gus *guest) {
 	// Eve's browser is still recognized after a week.
 	check(eve.T, eve.Preload(`{ const now = Date.now; Date.now = () => now() + 7 * 24 * 3600e3; }`))
 	eve.reloadsPage().submitsForm().shows("#problem", "You have been banned")
+}
+
+// TestRefusalAndDebriefing checks a refusal while a dialog is open, and a debriefing by a k3k moderator.
+func TestRefusalAndDebriefing(t *testing.T) {
+	n := node.Start(t, node.Options{})
+	_, err := node.Operator(n.Admin()).Create(t.Context(), admin.Spec{ID: "jury", Settings: admin.Settings{DefaultRole: "moderator"}})
+	check(t, err)
+	chair := openLink(t, &chromium, n.URL()+"/?room=jury&dialect=k3k&audio=0&video=0", "Chair", "k3k")
+	chair.run(recordObjects)
+	chair.submitsForm().waitJoined()
+	mona := opensInGerman(t, withSmallVideo(n.URL()+"/?room=jury&view=meeting"), "Mona").withoutDevices().submitsForm()
+	gus := openMeetingView(t, n, "jury", "Gus").withoutDevices().submitsForm()
+	mona.presses("#show-people", "")
+	mona.presses("#show-bans", "")
+	mona.shows("#bans [role=alert]", "cannot list bans")
+	mona.checkAccessibility("refusal")
+	mona.presses("#close-bans", "")
+
+	mona.presses("#roster button", "Gus")
+	mona.presses("#person button", "Moderationsrechte entziehen")
+	gus.waitFor(`document.getElementById("moderation").hidden`)
+	chair.run(`sockets.at(-1).send('{"namespace": "moderation", "payload": {"action": "debrief", "kick_scope": "users_and_guests"}}')`)
+	gus.shows("#ended", "debriefing")
+	gus.savePicture("debriefing")
+	mona.shows("#notice", "Nachbesprechung")
+	gus.submitsForm().shows("#admission", "waiting room")
+	mona.checkAccessibility("debriefing")
 }
