@@ -227,7 +227,8 @@ type (
 
 // Events of the session's own peers. They come from the media engine.
 type (
-	// PeerCandidate is a local ICE candidate, for peers that use trickle ICE.
+	// PeerCandidate is a local ICE candidate, for peers that use trickle ICE. During a call, any peer repeats its
+	// candidates when the client should look for another candidate pair.
 	PeerCandidate struct {
 		Peer      PeerID
 		Candidate Candidate
@@ -236,6 +237,12 @@ type (
 	PeerChanged struct {
 		Peer  PeerID
 		State PeerState
+	}
+	// PeerPath reports that a connected peer has no working candidate pair, or has one again. It precedes
+	// PeerDisconnected, and is repeated every 2 s while Silent is true.
+	PeerPath struct {
+		Peer   PeerID
+		Silent bool
 	}
 	// PeerNegotiate reports that a peer needs renegotiation.
 	PeerNegotiate struct{ Peer PeerID }
@@ -315,6 +322,7 @@ func (MuteAsked) key() string     { return "" }
 func (Invited) key() string       { return "" }
 func (PeerCandidate) key() string { return "" }
 func (e PeerChanged) key() string { return "s/" + string(e.Peer.uuid[:]) }
+func (e PeerPath) key() string    { return "silent/" + string(e.Peer.uuid[:]) }
 func (e PeerNegotiate) key() string {
 	return "n/" + string(e.Peer.uuid[:])
 }

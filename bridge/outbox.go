@@ -262,6 +262,8 @@ func peerOf(e Event) (id PeerID, ok bool) {
 		return e.Peer, true
 	case PeerChanged:
 		return e.Peer, true
+	case PeerPath:
+		return e.Peer, true
 	case PeerNegotiate:
 		return e.Peer, true
 	case PeerTrack:

@@ -265,6 +265,7 @@ func allEvents() []Event {
 		PeerNegotiate{},
 		PeerTrack{},
 		PeerStarved{},
+		PeerPath{},
 		PeerChannel{},
 		PeerMessage{},
 		PeerHeard{},

@@ -97,7 +97,7 @@ type PeerOptions struct {
 	// (RFC 6464). It is for peers that receive one audio track.
 	MeasureAudio bool
 	// Trickle sends local ICE candidates individually as PeerCandidate events. Without it, the SDP contains all
-	// candidates and no such events occur.
+	// candidates.
 	Trickle bool
 	// Simulcast accepts several layers of video where the client offers them, and
 	// offers to receive them by rid (RFC 8853).

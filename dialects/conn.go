@@ -79,6 +79,9 @@ type Conn struct {
 	ended     bool              // the main loop has returned
 	timers    timers
 	liveness  livenessFailure
+	silent    map[bridge.PeerID]*silentPeer
+	replaced  time.Time     // when a silent peer was last reconnected
+	pongs     chan struct{} // signalled by the reader
 	logins    watchedLogins
 	owed      atomic.Int64 // responses that the client still owes
 	peakPeers int          // most peers that the sessions have had at one time

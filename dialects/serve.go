@@ -79,6 +79,7 @@ func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
 	c.limits = limits.Or(o.Limits).Or(DefaultLimits)
 	c.limits.Ping = min(c.limits.Ping, maxPingInterval)
 	c.wake, c.timers = make(chan struct{}, 1), newTimers()
+	c.pongs = make(chan struct{}, 1)
 	c.logins = watchedLogins{lifetime: ctx, signal: make(chan struct{}, 1)}
 	c.Log = c.Env.Log.With("conn", uint64(c.ID))
 	if o.Heartbeat > 0 {
@@ -145,6 +146,8 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 			err = c.EndRevoked(ctx)
 		case <-c.timers.clock.C:
 			err = c.timers.run(ctx)
+		case <-c.pongs:
+			c.scheduleReconnects()
 		case <-ping.C:
 			err = c.deferFailure(c.transport.ping(c.limits.Write))
 		case <-ctx.Done():
@@ -324,7 +327,13 @@ func (c *Conn) handleControlFrames(ctx context.Context, idle <-chan struct{}) {
 			return pong()
 		}
 		return ctx.Err()
-	}, pong)
+	}, func() error {
+		select {
+		case c.pongs <- struct{}{}:
+		default: // a signal is already pending
+		}
+		return pong()
+	})
 }
 
 func (c *Conn) throttle(ctx context.Context, d time.Duration) bool {

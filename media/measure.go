@@ -4,31 +4,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/pion/ice/v4"
-
 	"dragoman/bridge"
-	"dragoman/media/internal/secure"
 )
-
-// selectedPath describes the candidate pair that ICE has selected.
-type selectedPath struct {
-	kind   bridge.Path
-	remote netip.AddrPort
-}
-
-// onPathSelected is called when ICE selects a candidate pair.
-func (p *peer) onPathSelected(local, remote ice.Candidate) {
-	p.roaming.setSelectedPair(local, remote, p.engine.now())
-	path := selectedPath{kind: bridge.PathUDP}
-	path.remote, _ = secure.AddrOf(remote)
-	switch {
-	case remote.Type() == ice.CandidateTypeRelay:
-		path.kind = bridge.PathTURN
-	case local.NetworkType().IsTCP():
-		path.kind = bridge.PathTCP
-	}
-	p.path.Store(&path)
-}
 
 // Measure implements bridge.Peer.
 func (p *peer) Measure() bridge.Traffic {

@@ -3,7 +3,6 @@ package media
 import (
 	"errors"
 	"log/slog"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,7 +30,7 @@ type peer struct {
 	onClose   func(*peer)
 	done      chan struct{} // closed after Close
 
-	roaming      roaming
+	paths        pathState
 	path         atomic.Pointer[selectedPath] // nil until ICE has selected a pair
 	reconnecting atomic.Bool                  // interrupted or restarted since Measure last found the peer connected
 
@@ -239,20 +238,4 @@ func (*peer) requestKeyFrame(in *receiver, l *forward.Layer) { in.sendKeyRequest
 type candidates struct {
 	early []string // received before the remote SDP
 	taken []uint64 // hashes of those passed to ICE since its last restart
-}
-
-// roaming follows a client whose address changes during a connection, after a NAT rebinding
-// or a change of network. ICE alone would keep the dead path until it times out half a
-// minute later.
-type roaming struct {
-	chosen   atomic.Pointer[udpPath] // nil while ICE has selected no pair, or a TCP pair
-	released *udpPath                // see releaseCandidates
-	ufrag    string                  // local ufrag, changed by an ICE restart; guarded by the peer's negotiationMu
-}
-
-// udpPath is the client's UDP address and the time when it was selected.
-type udpPath struct {
-	at    netip.AddrPort
-	local netip.Addr // of the local candidate; invalid until ICE has reported the pair
-	since int64
 }

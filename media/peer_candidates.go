@@ -70,5 +70,7 @@ func (p *peer) addCandidate(text string) error {
 func (p *peer) restartICE() error {
 	p.candidates.taken = nil
 	p.reconnecting.Store(p.flow.link.Active())
+	p.paths.restarting.Store(true)
+	defer p.paths.selector.Restart()
 	return p.transport.Restart()
 }

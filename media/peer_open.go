@@ -46,6 +46,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	p.openSharedLines()
 	p.setMaxBitrate(cfg.MaxBitrate)
 	p.flow.openLink(e.port)
+	p.flow.link.SetSelector(&p.paths.selector)
 	var err error
 	if p.identity, err = e.identity(); err != nil {
 		return nil, err

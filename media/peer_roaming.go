@@ -1,78 +1,167 @@
 package media
 
 import (
+	"hash/crc32"
+	"net/netip"
+	"strconv"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/pion/ice/v4"
 	"github.com/pion/stun/v4"
 
+	"dragoman/bridge"
+	"dragoman/media/internal/roaming"
 	"dragoman/media/internal/secure"
 )
 
-// movedAfter is how long the old path must be silent before a request from a new address
-// replaces it. Clients check consent every 2 to 3 s, and arrival times are exact to a
-// second.
-const movedAfter = 3500 * time.Millisecond
+const (
+	// silentInterval is how often PeerPath is repeated.
+	silentInterval = int64(2 * time.Second)
+	// silentRenewals is how many of these events come with candidates. Chromium keeps a closed TCP pair for 5 s, and
+	// ignores its candidate meanwhile.
+	silentRenewals = 4
+	// udpRetryInterval is how often a client on TCP or TURN is made to try UDP again. Chromium tries for 15 s.
+	udpRetryInterval = int64(20 * time.Second)
+	// After eagerRenewals the interval is slowUDPRetryInterval, because a browser stores every candidate.
+	eagerRenewals        = 30
+	slowUDPRetryInterval = int64(5 * time.Minute)
+)
 
-// nominatedAfter replaces movedAfter if only the port has changed, as after a router restart, and the client
-// nominates the new pair.
-const nominatedAfter = 1100 * time.Millisecond
+// pathState is a peer's state for changing its candidate pair during a call.
+type pathState struct {
+	selector   roaming.Selector
+	restarting atomic.Bool                     // ICE has selected no pair since its restart
+	offered    atomic.Pointer[localCandidates] // those of the last SDP
 
-// setSelectedPair records the candidate pair that ICE has selected.
-func (r *roaming) setSelectedPair(local, remote ice.Candidate, now int64) {
-	if at, ok := secure.AddrOf(remote); ok && local.NetworkType().IsUDP() {
-		from, _ := secure.AddrOf(local)
-		r.chosen.Store(&udpPath{at: at, local: from.Addr(), since: now})
-		return
-	}
-	r.chosen.Store(nil)
+	// Only the ticker uses the fields below.
+	released *selectedPath // see releaseCandidates
+	reports  int           // PeerPath events of the current silence
+	reported int64         // the time of the last one
+	renewals int
+	renewed  int64
 }
 
-// setLocalUfrag records the ufrag of a local SDP and reports whether it changed. After a restart, roaming waits
-// for ICE to select a pair: switching without a nomination would leave the client checking until it gives up.
-func (r *roaming) setLocalUfrag(ufrag string) bool {
-	if ufrag == r.ufrag {
-		return false
+// localCandidates are the server's candidates, without "candidate:", and the mid of their m-line.
+type localCandidates struct {
+	texts []string
+	mid   string
+}
+
+// selectedPath describes the candidate pair that ICE has selected.
+type selectedPath struct {
+	kind   bridge.Path
+	remote netip.AddrPort
+	local  netip.Addr
+	udp    bool // at the server's end, so also with TURN
+	since  int64
+}
+
+// pairOf describes a candidate pair. A client that signals no candidates reaches the built-in TURN server from a
+// peer-reflexive candidate with the server's own address.
+func pairOf(local, remote ice.Candidate) roaming.Pair {
+	at, _ := secure.AddrOf(remote)
+	tcp := local.NetworkType().IsTCP()
+	relayed := remote.Type() == ice.CandidateTypeRelay || remote.Type() == ice.CandidateTypePeerReflexive && remote.Address() == local.Address()
+	return roaming.Pair{Path: roaming.Path{Remote: at, TCP: tcp}, Direct: !tcp && !relayed}
+}
+
+// onPathSelected is called when ICE selects a candidate pair.
+func (p *peer) onPathSelected(local, remote ice.Candidate) {
+	pair := pairOf(local, remote)
+	from, _ := secure.AddrOf(local)
+	path := selectedPath{kind: bridge.PathUDP, remote: pair.Remote, local: from.Addr(), udp: !pair.TCP, since: p.engine.now()}
+	switch {
+	case remote.Type() == ice.CandidateTypeRelay:
+		path.kind = bridge.PathTURN
+	case pair.TCP:
+		path.kind = bridge.PathTCP
 	}
-	r.ufrag = ufrag
-	r.chosen.Store(nil)
-	return true
+	p.paths.selector.Select(pair, p.flow.link.SendSTUN, path.since)
+	p.path.Store(&path)
+	p.paths.restarting.Store(false)
 }
 
 // shouldSwitchPair reports whether ICE should switch to the pair on which an authenticated request arrived.
-func (p *peer) shouldSwitchPair(request *stun.Message, _, remote ice.Candidate, _ *ice.CandidatePair) bool {
-	r, was := &p.roaming, p.roaming.chosen.Load()
-	at, ok := secure.AddrOf(remote)
-	if was == nil || !ok || at == was.at || !remote.NetworkType().IsUDP() {
+func (p *peer) shouldSwitchPair(request *stun.Message, local, remote ice.Candidate, _ *ice.CandidatePair) bool {
+	if theirs := new(ice.AttrControl); theirs.GetFrom(request) == nil { // a role conflict may have swapped the roles
+		p.paths.selector.SetControlling(theirs.Role == ice.Controlled)
+	}
+	if !p.paths.selector.ShouldSwitch(pairOf(local, remote), request.Contains(stun.AttrUseCandidate), p.engine.now()) {
 		return false
 	}
-	after := movedAfter
-	if request.Contains(stun.AttrUseCandidate) && at.Addr() == was.at.Addr() {
-		after = nominatedAfter
-	}
-	if p.silence(*was) < after {
-		return false
-	}
-	p.log.Info("client address changed", "from", was.at.String())
-	r.chosen.Store(&udpPath{at: at, since: p.engine.now()}) // Pion reports the change later, possibly after the next request
+	p.log.Info("client address changed", "to", remote.Address(), "network", local.NetworkType().String())
 	return true
 }
 
-// silence returns the time since the last packet from the client's previous address.
-func (p *peer) silence(was udpPath) time.Duration {
-	return time.Duration(p.engine.now() - max(p.engine.port.Heard(p.flow.link, was.at), was.since))
-}
-
-// releaseCandidates frees the resources of unused candidates a second after UDP was selected. Only the ticker calls it.
-func (p *peer) releaseCandidates(now int64) {
-	r := &p.roaming
-	path := r.chosen.Load()
-	if path == nil || path == r.released || now-path.since <= int64(time.Second) {
+// checkPath does the periodic work for the selected pair. Only the ticker calls it.
+func (p *peer) checkPath(now int64) {
+	path := p.path.Load()
+	if path == nil || !p.flow.connected.Load() {
 		return
 	}
-	r.released = path
-	p.engine.port.StopSpareReaders(p.flow.link, path.local, path.at)
-	if !p.engine.cfg.ICELite { // a full agent does not leave UDP for TCP without a restart
+	p.reportSilence(p.flow.link.CheckPath(now), now)
+	if !p.paths.restarting.Load() {
+		p.retryUDP(path, now)
+		p.releaseCandidates(path, now)
+	}
+}
+
+// reportSilence emits the PeerPath event that is due.
+func (p *peer) reportSilence(silent bool, now int64) {
+	s := &p.paths
+	switch {
+	case silent && (s.reports == 0 || now-s.reported >= silentInterval):
+		s.reports++
+		s.reported = now
+		if s.reports <= silentRenewals {
+			p.renewCandidates(false, now)
+		}
+	case !silent && s.reports > 0:
+		s.reports = 0
+	default:
+		return
+	}
+	p.events.enqueue(bridge.PeerPath{Peer: p.cfg.ID, Silent: silent})
+}
+
+// retryUDP periodically makes a client on TCP or TURN check UDP.
+func (p *peer) retryUDP(path *selectedPath, now int64) {
+	interval := udpRetryInterval
+	if p.paths.renewals >= eagerRenewals {
+		interval = slowUDPRetryInterval
+	}
+	if path.kind != bridge.PathUDP && now-max(path.since, p.paths.renewed) >= interval {
+		p.renewCandidates(true, now)
+	}
+}
+
+// renewCandidates emits the local candidates with new foundations. A browser deletes its unused and failed pairs, and
+// creates them again only for a candidate that it does not know. Unlike an ICE restart, that interrupts nothing.
+func (p *peer) renewCandidates(onlyUDP bool, now int64) {
+	s := &p.paths
+	s.renewals++
+	s.renewed = now
+	offered := s.offered.Load()
+	for _, text := range offered.texts {
+		if onlyUDP && !strings.Contains(text, " udp ") {
+			continue
+		}
+		foundation, rest, _ := strings.Cut(text, " ")
+		foundation = strconv.FormatUint(uint64(crc32.Update(uint32(s.renewals), crc32.IEEETable, []byte(foundation))), 10)
+		p.emitCandidate("candidate:"+foundation+" "+rest, offered.mid)
+	}
+}
+
+// releaseCandidates frees the resources of unused candidates a second after UDP was selected.
+func (p *peer) releaseCandidates(path *selectedPath, now int64) {
+	if !path.udp || path == p.paths.released || now-path.since <= int64(time.Second) {
+		return
+	}
+	p.paths.released = path
+	p.engine.port.StopSpareReaders(p.flow.link, path.local, path.remote)
+	if !p.engine.cfg.ICELite { // a client that loses UDP then needs TURN or an ICE restart
 		p.flow.link.CloseUnusedTCP(path.since)
 	}
 }

@@ -34,7 +34,7 @@ func (p *peer) warnUnreached(now int64) {
 
 // checkTimeout fails a peer whose transport is not up in time.
 func (p *peer) checkTimeout(now int64) {
-	p.releaseCandidates(now)
+	p.checkPath(now)
 	p.mu.Lock()
 	p.warnUnreached(now)
 	late := p.deadline != 0 && now > p.deadline && !p.closed && p.state == bridge.PeerNew

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/media/internal/roaming"
 	"dragoman/media/internal/transport"
 	"dragoman/media/sdp"
 )
@@ -23,6 +24,7 @@ func (p *peer) connect(theirs sdp.Summary, offer bool) error {
 		if theirs.Lite != p.engine.cfg.ICELite {
 			controlling = theirs.Lite
 		}
+		p.paths.selector.SetControlling(controlling)
 		err = p.transport.Start(transport.Remote{
 			Ufrag: strings.Clone(head.Ufrag), Password: strings.Clone(head.Password), Lite: theirs.Lite,
 			Fingerprint: transport.ParseFingerprint(strings.Clone(head.Fingerprint)), Controlling: controlling, DTLSClient: s.dtlsClient,
@@ -39,6 +41,7 @@ func (p *peer) connect(theirs sdp.Summary, offer bool) error {
 		return fmt.Errorf("start ICE: %w", err)
 	}
 	s.ufrag, s.password = strings.Clone(head.Ufrag), strings.Clone(head.Password)
+	p.paths.selector.SetRemote(roaming.Credentials{Ufrag: s.ufrag, Password: s.password})
 	p.addCandidates(head.Candidates)
 	return nil
 }
@@ -59,9 +62,14 @@ func (p *peer) writeSDP(lines sdp.Summary, setup string) (string, error) {
 		}
 	}
 	sent = withSharedPort(sent, p.engine.sharedPort.Load())
-	if fresh := p.roaming.setLocalUfrag(local.Ufrag); p.cfg.Trickle {
+	offered := &localCandidates{texts: sent, mid: "0"}
+	if len(lines.Bundle) > 0 {
+		offered.mid = strings.Clone(lines.Bundle[0])
+	}
+	p.paths.offered.Store(offered)
+	if fresh := p.paths.selector.SetLocal(roaming.Credentials{Ufrag: local.Ufrag, Password: local.Password}); p.cfg.Trickle {
 		if fresh {
-			p.trickle(sent, lines)
+			p.trickle(offered)
 		}
 		sent = nil
 	}
@@ -75,13 +83,13 @@ func (p *peer) writeSDP(lines sdp.Summary, setup string) (string, error) {
 
 // trickle emits an event for each local candidate, then one for end-of-candidates. All belong to the first m-line
 // of the bundle.
-func (p *peer) trickle(candidates []string, lines sdp.Summary) {
-	mid := "0"
-	if len(lines.Bundle) > 0 {
-		mid = strings.Clone(lines.Bundle[0])
+func (p *peer) trickle(offered *localCandidates) {
+	for _, text := range offered.texts {
+		p.emitCandidate("candidate:"+text, offered.mid)
 	}
-	for _, c := range candidates {
-		p.events.enqueue(bridge.PeerCandidate{Peer: p.cfg.ID, Candidate: bridge.Candidate{Text: "candidate:" + c, Mid: mid}})
-	}
-	p.events.enqueue(bridge.PeerCandidate{Peer: p.cfg.ID, Candidate: bridge.Candidate{Mid: mid}})
+	p.emitCandidate("", offered.mid)
+}
+
+func (p *peer) emitCandidate(text, mid string) {
+	p.events.enqueue(bridge.PeerCandidate{Peer: p.cfg.ID, Candidate: bridge.Candidate{Text: text, Mid: mid}})
 }

@@ -395,6 +395,9 @@ func (p *Peer) Fire(e bridge.Event) {
 	case bridge.PeerChanged:
 		t.Peer = p.ID()
 		e = t
+	case bridge.PeerPath:
+		t.Peer = p.ID()
+		e = t
 	case bridge.PeerNegotiate:
 		t.Peer = p.ID()
 		e = t

@@ -23,6 +23,7 @@ func TestEveryEvent(t *testing.T) {
 		"PeerChannel":   "no data channels",
 		"PeerMessage":   "no data channels",
 		"PeerHeard":     "the session converts it to Talking",
+		"PeerPath":      "no message makes a client replace its peer connections",
 		"PeerStarved":   "no message",
 		"PeerSilence":   "the session converts it to PublicationChanged",
 	})

@@ -105,7 +105,6 @@ var (
 	// elsewhere lists the messages and codes that no transcript expects, with the reason. DECISIONS.md 8 explains
 	// why candidates are never sent.
 	elsewhere = map[string]string{
-		"media/sdp_candidate":         "never sent",
 		"media/sdp_end_of_candidates": "never sent",
 		"invalid_payload":             "needs a truncated request body",
 	}

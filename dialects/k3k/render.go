@@ -36,6 +36,8 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onRecording),
 	dialects.On((*membership).onSessionMoved),
 	dialects.On((*membership).onPeerChanged),
+	dialects.On((*membership).onPeerCandidate),
+	dialects.On((*membership).onPeerPath),
 	dialects.On((*membership).onPeerTrack),
 	dialects.On((*membership).onPeerStarved),
 )

@@ -15,7 +15,6 @@ func TestEveryEvent(t *testing.T) {
 		"Wanted":        "no message to pause a layer",
 		"SeenBy":        "clients know their own marks only",
 		"TypingNow":     "no message",
-		"PeerCandidate": "candidates are in the SDP",
 		"PeerNegotiate": "there is no renegotiation",
 		"PeerChannel":   "no data channels",
 		"PeerMessage":   "no data channels",

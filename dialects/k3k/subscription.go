@@ -23,6 +23,7 @@ type subscription struct {
 	kinds          dialects.Kinds // offered
 	audio          bool           // the client requested audio only
 	offering       bool           // the offer is not answered yet
+	unrequested    bool           // that offer is an ICE restart that the client has not requested
 	up             bool
 	paused         bool
 	sub            int    // the requested substream
@@ -70,6 +71,9 @@ func (ms *membership) resubscribe(ctx context.Context, q session) error {
 	err := error(bridge.Errorf(bridge.NotFound, "there is no such subscription"))
 	var offer bridge.SDP
 	sub := ms.subscriptions[k]
+	if sub != nil && sub.unrequested {
+		return nil // the request has crossed the offer
+	}
 	if sub != nil {
 		offer, err = sub.restart(ctx)
 	}
@@ -161,7 +165,7 @@ func (s *subscription) applyAnswer(ctx context.Context, answer bridge.SDP) error
 		err = s.peer.Accept(bounded, answer)
 	}
 	if err == nil {
-		s.offering = false
+		s.offering, s.unrequested = false, false
 		s.stopReminder()
 		return nil
 	}

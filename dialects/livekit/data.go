@@ -303,6 +303,7 @@ func (ms *membership) onServiceMessage(ctx context.Context, e bridge.Data) error
 // disconnect if its data channel never opened.
 func (ms *membership) onPeerChanged(_ context.Context, e bridge.PeerChanged) error {
 	if e.State == bridge.PeerConnected {
+		ms.down.connected = ms.down.connected || ms.down.peer != nil && ms.down.peer.ID() == e.Peer
 		ms.scheduleRelease()
 	}
 	if e.State != bridge.PeerFailed {

@@ -35,6 +35,7 @@ type downlink struct {
 	tries      int                                     // media_sections_requirement messages sent since the last change
 	offerID    uint32                                  // id of the server's last offer
 	unanswered bridge.SDP                              // that offer, until the client answers it
+	connected  bool                                    // the peer connection has been connected
 	restart    bool                                    // the next offer restarts ICE
 	expire     func()                                  // cancels the answer timeout; nil if no offer is outstanding
 	pending    func()                                  // cancels the scheduled negotiation; nil if there is none
@@ -63,7 +64,7 @@ func (d *downlink) init() {
 // Negotiation timeouts (PROTOCOL.md 17).
 const (
 	negotiateTime = 10 * time.Second      // for the engine to create an offer or answer
-	answerTime    = 15 * time.Second      // for the client to answer
+	answerTime    = 15 * time.Second      // for a connected client to answer
 	gatherTime    = 20 * time.Millisecond // changes within this time share one request for an offer
 
 	// beginTime is the delay between an answer and the first packet of its new tracks, if nothing proves that the
@@ -298,7 +299,7 @@ func (d *downlink) sendOffer(ctx context.Context) error {
 
 func (d *downlink) writeOffer() error {
 	d.offerID++
-	d.expire = d.conn().After(answerTime, func(context.Context) error {
+	d.expire = d.conn().After(d.answerTimeout(), func(context.Context) error {
 		return d.membership.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	})
 	return d.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Offer{Offer: &livekit.SessionDescription{

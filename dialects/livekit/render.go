@@ -35,6 +35,8 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onSaid),
 	dialects.On((*membership).onData),
 	dialects.On((*membership).onPeerChanged),
+	dialects.On((*membership).onPeerCandidate),
+	dialects.On((*membership).onPeerPath),
 	dialects.On((*membership).onPeerNegotiate),
 	dialects.On((*membership).onPeerStarved),
 	dialects.On((*membership).onPeerChannel),

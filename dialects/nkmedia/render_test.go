@@ -27,6 +27,7 @@ func TestEveryEvent(t *testing.T) {
 		"PeerChannel":   "data channels carry nothing",
 		"PeerMessage":   "data channels carry nothing",
 		"PeerHeard":     "the session converts it to Talking",
+		"PeerPath":      "no message makes a client replace its peer connections",
 		"PeerStarved":   "no message",
 		"PeerSilence":   "the session converts it to PublicationChanged",
 	})

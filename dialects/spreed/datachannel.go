@@ -23,7 +23,9 @@ func (cs *calls) onPeerChanged(ctx context.Context, e bridge.PeerChanged) error 
 	case bridge.PeerDisconnected:
 		l.connected = false // it may recover; meanwhile the upload moves to another connection
 		cs.up.chooseSource(ctx)
-	case bridge.PeerFailed, bridge.PeerClosed:
+	case bridge.PeerClosed:
+		return cs.onClosedByClient(ctx, l)
+	case bridge.PeerFailed:
 		return cs.handleFailure(ctx, l, "failed")
 	}
 	return nil

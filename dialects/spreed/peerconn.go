@@ -326,6 +326,9 @@ func (cs *calls) switchStream(m *member, p bridge.Publication) error {
 func (cs *calls) attach(ctx context.Context) error {
 	cs.idle, cs.rung = func() {}, false
 	cs.up.attach(ctx)
+	if err := cs.endLostCalls(); err != nil {
+		return err
+	}
 	for _, l := range slices.Clone(cs.order) {
 		l.stop = func() {}
 		m := cs.meeting.members.Get(l.remote.ID)

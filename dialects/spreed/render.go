@@ -47,6 +47,8 @@ var renderers = dialects.NewRenderers(
 	on((*meeting).onMuteAsked),
 	on((*meeting).onRecording),
 	on((*meeting).onEnding),
+	on((*meeting).onPeerCandidate),
+	on((*meeting).onPeerPath),
 	onPeer((*screens).onPeerChanged, (*calls).onPeerChanged),
 	onPeer((*screens).onPeerTrack, (*calls).onPeerTrack),
 	onPeer((*screens).onPeerChannel, (*calls).onPeerChannel),

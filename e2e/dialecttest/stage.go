@@ -94,6 +94,9 @@ func Report(p *bridgetest.Peer, what string) error {
 		p.Fire(bridge.PeerChanged{State: bridge.PeerDisconnected})
 	case "failed":
 		p.Fire(bridge.PeerChanged{State: bridge.PeerFailed})
+	case "pathless": // no candidate pair works
+		p.Fire(bridge.PeerCandidate{Candidate: bridge.Candidate{Text: "candidate:7 1 udp 1 192.0.2.1 7000 typ host", Mid: "0"}})
+		p.Fire(bridge.PeerPath{Silent: true})
 	case "unfit", "negotiate": // the peer needs renegotiation to carry its tracks
 		p.Fire(bridge.PeerNegotiate{})
 	case "audio", "video": // the first packet

@@ -40,6 +40,9 @@ type Target struct {
 	control atomic.Pointer[sourceControl] // cached by the portable device
 }
 
+// Heard returns when a packet from the address last bypassed the ICE agent, to a second, or 0.
+func (t *Target) Heard() int64 { return t.last.Load() }
+
 // batchPosition locates a target's packets in a batch.
 type batchPosition struct {
 	turn uint32 // the batch's turn for which dest is valid

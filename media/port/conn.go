@@ -245,6 +245,20 @@ type pendingRequest struct {
 
 // ReadFromAddrPort implements ice.AddrPortReaderWriter.
 func (h *handle) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
+	n, from, err := h.read(b)
+	filter, ok := h.c.h.(STUNFilter)
+	if k := kindOf(b[:n]); !ok || k != request && k != stun {
+		return n, from, err
+	}
+	h.c.mu.Lock()
+	asked := h.asked
+	h.c.mu.Unlock()
+	reply := func(packet []byte) bool { return !errors.Is(h.send(packet, from, asked), io.ErrClosedPipe) }
+	return copy(b, filter.FilterSTUN(b[:n], from, reply)), from, nil
+}
+
+// read waits for the next packet in the queue.
+func (h *handle) read(b []byte) (int, netip.AddrPort, error) {
 	c := h.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -297,19 +311,23 @@ func (h *handle) WriteToAddrPort(b []byte, to netip.AddrPort) (int, error) {
 	if !h.c.p.reach.Admits(to.Addr()) {
 		return 0, errElsewhere
 	}
-	answered := h.answeredRequest(b)
-	t, err := h.c.useAddress(to, answered)
-	if err != nil {
-		return 0, err
-	}
-	if answered.at.IsValid() && answered.at != t.source() {
-		t = NewTarget(to)
-		t.from.Store(&answered.at)
-	}
-	if err := h.c.p.Send(b, t); err != nil {
+	if err := h.send(b, to, h.answeredRequest(b)); err != nil {
 		return 0, err
 	}
 	return len(b), nil
+}
+
+// send sends a packet. If a request has caused it, its source is the address on which the request arrived.
+func (h *handle) send(b []byte, to netip.AddrPort, cause pendingRequest) error {
+	t, err := h.c.useAddress(to, cause)
+	if err != nil {
+		return err
+	}
+	if cause.at.IsValid() && cause.at != t.source() {
+		t = NewTarget(to)
+		t.from.Store(&cause.at)
+	}
+	return h.c.p.Send(b, t)
 }
 
 var errElsewhere = errors.New("cannot send to another host: media listens on a loopback address")

@@ -47,6 +47,13 @@ type Handler interface {
 	Settled(to netip.AddrPort) bool
 }
 
+// STUNFilter is a Handler that sees each STUN message before the ICE agent does.
+type STUNFilter interface {
+	// FilterSTUN returns the packet that the agent reads in place of b. reply sends a packet back from the local address
+	// on which b arrived, and reports false once the connection is closed. It may be retained.
+	FilterSTUN(b []byte, from netip.AddrPort, reply func([]byte) bool) []byte
+}
+
 // Port is one UDP port.
 type Port struct {
 	cfg      Config
@@ -287,14 +294,6 @@ func (p *Port) Target(h Handler, to netip.AddrPort) *Target {
 		return t
 	}
 	return NewTarget(to)
-}
-
-// Heard returns when a handler last received a packet from an address, to a second, or 0.
-func (p *Port) Heard(h Handler, from netip.AddrPort) int64 {
-	if t := p.ownedTarget(h, from); t != nil {
-		return t.last.Load()
-	}
-	return 0
 }
 
 // StopSpareReaders ends the reads of a connection's candidates, except for that of the selected pair. The agent has a

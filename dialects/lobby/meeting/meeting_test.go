@@ -18,7 +18,6 @@ func TestEveryEvent(t *testing.T) {
 		"TypingNow": absent, "SeenBy": absent, "PeerChannel": absent, "PeerMessage": absent,
 		"Wanted":        "the page sends all layers",
 		"HandsLowered":  "a Changed event follows for each participant",
-		"PeerCandidate": "candidates are included in the SDP",
 		"PeerNegotiate": "the downlink offers after each of its changes",
 		"PeerTrack":     "the page declares its tracks",
 		"PeerHeard":     "the session converts it to Talking",

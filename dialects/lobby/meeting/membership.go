@@ -64,6 +64,8 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onPublicationChanged),
 	dialects.On((*membership).onUnpublished),
 	dialects.On((*membership).onPeerChanged),
+	dialects.On((*membership).onPeerCandidate),
+	dialects.On((*membership).onPeerPath),
 	dialects.On((*membership).onPeerStarved),
 	dialects.On((*membership).onPeerAudio),
 )

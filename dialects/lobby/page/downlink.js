@@ -14,12 +14,13 @@ function streamsByMid(sdp) {
 export class Downlink {
   /** @type {RTCPeerConnection | undefined} */
   pc;
+  /** The server's ID for pc. */
+  peer = "";
   /** @type {Map<string, RTCRtpReceiver[]>} by the ID of their stream */
   receivers = new Map();
 
   #signalling;
   #onchange;
-  #peer = "";
   #retry = 0;
 
   /**
@@ -33,8 +34,8 @@ export class Downlink {
 
   /** @param {{peer: string, sdp: string}} offer the server sends the next one for this peer only after the answer */
   async answer({ peer, sdp }) {
-    if (peer !== this.#peer) this.close();
-    this.#peer = peer;
+    if (peer !== this.peer) this.close();
+    this.peer = peer;
     const pc = this.pc ??= this.#signalling.createPeer(() => peer, () => this.restartSoon());
     try {
       await pc.setRemoteDescription({ type: "offer", sdp });

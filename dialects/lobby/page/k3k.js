@@ -410,6 +410,7 @@ const messages = {
   "control/room_deleted": (c) => c.over("time", tr("over.closed")),
   "media/sdp_answer": (c, m) => c.media.link(m)?.answered?.(m.sdp),
   "media/sdp_offer": (c, m) => c.media.link(m)?.offered?.(m.sdp),
+  "media/sdp_candidate": (c, m) => c.media.link(m)?.pc.addIceCandidate(m.candidate).catch(() => {}), // an ICE restart may have outdated it
   "media/webrtc_slow": (c) => c.emit("slow", {}),
   "media/webrtc_up": (c, m) => c.media.up(m),
   "media/webrtc_down": (c, m) => c.media.link(m)?.down(),

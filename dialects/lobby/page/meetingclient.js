@@ -185,6 +185,10 @@ export class Client extends Emitter {
     audio: (state) => this.emit("audio", state),
     slow: () => this.emit("slow", {}),
     offer: (offer) => hasWebRTC && this.#downlink.answer(offer),
+    candidate: ({ peer, candidate, mid }) => {
+      const link = [this.#camera, this.#screen, this.#downlink].find((l) => l.peer === peer);
+      link?.pc?.addIceCandidate({ candidate, sdpMid: mid }).catch(() => {}); // the server replaces a connection that stays silent
+    },
     failed: ({ peer, downlink }) => (downlink ? this.#downlink.restartSoon() : [this.#camera, this.#screen].find((up) => up.peer === peer)?.restart()),
     unpublished: ({ screen }) => this.#stopSending(screen, text(screen ? "moderated.screen" : "moderated.devices")),
     muted: (/** @type {{kind: Kind}} */ { kind }) => {

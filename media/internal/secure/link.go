@@ -10,6 +10,7 @@ import (
 	"github.com/pion/ice/v4"
 	"github.com/pion/rtcp"
 
+	"dragoman/media/internal/roaming"
 	"dragoman/media/port"
 	"dragoman/media/srtp"
 )
@@ -49,6 +50,8 @@ type Link struct {
 	early   [][]byte                // media that came before the keys; guarded by cfg.Lock
 	overTCP atomic.Bool
 	onDTLS  atomic.Pointer[func()]
+
+	selector *roaming.Selector // nil for a relay, which has no TCP candidates either
 
 	mu    sync.Mutex // guards paths
 	paths []*tcpPath

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/pion/ice/v4"
+
+	"dragoman/media/internal/roaming"
 )
 
 // TCPMux wraps the shared TCP listener for the link's ICE agent.
@@ -67,34 +69,44 @@ func (t *tcpPath) ReadFrom(b []byte) (int, net.Addr, error) {
 	for {
 		n, from, err := t.PacketConn.ReadFrom(b)
 		if err != nil && from != nil {
+			t.link.selector.Closed(tcpPathTo(from))
 			continue // one connection has ended; the client may use another, such as that to the shared port
 		}
 		if err != nil || n == 0 {
 			return n, from, err
 		}
 		t.addRemote(from)
-		if b[0] < 20 || b[0] >= 192 || b[0] >= 64 && b[0] < 128 {
-			return n, from, nil // STUN, or an unknown protocol
-		}
 		now := t.link.cfg.Now()
+		if b[0] < 20 || b[0] >= 192 || b[0] >= 64 && b[0] < 128 { // STUN, or an unknown protocol
+			return copy(b, t.link.selector.Filter(b[:n], tcpPathTo(from), t.senderTo(from), now)), from, nil
+		}
 		if !t.link.Packet(b[:n], now, nil) {
 			return n, from, nil
 		}
 		if now-t.touched > int64(time.Second) {
 			t.touched = now
+			t.link.selector.Heard(tcpPathTo(from), now)
 			return 0, from, nil // an empty packet shows ICE that the client is alive
 		}
 	}
 }
 
+func (t *tcpPath) senderTo(to net.Addr) roaming.Sender {
+	return func(b []byte) bool {
+		_, err := t.WriteTo(b, to)
+		return isOpen(err)
+	}
+}
+
+func tcpPathTo(remote net.Addr) roaming.Path {
+	a, _ := remote.(*net.TCPAddr) // nil yields the zero address
+	at := a.AddrPort()
+	return roaming.Path{Remote: netip.AddrPortFrom(at.Addr().Unmap(), at.Port()), TCP: true}
+}
+
 // addRemote notes where a connection comes from.
 func (t *tcpPath) addRemote(from net.Addr) {
-	a, ok := from.(*net.TCPAddr)
-	if !ok {
-		return
-	}
-	at := a.AddrPort()
-	at = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
+	at := tcpPathTo(from).Remote
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if slices.Contains(t.remotes, at) {

@@ -36,7 +36,7 @@ type Config struct {
 	MaxSSRCs int
 	// OnState is called when State changes.
 	OnState func()
-	// OnPath is called when ICE selects a candidate pair. It may be nil.
+	// OnPath is called when the link has moved to the candidate pair that ICE has selected. It may be nil.
 	OnPath func(local, remote ice.Candidate)
 }
 
@@ -90,10 +90,10 @@ func New(cfg Config) (*Transport, error) {
 			t.updateState(func() { t.ice = s })
 		}),
 		agent.OnSelectedCandidatePairChange(func(local, remote ice.Candidate) {
+			cfg.Link.SelectPair(local, remote)
 			if cfg.OnPath != nil {
 				cfg.OnPath(local, remote)
 			}
-			cfg.Link.SelectPair(local, remote)
 			routed()
 		}),
 	)

@@ -1,0 +1,62 @@
+package livekit
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/livekit"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// restartTime is how long a client that has resumed may take to restart ICE.
+const restartTime = 5 * time.Second
+
+// targetOf returns the client's name for a peer connection, or false if the peer is closed.
+func (ms *membership) targetOf(id bridge.PeerID) (livekit.SignalTarget, bool) {
+	if ms.up.peer != nil && ms.up.peer.ID() == id {
+		return livekit.SignalTarget_PUBLISHER, true
+	}
+	return livekit.SignalTarget_SUBSCRIBER, ms.down.peer != nil && ms.down.peer.ID() == id
+}
+
+// onPeerCandidate sends a renewed candidate to livekit-client.
+func (ms *membership) onPeerCandidate(_ context.Context, e bridge.PeerCandidate) error {
+	target, open := ms.targetOf(e.Peer)
+	if !open || !ms.handler.javaScript {
+		return nil
+	}
+	text, err := json.Marshal(map[string]any{"candidate": e.Candidate.Text, "sdpMid": e.Candidate.Mid, "sdpMLineIndex": e.Candidate.Index})
+	if err != nil {
+		return err
+	}
+	return ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Trickle{Trickle: &livekit.TrickleRequest{
+		CandidateInit: string(text), Target: target,
+	}}})
+}
+
+// onPeerPath makes the client resume, which restarts ICE, if a peer connection finds no other candidate pair. Clients
+// that know only can_reconnect join again (PROTOCOL.md 14).
+func (ms *membership) onPeerPath(_ context.Context, e bridge.PeerPath) error {
+	return ms.handler.conn.ReconnectIfSilent(e, func(context.Context) error {
+		if _, open := ms.targetOf(e.Peer); !open || time.Since(ms.resumed) < restartTime {
+			return nil
+		}
+		leave := &livekit.LeaveRequest{Reason: livekit.DisconnectReason_CONNECTION_TIMEOUT, Action: livekit.LeaveRequest_RESUME, CanReconnect: true}
+		if err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Leave{Leave: leave}}); err != nil {
+			return err
+		}
+		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "the peer connection is silent"}
+	})
+}
+
+// answerTimeout returns the time in which the client must answer an offer (PROTOCOL.md 17).
+func (d *downlink) answerTimeout() time.Duration {
+	if d.connected {
+		return answerTime
+	}
+	return connectTime
+}
