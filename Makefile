@@ -96,6 +96,13 @@ ROUNDS ?= 3
 net: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure audio and video on poor networks in Chromium, beside a LiveKit server (five minutes for each of ROUNDS)
 	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser
 
+.PHONY: recovery
+ROWS ?= (tcp-reset|udp-starts)/tcp/lobby|udp-stops/udp|(guest-drop-3s|microphone-stall)/udp/lobby|guest-drop-10s/tcp/livekit
+AGAINST ?= bin/dragoman-4e2bb01 $(PREVIOUS)
+recovery: build chromium ffmpeg iproute2 nftables nginx $(AGAINST) $(LIVEKIT_JS) ## measure how calls recover from faults in Chromium, beside earlier releases; needs root (ROWS=. runs all rows)
+	DRAGOMAN_DAYS_BINARY=$(abspath $(BIN)) $(GO) test -tags long -count=1 -v -timeout 0 -run '^TestRecovery$$' ./e2e/browser \
+	  -recovery.rows '$(value ROWS)' -recovery.against '$(abspath $(AGAINST))' $(FLAGS)
+
 profile: build ## show where forwarding spends its time, as a flame graph in the browser
 	$(BIN) bench --scenario "1 publisher to 200" --profile bin/cpu.prof
 	$(GO) tool pprof -http 127.0.0.1:0 $(BIN) bin/cpu.prof
