@@ -4,6 +4,7 @@ package clients
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"testing"
 
@@ -22,6 +23,9 @@ const (
 
 // setUpNetwork gives the namespace an interface whose default route discards all packets.
 func setUpNetwork(t *testing.T) {
+	if _, err := net.InterfaceByName("lan"); err == nil {
+		return // an earlier test has done it
+	}
 	for _, args := range []string{
 		"link set lo up",
 		"link add lan type veth peer name void",

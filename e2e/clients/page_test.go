@@ -129,5 +129,6 @@ func (s *site) savePages(step string) {
 		if err := p.tab.Save(ctx, *outDir, step); err != nil {
 			s.Logf("could not save the page of %s: %v", p.name, err)
 		}
+		_, _ = eval[any](p, "probe.hide()")
 	}
 }

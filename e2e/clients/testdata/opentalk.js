@@ -8,7 +8,7 @@ globalThis.config = {
   userSurveyUrl: "",
   beta: { isBeta: false },
   oidcConfig: { authority: location.origin, clientId: "Frontend", scope: "openid", redirectPath: "/auth/callback" },
-  features: {},
+  features: { debriefing: true, home: true },
   videoBackgrounds: [],
 };
 
@@ -20,13 +20,32 @@ const press = async (name) => {
   button.dispatchEvent(new MouseEvent("click", { bubbles: true, detail: 1 }));
 };
 
+// With probe.owner, the page requests its tickets as that user. This needs no identity provider.
+const fetchAsGuest = fetch;
+globalThis.fetch = (url, options) => {
+  if (!probe.owner || !String(url).endsWith("/start_invited")) return fetchAsGuest(url, options);
+  const headers = { "Content-Type": "application/json", Authorization: `Bearer ${probe.owner}` };
+  return fetchAsGuest(String(url).replace("_invited", ""), { ...options, headers });
+};
+
 globalThis.adapter = {
+  press,
+  /** Clicks the last control with a label. @param {string} label */
+  async choose(label) {
+    const matches = (e) => !e.disabled && [e.innerText.trim(), e.lastElementChild?.textContent, e.firstChild?.textContent, e.ariaLabel].includes(label);
+    (await probe.until(() => probe.all("button, [role=menuitem], [role=tab] span").findLast(matches))).click();
+  },
+  /** @param {string} text */
+  shows: (text) => probe.until(() => probe.adapter.chat() && document.body.textContent.includes(text)),
+  /** Submits a name in the open dialog. @param {string} name */
+  submitName: async (name) => (await probe.type("[role=dialog] input[name=name]", name)).form.requestSubmit(),
   async join(name) {
     const field = await probe.type("input[name=name]", name);
     if (probe.values.password) await probe.type("input[name=password]", probe.values.password);
     await probe.until("button[type=submit]:not([disabled])");
     field.form.requestSubmit();
     await probe.until(chatField);
+    if (probe.muted) return;
     await press("Video");
     await probe.until(() => probe.all("video").some((v) => v.srcObject && !probe.adapter.nameOf(v)));
     await press("Audio");

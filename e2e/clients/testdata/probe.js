@@ -101,6 +101,7 @@ const readTile = (video) => {
 
 Object.assign(probe, {
   findTones,
+  hide: () => transparent.replaceSync("html { opacity: 0 }"),
   reveal: () => transparent.replaceSync(""),
 
   /** @param {boolean} withChat */
