@@ -133,6 +133,9 @@ func (a *archive) run() {
 // write stores the first queued change, or drops it if that fails permanently.
 func (a *archive) write(e *archiveEntry) {
 	err := a.tryWrite(e)
+	if CodeOf(err) == Internal { // a connection that breaks during a query has this code too
+		err = a.tryWrite(e)
+	}
 	for pause := archiveBackoff; CodeOf(err) == Unavailable && a.waitToRetry(pause); pause = min(2*pause, maxArchiveBackoff) {
 		err = a.tryWrite(e)
 	}

@@ -122,3 +122,22 @@ func expectNoError(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+// breakingHistory fails once, as a database does whose connection breaks during a query.
+type breakingHistory struct{ *memoryHistory }
+
+func (h breakingHistory) Append(ctx context.Context, room bridge.RoomID, said bridge.Said, most int) error {
+	defer h.setError(nil)
+	return h.memoryHistory.Append(ctx, room, said, most)
+}
+
+func TestBrokenConnectionLosesNoMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := breakingHistory{&memoryHistory{kept: map[bridge.RoomID][]bridge.Said{}}}
+		l := newLocal(t, bridge.LocalConfig{History: h})
+		expectNoError(t, l.Create(t.Context(), bridge.Spec{ID: "room", Keep: true, Settings: bridge.Settings{KeepChat: 1}}))
+		h.setError(bridge.Errorf(bridge.Internal, "unexpected EOF"))
+		expectNoError(t, mustJoin(t, l, asService()).Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: "hello"}))
+		equal(t, "stored messages", len(h.kept["room"]), 1)
+	})
+}
