@@ -240,6 +240,7 @@ func serveKubernetes(t *testing.T, kind, data string) []string {
 		"/apis/policy/v1": resources("policy/v1", "PodDisruptionBudget"),
 	}
 	responses["/api/v1/namespaces/default/"+path] = fmt.Sprintf(`{"apiVersion":"v1","kind":%q,"data":{%s}}`, kind, data)
+	responses["/api/v1/namespaces/default/secrets"] = `{"apiVersion":"v1","kind":"SecretList","items":[]}`
 	if kind == "StatefulSet" {
 		responses["/apis/apps/v1/namespaces/default/statefulsets/meet"] = `{"apiVersion":"apps/v1","kind":"StatefulSet","spec":{` + data + `}}`
 	}
@@ -293,6 +294,9 @@ func TestChartSelectsImageVariant(t *testing.T) {
 
 // Kubernetes refuses an upgrade that changes the policy.
 func TestChartKeepsItsPodManagementPolicy(t *testing.T) {
+	if all, err := renderChart(t); all["StatefulSet meet"].Spec.Policy != "OrderedReady" {
+		t.Errorf("without a cluster: got %q, %v", all["StatefulSet meet"].Spec.Policy, err)
+	}
 	for _, c := range []struct{ kind, data, want string }{
 		{"Secret", "", "Parallel"},
 		{"StatefulSet", `"podManagementPolicy":"OrderedReady"`, "OrderedReady"},

@@ -74,7 +74,7 @@ podAnnotations: {}
 podLabels: {}
 
 # null: Parallel for a new release, so that a busy or lost pod delays no other. An installed release keeps its policy,
-# because Kubernetes refuses a change. With "helm template", set OrderedReady for a release from chart 0.2.0 or older.
+# because Kubernetes refuses a change. "helm template" cannot tell them apart, and uses OrderedReady.
 podManagementPolicy: null
 
 # For the Prometheus Operator.

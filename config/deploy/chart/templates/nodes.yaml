@@ -1,5 +1,7 @@
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
-{{- $policy := empty $installed | ternary "Parallel" (dig "spec" "podManagementPolicy" "OrderedReady" $installed) }}
+{{- /* Without a connection, as in "helm template", even a list is empty, and the release may exist. */}}
+{{- $isNew := and (empty $installed) (not (empty (lookup "v1" "Secret" .Release.Namespace ""))) }}
+{{- $policy := $isNew | ternary "Parallel" (dig "spec" "podManagementPolicy" "OrderedReady" $installed) }}
 {{- $affinity := .Values.affinity | default dict }}
 {{- $recordings := dig "existingClaim" "" (.Values.recorder | default dict) -}}
 apiVersion: apps/v1
