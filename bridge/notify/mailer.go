@@ -39,6 +39,7 @@ type Mailer struct {
 
 	counting sync.Mutex // keeps waiting consistent with the store
 	waiting  int64
+	recounts atomic.Int64 // how often waiting was read from the store
 
 	held, sent, retried, givenUp, refused, forsaken atomic.Int64
 }
@@ -209,6 +210,7 @@ func (m *Mailer) pollStore() (letters []persist.QueuedMail, next time.Duration) 
 	letters, all, err := m.mails.Take(m.ctx, m.holder, leaseTime, batch*m.cfg.Senders)
 	if err == nil {
 		m.waiting = int64(all.Letters)
+		m.recounts.Add(1)
 	}
 	m.counting.Unlock()
 	if err != nil {

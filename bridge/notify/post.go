@@ -26,16 +26,17 @@ func (m *Mailer) Post(ctx context.Context, mails []persist.Mail) []error {
 
 // stagedMails implements persist.StagedMails.
 type stagedMails struct {
-	mailer  *Mailer
-	letters []persist.QueuedMail
-	errs    []error // for each of letters; nil if it is queued
-	refunds []func()
+	mailer   *Mailer
+	letters  []persist.QueuedMail
+	errs     []error // for each of letters; nil if it is queued
+	refunds  []func()
+	recounts int64 // of the Mailer, before the mails were queued
 }
 
 // Stage implements persist.Staging. It must not wait for the Mailer's goroutines or locks, because they may be waiting
 // for the caller's transaction.
 func (m *Mailer) Stage(ctx context.Context, mails []persist.Mail) persist.StagedMails {
-	s := &stagedMails{mailer: m, errs: make([]error, len(mails))}
+	s := &stagedMails{mailer: m, errs: make([]error, len(mails)), recounts: m.recounts.Load()}
 	for i, one := range mails {
 		if _, s.errs[i] = parseRecipient(one.To.Mail); s.errs[i] != nil {
 			m.refused.Add(1)
@@ -123,7 +124,9 @@ func (s *stagedMails) Send(ctx context.Context) []error {
 		defer m.setWaiter(l.ID, nil)
 	}
 	m.counting.Lock()
-	m.waiting += int64(len(letters))
+	if m.recounts.Load() == s.recounts { // otherwise it may include them already
+		m.waiting += int64(len(letters))
+	}
 	m.counting.Unlock()
 	m.held.Add(int64(len(letters)))
 	select {
