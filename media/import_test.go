@@ -16,7 +16,7 @@ func TestImports(t *testing.T) {
 	rules := map[string][]string{
 		"forward": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {}, "internal/oneway": {}, "hugepages": {"golang.org/x/sys/"},
 		"recorder/capture/capturetest": {"github.com/thesyncim/gopus"},
-		"recorder/capture":             {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/", "github.com/pion/rtp", "github.com/thesyncim/gopus", "github.com/zaf/g711"},
+		"recorder/capture":             {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/", "github.com/pion/rtp", "github.com/thesyncim/gopus", "github.com/zaf/g711", "golang.org/x/sys/"},
 		"recorder/capture/label":       {"github.com/go-text/typesetting/", "golang.org/x/"},
 		"internal/plain":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/internal/oneway", "dragoman/media/mix", "dragoman/media/port", "dragoman/media/sdp", "dragoman/media/srtp", "github.com/pion/rtcp"},
 		"mix":                          {"github.com/thesyncim/gopus", "github.com/zaf/g711"},
@@ -25,7 +25,7 @@ func TestImports(t *testing.T) {
 		"mediatest":                    {"dragoman/e2e/testkit/leaks", "dragoman/media/synth", "github.com/pion/", "go.uber.org/goleak"},
 		"internal/transport":           {"dragoman/media/internal/secure", "dragoman/media/srtp", "github.com/pion/"},
 		"internal/socket":              {"dragoman/bridge", "dragoman/media/handoff", "dragoman/media/port"},
-		"internal/secure":              {"dragoman/media/estimate", "dragoman/media/forward", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
+		"internal/secure":              {"dragoman/media/estimate", "dragoman/media/forward", "dragoman/media/internal/roaming", "dragoman/media/port", "dragoman/media/srtp", "github.com/pion/"},
 	}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() || strings.Contains(path, "testdata") {
