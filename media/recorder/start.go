@@ -80,10 +80,10 @@ func leave(ctx context.Context, session *bridge.Session) {
 // findSubject checks that a request's subject can be recorded. Unless that is the whole room, it returns the
 // participants that the recording ends with.
 func findSubject(req recording.Request, at bridge.Snapshot) (owners []bridge.ParticipantID, err error) {
-	switch {
-	case req.Scope == recording.Room:
+	switch req.Scope {
+	case recording.Room:
 		return nil, nil
-	case req.Scope == recording.Participant:
+	case recording.Participant:
 		if !slices.ContainsFunc(at.Participants, func(p bridge.Participant) bool { return p.ID == req.Participant }) {
 			return nil, bridge.Errorf(bridge.NotFound, "there is no such participant")
 		}
