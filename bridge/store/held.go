@@ -10,7 +10,7 @@ import (
 )
 
 // A copy of a store holds back the mail and webhooks that the original had queued. Held records are due at the time
-// heldUntil, so older versions skip them too. Held webhooks are filed under other room names, so that new events pass them.
+// heldUntil, so releases up to 0.4.0 skip them too. Held webhooks are filed under other room names, so that new events pass them.
 const (
 	heldUntil      = "7258118400000000" // the year 2200
 	heldRoomPrefix = "'\x01'"           // no room's name has a control character
@@ -40,7 +40,7 @@ func (db *DB) Held(ctx context.Context) (h Held, err error) {
 	return h, err
 }
 
-// HeldMailLinksTo reports whether most held mails with links have one to the site at root. Older versions record no
+// HeldMailLinksTo reports whether most held mails with links have one to the site at root. Releases up to 0.4.0 record no
 // Held.PublicURL, and a single link may be from a meeting's description.
 func (db *DB) HeldMailLinksTo(ctx context.Context, root string) (bool, error) {
 	var all, matching int

@@ -12,7 +12,7 @@ func (db *DB) IdentityKey() []byte { return db.crypt.ring.Identity }
 // IdentitySince implements persist.Store.
 func (db *DB) IdentitySince() time.Time { return db.crypt.ring.Pinned }
 
-// LocalIdentity describes the key file of a node. Older versions use it instead of the store's key, except in a cluster.
+// LocalIdentity describes the key file of a node. Releases up to 0.5.0 use it instead of the store's key, except in a cluster.
 type LocalIdentity struct {
 	Key     []byte // nil: there is no file
 	Cluster bool   // the node is configured for a cluster

@@ -15,7 +15,7 @@ type Member struct {
 	Oldest    bridge.NodeID // the one of them that started first
 	Draining  bool
 	Age       time.Duration // since the last RegisterMember, by the database's clock
-	Gossip    string        // host:port; empty for an older version
+	Gossip    string        // host:port; empty for 0.4.0 or earlier
 	Confirmed bool          // the node has written it to this very database, so it was not copied from another
 }
 
@@ -52,7 +52,7 @@ func (db *DB) RegisterMember(ctx context.Context, cluster string, m Member, leas
 const selectMembers = `SELECT id, reaches, oldest, draining, $1 - renewed, gossip, instance = $3 OR renewed > $4
 	FROM cluster_members WHERE cluster_name = $2`
 
-// Members returns a cluster's members, including expired ones. It adds the nodes of older versions by their names,
+// Members returns a cluster's members, including expired ones. It adds the nodes of releases up to 0.4.0 by their names,
 // because some versions do not call RegisterMember.
 func (db *DB) Members(ctx context.Context, cluster string) (all []Member, err error) {
 	err = db.readTx(ctx, "node", func(ctx context.Context, tx *sql.Tx) error {

@@ -22,7 +22,7 @@ type ticketShape struct {
 	imageHeader bool
 }
 
-// EraseSignInCredentials deletes the credentials that older versions have stored for the lobby's sign-ins, once per
+// EraseSignInCredentials deletes the credentials that releases up to 0.4.0 have stored for the lobby's sign-ins, once per
 // database. Their names and keys are only in cookies, so they are recognized by their form: the only other binary tickets
 // are the parts of asn's images, which expire together with the image's header.
 func (db *DB) EraseSignInCredentials(ctx context.Context) error {

@@ -56,4 +56,5 @@ func TestMeetingsThroughAnUpgrade(t *testing.T) {
 	stranger.sees("ended", "")
 	_, err = current.try("room", "unpeer", "board")
 	current.prints(fmt.Sprint(err), "not peered")
+	current.stop()
 }

@@ -115,7 +115,7 @@ func abandonParts(e *recording.Entry) {
 // resetEntry derives the final entry from the current one, without the traces of earlier attempts.
 func (f *finisher) resetEntry() {
 	e := f.current()
-	if e.EndReason == "" && e.Outcome != recording.Complete { // stored by an older version
+	if e.EndReason == "" && e.Outcome != recording.Complete { // stored by 0.3.0 or earlier
 		e.EndReason, _, _ = strings.Cut(e.Reason, "; ")
 	}
 	if e.Target == "" && strings.HasPrefix(e.Path, capturesDir+"/") { // likewise
