@@ -44,7 +44,7 @@ func hasVideo(s playbackSample) bool { return s.Video }
 func startRecoveryCall(t *testing.T, program, network, client string) *recoveryCall {
 	in := newInternet(t)
 	c := &recoveryCall{cloudHost: in.install(t, program, "nginx"), router: in.router}
-	c.start("--recorder-dir", c.path("recordings"), "--recorder-ffmpeg=") // a composition would delete the captured files
+	c.start("--recorder-dir", c.path("recordings"))
 	c.run("room", "create", recoveryRoom, "--keep")
 	c.bystander = c.joinLobby(in.addLaptop(t, access{ipv4: true}), "Bystander", "lobby")
 	c.away = in.addLaptop(t, access{ipv4: true, firewall: recoveryNetworks[network]})

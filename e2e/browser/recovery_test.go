@@ -147,6 +147,7 @@ func (c *recoveryCall) measure(end float64) (r recoveryResult) {
 		return r
 	}
 	c.fetchSamples()
+	captured := linkFiles(c.t, c.path("recordings/captures/"+c.recording))
 	c.run("recorder", "stop", c.recording)
 	var backUp, backDown float64
 	r.before, r.after = c.guest.transportAt(c.started-1), c.guest.transportAt(end)
@@ -156,7 +157,7 @@ func (c *recoveryCall) measure(end float64) (r recoveryResult) {
 	r.videoDown, _ = c.guest.sumGaps(hasVideo, c.started, end)
 	r.back = max(backUp, backDown, c.ended) - c.ended
 	r.playout, r.late = c.bystander.measurePlayout(backUp, backUp+settleTime)
-	words := readWords(c.t, c.path("recordings/captures/"+c.recording), "Guest")
+	words := readWords(c.t, captured, "Guest")
 	r.lost, r.moved, r.shift = words.compare(eval[[]int](c.guest.guest, "window.recovery.listWords()"), c.started-1, end-1)
 	return r
 }

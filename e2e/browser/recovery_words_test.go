@@ -27,6 +27,19 @@ const (
 // recordedWords holds the Unix times at which a recording has frames of each word.
 type recordedWords map[int][]float64
 
+// linkFiles returns a directory with hard links to the files of a running capture, which its node deletes after mixing.
+func linkFiles(t *testing.T, dir string) string {
+	links := t.TempDir()
+	files, err := os.ReadDir(dir)
+	check(t, err)
+	for _, f := range files {
+		if f.Type().IsRegular() {
+			check(t, os.Link(filepath.Join(dir, f.Name()), filepath.Join(links, f.Name())))
+		}
+	}
+	return links
+}
+
 // readWords waits for the end of a capture, and decodes the files of one participant.
 func readWords(t *testing.T, dir, name string) recordedWords {
 	var index []byte
