@@ -63,13 +63,25 @@ func readWords(t *testing.T, dir, name string) recordedWords {
 		case e.Event == "source":
 			names[e.Source] = e.Name
 		case e.Event == "file" && e.Audio != "" && names[e.Source] == name:
-			pcm, err := exec.Command("ffmpeg", "-v", "error", "-copyts", "-i", filepath.Join(dir, e.File), "-vn",
-				"-af", "aresample=async=1:first_pts=0", "-ac", "1", "-ar", strconv.Itoa(wordRate), "-f", "s16le", "-").Output()
-			check(t, err)
-			words.add(pcm, start+e.T/1000)
+			words.add(decodeLinkedFile(t, filepath.Join(dir, e.File)), start+e.T/1000)
 		}
 	}
 	return words
+}
+
+// decodeLinkedFile returns a file's audio. The index also lists the files that started after linkFiles, and so after the
+// measurement; they yield no audio.
+func decodeLinkedFile(t *testing.T, path string) []byte {
+	if _, err := os.Stat(path); os.IsNotExist(err) {
+		t.Logf("%s started after the measurement", filepath.Base(path))
+		return nil
+	}
+	cmd := exec.Command("ffmpeg", "-v", "error", "-copyts", "-i", path, "-vn",
+		"-af", "aresample=async=1:first_pts=0", "-ac", "1", "-ar", strconv.Itoa(wordRate), "-f", "s16le", "-")
+	cmd.Stderr = t.Output()
+	pcm, err := cmd.Output()
+	check(t, err)
+	return pcm
 }
 
 // add finds the words in audio that starts at a Unix time.
