@@ -37,17 +37,18 @@ func (p *Poll) explainVoting() string {
 	return "To vote, send /vote and a number in the chat, such as /vote 2."
 }
 
-// Misspellings of "vote".
+// Misspellings of "vote", and words that participants use in its place.
 const (
 	jumbledVote = `v[ote]{1,4}|ovte`
 	nearVote    = `\pL?v?ote|v\pLo?te|vo\pLt?e|vot\pLe?` // one wrong or extra letter; a vote only if numbers follow
+	voteSynonym = `v|poll|answer|choice|choose|option`
 )
 
 var (
 	// votePattern also matches numbers after a missing or mistyped slash, which shares its key with 7 in many layouts.
 	votePattern = regexp.MustCompile(`^[^\pL\d]*[/\\／] ?vote:? ?(.*)$|^[^\pL\d]*7?vote(\PL*\d\PL*)$`)
 	// typoPattern does not match an application's own commands, such as "/roll 20".
-	typoPattern   = regexp.MustCompile(`^[/\\／] ?((` + jumbledVote + `)\b|(v|` + jumbledVote + `|` + nearVote + `)?\PL*\d\PL*$)`)
+	typoPattern   = regexp.MustCompile(`^[/\\／] ?((` + jumbledVote + `)\b|(` + voteSynonym + `|` + jumbledVote + `|` + nearVote + `)?\PL*\d\PL*$)`)
 	numberList    = regexp.MustCompile(`^([ ,;+&.!#:=()"']|\d|and)+$`)
 	numberPattern = regexp.MustCompile(`\d+`)
 	// latePattern selects the votes that have the word itself, or a transposition of it.

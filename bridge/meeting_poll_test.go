@@ -193,6 +193,7 @@ func TestVoteInChat(t *testing.T) {
 		expect("", "Please type /vote 1 or /vote 2", "vote now, 2 minutes left", "2", "/var/log/2", "/video is broken")
 		expect("", "/roll 20", "/slide 3", "/quote 2", "/volume 5")
 		expect("not understood", "/ote 2", "/vpte 2", "/vore2", "/votr 2", "/cvote 2", "/voite 2", "/vtoe2", "/v 2")
+		expect("not understood", "/poll 2", "/answer 2", "/choice 1", "/choose 1", "/option 2")
 		mo.Does(bridge.AllowChat{})
 		expect(`"Soup" was counted`, "/vote 1")
 		mo.Does(bridge.AllowChat{On: true}, bridge.StopPoll{Poll: poll.ID})
