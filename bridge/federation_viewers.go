@@ -143,12 +143,8 @@ func (f *viewerFilter) filterEvents(events []Event) []Event {
 	kept := events[:0]
 	for _, e := range events {
 		switch is := e.(type) {
-		case Entered:
-			is.At = f.filterSnapshot(is.At)
-			e = is
-		case SessionMoved:
-			is.At = f.filterSnapshot(is.At)
-			e = is
+		case Entered, SessionMoved:
+			e = mapSnapshot(e, f.filterSnapshot)
 		case Knocked:
 			if is.P.ID == f.self {
 				clear(f.remote)

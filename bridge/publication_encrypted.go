@@ -48,7 +48,7 @@ func (st *sessionState) hideEncrypted(events []Event) []Event {
 		var id PublicationID
 		switch is := e.(type) {
 		case Entered:
-			e = Entered{At: st.withoutEncrypted(is.At)}
+			e = mapSnapshot(e, st.withoutEncrypted)
 		case Data:
 			if is.Topic == TopicEncrypted {
 				if st.noticedMessages || st.kind == Service {

@@ -23,12 +23,8 @@ func (st *sessionState) limitEvents(events []Event) []Event {
 	kept := events[:0]
 	for _, e := range events {
 		switch is := e.(type) {
-		case Entered:
-			is.At = st.limitSnapshot(is.At)
-			e = is
-		case SessionMoved:
-			is.At = st.limitSnapshot(is.At)
-			e = is
+		case Entered, SessionMoved:
+			e = mapSnapshot(e, st.limitSnapshot)
 		case Said:
 			if st.chat.hides(is) {
 				continue

@@ -331,6 +331,22 @@ func (st *sessionState) filterSnapshot(at Snapshot) Snapshot {
 	return st.recordable.filterSnapshot(st.viewers.filterSnapshot(st.withoutEncrypted(st.limitSnapshot(at))))
 }
 
+// mapSnapshot applies a filter to the snapshot in an event. Its copies of the snapshot take about 6 KiB of stack. In a
+// function that handles every event, they would double the stack of each connection.
+//
+//go:noinline
+func mapSnapshot(e Event, filter func(Snapshot) Snapshot) Event {
+	switch is := e.(type) {
+	case Entered:
+		is.At = filter(is.At)
+		return is
+	case SessionMoved:
+		is.At = filter(is.At)
+		return is
+	}
+	return e
+}
+
 // reasonOfEnd returns why a session has ended, given its last events and its error.
 func reasonOfEnd(events []Event, err error) Reason {
 	if CodeOf(err) == Lagged {
