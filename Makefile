@@ -94,7 +94,7 @@ bench: build postgresql $(PREVIOUS) $(LIVEKIT) ## measure forwarding beside the 
 	$(BIN) bench --previous $(PREVIOUS) --livekit $(LIVEKIT) $(BENCH)
 
 ROUNDS ?= 3
-net: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure audio and video on poor networks in Chromium, beside a LiveKit server (five minutes for each of ROUNDS)
+net: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure audio and video on poor networks in Chromium, beside a LiveKit server (eight minutes for each of ROUNDS)
 	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser
 
 .PHONY: recovery
