@@ -15,7 +15,7 @@ import (
 //
 //go:noinline
 func callBelowHandler(f func(), index int) byte {
-	var frames [5 << 10]byte
+	var frames [6 << 10]byte
 	frames[index] = 1
 	f()
 	return frames[0]
