@@ -1,11 +1,19 @@
 // Operates NcClient's page Publish. No page of NcClient shows a whole meeting, so this script lists the publishers,
 // listens and chats through the library.
-/* global probe, mediaMngr, roomMngr, updateLoginObj, NkMedia, ListenMedia, RemoteLogMngr */
+/* global probe, mediaMngr, roomMngr, updateLoginObj, NkMedia, ListenMedia, RemoteLogMngr, WsMngr */
 
 probe.redirectWebSockets("/nkmedia/");
 
 const room = { room_id: probe.room };
 const listeners = new Map(); // by publisher
+/** @type {string[]} */
+const notices = [];
+
+/** Stores a notice of the server. It is an event, which the message log lacks. @param {MessageEvent} event */
+const storeNotice = (event) => {
+  const text = JSON.parse(event.data).data?.body?.info?.text;
+  if (text) notices.push(text);
+};
 
 /** @param {string} publisherId */
 const listen = async (publisherId) => {
@@ -27,6 +35,7 @@ globalThis.adapter = {
     updateLoginObj();
     await mediaMngr.getLocalFaceStream(true, true);
     await NkMedia._nkMediaRoomInfo(room).catch(() => roomMngr.createRoom());
+    WsMngr._webSocket.addEventListener("message", storeNotice);
     await mediaMngr.callPublish();
   },
   async refresh() {
@@ -46,6 +55,6 @@ globalThis.adapter = {
     }
   },
   say: (text) => NkMedia._nkMediaRoomMsgLogSend({ ...room, msg: { textMessage: text } }),
-  chat: async () => (await NkMedia._nkMediaRoomMsgLogGet(room)).data.map((message) => JSON.stringify(message)),
+  chat: async () => (await NkMedia._nkMediaRoomMsgLogGet(room)).data.map((message) => JSON.stringify(message)).concat(notices),
   nameOf: (video) => video.title,
 };
