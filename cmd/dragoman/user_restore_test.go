@@ -67,6 +67,16 @@ func TestUserRestore(t *testing.T) {
 	n.useCodes("refused", "joeCode")
 	n.do("dragoman user restore file:jane")
 	n.useCodes("refused", "hostCode")
+	n.useCodes("snapshot", "joeCode") // whichever of the two is restored first
+	n.usePINs("joePIN")
+
+	// An invitee who is revoked again is not restored with the organizer.
+	for _, args := range []string{"revoke file:jane", "revoke file:joe", "restore file:joe", "revoke file:joe", "restore file:jane"} {
+		n.do("dragoman user " + args)
+		n.useCodes("refused", "joeCode")
+	}
+	n.do("dragoman user restore file:joe")
+	n.useCodes("snapshot", "joeCode")
 
 	n.lists("restore file:rex", "invitation", "pin") // revoked by 0.4.0
 	n.useCodes("snapshot", "revokedHostCode")

@@ -65,27 +65,44 @@ func (l Links) RevokeLinks(ctx context.Context, user bridge.UserID, revoked time
 	})
 }
 
-// RestoreLinks undoes the call of RevokeLinks with the same time, except for the links of a revoked organizer.
+// RestoreLinks undoes the call of RevokeLinks with the same time, and returns the grants that are valid again. The link
+// of a revoked organizer becomes valid when the organizer is restored too.
 func (l Links) RestoreLinks(ctx context.Context, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
-	return l.changeLinks(ctx, user, func(i persist.Invite) (restored bool, err error) {
-		m, err := l.env.Store.Meetings().OfRoom(ctx, i.Room, persist.AccountID{})
-		if err != nil {
+	return l.changeLinks(ctx, user, func(i persist.Invite) (bool, error) { return l.restoreLink(ctx, i, revoked) })
+}
+
+// restoreLink activates a link that has the mark of a revocation, and reports whether the link is then valid.
+func (l Links) restoreLink(ctx context.Context, link persist.Invite, revoked time.Time) (valid bool, err error) {
+	isMarked := func(i *persist.Invite) bool { return !i.Active && i.Updated.UnixMicro() == revoked.UnixMicro() }
+	if !isMarked(&link) {
+		return false, nil
+	}
+	m, err := l.env.Store.Meetings().OfRoom(ctx, link.Room, persist.AccountID{})
+	if err != nil {
+		return false, err
+	}
+	a, err := l.FindAttendee(ctx, m.Meeting, link.Grant().ID)
+	if err != nil || a == nil {
+		return false, err
+	}
+	organizerRevoked, err := l.env.Revocations.RevokedAt(ctx, link.Creator.Issuer())
+	if err != nil {
+		return false, err
+	}
+	issued, invited := time.Now(), a.InvitationTo(m.Meeting).Issued
+	waitsForOrganizer := organizerRevoked.After(invited)
+	if waitsForOrganizer { // the organizer's revocation must cover the link, and the link's own must not
+		issued = invited
+		if err := l.env.Revocations.RestoreIssuer(ctx, string(link.Grant().ID), time.Time{}); err != nil {
 			return false, err
 		}
-		a, err := l.FindAttendee(ctx, m.Meeting, i.Grant().ID)
-		if err != nil || a == nil {
-			return false, err
+	}
+	_, err = l.env.Store.Invites().Change(ctx, link.Code, func(i *persist.Invite) error {
+		if isMarked(i) {
+			i.Active, i.Updated, i.UpdatedBy = true, issued, i.Creator
+			valid = !waitsForOrganizer
 		}
-		organizerRevoked, err := l.env.Revocations.RevokedAt(ctx, i.Creator.Issuer())
-		if err != nil || organizerRevoked.After(a.InvitationTo(m.Meeting).Issued) {
-			return false, err
-		}
-		_, err = l.env.Store.Invites().Change(ctx, i.Code, func(i *persist.Invite) error {
-			if restored = !i.Active && i.Updated.UnixMicro() == revoked.UnixMicro(); restored {
-				i.Active, i.Updated, i.UpdatedBy = true, time.Now(), i.Creator
-			}
-			return nil
-		})
-		return restored, err
+		return nil
 	})
+	return valid, err
 }
