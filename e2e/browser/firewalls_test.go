@@ -39,7 +39,10 @@ const (
 
 var proxies = []string{"none", "nginx", "haproxy"}
 
-// TestFirewalls holds a call from each restricted network with each installation of the install guide.
+// directOnly are the networks that run only without a proxy. Their media avoids the proxy, or reaches it as that of tls-443.
+var directOnly = []string{"no-udp", "connect", "ipv6"}
+
+// TestFirewalls holds calls from restricted networks with each installation of the install guide.
 func TestFirewalls(t *testing.T) {
 	program := buildProgram(t)
 	for _, proxy := range proxies {
@@ -60,6 +63,9 @@ func TestFirewalls(t *testing.T) {
 				{"firefox-tcp", "tcp turn", access{ipv4: true, firewall: only443}},
 				{"firefox-tls", "turn", access{ipv4: true, firewall: onlyTLS}},
 			} {
+				if proxy != "none" && slices.Contains(directOnly, network.name) {
+					continue
+				}
 				t.Run(network.name, func(t *testing.T) {
 					away := in.addLaptop(t, network.access)
 					logged := len(s.read("node.log"))
