@@ -55,6 +55,13 @@ func TestOwnerOutlastsAKickAndTheBanOfHerBrowser(t *testing.T) {
 	r.do(r.join(asService()), bridge.Kick{Target: ann.At.Self.ID, Ban: true})
 }
 
+func TestDepartedOwnerCannotBeBanned(t *testing.T) {
+	r := roomOfAnn(t)
+	ann := r.join(moderatorAccount("ann")).At.Self.ID
+	r.do(r.host, bridge.Kick{Target: ann})
+	expectCode(t, r.host.Do(t.Context(), bridge.Kick{Target: ann, Ban: true}), bridge.Forbidden)
+}
+
 func TestOpenAddress(t *testing.T) {
 	r := roomOfAnn(t)
 	early := r.join(guestAtAddress("early"))

@@ -30,6 +30,38 @@ func CheckRoomPassword(secrets map[Role]Secret, password Secret, defaultRole Rol
 	return nil
 }
 
+// MergeSecrets returns the current secrets with the changed ones. It modifies neither argument.
+func MergeSecrets(current, changed map[Role]Secret) (map[Role]Secret, error) {
+	all := map[Role]Secret{}
+	maps.Copy(all, current)
+	maps.Copy(all, changed)
+	all, err := checkSecrets(all)
+	for role, secret := range all {
+		if role != Moderator && secret == all[Moderator] {
+			return nil, Errorf(BadRequest, "the moderator password equals another password, so everyone who has that one would be a moderator")
+		}
+	}
+	return all, err
+}
+
+// ChangeSecrets is the command with which a service replaces some secrets of the operator's temporary room, whose
+// definition only the room has. It returns NotFound for any other room. An owner of 0.5.0 returns NotSupported.
+type ChangeSecrets struct{ Secrets map[Role]Secret }
+
+func (c ChangeSecrets) apply(r *room, m *member) error {
+	if !m.isService() || m.isHiddenClient() {
+		return Errorf(Forbidden, "only the operator can change the passwords of a room's definition")
+	}
+	if r.spec.realm() != OperatorRealm || r.spec.outlastsMeetings() {
+		return Errorf(NotFound, "cannot change the password: the room is not from \"room create\" or the admin API")
+	}
+	all, err := MergeSecrets(r.spec.DefinedSecrets, c.Secrets)
+	if err != nil {
+		return err
+	}
+	return SetSecrets{Secrets: all}.apply(r, m)
+}
+
 // PasswordGap describes which clients can join without a password although the room has one. It returns "" if the
 // room has no password, or if everyone needs one.
 func PasswordGap(secured map[Role]bool) string {

@@ -80,6 +80,17 @@ func (t *attendanceTable) store(m *member) {
 	t.changes.markSoon()
 }
 
+// recall returns a stand-in for a participant who has left, with the evidence for a ban. It returns nil if there is no
+// evidence, or if a later connection has taken it over.
+func (t *attendanceTable) recall(id ParticipantID) *member {
+	for _, a := range slices.Backward(t.absent) {
+		if v := a.Visitor; v.ID == id && !a.Kind.Hidden() && len(a.identity().keys()) > 0 {
+			return &member{Participant: Participant{ID: id, User: v.User, Name: cmp.Or(a.Name, v.Name), Kind: a.Kind}, attendance: a}
+		}
+	}
+	return nil
+}
+
 // evict deletes an absent attendance of the address that has the most, so that one client cannot displace the
 // others. It prefers the oldest plain one.
 func (t *attendanceTable) evict() {

@@ -111,6 +111,12 @@ func (r *room) banMember(m, t *member) (BanID, error) {
 	return ban.id(), nil
 }
 
+// recordAbsentBan stores the removal of a banned participant who had already left, as kickMember does for a member.
+func (r *room) recordAbsentBan(t *member, ban BanID) {
+	r.attendances.dropPrivileges(t, r.stamp())
+	r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp(), Banned: true, Ban: ban})
+}
+
 func (r *room) setBans(next banList) {
 	hadRemote := r.banned.hasRemote()
 	r.banned = next

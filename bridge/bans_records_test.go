@@ -37,3 +37,50 @@ func TestLiftedBanReleasesWaitingGuests(t *testing.T) {
 		})
 	}
 }
+
+func TestBanAfterLeaving(t *testing.T) {
+	office, home := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
+	moved := func(req bridge.JoinRequest) bridge.JoinRequest {
+		req.Remote = home
+		return req
+	}
+	account := bridge.JoinRequest{Name: "Eve", User: "eve", Remote: office}
+	browser := bridge.JoinRequest{Name: "Eve", Kind: bridge.Guest, Key: "eve", Remote: office}
+	anonymous := bridge.JoinRequest{Name: "Eve", Kind: bridge.Guest, Remote: office}
+	for name, row := range map[string]struct{ first, again bridge.JoinRequest }{
+		"account": {account, moved(account)}, "browser": {browser, moved(browser)}, "address": {anonymous, anonymous},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newScene(t, bridge.Spec{})
+			colleague := bridge.JoinRequest{Name: "Gus", Kind: bridge.Guest, Key: "gus", Remote: office}
+			gus, eve := c.Join(colleague), c.Join(row.first)
+			kick := bridge.Kick{Target: id(eve)}
+			c.mo.Does(kick)
+			expectCode(t, c.mo.Try(kick), bridge.NotFound)
+			kick.Ban = true
+			c.mo.Does(kick)
+			row.again.Room = c.ID
+			_, err := c.Local.Join(t.Context(), row.again)
+			expectCode(t, err, bridge.Banned)
+			equal(t, "the colleague's session", gus.Lost(), nil)
+			c.Join(colleague)
+
+			operator := c.Join(bridge.ServiceRequest(c.ID, bridge.AccessService))
+			equal(t, "the ban's name", (*operator.At.Bans)[0].Name, "Eve")
+			operator.Does(bridge.LiftBan{ID: (*operator.At.Bans)[0].ID})
+			c.Join(row.again)
+		})
+	}
+}
+
+func TestBanAfterLeavingReachesANewName(t *testing.T) {
+	c := newScene(t, bridge.Spec{})
+	req := bridge.JoinRequest{Name: "Eve", Kind: bridge.Guest, Key: "eve", Remote: netip.MustParseAddr("192.0.2.1")}
+	eve := c.Join(req)
+	c.mo.Does(bridge.Kick{Target: id(eve)})
+	req.Name = "Ida"
+	ida := c.Join(req)
+	c.mo.Does(bridge.Kick{Target: id(eve), Ban: true})
+	equal(t, "the second session", bridge.CodeOf(ida.Lost()), bridge.Closed)
+	expectCode(t, c.mo.Try(bridge.Kick{Target: bridge.NewParticipantID(), Ban: true}), bridge.NotFound)
+}

@@ -90,7 +90,10 @@ func (c Kick) apply(r *room, m *member) error {
 	if err := m.checkPermission(Kicking); err != nil {
 		return err
 	}
-	t := r.members.byID[c.Target]
+	t, isPresent := r.members.byID[c.Target]
+	if !isPresent && c.Ban {
+		t = r.attendances.recall(c.Target)
+	}
 	if t == nil {
 		return Errorf(NotFound, "there is no such participant")
 	}
@@ -103,6 +106,9 @@ func (c Kick) apply(r *room, m *member) error {
 		if ban, err = r.banMember(m, t); err != nil {
 			return err
 		}
+	}
+	if !isPresent {
+		r.recordAbsentBan(t, ban)
 	}
 	for _, o := range slices.Clone(r.members.order) {
 		spared := o == m || c.Ban && r.protectsOwner(m, o) // the owner may share a browser with the banned guest

@@ -94,7 +94,8 @@ type (
 	// LowerHands lowers the hands of the targets, or all hands without Targets. It requires MutingOthers.
 	LowerHands struct{ Targets []ParticipantID }
 	// Kick removes a participant from the room or the waiting room. A ban removes all connections of the person,
-	// who cannot rejoin; see BanRecord. It requires Kicking.
+	// who cannot rejoin; see BanRecord. Its target may have left the meeting, unless the owner is of 0.5.0.
+	// It requires Kicking.
 	Kick struct {
 		Target ParticipantID
 		Ban    bool

@@ -72,7 +72,7 @@ func concernsMeeting(c Command) bool {
 	switch c.(type) {
 	case Enter, EndAdmission, Rename, SetAttrs, ReportCaptions, Mute, SetRole, Permit, Amend, Kick, MoveTo, Transfer,
 		Debrief, LiftBans, LiftBan, Admit, SendToWaiting, OpenAddress, RecheckAccess,
-		Lock, SetSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, ShareChat, SetMax, CloseRoom,
+		Lock, SetSecrets, ChangeSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, ShareChat, SetMax, CloseRoom,
 		OpenBreakouts, AssignGroup, CloseBreakouts, MessageBreakouts:
 		return true
 	}

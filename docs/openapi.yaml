@@ -32,6 +32,8 @@ paths:
     get:
       operationId: getRoom
       summary: Show a room with its participants
+      parameters:
+        - {name: departed, in: query, schema: {type: boolean}, description: Also list the participants who have left.}
       responses:
         "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Room"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -92,7 +94,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/room"}]
     post:
       operationId: changePasswords
-      summary: Change the passwords of a kept room; participants stay connected
+      summary: Change the passwords of a room that this API has created; participants stay connected
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Passwords"}}}}
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/kick":
@@ -813,6 +815,14 @@ components:
           type: array
           items: {$ref: "#/components/schemas/Participant"}
           description: Hidden clients. Only when a single room is requested.
+        departed:
+          type: array
+          description: Up to 250 participants who have left the current meeting, oldest first. Only on request.
+          items:
+            type: object
+            additionalProperties: false
+            required: [id, name, dialect, left]
+            properties: {id: {type: string}, name: {type: string}, dialect: {type: string}, left: {type: string, format: date-time}}
         breakout_rooms: {type: object, additionalProperties: {type: string}, description: "The names of the open breakout rooms, by id."}
     Participant:
       type: object
@@ -935,7 +945,7 @@ components:
       required: [participant]
       properties:
         participant: {type: string}
-        ban: {type: boolean}
+        ban: {type: boolean, description: Also possible for a participant who has left the current meeting.}
         reason: {type: string}
     Mute:
       type: object

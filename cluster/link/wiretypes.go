@@ -138,6 +138,7 @@ func commands() map[string]any {
 		"Debrief":            bridge.Debrief{},
 		"ShareChat":          bridge.ShareChat{},
 		"LiftBan":            bridge.LiftBan{},
+		"ChangeSecrets":      bridge.ChangeSecrets{},
 	}
 }
 

@@ -66,6 +66,13 @@ func (c *Client) Room(ctx context.Context, name string) (out admin.Room, err err
 	return out, c.Do(ctx, http.MethodGet, roomPath(name), nil, &out)
 }
 
+// Departed returns the participants who have left a room's current meeting, oldest first.
+func (c *Client) Departed(ctx context.Context, room string) ([]admin.Departed, error) {
+	var out admin.Room
+	err := c.Do(ctx, http.MethodGet, roomPath(room)+"?departed=true", nil, &out)
+	return out.Departed, err
+}
+
 // Create creates a room.
 func (c *Client) Create(ctx context.Context, s admin.Spec) (out admin.Room, err error) {
 	return out, c.Do(ctx, http.MethodPost, "/api/v1/rooms", s, &out)
@@ -98,7 +105,7 @@ func (c *Client) Failures(ctx context.Context) ([]admin.FailedConnection, error)
 	return out.Failures, err
 }
 
-// ChangePasswords changes the passwords of a kept room.
+// ChangePasswords changes the passwords of a room that Create has created.
 func (c *Client) ChangePasswords(ctx context.Context, room string, p admin.Passwords) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/passwords", p, nil)
 }

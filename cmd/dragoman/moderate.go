@@ -19,10 +19,7 @@ func roomKick(t *adminTarget) *cobra.Command {
 		Use: "kick ROOM WHO", Short: "Kick a participant from a room", Args: cobra.ExactArgs(2),
 		Long: "Kicks a participant from a room. WHO is a display name, or an ID from \"dragoman room show\".",
 		RunE: func(c *cobra.Command, args []string) error {
-			return withParticipants(c.Context(), t, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
-				kick.Participant = ids[0]
-				return client.Kick(c.Context(), args[0], kick)
-			})
+			return kickParticipant(c.Context(), t, args[0], args[1], kick)
 		},
 		ValidArgsFunction: t.completeParticipants,
 	}
@@ -36,14 +33,44 @@ func roomBan(t *adminTarget) *cobra.Command {
 		Use: "ban ROOM WHO", Short: "Kick a participant, and refuse its return", Args: cobra.ExactArgs(2),
 		Long: "Kicks a participant, and refuses this person until \"room unban\" is run. In a room that is neither configured nor stored,\n" +
 			"the ban ends with the meeting. It also affects unknown guests at the same address; \"room bans\" shows for how long.\n" +
-			"WHO is a display name, or an ID from \"dragoman room show\".",
+			"WHO is a display name, or an ID from \"dragoman room show --departed\": the participant may have left the meeting.",
 		RunE: func(c *cobra.Command, args []string) error {
-			return withParticipants(c.Context(), t, args[0], args[1:], func(client *ctl.Client, ids []bridge.ParticipantID) error {
-				return client.Kick(c.Context(), args[0], admin.Kick{Participant: ids[0], Ban: true})
-			})
+			return kickParticipant(c.Context(), t, args[0], args[1], admin.Kick{Ban: true})
 		},
 		ValidArgsFunction: t.completeParticipants,
 	}
+}
+
+// kickParticipant completes and sends a request. A ban applies to a departed participant if no present one matches.
+func kickParticipant(ctx context.Context, t *adminTarget, room, who string, kick admin.Kick) error {
+	client, err := t.client()
+	if err != nil {
+		return err
+	}
+	r, err := client.Room(ctx, room)
+	if err != nil {
+		return err
+	}
+	kick.Participant, err = findParticipant(r, who)
+	if kick.Ban && exitCode(err) == exitNotFound {
+		kick.Participant, err = findDeparted(ctx, client, r.ID, who)
+	}
+	if err != nil {
+		return err
+	}
+	return client.Kick(ctx, room, kick)
+}
+
+func findDeparted(ctx context.Context, client *ctl.Client, room, who string) (bridge.ParticipantID, error) {
+	departed, err := client.Departed(ctx, room)
+	if err != nil {
+		return bridge.ParticipantID{}, err
+	}
+	r := admin.Room{ID: room}
+	for _, d := range departed {
+		r.Participants = append(r.Participants, admin.Participant{ID: d.ID, Name: d.Name})
+	}
+	return findParticipant(r, who)
 }
 
 func roomAdmit(t *adminTarget) *cobra.Command {

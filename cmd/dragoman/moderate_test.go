@@ -34,3 +34,29 @@ func TestModerating(t *testing.T) {
 	enter("Ann")
 	contains(t, want(t, exitUsage, "room", "kick", "demo", "Ann"), "2 participants are named", "by ID")
 }
+
+func TestBanAfterKick(t *testing.T) {
+	s := startWithRooms(t, t.TempDir(), "[{name: board}]")
+	join := func() error {
+		c, err := client.Join(t.Context(), client.Config{URL: "ws://" + s.Ports().HTTP + "/ahoy/"}, client.Ticket{Room: "board", Name: "Eve"})
+		if err == nil {
+			t.Cleanup(c.Close)
+		}
+		return err
+	}
+	if err := join(); err != nil {
+		t.Fatal(err)
+	}
+	want(t, exitOK, "room", "kick", "board", "Eve")
+	if shown := want(t, exitOK, "room", "show", "board", "-o", "json"); strings.Contains(shown, `"Eve"`) {
+		t.Errorf("room show lists a departed participant without the flag:\n%s", shown)
+	}
+	contains(t, want(t, exitOK, "room", "show", "board", "--departed"), "DEPARTED", "Eve")
+	want(t, exitNotFound, "room", "kick", "board", "Eve")
+	want(t, exitNotFound, "room", "ban", "board", "Eva")
+	want(t, exitOK, "room", "ban", "board", "Eve")
+	contains(t, want(t, exitOK, "room", "bans", "board"), "Eve")
+	if join() == nil {
+		t.Error("the banned guest has joined")
+	}
+}

@@ -65,6 +65,7 @@ func members(r admin.Room) string {
 
 func roomShow(n *adminTarget) *cobra.Command {
 	var output string
+	var departed bool
 	c := &cobra.Command{
 		Use: "show ROOM", Short: "Show a room and its participants", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
 		Long: "Shows a room and its participants. ROOM is its name, its address, or its title in \"room list\".",
@@ -74,12 +75,16 @@ func roomShow(n *adminTarget) *cobra.Command {
 				return err
 			}
 			r, err := findRoom(c.Context(), client, args[0])
+			if err == nil && departed && !r.NameHidden {
+				r.Departed, err = client.Departed(c.Context(), r.ID)
+			}
 			if err != nil {
 				return err
 			}
 			return writeOutput(c, output, r, func(t *table) { writeRoom(t, r) })
 		},
 	}
+	c.Flags().BoolVar(&departed, "departed", false, "also list the participants who have left the current meeting")
 	outputFlag(c, &output)
 	return c
 }
@@ -131,6 +136,13 @@ func writeRoom(t *table, r admin.Room) {
 	}
 	if len(r.Participants)+len(r.Hidden) > 0 {
 		writeRoomMembers(t, r)
+	}
+	if len(r.Departed) > 0 {
+		t.row()
+		t.row("DEPARTED", "DIALECT", "LEFT", "ID")
+	}
+	for _, d := range r.Departed {
+		t.row(d.Name, d.Dialect, d.Left.Local().Format(time.DateTime), d.ID)
 	}
 }
 
@@ -199,8 +211,8 @@ func roomCreate(n *adminTarget) *cobra.Command {
 
 func roomPassword(n *adminTarget) *cobra.Command {
 	c := &cobra.Command{
-		Use: "password ROOM", Short: "Change the passwords of a kept room", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
-		Long: "Changes the passwords of a room from \"room create --keep\". Passwords that you do not name stay.\n" +
+		Use: "password ROOM", Short: "Change the passwords of a room", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
+		Long: "Changes the passwords of a room from \"room create\". Passwords that you do not name stay.\n" +
 			"Participants stay connected, and links, PINs and stream keys stay valid.",
 		Example: "  dragoman room password board --password-file board.password",
 		RunE: func(c *cobra.Command, args []string) error {

@@ -102,8 +102,7 @@ func TestRoomPasswordChange(t *testing.T) {
 	contains(t, change(exitFailed, "board", "chair"), "would be a moderator")
 	contains(t, change(exitFailed, "board", strings.Repeat("x", 1025)), "longer than")
 	contains(t, want(t, exitUsage, "room", "password", "board"), "--password-file")
-	want(t, exitOK, "room", "create", "brief")
-	contains(t, change(exitNotFound, "brief", "new"), "--keep")
+	change(exitNotFound, "bord", "new")
 	opens := map[string]bool{"old": false, "": false, "new": true, "chair": true}
 	expectPasswords(t, s.Ports(), opens)
 	s.Close()
@@ -116,4 +115,22 @@ func TestRoomPasswordChange(t *testing.T) {
 	s = startWithRooms(t, dir, "[{name: board, password: configured}]")
 	contains(t, change(exitFailed, "board", "new"), "configuration")
 	expectPasswords(t, s.Ports(), map[string]bool{"configured": true, "new": false})
+}
+
+func TestTemporaryRoomPasswordChange(t *testing.T) {
+	dir := t.TempDir()
+	s := startWithRooms(t, dir, "[]")
+	want(t, exitOK, "room", "create", "board", "--password-file", write(t, "pw", "old"), "--moderator-password-file", write(t, "pw", "chair"))
+	ann, err := client.Join(t.Context(), client.Config{URL: "ws://" + s.Ports().HTTP + "/ahoy/"}, client.Ticket{Room: "board", Name: "Ann", Password: "old"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ann.Close()
+	want(t, exitOK, "room", "password", "board", "--password-file", write(t, "pw", "new"))
+	contains(t, want(t, exitFailed, "room", "password", "board", "--password-file", write(t, "pw", "chair")), "would be a moderator")
+	contains(t, want(t, exitOK, "room", "show", "board"), "Ann")
+	opens := map[string]bool{"old": false, "": false, "new": true, "chair": true}
+	expectPasswords(t, s.Ports(), opens)
+	s.Close()
+	expectPasswords(t, startWithRooms(t, dir, "[]").Ports(), opens)
 }

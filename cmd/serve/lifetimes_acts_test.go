@@ -49,6 +49,8 @@ func TestEveryCommandHasALifetime(t *testing.T) {
 		"Record CloseRoom",
 		// This one announces a change that the store already has.
 		"RecheckAccess",
+		// This one completes its secrets, and applies SetSecrets.
+		"ChangeSecrets",
 	} {
 		known = append(known, strings.Fields(names)...)
 	}
@@ -347,6 +349,14 @@ func operatorActs() []lifeAct {
 			do: operatorPosts("/passwords", admin.Passwords{Password: new("sesame")}), observe: joinWithPassword("sesame"),
 		},
 		{name: "room lock", variant: true, lasts: forMeeting, holds: bridge.RoomLocked, ended: "inside", do: operatorPosts("/lock", admin.Lock{On: true}), observe: joinOf(theStranger)},
+		{
+			name: "room ban after a kick", variant: true, lasts: forDefinition, holds: bridge.Banned, ended: "inside", observe: joinOf(theGuest),
+			do: func(c *lifeCell) {
+				guest := c.enter(theGuest)
+				c.operate(http.MethodPost, "/kick", admin.Kick{Participant: guest})
+				c.operate(http.MethodPost, "/kick", admin.Kick{Participant: guest, Ban: true})
+			},
+		},
 		{name: "room ban", variant: true, lasts: forDefinition, holds: bridge.Banned, ended: "inside", do: ban, observe: joinOf(theGuest)},
 		{
 			name: "room unban", variant: true, lasts: forever, holds: "inside", observe: joinOf(theGuest),

@@ -64,6 +64,9 @@ func (d *Dialect) show(w http.ResponseWriter, r *http.Request) error {
 	err = bridge.AsService(r.Context(), d.host, id, "admin", func(s *bridge.Session) error {
 		view := viewOf(s.At)
 		view.Hidden = hiddenOf(s.At)
+		if r.URL.Query().Get("departed") == "true" {
+			view.Departed = departedOf(s.At)
+		}
 		view.Node, view.Waiting = d.roomOwners(r.Context())[view.ID], len(s.At.Knocking)
 		d.writeRoom(w, r, view)
 		return nil

@@ -26,7 +26,8 @@ type Room struct {
 	Created      time.Time     `json:"created"`
 	Ends         *time.Time    `json:"ends"` // null if the room has no end time
 	Participants []Participant `json:"participants,omitempty"`
-	Hidden       []Participant `json:"hidden,omitempty"` // hidden clients; only in the response to GET rooms/{room}
+	Hidden       []Participant `json:"hidden,omitempty"`   // hidden clients; only in the response to GET rooms/{room}
+	Departed     []Departed    `json:"departed,omitempty"` // only in the response to GET rooms/{room}?departed=true
 
 	BreakoutRooms map[string]string `json:"breakout_rooms,omitempty"` // the names of the open breakout rooms, by ID
 
@@ -59,6 +60,14 @@ type Participant struct {
 	NearBan bool      `json:"near_ban,omitempty"`
 	Streams []Stream  `json:"streams"`
 	Group   string    `json:"group,omitempty"` // ID of the breakout room that it is in; its streams are not listed then
+}
+
+// Departed is a participant who has left the current meeting.
+type Departed struct {
+	ID      string    `json:"id"`
+	Name    string    `json:"name"`
+	Dialect string    `json:"dialect"`
+	Left    time.Time `json:"left"`
 }
 
 // Stream is a publication as the API shows it.
@@ -170,6 +179,13 @@ func participantOf(p bridge.Participant, waiting bool) Participant {
 		out.Remote = p.Remote.String()
 	}
 	return out
+}
+
+func departedOf(s bridge.Snapshot) (all []Departed) {
+	for _, d := range s.Gone {
+		all = append(all, Departed{ID: d.P.ID.String(), Name: d.P.Name, Dialect: d.P.Dialect, Left: d.At})
+	}
+	return all
 }
 
 func streamOf(p bridge.Publication) Stream {

@@ -149,6 +149,7 @@ func (c *apiClient) call(route, body string, wantStatus int) []byte {
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Close = true
+	pattern, _, _ = strings.Cut(pattern, "?")
 	item := c.doc.Paths.Value(pattern)
 	input := &openapi3filter.RequestValidationInput{
 		Request: req, PathParams: c.params, Options: &openapi3filter.Options{AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
@@ -259,7 +260,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.params["grant"] = string(decode[admin.Link](t, c.call("POST "+room+"/links", `{"moderator": true}`, 201)).ID)
 	c.call("GET "+room+"/grants", "", 200)
 	c.call("DELETE "+room+"/grants/{grant}", "", 204)
-	c.call("POST "+room+"/passwords", `{"password": "new"}`, 404) // not kept
+	c.call("POST "+room+"/passwords", `{"secrets": {"moderator": "new"}}`, 204)
 	c.call("POST "+room+"/lock", `{"on": true}`, 204)
 	c.call("POST "+room+"/mute", `{"track": "audio", "force": true}`, 204)
 	c.call("POST "+room+"/move", `{`+participant+`, "room": "other"}`, 204)
@@ -269,6 +270,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("POST "+room+"/breakouts/message", `{"text": "Two minutes left"}`, 204)
 	c.call("DELETE "+room+"/breakouts", "", 204)
 	c.call("POST "+room+"/kick", `{`+participant+`, "ban": true}`, 204)
+	c.call("GET "+room+"?departed=true", "", 200)
 	c.params["ban"] = string(decode[admin.Bans](t, c.call("GET "+room+"/bans", "", 200)).Bans[0].ID)
 	c.call("DELETE "+room+"/bans/{ban}", "", 204)
 	c.call("DELETE "+room+"/bans", "", 204)
