@@ -90,10 +90,7 @@ func (c Kick) apply(r *room, m *member) error {
 	if err := m.checkPermission(Kicking); err != nil {
 		return err
 	}
-	t, isPresent := r.members.byID[c.Target]
-	if !isPresent && c.Ban {
-		t = r.attendances.recall(c.Target)
-	}
+	t := c.findTarget(r)
 	if t == nil {
 		return Errorf(NotFound, "there is no such participant")
 	}
@@ -107,7 +104,7 @@ func (c Kick) apply(r *room, m *member) error {
 			return err
 		}
 	}
-	if !isPresent {
+	if !r.members.has(t) {
 		r.recordAbsentBan(t, ban)
 	}
 	for _, o := range slices.Clone(r.members.order) {
@@ -120,6 +117,14 @@ func (c Kick) apply(r *room, m *member) error {
 	r.stopKickedAgent(m, t)
 	r.removeHidden(func(o *member) bool { return o.observesFor(t) })
 	return nil
+}
+
+// findTarget returns the member to remove or, for a ban, a stand-in for a participant who has left. It may return nil.
+func (c Kick) findTarget(r *room) *member {
+	if t := r.members.byID[c.Target]; t != nil || !c.Ban {
+		return t
+	}
+	return r.attendances.recall(c.Target)
 }
 
 // kickMember removes t on behalf of m. It completes the notice that t receives.
