@@ -34,8 +34,10 @@ func TestCostOfTenParticipants(t *testing.T) {
 			p.send(clipStream("opus", audio))
 		}
 		time.Sleep(45 * time.Second) // virtual time; until all buffers have their final size
+		synctest.Wait()              // the files are flushed at this instant
 		heap, cpu := liveHeap(), processCPU(t)
 		time.Sleep(length) // virtual time
+		synctest.Wait()
 		cores, after := (processCPU(t)-cpu).Seconds()/length.Seconds(), liveHeap()
 		t.Logf("%.3f of a core; the heap has %d KiB, then %d KiB", cores, heap>>10, after>>10)
 		if x := r.finish(); after > heap+1<<20 || len(x.Files) != 10 || r.Stats().Dropped != 0 {
