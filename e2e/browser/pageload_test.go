@@ -98,7 +98,7 @@ func TestPageLoad(t *testing.T) {
 		}
 		slices.SortFunc(rounds, func(a, b [2]pageLoad) int { return a[0].millis - b[0].millis })
 		t.Logf("%s, first and second visit: %+v", name, rounds)
-		return rounds[1]
+		return rounds[0] // other work on the host only adds time
 	}
 	upstream, previous := serveRoom(t, buildProgram(t)), serveRoom(t, "../../bin/dragoman-8a28161")
 	for address, want := range map[string]string{upstream: "no-store", previous: "no-cache"} {
