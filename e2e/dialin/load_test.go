@@ -64,7 +64,7 @@ func runSIPp(t *testing.T, n *node.Node, scenario, called string, times int) {
 		port := vacantRange(t)
 		sipp := exec.CommandContext(t.Context(), "sipp", n.Ports().SIP, "-sf", "call.xml", "-s", called, "-t", transport, "-m", strconv.Itoa(times), "-l", "1", "-r", "1000",
 			"-i", "127.0.0.1", "-bind_local", "-p", strconv.Itoa(port), "-ci", "127.0.0.1", "-cp", strconv.Itoa(port+1),
-			"-mi", "127.0.0.1", "-mp", strconv.Itoa(vacantRange(t)), "-nostdin", "-timeout", "80s", "-timeout_error")
+			"-mi", "127.0.0.1", "-mp", strconv.Itoa(vacantRange(t)), "-nostdin", "-timeout", "300s", "-timeout_error")
 		sipp.Dir = dir
 		if output, err := sipp.CombinedOutput(); err != nil {
 			t.Fatalf("sipp (make sipp installs it): %v\n%s", err, output)
