@@ -16,6 +16,9 @@ type LocalSession struct {
 	Dialect string
 	Shows   Features
 	Grant   Grant
+	User    UserID
+
+	Detached bool // see Session.Detach
 
 	state *sessionState
 }
@@ -30,8 +33,15 @@ func (l *Local) Sessions() []LocalSession {
 func (l *Local) SessionsWithHidden() []LocalSession {
 	l.mu.Lock()
 	list := make([]LocalSession, 0, len(l.sessions))
+	detached := make(map[*sessionState]bool, len(l.away))
+	for _, s := range l.away {
+		detached[s] = true
+	}
 	for s := range l.sessions {
-		list = append(list, LocalSession{Room: s.room, Self: s.self, Kind: s.kind, Dialect: s.dialect, Shows: s.shows, Grant: s.route.req.Grant, state: s})
+		list = append(list, LocalSession{
+			Room: s.room, Self: s.self, Kind: s.kind, Dialect: s.dialect, Shows: s.shows,
+			Grant: s.route.req.Grant, User: s.route.req.User, Detached: detached[s], state: s,
+		})
 	}
 	l.mu.Unlock()
 	slices.SortFunc(list, func(a, b LocalSession) int { return bytes.Compare(a.Self.uuid[:], b.Self.uuid[:]) })

@@ -50,6 +50,16 @@ func revocableNames(g bridge.Grant) (names []string) {
 	return slices.Compact(names) // a sign-in is its own issuer
 }
 
+// sessionNames returns the names under which a session can be revoked. A token is also a login, which no connection
+// watches while the session is detached.
+func sessionNames(s bridge.LocalSession) []string {
+	names := revocableNames(s.Grant)
+	if s.Detached && s.Grant.Kind == bridge.GrantToken {
+		names = append(names, loginNamePrefix+string(s.User))
+	}
+	return names
+}
+
 // RevokeGrant revokes the grants that have id as their ID or Issuer and were issued up to now. A grant without an issue
 // time stays revoked forever. All nodes refuse them immediately, and end their sessions within SweepInterval.
 func (r *Revocations) RevokeGrant(ctx context.Context, id bridge.GrantID) error {
@@ -188,7 +198,7 @@ type sweptGrant struct {
 	exemptions map[bridge.RoomID]Exemption
 }
 
-// sessionsByName returns the guarded sessions under each of their revocableNames.
+// sessionsByName returns the guarded sessions under each of their sessionNames.
 func (r *Revocations) sessionsByName() map[string][]bridge.LocalSession {
 	r.mu.Lock()
 	guarded := slices.Clone(r.guarded)
@@ -196,7 +206,7 @@ func (r *Revocations) sessionsByName() map[string][]bridge.LocalSession {
 	all := map[string][]bridge.LocalSession{}
 	for _, l := range guarded {
 		for _, s := range l.SessionsWithHidden() {
-			for _, name := range revocableNames(s.Grant) {
+			for _, name := range sessionNames(s) {
 				all[name] = append(all[name], s)
 			}
 		}

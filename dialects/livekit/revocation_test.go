@@ -55,3 +55,29 @@ func TestRevokedIdentity(t *testing.T) {
 		}
 	})
 }
+
+// A session and its media outlive the WebSocket, which watches the login.
+func TestRevokedIdentityWithoutWebSocket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{dialecttest.New(t, dialecttest.Options{})}
+		w.Engine.Connects, w.Env.Dev = true, true
+		w.EnableRevocations()
+		w.Open(dialect.New())
+		defer w.Close()
+		ann, bob := w.join("ann"), w.join("bob")
+		ann.ws.Close()
+		bob.ws.Close()
+		settle()
+		countSessions := func() int { return w.Rooms.Locals()[0].CountParticipants() }
+		w.Revoke("livekit:ann")
+		if n := countSessions(); n != 1 {
+			t.Fatalf("%d sessions after the revocation, want only Bob's", n)
+		}
+
+		w.join("ann").ws.Close() // with a token from after the revocation
+		w.AwaitSweeps()
+		if n := countSessions(); n != 2 {
+			t.Errorf("%d sessions, want Bob's and Ann's new one", n)
+		}
+	})
+}
