@@ -97,6 +97,9 @@ func TestDifferentFilesDuringAnUpgrade(t *testing.T) {
 	old.binary = released
 	current.configure("%s", teamRoomsWith("pw"))
 	c.start()
+	eventually(t, "the older node has read the rooms of the newer one", func() bool {
+		return strings.Contains(old.get("/metrics"), "dragoman_config_unknown_nodes 0")
+	})
 	for _, room := range teamRooms {
 		current.leaveChatAndBan(room, "pw")
 		current.run("room", "close", room)
