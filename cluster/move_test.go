@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dragoman/bridge"
@@ -235,18 +236,16 @@ func TestSlowNode(t *testing.T) {
 	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		room := c.joinAll(c.Nodes...)
 		c.Net.Split([]*clustertest.Host{c.Nodes[0].Machine}, []*clustertest.Host{c.Nodes[1].Machine})
-		text := string(make([]byte, 200<<10))
 		for range 150 { // a burst of 30 MB
-			c.people[0].must(bridge.Send{Topic: "x/y", Data: []byte(text)})
+			c.people[0].must(bridge.Send{Topic: "x/y", Data: make([]byte, 200<<10)})
+			synctest.Wait() // the stream's writer blocks on an early message, so the others stay in the queue
 		}
 		c.people[0].must(bridge.Rename{Name: "p00"})
 		c.people[0].must(bridge.Say{ID: bridge.NewMessageID(), Text: "the last"})
-		if c.Nodes[0].Stats().Lagged == 0 {
-			c.Net.Heal()
-		}
+		c.Net.Heal()
 		time.Sleep(time.Second) // in a synctest bubble
 		if n := c.Nodes[0].Stats().Lagged; n != 1 {
-			t.Errorf("%d streams were too slow", n)
+			t.Errorf("%d streams were too slow, want 1", n)
 		}
 		time.Sleep(3 * time.Second) // in a synctest bubble
 		c.checkViews(c.Nodes[0], room, allNames[:6]...)
