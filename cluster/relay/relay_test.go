@@ -97,12 +97,15 @@ func TestWantedLayersOnly(t *testing.T) {
 	w.must(v.peer.Prefer(cam.pub, bridge.LayerWish{RID: "f"}))
 	w.until("the best layer", func() bool { return v.video(cam.pub).Last.Layer == 2 })
 	w.until("the end of the other", func() bool { return slices.Equal(b.taken(a), []string{"video f"}) })
+	if s := v.video(cam.pub); s.Broken+s.Undecodable > 0 {
+		t.Errorf("corrupt video after the layer switch: %+v", s)
+	}
 	w.must(v.peer.Prefer(cam.pub, bridge.LayerWish{NoMore: true}))
 	w.until("the end of all", func() bool { return len(b.taken(a)) == 0 })
 	w.must(v.peer.Prefer(cam.pub, bridge.LayerWish{}))
 	v.sees(cam.pub, 15)
-	if s := v.video(cam.pub); s.Broken+s.Undecodable > 0 {
-		t.Errorf("corrupt video: %+v", s)
+	if s := v.video(cam.pub); s.Broken > 1 || s.Undecodable > 0 { // the pause may cut off a frame
+		t.Errorf("corrupt video after the pause: %+v", s)
 	}
 }
 
@@ -184,7 +187,7 @@ func TestPulledAgain(t *testing.T) {
 	t.Cleanup(again.Close)
 	v.sees(cam.pub, 30)
 	v.hears(cam.pub)
-	if s := v.video(cam.pub); s.Broken+s.Undecodable > 0 {
+	if s := v.video(cam.pub); s.Broken > 1 || s.Undecodable > 0 { // closing the relay may cut off a frame
 		t.Errorf("corrupt video: %+v", s)
 	}
 	if s := b.relays.Stats(); s.Opened != 2 || s.PacketsIn == 0 {
