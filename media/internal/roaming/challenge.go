@@ -84,8 +84,8 @@ func (s *Selector) filterResponse(m *stun.Message, from Path, now int64) []byte 
 		return nil
 	}
 	a.challenge, a.verified = stun.NewTransactionID(), now
-	if s.selected.unanswered == 0 {
-		s.probe(now) // the client may have left the selected path
+	if s.selected.unanswered == 0 || now-s.selected.probed >= probeGap {
+		s.probe(now) // the client may have left the selected path, and no Tick comes during the DTLS handshake
 	}
 	return a.check
 }

@@ -18,6 +18,8 @@ type call struct {
 	routes  []*route
 	current *route
 	silent  bool
+
+	handshaking bool // a peer calls Tick only after the DTLS handshake
 }
 
 // route is a path to the client.
@@ -63,7 +65,7 @@ func (c *call) receive(r *route, packet []byte) {
 
 func (c *call) run(d time.Duration) {
 	for end := c.now + int64(d); c.now < end; c.now += int64(200 * time.Millisecond) {
-		c.silent = c.Tick(c.now)
+		c.silent = !c.handshaking && c.Tick(c.now)
 		for _, r := range c.routes {
 			for ; len(r.inbox) > 0; r.inbox = r.inbox[1:] {
 				m := &stun.Message{Raw: r.inbox[0]}
@@ -97,6 +99,20 @@ func TestOneRuleForAllTransports(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// Pion does not report the end of a TCP connection while another one is open, so only a probe detects it.
+func TestConnectionClosesDuringTheHandshake(t *testing.T) {
+	c := startCall("tcp")
+	first, next := c.current, c.addRoute("tcp")
+	c.handshaking, first.password = true, ""
+	c.receive(next, next.check)
+	c.run(time.Second)
+	first.closed = true
+	c.receive(next, next.check)
+	if c.run(1); c.current != next {
+		t.Error("the peer stays on a connection that closed after its first probe")
 	}
 }
 
