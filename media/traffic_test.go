@@ -22,6 +22,15 @@ func clean(t *testing.T, what string, v synth.Stats) {
 	}
 }
 
+// cleanAfterStops is clean for video that was stopped several times. Each stop may cut off the current frame.
+func cleanAfterStops(t *testing.T, stops int, v synth.Stats) {
+	t.Helper()
+	if cut := v.Broken; cut <= stops {
+		v.Broken, v.IDGaps = 0, max(v.IDGaps-cut, 0)
+	}
+	clean(t, "video", v)
+}
+
 // Spreed's upload moves from one connection to another of the same client.
 func TestTakeover(t *testing.T) {
 	ctx, e := testContext(t), newEngine(t)
@@ -72,7 +81,7 @@ func TestFreedLinesAreTaken(t *testing.T) {
 		must(t, c.WaitVideo(ctx, "member", 15))
 		must(t, c.WaitAudio(ctx, "member"))
 	}
-	clean(t, "video", c.Stats()["member/video"])
+	cleanAfterStops(t, 2, c.Stats()["member/video"])
 	for _, e := range s.recorded() {
 		if _, ok := e.(bridge.PeerNegotiate); ok {
 			t.Error("PeerNegotiate, though all m-lines were there")
@@ -114,7 +123,7 @@ func TestGate(t *testing.T) {
 	e.Gate(p.id, bridge.Video, true)
 	must(t, c.WaitAudio(ctx, ""))
 	must(t, c.WaitVideo(ctx, "", 10))
-	clean(t, "video", c.Stats()[p.id.String()+"/video"])
+	cleanAfterStops(t, 1, c.Stats()[p.id.String()+"/video"])
 	if a := c.Stats()[p.id.String()+"/audio"]; a.Lost+a.Backward > 0 {
 		t.Errorf("audio: %+v", a)
 	}
@@ -162,7 +171,7 @@ func TestPlaceholder(t *testing.T) {
 	e.Gate(id, bridge.Video, true)
 	must(t, c.WaitVideo(ctx, "tile", 30))
 	v := c.Stats()["tile/video"]
-	clean(t, "video", v)
+	cleanAfterStops(t, 1, v)
 	if v.Foreign == foreign {
 		t.Error("no placeholder behind a closed gate")
 	}
@@ -310,7 +319,7 @@ func TestSimulcast(t *testing.T) {
 	must(t, waitLayer(ctx, c, stream, 1))
 	must(t, c.WaitVideo(ctx, stream, 10))
 	v := c.Stats()[stream+"/video"]
-	clean(t, "video", v)
+	cleanAfterStops(t, 1, v)
 	if v.Switches < 4 {
 		t.Errorf("%d switches", v.Switches)
 	}
