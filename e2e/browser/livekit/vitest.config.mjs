@@ -6,6 +6,7 @@ export default {
   test: {
     include: ["src/tests/e2e*.test.ts"],
     exclude: [],
+    setupFiles: [`${import.meta.dirname}/vitest.setup.mjs`],
     fileParallelism: false,
     maxConcurrency: 1,
     server: { deps: { inline: [/rtc-node\/src/] } },
