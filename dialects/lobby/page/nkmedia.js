@@ -127,7 +127,7 @@ export class Client extends Emitter {
     const id = this.#session();
     const pc = new RTCPeerConnection({ iceServers: this.ice });
     this.publishing = { id, pc };
-    for (const t of this.stream.getTracks()) pc.addTransceiver(t, { direction: "sendonly", streams: [this.stream] });
+    for (const t of this.stream.getTracks()) pc.addTrack(t, this.stream); // sendrecv, as NcClient offers
     await pc.setLocalDescription();
     const offer = { sdp: await gathered(pc) };
     const waits = () => {

@@ -3,6 +3,7 @@
 // "default" on each, Bye to end a call, tokens for screens.
 
 import { handleSessionEvent } from "./sessionevents.js";
+import { editLocal, editRemote } from "./spreedsdp.js";
 import { text as tr } from "./texts.js";
 import { Emitter, Socket, Trouble, WAITS, randomHex, socketURL } from "./wire.js";
 
@@ -63,21 +64,21 @@ class Call {
   async offer(extra) {
     this.offering = true;
     this.#channel(this.pc.createDataChannel("default"));
-    const offer = await this.pc.createOffer();
+    const offer = editLocal(await this.pc.createOffer());
     await this.pc.setLocalDescription(offer);
     this.client.to("Offer", this.peer, { type: "offer", sdp: offer.sdp, ...extra, ...this.extra });
   }
 
   async answer(sdp) {
-    await this.pc.setRemoteDescription({ type: "offer", sdp });
-    const answer = await this.pc.createAnswer();
+    await this.pc.setRemoteDescription({ type: "offer", sdp: editRemote(sdp) });
+    const answer = editLocal(await this.pc.createAnswer());
     await this.pc.setLocalDescription(answer);
     this.client.to("Answer", this.peer, { type: "answer", sdp: answer.sdp, ...this.extra });
     await this.#late();
   }
 
   async accept(sdp) {
-    await this.pc.setRemoteDescription({ type: "answer", sdp });
+    await this.pc.setRemoteDescription({ type: "answer", sdp: editRemote(sdp) });
     await this.#late();
   }
 
