@@ -11,7 +11,6 @@ import (
 	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
-	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"dragoman/bridge"
@@ -32,6 +31,10 @@ func isSIPAdmin(p *auth.ClaimGrants) bool { return p.SIP != nil && p.SIP.Admin }
 
 func errNoOutbound() error {
 	return twirp.Unimplemented.Error("this server does not place or transfer calls")
+}
+
+func errNoSensitiveInput() error {
+	return twirp.Unimplemented.Error("only LiveKit Cloud has sensitive inputs")
 }
 
 func errNoRoute() error {
@@ -253,6 +256,21 @@ func (sipService) CreateSIPParticipant(context.Context, *livekit.CreateSIPPartic
 }
 
 // TransferSIPParticipant implements livekit.SIP.
-func (sipService) TransferSIPParticipant(context.Context, *livekit.TransferSIPParticipantRequest) (*emptypb.Empty, error) {
+func (sipService) TransferSIPParticipant(context.Context, *livekit.TransferSIPParticipantRequest) (*livekit.TransferSIPParticipantResponse, error) {
 	return nil, errNoOutbound()
+}
+
+// StartSIPSensitiveInput implements livekit.SIP.
+func (sipService) StartSIPSensitiveInput(context.Context, *livekit.StartSIPSensitiveInputRequest) (*livekit.SensitiveInputInfo, error) {
+	return nil, errNoSensitiveInput()
+}
+
+// StopSIPSensitiveInput implements livekit.SIP.
+func (sipService) StopSIPSensitiveInput(context.Context, *livekit.StopSIPSensitiveInputRequest) (*livekit.StopSensitiveInputResponse, error) {
+	return nil, errNoSensitiveInput()
+}
+
+// ListSIPSensitiveInputs implements livekit.SIP.
+func (sipService) ListSIPSensitiveInputs(context.Context, *livekit.ListSIPSensitiveInputsRequest) (*livekit.ListSensitiveInputsResponse, error) {
+	return nil, errNoSensitiveInput()
 }

@@ -61,6 +61,7 @@ func reportIfUnsupported(c *dialects.Conn, f dialects.Frame) {
 var unimplementedMethods = []protoreflect.Name{
 	"StartWebEgress", "UpdateLayout", "UpdateStream", "CreateSIPParticipant", "TransferSIPParticipant",
 	"CreateSIPOutboundTrunk", "UpdateSIPOutboundTrunk", "GetSIPOutboundTrunk", "ListSIPOutboundTrunk",
+	"StartSIPSensitiveInput", "StopSIPSensitiveInput", "ListSIPSensitiveInputs",
 }
 
 // CheckHTTP implements dialects.RequestChecker. It does not check a call's arguments.
