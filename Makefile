@@ -72,7 +72,7 @@ test-long: espeak-ng pocketsphinx ffmpeg fonts gstreamer chromium firefox webkit
 release-check: chromium ffmpeg postgresql iproute2 nftables nginx systemd $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) ## run the tests that decide on a release, and print one table; needs root (ONLY=days selects)
 	@GO=$(GO) LOGS=$(LOGS) PREVIOUS=$(abspath $(PREVIOUS)) ONLY='$(value ONLY)' .ci/release-check
 
-test-clients: build chromium postgresql iproute2 ## hold a meeting of the vendors' web clients in the directory CLIENTS; needs root
+test-clients: build chromium ffmpeg postgresql iproute2 ## hold a meeting of the vendors' web clients in the directory CLIENTS; needs root
 	$(GO) test -tags clients -count=1 -v -timeout 30m ./e2e/clients -clients '$(if $(CLIENTS),$(shell realpath -m '$(CLIENTS)'))' $(FLAGS)
 
 TIMES ?= 10
@@ -91,11 +91,19 @@ mutate: ## run the tests of PKG on a seeded sample of its mutants (MUTANTS=30 SE
 bench: build postgresql $(PREVIOUS) $(LIVEKIT) ## measure forwarding beside the previous release and a LiveKit server, and run the Go benchmarks (BENCH="--duration 3s" is short)
 	$(GO) test -run '^$$' -bench . -benchmem -tags smoke ./bridge/... ./media/...
 	$(GO) test -run '^$$' -bench . -benchmem -tags long ./cluster/livekit
-	$(GO) test -run '^$$' -bench Joins -benchtime 1x -tags long ./e2e/cluster
+	$(GO) test -run '^$$' -bench 'Joins|Class' -benchtime 1x -tags long ./e2e/cluster
 	$(BIN) bench --previous $(PREVIOUS) --livekit $(LIVEKIT) $(BENCH)
 
 ROUNDS ?= 3
-net: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure audio and video on poor networks in Chromium, beside a LiveKit server (eight minutes for each of ROUNDS)
+.PHONY: net-livekit net-lines
+net: ## measure audio and video on poor networks in Chromium: net-livekit, then net-lines
+	$(MAKE) -j1 net-livekit net-lines
+
+net-lines: build chromium ffmpeg iproute2 nftables $(PREVIOUS) ## measure legacy clients on slow lines, beside direct calls and the previous release; needs root (ONLY=ahoy selects)
+	DRAGOMAN_DAYS_BINARY=$(abspath $(BIN)) $(GO) test -tags long -count=1 -v -timeout 0 -run '^TestSlowLines$$' ./e2e/browser \
+	  -net.rows '$(or $(value ONLY),.)' -net.rounds $(ROUNDS) -net.against '$(abspath $(PREVIOUS))' $(FLAGS)
+
+net-livekit: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure livekit-client on poor networks, beside a LiveKit server (eight minutes for each of ROUNDS)
 	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser
 
 .PHONY: recovery

@@ -20,6 +20,11 @@ import (
 // Chromium starts Chromium. The caller must close it.
 func Chromium(ctx context.Context) (*Browser, error) { return startChromium(ctx) }
 
+// ChromiumWith starts Chromium with options that replace or extend the usual ones.
+func ChromiumWith(ctx context.Context, options []chromedp.ExecAllocatorOption) (*Browser, error) {
+	return startChromium(ctx, options...)
+}
+
 // startChromium starts Chromium with additional options.
 func startChromium(ctx context.Context, more ...chromedp.ExecAllocatorOption) (*Browser, error) {
 	// Prefer the headless shell: the browser UI costs a second or two per tab.

@@ -156,7 +156,7 @@ type laptop struct {
 	chromium, firefox shared
 }
 
-func (in *internet) addLaptop(t *testing.T, a access) *laptop {
+func (in *internet) addLaptop(t *testing.T, a access, options ...chromedp.ExecAllocatorOption) *laptop {
 	l := &laptop{namespace: newNamespace(t)}
 	l.link = in.connect(l.namespace, a)
 	proxy := "direct://"
@@ -164,10 +164,11 @@ func (in *internet) addLaptop(t *testing.T, a access) *laptop {
 		proxy = in.startHTTPProxy(t, l.link)
 	}
 	l.chromium.start = func(ctx context.Context) (*Browser, error) {
-		return startChromium(ctx, chromedp.ProxyServer(proxy), chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) {
+		inNamespace := chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) {
 			inside := l.command(append([]string{cmd.Path}, cmd.Args[1:]...)...)
 			cmd.Path, cmd.Args = inside.Path, inside.Args
-		}))
+		})
+		return startChromium(ctx, append(slices.Clone(options), chromedp.ProxyServer(proxy), inNamespace)...)
 	}
 	l.firefox.start = func(ctx context.Context) (b *Browser, err error) {
 		site := map[bool]string{true: "203.0.113.1", false: "2001:db8:1::2"}[a.ipv4]

@@ -24,7 +24,7 @@ import (
 	"dragoman/media/mediatest"
 )
 
-// BenchmarkPoorNetworks implements `make net`. It runs livekit-client in Chromium behind poor networks, against a
+// BenchmarkPoorNetworks implements `make net-livekit`. It runs livekit-client in Chromium behind poor networks, against a
 // node and a LiveKit server in turn, and prints a table with one figure per round.
 func BenchmarkPoorNetworks(b *testing.B) {
 	browser, err := startChromium(b.Context(), chromedp.Flag("audio-buffer-size", false)) // the buffer size affects audio gaps

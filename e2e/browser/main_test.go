@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	testkit.SetParallel(parallelism())
-	if flag.Lookup("test.bench").Value.String() == "" { // benchmarks count gaps in audio
+	if !measuresAudio() {
 		if err := shareCPU(); err != nil {
 			fmt.Fprintln(os.Stderr, "large meetings may overload this machine; run them with CGO_ENABLED=0, as make does:", err)
 		}
@@ -48,6 +48,12 @@ func TestMain(m *testing.M) {
 	}
 	os.RemoveAll(programDir)
 	os.Exit(code)
+}
+
+// measuresAudio reports whether this run counts gaps in audio, which shareCPU would cause.
+func measuresAudio() bool {
+	rows := flag.Lookup("net.rows") // only in the long tier
+	return flag.Lookup("test.bench").Value.String() != "" || rows != nil && rows.Value.String() != ""
 }
 
 // slack is the timer slack of browsers and servers, which lets the kernel wake many of their threads together. In

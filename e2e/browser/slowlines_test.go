@@ -1,0 +1,224 @@
+//go:build long && !race
+
+package browser
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"dragoman/e2e/browser/playback"
+)
+
+var (
+	netRows     = flag.String("net.rows", "", "regular expression for the ROW/SERVER meetings of TestSlowLines; empty: one small meeting")
+	netBinaries = flag.String("net.against", "", "absolute paths of the binaries to compare this build with, separated by spaces")
+	netRounds   = flag.Int("net.rounds", 1, "how often each row runs")
+	netSpreed   = flag.String("net.spreed", "", "absolute path of Spreed's own web client, to use instead of the lobby's")
+	netTrace    = flag.String("net.trace", "", "directory for each meeting's SDP, node logs, and streams second by second")
+)
+
+// lineRow is a meeting of a sender, a bystander on a fast line, and a viewer on a poor line. All three publish.
+type lineRow struct {
+	name, client string
+	down, up     int  // the viewer's line in kbit/s; 0: unlimited
+	loss         int  // percent of the viewer's UDP packets, in each direction
+	narrows      bool // the line narrows during the meeting; in the end it widens, and the viewer stays
+	pair         bool // there is no bystander
+	recorded     bool
+	screen       bool // the sender also shares a screen
+	secondNode   bool // the viewer is on another node
+}
+
+var lineRows = []lineRow{
+	{name: "spreed-3000", client: "spreed", down: 3000},
+	{name: "spreed-1000", client: "spreed", down: 1000},
+	{name: "spreed-recorded", client: "spreed", down: 1000, pair: true, recorded: true},
+	{name: "ahoy-700", client: "ahoy", down: 700},
+	{name: "lobby-1000", client: "lobby", down: 1000},
+	{name: "spreed-narrows", client: "spreed", down: 1000, narrows: true},
+	{name: "spreed-screen", client: "spreed", down: 1500, screen: true},
+	{name: "spreed-radio", client: "spreed", loss: 5},
+	{name: "spreed-uplink", client: "spreed", up: 1000},
+	{name: "spreed-two-nodes", client: "spreed", down: 1000, secondNode: true},
+	{name: "ahoy-two-nodes", client: "ahoy", down: 700, secondNode: true},
+}
+
+// lineServer is a program under test. With the name directCalls it relays only signalling, as Spreed's own server does.
+type lineServer struct{ name, program string }
+
+const (
+	thisBuild   = "this"
+	directCalls = "direct"
+)
+
+// maxRestoreTime is the time in which video must regain its quality when the slow line is gone.
+const maxRestoreTime = 20 * time.Second
+
+// TestSlowLines measures the media of a viewer on a poor line and of a bystander, beside direct calls. See docs/testing.md.
+func TestSlowLines(t *testing.T) {
+	selected := regexp.MustCompile("spreed-recorded/" + thisBuild)
+	if *netRows != "" {
+		selected = regexp.MustCompile(*netRows)
+	}
+	devices, err := playback.CreateDevices(t.TempDir())
+	check(t, err)
+	var lines []string
+	for _, row := range slices.Repeat(lineRows, *netRounds) {
+		for _, server := range row.listServers(t) {
+			if name := row.name + "/" + server.name; selected.MatchString(name) {
+				t.Run(name, func(t *testing.T) {
+					result := startLineMeeting(t, row, server, devices).measure()
+					lines = append(lines, name+"\t"+result.String())
+					if server.name == thisBuild {
+						result.checkLimits(t, row)
+					}
+				})
+			}
+		}
+	}
+	if len(lines) == 0 {
+		t.Fatal("no row was measured")
+	}
+	slices.Sort(lines)
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(table, "row\tviewer: %s\tbystander: %[1]s\trestored s\thost busy %%\n%s\n", playback.Columns, strings.Join(lines, "\n"))
+	table.Flush()
+}
+
+func (r lineRow) listServers(t *testing.T) []lineServer {
+	servers := []lineServer{{thisBuild, buildProgram(t)}}
+	if r.client == "spreed" && !r.recorded && !r.secondNode {
+		servers = append(servers, lineServer{directCalls, buildProgram(t)})
+	}
+	for program := range strings.FieldsSeq(*netBinaries) {
+		servers = append(servers, lineServer{filepath.Base(program), program})
+	}
+	return servers
+}
+
+// lineResult holds the measurements of one meeting.
+type lineResult struct {
+	viewer, bystander playback.Result
+	restored          time.Duration // 0: not measured
+	busy              float64       // percent of the host's CPU time
+}
+
+func (r lineResult) String() string {
+	bystander, restored := r.bystander.String(), fmt.Sprintf("%.0f", r.restored.Seconds())
+	if r.bystander.Video == nil {
+		bystander = "-\t-\t-\t-\t-"
+	}
+	if r.restored == 0 {
+		restored = "-"
+	} else if r.restored > maxRestoreTime {
+		restored = fmt.Sprint("over ", maxRestoreTime.Seconds())
+	}
+	return fmt.Sprintf("%s\t%s\t%s\t%.0f", r.viewer, bystander, restored, r.busy)
+}
+
+func (r lineResult) checkLimits(t *testing.T, row lineRow) {
+	checkPage := func(name string, played playback.Result, minWidth float64) {
+		var audio error
+		if row.loss == 0 { // the line itself loses more than the limit
+			audio = played.CheckAudio()
+		}
+		cameras := slices.DeleteFunc(slices.Clone(played.Video), isMovingScreen)
+		if err := errors.Join(audio, playback.Result{Video: cameras}.CheckVideo(minWidth)); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	checkPage("viewer", r.viewer, 0)
+	if row.client == "spreed" && row.down > 0 {
+		checkPage("bystander", r.bystander, playback.CameraWidth)
+	} else {
+		checkPage("bystander", r.bystander, 0)
+	}
+	if r.restored > maxRestoreTime {
+		t.Errorf("video has not regained its quality after %s", maxRestoreTime)
+	}
+}
+
+func isMovingScreen(s playback.Stream) bool { return s.FrameWidth > playback.CameraWidth && s.FPS >= 1 }
+
+// measure holds the meeting.
+func (m *lineMeeting) measure() (r lineResult) {
+	m.join(m.sender)
+	witness := m.bystander // its video is compared before and after the slow line; may be nil
+	if !m.pair {
+		m.join(m.bystander)
+	}
+	if m.narrows {
+		witness = m.viewer
+		m.join(m.viewer)
+	}
+	if m.screen {
+		m.sender.run("window.lobby.share(playbackProbe.createScreen())")
+	}
+	var before playback.Result
+	if witness != nil {
+		m.observe(6 * time.Second)
+		before = m.evaluate(witness, 2*time.Second)
+	}
+	m.degradeLine()
+	if !m.narrows {
+		m.join(m.viewer)
+	}
+	if m.recorded {
+		m.callAdmin("recorder", "start", lineRoom)
+	}
+	m.observe(playback.AdaptTime)
+	busy := measureHostLoad(m.t)
+	m.observe(playback.MeasureTime)
+	r.viewer, r.busy = m.evaluate(m.viewer, playback.MeasureTime), busy()
+	m.saveSDP()
+	if witness != nil {
+		r.bystander = m.evaluate(m.bystander, playback.MeasureTime)
+		m.removeSlowLine()
+		r.restored = m.waitForQuality(witness, before)
+	}
+	return r
+}
+
+// waitForQuality returns the time until a page has its earlier video sizes, and most of its earlier bitrate, for two seconds.
+func (m *lineMeeting) waitForQuality(p *linePage, before playback.Result) (took time.Duration) {
+	sumWidths := func(r playback.Result) (sum float64) {
+		for _, v := range r.Video {
+			sum += v.FrameWidth * min(v.FPS, 1)
+		}
+		return sum
+	}
+	m.observe(2 * time.Second)
+	for took = time.Second; took <= maxRestoreTime; took += time.Second {
+		m.observe(time.Second)
+		if now := m.evaluate(p, 2*time.Second); sumWidths(now) >= sumWidths(before) && now.Kbps >= 0.7*before.Kbps {
+			break
+		}
+	}
+	return took
+}
+
+// measureHostLoad returns a function that reports the percentage of the host's CPU time that was used since the call.
+func measureHostLoad(t *testing.T) func() float64 {
+	read := func() (busy, idle float64) {
+		text, err := os.ReadFile("/proc/stat")
+		check(t, err)
+		var user, nice, system, wait, irq, softIRQ, stolen float64
+		_, err = fmt.Sscan(strings.TrimPrefix(string(text), "cpu"), &user, &nice, &system, &idle, &wait, &irq, &softIRQ, &stolen)
+		check(t, err)
+		return user + nice + system + irq + softIRQ + stolen, idle + wait
+	}
+	oldBusy, oldIdle := read()
+	return func() float64 {
+		busy, idle := read()
+		return 100 * (busy - oldBusy) / (busy - oldBusy + idle - oldIdle)
+	}
+}
