@@ -129,7 +129,8 @@ type PeerOptions struct {
 	// VideoCodec is the only video codec that is negotiated, regardless of Preferred. Empty: no restriction.
 	VideoCodec string
 	// ReduceVideo is for clients that receive every stream of a room, each on its own peer. Cameras beyond
-	// Local.LimitCameras are sent as stills. While the peer has no audio, it may be closed for one with ForAudio.
+	// Local.LimitCameras are sent as stills, and the engine limits the total bitrate of the video.
+	// While the peer has no audio, it may be closed for one with ForAudio.
 	ReduceVideo bool
 	// ForAudio marks a peer that will carry audio. At the session's peer limit, it replaces a peer with ReduceVideo
 	// that has none, for which the dialect receives PeerFailed.
@@ -162,6 +163,8 @@ type SendOptions struct {
 	// Codecs holds the publication's codec for each Track, so that an offer can name it before its packets reach
 	// this node. The session sets it.
 	Codecs [2]Codec
+	// Screen gives the video priority over cameras when bandwidth is short. The session sets it.
+	Screen bool
 	// AllAudio adds other audio tracks to the publication's. The session applies it through LayerWish.Mix.
 	AllAudio AllAudio
 }

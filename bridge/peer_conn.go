@@ -38,6 +38,7 @@ func (pc *peerConn) Send(pub PublicationID, o SendOptions) error {
 	pc.state.addSent(pc, pub)
 	if err == nil {
 		o.Codecs = pc.state.codecsOf(pub)
+		o.Screen = pc.state.isScreen(pub)
 		err = pc.Peer.Send(pub, o)
 	}
 	if err != nil {
@@ -48,6 +49,12 @@ func (pc *peerConn) Send(pub PublicationID, o SendOptions) error {
 	}
 	pc.setVideoCandidate(pub, err == nil && !o.NoVideo)
 	return err
+}
+
+func (st *sessionState) isScreen(pub PublicationID) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.known.Value(pub).video.source == Screen
 }
 
 // Limit calls the engine's Limit with the bitrate clamped to the room's limit.

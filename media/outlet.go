@@ -24,6 +24,9 @@ type OutletConfig struct {
 	Selective bool
 	// Best follows the best simulcast layer that flows, in place of RID; see also Outlet.Fit.
 	Best bool
+	// Passive takes the video at the bitrate that the viewers need. Otherwise the outlet counts as a large audience
+	// with unlimited bandwidth.
+	Passive bool
 	// JoinAV1 makes the spatial layers of an AV1 picture one frame, as for a client. Best implies it.
 	JoinAV1 bool
 	// Write receives each packet. It must not block on the network, call any Outlet method except RequestKeyFrame,
@@ -99,6 +102,9 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 	o.target.Store(&cfg.RID)
 	o.down.SetTarget(cfg.RID, false)
 	o.down.SetSelective(cfg.Selective)
+	if !cfg.Passive {
+		o.down.SetAudience(forward.UnknownAudience())
+	}
 	o.end = sync.OnceFunc(o.close)
 	o.down.SetLive(true)
 	pub.tracks[cfg.Track].Add(o.down, e.now())

@@ -76,8 +76,7 @@ func (p *peer) allocate(now int64) {
 // updateLayers copies the track's layers to the subscription. choices is a scratch buffer.
 func (snd *sender) updateLayers(choices []forward.Choice, now int64) []forward.Choice {
 	if snd.sub.Starved() || snd.sub.TemporalLayers() > 0 {
-		source := snd.track.Source()
-		snd.sub.Fixed = source == nil || source.Budget() == 0
+		snd.sub.Fixed = snd.track.Floor() == 0
 	}
 	snd.sub.Layers = snd.sub.Layers[:0]
 	choices = snd.track.Choices(choices[:0], now)

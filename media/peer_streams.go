@@ -41,6 +41,7 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 		if src == bridge.Camera && !id.Encrypted() { // the silence that replaces a quiet voice would not decrypt
 			p.engine.pubs.setMicrophone(pub, p.cfg.Room)
 		}
+		pub.tracks[bridge.Video].SetScreen(src == bridge.Screen)
 		r := &receiveClaim{id: id, src: src, pub: pub, needs: lineRequests(mids)}
 		p.receives = append(p.receives, r)
 		p.bindReceives()

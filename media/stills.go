@@ -1,6 +1,10 @@
 package media
 
-import "dragoman/media/forward"
+import (
+	"cmp"
+
+	"dragoman/media/forward"
+)
 
 // applyStills sets whether the subscription gets only stills. The allocator treats it as paused.
 func (snd *sender) applyStills() {
@@ -11,17 +15,17 @@ func (snd *sender) applyStills() {
 
 // reportDemand records the layer and the bitrate that the subscription needs from the publisher.
 func (snd *sender) reportDemand() {
-	rid, budget := snd.sub.Wish.RID, snd.sub.Budget()
-	switch {
-	case snd.stills:
-		if budget = forward.StillsOnly; len(snd.sub.Layers) > 0 {
-			rid = snd.sub.Layers[0].RID
-		}
-	case snd.sub.Wish.NoMore:
-		budget = forward.Unwatched
+	rid := snd.sub.Wish.RID
+	if snd.stills && len(snd.sub.Layers) > 0 {
+		rid = snd.sub.Layers[0].RID
 	}
-	snd.down.SetDemand(rid)
-	snd.down.SetBudget(budget)
+	snd.down.SetDemand(rid, snd.sub.Wish.NoMore && !snd.stills)
+	var share forward.Share
+	if !snd.sub.Wish.NoMore {
+		share.Fair = cmp.Or(snd.sub.Budget(), forward.Unlimited)
+		share.Granted = share.Fair
+	}
+	snd.down.SetShare(share)
 }
 
 // neededRID returns the stream that the subscription's video or stills come from, or false if there is none.

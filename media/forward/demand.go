@@ -3,8 +3,9 @@ package forward
 import "slices"
 
 // SetDemand records the layer that the subscriber requests; empty means the best. SetTarget sets the layer that is
-// sent.
-func (d *Down) SetDemand(rid string) {
+// sent. An unwatched subscription requests none.
+func (d *Down) SetDemand(rid string, unwatched bool) {
+	d.unwatched.Store(unwatched)
 	if rid != d.demanded() {
 		d.demand.Store(new(rid))
 	}
@@ -22,7 +23,7 @@ func (t *Track) Demand() (rids []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, d := range t.downs {
-		if rid := d.demanded(); d.room.Load() != Unwatched && !slices.Contains(rids, rid) {
+		if rid := d.demanded(); !d.unwatched.Load() && !slices.Contains(rids, rid) {
 			rids = append(rids, rid)
 		}
 	}

@@ -19,12 +19,12 @@ type Formats [MaxFormats]uint8
 // A Down is one track sent to one subscriber. It is a single RTP stream with continuous sequence numbers and
 // timestamps across changes of layer and source.
 type Down struct {
-	waiting atomic.Bool // Tick has something to do
-	lossy   atomic.Bool // see SetLossy
-	retimed atomic.Bool // see TakeRetimed
-	room    atomic.Int64
-	demand  atomic.Pointer[string]
-	soon    *Due
+	waiting   atomic.Bool // Tick has something to do
+	lossy     atomic.Bool // see SetLossy
+	retimed   atomic.Bool // see TakeRetimed
+	unwatched atomic.Bool // see SetDemand
+	demand    atomic.Pointer[string]
+	soon      *Due
 
 	selective atomic.Bool // see SetSelective
 
@@ -77,6 +77,7 @@ type Down struct {
 	announced  int // packets that Announce has sent
 	still      still
 	loss       downLoss
+	need       downNeed
 
 	over      uint64 // packets before this one predate a pause and are not retransmitted
 	repair    uint32 // RTX SSRC; 0: retransmit on the media SSRC
@@ -188,12 +189,6 @@ func (d *Down) SetTarget(rid string, paused bool) (changed bool) {
 	}
 	return changed
 }
-
-// Unwatched is the budget of a subscription whose video is not displayed.
-const Unwatched = -1
-
-// SetBudget sets the bandwidth that the client has for this track, in bit/s; 0 means no limit.
-func (d *Down) SetBudget(bps int) { d.room.Store(int64(bps)) }
 
 // Mismatch reports whether the track has packets that the client has no format
 // for.

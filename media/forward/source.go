@@ -131,27 +131,6 @@ func (s *Source) Wanted() bool {
 	return t != nil && t.Open() && s.Feeding()
 }
 
-// Budget returns the highest bandwidth that any viewer has for a single-layer source, in bit/s; 0 means no limit.
-func (s *Source) Budget() int {
-	t := s.Track()
-	if t == nil || len(s.Layers()) != 1 {
-		return 0
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	most := 0
-	for _, d := range t.downs {
-		switch room := int(d.room.Load()); room {
-		case 0:
-			return 0
-		case Unwatched:
-		default:
-			most = max(most, room)
-		}
-	}
-	return most
-}
-
 // Feeding reports whether the source feeds a track, or was replaced by a source that has no packets yet.
 func (s *Source) Feeding() bool {
 	t := s.track.Load()

@@ -28,9 +28,6 @@ const (
 	fastStills = 8 * packetPerTick
 )
 
-// StillsOnly is the budget of a subscription that needs its layer, but has no effect on the publisher's bitrate.
-const StillsOnly = -2
-
 // SendStills is Still for a subscription that does not lack bandwidth. The first still is due immediately.
 func (t *Track) SendStills(d *Down, now int64) {
 	d.mu.Lock()

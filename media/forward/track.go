@@ -10,6 +10,7 @@ import (
 type Track struct {
 	closed atomic.Bool // gate
 	voice  trackVoice
+	need   trackNeed
 
 	mu     sync.Mutex
 	source *Source

@@ -150,7 +150,7 @@ func (c *Capture) Set(src Source) error {
 
 func (c *Capture) openInput(id bridge.PublicationID, track bridge.Track, now time.Duration) (*input, error) {
 	in := newInput([...]queueSize{bridge.Audio: audioQueue, bridge.Video: videoQueue}[track], c.start, now, &c.counts)
-	out, err := c.subscribe(media.OutletConfig{Publication: id, Track: track, Room: c.room, Best: true, WriteTimed: in.push})
+	out, err := c.subscribe(media.OutletConfig{Publication: id, Track: track, Room: c.room, Best: true, Passive: true, WriteTimed: in.push})
 	if err != nil {
 		return nil, fmt.Errorf("cannot subscribe to publication %s: %w", id, err)
 	}
