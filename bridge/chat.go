@@ -185,7 +185,7 @@ func (c Send) apply(r *room, m *member) error {
 	switch {
 	case c.Topic == "" || len(c.Topic) > maxScope || !utf8.ValidString(c.Topic):
 		return Errorf(BadRequest, "the message topic is empty, too long or not UTF-8")
-	case len(c.Data) > MaxText:
+	case max(len(c.Data), c.Notice.size()) > MaxText:
 		return Errorf(BadRequest, "the message is longer than %d bytes", MaxText)
 	}
 	to, err := r.members.findRecipient(c.To)
@@ -211,7 +211,7 @@ func (c Send) deliver(r *room, m, to *member) error {
 			return err
 		}
 	}
-	e := Data{From: m.ID, To: c.To, Topic: c.Topic, Data: slices.Clone(c.Data)}
+	e := Data{From: m.ID, To: c.To, Topic: c.Topic, Data: slices.Clone(c.Data), Notice: c.Notice}
 	if to != nil {
 		r.sendTo(to, e)
 	} else {

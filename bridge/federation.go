@@ -7,9 +7,6 @@ import (
 	"strings"
 )
 
-// TopicNotice is the topic of a Send whose data is a text that dialects show as a notice from the server.
-const TopicNotice = "notice/text"
-
 // IsRemote reports whether the participant's client is connected to a federated server.
 func (p Participant) IsRemote() bool { return p.Kind == Federated || p.Attrs[AttrVia] != "" }
 

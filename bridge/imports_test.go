@@ -17,13 +17,14 @@ func TestImports(t *testing.T) {
 		core:                      {nil, "the room model depends on no other package; it declares interfaces (Media, Admitter, Gate) that others implement"},
 		core + "/access":          {[]string{core, core + "/gate", core + "/persist"}, "it applies stored credentials to rooms, without a database driver, dialects or the cluster"},
 		core + "/bridgetest":      {[]string{core, core + "/sdpscan", "dragoman/e2e/testkit"}, "tests of every package use it, so it may depend only on the room model"},
+		core + "/catalog":         {[]string{core, "golang.org/x/text"}, "dialects, mail and the federation import it, so it knows only notices and languages"},
 		core + "/directory":       {[]string{core, core + "/gate", core + "/persist"}, "it reads accounts and user files, without a database driver"},
 		core + "/gate":            {[]string{core, "golang.org/x/oauth2", "dragoman/config/textfile", "golang.org/x/crypto", "golang.org/x/time", "github.com/golang-jwt", "github.com/coreos/go-oidc"}, "a gate verifies credentials: it needs their formats, not media, dialects or the cluster"},
 		core + "/gate/oidctest":   {[]string{"github.com/zitadel/oidc", "github.com/go-jose/go-jose", "golang.org/x/oauth2"}, "it is a standalone OpenID Connect provider for tests"},
 		core + "/history":         {[]string{core}, "it measures sessions through the room model and declares its store, so it depends on neither media nor a database"},
 		core + "/persist":         {[]string{core}, "dialects import it, so it declares stored data and depends on no database"},
 		core + "/recording":       {[]string{core}, "dialects import it, so it declares the recording service and depends on no media"},
-		core + "/schedule":        {[]string{core, core + "/gate", core + "/persist", core + "/schedule", "github.com/teambition/rrule-go"}, "dialects import it and its subpackages, so they depend on no dialect, database or mail server"},
+		core + "/schedule":        {[]string{core, core + "/gate", core + "/persist", core + "/schedule", core + "/catalog", "github.com/teambition/rrule-go"}, "dialects import it and its subpackages, so they depend on no dialect, database or mail server"},
 		core + "/sdpscan":         {nil, "dialects import it, so it must not depend on Pion or media"},
 		core + "/transcription":   {[]string{core, "github.com/livekit/protocol/livekit"}, "the LiveKit dialect and the federation import it, so it knows only the packets"},
 		core + "/udpsource":       {[]string{"golang.org/x/net"}, "dialects, media and the cluster import it, so it knows only sockets"},
@@ -32,6 +33,8 @@ func TestImports(t *testing.T) {
 		core + "/store/pgtest":    {[]string{"github.com/jackc/pgx"}, "it is a standalone PostgreSQL launcher for tests"},
 		core + "/notify":          {[]string{core, core + "/persist", "github.com/wneessen/go-mail"}, "it sends notifications by SMTP or HTTP and does not depend on running rooms"},
 		core + "/notify/smtptest": {[]string{"github.com/emersion/go-smtp"}, "it is a standalone SMTP server for tests"},
+
+		core + "/catalog/catalogtest": {[]string{core + "/catalog"}, "it only derives a language for tests"},
 	}
 	packages := testkit.Imports(t, "bridge")
 	for pkg, imports := range packages {

@@ -154,6 +154,8 @@ type (
 		Topic string
 		Data  []byte
 		Paced bool // the sender accepts backpressure; see IsCongested
+
+		Notice *Notice // only with TopicNotice; see Notice.Command
 	}
 	// PutDoc stores a shared document, or deletes it if Value is empty. IfVersion is the version to replace: 0 if
 	// the document must not exist, or AnyVersion. It returns Exists if the version differs. The sender must have

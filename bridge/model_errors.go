@@ -60,6 +60,8 @@ type Error struct {
 	Msg  string // safe to show to users
 	Node NodeID // the room's node, for Moved
 	Err  error  // for the log only
+
+	Reason *Notice // the meaning of Msg, for translation; may be nil
 }
 
 // Error returns the code, the message and the cause. It is for logs; clients are
@@ -81,6 +83,13 @@ func (e *Error) Unwrap() error { return e.Err }
 // Errorf returns an error with a code and a message that may be shown to users.
 func Errorf(c Code, format string, args ...any) *Error {
 	return &Error{Code: c, Msg: fmt.Sprintf(format, args...)}
+}
+
+// WithReason returns a copy of the error that users can read in their language. args are those of NewNotice.
+func (e *Error) WithReason(kind NoticeKind, args ...any) *Error {
+	translatable := *e
+	translatable.Reason = new(NewNotice(kind, args...))
+	return &translatable
 }
 
 // CodeOf returns the code of err, Internal for an error without one, and 0 for
@@ -115,4 +124,13 @@ func MessageOf(err error) string {
 		return ""
 	}
 	return CodeOf(err).String()
+}
+
+// ReasonOf returns MessageOf as part of a notice. It is English in every language unless the error has a Reason.
+func ReasonOf(err error) (n Notice) {
+	if e, ok := errors.AsType[*Error](err); ok && e.Reason != nil {
+		n = *e.Reason
+	}
+	n.Text = MessageOf(err)
+	return n
 }

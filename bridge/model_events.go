@@ -192,6 +192,8 @@ type (
 		To    ParticipantID // zero: the whole room
 		Topic string        // "<dialect or feature>/<name>"
 		Data  []byte        // shared, do not modify
+
+		Notice *Notice // only with TopicNotice; see AsNotice
 	}
 	// DocChanged carries the new version of a shared document. An empty value means that it was deleted.
 	DocChanged struct {

@@ -183,7 +183,7 @@ func eventSize(e Event) int {
 	case Caption:
 		return e.size()
 	case Data:
-		return len(e.Data)
+		return len(e.Data) + e.Notice.size()
 	case DocChanged:
 		return len(e.Doc.Value)
 	case PeerMessage:

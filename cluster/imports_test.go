@@ -18,10 +18,10 @@ func TestImports(t *testing.T) {
 		root + "/membership": {[]string{"dragoman/bridge", "dragoman/bridge/udpsource", root + "/link", "dragoman/config/textfile", "github.com/hashicorp/memberlist"}, "membership tracks nodes and is independent of rooms"},
 		root + "/placement":  {[]string{"dragoman/bridge", root + "/link", root + "/membership"}, "placement picks nodes for rooms and does not run rooms"},
 		root + "/load":       {[]string{"dragoman/bridge"}, "admission control decides on numbers that its caller measures"},
-		root + "/link":       {[]string{"dragoman/bridge", "dragoman/config/textfile", "google.golang.org/grpc"}, "a link carries commands and events between nodes"},
+		root + "/link":       {[]string{"dragoman/bridge", "dragoman/bridge/catalog", "dragoman/config/textfile", "google.golang.org/grpc"}, "a link carries commands and events between nodes"},
 		root + "/relay":      {[]string{"dragoman/bridge", root + "/link", "dragoman/media", "dragoman/media/forward"}, "relays connect the media engines of nodes; they need no dialect, and only link's messages from the cluster"},
 		root + "/livekit": {[]string{
-			"dragoman/bridge/transcription",
+			"dragoman/bridge/transcription", "dragoman/bridge/catalog",
 			"dragoman/bridge", "dragoman/media", "dragoman/media/forward", "github.com/google/uuid", "github.com/livekit/protocol",
 			"github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "github.com/twitchtv/twirp", "google.golang.org/protobuf",
 		}, "federation connects rooms and media to LiveKit; it is independent of dialects and of other nodes"},

@@ -36,9 +36,12 @@ type Config struct {
 	// Directory for persistent data: the SQLite database and the identity key. Empty: neither survives a
 	// restart.
 	DataDir string
-	Store   Store
-	Cluster cluster.Settings
-	Relay   relay.Settings
+	// Languages of notices, telephone prompts and mails about recordings, such as [de, en]. A client gets the best of them by its
+	// Accept-Language header, and otherwise the first. The web pages follow the browser, regardless of this key.
+	Languages []string
+	Store     Store
+	Cluster   cluster.Settings
+	Relay     relay.Settings
 	// LiveKit servers with which rooms can be federated. Empty: no federation.
 	LiveKit []livekit.Settings `yaml:"livekit"`
 	OIDC    OIDC
@@ -391,6 +394,7 @@ func Default() Config {
 		Brake: Brake{
 			Failures: 10, RoomFailures: 100, Window: time.Minute, Pause: 5 * time.Minute, Size: 20_000,
 		},
+		Languages:   []string{"en"},
 		WHIP:        WHIP{MaxSessions: 1000, MaxKeys: 10_000},
 		SIP:         defaultSIP(),
 		Recorder:    defaultRecorder(),

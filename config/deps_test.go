@@ -13,7 +13,7 @@ import (
 func TestImports(t *testing.T) {
 	allowed := []string{
 		"dragoman/bridge", "dragoman/bridge/gate", "dragoman/bridge/notify", "dragoman/bridge/store", "dragoman/cluster", "dragoman/cluster/livekit", "dragoman/cluster/relay", "dragoman/media",
-		"dragoman/config/textfile",
+		"dragoman/config/textfile", "dragoman/bridge/catalog",
 		"github.com/spf13/pflag", "github.com/spf13/viper", "go.yaml.in/yaml/v3",
 	}
 	for _, path := range testkit.Imports(t, "config")["dragoman/config"] {

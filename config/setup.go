@@ -19,8 +19,9 @@ type Setup struct {
 	Names             []string       // host names of the node in addition to the dialects' hosts
 	Address           string         // advertised media address; empty means the host's own
 	DataDir           string
-	KeyHash           string // hash of an admin API key; may be empty
-	UserFile          string // for the lobby, if no dialect has one; may be empty
+	Languages         []string // of notices; may be empty
+	KeyHash           string   // hash of an admin API key; may be empty
+	UserFile          string   // for the lobby, if no dialect has one; may be empty
 	// Obstacle is why the proxy cannot carry media on port 443; may be empty.
 	Obstacle string
 }
@@ -121,6 +122,9 @@ func (s Setup) Write(w io.Writer) error {
 	}
 	if s.DataDir != "" {
 		fmt.Fprintf(&b, "\ndata_dir: %q\n", s.DataDir)
+	}
+	if len(s.Languages) > 0 {
+		fmt.Fprintf(&b, "\nlanguages: [%s] # of notices; a client that requests none of them gets the first\n", strings.Join(s.Languages, ", "))
 	}
 	b.WriteString("\nhistory: # stores each participant's name and call quality, which is personal data\n  retention: 14d # 0 turns it off\n")
 	if s.KeyHash != "" {

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/store"
 	"dragoman/cluster/livekit"
@@ -38,6 +39,9 @@ func (c *Config) Validate() error {
 	c.checkACME(&p)
 	c.checkRooms(&p)
 	c.checkDialects(&p)
+	if _, err := catalog.New(c.Languages); err != nil {
+		p.addf("languages", "%v", err)
+	}
 	c.Log.check(&p)
 	p.notNegative("drain.timeout", int64(c.Drain.Timeout))
 	p.notNegative("drain.spread", int64(c.Drain.Spread))

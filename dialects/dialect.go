@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
@@ -67,6 +68,7 @@ type Env struct {
 	Refusals    *gate.LogLimiter  // may be nil; see LogRefusedJoin
 	Recorder    recording.Service // nil if recording is off
 	WHIP        WHIP              // nil if WHIP is off
+	Catalog     *catalog.Catalog  // may be nil; see Conn.FormatNotice
 	Telephone   string            // the number that callers dial; may be empty
 
 	RecordingLinks recording.Links // nil if recording is off

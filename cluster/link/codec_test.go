@@ -123,6 +123,8 @@ func fillBinary(r *rand.Rand, v reflect.Value, u encoding.BinaryUnmarshaler) {
 	switch u := u.(type) {
 	case *time.Time:
 		*u = time.Unix(int64(r.IntN(1<<32)), int64(r.IntN(1e9))).UTC()
+	case *bridge.Notice:
+		*u = bridge.Quote(fmt.Sprint("text ", r.IntN(1000)))
 	case *netip.Addr:
 		*u = netip.AddrFrom4([4]byte{10, 0, 0, byte(r.IntN(256))})
 	case *netip.Prefix:

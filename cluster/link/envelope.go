@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 )
 
 // wireVersion is the first byte of every message.
@@ -40,6 +41,8 @@ type wireError struct {
 	Code bridge.Code
 	Msg  string
 	Node bridge.NodeID
+
+	Reason *bridge.Notice
 }
 
 func toWireError(err error) *wireError {
@@ -48,7 +51,7 @@ func toWireError(err error) *wireError {
 	}
 	f := &wireError{Code: bridge.CodeOf(err), Msg: bridge.MessageOf(err)}
 	if e, ok := errors.AsType[*bridge.Error](err); ok {
-		f.Node = e.Node
+		f.Node, f.Reason = e.Node, e.Reason
 	}
 	return f
 }
@@ -57,7 +60,24 @@ func (e *wireError) error() error {
 	if e == nil {
 		return nil
 	}
-	return &bridge.Error{Code: e.Code, Msg: e.Msg, Node: e.Node}
+	return &bridge.Error{Code: e.Code, Msg: e.Msg, Node: e.Node, Reason: e.Reason}
+}
+
+// addNoticeText adds the English text to a notice, for a node that does not know its kind. 0.6.0 knows none.
+func addNoticeText(body any) any {
+	switch b := body.(type) {
+	case bridge.Data:
+		if b.Notice != nil && len(b.Data) == 0 {
+			b.Data = []byte(catalog.English().Format(*b.Notice))
+			return b
+		}
+	case bridge.Send:
+		if b.Notice != nil && len(b.Data) == 0 {
+			b.Data = []byte(catalog.English().Format(*b.Notice))
+			return b
+		}
+	}
+	return body
 }
 
 // Encode encodes an envelope.
@@ -65,7 +85,7 @@ func (c *Codec) Encode(e *Envelope) ([]byte, error) {
 	h := head{Seat: e.Seat, Number: e.Number, To: e.To, Version: e.Version, Fault: toWireError(e.Err)}
 	var body reflect.Value
 	if e.Body != nil {
-		body = reflect.ValueOf(e.Body)
+		body = reflect.ValueOf(addNoticeText(e.Body))
 		if h.Name = c.names[body.Type()]; h.Name == "" {
 			return nil, fmt.Errorf("type %s cannot be sent over a cluster link", body.Type())
 		}

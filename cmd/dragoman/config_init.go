@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dragoman/bridge/catalog"
 	"dragoman/config"
 	"dragoman/dialects/ahoy"
 	"dragoman/dialects/all"
@@ -54,6 +55,7 @@ func configInit() *cobra.Command {
 	f.StringArrayVar(&dialects, "dialect", nil, "dialect to enable, as NAME or NAME=HOST to give it its own host name; may be repeated (default all)")
 	f.StringVar(&s.Address, "address", "", "public IP address for media, if the host is behind NAT")
 	f.StringVar(&s.DataDir, "data-dir", "/var/lib/dragoman", "directory for persistent data")
+	f.StringSliceVar(&s.Languages, "languages", nil, "languages of notices and telephone prompts, such as de,en; the first is the fallback (default en)")
 	f.BoolVar(&share, "share-port", false, "with --proxy nginx: carry media on port 443 even if this host's nginx does not allow it yet")
 	f.BoolVar(&ask, "ask", false, "prompt for missing values even if standard input is not a terminal")
 	_ = c.RegisterFlagCompletionFunc("proxy", cobra.FixedCompletions(config.Proxies(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
@@ -70,12 +72,13 @@ func configInit() *cobra.Command {
 			}
 		}
 		if s.Domain == "" {
-			if slices.ContainsFunc([]string{"proxy", "acme", "acme-mail", "cert-file", "key-file", "dialect", "address", "data-dir", "share-port"}, f.Changed) {
+			if slices.ContainsFunc([]string{"proxy", "acme", "acme-mail", "cert-file", "key-file", "dialect", "address", "data-dir", "languages", "share-port"}, f.Changed) {
 				return usageError{errors.New("these flags require --domain")}
 			}
 			return writeNew(file, 0o640, c.OutOrStdout(), func(w io.Writer) error { return config.WriteSample(w, sections()) })
 		}
-		if err := errors.Join(checkCertificateSource(s), addDialects(&s, dialects)); err != nil {
+		_, languageErr := catalog.New(s.Languages)
+		if err := errors.Join(languageErr, checkCertificateSource(s), addDialects(&s, dialects)); err != nil {
 			return usageError{err}
 		}
 		if s.Proxy == "nginx" && !share {

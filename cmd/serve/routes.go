@@ -59,6 +59,7 @@ func (set *dialectSet) completeEnv(shared dialects.Env) dialects.Env {
 	shared.Dev, shared.IDs, shared.Limits = set.cfg.Dev, dialects.NewIDs(set.key), limits(set.cfg.Limits)
 	shared.Now = func() dialects.Limits { return limits(set.currentConfig().Limits) }
 	shared.CalendarDomain = calendarDomain(&set.cfg)
+	shared.Catalog = set.catalog
 	shared.Refusals = &gate.LogLimiter{}
 	return shared
 }

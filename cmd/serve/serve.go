@@ -15,6 +15,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/access"
+	"dragoman/bridge/catalog"
 	"dragoman/bridge/history"
 	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
@@ -85,6 +86,8 @@ type Options struct {
 	Waiting func(reason string)
 	// MixProgram mixes the audio of recordings; see capture.MixOptions.Program.
 	MixProgram string
+	// Catalog, which may be nil, replaces the built-in languages and the key languages.
+	Catalog *catalog.Catalog
 }
 
 // env holds the state that all components of a server share.
@@ -92,6 +95,7 @@ type env struct {
 	cfg     config.Config                 // as passed to New
 	live    atomic.Pointer[config.Config] // including reloads; see currentConfig
 	log     *slog.Logger
+	catalog *catalog.Catalog
 	version string
 	process string // random ID of this server, reported at WhoamiPath
 	key     []byte // identity key for IDs, tokens and the store
@@ -165,6 +169,9 @@ func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, e
 		return nil, err
 	}
 	e := &env{cfg: cfg, log: o.Log, version: o.Version, process: rand.Text(), key: key, life: newLifecycle(), metrics: prometheus.NewRegistry()}
+	if e.catalog = o.Catalog; e.catalog == nil {
+		e.catalog, _ = catalog.New(cfg.Languages) // Validate has checked them
+	}
 	e.live.Store(&cfg)
 	e.cores = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // before the media engine raises GOMAXPROCS
 	s := &Server{env: e, reloader: reloader{read: o.Read, tune: o.Tune}, taps: newTaps(cfg.Transcripts, o.Log), dialects: newDialectSet(e, o.Dialects)}

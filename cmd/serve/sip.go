@@ -38,7 +38,7 @@ func startSIP(ctx context.Context, s *Server) error {
 	}
 	server, err := sip.Start(c, dialects.Env{
 		Host: s.mounted.host, Gate: s.auth.gate, Store: s.db, Revocations: s.db.revoked, IDs: dialects.NewIDs(s.key), Log: s.log.With("dialect", sip.Name),
-		Refusals: &gate.LogLimiter{},
+		Refusals: &gate.LogLimiter{}, Catalog: s.catalog,
 	})
 	if err != nil {
 		return err

@@ -54,14 +54,18 @@ type content struct {
 
 // New reads the directory "page" of an embedded file system. prefix is the files' URL relative to the document, and may
 // be empty.
-func New(embedded fs.FS, prefix string) *Page {
+func New(embedded fs.FS, prefix string, modules ...Module) *Page {
 	p := &Page{files: map[string]*file{}, prefix: prefix}
 	summary := fmt.Appendln(nil, rewriteRevision)
 	entries, _ := fs.ReadDir(embedded, directory) // embedded files are always readable
 	for _, e := range entries {
 		data, _ := fs.ReadFile(embedded, path.Join(directory, e.Name()))
-		p.files[e.Name()] = &file{source: string(data)}
+		p.files[e.Name()] = &file{source: readerImport.ReplaceAllLiteralString(string(data), `"./`+readerName+`"`)}
 		summary = fmt.Appendln(summary, e.Name(), Hash(data))
+	}
+	for _, m := range modules {
+		p.files[m.name] = &file{source: m.source}
+		summary = fmt.Appendln(summary, m.name, Hash([]byte(m.source)))
 	}
 	p.version = Hash(summary)
 	return p
