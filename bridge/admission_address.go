@@ -1,7 +1,7 @@
 package bridge
 
 // OpenAddress is the command that sets Info.OpenAddress for this meeting. If the waiting room is off, opening the address
-// admits the waiting participants. It requires Managing. An owner of 0.5.0 returns NotSupported.
+// admits the waiting participants. It requires Managing.
 type OpenAddress struct {
 	On      bool
 	Defines bool // see Describe

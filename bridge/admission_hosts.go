@@ -22,7 +22,7 @@ func errOwner(action string) error {
 const TopicAccess = "access/changed"
 
 // RecheckAccess is the command that reports a new co-host to the members with Participant.SignedIn, including waiting
-// ones. Only AccessService may send it. An owner of 0.5.0 returns NotSupported.
+// ones. Only AccessService may send it.
 type RecheckAccess struct {
 	Owner UserID // to whom the room was transferred; empty: unchanged
 }

@@ -51,10 +51,9 @@ type JoinRequest struct {
 	// NotFound if that group is not open. Once the room has had groups, such a client keeps the role of the member
 	// that it replaces (see ID) and bypasses the waiting room. Any other client joins the group that it is assigned to.
 	Group GroupID
-	// Parent and Movable are set by the session. Parent is the main room when Room is that of a group. Only an owner of
-	// 0.5.0 reads Movable, and moves no member without it.
-	Parent  RoomID
-	Movable bool
+	// Parent is set by the session. It is the main room when Room is that of a group.
+	Parent RoomID
+	_      bool // keeps the wire numbers of the following fields
 	// Person is the name of the person for whom this client joins, if Name differs from it, as for a second connection
 	// that sends a screen.
 	Person string
@@ -118,7 +117,7 @@ func (req JoinRequest) Check() error {
 
 // Member returns the state of a member that follows from its request alone.
 func (req JoinRequest) Member() Member {
-	m := Member{Extra: req.Grant.Add, Of: req.Of, Movable: req.Movable, Grant: req.Grant, Key: hashKey(req.Room, req.Key)}
+	m := Member{Extra: req.Grant.Add, Of: req.Of, Grant: req.Grant, Key: hashKey(req.Room, req.Key)}
 	if !req.Grant.ReplacesPassword() {
 		m.Most = req.Grant.Role
 	}

@@ -45,7 +45,7 @@ func MergeSecrets(current, changed map[Role]Secret) (map[Role]Secret, error) {
 }
 
 // ChangeSecrets is the command with which a service replaces some secrets of the operator's temporary room, whose
-// definition only the room has. It returns NotFound for any other room. An owner of 0.5.0 returns NotSupported.
+// definition only the room has. It returns NotFound for any other room.
 type ChangeSecrets struct{ Secrets map[Role]Secret }
 
 func (c ChangeSecrets) apply(r *room, m *member) error {

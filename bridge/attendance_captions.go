@@ -4,8 +4,7 @@ import "context"
 
 // This file lets ChatCaptionsOn outlast a reload.
 
-// ReportCaptions is the command by which a session sets Attendance.CaptionsInChat. It requires no permission. An owner of
-// 0.5.0 returns NotSupported.
+// ReportCaptions is the command by which a session sets Attendance.CaptionsInChat. It requires no permission.
 type ReportCaptions struct{ InChat bool }
 
 func (c ReportCaptions) apply(r *room, m *member) error {

@@ -22,8 +22,7 @@ type BanRecord struct {
 	ForMeeting  bool // the whole ban ends with the meeting
 }
 
-// LiftBan is the command that lifts one ban. It requires the same as LiftBans, and returns NotFound for an unknown ban. An
-// owner of 0.5.0 returns NotSupported.
+// LiftBan is the command that lifts one ban. It requires the same as LiftBans, and returns NotFound for an unknown ban.
 type LiftBan struct{ ID BanID }
 
 // records returns the bans of a room, oldest first.

@@ -25,7 +25,7 @@ func (l ChatLimit) hidesTime(t time.Time) bool {
 func (l ChatLimit) hides(s Said) bool { return s.To.IsZero() && s.Group == "" && l.hidesTime(s.At) }
 
 // ShareChat is the command that sets Info.ChatShared. Sharing also sends the earlier messages to the guests who are
-// present. It requires Managing. An owner of 0.5.0 returns NotSupported.
+// present. It requires Managing.
 type ShareChat struct{ On bool }
 
 // ChatRevealed ends the ChatLimit of a session, which converts the messages that it has hidden to Said events. Dialects

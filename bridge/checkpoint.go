@@ -79,7 +79,7 @@ type Checkpoint struct {
 	Locked      bool         `json:"locked,omitempty"`
 	Rejoining   []Visitor    `json:"rejoining,omitempty"` // participants that may bypass the lock
 	Banned      []Ban        `json:"banned,omitempty"`
-	Sent        []Ban        `json:"sent_to_waiting,omitempty"` // as in ReplicatedSettings
+	Sent        []Ban        `json:"sent_to_waiting,omitempty"` // only read; see loadSentBack
 	ForcedMutes []ForcedMute `json:"muted,omitempty"`           // only read; 0.3.0 and earlier stored no Attendances
 	Attendances []Attendance `json:"attendances,omitempty"`
 	Breakouts   *Breakouts   `json:"breakouts,omitempty"` // nil unless groups are open

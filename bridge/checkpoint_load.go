@@ -30,7 +30,7 @@ func (l *Local) loadRoom(ctx context.Context, s *Spec) (func(*room), error) {
 	}, err
 }
 
-// defines reports whether a spec is a version of the record's definition. A node of 0.5.0 drops Spec.Stored, but the realm
+// defines reports whether a spec is a version of the record's definition. A checkpoint of 0.5.0 lacks Spec.Stored, but the realm
 // identifies a user's room. A room with Keep may also be a configured one of the same name.
 func (rec RoomRecord) defines(s Spec) bool {
 	d := rec.Definition
@@ -47,7 +47,6 @@ func (r *room) reconcile(from openedCopy, rec RoomRecord, past []Said) {
 	}
 	if isSameMeeting && from.partial {
 		r.mergeStoredDocs(c.Docs)
-		r.exportMicrophones(ParticipantID{})
 	}
 	if isSameMeeting || r.spec.Keep {
 		r.mergeHistory(past)
@@ -67,12 +66,6 @@ type openedCopy struct {
 // adoptDefinition applies a stored definition, unless a command has brought one since the given time, which may be newer.
 func (r *room) adoptDefinition(d Spec, since Stamp) {
 	r.spec.Stored, r.spec.Owner = true, d.Owner
-	if d.HidesEarlierChat && !r.spec.HidesEarlierChat { // a node of 0.5.0 has dropped it
-		r.spec.HidesEarlierChat = true
-		r.changes.mark()
-		r.broadcast(RoomChanged{Room: r.info()})
-	}
-	r.inferDefinition(d.Settings)
 	defined, running := r.planDefinition(d.Settings)
 	if r.decided.Defined != since {
 		return

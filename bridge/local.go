@@ -71,10 +71,8 @@ type Local struct {
 	preferRoom  atomic.Pointer[func(RoomID) bool]
 	grantCheck  atomic.Pointer[func(context.Context, Grant) error]
 	resolveSpec atomic.Pointer[func(context.Context, RoomID, *Spec) (*Spec, error)]
-	configured  atomic.Pointer[func(RoomID) (Settings, bool)]
 
-	detectPrevious atomic.Pointer[func() bool]
-	captionAgent   atomic.Pointer[func(context.Context, RoomID) error] // see SetCaptionAgent
+	captionAgent atomic.Pointer[func(context.Context, RoomID) error] // see SetCaptionAgent
 
 	mu       sync.Mutex // held only for short lookups and updates
 	closed   bool
@@ -192,7 +190,7 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 		return nil, err
 	}
 	r := newRoom(s, l.cfg.Mailbox, l.cfg.Log, &l.count)
-	r.chat.catchUp, r.memory, r.hasPrevious = l.cfg.CatchUp, l.cfg.Memory, l.hasPreviousRelease
+	r.chat.catchUp, r.memory = l.cfg.CatchUp, l.cfg.Memory
 	l.startArchive(r)
 	r.checkpoints = l.newCheckpointer(r)
 	before(r)

@@ -16,7 +16,7 @@ func (l *Local) Join(ctx context.Context, req JoinRequest) (*Session, error) {
 // remote rooms. The session belongs to the Local.
 func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Session, error) {
 	out := newOutbox(l.cfg.Outbox, req.Wake, &l.count)
-	req.Parent, req.Movable = "", true
+	req.Parent = ""
 	link, at, err := l.admitMember(ctx, p, req, out)
 	if err != nil {
 		l.count.refused.Add(1)

@@ -73,14 +73,13 @@ func (r *room) announceActivities() {
 		r.broadcast(e)
 	}
 	r.announced = next
-	r.exportActivities()
 }
 
 // loadActivities completes room.decode.
 func (r *room) loadActivities(c Checkpoint) {
 	if r.announced = r.current.Activities(); r.announced.Poll.IsRunning() {
 		r.ballots = newBallotBox(r.announced.Poll)
-		r.mergeBallots(c)
+		r.ballots.put(c.Ballots...)
 	}
 }
 

@@ -89,10 +89,6 @@ func TestCaptionNeedsConsentForRecorders(t *testing.T) {
 		got, _ := readersOf(c.bob, service, client)
 		equal(t, "readers", got, want)
 	}
-	for _, d := range sentence(c.ann, "from 0.5.0").Caption.ForPreviousRelease() {
-		c.mo.Does(bridge.Send{Topic: d.Topic, Data: d.Data})
-	}
-	bridgetest.ExpectEvent(service, func(e bridge.Caption) bool { return e.Final && e.Speaker == id(c.ann) && e.Text == "from 0.5.0" })
 }
 
 func TestOwnCaptionAgentReplacesRemoteOne(t *testing.T) {

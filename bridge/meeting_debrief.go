@@ -3,8 +3,7 @@ package bridge
 import "cmp"
 
 // Debrief ends the meeting for the persons in its scope, in all breakout groups. It enables the waiting room, kicks those
-// who are present, and ends the admission of the others. It requires Kicking and Managing. An owner of 0.5.0 returns
-// NotSupported.
+// who are present, and ends the admission of the others. It requires Kicking and Managing.
 type Debrief struct{ Scope DebriefScope }
 
 // DebriefScope selects the persons that a Debrief removes.

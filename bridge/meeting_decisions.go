@@ -37,7 +37,6 @@ func (d MeetingDecisions) merge(other MeetingDecisions) MeetingDecisions {
 func (r *room) applyMeetingDecisions(by ParticipantID) {
 	r.changes.mark()
 	r.broadcast(RoomChanged{Room: r.info(), By: by})
-	r.exportMicrophones(by)
 	r.announceActivities()
 	r.revealChat(func(*member) bool { return r.current.ChatShared.Value })
 	for _, m := range r.members.order {

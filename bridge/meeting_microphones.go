@@ -25,7 +25,6 @@ func (r *MicrophoneRule) Equal(other *MicrophoneRule) bool {
 }
 
 // Commands that change Info.Microphones in the sender's room, which may be a breakout group. They require MutingOthers.
-// An owner of 0.5.0 returns NotSupported.
 type (
 	// DisableMicrophones force-mutes the audio of all present and future participants for which MicrophoneRule.Disables holds.
 	DisableMicrophones struct{ Allowed []ParticipantID }

@@ -133,7 +133,7 @@ func (c Vote) apply(r *room, m *member) error {
 	if !known && len(r.ballots.byVoter) >= max(r.spec.Max, DefaultMax)+maxAbsent {
 		return Errorf(TooMany, "the poll has too many votes")
 	}
-	r.castBallot(Ballot{Poll: p.ID, Voter: voter, By: m.ID, Choices: choices, At: max(was.At+1, stampOf(time.Now()))})
+	r.castBallot(Ballot{Poll: p.ID, Voter: voter, Choices: choices, At: max(was.At+1, stampOf(time.Now()))})
 	return nil
 }
 

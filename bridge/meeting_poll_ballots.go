@@ -15,8 +15,8 @@ const PollInterval = 500 * time.Millisecond
 // ReplicatedSettings.Ballots. The JSON form is the stored form.
 type Ballot struct {
 	Poll    MessageID     `json:"poll"`
-	Voter   ParticipantID `json:"voter"`   // see Attendance.Voter
-	By      ParticipantID `json:"by"`      // the participant, by which a node of 0.5.0 identifies the vote
+	Voter   ParticipantID `json:"voter"` // see Attendance.Voter
+	_       ParticipantID // keeps the wire numbers of the following fields
 	Choices uint64        `json:"choices"` // one bit for each; 0: withdrawn
 	At      Stamp         `json:"at"`
 }
@@ -101,14 +101,6 @@ func (r *room) castBallot(b Ballot) {
 	r.publishResult()
 }
 
-// mergeBallots adds the votes of another copy of the room. A different stamp means that the poll has since passed through
-// an owner of 0.5.0, which identifies voters differently.
-func (r *room) mergeBallots(c Checkpoint) {
-	if c.Meeting.Poll.At == r.current.Poll.At {
-		r.ballots.put(c.Ballots...)
-	}
-}
-
 // publishResult announces the result of a live poll, unless it has done so within PollInterval.
 func (r *room) publishResult() {
 	if p := r.current.Poll.Value; p.Live && time.Since(r.ballots.published) >= PollInterval {
@@ -167,8 +159,7 @@ func (m *member) isElector() bool {
 	return m.isInside() && m.In.IsZero() && !m.Dependent && m.Attrs[AttrCopy] == ""
 }
 
-// canVote recognizes OpenTalk's frontend on a node of 0.5.0 by ShowsBreakouts.
-func (m *member) canVote() bool { return m.Kind != Phone && m.Shows&(ShowsPolls|ShowsBreakouts) != 0 }
+func (m *member) canVote() bool { return m.Kind != Phone && m.Shows.Has(ShowsPolls) }
 
 func (a *Attendance) voter() ParticipantID { return cmp.Or(a.Voter, a.Visitor.ID) }
 

@@ -164,8 +164,7 @@ func (st *sessionState) voteByChat(ctx context.Context, args string) string {
 	return st.loadVoting().poll.voteByChat(args, func(v Vote) error { return st.link.Do(ctx, v) })
 }
 
-// interceptVote reports whether a message was a vote. A session passes one on if it has yet to learn of the poll, or runs
-// on a node of 0.5.0.
+// interceptVote reports whether a message was a vote. A session passes one on if it has yet to learn of the poll.
 func (r *room) interceptVote(m *member, text string) bool {
 	p := r.current.Poll.Value
 	if !p.IsRunning() || m.waiting {

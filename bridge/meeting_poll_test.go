@@ -151,10 +151,9 @@ func TestClientsThatCannotVote(t *testing.T) {
 		req    bridge.JoinRequest
 		unable int
 	}{
-		"with polls":        {bridge.JoinRequest{Shows: bridge.ShowsPolls}, 0},
-		"OpenTalk on 0.5.0": {bridge.JoinRequest{Shows: bridge.ShowsBreakouts}, 0},
-		"without polls":     {bridge.JoinRequest{}, 1},
-		"a telephone":       {bridge.JoinRequest{Kind: bridge.Phone, Shows: bridge.ShowsPolls}, 1},
+		"with polls":    {bridge.JoinRequest{Shows: bridge.ShowsPolls}, 0},
+		"without polls": {bridge.JoinRequest{}, 1},
+		"a telephone":   {bridge.JoinRequest{Kind: bridge.Phone, Shows: bridge.ShowsPolls}, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r, poll := bridgetest.NewRoom(t, bridge.Spec{}), lunchPoll()
@@ -229,46 +228,4 @@ func TestInvalidPolls(t *testing.T) {
 	mo.Does(bridge.StopPoll{Poll: largest.ID})
 	mo.Unread()
 	equal(t, "the last choice", mo.View.Activities.Poll.Counts[bridge.MaxChoices-1], 1)
-}
-
-// TestActivitiesAsDocuments acts as an edge of 0.5.0, and passes the room through an owner that has only the documents.
-func TestActivitiesAsDocuments(t *testing.T) {
-	inAttendedRoom(t, "edge and owner", func(r *attendedRoom) {
-		r.rooms.DetectPreviousRelease(func() bool { return true })
-		poll, timer, ann := lunchPoll(), bridge.StartTimer{ID: bridge.NewMessageID(), Title: "Tea"}, r.admit(alex("key", ""))
-		put := func(s *bridge.Session, commands ...bridge.Command) {
-			for _, c := range commands {
-				at, _ := bridge.ReadRoom(r.Context(), r.rooms, "room", "test")
-				doc, err := bridge.TranslateActivityCommand(c, s.At.Self, at.Docs)
-				expectCode(r.T, err, 0)
-				r.do(s, doc)
-			}
-		}
-		poll.Multiple = true
-		put(r.host, poll, timer, voteIn(poll, 0, 1))
-		put(ann, voteIn(poll, 0), bridge.SetReady{Timer: timer.ID, Ready: true})
-		state, _ := r.rooms.HandOver(r.Context(), "room")
-		state.Settings.Meeting, state.Settings.Ballots = bridge.MeetingDecisions{}, nil
-		expectCode(r.T, r.rooms.Reopen(state), 0)
-		r.joinHost()
-		equal(r.T, "ready", r.host.At.Activities.Timer.Ready[ann.At.Self.ID], true)
-		r.do(r.join(alex("key", "")), voteIn(poll, 1))
-		put(r.host, bridge.StopPoll{Poll: poll.ID}, bridge.StopTimer{Timer: timer.ID})
-		r.joinHost()
-		at := r.host.At
-		equal(r.T, "result", fmt.Sprint(at.Activities.Poll.Counts, at.Activities.Timer.Over), "[1 2] true")
-		equal(r.T, "differences of the documents", len(at.Activities.Diff(bridge.ActivitiesInDocs(at.Docs))), 0)
-	})
-}
-
-func FuzzActivityDocuments(f *testing.F) {
-	const id = "35b94009-38db-453f-8e38-fb2635236e59"
-	f.Add([]byte(`{"timer_id":"` + id + `","ends_at":"2024-01-10T22:22:03Z"}`))
-	f.Add([]byte(`{"id":"` + id + `","choices":[{"id":0,"content":"x"}],"votes":{"a":0,"` + id + `":7}}`))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		p := bridge.ActivitiesInDocs([]bridge.Doc{{Key: "k3k/poll", Value: data}, {Key: "k3k/timer", Value: data}}).Poll
-		if p != nil && len(p.Counts) != len(p.Choices) {
-			t.Errorf("got %+v", p)
-		}
-	})
 }

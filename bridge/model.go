@@ -318,8 +318,7 @@ type Info struct {
 	// PreviousEnd is when the meeting before the latest one ended; see FindMeetingEnd. It is zero during the first meeting.
 	PreviousEnd time.Time
 
-	// KnowsConsent is true for every running room. A node of 0.5.0 records nothing without it.
-	KnowsConsent bool
+	_ bool // keeps the wire numbers of the following fields
 
 	Breakouts *Breakouts // nil: the room has never had breakout groups
 	Parent    RoomID     // see Spec.Parent
@@ -376,7 +375,7 @@ type Snapshot struct {
 	Group        Group         // the session's breakout group; zero: the main room
 	Grant        Grant         // with which Self has joined
 	Present      []Presence    // all clients, including waiting ones; only for AccessService, and no event updates it
-	Bans         *[]BanRecord  // the same; nil from an owner of 0.5.0
+	Bans         *[]BanRecord  // the same
 	Activities   Activities
 
 	CaptionsInChat bool // see Attendance.CaptionsInChat; no event updates it

@@ -94,7 +94,7 @@ type (
 	// LowerHands lowers the hands of the targets, or all hands without Targets. It requires MutingOthers.
 	LowerHands struct{ Targets []ParticipantID }
 	// Kick removes a participant from the room or the waiting room. A ban removes all connections of the person,
-	// who cannot rejoin; see BanRecord. Its target may have left the meeting, unless the owner is of 0.5.0.
+	// who cannot rejoin; see BanRecord. Its target may have left the meeting.
 	// It requires Kicking.
 	Kick struct {
 		Target ParticipantID

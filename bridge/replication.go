@@ -16,11 +16,11 @@ type ReplicatedSettings struct {
 	Locked      bool
 	Banned      []Ban
 	_           []ForcedMute // keeps the wire numbers of the following fields
-	Sent        []Ban        // see listSentBack
-	Rejoining   []Visitor    // disconnected by the server; they may bypass the lock
+	_           []Ban
+	Rejoining   []Visitor // disconnected by the server; they may bypass the lock
 	Attendances []Attendance
 	Decided     Decisions
-	Defined     *Settings // nil from a node of 0.5.0
+	Defined     *Settings
 	Meeting     MeetingDecisions
 	Ballots     []Ballot
 }
@@ -45,7 +45,7 @@ type Member struct {
 	Admitted    bool          // is waiting and may Enter
 	Of          ParticipantID // see JoinRequest.Of
 	Records     bool          // this member is recording the room
-	Movable     bool          // see JoinRequest.Movable
+	_           bool          // keeps the wire numbers of the following fields
 	Grant       Grant
 	Key         string // see Attendance.Key
 }
@@ -90,7 +90,7 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 	c := r.encode()
 	return ReplicatedSettings{
 		Spec: c.Spec, Defined: c.Defined, Created: c.Created, Joined: c.Joined, Ends: r.ends, Decided: c.Decided, Meeting: c.Meeting,
-		Locked: c.Locked, Rejoining: c.Rejoining, Banned: c.Banned, Attendances: c.Attendances, Sent: c.Sent, Ballots: c.Ballots,
+		Locked: c.Locked, Rejoining: c.Rejoining, Banned: c.Banned, Attendances: c.Attendances, Ballots: c.Ballots,
 	}
 }
 
@@ -98,7 +98,7 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 func (e ReplicatedSettings) checkpoint() Checkpoint {
 	return Checkpoint{
 		Spec: e.Spec, Defined: e.Defined, Created: e.Created, Joined: e.Joined, Decided: e.Decided, Meeting: e.Meeting,
-		Locked: e.Locked, Rejoining: slices.Clone(e.Rejoining), Banned: e.Banned, Attendances: e.Attendances, Sent: e.Sent, Ballots: e.Ballots,
+		Locked: e.Locked, Rejoining: slices.Clone(e.Rejoining), Banned: e.Banned, Attendances: e.Attendances, Ballots: e.Ballots,
 	}
 }
 
@@ -109,7 +109,7 @@ func (r *room) state() State {
 	for _, m := range r.members.order {
 		s.Members = append(s.Members, Member{
 			Participant: m.Participant, Most: m.maxRole, Extra: m.extra, Waiting: m.waiting, Admitted: m.admitted, Of: m.parent,
-			Movable: r.spec.Parent == "", Records: slices.Contains(r.recorders, m), Grant: m.grant, Key: m.attendance.Key,
+			Records: slices.Contains(r.recorders, m), Grant: m.grant, Key: m.attendance.Key,
 		})
 	}
 	for _, p := range r.pubOrder {

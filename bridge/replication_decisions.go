@@ -50,7 +50,7 @@ type Removal struct {
 	Banned    bool          `json:"banned,omitempty"`
 	Ended     bool          `json:"-"`               // the meeting is over; only in State.Refused
 	Local     bool          `json:"local,omitempty"` // see Kicked.Local
-	Ban       BanID         `json:"ban,omitempty"`   // with Banned; 0.5.0 drops it
+	Ban       BanID         `json:"ban,omitempty"`   // with Banned
 	Debriefed bool          `json:"debriefed,omitempty"`
 }
 

@@ -76,7 +76,7 @@ func (r *room) mergeMeeting(c Checkpoint, before Decisions) {
 		r.current = merged
 		r.applyMeetingDecisions(ParticipantID{})
 	}
-	r.mergeBallots(c)
+	r.ballots.put(c.Ballots...)
 	applied := r.attendances.merge(c.Attendances)
 	for _, m := range slices.Clone(r.members.order) {
 		if m.attends() && r.members.has(m) {

@@ -105,7 +105,7 @@ var mergeCases = map[string]struct {
 	},
 	"waiting room": {
 		func(s *split) { s.decide(s.current, bridge.SendToWaiting{Target: s.ann}) },
-		func(s bridge.State) bool { return s.Members[0].Waiting && len(s.Settings.Sent) == 1 },
+		func(s bridge.State) bool { return s.Members[0].Waiting },
 	},
 	"demotion": {
 		func(s *split) { s.decide(s.current, bridge.SetRole{Target: s.ann, Role: bridge.Listener}) },

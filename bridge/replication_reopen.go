@@ -12,7 +12,7 @@ func (r *room) restoreState(s State) {
 	r.version = s.Version + 1<<20 // newer than any version that the previous instance has sent
 	r.decode(e.checkpoint())
 	r.created, r.firstJoin, r.breakouts = e.Created, e.Joined, s.Room.Breakouts
-	r.defined, r.lacksDefinition = *cmp.Or(e.Defined, &r.spec.Settings), e.Defined == nil
+	r.defined = *cmp.Or(e.Defined, &r.spec.Settings)
 	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
 	now := time.Now()
 	r.setEnd(e.Ends, now)
@@ -31,13 +31,8 @@ func (r *room) mergeChatAndDocs(s State) {
 	r.mergeBreakouts(s.Room.Breakouts)
 	r.mergeChat(s)
 	for _, d := range s.Docs {
-		if d.Key == microphonesDoc {
-			r.importMicrophones(d)
-		} else {
-			r.importDoc(d)
-		}
+		r.mergeDoc(d)
 	}
-	r.announceActivities()
 }
 
 // sortPublicationsLike restores the order that the streams had in another instance of the room. New streams come last.

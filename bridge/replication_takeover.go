@@ -34,7 +34,6 @@ func (l *Local) Reopen(s State) error {
 	}
 	_, err = l.openRoom(spec, func(r *room) {
 		r.restoreState(s)
-		l.inferConfigured(r)
 		if r.checkpoints != nil {
 			r.checkpoints.loaded, r.checkpoints.stored = true, true // by the previous node, possibly
 			r.checkpoints.stale.Store(true)

@@ -47,10 +47,6 @@ type room struct {
 
 	announced Activities // as the members know them
 
-	lacksDefinition bool        // see inferDefinition
-	hasPrevious     func() bool // see DetectPreviousRelease; may be nil
-	exportedTimer   *Timer
-
 	recorders       []*member
 	recording       bool      // the room has recorders, or expects them after a failover
 	remoteRecording bool      // see Info.RemoteRecording
@@ -219,7 +215,7 @@ func (r *room) info() Info {
 	i.Agents, i.CaptionsStopped = r.agents.announced, r.current.CaptionsStopped.Value
 	i.Resumes, i.Microphones = r.resumes, r.current.Microphones.Value
 	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.banned.hasRemote()
-	i.KnowsConsent, i.ChatShared = true, r.current.ChatShared.Value
+	i.ChatShared = r.current.ChatShared.Value
 	i.OpenAddress = r.isAddressOpen()
 	return i
 }

@@ -52,12 +52,6 @@ func (c PutDoc) apply(r *room, m *member) error {
 	if err := m.checkPermission(0); err != nil {
 		return err
 	}
-	if c.Key == microphonesDoc {
-		return r.putMicrophonesDoc(m, c.Value)
-	}
-	if meant := r.translatePutDoc(c, m); meant != nil {
-		return meant.apply(r, m)
-	}
 	old, exists := r.docs.byKey[c.Key]
 	if !m.Can.Has(SendingData) && (!exists || old.Owner != m.ID) {
 		return Errorf(Forbidden, "you are not allowed to do that")
@@ -81,7 +75,6 @@ func (c PutDoc) apply(r *room, m *member) error {
 
 // setDoc stores and announces a document. Those of a meeting are checkpointed in batches.
 func (r *room) setDoc(d Doc, by ParticipantID) {
-	d.Lifetime = inferLifetime(d)
 	switch max(d.Lifetime, r.docs.byKey[d.Key].Lifetime) {
 	case ForRoom:
 		r.changes.mark()
@@ -102,6 +95,9 @@ func (r *room) deleteDocs(with Lifetime) {
 
 // mergeDoc takes over a document of another instance of the room, if it is newer.
 func (r *room) mergeDoc(d Doc) {
+	if isObsoleteDoc(d) {
+		return
+	}
 	if old := r.docs.byKey[d.Key]; d.Version > old.Version && r.docs.bytes-old.size()+d.size() <= MaxDocs {
 		r.setDoc(d, ParticipantID{})
 	}

@@ -30,9 +30,7 @@ func (st *sessionState) startCaptions(ctx context.Context, request RequestCaptio
 	if dispatch == nil {
 		return Errorf(NotSupported, "this server has no caption agent")
 	}
-	if err := st.link.Do(ctx, request); CodeOf(err) == NotSupported { // from an owner of 0.5.0
-		return Errorf(Unavailable, "the server is being upgraded; try again later")
-	} else if err != nil {
+	if err := st.link.Do(ctx, request); err != nil {
 		return err
 	}
 	return (*dispatch)(ctx, st.currentRoom())

@@ -310,7 +310,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 		st.followRoute(ctx, keep != nil)
 		events = append(events, st.takePending()...)
 	}
-	events = st.addCaptionLines(st.convertPreviousCaptions(events))
+	events = st.addCaptionLines(events)
 	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(st.limitEvents(events))))
 	if err == nil {
 		st.updateCameras()

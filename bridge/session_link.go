@@ -33,9 +33,6 @@ func (l sessionLink) Do(ctx context.Context, c Command) error {
 		return nil
 	}
 	err := l.routeCommand(ctx, c)
-	if caption, ok := c.(SendCaption); ok && CodeOf(err) == NotSupported {
-		return l.sendPreviousCaption(ctx, caption)
-	}
 	if message, ok := parseChatBroadcast(c); ok && err == nil {
 		_ = l.routeCommand(ctx, message) // if the room refuses it, c was an ordinary chat message
 	}

@@ -158,7 +158,7 @@ func (r *route) transferRequest(c Transfer) JoinRequest {
 func (st *sessionState) move(ctx context.Context, req JoinRequest) error {
 	self, shows := st.route.self, st.route.self.Shows.Has(ShowsMoves)
 	req.ID, req.Kind, req.Dialect, req.Shows, req.Remote = cmp.Or(req.ID, self.ID), self.Kind, self.Dialect, self.Shows, self.Remote
-	req.Wake, req.Parent, req.Movable = nil, "", true
+	req.Wake, req.Parent = nil, ""
 	if !shows {
 		req.Shows &^= ShowsBreakouts // the client would look for the group in the room that it joined
 	}

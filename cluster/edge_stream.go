@@ -8,7 +8,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
-	"dragoman/cluster/membership"
 )
 
 const (
@@ -145,7 +144,7 @@ func (es *edgeStream) writeLoop(ctx context.Context) {
 				es.removeMember(p.To[0])
 			}
 			e := toEnvelope(p)
-			if err := es.send(e); err != nil {
+			if err := sendLarge(es.stream, e); err != nil {
 				return
 			}
 			if _, last := e.Body.(link.Moving); last {
@@ -159,23 +158,6 @@ func (es *edgeStream) writeLoop(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// send sends a message to the edge. An edge of 0.5.0 gets a caption in the form of that release.
-func (es *edgeStream) send(e *link.Envelope) error {
-	caption, ok := e.Body.(bridge.Caption)
-	if !ok {
-		return sendLarge(es.stream, e)
-	}
-	if n, known := es.host.cfg.Members.View().Get(es.stream.Peer); !known || n.Release >= membership.Release {
-		return sendLarge(es.stream, e)
-	}
-	for _, data := range caption.ForPreviousRelease() {
-		if err := sendLarge(es.stream, &link.Envelope{To: e.To, Version: e.Version, Body: data}); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // removeMember deletes a member whose session has ended. Its number is not reused.

@@ -35,7 +35,6 @@ func (p *roomProxy) readLoop(stream *link.Stream) error {
 func (p *roomProxy) handleMessage(e *link.Envelope) (idle bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.completeSnapshot(e)
 	switch body := e.Body.(type) {
 	case link.Restart:
 		if mb := p.members[e.Seat]; mb != nil {
@@ -51,7 +50,6 @@ func (p *roomProxy) handleMessage(e *link.Envelope) (idle bool) {
 	default:
 		p.completeCall(e)
 	}
-	p.followDocuments(e)
 	p.mirror.live = p.mirror.live && p.hasActiveMember()
 	idle = !p.closed && len(p.members) == 0 && len(p.calls) == 0
 	if idle {

@@ -55,9 +55,6 @@ func (h *Host) stopRoom(to link.Holding) (state bridge.State, guests []*edgeStre
 	if !ok {
 		return state, nil, nil, bridge.Errorf(bridge.NotFound, "the room no longer runs on this node")
 	}
-	if n, known := h.cfg.Members.View().Get(to.Owner); known && n.Release < membership.Release {
-		_ = h.local.ReleaseMicrophones(h.ctx, to.Room) // HandOver reports the same error
-	}
 	h.dir.Moved(to)
 	guests = h.edgesOf(to.Room)
 	for _, es := range guests {

@@ -42,7 +42,6 @@ func New(cfg Config) *Host {
 		gossip.SetLinkCheck(h.mesh.Verify)
 	}
 	h.local.PreferRooms(h.isHomeOf)
-	h.local.DetectPreviousRelease(h.hasPreviousRelease)
 	h.tasks.Go(h.reconcileLoop)
 	return h
 }

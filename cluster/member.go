@@ -129,9 +129,6 @@ func (mb *member) Do(ctx context.Context, c bridge.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	_, err := mb.execute(ctx, c)
-	if bridge.CodeOf(err) == bridge.NotSupported {
-		err = mb.doInDocument(ctx, c, err)
-	}
 	return mb.recordCommand(c, err)
 }
 

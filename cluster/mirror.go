@@ -34,9 +34,7 @@ func mirrorOf(s bridge.State, catchUp bridge.CatchUpLimit) mirror {
 		version: s.Version, settings: s.Settings, room: s.Room, live: true, catchUp: catchUp,
 		pubs: slices.Clone(s.Publications), chat: slices.Clone(s.Chat), docs: slices.Clone(s.Docs), recent: bridge.RecentChatOf(s), gone: s.Gone,
 	}
-	if m.activities = s.Settings.Meeting.Activities(); m.hasPreviousOwner() {
-		m.activities = bridge.ActivitiesInDocs(s.Docs)
-	}
+	m.activities = s.Settings.Meeting.Activities()
 	for _, p := range s.Members {
 		switch {
 		case p.Participant.Kind.Hidden():

@@ -76,7 +76,6 @@ type registryState struct {
 	joining   error // not nil until this node has linked with the nodes that started before it
 	withdrawn bool  // this node has the wrong database or release
 
-	unsupported map[bridge.NodeID]time.Time // since when a member has been incompatible
 }
 
 func (r *registryState) has(n membership.Node) bool {
@@ -165,7 +164,7 @@ func (h *Host) compareRegistry(ctx context.Context, before *registryState, regis
 		r.joining = r.findAwaited(nodes)
 	}
 	r.addStrangers(h.cfg.Discovery.listStrangers(h.cfg.Members.View()))
-	r.addUnsupported(before, h.cfg.Members.View(), reached, self.Version)
+	r.addUnsupported(h.cfg.Members.View(), reached, self.Version)
 	r.withdrawn = r.unready != nil
 	r.findPartition(before, h.cfg.Members.View(), reached)
 	return r

@@ -22,8 +22,6 @@ type roomProxy struct {
 	stop     context.CancelFunc
 	sendLock chan struct{} // held while sending on the stream; capacity 1
 
-	docWriter sync.Mutex // see doInDocument
-
 	mu          sync.Mutex
 	at          link.Holding
 	local       bool      // the room runs on this node
@@ -38,8 +36,7 @@ type roomProxy struct {
 	stream      *link.Stream // nil while disconnected from the owner
 	changed     chan struct{}
 	mirror      mirror
-	known       uint64      // epoch of the mirrored room; 0 if none
-	expiry      *time.Timer // see scheduleExpiry; may be nil
+	known       uint64 // epoch of the mirrored room; 0 if none
 }
 
 // call is a pending request to the owner.
@@ -276,7 +273,6 @@ func (p *roomProxy) resync(is bridge.State, seats []*member, taken func(i int) b
 		p.host.local.ReportChatGap(p.room)
 	}
 	p.mirror.live = p.hasActiveMember()
-	p.announceActivities()
 }
 
 // removeProxy deletes a closed proxy.

@@ -70,7 +70,7 @@ func (s *Service) updateRunningSettings(ctx context.Context, u roomUpdate, now b
 // updateRunningWaiting sets the address first, because disabling the waiting room admits the guests at an open one.
 func (s *Service) updateRunningWaiting(ctx context.Context, now bridge.Spec) error {
 	err := s.runCommands(ctx, now.ID, bridge.OpenAddress{On: now.OpenAddress, Defines: true})
-	if bridge.IgnoreCode(err, bridge.NotSupported) != nil { // the successor of an owner of 0.5.0 reads the store
+	if err != nil {
 		return err
 	}
 	return s.runCommands(ctx, now.ID, bridge.SetWaitingRoom{On: now.WaitingRoom, Defines: true})

@@ -49,7 +49,7 @@ var fixedNumbers = map[reflect.Type]string{
 	reflect.TypeFor[bridge.Participant](): "ID User Name Kind Role Can Dialect Shows Hand Talking Away Joined Remote Attrs " +
 		"Dependent Quality",
 	reflect.TypeFor[JoinRequest](): "Room Create ID New Again User Name Kind Dialect Shows Remote Attrs Secret - - - " +
-		"Since Wake - Of - - Dependent Group Parent Movable Person - Grant Key",
+		"Since Wake - Of - - Dependent Group Parent - Person - Grant Key",
 }
 
 // numberFields returns the fields of a struct in the order of their numbers.

@@ -305,14 +305,14 @@ func TestReleasedFieldNumbers(t *testing.T) {
 		}
 		return all
 	}
-	reserved := []string{ // 0.5.0 ignores them beside Attendances and Grant
-		"bridge.ReplicatedSettings 7 ForcedMutes []bridge.ForcedMute",
-		"link.JoinRequest 14 AtMost bridge.Role", "link.JoinRequest 15 Add bridge.Permissions", "link.JoinRequest 16 Without bridge.Permissions",
-		"link.JoinRequest 19 Invited bool", "link.JoinRequest 21 Authorized bool", "link.JoinRequest 22 Private bool", "link.JoinRequest 28 PassesLock bool",
+	reserved := []string{ // 0.6.0 only sends them
+		"bridge.Ballot 3 By bridge.ParticipantID", "bridge.Info 48 KnowsConsent bool", "bridge.Member 8 Movable bool",
+		"bridge.ReplicatedSettings 8 Sent []bridge.Ban", "link.Hello 2 Detours bool", "link.JoinRequest 26 Movable bool",
+		"link.RelayWatch 3 Encrypted bool",
 	}
 	current := append(fieldsOf("testdata/shapes.txt"), reserved...)
-	for _, field := range fieldsOf("testdata/shapes-8a28161.txt") {
-		if !slices.Contains(current, field) && !strings.HasPrefix(field, "bridge.ForcedMute ") {
+	for _, field := range fieldsOf("testdata/shapes-efcbbfb.txt") {
+		if !slices.Contains(current, field) && !strings.Contains(field, " _ ") {
 			t.Errorf("a released field has changed: %s", field)
 		}
 	}

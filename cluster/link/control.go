@@ -123,7 +123,7 @@ func (m *Mesh) runControl(live *session, stream raw) (up bool, err error) {
 			}
 		}
 	}()
-	if err := s.Send(&Envelope{Body: Hello{Proto: Proto, Detours: true}}); err != nil && !errors.Is(err, io.EOF) {
+	if err := s.Send(&Envelope{Body: Hello{Proto: Proto}}); err != nil && !errors.Is(err, io.EOF) {
 		return false, err // after io.EOF, awaitHello returns the peer's reason
 	}
 	if err := m.awaitHello(s, received, heard); err != nil {

@@ -10,8 +10,8 @@ import (
 type (
 	// Hello is the first message of a control stream in each direction.
 	Hello struct {
-		Proto   uint8
-		Detours bool // always true; without it, a node of 0.5.0 accepts no forwarded connection beside the direct one
+		Proto uint8
+		_     bool // a retired wire number
 	}
 	// Beat is the heartbeat, sent every Config.Beat unless both ends are idle.
 	Beat struct {
@@ -88,7 +88,7 @@ type (
 	Listed struct {
 		Rooms    []bridge.Info // sorted by ID
 		More     bool          // further rooms exceed MaxBytes
-		Unlisted bool          // as in the request; a node of 0.5.0 ignores it
+		Unlisted bool          // as in the request; only a node of 0.6.0 reads it
 	}
 	// Drain asks a node to start or cancel a drain. The response has no body.
 	Drain struct{ On bool }
@@ -149,9 +149,7 @@ type (
 	RelayWatch struct {
 		Room bridge.RoomID
 		ID   bridge.PublicationID
-		// Encrypted confirms that the node recognizes the publication as end-to-end encrypted. A node of 0.5.0
-		// relays no such publication without it.
-		Encrypted bool
+		_    bool // a retired wire number
 	}
 	// RelayTake requests a layer and assigns its SSRC.
 	RelayTake struct {

@@ -34,12 +34,7 @@ func (r *chatReader) trackCaption(p *livekit.DataPacket) bool {
 
 // receivePuppetCaption runs in the goroutine that reads a puppet's data channel.
 func (p *peering) receivePuppetCaption(one *puppet, in dataPacket) {
-	switch rules, to := one.rules.Load(), in.GetDestinationIdentities(); {
-	case rules.Ready && !rules.Captions: // the roster runs on a node of 0.5.0
-		if one.onPacket != nil && in.ParticipantIdentity != "" {
-			one.onPacket(in)
-		}
-	case len(to) > 0 && !slices.ContainsFunc(to, one.isRoster):
+	if to := in.GetDestinationIdentities(); len(to) > 0 && !slices.ContainsFunc(to, one.isRoster) {
 		p.receiveCaption(in, one.id)
 	}
 }

@@ -49,12 +49,6 @@ func crosses(p *livekit.DataPacket) bool {
 	return topic != oldChatTopic && topic != notifiedTopic && p.GetStreamHeader().GetTopic() != chatTopic
 }
 
-// isOnBehalf reports whether a packet starts an agent's transcription, whose sender is the speaker. Transcriptions travel as
-// plain packets only if the agent or the room is on a node of 0.5.0.
-func isOnBehalf(p *livekit.DataPacket) bool {
-	return p.GetStreamHeader().GetTopic() == transcription.Topic && p.GetStreamHeader().GetTextHeader().GetGenerated()
-}
-
 // readdress replaces the sender, and clears the fields that only the previous server can interpret.
 func readdress(p *livekit.DataPacket, from string) {
 	p.ParticipantIdentity, p.ParticipantSid, p.Sequence, p.DestinationIdentities = from, "", 0, nil
@@ -144,12 +138,6 @@ func (p *peering) exportPacket(one *puppet, raw []byte, isLossy bool, to ...stri
 		return
 	}
 	from := puppetIdentity(cfg.Cluster, one.id)
-	if h := out.GetStreamHeader(); isOnBehalf(out) {
-		if h.Attributes == nil {
-			h.Attributes = map[string]string{}
-		}
-		from, h.Attributes[attrSites] = p.remoteIdentity(out.ParticipantIdentity), cfg.Site // the sender no longer reveals an echo
-	}
 	if t := out.GetTranscription(); t != nil {
 		t.TranscribedParticipantIdentity = p.remoteIdentity(t.TranscribedParticipantIdentity)
 	}
@@ -232,9 +220,6 @@ func (p *peering) deliverPacket(in inboundPacket) delivery {
 		return senderUnknown
 	}
 	allowed := p.imported(from) && from.Can.Has(bridge.SendingData)
-	if isOnBehalf(in.DataPacket) {
-		allowed = (allowed || !p.imported(from)) && in.GetStreamHeader().GetAttributes()[attrSites] != p.room.federation.cfg.Site
-	}
 	if !allowed {
 		return handled
 	}

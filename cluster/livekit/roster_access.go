@@ -60,7 +60,7 @@ type accessReport struct {
 	Absent    []bridge.ParticipantID `json:"absent,omitempty"`    // see localMember.isAbsent
 	Refuses   bool                   `json:"refuses,omitempty"`   // the local room has refused or removed a LiveKit participant
 	Site      string                 `json:"site,omitempty"`      // see Federation.siteOf
-	Captions  bool                   `json:"captions,omitempty"`  // the roster imports captions; false from a node of 0.5.0
+	Captions  bool                   `json:"captions,omitempty"`  // always true; without it, the puppets on a node of 0.6.0 import captions too
 }
 
 // setView passes the room's state to the roster. Only the room actor calls it.

@@ -7,7 +7,6 @@ const MaxURL = 128
 type Capacity struct {
 	Known   bool   // false for a node that is starting
 	NoStore bool   // the node cannot use the database
-	Serials bool   // set since 0.5.0, which uses no bridge.Publication.Serial beside a node without it
 	Level   uint8  // a load.Level
 	Percent uint8  // load, rounded so that it changes rarely
 	URL     string // at which clients reach this very node; may be empty
@@ -17,7 +16,7 @@ type Capacity struct {
 const (
 	capacityKnown = 1 << iota
 	capacityNoStore
-	capacitySerials
+	_ // set by 0.5.0 and 0.6.0
 )
 
 // appendCapacity appends the flags, Level, Percent and the length-prefixed URL. A URL that is too long is omitted.
@@ -28,9 +27,6 @@ func appendCapacity(b []byte, c Capacity) []byte {
 	flags := byte(capacityKnown)
 	if c.NoStore {
 		flags |= capacityNoStore
-	}
-	if c.Serials {
-		flags |= capacitySerials
 	}
 	if len(c.URL) > MaxURL {
 		c.URL = ""
@@ -45,7 +41,7 @@ func parseCapacity(b []byte) (_ Capacity, rest []byte) {
 	}
 	end := 4 + int(b[3])
 	return Capacity{
-		Known: true, NoStore: b[0]&capacityNoStore != 0, Serials: b[0]&capacitySerials != 0,
+		Known: true, NoStore: b[0]&capacityNoStore != 0,
 		Level: b[1], Percent: b[2], URL: string(b[4:end]),
 	}, b[end:]
 }

@@ -11,7 +11,7 @@ func TestCapacityIsOptionalInTheMetadata(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Capacity = Capacity{Known: true, Serials: true, NoStore: true, Level: 1, Percent: 80, URL: strings.Repeat("u", MaxURL)}
+	n.Capacity = Capacity{Known: true, NoStore: true, Level: 1, Percent: 80, URL: strings.Repeat("u", MaxURL)}
 	meta, err := appendMeta(nil, n)
 	if err != nil || len(meta) > maxMeta || !strings.HasPrefix(string(meta), string(old)) {
 		t.Fatalf("%d bytes, %v", len(meta), err)

@@ -147,7 +147,7 @@ func (p *puller) runStream() error {
 // fullRequest returns a request for all current watches and layers.
 func (p *puller) fullRequest() (q link.RelayPull) {
 	for id, it := range p.of {
-		q.Watch = append(q.Watch, link.RelayWatch{Room: it.room, ID: id, Encrypted: id.Encrypted()})
+		q.Watch = append(q.Watch, link.RelayWatch{Room: it.room, ID: id})
 		for at, l := range it.takes {
 			q.Take = append(q.Take, l.request(id, at))
 		}
@@ -221,7 +221,7 @@ func (p *puller) reconcile(now time.Time, q *link.RelayPull) {
 		default:
 			continue
 		}
-		q.Watch = append(q.Watch, link.RelayWatch{Room: w.Room, ID: id, Encrypted: id.Encrypted()})
+		q.Watch = append(q.Watch, link.RelayWatch{Room: w.Room, ID: id})
 	}
 	for id, it := range p.of {
 		w, wanted := wants[id]

@@ -27,7 +27,7 @@ func checkPeers(ctx context.Context, c *checkup, nodes []membership.Node) []Find
 
 func checkPeer(ctx context.Context, s cluster.Settings, n membership.Node) Finding {
 	what := "node " + n.Name
-	if n.HasKnownRelease() && !n.Compatible() {
+	if !n.Compatible() {
 		return Finding{what, "fail", "runs version " + n.Version + ", which cannot form a cluster with this one", "upgrade one release at a time, or stop all nodes first"}
 	}
 	for _, port := range []struct{ name, address, key, own string }{

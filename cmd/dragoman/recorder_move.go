@@ -55,7 +55,6 @@ func warnOfUnsharedRecordings(c *cobra.Command, client *ctl.Client, node string)
 	refusal, refused := errors.AsType[*ctl.Refusal](err)
 	switch {
 	case refused && refusal.Status == http.StatusNotImplemented: // no cluster, or no recorder
-	case refused && refusal.Status == http.StatusNotFound: // release 0.5.0
 	case err != nil:
 		c.PrintErrf("cannot count the recordings that only this node has: %v\n", err)
 	case list.Total > 0:

@@ -37,10 +37,6 @@ const seedWait = 5 * time.Second
 func startConfiguredRooms(ctx context.Context, s *Server) error {
 	c := &configuredRooms{env: s.env, db: s.db, local: s.rooms, allRooms: s.allRooms(), catalog: newCatalog(s), applied: map[bridge.RoomID]string{}}
 	s.configured = c
-	s.rooms.ResolveSettings(func(id bridge.RoomID) (bridge.Settings, bool) {
-		r, ok := c.catalog.View().Rooms[id]
-		return r.Settings, ok
-	})
 	export(s.metrics, configuredRoomMetrics(), c.catalog.View)
 	if err := c.catalog.Refresh(ctx); err != nil {
 		s.log.Warn("could not register the configured rooms in the database; retrying", "err", err)

@@ -139,7 +139,7 @@ func (m *monitor) gossipLoad(status load.Status) {
 	m.node.Gossip.SetLoad(uint8(min(255, int(m.rooms.Stats().Sessions)/sessionsPerLoadStep+steps)))
 	m.node.Gossip.SetCapacity(membership.Capacity{
 		Known: true, NoStore: m.db.health.state() != nil, Level: uint8(status.Level), Percent: uint8(steps * percentPerLoadStep),
-		URL: m.currentConfig().Load.NodeURL, Serials: true,
+		URL: m.currentConfig().Load.NodeURL,
 	})
 }
 

@@ -1,7 +1,6 @@
 package k3k
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -30,16 +29,11 @@ func (ms *membership) debrief(ctx context.Context, q debrief) error {
 		bridge.PutDoc{Key: docDebriefed, Value: []byte("true"), IfVersion: bridge.AnyVersion},
 		bridge.Send{Topic: topicDebrief, Data: []byte(q.Scope)},
 		bridge.Send{Topic: notice.DebriefTopic},
+		bridge.Debrief{Scope: debriefScopes[q.Scope]},
 	} {
 		if err := ms.session.Do(ctx, c); err != nil {
 			return err
 		}
-	}
-	switch err := ms.session.Do(ctx, bridge.Debrief{Scope: debriefScopes[q.Scope]}); {
-	case bridge.CodeOf(err) == bridge.NotSupported:
-		return ms.kickScope(ctx, q.Scope)
-	case err != nil:
-		return err
 	}
 	return ms.onDebrief(ctx, q.Scope, ms.me.info().ID)
 }
@@ -48,26 +42,6 @@ func (ms *membership) debrief(ctx context.Context, q debrief) error {
 func (srv *server) mayBeDebriefed(ctx context.Context, room bridge.RoomID) bool {
 	at, err := bridge.ReadRoom(ctx, srv.env.Host, room, Name)
 	return err != nil || slices.ContainsFunc(at.Docs, func(d bridge.Doc) bool { return d.Key == docDebriefed })
-}
-
-// kickScope replaces bridge.Debrief if the room's owner runs 0.5.0.
-func (ms *membership) kickScope(ctx context.Context, scope kickScope) error {
-	elsewhere, err := ms.membersElsewhere(ctx)
-	if err != nil {
-		return err
-	}
-	here := ms.members.Values()
-	slices.SortFunc(here, func(a, b *member) int { return cmp.Compare(a.info().Joined, b.info().Joined) })
-	for _, m := range slices.Concat(here, elsewhere) {
-		if notified := m.info().Dialect == Name && ms.members.Get(m.info().ID) != nil; notified || !scope.includes(m) {
-			continue
-		}
-		err := ms.session.Do(ctx, bridge.Kick{Target: m.info().ID})
-		if err != nil && bridge.CodeOf(err) != bridge.NotFound {
-			return err
-		}
-	}
-	return ms.onDebrief(ctx, scope, ms.me.info().ID)
 }
 
 // includes reports whether the scope includes a member.
@@ -81,8 +55,7 @@ func (k kickScope) includes(m *member) bool {
 	return m.role() == kindGuest
 }
 
-// onDebrief ends the client's session if it is in scope, and otherwise sends debriefing_started. The kick is
-// necessary only if the moderator's node or the room's owner runs 0.5.0.
+// onDebrief ends the client's session if it is in scope, and otherwise sends debriefing_started.
 func (ms *membership) onDebrief(ctx context.Context, scope kickScope, by bridge.ParticipantID) error {
 	if !scope.includes(ms.me) {
 		return ms.handler.send(nsModeration, "debriefing_started", issuedBy{by})

@@ -32,8 +32,7 @@ type membership struct {
 	subscriptions map[sessionKey]*subscription // media sessions that the client receives
 	focus         focus
 	activities    bridge.Activities
-	ruleInDoc     *bridge.MicrophoneRule // the content of docForceMute, or nil
-	handsReset    *issuedBy              // the moderator who is lowering hands, perhaps also the client's; may be nil
+	handsReset    *issuedBy // the moderator who is lowering hands, perhaps also the client's; may be nil
 	breakout      breakoutView
 	consent       consentState
 	noticeSender  bridge.ParticipantID // zero until the first notice
@@ -121,7 +120,6 @@ func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) e
 			return err
 		}
 	}
-	ms.enforceMute(ctx, members...)
 	if err := ms.sendRoomInfo(); err != nil {
 		return err
 	}

@@ -82,11 +82,8 @@ func (ms *membership) sendToWaiting(ctx context.Context, q target) error {
 	return ms.session.Do(ctx, bridge.SendToWaiting{Target: q.Target})
 }
 
-// Topics of the data messages that k3k connections send each other through the room.
-const (
-	topicName    = Name + "/name"
-	topicDebrief = Name + "/debrief"
-)
+// topicDebrief is the topic of the data message that announces a debriefing to the other k3k connections.
+const topicDebrief = Name + "/debrief"
 
 // changeName handles change_display_name, for a guest or a caller of any dialect.
 func (ms *membership) changeName(ctx context.Context, q rename) error {
@@ -100,12 +97,7 @@ func (ms *membership) changeName(ctx context.Context, q rename) error {
 	case name == "" || len(name) > longestName:
 		return refuse("invalid_display_name")
 	}
-	if err := ms.session.Do(ctx, bridge.Amend{Target: q.Target, Name: name}); err != nil || m.info().Dialect != Name {
-		return err
-	}
-	// A node of 0.5.0 notifies its client only after this message. The target may be in another breakout room.
-	_ = ms.session.Do(ctx, bridge.Send{To: q.Target, Topic: topicName, Data: []byte(name)})
-	return nil
+	return ms.session.Do(ctx, bridge.Amend{Target: q.Target, Name: name})
 }
 
 // sendOwnName notifies the client if an event changes its name. The protocol has no request to rename oneself.
@@ -125,12 +117,6 @@ var topics = map[string]func(*membership, context.Context, bridge.Data) error{
 			return nil
 		}
 		return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: e.From, Force: d.Force})
-	},
-	topicName: func(t *membership, ctx context.Context, e bridge.Data) error {
-		if string(e.Data) == t.me.info().Name {
-			return nil
-		}
-		return t.session.Do(ctx, bridge.Rename{Name: string(e.Data)}) // for a moderator on a node of 0.5.0
 	},
 	topicDebrief: func(t *membership, ctx context.Context, e bridge.Data) error {
 		var scope kickScope

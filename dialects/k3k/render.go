@@ -106,7 +106,7 @@ func (h *connHandler) onKicked(e bridge.Kicked) error {
 }
 
 func (ms *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
-	was, rule := ms.room, ms.microphones()
+	was, rule := ms.room, ms.room.Microphones
 	ms.room = e.Room
 	if err := ms.sendMicrophoneChange(rule, e.By); err != nil {
 		return err

@@ -2,7 +2,6 @@ package k3k
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
 
@@ -11,32 +10,14 @@ import (
 
 // loadDoc restores the state in a document of the snapshot.
 func (ms *membership) loadDoc(d bridge.Doc) {
-	switch d.Key {
-	case docAsksEachTime:
+	if d.Key == docAsksEachTime {
 		ms.consent.asksEachTime = len(d.Value) > 0
-	case docForceMute:
-		ms.ruleInDoc = readForceMute(d)
 	}
 }
 
-// onDocChanged notifies the client of a changed document.
-func (ms *membership) onDocChanged(ctx context.Context, e bridge.DocChanged) error {
-	switch e.Doc.Key {
-	case docAsksEachTime:
-		ms.loadDoc(e.Doc)
-	case docForceMute:
-		return ms.onForceMuteChanged(ctx, e)
-	}
+func (ms *membership) onDocChanged(_ context.Context, e bridge.DocChanged) error {
+	ms.loadDoc(e.Doc)
 	return nil
-}
-
-// putDoc stores a room document if its current version is the given one.
-func (ms *membership) putDoc(ctx context.Context, key string, v any, version uint64) error {
-	data, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return ms.session.Do(ctx, bridge.PutDoc{Key: key, Value: data, IfVersion: version})
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -18,7 +18,6 @@ func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error
 	if m == nil {
 		return nil // the client's own stream, or a hidden participant's
 	}
-	ms.enforceMute(ctx, m)
 	return ms.syncSession(ctx, m, sessionTypeOf(e.Pub.Source))
 }
 

@@ -23,7 +23,7 @@ import (
 )
 
 // previousRelease is built by make test-long.
-const previousRelease = "../../bin/dragoman-8a28161"
+const previousRelease = "../../bin/dragoman-efcbbfb"
 
 // process is a node of a cluster, with the defaults of production.
 type process struct {

@@ -19,7 +19,7 @@ import (
 )
 
 // previousRelease is built by make test-long.
-const previousRelease = "../../bin/dragoman-8a28161"
+const previousRelease = "../../bin/dragoman-efcbbfb"
 
 // TestPreviousRelease holds a meeting on a node of the previous release and a current one, with either as the owner. The
 // room has a password, and each client uses a link that the other node has issued. The owner is then killed.

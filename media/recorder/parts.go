@@ -113,7 +113,7 @@ func (j *job) copyRemnant(ctx context.Context, volume string) error {
 	}
 	var files []recording.File
 	for _, node := range nodes { // each confirms that it has stopped writing
-		list, err := s.cfg.Cluster.Request(ctx, node, nodeRequest{ID: j.id, Op: opList, Volume: volume, Epoch: j.epoch, Mixes: true}.encode())
+		list, err := s.cfg.Cluster.Request(ctx, node, nodeRequest{ID: j.id, Op: opList, Volume: volume, Epoch: j.epoch}.encode())
 		if err != nil || json.Unmarshal(list, &files) != nil {
 			return errPartMissing
 		}

@@ -40,7 +40,6 @@ type nodeRequest struct {
 	Op     string           `json:"op,omitempty"`
 	Node   string           `json:"node,omitempty"`
 	Epoch  int              `json:"epoch,omitempty"`
-	Mixes  bool             `json:"mixes,omitempty"` // always set with opList; release 0.5.0 would mix the part otherwise
 }
 
 func (r nodeRequest) encode() []byte {

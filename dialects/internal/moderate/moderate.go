@@ -15,9 +15,6 @@ func MuteOnce(ctx context.Context, s *bridge.Session, target bridge.Participant)
 	if target.Shows.Has(bridge.NoUnmuteSignal) {
 		return nil
 	}
-	if d := target.Dialect; d == "ahoy" || d == "spreed" || d == "whip" { // a node of 0.5.0 does not set the feature
-		return nil
-	}
 	return s.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{target.ID}, Track: bridge.Audio, Once: true})
 }
 

@@ -139,7 +139,7 @@ func (s *Server) routes() *http.ServeMux {
 		"PUT meetings/{meeting}":    s.requireUser(s.changeMeeting),
 		"DELETE meetings/{meeting}": s.requireUser(s.cancelMeeting),
 
-		// A node of 0.5.0 lacks these routes. On the others, it would ignore accessForm and report success.
+		// The page uses these aliases.
 		"POST v2/rooms":             s.requireUser(s.createRoom),
 		"PUT v2/rooms/{room}":       s.requireUser(s.changeRoom),
 		"POST v2/meetings":          s.requireUser(s.createMeeting),

@@ -51,9 +51,6 @@ func (ms *membership) setWaiting(ctx context.Context, q request) error {
 		return err
 	}
 	err := ms.session.Do(ctx, bridge.OpenAddress{On: next.OpenAddress})
-	if !next.OpenAddress {
-		err = bridge.IgnoreCode(err, bridge.NotSupported) // an owner of 0.5.0 has no open address
-	}
 	if err != nil {
 		return err
 	}

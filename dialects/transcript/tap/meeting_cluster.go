@@ -98,11 +98,7 @@ func requestEach[T any](nodes []bridge.NodeID, f func(bridge.NodeID) (T, error))
 			results[node] = values[i]
 			continue
 		}
-		why := bridge.MessageOf(errs[i])
-		if bridge.CodeOf(errs[i]) == bridge.NotSupported {
-			why = "it runs an earlier release" // 0.5.0
-		}
-		warnings = append(warnings, fmt.Sprintf("the clients of node %s are not recorded: %s", node, why))
+		warnings = append(warnings, fmt.Sprintf("the clients of node %s are not recorded: %s", node, bridge.MessageOf(errs[i])))
 	}
 	return results, warnings
 }

@@ -51,7 +51,7 @@ func inMeeting(t *testing.T, rule string, test func(*meeting)) {
 		})
 		var e recording.Entry
 		e.Starter = m.ann.ID
-		room := bridge.Info{Recording: true, KnowsConsent: true, Breakouts: &bridge.Breakouts{}, Settings: bridge.Settings{Consent: rule}}
+		room := bridge.Info{Recording: true, Breakouts: &bridge.Breakouts{}, Settings: bridge.Settings{Consent: rule}}
 		m.Follower = m.service.Follow(e, bridge.Snapshot{Room: room, Participants: []bridge.Participant{m.ann, m.ben}})
 		wait(time.Minute)
 		test(m)

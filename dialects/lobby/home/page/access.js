@@ -29,20 +29,18 @@ export function showAccess({ waits, co_hosts: coHosts = [], by_id: byID }) {
   field("co-hosts").value = coHosts.join(", ");
 }
 
-/** The result includes waiting_room, because a node of 0.5.0 would otherwise turn the waiting room off. */
 export function readAccess() {
   const waits = /** @type {Waits} */ (field("waits").value);
-  return { waits, waiting_room: waits === "everyone" || waits === "invitees_wait", co_hosts: readAddresses("co-hosts") };
+  return { waits, co_hosts: readAddresses("co-hosts") };
 }
 
 /**
- * Saves a room or a meeting. A form that a node of 0.5.0 would apply only in part takes a route which that node refuses.
+ * Saves a room or a meeting.
  * @param {string} method
  * @param {string} path
  * @param {Access} form
  * @returns {Promise<Saved>}
  */
 export function saveForm(method, path, form) {
-  const suitsAnyNode = method === "POST" && !form.co_hosts?.length && ["everyone", "uninvited"].includes(form.waits);
-  return request(method, suitsAnyNode ? path : "v2/" + path, form);
+  return request(method, "v2/" + path, form);
 }
