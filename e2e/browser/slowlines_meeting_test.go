@@ -38,7 +38,7 @@ type linePage struct {
 	snapshots []playback.Snapshot // one a second
 }
 
-func startLineMeeting(t *testing.T, row lineRow, server lineServer, devices []chromedp.ExecAllocatorOption) *lineMeeting {
+func startLineMeeting(t *testing.T, row lineRow, server lineServer, devices playback.Devices) *lineMeeting {
 	in := newInternet(t)
 	reachable := access{ipv4: true, server: true} // for direct calls
 	m := &lineMeeting{lineRow: row, t: t, router: in.router, host: &cloudHost{newNamespace(t), server.program, t.TempDir(), "none"}}
@@ -51,8 +51,8 @@ func startLineMeeting(t *testing.T, row lineRow, server lineServer, devices []ch
 	if row.secondNode {
 		last = m.startNode(1, server)
 	}
-	addPage := func(name, origin string) *linePage {
-		l := in.addLaptop(t, reachable, devices...)
+	addPage := func(name, origin string, camera []chromedp.ExecAllocatorOption) *linePage {
+		l := in.addLaptop(t, reachable, camera...)
 		g := &guest{T: t, Tab: l.chromium.tab(t, name), name: name, dialect: row.client}
 		check(t, g.Preload(playback.Probe), g.Preload(transparentPage))
 		p := &linePage{guest: g, laptop: l}
@@ -60,11 +60,15 @@ func startLineMeeting(t *testing.T, row lineRow, server lineServer, devices []ch
 		return p
 	}
 	m.callAdmin("room", "create", lineRoom, "--keep")
-	m.sender = addPage("Sender", first)
+	m.sender = addPage("Sender", first, devices.Noisy)
 	if !row.pair {
-		m.bystander = addPage("Bystander", first)
+		m.bystander = addPage("Bystander", first, devices.Noisy)
 	}
-	m.viewer = addPage("Viewer", last)
+	camera := devices.Plain
+	if row.up > 0 || row.loss > 0 {
+		camera = devices.Noisy
+	}
+	m.viewer = addPage("Viewer", last, camera)
 	return m
 }
 
