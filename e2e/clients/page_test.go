@@ -40,7 +40,7 @@ func (s *site) addPage(c client) *page {
 	s.pages = append(s.pages, p)
 	s.Logf("%s uses %s", p.name, c.label)
 	p.startServer()
-	b, err := browser.Chromium(context.Background())
+	b, err := browser.ChromiumWith(context.Background(), s.devices)
 	s.must(err)
 	s.Cleanup(b.Close)
 	p.tab, err = b.Tab(s.Context(), p.name)

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
+
 	"dragoman/bridge/store/pgtest"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/agents/agenttest"
@@ -28,6 +30,8 @@ type site struct {
 	nodes    [2]*process
 	pages    []*page
 	recorder http.Handler // if not nil, the pages reach the nodes through it
+
+	devices []chromedp.ExecAllocatorOption // the next page's camera and microphone; may be nil
 }
 
 // process is a node.
