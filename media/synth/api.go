@@ -12,7 +12,6 @@ import (
 	"github.com/pion/interceptor/pkg/twcc"
 	"github.com/pion/logging"
 	"github.com/pion/sdp/v3"
-	"github.com/pion/transport/v5"
 	"github.com/pion/transport/v5/stdnet"
 	"github.com/pion/webrtc/v4"
 )
@@ -68,12 +67,11 @@ func (cfg Config) networkTypes() []webrtc.NetworkType {
 
 // setNet wraps the sockets of a connection, if necessary.
 func (cfg Config) setNet(s *webrtc.SettingEngine, came *arrivals) (err error) {
-	if came == nil && !cfg.Firewalled {
-		return nil
-	}
-	var network transport.Net
-	if network, err = stdnet.NewNet(); err != nil {
-		return err
+	network := cfg.Net
+	if network == nil && (came != nil || cfg.Firewalled) {
+		if network, err = stdnet.NewNet(); err != nil {
+			return err
+		}
 	}
 	if came != nil {
 		network = stamped{network, came}

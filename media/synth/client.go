@@ -10,6 +10,7 @@ import (
 
 	"github.com/pion/dtls/v3"
 	"github.com/pion/rtp/codecs"
+	"github.com/pion/transport/v5"
 	"github.com/pion/webrtc/v4"
 )
 
@@ -59,6 +60,8 @@ type Config struct {
 	// Firewalled receives only from addresses to which the client has sent, as behind NAT. It can then connect only to
 	// a candidate that the other side has advertised.
 	Firewalled bool
+	// Net opens the client's sockets; nil: the host's network. On Linux, Departures replaces its UDP sockets.
+	Net transport.Net
 	// Relay is a TURN server through which all connections go; zero: none.
 	Relay webrtc.ICEServer
 	// SRTP is the only protection profile that is offered; 0: Pion's own list.
