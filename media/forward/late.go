@@ -22,6 +22,7 @@ type audioTiming struct {
 	at       int64  // its arrival; 0: none
 	brokeAt  int64
 	outdated bool // the last sender report is from before the break
+	backlog  backlog
 }
 
 // age returns how much later than the newest packet a timestamp is, if it arrives now.
@@ -31,8 +32,12 @@ func (t *audioTiming) age(ts uint32, now, rate int64) int64 {
 
 // addPacket records the newest packet.
 func (t *audioTiming) addPacket(ts uint32, now int64, line *timeline) {
-	if line.reported && t.at != 0 && t.age(ts, now, line.rate) > minBreak {
-		t.brokeAt, t.outdated = now, true
+	if t.at != 0 {
+		rise := t.age(ts, now, line.rate)
+		t.backlog.addPacket(rise, now)
+		if line.reported && rise > minBreak {
+			t.brokeAt, t.outdated = now, true
+		}
 	}
 	t.ts, t.at = ts, now
 }

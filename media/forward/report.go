@@ -10,7 +10,7 @@ type DownStats struct {
 	Nacked         uint64 // packets that the client NACKed
 	Redundant      uint64 // audio packets sent as RED (RFC 2198)
 	Padding        uint64 // padding-only packets; not in Packets
-	Skipped        uint64 // padding that was left out
+	Skipped        uint64 // padding and old audio that were left out
 	Thinned        uint64 // packets of upper temporal or spatial layers that were left out
 	Blanks         uint64 // placeholders
 	Unrepaired     uint64 // NACKed while the retransmission queue was full

@@ -152,7 +152,8 @@ func (d *Down) forwardPacket(l *Layer, p *packet) {
 		}
 	}
 	late := p.seq <= d.lastIn
-	if p.n == 0 && !late {
+	stale := d.sound && l.timing.backlog.draining && !d.recordable
+	if (p.n == 0 || stale) && !late {
 		d.counts.Skipped++
 		d.skip(p.seq)
 		return
