@@ -81,9 +81,13 @@ type PeerOptions struct {
 	Preferred []string
 	// Audio applies to the audio that the client sends, unless Peer.TuneAudio overrides it.
 	Audio AudioOptions
-	// MaxBitrate limits the video that the client sends, in bit/s, through b= lines (RFC 8866, 5.8) in the local
-	// SDP and through REMB. 0 selects the engine's own limit.
+	// MaxBitrate limits the video that the client sends, in bit/s, through REMB. 0 selects the engine's own limit.
+	// The local SDP also has b= lines (RFC 8866, 5.8), unless they could raise the bitrate of a camera.
 	MaxBitrate int
+	// BitrateInSDP always writes those b= lines, for protocols that specify them.
+	BitrateInSDP bool
+	// ClaimedOnly makes an answer decline the client's media, unless Receive or ReceiveSpare has claimed it.
+	ClaimedOnly bool
 	// Placeholder periodically sends a black key frame on an outgoing video track until its publication has video.
 	// Some clients give up on a track whose video does not start immediately (dialects/spreed/PROTOCOL.md 12.1).
 	// With SwitchVideo it is sent while there is nothing to show, in the codec of the previous video.
@@ -208,6 +212,10 @@ type Peer interface {
 	// Receive may be called before or after the negotiation. Only one peer feeds a publication: a later Receive of
 	// the same publication by the same owner takes it over without a gap for subscribers.
 	Receive(pub PublicationID, src Source, mids ...string) error
+	// ReceiveSpare claims a further encoding of a camera that another peer feeds, so that Receive can take it over.
+	// Until then it has the lowest bitrate, is discarded and causes no events. At most one peer has standby: its video
+	// keeps the full size for a takeover, or is the publication's low layer, if the client's uplink has room for that.
+	ReceiveSpare(pub PublicationID, standby bool) error
 	// Send forwards a publication to the client, starting with the next negotiation. The publication need not have
 	// media yet, or even exist on this node. The zero id stands for a publication that is not known yet: its
 	// m-lines are negotiated and carry nothing, or the Placeholder.
@@ -221,7 +229,7 @@ type Peer interface {
 	// Prefer selects the tracks and the layer that are sent of a publication, without renegotiation.
 	Prefer(pub PublicationID, w LayerWish) error
 	// Limit changes PeerOptions.MaxBitrate, in bit/s; 0 selects the engine's own limit. The client is notified
-	// immediately by REMB, and by b= lines in the next negotiation. The room's limit always applies.
+	// immediately by REMB, and by any b= lines in the next negotiation. The room's limit always applies.
 	Limit(bps int) error
 	// TuneAudio replaces PeerOptions.Audio for the m-lines that byMid names, starting with the next negotiation.
 	// Each call replaces the previous one.

@@ -20,6 +20,15 @@ func (pc *peerConn) Receive(pub PublicationID, src Source, mids ...string) error
 	return nil
 }
 
+// ReceiveSpare calls the engine's ReceiveSpare if this participant may publish a camera. The gates of the
+// publication also apply to its spares.
+func (pc *peerConn) ReceiveSpare(pub PublicationID, standby bool) error {
+	if err := pc.state.mayReceive(pc, pub, Camera); err != nil {
+		return err
+	}
+	return pc.Peer.ReceiveSpare(pub, standby)
+}
+
 // Send calls the engine's Send if the room accepts the subscription.
 func (pc *peerConn) Send(pub PublicationID, o SendOptions) error {
 	if !pc.state.hasPeerID(pc.ID()) {

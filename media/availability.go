@@ -57,6 +57,6 @@ func (a *Availability) add(t bridge.Track, s *forward.Source, now int64) {
 	}
 	for _, l := range s.ActiveLayers(now) {
 		w, h := l.Size()
-		a.Layers = append(a.Layers, forward.Offer{RID: l.RID, Width: w, Height: h, Bitrate: l.Bitrate()})
+		a.Layers = append(a.Layers, forward.Offer{RID: l.Name(), Width: w, Height: h, Bitrate: l.Bitrate()})
 	}
 }

@@ -26,6 +26,10 @@ type receiver struct {
 	announced atomic.Bool // PeerTrack was emitted for the current claim
 	fir       atomic.Uint32
 
+	spareBitrate atomic.Int64 // the limit while the source is a spare, in bit/s
+	spares       spareControl
+	gateDue      int64 // the end of gateDelay; only the ticker uses it
+
 	mu     sync.Mutex // guards the fields below; taken last
 	pub    bridge.PublicationID
 	meter  *level.Meter

@@ -1,6 +1,17 @@
 package media
 
-import "github.com/pion/rtcp"
+import (
+	"cmp"
+	"time"
+
+	"github.com/pion/rtcp"
+)
+
+// requestReport sends a receiver report at the next tick, because the REMB has changed.
+func (f *flow) requestReport() {
+	f.reportSoon.Store(true)
+	f.due.Mark()
+}
 
 // receiverReport sends a receiver report and, if negotiated, a REMB.
 func (f *flow) receiverReport(now int64) {
@@ -13,7 +24,7 @@ func (f *flow) receiverReport(now int64) {
 		if r == nil {
 			continue
 		}
-		allowed += in.allowedBitrate()
+		allowed += in.allowedBitrate(now)
 		remb = remb || r.remb
 		for _, s := range *in.layers.Load() {
 			if report, ok := s.Report(now); ok && len(reports) < most {
@@ -42,24 +53,36 @@ const (
 	// unwantedBitrate is the REMB for a client whose tracks are unused, in bit/s.
 	unwantedBitrate = 50_000
 	audioBitrate    = 64_000
+	// gateDelay is how long a new video may wait for its gate to open without being limited. Chromium selects the
+	// frame size at the start, and needs up to 20 s to raise it.
+	gateDelay = int64(3 * time.Second)
 )
 
-// allowedBitrate is this track's share of REMB, in bit/s: zero if it is not attached or its
-// gate is closed, and without simulcast no more than its viewers can take.
-func (in *receiver) allowedBitrate() int {
+// allowedBitrate is this track's share of REMB, in bit/s: zero if it is not attached or its gate is closed, and
+// without simulcast no more than its viewers can take.
+func (in *receiver) allowedBitrate(now int64) int {
+	most, t := int(in.flow.maxBitrate.Load()), in.source.Track()
+	in.gateDue = cmp.Or(in.gateDue, now+gateDelay)
 	switch {
-	case !in.source.Wanted():
+	case in.source.IsSpare():
+		return int(in.spareBitrate.Load())
+	case in.source.Wanted():
+		in.gateDue = now
+	case t == nil || in.kind == audio:
 		return 0
+	case now < in.gateDue:
+		return most
+	default:
+		limitSpare(t, 0)
+		return 0
+	}
+	switch {
 	case in.kind == audio:
 		return audioBitrate
+	case t == nil || !in.route.Load().acceptsREMB():
+		return most
 	}
-	most := int(in.flow.maxBitrate.Load())
-	if t := in.source.Track(); t != nil && in.route.Load().acceptsREMB() {
-		if limit, _ := t.Limits(false); limit > 0 {
-			most = min(most, limit)
-		}
-	}
-	return most
+	return in.limitVideo(t, most, now)
 }
 
 func (r *route) acceptsREMB() bool { return r != nil && r.remb }

@@ -114,6 +114,7 @@ type lineRequest struct {
 type receiveClaim struct {
 	id    bridge.PublicationID
 	src   bridge.Source
+	role  claimRole
 	pub   *publication
 	needs []*lineRequest
 }

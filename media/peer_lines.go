@@ -182,6 +182,7 @@ func (p *peer) matchOffer(theirs sdp.Summary) error {
 		}
 	}
 	p.lines = lines
+	p.declineUnclaimed()
 	return p.addSenders()
 }
 

@@ -136,8 +136,7 @@ func (p *peer) setMaxBitrate(bps int) {
 func (p *peer) Limit(bps int) error {
 	return p.runSerialized(func() error {
 		p.setMaxBitrate(bps)
-		p.flow.reportSoon.Store(true)
-		p.flow.due.Mark()
+		p.flow.requestReport()
 		return nil
 	})
 }

@@ -15,6 +15,11 @@ const maxClaims = 128
 
 // Receive implements bridge.Peer.
 func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...string) error {
+	return p.claimIncoming(id, src, roleSource, mids)
+}
+
+// claimIncoming creates or changes the receive claim of a publication.
+func (p *peer) claimIncoming(id bridge.PublicationID, src bridge.Source, role claimRole, mids []string) error {
 	return p.runSerialized(func() error {
 		if id.IsZero() {
 			return bridge.Errorf(bridge.BadRequest, "cannot receive: the publication ID is empty")
@@ -23,6 +28,7 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 		defer p.mu.Unlock()
 		if i := slices.IndexFunc(p.receives, func(r *receiveClaim) bool { return r.id == id }); i >= 0 {
 			if len(mids) == 0 {
+				p.receives[i].role = role
 				for _, n := range p.receives[i].needs {
 					n.fed = false // reattach, in case another peer has taken over
 				}
@@ -41,8 +47,8 @@ func (p *peer) Receive(id bridge.PublicationID, src bridge.Source, mids ...strin
 		if src == bridge.Camera && !id.Encrypted() { // the silence that replaces a quiet voice would not decrypt
 			p.engine.pubs.setMicrophone(pub, p.cfg.Room)
 		}
+		r := &receiveClaim{id: id, src: src, role: role, pub: pub, needs: lineRequests(mids)}
 		pub.tracks[bridge.Video].SetScreen(src == bridge.Screen)
-		r := &receiveClaim{id: id, src: src, pub: pub, needs: lineRequests(mids)}
 		p.receives = append(p.receives, r)
 		p.bindReceives()
 		// If the client makes the offers, it decides when to renegotiate.
@@ -111,7 +117,7 @@ func (p *peer) bindReceives() {
 			}
 			if n.line != nil && n.line.incoming && !n.fed {
 				n.fed = true // attach only once, because another peer may take over
-				n.line.in.attach(r.pub, now)
+				r.bind(n.line.in, now)
 			}
 		}
 	}
@@ -120,13 +126,17 @@ func (p *peer) bindReceives() {
 // unclaimed returns a free line that satisfies n, or nil. The lock is held.
 func (p *peer) unclaimed(n *lineRequest, fits func(*line) bool) *line {
 	for _, l := range p.lines {
-		// Legacy SDP uses "audio" and "video" as mids; such a line is also the first of its kind.
-		named := n.mid != "" && l.mid == n.mid || n.mid == "" && l.kind == n.kind
-		if named && l.receive == nil && fits(l) {
+		if n.accepts(l) && l.receive == nil && fits(l) {
 			return l
 		}
 	}
 	return nil
+}
+
+// accepts reports whether a line has the requested mid or kind. Legacy SDP uses "audio" and "video" as mids; such a
+// line is also the first of its kind.
+func (n *lineRequest) accepts(l *line) bool {
+	return n.mid != "" && l.mid == n.mid || n.mid == "" && l.kind == n.kind
 }
 
 // Send implements bridge.Peer.

@@ -222,6 +222,9 @@ func (p *plainPeer) StopPrompts() error {
 // Limit implements bridge.Peer. It has no effect, since there is no video.
 func (p *plainPeer) Limit(int) error { return p.runLocked(func() error { return nil }) }
 
+// ReceiveSpare implements bridge.Peer.
+func (*plainPeer) ReceiveSpare(bridge.PublicationID, bool) error { return errPlain("spare sources") }
+
 // TuneAudio implements bridge.Peer.
 func (*plainPeer) TuneAudio(map[string]bridge.AudioOptions) error { return errPlain("Opus options") }
 

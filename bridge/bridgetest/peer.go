@@ -28,6 +28,8 @@ type Peer struct {
 	wishes     map[bridge.PublicationID]bridge.LayerWish
 	limit      int
 	limited    bool
+	spare      bool
+	standby    bool
 	options    map[bridge.PublicationID]bridge.SendOptions
 	audio      map[string]bridge.AudioOptions
 	remote     bridge.SDP
@@ -62,6 +64,7 @@ func (p *Peer) with(f func() error) error {
 // Receive claims a free m-line of each kind, or the named m-lines. Named m-lines replace those of an earlier call.
 func (p *Peer) Receive(pub bridge.PublicationID, _ bridge.Source, mids ...string) error {
 	return p.with(func() error {
+		p.spare, p.standby = false, false
 		again := slices.Contains(p.table.carried(true), pub)
 		if again && len(mids) > 0 {
 			p.table.claims = slices.DeleteFunc(p.table.claims, func(c claim) bool { return c.recv && c.pub == pub })
@@ -83,6 +86,24 @@ func (p *Peer) Receive(pub bridge.PublicationID, _ bridge.Source, mids ...string
 		}
 		return nil
 	})
+}
+
+// ReceiveSpare claims m-lines as Receive does, and records the role.
+func (p *Peer) ReceiveSpare(pub bridge.PublicationID, standby bool) error {
+	if err := p.Receive(pub, bridge.Camera); err != nil {
+		return err
+	}
+	return p.with(func() error {
+		p.spare, p.standby = true, standby
+		return nil
+	})
+}
+
+// Spare reports whether ReceiveSpare was called after the last Receive, and with which argument.
+func (p *Peer) Spare() (spare, standby bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.spare, p.standby
 }
 
 // Send claims a free m-line of each kind, and releases those that o omits.

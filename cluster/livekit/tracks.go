@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
+	"dragoman/media/forward"
 )
 
 // tracksConfig configures tracks.
@@ -198,6 +199,7 @@ func (t *tracks) reconcile(now time.Time) {
 	wanted := map[trackKey]bool{}
 	for _, pub := range want {
 		offer := t.cfg.engine.Availability(pub.ID)
+		offer.Layers = forward.WithoutSpare(offer.Layers) // a new layer would republish the track
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
 			if pub.State(track) != bridge.Absent {
 				key := trackKey{pub.ID, track}

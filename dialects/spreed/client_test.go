@@ -154,7 +154,7 @@ func TestClientsMeet(t *testing.T) {
 					t.Errorf("%s receives %d streams on one call, want 1", n, len(p.Sends()))
 				}
 				for _, pub := range p.Receives() {
-					if w.published(pub) {
+					if spare, _ := p.Spare(); !spare && w.published(pub) {
 						taken++
 					}
 				}

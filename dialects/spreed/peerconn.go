@@ -40,8 +40,6 @@ type peerConn struct {
 	connected           bool
 	open                bool                   // the data channel is open
 	receiving           bool                   // the client sends media on this connection
-	spare               bridge.PublicationID   // unannounced publication for the client's media while another connection is the source
-	live                [2]bool                // whether packets arrive, indexed by bridge.Track
 	screen              string                 // token of the screen that the remote Spreed client announced last
 	pendingAnnouncement []byte                 // that announcement, stored until the data channel opens
 	announced           []bridge.PublicationID // the announced screens of a member of another dialect
@@ -147,7 +145,7 @@ func (cs *calls) createPeer(ctx context.Context, l *peerConn) error {
 	camera, publishes := cs.meeting.camera(l.remote.ID)
 	o := bridge.PeerOptions{
 		Codecs: cs.selectCodecs(l), Placeholder: true, NoCameraIcon: true, DetectMute: true, MaxBitrate: cs.meeting.room.MaxBitrate,
-		ReduceVideo: true, ForAudio: publishes && camera.Audio != bridge.Absent,
+		ClaimedOnly: true, ReduceVideo: true, ForAudio: publishes && camera.Audio != bridge.Absent,
 	}
 	if l.state == stateOffered {
 		o.Channels = []string{wire.Channel}
@@ -168,7 +166,7 @@ func (cs *calls) createPeer(ctx context.Context, l *peerConn) error {
 	if err != nil && bridge.CodeOf(err) != bridge.Forbidden { // a client that may not receive may still send
 		return err
 	}
-	cs.up.prepare(ctx, l)
+	cs.up.prepare(l)
 	return nil
 }
 

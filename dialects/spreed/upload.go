@@ -9,14 +9,15 @@ import (
 // upload is the client's camera and microphone. The client sends them on every peer connection. The server
 // publishes them from one, the source, and switches to another when the source closes (PROTOCOL.md 14.9).
 //
-// Connections cannot be renegotiated, so spares must be set up to receive from the start. A spare receives into an
-// unannounced publication until it becomes the source. Further connections are answered sendonly to save the
-// client's uplink bandwidth. Connections that the server offers always receive: the client adds its tracks before
-// it reads the offer, and would renegotiate immediately if they had no m-line.
+// Connections cannot be renegotiated, so spares must be set up to receive from the start. The best spare is the
+// standby: the next source, and meanwhile the low layer for slow viewers. Further connections are answered sendonly to
+// save the client's uplink bandwidth. Connections that the server offers always receive: the client adds its tracks
+// before it reads the offer, and would renegotiate immediately if they had no m-line.
 type upload struct {
 	meeting *meeting
 	id      bridge.PublicationID
 	source  *peerConn // nil if no connection is the source
+	standby *peerConn // may be nil
 	now     bridge.Publication
 	off     [2]bool // no packets arrive, indexed by bridge.Track
 	// late cancels the wait for the second track. It may be nil.
@@ -38,12 +39,12 @@ func (u *upload) allowed() bool {
 }
 
 // prepare decides, before l is negotiated, whether the client sends media on it.
-func (u *upload) prepare(ctx context.Context, l *peerConn) {
+func (u *upload) prepare(l *peerConn) {
 	switch {
 	case !u.allowed():
 		return
 	case u.source == nil:
-		u.setSource(ctx, l)
+		u.setSource(l)
 		return
 	}
 	others := 0
@@ -55,40 +56,44 @@ func (u *upload) prepare(ctx context.Context, l *peerConn) {
 	if others >= spares && u.meeting.key.automatic() && l.state != stateOffered {
 		return // if more spares are needed later, a call can be replaced
 	}
-	u.makeSpare(l)
+	u.makeSpare(l, false)
 }
 
-// makeSpare makes l receive into an unannounced publication.
-func (u *upload) makeSpare(l *peerConn) {
-	id := bridge.NewPublicationID()
-	if err := l.peer.Receive(id, bridge.Camera); err != nil {
+// makeSpare makes l receive the client's media without being the source.
+func (u *upload) makeSpare(l *peerConn, standby bool) {
+	if err := l.peer.ReceiveSpare(u.id, standby); err != nil {
 		_ = u.meeting.handler.ignoreRefusal(err)
 		return
 	}
-	l.spare, l.receiving = id, true
+	l.receiving = true
 }
 
-// chooseSource selects the source connection. It prefers a connected one, then one with the room's codec, then the
-// current one, then the oldest.
+// chooseSource selects the source and the standby.
 func (u *upload) chooseSource(ctx context.Context) {
 	if !u.allowed() {
 		u.source = nil
 		return
 	}
-	var best *peerConn
-	for _, l := range u.meeting.calls.order {
-		if l.receiving && (best == nil || u.isBetterSource(l, best)) {
-			best = l
-		}
-	}
-	switch {
-	case best != nil && best != u.source:
-		u.setSource(ctx, best)
+	switch best := u.findBest(nil); {
 	case best == nil:
 		u.source = nil
 		u.markTracksOff(ctx)
 		u.redialForSource()
+	case best != u.source:
+		u.setSource(best)
 	}
+	u.setStandby(u.findBest(u.source))
+}
+
+// findBest returns the best receiving connection other than except, or nil. It prefers a connected one, then one with
+// the room's codec, then the source, then the standby, then the oldest.
+func (u *upload) findBest(except *peerConn) (best *peerConn) {
+	for _, l := range u.meeting.calls.order {
+		if l.receiving && l != except && (best == nil || u.isBetterSource(l, best)) {
+			best = l
+		}
+	}
+	return best
 }
 
 // isBetterSource reports whether l is a better source than an older connection.
@@ -99,15 +104,11 @@ func (u *upload) isBetterSource(l, older *peerConn) bool {
 	case l.roomCodec != older.roomCodec:
 		return l.roomCodec
 	}
-	return l == u.source
+	return l == u.source || l == u.standby && older != u.source
 }
 
-// setSource makes l the source of the upload.
-func (u *upload) setSource(ctx context.Context, l *peerConn) {
-	if !l.spare.IsZero() {
-		_ = u.meeting.handler.ignoreRefusal(l.peer.Drop(l.spare))
-		l.spare = bridge.PublicationID{}
-	}
+// setSource makes l the source of the upload. The engine then reports the tracks that already arrive on l.
+func (u *upload) setSource(l *peerConn) {
 	if err := l.peer.Receive(u.id, bridge.Camera); err != nil {
 		_ = u.meeting.handler.ignoreRefusal(err)
 		return
@@ -115,13 +116,22 @@ func (u *upload) setSource(ctx context.Context, l *peerConn) {
 	old := u.source
 	u.source, l.receiving = l, true
 	if old != nil && old != l && old.receiving { // the old source may recover
-		_ = u.meeting.handler.ignoreRefusal(old.peer.Drop(u.id))
-		u.makeSpare(old)
+		u.makeSpare(old, false)
 	}
-	off := [2]bool{u.off[0] && !l.live[0], u.off[1] && !l.live[1]}
-	if off != u.off {
-		u.off = off
-		_ = u.meeting.handler.reportFailure(u.publishState(ctx))
+}
+
+// setStandby makes l the standby. l may be nil.
+func (u *upload) setStandby(l *peerConn) {
+	old := u.standby
+	if l == old {
+		return
+	}
+	u.standby = l
+	if old != nil && old != u.source && old.receiving {
+		u.makeSpare(old, false)
+	}
+	if l != nil {
+		u.makeSpare(l, true)
 	}
 }
 
@@ -167,11 +177,7 @@ func (u *upload) track(t bridge.Track) bridge.TrackState {
 
 // onTrack handles a track of the client that starts or stops on a peer connection.
 func (u *upload) onTrack(ctx context.Context, l *peerConn, e bridge.PeerTrack) error {
-	if e.Track > bridge.Video || e.Pub != u.id && e.Pub != l.spare {
-		return nil
-	}
-	l.live[e.Track] = e.Live
-	if l != u.source || u.off[e.Track] != e.Live {
+	if e.Track > bridge.Video || e.Pub != u.id || l != u.source || u.off[e.Track] != e.Live {
 		return nil
 	}
 	first := u.off[bridge.Audio] && u.off[bridge.Video]

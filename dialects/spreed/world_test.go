@@ -321,8 +321,9 @@ func (w *world) listPeers(_ context.Context, s dialecttest.Act) (any, error) {
 		for _, pub := range p.Sends() {
 			l.Stream, l.Known = p.Options(pub).Stream, !pub.IsZero()
 		}
+		spare, _ := p.Spare()
 		for _, pub := range p.Receives() {
-			l.Takes = l.Takes || w.published(pub)
+			l.Takes = l.Takes || !spare && w.published(pub)
 		}
 		legs = append(legs, l)
 	}

@@ -205,7 +205,7 @@ func (d *Down) Current() (rid string, ok bool) {
 	if d.current == nil {
 		return "", false
 	}
-	return d.current.RID, true
+	return d.current.Name(), true
 }
 
 func (d *Down) layers() (current, wanted *Layer) {
@@ -322,7 +322,7 @@ func (d *Down) pickLayer(layers []*Layer, now int64) *Layer {
 	}
 	if d.exact {
 		for _, l := range layers {
-			if l.RID == d.target {
+			if l.Name() == d.target {
 				return l
 			}
 		}
@@ -334,7 +334,7 @@ func (d *Down) pickLayer(layers []*Layer, now int64) *Layer {
 		if !l.stalledAt(active) {
 			best = l
 		}
-		if reached = reached || d.target != "" && l.RID == d.target; reached && best != nil {
+		if reached = reached || d.target != "" && l.Name() == d.target; reached && best != nil {
 			break
 		}
 	}

@@ -71,7 +71,7 @@ func (t *Track) ReportAhead(d *Down, now int64) (ts uint32, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, l := range layers {
-		if l.RID == d.target && !d.begun {
+		if l.Name() == d.target && !d.begun {
 			return d.lastTS + l.timestampAt(now), !l.awaitsReport(now)
 		}
 	}

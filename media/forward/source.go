@@ -17,9 +17,10 @@ type Upstream interface {
 
 // A Source is the incoming media of one m-line.
 type Source struct {
-	up    Upstream
-	clock *Clock
-	track atomic.Pointer[Track]
+	up      Upstream
+	clock   *Clock
+	track   atomic.Pointer[Track]
+	isSpare atomic.Bool
 
 	mu      sync.Mutex
 	layers  []*Layer // in the order of their first packets
@@ -85,9 +86,21 @@ func (s *Source) Offered() []Offer {
 // Upstream returns the connection that the source's packets come from.
 func (s *Source) Upstream() Upstream { return s.up }
 
-// Layers returns the layers that have received packets, lowest first. They are ordered by resolution, or else by
-// rid, since the order of their first packets is arbitrary. The caller must not modify the list.
+// Layers returns the layers that have received packets, lowest first, including the listed layer of the track's spare
+// source. The caller must not modify the list.
 func (s *Source) Layers() []*Layer {
+	all := s.ownLayers()
+	if t := s.track.Load(); t != nil && t.listsSpare.Load() && len(all) == 1 {
+		if low := t.SpareLayer(all[0]); low != nil {
+			return []*Layer{low, all[0]}
+		}
+	}
+	return all
+}
+
+// ownLayers returns Layers without a spare's. They are ordered by resolution, or else by rid, since the order of their
+// first packets is arbitrary.
+func (s *Source) ownLayers() []*Layer {
 	s.mu.Lock()
 	all := slices.Clip(s.layers) // its elements never change
 	s.mu.Unlock()
@@ -95,7 +108,7 @@ func (s *Source) Layers() []*Layer {
 		return all
 	}
 	all = slices.DeleteFunc(slices.Clone(all), func(l *Layer) bool { return !l.Begun() })
-	for _, rank := range [...]func(*Layer) int{pixels, rankOfRID} {
+	for _, rank := range [...]func(*Layer) int{rankBesideSpare, pixels, rankOfRID} {
 		if !slices.ContainsFunc(all, func(l *Layer) bool { return rank(l) == 0 }) {
 			slices.SortStableFunc(all, func(a, b *Layer) int { return rank(a) - rank(b) })
 			break
@@ -103,6 +116,10 @@ func (s *Source) Layers() []*Layer {
 	}
 	return all
 }
+
+// rankBesideSpare ranks the relayed layers of a main and a spare source, which may have the same resolution. It is 0
+// for other layers.
+func rankBesideSpare(l *Layer) int { return slices.Index([]string{SpareRID, ""}, l.RID) + 1 }
 
 // pixels ranks a layer by resolution. It is 0 until a VP8 key frame has arrived.
 func pixels(l *Layer) int {
@@ -134,7 +151,7 @@ func (s *Source) Wanted() bool {
 // Feeding reports whether the source feeds a track, or was replaced by a source that has no packets yet.
 func (s *Source) Feeding() bool {
 	t := s.track.Load()
-	if t == nil {
+	if t == nil || s.IsSpare() {
 		return false
 	}
 	now := t.Source()
@@ -160,14 +177,19 @@ func (s *Source) begin(l *Layer, now int64) {
 	s.up.Began(s, l)
 }
 
-// FindFilling returns the RID of the lowest layer that has at least the width or the height, or "".
+// FindFilling returns the RID of the lowest layer that has at least the width or the height, or "". It ignores
+// a spare's layer, whose quality follows the slowest viewer.
 func (s *Source) FindFilling(width, height int) string {
-	for _, o := range s.Offered() {
+	for _, o := range WithoutSpare(s.Offered()) {
 		if o.Width >= width || o.Height >= height {
 			return o.RID
 		}
 	}
-	for _, l := range s.Layers() {
+	layers := s.Layers()
+	if n := len(layers); n > 0 && layers[n-1].RID == "" {
+		return ""
+	}
+	for _, l := range layers {
 		if w, h := l.Size(); w >= width || h >= height {
 			return l.RID
 		}

@@ -48,7 +48,7 @@ func (d *Down) showsStills() bool {
 func (d *Down) stillLayer(layers []*Layer) *Layer {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if i := slices.IndexFunc(layers, func(l *Layer) bool { return !d.exact || l.RID == d.target }); i >= 0 {
+	if i := slices.IndexFunc(layers, func(l *Layer) bool { return !d.exact || l.Name() == d.target }); i >= 0 {
 		return layers[i]
 	}
 	return nil

@@ -12,6 +12,9 @@ type Track struct {
 	voice  trackVoice
 	need   trackNeed
 
+	spare      atomic.Pointer[Source] // see SetSpare
+	listsSpare atomic.Bool
+
 	mu     sync.Mutex
 	source *Source
 	downs  []*Down
@@ -34,6 +37,7 @@ func (t *Track) Feed(s *Source, now int64) {
 		was.RemoveSource(s, now)
 	}
 	t.mu.Lock()
+	t.clearSpare(s)
 	t.source = s
 	t.mu.Unlock()
 	t.Update(now)
@@ -43,6 +47,7 @@ func (t *Track) Feed(s *Source, now int64) {
 func (t *Track) RemoveSource(s *Source, now int64) {
 	s.track.CompareAndSwap(t, nil)
 	t.mu.Lock()
+	t.clearSpare(s)
 	if t.source == s {
 		t.source = nil
 	}
@@ -65,8 +70,10 @@ func (t *Track) Gate(open bool, now int64) {
 	}
 	s := t.source
 	t.mu.Unlock()
-	if open && s != nil {
-		s.Forget() // never send packets that arrived while the gate was closed
+	for _, s := range [...]*Source{s, t.Spare()} {
+		if open && s != nil {
+			s.Forget() // never send packets that arrived while the gate was closed
+		}
 	}
 	t.Update(now)
 }
@@ -114,7 +121,7 @@ func (t *Track) Choices(all []Choice, now int64) []Choice {
 	}
 	active := lastActive(layers, now)
 	for _, l := range layers {
-		all = l.appendChoices(all, Choice{RID: l.RID, Bitrate: l.Bitrate(), Last: min(l.Last(), active)}, len(layers) == 1)
+		all = l.appendChoices(all, Choice{RID: l.Name(), Bitrate: l.Bitrate(), Last: min(l.Last(), active)}, len(layers) == 1)
 	}
 	return all
 }
@@ -223,6 +230,11 @@ func (t *Track) Tick(now int64) {
 	layers := s.Layers()
 	for _, l := range layers {
 		l.measure(now)
+	}
+	if spare := t.Spare(); spare != nil {
+		for _, l := range spare.ownLayers() {
+			l.measure(now)
+		}
 	}
 	if len(layers) > 1 {
 		t.Update(now)
