@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"dragoman/bridge"
 	"dragoman/media/internal/codec"
 	"dragoman/media/internal/transport"
 	"dragoman/media/sdp"
@@ -48,7 +49,7 @@ func (p *peer) offerLine(l *line) sdp.Media {
 	return m
 }
 
-// answerLines builds the m-lines of an answer. It accepts every track that the client offers to send.
+// answerLines builds the m-lines of an answer.
 func (p *peer) answerLines(theirs sdp.Summary) sdp.Summary {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -80,7 +81,7 @@ func (p *peer) setDirection(m *sdp.Media, l *line, recv, send bool) {
 	recv, send = recv && !m.Rejected, send && l.send != nil && !m.Rejected
 	m.Direction = direction(recv, send)
 	p.setOpusParams(m, l)
-	if recv && l.kind == video {
+	if recv && l.kind == video && p.needsBandwidthLines(m, l) {
 		m.Bitrate = int(p.flow.maxBitrate.Load())
 	}
 	if send {
@@ -97,6 +98,19 @@ func (p *peer) setDirection(m *sdp.Media, l *line, recv, send bool) {
 			m.Codecs[i].Feedback = slices.DeleteFunc(m.Codecs[i].Feedback, func(f string) bool { return f == "transport-cc" })
 		}
 	}
+}
+
+// lowestOwnLimit is the bitrate to which Chromium limits its smallest cameras, in bit/s.
+const lowestOwnLimit = 600_000
+
+// needsBandwidthLines reports whether an m-line states the bitrate limit. In Chromium, b= lines replace the limit for
+// the camera's size even if they are higher, whereas REMB only lowers it. The lock is held.
+func (p *peer) needsBandwidthLines(m *sdp.Media, l *line) bool {
+	hasREMB := slices.ContainsFunc(m.Codecs, func(c sdp.Codec) bool { return slices.Contains(c.Feedback, "goog-remb") })
+	isScreen := slices.ContainsFunc(p.receives, func(r *receiveClaim) bool {
+		return r.src == bridge.Screen && slices.ContainsFunc(r.needs, func(n *lineRequest) bool { return n.accepts(l) })
+	})
+	return p.cfg.BitrateInSDP || !hasREMB || isScreen || p.flow.maxBitrate.Load() <= lowestOwnLimit
 }
 
 func direction(recv, send bool) sdp.Direction {

@@ -125,7 +125,8 @@ func (pb *publisher) open(ctx context.Context) (*peerConn, bridge.SDP, error) {
 	}
 	var err error
 	l.peer, err = pb.membership.openPeer(ctx, pb, bridge.PeerOptions{
-		MaxBitrate: pb.bitrate(), DetectMute: l.kinds[bridge.Audio], ForAudio: l.kinds[bridge.Audio], Timeout: connectTimeout,
+		MaxBitrate: pb.bitrate(), BitrateInSDP: true,
+		DetectMute: l.kinds[bridge.Audio], ForAudio: l.kinds[bridge.Audio], Timeout: connectTimeout,
 	})
 	if err != nil {
 		return nil, "", err

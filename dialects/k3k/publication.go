@@ -112,7 +112,7 @@ func (p *publication) negotiate(ctx context.Context) error {
 func (p *publication) open(ctx context.Context) (bridge.SDP, error) {
 	ctx, cancel := context.WithTimeout(ctx, offerTime)
 	defer cancel()
-	o := bridge.PeerOptions{Audio: bridge.AudioOptions{Stereo: true}, Simulcast: true, MaxBitrate: cameraBitrate}
+	o := bridge.PeerOptions{Audio: bridge.AudioOptions{Stereo: true}, Simulcast: true, MaxBitrate: cameraBitrate, BitrateInSDP: true}
 	if p.sort == screen {
 		o.MaxBitrate = screenBitrate
 	}
