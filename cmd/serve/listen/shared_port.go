@@ -79,7 +79,7 @@ func (p *sharedPort) readProxyHeader(c net.Conn) (net.Conn, bool) {
 	if !slices.ContainsFunc(p.proxies, func(network netip.Prefix) bool { return network.Contains(peer) }) {
 		return c, false
 	}
-	proxied := proxyproto.NewConn(c)
+	proxied := proxyproto.NewConn(c, proxyproto.WithPolicy(proxyproto.USE)) // the header is optional
 	return proxied, proxied.ProxyHeader() != nil
 }
 
