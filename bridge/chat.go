@@ -92,21 +92,6 @@ func (c Say) check() error {
 	return checkAttrs(c.Attrs, MaxText-len(c.Text))
 }
 
-// mayChat returns an error if a member may not chat with a participant or, for the zero id, with the room.
-func (r *room) mayChat(m *member, to ParticipantID) error {
-	needs := Chatting
-	if !to.IsZero() {
-		needs = ChattingPrivately
-	}
-	if err := m.checkPermission(needs); err != nil {
-		return err
-	}
-	if r.spec.NoChat {
-		return Errorf(NotSupported, "chat is switched off")
-	}
-	return nil
-}
-
 // updateHistory queues a change of the persistent history, if the room has one. The command's caller waits for the
 // write, unless the database is slow or unavailable.
 func (r *room) updateHistory(size int, change func(context.Context, History) error) {

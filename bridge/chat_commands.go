@@ -9,15 +9,18 @@ import (
 // also if the client may not chat, and possibly outside the session's goroutine. No room receives the message.
 type chatCommand func(st *sessionState, ctx context.Context, args string) (reply string)
 
+// chatCommands has the commands by their first word. Votes are recognized by parseVote.
+var chatCommands = map[string]chatCommand{
+	"/captions": (*sessionState).switchCaptions,
+}
+
 // findChatCommand returns nil for an ordinary message. args is trimmed and in lower case.
 func (st *sessionState) findChatCommand(text string) (run chatCommand, args string) {
 	if args, ok := st.loadVoting().findVote(text); ok {
 		return (*sessionState).voteByChat, args
 	}
-	if word, args, _ := strings.Cut(normalizeCommand(text), " "); word == "/captions" {
-		return (*sessionState).switchCaptions, args
-	}
-	return nil, ""
+	word, args, _ := strings.Cut(normalizeCommand(text), " ")
+	return chatCommands[word], args
 }
 
 // IsChatCommand reports whether Do would execute a Say with this text instead of delivering it. A dialect that passes chat

@@ -16,10 +16,6 @@ const SelfMoveTimeout = 70 * time.Second
 // MaxBreakoutMessage is the size limit of MessageBreakouts.Text, in bytes.
 const MaxBreakoutMessage = 1000
 
-// ChatBroadcast starts a public chat message whose remaining text is also sent as MessageBreakouts. It serves the
-// clients that have no request for that.
-const ChatBroadcast = "/broadcast "
-
 // groupRoomPrefix starts the id of a group's room, which makes the id Internal.
 const groupRoomPrefix = "breakout*"
 
@@ -211,16 +207,6 @@ func (c MessageBreakouts) apply(r *room, m *member) error {
 	}
 	r.broadcast(Data{Topic: TopicNotice, Data: []byte(cmp.Or(SingleLine(c.Name), "A moderator") + " to all rooms: " + text)})
 	return nil
-}
-
-// parseChatBroadcast returns the command that a chat message with ChatBroadcast stands for, and whether c is one.
-func parseChatBroadcast(c Command) (MessageBreakouts, bool) {
-	say, _ := c.(Say)
-	text, ok := strings.CutPrefix(say.Text, ChatBroadcast)
-	if ok && len(text) > MaxBreakoutMessage {
-		text = strings.ToValidUTF8(text[:MaxBreakoutMessage-len("…")], "") + "…"
-	}
-	return MessageBreakouts{Text: text, FromChat: true}, ok && say.To.IsZero() && say.Group == ""
 }
 
 // checkGroup returns NotFound unless the id is that of an open group or of the main room.

@@ -108,10 +108,6 @@ func (c Lock) apply(r *room, m *member) error {
 	return nil
 }
 
-func (c AllowChat) apply(r *room, m *member) error {
-	return r.setSwitch(m, nil, &r.spec.NoChat, !c.On)
-}
-
 func (c AllowHands) apply(r *room, m *member) error {
 	return r.setSwitch(m, func() {
 		if !c.On {
