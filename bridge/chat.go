@@ -10,8 +10,8 @@ import (
 )
 
 func (c Say) apply(r *room, m *member) error {
-	if answer := ChatConsent(c.Text); answer != ConsentUnknown && r.recording {
-		return SetConsent{answer}.apply(r, m)
+	if line := parseCommandLine(c.Text); line.word == consentWord {
+		return r.answerConsent(m, line)
 	}
 	if r.interceptVote(m, c.Text) {
 		return nil

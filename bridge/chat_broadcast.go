@@ -1,17 +1,32 @@
 package bridge
 
-import "strings"
+import "context"
 
-// ChatBroadcast starts a public chat message whose remaining text is also sent as MessageBreakouts. It serves the
-// clients that have no request for that.
-const ChatBroadcast = "/broadcast "
+// offersBroadcast reports whether /broadcast is a command. An application may have its own command of that name, and
+// in many rooms all participants are moderators. Without open groups, only a proven moderator therefore gets a reply.
+func (v commandView) offersBroadcast() bool { return v.moderates && (v.groupsOpen || v.proven) }
 
-// parseChatBroadcast returns the command that a chat message with ChatBroadcast stands for, and whether c is one.
-func parseChatBroadcast(c Command) (MessageBreakouts, bool) {
-	say, _ := c.(Say)
-	text, ok := strings.CutPrefix(say.Text, ChatBroadcast)
-	if ok && len(text) > MaxBreakoutMessage {
-		text = strings.ToValidUTF8(text[:MaxBreakoutMessage-len("…")], "") + "…"
+// broadcastByChat runs the chat command /broadcast, for clients that have no request for MessageBreakouts. It never
+// publishes the text of a private message.
+func (st *sessionState) broadcastByChat(ctx context.Context, line commandLine) (Notice, error) {
+	text := line.args
+	if text == "" || line.private {
+		return NewNotice("command.broadcast.usage"), nil
 	}
-	return MessageBreakouts{Text: text, FromChat: true}, ok && say.To.IsZero() && say.Group == ""
+	if len(text) > MaxBreakoutMessage {
+		text = Truncate(text, MaxBreakoutMessage-len("…")) + "…"
+	}
+	err := st.link.Do(ctx, MessageBreakouts{Text: text, FromChat: true})
+	if CodeOf(err) == NotFound {
+		return NewNotice("command.broadcast.noGroups"), nil
+	}
+	return Notice{}, err
+}
+
+// newAnnouncement returns the notice with a moderator's message.
+func newAnnouncement(kind NoticeKind, author, text string) Notice {
+	if author == "" {
+		return NewNotice(kind, "name", NewNotice("command.moderator"), "text", text)
+	}
+	return NewNotice(kind, "name", author, "text", text)
 }

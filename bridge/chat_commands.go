@@ -3,24 +3,68 @@ package bridge
 import (
 	"context"
 	"strings"
+	"unicode"
 )
 
-// A chatCommand executes a chat message that is meant for the server, and returns the reply. It runs on the client's node,
-// also if the client may not chat, and possibly outside the session's goroutine. No room receives the message.
-type chatCommand func(st *sessionState, ctx context.Context, args string) (reply string)
+// A chatCommand executes a chat message that is meant for the server. It runs on the client's node, also if the client
+// may not chat, and possibly outside the session's goroutine. No room receives the message. The reply is zero if the
+// command's effect already notifies the sender. The dialect reports an error as for any other message.
+type chatCommand func(st *sessionState, ctx context.Context, line commandLine) (reply Notice, err error)
 
 // chatCommands has the commands by their first word. Votes are recognized by parseVote.
 var chatCommands = map[string]chatCommand{
-	"/captions": (*sessionState).switchCaptions,
+	broadcastWord: (*sessionState).broadcastByChat,
+	captionsWord:  (*sessionState).switchCaptions,
+	consentWord:   (*sessionState).answerConsent,
 }
 
-// findChatCommand returns nil for an ordinary message. args is trimmed and in lower case.
-func (st *sessionState) findChatCommand(text string) (run chatCommand, args string) {
-	if args, ok := st.loadVoting().findVote(text); ok {
-		return (*sessionState).voteByChat, args
+const (
+	broadcastWord = "/broadcast"
+	captionsWord  = "/captions"
+	consentWord   = "/consent"
+
+	// punctuation is ignored after a command's word and after its argument. Phone keyboards add it by themselves.
+	punctuation = ".,:;! "
+)
+
+// commandLine is a chat message that starts with a command's word.
+type commandLine struct {
+	word    string // in lower case
+	args    string
+	private bool // it was addressed to a participant or a chat group
+}
+
+// parseCommandLine returns the zero value unless the text starts with a slash.
+func parseCommandLine(text string) commandLine {
+	word, args := strings.TrimSpace(text), ""
+	if !strings.HasPrefix(word, "/") {
+		return commandLine{}
 	}
-	word, args, _ := strings.Cut(normalizeCommand(text), " ")
-	return chatCommands[word], args
+	if i := strings.IndexFunc(word, func(r rune) bool { return unicode.IsSpace(r) || r == ':' }); i >= 0 {
+		word, args = word[:i], strings.TrimPrefix(word[i:], ":")
+	}
+	return commandLine{word: normalizeKeyword(word), args: strings.TrimSpace(args)}
+}
+
+// normalizeCommand returns the start of a message in lower case, with single spaces.
+func normalizeCommand(text string) string {
+	return strings.ToLower(strings.Join(strings.Fields(Truncate(text, 2*MaxPollText)), " "))
+}
+
+func normalizeKeyword(text string) string {
+	return strings.TrimRight(normalizeCommand(text), punctuation)
+}
+
+// findChatCommand returns nil for an ordinary message.
+func (st *sessionState) findChatCommand(text string) (chatCommand, commandLine) {
+	if args, ok := st.loadVoting().findVote(text); ok {
+		return (*sessionState).voteByChat, commandLine{args: args}
+	}
+	line := parseCommandLine(text)
+	if line.word == broadcastWord && !st.loadCommandView().offersBroadcast() {
+		return nil, line
+	}
+	return chatCommands[line.word], line
 }
 
 // IsChatCommand reports whether Do would execute a Say with this text instead of delivering it. A dialect that passes chat
@@ -33,27 +77,32 @@ func (s *Session) IsChatCommand(text string) bool {
 	return run != nil
 }
 
-// runChatCommand reports whether c was a chat command. Only the sender gets the reply, as a notice.
-func (st *sessionState) runChatCommand(ctx context.Context, c Command) bool {
+// runChatCommand reports whether c was a chat command. Only the sender gets the reply.
+func (st *sessionState) runChatCommand(ctx context.Context, c Command) (bool, error) {
 	say, ok := c.(Say)
 	if !ok {
-		return false
+		return false, nil
 	}
-	run, args := st.findChatCommand(say.Text)
+	run, line := st.findChatCommand(say.Text)
 	if run == nil {
-		return false
+		return false, nil
 	}
-	st.mu.Lock()
-	isRepeated := st.lastCommand == say.ID && !say.ID.IsZero() // some clients send each message in two forms
-	st.lastCommand = say.ID
-	st.mu.Unlock()
-	if !isRepeated {
-		st.push(Data{Topic: TopicNotice, Data: []byte(run(st, ctx, args))})
+	if last := st.swapLastCommand(say.ID); last == say.ID && !last.IsZero() { // some clients send each message in two forms
+		return true, nil
 	}
-	return true
+	line.private = !say.To.IsZero() || say.Group != ""
+	reply, err := run(st, ctx, line)
+	if err != nil {
+		st.swapLastCommand(MessageID{}) // allows a retry
+	} else if !reply.IsZero() {
+		st.push(reply.Event(ParticipantID{}))
+	}
+	return true, err
 }
 
-// normalizeCommand returns the start of a message in lower case, with single spaces.
-func normalizeCommand(text string) string {
-	return strings.ToLower(strings.Join(strings.Fields(Truncate(text, 2*MaxPollText)), " "))
+func (st *sessionState) swapLastCommand(id MessageID) (last MessageID) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	last, st.lastCommand = st.lastCommand, id
+	return last
 }

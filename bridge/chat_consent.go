@@ -1,21 +1,114 @@
 package bridge
 
-import "strings"
+import "context"
 
-// The chat commands for clients that have no request for consent. During a recording the room applies such a Say as
-// SetConsent and does not deliver it, even if the sender may not chat.
+// The chat commands for clients that have no request for consent. Federated servers exchange answers in this form.
 const (
-	ChatConsentYes = "/consent yes"
-	ChatConsentNo  = "/consent no"
+	ChatConsentYes = consentWord + " yes"
+	ChatConsentNo  = consentWord + " no"
 )
 
-// ChatConsent returns the answer that a chat message gives, or ConsentUnknown for an ordinary message.
-func ChatConsent(text string) Consent {
-	switch text = strings.TrimSpace(text); {
-	case strings.EqualFold(text, ChatConsentYes):
+// ConsentWords maps the arguments of /consent in other languages, in lower case, to their answers.
+type ConsentWords map[string]Consent
+
+func (w ConsentWords) parse(args string) Consent {
+	switch word := normalizeKeyword(args); word {
+	case "yes":
 		return ConsentYes
-	case strings.EqualFold(text, ChatConsentNo):
+	case "no":
 		return ConsentNo
+	default:
+		return w[word]
 	}
-	return ConsentUnknown
+}
+
+// ChatConsent reports whether a chat message is the command /consent, for a dialect that also stores the answer itself.
+// An unknown argument gives ConsentUnknown.
+func (s *Session) ChatConsent(text string) (answer Consent, isCommand bool) {
+	line := parseCommandLine(text)
+	if line.word != consentWord {
+		return ConsentUnknown, false
+	}
+	return s.state.local.cfg.ConsentWords.parse(line.args), true
+}
+
+// ConfirmAnswers makes the session reply to every /consent. By default it omits the reply if the answer changes a running
+// recording, because the dialect then sends a new notice of that recording to the chat.
+func (s *Session) ConfirmAnswers() {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	s.state.commands.confirmsAnswers = true
+}
+
+// answerConsent runs the chat command /consent.
+func (st *sessionState) answerConsent(ctx context.Context, line commandLine) (Notice, error) {
+	return st.loadCommandView().answerConsent(st.local.cfg.ConsentWords.parse(line.args), func(c SetConsent) error {
+		if err := st.link.Do(ctx, c); err != nil {
+			return err
+		}
+		st.mu.Lock()
+		defer st.mu.Unlock()
+		st.commands.consent = c.Consent // the next command may precede the event
+		return nil
+	})
+}
+
+// answerConsent runs /consent for a session on a node of 0.6.0, which passes the message on.
+func (r *room) answerConsent(m *member, line commandLine) error {
+	v := commandView{recording: r.recording, rule: r.spec.Consent}
+	v.setSelf(m.Participant)
+	answer := r.consentWords.parse(line.args)
+	reply, err := v.answerConsent(answer, func(c SetConsent) error { return c.apply(r, m) })
+	mayBeAutomatic := v.remote && v.recording && answer != ConsentUnknown
+	if !reply.IsZero() && !mayBeAutomatic {
+		r.sendTo(m, reply.Event(m.ID))
+	}
+	return err
+}
+
+// answerConsent passes an answer to set, and returns the reply.
+func (v commandView) answerConsent(answer Consent, set func(SetConsent) error) (Notice, error) {
+	if answer == ConsentUnknown {
+		return JoinNotices(Sentences, NewNotice("command.notUnderstood"), v.describeConsent()), nil
+	}
+	if answer == ConsentYes && v.remote && !v.recording { // it may be meant for another server's recording
+		return v.describeConsent(), nil
+	}
+	if err := set(SetConsent{answer}); err != nil {
+		return Notice{}, err
+	}
+	wasRecorded := v.isRecorded()
+	v.consent = answer
+	if v.isRecorded() != wasRecorded && !v.confirmsAnswers {
+		return Notice{}, nil
+	}
+	return v.describeConsent(), nil
+}
+
+func (v commandView) isRecorded() bool {
+	room := Info{Settings: Settings{Consent: v.rule}, Recording: v.recording}
+	return room.Records(Participant{Consent: v.consent, Shows: v.shows})
+}
+
+// describeConsent states whether the sender is recorded, and how to change that.
+func (v commandView) describeConsent() Notice {
+	var n Notice
+	switch {
+	case v.isRecorded():
+		n = NewNotice("command.consent.included")
+	case v.recording:
+		n = NewNotice("command.consent.omitted")
+	case v.remote:
+		n = NewNotice("command.consent.askedLater")
+	case v.consent == ConsentNo:
+		n = NewNotice("command.consent.objected")
+	case v.consent == ConsentYes:
+		n = NewNotice("command.consent.agreed")
+	default:
+		n = NewNotice("command.consent.undecided")
+	}
+	if v.remote {
+		return NewNotice("command.otherServer", "text", n)
+	}
+	return n
 }

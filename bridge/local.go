@@ -18,6 +18,8 @@ type LocalConfig struct {
 	// Check compares a room's secret, or its hash, with the secret that a client gave. It may be slow, because it
 	// runs in the joining client's goroutine. The default compares plain text in constant time.
 	Check func(stored, given Secret) bool
+	// ConsentWords adds to the English arguments of /consent. It may be nil.
+	ConsentWords ConsentWords
 	// Defaults fills the zero fields of a new room's Spec. A boolean that is true here is true in every room.
 	Defaults Spec
 	// History persists the chat of rooms with Spec.KeepChat across restarts. If it is nil, a restart
@@ -193,6 +195,7 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	r.chat.catchUp, r.memory = l.cfg.CatchUp, l.cfg.Memory
 	l.startArchive(r)
 	r.checkpoints = l.newCheckpointer(r)
+	r.consentWords = l.cfg.ConsentWords
 	before(r)
 	r.chargeMemory()
 	l.startObserver(r)

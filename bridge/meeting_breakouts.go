@@ -205,7 +205,7 @@ func (c MessageBreakouts) apply(r *room, m *member) error {
 	case !r.breakouts.IsOpen():
 		return Errorf(NotFound, "no breakout rooms are open")
 	}
-	r.broadcast(Data{Topic: TopicNotice, Data: []byte(cmp.Or(SingleLine(c.Name), "A moderator") + " to all rooms: " + text)})
+	r.broadcast(newAnnouncement("command.broadcast.message", c.Name, text).Event(ParticipantID{}))
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/catalog"
 )
 
 // workshop is a room whose clients the server moves. Ann and Bob have cameras.
@@ -321,15 +322,13 @@ func TestMessageBreakouts(t *testing.T) {
 				got := ""
 				for _, e := range events {
 					if d, ok := e.(bridge.Data); ok && d.Topic == bridge.TopicNotice {
-						got += string(d.Data)
+						got += catalog.English().Format(d.AsNotice())
 					}
 				}
 				equal(t, "the notice of "+m.At.Self.Name, got, want)
 			}
 		}
 		expectCode(t, w.mo.Try(bridge.MessageBreakouts{Text: "early"}), bridge.NotFound)
-		w.mo.Says("/broadcast early")
-		expectNotice("")
 		w.open(0, members(w.ann), members(w.bob))
 		expectCode(t, w.ann.Try(bridge.MessageBreakouts{Text: "hi"}), bridge.Forbidden)
 		for _, text := range []string{" \n", "\xff", strings.Repeat("x", bridge.MaxBreakoutMessage+1)} {
@@ -345,6 +344,7 @@ func TestMessageBreakouts(t *testing.T) {
 		w.mo.Does(bridge.AssignGroup{Target: id(w.mo), Group: w.red})
 		w.settle()
 		w.mo.Does(bridge.Say{ID: bridge.NewMessageID(), To: id(w.ann), Text: "/broadcast private"})
+		w.mo.Unread()
 		w.mo.Says("/broadcast from Red")
 		expectNotice("Mo to all rooms: from Red")
 		w.mo.Says("/broadcast " + strings.Repeat("ü", 600))

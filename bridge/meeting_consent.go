@@ -41,6 +41,9 @@ func (c SetConsent) apply(r *room, m *member) error {
 	if m.Consent == c.Consent && c.Consent == ConsentUnknown { // a repeated answer counts, because another copy of the room may differ
 		return nil
 	}
+	if m.Consent == c.Consent {
+		r.repeatConsentToFederations(m)
+	}
 	match, at := (*Attendance).isPerson, r.stamp()
 	if c.Consent == ConsentNo {
 		match = (*Attendance).sharesRestrictions
@@ -60,6 +63,15 @@ func (c SetConsent) apply(r *room, m *member) error {
 		r.changes.markSoon()
 	}
 	return nil
+}
+
+// repeatConsentToFederations announces an unchanged answer to federated servers, which ignore a consent that precedes
+// their own recording.
+func (r *room) repeatConsentToFederations(m *member) {
+	isObserver := func(o *member) bool { return o.Kind.Hidden() && o.IsRemote() }
+	if !m.Kind.Hidden() && m.In.IsZero() && slices.ContainsFunc(r.members.order, isObserver) {
+		r.broadcastIf(Changed{P: m.Participant, Changes: ConsentChanged, By: m.ID}, isObserver)
+	}
 }
 
 func (r *room) setConsent(m *member, answer Consent, by ParticipantID) {
@@ -196,9 +208,6 @@ func (r *room) resetConsent() {
 // consentInMainRoom returns the command that records a participant's answer in a breakout group in its attendance, or
 // nil if c is no answer. Consent to a group's recording only withdraws an objection there.
 func consentInMainRoom(c Command) Command {
-	if say, ok := c.(Say); ok && ChatConsent(say.Text) != ConsentUnknown {
-		c = SetConsent{ChatConsent(say.Text)}
-	}
 	answer, ok := c.(SetConsent)
 	if !ok {
 		return nil

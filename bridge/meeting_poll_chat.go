@@ -1,12 +1,8 @@
 package bridge
 
 import (
-	"bytes"
 	"context"
-	"fmt"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -16,25 +12,42 @@ import (
 // the participant's votes on as chat, so the text must not change.
 const PublicVote = " Your vote is public, because your chat passes through another server."
 
-// Describe returns the notice of the poll's start or end.
-func (p *Poll) Describe() string {
-	list := make([]string, len(p.Choices))
+// Notice returns the notice of the poll's start or end.
+func (p *Poll) Notice() Notice {
+	list, numbered := make([]Notice, len(p.Choices)), p.isNumbered()
 	for i, choice := range p.Choices {
-		if list[i] = fmt.Sprintf("%d: %q", i+1, choice); p.Over {
-			list[i] = fmt.Sprintf("%q: %d", choice, p.Counts[i])
+		switch {
+		case p.Over:
+			list[i] = NewNotice("command.poll.result", "choice", Quote(choice), "votes", p.Counts[i])
+		case numbered:
+			list[i] = NewNotice("command.poll.choice", "number", i+1, "choice", Quote(choice))
+		default:
+			list[i] = Quote(choice)
 		}
 	}
+	choices := JoinNotices(CommaList, list...)
 	if p.Over {
-		return fmt.Sprintf("The poll %q has ended. %s.", p.Topic, strings.Join(list, ", "))
+		return NewNotice(NoticePollEnded, "topic", Quote(p.Topic), "results", choices)
 	}
-	return fmt.Sprintf("The poll %q is running. %s. %s", p.Topic, strings.Join(list, ", "), p.explainVoting())
+	return JoinNotices(Sentences, NewNotice("command.poll.running", "topic", Quote(p.Topic), "choices", choices), p.explainVoting())
 }
 
-func (p *Poll) explainVoting() string {
-	if p.Multiple {
-		return "To vote, send /vote and one or more numbers in the chat, such as /vote 1 2."
+// The notices that reveal votes.
+const (
+	NoticePollEnded   NoticeKind = "command.poll.ended"
+	NoticeVoteCounted NoticeKind = "command.vote.counted"
+)
+
+func (p *Poll) explainVoting() Notice {
+	switch numbered := p.isNumbered(); {
+	case numbered && p.Multiple:
+		return NewNotice("command.vote.byNumbers")
+	case numbered:
+		return NewNotice("command.vote.byNumber")
+	case p.Multiple:
+		return NewNotice("command.vote.byTexts", "first", p.Choices[0], "second", p.Choices[1])
 	}
-	return "To vote, send /vote and a number in the chat, such as /vote 2."
+	return NewNotice("command.vote.byText", "choice", p.Choices[1])
 }
 
 // Misspellings of "vote", and words that participants use in its place.
@@ -48,9 +61,7 @@ var (
 	// votePattern also matches numbers after a missing or mistyped slash, which shares its key with 7 in many layouts.
 	votePattern = regexp.MustCompile(`^[^\pL\d]*[/\\／] ?vote:? ?(.*)$|^[^\pL\d]*7?vote(\PL*\d\PL*)$`)
 	// typoPattern does not match an application's own commands, such as "/roll 20".
-	typoPattern   = regexp.MustCompile(`^[/\\／] ?((` + jumbledVote + `)\b|(` + voteSynonym + `|` + jumbledVote + `|` + nearVote + `)?\PL*\d\PL*$)`)
-	numberList    = regexp.MustCompile(`^([ ,;+&.!#:=()"']|\d|and)+$`)
-	numberPattern = regexp.MustCompile(`\d+`)
+	typoPattern = regexp.MustCompile(`^[/\\／] ?((` + jumbledVote + `)\b|(` + voteSynonym + `|` + jumbledVote + `|` + nearVote + `)\PL*\d\PL*$)`)
 	// latePattern selects the votes that have the word itself, or a transposition of it.
 	latePattern = regexp.MustCompile(`^\PL*(vote|voet|vtoe|ovte)(\PL|$)`)
 )
@@ -67,47 +78,29 @@ func parseVote(text string) (args string, ok bool) {
 	if match := votePattern.FindStringSubmatch(text); match != nil {
 		return strings.TrimSpace(match[1] + match[2]), true
 	}
-	_, isBroadcast := parseChatBroadcast(Say{Text: text})
-	return "", !isBroadcast && typoPattern.MatchString(text)
-}
-
-// parseChoices accepts numbers from 1, or the text of one choice.
-func (p *Poll) parseChoices(args string) (choices []int) {
-	if !numberList.MatchString(args) {
-		if i := slices.IndexFunc(p.Choices, func(c string) bool { return normalizeCommand(c) == args }); i >= 0 && args != "" {
-			return []int{i}
-		}
-		return nil
-	}
-	for _, number := range numberPattern.FindAllString(args, -1) {
-		n, _ := strconv.Atoi(number) // too large a number is no choice either
-		choices = append(choices, n-1)
-	}
-	slices.Sort(choices)
-	return slices.Compact(choices)
+	return "", typoPattern.MatchString(text)
 }
 
 // voteByChat passes a vote to cast, and returns the reply. It accepts nil.
-func (p *Poll) voteByChat(args string, cast func(Vote) error) (reply string) {
-	const refused = "Your vote was not counted: "
+func (p *Poll) voteByChat(args string, cast func(Vote) error) Notice {
 	if !p.IsRunning() {
-		return refused + "no poll is running in this room."
+		return NewNotice("command.vote.noPoll")
 	}
 	choices := p.parseChoices(args)
 	if len(choices) == 0 {
-		return refused + "the command was not understood. " + p.explainVoting()
+		return JoinNotices(Sentences, NewNotice("command.vote.notUnderstood"), p.explainVoting())
 	}
 	switch err := cast(Vote{Poll: p.ID, Choices: choices}); {
 	case CodeOf(err) == Unavailable:
-		return "Your vote may not have been counted: " + MessageOf(err) + ". Send it again."
+		return NewNotice("command.vote.uncertain", "reason", err)
 	case err != nil:
-		return refused + MessageOf(err) + "."
+		return NewNotice("command.vote.refused", "reason", err)
 	}
-	var names []string
+	var names []Notice
 	for _, i := range choices {
-		names = append(names, strconv.Quote(p.Choices[i]))
+		names = append(names, Quote(p.Choices[i]))
 	}
-	return "Your vote for " + strings.Join(names, " and ") + " was counted."
+	return NewNotice(NoticeVoteCounted, "choices", JoinNotices(AndList, names...))
 }
 
 // votingState decides how a session handles votes in the chat. Until the first poll they are ordinary messages, which an
@@ -152,7 +145,7 @@ func (st *sessionState) trackPolls(e Event) {
 	case Entered:
 		st.setPoll(e.At.Activities.Poll)
 	case Data:
-		if e.Topic == TopicNotice && bytes.HasSuffix(e.Data, []byte(PublicVote)) {
+		if e.Topic == TopicNotice && announcesPublicVote(e.AsNotice()) {
 			st.mu.Lock()
 			st.voting.remote = true
 			st.mu.Unlock()
@@ -160,8 +153,13 @@ func (st *sessionState) trackPolls(e Event) {
 	}
 }
 
-func (st *sessionState) voteByChat(ctx context.Context, args string) string {
-	return st.loadVoting().poll.voteByChat(args, func(v Vote) error { return st.link.Do(ctx, v) })
+// announcesPublicVote also reads the English, because a site of 0.6.0 sends only that.
+func announcesPublicVote(n Notice) bool {
+	return n.Contains(NoticePublicVote) || strings.HasSuffix(n.Text, PublicVote)
+}
+
+func (st *sessionState) voteByChat(ctx context.Context, line commandLine) (Notice, error) {
+	return st.loadVoting().poll.voteByChat(line.args, func(v Vote) error { return st.link.Do(ctx, v) }), nil
 }
 
 // interceptVote reports whether a message was a vote. A session passes one on if it has yet to learn of the poll.
@@ -173,7 +171,7 @@ func (r *room) interceptVote(m *member, text string) bool {
 	args, ok := parseVote(text)
 	if ok {
 		reply := p.voteByChat(args, func(v Vote) error { return v.apply(r, m) })
-		r.sendTo(m, Data{To: m.ID, Topic: TopicNotice, Data: []byte(reply)})
+		r.sendTo(m, reply.Event(m.ID))
 	}
 	return ok
 }

@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/catalog"
 )
 
 func lunchPoll() bridge.StartPoll {
@@ -176,7 +177,7 @@ func TestVoteInChat(t *testing.T) {
 				ann.Says(text)
 				reply := ""
 				for _, e := range only[bridge.Data](ann.Unread()) {
-					reply += string(e.Data)
+					reply += catalog.English().Format(e.AsNotice())
 				}
 				if isPublic := len(mo.Unread()) > 0; isPublic != (want == "") || !strings.Contains(reply, want) {
 					t.Errorf("%q: public = %t, reply = %q, want the reply %q", text, isPublic, reply, want)
@@ -186,11 +187,11 @@ func TestVoteInChat(t *testing.T) {
 		expect("", "/vote 2")
 		mo.Does(poll) // Ann's session has not read the event, so the room intercepts the first vote
 		expect(`"Salad" was counted`, "/vote 2", " /Vote  2\n", "/vote2", "/ vote 2.", `\vote 2`, "vote 2", "7vote 2", "/vote: #2", "/vote salad", `"/vote 2"`)
-		expect("not understood", "/vote", "/vote two", "/vote not 1", "/vote -1", "/voet 2", "/vot salad", "/bote 2", "/2", "/vote 2 because "+strings.Repeat("x", 2000))
+		expect("not understood", "/vote", "/vote two", "/vote not 1", "/vote -1", "/voet 2", "/vot salad", "/bote 2", "/vote 2 because "+strings.Repeat("x", 2000))
 		expect("no such choice", "/vote 0", "/vote 3", "/vote 99999999999999999999")
 		expect("only one choice", "/vote 1, 2")
 		expect("", "Please type /vote 1 or /vote 2", "vote now, 2 minutes left", "2", "/var/log/2", "/video is broken")
-		expect("", "/roll 20", "/slide 3", "/quote 2", "/volume 5")
+		expect("", "/roll 20", "/slide 3", "/quote 2", "/volume 5", "/2", `\(3+4\)`, "/ 3 = 4")
 		expect("not understood", "/ote 2", "/vpte 2", "/vore2", "/votr 2", "/cvote 2", "/voite 2", "/vtoe2", "/v 2")
 		expect("not understood", "/poll 2", "/answer 2", "/choice 1", "/choose 1", "/option 2")
 		mo.Does(bridge.AllowChat{})

@@ -37,24 +37,24 @@ func (st *sessionState) startCaptions(ctx context.Context, request RequestCaptio
 }
 
 // switchCaptions runs the chat command /captions.
-func (st *sessionState) switchCaptions(ctx context.Context, args string) (reply string) {
-	switch args {
+func (st *sessionState) switchCaptions(ctx context.Context, line commandLine) (Notice, error) {
+	switch normalizeKeyword(line.args) {
 	case "on":
 		st.setCaptionsInChat(ctx, true)
 		if err := IgnoreCode(st.startCaptions(ctx, RequestCaptions{}), NotSupported); err != nil {
-			return "The caption agent was not started: " + MessageOf(err) + ". You will get the captions if it starts later."
+			return NewNotice("command.captions.notStarted", "reason", err), nil
 		}
-		return "Captions appear in your chat while an agent transcribes this room. To hide them, send " + ChatCaptionsOff + "."
+		return NewNotice("command.captions.on"), nil
 	case "off":
 		st.setCaptionsInChat(ctx, false)
-		return "Captions are off for you."
+		return NewNotice("command.captions.off"), nil
 	case "stop":
 		if err := st.link.Do(ctx, StopAgents{}); err != nil {
-			return "The captions were not stopped: " + MessageOf(err) + "."
+			return NewNotice("command.captions.notStopped", "reason", err), nil
 		}
-		return "You have stopped the agents that this server has dispatched to the room."
+		return NewNotice("command.captions.stopped"), nil
 	}
-	return "Send " + ChatCaptionsOn + " or " + ChatCaptionsOff + ". A moderator stops them for all with " + ChatCaptionsStop + "."
+	return NewNotice("command.captions.usage"), nil
 }
 
 // addCaptionLines adds a notice after each final caption, if the client has sent ChatCaptionsOn.
@@ -67,7 +67,7 @@ func (st *sessionState) addCaptionLines(events []Event) []Event {
 		c, ok := events[i].(Caption)
 		readInChat := c.InChat && readsCopies
 		if ok && c.IsSentence() && !readInChat {
-			events = slices.Insert(events, i+1, Event(Data{To: st.self, Topic: TopicNotice, Data: []byte(c.textWithName())}))
+			events = slices.Insert(events, i+1, Event(Verbatim(c.textWithName()).Event(st.self)))
 		}
 	}
 	return events
@@ -79,6 +79,6 @@ func (st *sessionState) followCaptions(ctx context.Context) {
 		return
 	}
 	if err := IgnoreCode(st.startCaptions(ctx, RequestCaptions{Automatic: true}), NotSupported); err != nil {
-		st.pending = append(st.pending, Data{To: st.self, Topic: TopicNotice, Data: []byte("This room has no captions: " + MessageOf(err) + ".")})
+		st.pending = append(st.pending, NewNotice("command.captions.unavailable", "reason", err).Event(st.self))
 	}
 }

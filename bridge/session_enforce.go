@@ -310,6 +310,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 		st.followRoute(ctx, keep != nil)
 		events = append(events, st.takePending()...)
 	}
+	st.updateCommandView(events)
 	events = st.addCaptionLines(events)
 	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(st.limitEvents(events))))
 	if err == nil {
@@ -328,6 +329,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 // filterSnapshot returns the part of a snapshot that is meant for the dialect.
 func (st *sessionState) filterSnapshot(at Snapshot) Snapshot {
 	st.setPoll(at.Activities.Poll)
+	st.resetCommandView(at)
 	return st.recordable.filterSnapshot(st.viewers.filterSnapshot(st.withoutEncrypted(st.limitSnapshot(at))))
 }
 

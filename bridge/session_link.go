@@ -29,14 +29,10 @@ func (st *sessionState) links() (home, group Link) {
 
 // Do implements Link.
 func (l sessionLink) Do(ctx context.Context, c Command) error {
-	if l.h.runChatCommand(ctx, c) {
-		return nil
+	if isCommand, err := l.h.runChatCommand(ctx, c); isCommand {
+		return err
 	}
-	err := l.routeCommand(ctx, c)
-	if message, ok := parseChatBroadcast(c); ok && err == nil {
-		_ = l.routeCommand(ctx, message) // if the room refuses it, c was an ordinary chat message
-	}
-	return err
+	return l.routeCommand(ctx, c)
 }
 
 func (l sessionLink) routeCommand(ctx context.Context, c Command) error {

@@ -69,6 +69,7 @@ type sessionState struct {
 	known    *Roster[PublicationID, knownPublication] // the publications of the room
 
 	voting      votingState
+	commands    commandView
 	lastCommand MessageID // see runChatCommand
 
 	restartAt time.Time // of the last Restarting event; guarded by mu

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 )
 
 // Timeouts of remote members.
@@ -299,7 +300,7 @@ func (r *roster) forwardAddressed(m *remoteMember, e bridge.Event) {
 		if n.From, n.Packet, n.Lossy = e.From, e.Data, e.Topic == topicLossy; e.To == m.id && (n.Lossy || e.Topic == topicPacket) {
 			r.toActor(topicAddressed, n)
 		} else if e.Topic == bridge.TopicNotice { // the reply to a chat command, or about another peering with transit
-			r.notifyRemote(string(e.Data), m)
+			r.notifyRemote(catalog.English().Format(e.AsNotice()), m)
 		}
 	}
 }

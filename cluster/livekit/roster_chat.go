@@ -69,16 +69,13 @@ func (r *roster) deliverEarlyChat(now time.Time) {
 // deliverChat posts a message as its author, and notifies the author of a failure.
 func (r *roster) deliverChat(e earlyChat) {
 	m := r.members[e.from]
-	switch answer := bridge.ChatConsent(e.text); {
+	switch {
 	case m == nil && !r.looped[e.from]:
 		r.count.dropped.Add(1)
 		return
 	case m == nil || !m.isInside(): // it has received noticeRefused
 		return
-	case answer == bridge.ConsentYes && !r.view.needsConsent(): // it is meant for another server's recording
-		return
-	case answer != bridge.ConsentUnknown:
-		r.do(m, bridge.SetConsent{Consent: answer})
+	case r.applyForeignAnswer(m, e.text):
 		return
 	}
 	say := bridge.Say{ID: messageID(r.server.Name, e.from, e.key), Text: e.text, Except: r.except}
@@ -94,4 +91,20 @@ func (r *roster) deliverChat(e earlyChat) {
 		return
 	}
 	r.count.chats.Add(1)
+}
+
+// applyForeignAnswer handles a /consent that must get no reply, and reports whether the text is one. Either a Dragoman
+// passes on an answer that it has confirmed itself, or the answer is meant for another server's recording.
+func (r *roster) applyForeignAnswer(m *remoteMember, text string) bool {
+	answer, isCommand := m.session.ChatConsent(text)
+	fromDragoman := m.info.isPuppet() || r.conn != nil && isDragoman(r.conn)
+	passedOn := fromDragoman && (text == bridge.ChatConsentYes || text == bridge.ChatConsentNo)
+	recordsElsewhere := r.view.info.Recording && !r.view.needsConsent()
+	if !isCommand || !passedOn && !recordsElsewhere {
+		return false
+	}
+	if answer == bridge.ConsentNo || answer == bridge.ConsentYes && r.view.needsConsent() {
+		r.do(m, bridge.SetConsent{Consent: answer})
+	}
+	return true
 }

@@ -33,10 +33,6 @@ func (ms *membership) sendMessage(ctx context.Context, q sendMessageCommand) err
 	if *q.Content == "" {
 		return nil
 	}
-	if answer := bridge.ChatConsent(*q.Content); answer != bridge.ConsentUnknown && ms.notices.IsRecording() {
-		ms.consent.byChat = answer != ms.consent.inRoom
-		return ms.answerConsent(ctx, answer)
-	}
 	m := bridge.Say{ID: bridge.NewMessageID(), Text: bridge.Truncate(*q.Content, longestMessage)}
 	switch q.Scope {
 	case group:
@@ -46,7 +42,11 @@ func (ms *membership) sendMessage(ctx context.Context, q sendMessageCommand) err
 			return errBadPayload
 		}
 	}
-	if err := ms.session.Do(ctx, m); err != nil {
+	err := ms.session.Do(ctx, m)
+	if answer, _ := ms.session.ChatConsent(m.Text); answer != bridge.ConsentUnknown {
+		ms.noteChatAnswer(ctx, answer, err == nil)
+	}
+	if err != nil {
 		return ms.reportUndelivered(err)
 	}
 	return nil

@@ -25,7 +25,7 @@ type consentState struct {
 	inRoom       bridge.Consent // the room's value, including commands whose event is still unread
 	asksEachTime bool           // docAsksEachTime exists
 	scheduled    bool           // a timer will call repeatConsent
-	byChat       bool           // the user has answered in the chat, and awaits the confirmation there
+	byChat       bool           // the user has answered this recording in the chat, and needs no reminder
 	cancelNotice func()         // may be nil
 }
 
@@ -44,6 +44,15 @@ func (ms *membership) answerConsent(ctx context.Context, answer bridge.Consent) 
 	ms.handler.storeConsent(ctx, answer)
 	ms.scheduleConsent(consentRetry)
 	return ms.reportRecordingFailure("Your answer was not accepted: ", err)
+}
+
+// noteChatAnswer stores an answer that the session has executed as a chat command, and has confirmed if it was accepted.
+func (ms *membership) noteChatAnswer(ctx context.Context, answer bridge.Consent, accepted bool) {
+	if accepted {
+		ms.consent.inRoom, ms.consent.byChat = answer, ms.notices.IsRecording()
+	}
+	ms.handler.storeConsent(ctx, answer)
+	ms.scheduleConsent(consentRetry)
 }
 
 func (ms *membership) sendConsent(ctx context.Context, answer bridge.Consent) error {
@@ -142,12 +151,8 @@ func (ms *membership) showRecordingNotice(n notice.Notice) error {
 	if !ms.handler.frontend.mayHave(sinceStreams) || n.Label == "" {
 		return nil
 	}
-	if c.byChat {
-		c.byChat = false
-		return ms.sendNotice(n.Text)
-	}
 	c.cancelNotice = ms.handler.conn.After(dialogTime, func(context.Context) error {
-		if ms.handler.membership != ms || c.inRoom == bridge.ConsentYes {
+		if ms.handler.membership != ms || c.inRoom == bridge.ConsentYes || c.byChat {
 			return nil
 		}
 		return ms.sendNotice(n.Text)

@@ -85,6 +85,7 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 	for _, d := range at.Docs {
 		ms.loadDoc(d)
 	}
+	session.ConfirmAnswers()
 	ms.notices.Attach(h.conn, session, at, ms.showNotice)
 	ms.scheduleConsent(0)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot

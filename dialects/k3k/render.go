@@ -50,6 +50,7 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 		return err
 	}
 	err := ms.notices.Observe(ctx, e)
+	ms.consent.byChat = ms.consent.byChat && ms.notices.IsRecording()
 	ms.scheduleConsent(0)
 	return err
 }

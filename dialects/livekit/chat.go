@@ -57,10 +57,15 @@ type chatStream struct {
 	guarded        bool                   // see attrGuarded
 	hidden         string                 // see attrHiddenReaders
 	transcription  bool                   // see attrTranscription
+
+	header     *livekit.DataPacket // not forwarded yet; see delaysHeader
+	headerSize int
 }
 
 // size is the memory that an unfinished message retains, in bytes.
-func (s *chatStream) size() int { return len(s.text) + len(s.extra) + len(s.hidden) + idSize*len(s.to) }
+func (s *chatStream) size() int {
+	return len(s.text) + len(s.extra) + len(s.hidden) + s.headerSize + idSize*len(s.to)
+}
 
 func errTextTooLong() error {
 	return bridge.Errorf(bridge.BadRequest, "the message with its attributes is longer than %d bytes", bridge.MaxText)
@@ -87,6 +92,9 @@ func (d *dataChannels) beginStream(ctx context.Context, p *livekit.DataPacket, t
 	if h.InlineContent != nil {
 		s.text = h.GetInlineContent()
 		return d.sendToRoom(ctx, s)
+	}
+	if !s.copyOnly && ms.delaysHeader(h) {
+		s.header, s.headerSize = p, proto.Size(p)
 	}
 	// Evicting the oldest stream keeps abandoned ones from blocking the client's chat permanently.
 	if len(d.streams) >= maxStreams {
@@ -120,8 +128,8 @@ func (d *dataChannels) checkSize(ctx context.Context, s *chatStream) error {
 
 // discard gives up translating a message. It reports why, once, if a recipient needs the translation.
 func (d *dataChannels) discard(ctx context.Context, s *chatStream, why error) error {
-	if s.refused {
-		return nil
+	if err := d.releaseHeader(ctx, s); err != nil || s.refused {
+		return err
 	}
 	*s = chatStream{id: s.id, to: s.to, refused: true, copyOnly: s.copyOnly}
 	if !s.copyOnly && !d.membership.needsCopy(s.to) {
@@ -167,7 +175,7 @@ func (d *dataChannels) sendToRoom(ctx context.Context, s *chatStream) error {
 		return nil
 	}
 	text, err := s.decode()
-	if err == nil && len(s.to) == 0 {
+	if err == nil && len(s.to) == 0 && !d.membership.session.IsChatCommand(text) {
 		err = bridge.Errorf(bridge.NotFound, "the recipient is not in the room")
 	}
 	if err != nil {

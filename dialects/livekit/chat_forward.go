@@ -103,25 +103,21 @@ func legacyText(p *livekit.DataPacket) string {
 	return old.Message
 }
 
-// maxConsentText is the length of a consent command with some white space, in bytes.
-const maxConsentText = 32
-
-// needsCopyOnly reports whether other clients must not get the original packets of a stream, because it may be an
-// answer to a recording or a vote, or has a federation's extension. They get the translated copy, if the room delivers it.
+// needsCopyOnly reports whether other clients must not get the original packets of a stream, because it is a
+// command, may be a vote, or has a federation's extension. They get the translated copy, if the room delivers it.
 func (ms *membership) needsCopyOnly(h *livekit.DataStream_Header) bool {
 	if !startsMessage(h) || len(h.GetStreamId()) > maxKey {
 		return false
 	}
-	mayAnswer := ms.room.Recording && h.GetTotalLength() <= maxConsentText
 	mayVote := !ms.self.Dependent && h.GetTotalLength() <= maxChunk && ms.session.ExpectsVotes()
-	mayBeCommand := (mayAnswer || mayVote || ms.maySwitchCaptions(h)) && len(h.GetTextHeader().GetAttachedStreamIds()) == 0
+	mayBeCommand := (mayVote || ms.startsCommand(h, h.GetInlineContent())) && len(h.GetTextHeader().GetAttachedStreamIds()) == 0
 	return mayBeCommand || ms.hasExtension(h, attrPublic) || ms.hasExtension(h, attrNotice) || ms.hasExtension(h, attrTranscription)
 }
 
 // handleServerChat handles the packets that may be meant for the server. The room applies its chat rules to them.
 func (d *dataChannels) handleServerChat(ctx context.Context, p *livekit.DataPacket, to []bridge.ParticipantID) (handled bool, err error) {
 	switch ms := d.membership; {
-	case ms.needsCopyOnly(p.GetStreamHeader()):
+	case ms.needsCopyOnly(p.GetStreamHeader()), ms.delaysHeader(p.GetStreamHeader()):
 		return true, d.beginStream(ctx, p, to)
 	case p.GetUser().GetTopic() == notifiedTopic && ms.isFederation():
 		return true, ms.onPuppetNotified(ctx)
@@ -130,9 +126,6 @@ func (d *dataChannels) handleServerChat(ctx context.Context, p *livekit.DataPack
 		if !isNew && p.GetUser() != nil { // the duplicate of a stream
 			return true, nil
 		}
-		return true, d.sendToRoom(ctx, &chatStream{id: key, text: []byte(legacyText(p)), to: to})
-	case ms.room.Recording && bridge.ChatConsent(legacyText(p)) != bridge.ConsentUnknown:
-		key, _ := chatKey(p)
 		return true, d.sendToRoom(ctx, &chatStream{id: key, text: []byte(legacyText(p)), to: to})
 	}
 	return false, nil
@@ -171,8 +164,11 @@ func (d *dataChannels) continueStream(ctx context.Context, s *chatStream, p *liv
 	if last {
 		d.removeStream(s.id)
 	}
-	if s.blocked {
-		return nil
+	if s.header != nil && d.membership.startsCommand(s.header.GetStreamHeader(), p.GetStreamChunk().GetContent()) {
+		s.header, s.copyOnly = nil, true
+	}
+	if err := d.releaseHeader(ctx, s); err != nil || s.blocked {
+		return err
 	}
 	if why := d.membership.checkChat(s.to); why != nil && !s.copyOnly {
 		to := s.to

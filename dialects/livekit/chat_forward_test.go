@@ -52,11 +52,13 @@ func TestChatRulesBindForwardedPackets(t *testing.T) {
 		mo := w.guest("Mo")
 		ann, ben := w.joinCurrent("ann"), w.joinCurrent("ben")
 		ann.sendPacket("_reliable", header("0", "", false))
+		ann.sendPacket("_reliable", chunk("0", "in time"))
+		ann.sendPacket("_reliable", header("delayed", "", false))
 		mo.do(bridge.AllowChat{On: false})
-		for _, p := range append(chatPackets(), chunk("0", "late"), trailer("0")) {
+		for _, p := range append(chatPackets(), chunk("0", "late"), trailer("0"), chunk("delayed", "late"), trailer("delayed")) {
 			ann.sendPacket("_reliable", p)
 		}
-		if got := ben.packets(); len(got) != 2 || got[1].GetStreamTrailer().GetReason() != "interrupted" {
+		if got := ben.packets(); len(got) != 3 || got[2].GetStreamTrailer().GetReason() != "interrupted" {
 			t.Errorf("with chat switched off the receiver got %v", got)
 		}
 		if !strings.Contains(ann.lastError(), "switched off") {

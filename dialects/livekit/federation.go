@@ -143,7 +143,7 @@ func (ms *membership) onPuppetNotified(ctx context.Context) error {
 	switch {
 	case !ms.room.Recording:
 		return nil
-	case ms.room.Consent == bridge.ConsentAsk:
+	case ms.room.Consent == bridge.ConsentAsk, ms.self.Consent == bridge.ConsentNo: // a site of 0.6.0 ignores an early objection
 		return ms.data.sendPuppetNotice(ctx, "The other server records you only if you send "+bridge.ChatConsentYes+" in the chat.")
 	}
 	return ms.data.flow.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes}, ms.data.packetFailed)
@@ -190,6 +190,9 @@ func (ms *membership) chatCommands(s *chatStream, say bridge.Say) (all []bridge.
 			return nil // this server posts the caption itself
 		}
 		say.Attrs[bridge.AttrTranscription] = "true"
+	}
+	if !s.notice && ms.session.IsChatCommand(say.Text) {
+		return []bridge.Command{ms.convertCommand(s, say)}
 	}
 	if s.public {
 		say.ID = api.MessageID(ms.self.ID, s.id, bridge.ParticipantID{})

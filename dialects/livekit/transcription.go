@@ -127,12 +127,6 @@ func (ms *membership) onCaption(ctx context.Context, e bridge.Caption) error {
 	return nil
 }
 
-// maySwitchCaptions reports whether a chat stream has the length of a /captions command, in a room that offers them.
-func (ms *membership) maySwitchCaptions(h *livekit.DataStream_Header) bool {
-	size, offered := h.GetTotalLength(), len(ms.room.Agents) > 0 || ms.session.HasCaptionAgent()
-	return offered && size >= uint64(len(bridge.ChatCaptionsOn)) && size <= uint64(len(bridge.ChatCaptionsStop))
-}
-
 // isOnBehalf reports whether an agent sends a packet in the name of another participant, as it does with the
 // transcription of that participant's speech. The packet then keeps its sender.
 func (m *member) isOnBehalf(p *livekit.DataPacket) bool {

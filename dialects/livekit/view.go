@@ -193,6 +193,9 @@ func (ms *membership) loadSnapshot(at bridge.Snapshot) {
 			ms.down.endTracks(pub, ms.members.Get(id).findPublication(pub.ID))
 		}
 	}
+	if ms.isFederation() {
+		ms.session.ConfirmAnswers()
+	}
 	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
 	ms.session.At = bridge.Snapshot{} // each member would otherwise retain a copy of the whole room
 }

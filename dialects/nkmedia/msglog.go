@@ -112,16 +112,13 @@ func (h *connHandler) sendToLog(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if answer := bridge.ChatConsent(say.Text); answer != bridge.ConsentUnknown {
-		return h.setConsent(ctx, room, answer)
-	}
 	x, err := h.chatSession(ctx, room)
 	if err != nil {
 		return nil, err
 	}
 	if x.IsChatCommand(say.Text) {
 		defer h.releaseChatSession(ctx, x)
-		return object{"msg_id": 0}, x.Do(ctx, say)
+		return object{"msg_id": 0}, h.runChatCommand(ctx, room, x, say)
 	}
 	id := say.ID // the timer must not keep the message alive
 	h.pendingMessages[id] = q

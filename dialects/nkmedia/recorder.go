@@ -164,18 +164,21 @@ func (h *connHandler) recordingPath(ctx context.Context, q *request, group strin
 	return fmt.Sprintf("%s_p%04d.webm", url.PathEscape(q.values.text("session_id")), n), err
 }
 
-// setConsent applies a chat command to all of the client's participants in a room. The message is not logged, so its
-// msg_id is 0.
-func (h *connHandler) setConsent(ctx context.Context, room bridge.RoomID, answer bridge.Consent) (any, error) {
-	if !h.inRoom(room) {
-		return nil, refuse(invalidOperation)
+// runChatCommand sends a command through x. An answer to a recording applies to all of the client's participants in the room.
+func (h *connHandler) runChatCommand(ctx context.Context, room bridge.RoomID, x *bridge.Session, say bridge.Say) error {
+	answer, isConsent := x.ChatConsent(say.Text)
+	if isConsent && !h.inRoom(room) {
+		return refuse(invalidOperation)
+	}
+	if err := x.Do(ctx, say); err != nil || answer == bridge.ConsentUnknown {
+		return err
 	}
 	for _, ms := range h.memberships {
-		if ms.room == room && !ms.waiting {
+		if ms.room == room && !ms.waiting && ms.session != x {
 			if err := ms.session.Do(ctx, bridge.SetConsent{Consent: answer}); err != nil {
-				return nil, err
+				return err
 			}
 		}
 	}
-	return object{"msg_id": 0}, nil
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 )
 
 // NearBan ends a sentence about a waiting participant with bridge.Participant.NearBan.
@@ -43,7 +44,7 @@ func ForEvent(e bridge.Event) (Notice, bool) {
 func dataNotice(e bridge.Data) (Notice, bool) {
 	switch e.Topic {
 	case bridge.TopicNotice:
-		return brief(General, string(e.Data)), true
+		return brief(General, catalog.English().Format(e.AsNotice())), true
 	case DebriefTopic:
 		return brief(Debriefing, "A moderator has started a debriefing. The waiting room is on."), true
 	}

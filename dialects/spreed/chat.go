@@ -88,6 +88,9 @@ func (h *connHandler) chatToRoom(ctx context.Context, c wire.Chat) error {
 	if err != nil {
 		return err
 	}
+	if c.To != "" { // a private command, whose recipient need not exist
+		say.To = h.meeting.self.ID
+	}
 	return h.meeting.session.Do(ctx, say)
 }
 

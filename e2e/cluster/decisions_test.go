@@ -189,7 +189,7 @@ func (r *round) object(room string) (decide, check func()) {
 	decide = func() {
 		r.survivor.do(http.MethodPost, "recorder", admin.StartRecording{Room: room, AudioOnly: true})
 		r.until("the objection is stored", func() bool {
-			r.say(r.people[room][0], bridge.ChatConsentNo) // only a chat message until the recording has started
+			r.say(r.people[room][0], bridge.ChatConsentNo)
 			return isStored(false)
 		})
 	}

@@ -88,6 +88,7 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 	ms.room, ms.self, ms.members = at.Room, at.Self, bridge.NewRoster[bridge.ParticipantID](ms.session, bridge.EqualValues[member])
 	ms.session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // releases the rest of the snapshot
 	ms.setGroup(at.Group.ID)
+	ms.session.ConfirmAnswers()
 	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
 	if err := ms.sendReceipt(); err != nil {
 		return err

@@ -1,0 +1,65 @@
+package bridge
+
+// commandView is the state on which the replies to chat commands depend, as the sender's client knows it.
+type commandView struct {
+	recording  bool
+	rule       string // see Settings.Consent
+	groupsOpen bool
+
+	consent           Consent
+	shows             Features
+	remote            bool
+	moderates, proven bool
+
+	confirmsAnswers bool // see Session.ConfirmAnswers
+}
+
+// setRoom leaves recording unchanged, because a merged RoomChanged may be newer than the next Recording event.
+func (v *commandView) setRoom(i Info) { v.rule, v.groupsOpen = i.Consent, i.Breakouts.IsOpen() }
+
+func (v *commandView) setSelf(p Participant) {
+	v.consent, v.shows, v.remote = p.Consent, p.Shows, p.IsRemote()
+	v.moderates, v.proven = p.Can.Has(Managing) && !p.Kind.Hidden(), p.Proven
+}
+
+func (st *sessionState) loadCommandView() commandView {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.commands
+}
+
+// resetCommandView returns the snapshot unchanged, for mapSnapshot.
+func (st *sessionState) resetCommandView(at Snapshot) Snapshot {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.commands.recording = at.Room.Recording
+	st.commands.setRoom(at.Room)
+	st.commands.setSelf(at.Self)
+	return at
+}
+
+func (st *sessionState) updateCommandView(events []Event) {
+	for _, e := range events {
+		switch e.(type) {
+		case Entered, SessionMoved:
+			mapSnapshot(e, st.resetCommandView)
+		case Recording, RoomChanged, Changed:
+			st.applyToCommandView(e)
+		}
+	}
+}
+
+func (st *sessionState) applyToCommandView(e Event) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	switch e := e.(type) {
+	case Recording:
+		st.commands.recording = e.On
+	case RoomChanged:
+		st.commands.setRoom(e.Room)
+	case Changed:
+		if e.P.ID == st.self {
+			st.commands.setSelf(e.P)
+		}
+	}
+}
