@@ -1,6 +1,10 @@
 package bridge
 
-import "context"
+import (
+	"context"
+	"strings"
+	"unicode/utf8"
+)
 
 // offersBroadcast reports whether /broadcast is a command. An application may have its own command of that name, and
 // in many rooms all participants are moderators. Without open groups, only a proven moderator therefore gets a reply.
@@ -25,8 +29,16 @@ func (st *sessionState) broadcastByChat(ctx context.Context, line commandLine) (
 
 // newAnnouncement returns the notice with a moderator's message.
 func newAnnouncement(kind NoticeKind, author, text string) Notice {
+	text = strings.TrimSpace(SingleLine(text))
 	if author == "" {
 		return NewNotice(kind, "name", NewNotice("command.moderator"), "text", text)
 	}
 	return NewNotice(kind, "name", author, "text", text)
+}
+
+func checkAnnouncement(text string) error {
+	if strings.TrimSpace(SingleLine(text)) == "" || len(text) > MaxBreakoutMessage || !utf8.ValidString(text) {
+		return Errorf(BadRequest, "the message must have 1 to %d bytes of UTF-8", MaxBreakoutMessage)
+	}
+	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // SelfMoveTimeout is how long a client with ShowsBreakouts has to change rooms by itself after breakout rooms open
@@ -193,19 +192,16 @@ func (c MessageBreakouts) apply(r *room, m *member) error {
 	if !m.isService() {
 		c.Name = m.Name
 	}
-	if err := cmp.Or(m.checkPermission(Managing), checkName(c.Name)); err != nil {
+	if err := cmp.Or(m.checkPermission(Managing), checkName(c.Name), checkAnnouncement(c.Text)); err != nil {
 		return err
 	}
-	text := strings.TrimSpace(SingleLine(c.Text))
 	switch {
 	case c.FromChat && m.Kind.Hidden():
 		return Errorf(Forbidden, "a hidden participant cannot send chat commands")
-	case text == "" || len(c.Text) > MaxBreakoutMessage || !utf8.ValidString(c.Text):
-		return Errorf(BadRequest, "the message must have 1 to %d bytes of UTF-8", MaxBreakoutMessage)
 	case !r.breakouts.IsOpen():
 		return Errorf(NotFound, "no breakout rooms are open")
 	}
-	r.broadcast(newAnnouncement("command.broadcast.message", c.Name, text).Event(ParticipantID{}))
+	r.broadcast(newAnnouncement("command.broadcast.message", c.Name, c.Text).Event(ParticipantID{}))
 	return nil
 }
 

@@ -65,6 +65,8 @@ type (
 	SyncGroup struct {
 		Self     Participant
 		Settings Settings
+
+		ChatSparesModerators bool // see Info
 	}
 )
 
@@ -246,6 +248,7 @@ func (c SyncGroup) apply(r *room, m *member) error {
 			}
 		}
 	}
+	r.setChatSwitch(c.Settings.NoChat, c.ChatSparesModerators, ParticipantID{})
 	if s := groupSettings(c.Settings, r.spec.Title); s != r.spec.Settings {
 		r.spec.Settings = s
 		r.changes.mark()

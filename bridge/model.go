@@ -346,6 +346,8 @@ type Info struct {
 	OpenAddress     bool    // Spec.OpenAddress, or a moderator's choice for this meeting
 	Agents          []Agent // the dispatched agents that are present. Shared, do not modify
 	CaptionsStopped bool    // see StopAgents
+
+	ChatSparesModerators bool // NoChat applies neither to moderators nor to private messages to them
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -200,7 +200,10 @@ type (
 	// AllowHands enables or disables raising hands. Disabling it lowers all hands.
 	AllowHands struct{ On bool }
 	// AllowChat enables or disables chat.
-	AllowChat struct{ On bool }
+	AllowChat struct {
+		On              bool
+		SpareModerators bool // see Info.ChatSparesModerators; an owner of 0.6.0 ignores it
+	}
 	// SetMax changes the maximum number of participants; 0 means DefaultMax. No participant is removed.
 	SetMax struct{ Max int }
 	// Touch restarts the timeout of an empty room. It requires no permission. It is meant for hidden participants,

@@ -52,7 +52,7 @@ func sameTracks(a, b Publication) bool {
 // SameSettings reports whether two states of a room agree in all fields that RoomChanged announces.
 func SameSettings(a, b Info) bool {
 	sameSpec := a.Settings == b.Settings && a.Realm == b.Realm && maps.Equal(a.Attrs, b.Attrs)
-	sameChat := a.HidesEarlierChat == b.HidesEarlierChat && a.ChatShared == b.ChatShared
+	sameChat := a.HidesEarlierChat == b.HidesEarlierChat && a.ChatShared == b.ChatShared && a.ChatSparesModerators == b.ChatSparesModerators
 	sameAccess := a.Locked == b.Locked && maps.Equal(a.Secured, b.Secured) && a.RemoteBans == b.RemoteBans && a.OpenAddress == b.OpenAddress
 	return sameSpec && sameAccess && sameChat && sameMeeting(a, b)
 }

@@ -41,6 +41,8 @@ type Decisions struct {
 	Lifted   []BanID          `json:"lifted,omitempty"`   // the latest MaxBans
 	// Replaced is when this copy last ended a meeting for any reason. It is not merged, because another copy may continue.
 	Replaced Stamp `json:"replaced,omitempty"`
+	// ChatSpares qualifies Settings.NoChat; see Info.ChatSparesModerators.
+	ChatSpares Decision[bool] `json:"chat_spares,omitzero"`
 }
 
 // A Removal ends a membership in all copies of a room.

@@ -58,6 +58,7 @@ func (r *room) applyRules(next rules) {
 	r.rules = next
 	r.changes.mark()
 	changed := next.spec.Settings != was.spec.Settings || next.spec.OpenAddress != was.spec.OpenAddress || next.secretsVersion != was.secretsVersion
+	changed = changed || next.chatSparesModerators() != was.chatSparesModerators()
 	if changed || next.banned.hasRemote() != was.banned.hasRemote() {
 		r.broadcast(RoomChanged{Room: r.info()})
 	}

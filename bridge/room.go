@@ -219,6 +219,7 @@ func (r *room) info() Info {
 	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.banned.hasRemote()
 	i.ChatShared = r.current.ChatShared.Value
 	i.OpenAddress = r.isAddressOpen()
+	i.ChatSparesModerators = r.chatSparesModerators()
 	return i
 }
 

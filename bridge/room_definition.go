@@ -49,6 +49,7 @@ func (r *room) setDefined(s Settings) {
 func (r *room) resetSettings() {
 	was, next := r.spec.Settings, r.rules
 	next.spec.Settings = r.defined
+	next.decided.ChatSpares.Value = false
 	next.spec.WaitingRoom = next.spec.WaitingRoom || was.WaitingRoom
 	if r.spec.DefinedSecrets != nil && !r.spec.defines(r.spec.Secrets) {
 		next.spec.Secrets = maps.Clone(r.spec.DefinedSecrets)

@@ -45,6 +45,9 @@ func mergeSettings(r rules, other Checkpoint) rules {
 			r.decided.setSetting(key, other.Decided.Settings[key])
 		}
 	}
+	if other.Decided.ChatSpares.At > r.decided.ChatSpares.At {
+		r.decided.ChatSpares = other.Decided.ChatSpares
+	}
 	if other.Defined != nil && r.decided.Defined.advance(other.Decided.Defined) {
 		r.defined, r.spec.OpenAddress = *other.Defined, other.Spec.OpenAddress
 	}

@@ -88,6 +88,9 @@ func (r *room) configure(m *member, next Settings, longAbout bool) error {
 	if err := cmp.Or(SetWaitingRoom{On: s.WaitingRoom}.apply(r, m), AllowHands{On: !s.NoHands}.apply(r, m)); err != nil {
 		return err
 	}
+	if s.NoChat != r.spec.NoChat {
+		r.decided.ChatSpares = decide(r, false)
+	}
 	if s != r.spec.Settings {
 		r.spec.Settings, r.spec.LongAbout = s, len(s.About) > MaxAbout
 		r.changes.mark()

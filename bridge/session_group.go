@@ -79,7 +79,7 @@ func (r *route) setSnapshot(at Snapshot) {
 // setInfo stores the state of the session's room, and sets the time of the next move.
 func (r *route) setInfo(i Info) {
 	was, assigned := r.info, r.assigned()
-	r.info, r.unsynced = i, r.unsynced || was.Settings != i.Settings
+	r.info, r.unsynced = i, r.unsynced || was.Settings != i.Settings || was.ChatSparesModerators != i.ChatSparesModerators
 	switch {
 	case !was.Breakouts.SameRound(i.Breakouts):
 		moves := max(len(was.Breakouts.orZero().Assigned), len(i.Breakouts.orZero().Assigned))
@@ -315,7 +315,7 @@ func (st *sessionState) syncGroup(ctx context.Context) {
 	if hand := st.group.hand; hand != nil && CodeOf(st.home.Do(ctx, *hand)) != Unavailable {
 		st.group.hand = nil
 	}
-	err := st.group.link.Do(ctx, SyncGroup{Self: st.route.self, Settings: st.route.info.Settings})
+	err := st.group.link.Do(ctx, SyncGroup{Self: st.route.self, Settings: st.route.info.Settings, ChatSparesModerators: st.route.info.ChatSparesModerators})
 	if CodeOf(err) == Unavailable || st.group.hand != nil {
 		st.wakeAfter(moveRetry)
 		return

@@ -66,7 +66,7 @@ func concernsMeeting(c Command) bool {
 	case Enter, EndAdmission, Rename, SetAttrs, ReportCaptions, Mute, SetRole, Permit, Amend, Kick, MoveTo, Transfer,
 		Debrief, LiftBans, LiftBan, Admit, SendToWaiting, OpenAddress, RecheckAccess,
 		Lock, SetSecrets, ChangeSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, ShareChat, SetMax, CloseRoom,
-		OpenBreakouts, AssignGroup, CloseBreakouts, MessageBreakouts:
+		OpenBreakouts, AssignGroup, CloseBreakouts, MessageBreakouts, MessageWaiting:
 		return true
 	}
 	return false

@@ -55,6 +55,8 @@ func (v *View) Apply(e bridge.Event) error {
 
 func (v *View) mayWaitingHear(e bridge.Event) bool {
 	switch e := e.(type) {
+	case bridge.Data:
+		return e.Topic == bridge.TopicNotice && e.From.IsZero()
 	case bridge.Admitted, bridge.Entered, bridge.Kicked, bridge.Ended, bridge.Relocated:
 		return true
 	case bridge.Changed:

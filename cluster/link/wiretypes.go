@@ -136,6 +136,7 @@ func commands() map[string]any {
 		"DisableMicrophones": bridge.DisableMicrophones{},
 		"EnableMicrophones":  bridge.EnableMicrophones{},
 		"Debrief":            bridge.Debrief{},
+		"MessageWaiting":     bridge.MessageWaiting{},
 		"ShareChat":          bridge.ShareChat{},
 		"LiftBan":            bridge.LiftBan{},
 		"ChangeSecrets":      bridge.ChangeSecrets{},

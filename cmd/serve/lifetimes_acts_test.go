@@ -44,7 +44,7 @@ func TestEveryCommandHasALifetime(t *testing.T) {
 		// Sessions send these.
 		"ReportCaptions ReportCodec ReportCongestion ReportGroup ReportMoveFailure ReportQuality ReportTalking ReportUnplayable SyncGroup",
 		// These act once, and leave no rule.
-		"LowerHands MessageBreakouts MoveTo SendCaption Transfer Unpublish",
+		"LowerHands MessageBreakouts MessageWaiting MoveTo SendCaption Transfer Unpublish",
 		// A recording lasts as long as its recorder's session, and closing is a column.
 		"Record CloseRoom",
 		// This one announces a change that the store already has.
@@ -114,6 +114,11 @@ func settingActs() []lifeAct {
 		{
 			name: "AllowChat", lasts: forSettings, holds: bridge.NotSupported, ended: "accepted",
 			do: chairSends(bridge.AllowChat{}), observe: guestSends(chatLine("hello")),
+		},
+		{
+			name: "AllowChat sparing moderators", variant: true, lasts: forSettings, holds: "accepted", ended: "accepted",
+			do:      chairSends(bridge.AllowChat{SpareModerators: true}),
+			observe: func(c *lifeCell) any { return c.tryCommand(c.join(theChair), chatLine("hello")) },
 		},
 		{
 			name: "AllowHands", variant: true, lasts: forSettings, holds: bridge.NotSupported, ended: "accepted",

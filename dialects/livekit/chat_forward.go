@@ -57,10 +57,24 @@ func (ms *membership) checkChat(to []bridge.ParticipantID) error {
 	switch {
 	case !ms.self.Can.Has(needs):
 		return bridge.Errorf(bridge.Forbidden, "you are not allowed to do that")
-	case ms.room.NoChat:
+	case !ms.allowsChat(to):
 		return bridge.Errorf(bridge.NotSupported, "chat is switched off")
 	}
 	return nil
+}
+
+// allowsChat reports whether the room's switch allows a message to all of its destinations.
+func (ms *membership) allowsChat(to []bridge.ParticipantID) bool {
+	if !ms.room.NoChat || ms.self.Kind.Hidden() {
+		return !ms.room.NoChat
+	}
+	return !slices.ContainsFunc(to, func(id bridge.ParticipantID) bool {
+		role := bridge.NoRole
+		if m := ms.members.Get(id); m != nil && m.view().can.Has(bridge.Managing) {
+			role = bridge.Moderator
+		}
+		return !ms.room.AllowsChat(ms.self.Role, role)
+	})
 }
 
 // handleChat reports whether a packet is chat. If the room's rules allow it, the packet is forwarded to LiveKit

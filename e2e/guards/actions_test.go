@@ -255,6 +255,7 @@ var byServer = map[string]string{
 	"LiftBans":          "only the admin API and the lobby send it; see TestModeratorsOnly",
 	"LiftBan":           "as LiftBans",
 	"ChangeSecrets":     "only the admin API sends it; see TestChangeSecrets in package bridge",
+	"MessageWaiting":    "only the lobby sends it; see TestMessageWaiting in package bridge",
 	"ShareChat":         "only the lobby sends it",
 	"OpenAddress":       "only the lobby sends it; see its row waits, and TestHostGuards in e2e/hosts",
 	"RecheckAccess":     "only a change of co-hosts sends it; see TestRecheckAccess in bridge",
