@@ -32,8 +32,8 @@ type SIP struct {
 	// Sources from which calls are accepted. Empty: none, except for trunks created through LiveKit's API, and
 	// loopback addresses in development mode.
 	Trunks []SIPTrunk
-	// Directory with Ogg Opus files that replace the spoken prompts of the same name. Empty: the built-in English
-	// prompts.
+	// Directory with Ogg Opus files that replace the spoken prompts of the same name. Empty: the built-in prompts
+	// in the first of languages.
 	Prompts string
 	// Mute callers when they join. They unmute with the key 1.
 	StartMuted bool

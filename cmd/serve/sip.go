@@ -158,7 +158,7 @@ func listenSIP(ctx context.Context, in config.SIP, c *sip.Config) (err error) {
 
 // CheckSIPPrompts returns an error if a directory of prompts is unusable.
 func CheckSIPPrompts(dir string) error {
-	_, err := sip.LoadPrompts(dir)
+	_, err := sip.LoadPrompts(nil, dir)
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog/catalogtest"
 	"dragoman/bridge/persist"
 	"dragoman/dialects"
 	"dragoman/dialects/sip"
@@ -243,10 +244,18 @@ func TestDispatchRules(t *testing.T) {
 }
 
 func TestPrompts(t *testing.T) {
-	texts, err := os.ReadFile("prompts/prompts.txt")
-	all, _ := sip.LoadPrompts("")
-	if err != nil || len(all) != strings.Count(string(texts), "\n") {
-		t.Fatalf("%d prompts are embedded (%v): run go generate", len(all), err)
+	languages := catalogtest.New("de")
+	all, _ := sip.LoadPrompts(nil, "")
+	german, _ := sip.LoadPrompts(languages.Default(), "")
+	unspoken, _ := sip.LoadPrompts(languages.Find(catalogtest.Pseudo), "")
+	texts := languages.Default().Messages("sip.")
+	if len(all) != len(texts) {
+		t.Fatalf("%d prompts are embedded, want %d: run go generate", len(all), len(texts))
+	}
+	for name, english := range all {
+		if texts["sip."+name] == nil || slices.Equal(german[name], english) || !slices.Equal(unspoken[name], english) {
+			t.Errorf("the prompt %s lacks its German version, or the English fallback", name)
+		}
 	}
 	dir := t.TempDir()
 	for _, c := range []struct {
@@ -257,7 +266,7 @@ func TestPrompts(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, c.name+".opus"), c.audio, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := sip.LoadPrompts(dir); (err == nil) != c.valid || c.valid && !slices.Equal(got["id"], all["pin"]) {
+		if got, err := sip.LoadPrompts(languages.Default(), dir); (err == nil) != c.valid || c.valid && !slices.Equal(got["id"], all["pin"]) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

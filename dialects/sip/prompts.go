@@ -4,19 +4,24 @@ import (
 	"bytes"
 	"context"
 	"embed"
+	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
+	"path"
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 )
 
-//go:generate sh -c "cd prompts && ./generate.sh"
-//go:embed prompts/*.opus
+//go:generate prompts/generate.sh ../../bridge/catalog/languages/en.json en-us prompts/en
+//go:generate prompts/generate.sh ../../bridge/catalog/languages/de.json de prompts/de
+//go:embed prompts/*/*.opus
 var promptFiles embed.FS
 
-// The prompts. Their texts are in prompts/prompts.txt.
+// The prompts. Their texts are in the catalogue, with the prefix "sip.".
 const (
 	promptID           = "id"
 	promptPIN          = "pin"
@@ -49,17 +54,21 @@ const (
 	promptGoodbye      = "goodbye"
 )
 
-// LoadPrompts returns the embedded prompts by name, replaced by the files NAME.opus in dir, which may be empty.
-func LoadPrompts(dir string) (map[string][]byte, error) {
-	embedded, err := fs.Sub(promptFiles, "prompts")
-	if err != nil {
-		return nil, err
+// LoadPrompts returns the embedded prompts by name, replaced by the files NAME.opus in dir, which may be empty. A prompt
+// that the language lacks is English.
+func LoadPrompts(language *catalog.Language, dir string) (map[string][]byte, error) {
+	all := map[string][]byte{}
+	for _, code := range []string{catalog.English().Code(), language.Code()} {
+		embedded, err := readPrompts(promptFiles, path.Join("prompts", code))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		maps.Copy(all, embedded)
 	}
-	all, err := readPrompts(embedded)
-	if err != nil || dir == "" {
-		return all, err
+	if dir == "" {
+		return all, nil
 	}
-	own, err := readPrompts(os.DirFS(dir))
+	own, err := readPrompts(os.DirFS(dir), ".")
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the prompts in %s: %w", dir, err)
 	}
@@ -72,8 +81,8 @@ func LoadPrompts(dir string) (map[string][]byte, error) {
 	return all, nil
 }
 
-func readPrompts(dir fs.FS) (map[string][]byte, error) {
-	entries, err := fs.ReadDir(dir, ".")
+func readPrompts(files fs.FS, dir string) (map[string][]byte, error) {
+	entries, err := fs.ReadDir(files, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +92,7 @@ func readPrompts(dir fs.FS) (map[string][]byte, error) {
 		if !ok {
 			continue
 		}
-		if all[name], err = fs.ReadFile(dir, e.Name()); err != nil {
+		if all[name], err = fs.ReadFile(files, path.Join(dir, e.Name())); err != nil {
 			return nil, err
 		}
 		if !bytes.HasPrefix(all[name], []byte("OggS")) || !bytes.Contains(all[name], []byte("OpusHead")) {

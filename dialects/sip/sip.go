@@ -120,7 +120,7 @@ type Server struct {
 // queueSize is the capacity of the queues between the readers, the dispatcher and the admitter.
 const queueSize = 256
 
-// Start serves the sockets of cfg until Close. Of env it uses Host, Gate, Store, IDs and Log.
+// Start serves the sockets of cfg until Close. Of env it uses Host, Gate, Store, IDs, Catalog and Log.
 func Start(cfg Config, env dialects.Env) (*Server, error) {
 	s := &Server{
 		cfg: cfg, env: env, parser: sip.NewParser(), entryRoom: bridge.RoomID(entryRoomPrefix + rand.Text()), nonceKey: []byte(rand.Text()),
@@ -128,7 +128,7 @@ func Start(cfg Config, env dialects.Env) (*Server, error) {
 	}
 	s.parser.MaxMessageLength = maxMessage
 	var err error
-	if s.prompts, err = LoadPrompts(cfg.Prompts); err != nil {
+	if s.prompts, err = LoadPrompts(env.Catalog.Default(), cfg.Prompts); err != nil {
 		s.closeSockets()
 		return nil, fmt.Errorf("sip.prompts: %w", err)
 	}
