@@ -94,7 +94,7 @@ func (e *Env) Schedule() *schedule.Service {
 	store, _ := e.Store.(persist.Store)
 	return schedule.New(mailed.Env{
 		Store: store, Host: e.Host, IDs: e.IDs, Revocations: e.Revocations, Mail: e.Mail, Log: e.Log,
-		Telephone: e.Telephone, CalendarDomain: e.CalendarDomain,
+		Telephone: e.Telephone, CalendarDomain: e.CalendarDomain, Catalog: e.Catalog,
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
@@ -63,8 +64,9 @@ func (m *Maintenance) ErasePerson(ctx context.Context, who store.Person) (e Eras
 
 func (m *Maintenance) newScheduleEnv() mailed.Env {
 	log := slog.New(slog.DiscardHandler)
+	languages, _ := catalog.New(m.cfg.Languages) // the configuration is validated
 	env := mailed.Env{
-		Store: m.DB, IDs: dialects.NewIDs(m.identity), Log: log, CalendarDomain: calendarDomain(&m.cfg),
+		Store: m.DB, IDs: dialects.NewIDs(m.identity), Log: log, CalendarDomain: calendarDomain(&m.cfg), Catalog: languages,
 		Revocations: gate.NewRevocations(func() gate.TicketStore { return m.Tickets() }, log),
 	}
 	if m.cfg.Mail.Server != "" {

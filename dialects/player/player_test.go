@@ -14,6 +14,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/catalog"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
@@ -174,7 +175,7 @@ func receivedKey(m *bridgetest.Member) (key bridge.Secret) {
 	events, _ := m.Drain(context.Background()) // Unread refuses hidden senders
 	for _, e := range events {
 		if d, ok := e.(bridge.Data); ok {
-			key = findKey(string(d.Data))
+			key = findKey(catalog.English().Format(d.AsNotice()))
 		}
 	}
 	return key

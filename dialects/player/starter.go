@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
+	"dragoman/bridge/schedule/mail"
 )
 
 const (
@@ -18,7 +19,6 @@ const (
 	dialectName = "player"
 	// sendTimeout limits each step of NotifyStarter. A queued mail is delivered later.
 	sendTimeout = 5 * time.Second
-	timeLayout  = "2 January 2006, 15:04 MST"
 )
 
 // NotifyStarter reports a recording's new state to the moderator who has started it. The link is already sent at the
@@ -31,9 +31,9 @@ func (s *Service) NotifyStarter(ctx context.Context, r recording.Recording) {
 	switch {
 	case err != nil:
 	case r.State == recording.Starting:
-		err = s.sendNotice(ctx, r, "Save this link to watch your recording later: "+string(link.URL))
+		err = s.sendNotice(ctx, r, bridge.NewNotice("command.recording.link", "url", string(link.URL)))
 	case isReady(r):
-		err = errors.Join(s.sendNotice(ctx, r, "Your recording "+describeReady(r)+": "+string(link.URL)), s.sendMail(ctx, r, link))
+		err = errors.Join(s.sendNotice(ctx, r, describeReady(r, link)), s.sendMail(ctx, r, link))
 	default:
 		err = s.sendMail(ctx, r, link)
 	}
@@ -47,12 +47,12 @@ func (s *Service) RevokeStarter(ctx context.Context, r recording.Recording) erro
 	return s.env.Revocations.RevokeGrant(ctx, newClaims(r.By, r.Created, 0).grant(r.ID).ID)
 }
 
-// describeReady returns the predicate for a recording that isReady.
-func describeReady(r recording.Recording) string {
+// describeReady returns the notice for a recording that isReady.
+func describeReady(r recording.Recording, link recording.Link) bridge.Notice {
 	if r.RetryAt.IsZero() {
-		return "is ready"
+		return bridge.NewNotice("command.recording.ready", "url", string(link.URL))
 	}
-	return "is ready in a preliminary version"
+	return bridge.NewNotice("command.recording.preliminary", "url", string(link.URL))
 }
 
 func isReady(r recording.Recording) bool {
@@ -70,8 +70,8 @@ func (s *Service) starterLink(ctx context.Context, r recording.Recording) (recor
 	return s.newLink(r.ID, c)
 }
 
-// sendNotice sends a text to the starter, if that is still a moderator in any room of the meeting.
-func (s *Service) sendNotice(ctx context.Context, r recording.Recording, text string) error {
+// sendNotice notifies the starter, if that is still a moderator in any room of the meeting.
+func (s *Service) sendNotice(ctx context.Context, r recording.Recording, n bridge.Notice) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	main := bridge.RoomID(r.RoomName())
@@ -91,8 +91,7 @@ func (s *Service) sendNotice(ctx context.Context, r recording.Recording, text st
 		return nil
 	}
 	group, _ := at.Room.Breakouts.Find(all[i].In)
-	send := bridge.Send{To: all[i].ID, Topic: bridge.TopicNotice, Data: []byte(text)}
-	return bridge.IgnoreGone(bridge.RunCommands(ctx, s.env.Host, cmp.Or(group.Room, main), dialectName, send))
+	return bridge.IgnoreGone(bridge.RunCommands(ctx, s.env.Host, cmp.Or(group.Room, main), dialectName, n.Command(all[i].ID)))
 }
 
 // sendMail reports a finished recording to the starter's verified address, if there is one.
@@ -110,20 +109,33 @@ func (s *Service) sendMail(ctx context.Context, r recording.Recording, link reco
 		s.env.Log.Warn("skipped the mail about a recording: the account has no verified mail address (oidc.trust_mail)", "recording", r.ID, "account", account.ID)
 		return nil
 	}
-	mail := persist.Mail{To: persist.Contact{Name: account.Name, Mail: account.Mail}, Sender: account.ID}
-	subject, outcome := "Recording ready: ", describeReady(r)
+	m := composeMail(s.findLanguage(ctx, r, account), r, link)
+	m.To, m.Sender = persist.Contact{Name: account.Name, Mail: account.Mail}, account.ID
+	return errors.Join(s.env.Mail.Post(ctx, []persist.Mail{m})...)
+}
+
+// findLanguage returns the first enabled one among the languages of the meeting, of the starter's profile and of the site.
+func (s *Service) findLanguage(ctx context.Context, r recording.Recording, starter persist.Account) *catalog.Language {
+	meeting, _ := s.env.Schedule().FindRoom(ctx, bridge.RoomID(r.RoomName())) // not every room is stored
+	return s.env.Catalog.Negotiate(meeting.Attrs[mail.AttrLanguage] + "," + starter.Attrs[mail.AttrProfileLanguage])
+}
+
+func composeMail(l *catalog.Language, r recording.Recording, link recording.Link) persist.Mail {
+	var subject, outcome bridge.NoticeKind = "mail.recording.readySubject", "mail.recording.ready"
 	if !isReady(r) {
-		subject, outcome = "Recording failed: ", "has failed: "+r.Reason
+		subject, outcome = "mail.recording.failedSubject", "mail.recording.failed"
+	} else if !r.RetryAt.IsZero() {
+		outcome = "mail.recording.preliminary"
 	}
-	mail.Subject = subject + titleOf(r)
-	mail.Text = fmt.Sprintf("Your recording of \"%s\" from %s %s.\n", titleOf(r), r.Created.UTC().Format(timeLayout), outcome)
+	layout := l.Text("mail.dateLayout") + ", 15:04 MST"
+	text := l.Text(outcome, "title", bridge.Quote(titleOf(r)), "time", r.Created.UTC().Format(layout), "reason", r.Reason) + "\n"
 	if !r.RetryAt.IsZero() {
-		mail.Text += "The server will try again to finish it.\n"
+		text += l.Text("mail.recording.retry") + "\n"
 	}
 	if len(r.Files) > 0 {
-		mail.Text += fmt.Sprintf("\n%s\n\nAnyone with this link can play and download what was recorded until %s.\n", string(link.URL), link.Expires.Format(timeLayout))
+		text += "\n" + l.Text("mail.recording.link", "url", string(link.URL), "time", link.Expires.Format(layout)) + "\n"
 	}
-	return errors.Join(s.env.Mail.Post(ctx, []persist.Mail{mail})...)
+	return persist.Mail{Subject: l.Text(subject, "title", titleOf(r)), Text: text}
 }
 
 func titleOf(r recording.Recording) string { return bridge.SingleLine(cmp.Or(r.Title, r.RoomName())) }

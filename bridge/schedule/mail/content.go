@@ -12,18 +12,15 @@ import (
 	"dragoman/bridge/schedule/series"
 )
 
-const (
-	textInstance = "This applies only to the meeting of the series that was planned for %s."
-	textRestored = "The meeting on %s is no longer cancelled."
-	textPassword = "Guests need the meeting's password. Ask the organizer for it."
-	textCoHost   = "You are a co-host. Sign in with your account to admit guests and to record."
-	textDialIn   = "Join by telephone: %s\nMeeting ID: %s\nYour personal PIN: %s\nOne tap: %[1]s,,%[2]s,,%[3]s"
-)
+var subjects = map[Kind]bridge.NoticeKind{
+	Invitation: "mail.subject.invitation", Update: "mail.subject.update",
+	Cancellation: "mail.subject.cancellation", Removal: "mail.subject.removal",
+}
 
 // subject names the original day if the notice concerns one date of a series.
 func (n Notice) subject() string {
 	m := n.Meeting
-	subject := n.language.translate(string(n.Kind)) + ": " + m.Title
+	subject := n.language.Text(subjects[n.Kind], "title", m.Title)
 	if !m.Series.IsZero() {
 		subject += " (" + n.language.formatDay(m.Occurrence.In(zoneOf(m.Starts))) + ")"
 	}
@@ -36,17 +33,17 @@ func mailText(n Notice, organizer persist.Contact, link, dialIn string) string {
 	m, l := n.Meeting, n.language
 	lines := []string{n.subject(), ""}
 	if !n.restored.At.IsZero() {
-		lines = append(lines, l.format(textRestored, l.formatMoment(n.restored)), "")
+		lines = append(lines, l.Text("mail.restored", "time", l.formatMoment(n.restored)), "")
 	}
 	if date := cmp.Or(n.Next, &m); !m.Timeless {
-		lines = append(lines, l.format("Start:     %s", l.formatMoment(date.Starts)), l.format("End:       %s", l.formatMoment(date.Ends)))
+		lines = append(lines, l.Text("mail.start", "time", l.formatMoment(date.Starts)), l.Text("mail.end", "time", l.formatMoment(date.Ends)))
 	}
 	if len(m.Recurrence) > 0 {
-		lines = append(lines, l.format("Repeats:   %s", n.repetition))
+		lines = append(lines, l.Text("mail.repeats", "rule", n.repetition))
 	}
-	lines = append(lines, l.format("Organizer: %s", strings.TrimSuffix(organizer.Name+" <"+organizer.Mail+">", " <>")))
+	lines = append(lines, l.Text("mail.organizer", "name", strings.TrimSuffix(organizer.Name+" <"+organizer.Mail+">", " <>")))
 	if !m.Series.IsZero() {
-		lines = append(lines, "", l.format(textInstance, l.formatMoment(persist.Moment{At: m.Occurrence, Zone: m.Starts.Zone})))
+		lines = append(lines, "", l.Text("mail.instance", "time", l.formatMoment(persist.Moment{At: m.Occurrence, Zone: m.Starts.Zone})))
 	}
 	if n.Reason != "" {
 		lines = append(lines, "", n.Reason)
@@ -55,13 +52,13 @@ func mailText(n Notice, organizer persist.Contact, link, dialIn string) string {
 		lines = append(lines, "", m.About)
 	}
 	if link != "" {
-		lines = append(lines, "", l.format("Join the meeting: %s", link))
+		lines = append(lines, "", l.Text("mail.join", "url", link))
 	}
 	if m.Room.Spec.Secrets[bridge.Speaker] != "" && n.invites() {
-		lines = append(lines, l.translate(textPassword))
+		lines = append(lines, l.Text("mail.password"))
 	}
 	if n.toCoHost && n.invites() {
-		lines = append(lines, l.translate(textCoHost))
+		lines = append(lines, l.Text("mail.coHost"))
 	}
 	if dialIn != "" {
 		lines = append(lines, "", dialIn)

@@ -19,7 +19,7 @@ import (
 	"dragoman/bridge/schedule/series"
 )
 
-// Kind is the occasion of a mail, and the prefix of its subject.
+// Kind is the occasion of a mail.
 type Kind string
 
 // Kinds of notices.
@@ -368,5 +368,5 @@ func (s Sender) dialInText(ctx context.Context, n Notice, to persist.Attendee) (
 	if err != nil {
 		return "", err
 	}
-	return n.language.format(textDialIn, s.Env.Telephone, number.ID, string(number.PIN)), nil
+	return n.language.Text("mail.dialIn", "number", s.Env.Telephone, "id", number.ID, "pin", string(number.PIN)), nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/teambition/rrule-go"
 
+	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/series"
 )
@@ -17,28 +18,28 @@ func (l language) describeRepetition(m persist.Meeting) string {
 	if len(m.Recurrence) == 0 {
 		return ""
 	}
-	zone, unusual := zoneOf(m.Starts), l.translate("see the calendar entry")
+	zone, unusual := zoneOf(m.Starts), l.Text("mail.rule.unusual")
 	rule, err := rrule.StrToROption(strings.ToUpper(strings.Trim(m.Recurrence[0], " ;")))
 	if err != nil || len(m.Recurrence) > 1 {
 		return unusual
 	}
-	unit := map[rrule.Frequency]string{rrule.DAILY: "day", rrule.WEEKLY: "week", rrule.MONTHLY: "month", rrule.YEARLY: "year"}[rule.Freq]
+	unit := map[rrule.Frequency]bridge.NoticeKind{rrule.DAILY: "day", rrule.WEEKLY: "week", rrule.MONTHLY: "month", rrule.YEARLY: "year"}[rule.Freq]
 	days, ok := l.describeDays(rule, m.Starts.At.In(zone))
 	others := slices.Concat(rule.Bymonth, rule.Byyearday, rule.Byweekno, rule.Byhour, rule.Byminute, rule.Bysecond)
 	if unit == "" || !ok || len(others) > 0 {
 		return unusual
 	}
-	text := l.translate("every " + unit)
+	text := l.Text("mail.rule." + unit)
 	if rule.Interval > 1 {
-		text = l.format("every %d "+unit+"s", rule.Interval)
+		text = l.Text("mail.rule."+unit+"s", "count", rule.Interval)
 	}
 	if isWorkingDays(rule) {
-		text = l.translate("Monday to Friday")
+		text = l.Text("mail.rule.workingDays")
 	} else if days != "" {
-		text = l.format("%s on %s", text, days)
+		text = l.Text("mail.rule.on", "rule", text, "days", days)
 	}
 	if last := series.LastEnd(m); !last.IsZero() {
-		text = l.format("%s, until %s", text, l.formatDay(last.Add(-time.Second).In(zone)))
+		text = l.Text("mail.rule.until", "rule", text, "day", l.formatDay(last.Add(-time.Second).In(zone)))
 	}
 	return text
 }
@@ -54,13 +55,13 @@ func (l language) describeDays(rule *rrule.ROption, start time.Time) (string, bo
 	case len(rule.Byweekday) > 0:
 		return l.describeWeekdays(rule)
 	case rule.Freq == rrule.WEEKLY:
-		return l.translate(start.Weekday().String()), plain
+		return l.formatWeekday(start.Weekday()), plain
 	case rule.Freq != rrule.MONTHLY:
 		return "", plain
 	case slices.Equal(rule.Bymonthday, []int{-1}):
-		return l.translate("the last day"), true
+		return l.Text("mail.rule.lastDay"), true
 	}
-	return l.format("day %d", start.Day()), plain || slices.Equal(rule.Bymonthday, []int{start.Day()})
+	return l.Text("mail.rule.dayOfMonth", "day", start.Day()), plain || slices.Equal(rule.Bymonthday, []int{start.Day()})
 }
 
 func (l language) describeWeekdays(rule *rrule.ROption) (string, bool) {
@@ -68,7 +69,7 @@ func (l language) describeWeekdays(rule *rrule.ROption) (string, bool) {
 	if len(rule.Bysetpos) == 1 && len(rule.Byweekday) == 1 {
 		position = rule.Bysetpos[0]
 	}
-	ordinals := map[int]string{0: "", 1: "the first", 2: "the second", 3: "the third", 4: "the fourth", -1: "the last"}
+	ordinals := map[int]bridge.NoticeKind{0: "each", 1: "first", 2: "second", 3: "third", 4: "fourth", -1: "last"}
 	var names []string
 	for _, day := range rule.Byweekday {
 		ordinal, known := ordinals[cmp.Or(day.N(), position)]
@@ -76,7 +77,7 @@ func (l language) describeWeekdays(rule *rrule.ROption) (string, bool) {
 			return "", false
 		}
 		weekday := time.Weekday((day.Day() + 1) % 7) // the library counts from Monday
-		names = append(names, strings.TrimSpace(l.translate(ordinal)+" "+l.translate(weekday.String())))
+		names = append(names, l.Text("mail.rule."+ordinal, "weekday", l.formatWeekday(weekday)))
 	}
 	return strings.Join(names, ", "), len(rule.Bymonthday) == 0 && (position != 0 || len(rule.Bysetpos) == 0)
 }

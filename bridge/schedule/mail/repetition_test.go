@@ -25,7 +25,7 @@ func TestRepetitionInWords(t *testing.T) {
 		m := persist.Meeting{
 			Starts: persist.Moment{At: start, Zone: "Europe/Berlin"}, Ends: persist.Moment{At: start.Add(time.Hour)}, Recurrence: []string{"RRULE:FREQ=" + c[0]},
 		}
-		if got := [3]string{c[0], languageOf("fr").describeRepetition(m), languageOf("de-CH").describeRepetition(m)}; got != c {
+		if got := [3]string{c[0], Sender{}.languageOf("fr").describeRepetition(m), Sender{}.languageOf("de-CH").describeRepetition(m)}; got != c {
 			t.Errorf("got %q, want %q", got, c)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 )
@@ -20,6 +21,7 @@ type Env struct {
 	IDs         Keys
 	Revocations *gate.Revocations // may be nil
 	Mail        persist.Mailer    // may be nil
+	Catalog     *catalog.Catalog  // may be nil
 	Log         *slog.Logger
 	Telephone   string // the number that callers dial; may be empty
 	// CalendarDomain ends the calendar UIDs of the meetings that asn has scheduled. It may be empty.
