@@ -44,7 +44,7 @@ func New(cfg Config) (*Service, error) {
 		return nil, err
 	}
 	aead, err := cipher.NewGCMWithRandomNonce(block)
-	return &Service{cfg, cfg.Env, aead, assets.New(files, "")}, err
+	return &Service{cfg, cfg.Env, aead, assets.New(files, "", assets.Texts(cfg.Env.Catalog, "player."))}, err
 }
 
 // claims is the content of a link's key. Issued keys depend on its binary form.

@@ -105,7 +105,7 @@ func (s *Server) Handler(next http.Handler) http.Handler {
 
 func (s *Server) routes() *http.ServeMux {
 	mux := http.NewServeMux()
-	page := assets.New(files, "")
+	page := assets.New(files, "", assets.Texts(s.env.Catalog, "home."))
 	serveFile := func(w http.ResponseWriter, r *http.Request) {
 		page.Serve(w, r, cmp.Or(r.PathValue("file"), assets.Index))
 	}

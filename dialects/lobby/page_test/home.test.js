@@ -1,12 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import de from "../home/page/texts-de.js";
-import en from "../home/page/texts-en.js";
+import languages from "../../internal/assets/page/languages.js";
 
-test("the home page has every text in both languages, with the same placeholders", () => {
-  const placeholders = (texts) => Object.entries(texts).map(([key, value]) => [key, value.match(/\{\w+\}/g)?.sort()]);
-  assert.deepEqual(placeholders(de), placeholders(en));
+test("the catalogue has every text of the home page's document", () => {
   const html = readFileSync(new URL("../home/page/index.html", import.meta.url), "utf8");
-  for (const [, key] of html.matchAll(/data-text="([^"]+)"/g)) assert.ok(key in en, key);
+  for (const [, key] of html.matchAll(/data-text="([^"]+)"/g)) assert.ok(`home.${key}` in languages.en, key);
 });

@@ -88,7 +88,7 @@ function showPlayer(recording, file) {
     media.append(createElement("track", { kind: "captions", src: "captions.vtt", label: text("caption"), default: true }));
     Object.assign(byID("download-captions"), { hidden: false, download: file.name.replace(/\.\w+$/, "") + ".vtt" });
   }
-  Object.assign(byID("download"), { hidden: false, textContent: text("download", formatSize(file.size)) });
+  Object.assign(byID("download"), { hidden: false, textContent: text("download", { size: formatSize(file.size) }) });
   const status = recording.retrying ? text("preliminary") : recording.state === "failed" ? text("incomplete") : "";
   showStatus(status);
   recoverFromErrors(media, status);
@@ -120,14 +120,14 @@ async function load() {
   document.title = `${recording.title} – ${text("recording")}`;
   byID("title").textContent = recording.title;
   byID("details").textContent = formatDate(recording.created);
-  byID("expiry").textContent = text("expiry", formatDate(recording.expires));
+  byID("expiry").textContent = text("expiry", { time: formatDate(recording.expires) });
   if (recording.file) {
     showPlayer(recording, recording.file);
     if (recording.retrying) awaitReplacement(recording.file);
   } else if (!recording.retrying && (recording.state === "failed" || recording.state === "aborted")) {
     showStatus(text(recording.state));
   } else {
-    const progress = recording.progress ? " " + text("progress", recording.progress.toLocaleString(locale, { style: "percent" })) : "";
+    const progress = recording.progress ? " " + text("progress", { percent: recording.progress.toLocaleString(locale, { style: "percent" }) }) : "";
     showStatus(["starting", "active"].includes(recording.state) ? text("running") : text("preparing") + progress);
     setTimeout(load, retryDelay);
   }

@@ -65,8 +65,8 @@ function showLanes(media, items, length) {
  */
 function createRow(media, item) {
   const position = formatPosition(item.at / 1000);
-  const seek = createElement("button", { ariaLabel: text("seek", position), onclick: () => { media.currentTime = item.at / 1000; } }, position);
-  const content = createElement("div", {}, createElement("bdi", {}, nameOf(item)), " ", createElement("small", {}, text(`${item.kind}Verb`, formatLength(item.length ?? 0))));
+  const seek = createElement("button", { ariaLabel: text("seek", { position }), onclick: () => { media.currentTime = item.at / 1000; } }, position);
+  const content = createElement("div", {}, createElement("bdi", {}, nameOf(item)), " ", createElement("small", {}, text(`${item.kind}Verb`, { length: formatLength(item.length ?? 0) })));
   if (item.text) content.append(createElement("p", { dir: "auto" }, item.text));
   return createElement("li", { className: item.kind }, seek, content);
 }

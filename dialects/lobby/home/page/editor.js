@@ -29,7 +29,7 @@ export const toLocalValue = (at) => new Date(+at - at.getTimezoneOffset() * MINU
 function showInviteeCount() {
   const { addresses, headings } = parseAddresses(field("invitees").value);
   const skipped = headings.length ? " " + text("form.skipped", { lines: headings.join(", ") }) : "";
-  byId("invitees-count").textContent = addresses.length ? text("form.addresses", { n: addresses.length }) + skipped : "";
+  byId("invitees-count").textContent = addresses.length ? text("form.addresses", { count: addresses.length }) + skipped : "";
 }
 
 /**

@@ -21,7 +21,7 @@ function renderRow({ mark, title, details, live, waiting, download }, ...actions
       create("p", { className: "hint" }, details.filter(Boolean).join(" · ")),
       download,
       live && create("p", { className: "live" }, live),
-      !!waiting && create("p", { className: "live waiting" }, text("row.waiting", { n: waiting }))),
+      !!waiting && create("p", { className: "live waiting" }, text("row.waiting", { count: waiting }))),
     create("div", { className: "row" }, ...actions));
 }
 
@@ -29,7 +29,7 @@ function renderRow({ mark, title, details, live, waiting, download }, ...actions
 const titleOf = (room) => room.title || text("untitled");
 
 /** @param {Room} room */
-const presenceOf = (room) => room.present > 0 && text("row.present", { n: room.present });
+const presenceOf = (room) => room.present > 0 && text("row.present", { count: room.present });
 
 /**
  * @param {Room} room
@@ -77,7 +77,7 @@ function describeTimes(m) {
  */
 export function renderMeeting(m, user) {
   const title = titleOf(m), { mark, when } = describeTimes(m);
-  const people = m.own ? m.invited > 0 && text("row.invited", { n: m.invited }) : m.organizer && text("row.organizer", { name: m.organizer });
+  const people = m.own ? m.invited > 0 && text("row.invited", { count: m.invited }) : m.organizer && text("row.organizer", { name: m.organizer });
   const cancel = async () => report("cancelled", await request("DELETE", "meetings/" + m.id));
   const details = [when, m.repeats && text(m.repeat ? `repeat.${m.repeat}` : "row.repeats"), people, !!m.co_host && text("row.coHost")];
   const download = m.own && !!m.starts &&

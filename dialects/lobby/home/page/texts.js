@@ -1,26 +1,12 @@
-// Selects the language of the page by the browser's setting.
+// The page's texts, in the browser's language.
 
-import de from "./texts-de.js";
-import en from "./texts-en.js";
+import { language, locale, textsOf } from "../../../internal/assets/page/catalog.js";
 
-/** @typedef {keyof typeof en} TextKey */
+/** @typedef {Parameters<typeof text>[0]} TextKey */
 
-/** @type {Record<string, typeof en>} */
-const languages = { en, de };
+export { language, locale };
 
-/** @param {string} tag */
-const languageOf = (tag) => tag.toLowerCase().split("-")[0];
-
-/** The first of the browser's language tags that the page has texts for. */
-export const locale = navigator.languages.map((tag) => tag.replace(/[^a-z\d-].*/i, "")).find((tag) => Object.hasOwn(languages, languageOf(tag))) ?? "en";
-
-export const language = languageOf(locale);
-
-/**
- * @param {TextKey} key
- * @param {Record<string, string | number>} [values] replace the names in braces
- */
-export const text = (key, values = {}) => languages[language][key].replace(/\{(\w+)\}/g, (_, name) => String(values[name]));
+export const text = textsOf("home.");
 
 /** @param {string} at */
 export const formatMoment = (at) => new Date(at).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" });
