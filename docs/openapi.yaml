@@ -1404,6 +1404,7 @@ components:
       properties:
         id: {type: string}
         room: {type: string}
+        title: {type: string, description: The room's title at the start.}
         scope: {type: string, enum: [room, participant, tracks]}
         state: {type: string, enum: [starting, active, ending, complete, failed, aborted, limit_reached]}
         paused: {type: boolean}

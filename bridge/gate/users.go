@@ -283,6 +283,15 @@ func (u *Users) ListUsers() (ids []bridge.UserID) {
 	return ids
 }
 
+// ListUnknownAddresses returns those of the mail addresses that no user has.
+func (u *Users) ListUnknownAddresses(addresses []string) []string {
+	known := map[string]bool{}
+	for _, who := range u.loadTable() {
+		known[strings.ToLower(who.mail)] = true
+	}
+	return slices.DeleteFunc(slices.Clone(addresses), func(address string) bool { return known[strings.ToLower(address)] })
+}
+
 func (u *Users) find(name string) (userEntry, bool) {
 	who, ok := u.loadTable()[name]
 	return who, ok

@@ -26,6 +26,7 @@ type StartRecording struct {
 type MediaRecording struct {
 	ID       string           `json:"id"`
 	Room     string           `json:"room"`
+	Title    string           `json:"title,omitempty"` // of the room
 	Scope    recording.Scope  `json:"scope"`
 	State    recording.State  `json:"state"`
 	Paused   bool             `json:"paused,omitempty"`
@@ -60,7 +61,7 @@ type MediaRecordings struct {
 
 func mediaRecordingOf(r recording.Recording) MediaRecording {
 	return MediaRecording{
-		ID: r.ID.String(), Room: r.RoomName(), Scope: r.Scope, State: r.State, Paused: r.Paused, Reason: r.Reason, Node: string(r.Node),
+		ID: r.ID.String(), Room: r.RoomName(), Title: r.Title, Scope: r.Scope, State: r.State, Paused: r.Paused, Reason: r.Reason, Node: string(r.Node),
 		Dialect: r.Dialect, By: cmp.Or(r.ByName, string(r.By)), Created: r.Created, Ended: r.Ended, Seconds: r.Duration.Round(time.Millisecond).Seconds(),
 		Location: r.Location, Files: append([]recording.File{}, r.Files...), RetryAt: r.RetryAt, Retryable: r.Retryable,
 		Progress: RecordingProgress{r.Progress.Step, int(100 * r.Progress.Done), int(math.Ceil(r.Progress.Remaining.Seconds()))},

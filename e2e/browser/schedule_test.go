@@ -203,3 +203,22 @@ func TestWeeklyMeeting(t *testing.T) {
 		t.Errorf("the mail about one date is not German: %s", text)
 	}
 }
+
+func TestScheduleFormKeepsItsButtonInView(t *testing.T) {
+	s := install(t, buildProgram(t))
+	jane := s.visitFrom(t, "Europe/Berlin", "de", "Jane Doe", s.url).opensHome()
+	jane.signsIn("jdoe", "open sesame")
+	jane.presses("#schedule", "")
+	for id, value := range map[string]string{"title": "Jour fixe", "repeat": "weekly", "co-hosts": "nobody@example.org"} {
+		jane.types(id, value)
+	}
+	for _, size := range [][2]int64{{1366, 657}, {390, 664}} {
+		_, err := chromedp.Call(jane.driver.(*chromiumTab).ctx, emulation.SetDeviceMetricsOverride,
+			emulation.SetDeviceMetricsOverrideParams{Width: size[0], Height: size[1], DeviceScaleFactor: 1})
+		check(t, err)
+		jane.waitFor(`((r) => document.elementFromPoint(r.x + r.width / 2, r.bottom - 2)?.id === "save")(document.querySelector("#save").getBoundingClientRect())`)
+		jane.checkAccessibility(fmt.Sprint("schedule-form-", size[0]))
+	}
+	jane.presses("#save", "")
+	jane.shows("#problem", "zur Adresse nobody@example.org gibt es kein Konto")
+}

@@ -122,3 +122,14 @@ func TestTeamRoomWithoutItsOwner(t *testing.T) {
 	late := s.browser("Max", "192.0.2.4")
 	late.is(waiting, late.joinWith(address))
 }
+
+func TestCoHostWithoutAccount(t *testing.T) {
+	t.Parallel()
+	s := install(t)
+	s.writeStaff(string(gate.Hash(staffPassword)), "ann", "ben")
+	ann := s.start().employee("ann", "192.0.2.1")
+	saved := ann.callHome("POST", "rooms", fields{"title": "Office", "co_hosts": []string{"Ben@example.org", "bne@example.org"}})
+	if !strings.Contains(saved, `"unknown_co_hosts":["bne@example.org"]`) {
+		t.Errorf("the response is %s, want a warning about the mistyped address only", saved)
+	}
+}

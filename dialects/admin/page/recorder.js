@@ -8,6 +8,7 @@ import { downloadFile, showSharing } from "./sharing.js";
  * @typedef {object} Recording
  * @property {string} id
  * @property {string} room
+ * @property {string} [title]
  * @property {string} state
  * @property {boolean} [paused]
  * @property {string} [reason]
@@ -48,7 +49,7 @@ function formatLength(seconds) {
 function actions(r) {
   if (r.state === "starting" || r.state === "active") return [button("Stop", () => change("POST", `/${r.id}/stop`, {}))];
   if (r.state === "ending") return [];
-  const remove = button("Delete", () => confirm(`Delete this recording of ${r.room}?`) && change("DELETE", "/" + r.id), "danger");
+  const remove = button("Delete", () => confirm(`Delete this recording of ${r.title || r.room}?`) && change("DELETE", "/" + r.id), "danger");
   if (!r.files.length) return [remove];
   const { name } = r.files[0];
   return [button("Download", () => downloadFile(r.id, name, problem)), button("Share", () => showSharing(r)), remove];
@@ -75,7 +76,8 @@ function row(r) {
     el("span", { className: "badge " + (grades[r.state] ?? "") }, r.paused ? "paused" : r.state.replace("_", " ")), " " + (r.reason ?? ""), ...work(r));
   const retry = r.retryable ? [button("Retry", () => change("POST", `/${r.id}/retry`, {}))] : [];
   const file = r.files.length ? `${r.files[0].name} (${size(r.files[0].size)})` : "";
-  const tr = el("tr", {}, cell(r.room, "text"), cell(new Date(r.created).toLocaleString(), "state"), state,
+  const name = Object.assign(cell(r.title || r.room, "text"), { title: r.room });
+  const tr = el("tr", {}, name, cell(new Date(r.created).toLocaleString(), "state"), state,
     cell(r.seconds ? formatLength(r.seconds) : "", "state"), cell(file, "text"), el("td", { className: "actions" }, ...retry, ...actions(r)));
   tr.dataset.id = r.id; // show replaces only rows that differ
   return tr;

@@ -30,11 +30,11 @@ function showResult(state, url) {
 
 /**
  * Opens the dialog.
- * @param {{id: string, room: string}} recording
+ * @param {{id: string, room: string, title?: string}} recording
  */
-export function showSharing({ id, room }) {
+export function showSharing({ id, room, title }) {
   path = `recorder/${id}/links`;
-  part("title").textContent = `Share the recording of ${room}`;
+  part("title").textContent = `Share the recording of ${title || room}`;
   showResult("");
   dialog.showModal();
 }

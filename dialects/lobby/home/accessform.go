@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule"
 	"dragoman/bridge/schedule/mail"
@@ -67,7 +68,18 @@ func (s *Server) finishSaving(ctx context.Context, r *request, f accessForm, sav
 	if saved.Stored() {
 		err = cmp.Or(err, s.schedule.ApplyToAddress(ctx, s.actor(r), saved.Meeting, f.Waits))
 	}
-	return describeSaved(saved, err)
+	doc, err := describeSaved(saved, err)
+	doc.UnknownCoHosts = s.listUnknownCoHosts(f.CoHosts)
+	return doc, err
+}
+
+// listUnknownCoHosts returns the addresses with which no user can sign in. Only a user file lists all accounts.
+func (s *Server) listUnknownCoHosts(addresses []string) []string {
+	file, ok := s.cfg.Passwords.(*gate.Users)
+	if !ok || s.cfg.OIDC != nil || len(addresses) == 0 {
+		return nil
+	}
+	return file.ListUnknownAddresses(addresses)
 }
 
 // changeStandingRoom saves the form of a room that has or gets co-hosts. A removed co-host does not stay as an invitee,

@@ -33,10 +33,12 @@ type savedDoc struct {
 	// MailError is the reason why at least one invitee was not notified. The change stands.
 	MailError   string   `json:"mail_error,omitempty"`
 	NotNotified []string `json:"not_notified,omitempty"`
+
+	UnknownCoHosts []string `json:"unknown_co_hosts,omitempty"` // see listUnknownCoHosts
 }
 
 // describeSaved converts the results of a change.
-func describeSaved(r schedule.Result, err error) (any, error) {
+func describeSaved(r schedule.Result, err error) (savedDoc, error) {
 	doc := savedDoc{Room: r.Meeting.Room.Spec.ID, NotNotified: r.NotNotified}
 	if r.MailError != nil {
 		doc.MailError = bridge.MessageOf(r.MailError)

@@ -9,7 +9,7 @@ import { text } from "./texts.js";
  * @typedef {Access & {title: string, about?: string, starts?: string, ends?: string, zone?: string, invitees?: string[], sequence?: number, repeat?: string, until?: string, language?: string}} Form
  * @typedef {"everyone" | "uninvited" | "nobody" | "invitees_wait" | "invitees_enter"} Waits
  * @typedef {{waits: Waits, co_hosts?: string[], by_id?: boolean}} Access
- * @typedef {{room: string, mail_error?: string, not_notified?: string[]}} Saved
+ * @typedef {{room: string, mail_error?: string, not_notified?: string[], unknown_co_hosts?: string[]}} Saved
  * @typedef {"daily" | "weekdays" | "weekly" | "biweekly" | "monthly" | "monthly_weekday" | "monthly_last_weekday"} Repetition
  * @typedef {{date: string, starts: string, ends: string, cancelled: boolean}} Instance date is the original start
  * @typedef {{url: string, knocking: boolean}} Address

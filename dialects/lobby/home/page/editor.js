@@ -112,8 +112,11 @@ const saveTo = (method, path) => async (form) => report("saved", await saveForm(
 
 /** @param {User} user */
 export function startMeeting(user) {
-  openEditor("start", "row.start", { title: text("start.title", { name: user.name }), waits: "everyone" },
-    async (form) => location.assign(meetingURL(await saveForm("POST", "rooms", form), user)));
+  openEditor("start", "row.start", { title: text("start.title", { name: user.name }), waits: "everyone" }, async (form) => {
+    const saved = await saveForm("POST", "rooms", form);
+    if (saved.unknown_co_hosts) report("saved", saved); // the warning would vanish with the page; the room is in the list
+    else location.assign(meetingURL(saved, user));
+  });
 }
 
 export const createRoom = () => openEditor("rooms.new", "save", { title: "", waits: "everyone" }, saveTo("POST", "rooms"));

@@ -119,7 +119,8 @@ let statusTimer = 0;
  * @param {import("./api.js").Saved | null} saved
  */
 export function report(success, saved) {
-  if (saved?.mail_error) byId("problem").textContent = describeMailError(saved);
+  const unknown = saved?.unknown_co_hosts, warning = unknown ? text("error.coHosts", { addresses: unknown.join(", "), count: unknown.length }) : "";
+  if (warning || saved?.mail_error) byId("problem").textContent = `${warning} ${describeMailError(saved)}`.trim();
   byId("status").textContent = text(success);
   clearTimeout(statusTimer);
   statusTimer = window.setTimeout(() => { byId("status").textContent = ""; }, 4000);
