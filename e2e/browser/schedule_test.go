@@ -217,7 +217,7 @@ func TestScheduleFormKeepsItsButtonInView(t *testing.T) {
 			emulation.SetDeviceMetricsOverrideParams{Width: size[0], Height: size[1], DeviceScaleFactor: 1})
 		check(t, err)
 		jane.waitFor(`((r) => document.elementFromPoint(r.x + r.width / 2, r.bottom - 2)?.id === "save")(document.querySelector("#save").getBoundingClientRect())`)
-		jane.checkAccessibility(fmt.Sprint("schedule-form-", size[0]))
+		jane.savePicture(fmt.Sprint("schedule-form-", size[0]))
 	}
 	jane.presses("#save", "")
 	jane.shows("#problem", "zur Adresse nobody@example.org gibt es kein Konto")

@@ -33,6 +33,7 @@ type browser struct {
 	header http.Header // the address, and any cookie
 	key    string      // the secret that the page stores
 	id     string      // of the participant, once it is inside
+	query  string      // of the WebSocket's URL
 
 	credentials fields
 	socket      *socket
@@ -99,7 +100,7 @@ func (b *browser) closePage() {
 func (b *browser) connect() string {
 	t := b.site.t
 	t.Helper()
-	ws, resp, err := websocket.DefaultDialer.Dial("ws://"+b.site.http+"/lobby/meeting", b.header)
+	ws, resp, err := websocket.DefaultDialer.Dial("ws://"+b.site.http+"/lobby/meeting"+b.query, b.header)
 	if err != nil && resp != nil {
 		return resp.Status
 	}

@@ -348,3 +348,14 @@ var k3kSights = map[string]func(m k3kMessage) []Sight{
 	"banned":            func(k3kMessage) []Sight { return []Sight{{What: ThrownOut}} },
 	client.Disconnected: func(k3kMessage) []Sight { return []Sight{{What: Gone}} },
 }
+
+// DisableChat disables the room's chat, and waits for the announcement.
+func (k *k3k) DisableChat(ctx context.Context) error {
+	return k.with(func(c *client.Client) error {
+		if err := c.Act(ctx, "chat", "disable_chat", nil); err != nil {
+			return err
+		}
+		_, err := c.Wait(ctx, func(m client.Message) bool { return m.Name == "chat_disabled" })
+		return err
+	})
+}

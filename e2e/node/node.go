@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/cmd/serve"
 	"dragoman/config"
 	"dragoman/dialects/admin"
@@ -25,8 +26,9 @@ type Options struct {
 	Config func(c *config.Config)
 	// Level is the log level; the default is info. The log is shown if the test fails.
 	Level slog.Level
-	// MixProgram is as in serve.Options.
+	// MixProgram and Catalog are as in serve.Options.
 	MixProgram string
+	Catalog    *catalog.Catalog
 }
 
 // Node is a running server.
@@ -46,7 +48,7 @@ func Start(t testing.TB, o Options) *Node {
 		o.Config(&cfg)
 	}
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: o.Level}))
-	s, err := serve.New(cfg, serve.Options{Log: log, Version: "test", MixProgram: o.MixProgram, Read: func() (config.Config, error) { return cfg, nil }})
+	s, err := serve.New(cfg, serve.Options{Log: log, Version: "test", MixProgram: o.MixProgram, Catalog: o.Catalog, Read: func() (config.Config, error) { return cfg, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
