@@ -104,7 +104,7 @@ net-lines: build chromium ffmpeg iproute2 nftables $(PREVIOUS) ## measure legacy
 	  -net.rows '$(or $(value ONLY),.)' -net.rounds $(ROUNDS) -net.against '$(abspath $(PREVIOUS))' $(FLAGS)
 
 net-livekit: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure livekit-client on poor networks, beside a LiveKit server (eight minutes for each of ROUNDS)
-	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser
+	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser $(FLAGS)
 
 .PHONY: recovery
 ROWS ?= (tcp-reset|udp-starts)/tcp/lobby|udp-stops/udp|(guest-drop-3s|microphone-stall)/udp/lobby|guest-drop-10s/tcp/livekit

@@ -22,7 +22,7 @@ import (
 )
 
 // buildProgram returns the path of the program: DRAGOMAN_DAYS_BINARY, or else a build that all tests share.
-func buildProgram(t *testing.T) string {
+func buildProgram(t testing.TB) string {
 	t.Helper()
 	if path := os.Getenv("DRAGOMAN_DAYS_BINARY"); path != "" {
 		return path

@@ -6,12 +6,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/netip"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -19,34 +21,79 @@ import (
 
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
-	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/media/mediatest"
 )
 
 // BenchmarkPoorNetworks implements `make net-livekit`. It runs livekit-client in Chromium behind poor networks, against a
-// node and a LiveKit server in turn, and prints a table with one figure per round.
+// node and a LiveKit server in turn, and prints a table with one figure per round. -net.against replaces LiveKit.
 func BenchmarkPoorNetworks(b *testing.B) {
 	browser, err := startChromium(b.Context(), chromedp.Flag("audio-buffer-size", false)) // the buffer size affects audio gaps
 	check(b, err)
 	defer browser.Close()
-	n, lk := node.Start(b, node.Options{Level: slog.LevelError}), livekittest.Start(b, livekittest.Options{})
-	dragoman := &lab{TB: b, browser: browser, page: serve(b), door: liveKitEndpoint(n.Ports().HTTP), udp: n.Ports().UDP}
-	reference := &lab{TB: b, browser: browser, page: dragoman.page, door: lk.Door(), udp: lk.UDP()}
+	var labs []*lab
+	page := serve(b)
+	for _, program := range append([]string{buildProgram(b)}, strings.Fields(*netBinaries)...) {
+		web, udp := startDevNode(b, program)
+		labs = append(labs, &lab{TB: b, server: filepath.Base(program), browser: browser, page: page, door: liveKitEndpoint(web), udp: udp})
+	}
+	if *netBinaries == "" {
+		lk := livekittest.Start(b, livekittest.Options{})
+		labs = append(labs, &lab{TB: b, server: "LiveKit", browser: browser, page: page, door: lk.Door(), udp: lk.UDP()})
+	}
 	for round := 1; b.Loop(); round++ {
 		for _, scenario := range []func(*lab){(*lab).simulcast, (*lab).oneLayer} {
-			for _, l := range []*lab{dragoman, reference} {
-				fmt.Printf("round %d at %s\n", round, l.door.URL)
+			for _, l := range labs {
+				fmt.Printf("round %d at %s\n", round, l.server)
 				l.door.Rooms = fmt.Sprint(round, "-")
 				scenario(l)
 				l.clear()
 			}
 		}
 	}
-	fmt.Println("\n| | Dragoman | LiveKit |\n|---|---|---|")
-	for i, r := range dragoman.rows {
-		fmt.Printf("| %s | %s | %s |\n", r.name, strings.Join(r.figures, " · "), strings.Join(reference.rows[i].figures, " · "))
+	printRow := func(name string, cell func(*lab) string) {
+		fmt.Print("| ", name)
+		for _, l := range labs {
+			fmt.Print(" | ", cell(l))
+		}
+		fmt.Println(" |")
 	}
+	printRow("", func(l *lab) string { return l.server })
+	printRow("---", func(*lab) string { return "---" })
+	for i, r := range labs[0].rows {
+		printRow(r.name, func(l *lab) string { return strings.Join(l.rows[i].figures, " · ") })
+	}
+}
+
+// startDevNode runs a program in development mode on loopback, and returns its HTTP and media addresses.
+func startDevNode(b *testing.B, program string) (web, udp string) {
+	file := filepath.Join(b.TempDir(), "ports")
+	cmd := exec.CommandContext(b.Context(), program, append([]string{"serve", "--dev", "--ports-file", file}, freePortFlags()...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	check(b, cmd.Start())
+	b.Cleanup(func() { cmd.Wait() })
+	for start, tick := time.Now(), time.Tick(50*time.Millisecond); time.Since(start) < testkit.Timeout; <-tick {
+		var ports struct {
+			HTTP string
+			UDP  string `json:"media_udp"`
+		}
+		if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &ports) == nil {
+			return ports.HTTP, ports.UDP
+		}
+	}
+	b.Fatalf("%s did not start", cmd)
+	return "", ""
+}
+
+// freePortFlags returns the flags that move all listeners of development mode to free ports. Later flags override them.
+func freePortFlags() (args []string) {
+	for name := range strings.FieldsSeq("http-listen admin-listen sip-listen media-udp media-tcp") {
+		args = append(args, "--"+name+"=127.0.0.1:0")
+	}
+	for dialect := range strings.FieldsSeq("ahoy asn k3k livekit nkmedia spreed") {
+		args = append(args, "--dialects-"+dialect+"-listen=127.0.0.1:0")
+	}
+	return args
 }
 
 // Durations of a scenario's phases.
@@ -116,6 +163,7 @@ func (l *lab) oneLayer() {
 // lab is one server with its clients and measurements.
 type lab struct {
 	testing.TB
+	server    string
 	browser   *Browser
 	page, udp string
 	door      lkguest.Door

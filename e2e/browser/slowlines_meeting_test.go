@@ -87,12 +87,10 @@ func (m *lineMeeting) startNode(number int, server lineServer) string {
 	args := []string{
 		"env", "DRAGOMAN_STORE_URL=sqlite:" + m.host.path("store.db"), "DRAGOMAN_STORE_KEY=a key that both nodes share",
 		server.program, "serve", "--dev", "--insecure", "--tls-mode=files", "--tls-cert-file", pem, "--tls-key-file", pem,
-		"--http-listen", public(8080), "--media-udp", public(7000), "--media-tcp", public(7000), "--admin-listen", local(9090),
-		"--sip-listen=127.0.0.1:0", "--dialects-spreed-assets=" + *netSpreed, "--recorder-dir", m.host.path("recordings"),
 	}
-	for dialect := range strings.FieldsSeq("ahoy asn k3k livekit nkmedia spreed") {
-		args = append(args, "--dialects-"+dialect+"-listen=127.0.0.1:0")
-	}
+	args = append(args, freePortFlags()...)
+	args = append(args, "--http-listen", public(8080), "--media-udp", public(7000), "--media-tcp", public(7000), "--admin-listen", local(9090),
+		"--dialects-spreed-assets="+*netSpreed, "--recorder-dir", m.host.path("recordings"))
 	if server.name == directCalls {
 		args = append(args, "--dialects-spreed-peers=relay")
 	}

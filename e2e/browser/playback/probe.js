@@ -28,16 +28,17 @@ if (navigator.mediaDevices) {
     return entries.filter((s) => ["inbound-rtp", "outbound-rtp", "local-candidate"].includes(s.type)).map((s) => ({ ...s, id: `${number}/${s.id}` }));
   };
 
-  /** Returns a screen of text, which scrolls by one line five times a second. */
+  /** Returns a screen of text, in which one line changes five times a second. */
   const createScreen = () => {
     const canvas = Object.assign(document.createElement("canvas"), { width: 1280, height: 720 });
     const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d", { alpha: false }));
     pen.font = "18px monospace";
+    pen.fillStyle = "white";
+    let top = 0;
     setInterval(() => {
-      pen.drawImage(canvas, 0, -24);
-      pen.clearRect(0, 696, 1280, 24);
-      pen.fillStyle = "white";
-      pen.fillText(`${crypto.randomUUID()} ${crypto.randomUUID()}`, 8, 714);
+      top = (top + 24) % canvas.height;
+      pen.clearRect(0, top, canvas.width, 24);
+      pen.fillText(`${crypto.randomUUID()} ${crypto.randomUUID()}`, 8, top + 18);
     }, 200);
     const stream = canvas.captureStream();
     stream.getVideoTracks()[0].contentHint = "detail";
