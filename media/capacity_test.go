@@ -85,8 +85,13 @@ func (w *watched) rate(bps int) { w.proxy.Set(mediatest.Loss{Rate: bps, Delay: 1
 // With TWCC, a viewer gets the layer that fits its bandwidth, and probing restores a higher layer soon after the
 // bandwidth returns.
 func TestLayerFollowsThePath(t *testing.T) {
+	t.Run("with RTX", func(t *testing.T) { testLayerFollowsThePath(t, nil) })
+	t.Run("without RTX", func(t *testing.T) { testLayerFollowsThePath(t, withoutRTX) })
+}
+
+func testLayerFollowsThePath(t *testing.T, munge func(string) string) {
 	ctx := testContext(t)
-	w := watch(ctx, t, synth.Config{NoCandidates: true})
+	w := watch(ctx, t, synth.Config{NoCandidates: true, Munge: munge})
 	if !strings.Contains(w.answer, "transport-wide-cc") {
 		t.Fatalf("TWCC was not negotiated: %s", w.answer)
 	}
@@ -102,21 +107,14 @@ func TestLayerFollowsThePath(t *testing.T) {
 	}
 }
 
-// Clients without RTX or without transport-wide feedback get no probes.
 func TestNoProbesWithoutTWCC(t *testing.T) {
 	ctx := testContext(t)
-	for name, munge := range map[string]func(string) string{
-		"no retransmissions": withoutRTX,
-		"no feedback":        func(s string) string { return strings.ReplaceAll(s, " transport-cc", " ccm tmmbr") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := watch(ctx, t, synth.Config{NoCandidates: true, Munge: munge})
-			w.proxy.Set(mediatest.Loss{Down: 0.3})
-			must(t, waitSent(ctx, w.e, w.viewer, w.stream, "q"))
-			if s := w.e.Stats(); s.Padding != 0 {
-				t.Errorf("%d padding packets were sent, want 0", s.Padding)
-			}
-		})
+	withoutTWCC := func(s string) string { return strings.ReplaceAll(s, " transport-cc", " ccm tmmbr") }
+	w := watch(ctx, t, synth.Config{NoCandidates: true, Munge: withoutTWCC})
+	w.proxy.Set(mediatest.Loss{Down: 0.3})
+	must(t, waitSent(ctx, w.e, w.viewer, w.stream, "q"))
+	if s := w.e.Stats(); s.Padding != 0 {
+		t.Errorf("%d padding packets were sent, want 0", s.Padding)
 	}
 }
 

@@ -31,6 +31,10 @@ type Config struct {
 	ICELite bool `mapstructure:"ice_lite"`
 	// MaxBitrate is the video bitrate limit, in bit/s, for peer connections that set no limit of their own.
 	MaxBitrate int `mapstructure:"max_bitrate"`
+	// MaxDownlink is the bitrate, in bit/s, that an Ahoy, NkMEDIA or Spreed client should receive at most, because
+	// these clients receive every camera. Publishers are asked for less, or a lower layer is sent; no video is paused.
+	// 0: no limit.
+	MaxDownlink int `mapstructure:"max_downlink"`
 	// MaxSpeakers is the number of a room's microphones that are forwarded at a time. If more are open, the loudest
 	// are chosen. Screen audio and clients that send no audio levels are always forwarded. 0: no limit.
 	MaxSpeakers int `mapstructure:"max_speakers"`
@@ -90,7 +94,7 @@ func (t TURN) On() bool { return t.UDP != "" || t.TCP != "" || t.TLS != "" }
 // Default returns the configuration of a development machine.
 func Default() Config {
 	return Config{
-		UDP: "127.0.0.1:7000", TCP: "127.0.0.1:7000", MaxBitrate: 2_500_000, MaxSpeakers: 8, Engine: "auto",
+		UDP: "127.0.0.1:7000", TCP: "127.0.0.1:7000", MaxBitrate: 2_500_000, MaxDownlink: 10_000_000, MaxSpeakers: 8, Engine: "auto",
 		TURN: TURN{Life: 12 * time.Hour, Allocations: 16384},
 	}
 }
@@ -127,6 +131,9 @@ func (c Config) Validate() error {
 	errs = append(errs, c.TURN.check()...)
 	if c.MaxBitrate != 0 && c.MaxBitrate < lowestBitrate {
 		errs = append(errs, fmt.Errorf("max_bitrate: %d bit/s is too low for video; the minimum is 30000", c.MaxBitrate))
+	}
+	if c.MaxDownlink != 0 && c.MaxDownlink < lowestBitrate {
+		errs = append(errs, fmt.Errorf("max_downlink: %d bit/s is too low for video; expected at least 30000, or 0 for no limit", c.MaxDownlink))
 	}
 	if uint(c.MaxSpeakers) > highestSpeakers {
 		errs = append(errs, fmt.Errorf("max_speakers: %d is out of range; expected 1 to %d, or 0 for no limit", c.MaxSpeakers, highestSpeakers))

@@ -23,10 +23,8 @@ type Demand struct {
 // Demands returns the demand of this node's clients and outlets for publications that no local client publishes.
 func (e *Engine) Demands() map[bridge.PublicationID]Demand {
 	all := map[bridge.PublicationID]Demand{}
-	for _, f := range *e.snapshot.Load() {
-		if p, ok := f.owner.(*peer); ok && p.flow.connected.Load() {
-			p.addDemands(e.now(), all)
-		}
+	for _, v := range e.viewers.snapshot() {
+		v.addDemands(e.now(), all)
 	}
 	for _, o := range *e.outlets.Load() {
 		if !o.paused.Load() && !o.pub.fromClient() {
@@ -40,17 +38,35 @@ func (e *Engine) Demands() map[bridge.PublicationID]Demand {
 // lives as long as the engine, so call this once per listener.
 func (e *Engine) DemandChanged() <-chan struct{} { return e.demand.subscribe() }
 
-// addDemands adds the client's subscriptions to remote publications.
-func (p *peer) addDemands(now int64, all map[bridge.PublicationID]Demand) {
+// addDemands adds the participant's subscriptions to remote publications, with the layers of a new allocation.
+func (v *viewer) addDemands(now int64, all map[bridge.PublicationID]Demand) {
+	v.mu.Lock()
+	peers := slices.Clone(v.peers)
+	v.mu.Unlock()
+	if !slices.ContainsFunc(peers, (*peer).sendsRemote) {
+		return
+	}
+	v.allocate(now)
+	for _, p := range peers {
+		p.addDemands(all)
+	}
+}
+
+func (p *peer) sendsRemote() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc(p.lines, (*line).sendsRemote)
+}
+
+// addDemands adds the connection's subscriptions to remote publications.
+func (p *peer) addDemands(all map[bridge.PublicationID]Demand) {
 	defer p.events.flush()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	far := slices.DeleteFunc(slices.Clone(p.lines), func(l *line) bool { return !l.sendsRemote() })
-	if len(far) == 0 {
-		return
-	}
-	p.allocate(now)
-	for _, l := range far {
+	for _, l := range p.lines {
+		if !l.sendsRemote() {
+			continue
+		}
 		id := l.send.source(trackOf(l.kind)).id
 		d := all[id]
 		if paused := l.send.wish.Silent && l.send.wish.NoMore; !paused { // a paused stream may be in another room by now

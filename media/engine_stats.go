@@ -77,9 +77,7 @@ func (e *Engine) PeerStats() []PeerStats {
 
 func (p *peer) stats() PeerStats {
 	f := &p.flow
-	f.capacity.Lock()
-	rate, _ := f.capacity.estimator.Estimate()
-	f.capacity.Unlock()
+	rate := f.viewer.readEstimate()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := PeerStats{

@@ -77,6 +77,7 @@ func (fd *feed) setAvailability(a Availability) {
 		}
 	}
 	fd.open = a.Open
+	fd.pub.talksAtOrigin.Store(a.Talking)
 	fd.ins[bridge.Video].source.Offer(a.Layers)
 }
 

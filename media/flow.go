@@ -8,7 +8,6 @@ import (
 	"github.com/pion/rtcp"
 
 	"dragoman/bridge"
-	"dragoman/media/estimate"
 	"dragoman/media/forward"
 	"dragoman/media/internal/secure"
 	"dragoman/media/mix"
@@ -22,8 +21,8 @@ type flowOwner interface {
 	requestKeyFrame(in *receiver, l *forward.Layer)
 	// checkTimeout is called at least every 200 ms, connected or not.
 	checkTimeout(now int64)
-	// allocateLayers is called every 200 ms while connected.
-	allocateLayers(now int64)
+	// tickTracks is called every 200 ms while connected.
+	tickTracks(now int64)
 }
 
 // flowConfig is the part of a flow that never changes.
@@ -34,6 +33,7 @@ type flowConfig struct {
 	events   *mailbox
 	spreader forward.Spreader // may be nil
 	demand   *broadcast       // signalled when subscriptions change
+	relay    *Relay           // set only for a relay and its shards
 
 	// Set only for a client's connection.
 	client      bool
@@ -72,6 +72,7 @@ type flow struct {
 	stale               atomic.Uint64 // packets that were too old for SRTP
 	roundTrip           atomic.Int64  // ns, from the latest reception report
 
+	viewer    *viewer // nil except for a client's peer connection
 	capacity  capacity
 	relayLoss relayLoss  // unused for a client
 	audio     audioWatch // checked only for a client
@@ -97,24 +98,11 @@ type arrival struct {
 	seq  uint16
 }
 
-// capacity holds the bandwidth estimation state for a client's downlink.
-type capacity struct {
-	sync.Mutex
-	estimator *estimate.Bandwidth
-	sent      *estimate.History // nil if outgoing packets have no transport-wide sequence numbers
-	worst     uint8             // highest fraction lost reported since the last estimateLoss
-
-	// Used by the ticker.
-	sentTo uint64 // bytes already reported to the estimator
-	before struct{ packets, repeated uint64 }
-}
-
 // init prepares a flow in place: its owner holds it by value.
 func (f *flow) init(cfg flowConfig) {
 	f.flowConfig = cfg
 	f.sinks = map[uint32]*sink{}
 	f.setTracks(nil, nil)
-	f.capacity.estimator = estimate.New()
 }
 
 // setTracks replaces the tracks that RTCP and statistics cover.
@@ -141,15 +129,4 @@ func (f *flow) close() {
 		f.recvMu.Unlock()
 	}
 	f.events.close()
-}
-
-// history returns the History that assigns transport-wide sequence numbers, or nil. If begin is set, it creates a
-// missing one.
-func (f *flow) history(begin bool) *estimate.History {
-	f.capacity.Lock()
-	defer f.capacity.Unlock()
-	if begin && f.capacity.sent == nil {
-		f.capacity.sent = &estimate.History{}
-	}
-	return f.capacity.sent
 }

@@ -40,9 +40,11 @@ func (f *flow) handleForSSRC(ssrc uint32, packet rtcp.Packet, via any) {
 		f.handleReports(ssrc, r.Reports)
 	case *rtcp.ReceiverEstimatedMaximumBitrate:
 		if len(r.SSRCs) > 0 && r.SSRCs[0] == ssrc { // called once per SSRC; count the REMB only once
-			f.capacity.Lock()
-			f.capacity.estimator.REMB(time.Duration(now), int(min(r.Bitrate, 1e9)))
-			f.capacity.Unlock()
+			f.updateCapacity(func(c *capacity) { c.connection.REMB(time.Duration(now), int(min(r.Bitrate, 1e9))) })
+		}
+	case *rtcp.ApplicationDefined:
+		if f.relay != nil {
+			f.relay.handleAppPacket(r)
 		}
 	default:
 		if out := f.out(ssrc); out != nil {
@@ -121,11 +123,10 @@ func (f *flow) handleReports(ssrc uint32, reports []rtcp.ReceptionReport) {
 		out.down.NoteReport(r.LastSequenceNumber, r.TotalLost)
 		f.audio.noteReceptionReport(out, r.LastSequenceNumber, time.Duration(f.roundTrip.Load()))
 		switch {
+		case r.FractionLost == 0:
 		case out.kind == video:
-			f.capacity.Lock()
-			f.capacity.worst = max(f.capacity.worst, r.FractionLost)
-			f.capacity.Unlock()
-		case r.FractionLost > 0:
+			f.updateCapacity(func(c *capacity) { c.worst = max(c.worst, r.FractionLost) })
+		default:
 			out.down.NoteLoss(f.now())
 		}
 	}
@@ -167,15 +168,6 @@ func (f *flow) readRTCP(b []byte, via any) {
 		b = b[n:]
 	}
 	if len(b) > 0 {
-		f.malformed.Add(1)
-	}
-}
-
-// handleTWCC passes transport-wide feedback to the bandwidth estimator.
-func (f *flow) handleTWCC(b []byte) {
-	f.capacity.Lock()
-	defer f.capacity.Unlock()
-	if f.capacity.sent != nil && !f.capacity.estimator.TWCC(time.Duration(f.now()), f.capacity.sent, b) {
 		f.malformed.Add(1)
 	}
 }

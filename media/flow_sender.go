@@ -25,6 +25,7 @@ type sender struct {
 	repair  uint32 // SSRC of retransmissions; 0: none
 	writer  secure.Writer
 	track   *forward.Track // nil while not subscribed
+	relayed *forward.Track // a relay's track, which never changes; nil for a client
 	up      bool           // last value passed to down.SetLive
 	named   bool           // each track sent here has its own MediaStream ID
 	spent   bool           // such a track has ended; the next one needs a new sender
@@ -53,6 +54,9 @@ func (snd *sender) pausedBy(w bridge.LayerWish) bool {
 // initStream creates the outgoing stream. repair is the RTX SSRC, or 0 for none.
 func (snd *sender) initStream(ssrc, repair uint32) {
 	cfg := forward.DownConfig{SSRC: ssrc, Rate: 48000, Sound: snd.kind == audio, Writer: &snd.writer, Exact: !snd.flow.client, Due: &snd.flow.due}
+	if v := snd.flow.viewer; v != nil {
+		cfg.Changed = &v.changed
+	}
 	cfg.Recordable = !snd.flow.client
 	if snd.kind == video {
 		cfg.Rate, cfg.Repair, snd.repair = 90000, repair, repair
@@ -77,6 +81,7 @@ func (snd *sender) attach(t *forward.Track, now int64) {
 	snd.detach()
 	snd.track, snd.missed, snd.starved = t, false, false
 	t.Add(snd.down, now)
+	snd.flow.viewer.markChanged()
 	snd.flow.demand.signal()
 }
 
@@ -85,6 +90,8 @@ func (snd *sender) detach() {
 	if snd.track != nil {
 		snd.track.Remove(snd.down)
 		snd.track = nil
+		snd.down.SetShare(forward.Share{})
+		snd.flow.viewer.markChanged()
 		snd.flow.demand.signal()
 	}
 }
@@ -95,6 +102,8 @@ func (snd *sender) setLive(up bool, now int64) {
 		return
 	}
 	snd.up = up
+	snd.down.SetShare(forward.Share{})
+	snd.flow.viewer.markChanged()
 	snd.flow.demand.signal()
 	snd.down.SetLive(up)
 	if snd.track != nil {
@@ -134,8 +143,9 @@ func (snd *sender) setNegotiated(l negotiatedLine, now int64) {
 		Level: extensionID(l.answer, codec.URILevel),
 		Time:  extensionID(l.answer, codec.URITime),
 	}
-	if snd.kind == video && hasTWCC(l.answer) && allHaveRTX(f, repairs) {
+	if snd.kind == video && hasTWCC(l.answer) {
 		ids.Number = extensionID(l.answer, codec.URITransport)
+		ids.RepeatNumbers = ids.Number != 0 && !allHaveRTX(f, repairs)
 	}
 	if snd.kind == audio && ids.Time != 0 {
 		snd.flow.audio.quiet.Store(true)
@@ -158,8 +168,7 @@ func hasTWCC(m sdp.Media) bool {
 	return slices.ContainsFunc(m.Codecs, func(c sdp.Codec) bool { return slices.Contains(c.Feedback, "transport-cc") })
 }
 
-// allHaveRTX reports whether every format has an RTX payload type. Only then may packets get
-// transport-wide numbers: without RTX a retransmission must be identical to the original.
+// allHaveRTX reports whether every format has an RTX payload type.
 func allHaveRTX(f, repairs forward.Formats) bool {
 	for i, pt := range f {
 		if pt != forward.NoFormat && repairs[i] == forward.NoFormat {

@@ -28,7 +28,7 @@ const testSSRC = 7
 func (f *testFlow) sendRTCP(packets []rtcp.Packet)               { f.rtcp = append(f.rtcp, packets...) }
 func (*testFlow) requestKeyFrame(in *receiver, l *forward.Layer) { in.sendKeyRequest(l) }
 func (f *testFlow) checkTimeout(int64)                           { f.timeouts++ }
-func (f *testFlow) allocateLayers(int64)                         { f.allocations++ }
+func (f *testFlow) tickTracks(int64)                             { f.allocations++ }
 
 func newTestFlow(feedback ...string) (*testFlow, *receiver) {
 	f := &testFlow{at: int64(time.Second)}

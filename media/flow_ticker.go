@@ -28,7 +28,7 @@ func (f *flow) tick(now int64) {
 		return
 	}
 	f.sendNACKs(now)
-	f.probe(now)
+	f.sendProbe(now)
 	for _, snd := range *f.outs.Load() {
 		if snd.down.Tick(now); snd.down.TakeRetimed() {
 			snd.report(now)
@@ -41,20 +41,19 @@ func (f *flow) tick(now int64) {
 		for _, in := range *f.ins.Load() {
 			in.meterTick(now)
 		}
-		f.owner.allocateLayers(now)
+		f.owner.tickTracks(now)
+		f.estimateFromReports(now, n%everySecond == 0)
 		f.events.flush()
 	}
 	if f.reportSoon.Swap(false) || n%everySecond == 0 {
 		f.receiverReport(now)
+		f.reportAudiences()
 	}
 	f.tickReports(n, now)
 }
 
 // tickReports evaluates the packet loss and sends sender reports, if tick n is their turn.
 func (f *flow) tickReports(n uint64, now int64) {
-	if n%everySecond == 0 {
-		f.estimateLoss(now)
-	}
 	if n%everyMeasurement == 0 && !f.client {
 		f.updateRelayLoss()
 	}
@@ -122,47 +121,4 @@ func (snd *sender) writeReport(now int64, ts, packets, octets uint32) {
 			Source: ssrc, Items: []rtcp.SourceDescriptionItem{{Type: rtcp.SDESCNAME, Text: snd.stream}},
 		}}},
 	)
-}
-
-// probe sends the padding of a running bandwidth probe.
-func (f *flow) probe(now int64) {
-	f.capacity.Lock()
-	n := f.capacity.estimator.Padding(time.Duration(now))
-	if f.capacity.estimator.Probing(time.Duration(now)) {
-		f.due.Mark()
-	}
-	f.capacity.Unlock()
-	for _, snd := range *f.outs.Load() {
-		if n <= 0 {
-			return
-		}
-		if snd.kind == video {
-			n -= snd.down.Pad(now, n)
-		}
-	}
-}
-
-// estimateLoss gives the estimator the higher of the reported loss and the share of retransmitted packets.
-// Retransmissions on the media SSRC hide loss from receiver reports.
-func (f *flow) estimateLoss(now int64) {
-	var packets, repeated uint64
-	for _, snd := range *f.outs.Load() {
-		if snd.kind == video {
-			c := snd.down.Stats()
-			packets += c.Packets
-			repeated += c.Repeated - c.Retransmitted
-		}
-	}
-	sent, again := packets-f.capacity.before.packets, repeated-f.capacity.before.repeated
-	f.capacity.before.packets, f.capacity.before.repeated = packets, repeated
-	f.capacity.Lock()
-	defer f.capacity.Unlock()
-	worst := f.capacity.worst
-	f.capacity.worst = 0
-	const few = 20 // smaller samples are not significant
-	if sent < few {
-		return
-	}
-	worst = max(worst, uint8(min(again*256/sent, 255)))
-	f.capacity.estimator.Loss(time.Duration(now), worst)
 }

@@ -76,7 +76,7 @@ func (in *Inlet) requestKeyFrame(_ *receiver, l *forward.Layer) { in.key(l.RID) 
 // The rest of flowOwner is empty: an inlet has no network and sends nothing.
 func (*Inlet) sendRTCP([]rtcp.Packet) {}
 func (*Inlet) checkTimeout(int64)     {}
-func (*Inlet) allocateLayers(int64)   {}
+func (*Inlet) tickTracks(int64)       {}
 
 // SetAvailability sets the available layers, lowest first, and the gate states. Packets written to a closed gate
 // are dropped. Both gates start closed.

@@ -51,6 +51,7 @@ func (p *peer) countAudio() {
 		return
 	}
 	p.listening = listening{own: n, total: p.engine.listeners.add(p.cfg.Owner, n-p.listening.own)}
+	p.flow.viewer.markChanged()
 	for _, l := range p.lines {
 		if l.out != nil {
 			p.updateSelective(l.out, p.engine.now())

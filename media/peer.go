@@ -56,7 +56,6 @@ type peer struct {
 	lines     []*line
 	receives  []*receiveClaim
 	sends     []*sendClaim
-	viewer    *viewer // nil: no video is sent
 	listening listening
 	sharing   sharedLines
 	replaced  int // number of replaced senders; see maxReplaced

@@ -119,10 +119,9 @@ func (p *peer) ShowVideo(id bridge.PublicationID) error {
 			return bridge.Errorf(bridge.NotFound, "the video is not sent on this peer")
 		default:
 			p.moveVideoLine(p.sends[i])
-			p.allocate(p.engine.now())
 		}
 		return nil
-	}, p.events.flush)
+	}, p.allocate, p.events.flush)
 }
 
 // moveVideoLine passes the request for the video m-line, with its line, to another claim. The lock is held.

@@ -67,6 +67,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	if err != nil {
 		return nil, err
 	}
+	e.viewers.add(p)
 	return p, nil
 }
 
@@ -85,6 +86,7 @@ func (p *peer) Close() error {
 	p.negotiationMu.Unlock()
 	p.transport.Close()
 	p.flow.close()
+	p.engine.viewers.remove(p)
 	p.onClose(p)
 	close(p.done)
 	return nil
@@ -102,6 +104,5 @@ func (p *peer) release() {
 	for len(p.sends) > 0 {
 		p.dropSend(p.sends[0], now)
 	}
-	p.countSiblings(nil)
 	p.countAudio()
 }

@@ -90,9 +90,9 @@ func (p *peer) setDirection(m *sdp.Media, l *line, recv, send bool) {
 			m.SSRCs = append(m.SSRCs, l.out.repair)
 		}
 	}
-	// Only outgoing video with RTX gets transport-wide sequence numbers. An unused m-line keeps the header
+	// Only outgoing video gets transport-wide sequence numbers. An unused m-line keeps the header
 	// extension, because Chromium does not offer again a feature that an answer has omitted.
-	if numbers := l.kind == video && len(m.SSRCs) != 1; !recv && !numbers {
+	if !recv && l.kind != video {
 		maps.DeleteFunc(m.Extensions, func(uri string, _ uint16) bool { return uri == codec.URITransport })
 		for i := range m.Codecs {
 			m.Codecs[i].Feedback = slices.DeleteFunc(m.Codecs[i].Feedback, func(f string) bool { return f == "transport-cc" })

@@ -342,7 +342,6 @@ func (p *peer) Prefer(id bridge.PublicationID, w bridge.LayerWish) error {
 		p.sends[i].wish = w
 		err := p.updateClaimMix(p.sends[i])
 		p.countAudio()
-		p.allocate(p.engine.now())
 		return cmp.Or(err, p.updateSharedLines(p.sends[i], false))
-	})
+	}, p.allocate)
 }

@@ -191,7 +191,7 @@ func (p *plainPeer) checkTimeout(int64) {
 // The rest of flowOwner is empty: a plain peer has no video, and the flow's RTCP would describe the transcoded stream.
 func (*plainPeer) sendRTCP([]rtcp.Packet)                    {}
 func (*plainPeer) requestKeyFrame(*receiver, *forward.Layer) {}
-func (*plainPeer) allocateLayers(int64)                      {}
+func (*plainPeer) tickTracks(int64)                          {}
 
 // Play implements bridge.Peer.
 func (p *plainPeer) Play(prompt bridge.Prompt) error {

@@ -2,6 +2,7 @@ package media
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/pion/webrtc/v4"
 
@@ -23,6 +24,9 @@ type publication struct {
 	id     bridge.PublicationID
 	tracks [2]*forward.Track // by bridge.Track
 
+	talkedAt      atomic.Int64 // when its audio last had speech; 0: never
+	talksAtOrigin atomic.Bool  // Availability.Talking of its feed
+
 	// Guarded by the registry's mu.
 	owner        bridge.ParticipantID // zero until a client publishes it
 	users        int
@@ -31,6 +35,18 @@ type publication struct {
 
 func newPublication(id bridge.PublicationID) *publication {
 	return &publication{id: id, tracks: [2]*forward.Track{forward.NewTrack(), forward.NewTrack()}}
+}
+
+// tick measures the tracks, and records speech.
+func (p *publication) tick(now int64) {
+	for _, track := range p.tracks {
+		track.Tick(now)
+	}
+	if s := p.tracks[bridge.Audio].Source(); s != nil && s.Wanted() {
+		if in, ok := s.Upstream().(*receiver); ok && (in.talking() || !in.flow.client && p.talksAtOrigin.Load()) {
+			p.talkedAt.Store(now)
+		}
+	}
 }
 
 // acquire returns a publication and increments its reference count. A publisher passes its ID as feeder; only the

@@ -102,5 +102,5 @@ func (*Relay) checkTimeout(int64) {}
 // relayShard is the flowOwner of a relay's shard.
 type relayShard struct{ *Relay }
 
-// allocateLayers implements flowOwner. A shard sends no media.
-func (relayShard) allocateLayers(int64) {}
+// tickTracks implements flowOwner. A shard sends no media.
+func (relayShard) tickTracks(int64) {}

@@ -21,10 +21,12 @@ func newRelay(e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) 
 		feeds: map[bridge.PublicationID]*feed{}, receiving: map[uint32]*receivedLayer{}, sending: map[uint32]*sentLayer{},
 	}
 	e.initServerFlow(&r.flow, r)
+	r.flow.relay = r
 	r.flow.openLink(e.port)
 	for range e.port.Loops() {
 		f := new(flow)
 		e.initServerFlow(f, relayShard{r})
+		f.relay = r
 		f.openLink(e.port)
 		r.flow.link.AddShard(f.link)
 		r.shards = append(r.shards, f)

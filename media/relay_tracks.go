@@ -187,6 +187,7 @@ func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ss
 		return bridge.Errorf(bridge.NotFound, "no client of this node publishes the stream")
 	}
 	snd := newSender(&r.flow, kindOf(track), id.String())
+	snd.relayed = pub.tracks[track]
 	snd.initStream(ssrc, 0)
 	snd.writer.SetExtensions(forward.Extensions{Level: relayLevel}, nil)
 	snd.down.SetFormats(codec.DefaultTypes())

@@ -1,10 +1,6 @@
 package media
 
-import (
-	"cmp"
-
-	"dragoman/media/forward"
-)
+import "dragoman/media/forward"
 
 // applyStills sets whether the subscription gets only stills. The allocator treats it as paused.
 func (snd *sender) applyStills() {
@@ -21,17 +17,28 @@ func (snd *sender) reportDemand() {
 	}
 	snd.down.SetDemand(rid, snd.sub.Wish.NoMore && !snd.stills)
 	var share forward.Share
-	if !snd.sub.Wish.NoMore {
-		share.Fair = cmp.Or(snd.sub.Budget(), forward.Unlimited)
-		share.Granted = share.Fair
+	if snd.up && !snd.missed {
+		share.Fair, share.Granted = snd.sub.Shares()
 	}
-	snd.down.SetShare(share)
+	if snd.down.SetShare(share) {
+		notifyPublisher(snd.track)
+	}
+}
+
+// notifyPublisher sends a track's limits to its publisher, or its audience to the publisher's node, at the next tick.
+func notifyPublisher(t *forward.Track) {
+	if s := t.Source(); s != nil {
+		if in, ok := s.Upstream().(*receiver); ok {
+			in.flow.reportSoon.Store(true)
+			in.flow.due.Mark()
+		}
+	}
 }
 
 // neededRID returns the stream that the subscription's video or stills come from, or false if there is none.
 func (snd *sender) neededRID() (rid string, ok bool) {
 	switch {
-	case !snd.stills || len(snd.sub.Layers) == 0:
+	case !snd.stills && !snd.sub.Starved() || len(snd.sub.Layers) == 0:
 		return snd.target()
 	case snd.spatial.layers > 0:
 		return snd.spatial.rid, true
@@ -39,8 +46,8 @@ func (snd *sender) neededRID() (rid string, ok bool) {
 	return snd.sub.Layers[0].RID, true
 }
 
-// allocateLayers implements flowOwner. It only sends stills, because the receiving node chooses the layers.
-func (r *Relay) allocateLayers(now int64) {
+// tickTracks implements flowOwner. It only sends stills, because the receiving node chooses the layers.
+func (r *Relay) tickTracks(now int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.sending {

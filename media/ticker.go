@@ -36,6 +36,7 @@ func (e *Engine) runTicker() {
 		case <-t.C:
 		}
 		e.tickFlows()
+		e.tickViewers()
 		now := e.now()
 		e.countStall(now - last)
 		last = now
@@ -44,9 +45,7 @@ func (e *Engine) runTicker() {
 		}
 		if n%everyTenth == 0 {
 			for _, pub := range e.pubs.all() {
-				for _, track := range pub.tracks {
-					track.Tick(now)
-				}
+				pub.tick(now)
 			}
 		}
 	}
@@ -74,5 +73,18 @@ func (e *Engine) tickFlows() {
 			f.tick(now)
 		}
 		return first < len(flows)
+	})
+}
+
+// tickViewers divides the budgets that are due, on several cores if there are many viewers.
+func (e *Engine) tickViewers() {
+	all := e.viewers.snapshot()
+	var next atomic.Int64
+	e.port.Spread(nil, len(all)/flowsPerCore-1, func(any) bool {
+		first, now := min((int(next.Add(1))-1)*flowsPerStep, len(all)), e.now()
+		for _, v := range all[first:min(first+flowsPerStep, len(all))] {
+			v.tick(now)
+		}
+		return first < len(all)
 	})
 }

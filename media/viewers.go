@@ -1,44 +1,53 @@
 package media
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"dragoman/bridge"
 )
 
-// viewer is the state shared by a participant's connections that carry video to it. They use the same network
-// link, but each has its own feedback and bandwidth estimate.
-type viewer struct {
-	peers     atomic.Int64
-	nextProbe atomic.Int64 // earliest time of the next probe; concurrent probes would add up
-}
-
 // viewers holds an engine's viewers by participant. The zero value is ready to use.
 type viewers struct {
-	mu  sync.Mutex
-	all map[bridge.ParticipantID]*viewer
+	mu   sync.Mutex // taken before a viewer's
+	all  map[bridge.ParticipantID]*viewer
+	list atomic.Pointer[[]*viewer] // the values of all; nil after a change
 }
 
-// acquire counts one more connection of a participant.
-func (vs *viewers) acquire(id bridge.ParticipantID) *viewer {
+// add makes a new peer a connection of its participant's viewer.
+func (vs *viewers) add(p *peer) {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 	if vs.all == nil {
 		vs.all = map[bridge.ParticipantID]*viewer{}
 	}
-	if vs.all[id] == nil {
-		vs.all[id] = &viewer{}
+	if vs.all[p.cfg.Owner] == nil {
+		vs.all[p.cfg.Owner] = newViewer(p.engine)
+		vs.list.Store(nil)
 	}
-	vs.all[id].peers.Add(1)
-	return vs.all[id]
+	vs.all[p.cfg.Owner].addPeer(p)
 }
 
-// release undoes acquire.
-func (vs *viewers) release(id bridge.ParticipantID) {
+// remove undoes add.
+func (vs *viewers) remove(p *peer) {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
-	if vs.all[id].peers.Add(-1) == 0 {
-		delete(vs.all, id)
+	if p.flow.viewer.removePeer(p) == 0 {
+		delete(vs.all, p.cfg.Owner)
+		vs.list.Store(nil)
 	}
+}
+
+// snapshot returns the viewers. The caller must not modify the list.
+func (vs *viewers) snapshot() []*viewer {
+	if list := vs.list.Load(); list != nil {
+		return *list
+	}
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	list := slices.Collect(maps.Values(vs.all))
+	vs.list.Store(&list)
+	return list
 }

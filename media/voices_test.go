@@ -64,7 +64,7 @@ func TestSelectionFollowsSubscriptions(t *testing.T) {
 	expect := func(err error, exempt bool) {
 		t.Helper()
 		mustSucceed(t, err)
-		if p.allocateLayers(p.engine.now()); p.lines[0].out.exempt != exempt {
+		if p.allocate(); p.lines[0].out.exempt != exempt {
 			t.Errorf("exempt is %t", !exempt)
 		}
 	}

@@ -179,7 +179,7 @@ func (t *publishedTrack) prime(on bool, offer media.Availability) {
 	if on && t.primed == nil {
 		t.rid = rid
 		t.primed, _ = t.tracks.cfg.engine.NewOutlet(media.OutletConfig{ // fails only if the engine is closed
-			Publication: t.key.pub, Track: t.key.track, RID: rid, Room: t.tracks.cfg.room, Selective: true,
+			Publication: t.key.pub, Track: t.key.track, RID: rid, Room: t.tracks.cfg.room, Selective: true, Passive: true,
 			Write: func(*rtp.Header, []byte, uint8, bool) error { return nil },
 		})
 	}

@@ -22,18 +22,20 @@ type delays struct {
 	windowAt time.Duration
 	queued   time.Duration // queueing delay of the newest packet
 	oneWay   time.Duration // one-way delay of the newest packet, including the clock offset
+	left     time.Duration // its send time
 	jitter   time.Duration // variation of that delay between packets (RFC 3550, 6.4.1)
 
 	step  time.Duration // size of a sudden delay increase that has not doubled since; else 0
 	began time.Duration // when the step occurred
 
-	busy  bool          // a queue is detected
-	from  time.Duration // start of the current measurement, on the receiver's clock
-	bytes int           // bytes delivered in the current measurement
-	least time.Duration // minimum queueing delay in the current measurement
-	since time.Duration // since when those minima have stayed between low and high
-	low   time.Duration
-	high  time.Duration
+	busy    bool          // a queue is detected
+	from    time.Duration // start of the current measurement, on the receiver's clock
+	bytes   int           // bytes delivered in the current measurement
+	carried float64       // the latest delivery rate in this queue, in bit/s; 0: none yet
+	least   time.Duration // minimum queueing delay in the current measurement
+	since   time.Duration // since when those minima have stayed between low and high
+	low     time.Duration
+	high    time.Duration
 }
 
 // add records a delivered packet. During congestion it returns the delivery rate in bit/s, otherwise 0.
@@ -48,7 +50,8 @@ func (d *delays) add(now, left, arrived time.Duration, size int) float64 {
 	if d.oneWay != 0 {
 		d.jitter += ((way - d.oneWay).Abs() - d.jitter) / 16
 	}
-	d.oneWay = way
+	mayHaveDrained := left-d.left > max(d.queued, lasting)
+	d.oneWay, d.left = way, left
 	d.shortest[1] = min(d.shortest[1], way)
 	before := d.queued
 	d.queued = way - min(d.shortest[0], d.shortest[1])
@@ -61,18 +64,21 @@ func (d *delays) add(now, left, arrived time.Duration, size int) float64 {
 	} else if d.queued > 2*d.step {
 		d.step = 0
 	}
-	if !d.busy {
+	if !d.busy || mayHaveDrained {
 		d.busy, d.since, d.low, d.high = true, arrived, math.MaxInt64, 0
+		d.carried = 0
 		d.startMeasurement(arrived)
 		return 0
 	}
 	d.bytes += size
 	d.least = min(d.least, d.queued)
 	passed := arrived - d.from
+	if passed >= lasting/2 {
+		d.carried = float64(d.bytes) * 8 / passed.Seconds()
+	}
 	if passed < lasting {
 		return 0
 	}
-	rate := float64(d.bytes) * 8 / passed.Seconds()
 	d.low, d.high = min(d.low, d.least), max(d.high, d.least)
 	if float64(d.high-d.low) > wobble*float64(d.high) {
 		d.since, d.low, d.high = arrived, d.least, d.least
@@ -87,7 +93,7 @@ func (d *delays) add(now, left, arrived time.Duration, size int) float64 {
 	if d.step > 0 && arrived-d.began < 2*routeChangeAfter {
 		return 0 // another route, or a client that was busy
 	}
-	return rate
+	return d.carried
 }
 
 // startMeasurement resets the delivery rate measurement.

@@ -1,5 +1,5 @@
 // Package estimate estimates a client's downlink bandwidth from its RTCP feedback. It holds no packets, reads no
-// clock and starts no goroutine. The caller passes times from a monotonic clock with any origin. Only History.Next
+// clock and starts no goroutine. The caller passes times from a monotonic clock with any origin. Only History
 // is safe for concurrent use.
 //
 // With transport-wide feedback (TWCC), the estimate is based on delay and loss, similar to

@@ -18,11 +18,20 @@ const (
 	maxUnprobedFactor = 1.5                    // without a probe, the estimate grows to at most this multiple of the delivery rate
 )
 
+const (
+	nearCapacity   = 0.9             // fraction of the measured capacity above which slowGrowth applies
+	slowGrowth     = 0.002           // publishers follow the estimate, so faster growth would fill the queue every few seconds
+	overflowLoss   = 0.3             // with more loss than this in a queue, the delivery rate is the capacity
+	maxUnverified  = 100e6           // without TWCC, a higher estimate is discarded even while video is paused; in bit/s
+	reportInterval = 8 * time.Second // browsers report on audio at least this often
+)
+
 // minOutage is the time without feedback on a packet, or on any other, that counts as an outage. A congested path still
 // delivers some packets, so the loss and delay of an outage say nothing about its bandwidth.
 const minOutage = 1500 * time.Millisecond
 
-// Bandwidth estimates one client's bandwidth. There is no estimate until a REMB sets one or congestion is detected
+// Bandwidth estimates the bandwidth of one client's line, which all its connections share.
+// There is no estimate until a REMB sets one or congestion is detected
 // (over 10 % loss, or queueing). After that, congestion lowers the estimate; it rises slowly, or after a
 // successful probe.
 //
@@ -31,49 +40,60 @@ const minOutage = 1500 * time.Millisecond
 // rising REMB is not a limit either: when the send rate jumps, as when video resumes, the REMB follows by a few
 // percent per second, and drops immediately if the rate is too high.
 type Bandwidth struct {
-	rate     float64       // bit/s; 0: no estimate
-	lastREMB float64       // the last REMB; 0: none
-	moved    time.Duration // when rate was last updated
-	cutAt    time.Duration
-	sent     meter
-	sound    float64 // see SetSound
+	rate  float64       // bit/s, including audio; 0: no estimate
+	moved time.Duration // when rate was last updated
+	cutAt time.Duration
+	sound float64 // see SetSound
+
+	connections []*Connection
+	sampledAt   time.Duration // when receiver reports were last evaluated
 
 	// State for transport-wide feedback.
-	numbered bool // feedback has been received
-	reported time.Duration
-	resumed  time.Duration // the end of the last outage
-	clock    reference
-	acked    meter
-	delays   delays
-	probe    probe
-	losses   losses
+	numbered    bool // feedback has been received
+	reported    time.Duration
+	acked       meter
+	losses      losses
+	queued      *Connection // the last one that has seen a queue, or nil
+	capacity    float64     // the delivery rate during the last congestion; 0: a probe has exceeded it
+	delivered   float64     // the highest rate measured in a queue within drainTime
+	deliveredAt time.Duration
+	congestedAt time.Duration // when a queue last lowered the estimate
+	overflowAt  time.Duration // when a packet was last lost in a queue
+	randomAt    time.Duration // when packets were last lost outside one
+	prober      *Connection   // carries the padding of probe
+	probe       probe
 }
 
-// New returns a Bandwidth with no estimate.
-func New() *Bandwidth { return &Bandwidth{cutAt: math.MinInt64 / 2, resumed: math.MinInt64} }
+const never = time.Duration(math.MinInt64 / 2)
 
-// Sent records the bytes sent since the last call, excluding retransmissions and padding.
-func (b *Bandwidth) Sent(now time.Duration, size int) { b.sent.add(now, size) }
+// New returns a Bandwidth with no estimate and no connections.
+func New() *Bandwidth {
+	return &Bandwidth{cutAt: never, congestedAt: never, overflowAt: never, randomAt: never, sampledAt: never}
+}
 
-// SetSound sets the audio bitrate, in bit/s, which TWCC does not cover. In a queue, video displaces audio and so
-// appears to have more bandwidth than it does.
+// SetSound sets the audio bitrate of all connections, in bit/s, which the feedback does not cover.
 func (b *Bandwidth) SetSound(bps int) { b.sound = float64(bps) }
 
-// Numbered reports whether the estimate is based on TWCC, and so covers only packets with transport-wide sequence
-// numbers.
+// Numbered reports whether the estimate is based on TWCC.
 func (b *Bandwidth) Numbered(now time.Duration) bool {
 	return b.numbered && now-b.reported < fresh
 }
 
-// REMB handles a receiver's estimate (draft-alvestrand-rmcat-remb), in bit/s.
-func (b *Bandwidth) REMB(now time.Duration, bps int) {
-	if b.Numbered(now) {
-		return
-	}
-	remb := math.Max(float64(bps), floor)
-	rises := b.lastREMB > 0 && remb > b.lastREMB
-	b.lastREMB = remb
-	limit := remb < 1.1*b.sent.rate(now) && !rises // the REMB reflects the path, not just the send rate
+// Confirmed reports whether loss or a queue has lowered the estimate. A REMB alone may be a client's fixed setting.
+func (b *Bandwidth) Confirmed() bool { return b.cutAt != never }
+
+// Congested reports whether only a queue has caused the loss in the client's current receiver reports.
+func (b *Bandwidth) Congested(now time.Duration) bool {
+	return now-b.congestedAt < reportInterval && now-b.randomAt >= reportInterval
+}
+
+// Overflowing reports whether a persistent queue has dropped packets within the last second.
+func (b *Bandwidth) Overflowing(now time.Duration) bool {
+	return now-min(b.congestedAt, b.overflowAt) < time.Second
+}
+
+// applyREMB applies the REMBs of all connections. limit means that they reflect the path.
+func (b *Bandwidth) applyREMB(now time.Duration, remb float64, limit bool) {
 	switch {
 	case limit && (remb < b.rate || b.rate == 0 || now-b.cutAt >= rembHoldoff):
 		b.rate, b.moved = remb, now
@@ -84,80 +104,38 @@ func (b *Bandwidth) REMB(now time.Duration, bps int) {
 	}
 }
 
-// Loss handles the fraction lost of a receiver report (RFC 3550, 6.4.1), in 256ths.
-func (b *Bandwidth) Loss(now time.Duration, fraction uint8) {
-	if !b.Numbered(now) {
-		b.loss(now, float64(fraction)/256)
+// applyLosses applies the loss in transport-wide feedback.
+func (b *Bandwidth) applyLosses(now time.Duration) {
+	queued := b.queued.isQueued(now)
+	sent, part := b.losses.evaluate(!queued)
+	if b.losses.random {
+		b.randomAt = now
 	}
-}
-
-// TWCC handles a transport-wide feedback packet, including its RTCP header, for packets numbered by h. It does not
-// allocate. It reports false if the packet is malformed.
-func (b *Bandwidth) TWCC(now time.Duration, h *History, feedback []byte) bool {
-	if !IsFeedback(feedback) {
-		return false
-	}
-	wasSilent := b.numbered && now-b.reported > minOutage
-	b.numbered, b.reported = true, now
-	whole := parseFeedback(feedback, &b.clock, func(seq uint16, received bool, arrived time.Duration) {
-		left, size, ok := h.take(seq, now) // only the first report counts; a packet reported lost stays lost
-		if ok && wasSilent && now-left > minOutage {
-			b.resumed, b.losses = now, losses{past: b.losses.past}
-		}
-		if ok && left >= b.resumed {
-			b.addResult(now, left, arrived, size, received)
-		}
-	})
-	b.applyProbe(now)
-	switch sent, part := b.losses.evaluate(!b.delays.busy); {
+	isQueueFull := b.losses.isShaped() || queued && part > overflowLoss
+	switch {
+	case sent > 0 && isQueueFull:
+		b.decreaseBelow(now, (b.sound+sent)*(1-part))
 	case sent > 0:
 		if b.rate > 0 {
-			sent = math.Min(sent, b.rate)
+			sent = min(sent, max(b.rate-b.sound, floor))
 		}
-		b.decrease(now, sent*(1-part/2))
+		b.decrease(now, b.sound+sent*(1-part/2))
 	case part < clean:
 		b.grow(now)
 	}
-	return whole
 }
 
 // applyProbe applies the result of a finished probe.
 func (b *Bandwidth) applyProbe(now time.Duration) {
-	if bps, _, over := b.probe.evaluate(now, b.sound); over && bps > b.rate && b.rate > 0 {
+	bps := b.probe.evaluate(now)
+	if probeGood*bps > b.capacity {
+		b.capacity = 0
+	} else { // a probe is less precise than a persistent queue
+		bps = min(bps, nearCapacity*b.capacity)
+	}
+	if bps > b.rate && b.rate > 0 {
 		b.rate, b.moved = bps, now
 	}
-}
-
-// addResult records the feedback for one packet.
-func (b *Bandwidth) addResult(now, left, arrived time.Duration, size int, received bool) {
-	probed := b.probe.addResult(left, arrived, size, received)
-	if !probed && left > b.cutAt { // earlier losses have already lowered the estimate
-		b.losses.add(left, size, received)
-	}
-	if !received {
-		return
-	}
-	b.acked.add(now, size)
-	if carried := b.delays.add(now, left, arrived, size); carried > 0 {
-		b.decrease(now, max(backoff*(carried+b.sound)-b.sound, floor))
-	}
-}
-
-// Probe requests a test of bps, in bit/s of TWCC-numbered packets. If the estimate is lower, it may start a probe,
-// even while no video is sent.
-func (b *Bandwidth) Probe(now time.Duration, bps int) {
-	b.applyProbe(now) // no feedback arrives while nothing is sent
-	queued := b.delays.busy && now-b.reported < probeAnswer
-	if b.rate == 0 || float64(bps) <= b.rate || !b.numbered || queued {
-		return
-	}
-	step := float64(probeStep)
-	if b.probe.gap > probeFirst {
-		step = probeRetryStep
-	}
-	beside := b.acked.rate(now)
-	goal := min(probeExcess*float64(bps), step*b.rate) + (probeExcess-1)*b.sound
-	b.probe.begin(now, max(goal, beside+probeLeast), beside)
 }
 
 // Padding returns how many bytes of padding are to be sent now. It is called every
@@ -167,13 +145,10 @@ func (b *Bandwidth) Padding(now time.Duration) int { return b.probe.padding(now)
 // Probing reports whether a probe is running, so that Padding must be called.
 func (b *Bandwidth) Probing(now time.Duration) bool { return b.probe.goal > 0 && now < b.probe.until }
 
-func (b *Bandwidth) loss(now time.Duration, part float64) {
-	switch {
-	case part > lossy:
-		b.decrease(now, b.sent.rate(now)*(1-part/2))
-	case part < clean:
-		b.grow(now)
-	}
+// decreaseBelow lowers the estimate so that the queue of a line with the given capacity drains.
+func (b *Bandwidth) decreaseBelow(now time.Duration, capacity float64) {
+	b.capacity, b.congestedAt = capacity, now
+	b.decrease(now, backoff*capacity)
 }
 
 // decrease lowers the estimate to at most bps. It does nothing until the previous decrease has had time to take
@@ -198,20 +173,22 @@ func (b *Bandwidth) grow(now time.Duration) {
 	}
 	elapsed := min(max(now-b.moved, 0), time.Second)
 	b.moved = now
-	most := discardFactor * math.Max(b.sent.rate(now), floor)
-	if b.Numbered(now) {
-		if most = maxUnprobedFactor*b.acked.rate(now) + floor; b.delays.busy || b.rate > most {
-			return
+	switch {
+	case !b.Numbered(now):
+		b.rate *= 1 + growth*elapsed.Seconds()
+		if sent := b.videoRate(now); sent > floor && b.rate > b.sound+discardFactor*sent || b.rate > maxUnverified {
+			b.rate = 0
 		}
-	}
-	b.rate *= 1 + growth*elapsed.Seconds()
-	if b.rate > most && !b.Numbered(now) {
-		b.rate = 0
+	case b.queued.isQueued(now) || b.rate > b.sound+maxUnprobedFactor*b.acked.rate(now)+floor:
+	case b.capacity > 0 && b.rate > nearCapacity*b.capacity:
+		b.rate *= 1 + slowGrowth*elapsed.Seconds()
+	default:
+		b.rate += max(b.rate-b.sound, floor) * growth * elapsed.Seconds()
 	}
 }
 
 // Lossy reports whether the path has high loss at any send rate, without queueing.
-func (b *Bandwidth) Lossy() bool { return b.losses.natural > lossy/2 && !b.delays.busy }
+func (b *Bandwidth) Lossy() bool { return b.losses.natural > lossy/2 && !b.queued.isQueued(b.reported) }
 
 // Losing reports whether the latest sample lost more than 4 %, for any reason.
 func (b *Bandwidth) Losing() bool { return b.losses.part > 2*clean }

@@ -17,6 +17,18 @@ const (
 	start = 100 * time.Hour
 )
 
+// single is a line with one connection.
+type single struct {
+	*Bandwidth
+	*Connection
+}
+
+func newSingle() single {
+	b := single{New(), &Connection{}}
+	b.Add(b.Connection)
+	return b
+}
+
 // rates is one second of input to an estimator.
 type rates struct {
 	sent int // bit/s
@@ -48,7 +60,7 @@ func TestBandwidthReports(t *testing.T) {
 		"discarded far above the send rate": {[]rates{{sent: 1000 * k}, {1000 * k, 0, 64}, {40 * k, 0, 0}, {40 * k, 0, 0}}, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := New()
+			b := newSingle()
 			now := start
 			for i, r := range test.input {
 				for range 50 {
@@ -71,7 +83,7 @@ func TestBandwidthReports(t *testing.T) {
 
 // Two loss reports in quick succession lower the estimate only once.
 func TestDecreasesAreRateLimited(t *testing.T) {
-	b := New()
+	b := newSingle()
 	for i := range 100 {
 		b.Sent(start+time.Duration(i)*20*ms, 2500)
 	}
@@ -85,7 +97,7 @@ func TestDecreasesAreRateLimited(t *testing.T) {
 
 // Feedback with run-length chunks and a wrapping reference time is parsed correctly.
 func TestTWCCRuns(t *testing.T) {
-	b, h := New(), &History{}
+	b, h := newSingle(), &History{}
 	now := start
 	h.last.Store(math.MaxUint16 - 50)
 	reference := uint32(1<<24 - 2)
@@ -129,19 +141,20 @@ func TestTWCCRuns(t *testing.T) {
 
 func TestHistory(t *testing.T) {
 	h := &History{}
-	if _, _, ok := h.take(0, start); ok {
+	if _, ok := h.take(0, start); ok {
 		t.Error("take returned a packet that was never sent")
 	}
 	for _, now := range []time.Duration{0, tickLength << tickBits, start, start*2 + 5*ms} {
 		seq := h.Next(now, 1100)
-		at, size, ok := h.take(seq, now+3*s)
+		p, ok := h.take(seq, now+3*s)
+		at, size := p.left, p.size
 		if !ok || size != 1100 || now-at > tickLength || at > now {
 			t.Errorf("sent at %s: %s, %d bytes, %v", now, at, size, ok)
 		}
-		if _, _, again := h.take(seq, now+3*s); again {
+		if _, again := h.take(seq, now+3*s); again {
 			t.Error("take returned the same packet twice")
 		}
-		if _, _, old := h.take(seq-historySize, now+3*s); old {
+		if _, old := h.take(seq-historySize, now+3*s); old {
 			t.Error("take returned an overwritten packet")
 		}
 	}
@@ -201,7 +214,7 @@ func compare(t *testing.T, raw []byte) {
 }
 
 func TestFeedbackDoesNotAllocate(t *testing.T) {
-	p, b := newPath(path{rate: 1e6, queue: s}), New()
+	p, b := newPath(path{rate: 1e6, queue: s}), newSingle()
 	for range 30 {
 		p.send(start, 1000)
 	}
@@ -229,7 +242,7 @@ func FuzzTWCC(f *testing.F) {
 	f.Add(marshal(p.feedback(start + s)))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		compare(t, raw)
-		b, h := New(), &History{}
+		b, h := newSingle(), &History{}
 		if len(raw) > 14 {
 			h.last.Store(uint32(raw[12])<<8 + uint32(raw[13]) - 1)
 		}

@@ -10,8 +10,8 @@ func TestHistoryGrowsWithUnreportedPackets(t *testing.T) {
 			numbers = append(numbers, h.Next(s, size))
 		}
 		for want, seq := range numbers {
-			if _, size, ok := h.take(seq, s); !ok || size != want {
-				t.Fatalf("packet %d of %d: size %d, found %t", want, burst, size, ok)
+			if p, ok := h.take(seq, s); !ok || p.size != want {
+				t.Fatalf("packet %d of %d: size %d, found %t", want, burst, p.size, ok)
 			}
 		}
 		if grown := h.large.Load() != nil; grown != (burst > smallHistorySize) {

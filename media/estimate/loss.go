@@ -1,20 +1,26 @@
 package estimate
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
-	sample     = 64          // minimum number of packets in a loss sample
-	sampleTime = time.Second // minimum duration of a sample, unless it has very many packets
-	eased      = 0.6         // loss that persists at this fraction of the congested rate is not congestion
-	severeLoss = 0.2         // more loss than this needs no second sample
+	sample     = 64                    // minimum number of packets in a loss sample
+	sampleTime = time.Second           // minimum duration of a sample, unless it has very many packets
+	eased      = 0.6                   // loss that persists at this fraction of the congested rate is not congestion
+	severeLoss = 0.2                   // more loss than this needs no second sample
+	shortQueue = 25 * time.Millisecond // a shaper may drop packets at this delay, before a queue counts as congestion
+	chance     = 0.1                   // probability below which loss and delay are taken to be related
 )
 
 // losses measures loss from TWCC feedback. A sample with over 10 % loss counts as congestion only if the previous
 // one did too, since a single sample can be chance.
 type losses struct {
-	counted, lost int
-	bytes         int
-	left          span
+	counted, lost        int
+	delayed, lostDelayed int // the parts that met a shortQueue
+	bytes                int
+	left                 span
 	past
 }
 
@@ -23,16 +29,24 @@ type past struct {
 	part    float64 // fraction lost in the last sample
 	eased   bool    // the last sample was sent well below cutFrom, without queueing
 	cutFrom float64 // highest send rate of the congested samples, in bit/s
+	drops   int     // consecutive samples that lost packets only in a queue
+	random  bool    // it lost several outside one
 	natural float64 // rate-independent loss, as on a radio link; at most lossy
 }
 
 // add records whether a packet was received.
-func (l *losses) add(left time.Duration, size int, received bool) {
+func (l *losses) add(left time.Duration, size int, received, delayed bool) {
 	l.left.add(left, l.counted == 0)
 	l.counted++
 	l.bytes += size
 	if !received {
 		l.lost++
+	}
+	if delayed {
+		l.delayed++
+	}
+	if delayed && !received {
+		l.lostDelayed++
 	}
 }
 
@@ -44,10 +58,30 @@ func (l *losses) evaluate(calm bool) (sent, part float64) {
 		return 0, l.part
 	}
 	sent, part = l.left.rate(l.bytes), float64(l.lost)/float64(l.counted)
+	if l.drops++; part <= clean || l.lostDelayed < l.lost-l.lost/8 || !l.isDelayRare() {
+		l.drops = 0
+	}
+	l.random = l.lost-l.lostDelayed >= max(2, l.lost/3)
+	*l = losses{past: l.past}
+	if l.addSample(sent, part, calm) || l.isShaped() {
+		return sent, part
+	}
+	return 0, part
+}
+
+// isDelayRare reports whether random loss would hardly have hit so many delayed packets.
+func (l *losses) isDelayRare() bool {
+	return math.Pow(float64(l.delayed)/float64(l.counted), float64(l.lostDelayed)) < chance
+}
+
+// isShaped reports whether a short queue keeps dropping packets. A single sample may be due to a key frame.
+func (l *past) isShaped() bool { return l.drops > 1 }
+
+// addSample records the fraction lost at a send rate, and reports whether it is congestion.
+func (l *past) addSample(sent, part float64, calm bool) bool {
 	before := l.part
 	wasEased := l.eased
 	l.part, l.eased = part, calm && sent < eased*l.cutFrom
-	*l = losses{past: l.past}
 	switch both := min(part, before); {
 	case max(part, before) < clean:
 		l.cutFrom, l.natural = 0, 0
@@ -56,7 +90,7 @@ func (l *losses) evaluate(calm bool) (sent, part float64) {
 	}
 	if part > severeLoss+l.natural || min(part, before) > lossy+l.natural {
 		l.cutFrom = max(l.cutFrom, sent)
-		return sent, part
+		return true
 	}
-	return 0, part
+	return false
 }

@@ -131,7 +131,7 @@ func marshal(cc *rtcp.TransportLayerCC) []byte {
 // viewer is a subscriber of one simulcast track at the end of a path.
 type viewer struct {
 	path   *path
-	b      *Bandwidth
+	b      single
 	a      *layer.Allocator
 	video  *layer.Subscription
 	layers []layer.Layer
@@ -139,6 +139,7 @@ type viewer struct {
 	keys   int // frames that were key frames
 	shown  int // layer of the last frame, -1: none
 	frames int
+	pauses bool          // video may be paused
 	gap    time.Duration // between frames
 
 	at      [3]time.Duration // how long each layer was sent
@@ -147,7 +148,7 @@ type viewer struct {
 }
 
 func newViewer(p *path) *viewer {
-	v := &viewer{path: p, b: New(), a: layer.New(layer.Config{}), now: start, shown: -1, gap: 40 * ms}
+	v := &viewer{path: p, b: newSingle(), a: layer.New(layer.Config{}), now: start, shown: -1, gap: 40 * ms}
 	v.layers = []layer.Layer{{RID: "q", Bitrate: 150_000}, {RID: "h", Bitrate: 500_000}, {RID: "f", Bitrate: 1_500_000}}
 	v.video = &layer.Subscription{Layers: v.layers}
 	return v
@@ -187,13 +188,17 @@ func (v *viewer) choose() {
 	for i := range v.layers {
 		v.layers[i].Last = v.now
 	}
-	v.b.SetSound((1 + v.path.voices) * 48_000)
-	bps, known := v.b.Estimate()
-	subs := []*layer.Subscription{v.video}
-	if v.a.Allocate(v.now, bps, known, subs) {
+	audio := (1 + v.path.voices) * 48_000
+	v.b.SetSound(audio)
+	budget := layer.Budget{Confirmed: v.pauses, Overflowing: v.b.Overflowing(v.now)}
+	budget.Estimate, _ = v.b.Estimate()
+	subs := []*layer.Subscription{v.video, {Audio: true, Layers: []layer.Layer{{Bitrate: audio}}}}
+	before := v.video.Target()
+	v.a.Allocate(v.now, budget, subs)
+	if v.video.Target() != before {
 		v.changes++
 	}
-	if want := v.a.Wanted(subs); want > 0 {
+	if want := v.a.Wanted(budget, subs); want > 0 {
 		v.b.Probe(v.now, want)
 	}
 }

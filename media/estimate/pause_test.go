@@ -11,7 +11,7 @@ import (
 func TestVideoIsPausedForAudio(t *testing.T) {
 	v := newViewer(newPath(path{rate: 300_000, queue: 300 * ms}))
 	v.layers = []layer.Layer{{Bitrate: 800_000}}
-	v.video.Layers, v.video.Spare = v.layers, true
+	v.video.Layers, v.pauses = v.layers, true
 	v.watch(10 * s)
 	v.path.said, v.path.unheard = 0, 0
 	v.forget()
@@ -33,7 +33,8 @@ func TestVideoIsPausedForAudio(t *testing.T) {
 func TestScreenFitsItsOnlyViewer(t *testing.T) {
 	v := newViewer(newPath(path{rate: 500_000, queue: 300 * ms}))
 	v.layers, v.gap = []layer.Layer{{Bitrate: 2_000_000}}, 200*ms
-	v.video.Layers, v.video.Spare = v.layers, true
+	v.video.Layers, v.pauses = v.layers, true
+	v.video.Floor = 120_000
 	for v.now < start+2*time.Minute {
 		if v.now == start+time.Minute {
 			v.path.rate = 5e6
@@ -41,7 +42,7 @@ func TestScreenFitsItsOnlyViewer(t *testing.T) {
 		before := v.at[0]
 		v.watch(s)
 		goal := 2_000_000 // the encoder reaches the limit one second after the REMB
-		if room := v.video.Budget(); room > 0 {
+		if room, _ := v.video.Shares(); room > 0 {
 			goal = min(goal, max(room*85/100, 100_000))
 		}
 		v.layers[0].Bitrate = goal
@@ -65,7 +66,7 @@ func TestScreenFitsItsOnlyViewer(t *testing.T) {
 func TestVideoResumesFromLowestEstimate(t *testing.T) {
 	v := newViewer(newPath(path{rate: 60_000, queue: 300 * ms}))
 	v.layers = []layer.Layer{{Bitrate: 400_000}}
-	v.video.Layers, v.video.Spare = v.layers, true
+	v.video.Layers, v.pauses = v.layers, true
 	if v.watch(20 * s); !v.video.Starved() {
 		t.Fatal("the video is not paused")
 	}
@@ -79,14 +80,14 @@ func TestVideoResumesFromLowestEstimate(t *testing.T) {
 func TestVideoDoesNotDisplaceAudio(t *testing.T) {
 	v := newViewer(newPath(path{rate: 350_000, queue: 300 * ms, voices: 4}))
 	v.layers = []layer.Layer{{Bitrate: 120_000}}
-	v.video.Layers, v.video.Spare, v.video.Siblings = v.layers, true, 4
+	v.video.Layers, v.pauses = v.layers, true
 	v.watch(10 * s)
 	v.forget()
 	v.path.unheard = 0
 	if v.watch(time.Minute); v.path.unheard > 0 || v.at[0] > 0 {
 		t.Errorf("%d audio packets were lost; video was sent for %s", v.path.unheard, v.at[0])
 	}
-	if bps, _ := v.b.Estimate(); bps > 140_000 {
-		t.Errorf("the estimate is %d bit/s, but audio leaves only 110 000", bps)
+	if bps, _ := v.b.Estimate(); bps > 380_000 {
+		t.Errorf("the estimate is %d bit/s, but the line has only 350 000", bps)
 	}
 }

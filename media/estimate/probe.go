@@ -21,7 +21,8 @@ const (
 // probe is a short burst of padding that tests for bandwidth beyond the current video.
 type probe struct {
 	goal        float64 // target rate in bit/s, including video; 0: no probe is running
-	beside      float64 // rate of the other traffic, in bit/s
+	beside      float64 // rate of the connection's video, in bit/s
+	other       float64 // rate of audio and of the other connections, which is not part of goal
 	from, until time.Duration
 	padded      int // bytes
 	due         time.Duration
@@ -49,13 +50,16 @@ func (s *span) rate(bytes int) float64 {
 	return float64(bytes) * 8 / max(s.last-s.first, time.Millisecond).Seconds()
 }
 
-// begin starts a probe, unless one is running or it is too early.
-func (p *probe) begin(now time.Duration, goal, beside float64) {
-	if p.goal > 0 || now < p.due {
-		return
-	}
-	*p = probe{goal: goal, beside: beside, from: now, until: now + probeLength, gap: p.gap}
+// isDue reports whether a probe may start.
+func (p *probe) isDue(now time.Duration) bool { return p.goal == 0 && now >= p.due }
+
+// begin starts a probe.
+func (p *probe) begin(now time.Duration, goal, beside, other float64) {
+	*p = probe{goal: goal, beside: beside, other: other, from: now, until: now + probeLength, gap: p.gap}
 }
+
+// covers reports whether a packet was sent during the latest probe.
+func (p *probe) covers(left time.Duration) bool { return left >= p.from && left <= p.until }
 
 // padding returns how many bytes are due.
 func (p *probe) padding(now time.Duration) int {
@@ -69,19 +73,19 @@ func (p *probe) padding(now time.Duration) int {
 	return n
 }
 
-// addResult records the feedback for a packet and reports whether it was sent during the probe.
-func (p *probe) addResult(left, arrived time.Duration, size int, received bool) bool {
+// addResult records the feedback for a packet of the probing connection.
+func (p *probe) addResult(left, arrived time.Duration, size int, received bool) {
 	switch {
 	case p.goal == 0 || left < p.from:
-		return false
+		return
 	case left > p.until:
 		p.over = true
-		return false
+		return
 	}
 	p.packets++
 	if !received {
 		p.lost++
-		return true
+		return
 	}
 	first := p.packets-p.lost == 1
 	p.left.add(left, first)
@@ -89,15 +93,14 @@ func (p *probe) addResult(left, arrived time.Duration, size int, received bool) 
 	if !first {
 		p.bytes += size
 	}
-	return true
 }
 
-// evaluate returns the result once the probe is over: the measured bandwidth (0 if unknown), and whether the full
-// rate got through. sound is as in Bandwidth.SetSound.
-func (p *probe) evaluate(now time.Duration, sound float64) (bps float64, good, over bool) {
+// evaluate returns the measured bandwidth once the probe is over, and otherwise 0.
+func (p *probe) evaluate(now time.Duration) (bps float64) {
 	if p.goal == 0 || now < p.until || !p.over && now < p.until+probeAnswer {
-		return 0, false, false
+		return 0
 	}
+	good := false
 	sent, got := min(p.left.rate(p.bytes), p.goal), p.arrived.rate(p.bytes)
 	switch {
 	case p.packets-p.lost < probeFew || float64(p.lost) > probeLosses*float64(p.packets):
@@ -106,8 +109,8 @@ func (p *probe) evaluate(now time.Duration, sound float64) (bps float64, good, o
 	default:
 		bps = backoff * got
 	}
-	if bps > 0 { // audio was delayed as much as the probe
-		bps = max(0, bps-sound*(1-bps/sent))
+	if bps > 0 { // the other traffic had the same delay and loss as the probe
+		bps += p.other * bps / sent * (1 - float64(p.lost)/float64(p.packets))
 	}
 	p.goal = 0
 	p.due = now
@@ -117,7 +120,7 @@ func (p *probe) evaluate(now time.Duration, sound float64) (bps float64, good, o
 		p.postpone(now)
 		p.gap = min(2*p.gap, probeRarest)
 	}
-	return bps, good, true
+	return bps
 }
 
 // postpone delays the next probe.

@@ -24,6 +24,7 @@ type Down struct {
 	retimed   atomic.Bool // see TakeRetimed
 	unwatched atomic.Bool // see SetDemand
 	demand    atomic.Pointer[string]
+	changed   *Due
 	soon      *Due
 
 	selective atomic.Bool // see SetSelective
@@ -61,7 +62,7 @@ type Down struct {
 	exact      bool  // never changes
 	recordable bool  // never changes
 	joins      bool  // see joinLayers; never changes
-	numbered   bool  // packets have transport-wide numbers, so only RTX can retransmit them
+	numbered   bool  // packets have transport-wide numbers
 	mismatch   bool
 	outdated   outdatedKey
 	silenced   bool   // the last audio packet was silence in place of a withheld packet
@@ -70,6 +71,7 @@ type Down struct {
 	formats    Formats
 	repairs    Formats   // payload types of retransmissions (RFC 4588)
 	before     []segment // oldest first; at most maxSegments
+	pads       []padRun  // oldest first; at most maxPadRuns
 	pace       pace
 	red        red
 	keyLimiter keyRequestLimiter
@@ -128,6 +130,8 @@ type DownConfig struct {
 	Blank  []byte // placeholder frame sent while there is no video; nil: none
 	Exact  bool   // send only the target layer, without falling back to another
 	Due    *Due   // marked when Tick has something to do
+	// Changed is marked when the track's source, layers or gate may have changed.
+	Changed *Due
 	// JoinAV1 joins the spatial layers of AV1 even with Exact.
 	JoinAV1 bool
 	// Recordable marks a recording, or a relay that may feed one. It also gets audio that is too late to be played.
@@ -143,6 +147,7 @@ func NewDown(cfg DownConfig) *Down {
 	d.lastOut = 1<<32 | uint64(rand.N(1<<15))
 	d.lastTS = rand.Uint32()
 	d.red.pt = NoFormat
+	d.changed = cfg.Changed
 	d.out.SSRC = cfg.SSRC
 	for i := range d.formats {
 		d.formats[i], d.repairs[i] = NoFormat, NoFormat
@@ -160,8 +165,8 @@ func (d *Down) SetFormats(f Formats) {
 	d.formats = f
 }
 
-// SetRepairs sets the RTX payload type of each format. Without RTX, packets are retransmitted unchanged, or not at
-// all if they have transport-wide numbers (see Extensions.Number).
+// SetRepairs sets the RTX payload type of each format. Without RTX, packets are retransmitted unchanged.
+// numbered means that packets have transport-wide numbers.
 func (d *Down) SetRepairs(f Formats, numbered bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -276,6 +281,7 @@ func (d *Down) archive(to uint64) {
 
 // chooseLayer sets the wanted layer, and reports whether it differs from the current one.
 func (d *Down) chooseLayer(layers []*Layer, now int64) bool {
+	d.changed.Mark()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.live {

@@ -155,8 +155,10 @@ type Extensions struct {
 	Level uint8 // urn:ietf:params:rtp-hdrext:ssrc-audio-level (RFC 6464)
 	Time  uint8 // abs-send-time
 	// Number is the ID for transport-wide sequence numbers (draft-holmer-rmcat-transport-wide-cc-extensions-01).
-	// Every transmission gets a new number, so packets cannot be retransmitted unchanged.
 	Number uint8
+	// RepeatNumbers gives a retransmission on the media SSRC its original number, so that it is bit-identical.
+	// Otherwise the Writer refuses to retransmit a numbered packet there.
+	RepeatNumbers bool
 }
 
 // AppendHeader appends the header with its extensions, which is not encrypted.

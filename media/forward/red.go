@@ -89,11 +89,15 @@ func (d *Down) NoteLoss(now int64) {
 }
 
 // AllowRedundancy sets whether the client has the bandwidth for RED, and returns the resulting factor on the audio
-// bitrate.
+// bitrate. Loss from a time without that bandwidth does not turn RED on later.
 func (d *Down) AllowRedundancy(room bool, now int64) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.red.noBandwidth = !room; room && d.red.pt != NoFormat && now < d.red.until {
+	d.red.noBandwidth = !room
+	if !room {
+		d.red.until = now
+	}
+	if room && d.red.pt != NoFormat && now < d.red.until {
 		return RedundantCost
 	}
 	return 1

@@ -115,7 +115,8 @@ func TestStills(t *testing.T) {
 			}
 			tt.then(w)
 			w.starve(3 * stillGap)
-			want := []string{"seq 1 ts 630000 pid 1 tl0 1 idx 1 key top", "seq 2 ts 630000 marker pid 1 tl0 1 idx 1 bottom"}
+			// The timestamp is that of the last packet, 7.21 s, because browsers delay the audio to match a late frame.
+			want := []string{"seq 1 ts 648900 pid 1 tl0 1 idx 1 key top", "seq 2 ts 648900 marker pid 1 tl0 1 idx 1 bottom"}
 			if got := w.sent(); !slices.Equal(got, want[:tt.packets]) {
 				t.Errorf("sent %q", got)
 			}

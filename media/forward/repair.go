@@ -39,15 +39,18 @@ func (d *Down) SetLossy(on bool) { d.lossy.Store(on) }
 // answerNACK retransmits one packet if the limits allow it, and returns 1 if it did.
 func (d *Down) answerNACK(seq uint16, now int64) int {
 	number := d.lastOut + uint64(int64(int16(seq-uint16(d.lastOut))))
-	s, in := d.segmentOfOutgoing(number)
-	if s == nil || number < d.over || d.red.covers(number) || d.credit <= 0 || !d.mayRetransmit(number, now) || !d.resend(s, in, now) {
+	if number < d.over || number > d.lastOut || d.red.covers(number) || d.credit <= 0 || !d.mayRetransmit(number, now) {
+		return 0
+	}
+	if s, in := d.segmentOfOutgoing(number); s != nil && d.resend(s, in, now) {
+		d.counts.Repeated++
+	} else if !d.resendPadding(number, now) {
 		return 0
 	}
 	r := &d.repeats[number%repeatsSize]
 	r.at = now
 	r.tries++
 	d.spendPace()
-	d.counts.Repeated++
 	return 1
 }
 
@@ -88,8 +91,6 @@ func (d *Down) resend(s *segment, in uint64, now int64) bool {
 			d.sendRTX(s, &p, pt, now)
 			d.counts.Repeated++
 		}
-	case d.numbered:
-		return false
 	default:
 		d.send(s, &p, true)
 	}
@@ -116,50 +117,4 @@ func (d *Down) sendRTX(s *segment, p *packet, pt uint8, now int64) {
 	d.counts.Retransmitted++
 	d.write(false)
 	o.SSRC = d.ssrc
-}
-
-// padType returns the payload type for padding, even while video is paused, or NoFormat.
-func (d *Down) padType() uint8 {
-	if d.current != nil {
-		if pt, ok := d.repairType(&d.now); ok {
-			return pt
-		}
-		return NoFormat
-	}
-	for _, pt := range d.repairs {
-		if pt != NoFormat {
-			return pt
-		}
-	}
-	return NoFormat
-}
-
-// padSize is the padding in a padding-only packet, in bytes.
-const padSize = 240
-
-// Pad sends at least the given bytes of padding on the RTX stream, as a bandwidth probe. It requires RTX and
-// transport-wide numbers, and returns the bytes sent.
-func (d *Down) Pad(now int64, bytes int) (sent int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !d.live || !d.numbered || d.repair == 0 {
-		return 0
-	}
-	pt := d.padType()
-	if pt == NoFormat {
-		return 0
-	}
-	for ; sent < bytes; sent += padSize {
-		o := &d.out
-		*o = Packet{
-			PT: pt, SSRC: d.repair, Seq: d.repairSeq, TS: d.lastTS, Time: SendTime(now), At: now, Padding: padSize,
-		}
-		d.repairSeq++
-		if d.writer.Write(o) != nil {
-			break
-		}
-		d.counts.Padding++
-	}
-	d.out = Packet{SSRC: d.ssrc}
-	return sent
 }

@@ -22,10 +22,10 @@ const (
 	maxStill = 128
 	// stillHold is how long the placeholder waits after the stills end, so that it does not flash before the video.
 	stillHold = int64(2 * time.Second)
-	// packetPerTick is the bitrate of one packet at every Tick, in bit/s.
-	packetPerTick = 450_000
-	// fastStills is the rate of SendStills. Browsers delay the audio to match a frame that arrives slowly.
-	fastStills = 8 * packetPerTick
+	// stillBurst is the longest sending time that one Tick makes up for.
+	stillBurst = int64(40 * time.Millisecond)
+	// fastStills is the rate of SendStills, in bit/s.
+	fastStills = 3_600_000
 )
 
 // SendStills is Still for a subscription that does not lack bandwidth. The first still is due immediately.
@@ -80,7 +80,9 @@ func (d *Down) stillDue(bps int, now int64) bool {
 	if bps == 0 || s.rate == 0 {
 		*s = still{due: now + stillGap} // the last frame before the pause is the first still
 	}
-	s.rate = int64(bps)
+	if len(s.packets) == 0 { // the timestamp of a still depends on its rate
+		s.rate = int64(bps)
+	}
 	return now >= s.due && len(s.packets) == 0
 }
 
@@ -88,24 +90,31 @@ func (d *Down) stillDue(bps int, now int64) bool {
 func (d *Down) takeStill(l *Layer, now int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.live || !d.paused || d.current != nil || d.formats[l.Format] == NoFormat {
+	if !d.live || !d.paused || d.still.rate == 0 || d.current != nil || d.formats[l.Format] == NoFormat {
 		return true
 	}
 	frame := l.copyKeyFrame(now - stillGap)
 	if frame == nil {
 		return false
 	}
-	if d.still.eager {
-		for i := range frame {
-			frame[i].at = now // browsers would delay the audio to match an old timestamp
-		}
+	// Browsers delay the audio to match a late frame, so the timestamp is the time at which the still is complete.
+	complete := now
+	for i := range len(frame) - 1 {
+		complete += d.still.timeFor(&frame[i])
 	}
+	for i := range frame {
+		frame[i].at = complete
+	}
+	d.still.due = now
 	d.startSegment(l, &frame[0])
 	d.still.packets, d.still.segment = frame, d.now
 	d.current, d.now = nil, segment{}
 	d.scheduleTick()
 	return true
 }
+
+// timeFor returns the time that a packet takes at the rate of the stills.
+func (s *still) timeFor(p *packet) int64 { return int64(p.n) * 8 * int64(time.Second) / s.rate }
 
 // sendStill sends the next packets of a still, if they are due. Stills are not retransmitted.
 func (d *Down) sendStill(now int64) {
@@ -114,14 +123,14 @@ func (d *Down) sendStill(now int64) {
 		return
 	}
 	d.scheduleTick()
-	if now < s.due {
-		return
-	}
-	for range min(max(int(s.rate/packetPerTick), 1), len(s.packets)) {
+	for s.due = max(s.due, now-stillBurst); len(s.packets) > 0 && s.due <= now; s.packets = s.packets[1:] {
 		p := &s.packets[0]
 		p.sent = SendTime(now)
 		d.send(&s.segment, p, false)
-		s.packets, s.due = s.packets[1:], now+int64(p.n)*8*int64(time.Second)/s.rate
+		s.due += s.timeFor(p)
+		if len(s.packets) > 1 { // video that interrupts the still continues from the current time
+			d.lastTS, d.lastAt = d.out.TS-ticks(p.at-now, d.rate), now
+		}
 	}
 	if len(s.packets) == 0 {
 		s.packets, s.due = nil, now+stillGap

@@ -1,57 +1,146 @@
 package layer
 
-// A single-layer publisher can be asked to lower its bitrate if all viewers have less bandwidth. Each subscription
-// therefore reports its budget for such a track.
+import "math"
 
-// filled is the fraction of its budget above which a track is assumed to want more.
-const filled = 0.6
+// Each video subscription gets a share of the budget, to which a publisher without simulcast can adapt its bitrate.
 
-// Budget returns the bandwidth available to a single-layer video track, in bit/s. It is 0 if no limit is known or
-// the track has several layers.
-func (s *Subscription) Budget() int { return int(s.room) }
+// Budget is the bandwidth for all subscriptions of a participant.
+type Budget struct {
+	// Estimate is the bandwidth of the participant's line, in bit/s; 0: not known.
+	Estimate int
+	// Ceiling is a further limit, in bit/s; 0: none. It lowers shares and layers, but never degrades or pauses video.
+	Ceiling int
+	// Confirmed means that the estimate is reliable enough to pause video.
+	Confirmed bool
+	// Overflowing means that the line's queue is full and drops packets.
+	Overflowing bool
+	// Losing means that the line loses packets. Probes still succeed, but an upgrade rarely lasts, and each switch
+	// costs all viewers a key frame.
+	Losing bool
+}
+
+// orUnlimited converts a limit of a Budget.
+func orUnlimited(bps int) float64 {
+	if bps == 0 {
+		return math.Inf(1)
+	}
+	return float64(bps)
+}
+
+// Priority is the order in which video gets bandwidth, the highest first.
+type Priority int8
+
+// The priorities.
+const (
+	Camera Priority = iota
+	Speaker
+	Screen
+)
+
+// weights holds the relative size of a share, by Priority.
+var weights = [...]float64{Camera: 1, Speaker: 1.5, Screen: 6}
+
+const (
+	filled     = 0.6 // fraction of its share above which a track is assumed to want more
+	growthRoom = 1.3 // multiple of a track's bitrate that is reserved for it; others get the rest of its share
+	grantFloor = 1.1 // multiple of a floor that must be available to grant it
+	keepFloor  = 0.8 // fraction of a floor that suffices once it was granted
+)
+
+// Shares returns the subscription's fair and granted shares, as defined by forward.Share, in bit/s. math.MaxInt32
+// means no limit. Both are 0 unless the subscriber displays the video.
+func (s *Subscription) Shares() (fair, granted int) {
+	return int(min(s.fair, math.MaxInt32)), int(min(s.granted, math.MaxInt32))
+}
 
 // shown reports whether the subscription is video that the subscriber displays.
-func (s *Subscription) shown() bool { return !s.Audio && !s.Wish.NoMore && len(s.Layers) > 0 }
+func (s *Subscription) shown() bool { return !s.Audio && len(s.choice) > 0 }
 
-// assignBudgets sets the budgets of single-layer video tracks: an equal share each, plus the unused shares of the
-// others.
-func assignBudgets(left float64, subs []*Subscription) {
-	n := 0
+// assignShares divides pool among the video. The floors are granted by priority while they fit into line, which is the
+// pool without the ceiling.
+func assignShares(line, pool float64, subs []*Subscription) {
+	pool = max(pool, 1)
 	for _, s := range subs {
-		s.room = 0
+		s.least, s.most, s.fair = 0, 0, 0
 		if s.shown() {
-			n++
+			s.most = growthRoom * orUnlimited(s.Layers[s.choice[len(s.choice)-1]].Bitrate)
 		}
 	}
-	if n == 0 {
-		return
-	}
-	left = max(left, 0)
-	part, rest, large := left/float64(n), left, 0
+	level := findLevel(pool, subs)
 	for _, s := range subs {
-		switch {
-		case !s.shown():
-		case float64(s.Layers[0].Bitrate) > part:
-			large++
-		default:
-			rest -= float64(s.Layers[0].Bitrate)
-		}
-	}
-	for _, s := range subs {
-		if !s.shown() || len(s.Layers) > 1 {
+		if !s.shown() {
+			s.granted = 0
 			continue
 		}
-		if s.room = max(part, 1); float64(s.Layers[0].Bitrate) > part {
-			s.room = max(rest/float64(large), s.room)
+		s.fair = max(min(weights[s.Priority]*level, pool), 1)
+		s.reserveFloor(line)
+		line -= s.least
+	}
+	level = findLevel(pool, subs)
+	for _, s := range subs {
+		if s.granted > 0 {
+			s.granted = max(s.granted, min(weights[s.Priority]*level, pool))
 		}
 	}
 }
 
-// extraWanted returns the additional bit/s to probe for a single-layer track, which is its current bitrate. It is
-// 0 if the budget suffices or the bitrate is below any limit sent to publishers.
-func (s *Subscription) extraWanted() float64 {
-	if s.room == 0 || s.cost(0) < filled*s.room || s.cost(0) <= safeTrackBitrate {
-		return 0
+// reserveFloor sets the least bitrate at which the video moves, if that fits into left.
+func (s *Subscription) reserveFloor(left float64) {
+	floor := float64(s.Floor)
+	required := grantFloor * floor
+	if s.granted > 0 {
+		required = keepFloor * floor
 	}
-	return s.cost(0)
+	s.granted = 0
+	switch {
+	case floor > 0 && required <= left:
+		s.granted, s.least = floor, min(floor, s.most)
+	case fitFactor*s.cost(0) <= left:
+		s.least = s.cost(0)
+	default:
+		s.most = 0
+	}
+	if floor == 0 {
+		s.granted = s.fair // a track has no floor until its viewers have reported their shares
+	}
+}
+
+// adapts reports whether the publisher is asked to fit the subscription's share.
+func (s *Subscription) adapts() bool { return s.Floor > 0 && s.granted > 0 }
+
+// findLevel returns the share of weight 1 at which the subscriptions use up pool, each between its least and its most.
+func findLevel(pool float64, subs []*Subscription) float64 {
+	var wanted, weight, highest float64
+	for _, s := range subs {
+		if s.most > 0 {
+			wanted += s.most
+			weight += weights[s.Priority]
+			highest = max(highest, s.most/weights[s.Priority])
+		}
+	}
+	if math.IsInf(pool, 1) || weight == 0 {
+		return pool
+	}
+	if wanted <= pool {
+		return highest + (pool-wanted)/weight
+	}
+	const precision = 100 // bit/s
+	low, high := 0.0, pool
+	for high-low > precision {
+		level, used := (low+high)/2, 0.0
+		for _, s := range subs {
+			used += max(s.least, min(weights[s.Priority]*level, s.most))
+		}
+		if used > pool {
+			high = level
+		} else {
+			low = level
+		}
+	}
+	return high
+}
+
+// isHeldBack reports whether the publisher would probably use a larger share.
+func (s *Subscription) isHeldBack() bool {
+	return s.adapts() && s.cost(s.plan) >= filled*s.granted && s.cost(s.plan) > safeTrackBitrate
 }

@@ -1,43 +1,56 @@
 package layer
 
 import (
+	"math"
+	"slices"
 	"testing"
 	"time"
 
 	"dragoman/bridge"
 )
 
-// Single-layer video tracks get equal shares of the remaining bandwidth, plus the shares that others do not use.
-func TestBudget(t *testing.T) {
-	one := func(bps int) *Subscription { return &Subscription{Layers: []Layer{{Bitrate: bps, Last: start}}} }
-	sound := &Subscription{Audio: true, Layers: []Layer{{Bitrate: 30_000, Last: start}}}
-	hidden := one(2_000_000)
+func confirmed(bps int) Budget { return Budget{Estimate: bps, Confirmed: true} }
+
+func TestShares(t *testing.T) {
+	one := func(p Priority, kbps, floor int) *Subscription {
+		return &Subscription{Priority: p, Floor: 1000 * floor, Layers: []Layer{{Bitrate: 1000 * kbps, Last: start}}}
+	}
+	camera := func() *Subscription { return one(Camera, 2000, 200) }
+	hidden := camera()
 	hidden.Wish = bridge.LayerWish{NoMore: true}
 	for name, test := range map[string]struct {
-		bps  int // 0: no estimate
-		subs []*Subscription
-		room []int
-		more int // expected result of Wanted
+		budget  Budget
+		subs    []*Subscription
+		granted []int // kbit/s
 	}{
-		"nothing known":          {0, []*Subscription{one(2_000_000)}, []int{0}, 0},
-		"alone":                  {530_000, []*Subscription{one(2_000_000)}, []int{500_000}, 2_000_000 + 30_000 + 2_000_000},
-		"alone, and small":       {530_000, []*Subscription{one(100_000)}, []int{500_000}, 0},
-		"two alike":              {630_000, []*Subscription{one(2_000_000), one(1_000_000)}, []int{300_000, 300_000}, 2_000_000 + 1_000_000 + 30_000 + 1_000_000},
-		"a screen and cameras":   {1_030_000, []*Subscription{one(2_000_000), {Layers: three(start)}}, []int{850_000, 0}, 2_000_000 + 30_000 + 150_000 + 400_000},
-		"nothing is left":        {10_000, []*Subscription{one(90_000)}, []int{1}, 90_000 + 30_000 + 90_000},
-		"too small to ask about": {10_000, []*Subscription{one(50_000)}, []int{1}, 0},
-		"one is not looked at":   {530_000, []*Subscription{hidden, one(2_000_000)}, []int{0, 500_000}, 2_000_000 + 30_000 + 2_000_000},
+		"no limit":                         {Budget{}, []*Subscription{camera()}, []int{math.MaxInt32 / 1000}},
+		"audio comes first":                {confirmed(530_000), []*Subscription{camera()}, []int{500}},
+		"equal cameras":                    {confirmed(630_000), []*Subscription{camera(), camera()}, []int{300, 300}},
+		"a hidden camera":                  {confirmed(530_000), []*Subscription{hidden, camera()}, []int{0, 500}},
+		"the speaker gets more":            {confirmed(1_030_000), []*Subscription{camera(), one(Speaker, 2000, 200)}, []int{400, 600}},
+		"floors come before weights":       {confirmed(1_030_000), []*Subscription{camera(), one(Screen, 2000, 200)}, []int{200, 800}},
+		"one floor fits":                   {confirmed(330_000), []*Subscription{camera(), one(Speaker, 2000, 200)}, []int{0, 300}},
+		"a static screen leaves its share": {confirmed(1_030_000), []*Subscription{camera(), one(Screen, 100, 200)}, []int{870, 1000}},
+		"the ceiling refuses no floor":     {Budget{Ceiling: 230_000}, []*Subscription{camera(), camera()}, []int{200, 200}},
 	} {
-		a := New(Config{})
-		subs := append([]*Subscription{sound}, test.subs...)
-		a.Allocate(start, test.bps, test.bps > 0, subs)
+		audio := &Subscription{Audio: true, Layers: []Layer{{Bitrate: 30_000, Last: start}}}
+		New(Config{}).Allocate(start, test.budget, append([]*Subscription{audio}, test.subs...))
 		for i, s := range test.subs {
-			if s.Budget() != test.room[i] {
-				t.Errorf("%s: the budget is %d, want %d", name, s.Budget(), test.room[i])
+			if _, granted := s.Shares(); granted/1000 != test.granted[i] {
+				t.Errorf("%s: track %d is granted %d bit/s, want %d kbit/s", name, i, granted, test.granted[i])
 			}
 		}
-		if got := a.Wanted(subs); got != test.more {
-			t.Errorf("%s: %d is wanted, should be %d", name, got, test.more)
+	}
+}
+
+func TestCeilingSelectsLayersByPriority(t *testing.T) {
+	for ceiling, want := range map[int][]int{100_000: {0, 0, 0}, 2_000_000: {0, 0, 2}, 2_300_000: {0, 1, 2}} {
+		a, subs := New(Config{}), []*Subscription{{Layers: three(start)}, {Layers: three(start), Priority: Speaker}, {Layers: three(start), Priority: Screen}}
+		for _, now := range []time.Duration{start, start + time.Minute} {
+			a.Allocate(now, Budget{Ceiling: ceiling, Confirmed: true}, slices.Clone(subs))
+		}
+		if got := targets(subs); !slices.Equal(got, want) {
+			t.Errorf("under %d bit/s, the layers are %v, want %v", ceiling, got, want)
 		}
 	}
 }
@@ -45,10 +58,10 @@ func TestBudget(t *testing.T) {
 // Video that does not fit is paused after the grace period, unless its bitrate is very low.
 func TestLowBitrateVideoIsNotPaused(t *testing.T) {
 	for bitrate, want := range map[int]bool{150_000: false, 400_000: true} {
-		a, s := New(Config{}), &Subscription{Spare: true}
+		a, s := New(Config{}), &Subscription{}
 		for now := start; now < start+3*grace; now += grace / 4 {
 			s.Layers = []Layer{{Bitrate: bitrate, Last: now}}
-			a.Allocate(now, 40_000, true, []*Subscription{s})
+			a.Allocate(now, confirmed(40_000), []*Subscription{s})
 		}
 		if s.Starved() != want {
 			t.Errorf("%d bit/s: paused %v", bitrate, s.Starved())
@@ -56,31 +69,23 @@ func TestLowBitrateVideoIsNotPaused(t *testing.T) {
 	}
 }
 
-// safeTotalBitrate applies to all of a participant's video, across connections.
+// safeTotalBitrate applies to all of a participant's video.
 func TestLowBitratesAddUp(t *testing.T) {
-	for _, tt := range []struct{ pictures, siblings, starved int }{{3, 0, 2}, {1, 2, 1}} {
-		a, subs := New(Config{}), make([]*Subscription, tt.pictures)
-		for i := range subs {
-			subs[i] = &Subscription{Spare: true, Siblings: tt.siblings, Layers: []Layer{{Bitrate: 150_000, Last: start}}}
-		}
-		a.Allocate(start, 90_000, true, subs)
-		a.Allocate(start+grace, 90_000, true, subs)
-		starved, stills := 0, 0
-		for _, s := range subs {
-			if stills += s.StillRate(); s.Starved() {
-				starved++
-			}
-		}
-		if starved != tt.starved || stills == 0 || stills > 30_000/(1+tt.siblings) {
-			t.Errorf("%+v: %d are paused, with stills of %d bit/s", tt, starved, stills)
-		}
+	a, subs := New(Config{}), make([]*Subscription, 3)
+	for i := range subs {
+		subs[i] = &Subscription{Layers: []Layer{{Bitrate: 150_000, Last: start}}}
+	}
+	a.Allocate(start, confirmed(90_000), subs)
+	a.Allocate(start+grace, confirmed(90_000), subs)
+	if got := targets(subs); !slices.Equal(got, []int{0, Paused, Paused}) || subs[1].StillRate() != minStills {
+		t.Errorf("the targets are %v, with stills of %d bit/s", got, subs[1].StillRate())
 	}
 }
 
 // Temporal layers are dropped before the video is paused, and each recovery step is probed for.
 func TestBaseLayerBeforeAPause(t *testing.T) {
 	a, now := New(Config{}), start
-	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Base: 300_000, Last: start}}}}
+	subs := []*Subscription{{Layers: []Layer{{Bitrate: 800_000, Base: 300_000, Last: start}}}}
 	for _, step := range []struct {
 		bps    int
 		diet   degradation
@@ -88,21 +93,21 @@ func TestBaseLayerBeforeAPause(t *testing.T) {
 	}{{500_000, baseOnly, 1_040_000}, {200_000, starved, 400_000}, {330_000, starved, 400_000}, {750_000, baseOnly, 1_040_000}, {2_000_000, whole, 0}} {
 		for range 2 {
 			now += grace
-			a.Allocate(now, step.bps, true, subs)
+			a.Allocate(now, confirmed(step.bps), subs)
 		}
-		if got := subs[0].degradation; got != step.diet || a.Wanted(subs) != step.wanted || (subs[0].Target() == Paused) != (got == starved) {
-			t.Errorf("%+v: degradation %d, target %d, %d wanted", step, got, subs[0].Target(), a.Wanted(subs))
+		if got := subs[0].degradation; got != step.diet || a.Wanted(confirmed(step.bps), subs) != step.wanted || (subs[0].Target() == Paused) != (got == starved) {
+			t.Errorf("%+v: degradation %d, target %d, %d wanted", step, got, subs[0].Target(), a.Wanted(confirmed(step.bps), subs))
 		}
 	}
 }
 
 // Paused video that barely fits resumes only if its publisher was limited to that bitrate.
 func TestBitrateDipDoesNotResumeVideo(t *testing.T) {
-	for _, fixed := range []bool{false, true} {
-		a, s := New(Config{}), &Subscription{Spare: true, Fixed: fixed}
+	for floor, fixed := range map[int]bool{120_000: false, 0: true} {
+		a, s := New(Config{}), &Subscription{Floor: floor}
 		for i, bitrate := range []int{400_000, 400_000, 290_000} {
 			s.Layers = []Layer{{Bitrate: bitrate, Last: start}}
-			a.Allocate(start+time.Duration(i)*grace, 300_000, true, []*Subscription{s})
+			a.Allocate(start+time.Duration(i)*grace, confirmed(300_000), []*Subscription{s})
 		}
 		if s.Starved() != fixed {
 			t.Errorf("fixed %t: paused %t", fixed, s.Starved())
@@ -113,11 +118,11 @@ func TestBitrateDipDoesNotResumeVideo(t *testing.T) {
 // Encoders skip frames after a key frame, so a short stall must not cause a switch to a layer that does not fit.
 func TestLowLayerMayStallForAWhile(t *testing.T) {
 	for stall, stays := range map[time.Duration]bool{2 * time.Second: true, 4 * time.Second: false} {
-		a, s := New(Config{}), &Subscription{Spare: true, Layers: three(start)}
-		a.Allocate(start, 200_000, true, []*Subscription{s})
+		a, s := New(Config{}), &Subscription{Layers: three(start)}
+		a.Allocate(start, confirmed(200_000), []*Subscription{s})
 		s.Layers = three(start + stall)
 		s.Layers[0].Last = start
-		if a.Allocate(start+stall, 200_000, true, []*Subscription{s}); (s.Target() == 0) != stays {
+		if a.Allocate(start+stall, confirmed(200_000), []*Subscription{s}); (s.Target() == 0) != stays {
 			t.Errorf("after %s: layer %d", stall, s.Target())
 		}
 	}
@@ -125,16 +130,16 @@ func TestLowLayerMayStallForAWhile(t *testing.T) {
 
 func TestMiddleTemporalLayer(t *testing.T) {
 	a, now := New(Config{}), start
-	subs := []*Subscription{{Spare: true, Layers: []Layer{{Bitrate: 800_000, Middle: 500_000, Base: 300_000, Last: start}}}}
+	subs := []*Subscription{{Layers: []Layer{{Bitrate: 800_000, Middle: 500_000, Base: 300_000, Last: start}}}}
 	for _, step := range []struct{ bps, layers, wanted int }{
 		{600_000, 2, 1_040_000}, {400_000, 1, 550_000}, {520_000, 1, 550_000}, {560_000, 2, 1_040_000}, {2_000_000, 0, 0},
 	} {
 		for range 2 {
 			now += grace
-			a.Allocate(now, step.bps, true, subs)
+			a.Allocate(now, confirmed(step.bps), subs)
 		}
-		if got := subs[0].TemporalLayers(); got != step.layers || a.Wanted(subs) != step.wanted {
-			t.Errorf("%+v: %d layers, %d wanted", step, got, a.Wanted(subs))
+		if got := subs[0].TemporalLayers(); got != step.layers || a.Wanted(confirmed(step.bps), subs) != step.wanted {
+			t.Errorf("%+v: %d layers, %d wanted", step, got, a.Wanted(confirmed(step.bps), subs))
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package layer
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // degradation is how far a subscription's lowest layer is reduced.
 type degradation int
@@ -22,31 +25,68 @@ const (
 const (
 	fitFactor      = 0.9                     // a layer fits while this fraction of its bitrate is available, since bitrates vary
 	recoveryFactor = 1.3                     // multiple required to recover: an attempt costs a key frame, and a failed one disrupts audio
-	middleFactor   = 1.1                     // multiple required to add the middle temporal layer, which is a small step
+	middleFactor   = 1.1                     // multiple required for the middle temporal layer, or for video that keeps to its share
 	reserve        = 100_000                 // minimum extra bit/s to recover, because even low-resolution key frames are large
 	grace          = 1200 * time.Millisecond // how long a layer may exceed the bandwidth, as it does during a key frame
 )
 
+const (
+	overload   = 1.5             // multiple of the estimate above which the lowest layers overload the line
+	adaptGrace = 3 * time.Second // replaces grace while a publisher slows down and its bitrate is measured again
+)
+
+// degradeToFit degrades the video whose lowest layer does not fit beside the audio and the video before it. It returns
+// the bitrate of the audio and the remaining lowest layers.
+func degradeToFit(now time.Duration, b Budget, audio float64, subs []*Subscription) (used float64) {
+	line, total := math.Inf(1), 0.0
+	if b.Confirmed {
+		line = orUnlimited(b.Estimate)
+	}
+	for _, s := range subs {
+		total += s.cost(0)
+	}
+	overloaded, displaced := total > overload*line, false
+	used = audio
+	for _, s := range subs {
+		if s.Audio {
+			continue
+		}
+		wait, before := grace, s.degradation
+		switch {
+		case overloaded && b.Overflowing: // a later key frame costs less than the retransmissions
+			wait = 0
+		case s.adapts() && !overloaded:
+			wait = adaptGrace
+		case displaced:
+			wait = 0
+		}
+		s.degrade(now, wait, line-used, used)
+		displaced = displaced || s.degradation < before
+		used += s.cost(0)
+	}
+	return used
+}
+
 // degrade sets the degradation that fits into left; used is the bitrate already given to audio and other video.
-// Degrading waits for the grace period; recovery is immediate.
-func (s *Subscription) degrade(now time.Duration, left, used float64) {
+// Degrading is delayed by wait; recovery is immediate.
+func (s *Subscription) degrade(now, wait time.Duration, left, used float64) {
 	fits := func(d degradation) bool {
 		if d == middle && !s.hasMiddle() {
 			return false
 		}
 		cost := s.lowest(d)
-		return cost <= safeTrackBitrate || cost+used <= safeTotalBitrate/float64(1+s.Siblings) || s.requiredBitrate(d) <= left
+		return cost <= safeTrackBitrate || cost+used <= safeTotalBitrate || s.requiredBitrate(d) <= left
 	}
 	best := whole
-	for s.Spare && best < starved && !fits(best) {
+	for best < starved && !fits(best) {
 		best++
 	}
 	switch {
 	case best <= s.degradation:
 		s.short, s.degradation = false, best
-	case !s.short:
+	case !s.short && wait > 0:
 		s.short, s.scarce = true, now
-	case now-s.scarce >= grace:
+	case now-s.scarce >= wait:
 		s.short, s.degradation, s.failed = false, best, s.lowest(best-1)
 	}
 	switch s.degradation {
@@ -67,9 +107,9 @@ func (s *Subscription) requiredBitrate(d degradation) float64 {
 	switch cost := s.lowest(d); {
 	case s.degradation <= d:
 		return fitFactor * cost
-	case cost < fitFactor*s.failed && !s.Fixed: // the publisher sends less
+	case cost < fitFactor*s.failed && s.adapts(): // the publisher sends less
 		return cost
-	case d == middle && s.degradation == baseOnly:
+	case d == middle && s.degradation == baseOnly, s.adapts() && cost <= s.granted:
 		return middleFactor * cost
 	default:
 		return max(recoveryFactor*cost, cost+reserve)
@@ -121,7 +161,7 @@ func shareStills(left float64, subs []*Subscription) {
 	}
 	for _, s := range subs {
 		if s.stills = 0; s.Starved() {
-			s.stills = max(left/float64(3*(n+s.Siblings)), minStills)
+			s.stills = max(left/float64(3*n), minStills)
 		}
 	}
 }

@@ -1,11 +1,10 @@
-// Package layer decides which simulcast layer each subscription of a peer gets, given the bandwidth from package
+// Package layer decides which simulcast layer each subscription of a participant gets, given the bandwidth from package
 // estimate. It holds no packets, reads no clock and starts no goroutine. The caller passes times from a monotonic
 // clock with any origin. Nothing in it is safe for concurrent use.
 //
 // The rules, by priority: the subscriber's requested layer is never exceeded; a stalled layer is not chosen; every
 // subscription gets its lowest layer before any gets a higher one; audio is budgeted first and never paused. Video
-// is paused for lack of bandwidth only if the caller can probe for recovery; otherwise lossy video is better than
-// none.
+// is paused for lack of bandwidth only if the estimate is confirmed, and the lowest Priority first.
 //
 // Downgrades are immediate. Upgrades wait for a hold time, which grows after each failed upgrade. This prevents
 // flapping, and constant input gives constant output.
@@ -39,15 +38,10 @@ type Subscription struct {
 	Audio  bool
 	Layers []Layer // lowest first; of audio only the first counts. Read during Allocate, and not kept
 	Wish   bridge.LayerWish
-	// Spare allows pausing video whose lowest layer does not fit, to protect the audio.
-	Spare bool
-	// Fixed means that the publisher's bitrate is not being limited, so a drop in it will not last.
-	Fixed bool
-	// Losing means that the path loses packets. Probes still succeed, but an upgrade rarely lasts, and each switch
-	// costs all viewers a key frame.
-	Losing bool
-	// Siblings is the number of other connections that carry video to the same participant.
-	Siblings int
+	// Priority applies to video.
+	Priority Priority
+	// Floor is the lowest share to which the publisher adapts its lowest layer, in bit/s; 0: it does not adapt.
+	Floor int
 
 	target  int // index into Layers plus one; 0: Paused
 	rid     string
@@ -64,7 +58,9 @@ type Subscription struct {
 	need        float64       // additional bit/s needed to undo one step of degradation
 	failed      float64       // the bitrate that did not fit
 	stills      float64       // see StillRate
-	room        float64       // budget of a single-layer track; 0: no known limit
+
+	fair, granted float64 // see Shares
+	least, most   float64 // the range of the budget that it takes, in bit/s
 
 	choice []int // live layers within the wish, lowest first
 	now    int   // position in choice of the target, or of its substitute
@@ -74,6 +70,9 @@ type Subscription struct {
 // Target returns the index of the layer that the subscription gets, or Paused.
 // It changes only in Allocate.
 func (s *Subscription) Target() int { return s.target - 1 }
+
+// AwaitsUpgrade reports whether a later Allocate will raise the target even if nothing changes.
+func (s *Subscription) AwaitsUpgrade() bool { return s.waits }
 
 // Config holds an Allocator's timing parameters. The zero value of each field selects its default.
 type Config struct {
@@ -90,11 +89,11 @@ type Config struct {
 
 const (
 	maxHold    = time.Minute
-	losingHold = 30 * time.Second // in place of a shorter Hold, see Subscription.Losing
+	losingHold = 30 * time.Second // in place of a shorter Hold, see Budget.Losing
 	lasting    = 10               // an upgrade that lasts this multiple of Hold counts as successful
 )
 
-// An Allocator shares the bandwidth of one peer among its subscriptions.
+// An Allocator shares the bandwidth of one participant among its subscriptions.
 type Allocator struct{ cfg Config }
 
 // New returns an Allocator.
@@ -111,68 +110,73 @@ func New(cfg Config) *Allocator {
 	return &Allocator{cfg: cfg}
 }
 
-// Allocate chooses a layer for each subscription, and reports whether a target has changed. bps and known are the
-// results of estimate.Bandwidth.Estimate. Without an estimate, every subscription gets its requested layer.
-func (a *Allocator) Allocate(now time.Duration, bps int, known bool, subs []*Subscription) bool {
-	left, used := float64(bps), 0.0
-	if !known {
-		left = math.Inf(1)
-	}
+// Allocate chooses a layer and a share for each subscription, and reports whether a target has changed. Without a limit,
+// every subscription gets its requested layer. It sorts subs by priority.
+func (a *Allocator) Allocate(now time.Duration, b Budget, subs []*Subscription) bool {
+	slices.SortStableFunc(subs, func(x, y *Subscription) int { return cmp.Compare(y.Priority, x.Priority) })
+	line := orUnlimited(b.Estimate)
+	limit := min(line, orUnlimited(b.Ceiling))
+	audio, screens := 0.0, 0
 	for _, s := range subs {
-		s.findChoices(a.cfg.Dead)
+		s.findChoices(a.cfg.Dead, b.Confirmed)
 		if s.Audio {
-			left, used = left-s.cost(0), used+s.cost(0)
+			audio += s.cost(0)
+		}
+		if s.Priority == Screen {
+			screens++
 		}
 	}
-	if known {
-		assignBudgets(left, subs)
-	}
-	for _, s := range subs {
-		if s.Audio {
-			continue
-		}
-		if !known {
-			s.room = 0
-		}
-		s.degrade(now, left, used)
-		left, used = left-s.cost(0), used+s.cost(0)
-	}
-	left = raisePlans(subs, left, func(s *Subscription, to int) float64 { return 0 }, func(s *Subscription) int { return s.now })
-	left = raisePlans(subs, left, func(s *Subscription, to int) float64 {
-		if known && s.Layers[s.choice[to]].Bitrate == 0 {
-			return math.Inf(1) // its bitrate is unknown
-		}
-		return a.cfg.Margin * s.cost(to)
-	}, func(s *Subscription) int { return len(s.choice) - 1 })
+	assignShares(line-audio, limit-audio, subs)
+	left := limit - degradeToFit(now, b, audio, subs)
+	left = a.upgrade(subs[:screens], left, b)
+	left = a.upgrade(subs[screens:], left, b)
 	shareStills(left, subs)
 	changed := false
 	for _, s := range subs {
-		changed = s.updateTarget(now, a.cfg) || changed
+		changed = s.updateTarget(now, a.cfg, b.Losing) || changed
 	}
 	return changed
 }
 
-// Wanted returns the total bandwidth, in bit/s, at which one more subscription could be upgraded or get a larger
-// budget. It is 0 if all have their requested layers.
-func (a *Allocator) Wanted(subs []*Subscription) int {
-	sum, least := 0.0, math.Inf(1)
+// upgrade spends left on higher layers, first on those that are being sent. It returns the rest.
+func (a *Allocator) upgrade(subs []*Subscription, left float64, b Budget) float64 {
+	left = raisePlans(subs, left, func(*Subscription, int) float64 { return 0 }, func(s *Subscription) int { return s.now })
+	return raisePlans(subs, left, func(s *Subscription, to int) float64 {
+		if b.Estimate > 0 && s.Layers[s.choice[to]].Bitrate == 0 {
+			return math.Inf(1) // its bitrate is unknown
+		}
+		return a.cfg.Margin * s.cost(to)
+	}, func(s *Subscription) int { return len(s.choice) - 1 })
+}
+
+// Wanted returns the total bandwidth, in bit/s, at which one more subscription could be upgraded, or publishers could
+// send more. It is 0 if a higher estimate would change nothing.
+func (a *Allocator) Wanted(b Budget, subs []*Subscription) int {
+	sum, heldBack, least := 0.0, 0.0, math.Inf(1)
 	for _, s := range subs {
 		sum += s.cost(s.plan)
 		if s.degradation != whole {
 			least = min(least, s.need)
 			continue
 		}
-		if more := s.extraWanted(); more > 0 {
-			least = min(least, more)
+		if b.Ceiling > 0 && b.Estimate >= b.Ceiling {
+			continue
+		}
+		if s.isHeldBack() {
+			heldBack += s.cost(s.plan)
 		}
 		if next := s.plan + 1; next < len(s.choice) && s.cost(next) > 0 {
 			least = min(least, (1+a.cfg.Margin)*s.cost(next)-s.cost(s.plan))
 		}
 	}
-	if math.IsInf(least, 1) {
+	wanted := sum + max(least, 0)
+	if heldBack > 0 {
+		wanted = min(wanted, float64(b.Estimate)+heldBack)
+	}
+	if b.Estimate == 0 || math.IsInf(wanted, 1) {
 		return 0
 	}
-	return int(math.Round(sum + max(least, 0)))
+	return int(math.Round(wanted))
 }
 
 // raisePlans upgrades the plans one layer at a time, lowest first, up to limit and while left covers the cost plus
@@ -212,13 +216,13 @@ func (s *Subscription) cost(at int) float64 {
 }
 
 // findChoices lists the layers that the subscription can use.
-func (s *Subscription) findChoices(dead time.Duration) {
+func (s *Subscription) findChoices(dead time.Duration, limited bool) {
 	s.choice, s.now, s.plan = s.choice[:0], 0, 0
 	if len(s.Layers) == 0 || s.Wish.NoMore && !s.Audio {
 		return
 	}
 	best := len(s.Layers) - 1
-	if s.Wish.RID != "" {
+	if s.Wish.RID != "" && s.Layers[best].RID != "" { // an unnamed layer is not simulcast, and fulfils every wish
 		best = max(0, slices.IndexFunc(s.Layers, func(l Layer) bool { return l.RID == s.Wish.RID }))
 	}
 	if s.Audio {
@@ -228,7 +232,7 @@ func (s *Subscription) findChoices(dead time.Duration) {
 	at := slices.IndexFunc(s.Layers, func(l Layer) bool { return l.RID == s.rid })
 	for i, l := range s.Layers[:best+1] {
 		most := dead
-		if i <= at && at < len(s.Layers)-1 && s.Spare {
+		if i <= at && at < len(s.Layers)-1 && limited {
 			most *= 3 // encoders skip frames after a key frame, and the next layer may not fit
 		}
 		if !s.Audio && freshest-l.Last > most {
@@ -242,7 +246,7 @@ func (s *Subscription) findChoices(dead time.Duration) {
 }
 
 // updateTarget moves the target towards the plan, and reports whether it changed.
-func (s *Subscription) updateTarget(now time.Duration, cfg Config) bool {
+func (s *Subscription) updateTarget(now time.Duration, cfg Config, losing bool) bool {
 	old, oldRID := s.target, s.rid
 	if len(s.choice) == 0 {
 		s.target, s.waits = 0, false
@@ -254,7 +258,7 @@ func (s *Subscription) updateTarget(now time.Duration, cfg Config) bool {
 	case !alive || s.Wish.RID != s.wished.RID || s.Wish.Stills != s.wished.Stills || now-s.since < cfg.Hold:
 		s.now = s.plan
 	default:
-		s.applyPlan(now, cfg)
+		s.applyPlan(now, cfg, losing)
 	}
 	if s.plan <= s.now {
 		s.waits = false
@@ -266,7 +270,7 @@ func (s *Subscription) updateTarget(now time.Duration, cfg Config) bool {
 }
 
 // applyPlan downgrades immediately, and upgrades after the hold time.
-func (s *Subscription) applyPlan(now time.Duration, cfg Config) {
+func (s *Subscription) applyPlan(now time.Duration, cfg Config, losing bool) {
 	kept := now - s.raised
 	switch {
 	case s.plan < s.now:
@@ -280,7 +284,7 @@ func (s *Subscription) applyPlan(now time.Duration, cfg Config) {
 		}
 	case !s.waits:
 		s.waits, s.waiting = true, now
-	case now-s.waiting >= s.hold && (!s.Losing || now-s.waiting >= losingHold):
+	case now-s.waiting >= s.hold && (!losing || now-s.waiting >= losingHold):
 		s.now, s.raised = s.plan, now
 	}
 }

@@ -88,14 +88,14 @@ func TestAllocateOne(t *testing.T) {
 			now := start
 			for i, m := range moments {
 				now += m.after
-				sub.Layers, sub.Wish, sub.Losing = three(now), m.wish, m.lossy
+				sub.Layers, sub.Wish = three(now), m.wish
 				for j := range sub.Layers {
 					if sub.Layers[j].RID == m.dead {
 						sub.Layers[j].Last -= 2 * s
 					}
 				}
 				before := sub.Target()
-				changed := a.Allocate(now, m.bps, m.bps > 0, []*Subscription{sub})
+				changed := a.Allocate(now, Budget{Estimate: m.bps, Losing: m.lossy}, []*Subscription{sub})
 				if got := sub.Target(); got != m.want {
 					t.Fatalf("moment %d: got %d, want %d", i, got, m.want)
 				}
@@ -139,7 +139,7 @@ func TestAllocateMany(t *testing.T) {
 					s.Layers = three(start)
 				}
 			}
-			New(Config{}).Allocate(start, test.bps, true, test.subs)
+			New(Config{}).Allocate(start, Budget{Estimate: test.bps}, test.subs)
 			if got := targets(test.subs); !slices.Equal(got, test.want) {
 				t.Errorf("got %v, want %v", got, test.want)
 			}
@@ -152,12 +152,12 @@ func TestAllocateMany(t *testing.T) {
 func TestNewcomer(t *testing.T) {
 	a := New(Config{})
 	old := &Subscription{Layers: three(start)}
-	a.Allocate(start, 700_000, true, []*Subscription{old})
+	a.Allocate(start, Budget{Estimate: 700_000}, []*Subscription{old})
 	newcomer := &Subscription{Layers: three(start)}
-	if a.Allocate(start+5*s, 700_000, true, []*Subscription{newcomer, old}); old.Target() != 1 || newcomer.Target() != 0 {
+	if a.Allocate(start+5*s, Budget{Estimate: 700_000}, []*Subscription{newcomer, old}); old.Target() != 1 || newcomer.Target() != 0 {
 		t.Errorf("old gets %d, new %d", old.Target(), newcomer.Target())
 	}
-	a.Allocate(start+6*s, 600_000, true, []*Subscription{newcomer, old})
+	a.Allocate(start+6*s, Budget{Estimate: 600_000}, []*Subscription{newcomer, old})
 	if old.Target() != 0 || newcomer.Target() != 0 {
 		t.Errorf("when that is too much, old gets %d, new %d", old.Target(), newcomer.Target())
 	}
@@ -167,9 +167,9 @@ func TestNewcomer(t *testing.T) {
 func TestLayersAreAdded(t *testing.T) {
 	a, sub := New(Config{}), &Subscription{Wish: bridge.LayerWish{RID: "h"}}
 	sub.Layers = three(start)[1:]
-	a.Allocate(start, 0, false, []*Subscription{sub})
+	a.Allocate(start, Budget{}, []*Subscription{sub})
 	sub.Layers = three(start + 5*s)
-	if changed := a.Allocate(start+5*s, 0, false, []*Subscription{sub}); sub.Target() != 1 || !changed {
+	if changed := a.Allocate(start+5*s, Budget{}, []*Subscription{sub}); sub.Target() != 1 || !changed {
 		t.Errorf("the target is %d, changed %v", sub.Target(), changed)
 	}
 }
@@ -177,8 +177,8 @@ func TestLayersAreAdded(t *testing.T) {
 // A shared screen that does not change sends nothing on any layer.
 func TestStillPicture(t *testing.T) {
 	a, sub := New(Config{}), &Subscription{Layers: three(start)}
-	a.Allocate(start, 0, false, []*Subscription{sub})
-	if a.Allocate(start+time.Hour, 0, false, []*Subscription{sub}) || sub.Target() != 2 {
+	a.Allocate(start, Budget{}, []*Subscription{sub})
+	if a.Allocate(start+time.Hour, Budget{}, []*Subscription{sub}) || sub.Target() != 2 {
 		t.Errorf("the target is %d", sub.Target())
 	}
 }
@@ -225,6 +225,13 @@ func (sc *scene) step(random *rand.Rand, change bool) {
 	}
 }
 
+func (sc *scene) budget(known bool) Budget {
+	if !known {
+		return Budget{}
+	}
+	return Budget{Estimate: sc.bps}
+}
+
 // check returns an error if the targets violate a rule.
 func (sc *scene) check(known bool) error {
 	sum, least := 0, 0
@@ -264,7 +271,7 @@ func TestProperties(t *testing.T) {
 		sc, a, known := newScene(random), New(Config{}), random.IntN(4) > 0
 		for range 60 {
 			sc.step(random, true)
-			a.Allocate(sc.now, sc.bps, known, sc.subs)
+			a.Allocate(sc.now, sc.budget(known), sc.subs)
 			if err := sc.check(known); err != nil {
 				t.Fatal(err)
 			}
@@ -273,7 +280,7 @@ func TestProperties(t *testing.T) {
 		changes := 0
 		for i := range 1000 {
 			sc.step(random, false)
-			if a.Allocate(sc.now, sc.bps, known, sc.subs) {
+			if a.Allocate(sc.now, sc.budget(known), sc.subs) {
 				changes++
 				if i > int((maxHold+s)/(200*ms)) {
 					t.Fatalf("after %d steps of the same, targets are %v", i, targets(sc.subs))
@@ -328,12 +335,12 @@ func TestWanted(t *testing.T) {
 		other := &Subscription{Layers: three(start), Wish: bridge.LayerWish{RID: "q"}}
 		sound := &Subscription{Audio: true, Layers: []Layer{{Bitrate: 20_000, Last: start}}}
 		subs := []*Subscription{sound, sub, other}
-		a.Allocate(start, test.bps, test.bps > 0, subs)
-		if got := a.Wanted(subs); got != test.want {
+		a.Allocate(start, Budget{Estimate: test.bps}, subs)
+		if got := a.Wanted(Budget{Estimate: test.bps}, subs); got != test.want {
 			t.Errorf("%s: %d is wanted, should be %d", name, got, test.want)
 		}
 	}
-	if got := New(Config{}).Wanted(nil); got != 0 {
+	if got := New(Config{}).Wanted(Budget{}, nil); got != 0 {
 		t.Errorf("Wanted(nil) = %d, want 0", got)
 	}
 }
@@ -344,7 +351,7 @@ func TestAllocateDoesNotAllocate(t *testing.T) {
 	now := start
 	if n := testing.AllocsPerRun(200, func() {
 		now += 100 * ms
-		a.Allocate(now, 1_000_000, true, subs)
+		a.Allocate(now, Budget{Estimate: 1_000_000}, subs)
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
 	}

@@ -6,12 +6,14 @@ import "errors"
 const windowSize = 512
 
 // sentWindow remembers which sequence numbers of a stream were sent. A packet sent again
-// would get a new transport-wide number, and GCM must never encrypt two different packets
+// must not get a new transport-wide number, because GCM must never encrypt two different packets
 // under one nonce.
 type sentWindow struct {
 	begun bool
 	high  uint16
 	sent  [windowSize / 64]uint64
+
+	numbers *[windowSize]uint16 // the transport-wide numbers; nil without forward.Extensions.RepeatNumbers
 }
 
 var errTwice = errors.New("a packet with this sequence number was already sent")
@@ -42,4 +44,12 @@ func (w *sentWindow) markSent(seq uint16) bool {
 	}
 	*word |= bit
 	return true
+}
+
+// findNumber returns the transport-wide number of a packet that markSent has refused, if it is still stored.
+func (w *sentWindow) findNumber(seq uint16) (uint16, bool) {
+	if w.numbers == nil || w.high-seq >= windowSize {
+		return 0, false
+	}
+	return w.numbers[seq%windowSize], true
 }

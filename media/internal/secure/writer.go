@@ -44,6 +44,9 @@ func (w *Writer) SetExtensions(ids forward.Extensions, sent *estimate.History) {
 			w.own.Fence()
 		}
 		w.window = sentWindow{}
+		if ids.RepeatNumbers {
+			w.window.numbers = new([windowSize]uint16)
+		}
 	}
 	w.ids, w.sent = ids, nil
 	if ids.Number != 0 {
@@ -58,13 +61,27 @@ func (w *Writer) Write(p *forward.Packet) error {
 	if !w.link.Active() {
 		return net.ErrClosed
 	}
-	if w.sent != nil {
-		if p.SSRC == w.ssrc && !w.window.markSent(p.Seq) {
-			return errTwice
-		}
-		p.Number = w.sent.Next(time.Duration(p.At), forward.HeaderSize+p.Size())
+	if w.sent != nil && !w.assignNumber(p) {
+		return errTwice
 	}
 	return w.seal(p)
+}
+
+// assignNumber sets the transport-wide sequence number. It reports false for a retransmission whose original number
+// is not known.
+func (w *Writer) assignNumber(p *forward.Packet) (ok bool) {
+	isMedia := p.SSRC == w.ssrc
+	if isMedia && !w.window.markSent(p.Seq) {
+		if p.Number, ok = w.window.findNumber(p.Seq); ok {
+			w.sent.Repeat(p.Number)
+		}
+		return ok
+	}
+	p.Number = w.sent.Next(time.Duration(p.At), forward.HeaderSize+p.Size())
+	if isMedia && w.window.numbers != nil {
+		w.window.numbers[p.Seq%windowSize] = p.Number
+	}
+	return true
 }
 
 // Gather implements forward.Gatherer.

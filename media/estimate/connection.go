@@ -1,0 +1,207 @@
+package estimate
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// congestedPart is the fraction of the video that must pass through a queue for congestion. A connection with few
+// packets sees a queue by chance.
+const congestedPart = 1.0 / 3
+
+// drainTime is how long a delivery rate bounds later ones. While a queue drains, the rates of the connections add up to
+// too little.
+const drainTime = 2 * time.Second
+
+// A Connection is one of the peer connections that share a Bandwidth. It has its own sequence numbers and its own
+// receiver clock, so it measures the delay by itself.
+type Connection struct {
+	line *Bandwidth
+
+	// State for transport-wide feedback.
+	numbered bool // feedback has been received
+	reported time.Duration
+	resumed  time.Duration // the end of the last outage
+	clock    reference
+	acked    meter
+	delays   delays
+
+	// State without it.
+	sent     meter
+	lastREMB float64 // 0: none
+	limited  bool    // lastREMB reflects the path, not just the send rate
+	lost     float64 // fraction in the last report
+}
+
+// Add adds a connection, which must be new. The caller owns its memory.
+func (b *Bandwidth) Add(c *Connection) {
+	c.line, c.resumed = b, math.MinInt64
+	b.connections = append(b.connections, c)
+}
+
+// Remove undoes Add.
+func (b *Bandwidth) Remove(c *Connection) {
+	b.connections = slices.DeleteFunc(b.connections, func(o *Connection) bool { return o == c })
+}
+
+// sum adds up a bitrate of all connections.
+func (b *Bandwidth) sum(rate func(*Connection) float64) (total float64) {
+	for _, c := range b.connections {
+		total += rate(c)
+	}
+	return total
+}
+
+// videoRate returns the recent bitrate of the connection's video.
+func (c *Connection) videoRate(now time.Duration) float64 {
+	if c.numbered {
+		return c.acked.rate(now)
+	}
+	return c.sent.rate(now)
+}
+
+// videoRate returns the recent bitrate of the video of all connections.
+func (b *Bandwidth) videoRate(now time.Duration) float64 {
+	return b.sum(func(c *Connection) float64 { return c.videoRate(now) })
+}
+
+// Sent records the bytes of video since the last call, excluding retransmissions. A connection with TWCC needs no calls.
+func (c *Connection) Sent(now time.Duration, size int) { c.sent.add(now, size) }
+
+// REMB handles a receiver's estimate (draft-alvestrand-rmcat-remb), in bit/s.
+func (c *Connection) REMB(now time.Duration, bps int) {
+	b := c.line
+	if c.numbered || b.Numbered(now) {
+		return
+	}
+	own := math.Max(float64(bps), floor)
+	rises := c.lastREMB > 0 && own > c.lastREMB
+	c.lastREMB, c.limited = own, own < 1.1*c.sent.rate(now) && !rises
+	remb := b.sound + b.sum(func(o *Connection) float64 {
+		switch {
+		case o == c:
+			return own
+		case o.limited:
+			return min(o.lastREMB, o.videoRate(now))
+		}
+		return o.videoRate(now)
+	})
+	b.applyREMB(now, remb, c.limited)
+}
+
+// Loss handles the fraction lost of a receiver report (RFC 3550, 6.4.1), in 256ths.
+func (c *Connection) Loss(now time.Duration, fraction uint8) {
+	b := c.line
+	if c.numbered || b.Numbered(now) {
+		return
+	}
+	c.lost = float64(fraction) / 256
+	if now-b.sampledAt < sampleTime*9/10 { // every connection reports once a second
+		return
+	}
+	b.sampledAt = now
+	sent := b.videoRate(now)
+	part := b.sum(func(o *Connection) float64 { return o.lost * o.videoRate(now) }) / max(sent, 1)
+	switch {
+	case b.losses.addSample(sent, part, true):
+		b.decrease(now, b.sound+sent*(1-part/2))
+	case part < clean+2*b.losses.natural:
+		b.grow(now)
+	}
+}
+
+// TWCC handles a transport-wide feedback packet, including its RTCP header, for packets numbered by h. It does not
+// allocate. It reports false if the packet is malformed.
+func (c *Connection) TWCC(now time.Duration, h *History, feedback []byte) bool {
+	if !IsFeedback(feedback) {
+		return false
+	}
+	b := c.line
+	wasSilent := c.numbered && now-c.reported > minOutage
+	c.numbered, c.reported = true, now
+	b.numbered, b.reported = true, now
+	whole := parseFeedback(feedback, &c.clock, func(seq uint16, received bool, arrived time.Duration) {
+		p, ok := h.take(seq, now) // only the first report counts; a packet reported lost stays lost
+		if ok && wasSilent && now-p.left > minOutage {
+			c.resumed, b.losses = now, losses{past: b.losses.past}
+		}
+		if ok && p.left >= c.resumed {
+			c.addResult(now, p.left, arrived, p.size, received && !p.repeated)
+		}
+	})
+	if c.delays.busy {
+		b.queued = c
+	}
+	b.applyProbe(now)
+	b.applyLosses(now)
+	return whole
+}
+
+// addResult records the feedback for one packet.
+func (c *Connection) addResult(now, left, arrived time.Duration, size int, received bool) {
+	b := c.line
+	if c == b.prober {
+		b.probe.addResult(left, arrived, size, received)
+	}
+	isNew := left > max(b.cutAt, b.congestedAt+minDecreaseGap) // earlier losses have already lowered the estimate
+	if isNew && !b.probe.covers(left) {
+		b.losses.add(left, size, received, c.delays.queued > shortQueue)
+	}
+	if !received {
+		if c.delays.busy {
+			b.overflowAt = now
+		}
+		return
+	}
+	c.acked.add(now, size)
+	b.acked.add(now, size)
+	if c.delays.add(now, left, arrived, size) > 0 {
+		b.applyQueue(now)
+	}
+}
+
+// isQueued reports whether the connection's packets wait in a queue.
+func (c *Connection) isQueued(now time.Duration) bool {
+	return c != nil && c.delays.busy && now-c.reported < probeAnswer
+}
+
+// applyQueue lowers the estimate after a connection has found a persistent queue. The line's capacity is the sum of the
+// delivery rates.
+func (b *Bandwidth) applyQueue(now time.Duration) {
+	var queued, other float64
+	for _, c := range b.connections {
+		if c.isQueued(now) && c.delays.carried > 0 {
+			queued += c.delays.carried
+		} else {
+			other += c.videoRate(now)
+		}
+	}
+	if queued < congestedPart*(queued+other) {
+		return
+	}
+	if now-b.deliveredAt > drainTime || b.sound+queued > b.delivered {
+		b.delivered, b.deliveredAt = b.sound+queued, now
+	}
+	b.decreaseBelow(now, max(b.sound+queued+other, backoff*b.delivered))
+}
+
+// Probe requests a test of bps, in bit/s. If the estimate is lower, it may start a probe on this connection, even while
+// no video is sent. It reports whether it did.
+func (c *Connection) Probe(now time.Duration, bps int) bool {
+	b := c.line
+	b.applyProbe(now) // no feedback arrives while nothing is sent
+	if b.rate == 0 || float64(bps) <= b.rate || !b.numbered || b.queued.isQueued(now) || !b.probe.isDue(now) {
+		return false
+	}
+	step := float64(probeStep)
+	if b.probe.gap > probeFirst || b.capacity > 0 {
+		step = probeRetryStep
+	}
+	goal := min(probeExcess*float64(bps), step*max(b.rate-b.sound, floor)+probeExcess*b.sound)
+	beside := c.videoRate(now)
+	other := b.sound + b.videoRate(now) - beside
+	b.prober = c
+	b.probe.begin(now, max(goal-other, beside+probeLeast), beside, other)
+	return true
+}

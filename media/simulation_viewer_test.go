@@ -1,0 +1,234 @@
+package media
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/pion/interceptor/pkg/twcc"
+	"github.com/pion/rtcp"
+	"github.com/pion/webrtc/v4"
+
+	"dragoman/media/forward"
+	"dragoman/media/internal/codec"
+)
+
+const (
+	simAudioSSRC = iota + 1
+	simVideoSSRC
+	simRTXSSRC
+)
+
+// simViewer is a client behind one queue for all its connections.
+type simViewer struct {
+	simLine
+	sim         *simulation
+	connections []*simConnection
+	free        int64 // when the queue is empty
+	inFlight    []simPacket
+
+	// Counters of the last run.
+	period               time.Duration
+	bytes                int
+	audioLost, redundant int
+	audioDelays          []time.Duration
+}
+
+// simPacket is a video packet.
+type simPacket struct {
+	to          *simConnection
+	arrives     int64
+	seq, number uint16
+	key, marker bool
+	isProbe     bool // padding on the RTX stream
+}
+
+func (v *simViewer) resetCounters(period time.Duration) {
+	v.period, v.bytes, v.audioLost, v.redundant, v.audioDelays = period, 0, 0, 0, nil
+	for _, c := range v.connections {
+		c.frames = 0
+	}
+}
+
+// transmit returns when a packet arrives, or false if it is lost.
+func (v *simViewer) transmit(payload int, now int64) (arrives int64, ok bool) {
+	const headers, latency = 68, int64(20 * time.Millisecond)
+	v.free = max(v.free, now)
+	if time.Duration(v.free-now) > cmp.Or(v.queue, 300*time.Millisecond) {
+		return 0, false
+	}
+	v.bytes += payload + headers
+	if v.rate > 0 {
+		v.free += int64(float64(payload+headers) * 8e9 / v.rate)
+	}
+	return v.free + latency, v.sim.random.Float64() >= v.loss
+}
+
+func (v *simViewer) step(now int64) {
+	for ; len(v.inFlight) > 0 && v.inFlight[0].arrives <= now; v.inFlight = v.inFlight[1:] {
+		v.inFlight[0].to.receive(v.inFlight[0])
+	}
+	if !isEvery(tick, now) {
+		return
+	}
+	for i, c := range v.connections {
+		if isEvery(everyFifth*tick, now+int64(2*i)*int64(tick)) {
+			c.sendFeedback(now)
+		}
+		c.flow.tick(now)
+	}
+	v.connections[0].flow.viewer.tick(now)
+}
+
+// frameRates returns the decoded frames per second of each camera.
+func (v *simViewer) frameRates() (all []float64) {
+	for _, c := range v.connections {
+		all = append(all, float64(c.frames)/v.period.Seconds())
+	}
+	return all
+}
+
+// audioQuality returns the fraction of audio that was lost, and the 97th percentile of its delay.
+func (v *simViewer) audioQuality() (lost float64, delay time.Duration) {
+	slices.Sort(v.audioDelays)
+	n := len(v.audioDelays)
+	return float64(v.audioLost) / float64(n+v.audioLost), v.audioDelays[n*97/100]
+}
+
+// simConnection is both ends of a viewer's peer connection. It is the forward.Writer of its tracks.
+type simConnection struct {
+	*peer
+	client   *simViewer
+	numbers  map[uint16]uint16 // the transport-wide numbers, by sequence number
+	feedback *twcc.Recorder
+	offset   int64 // of the client's clock
+
+	buffer        map[uint16]simPacket
+	begun         bool
+	next, highest uint16 // sequence numbers
+	decodedAt     int64
+	frames        int
+	lostAudio     bool // since the last feedback
+}
+
+func newSimConnection(v *simViewer, p *peer) *simConnection {
+	return &simConnection{
+		peer: p, client: v, numbers: map[uint16]uint16{}, buffer: map[uint16]simPacket{},
+		feedback: twcc.NewRecorder(1), offset: v.sim.random.Int64N(int64(time.Hour)), decodedAt: p.engine.now(),
+	}
+}
+
+func (*simConnection) sendRTCP([]rtcp.Packet) {}
+
+func (c *simConnection) subscribe(claim *sendClaim) {
+	for _, kind := range []webrtc.RTPCodecType{audio, video} {
+		cfg := forward.DownConfig{SSRC: simAudioSSRC, Sound: kind == audio, Writer: c, Due: &c.flow.due, Changed: &c.flow.viewer.changed}
+		if kind == video {
+			cfg.SSRC = simVideoSSRC
+		}
+		if kind == video && !c.client.noRTX {
+			cfg.Repair = simRTXSSRC
+		}
+		l := &line{kind: kind, outgoing: true, out: newSender(&c.flow, kind, "")}
+		l.out.down = forward.NewDown(cfg)
+		l.out.down.SetFormats(codec.DefaultTypes())
+		l.out.down.SetRepairs(codec.DefaultTypes(), kind == video && !c.client.noTWCC)
+		l.out.down.SetRedundant(63, codec.Opus)
+		c.lines = append(c.lines, l)
+		c.attach(l, claim)
+		l.out.setLive(true, c.engine.now())
+	}
+	c.flow.setTracks(tracksOf(c.lines))
+}
+
+func (c *simConnection) Write(p *forward.Packet) error {
+	v, now := c.client, c.engine.now()
+	arrives, ok := v.transmit(p.Size(), now)
+	switch {
+	case p.SSRC != simAudioSSRC:
+		if packet := c.describeVideo(p); ok {
+			packet.arrives = arrives
+			v.inFlight = append(v.inFlight, packet)
+		}
+	case ok:
+		v.audioDelays = append(v.audioDelays, time.Duration(arrives-now))
+		v.redundant += min(len(p.Head), 1)
+	default:
+		v.audioLost++
+		c.lostAudio = true
+	}
+	return nil
+}
+
+// describeVideo numbers a packet as secure.Writer does.
+func (c *simConnection) describeVideo(p *forward.Packet) simPacket {
+	out, payload := simPacket{to: c, seq: p.Seq, marker: p.Marker}, slices.Concat(p.Head, p.Body[:min(len(p.Body), 4)])
+	history := c.flow.history(true)
+	if number, again := c.numbers[p.Seq]; again && p.SSRC == simVideoSSRC {
+		out.number = number
+		history.Repeat(number)
+	} else {
+		out.number = history.Next(time.Duration(p.At), forward.HeaderSize+p.Size())
+	}
+	switch {
+	case p.SSRC == simVideoSSRC:
+		c.numbers[p.Seq] = out.number
+	case len(payload) == 0:
+		out.isProbe = true
+	default:
+		out.seq, payload = binary.BigEndian.Uint16(payload), payload[2:]
+	}
+	out.key = len(payload) > 1 && payload[0] == 0x10 && payload[1]&1 == 0
+	return out
+}
+
+// receive decodes the frames that follow a key frame without a gap, unless they are late by a second.
+func (c *simConnection) receive(p simPacket) {
+	c.feedback.Record(simVideoSSRC, p.number, (p.arrives+c.offset)/1000)
+	if p.isProbe || c.begun && int16(p.seq-c.next) < 0 {
+		return
+	}
+	if !c.begun || int16(p.seq-c.highest) > 0 {
+		c.highest = p.seq
+	}
+	if p.key {
+		c.begun, c.next = true, p.seq
+	}
+	for c.buffer[p.seq] = p; c.begun && c.buffer[c.next].to != nil; c.next++ {
+		if q := c.buffer[c.next]; q.marker && p.arrives-q.arrives < int64(time.Second) {
+			c.frames++
+			c.decodedAt = p.arrives
+		}
+		delete(c.buffer, c.next)
+	}
+}
+
+func (c *simConnection) sendFeedback(now int64) {
+	packets := c.feedback.BuildFeedbackPacket()
+	if c.client.noTWCC {
+		packets = nil
+	}
+	var missing []uint16
+	for seq := c.next; c.begun && int16(c.highest-seq) > 0; seq++ {
+		if c.buffer[seq].to == nil {
+			missing = append(missing, seq)
+		}
+	}
+	if len(missing) > 0 {
+		packets = append(packets, &rtcp.TransportLayerNack{MediaSSRC: simVideoSSRC, Nacks: rtcp.NackPairsFromSequenceNumbers(missing)})
+	}
+	if now-c.decodedAt > int64(3*time.Second) {
+		c.decodedAt = now
+		packets = append(packets, &rtcp.PictureLossIndication{MediaSSRC: simVideoSSRC})
+	}
+	if c.lostAudio {
+		c.lostAudio = false
+		packets = append(packets, &rtcp.ReceiverReport{Reports: []rtcp.ReceptionReport{{SSRC: simAudioSSRC, FractionLost: 1}}})
+	}
+	b, err := rtcp.Marshal(packets)
+	if err != nil {
+		c.client.sim.Fatal(err)
+	}
+	c.flow.readRTCP(b, nil)
+}

@@ -1,0 +1,221 @@
+package media
+
+import (
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"dragoman/media/estimate"
+	"dragoman/media/forward"
+	"dragoman/media/layer"
+)
+
+const (
+	// everyRefresh is how often an unchanged budget is divided again, in ticks, because bitrates and speakers drift.
+	everyRefresh = everyTwoSeconds
+	// speakerHold is how long the speaker keeps its priority after it has stopped talking, if another one talks.
+	speakerHold = int64(2 * time.Second)
+)
+
+// viewer is the downlink of one participant. All its peer connections use the same line, so they have one bandwidth
+// estimate and one budget.
+type viewer struct {
+	engine  *shared
+	changed forward.Due // the budget must be divided again
+	ticks   uint64      // used only by the ticker
+
+	estimateMu sync.Mutex // guards estimator and the capacity of the flows; taken last
+	estimator  *estimate.Bandwidth
+
+	mu      sync.Mutex // guards the fields below; taken before the mu of the peers
+	peers   []*peer
+	speaker *publication
+	probes  int                   // the connections take turns
+	lines   []*line               // scratch: the lines that carry a track
+	subs    []*layer.Subscription // scratch: their subscriptions
+}
+
+func newViewer(e *shared) *viewer {
+	return &viewer{engine: e, estimator: estimate.New(), ticks: rand.Uint64N(everyRefresh)}
+}
+
+func (v *viewer) addPeer(p *peer) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.peers = append(v.peers, p)
+	p.flow.viewer = v
+	v.estimateMu.Lock()
+	defer v.estimateMu.Unlock()
+	v.estimator.Add(&p.flow.capacity.connection)
+}
+
+// removePeer returns the number of remaining peers.
+func (v *viewer) removePeer(p *peer) int {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.peers = slices.DeleteFunc(v.peers, func(o *peer) bool { return o == p })
+	v.estimateMu.Lock()
+	defer v.estimateMu.Unlock()
+	v.estimator.Remove(&p.flow.capacity.connection)
+	return len(v.peers)
+}
+
+// markChanged has the budget divided within 200 ms. It does nothing for a nil viewer.
+func (v *viewer) markChanged() {
+	if v != nil {
+		v.changed.Mark()
+	}
+}
+
+// readEstimate returns the bandwidth estimate in bit/s, or 0 if there is none.
+func (v *viewer) readEstimate() int {
+	v.estimateMu.Lock()
+	defer v.estimateMu.Unlock()
+	bps, _ := v.estimator.Estimate()
+	return bps
+}
+
+// tick divides the budget if that is due. A line has an estimate only after congestion, and it then changes continuously.
+func (v *viewer) tick(now int64) {
+	v.ticks++
+	if v.ticks%everyTenth != 0 {
+		return
+	}
+	if v.changed.Take() || v.ticks%everyRefresh == 0 || v.readEstimate() > 0 {
+		v.allocate(now)
+	}
+}
+
+// allocate divides the budget among the subscriptions of all connections. No peer's mu is held.
+func (v *viewer) allocate(now int64) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, p := range v.peers {
+		p.mu.Lock()
+		v.lines = p.updateSubscriptions(v.lines, now)
+	}
+	v.divideBudget(now)
+	for _, p := range v.peers {
+		p.mu.Unlock()
+	}
+	clear(v.lines)
+	clear(v.subs)
+	v.lines, v.subs = v.lines[:0], v.subs[:0]
+}
+
+// divideBudget allocates layers and shares to v.lines, and applies them. The locks of the viewer and its peers are held.
+func (v *viewer) divideBudget(now int64) {
+	v.chooseSpeaker(now)
+	for _, l := range v.lines {
+		l.out.sub.Priority = v.priorityOf(l.send)
+		v.subs = append(v.subs, &l.out.sub)
+	}
+	at := time.Duration(now)
+	v.estimateMu.Lock()
+	e := v.estimator
+	budget := layer.Budget{Confirmed: e.Confirmed(), Overflowing: e.Overflowing(at), Losing: e.Numbered(at) && e.Losing()}
+	budget.Estimate, _ = e.Estimate()
+	congested, lossy := e.Congested(at), e.Lossy()
+	v.estimateMu.Unlock()
+
+	budget.Ceiling = v.ceiling()
+	audioRate := v.budgetAudio(budget.Estimate, congested, now)
+	v.engine.allocator.Allocate(at, budget, v.subs)
+	for _, l := range v.lines {
+		l.out.down.SetLossy(lossy)
+		l.out.down.SetPace(budget.Estimate, int64(tick))
+		l.out.reportDemand()
+		l.out.applyAllocation(now)
+		if l.out.sub.AwaitsUpgrade() {
+			v.changed.Mark()
+		}
+	}
+	v.estimateMu.Lock()
+	defer v.estimateMu.Unlock()
+	e.SetSound(audioRate)
+	v.startProbe(v.engine.allocator.Wanted(budget, v.subs), now)
+}
+
+// ceiling returns the limit of the budget that does not depend on the line, in bit/s, or 0.
+func (v *viewer) ceiling() int {
+	if slices.ContainsFunc(v.peers, func(p *peer) bool { return p.cfg.ReduceVideo }) {
+		return v.engine.cfg.MaxDownlink
+	}
+	return 0
+}
+
+// chooseSpeaker selects the camera of the latest speaker. An interjection does not displace a speaker.
+func (v *viewer) chooseSpeaker(now int64) {
+	var latest *publication
+	var latestAt int64
+	for _, l := range v.lines {
+		if l.kind != video || l.send.o.Screen || l.send.pub == nil {
+			continue
+		}
+		at := l.send.pub.talkedAt.Load()
+		if l.send.pub == v.speaker && now-at < speakerHold {
+			return
+		}
+		if at > latestAt {
+			latest, latestAt = l.send.pub, at
+		}
+	}
+	v.speaker = latest
+}
+
+func (v *viewer) priorityOf(s *sendClaim) layer.Priority {
+	switch {
+	case s.o.Screen:
+		return layer.Screen
+	case s.pub == v.speaker:
+		return layer.Speaker
+	}
+	return layer.Camera
+}
+
+// budgetAudio decides on RED, adds its cost and that of the headers to the audio layers, and returns their sum in bit/s.
+// With RED, audio may take half of the estimate. On a congested line it may take a tenth, because less video prevents
+// the loss there.
+func (v *viewer) budgetAudio(bandwidth int, congested bool, now int64) (total int) {
+	payload := 0
+	for _, s := range v.subs {
+		if s.Audio && len(s.Layers) > 0 {
+			payload += s.Layers[0].Bitrate
+		}
+	}
+	limit := bandwidth / 2
+	if congested {
+		limit = bandwidth / 10
+	}
+	fits := bandwidth == 0 || forward.RedundantCost*payload <= limit
+	for _, l := range v.lines {
+		if snd := l.out; snd.sub.Audio && len(snd.sub.Layers) > 0 {
+			copies := snd.down.AllowRedundancy(fits && !snd.encrypted, now)
+			rate := &snd.sub.Layers[0].Bitrate
+			*rate = *rate*copies + *rate/2 // audio packets are small: a third is headers
+			total += *rate
+		}
+	}
+	return total
+}
+
+// startProbe tests the line for bps, in bit/s, if a probe is due. All locks are held.
+func (v *viewer) startProbe(bps int, now int64) {
+	if bps == 0 {
+		return
+	}
+	for i := range v.lines {
+		l := v.lines[(v.probes+i)%len(v.lines)]
+		f := l.out.flow
+		if l.kind != video || !l.out.up || !f.capacity.hasFeedback.Load() {
+			continue
+		}
+		if f.capacity.connection.Probe(time.Duration(now), bps) {
+			v.probes += i + 1
+			f.capacity.probing.Store(true)
+			f.due.Mark()
+		}
+		return
+	}
+}
