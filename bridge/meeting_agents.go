@@ -12,28 +12,25 @@ type Agent struct {
 	Captions bool // see Grant.Captions
 }
 
-// NoAgents is the notice that ends one from Info.DescribeAgents.
-const NoAgents = "The agent no longer listens to this room."
-
-// DescribeAgents returns the notice about the room's agents, without a full stop. It is empty if there are none.
-func (i Info) DescribeAgents() string {
+// DescribeAgents returns a phrase about the room's agents, without a full stop. It is zero if there are none.
+func (i Info) DescribeAgents() Notice {
 	if len(i.Agents) == 0 {
-		return ""
+		return Notice{}
 	}
-	text := "An agent listens to this room"
+	phrase := NewNotice("notice.agents.listening")
 	var names []string
 	for _, a := range i.Agents {
 		if a.Captions {
-			text = "Captions are on: an agent listens to this room"
+			phrase = NewNotice("notice.agents.captioning")
 		}
 		if a.Name != "" {
 			names = append(names, a.Name)
 		}
 	}
-	if len(names) > 0 {
-		text += " (" + strings.Join(names, ", ") + ")"
+	if len(names) == 0 {
+		return phrase
 	}
-	return text
+	return NewNotice("notice.agents.named", "agents", phrase, "names", strings.Join(names, ", "))
 }
 
 // maxAnnouncedAgents limits Info.Agents, because a dispatch can have one agent for each participant.

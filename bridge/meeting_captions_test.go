@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/catalog"
 )
 
 const dispatchKey = "test/dispatch"
@@ -228,7 +229,7 @@ func TestDescribeAgents(t *testing.T) {
 		"An agent listens to this room": {{}},
 		"Captions are on: an agent listens to this room (Scribe, Notes)": {{Name: "Scribe", Captions: true}, {}, {Name: "Notes"}},
 	} {
-		equal(t, "notice", bridge.Info{Agents: agents}.DescribeAgents(), want)
+		equal(t, "notice", catalog.English().Format(bridge.Info{Agents: agents}.DescribeAgents()), want)
 	}
 }
 

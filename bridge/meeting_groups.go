@@ -41,10 +41,15 @@ type (
 		Name string
 		Code Code
 		Text string // the reason; safe to show to users
+
+		Reason *Notice // see Error
 	}
 	// MoveOrdered passes a Transfer to the target's session, which executes it. Dialects do not receive it.
 	MoveOrdered struct{ Order Transfer }
 )
+
+// Err returns why the move has failed.
+func (e MoveFailed) Err() error { return &Error{Code: e.Code, Msg: e.Text, Reason: e.Reason} }
 
 func (Elsewhere) key() string     { return "" }
 func (HandElsewhere) key() string { return "" }
@@ -58,8 +63,9 @@ type (
 	ReportGroup struct{ Group GroupID }
 	// ReportMoveFailure broadcasts MoveFailed for the sender.
 	ReportMoveFailure struct {
-		Code Code
-		Text string
+		Code   Code
+		Text   string
+		Reason *Notice
 	}
 	// SyncGroup applies the sender's state in the main room, and that room's settings, to a group's room.
 	SyncGroup struct {
@@ -128,13 +134,13 @@ func (m *member) checkMovable() error {
 
 func (r *room) reportMoveFailure(m *member, err error) {
 	r.count.movesFailed.Add(1)
-	e := MoveFailed{ID: m.ID, Name: m.Name, Code: CodeOf(err), Text: MessageOf(err)}
+	e := MoveFailed{ID: m.ID, Name: m.Name, Code: CodeOf(err), Text: MessageOf(err), Reason: new(ReasonOf(err))}
 	r.broadcastIf(e, func(o *member) bool { return o.Can.Has(Managing) })
 }
 
 func (c ReportMoveFailure) apply(r *room, m *member) error {
 	if !m.Kind.Hidden() {
-		r.reportMoveFailure(m, &Error{Code: c.Code, Msg: c.Text})
+		r.reportMoveFailure(m, &Error{Code: c.Code, Msg: c.Text, Reason: c.Reason})
 	}
 	return nil
 }

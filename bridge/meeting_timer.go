@@ -2,7 +2,6 @@ package bridge
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"strings"
 	"time"
@@ -41,19 +40,19 @@ func (t *Timer) Continues(was *Timer) bool { return t != nil && was.IsRunning() 
 // IsBreak accepts both spellings that clients use.
 func (t *Timer) IsBreak() bool { return strings.ReplaceAll(t.Style, "_", "-") == BreakStyle }
 
-// Describe returns the notice of the timer's start or end.
-func (t *Timer) Describe() string {
-	name, started := "The timer", " is running."
+// Notice returns the notice of the timer's start or end.
+func (t *Timer) Notice() Notice {
+	kind, state := NoticeKind("notice.timer"), NoticeKind(".started")
 	if t.IsBreak() {
-		name, started = "The break", " has started."
-	}
-	if t.Title != "" {
-		name += fmt.Sprintf(" %q", t.Title)
+		kind = "notice.break"
 	}
 	if t.Over {
-		return name + " has ended."
+		state = ".ended"
 	}
-	return name + started
+	if t.Title == "" {
+		return NewNotice(kind + state)
+	}
+	return NewNotice(kind+state+".titled", "title", Quote(t.Title))
 }
 
 func (t *Timer) equal(other *Timer) bool {

@@ -79,6 +79,15 @@ func JoinNotices(list NoticeKind, items ...Notice) Notice {
 // IsZero reports whether the notice is empty.
 func (n Notice) IsZero() bool { return n.Kind == "" && n.Text == "" }
 
+// Equal reports whether two notices have the same content.
+func (n Notice) Equal(other Notice) bool {
+	return n.Kind == other.Kind && n.Text == other.Text &&
+		maps.EqualFunc(n.Args, other.Args, Notice.Equal) && slices.EqualFunc(n.Items, other.Items, Notice.Equal)
+}
+
+// AsRemote returns the notice for a participant of a federated server.
+func (n Notice) AsRemote() Notice { return NewNotice("notice.remote", "notice", n) }
+
 // Contains reports whether the notice or one of its parts has a kind.
 func (n Notice) Contains(kind NoticeKind) bool {
 	return n.Kind == kind || slices.ContainsFunc(n.listParts(), func(part Notice) bool { return part.Contains(kind) })

@@ -183,7 +183,7 @@ func (st *sessionState) followRoute(ctx context.Context, detached bool) {
 
 func (st *sessionState) reportMoveFailure(ctx context.Context, err error) {
 	st.local.cfg.Log.Warn("cannot move a participant", "room", string(st.room), "participant", st.self.String(), "err", err)
-	_ = st.home.Do(ctx, ReportMoveFailure{Code: CodeOf(err), Text: MessageOf(err)}) // the membership may have ended
+	_ = st.home.Do(ctx, ReportMoveFailure{Code: CodeOf(err), Text: MessageOf(err), Reason: new(ReasonOf(err))}) // the membership may have ended
 }
 
 // followAssignment moves the session to its assigned group or to the main room. If that group refuses it, a session in

@@ -89,7 +89,7 @@ func (st *sessionState) transferOutcome(ctx context.Context, c Transfer, e Event
 	departs := false
 	switch e := e.(type) {
 	case MoveFailed:
-		return e.ID == c.Target, &Error{Code: e.Code, Msg: e.Text}
+		return e.ID == c.Target, e.Err()
 	case Left:
 		if departs = e.P.ID == c.Target; departs && e.Reason != ByMove && e.Reason != ByLoss {
 			return true, errNoMember()

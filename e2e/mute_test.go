@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/dialects/notice"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
@@ -31,7 +32,7 @@ func TestMuteFromK3K(t *testing.T) {
 			m.do("silence", func(ctx context.Context) error { return anna.Deaf(ctx, "Ben") })
 			switch d.Name {
 			case "ahoy", "spreed", "nkmedia":
-				m.saw(ben, driver.Sight{What: driver.Said, Text: line.Text})
+				m.saw(ben, driver.Sight{What: driver.Said, Text: catalog.English().Format(line.Value)})
 				m.expectCount(ben, driver.Sight{What: driver.Said}, 1)
 			default:
 				m.saw(ben, driver.Sight{What: driver.Muted, Who: "Ben"})

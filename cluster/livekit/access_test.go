@@ -12,6 +12,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/cluster/livekit"
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
@@ -19,7 +20,9 @@ import (
 
 func (g *guest) waitNotice(text string) {
 	g.t.Helper()
-	event(g, text, func(e bridge.Data) bool { return e.Topic == bridge.TopicNotice && string(e.Data) == text })
+	event(g, text, func(e bridge.Data) bool {
+		return e.Topic == bridge.TopicNotice && catalog.English().Format(e.AsNotice()) == text
+	})
 }
 
 func waitRemoteNotice(t *testing.T, c *livekittest.Client, text string) {
@@ -76,7 +79,7 @@ func TestEncryptedTrackIsReported(t *testing.T) {
 	_, err = lucy.Room.LocalParticipant.PublishTrack(track, &lksdk.TrackPublicationOptions{Encryption: protocol.Encryption_GCM})
 	must(t, err)
 	event(ann, "a notice", func(e bridge.Data) bool {
-		return e.Topic == bridge.TopicNotice && strings.Contains(string(e.Data), "end-to-end")
+		return e.Topic == bridge.TopicNotice && strings.Contains(catalog.English().Format(e.AsNotice()), "end-to-end")
 	})
 	must(t, lucy.Wait(within(t), "a notice", func() bool {
 		return lucy.Times(livekittest.Told{What: lkguest.Said})+lucy.Times(livekittest.Told{What: lkguest.Whispered}) > 0

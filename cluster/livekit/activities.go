@@ -6,11 +6,8 @@ import (
 	"dragoman/bridge"
 )
 
-// noticeOtherServer starts a notice about the local room.
-const noticeOtherServer = "On the other server: "
-
 // takeActivityNotices returns the notices about the local room's poll and timer that a member has yet to get.
-func (m *remoteMember) takeActivityNotices() (texts []string) {
+func (m *remoteMember) takeActivityNotices() (notices []bridge.Notice) {
 	if !m.isInside() {
 		return nil
 	}
@@ -18,16 +15,16 @@ func (m *remoteMember) takeActivityNotices() (texts []string) {
 	m.noticedActivities = is
 	switch p, known := is.Poll, is.Poll.Continues(was.Poll); {
 	case known && p.Over:
-		texts = append(texts, noticeOtherServer+p.Describe())
+		notices = append(notices, p.Notice().AsRemote())
 	case !known && p.IsRunning():
-		texts = append(texts, noticeOtherServer+p.Describe()+bridge.PublicVote)
+		notices = append(notices, bridge.JoinNotices(bridge.Sentences, p.Notice(), bridge.NewNotice(bridge.NoticePublicVote)).AsRemote())
 	}
 	if t := is.Timer; t.Continues(was.Timer) != t.IsRunning() {
-		text := noticeOtherServer + t.Describe()
+		n := t.Notice()
 		if t.IsRunning() && !t.Ends.IsZero() {
-			text += " It ends in " + time.Until(t.Ends).Round(time.Second).String() + "."
+			n = bridge.JoinNotices(bridge.Sentences, n, bridge.NewNotice("notice.federation.timerEnds", "duration", time.Until(t.Ends).Round(time.Second)))
 		}
-		texts = append(texts, text)
+		notices = append(notices, n.AsRemote())
 	}
-	return texts
+	return notices
 }

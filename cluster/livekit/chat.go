@@ -30,6 +30,7 @@ type chat struct {
 	to              []string // the destinations, if the server reports them
 	private, notice bool     // see streamPrivate and streamNotice
 	guarded         bool     // see streamGuarded
+	noticeValue     signedValue
 }
 
 // Attributes of chat streams, which the LiveKit dialect also knows.
@@ -39,7 +40,9 @@ const (
 	streamGuarded = "bridge.guarded" // see bridge.Info.IsGuarded; a Dragoman also sets it as the metadata of such a room
 	streamNotice  = "bridge.notice"  // a notice from a server; see puppet.receiveChat
 
-	streamTranscription = "bridge.transcription" // see bridge.AttrTranscription
+	streamNoticeValue     = "bridge.notice_value"     // see bridge.Notice.EncodeForSite
+	streamNoticeSignature = "bridge.notice_signature" // see signNoticeValue
+	streamTranscription   = "bridge.transcription"    // see bridge.AttrTranscription
 )
 
 // messageID returns the local ID of a LiveKit message. It is the same on every connection that receives the
@@ -81,15 +84,20 @@ type packet struct{ *livekit.DataPacket }
 // ToProto implements lksdk.DataPacket.
 func (p packet) ToProto() *livekit.DataPacket { return p.DataPacket }
 
-// streamText sends a text stream to the given identities, or to all participants if to is empty. The stream gets the
-// marks that are not empty as attributes.
-func streamText(room *lksdk.Room, id, text string, at time.Time, to []string, marks ...string) error {
-	size, attributes := uint64(len(text)), map[string]string{}
+// markAttributes returns the stream attributes that set the marks, except the empty ones.
+func markAttributes(marks []string) map[string]string {
+	attributes := map[string]string{}
 	for _, mark := range marks {
 		if mark != "" {
 			attributes[mark] = "true"
 		}
 	}
+	return attributes
+}
+
+// streamText sends a text stream to the given identities, or to all participants if to is empty.
+func streamText(room *lksdk.Room, id, text string, at time.Time, to []string, attributes map[string]string) error {
+	size := uint64(len(text))
 	send := func(p *livekit.DataPacket) error {
 		return room.LocalParticipant.PublishDataPacket(packet{p}, lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination(to))
 	}
@@ -153,6 +161,7 @@ type nodeMessage struct {
 	Guarded  bool                 `json:"guarded,omitempty"` // see streamGuarded
 	Admitted bool                 `json:"admitted,omitempty"`
 	Access   accessReport         `json:"access,omitzero"`
+	Notice   signedValue          `json:"notice,omitzero"`
 
 	Transcription bool `json:"transcription,omitempty"` // Text repeats a caption
 }

@@ -150,6 +150,7 @@ func (r *chatReader) startStream(h *livekit.DataStream_Header, c chat, now time.
 	from, attrs := c.from, h.GetAttributes()
 	c.key, c.private, c.notice = h.GetStreamId(), attrs[streamPrivate] != "", from == "" && attrs[streamNotice] != ""
 	c.guarded = attrs[streamGuarded]+attrs[streamPublic] != ""
+	c.noticeValue = signedValue{attrs[streamNoticeValue], attrs[streamNoticeSignature]}
 	lacksSender := from == "" && !c.notice
 	validID := h.GetStreamId() != "" && len(h.GetStreamId()) <= maxKey
 	if lacksSender || h.GetTextHeader() == nil || !validID {

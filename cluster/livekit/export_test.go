@@ -4,6 +4,7 @@ import (
 	"log/slog"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 )
 
 // Speak simulates LiveKit reporting the given active speakers.
@@ -18,4 +19,9 @@ func (f *Federation) Speak(room bridge.RoomID, server string, who ...string) {
 func quietLog() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // The notices that tests expect.
-const NoticeRefused, NoticeGap, NoticeDeleted, NoticeForceMuted = noticeRefused, noticeGap, noticeDeleted, noticeForceMuted
+var (
+	NoticeRefused    = catalog.English().Text(noticeRefused)
+	NoticeGap        = catalog.English().Text(noticeGap)
+	NoticeDeleted    = catalog.English().Text(noticeDeleted)
+	NoticeForceMuted = catalog.English().Text(noticeForceMuted)
+)

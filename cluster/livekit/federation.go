@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/media"
 )
@@ -31,7 +32,8 @@ type Config struct {
 	Keep func(ctx context.Context, room bridge.RoomID, agreed string) error
 	Log  *slog.Logger // default: none
 
-	CaptionsInChat bool // see bridge.Caption.InChat
+	Language       *catalog.Language // of the notices for clients of LiveKit's own server; default: English
+	CaptionsInChat bool              // see bridge.Caption.InChat
 }
 
 // Local rooms and sessions are scanned at least every scanTime. A join triggers a scan, at most once per

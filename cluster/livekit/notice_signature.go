@@ -22,6 +22,12 @@ type unverifiedNotice struct {
 	at time.Time
 }
 
+// signedValue holds the attributes streamNoticeValue and streamNoticeSignature. Each may be empty.
+type signedValue struct {
+	Value     string `json:"value"`
+	Signature string `json:"signature"`
+}
+
 // signNotice returns the stream ID of a notice for a puppet.
 func signNotice(key, nonce, to, text string) string {
 	mac := hmac.New(sha256.New, []byte(key))
@@ -29,24 +35,34 @@ func signNotice(key, nonce, to, text string) string {
 	return nonce + "." + hex.EncodeToString(mac.Sum(nil)[:16])
 }
 
-// isSigned reports whether a listed observer has signed a notice.
-func (r *roster) isSigned(n nodeMessage) bool {
+// signNoticeValue binds a notice's value to its stream ID. Sites up to 0.6.0 verify that ID, so it cannot cover the value.
+// The nonce has a dot, which that of a stream ID never has.
+func signNoticeValue(key, streamID, value string) string {
+	return signNotice(key, "value.", streamID, value)
+}
+
+// verifyNotice reports whether a listed observer has signed a notice's text. It omits a value that the observer has not signed.
+func (r *roster) verifyNotice(n nodeMessage) (_ bridge.Notice, ok bool) {
 	nonce, _, _ := strings.Cut(n.Key, ".")
 	for _, p := range r.listing {
 		key, can := p.GetAttributes()[attrNoticeKey], p.GetPermission()
-		if key != "" && can.GetHidden() && !can.GetCanUpdateMetadata() &&
-			hmac.Equal([]byte(n.Key), []byte(signNotice(key, nonce, puppetIdentity(r.cluster, n.To), n.Text))) {
-			return true
+		isObserver := key != "" && can.GetHidden() && !can.GetCanUpdateMetadata()
+		if !isObserver || !hmac.Equal([]byte(n.Key), []byte(signNotice(key, nonce, puppetIdentity(r.cluster, n.To), n.Text))) {
+			continue
 		}
+		if !hmac.Equal([]byte(n.Notice.Signature), []byte(signNoticeValue(key, n.Key, n.Notice.Value))) {
+			return bridge.Verbatim(n.Text), true
+		}
+		return bridge.DecodeSiteNotice(n.Text, n.Notice.Value), true
 	}
-	return false
+	return bridge.Notice{}, false
 }
 
 // handleNotice delivers a signed notice. Any other waits for the next listing, because its observer may be new.
 func (r *roster) handleNotice(n nodeMessage, now time.Time) {
-	switch {
-	case r.isSigned(n):
-		r.notifyLocal(n.Text, []bridge.ParticipantID{n.To})
+	switch notice, signed := r.verifyNotice(n); {
+	case signed:
+		r.notifyLocal(notice, []bridge.ParticipantID{n.To})
 	case len(r.unverified) >= maxEarly:
 		r.count.dropped.Add(1)
 	default:
@@ -57,9 +73,9 @@ func (r *roster) handleNotice(n nodeMessage, now time.Time) {
 // deliverSignedNotices delivers the waiting notices that the listing verifies, and drops the expired ones.
 func (r *roster) deliverSignedNotices(now time.Time) {
 	r.unverified = slices.DeleteFunc(r.unverified, func(n unverifiedNotice) bool {
-		switch {
-		case r.isSigned(n.nodeMessage):
-			r.notifyLocal(n.Text, []bridge.ParticipantID{n.To})
+		switch notice, signed := r.verifyNotice(n.nodeMessage); {
+		case signed:
+			r.notifyLocal(notice, []bridge.ParticipantID{n.To})
 		case now.Sub(n.at) > listTime:
 			r.count.dropped.Add(1)
 		default:

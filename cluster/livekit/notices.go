@@ -9,63 +9,79 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 )
 
 // The notices of a federated room. They read the same on both servers.
 const (
-	noticeRefused       = "The other server of this meeting has not admitted you. You and its participants cannot see, hear or write to each other."
-	noticeSiteRefused   = "You cannot see or hear the participants of one server of this meeting, because it has not admitted another participant of your server."
-	noticeAdmitted      = "The other server of this meeting has admitted you."
-	noticeDeleted       = "The other server has ended its part of this meeting. Its participants appear again if they return."
-	noticeForceMuted    = "A moderator on the other server has muted you. Its participants do not receive the muted audio or video until the moderator allows it."
-	noticeMicrophoneOff = "On the other server: A moderator has disabled microphones. The others cannot hear you."
-	noticeMicrophoneOn  = "On the other server: Microphones are enabled again. If the others cannot hear you, turn yours off and on."
-	noticeRenamed       = "On the other server: A moderator has changed your name to "
-	noticeGap           = "The connection between the servers of this meeting was interrupted. Messages from that time may not have reached the other server."
-	noticeLostChat      = "Your message was not delivered to the other server: "
-	noticeLostData      = "Data from your application was not delivered to the other server: "
-	noticeOmitted       = "The other server is recording this meeting without you. To be included, send " + bridge.ChatConsentYes + " in the chat."
-	noticeRecorded      = "The other server is recording this meeting, including you. To be left out, send " + bridge.ChatConsentNo + " in the chat."
-	noticeStopped       = "The recording on the other server has ended."
-	noticeWithheld      = "The other server cannot leave you out of its recording, so its participants do not see or hear you until you send " + bridge.ChatConsentYes + "."
-	noticeEncrypted     = "Participants on the other server cannot play your end-to-end encrypted audio and video."
-	noticeCannotDecrypt = "You cannot play the end-to-end encrypted audio and video of participants on the other server."
+	noticeRefused    bridge.NoticeKind = "notice.federation.refused"
+	noticeDeleted    bridge.NoticeKind = "notice.federation.deleted"
+	noticeForceMuted bridge.NoticeKind = "notice.federation.forceMuted"
+	noticeGap        bridge.NoticeKind = "notice.federation.gap"
+	noticeLostChat   bridge.NoticeKind = "notice.federation.lostChat"
+	noticeLostData   bridge.NoticeKind = "notice.federation.lostData"
 )
 
 // postNotice sends a notice to a local participant. Any goroutine may call it.
-func (r *room) postNotice(to bridge.ParticipantID, text string) {
-	r.post(func() { r.sendNotice(text, to) })
+func (r *room) postNotice(to bridge.ParticipantID, n bridge.Notice) {
+	r.post(func() { r.sendNotice(n, to) })
 }
 
-func (r *room) sendNotice(text string, to ...bridge.ParticipantID) {
+func (r *room) sendNotice(n bridge.Notice, to ...bridge.ParticipantID) {
 	for _, id := range to {
-		r.do(bridge.Send{To: id, Topic: bridge.TopicNotice, Data: []byte(text)})
+		r.do(n.Command(id))
 	}
 }
 
-// notifyRemote sends a notice as a chat message of the observer. Agents get none, because they would respond to it.
-func (r *roster) notifyRemote(text string, members ...*remoteMember) {
+// noticeStream is the chat message that carries a notice to some participants of the other server.
+type noticeStream struct {
+	id, text string
+	to       []string
+	attrs    map[string]string
+}
+
+// buildNoticeStreams returns the messages for a notice. A Dragoman gets the English text and the value, which it
+// translates for each user. LiveKit's own clients get the site's first language. Agents get nothing, because they would respond.
+func (r *roster) buildNoticeStreams(n bridge.Notice, members []*remoteMember, toDragoman bool) (streams []noticeStream) {
+	text, value := catalog.English().Format(n), n.EncodeForSite()
 	var clients []string
-	streams := map[string][]string{} // destinations by stream ID
 	for _, m := range members {
 		switch to := m.info.identity; {
 		case m.info.kind == livekit.ParticipantInfo_AGENT:
 		case m.info.isPuppet():
-			streams[signNotice(r.who.attrs[attrNoticeKey], uuid.NewString(), to, text)] = []string{to}
+			key := r.who.attrs[attrNoticeKey]
+			id := signNotice(key, uuid.NewString(), to, text)
+			attrs := map[string]string{streamNotice: "true", streamNoticeValue: value, streamNoticeSignature: signNoticeValue(key, id, value)}
+			streams = append(streams, noticeStream{id, text, []string{to}, attrs})
 		default:
 			clients = append(clients, to)
 		}
 	}
-	for part := range slices.Chunk(clients, 100) { // every packet repeats its destinations
-		streams[uuid.NewString()] = part
+	attrs := map[string]string{streamNotice: "true"}
+	if toDragoman {
+		attrs[streamNoticeValue] = value
+	} else {
+		text = r.language.Format(n)
 	}
+	for part := range slices.Chunk(clients, 100) { // every packet repeats its destinations
+		streams = append(streams, noticeStream{uuid.NewString(), text, part, attrs})
+	}
+	return streams
+}
+
+// notifyRemote sends a notice as a chat message of the observer.
+func (r *roster) notifyRemote(n bridge.Notice, members ...*remoteMember) {
 	conn := r.conn
-	if conn == nil || len(streams) == 0 {
+	if conn == nil {
+		return
+	}
+	streams := r.buildNoticeStreams(n, members, isDragoman(conn))
+	if len(streams) == 0 {
 		return
 	}
 	send := func() { // the first message blocks while the SDK connects its publisher
-		for id, to := range streams {
-			if err := streamText(conn, id, text, time.Now(), to, streamNotice); err != nil {
+		for _, s := range streams {
+			if err := streamText(conn, s.id, s.text, time.Now(), s.to, s.attrs); err != nil {
 				r.count.dropped.Add(1)
 				r.log.Info("could not send a notice to LiveKit", "err", r.server.scrub(err, ""))
 			}
@@ -78,84 +94,120 @@ func (r *roster) notifyRemote(text string, members ...*remoteMember) {
 	}
 }
 
-// noticeState holds the latest notices about a participant's admission, the recording, encrypted tracks, forced mutes,
-// disabled microphones and agents.
-type noticeState [6]string
+// The subjects of lasting notices.
+const (
+	aboutAdmission = iota
+	aboutRecording
+	aboutEncryption
+	aboutForcedMute
+	aboutMicrophones
+	aboutAgents
+	noticeSubjects
+)
 
-// change moves to the next state, and returns the notices to send. An empty entry ends the previous notice.
-func (s *noticeState) change(next noticeState) (texts []string) {
-	for i, ending := range (noticeState{noticeAdmitted, noticeStopped, 4: noticeMicrophoneOn, 5: noticeOtherServer + bridge.NoAgents}) {
+// noticeState holds a participant's latest notice about each subject.
+type noticeState [noticeSubjects]bridge.Notice
+
+// endingNotices holds the notices that end a state, for the subjects that have one.
+var endingNotices = noticeState{
+	aboutAdmission:   bridge.NewNotice("notice.federation.admitted"),
+	aboutRecording:   bridge.NewNotice("notice.federation.recordingEnded"),
+	aboutMicrophones: bridge.NewNotice("notice.microphones.enabled").AsRemote(),
+	aboutAgents:      bridge.NewNotice("notice.agents.gone").AsRemote(),
+}
+
+// change moves to the next state, and returns the notices to send. A zero entry ends the previous notice.
+func (s *noticeState) change(next noticeState) (notices []bridge.Notice) {
+	for i, ending := range endingNotices {
 		switch {
-		case next[i] == s[i]:
-		case next[i] != "":
-			texts = append(texts, next[i])
-		case ending != "":
-			texts = append(texts, ending)
+		case next[i].Equal(s[i]):
+		case !next[i].IsZero():
+			notices = append(notices, next[i])
+		case !ending.IsZero():
+			notices = append(notices, ending)
 		}
 	}
 	*s = next
-	return texts
+	return notices
 }
 
 // noticesFor returns the notices that apply to a LiveKit participant.
 func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool) (s noticeState) {
 	if !m.isInside() {
 		if s = m.noticed; m.isRefused() {
-			s[0] = noticeRefused
+			s[aboutAdmission] = bridge.NewNotice(noticeRefused)
 		}
 		return s
 	}
 	if m.info.isPuppet() && m.mayReceive() && refusedSites[installationOf(m.info.attrs)] {
-		s[0] = noticeSiteRefused
+		s[aboutAdmission] = bridge.NewNotice("notice.federation.siteRefused")
 	}
 	if r.view.needsConsent() {
-		if s[1] = noticeOmitted; m.consent == bridge.ConsentYes {
-			s[1] = noticeRecorded
+		s[aboutRecording] = bridge.NewNotice("notice.federation.excluded")
+		if m.consent == bridge.ConsentYes {
+			s[aboutRecording] = bridge.NewNotice("notice.federation.included")
 		}
 	}
-	if agents := r.view.info.DescribeAgents(); agents != "" {
-		s[5] = noticeOtherServer + agents + "."
+	if agents := r.view.info.DescribeAgents(); !agents.IsZero() {
+		s[aboutAgents] = bridge.NewNotice("notice.federation.agents", "agents", agents)
 	}
 	if m.attrs[attrEncrypted] != "" {
-		s[2] = noticeEncrypted
+		s[aboutEncryption] = bridge.NewNotice("notice.federation.encrypted")
 	}
 	if m.microphones.Disables(bridge.Participant{ID: m.id}) {
-		s[4] = noticeMicrophoneOff
+		s[aboutMicrophones] = bridge.NewNotice("notice.microphones.disabled").AsRemote()
 	} else if len(m.forcedTracks()) > 0 {
-		s[3] = noticeForceMuted
+		s[aboutForcedMute] = bridge.NewNotice(noticeForceMuted)
 	}
 	return s
 }
 
+// noticeBatch is a notice with all its recipients.
+type noticeBatch[T any] struct {
+	notice bridge.Notice
+	to     []T
+}
+
+// addRecipient adds a recipient to the batch of each notice.
+func addRecipient[T any](batches []noticeBatch[T], to T, notices []bridge.Notice) []noticeBatch[T] {
+	for _, n := range notices {
+		if i := slices.IndexFunc(batches, func(b noticeBatch[T]) bool { return b.notice.Equal(n) }); i >= 0 {
+			batches[i].to = append(batches[i].to, to)
+		} else {
+			batches = append(batches, noticeBatch[T]{n, []T{to}})
+		}
+	}
+	return batches
+}
+
 // syncNotices notifies the participants of both sides whose situation has changed.
 func (r *roster) syncNotices(now time.Time) {
-	remote, encrypted, refusedSites := map[string][]*remoteMember{}, "", r.refusedInstallations()
+	var remote []noticeBatch[*remoteMember]
+	var encrypted bridge.Notice
+	refusedSites := r.refusedInstallations()
 	for _, m := range r.members {
 		if !r.isConnected() {
 			break
 		}
-		for _, text := range append(m.noticed.change(r.noticesFor(m, refusedSites)), m.takeActivityNotices()...) {
-			remote[text] = append(remote[text], m)
-		}
-		if m.noticed[2] != "" {
-			encrypted = noticeCannotDecrypt
+		remote = addRecipient(remote, m, m.noticed.change(r.noticesFor(m, refusedSites)))
+		remote = addRecipient(remote, m, m.takeActivityNotices())
+		if !m.noticed[aboutEncryption].IsZero() {
+			encrypted = bridge.NewNotice("notice.federation.cannotDecrypt")
 		}
 	}
-	for text, members := range remote {
-		r.notifyRemote(text, members...)
+	for _, b := range remote {
+		r.notifyRemote(b.notice, b.to...)
 	}
-	local := map[string][]bridge.ParticipantID{}
+	var local []noticeBatch[bridge.ParticipantID]
 	for id, l := range r.locals {
-		next := noticeState{2: encrypted}
+		next := noticeState{aboutEncryption: encrypted}
 		if l.isAbsent(now) {
-			next = noticeState{noticeRefused}
+			next = noticeState{aboutAdmission: bridge.NewNotice(noticeRefused)}
 		}
-		for _, text := range l.noticed.change(next) {
-			local[text] = append(local[text], id)
-		}
+		local = addRecipient(local, id, l.noticed.change(next))
 	}
-	for text, ids := range local {
-		r.notifyLocal(text, ids)
+	for _, b := range local {
+		r.notifyLocal(b.notice, b.to)
 	}
 }
 
@@ -168,7 +220,7 @@ func (r *roster) reportGap() {
 		}
 	}
 	if len(members) > 0 {
-		r.notifyRemote(noticeGap, members...)
-		r.notifyLocal(noticeGap, slices.Collect(maps.Keys(r.locals)))
+		r.notifyRemote(bridge.NewNotice(noticeGap), members...)
+		r.notifyLocal(bridge.NewNotice(noticeGap), slices.Collect(maps.Keys(r.locals)))
 	}
 }

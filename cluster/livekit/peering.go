@@ -100,9 +100,9 @@ func (p *peering) startRoster() {
 	p.roster = &roster{
 		server: p.server, host: f.cfg.Host, room: p.room.id, remoteRoom: p.remoteRoom, cluster: f.cfg.Cluster, count: &f.count,
 		log: p.room.log.With("livekit", p.server.Name, "theirs", p.remoteRoom),
-		who: p.observer(rosterName), site: f.cfg.Site,
+		who: p.observer(rosterName), site: f.cfg.Site, language: f.cfg.Language,
 		toActor:     func(topic string, n nodeMessage) { p.room.call(func() { p.handleRosterMessage(topic, n) }) },
-		notifyLocal: func(text string, to []bridge.ParticipantID) { p.room.call(func() { p.room.sendNotice(text, to...) }) },
+		notifyLocal: func(n bridge.Notice, to []bridge.ParticipantID) { p.room.call(func() { p.room.sendNotice(n, to...) }) },
 	}
 	p.roster.onCaption = func(in dataPacket) { p.receiveCaption(in, bridge.ParticipantID{}) }
 	p.roster.who.kind = livekit.ParticipantInfo_AGENT // only agents can send captions

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 )
 
 // peeringFixture is a peering without connections, in a room with the LiveKit client Ann. The test acts as the actor.
@@ -52,7 +53,7 @@ func (f peeringFixture) received(topic string) (all []string) {
 	events, _ := f.ann.Drain(f.t.Context())
 	for _, e := range events {
 		if d, ok := e.(bridge.Data); ok && d.Topic == topic {
-			all = append(all, string(d.Data))
+			all = append(all, catalog.English().Format(d.AsNotice()))
 		}
 	}
 	return all
@@ -130,7 +131,7 @@ func TestUnsentChatIsReported(t *testing.T) {
 	f.room.stop()
 	f.close()
 	f.room.federation.tasks.Wait()
-	if got := f.received(bridge.TopicNotice); len(got) != 1 || !strings.HasPrefix(got[0], noticeLostChat) {
+	if got := f.received(bridge.TopicNotice); len(got) != 1 || !strings.HasPrefix(got[0], "Your message was not delivered to the other server: ") {
 		t.Errorf("the notices are %q", got)
 	}
 }
@@ -192,7 +193,7 @@ func TestPseudonymPrivileges(t *testing.T) {
 
 func TestForgedNotices(t *testing.T) {
 	var got []string
-	r := &roster{cluster: "here", count: new(counts), notifyLocal: func(text string, _ []bridge.ParticipantID) { got = append(got, text) }}
+	r := &roster{cluster: "here", count: new(counts), notifyLocal: func(n bridge.Notice, _ []bridge.ParticipantID) { got = append(got, n.Text) }}
 	ann, now := bridge.NewParticipantID(), time.Now()
 	for _, key := range []string{"", "unknown", "client", "observer"} {
 		r.handleNotice(nodeMessage{To: ann, Text: key, Key: signNotice(key, "1", puppetIdentity("here", ann), key)}, now)

@@ -81,7 +81,7 @@ func (o *outbox) allowNotice() bool {
 // queue queues a message. Any goroutine may call it.
 func (p *puppet) queue(m outgoing) {
 	if !p.outbox.push(m) {
-		p.reportLoss(m, "more than 4 MiB are waiting")
+		p.reportLoss(m, bridge.NewNotice("notice.federation.backlog"))
 	}
 	signal(p.queued)
 }
@@ -90,17 +90,17 @@ func (p *puppet) queue(m outgoing) {
 func (p *puppet) expire(now time.Time) {
 	old := func(m outgoing) bool { return now.Sub(m.at) > sayTime || m.packet.lossy && now.Sub(m.at) > connectTime }
 	for m, ok := p.outbox.popIf(old); ok; m, ok = p.outbox.popIf(old) {
-		p.reportLoss(m, "it is unreachable, or has not admitted you")
+		p.reportLoss(m, bridge.NewNotice("notice.federation.unreachable"))
 	}
 }
 
 // reportLoss counts a message that was not sent, and notifies its sender.
-func (p *puppet) reportLoss(m outgoing, why string) {
+func (p *puppet) reportLoss(m outgoing, why bridge.Notice) {
 	p.server.count.dropped.Add(1)
 	if m.text != "" {
-		p.notify(noticeLostChat + why + ".")
+		p.notify(bridge.NewNotice(noticeLostChat, "reason", why))
 	} else if !m.packet.lossy && p.outbox.allowNotice() {
-		p.notify(noticeLostData + why + ".")
+		p.notify(bridge.NewNotice(noticeLostData, "reason", why))
 	}
 }
 
@@ -108,21 +108,22 @@ func (p *puppet) reportLoss(m outgoing, why string) {
 // the actor may have stopped, and the sender may be in a breakout room.
 func (r *room) reportUnsent(one *puppet) {
 	<-one.done
-	f, text, all := r.federation, "", func(outgoing) bool { return true }
+	var kind bridge.NoticeKind
+	f, all := r.federation, func(outgoing) bool { return true }
 	for m, ok := one.outbox.popIf(all); ok; m, ok = one.outbox.popIf(all) {
 		if f.count.dropped.Add(1); m.text != "" {
-			text = noticeLostChat
-		} else if text == "" && !m.packet.lossy {
-			text = noticeLostData
+			kind = noticeLostChat
+		} else if kind == "" && !m.packet.lossy {
+			kind = noticeLostData
 		}
 	}
-	if text == "" {
+	if kind == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), lastSendTime)
 	defer cancel()
 	send := func(s *bridge.Session) error {
-		return s.Do(ctx, bridge.Send{To: one.id, Topic: bridge.TopicNotice, Data: []byte(text + "your connection to it has ended.")})
+		return s.Do(ctx, bridge.NewNotice(kind, "reason", bridge.NewNotice("notice.federation.disconnected")).Command(one.id))
 	}
 	for retry := true; retry; retry = retry && bridge.Sleep(ctx, tickTime) { // a move may be in progress
 		retry = false
@@ -174,7 +175,7 @@ func (p *puppet) send(m outgoing, rules *exportRules) error {
 		}
 		marks = append(marks, streamTranscription)
 	}
-	err := streamText(p.conn, m.id, m.text, m.at, m.to, marks...)
+	err := streamText(p.conn, m.id, m.text, m.at, m.to, markAttributes(marks))
 	if err == nil {
 		p.server.count.chats.Add(1)
 	}
@@ -220,8 +221,9 @@ func (p *puppet) receiveChat(c chat) {
 	case !c.notice:
 		p.toRoster(topicWhisper, n)
 	case isDragoman(p.conn): // it names the sender of every client's message
-		p.notify(strings.ToValidUTF8(c.text, "?"))
+		p.notify(bridge.DecodeSiteNotice(strings.ToValidUTF8(c.text, "?"), c.noticeValue.Value))
 	default:
+		n.Notice = c.noticeValue
 		p.toRoster(topicNotice, n)
 	}
 }

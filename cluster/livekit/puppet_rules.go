@@ -18,9 +18,9 @@ const notifiedTopic = "bridge.notified"
 // puppetRoom is a puppet's access to the local room.
 type puppetRoom struct {
 	rules    *atomic.Pointer[exportRules]
-	origin   map[string]string // see originAttrs
-	transit  bool              // the participant is imported, so other rooms may have the same ID
-	notify   func(text string) // does not block
+	origin   map[string]string   // see originAttrs
+	transit  bool                // the participant is imported, so other rooms may have the same ID
+	notify   func(bridge.Notice) // does not block
 	toRoster func(topic string, n nodeMessage)
 	onPacket func(dataPacket) // nil unless the participant is a LiveKit client
 
@@ -59,7 +59,7 @@ func (p *puppet) applyRules(is bridge.Participant, pubs []bridge.Publication) []
 	signal(p.queued)
 	withholds := objectsToRecording(is, rules.recording) && p.server.Import && p.conn.IsRecording() && !isDragoman(p.conn)
 	if withholds && !p.withholds {
-		p.notify(noticeWithheld)
+		p.notify(bridge.NewNotice("notice.federation.withheld"))
 	}
 	if p.withholds = withholds; withholds || !p.admitted || slices.Contains(rules.Absent, p.id) {
 		return nil
@@ -108,7 +108,7 @@ func (p *puppet) answerRecording(is bridge.Participant, rules *exportRules) {
 		err = self.PublishDataPacket(&lksdk.UserDataPacket{Topic: notifiedTopic},
 			lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination([]string{self.Identity()}))
 	default:
-		err = streamText(p.conn, uuid.NewString(), answer, time.Now(), nil, "")
+		err = streamText(p.conn, uuid.NewString(), answer, time.Now(), nil, nil)
 	}
 	if err == nil {
 		p.answer = answer

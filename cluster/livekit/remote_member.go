@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/catalog"
 )
 
 // Timeouts of remote members.
@@ -300,7 +299,7 @@ func (r *roster) forwardAddressed(m *remoteMember, e bridge.Event) {
 		if n.From, n.Packet, n.Lossy = e.From, e.Data, e.Topic == topicLossy; e.To == m.id && (n.Lossy || e.Topic == topicPacket) {
 			r.toActor(topicAddressed, n)
 		} else if e.Topic == bridge.TopicNotice { // the reply to a chat command, or about another peering with transit
-			r.notifyRemote(catalog.English().Format(e.AsNotice()), m)
+			r.notifyRemote(e.AsNotice(), m)
 		}
 	}
 }
@@ -339,7 +338,7 @@ func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 func (r *roster) handleChanged(m *remoteMember, e bridge.Changed) {
 	m.consent = e.P.Consent
 	if e.Changes&bridge.NameChanged != 0 && e.By != m.id {
-		r.notifyRemote(noticeRenamed+`"`+e.P.Name+`".`, m)
+		r.notifyRemote(bridge.NewNotice("notice.renamed.byModerator", "name", bridge.Quote(e.P.Name)).AsRemote(), m)
 	}
 	if e.Changes&bridge.RoleChanged != 0 {
 		m.can = e.P.Can

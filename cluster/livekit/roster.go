@@ -13,6 +13,7 @@ import (
 	lksdk "github.com/livekit/server-sdk-go/v2"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 )
 
 const (
@@ -31,11 +32,12 @@ type roster struct {
 	remoteRoom  string
 	cluster     string
 	site        string
+	language    *catalog.Language
 	who         identity
 	count       *counts
 	log         *slog.Logger
 	toActor     func(topic string, n nodeMessage) // may block until the room actor is free
-	notifyLocal func(text string, to []bridge.ParticipantID)
+	notifyLocal func(n bridge.Notice, to []bridge.ParticipantID)
 	onCaption   func(dataPacket)
 	looped      map[string]bool // identities that are not imported, because the room already has those participants
 
@@ -260,7 +262,7 @@ func (r *roster) handleDisconnect() {
 		r.status.set(Waiting, nil)
 	case livekit.DisconnectReason_ROOM_DELETED:
 		r.leaveAll(bridge.ByEnd)
-		r.notifyLocal(noticeDeleted, slices.Collect(maps.Keys(r.locals)))
+		r.notifyLocal(bridge.NewNotice(noticeDeleted), slices.Collect(maps.Keys(r.locals)))
 		r.next = time.Now().Add(refusedTime)
 		r.status.set(Failed, bridge.Errorf(bridge.Closed, "the LiveKit room was deleted"))
 	default:

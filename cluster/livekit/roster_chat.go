@@ -87,7 +87,7 @@ func (r *roster) deliverChat(e earlyChat) {
 	ctx, cancel := context.WithTimeout(r.ctx, commandTimeout)
 	defer cancel()
 	if err := m.session.Do(ctx, say); err != nil {
-		r.notifyRemote(noticeLostChat+bridge.MessageOf(err)+".", m)
+		r.notifyRemote(bridge.NewNotice(noticeLostChat, "reason", err), m)
 		return
 	}
 	r.count.chats.Add(1)

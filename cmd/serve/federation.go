@@ -62,7 +62,7 @@ func (fed *federator) restart() error {
 	}
 	dialect, _ := LiveKitSection(&fed.cfg) // the dialect reports an invalid section
 	f, err := livekit.Start(livekit.Config{
-		Servers: servers, Cluster: fed.cfg.Cluster.Name, Node: fed.nodeID(), Dev: fed.cfg.Dev,
+		Servers: servers, Cluster: fed.cfg.Cluster.Name, Node: fed.nodeID(), Dev: fed.cfg.Dev, Language: fed.catalog.Default(),
 		Site: fed.ids.Site(), PersonKey: fed.ids.Key("federation person"), CaptionsInChat: dialect.Agents.TranscriptionChat,
 		Host: fed.allRooms, Local: fed.local, Media: fed.engine, Keep: fed.storePeerings, Log: fed.log.With("dialect", federation),
 	})

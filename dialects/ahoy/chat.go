@@ -122,12 +122,12 @@ func (ms *membership) onData(_ context.Context, e bridge.Data) error {
 
 // sendNote sends a chat message about an event that the protocol cannot express. The sender is the member
 // concerned, because some clients drop messages of unknown members.
-func (ms *membership) sendNote(about *member, text string) error {
+func (ms *membership) sendNote(about *member, note bridge.Notice) error {
 	if !ms.handler.cfg.Notes {
 		return nil
 	}
 	if err := ms.announceDelayed(about); err != nil {
 		return err
 	}
-	return ms.sendChat(about.ref(), "["+text+"]")
+	return ms.sendChat(about.ref(), "["+ms.handler.conn.FormatNotice(note)+"]")
 }

@@ -31,7 +31,7 @@ func (ms *membership) onChanged(_ context.Context, e bridge.Changed) error {
 		return nil
 	}
 	if before.Name != "" && before.Name != e.P.Name {
-		if err := ms.sendNote(m, nameForNote(before.Name)+" is now known as "+nameForNote(e.P.Name)); err != nil {
+		if err := ms.sendNote(m, bridge.NewNotice("notice.ahoy.renamed", "old", before.Name, "name", notice.Subject(e.P.Name))); err != nil {
 			return err
 		}
 	}
@@ -40,32 +40,24 @@ func (ms *membership) onChanged(_ context.Context, e bridge.Changed) error {
 		return nil
 	}
 	if up {
-		return ms.sendNote(m, nameForNote(e.P.Name)+" raised their hand")
+		return ms.sendNote(m, bridge.NewNotice("notice.ahoy.handRaised", "name", notice.Subject(e.P.Name)))
 	}
-	return ms.sendNote(m, nameForNote(e.P.Name)+" lowered their hand")
-}
-
-// nameForNote returns name, or a placeholder if name is empty.
-func nameForNote(name string) string {
-	if name == "" {
-		return "A participant"
-	}
-	return name
+	return ms.sendNote(m, bridge.NewNotice("notice.ahoy.handLowered", "name", notice.Subject(e.P.Name)))
 }
 
 // noteSender returns the member and the name of the participant that caused a note. For an unknown participant it
 // returns the client's own member and a placeholder name.
-func (ms *membership) noteSender(id bridge.ParticipantID) (*member, string) {
+func (ms *membership) noteSender(id bridge.ParticipantID) (*member, bridge.Notice) {
 	if m := ms.participants.Get(id); m != nil {
-		return m, nameForNote(m.info().Name)
+		return m, notice.Subject(m.info().Name)
 	}
-	return ms.me, nameForNote("")
+	return ms.me, notice.Subject("")
 }
 
 // onRecording names the participant that has started a recording. A recording service is hidden.
 func (ms *membership) onRecording(_ context.Context, e bridge.Recording) error {
 	if m := ms.participants.Get(e.By); m != nil && e.On {
-		return ms.sendNote(m, nameForNote(m.info().Name)+" started recording this conference")
+		return ms.sendNote(m, bridge.NewNotice("notice.ahoy.recording", "name", notice.Subject(m.info().Name)))
 	}
 	return nil
 }
@@ -79,11 +71,10 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 	if e.Gone {
 		return nil
 	}
-	text := nameForNote(e.P.Name) + " is waiting to be admitted"
 	if e.P.NearBan {
-		text += notice.NearBan
+		return ms.sendNote(ms.me, bridge.NewNotice("notice.ahoy.waitingNearBan", "name", notice.Subject(e.P.Name)))
 	}
-	return ms.sendNote(ms.me, text)
+	return ms.sendNote(ms.me, bridge.NewNotice("notice.ahoy.waiting", "name", notice.Subject(e.P.Name)))
 }
 
 func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
@@ -91,11 +82,10 @@ func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
 		return nil // the feed has a notice
 	}
 	m, name := ms.noteSender(e.By)
-	what := "microphone"
 	if e.Track == bridge.Video {
-		what = "camera"
+		return ms.sendNote(m, bridge.NewNotice("notice.ahoy.muteCamera", "name", name))
 	}
-	return ms.sendNote(m, name+" asks you to turn off your "+what)
+	return ms.sendNote(m, bridge.NewNotice("notice.ahoy.muteMicrophone", "name", name))
 }
 
 // webUITransaction matches the transaction IDs of ahoy-ui. Those of ahoy-js contain a decimal point.
@@ -107,7 +97,7 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 	if !ms.handler.cfg.Notes || n.Topic == notice.Mute && ms.handler.wantsSessionEvents {
 		return nil
 	}
-	message, err := wrapChat(n.Text)
+	message, err := wrapChat(ms.handler.conn.FormatNotice(n.Value))
 	if err != nil {
 		return err
 	}
@@ -128,7 +118,7 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 
 // replaceMarker shows a lasting notice as a member's name, because ahoy-ui hides its chat in a narrow window.
 func (ms *membership) replaceMarker(n notice.Notice) error {
-	left, joined := ms.markers.Replace(n)
+	left, joined := ms.markers.Replace(ms.handler.conn, n)
 	if left != nil {
 		if err := ms.sendLeave(ms.syntheticMember(*left)); err != nil {
 			return err
@@ -157,7 +147,7 @@ func (ms *membership) syntheticMember(p bridge.Participant) *member {
 const failureNoteGap = time.Second
 
 // noteFailure sends a note that a request has failed after its 200 response. The protocol has no message for that.
-func (ms *membership) noteFailure(what string, cause error) error {
+func (ms *membership) noteFailure(what bridge.Notice, cause error) error {
 	if !dialects.IsServerFailure(cause) {
 		return nil
 	}
@@ -166,7 +156,7 @@ func (ms *membership) noteFailure(what string, cause error) error {
 		return nil
 	}
 	ms.lastFailure = time.Now()
-	return ms.sendNote(ms.me, what+": "+bridge.MessageOf(cause))
+	return ms.sendNote(ms.me, bridge.NewNotice("notice.withDetail", "what", what, "detail", cause))
 }
 
 // noteRefusal sends a notice about a refused request to ahoy-ui, which reads no response during a conference. The
@@ -175,9 +165,9 @@ func (h *connHandler) noteRefusal(ctx context.Context, request string, cause err
 	if !h.isWebUI || h.membership == nil || request == mediaRequest {
 		return nil
 	}
-	text := notice.Refused(bridge.MessageOf(cause))
+	value := notice.Refused(bridge.ReasonOf(cause))
 	if request == chatRequest {
-		text = notice.Undelivered(cause)
+		value = notice.Undelivered(cause)
 	}
-	return h.membership.showNotice(ctx, notice.Notice{Text: text})
+	return h.membership.showNotice(ctx, notice.Notice{Value: value})
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // shareFailed is the start of the note about a stream that could not be published.
-const shareFailed = "Your media could not be shared"
+const shareFailed bridge.NoticeKind = "notice.ahoy.shareFailed"
 
 // publisher manages the stream that the client sends. It has one peer connection, or two while one replaces the
 // other. At most one MEDIA_RECEIVE_request is unanswered (PROTOCOL.md 7.2).
@@ -164,7 +164,7 @@ func (pb *publisher) openAndOffer(ctx context.Context) error {
 		if pb.current == nil {
 			pb.unpublish(ctx)
 		}
-		return pb.membership.noteFailure(shareFailed, err)
+		return pb.membership.noteFailure(bridge.NewNotice(shareFailed), err)
 	}
 	return pb.sendOffer(l, offer)
 }
@@ -308,7 +308,7 @@ func (pb *publisher) publish(ctx context.Context, l *peerConn) error {
 	}
 	if err := pb.membership.session.Do(ctx, bridge.Publish{Publication: p}); err != nil {
 		pb.abandon(ctx, l, "publishing failed: the room refused the stream: "+err.Error())
-		return pb.membership.noteFailure(shareFailed, err)
+		return pb.membership.noteFailure(bridge.NewNotice(shareFailed), err)
 	}
 	pb.live = true
 	return nil

@@ -6,6 +6,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/notice"
 )
 
 // receiver manages the client's subscription to one member. It has one peer connection, or two while one replaces
@@ -106,7 +107,7 @@ func (r *receiver) sendOffer(ctx context.Context, m *member, want dialects.Kinds
 	if err != nil {
 		r.log().Debug("could not create a peer connection for a subscription", "member", m.info().ID, "err", err)
 		r.close()
-		return r.membership.noteFailure("The media of "+nameForNote(m.name())+" could not be received", err)
+		return r.membership.noteFailure(bridge.NewNotice("notice.ahoy.receiveFailed", "name", notice.Subject(m.name())), err)
 	}
 	r.queue.markSent(r.id, answerTimeout, func(context.Context) error { return r.onOfferTimeout(m) })
 	q := &sendMedia{Member: m.ref(), SDP: string(offer)}

@@ -12,9 +12,9 @@ import (
 func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 	var left, joined *bridge.Participant
 	if n.Lasting {
-		left, joined = ms.markers.Replace(n)
-	} else if n.Label != "" {
-		joined = new(notice.NewSender(n.Label))
+		left, joined = ms.markers.Replace(ms.handler.conn, n)
+	} else if !n.Label.IsZero() {
+		joined = new(notice.NewMarker(ms.handler.conn, n.Label))
 		ms.handler.conn.After(notice.LabelTime, func(ctx context.Context) error {
 			if !slices.Contains(ms.handler.memberships, ms) {
 				return nil

@@ -10,15 +10,13 @@ import (
 
 // The protocol has no waiting room. A waiting party sees a conference with only itself and a marker (DECISIONS.md 9).
 
-const waitingLabel = "Please wait until a moderator admits you"
-
 // loadWaiting applies the state of a snapshot.
 func (ms *membership) loadWaiting(waiting bool) {
 	if ms.waiting = waiting; !waiting {
 		delete(ms.markers, notice.Waiting)
 		return
 	}
-	ms.markers.Replace(notice.Notice{Topic: notice.Waiting, Label: waitingLabel})
+	ms.markers.Replace(ms.handler.conn, notice.Notice{Topic: notice.Waiting, Label: bridge.NewNotice("notice.waiting.label")})
 	ms.after(0, func(ctx context.Context) error { return ms.onAdmitted(ctx, bridge.Admitted{}) }) // a takeover can lose the event
 }
 

@@ -105,7 +105,7 @@ func (ms *membership) startBreakouts(ctx context.Context, q startBreakouts) erro
 	for _, r := range q.Rooms {
 		c.Groups = append(c.Groups, bridge.GroupPlan{Group: bridge.Group{Name: bridge.Truncate(r.Name, bridge.MaxName)}, Members: r.Assignments})
 	}
-	return ms.reportBreakoutFailure("opened", ms.session.Do(ctx, c))
+	return ms.reportBreakoutFailure("notice.k3k.groupsNotOpened", ms.session.Do(ctx, c))
 }
 
 func (ms *membership) stopBreakouts(ctx context.Context, _ noFields) error {
@@ -113,7 +113,7 @@ func (ms *membership) stopBreakouts(ctx context.Context, _ noFields) error {
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return refuse("inactive")
 	}
-	return ms.reportBreakoutFailure("closed", err)
+	return ms.reportBreakoutFailure("notice.k3k.groupsNotClosed", err)
 }
 
 func (ms *membership) messageBreakouts(ctx context.Context, q messageBreakouts) error {
@@ -121,16 +121,16 @@ func (ms *membership) messageBreakouts(ctx context.Context, q messageBreakouts) 
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return refuse("inactive")
 	}
-	return ms.reportBreakoutFailure("notified", err)
+	return ms.reportBreakoutFailure("notice.k3k.groupsNotNotified", err)
 }
 
 // reportBreakoutFailure sends a chat line for a failure that the protocol has no code for.
-func (ms *membership) reportBreakoutFailure(action string, err error) error {
+func (ms *membership) reportBreakoutFailure(kind bridge.NoticeKind, err error) error {
 	if err == nil || bridge.CodeOf(err) == bridge.Forbidden {
 		return err
 	}
 	ms.handler.countRefusal(nsBreakout, err)
-	return ms.sendNotice("The breakout rooms were not " + action + ": " + bridge.MessageOf(err) + ".")
+	return ms.sendNotice(bridge.NewNotice(kind, "reason", err))
 }
 
 // addState completes join_success. A participant in another room is not also listed as departed, because the

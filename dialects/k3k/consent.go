@@ -43,7 +43,7 @@ func (ms *membership) answerConsent(ctx context.Context, answer bridge.Consent) 
 	err := ms.sendConsent(ctx, answer)
 	ms.handler.storeConsent(ctx, answer)
 	ms.scheduleConsent(consentRetry)
-	return ms.reportRecordingFailure("Your answer was not accepted: ", err)
+	return ms.reportRecordingFailure("notice.k3k.answerFailed", err)
 }
 
 // noteChatAnswer stores an answer that the session has executed as a chat command, and has confirmed if it was accepted.
@@ -137,7 +137,7 @@ func (ms *membership) repeatConsent(ctx context.Context) error {
 	if answer == bridge.ConsentNo {
 		return nil
 	}
-	return ms.sendNotice(notice.RepeatedConsent)
+	return ms.sendNotice(bridge.NewNotice("notice.recording.consentRepeated"))
 }
 
 // showRecordingNotice handles the notice of a recording for a page that announces recordings itself. A user who does
@@ -148,14 +148,14 @@ func (ms *membership) showRecordingNotice(n notice.Notice) error {
 		c.cancelNotice()
 		c.cancelNotice = nil
 	}
-	if !ms.handler.frontend.mayHave(sinceStreams) || n.Label == "" {
+	if !ms.handler.frontend.mayHave(sinceStreams) || n.Label.IsZero() {
 		return nil
 	}
 	c.cancelNotice = ms.handler.conn.After(dialogTime, func(context.Context) error {
 		if ms.handler.membership != ms || c.inRoom == bridge.ConsentYes || c.byChat {
 			return nil
 		}
-		return ms.sendNotice(n.Text)
+		return ms.sendNotice(n.Value)
 	})
 	return nil
 }

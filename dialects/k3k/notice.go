@@ -18,20 +18,20 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 	case ms.handler.omitsNotice(n.Topic):
 		return nil
 	case (n.Topic == notice.Microphones || n.Topic == notice.Agents) && ms.handler.isWebFrontend(): // a marker would take a tile
-		return ms.sendNotice(n.Text)
+		return ms.sendNotice(n.Value)
 	case n.Lasting:
 		return ms.replaceMarker(n)
 	case n.Topic == notice.Invitation && !ms.queue.unpaced: // Mustang
-		p := notice.NewSender(n.Label)
+		p := notice.NewMarker(ms.handler.conn, n.Label)
 		ms.handler.conn.After(notice.LabelTime, func(context.Context) error {
 			if ms.handler.membership != ms {
 				return nil
 			}
 			return ms.handler.send(nsControl, "left", idDoc{p.ID})
 		})
-		return ms.sendNoticeFrames(&p, p.ID, n.Text, nil)
+		return ms.sendNoticeFrames(&p, p.ID, n.Value, nil)
 	}
-	return ms.sendNotice(n.Text)
+	return ms.sendNotice(n.Value)
 }
 
 // omitsNotice reports whether the client shows a topic by the protocol's own messages, or could not show its notice.
@@ -50,35 +50,35 @@ func (h *connHandler) omitsNotice(topic notice.Topic) bool {
 
 // replaceMarker sends a lasting notice from a participant whose name is its label, because Mustang has no chat.
 func (ms *membership) replaceMarker(n notice.Notice) error {
-	left, joined := ms.markers.Replace(n)
+	left, joined := ms.markers.Replace(ms.handler.conn, n)
 	sender := cmp.Or(joined, left)
 	if sender == nil {
-		return ms.sendNotice(n.Text)
+		return ms.sendNotice(n.Value)
 	}
 	if n.Topic == notice.Recording && ms.queue.unpaced { // an early web frontend, which has the consent dialog
-		n.Text = ""
+		n.Value = bridge.Notice{}
 	}
-	return ms.sendNoticeFrames(joined, sender.ID, n.Text, left)
+	return ms.sendNoticeFrames(joined, sender.ID, n.Value, left)
 }
 
 // sendNotice sends a chat message from the server. The sender joins and leaves only around the first one: the web
 // frontend adds a line for each join and leave, and stores the names of participants that have left.
-func (ms *membership) sendNotice(text string) error {
+func (ms *membership) sendNotice(n bridge.Notice) error {
 	var visitor *bridge.Participant
 	if ms.noticeSender.IsZero() {
 		visitor = new(notice.NewSender(notice.ServerName))
 		ms.noticeSender = visitor.ID
 	}
-	return ms.sendNoticeFrames(visitor, ms.noticeSender, text, visitor)
+	return ms.sendNoticeFrames(visitor, ms.noticeSender, n, visitor)
 }
 
 // sendNoticeFrames sends a join, a chat line and a leave. Each is optional.
-func (ms *membership) sendNoticeFrames(joined *bridge.Participant, from bridge.ParticipantID, text string, left *bridge.Participant) (err error) {
+func (ms *membership) sendNoticeFrames(joined *bridge.Participant, from bridge.ParticipantID, n bridge.Notice, left *bridge.Participant) (err error) {
 	if joined != nil {
 		err = ms.handler.send(nsControl, "joined", ms.joinedPerson(newMember(*joined)))
 	}
-	if err == nil && text != "" {
-		d := saidDoc(bridge.Said{ID: bridge.NewMessageID(), From: from, Text: text})
+	if err == nil && !n.IsZero() {
+		d := saidDoc(bridge.Said{ID: bridge.NewMessageID(), From: from, Text: ms.handler.conn.FormatNotice(n)})
 		d.Notice = true
 		err = ms.handler.send(nsChat, "message_sent", d)
 	}

@@ -131,7 +131,7 @@ func (ms *membership) startRecording(ctx context.Context, asksEachTime bool) err
 	case ms.notices.IsRecording():
 		return refuse("already_recording")
 	case !ms.session.Proven() && !ms.handler.server.env.Dev:
-		return ms.reportRecordingFailure("The recording could not be started: ", bridge.ErrUnproven("use the recorder"))
+		return ms.reportRecordingFailure("notice.k3k.recordingNotStarted", bridge.ErrUnproven("use the recorder"))
 	}
 	room, err := ms.handler.server.env.Host.Lookup(ctx, ms.session.Room()) // after a move, this is not the room that the client sees
 	if err == nil {
@@ -146,7 +146,7 @@ func (ms *membership) startRecording(ctx context.Context, asksEachTime bool) err
 	if bridge.CodeOf(err) == bridge.Exists {
 		return refuse("already_recording")
 	}
-	return ms.reportRecordingFailure("The recording could not be started: ", err)
+	return ms.reportRecordingFailure("notice.k3k.recordingNotStarted", err)
 }
 
 // stopRecording handles stop. It stops all recordings of the room.
@@ -157,17 +157,17 @@ func (ms *membership) stopRecording(ctx context.Context, q recordingRef) error {
 	case !ms.notices.IsRecording() || q != ms.recordingID():
 		return refuse("invalid_recording_id")
 	}
-	return ms.reportRecordingFailure("The recording could not be stopped: ", moderate.StopRecordings(ctx, ms.handler.conn, ms.session))
+	return ms.reportRecordingFailure("notice.k3k.recordingNotStopped", moderate.StopRecordings(ctx, ms.handler.conn, ms.session))
 }
 
 // reportRecordingFailure reports err, which may be nil, as a chat line. The protocol has no code for such failures,
 // and the web client throws an exception on any error of this namespace.
-func (ms *membership) reportRecordingFailure(what string, err error) error {
+func (ms *membership) reportRecordingFailure(kind bridge.NoticeKind, err error) error {
 	if err == nil {
 		return nil
 	}
 	ms.handler.countRefusal(nsRecording, err)
-	return ms.sendNotice(what + bridge.MessageOf(err))
+	return ms.sendNotice(bridge.NewNotice(kind, "reason", err))
 }
 
 func (ms *membership) onRecording(_ context.Context, e bridge.Recording) error {

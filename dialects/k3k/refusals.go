@@ -8,29 +8,29 @@ import (
 )
 
 // refusalReasons explains the error codes that a user of the web frontend can cause.
-var refusalReasons = map[string]string{
-	insufficient:           "you do not have the permission",
-	"raise_hands_disabled": "raising hands is disabled",
-	"nothing_to_do":        "the participant already has that role, or is not in this room",
-	"target_is_room_owner": "the role of the room's owner cannot be changed",
+var refusalReasons = map[string]bridge.NoticeKind{
+	insufficient:           "refusal.noPermission",
+	"raise_hands_disabled": "refusal.handsDisabled",
+	"nothing_to_do":        "refusal.roleUnchanged",
+	"target_is_room_owner": "refusal.ownerRole",
 
-	"cannot_ban_guest":                       "a guest can be removed, but not banned",
-	"cannot_send_room_owner_to_waiting_room": "the room's owner cannot be sent to the waiting room",
-	"cannot_change_name_of_registered_users": "only guests and callers can be renamed",
-	"invalid_display_name":                   "the name is empty or too long",
+	"cannot_ban_guest":                       "refusal.banGuest",
+	"cannot_send_room_owner_to_waiting_room": "refusal.ownerWaiting",
+	"cannot_change_name_of_registered_users": "refusal.renameAccount",
+	"invalid_display_name":                   "refusal.nameLength",
 
-	"already_recording":     "the meeting is already being recorded",
-	"invalid_recording_id":  "there is no such recording",
-	"timer_already_running": "another timer is running",
-	"invalid_duration":      "the duration is too short or too long",
+	"already_recording":     "refusal.alreadyRecording",
+	"invalid_recording_id":  "refusal.noRecording",
+	"timer_already_running": "refusal.timerRunning",
+	"invalid_duration":      "refusal.duration",
 
-	"invalid_topic_length":       "the topic is too short or too long",
-	"invalid_choice_count":       "the poll has too few or too many choices",
-	"invalid_choice_description": "a choice is empty or too long",
-	"still_running":              "another poll is running",
-	"invalid_poll_id":            "the poll has ended",
-	"invalid_choice_id":          "the poll does not allow that choice",
-	"voted_already":              "you have already voted",
+	"invalid_topic_length":       "refusal.topicLength",
+	"invalid_choice_count":       "refusal.choiceCount",
+	"invalid_choice_description": "refusal.choiceLength",
+	"still_running":              "refusal.pollRunning",
+	"invalid_poll_id":            "refusal.pollEnded",
+	"invalid_choice_id":          "refusal.choiceInvalid",
+	"voted_already":              "refusal.voted",
 }
 
 // sendRefusal sends an error message. A chat line follows for the web frontend, which displays only the errors of
@@ -39,13 +39,13 @@ func (h *connHandler) sendRefusal(namespace string, d errorDoc, cause error) err
 	if err := h.send(namespace, "error", d); err != nil {
 		return err
 	}
-	reason := refusalReasons[d.Error]
+	reason := bridge.NewNotice(refusalReasons[d.Error])
 	if _, ok := errors.AsType[*bridge.Error](cause); ok {
-		reason = bridge.MessageOf(cause)
+		reason = bridge.ReasonOf(cause)
 	}
 	isDisplayed := namespace == nsBreakout || d.Error == permissionError
 	showsChat := h.membership != nil && h.isWebFrontend()
-	if isDisplayed || reason == "" || !showsChat {
+	if isDisplayed || reason.IsZero() || !showsChat {
 		return nil
 	}
 	return h.membership.sendNotice(notice.Refused(reason))

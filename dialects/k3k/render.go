@@ -192,7 +192,7 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 	case e.Gone:
 		return ms.handler.send(nsModeration, "left_waiting_room", idDoc{e.P.ID})
 	case e.P.NearBan:
-		if err := ms.sendNotice(e.P.Name + " is waiting" + notice.NearBan + "."); err != nil {
+		if err := ms.sendNotice(bridge.NewNotice("notice.k3k.waitingNearBan", "name", e.P.Name)); err != nil {
 			return err
 		}
 	}

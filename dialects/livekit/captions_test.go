@@ -88,7 +88,7 @@ func TestRequestedAgentPassesWaitingRoomAndLock(t *testing.T) {
 			w.T.Error("the hidden agent was not announced")
 		}
 		mo.do(bridge.StopAgents{})
-		if x.next().GetTermination().GetJobId() != job.Id || bot.leaveStatus() != "PARTICIPANT_REMOVED DISCONNECT" || !ann.hasText(bridge.NoAgents) {
+		if x.next().GetTermination().GetJobId() != job.Id || bot.leaveStatus() != "PARTICIPANT_REMOVED DISCONNECT" || !ann.hasText("The agent no longer listens to this room.") {
 			w.T.Error("the job has not ended, the agent has stayed, or its end was not announced")
 		}
 		w.expectRefusedToken(refreshed)

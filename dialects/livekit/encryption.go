@@ -3,7 +3,6 @@ package livekit
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/proto"
@@ -28,10 +27,10 @@ func (d *dataChannels) announceEncrypted(ctx context.Context, p *livekit.DataPac
 }
 
 // warnOfEncryptedVote corrects the notice of a poll for a client whose chat the server may be unable to read.
-func (ms *membership) warnOfEncryptedVote(text string) string {
+func (ms *membership) warnOfEncryptedVote(n notice.Notice) notice.Notice {
 	isEncrypted := func(p bridge.Publication) bool { return p.ID.Encrypted() }
 	if !ms.data.announcedEncrypted && !slices.ContainsFunc(ms.session.Published(), isEncrypted) {
-		return text
+		return n
 	}
-	return strings.Replace(text, notice.SecretVote, " If your chat is end-to-end encrypted, that message is public and is not counted.", 1)
+	return n.QualifySecrecy("notice.poll.publicIfEncrypted")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/bridge/persist"
 	"dragoman/dialects/livekit/internal/api"
 	"dragoman/dialects/notice"
@@ -25,6 +26,7 @@ const (
 	attrNotice    = "bridge.notice"   // stream attribute: a notice from a server
 	notifiedTopic = "bridge.notified" // data topic: the puppet's participant knows of the recording and has not objected
 
+	attrNoticeValue   = "bridge.notice_value"  // stream attribute: see bridge.Notice.EncodeForSite
 	attrTranscription = "bridge.transcription" // stream attribute: see bridge.AttrTranscription
 )
 
@@ -119,7 +121,7 @@ func (ms *membership) notifyFederation(ctx context.Context, e bridge.Event) erro
 	switch e := e.(type) {
 	case bridge.Unplayable, bridge.Data:
 		if n, ok := notice.ForEvent(e); ok && !ms.self.Kind.Hidden() {
-			return ms.data.sendPuppetNotice(ctx, n.Text)
+			return ms.data.sendPuppetNotice(ctx, n.Value)
 		}
 	case bridge.Changed:
 		text := map[bridge.Consent]string{bridge.ConsentYes: bridge.ChatConsentYes, bridge.ConsentNo: bridge.ChatConsentNo}[e.P.Consent]
@@ -131,11 +133,20 @@ func (ms *membership) notifyFederation(ctx context.Context, e bridge.Event) erro
 	return nil
 }
 
-func (d *dataChannels) sendPuppetNotice(ctx context.Context, text string) error {
+// sendPuppetNotice sends a notice that the puppet's own server translates. Up to 0.6.0, that server reads only the text.
+func (d *dataChannels) sendPuppetNotice(ctx context.Context, n bridge.Notice) error {
+	attrs, _ := json.Marshal(map[string]string{attrNotice: "true", attrNoticeValue: n.EncodeForSite()}) // encoding strings cannot fail
 	return d.sendText(ctx, participantView{}, bridge.Said{
-		ID: bridge.NewMessageID(), To: d.membership.self.ID, Text: text, At: time.Now(),
-		Attrs: map[string]string{attrStreamAttrs: `{"` + attrNotice + `":"true"}`},
+		ID: bridge.NewMessageID(), To: d.membership.self.ID, Text: catalog.English().Format(n), At: time.Now(),
+		Attrs: map[string]string{attrStreamAttrs: string(attrs)},
 	})
+}
+
+// decodeNotice returns the notice in a stream with attrNotice.
+func (s *chatStream) decodeNotice(text string) bridge.Notice {
+	var attrs map[string]string
+	_ = json.Unmarshal([]byte(s.extra), &attrs) // this package wrote the value
+	return bridge.DecodeSiteNotice(text, attrs[attrNoticeValue])
 }
 
 // onPuppetNotified applies the room's consent rule to a remote participant that has not answered.
@@ -144,7 +155,7 @@ func (ms *membership) onPuppetNotified(ctx context.Context) error {
 	case !ms.room.Recording:
 		return nil
 	case ms.room.Consent == bridge.ConsentAsk, ms.self.Consent == bridge.ConsentNo: // a site of 0.6.0 ignores an early objection
-		return ms.data.sendPuppetNotice(ctx, "The other server records you only if you send "+bridge.ChatConsentYes+" in the chat.")
+		return ms.data.sendPuppetNotice(ctx, bridge.NewNotice("notice.federation.asksConsent"))
 	}
 	return ms.data.flow.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes}, ms.data.packetFailed)
 }
@@ -209,7 +220,7 @@ func (ms *membership) chatCommands(s *chatStream, say bridge.Say) (all []bridge.
 	}
 	for _, to := range s.to {
 		if say.ID, say.To = api.MessageID(ms.self.ID, s.id, to), to; s.notice {
-			all = append(all, bridge.Send{To: to, Topic: bridge.TopicNotice, Data: []byte(say.Text)})
+			all = append(all, s.decodeNotice(say.Text).Command(to))
 		} else {
 			all = append(all, say)
 		}

@@ -39,9 +39,9 @@ func (d *dataChannels) packetFailed(err error) error {
 // also gets a notice in the chat.
 func (d *dataChannels) chatFailed(ctx context.Context, err error) error {
 	if ms := d.membership; ms.knowsExtensions() {
-		return ms.data.sendPuppetNotice(ctx, "Your message was not delivered to the other server: "+bridge.MessageOf(err)+".")
+		return ms.data.sendPuppetNotice(ctx, bridge.NewNotice("notice.federation.lostChat", "reason", err))
 	}
-	if err := d.membership.showNotice(ctx, notice.Notice{Text: notice.Undelivered(err)}); err != nil {
+	if err := d.membership.showNotice(ctx, notice.Notice{Value: notice.Undelivered(err)}); err != nil {
 		return err
 	}
 	return d.report("chat message not delivered", err)
@@ -62,14 +62,14 @@ func (d *dataChannels) onStalled(_ context.Context, err error) error {
 func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 	concernsPuppet := n.Topic == notice.Microphones || n.Topic == notice.Renamed || n.Topic == notice.Agents || n.Topic == notice.Activity
 	if ms.knowsExtensions() && concernsPuppet {
-		return ms.data.sendPuppetNotice(ctx, "On the other server: "+n.Text)
+		return ms.data.sendPuppetNotice(ctx, n.Value.AsRemote())
 	}
 	if ms.isFederation() || ms.self.Dependent || n.Topic == notice.Mute {
 		return nil
 	}
 	if n.Topic == notice.Activity {
-		n.Text = ms.warnOfEncryptedVote(n.Text)
+		n = ms.warnOfEncryptedVote(n)
 	}
-	message := bridge.Said{ID: bridge.NewMessageID(), To: ms.self.ID, Text: n.Text, At: time.Now()}
+	message := bridge.Said{ID: bridge.NewMessageID(), To: ms.self.ID, Text: ms.handler.conn.FormatNotice(n.Value), At: time.Now()}
 	return ms.data.sendText(ctx, participantView{identity: serverIdentity}, message)
 }

@@ -10,19 +10,19 @@ import (
 )
 
 // sendNotice sends a chat message from the server. The message is not in the log, so its msg_id is 0.
-func (w *watch) sendNotice(text string, onResponse responseFunc) error {
+func (w *watch) sendNotice(n bridge.Notice, onResponse responseFunc) error {
 	at := time.Now().UnixMicro()
 	return w.deliverAndAwait(topic{mediaClass, confClass, "msglog_new_msg", string(w.room)}, object{
-		"type": "text", "text": text, "msg_id": 0, "user_id": notice.ServerName, "session_id": notice.ServerDialect,
+		"type": "text", "text": w.conn.FormatNotice(n), "msg_id": 0, "user_id": notice.ServerName, "session_id": notice.ServerDialect,
 		"timestamp": at, misspelled: at,
 	}, onResponse)
 }
 
-// sendNotice sends a text as an info event of one of the client's sessions.
-func (ms *membership) sendNotice(ctx context.Context, text string, onResponse responseFunc) error {
+// sendNotice sends a notice as an info event of one of the client's sessions.
+func (ms *membership) sendNotice(ctx context.Context, n bridge.Notice, onResponse responseFunc) error {
 	for _, m := range ms.sessions {
 		if m.pendingCreate == nil {
-			return m.emitAndAwait(ctx, "info", object{"info": object{"type": "text", "text": text}}, onResponse)
+			return m.emitAndAwait(ctx, "info", object{"info": object{"type": "text", "text": ms.handler.conn.FormatNotice(n)}}, onResponse)
 		}
 	}
 	return nil
@@ -39,11 +39,11 @@ func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 	case n.Topic == notice.Chat, n.Topic == notice.Move && ms.ownMove:
 		return nil
 	case n.Topic == notice.Move && w != nil && w.wantsMessages():
-		return w.sendNotice(n.Text, nil)
+		return w.sendNotice(n.Value, nil)
 	}
-	err := ms.sendNotice(ctx, n.Text, onResponse)
+	err := ms.sendNotice(ctx, n.Value, onResponse)
 	if err == nil && w != nil && n.Topic != notice.Restart && ms.handler.membershipIn(ms.room) == ms {
-		err = w.sendNotice(n.Text, onResponse)
+		err = w.sendNotice(n.Value, onResponse)
 	}
 	return ms.handler.ignoreRefusal(err)
 }
@@ -52,7 +52,7 @@ func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 // recording needs its own confirmation, which applies to all of the client's memberships in the room.
 func (ms *membership) trackRecordingNotice(ctx context.Context, n notice.Notice) responseFunc {
 	h, room := ms.handler, ms.session.Room()
-	if ms.recordingNotice = n; n.Label == "" {
+	if ms.recordingNotice = n; n.Label.IsZero() {
 		ms.setNotified(ctx, false)
 		return nil
 	}
@@ -61,7 +61,7 @@ func (ms *membership) trackRecordingNotice(ctx context.Context, n notice.Notice)
 	}
 	return func(ctx context.Context, response frame) error {
 		for _, o := range h.memberships {
-			if response.ok && o.session.Room() == room && o.recordingNotice.Label != "" {
+			if response.ok && o.session.Room() == room && !o.recordingNotice.Label.IsZero() {
 				o.setNotified(ctx, true)
 			}
 		}
@@ -93,7 +93,7 @@ func (ms *membership) reportNotified(ctx context.Context) error {
 // repeatRecordingNotices sends the unconfirmed notices again, because a new subscription may match them.
 func (h *connHandler) repeatRecordingNotices(ctx context.Context) error {
 	for _, ms := range h.memberships {
-		if !ms.notified && ms.recordingNotice.Label != "" {
+		if !ms.notified && !ms.recordingNotice.Label.IsZero() {
 			if err := ms.showNotice(ctx, ms.recordingNotice); err != nil {
 				return err
 			}

@@ -279,7 +279,7 @@ func (w *watch) onEvent(ctx context.Context, e bridge.Event) error {
 	n, ok := notice.ForEvent(e)
 	concernsWatcher := n.Topic == notice.Restart || n.Topic == notice.Chat && w.mayRead()
 	if ok && concernsWatcher {
-		return w.sendNotice(n.Text, nil)
+		return w.sendNotice(n.Value, nil)
 	}
 	return watchRenderers.Render(ctx, w, e)
 }

@@ -2,7 +2,7 @@ package notice
 
 import (
 	"context"
-	"fmt"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -11,8 +11,17 @@ import (
 // unableInterval limits the rate of a moderator's notices about the participants who cannot vote.
 const unableInterval = 15 * time.Second
 
-// SecretVote is part of a poll's notice. A dialect replaces it if the client's chat can bypass the server.
-const SecretVote = " The others do not see that message."
+// secretVote is the sentence of a poll's notice which promises that a vote in the chat is secret.
+const secretVote bridge.NoticeKind = "notice.poll.secret"
+
+// QualifySecrecy replaces the promise of a secret vote, if the notice has one, for a client whose chat can bypass the server.
+func (n Notice) QualifySecrecy(warning bridge.NoticeKind) Notice {
+	if i := slices.IndexFunc(n.Value.Items, func(item bridge.Notice) bool { return item.Kind == secretVote }); i >= 0 && n.Topic == Activity {
+		n.Value.Items = slices.Clone(n.Value.Items)
+		n.Value.Items[i] = bridge.NewNotice(warning)
+	}
+	return n
+}
 
 // activityState is a Feed's view of the poll and the timer.
 type activityState struct {
@@ -26,8 +35,8 @@ type activityState struct {
 func (f *Feed) loadActivities(at bridge.Snapshot) {
 	f.delaysUnable = false
 	for _, e := range f.activities.Diff(at.Activities) {
-		if text := f.trackActivity(e); text != "" {
-			f.after(0, func(ctx context.Context) error { return f.show(ctx, brief(Activity, text)) })
+		if n := f.trackActivity(e); !n.IsZero() {
+			f.after(0, func(ctx context.Context) error { return f.show(ctx, brief(Activity, n)) })
 		}
 	}
 }
@@ -37,41 +46,41 @@ func (f *Feed) observeActivities(ctx context.Context, e bridge.Event) error {
 		f.unable = status.Unable
 		return f.reportUnable(ctx)
 	}
-	if text := f.trackActivity(e); text != "" {
-		return f.show(ctx, brief(Activity, text))
+	if n := f.trackActivity(e); !n.IsZero() {
+		return f.show(ctx, brief(Activity, n))
 	}
 	return nil
 }
 
-// trackActivity applies an event of any type, and returns its notice or "".
-func (f *Feed) trackActivity(e bridge.Event) string {
+// trackActivity applies an event of any type, and returns its notice, which may be zero.
+func (f *Feed) trackActivity(e bridge.Event) bridge.Notice {
 	was := f.activities
 	if f.activities.Apply(e); f.self.Kind.Hidden() {
-		return ""
+		return bridge.Notice{}
 	}
 	switch p, t := f.activities.Poll, f.activities.Timer; {
 	case p.Continues(was.Poll) != p.IsRunning():
 		f.unable, f.reportedUnable = 0, 0
 		return f.describePoll(p)
 	case t.Continues(was.Timer) == t.IsRunning():
-		return ""
+		return bridge.Notice{}
 	case t.Over || t.Ends.IsZero():
-		return t.Describe()
+		return t.Notice()
 	default:
-		return t.Describe() + " It ends " + relativeTime(time.Until(t.Ends)) + "."
+		return bridge.JoinNotices(bridge.Sentences, t.Notice(), bridge.NewNotice("notice.timer.ends", "when", relativeTime(t.Ends)))
 	}
 }
 
-func (f *Feed) describePoll(p *bridge.Poll) string {
+func (f *Feed) describePoll(p *bridge.Poll) bridge.Notice {
 	switch {
 	case p.Over:
-		return p.Describe()
+		return p.Notice()
 	case !f.self.Shows.Has(bridge.ShowsPolls):
-		return fmt.Sprintf("The poll %q is running. Your client cannot vote.", p.Topic)
+		return bridge.NewNotice("notice.poll.cannotVote", "topic", bridge.Quote(p.Topic))
 	case f.self.IsRemote():
-		return p.Describe() + bridge.PublicVote
+		return bridge.JoinNotices(bridge.Sentences, p.Notice(), bridge.NewNotice(bridge.NoticePublicVote))
 	}
-	return p.Describe() + SecretVote + " The poll ends " + relativeTime(time.Until(p.Ends)) + "."
+	return bridge.JoinNotices(bridge.Sentences, p.Notice(), bridge.NewNotice(secretVote), bridge.NewNotice("notice.poll.ends", "when", relativeTime(p.Ends)))
 }
 
 // reportUnable notifies a moderator if more participants cannot vote than it knows of.
@@ -84,9 +93,5 @@ func (f *Feed) reportUnable(ctx context.Context) error {
 		f.delaysUnable = false
 		return f.reportUnable(ctx)
 	})
-	text := fmt.Sprintf("%d participants cannot vote, because their clients have no chat.", f.unable)
-	if f.unable == 1 {
-		text = "1 participant cannot vote, because the client has no chat."
-	}
-	return f.show(ctx, Notice{Topic: Turnout, Text: text})
+	return f.show(ctx, Notice{Topic: Turnout, Value: bridge.NewNotice("notice.poll.unable", "count", f.unable)})
 }

@@ -51,9 +51,9 @@ func (f *Feed) reportName(ctx context.Context, by bridge.ParticipantID, oldName 
 	switch {
 	case f.self.Name == oldName || by == f.self.ID:
 	case !by.IsZero():
-		return f.show(ctx, brief(Renamed, `A moderator has changed your name to "`+f.self.Name+`".`))
+		return f.show(ctx, brief(Renamed, bridge.NewNotice("notice.renamed.byModerator", "name", bridge.Quote(f.self.Name))))
 	case f.inGroup && oldName != "": // a breakout room does not know the author
-		return f.show(ctx, brief(Renamed, `Your name is now "`+f.self.Name+`".`))
+		return f.show(ctx, brief(Renamed, bridge.NewNotice("notice.renamed", "name", bridge.Quote(f.self.Name))))
 	}
 	return nil
 }
@@ -64,10 +64,8 @@ func (f *Feed) updateMicrophone(ctx context.Context) error {
 		return nil
 	}
 	f.showsNoAudio = disabled
-	n := Notice{Topic: Microphones, Lasting: true, Text: "Microphones are enabled again. If the others cannot hear you, turn yours off and on."}
 	if disabled {
-		n.Label = "A moderator has disabled microphones"
-		n.Text = n.Label + ". The others cannot hear you."
+		return f.show(ctx, startState(Microphones, bridge.NewNotice("notice.microphones.disabled")))
 	}
-	return f.show(ctx, n)
+	return f.show(ctx, endState(Microphones, "notice.microphones.enabled"))
 }

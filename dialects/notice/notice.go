@@ -1,5 +1,5 @@
-// Package notice holds the texts that the server sends to users, and decides when to send them. A dialect passes its
-// events to a Feed and implements one method that shows a Notice. To add a notice, add a case to ForEvent.
+// Package notice decides when the server sends a notice to a user. A dialect passes its events to a Feed and implements
+// one method that shows a Notice. To add a notice, add a case to ForEvent and a text to package catalog.
 package notice
 
 import (
@@ -10,12 +10,12 @@ import (
 	"dragoman/dialects"
 )
 
-// A Notice is a message from the server to one user.
+// A Notice is a message from the server to one user, with the hints that a dialect needs to show it.
 type Notice struct {
 	Topic Topic
-	Text  string // for a chat line
-	Label string // a short form, to be shown as a participant's name; empty if the notice needs a chat or ends a state
-	// Lasting marks a state, which holds until the next notice of the same topic. An empty Label ends the state.
+	Value bridge.Notice // for a chat line
+	Label bridge.Notice // a short form, to be shown as a participant's name; zero if the notice needs a chat or ends a state
+	// Lasting marks a state, which holds until the next notice of the same topic. A zero Label ends the state.
 	Lasting bool
 }
 
@@ -56,18 +56,23 @@ func NewSender(name string) bridge.Participant {
 	return bridge.Participant{ID: bridge.NewParticipantID(), Name: name, Dialect: ServerDialect, Joined: time.Now()}
 }
 
+// NewMarker returns a synthetic participant whose name is a label in the client's language.
+func NewMarker(c *dialects.Conn, label bridge.Notice) bridge.Participant {
+	return NewSender(bridge.Truncate(c.FormatNotice(label), bridge.MaxName))
+}
+
 // Markers holds the synthetic participants whose names show lasting notices to one client. The zero value is ready.
 type Markers map[Topic]*bridge.Participant
 
 // Replace applies a lasting notice. It returns the marker that leaves and the one that joins; each may be nil.
-func (m *Markers) Replace(n Notice) (left, joined *bridge.Participant) {
+func (m *Markers) Replace(c *dialects.Conn, n Notice) (left, joined *bridge.Participant) {
 	if *m == nil {
 		*m = Markers{}
 	}
 	left = (*m)[n.Topic]
 	delete(*m, n.Topic)
-	if n.Label != "" {
-		joined = new(NewSender(n.Label))
+	if !n.Label.IsZero() {
+		joined = new(NewMarker(c, n.Label))
 		(*m)[n.Topic] = joined
 	}
 	return left, joined

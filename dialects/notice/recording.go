@@ -3,10 +3,9 @@ package notice
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
+	"strconv"
 	"time"
 
 	"dragoman/bridge"
@@ -19,20 +18,22 @@ const (
 	maxOmittedList = 10               // names in one notice
 )
 
-// RepeatedConsent is the notice for a user whose client asks for consent only once.
-const RepeatedConsent = "This meeting is being recorded, including you, because you consented earlier. To be left out, send " +
-	bridge.ChatConsentNo + " in the chat."
+// omittedPerson is an entry in the list of the participants that are not recorded.
+type omittedPerson struct {
+	name       string
+	unnotified bool
+}
 
 // recordingState is a Feed's view of the room's recording.
 type recordingState struct {
-	room     bridge.Info // only the fields about recording
-	label    string      // of the last notice with the topic Recording
-	stopping bool        // the recording has stopped, or the session is leaving its room
+	room     bridge.Info       // only the fields about recording
+	label    bridge.NoticeKind // of the last notice with the topic Recording
+	stopping bool              // the recording has stopped, or the session is leaving its room
 
-	omitted   map[bridge.ParticipantID]string // the names of the others that a recording would not include
-	truncated bool                            // omitted is incomplete
-	reported  string                          // the names that reportOmitted has sent last
-	scheduled bool                            // a timer will call reportOmitted
+	omitted   map[bridge.ParticipantID]omittedPerson // the others that a recording would not include
+	truncated bool                                   // omitted is incomplete
+	reported  bridge.Notice                          // the names that reportOmitted has sent last
+	scheduled bool                                   // a timer will call reportOmitted
 }
 
 func (f *Feed) loadRecording(at bridge.Snapshot) {
@@ -58,7 +59,7 @@ func (f *Feed) observeRecording(ctx context.Context, e bridge.Event) error {
 		if f.stopping && f.label != "" {
 			f.label = "?" // another recording gets its own notice
 		}
-		f.room.Recording, f.stopping, f.reported = e.On, !e.On && e.By.IsZero(), ""
+		f.room.Recording, f.stopping, f.reported = e.On, !e.On && e.By.IsZero(), bridge.Notice{}
 		if f.stopping { // if a move is the cause, SessionMoved follows in the same batch of events
 			f.after(0, func(ctx context.Context) error { f.stopping = false; return f.updateRecording(ctx) })
 		}
@@ -97,17 +98,25 @@ func (f *Feed) track(p bridge.Participant) {
 	case !known && len(f.omitted) >= maxOmitted:
 		f.truncated = true
 	case f.omitted == nil:
-		f.omitted = map[bridge.ParticipantID]string{p.ID: omittedName(p)}
+		f.omitted = map[bridge.ParticipantID]omittedPerson{p.ID: newOmittedPerson(p)}
 	default:
-		f.omitted[p.ID] = omittedName(p)
+		f.omitted[p.ID] = newOmittedPerson(p)
 	}
 }
 
-// omittedName returns a participant's entry in the list of those that are not recorded.
-func omittedName(p bridge.Participant) string {
-	name := cmp.Or(p.Name, "a participant without a name")
-	if p.Consent == bridge.ConsentUnknown && !p.Notified() {
-		return name + " (could not be notified)"
+func newOmittedPerson(p bridge.Participant) omittedPerson {
+	return omittedPerson{p.Name, p.Consent == bridge.ConsentUnknown && !p.Notified()}
+}
+
+// sortKey orders the list independently of its language.
+func (p omittedPerson) sortKey() string {
+	return cmp.Or(p.name, "a") + "\x00" + strconv.FormatBool(p.unnotified) // an unnamed participant follows the capitals
+}
+
+func (p omittedPerson) describe() bridge.Notice {
+	name := nameOr(p.name, "notice.recording.unnamed")
+	if p.unnotified {
+		return bridge.NewNotice("notice.recording.unnotified", "name", name)
 	}
 	return name
 }
@@ -122,10 +131,10 @@ func (f *Feed) updateRecording(ctx context.Context) error {
 		f.after(omittedDelay, f.reportOmitted)
 	}
 	notice := f.ownNotice()
-	if notice.Label == f.label {
+	if notice.Label.Kind == f.label {
 		return nil
 	}
-	f.label, notice.Topic, notice.Lasting = notice.Label, Recording, true
+	f.label = notice.Label.Kind
 	return f.show(ctx, notice)
 }
 
@@ -135,31 +144,23 @@ func (f *Feed) reportUnrecordedRoom(ctx context.Context, at bridge.Snapshot) err
 		return nil
 	}
 	f.label = ""
-	text := "This breakout room is not recorded."
 	if at.Group.ID.IsZero() {
-		text = "This room is not recorded."
+		return f.show(ctx, endState(Recording, "notice.recording.notThisRoom"))
 	}
-	return f.show(ctx, Notice{Topic: Recording, Lasting: true, Text: text})
+	return f.show(ctx, endState(Recording, "notice.recording.notThisGroup"))
 }
 
 // ownNotice returns the notice for the user's current situation.
 func (f *Feed) ownNotice() Notice {
-	const recorded = "This meeting is being recorded"
 	self := f.self
 	self.Attrs = nil // a user who reads the notice does not have bridge.AttrUnnotified
 	switch {
 	case !f.room.Recording:
-		return Notice{Text: "The recording has ended."}
+		return endState(Recording, "notice.recording.ended")
 	case f.room.Records(self):
-		return Notice{
-			Label: recorded,
-			Text:  recorded + ", including you. To be left out, send " + bridge.ChatConsentNo + " in the chat.",
-		}
+		return startState(Recording, bridge.NewNotice("notice.recording.included"))
 	}
-	return Notice{
-		Label: recorded + " without you",
-		Text:  recorded + " without you. To be included, send " + bridge.ChatConsentYes + " in the chat.",
-	}
+	return startState(Recording, bridge.NewNotice("notice.recording.excluded"))
 }
 
 // reportOmitted notifies a moderator of the participants that are not recorded, if the list has changed.
@@ -171,29 +172,28 @@ func (f *Feed) reportOmitted(ctx context.Context) error {
 		return nil
 	}
 	list := f.omittedNames()
-	if list == f.reported {
+	if list.Equal(f.reported) {
 		return nil
 	}
 	f.reported = list
-	if list == "" {
-		const all = "All other participants are recorded now"
-		return f.show(ctx, Notice{Label: all, Text: all + "."})
+	if list.IsZero() {
+		return f.show(ctx, labelled(General, bridge.NewNotice("notice.recording.noneOmitted")))
 	}
-	notice := brief(General, "Not recorded: "+list)
-	notice.Text += ". A participant can send " + bridge.ChatConsentYes + " in the chat to be included."
-	return f.show(ctx, notice)
+	return f.show(ctx, labelled(General, bridge.NewNotice("notice.recording.omitted", "names", list)))
 }
 
-// omittedNames returns the participants that are not recorded as a phrase, or "" if there are none.
-func (f *Feed) omittedNames() string {
-	names := slices.Sorted(maps.Values(f.omitted))
-	more := max(0, len(names)-maxOmittedList)
-	names = names[:len(names)-more]
-	switch {
-	case f.truncated:
-		names = append(names, "possibly others")
-	case more > 0:
-		names = append(names, fmt.Sprintf("%d more", more))
+// omittedNames lists the participants that are not recorded. The list is zero if there are none.
+func (f *Feed) omittedNames() bridge.Notice {
+	persons := slices.SortedFunc(maps.Values(f.omitted), func(a, b omittedPerson) int { return cmp.Compare(a.sortKey(), b.sortKey()) })
+	var names []bridge.Notice
+	for _, p := range persons[:min(len(persons), maxOmittedList)] {
+		names = append(names, p.describe())
 	}
-	return strings.Join(names, ", ")
+	switch more := len(persons) - len(names); {
+	case f.truncated:
+		names = append(names, bridge.NewNotice("notice.recording.possiblyOthers"))
+	case more > 0:
+		names = append(names, bridge.NewNotice("notice.recording.more", "count", more))
+	}
+	return bridge.JoinNotices(bridge.CommaList, names...)
 }

@@ -1,18 +1,11 @@
 package notice
 
 import (
-	"cmp"
-	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/catalog"
 )
-
-// NearBan ends a sentence about a waiting participant with bridge.Participant.NearBan.
-const NearBan = ", from the same network or browser as a banned participant"
 
 // ForEvent returns the notice for an event that needs no context, and whether there is one.
 func ForEvent(e bridge.Event) (Notice, bool) {
@@ -22,21 +15,21 @@ func ForEvent(e bridge.Event) (Notice, bool) {
 	case bridge.PeerAudio:
 		return audioNotice(e.Faults), true
 	case bridge.ChatGap:
-		return Notice{Topic: Chat, Text: "Some chat messages are missing here, because the connection between the servers was interrupted."}, true
+		return Notice{Topic: Chat, Value: bridge.NewNotice("notice.chat.gap")}, true
 	case bridge.MuteAsked:
 		if e.Enforced {
-			return Notice{Topic: Mute, Text: "A moderator has muted you. To speak again, turn your microphone off, wait three seconds, and turn it on."}, true
+			return Notice{Topic: Mute, Value: bridge.NewNotice("notice.muted")}, true
 		}
 	case bridge.Data:
 		return dataNotice(e)
 	case bridge.Invited:
-		return brief(Invitation, fmt.Sprintf("A moderator asks you to join the room %q.", e.Room)), true
+		return brief(Invitation, bridge.NewNotice("notice.invited", "room", bridge.Quote(string(e.Room)))), true
 	case bridge.SessionMoved:
-		return brief(Move, movedText(e)), e.Title == "" || !e.At.Self.Shows.Has(bridge.ShowsMoves)
+		return brief(Move, describeMove(e)), e.Title == "" || !e.At.Self.Shows.Has(bridge.ShowsMoves)
 	case bridge.MoveFailed:
-		return brief(General, cmp.Or(e.Name, "A participant")+" was not moved: "+e.Text+"."), true
+		return brief(General, bridge.NewNotice("notice.move.failed", "name", Subject(e.Name), "reason", e.Err())), true
 	case bridge.Unplayable:
-		return brief(General, unplayableText(e)), true
+		return brief(General, describeUnplayable(e)), true
 	}
 	return Notice{}, false
 }
@@ -44,108 +37,125 @@ func ForEvent(e bridge.Event) (Notice, bool) {
 func dataNotice(e bridge.Data) (Notice, bool) {
 	switch e.Topic {
 	case bridge.TopicNotice:
-		return brief(General, catalog.English().Format(e.AsNotice())), true
+		return brief(General, e.AsNotice()), true
 	case DebriefTopic:
-		return brief(Debriefing, "A moderator has started a debriefing. The waiting room is on."), true
+		return brief(Debriefing, bridge.NewNotice("notice.debriefing")), true
 	}
 	return Notice{}, false
 }
 
-// Undelivered returns the text that explains why a user's chat message was not delivered.
-func Undelivered(err error) string {
-	return "Your message was not delivered: " + bridge.MessageOf(err) + "."
+// Undelivered returns the notice that explains why a user's chat message was not delivered.
+func Undelivered(err error) bridge.Notice {
+	return bridge.NewNotice("notice.chat.undelivered", "reason", err)
 }
 
-// Refused returns the text for a refusal that the user's client does not display.
-func Refused(reason string) string { return "Your request was refused: " + reason + "." }
+// Refused returns the notice for a refusal that the user's client does not display.
+func Refused(reason bridge.Notice) bridge.Notice {
+	return bridge.NewNotice("notice.refused", "reason", reason)
+}
 
-// brief returns a notice whose label is its text, cut to the length of a name.
-func brief(topic Topic, text string) Notice {
-	return Notice{Topic: topic, Text: text, Label: strings.ToValidUTF8(text[:min(len(text), bridge.MaxName)], "")}
+// Subject returns a participant's name, which may be empty, as the subject that starts a sentence.
+func Subject(name string) bridge.Notice { return nameOr(name, "notice.unnamed.subject") }
+
+func nameOr(name string, unnamed bridge.NoticeKind) bridge.Notice {
+	if name == "" {
+		return bridge.NewNotice(unnamed)
+	}
+	return bridge.Verbatim(name)
+}
+
+// brief returns a notice whose label is its text.
+func brief(topic Topic, value bridge.Notice) Notice {
+	return Notice{Topic: topic, Value: value, Label: value}
+}
+
+// labelled returns a notice whose label has its own text in the catalogue.
+func labelled(topic Topic, value bridge.Notice) Notice {
+	return Notice{Topic: topic, Value: value, Label: bridge.Notice{Kind: value.Kind + ".label", Args: value.Args}}
+}
+
+func startState(topic Topic, value bridge.Notice) Notice {
+	n := labelled(topic, value)
+	n.Lasting = true
+	return n
+}
+
+func endState(topic Topic, kind bridge.NoticeKind) Notice {
+	return Notice{Topic: topic, Lasting: true, Value: bridge.NewNotice(kind)}
 }
 
 func restartNotice(at time.Time) Notice {
 	if at.IsZero() {
-		return Notice{Topic: Restart, Lasting: true, Text: "The server restart was cancelled."}
+		return endState(Restart, "notice.restart.cancelled")
 	}
-	return Notice{
-		Topic: Restart, Lasting: true, Label: "The server restarts soon",
-		Text: "The server restarts " + relativeTime(time.Until(at)) + ". You can come back right after that.",
-	}
+	return startState(Restart, bridge.NewNotice("notice.restart", "when", relativeTime(at), "at", at.UTC().Format(time.RFC3339)))
 }
 
 func audioNotice(faults bridge.AudioFaults) Notice {
-	label := "Audio problem: "
+	problem := bridge.NewNotice("notice.audio.both")
 	switch faults {
 	case 0: // also after a mute, so the audio need not work
-		return Notice{Topic: Audio, Lasting: true, Text: "The server no longer detects an audio problem."}
+		return endState(Audio, "notice.audio.ended")
 	case bridge.NotHeard:
-		label += "the others cannot hear you"
+		problem = bridge.NewNotice("notice.audio.notHeard")
 	case bridge.NotHearing:
-		label += "audio from others does not reach you"
+		problem = bridge.NewNotice("notice.audio.notHearing")
 	case bridge.NotConnected:
-		label += "you have no media connection"
-	default:
-		label += "you cannot hear or be heard"
+		problem = bridge.NewNotice("notice.audio.notConnected")
 	}
-	return Notice{Topic: Audio, Lasting: true, Label: label, Text: label + ". A firewall or VPN may be the cause. Join again, or try another network."}
+	return startState(Audio, bridge.NewNotice("notice.audio", "problem", problem))
 }
 
-func movedText(e bridge.SessionMoved) string {
+func describeMove(e bridge.SessionMoved) bridge.Notice {
 	switch {
 	case e.Title != "":
-		return `You have been moved to the room "` + e.Title + `".`
+		return bridge.NewNotice("notice.move.room", "room", bridge.Quote(e.Title))
 	case e.At.Group.ID.IsZero():
-		return "You are back in the main room."
+		return bridge.NewNotice("notice.move.back")
 	}
-	text := "You are now in a breakout room."
+	n := bridge.NewNotice("notice.move.group")
 	if name := e.At.Group.Name; name != "" {
-		text = `You are now in the breakout room "` + name + `".`
+		n = bridge.NewNotice("notice.move.namedGroup", "room", bridge.Quote(name))
 	}
 	if b := e.At.Room.Breakouts; b.IsOpen() && !b.Ends.IsZero() {
-		text += " It closes " + relativeTime(time.Until(b.Ends)) + "."
+		return bridge.JoinNotices(bridge.Sentences, n, bridge.NewNotice("notice.move.groupCloses", "when", relativeTime(b.Ends)))
 	}
-	return text
+	return n
 }
 
-func unplayableText(e bridge.Unplayable) string {
+func describeUnplayable(e bridge.Unplayable) bridge.Notice {
 	if e.Why == bridge.EncryptedMessages {
-		return "Some participants send end-to-end encrypted messages, which your client cannot read."
+		return bridge.NewNotice("notice.unplayable.messages")
 	}
-	what := [...]string{bridge.Audio: "audio", bridge.Video: "video"}[e.Track]
-	if e.Why == bridge.EncryptedTrack {
-		what = "audio and video"
-	}
-	if e.Source == bridge.Screen {
-		what = "screen " + what
-	}
-	why := "does not support the codec"
+	media := [...]bridge.NoticeKind{bridge.Audio: "notice.media.audio", bridge.Video: "notice.media.video"}[e.Track]
+	feature := bridge.NewNotice("notice.unplayable.codec")
 	switch {
 	case e.Why == bridge.EncryptedTrack:
-		why = "does not support end-to-end encryption"
+		media, feature = "notice.media.both", bridge.NewNotice("notice.unplayable.encryption")
 	case e.Codec != "":
-		why += " " + e.Codec
+		feature = bridge.NewNotice("notice.unplayable.namedCodec", "codec", e.Codec)
+	}
+	if e.Source == bridge.Screen {
+		media += ".screen"
 	}
 	if e.Own {
-		return fmt.Sprintf("%s cannot play your %s: their client %s. Other participants may be affected too.", cmp.Or(e.Other, "A participant"), what, why)
+		return bridge.NewNotice("notice.unplayable.own", "name", Subject(e.Other), "media", bridge.NewNotice(media), "feature", feature)
 	}
-	text := fmt.Sprintf("You cannot play the %s of %s: your client %s.", what, cmp.Or(e.Other, "a participant"), why)
+	n := bridge.NewNotice("notice.unplayable.other", "name", nameOr(e.Other, "notice.unnamed.owner"), "media", bridge.NewNotice(media), "feature", feature)
 	if e.Why == bridge.EncryptedTrack { // a session gets only one such notice
-		text += " The same applies to other participants who use it."
+		return bridge.JoinNotices(bridge.Sentences, n, bridge.NewNotice("notice.unplayable.othersToo"))
 	}
-	return text
+	return n
 }
 
-// relativeTime formats a duration as an approximate phrase, such as "in 5 minutes".
-func relativeTime(d time.Duration) string {
-	switch minutes := int(math.Round(d.Minutes())); {
+// relativeTime returns an approximate phrase for a future time, such as "in 5 minutes".
+func relativeTime(at time.Time) bridge.Notice {
+	switch d := time.Until(at); {
 	case d < time.Second:
-		return "now"
+		return bridge.NewNotice("notice.when.now")
 	case d < 45*time.Second:
-		return fmt.Sprintf("in %d seconds", int(math.Ceil(d.Seconds())))
-	case minutes <= 1:
-		return "in a minute"
+		return bridge.NewNotice("notice.when.seconds", "count", int(math.Ceil(d.Seconds())))
 	default:
-		return fmt.Sprintf("in %d minutes", minutes)
+		return bridge.NewNotice("notice.when.minutes", "count", int(math.Round(d.Minutes())))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/dialects/notice"
 )
 
@@ -18,12 +19,12 @@ func TestRestartNotice(t *testing.T) {
 			1500 * time.Millisecond: "The server restarts in 2 seconds. You can come back right after that.",
 			-time.Second:            "The server restarts now. You can come back right after that.",
 		} {
-			if got, _ := notice.ForEvent(bridge.Restarting{At: time.Now().Add(d)}); got.Text != want {
-				t.Errorf("in %s: %q, want %q", d, got.Text, want)
+			if got, _ := notice.ForEvent(bridge.Restarting{At: time.Now().Add(d)}); catalog.English().Format(got.Value) != want {
+				t.Errorf("in %s: %q, want %q", d, catalog.English().Format(got.Value), want)
 			}
 		}
-		if got, _ := notice.ForEvent(bridge.Restarting{}); got.Text != "The server restart was cancelled." {
-			t.Errorf("notice for a canceled restart: %q", got.Text)
+		if got, _ := notice.ForEvent(bridge.Restarting{}); catalog.English().Format(got.Value) != "The server restart was cancelled." {
+			t.Errorf("notice for a canceled restart: %q", catalog.English().Format(got.Value))
 		}
 	})
 }

@@ -166,7 +166,7 @@ func (m *meeting) sendPrivateText(ctx context.Context, x *member, c wire.Chat, t
 	}
 	if err := m.session.Do(ctx, say); err != nil {
 		if x.virtual() && !x.Shows.Has(bridge.ShowsPrivateChat) && !m.room.NoChat {
-			return m.sendPrivateNote(x, "cannot read private messages")
+			return m.sendPrivateNote(x, bridge.NewNotice("notice.spreed.noPrivateChat"))
 		}
 		return err
 	}
@@ -208,17 +208,17 @@ func (m *meeting) sendChatStatus(x *member, st *wire.ChatStatus) error {
 }
 
 // sendPrivateNote sends the client a private note from a member, if Config.Notes is set.
-func (m *meeting) sendPrivateNote(x *member, text string) error {
+func (m *meeting) sendPrivateNote(x *member, note bridge.Notice) error {
 	if !m.handler.cfg.Notes {
 		return nil
 	}
-	return m.unicast(x, noteTo(m.handler.id, text))
+	return m.unicast(x, m.handler.noteTo(m.handler.id, note))
 }
 
 // noteTo returns a note as a private chat document for a session.
-func noteTo(id, text string) wire.Chat {
+func (h *connHandler) noteTo(id string, note bridge.Notice) wire.Chat {
 	return wire.Chat{To: id, Type: wire.TypeChat, Chat: &wire.Message{
-		Message: "* " + text, Time: formatTime(time.Now()), NoEcho: true,
+		Message: "* " + h.conn.FormatNotice(note), Time: formatTime(time.Now()), NoEcho: true,
 	}}
 }
 

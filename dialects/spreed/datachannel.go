@@ -82,7 +82,7 @@ func (cs *calls) handleDocument(ctx context.Context, l *peerConn, d wire.Channel
 		return cs.meeting.handlePrivateChat(ctx, l.remote, wire.Chat{To: l.remote.id, Type: wire.TypeChat, Chat: d.Chat}, raw)
 	case wire.TypeScreenshare:
 		if !cs.meeting.self.Can.Has(bridge.PublishScreen) {
-			return cs.meeting.noteRefusal("you are not allowed to share your screen")
+			return cs.meeting.noteRefusal(bridge.NewNotice("refusal.screen"))
 		}
 		if d.Screenshare != nil && d.Screenshare.ID != "" {
 			cs.meeting.screens.onShareStarted(ctx, d.Screenshare.ID)

@@ -19,15 +19,15 @@ func (h *connHandler) reportFailure(err error) error {
 	if failed := h.sendError("", err); failed != nil || h.meeting == nil {
 		return failed
 	}
-	return h.meeting.noteRefusal(bridge.MessageOf(err))
+	return h.meeting.noteRefusal(bridge.ReasonOf(err))
 }
 
 // refusalGap is the minimum time between two notices with the same reason. One action can fail on each of a client's calls.
 const refusalGap = 10 * time.Second
 
 // noteRefusal sends a notice about a refusal, because the web client only logs an Error.
-func (m *meeting) noteRefusal(reason string) error {
-	isRepeated := reason == m.lastRefusal && time.Since(m.refusedAt) < refusalGap
+func (m *meeting) noteRefusal(reason bridge.Notice) error {
+	isRepeated := reason.Equal(m.lastRefusal) && time.Since(m.refusedAt) < refusalGap
 	if isRepeated || !m.handler.cfg.Notes || !m.handler.isPage() {
 		return nil
 	}
@@ -55,15 +55,15 @@ func (h *connHandler) reportChat(iid string, c wire.Chat, cause error) error {
 	if err := h.sendError(iid, cause); err != nil || !hasText || !h.cfg.Notes {
 		return err
 	}
-	text := notice.Undelivered(cause)
+	note := notice.Undelivered(cause)
 	switch to, ok := h.route(c.To); {
 	case c.To == "" && h.meeting != nil:
-		return h.meeting.sendNotice(text)
+		return h.meeting.sendNotice(note)
 	case to.member != nil:
-		return h.meeting.sendPrivateNote(to.member, text)
+		return h.meeting.sendPrivateNote(to.member, note)
 	case ok:
 		// The line is from the client itself: one from the recipient would carry its attestation.
-		return h.unicast(address{id: h.me}, h.id, noteTo(c.To, text))
+		return h.unicast(address{id: h.me}, h.id, h.noteTo(c.To, note))
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ type meeting struct {
 	blocked []kickedMember
 	muted   bool // a moderator has muted the client at least once; see announceMute
 
-	lastRefusal string // the reason in the latest notice of noteRefusal
+	lastRefusal bridge.Notice // the reason in the latest notice of noteRefusal
 	refusedAt   time.Time
 	moved       bool // the session moved to another node, or to another connection of the same client
 

@@ -63,7 +63,7 @@ func (m *meeting) endMutedCalls(ctx context.Context, p bridge.Participant) error
 	case ended && m.key.automatic():
 		return m.calls.sendConference(ctx)
 	case called && m.handler.cfg.Notes:
-		return m.sendNotice("A muted participant's calls go through the server. If your call has ended, call again.")
+		return m.sendNotice(bridge.NewNotice("notice.spreed.relayedForMute"))
 	}
 	return nil
 }

@@ -2,9 +2,7 @@ package spreed
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -13,12 +11,12 @@ import (
 )
 
 // sendNote sends a chat line from x about an event that the protocol cannot express, if Config.Notes is set.
-func (m *meeting) sendNote(x *member, format string, args ...any) error {
+func (m *meeting) sendNote(x *member, kind bridge.NoticeKind, args ...any) error {
 	if !m.handler.cfg.Notes {
 		return nil
 	}
 	doc := wire.Chat{Type: wire.TypeChat, Chat: &wire.Message{
-		Message: "* " + fmt.Sprintf(format, args...), Time: formatTime(time.Now()), NoEcho: true,
+		Message: "* " + m.handler.conn.FormatNotice(bridge.NewNotice(kind, args...)), Time: formatTime(time.Now()), NoEcho: true,
 	}}
 	if x == nil {
 		return m.handler.reply("", doc)
@@ -32,9 +30,9 @@ func (m *meeting) onMuteAsked(e bridge.MuteAsked) error {
 		return nil // the feed has a notice
 	}
 	if e.Track == bridge.Video {
-		return m.sendNote(m.members.Get(e.By), "asks you to turn off your camera")
+		return m.sendNote(m.members.Get(e.By), "notice.spreed.muteCamera")
 	}
-	return m.sendNote(m.members.Get(e.By), "asks you to mute your microphone")
+	return m.sendNote(m.members.Get(e.By), "notice.spreed.muteMicrophone")
 }
 
 // onRecording names the participant that has started or stopped a recording. A recording service is hidden.
@@ -44,14 +42,14 @@ func (m *meeting) onRecording(e bridge.Recording) error {
 	case e.By.IsZero():
 		return nil
 	case e.On:
-		return m.sendNote(m.members.Get(e.By), "is recording this meeting")
+		return m.sendNote(m.members.Get(e.By), "notice.spreed.recording")
 	}
-	return m.sendNote(m.members.Get(e.By), "stopped recording")
+	return m.sendNote(m.members.Get(e.By), "notice.spreed.recordingStopped")
 }
 
 func (m *meeting) onEnding(e bridge.Ending) error {
 	if !e.At.IsZero() {
-		return m.sendNote(nil, "the meeting ends at %s", formatTime(e.At))
+		return m.sendNote(nil, "notice.spreed.ending", "time", formatTime(e.At))
 	}
 	return nil
 }
@@ -61,23 +59,23 @@ func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
 		return nil
 	}
 	if n.Topic == notice.Mute && slices.ContainsFunc(m.listVisible(), m.escapesMute) {
-		n.Text += " Until you turn it off, other Spreed clients may still hear you."
+		n.Value = bridge.JoinNotices(bridge.Sentences, n.Value, bridge.NewNotice("notice.spreed.stillHeard"))
 	}
-	if n.Topic == notice.Activity && m.handler.cfg.Peers == peersRelay {
-		n.Text = strings.Replace(n.Text, notice.SecretVote, " Use the room's chat, where the others do not see it. In a private chat it is not secret.", 1)
+	if m.handler.cfg.Peers == peersRelay {
+		n = n.QualifySecrecy("notice.poll.secretInRoomChat")
 	}
-	return m.sendNotice(n.Text)
+	return m.sendNotice(n.Value)
 }
 
 // sendNotice sends a chat line from a session that joins for this one message. Clients open
 // their chat only for messages of others, and show only the names of known sessions.
-func (m *meeting) sendNotice(text string) error {
+func (m *meeting) sendNotice(n bridge.Notice) error {
 	p := notice.NewSender(notice.ServerName)
 	x := &member{memberState: memberState{id: m.handler.ids.of(p)}}
 	x.update(p)
 	for _, doc := range []any{
 		wire.Joined{Type: wire.TypeJoined, ID: x.id, Ua: ua(x), Prio: wire.Prio, Status: statusOf(x)},
-		wire.Chat{Type: wire.TypeChat, Chat: &wire.Message{Message: text, Time: formatTime(time.Now()), NoEcho: true}},
+		wire.Chat{Type: wire.TypeChat, Chat: &wire.Message{Message: m.handler.conn.FormatNotice(n), Time: formatTime(time.Now()), NoEcho: true}},
 		wire.Left{Type: wire.TypeLeft, ID: x.id, Status: wire.Soft},
 	} {
 		if err := m.broadcast(x, doc); err != nil {
@@ -98,29 +96,29 @@ func (m *meeting) sendSessionEvent(e bridge.Event) error {
 
 // onKicked and onEnded only report the reason. The calls are ended when the room session is lost.
 func (m *meeting) onKicked(e bridge.Kicked) error {
-	return m.sendNote(m.members.Get(e.By), "removed you from the room")
+	return m.sendNote(m.members.Get(e.By), "notice.spreed.kicked")
 }
 
 func (m *meeting) onEnded(e bridge.Ended) error {
 	switch e.Reason {
 	case bridge.ByTimeLimit:
-		return m.sendNote(nil, "the meeting has reached its time limit")
+		return m.sendNote(nil, "notice.spreed.timeLimit")
 	case bridge.ByShutdown:
 		m.moved = m.moved || !m.handler.wantsSessionEvents // clients other than the lobby rejoin only on a new connection
-		return m.sendNote(nil, "the server is restarting; you will be reconnected automatically")
+		return m.sendNote(nil, "notice.spreed.restarting")
 	}
-	return m.sendNote(nil, "the meeting has ended")
+	return m.sendNote(nil, "notice.spreed.ended")
 }
 
 // noteForceMute notifies the client that a moderator has force-muted one of its tracks, or lifted the mute.
 func (m *meeting) noteForceMute(old bridge.Publication, e bridge.PublicationChanged) error {
-	for track, what := range [...]string{bridge.Audio: "microphone", bridge.Video: "camera"} {
+	for track, device := range [...]bridge.NoticeKind{bridge.Audio: "notice.spreed.microphone", bridge.Video: "notice.spreed.camera"} {
 		was, is := old.State(bridge.Track(track)), e.Pub.State(bridge.Track(track))
 		switch {
 		case is == bridge.ForceMuted && was != bridge.ForceMuted:
-			return m.sendNote(m.members.Get(e.By), "turned off your %s", what)
+			return m.sendNote(m.members.Get(e.By), device+".off")
 		case is != bridge.ForceMuted && was == bridge.ForceMuted:
-			return m.sendNote(m.members.Get(e.By), "allowed you to use your %s again", what)
+			return m.sendNote(m.members.Get(e.By), device+".allowed")
 		}
 	}
 	return nil

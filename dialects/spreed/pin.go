@@ -24,7 +24,7 @@ func (h *connHandler) onRoom(ctx context.Context, r wire.Request) error {
 			if failed := h.reply(r.Iid, toWireError(err)); failed != nil {
 				return failed
 			}
-			return m.noteRefusal(bridge.MessageOf(err))
+			return m.noteRefusal(bridge.ReasonOf(err))
 		}
 	}
 	if err := h.reply(r.Iid, doc); err != nil {

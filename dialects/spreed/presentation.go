@@ -21,9 +21,9 @@ type presentation struct {
 // notePresentation handles a Presentation or YouTubeVideo document for a member of another dialect. The client
 // sends each document on all its calls, and repeats the current state on a new call.
 func (cs *calls) notePresentation(ctx context.Context, l *peerConn, d wire.ChannelDocument) error {
-	p, payload, text := &cs.slides, d.Presentation, "[presentation] I am showing a document that only Spreed clients can display."
+	p, payload, note := &cs.slides, d.Presentation, bridge.NewNotice("notice.spreed.presentation")
 	if d.Type == wire.TypeYouTubeVideo {
-		p, payload, text = &cs.youTube, d.YouTubeVideo, "[presentation] I am playing a YouTube video that only Spreed clients can display."
+		p, payload, note = &cs.youTube, d.YouTubeVideo, bridge.NewNotice("notice.spreed.youTube")
 	}
 	var action struct{ Type string }
 	_ = json.Unmarshal(payload, &action) // an invalid payload is ignored like an unknown action
@@ -31,6 +31,7 @@ func (cs *calls) notePresentation(ctx context.Context, l *peerConn, d wire.Chann
 	case "Hide":
 		*p = presentation{}
 	case "Select", "Play": // not Show, which every viewer repeats
+		text := cs.handler().conn.FormatNotice(note) // a chat message has the language of its sender
 		if say, ok := p.notice(l, text); ok && cs.handler().cfg.Notes {
 			return cs.handler().ignoreRefusal(cs.meeting.session.Do(ctx, say))
 		}

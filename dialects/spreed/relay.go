@@ -17,7 +17,7 @@ import (
 const attrReroutes = "spreed/reroutes"
 
 // recorderName is the name of the member that a client calls to be recorded.
-const recorderName = "Recording"
+const recorderName bridge.NoticeKind = "notice.spreed.recorder"
 
 // relayRecording is a meeting's state for recording media that would bypass the server.
 type relayRecording struct {
@@ -95,7 +95,7 @@ func (m *meeting) syncRecorder(ctx context.Context) error {
 	wanted := room.Records(m.self) && (m.cameraNeedsRecorder() || m.screenNeedsRecorder())
 	switch was := m.relay.recorder; {
 	case wanted && was == nil:
-		p := notice.NewSender(recorderName)
+		p := notice.NewMarker(m.handler.conn, bridge.NewNotice(recorderName))
 		m.relay.recorder = &p
 		return m.announceMember(ctx, m.addMember(p, false))
 	case !wanted && was != nil:
@@ -124,5 +124,5 @@ func (m *meeting) rerouteCalls() error {
 	if !ended || !m.handler.cfg.Notes {
 		return nil
 	}
-	return m.sendNotice("Calls go through the server during the recording. If your call has ended, call again.")
+	return m.sendNotice(bridge.NewNotice("notice.spreed.relayedForRecording"))
 }

@@ -219,7 +219,7 @@ func (m *meeting) onChanged(ctx context.Context, e bridge.Changed) error {
 		}
 	}
 	if raised && e.Changes&bridge.HandChanged != 0 {
-		return m.sendNote(x, "raises a hand")
+		return m.sendNote(x, "notice.spreed.handRaised")
 	}
 	if was != x.Can {
 		return m.restartRestrictedCalls(ctx, was, x.Can, x)

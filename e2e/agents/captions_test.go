@@ -90,5 +90,5 @@ func TestManualsCaptionWorker(t *testing.T) {
 	t.Log("recognized: go forward" + rest)
 	check(t, page.Saw(ctx, driver.Sight{What: driver.Captioned, Who: "Kim", Text: "go forward" + rest}))
 	check(t, page.(driver.Requester).Request(ctx, "stopAgents", nil))
-	check(t, ann.Saw(ctx, driver.Sight{What: driver.Said, Text: bridge.NoAgents}))
+	check(t, ann.Saw(ctx, driver.Sight{What: driver.Said, Text: "The agent no longer listens to this room."}))
 }

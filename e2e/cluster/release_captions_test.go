@@ -62,9 +62,9 @@ func TestCaptionsSurviveOwner(t *testing.T) {
 	c.waitForCluster()
 	agent.Transcribe("Ann", "after")
 	reads("Ann: after")
-	c.expectCount([]*person{ann}, driver.Sight{What: driver.Said, Text: bridge.NoAgents}, 0)
+	c.expectCount([]*person{ann}, driver.Sight{What: driver.Said, Text: "The agent no longer listens to this room."}, 0)
 	c.do("stop", func(ctx context.Context) error {
 		return mo.Act(ctx, "chat", "send_message", map[string]any{"scope": "global", "content": bridge.ChatCaptionsStop})
 	})
-	reads(bridge.NoAgents)
+	reads("The agent no longer listens to this room.")
 }

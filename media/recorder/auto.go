@@ -302,7 +302,7 @@ func (s *Service) storeFailedStart(ctx context.Context, req recording.Request, r
 	now := time.Now().UTC()
 	r := recording.Recording{
 		Request: req, ID: bridge.NewUUID(), Node: s.cfg.Node, RoomCreated: roomCreated, Created: now, Updated: now, Ended: now,
-		State: recording.Failed, Reason: "the recording could not start: " + bridge.MessageOf(cause),
+		State: recording.Failed, Reason: recording.ReasonStart + ": " + bridge.MessageOf(cause),
 	}
 	room, err := s.cfg.Rooms.Lookup(ctx, req.Room)
 	r.Title, r.Unlisted = room.Title, room.Unlisted || err != nil

@@ -73,7 +73,7 @@ func (j *job) attempt(last bool) *finisher {
 		e.Volume, e.Path, e.Location = "", "", ""
 		if e.State != recording.Failed {
 			e.State = recording.Aborted
-			f.addReason("no audio or video was captured")
+			f.addReason(recording.ReasonEmpty)
 		}
 	}
 	return f
@@ -111,7 +111,7 @@ func abandonParts(e *recording.Entry) {
 	for _, r := range e.Remnants {
 		e.Remnants = withRemnant(e.Remnants, recording.Remnant{Volume: r.Volume, Copied: true})
 	}
-	e.EndReason = joinReasons(e.EndReason, "a part of the recording was lost with its node")
+	e.EndReason = joinReasons(e.EndReason, recording.ReasonPartLost)
 }
 
 // resetEntry derives the final entry from the current one, without the traces of earlier attempts.

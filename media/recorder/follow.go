@@ -100,19 +100,19 @@ func follow(j *job, session *bridge.Session, e recording.Entry) ending {
 		return j.writeFailed(err)
 	}
 	if j.intact = err == nil && j.epoch == 0 && f.suspensions == 0; f.suspensions > 0 && why.outcome != recording.Failed {
-		why.reason = joinReasons(why.reason, "nothing was captured while the disk was full (recorder.min_free)")
+		why.reason = joinReasons(why.reason, recording.ReasonDiskWasFull)
 	}
 	return why
 }
 
 func (j *job) writeFailed(err error) ending {
 	j.service.log.Warn("writing a recording failed", "recording", j.id, "err", err)
-	return ending{outcome: recording.Failed, reason: "cannot write the recording: " + rootCause(err).Error()}
+	return ending{outcome: recording.Failed, reason: recording.ReasonWrite + ": " + rootCause(err).Error()}
 }
 
 var (
-	shutDown    = ending{recording.Complete, "the node that was recording has shut down", true}
-	subjectLeft = ending{outcome: recording.Complete, reason: "the recorded participant or track has left"}
+	shutDown    = ending{recording.Complete, recording.ReasonShutDown, true}
+	subjectLeft = ending{outcome: recording.Complete, reason: recording.ReasonSubjectLeft}
 )
 
 func (f *follower) loop(end time.Time) (why ending) {
@@ -139,9 +139,9 @@ func (f *follower) loop(end time.Time) (why ending) {
 				return subjectLeft
 			}
 		case <-f.empty.C:
-			return ending{recording.Complete, "the meeting has ended", true}
+			return ending{recording.Complete, recording.ReasonEnded, true}
 		case <-limit.C:
-			return ending{outcome: recording.LimitReached, reason: "the recording has reached its maximum duration (recorder.max_duration)"}
+			return ending{outcome: recording.LimitReached, reason: recording.ReasonDuration}
 		case <-f.captureDone:
 			why = f.suspend(f.closePart())
 		case <-f.ctx.Done():
@@ -169,7 +169,7 @@ func (f *follower) drain() ending {
 			if ended.Reason == bridge.ByShutdown {
 				return shutDown
 			}
-			return ending{recording.Complete, "the meeting has ended", true}
+			return ending{recording.Complete, recording.ReasonEnded, true}
 		}
 		f.apply(e)
 		f.notes.Observe(e)
@@ -178,9 +178,9 @@ func (f *follower) drain() ending {
 	case f.ctx.Err() != nil:
 		return shutDown
 	case cmp.Or(err, f.failure) != nil:
-		return ending{recording.Failed, "the capture was interrupted: " + bridge.MessageOf(cmp.Or(err, f.failure)), true}
+		return ending{recording.Failed, recording.ReasonCapture + ": " + bridge.MessageOf(cmp.Or(err, f.failure)), true}
 	case !f.room.Recording && !f.isAnnounced():
-		return ending{recording.Failed, "the room no longer shows that it is being recorded", true}
+		return ending{recording.Failed, recording.ReasonUnannounced, true}
 	case f.hasSubjectEnded():
 		return subjectLeft
 	}

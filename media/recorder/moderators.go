@@ -14,42 +14,43 @@ import (
 const noticeInterval = 10 * time.Second
 
 type roomNotice struct {
-	room bridge.RoomID
-	text string
+	room   bridge.RoomID
+	notice string // encoded
 }
 
-// failureNotice returns the text for moderators about an entry's new state, or "" if nothing has gone wrong.
-func failureNotice(e recording.Entry) string {
+// failureNotice returns the notice for moderators about an entry's new state. It is zero if nothing has gone wrong.
+func failureNotice(e recording.Entry) bridge.Notice {
 	switch {
 	case e.State == recording.Ending && (e.Outcome != recording.Complete || e.EndReason == shutDown.reason):
-		return "The recording has stopped: " + e.Reason + "."
+		return bridge.NewNotice("notice.recorder.stopped", "reason", recording.DescribeReasons(e.Reason))
 	case e.State == recording.Aborted && e.Scope == recording.Room: // a plan can start one for each track
-		return "The recording was not saved: no audio or video was captured."
+		return bridge.NewNotice("notice.recorder.notSaved", "reason", recording.DescribeReasons(recording.ReasonEmpty))
 	case e.HasResult && e.LacksParts():
-		return "The recording is incomplete: " + errPartMissing.Error() + "."
+		return bridge.NewNotice("notice.recorder.incomplete", "reason", recording.DescribeReasons(recording.ReasonPartMissing))
 	case e.State != recording.Failed || e.HasResult: // with a result, the capture has failed, which was reported
-		return ""
+		return bridge.Notice{}
 	case !e.RetryAt.IsZero():
-		return "The recording is delayed: " + e.Reason + ". The server will try again."
+		return bridge.NewNotice("notice.recorder.delayed", "reason", recording.DescribeReasons(e.Reason))
 	}
-	return "The recording has failed: " + e.Reason + "."
+	return bridge.NewNotice("notice.recorder.failed", "reason", recording.DescribeReasons(e.Reason))
 }
 
 // notifyModerators sends a notice to the moderators in a recording's room and its breakout rooms. It does not block.
-func (s *Service) notifyModerators(room bridge.RoomID, created time.Time, text string) {
+func (s *Service) notifyModerators(room bridge.RoomID, created time.Time, n bridge.Notice) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.notices, func(_ roomNotice, at time.Time) bool { return time.Since(at) > noticeInterval })
-	if _, sent := s.notices[roomNotice{room, text}]; sent || text == "" {
+	key := roomNotice{room, n.Encode()}
+	if _, sent := s.notices[key]; sent || n.IsZero() {
 		return
 	}
-	s.notices[roomNotice{room, text}] = time.Now()
+	s.notices[key] = time.Now()
 	s.tasks.Go(func() {
 		ctx, cancel := context.WithTimeout(s.storeCtx, roomTimeout)
 		defer cancel()
 		err := bridge.AsService(ctx, s.cfg.Rooms, room, Dialect, func(x *bridge.Session) error {
 			if isSameRoom(x.At.Room, created) {
-				s.sendNotice(ctx, x, text)
+				s.sendNotice(ctx, x, n)
 			}
 			return nil
 		})
@@ -64,12 +65,12 @@ func isSameRoom(room bridge.Info, created time.Time) bool {
 	return room.Created.UnixMicro() == created.UnixMicro()
 }
 
-func (s *Service) sendNotice(ctx context.Context, x *bridge.Session, text string) {
+func (s *Service) sendNotice(ctx context.Context, x *bridge.Session, n bridge.Notice) {
 	for _, p := range slices.Concat(x.At.Participants, x.At.Elsewhere) {
 		if !p.Can.Has(bridge.Managing) || p.IsRemote() {
 			continue
 		}
-		send := bridge.Send{To: p.ID, Topic: bridge.TopicNotice, Data: []byte(text)}
+		send := n.Command(p.ID)
 		if group, ok := x.At.Room.Breakouts.Find(p.In); ok {
 			_ = bridge.RunCommands(ctx, s.cfg.Rooms, group.Room, Dialect, send) // the moderator may have left
 		} else {

@@ -84,7 +84,7 @@ func (d *directory) listParts(id bridge.UUID) (dirs []string) {
 	return dirs
 }
 
-var errPartMissing = errors.New("a part of the recording is missing until the node that captured it returns")
+var errPartMissing = errors.New(recording.ReasonPartMissing)
 
 // collectParts moves the captured files of all remnants into this node's directory.
 func (j *job) collectParts(ctx context.Context) (err error) {

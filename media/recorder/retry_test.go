@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/bridge/recording"
 )
 
@@ -30,7 +31,7 @@ func (w *world) notices(p *speaker) (text string) {
 	w.ok(err)
 	for _, e := range events {
 		if d, ok := e.(bridge.Data); ok && d.Topic == bridge.TopicNotice {
-			text += string(d.Data)
+			text += catalog.English().Format(d.AsNotice())
 		}
 	}
 	return text
@@ -138,7 +139,7 @@ func TestFullDiskSuspendsTheRecording(t *testing.T) {
 	w.awaitNotice(ann, "recorder.min_free")
 	ben := w.join("Ben")
 	w.full.Store(false)
-	w.awaitNotice(ann, continuesNotice)
+	w.awaitNotice(ann, "The recording continues.")
 	w.talk(ben)
 	w.full.Store(true)
 	w.control(s, id, recording.Stop)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/recording"
 	"dragoman/media/recorder/capture"
 )
 
@@ -18,7 +19,7 @@ const (
 	maxSuspensions = 100
 )
 
-var errDiskFull = errors.New("the server's disk is almost full (recorder.min_free)")
+var errDiskFull = errors.New(recording.ReasonDiskFull)
 
 // hasSpaceFor reports whether size bytes can be written without falling below recorder.min_free.
 func (s *Service) hasSpaceFor(size uint64) bool {
@@ -91,12 +92,12 @@ func (f *follower) suspend(err error) ending {
 		return failed
 	}
 	if f.suspendedAt = time.Now(); !f.suspended.Swap(true) {
-		f.service.notifyModerators(f.req.Room, f.room.Created, "The recording is interrupted: "+errDiskFull.Error()+". It continues as soon as possible.")
+		f.service.notifyModerators(f.req.Room, f.room.Created, bridge.NewNotice("notice.recorder.interrupted", "reason", recording.DescribeReasons(recording.ReasonDiskFull)))
 	}
 	return ending{}
 }
 
-const continuesNotice = "The recording continues."
+var continuesNotice = bridge.NewNotice("notice.recorder.continues")
 
 // checkDisk suspends or continues the capture.
 func (f *follower) checkDisk() ending {

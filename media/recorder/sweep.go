@@ -195,12 +195,12 @@ func (s *Service) finishOrphan(seen recording.Entry) (recording.Recording, error
 			e.Ended = e.Updated // the time of the shutdown
 			e.Duration = e.Ended.Sub(cmp.Or(e.Started, e.Ended))
 		} else if e.State.Running() {
-			endCapture(e, ending{recording.Failed, "the node that was recording has failed", true})
+			endCapture(e, ending{recording.Failed, recording.ReasonNodeFailed, true})
 		}
 		e.Holder, e.Lease, e.NodeName, e.Updated = s.holder, lease, s.cfg.NodeName, time.Now().UTC()
 		if !local {
 			e.State, e.Holder, e.Lease, e.NodeName, e.Unrepaired = recording.Failed, "", 0, seen.NodeName, true
-			e.Reason, e.Progress = joinReasons(e.Reason, "the files are unavailable until their node returns"), recording.Progress{}
+			e.Reason, e.Progress = joinReasons(e.Reason, recording.ReasonUnavailable), recording.Progress{}
 		}
 		return nil
 	})

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"dragoman/bridge"
+	"dragoman/bridge/catalog"
 	"dragoman/dialects"
 	"dragoman/dialects/notice"
 )
@@ -150,7 +151,7 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 	case notice.Recording, notice.Move, notice.Mute, notice.Audio, notice.Microphones, notice.Renamed:
 		return nil
 	}
-	return ms.send("notice", fields{"text": n.Text})
+	return ms.send("notice", fields{"text": catalog.English().Format(n.Value)})
 }
 
 // describeEnd returns the page's name for the last event of a session, or "" if the page should reconnect.
