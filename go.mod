@@ -31,6 +31,7 @@ require (
 	github.com/livekit/server-sdk-go/v2 v2.19.0
 	github.com/mholt/acmez/v3 v3.2.0
 	github.com/miekg/dns v1.1.74
+	github.com/nicksnyder/go-i18n/v2 v2.7.0
 	github.com/pion/datachannel v1.6.4
 	github.com/pion/dtls/v3 v3.1.16
 	github.com/pion/ice/v4 v4.4.11

@@ -143,3 +143,10 @@ func TestReplaySuggestsSet(t *testing.T) {
 	want(t, exitOK, "replay", file, "--target", target, "--set", "room1=team")
 	contains(t, want(t, exitFailed, "replay", declaring(`{"do":"secret","as":"room1"}`), "--target", target), "--set NAME=VALUE): room1")
 }
+
+func TestConfigInitWritesLanguages(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "dragoman.yaml")
+	want(t, exitUsage, "config", "init", file, "--domain=meet.example.org", "--acme", "--languages=german")
+	want(t, exitOK, "config", "init", file, "--domain=meet.example.org", "--acme", "--languages=de,en")
+	contains(t, read(t, file), "\nlanguages: [de, en]")
+}

@@ -4,6 +4,7 @@ package guards
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"dragoman/bridge"
@@ -56,7 +57,8 @@ func TestVotesOfFederatedParticipants(t *testing.T) {
 
 func (m meeting) startPoll(at site, topic string) driver.Poller {
 	page, _ := driver.Lookup(driver.Page)
-	chair := page.New(driver.Options{Addr: at.node.Ports().HTTP, Name: "Chair of " + topic, Secrets: map[bridge.Role]string{bridge.Moderator: "sesame"}})
+	addr := strings.TrimSuffix(strings.TrimPrefix(at.door.URL, "ws://"), "/livekit")
+	chair := page.New(driver.Options{Addr: addr, Name: "Chair of " + topic, Secrets: map[bridge.Role]string{bridge.Moderator: "sesame"}})
 	m.Cleanup(chair.Close)
 	m.must(chair.Join(m.ctx, m.room, bridge.Moderator))
 	m.must(chair.(driver.Poller).StartPoll(m.ctx, topic, "yes", "no"))

@@ -1,0 +1,39 @@
+//go:build long && !race
+
+package cluster
+
+import (
+	"fmt"
+	"testing"
+)
+
+// TestPreviousReleaseNotices sends a room's notices and refusals to other nodes. They are German if the room and the reader
+// are on current nodes, and English otherwise.
+func TestPreviousReleaseNotices(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t)
+	previous := &node{t: c, name: "previous", binary: previousRelease}
+	c.nodes = []*node{previous}
+	previous.start()
+	current := c.add("current", "DRAGOMAN_LANGUAGES=de,en")
+	c.add("edge", "DRAGOMAN_LANGUAGES=de,en")
+	c.waitForCluster()
+	for _, owner := range []*node{previous, current} {
+		r := c.createEvent(owner)
+		chair := r.join(owner, eventOwner, "join_success")
+		chair.act("breakout", "start", map[string]any{"rooms": []any{map[string]any{"name": "A", "assignments": []string{}}}, "strategy": "manual"})
+		chair.await("started", "")
+		chair.startPoll("Lunch?", 600)
+		for i, n := range c.nodes {
+			broadcast, refusal := " to all rooms: hello", "the poll allows only one choice"
+			if owner != previous && n != previous {
+				broadcast, refusal = " an alle Räume: hello", "Die Umfrage erlaubt nur eine Antwort"
+			}
+			reader := r.join(n, visitor{name: fmt.Sprint("Reader ", i), address: 4}, "join_success")
+			chair.act("chat", "send_message", map[string]any{"scope": "global", "content": "/broadcast hello"})
+			reader.await("message_sent", broadcast)
+			reader.act("chat", "send_message", map[string]any{"scope": "global", "content": "/vote 1 2"})
+			reader.await("message_sent", refusal)
+		}
+	}
+}
