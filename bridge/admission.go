@@ -76,7 +76,7 @@ func roleBySecret(d admissionRules, given Secret, check func(stored, given Secre
 			secured = secured || w.secret != ""
 		}
 		if secured {
-			return admission{}, Errorf(WrongSecret, "the password is wrong")
+			return admission{}, Errorf(WrongSecret, "the password is wrong").WithReason("refusal.wrongPassword")
 		}
 	}
 	switch {
@@ -87,7 +87,7 @@ func roleBySecret(d admissionRules, given Secret, check func(stored, given Secre
 	case listeners == "":
 		return admission{role: Listener}, nil
 	}
-	return admission{}, Errorf(Unauthenticated, "the room needs a password")
+	return admission{}, Errorf(Unauthenticated, "the room needs a password").WithReason("refusal.needsPassword")
 }
 
 // RoleWithoutPassword returns the role that the room's passwords leave to a client that gives none, or NoRole.
@@ -135,7 +135,8 @@ func checkAdmission(d admissionRules, req JoinRequest, check func(stored, given 
 	case d.invited && !req.Grant.Invites() && !a.moderatorSecret:
 		return admission{}, errUninvited(req.Secret)
 	case d.users && req.User == "" && !a.moderatorSecret:
-		return admission{}, Errorf(Unauthenticated, "the room requires an account: log in, or enter the moderator password")
+		return admission{}, Errorf(Unauthenticated, "the room requires an account: log in, or enter the moderator password").
+			WithReason("refusal.needsAccount")
 	case req.Grant.Role != NoRole:
 		a.role = min(a.role, req.Grant.Role)
 	}
@@ -147,7 +148,7 @@ func checkAdmission(d admissionRules, req JoinRequest, check func(stored, given 
 // that dialects prompt for the invitation code as they do for a password.
 func errUninvited(given Secret) error {
 	if given == "" {
-		return Errorf(Unauthenticated, "the room requires an invitation: enter the invitation code as the password")
+		return Errorf(Unauthenticated, "the room requires an invitation: enter the invitation code as the password").WithReason("refusal.needsInvitation")
 	}
-	return Errorf(WrongSecret, "the invitation code is invalid for this room or has expired")
+	return Errorf(WrongSecret, "the invitation code is invalid for this room or has expired").WithReason("refusal.linkExpired")
 }

@@ -67,10 +67,10 @@ func VerifySecret(ctx context.Context, g Gate, c Credentials, holds bool) error 
 	}
 	switch b, ok := g.(LoginLimiter); {
 	case !holds && c.Secret == "":
-		return Errorf(Unauthenticated, "a password is needed")
+		return Errorf(Unauthenticated, "a password is needed").WithReason("refusal.needsPassword")
 	case !holds:
 		g.Failed(c)
-		return Errorf(WrongSecret, "the password is wrong")
+		return Errorf(WrongSecret, "the password is wrong").WithReason("refusal.wrongPassword")
 	case ok:
 		b.Opened(c)
 	}

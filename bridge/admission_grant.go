@@ -120,7 +120,7 @@ func (g Grant) CheckRoom(room Info) error {
 	case g.Private && room.Public:
 		return ErrPublic()
 	case g.Room != "" && g.Room != room.ID, !room.Realm.Accepts(g.Realm):
-		return Errorf(Forbidden, "cannot join: the credential was issued for another room of this name; ask for a new one")
+		return Errorf(Forbidden, "cannot join: the credential was issued for another room of this name; ask for a new one").WithReason("refusal.linkExpired")
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func ErrPublic() error {
 
 // errExpired uses the code of a wrong password, so that dialects prompt for another one.
 func errExpired() error {
-	return Errorf(WrongSecret, "the link or invitation has expired: ask for a new one")
+	return Errorf(WrongSecret, "the link or invitation has expired: ask for a new one").WithReason("refusal.linkExpired")
 }
 
 // RevokedReason is the reason that a client is given when its grant is revoked.

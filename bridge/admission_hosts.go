@@ -15,7 +15,7 @@ func (r *room) protectsOwner(m, t *member) bool {
 }
 
 func errOwner(action string) error {
-	return Errorf(Forbidden, "the owner of the meeting cannot be %s", action)
+	return Errorf(Forbidden, "the owner of the meeting cannot be %s", action).WithReason("refusal.owner")
 }
 
 // TopicAccess is the topic of the Data event for RecheckAccess. Its From is zero, which no client can imitate.
@@ -29,7 +29,7 @@ type RecheckAccess struct {
 
 func (c RecheckAccess) apply(r *room, m *member) error {
 	if !m.isAccessService() {
-		return Errorf(Forbidden, "you are not allowed to do that")
+		return Errorf(Forbidden, "you are not allowed to do that").WithReason("refusal.forbidden")
 	}
 	if c.Owner != "" {
 		r.replaceOwner(c.Owner)

@@ -31,7 +31,7 @@ func (l *roomLock) check(m *member, a admission, past []earlier, known *attendan
 	if replaces || slices.ContainsFunc(past, wasInside) || len(l.findRejoining(m, known)) > 0 {
 		return nil
 	}
-	return Errorf(RoomLocked, "the room is locked")
+	return Errorf(RoomLocked, "the room is locked").WithReason("refusal.locked")
 }
 
 // allowRejoin lets participants who were disconnected by the server pass the lock once.

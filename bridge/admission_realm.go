@@ -96,7 +96,7 @@ func (s *Spec) withDefinedSecrets(m *member, secrets map[Role]Secret) (map[Role]
 // ErrUnproven returns the error for a moderator who is not proven, and tries an action that requires it.
 func ErrUnproven(action string) error {
 	return Errorf(Forbidden, "cannot %s: that requires an account, a link, a token or a password that makes you a moderator of "+
-		"this room; creating a room by name is not enough", action)
+		"this room; creating a room by name is not enough", action).WithReason("refusal.unproven")
 }
 
 // Proven reports whether the session's participant is a proven moderator of its meeting; see Participant.Proven.

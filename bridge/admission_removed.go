@@ -2,7 +2,7 @@ package bridge
 
 // ErrRoomRemoved returns the error for a new participant of a room that has left the configuration.
 func ErrRoomRemoved() error {
-	return Errorf(RoomLocked, "the room admits no new participants: it was removed from the server's configuration")
+	return Errorf(RoomLocked, "the room admits no new participants: it was removed from the server's configuration").WithReason("refusal.locked")
 }
 
 // isNewcomer reports whether a joining member is a person who has not been in the meeting. It grants nothing, so a

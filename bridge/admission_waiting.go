@@ -63,7 +63,7 @@ func (c Enter) apply(r *room, m *member) error {
 	case !m.waiting:
 		return nil // already entered
 	case !m.admitted:
-		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
+		return Errorf(Forbidden, "you have not been admitted from the waiting room yet").WithReason("refusal.waiting")
 	case r.members.fullFor(m, r.spec.Max):
 		return r.spec.errFull()
 	}
@@ -91,7 +91,7 @@ func (c Admit) apply(r *room, m *member) error {
 	t := r.members.byID[c.Target]
 	switch {
 	case t == nil:
-		return Errorf(NotFound, "there is no such participant")
+		return Errorf(NotFound, "there is no such participant").WithReason("refusal.noParticipant")
 	case !t.waiting || t.admitted && c.OK:
 		return nil // already admitted
 	case c.OK:
@@ -112,9 +112,9 @@ func (c SendToWaiting) apply(r *room, m *member) error {
 	t := r.members.byID[c.Target]
 	switch {
 	case t == nil:
-		return Errorf(NotFound, "there is no such participant")
+		return Errorf(NotFound, "there is no such participant").WithReason("refusal.noParticipant")
 	case t.Kind.Hidden():
-		return Errorf(NotSupported, "this participant cannot be moved to the waiting room")
+		return Errorf(NotSupported, "this participant cannot be moved to the waiting room").WithReason("refusal.cannotWait")
 	case r.protectsOwner(m, t):
 		return errOwner("moved to the waiting room")
 	}

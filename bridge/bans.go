@@ -51,7 +51,9 @@ func (a *Attendance) mayBeBanned() bool {
 	return a.BanCheck == banKnocks && !a.Admitted && a.Decided.Admitted <= a.Decided.Dropped
 }
 
-func errBanned() error { return Errorf(Banned, "you have been banned from this room") }
+func errBanned() error {
+	return Errorf(Banned, "you have been banned from this room").WithReason("refusal.banned")
+}
 
 // check applies the bans to a joining member (DECISIONS.md 11).
 func (l banList) check(m *member, p admission, knocks bool, known *attendanceTable, d Decisions) error {

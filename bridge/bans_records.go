@@ -153,7 +153,7 @@ func (c LiftBan) apply(r *room, m *member) error {
 	rest := r.banned.without(func(b Ban) bool { return b.id() == c.ID })
 	isRetry := slices.Contains(r.decided.Lifted, c.ID)
 	if len(rest) == len(r.banned) && !isRetry {
-		return Errorf(NotFound, "there is no such ban")
+		return Errorf(NotFound, "there is no such ban").WithReason("refusal.noBan")
 	}
 	r.decided.addLifted(c.ID)
 	r.spareUnbanned(c.ID)

@@ -27,9 +27,9 @@ func (c Say) apply(r *room, m *member) error {
 	case err != nil:
 		return err
 	case to != nil && !to.Shows.Has(ShowsPrivateChat):
-		return Errorf(NotSupported, "this participant cannot read private messages")
+		return Errorf(NotSupported, "this participant cannot read private messages").WithReason("refusal.noPrivateChat")
 	case c.Group != "" && !m.inGroup(c.Group):
-		return Errorf(Forbidden, "you do not belong to this group")
+		return Errorf(Forbidden, "you do not belong to this group").WithReason("refusal.notInGroup")
 	case m.lastSaid == c.ID || r.chat.alreadySaid(c.ID):
 		return nil // duplicate of a message already delivered
 	}
@@ -81,13 +81,13 @@ func (c Say) check() error {
 	case c.ID.IsZero():
 		return Errorf(BadRequest, "the message has no id")
 	case c.Text == "" && len(c.Attrs) == 0:
-		return Errorf(BadRequest, "the message is empty")
+		return Errorf(BadRequest, "the message is empty").WithReason("refusal.messageEmpty")
 	case !utf8.ValidString(c.Text):
 		return Errorf(BadRequest, "the message is not UTF-8")
 	case !c.To.IsZero() && c.Group != "":
 		return Errorf(BadRequest, "a message cannot have both a recipient and a group")
 	case len(c.Text) > MaxText:
-		return Errorf(BadRequest, "the message is longer than %d bytes", MaxText)
+		return Errorf(BadRequest, "the message is longer than %d bytes", MaxText).WithReason("refusal.messageTooLong")
 	}
 	return checkAttrs(c.Attrs, MaxText-len(c.Text))
 }
@@ -171,7 +171,7 @@ func (c Send) apply(r *room, m *member) error {
 	case c.Topic == "" || len(c.Topic) > maxScope || !utf8.ValidString(c.Topic):
 		return Errorf(BadRequest, "the message topic is empty, too long or not UTF-8")
 	case max(len(c.Data), c.Notice.size()) > MaxText:
-		return Errorf(BadRequest, "the message is longer than %d bytes", MaxText)
+		return Errorf(BadRequest, "the message is longer than %d bytes", MaxText).WithReason("refusal.messageTooLong")
 	}
 	to, err := r.members.findRecipient(c.To)
 	if err != nil {

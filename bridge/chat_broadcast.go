@@ -38,7 +38,7 @@ func newAnnouncement(kind NoticeKind, author, text string) Notice {
 
 func checkAnnouncement(text string) error {
 	if strings.TrimSpace(SingleLine(text)) == "" || len(text) > MaxBreakoutMessage || !utf8.ValidString(text) {
-		return Errorf(BadRequest, "the message must have 1 to %d bytes of UTF-8", MaxBreakoutMessage)
+		return Errorf(BadRequest, "the message must have 1 to %d bytes of UTF-8", MaxBreakoutMessage).WithReason("refusal.messageLength")
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (r *room) mayChat(m *member, to ParticipantID) error {
 		return err
 	}
 	if r.spec.NoChat && !r.info().AllowsChat(m.chatRole(), r.members.byID[to].chatRole()) {
-		return Errorf(NotSupported, "chat is switched off")
+		return Errorf(NotSupported, "chat is switched off").WithReason("refusal.chatOff")
 	}
 	return nil
 }

@@ -244,7 +244,9 @@ func (l *Local) checkUnusedLimit(who Creator) error {
 	return Errorf(TooMany, "cannot create the room: your account or address already has %d empty rooms (limits.unused_rooms)", l.cfg.Unused)
 }
 
-func errShutdown() error { return Errorf(Unavailable, "the server is shutting down") }
+func errShutdown() error {
+	return Errorf(Unavailable, "the server is shutting down").WithReason("refusal.shuttingDown")
+}
 
 func (l *Local) find(id RoomID) (*room, error) {
 	l.mu.Lock()
@@ -258,7 +260,7 @@ func (l *Local) find(id RoomID) (*room, error) {
 	return nil, errNoRoom()
 }
 
-func errNoRoom() error { return Errorf(NotFound, "there is no such room") }
+func errNoRoom() error { return Errorf(NotFound, "there is no such room").WithReason("refusal.noRoom") }
 
 // Lookup returns the public state of a room, or NotFound.
 func (l *Local) Lookup(ctx context.Context, id RoomID) (Info, error) {

@@ -46,7 +46,7 @@ func (l localLink) Away(ctx context.Context, away bool, grace time.Duration) err
 func (l localLink) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
 	return callRoom(ctx, l.room, func(r *room) (at Snapshot, err error) {
 		if !r.members.has(l.member) {
-			return at, Errorf(NotFound, "the participant is no longer in the room")
+			return at, Errorf(NotFound, "the participant is no longer in the room").WithReason("refusal.noParticipant")
 		}
 		if l.member.out != out {
 			l.member.out.End(Errorf(Closed, "you have reconnected on another connection"))
@@ -103,7 +103,7 @@ func (r *room) loadAdmissionRules(ctx context.Context, req JoinRequest) (admissi
 }
 
 // errSecretsChanged reports that the room's secrets were replaced while a request was checked.
-var errSecretsChanged = Errorf(Unavailable, "the room is busy")
+var errSecretsChanged = Errorf(Unavailable, "the room is busy").WithReason("refusal.noResponse")
 
 // join adds a client that has passed the admission check.
 func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, a admission, out *Outbox) (localLink, Snapshot, error) {
@@ -320,7 +320,7 @@ func (r *room) checkJoin(m, old *member, fresh bool) error {
 func (m *member) isInside() bool { return !m.waiting && !m.Kind.Hidden() }
 
 func (s *Spec) errFull() error {
-	return Errorf(RoomFull, "the room is full: the maximum is %d", cmp.Or(s.Max, DefaultMax))
+	return Errorf(RoomFull, "the room is full: the maximum is %d", cmp.Or(s.Max, DefaultMax)).WithReason("refusal.full")
 }
 
 // replaceMember replaces old with m, which has the same id: the client has reconnected before the loss of its old

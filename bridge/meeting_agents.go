@@ -52,7 +52,7 @@ func (c RequestCaptions) apply(r *room, m *member) error {
 		return err
 	}
 	if c.Automatic || !m.Can.Has(Kicking) {
-		return Errorf(Forbidden, "a moderator has stopped the captions, and only a moderator can start them again")
+		return Errorf(Forbidden, "a moderator has stopped the captions, and only a moderator can start them again").WithReason("refusal.captionsStopped")
 	}
 	r.setCaptionsStopped(m, false)
 	return nil

@@ -140,9 +140,9 @@ func (c OpenBreakouts) apply(r *room, m *member) error {
 func (c OpenBreakouts) check(r *room) error {
 	switch {
 	case r.spec.Parent != "":
-		return Errorf(NotSupported, "a breakout room cannot have breakout rooms")
+		return Errorf(NotSupported, "a breakout room cannot have breakout rooms").WithReason("refusal.nestedGroups")
 	case len(c.Groups) == 0:
-		return Errorf(BadRequest, "at least one breakout room is required")
+		return Errorf(BadRequest, "at least one breakout room is required").WithReason("refusal.needsGroup")
 	case c.Duration < 0:
 		return Errorf(BadRequest, "the duration of breakout rooms must not be negative")
 	}
@@ -182,7 +182,7 @@ func (CloseBreakouts) apply(r *room, m *member) error {
 		return err
 	}
 	if !r.breakouts.IsOpen() {
-		return Errorf(NotFound, "no breakout rooms are open")
+		return Errorf(NotFound, "no breakout rooms are open").WithReason("refusal.noGroups")
 	}
 	r.startRound(Breakouts{}, m.actorID())
 	return nil
@@ -199,7 +199,7 @@ func (c MessageBreakouts) apply(r *room, m *member) error {
 	case c.FromChat && m.Kind.Hidden():
 		return Errorf(Forbidden, "a hidden participant cannot send chat commands")
 	case !r.breakouts.IsOpen():
-		return Errorf(NotFound, "no breakout rooms are open")
+		return Errorf(NotFound, "no breakout rooms are open").WithReason("refusal.noGroups")
 	}
 	r.broadcast(newAnnouncement("command.broadcast.message", c.Name, c.Text).Event(ParticipantID{}))
 	return nil
@@ -208,7 +208,7 @@ func (c MessageBreakouts) apply(r *room, m *member) error {
 // checkGroup returns NotFound unless the id is that of an open group or of the main room.
 func (b *Breakouts) checkGroup(id GroupID) error {
 	if _, open := b.Find(id); !open && !id.IsZero() {
-		return Errorf(NotFound, "there is no such breakout room")
+		return Errorf(NotFound, "there is no such breakout room").WithReason("refusal.noGroup")
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ func (c Transfer) check(r *room, m, t *member) error {
 	case c.Room == r.id:
 		return errSameRoom()
 	case r.spec.Parent != "":
-		return Errorf(NotSupported, "a participant in a breakout room can be moved only from the main room")
+		return Errorf(NotSupported, "a participant in a breakout room can be moved only from the main room").WithReason("refusal.moveFromGroup")
 	case c.Role > Moderator:
 		return Errorf(BadRequest, "there is no such role")
 	case !m.isService() && bypassesRules:
@@ -108,12 +108,14 @@ func (c Transfer) check(r *room, m, t *member) error {
 	case !c.ID.IsZero() && !t.Shows.Has(ShowsMoves):
 		return errFixedID()
 	case t.Away:
-		return Errorf(Unavailable, "the participant is disconnected; try again later")
+		return Errorf(Unavailable, "the participant is disconnected; try again later").WithReason("refusal.disconnected")
 	}
 	return nil
 }
 
-func errSameRoom() error { return Errorf(BadRequest, "the participant is already in that room") }
+func errSameRoom() error {
+	return Errorf(BadRequest, "the participant is already in that room").WithReason("refusal.sameRoom")
+}
 
 func errFixedID() error {
 	return Errorf(NotSupported, "the participant's client cannot change its id without reconnecting")
@@ -125,9 +127,9 @@ func (m *member) checkMovable() error {
 	case m.Kind.Hidden():
 		return Errorf(NotSupported, "a hidden participant cannot be moved")
 	case m.IsRemote():
-		return Errorf(NotSupported, "a participant on another server cannot be moved")
+		return Errorf(NotSupported, "a participant on another server cannot be moved").WithReason("refusal.moveRemote")
 	case m.grant.Captions:
-		return Errorf(NotSupported, "the caption agent cannot be moved: each room gets its own")
+		return Errorf(NotSupported, "the caption agent cannot be moved: each room gets its own").WithReason("refusal.moveAgent")
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (p *Poll) equal(other *Poll) bool {
 
 func (p *Poll) checkRunning(id MessageID) error {
 	if !p.IsRunning() || p.ID != id {
-		return Errorf(NotFound, "the poll has ended")
+		return Errorf(NotFound, "the poll has ended").WithReason("refusal.pollEnded")
 	}
 	return nil
 }
@@ -90,15 +90,15 @@ func (c StartPoll) start(was *Poll) (*Poll, error) {
 	isInvalid := func(text string) bool { return text == "" || len(text) > MaxPollText || !utf8.ValidString(text) }
 	switch {
 	case isInvalid(c.Topic) || slices.ContainsFunc(c.Choices, isInvalid):
-		return nil, Errorf(BadRequest, "the topic and each choice must have 1 to %d bytes of UTF-8", MaxPollText)
+		return nil, Errorf(BadRequest, "the topic and each choice must have 1 to %d bytes of UTF-8", MaxPollText).WithReason("refusal.pollText")
 	case len(c.Choices) < 2 || len(c.Choices) > MaxChoices:
-		return nil, Errorf(BadRequest, "a poll must have 2 to %d choices", MaxChoices)
+		return nil, Errorf(BadRequest, "a poll must have 2 to %d choices", MaxChoices).WithReason("refusal.choiceCount")
 	case c.Duration < time.Second || c.Duration > MaxPollDuration:
-		return nil, Errorf(BadRequest, "a poll must last between a second and an hour")
+		return nil, Errorf(BadRequest, "a poll must last between a second and an hour").WithReason("refusal.pollDuration")
 	case was != nil && was.ID == c.ID:
 		return was, nil
 	case was.IsRunning():
-		return nil, Errorf(Exists, "another poll is running")
+		return nil, Errorf(Exists, "another poll is running").WithReason("refusal.pollRunning")
 	}
 	now := time.Now()
 	return &Poll{
@@ -122,7 +122,7 @@ func (c Vote) apply(r *room, m *member) error {
 		return err
 	}
 	if !m.isElector() {
-		return Errorf(Forbidden, "only the persons in the meeting can vote")
+		return Errorf(Forbidden, "only the persons in the meeting can vote").WithReason("refusal.notVoter")
 	}
 	p, voter := r.current.Poll.Value, m.attendance.voter()
 	was, known := r.ballots.byVoter[voter]
@@ -145,14 +145,14 @@ func (c Vote) check(p *Poll, was Ballot) (choices uint64, err error) {
 	for _, i := range c.Choices {
 		switch {
 		case i < 0 || i >= len(p.Choices):
-			return 0, Errorf(BadRequest, "the poll has no such choice")
+			return 0, Errorf(BadRequest, "the poll has no such choice").WithReason("refusal.noChoice")
 		case i != c.Choices[0] && !p.Multiple:
-			return 0, Errorf(BadRequest, "the poll allows only one choice")
+			return 0, Errorf(BadRequest, "the poll allows only one choice").WithReason("refusal.oneChoice")
 		}
 		choices |= 1 << i
 	}
 	if c.Once && was.Choices != 0 {
-		return 0, Errorf(Exists, "you have already voted")
+		return 0, Errorf(Exists, "you have already voted").WithReason("refusal.voted")
 	}
 	return choices, nil
 }

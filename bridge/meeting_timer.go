@@ -99,11 +99,11 @@ func (c StartTimer) change(was *Timer, m *member) (*Timer, error) {
 	case err != nil:
 		return nil, err
 	case c.Duration < 0 || c.Duration > MaxTimerDuration:
-		return nil, Errorf(BadRequest, "a timer can last up to 100 days")
+		return nil, Errorf(BadRequest, "a timer can last up to 100 days").WithReason("refusal.duration")
 	case was != nil && was.ID == c.ID:
 		return was, nil
 	case was.IsRunning():
-		return nil, Errorf(Exists, "another timer is running")
+		return nil, Errorf(Exists, "another timer is running").WithReason("refusal.timerRunning")
 	}
 	t := &Timer{
 		ID: cmp.Or(c.ID, NewMessageID()), Title: Truncate(c.Title, MaxTimerText), Style: Truncate(c.Style, MaxTimerText),
@@ -137,7 +137,7 @@ func (c SetReady) change(was *Timer, m *member) (*Timer, error) {
 
 func (t *Timer) checkRunning(id MessageID) error {
 	if !t.IsRunning() || t.ID != id {
-		return Errorf(NotFound, "the timer has ended")
+		return Errorf(NotFound, "the timer has ended").WithReason("refusal.timerEnded")
 	}
 	return nil
 }

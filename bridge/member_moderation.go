@@ -92,7 +92,7 @@ func (c Kick) apply(r *room, m *member) error {
 	}
 	t := c.findTarget(r)
 	if t == nil {
-		return Errorf(NotFound, "there is no such participant")
+		return Errorf(NotFound, "there is no such participant").WithReason("refusal.noParticipant")
 	}
 	if len(c.Reason) > MaxName {
 		return Errorf(BadRequest, "the reason is longer than %d bytes", MaxName)

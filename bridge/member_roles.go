@@ -12,15 +12,15 @@ func (c SetRole) apply(r *room, m *member) error {
 	t := r.members.byID[c.Target]
 	switch {
 	case t == nil || t.waiting && !m.isAccessService():
-		return Errorf(NotFound, "there is no such participant")
+		return Errorf(NotFound, "there is no such participant").WithReason("refusal.noParticipant")
 	case c.Role == NoRole || c.Role > Moderator:
 		return Errorf(BadRequest, "there is no such role")
 	case c.Role < t.Role && r.protectsOwner(m, t):
 		return errOwner("demoted")
 	case c.Role > t.roleLimit():
-		return Errorf(Forbidden, "this participant may not have that role")
+		return Errorf(Forbidden, "this participant may not have that role").WithReason("refusal.role")
 	case c.Role > m.Role && !m.Can.Has(c.Role.Permissions()&^t.Can):
-		return Errorf(Forbidden, "you cannot grant permissions that you do not have")
+		return Errorf(Forbidden, "you cannot grant permissions that you do not have").WithReason("refusal.grant")
 	}
 	r.assignRole(m, t, c.Role)
 	return nil
@@ -62,7 +62,7 @@ func (c Permit) apply(r *room, m *member) error {
 	case !c.Suspend || c.Target != c.For:
 		return c.applyAs(r, actor, held)
 	case c.Add != 0 && c.Add&held == 0:
-		return Errorf(Forbidden, "a moderator has withdrawn that permission")
+		return Errorf(Forbidden, "a moderator has withdrawn that permission").WithReason("refusal.withdrawn")
 	}
 	r.setPermissions(actor, actor.Role, actor.Can&^c.Remove|c.Add&held, ParticipantID{})
 	return nil
@@ -86,9 +86,9 @@ func (c Permit) applyAs(r *room, m *member, held Permissions) error {
 	added := c.Add &^ t.Can
 	switch {
 	case !(t.roleLimit().Permissions() | t.extra).Has(added):
-		return Errorf(Forbidden, "this participant may not be granted that permission")
+		return Errorf(Forbidden, "this participant may not be granted that permission").WithReason("refusal.notGrantable")
 	case !held.Has(added):
-		return Errorf(Forbidden, "you cannot grant permissions that you do not have")
+		return Errorf(Forbidden, "you cannot grant permissions that you do not have").WithReason("refusal.grant")
 	case c.withdraws() && r.protectsOwner(m, t):
 		return errOwner("demoted")
 	case c.Suspend:

@@ -56,7 +56,7 @@ func (c RaiseHand) apply(r *room, m *member) error {
 			return err
 		}
 		if r.spec.NoHands {
-			return Errorf(NotSupported, "raising hands is switched off")
+			return Errorf(NotSupported, "raising hands is switched off").WithReason("refusal.handsDisabled")
 		}
 	}
 	if c.Up == m.Hand.IsZero() {

@@ -21,7 +21,7 @@ func (t *memberTable) has(m *member) bool { return t.byID[m.ID] == m }
 func (t *memberTable) find(id ParticipantID) (*member, error) {
 	m := t.byID[id]
 	if m == nil || m.waiting {
-		return nil, Errorf(NotFound, "there is no such participant")
+		return nil, Errorf(NotFound, "there is no such participant").WithReason("refusal.noParticipant")
 	}
 	return m, nil
 }
@@ -57,7 +57,7 @@ func (t *memberTable) findRecipient(id ParticipantID) (*member, error) {
 	}
 	m, err := t.find(id)
 	if err == nil && !m.In.IsZero() {
-		return nil, Errorf(NotFound, "the participant is in a breakout room")
+		return nil, Errorf(NotFound, "the participant is in a breakout room").WithReason("refusal.otherInGroup")
 	}
 	return m, err
 }

@@ -126,9 +126,9 @@ func Normalize(name string) (RoomID, error) {
 	name = strings.TrimSpace(name)
 	switch {
 	case name == "":
-		return "", Errorf(BadRequest, "the room name is empty")
+		return "", Errorf(BadRequest, "the room name is empty").WithReason("refusal.roomName")
 	case len(name) > MaxRoomID:
-		return "", Errorf(BadRequest, "the room name is longer than %d bytes", MaxRoomID)
+		return "", Errorf(BadRequest, "the room name is longer than %d bytes", MaxRoomID).WithReason("refusal.roomName")
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
 		return "", Errorf(BadRequest, "the room name contains control characters or is not UTF-8")
 	}

@@ -10,7 +10,7 @@ import (
 // checkName validates a participant's name.
 func checkName(name string) error {
 	if len(name) > MaxName {
-		return Errorf(BadRequest, "the name is longer than %d bytes", MaxName)
+		return Errorf(BadRequest, "the name is longer than %d bytes", MaxName).WithReason("refusal.nameLength")
 	}
 	if !utf8.ValidString(name) {
 		return Errorf(BadRequest, "the name is not UTF-8")

@@ -100,7 +100,7 @@ func (st *sessionState) mayReceive(pc *peerConn, pub PublicationID, src Source) 
 	case st.over || !st.hasPeer(pc):
 		return Errorf(Closed, "the connection is closed")
 	case st.waiting && !pc.early || st.can&any == 0:
-		return Errorf(Forbidden, "you are not allowed to publish")
+		return Errorf(Forbidden, "you are not allowed to publish").WithReason("refusal.publish")
 	case !known && len(st.ownPubs) >= maxOwnPubs:
 		return Errorf(TooMany, "there are too many streams")
 	}
@@ -237,7 +237,7 @@ func (st *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error
 	}
 	if !st.commitPeer(id, pc) {
 		_ = p.Close()
-		return nil, Errorf(Closed, "you are not in the room any more")
+		return nil, Errorf(Closed, "you are not in the room any more").WithReason("refusal.notInRoom")
 	}
 	return pc, nil
 }

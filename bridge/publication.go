@@ -133,15 +133,15 @@ func (m *member) mayPublish(p Publication) error {
 	can := m.Can
 	switch {
 	case p.Source == Screen && !can.Has(PublishScreen):
-		return Errorf(Forbidden, "you are not allowed to share your screen")
+		return Errorf(Forbidden, "you are not allowed to share your screen").WithReason("refusal.screen")
 	case p.Source == Screen:
 		return nil
 	case p.Audio != Absent && !can.Has(PublishAudio):
-		return Errorf(Forbidden, "you are not allowed to speak")
+		return Errorf(Forbidden, "you are not allowed to speak").WithReason("refusal.speak")
 	case p.Video != Absent && !can.Has(PublishVideo):
-		return Errorf(Forbidden, "you are not allowed to share your camera")
+		return Errorf(Forbidden, "you are not allowed to share your camera").WithReason("refusal.camera")
 	case can&(PublishAudio|PublishVideo) == 0:
-		return Errorf(Forbidden, "you are not allowed to publish")
+		return Errorf(Forbidden, "you are not allowed to publish").WithReason("refusal.publish")
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func (r *room) findChangeableStream(m *member, id PublicationID, anyOwner bool) 
 	p := r.pubs[id]
 	switch {
 	case p == nil:
-		return nil, Errorf(NotFound, "there is no such stream")
+		return nil, Errorf(NotFound, "there is no such stream").WithReason("refusal.noStream")
 	case p.owner != m && !anyOwner:
 		return nil, Errorf(Forbidden, "the stream belongs to another participant")
 	}
@@ -186,9 +186,9 @@ func (c SetTrack) apply(r *room, m *member) error {
 	case p.State(c.Track) == ForceMuted && c.Muted:
 		return nil // already muted
 	case c.Track == Audio && r.disablesMicrophone(m):
-		return Errorf(Forbidden, "a moderator has disabled the microphones")
+		return Errorf(Forbidden, "a moderator has disabled the microphones").WithReason("refusal.microphonesDisabled")
 	case p.State(c.Track) == ForceMuted:
-		return Errorf(Forbidden, "a moderator has muted you")
+		return Errorf(Forbidden, "a moderator has muted you").WithReason("refusal.muted")
 	}
 	state := Live
 	if c.Muted {
@@ -283,7 +283,7 @@ func (r *room) findSubscribable(m *member, id PublicationID) (*publication, erro
 	}
 	p := r.pubs[id]
 	if p == nil {
-		return nil, Errorf(NotFound, "there is no such stream")
+		return nil, Errorf(NotFound, "there is no such stream").WithReason("refusal.noStream")
 	}
 	return p, r.checkRecordable(m, p)
 }

@@ -164,11 +164,11 @@ func (r response) finish(ctx context.Context) error {
 	return r.err
 }
 
-func errRoomOver() error { return Errorf(Closed, "the room has ended") }
+func errRoomOver() error { return Errorf(Closed, "the room has ended").WithReason("refusal.ended") }
 
 // errInterrupted returns the error for a caller whose context ended before the room responded.
 func errInterrupted(cause error) error {
-	return &Error{Code: Unavailable, Msg: "the room did not answer in time", Err: cause}
+	return &Error{Code: Unavailable, Msg: "the room did not answer in time", Err: cause, Reason: new(NewNotice("refusal.noResponse"))}
 }
 
 // actorID returns the id for an event's By field. It is zero for a member that is hidden or in a breakout group.
@@ -191,10 +191,10 @@ func (m *member) actorIDFor(t *member) ParticipantID {
 // checkPermission returns Forbidden if the member is waiting or lacks a permission.
 func (m *member) checkPermission(want Permissions) error {
 	if m.waiting {
-		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
+		return Errorf(Forbidden, "you have not been admitted from the waiting room yet").WithReason("refusal.waiting")
 	}
 	if !m.Can.Has(want) {
-		return Errorf(Forbidden, "you are not allowed to do that")
+		return Errorf(Forbidden, "you are not allowed to do that").WithReason("refusal.forbidden")
 	}
 	return nil
 }
@@ -274,4 +274,6 @@ func appendSized[T any](list []T, v T, size int) []T {
 	return append(list, v)
 }
 
-func errNoMember() error { return Errorf(NotFound, "the participant is no longer in the room") }
+func errNoMember() error {
+	return Errorf(NotFound, "the participant is no longer in the room").WithReason("refusal.noParticipant")
+}

@@ -54,7 +54,7 @@ func (c PutDoc) apply(r *room, m *member) error {
 	}
 	old, exists := r.docs.byKey[c.Key]
 	if !m.Can.Has(SendingData) && (!exists || old.Owner != m.ID) {
-		return Errorf(Forbidden, "you are not allowed to do that")
+		return Errorf(Forbidden, "you are not allowed to do that").WithReason("refusal.forbidden")
 	}
 	if err := r.docs.check(c, old); err != nil {
 		return err

@@ -76,7 +76,7 @@ func (r *room) serve(l request) response {
 	}
 	r.count.commands.Add(1)
 	if !r.members.has(l.from) {
-		return response{err: Errorf(Closed, "you are not in the room any more")}
+		return response{err: Errorf(Closed, "you are not in the room any more").WithReason("refusal.notInRoom")}
 	}
 	r.followUp = nil
 	settings := r.spec.Settings

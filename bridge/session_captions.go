@@ -28,7 +28,7 @@ func (s *Session) StartCaptions(ctx context.Context) error {
 func (st *sessionState) startCaptions(ctx context.Context, request RequestCaptions) error {
 	dispatch := st.local.captionAgent.Load()
 	if dispatch == nil {
-		return Errorf(NotSupported, "this server has no caption agent")
+		return Errorf(NotSupported, "this server has no caption agent").WithReason("refusal.noCaptionAgent")
 	}
 	if err := st.link.Do(ctx, request); err != nil {
 		return err

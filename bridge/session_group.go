@@ -164,7 +164,7 @@ func (st *sessionState) followRoute(ctx context.Context, detached bool) {
 	st.route.order = nil
 	switch wait := time.Until(st.route.due); {
 	case absent && order != nil:
-		err = Errorf(Unavailable, "the participant is disconnected or in the waiting room; try again later")
+		err = Errorf(Unavailable, "the participant is disconnected or in the waiting room; try again later").WithReason("refusal.absent")
 	case absent:
 	case order != nil:
 		err = st.move(ctx, st.route.transferRequest(*order))
@@ -273,7 +273,7 @@ func (st *sessionState) reportGroup(ctx context.Context, group GroupID) (view, m
 	case err != nil:
 		st.abort()
 	case main.Waiting:
-		err = Errorf(Forbidden, "the participant is in the waiting room")
+		err = Errorf(Forbidden, "the participant is in the waiting room").WithReason("refusal.otherWaiting")
 	}
 	return view, main, err
 }

@@ -172,7 +172,7 @@ func (l *Local) PreferRooms(prefer func(RoomID) bool) { l.preferRoom.Store(&pref
 func (l *Local) completeGroups(c OpenBreakouts) (OpenBreakouts, error) {
 	if most := int(l.maxGroups.Load()); len(c.Groups) > most {
 		l.count.groupsRefused.Add(1)
-		return c, Errorf(TooMany, "a room may have at most %d breakout rooms (limits.breakout_rooms)", most)
+		return c, Errorf(TooMany, "a room may have at most %d breakout rooms (limits.breakout_rooms)", most).WithReason("refusal.groupLimit", "limit", most)
 	}
 	c.Groups = slices.Clone(c.Groups)
 	prefer := l.preferRoom.Load()

@@ -168,7 +168,7 @@ func (st *sessionState) move(ctx context.Context, req JoinRequest) error {
 	case req.ID != self.ID && !shows:
 		return errFixedID()
 	case st.waiting && !shows:
-		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
+		return Errorf(Forbidden, "you have not been admitted from the waiting room yet").WithReason("refusal.waiting")
 	}
 	link, out, at, err := st.joinTarget(ctx, req)
 	if err != nil {
@@ -199,12 +199,12 @@ func (st *sessionState) move(ctx context.Context, req JoinRequest) error {
 // viewBeforeMove returns the client's view of the room that it leaves for target, or the reason why it stays.
 func (st *sessionState) viewBeforeMove(ctx context.Context, target Snapshot) (Snapshot, error) {
 	if target.Waiting && !target.Self.Shows.Has(ShowsMoves) {
-		return Snapshot{}, Errorf(Forbidden, "the room has a waiting room, into which this client cannot be moved")
+		return Snapshot{}, Errorf(Forbidden, "the room has a waiting room, into which this client cannot be moved").WithReason("refusal.moveToWaiting")
 	}
 	waited := st.waiting
 	view, _, err := st.retakeView(ctx)
 	if err == nil && view.Waiting && !waited {
-		err = Errorf(Forbidden, "the participant was sent to the waiting room")
+		err = Errorf(Forbidden, "the participant was sent to the waiting room").WithReason("refusal.otherWaiting")
 	}
 	return view, err
 }
@@ -327,7 +327,7 @@ func (st *sessionState) republish(ctx context.Context) {
 	}
 }
 
-var errNoTrack = Errorf(Forbidden, "you are not allowed to publish")
+var errNoTrack = Errorf(Forbidden, "you are not allowed to publish").WithReason("refusal.publish")
 
 // carriedPublications returns the streams that the session's room has not announced yet.
 func (st *sessionState) carriedPublications() []Publication {

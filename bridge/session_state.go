@@ -146,9 +146,9 @@ func (st *sessionState) reservePeer(id PeerID, waits bool) error {
 	case st.local.cfg.Media == nil:
 		return Errorf(NotSupported, "media is not available on this server")
 	case st.over:
-		return Errorf(Closed, "you are not in the room any more")
+		return Errorf(Closed, "you are not in the room any more").WithReason("refusal.notInRoom")
 	case st.waiting && !waits:
-		return Errorf(Forbidden, "you have not been admitted from the waiting room yet")
+		return Errorf(Forbidden, "you have not been admitted from the waiting room yet").WithReason("refusal.waiting")
 	case len(st.peers)+len(st.opening) >= int(st.local.maxPeers.Load()):
 		st.local.count.peersRefused.Add(1)
 		return Errorf(TooMany, "a participant may have at most %d peer connections (limits.peer_connections)", st.local.maxPeers.Load())

@@ -113,7 +113,7 @@ func (es *edgeStream) claim(ctx context.Context, a link.Attach) (link.Attached, 
 	}
 	state, links, err := es.host.local.ClaimMembers(ctx, a.Room, a.Claims, outs, a.Was, nil)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		err = bridge.Errorf(bridge.Closed, "the room has ended")
+		err = bridge.Errorf(bridge.Closed, "the room has ended").WithReason("refusal.ended")
 	}
 	if err != nil {
 		return link.Attached{}, err
@@ -224,7 +224,7 @@ func (es *edgeStream) serve(ctx context.Context, e *link.Envelope, tasks *sync.W
 		}
 		silent = true
 	case bridge.Command:
-		if err = bridge.Errorf(bridge.Closed, "you are no longer in the room"); ok {
+		if err = bridge.Errorf(bridge.Closed, "you are no longer in the room").WithReason("refusal.notInRoom"); ok {
 			err = seat.Do(ctx, body)
 		}
 	default:

@@ -43,7 +43,8 @@ func (h *Host) AddMember(ctx context.Context, req bridge.JoinRequest, out *bridg
 			return l, at, err
 		}
 		if out.Over() { // the room was handed over during the join
-			return nil, bridge.Snapshot{}, bridge.Errorf(bridge.Unavailable, "the room is moving to another server; try again")
+			return nil, bridge.Snapshot{}, bridge.Errorf(bridge.Unavailable, "the room is moving to another server; try again").
+				WithReason("refusal.noResponse")
 		}
 		bridge.Sleep(ctx, 10*time.Millisecond)
 	}
@@ -77,7 +78,7 @@ func (h *Host) proxyFor(ctx context.Context, room bridge.RoomID, create bool) (*
 		return p, nil
 	}
 	if h.ctx.Err() != nil {
-		return nil, bridge.Errorf(bridge.Unavailable, "the server is shutting down")
+		return nil, bridge.Errorf(bridge.Unavailable, "the server is shutting down").WithReason("refusal.shuttingDown")
 	}
 	p = newRoomProxy(h, link.Holding{Room: room, Owner: at.Owner, Epoch: at.Epoch})
 	p.pausedUntil = h.paused[room]

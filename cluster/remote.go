@@ -182,7 +182,7 @@ func (p *roomProxy) closeIfEmpty() bool {
 		if _, joins := c.body.(link.Join); joins {
 			c.done <- errGone
 		} else {
-			c.done <- bridge.Errorf(bridge.Closed, "you are no longer in the room")
+			c.done <- bridge.Errorf(bridge.Closed, "you are no longer in the room").WithReason("refusal.notInRoom")
 		}
 	}
 	clear(p.calls)

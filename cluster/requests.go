@@ -74,7 +74,7 @@ func (h *Host) answerHolds(_ context.Context, _ bridge.NodeID, q link.Holds) (an
 	if p, ok := h.moved[q.Room]; ok && time.Since(p.at) < requestTimeout { // the room is being handed over
 		return link.Located{Owner: p.to.Owner, Epoch: p.to.Epoch}, nil
 	}
-	return nil, bridge.Errorf(bridge.NotFound, "room not found")
+	return nil, bridge.Errorf(bridge.NotFound, "room not found").WithReason("refusal.noRoom")
 }
 
 func (h *Host) answerAnnounce(_ context.Context, from bridge.NodeID, q link.Announce) (any, error) {

@@ -166,7 +166,7 @@ func (p *roomProxy) startCall(ctx context.Context, mb *member, body any) (*call,
 		if _, joins := body.(link.Join); joins {
 			return nil, errGone // the last local member has just left
 		}
-		return nil, bridge.Errorf(bridge.Closed, "you are no longer in the room")
+		return nil, bridge.Errorf(bridge.Closed, "you are no longer in the room").WithReason("refusal.notInRoom")
 	}
 	c := &call{number: p.host.calls.Add(1), member: mb, body: body, done: make(chan error, 1), on: p.stream}
 	p.calls[c.number] = c

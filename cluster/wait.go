@@ -53,5 +53,5 @@ func signal(c chan struct{}) {
 }
 
 func interrupted(cause error) error {
-	return &bridge.Error{Code: bridge.Unavailable, Msg: "the cluster did not respond in time", Err: cause}
+	return &bridge.Error{Code: bridge.Unavailable, Msg: "the cluster did not respond in time", Err: cause, Reason: new(bridge.NewNotice("refusal.noResponse"))}
 }

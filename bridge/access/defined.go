@@ -123,7 +123,7 @@ func (h *Host) withLock(ctx context.Context, info bridge.Info) bridge.Info {
 func (h *Host) OpenKept(ctx context.Context, id bridge.RoomID) error {
 	s, err := h.definedSpec(ctx, id)
 	if s == nil || !s.Keep {
-		return cmp.Or[error](err, bridge.Errorf(bridge.NotFound, "there is no such room"))
+		return cmp.Or[error](err, bridge.Errorf(bridge.NotFound, "there is no such room").WithReason("refusal.noRoom"))
 	}
 	if err := h.Host.Create(ctx, *s); bridge.CodeOf(err) != bridge.Exists {
 		return err

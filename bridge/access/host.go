@@ -80,10 +80,12 @@ func (h *Host) configuredSpec(ctx context.Context, room bridge.RoomID) *bridge.S
 }
 
 func errDraining() error {
-	return bridge.Errorf(bridge.Unavailable, "the server is shutting down: try again in a moment")
+	return bridge.Errorf(bridge.Unavailable, "the server is shutting down: try again in a moment").WithReason("refusal.shuttingDown")
 }
 
-func errCancelled() error { return bridge.Errorf(bridge.Forbidden, "the meeting was cancelled") }
+func errCancelled() error {
+	return bridge.Errorf(bridge.Forbidden, "the meeting was cancelled").WithReason("refusal.cancelled")
+}
 
 // Lookup implements bridge.Host.
 func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error) {

@@ -103,7 +103,7 @@ func (h *Host) applyLink(ctx context.Context, req bridge.JoinRequest) (bridge.Jo
 	}
 	g, err := h.findLink(ctx, req.Room, req.Secret)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		return req, bridge.Errorf(bridge.WrongSecret, "the link has expired or was revoked: ask for a new one")
+		return req, bridge.Errorf(bridge.WrongSecret, "the link has expired or was revoked: ask for a new one").WithReason("refusal.linkExpired")
 	}
 	if err != nil {
 		return req, err

@@ -106,10 +106,11 @@ func (c *Controller) reserve(req bridge.JoinRequest, running, canWait bool) (int
 	switch {
 	case s.Level == Full:
 		c.refused.Full++
-		return 0, bridge.Errorf(bridge.Unavailable, "the server is full (%s): try again later", s.Key)
+		return 0, bridge.Errorf(bridge.Unavailable, "the server is full (%s): try again later", s.Key).WithReason("refusal.serverFull")
 	case s.Level >= refusing:
 		c.refused.Busy++
-		return 0, bridge.Errorf(bridge.Unavailable, "the server is too busy for another meeting (%s): try again later", s.Key)
+		return 0, bridge.Errorf(bridge.Unavailable, "the server is too busy for another meeting (%s): try again later", s.Key).
+			WithReason("refusal.serverFull")
 	case req.Kind.Hidden():
 		return 0, nil
 	}

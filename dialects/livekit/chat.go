@@ -68,7 +68,7 @@ func (s *chatStream) size() int {
 }
 
 func errTextTooLong() error {
-	return bridge.Errorf(bridge.BadRequest, "the message with its attributes is longer than %d bytes", bridge.MaxText)
+	return bridge.Errorf(bridge.BadRequest, "the message with its attributes is longer than %d bytes", bridge.MaxText).WithReason("refusal.messageTooLong")
 }
 
 // beginStream handles a stream header. A short message is inlined in the header (PROTOCOL.md 13.2).
@@ -164,7 +164,7 @@ func (s *chatStream) decode() (string, error) {
 	case !utf8.Valid(text):
 		return "", bridge.Errorf(bridge.BadRequest, "the message is not UTF-8")
 	case len(text) == 0:
-		return "", bridge.Errorf(bridge.BadRequest, "the message is empty")
+		return "", bridge.Errorf(bridge.BadRequest, "the message is empty").WithReason("refusal.messageEmpty")
 	}
 	return string(text), nil
 }
@@ -176,7 +176,7 @@ func (d *dataChannels) sendToRoom(ctx context.Context, s *chatStream) error {
 	}
 	text, err := s.decode()
 	if err == nil && len(s.to) == 0 && !d.membership.session.IsChatCommand(text) {
-		err = bridge.Errorf(bridge.NotFound, "the recipient is not in the room")
+		err = bridge.Errorf(bridge.NotFound, "the recipient is not in the room").WithReason("refusal.noParticipant")
 	}
 	if err != nil {
 		return d.discard(ctx, s, err)

@@ -56,9 +56,9 @@ func (ms *membership) checkChat(to []bridge.ParticipantID) error {
 	}
 	switch {
 	case !ms.self.Can.Has(needs):
-		return bridge.Errorf(bridge.Forbidden, "you are not allowed to do that")
+		return bridge.Errorf(bridge.Forbidden, "you are not allowed to do that").WithReason("refusal.forbidden")
 	case !ms.allowsChat(to):
-		return bridge.Errorf(bridge.NotSupported, "chat is switched off")
+		return bridge.Errorf(bridge.NotSupported, "chat is switched off").WithReason("refusal.chatOff")
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (h *connHandler) chatToOne(ctx context.Context, c wire.Chat) error {
 	case contact:
 		return nil
 	case !ok:
-		return bridge.Errorf(bridge.NotFound, "the recipient's session does not exist")
+		return bridge.Errorf(bridge.NotFound, "the recipient's session does not exist").WithReason("refusal.noParticipant")
 	case to.member != nil:
 		return h.meeting.sendPrivate(ctx, to.member, c, nil)
 	}
@@ -74,7 +74,7 @@ func (h *connHandler) confirmSent(to, mid string) error {
 // chatToRoom sends a chat document to the room. There is no confirmation.
 func (h *connHandler) chatToRoom(ctx context.Context, c wire.Chat) error {
 	if h.meeting == nil {
-		return bridge.Errorf(bridge.Closed, "you are not in a room")
+		return bridge.Errorf(bridge.Closed, "you are not in a room").WithReason("refusal.notInRoom")
 	}
 	text := plainText(*c.Chat)
 	if text == "" {

@@ -50,7 +50,7 @@ func (m *meeting) setPIN(ctx context.Context, pin bridge.Secret) error {
 	case err != nil:
 		return err
 	case info.Secured[bridge.Speaker]:
-		return bridge.Errorf(bridge.Forbidden, "cannot remove the room's configured password; it is the PIN now")
+		return bridge.Errorf(bridge.Forbidden, "cannot remove the room's configured password; it is the PIN now").WithReason("refusal.configuredPassword")
 	case code != "":
 		return m.setSecrets(ctx, code)
 	}
@@ -62,7 +62,7 @@ func (m *meeting) setSecrets(ctx context.Context, pin bridge.Secret) error {
 	secrets := pinSecrets(pin)
 	if m.room.Secured[bridge.Moderator] {
 		if m.moderatorSecret == "" {
-			return bridge.Errorf(bridge.Forbidden, "changing the PIN requires joining with the moderator password")
+			return bridge.Errorf(bridge.Forbidden, "changing the PIN requires joining with the moderator password").WithReason("refusal.changePin")
 		}
 		secrets[bridge.Moderator] = m.moderatorSecret
 	}

@@ -187,11 +187,11 @@ func (j *job) stopCapture(ctx context.Context) (recording.Recording, error) {
 	}
 }
 
-var errMoved = bridge.Errorf(bridge.Unavailable, "the recording is moving to another node: try again in a moment")
+var errMoved = bridge.Errorf(bridge.Unavailable, "the recording is moving to another node: try again in a moment").WithReason("refusal.noResponse")
 
 var errUnknownAction = bridge.Errorf(bridge.BadRequest, "the action must be pause, resume, stop or retry")
 
-var errTimeout = bridge.Errorf(bridge.Unavailable, "the recording has not responded in time")
+var errTimeout = bridge.Errorf(bridge.Unavailable, "the recording has not responded in time").WithReason("refusal.noResponse")
 
 func (j *job) setPaused(ctx context.Context, on bool) (recording.Recording, error) {
 	select {

@@ -196,11 +196,11 @@ func (s *Service) addJob(j *job) error {
 	case s.ctx.Err() != nil:
 		return errDraining
 	case s.jobs[j.id] != nil:
-		return bridge.Errorf(bridge.Exists, "the recording is already in progress")
+		return bridge.Errorf(bridge.Exists, "the recording is already in progress").WithReason("refusal.alreadyRecording")
 	case j.isCapturing() && active >= int64(s.cfg.MaxActive):
-		return s.refuse(bridge.TooMany, "the server has reached its limit of concurrent recordings (recorder.max_active)")
+		return s.refuse(bridge.TooMany, "the server has reached its limit of concurrent recordings (recorder.max_active)").WithReason("refusal.recorderBusy")
 	case j.isCapturing() && queued >= int64(s.cfg.MaxQueued):
-		return s.refuse(bridge.TooMany, "too many recordings wait for composition or upload (recorder.max_queued)")
+		return s.refuse(bridge.TooMany, "too many recordings wait for composition or upload (recorder.max_queued)").WithReason("refusal.recorderBusy")
 	}
 	if err := s.cfg.ActiveBudget.Check(j.client); err != nil {
 		return err
@@ -236,15 +236,15 @@ func (s *Service) listJobs() []*job {
 }
 
 // refuse counts a refusal at a limit.
-func (s *Service) refuse(code bridge.Code, message string) error {
+func (s *Service) refuse(code bridge.Code, message string) *bridge.Error {
 	s.refused.Add(1)
 	return &bridge.Error{Code: code, Msg: message}
 }
 
 var (
-	errDraining = bridge.Errorf(bridge.Unavailable, "the server is shutting down: try again in a moment")
-	errUnknown  = bridge.Errorf(bridge.NotFound, "there is no such recording")
-	errEnded    = bridge.Errorf(bridge.Closed, "the recording has already ended")
+	errDraining = bridge.Errorf(bridge.Unavailable, "the server is shutting down: try again in a moment").WithReason("refusal.shuttingDown")
+	errUnknown  = bridge.Errorf(bridge.NotFound, "there is no such recording").WithReason("refusal.noRecording")
+	errEnded    = bridge.Errorf(bridge.Closed, "the recording has already ended").WithReason("refusal.recordingEnded")
 )
 
 func (s *Service) getEntry(ctx context.Context, id bridge.UUID) (recording.Entry, error) {

@@ -24,7 +24,7 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 	case s.cfg.Draining():
 		return recording.Recording{}, errDraining
 	case !s.hasSpaceFor(0):
-		return recording.Recording{}, s.refuse(bridge.Unavailable, errDiskFull.Error())
+		return recording.Recording{}, s.refuse(bridge.Unavailable, errDiskFull.Error()).WithReason("notice.reason.diskFull")
 	}
 	at, err := bridge.ReadRoom(ctx, s.cfg.Rooms, req.Room, Dialect)
 	if err != nil {
@@ -85,7 +85,7 @@ func findSubject(req recording.Request, at bridge.Snapshot) (owners []bridge.Par
 		return nil, nil
 	case recording.Participant:
 		if !slices.ContainsFunc(at.Participants, func(p bridge.Participant) bool { return p.ID == req.Participant }) {
-			return nil, bridge.Errorf(bridge.NotFound, "there is no such participant")
+			return nil, bridge.Errorf(bridge.NotFound, "there is no such participant").WithReason("refusal.noParticipant")
 		}
 		return []bridge.ParticipantID{req.Participant}, nil
 	}
@@ -157,7 +157,7 @@ func (j *job) create(ctx context.Context, target *recording.S3) error {
 		err = s.cfg.Store.Create(ctx, *e)
 	}
 	if bridge.CodeOf(err) == bridge.Exists {
-		return bridge.Errorf(bridge.Exists, "the recording is already running")
+		return bridge.Errorf(bridge.Exists, "the recording is already running").WithReason("refusal.alreadyRecording")
 	}
 	return err
 }

@@ -24,7 +24,7 @@ type choiceList[T any] []T
 // UnmarshalJSON implements json.Unmarshaler. Decoding a list takes many times its size in memory.
 func (l *choiceList[T]) UnmarshalJSON(data []byte) error {
 	if len(data) > 2*bridge.MaxChoices*bridge.MaxPollText {
-		return bridge.Errorf(bridge.BadRequest, "the list of choices is too long")
+		return bridge.Errorf(bridge.BadRequest, "the list of choices is too long").WithReason("refusal.choiceCount")
 	}
 	return json.Unmarshal(data, (*[]T)(l))
 }

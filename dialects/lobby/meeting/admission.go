@@ -26,7 +26,7 @@ const (
 )
 
 func errInvalidInvite() error {
-	return bridge.Errorf(bridge.NotFound, "the invitation is invalid or was revoked")
+	return bridge.Errorf(bridge.NotFound, "the invitation is invalid or was revoked").WithReason("refusal.linkExpired")
 }
 
 // FindInvite returns the grant of an invitation code, even if it has expired, or NotFound. For a code that stands for a
@@ -140,7 +140,8 @@ func (h *connHandler) joinByAccount(ctx context.Context, req bridge.JoinRequest)
 func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, q *joinFields) (*bridge.Session, error) {
 	policy := h.server.Policy
 	if policy.ByName == nil {
-		return nil, bridge.Errorf(bridge.Forbidden, "cannot join: this server admits guests only with a link or an invitation")
+		return nil, bridge.Errorf(bridge.Forbidden, "cannot join: this server admits guests only with a link or an invitation").
+			WithReason("refusal.needsInvitation")
 	}
 	firstName := hashName(req, cmp.Or(q.FirstName, q.Name))
 	if q.Create && policy.Create != nil {

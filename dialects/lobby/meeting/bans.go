@@ -27,7 +27,7 @@ func banOf(b bridge.BanRecord) banDoc {
 func (ms *membership) checkBanAccess(action string) error {
 	switch {
 	case !ms.self.Can.Has(bridge.Kicking):
-		return bridge.Errorf(bridge.Forbidden, "only moderators can %s", action)
+		return bridge.Errorf(bridge.Forbidden, "only moderators can %s", action).WithReason("refusal.moderatorsOnly")
 	case !ms.session.Proven() && !ms.room.Realm.IsAdHoc():
 		return bridge.ErrUnproven(action)
 	}
@@ -49,7 +49,7 @@ func (ms *membership) sendBans(ctx context.Context, q request) error {
 // previewBan replies with the scope and the duration that a ban of the target would have.
 func (ms *membership) previewBan(ctx context.Context, q request) error {
 	if !ms.self.Can.Has(bridge.Kicking) {
-		return bridge.Errorf(bridge.Forbidden, "only moderators can ban")
+		return bridge.Errorf(bridge.Forbidden, "only moderators can ban").WithReason("refusal.moderatorsOnly")
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout) // the page can ban without a preview
 	defer cancel()

@@ -219,7 +219,7 @@ func (ms *membership) acceptAnswer(ctx context.Context, q request) error {
 func (ms *membership) watch(_ context.Context, q request) error {
 	s := ms.down.streams[q.Stream]
 	if s == nil {
-		return bridge.Errorf(bridge.NotFound, "there is no such stream")
+		return bridge.Errorf(bridge.NotFound, "there is no such stream").WithReason("refusal.noStream")
 	}
 	s.visible, s.layer = q.On, q.Layer
 	ms.markChanged(s)

@@ -44,7 +44,8 @@ func (ms *membership) rejoinAsCoHost(ctx context.Context) error {
 // room admits the guests at an open one.
 func (ms *membership) setWaiting(ctx context.Context, q request) error {
 	if q.Waits.RefusesUninvited() {
-		return bridge.Errorf(bridge.BadRequest, "cannot close the address in a meeting: lock the room, or edit it under My meetings")
+		return bridge.Errorf(bridge.BadRequest, "cannot close the address in a meeting: lock the room, or edit it under My meetings").
+			WithReason("refusal.closeAddress")
 	}
 	next := bridge.Spec{Invited: ms.room.Invited}
 	if err := q.Waits.ApplyTo(&next); err != nil {

@@ -40,7 +40,7 @@ func microphonesCommand(q request) bridge.Command {
 // setExempt changes whether one participant may speak while microphones are disabled.
 func (ms *membership) setExempt(ctx context.Context, target bridge.ParticipantID, exempt bool) error {
 	if ms.room.Microphones == nil {
-		return bridge.Errorf(bridge.BadRequest, "the microphones are not disabled")
+		return bridge.Errorf(bridge.BadRequest, "the microphones are not disabled").WithReason("refusal.microphonesEnabled")
 	}
 	allowed := slices.DeleteFunc(listExempt(ms.room.Microphones), func(id bridge.ParticipantID) bool { return id == target || id == ms.self.ID })
 	if exempt {

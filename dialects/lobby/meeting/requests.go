@@ -90,13 +90,13 @@ func (ms *membership) handle(ctx context.Context, q request) error {
 		ms.session.EndAdmission(ctx, bridge.EndAdmission{})
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 	case ms.waiting:
-		return bridge.Errorf(bridge.Forbidden, "you are in the waiting room")
+		return bridge.Errorf(bridge.Forbidden, "you are in the waiting room").WithReason("refusal.waiting")
 	case commands[q.Type] != nil:
 		return ms.session.Do(ctx, commands[q.Type](q))
 	case handlers[q.Type] != nil:
 		return handlers[q.Type](ms, ctx, q)
 	}
-	return bridge.Errorf(bridge.NotSupported, "the request is not supported: reload the page")
+	return bridge.Errorf(bridge.NotSupported, "the request is not supported: reload the page").WithReason("refusal.reload")
 }
 
 func consentCommand(q request) bridge.Command {
@@ -150,14 +150,16 @@ func (ms *membership) renameGuest(ctx context.Context, q request) error {
 	case m == nil:
 		return errNoParticipant()
 	case !m.guest:
-		return bridge.Errorf(bridge.Forbidden, "only guests and callers can be renamed")
+		return bridge.Errorf(bridge.Forbidden, "only guests and callers can be renamed").WithReason("refusal.renameAccount")
 	case strings.TrimSpace(q.Name) == "":
-		return bridge.Errorf(bridge.BadRequest, "the name is empty")
+		return bridge.Errorf(bridge.BadRequest, "the name is empty").WithReason("refusal.nameLength")
 	}
 	return ms.session.Do(ctx, bridge.Amend{Target: q.Target, Name: q.Name})
 }
 
-func errNoParticipant() error { return bridge.Errorf(bridge.NotFound, "the participant has left") }
+func errNoParticipant() error {
+	return bridge.Errorf(bridge.NotFound, "the participant has left").WithReason("refusal.noParticipant")
+}
 
 func (ms *membership) mayVisit(group bridge.GroupID) bool {
 	return ms.handler.server.Policy.AnyGroup || group.IsZero() || group == ms.lastGroup
@@ -177,15 +179,15 @@ func (ms *membership) record(ctx context.Context, q request) error {
 	c := ms.handler.conn
 	switch {
 	case !ms.self.Can.Has(bridge.Managing):
-		return bridge.Errorf(bridge.Forbidden, "only moderators can record")
+		return bridge.Errorf(bridge.Forbidden, "only moderators can record").WithReason("refusal.moderatorsOnly")
 	case !q.On:
 		return moderate.StopRecordings(ctx, c, ms.session)
 	case c.Env.Recorder == nil:
-		return bridge.Errorf(bridge.NotSupported, "cannot record: recorder.dir is not set")
+		return bridge.Errorf(bridge.NotSupported, "cannot record: recorder.dir is not set").WithReason("refusal.noRecorder")
 	case !ms.session.Proven() && !c.Env.Dev:
 		return bridge.ErrUnproven("use the recorder")
 	case ms.room.Recording:
-		return bridge.Errorf(bridge.Exists, "the room is already being recorded")
+		return bridge.Errorf(bridge.Exists, "the room is already being recorded").WithReason("refusal.alreadyRecording")
 	}
 	room, err := c.Env.Host.Lookup(ctx, ms.session.Room())
 	if err == nil {
