@@ -101,7 +101,7 @@ func TestCompression(t *testing.T) {
 func TestProductPages(t *testing.T) {
 	unversioned := regexp.MustCompile(`(from |import[ (]).\./.*\.js[^?]`)
 	for dir, prefix := range map[string]string{"lobby": "lobby/", "lobby/home": "", "admin": "", "player": ""} {
-		p := New(os.DirFS("../../"+dir), prefix)
+		p := New(os.DirFS("../../"+dir), prefix, Texts(nil, ""), ServerTexts(nil))
 		expect(t, dir+" preloads modules", len(p.listModules()) > 3, true)
 		for name := range p.files {
 			w := get(p, name+"?v="+p.version)
