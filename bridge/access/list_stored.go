@@ -88,6 +88,9 @@ func (l *grantList) addInviteesAndPINs(ctx context.Context) error {
 		if e.Kind, e.Role, e.Mail = KindInvitee, a.Role, a.Mail; hasNumber {
 			l.add(persist.PersonalPIN{Number: number, Invitee: g, Organizer: m.Room.Creator}.Grant(), nil)
 		}
+		if hasNumber && a.Role == bridge.Moderator {
+			l.add(persist.PersonalPIN{Number: number, Invitee: g, Organizer: m.Room.Creator, ForGuests: true}.Grant(), nil)
+		}
 	}
 	return err
 }

@@ -46,6 +46,8 @@ type PersonalPIN struct {
 	Number    DialIn
 	Invitee   bridge.Grant // see Attendee.Grant
 	Organizer AccountID
+	// ForGuests selects the PIN that the invitee passes on. It also ends with the invitation, but identifies no person.
+	ForGuests bool
 }
 
 // Grant returns the grant that the PIN yields.
@@ -56,6 +58,9 @@ func (p PersonalPIN) Grant() bridge.Grant {
 		g.Issuer += bridge.IssuerSeparator + p.Organizer.Issuer()
 	}
 	g.ID = GrantIDOf(bridge.GrantPIN, bridge.Secret(g.ID+" "+p.Invitee.ID))
+	if p.ForGuests {
+		g.ID, g.Holder = GrantIDOf(bridge.GrantPIN, bridge.Secret(g.ID+" guests")), ""
+	}
 	if p.Invitee.Issued.After(g.Issued) {
 		g.Issued = p.Invitee.Issued
 	}

@@ -1,4 +1,4 @@
-// Package pins issues, verifies and revokes dial-in PINs: the PIN of a room, and the personal PINs of its invitees.
+// Package pins issues, verifies and revokes dial-in PINs: the PIN of a room, and the personal and guest PINs of its invitees.
 package pins
 
 import (
@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -115,7 +116,7 @@ func (r Registry) Delete(ctx context.Context, room bridge.RoomID) error {
 
 // OfModerator returns the number of a session's meeting. It returns NotFound unless the participant is a proven
 // moderator and the number was issued for this room, and not for another party's room of the same name. An invitee
-// gets the personal PIN, because the room's would outlast the invitation.
+// gets a PIN for its guests, because the room's would outlast the invitation.
 func (r Registry) OfModerator(ctx context.Context, s *bridge.Session) (persist.DialIn, error) {
 	if !s.Proven() {
 		return persist.DialIn{}, errNoNumber()
@@ -135,11 +136,11 @@ func (r Registry) OfModerator(ctx context.Context, s *bridge.Session) (persist.D
 	if err != nil || s.Grant().ID == "" {
 		return n, err
 	}
-	return r.personalize(ctx, n, s.Grant().ID)
+	return r.withGuestPIN(ctx, n, s.Grant().ID)
 }
 
-// personalize replaces the PIN of a number with the personal one, if the grant is an invitee's.
-func (r Registry) personalize(ctx context.Context, n persist.DialIn, grant bridge.GrantID) (persist.DialIn, error) {
+// withGuestPIN replaces the PIN of a number with that for the guests, if the grant is an invitee's.
+func (r Registry) withGuestPIN(ctx context.Context, n persist.DialIn, grant bridge.GrantID) (persist.DialIn, error) {
 	m, err := r.env.Store.Meetings().OfRoom(ctx, n.Room, persist.AccountID{})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return n, nil
@@ -151,7 +152,11 @@ func (r Registry) personalize(ctx context.Context, n persist.DialIn, grant bridg
 	if err != nil || a == nil {
 		return n, err
 	}
-	return r.OfAttendee(ctx, n, m.Meeting, *a)
+	holder, err := mailed.AccountOf(ctx, r.env.Store.Accounts(), *a)
+	if err != nil {
+		return persist.DialIn{}, err
+	}
+	return r.OfInvitee(ctx, persist.PersonalPIN{Number: n, Invitee: a.Grant(m.Meeting), Organizer: m.Room.Creator, ForGuests: true}, holder)
 }
 
 // OfAttendee is OfInvitee for an attendee whose account is not known yet.
@@ -195,7 +200,7 @@ func (r Registry) derivePIN(ctx context.Context, p persist.PersonalPIN, holder p
 // A Caller is the holder of a valid PIN.
 type Caller struct {
 	Grant bridge.Grant
-	User  bridge.UserID // under which a ban applies to the holder of a personal PIN; empty for the room's PIN
+	User  bridge.UserID // under which a ban applies to the holder of a personal PIN; empty for other PINs
 }
 
 // Identify returns the holder of an ID and a PIN, or NotFound. Pass the result to dialects.Env.VerifyPIN.
@@ -216,19 +221,42 @@ func (r Registry) Identify(ctx context.Context, id string, pin bridge.Secret) (C
 		if err != nil {
 			return Caller{}, err
 		}
-		p := persist.PersonalPIN{Number: n, Invitee: a.Grant(m.Meeting), Organizer: m.Room.Creator}
-		digits, grant, err := r.derivePIN(ctx, p, holder)
-		if err != nil {
-			return Caller{}, err
-		}
-		if bridge.EqualSecrets(digits, pin) {
-			who, _ := mailed.New(r.env).ContactOf(ctx, a) // userOf reports the same error
-			grant.Invitee = mailed.Invitee(r.env.IDs, n.Room, who.Mail)
-			user, err := r.userOf(ctx, n.Room, a)
-			return Caller{grant, user}, cmp.Or(err, r.checkGrants(ctx, n.Grant(), p.Invitee, p.Grant()))
+		for _, forGuests := range [...]bool{false, true} {
+			p := persist.PersonalPIN{Number: n, Invitee: a.Grant(m.Meeting), Organizer: m.Room.Creator, ForGuests: forGuests}
+			digits, grant, err := r.derivePIN(ctx, p, holder)
+			if err != nil {
+				return Caller{}, err
+			}
+			if bridge.EqualSecrets(digits, pin) {
+				return r.describeCaller(ctx, p, a, grant)
+			}
 		}
 	}
 	return Caller{}, errNoNumber()
+}
+
+// describeCaller completes Identify for a PIN of an attendee.
+func (r Registry) describeCaller(ctx context.Context, p persist.PersonalPIN, a persist.Attendee, grant bridge.Grant) (Caller, error) {
+	room := p.Number.Room
+	user, err := r.userOf(ctx, room, a)
+	if err = cmp.Or(err, r.checkGrants(ctx, p.Number.Grant(), p.Invitee, p.Grant())); err != nil {
+		return Caller{}, err
+	}
+	if p.ForGuests {
+		return Caller{Grant: grant}, r.checkNotBanned(ctx, room, user)
+	}
+	who, err := mailed.New(r.env).ContactOf(ctx, a)
+	grant.Invitee = mailed.Invitee(r.env.IDs, room, who.Mail)
+	return Caller{grant, user}, err
+}
+
+// checkNotBanned returns NotFound if a room has banned an account, whose user could otherwise return as its own guest.
+func (r Registry) checkNotBanned(ctx context.Context, room bridge.RoomID, user bridge.UserID) error {
+	rec, err := r.env.Store.Checkpoints().Read(ctx, room)
+	if user != "" && slices.ContainsFunc(rec.ListBans(), func(b bridge.BanRecord) bool { return b.Account == user }) {
+		return errNoNumber()
+	}
+	return err
 }
 
 // userOf returns the user of an attendee's account, or else the one that stands for the guest with the mailed link.
