@@ -14,6 +14,7 @@ type identity struct {
 	site      string // the federated server that has verified the secret
 	temporary bool   // see JoinRequest.TemporaryKey
 	address   banKey
+	pinHolder UserID // the account whose personal PIN a caller has entered; its ban applies to the caller, but not the reverse
 }
 
 func (a *Attendance) identity() identity {
@@ -24,6 +25,9 @@ func (a *Attendance) identity() identity {
 	who := identity{account: user, invitee: a.Invitee, secret: a.Key, temporary: a.TemporaryKey, address: banKey{from: a.Visitor.From}}
 	if strings.HasPrefix(string(user), inviteePrefix) {
 		who.account, who.invitee = "", user
+	}
+	if a.isCaller() && who.invitee != "" {
+		who.account, who.pinHolder = "", who.account
 	}
 	return who
 }
@@ -41,10 +45,18 @@ func (who identity) sharesSecret(other identity) bool {
 type match uint8
 
 const (
-	otherPerson  match = iota
-	likelyPerson       // enough for restrictions and the breakout group
-	samePerson         // also enough for privileges and consent
+	otherPerson    match = iota
+	possiblePerson       // has the same link or PIN, which is enough for restrictions and the breakout group
+	likelyPerson         // also enough for the vote
+	samePerson           // also enough for privileges and consent
 )
+
+func possibleIf(condition bool) match {
+	if condition {
+		return possiblePerson
+	}
+	return otherPerson
+}
 
 func likelyIf(condition bool) match {
 	if condition {
@@ -60,20 +72,39 @@ func (a *Attendance) compare(b *Attendance, succeeds bool) match {
 	switch {
 	case a.Visitor.ID == b.Visitor.ID: // a client reuses an id only with a credential
 		return a.compareRejoined(b)
+	case a.isCaller() && b.isCaller():
+		return a.compareCallers(b, succeeds)
+	case a.isCaller() || b.isCaller():
+		return a.compareCallerWithClient(b, succeeds)
 	case x.account != "" && y.account != "":
 		if x.account == y.account && !a.Shared {
 			return samePerson
 		}
 		return likelyIf(x.account == y.account && succeeds)
 	case x.invitee != "" && y.invitee != "":
-		if x.invitee != y.invitee || a.hasOtherKey(b) && !succeeds { // the link may have been forwarded
-			return otherPerson
-		}
-		return a.compareNames(b)
+		return a.compareInvitees(b, succeeds)
 	case x.sharesSecret(y):
 		return a.compareNames(b)
 	}
 	return likelyIf(a.isNamesake(b) && a.matchesByName(b, succeeds))
+}
+
+// compareInvitees allows for a personal link that was forwarded, or has gone to a mailing list.
+func (a *Attendance) compareInvitees(b *Attendance, succeeds bool) match {
+	x, y := a.identity(), b.identity()
+	switch {
+	case x.invitee != y.invitee:
+		return otherPerson
+	case x.sharesSecret(y):
+		return a.compareNames(b)
+	case a.hasOtherKey(b) && !succeeds:
+		return otherPerson
+	}
+	mayBeOneDevice := succeeds || a.hasLeft() || b.hasLeft() || x.address == y.address
+	if mayBeOneDevice && a.compareNames(b) == samePerson {
+		return samePerson
+	}
+	return possiblePerson
 }
 
 func (a *Attendance) isNamesake(b *Attendance) bool {

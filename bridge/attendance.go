@@ -85,7 +85,8 @@ func (m *member) attends() bool {
 func (m *member) setGrant(g Grant) {
 	m.grant, m.attendance.Kind = g, m.Kind
 	m.attendance.Invitee = g.Invitee
-	m.attendance.Shared = m.Kind == Phone && m.User == "" || g.Kind == GrantStreamKey && g.Role == Listener
+	isCaller := m.Kind == Phone && (m.User == "" || g.Kind == GrantPIN || g.Invitee != "")
+	m.attendance.Shared = isCaller || g.Kind == GrantStreamKey && g.Role == Listener
 	if g.Kind != GrantPassword {
 		m.attendance.Grant = g.ID
 	}

@@ -21,17 +21,19 @@ func (o earlier) passesPrivilegesTo(a *Attendance) bool {
 
 // findEarlier returns the attendances from which a inherits, in the order of each.
 func (t *attendanceTable) findEarlier(a *Attendance) (found []earlier) {
+	isLikely := func(o earlier) bool { return o.match >= likelyPerson }
 	for _, isNew := range [...]bool{false, true} {
+		found = nil
 		t.each(func(o *Attendance, m *member) {
-			connected := m != nil && !m.Away
-			if o == a || isNew && connected {
+			if o == a {
 				return
 			}
-			if how := o.compare(a, isNew); how != otherPerson {
+			disconnected := m == nil || m.Away
+			if how := o.compare(a, isNew && disconnected); how != otherPerson {
 				found = append(found, earlier{o, how, m == nil})
 			}
 		})
-		if len(found) > 0 {
+		if slices.ContainsFunc(found, isLikely) {
 			break
 		}
 	}
@@ -88,6 +90,16 @@ func (m *member) roleLimit() Role {
 	return Moderator
 }
 
+// inheritVoter lets a joining member share the vote of the best match.
+func (a *Attendance) inheritVoter(past []earlier) {
+	best := possiblePerson
+	for _, o := range past {
+		if o.match > best {
+			a.Voter, best = o.voter(), o.match
+		}
+	}
+}
+
 // inherit adds the restrictions and the consent of earlier attendances, and returns the breakout group of the latest
 // one. A verified moderator inherits a demotion only from its own person, and not from a namesake.
 func (a *Attendance) inherit(past []earlier, groups *Breakouts, verified bool) (group GroupID) {
@@ -100,7 +112,7 @@ func (a *Attendance) inherit(past []earlier, groups *Breakouts, verified bool) (
 		a.inheritName(o)
 		a.inheritCaptions(o)
 		a.addRestrictions(o.Attendance, verified && !same)
-		if same && a.Consent == ConsentUnknown {
+		if same && a.Consent == ConsentUnknown && !a.isOtherCall(o.Attendance) {
 			a.Consent = o.Consent
 			a.Decided.Consent.advance(o.Decided.Consent)
 		}
@@ -133,7 +145,7 @@ func (t *attendanceTable) restoreRestrictions(m *member, p admission, past []ear
 		}
 		return GroupID{}
 	}
-	t.inheritVoter(a, past)
+	a.inheritVoter(past)
 	group = a.inherit(past, groups, p.isVerified())
 	if m.Name != "" { // otherwise Rename applies it
 		m.Name = cmp.Or(a.Name, m.Name)
@@ -186,7 +198,7 @@ func (r *room) inheritByName(m *member) {
 	a := &m.attendance
 	past := r.attendances.findEarlier(a)
 	group, sentBack := a.inherit(past, r.breakouts, m.Proven), r.findSentBack(past)
-	r.attendances.inheritVoter(a, past)
+	a.inheritVoter(past)
 	r.attendances.takeOverAbsent(m, past)
 	r.applyGivenName(m)
 	r.restoreCaptions(m)
@@ -224,6 +236,5 @@ func (r *room) treatAsNewcomer(m *member) {
 	a.ReadUntil = 0
 	if a.Invitee != "" { // the link was forwarded
 		a.Voter = ParticipantID{}
-		r.attendances.inheritVoter(a, nil)
 	}
 }

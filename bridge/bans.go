@@ -1,6 +1,9 @@
 package bridge
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file decides which clients a room's bans refuse.
 
@@ -10,7 +13,7 @@ type banScope uint8
 const (
 	notBanned    banScope = iota
 	bannedPlace           // its address, or other evidence than its best
-	bannedLink            // its personal link, but in another browser
+	bannedLink            // its personal link, but in another browser or from another telephone
 	bannedPerson          // its best evidence
 )
 
@@ -18,7 +21,7 @@ func (l banList) find(who identity) (banScope, Stamp) {
 	secretAt, bySecret := l.lookUp(who.secretKey())
 	linkAt, byLink := l.lookUp(banKey{user: who.invitee})
 	addressAt, byAddress := l.lookUp(who.address)
-	accountAt, byAccount := l.lookUp(banKey{user: who.account})
+	accountAt, byAccount := l.lookUp(banKey{user: cmp.Or(who.account, who.pinHolder)})
 	switch {
 	case byAccount:
 		return bannedPerson, accountAt
@@ -135,5 +138,8 @@ func (l banList) findEvaded(m *member, known *attendanceTable) (Stamp, bool) {
 
 // isBannedWith reports whether a member is another connection of t's person or account.
 func (m *member) isBannedWith(t *member) bool {
+	if t.attendance.isCaller() {
+		return m.attends() && t.attendance.isPerson(&m.attendance)
+	}
 	return m.attends() && (m.User != "" && m.User == t.User || t.attendance.sharesRestrictions(&m.attendance))
 }

@@ -88,6 +88,9 @@ func (l localLink) post(ctx context.Context, f func(*room) error) error {
 // loadAdmissionRules returns the rules that a join request must satisfy, or Banned.
 func (r *room) loadAdmissionRules(ctx context.Context, req JoinRequest) (admissionRules, error) {
 	who := identity{account: req.User} // the other evidence can depend on the secret
+	if req.User == req.Grant.Invitee { // a caller with the PIN of a guest
+		who.account = ""
+	}
 	return callRoom(ctx, r, func(r *room) (admissionRules, error) {
 		if req.Parent != r.spec.Parent && !req.isTrustedService() && req.Grant.Dispatch == "" {
 			return admissionRules{}, errNoRoom()

@@ -44,7 +44,7 @@ func (c SetConsent) apply(r *room, m *member) error {
 	if m.Consent == c.Consent {
 		r.repeatConsentToFederations(m)
 	}
-	match, at := (*Attendance).isPerson, r.stamp()
+	match, at := (*Attendance).sharesConsent, r.stamp()
 	if c.Consent == ConsentNo {
 		match = (*Attendance).sharesRestrictions
 	}

@@ -162,23 +162,3 @@ func (m *member) isElector() bool {
 func (m *member) canVote() bool { return m.Kind != Phone && m.Shows.Has(ShowsPolls) }
 
 func (a *Attendance) voter() ParticipantID { return cmp.Or(a.Voter, a.Visitor.ID) }
-
-// inheritVoter lets a joining member share the vote of its person. A likely match needs the same name or browser, because
-// a shared link must not let one person replace the vote of another.
-func (t *attendanceTable) inheritVoter(a *Attendance, past []earlier) {
-	hasSameName := func(o *Attendance) bool { return a.Visitor.Name != "" && o.hasName(a.Visitor.Name) }
-	for _, o := range past {
-		if o.match == samePerson || hasSameName(o.Attendance) || o.identity().sharesSecret(a.identity()) {
-			a.Voter = o.voter()
-			return
-		}
-	}
-	if a.Invitee == "" {
-		return
-	}
-	t.each(func(o *Attendance, _ *member) { // a personal link on a second device
-		if o != a && o.Invitee == a.Invitee && hasSameName(o) {
-			a.Voter = o.voter()
-		}
-	})
-}

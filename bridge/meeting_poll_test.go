@@ -47,13 +47,12 @@ func TestOnePersonHasOneVote(t *testing.T) {
 		first, second bridge.JoinRequest
 		want          string
 	}{
-		"an account on two devices":      {userAt("ann", "192.0.2.1"), userAt("ann", "192.0.2.2"), one},
-		"a personal link on two devices": {alex("laptop", "link"), alex("phone", "link"), one},
-		"a browser with another name":    {alex("key", ""), named("Bo", alex("key", "")), one},
-		"a client without a key":         {alex("", ""), alex("", ""), one},
-		"namesakes in an office":         {alex("one", ""), alex("other", ""), two},
-		"neighbours without keys":        {alex("", ""), named("Bo", alex("", "")), two},
-		"the link of a mailing list":     {alex("one", "link"), named("Bo", alex("other", "link")), two},
+		"an account on two devices":   {userAt("ann", "192.0.2.1"), userAt("ann", "192.0.2.2"), one},
+		"a browser with another name": {alex("key", ""), named("Bo", alex("key", "")), one},
+		"a client without a key":      {alex("", ""), alex("", ""), one},
+		"namesakes in an office":      {alex("one", ""), alex("other", ""), two},
+		"neighbours without keys":     {alex("", ""), named("Bo", alex("", "")), two},
+		"the link of a mailing list":  {alex("one", "link"), named("Bo", alex("other", "link")), two},
 	} {
 		t.Run(name, func(t *testing.T) {
 			throughInterruptions(t, func(r *attendedRoom, interrupt func()) {

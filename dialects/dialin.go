@@ -4,7 +4,8 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
-	"net/netip"
+	"encoding/hex"
+"net/netip"
 	"strings"
 
 	"dragoman/bridge"
@@ -22,6 +23,15 @@ func (d IDs) PseudoAddress(name string) netip.Addr {
 	a := [16]byte{0: 0xfd, 15: 1}
 	copy(a[1:8], h.Sum(nil))
 	return netip.AddrFrom16(a)
+}
+
+// SetCallerKey lets the room recognize a caller by its number, which is empty if it is unknown. Call it after setting the
+// user. Without a personal PIN, the key does not extend a ban beyond the meeting.
+func (d IDs) SetCallerKey(req *bridge.JoinRequest, number string) {
+req.Key, req.TemporaryKey = "", req.User == ""
+if number != "" {
+req.Key = bridge.Secret(hex.EncodeToString(d.Key("caller key " + number)))
+}
 }
 
 // VerifyPIN applies the login rate limit to a PIN that was entered for a dial-in ID; holds reports whether the PIN is

@@ -173,7 +173,9 @@ func (srv *server) startCallIn(r *request) (reply, error) {
 func (h *connHandler) asCaller(req *bridge.JoinRequest) {
 	req.Kind, req.Grant.Kind, req.Grant.Role = bridge.Phone, bridge.GrantPIN, h.claims.Caller
 	req.Shows &^= bridge.ShowsRecording
+	number := ""
 	if dialects.LastDigits(req.Name) != "" {
-		req.Name = dialects.CallerName(req.Name)
+		number, req.Name = req.Name, dialects.CallerName(req.Name)
 	}
+	h.server.env.IDs.SetCallerKey(req, number)
 }

@@ -276,6 +276,7 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) err
 	}
 	req.Name = dialects.CallerName(c.caller.number)
 	req.Person = dialects.CallerName("") // the derived address identifies the caller, who may withhold the number next time
+	c.server.env.IDs.SetCallerKey(&req, c.caller.own)
 	if err := c.session.Move(ctx, req); err != nil {
 		return err
 	}

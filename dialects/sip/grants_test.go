@@ -50,7 +50,7 @@ func TestPersonalPINEndsWithABan(t *testing.T) {
 		w.phone().Call()
 		w.press(n.ID + string(n.PIN))
 		w.do(bridge.Kick{Target: w.caller().ID, Ban: true})
-		w.phoneAt(trunkIP, "+49307654321", "100").Call()
+		w.phone().Call()
 		w.press(n.ID + string(n.PIN))
 		w.hears("refused", "goodbye")
 	})

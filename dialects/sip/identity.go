@@ -13,6 +13,7 @@ type identity struct {
 	number string // empty if it is withheld; other participants and the log see only its end
 	line   string // like person, but equal for all calls with one number in From
 	person string // equal for the calls of one person; it may contain a withheld number, so only its HMAC is shown
+	own    string // the numbers in person; empty if the call has no personal number
 }
 
 // identifyCaller tells callers apart by From and by the identity that the trunk asserts (RFC 3325). Either may be a
@@ -26,7 +27,8 @@ func identifyCaller(invite *sip.Request, shared []string) (id identity) {
 	numbers = slices.DeleteFunc(slices.CompactFunc(numbers, isSameNumber), func(n string) bool {
 		return n == "" || slices.ContainsFunc(shared, func(s string) bool { return isSameNumber(s, n) })
 	})
-	if id.person = "caller " + strings.Join(numbers, "\n"); len(numbers) == 0 {
+	id.own = strings.Join(numbers, "\n")
+	if id.person = "caller " + id.own; len(numbers) == 0 {
 		id.person = "call " + rand.Text()
 	}
 	if id.line = "caller " + from; from == "" {

@@ -1,0 +1,42 @@
+package bridge
+
+// This file recognizes telephone callers. A PIN may have been passed on, so the evidence is the calling number, which is
+// the caller's Attendance.Key. A caller who withholds the number has no key.
+
+// isCaller is false for a telephone with a token, which names the person.
+func (a *Attendance) isCaller() bool { return a.Kind == Phone && a.Shared }
+
+// compareCallers is compare for two callers. Concurrent calls from one number may come from a switchboard, unless they
+// have the same personal PIN.
+func (a *Attendance) compareCallers(b *Attendance, succeeds bool) match {
+	sameUser := a.Visitor.User == b.Visitor.User
+	samePersonalPIN := sameUser && a.Visitor.User != ""
+	sameNumber := a.Key != "" && a.Key == b.Key
+	switch {
+	case sameNumber && samePersonalPIN:
+		return samePerson
+	case !succeeds || a.hasOtherKey(b):
+		return otherPerson
+	case sameNumber && sameUser, samePersonalPIN && a.Key == b.Key:
+		return samePerson
+	}
+	return possibleIf(sameNumber || samePersonalPIN || a.isNamesake(b))
+}
+
+// compareCallerWithClient is compare if only one of the two is a caller. An invitee may use the telephone for audio.
+func (a *Attendance) compareCallerWithClient(b *Attendance, succeeds bool) match {
+	x, y := a.identity(), b.identity()
+	sameAccount := a.Visitor.User != "" && a.Visitor.User == b.Visitor.User
+	sameInvitation := x.invitee != "" && x.invitee == y.invitee
+	return possibleIf(sameAccount || sameInvitation && succeeds)
+}
+
+// sharesConsent reports whether a yes to a recording applies to both attendances. It applies to only one call, because a
+// household shares its number.
+func (a *Attendance) sharesConsent(b *Attendance) bool {
+	return a.isPerson(b) && !a.isOtherCall(b)
+}
+
+func (a *Attendance) isOtherCall(b *Attendance) bool {
+	return a.isCaller() && a.Visitor.ID != b.Visitor.ID
+}
