@@ -89,7 +89,7 @@ func (rec RoomRecord) ListBans() []BanRecord {
 func (s Spec) outlastsMeetings() bool { return s.Keep || s.Stored }
 
 // banMember prevents t from rejoining, on behalf of m.
-func (r *room) banMember(m, t *member) (BanID, error) {
+func (r *room) banMember(m, t *member, forMeeting bool) (BanID, error) {
 	if r.protectsOwner(m, t) {
 		return "", errOwner("banned")
 	}
@@ -103,7 +103,7 @@ func (r *room) banMember(m, t *member) (BanID, error) {
 		ban.User, ban.From = key.user, key.from
 		isExtraAddress := key == who.address && !who.isAnonymous()
 		isTemporary := key == who.secretKey() && who.temporary
-		ban.Details.ForMeeting = isExtraAddress || isTemporary || r.spec.isOwnedBy(who.account)
+		ban.Details.ForMeeting = forMeeting || isExtraAddress || isTemporary || r.spec.isOwnedBy(who.account)
 		evidence = append(evidence, ban)
 	}
 	r.setBans(r.banned.with(evidence...))

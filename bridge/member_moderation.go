@@ -100,7 +100,7 @@ func (c Kick) apply(r *room, m *member) error {
 	var ban BanID
 	if c.Ban {
 		var err error
-		if ban, err = r.banMember(m, t); err != nil {
+		if ban, err = r.banMember(m, t, c.Temporary && !r.spec.Keep); err != nil {
 			return err
 		}
 	}

@@ -100,6 +100,8 @@ type (
 		Target ParticipantID
 		Ban    bool
 		Reason string
+		// Temporary ends the ban with the meeting, unless the room has Spec.Keep. An owner of 0.6.0 ignores it.
+		Temporary bool
 	}
 	// LiftBans lifts all bans of the room. It requires Kicking and, unless the realm IsAdHoc, Participant.Proven.
 	LiftBans struct{}

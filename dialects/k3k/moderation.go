@@ -57,6 +57,7 @@ func (ms *membership) kick(ctx context.Context, q target) error {
 }
 
 // ban handles the ban action. The protocol refuses to ban guests, because they can rejoin under another name.
+// It cannot lift a ban, which therefore ends with the room session (PROTOCOL.md 10).
 func (ms *membership) ban(ctx context.Context, q target) error {
 	m, err := ms.memberOfMeeting(ctx, q.Target)
 	if m == nil {
@@ -65,7 +66,7 @@ func (ms *membership) ban(ctx context.Context, q target) error {
 	if m.info().User == "" {
 		return refuse("cannot_ban_guest")
 	}
-	return ms.session.Do(ctx, bridge.Kick{Target: q.Target, Ban: true})
+	return ms.session.Do(ctx, bridge.Kick{Target: q.Target, Ban: true, Temporary: true})
 }
 
 func (ms *membership) accept(ctx context.Context, q target) error {
