@@ -260,8 +260,10 @@ type File struct {
 // Filter selects recordings. A zero field selects all.
 type Filter struct {
 	ID bridge.UUID
-	// Account selects the recordings that a user has started, and those of the rooms that the user had stored.
-	Account bridge.UserID
+	// Account selects the recordings of the rooms that a user had stored, and those that the user has started. In another
+	// user's room, the starter must still be a co-host or, with AsInvitee, an invitee.
+	Account   bridge.UserID
+	AsInvitee bool
 
 	Room       bridge.RoomID
 	Group      string

@@ -118,7 +118,22 @@ func (s *Service) checkGrant(ctx context.Context, id bridge.UUID, g bridge.Grant
 			return errInvalidLink
 		}
 	}
-	return nil
+	return s.checkStarterRole(ctx, id, g)
+}
+
+// checkStarterRole refuses the links of a starter who has lost the role in another user's room. The link of NotifyStarter
+// needs only an invitation, because a moderator can promote an invitee for one meeting.
+func (s *Service) checkStarterRole(ctx context.Context, id bridge.UUID, g bridge.Grant) error {
+	r, err := s.env.Recorder.Get(ctx, id)
+	isStarters := r.By != "" && strings.HasSuffix(g.Issuer, bridge.AccountIssuer(r.By))
+	if err != nil || !isStarters {
+		return err
+	}
+	_, found, err := s.env.Recorder.List(ctx, recording.Filter{ID: id, Account: r.By, AsInvitee: g.Issued.Equal(r.Created)})
+	if err == nil && found == 0 {
+		return errInvalidLink
+	}
+	return err
 }
 
 // Issue implements recording.Links.
