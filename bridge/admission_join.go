@@ -68,6 +68,8 @@ type JoinRequest struct {
 	SignedIn UserID
 	// RoleCapped passes Participant.RoleCapped to a breakout group. The main room enforces it.
 	RoleCapped bool
+	// Voter and Origin pass those fields of Participant to a breakout group.
+	Voter, Origin ParticipantID
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

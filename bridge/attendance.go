@@ -53,6 +53,8 @@ type Attendance struct {
 	Voter ParticipantID `json:"voter,omitzero"` // the person's first participant, which identifies its Ballot; zero: Visitor.ID
 
 	CaptionsInChat bool `json:"captions_in_chat,omitempty"` // see ChatCaptionsOn
+
+	Origin ParticipantID `json:"origin,omitzero"` // the first participant whose privileges this one has; zero: Visitor.ID
 }
 
 func hashKey(room RoomID, key Secret) string {

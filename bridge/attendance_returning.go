@@ -21,6 +21,9 @@ func (o earlier) passesPrivilegesTo(a *Attendance) bool {
 
 // findEarlier returns the attendances from which a inherits, in the order of each.
 func (t *attendanceTable) findEarlier(a *Attendance) (found []earlier) {
+	if t.inGroup { // see recognizeInGroup
+		return nil
+	}
 	isLikely := func(o earlier) bool { return o.match >= likelyPerson }
 	for _, isNew := range [...]bool{false, true} {
 		found = nil
@@ -53,6 +56,7 @@ func (m *member) restorePrivileges(past []earlier) (returns bool) {
 	if was == nil {
 		return false
 	}
+	a.Origin = was.origin()
 	a.Decided, a.Visitor.Name = was.Decided, cmp.Or(a.Visitor.Name, was.Visitor.Name)
 	if was.Base == a.Base && m.attends() { // otherwise the new credential decides
 		a.Role, a.Added, a.Removed = was.Role, was.Added, was.Removed
@@ -199,6 +203,7 @@ func (r *room) inheritByName(m *member) {
 	past := r.attendances.findEarlier(a)
 	group, sentBack := a.inherit(past, r.breakouts, m.Proven), r.findSentBack(past)
 	a.inheritVoter(past)
+	r.carryReady(m, past)
 	r.attendances.takeOverAbsent(m, past)
 	r.applyGivenName(m)
 	r.restoreCaptions(m)
@@ -224,7 +229,7 @@ func (r *room) treatAsNewcomer(m *member) {
 		a.Role = NoRole
 	}
 	role := cmp.Or(a.Role, a.Base)
-	a.Added = 0
+	a.Added, a.Origin = 0, ParticipantID{}
 	r.setPermissions(m, role, m.Can&(role.Permissions()|m.extra), ParticipantID{})
 	if m.Consent == ConsentYes {
 		r.setConsent(m, ConsentUnknown, ParticipantID{})

@@ -58,7 +58,7 @@ func (t *attendanceTable) dropPrivileges(m *member, at Stamp) {
 // noteJoin schedules the replication of a new member's attendance.
 func (t *attendanceTable) noteJoin(m *member) {
 	switch {
-	case !m.attends() || t.inGroup:
+	case !m.attends():
 	case !m.attendance.isPlain() || m.attendance.BanCheck != 0:
 		t.changes.mark()
 	default:
@@ -69,7 +69,7 @@ func (t *attendanceTable) noteJoin(m *member) {
 // store stores the attendance of a leaving member.
 func (t *attendanceTable) store(m *member) {
 	isPlainObserver := m.Kind.Hidden() && m.attendance.isPlain()
-	if !m.attends() || t.inGroup || isPlainObserver {
+	if !m.attends() || isPlainObserver {
 		return
 	}
 	if len(t.absent) >= maxAbsent {

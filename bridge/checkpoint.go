@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Checkpoints stores the access rules of running rooms, so that they survive a restart or the loss
+// Checkpoints stores the rules and meetings of running rooms, so that they survive a restart or the loss
 // of a node.
 type Checkpoints interface {
 	// Read returns a room's record, which is zero for an unknown room.
@@ -44,6 +44,8 @@ type RoomRecord struct {
 	Secrets    map[Role]Secret // those passwords
 	Definition *Spec           // of the stored room of this name, with its Realm; may be nil
 	DefinedAt  time.Time       // when that room was created
+
+	unread bool // the store has not responded
 }
 
 // findKept returns the last checkpoint of the name's room with Spec.Keep, or nil.
@@ -71,7 +73,7 @@ func (rec RoomRecord) FindEnd(id ParticipantID, joined time.Time) Event {
 	return nil
 }
 
-// Checkpoint is the access rules of a room at one time. It contains the room's secrets. The JSON names of its
+// Checkpoint is the rules and the meeting of a room at one time. It contains the room's secrets. The JSON names of its
 // fields, and of their fields, are stored and must not change.
 type Checkpoint struct {
 	Spec        Spec         `json:"spec"`
@@ -130,11 +132,11 @@ func (c Checkpoint) hasDecisions() bool {
 	return max(d.Ended, d.Locked, d.Unlocked, d.Unbanned, d.Secrets, d.Settings[keyWaitingRoom]) != 0 || len(d.Removals)+len(d.Lifted) > 0 || c.Spec.needsCheckpoint()
 }
 
-// needsCheckpoint is false for a room with Keep, which is opened from its definition.
+// needsCheckpoint is false for a room with Keep, which is opened from its definition, and for a breakout group.
 func (s Spec) needsCheckpoint() bool {
 	needsCredential := len(s.Secrets) > 0 || s.Invited || s.Users
 	limitsRole := s.Default == Listener || s.Default == Speaker
-	return !s.Keep && (needsCredential || s.WaitingRoom || limitsRole)
+	return !s.Keep && s.Parent == "" && (needsCredential || s.WaitingRoom || limitsRole)
 }
 
 // RetiredExpiry returns when the checkpoint expires as RoomRecord.Retired, which has the names of the last participants.
@@ -247,7 +249,8 @@ func (r *room) restoreRecord(rec RoomRecord) {
 	}
 	r.decided.Closed.advance(rec.Closed)
 	r.created = r.decided.Closed.after(r.created)
-	if r.spec.Stored && r.spec.Keep { // a deletion since the read has found no room to close
+	mayBeDeleted := r.spec.Stored && r.spec.Keep // a deletion since the read has found no room to close
+	if mayBeDeleted || rec.unread {
 		cp.stale.Store(true)
 		cp.wakeWriter()
 	}
@@ -282,13 +285,22 @@ func (r *room) restore(c Checkpoint) {
 
 // hasCheckpoints excludes the dialects' own rooms. A user's room can also have a "*" in its name.
 func (l *Local) hasCheckpoints(s Spec) bool {
-	return l.cfg.Checkpoints != nil && (!s.ID.Internal() || !s.Unlisted)
+	return l.cfg.Checkpoints != nil && (!s.ID.Internal() || !s.Unlisted || s.Parent != "")
 }
 
 // loadRecord reads a room's record. While the store is unavailable, rooms do not open: they would admit banned participants.
+// A breakout group does, because its main room has the bans.
 func (l *Local) loadRecord(ctx context.Context, s Spec) (RoomRecord, error) {
 	if !l.hasCheckpoints(s) {
 		return RoomRecord{}, nil
 	}
-	return l.cfg.Checkpoints.Read(ctx, s.ID)
+	if s.Parent == "" {
+		return l.cfg.Checkpoints.Read(ctx, s.ID)
+	}
+	ctx, cancel := context.WithTimeout(ctx, archiveWait)
+	defer cancel()
+	if rec, err := l.cfg.Checkpoints.Read(ctx, s.ID); err == nil {
+		return rec, nil
+	}
+	return RoomRecord{unread: true}, nil
 }

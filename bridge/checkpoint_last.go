@@ -76,7 +76,7 @@ func (cp *checkpointer) writeLastState(s *lastState) error {
 
 // retiredCheckpoint returns RoomRecord.Retired for an ended room, or nil.
 func (s *lastState) retiredCheckpoint() *Checkpoint {
-	if !s.unused || s.own.Decided.Latest == 0 {
+	if !s.unused || s.own.Decided.Latest == 0 || s.own.Spec.Parent != "" {
 		return nil
 	}
 	c := s.own

@@ -174,6 +174,7 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 		m.ID = NewParticipantID()
 	}
 	m.attendance = Attendance{Visitor: visitorOf(m.Participant), Key: from.Key, TemporaryKey: req.TemporaryKey, Base: a.role}
+	m.attendance.Voter, m.attendance.Origin = req.Voter, req.Origin
 	m.Invitee, m.SignedIn, m.Owner = req.Grant.Invitee, req.SignedIn, req.Grant.Owner
 	m.RoleCapped = req.RoleCapped || m.roleLimit() < Moderator
 	if !req.TemporaryKey {
@@ -216,7 +217,9 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	r.placeInGroup(m, r.attendances.restoreRestrictions(m, a, past, r.breakouts))
 	r.noteRejoined(m)
 	r.inheritChatLimit(m, past)
+	r.carryReady(m, past)
 	r.attendances.takeOverAbsent(m, past)
+	r.recognizeInGroup(m)
 	if old == nil || !r.replaceMember(old, m) {
 		r.appendMember(m)
 	}

@@ -241,7 +241,11 @@ func (c SyncGroup) apply(r *room, m *member) error {
 		return Errorf(NotSupported, "the room is not a breakout room")
 	}
 	before := m.Participant
-	m.Name, m.Attrs, m.attendance.Voter = c.Self.Name, maps.Clone(c.Self.Attrs), c.Self.Voter
+	m.Name, m.Attrs = c.Self.Name, maps.Clone(c.Self.Attrs)
+	if a := &m.attendance; a.Voter != c.Self.Voter || a.Origin != c.Self.Origin { // a participant in the main room has neither
+		a.Voter, a.Origin = c.Self.Voter, c.Self.Origin
+		r.recognizeInGroup(m)
+	}
 	if m.attendance.Proven = c.Self.Proven; c.Self.Consent == ConsentNo {
 		r.setConsent(m, ConsentNo, ParticipantID{})
 	}

@@ -54,7 +54,7 @@ func (r *room) disablesMicrophone(m *member) bool {
 	return r.current.Microphones.Value.Disables(m.Participant) && !m.isService()
 }
 
-// carryMicrophone lets a person who may speak also do so on a new connection. It runs before m is a member.
+// carryMicrophone lets a person who may speak also do so on a new connection.
 func (r *room) carryMicrophone(m *member, past []earlier) {
 	rule := r.current.Microphones.Value
 	wasAllowed := func(o earlier) bool { return o.passesPrivilegesTo(&m.attendance) && rule.names(o.Visitor.ID) }

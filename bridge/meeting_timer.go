@@ -3,6 +3,7 @@ package bridge
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 )
@@ -159,11 +160,37 @@ func (c SetReady) apply(r *room, m *member) error {
 	if err != nil {
 		return err
 	}
+	r.attendances.each(func(a *Attendance, _ *member) {
+		if _, answered := t.Ready[a.Visitor.ID]; answered && a.voter() == m.attendance.voter() {
+			t.Ready[a.Visitor.ID] = c.Ready
+		}
+	})
 	if len(t.Ready) > maxAbsent {
 		maps.DeleteFunc(t.Ready, func(id ParticipantID, _ bool) bool { return r.members.byID[id] == nil })
 	}
 	r.amendTimer(t)
 	return nil
+}
+
+// carryReady lets a person who is ready also be so on a new connection. It follows the vote.
+func (r *room) carryReady(m *member, past []earlier) {
+	was := r.current.Timer.Value
+	if !was.IsRunning() || m.Kind.Hidden() {
+		return
+	}
+	isReady := func(o earlier) bool { return o.voter() == m.attendance.voter() && was.Ready[o.Visitor.ID] }
+	if _, answered := was.Ready[m.ID]; answered || !slices.ContainsFunc(past, isReady) {
+		return
+	}
+	t := *was
+	t.Ready = maps.Clone(was.Ready)
+	for _, o := range past {
+		if o.absent && isReady(o) {
+			delete(t.Ready, o.Visitor.ID)
+		}
+	}
+	t.Ready[m.ID] = true
+	r.amendTimer(&t)
 }
 
 func (r *room) amendTimer(t *Timer) {

@@ -50,8 +50,9 @@ func (r *room) applyMutes(m *member, by ParticipantID) {
 // exportMutes copies the forced mutes to Participant.ForcedMutes, and reports whether that has changed.
 func (m *member) exportMutes() bool {
 	was := m.ForcedMutes
-	if m.ForcedMutes, m.Voter = m.attendance.Mutes, m.attendance.Voter; m.In.IsZero() {
-		m.ForcedMutes, m.Voter = 0, ParticipantID{}
+	m.ForcedMutes, m.Voter, m.Origin = m.attendance.Mutes, m.attendance.Voter, m.attendance.Origin
+	if m.In.IsZero() {
+		m.Participant = withoutGroup(m.Participant)
 	}
 	return m.ForcedMutes != was
 }

@@ -13,6 +13,9 @@ func (r *room) remove(m *member, why Reason, err error) {
 		r.changes.mark()
 	}
 	r.endReading(m)
+	if r.spec.Parent != "" && why == ByMove { // the main room has any objection
+		m.attendance.Consent = ConsentUnknown
+	}
 	r.attendances.store(m)
 	r.changes.unsaved = r.changes.unsaved || r.lock.on // the checkpoint lists the participants inside
 	m.out.End(err)

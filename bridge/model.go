@@ -152,6 +152,9 @@ type Participant struct {
 	Owner bool
 	// RoleCapped marks a participant whose credential excludes the moderator role.
 	RoleCapped bool
+
+	// Origin is like Voter, for Attendance.Origin.
+	Origin ParticipantID
 }
 
 // Size limits of data from participants.

@@ -94,7 +94,7 @@ func (st *sessionState) fromHome(e Event) Event {
 }
 
 func withoutGroup(p Participant) Participant {
-	p.In, p.ForcedMutes, p.Voter = GroupID{}, 0, ParticipantID{}
+	p.In, p.ForcedMutes, p.Voter, p.Origin = GroupID{}, 0, ParticipantID{}, ParticipantID{}
 	return p
 }
 
