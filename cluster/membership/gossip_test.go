@@ -105,14 +105,23 @@ func TestLeave(t *testing.T) {
 		defer s.close()
 		s.await(time.Minute, 5, s.nodes...)
 		time.Sleep(time.Minute) // in a synctest bubble: until the rejoin loop has recorded the node
-		before := s.nodes[0].Stats().JoinsFailed
+		var before []Stats
+		for _, n := range s.nodes[:4] {
+			before = append(before, n.Stats())
+		}
 		if err := s.nodes[4].Leave(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("seen after %v", s.await(time.Second, 4, s.nodes[:4]...))
 		time.Sleep(time.Minute) // in a synctest bubble
-		if after := s.nodes[0].Stats().JoinsFailed; after != before {
-			t.Errorf("%d attempts to rejoin a node that left gracefully", after-before)
+		rejoining := 0
+		for i, was := range before {
+			if s.nodes[i].Stats().JoinsFailed != was.JoinsFailed {
+				rejoining++
+			}
+		}
+		if rejoining > 2 { // gossip picks its recipients at random, so a node can miss the announcement
+			t.Errorf("%d nodes try to rejoin a node that left gracefully", rejoining)
 		}
 	})
 }
