@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -146,7 +147,10 @@ type memoryCheckpoints struct {
 	err     error
 }
 
-func (m *memoryCheckpoints) Replace(_ context.Context, _ bridge.RoomID, rec bridge.RoomRecord, expires time.Time) (int64, error) {
+func (m *memoryCheckpoints) Replace(_ context.Context, room bridge.RoomID, rec bridge.RoomRecord, expires time.Time) (int64, error) {
+	if isGroupRoom(room) {
+		return 0, errNoGroups
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if rec.Epoch != m.saved.Epoch {
@@ -158,7 +162,10 @@ func (m *memoryCheckpoints) Replace(_ context.Context, _ bridge.RoomID, rec brid
 	return rec.Epoch, m.err
 }
 
-func (m *memoryCheckpoints) Read(context.Context, bridge.RoomID) (bridge.RoomRecord, error) {
+func (m *memoryCheckpoints) Read(_ context.Context, room bridge.RoomID) (bridge.RoomRecord, error) {
+	if isGroupRoom(room) {
+		return bridge.RoomRecord{}, errNoGroups
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !time.Now().Before(m.expires) {
@@ -166,6 +173,11 @@ func (m *memoryCheckpoints) Read(context.Context, bridge.RoomID) (bridge.RoomRec
 	}
 	return m.saved, m.err
 }
+
+// The store has one record, so breakout groups work as in an outage.
+var errNoGroups = bridge.Errorf(bridge.Unavailable, "no record")
+
+func isGroupRoom(room bridge.RoomID) bool { return strings.HasPrefix(string(room), "breakout*") }
 
 func (m *memoryCheckpoints) fail(err error) {
 	m.mu.Lock()

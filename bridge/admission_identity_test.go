@@ -74,7 +74,6 @@ func TestEvidenceIdentifiesAPerson(t *testing.T) {
 		"temporary keys":         {withTemporaryKey("a"), withTemporaryKey("b"), false, true},
 		"two personal links":     {alex("", "1"), alex("", "2"), false, false},
 		"a forwarded link":       {alex("a", "1"), atHome(alex("b", "1")), false, true},
-		"a link and its PIN":     {alex("a", "1"), atHome(withUser(alex("", ""), "guest:1")), true, true},
 		"one account":            {withUser(alex("a", ""), "u"), atHome(withUser(alex("b", ""), "u")), true, true},
 		"two accounts":           {withUser(alex("a", ""), "u"), withUser(alex("a", ""), "v"), false, false},
 		"signed out":             {withUser(alex("a", ""), "u"), atHome(alex("a", "")), true, true},

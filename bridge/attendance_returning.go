@@ -149,7 +149,6 @@ func (t *attendanceTable) restoreRestrictions(m *member, p admission, past []ear
 		}
 		return GroupID{}
 	}
-	a.inheritVoter(past)
 	group = a.inherit(past, groups, p.isVerified())
 	if m.Name != "" { // otherwise Rename applies it
 		m.Name = cmp.Or(a.Name, m.Name)

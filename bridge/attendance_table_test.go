@@ -55,7 +55,7 @@ func TestAttendanceIsReplicatedAndStored(t *testing.T) {
 		"removed permission": {attendance: Attendance{Removed: Chatting}, now: true, stored: true},
 		"objection":          {attendance: Attendance{Consent: ConsentNo}, now: true, stored: true},
 		"near a ban":         {attendance: Attendance{BanCheck: banSpared}, now: true, stored: true},
-		"breakout group":     {inGroup: true},
+		"breakout group":     {inGroup: true, soon: true, stored: true},
 		"observer":           {attendance: Attendance{Mutes: 1}, kind: Service},
 		"hidden user":        {kind: Service, user: "ann", soon: true},
 		"muted hidden user":  {attendance: Attendance{Mutes: 1}, kind: Service, user: "ann", now: true, stored: true},

@@ -141,5 +141,5 @@ func (m *member) isBannedWith(t *member) bool {
 	if t.attendance.isCaller() {
 		return m.attends() && t.attendance.isPerson(&m.attendance)
 	}
-	return m.attends() && (m.User != "" && m.User == t.User || t.attendance.sharesRestrictions(&m.attendance))
+	return m.attends() && (m.User != "" && m.User == t.User || t.attendance.compare(&m.attendance, false) >= likelyPerson)
 }

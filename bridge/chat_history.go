@@ -36,7 +36,8 @@ func (l *Local) startArchive(r *room) {
 
 // findChat returns ChatFrom if a room with the spec s continues the checkpoint's chat, and otherwise zero.
 func (c Checkpoint) findChat(s Spec) time.Time {
-	if s.Keep || c.Spec.realm() != s.realm() || time.Since(c.Saved) > restartLife {
+	isOver := time.Since(c.Saved) > restartLife || c.Vacancy.hasEndedRoom()
+	if s.Keep || c.Spec.realm() != s.realm() || isOver {
 		return time.Time{}
 	}
 	return c.ChatFrom

@@ -97,6 +97,7 @@ type Checkpoint struct {
 	Meeting MeetingDecisions `json:"meeting,omitzero"`
 	Over    bool             `json:"over,omitempty"` // see IsOver
 	Ballots []Ballot         `json:"ballots,omitempty"`
+	Vacancy Vacancy          `json:"vacancy,omitzero"`
 }
 
 // KeptCheckpointLife is how long the bans and other rules of a configured or stored room outlast its last run.
@@ -146,6 +147,9 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 	if c.Spec.Keep || c.LastingBans() != nil {
 		return now.Add(KeptCheckpointLife)
 	}
+	if v := c.Vacancy; !v.Lost && !v.RoomEnds.IsZero() && v.RoomEnds.Before(now.Add(checkpointLife)) {
+		return v.RoomEnds
+	}
 	if ends := c.Spec.Ends; !ends.IsZero() && ends.Before(now.Add(checkpointLife)) {
 		return ends
 	}
@@ -182,7 +186,7 @@ func (c Checkpoint) belongsTo(s Spec) bool {
 
 // current returns the checkpoint without the state of a meeting that is over by now.
 func (c Checkpoint) current() Checkpoint {
-	if time.Since(c.Saved) <= checkpointLife {
+	if time.Since(c.Saved) <= checkpointLife && !c.Vacancy.hasEndedRoom() {
 		return c
 	}
 	return c.Lasting()
@@ -211,7 +215,7 @@ func (c Checkpoint) Lasting() Checkpoint {
 
 // IsOver reports whether the room has ended, so that its checkpoint is stored only for its bans.
 func (c Checkpoint) IsOver() bool {
-	return c.Over || !c.Spec.Keep && len(c.Banned) > 0 && time.Since(c.Saved) > checkpointLife
+	return c.Over || c.Vacancy.hasEndedRoom() || !c.Spec.Keep && len(c.Banned) > 0 && time.Since(c.Saved) > checkpointLife
 }
 
 // LastingBans returns RoomRecord.Bans for the checkpoint of a user's stored room. It accepts and may return nil.

@@ -23,6 +23,10 @@ func (l *Local) loadRoom(ctx context.Context, s *Spec) (func(*room), error) {
 	} else if s.Stored && l.hasCheckpoints(*s) {
 		return nil, errNoRoom()
 	}
+	if c := saved.Checkpoint; c != nil {
+		saved.Checkpoint = new(*c)
+		saved.Checkpoint.Vacancy.skipOutage(l.started.Sub(c.Saved))
+	}
 	past, err := loadHistory(ctx, l.cfg.History, *s, saved.Checkpoint)
 	return func(r *room) {
 		r.restoreRecord(saved)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // LocalConfig configures a Local. Zero fields select the defaults.
@@ -59,11 +60,12 @@ const (
 // Local holds the rooms of this process and the sessions of its clients. It is the Host of those rooms, and an
 // Admitter for the cluster code that represents clients of other nodes.
 type Local struct {
-	cfg   LocalConfig
-	count counters
-	ctx   context.Context // cancelled when the Local closes
-	stop  context.CancelFunc
-	tasks sync.WaitGroup // room loops and the goroutines of detached sessions
+	started time.Time
+	cfg     LocalConfig
+	count   counters
+	ctx     context.Context // cancelled when the Local closes
+	stop    context.CancelFunc
+	tasks   sync.WaitGroup // room loops and the goroutines of detached sessions
 
 	shares roomShares
 
@@ -97,7 +99,7 @@ func NewLocal(cfg LocalConfig) *Local {
 	cfg.Unused = cmp.Or(cfg.Unused, defaultUnused)
 	ctx, stop := context.WithCancel(context.Background())
 	l := &Local{
-		cfg: cfg, ctx: ctx, stop: stop,
+		cfg: cfg, ctx: ctx, stop: stop, started: time.Now(),
 		rooms:    map[RoomID]*room{},
 		sessions: map[*sessionState]struct{}{},
 		shares:   roomShares{byRoom: map[RoomID]*roomShare{}},

@@ -210,16 +210,17 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	if err := r.breakouts.checkGroup(m.In); err != nil && m.choosesGroup() {
 		return err
 	}
+	m.attendance.inheritVoter(past)
 	r.carryMicrophone(m, past)
+	r.carryReady(m, past)
+	r.recognizeInGroup(m)
 	if old != nil {
 		r.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
 	}
 	r.placeInGroup(m, r.attendances.restoreRestrictions(m, a, past, r.breakouts))
 	r.noteRejoined(m)
 	r.inheritChatLimit(m, past)
-	r.carryReady(m, past)
 	r.attendances.takeOverAbsent(m, past)
-	r.recognizeInGroup(m)
 	if old == nil || !r.replaceMember(old, m) {
 		r.appendMember(m)
 	}

@@ -13,7 +13,8 @@ type meeting struct {
 	breakouts   *Breakouts // replaced on every change; may be nil
 	firstJoin   time.Time
 	ends        time.Time // may be zero
-	heldOpen    bool      // a waiting participant has postponed the end of the empty room beyond that of the meeting
+	vacancy     vacancyCause
+	heldOpen    bool // a waiting participant has postponed the end of the empty room beyond that of the meeting
 }
 
 func (r *room) newMeeting() meeting {
@@ -28,7 +29,7 @@ func (r *room) encode() Checkpoint {
 	return Checkpoint{
 		Spec: r.spec, Defined: new(r.defined), Created: r.created, Decided: r.decided, Banned: r.banned,
 		Locked: r.lock.on, Rejoining: slices.Clone(r.lock.rejoining),
-		Meeting: r.current, Joined: r.firstJoin, Attendances: r.attendances.list(), Ballots: r.ballots.list(),
+		Meeting: r.current, Joined: r.firstJoin, Attendances: r.attendances.list(), Ballots: r.ballots.list(), Vacancy: r.encodeVacancy(),
 	}
 }
 
@@ -40,7 +41,7 @@ func (r *room) decode(c Checkpoint) {
 	r.attendances.load(c.Attendances, c.ForcedMutes)
 	r.attendances.loadSentBack(c.Sent)
 	r.loadActivities(c)
-	r.awaitReturn(rejoinTime)
+	r.decodeVacancy(c.Vacancy)
 }
 
 // endMeeting closes the room. A room with Spec.Keep is reset instead, unless its fixed end time has been reached.

@@ -78,6 +78,9 @@ func (r *room) checkEmpty(left *member, waited bool, why Reason, now time.Time) 
 	if !left.Kind.Hidden() {
 		r.unlockIfEmpty()
 	}
+	if left.occupies() {
+		r.noteVacancy(left, waited, why)
+	}
 	if r.members.holdsMeeting() {
 		return
 	}
@@ -117,6 +120,7 @@ func (c Touch) apply(r *room, m *member) error {
 		return nil
 	}
 	r.deadlines.empty = time.Now().Add(r.emptyGrace())
+	r.changes.markSoon() // for Vacancy.RoomEnds
 	return nil
 }
 

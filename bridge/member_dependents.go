@@ -50,6 +50,9 @@ func (t *memberTable) fullFor(m *member, limit int) bool {
 // noteArrival updates the empty-room timeout for a visible member that joins or starts to wait. An empty room
 // with Spec.Keep has no timeout, so a dependent starts one.
 func (r *room) noteArrival(m *member) {
+	if r.encodeVacancy() != (Vacancy{}) {
+		r.changes.mark()
+	}
 	switch {
 	case m.waiting && !m.Dependent:
 		r.deadlines.empty = time.Time{}

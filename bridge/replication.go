@@ -23,6 +23,7 @@ type ReplicatedSettings struct {
 	Defined     *Settings
 	Meeting     MeetingDecisions
 	Ballots     []Ballot
+	Vacancy     Vacancy
 }
 
 func (ReplicatedSettings) key() string { return "estate" }
@@ -90,7 +91,7 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 	c := r.encode()
 	return ReplicatedSettings{
 		Spec: c.Spec, Defined: c.Defined, Created: c.Created, Joined: c.Joined, Ends: r.ends, Decided: c.Decided, Meeting: c.Meeting,
-		Locked: c.Locked, Rejoining: c.Rejoining, Banned: c.Banned, Attendances: c.Attendances, Ballots: c.Ballots,
+		Locked: c.Locked, Rejoining: c.Rejoining, Banned: c.Banned, Attendances: c.Attendances, Ballots: c.Ballots, Vacancy: c.Vacancy,
 	}
 }
 
@@ -98,7 +99,7 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 func (e ReplicatedSettings) checkpoint() Checkpoint {
 	return Checkpoint{
 		Spec: e.Spec, Defined: e.Defined, Created: e.Created, Joined: e.Joined, Decided: e.Decided, Meeting: e.Meeting,
-		Locked: e.Locked, Rejoining: slices.Clone(e.Rejoining), Banned: e.Banned, Attendances: e.Attendances, Ballots: e.Ballots,
+		Locked: e.Locked, Rejoining: slices.Clone(e.Rejoining), Banned: e.Banned, Attendances: e.Attendances, Ballots: e.Ballots, Vacancy: e.Vacancy,
 	}
 }
 

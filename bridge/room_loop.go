@@ -34,6 +34,7 @@ func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 func (r *room) loop(stop <-chan struct{}) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
+	r.expireVacancy()
 	for !r.over {
 		r.saveCheckpoint()
 		next := r.deadlines.next(r.ends, r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends,

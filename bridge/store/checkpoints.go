@@ -36,11 +36,12 @@ type checkpoint struct {
 	Defined  map[bridge.Role]string `json:"defined_secrets,omitempty"`
 	ByClient bool                   `json:"by_client,omitempty"`
 	Scope    string                 `json:"scope,omitempty"`
+	Parent   bridge.RoomID          `json:"parent,omitempty"`
 }
 
 func encodeCheckpoint(c bridge.Checkpoint, scope string) ([]byte, error) {
 	return json.Marshal(checkpoint{
-		Checkpoint: c, Scope: scope, ByClient: c.Spec.Creator.Client,
+		Checkpoint: c, Scope: scope, ByClient: c.Spec.Creator.Client, Parent: c.Spec.Parent,
 		Secrets: convertSecrets[string](c.Spec.Secrets), Defined: convertSecrets[string](c.Spec.DefinedSecrets),
 	})
 }
@@ -64,6 +65,7 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (checkpoint, error) {
 		c.ForcedMutes[i].ID = m.Of.ID
 	}
 	c.Spec.ID, c.Spec.Creator.Client, c.Spec.Secrets = room, row.ByClient, convertSecrets[bridge.Secret](row.Secrets)
+	c.Spec.Parent = row.Parent
 	if len(row.Defined) > 0 {
 		c.Spec.DefinedSecrets = convertSecrets[bridge.Secret](row.Defined)
 	}

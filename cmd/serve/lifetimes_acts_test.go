@@ -26,6 +26,7 @@ type lifeAct struct {
 	waitingRoom  bool     // in the room's definition
 	needsRoom    bool     // observe does not open the room
 	variant      bool     // of another row; each column tests one kind of room
+	inGroup      bool     // the act happens in a breakout room
 	only         roomKind // empty: all
 }
 
@@ -40,7 +41,7 @@ func TestEveryCommandHasALifetime(t *testing.T) {
 	var known []string
 	for _, names := range []string{
 		// These concern only their sender.
-		"EndAdmission Enter Publish RaiseHand Rename Seen Send SetAttrs SetConsent SetReady SetTrack Subscribe Touch Typing Unsubscribe Want",
+		"EndAdmission Enter Publish RaiseHand Rename Seen Send SetAttrs SetConsent SetTrack Subscribe Touch Typing Unsubscribe Want",
 		// Sessions send these.
 		"ReportCaptions ReportCodec ReportCongestion ReportGroup ReportMoveFailure ReportQuality ReportTalking ReportUnplayable SyncGroup",
 		// These act once, and leave no rule.
@@ -200,7 +201,7 @@ func meetingActs() []lifeAct {
 	group := bridge.Group{ID: bridge.NewGroupID(), Name: "Group"}
 	openGroup := bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: group}}}
 	countGroups := func(c *lifeCell) any { return len(c.show().BreakoutRooms) }
-	poll := bridge.PutDoc{Key: "k3k/poll", Value: []byte(`"Lunch?"`)}
+	poll := bridge.PutDoc{Key: "test/poll", Value: []byte(`"Lunch?"`)}
 	readPoll := func(c *lifeCell) any {
 		return slices.ContainsFunc(c.join(theGuest).At.Docs, func(d bridge.Doc) bool { return d.Key == poll.Key && slices.Equal(d.Value, poll.Value) })
 	}
@@ -247,6 +248,13 @@ func pollActs() []lifeAct {
 		},
 		{name: "StopPoll", variant: true, lasts: forever, holds: false, do: chairSends(poll, bridge.StopPoll{Poll: poll.ID}), observe: hasPoll},
 		{name: "StartTimer", lasts: forMeeting, holds: true, ended: false, do: chairSends(timer), observe: hasTimer},
+		{
+			name: "SetReady", variant: true, lasts: forMeeting, holds: true, ended: false, do: chairSends(timer, bridge.SetReady{Timer: timer.ID, Ready: true}),
+			observe: func(c *lifeCell) any {
+				at := c.join(theChair).At
+				return at.Activities.Timer != nil && at.Activities.Timer.Ready[at.Self.ID]
+			},
+		},
 		{name: "StopTimer", variant: true, lasts: forever, holds: false, do: chairSends(timer, bridge.StopTimer{Timer: timer.ID}), observe: hasTimer},
 	}
 }
@@ -315,6 +323,10 @@ func banActs() []lifeAct {
 		ban("the browser", forDefinition, theGuest, theGuest.elsewhere()),
 		ban("the link", forDefinition, theInvitee, theInvitee.elsewhere()),
 		ban("the address too", forMeeting, theGuest, theNeighbour),
+		{
+			name: "Kick bans temporarily", variant: true, lasts: forOperatorData, holds: bridge.Banned, ended: "inside", observe: joinOf(theEmployee),
+			do: func(c *lifeCell) { c.moderate(bridge.Kick{Target: c.enter(theEmployee), Ban: true, Temporary: true}) },
+		},
 		ban("only the address", forOperatorData, theNeighbour, theNeighbour),
 		{
 			name: "LiftBan", lasts: forDefinition, holds: "inside banned [Employee by Chair]", ended: "inside inside []",

@@ -92,6 +92,14 @@ func lifeEvents() []lifeEvent {
 			l.crashFor(time.Second)
 		}},
 		{name: "crash for a day", skips: []roomKind{configuredKind, clientKind}, endsMeeting: true, happen: func(l table) { l.crashFor(24 * time.Hour) }},
+		{name: "crash while empty", endsMeeting: true, happen: func(l table) {
+			for _, c := range l.clients {
+				c.leave()
+			}
+			l.pass(2 * time.Second)
+			l.crashFor(bridge.DefaultEmptyTimeout / 2)
+			l.pass(bridge.DefaultEmptyTimeout / 2)
+		}},
 		{name: "restart with another title", happen: func(l table) {
 			l.shutDown(l.edge)
 			l.configureTitles()
@@ -328,7 +336,8 @@ type lifeCell struct {
 	kind   roomKind
 	room   bridge.RoomID
 	people map[lifePerson]*virtualClient
-	sent   []string // the names of the moderator's commands
+	group  bridge.Group // in which all persons meet; zero: the main room
+	sent   []string     // the names of the moderator's commands
 	ends   time.Time
 }
 
@@ -361,6 +370,9 @@ func (c *lifeCell) open() {
 		c.edge = c.nodes[0]
 	}
 	c.enter(theChair)
+	if c.act.inGroup {
+		c.openGroup()
+	}
 	switch {
 	case c.event.bystander:
 		c.enter(theColleague)
@@ -406,6 +418,7 @@ func (c *lifeCell) join(p lifePerson) *virtualClient {
 	c.Helper()
 	client, err := c.connect(p)
 	c.check(err)
+	c.moveToGroup(client)
 	return client
 }
 
@@ -467,6 +480,9 @@ func (c *lifeCell) tryCommand(client *virtualClient, command bridge.Command) any
 func (c *lifeCell) tryMicrophone(p lifePerson) string {
 	pub := bridge.Publication{ID: bridge.NewPublicationID(), Audio: bridge.Live}
 	err := c.join(p).Do(c.Context(), bridge.Publish{Publication: pub})
+	if client := c.people[p]; client.Room() != c.room {
+		return c.readGroupMicrophone(client)
+	}
 	for _, shown := range c.show().Participants {
 		if shown.ID == c.id(p).String() && len(shown.Streams) == 1 {
 			return shown.Streams[0].Audio
