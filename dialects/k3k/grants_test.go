@@ -99,15 +99,30 @@ func TestBanReachesTabsAndPersonalPINs(t *testing.T) {
 	atSite(t, func(s *site) {
 		ben, gus := s.invite("ben", "user"), s.invite("gus", "user")
 		ann, guest := s.admits(s.asUser("ann")), s.admits(s.asGuest(gus.code, fields{}))
-		tabs := []*tab{s.admits(s.asUser("ben")), s.admits(s.asUser("ben")), s.admits(s.asCaller(ben)), s.admits(s.asCaller(gus))}
+		tabs := []*tab{s.admits(s.asUser("ben")), s.admits(s.asUser("ben")), s.admits(s.asCaller(ben))}
+		caller := s.admits(s.asCaller(gus)) // the mail may have gone to a list
 		ann.act("moderation", "ban", fields{"target": tabs[0].id})
 		s.command(s.Room, bridge.Kick{Target: participantID(s.t, guest.id), Ban: true})
 		for _, c := range tabs {
 			s.contains(c.read(), `"banned"`)
 		}
+		s.contains(caller.read(), `!"banned"`)
 		s.refuses(s.asCaller(s.numberOf("ben")))
 		s.refuses(s.asCaller(gus))
 		s.admits(s.asCaller(s.invite("eve", "user")))
+	})
+}
+
+func TestBanEndsWithTheRoomSession(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.invite("ben", "user")
+		ann, ben := s.admits(s.asUser("ann")), s.admits(s.asUser("ben"))
+		ann.act("moderation", "ban", fields{"target": ben.id})
+		s.refuses(s.asUser("ben"))
+		ann.hangUp()
+		<-time.After(3 * time.Minute)
+		s.admits(s.asUser("ann"))
+		s.admits(s.asUser("ben"))
 	})
 }
 
@@ -302,14 +317,22 @@ func TestRevokedInviteeLosesPINAndLink(t *testing.T) {
 	})
 }
 
-func TestInvitedModeratorGetsThePersonalPIN(t *testing.T) {
+func TestInvitedModeratorGetsAGuestPIN(t *testing.T) {
 	atSite(t, func(s *site) {
 		ben, gus := s.invite("ben", "moderator"), s.invite("gus", "user")
 		ann, guest := s.admits(s.asUser("ann")), s.admits(s.asGuest(gus.code, fields{}))
 		ann.act("control", "grant_moderator_role", fields{"target": guest.id})
-		s.contains(s.admits(s.asUser("ben")).callIn(), ben.pin)
-		s.contains(guest.callIn(), gus.pin)
-		s.contains(ann.callIn(), s.numberOf("ann").pin)
+		coHost, shared := s.admits(s.asUser("ben")), s.numberOf("ann")
+		s.contains(ann.callIn(), shared.pin)
+		forGuests := shared
+		for _, c := range []*tab{guest, coHost} {
+			_, rest, _ := strings.Cut(c.callIn(), `"password":"`)
+			forGuests.pin = rest[:10]
+			s.contains(ben.pin+" "+gus.pin+" "+shared.pin, "!"+forGuests.pin)
+			s.admits(s.asCaller(forGuests))
+		}
+		ann.act("moderation", "ban", fields{"target": coHost.id})
+		s.refuses(s.asCaller(forGuests))
 	})
 }
 

@@ -40,6 +40,10 @@ type world struct {
 
 func (w *world) Get(context.Context, bridge.UUID) (recording.Recording, error) { return w.rec, nil }
 
+func (w *world) List(context.Context, recording.Filter) ([]recording.Recording, int, error) {
+	return []recording.Recording{w.rec}, 1, nil
+}
+
 func (w *world) Open(context.Context, bridge.UUID, string) (io.ReadSeekCloser, recording.File, error) {
 	return struct {
 		io.ReadSeeker
