@@ -162,7 +162,6 @@ paths:
     delete:
       operationId: liftBan
       summary: Lift one ban
-      description: The status is 501 while the room runs on a node of release 0.5.0.
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/mute":
     parameters: [{$ref: "#/components/parameters/room"}]

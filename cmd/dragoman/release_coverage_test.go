@@ -34,6 +34,9 @@ func checkCoverage(t *testing.T, all answers) {
 		t.Fatal(err)
 	}
 	for route, item := range doc.Paths.Map() {
+		if route == "/api/v1/recorder/{id}/move" { // needs two nodes; e2e/cluster moves recordings
+			continue
+		}
 		for method := range item.Operations() {
 			require(method + " " + regexp.MustCompile(`\{\w+\}`).ReplaceAllString(route, `[^/ ]+`) + `($|[ ?])`)
 		}

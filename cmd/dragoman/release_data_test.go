@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hkdf"
@@ -42,7 +43,7 @@ func (n *installation) redateCheckpoints(stopped time.Time) {
 	n.check(err)
 	defer db.Close()
 	var rows string
-	n.check(db.QueryRow(`SELECT json_group_object(hash, value) FROM tickets WHERE hash LIKE 'room %' OR hash LIKE 'kept %'`).Scan(&rows))
+	n.check(db.QueryRow(`SELECT json_group_object(hash, value) FROM tickets WHERE hash LIKE 'room %' OR hash LIKE 'kept %' OR hash LIKE 'bans %'`).Scan(&rows))
 	for hash, value := range parseJSON[map[string]string](n.T, rows) {
 		encrypted, _ := base64.RawStdEncoding.DecodeString(strings.TrimPrefix(value, "1."))
 		plain, err := aead.Open(nil, nil, encrypted, []byte("ticket "+hash))
@@ -54,7 +55,7 @@ func (n *installation) redateCheckpoints(stopped time.Time) {
 	}
 }
 
-// redate sets the time of a checkpoint, and shifts its absences by the same amount.
+// redate sets the time of a checkpoint, and shifts its absences and the times of its poll by the same amount.
 func redate(checkpoint []byte, to time.Time) []byte {
 	saved, _ := time.Parse(time.RFC3339Nano, stepResult{text: string(checkpoint)}.get("saved"))
 	checkpoint = regexp.MustCompile(`"absence":\{[^}]*`).ReplaceAllFunc(checkpoint, func(absence []byte) []byte {
@@ -63,11 +64,17 @@ func redate(checkpoint []byte, to time.Time) []byte {
 			return strconv.AppendInt(nil, stamp+int64(to.Sub(saved)), 10)
 		})
 	})
+	for _, field := range []string{"started", "ends"} {
+		text := stepResult{text: string(checkpoint)}.get("meeting.poll.value." + field)
+		if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
+			checkpoint = bytes.ReplaceAll(checkpoint, []byte(text), at.Add(to.Sub(saved)).AppendFormat(nil, time.RFC3339Nano))
+		}
+	}
 	return regexp.MustCompile(`"saved":"[^"]+"`).ReplaceAll(checkpoint, fmt.Appendf(nil, `"saved":%q`, to.Format(time.RFC3339Nano)))
 }
 
 func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
-	for _, dir := range []string{data040, previousData} {
+	for _, dir := range []string{data040, data050, previousData} {
 		t.Run(path.Base(dir), func(t *testing.T) { test(t, dir) })
 	}
 }
@@ -81,6 +88,9 @@ func TestPreviousData(t *testing.T) {
 		n.useData()
 		if dir != data040 {
 			n.useLastingData()
+		}
+		if dir == previousData {
+			n.useHostsData()
 		}
 	})
 }

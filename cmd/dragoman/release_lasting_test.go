@@ -18,10 +18,13 @@ import (
 const bannedAddress = "203.0.113.1"
 
 func TestPreviousDataAWeekLater(t *testing.T) {
-	n := installData(t, previousData)
-	n.redateCheckpoints(time.Now().AddDate(0, 0, -7))
-	n.start(thisBuild)
-	n.useLastingData()
+	for _, dir := range []string{data050, previousData} {
+		n := installData(t, dir)
+		n.redateCheckpoints(time.Now().AddDate(0, 0, -7))
+		n.start(thisBuild)
+		n.useLastingData()
+		n.stop()
+	}
 }
 
 // useLastingData checks the series, its address, the bans and the removed room, which all outlast a meeting.

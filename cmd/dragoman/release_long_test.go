@@ -21,7 +21,7 @@ import (
 )
 
 // make test-long builds the releases.
-const previousRelease, release030, release040 = "../../bin/dragoman-8a28161", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
+const previousRelease, release030, release040 = "../../bin/dragoman-efcbbfb", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
 
 var recordRelease = flag.Bool("record-release", false, "write the previous release's answers, and its data if that is missing")
 
@@ -79,6 +79,7 @@ func TestPreviousReleaseRollback(t *testing.T) {
 			for _, binary := range []string{binaries[1], binaries[0]} {
 				n.start(binary)
 				n.useData()
+				n.useHostsData()
 				if n.useLastingData(); n.Failed() {
 					n.Fatalf("failed with the binary %q", binary)
 				}
@@ -119,11 +120,11 @@ func recordData(t *testing.T) {
 	writeJSONFile(t, previousData+"manifest.json", n.vars)
 }
 
-// writeData starts a node, creates the data that useData and useLastingData expect, and stops the node during three meetings.
+// writeData starts a node, creates the data that useData and useLastingData expect, and stops the node during four meetings.
 func (n *installation) writeData(binary string) {
 	hash, _ := bcrypt.GenerateFromPassword([]byte("open sesame"), bcrypt.MinCost)
 	var users []byte
-	for _, name := range []string{"jane", "joe", "rex"} {
+	for _, name := range []string{"jane", "joe", "rex", "tom"} {
 		users = fmt.Appendf(users, "%s:%s %[1]s Doe <%[1]s@example.org>\n", name, hash)
 	}
 	n.check(os.WriteFile(n.expand("$data/users"), users, 0o600))
@@ -133,6 +134,7 @@ func (n *installation) writeData(binary string) {
 	n.removeAnnex()
 	n.recordHall()
 	n.holdMeetings()
+	n.holdLesson()
 	n.stop()
 }
 
@@ -193,6 +195,24 @@ func (n *installation) holdSeries() {
 	} {
 		n.do("dragoman room ban $seminar " + tab.received["snapshot"].get("data.self.id"))
 	}
+}
+
+// holdLesson transfers Tom's meeting to Joe. Its co-host Jane bans two guests, lifts one ban, and starts a poll.
+func (n *installation) holdLesson() {
+	n.vars["cookie"] = n.do(`POST /lobby/home/api/session {"user": "tom", "password": "open sesame"}`).cookie
+	n.vars["lesson"] = n.do(`POST /lobby/home/api/v2/meetings {"title": "Lesson", "zone": "Europe/Berlin", "waits": "nobody",
+		"starts": "2099-06-01T09:00:00Z", "ends": "2099-06-01T10:00:00Z", "co_hosts": ["jane@example.org"]}`).get("room")
+	n.vars["lessonCode"] = path.Base(n.do("POST /lobby/home/api/rooms/$lesson/links {}").get("url"))
+	n.do("dragoman user transfer file:tom file:joe")
+	jane := n.visitWith(n.headerOf("192.0.2.2", "$janeCookie"), "snapshot", "Jane", `"room": "$lesson"`)
+	for _, name := range []string{"Pia", "Quinn"} {
+		guest := n.visit("snapshot", name, `"invite": "$lessonCode"`)
+		jane.request(`"type": "ban", "target": "` + guest.received["snapshot"].get("data.self.id") + `"`)
+	}
+	n.do("dragoman room unban $lesson Quinn")
+	jane.request(`"type": "startPoll", "text": "Lunch?", "choices": ["yes", "no"], "live": true, "seconds": 3600`)
+	vera := n.visit("poll", "Vera", `"invite": "$lessonCode"`)
+	vera.request(`"type": "vote", "chosen": [1], "activity": "` + vera.received["poll"].get("data.id") + `"`)
 }
 
 // removeAnnex leaves chat in a configured room, and removes it. A guest without a key is banned there and in hall.

@@ -29,7 +29,8 @@ import (
 
 const (
 	// previousData holds the data and the answers of the previous release; see its README.
-	previousData = "../../e2e/testdata/8a28161/"
+	previousData = "../../e2e/testdata/efcbbfb/"
+	data050      = "../../e2e/testdata/8a28161/"
 	data040      = "../../e2e/testdata/4e2bb01/"
 	thisBuild    = ""
 	releaseKey   = "a-key-that-protects-only-these-tests"
@@ -256,7 +257,7 @@ func (n *installation) visit(want, name, fields string) lobbyTab {
 
 func (n *installation) visitWith(header http.Header, want, name, fields string) lobbyTab {
 	n.Helper()
-	ws, _, err := websocket.DefaultDialer.Dial("ws://"+n.ports.HTTP+"/lobby/meeting", header)
+	ws, _, err := websocket.DefaultDialer.Dial("ws://"+n.ports.HTTP+"/lobby/meeting?polls", header)
 	n.check(err)
 	n.Cleanup(func() { ws.Close() })
 	tab := lobbyTab{n, ws, map[string]stepResult{}}

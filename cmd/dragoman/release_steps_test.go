@@ -21,12 +21,18 @@ func collectAnswers(t *testing.T, binary, dir string) answers {
 	if dir != data040 {
 		n.askAboutAdditionsOf050()
 	}
+	if dir == previousData {
+		n.askAboutAdditionsOf060()
+	}
 	n.stop()
 	n.ask("dragoman store backup $tmp/backup", "dragoman store check $tmp/backup -o json", "dragoman store erase-user file:joe")
 
 	n.start(binary, "--cluster-node=a", "--cluster-bind=127.0.0.1:0", "--cluster-link-listen=127.0.0.1:0",
 		"--cluster-key-file="+write(t, "keys", strings.Repeat("A", 43)+"="), "--store-url-file="+write(t, "url", n.expand("sqlite:$data/dragoman.db")))
 	n.await("GET /api/v1/nodes", "hall")
+	if dir == previousData {
+		n.ask("GET /api/v1/recorder/unshared")
+	}
 	n.ask("GET /api/v1/nodes", "dragoman node list -o json", "GET /api/v1/rooms/hall", "GET /metrics",
 		`POST /api/v1/nodes/drain {"node": "a", "on": false}`, "dragoman node undrain a", "dragoman node drain a")
 	n.stop()

@@ -107,12 +107,12 @@ func (p *person) audioState() (state string) {
 func TestUnsupportedRelease(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
-	old := &node{t: c, name: "old", binary: "../../bin/dragoman-4e2bb01"}
+	old := &node{t: c, name: "old", binary: "../../bin/dragoman-8a28161"}
 	c.nodes = []*node{old}
 	old.start()
 	old.do(http.MethodPost, "rooms", map[string]any{"id": "board", "keep": true})
 	current := c.add("new")
-	const refusal = "old runs version 0.4.0-dev, which cannot form a cluster with this node's version 0."
+	const refusal = "old runs version 0.5.0-dev, which cannot form a cluster with this node's version 0."
 	c.until("the new node refuses the old one", func() bool { return strings.Contains(current.get("readyz"), refusal) })
 	<-time.After(15 * time.Second) // a missing link affects the old node's readiness after 10 s
 	if links := c.sumMetric("cluster_links"); links != 0 || !old.isReady() || current.isReady() {
@@ -127,26 +127,4 @@ func TestUnsupportedRelease(t *testing.T) {
 	if log := current.cmd.Stderr.(*tail).buf.String(); !strings.Contains(log, refusal) || !strings.Contains(log, "stop all nodes") {
 		t.Error("the log lacks the versions or the advice")
 	}
-}
-
-// An Ahoy client cannot signal an unmute, and a node of 0.5.0 does not declare that. Its user must still be able to unmute.
-func TestPreviousReleaseClientUnmutes(t *testing.T) {
-	t.Parallel()
-	c := newTestCluster(t)
-	c.nodes = []*node{{t: c, name: "previous", binary: previousRelease}}
-	c.nodes[0].start()
-	current := c.add("current")
-	c.waitForCluster()
-	moderator := c.enter(current, dialect(t, "k3k"), "class", "Mona")
-	for _, n := range c.nodes {
-		p := c.enter(n, dialect(t, "ahoy"), "class", "Guest of "+n.name)
-		c.waitForMedia([]*person{moderator, p})
-		c.do("the moderator mutes", func(ctx context.Context) error { return moderator.Driver.(driver.Muter).MuteOther(ctx, p.Name, true) })
-		c.until(p.Name+" is muted", func() bool { return p.audioState() == "muted" })
-		c.do("microphone off", func(ctx context.Context) error { return p.Mute(ctx, true) })
-		<-time.After(5 * time.Second) // the node detects the silence
-		c.do("microphone on", func(ctx context.Context) error { return p.Mute(ctx, false) })
-		c.until(p.Name+" is heard", func() bool { return p.audioState() == "live" })
-	}
-	current.stop() // a build with coverage writes its counters now
 }

@@ -3,7 +3,6 @@
 package days
 
 import (
-	"fmt"
 	"path/filepath"
 	"testing"
 )
@@ -12,7 +11,7 @@ import (
 func TestBansDuringAnUpgrade(t *testing.T) {
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-8a28161")
+	released, err := filepath.Abs("../../bin/dragoman-efcbbfb")
 	must(t, err)
 	old.binary = released
 	c.configure(`{drain: {spread: 0s}}`)
@@ -29,11 +28,6 @@ func TestBansDuringAnUpgrade(t *testing.T) {
 	teacher.do("bans", nil)
 	first := teacher.sees("reply", `"at"`)["bans"].([]any)[0].(fields)["id"].(string)
 	current.prints(current.run("room", "bans", "class"), first, "browser")
-	_, err = current.try("room", "unban", "class", first)
-	current.prints(fmt.Sprint(err), "older version; lift all bans")
-	for _, kind := range []string{"liftBan", "shareChat", "noMicrophones"} {
-		teacher.is("not supported", teacher.try(kind, fields{"ban": first, "on": true}))
-	}
 
 	old.drain()
 	old.binary = binary

@@ -18,7 +18,7 @@ func TestSingleSignOnWithPostgreSQL(t *testing.T) {
 	changeToSingleSignOn(t, installCluster(t, "n1").nodes[0].site)
 }
 
-// The meeting and all its participants are on the previous release, which lists no unlisted rooms and knows no transfer.
+// The meeting and all its participants are on the previous release.
 func TestEmployeeLeavesDuringAnUpgrade(t *testing.T) {
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]

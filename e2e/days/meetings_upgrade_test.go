@@ -10,14 +10,14 @@ import (
 	"testing"
 )
 
-// TestMeetingsThroughAnUpgrade starts meetings on the previous release, which knows no lifetimes, and hands them over.
+// TestMeetingsThroughAnUpgrade starts meetings on the previous release, and hands them over.
 func TestMeetingsThroughAnUpgrade(t *testing.T) {
 	const rooms = `rooms: [{name: board, max: %d, password: members, secrets: {moderator: chair}}]`
 	far := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(far.Close)
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-8a28161")
+	released, err := filepath.Abs("../../bin/dragoman-efcbbfb")
 	must(t, err)
 	old.binary = released
 	c.configure(`{drain: {spread: 0s}}`)

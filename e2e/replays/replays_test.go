@@ -4,17 +4,22 @@ package replays
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// TestRealClients replays the meeting that TestTappedMeeting in e2e/clients has recorded on two nodes.
+// TestRealClients replays the meeting that TestTappedMeeting in e2e/clients has recorded on two nodes, and a released one.
 func TestRealClients(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 3)
-	text, err := os.ReadFile("testdata/real-clients.jsonl")
+	current, err := os.ReadFile("testdata/real-clients.jsonl")
 	s.must(err)
-	s.expectMatch(string(text))
+	released, err := os.ReadFile("../testdata/efcbbfb/meeting.jsonl")
+	s.must(err)
+	for _, text := range slices.Compact([]string{string(current), string(released)}) {
+		s.expectMatch(text)
+	}
 }
 
 func TestIncompleteMeetings(t *testing.T) {
