@@ -148,19 +148,23 @@ func TestClientsMeet(t *testing.T) {
 			}
 			self, _ := all[n].Self(t.Context())
 			id, _ := w.participant(self.ID)
-			taken := 0
+			taken, standbys := 0, 0
 			for _, p := range w.Engine.Of(id) {
 				if len(p.Sends()) != 1 {
 					t.Errorf("%s receives %d streams on one call, want 1", n, len(p.Sends()))
 				}
+				spare, standby := p.Spare()
+				if standby {
+					standbys++
+				}
 				for _, pub := range p.Receives() {
-					if spare, _ := p.Spare(); !spare && w.published(pub) {
+					if !spare && w.published(pub) {
 						taken++
 					}
 				}
 			}
-			if taken != 1 {
-				t.Errorf("the media of %s is published from %d calls, want 1", n, taken)
+			if taken != 1 || standbys != 1 {
+				t.Errorf("the media of %s is published from %d calls with %d standbys, want 1 and 1", n, taken, standbys)
 				for _, p := range w.Engine.Of(id) {
 					t.Logf("%v receives %v sends %v", p.ID(), p.Receives(), p.Sends())
 				}

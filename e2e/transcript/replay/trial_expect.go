@@ -188,7 +188,7 @@ func (t *trial) consumeFrame(e *trialConn, s *transcript.Step, i int) {
 	e.waiting = slices.Delete(e.waiting, i, i+1)
 	diffs := t.compare(s, x)
 	if v, ok := x.payloadFor(s); ok && s.Binary == nil {
-		diffs = transcript.MatchAndBind(stepPattern(s), v, t.vars, x.At)
+		diffs = ignoreUploadChoice(s, transcript.MatchAndBind(stepPattern(s), v, t.vars, x.At))
 		t.report.storeReceived(s, v)
 	}
 	x.line = s.Line

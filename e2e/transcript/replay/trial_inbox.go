@@ -141,7 +141,7 @@ func (t *trial) compare(s *transcript.Step, x *receivedFrame) []transcript.Diffe
 		}
 		return nil
 	}
-	return transcript.MatchDryRun(stepPattern(s), v, t.vars, x.At)
+	return ignoreUploadChoice(s, transcript.MatchDryRun(stepPattern(s), v, t.vars, x.At))
 }
 
 // hasMajorDiff reports whether there are differences other than additional fields.
