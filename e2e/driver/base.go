@@ -41,6 +41,7 @@ type base[C any] struct {
 }
 
 func newBase[C any](o Options, p protocol[C]) *base[C] {
+	o.Media.Redundant = true // the real clients run in browsers, which accept RED
 	return &base[C]{o: o, protocol: p, devices: synth.NewClient(o.Media), feeds: newFeeds()}
 }
 
