@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pion/rtcp"
@@ -29,6 +30,8 @@ type Relay struct {
 	local     RelayParams
 	transport *transport.Transport
 	closeDone chan struct{} // closed after Close
+
+	hasAudiences atomic.Bool // the other node has reported an audience, so it is newer than 0.6.0
 
 	mu        sync.Mutex // guards the fields below; taken before package forward's
 	closed    bool

@@ -66,6 +66,7 @@ func (r *Relay) handleAppPacket(p *rtcp.ApplicationDefined) {
 		if len(a.Fair) > 0 {
 			a.Viewers = min(numbers[0], maxAudience)
 		}
+		r.hasAudiences.Store(true)
 		r.applyAudience(p.SSRC, a)
 	case p.Name == floorName && len(numbers) >= 1:
 		r.applyFloor(p.SSRC, numbers[0])

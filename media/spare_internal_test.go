@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/pion/rtcp"
+
+	"dragoman/media/forward"
 )
 
 func TestSpareYieldsToTheMainLayer(t *testing.T) {
@@ -50,4 +52,49 @@ func TestNewCameraIsNotLimitedBeforeItsGateOpens(t *testing.T) {
 			t.Fatalf("want a REMB of %v, got %v", want, remb)
 		}
 	}
+}
+
+func TestPreviousReleaseIsOfferedOnlyASmallerSpare(t *testing.T) {
+	var r Relay
+	count := func(width int) int {
+		return len(r.FilterLayers([]forward.Offer{{RID: forward.SpareRID, Width: width}, {Width: 640}}))
+	}
+	if count(320) != 2 || count(640) != 1 || count(0) != 1 {
+		t.Errorf("0.6.0 is offered %d, %d and %d layers", count(320), count(640), count(0))
+	}
+	if r.hasAudiences.Store(true); count(640) != 2 {
+		t.Error("a current node is not offered the spare")
+	}
+}
+
+func TestSlowViewerRaisesTheSpare(t *testing.T) {
+	f, in := newTestFlow("goog-remb")
+	second, spare := newTestFlow("goog-remb")
+	f.maxBitrate.Store(2_500_000)
+	track := in.source.Track()
+	track.SetSpare(spare.source)
+	second.receive(96, 1)
+	fast, slow := forward.NewDown(forward.DownConfig{}), forward.NewDown(forward.DownConfig{})
+	track.Add(fast, f.at)
+	track.Add(slow, f.at)
+	fast.SetShare(forward.Share{Fair: forward.Unlimited, Granted: forward.Unlimited})
+	seq := uint16(0)
+	expect := func(share, layers, least, most int) {
+		t.Helper()
+		slow.SetShare(forward.Share{Fair: share, Granted: share})
+		for range 7 * everySecond {
+			for range 390 { // 1.7 Mbit/s
+				seq++
+				f.receive(96, seq)
+			}
+			f.advance(1)
+			track.Tick(f.at)
+		}
+		main, low := in.allowedBitrate(f.at), spare.allowedBitrate(f.at)-audioBitrate
+		if n := len(track.Choices(nil, f.at)); n != layers || main != 2_500_000 || low < least || low > most {
+			t.Errorf("with a share of %d: %d layers, limited to %d and %d bit/s", share, n, main, low)
+		}
+	}
+	expect(300_000, 2, 200_000, 330_000)
+	expect(forward.Unlimited, 1, minStandbyBitrate, 600_000)
 }
