@@ -99,7 +99,8 @@ func (c *spareControl) update(s cameraState, now int64) (bitrate int, isLow bool
 func (in *receiver) limitVideo(t *forward.Track, most int, now int64) int {
 	layers := *in.layers.Load()
 	if t.Spare() == nil || len(layers) != 1 {
-		limit, _ := t.Limits(false)
+		// A spare often closes because the slow viewer has left, whose share may still be reported.
+		limit, _ := t.Limits(now < in.spares.lowUntil)
 		return min(cmp.Or(limit, most), most)
 	}
 	main := layers[0].Layer

@@ -97,4 +97,9 @@ func TestSlowViewerRaisesTheSpare(t *testing.T) {
 	}
 	expect(300_000, 2, 200_000, 330_000)
 	expect(forward.Unlimited, 1, minStandbyBitrate, 600_000)
+	expect(300_000, 2, 200_000, 330_000)
+	track.RemoveSource(spare.source, f.at)
+	if first, later := in.allowedBitrate(f.at), in.allowedBitrate(f.at+lowLinger); first != 2_500_000 || later >= first {
+		t.Errorf("without the spare, the camera is limited to %d and then %d bit/s", first, later)
+	}
 }
