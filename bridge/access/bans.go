@@ -7,22 +7,18 @@ import (
 	"dragoman/bridge"
 )
 
-// ReadBans returns the bans of a running room. They come from the store if the room's owner cannot list them.
-func ReadBans(ctx context.Context, rooms bridge.Host, stored bridge.Checkpoints, id bridge.RoomID) ([]bridge.BanRecord, error) {
+// ReadBans returns the bans of a running room.
+func ReadBans(ctx context.Context, rooms bridge.Host, id bridge.RoomID) ([]bridge.BanRecord, error) {
 	at, err := bridge.ReadRoom(ctx, rooms, id, bridge.AccessService)
-	if err != nil {
+	if at.Bans == nil {
 		return nil, err
 	}
-	if at.Bans != nil {
-		return *at.Bans, nil
-	}
-	record, err := stored.Read(ctx, id)
-	return record.ListBans(), err
+	return *at.Bans, err
 }
 
 // ListBans returns the bans of a room, also if it does not run or has left the configuration.
 func (h *Host) ListBans(ctx context.Context, id bridge.RoomID) ([]bridge.BanRecord, error) {
-	bans, err := ReadBans(ctx, h.Host, h.stored.Checkpoints(), id)
+	bans, err := ReadBans(ctx, h.Host, id)
 	if bridge.CodeOf(err) != bridge.NotFound {
 		return bans, err
 	}
@@ -47,13 +43,4 @@ func (h *Host) OpenForBans(ctx context.Context, id bridge.RoomID) error {
 		return cmp.Or[error](err, bridge.Errorf(bridge.NotFound, "cannot lift bans: the room has left the configuration; define it again, or purge its data"))
 	}
 	return bridge.IgnoreCode(h.Host.Create(ctx, *s), bridge.Exists)
-}
-
-// LiftBan lifts one ban of a session's meeting.
-func LiftBan(ctx context.Context, s *bridge.Session, id bridge.BanID) error {
-	err := s.Do(ctx, bridge.LiftBan{ID: id})
-	if bridge.CodeOf(err) == bridge.NotSupported {
-		return bridge.Errorf(bridge.NotSupported, "cannot lift a single ban: the room runs on a node of an older version; lift all bans, or wait for its upgrade")
-	}
-	return err
 }

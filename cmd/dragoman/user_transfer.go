@@ -55,9 +55,5 @@ func writeTransfer(t *table, r admin.UserTransferred, restored bool) {
 	if r.Revoked > 0 && !restored {
 		t.row("to make them valid again, repeat the command with --restore-links")
 	}
-	if len(r.OtherVersions) > 0 {
-		t.row("warning: on these nodes of another version, a revocation may still disconnect guests and end links to recordings: " +
-			strings.Join(r.OtherVersions, ", "))
-	}
 	t.row(fmt.Sprintf("to end the old account's logins, delete it at its source and run: dragoman user revoke %s", r.From))
 }

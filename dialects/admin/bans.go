@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/bridge/access"
 )
 
 // Bans lists the bans of a room.
@@ -87,7 +86,9 @@ func (d *Dialect) listBans(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (d *Dialect) liftBan(w http.ResponseWriter, r *http.Request) error {
-	return d.changeBans(w, r, func(s *bridge.Session) error { return access.LiftBan(r.Context(), s, bridge.BanID(r.PathValue("ban"))) })
+	return d.changeBans(w, r, func(s *bridge.Session) error {
+		return s.Do(r.Context(), bridge.LiftBan{ID: bridge.BanID(r.PathValue("ban"))})
+	})
 }
 
 func (d *Dialect) liftBans(w http.ResponseWriter, r *http.Request) error {

@@ -37,7 +37,7 @@ func TestEmployeeLeavesDuringAnUpgrade(t *testing.T) {
 
 	current.prints(current.run("room", "list"), room+" 1 ", "1 nora@example.org Team")
 	current.prints(current.run("room", "list", "-o", "json"), `"node": "old"`)
-	current.prints(current.run("user", "transfer", "file:nora", "file:ben"), "rooms: 1,", "another version")
+	current.prints(current.run("user", "transfer", "file:nora", "file:ben"), "rooms: 1,")
 	nora.sees("ended", "")
 	nora.staysOut(fields{"room": room})
 	current.revokeAndWait("file:nora", nora)

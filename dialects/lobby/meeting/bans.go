@@ -39,7 +39,7 @@ func (ms *membership) sendBans(ctx context.Context, q request) error {
 		return err
 	}
 	env := ms.handler.conn.Env
-	bans, err := access.ReadBans(ctx, env.Host, env.Store.Checkpoints(), ms.session.MainRoom())
+	bans, err := access.ReadBans(ctx, env.Host, ms.session.MainRoom())
 	if err != nil {
 		return err
 	}
@@ -64,9 +64,8 @@ func (ms *membership) previewBan(ctx context.Context, q request) error {
 		return errNoParticipant()
 	}
 	addressOnly := all[i].User == "" && all[i].Invitee == "" && all[i].Device == ""
-	isPreviousRelease := at.Bans == nil // it ends the bans of a user's room with the meeting
 	lasts := at.Room.Keep
-	if !lasts && !addressOnly && !isPreviousRelease {
+	if !lasts && !addressOnly {
 		record, err := env.Store.Checkpoints().Read(ctx, at.Room.ID)
 		if err != nil {
 			return err
@@ -77,12 +76,9 @@ func (ms *membership) previewBan(ctx context.Context, q request) error {
 }
 
 func (ms *membership) liftBan(ctx context.Context, q request) error {
-	return access.LiftBan(ctx, ms.session, q.Ban)
+	return ms.session.Do(ctx, bridge.LiftBan{ID: q.Ban})
 }
 
 func (ms *membership) liftBans(ctx context.Context, _ request) error {
-	if err := ms.checkBanAccess("lift bans"); err != nil { // an owner of the previous release checks only the permission
-		return err
-	}
 	return ms.session.Do(ctx, bridge.LiftBans{})
 }
