@@ -40,3 +40,19 @@ func (a *Attendance) sharesConsent(b *Attendance) bool {
 func (a *Attendance) isOtherCall(b *Attendance) bool {
 	return a.isCaller() && a.Visitor.ID != b.Visitor.ID
 }
+
+// objectsFor reports whether the objection of a applies to b. That of an invitee's browser also covers the calls with the
+// invitee's PIN, which may carry its audio.
+func (a *Attendance) objectsFor(b *Attendance) bool {
+	isOwnPIN := !a.isCaller() && b.isCaller() && a.Invitee != "" && a.Invitee == b.Invitee
+	return isOwnPIN || a.sharesRestrictions(b)
+}
+
+// inheritObjection applies objectsFor to a joining caller.
+func (t *attendanceTable) inheritObjection(caller *Attendance) {
+	t.each(func(o *Attendance, _ *member) {
+		if o.Consent == ConsentNo && o.objectsFor(caller) {
+			caller.Consent = ConsentNo
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"time"
@@ -70,6 +71,8 @@ type JoinRequest struct {
 	RoleCapped bool
 	// Voter and Origin pass those fields of Participant to a breakout group.
 	Voter, Origin ParticipantID
+	// CallerKey replaces Key for a caller. An owner of 0.6.0 would take all calls with one Key for one person.
+	CallerKey Secret
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.
@@ -119,7 +122,7 @@ func (req JoinRequest) Check() error {
 
 // Member returns the state of a member that follows from its request alone.
 func (req JoinRequest) Member() Member {
-	m := Member{Extra: req.Grant.Add, Of: req.Of, Grant: req.Grant, Key: hashKey(req.Room, req.Key)}
+	m := Member{Extra: req.Grant.Add, Of: req.Of, Grant: req.Grant, Key: hashKey(req.Room, cmp.Or(req.CallerKey, req.Key))}
 	if !req.Grant.ReplacesPassword() {
 		m.Most = req.Grant.Role
 	}

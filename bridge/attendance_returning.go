@@ -150,6 +150,9 @@ func (t *attendanceTable) restoreRestrictions(m *member, p admission, past []ear
 		return GroupID{}
 	}
 	group = a.inherit(past, groups, p.isVerified())
+	if a.isCaller() {
+		t.inheritObjection(a)
+	}
 	if m.Name != "" { // otherwise Rename applies it
 		m.Name = cmp.Or(a.Name, m.Name)
 	}

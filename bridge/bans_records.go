@@ -74,7 +74,17 @@ func (r *room) listBans(m *member) *[]BanRecord {
 
 // ListBans returns the bans of a room as the store has them.
 func (rec RoomRecord) ListBans() []BanRecord {
-	var stored rules
+	stored := rec.mergeBans()
+	return stored.banned.records(stored.spec)
+}
+
+// HasBanned reports whether the store has a ban of an account or an invitee.
+func (rec RoomRecord) HasBanned(user UserID) bool {
+	_, found := rec.mergeBans().banned.lookUp(banKey{user: user})
+	return found
+}
+
+func (rec RoomRecord) mergeBans() (stored rules) {
 	if c := cmp.Or(rec.Checkpoint, rec.Kept); c != nil {
 		stored = rules{spec: c.Spec, banned: banList{}.with(c.current().Banned...), decided: c.Decided}
 	}
@@ -82,7 +92,7 @@ func (rec RoomRecord) ListBans() []BanRecord {
 		stored, _ = mergeRules(stored, *rec.Bans)
 	}
 	stored.spec.Stored = rec.Definition != nil
-	return stored.banned.records(stored.spec)
+	return stored
 }
 
 // outlastsMeetings reports whether the room has a definition, from which its next meeting starts.

@@ -253,6 +253,9 @@ func (r *room) restoreRecord(rec RoomRecord) {
 	}
 	r.decided.Closed.advance(rec.Closed)
 	r.created = r.decided.Closed.after(r.created)
+	if rec.unread {
+		cp.unreconciled = &openedCopy{spec: r.spec, partial: true}
+	}
 	mayBeDeleted := r.spec.Stored && r.spec.Keep // a deletion since the read has found no room to close
 	if mayBeDeleted || rec.unread {
 		cp.stale.Store(true)

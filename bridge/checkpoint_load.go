@@ -45,7 +45,9 @@ func (rec RoomRecord) defines(s Spec) bool {
 // have missed a change of the definition, and has neither chat nor documents if its node had only waiting participants.
 func (r *room) reconcile(from openedCopy, rec RoomRecord, past []Said) {
 	c := rec.Checkpoint
-	isSameMeeting := c != nil && !rec.Foreign && c.Created.Equal(r.created) && c.Joined.Equal(r.firstJoin)
+	isSameInstance := c != nil && c.Created.Equal(r.created) && c.Joined.Equal(r.firstJoin)
+	isSameGroup := c != nil && r.spec.Parent != "" // its ID is never reused
+	isSameMeeting := !rec.Foreign && (isSameInstance || isSameGroup)
 	if isSameMeeting {
 		r.chat.from = c.findChat(r.spec)
 	}

@@ -61,6 +61,9 @@ const pseudonymMark = "#person:"
 // Pseudonym returns the ID by which a federated server recognizes the participant's person, or "" if there is none. hash
 // is keyed, and returns at least 16 bytes.
 func (p Participant) Pseudonym(hash func(string) []byte) (id string, guest bool) {
+	if p.Kind == Phone && p.Invitee != "" { // several callers may have the PIN
+		return "", true
+	}
 	keys := p.BanKeys()
 	if p.User == "" && p.Invitee != "" {
 		keys = []string{string(p.Invitee)}

@@ -88,7 +88,7 @@ func (l localLink) post(ctx context.Context, f func(*room) error) error {
 // loadAdmissionRules returns the rules that a join request must satisfy, or Banned.
 func (r *room) loadAdmissionRules(ctx context.Context, req JoinRequest) (admissionRules, error) {
 	who := identity{account: req.User} // the other evidence can depend on the secret
-	if req.User == req.Grant.Invitee { // a caller with the PIN of a guest
+	if req.User == req.Grant.Invitee { // a caller with the personal PIN of an invitee without an account
 		who.account = ""
 	}
 	return callRoom(ctx, r, func(r *room) (admissionRules, error) {

@@ -46,7 +46,7 @@ func (c SetConsent) apply(r *room, m *member) error {
 	}
 	match, at := (*Attendance).sharesConsent, r.stamp()
 	if c.Consent == ConsentNo {
-		match = (*Attendance).sharesRestrictions
+		match = (*Attendance).objectsFor
 	}
 	r.attendances.changePerson(m, match, func(a *Attendance, o *member) {
 		switch a.Consent, a.Decided.Consent = c.Consent, at; {

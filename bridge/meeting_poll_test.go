@@ -99,6 +99,18 @@ func TestBreakoutRoomHasItsOwnPoll(t *testing.T) {
 	})
 }
 
+func TestConsentInBreakoutRoomOutlastsReload(t *testing.T) {
+	inAttendedRoom(t, "of one person", func(r *attendedRoom) {
+		s := r.admit(alex("key", ""))
+		r.do(r.host, bridge.SetWaitingRoom{}, openRed(s))
+		s.Drain(r.Context())
+		expectCode(r.T, s.Do(r.Context(), bridge.SetConsent{Consent: bridge.ConsentYes}), 0)
+		s.Leave(r.Context(), bridge.ByLoss)
+		equal(r.T, "the same person", r.join(alex("key", "")).At.Self.Consent, bridge.ConsentYes)
+		equal(r.T, "the browser's next user", r.join(withName(alex("key", ""), "Kim")).At.Self.Consent, bridge.ConsentUnknown)
+	})
+}
+
 func TestHandInBreakoutRoom(t *testing.T) {
 	inAttendedRoom(t, "reaches the main room", func(r *attendedRoom) {
 		s := r.admit(alex("key", ""))

@@ -5,7 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
-"net/netip"
+	"net/netip"
 	"strings"
 
 	"dragoman/bridge"
@@ -28,10 +28,10 @@ func (d IDs) PseudoAddress(name string) netip.Addr {
 // SetCallerKey lets the room recognize a caller by its number, which is empty if it is unknown. Call it after setting the
 // user. Without a personal PIN, the key does not extend a ban beyond the meeting.
 func (d IDs) SetCallerKey(req *bridge.JoinRequest, number string) {
-req.Key, req.TemporaryKey = "", req.User == ""
-if number != "" {
-req.Key = bridge.Secret(hex.EncodeToString(d.Key("caller key " + number)))
-}
+	req.Key, req.TemporaryKey = "", req.User == ""
+	if number != "" {
+		req.CallerKey = bridge.Secret(hex.EncodeToString(d.Key("caller key " + number)))
+	}
 }
 
 // VerifyPIN applies the login rate limit to a PIN that was entered for a dial-in ID; holds reports whether the PIN is

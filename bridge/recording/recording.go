@@ -264,6 +264,7 @@ type Filter struct {
 	// user's room, the starter must still be a co-host or, with AsInvitee, an invitee.
 	Account   bridge.UserID
 	AsInvitee bool
+	AnyRole   bool // the starter needs no role; for the operator
 
 	Room       bridge.RoomID
 	Group      string

@@ -142,7 +142,10 @@ func recordingsWhere(f recording.Filter) (clause string, args []any) {
 			terms = append(terms, fmt.Sprintf("%s = $%d", c[0], len(args)))
 		}
 	}
-	if f.Account != "" {
+	if f.Account != "" && f.AnyRole {
+		args = append(args, accountText(f.Account))
+		terms = append(terms, fmt.Sprintf("$%d IN (account, owner)", len(args)))
+	} else if f.Account != "" {
 		role := bridge.Moderator
 		if f.AsInvitee {
 			role = bridge.NoRole

@@ -111,3 +111,25 @@ func TestSpeakerNamesAreErased(t *testing.T) {
 		expectErased(done)
 	})
 }
+
+func TestRecordingsOfCoHost(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx, ann := t.Context(), persist.AccountOf("file:ann")
+		m := persist.Meeting{ID: persist.NewMeetingID(), Creator: ann, Room: persist.StoredRoom{Spec: bridge.Spec{ID: "r"}, Creator: ann}}
+		m.Starts, m.Ends = time.Now(), time.Now().Add(time.Hour)
+		m.Attendees = []persist.Attendee{
+			{Account: persist.AccountOf("file:ben"), Role: bridge.Moderator},
+			{Account: persist.AccountOf("file:cleo"), Role: bridge.Speaker},
+		}
+		ok(t, db.Meetings().Create(ctx, m))
+		for user, want := range map[bridge.UserID][2]int{"file:ben": {3, 3}, "file:cleo": {1, 3}, "file:dan": {1, 1}} {
+			createRecording(t, db, recording.Request{Room: "without owner", By: user})
+			createRecording(t, db, recording.Request{Room: "r", By: user})
+			createRecording(t, db, recording.Request{Room: "breakout*x", Parent: "r", Group: "r", By: user})
+			for i, asInvitee := range []bool{false, true} {
+				_, total, err := db.Recordings().List(ctx, recording.Filter{Account: user, AsInvitee: asInvitee})
+				same(t, must(total, err)(t), want[i])
+			}
+		}
+	})
+}

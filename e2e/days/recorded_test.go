@@ -44,3 +44,28 @@ func TestRecordedMeetingAcrossRestarts(t *testing.T) {
 		t.Errorf("the next meeting: %v", now)
 	}
 }
+
+func TestRecordedBreakoutRoomAcrossRestarts(t *testing.T) {
+	t.Parallel()
+	s := install(t)
+	s.configure(`{recorder: {dir: %q, min_free: 0}, drain: {timeout: 100ms, spread: 10ms}}`, s.file("recordings"))
+	s.start().run("room", "create", "class", "--consent", "ask", "--keep-chat", "50")
+	host := s.browser("Host", "192.0.2.1")
+	host.is(inside, host.join("class", s.link("class", "--moderator")))
+	host.do("openBreakouts", fields{"groups": []fields{{"name": "Red", "assignments": []string{host.id}}}})
+	host.sees("moved", "")
+	host.do("record", fields{"on": true})
+	host.sees("room", `"recording":true`)
+	host.do("say", fields{"text": "The agenda is in the wiki."})
+	host.do("consent", fields{"on": true})
+	for i, interrupt := range []func(){s.crash, s.drain} {
+		interrupt()
+		s.start()
+		host.is(inside, host.reconnect())
+		now := host.sees("snapshot", `"recording":true`)
+		if now["self"].(fields)["consent"] != "yes" || !strings.Contains(fmt.Sprint(now["chat"]), "agenda") {
+			t.Errorf("after restart %d: %v", i+1, now)
+		}
+		eventually(t, "the recording continues", func() bool { return strings.Count(s.log(), "recording continued") == i+1 })
+	}
+}

@@ -156,6 +156,20 @@ func TestBanOfCallerSparesTheAccount(t *testing.T) {
 	})
 }
 
+func TestObjectionCoversTheInviteesCalls(t *testing.T) {
+	inSharedRoom(t, "without an account", func(r *sharedRoom) {
+		pin := personalGrant(bridge.GrantPIN)
+		call := sharedBy(bridge.JoinRequest{User: pin.Invitee, Grant: pin, Kind: bridge.Phone}, true)
+		gus, caller := r.admit(sharedBy(bridge.JoinRequest{Grant: personalGrant(bridge.GrantInvitation)}, true)(r, 1)), r.admit(call(r, 2))
+		r.consent(caller)
+		r.check(gus.session.Do(r.Context(), bridge.SetConsent{Consent: bridge.ConsentNo}))
+		r.expectRecorded(caller, false)
+		if call(r, 3).session.At.Self.Consent != bridge.ConsentNo {
+			r.Error("a later call lacks the objection")
+		}
+	})
+}
+
 const sharedCallLimit = 10 * time.Second
 
 func inSharedRoom(t *testing.T, name string, test func(*sharedRoom)) {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -250,10 +249,10 @@ func (r Registry) describeCaller(ctx context.Context, p persist.PersonalPIN, a p
 	return Caller{grant, user}, err
 }
 
-// checkNotBanned returns NotFound if a room has banned an account, whose user could otherwise return as its own guest.
+// checkNotBanned returns NotFound if a room has banned an invitee, who could otherwise return with the guest PIN.
 func (r Registry) checkNotBanned(ctx context.Context, room bridge.RoomID, user bridge.UserID) error {
 	rec, err := r.env.Store.Checkpoints().Read(ctx, room)
-	if user != "" && slices.ContainsFunc(rec.ListBans(), func(b bridge.BanRecord) bool { return b.Account == user }) {
+	if rec.HasBanned(user) {
 		return errNoNumber()
 	}
 	return err
