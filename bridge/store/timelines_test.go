@@ -116,7 +116,7 @@ func TestRecordingsOfCoHost(t *testing.T) {
 	forEachDB(t, func(t *testing.T, db *store.DB) {
 		ctx, ann := t.Context(), persist.AccountOf("file:ann")
 		m := persist.Meeting{ID: persist.NewMeetingID(), Creator: ann, Room: persist.StoredRoom{Spec: bridge.Spec{ID: "r"}, Creator: ann}}
-		m.Starts, m.Ends = time.Now(), time.Now().Add(time.Hour)
+		m.Timeless = true
 		m.Attendees = []persist.Attendee{
 			{Account: persist.AccountOf("file:ben"), Role: bridge.Moderator},
 			{Account: persist.AccountOf("file:cleo"), Role: bridge.Speaker},
