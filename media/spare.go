@@ -19,7 +19,7 @@ const (
 	// lowLinger is how long the low layer stays after the last demand, so that its viewers can switch at a key frame.
 	lowLinger = int64(4 * time.Second)
 
-	// shortfallTime is how long the main layer may stay below its expected bitrate. It covers the start of an encoder.
+	// shortfallTime is how long the main layer may stay below its expected bitrate without growing.
 	shortfallTime = int64(5 * time.Second)
 	// After a shortfall, the spare stays at the minimum for a time that grows from minSpareRest to maxSpareRest.
 	minSpareRest = int64(15 * time.Second)
@@ -30,7 +30,8 @@ const (
 // lack of room shows as a main layer below its expected bitrate.
 type uplinkTrial struct {
 	failed  bool
-	reached int64 // when the main layer last had its bitrate, or the trial started
+	reached int64 // when the main layer last had its bitrate or grew, or the trial started
+	peak    int   // its bitrate at that time
 	retryAt int64
 	rest    int64
 }
@@ -39,7 +40,10 @@ type uplinkTrial struct {
 func (u *uplinkTrial) update(bitrate, expected int, now int64) bool {
 	switch {
 	case u.reached == 0 || bitrate >= expected*4/5:
-		u.reached, u.failed = now, u.failed && now < u.retryAt
+		u.reached, u.peak = now, bitrate
+		u.failed = u.failed && now < u.retryAt
+	case bitrate > u.peak+u.peak/10: // the sender's bandwidth estimate is still rising, by 8 % a second
+		u.reached, u.peak = now, bitrate
 	case !u.failed && now-u.reached >= shortfallTime:
 		if now-u.retryAt > int64(time.Minute) { // the last trial succeeded
 			u.rest = 0

@@ -40,6 +40,17 @@ func TestSpareYieldsToTheMainLayer(t *testing.T) {
 	}
 }
 
+func TestGrowingMainLayerKeepsTheLowLayer(t *testing.T) {
+	var c spareControl
+	s := cameraState{bitrate: 180_000, pixels: 640 * 360, limit: 2_500_000, low: 150_000}
+	for i := range int64(30) {
+		if _, isLow := c.update(s, (i+1)*int64(time.Second)); !isLow {
+			t.Fatalf("the low layer ended after %d s", i)
+		}
+		s.bitrate += s.bitrate * 8 / 100
+	}
+}
+
 func TestNewCameraIsNotLimitedBeforeItsGateOpens(t *testing.T) {
 	f, in := newTestFlow("goog-remb")
 	f.maxBitrate.Store(900_000)
