@@ -36,11 +36,16 @@ func (d *Down) Blank(now int64, vp8 int) {
 	if d.showsStills() {
 		b.held = now + stillHold
 	}
-	if now < b.held || b.at != 0 && now-b.at < blankGap {
+	if d.isSwitching(now) || now < b.held || b.at != 0 && now-b.at < blankGap {
 		return
 	}
 	b.at = now
 	d.writeBlank(now, vp8, VP8, b.frame)
+}
+
+// isSwitching reports whether video has just stopped, and continues at the key frame of another layer. The lock is held.
+func (d *Down) isSwitching(now int64) bool {
+	return d.wanted != nil && d.begun && d.lastOut != d.blank.out && now-d.lastAt < stillHold
 }
 
 // SendBlack sends a black key frame in a format, unless video or stills are being sent. It returns false if the

@@ -96,3 +96,17 @@ func TestRelayedSpareIsLowestAndNotRecorded(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPlaceholderDuringATakeover(t *testing.T) {
+	r := newSpareRig(t)
+	d := subscribed(r.track, &record{}, r.now())
+	d.blank.frame = Black(16, 16)
+	r.low.source.Forget()
+	r.track.Feed(r.low.source, r.now())
+	r.track.RemoveSource(r.main.source, r.now())
+	for want, wait := range []int64{500 * ms, stillHold} {
+		if d.Blank(r.now()+wait, r.main.Format); d.Stats().Blanks != uint64(want) {
+			t.Errorf("%d placeholders after %d ms, want %d", d.Stats().Blanks, wait/ms, want)
+		}
+	}
+}
