@@ -28,3 +28,20 @@ func TestRestartNotice(t *testing.T) {
 		}
 	})
 }
+
+// The kinds of these notices and labels are composed, so a search does not find a missing one.
+func TestComposedKindsHaveTexts(t *testing.T) {
+	events := []bridge.Event{bridge.Restarting{At: time.Now()}, bridge.PeerAudio{Faults: bridge.NotHeard}}
+	for _, source := range []bridge.Source{bridge.Camera, bridge.Screen} {
+		events = append(events, bridge.Unplayable{Source: source, Track: bridge.Audio, Own: true},
+			bridge.Unplayable{Source: source, Track: bridge.Video, Codec: "AV1"}, bridge.Unplayable{Source: source, Why: bridge.EncryptedTrack})
+	}
+	for _, e := range events {
+		n, _ := notice.ForEvent(e)
+		for _, part := range []bridge.Notice{n.Value, n.Label} {
+			if catalog.English().Format(part) == string(part.Kind) {
+				t.Errorf("%+v: the catalogue has no text for %s", e, part.Encode())
+			}
+		}
+	}
+}

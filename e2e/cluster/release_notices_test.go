@@ -19,8 +19,7 @@ func TestPreviousReleaseNotices(t *testing.T) {
 	c.add("edge", "DRAGOMAN_LANGUAGES=de,en")
 	c.waitForCluster()
 	for _, owner := range []*node{previous, current} {
-		r := c.createEvent(owner)
-		chair := r.join(owner, eventOwner, "join_success")
+		r, chair := c.openEventOn(owner)
 		chair.act("breakout", "start", map[string]any{"rooms": []any{map[string]any{"name": "A", "assignments": []string{}}}, "strategy": "manual"})
 		chair.await("started", "")
 		chair.startPoll("Lunch?", 600)
@@ -36,4 +35,16 @@ func TestPreviousReleaseNotices(t *testing.T) {
 			reader.await("message_sent", refusal)
 		}
 	}
+}
+
+// openEventOn starts events until one runs on the given node.
+func (c *testCluster) openEventOn(n *node) (*moderatedRoom, *k3kClient) {
+	for range 64 {
+		r, before := c.createEvent(n), n.countRooms()
+		if chair := r.join(n, eventOwner, "join_success"); n.countRooms() > before {
+			return r, chair
+		}
+	}
+	c.Fatalf("no event was placed on %s", n.name)
+	return nil, nil
 }

@@ -56,7 +56,7 @@ http: {listen: "127.0.0.1:0"}
 admin: {listen: "127.0.0.1:0"}
 media: {udp: "127.0.0.1:0", tcp: "127.0.0.1:0"}
 sip: {listen: "127.0.0.1:0"}
-dialects: [{name: livekit, keys: [{key: %s, secret: %s}]}]
+dialects: [{name: livekit, keys: [{key: %s, secret: %s}]}, {name: ahoy}]
 %s
 `, siteKey, siteSecret, more), 0o600))
 	cmd := exec.CommandContext(t.Context(), "../../bin/dragoman-"+commit, "serve", "--dev", "-c", file, "--ports-file", portsFile)
