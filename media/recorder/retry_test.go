@@ -215,7 +215,7 @@ func TestModeratorInBreakoutRoomIsNotified(t *testing.T) {
 	s, ann := w.node("a"), w.join("Ann")
 	w.ok(ann.Do(t.Context(), bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "Red"}, Members: []bridge.ParticipantID{ann.At.Self.ID}}}}))
 	w.await("Ann moves", func() bool { return w.notices(ann) == "" && ann.Room() != room })
-	s.notifyModerators(room, ann.At.Room.Created, "bad news")
+	s.notifyModerators(room, ann.At.Room.Created, bridge.Verbatim("bad news"))
 	w.awaitNotice(ann, "bad news")
 }
 
