@@ -161,6 +161,7 @@ func (r *room) clearChat(by ParticipantID) {
 	r.chat.recent.Clear()
 	r.updateHistory(0, r.chat.archive.clear)
 	r.broadcast(ChatCleared{By: by})
+	r.announceActivities() // deletes the polls' results
 }
 
 func (c Send) apply(r *room, m *member) error {

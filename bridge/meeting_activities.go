@@ -6,12 +6,17 @@ import "time"
 type Activities struct {
 	Poll  *Poll
 	Timer *Timer
+
+	Results *PollResults // may be nil; see Session.ReadableResults
 }
 
 // Events that carry a new state of Snapshot.Activities. The state may equal the previous one.
 type (
 	// PollChanged reports the start, the live result or the end of a poll. Poll is nil after a move to a room without one.
-	PollChanged struct{ Poll *Poll }
+	PollChanged struct {
+		Poll    *Poll
+		Results *PollResults // always nil from an owner of 0.6.0
+	}
 	// TimerChanged is the same for a timer.
 	TimerChanged struct{ Timer *Timer }
 )
@@ -30,7 +35,7 @@ func (e TimerChanged) key() string {
 func (a *Activities) Apply(e Event) {
 	switch e := e.(type) {
 	case PollChanged:
-		a.Poll = e.Poll
+		a.Poll, a.Results = e.Poll, e.Results
 	case TimerChanged:
 		a.Timer = e.Timer
 	}
@@ -38,8 +43,8 @@ func (a *Activities) Apply(e Event) {
 
 // Diff returns the events that turn a into next.
 func (a Activities) Diff(next Activities) (events []Event) {
-	if !a.Poll.equal(next.Poll) {
-		events = append(events, PollChanged{next.Poll})
+	if !a.Poll.equal(next.Poll) || !a.Results.equal(next.Results) {
+		events = append(events, PollChanged{next.Poll, next.Results})
 	}
 	if !a.Timer.equal(next.Timer) {
 		events = append(events, TimerChanged{next.Timer})
@@ -58,11 +63,14 @@ func (a Activities) NextEnd() (at time.Time) {
 	return at
 }
 
-// Activities returns the poll and the timer.
-func (d MeetingDecisions) Activities() Activities { return Activities{d.Poll.Value, d.Timer.Value} }
+// Activities returns the polls and the timer.
+func (d MeetingDecisions) Activities() Activities {
+	return Activities{d.Poll.Value, d.Timer.Value, d.Results.Value}
+}
 
 // announceActivities notifies the members after a change of the poll or the timer in r.current.
 func (r *room) announceActivities() {
+	r.updateResults()
 	next := r.current.Activities()
 	if !next.Poll.IsRunning() {
 		r.ballots = ballotBox{}
@@ -77,6 +85,7 @@ func (r *room) announceActivities() {
 
 // loadActivities completes room.decode.
 func (r *room) loadActivities(c Checkpoint) {
+	r.updateResults() // 0.6.0 stores only the latest poll
 	if r.announced = r.current.Activities(); r.announced.Poll.IsRunning() {
 		r.ballots = newBallotBox(r.announced.Poll)
 		r.ballots.put(c.Ballots...)

@@ -12,6 +12,8 @@ type MeetingDecisions struct {
 	Address     Decision[AddressRule]     `json:"address,omitzero"`
 
 	CaptionsStopped Decision[bool] `json:"captions_stopped,omitzero"`
+
+	Results Decision[*PollResults] `json:"results,omitzero"`
 }
 
 // A Decision is a value with the time at which it was set. The value is never modified in place.

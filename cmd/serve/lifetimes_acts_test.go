@@ -247,6 +247,15 @@ func pollActs() []lifeAct {
 			},
 		},
 		{name: "StopPoll", variant: true, lasts: forever, holds: false, do: chairSends(poll, bridge.StopPoll{Poll: poll.ID}), observe: hasPoll},
+		{
+			name: "StopPoll keeps the result", variant: true, lasts: forMeeting, holds: true, ended: false,
+			do: chairSends(poll, bridge.Vote{Poll: poll.ID, Choices: []int{1}}, bridge.StopPoll{Poll: poll.ID},
+				bridge.StartPoll{Topic: "Dinner?", Choices: poll.Choices, Duration: time.Hour}),
+			observe: func(c *lifeCell) any {
+				results := c.join(theGuest).At.Activities.Results
+				return results != nil && results.List[0].Poll.Counts[1] == 1
+			},
+		},
 		{name: "StartTimer", lasts: forMeeting, holds: true, ended: false, do: chairSends(timer), observe: hasTimer},
 		{
 			name: "SetReady", variant: true, lasts: forMeeting, holds: true, ended: false, do: chairSends(timer, bridge.SetReady{Timer: timer.ID, Ready: true}),

@@ -56,6 +56,7 @@ type (
 		Counts    []int            `json:"counts"`
 		Voters    int              `json:"voters"`
 		Remaining int64            `json:"remaining"`
+		Started   time.Time        `json:"started"` // orders the results
 	}
 	timerDoc struct {
 		ID         bridge.MessageID `json:"id"`
@@ -81,7 +82,8 @@ func (ms *membership) sendActivities(ctx context.Context, a bridge.Activities) (
 	if a.Timer.IsRunning() {
 		err = cmp.Or(err, ms.onTimerChanged(ctx, bridge.TimerChanged{Timer: a.Timer}))
 	}
-	return err
+	ms.results.all, ms.results.sent = a.Results, nil
+	return cmp.Or(err, ms.sendResults())
 }
 
 func (ms *membership) onPollChanged(_ context.Context, e bridge.PollChanged) error {
@@ -90,7 +92,12 @@ func (ms *membership) onPollChanged(_ context.Context, e bridge.PollChanged) err
 		return ms.send("poll", nil)
 	}
 	ms.shownPoll = p.ID
-	return ms.send("poll", pollDoc{p.ID, p.Topic, p.Choices, p.Live, p.Multiple, p.Over, p.Counts, p.Voters, time.Until(p.Ends).Milliseconds()})
+	ms.results.markSeen(p.ID)
+	return ms.send("poll", pollOf(p))
+}
+
+func pollOf(p *bridge.Poll) pollDoc {
+	return pollDoc{p.ID, p.Topic, p.Choices, p.Live, p.Multiple, p.Over, p.Counts, p.Voters, time.Until(p.Ends).Milliseconds(), p.Started}
 }
 
 func (ms *membership) onPollStatus(_ context.Context, e bridge.PollStatus) error {

@@ -103,6 +103,7 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 		ms = &membership{}
 	}
 	h.membership, ms.handler, ms.session, session.Memo = ms, h, session, nil
+	ms.results.markSeen(q.Polls...)
 	if err := ms.load(ctx, session.At, resumed); err != nil || !resumed {
 		return err
 	}
@@ -152,6 +153,9 @@ func (h *connHandler) Event(ctx context.Context, _ *dialects.Conn, _ *bridge.Ses
 		return h.membership.rejoinAsCoHost(ctx)
 	}
 	if err := renderers.Render(ctx, h.membership, e); err != nil {
+		return err
+	}
+	if err := h.membership.trackResults(e); err != nil {
 		return err
 	}
 	return h.membership.notices.Observe(ctx, e)

@@ -28,6 +28,7 @@ type membership struct {
 	chosenName string // of the last rename request; a breakout room does not report the author of a change
 
 	shownPoll bridge.MessageID // the latest poll that the page has seen running
+	results   resultList
 
 	group     bridge.GroupID // zero: the main room
 	lastGroup bridge.GroupID // the latest group that was not zero

@@ -50,6 +50,8 @@ type joinFields struct {
 	Receipt  []byte        `json:"receipt"` // with Again: the last one that the page has received
 
 	FirstName string `json:"firstName"` // the name before the user's first rename in this room, if there was one
+
+	Polls choiceList[bridge.MessageID] `json:"polls"` // those that the page has seen running
 }
 
 type groupPlan struct {
