@@ -220,6 +220,10 @@ type Lobby struct {
 	Title string
 	// Path of an SVG, PNG, JPEG or WebP file of at most 1 MiB, shown beside the title. Empty: Dragoman's icon.
 	Logo string
+	// URL of the site's legal notice, linked on the lobby, the hosts' page and the player. Empty: no link.
+	LegalNotice string
+	// URL of the site's privacy policy, linked on the same pages. Empty: no link.
+	PrivacyPolicy string
 	// Let every account sign in to create rooms, mail invitations and record its meetings. On in development mode.
 	SignIn bool
 	// User file for signing in. Empty: the user file or the callback of asn, or else of NkMEDIA.

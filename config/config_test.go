@@ -165,6 +165,7 @@ func TestErrorsHaveLineNumbers(t *testing.T) {
 		{"duration", "drain:\n  spread: 10", `dragoman.yaml:2: drain.spread: "10" is not a duration: write 10s`},
 		{"size", "limits:\n  frame: 64kb", `dragoman.yaml:2: limits.frame: "64kb" is not a size`},
 		{"number", "rooms: [{name: a, max: many}]", `dragoman.yaml:1: rooms[0].max: "many" is not a whole number`},
+		{"link", "lobby:\n  legal_notice: example.org/legal", `lobby.legal_notice: "example.org/legal" is not a URL`},
 		{"bool", "lobby:\n  enabled: on", `dragoman.yaml:2: lobby.enabled: "on" is neither true nor false`},
 		{"address", "http:\n  listen: 8080", `dragoman.yaml:2: http.listen: "8080" is not an address with a port`},
 		{"port", "admin:\n  listen: 127.0.0.1:99999", `dragoman.yaml:2: admin.listen: "99999" is not a port`},

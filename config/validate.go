@@ -274,12 +274,22 @@ func (c *Config) checkLiveKit(p *Problems) {
 }
 
 func (l Lobby) check(p *Problems, o OIDC) {
+	p.optionalLink("lobby.legal_notice", l.LegalNotice)
+	p.optionalLink("lobby.privacy_policy", l.PrivacyPolicy)
 	p.positive("lobby.login_life", int64(l.LoginLife))
 	p.notNegative("lobby.recheck", int64(l.Recheck))
 	p.positive("lobby.max_rooms", int64(l.MaxRooms))
 	p.positive("lobby.max_links", int64(l.MaxLinks))
 	if (l.ClientID != "" || l.ClientSecret != "") && !slices.Contains(o.ClientIDs, l.ClientID) {
 		p.addf("lobby.client_id", "%q is not one of oidc.client_ids", l.ClientID)
+	}
+}
+
+func (p *Problems) optionalLink(key, link string) {
+	u, err := url.Parse(link)
+	isWeb := err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http")
+	if link != "" && !isWeb {
+		p.addf(key, "%q is not a URL that starts with https:// or http://", link)
 	}
 }
 

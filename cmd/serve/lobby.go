@@ -33,7 +33,7 @@ func (set *dialectSet) lobbyHandler(rooms *access.Host, servers func(dialect str
 			}
 			return set.joinMethods(r, info, "") // the lobby is public, so it never shows a stored invitation
 		},
-		Link: rooms.CheckLink, Meeting: servers,
+		Link: rooms.CheckLink, Meeting: servers, LegalNotice: set.cfg.Lobby.LegalNotice, PrivacyPolicy: set.cfg.Lobby.PrivacyPolicy,
 	}
 	if set.cfg.Lobby.Rooms {
 		c.Rooms = rooms.List

@@ -42,7 +42,10 @@ func startPlayer(_ context.Context, s *Server) (err error) {
 		Host: s.allRooms(), Store: s.db, Recorder: s.recorder.service, Revocations: s.db.revoked, Mail: s.mailer,
 		Outside: s.dialects.publicEndpoints(enabledDialect{}), Log: s.log.With("part", "player"),
 	})
-	s.recorder.player, err = player.New(player.Config{Env: env, Timelines: s.db.Timelines(), LinkLife: s.cfg.Recorder.LinkLife})
+	s.recorder.player, err = player.New(player.Config{
+		Env: env, Timelines: s.db.Timelines(), LinkLife: s.cfg.Recorder.LinkLife,
+		LegalNotice: s.cfg.Lobby.LegalNotice, PrivacyPolicy: s.cfg.Lobby.PrivacyPolicy,
+	})
 	return err
 }
 

@@ -36,6 +36,8 @@ type Config struct {
 	// Title and Logo identify the site in the page's header.
 	Title string
 	Logo  Logo
+	// LegalNotice and PrivacyPolicy are URLs that the pages link to. Each may be empty.
+	LegalNotice, PrivacyPolicy string
 	// Version is shown on the page.
 	Version string
 	// Dev enables development mode, in which the page signs LiveKit tokens itself and links to the developer view.
@@ -77,7 +79,8 @@ func Speaks(dialect string) bool {
 // dialects.Lobby.
 func New(cfg Config) (http.Handler, error) {
 	cfg.meeting = cfg.Meeting("")
-	return newLobby(cfg, assets.New(files, "lobby/")), nil
+	texts := cfg.meeting.Env.Catalog
+	return newLobby(cfg, assets.New(files, "lobby/", assets.Texts(texts, "page."), assets.ServerTexts(texts))), nil
 }
 
 type lobby struct {
@@ -171,7 +174,9 @@ func (c Config) server(w http.ResponseWriter, r *http.Request) {
 		Logo     bool      `json:"logo"`
 		ByName   bool      `json:"by_name"`
 		Creates  bool      `json:"creates"`
-	}{c.Version, []Dialect{}, []string{}, c.Dev, c.Title, c.Logo.data != nil, byName, creates}
+		Legal    string    `json:"legal_notice,omitempty"`
+		Privacy  string    `json:"privacy_policy,omitempty"`
+	}{c.Version, []Dialect{}, []string{}, c.Dev, c.Title, c.Logo.data != nil, byName, creates, c.LegalNotice, c.PrivacyPolicy}
 	for _, d := range c.Dialects() {
 		if Speaks(d.Name) {
 			out.Dialects = append(out.Dialects, d)

@@ -55,6 +55,10 @@ func (s *Service) Handler(next http.Handler) http.Handler {
 }
 
 func (s *Service) serve(w http.ResponseWriter, r *http.Request, id bridge.UUID, name string) error {
+	if name == "legal.json" {
+		w.Header().Set("Content-Type", "application/json; charset=utf-8")
+		return json.NewEncoder(w).Encode(map[string]string{"legal_notice": s.cfg.LegalNotice, "privacy_policy": s.cfg.PrivacyPolicy})
+	}
 	if name != "recording.json" && name != "captions.vtt" && name != "media" {
 		s.page.Serve(w, r, cmp.Or(name, assets.Index))
 		return nil

@@ -25,6 +25,8 @@ type Config struct {
 	Env       dialects.Env
 	Timelines recording.Timelines
 	LinkLife  time.Duration
+	// LegalNotice and PrivacyPolicy are URLs that the page links to. Each may be empty.
+	LegalNotice, PrivacyPolicy string
 }
 
 // Service implements recording.Links, and serves the links.

@@ -36,6 +36,22 @@ func (g *guest) useDrawnCamera(hue int) *guest {
 // checkAccessibility runs all default rules of axe-core at 1280 and 390 px, in light and dark.
 func (g *guest) checkAccessibility(what string) {
 	g.Helper()
+	for _, name := range []string{"phone", "phone-dark", "wide-dark", "wide"} {
+		g.resize(screens[name])
+		g.runAxe(what + ", " + name)
+		g.savePicture(what + "-" + name)
+	}
+}
+
+// resize emulates a screen, and waits until the tiles have followed its size.
+func (g *guest) resize(screen Screen) {
+	g.Helper()
+	check(g.T, g.Show(g.Context(), screen))
+	g.run(`new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))`)
+}
+
+func (g *guest) runAxe(what string) {
+	g.Helper()
 	if !eval[bool](g, `"axe" in window`) {
 		axe, err := os.ReadFile("axe/node_modules/axe-core/axe.min.js")
 		if err != nil {
@@ -43,19 +59,12 @@ func (g *guest) checkAccessibility(what string) {
 		}
 		g.run("(() => {" + string(axe) + "\n}).call(window)")
 	}
-	for _, name := range []string{"phone", "phone-dark", "wide-dark", "wide"} {
-		check(g.T, g.Show(g.Context(), screens[name]))
-		g.run(`new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))`) // the tiles follow the size
-		for _, v := range eval[[]string](g, `axe.run({ resultTypes: ["violations"], preload: false }).then((r) => r.violations.flatMap((v) =>
+	for _, v := range eval[[]string](g, `axe.run({ resultTypes: ["violations"], preload: false }).then((r) => r.violations.flatMap((v) =>
 			v.nodes.map((n) => v.id + " at " + n.target + ": " + n.failureSummary)))`) {
-			g.Errorf("%s, %s: %s", what, name, v)
-		}
-		if eval[bool](g, "document.documentElement.scrollWidth > document.documentElement.clientWidth") {
-			g.Errorf("%s, %s: the page is wider than the screen", what, name)
-		}
-		if pictures() {
-			g.save(what + "-" + name)
-		}
+		g.Errorf("%s, %s: %s", g.name, what, v)
+	}
+	if eval[bool](g, "document.documentElement.scrollWidth > document.documentElement.clientWidth") {
+		g.Errorf("%s, %s: the page is wider than the screen", g.name, what)
 	}
 }
 
@@ -99,9 +108,9 @@ func TestAccessibility(t *testing.T) {
 	mona.checkAccessibility("breakouts")
 	mona.presses("#breakout button", "Open rooms")
 	mona.presses("#group", "Main room")
-	mona.shows("#breakout-rooms section:nth-child(3) label", "")
+	mona.shows("#breakout-rooms section:nth-child(2) label", "")
 	mona.checkAccessibility("groups")
-	mona.presses("#breakout button", "Close all rooms")
+	mona.presses("#people button", "Close all rooms")
 	mona.choosesFromMenu("#end-meeting")
 	mona.checkAccessibility("confirm")
 	mona.stopDrawing()

@@ -26,7 +26,7 @@ func TestCaptions(t *testing.T) {
 	address := withSmallVideo(eval[string](jane.withoutDevices(), "location.href"))
 	jane.submitsForm().presses("#show-people", "")
 	gus := opensInGerman(t, address, "Gustav Berg").withoutDevices().submitsForm()
-	jane.presses("#knocking button", "Admit")
+	jane.admits()
 	gus.presses("#show-captions", "")
 	gus.shows("#captions", "nicht verfügbar")
 	jane.presses("#lock", "")
@@ -34,7 +34,7 @@ func TestCaptions(t *testing.T) {
 
 	worker := agenttest.StartWorker(t, agenttest.DevDoor(n.Ports().HTTP), agenttest.Name)
 	agent := worker.RunJob() // the page repeats its request
-	jane.shows("#agent-banner", "Captions are on")
+	jane.shows("#agent-toast", "Captions are on")
 	jane.waitFor("!" + visibleWith("#captions", ""))
 	gus.rejoinsAfterReload().shows("#captions", "sobald jemand spricht")
 	agent.Transcribe(jane.name, strings.Repeat("Wir beginnen mit dem Haushalt für das kommende Jahr. ", 3)+"<b>Fragen?</b>")
@@ -43,10 +43,10 @@ func TestCaptions(t *testing.T) {
 	gus.checkAccessibility("captions")
 
 	jane.presses("#agent-badge", "")
-	jane.presses("#agent-banner button", "Stop for everyone")
+	jane.presses("#agent-toast button", "Stop captions")
 	gus.shows("#captions", "Untertitel beendet")
-	gus.waitFor(`((status, line) => status.height > 0 && status.bottom <= line.top)(
-		...["status", "captions"].map((id) => document.getElementById(id).getBoundingClientRect()))`)
+	gus.shows("#status-toast", "Untertitel beendet")
+	gus.checkUncovered("stopped", "#caption-text")
 	gus.waitFor("!" + visibleWith("#agent-badge", ""))
 	jane.presses("#show-captions", "")
 	agent = worker.RunJob()

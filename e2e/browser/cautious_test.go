@@ -103,9 +103,9 @@ func TestDevicesWhileWaiting(t *testing.T) {
 	gus.submitsForm().shows("#admission", "waiting room")
 	gus.presses("#with-audio", "")
 	gus.presses("#with-video", "")
-	mona.presses("#hide-door", "Decide later")
+	mona.presses(".toast.door .plain", "")
 	mona.presses("#show-door", "1")
-	mona.presses("#knocking button", "Admit")
+	mona.admits()
 	mona.shows(".tile.seen:has(.mark:not([hidden]))", "Gus")
 	gus.shows("#mute-audio[aria-pressed=true]", "")
 }

@@ -69,7 +69,7 @@ func TestASNGuestWaits(t *testing.T) {
 	g := enter(t, n, "office", "Greta", "asn")
 	g.shows("body", "Please wait until a moderator admits you")
 	g.run("await new Promise((r) => setTimeout(r, 3000))") // packets arrive that belong to no publication yet
-	moderator.presses("#knocking button", "")
+	moderator.admits()
 	moderator.until("receives the guest", mediaFlows("Greta"))
 }
 
@@ -138,7 +138,7 @@ func TestGerman(t *testing.T) {
 	g.checkAccessibility("german")
 	g.presses("#record", "")
 	g.shows("#record", "Aufzeichnung beenden")
-	g.shows("#notice", "Speichern Sie diesen Link")
+	g.shows("#notice-toast", "Speichern Sie diesen Link")
 	g.presses("#record", "")
 	g.shows("#result-banner", "nicht gespeichert: Es wurde weder")
 	g.savePicture("not-saved")

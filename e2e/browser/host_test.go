@@ -160,7 +160,7 @@ func holdsRecordedMeeting(jane, gus *guest) {
 	gus.shows("#headline", "Budget review")
 	gus.withoutDevices().submitsForm().shows("#admission", "waiting room")
 	jane.presses("#show-people", "")
-	jane.presses("#knocking button", "Admit")
+	jane.admits()
 	gus.waitJoined()
 	gus.waitFor(`document.getElementById("moderation").hidden`)
 	jane.presses("#record", "")

@@ -95,7 +95,7 @@ func TestWaitingRoom(t *testing.T) {
 	}
 	other := startK3kJoin(t, n, "office", "Kai", "")
 	waits(other)
-	knocks("Kai is waiting")
+	knocks("Kai")
 	if pictures() {
 		moderator.save("knocking")
 	}

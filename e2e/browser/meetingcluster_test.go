@@ -118,7 +118,7 @@ func TestMeetingViewInCluster(t *testing.T) {
 			mona := followAt(t, nodes[1].operator, nodes[1].HTTP, room, "Mona", true).submitsForm()
 			gus := followAt(t, nodes[1].operator, front.Addr().String(), room, "Gus", false).submitsForm()
 			both := []*guest{mona, gus}
-			mona.presses("#knocking button", "Admit")
+			mona.admits()
 			mona.presses("#show-people", "")
 			meet(both, both)
 			talk(both)

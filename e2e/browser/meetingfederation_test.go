@@ -34,10 +34,11 @@ func TestMeetingViewWithLiveKit(t *testing.T) {
 	remote := livekittest.Start(t, livekittest.Options{}).Door()
 	n, join := startFederatedSite(t, federatedWith(remote), bridge.Settings{WaitingRoom: true})
 	mona, lara := join("Mona", true, ""), joinWithCodec(t, remote, "r", "Lara", "vp8")
-	mona.shows("#knocking", "Lara")
+	mona.opensDoor().shows("#knocking", "Lara")
 	mona.run(`window.lobby.say("confidential")`)
 	lara.isCutOff()
-	mona.presses("#knocking button", "Admit")
+	mona.admits()
+	mona.presses("#tab-people", "")
 	mona.meets(lara.guest)
 	lara.decodesCamera("Mona", "vp8", 1)
 	lara.run(`window.client.say("hello")`)
@@ -118,7 +119,7 @@ func TestBanAcrossFederation(t *testing.T) {
 			ben.reads(mona, "confidential")
 
 			eve.name = "Eva"
-			eve.submitsForm().shows("#notice", "has not admitted you")
+			eve.submitsForm().shows("#notice-toast", "has not admitted you")
 			eve.reads(ben, "hello from Ben")
 			eve.savePicture("refused")
 			if chat := eval[stats](eve, "window.lobby.stats()").Chat; slices.ContainsFunc(chat, func(c struct{ Name, Text string }) bool { return c.Text == "confidential" }) {

@@ -30,7 +30,7 @@ func TestGuestWithEachDialect(t *testing.T) {
 				gus.shows("#admission", "waiting room")
 			}
 			mona.waitFor(`document.querySelectorAll("#knocking li").length === 1`)
-			mona.presses("#knocking button", "Admit")
+			mona.admits()
 			gus.isBackMuted()
 			gus.presses("#hand", "")
 			gus.shows("#hand[aria-pressed=true]", "")
@@ -39,29 +39,32 @@ func TestGuestWithEachDialect(t *testing.T) {
 			mona.presses("#record", "")
 			mona.shows("#people .recordings a", "Open the recording")
 			mona.savePicture("recording")
-			gus.presses("#consent button", "Leave me out")
-			gus.shows("#status", "without you")
-			gus.reloads().shows("#recording-banner", "without you")
+			gus.shows("#consent", "")
+			gus.pressesKeys("\x1b")
+			gus.presses("#recording-banner button", "Leave me out")
+			gus.waitFor(`document.getElementById("other-clients").hidden`)
+			mona.waitFor(`!document.getElementById("other-clients").hidden`)
+			gus.shows("#status-toast", "without you")
+			gus.reloads().shows("#recording-toast", "without you")
 			mona.presses("#record", "")
 			mona.presses("#breakouts", "")
 			mona.presses("#breakout button", "Open rooms")
-			gus.shows("#breakout-banner", "You are in Room 1")
-			gus.reloads().shows("#breakout-banner", "You are in Room 1")
+			gus.shows("#breakout-toast", "You are in Room 1")
+			gus.reloads().shows("#breakout-toast", "You are in Room 1")
 			gus.presses("#mute-audio", "")
 			gus.presses("#mute-video", "")
 
 			check(t, s.Close())
-			gus.shows("#status", "reconnected automatically")
-			gus.waitFor("!" + visibleWith(".banner", ""))
+			gus.shows("#status-toast", "reconnected automatically")
+			gus.waitFor("!" + visibleWith("#group, .banner", ""))
 			node.Start(t, s.options)
-			gus.shows("#breakout-banner", "You are in Room 1")
+			gus.shows("#breakout-toast", "You are in Room 1")
 			mona.presses("#group", "Main room")
-			mona.shows("#breakout-rooms section:nth-child(2)", "Gus")
+			mona.shows("#breakout-rooms section:first-child", "Gus")
 			mona.types("broadcast-text", "Five minutes")
 			mona.presses("#broadcast button", "")
-			gus.shows("#notice", "Five minutes")
-			mona.presses("#breakouts", "")
-			mona.presses("#breakout button", "Close all rooms")
+			gus.shows("#notice-toast", "Five minutes")
+			mona.presses("#people button", "Close all rooms")
 			meet([]*guest{gus, mona}, []*guest{gus, mona})
 			talk([]*guest{gus, mona})
 			gus.waitFor(`!performance.getEntriesByType("resource").some((r) => /\/(ahoy|asn|k3k|livekit|nkmedia|spreed)\b/.test(r.name))`)
@@ -99,7 +102,7 @@ func TestTrueState(t *testing.T) {
 		g.submitsForm()
 	}
 	mona.waitFor("tones > 0")
-	mona.presses("#knocking button", "Admit")
+	mona.admits()
 	mona.presses("#show-people", "")
 
 	isSilencedUntilAllowed(hall, mona) // as a listener
@@ -113,7 +116,7 @@ func TestTrueState(t *testing.T) {
 
 	sharesAcrossOutage(hall, mona)
 	mona.actsOn(hall, "Stop the screen share")
-	hall.shows("#status", "stopped your screen share")
+	hall.shows("#status-toast", "stopped your screen share")
 	hall.shows("#share[aria-pressed=false]", "")
 
 	mona.actsOn(hall, "Ban")
@@ -130,7 +133,7 @@ func TestTrueState(t *testing.T) {
 
 func isSilencedUntilAllowed(g, mona *guest) {
 	g.Helper()
-	g.shows("#silenced-banner", "cannot hear you")
+	g.shows("#silenced-toast", "cannot hear you")
 	g.presses("#mute-audio[aria-pressed=true]", "")
 	g.shows("#status", "cannot hear you")
 	g.savePicture("silenced")
@@ -162,7 +165,7 @@ func sharesAcrossOutage(g, mona *guest) {
 		g.run(`(window.cut = sockets.at(-1), cut.close(4000))`)
 		g.waitFor(`sockets.at(-1) !== cut && !document.getElementById("status").textContent`)
 		g.shows("#recording", "")
-		g.waitFor("!" + visibleWith("#recording-banner", ""))
+		g.waitFor("!" + visibleWith("#recording-toast", ""))
 	}
 }
 
@@ -182,7 +185,7 @@ func TestCreatorInProduction(t *testing.T) {
 	gus := openLink(t, &chromium, withSmallVideo(s.url+"/?room=plans"), "Gus", "lobby").withoutDevices()
 	gus.seesJoinOnPhone()
 	gus.submitsForm()
-	ann.presses("#knocking button", "Admit")
+	ann.admits()
 	gus.waitJoined()
 	gus.waitFor(`document.getElementById("moderation").hidden`)
 

@@ -189,8 +189,8 @@ func TestPlayerShowsGap(t *testing.T) {
 	s := startSite(t, true)
 	mona := s.follow(t, &chromium, "Mona", true).useDrawnCamera(200).submitsForm()
 	mona.presses("#record", "")
-	mona.shows("#notice a", "Open the recording")
-	link := eval[string](mona, `document.querySelector("#notice a").href`)
+	mona.shows("#notice-toast a", "Open the recording")
+	link := eval[string](mona, `document.querySelector("#notice-toast a").href`)
 	record := func(message string) {
 		mona.shows("#recording", "")
 		mona.run(fmt.Sprintf("window.lobby.say(%q)", message))
@@ -198,7 +198,7 @@ func TestPlayerShowsGap(t *testing.T) {
 	}
 	record("Before the restart")
 	check(t, s.Close())
-	mona.shows("#status", "reconnected automatically")
+	mona.shows("#status-toast", "reconnected automatically")
 	node.Start(t, s.options)
 	record("After the restart")
 	mona.presses("#record", "Stop recording")
@@ -206,5 +206,6 @@ func TestPlayerShowsGap(t *testing.T) {
 	player.shows("#items .gap", "The recording was interrupted")
 	player.shows("#items .gap small", "second")
 	player.shows("#lanes .gap", "")
+	player.shows("footer a[href$=privacy]", "Privacy policy")
 	player.checkAccessibility("gap")
 }

@@ -50,6 +50,7 @@ func startSite(t *testing.T, unlisted bool, only ...config.Dialect) site {
 		if only != nil {
 			c.Dialects = only
 		}
+		c.Lobby.PrivacyPolicy = "https://example.org/privacy"
 		c.Lobby.Title, c.SIP.Number = "City Library", "+49301234000"
 		c.Rooms = []config.Room{{
 			Name: "board", Secrets: config.Secrets{Speaker: "unknown to guests", Listener: "unknown to guests"},
@@ -163,7 +164,7 @@ func waitsAndIsAdmitted(gus, mona *guest) {
 	gus.shows("#headline", "Board meeting")
 	gus.waitFor(`document.getElementById("preview").videoWidth > 0 && !` + visibleWith("#speak, #room", ""))
 	gus.submitsForm().shows("#admission", "waiting room")
-	mona.presses("#knocking button", "Admit")
+	mona.admits()
 	gus.waitJoined()
 	gus.waitFor(`document.activeElement.id === "room-name" && document.activeElement.textContent === "Board meeting"`)
 	gus.waitFor(`document.getElementById("moderation").hidden`)
@@ -180,7 +181,7 @@ func consentsToRecording(s site, gus, mona *guest) {
 	gus.shows("#recording", "Recording")
 	gus.until("is in the recording", s.capturesCameras(2))
 	mona.presses("#record", "")
-	gus.shows("#status", "The recording has ended")
+	gus.shows("#status-toast", "The recording has ended")
 }
 
 // capturesCameras returns a condition that holds when the site has captured a number of cameras.
@@ -204,13 +205,11 @@ func visitsBreakoutRoom(gus, mona *guest) {
 	gus.Helper()
 	mona.presses("#breakouts", "")
 	mona.presses("#breakout button", "Open rooms")
-	gus.shows("#breakout-banner", "You are in Room 1")
+	gus.shows("#breakout-toast", "You are in Room 1")
 	mona.waitForLeave(gus)
-	mona.presses("#breakouts", "")
-	mona.presses("#breakout button", "Go to Room 1")
+	mona.presses("#people button", "Go to Room 1")
 	meet([]*guest{gus, mona}, []*guest{gus, mona})
-	mona.presses("#breakouts", "")
-	mona.presses("#breakout button", "Close all rooms")
+	mona.presses("#people button", "Close all rooms")
 	for _, g := range []*guest{gus, mona} {
 		g.shows("#status", "You are back in the main room")
 	}

@@ -25,7 +25,8 @@ func TestReturningInProduction(t *testing.T) {
 	gus := openLink(t, &chromium, address, "Gus", "lobby").submitsForm()
 	ada := openLink(t, &chromium, strings.Replace(address, "?", "?dialect=ahoy&", 1), "Ada", "ahoy").submitsForm()
 	guests := []*guest{gus, ada}
-	mona.presses("#admit-all", "")
+	mona.opensDoor().presses("#admit-all", "")
+	mona.presses("#tab-people", "")
 	for _, g := range guests {
 		g.presses("#mute-video", "")
 	}
@@ -37,15 +38,15 @@ func TestReturningInProduction(t *testing.T) {
 	mona.presses("#lock", "")
 	mona.presses("#record", "")
 	gus.presses("#consent button", "Leave me out")
-	ada.shows("#notice", "without you")
+	ada.shows("#notice-banner", "without you")
 	ada.run(`window.lobby.say("/consent yes")`)
-	ada.shows("#notice", "including you")
+	ada.shows("#notice-banner", "including you")
 	<-time.After(time.Until(*link.Expires))
 
-	mona.reloads().shows("#recording-banner", "including you")
+	mona.reloads().shows("#recording-toast", "including you")
 	mona.presses("#show-people", "")
-	ada.reloads().shows("#notice", "including you")
-	gus.reloads().shows("#recording-banner", "without you")
+	ada.reloads().shows("#notice-banner", "including you")
+	gus.reloads().shows("#recording-toast", "without you")
 	gus.savePicture("reloaded")
 	answersInSecondTab(gus, address)
 
@@ -53,7 +54,7 @@ func TestReturningInProduction(t *testing.T) {
 	gus.reads(mona, "before the restart")
 	check(t, s.Close())
 	gus.shows("#status, #waiting", "reconnected automatically")
-	gus.waitFor("!" + visibleWith("#recording, #recording-banner", ""))
+	gus.waitFor("!" + visibleWith("#recording, #recording-toast", ""))
 	node.Start(t, s.options)
 	mona.shows("#recording", "")
 	gus.shows("#recording", "")
@@ -64,7 +65,7 @@ func TestReturningInProduction(t *testing.T) {
 	}
 	gus.waitFor(`!document.getElementById("moderation").hidden`)
 	mona.savePicture("restarted")
-	gus.reloads().shows("#recording-banner", "including you")
+	gus.reloads().shows("#recording-toast", "including you")
 	gus.waitFor(`document.getElementById("lines").textContent.includes("before the restart")`)
 
 	returnToBreakoutRooms(gus, ada, mona)
@@ -83,7 +84,7 @@ func TestLeaveAndBanInProduction(t *testing.T) {
 	mona := s.follow(t, &chromium, "Mona", true).withoutDevices().submitsForm()
 	mona.presses("#show-people", "")
 	gus := s.follow(t, &chromium, "Gus", false).withoutDevices().submitsForm()
-	mona.presses("#knocking button", "Admit")
+	mona.admits()
 	gus.waitJoined()
 	gus.presses("#leave", "")
 	gus.submitsForm().shows("#admission", "waiting room")
@@ -94,9 +95,9 @@ func TestLeaveAndBanInProduction(t *testing.T) {
 	mona.presses("#confirm-ok", "")
 	gus.shows("#ended", "has banned you")
 	ada := s.follow(t, &chromium, "Ada", false).withoutDevices().submitsForm()
-	mona.shows("#knocking", "as a banned participant")
+	mona.opensDoor().shows("#knocking", "as a banned participant")
 	mona.savePicture("near-ban")
-	mona.presses("#knocking button", "Admit")
+	mona.admits()
 	ada.waitJoined()
 	ada.reloads()
 }
@@ -127,9 +128,9 @@ func answersInSecondTab(gus *guest, address string) {
 	second := openLink(gus.T, &chromium, strings.Replace(address, "?", "?audio=0&video=0&", 1), "Gus", "lobby")
 	second.shows("#problem", "This link has expired")
 	second.run("Object.assign(localStorage, " + eval[string](gus, "JSON.stringify(localStorage)") + ")")
-	second.reloads().shows("#recording-banner", "without you")
-	second.presses("#recording-banner button", "Include me")
-	gus.shows("#recording-banner", "including you")
+	second.reloads().shows("#recording-toast", "without you")
+	second.presses("#recording-toast button", "Include me")
+	gus.shows("#recording-toast", "including you")
 	second.presses("#leave", "")
 	second.shows("#ended", "You have left")
 }
@@ -139,15 +140,15 @@ func returnToBreakoutRooms(gus, ada, mona *guest) {
 	mona.presses("#breakouts", "")
 	mona.types("breakout-count", "1")
 	mona.presses("#breakout button", "Open rooms")
-	gus.shows("#breakout-banner", "You are in Room 1")
+	gus.shows("#breakout-toast", "You are in Room 1")
 	ada.reloads().shows(".tile", "Gus")
-	gus.reloads().shows("#breakout-banner", "You are in Room 1")
+	gus.reloads().shows("#breakout-toast", "You are in Room 1")
 	gus.shows(".tile", "Ada")
 	if n := eval[int](gus, `document.querySelectorAll(".tile").length`); n != 2 {
 		gus.Errorf("the breakout room has %d tiles after the reloads, want 2", n)
 	}
 	gus.savePicture("breakout")
-	gus.presses("#breakout-banner button", "Return to the main room")
+	gus.presses("#breakout-toast button", "Return to the main room")
 	gus.shows(".tile", "Mona")
 }
 

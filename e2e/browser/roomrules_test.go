@@ -42,13 +42,13 @@ func TestRoomRules(t *testing.T) {
 	address := withSmallVideo(eval[string](jane.withoutDevices(), "location.href"))
 	jane.submitsForm().presses("#show-chat", "")
 	eve := openLink(t, &chromium, address, "Eve Miller", "lobby").withoutDevices().submitsForm()
-	jane.presses("#knocking button", "Admit")
+	jane.admits()
 	eve.presses("#show-chat", "")
 	eve.shows("#chat-readers", "admitted later cannot read")
 	eve.writes("Which page?")
 	jane.writes("Page 42.")
 	gus := opensInGerman(t, address, "iPhone").withoutDevices().submitsForm()
-	jane.presses("#knocking button", "Admit")
+	jane.admits()
 
 	sharesAndClearsChat(jane, eve, gus)
 	jane.presses("#show-people", "")
@@ -56,7 +56,7 @@ func TestRoomRules(t *testing.T) {
 	gus.name = "Gustav Berg"
 	jane.types("new-name", gus.name)
 	jane.presses("#renaming .primary", "")
-	gus.shows("#status", "Ihren Namen in Gustav Berg geändert")
+	gus.shows("#status-toast", "Ihren Namen in Gustav Berg geändert")
 	disablesMicrophones(jane, gus)
 	liftsOneBan(jane, eve, gus)
 
@@ -97,9 +97,9 @@ func sharesAndClearsChat(jane, eve, gus *guest) {
 	jane.presses("#clear-chat", "")
 	gus.run(`(window.Online = WebSocket, window.WebSocket = class extends Online { constructor(url) { super(url.replace("meeting", "offline")); } },
 		sockets.at(-1).close(4000))`)
-	gus.shows("#status", "Server")
+	gus.shows("#status-toast", "Server")
 	jane.presses("#confirm-ok", "")
-	eve.shows("#status", "cleared the chat")
+	eve.shows("#status-toast", "cleared the chat")
 	gus.run(`void (window.WebSocket = Online)`)
 	eve.hasChat("You are next.")
 	gus.hasChat()
@@ -109,12 +109,12 @@ func disablesMicrophones(jane, gus *guest) {
 	const isOn, isOff = "#mute-audio[aria-pressed=false]", "#mute-audio[aria-pressed=true][aria-disabled=false]"
 	const isDisabled = "#mute-audio[aria-pressed=true][aria-disabled=true]"
 	jane.presses("#no-microphones", "")
-	jane.shows("#status", "You may still speak")
-	gus.shows("#silenced-banner", "Mikrofone gesperrt")
-	gus.rejoinsAfterReload().shows("#silenced-banner", "Mikrofone gesperrt")
+	jane.shows("#status-toast", "You may still speak")
+	gus.shows("#silenced-toast", "Mikrofone gesperrt")
+	gus.rejoinsAfterReload().shows("#silenced-toast", "Mikrofone gesperrt")
 	gus.checkAccessibility("microphones")
 	gus.presses(isDisabled, "")
-	gus.shows("#status", "Mikrofone gesperrt")
+	gus.shows("#status-toast", "Mikrofone gesperrt")
 	jane.checkAccessibility("microphones")
 	speaks := func() {
 		gus.presses(isOff, "")
@@ -131,7 +131,7 @@ func disablesMicrophones(jane, gus *guest) {
 	jane.actsOn(gus, "Disable the microphone again")
 	gus.shows(isDisabled, "")
 	jane.presses("#no-microphones[aria-pressed=true]", "")
-	gus.shows("#status", "jetzt einschalten")
+	gus.shows("#status-toast", "jetzt einschalten")
 	speaks()
 }
 
@@ -150,7 +150,7 @@ func liftsOneBan(jane, eve, gus *guest) {
 	jane.shows("#bans-state", "is lifted")
 	jane.presses("#close-bans", "")
 	gus.submitsForm()
-	jane.presses("#knocking button", "Admit")
+	jane.admits()
 	gus.waitJoined()
 
 	// Eve's browser is still recognized after a week.
@@ -173,7 +173,7 @@ func TestRefusalAndDebriefing(t *testing.T) {
 	mona.shows("#lock", "")
 	mona.waitFor("!" + visibleWith("#show-bans", ""))
 	mona.run(`document.getElementById("show-bans").click()`) // as if the right had just been lost
-	mona.shows("#bans [role=alert]", "cannot list bans")
+	mona.shows("#bans [role=alert]", "Dazu benötigen Sie ein Konto")
 	mona.checkAccessibility("refusal")
 	mona.presses("#close-bans", "")
 
@@ -183,7 +183,7 @@ func TestRefusalAndDebriefing(t *testing.T) {
 	chair.run(`sockets.at(-1).send('{"namespace": "moderation", "payload": {"action": "debrief", "kick_scope": "users_and_guests"}}')`)
 	gus.shows("#ended", "debriefing")
 	gus.savePicture("debriefing")
-	mona.shows("#notice", "Nachbesprechung")
+	mona.shows("#notice-toast", "Nachbesprechung")
 	gus.submitsForm().shows("#admission", "waiting room")
 	mona.checkAccessibility("debriefing")
 }

@@ -160,7 +160,7 @@ func TestWeeklyMeeting(t *testing.T) {
 	tablet.shows("#password-form", "")
 	tablet.signsIn("jdoe", "open sesame")
 	tablet.waitFor(`document.getElementById("name")?.value === "Jane Doe"`)
-	tablet.withoutDevices().submitsForm().presses("#knocking button", "Admit")
+	tablet.withoutDevices().submitsForm().admits()
 	gus.waitJoined()
 	gus.passesOn(address)
 	tablet.passesOn(address)

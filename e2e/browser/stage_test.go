@@ -81,7 +81,7 @@ func TestStage(t *testing.T) {
 	crowd.run(`clients[27].say("Louder, please")`)
 	mona.shows(".toast", "Guest 27 Louder, please")
 	mona.presses("#record", "")
-	mona.shows("#notice", "")
+	mona.shows("#notice-toast", "")
 	if now := eval[int](mona, stageHeight); now != before {
 		t.Errorf("a notice has changed the stage's height from %d to %d", before, now)
 	}
@@ -133,8 +133,8 @@ func TestAudioControls(t *testing.T) {
 	gus.presses("#mute-audio", "")
 	waitForAudio([]*guest{ann}, gus)
 	gus.presses("#mute-audio", "")
-	gus.shows("#muted-banner", "You are muted")
+	gus.shows("#muted-toast", "You are muted")
 	gus.waitFor(`!window.lobby.connections().at(-1).pc.getSenders()[0].track.enabled`)
-	gus.presses("#muted-banner button", "Unmute")
+	gus.presses("#muted-toast button", "Unmute")
 	gus.shows("#mute-audio[aria-pressed=false]", "")
 }

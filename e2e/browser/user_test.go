@@ -69,6 +69,22 @@ func (g *guest) choosesFromMenu(selector string) {
 	g.presses(selector, "")
 }
 
+// opensDoor waits until a participant knocks, and opens the list of the waiting room.
+func (g *guest) opensDoor() *guest {
+	g.Helper()
+	g.shows("#show-door", "")
+	g.run(visibleWith("#door", "") + ` || document.getElementById("show-door").click()`)
+	return g
+}
+
+// admits admits the first waiting participant, and returns to the panel that was open.
+func (g *guest) admits() {
+	g.Helper()
+	back := eval[string](g, visibleWith("[role=tab][aria-selected=true]", "")+`?.id ?? "close-side"`)
+	g.opensDoor().presses("#knocking .primary", "")
+	g.presses("#"+back, "")
+}
+
 // withoutDevices waits for the preview, and deselects microphone and camera.
 func (g *guest) withoutDevices() *guest {
 	g.Helper()

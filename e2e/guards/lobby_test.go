@@ -19,7 +19,7 @@ func TestLobbyGuards(t *testing.T) {
 	l := &dialectTable{name: lobby.Name, enter: lobbyEnter, react: lobbyReact, routes: lobbyRoutes(), idle: map[string]string{
 		"join": "joins the room", "leave": "leaves the room", "ping": "keeps the connection", "unpublish": own, "candidate": own, "answer": own, "watch": own,
 		"dialIn": "only reads; TestModeratorsOnly checks the role", "liftBans": "TestModeratorsOnly checks the role",
-		"startCaptions": "see RequestCaptions in byServer", "stopAgents": role,
+		"startCaptions": "see RequestCaptions in byServer", "stopAgents": role, "messageWaiting": "TestReachingPeople checks the role",
 		"assign": "TestModeratorsOnly checks the role", "visit": "TestVisitingGroups checks it",
 		"bans": role, "previewBan": role, "liftBan": role, "shareChat": role, "endSpeaking": role,
 	}}

@@ -65,7 +65,7 @@ func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Fr
 	if err != nil {
 		c.Refused()
 		c.Log.Debug("request refused", "err", err)
-		result.Error, result.Message = bridge.CodeOf(err).String(), bridge.MessageOf(err)
+		result.Error, result.Message, result.Reason = bridge.CodeOf(err).String(), bridge.MessageOf(err), bridge.ReasonOf(err)
 	}
 	return h.send("result", result)
 }

@@ -152,7 +152,7 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 	case notice.Recording, notice.Move, notice.Mute, notice.Audio, notice.Microphones, notice.Renamed:
 		return nil
 	}
-	return ms.send("notice", fields{"text": catalog.English().Format(n.Value)})
+	return ms.send("notice", fields{"text": catalog.English().Format(n.Value), "value": n.Value})
 }
 
 // describeEnd returns the page's name for the last event of a session, or "" if the page should reconnect.

@@ -77,6 +77,24 @@ func TestChatOfAGuestsRoom(t *testing.T) {
 	})
 }
 
+func TestReachingPeople(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host, guest := w.join(), w.join()
+		host.expect("", "noChat", fields{"on": true})
+		guest.receives("room", `"sparesModerators":true`)
+		host.expect("", "say", fields{"text": "page 42"})
+		guest.expect("", "say", fields{"text": "no book", "target": host.Self.ID})
+		must(t, guest.ws.WriteJSON(fields{"type": "say", "text": "to all"}))
+		guest.receives("result", `"message":"chat is switched off","reason":{"kind":"refusal.chatOff"`)
+
+		host.expect("", "waitingRoom", fields{"on": true})
+		late, delay := w.join(), fields{"text": "ten minutes"}
+		guest.expect("forbidden", "messageWaiting", delay)
+		host.expect("", "messageWaiting", delay)
+		late.receives("notice", "to the waiting room: ten minutes")
+	})
+}
+
 func TestDisabledMicrophones(t *testing.T) {
 	for name, inGroup := range map[string]bool{"main room": false, "breakout room": true} {
 		t.Run(name, func(t *testing.T) {

@@ -92,6 +92,8 @@ type resultDoc struct {
 	ID      int    `json:"id"`
 	Error   string `json:"error,omitempty"` // the name of a bridge.Code
 	Message string `json:"message,omitempty"`
+
+	Reason bridge.Notice `json:"reason,omitzero"`
 }
 
 type snapshotDoc struct {
@@ -125,6 +127,9 @@ type memberDoc struct {
 	Capped     bool `json:"capped,omitempty"` // it cannot become a moderator
 	Remote     bool `json:"remote,omitempty"` // on a federated server
 
+	NoPrivateChat bool `json:"noPrivateChat,omitempty"`
+	NoNotices     bool `json:"noNotices,omitempty"` // in the waiting room
+
 	Standing standingDoc `json:"standing,omitzero"`
 }
 
@@ -134,6 +139,7 @@ func memberOf(p bridge.Participant) memberDoc {
 		Hand: p.Hand, Talking: p.Talking, Quality: p.Quality, Group: p.In, NearBan: p.NearBan,
 		NoControls: p.Kind != bridge.Person && p.Kind != bridge.Guest || p.Dialect == "whip", Guest: isGuest(p),
 		Owner: p.Owner, Capped: p.RoleCapped || p.Kind == bridge.Phone, Remote: p.IsRemote(),
+		NoPrivateChat: !p.Shows.Has(bridge.ShowsPrivateChat),
 	}
 }
 
@@ -150,6 +156,7 @@ type selfDoc struct {
 var permissionNames = map[string]bridge.Permissions{
 	"audio": bridge.PublishAudio, "video": bridge.PublishVideo, "screen": bridge.PublishScreen, "whisper": bridge.ChattingPrivately,
 	"hand": bridge.RaisingHand, "mute": bridge.MutingOthers, "kick": bridge.Kicking, "admit": bridge.Admitting, "manage": bridge.Managing,
+	"chat": bridge.Chatting, "messageWaiting": bridge.Admitting, // a node of 0.6.0 sends neither
 }
 
 func selfOf(p bridge.Participant) selfDoc {
@@ -185,6 +192,8 @@ type chatRulesDoc struct {
 	Kept         int  `json:"kept"` // the maximum number of stored messages
 	HidesEarlier bool `json:"hidesEarlier"`
 	Shared       bool `json:"shared"`
+
+	SparesModerators bool `json:"sparesModerators"` // with Off
 }
 
 type groupDoc struct {
@@ -198,7 +207,7 @@ func (ms *membership) roomDoc() roomDoc {
 	d := roomDoc{
 		ID: r.ID, Title: cmp.Or(r.Title, string(r.ID)), Locked: r.Locked, WaitingRoom: r.WaitingRoom, Waits: describeWaiting(r), Hands: !r.NoHands,
 		Recording: r.Recording, Consent: cmp.Or(r.Consent, bridge.ConsentNotice), Ends: r.Ends, Groups: []groupDoc{}, Group: ms.group,
-		Chat: chatRulesDoc{r.NoChat, r.KeepChat, r.HidesEarlierChat, r.ChatShared}, Microphones: ms.microphonesDoc(),
+		Chat: chatRulesDoc{r.NoChat, r.KeepChat, r.HidesEarlierChat, r.ChatShared, r.NoChat && r.ChatSparesModerators}, Microphones: ms.microphonesDoc(),
 	}
 	d.Captions = ms.captionStateDoc()
 	if r.Breakouts.IsOpen() {

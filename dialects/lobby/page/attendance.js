@@ -8,6 +8,7 @@ import { text } from "./texts.js";
 const STORAGE = "dragoman-attendances";
 const MAX_ROOMS = 20;
 const MAX_RENAMES = 10;
+const MAX_POLLS = 50;
 const LIFETIME = 24 * 3600e3; // ms after the last change
 const BAN_LIFETIME = 400 * LIFETIME; // as on the server. With a new key, a banned guest would be unknown at a series' next date
 
@@ -22,6 +23,7 @@ const BAN_LIFETIME = 400 * LIFETIME; // as on the server. With a new key, a bann
  * @property {boolean} [hand] it is raised
  * @property {boolean} [audioOnly]
  * @property {boolean} [captions]
+ * @property {string[]} [polls] the IDs of those that the user has seen running
  * @property {string} [generatedName] of a user who has created the room without entering a name
  * @property {boolean} [started] this browser has generated the room's name
  * @property {[string, string][]} [renames] the latest names that were chosen in the meeting, each with the user's first name there
@@ -62,6 +64,12 @@ export class Attendance {
     const all = [...loadStates().filter(([id]) => id !== this.#id), [this.#id, this.#fallback]];
     storePreferences(STORAGE, { rooms: JSON.stringify(all.slice(-MAX_ROOMS)) });
     return this.#fallback;
+  }
+
+  /** @param {string} id */
+  storePoll(id) {
+    const { polls = [] } = this.state;
+    if (!polls.includes(id)) this.store({ polls: [...polls, id].slice(-MAX_POLLS) });
   }
 
   /** @param {{name: string, firstName: string}} change */

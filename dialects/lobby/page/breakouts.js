@@ -1,8 +1,10 @@
-// Breakout rooms: the banner that moves a participant, and the dialog that opens and lists the rooms.
+// Breakout rooms: the dialog that opens them, their list under People, and the notices of a move.
 
-import { button, byId, coalesce, create, dialogById, inputById, keepFocus } from "./elements.js";
-import { hideBanner, showBanner, showBriefBanner, showStatus } from "./notices.js";
+import { button, byId, coalesce, create, dialogById, inputById, keepFocus, labelledIcon } from "./elements.js";
+import { hideBanner, notify, showBanner, showStatus } from "./notices.js";
+import { openPanel } from "./tabs.js";
 import { formatTime, text } from "./texts.js";
+import { hideToast } from "./toasts.js";
 
 /**
  * The open rooms. A null room is the main room. The user cannot enter a closed one.
@@ -11,9 +13,14 @@ import { formatTime, text } from "./texts.js";
 
 const MOVE_DELAY = 10; // seconds in which a participant can finish a sentence
 
+function showList() {
+  openPanel("people");
+  byId("roster-room").scrollIntoView();
+}
+
 export class Breakouts {
   /** Redraws the list of rooms soon. */
-  update = coalesce(() => dialogById("breakout").open && this.#drawRooms(), 100);
+  update = coalesce(() => this.#drawRooms(), 100);
 
   #session;
   #drawn = ""; // the content of the list
@@ -26,21 +33,18 @@ export class Breakouts {
   /** @param {import("./types.js").Session} session */
   constructor(session) {
     this.#session = session;
-    byId("breakouts").onclick = byId("group").onclick = () => this.#showDialog();
+    byId("breakouts").onclick = () => this.#showDialog();
+    byId("group").onclick = showList;
     byId("breakout-count").oninput = () => this.#distribute();
     byId("breakout-form").onsubmit = () => this.#open();
     byId("broadcast").onsubmit = (e) => {
       e.preventDefault();
-      dialogById("breakout").close();
       session.run(async (c) => {
         await c.broadcast?.(inputById("broadcast-text").value);
         inputById("broadcast-text").value = "";
       });
     };
-    byId("breakout-close").onclick = () => {
-      dialogById("breakout").close();
-      session.run((c) => c.closeBreakouts());
-    };
+    byId("breakout-close").onclick = () => session.run((c) => c.closeBreakouts());
   }
 
   /** @param {BreakoutState | null} state null if no rooms are open */
@@ -62,9 +66,8 @@ export class Breakouts {
     byId("group").hidden = false;
     byId("group-name").textContent = this.#nameOf(current);
     byId("breakout-until").textContent = until;
-    showBriefBanner("breakout", `${where} ${until}`,
-      current !== null && button(text("breakout.return"), () => this.#visit(null)),
-      button(text(current ? "breakout.others" : "breakout.title"), () => this.#showDialog()));
+    const action = current ? button(text("breakout.return"), () => this.#visit(null)) : button(text("meeting.show"), showList);
+    notify("breakout", `${where} ${until}`, { symbol: "rooms", actions: [action] });
   }
 
   reset() {
@@ -72,6 +75,19 @@ export class Breakouts {
     this.#state = null;
     byId("group").hidden = true;
     hideBanner("breakout");
+    hideToast("breakout");
+    this.update();
+  }
+
+  /**
+   * Returns the menu that moves a participant of the user's room, or "" if the user cannot do that.
+   * @param {string} id
+   */
+  createMover(id) {
+    const client = this.#session.client();
+    if (!this.#state || !client?.can.breakouts || !client.whereabouts) return "";
+    if (client.findMember?.(id)?.remote) return ""; // the server cannot move such a participant
+    return create("label", {}, create("span", {}, text("breakout.move")), this.#createSelect(id, this.#state.current));
   }
 
   /** @param {string | null} id */
@@ -80,47 +96,60 @@ export class Breakouts {
   /** @param {string | null} id */
   #visit(id) {
     clearTimeout(this.#timer);
-    dialogById("breakout").close();
     this.#session.run((c) => c.visit(id));
   }
 
   #showDialog() {
-    const state = this.#state;
-    byId("breakout-form").hidden = !!state;
-    byId("breakout-list").hidden = !state;
-    this.#drawRooms();
-    if (!state) this.#distribute();
+    this.#distribute();
     dialogById("breakout").showModal();
   }
 
+  #listRooms() { return [{ id: null, name: text("breakout.main"), closed: false }, ...this.#state?.rooms ?? []]; }
+
+  /** The roster lists the user's own room. */
   #drawRooms() {
     const state = this.#state, client = this.#session.client(), moderates = !!client?.can.breakouts;
-    const people = (moderates && client?.whereabouts?.() || []).sort((a, b) => a.name.localeCompare(b.name));
+    const people = (state && moderates && client?.whereabouts?.() || []).sort((a, b) => a.name.localeCompare(b.name));
     const content = JSON.stringify([state, moderates, people]), focused = document.activeElement?.id ?? "";
-    if (!state || content === this.#drawn) return;
+    if (content === this.#drawn) return;
     this.#drawn = content;
-    byId("breakout-close").hidden = !moderates;
-    byId("broadcast").hidden = !moderates || !client?.broadcast;
-    const rooms = [{ id: null, name: text("breakout.main"), closed: false }, ...state.rooms];
-    keepFocus(() => byId("breakout-rooms").replaceChildren(...rooms.map(({ id, name, closed }) => create("section", {},
-      create("div", { className: "heading" }, create("h3", {}, name),
-        !closed && id !== state.current && Object.assign(button(text("breakout.visit", { name }), () => this.#visit(id)), { id: "visit-" + id })),
-      ...people.filter((p) => p.room === id).map((p) => this.#drawPerson(p, rooms))))), () => document.getElementById(focused));
+    const shown = {
+      "breakouts": moderates && !state, "breakout-close": moderates && state, "broadcast": moderates && client?.broadcast,
+      "breakout-list": state, "roster-room": state,
+    };
+    const others = this.#listRooms().filter(({ id }) => state && id !== state.current);
+    byId("roster-room").textContent = this.#nameOf(state?.current ?? null);
+    keepFocus(() => {
+      for (const [id, on] of Object.entries(shown)) byId(id).hidden = !on;
+      byId("breakout-rooms").replaceChildren(...others.map((room) => this.#drawRoom(room, people.filter((p) => p.room === room.id))));
+    }, () => (document.getElementById(focused)?.offsetParent ? byId(focused) : byId("tab-people")));
   }
 
   /**
-   * @param {{id: string, name: string, room: string | null}} person
-   * @param {{id: string | null, name: string}[]} rooms
+   * @param {{id: string | null, name: string, closed?: boolean}} room
+   * @param {{id: string, name: string, hand: boolean}[]} people
    */
-  #drawPerson({ id, name, room }, rooms) {
-    const select = create("select", { id: "assign-" + id }, ...rooms.map((r) => create("option", { selected: r.id === room }, r.name)));
-    select.disabled = !!this.#session.client()?.findMember?.(id)?.remote; // the server cannot move such a participant
+  #drawRoom({ id, name, closed }, people) {
+    const visit = !closed && Object.assign(button(text(id ? "breakout.visit" : "breakout.return", { name }), () => this.#visit(id)), { id: "visit-" + id });
+    return create("section", {}, create("div", { className: "heading" }, create("h3", {}, name), visit), ...people.map((p) => (
+      create("label", {}, create("bdi", {}, p.name || text("people.noName")), p.hand && labelledIcon("hand", text("people.hand")),
+        Object.assign(this.#createSelect(p.id, id), { id: "assign-" + p.id })))));
+  }
+
+  /**
+   * @param {string} id of a participant
+   * @param {string | null} room
+   */
+  #createSelect(id, room) {
+    const rooms = this.#listRooms(), select = create("select", {}, ...rooms.map((r) => create("option", { selected: r.id === room }, r.name)));
+    select.disabled = !!this.#session.client()?.findMember?.(id)?.remote;
     select.onchange = () => {
       const target = rooms[select.selectedIndex].id;
       select.selectedIndex = rooms.findIndex((r) => r.id === room); // until the participant has moved
+      select.closest("dialog")?.close();
       this.#session.run((c) => c.assign(id, target));
     };
-    return create("label", {}, create("span", {}, name || text("people.noName")), select);
+    return select;
   }
 
   #roomNames() {

@@ -1,9 +1,10 @@
-// The Captions button, the caption line, and the notice that an agent listens.
+// The Captions button, the request for their agent, and the notice that an agent receives the audio.
 
-import { CAPTION_TIME, CaptionLines } from "./captionlines.js";
-import { button, byId, create, keepFocus, setPressed } from "./elements.js";
-import { announce, hideBanner, showBriefBanner, showStatus } from "./notices.js";
+import { CaptionView } from "./captionview.js";
+import { button, byId, keepFocus, setPressed } from "./elements.js";
+import { announce, notify, showStatus } from "./notices.js";
 import { text } from "./texts.js";
+import { hideToast, revealToast } from "./toasts.js";
 
 /** @typedef {{offered: boolean, stopped: boolean, agents: {name: string, captions: boolean}[]}} CaptionState */
 
@@ -14,14 +15,12 @@ const NONE = { offered: false, stopped: false, agents: [] };
 
 export class Captions {
   #session;
-  #lines = new CaptionLines();
+  #view = new CaptionView();
   #state = NONE;
   #on = false;
-  #received = false; // an application's agent or another server may send captions unannounced
   #failed = false; // the last request for the agent
   #place = ""; // the room and the breakout room
   #retry = 0;
-  #expiry = 0;
 
   /**
    * @param {import("./types.js").Session} session
@@ -34,7 +33,10 @@ export class Captions {
       store(this.#on);
       if (!this.#state.stopped || session.client()?.can.kick) this.#requestAgent();
     };
-    byId("agent-badge").onclick = () => this.#showAgents();
+    byId("agent-badge").onclick = () => {
+      this.#showAgents(!!session.client()?.can.kick);
+      revealToast("agent");
+    };
   }
 
   /** @param {boolean} on */
@@ -53,7 +55,6 @@ export class Captions {
     if (this.#state.stopped && room?.captions?.stopped === false) showStatus("");
     this.#state = room?.captions ?? NONE;
     this.#place = place;
-    if (moved || stopped) this.#lines.clear();
     if (stopped && !moved) showStatus(text("captions.stopped"));
     if (moved && !this.#state.stopped) this.#requestAgent();
     if (this.#describeAgents() !== before) this.#showAgents();
@@ -64,28 +65,23 @@ export class Captions {
   reset() {
     this.#state = NONE;
     this.#place = "";
-    this.#received = false;
-    this.#lines.clear();
     this.#showAgents();
     this.setOn(false);
   }
 
+  /** Deletes the text, which the next user of the page must not see. */
+  leave() { this.#view.clear(); }
+
   /** @param {import("./captionlines.js").Caption} caption */
   add(caption) {
-    this.#received = true;
-    this.#lines.add(caption, Date.now());
-    clearTimeout(this.#expiry);
-    this.#expiry = window.setTimeout(() => {
-      this.#lines.clear();
-      this.#draw();
-    }, CAPTION_TIME);
+    this.#view.add(caption);
     if (this.#on && caption.final) announce(`${caption.name}: ${caption.text}`);
     this.#draw();
   }
 
   #hasAgent() { return this.#state.agents.some((a) => a.captions); }
 
-  /** A failure is shown in the caption line. */
+  /** A failure is shown in the caption area. */
   async #requestAgent() {
     if (!this.#on || !this.#state.offered || this.#hasAgent()) return;
     this.#failed = !!await this.#session.client()?.startCaptions().then(() => false, () => true);
@@ -98,29 +94,28 @@ export class Captions {
     return text(this.#hasAgent() ? "captions.running" : "captions.agent", { names: names && ` (${names})` });
   }
 
-  #showAgents() {
-    const message = this.#describeAgents(), { client, run } = this.#session;
+  #showAgents(offersStop = false) {
+    const message = this.#describeAgents(), { run } = this.#session;
     keepFocus(() => { byId("agent-badge").hidden = !message; });
-    if (!message) return hideBanner("agent");
-    const stop = !!client()?.can.kick && button(text("captions.stop"), () => run((c) => c.stopAgents()));
-    showBriefBanner("agent", message, stop, button(text("meeting.dismiss"), () => hideBanner("agent")));
+    if (!message) return hideToast("agent");
+    const onlyCaptions = this.#state.agents.every((a) => a.captions);
+    byId("agent-label").textContent = byId("agent-badge").title = text(onlyCaptions ? "captions.badge" : "captions.agentBadge");
+    const stop = offersStop && button(text(onlyCaptions ? "captions.stop" : "captions.stopAgents"), () => run((c) => c.stopAgents()));
+    notify("agent", message, { symbol: "captions", actions: [stop] });
   }
 
-  /** Returns the reason why the line has no text. */
+  /** Returns the reason why no captions arrive, or "". */
   #describeSilence() {
     if (this.#state.stopped) return text("captions.stopped");
-    if (this.#hasAgent() || !this.#state.offered) return text("captions.idle");
+    if (this.#hasAgent() || !this.#state.offered) return this.#view.isEmpty ? text("captions.idle") : "";
     return text(this.#failed ? "captions.unavailable" : "captions.starting");
   }
 
   #draw() {
-    const available = this.#on || this.#received || this.#state.offered || this.#state.agents.length > 0, toggle = byId("show-captions");
+    // An application's agent or another server may send captions unannounced.
+    const available = this.#on || !this.#view.isEmpty || this.#state.offered || this.#state.agents.length > 0, toggle = byId("show-captions");
     if (toggle.hidden === available) keepFocus(() => { toggle.hidden = !available; });
     setPressed("show-captions", this.#on);
-    byId("captions").hidden = !this.#on;
-    if (!this.#on) return;
-    const rows = this.#lines.turns(Date.now()).map((turn) => (
-      create("p", {}, create("bdi", {}, turn.name || text("people.noName")), " ", create("span", { dir: "auto" }, turn.text))));
-    byId("captions").replaceChildren(...rows.length ? rows : [create("small", {}, this.#describeSilence())]);
+    this.#view.show(this.#on, this.#describeSilence());
   }
 }

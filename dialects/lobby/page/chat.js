@@ -1,11 +1,14 @@
 // What has been said.
 
-import { fitHeight, wireChatField } from "./chatfield.js";
+import { fitHeight, keepEndVisible, wireChatField } from "./chatfield.js";
+import { showChatField } from "./chatrules.js";
 import { $, el } from "./dom.js";
 import { splitLinks } from "./linkify.js";
-import { announce, showStatus, showToast } from "./notices.js";
+import { announce, showStatus } from "./notices.js";
 import { openPanel } from "./tabs.js";
 import { formatTime, text as tr } from "./texts.js";
+import { CHATTER } from "./toastqueue.js";
+import { hideToast, showToast } from "./toasts.js";
 
 const KEPT = 500; // messages
 
@@ -24,9 +27,11 @@ export function forget() {
 function address(person) {
   recipient = person && { id: person.id, name: person.name };
   $("private").hidden = !person;
-  $("text").placeholder = person ? tr("chat.toOne", recipient) : tr("chat.toAll");
+  updateChatField();
   $("recipient").textContent = person ? tr("chat.toOne", recipient) : "";
 }
+
+export const updateChatField = () => showChatField(session.client(), recipient, whisper);
 
 // whisper sends the next messages to one participant.
 export function whisper(person) {
@@ -54,6 +59,7 @@ export function wireChat(meeting) {
   session = meeting;
   $("end-private").onclick = () => whisper(null);
   wireChatField($("text"));
+  keepEndVisible($("lines"));
   $("say").onsubmit = async (e) => {
     e.preventDefault();
     const typed = $("text").value;
@@ -75,7 +81,7 @@ export function clearChat({ group, before } = {}) {
     $("lines").children[i].remove();
   }
   if (chat.length === count) return;
-  for (const toast of document.querySelectorAll(".toast.chat")) toast.remove();
+  hideToast("chat");
   showUnread(Math.min(Number($("unread").textContent), chat.length));
 }
 
@@ -101,5 +107,6 @@ export function line({ from, name, text, own, private: direct, to, group, at, ea
   showUnread(Number($("unread").textContent) + 1);
   announce(tr("chat.new", { name, text }));
   const exposed = direct && $("share").ariaPressed === "true"; // the shared screen may show this page
-  if (from !== "server") showToast("chat", author, exposed ? "" : text);
+  const content = [el("bdi", {}, author), " ", el("span", { dir: "auto" }, exposed ? "" : text)];
+  if (from !== "server") showToast("chat", content, { symbol: "chat", rank: CHATTER, panel: "chat" });
 }

@@ -19,6 +19,15 @@ export function wireChatField(field) {
     const composing = e.isComposing || e.keyCode === 229; // Safari ends a composition before its last key
     if (e.key !== "Enter" || e.shiftKey || composing) return;
     e.preventDefault();
-    field.form?.requestSubmit();
+    if (!field.readOnly) field.form?.requestSubmit();
   };
+}
+
+/** @param {HTMLElement} list of messages; its last visible line stays when the field or a hint takes some of its space */
+export function keepEndVisible(list) {
+  let height = 0;
+  new ResizeObserver(() => {
+    list.scrollTop += Math.max(0, height - list.clientHeight);
+    height = list.clientHeight;
+  }).observe(list);
 }

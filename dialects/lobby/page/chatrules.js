@@ -1,8 +1,10 @@
 // Shows who can read the chat later, and offers a moderator to disable, share or clear it.
 
 import { confirmAction } from "./confirm.js";
-import { byId, isPressed, keepFocus, setPressed } from "./elements.js";
+import { button, byId, inputById, isPressed, keepFocus, setPressed } from "./elements.js";
 import { text } from "./texts.js";
+
+const MAX_MODERATORS = 3; // that are offered as recipients; People has the others
 
 /** @param {import("./types.js").Session} session */
 export function wireChatRules({ run }) {
@@ -21,7 +23,7 @@ export function wireChatRules({ run }) {
  * @param {boolean} [waitingRoom]
  */
 function describeReaders(chat, waitingRoom) {
-  if (chat.off) return text("chat.off");
+  if (chat.off) return text(chat.sparesModerators ? "chat.restricted" : "chat.off");
   if (!chat.kept) return text("chat.readers.present");
   if (!chat.hidesEarlier || chat.shared) return text("chat.readers.all");
   return text(waitingRoom ? "chat.readers.invitees" : "chat.readers.direct");
@@ -37,4 +39,21 @@ export function showChatRules(client) {
     byId("chat-tools").hidden = !chat || !client?.can.manageChat;
     byId("share-chat").hidden = !chat?.hidesEarlier || !chat.kept;
   });
+}
+
+/**
+ * Disables the input field if the server would refuse the message, and then offers the moderators who would get one.
+ * @param {import("./types.js").Client | null} client
+ * @param {{id: string, name: string} | null} recipient
+ * @param {(person: {id: string, name: string}) => void} whisper
+ */
+export function showChatField(client, recipient, whisper) {
+  const allowed = client?.mayWriteTo?.(recipient?.id) ?? true, list = byId("chat-moderators");
+  const offered = allowed ? [] : client?.listModerators?.().filter((m) => client.mayWriteTo?.(m.id)).slice(0, MAX_MODERATORS) ?? [];
+  const content = JSON.stringify([allowed, offered.map((m) => [m.id, m.name])]);
+  inputById("text").placeholder = !allowed ? text("chat.off") : recipient ? text("chat.toOne", recipient) : text("chat.toAll");
+  if (list.dataset.content === content) return;
+  list.dataset.content = content;
+  inputById("text").readOnly = inputById("send").disabled = !allowed; // without the focus, further typing would press shortcuts
+  list.replaceChildren(...offered.map((m) => button(text("chat.toOne", { name: m.name }), () => whisper(m))));
 }

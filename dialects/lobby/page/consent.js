@@ -1,11 +1,17 @@
 // Starts and stops a recording, shows that one is running, and asks for the user's consent.
 
 import { button, byId, dialogById, keepFocus } from "./elements.js";
-import { hideBanner, showBanner, showBriefBanner, showStatus } from "./notices.js";
+import { hideBanner, notify, showBanner, showStatus } from "./notices.js";
 import { hideRecordingFailures } from "./servernotice.js";
 import { text } from "./texts.js";
+import { hideToast } from "./toasts.js";
 
 const SHUTDOWN_TIME = 5000; // ms; a server that shuts down stops its recordings before it disconnects
+
+function hideMessages() {
+  hideBanner("recording");
+  hideToast("recording");
+}
 
 export class Consent {
   /** Whether a recording has run during this visit. */
@@ -27,6 +33,7 @@ export class Consent {
     byId("record").onclick = () => session.run((c) => (this.#running ? c.record(false) : this.#start(c)));
     byId("consent-yes").onclick = () => this.#give(true);
     byId("consent-no").onclick = () => this.#give(false);
+    byId("consent").onclose = () => this.#keepAsking();
   }
 
   /**
@@ -81,7 +88,7 @@ export class Consent {
     this.#repeatObjection();
     if (running && (!continues || this.#answer === undefined)) this.#notify();
     else if (!running && continues) showBanner("recording", text("recording.interrupted"), button(text("meeting.dismiss"), () => hideBanner("recording")));
-    else hideBanner("recording");
+    else hideMessages();
     this.#interrupted = false;
   }
 
@@ -89,7 +96,7 @@ export class Consent {
   interrupt() {
     this.#interrupted ||= this.#running || Date.now() - this.#stopped < SHUTDOWN_TIME;
     this.#setBadge(false);
-    hideBanner("recording");
+    hideMessages();
   }
 
   leave() {
@@ -119,7 +126,7 @@ export class Consent {
     this.#answer = yes;
     this.#session.run(async (c) => {
       await c.consent(yes);
-      hideBanner("recording");
+      hideMessages();
       showStatus(text(yes ? "recording.included" : "recording.excluded"));
     });
   }
@@ -134,11 +141,20 @@ export class Consent {
     if (this.#answer === undefined && this.#optIn) return this.#showDialog();
     const excluded = this.#answer === false;
     dialogById("consent").close();
-    showBriefBanner("recording", this.#describe(), button(text(excluded ? "recording.yes" : "recording.no"), () => this.#give(excluded)));
+    hideBanner("recording");
+    const change = button(text(excluded ? "recording.yes" : "recording.no"), () => this.#give(excluded));
+    notify("recording", this.#describe(), { symbol: "record", actions: [change] });
+  }
+
+  /** Escape closes the dialog without an answer. */
+  #keepAsking() {
+    const isUnanswered = this.#running && this.#optIn && this.#answer === undefined;
+    if (!isUnanswered || dialogById("consent").open) return;
+    showBanner("recording", this.#describe(), button(text("recording.no"), () => this.#give(false)), button(text("recording.yes"), () => this.#give(true)));
   }
 
   #showDialog() {
-    hideBanner("recording");
+    hideMessages();
     byId("consent-text").textContent = this.#describe();
     if (dialogById("consent").open) return;
     dialogById("consent").showModal();

@@ -4,8 +4,9 @@ import { DevicePicker } from "./devicepicker.js";
 import { button, byId, inputById, isPressed, keepFocus, setPressed } from "./elements.js";
 import { hasWebRTC, kinds } from "./localmedia.js";
 import { MutedHint } from "./mutedhint.js";
-import { hideBanner, showBanner, showBriefBanner, showStatus } from "./notices.js";
+import { hideBanner, notify, showBanner, showStatus } from "./notices.js";
 import { text } from "./texts.js";
+import { hideToast } from "./toasts.js";
 
 const OWN_SCREEN = "own-screen"; // the ID of the tile
 const DEVICE_WAIT = 5000; // ms
@@ -108,8 +109,8 @@ export class Controls {
     }
     if (silenced === this.#silenced) return;
     this.#silenced = silenced;
-    if (silenced) return showBriefBanner("silenced", this.#describeBlock("audio"), button(text("meeting.dismiss"), () => hideBanner("silenced")));
-    hideBanner("silenced");
+    if (silenced) return notify("silenced", this.#describeBlock("audio"), { symbol: "muted" });
+    hideToast("silenced");
     if (client) showStatus(text("moderated.maySpeak"));
   }
 
@@ -212,7 +213,7 @@ function pressShortcut(e) {
   if (typing || e.repeat || hasModifier) return;
   if (byId("meeting").hidden || document.querySelector("dialog[open]")) return;
   const key = shortcutOf(e);
-  const target = [...byId("controls").querySelectorAll("button")].find((b) => b.getAttribute("aria-keyshortcuts") === key);
+  const target = [...document.querySelectorAll("button")].find((b) => b.getAttribute("aria-keyshortcuts") === key);
   if (!target || target.hidden) return;
   e.preventDefault();
   target.click();

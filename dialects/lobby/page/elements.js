@@ -47,6 +47,9 @@ export const setPressed = (id, on) => byId(id).setAttribute("aria-pressed", Stri
 /** @param {string} id of a toggle button */
 export const isPressed = (id) => byId(id).getAttribute("aria-pressed") === "true";
 
+/** @param {HTMLElement} e a touch screen would keep :hover after a tap */
+export const isHovered = (e) => e.matches(":hover") && !matchMedia("(pointer: coarse)").matches;
+
 /**
  * Runs a change that may remove or hide the focused element. If it does, the focus moves to a fallback, so that a
  * keyboard user does not have to start at the top of the page.

@@ -5,6 +5,7 @@ import { ownURL, showAddress, storeOwnName } from "./address.js";
 import { Attendance, restoreDevices } from "./attendance.js";
 import { $, el } from "./dom.js";
 import { createRoomName, isDeveloperView, isRandomName } from "./frontpage.js";
+import { showLegalLinks } from "./legal.js";
 import { linked } from "./links.js";
 import { findObstacle, showMeetingState } from "./meetingstate.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
@@ -65,6 +66,7 @@ function showSite(params) {
   $("to-developer").hidden = $("clients-shortcut").hidden = !site.development || site.developer;
   $("to-meeting").hidden = !site.developer;
   $("site-title").textContent = document.title = site.title;
+  showLegalLinks(server);
   if (server.logo) $("logo").src = $("favicon").href = "lobby/logo";
   for (const id of ["speak", "badge", "tab-wire", "tab-ways"]) $(id).hidden = !site.developer;
   if (!site.developer) return;

@@ -18,6 +18,16 @@ function rankOf(p) {
   return (p.talking ? 8 : 0) + (p.hand ? 4 : 0) + (Date.now() - p.spoke < RECENT ? 2 : 0) + (p.dark ? 0 : 1);
 }
 
+/**
+ * Marks the tiles that a notice should not cover.
+ * @param {Person[]} shown
+ * @param {Person} [main]
+ */
+function markSpeaker(shown, main) {
+  const [latest] = shown.filter((p) => !p.self).sort((a, b) => Number(b.talking) - Number(a.talking) || b.spoke - a.spoke || rankOf(b) - rankOf(a));
+  for (const p of shown) p.tile.classList.toggle("speaker", p === (main ?? latest));
+}
+
 export class Gallery {
   /** Whether layers follow the size of the tiles, and video pauses in a background tab. */
   adaptive = true;
@@ -107,7 +117,7 @@ export class Gallery {
     const pages = Math.max(1, Math.ceil(rest.length / pageSize));
     this.#page = (this.#page + pages) % pages;
     if (this.#page === 0) {
-      promoteToFirstPage(rest, pageSize, rankOf);
+      promoteToFirstPage(rest, pageSize, (p) => (p.self && pageSize === 1 ? -1 : rankOf(p)));
       let next = 0;
       this.#order = this.#order.map((p) => (p === main ? p : rest[next++]));
     }
@@ -119,6 +129,7 @@ export class Gallery {
     const rects = pair ? placePair(box, aspects) : (main ? placeAroundMain : placeGrid)(onPage.length, box, aspects);
     const places = new Map(shown.map((p, i) => [p, rects[i]]));
     byId("tiles").classList.toggle("two", !!pair);
+    markSpeaker(shown, main);
     keepFocus(() => {
       for (const p of this.#order) this.#place(p, places.get(p));
       byId("pager").hidden = pages === 1;

@@ -145,3 +145,33 @@ export function promoteToFirstPage(order, pageSize, rank) {
     if (rank(order[i]) > rank(order[lowest])) [order[i], order[lowest]] = [order[lowest], order[i]];
   }
 }
+
+/**
+ * Returns the area that two rectangles share.
+ * @param {Rect} a
+ * @param {Rect} b
+ */
+function measureOverlap(a, b) {
+  const width = Math.min(a.left + a.width, b.left + b.width) - Math.max(a.left, b.left);
+  const height = Math.min(a.top + a.height, b.top + b.height) - Math.max(a.top, b.top);
+  return Math.max(0, width) * Math.max(0, height);
+}
+
+/**
+ * Returns the corner of the box in which a notice covers the least of the speaker, and then of the other cameras. It
+ * returns undefined if the box is too small, so that more than an edge of the speaker would be covered.
+ * @param {Size} notice
+ * @param {Rect} box
+ * @param {{rect: Rect, speaker: boolean, camera: boolean}[]} tiles
+ * @returns {Rect | undefined}
+ */
+export function placeToast({ width, height }, box, tiles) {
+  const corners = [box.top + box.height - height - GAP, box.top + GAP].flatMap((top) => (
+    [box.left + GAP, box.left + box.width - width - GAP].map((left) => ({ left, top, width, height }))));
+  /** @type {(corner: Rect, kind: "speaker" | "camera") => number} in percent of a tile */
+  const covered = (corner, kind) => Math.ceil(100 * sum(tiles.filter((t) => t[kind]).map(({ rect }) => (
+    measureOverlap(corner, rect) / Math.max(1, rect.width * rect.height)))));
+  const [best] = corners.sort((a, b) => covered(a, "speaker") - covered(b, "speaker") || covered(a, "camera") - covered(b, "camera"));
+  const fits = box.width >= NARROW / 2 && box.height >= 2 * height;
+  return fits && covered(best, "speaker") <= 12 ? best : undefined;
+}

@@ -7,19 +7,20 @@ import { Stage } from "./stage.js";
 import { expose } from "./testing.js";
 import { ask, askAccount } from "./ask.js";
 import { choice, fill, fillNewRoom, refreshEntrance, remember, site } from "./entrance.js";
-import { clearChat, forget, line, say, whisper, wireChat } from "./chat.js";
+import { clearChat, forget, line, say, updateChatField, whisper, wireChat } from "./chat.js";
 import { showChatRules, wireChatRules } from "./chatrules.js";
 import { comeBack } from "./returning.js";
 import { showAudioFault } from "./audiofault.js";
 import { Watch } from "./watch.js";
 import { Network } from "./network.js";
-import { show, showWays, wireTabs } from "./tabs.js";
+import { offerPanel, show, showWays, wireTabs } from "./tabs.js";
 import { dropAutojoin, ownURL, storeOwnName } from "./address.js";
 import { Breakouts } from "./breakouts.js";
 import { Captions } from "./captions.js";
 import { Consent } from "./consent.js";
 import { Controls } from "./controls.js";
 import { DistantHands } from "./distanthands.js";
+import { Door } from "./door.js";
 import { isPressed, setPressed } from "./elements.js";
 import { Gallery } from "./gallery.js";
 import { showInvitation } from "./invitation.js";
@@ -29,13 +30,15 @@ import { Moderation } from "./moderation.js";
 import { hideBanner, hideFailure, showBanner, showFailure, showStatus as status } from "./notices.js";
 import { showOtherClients } from "./otherclients.js";
 import { Playback } from "./playback.js";
-import { PollCard } from "./poll.js";
+import { Polls } from "./poll.js";
 import { Presence } from "./presence.js";
+import { loadLinks } from "./recordinglinks.js";
 import { showRename } from "./rename.js";
 import { Roster } from "./roster.js";
-import { hideNotices, showNotice, wireNotices } from "./servernotice.js";
+import { hideNotices, showNotice } from "./servernotice.js";
 import { text as tr, translatePage } from "./texts.js";
 import { TimerBadge } from "./timer.js";
+import { hideToast, wireToasts } from "./toasts.js";
 import { ScreenLock } from "./wakelock.js";
 
 const REFRESH_INTERVAL = 10_000; // ms
@@ -56,15 +59,16 @@ const media = new LocalMedia(session.client, Number(params.get("height")) || 0);
 const gallery = new Gallery(session);
 const playback = new Playback(stage.people);
 const screenLock = new ScreenLock();
-const roster = new Roster(session, gallery, playback, whisper);
+const breakouts = new Breakouts(session);
+const roster = new Roster(session, gallery, playback, whisper, breakouts);
 const presence = new Presence(stage.people);
 const controls = new Controls(session, media, stage);
 controls.onmedia = () => (state === "joined" || state === "waiting") && visit?.attendance.store({ muted: media.muted });
 const moderation = new Moderation(session);
 const captions = new Captions(session, (on) => visit?.attendance.store({ captions: on }));
 const consent = new Consent(session);
-const breakouts = new Breakouts(session);
-const poll = new PollCard(session);
+const door = new Door(session);
+const poll = new Polls(session);
 const timer = new TimerBadge(session);
 const distantHands = new DistantHands(session);
 const watch = new Watch((id, text) => stage.trouble(id, text));
@@ -88,6 +92,7 @@ function setState(s) {
   $("meeting").hidden = $("where").hidden = !inside;
   $("waiting").hidden = s !== "waiting";
   $("admission").hidden = true;
+  $("admission-notice").textContent = "";
   $("fields").hidden = false;
   $("enter").ariaDisabled = String(s === "joining"); // a disabled button would lose the focus
   $("enter").textContent = tr(s === "joining" ? "entrance.joining" : "entrance.join");
@@ -125,8 +130,8 @@ async function join(create = false, starts = false) {
 async function enter(mine, learn) {
   const { Client } = await import(`./${mine.dialect.module ?? mine.dialect.name}.js`);
   while (visit === mine) {
-    const { key: attendanceKey, roomID } = mine.attendance.store(), firstName = mine.attendance.findFirstName(mine.want.name);
-    const c = client = new Client({ path: mine.dialect.path, frames, stream: media.stream, attendanceKey, roomID, firstName, ...mine.want });
+    const { key: attendanceKey, roomID, polls } = mine.attendance.store(), firstName = mine.attendance.findFirstName(mine.want.name);
+    const c = client = new Client({ path: mine.dialect.path, frames, stream: media.stream, attendanceKey, roomID, firstName, polls, ...mine.want });
     listen(c);
     try {
       await c.join();
@@ -182,23 +187,29 @@ function listen(c) {
     caption: (x) => captions.add(x),
     problem: (x) => status(x.text, x.lasting),
     slow: () => status(tr("meeting.slow")),
-    notice: (x) => notice(c, x.text),
+    notice: (x) => notice(c, x),
     audio: (x) => showAudioFault(x.fault),
     room: showRoom,
     can: () => showRights(c),
     muted: (x) => media.setMuted(x.kind, true, x.atLeast),
     interrupted: hideRoomState,
     reconnecting: () => updateLeaving(c),
-    knock: (x) => moderation.showWaiting(x),
+    knock: (x) => door.show(x),
     unshared: () => controls.showScreen(null),
     recording: (x) => consent.setRunning(x.on),
     breakouts: (x) => breakouts.show(x),
-    poll: (x) => poll.show(x),
+    poll(x) {
+      if (x) visit.attendance.storePoll(x.id);
+      poll.show(x);
+    },
+    pollResults: (x) => poll.addResults(x),
+    resultsCleared: () => poll.clearResults(),
     pollStatus: (x) => poll.showStatus(x),
     timer: (x) => timer.show(x),
     whereabouts() {
       distantHands.update();
       breakouts.update();
+      updateChatField();
       updateLeaving(c);
     },
     over(x) {
@@ -231,7 +242,7 @@ function hideRoomState() {
   breakouts.reset();
   distantHands.hide();
   for (const view of [poll, timer]) view.show(null);
-  moderation.clearWaiting();
+  door.clear();
   showAudioFault("");
   hideBanner("admission");
   hideNotices();
@@ -260,7 +271,7 @@ function entered(c, x) {
   setPressed("hand", false);
   for (const view of [poll, timer]) view.show(null);
   presence.reset();
-  moderation.clearWaiting();
+  door.clear();
   showAudioFault("");
   hideBanner("admission");
   hideNotices();
@@ -290,11 +301,13 @@ function showRights(c) {
   moderation.showControls();
   captions.update();
   showChatRules(c);
-  for (const view of [poll, timer, distantHands]) view.update();
+  updateChatField();
+  $("other-clients").hidden = !site.development && !c?.can.kick;
+  for (const view of [poll, timer, distantHands, door, breakouts]) view.update();
   if (c) stage.change({ id: c.id, moderator: !!c.can.kick });
   const chats = able(c).chat;
-  if (!chats && !$("chat").hidden) show("people");
-  $("tab-chat").hidden = $("show-chat").hidden = !chats;
+  offerPanel("chat", chats);
+  $("show-chat").hidden = !chats;
 }
 
 // able says what a client can do: chat, unless it says otherwise.
@@ -350,7 +363,7 @@ function leave() {
 
 function finish(message, why = "") {
   const end = !site.developer && !$("meeting").hidden && { why, message, room: visit.roomName, recorded: consent.recorded };
-  visit?.attendance?.store({ hand: false, audioOnly: false, captions: false });
+  visit?.attendance?.store({ hand: false, audioOnly: false, captions: false, polls: [] });
   dropAutojoin();
   visit?.attendance?.releaseTab();
   visit = null;
@@ -359,6 +372,8 @@ function finish(message, why = "") {
   clearMeeting();
   consent.leave();
   poll.leave();
+  captions.leave();
+  hideToast();
   setState("idle");
   document.title = site.title;
   problem(end ? "" : message);
@@ -398,7 +413,8 @@ function wire() {
   $("cancel").onclick = leave;
   wireMenu();
   $("invite").onclick = $("invite-alone").onclick = () => showInvitation(visit, client);
-  wireNotices();
+  wireToasts();
+  loadLinks();
   for (const b of document.querySelectorAll("dialog .close")) b.addEventListener("click", () => b.closest("dialog").close());
   addEventListener("hashchange", () => state === "idle" && location.reload()); // another link to the same room
   document.addEventListener("visibilitychange", () => document.hidden || refresh());

@@ -67,11 +67,11 @@ export class Client extends Emitter {
 
   /**
    * @param {{frames: import("./wire.js").Frames, stream: MediaStream, room: string, invite?: string, name: string, password: string,
-   *   create: boolean, attendanceKey: string, firstName?: string}} options
+   *   create: boolean, attendanceKey: string, firstName?: string, polls?: string[]}} options
    */
-  constructor({ frames, stream, room, invite, name, password, create, attendanceKey, firstName }) {
+  constructor({ frames, stream, room, invite, name, password, create, attendanceKey, firstName, polls }) {
     super();
-    this.#credentials = { room, invite, name, firstName, password, create, key: attendanceKey, visit: randomHex(16) };
+    this.#credentials = { room, invite, name, firstName, password, create, polls, key: attendanceKey, visit: randomHex(16) };
     const signalling = this.#signalling = new Signalling(frames);
     signalling.onmessage = (type, data) => this.#handlers[type]?.(data);
     signalling.onlost = (byServer) => (this.#state === "inside" || this.#state === "waiting") && this.#reconnect(byServer);
@@ -151,7 +151,7 @@ export class Client extends Emitter {
       this.#showState();
     },
     ending: (room) => this.emit("problem", { text: room.ends ? text("meeting.closes", { minutes: Math.ceil(secondsLeft(room) / 60) }) : "" }),
-    moved: ({ title }) => this.emit("problem", { text: title ? text("breakout.inside", { name: title }) : this.room?.group ? "" : text("breakout.back") }),
+    moved: ({ title }) => this.emit("problem", { text: this.room?.group ? "" : title ? text("breakout.inside", { name: title }) : text("breakout.back") }),
     self: (self) => {
       if (self.moderator && !this.#self?.moderator) this.emit("problem", { text: text("moderated.promoted") });
       this.#self = self;
@@ -184,12 +184,14 @@ export class Client extends Emitter {
     caption: (caption) => this.emit("caption", caption),
     chatCleared: () => {
       this.emit("chatCleared", { group: this.room?.group });
+      this.emit("resultsCleared", {});
       this.emit("problem", { text: text("chat.cleared") });
     },
     renamed: ({ name }) => this.emit("problem", { text: text("moderated.renamed", { name }) }),
     notice: (notice) => this.emit("notice", notice),
     audio: (state) => this.emit("audio", state),
     poll: (poll) => this.emit("poll", poll),
+    pollResults: (polls) => this.emit("pollResults", polls),
     pollStatus: (status) => this.emit("pollStatus", status),
     timer: (timer) => this.emit("timer", timer),
     slow: () => this.emit("slow", {}),
@@ -237,6 +239,7 @@ export class Client extends Emitter {
       screen, whisper, kick, admit, ban: kick, hand: hand && room.hands, muteOthers: mute, lowerHands: mute, lock: manage, promote: manage,
       waitingRoom: manage && !room.waits, breakouts: manage, end: manage, record: room.recording ? manage : record && this.#recorder, screenAudio: true, idleUplink: true,
       rename: true, renameGuests: manage, manageChat: manage, microphones: mute, activities: manage, listBans: bans, waits: manage && !!room.waits,
+      messageWaiting: this.#self.can.messageWaiting,
     };
     this.#adoptName(this.#self.name);
     this.emit("can", {});
@@ -316,12 +319,22 @@ export class Client extends Emitter {
 
   /** @param {string} id */
   canActOn(id) {
-    const member = this.findMember(id), can = { ...this.can };
+    const member = this.findMember(id), can = { ...this.can, whisper: this.mayWriteTo(id) };
     if (member?.owner && !this.#self?.owner) Object.assign(can, { ban: false, promote: can.promote && !member.moderator });
     if (member?.capped && !member.moderator) can.promote = false;
     if (member?.remote && this.#self?.can.muteRemote === false) can.muteOthers = false;
     return can;
   }
+
+  /** @param {string} [id] */
+  mayWriteTo(id) {
+    const recipient = this.#view.members.get(id ?? ""), chat = this.room?.chat;
+    const permitted = id ? !!this.can.whisper && !recipient?.noPrivateChat : this.#self?.can.chat !== false;
+    const spared = chat?.sparesModerators && (this.#self?.moderator || recipient?.moderator);
+    return permitted && (!chat?.off || !!spared);
+  }
+
+  listModerators() { return [...this.#view.members.values()].filter((m) => m.moderator); }
 
   /** @param {string} id */
   screensOf(id) { return this.#view.streamsOf(id).filter((s) => s.screen).map((s) => s.id); }
@@ -347,7 +360,7 @@ export class Client extends Emitter {
 
   whereabouts() {
     const here = this.#present().map((m) => ({ ...m, group: this.room?.group }));
-    return [...new Map([...this.#elsewhere.values(), ...here].map(({ id, name, group }) => [id, { id, name, room: group ?? null }])).values()];
+    return [...new Map([...this.#elsewhere.values(), ...here].map(({ id, name, group, hand }) => [id, { id, name, room: group ?? null, hand: !!hand }])).values()];
   }
 
   /** @returns {import("./types.js").Connection[]} */
@@ -394,6 +407,7 @@ export class Client extends Emitter {
   stopAgents = this.#action("stopAgents");
   visit = this.#action("visit", "group");
   admit = this.#action("admit", "target");
+  messageWaiting = this.#action("messageWaiting", "text");
   kick = this.#action("kick", "target");
   ban = this.#action("ban", "target");
   liftBan = this.#action("liftBan", "ban");

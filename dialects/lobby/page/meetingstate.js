@@ -1,7 +1,8 @@
 // The entrance's display of a meeting's time and state.
 
+import { language } from "../../internal/assets/page/catalog.js";
 import { byId } from "./elements.js";
-import { language, text } from "./texts.js";
+import { text } from "./texts.js";
 
 /** @import {MeetingState, RoomState} from "./rooms.js" */
 

@@ -2,8 +2,10 @@
 
 import { button, byId } from "./elements.js";
 import { LevelMeter } from "./level.js";
-import { hideBanner, showBriefBanner } from "./notices.js";
+import { notify } from "./notices.js";
 import { text } from "./texts.js";
+import { FEEDBACK } from "./toastqueue.js";
+import { hideToast } from "./toasts.js";
 
 // Speech is loud in most samples of 1.5 s. A cough or a key is not.
 const LOUD = 0.08, WINDOW = 15, MIN_LOUD = 9;
@@ -21,7 +23,7 @@ export class MutedHint {
     if (track) return;
     this.#recent = [];
     this.#spoke = -Infinity;
-    hideBanner("muted");
+    hideToast("muted");
   }
 
   /** @param {number} peak */
@@ -29,7 +31,8 @@ export class MutedHint {
     this.#recent = [...this.#recent, peak > LOUD].slice(-WINDOW);
     if (this.#recent.filter(Boolean).length < MIN_LOUD) return;
     if (performance.now() - this.#spoke > PAUSE) {
-      showBriefBanner("muted", text("sound.muted"), button(text("sound.unmute"), () => byId("mute-audio").click(), "primary"));
+      const unmute = button(text("sound.unmute"), () => byId("mute-audio").click(), "primary");
+      notify("muted", text("sound.muted"), { symbol: "muted", rank: FEEDBACK, actions: [unmute] });
     }
     this.#spoke = performance.now();
   }

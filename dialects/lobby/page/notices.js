@@ -1,24 +1,25 @@
-// Messages to the user: the status line, banners and toasts over the tiles, and announcements for screen readers.
+// Messages to the user: the status line, lasting banners above the tiles, brief notices, and announcements for screen readers.
 
-import { icon } from "./dom.js";
 import { byId, create, keepFocus } from "./elements.js";
-import { openPanel } from "./tabs.js";
+import { FEEDBACK } from "./toastqueue.js";
+import { hideToast, showToast } from "./toasts.js";
 
-const STATUS_TIME = 8000, BANNER_TIME = 10000, TOAST_TIME = 6000; // ms
-const MAX_TOASTS = 3;
+const STATUS_TIME = 8000; // ms
 const MAX_ANNOUNCEMENTS = 10;
 
 let statusTimer = 0;
 
 /**
- * Shows a message in the status line. An empty message clears it.
+ * Shows a message in the status line, which in a meeting is a brief notice. An empty message clears it.
  * @param {string} message
  * @param {boolean} [lasting] the message describes a state, and stays until it is replaced
  */
 export function showStatus(message, lasting = false) {
   clearTimeout(statusTimer);
   byId("status").textContent = message;
-  if (message && !lasting) statusTimer = window.setTimeout(() => showStatus(""), STATUS_TIME);
+  if (message && !byId("meeting").hidden) showToast("status", [message], { rank: FEEDBACK, lasting });
+  else hideToast("status");
+  if (message && !lasting) statusTimer = window.setTimeout(() => byId("status").replaceChildren(), STATUS_TIME);
 }
 
 /**
@@ -38,7 +39,7 @@ export function showFailure(message) {
 export function hideFailure() { document.getElementById("failure")?.remove(); }
 
 /**
- * Shows a banner, or replaces the one with the same name.
+ * Shows a problem or a question that lasts, or replaces the one with the same name.
  * @param {string} name
  * @param {string} message
  * @param {...(HTMLElement | false)} actions
@@ -46,6 +47,7 @@ export function hideFailure() { document.getElementById("failure")?.remove(); }
 export function showBanner(name, message, ...actions) {
   const id = name + "-banner";
   const banner = create("div", { id, className: "banner" }, create("p", {}, message), create("div", { className: "actions" }, ...actions));
+  if (!byId("meeting").hidden) announce(message);
   keepFocus(() => {
     const old = document.getElementById(id);
     if (old) old.replaceWith(banner);
@@ -54,49 +56,14 @@ export function showBanner(name, message, ...actions) {
 }
 
 /**
- * Shows a banner that disappears by itself. Its actions must also be available elsewhere.
+ * Shows and announces a brief notice.
  * @param {string} name
  * @param {string} message
- * @param {...(HTMLElement | false)} actions
+ * @param {import("./toasts.js").Options} [options]
  */
-export function showBriefBanner(name, message, ...actions) {
-  showBanner(name, message, ...actions);
-  const banner = byId(name + "-banner");
-  dismissLater(banner, () => banner.remove());
-}
-
-/**
- * Dismisses a banner after a delay, but not while the user is using it or is in another tab.
- * @param {HTMLElement} banner
- * @param {() => void} dismiss
- * @returns {number} for clearInterval
- */
-export function dismissLater(banner, dismiss) {
-  let remaining = BANNER_TIME;
-  const timer = window.setInterval(() => {
-    if (!document.hidden && !banner.matches(":hover, :focus-within")) remaining -= 1000;
-    if (remaining > 0 && banner.isConnected) return;
-    clearInterval(timer);
-    dismiss();
-  }, 1000);
-  return timer;
-}
-
-/**
- * Shows another participant's action briefly. Screen readers ignore it; see announce.
- * @param {"hand" | "chat"} kind
- * @param {string} heading
- */
-export function showToast(kind, heading, message = "") {
-  const content = create("p", {}, create("bdi", {}, heading), " ", create("span", { dir: "auto" }, message));
-  const toast = create("div", { className: "toast " + kind }, icon(kind), content), list = byId("toasts");
-  toast.onclick = () => {
-    toast.remove();
-    openPanel(kind === "hand" ? "people" : "chat");
-  };
-  list.append(toast);
-  if (list.childElementCount > MAX_TOASTS) list.firstElementChild?.remove();
-  setTimeout(() => toast.remove(), TOAST_TIME);
+export function notify(name, message, options) {
+  showToast(name, [message], options);
+  announce(message);
 }
 
 /** @param {string} name */

@@ -1,107 +1,141 @@
-// The card on which the user votes and reads the result, and the moderator's dialog that starts a poll.
+// The panel in which the user votes and reads the results, and the moderator's dialog that starts a poll.
 
 import { Clock } from "./clock.js";
-import { byId, create, dialogById, inputById, keepFocus } from "./elements.js";
-import { announce, showStatus } from "./notices.js";
+import { button, byId, create, dialogById, inputById, keepFocus } from "./elements.js";
+import { announce, notify } from "./notices.js";
+import { PollResults, drawCounts, renderChoice } from "./pollresults.js";
+import { offerPanel, openPanel, togglePanel } from "./tabs.js";
 import { text } from "./texts.js";
+import { QUESTION } from "./toastqueue.js";
+import { hideToast, showToast } from "./toasts.js";
 
 /**
  * @typedef {{id: string, topic: string, choices: string[], live: boolean, multiple: boolean, over: boolean, counts: number[],
- *   voters: number, remaining: number}} Poll
+ *   voters: number, remaining: number, started?: string}} Poll
  * @typedef {{id: string, voted: boolean, voters: number, unable: number}} PollStatus
  */
 
 const MAX_CHOICES = 64, MAX_LENGTH = 100;
 
-const listInputs = () => [...byId("poll-choices").querySelectorAll("input")];
+const listButtons = () => [...byId("poll-choices").querySelectorAll("button")];
 const readChoices = () => inputById("new-poll-choices").value.split("\n").map((line) => line.trim()).filter(Boolean);
 
-export class PollCard {
+export class Polls {
   #session;
   #clock = new Clock(byId("poll-clock"));
-  /** @type {Poll | null} */
+  #results = new PollResults();
+  /** @type {Poll | null} the running poll */
   #poll = null;
   /** @type {PollStatus} of the poll whose choices are drawn; it outlasts a reconnection */
   #status = { id: "", voted: false, voters: 0, unable: 0 };
-  #collapsed = false;
+  /** @type {number[]} the choices that the server has confirmed */
+  #chosen = [];
+  #voting = Promise.resolve(); // each press builds on the result of the previous one
 
   /** @param {import("./types.js").Session} session */
   constructor(session) {
     this.#session = session;
-    byId("start-poll").onclick = () => dialogById("new-poll").showModal();
+    byId("start-poll").onclick = byId("next-poll").onclick = () => dialogById("new-poll").showModal();
     byId("new-poll-choices").oninput = validateChoices;
     byId("new-poll-form").onsubmit = (e) => {
       e.preventDefault();
       session.run(startPoll);
     };
-    byId("poll").onsubmit = (e) => {
-      e.preventDefault();
-      session.run((c) => this.#vote(c));
-    };
     byId("stop-poll").onclick = () => session.run((c) => c.stopPoll(this.#status.id));
-    byId("hide-poll").onclick = () => this.#collapse(true);
-    byId("show-poll").onclick = byId("poll-result").onclick = () => this.#collapse(false);
+    byId("show-poll").onclick = () => togglePanel("polls");
+    byId("poll-result").onclick = () => openPanel("polls");
   }
 
   /** @param {Poll | null} poll */
   show(poll) {
-    if (poll && poll.id !== this.#status.id) {
-      this.#status = { id: poll.id, voted: false, voters: 0, unable: 0 };
-      this.#collapsed = false;
-      keepFocus(() => drawChoices(poll));
-      announce(text("poll.started", { topic: poll.topic }));
-    }
-    if (poll?.over && this.#poll?.over === false) {
-      this.#collapsed = false;
-      announce(`${text("poll.ended")} ${poll.choices.map((choice, i) => `${choice}: ${poll.counts[i]}`).join(", ")}`);
-    }
-    this.#poll = poll;
-    if (poll?.over === false) this.#clock.start(poll.remaining);
+    this.#poll = poll?.over ? null : poll;
+    if (this.#poll) this.#clock.start(this.#poll.remaining);
     else this.#clock.stop();
+    if (!poll) hideToast("poll");
+    else if (!poll.over && poll.id !== this.#status.id) this.#start(poll);
+    else if (poll.over && poll.id === this.#status.id) this.#finish(poll);
     this.update();
   }
 
   /** @param {PollStatus} status */
   showStatus(status) {
-    if (status.id === this.#status.id) this.#status = status;
+    if (status.id !== this.#status.id) return;
+    this.#status = status;
+    if (status.voted) hideToast("poll");
     this.update();
   }
 
-  /** Deletes the user's choice, which the next user of the page must not see. */
+  /** @param {Poll[]} polls */
+  addResults(polls) {
+    this.#results.add(polls);
+    this.update();
+  }
+
+  clearResults() {
+    this.#results.clear();
+    if (!this.#poll) hideToast("poll");
+    this.update();
+  }
+
+  /** Deletes the user's choice and the results, which the next user of the page must not see. */
   leave() {
     this.#status.id = "";
+    this.#results.clear();
     byId("poll-choices").replaceChildren();
     this.show(null);
   }
 
   update() {
-    const poll = this.#poll, running = poll?.over === false, moderates = !!this.#session.client()?.can.activities;
+    const poll = this.#poll, moderates = !!this.#session.client()?.can.activities, isEmpty = !poll && this.#results.isEmpty;
     const shown = {
-      "poll": poll && !this.#collapsed, "show-poll": running && this.#collapsed, "poll-result": poll?.over,
-      "start-poll": moderates && !running, "stop-poll": moderates, "poll-actions": running,
+      "poll": poll, "show-poll": poll, "poll-result": !this.#results.isEmpty, "no-polls": isEmpty,
+      "start-poll": moderates && !poll, "poll-actions": moderates, "next-poll": !poll, "stop-poll": poll, "poll-turnout": poll,
     };
     keepFocus(() => {
       for (const [id, on] of Object.entries(shown)) byId(id).hidden = !on;
-      if (poll) drawResult(poll);
-    }, () => (shown.poll ? byId("hide-poll") : null));
-    if (poll) drawStatus(poll, this.#status, moderates);
+    }, () => (byId("polls").offsetParent ? byId("tab-polls") : null));
+    offerPanel("polls", moderates || !isEmpty || !!this.#status.id);
+    for (const id of ["show-poll", "tab-polls"]) byId(id).classList.toggle("due", !!poll && !this.#status.voted && !moderates);
+    if (poll) drawPoll(poll, this.#status, this.#chosen);
   }
 
-  /** @param {boolean} on */
-  #collapse(on) {
-    this.#collapsed = on;
-    this.update();
-    byId(on ? "show-poll" : "hide-poll").focus();
+  /** @param {Poll} poll */
+  #start(poll) {
+    this.#status = { id: poll.id, voted: false, voters: 0, unable: 0 };
+    this.#chosen = [];
+    const rows = poll.choices.map((choice, i) => create("button", {
+      type: "button", onclick: () => { this.#voting = this.#voting.then(() => this.#session.run((c) => this.#vote(c, poll, i))); },
+    }, ...renderChoice(choice)));
+    keepFocus(() => byId("poll-choices").replaceChildren(...rows));
+    byId("poll-choices").classList.toggle("multiple", poll.multiple);
+    byId("poll-topic").textContent = poll.topic;
+    byId("poll-list").scrollTop = 0;
+    const vote = button(text("poll.vote"), () => openPanel("polls"), "primary");
+    hideToast("poll");
+    showToast("poll", [text("poll.new", { topic: poll.topic })], { symbol: "poll", rank: QUESTION, panel: "polls", actions: [vote] });
+    announce(text("poll.started", { topic: poll.topic }));
   }
 
-  /** @param {import("./types.js").Client} client */
-  async #vote(client) {
-    const { id, voted } = this.#status, chosen = listInputs().flatMap((input, i) => (input.checked ? i : []));
-    if (chosen.length === 0) throw new Error(text("poll.choose"));
+  /** @param {Poll} poll */
+  #finish(poll) {
+    this.#status.id = "";
+    this.#results.add([poll]); // a node of 0.6.0 sends no list
+    notify("poll", text("poll.ended"), { symbol: "poll", panel: "polls", actions: [button(text("poll.showResult"), () => openPanel("polls"))] });
+    announce(poll.choices.map((choice, i) => `${choice}: ${poll.counts[i]}`).join(", "));
+  }
+
+  /**
+   * @param {import("./types.js").Client} client
+   * @param {Poll} poll
+   * @param {number} choice
+   */
+  async #vote(client, { id, multiple }, choice) {
+    const kept = multiple ? this.#chosen : [], chosen = kept.includes(choice) ? kept.filter((i) => i !== choice) : [...kept, choice];
     await client.vote(id, chosen);
-    this.showStatus({ ...this.#status, id, voted: true });
-    if (voted) showStatus(text("poll.changed"));
-    else announce(text("poll.voted"));
+    if (id !== this.#status.id) return;
+    this.#chosen = chosen;
+    this.showStatus({ ...this.#status, voted: chosen.length > 0 });
+    if (chosen.length > 0) announce(text("poll.voted"));
   }
 }
 
@@ -116,37 +150,20 @@ async function startPoll(client) {
   await client.startPoll(field("topic").value.trim(), readChoices(), 60 * field("minutes").valueAsNumber, field("live").checked, field("multiple").checked);
   dialogById("new-poll").close();
   field("topic").value = "";
-}
-
-/** @param {Poll} poll */
-function drawChoices({ topic, choices, multiple }) {
-  byId("poll-topic").textContent = topic;
-  byId("poll-choices").replaceChildren(...choices.map((choice) => create("label", {},
-    create("input", { type: multiple ? "checkbox" : "radio", name: "choice" }), create("bdi", {}, choice), create("b"), create("i"))));
-}
-
-/** @param {Poll} poll */
-function drawResult({ live, over, counts, voters }) {
-  byId("poll").classList.toggle("counted", live || over);
-  for (const input of listInputs()) input.hidden = over;
-  byId("poll-choices").querySelectorAll("label").forEach((row, i) => {
-    const percent = Math.round(100 * counts[i] / Math.max(1, voters));
-    row.style.setProperty("--share", `${percent}%`);
-    row.querySelector("b")?.replaceChildren(text("poll.count", { count: counts[i], percent }));
-  });
+  openPanel("polls");
 }
 
 /**
  * @param {Poll} poll
  * @param {PollStatus} status
- * @param {boolean} moderates
+ * @param {number[]} chosen
  */
-function drawStatus({ live, over, voters }, status, moderates) {
-  const isCounted = live || over, hint = text(live ? "poll.hintLive" : "poll.hint");
-  byId("poll-vote").textContent = text(status.voted ? "poll.change" : "poll.vote");
-  byId("poll-state").textContent = over ? text("poll.ended") : status.voted ? text("poll.voted") : hint;
-  byId("poll-turnout").textContent = [
-    (isCounted || moderates) && text("poll.voters", { count: isCounted ? voters : status.voters }),
-    moderates && status.unable > 0 && text("poll.unable", { count: status.unable }),
-  ].filter(Boolean).join(" · ");
+function drawPoll(poll, { voted, voters, unable }, chosen) {
+  const request = text(poll.multiple ? "poll.chooseSeveral" : "poll.choose", { count: poll.choices.length });
+  listButtons().forEach((row, i) => row.setAttribute("aria-pressed", String(chosen.includes(i))));
+  if (poll.live) drawCounts(listButtons(), poll);
+  byId("poll-state").textContent = voted ? text("poll.voted") : request;
+  byId("poll-state").classList.toggle("voted", voted);
+  byId("poll-hint").textContent = text(poll.live ? "poll.hintLive" : "poll.hint");
+  byId("poll-turnout").textContent = text("poll.voters", { count: voters }) + (unable ? " · " + text("poll.unable", { count: unable }) : "");
 }

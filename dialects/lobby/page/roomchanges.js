@@ -18,6 +18,7 @@ export function describeRoomChange(was, room) {
  * @param {import("./signalling.js").ChatRules} chat
  */
 function describeChatChange(was, chat) {
+  if (chat.sparesModerators && !was.sparesModerators) return text("chat.restricted");
   if (chat.off !== was.off) return text(chat.off ? "chat.off" : "chat.on");
   return chat.shared && !was.shared ? text("chat.shared") : "";
 }

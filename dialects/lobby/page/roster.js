@@ -34,6 +34,7 @@ export class Roster {
   #gallery;
   #playback;
   #whisper;
+  #breakouts;
   /** @type {Map<string, import("./quality.js").Quality>} */
   #quality = new Map();
   /** @type {WeakMap<Person, {row: HTMLElement, content: HTMLElement, more: HTMLElement, shown: string}>} */
@@ -44,12 +45,14 @@ export class Roster {
    * @param {import("./gallery.js").Gallery} gallery
    * @param {import("./playback.js").Playback} playback
    * @param {(p: Person) => void} whisper starts a private message
+   * @param {import("./breakouts.js").Breakouts} breakouts
    */
-  constructor(session, gallery, playback, whisper) {
+  constructor(session, gallery, playback, whisper, breakouts) {
     this.#session = session;
     this.#gallery = gallery;
     this.#playback = playback;
     this.#whisper = whisper;
+    this.#breakouts = breakouts;
     this.#measureQuality(new QualityMeter());
   }
 
@@ -75,7 +78,7 @@ export class Roster {
     }
     byId("people-count").textContent = String(people.length);
     byId("people-count").classList.toggle("hands", hands > 0);
-    byId("lower-hands").hidden = hands === 0 || !this.#session.client()?.can.lowerHands;
+    byId("lower-hands").ariaDisabled = String(hands === 0);
   }
 
   /**
@@ -161,7 +164,7 @@ export class Roster {
       dialog.close();
       act();
     }, className)));
-    if (!p.self) byId("person-actions").prepend(this.#playback.createSlider(p.id));
+    if (!p.self) byId("person-actions").prepend(this.#playback.createSlider(p.id), this.#breakouts.createMover(p.id));
     dialog.showModal();
   }
 }

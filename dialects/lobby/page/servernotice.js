@@ -1,56 +1,52 @@
-// The banners with the server's notices.
+// Shows the server's notices.
 
 import { button, byId } from "./elements.js";
-import { dismissLater, hideBanner, showBanner } from "./notices.js";
+import { hideBanner, showBanner } from "./notices.js";
 import { translateNotice } from "./noticetexts.js";
-import { addLink, checkLinks, loadLinks } from "./recordinglinks.js";
+import { addLink, checkLinks } from "./recordinglinks.js";
 import { text } from "./texts.js";
-
-let timer = 0;
-
-export function wireNotices() {
-  byId("dismiss-notice").onclick = () => {
-    showNotice("");
-    byId("room-name").focus();
-  };
-  loadLinks();
-}
+import { hideToast, showToast } from "./toasts.js";
 
 /**
- * Shows a notice, and returns its text for the chat. In the meeting view, a warning has a banner of its own, so that the
- * next notice does not replace it, and other notices are brief.
- * @param {string} original empty hides the latest notice
- * @param {{room?: string, meetingView?: boolean}} [options]
+ * Shows a notice, and returns its text for the chat. In the meeting view, a warning is a banner, and other notices are
+ * brief. A dialect's client shows the latest notice as a banner, because it may be a request for consent.
+ * @param {import("./noticetexts.js").ServerNotice} notice an empty text hides the latest one
+ * @param {{room?: string, meetingView?: boolean}} options
  */
-export function showNotice(original, { room, meetingView } = {}) {
-  const { message, shows, hides } = translateNotice(original);
-  clearInterval(timer);
-  if (shows === "result") checkLinks();
-  if (!meetingView) {
-    showLatest(original, room);
-    return original;
-  }
+export function showNotice(notice, { room, meetingView }) {
+  const translated = translateNotice(notice);
+  const { message, shows, hides } = meetingView ? translated : { message: notice.text, shows: "notice", hides: "" };
+  const [sentence, link] = splitLink(message, room);
+  if (translated.shows === "result") checkLinks();
   if (hides) hideBanner(hides);
-  if (shows) showBanner(shows, message, button(text("meeting.dismiss"), () => hideBanner(shows)));
-  else timer = dismissLater(byId("notice"), () => showNotice(""));
-  showLatest(shows ? "" : message, room);
+  if (!byId("admission").hidden) {
+    byId("admission-notice").textContent = message;
+    byId("admission-notice").scrollIntoView({ block: "nearest" });
+  } else if (!message) {
+    hideBanner("notice");
+  } else if (shows) {
+    showBanner(shows, sentence, link ?? false, button(text("meeting.dismiss"), () => hideBanner(shows)));
+  } else {
+    showToast("notice", [sentence, link]); // the chat announces it
+  }
   return message;
 }
 
 /**
+ * Stores the link to a recording that a message contains.
  * @param {string} message
  * @param {string} [room]
+ * @returns {[string, HTMLElement?]}
  */
-function showLatest(message, room) {
-  const href = /https?:\S+\/recordings\/[0-9a-f-]{36}\/#key=[\w-]+$/.exec(message)?.[0];
-  byId("notice").hidden = !message;
-  byId("notice-text").textContent = message;
-  if (href?.startsWith(location.origin + "/")) byId("notice-text").replaceChildren(message.slice(0, -href.length), addLink(href, room));
+function splitLink(message, room) {
+  const href = /https?:\S+\/recordings\/[0-9a-f-]{36}\/#key=[\w-]+/.exec(message)?.[0];
+  return href?.startsWith(location.origin + "/") ? [message.replace(href, ""), addLink(href, room)] : [message];
 }
 
 /** Hides the notices that a new connection makes obsolete. */
 export function hideNotices() {
-  showNotice("");
+  hideToast("notice");
+  hideBanner("notice");
   hideBanner("restart");
 }
 

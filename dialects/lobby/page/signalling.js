@@ -1,5 +1,6 @@
 // The meeting view's WebSocket, and the types of its messages. See ../meeting/README.md.
 
+import { formatNotice, loadServerTexts } from "../../internal/assets/page/catalog.js";
 import { watchHeartbeat } from "./heartbeat.js";
 import { text } from "./texts.js";
 import { Socket, Trouble, socketURL } from "./wire.js";
@@ -9,12 +10,12 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
 /**
  * @typedef {{id: string, name: string, moderator: boolean, listener: boolean, talking: boolean, quality: number, hand?: string,
  *   group?: string, nearBan?: boolean, noControls?: boolean, guest?: boolean, gone?: boolean, owner?: boolean, capped?: boolean,
- *   remote?: boolean, standing?: Standing}} Member
+ *   remote?: boolean, standing?: Standing, noPrivateChat?: boolean, noNotices?: boolean}} Member
  * @typedef {{kind: "account" | "invited" | "guest", as?: string, invited?: boolean}} Standing
  * @typedef {Member & {can: Record<string, boolean>, consent?: "yes" | "no"}} Self
  * @typedef {{id: string, owner: string, screen: boolean, audio: number, video: number, gone?: boolean}} Stream
  * @typedef {{id: string, from: string, to?: string, name: string, text: string, at: string, earlier?: boolean}} ChatMessage
- * @typedef {{off: boolean, kept: number, hidesEarlier: boolean, shared: boolean}} ChatRules
+ * @typedef {{off: boolean, kept: number, hidesEarlier: boolean, shared: boolean, sparesModerators?: boolean}} ChatRules
  * @typedef {{id: string, title: string, locked: boolean, waitingRoom: boolean, hands: boolean, recording: boolean, consent: string,
  *   ends?: string, groups: {id: string, name: string, open: boolean}[], group?: string, groupsEnd?: string, chat?: ChatRules,
  *   microphones?: {own: boolean, allowed: string[]}, waits?: string, captions?: import("./captions.js").CaptionState}} Room
@@ -25,7 +26,15 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
 const PING_INTERVAL = 10000; // ms
 const TIMEOUT = 20000; // ms without a result, after which the connection counts as lost
 
+const serverTexts = loadServerTexts(); // while the user fills in the form
+
 const lost = () => new Trouble("unreachable", text("server.lost"));
+
+/** @param {{message: string, reason?: import("../../internal/assets/page/catalog.js").Notice}} result */
+function describeRefusal({ message, reason }) {
+  const clause = formatNotice(reason);
+  return clause ? `${clause[0].toUpperCase()}${clause.slice(1)}.` : text("refused.other", { reason: message });
+}
 
 export class Signalling {
   /** @type {(type: string, data: any) => void} */
@@ -48,6 +57,7 @@ export class Signalling {
   constructor(frames) { this.#frames = frames; }
 
   async open() {
+    await serverTexts;
     const socket = this.#socket = /** @type {Socket} */ (await Socket.open(socketURL("lobby/meeting?polls&heartbeat"), [], this.#frames));
     Object.assign(socket, {
       onmessage: (/** @type {{type: string, data: any}} */ m) => this.#receive(m.type, m.data),
@@ -121,7 +131,7 @@ export class Signalling {
    */
   #receive(type, data) {
     if (type === "reply") Object.assign(this.#pending.get(data.id) ?? {}, { reply: data });
-    else if (type === "result") this.#pending.get(data.id)?.settle(data.error && new Trouble(data.error, text("refused.other", { reason: data.message })));
+    else if (type === "result") this.#pending.get(data.id)?.settle(data.error && new Trouble(data.error, describeRefusal(data)));
     else this.onmessage(type, data);
   }
 }

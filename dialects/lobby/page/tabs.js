@@ -1,9 +1,10 @@
-// The panels at the side: participants, chat, frames on the wire, ways in.
+// The panels at the side: participants, chat, polls, the waiting room, frames on the wire, ways in.
 
 import { $, el } from "./dom.js";
+import { keepFocus } from "./elements.js";
 import { text as tr } from "./texts.js";
 
-const tabs = ["people", "chat", "wire", "ways"];
+const tabs = ["people", "chat", "polls", "door", "wire", "ways"];
 
 // show shows one of the panels.
 export function show(tab) {
@@ -23,14 +24,25 @@ export function show(tab) {
 }
 
 function showButtons() {
-  for (const t of ["people", "chat"]) $("show-" + t).setAttribute("aria-expanded", String(!$("side").hidden && !$(t).hidden));
+  for (const t of ["people", "chat"]) $("show-" + t).setAttribute("aria-expanded", String(isPanelOpen(t)));
+}
+
+export const isPanelOpen = (tab) => !$("side").hidden && !$(tab).hidden;
+
+// offerPanel shows or hides a panel's tab.
+export function offerPanel(tab, on) {
+  keepFocus(() => {
+    if (!on && !$(tab).hidden) show("people");
+    $("tab-" + tab).hidden = !on;
+  });
 }
 
 // openPanel opens the side at a panel, and moves the focus there.
 export function openPanel(tab) {
   $("side").hidden = false;
   show(tab);
-  $(tab === "chat" ? "text" : "tab-" + tab).focus();
+  $("tab-" + tab).focus();
+  $(tab).querySelector("#text, #poll-topic")?.focus(); // unless it is hidden
 }
 
 function closeSide() {

@@ -1,31 +1,12 @@
-// Selects the language of the page by the browser's setting.
+// The page's texts, in the browser's language.
 
-import de from "./texts-de.js";
-import en from "./texts-en.js";
+import { language, locale, textsOf } from "../../internal/assets/page/catalog.js";
 
-/** @typedef {keyof typeof en} TextKey */
+/** @typedef {import("../../internal/assets/page/catalog.js").Key<"page.">} TextKey */
 
-/** @type {Record<string, typeof en>} */
-export const languages = { en, de };
+export const text = textsOf("page.");
 
-/**
- * Returns the first language of a list that the page has texts for, or English.
- * @param {readonly string[]} preferred BCP 47 language tags
- */
-export function pickLanguage(preferred) {
-  return preferred.map((tag) => tag.toLowerCase().split("-")[0]).find((code) => Object.hasOwn(languages, code)) ?? "en";
-}
-
-export const language = pickLanguage(globalThis.window?.navigator.languages ?? []);
-
-/**
- * Returns a text in the page's language.
- * @param {TextKey} key
- * @param {Record<string, string | number>} [values] replace the names in braces
- */
-export function text(key, values = {}) {
-  return languages[language][key].replace(/\{(\w+)\}/g, (_, name) => String(values[name]));
-}
+const timeLocale = language === "en" ? [] : locale; // English is also the fallback for users with other formats
 
 /** Fills in the texts that the attributes data-text, data-label and data-placeholder name. */
 export function translatePage() {
@@ -51,10 +32,10 @@ export function translatePage() {
  * Formats a time of day in the user's locale.
  * @param {Date} at
  */
-export const formatTime = (at) => at.toLocaleTimeString([], { hour: "2-digit", minute: "2-digit" });
+export const formatTime = (at) => at.toLocaleTimeString(timeLocale, { hour: "2-digit", minute: "2-digit" });
 
 /**
  * Formats a date with its time in the user's locale.
  * @param {Date} at
  */
-export const formatDate = (at) => at.toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
+export const formatDate = (at) => at.toLocaleString(timeLocale, { dateStyle: "medium", timeStyle: "short" });

@@ -2,8 +2,9 @@
 
 import { Clock } from "./clock.js";
 import { button, byId, dialogById, inputById, keepFocus } from "./elements.js";
-import { hideBanner, showBriefBanner } from "./notices.js";
+import { notify } from "./notices.js";
 import { formatTime, text } from "./texts.js";
+import { hideToast, revealToast } from "./toasts.js";
 
 /**
  * @typedef {{id: string, title: string, break: boolean, over: boolean, stopwatch: boolean, remaining: number, readyCheck: boolean,
@@ -23,7 +24,10 @@ export class TimerBadge {
   /** @param {import("./types.js").Session} session */
   constructor(session) {
     this.#session = session;
-    byId("timer").onclick = () => this.#showBanner();
+    byId("timer").onclick = () => {
+      this.#notify();
+      revealToast("timer");
+    };
     byId("start-timer").onclick = () => dialogById("new-timer").showModal();
     byId("new-timer-form").onsubmit = () => session.run((c) =>
       c.startTimer(inputById("new-timer-name").value.trim(), 60 * inputById("new-timer-minutes").valueAsNumber, inputById("new-timer-break").checked));
@@ -36,8 +40,8 @@ export class TimerBadge {
     this.update();
     if (this.#timer) return this.#showRunning(this.#timer, was);
     this.#clock.stop();
-    hideBanner("timer");
-    if (timer && timer.id === was?.id) showBriefBanner("timer", text(timer.break ? "timer.breakOver" : "timer.over"));
+    hideToast("timer");
+    if (timer && timer.id === was?.id) notify("timer", text(timer.break ? "timer.breakOver" : "timer.over"), { symbol: "timer" });
   }
 
   update() {
@@ -55,14 +59,16 @@ export class TimerBadge {
     byId("timer-name").textContent = timer.title || nameOf(timer);
     this.#time = formatTime(new Date(Date.now() + timer.remaining));
     this.#clock.start(timer.remaining, timer.stopwatch);
-    if (timer.id !== was?.id || timer.ready !== was.ready) this.#showBanner();
+    if (timer.id !== was?.id || timer.ready !== was.ready) this.#notify();
   }
 
-  #showBanner() {
+  #notify() {
     const timer = this.#timer, { run, client } = this.#session;
     if (!timer) return;
-    showBriefBanner("timer", text(timer.stopwatch ? "timer.since" : "timer.until", { name: nameOf(timer), time: this.#time }),
+    const actions = [
       timer.readyCheck && button(text(timer.ready ? "timer.notReady" : "timer.ready"), () => run((c) => c.setReady(timer.id, !timer.ready))),
-      !!client()?.can.activities && button(text("timer.stop"), () => run((c) => c.stopTimer(timer.id))));
+      !!client()?.can.activities && button(text("timer.stop"), () => run((c) => c.stopTimer(timer.id))),
+    ];
+    notify("timer", text(timer.stopwatch ? "timer.since" : "timer.until", { name: nameOf(timer), time: this.#time }), { symbol: "timer", actions });
   }
 }

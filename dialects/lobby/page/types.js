@@ -37,7 +37,7 @@
 /**
  * @typedef {"kick" | "lock" | "secret" | "admit" | "screen" | "chat" | "whisper" | "hand" | "muteOthers" | "promote"
  *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera" | "idleUplink" | "screenAudio" | "ban" | "end" | "rename"
- *   | "renameGuests" | "manageChat" | "activities" | "microphones" | "listBans" | "waits"} Capability
+ *   | "renameGuests" | "manageChat" | "activities" | "microphones" | "listBans" | "waits" | "messageWaiting"} Capability
  */
 
 /**
@@ -95,6 +95,9 @@
  * @property {(timer: string, on: boolean) => Promise<void>} setReady
  * @property {() => import("./signalling.js").Member[]} [handsElsewhere] the participants in other rooms whose hands are raised
  * @property {(on: boolean) => Promise<void>} disableChat
+ * @property {(id?: string) => boolean} [mayWriteTo] whether the server accepts a message to a participant, or to all
+ * @property {() => import("./signalling.js").Member[]} [listModerators] the other ones in the user's room
+ * @property {(message: string) => Promise<void>} messageWaiting
  * @property {() => Promise<void>} clearChat
  * @property {(on: boolean) => Promise<void>} shareChat
  * @property {(on: boolean) => Promise<void>} disableMicrophones
@@ -112,7 +115,7 @@
  * @property {(id: string) => string[]} [screensOf] a participant's arguments for stopStream
  * @property {(stream: string) => Promise<void>} stopStream
  * @property {() => Map<string, number>} [scores] the server's rating of each participant's connection, from 1 to 5; 0 is unknown
- * @property {() => {id: string, name: string, room: string | null}[]} [whereabouts] the participants of all rooms of the meeting
+ * @property {() => {id: string, name: string, room: string | null, hand: boolean}[]} [whereabouts] the participants of all rooms of the meeting
  * @property {(id: string, room: string | null) => Promise<void>} assign
  * @property {(message: string) => Promise<void>} [broadcast] to all breakout rooms
  */

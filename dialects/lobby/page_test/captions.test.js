@@ -1,15 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CAPTION_TIME, CaptionLines } from "../page/captionlines.js";
+import { CAPTION_TIME, CaptionLines, MAX_CAPTIONS, readLines } from "../page/captionlines.js";
 
-test("captions replace interim texts, form turns, and expire", () => {
-  const lines = new CaptionLines(), shown = (now) => lines.turns(now).map((t) => `${t.name}: ${t.text}`);
-  const add = (name, segment, text, final, at = 0) => lines.add({ speaker: name, name, segment, text, final }, at);
-  add("Ann", "1", "Good", false);
-  add("Ben", "2", "Hi.", true);
-  add("Ann", "other form", "Good morning.", true);
-  add("Ben", "3", "All year?", true);
-  add("Ben", "3", "All here?", true, 1);
-  assert.deepEqual(shown(1), ["Ann: Good morning.", "Ben: Hi. All here?"]);
-  assert.deepEqual(shown(CAPTION_TIME), ["Ben: All here?"]);
+test("a caption replaces only a recent interim text or its own segment", () => {
+  const lines = new CaptionLines(), add = (speaker, segment, final, at = 0) => lines.add({ speaker, segment, final }, at);
+  assert.equal(add("Ann", "1", false), -1);
+  assert.equal(add("Ben", "2", true), -1);
+  assert.equal(add("Ann", "other form", true), 0);
+  assert.equal(add("Ben", "3", true), -1);
+  assert.equal(add("Ben", "3", false), 2);
+  assert.equal(add("Ben", "4", true, CAPTION_TIME), -1);
+  for (let i = 1; i <= MAX_CAPTIONS; i++) add("Ann", "n" + i, true);
+  assert.equal(add("Ann", "n1", true), 0);
+});
+
+test("the pace rises when the text arrives faster than it is read", () => {
+  assert.equal(readLines(4, 3, 2000), 3);
+  let unread = 0;
+  for (let second = 0; second < 600; second++) unread = readLines(unread + 1, 3, 1000);
+  assert.ok(unread <= 11, unread);
 });

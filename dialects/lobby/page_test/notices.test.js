@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
 import "./dom.js";
 
@@ -7,9 +6,9 @@ globalThis.window = { navigator: { languages: ["de"] } };
 document.querySelectorAll = () => [];
 const { translateNotice } = await import("../page/noticetexts.js");
 const { addLink, checkLinks, drawLinks } = await import("../page/recordinglinks.js");
-const { formatTime, languages } = await import("../page/texts.js");
+const { formatTime } = await import("../page/texts.js");
 
-test("notices are translated, and warnings last", (t) => {
+test("the notices of 0.6.0 are translated, and warnings last", (t) => {
   t.mock.method(Date, "now", () => 0);
   const restart = (when) => `The server restarts ${when}. You can come back right after that.`;
   for (const [original, part, banner] of [
@@ -22,21 +21,18 @@ test("notices are translated, and warnings last", (t) => {
     [restart("in 5 minutes"), "gegen " + formatTime(new Date(300000)), "restart"],
     ["Mona to all rooms: The recording continues.", "Mona to all rooms: The recording continues."],
   ]) {
-    const { message, shows } = translateNotice(original);
+    const { message, shows } = translateNotice({ text: original });
     assert.ok(message.includes(part), message);
     assert.equal(shows, banner, original);
   }
 });
 
-test("the server's source has the texts that the page translates", () => {
-  const source = ["media/recorder", "dialects/notice", "dialects/player"].flatMap((folder) => {
-    const url = new URL(`../../../${folder}/`, import.meta.url);
-    return readdirSync(url).filter((name) => /(?<!_test)\.go$/.test(name)).map((name) => readFileSync(new URL(name, url), "utf8"));
-  }).join("\n");
-  const texts = Object.entries(languages.en).filter(([key]) => /^(notice|reason)\./.test(key)).map(([, text]) => text);
-  for (const text of [...texts, "The server restarts ", "in %d seconds", "in a minute", "in %d minutes"]) {
-    for (const part of text.split(/\{\w+\}|[.:]|\/consent yes|(?=is ready)/)) assert.ok(source.includes(part), part);
-  }
+test("the kind decides, whatever the English text", () => {
+  const value = { kind: "notice.recorder.stopped", args: { reason: { kind: "notice.reason.nodeFailed" } } };
+  const { message, shows } = translateNotice({ text: "The recording continues.", value });
+  assert.match(message, /gestoppt: .*ausgefallen/);
+  assert.equal(shows, "capture");
+  assert.deepEqual(translateNotice({ text: "From a later release.", value: { kind: "notice.unknown" } }), { message: "From a later release." });
 });
 
 test("a link shows the result of its own recording", async (t) => {

@@ -133,8 +133,14 @@ async function load() {
   }
 }
 
+async function showLegalLinks() {
+  const site = await (await fetch("legal.json")).json();
+  for (const name of ["legal_notice", "privacy_policy"]) if (site[name]) Object.assign(byID(name), { href: site[name], hidden: false });
+}
+
 document.documentElement.lang = locale;
 document.title = text("recording");
 for (const e of document.querySelectorAll("[data-text]")) e.textContent = text(/** @type {TextKey} */ (e.getAttribute("data-text")));
 addEventListener("hashchange", () => location.reload()); // another link to this recording
 load();
+showLegalLinks().catch(() => {}); // load reports an unreachable server

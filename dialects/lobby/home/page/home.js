@@ -92,6 +92,7 @@ async function showSite() {
   const site = await (await fetch("../server.json")).json();
   if (site.title) document.title += " · " + (byId("site-title").textContent = site.title);
   byId("development").hidden = !site.development;
+  for (const name of ["legal_notice", "privacy_policy"]) if (site[name]) Object.assign(byId(name), { href: site[name], hidden: false });
   if (!site.logo) return;
   byId("logo").setAttribute("src", "../logo");
   byId("favicon").setAttribute("href", "../logo");

@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { placeToast } from "../page/layout.js";
+import { CHATTER, FEEDBACK, INFO, QUESTION, ToastQueue } from "../page/toastqueue.js";
+
+/** Returns the name that is shown in each of 40 seconds. */
+function play(ranks, { held = false, lasting, each } = {}) {
+  const queue = new ToastQueue(), add = (name) => queue.add({ name, rank: ranks[name], length: 30, lasting: name === lasting });
+  Object.keys(ranks).forEach(add);
+  return Array.from({ length: 40 }, () => {
+    if (each) add(each);
+    const name = queue.entries[0]?.name ?? "";
+    queue.advance(1000, held);
+    return name;
+  }).join("");
+}
+
+test("each notice can be read, questions come first, and only stale chatter is dropped", () => {
+  assert.match(play({ a: INFO, c: CHATTER, b: INFO, q: QUESTION }), /^a{3}q{10}b{10}$/);
+});
+
+test("a busy chat neither delays nor shortens a question", () => {
+  assert.match(play({ c: CHATTER, q: QUESTION }, { each: "c" }), /^cq{30}c+$/);
+});
+
+test("the pointer holds a notice, but does not suppress the next one", () => {
+  assert.match(play({ a: INFO, q: QUESTION }, { held: true }), /^a{15}q{25}$/);
+});
+
+test("a lasting notice returns", () => {
+  assert.match(play({ s: FEEDBACK, a: INFO }, { lasting: "s" }), /^s{3}a{3}s{34}$/);
+});
+
+test("a notice avoids the speaker", () => {
+  const box = { left: 0, top: 0, width: 380, height: 400 }, size = { width: 360, height: 50 };
+  const speakerAt = (top) => [{ rect: { ...box, top, height: 130 }, speaker: true }];
+  assert.equal(placeToast(size, box, speakerAt(0)).top, 342);
+  assert.equal(placeToast(size, box, speakerAt(270)).top, 8);
+  assert.equal(placeToast(size, { ...box, height: 130 }, speakerAt(0)), undefined);
+});
