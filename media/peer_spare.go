@@ -19,6 +19,16 @@ func (p *peer) ReceiveSpare(id bridge.PublicationID, standby bool) error {
 	return p.claimIncoming(id, bridge.Camera, roleReserve, nil)
 }
 
+// setRole changes the claim's role. The gate does not reach a reserve, whose cached key frame may thus be from a mute.
+func (r *receiveClaim) setRole(role claimRole) {
+	for _, n := range r.needs {
+		if r.role == roleReserve && n.fed {
+			n.line.in.source.Forget()
+		}
+	}
+	r.role = role
+}
+
 // bind connects a receiver to the claim's publication. A source that becomes a spare emits no PeerTrack, because the
 // track continues on another peer.
 func (r *receiveClaim) bind(in *receiver, now int64) {

@@ -28,7 +28,7 @@ func (p *peer) claimIncoming(id bridge.PublicationID, src bridge.Source, role cl
 		defer p.mu.Unlock()
 		if i := slices.IndexFunc(p.receives, func(r *receiveClaim) bool { return r.id == id }); i >= 0 {
 			if len(mids) == 0 {
-				p.receives[i].role = role
+				p.receives[i].setRole(role)
 				for _, n := range p.receives[i].needs {
 					n.fed = false // reattach, in case another peer has taken over
 				}

@@ -14,10 +14,12 @@ const (
 	// minStandbyBitrate keeps Chromium from scaling a camera of 640x480 down, in bit/s. After a takeover, it would
 	// need 20 s to return to the full size.
 	minStandbyBitrate = 550_000
-	// fairBitrate is the bitrate that the main layer must reach beside a low layer, in bit/s.
+	// fairBitrate is the bitrate above which the main layer may give way to a low layer, in bit/s.
 	fairBitrate = 750_000
 	// lowLinger is how long the low layer stays after the last demand, so that its viewers can switch at a key frame.
 	lowLinger = int64(4 * time.Second)
+	// maxSpareGap is the longest pause of a usable spare. At the minimum bitrate, it skips most frames.
+	maxSpareGap = int64(4 * time.Second)
 
 	// shortfallTime is how long the main layer may stay below its expected bitrate without growing.
 	shortfallTime = int64(5 * time.Second)
@@ -60,6 +62,9 @@ type spareControl struct {
 	pixels       int // of the largest frame so far; a slow uplink makes the frames smaller
 	lowBitrate   int
 	lowUntil     int64
+	isLow        bool
+	before       int // the main layer's bitrate before the spare became the low layer
+	updated      int64
 }
 
 // ownLimit returns the bitrate up to which Chromium encodes a camera without a limit, in bit/s.
@@ -82,15 +87,23 @@ type cameraState struct {
 
 // update returns the spare's bitrate, and whether it is the low layer.
 func (c *spareControl) update(s cameraState, now int64) (bitrate int, isLow bool) {
+	if now-c.updated >= shortfallTime { // the gate was closed, or there was no spare
+		c.standby.reached, c.low.reached = 0, 0
+	}
+	if !c.isLow {
+		c.before = s.bitrate
+	}
+	c.updated = now
 	c.pixels = max(c.pixels, s.pixels)
 	full := ownLimit(c.pixels)
 	standbyFits := c.standby.update(s.bitrate, min(s.limit, full), now)
-	lowFits := c.low.update(s.bitrate, min(s.limit, fairBitrate), now)
+	lowFits := c.low.update(s.bitrate, min(s.limit, fairBitrate, c.before), now)
 	if s.low > 0 {
 		c.lowBitrate, c.lowUntil = s.low, now+lowLinger
 	}
+	c.isLow = lowFits && now < c.lowUntil
 	switch {
-	case lowFits && now < c.lowUntil:
+	case c.isLow:
 		return min(c.lowBitrate, s.limit), true
 	case standbyFits:
 		return min(max(full/3, minStandbyBitrate), s.limit/2), false
@@ -108,7 +121,9 @@ func (in *receiver) limitVideo(t *forward.Track, most int, now int64) int {
 		return min(cmp.Or(limit, most), most)
 	}
 	main := layers[0].Layer
-	limit, low := t.Limits(t.SpareLayer(main) != nil && !in.spares.low.failed)
+	spare := t.SpareLayer(main)
+	flows := spare != nil && main.Last()-spare.Last() < maxSpareGap
+	limit, low := t.Limits(flows && !in.spares.low.failed)
 	limit = min(cmp.Or(limit, most), most)
 	width, height := main.Size()
 	bitrate, isLow := in.spares.update(cameraState{bitrate: main.Bitrate(), pixels: width * height, limit: limit, low: low}, now)

@@ -20,7 +20,7 @@ func TestSpareYieldsToTheMainLayer(t *testing.T) {
 		"no room for a standby":         {1_000_000, 2_500_000, 0, 0, 5},
 		"room for only the main layer":  {1_700_000, 2_500_000, 0, 0, 40},
 		"room for a low layer":          {1_500_000, 2_500_000, 300_000, seconds, seconds},
-		"no room for a low layer":       {500_000, 2_500_000, 200_000, 0, 5},
+		"no room for a low layer":       {500_000, 2_500_000, 200_000, 0, 40},
 		"too little beside a low layer": {700_000, 2_500_000, 300_000, 0, 40},
 	} {
 		var c spareControl
@@ -48,6 +48,19 @@ func TestGrowingMainLayerKeepsTheLowLayer(t *testing.T) {
 			t.Fatalf("the low layer ended after %d s", i)
 		}
 		s.bitrate += s.bitrate * 8 / 100
+	}
+}
+
+func TestCalmCameraGetsALowLayerAfterAMute(t *testing.T) {
+	var c spareControl
+	c.update(cameraState{bitrate: 1_700_000, limit: 2_500_000}, int64(time.Second))
+	if bitrate, _ := c.update(cameraState{bitrate: 30_000, limit: 2_500_000}, int64(time.Minute)); bitrate == 0 {
+		t.Error("the mute counts as a shortfall")
+	}
+	for i := range int64(30) {
+		if _, isLow := c.update(cameraState{bitrate: 400_000, limit: 2_500_000, low: 150_000}, (i+61)*int64(time.Second)); !isLow {
+			t.Fatalf("the low layer ended after %d s", i)
+		}
 	}
 }
 
@@ -99,6 +112,8 @@ func TestSlowViewerRaisesTheSpare(t *testing.T) {
 				f.receive(96, seq)
 			}
 			f.advance(1)
+			second.at = f.at
+			second.receive(96, uint16(f.at/int64(tick)))
 			track.Tick(f.at)
 		}
 		main, low := in.allowedBitrate(f.at), spare.allowedBitrate(f.at)-audioBitrate
