@@ -111,7 +111,8 @@ func (g *generalizer) recordTarget(s *transcript.Step, req *http.Request) {
 		}
 	}
 	for k := range req.Header {
-		if v := req.Header.Get(k); v != "" && !isBrowserHeader(k) {
+		selectsLanguage := k == "Accept-Language" && req.Header.Get("Upgrade") != "" // of the connection's notices
+		if v := req.Header.Get(k); v != "" && (selectsLanguage || !isBrowserHeader(k)) {
 			if s.Headers == nil {
 				s.Headers = map[string]string{}
 			}
@@ -168,7 +169,10 @@ func isBrowserHeader(name string) bool {
 
 // isPublicHeader reports whether a header's value is known not to be secret.
 func isPublicHeader(name string) bool {
-	return slices.Contains([]string{"Content-Type", "X-Ucsid", "X-No401", "X-Simple", "X-Requested-With", "Twirp-Version", "Access-Control-Request-Method", "Access-Control-Request-Headers"}, name)
+	return slices.Contains([]string{
+		"Accept-Language", "Content-Type", "X-Ucsid", "X-No401", "X-Simple", "X-Requested-With", "Twirp-Version",
+		"Access-Control-Request-Method", "Access-Control-Request-Headers",
+	}, name)
 }
 
 // header replaces known values in a header with placeholders. Any header that is not known to be public is treated

@@ -109,7 +109,7 @@ func sendSecrets(t *testing.T, w transport.World) {
 		"X-Api-Key":     {planted["header"]}, "Cookie": {"sid=" + planted["cookie of the server"] + "; other=" + planted["cookie of the client"]},
 	})
 	d := websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }, Subprotocols: []string{"ticket#" + planted["ticket"], "k"}}
-	ws, _, err := d.DialContext(t.Context(), "ws://dragoman.test/ws", http.Header{"Authorization": {"Bearer " + planted["bearer"]}})
+	ws, _, err := d.DialContext(t.Context(), "ws://dragoman.test/ws", http.Header{"Authorization": {"Bearer " + planted["bearer"]}, "Accept-Language": {"de-AT"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,6 +148,9 @@ func TestSecrets(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := b.String()
+		if !strings.Contains(text, `"Accept-Language":"de-AT"`) {
+			t.Error("the transcript lacks the language of the connection's notices")
+		}
 		leaks(t, text)
 		s, err := transcript.Read(&b)
 		if err != nil {
