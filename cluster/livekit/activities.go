@@ -22,9 +22,17 @@ func (m *remoteMember) takeActivityNotices() (notices []bridge.Notice) {
 	if t := is.Timer; t.Continues(was.Timer) != t.IsRunning() {
 		n := t.Notice()
 		if t.IsRunning() && !t.Ends.IsZero() {
-			n = bridge.JoinNotices(bridge.Sentences, n, bridge.NewNotice("notice.federation.timerEnds", "duration", time.Until(t.Ends).Round(time.Second)))
+			n = bridge.JoinNotices(bridge.Sentences, n, bridge.NewNotice("notice.federation.timerEnds", "duration", describeDuration(time.Until(t.Ends))))
 		}
 		notices = append(notices, n.AsRemote())
 	}
 	return notices
+}
+
+// describeDuration returns a duration in minutes and seconds. Its English wording is the released one, such as "4m59s".
+func describeDuration(d time.Duration) bridge.Notice {
+	d = d.Round(time.Second)
+	n := bridge.NewNotice("notice.federation.duration", "minutes", int(d.Minutes()), "seconds", int(d.Seconds())%60)
+	n.Text = d.String()
+	return n
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -31,8 +32,9 @@ func (cs *calls) notePresentation(ctx context.Context, l *peerConn, d wire.Chann
 	case "Hide":
 		*p = presentation{}
 	case "Select", "Play": // not Show, which every viewer repeats
-		text := cs.handler().conn.FormatNotice(note) // a chat message has the language of its sender
+		text := cs.handler().conn.Env.Catalog.Default().Format(note)
 		if say, ok := p.notice(l, text); ok && cs.handler().cfg.Notes {
+			say.Attrs[dialects.AttrTextKind] = string(note.Kind)
 			return cs.handler().ignoreRefusal(cs.meeting.session.Do(ctx, say))
 		}
 	}

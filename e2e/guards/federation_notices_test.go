@@ -48,14 +48,18 @@ func (m meeting) voteRemotely(polling, voting site, l *catalog.Language) {
 		room := map[string]any{"id": m.room, "secrets": map[string]string{"moderator": "sesame"}}
 		m.must(realnode.Operator(at.admin).Do(m.ctx, http.MethodPost, "/api/v1/rooms", room, nil))
 	}
-	_, voter := m.open(polling, voting)
+	local, voter := m.open(polling, voting)
 	m.must(m.startPoll(voting, "Tea?").StopPoll(m.ctx, "Tea?"))
 	chair := m.startPoll(polling, "Lunch?")
 	poll := bridge.Poll{Topic: "Lunch?", Choices: []string{"yes", "no"}}
 	m.reads(voter, l.Format(bridge.JoinNotices(bridge.Sentences, poll.Notice(), bridge.NewNotice(bridge.NoticePublicVote)).AsRemote()))
+	local.Say("/vote 3") // invalid, so that the result does not depend on its timing
 	voter.Say("/vote 2")
 	m.reads(voter, l.Text(bridge.NoticeVoteCounted, "choices", bridge.Quote("no")))
 	m.must(chair.StopPoll(m.ctx, "Lunch?"))
 	poll.Over, poll.Counts = true, []int{0, 1}
 	m.reads(voter, l.Format(poll.Notice().AsRemote()))
+	if countChat(voter, "/vote 3")+countChat(local, "/vote 2") > 0 {
+		m.Error("the poll's server has passed a vote on")
+	}
 }
