@@ -19,9 +19,9 @@ type flowOwner interface {
 	sendRTCP(packets []rtcp.Packet)
 	// requestKeyFrame asks the sender of a layer for a key frame.
 	requestKeyFrame(in *receiver, l *forward.Layer)
-	// checkTimeout is called at least every 200 ms, connected or not.
+	// checkTimeout is called at least every 200 ms, connected or not, unless the flow is steady.
 	checkTimeout(now int64)
-	// tickTracks is called every 200 ms while connected.
+	// tickTracks is called every 200 ms while connected, with the same exception.
 	tickTracks(now int64)
 }
 
@@ -39,6 +39,7 @@ type flowConfig struct {
 	client      bool
 	peerID      bridge.PeerID
 	detectMute  bool
+	switches    bool              // tickTracks selects the tracks that are sent
 	checkAudio  func()            // called every oneway.Interval, connected or not
 	sampler     *mix.LevelSampler // nil without bridge.PeerOptions.MeasureAudio; guarded by recvMu
 	placeholder []byte            // the key frame sent while there is no video; nil: none
@@ -65,7 +66,12 @@ type flow struct {
 	connected  atomic.Bool
 	maxBitrate atomic.Int64 // limit for each incoming video track, in bit/s, announced by REMB
 
-	due                 forward.Due
+	// The fields that every tick needs share a cache line.
+	ticks      uint64 // used only by the ticker
+	due        forward.Due
+	receives   atomic.Bool  // it has had incoming tracks
+	feedbackAt atomic.Int64 // when transport-wide feedback last arrived; 0: never
+
 	reportSoon          atomic.Bool // send a receiver report at the next tick
 	malformed, unrouted atomic.Uint64
 	forged, replayed    atomic.Uint64 // packets rejected by SRTP
@@ -79,7 +85,6 @@ type flow struct {
 
 	// Used only by the ticker.
 	nacks    []uint16
-	ticks    uint64
 	recorder *twcc.Recorder // nil until a packet with a transport-wide sequence number arrives
 	recorded []arrival      // spare buffer, swapped with arrivals.list
 }
@@ -107,6 +112,9 @@ func (f *flow) init(cfg flowConfig) {
 
 // setTracks replaces the tracks that RTCP and statistics cover.
 func (f *flow) setTracks(ins []*receiver, outs []*sender) {
+	if len(ins) > 0 {
+		f.receives.Store(true)
+	}
 	f.ins.Store(&ins)
 	f.outs.Store(&outs)
 }

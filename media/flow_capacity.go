@@ -9,9 +9,8 @@ import (
 
 // capacity is a connection's part in the bandwidth estimate of its viewer.
 type capacity struct {
-	hasFeedback atomic.Bool // the client has sent transport-wide feedback
-	probing     atomic.Bool
-	sent        atomic.Pointer[estimate.History] // nil if outgoing packets have no transport-wide sequence numbers
+	probing atomic.Bool
+	sent    atomic.Pointer[estimate.History] // nil if outgoing packets have no transport-wide sequence numbers
 
 	// Guarded by the viewer's estimateMu.
 	connection estimate.Connection
@@ -40,15 +39,19 @@ func (f *flow) updateCapacity(update func(c *capacity)) {
 	}
 }
 
+// hasFeedback reports whether the client has ever sent transport-wide feedback.
+func (f *flow) hasFeedback() bool { return f.feedbackAt.Load() != 0 }
+
 // handleTWCC passes transport-wide feedback to the bandwidth estimator.
 func (f *flow) handleTWCC(b []byte) {
 	sent := f.history(false)
 	if sent == nil {
 		return
 	}
+	now := f.now()
+	f.feedbackAt.Store(now)
 	f.updateCapacity(func(c *capacity) {
-		c.hasFeedback.Store(true)
-		if !c.connection.TWCC(time.Duration(f.now()), sent, b) {
+		if !c.connection.TWCC(time.Duration(now), sent, b) {
 			f.malformed.Add(1)
 		}
 	})
@@ -79,7 +82,7 @@ func (f *flow) sendProbe(now int64) {
 // is set, it adds the higher of the reported loss and the share of retransmitted packets, because retransmissions on
 // the media SSRC hide loss from receiver reports.
 func (f *flow) estimateFromReports(now int64, lossDue bool) {
-	if f.viewer == nil || f.capacity.hasFeedback.Load() {
+	if f.viewer == nil || f.hasFeedback() {
 		return
 	}
 	var bytes, packets, repeated uint64

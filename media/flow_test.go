@@ -18,9 +18,9 @@ import (
 // testFlow owns a flow that receives one VP8 track, and records the flow's calls to its owner.
 type testFlow struct {
 	flow
-	rtcp                  []rtcp.Packet
-	timeouts, allocations int
-	at                    int64 // the time of packets and ticks
+	rtcp                 []rtcp.Packet
+	timeouts, trackTicks int
+	at                   int64 // the time of packets and ticks
 }
 
 const testSSRC = 7
@@ -28,7 +28,7 @@ const testSSRC = 7
 func (f *testFlow) sendRTCP(packets []rtcp.Packet)               { f.rtcp = append(f.rtcp, packets...) }
 func (*testFlow) requestKeyFrame(in *receiver, l *forward.Layer) { in.sendKeyRequest(l) }
 func (f *testFlow) checkTimeout(int64)                           { f.timeouts++ }
-func (f *testFlow) tickTracks(int64)                             { f.allocations++ }
+func (f *testFlow) tickTracks(int64)                             { f.trackTicks++ }
 
 func newTestFlow(feedback ...string) (*testFlow, *receiver) {
 	f := &testFlow{at: int64(time.Second)}
@@ -101,8 +101,8 @@ func TestFlowSendsFeedback(t *testing.T) {
 	if remb := firstRTCP[*rtcp.ReceiverEstimatedMaximumBitrate](f); remb == nil || remb.Bitrate != 300_000 {
 		t.Errorf("want REMB of 300 kbit/s, got %v", remb)
 	}
-	if f.allocations != 5 {
-		t.Errorf("layers were allocated %d times in a second, want 5", f.allocations)
+	if f.trackTicks != 5 {
+		t.Errorf("tracks were ticked %d times in a second, want 5", f.trackTicks)
 	}
 }
 
@@ -124,8 +124,8 @@ func TestFlowOnlyChecksTimeoutUntilConnected(t *testing.T) {
 	f.receive(96, 1)
 	f.receive(96, 3)
 	f.advance(everySecond)
-	if len(f.rtcp) > 0 || f.allocations > 0 || f.timeouts < 5 {
-		t.Errorf("%d RTCP packets, %d allocations, %d timeout checks", len(f.rtcp), f.allocations, f.timeouts)
+	if len(f.rtcp) > 0 || f.trackTicks > 0 || f.timeouts < 5 {
+		t.Errorf("%d RTCP packets, %d track ticks, %d timeout checks", len(f.rtcp), f.trackTicks, f.timeouts)
 	}
 }
 
@@ -156,5 +156,18 @@ func TestAudioOnlyFeedbackIsRarer(t *testing.T) {
 		if want != 0 || reported != everySecond {
 			t.Errorf("audio only: %t: %d reports too few, %d packets reported", sound, want, reported)
 		}
+	}
+}
+
+func TestSteadyFlowIsSkippedUntilFeedbackStops(t *testing.T) {
+	f, _ := newTestFlow()
+	f.receives.Store(false)
+	for range everyTwoSeconds {
+		f.feedbackAt.Store(f.at)
+		f.advance(1)
+	}
+	steady := f.timeouts
+	if f.advance(everySecond); steady != 2 || f.timeouts != steady+4 {
+		t.Errorf("%d visits in two seconds with feedback, and %d in one without", steady, f.timeouts-steady)
 	}
 }

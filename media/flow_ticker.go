@@ -9,24 +9,42 @@ import (
 	"dragoman/media/forward"
 )
 
-// tick does the periodic work. Unless the flow is marked as due, most of it runs only on
-// every tenth tick.
+// steadyTime is how long transport-wide feedback keeps a flow steady. Browsers send it at least every 250 ms.
+const steadyTime = int64(300 * time.Millisecond)
+
+// tick does the periodic work. Unless the flow is marked as due, most of it runs only on every tenth tick, or every two
+// seconds for a steady flow.
 func (f *flow) tick(now int64) {
 	f.ticks++
 	n := f.ticks
-	if n%everyFifth == 0 {
+	if n%everyFifth == 0 && f.receives.Load() {
 		f.sendTWCC(n%everySecond == 0)
 	}
-	if !f.due.Take() && n%everyTenth != 0 {
+	if n%everyAudioCheck == 0 && f.checkAudio != nil {
+		f.checkAudio()
+	}
+	isTurn := isSenderReportDue(n) || n%everyTenth == 0 && !f.isSteady(now)
+	if !f.due.Take() && !isTurn {
 		return
 	}
 	f.owner.checkTimeout(now)
-	if f.checkAudio != nil && n%everyAudioCheck == 0 {
-		f.checkAudio()
+	if f.connected.Load() {
+		f.tickStreams(n, now)
+		f.tickReports(n, now)
+		f.events.flush()
 	}
-	if !f.connected.Load() {
-		return
-	}
+}
+
+// isSteady reports whether the flow only sends, and its video is arriving. It then needs neither a check of its path
+// nor a placeholder. That holds for nearly all connections of a large legacy meeting.
+func (f *flow) isSteady(now int64) bool {
+	return !f.receives.Load() && f.hasFeedback() && now-f.feedbackAt.Load() < steadyTime && !f.switches
+}
+
+func isSenderReportDue(n uint64) bool { return n%everyTwoSeconds == 0 || n == everyTenth }
+
+// tickStreams sends the NACKs, probes, paced packets and placeholders of tick n.
+func (f *flow) tickStreams(n uint64, now int64) {
 	f.sendNACKs(now)
 	f.sendProbe(now)
 	for _, snd := range *f.outs.Load() {
@@ -34,30 +52,29 @@ func (f *flow) tick(now int64) {
 			snd.report(now)
 		}
 	}
-	if n%everyTenth == 0 {
-		for _, snd := range *f.outs.Load() {
-			snd.sendPlaceholder(now)
-		}
-		for _, in := range *f.ins.Load() {
-			in.meterTick(now)
-		}
-		f.owner.tickTracks(now)
-		f.estimateFromReports(now, n%everySecond == 0)
-		f.events.flush()
+	if n%everyTenth != 0 {
+		return
 	}
+	for _, snd := range *f.outs.Load() {
+		snd.sendPlaceholder(now)
+	}
+	for _, in := range *f.ins.Load() {
+		in.meterTick(now)
+	}
+	f.owner.tickTracks(now)
+	f.estimateFromReports(now, n%everySecond == 0)
+}
+
+// tickReports evaluates the packet loss and sends reports, if tick n is their turn.
+func (f *flow) tickReports(n uint64, now int64) {
 	if f.reportSoon.Swap(false) || n%everySecond == 0 {
 		f.receiverReport(now)
 		f.reportAudiences()
 	}
-	f.tickReports(n, now)
-}
-
-// tickReports evaluates the packet loss and sends sender reports, if tick n is their turn.
-func (f *flow) tickReports(n uint64, now int64) {
 	if n%everyMeasurement == 0 && !f.client {
 		f.updateRelayLoss()
 	}
-	if n%everyTwoSeconds == 0 || n == everyTenth {
+	if isSenderReportDue(n) {
 		f.senderReports(now)
 	}
 }

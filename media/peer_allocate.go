@@ -69,6 +69,7 @@ func (p *peer) reportStarved(snd *sender, s *sendClaim) {
 	if snd.starved != snd.sub.Starved() {
 		snd.starved = !snd.starved
 		p.events.enqueue(bridge.PeerStarved{Peer: p.cfg.ID, Pub: s.id, Paused: snd.starved})
+		p.flow.due.Mark()
 	}
 }
 

@@ -30,7 +30,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	p.codecs.RestrictVideo(cfg.VideoCodec)
 	fc := flowConfig{
 		timebase: e.timebase, owner: p, ssrc: rand.Uint32(), events: p.events, demand: &e.demand, spreader: e.port,
-		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute, checkAudio: p.checkAudio,
+		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute, checkAudio: p.checkAudio, switches: cfg.Mix || cfg.SwitchVideo,
 	}
 	switch {
 	case cfg.SwitchVideo: // see sendPlaceholder

@@ -29,8 +29,7 @@ func (snd *sender) reportDemand() {
 func notifyPublisher(t *forward.Track) {
 	if s := t.Source(); s != nil {
 		if in, ok := s.Upstream().(*receiver); ok {
-			in.flow.reportSoon.Store(true)
-			in.flow.due.Mark()
+			in.flow.requestReport()
 		}
 	}
 }

@@ -208,7 +208,7 @@ func (v *viewer) startProbe(bps int, now int64) {
 	for i := range v.lines {
 		l := v.lines[(v.probes+i)%len(v.lines)]
 		f := l.out.flow
-		if l.kind != video || !l.out.up || !f.capacity.hasFeedback.Load() {
+		if l.kind != video || !l.out.up || !f.hasFeedback() {
 			continue
 		}
 		if f.capacity.connection.Probe(time.Duration(now), bps) {

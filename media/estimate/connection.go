@@ -180,10 +180,15 @@ func (b *Bandwidth) applyQueue(now time.Duration) {
 	if queued < congestedPart*(queued+other) {
 		return
 	}
-	if now-b.deliveredAt > drainTime || b.sound+queued > b.delivered {
-		b.delivered, b.deliveredAt = b.sound+queued, now
+	if now-b.overflowAt < lasting { // a full queue drops audio too
+		queued += b.sound / 2
+	} else {
+		queued += b.sound
 	}
-	b.decreaseBelow(now, max(b.sound+queued+other, backoff*b.delivered))
+	if now-b.deliveredAt > drainTime || queued > b.delivered {
+		b.delivered, b.deliveredAt = queued, now
+	}
+	b.decreaseBelow(now, max(queued+other, backoff*b.delivered))
 }
 
 // Probe requests a test of bps, in bit/s. If the estimate is lower, it may start a probe on this connection, even while
@@ -198,7 +203,7 @@ func (c *Connection) Probe(now time.Duration, bps int) bool {
 	if b.probe.gap > probeFirst || b.capacity > 0 {
 		step = probeRetryStep
 	}
-	goal := min(probeExcess*float64(bps), step*max(b.rate-b.sound, floor)+probeExcess*b.sound)
+	goal := min(max(probeExcess*float64(bps), step*b.capacity), step*max(b.rate-b.sound, floor)+probeExcess*b.sound)
 	beside := c.videoRate(now)
 	other := b.sound + b.videoRate(now) - beside
 	b.prober = c

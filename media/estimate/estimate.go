@@ -21,6 +21,7 @@ const (
 const (
 	nearCapacity   = 0.9             // fraction of the measured capacity above which slowGrowth applies
 	slowGrowth     = 0.002           // publishers follow the estimate, so faster growth would fill the queue every few seconds
+	capacityLife   = time.Minute     // how long a measured capacity applies at most, since probes can fail for other reasons
 	overflowLoss   = 0.3             // with more loss than this in a queue, the delivery rate is the capacity
 	maxUnverified  = 100e6           // without TWCC, a higher estimate is discarded even while video is paused; in bit/s
 	reportInterval = 8 * time.Second // browsers report on audio at least this often
@@ -54,7 +55,8 @@ type Bandwidth struct {
 	acked       meter
 	losses      losses
 	queued      *Connection // the last one that has seen a queue, or nil
-	capacity    float64     // the delivery rate during the last congestion; 0: a probe has exceeded it
+	capacity    float64     // the delivery rate during the last congestion; 0: two probes have exceeded it
+	exceeded    bool        // the last probe has
 	delivered   float64     // the highest rate measured in a queue within drainTime
 	deliveredAt time.Duration
 	congestedAt time.Duration // when a queue last lowered the estimate
@@ -127,10 +129,16 @@ func (b *Bandwidth) applyLosses(now time.Duration) {
 
 // applyProbe applies the result of a finished probe.
 func (b *Bandwidth) applyProbe(now time.Duration) {
-	bps := b.probe.evaluate(now)
-	if probeGood*bps > b.capacity {
+	bps, good, over := b.probe.evaluate(now)
+	if !over {
+		return
+	}
+	exceeds := probeGood*bps > b.capacity || good && b.rate >= nearCapacity*b.capacity
+	if exceeds && b.exceeded || now-b.congestedAt > capacityLife {
 		b.capacity = 0
-	} else { // a probe is less precise than a persistent queue
+	}
+	b.exceeded = exceeds
+	if b.capacity > 0 { // one probe is less precise than a persistent queue
 		bps = min(bps, nearCapacity*b.capacity)
 	}
 	if bps > b.rate && b.rate > 0 {
@@ -147,7 +155,7 @@ func (b *Bandwidth) Probing(now time.Duration) bool { return b.probe.goal > 0 &&
 
 // decreaseBelow lowers the estimate so that the queue of a line with the given capacity drains.
 func (b *Bandwidth) decreaseBelow(now time.Duration, capacity float64) {
-	b.capacity, b.congestedAt = capacity, now
+	b.capacity, b.exceeded, b.congestedAt = capacity, false, now
 	b.decrease(now, backoff*capacity)
 }
 

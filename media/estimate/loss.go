@@ -74,8 +74,8 @@ func (l *losses) isDelayRare() bool {
 	return math.Pow(float64(l.delayed)/float64(l.counted), float64(l.lostDelayed)) < chance
 }
 
-// isShaped reports whether a short queue keeps dropping packets. A single sample may be due to a key frame.
-func (l *past) isShaped() bool { return l.drops > 1 }
+// isShaped reports whether a short queue keeps dropping packets. Two samples may be due to key frames.
+func (l *past) isShaped() bool { return l.drops > 2 }
 
 // addSample records the fraction lost at a send rate, and reports whether it is congestion.
 func (l *past) addSample(sent, part float64, calm bool) bool {

@@ -95,12 +95,12 @@ func (p *probe) addResult(left, arrived time.Duration, size int, received bool) 
 	}
 }
 
-// evaluate returns the measured bandwidth once the probe is over, and otherwise 0.
-func (p *probe) evaluate(now time.Duration) (bps float64) {
+// evaluate returns the measured bandwidth once the probe is over (0 if unknown), and whether the full
+// rate got through.
+func (p *probe) evaluate(now time.Duration) (bps float64, good, over bool) {
 	if p.goal == 0 || now < p.until || !p.over && now < p.until+probeAnswer {
-		return 0
+		return 0, false, false
 	}
-	good := false
 	sent, got := min(p.left.rate(p.bytes), p.goal), p.arrived.rate(p.bytes)
 	switch {
 	case p.packets-p.lost < probeFew || float64(p.lost) > probeLosses*float64(p.packets):
@@ -120,7 +120,7 @@ func (p *probe) evaluate(now time.Duration) (bps float64) {
 		p.postpone(now)
 		p.gap = min(2*p.gap, probeRarest)
 	}
-	return bps
+	return bps, good, true
 }
 
 // postpone delays the next probe.
