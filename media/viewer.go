@@ -14,6 +14,10 @@ import (
 const (
 	// everyRefresh is how often an unchanged budget is divided again, in ticks, because bitrates and speakers drift.
 	everyRefresh = everyTwoSeconds
+	// maxRepairTime is how long a track's retransmissions may occupy an overflowing line.
+	maxRepairTime = 150 * time.Millisecond
+	// audioHeaders is the bitrate of the IP, UDP and SRTP headers of 50 packets a second.
+	audioHeaders = 28_000
 	// speakerHold is how long the speaker keeps its priority after it has stopped talking, if another one talks.
 	speakerHold = int64(2 * time.Second)
 )
@@ -122,8 +126,13 @@ func (v *viewer) divideBudget(now int64) {
 	budget.Ceiling = v.ceiling()
 	audioRate := v.budgetAudio(budget.Estimate, congested, now)
 	v.engine.allocator.Allocate(at, budget, v.subs)
+	repairLimit := 0
+	if budget.Overflowing && congested {
+		repairLimit = int(maxRepairTime.Seconds() * float64(budget.Estimate) / 8)
+	}
 	for _, l := range v.lines {
 		l.out.down.SetLossy(lossy)
+		l.out.down.LimitRepairs(repairLimit)
 		l.out.down.SetPace(budget.Estimate, int64(tick))
 		l.out.reportDemand()
 		l.out.applyAllocation(now)
@@ -193,7 +202,7 @@ func (v *viewer) budgetAudio(bandwidth int, congested bool, now int64) (total in
 		if snd := l.out; snd.sub.Audio && len(snd.sub.Layers) > 0 {
 			copies := snd.down.AllowRedundancy(fits && !snd.encrypted, now)
 			rate := &snd.sub.Layers[0].Bitrate
-			*rate = *rate*copies + *rate/2 // audio packets are small: a third is headers
+			*rate = *rate*copies + min(*rate, audioHeaders)
 			total += *rate
 		}
 	}

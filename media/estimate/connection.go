@@ -188,7 +188,7 @@ func (b *Bandwidth) applyQueue(now time.Duration) {
 	if now-b.deliveredAt > drainTime || queued > b.delivered {
 		b.delivered, b.deliveredAt = queued, now
 	}
-	b.decreaseBelow(now, max(queued+other, backoff*b.delivered))
+	b.decreaseBelow(now, max(queued+other, nearCapacity*b.delivered))
 }
 
 // Probe requests a test of bps, in bit/s. If the estimate is lower, it may start a probe on this connection, even while

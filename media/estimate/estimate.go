@@ -21,7 +21,6 @@ const (
 const (
 	nearCapacity   = 0.9             // fraction of the measured capacity above which slowGrowth applies
 	slowGrowth     = 0.002           // publishers follow the estimate, so faster growth would fill the queue every few seconds
-	capacityLife   = time.Minute     // how long a measured capacity applies at most, since probes can fail for other reasons
 	overflowLoss   = 0.3             // with more loss than this in a queue, the delivery rate is the capacity
 	maxUnverified  = 100e6           // without TWCC, a higher estimate is discarded even while video is paused; in bit/s
 	reportInterval = 8 * time.Second // browsers report on audio at least this often
@@ -133,14 +132,15 @@ func (b *Bandwidth) applyProbe(now time.Duration) {
 	if !over {
 		return
 	}
-	exceeds := probeGood*bps > b.capacity || good && b.rate >= nearCapacity*b.capacity
-	if exceeds && b.exceeded || now-b.congestedAt > capacityLife {
+	exceeds := good && b.probe.addedDelay() < probeCalm && (bps > b.capacity || b.rate >= nearCapacity*b.capacity)
+	if exceeds && b.exceeded {
 		b.capacity = 0
 	}
 	b.exceeded = exceeds
 	if b.capacity > 0 { // one probe is less precise than a persistent queue
 		bps = min(bps, nearCapacity*b.capacity)
 	}
+	b.probe.scheduleNext(now, exceeds || good && (b.capacity == 0 || bps > b.rate))
 	if bps > b.rate && b.rate > 0 {
 		b.rate, b.moved = bps, now
 	}

@@ -4,18 +4,19 @@ import "time"
 
 const (
 	probeLength    = 160 * time.Millisecond
-	probeAnswer    = time.Second     // timeout for feedback on a probe
-	probeFirst     = 2 * time.Second // wait after a decrease or a failed probe
-	probeRarest    = 4 * time.Second // that wait doubles up to this limit, so recovery still takes only seconds
-	probeExcess    = 1.2             // probe above the requested rate, because the result is discounted
-	probeStep      = 2               // maximum multiple of the estimate; more would harm a path without spare capacity
-	probeRetryStep = 1.5             // replaces probeStep after failed probes, since the excess is lost
-	probeFew       = 8               // minimum number of delivered packets for a result
-	probeLeast     = 130_000         // minimum padding rate, in bit/s; yields more than probeFew packets
-	probeLosses    = 0.2             // fraction lost above which a probe fails
-	probeGood      = 0.9             // a probe succeeds if the delivery rate reaches this fraction of the send rate
-	probeShare     = 0.95            // fraction of the delivery rate used as the result
-	probeBurst     = 16 << 10        // maximum bytes of padding per tick
+	probeAnswer    = time.Second           // timeout for feedback on a probe
+	probeFirst     = 2 * time.Second       // wait after a decrease or a failed probe
+	probeRarest    = 4 * time.Second       // that wait doubles up to this limit, so recovery still takes only seconds
+	probeExcess    = 1.2                   // probe above the requested rate, because the result is discounted
+	probeStep      = 2                     // maximum multiple of the estimate; more would harm a path without spare capacity
+	probeRetryStep = 1.5                   // replaces probeStep after failed probes, since the excess is lost
+	probeFew       = 8                     // minimum number of delivered packets for a result
+	probeLeast     = 130_000               // minimum padding rate, in bit/s; yields more than probeFew packets
+	probeLosses    = 0.2                   // fraction lost above which a probe fails
+	probeGood      = 0.9                   // a probe succeeds if the delivery rate reaches this fraction of the send rate
+	probeShare     = 0.95                  // fraction of the delivery rate used as the result
+	probeCalm      = 15 * time.Millisecond // a probe that adds less delay has not reached the capacity
+	probeBurst     = 16 << 10              // maximum bytes of padding per tick
 )
 
 // probe is a short burst of padding that tests for bandwidth beyond the current video.
@@ -113,14 +114,22 @@ func (p *probe) evaluate(now time.Duration) (bps float64, good, over bool) {
 		bps += p.other * bps / sent * (1 - float64(p.lost)/float64(p.packets))
 	}
 	p.goal = 0
-	p.due = now
-	if good {
-		p.gap = probeFirst
-	} else {
-		p.postpone(now)
-		p.gap = min(2*p.gap, probeRarest)
-	}
 	return bps, good, true
+}
+
+// scheduleNext permits the next probe immediately after a success, and otherwise after a growing wait.
+func (p *probe) scheduleNext(now time.Duration, succeeded bool) {
+	if succeeded {
+		p.due, p.gap = now, probeFirst
+		return
+	}
+	p.postpone(now)
+	p.gap = min(2*p.gap, probeRarest)
+}
+
+// addedDelay returns by how much the delay has grown during the probe.
+func (p *probe) addedDelay() time.Duration {
+	return (p.arrived.last - p.left.last) - (p.arrived.first - p.left.first)
 }
 
 // postpone delays the next probe.

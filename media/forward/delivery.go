@@ -94,7 +94,7 @@ func (d *Down) skipTo(out uint64) {
 
 // countNACK counts the first request for a packet that was sent in order.
 func (d *Down) countNACK(seq uint16) {
-	number := d.lastOut + uint64(int64(int16(seq-uint16(d.lastOut))))
+	number := d.extendOutgoing(seq)
 	if number <= d.loss.newestNACK || number > d.lastOut {
 		return
 	}

@@ -81,7 +81,7 @@ type Down struct {
 	loss       downLoss
 	need       downNeed
 
-	over      uint64 // packets before this one predate a pause and are not retransmitted
+	over      uint64 // packets before this one predate a pause or a large loss, and are not retransmitted
 	repair    uint32 // RTX SSRC; 0: retransmit on the media SSRC
 	repairSeq uint16
 	repeats   *[repeatsSize]repeat    // nil until the first NACK

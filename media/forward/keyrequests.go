@@ -56,9 +56,14 @@ func (d *Down) allowKeyRequest(now int64) bool {
 	if d.keyLimiter.allow(now) {
 		return true
 	}
+	d.deferKeyRequest()
+	return false
+}
+
+// deferKeyRequest leaves a request to the next Tick at which it is allowed. The lock is held.
+func (d *Down) deferKeyRequest() {
 	d.keyLimiter.owed, d.keyLimiter.keys = true, d.counts.KeyFrames
 	d.scheduleTick()
-	return false
 }
 
 // sendDeferredKeyRequest forwards a deferred request if it is due and still needed. The lock is held.

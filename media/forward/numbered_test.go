@@ -108,3 +108,20 @@ func (s *sent) Write(p *Packet) error {
 	s.all = append(s.all, c)
 	return nil
 }
+
+func TestLargeLossInFullQueueIsRepairedByKeyFrame(t *testing.T) {
+	w := newWatching(t)
+	var lost []uint16
+	for seq := range uint16(10) {
+		w.push(seq+1, true, vp8Frame{begins: true, pid: seq + 1})
+		lost = append(lost, w.down.HighestSeq())
+	}
+	w.now += 2 * keyGap
+	w.down.LimitRepairs(3 * pacedSize)
+	requests, repeated := w.up.keys[""], w.down.Repeat(lost, w.now, nil)
+	w.down.Tick(w.now)
+	w.layer.Tick(w.now, nil)
+	if repeated != 3 || w.up.keys[""] != requests+1 {
+		t.Errorf("%d retransmissions and %d key frame requests, want 3 and 1", repeated, w.up.keys[""]-requests)
+	}
+}

@@ -22,6 +22,9 @@ type pace struct {
 	each  int      // packets per tick; 0: maxPace
 	spent int      // packets sent since the last tick
 	queue []uint16 // pending retransmissions; at most maxQueuedRepairs
+
+	repairLimit int // see LimitRepairs; in packets
+	repairs     int // packets requested under that limit
 }
 
 func (p *pace) left() int {
@@ -41,6 +44,29 @@ func (d *Down) SetPace(bps int, tick int64) {
 	if bps > 0 {
 		n := paceExcess * float64(bps) * float64(tick) / 1e9 / (8 * pacedSize)
 		d.pace.each = min(max(int(n), minPace), maxPace)
+	}
+}
+
+// LimitRepairs sets the bytes that may be retransmitted into an overflowing queue; 0 ends the limit. A larger loss is
+// repaired by a key frame, because the retransmissions would keep the queue full.
+func (d *Down) LimitRepairs(bytes int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.pace.repairLimit = (bytes + pacedSize - 1) / pacedSize
+	if bytes == 0 {
+		d.pace.repairs = 0
+	}
+}
+
+// countRepair applies LimitRepairs to a requested packet.
+func (d *Down) countRepair(seq uint16) {
+	if d.pace.repairLimit == 0 || d.sound || d.extendOutgoing(seq) < d.over {
+		return
+	}
+	d.pace.repairs++
+	if d.pace.repairs > d.pace.repairLimit {
+		d.pace.repairs, d.over = 0, d.lastOut+1
+		d.deferKeyRequest()
 	}
 }
 

@@ -20,6 +20,7 @@ func (d *Down) Repeat(seqs []uint16, now int64, out any) int {
 	n := 0
 	for _, seq := range seqs {
 		d.countNACK(seq)
+		d.countRepair(seq)
 		switch {
 		case d.pace.left() > 0:
 			n += d.answerNACK(seq, now)
@@ -33,12 +34,17 @@ func (d *Down) Repeat(seqs []uint16, now int64, out any) int {
 	return n
 }
 
+// extendOutgoing returns the extended form of an outgoing sequence number.
+func (d *Down) extendOutgoing(seq uint16) uint64 {
+	return d.lastOut + uint64(int64(int16(seq-uint16(d.lastOut))))
+}
+
 // SetLossy makes each RTX packet be sent twice, because losing one freezes the video until the next NACK.
 func (d *Down) SetLossy(on bool) { d.lossy.Store(on) }
 
 // answerNACK retransmits one packet if the limits allow it, and returns 1 if it did.
 func (d *Down) answerNACK(seq uint16, now int64) int {
-	number := d.lastOut + uint64(int64(int16(seq-uint16(d.lastOut))))
+	number := d.extendOutgoing(seq)
 	if number < d.over || number > d.lastOut || d.red.covers(number) || d.credit <= 0 || !d.mayRetransmit(number, now) {
 		return 0
 	}
