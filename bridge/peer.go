@@ -43,6 +43,7 @@ type PeerConfig struct {
 	ID    PeerID
 	Room  RoomID
 	Owner ParticipantID
+	Kind  Kind // of the Owner
 	// Notify receives the peer's events (the Peer… types). It is called from the engine's goroutines and never
 	// blocks.
 	Notify func(Event)

@@ -158,6 +158,7 @@ type simLine struct {
 	queue         time.Duration // default 300 ms
 	loss          float64       // fraction lost at random
 	noRTX, noTWCC bool
+	kind          bridge.Kind
 	namesTiles    bool
 }
 
@@ -167,7 +168,7 @@ func (s *simulation) addViewer(network simLine) *simViewer {
 	for _, camera := range s.cameras {
 		camera.pub.tracks[bridge.Video].SetScreen(camera.screen)
 		p := &peer{engine: s.engine, log: slog.New(slog.DiscardHandler), events: newMailbox(func(bridge.Event) {})}
-		p.cfg.Owner, p.cfg.ReduceVideo = owner, !network.namesTiles
+		p.cfg.Owner, p.cfg.Kind, p.cfg.ReduceVideo = owner, network.kind, !network.namesTiles
 		c := newSimConnection(v, p)
 		p.flow.init(flowConfig{timebase: s.engine.timebase, owner: c, events: p.events, demand: &s.engine.demand, client: true})
 		p.flow.connected.Store(true)

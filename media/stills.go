@@ -1,6 +1,9 @@
 package media
 
-import "dragoman/media/forward"
+import (
+	"dragoman/bridge"
+	"dragoman/media/forward"
+)
 
 // applyStills sets whether the subscription gets only stills. The allocator treats it as paused.
 func (snd *sender) applyStills() {
@@ -16,8 +19,9 @@ func (snd *sender) reportDemand() {
 		rid = snd.sub.Layers[0].RID
 	}
 	snd.down.SetDemand(rid, snd.sub.Wish.NoMore && !snd.stills)
-	var share forward.Share
-	if snd.up && !snd.missed {
+	kind := snd.flow.viewer.kind
+	share := forward.Share{Many: kind == bridge.Service} // a hidden participant may be a federated site
+	if snd.up && !snd.missed && kind != bridge.Recorder {
 		share.Fair, share.Granted = snd.sub.Shares()
 	}
 	if snd.down.SetShare(share) {

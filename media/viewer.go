@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/media/estimate"
 	"dragoman/media/forward"
 	"dragoman/media/layer"
@@ -26,6 +27,7 @@ const (
 // estimate and one budget.
 type viewer struct {
 	engine  *shared
+	kind    bridge.Kind
 	changed forward.Due // the budget must be divided again
 	ticks   uint64      // used only by the ticker
 
@@ -40,8 +42,8 @@ type viewer struct {
 	subs    []*layer.Subscription // scratch: their subscriptions
 }
 
-func newViewer(e *shared) *viewer {
-	return &viewer{engine: e, estimator: estimate.New(), ticks: rand.Uint64N(everyRefresh)}
+func newViewer(e *shared, kind bridge.Kind) *viewer {
+	return &viewer{engine: e, kind: kind, estimator: estimate.New(), ticks: rand.Uint64N(everyRefresh)}
 }
 
 func (v *viewer) addPeer(p *peer) {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"dragoman/bridge"
 )
 
 // expectCall checks the viewer's audio in the last run, and that the cameras with the given indexes move.
@@ -123,4 +125,29 @@ func TestCeilingPausesNoCamera(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestScreenFollowsItsOnlyViewer(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.addCameras(1)
+		s.cameras[0].screen = true
+		s.addViewer(simLine{kind: bridge.Recorder})
+		v := s.addViewer(simLine{})
+		for _, v.rate = range []float64{5e6, 700e3, 5e6} {
+			s.run(15 * time.Second)
+			s.run(5 * time.Second)
+			v.expectCall(0)
+		}
+		s.expectFullBitrate(0)
+	})
+}
+
+func TestSlowViewerDoesNotDegradeFederatedSite(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.addCameras(1)
+		s.addViewer(simLine{kind: bridge.Service, namesTiles: true})
+		s.addViewer(simLine{rate: 700e3})
+		s.run(10 * time.Second)
+		s.expectFullBitrate(0)
+	})
 }

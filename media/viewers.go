@@ -24,7 +24,7 @@ func (vs *viewers) add(p *peer) {
 		vs.all = map[bridge.ParticipantID]*viewer{}
 	}
 	if vs.all[p.cfg.Owner] == nil {
-		vs.all[p.cfg.Owner] = newViewer(p.engine)
+		vs.all[p.cfg.Owner] = newViewer(p.engine, p.cfg.Kind)
 		vs.list.Store(nil)
 	}
 	vs.all[p.cfg.Owner].addPeer(p)

@@ -185,7 +185,7 @@ func (b *Bandwidth) grow(now time.Duration) {
 	case !b.Numbered(now):
 		b.rate *= 1 + growth*elapsed.Seconds()
 		if sent := b.videoRate(now); sent > floor && b.rate > b.sound+discardFactor*sent || b.rate > maxUnverified {
-			b.rate = 0
+			b.rate, b.cutAt = 0, never
 		}
 	case b.queued.isQueued(now) || b.rate > b.sound+maxUnprobedFactor*b.acked.rate(now)+floor:
 	case b.capacity > 0 && b.rate > nearCapacity*b.capacity:

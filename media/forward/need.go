@@ -34,8 +34,9 @@ const (
 
 // Share is the part of a viewer's budget for one video track, in bit/s. The zero value has no effect on the publisher.
 type Share struct {
-	Fair    int // regardless of the floors of this and other tracks
-	Granted int // considering the floors; 0: the track's floor does not fit
+	Fair    int  // regardless of the floors of this and other tracks
+	Granted int  // considering the floors; 0: the track's floor does not fit
+	Many    bool // the client passes the video on, and counts as a LargeAudience
 }
 
 // Audience summarizes the shares of several viewers.
@@ -53,6 +54,7 @@ func UnknownAudience() *Audience {
 // downNeed is a subscription's effect on the publisher.
 type downNeed struct {
 	fair, granted atomic.Int32
+	many          atomic.Bool
 	audience      atomic.Pointer[Audience] // replaces the share; nil for a client
 }
 
@@ -65,6 +67,7 @@ type trackNeed struct {
 
 // SetShare sets a client's share. It reports whether the publisher should be notified immediately.
 func (d *Down) SetShare(s Share) (urgent bool) {
+	d.need.many.Store(s.Many)
 	fair := d.need.fair.Swap(int32(s.Fair))
 	granted := d.need.granted.Swap(int32(s.Granted))
 	return hasDropped(int(fair), s.Fair) || hasDropped(int(granted), s.Granted)
@@ -114,7 +117,9 @@ func (t *Track) collectShares() (fair []int, granted int) {
 			for i := range a.Viewers {
 				fair = append(fair, a.Fair[i*len(a.Fair)/a.Viewers])
 			}
-		} else if share := d.need.fair.Load(); share > 0 {
+		} else if share := d.need.fair.Load(); share > 0 && d.need.many.Load() {
+			fair = append(fair, slices.Repeat([]int{int(share)}, LargeAudience)...)
+		} else if share > 0 {
 			fair = append(fair, int(share))
 		}
 		if grant > 0 && (granted == 0 || grant < granted) {

@@ -1,6 +1,9 @@
 package layer
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // Each video subscription gets a share of the budget, to which a publisher without simulcast can adapt its bitrate.
 
@@ -88,12 +91,12 @@ func assignShares(line, pool float64, subs []*Subscription) {
 func (s *Subscription) reserveFloor(left float64) {
 	floor := float64(s.Floor)
 	required := grantFloor * floor
-	if s.granted > 0 {
+	if s.granted > 0 || floor <= s.fair {
 		required = keepFloor * floor
 	}
 	s.granted = 0
 	switch {
-	case floor > 0 && required <= left:
+	case floor > 0 && floor < math.MaxInt32 && required <= left:
 		s.granted, s.least = floor, min(floor, s.most)
 	case fitFactor*s.cost(0) <= left:
 		s.least = s.cost(0)
@@ -142,5 +145,5 @@ func findLevel(pool float64, subs []*Subscription) float64 {
 
 // isHeldBack reports whether the publisher would probably use a larger share.
 func (s *Subscription) isHeldBack() bool {
-	return s.adapts() && s.cost(s.plan) >= filled*s.granted && s.cost(s.plan) > safeTrackBitrate
+	return s.Floor > 0 && s.cost(s.plan) >= filled*cmp.Or(s.granted, s.fair) && s.cost(s.plan) > safeTrackBitrate
 }
