@@ -105,7 +105,7 @@ func TestLeave(t *testing.T) {
 		defer s.close()
 		s.await(time.Minute, 5, s.nodes...)
 		time.Sleep(time.Minute) // in a synctest bubble: until the rejoin loop has recorded the node
-		var before []Stats
+		var before []membership.GossipStats
 		for _, n := range s.nodes[:4] {
 			before = append(before, n.Stats())
 		}

@@ -35,7 +35,7 @@ func TestClusterFaults(t *testing.T) {
 	if text := run(); strings.Contains(text, " fail ") || !strings.Contains(text, "node a ok") {
 		t.Errorf("without a fault: %s", text)
 	}
-	contains(t, fmt.Sprint(checkPeer(t.Context(), *s, membership.Node{Gossip: seed, Link: closedAddress()})), "fail cannot connect to its link port")
+	contains(t, fmt.Sprint(checkPeer(t.Context(), *s, membership.Node{Proto: membership.Proto, Release: membership.Release, Gossip: seed, Link: closedAddress()})), "fail cannot connect to its link port")
 	c.cfg.Store.URL += "-other"
 	s.Advertise = seed
 	contains(t, run(), "fail these running nodes use another database: a", "cluster.advertise fail", "is the address of node a")

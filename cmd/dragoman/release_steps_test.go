@@ -31,6 +31,7 @@ func collectAnswers(t *testing.T, binary, dir string) answers {
 		"--cluster-key-file="+write(t, "keys", strings.Repeat("A", 43)+"="), "--store-url-file="+write(t, "url", n.expand("sqlite:$data/dragoman.db")))
 	n.await("GET /api/v1/nodes", "hall")
 	if dir == previousData {
+		n.do("DELETE /api/v1/recorder/$running") // its fields depend on whether it has captured a packet
 		n.ask("GET /api/v1/recorder/unshared")
 	}
 	n.ask("GET /api/v1/nodes", "dragoman node list -o json", "GET /api/v1/rooms/hall", "GET /metrics",

@@ -111,8 +111,8 @@ func TestMeetingWarnings(t *testing.T) {
 		"ends early: a node was drained": func(_ *rig, c dialects.RoomObserver, s *bridge.Session) {
 			c.Event(s, bridge.Restarting{At: time.Now()})
 		},
-		"transcripts.file_size":   func(_ *rig, c dialects.RoomObserver, _ *bridge.Session) { sendText(c, strings.Repeat(" ", 1<<16)) },
-		"runs an earlier release": func(r *rig, _ dialects.RoomObserver, _ *bridge.Session) { r.site.Cluster = lopsidedLink{} },
+		"transcripts.file_size":  func(_ *rig, c dialects.RoomObserver, _ *bridge.Session) { sendText(c, strings.Repeat(" ", 1<<16)) },
+		"other are not recorded": func(r *rig, _ dialects.RoomObserver, _ *bridge.Session) { r.site.Cluster = lopsidedLink{} },
 	} {
 		inRig(t, "lobby", func(c *Config) { c.FileSize = 1 << 16 }, func(t *testing.T, r *rig) {
 			r.tapMeeting(true)
