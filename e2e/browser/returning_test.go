@@ -88,7 +88,7 @@ func TestLeaveAndBanInProduction(t *testing.T) {
 	gus.waitJoined()
 	gus.presses("#leave", "")
 	gus.submitsForm().shows("#admission", "waiting room")
-	mona.presses("#waiting-room", "")
+	mona.togglesWaitingRoom()
 	gus.waitJoined()
 
 	mona.actsOn(gus, "Ban")

@@ -79,7 +79,7 @@ func TestStage(t *testing.T) {
 		mona.shows(fmt.Sprintf(".tile:has([data-position='%d'])", i+1), fmt.Sprint("Guest ", id))
 	}
 	crowd.run(`clients[27].say("Louder, please")`)
-	mona.shows(".toast", "Guest 27 Louder, please")
+	mona.shows(".toast", "Guest 27: Louder, please")
 	mona.presses("#record", "")
 	mona.shows("#notice-toast", "")
 	if now := eval[int](mona, stageHeight); now != before {

@@ -69,6 +69,16 @@ func (g *guest) choosesFromMenu(selector string) {
 	g.presses(selector, "")
 }
 
+// togglesWaitingRoom needs the open side panel, and returns to People.
+func (g *guest) togglesWaitingRoom() {
+	g.Helper()
+	g.presses("#tab-door", "")
+	was := eval[string](g, `document.getElementById("waiting-room").getAttribute("aria-pressed")`)
+	g.presses("#waiting-room", "")
+	g.shows("#waiting-room:not([aria-pressed="+was+"])", "")
+	g.presses("#tab-people", "")
+}
+
 // opensDoor waits until a participant knocks, and opens the list of the waiting room.
 func (g *guest) opensDoor() *guest {
 	g.Helper()

@@ -15,7 +15,7 @@ const MOVE_DELAY = 10; // seconds in which a participant can finish a sentence
 
 function showList() {
   openPanel("people");
-  byId("roster-room").scrollIntoView();
+  byId("breakout-state").scrollIntoView();
 }
 
 export class Breakouts {
@@ -49,7 +49,10 @@ export class Breakouts {
 
   /** @param {BreakoutState | null} state null if no rooms are open */
   show(state) {
-    if (this.#state && !state) showStatus(text("breakout.closed"));
+    if (this.#state && !state) {
+      showStatus(text("breakout.closed"));
+      if (this.#session.client()?.broadcast) hideBanner("notice"); // the last message to all rooms
+    }
     if (this.#state || state) dialogById("breakout").close();
     this.reset();
     this.#state = state;
@@ -100,6 +103,7 @@ export class Breakouts {
   }
 
   #showDialog() {
+    if (this.#state) return showList();
     this.#distribute();
     dialogById("breakout").showModal();
   }
@@ -114,8 +118,8 @@ export class Breakouts {
     if (content === this.#drawn) return;
     this.#drawn = content;
     const shown = {
-      "breakouts": moderates && !state, "breakout-close": moderates && state, "broadcast": moderates && client?.broadcast,
-      "breakout-list": state, "roster-room": state,
+      "breakouts": moderates, "breakout-close": moderates && state, "broadcast": moderates && client?.broadcast,
+      "breakout-list": state, "breakout-state": state, "breakout-until": state,
     };
     const others = this.#listRooms().filter(({ id }) => state && id !== state.current);
     byId("roster-room").textContent = this.#nameOf(state?.current ?? null);

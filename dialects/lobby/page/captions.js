@@ -34,7 +34,7 @@ export class Captions {
       if (!this.#state.stopped || session.client()?.can.kick) this.#requestAgent();
     };
     byId("agent-badge").onclick = () => {
-      this.#showAgents(!!session.client()?.can.kick);
+      this.#showAgents(true);
       revealToast("agent");
     };
   }
@@ -94,14 +94,15 @@ export class Captions {
     return text(this.#hasAgent() ? "captions.running" : "captions.agent", { names: names && ` (${names})` });
   }
 
-  #showAgents(offersStop = false) {
-    const message = this.#describeAgents(), { run } = this.#session;
+  #showAgents(requested = false) {
+    const message = this.#describeAgents(), { client, run } = this.#session;
     keepFocus(() => { byId("agent-badge").hidden = !message; });
     if (!message) return hideToast("agent");
     const onlyCaptions = this.#state.agents.every((a) => a.captions);
     byId("agent-label").textContent = byId("agent-badge").title = text(onlyCaptions ? "captions.badge" : "captions.agentBadge");
-    const stop = offersStop && button(text(onlyCaptions ? "captions.stop" : "captions.stopAgents"), () => run((c) => c.stopAgents()));
-    notify("agent", message, { symbol: "captions", actions: [stop] });
+    const stop = requested && !!client()?.can.kick && button(text(onlyCaptions ? "captions.stop" : "captions.stopAgents"), () => run((c) => c.stopAgents()));
+    const isKnown = this.#on && onlyCaptions;
+    if (requested || !isKnown) notify("agent", message, { symbol: "captions", actions: [stop] });
   }
 
   /** Returns the reason why no captions arrive, or "". */

@@ -107,6 +107,6 @@ export function line({ from, name, text, own, private: direct, to, group, at, ea
   showUnread(Number($("unread").textContent) + 1);
   announce(tr("chat.new", { name, text }));
   const exposed = direct && $("share").ariaPressed === "true"; // the shared screen may show this page
-  const content = [el("bdi", {}, author), " ", el("span", { dir: "auto" }, exposed ? "" : text)];
+  const content = [el("bdi", {}, author), exposed ? "" : ": ", el("span", { dir: "auto" }, exposed ? "" : text)];
   if (from !== "server") showToast("chat", content, { symbol: "chat", rank: CHATTER, panel: "chat" });
 }

@@ -21,9 +21,11 @@ export function wireChatRules({ run }) {
 /**
  * @param {import("./signalling.js").ChatRules} chat
  * @param {boolean} [waitingRoom]
+ * @param {boolean} [moderates]
  */
-function describeReaders(chat, waitingRoom) {
-  if (chat.off) return text(chat.sparesModerators ? "chat.restricted" : "chat.off");
+function describeReaders(chat, waitingRoom, moderates) {
+  if (chat.sparesModerators) return text(moderates ? "chat.restrictedOthers" : "chat.restricted");
+  if (chat.off) return text("chat.off");
   if (!chat.kept) return text("chat.readers.present");
   if (!chat.hidesEarlier || chat.shared) return text("chat.readers.all");
   return text(waitingRoom ? "chat.readers.invitees" : "chat.readers.direct");
@@ -32,7 +34,7 @@ function describeReaders(chat, waitingRoom) {
 /** @param {import("./types.js").Client | null} client only the meeting view's client knows the rules */
 export function showChatRules(client) {
   const { chat, waitingRoom } = client?.room ?? {};
-  byId("chat-readers").textContent = chat ? describeReaders(chat, waitingRoom) : "";
+  byId("chat-readers").textContent = chat ? describeReaders(chat, waitingRoom, client?.can.manageChat) : "";
   setPressed("share-chat", !!chat?.shared);
   setPressed("no-chat", !!chat?.off);
   keepFocus(() => {
@@ -51,7 +53,8 @@ export function showChatField(client, recipient, whisper) {
   const allowed = client?.mayWriteTo?.(recipient?.id) ?? true, list = byId("chat-moderators");
   const offered = allowed ? [] : client?.listModerators?.().filter((m) => client.mayWriteTo?.(m.id)).slice(0, MAX_MODERATORS) ?? [];
   const content = JSON.stringify([allowed, offered.map((m) => [m.id, m.name])]);
-  inputById("text").placeholder = !allowed ? text("chat.off") : recipient ? text("chat.toOne", recipient) : text("chat.toAll");
+  inputById("text").placeholder = !allowed ? text("chat.disabled") : recipient ? text("chat.toOne", recipient) : text("chat.toAll");
+  byId("end-private").textContent = text(client?.mayWriteTo?.() === false ? "dialog.cancel" : "chat.endPrivate");
   if (list.dataset.content === content) return;
   list.dataset.content = content;
   inputById("text").readOnly = inputById("send").disabled = !allowed; // without the focus, further typing would press shortcuts

@@ -4,6 +4,7 @@ import { button, byId, dialogById, keepFocus } from "./elements.js";
 import { hideBanner, notify, showBanner, showStatus } from "./notices.js";
 import { hideRecordingFailures } from "./servernotice.js";
 import { text } from "./texts.js";
+import { INFO, QUESTION } from "./toastqueue.js";
 import { hideToast } from "./toasts.js";
 
 const SHUTDOWN_TIME = 5000; // ms; a server that shuts down stops its recordings before it disconnects
@@ -143,7 +144,7 @@ export class Consent {
     dialogById("consent").close();
     hideBanner("recording");
     const change = button(text(excluded ? "recording.yes" : "recording.no"), () => this.#give(excluded));
-    notify("recording", this.#describe(), { symbol: "record", actions: [change] });
+    notify("recording", this.#describe(), { symbol: "record", rank: this.#answer === undefined ? QUESTION : INFO, actions: [change] });
   }
 
   /** Escape closes the dialog without an answer. */

@@ -15,7 +15,7 @@ const EVERYTHING = { video: true, substream: 2 };
 /** @param {Person} p */
 function rankOf(p) {
   if (p.self || p.screen) return 16;
-  return (p.talking ? 8 : 0) + (p.hand ? 4 : 0) + (Date.now() - p.spoke < RECENT ? 2 : 0) + (p.dark ? 0 : 1);
+  return (p.talking ? 8 : 0) + (p.hand ? 4 : 0) + (Date.now() - p.spoke < RECENT ? 2 : 0) + (p.dark ? 0 : 1) + (p.moderator ? 0.5 : 0);
 }
 
 /**

@@ -172,6 +172,6 @@ export function placeToast({ width, height }, box, tiles) {
   const covered = (corner, kind) => Math.ceil(100 * sum(tiles.filter((t) => t[kind]).map(({ rect }) => (
     measureOverlap(corner, rect) / Math.max(1, rect.width * rect.height)))));
   const [best] = corners.sort((a, b) => covered(a, "speaker") - covered(b, "speaker") || covered(a, "camera") - covered(b, "camera"));
-  const fits = box.width >= NARROW / 2 && box.height >= 2 * height;
+  const fits = box.width >= NARROW / 2 && box.height >= 3 * height;
   return fits && covered(best, "speaker") <= 12 ? best : undefined;
 }

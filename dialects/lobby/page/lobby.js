@@ -15,6 +15,7 @@ import { Watch } from "./watch.js";
 import { Network } from "./network.js";
 import { offerPanel, show, showWays, wireTabs } from "./tabs.js";
 import { dropAutojoin, ownURL, storeOwnName } from "./address.js";
+import { appendNewBadges } from "./badges.js";
 import { Breakouts } from "./breakouts.js";
 import { Captions } from "./captions.js";
 import { Consent } from "./consent.js";
@@ -414,6 +415,7 @@ function wire() {
   wireMenu();
   $("invite").onclick = $("invite-alone").onclick = () => showInvitation(visit, client);
   wireToasts();
+  appendNewBadges();
   loadLinks();
   for (const b of document.querySelectorAll("dialog .close")) b.addEventListener("click", () => b.closest("dialog").close());
   addEventListener("hashchange", () => state === "idle" && location.reload()); // another link to the same room

@@ -145,7 +145,7 @@ export class Client extends Emitter {
     ended: ({ reason }) => this.over(reason, reason === "kicked" && !this.id ? text("waiting.rejected") : endings.get(reason) ?? text("over.ended")),
     room: (room) => {
       if (room.recording !== this.room?.recording) this.emit("recording", { on: room.recording });
-      const change = describeRoomChange(this.room ?? room, room);
+      const change = describeRoomChange(this.room ?? room, room, this.#self?.moderator);
       if (change) this.emit("problem", { text: change });
       this.room = room;
       this.#showState();

@@ -23,6 +23,7 @@ const effects = {
   "notice.recorder.delayed": { shows: "result" },
   "notice.recorder.failed": { shows: "result" },
   "command.recording.ready": { hides: "result" },
+  "command.broadcast.message": { shows: "notice" },
   "command.waiting.message": { shows: "notice" },
 };
 

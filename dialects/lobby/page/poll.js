@@ -4,7 +4,7 @@ import { Clock } from "./clock.js";
 import { button, byId, create, dialogById, inputById, keepFocus } from "./elements.js";
 import { announce, notify } from "./notices.js";
 import { PollResults, drawCounts, renderChoice } from "./pollresults.js";
-import { offerPanel, openPanel, togglePanel } from "./tabs.js";
+import { offerPanel, openPanel } from "./tabs.js";
 import { text } from "./texts.js";
 import { QUESTION } from "./toastqueue.js";
 import { hideToast, showToast } from "./toasts.js";
@@ -42,8 +42,7 @@ export class Polls {
       session.run(startPoll);
     };
     byId("stop-poll").onclick = () => session.run((c) => c.stopPoll(this.#status.id));
-    byId("show-poll").onclick = () => togglePanel("polls");
-    byId("poll-result").onclick = () => openPanel("polls");
+    byId("show-poll").onclick = byId("poll-result").onclick = () => openPanel("polls");
   }
 
   /** @param {Poll | null} poll */
@@ -160,10 +159,11 @@ async function startPoll(client) {
  */
 function drawPoll(poll, { voted, voters, unable }, chosen) {
   const request = text(poll.multiple ? "poll.chooseSeveral" : "poll.choose", { count: poll.choices.length });
+  const hint = poll.live ? "poll.hintLive" : "poll.hint";
   listButtons().forEach((row, i) => row.setAttribute("aria-pressed", String(chosen.includes(i))));
   if (poll.live) drawCounts(listButtons(), poll);
   byId("poll-state").textContent = voted ? text("poll.voted") : request;
   byId("poll-state").classList.toggle("voted", voted);
-  byId("poll-hint").textContent = text(poll.live ? "poll.hintLive" : "poll.hint");
+  byId("poll-hint").textContent = text(voted && chosen.length === 0 ? "poll.votedBefore" : hint);
   byId("poll-turnout").textContent = text("poll.voters", { count: voters }) + (unable ? " · " + text("poll.unable", { count: unable }) : "");
 }

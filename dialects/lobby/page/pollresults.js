@@ -49,6 +49,6 @@ function renderResult(poll) {
   const rows = poll.choices.map((choice) => create("li", {}, ...renderChoice(choice)));
   drawCounts(rows, poll);
   return create("article", { className: "poll" }, create("h3", { dir: "auto" }, poll.topic),
-    create("p", {}, `${text("poll.resultOf", { time: formatTime(poll.at) })} · ${text("poll.voters", { count: poll.voters })}`),
+    create("p", {}, `${formatTime(poll.at)} · ${text("poll.voters", { count: poll.voters })}`),
     create("ul", { className: "choices" }, ...rows));
 }

@@ -1,5 +1,6 @@
 // Looks up a room before joining it, and selects the client for it.
 
+import { isWellFormed, requestRoom } from "./roomrequest.js";
 import { text } from "./texts.js";
 
 /** @typedef {{name: string, title: string, path: string, creates?: boolean, module?: string}} Dialect */
@@ -32,11 +33,10 @@ import { text } from "./texts.js";
  * @param {Link} link
  * @returns {Promise<RoomState>}
  */
-export async function lookUpRoom({ room = "", key, invite }) {
-  if (!/^[\w-]*$/.test(invite ?? key ?? "")) return { exists: false, password: false, link_invalid: true };
-  const credential = invite ? "Invite " + invite : key && "Bearer " + key;
-  const response = await fetch("lobby/room.json?" + new URLSearchParams({ room }), { headers: credential ? { Authorization: credential } : {} })
-    .catch(() => { throw new Error(text("server.unreachable")); });
+export async function lookUpRoom(link) {
+  if (!isWellFormed(link)) return { exists: false, password: false, link_invalid: true };
+  const response = await requestRoom(link);
+  if (!response) throw new Error(text("server.unreachable"));
   if (response.status >= 500) throw new Error(text("refused.unavailable"));
   if (!response.ok) throw new Error(text("refused.other", { reason: (await response.text()).trim() }));
   return response.json();

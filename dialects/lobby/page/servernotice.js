@@ -4,7 +4,7 @@ import { button, byId } from "./elements.js";
 import { hideBanner, showBanner } from "./notices.js";
 import { translateNotice } from "./noticetexts.js";
 import { addLink, checkLinks } from "./recordinglinks.js";
-import { text } from "./texts.js";
+import { formatTime, text } from "./texts.js";
 import { hideToast, showToast } from "./toasts.js";
 
 /**
@@ -20,7 +20,7 @@ export function showNotice(notice, { room, meetingView }) {
   if (translated.shows === "result") checkLinks();
   if (hides) hideBanner(hides);
   if (!byId("admission").hidden) {
-    byId("admission-notice").textContent = message;
+    byId("admission-notice").textContent = message && `${formatTime(new Date())} · ${message}`;
     byId("admission-notice").scrollIntoView({ block: "nearest" });
   } else if (!message) {
     hideBanner("notice");

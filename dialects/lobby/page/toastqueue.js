@@ -46,8 +46,10 @@ export class ToastQueue {
     if (!current) return;
     current.shown += elapsed;
     if (current.shown < findLimit(current, next, held)) return;
+    const isInterrupted = current.rank === QUESTION && next?.rank !== QUESTION && current.age < LIFETIMES[QUESTION];
     this.entries.shift();
     if (current.lasting) this.entries.push({ ...current, shown: 0 });
+    else if (isInterrupted) this.entries.splice(1, 0, { ...current, shown: 0 });
   }
 }
 

@@ -16,7 +16,7 @@ function play(ranks, { held = false, lasting, each } = {}) {
 }
 
 test("each notice can be read, questions come first, and only stale chatter is dropped", () => {
-  assert.match(play({ a: INFO, c: CHATTER, b: INFO, q: QUESTION }), /^a{3}q{10}b{10}$/);
+  assert.match(play({ a: INFO, c: CHATTER, b: INFO, q: QUESTION }), /^a{3}q{10}b{3}q+$/);
 });
 
 test("a busy chat neither delays nor shortens a question", () => {
