@@ -10,6 +10,9 @@ import (
 )
 
 func (c Say) apply(r *room, m *member) error {
+	if c.Attrs[attrForwardedAnswer] != "" {
+		return r.forwardAnswer(m, c)
+	}
 	if line := parseCommandLine(c.Text); line.word == consentWord {
 		return r.answerConsent(m, line)
 	}

@@ -58,13 +58,14 @@ func TestEarlyObjectionInBreakoutRoom(t *testing.T) {
 
 func TestVoteForNumbers(t *testing.T) {
 	for choices, votes := range map[string]map[string]string{
-		"1|2|3|5|8|13|?":     {"5": `"5"`, `"13".`: `"13"`, "4": "", "6": "", "?": `"?"`, "5 8": `"5" and "8"`, "1,2": `"1" and "2"`},
-		"0|1|2|3":            {"2": `"2"`, "0": `"0"`, "4": ""},
-		"10:00|14:30":        {"14:30": `"14:30"`, "2": "", "14": ""},
-		"-1|+1|1|5|1,5":      {"-1": `"-1"`, "+1": `"+1"`, "1,5": `"1,5"`, "1, 5": `"1" and "5"`},
-		"2 days|3 days|3 h":  {"2": `"2 days"`, "3": "", "1": "", "2 days; 3 H.": `"2 days" and "3 h"`},
-		"Room 2|Room 1":      {"1": "", "room": "", "room 1": `"Room 1"`},
-		"Plan 1|Plan 2|B 52": {"2": `"Plan 2"`, "3": `"B 52"`, "b 52.": `"B 52"`},
+		"1|2|3|5|8|13|?":      {"5": `"5"`, `"13".`: `"13"`, "4": "", "6": "", "?": `"?"`, "5 8": `"5" and "8"`, "1,2": `"1" and "2"`},
+		"0|1|2|3":             {"2": `"2"`, "0": `"0"`, "4": ""},
+		"10:00|14:30":         {"14:30": `"14:30"`, "2": "", "14": ""},
+		"-1|+1|1|5|1,5":       {"-1": `"-1"`, "+1": `"+1"`, "1,5": `"1,5"`, "1, 5": `"1" and "5"`},
+		"2 days|3 days|3 h":   {"2": `"2 days"`, "3": "", "1": "", "2 days; 3 H.": `"2 days" and "3 h"`},
+		"Plan 1 Mb|Plan 1 MB": {"2": `"Plan 1 MB"`, "Plan 1 MB": ""},
+		"Room 2|Room 1":       {"1": "", "room": "", "room 1": `"Room 1"`},
+		"Plan 1|Plan 2|B 52":  {"2": `"Plan 2"`, "3": `"B 52"`, "b 52.": `"B 52"`},
 	} {
 		mo, poll := bridgetest.NewRoom(t, bridge.Spec{}).Enter("Mo", bridge.Moderator), lunchPoll()
 		poll.Choices, poll.Multiple = strings.Split(choices, "|"), true
@@ -81,4 +82,15 @@ func TestVoteForNumbers(t *testing.T) {
 		_, example, _ := strings.Cut(notice, "such as ")
 		expectReply(t, mo, example, `"`+poll.Choices[0]+`" and "`+poll.Choices[1]+`"`)
 	}
+}
+
+func TestConsentToAnotherServerStaysThere(t *testing.T) {
+	r := bridgetest.NewRoom(t, bridge.Spec{Settings: bridge.Settings{Consent: bridge.ConsentAsk, NoChat: true}})
+	ann, bob, federation := r.Enter("Ann", bridge.Speaker), r.Enter("Bob", bridge.Speaker), r.Join(bridge.ServiceRequest(r.ID, "livekit"))
+	bob.Does(bridge.NewNotice("notice.federation.excluded").Command(id(ann))) // a test's view refuses hidden senders
+	expectReply(t, ann, "/consent maybe", "last notice still applies")
+	expectReply(t, ann, "/Consent yes.", "passed on")
+	equal(t, "passed on", bridgetest.ExpectEvent[bridge.Said](federation, nil).Text, bridge.ChatConsentYes)
+	equal(t, "messages to another participant", len(only[bridge.Said](bob.Unread())), 0)
+	expectRecorded(t, "a local recording", startRecorder(r), publishCamera(ann, bridge.Publication{}), false)
 }

@@ -11,6 +11,7 @@ type commandView struct {
 	remote            bool
 	moderates, proven bool
 
+	federated       bool // another server has asked for consent; see requestsConsent
 	confirmsAnswers bool // see Session.ConfirmAnswers
 }
 
@@ -25,7 +26,9 @@ func (v *commandView) setSelf(p Participant) {
 func (st *sessionState) loadCommandView() commandView {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	return st.commands
+	v := st.commands
+	v.federated = v.federated && st.group == nil // groups are not exported
+	return v
 }
 
 // resetCommandView returns the snapshot unchanged, for mapSnapshot.
@@ -40,7 +43,11 @@ func (st *sessionState) resetCommandView(at Snapshot) Snapshot {
 
 func (st *sessionState) updateCommandView(events []Event) {
 	for _, e := range events {
-		switch e.(type) {
+		switch is := e.(type) {
+		case Data:
+			if requestsConsent(is) {
+				st.applyToCommandView(e)
+			}
 		case Entered, SessionMoved:
 			mapSnapshot(e, st.resetCommandView)
 		case Recording, RoomChanged, Changed:
@@ -53,6 +60,8 @@ func (st *sessionState) applyToCommandView(e Event) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	switch e := e.(type) {
+	case Data:
+		st.commands.federated = true
 	case Recording:
 		st.commands.recording = e.On
 	case RoomChanged:

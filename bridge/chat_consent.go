@@ -1,6 +1,9 @@
 package bridge
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // The chat commands for clients that have no request for consent. Federated servers exchange answers in this form.
 const (
@@ -23,13 +26,17 @@ func (w ConsentWords) parse(args string) Consent {
 }
 
 // ChatConsent reports whether a chat message is the command /consent, for a dialect that also stores the answer itself.
-// An unknown argument gives ConsentUnknown.
+// An unknown argument gives ConsentUnknown, and so does a consent that applies only to another server's recording.
 func (s *Session) ChatConsent(text string) (answer Consent, isCommand bool) {
 	line := parseCommandLine(text)
 	if line.word != consentWord {
 		return ConsentUnknown, false
 	}
-	return s.state.local.cfg.ConsentWords.parse(line.args), true
+	answer = s.state.local.cfg.ConsentWords.parse(line.args)
+	if v := s.state.loadCommandView(); answer == ConsentYes && v.federated && !v.recording {
+		return ConsentUnknown, true
+	}
+	return answer, true
 }
 
 // ConfirmAnswers makes the session reply to every /consent. By default it omits the reply if the answer changes a running
@@ -42,14 +49,14 @@ func (s *Session) ConfirmAnswers() {
 
 // answerConsent runs the chat command /consent.
 func (st *sessionState) answerConsent(ctx context.Context, line commandLine) (Notice, error) {
-	return st.loadCommandView().answerConsent(st.local.cfg.ConsentWords.parse(line.args), func(c SetConsent) error {
-		if err := st.link.Do(ctx, c); err != nil {
-			return err
+	return st.loadCommandView().answerConsent(st.local.cfg.ConsentWords.parse(line.args), func(c Command) error {
+		err := sessionLink{st}.routeCommand(ctx, c)
+		if set, ok := c.(SetConsent); ok && err == nil {
+			st.mu.Lock()
+			defer st.mu.Unlock()
+			st.commands.consent = set.Consent // the next command may precede the event
 		}
-		st.mu.Lock()
-		defer st.mu.Unlock()
-		st.commands.consent = c.Consent // the next command may precede the event
-		return nil
+		return err
 	})
 }
 
@@ -57,24 +64,28 @@ func (st *sessionState) answerConsent(ctx context.Context, line commandLine) (No
 func (r *room) answerConsent(m *member, line commandLine) error {
 	v := commandView{recording: r.recording, rule: r.spec.Consent}
 	v.setSelf(m.Participant)
+	v.federated = !r.recording && slices.ContainsFunc(r.members.order, (*member).IsRemote)
 	answer := r.consentWords.parse(line.args)
-	reply, err := v.answerConsent(answer, func(c SetConsent) error { return c.apply(r, m) })
+	reply, err := v.answerConsent(answer, func(c Command) error { return c.apply(r, m) })
 	mayBeAutomatic := v.remote && v.recording && answer != ConsentUnknown
-	if !reply.IsZero() && !mayBeAutomatic {
+	if err == nil && !reply.IsZero() && !mayBeAutomatic {
 		r.sendTo(m, reply.Event(m.ID))
 	}
 	return err
 }
 
-// answerConsent passes an answer to set, and returns the reply.
-func (v commandView) answerConsent(answer Consent, set func(SetConsent) error) (Notice, error) {
+// answerConsent applies an answer with do, and returns the reply.
+func (v commandView) answerConsent(answer Consent, do func(Command) error) (Notice, error) {
+	if v.federated {
+		return v.answerFederated(answer, do)
+	}
 	if answer == ConsentUnknown {
 		return JoinNotices(Sentences, NewNotice("command.notUnderstood"), v.describeConsent()), nil
 	}
 	if answer == ConsentYes && v.remote && !v.recording { // it may be meant for another server's recording
 		return v.describeConsent(), nil
 	}
-	if err := set(SetConsent{answer}); err != nil {
+	if err := do(SetConsent{answer}); err != nil {
 		return Notice{}, err
 	}
 	wasRecorded := v.isRecorded()
@@ -95,9 +106,9 @@ func (v commandView) describeConsent() Notice {
 	var n Notice
 	switch {
 	case v.isRecorded():
-		n = NewNotice("command.consent.included")
+		n = NewNotice("notice.recording.included")
 	case v.recording:
-		n = NewNotice("command.consent.omitted")
+		n = NewNotice("notice.recording.excluded")
 	case v.remote:
 		n = NewNotice("command.consent.askedLater")
 	case v.consent == ConsentNo:
@@ -108,7 +119,7 @@ func (v commandView) describeConsent() Notice {
 		n = NewNotice("command.consent.undecided")
 	}
 	if v.remote {
-		return NewNotice("command.otherServer", "text", n)
+		return n.AsRemote()
 	}
 	return n
 }

@@ -41,9 +41,6 @@ func (c SetConsent) apply(r *room, m *member) error {
 	if m.Consent == c.Consent && c.Consent == ConsentUnknown { // a repeated answer counts, because another copy of the room may differ
 		return nil
 	}
-	if m.Consent == c.Consent {
-		r.repeatConsentToFederations(m)
-	}
 	match, at := (*Attendance).sharesConsent, r.stamp()
 	if c.Consent == ConsentNo {
 		match = (*Attendance).objectsFor
@@ -63,15 +60,6 @@ func (c SetConsent) apply(r *room, m *member) error {
 		r.changes.markSoon()
 	}
 	return nil
-}
-
-// repeatConsentToFederations announces an unchanged answer to federated servers, which ignore a consent that precedes
-// their own recording.
-func (r *room) repeatConsentToFederations(m *member) {
-	isObserver := func(o *member) bool { return o.Kind.Hidden() && o.IsRemote() }
-	if !m.Kind.Hidden() && m.In.IsZero() && slices.ContainsFunc(r.members.order, isObserver) {
-		r.broadcastIf(Changed{P: m.Participant, Changes: ConsentChanged, By: m.ID}, isObserver)
-	}
 }
 
 func (r *room) setConsent(m *member, answer Consent, by ParticipantID) {

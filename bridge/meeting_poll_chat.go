@@ -155,7 +155,7 @@ func (st *sessionState) trackPolls(e Event) {
 
 // announcesPublicVote also reads the English, because a site of 0.6.0 sends only that.
 func announcesPublicVote(n Notice) bool {
-	return n.Contains(NoticePublicVote) || strings.HasSuffix(n.Text, PublicVote)
+	return n.Contains(NoticePublicVote) || n.Kind == "" && strings.HasSuffix(n.Text, PublicVote)
 }
 
 func (st *sessionState) voteByChat(ctx context.Context, line commandLine) (Notice, error) {

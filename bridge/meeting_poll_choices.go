@@ -20,6 +20,13 @@ var (
 // isNumbered reports whether the chat refers to the choices by position. It does not if a position could be mistaken for
 // a choice: if one is a number or a time, or contains the position of another, as in "2 days" and "3 days".
 func (p *Poll) isNumbered() bool {
+	distinct := map[string]bool{}
+	for _, choice := range p.Choices {
+		distinct[normalizeCommand(choice)] = true
+	}
+	if len(distinct) < len(p.Choices) { // only a position can name "1 MB" beside "1 Mb"
+		return true
+	}
 	for i, choice := range p.Choices {
 		for _, named := range parsePositions(choice) {
 			namesOther := named != i && named >= 0 && named < len(p.Choices)
@@ -66,7 +73,8 @@ func (p *Poll) findChoices(names []string, byStart bool) (choices []int) {
 		exact, bare = append(exact, text), append(bare, trimChoice(text))
 	}
 	for _, name := range names {
-		i, short := slices.Index(exact, strings.TrimSpace(name)), trimChoice(name)
+		short := trimChoice(name)
+		i := indexOfOnly(exact, func(text string) bool { return text == strings.TrimSpace(name) })
 		if i < 0 && short != "" {
 			i = indexOfOnly(bare, func(text string) bool { return text == short })
 		}

@@ -172,7 +172,7 @@ func (m *mirror) knockingFor(self bridge.Participant) []bridge.Participant {
 
 // storeMessage stores a public chat message by the same rules as the room.
 func (m *mirror) storeMessage(e bridge.Said) {
-	if !e.To.IsZero() || e.Group != "" {
+	if e.Number == 0 { // the room numbers only public messages
 		return
 	}
 	if m.recent.Add(e, m.catchUp); m.settings.Spec.KeepChat == 0 {

@@ -112,12 +112,16 @@ func (h *connHandler) sendToLog(ctx context.Context, q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	wasInRoom := h.inRoom(room)
 	x, err := h.chatSession(ctx, room)
 	if err != nil {
 		return nil, err
 	}
 	if x.IsChatCommand(say.Text) {
 		defer h.releaseChatSession(ctx, x)
+		if _, isConsent := x.ChatConsent(say.Text); isConsent && !wasInRoom {
+			return nil, refuse(invalidOperation)
+		}
 		return object{"msg_id": 0}, h.runChatCommand(ctx, room, x, say)
 	}
 	id := say.ID // the timer must not keep the message alive

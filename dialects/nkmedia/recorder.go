@@ -166,10 +166,7 @@ func (h *connHandler) recordingPath(ctx context.Context, q *request, group strin
 
 // runChatCommand sends a command through x. An answer to a recording applies to all of the client's participants in the room.
 func (h *connHandler) runChatCommand(ctx context.Context, room bridge.RoomID, x *bridge.Session, say bridge.Say) error {
-	answer, isConsent := x.ChatConsent(say.Text)
-	if isConsent && !h.inRoom(room) {
-		return refuse(invalidOperation)
-	}
+	answer, _ := x.ChatConsent(say.Text)
 	if err := x.Do(ctx, say); err != nil || answer == bridge.ConsentUnknown {
 		return err
 	}

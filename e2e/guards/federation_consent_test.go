@@ -32,7 +32,12 @@ func testEarlyAnswers(t *testing.T, near, far site) {
 			m.readsPart(piet, "No recording is running")
 
 			recorder := m.join(home, "Recorder", asRecorder)
-			m.until("the recording flag", eve.Room.IsRecording)
+			asked := "This meeting is being recorded"
+			if home == near {
+				asked = omittedNotice
+			}
+			m.readsPart(eve, asked)
+			m.readsPart(piet, asked)
 			eve.Say(bridge.ChatConsentYes) // an importing server has ignored the first one
 			m.hears(recorder, "Eve")
 			m.must(recorder.WaitQuiet(m.ctx, m.identity(recorder, "Piet"), guest.Microphone, time.Second))
@@ -43,6 +48,20 @@ func testEarlyAnswers(t *testing.T, near, far site) {
 			m.hears(recorder, "Piet")
 		})
 	}
+}
+
+// Neither the hub nor Piet's own server knows of the recording.
+func TestAnswersCrossHub(t *testing.T) {
+	m, hub := newMeeting(t), startSite(t)
+	home, other := startSite(t, hub), startSite(t, hub)
+	_, piet := m.open(home, other)
+	m.must(piet.Publish(guest.Microphone))
+	recorder := m.join(home, "Recorder", asRecorder)
+	m.reads(piet, omittedNotice)
+	piet.Say("/consent ja")
+	m.hears(recorder, "Piet")
+	piet.Say("/consent nein")
+	m.must(recorder.WaitQuiet(m.ctx, m.identity(recorder, "Piet"), guest.Microphone, time.Second))
 }
 
 func (m meeting) readsPart(c *guest.Client, part string) {

@@ -132,3 +132,15 @@ func (m meeting) listOnce(all ...*guest.Client) {
 		}
 	}
 }
+
+func TestEarlyAnswersWithPreviousRelease(t *testing.T) {
+	t.Run("listed", func(t *testing.T) {
+		previous := startRelease(t, "efcbbfb", "")
+		testEarlyAnswers(t, startSite(t, previous), previous)
+	})
+	t.Run("listing", func(t *testing.T) {
+		current := startSite(t)
+		listing := fmt.Sprintf(`livekit: [{name: a, url: %q, key: %s, secret: %s, rooms: ["*"]}]`, current.door.URL, siteKey, siteSecret)
+		testEarlyAnswers(t, startRelease(t, "efcbbfb", listing), current)
+	})
+}
