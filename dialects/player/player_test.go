@@ -225,3 +225,21 @@ func TestStarterGetsMailAfterMeeting(t *testing.T) {
 		w.expect(http.StatusOK, findKey(w.mails[1].Text))
 	})
 }
+
+func TestMailLanguage(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		account, err := w.db.Accounts().LogIn(t.Context(), persist.Account{User: starter, Profile: bridge.Profile{Mail: "mo@example.org", MailVerified: true}})
+		w.ok(err)
+		w.player.env.Catalog, err = catalog.New([]string{"de", "en"})
+		w.ok(err)
+		w.rec.Reason = recording.ReasonEmpty
+		w.notify(recording.Failed)
+		if m := w.mails[0]; m.Subject != "Aufzeichnung fehlgeschlagen: Board" || !strings.Contains(m.Text, "vom 01.01.2000") || strings.Contains(m.Text, w.rec.Reason) {
+			t.Errorf("the mail is %+v", m)
+		}
+		account.Attrs = map[string]string{"k3k/language": "en-US"}
+		if got := w.player.findLanguage(t.Context(), w.rec, account).Code(); got != "en" {
+			t.Errorf("with an English profile, the language is %s", got)
+		}
+	})
+}

@@ -128,7 +128,7 @@ func composeMail(l *catalog.Language, r recording.Recording, link recording.Link
 		outcome = "mail.recording.preliminary"
 	}
 	layout := l.Text("mail.dateLayout") + ", 15:04 MST"
-	text := l.Text(outcome, "title", bridge.Quote(titleOf(r)), "time", r.Created.UTC().Format(layout), "reason", r.Reason) + "\n"
+	text := l.Text(outcome, "title", bridge.Quote(titleOf(r)), "time", r.Created.UTC().Format(layout), "reason", recording.DescribeReasons(r.Reason)) + "\n"
 	if !r.RetryAt.IsZero() {
 		text += l.Text("mail.recording.retry") + "\n"
 	}
