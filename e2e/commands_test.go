@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -73,8 +74,8 @@ func playChatCommands(m *meeting) {
 	m.expectReply("", "/consent ja", "including you")
 	m.expectReply("", "/consent nein", "recorded without you")
 
-	request("openBreakouts", map[string]any{"groups": []any{map[string]any{"name": "Red", "members": []string{m.id("Anna"), m.id("Ben"), m.id("Chair")}}}})
-	m.awaitGroup(chair)
+	request("openBreakouts", map[string]any{"groups": []any{map[string]any{"name": "Red", "assignments": []string{m.id("Anna"), m.id("Ben"), m.id("Chair")}}}})
+	m.pollUntil("all have moved", func() bool { return m.countInGroups() == 3 })
 	startPoll()
 	m.sendCommands()
 
@@ -95,14 +96,11 @@ func (m *meeting) joinAsModerator(d driver.Dialect, name string) driver.Member {
 	return p
 }
 
-// awaitGroup waits until Anna, Ben and the chair have met again, in a breakout room.
-func (m *meeting) awaitGroup(chair driver.Member) {
-	for _, p := range m.all() {
-		m.pollUntil(p.Name+" has moved", func() bool {
-			n, _ := chair.Times(m.ctx, driver.Sight{What: driver.Came, Who: p.Name})
-			return n > 1
-		})
-	}
+// countInGroups returns the number of participants in breakout rooms.
+func (m *meeting) countInGroups() int {
+	var room admin.Room
+	m.admin(http.MethodGet, m.path(), nil, &room)
+	return len(slices.DeleteFunc(room.Participants, func(p admin.Participant) bool { return p.Group == "" }))
 }
 
 func (m *meeting) sendCommands() {
@@ -150,4 +148,34 @@ func (m *meeting) pollUntil(what string, holds func() bool) {
 		}
 		return ctx.Err()
 	})
+}
+
+// Ahoy, Spreed and OpenTalk clients display nothing before they are admitted.
+func TestMessageToWaitingRoom(t *testing.T) {
+	t.Parallel()
+	nodes := node.Cluster(t, 2)
+	page, _ := driver.Lookup(driver.Page)
+	for _, name := range []string{"asn", "livekit", "nkmedia", driver.Page} {
+		d, _ := driver.Lookup(name)
+		runMeeting(t, nodes[0], name, d, d, func(m *meeting) {
+			m.more, m.room = nodes, name
+			chair := m.joinAsModerator(page, "Chair").Driver.(driver.Requester)
+			m.must(chair.Request(m.ctx, "waitingRoom", map[string]any{"on": true}), "enable the waiting room")
+			patient := m.newMember(d, "Patient")
+			ctx, cancel := context.WithCancel(m.ctx)
+			var joining sync.WaitGroup
+			joining.Go(func() { // some of these block until the admission
+				if patient.Join(ctx, m.room, bridge.NoRole) == nil && d.JoinsByMedia {
+					_ = patient.Publish(ctx, bridge.Camera)
+				}
+			})
+			defer joining.Wait()
+			defer cancel()
+			m.pollUntil("the patient waits", func() bool { return chair.Request(ctx, "messageWaiting", map[string]any{"text": "soon"}) == nil })
+			m.pollUntil("the patient reads the message", func() bool {
+				texts, _ := patient.Driver.(driver.Reader).ReadAll(ctx) // fails until the client is connected
+				return slices.Contains(texts, "Chair to the waiting room: soon")
+			})
+		})
+	}
 }
