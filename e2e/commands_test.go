@@ -76,6 +76,10 @@ func playChatCommands(m *meeting) {
 
 	request("openBreakouts", map[string]any{"groups": []any{map[string]any{"name": "Red", "assignments": []string{m.id("Anna"), m.id("Ben"), m.id("Chair")}}}})
 	m.pollUntil("all have moved", func() bool { return m.countInGroups() == 3 })
+	if m.pair[0].Name == "nkmedia" { // its subscription to the chat follows the move
+		m.expectNotice(m.a, "You are now in the breakout room")
+		m.expectNotice(m.b, "You are now in the breakout room")
+	}
 	startPoll()
 	m.sendCommands()
 
@@ -150,12 +154,12 @@ func (m *meeting) pollUntil(what string, holds func() bool) {
 	})
 }
 
-// Ahoy, Spreed and OpenTalk clients display nothing before they are admitted.
+// Ahoy, NkMEDIA, Spreed and OpenTalk clients display nothing before they are admitted.
 func TestMessageToWaitingRoom(t *testing.T) {
 	t.Parallel()
 	nodes := node.Cluster(t, 2)
 	page, _ := driver.Lookup(driver.Page)
-	for _, name := range []string{"asn", "livekit", "nkmedia", driver.Page} {
+	for _, name := range []string{"asn", "livekit", driver.Page} {
 		d, _ := driver.Lookup(name)
 		runMeeting(t, nodes[0], name, d, d, func(m *meeting) {
 			m.more, m.room = nodes, name

@@ -176,6 +176,9 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 	if m == nil {
 		return nil
 	}
+	if m == ms.me {
+		ms.self.Consent = e.P.Consent // not part of the view that is compared below
+	}
 	before := m.handle
 	ms.updateMember(m, e.P)
 	if m.unannounced() {

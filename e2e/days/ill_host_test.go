@@ -127,6 +127,8 @@ func TestCoHostWithoutAccount(t *testing.T) {
 	t.Parallel()
 	s := install(t)
 	s.writeStaff(string(gate.Hash(staffPassword)), "ann", "ben")
+	server, _ := smtptest.Start(t)
+	s.configure(`{mail: {server: %q, security: plain, from: meet@example.org}}`, server)
 	ann := s.start().employee("ann", "192.0.2.1")
 	saved := ann.callHome("POST", "rooms", fields{"title": "Office", "co_hosts": []string{"Ben@example.org", "bne@example.org"}})
 	if !strings.Contains(saved, `"unknown_co_hosts":["bne@example.org"]`) {

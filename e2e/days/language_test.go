@@ -126,7 +126,7 @@ func (l *lesson) allSend(text, start, rest string) {
 	l.allRead(start, rest, "asn")
 }
 
-var untranslatable = regexp.MustCompile(`https?://\S+|/[a-z]+( (yes|no|on|off|stop)\b)?|^Server$`)
+var untranslatable = regexp.MustCompile(`https?://\S+|/[a-z]+( (yes|no|on|off|stop)\b)?|^Server$|Scribe`) // Scribe is the agent's name
 
 func (l *lesson) expectNoEnglish(reader string, texts ...string) {
 	for _, text := range texts {
