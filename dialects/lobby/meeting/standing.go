@@ -117,7 +117,7 @@ func (ms *membership) describeMember(ctx context.Context, p bridge.Participant) 
 // arrive before the promotion.
 func (ms *membership) describeKnock(ctx context.Context, p bridge.Participant) memberDoc {
 	d := memberOf(p)
-	d.NoNotices = slices.Contains([]string{"ahoy", "k3k", "sip", "spreed", "whip"}, p.Dialect)
+	d.NoNotices = slices.Contains([]string{"ahoy", "k3k", "nkmedia", "sip", "spreed", "whip"}, p.Dialect)
 	d.Standing = ms.describeStanding(ctx, evidenceOf(p))
 	return d
 }
