@@ -18,12 +18,24 @@ function showList() {
   byId("breakout-state").scrollIntoView();
 }
 
+/**
+ * Updates the hands in place, because replacing a row would close its open menu.
+ * @param {{id: string, hand: boolean}[]} people
+ */
+function drawHands(people) {
+  for (const { id, hand } of people) {
+    const select = document.getElementById("assign-" + id), drawn = select?.parentElement?.querySelector(".icon.hand");
+    if (!hand) drawn?.remove();
+    else if (!drawn) select?.before(labelledIcon("hand", text("people.hand")));
+  }
+}
+
 export class Breakouts {
   /** Redraws the list of rooms soon. */
   update = coalesce(() => this.#drawRooms(), 100);
 
   #session;
-  #drawn = ""; // the content of the list
+  #drawn = ""; // the content of the list, without the hands
   /** @type {BreakoutState | null} */
   #state = null;
   #timer = 0;
@@ -114,8 +126,8 @@ export class Breakouts {
   #drawRooms() {
     const state = this.#state, client = this.#session.client(), moderates = !!client?.can.breakouts;
     const people = (state && moderates && client?.whereabouts?.() || []).sort((a, b) => a.name.localeCompare(b.name));
-    const content = JSON.stringify([state, moderates, people]), focused = document.activeElement?.id ?? "";
-    if (content === this.#drawn) return;
+    const content = JSON.stringify([state, moderates, people.map((p) => [p.id, p.name, p.room])]), focused = document.activeElement?.id ?? "";
+    if (content === this.#drawn) return drawHands(people);
     this.#drawn = content;
     const shown = {
       "breakouts": moderates, "breakout-close": moderates && state, "broadcast": moderates && client?.broadcast,

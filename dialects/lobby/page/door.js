@@ -13,7 +13,7 @@ import { hasToast, hideToast, showToast } from "./toasts.js";
 
 const MAX_NOTICES = 2; // more knocks share one notice
 const DEPARTURE_TIME = 1500; // ms
-const NOTICE = { symbol: "door", rank: QUESTION, panel: "door" };
+const NOTICE = { symbol: "door", rank: QUESTION, reminds: true, panel: "door" };
 
 export class Door {
   #session;

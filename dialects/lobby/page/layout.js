@@ -151,7 +151,7 @@ export function promoteToFirstPage(order, pageSize, rank) {
  * @param {Rect} a
  * @param {Rect} b
  */
-function measureOverlap(a, b) {
+export function measureOverlap(a, b) {
   const width = Math.min(a.left + a.width, b.left + b.width) - Math.max(a.left, b.left);
   const height = Math.min(a.top + a.height, b.top + b.height) - Math.max(a.top, b.top);
   return Math.max(0, width) * Math.max(0, height);

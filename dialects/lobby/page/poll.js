@@ -66,12 +66,12 @@ export class Polls {
 
   /** @param {Poll[]} polls */
   addResults(polls) {
-    this.#results.add(polls);
+    this.#results.add(polls, this.#group);
     this.update();
   }
 
   clearResults() {
-    this.#results.clear();
+    this.#results.clear(this.#group);
     if (!this.#poll) hideToast("poll");
     this.update();
   }
@@ -98,6 +98,8 @@ export class Polls {
     if (poll) drawPoll(poll, this.#status, this.#chosen);
   }
 
+  get #group() { return this.#session.client()?.room?.group ?? ""; }
+
   /** @param {Poll} poll */
   #start(poll) {
     this.#status = { id: poll.id, voted: false, voters: 0, unable: 0 };
@@ -118,7 +120,7 @@ export class Polls {
   /** @param {Poll} poll */
   #finish(poll) {
     this.#status.id = "";
-    this.#results.add([poll]); // a node of 0.6.0 sends no list
+    this.#results.add([poll], this.#group); // a node of 0.6.0 sends no list
     notify("poll", text("poll.ended"), { symbol: "poll", panel: "polls", actions: [button(text("poll.showResult"), () => openPanel("polls"))] });
     announce(poll.choices.map((choice, i) => `${choice}: ${poll.counts[i]}`).join(", "));
   }

@@ -25,22 +25,26 @@ export function drawCounts(rows, { counts, voters }) {
 
 /** Like the chat, the list keeps the results of the rooms that the user has left. */
 export class PollResults {
-  /** @type {(Poll & {at: Date})[]} */
+  /** @type {(Poll & {at: Date, group: string})[]} */
   #polls = [];
 
   get isEmpty() { return this.#polls.length === 0; }
 
-  /** @param {Poll[]} polls */
-  add(polls) {
-    const added = polls.map((p) => ({ ...p, at: new Date(p.started ?? Date.now()) })); // a node of 0.6.0 sends no time
+  /**
+   * @param {Poll[]} polls
+   * @param {string} group their breakout room, or "" for the main room
+   */
+  add(polls, group) {
+    const added = polls.map((p) => ({ ...p, group, at: new Date(p.started ?? Date.now()) })); // a node of 0.6.0 sends no time
     const all = new Map([...this.#polls, ...added].map((p) => [p.id, p]));
     this.#polls = [...all.values()].sort((a, b) => b.at.getTime() - a.at.getTime()).slice(0, MAX_RESULTS);
     byId("poll-results").replaceChildren(...this.#polls.map(renderResult));
   }
 
-  clear() {
-    this.#polls = [];
-    byId("poll-results").replaceChildren();
+  /** @param {string} [group] without one, the results of all rooms are deleted */
+  clear(group) {
+    this.#polls = group === undefined ? [] : this.#polls.filter((p) => p.group !== group);
+    byId("poll-results").replaceChildren(...this.#polls.map(renderResult));
   }
 }
 

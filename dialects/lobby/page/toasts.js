@@ -2,7 +2,7 @@
 
 import { icon } from "./dom.js";
 import { byId, create, isHovered, keepFocus } from "./elements.js";
-import { placeToast } from "./layout.js";
+import { measureOverlap, placeToast } from "./layout.js";
 import { isPanelOpen, openPanel } from "./tabs.js";
 import { text } from "./texts.js";
 import { FEEDBACK, INFO, ToastQueue } from "./toastqueue.js";
@@ -15,6 +15,7 @@ const SETTLE_TIME = 400; // ms in which a press was still aimed at the previous 
  * @property {string} [symbol] in icons.svg
  * @property {number} [rank]
  * @property {boolean} [lasting]
+ * @property {boolean} [reminds]
  * @property {string} [panel] has the same content, so that opening it ends the notice
  * @property {(HTMLElement | false)[]} [actions]
  */
@@ -27,6 +28,7 @@ export function wireToasts() {
   setInterval(() => {
     if (!document.hidden) queue.advance(TICK, isHeld());
     draw();
+    avoidSpeaker();
   }, TICK);
   new ResizeObserver(place).observe(byId("tiles"));
   byId("toasts").addEventListener("click", (e) => {
@@ -41,7 +43,7 @@ export function wireToasts() {
  * @param {(Node | string | undefined)[]} content
  * @param {Options} [options]
  */
-export function showToast(name, content, { symbol = "info", rank = INFO, lasting, panel, actions = [] } = {}) {
+export function showToast(name, content, { symbol = "info", rank = INFO, lasting, reminds, panel, actions = [] } = {}) {
   const message = create("p", {}, ...content), label = text("meeting.dismiss");
   const close = create("button", { type: "button", className: "plain", title: label }, icon("close"));
   const element = create("div", { id: name + "-toast", className: "toast " + symbol }, icon(symbol),
@@ -51,7 +53,7 @@ export function showToast(name, content, { symbol = "info", rank = INFO, lasting
     if (e.target instanceof Element && e.target.closest("button")) queue.remove((t) => t.element === element);
     draw();
   };
-  queue.add({ name, rank, lasting, panel, element, length: message.textContent?.length ?? 0 });
+  queue.add({ name, rank, lasting, reminds, panel, element, length: message.textContent?.length ?? 0 });
   if (rank === FEEDBACK && !isHeld()) queue.promote(name);
   draw();
 }
@@ -81,6 +83,18 @@ function draw() {
   keepFocus(() => slot.replaceChildren(element ?? ""));
   appeared = performance.now();
   place();
+}
+
+/** Moves a notice that covers the speaker, unless the user is about to press it. */
+function avoidSpeaker() {
+  const slot = byId("toasts"), speaker = byId("tiles").querySelector(".speaker:not([hidden])");
+  if (!slot.firstElementChild || !speaker) return;
+  if (isHeld() || slot.matches(":active, .over-header")) return;
+  const before = slot.getBoundingClientRect();
+  if (measureOverlap(before, speaker.getBoundingClientRect()) === 0) return;
+  place();
+  const after = slot.getBoundingClientRect();
+  if (after.top !== before.top || after.left !== before.left) appeared = performance.now();
 }
 
 function place() {

@@ -4,8 +4,8 @@ import { placeToast } from "../page/layout.js";
 import { CHATTER, FEEDBACK, INFO, QUESTION, ToastQueue } from "../page/toastqueue.js";
 
 /** Returns the name that is shown in each of 40 seconds. */
-function play(ranks, { held = false, lasting, each } = {}) {
-  const queue = new ToastQueue(), add = (name) => queue.add({ name, rank: ranks[name], length: 30, lasting: name === lasting });
+function play(ranks, { held = false, lasting, reminds = "", each } = {}) {
+  const queue = new ToastQueue(), add = (name) => queue.add({ name, rank: ranks[name], length: 30, lasting: name === lasting, reminds: reminds.includes(name) });
   Object.keys(ranks).forEach(add);
   return Array.from({ length: 40 }, () => {
     if (each) add(each);
@@ -29,6 +29,19 @@ test("the pointer holds a notice, but does not suppress the next one", () => {
 
 test("a lasting notice returns", () => {
   assert.match(play({ s: FEEDBACK, a: INFO }, { lasting: "s" }), /^s{3}a{3}s{34}$/);
+});
+
+test("an unanswered knock stays or returns, and the other notices get their turn", () => {
+  assert.match(play({ k: QUESTION }, { reminds: "k" }), /^k{40}$/);
+  assert.match(play({ k: QUESTION, l: QUESTION }, { reminds: "kl" }), /^k{10}l{30}$/);
+  const queue = new ToastQueue();
+  queue.add({ name: "k", rank: QUESTION, length: 30, reminds: true });
+  queue.advance(30000, false);
+  queue.add({ name: "c", rank: CHATTER, length: 30 });
+  for (const name of "ckkk") {
+    queue.advance(3000, false);
+    assert.equal(queue.entries[0].name, name);
+  }
 });
 
 test("a notice avoids the speaker", () => {
