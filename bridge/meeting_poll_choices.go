@@ -91,8 +91,8 @@ func (p *Poll) findChoices(names []string, byStart bool) (choices []int) {
 
 // trimChoice removes the quotation marks and the punctuation that a user may copy from the notice.
 func trimChoice(text string) string {
-	const quotes = `"'„“”«» `
-	return strings.TrimRight(strings.TrimLeft(text, quotes), quotes+punctuation)
+	const quotes = `"'„“”«»`
+	return strings.TrimRight(strings.TrimLeft(text, quotes+" "), quotes+punctuation)
 }
 
 // indexOfOnly returns -1 unless exactly one text matches.

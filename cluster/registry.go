@@ -75,7 +75,6 @@ type registryState struct {
 	unready   error
 	joining   error // not nil until this node has linked with the nodes that started before it
 	withdrawn bool  // this node has the wrong database or release
-
 }
 
 func (r *registryState) has(n membership.Node) bool {

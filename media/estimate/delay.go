@@ -70,6 +70,11 @@ func (d *delays) add(now, left, arrived time.Duration, size int) float64 {
 		d.startMeasurement(arrived)
 		return 0
 	}
+	return d.measureQueue(now, arrived, size)
+}
+
+// measureQueue is the part of add for a packet that has waited in a lasting queue.
+func (d *delays) measureQueue(now, arrived time.Duration, size int) float64 {
 	d.bytes += size
 	d.least = min(d.least, d.queued)
 	passed := arrived - d.from
@@ -86,7 +91,7 @@ func (d *delays) add(now, left, arrived time.Duration, size int) float64 {
 	d.startMeasurement(arrived)
 	if arrived-d.since >= routeChangeAfter {
 		// Not a queue: the send rate was reduced and the delay did not change.
-		d.shortest = [2]time.Duration{way, way}
+		d.shortest = [2]time.Duration{d.oneWay, d.oneWay}
 		d.windowAt, d.busy = now, false
 		return 0
 	}
