@@ -31,6 +31,25 @@ func TestBestLayerReturnsInSeconds(t *testing.T) {
 	}
 }
 
+// Consecutive probes reach the best layer, at whichever point of the probe interval the line becomes faster.
+func TestRecoveryDoesNotStall(t *testing.T) {
+	for phase := time.Duration(0); phase < 12*s; phase += 600 * ms {
+		v := newViewer(newPath(path{rate: 3e6, queue: 300 * ms}))
+		for i, bps := range []int{60_000, 250_000, 1_000_000} {
+			v.layers[i].Bitrate = bps
+		}
+		v.watch(10 * s)
+		v.path.rate = 400_000
+		v.watch(18*s + phase)
+		v.path.rate = 3e6
+		v.forget()
+		v.watch(12 * s)
+		if lost := 12*s - v.at[2]; lost > 8*s {
+			t.Errorf("phase %s: the best layer was missing for %s", phase, lost)
+		}
+	}
+}
+
 func TestOutageIsNotCongestion(t *testing.T) {
 	for _, length := range []time.Duration{2 * s, 3 * s, 10 * s} {
 		v := newViewer(newPath(path{rate: 5e6, queue: 300 * ms}))

@@ -154,7 +154,11 @@ func (c *Connection) addResult(now, left, arrived time.Duration, size int, recei
 		}
 		return
 	}
-	c.acked.add(now, size)
+	video := size
+	if c == b.prober && b.probe.covers(left) { // padding that counted as video would be missing from the next probe
+		video = int(float64(size) * b.probe.videoPart)
+	}
+	c.acked.add(now, video)
 	b.acked.add(now, size)
 	if c.delays.add(now, left, arrived, size) > 0 {
 		b.applyQueue(now)

@@ -24,6 +24,7 @@ type probe struct {
 	goal        float64 // target rate in bit/s, including video; 0: no probe is running
 	beside      float64 // rate of the connection's video, in bit/s
 	other       float64 // rate of audio and of the other connections, which is not part of goal
+	videoPart   float64 // fraction of goal that is not padding
 	from, until time.Duration
 	padded      int // bytes
 	due         time.Duration
@@ -56,7 +57,7 @@ func (p *probe) isDue(now time.Duration) bool { return p.goal == 0 && now >= p.d
 
 // begin starts a probe.
 func (p *probe) begin(now time.Duration, goal, beside, other float64) {
-	*p = probe{goal: goal, beside: beside, other: other, from: now, until: now + probeLength, gap: p.gap}
+	*p = probe{goal: goal, beside: beside, other: other, videoPart: beside / goal, from: now, until: now + probeLength, gap: p.gap}
 }
 
 // covers reports whether a packet was sent during the latest probe.
