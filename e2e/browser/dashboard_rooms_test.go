@@ -88,7 +88,7 @@ func TestDashboardWithLongNames(t *testing.T) {
 	op.types("record-room", room)
 	op.presses("#record button", "")
 	op.shows("#recordings", "www")
-	op.shows("#recorder-list", "www")
+	op.shows("#recorder-list", "Quarterly review")
 	op.shows("#rooms", "<b>Maria</b>")
 	op.shows("#rooms", "kbit/s")
 	op.run("scrollTo(0, 0)")

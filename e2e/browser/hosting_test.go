@@ -130,7 +130,7 @@ func TestRecordingAndHandingOver(t *testing.T) {
 	mona.checkAccessibility("leaving")
 	mona.activates("#hand-over")
 	mona.shows("#ended", "You have left")
-	mona.shows("#ended a", "Open the recording")
+	mona.shows("#ended-links a", "Open the recording")
 	mona.checkAccessibility("left")
 	gus.presses("#record", "Stop recording")
 
@@ -144,7 +144,7 @@ func TestRecordingAndHandingOver(t *testing.T) {
 		g.shows("#ended h2", "The meeting is over")
 		g.waitFor("!" + visibleWith("#join, [role=alert]", ""))
 	}
-	mona.shows("#ended a", "Open the recording")
+	mona.shows("#ended-links a", "Open the recording")
 	gus.shows("#ended", "A recording ran")
 }
 
@@ -187,7 +187,7 @@ func TestLastModerator(t *testing.T) {
 	mona.savePicture("breakout")
 	mona.presses("#end-instead", "")
 	mona.shows("#ended", "was not saved")
-	mona.waitFor("!" + visibleWith("#ended a, #ended-recorded", ""))
+	mona.waitFor("!" + visibleWith("#ended-links a, #ended-recorded", ""))
 	mona.savePicture("not-saved")
 }
 
