@@ -153,7 +153,8 @@ func (p *pair) checkMails(invited, cancelled []string) {
 		p.contains(identity, p.identity, "ann@example.org")
 		listsAll := p.creator == "asn" && slices.Contains(p.invitees, to)
 		for _, other := range without(p.invitees, []string{to}) {
-			if strings.Contains(text, other) != listsAll {
+			// The random Message-ID may end like an address.
+			if regexp.MustCompile(`\b`+regexp.QuoteMeta(other)).MatchString(text) != listsAll {
 				p.Errorf("the mail to %s names %s: %t", to, other, !listsAll)
 			}
 		}
