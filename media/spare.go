@@ -41,7 +41,7 @@ type uplinkTrial struct {
 // update records the main layer's bitrate, and reports whether the spare may send.
 func (u *uplinkTrial) update(bitrate, expected int, now int64) bool {
 	switch {
-	case u.reached == 0 || bitrate >= expected*4/5:
+	case u.reached == 0 || bitrate >= expected:
 		u.reached, u.peak = now, bitrate
 		u.failed = u.failed && now < u.retryAt
 	case bitrate > u.peak+u.peak/10: // the sender's bandwidth estimate is still rising, by 8 % a second
@@ -96,8 +96,9 @@ func (c *spareControl) update(s cameraState, now int64) (bitrate int, isLow bool
 	c.updated = now
 	c.pixels = max(c.pixels, s.pixels)
 	full := ownLimit(c.pixels)
-	standbyFits := c.standby.update(s.bitrate, min(s.limit, full), now)
-	lowFits := c.low.update(s.bitrate, min(s.limit, fairBitrate, c.before), now)
+	// An encoder reaches its own limit, but only nine tenths of a REMB, which includes the headers.
+	standbyFits := c.standby.update(s.bitrate, min(s.limit*4/5, full*19/20), now)
+	lowFits := c.low.update(s.bitrate, min(s.limit, fairBitrate, c.before)*4/5, now)
 	if s.low > 0 {
 		c.lowBitrate, c.lowUntil = s.low, now+lowLinger
 	}

@@ -19,6 +19,7 @@ func TestSpareYieldsToTheMainLayer(t *testing.T) {
 		"limited by its viewers":        {10_000_000, 300_000, 0, seconds, seconds},
 		"no room for a standby":         {1_000_000, 2_500_000, 0, 0, 5},
 		"room for only the main layer":  {1_700_000, 2_500_000, 0, 0, 40},
+		"room for half a standby":       {2_000_000, 2_500_000, 0, 0, 40},
 		"room for a low layer":          {1_500_000, 2_500_000, 300_000, seconds, seconds},
 		"no room for a low layer":       {500_000, 2_500_000, 200_000, 0, 40},
 		"too little beside a low layer": {700_000, 2_500_000, 300_000, 0, 40},
