@@ -28,7 +28,7 @@ type simulation struct {
 const (
 	simStep = 5 * time.Millisecond
 	simFPS  = 15
-	// simBitrate is what a camera sends without a limit, in bit/s.
+	// simBitrate is the bitrate of a camera without a limit, in bit/s.
 	simBitrate = 1_700_000
 )
 

@@ -58,7 +58,8 @@ func (l *losses) evaluate(calm bool) (sent, part float64) {
 		return 0, l.part
 	}
 	sent, part = l.left.rate(l.bytes), float64(l.lost)/float64(l.counted)
-	if l.drops++; part <= clean || l.lostDelayed < l.lost-l.lost/8 || !l.isDelayRare() {
+	l.drops++
+	if part <= clean || l.lostDelayed < l.lost-l.lost/8 || !l.isDelayRare() {
 		l.drops = 0
 	}
 	l.random = l.lost-l.lostDelayed >= max(2, l.lost/3)
