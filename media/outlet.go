@@ -122,6 +122,9 @@ func (o *Outlet) Pause(on bool) {
 	o.applyTarget()
 }
 
+// KeepBacklog sets whether Write gets the audio that the publisher's TCP connection has queued during an outage.
+func (o *Outlet) KeepBacklog(on bool) { o.down.KeepBacklog(on) }
+
 // Fit makes an outlet with Best follow the lowest layer that now fills a box without being enlarged. It returns that
 // layer's RID, which is empty for the best one. A width of 0 selects the best.
 func (o *Outlet) Fit(width, height int) (rid string) {

@@ -320,6 +320,13 @@ func (t *publishedTrack) pauseUnwanted(now time.Time) {
 	}
 }
 
+// followRecording sends old audio too while the remote room is recorded. A remote Dragoman withholds it from its listeners.
+func (t *publishedTrack) followRecording() {
+	for _, l := range t.currentLayers() {
+		l.out.KeepBacklog(t.room.IsRecording())
+	}
+}
+
 // unpublish removes the track from the LiveKit room.
 func (t *publishedTrack) unpublish() {
 	t.mu.Lock()

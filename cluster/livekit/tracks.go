@@ -268,6 +268,7 @@ func (t *tracks) reconcileTrack(u *publishedTrack, pub bridge.Publication, offer
 	}
 	u.setMuted(!live, again)
 	u.pauseUnwanted(now)
+	u.followRecording()
 }
 
 // publishIfReady publishes a track once its codec is known. A muted track waits for its unmute, unless it is a LiveKit

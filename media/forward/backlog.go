@@ -42,3 +42,6 @@ func (b *backlog) addPacket(rise, now int64) {
 	}
 	b.mark, b.markedAt = b.lag, now
 }
+
+// KeepBacklog sets whether a subscription that is not Recordable gets the audio that was queued during a stall.
+func (d *Down) KeepBacklog(on bool) { d.keepsBacklog.Store(on) }

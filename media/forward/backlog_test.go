@@ -39,3 +39,13 @@ func TestBacklogReachesOnlyRecordings(t *testing.T) {
 		})
 	}
 }
+
+func TestListenerKeepsBacklogOnRequest(t *testing.T) {
+	r := newLateRig(t)
+	r.listener.KeepBacklog(true)
+	r.push(0, 1, 20*ms)
+	r.push(1, 500, 10_000*ms)
+	if n := len(r.heard.packets); n != 500 {
+		t.Errorf("the listener got %d of 500 packets", n)
+	}
+}

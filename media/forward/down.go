@@ -27,7 +27,8 @@ type Down struct {
 	changed   *Due
 	soon      *Due
 
-	selective atomic.Bool // see SetSelective
+	selective    atomic.Bool // see SetSelective
+	keepsBacklog atomic.Bool // see KeepBacklog
 
 	// Guards the mutable fields below. It is contended only while feedback is handled. The per-packet fields come
 	// first to occupy few cache lines: with hundreds of subscriptions, every packet reloads them.

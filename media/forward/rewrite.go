@@ -152,7 +152,7 @@ func (d *Down) forwardPacket(l *Layer, p *packet) {
 		}
 	}
 	late := p.seq <= d.lastIn
-	stale := d.sound && l.timing.backlog.draining && !d.recordable
+	stale := d.sound && l.timing.backlog.draining && !d.recordable && !d.keepsBacklog.Load()
 	if (p.n == 0 || stale) && !late {
 		d.counts.Skipped++
 		d.skip(p.seq)
