@@ -143,6 +143,8 @@ func TestLessonInAnotherLanguage(t *testing.T) {
 
 	teacher.do("record", fields{"on": true})
 	l.allRead("This meeting is being recorded", ", including you. To be left out, send /consent no in the chat.", "k3k")
+	teacher.do("say", fields{"text": "αρχή"}) // k3k gets no notice, so this shows that its session knows of the recording
+	l.allRead("αρχή", "", "asn")
 	l.allSend("/consent "+l.language.Text("word.no"), "This meeting is being recorded without you", ". To be included, send /consent yes in the chat.")
 	l.allSend("/consent ίσως", "The command was not understood.", "")
 
