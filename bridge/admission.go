@@ -106,7 +106,7 @@ func (i Info) RoleWithoutPassword() Role {
 // role. No dialect grants that to a client. The service gets its role regardless of the room's secrets, bans and
 // lock.
 func (req JoinRequest) isTrustedService() bool {
-	return req.Kind.Hidden() && req.Grant.Role != NoRole && req.Of.IsZero() && !req.Grant.ReplacesPassword()
+	return req.Kind.Hidden() && req.Grant.Role != NoRole && !req.Grant.ReplacesPassword()
 }
 
 // hasGrantedRole reports whether a federated server or the operator has granted the client a role.

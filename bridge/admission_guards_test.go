@@ -60,28 +60,9 @@ func TestRejoinDoesNotBypassWaitingRoom(t *testing.T) {
 	}
 }
 
-// A client's hidden membership has at most the client's permissions and ends with the client's own.
-func TestHiddenMembershipsOfClients(t *testing.T) {
-	const user, from = "eve", "192.0.2.7"
-	for name, end := range map[string]func(c *scene, eve *bridgetest.Member){
-		"leaves":  func(_ *scene, eve *bridgetest.Member) { eve.Leaves() },
-		"kicked":  func(c *scene, eve *bridgetest.Member) { c.mo.Does(bridge.Kick{Target: id(eve)}) },
-		"banned":  func(c *scene, eve *bridgetest.Member) { c.mo.Does(bridge.Kick{Target: id(eve), Ban: true}) },
-		"waiting": func(c *scene, eve *bridgetest.Member) { c.mo.Does(bridge.SendToWaiting{Target: id(eve)}) },
-	} {
-		c := newScene(t, bridge.Spec{})
-		eve := c.Join(bridge.JoinRequest{User: user, Remote: netip.MustParseAddr(from), Grant: bridge.Grant{Role: bridge.Speaker, Without: bridge.Chatting}})
-		seat := c.Join(bridge.JoinRequest{Kind: bridge.Service, User: user, Of: id(eve), Grant: bridge.Grant{Role: bridge.Moderator}})
-		equal(t, name+": may chat", seat.At.Self.Can.Has(bridge.Chatting), false)
-		c.mo.Does(bridge.Permit{Target: id(eve), Remove: bridge.RaisingHand})
-		expectCode(t, seat.Try(bridge.RaiseHand{Up: true}), bridge.Forbidden)
-		end(c, eve)
-		expectCode(t, seat.Lost(), bridge.Closed)
-	}
+func TestHiddenMembershipEndsWithTheKickOfItsUser(t *testing.T) {
+	const user = "eve"
 	c := newScene(t, bridge.Spec{})
-	_, err := c.Local.Join(ctx(t), bridge.JoinRequest{Room: c.ID, Kind: bridge.Service, Of: bridge.NewParticipantID()})
-	expectCode(t, err, bridge.NotFound)
-	// A hidden membership without Of ends when its user is kicked.
 	eve, seat := c.Join(bridge.JoinRequest{User: user}), c.Join(bridge.JoinRequest{Kind: bridge.Service, User: user})
 	c.mo.Does(bridge.Kick{Target: id(eve)})
 	expectCode(t, seat.Lost(), bridge.Closed)

@@ -41,9 +41,7 @@ type JoinRequest struct {
 	// Wake is signalled whenever there are events to Drain. Its capacity is 1. If it is nil, the session creates
 	// its own channel. A dialect that holds several sessions passes the same channel to all of them.
 	Wake chan struct{}
-	// Of makes a hidden participant a second membership of the participant with this id. It has at most that
-	// participant's permissions, and ends when that participant leaves, is kicked or is moved to the waiting room.
-	// The join fails with NotFound if no such participant is inside.
+	// Of is the parent of a companion; see CompanionTicket.Request. The join fails with Forbidden if the parent has left.
 	Of ParticipantID
 	// Dependent marks a visible program that serves the other participants. It does not keep the room open or
 	// locked, does not start its time limit, and does not count towards its maximum.
@@ -73,6 +71,8 @@ type JoinRequest struct {
 	Voter, Origin ParticipantID
 	// CallerKey replaces Key for a caller. An owner of 0.6.0 would take all calls with one Key for one person.
 	CallerKey Secret
+	// OfJoined is CompanionTicket.Joined.
+	OfJoined time.Time
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.
@@ -118,6 +118,11 @@ func (req JoinRequest) Check() error {
 		return err
 	}
 	return checkParticipantAttrs(req.Attrs)
+}
+
+// IsAuxiliary reports whether the request is for a service, an observer or a companion, and so adds no client to a meeting.
+func (req JoinRequest) IsAuxiliary() bool {
+	return req.Kind.Hidden() && !req.Grant.ReplacesPassword() || req.IsCompanion()
 }
 
 // Member returns the state of a member that follows from its request alone.

@@ -8,7 +8,7 @@ func ErrRoomRemoved() error {
 // isNewcomer reports whether a joining member is a person who has not been in the meeting. It grants nothing, so a
 // likely match suffices.
 func (t *attendanceTable) isNewcomer(m *member) bool {
-	known := m.Dependent || !m.parent.IsZero() || t.members.byID[m.ID] != nil
+	known := m.Dependent || t.members.byID[m.ID] != nil
 	v := visitorOf(m.Participant)
 	t.each(func(o *Attendance, _ *member) {
 		unnamed := v.Name == "" && v.From.IsValid() && v.From == o.Visitor.From // some clients send the name after joining

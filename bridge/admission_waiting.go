@@ -147,13 +147,13 @@ func (r *room) sendToWaiting(t *member) {
 	r.endReading(t)
 	t.Talking, t.Hand = false, time.Time{}
 	away, lost := r.deadlines.away[t]
+	r.endCompanions(t, Kicked{})
 	r.releaseMember(t)
 	if lost {
 		r.deadlines.away[t] = away
 	}
 	t.waiting = true
 	r.members.waiting++
-	r.removeHidden(func(o *member) bool { return o.parent == t.ID })
 	r.announceDeparture(t, false, ByModerator)
 	t.Participant = withoutGroup(t.Participant)
 	r.sendTo(t, Knocked{P: t.Participant})

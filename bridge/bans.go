@@ -100,7 +100,7 @@ func (a *Attendance) isClient(b *Attendance) bool {
 // attendsApart reports whether a joining member already attends, and so is not the subject of a decision at the given
 // time. An anonymous guest must have been present then, and return under its name within maxAbsence.
 func (t *attendanceTable) attendsApart(m *member, decided Stamp) bool {
-	a, found := &m.attendance, !m.parent.IsZero()
+	a, found := &m.attendance, false
 	t.each(func(o *Attendance, present *member) {
 		disconnected := present == nil && o.Absence.Since >= decided || present != nil && present.Away
 		found = found || o.isClient(a) && !o.mayBeBanned() || disconnected && o.returnsByName(m)
@@ -125,7 +125,7 @@ func (l banList) findEvaded(m *member, known *attendanceTable) (Stamp, bool) {
 	who := m.attendance.identity()
 	scope, at := l.find(who)
 	joinedLater := at != 0 && !m.since.IsZero() && !at.covers(m.since) && !at.covers(m.Joined)
-	hasEvidence := who.secret != "" || who.account != "" || m.Proven || !m.parent.IsZero()
+	hasEvidence := who.secret != "" || who.account != "" || m.Proven
 	exempt := m.isService() && !m.attends()
 	sharesOnlyPlace := scope == bannedPlace && hasEvidence
 	if !joinedLater || exempt || sharesOnlyPlace {

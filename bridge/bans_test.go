@@ -109,17 +109,15 @@ func TestAttendsApartFromABan(t *testing.T) {
 	for name, c := range map[string]struct {
 		name       string
 		kind       Kind
-		parent     byte
 		away, want bool
 	}{
 		"connected namesake":    {name: "Ann"},
 		"disconnected namesake": {name: "Ann", away: true, want: true},
 		"probe":                 {kind: Service, away: true, want: true},
 		"observer":              {name: "Ben", kind: Service, away: true},
-		"second membership":     {kind: Service, parent: 1, want: true},
 	} {
 		old, m := memberWith(Attendance{Visitor: guestAt(1, "Ann"), Admitted: true}), memberWith(Attendance{Visitor: guestAt(2, c.name)})
-		old.Away, m.Kind, m.parent = c.away, c.kind, nthID(c.parent)
+		old.Away, m.Kind = c.away, c.kind
 		expectSame(t, name, tableOf(nil, old).attendsApart(m, 0), c.want)
 	}
 }
@@ -137,7 +135,6 @@ func TestBanListFindsEvadedBans(t *testing.T) {
 		"own key":              {func(m *member) { m.attendance.Key = "own" }, false},
 		"own account":          {func(m *member) { m.attendance.Visitor.User, m.attendance.Invitee = "ann", "guest:link" }, false},
 		"proven":               {func(m *member) { m.Proven = true }, false},
-		"second membership":    {func(m *member) { m.parent = nthID(3) }, false},
 		"service":              {func(m *member) { m.Kind, m.maxRole = Service, Speaker }, false},
 		"observer":             {func(m *member) { m.Kind = Service }, true},
 		"checked at its join":  {func(m *member) { m.attendance.BanCheck = banSpared }, false},

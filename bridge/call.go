@@ -1,7 +1,6 @@
 package bridge
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +18,7 @@ const (
 type Call struct {
 	ID          UUID
 	Room        RoomID
-	Participant ParticipantID // for a second membership, JoinRequest.Of
+	Participant ParticipantID
 	User        UserID
 	Kind        Kind
 	Name        string
@@ -50,7 +49,8 @@ type callMeter struct {
 	timer  *time.Timer // nil until the session is measured
 	next   CallReport  // with the traffic of the peers that were closed in this period
 	latest Traffic
-	hungUp bool // see Session.NoteHangup
+	unsent []Command // see queueTraffic
+	hungUp bool      // see Session.NoteHangup
 }
 
 // SetClient sets the client's user agent or SDK, for the call history.
@@ -91,7 +91,7 @@ func (st *sessionState) startCall() {
 	defer st.mu.Unlock()
 	self, req := &st.route.self, &st.route.req
 	st.call.next = CallReport{From: time.Now(), Call: Call{
-		ID: NewUUID(), Room: st.room, Participant: cmp.Or(req.Of, st.self), User: self.User, Kind: st.kind, Name: self.Name,
+		ID: NewUUID(), Room: st.room, Participant: st.self, User: self.User, Kind: st.kind, Name: self.Name,
 		Dialect: st.dialect, Client: st.call.next.Client, Device: hashKey("call\x00"+st.room, req.Key),
 	}}
 	if len(st.peers) > 0 || !st.kind.Hidden() && st.local.cfg.ReportCall != nil {
@@ -135,6 +135,10 @@ func (st *sessionState) measureCall(last bool, why Reason) {
 	}
 	for _, pc := range peers {
 		r.Add(pc.Measure())
+	}
+	if st.isCompanion() {
+		st.queueTraffic(r.Traffic)
+		return
 	}
 	st.mu.Lock()
 	if r.Reason = why; why == ByLoss && st.call.hungUp {

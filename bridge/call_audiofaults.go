@@ -29,16 +29,17 @@ func (e PeerAudio) key() string { return "audio/" + string(e.Peer.uuid[:]) }
 
 // audioMonitor combines the audio faults of a session's peers. The mutex of sessionState guards it.
 type audioMonitor struct {
-	faults   AudioFaults
-	notified AudioFaults // the dialect's state
-	repeat   bool        // the client may have missed the last notification
-	counted  time.Time   // until when the duration of faults is in a CallReport
+	faults    AudioFaults
+	notified  AudioFaults // the dialect's state
+	companion AudioFaults // see addCompanionTraffic
+	repeat    bool        // the client may have missed the last notification
+	counted   time.Time   // until when the duration of faults is in a CallReport
 }
 
 // combine returns the session's faults. NotConnected excludes the others. It lasts until a peer connects, because
 // clients replace their failed peers.
 func (m *audioMonitor) combine(peers []*peerConn) AudioFaults {
-	faults, connected := m.faults&NotConnected, false
+	faults, connected := m.faults&NotConnected|m.companion, false
 	for _, pc := range peers {
 		faults |= pc.faults
 		connected = connected || pc.connected

@@ -70,7 +70,7 @@ func (r *room) endReading(m *member) {
 	}
 }
 
-// inheritChatLimit gives a joining member the limit of its person, or of its parent.
+// inheritChatLimit gives a joining member the limit of its person.
 func (r *room) inheritChatLimit(m *member, past []earlier) {
 	if !r.spec.HidesEarlierChat || m.readsAllChat() {
 		return
@@ -81,9 +81,6 @@ func (r *room) inheritChatLimit(m *member, past []earlier) {
 		if o.match == samePerson && o.Decided.Admitted >= admitted {
 			a.Chat, a.ReadUntil, admitted = o.Chat, o.ReadUntil, o.Decided.Admitted
 		}
-	}
-	if of := r.members.byID[m.parent]; of != nil {
-		a.Chat = of.Chat
 	}
 	r.applyChatLimit(m)
 }

@@ -26,7 +26,12 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	st.recordable, st.route.admitter = newRecordFilter(req), p
 	st.route.start(req, at)
 	st.captionsInChat.Store(at.CaptionsInChat)
-	if at, err = st.enterInitialGroup(ctx, at); err != nil {
+	if req.IsCompanion() {
+		at, err = st.becomeCompanion(req.Of, at)
+	} else {
+		at, err = st.enterInitialGroup(ctx, at)
+	}
+	if err != nil {
 		l.count.refused.Add(1)
 		_ = st.leave(ctx, ByLoss)
 		return nil, err

@@ -68,7 +68,7 @@ func (r *room) resendState(m *member) {
 		r.sendTo(m, Admitted{})
 	}
 	for _, p := range r.pubOrder {
-		if p.owner == m && p.wanted != "" {
+		if p.SentBy() == m.ID && p.wanted != "" {
 			r.sendTo(m, Wanted{ID: p.ID, Layer: p.wanted})
 		}
 	}
@@ -92,7 +92,8 @@ func (r *room) loadAdmissionRules(ctx context.Context, req JoinRequest) (admissi
 		who.account = ""
 	}
 	return callRoom(ctx, r, func(r *room) (admissionRules, error) {
-		if req.Parent != r.spec.Parent && !req.isTrustedService() && req.Grant.Dispatch == "" {
+		entersAnyGroup := req.isTrustedService() || req.Grant.Dispatch != "" || req.IsCompanion()
+		if req.Parent != r.spec.Parent && !entersAnyGroup {
 			return admissionRules{}, errNoRoom()
 		}
 		if err := req.Grant.CheckRoom(r.spec.Info()); err != nil {
@@ -271,7 +272,7 @@ func (r *room) decideWaiting(m, old *member, a admission, sentBack Stamp) error 
 	m.readmitted = m.attendance.Admitted && !a.isVerified()
 	passes := m.attendance.Admitted || a.isVerified()
 	waits := m.NearBan || !passes && (r.needsAdmission(m) || sentBack != 0)
-	if waits && m.Kind.Hidden() && m.parent.IsZero() {
+	if waits && m.Kind.Hidden() {
 		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
 	}
 	m.waiting = waits && !m.Kind.Hidden()
@@ -284,6 +285,9 @@ func (r *room) decideWaiting(m, old *member, a admission, sentBack Stamp) error 
 // addOrResume adds a new member or, with req.Again, resumes the member with the same id for a client that has
 // moved from another node.
 func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
+	if m.isCompanion() {
+		return r.addCompanion(m, req.OfJoined)
+	}
 	if req.Removed && !a.trusted && r.attendances.isNewcomer(m) {
 		return ErrRoomRemoved()
 	}
@@ -320,7 +324,7 @@ func (r *room) checkJoin(m, old *member, fresh bool) error {
 	if !hasPlace && m.isInside() && r.members.fullFor(m, r.spec.Max) {
 		return r.spec.errFull()
 	}
-	return r.members.limitToParent(m)
+	return nil
 }
 
 // isInside reports whether a member is neither hidden nor waiting.

@@ -208,7 +208,7 @@ func (r *room) changesGroup(m, old *member) bool {
 func (m *member) choosesGroup() bool { return m.Shows.Has(ShowsBreakouts) && m.checkMovable() == nil }
 
 // placeInGroup sets the group of a joining member, whose person was last assigned to the given one. A client that chooses
-// its group has it in m.In, unless it has reloaded and has only its key. A hidden membership follows its participant.
+// its group has it in m.In, unless it has reloaded and has only its key.
 func (r *room) placeInGroup(m *member, last GroupID) {
 	isNew := r.members.byID[m.ID] == nil && r.breakouts.GroupOf(m.ID).IsZero()
 	hasOnlyKey := isNew && m.In.IsZero() && m.attendance.Key != ""
@@ -223,15 +223,14 @@ func (r *room) placeInGroup(m *member, last GroupID) {
 	}
 	m.In = GroupID{}
 	if !m.waiting {
-		m.In = r.breakouts.GroupOf(followedID(m.Participant, m.parent))
+		m.In = r.breakouts.GroupOf(followedID(m.Participant))
 	}
 }
 
-// followedID returns the participant whose assignment applies to p. For a hidden participant that is of, which may be
-// zero; see JoinRequest.Of.
-func followedID(p Participant, of ParticipantID) ParticipantID {
+// followedID returns the participant whose assignment applies to p. It is zero for a hidden participant.
+func followedID(p Participant) ParticipantID {
 	if p.Kind.Hidden() {
-		return of
+		return ParticipantID{}
 	}
 	return p.ID
 }

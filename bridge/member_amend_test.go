@@ -32,16 +32,16 @@ func TestAmendAppliesAllOrNothing(t *testing.T) {
 func TestOnlyServicesSeeHiddenClients(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	bot := c.Join(bridge.JoinRequest{Kind: bridge.Service, User: "bot"})
-	c.Join(bridge.JoinRequest{Kind: bridge.Service, User: "ann", Of: id(c.ann)})
+	c.Join(c.ann.CompanionTicket().Request(""))
 	service := bridge.JoinRequest{Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}}
 	c.Join(service)
 	if hidden := c.Join(service).At.Hidden; len(hidden) != 1 || hidden[0].ID != id(bot) {
 		t.Errorf("a service sees %v", hidden)
 	}
 	for name, req := range map[string]bridge.JoinRequest{
-		"a moderator":                     {Grant: bridge.Grant{Role: bridge.Moderator}},
-		"a hidden client":                 {Kind: bridge.Service},
-		"a moderator's second membership": {Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}, Of: id(c.mo)},
+		"a moderator":             {Grant: bridge.Grant{Role: bridge.Moderator}},
+		"a hidden client":         {Kind: bridge.Service},
+		"a moderator's companion": c.mo.CompanionTicket().Request(""),
 	} {
 		equal(t, name+" sees", len(c.Join(req).At.Hidden), 0)
 	}

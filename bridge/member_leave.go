@@ -21,12 +21,14 @@ func (r *room) remove(m *member, why Reason, err error) {
 	m.out.End(err)
 	m.Talking = false // Left carries this state too
 	r.awaitSuccessor(m, why)
+	if why == ByModerator {
+		r.endCompanions(m, Kicked{})
+	}
 	r.releaseMember(m)
 	delete(r.members.byID, m.ID)
 	r.members.order = slices.DeleteFunc(r.members.order, func(o *member) bool { return o == m })
 	r.count.participants.Add(-1)
 	r.announceDeparture(m, m.waiting, why)
-	r.removeHidden(func(o *member) bool { return o.parent == m.ID })
 }
 
 // isDisplaced reports whether a member leaves because its node has stopped or is lost.
@@ -38,7 +40,7 @@ func (m *member) isDisplaced(why Reason) bool {
 func (r *room) removeHidden(match func(*member) bool) {
 	var gone []*member
 	for _, o := range r.members.order {
-		belongsToClient := o.maxRole == NoRole || !o.parent.IsZero()
+		belongsToClient := o.maxRole == NoRole
 		if o.Kind.Hidden() && belongsToClient && match(o) {
 			gone = append(gone, o)
 		}
@@ -48,8 +50,9 @@ func (r *room) removeHidden(match func(*member) bool) {
 	}
 }
 
-// releaseMember ends a member's publications, subscriptions, grace period and recording.
+// releaseMember ends a member's companions, publications, subscriptions, grace period and recording.
 func (r *room) releaseMember(m *member) {
+	r.endCompanions(m, Relocated{})
 	r.unpublishAll(m)
 	for _, p := range r.pubOrder {
 		r.removeSubscriber(p, m)

@@ -140,10 +140,10 @@ func (r *room) kickMember(m, t *member, notice Kicked, ban BanID) {
 	r.remove(t, ByModerator, Errorf(Closed, "you have been removed from the room"))
 }
 
-// observesFor reports whether a hidden member without a parent may belong to the client of t.
+// observesFor reports whether a hidden member may belong to the client of t.
 func (m *member) observesFor(t *member) bool {
 	sameGuest := t.attendance.Visitor.sharesAddress(m.attendance.Visitor) && !t.attendance.hasOtherKey(&m.attendance)
-	return m.parent.IsZero() && m.User == t.User && (m.User != "" || sameGuest)
+	return m.User == t.User && (m.User != "" || sameGuest)
 }
 
 // alsoRemoves reports whether the kick of t applies to another member. A connection that the person has abandoned by

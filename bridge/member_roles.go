@@ -136,16 +136,12 @@ func (r *room) setPermissions(t *member, role Role, can Permissions, by Particip
 	r.announceChange(t, what, by)
 	r.syncWaitingList(t, had)
 	if role == Moderator {
-		r.revealChat(func(o *member) bool { return o == t || o.parent == t.ID })
+		r.revealChat(func(o *member) bool { return o == t })
 	}
 	if r.current.Microphones.Value != nil {
 		r.applyMutes(t, by)
 	}
-	for _, o := range r.members.order {
-		if o.parent == t.ID {
-			r.setPermissions(o, o.Role, o.Can&can, ParticipantID{})
-		}
-	}
+	r.syncCompanions(t)
 }
 
 // revokeStreams removes the tracks that a participant may no longer publish and the subscriptions that it may no

@@ -85,18 +85,5 @@ func (t *memberTable) uniqueJoinTime(at time.Time, floor Stamp) time.Time {
 	return at
 }
 
-// limitToParent restricts a member to the permissions of its parent, if it has one.
-func (t *memberTable) limitToParent(m *member) error {
-	if m.parent.IsZero() {
-		return nil
-	}
-	of := t.byID[m.parent]
-	if of == nil || !of.isInside() {
-		return errNoMember()
-	}
-	m.Can &= of.Can
-	return nil
-}
-
 // isService reports whether a member is an internal service; see JoinRequest.isTrustedService.
-func (m *member) isService() bool { return m.Kind.Hidden() && m.maxRole != NoRole && m.parent.IsZero() }
+func (m *member) isService() bool { return m.Kind.Hidden() && m.maxRole != NoRole }

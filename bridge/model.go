@@ -155,6 +155,9 @@ type Participant struct {
 
 	// Origin is like Voter, for Attendance.Origin.
 	Origin ParticipantID
+
+	// Companion confirms that the room has applied JoinRequest.Of. An owner of 0.6.0 drops it.
+	Companion bool
 }
 
 // Size limits of data from participants.
@@ -230,6 +233,8 @@ type Publication struct {
 	// AudioSerial and VideoSerial distinguish a track from earlier ones in its place. The publisher chooses them.
 	// A reader may miss the Absent state between two tracks, because events are merged.
 	AudioSerial, VideoSerial uint32
+	// ByCompanion marks a stream that the owner's companion sends; see SentBy. The room sets it.
+	ByCompanion bool
 }
 
 // State returns the state of one track.

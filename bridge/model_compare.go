@@ -33,12 +33,12 @@ func sameRole(a, b Participant) bool {
 }
 
 func sameClient(a, b Participant) bool {
-	return a.Dialect == b.Dialect && a.Shows == b.Shows && a.User == b.User && a.SignedIn == b.SignedIn && a.Remote == b.Remote
+	return a.Dialect == b.Dialect && a.Shows == b.Shows && a.User == b.User && a.SignedIn == b.SignedIn && a.Remote == b.Remote && a.Companion == b.Companion
 }
 
 // SamePublication reports whether two states of a publication are equal. It ignores the ids.
 func SamePublication(a, b Publication) bool {
-	return a.Owner == b.Owner && a.Source == b.Source && sameTracks(a, b) &&
+	return a.SentBy() == b.SentBy() && a.Source == b.Source && sameTracks(a, b) &&
 		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience) && slices.Equal(a.Except, b.Except)
 }
 

@@ -216,7 +216,7 @@ func (st *sessionState) connect(ctx context.Context, o PeerOptions) (Peer, error
 	bitrate := o.MaxBitrate
 	o.MaxBitrate, o.Preferred = st.clampBitrate(o.MaxBitrate), st.codecs
 	p, err := st.local.cfg.Media.NewPeer(ctx, PeerConfig{
-		ID: id, Room: st.currentRoom(), Owner: st.mediaOwner, Kind: st.kind,
+		ID: id, Room: st.currentRoom(), Owner: st.mediaOwner, Kind: st.mediaKind,
 		Notify:      st.push,
 		AwaitIntake: func(done <-chan struct{}) { st.outbox().awaitIntake(done) },
 		PeerOptions: o,

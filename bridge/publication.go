@@ -36,8 +36,11 @@ func (p *Publication) set(t Track, s TrackState) {
 
 func tracks() [2]Track { return [...]Track{Audio, Video} }
 
-func (c Publish) apply(r *room, m *member) error {
+func (c Publish) apply(r *room, m *member) error { return c.applyAs(r, m, false) }
+
+func (c Publish) applyAs(r *room, m *member, byCompanion bool) error {
 	p := c.Publication
+	p.Owner, p.ByCompanion = m.ID, byCompanion
 	if err := m.checkPermission(0); err != nil {
 		return err
 	}
@@ -49,7 +52,7 @@ func (c Publish) apply(r *room, m *member) error {
 	}
 	old := r.pubs[p.ID]
 	switch {
-	case old != nil && old.owner != m:
+	case old != nil && old.SentBy() != p.SentBy():
 		return Errorf(Exists, "the stream belongs to another participant")
 	case old != nil && old.Source != p.Source:
 		return Errorf(Exists, "the stream is already published with a different source")
@@ -230,16 +233,16 @@ func (r *room) unpublish(p *publication) {
 	delete(r.pubs, p.ID)
 	r.pubOrder = slices.DeleteFunc(r.pubOrder, func(o *publication) bool { return o == p })
 	p.owner.pubs--
-	r.broadcast(Unpublished{Pub: p.Publication, Moved: !p.owner.In.IsZero()})
+	r.broadcast(Unpublished{Pub: p.Publication, Moved: !p.owner.In.IsZero() && !p.ByCompanion})
 	r.stopTalkingIfMuted(p.owner)
 }
 
 func (r *room) unpublishAll(m *member) {
-	if m.pubs == 0 {
+	if m.pubs == 0 && !m.isCompanion() {
 		return
 	}
 	for _, p := range slices.Clone(r.pubOrder) {
-		if p.owner == m {
+		if p.owner == m || p.SentBy() == m.ID {
 			r.unpublish(p)
 		}
 	}
@@ -316,6 +319,6 @@ func (r *room) updateWantedLayer(p *publication) {
 	}
 	if best != p.wanted {
 		p.wanted = best
-		r.sendTo(p.owner, Wanted{ID: p.ID, Layer: best})
+		r.sendTo(cmp.Or(r.members.byID[p.SentBy()], p.owner), Wanted{ID: p.ID, Layer: best})
 	}
 }

@@ -102,8 +102,9 @@ func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions)
 	return m
 }
 
-// republish restores a member's streams.
+// republish restores a member's streams. Those of a companion belong to its parent.
 func (r *room) republish(m *member, pubs []Publication) {
+	m = cmp.Or(r.members.byID[m.parent], m)
 	for _, p := range pubs {
 		mayPublish := m.pubs < MaxPublications && !m.waiting
 		if checkStored(p) == nil && r.pubs[p.ID] == nil && mayPublish {
@@ -178,7 +179,7 @@ func (r *room) reserveMembers(s State) {
 		id := was.Participant.ID
 		sends := slices.DeleteFunc(slices.Clone(s.Publications), func(p Publication) bool { return p.Owner != id })
 		hidden := was.Participant.Kind.Hidden()
-		if hidden && len(sends) == 0 || r.members.byID[id] != nil {
+		if hidden && len(sends) == 0 || !was.Of.IsZero() || r.members.byID[id] != nil {
 			continue
 		}
 		if _, removed := findRemoval(Claim{Member: was}.preview()); removed {
@@ -190,6 +191,7 @@ func (r *room) reserveMembers(s State) {
 			r.noteArrival(m)
 		}
 		r.countMember(m)
+		r.reserveCompanion(m, sends)
 		r.republish(m, sends)
 		r.deadlines.startGrace(m, expectGrace)
 		r.applyDecisions(m, applied[id])
@@ -219,7 +221,7 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox, applied PersonalDe
 		r.announceChange(m, what, ParticipantID{})
 	}
 	for _, p := range slices.Clone(r.pubOrder) {
-		if p.owner == m {
+		if p.SentBy() == m.ID {
 			r.syncPublication(p, c.Publications)
 		}
 	}

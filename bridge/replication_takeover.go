@@ -145,6 +145,9 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 	applied, findRemoval := was.appliedDecisions(), r.decided.removalFinder(r.banned, &r.attendances)
 	for i, c := range claims {
 		claimed := c.preview()
+		if claimed.isCompanion() {
+			continue
+		}
 		k, removed := findRemoval(claimed)
 		if over {
 			k, removed = Removal{ID: claimed.ID, Ended: true}, true
@@ -157,6 +160,7 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 			r.applyRemoval(m, k)
 		}
 	}
+	r.claimCompanions(claims, taken)
 	for i, m := range taken {
 		if m != nil {
 			r.resubscribe(m, claims[i].Subscriptions)
@@ -192,7 +196,7 @@ func (s *State) appliedDecisions() map[ParticipantID]PersonalDecisions {
 	return applied
 }
 
-// OwnersAndPermissions returns the owner of each publication (zero if unknown) and the permissions of each
+// OwnersAndPermissions returns Publication.SentBy of each publication (zero if unknown) and the permissions of each
 // participant (none if waiting or absent). Relays between nodes use it for authorization. It returns NotFound if
 // there is no such room.
 func (l *Local) OwnersAndPermissions(
@@ -202,7 +206,7 @@ func (l *Local) OwnersAndPermissions(
 		owners, can = make([]ParticipantID, len(pubs)), make([]Permissions, len(people))
 		for i, id := range pubs {
 			if p := cmp.Or(r.pubs[id], r.pubs[id.Backup()]); p != nil {
-				owners[i] = p.Owner
+				owners[i] = p.SentBy()
 			}
 		}
 		for i, id := range people {

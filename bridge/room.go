@@ -76,7 +76,7 @@ type member struct {
 	since      time.Time // when the client's current connection joined
 	expected   bool      // reserved, but not yet claimed by its node
 	pubs       int
-	parent     ParticipantID // the participant that this hidden member belongs to; may be zero
+	parent     ParticipantID // zero unless this member is a companion
 	score      int           // connection quality; -1: unknown
 	kick       Kicked        // the event that it received when it was kicked
 
@@ -224,15 +224,15 @@ func (r *room) info() Info {
 }
 
 // isHiddenClient reports whether a member is a hidden client, as opposed to a service of this
-// server or a visible participant's second membership. A service has a role limit and no user.
+// server or a companion. A service has a role limit and no user.
 func (m *member) isHiddenClient() bool {
-	return m.Kind.Hidden() && m.parent.IsZero() && (m.maxRole == NoRole || m.User != "")
+	return m.Kind.Hidden() && !m.isCompanion() && (m.maxRole == NoRole || m.User != "")
 }
 
 // seesHidden reports whether a member is a moderating service of this server. No client sees
 // hidden participants, whatever its role.
 func (m *member) seesHidden() bool {
-	return m.Kind.Hidden() && m.parent.IsZero() && !m.isHiddenClient() && m.Can.Has(Kicking)
+	return m.Kind.Hidden() && !m.isHiddenClient() && m.Can.Has(Kicking)
 }
 
 // snapshot returns the room state that m may see.

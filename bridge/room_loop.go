@@ -81,7 +81,7 @@ func (r *room) serve(l request) response {
 	}
 	r.followUp = nil
 	settings := r.spec.Settings
-	err := l.cmd.apply(r, l.from)
+	err := r.applyCommand(l.cmd, l.from)
 	if r.spec.Settings != settings {
 		r.stampSettings(settings)
 	}

@@ -24,6 +24,9 @@ func (st *sessionState) enforce(e Event) bool {
 	case PeerAudio:
 		st.trackAudioFaults(e.Peer, e)
 		return false
+	case CompanionTraffic:
+		st.addCompanionTraffic(e.Report)
+		return false
 	case PeerChanged:
 		st.trackAudioFaults(e.Peer, e)
 	case PeerTrack:
@@ -164,7 +167,7 @@ func (st *sessionState) applyPermissions(can Permissions) {
 
 // setPublication records the state of one of this session's publications.
 func (st *sessionState) setPublication(pub Publication) {
-	if pub.Owner != st.self {
+	if pub.SentBy() != st.memberID() {
 		return
 	}
 	st.mu.Lock()
@@ -188,7 +191,7 @@ func (st *sessionState) setPublication(pub Publication) {
 
 // endPublication records that one of this session's publications has ended.
 func (st *sessionState) endPublication(pub Publication) {
-	if pub.Owner != st.self {
+	if pub.SentBy() != st.memberID() {
 		return
 	}
 	st.mu.Lock()
@@ -282,6 +285,7 @@ func (st *sessionState) pendingReports() (say []Command) {
 	if st.waiting || st.over {
 		return nil
 	}
+	say, st.call.unsent = st.call.unsent, nil
 	talking := false
 	for id, p := range st.ownPubs {
 		if !p.published || p.carried {

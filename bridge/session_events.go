@@ -66,6 +66,9 @@ func (st *sessionState) leaveGroupToWait() (events []Event) {
 
 // fromHome translates an event of the session's room. It returns nil for one that the client must not see.
 func (st *sessionState) fromHome(e Event) Event {
+	if st.isCompanion() {
+		return st.forCompanion(e)
+	}
 	if e = st.trackHome(e); e == nil || st.takeRestoredCaptions(e) {
 		return nil
 	}
@@ -188,13 +191,16 @@ func (st *sessionState) groupInfo(g *groupMembership) Info {
 
 // homeView returns a snapshot of the session's room as the client sees it.
 func (st *sessionState) homeView(at Snapshot) Snapshot {
+	if st.isCompanion() {
+		return st.companionView(at)
+	}
 	at.Room, at.Self = st.route.shownInfo(at.Room), withoutGroup(at.Self)
 	return at
 }
 
 // groupView returns a snapshot of a group's room as the client sees it.
 func (st *sessionState) groupView(g *groupMembership, at, main Snapshot) Snapshot {
-	g.info = at.Room
+	g.info, g.joined = at.Room, at.Self.Joined
 	at.Room, at.Group, at.Knocking = st.groupInfo(g), g.Group, main.Knocking
 	at.Room.Speaker = g.info.Speaker
 	at.Elsewhere = slices.DeleteFunc(slices.Concat(main.Participants, main.Elsewhere), func(p Participant) bool { return p.In == g.ID })

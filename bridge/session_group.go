@@ -29,6 +29,8 @@ type groupMembership struct {
 	out  *Outbox
 	info Info       // of the group's room
 	hand *RaiseHand // the change that the main room lacks; may be nil
+
+	joined time.Time // Participant.Joined in the group's room
 }
 
 // route is the state from which a session decides to move. The main room only publishes assignments, so a failover
@@ -52,7 +54,7 @@ type route struct {
 }
 
 // assigned returns the group that the session belongs in.
-func (r *route) assigned() GroupID { return r.info.Breakouts.GroupOf(followedID(r.self, r.req.Of)) }
+func (r *route) assigned() GroupID { return r.info.Breakouts.GroupOf(followedID(r.self)) }
 
 // mustMove reports whether the session, which is in the given group, has an assignment to follow.
 func (r *route) mustMove(in GroupID) bool {
@@ -97,7 +99,7 @@ func (r *route) moveDelay(moves int) (delay time.Duration) {
 	if moves <= unspreadMoves {
 		return delay
 	}
-	id := followedID(r.self, r.req.Of)
+	id := r.self.ID
 	share := time.Duration(binary.BigEndian.Uint16(id.uuid[14:]))
 	return delay + min(time.Duration(moves)*spreadPerMove, maxSpread)*share>>16
 }
@@ -221,7 +223,7 @@ func (st *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembershi
 	if err != nil {
 		return nil, at, err
 	}
-	return &groupMembership{Group: g, link: link, out: out}, at, nil
+	return &groupMembership{Group: g, link: link, out: out, joined: at.Self.Joined}, at, nil
 }
 
 // changeGroup moves the session to a group, or to the main room for the zero Group. If the target refuses the session,

@@ -106,7 +106,7 @@ func (l *Local) Release(token ResumeToken) (RoomID, ParticipantID, error) {
 	close(away.stop)
 	<-away.done
 	st.finish(ByMove)
-	return st.room, st.self, nil
+	return st.room, st.memberID(), nil
 }
 
 // Resume resumes a detached session. It returns NotFound if the session no longer exists.

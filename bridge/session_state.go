@@ -25,6 +25,8 @@ type sessionState struct {
 	room       RoomID        // changed by a move, with the mutexes of the session and the Local held
 	self       ParticipantID // the same
 	mediaOwner ParticipantID // the first value of self, by which the engine knows the client
+	mediaKind  Kind          // the kind of mediaOwner
+	companion  ParticipantID // the member's id if it is a companion; self is then its parent
 	kind       Kind
 	dialect    string
 	shows      Features
@@ -77,7 +79,7 @@ type sessionState struct {
 
 func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {
 	st := &sessionState{
-		local: l, home: link, room: room, self: at.Self.ID, mediaOwner: at.Self.ID,
+		local: l, home: link, room: room, self: at.Self.ID, mediaOwner: at.Self.ID, mediaKind: at.Self.Kind,
 		kind: at.Self.Kind, dialect: at.Self.Dialect, shows: at.Self.Shows, out: out,
 		maxBitrate: at.Room.MaxBitrate, codecs: at.Room.Codecs(), waiting: at.Waiting, can: at.Self.Can,
 		showsEncrypted: at.Self.Shows.Has(ShowsEncrypted),

@@ -215,10 +215,10 @@ func (m *mirror) putParticipant(p bridge.Participant) {
 	m.people = append(m.people, p)
 }
 
-// published returns the publications of a participant.
+// published returns the publications that a member sends.
 func (m *mirror) published(id bridge.ParticipantID) (pubs []bridge.Publication) {
 	for _, p := range m.pubs {
-		if p.Owner == id {
+		if p.SentBy() == id {
 			pubs = append(pubs, p)
 		}
 	}

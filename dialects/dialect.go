@@ -78,6 +78,10 @@ type Env struct {
 	// Mirror feeds the publication to with the media of a room's publication from, until stop is called. It may be nil.
 	Mirror func(room bridge.RoomID, from, to bridge.PublicationID) (stop func(), err error)
 
+	// MountCompanions adds the routes below CompanionPath to a dialect whose clients use LiveKit's protocol for their media.
+	// It is nil only in tests.
+	MountCompanions func(mux *http.ServeMux, env Env) CompanionIssuer
+
 	// Redirect returns this dialect's root URL on a node that new clients should use, or "" if this node is as good
 	// as any. The URL has the scheme http or https, and ends with a slash. It may be nil; see OtherNode.
 	Redirect func() string

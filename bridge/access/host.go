@@ -173,7 +173,7 @@ func (h *Host) joinOrOpen(ctx context.Context, req bridge.JoinRequest) (_ *bridg
 		return nil, err
 	}
 	req.Removed = removed
-	if req.Kind.Hidden() && !req.Grant.ReplacesPassword() { // such clients only observe running rooms
+	if req.IsAuxiliary() { // such sessions join only running rooms
 		return h.Host.Join(ctx, req)
 	}
 	// A running room is joined without the store, and without the client's spec: the room may end meanwhile.

@@ -152,7 +152,7 @@ type admittingHost struct {
 
 // Join implements bridge.Host.
 func (h admittingHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	if req.Kind.Hidden() && !req.Grant.ReplacesPassword() { // sessions that dialects open for themselves, or for clients that have joined
+	if req.IsAuxiliary() { // sessions that dialects open for themselves, or for clients that have joined
 		return h.Host.Join(ctx, req)
 	}
 	running := false

@@ -90,6 +90,9 @@ func (ms *membership) readSubscribers(q *livekit.SubscriptionPermission) *subscr
 // onSubscriptionPermission sets which participants may receive the client's tracks (PROTOCOL.md 10). A track whose
 // audience the room does not accept is unpublished.
 func (ms *membership) onSubscriptionPermission(ctx context.Context, q *livekit.SubscriptionPermission) error {
+	if ms.isCompanion() && !q.GetAllParticipants() {
+		return ms.handler.reportFailure(bridge.Errorf(bridge.NotSupported, "a media connection cannot restrict its subscribers"))
+	}
 	before := ms.subscribers
 	if ms.subscribers = ms.readSubscribers(q); before == nil && ms.subscribers == nil {
 		return nil

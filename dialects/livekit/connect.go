@@ -45,10 +45,15 @@ type connectParams struct {
 	via               string               // see attrVia
 	initialRequest    *livekit.JoinRequest // the v1 join request, with the tracks to publish immediately
 	dispatch          agents.Dispatch
+
+	ticket *bridge.CompanionTicket // nil unless the connection is a companion
 }
 
 // parseConnect authenticates and parses a connect request. v1 is true for the /rtc/v1 paths.
 func (srv *server) parseConnect(r *http.Request, v1 bool) (p connectParams, err error) {
+	if srv.companionKey != nil {
+		return srv.parseCompanion(r, v1)
+	}
 	if p.accessToken, err = srv.authenticate(r.Context(), r); err != nil {
 		return p, err
 	}
@@ -276,6 +281,9 @@ func (srv *server) connectHandler(v1 bool) http.HandlerFunc {
 
 // join adds a client to the room of its token.
 func (srv *server) join(p connectParams, r *http.Request) (*bridge.Session, error) {
+	if p.ticket != nil {
+		return srv.env.Host.Join(r.Context(), p.ticket.Request(Name))
+	}
 	if err := srv.checkScope(r.Context(), p); err != nil {
 		return nil, err
 	}
@@ -297,7 +305,11 @@ func (srv *server) checkScope(ctx context.Context, p connectParams) error {
 func (srv *server) validateHandler(v1 bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		p, err := srv.parseConnect(r, v1)
-		if err == nil && !p.resuming {
+		switch {
+		case err != nil || p.resuming:
+		case p.ticket != nil:
+			err = srv.checkCompanion(r.Context(), *p.ticket)
+		default:
 			if err = srv.checkScope(r.Context(), p); err == nil {
 				err = srv.checkJoin(r.Context(), srv.joinRequest(p, r))
 			}

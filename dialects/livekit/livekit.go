@@ -164,6 +164,8 @@ type server struct {
 	agents *agents.Service
 	egress *egress.Service
 
+	companionKey []byte // set only by MountCompanions, whose server has no keys, rooms, agents or egress
+
 	forcedRelays forcedRelays
 	forwarders   atomic.Int64 // running on this node
 }
@@ -220,10 +222,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 
 // registerRoutes registers the routes of PROTOCOL.md 2.
 func (srv *server) registerRoutes(mux dialects.Mux) {
-	mux.Handle("/rtc", withCORS(srv.connectHandler(false)))
-	mux.Handle("/rtc/v1", withCORS(srv.connectHandler(true)))
-	mux.Handle("/rtc/validate", withCORS(srv.validateHandler(false)))
-	mux.Handle("/rtc/v1/validate", withCORS(srv.validateHandler(true)))
+	srv.registerClientRoutes(mux, "")
 	mux.Handle("/{$}", withCORS(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("OK")) })) // the client may have disconnected
 	mux.Handle(livekit.RoomServicePathPrefix, withCORS(srv.serviceHandler(livekit.NewRoomServiceServer(service{srv})).ServeHTTP))
 	mux.Handle(livekit.AgentDispatchServicePathPrefix, withCORS(srv.serviceHandler(livekit.NewAgentDispatchServiceServer(srv.agents)).ServeHTTP))
@@ -236,6 +235,13 @@ func (srv *server) registerRoutes(mux dialects.Mux) {
 	}
 	mux.Handle(livekit.EgressPathPrefix, withCORS(egressHandler))
 	srv.registerWHIP(mux)
+}
+
+func (srv *server) registerClientRoutes(mux dialects.Mux, prefix string) {
+	mux.Handle(prefix+"/rtc", withCORS(srv.connectHandler(false)))
+	mux.Handle(prefix+"/rtc/v1", withCORS(srv.connectHandler(true)))
+	mux.Handle(prefix+"/rtc/validate", withCORS(srv.validateHandler(false)))
+	mux.Handle(prefix+"/rtc/v1/validate", withCORS(srv.validateHandler(true)))
 }
 
 // limits returns the connection limits. The burst is large because a client sends three track_setting requests for

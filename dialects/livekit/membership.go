@@ -76,7 +76,11 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 	at := ms.session.At
 	ms.loadSnapshot(at)
 	ms.handler.conn.Log = ms.log().With("room", at.Room.ID, "participant", at.Self.ID)
-	ms.log().Info("joined")
+	if ms.isCompanion() {
+		ms.log().Info("media connection opened")
+	} else {
+		ms.log().Info("joined")
+	}
 	j := &livekit.JoinResponse{
 		Room: ms.roomInfo(), Participant: ms.nextInfo(ms.me), ServerInfo: ms.serverInfo(), ServerVersion: api.ServerInfo().Version, IceServers: ms.handler.iceServers(),
 		PingInterval: pingInterval, PingTimeout: pingTimeout, FastPublish: true, SubscriberPrimary: !ms.handler.single,
@@ -104,6 +108,9 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 
 // signToken returns a token with the client's current room, name, metadata and grants.
 func (ms *membership) signToken() (string, error) {
+	if ms.isCompanion() {
+		return ms.handler.server.signCompanionToken(companionClaims{Ticket: *ms.handler.ticket, Refreshed: true})
+	}
 	grant := ms.handler.Video.Clone()
 	p := ms.me.view().permission()
 	p.Hidden = grant.Hidden != ms.me.invertsHidden() // a recorder is hidden without this grant

@@ -93,7 +93,7 @@ func (ms *membership) listDeparted(at bridge.Snapshot) map[bridge.ParticipantID]
 	}
 	for _, p := range gone {
 		if ms.isVisible(p) {
-			all[p.ID] = &member{handle: unique.Make(participantView{id: p.ID, sid: api.ParticipantSID(p), identity: api.IdentityOf(p)})}
+			all[p.ID] = &member{handle: unique.Make(ms.adaptView(participantView{id: p.ID, sid: api.ParticipantSID(p), identity: api.IdentityOf(p)}))}
 		}
 	}
 	return all

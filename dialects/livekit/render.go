@@ -50,6 +50,9 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 		return err
 	}
 	ms.scheduleRecount(e)
+	if ms.isCompanion() {
+		return nil
+	}
 	if ms.dataTracks.isAffectedBy(e) {
 		if err := ms.reconcileDataTracks(ctx); err != nil {
 			return err
@@ -94,6 +97,9 @@ func (ms *membership) onEnded(_ context.Context, e bridge.Ended) error {
 func (ms *membership) onRelocated(_ context.Context, e bridge.Relocated) error {
 	if e.Node != "" {
 		return ms.handler.disconnect(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_RECONNECT)
+	}
+	if ms.isCompanion() { // for this reason, OpenTalk requests a new token and keeps its devices on
+		return ms.handler.disconnect(livekit.DisconnectReason_MIGRATION, livekit.LeaveRequest_DISCONNECT)
 	}
 	return ms.handler.disconnect(livekit.DisconnectReason_DUPLICATE_IDENTITY, livekit.LeaveRequest_DISCONNECT)
 }

@@ -3,6 +3,7 @@ package livekit
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -28,8 +29,12 @@ type storedSession struct {
 }
 
 // sessionKey returns the store key of a storedSession. Any valid token for the identity may resume the session.
-func sessionKey(room bridge.RoomID, identity string) bridge.Secret {
-	return bridge.Secret("livekit " + api.ParticipantID(room, identity).String())
+func (p connectParams) sessionKey(room bridge.RoomID) bridge.Secret {
+	key := "livekit " + p.memberID(room).String()
+	if t := p.ticket; t != nil { // the token of an earlier membership must not resume this one
+		key += fmt.Sprintf(" %d %s", t.Joined.UnixNano(), t.Room)
+	}
+	return bridge.Secret(key)
 }
 
 // storeForResume detaches the session and stores it for the client's next connection, on any node.
@@ -43,7 +48,7 @@ func (h *connHandler) storeForResume(ctx context.Context) {
 	}
 	value, err := json.Marshal(storedSession{api.ParticipantSID(ms.self), string(token)})
 	if err == nil {
-		err = h.server.env.Store.Tickets().Put(ctx, sessionKey(ms.room.ID, h.roomIdentity()), value, time.Now().Add(keepTime))
+		err = h.server.env.Store.Tickets().Put(ctx, h.sessionKey(ms.room.ID), value, time.Now().Add(keepTime))
 	}
 	if err != nil {
 		h.conn.Log.Warn("could not store the session for resumption; the client will have to rejoin", "err", err)
@@ -53,7 +58,7 @@ func (h *connHandler) storeForResume(ctx context.Context) {
 // resumeSession resumes the client's session. If the session or its peer connections are gone, the client is asked
 // for a full reconnect; an HTTP error before the upgrade would make it give up (PROTOCOL.md 14).
 func (h *connHandler) resumeSession(ctx context.Context) error {
-	session, err := h.server.reclaimSession(ctx, h.room, h.roomIdentity(), h.sid)
+	session, err := h.server.reclaimSession(ctx, h.connectParams)
 	if err != nil {
 		h.conn.Log.Debug("could not resume the session; asking the client to reconnect", "err", err)
 		return h.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
@@ -72,7 +77,7 @@ func (h *connHandler) resumeSession(ctx context.Context) error {
 
 // reclaimSession takes over a stored session. If the old connection has not yet noticed that it is lost, it is
 // asked to release the session.
-func (srv *server) reclaimSession(ctx context.Context, room bridge.RoomID, identity, sid string) (*bridge.Session, error) {
+func (srv *server) reclaimSession(ctx context.Context, p connectParams) (*bridge.Session, error) {
 	if srv.env.Store == nil {
 		return nil, bridge.Errorf(bridge.NotFound, "cannot resume: no store is configured")
 	}
@@ -81,10 +86,10 @@ func (srv *server) reclaimSession(ctx context.Context, room bridge.RoomID, ident
 	look := time.NewTicker(yieldPoll)
 	defer look.Stop()
 	for asked := false; ; asked = true {
-		data, err := srv.env.Store.Tickets().Take(ctx, sessionKey(room, identity))
+		data, err := srv.env.Store.Tickets().Take(ctx, p.sessionKey(p.room))
 		if err == nil {
 			var k storedSession
-			if err := json.Unmarshal(data, &k); err != nil || sid != "" && k.SID != sid {
+			if err := json.Unmarshal(data, &k); err != nil || p.sid != "" && k.SID != p.sid {
 				return nil, bridge.Errorf(bridge.NotFound, "cannot resume: the stored session has a different sid")
 			}
 			return srv.env.Host.Resume(ctx, bridge.ResumeToken(k.Token))
@@ -93,7 +98,7 @@ func (srv *server) reclaimSession(ctx context.Context, room bridge.RoomID, ident
 			return nil, err
 		}
 		if !asked {
-			if err := srv.requestYield(ctx, room, api.ParticipantID(room, identity)); err != nil {
+			if err := srv.requestYield(ctx, p); err != nil {
 				return nil, err
 			}
 		}

@@ -55,8 +55,14 @@ func (srv *server) inRoomOf(ctx context.Context, x *bridge.Session, id bridge.Pa
 }
 
 // requestYield asks a participant's session to close its connection.
-func (srv *server) requestYield(ctx context.Context, room bridge.RoomID, id bridge.ParticipantID) error {
-	return bridge.AsService(ctx, srv.env.Host, room, Name, func(x *bridge.Session) error {
+func (srv *server) requestYield(ctx context.Context, p connectParams) error {
+	if p.ticket != nil {
+		if err := srv.checkCompanion(ctx, *p.ticket); bridge.CodeOf(err) == bridge.Forbidden {
+			return err
+		}
+	}
+	id := p.memberID(p.room)
+	return bridge.AsService(ctx, srv.env.Host, p.room, Name, func(x *bridge.Session) error {
 		return srv.inRoomOf(ctx, x, id, func(x *bridge.Session) error { return x.Do(ctx, bridge.Send{To: id, Topic: topicYield}) })
 	})
 }

@@ -29,10 +29,7 @@ type accessToken struct {
 // authenticate verifies the request's token, which is in the Authorization header or, from browsers, in the query
 // (PROTOCOL.md 3). A bad signature is reported as a failed login; an expired token is not.
 func (srv *server) authenticate(ctx context.Context, r *http.Request) (accessToken, error) {
-	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if !ok {
-		token = r.FormValue("access_token")
-	}
+	token := tokenOf(r)
 	tok, err := srv.verifyToken(token)
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Secret: bridge.Secret(token), Unguessable: true}
 	// The signature is verified before the times, so neither of these is a failed login.
@@ -53,6 +50,13 @@ func (srv *server) authenticate(ctx context.Context, r *http.Request) (accessTok
 		return tok, bridge.Errorf(bridge.Unauthenticated, "the token is not valid yet: check its nbf claim and the clocks of its issuer and this server")
 	}
 	return srv.verifyLogin(ctx, tok)
+}
+
+func tokenOf(r *http.Request) string {
+	if token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
+		return token
+	}
+	return r.FormValue("access_token")
 }
 
 // verifyToken checks a token's signature and validity period.

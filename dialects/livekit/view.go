@@ -93,7 +93,7 @@ func (ms *membership) updateMember(m *member, p bridge.Participant) {
 		session string
 	}
 	sid, _ := ms.session.EncodeOnce(sidKey{p.ID, p.Attrs[api.AttrSession]}, func() ([]byte, error) { return []byte(api.ParticipantSID(p)), nil })
-	who := viewWithSID(p, string(sid))
+	who := ms.adaptView(viewWithSID(p, string(sid)))
 	switch list := p.Attrs[bridge.AttrViewers]; {
 	case list == "" || !ms.isFederation():
 	case p.ID == ms.self.ID: // for its token: a puppet that reconnects stays hidden until it has sent the list again
@@ -196,7 +196,9 @@ func (ms *membership) loadSnapshot(at bridge.Snapshot) {
 	if ms.isFederation() {
 		ms.session.ConfirmAnswers()
 	}
-	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
+	if !ms.isCompanion() {
+		ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
+	}
 	ms.session.At = bridge.Snapshot{} // each member would otherwise retain a copy of the whole room
 }
 

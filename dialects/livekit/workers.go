@@ -50,7 +50,7 @@ func (srv *server) workerHandler(w http.ResponseWriter, r *http.Request) {
 // dispatchAtJoin applies the room configuration of the client's token. A failure does not affect the client.
 func (h *connHandler) dispatchAtJoin(ctx context.Context) {
 	at := h.session.At
-	if h.isAgent() {
+	if h.isAgent() || h.ticket != nil {
 		return
 	}
 	if err := h.server.agents.DispatchForToken(ctx, at, h.GetRoomConfiguration().GetAgents()); err != nil {

@@ -245,6 +245,7 @@ func actions() []*action {
 var byServer = map[string]string{
 	"PutDoc":            "dialects store their own state in documents",
 	"ReportTalking":     "the session sends it when the engine detects speech",
+	"ReportTraffic":     "the session of a companion sends it",
 	"ReportCongestion":  "the server sends it for a slow data channel",
 	"ReportCodec":       "the session sends it for the codec that the engine receives",
 	"ReportUnplayable":  "the session sends it for a track that its client cannot play",
