@@ -106,7 +106,7 @@ func TestCompanionEndsWithTheMembership(t *testing.T) {
 			equal(t, "room", c.joinCompanion(c.bob.CompanionTicket()).Room(), "other")
 		},
 		"breakout": func(c *scene) {
-			c.mo.Does(bridge.OpenBreakouts{Groups: []bridge.Group{{Name: "A"}}})
+			c.mo.Does(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "A"}}}})
 			groups := bridgetest.ExpectEvent[bridge.RoomChanged](c.mo, nil).Room.Breakouts.Groups
 			c.mo.Does(bridge.AssignGroup{Target: id(c.bob), Group: groups[0].ID})
 			bridgetest.ExpectEvent[bridge.SessionMoved](c.bob, nil)

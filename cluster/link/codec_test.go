@@ -106,6 +106,8 @@ func fill(r *rand.Rand, v reflect.Value, depth int) {
 		fill(r, v.Elem(), depth+1)
 	case reflect.String:
 		v.SetString(fmt.Sprint("text ", r.IntN(1000)))
+	case reflect.Float64:
+		v.SetFloat(1 + r.Float64())
 	case reflect.Bool:
 		v.SetBool(true)
 	case reflect.Int, reflect.Int64:
@@ -127,6 +129,8 @@ func fillBinary(r *rand.Rand, v reflect.Value, u encoding.BinaryUnmarshaler) {
 		*u = bridge.Quote(fmt.Sprint("text ", r.IntN(1000)))
 	case *netip.Addr:
 		*u = netip.AddrFrom4([4]byte{10, 0, 0, byte(r.IntN(256))})
+	case *netip.AddrPort:
+		v.Set(reflect.ValueOf(netip.MustParseAddrPort("192.0.2.1:5004")))
 	case *netip.Prefix:
 		*u = netip.MustParsePrefix("10.0.0.0/24")
 	default:

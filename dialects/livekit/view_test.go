@@ -23,7 +23,7 @@ func TestListOfViewersReachesOnlyObservers(t *testing.T) {
 		"an observer":       {bridge.Participant{Kind: bridge.Service, Attrs: via}, list},
 		"the puppet itself": {puppet(list), bridge.EncodeViewers(nil)},
 	} {
-		ms := &membership{self: c.self}
+		ms := &membership{handler: &connHandler{}, self: c.self}
 		var before, after member
 		ms.updateMember(&before, puppet(list))
 		if got := before.view().attributes(); got["bridge.viewers"] != c.want || got["a"] != "b" {
