@@ -97,7 +97,7 @@ func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bo
 		c.PrintErrln(escapeControl(why, ""))
 	}
 	if site.MayBeLiveKit {
-		c.PrintErrln("warning: the first releases of OpenTalk 2.x have this schema too; only the web frontend 1.x works with Dragoman")
+		c.PrintErrln("note: if the site's web frontend is 2.0 to 2.8, the k3k dialect needs frontend_version")
 	}
 	for _, room := range done.Encrypted {
 		c.Printf("room %s has end-to-end encryption, which is not imported\n", escapeControl(room, ""))

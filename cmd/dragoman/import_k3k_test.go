@@ -44,9 +44,9 @@ func TestImportK3KDatabase(t *testing.T) {
 	contains(t, run(exitFailed), "refinery_schema_history is missing")
 	site, err := os.ReadFile("testdata/opentalk.sql")
 	check(err)
-	change(string(site) + `INSERT INTO refinery_schema_history VALUES (47)`)
-	contains(t, run(exitFailed), "schema version 47 belongs to OpenTalk 2.x")
-	change(`DELETE FROM refinery_schema_history WHERE version = 47`)
+	change(string(site) + `INSERT INTO refinery_schema_history VALUES (61)`)
+	contains(t, run(exitFailed), "schema version 61 belongs to OpenTalk 2.9")
+	change(`DELETE FROM refinery_schema_history WHERE version = 61`)
 	contains(t, run(exitFailed), `--tenant, such as ["main" "other"]`)
 	dry := run(exitOK, "--tenant=main", "--dry-run")
 	if files, _ := os.ReadDir(dir); len(files) > 0 {
@@ -57,6 +57,14 @@ func TestImportK3KDatabase(t *testing.T) {
 	change(`ALTER TABLE rooms ADD e2e_encryption boolean; UPDATE rooms SET e2e_encryption = id = id(21)`)
 	if out := run(exitOK, "--tenant=main"); strings.Count(out, "encryption") != 1 || !strings.Contains(out, "0021 has end-to-end") {
 		t.Errorf("want one encrypted room:\n%s", out)
+	}
+
+	for _, migration := range []string{
+		`ALTER TABLE events DROP is_recurring; UPDATE users SET language = nullif(language, ''); UPDATE refinery_schema_history SET version = 56`,
+		`ALTER TABLE events DROP is_time_independent; UPDATE refinery_schema_history SET version = 60`,
+	} {
+		change(migration)
+		contains(t, run(exitOK, "--tenant=main"), "already present: 8")
 	}
 
 	node := testnode.Start(t, testnode.Options{Config: func(c *config.Config) { c.DataDir = dir }})
@@ -83,7 +91,7 @@ func TestImportK3KDatabase(t *testing.T) {
 
 	change(`ALTER TABLE event_invites ADD role text DEFAULT 'moderator'; ALTER TABLE event_email_invites ADD role text DEFAULT 'guest';
 		ALTER TABLE events ADD show_meeting_details boolean DEFAULT true; ALTER TABLE users ADD disabled_since timestamptz, ADD avatar_url text;
-		UPDATE refinery_schema_history SET version = 46; UPDATE invites SET active = false; DELETE FROM sip_configs;
+		UPDATE invites SET active = false; DELETE FROM sip_configs;
 		DELETE FROM event_exceptions WHERE kind = 'cancelled'; DELETE FROM events WHERE id = id(32); DELETE FROM rooms WHERE id = id(23)`)
 	contains(t, run(exitOK, "--tenant=main", "--dry-run"), "updated: 2", "deleted: 4")
 	contains(t, run(exitOK, "--tenant=main"), "updated: 2", "deleted: 4")

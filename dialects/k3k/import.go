@@ -18,7 +18,7 @@ import (
 type Site struct {
 	Items  []json.RawMessage // events, exceptions, rooms and invites, in any order
 	Assets int               // number of recordings and other files, which are not imported
-	// MayBeLiveKit is set for the schema that the controllers of frontend 1.22 and of the first 2.x share.
+	// MayBeLiveKit is set for the schemas of sites that may have a frontend 2.x.
 	MayBeLiveKit bool
 
 	tenant string // ID of the tenant whose complete data this is; empty for lists

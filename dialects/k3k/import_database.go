@@ -11,8 +11,9 @@ import (
 
 // The versions of the controller's schema that ReadDatabase knows. A version is the number of the last migration.
 const (
-	oldestSchema = 23
-	newestSchema = 46 // controllers 0.21 to 0.28
+	oldestSchema  = 23
+	newestSchema  = 60 // the next migration is in controller 0.34, which has no k3k
+	liveKitSchema = 46 // shared by the controllers of frontend 1.22 and of 2.0 to 2.2
 )
 
 // ReadDatabase reads one tenant from the PostgreSQL database of an OpenTalk controller, in one read-only
@@ -30,7 +31,7 @@ func ReadDatabase(ctx context.Context, db *sql.DB, tenant string) (site Site, er
 	if err != nil {
 		return site, err
 	}
-	site.MayBeLiveKit = version == newestSchema
+	site.MayBeLiveKit = version >= liveKitSchema
 	if site.tenant, err = findTenant(ctx, tx, tenant); err != nil {
 		return site, err
 	}
@@ -61,7 +62,7 @@ func readSchemaVersion(ctx context.Context, tx *sql.Tx) (int, error) {
 		return 0, err
 	}
 	if version > newestSchema {
-		return 0, fmt.Errorf("schema version %d belongs to OpenTalk 2.x, which is not supported because its frontend uses LiveKit for media; "+
+		return 0, fmt.Errorf("schema version %d belongs to OpenTalk 2.9 or later, whose frontend is not supported; "+
 			"expected %d to %d", version, oldestSchema, newestSchema)
 	}
 	if version < oldestSchema {
@@ -113,7 +114,7 @@ func selectJSON[T any](ctx context.Context, tx *sql.Tx, query string, args ...an
 	return all, rows.Err()
 }
 
-// These queries return the fields of exported. They read the columns that older schemas lack through to_jsonb.
+// These queries return the fields of exported. They read the columns that some schemas lack through to_jsonb.
 const (
 	roomColumn = `json_build_object('id', r.id, 'password', nullif(r.password, ''), 'waiting_room', r.waiting_room,
 		'sip_id', s.sip_id, 'sip_password', s.password, 'enable_lobby', s.enable_lobby,
@@ -131,7 +132,7 @@ const (
 				SELECT event_id, created_at, NULL, email, 'pending', to_jsonb(i) ->> 'role' FROM event_email_invites i
 			) AS invitee GROUP BY event_id
 		), favorites AS (SELECT event_id, json_agg(user_id) AS list FROM event_favorites GROUP BY event_id)
-		SELECT e.id, CASE WHEN is_recurring THEN 'recurring' ELSE 'single' END AS type, title, description, is_adhoc, is_time_independent,
+		SELECT e.id, CASE WHEN recurs THEN 'recurring' ELSE 'single' END AS type, title, description, is_adhoc, timeless AS is_time_independent,
 			json_build_object('id', e.created_by) AS created_by, e.created_at, e.updated_at, to_jsonb(e) -> 'revision' AS revision,
 			to_jsonb(e) -> 'show_meeting_details' AS show_meeting_details,
 			schedule.*, invitees.list AS invitees, favorites.list AS favorite_of, ` + roomColumn + `
@@ -140,13 +141,18 @@ const (
 		LEFT JOIN sip_configs s ON s.room = r.id
 		LEFT JOIN invitees ON invitees.event_id = e.id
 		LEFT JOIN favorites ON favorites.event_id = e.id
+		CROSS JOIN LATERAL ( -- schemas 55 and 60 drop the two columns
+			SELECT CASE WHEN to_jsonb(e) ? 'is_recurring' THEN (to_jsonb(e) ->> 'is_recurring')::boolean
+					ELSE recurrence_pattern <> '' AND starts_at IS NOT NULL END AS recurs,
+				coalesce((to_jsonb(e) ->> 'is_time_independent')::boolean, starts_at IS NULL) AS timeless
+		) AS kind
 		LEFT JOIN LATERAL (
 			SELECT coalesce(is_all_day, false) AS is_all_day,
 				json_build_object('timezone', starts_at_tz, 'datetime', starts_at) AS starts_at,
 				json_build_object('timezone', ends_at_tz,
-					'datetime', CASE WHEN is_recurring THEN starts_at + duration_secs * interval '1 second' ELSE ends_at END) AS ends_at,
-				CASE WHEN is_recurring THEN array_remove(string_to_array(recurrence_pattern, E'\n'), '') END AS recurrence_pattern
-		) AS schedule ON NOT is_time_independent
+					'datetime', CASE WHEN recurs THEN starts_at + duration_secs * interval '1 second' ELSE ends_at END) AS ends_at,
+				CASE WHEN recurs THEN array_remove(string_to_array(recurrence_pattern, E'\n'), '') END AS recurrence_pattern
+		) AS schedule ON NOT timeless
 		WHERE e.tenant_id = $1 ORDER BY e.id`
 
 	selectExceptions = `
