@@ -26,6 +26,8 @@ var chatActions = map[string]handler{
 		return t.session.Do(ctx, bridge.ClearChat{})
 	}),
 	"set_last_seen_timestamp": decoded((*membership).setSeen),
+	"get_history_chunk":       decoded((*membership).sendHistoryChunk),
+	"search_history":          decoded((*membership).searchHistory),
 }
 
 // sendMessage handles send_message.
@@ -108,10 +110,14 @@ func (ms *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved)
 	if e.Title != "" && ms.me.isOwner() { // the owner of the previous room has no privileges in this one
 		_ = ms.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOwner: ""}}) // the membership may have ended
 	}
+	if ms.usesLiveKit() { // the move has ended the media connection
+		return ms.sendCredentials(ctx, noFields{})
+	}
 	return nil
 }
 
 func (ms *membership) onChatCleared(_ context.Context, e bridge.ChatCleared) error {
+	ms.history = nil
 	return ms.handler.send(nsChat, "history_cleared", issuedBy{e.By})
 }
 
@@ -164,24 +170,15 @@ func storeReadMark(all *map[string]time.Time, target string, at time.Time) error
 	return nil
 }
 
-// chatState returns the chat part of join_success, with the newest message first.
+// chatState returns the chat part of join_success.
 func (ms *membership) chatState(at bridge.Snapshot) chatState {
 	seen := ms.handler.claims.Seen
 	c := chatState{
-		Enabled: !ms.room.NoChat, Room: []chatMessage{}, Groups: []groupHistory{}, Private: []privateHistory{},
+		Enabled: !ms.room.NoChat, Room: ms.historyDoc(at.Chat), Groups: []groupHistory{}, Private: []privateHistory{},
 		SeenRoom: stampOrNil(seen.Room), SeenPrivate: stamps(seen.Private), SeenGroup: stamps(seen.Group),
 	}
-	for i := range at.Chat {
-		e := at.Chat[len(at.Chat)-1-i]
-		if e.Text == "" {
-			continue
-		}
-		d := saidDoc(e)
-		d.Timestamp = stampOrNil(e.At)
-		c.Room = append(c.Room, d)
-	}
 	for _, g := range ms.me.groups() {
-		c.Groups = append(c.Groups, groupHistory{g, []chatMessage{}})
+		c.Groups = append(c.Groups, groupHistory{g, ms.historyDoc(nil)})
 	}
 	return c
 }

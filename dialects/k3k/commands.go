@@ -15,6 +15,8 @@ type (
 		DisplayName string `json:"display_name"`
 		RoomInfo    bool   `json:"room_info"` // an extension: the client wants room_info
 		Breakout    *bool  `json:"breakout"`  // a Dragoman extension; false: the server moves the client between breakout rooms
+
+		Frontend string `json:"frontend_version"` // a Dragoman extension: replaces Config.FrontendVersion
 	}
 	target struct {
 		Target bridge.ParticipantID `json:"target"`

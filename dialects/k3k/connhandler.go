@@ -50,6 +50,20 @@ var modules = map[string]map[string]handler{
 	nsTimer:      timerActions,
 	nsPolls:      pollActions,
 	nsBreakout:   breakoutActions,
+	nsLiveKit:    liveKitActions,
+}
+
+// hasModule reports whether a namespace is enabled for the client.
+func (ms *membership) hasModule(namespace string) bool {
+	switch namespace {
+	case nsMedia:
+		return !ms.usesLiveKit()
+	case nsLiveKit:
+		return ms.usesLiveKit()
+	case nsRecording: // consent is possible during any recording, also if this node has no recorder
+		return ms.handler.server.env.Recorder != nil || ms.notices.IsRecording()
+	}
+	return true
 }
 
 // Open implements dialects.ConnHandler.
@@ -100,6 +114,9 @@ func (h *connHandler) reportError(namespace string, err error) error {
 	if r, ok := errors.AsType[*refusal](err); ok {
 		h.countRefusal(namespace, err)
 		d := errorDoc{Error: r.code}
+		if r.code == permissionError && namespace == nsLiveKit { // it shares the handlers of the media namespace
+			d.Error = insufficient
+		}
 		if r.of != nil {
 			d.Source, d.Sort = &r.of.who, r.of.sort
 		}
@@ -127,6 +144,9 @@ func (h *connHandler) countRefusal(namespace string, err error) {
 
 // send sends a message with the current time as its timestamp.
 func (h *connHandler) send(namespace, message string, fields any) error {
+	if namespace == nsMedia && h.frontend.mayHave(sinceLiveKit) {
+		return nil // the page gets speakers and permissions from its media connection, and would throw an exception
+	}
 	payload, err := payloadOf(message, fields)
 	if err != nil {
 		return err

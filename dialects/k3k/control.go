@@ -30,15 +30,15 @@ func (ms *membership) setHand(ctx context.Context, up bool, response string) err
 
 // grantModerator handles grant_moderator_role (PROTOCOL.md 7.5).
 func (ms *membership) grantModerator(ctx context.Context, q target) error {
-	return ms.setRole(ctx, q.Target, bridge.Moderator)
+	return ms.setRole(ctx, q.Target, bridge.Moderator, "moderator_role_granted")
 }
 
 // revokeModerator handles revoke_moderator_role.
 func (ms *membership) revokeModerator(ctx context.Context, q target) error {
-	return ms.setRole(ctx, q.Target, bridge.Speaker)
+	return ms.setRole(ctx, q.Target, bridge.Speaker, "moderator_role_revoked")
 }
 
-func (ms *membership) setRole(ctx context.Context, id bridge.ParticipantID, role bridge.Role) error {
+func (ms *membership) setRole(ctx context.Context, id bridge.ParticipantID, role bridge.Role, response string) error {
 	m := ms.member(id)
 	switch {
 	case !ms.me.info().Can.Has(bridge.Managing):
@@ -48,7 +48,10 @@ func (ms *membership) setRole(ctx context.Context, id bridge.ParticipantID, role
 	case m.isOwner():
 		return refuse("target_is_room_owner")
 	}
-	return ms.session.Do(ctx, bridge.SetRole{Target: id, Role: role})
+	if err := ms.session.Do(ctx, bridge.SetRole{Target: id, Role: role}); err != nil {
+		return err
+	}
+	return ms.handler.sendSince(sinceRoleReplies, nsControl, response, target{id})
 }
 
 // member returns an announced participant or the client itself. It returns nil for any other ID.

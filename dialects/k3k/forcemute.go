@@ -54,10 +54,14 @@ func (ms *membership) sendMicrophoneChange(was *bridge.MicrophoneRule, by bridge
 	switch {
 	case rule.Equal(was):
 		return nil
+	case rule == nil && ms.usesLiveKit():
+		return ms.handler.send(nsLiveKit, "microphone_restrictions_disabled", nil)
 	case rule == nil:
 		return ms.handler.sendSince(sinceForceMute, nsMedia, "force_mute_disabled", issuedBy{by})
 	case was != nil && by.IsZero() && slices.Contains(was.Allowed, self) == slices.Contains(rule.Allowed, self):
 		return nil
+	case ms.usesLiveKit():
+		return ms.handler.send(nsLiveKit, "microphone_restrictions_enabled", restrictions{Allowed: allowList(rule)})
 	}
 	return ms.handler.sendSince(sinceForceMute, nsMedia, "force_mute_enabled", forceMute{allowList(rule), issuedBy{rule.By}})
 }
@@ -70,5 +74,5 @@ func (ms *membership) muteDisabledMicrophone() error {
 	if !isAudible || !isDisabled || !ms.handler.frontend.mayLack(sinceForceMute) {
 		return nil
 	}
-	return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: rule.By, Force: true})
+	return ms.sendMuteRequest(muteDoc{Issuer: rule.By, Force: true})
 }

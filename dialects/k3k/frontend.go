@@ -9,7 +9,7 @@ import (
 	"dragoman/bridge"
 )
 
-// The minor versions of the web frontend 1.x that changed the protocol (PROTOCOL.md 13.7).
+// The versions of the web frontend that changed the protocol (PROTOCOL.md 13.7, 13.8). 1.N counts as N, and 2.N as 100+N.
 const (
 	sincePresenterState = 2
 	sinceWaitingList    = 3
@@ -20,11 +20,15 @@ const (
 	sinceDetails        = 17
 	sinceForceMute      = 18
 	sinceRenameEvent    = 22
-	newestFrontend      = 22
+	newestWithJanus     = 22
+	sinceLiveKit        = 100
+	sinceRoleReplies    = 101
+	sinceChatPages      = 106
+	sinceRoomserver     = 109 // no longer k3k
 )
 
-// frontend is the range of minor versions that a client may have. The page does not name its version, so it receives
-// the messages of all versions in the range (DECISIONS.md 25).
+// frontend is the range of versions that a client may have. The page does not name its version, so it receives
+// the messages of all versions in the range (DECISIONS.md 25). A range never has both 1.x and 2.x.
 type frontend struct{ oldest, newest int }
 
 func (f frontend) mayHave(since int) bool { return f.newest >= since }
@@ -33,16 +37,33 @@ func (f frontend) mayLack(since int) bool { return f.oldest < since }
 // baseFrontend stands for the clients other than the web frontend: Mustang, gateways and the lobby.
 func baseFrontend() frontend { return frontend{sinceNewProtocol, sinceNewProtocol} }
 
-var frontendPattern = regexp.MustCompile(`^v?1\.(\d+)(\.\d+)?$`)
+var frontendPattern = regexp.MustCompile(`^v?([1-9])\.(\d\d?)(\.\d+)?$`)
 
-// parseFrontend returns the minor version in Config.FrontendVersion.
+// roomserverRefusal is for both the operator who configures such a frontend and its requests.
+const roomserverRefusal = "OpenTalk's frontend 2.9 and later is not supported, because it no longer uses k3k; use 2.8 or earlier"
+
+// parseFrontend returns the number of a version such as Config.FrontendVersion.
 func parseFrontend(version string) (int, error) {
 	if m := frontendPattern.FindStringSubmatch(version); m != nil {
-		if minor, err := strconv.Atoi(m[1]); err == nil && minor <= newestFrontend {
-			return minor, nil
+		major, _ := strconv.Atoi(m[1]) // the pattern allows only digits
+		minor, _ := strconv.Atoi(m[2])
+		switch v := (major-1)*sinceLiveKit + minor; {
+		case v >= sinceRoomserver:
+			return 0, errors.New("frontend_version: " + roomserverRefusal)
+		case v <= newestWithJanus || v >= sinceLiveKit:
+			return v, nil
 		}
 	}
-	return 0, errors.New("frontend_version: must be a version from 1.0 to 1.22, such as 1.22.1; OpenTalk 2.x is not supported")
+	return 0, errors.New("frontend_version: must be a version from 1.0 to 1.22 or from 2.0 to 2.8, such as 2.8.0")
+}
+
+// applyJoin lets the extensions of a join replace the configured version.
+func (f *frontend) applyJoin(q join) {
+	if q.RoomInfo {
+		*f = baseFrontend()
+	} else if v, err := parseFrontend(q.Frontend); err == nil {
+		*f = frontend{v, v}
+	}
 }
 
 // frontendOf returns the versions that the sender of a WebSocket upgrade may have.
@@ -51,11 +72,11 @@ func (srv *server) frontendOf(r *http.Request, c ticketClaims, modern bool) fron
 	if !isPage || c.Caller != bridge.NoRole {
 		return baseFrontend()
 	}
-	if minor, err := parseFrontend(srv.cfg.FrontendVersion); err == nil {
-		return frontend{minor, minor}
+	if v, err := parseFrontend(srv.cfg.FrontendVersion); err == nil && (modern || v < sinceLiveKit) {
+		return frontend{v, v}
 	}
 	if modern {
-		return frontend{sinceNewProtocol, newestFrontend}
+		return frontend{sinceNewProtocol, newestWithJanus}
 	}
 	return frontend{0, sinceNewProtocol - 1}
 }

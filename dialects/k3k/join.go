@@ -58,9 +58,7 @@ func (h *connHandler) join(ctx context.Context, payload json.RawMessage) error {
 		return refuse("already_joined")
 	}
 	h.wantsRoomInfo = q.RoomInfo
-	if q.RoomInfo {
-		h.frontend = baseFrontend()
-	}
+	h.frontend.applyJoin(q)
 	name := strings.Clone(strings.Join(strings.Fields(q.DisplayName), " ")) // without the clone, a one-word name would retain the whole input
 	if given := strings.Contains(string(payload), `"display_name"`); given && name == "" || len(name) > longestName {
 		// The original server reports the error and continues with the join.

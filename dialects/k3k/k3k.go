@@ -1,6 +1,6 @@
 // Package k3k implements the signalling of the OpenTalk controller, which the Mustang client calls the M3
 // protocol: REST for rooms, events and invites, and namespaced JSON over one WebSocket per participant. The
-// version is 0.3.1 with the additions up to 0.21. Comments cite the wire reference, PROTOCOL.md.
+// version is 0.3.1 with the additions up to 0.33. Comments cite the wire reference, PROTOCOL.md.
 //
 // Each connection runs in one goroutine (dialects.Serve), without locks.
 //
@@ -51,8 +51,8 @@ type Config struct {
 	// URL of the OpenTalk web frontend, for the links in invitation mail. If empty, the links lead to Dragoman's
 	// lobby page, where invitees join as guests.
 	FrontendURL string
-	// Version of the OpenTalk web frontend, such as 1.22.1. If empty, the page receives the messages of all versions,
-	// and reports those that it does not know to its console and to GlitchTip.
+	// Version of the OpenTalk web frontend, from 1.0 to 2.8, such as 2.8.0. Required for 2.x. If empty, the page receives
+	// the messages of all versions 1.x, and reports those that it does not know to its console and to GlitchTip.
 	FrontendVersion string
 	// Settings of the rooms that this dialect creates.
 	Room Room
@@ -176,7 +176,11 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if env.Store == nil || env.Login == nil {
 		return errors.New("the dialect requires a store for its rooms and an identity provider for its users")
 	}
-	newServer(cfg, env).mount(mux)
+	srv := newServer(cfg, env)
+	if env.MountCompanions != nil {
+		srv.issueCompanion = env.MountCompanions(mux, env)
+	}
+	srv.mount(mux)
 	return nil
 }
 
@@ -194,6 +198,8 @@ type server struct {
 	env     dialects.Env
 	names   *dialects.Directory
 	tickets *bridge.Quota
+
+	issueCompanion dialects.CompanionIssuer // may be nil
 }
 
 func newServer(cfg Config, env dialects.Env) *server {

@@ -209,7 +209,7 @@ func TestConfig(t *testing.T) {
 		"zero empty_timeout":        func(c *k3k.Config) { c.Room.EmptyTimeout = 0 },
 		"zero exceptions":           func(c *k3k.Config) { c.Limits.Exceptions = 0 },
 		"frontend without a scheme": func(c *k3k.Config) { c.FrontendURL = "meet.example.org" },
-		"frontend 2.x":              func(c *k3k.Config) { c.FrontendVersion = "2.5.0" },
+		"frontend 2.9":              func(c *k3k.Config) { c.FrontendVersion = "2.9.0" },
 		"too much chat":             func(c *k3k.Config) { c.Room.KeepChat = 1001 },
 	} {
 		c := k3k.DefaultConfig()

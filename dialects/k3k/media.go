@@ -129,19 +129,27 @@ func (ms *membership) mute(ctx context.Context, m *member, force bool) error {
 	return ms.session.Do(ctx, bridge.Send{To: m.info().ID, Topic: topicMute, Data: data})
 }
 
+// sendMuteRequest asks the client to turn its microphone off. The frontend 2.x has only the forced form.
+func (ms *membership) sendMuteRequest(d muteDoc) error {
+	if ms.usesLiveKit() {
+		return ms.handler.send(nsLiveKit, "force_muted", forceMutedDoc{d.Issuer})
+	}
+	return ms.handler.send(nsMedia, "request_mute", d)
+}
+
 // onMuteAsked forwards a mute request from another dialect. The protocol has no such request for video.
 func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
 	if e.Track != bridge.Audio {
 		return nil
 	}
-	return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: e.By})
+	return ms.sendMuteRequest(muteDoc{Issuer: e.By})
 }
 
 // onForceMuted sends a forced request_mute when the room has force-muted the client. It sends nothing if the
 // moderator is a k3k client, which sends its own request.
 func (ms *membership) onForceMuted(e bridge.PublicationChanged) error {
 	p := ms.publications[sessionTypeOf(e.Pub.Source)]
-	isOwn := p != nil && p.pub == e.Pub.ID
+	isOwn := p != nil && p.pub == e.Pub.ID || ms.usesLiveKit() && e.Pub.Source == bridge.Camera
 	if !isOwn || e.Pub.Audio != bridge.ForceMuted || e.By == ms.me.info().ID {
 		return nil
 	}
@@ -151,7 +159,7 @@ func (ms *membership) onForceMuted(e bridge.PublicationChanged) error {
 	if by := ms.members.Get(e.By); by != nil && by.info().Dialect == Name {
 		return nil
 	}
-	return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: e.By, Force: true})
+	return ms.sendMuteRequest(muteDoc{Issuer: e.By, Force: true})
 }
 
 // grantPresenter handles grant_presenter_role.

@@ -36,6 +36,7 @@ type membership struct {
 	breakout      breakoutView
 	consent       consentState
 	noticeSender  bridge.ParticipantID // zero until the first notice
+	history       []bridge.Said        // the chat before the join, if the client loads it in pages
 
 	notices notice.Feed
 	markers notice.Markers
@@ -63,6 +64,9 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 		consent:       consentState{inRoom: at.Self.Consent},
 	}
 	ms.queue.urgent = ms.urgentSessions
+	if h.frontend.mayHave(sinceChatPages) {
+		ms.history = at.Chat
+	}
 	var err error
 	ms.meeting, err = h.server.meetingOf(ctx, at.Room.ID)
 	if err != nil && bridge.CodeOf(err) != bridge.Unavailable { // the event is only displayed
@@ -110,6 +114,9 @@ func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) e
 	}
 	waiting := ms.announceFirst(members)
 	j := ms.buildJoinSuccess(at, members)
+	if err := ms.addLiveKitState(&j); err != nil {
+		return err
+	}
 	if err := ms.handler.addDetails(ctx, &j); err != nil {
 		ms.log().Warn("could not load the meeting's details", "err", err) // they are only displayed
 	}
@@ -177,7 +184,7 @@ func (ms *membership) urgentSessions() []sessionKey {
 func (ms *membership) buildJoinSuccess(at bridge.Snapshot, members []*member) joinSuccess {
 	j := joinSuccess{
 		ID: ms.me.info().ID, DisplayName: ms.me.info().Name, AvatarURL: ms.me.info().Avatar, Role: ms.me.role(),
-		ClosesAt: stampOrNil(ms.room.Ends), Tariff: ms.handler.server.tariff(ms.room), IsRoomOwner: ms.me.isOwner(), EventInfo: ms.meeting,
+		ClosesAt: stampOrNil(ms.room.Ends), Tariff: ms.handler.server.tariffFor(ms.handler.frontend, ms.room), IsRoomOwner: ms.me.isOwner(), EventInfo: ms.meeting,
 		Chat: ms.chatState(at), Media: mediaDoc{IsPresenter: ms.me.isPresenter()},
 		Moderation: moderationDoc{RaiseHands: !ms.room.NoHands},
 		Timer:      timerDocOf(ms.activities.Timer), Polls: pollDocOf(ms.activities.Poll),

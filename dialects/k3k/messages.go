@@ -68,6 +68,7 @@ type joinSuccess struct {
 	RoomInfo     *roomDetails         `json:"room_info,omitempty"`
 	Chat         chatState            `json:"chat"`
 	Media        mediaDoc             `json:"media"`
+	LiveKit      *liveKitState        `json:"livekit,omitempty"`
 	Moderation   moderationDoc        `json:"moderation"`
 	Recording    **recordingState     `json:"recording,omitempty"`
 	Timer        *timerDoc            `json:"timer,omitempty"`
@@ -111,7 +112,7 @@ type moderationDoc struct {
 // chatState is the chat part of join_success (PROTOCOL.md 9).
 type chatState struct {
 	Enabled     bool             `json:"enabled"`
-	Room        []chatMessage    `json:"room_history"`
+	Room        any              `json:"room_history"` // see historyDoc
 	Groups      []groupHistory   `json:"groups_history"`
 	Private     []privateHistory `json:"private_history"`
 	SeenRoom    *stamp           `json:"last_seen_timestamp_global"`
@@ -120,8 +121,8 @@ type chatState struct {
 }
 
 type groupHistory struct {
-	Name    string        `json:"name"`
-	History []chatMessage `json:"history"`
+	Name    string `json:"name"`
+	History any    `json:"history"`
 }
 
 type privateHistory struct {
@@ -169,6 +170,10 @@ type (
 type (
 	idDoc struct {
 		ID bridge.ParticipantID `json:"id"`
+	}
+	leftDoc struct {
+		idDoc
+		Reason string `json:"reason,omitempty"`
 	}
 	roleDoc struct {
 		Role string `json:"new_role"`

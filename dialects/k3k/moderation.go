@@ -117,7 +117,7 @@ var topics = map[string]func(*membership, context.Context, bridge.Data) error{
 		if json.Unmarshal(e.Data, &d) != nil {
 			return nil
 		}
-		return ms.handler.send(nsMedia, "request_mute", muteDoc{Issuer: e.From, Force: d.Force})
+		return ms.sendMuteRequest(muteDoc{Issuer: e.From, Force: d.Force})
 	},
 	topicDebrief: func(t *membership, ctx context.Context, e bridge.Data) error {
 		var scope kickScope

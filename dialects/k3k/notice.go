@@ -27,7 +27,7 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 			if ms.handler.membership != ms {
 				return nil
 			}
-			return ms.handler.send(nsControl, "left", idDoc{p.ID})
+			return ms.sendLeft(p.ID, false)
 		})
 		return ms.sendNoticeFrames(&p, p.ID, n.Value, nil)
 	}
@@ -83,7 +83,7 @@ func (ms *membership) sendNoticeFrames(joined *bridge.Participant, from bridge.P
 		err = ms.handler.send(nsChat, "message_sent", d)
 	}
 	if err == nil && left != nil {
-		err = ms.handler.send(nsControl, "left", idDoc{left.ID})
+		err = ms.sendLeft(left.ID, false)
 	}
 	return err
 }

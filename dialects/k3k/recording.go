@@ -62,12 +62,6 @@ func (ms *membership) recordingID() recordingRef {
 	return recordingRef{persist.MeetingIDOfURL(roomURL + string(ms.room.ID) + "#recording/" + strconv.FormatInt(ms.room.Created.UnixMicro(), 10))}
 }
 
-// hasModule reports whether a namespace is enabled. Consent is possible during any recording, also if this node has
-// no recorder.
-func (ms *membership) hasModule(namespace string) bool {
-	return namespace != nsRecording || ms.handler.server.env.Recorder != nil || ms.notices.IsRecording()
-}
-
 // recordingState returns the value of join_success.recording. The outer pointer is nil if the module is off.
 func (ms *membership) recordingState() **recordingState {
 	state, on := &recordingState{}, ms.notices.IsRecording()

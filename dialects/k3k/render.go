@@ -166,7 +166,7 @@ func (ms *membership) onLeft(ctx context.Context, e bridge.Left) error {
 		}
 	}
 	ms.members.Delete(e.P.ID)
-	if err := ms.handler.send(nsControl, "left", idDoc{e.P.ID}); err != nil {
+	if err := ms.sendLeft(e.P.ID, e.Reason == bridge.ByModerator); err != nil {
 		return err
 	}
 	if err := ms.sendDelayedArrival(e.P.ID); err != nil {
@@ -174,6 +174,18 @@ func (ms *membership) onLeft(ctx context.Context, e bridge.Left) error {
 	}
 	ms.focus.end(e.P.ID)
 	return ms.sendFocus()
+}
+
+// sendLeft sends left. Unless the reason is "quit", frontend 2.8 reports that the participant was removed.
+func (ms *membership) sendLeft(id bridge.ParticipantID, kicked bool) error {
+	d := leftDoc{idDoc: idDoc{id}}
+	if ms.usesLiveKit() {
+		d.Reason = "quit"
+		if kicked {
+			d.Reason = "kicked"
+		}
+	}
+	return ms.handler.send(nsControl, "left", d)
 }
 
 // onKnocked notifies a moderator of a change in the waiting room, or notifies the client that it has been sent

@@ -57,6 +57,8 @@ var routes = []route{
 	{"GET /rooms/{room}/event", (*server).roomEvent, true},
 	{"GET /rooms/{room}/assets", (*server).listAssets, false},
 	{"GET /rooms/{room}/assets/{asset}", (*server).getAsset, false},
+	{"GET /rooms/{room}/assets/{asset}/download", (*server).linkAsset, false},
+	{"GET /rooms/{room}/assets/{asset}/file", (*server).getLinkedAsset, true},
 	{"DELETE /rooms/{room}/assets/{asset}", (*server).deleteAsset, false},
 	{"GET /rooms/{room}/sip", (*server).getDialIn, false},
 	{"PUT /rooms/{room}/sip", rateLimited((*server).putDialIn), false},

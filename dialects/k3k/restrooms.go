@@ -247,10 +247,14 @@ func decimal(n int64) string { return strconv.FormatInt(n, 10) }
 type roomFields struct {
 	Password    optional[string] `json:"password"`
 	WaitingRoom *bool            `json:"waiting_room"`
+	Encrypted   bool             `json:"e2e_encryption"` // an import shadows this field, and reports such rooms
 }
 
-// check checks the length of the password.
+// check validates the fields that are present.
 func (f roomFields) check() error {
+	if f.Encrypted {
+		return &invalidField{"e2e_encryption", "invalid_value", "end-to-end encryption is not supported"}
+	}
 	if p := f.Password.v; p != nil && (*p == "" || len(*p) > longestTitle) {
 		return &invalidField{"password", "invalid_length", "the password is too short or too long"}
 	}

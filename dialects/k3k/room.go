@@ -2,9 +2,7 @@ package k3k
 
 import (
 	"context"
-	"math"
 	"net/http"
-	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -151,37 +149,11 @@ func (srv *server) meetingOf(ctx context.Context, room bridge.RoomID) (*eventInf
 	return nil, err
 }
 
-// tariff returns the quotas and modules that apply to a room.
-func (srv *server) tariff(room bridge.Info) tariffDoc {
-	t := tariffDoc{
-		Name: "dragoman", Quotas: map[string]int64{}, Enabled: srv.enabledModules(),
-		Disabled: []string{}, Modules: map[string]moduleFeature{},
-	}
-	if room.Max > 0 {
-		t.Quotas["room_participant_limit"] = int64(room.Max)
-	}
-	if limit := srv.cfg.Room.TimeLimit; limit > 0 {
-		t.Quotas["room_time_limit_secs"] = int64(math.Ceil(limit.Seconds()))
-	}
-	for _, name := range t.Enabled {
-		t.Modules[name] = moduleFeature{[]string{}}
-	}
-	return t
-}
-
-// enabledModules returns the names of the supported modules. New ones are appended, so that positions are stable.
-func (srv *server) enabledModules() []string {
-	names := slices.DeleteFunc(sortedKeys(modules), func(name string) bool { return name == nsBreakout || name == nsRecording })
-	if names = append(names, nsEcho, nsBreakout); srv.env.Recorder != nil {
-		names = append(names, nsRecording)
-	}
-	return names
-}
-
 // startFields are the body fields that start and start_invited share.
 type startFields struct {
 	Group bridge.GroupID `json:"breakout_room"` // zero: the main room
 	returnFields
+	DeviceSecret bridge.Secret `json:"device_secret"` // sent only by frontends from 2.9
 }
 
 // start handles POST rooms/{id}/start (PROTOCOL.md 4.5).
@@ -212,6 +184,9 @@ func (srv *server) start(r *request) (reply, error) {
 
 // admitTicket issues a ticket, unless the room would refuse the client or the ticket quota is used up.
 func (srv *server) admitTicket(r *request, c ticketClaims, q startFields) (startResponse, error) {
+	if q.DeviceSecret != "" {
+		return startResponse{}, bridge.Errorf(bridge.NotSupported, roomserverRefusal)
+	}
 	c.Group, c.Mustang = q.Group, sendsTextJSON(r) || r.me.Attrs[attrClient] == mustang
 	was, err := srv.recognize(r.ctx(), &c, q.returnFields)
 	if err == nil {

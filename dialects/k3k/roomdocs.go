@@ -2,8 +2,6 @@ package k3k
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"dragoman/bridge"
 )
@@ -19,5 +17,3 @@ func (ms *membership) onDocChanged(_ context.Context, e bridge.DocChanged) error
 	ms.loadDoc(e.Doc)
 	return nil
 }
-
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

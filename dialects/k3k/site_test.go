@@ -15,6 +15,7 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/dialects/k3k"
 	"dragoman/dialects/k3k/client"
+	"dragoman/dialects/livekit"
 	"dragoman/e2e/dialecttest"
 )
 
@@ -36,6 +37,7 @@ func atSite(t *testing.T, f func(s *site), options ...func(*k3k.Config)) {
 			}
 		})
 		p.EnableRevocations()
+		p.Env.MountCompanions = livekit.MountCompanions
 		s.access = access.New(access.Config{Rooms: p.Rooms, Local: p.Rooms.Locals()[0], Store: db, Revocations: p.Env.Revocations})
 		p.Env.Host, p.Env.Recorder = s.access, &dialecttest.Recorder{Host: s.access}
 		p.Env.Gate = gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig{Failures: 20})

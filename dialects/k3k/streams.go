@@ -7,8 +7,11 @@ import (
 	"dragoman/dialects"
 )
 
-// putStream adds or replaces a stream, and returns its owner or nil.
+// putStream adds or replaces a stream, and returns its owner or nil. A frontend 2.x learns of streams on its media connection.
 func (ms *membership) putStream(p bridge.Publication) *member {
+	if ms.usesLiveKit() {
+		return nil
+	}
 	return ms.changeMember(p.Owner, func(m *member) { m.streams = bridge.WithPublication(m.streams, p) })
 }
 
