@@ -132,3 +132,15 @@ func TestDisabledMicrophones(t *testing.T) {
 		s.admits(s.asGuest(s.Invite, fields{}), `"audio":true`, `"type":"disabled"`)
 	})
 }
+
+func TestNegotiationThatCrossesALeave(t *testing.T) {
+	atSite(t, func(s *site) {
+		ann, gus := s.admits(s.asUser("ann")), s.admits(s.asGuest(s.Invite, fields{}))
+		gus.hangUp()
+		q := fields{"target": gus.id, "media_session_type": "video", "sdp": "v=0", "configuration": fields{"video": true}}
+		q["candidate"] = fields{"sdpMLineIndex": 0, "candidate": "candidate:1 1 udp 1 127.0.0.1 9 typ host"}
+		for _, action := range []string{"sdp_answer", "sdp_candidate", "sdp_end_of_candidates", "configure"} {
+			s.contains(ann.act("media", action, q), `!"error"`)
+		}
+	})
+}

@@ -34,9 +34,18 @@ var mediaActions = map[string]handler{
 func (ms *membership) sdpAnswer(ctx context.Context, q sdpCommand) error {
 	sub := ms.subscriptions[sessionKey{q.Target, q.Sort}]
 	if sub == nil {
-		return refuse("handle_sdp_answer")
+		return ms.refuseUnknownSession("handle_sdp_answer")
 	}
 	return sub.applyAnswer(ctx, *q.SDP)
+}
+
+// refuseUnknownSession responds to an answer or a candidate for a media session that does not exist. The web frontend gets
+// no error: its message has crossed webrtc_down, and it would show a connection failure until its user closes it.
+func (ms *membership) refuseUnknownSession(code string) error {
+	if ms.handler.isWebFrontend() {
+		return nil
+	}
+	return refuse(code)
 }
 
 // sdpCandidate handles sdp_candidate.
@@ -46,28 +55,22 @@ func (ms *membership) sdpCandidate(ctx context.Context, q candidate) error {
 		return refuse("invalid_candidate")
 	}
 	c := bridge.Candidate{Text: text, Index: *q.Candidate.Index}
-	if !ms.addCandidate(ctx, q.session, c) {
-		return refuse("invalid_candidate")
-	}
-	return nil
+	return ms.addCandidate(ctx, q.session, c, "invalid_candidate")
 }
 
 // endOfCandidates handles sdp_end_of_candidates.
 func (ms *membership) endOfCandidates(ctx context.Context, q session) error {
-	if !ms.addCandidate(ctx, q, bridge.Candidate{Index: -1}) {
-		return refuse("invalid_end_of_candidates")
-	}
-	return nil
+	return ms.addCandidate(ctx, q, bridge.Candidate{Index: -1}, "invalid_end_of_candidates")
 }
 
-// addCandidate passes an ICE candidate to its peer connection, and reports whether it was accepted. Candidates for
+// addCandidate passes an ICE candidate to its peer connection, or refuses it with a code. Candidates for
 // a queued publication are buffered, because the server has caused that delay (PROTOCOL.md 13.1).
-func (ms *membership) addCandidate(ctx context.Context, q session, c bridge.Candidate) bool {
+func (ms *membership) addCandidate(ctx context.Context, q session, c bridge.Candidate, code string) error {
 	var peer bridge.Peer
 	if q.Target == ms.me.info().ID {
 		p := ms.publications[q.Sort]
 		if p == nil {
-			return false
+			return ms.refuseUnknownSession(code)
 		}
 		if p.peer == nil || ms.queue.waits(p.key()) {
 			if len(p.early) < maxEarly {
@@ -75,20 +78,23 @@ func (ms *membership) addCandidate(ctx context.Context, q session, c bridge.Cand
 			} else {
 				ms.handler.conn.Refused() // only counted: the server has caused the delay (PROTOCOL.md 8.5)
 			}
-			return true
+			return nil
 		}
 		peer = p.peer
 	} else if sub := ms.subscriptions[sessionKey{q.Target, q.Sort}]; sub != nil {
 		peer = sub.peer
 	}
 	if peer == nil {
-		return false
+		return ms.refuseUnknownSession(code)
 	}
 	err := peer.AddCandidate(ctx, c)
 	if err != nil {
 		ms.log().Debug("could not add ICE candidate", "peer", peer.ID(), "err", err)
 	}
-	return bridge.CodeOf(err) != bridge.BadRequest
+	if bridge.CodeOf(err) == bridge.BadRequest {
+		return refuse(code)
+	}
+	return nil
 }
 
 // topicMute carries a mute request between k3k clients, with the force flag that bridge.MuteAsked lacks.
