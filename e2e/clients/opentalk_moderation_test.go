@@ -24,9 +24,9 @@ type moderatedMeeting struct {
 }
 
 func TestOpenTalkModeration(t *testing.T) {
-	clients := slices.DeleteFunc(findClients(t), func(c client) bool { return c.kind != "opentalk" || !strings.Contains(c.label, "1.22") })
+	clients := slices.DeleteFunc(findClients(t), func(c client) bool { return c.openTalk2() == "" && !strings.Contains(c.label, "opentalk-1.22") })
 	if len(clients) == 0 || *recordDir != "" {
-		t.Skip("NOT TESTED: needs opentalk-1.22, and no -record")
+		t.Skip("NOT TESTED: needs OpenTalk 1.22 or later, and no -record")
 	}
 	setUpNetwork(t)
 	m := moderatedMeeting{recordings: t.TempDir()}
@@ -44,18 +44,31 @@ func TestOpenTalkModeration(t *testing.T) {
 	}
 	m.await("join", m.hearsGuest)
 
-	for _, step := range []struct {
-		name string
-		run  func()
-	}{
-		{"recordings", m.recordRepeatedly},
-		{"microphones", m.disableMicrophones},
-		{"rename", m.renameGuest},
-		{"debriefing", m.debrief},
-	} {
-		if regexp.MustCompile(*onlySteps).MatchString(step.name) {
-			step.run()
+	run := func(name string, step func()) {
+		if regexp.MustCompile(*onlySteps).MatchString(name) {
+			step()
+			m.Log("passed:", name)
 		}
+	}
+	run("recordings", m.recordRepeatedly)
+	for range 2 {
+		run("microphones", m.disableMicrophones)
+		run("rename", m.renameGuest)
+		if m.owner.openTalk2() != "" {
+			run("mute", m.muteGuest)
+			run("roles", m.changeRoles)
+			run("switches", m.operateSwitches)
+			run("timers", m.runTimers)
+			run("poll", m.runPoll)
+			run("groups", m.openGroups)
+			run("popout", m.popOut)
+			run("waiting room", m.sendToWaitingRoom)
+			run("kick", m.kickGuest)
+		}
+		run("debriefing", m.debrief)
+	}
+	if m.owner.openTalk2() != "" {
+		run("recordings on the dashboard", m.visitDashboard)
 	}
 }
 
@@ -124,20 +137,17 @@ func (m moderatedMeeting) hearsGuest() bool {
 }
 
 func (m moderatedMeeting) renameGuest() {
-	for _, label := range []string{"People", "open participant more menu", "Rename participant"} {
-		m.owner.call("choose", label)
-	}
-	m.guest.name = "Zoe"
+	m.chooseForGuest("Rename participant")
+	m.guest.name += " Lee"
 	m.owner.call("submitName", m.guest.name)
-	m.guest.call("shows", "changed the display name")
+	m.guest.call("notifies", "changed the display name")
 	m.savePages("rename")
-	m.owner.call("choose", "Chat")
 	m.owner.call("shows", m.guest.name)
 }
 
 func (m moderatedMeeting) disableMicrophones() {
 	m.chooseFromMenu("Disable microphones")
-	m.guest.call("shows", "Microphones were disabled")
+	m.guest.call("notifies", "Microphones were disabled")
 	m.await("microphones disabled", func() bool { return !m.hearsGuest() })
 	m.chooseFromMenu("Enable microphones")
 	m.guest.call("press", "Audio")
@@ -147,7 +157,9 @@ func (m moderatedMeeting) disableMicrophones() {
 func (m moderatedMeeting) debrief() {
 	m.owner.call("choose", "Debriefing")
 	m.owner.call("choose", "For moderator")
-	m.guest.call("shows", "The conference was closed by the moderator")
-	m.owner.call("shows", "Debriefing initiated")
+	m.guest.call("notifies", "The conference was closed by the moderator")
+	m.owner.call("notifies", "Debriefing initiated")
 	m.await("debriefing", func() bool { return len(m.participantIDs()) == 1 })
+	m.owner.call("choose", "Home")
+	m.rejoinGuest()
 }

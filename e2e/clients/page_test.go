@@ -100,7 +100,7 @@ func eval[T any](p *page, expression string) (T, error) {
 func (p *page) call(method string, argument any) {
 	if _, err := eval[any](p, fmt.Sprintf("(async () => { await probe.adapter.%s(%#v) })()", method, argument)); err != nil {
 		p.site.savePages("failed")
-		p.site.Fatalf("%s (%s): %s failed: %v", p.name, p.label, method, err)
+		p.site.Fatalf("%s (%s): %s(%#v) failed: %v", p.name, p.label, method, argument, err)
 	}
 }
 

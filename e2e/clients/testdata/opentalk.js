@@ -1,4 +1,4 @@
-// Operates OpenTalk's web frontend 1.x as a guest.
+// Operates OpenTalk's web frontend 1.0 to 2.8.
 /* global probe */
 
 globalThis.config = {
@@ -8,31 +8,84 @@ globalThis.config = {
   userSurveyUrl: "",
   beta: { isBeta: false },
   oidcConfig: { authority: location.origin, clientId: "Frontend", scope: "openid", redirectPath: "/auth/callback" },
-  features: { debriefing: true, home: true },
+  features: { debriefing: true, home: true, muteUsers: true, resetHandraises: true },
   videoBackgrounds: [],
 };
 
+const connectionError = /It was not possible to establish a connection|Ups, something went wrong/;
 const chatField = "[name=message]";
 
 /** Clicks a button of the toolbar. Early versions ignore a click without a count. @param {string} name */
 const press = async (name) => {
-  const button = await probe.until(`[data-testid=toolbar${name}Button]:not([disabled])`);
+  const button = await probe.until(`[data-testid=toolbar${name}Button]:not([disabled], [aria-disabled=true])`);
   button.dispatchEvent(new MouseEvent("click", { bubbles: true, detail: 1 }));
 };
 
 // With probe.owner, the page requests its tickets as that user. This needs no identity provider.
 const fetchAsGuest = fetch;
 globalThis.fetch = (url, options) => {
+  if (probe.owner && localStorage.access_token) { // the dashboard
+    const request = new Request(url, options);
+    request.headers.set("Authorization", `Bearer ${probe.owner}`);
+    return fetchAsGuest(request);
+  }
   if (!probe.owner || !String(url).endsWith("/start_invited")) return fetchAsGuest(url, options);
   const headers = { "Content-Type": "application/json", Authorization: `Bearer ${probe.owner}` };
   return fetchAsGuest(String(url).replace("_invited", ""), { ...options, headers });
 };
 
+const readNotifications = new WeakSet();
+
 globalThis.adapter = {
   press,
-  /** Clicks the last control with a label. @param {string} label */
+  /** @param {string} selector */
+  click: (selector) => probe.click(selector),
+  /** @param {string} selector */
+  waitFor: (selector) => probe.until(selector),
+  /** Waits for a notification that no earlier call has found. @param {string} text */
+  async notifies(text) {
+    const isNew = (e) => !readNotifications.has(e) && e.textContent.includes(text);
+    readNotifications.add(await probe.until(() => probe.all(".notistack-Snackbar").find(isNew)));
+  },
+  /** Fills in the form for a new poll. @param {string} topic */
+  async draftPoll(topic) {
+    await probe.type("[name=topic]", topic);
+    for (const [i, choice] of ["soup", "pizza"].entries()) {
+      await probe.adapter.choose("Add Answer");
+      (await probe.type(`[name="choices.${i}"]`, choice)).dispatchEvent(new FocusEvent("focusout", { bubbles: true }));
+    }
+  },
+  /** Opens the first tile in its own tab, and waits until it plays there. */
+  async popOut() {
+    const open = globalThis.open;
+    const opened = new Promise((resolve) => (globalThis.open = (url) => resolve(open(url))));
+    (await probe.until("[data-testid=ParticipantWindow] video")).dispatchEvent(new MouseEvent("mouseover", { bubbles: true }));
+    await probe.adapter.choose("Open in new tab");
+    const tab = await opened;
+    globalThis.open = open;
+    await probe.until(() => tab.document.querySelector("video")?.getVideoPlaybackQuality().totalVideoFrames > 4);
+    tab.close();
+  },
+  /** Stores tokens that the page takes for a login. They never reach the server. */
+  logIn() {
+    const now = Math.floor(Date.now() / 1000);
+    localStorage.access_token = localStorage.refresh_token = `e30.${btoa(JSON.stringify({ iat: now, exp: now + 3600 }))}.`;
+  },
+  /** Clicks a control, and loads the URL that it opens. @param {string} label */
+  async download(label) {
+    const loaded = new Promise((resolve) => {
+      globalThis.navigation.onnavigate = (e) => {
+        e.preventDefault();
+        resolve(fetchAsGuest(e.destination.url));
+      };
+    });
+    await probe.adapter.choose(label);
+    const response = await loaded;
+    if (!response.ok || (await response.blob()).size < 1000) throw new Error(`no recording: status ${response.status}`);
+  },
+  /** Clicks the last control with one of the labels, which "|" separates. @param {string} label */
   async choose(label) {
-    const matches = (e) => !e.disabled && [e.innerText.trim(), e.lastElementChild?.textContent, e.firstChild?.textContent, e.ariaLabel].includes(label);
+    const matches = (e) => !e.disabled && [e.innerText.trim(), e.lastElementChild?.textContent, e.firstChild?.textContent, e.ariaLabel].some((text) => label.split("|").includes(text));
     (await probe.until(() => probe.all("button, [role=menuitem], [role=tab] span").findLast(matches))).click();
   },
   /** @param {string} text */
@@ -59,14 +112,14 @@ globalThis.adapter = {
     (await probe.until(() => form.querySelector("button[type=submit]:not([disabled])"))).click();
   },
   closePoll: () => probe.adapter.choose("Close dialog"),
-  share: () => press("BlurScreen"),
-  // The page shows a presenter's camera only while the mouse moves over the screen. The ID is spelled as in the page.
-  refresh: () => document.querySelector("[data-testid=participantSreenShareVideo]")?.dispatchEvent(new MouseEvent("mousemove", { bubbles: true })),
+  share: () => press(document.querySelector("[data-testid=toolbarShareScreenButton]") ? "ShareScreen" : "BlurScreen"),
+  // The page shows a presenter's camera only while the mouse moves over the screen. Older versions misspell the ID.
+  refresh: () => document.querySelector("[data-testid$=reenShareVideo]")?.dispatchEvent(new MouseEvent("mousemove", { bubbles: true })),
   chat() {
     const lines = probe.all("li");
     for (let e = lines.at(-1); e; e = e.parentElement) e.scrollTop = e.scrollHeight; // the page renders only visible lines
     return lines.map((e) => e.textContent);
   },
   nameOf: (video) => video.closest("[data-testid=ParticipantWindow]")?.querySelector("[data-testid=nameTile]")?.textContent,
-  dialog: () => document.querySelector("[role=dialog]")?.textContent,
+  dialog: () => document.querySelector("[role=dialog]")?.textContent ?? connectionError.exec(document.body.textContent)?.[0],
 };
