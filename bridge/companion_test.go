@@ -2,6 +2,8 @@ package bridge_test
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/bridgetest"
@@ -129,4 +131,45 @@ func TestCompanionEndsWithTheMembership(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The parent's call has the traffic, the quality and the audio faults of the companion, which has no call of its own.
+func TestCompanionIsMeasuredForItsParent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		engine, reports := &bridgetest.Media{}, make(chan bridge.CallReport, 100)
+		rooms := bridge.NewLocal(bridge.LocalConfig{Media: engine, ReportCall: func(r bridge.CallReport) { reports <- r }})
+		defer rooms.Close(t.Context())
+		ann, err := rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", Create: &bridge.Spec{}, Dialect: "signalling"})
+		expectCode(t, err, 0)
+		media, err := rooms.Join(t.Context(), ann.CompanionTicket().Request("media"))
+		expectCode(t, err, 0)
+		_, err = media.Connect(t.Context(), bridge.PeerOptions{})
+		expectCode(t, err, 0)
+		peer := engine.Of(ann.At.Self.ID)[0]
+		equal(t, "kind of the peer", peer.Config.Kind, bridge.Person)
+		peer.SetTraffic(bridge.Traffic{Up: bridge.PacketCounts{Packets: 100}, Path: bridge.PathUDP})
+		measure := func() (events []bridge.Event) {
+			time.Sleep(bridge.MeasureInterval) // virtual time
+			synctest.Wait()
+			media.Drain(t.Context())
+			for range 2 {
+				more, _ := ann.Drain(t.Context())
+				events = append(events, more...)
+			}
+			return events
+		}
+		equal[bridge.Event](t, "quality", measure()[0], bridge.Quality{ID: ann.At.Self.ID, Score: 5})
+		first := <-reports
+		<-reports
+		for _, faults := range []bridge.AudioFaults{bridge.NotHeard, 0} {
+			peer.Fire(bridge.PeerAudio{Peer: peer.ID(), Faults: faults})
+			media.Drain(t.Context())
+			equal[bridge.Event](t, "fault", measure()[0], bridge.PeerAudio{Faults: faults})
+			equal(t, "reports", len(reports), 1)
+			r := <-reports
+			equal(t, "call", r.Call, first.Call)
+			equal(t, "packets", r.Up.Packets, 100)
+		}
+		equal(t, "participants", rooms.CountParticipants(), 1)
+	})
 }

@@ -30,6 +30,16 @@ func TestScenariosOverNodesMatrix(t *testing.T) {
 	playScenarios(t, pairsFrom(1), n[2], n[0], n[1])
 }
 
+func TestOpenTalkScenariosMatrix(t *testing.T) {
+	t.Parallel()
+	var all []pair
+	for _, d := range driver.Clients() {
+		all = append(all, pair{driver.OpenTalk(), d}, pair{d, driver.OpenTalk()})
+	}
+	n := node.Cluster(t, 3)
+	playScenarios(t, all, n[2], n[0], n[1])
+}
+
 func TestClientQuirksMatrix(t *testing.T) {
 	t.Parallel()
 	playQuirks(t, append(pairs(0), pairsFrom(2)...))

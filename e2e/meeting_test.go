@@ -3,9 +3,11 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -43,7 +45,9 @@ type scenario struct {
 // pair is an ordered pair of dialects.
 type pair [2]driver.Dialect
 
-func (p pair) String() string { return p[0].Name + "-" + p[1].Name }
+func (p pair) String() string {
+	return cmp.Or(p[0].Variant, p[0].Name) + "-" + cmp.Or(p[1].Variant, p[1].Name)
+}
 
 // pairs pairs each dialect with the one that is offset places after it in driver.Clients, for
 // each offset. Offset 0 pairs a dialect with itself, and offset 1 is a ring of all dialects.
@@ -120,6 +124,11 @@ func (m *meeting) newMember(d driver.Dialect, name string, more ...func(*driver.
 	o := driver.Options{Addr: addr, Path: path, Name: name, Media: synth.Config{Sparse: true, FewCodecs: true}}
 	if m.pair[0].Name != "" {
 		o.Media.FPS = pairFPS // keeps a pair cheap; it mostly waits for frames
+	}
+	if len(m.more) > 0 { // a second connection reaches another node
+		o.DialMedia = func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, m.node.Ports().HTTP)
+		}
 	}
 	for _, f := range more {
 		f(&o)

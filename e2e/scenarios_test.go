@@ -26,7 +26,7 @@ func TestScenarios(t *testing.T) {
 func TestScenariosOverNodes(t *testing.T) {
 	t.Parallel()
 	n := node.Cluster(t, 3)
-	playScenarios(t, pairs(0), n[2], n[0], n[1])
+	playScenarios(t, append(pairs(0), pair{driver.OpenTalk(), driver.OpenTalk()}), n[2], n[0], n[1])
 }
 
 func scenarios() []scenario {

@@ -160,6 +160,8 @@ type Options struct {
 	Habit string
 	// Dial opens signalling connections to Addr; nil means plain TCP.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// DialMedia replaces Dial for the LiveKit connection of OpenTalkLiveKit; it may be nil.
+	DialMedia func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Media configures the synthetic devices. The driver adds the dialect's handling of SDP and ICE candidates.
 	Media synth.Config
 }
@@ -168,6 +170,8 @@ type Options struct {
 type Dialect struct {
 	Name string
 	New  func(o Options) Driver
+	// Variant names the client if it is not the dialect's default one.
+	Variant string
 	// Refusals maps each error code to the dialect's Refused.Code for it.
 	Refusals map[bridge.Code]string
 	// Habits are the other real clients that the driver can imitate.

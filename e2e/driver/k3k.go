@@ -17,7 +17,7 @@ import (
 func k3kDialect() Dialect {
 	return Dialect{
 		Name: "k3k", New: newK3k, PrivateChat: true, CanKick: true, NoLock: true, LongestMessage: 4096,
-		Habits: []Habit{{Name: "mustang"}, {Name: OpenTalkLatest}},
+		Habits: []Habit{{Name: "mustang"}, {Name: OpenTalkLatest}, {Name: OpenTalkLiveKit}},
 		Refusals: map[bridge.Code]string{
 			bridge.WrongSecret: "wrong_room_password", bridge.Unauthenticated: "wrong_room_password", bridge.NotFound: "not_found",
 			bridge.RoomLocked: "1000", bridge.RoomFull: "join_blocked", bridge.Banned: "banned_from_room",
@@ -41,6 +41,9 @@ type k3k struct {
 func newK3k(o Options) Driver {
 	k := &k3k{}
 	k.base = newBase(o, protocol[client.Client]{(*client.Client).Close, k.history, k.id, k.screen})
+	if o.Habit == OpenTalkLiveKit {
+		return newOpenTalk(k)
+	}
 	return k
 }
 
@@ -74,6 +77,9 @@ func (k *k3k) join(ctx context.Context, rest client.REST, room, secret string) (
 	}
 	k.room, k.resumption = room, pass.Resumption
 	cfg := client.Config{URL: k.url("ws", "/signaling"), Dialer: k.dialer(), Name: k.o.Name, Peers: k.peer, Web: k.o.Habit != "mustang"}
+	if k.o.Habit == OpenTalkLiveKit {
+		cfg.Protocol, cfg.LiveKit, cfg.Peers = client.LaterProtocol, true, nil
+	}
 	if k.o.Habit != OpenTalkLatest {
 		return client.Join(ctx, cfg, pass)
 	}
@@ -86,7 +92,8 @@ func (k *k3k) join(ctx context.Context, rest client.REST, room, secret string) (
 }
 
 func (k *k3k) requestTicket(ctx context.Context, rest client.REST, room, secret string) (pass client.Pass, err error) {
-	if k.o.Habit == OpenTalkLatest && k.room == room {
+	resumes := k.o.Habit == OpenTalkLatest || k.o.Habit == OpenTalkLiveKit
+	if resumes && k.room == room {
 		return rest.Resume(ctx, k.place, k.resumption)
 	}
 	if k.place, err = rest.Named(ctx, room); err != nil {

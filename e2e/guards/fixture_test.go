@@ -17,6 +17,7 @@ import (
 	"dragoman/bridge/store/storetest"
 	"dragoman/dialects"
 	"dragoman/dialects/all"
+	"dragoman/dialects/livekit"
 	"dragoman/dialects/whip"
 	"dragoman/e2e/dialecttest"
 	"dragoman/e2e/transcript/replay"
@@ -109,7 +110,7 @@ func newNode(t *testing.T) *node {
 		routes = append(routes, dialects.Route{Dialect: d, Env: dialects.Env{
 			Host: n.rooms, Gate: gate{}, Dev: true, Store: n.db, Login: issuer{},
 			IDs: ids(), Log: slog.New(slog.NewTextHandler(&n.refusals, nil)),
-			Counts: new(dialects.Counts), Config: configure, Recorder: n.recorder, WHIP: n.whip,
+			Counts: new(dialects.Counts), Config: configure, Recorder: n.recorder, WHIP: n.whip, MountCompanions: livekit.MountCompanions,
 		}})
 	}
 	router, err := dialects.NewRouter(routes, n.lobbyHandler())

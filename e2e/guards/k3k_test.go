@@ -15,6 +15,15 @@ func k3kTable() *dialectTable {
 		name: "k3k", enter: k3kEnter, react: k3kReact, routes: append(append(k3kMedia(), k3kTalk()...), k3kModeration()...),
 		create: k3kCreate, resources: k3kResources(),
 		idle: map[string]string{
+			"chat/get_history_chunk":                     "see openTalkTable",
+			"chat/search_history":                        "see openTalkTable",
+			"livekit/create_new_access_token":            "see openTalkTable",
+			"livekit/request_popout_stream_access_token": "see openTalkTable",
+			"livekit/force_mute":                         "see openTalkTable",
+			"livekit/grant_screen_share_permission":      "see openTalkTable",
+			"livekit/revoke_screen_share_permission":     "see openTalkTable",
+			"livekit/enable_microphone_restrictions":     "see openTalkTable",
+			"livekit/disable_microphone_restrictions":    "see openTalkTable",
 			"echo":                             "is only echoed to the sender",
 			"control/join":                     "joins the room",
 			"control/lower_hand":               "only lowers the sender's hand",
@@ -61,7 +70,7 @@ func k3kEnterIn(p *person, group string) {
 // k3kJoin joins with a ticket, if there is one.
 func k3kJoin(p *person) {
 	if p.capture("ticket", `"ticket":"(\w+)"`) && p.dial("/signaling", http.Header{"Sec-WebSocket-Protocol": {"ticket#" + p.vars["ticket"], "k3k-signaling-json-v1.0"}}) {
-		p.send(`{"namespace":"control","payload":{"action":"join","display_name":"$name"}}`)
+		p.send(`{"namespace":"control","payload":{"action":"join","display_name":"$name"$frontend}}`)
 	}
 }
 

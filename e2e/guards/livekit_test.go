@@ -52,8 +52,8 @@ func livekitTable() *dialectTable {
 	}
 }
 
-// lkEnter joins with a token that carries the client's permissions.
-func lkEnter(p *person) {
+// lkToken returns a token that carries the client's permissions.
+func lkToken(p *person) string {
 	g := &auth.VideoGrant{RoomJoin: true, Room: string(p.s.room), RoomAdmin: p.moderator}
 	g.SetCanPublish(!p.receiveOnly)
 	g.SetCanPublishData(true)
@@ -62,7 +62,16 @@ func lkEnter(p *person) {
 	if err != nil {
 		p.s.node.t.Fatal(err)
 	}
-	p.dial("/rtc", http.Header{"Authorization": {"Bearer " + token}})
+	return token
+}
+
+func lkEnter(p *person) {
+	p.dial("/rtc", http.Header{"Authorization": {"Bearer " + lkToken(p)}})
+	lkReadJoin(p)
+}
+
+// lkReadJoin stores the ids of the join response in variables.
+func lkReadJoin(p *person) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, frame := range p.received {

@@ -51,6 +51,9 @@ func TestNoticeOfAudioFault(t *testing.T) {
 			for _, p := range s.node.media.Peers() {
 				p.Fire(bridge.PeerAudio{Peer: p.ID(), Faults: faults})
 			}
+			if s.actor.media != nil { // a companion reports faults with its next measurement
+				time.Sleep(bridge.MeasureInterval) // virtual time
+			}
 		}
 		report(bridge.NotHeard)
 		s.expectNotice(start, true)

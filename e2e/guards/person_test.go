@@ -29,6 +29,7 @@ type person struct {
 	receiveOnly bool   // joins receive-only, in dialects that support it
 	vars        map[string]string
 	maker       *person // the creator of the requested resource; may be nil
+	media       *person // the second connection of OpenTalk 2.8; may be nil
 
 	mu       sync.Mutex
 	ws       *websocket.Conn
@@ -71,7 +72,7 @@ func (p *person) dial(path string, header http.Header) bool {
 		return false
 	}
 	p.mu.Lock()
-	p.ws = ws
+	p.ws, p.ended = ws, false
 	p.mu.Unlock()
 	go func() {
 		for {
@@ -109,6 +110,9 @@ func (p *person) closedByServer() bool {
 }
 
 func (p *person) hangUp() {
+	if p.media != nil {
+		p.media.hangUp()
+	}
 	p.mu.Lock()
 	ws := p.ws
 	p.ws = nil
@@ -194,6 +198,9 @@ func (p *person) await(text string, do func()) {
 
 // mark makes learned ignore everything received so far.
 func (p *person) mark() {
+	if p.media != nil {
+		p.media.mark()
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.since = len(p.received)
@@ -208,7 +215,7 @@ func (p *person) learned(text string) bool {
 			return true
 		}
 	}
-	return false
+	return p.media != nil && p.media.learned(text)
 }
 
 // capture stores the first group of the expression's latest match in a variable.

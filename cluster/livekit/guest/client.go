@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -28,6 +29,10 @@ type JoinOptions struct {
 	Name, Metadata string
 	Kind           livekit.ParticipantInfo_Kind
 	Attributes     map[string]string
+	// Token is used in place of one that the Door signs. It may be empty.
+	Token string
+	// Source is the value of Client.Source; 0 selects a random one.
+	Source uint32
 	// Manual disables auto-subscribe; see Client.Subscribe.
 	Manual bool
 	// Single uses one peer connection for both directions, as browsers do.
@@ -94,7 +99,7 @@ func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*
 		o.Media.Level = 30
 	}
 	c := &Client{
-		identity: identity, o: o, source: rand.Uint32(), sent: newCounter(), changed: make(chan struct{}),
+		identity: identity, o: o, source: cmp.Or(o.Source, rand.Uint32()), sent: newCounter(), changed: make(chan struct{}),
 		muted: map[livekit.TrackSource]bool{}, sends: map[livekit.TrackSource]*device{}, flows: map[flowKey]*Flow{},
 	}
 	token, err := d.Token(room, identity, o)
@@ -139,6 +144,9 @@ func hasExternalInterface() bool {
 
 // Token returns an access token for a room, for use by other clients.
 func (d Door) Token(room, identity string, o JoinOptions) (string, error) {
+	if o.Token != "" {
+		return o.Token, nil
+	}
 	grant := &auth.VideoGrant{RoomJoin: true, Room: d.Rooms + room}
 	grant.SetCanPublish(true)
 	grant.SetCanPublishData(true)

@@ -63,6 +63,9 @@ type Config struct {
 	// Latest adds the quirks of the web frontend 1.22, and needs LaterProtocol: the join fails if join_success lacks a
 	// field that the page reads unconditionally.
 	Latest bool
+	// LiveKit imitates the web frontend 2.8 instead, and needs Web and LaterProtocol. The caller connects the media with
+	// Message.Credentials, and leaves Peers nil. Unlike the page, the client names its version, so the site may have any.
+	LiveKit bool
 }
 
 // State reports which tracks of a media session are on.
@@ -142,7 +145,11 @@ func Join(ctx context.Context, cfg Config, p Pass) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.Act(ctx, "control", "join", map[string]any{"display_name": cfg.Name}); err != nil {
+	fields := map[string]any{"display_name": cfg.Name}
+	if cfg.LiveKit {
+		fields["frontend_version"] = "2.8"
+	}
+	if err := c.Act(ctx, "control", "join", fields); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -155,7 +162,10 @@ func Join(ctx context.Context, cfg Config, p Pass) (*Client, error) {
 		err = &Blocked{Close: m.Code}
 	case m.Name == "join_blocked":
 		err = &Blocked{Message: m.Name}
-	case m.Name == "join_success" && cfg.Latest:
+	case m.Name != "join_success":
+	case cfg.LiveKit:
+		err = checkLiveKitJoin(m.Raw)
+	case cfg.Latest:
 		err = checkLatestJoin(m.Raw)
 	}
 	if err != nil {
