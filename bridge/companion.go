@@ -61,7 +61,11 @@ func (t *memberTable) listCompanions(parent *member) (all []*member) {
 	return all
 }
 
-func errNoParent() error {
+// errNoParent lets a client keep trying if the parent may be on a lost node, which can claim it again.
+func (t *memberTable) errNoParent(id ParticipantID) error {
+	if t.byID[id] == nil && time.Since(t.lastNodeLoss) < time.Minute {
+		return Errorf(Unavailable, "cannot connect media: the participant is disconnected").WithReason("refusal.disconnected")
+	}
 	return Errorf(Forbidden, "cannot connect media: the participant has left the room since the token was issued").WithReason("refusal.notInRoom")
 }
 
@@ -69,7 +73,7 @@ func errNoParent() error {
 func (r *room) addCompanion(m *member, parentJoined time.Time) error {
 	parent := r.members.findParent(m.parent, parentJoined)
 	if parent == nil {
-		return errNoParent()
+		return r.members.errNoParent(m.parent)
 	}
 	others := r.members.listCompanions(parent)
 	if old := r.members.byID[m.ID]; slices.Contains(others, old) {

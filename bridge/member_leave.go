@@ -23,6 +23,9 @@ func (r *room) remove(m *member, why Reason, err error) {
 	r.awaitSuccessor(m, why)
 	if why == ByModerator {
 		r.endCompanions(m, Kicked{})
+	} else if why == ByLoss && m.isDisplaced(why) { // its node may claim it again
+		r.members.lastNodeLoss = time.Now()
+		r.endCompanions(m, Ended{Reason: ByShutdown})
 	}
 	r.releaseMember(m)
 	delete(r.members.byID, m.ID)

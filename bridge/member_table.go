@@ -12,6 +12,8 @@ type memberTable struct {
 	inside   int       // members that are neither hidden nor waiting
 	waiting  int       // members in the waiting room
 	lastJoin time.Time
+
+	lastNodeLoss time.Time // when a member was last removed because its node was lost
 }
 
 // has reports whether m is still a member: it has neither left nor been replaced.

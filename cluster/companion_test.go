@@ -148,3 +148,20 @@ func TestCompanionCannotResumeOnAnotherNode(t *testing.T) {
 		s.expectCamera()
 	})
 }
+
+// While its parent's node is cut off, a companion is asked to keep trying. A client that gives up switches its devices off.
+func TestCompanionWaitsForTheNodeOfItsParent(t *testing.T) {
+	withCompanion(t, 0, 2, 1, func(s *companionScene) {
+		req := s.ann.CompanionTicket().Request("media")
+		s.Net.Split([]*clustertest.Host{s.Nodes[0].Machine, s.Nodes[1].Machine}, []*clustertest.Host{s.Nodes[2].Machine})
+		time.Sleep(30 * time.Second) // virtual time
+		s.readEvents()
+		last := s.media.events[len(s.media.events)-1]
+		if _, err := s.Nodes[1].Join(s.t.Context(), req); bridge.CodeOf(err) != bridge.Unavailable || last != (bridge.Ended{Reason: bridge.ByShutdown}) {
+			s.t.Errorf("the companion got %#v, and then %v", last, err)
+		}
+		s.Net.Heal()
+		s.settle()
+		s.join(s.Nodes[1], req)
+	})
+}

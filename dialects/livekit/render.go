@@ -98,7 +98,7 @@ func (ms *membership) onRelocated(_ context.Context, e bridge.Relocated) error {
 	if e.Node != "" {
 		return ms.handler.disconnect(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_RECONNECT)
 	}
-	if ms.isCompanion() { // for this reason, OpenTalk requests a new token and keeps its devices on
+	if ms.isCompanion() { // OpenTalk requests no new token after DUPLICATE_IDENTITY
 		return ms.handler.disconnect(livekit.DisconnectReason_MIGRATION, livekit.LeaveRequest_DISCONNECT)
 	}
 	return ms.handler.disconnect(livekit.DisconnectReason_DUPLICATE_IDENTITY, livekit.LeaveRequest_DISCONNECT)
