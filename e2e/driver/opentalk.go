@@ -13,8 +13,8 @@ import (
 
 // OpenTalkLiveKit is the habit of OpenTalk's web frontend 2.8, which signals in k3k and has a LiveKit connection for media.
 // Like the page, it finds a participant's media only under the participant's k3k ID, publishes only the sources that its
-// permission lists, and replaces a lost media connection only when it gets another token. A second Join is as for
-// OpenTalkLatest.
+// permission lists, and replaces a lost media connection only when it gets another token. Its devices are then off.
+// A second Join is as for OpenTalkLatest.
 const OpenTalkLiveKit = "opentalk-2.8"
 
 // OpenTalk returns the k3k dialect with OpenTalkLiveKit as its default client.
@@ -62,13 +62,7 @@ func (t *openTalk) Close() {
 }
 
 func (t *openTalk) Publish(ctx context.Context, src bridge.Source) error {
-	return t.media.with(ctx, func(ctx context.Context, g *Guest) error {
-		err := publishListed(ctx, g, src)
-		if src == bridge.Camera {
-			t.media.camera.Store(err == nil)
-		}
-		return err
-	})
+	return t.media.with(ctx, func(ctx context.Context, g *Guest) error { return publishListed(ctx, g, src) })
 }
 
 func publishListed(ctx context.Context, g *Guest, src bridge.Source) error {
@@ -82,9 +76,6 @@ func publishListed(ctx context.Context, g *Guest, src bridge.Source) error {
 }
 
 func (t *openTalk) Unpublish(ctx context.Context, src bridge.Source) error {
-	if src == bridge.Camera {
-		t.media.camera.Store(false)
-	}
 	return t.media.with(ctx, func(ctx context.Context, g *Guest) error { return g.Unpublish(ctx, src) })
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/url"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
@@ -21,8 +20,7 @@ const tokenRetry = 500 * time.Millisecond
 // companion maintains the LiveKit connection of an openTalk.
 type companion struct {
 	o      Options
-	source uint32      // see Senses.Source
-	camera atomic.Bool // the user has switched the camera and the microphone on
+	source uint32 // see Senses.Source
 	tasks  sync.WaitGroup
 
 	mu     sync.Mutex
@@ -105,15 +103,19 @@ func forwardCredentials(ctx context.Context, c *client.Client, offered chan clie
 	var last client.Credentials
 	_, _ = c.Wait(ctx, func(m client.Message) bool {
 		if next := m.Credentials(); next.Token != "" && next != last {
-			select {
-			case <-offered:
-			default:
-			}
+			discard(offered)
 			last = next
 			offered <- next
 		}
 		return false
 	})
+}
+
+func discard(offered <-chan client.Credentials) {
+	select {
+	case <-offered:
+	default:
+	}
 }
 
 func (m *companion) maintain(ctx context.Context, c *client.Client, offered <-chan client.Credentials) {
@@ -123,6 +125,7 @@ func (m *companion) maintain(ctx context.Context, c *client.Client, offered <-ch
 		case credentials := <-offered:
 			retry = nil
 			if m.runConnection(ctx, credentials) {
+				discard(offered) // the page ignores a token while it is connected
 				retry = time.After(tokenRetry)
 			}
 		case <-retry:
@@ -151,7 +154,6 @@ func (m *companion) runConnection(ctx context.Context, credentials client.Creden
 	switch g.Client().Room.DisconnectReason() {
 	case livekit.DisconnectReason_DUPLICATE_IDENTITY, livekit.DisconnectReason_PARTICIPANT_REMOVED,
 		livekit.DisconnectReason_ROOM_DELETED, livekit.DisconnectReason_ROOM_CLOSED:
-		m.camera.Store(false)
 		return false
 	}
 	return true
@@ -168,8 +170,5 @@ func (m *companion) connect(ctx context.Context, g *Guest) error {
 		}
 		g.door.URL = "ws://" + g.relay.addr() + u.Path
 	}
-	if err := g.Join(ctx, "", bridge.NoRole); err != nil || !m.camera.Load() {
-		return err
-	}
-	return publishListed(ctx, g, bridge.Camera)
+	return g.Join(ctx, "", bridge.NoRole)
 }

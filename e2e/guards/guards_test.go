@@ -21,6 +21,7 @@ type dialectTable struct {
 	useInternalRooms func(p *person)                        // makes the dialect create its internal rooms, after enter; may be nil
 	usesTokens       bool                                   // clients carry an operator's token, which opens rooms that require a credential
 	neverModerates   bool                                   // clients cannot be given the moderator role
+	asksConsentOnce  bool                                   // an answer also applies to later recordings
 	create           func(p *person)                        // creates the resources
 	resources        []resource                             // requests for stored objects that have an owner
 }

@@ -16,7 +16,7 @@ func openTalkTable() *dialectTable {
 		p.capture("token", `"token":"([^"]+)"`)
 		otConnect(p)
 	}
-	return &dialectTable{name: "k3k", enter: enter, react: lkReact, routes: slices.Concat(otSignalling(), otMedia())}
+	return &dialectTable{name: "k3k", enter: enter, react: lkReact, asksConsentOnce: true, routes: slices.Concat(otSignalling(), otMedia())}
 }
 
 // otConnect replaces the media connection with one for the client's stored token.
@@ -26,6 +26,12 @@ func otConnect(p *person) {
 	}
 	p.media.dial("/livekit/rtc", http.Header{"Authorization": {"Bearer " + p.vars["token"]}})
 	lkReadJoin(p.media)
+}
+
+func otEnterRoom(p *person) {
+	k3kDo("control", "enter_room", "")(p)
+	p.capture("token", `"token":"([^"]+)"`)
+	otConnect(p)
 }
 
 // otRequestToken returns a step that requests a token and stores it.
@@ -62,6 +68,7 @@ func otSignalling() []route {
 		return bridge.Permit{Target: s.winnie.id(), Remove: bridge.PublishScreen}
 	})
 	return []route{
+		{request: "control/enter_room", does: []*action{enters}, do: otEnterRoom},
 		grant,
 		liveKit("revoke_screen_share_permission", winnie, permits),
 		liveKit("force_mute", winnie, mutes),
@@ -120,7 +127,7 @@ func TestMediaTokenOpensNothingElse(t *testing.T) {
 			n.t.Error("the validation has replaced the media connection")
 		}
 		s.must(bridge.Kick{Target: lkParticipantID(s.actor)})
-		expect(s.actor, "GET /livekit/rtc/validate", token, http.StatusForbidden)
+		expect(s.actor, "GET /livekit/rtc/validate", token, http.StatusUnauthorized)
 	})
 }
 
@@ -134,7 +141,7 @@ func TestMediaConnectionResumes(t *testing.T) {
 		earlier, id := s.actor.vars["token"], lkParticipantID(s.actor)
 		s.must(bridge.SendToWaiting{Target: id})
 		s.must(bridge.Admit{Target: id, OK: true})
-		inOrder(k3kDo("control", "enter_room", ""), otRequestToken("create_new_access_token"), otConnect)(s.actor)
+		otEnterRoom(s.actor)
 		s.perform(speaks)
 		for _, token := range []string{earlier, s.actor.vars["token"]} {
 			p := newPerson(s, "Ann")

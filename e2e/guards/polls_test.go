@@ -54,7 +54,7 @@ var (
 
 func TestNoticesOfPollAndTimer(t *testing.T) {
 	inEachDialect(t, func(dialect string, s *fixture) {
-		want := dialect != "k3k"
+		want := s.table.name != "k3k"
 		s.must(bridge.StartTimer{Style: "coffee-break", Duration: 20 * time.Second})
 		s.expectNotice("The break has started. It ends in 20 seconds.", want)
 		s.must(bridge.StartPoll{Topic: "Cake?", Choices: []string{"yes", "no"}, Duration: 20 * time.Second})

@@ -104,7 +104,7 @@ func (s *fixture) checkConsent(cell, notice string) {
 	}
 	s.must(bridge.Record{})
 	s.startRecording("")
-	if got := s.recordsActor(); got != (s.spec.Consent == bridge.ConsentNotice) {
+	if got := s.recordsActor(); got != (s.spec.Consent == bridge.ConsentNotice || s.table.asksConsentOnce) {
 		t.Errorf("%s: recorded without an answer to the second recording: %v", cell, got)
 	}
 }

@@ -250,3 +250,17 @@ func TestPostJoinsTheQueueOfTheRoom(t *testing.T) {
 		w.expectEvents(w.lk, "participant_joined Ben")
 	})
 }
+
+func TestCompanionIsNoParticipant(t *testing.T) {
+	inWorld(t, func(w *world) {
+		n := w.start()
+		ann := n.join("r", "Ann")
+		media := n.join("r", "", func(r *bridge.JoinRequest) { *r = ann.CompanionTicket().Request("livekit") })
+		media.publish()
+		pass(time.Second)
+		w.expectPresent("r", "Ann", "Ann")
+		media.leave()
+		pass(time.Second)
+		w.expectPresent("r", "Ann", "")
+	})
+}
