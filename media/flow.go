@@ -33,6 +33,7 @@ type flowConfig struct {
 	events   *mailbox
 	spreader forward.Spreader // may be nil
 	demand   *broadcast       // signalled when subscriptions change
+	overload *overload        // may be nil
 	relay    *Relay           // set only for a relay and its shards
 
 	// Set only for a client's connection.

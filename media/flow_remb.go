@@ -62,6 +62,9 @@ const (
 // without simulcast no more than its viewers can take.
 func (in *receiver) allowedBitrate(now int64) int {
 	most, t := int(in.flow.maxBitrate.Load()), in.source.Track()
+	if o := in.flow.overload; o != nil {
+		most = o.limitPublisher(t, most)
+	}
 	in.gateDue = cmp.Or(in.gateDue, now+gateDelay)
 	switch {
 	case in.source.IsSpare():

@@ -81,8 +81,12 @@ func (f *flow) tickReports(n uint64, now int64) {
 
 // sendNACKs sends NACKs for missing packets, and pending key frame requests.
 func (f *flow) sendNACKs(now int64) {
+	saturated := f.overload != nil && f.overload.saturated.Load()
 	for _, in := range *f.ins.Load() {
 		for _, s := range *in.layers.Load() {
+			if saturated {
+				s.AbandonMissing()
+			}
 			f.nacks = s.Tick(now, f.nacks[:0])
 			if len(f.nacks) > 0 {
 				f.writeRTCP(&rtcp.TransportLayerNack{

@@ -29,7 +29,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	p.codecs.Prefer(cfg.Preferred)
 	p.codecs.RestrictVideo(cfg.VideoCodec)
 	fc := flowConfig{
-		timebase: e.timebase, owner: p, ssrc: rand.Uint32(), events: p.events, demand: &e.demand, spreader: e.port,
+		timebase: e.timebase, owner: p, ssrc: rand.Uint32(), events: p.events, demand: &e.demand, spreader: e.port, overload: &e.overload,
 		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute, checkAudio: p.checkAudio, switches: cfg.Mix || cfg.SwitchVideo,
 	}
 	switch {

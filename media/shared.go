@@ -36,6 +36,7 @@ type shared struct {
 	mixers          mixers
 	ports           plain.Ports
 	allocator       *layer.Allocator
+	overload        overload
 	demand          broadcast    // signalled when subscriptions change
 	stalled         atomic.Int64 // the sum of the ticker's pauses above maxTickGap, in ns
 	warnedUnreached atomic.Int64 // when a client without media was last logged; 0: never
@@ -50,7 +51,7 @@ type shared struct {
 // initServerFlow prepares the flow of a relay or an inlet, whose events are discarded.
 func (e *shared) initServerFlow(f *flow, owner flowOwner) {
 	f.init(flowConfig{
-		timebase: e.timebase, owner: owner, demand: &e.demand, spreader: e.port, events: newMailbox(func(bridge.Event) {}),
+		timebase: e.timebase, owner: owner, overload: &e.overload, demand: &e.demand, spreader: e.port, events: newMailbox(func(bridge.Event) {}),
 		ssrc: rand.Uint32() | 1<<31, // the SSRCs of tracks count from 1
 	})
 	f.routes.Store(&routes{ssrcs: map[uint32]*route{}})

@@ -81,6 +81,7 @@ func (s *simulation) addCameras(n int) {
 		now := s.engine.now()
 		c := &simCamera{sim: s, pub: newPublication(bridge.NewPublicationID()), bitrate: simBitrate, limit: simBitrate, keyWanted: true}
 		c.init(flowConfig{timebase: s.engine.timebase, owner: c, events: newMailbox(func(bridge.Event) {}), client: true})
+		c.overload = &s.engine.overload
 		c.maxBitrate.Store(int64(s.engine.cfg.MaxBitrate))
 		ins := []*receiver{newReceiver(&c.flow, audio), newReceiver(&c.flow, video)}
 		for _, in := range ins {

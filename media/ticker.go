@@ -40,6 +40,7 @@ func (e *Engine) runTicker() {
 		now := e.now()
 		e.countStall(now - last)
 		last = now
+		e.checkOverload(e.port.Backlog(), *e.snapshot.Load(), now)
 		for _, o := range *e.outlets.Load() {
 			o.tick(now)
 		}

@@ -88,7 +88,7 @@ func (v *viewer) tick(now int64) {
 	if v.ticks%everyTenth != 0 {
 		return
 	}
-	if v.changed.Take() || v.ticks%everyRefresh == 0 || v.readEstimate() > 0 {
+	if v.changed.Take() || v.ticks%everyRefresh == 0 || v.readEstimate() > 0 || v.engine.overload.limit.Load() > 0 {
 		v.allocate(now)
 	}
 }
@@ -127,6 +127,7 @@ func (v *viewer) divideBudget(now int64) {
 
 	budget.Ceiling = v.ceiling()
 	audioRate := v.budgetAudio(budget.Estimate, congested, now)
+	overloaded := v.engine.overload.limitBudget(&budget, v.subs, audioRate)
 	v.engine.allocator.Allocate(at, budget, v.subs)
 	repairLimit := 0
 	if budget.Overflowing && congested {
@@ -145,7 +146,9 @@ func (v *viewer) divideBudget(now int64) {
 	v.estimateMu.Lock()
 	defer v.estimateMu.Unlock()
 	e.SetSound(audioRate)
-	v.startProbe(v.engine.allocator.Wanted(budget, v.subs), now)
+	if !overloaded {
+		v.startProbe(v.engine.allocator.Wanted(budget, v.subs), now)
+	}
 }
 
 // ceiling returns the limit of the budget that does not depend on the line, in bit/s, or 0.

@@ -74,3 +74,15 @@ func (m *missing) due(now int64, oldest uint64, out []uint16) (_ []uint16, lost 
 	m.n = keep
 	return out, lost
 }
+
+// AbandonMissing makes the next Tick give up the missing video, and the missing audio that was requested once. It is
+// for a receiver that drops packets itself, where retransmissions would displace other packets.
+func (l *Layer) AbandonMissing() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range l.missing.n {
+		if g := &l.missing.list[i]; l.Codec != Sound || g.tries > 0 {
+			g.tries = maxTries
+		}
+	}
+}

@@ -90,6 +90,9 @@ func hasDropped(was, is int) bool {
 // SetScreen sets whether the track shows a screen.
 func (t *Track) SetScreen(on bool) { t.need.screen.Store(on) }
 
+// IsScreen reports whether the track shows a screen.
+func (t *Track) IsScreen() bool { return t.need.screen.Load() }
+
 // Floor returns the lowest share to which the publisher adapts, in bit/s, or 0 if it does not adapt.
 func (t *Track) Floor() int { return int(t.need.floor.Load()) }
 

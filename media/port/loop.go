@@ -53,8 +53,10 @@ type loop struct {
 	in    inbox
 	batch Batch
 
-	busy    atomic.Int64 // ns
-	packets atomic.Uint64
+	busy        atomic.Int64 // ns
+	packets     atomic.Uint64
+	behindSince atomic.Int64 // since when no read has emptied the socket; 0: the last one did
+	readAt      atomic.Int64 // the latest of those reads
 }
 
 func newLoop(p *Port, id int, d device) *loop {
@@ -81,6 +83,7 @@ func (l *loop) run() {
 		}
 		bad = 0
 		now := l.p.cfg.Now()
+		l.recordBacklog(batched, now-ended, now)
 		l.handleInbox(now)
 		began := now
 		if backlog && l.in.n == inboxSize { // the read has not waited

@@ -33,3 +33,27 @@ func Busiest(before, after []LoopUsage, period time.Duration) (most time.Duratio
 	}
 	return min(most, period)
 }
+
+// Backlog returns the longest time for which a loop has been reading without emptying its socket.
+func (p *Port) Backlog() (longest time.Duration) {
+	const maxReadGap = int64(time.Second) // a loop that waits for longer has emptied its socket with a full read
+	now := p.cfg.Now()
+	for _, l := range p.loops {
+		if since := l.behindSince.Load(); since != 0 && now-l.readAt.Load() < maxReadGap {
+			longest = max(longest, time.Duration(l.readAt.Load()-since))
+		}
+	}
+	return longest
+}
+
+// recordBacklog records whether a read, which took a time in ns, has left packets in the socket. A device without
+// batches shows that only by not waiting.
+func (l *loop) recordBacklog(batched bool, took, now int64) {
+	const immediate = int64(50 * time.Microsecond)
+	if l.in.n == inboxSize || !batched && took < immediate {
+		l.behindSince.CompareAndSwap(0, now)
+		l.readAt.Store(now)
+	} else if l.behindSince.Load() != 0 {
+		l.behindSince.Store(0)
+	}
+}
