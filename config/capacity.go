@@ -9,7 +9,7 @@ import (
 // fractions: of cores, of bandwidth_mbit, of runtime.gomemlimit and of limits.connections.
 type Capacity struct {
 	// Number of CPU cores that the node may use. 0: all that the host or container provides; negative: CPU use is
-	// ignored.
+	// ignored, and overload does not reduce video.
 	Cores float64
 	// Outgoing bandwidth for media, to clients and other nodes, in Mbit/s. 0: bandwidth is ignored.
 	BandwidthMbit float64

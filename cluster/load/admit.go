@@ -2,7 +2,6 @@ package load
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"net/netip"
 	"time"
@@ -15,12 +14,7 @@ const (
 	returnTime = 30 * time.Second
 	// maxClients bounds the table of participants. One that does not fit is treated as new when it returns.
 	maxClients = 1 << 16
-	// maxJoinDelay is the time until the bandwidth of all earlier participants is measured.
-	maxJoinDelay = (rampSamples + 1) * SampleInterval
 )
-
-// errUnmeasured reports that a join depends on the bandwidth of participants that have just joined.
-var errUnmeasured = errors.New("the bandwidth is not measured yet")
 
 // client identifies a participant across joins. In several dialects each join has a new participant ID.
 type client struct {
@@ -55,28 +49,21 @@ func (c *Controller) Refusals() Refusals {
 }
 
 // Join calls join if the load allows it, and otherwise returns Unavailable. A busy node admits clients to the
-// meetings that it has participants of, and to the requested one if running is set. If only the expected bandwidth
-// is too high, Join waits for the measurement, because the newest participants may use none.
+// meetings that it has participants of, and to the requested one if running is set and the node is not overloaded.
+// If only the estimate is too high, Join waits for the measurement, because the newest participants may cost little.
 func (c *Controller) Join(ctx context.Context, req bridge.JoinRequest, running bool, join func() (*bridge.Session, error)) (*bridge.Session, error) {
-	reserved, err := c.reserve(req, running, true)
-	for start := time.Now(); errors.Is(err, errUnmeasured); {
-		select {
-		case <-time.After(SampleInterval / 4):
-		case <-ctx.Done():
-		}
-		reserved, err = c.reserve(req, running, ctx.Err() == nil && time.Since(start) <= maxJoinDelay)
-	}
+	reserved, err := c.awaitReservation(ctx, req, running)
 	if err != nil {
 		return nil, err
 	}
 	s, err := join()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.joining -= reserved
+	c.joining.add(req.Room, -reserved)
 	if err != nil || req.Kind.Hidden() {
+		c.recent.add(req.Room, -reserved)
 		return s, err
 	}
-	c.joined += reserved
 	if len(c.clients) < maxClients {
 		now := time.Now()
 		c.clients[clientOf(req)], c.rooms[req.Room] = presence{s.At.Self.ID, now}, now
@@ -84,24 +71,24 @@ func (c *Controller) Join(ctx context.Context, req bridge.JoinRequest, running b
 	return s, nil
 }
 
-// reserve decides on a join, and returns the number of participants that it adds to the expected load.
+// reserve decides on a join, and returns the number of participants that it adds to the estimate. The lock is held.
 func (c *Controller) reserve(req bridge.JoinRequest, running, canWait bool) (int, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if _, returns := c.clients[clientOf(req)]; returns {
 		return 0, nil
 	}
 	_, here := c.rooms[req.Room]
 	refusing := Busy
-	if here || running {
+	if here || running && c.overloaded == 0 {
 		refusing = Full
 	}
 	s := c.status(c.connections() - 1) // the client's own connection is open already
-	if _, expected := c.expectedBandwidth(); s.Level < refusing && expected >= refusing {
+	if expected := c.estimate(req.Room); s.Level < refusing && expected.Level >= refusing {
 		if canWait {
 			return 0, errUnmeasured
 		}
-		s.Level, s.Key = expected, "load.bandwidth_mbit"
+		if c.supportsEstimate(refusing) {
+			s.Level, s.Key = refusing, expected.Key
+		}
 	}
 	switch {
 	case s.Level == Full:
@@ -114,16 +101,19 @@ func (c *Controller) reserve(req bridge.JoinRequest, running, canWait bool) (int
 	case req.Kind.Hidden():
 		return 0, nil
 	}
-	c.joining++
+	c.joining.add(req.Room, 1)
+	c.recent.add(req.Room, 1)
 	return 1, nil
 }
 
-// refresh updates the tables of clients and rooms, and returns the number of participants. The lock is held.
-func (c *Controller) refresh(sessions []bridge.LocalSession) (participants int) {
+// refresh updates the tables of clients and rooms, and counts the participants. The lock is held.
+func (c *Controller) refresh(sessions []bridge.LocalSession) (participants int, byRoom map[bridge.RoomID]int) {
+	byRoom = map[bridge.RoomID]int{}
 	now, present := time.Now(), make(map[bridge.ParticipantID]bool, len(sessions))
 	for _, s := range sessions {
 		if s.Kind != bridge.Federated {
 			participants++
+			byRoom[s.Room]++
 			present[s.Self], c.rooms[s.Room] = true, now
 		}
 	}
@@ -135,5 +125,5 @@ func (c *Controller) refresh(sessions []bridge.LocalSession) (participants int) 
 		}
 	}
 	maps.DeleteFunc(c.rooms, func(_ bridge.RoomID, seen time.Time) bool { return now.Sub(seen) > returnTime })
-	return participants
+	return participants, byRoom
 }

@@ -43,10 +43,27 @@ func (l Limits) level(load float64, current Level) Level {
 	return Open
 }
 
+// cpuLoad returns the used fraction of the cores, or of the busiest forwarding loop if that is higher.
+func (l Limits) cpuLoad(s sample) float64 {
+	if l.Cores <= 0 {
+		return 0
+	}
+	return fraction(max(s.cpu.Seconds()/l.Cores, s.loop.Seconds()), s.period.Seconds())
+}
+
+func (l Limits) bandwidthLoad(s sample) float64 {
+	return fraction(8*float64(s.sent), s.period.Seconds()*l.Bandwidth)
+}
+
+// CPULoad returns the used fraction of the CPU during one Usage, or 0 if the CPU is ignored.
+func (l Limits) CPULoad(u Usage) float64 {
+	return l.cpuLoad(sample{period: u.Period, cpu: u.CPU, loop: u.Loop})
+}
+
 // Status is a node's load. Each value is a fraction of the capacity, and may exceed 1.
 type Status struct {
 	Level                               Level
-	Load                                float64 // the largest of the four values below
+	Load                                float64 // the largest of the four values below, or the estimate that makes the node busy
 	CPU, Bandwidth, Memory, Connections float64
 	Key                                 string // configuration key of the resource that determines Load
 }
@@ -59,6 +76,8 @@ type Usage struct {
 	Sent     uint64                // bytes
 	Memory   uint64                // bytes in use at the end of the period
 	Sessions []bridge.LocalSession // at the end of the period
+	// Overloaded means that the node reduces video, so that CPU and Sent understate the demand.
+	Overloaded bool
 }
 
 // SampleInterval is how often Record must be called.
@@ -67,7 +86,7 @@ const SampleInterval = time.Second
 // Numbers of samples.
 const (
 	cpuSamples  = 10 // the CPU load is averaged over these, so that a burst of handshakes does not count
-	rateSamples = 3  // the bitrate is averaged over these, so that key frames do not count
+	rateSamples = 3  // the bitrate and the estimate are averaged over these, so that key frames do not count
 	rampSamples = 5  // a participant's media is assumed to flow after these
 )
 
@@ -76,6 +95,7 @@ type sample struct {
 	period, cpu, loop time.Duration
 	sent              uint64
 	participants      int
+	rooms             map[bridge.RoomID]int // participants by room
 }
 
 // Controller is the admission control of one node. Its methods may be called from any goroutine.
@@ -83,15 +103,21 @@ type Controller struct {
 	limits      func() Limits
 	connections func() int
 
-	mu      sync.Mutex
-	samples []sample // the last cpuSamples, oldest first
-	level   Level    // by CPU, bandwidth and memory
-	memory  uint64   // of the last Usage
-	joining int      // admitted clients whose join has not returned
-	joined  int      // clients that have joined since the last sample
-	clients map[client]presence
-	rooms   map[bridge.RoomID]time.Time // when each room last had a participant on this node
-	refused Refusals
+	mu         sync.Mutex
+	samples    []sample // the last cpuSamples, oldest first
+	level      Level    // by CPU, bandwidth and memory
+	memory     uint64   // of the last Usage
+	overloaded int      // the number of samples in a row with Usage.Overloaded
+	clients    map[client]presence
+	rooms      map[bridge.RoomID]time.Time // when each room last had a participant on this node
+	refused    Refusals
+
+	queue     []*waiter // oldest first; decided ones stay until the next sample
+	waiting   joiners   // clients that wait for a measurement
+	joining   joiners   // admitted clients whose join has not returned
+	recent    joiners   // those, and the participants that have joined within rampSamples
+	replacing int       // how many of recent are offset by departures, as in a move to a breakout room
+	settled   int       // the number of participants without the growth during rampSamples
 }
 
 // New returns a controller. The functions return the current limits and the number of open connections.
@@ -103,8 +129,17 @@ func New(limits func() Limits, connections func() int) *Controller {
 func (c *Controller) Record(u Usage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.samples = append(last(c.samples, cpuSamples-1), sample{u.Period, u.CPU, u.Loop, u.Sent, c.refresh(u.Sessions)})
-	c.joined, c.memory = 0, u.Memory
+	s := sample{period: u.Period, cpu: u.CPU, loop: u.Loop, sent: u.Sent}
+	s.participants, s.rooms = c.refresh(u.Sessions)
+	c.samples = append(last(c.samples, cpuSamples-1), s)
+	c.memory = u.Memory
+	if u.Overloaded {
+		c.overloaded++
+	} else {
+		c.overloaded = 0
+	}
+	c.recountJoiners()
+	c.decideWaiters()
 }
 
 // Status returns the current load.
@@ -112,9 +147,10 @@ func (c *Controller) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.status(c.connections())
-	if expected, level := c.expectedBandwidth(); level > Open && s.Level == Open {
+	if expected := c.estimate(""); expected.Level > Open && s.Level == Open {
 		// Other nodes are better for new clients, but only a measurement makes this one full.
-		s.Level, s.Load, s.Bandwidth, s.Key = Busy, expected, expected, "load.bandwidth_mbit"
+		s.Level, s.Load, s.Key = Busy, max(s.Load, expected.Load), expected.Key
+		s.Bandwidth = max(s.Bandwidth, expected.Bandwidth)
 	}
 	return s
 }
@@ -126,18 +162,11 @@ func (c *Controller) CPU(cores float64) float64 {
 	return c.cpuLoad(cores)
 }
 
-// expectedBandwidth returns the load and the level that expectedBitrate would cause. The lock is held.
-func (c *Controller) expectedBandwidth() (float64, Level) {
-	l := c.limits()
-	expected := fraction(c.expectedBitrate(), l.Bandwidth)
-	return expected, l.level(expected, Open)
-}
-
 // status returns the measured load with a number of connections. The lock is held.
 func (c *Controller) status(connections int) Status {
 	l := c.limits()
 	s := Status{
-		CPU: c.cpuLoad(l.Cores), Bandwidth: fraction(peakBitrate(c.samples), l.Bandwidth),
+		CPU: c.cpuLoad(l.Cores), Bandwidth: l.peakBandwidthLoad(c.samples),
 		Memory: fraction(float64(c.memory), l.Memory), Connections: fraction(float64(max(connections, 0)), float64(l.Connections)),
 	}
 	c.level = l.level(max(s.CPU, s.Bandwidth, s.Memory), c.level)
@@ -153,55 +182,36 @@ func (c *Controller) status(connections int) Status {
 	default:
 		s.Key = "limits.connections"
 	}
+	if c.overloaded >= cpuSamples && s.Level == Open {
+		s.Level, s.Key = Busy, "load.cores"
+	}
 	return s
 }
 
-// cpuLoad returns the used fraction of the cores, or of the busiest forwarding loop if that is higher. The time
-// before the node's start counts as idle.
+// cpuLoad returns the mean CPU load of all samples. The time before the node's start counts as idle.
 func (c *Controller) cpuLoad(cores float64) float64 {
-	if cores <= 0 {
-		return 0
-	}
 	total := sum(c.samples)
-	return max(total.cpu.Seconds()/cores, total.loop.Seconds()) / max(total.period, cpuSamples*SampleInterval).Seconds()
+	total.period = max(total.period, cpuSamples*SampleInterval)
+	return Limits{Cores: cores}.cpuLoad(total)
 }
 
-// expectedBitrate returns the outgoing bitrate, in bit/s. Participants whose media may not flow yet count as average
-// participants; otherwise a group that joins together would be admitted before any of it is measured.
-func (c *Controller) expectedBitrate() float64 {
-	measured := peakBitrate(c.samples)
-	if len(c.samples) <= rampSamples {
-		return measured
-	}
-	before := c.samples[:len(c.samples)-rampSamples]
-	settled, now := before[len(before)-1].participants, c.samples[len(c.samples)-1].participants+c.joined+c.joining
-	if now <= settled {
-		return measured
-	}
-	return max(measured, bitrate(before)*fraction(float64(now), float64(settled)))
-}
-
-// peakBitrate returns the highest bitrate in the samples. Congestion control lowers the bitrate on a full uplink, and
-// such a dip is no free capacity.
-func peakBitrate(samples []sample) (peak float64) {
+// peakBandwidthLoad returns the highest mean of rateSamples. Congestion control lowers the bitrate on a full uplink,
+// and such a dip is no free capacity.
+func (l Limits) peakBandwidthLoad(samples []sample) (peak float64) {
 	for end := min(rateSamples, len(samples)); end <= len(samples); end++ {
-		peak = max(peak, bitrate(samples[:end]))
+		peak = max(peak, l.bandwidthLoad(sum(last(samples[:end], rateSamples))))
 	}
 	return peak
 }
 
-// bitrate returns the mean of the last rateSamples, in bit/s.
-func bitrate(samples []sample) float64 {
-	total := sum(last(samples, rateSamples))
-	return fraction(8*float64(total.sent), total.period.Seconds())
-}
-
+// sum returns the total usage, with the highest number of participants.
 func sum(samples []sample) (total sample) {
 	for _, s := range samples {
 		total.period += s.period
 		total.cpu += s.cpu
 		total.loop += s.loop
 		total.sent += s.sent
+		total.participants = max(total.participants, s.participants)
 	}
 	return total
 }

@@ -106,7 +106,7 @@ func TestAGroupCountsBeforeItsMediaFlows(t *testing.T) {
 		for i := range 10 {
 			n.expect("daily", fmt.Sprint(i), "")
 		}
-		n.run(10, 0, 50)
+		n.run(10, 0, 65)
 		for range 20 { // failed joins reserve nothing
 			_, _ = n.Join(n.t.Context(), bridge.JoinRequest{Room: "daily"}, false, func() (*bridge.Session, error) { return nil, bridge.Errorf(bridge.WrongSecret, "") })
 		}
@@ -116,10 +116,10 @@ func TestAGroupCountsBeforeItsMediaFlows(t *testing.T) {
 				admitted++
 			}
 		}
-		if admitted != 8 { // 5 Mbit/s each, from 50 to 90
-			n.t.Errorf("%d of 30 were admitted, want 8", admitted)
+		if admitted != 4 { // 6.5 Mbit/s each, from 65 to 91
+			n.t.Errorf("%d of 30 were admitted, want 4", admitted)
 		}
-		n.run(10, 0, 55)
+		n.run(10, 0, 68)
 		if s := n.Status(); s.Level != Open {
 			n.t.Errorf("the group needs less than expected, but the status is %+v", s)
 		}

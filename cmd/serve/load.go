@@ -17,6 +17,7 @@ import (
 	"dragoman/cluster/load"
 	"dragoman/cluster/membership"
 	"dragoman/cluster/relay"
+	"dragoman/dialects/nkmedia"
 	"dragoman/media"
 )
 
@@ -33,6 +34,7 @@ type monitor struct {
 
 	unfit      atomic.Bool // see updateFitness
 	worseSince time.Time   // since when only other nodes have had the database; only updateFitness accesses it
+	overloaded bool        // as last logged; only controlOverload accesses it
 }
 
 // startLoad starts measuring the node's load, and gossips it in a cluster.
@@ -44,7 +46,9 @@ func startLoad(_ context.Context, s *Server) error {
 	s.monitor = m
 	m.gossipLoad(m.load.Status())
 	s.life.spawn(m.watchLoad)
-	export(s.metrics, loadMetrics(), func() loadStats { return loadStats{m.load.Status(), m.load.Refusals(), s.slots.Refused()} })
+	export(s.metrics, loadMetrics(), func() loadStats {
+		return loadStats{m.load.Status(), m.load.Refusals(), s.slots.Refused(), s.engine.VideoLimit()}
+	})
 	return nil
 }
 
@@ -72,6 +76,7 @@ func (m *monitor) watchLoad(ctx context.Context) {
 			u.Sent = sentNow - sent
 		}
 		at, cpu, sent = now, cpuNow, sentNow
+		u.Overloaded = m.controlOverload(u)
 		m.load.Record(u)
 		status := m.load.Status()
 		m.gossipLoad(status)
@@ -79,6 +84,21 @@ func (m *monitor) watchLoad(ctx context.Context) {
 		logLoadChange(m.log, level, status)
 		level = status.Level
 	}
+}
+
+// controlOverload passes the CPU load to the engine, and reports whether the engine reduces video. It logs each change.
+func (m *monitor) controlOverload(u load.Usage) bool {
+	limits, was := m.loadLimits(), m.overloaded
+	cpu := limits.CPULoad(u)
+	m.engine.ControlOverload(limits.Cores > 0, cpu)
+	m.overloaded = m.engine.VideoLimit() > 0
+	switch {
+	case m.overloaded && !was:
+		m.log.Warn("node is overloaded; reducing video to protect audio", "percent", percent(cpu))
+	case was && !m.overloaded:
+		m.log.Info("overload has ended; video is no longer reduced")
+	}
+	return m.overloaded
 }
 
 // readMemory returns the bytes of the live heap and the stacks, and the runtime's memory limit or 0. Garbage does not
@@ -160,7 +180,13 @@ func (h admittingHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridg
 		info, err := h.Lookup(ctx, req.Room)
 		running = err == nil && info.Members > 0
 	}
-	return h.load.Join(ctx, req, running, func() (*bridge.Session, error) { return h.Host.Join(ctx, req) })
+	wait := ctx
+	if req.Dialect == nkmedia.Name {
+		var cancel context.CancelFunc
+		wait, cancel = context.WithTimeout(ctx, nkmedia.RequestTimeout)
+		defer cancel()
+	}
+	return h.load.Join(wait, req, running, func() (*bridge.Session, error) { return h.Host.Join(ctx, req) })
 }
 
 // loadStats holds the values of loadMetrics.
@@ -168,4 +194,5 @@ type loadStats struct {
 	load.Status
 	joins       load.Refusals
 	connections uint64 // refused
+	videoLimit  int    // bit/s
 }

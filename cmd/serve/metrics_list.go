@@ -57,6 +57,7 @@ func loadMetrics() []metric[loadStats] {
 		newMetric(gauge, "load_memory_ratio", "Live heap and stacks, as a fraction of runtime.gomemlimit.", func(s l) float64 { return s.Memory }),
 		newMetric(gauge, "load_connections_ratio", "Open connections, as a fraction of limits.connections.", func(s l) float64 { return s.Connections }),
 		newMetric(gauge, "load_level", "0 while the node is open, 1 while it is busy, 2 while it is full.", func(s l) int64 { return int64(s.Level) }),
+		newMetric(gauge, "load_video_limit_bytes_per_second", "Rate to which an overloaded node limits a video; 0 without overload.", func(s l) int64 { return int64(s.videoLimit / 8) }),
 		newMetric(counter, "load_refused_joins_total", refused, func(s l) uint64 { return s.joins.Busy }, "reason").with("busy"),
 		newMetric(counter, "load_refused_joins_total", refused, func(s l) uint64 { return s.joins.Full }, "reason").with("full"),
 		newMetric(counter, "load_refused_connections_total", "Connections refused because of limits.connections.", func(s l) uint64 { return s.connections }),

@@ -234,6 +234,9 @@ func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, _ error) {
 	}
 }
 
+// RequestTimeout is how long a client waits for a join, which cannot be acknowledged while it blocks the connection.
+const RequestTimeout = answerTime
+
 // join joins a room and routes its events to p.
 func (h *connHandler) join(ctx context.Context, req bridge.JoinRequest, p eventHandler) (*bridge.Session, error) {
 	req.Dialect = Name
