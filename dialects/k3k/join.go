@@ -192,6 +192,9 @@ func (h *connHandler) startMembership(ctx context.Context, session *bridge.Sessi
 		return err
 	}
 	h.membership = ms
+	if h.claims.Resumed && ms.usesLiveKit() {
+		ms.repeatCredentials()
+	}
 	err = ms.sendJoinSuccess(ctx, at)
 	if h.claims.ByName && !h.isRedeemed(ctx) {
 		h.storeResumption(ctx) // reopenNamedRoom needs the room's realm after a crash

@@ -2,6 +2,7 @@ package k3k
 
 import (
 	"context"
+	"time"
 
 	"dragoman/bridge"
 )
@@ -86,6 +87,20 @@ func (ms *membership) sendCredentials(context.Context, noFields) error {
 		return err
 	}
 	return ms.handler.send(nsLiveKit, "credentials", c)
+}
+
+// repeatCredentials sends credentials after a rejoin. If the media connection of frontend 2.8 has ended before its signalling,
+// the page discards its next LiveKit room, and shows "Reconnecting" until it gets this message. Other pages only store the
+// token. A busy page may handle the first message too early.
+func (ms *membership) repeatCredentials() {
+	for _, delay := range []time.Duration{2 * time.Second, 8 * time.Second} {
+		ms.handler.conn.After(delay, func(ctx context.Context) error {
+			if ms.handler.membership != ms {
+				return nil
+			}
+			return ms.sendCredentials(ctx, noFields{})
+		})
+	}
 }
 
 // sendPopoutToken sends a token for a browser tab that only shows one video.

@@ -30,6 +30,17 @@ func TestJoinOfFrontend2(t *testing.T) {
 	}
 }
 
+func TestCredentialsFollowAResumption(t *testing.T) {
+	atSite(t, func(s *site) {
+		ann, gus := s.admits(s.asUser("ann")), s.admits(s.asGuest(s.Invite, fields{}))
+		gus.drop()
+		gus = s.admits(s.asGuest(s.Invite, fields{"resumption": gus.resumption}), "!credentials")
+		<-time.After(3 * time.Second)
+		s.contains(gus.read(), "credentials")
+		s.contains(ann.read(), "!credentials")
+	}, version("2.8"))
+}
+
 func TestLiveKitModeration(t *testing.T) {
 	atSite(t, func(s *site) {
 		ann, gus := s.admits(s.asUser("ann")), s.admits(s.asGuest(s.Invite, fields{}))
@@ -47,6 +58,7 @@ func TestLiveKitModeration(t *testing.T) {
 		}
 		ann.act("livekit", "enable_microphone_restrictions", q)
 		s.admits(s.asGuest(s.Invite, fields{}), `{"type":"enabled","unrestricted_participants":[`)
+		s.contains(ann.act("moderation", "send_to_waiting_room", fields{"target": gus.id}), "waiting_room_enabled")
 	}, version("2.8"))
 }
 

@@ -73,14 +73,18 @@ func (ms *membership) accept(ctx context.Context, q target) error {
 	return ms.session.Do(ctx, bridge.Admit{Target: q.Target, OK: true})
 }
 
-// sendToWaiting handles send_to_waiting_room, which also enables the waiting room.
+// sendToWaiting handles send_to_waiting_room. A frontend 2.x reports that this has enabled the waiting room, and
+// lists no waiting participants after a reload unless it has.
 func (ms *membership) sendToWaiting(ctx context.Context, q target) error {
 	if m, err := ms.memberOfMeeting(ctx, q.Target); m == nil {
 		return err
 	} else if m.isOwner() {
 		return refuse("cannot_send_room_owner_to_waiting_room")
 	}
-	return ms.session.Do(ctx, bridge.SendToWaiting{Target: q.Target})
+	if err := ms.session.Do(ctx, bridge.SendToWaiting{Target: q.Target}); err != nil || !ms.usesLiveKit() {
+		return err
+	}
+	return ms.session.Do(ctx, bridge.SetWaitingRoom{On: true})
 }
 
 // topicDebrief is the topic of the data message that announces a debriefing to the other k3k connections.

@@ -37,6 +37,7 @@ type ticketClaims struct {
 	Groups     []string             `json:"groups,omitempty"`
 	Secret     string               `json:"secret,omitempty"` // the room secret to join with
 	Resumption string               `json:"resumption"`
+	Resumed    bool                 `json:"resumed,omitempty"` // the ticket was issued for a resumption token
 	Group      bridge.GroupID       `json:"group,omitzero"`    // the breakout room; zero: the main room
 	Mustang    bool                 `json:"mustang,omitempty"` // the login or the request came from Mustang
 	Caller     bridge.Role          `json:"caller,omitempty"`  // the role of a gateway's caller; zero for other clients
@@ -90,6 +91,7 @@ func (srv *server) issueTicket(ctx context.Context, c ticketClaims, was *resumpt
 	c.ID, c.Resumption, c.Admitted = bridge.NewParticipantID(), newToken(), false
 	if was != nil {
 		c.resume(was)
+		c.Resumed = true
 		// The client now has only the new token, and needs it if its WebSocket fails to open.
 		next := resumptionRecord{ticketClaims: c, Unfinished: was.Unfinished}
 		if err := srv.storeToken(ctx, c.Resumption, next, time.Now().Add(resumeLife)); err != nil {
