@@ -3,6 +3,7 @@
 package clients
 
 import (
+	"fmt"
 	"net/http"
 
 	k3k "dragoman/dialects/k3k/client"
@@ -28,6 +29,15 @@ func (m moderatedMeeting) unmuteGuest() {
 	m.await("unmuted", m.hearsGuest)
 }
 
+// awaitGuestsReturn waits until the guest is audible after a breakout room.
+func (m moderatedMeeting) awaitGuestsReturn() {
+	if m.guest.resetsDevices() {
+		m.guest.call("waitFor", "[data-testid=ParticipantWindow]")
+		m.guest.call("press", "Audio")
+	}
+	m.await("main room", m.hearsGuest)
+}
+
 // rejoinGuest turns the waiting room off, which a removal has turned on, and joins again.
 func (m moderatedMeeting) rejoinGuest() {
 	m.chooseFromMenu("Disable waiting room")
@@ -42,12 +52,12 @@ func (m moderatedMeeting) muteGuest() {
 	m.unmuteGuest()
 }
 
-func (m moderatedMeeting) changeRoles() {
+func (m moderatedMeeting) changePresenter() {
 	m.chooseForGuest("Revoke presenter role")
 	m.guest.call("notifies", "Your presenter role has been revoked")
 	m.chooseForGuest("Grant presenter role")
 	m.guest.call("notifies", "You got the presenter role")
-	m.savePages("roles")
+	m.savePages("presenter")
 }
 
 func (m moderatedMeeting) operateSwitches() {
@@ -74,7 +84,6 @@ func (m moderatedMeeting) runTimers() {
 	m.owner.choose("End timer", "Coffee break", "Start coffee break")
 	m.awaitSilence("coffee break")
 	m.owner.choose("Stop coffee break", "Home")
-	m.guest.choose("Back to the conference")
 	m.unmuteGuest()
 }
 
@@ -99,7 +108,7 @@ func (m moderatedMeeting) openGroups() {
 	m.awaitSilence("groups")
 	m.owner.choose("Close Room", "Home")
 	m.guest.choose("Leave Room")
-	m.await("groups closed", m.hearsGuest)
+	m.awaitGuestsReturn()
 }
 
 func (m moderatedMeeting) popOut() {
@@ -122,10 +131,58 @@ func (m moderatedMeeting) sendToWaitingRoom() {
 
 func (m moderatedMeeting) kickGuest() {
 	m.chooseForGuest("Remove participant")
-	m.owner.choose("Confirm")
+	if m.owner.openTalk2() >= "2.5" {
+		m.owner.choose("Confirm")
+	}
 	m.guest.call("notifies", "You were removed")
 	m.awaitSilence("kick")
 	m.rejoinGuest()
+}
+
+func (m moderatedMeeting) restAs(user string) k3k.REST {
+	return k3k.REST{Base: m.owner.origin + "/k3k", Token: user}
+}
+
+// readHistory finds the oldest line of a chat of two pages, by the search and by scrolling.
+func (m moderatedMeeting) readHistory() {
+	m.owner.choose("People") // rendering each line would take longer
+	m.guest.choose("People")
+	pass, err := m.restAs("olivia").Start(m.Context(), m.room, "")
+	m.must(err)
+	writer, err := k3k.Join(m.Context(), k3k.Config{URL: "ws://" + m.nodes[0].addr() + "/k3k/signaling", Name: "Olivia"}, pass)
+	m.must(err)
+	defer writer.Close()
+	for i := range 105 {
+		m.must(writer.Act(m.Context(), "chat", "send_message", map[string]any{"scope": "global", "content": fmt.Sprintf("Line %d.", i)}))
+	}
+	m.must(writer.Leave(m.Context()))
+	m.guest.join()
+	m.guest.call("shows", "Line 104.")
+	m.guest.call("search", "line 1.")
+	m.guest.call("shows", "Line 1.")
+	m.guest.call("search", "")
+	m.guest.call("scrollsTo", "Line 0.")
+	m.savePages("history")
+}
+
+// promoteUser joins the guest's page as an invitee, because the page offers the moderator's role only for users.
+func (m moderatedMeeting) promoteUser() {
+	var uma struct{ ID string }
+	m.must(m.restAs("uma").Login(m.Context(), "uma"))
+	m.must(m.restAs("uma").Do(m.Context(), http.MethodGet, "/users/me", nil, &uma))
+	m.must(m.restAs("olivia").Do(m.Context(), http.MethodPost, "/events/"+m.values["event"]+"/invites", map[string]string{"invitee": uma.ID}, nil))
+	m.must(m.guest.tab.Preload(`probe.owner = "uma"`))
+	m.guest.join()
+	m.unmuteGuest()
+	for range 2 {
+		m.chooseForGuest("Grant moderator right")
+		m.owner.call("notifies", "You have given")
+		m.guest.call("notifies", "You have been granted moderation rights")
+		m.savePages("promotion")
+		m.chooseForGuest("Revoke moderator right")
+		m.owner.call("notifies", "You have revoked")
+		m.guest.call("notifies", "Your moderation rights have been revoked")
+	}
 }
 
 // visitDashboard finds the link for guests, and downloads a recording.
@@ -133,10 +190,9 @@ func (m moderatedMeeting) visitDashboard() {
 	for _, p := range m.pages {
 		m.must(p.tab.Open(m.Context(), p.origin+"/config.js")) // FFmpeg composes recordings only in idle CPU time
 	}
-	owner := k3k.REST{Base: m.owner.origin + "/k3k", Token: "olivia"}
 	m.await("composition", func() bool {
 		var assets []any
-		m.must(owner.Do(m.Context(), http.MethodGet, "/rooms/"+m.room+"/assets", nil, &assets))
+		m.must(m.restAs("olivia").Do(m.Context(), http.MethodGet, "/rooms/"+m.room+"/assets", nil, &assets))
 		return len(assets) > 0
 	})
 	m.owner.call("logIn", true)

@@ -56,7 +56,7 @@ func TestOpenTalkModeration(t *testing.T) {
 		run("rename", m.renameGuest)
 		if m.owner.openTalk2() != "" {
 			run("mute", m.muteGuest)
-			run("roles", m.changeRoles)
+			run("presenter", m.changePresenter)
 			run("switches", m.operateSwitches)
 			run("timers", m.runTimers)
 			run("poll", m.runPoll)
@@ -68,6 +68,8 @@ func TestOpenTalkModeration(t *testing.T) {
 		run("debriefing", m.debrief)
 	}
 	if m.owner.openTalk2() != "" {
+		run("history", m.readHistory)
+		run("promotion", m.promoteUser)
 		run("recordings on the dashboard", m.visitDashboard)
 	}
 }
@@ -127,7 +129,7 @@ func (m moderatedMeeting) visitBreakoutRoom() {
 	m.await("breakout room", func() bool { return !m.hearsGuest() })
 	m.must(m.nodes[0].callAdmin(http.MethodDelete, path, nil, nil))
 	m.guest.call("choose", "Leave Room")
-	m.await("main room", m.hearsGuest)
+	m.awaitGuestsReturn()
 }
 
 func (m moderatedMeeting) hearsGuest() bool {

@@ -23,6 +23,9 @@ func (c client) openTalk2() string {
 	return ""
 }
 
+// resetsDevices reports whether the page turns its microphone and camera off whenever it joins again.
+func (c client) resetsDevices() bool { return c.openTalk2() >= "2.7" }
+
 func openTalkAdapter() adapter {
 	return adapter{
 		kind: "opentalk", dialect: "k3k", returns: true, keepsID: true, serve: serveOpenTalk,

@@ -48,7 +48,7 @@ func (s *site) addPage(c client) *page {
 	if c.kind == "opentalk" { // the width for four thumbnails below a screen
 		s.must(p.tab.Show(s.Context(), browser.Screen{Width: 1500, Height: 720}))
 	}
-	settings, err := json.Marshal(map[string]any{"number": number, "room": s.room, "values": s.values})
+	settings, err := json.Marshal(map[string]any{"number": number, "room": s.room, "values": s.values, "resetsDevices": c.resetsDevices()})
 	s.must(err)
 	s.must(p.tab.Preload(fmt.Sprintf("globalThis.probe = %s", settings)))
 	for _, name := range []string{"probe", c.kind} {

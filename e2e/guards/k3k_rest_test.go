@@ -64,6 +64,8 @@ func k3kResources() []resource {
 		ask("GET /rooms/{room}/event", ownerAndInvited, "", liveText),
 		ask("GET /rooms/{room}/assets", ownerAndInvited, "", "$asset"),
 		ask("GET /rooms/{room}/assets/{asset}", ownerAndInvited, "", dialecttest.RecordedContent),
+		ask("GET /rooms/{room}/assets/{asset}/download  ?redirect=false", ownerAndInvited, "", "file?token="),
+		ask("GET /rooms/{room}/assets/{asset}/file  ?token=guessed", nil, "", ""),
 		ask("DELETE /rooms/{room}/assets/{asset}", ownerOnly, "", ""),
 		{request: "GET /rooms/{room}/assets/{asset}  of another room", do: func(p *person) bool {
 			return p.request("GET /v1/rooms/$room/assets/$foreign", "Bearer "+p.name, "")/100 == 2

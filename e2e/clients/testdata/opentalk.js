@@ -34,6 +34,20 @@ globalThis.fetch = (url, options) => {
   return fetchAsGuest(String(url).replace("_invited", ""), { ...options, headers });
 };
 
+let joinedField; // the chat field at the time when the devices were turned on; a rejoin replaces it
+
+const startDevices = async () => {
+  joinedField = await probe.until(chatField);
+  await press("Video");
+  await probe.until(() => probe.all("video").some((v) => v.srcObject && !probe.adapter.nameOf(v)));
+  await press("Audio");
+};
+
+/** Turns the devices on after a rejoin, as the user must. */
+const restoreDevices = () => {
+  if (joinedField?.isConnected === false && document.querySelector(chatField) && !probe.adapter.dialog()) void startDevices();
+};
+
 const readNotifications = new WeakSet();
 
 globalThis.adapter = {
@@ -47,6 +61,13 @@ globalThis.adapter = {
     const isNew = (e) => !readNotifications.has(e) && e.textContent.includes(text);
     readNotifications.add(await probe.until(() => probe.all(".notistack-Snackbar").find(isNew)));
   },
+  /** @param {string} term */
+  search: (term) => probe.type("[data-testid=chat] :is(input, textarea)", term),
+  /** Scrolls the chat up until it shows a text. @param {string} text */
+  scrollsTo: (text) => probe.until(() => {
+    for (let e = document.querySelector("[data-testid=combined-messages]"); e; e = e.parentElement) e.scrollTop = 0;
+    return document.body.textContent.includes(text);
+  }),
   /** Fills in the form for a new poll. @param {string} topic */
   async draftPoll(topic) {
     await probe.type("[name=topic]", topic);
@@ -85,7 +106,7 @@ globalThis.adapter = {
   },
   /** Clicks the last control with one of the labels, which "|" separates. @param {string} label */
   async choose(label) {
-    const matches = (e) => !e.disabled && [e.innerText.trim(), e.lastElementChild?.textContent, e.firstChild?.textContent, e.ariaLabel].some((text) => label.split("|").includes(text));
+    const matches = (e) => !e.closest("[disabled], [aria-disabled=true]") && [e.innerText.trim(), e.lastElementChild?.textContent, e.firstChild?.textContent, e.ariaLabel].some((text) => label.split("|").includes(text));
     (await probe.until(() => probe.all("button, [role=menuitem], [role=tab] span").findLast(matches))).click();
   },
   /** @param {string} text */
@@ -98,10 +119,7 @@ globalThis.adapter = {
     await probe.until("button[type=submit]:not([disabled])");
     field.form.requestSubmit();
     await probe.until(chatField);
-    if (probe.muted) return;
-    await press("Video");
-    await probe.until(() => probe.all("video").some((v) => v.srcObject && !probe.adapter.nameOf(v)));
-    await press("Audio");
+    if (!probe.muted) await startDevices();
   },
   say: async (text) => (await probe.type(chatField, text)).form.requestSubmit(),
   /** @param {string} choice */
@@ -113,8 +131,11 @@ globalThis.adapter = {
   },
   closePoll: () => probe.adapter.choose("Close dialog"),
   share: () => press(document.querySelector("[data-testid=toolbarShareScreenButton]") ? "ShareScreen" : "BlurScreen"),
-  // The page shows a presenter's camera only while the mouse moves over the screen. Older versions misspell the ID.
-  refresh: () => document.querySelector("[data-testid$=reenShareVideo]")?.dispatchEvent(new MouseEvent("mousemove", { bubbles: true })),
+  refresh() {
+    if (probe.resetsDevices) restoreDevices();
+    // The page shows a presenter's camera only while the mouse moves over the screen. Older versions misspell the ID.
+    document.querySelector("[data-testid$=reenShareVideo]")?.dispatchEvent(new MouseEvent("mousemove", { bubbles: true }));
+  },
   chat() {
     const lines = probe.all("li");
     for (let e = lines.at(-1); e; e = e.parentElement) e.scrollTop = e.scrollHeight; // the page renders only visible lines
