@@ -26,6 +26,8 @@ type connector struct {
 	open    atomic.Int64                 // connections
 	refusal atomic.Pointer[refusedError] // the latest
 
+	queryHeld atomic.Pointer[time.Time] // see watchFirstQuery
+
 	configured atomic.Pointer[login]
 	accepted   atomic.Pointer[login] // by the server, most recently
 	rejected   atomic.Pointer[login] // nil once the server has accepted the configured one
@@ -35,6 +37,7 @@ type login struct{ user, password string }
 
 func newConnector(cfg pgx.ConnConfig) *connector {
 	c := &connector{}
+	cfg.ValidateConnect = c.watchFirstQuery(cfg.ValidateConnect)
 	c.configured.Store(&login{cfg.User, cfg.Password})
 	all := append([]*pgconn.FallbackConfig{{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}}, cfg.Fallbacks...)
 	for i, first := range all {
@@ -124,6 +127,9 @@ func (db *DB) SetLogin(text string) error {
 
 // CheckLogin opens and closes a connection to PostgreSQL, which updates IsLoginRejected.
 func (db *DB) CheckLogin(ctx context.Context) {
+	if db.isSQLite() {
+		return
+	}
 	if conn, err := db.connector.Connect(ctx); err == nil {
 		_ = conn.Close() // it is unused
 	}

@@ -257,7 +257,7 @@ func (db *DB) classify(what string, err error) *bridge.Error {
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "the database is busy", Err: err}
 	}
 	if unreachable(err) {
-		return &bridge.Error{Code: bridge.Unavailable, Msg: describeUnreachable(err), Err: err}
+		return &bridge.Error{Code: bridge.Unavailable, Msg: db.addPoolerAdvice(describeUnreachable(err)), Err: err}
 	}
 	return &bridge.Error{Code: bridge.Internal, Msg: "internal database error", Err: err}
 }
@@ -282,7 +282,7 @@ func describeUnreachable(err error) string {
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET):
 		return "the database closed the connection"
 	}
-	return "the database did not answer in time"
+	return timedOut
 }
 
 // IsTemporary reports whether a call failed because PostgreSQL is unreachable, starting, read-only or out of

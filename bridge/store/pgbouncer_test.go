@@ -5,12 +5,16 @@ package store_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/store"
 	"dragoman/e2e/testkit"
 )
 
@@ -19,7 +23,7 @@ func TestPgBouncer(t *testing.T) {
 	direct := newPostgresDatabase(t)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	url, err := postgres.server.Pool(ctx, direct)
+	url, err := postgres.server.Pool(ctx, direct, "transaction")
 	ok(t, err)
 	db := open(t, url)
 	var all sync.WaitGroup
@@ -63,7 +67,7 @@ func TestPgBouncer(t *testing.T) {
 // A node hangs while it holds a row's lock. The limit is below the 15 s after which its own client would roll back.
 func TestServerEndsAHangingTransaction(t *testing.T) {
 	direct := newPostgresDatabase(t)
-	for room, url := range map[bridge.RoomID]string{"direct": direct, "pooled": must(postgres.server.Pool(t.Context(), direct))(t)} {
+	for room, url := range map[bridge.RoomID]string{"direct": direct, "pooled": must(postgres.server.Pool(t.Context(), direct, "transaction"))(t)} {
 		lost, healthy := open(t, url), open(t, url)
 		ok(t, lost.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: room}}))
 		ctx, cancel := context.WithTimeout(t.Context(), 12*time.Second)
@@ -73,5 +77,31 @@ func TestServerEndsAHangingTransaction(t *testing.T) {
 			return context.Canceled
 		})
 		cancel()
+	}
+}
+
+// In session mode, other clients hold two of the pool's three connections.
+func TestFullPgBouncerIsNamed(t *testing.T) {
+	direct := newPostgresDatabase(t)
+	url := must(postgres.server.Pool(t.Context(), direct, "session"))(t)
+	db := open(t, url)
+	ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "room"}}))
+	for range 2 {
+		other := must(pgx.Connect(t.Context(), url))(t)
+		defer other.Close(t.Context())
+		ok(t, other.Ping(t.Context()))
+	}
+	var failed error
+	db.Rooms().Change(t.Context(), "room", func(*persist.StoredRoom) error {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, failed = db.Rooms().Get(ctx, "room")
+		return nil
+	})
+	_, err := store.TryOpen(t.Context(), store.Config{URL: url, Key: key})
+	for _, text := range []string{bridge.MessageOf(failed), store.PostgresAdvice(err)} {
+		if !strings.Contains(text, "pool_mode = transaction, or lower store.max_connections") {
+			t.Errorf("the settings are missing in %q; TryOpen: %v", text, err)
+		}
 	}
 }

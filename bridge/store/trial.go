@@ -60,6 +60,8 @@ func PostgresAdvice(err error) string {
 		code = e.Code
 	}
 	switch {
+	case errors.Is(err, errQueryHeld):
+		return poolerAdvice + " until the connections of all nodes fit into default_pool_size"
 	case code == "42501": // insufficient_privilege
 		return "make the user the owner of the database and its tables: ALTER DATABASE name OWNER TO user"
 	case strings.HasPrefix(code, "42"):

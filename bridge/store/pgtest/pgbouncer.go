@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// pooler is the PgBouncer configuration: each transaction gets any free connection of a small pool.
+// pooler is the PgBouncer configuration, with a small pool.
 const pooler = `[databases]
 * = host=127.0.0.1 port=%d
 [pgbouncer]
@@ -25,14 +25,14 @@ listen_port = %d
 unix_socket_dir =
 auth_type = scram-sha-256
 auth_file = %s
-pool_mode = transaction
+pool_mode = %s
 default_pool_size = 3
 logfile = %s
 `
 
-// Pool starts PgBouncer in transaction mode in front of the server, and returns the URL of a database through it.
+// Pool starts PgBouncer with a pool_mode in front of the server, and returns the URL of a database through it.
 // PgBouncer stops when ctx is done.
-func (s *Server) Pool(ctx context.Context, database string) (string, error) {
+func (s *Server) Pool(ctx context.Context, database, mode string) (string, error) {
 	program, err := exec.LookPath("pgbouncer")
 	if err != nil {
 		program = "/usr/sbin/pgbouncer" // /usr/sbin is not always on the PATH
@@ -46,7 +46,7 @@ func (s *Server) Pool(ctx context.Context, database string) (string, error) {
 		return "", err
 	}
 	users, log, file := filepath.Join(s.dir, "users"), filepath.Join(s.dir, "pgbouncer.log"), filepath.Join(s.dir, "pgbouncer.ini")
-	for name, text := range map[string]string{users: fmt.Sprintf("%q %q\n", "postgres", s.pass), file: fmt.Sprintf(pooler, s.port, port, users, log)} {
+	for name, text := range map[string]string{users: fmt.Sprintf("%q %q\n", "postgres", s.pass), file: fmt.Sprintf(pooler, s.port, port, users, mode, log)} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			return "", err
 		}
