@@ -76,6 +76,7 @@ func (c Say) deliver(r *room, m, to *member) error {
 		r.updateHistory(said.size(), func(ctx context.Context, h History) error { return h.Append(ctx, r.chat.archive.name, said, most) })
 	}
 	r.broadcastIf(said, receives)
+	r.trackPrivate(m, to)
 	return nil
 }
 

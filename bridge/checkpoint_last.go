@@ -27,7 +27,8 @@ func (r *room) closeCheckpoints() *lastState {
 	}
 	changed := cp.stored || r.decided.Closed.covers(r.created) && (cp.loaded || !r.firstJoin.IsZero()) // the liveness probe must not need the store
 	if r.continues() {
-		changed = !r.changes.due.IsZero() && r.checkpoint().restricts()
+		mayBePartial := !r.handedOver && len(r.attendances.absent) > recentAbsent
+		changed = (mayBePartial || !r.changes.due.IsZero()) && r.checkpoint().restricts()
 	}
 	if !changed && !cp.pending {
 		return nil

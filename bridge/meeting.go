@@ -29,7 +29,7 @@ func (r *room) encode() Checkpoint {
 	return Checkpoint{
 		Spec: r.spec, Defined: new(r.defined), Created: r.created, Decided: r.decided, Banned: r.banned,
 		Locked: r.lock.on, Rejoining: slices.Clone(r.lock.rejoining),
-		Meeting: r.current, Joined: r.firstJoin, Attendances: r.attendances.list(), Ballots: r.ballots.list(), Vacancy: r.encodeVacancy(),
+		Meeting: r.current, Joined: r.firstJoin, Attendances: r.encodeAttendances(), Ballots: r.ballots.list(), Vacancy: r.encodeVacancy(),
 	}
 }
 

@@ -12,6 +12,9 @@ func (r *room) remove(m *member, why Reason, err error) {
 		r.lock.allowRejoin(time.Now(), visitorOf(m.Participant))
 		r.changes.mark()
 	}
+	if why == ByLoss && m.nodeLost() && !m.Kind.Hidden() {
+		r.noteSplit()
+	}
 	r.endReading(m)
 	if r.spec.Parent != "" && why == ByMove { // the main room has any objection
 		m.attendance.Consent = ConsentUnknown

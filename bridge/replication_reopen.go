@@ -22,6 +22,9 @@ func (r *room) restoreState(s State) {
 	}
 	r.mergeChatAndDocs(s)
 	r.reserveMembers(s)
+	if s.omitsParticipants() {
+		r.noteSplit()
+	}
 	r.sortPublicationsLike(s.Publications)
 }
 

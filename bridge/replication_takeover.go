@@ -64,6 +64,7 @@ func (l *Local) HandOver(ctx context.Context, id RoomID) (State, error) {
 	// Cancelling at this point would lose the room's state.
 	s, err := callRoomByID(context.WithoutCancel(ctx), l, id, func(r *room) (State, error) {
 		s := r.state()
+		s.Settings.Attendances = r.attendances.list()
 		r.handedOver = true
 		r.end(ByMove)
 		return s, nil
@@ -80,6 +81,7 @@ func (l *Local) HandOver(ctx context.Context, id RoomID) (State, error) {
 func (l *Local) AbandonNodeQueue(ctx context.Context, id RoomID, q *NodeQueue, grace time.Duration) error {
 	q.Lose(Errorf(Closed, "the node queue was abandoned"))
 	return l.call(ctx, id, func(r *room) error {
+		r.reportPrivateLoss(q)
 		for _, m := range slices.Clone(r.members.order) {
 			if m.out.nodeQueue == q {
 				r.setAway(m, true, grace)
@@ -116,6 +118,7 @@ func (l *Local) ClaimMembers(
 		if was != nil && !canMerge(r.spec, was.Settings.Spec) {
 			claims, was = nil, nil
 		}
+		r.reportReplacedQueues(claims)
 		taken, refused := r.mergeCopy(claims, was)
 		for i, m := range taken {
 			if m != nil {
@@ -131,6 +134,7 @@ func (l *Local) ClaimMembers(
 			if m != nil && r.members.has(m) && m.since.Equal(claims[i].Since) {
 				m.out = outs[i]
 				r.resendState(m)
+				r.resendPrivateLoss(m)
 			}
 		}
 		return grant{s, links}, nil

@@ -22,6 +22,8 @@ type room struct {
 	quit     chan struct{} // closed when the room has ended and is unregistered
 	idle     atomic.Bool   // no participant is inside or waiting
 
+	splitAt atomic.Pointer[time.Time] // see noteSplit; may be nil
+
 	members     memberTable
 	lock        roomLock
 	agents      agentTable
@@ -81,6 +83,7 @@ type member struct {
 	kick       Kicked        // the event that it received when it was kicked
 
 	congestion congestion
+	private    privateChat
 	pollStatus PollStatus // as last sent
 }
 

@@ -74,7 +74,8 @@ type sessionState struct {
 	commands    commandView
 	lastCommand MessageID // see runChatCommand
 
-	restartAt time.Time // of the last Restarting event; guarded by mu
+	restartAt time.Time   // of the last Restarting event; guarded by mu
+	cutOff    atomic.Bool // see LocalSession.SetCutOff
 }
 
 func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox) *sessionState {

@@ -39,6 +39,7 @@ const (
 	Renamed           // a moderator has changed the user's name
 	Debriefing        // a moderator ends the meeting for some participants
 	Turnout           // for a moderator: some participants cannot vote
+	CutOff            // the node cannot reach a part of the meeting
 )
 
 // The sender of notices.

@@ -37,11 +37,24 @@ func ForEvent(e bridge.Event) (Notice, bool) {
 func dataNotice(e bridge.Data) (Notice, bool) {
 	switch e.Topic {
 	case bridge.TopicNotice:
-		return brief(General, e.AsNotice()), true
+		return classifyNotice(e), true
 	case DebriefTopic:
 		return brief(Debriefing, bridge.NewNotice("notice.debriefing")), true
 	}
 	return Notice{}, false
+}
+
+// classifyNotice returns the notice of an event with bridge.TopicNotice. Only the node itself can start a state.
+func classifyNotice(e bridge.Data) Notice {
+	n := e.AsNotice()
+	switch {
+	case !e.From.IsZero():
+	case n.Kind == bridge.NoticeCutOff:
+		return startState(CutOff, n)
+	case n.Kind == bridge.NoticeCutOffEnded:
+		return endState(CutOff, n.Kind)
+	}
+	return brief(General, n)
 }
 
 // Undelivered returns the notice that explains why a user's chat message was not delivered.

@@ -15,6 +15,8 @@ const IMMINENT = 50000; // ms
 const effects = {
   "notice.restart": { shows: "restart" },
   "notice.restart.cancelled": { hides: "restart" },
+  "notice.cutOff": { shows: "cutoff" },
+  "notice.cutOff.ended": { hides: "cutoff" },
   "notice.recorder.interrupted": { shows: "capture" },
   "notice.recorder.stopped": { shows: "capture" },
   "notice.recorder.continues": { hides: "capture" },

@@ -48,6 +48,7 @@ export function hideNotices() {
   hideToast("notice");
   hideBanner("notice");
   hideBanner("restart");
+  hideBanner("cutoff");
 }
 
 export function hideRecordingFailures() {
