@@ -28,18 +28,26 @@ func (h *Host) CheckLinks() error {
 	if err := cmp.Or(r.unready, r.joining); err != nil {
 		return err
 	}
+	return h.checkMembers(cutOffBeats * h.cfg.Beat)
+}
+
+// checkMembers is the part of CheckLinks for the members that have been unreachable for the given time.
+func (h *Host) checkMembers(unreachable time.Duration) error {
 	view, own := h.cfg.Members.View(), h.cfg.Members.Self().Links
 	for _, f := range h.mesh.Faults() {
 		n, known := view.Get(f.Node)
-		if !known || n.State != membership.Up || f.For < cutOffBeats*h.cfg.Beat {
+		if !known || n.State != membership.Up || f.For < unreachable {
 			continue
 		}
 		if n.Links > own || n.Links == own && n.ID < h.self {
-			return bridge.Errorf(bridge.Unavailable, "no cluster link to %s; check the firewall for %s and the cluster keys", n.Name, n.Link)
+			return bridge.Errorf(bridge.Unavailable, "no cluster link to %s; check the firewall for %s, the MTU, and the keys or certificates", n.Name, n.Link)
 		}
 	}
 	return nil
 }
+
+// CertificateExpiry returns link.Identity.Expiry of the certificate in use.
+func (h *Host) CertificateExpiry() time.Time { return h.mesh.Identity().Expiry() }
 
 // IsJoining reports whether this node has yet to link with the nodes that were running when it started.
 func (h *Host) IsJoining() bool { return h.registry.Load().joining != nil }
@@ -49,8 +57,8 @@ func (h *Host) Inspect(ctx context.Context) map[bridge.NodeID]link.Inspected {
 	return requestAll[link.Inspected](ctx, h, h.usableNodes(false), link.Inspect{})
 }
 
-func (h *Host) answerInspect(context.Context, bridge.NodeID, link.Inspect) (any, error) {
-	is := link.Inspected{Faults: h.mesh.Faults()}
+func (h *Host) answerInspect(_ context.Context, _ bridge.NodeID, q link.Inspect) (any, error) {
+	is := link.Inspected{Faults: h.mesh.Faults(), Split: h.local.ListSplitRooms(q.SplitWithin)}
 	if r := h.registry.Load(); time.Since(r.renewed) < RegistryLease/2 {
 		is.Registered, is.Oldest = r.sharing.size, r.sharing.oldest
 	}

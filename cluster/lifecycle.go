@@ -43,6 +43,7 @@ func New(cfg Config) *Host {
 	}
 	h.local.PreferRooms(h.isHomeOf)
 	h.tasks.Go(h.reconcileLoop)
+	h.tasks.Go(h.watchCutOff)
 	return h
 }
 

@@ -28,6 +28,7 @@ type member struct {
 	knocking      []bridge.Participant            // the waiting room list as this client knows it; empty unless it may admit
 	recording     bool
 	lastSaid      bridge.MessageID
+	lastPrivate   time.Time // see trackPrivate
 	over          error
 	early         []earlyEvent // events received before the response to the join
 }
@@ -277,6 +278,7 @@ func (mb *member) updateActivity(e bridge.Event) {
 	case bridge.Said:
 		if e.From == mb.self.ID {
 			mb.lastSaid = e.ID
+			mb.trackPrivate(e)
 		}
 	}
 }

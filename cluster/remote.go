@@ -52,6 +52,7 @@ func (p *roomProxy) findOwner(err error) (here bool) {
 	at := p.at
 	p.mu.Unlock()
 	if at.Owner != p.host.self && err != nil && !p.host.mesh.Usable(at.Owner) {
+		p.reportPrivateLoss()
 		ctx, cancel := context.WithTimeout(p.ctx, 2*requestTimeout)
 		defer cancel()
 		found, err := p.host.locate(ctx, p.room, true)

@@ -224,6 +224,18 @@ func (s Settings) identity(keys []membership.Key) (*link.Identity, error) {
 	return nil, nil
 }
 
+// LoadIdentity returns the TLS identity that a node with these settings uses on its links. It is nil without keys.
+func (s Settings) LoadIdentity() (*link.Identity, error) {
+	keys, err := s.readKeys()
+	if err != nil {
+		return nil, err
+	}
+	if s.Node, err = s.NodeName(); err != nil {
+		return nil, err
+	}
+	return s.identity(keys)
+}
+
 // linkAddress returns the link address to advertise to other nodes. s.Advertise must be set.
 func (s Settings) linkAddress(listen net.Addr) string {
 	if s.Link.Advertise != "" {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
 	"dragoman/bridge"
@@ -44,6 +45,7 @@ func (m *Mesh) maintainDirect(p *peer) {
 			return
 		}
 		m.failures.Add(1)
+		m.recordFailure(p, err)
 		m.setRejected(p, errors.Is(err, errUnknownMember))
 		m.cfg.Log.Debug("link to a cluster node failed; retrying", "remote_node", string(p.ID), "err", err)
 		if up {
@@ -73,33 +75,46 @@ func (m *Mesh) dialPeer(ctx context.Context, p *peer) (net.Conn, error) {
 // an outage, TCP's retransmission backoff would delay the next session by up to two minutes. connected is called
 // after the TLS handshake.
 func (m *Mesh) runClient(p *peer, via bridge.NodeID, conn net.Conn, connected func()) (up bool, err error) {
-	var used atomic.Bool
-	client, err := grpc.NewClient("passthrough:///"+p.Addr,
-		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
-			if used.Swap(true) {
-				return nil, net.ErrClosed
-			}
-			return conn, nil
-		}),
-		grpc.WithTransportCredentials(m.credentials(NameOf(p.ID))), grpc.WithNoProxy(), grpc.WithDisableServiceConfig(),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(bytesCodec{}), grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxMessage)),
-		grpc.WithInitialWindowSize(window), grpc.WithInitialConnWindowSize(8*window), grpc.WithIdleTimeout(0),
-	)
+	client, closeClient, err := newClient(conn, p.Addr, m.Identity().credentials(NameOf(p.ID)))
 	if err != nil {
-		return false, errors.Join(err, conn.Close())
+		return false, err
 	}
-	defer func() {
-		_ = conn.Close() // first, because the client would wait for an unreachable peer to read its GOAWAY
-		_ = client.Close()
-	}()
+	defer closeClient()
+	started := time.Now()
 	ctx, end := context.WithCancel(p.ctx)
 	defer end()
 	handshake := time.AfterFunc(dialTime, end)
 	stream, err := client.NewStream(m.withMetadata(ctx, via), &m.desc().Streams[0], "/"+service+"/"+control)
 	handshake.Stop()
 	connected()
+	if err != nil && hasStalled(started) {
+		return false, ErrStalled
+	}
 	if err != nil {
 		return false, err
 	}
 	return m.runControl(&session{peer: p, via: via, conn: client, ctx: ctx, end: end}, stream)
+}
+
+// newClient returns a gRPC client that uses only conn, and a function that closes both.
+func newClient(conn net.Conn, target string, creds credentials.TransportCredentials) (*grpc.ClientConn, func(), error) {
+	var used atomic.Bool
+	client, err := grpc.NewClient("passthrough:///"+target,
+		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
+			if used.Swap(true) {
+				return nil, net.ErrClosed
+			}
+			return conn, nil
+		}),
+		grpc.WithTransportCredentials(creds), grpc.WithNoProxy(), grpc.WithDisableServiceConfig(),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(bytesCodec{}), grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxMessage)),
+		grpc.WithInitialWindowSize(window), grpc.WithInitialConnWindowSize(8*window), grpc.WithIdleTimeout(0),
+	)
+	if err != nil {
+		return nil, nil, errors.Join(err, conn.Close())
+	}
+	return client, func() {
+		_ = conn.Close() // first, because the client would wait for an unreachable peer to read its GOAWAY
+		_ = client.Close()
+	}, nil
 }

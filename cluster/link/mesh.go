@@ -97,6 +97,8 @@ type peer struct {
 	skew           time.Duration // how far the peer's clock was ahead at its last heartbeat
 	rejected       bool          // the last direct attempt ended with errUnknownMember, as a detour would
 	skewLogged     bool          // the skew warning has been logged
+	failure        error         // why the direct link last failed; may be nil
+	failedChecks   int           // consecutive; see checkFailures
 }
 
 // New creates a mesh and serves cfg.Listener. Close closes both.
@@ -116,7 +118,7 @@ func New(cfg Config) *Mesh {
 	m.started, m.detourSlots = time.Now(), make(chan struct{}, maxDetourHandshakes)
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.server = grpc.NewServer(
-		grpc.ForceServerCodecV2(bytesCodec{}), grpc.Creds(countingCredentials{m.credentials(""), m}),
+		grpc.ForceServerCodecV2(bytesCodec{}), grpc.Creds(countingCredentials{cfg.Identity.credentials(""), m}),
 		grpc.MaxRecvMsgSize(MaxMessage), grpc.MaxSendMsgSize(MaxMessage),
 		grpc.InitialWindowSize(window), grpc.InitialConnWindowSize(8*window),
 		grpc.ConnectionTimeout(dialTime), grpc.WaitForHandlers(true),
@@ -125,6 +127,7 @@ func New(cfg Config) *Mesh {
 	)
 	m.server.RegisterService(m.desc(), nil)
 	m.tasks.Go(func() { _ = m.server.Serve(cfg.Listener) })
+	m.tasks.Go(m.logFailures)
 	return m
 }
 
@@ -132,9 +135,12 @@ func New(cfg Config) *Mesh {
 // The identity must not be nil, and the mesh must have been created with one.
 func (m *Mesh) SetIdentity(i *Identity) { m.identity.Store(i) }
 
+// Identity returns the identity of new connections, or nil.
+func (m *Mesh) Identity() *Identity { return m.identity.Load() }
+
 // credentials returns the transport credentials for dialing the named node, or for accepting if name is empty.
-func (m *Mesh) credentials(name string) credentials.TransportCredentials {
-	switch i := m.identity.Load(); {
+func (i *Identity) credentials(name string) credentials.TransportCredentials {
+	switch {
 	case i == nil:
 		return insecure.NewCredentials()
 	case name == "":
@@ -151,8 +157,14 @@ type countingCredentials struct {
 }
 
 func (c countingCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	secured, info, err := c.mesh.credentials("").ServerHandshake(conn)
-	if err != nil && !isNetworkFailure(err) {
+	started := time.Now()
+	secured, info, err := c.mesh.Identity().credentials("").ServerHandshake(conn)
+	switch {
+	case err == nil:
+	case hasStalled(started):
+		c.mesh.recordHandshakeFailure(conn.RemoteAddr(), ErrStalled)
+	case !isNetworkFailure(err):
+		c.mesh.recordHandshakeFailure(conn.RemoteAddr(), err)
 		c.mesh.refuse("", err)
 	}
 	return secured, acceptedConn{info, conn}, err

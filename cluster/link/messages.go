@@ -98,7 +98,7 @@ type (
 	// Reported is the response to Report. The topic defines the format of Data.
 	Reported struct{ Data []byte }
 	// Inspect asks a node for the state of its links and keys. The response is Inspected.
-	Inspect struct{}
+	Inspect struct{ SplitWithin time.Duration }
 	// Inspected is the response to Inspect.
 	Inspected struct {
 		Faults []Fault
@@ -107,6 +107,7 @@ type (
 		// Both are zero unless the sender has just renewed its own registration.
 		Registered int
 		Oldest     bridge.NodeID
+		Split      []bridge.RoomID // see bridge.Local.ListSplitRooms
 	}
 	// Release asks a node to release a detached session whose client is resuming on the sender. The response is
 	// Released, or NotFound if the node does not have the token.
