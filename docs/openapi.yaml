@@ -1186,6 +1186,17 @@ components:
               nodes: {type: array, items: {type: string}, description: The nodes whose definition applies.}
               others: {type: array, items: {type: string}, description: "The nodes with another definition, or none."}
         unknown_nodes: {type: array, items: {type: string}, description: Nodes that have not stored their configured rooms yet.}
+        differing_nodes:
+          type: array
+          description: The nodes that differ from this one in keys that all nodes should share.
+          items:
+            type: object
+            additionalProperties: false
+            required: [node, keys]
+            properties:
+              node: {type: string}
+              keys: {type: array, items: {type: string}}
+        uncompared_nodes: {type: array, items: {type: string}, description: Nodes that have not responded to the comparison or run 0.6.0.}
     Owner:
       type: object
       additionalProperties: false

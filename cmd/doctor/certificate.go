@@ -26,21 +26,25 @@ func checkCertificate(_ context.Context, c *checkup) []Finding {
 		return []Finding{{what, "fail", err.Error(), "tls.cert_file must contain the certificate and its chain, and tls.key_file the matching private key"}}
 	}
 	leaf := pair.Leaf
-	var found []Finding
-	switch left := leaf.NotAfter.Sub(c.now); {
-	case c.now.Before(leaf.NotBefore):
-		found = append(found, Finding{what, "fail", "is not valid before " + leaf.NotBefore.Format(time.DateTime), "check this host's clock"})
-	case left < 0:
-		found = append(found, Finding{what, "fail", "expired on " + leaf.NotAfter.Format(time.DateTime), "renew it; the node reloads it automatically"})
-	case left < expiryWarning:
-		found = append(found, Finding{what, "warn", fmt.Sprintf("expires in %d days", int(left.Hours()/24)), "renew it; the node reloads it automatically"})
-	default:
-		found = append(found, Finding{what, "ok", "is valid until " + leaf.NotAfter.Format(time.DateOnly), ""})
-	}
+	found := []Finding{checkValidity(what, leaf.NotBefore, leaf.NotAfter, c.now, "renew it; the node reloads it automatically")}
 	if len(pair.Certificate) == 1 && leaf.Issuer.String() != leaf.Subject.String() {
 		found = append(found, Finding{what, "warn", "has no chain: some clients will not trust it", "append the issuer's certificates to tls.cert_file"})
 	}
 	return append(found, checkHostNames(c, leaf)...)
+}
+
+// checkValidity grades a certificate's dates. renewal is the advice for one that expires.
+func checkValidity(what string, notBefore, notAfter, now time.Time, renewal string) Finding {
+	switch left := notAfter.Sub(now); {
+	case now.Before(notBefore):
+		return Finding{what, "fail", "is not valid before " + notBefore.Format(time.DateTime), "check this host's clock"}
+	case left < 0:
+		return Finding{what, "fail", "expired on " + notAfter.Format(time.DateTime), renewal}
+	case left < expiryWarning:
+		return Finding{what, "warn", fmt.Sprintf("expires in %d days", int(left.Hours()/24)), renewal}
+	default:
+		return Finding{what, "ok", "is valid until " + notAfter.Format(time.DateOnly), ""}
+	}
 }
 
 // checkHostNames reports the configured host names that the certificate does not cover.

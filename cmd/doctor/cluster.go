@@ -20,7 +20,7 @@ func checkCluster(ctx context.Context, c *checkup) []Finding {
 	if !s.Enabled() {
 		return nil
 	}
-	found := append(checkKeys(s), checkLinkIdentity(s)...)
+	found := append(checkKeys(s), checkLinkIdentity(s, c.now)...)
 	for _, a := range []struct{ key, listen, address string }{{"cluster.advertise", s.Bind, s.Advertise}, {"cluster.link.advertise", s.Link.Listen, s.Link.Advertise}} {
 		if a.address != "" {
 			found = append(found, checkOwnAddress(ctx, c, a.key, a.listen, a.address))
@@ -45,16 +45,21 @@ func checkKeys(s cluster.Settings) []Finding {
 	return []Finding{{what, "ok", fmt.Sprintf("readable; keys: %d", len(keys)), ""}}
 }
 
-// checkLinkIdentity loads the certificate for links between nodes, as the node does at start-up.
-func checkLinkIdentity(s cluster.Settings) []Finding {
+// checkLinkIdentity loads the certificate for links between nodes, as the node does at start-up, and checks its dates.
+func checkLinkIdentity(s cluster.Settings, now time.Time) []Finding {
 	name, err := s.NodeName()
 	if err != nil || s.Link.CertFile == "" {
 		return nil
 	}
-	if _, err := link.FromFiles(name, s.Link.CertFile, s.Link.PrivateKeyFile, s.Link.CAFile); err != nil {
+	identity, err := link.FromFiles(name, s.Link.CertFile, s.Link.PrivateKeyFile, s.Link.CAFile)
+	if err != nil {
 		return []Finding{{"cluster.link.cert_file", "fail", err.Error(), "use a certificate for the name " + name + " from the CA in cluster.link.ca_file"}}
 	}
-	return nil
+	what, leaf := "cluster.link.cert_file", identity.Leaf()
+	if identity.Expiry().Before(leaf.NotAfter) {
+		what = "issuer of " + what
+	}
+	return []Finding{checkValidity(what, leaf.NotBefore, identity.Expiry(), now, `renew it, and run "dragoman node reload"`)}
 }
 
 // checkSeeds probes each seed with the gossip key, and returns the nodes that they know. That includes this one if it runs.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,7 +63,19 @@ func checkPending(ctx context.Context, c *checkup) (found []Finding) {
 	if len(found) == 0 {
 		found = []Finding{{what, "ok", "is up to date", ""}}
 	}
-	return append(found, compareRooms(pending)...)
+	return slices.Concat(found, compareRooms(pending), compareNodes(pending))
+}
+
+// compareNodes reports the other keys in which the cluster's nodes differ. It only warns, because every rollout has that state.
+func compareNodes(pending admin.Pending) (found []Finding) {
+	const what = "shared configuration"
+	for _, n := range pending.DifferingNodes {
+		found = append(found, Finding{what, "warn", "differs on " + n.Node + ": " + strings.Join(n.Keys, ", "), "give all nodes the same values, and reload or restart them"})
+	}
+	if nodes := strings.Join(pending.UncomparedNodes, ", "); nodes != "" {
+		found = append(found, Finding{what, "warn", "not compared with " + nodes, "repeat the check when those nodes have started with this version"})
+	}
+	return found
 }
 
 // compareRooms reports the configured rooms on which the cluster's nodes disagree.

@@ -17,7 +17,6 @@ import (
 
 	"dragoman/cmd/serve"
 	"dragoman/config"
-	"dragoman/dialects/all"
 	"dragoman/media"
 	"dragoman/media/recorder/capture"
 )
@@ -45,13 +44,7 @@ func sourceFlags(c *cobra.Command) *configSource {
 }
 
 // sections describes all dialects to package config.
-func sections() []config.Section {
-	var out []config.Section
-	for _, e := range all.List() {
-		out = append(out, config.Section{Name: e.New().Name(), Listen: e.Listen, Config: e.Config})
-	}
-	return out
-}
+func sections() []config.Section { return serve.Sections() }
 
 func (s *configSource) load() (*config.Loaded, error) {
 	if installed := findInstalled(s.installed, s.flags); s.file == "" && installed != "" && !describesNode(s.flags) {

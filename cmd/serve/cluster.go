@@ -2,7 +2,9 @@ package serve
 
 import (
 	"context"
+	"encoding/json"
 	"strings"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/store"
@@ -20,30 +22,12 @@ func startCluster(ctx context.Context, s *Server) error {
 		return nil
 	}
 	// This is the only dependency cycle: the drainer and the federation need the cluster, and the cluster calls them
-	// for other nodes. Those calls (s.Drain, report and isLiveKitStream) therefore wait for the end of the start-up.
-	report := func(ctx context.Context, topic string) ([]byte, error) {
-		if !s.life.waitForStart() {
-			return nil, bridge.Errorf(bridge.Unavailable, "the node failed to start")
-		}
-		if request, ok := strings.CutPrefix(topic, recorderTopic); ok && s.recorder.service != nil {
-			return s.recorder.service.Respond(ctx, []byte(request))
-		}
-		if request, ok := strings.CutPrefix(topic, whipTopic); ok && s.whip.Load() != nil {
-			return s.whip.Load().Respond(ctx, []byte(request))
-		}
-		if request, ok := strings.CutPrefix(topic, tapTopic); ok {
-			return s.taps.Respond(ctx, []byte(request))
-		}
-		if request, ok := strings.CutPrefix(topic, fallbackTopic); ok {
-			return s.db.fallback.Respond([]byte(request))
-		}
-		return s.federation.report(topic)
-	}
+	// for other nodes. Those calls (s.Drain, s.report and isLiveKitStream) therefore wait for the end of the start-up.
 	isLiveKitStream := func(room bridge.RoomID, id bridge.PublicationID) bool {
 		return s.life.waitForStart() && s.federation.feeds(room, id)
 	}
 	node, err := cluster.Start(s.cfg.Cluster, cluster.Parts{
-		Local: s.rooms, Version: s.version, Asked: s.Drain, Report: report, Log: s.log.With("part", "cluster"),
+		Local: s.rooms, Version: s.version, Asked: s.Drain, Report: s.report, Log: s.log.With("part", "cluster"),
 		Discovery: cluster.NewDiscovery(s.listMembers),
 	})
 	if err != nil {
@@ -64,10 +48,36 @@ func startCluster(ctx context.Context, s *Server) error {
 	export(s.metrics, clusterMetrics(), func() clusterStats {
 		return clusterStats{node.Stats(), node.Gossip.Stats(), relays.Stats(), len(node.RegistryFaults())}
 	})
+	if s.cfg.Cluster.Link.CertFile != "" {
+		export(s.metrics, []metric[time.Time]{linkCertificateMetric()}, node.CertificateExpiry)
+	}
 	self, _ := node.Gossip.View().Get(node.Gossip.Self().ID)
 	s.ports.update(func(p *Ports) { p.Gossip, p.Link = self.Gossip, self.Link })
 	s.log.Info("cluster node started", "node", string(node.Gossip.Self().ID), "gossip", self.Gossip, "link", self.Link)
 	return nil
+}
+
+// report implements cluster.Config.Report.
+func (s *Server) report(ctx context.Context, topic string) ([]byte, error) {
+	if !s.life.waitForStart() {
+		return nil, bridge.Errorf(bridge.Unavailable, "the node failed to start")
+	}
+	if request, ok := strings.CutPrefix(topic, recorderTopic); ok && s.recorder.service != nil {
+		return s.recorder.service.Respond(ctx, []byte(request))
+	}
+	if request, ok := strings.CutPrefix(topic, whipTopic); ok && s.whip.Load() != nil {
+		return s.whip.Load().Respond(ctx, []byte(request))
+	}
+	if request, ok := strings.CutPrefix(topic, tapTopic); ok {
+		return s.taps.Respond(ctx, []byte(request))
+	}
+	if request, ok := strings.CutPrefix(topic, fallbackTopic); ok {
+		return s.db.fallback.Respond([]byte(request))
+	}
+	if topic == driftTopic {
+		return json.Marshal(s.drift.digests.Load())
+	}
+	return s.federation.report(topic)
 }
 
 // watchRegistry keeps the node registered until it stops. It waits for the first attempt, because other nodes expect a

@@ -12,6 +12,7 @@ func (s *Server) findPending(ctx context.Context) admin.Pending {
 	s.reloader.mu.Lock()
 	defer s.reloader.mu.Unlock()
 	p := admin.Pending{Reload: []string{}, Restart: []string{}}
+	p.DifferingNodes, p.UncomparedNodes = s.compareConfigs(ctx)
 	view := s.configured.freshView(ctx)
 	p.UnknownNodes = view.Unknown
 	for _, r := range view.Differing() {

@@ -79,6 +79,7 @@ func (s *Server) Reload(ctx context.Context) (admin.Reloaded, error) {
 	if err := s.reloadKeys(&out); err != nil {
 		return out, err
 	}
+	defer s.updateDigests()
 	was := s.currentConfig()
 	is := *was
 	changed := s.mounted.withChangedSecrets(config.Changes(was, &read), &read)

@@ -52,6 +52,7 @@ func services() []service {
 		openHistory,
 		startRooms,
 		startCluster,
+		startDriftCheck,
 		startFederation,
 		startDrainer, // stops before the federation, whose exported participants must leave first
 		startLoad,
@@ -113,6 +114,7 @@ type env struct {
 type Server struct {
 	*env
 	reloader reloader
+	drift    configDrift
 	shutdown func() error
 	waiting  func(reason string) // see Options.Waiting
 	mixer    string              // see Options.MixProgram

@@ -53,6 +53,7 @@ func startStore(ctx context.Context, s *Server) error {
 	s.life.spawn(db.revoked.Run)
 	export(s.metrics, storeMetrics(), db.Stats)
 	export(s.metrics, healthMetrics(), db.health.stats)
+	export(s.metrics, storeLoginMetrics(), db.IsLoginRejected)
 	export(s.metrics, heldMetrics(), db.held.Load)
 	return nil
 }

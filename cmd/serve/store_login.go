@@ -13,6 +13,9 @@ import (
 // loginRetryInterval is the time between attempts with a login that the database has rejected.
 const loginRetryInterval = 5 * time.Second
 
+// loginCheckInterval is the time between attempts with a login that the database has accepted.
+const loginCheckInterval = time.Minute
+
 func hasSameDatabase(a, b *config.Config) bool {
 	return store.DiffersOnlyInLogin(string(a.Store.URL), string(b.Store.URL))
 }
@@ -35,16 +38,25 @@ func applyStoreLogin(ctx context.Context, s *Server, was, is *config.Config) (la
 	return nil, nil
 }
 
-// watchLogin logs a rejected login, and retries it until ctx ends. An idle node opens no connection, so it would
-// otherwise not notice that the server has got the new password.
+// watchLogin tests the login and logs its rejection, until ctx ends. An idle node opens no connection, so it would
+// otherwise not notice that its password has expired, or that the server has got the new one.
 func (d *database) watchLogin(ctx context.Context, log *slog.Logger) {
-	for logged := false; bridge.Sleep(ctx, loginRetryInterval); logged = d.IsLoginRejected() {
-		if !d.IsLoginRejected() {
-			continue
-		}
-		if !logged {
+	checked, logged := time.Now(), false
+	for bridge.Sleep(ctx, loginRetryInterval) {
+		rejected := d.IsLoginRejected()
+		if rejected && !logged {
 			log.Error(store.LoginRejected + "; correct it, and reload the node")
 		}
-		d.CheckLogin(ctx)
+		logged = rejected
+		if rejected || time.Since(checked) >= loginCheckInterval {
+			checked = time.Now()
+			d.CheckLogin(ctx)
+		}
+	}
+}
+
+func storeLoginMetrics() []metric[bool] {
+	return []metric[bool]{
+		newMetric(gauge, "store_login_rejected", "1 if PostgreSQL rejects the user or password in store.url, even while open connections work.", boolToInt),
 	}
 }

@@ -56,3 +56,8 @@ func certificateMetric() metric[time.Time] {
 func turnCertificateMetric() metric[time.Time] {
 	return newMetric(gauge, "turn_certificate_expiry_timestamp_seconds", "Unix time at which the certificate in media.turn.cert_file expires.", time.Time.Unix)
 }
+
+func linkCertificateMetric() metric[time.Time] {
+	return newMetric(gauge, "cluster_certificate_expiry_timestamp_seconds",
+		"Unix time at which the loaded certificate of cluster.link.cert_file, or one of its issuers, expires.", time.Time.Unix)
+}

@@ -130,6 +130,15 @@ type Pending struct {
 
 	DifferingRooms []DifferingRoom `json:"differing_rooms,omitempty"`
 	UnknownNodes   []string        `json:"unknown_nodes,omitempty"` // their version does not publish its configured rooms
+
+	DifferingNodes  []DifferingNode `json:"differing_nodes,omitempty"`
+	UncomparedNodes []string        `json:"uncompared_nodes,omitempty"` // they have not responded, or run 0.6.0
+}
+
+// DifferingNode lists the keys that all nodes should share, but in which another node differs from this one.
+type DifferingNode struct {
+	Node string   `json:"node"`
+	Keys []string `json:"keys"`
 }
 
 // DifferingRoom is a configured room on which the running nodes disagree.
