@@ -2,13 +2,47 @@
 groups:
   - name: dragoman
     rules:
+      # The targets that are nodes. The rule refers to itself, so that a node stays known however long it is down.
+      - record: dragoman:up
+        expr: up and on (job, instance) (last_over_time(dragoman_store_usable[1d]) or last_over_time(dragoman:up[1d]))
+      - record: dragoman:nodes
+        expr: count by (job) (dragoman:up)
+      # The additional nodes of a rollout last less than an hour.
+      - record: dragoman:expected_nodes
+        expr: max_over_time(min_over_time(dragoman:nodes[1h])[7d:30m])
+      - alert: DragomanNodeMissing
+        expr: dragoman:expected_nodes unless dragoman:nodes >= dragoman:expected_nodes
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Service discovery lists fewer nodes than it did in the last week.
+          manual: docs/monitoring.md
       - alert: DragomanNodeDown
-        expr: up == 0 and on (job, instance) max_over_time(dragoman_store_usable[1d])
+        expr: dragoman:up == 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: The node does not respond.
           manual: docs/troubleshooting.md
+      - alert: DragomanJoinsRefused
+        expr: sum without (reason) (increase(dragoman_load_refused_joins_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The node has refused joins because of its load.
+          manual: docs/load.md
+      - alert: DragomanOverloaded
+        expr: dragoman_load_video_limit_bytes_per_second > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node is overloaded, and reduces video.
+          manual: docs/load.md
+      - alert: DragomanConnectionsRefused
+        expr: increase(dragoman_load_refused_connections_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The node has refused clients because of limits.connections.
+          manual: docs/load.md
       - alert: DragomanDatabaseUnusable
         expr: dragoman_store_usable == 0
         for: 1m
@@ -16,6 +50,13 @@ groups:
         annotations:
           summary: The node cannot use its database; /readyz has the cause.
           manual: docs/monitoring.md
+      - alert: DragomanDatabaseLoginRejected
+        expr: dragoman_store_login_rejected > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: The database rejects the password in store.url, so the node may be unable to reconnect.
+          manual: docs/cluster.md
       - alert: DragomanQueuesHeld
         expr: dragoman_store_held_records > 0
         for: 15m
@@ -58,6 +99,13 @@ groups:
         annotations:
           summary: The configured rooms differ between nodes.
           manual: docs/cluster.md
+      - alert: DragomanConfigurationsDiffer
+        expr: dragoman_config_differing_nodes > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The nodes differ in keys that they should share; the doctor names them.
+          manual: docs/cluster.md
       - alert: DragomanCertificateExpires
         expr: dragoman_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 15m
@@ -72,6 +120,25 @@ groups:
         annotations:
           summary: The TURN certificate expires within two weeks.
           manual: docs/proxy-and-tls.md
+      - alert: DragomanLinkCertificateExpires
+        expr: dragoman_cluster_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of the cluster links, or its CA, expires within two weeks.
+          manual: docs/cluster.md
+      - alert: DragomanMailAbandoned
+        expr: increase(dragoman_mails_given_up_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Mail was not delivered; the log has the cause.
+          manual: docs/troubleshooting.md
+      - alert: DragomanRecordingFailed
+        expr: increase(dragoman_recorder_failed_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A recording has failed.
+          manual: docs/recording.md
       - alert: DragomanWebhooksQueued
         expr: dragoman_webhooks_queued > 0 and (increase(dragoman_webhooks_retried_total[15m]) > 0 or dragoman_webhooks_queued > 100)
         for: 15m

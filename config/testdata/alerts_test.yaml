@@ -33,7 +33,41 @@ tests:
       - {series: 'dragoman_certificate_expiry_timestamp_seconds{instance="sick"}', values: 1000000x70}
       - {series: 'dragoman_turn_certificate_expiry_timestamp_seconds{instance="healthy"}', values: 2000000x70}
       - {series: 'dragoman_turn_certificate_expiry_timestamp_seconds{instance="sick"}', values: 1000000x70}
+      - {series: 'dragoman_load_refused_joins_total{instance="healthy"}', values: 5x70}
+      - {series: 'dragoman_load_refused_joins_total{instance="sick"}', values: 0+1x70}
+      - {series: 'dragoman_load_refused_connections_total{instance="healthy"}', values: 5x70}
+      - {series: 'dragoman_load_refused_connections_total{instance="sick"}', values: 0+1x70}
+      - {series: 'dragoman_mails_given_up_total{instance="healthy"}', values: 5x70}
+      - {series: 'dragoman_mails_given_up_total{instance="sick"}', values: 0+1x70}
+      - {series: 'dragoman_recorder_failed_total{instance="healthy"}', values: 5x70}
+      - {series: 'dragoman_recorder_failed_total{instance="sick"}', values: 0+1x70}
+      - {series: 'dragoman_store_login_rejected{instance="healthy"}', values: 0+0x60 1x9}
+      - {series: 'dragoman_store_login_rejected{instance="sick"}', values: 1x70}
+      - {series: 'dragoman_config_differing_nodes{instance="healthy"}', values: 0+0x40 1x29}
+      - {series: 'dragoman_config_differing_nodes{instance="sick"}', values: 1x70}
+      - {series: 'dragoman_cluster_certificate_expiry_timestamp_seconds{instance="healthy"}', values: 2000000x70}
+      - {series: 'dragoman_cluster_certificate_expiry_timestamp_seconds{instance="sick"}', values: 1000000x70}
+      - {series: 'dragoman_load_video_limit_bytes_per_second{instance="healthy"}', values: 0+0x66 1x3}
+      - {series: 'dragoman_load_video_limit_bytes_per_second{instance="sick"}', values: 1x70}
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertstate="firing"})
         eval_time: 69m
-        exp_samples: [{labels: '{instance="sick"}', value: 14}]
+        exp_samples: [{labels: '{instance="sick"}', value: 22}]
+  # After two days, a node that is down and one that discovery has removed are alerts. A replaced node and another program are not.
+  - interval: 5m
+    input_series:
+      - {series: 'up{job="down", instance="a"}', values: 1x24 0+0x600}
+      - {series: 'dragoman_store_usable{job="down", instance="a"}', values: 1x24 stale}
+      - {series: 'up{job="removed", instance="a"}', values: 1x24 stale}
+      - {series: 'dragoman_store_usable{job="removed", instance="a"}', values: 1x24 stale}
+      - {series: 'up{job="replaced", instance="a"}', values: 1x26 stale}
+      - {series: 'dragoman_store_usable{job="replaced", instance="a"}', values: 1x26 stale}
+      - {series: 'up{job="replaced", instance="b"}', values: _x22 1x600}
+      - {series: 'dragoman_store_usable{job="replaced", instance="b"}', values: _x22 1x600}
+      - {series: 'up{job="other", instance="a"}', values: 0+0x600}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 2d
+        exp_samples:
+          - {labels: '{alertname="DragomanNodeDown", job="down"}', value: 1}
+          - {labels: '{alertname="DragomanNodeMissing", job="removed"}', value: 1}
