@@ -38,18 +38,23 @@ func TestSickNode(t *testing.T) {
 		runSickSeed(t, *sickChild)
 		return
 	}
-	const isolate = `ip link set lo up && mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns && exec "$@"`
 	for seed := 1; seed <= *sickSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			child := exec.CommandContext(t.Context(), "unshare", "--net", "--mount", "sh", "-c", isolate, "sh",
-				os.Args[0], "-test.run=^TestSickNode$", "-test.v", "-test.timeout=8m", fmt.Sprint("-sick.child=", seed))
-			child.Env = append(os.Environ(), binaryVariable+"="+world.binary)
-			out, err := child.CombinedOutput()
-			if t.Logf("%s", out); err != nil {
-				t.Error(err)
-			}
+			runIsolated(t, "TestSickNode", seed)
 		})
+	}
+}
+
+// runIsolated runs a test in a child process with its own network.
+func runIsolated(t *testing.T, test string, seed int) {
+	const isolate = `ip link set lo up && mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns && exec "$@"`
+	child := exec.CommandContext(t.Context(), "unshare", "--net", "--mount", "sh", "-c", isolate, "sh",
+		os.Args[0], "-test.run=^"+test+"$", "-test.v", "-test.timeout=8m", fmt.Sprint("-sick.child=", seed))
+	child.Env = append(os.Environ(), binaryVariable+"="+world.binary)
+	out, err := child.CombinedOutput()
+	if t.Logf("%s", out); err != nil {
+		t.Error(err)
 	}
 }
 
