@@ -14,8 +14,12 @@ func TestBacklogLastsUntilTheSocketIsEmpty(t *testing.T) {
 		packets    int
 		took, want time.Duration
 	}{
-		{true, inboxSize, 0, 0}, {true, inboxSize, 90 * ms, 100 * ms}, {true, 3, 0, 0},
-		{false, 1, 0, 0}, {false, 1, 0, 100 * ms}, {false, 1, ms, 0},
+		{true, inboxSize, 0, 0},
+		{true, inboxSize, 90 * ms, 100 * ms},
+		{true, 3, 0, 0},
+		{false, 1, 0, 0},
+		{false, 1, 0, 100 * ms},
+		{false, 1, ms, 0},
 	} {
 		now += int64(100 * ms)
 		l.in.n = read.packets
