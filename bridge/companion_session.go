@@ -122,7 +122,7 @@ func (st *sessionState) changeForCompanion(e Changed) Event {
 	case st.companion:
 		if !e.P.Companion { // a node of 0.6.0 has taken over the room
 			st.abort()
-			st.wake()
+			return Ended{Reason: ByShutdown} // before its streams end, so that the client publishes them again
 		}
 		return nil
 	}
