@@ -43,6 +43,13 @@ func (p Publication) SentBy() ParticipantID {
 
 func (m *member) isCompanion() bool { return !m.parent.IsZero() }
 
+// addToGauge updates Stats.Participants, in which a companion counts as its parent.
+func (r *room) addToGauge(m *member, n int64) {
+	if !m.isCompanion() {
+		r.count.participants.Add(n)
+	}
+}
+
 // findParent returns a member that has been in this room, outside the waiting room, since the given time. It may return nil.
 func (t *memberTable) findParent(id ParticipantID, since time.Time) *member {
 	m := t.byID[id]

@@ -171,5 +171,6 @@ func TestCompanionIsMeasuredForItsParent(t *testing.T) {
 			equal(t, "packets", r.Up.Packets, 100)
 		}
 		equal(t, "participants", rooms.CountParticipants(), 1)
+		equal(t, "gauge", rooms.Stats().Participants, 1)
 	})
 }

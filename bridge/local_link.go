@@ -250,7 +250,7 @@ func (r *room) appendMember(m *member) {
 
 // countMember updates the counts and notifies the others after a member was added.
 func (r *room) countMember(m *member) {
-	r.count.participants.Add(1)
+	r.addToGauge(m, 1)
 	switch {
 	case m.waiting:
 		r.members.waiting++

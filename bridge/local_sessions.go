@@ -18,7 +18,8 @@ type LocalSession struct {
 	Grant   Grant
 	User    UserID
 
-	Detached bool // see Session.Detach
+	Detached  bool // see Session.Detach
+	Companion bool // Self is then its parent
 
 	state *sessionState
 }
@@ -26,6 +27,21 @@ type LocalSession struct {
 // Sessions lists the sessions of visible participants, including detached and waiting ones, sorted by participant id.
 func (l *Local) Sessions() []LocalSession {
 	return slices.DeleteFunc(l.SessionsWithHidden(), func(s LocalSession) bool { return s.Kind.Hidden() })
+}
+
+// SessionsWithMedia is like Sessions, but adds one companion of each participant whose own session is on another node.
+func (l *Local) SessionsWithMedia() []LocalSession {
+	all, listed := l.SessionsWithHidden(), map[ParticipantID]bool{}
+	for _, s := range all {
+		listed[s.Self] = listed[s.Self] || !s.Kind.Hidden()
+	}
+	return slices.DeleteFunc(all, func(s LocalSession) bool {
+		if s.Companion && !listed[s.Self] {
+			listed[s.Self] = true
+			return false
+		}
+		return s.Kind.Hidden()
+	})
 }
 
 // SessionsWithHidden is like Sessions, but includes hidden clients and services. Participant ids are not unique in
@@ -40,7 +56,7 @@ func (l *Local) SessionsWithHidden() []LocalSession {
 	for s := range l.sessions {
 		list = append(list, LocalSession{
 			Room: s.room, Self: s.self, Kind: s.kind, Dialect: s.dialect, Shows: s.shows,
-			Grant: s.route.req.Grant, User: s.route.req.User, Detached: detached[s], state: s,
+			Grant: s.route.req.Grant, User: s.route.req.User, Detached: detached[s], Companion: s.isCompanion(), state: s,
 		})
 	}
 	l.mu.Unlock()
@@ -83,17 +99,9 @@ func EndRevoked(ctx context.Context, sessions []LocalSession) {
 	leaving.Wait()
 }
 
-// CountParticipants counts the sessions of this process, including detached ones. Hidden and federated
-// participants do not count.
-func (l *Local) CountParticipants() (n int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for st := range l.sessions {
-		if !st.kind.Hidden() && st.kind != Federated {
-			n++
-		}
-	}
-	return n
+// CountParticipants counts SessionsWithMedia, except for federated participants.
+func (l *Local) CountParticipants() int {
+	return len(slices.DeleteFunc(l.SessionsWithMedia(), func(s LocalSession) bool { return s.Kind == Federated }))
 }
 
 // Meeting reports whether a room of this process has participants, or had one within the last moment. That covers

@@ -75,7 +75,7 @@ func (r *room) disconnectAll(why Reason, match func(*member) bool) {
 	for _, m := range gone {
 		r.releaseMember(m)
 		delete(r.members.byID, m.ID)
-		r.count.participants.Add(-1)
+		r.addToGauge(m, -1)
 		r.announceDeparture(m, m.waiting, why)
 	}
 }

@@ -33,7 +33,7 @@ func (r *room) remove(m *member, why Reason, err error) {
 	r.releaseMember(m)
 	delete(r.members.byID, m.ID)
 	r.members.order = slices.DeleteFunc(r.members.order, func(o *member) bool { return o == m })
-	r.count.participants.Add(-1)
+	r.addToGauge(m, -1)
 	r.announceDeparture(m, m.waiting, why)
 }
 

@@ -97,7 +97,9 @@ func (r *room) serve(l request) response {
 
 // finish notifies all members that the room has ended.
 func (r *room) finish() {
-	r.count.participants.Add(-int64(len(r.members.byID)))
+	for _, m := range r.members.byID {
+		r.addToGauge(m, -1)
+	}
 	r.notifyObserver(Ended{Reason: r.why})
 	if r.handedOver {
 		return

@@ -140,6 +140,9 @@ func TestCompanionFollowsItsParentInAMerge(t *testing.T) {
 // The companion's session acts as Ann, but must not resume as Ann.
 func TestCompanionCannotResumeOnAnotherNode(t *testing.T) {
 	withCompanion(t, 0, 0, 1, func(s *companionScene) {
+		if n := s.Nodes[1].Local.CountParticipants(); n != 1 {
+			s.t.Errorf("the companion's node has %d participants", n)
+		}
 		_, err := s.Nodes[2].Resume(s.t.Context(), s.media.Detach(s.t.Context(), time.Minute))
 		if bridge.CodeOf(err) != bridge.NotFound {
 			s.t.Fatalf("Resume: %v", err)

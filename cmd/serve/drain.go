@@ -191,7 +191,7 @@ func (d *drainer) announceRestart(at time.Time) {
 
 // belongsToFederation distinguishes the federation's sessions from LiveKit clients, which have the same dialect name.
 func belongsToFederation(x bridge.LocalSession) bool {
-	return x.Dialect == federation && (x.Kind == bridge.Federated || x.Kind.Hidden())
+	return x.Dialect == federation && !x.Companion && (x.Kind == bridge.Federated || x.Kind.Hidden())
 }
 
 // isLastNode reports whether there is no other node to which clients could reconnect.

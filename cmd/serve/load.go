@@ -68,7 +68,7 @@ func (m *monitor) watchLoad(ctx context.Context) {
 	for bridge.Sleep(ctx, load.SampleInterval) {
 		quotaReads.Do(func() { m.cpuQuota.Store(readCPUQuota(os.DirFS("/"))) })
 		now, cpuNow, sentNow := time.Now(), cpuTime(), m.bytesSent()
-		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Loop: busiestLoop(now.Sub(at)), Sessions: m.rooms.Sessions()}
+		u := load.Usage{Period: now.Sub(at), CPU: cpuNow - cpu, Loop: busiestLoop(now.Sub(at)), Sessions: m.rooms.SessionsWithMedia()}
 		used, limit := readMemory()
 		u.Memory = used
 		m.memoryLimit.Store(limit)
@@ -172,11 +172,11 @@ type admittingHost struct {
 
 // Join implements bridge.Host.
 func (h admittingHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	if req.IsAuxiliary() { // sessions that dialects open for themselves, or for clients that have joined
+	if req.IsAuxiliary() && !req.IsViewer() { // sessions that dialects open for themselves, or for clients that have joined
 		return h.Host.Join(ctx, req)
 	}
-	running := false
-	if h.load.Status().Level == load.Busy && !h.hasOtherNode() {
+	running := req.IsViewer()
+	if !running && h.load.Status().Level == load.Busy && !h.hasOtherNode() {
 		info, err := h.Lookup(ctx, req.Room)
 		running = err == nil && info.Members > 0
 	}

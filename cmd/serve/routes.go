@@ -14,8 +14,8 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/config"
 	"dragoman/dialects"
-	"dragoman/dialects/livekit"
 	"dragoman/dialects/all"
+	"dragoman/dialects/livekit"
 )
 
 // dialectSet holds the enabled dialects.

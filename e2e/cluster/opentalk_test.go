@@ -69,7 +69,8 @@ func TestOpenTalkMediaReturns(t *testing.T) {
 	t.Parallel()
 	for name, interrupt := range map[string]func(media *node, b *balancer){
 		"network drop": func(_ *node, b *balancer) { b.dropConnections() },
-		"drain":        func(media *node, _ *balancer) { media.signal(syscall.SIGTERM) },
+		"drain":        func(media *node, _ *balancer) { media.do(http.MethodPost, "nodes/drain", admin.Drain{On: true}) },
+		"shutdown":     func(media *node, _ *balancer) { media.signal(syscall.SIGTERM) },
 		"crash":        func(media *node, _ *balancer) { media.signal(syscall.SIGKILL) },
 	} {
 		t.Run(name, func(t *testing.T) {
