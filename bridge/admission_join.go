@@ -73,6 +73,8 @@ type JoinRequest struct {
 	CallerKey Secret
 	// OfJoined is CompanionTicket.Joined.
 	OfJoined time.Time
+	// OfVersion is CompanionTicket.Version.
+	OfVersion uint64
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

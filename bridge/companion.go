@@ -77,9 +77,9 @@ func (t *memberTable) errNoParent(id ParticipantID) error {
 }
 
 // addCompanion adds a companion, or replaces the one with its id. Its parent has passed the rules of admission.
-func (r *room) addCompanion(m *member, parentJoined time.Time) error {
-	parent := r.members.findParent(m.parent, parentJoined)
-	if parent == nil {
+func (r *room) addCompanion(m *member, req JoinRequest) error {
+	parent := r.members.findParent(m.parent, req.OfJoined)
+	if parent == nil || req.OfVersion < parent.minTicket {
 		return r.members.errNoParent(m.parent)
 	}
 	others := r.members.listCompanions(parent)

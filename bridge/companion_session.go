@@ -17,14 +17,16 @@ type CompanionTicket struct {
 	ID     ParticipantID `json:"id"` // of the companion; a join replaces the one with this id
 	Of     ParticipantID `json:"of"`
 	Joined time.Time     `json:"joined"` // Participant.Joined of the parent, in Room
+
+	Version uint64 `json:"version"` // of the parent's latest snapshot; see member.minTicket
 }
 
 // CompanionTicket returns the ticket for the one companion that publishes for the session's participant.
 func (s *Session) CompanionTicket() CompanionTicket {
 	st := s.state
-	t := CompanionTicket{Room: st.room, ID: st.self.companionID(), Of: st.self, Joined: st.route.self.Joined}
+	t := CompanionTicket{Room: st.room, ID: st.self.companionID(), Of: st.self, Joined: st.route.self.Joined, Version: st.route.version}
 	if st.group != nil {
-		t.Room, t.Joined = st.group.Room, st.group.joined
+		t.Room, t.Joined, t.Version = st.group.Room, st.group.joined, st.group.version
 	}
 	return t
 }
@@ -39,7 +41,7 @@ func (s *Session) ViewerTicket() CompanionTicket {
 // Request returns the request with which the companion joins.
 func (t CompanionTicket) Request(dialect string) JoinRequest {
 	return JoinRequest{
-		Room: t.Room, ID: t.ID, Of: t.Of, OfJoined: t.Joined, Kind: Service, Dialect: dialect,
+		Room: t.Room, ID: t.ID, Of: t.Of, OfJoined: t.Joined, OfVersion: t.Version, Kind: Service, Dialect: dialect,
 		Grant: Grant{Kind: GrantServer, Role: Listener},
 	}
 }
@@ -164,4 +166,17 @@ func (st *sessionState) addCompanionTraffic(r ReportTraffic) {
 	if st.call.timer != nil {
 		st.call.timer.Reset(2 * MeasureInterval)
 	}
+}
+
+// withCompanions returns sessions together with their companions in this process.
+func withCompanions(sessions []LocalSession) []LocalSession {
+	parents, locals := map[ParticipantID]bool{}, map[*Local]bool{}
+	for _, s := range sessions {
+		parents[s.Self], locals[s.state.local] = true, true
+	}
+	isOther := func(s LocalSession) bool { return !s.Companion || !parents[s.Self] }
+	for l := range locals {
+		sessions = slices.Concat(sessions, slices.DeleteFunc(l.SessionsWithHidden(), isOther))
+	}
+	return sessions
 }

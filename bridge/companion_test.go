@@ -86,6 +86,9 @@ func TestCompanionEndsWithTheMembership(t *testing.T) {
 		"ban":   func(c *scene) { c.mo.Does(bridge.Kick{Target: id(c.bob), Ban: true}) },
 		"end":   func(c *scene) { c.mo.Does(bridge.CloseRoom{Reason: bridge.ByEnd}) },
 		"wait":  func(c *scene) { c.mo.Does(bridge.SendToWaiting{Target: id(c.bob)}) },
+		"replacement": func(c *scene) {
+			c.joinCompanion(c.Join(bridge.JoinRequest{ID: id(c.bob), User: "bob"}).CompanionTicket())
+		},
 		"kick and return": func(c *scene) {
 			c.mo.Does(bridge.Kick{Target: id(c.bob)})
 			c.Join(bridge.JoinRequest{ID: id(c.bob)})
@@ -113,6 +116,9 @@ func TestCompanionEndsWithTheMembership(t *testing.T) {
 			c.mo.Does(bridge.AssignGroup{Target: id(c.bob), Group: groups[0].ID})
 			bridgetest.ExpectEvent[bridge.SessionMoved](c.bob, nil)
 			equal(t, "room", c.joinCompanion(c.bob.CompanionTicket()).Room(), groups[0].Room)
+			c.mo.Does(bridge.CloseBreakouts{})
+			bridgetest.ExpectEvent[bridge.SessionMoved](c.bob, nil)
+			c.joinCompanion(c.bob.CompanionTicket())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -286,7 +286,7 @@ func (r *room) decideWaiting(m, old *member, a admission, sentBack Stamp) error 
 // moved from another node.
 func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	if m.isCompanion() {
-		return r.addCompanion(m, req.OfJoined)
+		return r.addCompanion(m, req)
 	}
 	if req.Removed && !a.trusted && r.attendances.isNewcomer(m) {
 		return ErrRoomRemoved()
@@ -345,7 +345,7 @@ func (r *room) replaceMember(old, m *member) bool {
 	}
 	old.out.End(over)
 	r.releaseMember(old)
-	m.Joined = old.Joined
+	m.Joined, m.minTicket = old.Joined, r.version
 	r.members.byID[m.ID] = m
 	r.members.order[slices.Index(r.members.order, old)] = m
 	if m.In != old.In {

@@ -82,7 +82,7 @@ func (s LocalSession) Dismiss(ctx context.Context) error {
 // EndRevoked ends sessions as a kick with RevokedReason does. Their media stops even if their rooms are unreachable.
 func EndRevoked(ctx context.Context, sessions []LocalSession) {
 	var leaving sync.WaitGroup
-	for _, s := range sessions {
+	for _, s := range withCompanions(sessions) {
 		st := s.state
 		if st.outbox().Over() {
 			continue

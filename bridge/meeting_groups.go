@@ -152,6 +152,7 @@ func (c ReportGroup) apply(r *room, m *member) error {
 		return err
 	}
 	r.setGroup(m, c.Group)
+	m.minTicket = r.version
 	return nil
 }
 

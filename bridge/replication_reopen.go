@@ -63,7 +63,7 @@ func (r *room) claimMember(c Claim, out *Outbox, applied PersonalDecisions) (*me
 		}
 	case m != nil:
 		m.out.End(Errorf(Closed, "you have reconnected on another connection"))
-		m.out, m.since = out, c.Since
+		m.out, m.since, m.minTicket = out, c.Since, 0
 		r.setAway(m, c.Member.Participant.Away, reclaimGrace)
 		return m, true
 	}

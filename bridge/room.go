@@ -82,6 +82,9 @@ type member struct {
 	score      int           // connection quality; -1: unknown
 	kick       Kicked        // the event that it received when it was kicked
 
+	// minTicket is the lowest valid CompanionTicket.Version. A claim resets it, because versions differ between copies of a room.
+	minTicket uint64
+
 	congestion congestion
 	private    privateChat
 	pollStatus PollStatus // as last sent

@@ -200,7 +200,7 @@ func (st *sessionState) homeView(at Snapshot) Snapshot {
 
 // groupView returns a snapshot of a group's room as the client sees it.
 func (st *sessionState) groupView(g *groupMembership, at, main Snapshot) Snapshot {
-	g.info, g.joined = at.Room, at.Self.Joined
+	g.info, g.joined, g.version = at.Room, at.Self.Joined, at.Version
 	at.Room, at.Group, at.Knocking = st.groupInfo(g), g.Group, main.Knocking
 	at.Room.Speaker = g.info.Speaker
 	at.Elsewhere = slices.DeleteFunc(slices.Concat(main.Participants, main.Elsewhere), func(p Participant) bool { return p.In == g.ID })

@@ -30,7 +30,8 @@ type groupMembership struct {
 	info Info       // of the group's room
 	hand *RaiseHand // the change that the main room lacks; may be nil
 
-	joined time.Time // Participant.Joined in the group's room
+	joined  time.Time // Participant.Joined in the group's room
+	version uint64    // of the latest snapshot
 }
 
 // route is the state from which a session decides to move. The main room only publishes assignments, so a failover
@@ -40,6 +41,7 @@ type route struct {
 	req      JoinRequest // of the session's room, without its secret
 	info     Info        // of the session's room
 	self     Participant // in the session's room
+	version  uint64      // of the latest snapshot of that room
 	alias    *Info       // the room that the client believes to be in after a move; nil: the session's room
 
 	due       time.Time   // when to follow the assignment
@@ -74,7 +76,7 @@ func (r *route) setSelf(e Changed, inGroup bool) {
 }
 
 func (r *route) setSnapshot(at Snapshot) {
-	r.self, r.withdrawn = at.Self, false
+	r.self, r.version, r.withdrawn = at.Self, at.Version, false
 	r.setInfo(at.Room)
 }
 
@@ -223,7 +225,7 @@ func (st *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembershi
 	if err != nil {
 		return nil, at, err
 	}
-	return &groupMembership{Group: g, link: link, out: out, joined: at.Self.Joined}, at, nil
+	return &groupMembership{Group: g, link: link, out: out, joined: at.Self.Joined, version: at.Version}, at, nil
 }
 
 // changeGroup moves the session to a group, or to the main room for the zero Group. If the target refuses the session,

@@ -251,7 +251,7 @@ func (st *sessionState) replaceHome(ctx context.Context, req JoinRequest, link L
 // start resets the route to a room that the session has just joined.
 func (r *route) start(req JoinRequest, at Snapshot) {
 	req.Secret, req.Create, req.Grant = "", nil, cmp.Or(at.Grant, req.Grant)
-	*r = route{admitter: r.admitter, alias: r.alias, timer: r.timer, req: req, info: at.Room, self: at.Self}
+	*r = route{admitter: r.admitter, alias: r.alias, timer: r.timer, req: req, info: at.Room, self: at.Self, version: at.Version}
 }
 
 // pauseSubscriptions stops all media to the client. A stream resumes if the next room has it too.

@@ -168,3 +168,15 @@ func TestCompanionWaitsForTheNodeOfItsParent(t *testing.T) {
 		s.join(s.Nodes[1], req)
 	})
 }
+
+func TestRevocationEndsACompanionWithoutTheOwner(t *testing.T) {
+	withCompanion(t, 0, 1, 1, func(s *companionScene) {
+		s.Kill(s.Nodes[0])
+		go bridge.EndRevoked(s.t.Context(), s.Nodes[1].Local.Sessions())
+		s.readEvents()
+		if s.media.lost == nil {
+			s.t.Error("the companion is still connected")
+		}
+		s.settle()
+	})
+}

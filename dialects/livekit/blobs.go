@@ -89,7 +89,7 @@ func (ms *membership) onGetBlob(ctx context.Context, q *livekit.GetDataBlobReque
 		return ms.handler.refuseBlob(id, livekit.RequestResponse_INVALID_REQUEST, "the data blob's key is missing or too long")
 	case owner == ms.me:
 		return ms.handler.sendBlob(q, b.contents[key])
-	case !isClient || !owner.view().can.Has(bridge.SendingData):
+	case ms.isCompanion() || !isClient || !owner.view().can.Has(bridge.SendingData):
 		return ms.handler.sendBlob(q, nil)
 	case len(b.pending) >= maxBlobRequests:
 		return ms.handler.refuseBlob(id, livekit.RequestResponse_LIMIT_EXCEEDED, fmt.Sprintf("%d requests for data blobs are unanswered", maxBlobRequests))

@@ -32,7 +32,7 @@ type storedSession struct {
 func (p connectParams) sessionKey(room bridge.RoomID) bridge.Secret {
 	key := "livekit " + p.memberID(room).String()
 	if t := p.ticket; t != nil { // the token of an earlier membership must not resume this one
-		key += fmt.Sprintf(" %d %s", t.Joined.UnixNano(), t.Room)
+		key += fmt.Sprintf(" %d %d %s", t.Joined.UnixNano(), t.Version, t.Room)
 	}
 	return bridge.Secret(key)
 }
