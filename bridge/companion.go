@@ -84,7 +84,7 @@ func (r *room) addCompanion(m *member, req JoinRequest) error {
 	}
 	others := r.members.listCompanions(parent)
 	if old := r.members.byID[m.ID]; slices.Contains(others, old) {
-		r.endCompanion(old, Relocated{})
+		r.endCompanion(old, Ended{Reason: ByMove})
 	} else if old != nil {
 		return Errorf(Exists, "a participant with that id is already in the room")
 	}
@@ -164,8 +164,12 @@ func (r *room) reserveCompanion(parent *member, pubs []Publication) {
 // elements of taken. The client of a refused companion connects again.
 func (r *room) claimCompanions(claims []Claim, taken []*member) {
 	for i, c := range claims {
+		if c.Member.Of.IsZero() {
+			continue
+		}
 		parent := r.members.findParent(c.Member.Of, c.Member.Participant.Joined)
 		if parent == nil {
+			r.members.lastNodeLoss = time.Now() // the parent's node may claim it later
 			continue
 		}
 		r.dropUnmarkedStreams(c.Publications)

@@ -11,7 +11,8 @@ import (
 
 // A CompanionTicket admits a second connection that carries a participant's media. The room trusts it, so it must reach
 // the client only inside a signed token. It is valid while the participant stays in its room or breakout group. The
-// companion's last event is Kicked after a kick, a revocation or a move to the waiting room, Ended, or else Relocated.
+// companion's last event is Kicked after a kick, a revocation or a move to the waiting room, and Ended with ByMove if it
+// needs a new ticket. After Relocated or ByShutdown, the ticket may still be valid.
 type CompanionTicket struct {
 	Room   RoomID        `json:"room"`
 	ID     ParticipantID `json:"id"` // of the companion; a join replaces the one with this id

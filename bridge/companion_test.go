@@ -40,7 +40,7 @@ func TestCompanionPublishesAsItsParent(t *testing.T) {
 	media.Does(bridge.Subscribe{ID: c.cam})
 
 	c.joinCompanion(c.bob.CompanionTicket())
-	bridgetest.ExpectEvent[bridge.Relocated](media, nil)
+	bridgetest.ExpectEvent[bridge.Ended](media, nil)
 	equal(t, "ended stream", bridgetest.ExpectEvent[bridge.Unpublished](c.mo, nil).Pub.ID, cam)
 	expectCode(t, c.bob.Lost(), 0)
 }

@@ -58,7 +58,7 @@ func (r *room) removeHidden(match func(*member) bool) {
 
 // releaseMember ends a member's companions, publications, subscriptions, grace period and recording.
 func (r *room) releaseMember(m *member) {
-	r.endCompanions(m, Relocated{})
+	r.endCompanions(m, Ended{Reason: ByMove})
 	r.unpublishAll(m)
 	for _, p := range r.pubOrder {
 		r.removeSubscriber(p, m)

@@ -13,7 +13,7 @@ type memberTable struct {
 	waiting  int       // members in the waiting room
 	lastJoin time.Time
 
-	lastNodeLoss time.Time // when a member was last removed because its node was lost
+	lastNodeLoss time.Time // when a member was last found missing because of its node
 }
 
 // has reports whether m is still a member: it has neither left nor been replaced.

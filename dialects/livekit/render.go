@@ -83,6 +83,9 @@ func (ms *membership) onRecording(_ context.Context, e bridge.Recording) error {
 // onEnded disconnects the client when the room ends. If only the room's node is going away, the client is asked to
 // reconnect.
 func (ms *membership) onEnded(_ context.Context, e bridge.Ended) error {
+	if ms.isCompanion() && e.Reason == bridge.ByMove { // OpenTalk then requests a new token
+		return ms.handler.disconnect(livekit.DisconnectReason_MIGRATION, livekit.LeaveRequest_DISCONNECT)
+	}
 	switch e.Reason {
 	case bridge.ByShutdown, bridge.ByMove:
 		return ms.handler.disconnect(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_RECONNECT)
@@ -95,11 +98,8 @@ func (ms *membership) onEnded(_ context.Context, e bridge.Ended) error {
 // onRelocated disconnects a client whose session has moved. After a duplicate identity the old client must not
 // reconnect, or the two would replace each other forever (PROTOCOL.md 19).
 func (ms *membership) onRelocated(_ context.Context, e bridge.Relocated) error {
-	if e.Node != "" {
+	if e.Node != "" || ms.isCompanion() {
 		return ms.handler.disconnect(livekit.DisconnectReason_SERVER_SHUTDOWN, livekit.LeaveRequest_RECONNECT)
-	}
-	if ms.isCompanion() { // OpenTalk requests no new token after DUPLICATE_IDENTITY
-		return ms.handler.disconnect(livekit.DisconnectReason_MIGRATION, livekit.LeaveRequest_DISCONNECT)
 	}
 	return ms.handler.disconnect(livekit.DisconnectReason_DUPLICATE_IDENTITY, livekit.LeaveRequest_DISCONNECT)
 }
