@@ -5,6 +5,7 @@ package clients
 import (
 	"fmt"
 	"net/http"
+	"time"
 
 	k3k "dragoman/dialects/k3k/client"
 )
@@ -154,8 +155,8 @@ func (m moderatedMeeting) readHistory() {
 	defer writer.Close()
 	for i := range 105 {
 		m.must(writer.Act(m.Context(), "chat", "send_message", map[string]any{"scope": "global", "content": fmt.Sprintf("Line %d.", i)}))
+		<-time.After(20 * time.Millisecond) // the page sorts by milliseconds
 	}
-	m.must(writer.Leave(m.Context()))
 	m.guest.join()
 	m.guest.call("shows", "Line 104.")
 	m.guest.call("search", "line 1.")
@@ -163,6 +164,7 @@ func (m moderatedMeeting) readHistory() {
 	m.guest.call("search", "")
 	m.guest.call("scrollsTo", "Line 0.")
 	m.savePages("history")
+	m.must(writer.Leave(m.Context()))
 }
 
 // promoteUser joins the guest's page as an invitee, because the page offers the moderator's role only for users.
