@@ -68,11 +68,10 @@ func (h *connHandler) onOffer(ctx context.Context, r wire.Request) error {
 	}
 	to, ok := h.route(r.Offer.To)
 	var d wire.Description
-	if !ok {
-		return nil
-	}
 	err := json.Unmarshal(r.Offer.Offer, &d)
 	switch {
+	case !ok:
+		return h.endCallToAbsent(r.Offer.To, to, d)
 	case h.mustDropSDP(to, d, err):
 		return nil
 	case h.peerToPeer(to), betweenClients(to, d.Token):
@@ -84,6 +83,16 @@ func (h *connHandler) onOffer(ctx context.Context, r wire.Request) error {
 		return h.meeting.screens.handleOffer(ctx, to.member, d)
 	}
 	return h.meeting.calls.handleOffer(ctx, to.member, d)
+}
+
+// endCallToAbsent responds to an Offer that has crossed the Left of a virtual member. The page would keep the unanswered
+// call, and would not call the member again if it returns with the same Id.
+func (h *connHandler) endCallToAbsent(id string, r route, d wire.Description) error {
+	isAutomatic := h.meeting != nil && h.meeting.key.automatic()
+	if !isAutomatic || !r.to.virtual || d.Token != "" || !h.meeting.calls.isRoomConference(d.Conference) {
+		return nil
+	}
+	return h.sendFrom(id, wire.Bye{To: h.id, Type: wire.TypeBye, Bye: toObject(wire.Reason{})})
 }
 
 // onAnswer handles Answer.
