@@ -178,12 +178,12 @@ func (m moderatedMeeting) promoteUser() {
 	m.unmuteGuest()
 	for range 2 {
 		m.chooseForGuest("Grant moderator right")
-		m.owner.call("notifies", "You have given")
-		m.guest.call("notifies", "You have been granted moderation rights")
+		m.owner.call("shows", "You have given")
+		m.guest.call("shows", "You have been granted moderation rights")
 		m.savePages("promotion")
 		m.chooseForGuest("Revoke moderator right")
-		m.owner.call("notifies", "You have revoked")
-		m.guest.call("notifies", "Your moderation rights have been revoked")
+		m.owner.call("shows", "You have revoked")
+		m.guest.call("shows", "Your moderation rights have been revoked")
 	}
 }
 

@@ -48,7 +48,7 @@ const createAudioTrack = () => {
   tone.connect(volume).connect(output);
   tone.start();
   tremolo.start();
-  return output.stream.getAudioTracks()[0];
+  return Object.assign(output.stream.getAudioTracks()[0], { applyConstraints: async () => {} }); // as a microphone, it accepts them
 };
 
 /** @param {MediaStreamConstraints} wanted */
