@@ -17,8 +17,14 @@ type CompanionCredentials struct {
 	Token bridge.Secret // differs at each call
 }
 
+// CompanionOptions adapt a companion's view to its client.
+type CompanionOptions struct {
+	// RevokeMicrophone removes the microphone from the client's permitted sources while the room has disabled it.
+	RevokeMicrophone bool `json:"revoke_microphone,omitempty"`
+}
+
 // A CompanionIssuer returns the credentials for a ticket. r is the request of the client's signalling connection.
-type CompanionIssuer func(r *http.Request, t bridge.CompanionTicket) (CompanionCredentials, error)
+type CompanionIssuer func(r *http.Request, t bridge.CompanionTicket, o CompanionOptions) (CompanionCredentials, error)
 
 // CompanionURL returns CompanionCredentials.URL for the client that has sent r.
 func (e PublicEndpoints) CompanionURL(r *http.Request) string {

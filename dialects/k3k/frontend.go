@@ -11,20 +11,21 @@ import (
 
 // The versions of the web frontend that changed the protocol (PROTOCOL.md 13.7, 13.8). 1.N counts as N, and 2.N as 100+N.
 const (
-	sincePresenterState = 2
-	sinceWaitingList    = 3
-	sinceNewProtocol    = 4
-	sinceSpeakers       = 10
-	sinceHandReplies    = 11
-	sinceStreams        = 15
-	sinceDetails        = 17
-	sinceForceMute      = 18
-	sinceRenameEvent    = 22
-	newestWithJanus     = 22
-	sinceLiveKit        = 100
-	sinceRoleReplies    = 101
-	sinceChatPages      = 106
-	sinceRoomserver     = 109 // no longer k3k
+	sincePresenterState   = 2
+	sinceWaitingList      = 3
+	sinceNewProtocol      = 4
+	sinceSpeakers         = 10
+	sinceHandReplies      = 11
+	sinceStreams          = 15
+	sinceDetails          = 17
+	sinceForceMute        = 18
+	sinceRenameEvent      = 22
+	newestWithJanus       = 22
+	sinceLiveKit          = 100
+	sinceRoleReplies      = 101
+	sinceChatPages        = 106
+	sinceRestrictedButton = 108
+	sinceRoomserver       = 109 // no longer k3k
 )
 
 // frontend is the range of versions that a client may have. The page does not name its version, so it receives

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // The web frontend 2.x sends and receives media over a second connection, in LiveKit's protocol (PROTOCOL.md 13.8). That
@@ -66,7 +67,9 @@ func (ms *membership) issueCredentials(t bridge.CompanionTicket) (credentialsDoc
 	if issue == nil {
 		return credentialsDoc{}, bridge.Errorf(bridge.Internal, "cannot issue a media token: the node serves no companions")
 	}
-	c, err := issue(ms.handler.conn.Request, t)
+	// Older pages disable the microphone's button by its source. 2.8 follows the restrictions, and could miss the source's return.
+	options := dialects.CompanionOptions{RevokeMicrophone: ms.handler.frontend.mayLack(sinceRestrictedButton)}
+	c, err := issue(ms.handler.conn.Request, t, options)
 	return credentialsDoc{c.Room, tokenDoc{string(c.Token)}, c.URL}, err
 }
 

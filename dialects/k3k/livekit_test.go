@@ -4,10 +4,18 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
+	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/livekit/protocol/livekit"
+	"google.golang.org/protobuf/proto"
+
 	"dragoman/bridge"
+	"dragoman/e2e/dialecttest"
 )
 
 func TestJoinOfFrontend2(t *testing.T) {
@@ -60,6 +68,51 @@ func TestLiveKitModeration(t *testing.T) {
 		s.admits(s.asGuest(s.Invite, fields{}), `{"type":"enabled","unrestricted_participants":[`)
 		s.contains(ann.act("moderation", "send_to_waiting_room", fields{"target": gus.id}), "waiting_room_enabled")
 	}, version("2.8"))
+}
+
+// watchMicrophoneSource opens the media connection of a join_success. The result reports whether it may publish a microphone.
+func (c *tab) watchMicrophoneSource(joinSuccess string) func() bool {
+	token := regexp.MustCompile(`"token":"([^"]+)`).FindStringSubmatch(joinSuccess)[1]
+	ws, _, err := dialecttest.Dialer(c.site.world).Dial("ws://k3k.test/livekit/rtc?protocol=15&access_token="+token, nil)
+	must(c.site.t, err)
+	c.site.t.Cleanup(func() { ws.Close() })
+	var permitted atomic.Bool
+	go func() {
+		for {
+			var r livekit.SignalResponse
+			if _, data, err := ws.ReadMessage(); err != nil || proto.Unmarshal(data, &r) != nil {
+				return
+			}
+			for _, p := range append(r.GetUpdate().GetParticipants(), r.GetJoin().GetParticipant()) {
+				if p.GetIdentity() == c.id {
+					permitted.Store(slices.Contains(p.GetPermission().GetCanPublishSources(), livekit.TrackSource_MICROPHONE))
+				}
+			}
+		}
+	}()
+	return func() bool {
+		<-time.After(time.Second)
+		synctest.Wait()
+		return permitted.Load()
+	}
+}
+
+func TestRestrictedMicrophoneSource(t *testing.T) {
+	for v, want := range map[string]string{"2.7": "true false false true true", "2.8": "true true true true true"} {
+		atSite(t, func(s *site) {
+			join := func(a attempt) (*tab, func() bool) {
+				c, got := s.connect(a, "Alex")
+				return c, c.watchMicrophoneSource(got)
+			}
+			ann, moderator := join(s.asUser("ann"))
+			_, early := join(s.asGuest(s.Invite, fields{}))
+			ann.act("livekit", "enable_microphone_restrictions", fields{"unrestricted_participants": []string{ann.id}})
+			_, late := join(s.asGuest(s.Invite, fields{}))
+			got := fmt.Sprint(moderator(), early(), late(), " ")
+			ann.act("livekit", "disable_microphone_restrictions", fields{})
+			s.contains(got+fmt.Sprint(early(), late()), want)
+		}, version(v))
+	}
 }
 
 func TestChatPagesAndSearch(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"dragoman/bridge/access"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/store"
+	"dragoman/dialects"
 	"dragoman/dialects/k3k"
 	"dragoman/dialects/k3k/client"
 	"dragoman/dialects/livekit"
@@ -37,7 +38,10 @@ func atSite(t *testing.T, f func(s *site), options ...func(*k3k.Config)) {
 			}
 		})
 		p.EnableRevocations()
-		p.Env.MountCompanions = livekit.MountCompanions
+		p.Env.MountCompanions = func(mux *http.ServeMux, env dialects.Env) dialects.CompanionIssuer {
+			env.Tap = nil // it checks frames against k3k's schema
+			return livekit.MountCompanions(mux, env)
+		}
 		s.access = access.New(access.Config{Rooms: p.Rooms, Local: p.Rooms.Locals()[0], Store: db, Revocations: p.Env.Revocations})
 		p.Env.Host, p.Env.Recorder = s.access, &dialecttest.Recorder{Host: s.access}
 		p.Env.Gate = gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig{Failures: 20})

@@ -26,6 +26,7 @@ const companionSources grants = 1<<livekit.TrackSource_CAMERA | 1<<livekit.Track
 // companionClaims is the content of a companion's token.
 type companionClaims struct {
 	jwt.RegisteredClaims
+	dialects.CompanionOptions
 	Ticket    bridge.CompanionTicket `json:"ticket"`
 	Refreshed bool                   `json:"refreshed,omitempty"`
 }
@@ -34,8 +35,8 @@ type companionClaims struct {
 func MountCompanions(mux *http.ServeMux, env dialects.Env) dialects.CompanionIssuer {
 	srv := &server{cfg: DefaultConfig(), env: env, companionKey: env.IDs.Key("companion token")}
 	srv.registerClientRoutes(mux, dialects.CompanionPath)
-	return func(r *http.Request, t bridge.CompanionTicket) (dialects.CompanionCredentials, error) {
-		token, err := srv.signCompanionToken(companionClaims{Ticket: t})
+	return func(r *http.Request, t bridge.CompanionTicket, o dialects.CompanionOptions) (dialects.CompanionCredentials, error) {
+		token, err := srv.signCompanionToken(companionClaims{CompanionOptions: o, Ticket: t})
 		return dialects.CompanionCredentials{URL: env.Outside.CompanionURL(r), Room: string(t.Room), Token: bridge.Secret(token)}, err
 	}
 }
@@ -58,7 +59,7 @@ func (srv *server) parseCompanion(r *http.Request, v1 bool) (p connectParams, er
 		return p, bridge.Errorf(bridge.Unauthenticated, "the token is not a media token of this server")
 	}
 	p.accessToken = accessToken{ClaimGrants: &auth.ClaimGrants{Video: &auth.VideoGrant{}}, refreshed: c.Refreshed}
-	p.room, p.ticket = c.Ticket.Room, &c.Ticket
+	p.room, p.ticket, p.companionOptions = c.Ticket.Room, &c.Ticket, c.CompanionOptions
 	err = p.readParameters(r, v1, srv.cfg.MaxRequestElements)
 	return p, err
 }
@@ -84,6 +85,11 @@ func (srv *server) checkCompanion(ctx context.Context, t bridge.CompanionTicket)
 }
 
 func (ms *membership) isCompanion() bool { return ms.handler.ticket != nil }
+
+// revokesMicrophone reports whether p is this client, and must lose the microphone as a source.
+func (ms *membership) revokesMicrophone(p bridge.Participant) bool {
+	return ms.handler.companionOptions.RevokeMicrophone && p.ID == ms.self.ID && ms.room.Microphones.Disables(p)
+}
 
 // adaptView returns a participant as this client sees it. The client of a companion has its roster from another dialect, and
 // finds the media by the participant's id.

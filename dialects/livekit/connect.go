@@ -46,7 +46,8 @@ type connectParams struct {
 	initialRequest    *livekit.JoinRequest // the v1 join request, with the tracks to publish immediately
 	dispatch          agents.Dispatch
 
-	ticket *bridge.CompanionTicket // nil unless the connection is a companion
+	ticket           *bridge.CompanionTicket // nil unless the connection is a companion
+	companionOptions dialects.CompanionOptions
 }
 
 // parseConnect authenticates and parses a connect request. v1 is true for the /rtc/v1 paths.

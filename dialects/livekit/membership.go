@@ -109,7 +109,7 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 // signToken returns a token with the client's current room, name, metadata and grants.
 func (ms *membership) signToken() (string, error) {
 	if ms.isCompanion() {
-		return ms.handler.server.signCompanionToken(companionClaims{Ticket: *ms.handler.ticket, Refreshed: true})
+		return ms.handler.server.signCompanionToken(companionClaims{CompanionOptions: ms.handler.companionOptions, Ticket: *ms.handler.ticket, Refreshed: true})
 	}
 	grant := ms.handler.Video.Clone()
 	p := ms.me.view().permission()

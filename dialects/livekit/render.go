@@ -64,9 +64,14 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 	return ms.notices.Observe(ctx, e)
 }
 
-func (ms *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) error {
-	before := ms.room
+func (ms *membership) onRoomChanged(ctx context.Context, e bridge.RoomChanged) error {
+	before, wasRevoked := ms.room, ms.revokesMicrophone(ms.self)
 	ms.room = e.Room
+	if ms.revokesMicrophone(ms.self) != wasRevoked {
+		if err := ms.onChanged(ctx, bridge.Changed{P: ms.self}); err != nil {
+			return err
+		}
+	}
 	sameGuard := !ms.knowsExtensions() || before.IsGuarded() == e.Room.IsGuarded()
 	sameInfo := before.About == e.Room.About && before.Max == e.Room.Max && before.RemoteRecording == e.Room.RemoteRecording
 	if sameGuard && sameInfo {
@@ -183,7 +188,7 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 		return nil
 	}
 	if m == ms.me {
-		ms.self.Consent = e.P.Consent // not part of the view that is compared below
+		ms.self.Consent, ms.self.Proven = e.P.Consent, e.P.Proven // not part of the view that is compared below
 	}
 	before := m.handle
 	ms.updateMember(m, e.P)

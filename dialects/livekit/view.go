@@ -94,6 +94,9 @@ func (ms *membership) updateMember(m *member, p bridge.Participant) {
 	}
 	sid, _ := ms.session.EncodeOnce(sidKey{p.ID, p.Attrs[api.AttrSession]}, func() ([]byte, error) { return []byte(api.ParticipantSID(p)), nil })
 	who := ms.adaptView(viewWithSID(p, string(sid)))
+	if ms.revokesMicrophone(p) {
+		who.can &^= bridge.PublishAudio
+	}
 	switch list := p.Attrs[bridge.AttrViewers]; {
 	case list == "" || !ms.isFederation():
 	case p.ID == ms.self.ID: // for its token: a puppet that reconnects stays hidden until it has sent the list again
