@@ -58,6 +58,12 @@ func parseFrontend(version string) (int, error) {
 	return 0, errors.New("frontend_version: must be a version from 1.0 to 1.22 or from 2.0 to 2.8, such as 2.8.0")
 }
 
+// frontend returns the configured version, or 1.0. The REST interface is the same for all versions 1.x.
+func (c Config) frontend() frontend {
+	v, _ := parseFrontend(c.FrontendVersion)
+	return frontend{v, v}
+}
+
 // applyJoin lets the extensions of a join replace the configured version.
 func (f *frontend) applyJoin(q join) {
 	if q.RoomInfo {

@@ -24,8 +24,8 @@ type (
 		Index *uint `json:"message_index"`
 	}
 	searchCommand struct {
-		Scope scope   `json:"scope"`
-		Term  *string `json:"term"`
+		Scope scope  `json:"scope"`
+		Term  string `json:"term"`
 	}
 	chunkDoc struct {
 		History historyPage `json:"history"`
@@ -38,7 +38,7 @@ type (
 
 // The room stores only public messages, so no other history has a second page.
 func (c chunkCommand) complete() bool  { return c.Scope == global && c.Index != nil }
-func (c searchCommand) complete() bool { return c.Scope == global && c.Term != nil }
+func (c searchCommand) complete() bool { return c.Scope == global && c.Term != "" }
 
 // historyDoc returns a history for join_success: its first page, or the whole list for an older client.
 func (ms *membership) historyDoc(history []bridge.Said) any {
@@ -76,14 +76,14 @@ func (ms *membership) sendHistoryChunk(_ context.Context, q chunkCommand) error 
 	return ms.handler.send(nsChat, "room_chat_history_chunk", chunkDoc{newestPage(older)})
 }
 
-// searchHistory handles search_history. It sends all matches, because the page requests no second page of them.
+// searchHistory handles search_history. It sends the newest page of matches; the frontend cannot request another.
 func (ms *membership) searchHistory(_ context.Context, q searchCommand) error {
-	term := strings.ToLower(*q.Term)
+	term := strings.ToLower(q.Term)
 	var matches []bridge.Said
 	for _, e := range ms.history {
 		if strings.Contains(strings.ToLower(e.Text), term) {
 			matches = append(matches, e)
 		}
 	}
-	return ms.handler.send(nsChat, "search_results", searchDoc{historyPage{Messages: storedMessages(matches)}, q.Scope})
+	return ms.handler.send(nsChat, "search_results", searchDoc{historyPage{Messages: newestPage(matches).Messages}, q.Scope})
 }

@@ -27,11 +27,9 @@ type exported struct {
 	Room      struct {
 		roomFields
 		dialInFields
-		ID        string `json:"id"`
-		Lobby     *bool  `json:"enable_lobby"` // only from a database
-		Encrypted bool   `json:"e2e_encryption"`
+		ID    string `json:"id"`
+		Lobby *bool  `json:"enable_lobby"` // only from a database
 	} `json:"room"`
-	Encrypted bool `json:"e2e_encryption"` // of a room in a list
 	Truncated bool `json:"invitees_truncated"`
 	Invitees  []struct {
 		Profile exportedUser `json:"profile"`

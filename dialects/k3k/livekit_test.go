@@ -141,6 +141,7 @@ func TestUnsupportedFeaturesAreRefused(t *testing.T) {
 		s.contains(fmt.Sprint(s.post("ann", "/rooms", fields{"e2e_encryption": true}).err), "validation_failed")
 		must(s.t, s.post("ann", "/rooms", fields{"e2e_encryption": false}).err)
 	}, version("2.8"))
+	atSite(t, func(s *site) { must(s.t, s.post("ann", "/rooms", fields{"e2e_encryption": true}).err) })
 }
 
 func TestDownloadLink(t *testing.T) {

@@ -1,6 +1,7 @@
 package k3k
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -300,7 +301,7 @@ func (srv *server) createEvent(r *request) (reply, error) {
 		err = required(q.Title != nil && q.Description != nil && q.Timeless != nil)
 	}
 	if err == nil {
-		err = q.check()
+		err = cmp.Or(q.check(), srv.checkEncryption(q.roomFields))
 	}
 	if err != nil {
 		return reply{}, err
@@ -347,7 +348,7 @@ func (srv *server) getEvent(r *request) (reply, error) {
 func (srv *server) changeEvent(r *request) (reply, error) {
 	q, err := decodeBody[eventFields](r)
 	if err == nil {
-		err = q.check()
+		err = cmp.Or(q.check(), srv.checkEncryption(q.roomFields))
 	}
 	if err != nil {
 		return reply{}, err

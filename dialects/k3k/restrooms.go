@@ -1,6 +1,7 @@
 package k3k
 
 import (
+	"cmp"
 	"crypto/md5" // avatar services require MD5
 	"encoding/hex"
 	"errors"
@@ -247,14 +248,19 @@ func decimal(n int64) string { return strconv.FormatInt(n, 10) }
 type roomFields struct {
 	Password    optional[string] `json:"password"`
 	WaitingRoom *bool            `json:"waiting_room"`
-	Encrypted   bool             `json:"e2e_encryption"` // an import shadows this field, and reports such rooms
+	Encrypted   bool             `json:"e2e_encryption"`
 }
 
-// check validates the fields that are present.
-func (f roomFields) check() error {
-	if f.Encrypted {
+// checkEncryption refuses end-to-end encryption, which a frontend 2.x would promise its user. Other sites ignore the field.
+func (srv *server) checkEncryption(f roomFields) error {
+	if f.Encrypted && srv.cfg.frontend().mayHave(sinceLiveKit) {
 		return &invalidField{"e2e_encryption", "invalid_value", "end-to-end encryption is not supported"}
 	}
+	return nil
+}
+
+// check checks the length of the password.
+func (f roomFields) check() error {
 	if p := f.Password.v; p != nil && (*p == "" || len(*p) > longestTitle) {
 		return &invalidField{"password", "invalid_length", "the password is too short or too long"}
 	}
@@ -287,7 +293,7 @@ func (srv *server) createRoom(r *request) (reply, error) {
 		EnableSIP bool `json:"enable_sip"`
 	}](r)
 	if err == nil {
-		err = q.check()
+		err = cmp.Or(q.check(), srv.checkEncryption(q.roomFields))
 	}
 	if err != nil {
 		return reply{}, err
@@ -312,7 +318,7 @@ func (srv *server) getRoom(r *request) (reply, error) {
 func (srv *server) changeRoom(r *request) (reply, error) {
 	q, err := decodeBody[roomFields](r)
 	if err == nil {
-		err = q.check()
+		err = cmp.Or(q.check(), srv.checkEncryption(q))
 	}
 	if err != nil {
 		return reply{}, err

@@ -11,8 +11,7 @@ const moduleCore = "core"
 
 // tariff returns a room's tariff for the configured frontend.
 func (srv *server) tariff(room bridge.Info) tariffDoc {
-	v, _ := parseFrontend(srv.cfg.FrontendVersion) // all versions 1.x have the same tariff
-	return srv.tariffFor(frontend{v, v}, room)
+	return srv.tariffFor(srv.cfg.frontend(), room)
 }
 
 // tariffFor returns the quotas of a room, and the modules and features whose controls the page shows.
