@@ -78,6 +78,10 @@ func TestMicrophonesAreDisabledAndEnabled(t *testing.T) {
 						disableMicrophones(s)
 					}
 					table.enter(s.actor)
+					disabled, enabled := "has disabled microphones", "enabled again"
+					if name == "opentalk-2.8" { // the page has its own texts
+						disabled, enabled = "unrestricted_participants", "microphone_restrictions_disabled"
+					}
 					unmute := s.openMicrophone()
 					s.expectHeard(!isLate)
 					if !isLate {
@@ -85,11 +89,11 @@ func TestMicrophonesAreDisabledAndEnabled(t *testing.T) {
 					}
 					unmute()
 					s.expectHeard(false)
-					s.expectNotice("has disabled microphones", name != "whip")
+					s.expectNotice(disabled, name != "whip")
 					s.asModerator(bridge.EnableMicrophones{})
 					unmute()
 					s.expectHeard(true)
-					s.expectNotice("enabled again", name != "whip" && name != "asn") // asn only removes its marker
+					s.expectNotice(enabled, name != "whip" && name != "asn") // asn only removes its marker
 				})
 			})
 		}
@@ -107,7 +111,10 @@ func TestGivenNameReachesEachDialect(t *testing.T) {
 		}
 		s.actor.name = "Annabelle"
 		s.asModerator(bridge.Amend{Target: target, Name: s.actor.name})
-		s.expectNotice("has changed your name", dialect != "k3k") // this client is Mustang, which has no chat
+		s.expectNotice("has changed your name", s.table.name != "k3k") // Mustang has no chat, and OpenTalk has its own text
+		if dialect == "opentalk-2.8" {
+			s.expectNotice("display_name_changed", true)
+		}
 		if !s.peer.learned("Annabelle") {
 			s.node.t.Errorf("another client did not get the name%s", s.peer.recentFrames())
 		}
