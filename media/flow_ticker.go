@@ -85,7 +85,7 @@ func (f *flow) sendNACKs(now int64) {
 	for _, in := range *f.ins.Load() {
 		for _, s := range *in.layers.Load() {
 			if saturated {
-				s.AbandonMissing()
+				s.AbandonMissing(now)
 			}
 			f.nacks = s.Tick(now, f.nacks[:0])
 			if len(f.nacks) > 0 {

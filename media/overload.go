@@ -25,18 +25,21 @@ const (
 	// maxBacklog is how long a forwarding loop may go without emptying its socket. A CPU quota stops it for up to 100 ms.
 	maxBacklog = 250 * time.Millisecond
 	// catchUpTime is how long the loop then has to catch up, because the whole process may have been paused.
+	// It does not apply to a relapse under a limit.
 	catchUpTime = 150 * time.Millisecond
 	// cutInterval is the time in which viewers and publishers follow a lower limit.
 	cutInterval = 400 * time.Millisecond
 	// After a backlog, the limit does not rise for a time that doubles with each relapse.
 	minLimitHold, maxLimitHold = 2 * time.Second, 32 * time.Second
+	// calmTime is how long after the hold time the limit rises at any CPU load, because a busy node may keep up.
+	calmTime = 20 * time.Second
 	// relapseTime is how long after the hold time a new backlog counts as a relapse.
 	relapseTime = time.Minute
 )
 
 // CPU loads that change an existing limit.
 const (
-	lowLoad  = 0.4 // below: twice the video fits
+	lowLoad  = 0.4 // below: the limit rises fast
 	safeLoad = 0.8 // below: the limit rises
 	highLoad = 0.9 // above: it falls
 )
@@ -55,9 +58,9 @@ type overload struct {
 }
 
 // ControlOverload enables or disables the reduction of video under overload. It must be called every second, with
-// the used fraction of the CPU in that second.
-func (e *Engine) ControlOverload(enabled bool, cpu float64) {
-	e.overload.adjustLimit(enabled, cpu, time.Duration(e.now()))
+// the used fraction of the CPU in that second. It reports whether a backlog is too recent for video to recover.
+func (e *Engine) ControlOverload(enabled bool, cpu float64) bool {
+	return e.overload.adjustLimit(enabled, cpu, time.Duration(e.now()))
 }
 
 // VideoLimit returns the bitrate to which overload limits a single video, in bit/s, or 0 if there is no overload.
@@ -72,7 +75,7 @@ func (o *overload) checkBacklog(backlog, now time.Duration) bool {
 	} else if o.lateSince == 0 {
 		o.lateSince = now
 	}
-	saturated := o.lateSince != 0 && now-o.lateSince >= catchUpTime
+	saturated := o.lateSince != 0 && (o.limit.Load() > 0 || now-o.lateSince >= catchUpTime)
 	o.saturated.Store(saturated)
 	switch passed := now - o.cutAt; {
 	case !saturated || passed < cutInterval:
@@ -90,20 +93,22 @@ func (o *overload) checkBacklog(backlog, now time.Duration) bool {
 	return o.limit.Swap(limit) != limit
 }
 
-// adjustLimit moves an existing limit towards the highest that the CPU allows.
-func (o *overload) adjustLimit(enabled bool, cpu float64, now time.Duration) {
+// adjustLimit moves an existing limit towards the highest that the CPU allows. It reports whether the limit is held.
+func (o *overload) adjustLimit(enabled bool, cpu float64, now time.Duration) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.enabled = enabled
-	limit := o.limit.Load()
+	limit, holdEnd := o.limit.Load(), o.cutAt+o.holdTime
 	switch {
 	case !enabled || limit == 0:
 		limit = 0
+	case cpu >= safeLoad && now > holdEnd+calmTime:
+		limit += limit / 16
 	case cpu > highLoad:
 		limit = max(limit*4/5, minVideoLimit)
-	case now-o.cutAt < o.holdTime:
+	case now < holdEnd:
 	case cpu < lowLoad && o.holdTime == minLimitHold: // after a relapse, other programs may be using the idle CPU
-		limit *= 2
+		limit += limit / 2
 	case cpu < safeLoad:
 		limit += limit / 8
 	}
@@ -111,6 +116,7 @@ func (o *overload) adjustLimit(enabled bool, cpu float64, now time.Duration) {
 		limit = 0
 	}
 	o.limit.Store(limit)
+	return limit > 0 && now < holdEnd
 }
 
 // limitBudget treats the limit as the bandwidth of a viewer's line, if that is higher, and reports whether it did.
@@ -132,7 +138,7 @@ func (o *overload) limitBudget(b *layer.Budget, subs []*layer.Subscription, audi
 		return false
 	}
 	b.Estimate, b.Confirmed = bps, true
-	b.Overflowing = b.Overflowing || o.saturated.Load() && limit < firstVideoLimit
+	b.Overflowing = b.Overflowing || o.saturated.Load() // the queued video is not worth sending
 	return true
 }
 

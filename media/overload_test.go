@@ -172,3 +172,35 @@ func TestSaturatedNodeRequestsOnlyAudioAndOnlyOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestSaturatedNodeRequestsFewKeyFrames(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.addCameras(1)
+		c := s.cameras[0]
+		c.video.Repair = true
+		s.engine.overload.saturated.Store(true)
+		for range 40 {
+			c.seq++
+			s.run(100 * time.Millisecond)
+		}
+		if n := c.video.Stats().KeyRequests; n != 1 {
+			s.Errorf("%d key frames were requested", n)
+		}
+	})
+}
+
+func TestOneStallEndsAtAnyLoad(t *testing.T) {
+	for _, cpu := range []float64{0.05, 0.6, 0.85, 1.2} {
+		o, now := overload{enabled: true}, time.Minute
+		for range 100 {
+			now += tick
+			o.checkBacklog(time.Second, now)
+		}
+		for second := 1; o.limit.Load() > 0; second++ {
+			now += time.Second
+			if held := o.adjustLimit(true, cpu, now); held && second > 2 || second > 100 {
+				t.Fatalf("at a load of %v, the limit exists after %d s; held: %v", cpu, second, held)
+			}
+		}
+	}
+}

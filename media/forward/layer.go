@@ -75,6 +75,8 @@ type Layer struct {
 	}
 	parts      partRates
 	switchable atomic.Bool // the stream marks the frames at which temporal layers can be added
+
+	fewKeysUntil atomic.Int64 // see AbandonMissing
 }
 
 // keyFrame locates the start of the last key frame.
@@ -277,6 +279,9 @@ func (l *Layer) sendKeyRequest(now int64) {
 	gap := keyGap
 	if l.RID != "" {
 		gap *= 2 // a browser responds with key frames on all layers, which take this long to send
+	}
+	if now < l.fewKeysUntil.Load() {
+		gap = keyGap * int64(8+l.SSRC%4) // differs between publishers, to spread their key frames
 	}
 	if !l.wanted.Load() || last != 0 && now-last < gap {
 		return

@@ -76,12 +76,15 @@ func (m *missing) due(now int64, oldest uint64, out []uint16) (_ []uint16, lost 
 }
 
 // AbandonMissing makes the next Tick give up the missing video, and the missing audio that was requested once. It is
-// for a receiver that drops packets itself, where retransmissions would displace other packets.
-func (l *Layer) AbandonMissing() {
+// for a receiver that drops packets itself, where retransmissions would displace other packets. Key frames would
+// too, so they are requested less often for the next second.
+func (l *Layer) AbandonMissing(now int64) {
+	l.fewKeysUntil.Store(now + int64(time.Second))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range l.missing.n {
-		if g := &l.missing.list[i]; l.Codec != Sound || g.tries > 0 {
+		g := &l.missing.list[i]
+		if g.tries > 0 || l.Codec != Sound && now-g.since >= reorder {
 			g.tries = maxTries
 		}
 	}
