@@ -72,13 +72,14 @@ func (c *Controller) Join(ctx context.Context, req bridge.JoinRequest, running b
 }
 
 // reserve decides on a join, and returns the number of participants that it adds to the estimate. The lock is held.
-func (c *Controller) reserve(req bridge.JoinRequest, running, canWait bool) (int, error) {
-	if _, returns := c.clients[clientOf(req)]; returns {
+func (c *Controller) reserve(w *waiter, canWait bool) (int, error) {
+	req := &w.req
+	if _, returns := c.clients[clientOf(w.req)]; returns {
 		return 0, nil
 	}
 	_, here := c.rooms[req.Room]
 	refusing := Busy
-	if here || running && c.overloaded == 0 {
+	if here || w.running && c.overloaded == 0 {
 		refusing = Full
 	}
 	s := c.status(c.connections() - 1) // the client's own connection is open already
@@ -86,7 +87,7 @@ func (c *Controller) reserve(req bridge.JoinRequest, running, canWait bool) (int
 		if canWait {
 			return 0, errUnmeasured
 		}
-		if c.supportsEstimate(refusing) {
+		if c.supportsEstimate(refusing, w.loadBefore) {
 			s.Level, s.Key = refusing, expected.Key
 		}
 	}

@@ -9,6 +9,8 @@ const (
 	// The range of the cores that a joiner is expected to use. The measured average is too low on an empty node, and
 	// too high during other work, such as a backup.
 	minJoinerCores, maxJoinerCores = 0.005, 0.02
+	// With fewer participants than fewSettled, the average is mostly the cost of an idle node, and the maximum is halved.
+	fewSettled = 10
 	// maxGroup is the number of a meeting's joiners that count for the CPU. Further ones are likely to only listen.
 	maxGroup = 30
 	// minBurst is the CPU load that joiners must add for the estimate to apply. Less fits above Limits.Full.
@@ -34,6 +36,17 @@ func (j *joiners) add(room bridge.RoomID, n int) {
 	if was+n == 0 {
 		delete(j.byRoom, room)
 	}
+}
+
+// largestGroup returns the meeting with the most joiners.
+func (j *joiners) largestGroup() (largest bridge.RoomID) {
+	most := 0
+	for room, n := range j.byRoom {
+		if n > most || n == most && room < largest {
+			largest, most = room, n
+		}
+	}
+	return largest
 }
 
 // recountJoiners derives the recent joiners from the growth of each meeting during rampSamples. The lock is held.
@@ -64,6 +77,9 @@ func (c *Controller) estimate(own bridge.RoomID) Status {
 	if l.Cores > 0 {
 		average := c.loadPerParticipant(l.cpuLoad)
 		each := min(max(average, minJoinerCores/l.Cores), maxJoinerCores/l.Cores)
+		if c.settled < fewSettled {
+			each = min(each, maxJoinerCores/2/l.Cores)
+		}
 		others := min(c.recent.cappedWithout(own), added)
 		if each*float64(others+c.waiting.cappedWithout(own)) >= minBurst {
 			s.CPU = average*float64(c.settled) + each*float64(others)
@@ -94,10 +110,16 @@ func (c *Controller) loadPerParticipant(load func(sample) float64) (highest floa
 	return highest
 }
 
-// supportsEstimate reports whether the measured load of the last seconds is near the level that an estimate predicts.
-// The lock is held.
-func (c *Controller) supportsEstimate(level Level) bool {
+// supportsEstimate reports whether the measured load is near the level that an estimate predicts, and has risen half
+// of the way there from the load before. The lock is held.
+func (c *Controller) supportsEstimate(level Level, before float64) bool {
 	const near = 2.0 / 3
-	l, total := c.limits(), sum(last(c.samples, rateSamples))
-	return l.level(max(l.cpuLoad(total), l.bandwidthLoad(total))/near, Open) >= level
+	now := c.meanLoad(last(c.samples, rateSamples))
+	return c.limits().level(min(now/near, now+max(now-before, 0)), Open) >= level
+}
+
+// meanLoad returns the higher of the CPU and the bandwidth load during some samples.
+func (c *Controller) meanLoad(samples []sample) float64 {
+	l, total := c.limits(), sum(samples)
+	return max(l.cpuLoad(total), l.bandwidthLoad(total))
 }

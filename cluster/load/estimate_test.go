@@ -64,7 +64,7 @@ func TestBurstIsAdmittedUpToTheCapacity(t *testing.T) {
 	} {
 		admitted, longest := b.run(t)
 		load := (b.idle + b.each*float64(admitted+2)) / b.cores
-		if load < 0.6 || load > 1.2 || longest > maxJoinDelay {
+		if load < 0.6 || load > 1.4 || longest > maxJoinDelay { // a nearly empty node underestimates expensive clients
 			t.Errorf("%+v: %d clients are admitted within %s, for a load of %.2f", b, admitted, longest, load)
 		}
 	}
@@ -76,6 +76,7 @@ func TestGroupThatFitsDoesNotWait(t *testing.T) {
 		"a class on a small node": {cores: 0.5, idle: 0.03, each: 0.01, clients: 30, meetings: 1},
 		"a class beside a backup": {cores: 2, idle: 1.2, each: 0.001, clients: 200, meetings: 1, within: 10 * time.Second},
 		"three classes":           {cores: 2, idle: 0.01, each: 0.012, clients: 90, meetings: 3},
+		"four classes":            {cores: 2, idle: 0.03, each: 0.006, clients: 120, meetings: 4},
 		"two webinars":            {cores: 2, idle: 0.03, each: 0.0005, clients: 2000, meetings: 2, within: 10 * time.Second},
 	} {
 		if admitted, longest := b.run(t); admitted != b.clients || longest > 0 {
@@ -94,7 +95,7 @@ func TestEstimateAloneRefusesNoClient(t *testing.T) {
 func TestWaitEndsBeforeTheCallersDeadline(t *testing.T) {
 	withNode(t, func(n *node) {
 		n.expect("daily", "Ann", "")
-		n.run(10, 0, 45)
+		n.run(10, 0, 65) // near the limit, but not rising
 		n.expect("daily", "Ben", "")
 		ctx, cancel := context.WithTimeout(n.t.Context(), 4*time.Second)
 		defer cancel()
@@ -139,6 +140,19 @@ func TestBriefOverloadOnlyDelaysNewMeetings(t *testing.T) {
 		time.AfterFunc(time.Second, func() { n.Record(Usage{Period: time.Second}) })
 		if n.expect("daily", "Ann", ""); time.Since(start) != time.Second {
 			n.t.Errorf("the join took %s", time.Since(start))
+		}
+	})
+}
+
+func TestOneClassDoesNotMakeTheNodeBusy(t *testing.T) {
+	withNode(t, func(n *node) {
+		n.sessions = make([]bridge.LocalSession, 60)
+		n.run(10, 1.1, 0)
+		for i := range 30 {
+			n.expect("class", fmt.Sprint(i), "")
+		}
+		if s := n.Status(); s.Level != Open {
+			n.t.Errorf("%+v", s)
 		}
 	})
 }

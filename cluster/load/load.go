@@ -76,7 +76,7 @@ type Usage struct {
 	Sent     uint64                // bytes
 	Memory   uint64                // bytes in use at the end of the period
 	Sessions []bridge.LocalSession // at the end of the period
-	// Overloaded means that the node reduces video, so that CPU and Sent understate the demand.
+	// Overloaded means that the node has just reduced video, so that CPU and Sent understate the demand.
 	Overloaded bool
 }
 
@@ -147,7 +147,7 @@ func (c *Controller) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.status(c.connections())
-	if expected := c.estimate(""); expected.Level > Open && s.Level == Open {
+	if expected := c.estimate(c.recent.largestGroup()); expected.Level > Open && s.Level == Open {
 		// Other nodes are better for new clients, but only a measurement makes this one full.
 		s.Level, s.Load, s.Key = Busy, max(s.Load, expected.Load), expected.Key
 		s.Bandwidth = max(s.Bandwidth, expected.Bandwidth)

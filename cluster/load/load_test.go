@@ -110,14 +110,14 @@ func TestAGroupCountsBeforeItsMediaFlows(t *testing.T) {
 		for range 20 { // failed joins reserve nothing
 			_, _ = n.Join(n.t.Context(), bridge.JoinRequest{Room: "daily"}, false, func() (*bridge.Session, error) { return nil, bridge.Errorf(bridge.WrongSecret, "") })
 		}
-		admitted := 0
+		admitted, start := 0, time.Now()
 		for i := range 30 {
-			if n.join("other", fmt.Sprint(i), false) == nil {
+			if n.join("other", fmt.Sprint(i), false) == nil && time.Since(start) == 0 {
 				admitted++
 			}
 		}
 		if admitted != 4 { // 6.5 Mbit/s each, from 65 to 91
-			n.t.Errorf("%d of 30 were admitted, want 4", admitted)
+			n.t.Errorf("%d of 30 were admitted without a wait, want 4", admitted)
 		}
 		n.run(10, 0, 68)
 		if s := n.Status(); s.Level != Open {

@@ -15,11 +15,12 @@ const maxJoinDelay = 2 * (rampSamples + 1) * SampleInterval
 // errUnmeasured reports that a join depends on the load of participants that have just joined.
 var errUnmeasured = errors.New("the load is not measured yet")
 
-// waiter is a join that waits for a measurement. Each belongs to an open request, which bounds their number.
+// waiter is a join that may wait for a measurement. Each belongs to an open request, which bounds their number.
 type waiter struct {
-	req     bridge.JoinRequest
-	running bool
-	decided chan struct{}
+	req        bridge.JoinRequest
+	running    bool
+	loadBefore float64 // before the recent joiners arrived
+	decided    chan struct{}
 
 	// The results of reserve, guarded by the controller's lock.
 	reserved int
@@ -30,10 +31,11 @@ type waiter struct {
 func (c *Controller) awaitReservation(ctx context.Context, req bridge.JoinRequest, running bool) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if reserved, err := c.reserve(req, running, true); !errors.Is(err, errUnmeasured) {
+	w := &waiter{req: req, running: running, decided: make(chan struct{}), err: errUnmeasured}
+	if reserved, err := c.reserve(w, true); !errors.Is(err, errUnmeasured) {
 		return reserved, err
 	}
-	w := &waiter{req: req, running: running, decided: make(chan struct{}), err: errUnmeasured}
+	w.loadBefore = c.meanLoad(c.samples[:min(rateSamples, len(c.samples))])
 	c.queue = append(c.queue, w)
 	c.waiting.add(req.Room, 1)
 	c.mu.Unlock()
@@ -41,7 +43,7 @@ func (c *Controller) awaitReservation(ctx context.Context, req bridge.JoinReques
 	c.mu.Lock()
 	if errors.Is(w.err, errUnmeasured) {
 		if w.err = ctx.Err(); w.err == nil {
-			w.reserved, w.err = c.reserve(req, running, false)
+			w.reserved, w.err = c.reserve(w, false)
 		}
 		c.waiting.add(req.Room, -1)
 	}
@@ -65,7 +67,7 @@ func (c *Controller) decideWaiters() {
 	isOver := func(w *waiter) bool { return !errors.Is(w.err, errUnmeasured) }
 	c.queue = slices.DeleteFunc(c.queue, isOver)
 	for _, w := range c.queue {
-		w.reserved, w.err = c.reserve(w.req, w.running, true)
+		w.reserved, w.err = c.reserve(w, true)
 		if isOver(w) {
 			c.waiting.add(w.req.Room, -1)
 			close(w.decided)

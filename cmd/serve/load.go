@@ -86,11 +86,12 @@ func (m *monitor) watchLoad(ctx context.Context) {
 	}
 }
 
-// controlOverload passes the CPU load to the engine, and reports whether the engine reduces video. It logs each change.
+// controlOverload passes the CPU load to the engine, and logs when the reduction of video starts and ends. It reports
+// whether the engine has had a recent backlog.
 func (m *monitor) controlOverload(u load.Usage) bool {
 	limits, was := m.loadLimits(), m.overloaded
 	cpu := limits.CPULoad(u)
-	m.engine.ControlOverload(limits.Cores > 0, cpu)
+	recent := m.engine.ControlOverload(limits.Cores > 0, cpu)
 	m.overloaded = m.engine.VideoLimit() > 0
 	switch {
 	case m.overloaded && !was:
@@ -98,7 +99,7 @@ func (m *monitor) controlOverload(u load.Usage) bool {
 	case was && !m.overloaded:
 		m.log.Info("overload has ended; video is no longer reduced")
 	}
-	return m.overloaded
+	return recent
 }
 
 // readMemory returns the bytes of the live heap and the stacks, and the runtime's memory limit or 0. Garbage does not

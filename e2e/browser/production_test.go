@@ -43,6 +43,7 @@ func startSite(t *testing.T, unlisted bool, only ...config.Dialect) site {
 	listen, adminListen, data := vacant.Addr(t), vacant.Addr(t), t.TempDir()
 	s.options = node.Options{Config: func(c *config.Config) {
 		*c = config.Default()
+		c.Load.Cores = -1 // the browsers share the host
 		c.HTTP.Listen, c.Admin.Listen, c.Media.UDP, c.Media.TCP = listen, adminListen, "127.0.0.1:0", "127.0.0.1:0"
 		c.HTTP.PublicURL, c.HTTP.TrustedProxies = s.url, []string{"127.0.0.1"}
 		c.DataDir, c.Recorder.Dir, c.Drain.Timeout = data, s.recordings, time.Millisecond

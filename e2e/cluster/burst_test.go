@@ -144,8 +144,12 @@ func TestClientsOfACrashedNodeSpareRunningCalls(t *testing.T) {
 	c.expectTimelyAudio(calls...)
 	joins.Wait()
 	c.Logf("%d clients were admitted and %d refused", admitted.Load(), refused.Load())
-	if admitted.Load() < 8 || refused.Load() == 0 {
-		c.Error("the nodes should admit some of the clients")
+	percent := c.measureCPU(small)
+	<-time.After(3 * time.Second)
+	load := percent() / 100 / smallNode
+	c.Logf("the nodes' load is %.2f", load)
+	if load < 0.4 || refused.Load() == 0 {
+		c.Error("the nodes should admit the clients that fit, and refuse the others")
 	}
 }
 

@@ -47,7 +47,7 @@ func (a *arrivals) add(source uint32) {
 func measureJoins(b *testing.B, binary string, size int) {
 	c := &testCluster{TB: b, dir: b.TempDir()}
 	c.keys, c.database = c.keyFile("keys"), "sqlite:"+c.dir+"/db"
-	n := &node{t: c, name: "n0", binary: binary, extra: []string{"DRAGOMAN_MEDIA_MAX_SPEAKERS=0", "DRAGOMAN_LOAD_CORES=64"}}
+	n := &node{t: c, name: "n0", binary: binary, extra: []string{"DRAGOMAN_MEDIA_MAX_SPEAKERS=0", "DRAGOMAN_LOAD_CORES=0"}}
 	n.start()
 	ctx, cancel := context.WithTimeout(b.Context(), 30*time.Second)
 	defer cancel()
