@@ -102,6 +102,10 @@ func (m moderatedMeeting) runPoll() {
 }
 
 func (m moderatedMeeting) openGroups() {
+	if m.owner.openTalk2() < "2.8" {
+		m.Log("NOT TESTED: the older form for breakout rooms, which needs more participants")
+		return
+	}
 	m.owner.choose("Create breakout rooms")
 	m.owner.call("click", "[name$=istribution]")
 	m.owner.choose("Start rooms")
@@ -123,7 +127,7 @@ func (m moderatedMeeting) sendToWaitingRoom() {
 	m.chooseForGuest("Move participant to waiting room")
 	m.guest.call("shows", "You are currently in the waiting room")
 	m.awaitSilence("waiting room")
-	m.owner.call("click", "[data-testid=waiting-list-button]")
+	m.owner.call("click", "[data-testid=waiting-list-button], [aria-controls=waiting-list-popover]")
 	m.owner.choose("Approve all")
 	m.guest.choose("Chat")
 	m.chooseFromMenu("Disable waiting room")

@@ -13,10 +13,24 @@ globalThis.config = {
 };
 
 const connectionError = /It was not possible to establish a connection|Ups, something went wrong/;
+const olderLabels = { "Start Timer": "Create Timer", "End timer": "Stop timer" };
 const chatField = "[name=message]";
+
+// An early frontend 2.x may undo a click on a device that precedes its media connection.
+let isMediaConnecting = false;
+globalThis.WebSocket = class extends WebSocket {
+  constructor(url, protocols) {
+    super(url, protocols);
+    this.addEventListener("message", ({ data }) => {
+      if (typeof data !== "string" && isMediaConnecting) setTimeout(() => (isMediaConnecting = false), 500);
+      else if (data.includes?.("microphone_restriction_state")) isMediaConnecting = true;
+    });
+  }
+};
 
 /** Clicks a button of the toolbar. Early versions ignore a click without a count. @param {string} name */
 const press = async (name) => {
+  await probe.until(() => probe.resetsDevices || !isMediaConnecting);
   const button = await probe.until(`[data-testid=toolbar${name}Button]:not([disabled], [aria-disabled=true])`);
   button.dispatchEvent(new MouseEvent("click", { bubbles: true, detail: 1 }));
 };
@@ -95,6 +109,7 @@ globalThis.adapter = {
   /** Clicks a control, and loads the URL that it opens. @param {string} label */
   async download(label) {
     const loaded = new Promise((resolve) => {
+      URL.createObjectURL = (blob) => resolve(new Response(blob)) ?? "about:blank"; // before 2.8, the page loads the file itself
       globalThis.navigation.onnavigate = (e) => {
         e.preventDefault();
         resolve(fetchAsGuest(e.destination.url));
@@ -106,7 +121,8 @@ globalThis.adapter = {
   },
   /** Clicks the last control with one of the labels, which "|" separates. @param {string} label */
   async choose(label) {
-    const matches = (e) => !e.closest("[disabled], [aria-disabled=true]") && [e.innerText.trim(), e.lastElementChild?.textContent, e.firstChild?.textContent, e.ariaLabel].some((text) => label.split("|").includes(text));
+    const labels = [...label.split("|"), olderLabels[label] ?? label];
+    const matches = (e) => !e.closest("[disabled], [aria-disabled=true]") && [e.innerText.trim(), e.lastElementChild?.textContent, e.firstChild?.textContent, e.ariaLabel].some((text) => labels.includes(text));
     (await probe.until(() => probe.all("button, [role=menuitem], [role=tab] span").findLast(matches))).click();
   },
   /** @param {string} text */
