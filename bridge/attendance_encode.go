@@ -11,6 +11,21 @@ import (
 // recentAbsent is the number of the latest departures that are always written, so that they can be banned after a crash.
 const recentAbsent = 20
 
+// peakSize is the largest size of a meeting in about the last hour. So many participants may be taking a break together.
+type peakSize struct {
+	size int
+	at   time.Time // when the meeting last had at least half of that size
+}
+
+func (p *peakSize) record(size int) {
+	if time.Since(p.at) > checkpointLife {
+		p.size = 0
+	}
+	if 2*size >= p.size {
+		p.size, p.at = max(p.size, size), time.Now()
+	}
+}
+
 // encodeAttendances returns the attendances for the store and the other nodes. A room that has ended writes all of them.
 func (r *room) encodeAttendances() (all []Attendance) {
 	older := len(r.attendances.absent) - recentAbsent
@@ -20,7 +35,8 @@ func (r *room) encodeAttendances() (all []Attendance) {
 	named, recent := r.listNamedParticipants(), stampOf(time.Now().Add(-checkpointLife))
 	r.attendances.each(func(a *Attendance, _ *member) {
 		older--
-		if older < 0 || named[a.Visitor.ID] || a.hasOwnState(recent) || r.affectsReturn(a) {
+		takesBreak := older < r.attendances.peak.size && a.Absence.Since > recent && a.continuesStay()
+		if older < 0 || takesBreak || named[a.Visitor.ID] || a.hasOwnState(recent) || r.affectsReturn(a) {
 			all = append(all, *a)
 		}
 	})
@@ -56,8 +72,14 @@ func (r *room) listNamedParticipants() map[ParticipantID]bool {
 // recent, because another copy of the room may still apply it.
 func (a *Attendance) hasOwnState(recent Stamp) bool {
 	d := &a.Decided
-	latest := max(d.Consent, d.Role, d.Dropped, d.Microphone, d.Camera, d.ScreenAudio, d.ScreenVideo, d.Name)
-	return !a.isPlain() || a.CaptionsInChat || d.SentBack != 0 || latest > recent
+	latest := max(d.SentBack, d.Role, d.Dropped, d.Microphone, d.Camera, d.ScreenAudio, d.ScreenVideo, d.Name)
+	return !a.isPlain() || a.CaptionsInChat && a.Absence.Since > recent || latest > recent
+}
+
+// continuesStay reports whether a returning person gets more than a newcomer: the use of a grant that has expired
+// meanwhile, the chat of its earlier stay, or its consent.
+func (a *Attendance) continuesStay() bool {
+	return a.Grant != "" || a.Chat != ChatLimit{} || a.Decided.Consent != 0
 }
 
 // affectsReturn reports whether an absent person would lose its vote or its access without the attendance.

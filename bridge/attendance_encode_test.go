@@ -43,7 +43,7 @@ func TestEarlierVisitorsAreNotRewritten(t *testing.T) {
 	inAttendedRoom(t, "size", func(r *attendedRoom) {
 		r.visit(0, 0, bridge.EndAdmission{})
 		first := r.storedBytes()
-		r.visit(1, 300, bridge.EndAdmission{})
+		r.visit(1, 300, bridge.SetConsent{Consent: bridge.ConsentYes}, bridge.EndAdmission{})
 		if last := r.storedBytes(); last > 10*first {
 			r.Errorf("the checkpoint has grown from %d to %d bytes", first, last)
 		}
@@ -96,6 +96,44 @@ func TestBanOfAnEarlierVisitor(t *testing.T) {
 			r.do(r.host, bridge.Kick{Target: id, Ban: true})
 			_, err := r.rooms.Join(r.Context(), nthVisitor(0))
 			expectCode(r.T, err, bridge.Banned)
+		})
+	}
+}
+
+func TestCrashDuringABreak(t *testing.T) {
+	for name, grant := range map[string]bridge.Grant{"chat limit": {}, "expired link": guestWithLink().Grant} {
+		synctest.Test(t, func(t *testing.T) {
+			r := &attendedRoom{T: t, store: &memoryCheckpoints{}}
+			start := func() {
+				r.store = r.store.afterCrash()
+				r.rooms = newLocal(t, bridge.LocalConfig{Checkpoints: r.store})
+				settings := bridge.Settings{WaitingRoom: true, Default: bridge.Speaker}
+				expectCode(t, r.rooms.Create(t.Context(), bridge.Spec{ID: "room", Keep: true, Settings: settings, HidesEarlierChat: grant.ID == ""}), 0)
+				r.joinHost()
+			}
+			if grant.ID != "" {
+				grant.Expires = time.Now().Add(time.Minute)
+			}
+			admit := func(i int) *bridge.Session {
+				req := nthVisitor(i)
+				req.Grant = grant
+				return r.admit(req)
+			}
+			start()
+			var class []*bridge.Session
+			for i := range 40 {
+				class = append(class, admit(i))
+			}
+			time.Sleep(time.Second) // virtual time
+			for _, s := range class {
+				s.Leave(t.Context(), bridge.ByWish)
+			}
+			time.Sleep(15 * time.Minute) // virtual time
+			start()
+			id := admit(0).At.Self.ID
+			if grant.ID == "" && r.participants()[id].Chat.PriorUntil == 0 {
+				t.Errorf("%s: the earlier stay is lost", name)
+			}
 		})
 	}
 }

@@ -15,6 +15,7 @@ type attendanceTable struct {
 	inGroup    bool         // the room is a breakout group; only the main room connects a person's attendances
 	absent     []Attendance // oldest first
 	nextExpiry time.Time    // when the next admission of an absent person ends
+	peak       peakSize
 }
 
 // each calls f for the attendances of absent participants and then for those of members, each oldest first. The
@@ -76,6 +77,7 @@ func (t *attendanceTable) store(m *member) {
 		t.evict()
 	}
 	t.absent = append(t.absent, m.attendance)
+	t.peak.record(len(t.members.order))
 	t.expireAdmissions()
 	t.changes.markSoon()
 }
@@ -121,6 +123,7 @@ func (t *attendanceTable) load(all []Attendance, mutes []ForcedMute) {
 	if t.absent = slices.Clone(all); len(all) == 0 {
 		t.loadMutes(mutes)
 	}
+	t.peak.record(min(len(all), maxGone)) // the previous instance does not pass its peak on
 	t.expireAdmissions()
 }
 
