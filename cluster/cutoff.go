@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -8,9 +9,9 @@ import (
 )
 
 const (
-	// splitLead is how long before a node finds itself cut off its rooms can have lost the other side's participants.
+	// splitLead is how long before a node suspects a partition its rooms can have lost the other side's participants.
 	splitLead = time.Minute
-	// cutOffGap is how long a cut-off node can seem ready without a new link, for example while the database restarts.
+	// cutOffGap is how long the other side may take to register again after a database outage.
 	cutOffGap = 20 * time.Second
 	// noticeBeats replaces cutOffBeats, so that a crash causes no notice even if gossip is slow to remove the node.
 	noticeBeats = 3 * cutOffBeats
@@ -21,24 +22,35 @@ const (
 // watchCutOff notifies the local participants of split meetings while load balancers avoid this node, so that joining again
 // would take them to the other side. It disconnects no client, because this node may be the only one within its reach.
 func (h *Host) watchCutOff() {
-	var first, last time.Time // when the node was found cut off
-	var links int             // at last
+	complete, incomplete := time.Now(), time.Time{} // when the node last reached all others, and when it last did not
+	announced, links := false, 0
 	for bridge.Sleep(h.ctx, cutOffCheckBeats*h.cfg.Beat) {
-		switch usable := h.mesh.Stats().Usable; {
-		case h.isCutOff():
-			if first.IsZero() {
-				first = time.Now()
-			}
-			last, links = time.Now(), usable
-			h.announceCutOff(time.Since(first) + splitLead)
-		case first.IsZero():
-		case usable > links || time.Since(last) > cutOffGap:
-			first = time.Time{}
+		cutOff, usable := h.isCutOff(), h.mesh.Stats().Usable
+		if cutOff || h.mayBeCutOff() {
+			incomplete = time.Now()
+		}
+		isOver := time.Since(incomplete) > cutOffGap
+		if isOver {
+			complete = time.Now()
+		}
+		switch {
+		case cutOff:
+			announced, links = true, usable
+			h.announceCutOff(time.Since(complete) + splitLead)
+		case announced && (isOver || usable > links):
+			announced = false
 			for _, s := range h.local.Sessions() {
 				s.SetCutOff(false)
 			}
 		}
 	}
+}
+
+// mayBeCutOff reports whether a registered node is unreachable, and this side is not known to serve the new clients. That
+// lasts through a database outage, and while the other side drains.
+func (h *Host) mayBeCutOff() bool {
+	r := h.registry.Load()
+	return len(r.faults) == 0 && slices.ContainsFunc(r.entries, func(e Registration) bool { return !h.Usable(e.Node) })
 }
 
 func (h *Host) isCutOff() bool {

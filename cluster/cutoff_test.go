@@ -75,6 +75,24 @@ func TestCutOffNoticeInTheWaitingRoom(t *testing.T) {
 	})
 }
 
+func TestCutOffDuringDatabaseOutages(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
+		r := watchRegistry(t, c.Nodes...)
+		c.joinEach(0)
+		c.idle(10 * time.Second)
+		c.isolate(c.Nodes[1])
+		for range 2 {
+			for _, n := range c.Nodes {
+				r.blocked.Store(n.ID(), true)
+			}
+			c.idle(2 * time.Minute)
+			r.blocked.Clear()
+			c.expectNotices(bridge.NoticeCutOff, map[string]string{"+-": "01", "-+": "10"}[c.readiness(time.Minute)])
+			c.expectNotices(bridge.NoticeCutOffEnded, "00")
+		}
+	})
+}
+
 func TestACrashIsNoCutOff(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, c *testCluster) {
 		watchRegistry(t, c.Nodes...)
