@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/cluster"
@@ -103,7 +104,7 @@ func TestStartFailureFails(t *testing.T) {
 	contains(t, fmt.Sprint(checkClients(t.Context(), c)), "fail the node cannot start", "tls.acme.ca_file")
 	s := cluster.Settings{Node: "a"}
 	s.Link.CertFile, s.Link.PrivateKeyFile, s.Link.CAFile = invalid, invalid, invalid
-	contains(t, fmt.Sprint(checkLinkIdentity(s, startOfYear(2000))), "cluster.link.cert_file fail")
+	contains(t, fmt.Sprint(checkLinkIdentity(s, time.Time{})), "cluster.link.cert_file fail")
 }
 
 func TestOutdatedConfiguration(t *testing.T) {

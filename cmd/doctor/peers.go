@@ -42,7 +42,11 @@ func checkPeer(ctx context.Context, s cluster.Settings, n membership.Node) Findi
 			return Finding{what, "fail", "cannot connect to its " + port.name + " port: " + err.Error(), "open " + port.address + " for TCP from this host, or correct " + port.key + " on that node"}
 		}
 	}
-	switch err := probeLink(ctx, s, n.Name, n.Link); {
+	err := probeLink(ctx, s, n.Name, n.Link)
+	if errors.Is(err, link.ErrStalled) { // a busy host can stall once
+		err = probeLink(ctx, s, n.Name, n.Link)
+	}
+	switch {
 	case errors.Is(err, link.ErrStalled):
 		return Finding{what, "fail", "no link to " + n.Link + ": " + err.Error(), "set the MTU of both hosts' interfaces to that of the network between them, or clamp the TCP MSS"}
 	case err != nil:
