@@ -15,13 +15,14 @@ func nodeKeys() []string {
 	return []string{
 		"admin", "cluster", "data_dir", "drain", "http", "load", "log", "media", "relay", "rooms", "runtime", "sip", "store", "tls",
 		"traces", "transcripts", "limits.connections", "limits.peer_connections", "limits.rooms", "limits.unused_rooms", "mail.hello",
-		"recorder.dir", "recorder.ffmpeg", "recorder.max_active", "recorder.max_queued", "recorder.min_free", "whip.max_sessions",
+		"recorder.ffmpeg", "recorder.max_active", "recorder.max_queued", "recorder.min_free", "whip.max_sessions",
 	}
 }
 
 // isSharedKey reports whether a key should have the same value on all nodes.
 func isSharedKey(path string) bool {
-	if path == "http.public_url" || path == "sip.number" { // invitations contain them
+	switch path {
+	case "admin.keys", "http.public_url", "http.return_to", "media.max_bitrate", "media.max_speakers", "sip.number", "sip.show_numbers", "sip.start_muted":
 		return true
 	}
 	covers := func(key string) bool { return path == key || strings.HasPrefix(path, key+".") }
@@ -73,7 +74,7 @@ func formatForDigest(l leaf) string {
 	var parts []string
 	switch v := l.value; {
 	case v.IsZero():
-	case isPathKey(l.path):
+	case isPathKey(l.path) || l.path == "lobby.logo":
 		return "set"
 	case v.Kind() == reflect.String:
 		return v.String()

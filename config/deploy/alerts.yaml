@@ -25,10 +25,11 @@ groups:
           summary: The node does not respond.
           manual: docs/troubleshooting.md
       - alert: DragomanJoinsRefused
-        expr: sum without (reason) (increase(dragoman_load_refused_joins_total[15m])) > 0
+        expr: sum without (reason) (increase(dragoman_load_refused_joins_total[10m])) > 0
+        for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The node has refused joins because of its load.
+          summary: The node keeps refusing joins because of its load.
           manual: docs/load.md
       - alert: DragomanOverloaded
         expr: dragoman_load_video_limit_bytes_per_second > 0
@@ -38,10 +39,11 @@ groups:
           summary: The node is overloaded, and reduces video.
           manual: docs/load.md
       - alert: DragomanConnectionsRefused
-        expr: increase(dragoman_load_refused_connections_total[15m]) > 0
+        expr: increase(dragoman_load_refused_connections_total[10m]) > 0
+        for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The node has refused clients because of limits.connections.
+          summary: The node keeps refusing clients because of limits.connections.
           manual: docs/load.md
       - alert: DragomanDatabaseUnusable
         expr: dragoman_store_usable == 0
@@ -128,7 +130,8 @@ groups:
           summary: The certificate of the cluster links, or its CA, expires within two weeks.
           manual: docs/cluster.md
       - alert: DragomanMailAbandoned
-        expr: increase(dragoman_mails_given_up_total[1h]) > 0
+        # A few mistyped addresses among delivered mail are normal.
+        expr: increase(dragoman_mails_given_up_total[1h]) > 0 unless increase(dragoman_mails_sent_total[1d]) > 4 * increase(dragoman_mails_given_up_total[1d])
         labels: {severity: warning}
         annotations:
           summary: Mail was not delivered; the log has the cause.

@@ -37,7 +37,8 @@ tests:
       - {series: 'dragoman_load_refused_joins_total{instance="sick"}', values: 0+1x70}
       - {series: 'dragoman_load_refused_connections_total{instance="healthy"}', values: 5x70}
       - {series: 'dragoman_load_refused_connections_total{instance="sick"}', values: 0+1x70}
-      - {series: 'dragoman_mails_given_up_total{instance="healthy"}', values: 5x70}
+      - {series: 'dragoman_mails_given_up_total{instance="healthy"}', values: 5x60 6x9}
+      - {series: 'dragoman_mails_sent_total{instance="healthy"}', values: 0+1x70}
       - {series: 'dragoman_mails_given_up_total{instance="sick"}', values: 0+1x70}
       - {series: 'dragoman_recorder_failed_total{instance="healthy"}', values: 5x70}
       - {series: 'dragoman_recorder_failed_total{instance="sick"}', values: 0+1x70}
