@@ -89,7 +89,7 @@ func (s *Session) PeerCount() int {
 	return len(s.state.peers)
 }
 
-// Published returns the session's own publications, in the state of the last drained event.
+// Published returns the session's own publications, in the state of the last drained event or detected unmute.
 func (s *Session) Published() []Publication { return s.state.published() }
 
 func errDetached() error { return Errorf(Closed, "the session is detached") }

@@ -262,7 +262,11 @@ func (st *sessionState) reportHeard(ctx context.Context) {
 		}
 		switch c := c.(type) {
 		case SetTrack:
-			st.updateOwnPub(c.ID, func(p *ownPublication) { p.autoMuted = c.Muted })
+			st.updateOwnPub(c.ID, func(p *ownPublication) {
+				if p.autoMuted = c.Muted; !c.Muted && p.pub.Audio == Muted { // the dialect may publish again before the event arrives
+					p.pub.Audio = Live
+				}
+			})
 		case ReportCodec:
 			st.updateOwnPub(c.ID, func(f *ownPublication) { f.reported[c.Track] = c.Codec })
 		case ReportQuality:

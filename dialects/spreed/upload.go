@@ -154,6 +154,11 @@ func (u *upload) redialForSource() {
 // publishState publishes the upload's current track states in the room.
 func (u *upload) publishState(ctx context.Context) error {
 	u.stopWaiting()
+	for _, p := range u.meeting.session.Published() { // a repeated mute would outlast an unmute that has just been detected
+		if p.ID == u.id && p.Audio == bridge.Live {
+			u.now.Audio = bridge.Live
+		}
+	}
 	for t, off := range u.off {
 		u.standIn[t] = u.standIn[t] || u.watching && off
 	}

@@ -276,6 +276,9 @@ func (w *world) fire(_ context.Context, s dialecttest.Act) (any, error) {
 		return p.Config.Placeholder && p.Config.NoCameraIcon, nil
 	case "count":
 		return len(p.Messages()), nil
+	case "unmute with video":
+		p.Config.Notify(bridge.PeerSilence{Pub: p.Receives()[0]})
+		p.Fire(bridge.PeerTrack{Pub: p.Receives()[0], Track: bridge.Video, Live: true})
 	case "track":
 		receives := p.Receives()
 		if len(receives) == 0 {
