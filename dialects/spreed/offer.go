@@ -117,7 +117,7 @@ func (h *connHandler) onAnswer(ctx context.Context, r wire.Request) error {
 	case d.Token != "":
 		return h.meeting.screens.handleAnswer(ctx, to.member, d)
 	}
-	if l := h.meeting.calls.conns[to.to.id]; l != nil || to.to.virtual || h.meeting.isMutedCall(to.member) {
+	if l := h.meeting.calls.conns[to.to.id]; l != nil || to.to.virtual || h.meeting.carriesAllCalls() || h.meeting.isMutedCall(to.member) {
 		return h.meeting.calls.handleAnswer(ctx, l, d)
 	}
 	return h.forward(ctx, to.to.id, r.Answer)
@@ -149,10 +149,16 @@ func (h *connHandler) onCandidate(ctx context.Context, r wire.Request) error {
 		h.meeting.calls.addCandidate(ctx, l, candidateOf(c))
 		return nil
 	}
-	if to.to.virtual {
+	if to.to.virtual || h.meeting.carriesAllCalls() {
 		return nil
 	}
 	return h.forward(ctx, to.to.id, r.Candidate)
+}
+
+// carriesAllCalls reports whether the members have no direct calls. An answer or a candidate without a peer connection
+// then belongs to a call that has ended, and would reveal the client's addresses to the other member.
+func (m *meeting) carriesAllCalls() bool {
+	return m.key.automatic() && m.handler.cfg.Peers != peersRelay
 }
 
 // candidateOf removes the "a=" prefix and white space that clients add to a candidate (PROTOCOL.md 5.11).
