@@ -36,7 +36,11 @@ func (c *Client) Join(ctx context.Context, name, pin string) error {
 	if err := json.Unmarshal(doc, &w); err != nil {
 		return fmt.Errorf("decode Welcome: %w", err)
 	}
-	return c.loop.Do(ctx, func() {}) // waits for onWelcome
+	return c.loop.Do(ctx, func() { // after onWelcome
+		if c.room != nil {
+			c.room.pin = pin
+		}
+	})
 }
 
 // onWelcome stores the room of a Welcome. It runs in the loop, so that the room is set and the name is sent
