@@ -156,6 +156,8 @@ type Options struct {
 	Path    string // prefix of the dialect's paths, such as "/ahoy"; empty if it owns the root
 	Name    string // the user's name
 	Secrets map[bridge.Role]string
+	// Invite is an invitation code for the meeting view or k3k, and Cookie is the meeting view's Cookie header; both optional.
+	Invite, Cookie string
 	// Habit selects one of Dialect.Habits by name; empty: the default client.
 	Habit string
 	// Dial opens signalling connections to Addr; nil means plain TCP.

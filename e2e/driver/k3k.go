@@ -96,7 +96,9 @@ func (k *k3k) requestTicket(ctx context.Context, rest client.REST, room, secret 
 	if resumes && k.room == room {
 		return rest.Resume(ctx, k.place, k.resumption)
 	}
-	if k.place, err = rest.Named(ctx, room); err != nil {
+	if k.o.Invite != "" {
+		k.place = client.Place{Room: room, Invite: k.o.Invite}
+	} else if k.place, err = rest.Named(ctx, room); err != nil {
 		return pass, err
 	}
 	return rest.StartInvited(ctx, k.place.Invite, secret, "")

@@ -4,6 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"maps"
+	"net/http"
+	"strings"
 
 	"dragoman/bridge"
 	"dragoman/media/synth"
@@ -26,6 +29,10 @@ func pageDialect() Dialect {
 type Requester interface {
 	// Request sends any request of dialects/lobby/meeting, and waits for its result.
 	Request(ctx context.Context, kind string, fields map[string]any) error
+	// Drop closes the WebSocket without a close frame, and keeps the peer connections.
+	Drop()
+	// Resume continues the session after Drop.
+	Resume(ctx context.Context) error
 }
 
 type page struct {
@@ -33,6 +40,7 @@ type page struct {
 	key string // identifies the browser, so a second Join is a reload
 
 	// Guarded by mu.
+	join    pageFields      // the last request to join
 	uplinks [2]*synth.Peer  // by bridge.Source
 	streams map[feed]string // the IDs of the others' publications
 
@@ -54,17 +62,41 @@ func newPage(o Options) Driver {
 }
 
 func (p *page) Join(ctx context.Context, room string, as bridge.Role) error {
+	p.Drop()
+	join := pageFields{"room": room, "name": p.o.Name, "password": p.o.Secrets[as], "key": p.key, "visit": rand.Text(), "create": true}
+	if p.o.Invite != "" {
+		join["invite"] = p.o.Invite
+	}
+	p.mu.Lock()
+	p.join = join
+	p.mu.Unlock()
+	return p.connect(ctx, join)
+}
+
+// Drop implements Requester.
+func (p *page) Drop() {
 	if old := p.setClient(nil); old != nil {
 		old.close()
 	}
-	conn, response, err := p.dialer().DialContext(ctx, "ws://"+p.o.Addr+"/lobby/meeting?polls", nil)
+}
+
+// Resume implements Requester.
+func (p *page) Resume(ctx context.Context) error {
+	join := pageFields{"again": true}
+	p.mu.Lock()
+	maps.Copy(join, p.join)
+	p.mu.Unlock()
+	return p.connect(ctx, join)
+}
+
+func (p *page) connect(ctx context.Context, join pageFields) error {
+	conn, response, err := p.dialer().DialContext(ctx, "ws://"+p.o.Addr+"/lobby/meeting?polls", http.Header{"Cookie": strings.Fields(p.o.Cookie)})
 	if err != nil {
 		return err
 	}
 	_ = response.Body.Close()
 	lasting := context.WithoutCancel(ctx)
 	c := startPageClient(conn, func(c *pageClient, m pageMessage) error { return p.receiveMedia(lasting, c, m) })
-	join := pageFields{"room": room, "name": p.o.Name, "password": p.o.Secrets[as], "key": p.key, "visit": rand.Text(), "create": true}
 	if _, err := c.request(ctx, "join", join); err != nil {
 		c.close()
 		return err
