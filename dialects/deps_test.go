@@ -27,7 +27,7 @@ var forbidden = []struct{ prefix, why string }{
 // transcriptImports lists all that each package of the transcript folder may import besides the standard library.
 // They are not dialects and may use locks. They know only wire formats, so that they work with any server.
 var transcriptImports = map[string][]string{
-	"":             {"dragoman/bridge/sdpscan", "dragoman/dialects/ahoy/percent", transcripts + "/quirks"},
+	"":             {"dragoman/bridge/catalog", "dragoman/bridge/sdpscan", "dragoman/config/textfile", "dragoman/dialects/ahoy/percent", transcripts + "/quirks"},
 	"/quirks":      nil,
 	"/ber":         {"dragoman/dialects/asn/rose"},
 	"/lkproto":     {"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/", "github.com/golang-jwt/jwt/v5"},

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 
+	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/transcript/tap"
@@ -24,6 +26,10 @@ func startTaps(_ context.Context, s *Server) error {
 	s.life.onStop(func(context.Context) error { return s.taps.Close() })
 	export(s.metrics, tapMetrics(), s.taps.Stats)
 	site := tap.Site{Lookup: s.access.Lookup, AnyLogin: s.cfg.Dev, Prefixes: map[string]string{}}
+	site.IsScheduled = func(ctx context.Context, room bridge.RoomID) bool {
+		m, err := s.db.Meetings().OfRoom(ctx, room, persist.AccountID{})
+		return err == nil && !m.IsStandingRoom()
+	}
 	for _, d := range s.dialects.enabled {
 		site.Prefixes[d.settings.Name] = d.settings.RoutePrefix()
 	}

@@ -1,6 +1,7 @@
 package transcript
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -118,4 +119,11 @@ func HasReservedKey(v any) (found bool) {
 		}
 	})
 	return found
+}
+
+func isNumber(arg any) error {
+	if _, ok := arg.(json.Number); !ok {
+		return errors.New("want a number")
+	}
+	return nil
 }

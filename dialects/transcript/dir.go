@@ -3,19 +3,20 @@ package transcript
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+
+	"dragoman/config/textfile"
 )
 
 // Load reads and validates a transcript file.
 func Load(name string) (*Script, error) {
-	f, err := os.Open(name)
-	if err != nil {
+	text, err := textfile.Read(name)
+	if err != nil && !errors.Is(err, textfile.ErrNotText) { // Read names the line of a file that is cut off
 		return nil, err
 	}
-	defer f.Close()
-	s, err := Read(f)
+	s, err := Read(strings.NewReader(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

@@ -32,6 +32,8 @@ func matchers() map[string]matcher {
 		"$time":      {isDuration, (*matching).time},
 		"$json":      {checkPattern, (*matching).json},
 		"$sdp":       {isObject, (*matching).sdp},
+		"$notice":    {isText, (*matching).notice},
+		"$votes":     {isNumber, (*matching).votes},
 		"$unordered": {isArray, nil}, // handled in pattern, together with its $rest
 	}
 }

@@ -20,20 +20,38 @@ type Room struct {
 	Settings  json.RawMessage `json:"settings"`            // as in the admin API
 	Passwords []string        `json:"passwords,omitempty"` // the roles that have one
 	Requires  string          `json:"requires,omitempty"`  // "invitation" or "account"
+
+	// Hosted is HostedMeeting or HostedRoom if a user has created the room on the lobby's home page.
+	Hosted      string `json:"hosted,omitempty"`
+	OpenAddress bool   `json:"open_address,omitempty"` // guests who have only the address do not wait
 }
 
-// The kinds of credential that a replay can create together with the room.
+// The values of Room.Hosted.
 const (
-	PasswordCredential = "password"
-	LinkCredential     = "link"
+	HostedMeeting = "meeting"
+	HostedRoom    = "room"
+)
+
+// SessionCookie is the cookie of a user who has signed in to the lobby. With HTTPS, its name has a prefix.
+const SessionCookie = "dragoman-session"
+
+// The kinds of credential.
+const (
+	PasswordCredential   = "password"
+	LinkCredential       = "link"
+	InvitationCredential = "invitation"
+	AddressCredential    = "address" // the permanent invitation of a host's room
+	LoginCredential      = "login"
 )
 
 // A Credential is a secret that the server must know.
 type Credential struct {
 	Variable string `json:"variable"`
-	Kind     string `json:"kind"` // "password", "link", "invitation" or "login"
+	Kind     string `json:"kind"`
 	Role     string `json:"role,omitempty"`
-	UsedBy   string `json:"used_by"` // for the reader
+	UsedBy   string `json:"used_by"`           // for the reader
+	Account  string `json:"account,omitempty"` // the name of a login
+	Owner    bool   `json:"owner,omitempty"`   // the account owns the room
 }
 
 // ParticipantOf returns the name of the participant whose connection is who: "Anna" for "Anna#2".

@@ -202,7 +202,7 @@ func Read(r io.Reader) (*Script, error) {
 	at := 0
 	for lines.Scan() {
 		at++
-		line := bytes.TrimSpace(lines.Bytes())
+		line := bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff")))
 		if len(line) == 0 {
 			continue
 		}

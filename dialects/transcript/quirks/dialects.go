@@ -99,7 +99,7 @@ func k3k() *Dialect {
 			Chosen: "display_name name",
 			Given: "id source target issuer issued_by room_id poll_id choice_id timer_id participant_id correspondent target_id " +
 				"sip_id breakout_room",
-			Passing: "avatar_url tariff hand_updated_at joined_at uris ttl speakers",
+			Passing: "avatar_url public_url tariff hand_updated_at joined_at uris ttl speakers",
 			Plain:   "oidc.name tariff.name",
 			Secret:  "id_token access_token refresh_token username email sip_password invite_code invite_code_id attendance_key",
 		}),

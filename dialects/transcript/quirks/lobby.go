@@ -10,14 +10,14 @@ import (
 const Lobby = "lobby"
 
 // lobbyTransient lists the messages that depend on the network, on speech, on votes or on the site.
-const lobbyTransient = "offer candidate activity receipt notice failed slow audio caption pollStatus standings"
+const lobbyTransient = "offer candidate activity receipt failed slow audio caption pollStatus standings"
 
 func lobby() *Dialect {
 	return &Dialect{
 		members: indexByKey(map[Sort]string{
 			Chosen:  "room name firstName",
 			Given:   "target stream peer owner group ban assignments activity",
-			Passing: "ice recorder talking quality number remaining counts voters captions standing",
+			Passing: "ice recorder talking quality number remaining captions standing",
 			Secret:  "invite key visit receipt",
 			Plain:   "id", // a request's number; the IDs of entities look random
 		}),
@@ -70,7 +70,10 @@ func reduceLobby(v *View, m map[string]any) []any {
 		return lobbyEntity(v, kind)(data)
 	case listed("room ending", kind):
 		return putLobbyRoom(v, data)
+	case kind == "notice":
+		return v.chat("", "", at(data, "text"), false)
 	case listed("poll timer", kind):
+		dropRunningCounts(data)
 		return v.put(kind, "", "", m["data"])
 	case kind == "chat":
 		return line(data)
@@ -93,4 +96,23 @@ func lobbyEntity(v *View, kind string) func(doc map[string]any) []any {
 func putLobbyRoom(v *View, doc map[string]any) []any {
 	name, _ := take(doc, "id").(string)
 	return v.put(roomState, "", name, doc)
+}
+
+// dropRunningCounts removes the fields of a running poll whose updates depend on timing. It keeps counts that must be secret.
+func dropRunningCounts(poll map[string]any) {
+	if poll["over"] == true {
+		return
+	}
+	delete(poll, "voters")
+	counts, _ := poll["counts"].([]any)
+	if poll["live"] == true || !slices.ContainsFunc(counts, func(n any) bool { return n != json.Number("0") }) {
+		delete(poll, "counts")
+	}
+}
+
+// RevealsVotes reports whether a View's message has the counts of a running poll without live results.
+func RevealsVotes(v any) bool {
+	m, _ := v.(map[string]any)
+	poll := child(m, "is")
+	return poll["over"] == false && poll["counts"] != nil
 }

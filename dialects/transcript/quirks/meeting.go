@@ -1,10 +1,13 @@
 package quirks
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"fmt"
 	"maps"
+	"regexp"
 	"strings"
+	"time"
 )
 
 // meetingRules describes a dialect's part in the transcript of a meeting. Lists are space-separated.
@@ -39,6 +42,8 @@ func (d *Dialect) viewFrame(m map[string]any) (f Frame, ok bool) {
 	case !d.inMeeting:
 	case kind != "":
 		return Frame{Kind: kind, Name: strings.TrimSpace(kind + " " + at(m, "name")), State: kind + " " + at(m, "id")}, true
+	case ExpectedNotice(m) != "":
+		return Frame{Kind: "notice", Name: ExpectedNotice(m)}, true
 	case m["chat"] != nil:
 		return Frame{Kind: "chat " + at(m, "chat", "text"), Name: "chat"}, true
 	}
@@ -90,3 +95,39 @@ func IsInvitation(key string) bool { return listed("invite invitation invitecode
 
 // IsLogin reports whether a secret under a key identifies an account.
 func (d *Dialect) IsLogin(key string) bool { return listed(d.meeting.logins, key) }
+
+// ExpectedNotice returns the kind of notice that a pattern expects as a chat message or as a participant's name, or "".
+func ExpectedNotice(pattern any) string {
+	m, _ := pattern.(map[string]any)
+	return cmp.Or(at(m, "chat", "text", "$notice"), at(m, "name", "$notice"))
+}
+
+// clockActions maps the requests that start or stop a clock to its name.
+var clockActions = map[string]string{
+	"startPoll": "poll", "stopPoll": "poll", "polls/start": "poll", "polls/finish": "poll",
+	"startTimer": "timer", "stopTimer": "timer", "timer/start": "timer", "timer/stop": "timer",
+	"openBreakouts": "breakouts", "closeBreakouts": "breakouts", "breakout/start": "breakouts", "breakout/stop": "breakouts",
+}
+
+// Clock returns the name of the clock that a request starts or stops, or "". The duration is 0 unless the clock will expire.
+func (d *Dialect) Clock(v any) (name string, duration time.Duration) {
+	m, _ := v.(map[string]any)
+	if name = clockActions[d.Action(v)]; name != "" {
+		duration, _ = time.ParseDuration(cmp.Or(at(m, "seconds"), at(m, "payload", "duration")) + "s") // 0 without a number
+	}
+	return name, duration
+}
+
+var widening = regexp.MustCompile(`(?i)admit|accept|enter|wait|breakout|assign|visit|move|promote|role|grant|shareChat`)
+
+// MayAdmit reports whether a request may let a participant read further chat, usually by moving it to another room.
+func (d *Dialect) MayAdmit(v any) bool { return widening.MatchString(d.Action(v)) }
+
+// StartsWaiting reports whether the frame puts the meeting view or a k3k client into the waiting room.
+func (f Frame) StartsWaiting() bool { return listed("waiting moderation/in_waiting_room", f.Name) }
+
+// Moderates reports whether a View's message shows a participant as a moderator, in the meeting view, Ahoy or k3k.
+func Moderates(v any) bool {
+	m, _ := v.(map[string]any)
+	return child(m, "is")["moderator"] == true || at(m, "is", "control", "role") == "moderator"
+}

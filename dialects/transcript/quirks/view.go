@@ -32,6 +32,7 @@ type View struct {
 	states    map[subject]map[string]any // the last message about each entity
 	chats     map[string]bool            // IDs of the messages received
 	unchecked map[string]bool            // IDs of the requests whose responses are dropped
+	stored    map[string]bool            // texts from the history
 	lastEvent any
 	token     string            // of an asn session
 	members   map[string]string // the user of each NkMEDIA session
@@ -41,7 +42,10 @@ type subject struct{ kind, id string }
 
 // NewView returns the view of a new connection. d must be from ForMeeting.
 func (d *Dialect) NewView() *View {
-	return &View{dialect: d, states: map[subject]map[string]any{}, chats: map[string]bool{}, unchecked: map[string]bool{}, members: map[string]string{}}
+	return &View{
+		dialect: d, states: map[subject]map[string]any{}, chats: map[string]bool{}, stored: map[string]bool{},
+		unchecked: map[string]bool{}, members: map[string]string{},
+	}
 }
 
 // Send applies a client's message, and reports whether a transcript needs it.
@@ -73,6 +77,9 @@ func (v *View) KeepAlive() any {
 	}
 	return v.dialect.meeting.keepAlive(v.token)
 }
+
+// Has reports whether the client knows an entity that has not been removed.
+func (v *View) Has(kind, id string) bool { return v.states[subject{kind, id}]["is"] != nil }
 
 // NameOf returns the name of the participant with an ID, or "".
 func (v *View) NameOf(id string) string { return at(v.states[subject{participantState, id}], "name") }
@@ -172,9 +179,16 @@ func (v *View) history(list any, idKey string, line func(m map[string]any) []any
 		if v.chats[at(m, idKey)] {
 			return nil
 		}
-		return line(m)
+		lines := line(m)
+		for _, l := range lines {
+			v.stored[v.dialect.Chat(l)] = true
+		}
+		return lines
 	})
 }
+
+// IsStored reports whether a text has come from the chat's history, which has no notices.
+func (v *View) IsStored(text string) bool { return v.stored[text] }
 
 // child returns the object at a path, or nil.
 func child(m map[string]any, path ...string) map[string]any {

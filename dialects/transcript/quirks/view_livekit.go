@@ -29,3 +29,9 @@ func reduceLiveKit(v *View, m map[string]any) []any {
 	}
 	return v.pass(m)
 }
+
+// AsksToReconnect reports whether a server's message ends a LiveKit session whose peer connection has failed or closed.
+func AsksToReconnect(v any) bool {
+	m, _ := v.(map[string]any)
+	return at(m, "leave", "action") == "RECONNECT" && listed("STATE_MISMATCH CONNECTION_TIMEOUT", at(m, "leave", "reason"))
+}

@@ -39,6 +39,9 @@ func reduceNkMEDIA(v *View, m map[string]any) []any {
 	case "stopped_member":
 		return removeMember(v, at(body, "session_id"))
 	case "msglog_new_msg":
+		if at(body, "msg_id") == "0" { // a notice
+			return line(body)
+		}
 		return v.history([]any{body}, "msg_id", line)
 	case "", "type", "status", "info", "answer", "candidate", "candidate_end", "stop":
 		return nil

@@ -20,6 +20,7 @@ var embedded = func() *regexp.Regexp {
 	return regexp.MustCompile(strings.Join([]string{
 		`(eyJ[\w-]{5,}\.[\w-]+\.[\w-]*)`,   // a JWT
 		`(?:#|%23)key(?:=|%3[Dd])([\w-]+)`, // of a link to a room or a recording
+		`invite(?:[/=]|%2[Ff]|%3[Dd])([[:xdigit:]]{8}-[[:xdigit:]-]{27})`,
 		`ice-pwd` + colon + `((?:[\w+/=-]|%2[BFbf])+)`,
 		`candidate` + colon + `(?:[\w+/]+` + space + `){4}` + address,
 		`raddr` + space + address,
@@ -27,7 +28,7 @@ var embedded = func() *regexp.Regexp {
 	}, "|"))
 }()
 
-const firstAddressGroup = 4
+const firstAddressGroup = 5
 
 // span is the position of an embedded credential or address.
 type span struct {

@@ -308,6 +308,7 @@ func (g *generalizer) clientTemplate(path []string, v any) any {
 }
 
 func (g *generalizer) clientValue(path []string, s string) any {
+	g.meeting.noteSecret(last(path), s) // its first occurrence may have been in the chat
 	if m, err := transcript.Meaning(s); err == nil {
 		if g.quirks.IsLog(path) {
 			return "(SDP)"

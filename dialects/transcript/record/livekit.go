@@ -127,6 +127,9 @@ func (g *generalizer) declareToken(req *http.Request, status int) {
 	if !ok {
 		token = req.URL.Query().Get("access_token")
 	}
+	if g.meeting != nil && g.meeting.current.Companion {
+		g.trackCompanionToken(g.meeting.current, token)
+	}
 	claims := claimsOf(token)
 	if _, known := g.known.get(transcript.KeyOf(token)); known || claims == nil || status == http.StatusUnauthorized {
 		return
@@ -135,6 +138,15 @@ func (g *generalizer) declareToken(req *http.Request, status int) {
 	name := g.newVarName("token")
 	g.known.put(transcript.KeyOf(token), variable{name: name, secret: true})
 	g.before = append(g.before, transcript.Step{Do: "token", As: name, Msg: template})
+}
+
+// trackCompanionToken lets a companion reconnect with its previous token. A replay can neither capture nor sign a refreshed one.
+func (g *generalizer) trackCompanionToken(c *Client, token string) {
+	var known bool
+	if c.token, known = g.known.get(transcript.KeyOf(token)); !known && c.Resumes != nil {
+		c.token = c.Resumes.token
+		g.known.put(transcript.KeyOf(token), c.token)
+	}
 }
 
 // claimsOf returns the claims of a JWT without its issuer and times, or nil if the text is no JWT.

@@ -3,8 +3,10 @@ package record
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/dialects"
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/lkview"
@@ -36,12 +38,17 @@ type MeetingOptions struct {
 type Client struct {
 	Who, Dialect string
 	Resumes      *Client // an earlier connection of the same participant; may be nil
+	Companion    bool    // a LiveKit connection whose token another connection has received
 	HasAccount   bool
+	Account      string // may be empty
 
 	id     dialects.ConnID
 	view   *quirks.View
 	states map[string]any    // the last pattern of each quirks.Frame.State
 	peers  map[string]string // see clientState.peers
+	token  variable          // of a companion
+	poll   Poll              // the latest one
+	vote   any               // the message of the last step that votes in the chat
 }
 
 // A Meeting is a Feed for the clients of all dialects. One set of variables spans them, and the server's frames are
@@ -55,6 +62,7 @@ type Meeting struct {
 	current *Client
 	said    map[string]bool // the texts that clients have sent
 	needed  []transcript.Credential
+	secrets map[string]string    // the variables of "secret" steps, by value
 	acted   time.Time            // of the last deliberate action
 	closed  map[string]time.Time // when each participant, by name, last closed a connection
 }
@@ -63,7 +71,7 @@ type Meeting struct {
 func NewMeeting(o MeetingOptions) *Meeting {
 	r := NewTranscriber(transcript.Meeting, "a meeting in room "+o.Room)
 	m := &Meeting{
-		MeetingOptions: o, r: r, feed: r.Feed(), said: map[string]bool{}, closed: map[string]time.Time{},
+		MeetingOptions: o, r: r, feed: r.Feed(), said: map[string]bool{}, secrets: map[string]string{}, closed: map[string]time.Time{},
 		quirks: map[string]*quirks.Dialect{}, codecs: map[string]map[string]transcript.Codec{},
 	}
 	r.d.meeting = m
@@ -192,7 +200,8 @@ func (m *Meeting) send(c *Client, s transcript.Step) {
 		return
 	}
 	delete(fields, "receipt") // only the recorded site can decrypt that of the meeting view
-	switch text, _ := d.Says(msg); {
+	text, _ := d.Says(msg)
+	switch {
 	case text != "":
 		m.said[text], m.acted = true, m.feed.at
 	case d.IsRoutine(msg):
@@ -201,17 +210,27 @@ func (m *Meeting) send(c *Client, s transcript.Step) {
 		m.act(c)
 	}
 	s.Msg = transcript.Value{}
-	m.r.add(false, s, func(g *generalizer, s *transcript.Step) bool { return g.fillMessageStep(s, false, msg) })
+	var sent any
+	m.r.add(false, s, func(g *generalizer, s *transcript.Step) bool {
+		keep := g.fillMessageStep(s, false, msg)
+		sent = s.Msg.V
+		return keep
+	})
+	if bridge.IsVote(text) {
+		c.vote = sent
+		replaceVote(sent, cmp.Or(c.poll.FirstVote, firstVote))
+	}
 }
 
 func (m *Meeting) receive(c *Client, frame any) {
 	for _, msg := range c.view.Receive(frame) {
-		text := m.r.d.quirks.Chat(msg)
-		if text != "" && !m.said[text] || transcript.HasReservedKey(msg) {
-			continue // a notice of the server, or the chat of an earlier meeting
+		isEchoedVote := c.vote != nil && bridge.IsVote(m.r.d.quirks.Chat(msg))
+		if isEchoedVote || transcript.HasReservedKey(msg) || m.receiveNotice(c, msg) {
+			continue
 		}
 		m.r.add(true, transcript.Step{Who: c.Who, Dir: "<", Within: m.within(msg)}, func(g *generalizer, s *transcript.Step) bool {
 			g.fillMessageStep(s, true, msg)
+			c.poll.requireVoters(s.Msg.V)
 			if subject := g.quirks.Frame(msg).State; subject != "" {
 				pattern, _ := s.Msg.V.(map[string]any)
 				requireRemovals(pattern["is"], c.states[subject])
@@ -220,6 +239,39 @@ func (m *Meeting) receive(c *Client, frame any) {
 			return true
 		})
 	}
+}
+
+// receiveNotice records the kind of a notice, which is a chat message or the name of a synthetic participant. It reports
+// whether the message needs no other step. Captions and the chat of an earlier meeting need none.
+func (m *Meeting) receiveNotice(c *Client, msg any) bool {
+	text, name := m.r.d.quirks.Chat(msg), lkview.Text(msg, "name")
+	if m.said[text] || text == "" && (name == "" || slices.Contains(m.Names, name)) {
+		return false
+	}
+	kind, gone := transcript.NoticeKind(cmp.Or(text, name)), lkview.Flag(msg, "gone")
+	if !transcript.IsCheckedNotice(kind) || c.view.IsStored(text) || gone && !transcript.IsStateLabel(kind) {
+		return text != "" || kind != ""
+	}
+	notice := transcript.MatcherOf("$notice", kind)
+	m.r.add(true, transcript.Step{Who: c.Who, Dir: "<", Within: m.within(msg)}, func(g *generalizer, s *transcript.Step) bool {
+		pattern := map[string]any{}
+		if text != "" {
+			c.applyPollNotice(notice)
+			pattern["chat"] = map[string]any{"text": notice, "$rest": true}
+		} else {
+			pattern = markerPattern(g.serverPattern([]string{"chat", "from"}, lkview.Text(msg, "id")), notice, gone)
+		}
+		s.Msg = transcript.Value{Set: true, V: pattern}
+		return true
+	})
+	return true
+}
+
+func markerPattern(id, name any, gone bool) map[string]any {
+	if gone {
+		return map[string]any{"state": "participant", "id": id, "name": name, "gone": true}
+	}
+	return map[string]any{"state": "participant", "id": id, "name": name, "is": transcript.MatcherOf("$any", true)}
 }
 
 // requireRemovals makes a state's pattern reject the fields that only the previous one has, such as a screen that is no
@@ -259,23 +311,6 @@ func (m *Meeting) completeDial(s *transcript.Step) {
 	}
 }
 
-// noteSecret lists a new secret among the needs, if the server must know it.
-func (m *Meeting) noteSecret(name, key, value string) {
-	credential, ok := m.Credentials[value]
-	switch c := m.current; {
-	case ok:
-	case quirks.IsInvitation(key) && m.Existed != nil:
-		credential.Kind = "invitation"
-	case m.r.d.quirks.IsLogin(key) && c.HasAccount && !m.AnyLogin:
-		credential.Kind = "login"
-	default:
-		return
-	}
-	credential.Variable = name
-	credential.UsedBy = cmp.Or(credential.UsedBy, DescribeClient(transcript.ParticipantOf(m.current.Who), m.current.Dialect))
-	m.needed = append(m.needed, credential)
-}
-
 // DescribeClient returns transcript.Credential.UsedBy. name may be empty.
 func DescribeClient(name, dialect string) string {
 	return cmp.Or(name, "a client") + " (" + dialect + ")"
@@ -285,5 +320,6 @@ func DescribeClient(name, dialect string) string {
 func (m *Meeting) Script() *transcript.Script {
 	s := m.r.Script()
 	s.Needs, s.Room, s.Credentials = []string{"media"}, m.Existed, m.needed
+	m.hideSecrets(s)
 	return s
 }

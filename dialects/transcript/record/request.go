@@ -61,7 +61,7 @@ func (g *generalizer) fillServerStep(s *transcript.Step, c *clientState, v any) 
 func (g *generalizer) trackOwnID(c *clientState, v any) {
 	id := g.quirks.Self(v)
 	isNew := id != "" && !slices.Contains(c.members, id)
-	if isNew && (g.meeting == nil || g.quirks.Ranks()) {
+	if isNew && g.meeting == nil {
 		c.members = append(c.members, id)
 	}
 }

@@ -52,7 +52,8 @@ func (g *generalizer) secretStep(name, key, value string) transcript.Step {
 	case quirks.IsSelfChosen(key):
 		return transcript.Step{Do: "fresh", As: name, Like: randomLike}
 	default:
-		g.meeting.noteSecret(name, key, value)
+		g.meeting.secrets[value] = name
+		g.meeting.noteSecret(key, value)
 	}
 	return transcript.Step{Do: "secret", As: name}
 }

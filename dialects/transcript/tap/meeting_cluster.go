@@ -28,6 +28,8 @@ type Site struct {
 	Lookup   func(context.Context, bridge.RoomID) (bridge.Info, error)
 	Prefixes map[string]string // the root path of each dialect
 	AnyLogin bool              // the node accepts every login
+	// IsScheduled reports whether a room belongs to a meeting in a calendar; may be nil.
+	IsScheduled func(context.Context, bridge.RoomID) bool
 }
 
 // Cluster passes requests to Hub.Respond on other nodes.

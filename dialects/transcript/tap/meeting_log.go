@@ -10,7 +10,9 @@ import (
 	"dragoman/bridge"
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
+	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/quirks"
+	"dragoman/dialects/transcript/record"
 )
 
 // logLife is how long a node keeps the log of a tap that another node has started, and may have forgotten.
@@ -29,7 +31,8 @@ type entry struct {
 	Exchange *exchangeEntry   `json:",omitempty"`
 	Person   *personEntry     `json:",omitempty"`
 	Join     *joinEntry       `json:",omitempty"`
-	Room     *admin.Room      `json:",omitempty"` // only one that no client of the meeting has created
+	Poll     *record.Poll     `json:",omitempty"`
+	Room     *roomEntry       `json:",omitempty"` // only one that no client of the meeting has created
 	Media    *mediaEntry      `json:",omitempty"`
 	Operator string           `json:",omitempty"` // an action through the admin API
 	Cut      string           `json:",omitempty"` // why the rest of the meeting is not recorded
@@ -41,6 +44,7 @@ type entry struct {
 type dialEntry struct {
 	Dialect, Method, URI string
 	Header               http.Header
+	Companion            bool `json:",omitempty"` // it carries the media of another connection's participant
 }
 
 type exchangeEntry struct {
@@ -71,6 +75,7 @@ type meetingLog struct {
 	hub     *Hub
 	tap     *tap
 	created time.Time // of the room, if it existed when the tap started
+	hosted  string    // transcript.Room.Hosted, if the room is a host's
 
 	// The tap's goroutine owns these until tap.done is closed.
 	entries []entry
@@ -87,7 +92,10 @@ type meetingLog struct {
 func (h *Hub) openLog(ctx context.Context, room string, own bool) (*meetingLog, error) {
 	l := &meetingLog{hub: h, tap: newTap(admin.Selection{Room: room}, h.cfg.Buffer)}
 	l.people, l.pubs = map[personEntry]bool{}, map[bridge.PublicationID]bool{}
-	l.tap.meeting = l
+	l.tap.meeting, l.hosted = l, transcript.HostedRoom
+	if h.site.IsScheduled != nil && h.site.IsScheduled(ctx, bridge.RoomID(room)) {
+		l.hosted = transcript.HostedMeeting
+	}
 	if h.site.Lookup != nil {
 		info, _ := h.site.Lookup(ctx, bridge.RoomID(room)) // a client may create the room later
 		l.created = info.Created
@@ -218,7 +226,10 @@ func (l *meetingLog) headOf(dialect string, r *http.Request) dialEntry {
 		return dialEntry{Dialect: dialect}
 	}
 	uri := strings.TrimSuffix(l.hub.site.Prefixes[dialect], "/") + r.URL.RequestURI()
-	return dialEntry{dialect, r.Method, uri, r.Header}
+	if dialect != "livekit" && strings.HasPrefix(r.URL.Path, dialects.CompanionPath+"/") {
+		return dialEntry{"livekit", r.Method, uri, r.Header, true}
+	}
+	return dialEntry{dialect, r.Method, uri, r.Header, false}
 }
 
 // hasEffect reports whether a request can change a meeting. The responses to the others describe the site.

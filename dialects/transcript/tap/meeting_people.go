@@ -3,10 +3,12 @@ package tap
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects/admin"
+	"dragoman/dialects/transcript/record"
 )
 
 // personEntry is a participant that a connection is, or has seen.
@@ -21,6 +23,23 @@ type joinEntry struct {
 	Secret     string
 	Grant      bridge.GrantKind
 	Role       string
+	Account    string
+	Owner      bool
+}
+
+// roomEntry has the fields of a transcript.Room.
+type roomEntry struct {
+	admin.Room
+	Hosted      string
+	OpenAddress bool
+}
+
+func (l *meetingLog) newRoomEntry(room bridge.Info) *roomEntry {
+	e := &roomEntry{Room: admin.DescribeRoom(room), OpenAddress: room.OpenAddress}
+	if room.Invited && room.HidesEarlierChat { // the APIs of k3k and asn create rooms with other rules
+		e.Hosted = l.hosted
+	}
+	return e
 }
 
 // findMeeting returns the running tap of a room's meeting, or nil.
@@ -54,9 +73,10 @@ func (c *conn) noteSession(s *bridge.Session) {
 	}
 	existed := room.Keep || room.Invited || room.Realm == bridge.OperatorRealm || room.Created.Equal(t.meeting.created)
 	if existed && room.Parent == "" {
-		t.note(c, entry{Room: new(admin.DescribeRoom(room))})
+		t.note(c, entry{Room: t.meeting.newRoomEntry(room)})
 	}
 	t.push(event{kind: joining, conn: c, at: time.Now()}) // a client that resumes does not join
+	c.notePoll(t, s.At.Activities.Poll)
 	c.notePeople(t, c.last, slices.Concat([]bridge.Participant{s.At.Self}, s.At.Participants, s.At.Elsewhere, s.At.Knocking)...)
 }
 
@@ -71,7 +91,11 @@ func (c *conn) notePeople(t *tap, self membership, people ...bridge.Participant)
 // Admitted implements dialects.RoomObserver.
 func (c *conn) Admitted(req bridge.JoinRequest, s *bridge.Session) {
 	if t := c.hub.findMeeting(req.Room); t != nil {
-		t.note(c, entry{Join: &joinEntry{HasAccount: req.User != "", Secret: string(req.Secret), Grant: s.Grant().Kind, Role: bridge.RoleNames()[s.At.Self.Role]}})
+		_, account, _ := strings.Cut(string(req.User), ":")
+		t.note(c, entry{Join: &joinEntry{
+			Account: account, Owner: s.At.Self.Owner,
+			HasAccount: req.User != "", Secret: string(req.Secret), Grant: s.Grant().Kind, Role: bridge.RoleNames()[s.At.Self.Role],
+		}})
 	}
 }
 
@@ -94,9 +118,14 @@ func (c *conn) Event(s *bridge.Session, e bridge.Event) {
 		c.notePeople(t, self, e.P)
 	case bridge.Entered:
 		c.notePeople(t, self, e.At.Participants...)
+		c.notePoll(t, e.At.Activities.Poll)
+	case bridge.PollChanged:
+		c.notePoll(t, e.Poll)
 	case bridge.Changed:
 		c.notePeople(t, self, e.P)
 	case bridge.Restarting:
 		t.note(c, entry{Cut: "a node was drained"})
 	}
 }
+
+func (c *conn) notePoll(t *tap, p *bridge.Poll) { t.note(c, entry{Poll: new(record.DescribePoll(p))}) }

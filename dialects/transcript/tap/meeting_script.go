@@ -76,6 +76,8 @@ func (w *meetingWriter) write(e *entry) {
 		w.markIncomplete(fmt.Sprintf("an operator changed the meeting through the admin API (%s)", e.Operator))
 	case e.Person != nil:
 		w.writePerson(c, e.Person)
+	case c != nil && e.Poll != nil:
+		c.SetPoll(*e.Poll)
 	case c != nil:
 		w.writeConn(c, e)
 	case e.Frame != nil:
@@ -110,7 +112,9 @@ func (c *client) startsDark() bool {
 func (w *meetingWriter) writePerson(c *client, p *personEntry) {
 	switch name := cmp.Or(p.Name, "a participant"); {
 	case p.Self && c != nil:
-		w.current[p.ID] = c
+		if was := w.current[p.ID]; c.Companion || was == nil || !was.Companion { // a companion has the media
+			w.current[p.ID] = c
+		}
 	case w.members[p.ID] != nil:
 	case p.Dialect == "sip":
 		w.markIncomplete("a caller took part, and a tap does not record calls")

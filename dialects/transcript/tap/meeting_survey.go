@@ -11,15 +11,11 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
-	"dragoman/dialects/admin"
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/lkproto"
 	"dragoman/dialects/transcript/quirks"
 	"dragoman/dialects/transcript/record"
 )
-
-// sessionCookie ends the name of the cookie of a user who has signed in to the lobby.
-const sessionCookie = "dragoman-session"
 
 type connKey struct {
 	node int
@@ -65,7 +61,7 @@ func newSurvey(entries []entry) *survey {
 	for _, e := range entries {
 		switch c := s.clients[connKey{e.node, e.Conn}]; {
 		case e.Dial != nil:
-			c = &client{Client: record.Client{Dialect: e.Dial.Dialect}, header: e.Dial.Header}
+			c = &client{Client: record.Client{Dialect: e.Dial.Dialect, Companion: e.Dial.Companion}, header: e.Dial.Header}
 			s.clients[connKey{e.node, e.Conn}], order = c, append(order, c)
 		case e.Media != nil:
 			s.addMedia(e.Media, e.At)
@@ -89,10 +85,14 @@ func newSurvey(entries []entry) *survey {
 }
 
 func (s *survey) addSelf(c *client, p *personEntry, order []*client) {
-	if earlier := s.members[p.ID]; earlier != nil && slices.Index(order, earlier) < slices.Index(order, c) {
+	id := p.ID
+	if c.Companion {
+		id += dialects.CompanionPath
+	}
+	if earlier := s.members[id]; earlier != nil && slices.Index(order, earlier) < slices.Index(order, c) {
 		c.Resumes = &earlier.Client
 	}
-	s.members[p.ID], c.name = c, cmp.Or(c.name, p.Name)
+	s.members[id], c.name = c, cmp.Or(c.name, p.Name)
 }
 
 func (s *survey) addMedia(e *mediaEntry, at time.Duration) {
@@ -106,21 +106,21 @@ func (s *survey) addMedia(e *mediaEntry, at time.Duration) {
 	}
 }
 
-func describeRoom(r admin.Room) *transcript.Room {
+func describeRoom(r roomEntry) *transcript.Room {
 	r.Home = ""                             // a replay must not reach the federated server
 	settings, _ := json.Marshal(r.Settings) // they have only plain fields
-	return &transcript.Room{Name: r.ID, Settings: settings, Passwords: r.Secured, Requires: r.Requires}
+	return &transcript.Room{Name: r.ID, Settings: settings, Passwords: r.Secured, Requires: r.Requires, Hosted: r.Hosted, OpenAddress: r.OpenAddress}
 }
 
 func (s *survey) addJoin(c *client, j *joinEntry) {
-	c.HasAccount = c.HasAccount || j.HasAccount
+	c.HasAccount, c.Account = c.HasAccount || j.HasAccount, cmp.Or(c.Account, j.Account)
 	if kind := j.credentialKind(s.options.Existed); kind != "" {
 		used := transcript.Credential{Kind: kind, Role: j.Role, UsedBy: record.DescribeClient(c.name, c.Dialect)}
 		s.options.Credentials[j.Secret] = cmp.Or(s.options.Credentials[j.Secret], used)
 	}
 	for _, cookie := range (&http.Request{Header: c.header}).Cookies() {
-		if j.HasAccount && c.Dialect == quirks.Lobby && strings.HasSuffix(cookie.Name, sessionCookie) {
-			s.options.Credentials[cookie.Value] = transcript.Credential{Kind: "login"}
+		if j.HasAccount && c.Dialect == quirks.Lobby && strings.HasSuffix(cookie.Name, transcript.SessionCookie) {
+			s.options.Credentials[cookie.Value] = transcript.Credential{Kind: transcript.LoginCredential, Role: j.Role, Account: j.Account, Owner: j.Owner}
 		}
 	}
 }
@@ -132,11 +132,11 @@ func (j *joinEntry) credentialKind(room *transcript.Room) string {
 	case j.Grant == bridge.GrantLink:
 		return transcript.LinkCredential
 	case room != nil && room.Requires == "invitation" && !slices.Contains(room.Passwords, j.Role):
-		return "invitation"
+		return transcript.InvitationCredential
 	case room != nil && len(room.Passwords) > 0:
 		return transcript.PasswordCredential
 	case j.Grant == bridge.GrantInvitation:
-		return "invitation"
+		return transcript.InvitationCredential
 	}
 	return ""
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -108,7 +111,7 @@ func Connect(ctx context.Context, w World, d websocket.Dialer, url string, heade
 	ws, resp, err := d.DialContext(ctx, url, header) //nolint:bodyclose // gorilla has already read the body
 	if err != nil {
 		if resp != nil && errors.Is(err, websocket.ErrBadHandshake) {
-			return nil, resp.StatusCode, err
+			return nil, resp.StatusCode, withReason(err, resp)
 		}
 		return nil, 0, err
 	}
@@ -122,6 +125,27 @@ func Connect(ctx context.Context, w World, d websocket.Dialer, url string, heade
 		return nil
 	})
 	return c, resp.StatusCode, nil
+}
+
+// withReason adds the text of a refused handshake to its error.
+func withReason(err error, resp *http.Response) error {
+	body, _ := io.ReadAll(resp.Body) // gorilla has buffered at most 1 KiB
+	reason := strings.Join(strings.Fields(string(body)), " ")
+	if reason == "" || strings.HasPrefix(reason, "<") { // a proxy's error page
+		return err
+	}
+	return fmt.Errorf("%w (%s)", err, jwt.ReplaceAllString(reason, "TOKEN"))
+}
+
+// jwt matches an access token, which LiveKit's refusals quote.
+var jwt = regexp.MustCompile(`eyJ[\w.-]+`)
+
+// Drop ends a connection without a close frame. If possible it closes only the sending side, so that the end of reading
+// shows that the server has handled the loss.
+func (c *Conn) Drop() {
+	if half, ok := c.netConn.Conn.(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
+		_ = c.Socket.Close()
+	}
 }
 
 // Read queues incoming frames until the connection closes.

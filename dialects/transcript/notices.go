@@ -1,0 +1,124 @@
+package transcript
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"dragoman/bridge/catalog"
+)
+
+// Most dialects carry only the text of a notice, so its kind is looked up in this release's catalogue. The following
+// patterns classify kinds.
+var (
+	// noticePart occurs only inside other notices.
+	noticePart = regexp.MustCompile(`^notice\.(list|media|reason|unnamed|when|quoted|withDetail|agents\.named|federation\.duration)\b|` +
+		`^notice\.recording\.(more|possiblyOthers|unnamed|unnotified)$|^command\.(moderator|poll\.choice|poll\.result|vote\.by)`)
+	// variableNotice depends on the network, on codecs, on the site or on a rate limit.
+	variableNotice = regexp.MustCompile(`^notice\.(agents|audio|chat\.gap|chat\.privateLost|cutOff|federation|recorder|remote|restart|unplayable|poll\.unable)\b|` +
+		`^notice\.(ahoy\.\w+Failed|recording\.(omitted|noneOmitted)|spreed\.(relayed|restarting))|^command\.(captions|recording|vote\.uncertain)\b`)
+)
+
+// A wording is one text of a kind of notice.
+type wording struct {
+	kind    string
+	pattern *regexp.Regexp
+	literal int // bytes outside the placeholders
+}
+
+// wordings lists the texts of all languages, the most specific first.
+var wordings = sync.OnceValue(func() (all []wording) {
+	var builtIn *catalog.Catalog
+	for _, l := range builtIn.All() {
+		messages := l.Messages("notice.")
+		maps.Copy(messages, l.Messages("command."))
+		for kind, forms := range messages {
+			for _, text := range forms {
+				if !noticePart.MatchString(kind) {
+					all = append(all, newWording(kind, text))
+				}
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b wording) int { return cmp.Or(b.literal-a.literal, strings.Compare(a.kind, b.kind)) })
+	return all
+})
+
+var placeholder = regexp.MustCompile(`\{\{\.\w+\}\}(\.$)?`) // a label may be truncated before its full stop
+
+func newWording(kind, text string) wording {
+	parts := placeholder.Split(text, -1)
+	w, end := wording{kind: kind}, `\]?$`
+	for i, part := range parts {
+		w.literal += len(part)
+		parts[i] = regexp.QuoteMeta(part)
+	}
+	if strings.HasSuffix(text, ".") { // further sentences may follow
+		end = ""
+	}
+	w.pattern = regexp.MustCompile(`(?s)^(\* |\[)?` + strings.Join(parts, ".*") + end) // Spreed and Ahoy mark their notes
+	return w
+}
+
+// NoticeKind returns the kind of a notice's first sentence, or "" if the text is not in the catalogue.
+func NoticeKind(text string) string {
+	for _, w := range wordings() {
+		if w.pattern.MatchString(text) {
+			return w.kind
+		}
+	}
+	return ""
+}
+
+// IsCheckedNotice reports whether a kind of notice results from the users' actions alone, so that a replay requires it.
+func IsCheckedNotice(kind string) bool { return kind != "" && !variableNotice.MatchString(kind) }
+
+// IsStateLabel reports whether a synthetic participant shows a notice for as long as a state lasts. A replay then also
+// requires its removal. Other labels disappear after a fixed time.
+func IsStateLabel(kind string) bool {
+	return IsCheckedNotice(kind) && strings.HasSuffix(kind, ".label")
+}
+
+// notice accepts an unknown text, because another release may have reworded the notice.
+func (m *matching) notice(path string, arg, got any) {
+	text, _ := got.(string)
+	if text == "" || !slices.Contains([]any{arg, ""}, any(NoticeKind(text))) {
+		m.differ(path, "the notice "+Stringify(arg), got)
+	}
+}
+
+// votesInText matches the count that follows a quoted choice.
+var votesInText = regexp.MustCompile(`["\p{Pi}\p{Pf}]\pZ?: (\d+)`)
+
+func (m *matching) votes(path string, arg, got any) {
+	if text, ok := got.(string); ok && (NoticeKind(text) == "" || !votesInText.MatchString(text)) {
+		return // another release's wording
+	}
+	if strconv.Itoa(sumVotes(got)) != Stringify(arg) {
+		m.differ(path, "a result with "+Stringify(arg)+" votes", got)
+	}
+}
+
+// sumVotes adds up a poll's result in the form of the meeting view, of k3k, or of a notice.
+func sumVotes(result any) (sum int) {
+	switch result := result.(type) {
+	case json.Number:
+		sum, _ = strconv.Atoi(result.String()) // 0 for an invalid count
+	case map[string]any:
+		sum = sumVotes(result["count"])
+	case []any:
+		for _, item := range result {
+			sum += sumVotes(item)
+		}
+	case string:
+		for _, found := range votesInText.FindAllStringSubmatch(result, -1) {
+			sum += sumVotes(json.Number(found[1]))
+		}
+	}
+	return sum
+}
