@@ -36,6 +36,7 @@ const (
 
 	ExtraParticipant = replay.ExtraParticipant
 	Leak             = replay.Leak
+	Promotion        = replay.Promotion
 )
 
 // Meeting is the dialect of a transcript whose clients use any dialects. [dragoman/e2e/transcript/media.Try] plays it.

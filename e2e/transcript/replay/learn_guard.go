@@ -13,7 +13,7 @@ import (
 // checkRun returns the first signs that the recorded meeting did not take place in a run. Learning from such a run
 // would remove the expectation of success.
 func checkRun(r *Report) (err error) {
-	for _, problem := range []Problem{Refused, NoMedia, ExtraError, HangUp, ExtraParticipant, Leak} {
+	for _, problem := range []Problem{Refused, NoMedia, ExtraError, HangUp, ExtraParticipant, Leak, Promotion} {
 		if i := slices.IndexFunc(r.Findings, func(f Finding) bool {
 			partial := f.gap != nil && f.gap.Partial
 			return f.Problem == problem && f.Counts() && !partial
@@ -54,13 +54,13 @@ func isMissingFrame(f *Finding, s *transcript.Step) bool {
 	return s != nil && f.Kind == transcript.Absent && f.Problem == "" && transcript.StepKind(s) == "hear" && len(f.Differences) == 0
 }
 
-// isEssential reports whether a pattern expects a response, SDP, chat, a join or a hang-up.
+// isEssential reports whether a pattern expects a response, SDP, chat, a notice, a join or a hang-up.
 func isEssential(d *quirks.Dialect, pattern any) bool {
 	f := d.Frame(pattern)
 	own, announced := d.Roster(pattern)
 	changesRoster := f.State == "" && len(own)+len(announced) > 0
 	affectsCall := containsSDP(pattern) || d.HangsUp(pattern)
-	return f.IsResponse() || affectsCall || changesRoster || d.Chat(pattern) != ""
+	return f.IsResponse() || affectsCall || changesRoster || d.Chat(pattern) != "" || quirks.ExpectedNotice(pattern) != ""
 }
 
 // explainProblem returns the error for a finding. For a refusal it names the request and its likely causes.
@@ -93,7 +93,8 @@ func (r *Report) addHints(refusal *Finding) {
 	for _, s := range r.generated {
 		used := strings.Contains(text, s.As+"}") || strings.Contains(text, s.As+":") || strings.Contains(text, `"$ref":"`+s.As+`"`)
 		hint := fmt.Sprintf("%q was replaced by a generated name; if it must exist on the server, pass --set %q to learn and replay", s.Like, s.As+"="+s.Like)
-		if used && !slices.Contains(r.Hints, hint) {
+		isName := r.Script.Dialect != transcript.Meeting || s.As == transcript.RoomVariable
+		if used && isName && !slices.Contains(r.Hints, hint) {
 			r.Hints = append(r.Hints, hint)
 		}
 	}

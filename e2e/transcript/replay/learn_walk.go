@@ -24,7 +24,7 @@ func (w *patternWalker) fits(want, got any) bool {
 }
 
 func (w *patternWalker) value(key string, want, got any) any {
-	if w.fits(want, got) {
+	if p, _ := transcript.AsMatcher(want); p["$notice"] != nil || p["$votes"] != nil || w.fits(want, got) {
 		return want
 	}
 	if p, ok := transcript.AsMatcher(want); ok {

@@ -43,9 +43,14 @@ type meeting struct {
 	stage     MeetingStage
 	dialects  map[string]string          // by client
 	quirks    map[string]*quirks.Dialect // by client
-	private   map[string]bool            // the texts sent so far; true if only privately
-	departed  map[string]bool            // by name
-	acted     time.Time                  // when a client last acted
+	said      map[string][]chatLine      // sent so far, by text
+	chats     int                        // messages and notices received so far
+	switching map[string]float64         // by "CLIENT/on" or "CLIENT/off": the recorded time until which its audio is not checked
+	clocks    []*clock
+	pausing   bool            // for a clock
+	temporary bool            // the admin API has created the room
+	departed  map[string]bool // by name
+	acted     time.Time       // when a client last acted
 	keptAlive time.Time
 }
 
@@ -56,7 +61,8 @@ func newMeeting(s *transcript.Script, w World) (*meeting, error) {
 	}
 	m := &meeting{
 		stage: stage, dialects: map[string]string{}, quirks: map[string]*quirks.Dialect{},
-		private: map[string]bool{}, departed: map[string]bool{}, keptAlive: time.Now(),
+		said: map[string][]chatLine{}, clocks: findClocks(s), switching: map[string]float64{},
+		departed: map[string]bool{}, keptAlive: time.Now(),
 	}
 	for i := range s.Steps {
 		if step := &s.Steps[i]; step.Do == "dial" {
@@ -73,6 +79,9 @@ func (m *meeting) isClient(state any) bool {
 	return m != nil && (name == "" || m.dialects[name] != "")
 }
 
+// markerKind returns the kind of notice that a participant's name shows, or "".
+func markerKind(state any) string { return transcript.NoticeKind(lkview.Text(state, "name")) }
+
 // quirksOf returns the rules for a client's messages.
 func (t *trial) quirksOf(who string) *quirks.Dialect {
 	if t.meeting != nil && t.meeting.quirks[who] != nil {
@@ -83,7 +92,7 @@ func (t *trial) quirksOf(who string) *quirks.Dialect {
 
 // attachToMeeting gives a new connection its view and its data channels.
 func (t *trial) attachToMeeting(e *trialConn) {
-	e.facts, e.polls = e.quirks.NewView(), map[string]any{}
+	e.facts, e.polls = e.quirks.NewView(), map[string]*transcript.Step{}
 	e.calls, e.yielded = map[string]transcript.Wish{}, map[string]bool{}
 	if old := t.trialConns[e.dialled.Resumes]; old != nil { // it is a race which side closes it
 		old.replaced, old.leaving, e.calls = true, time.Now(), old.calls
@@ -145,12 +154,43 @@ func (t *trial) await(ctx context.Context, e *trialConn, within time.Duration, h
 		t.receiveUntil(ctx, mediaPoll, func() bool { return e.count != count })
 		if time.Since(polled) > pollInterval {
 			polled = time.Now()
-			for _, request := range e.polls {
-				t.sendUnscripted(e, request)
-			}
+			t.repeatPolls(e)
 		}
 	}
 	return true
+}
+
+// detectionTime is how long the server may take to notice a mute or an unmute that a client does not signal.
+const detectionTime = 2000 // ms
+
+// trackMicrophones follows a step that switches a device. The recording has a Spreed client's silence when the server has
+// detected it, so the next ones start now. Waiting for each in turn would be slower than the meeting.
+func (t *trial) trackMicrophones(ctx context.Context, s *transcript.Step) {
+	if s.Publish == "microphone" {
+		t.meeting.switching[s.Who+"/on"] = s.T + detectionTime
+	}
+	steps, switched := t.script.Steps, map[string]bool{s.Who: true}
+	for i := t.at; s.Publish == "silence" && i < len(steps) && steps[i].T-s.T < detectionTime; i++ {
+		next := &steps[i]
+		if next.Publish == "silence" && !switched[next.Who] && t.meeting.dialects[next.Who] == "spreed" {
+			t.meeting.switching[next.Who+"/off"] = next.T
+			t.recordResult(next, t.media(ctx, next))
+		}
+		switched[next.Who] = switched[next.Who] || next.Publish != "" || next.Do == "dial"
+	}
+}
+
+func (m *meeting) isSwitching(key string, s *transcript.Step) bool {
+	return s.T > 0 && s.T <= m.switching[key]
+}
+
+// repeatPolls reads the chat's history only where the recorded client did. Later it has lines that the client never read.
+func (t *trial) repeatPolls(e *trialConn) {
+	for action, s := range e.polls {
+		if !strings.HasSuffix(action, "msglog_get") || t.script.Steps[t.at].T-s.T < raceTime {
+			t.sendUnscripted(e, t.preview(s))
+		}
+	}
 }
 
 // meetingStep plays a step that has its own meaning in a meeting, and reports whether it did.
@@ -164,12 +204,17 @@ func (t *trial) meetingStep(ctx context.Context, s *transcript.Step) bool {
 		t.expectFlows(ctx, e, s)
 	case s.Do == "media" && e.view == nil: // peer connections outlive their WebSocket
 		t.recordResult(s, t.media(ctx, s))
+		t.trackMicrophones(ctx, s)
 	case s.Dir == "<" && s.Msg.Set && !e.c.Over:
 		t.expectFact(ctx, e, s)
 	case s.Channel != "":
 		t.noteSent(e, s)
 		t.recordResult(s, t.sendData(ctx, e, s))
+		t.awaitChat(ctx, s)
 	case s.Dir == ">":
+		if e.quirks.MayAdmit(s.Msg.V) { // a leak must not pass for a result of this request
+			t.flushBefore(ctx, s)
+		}
 		t.noteSent(e, s)
 		e.encoding = s.Encoding
 		return t.yieldCall(ctx, e, s)
@@ -182,12 +227,12 @@ func (t *trial) meetingStep(ctx context.Context, s *transcript.Step) bool {
 func (t *trial) noteSent(e *trialConn, s *transcript.Step) {
 	msg := t.preview(s)
 	e.facts.Send(msg)
+	e.left = strings.Contains(strings.ToLower(e.quirks.Action(msg)), "leave")
 	if e.quirks.IsPoll(msg) {
-		e.polls[e.quirks.Action(msg)] = msg
+		e.polls[e.quirks.Action(msg)] = s
 	}
 	if text, private := e.quirks.Says(msg); text != "" {
-		was, known := t.meeting.private[text]
-		t.meeting.private[text] = private && (was || !known)
+		t.meeting.said[text] = append(t.meeting.said[text], chatLine{t.at, transcript.ParticipantOf(s.Who), private})
 	}
 }
 
@@ -246,7 +291,7 @@ func (t *trial) compareFlows(s *transcript.Step) (wrong []Finding) {
 		wrong = append(wrong, Finding{Kind: transcript.Absent, Problem: NoMedia, Frame: "media", Want: want, Got: t.explainNoMedia(s.Who, from), about: from})
 	}
 	for _, from := range s.Hears {
-		if audio, _ := m.stage.Received(s.Who, from, m.acted); audio.Before(m.acted) {
+		if audio, _ := m.stage.Received(s.Who, from, m.acted); audio.Before(m.acted) && !m.isSwitching(from+"/off", s) {
 			missing("audio", from)
 		}
 	}
@@ -262,7 +307,7 @@ func (t *trial) compareFlows(s *transcript.Step) (wrong []Finding) {
 		}
 	}
 	for _, from := range s.Silent {
-		if audio, _ := m.stage.Received(s.Who, from, m.acted); time.Since(audio) < silenceTime {
+		if audio, _ := m.stage.Received(s.Who, from, m.acted); time.Since(audio) < silenceTime && !m.isSwitching(from+"/on", s) {
 			want := "no audio of " + m.describe(from) + ", who is muted"
 			wrong = append(wrong, Finding{Kind: transcript.Additional, Problem: Leak, Frame: "media", Want: want, Got: "audio", about: from})
 		}

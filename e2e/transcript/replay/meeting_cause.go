@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/lkview"
@@ -19,6 +20,9 @@ func (t *trial) explain(s *transcript.Step, f *Finding) {
 	}
 	e := t.trialConns[s.Who]
 	t.refusedJoin = f.Problem == Refused && (e == nil || len(e.states) == 0)
+	if t.refusedJoin && t.meeting.temporary && strings.Contains(f.Got, "open_rooms") {
+		t.report.Hints = append(t.report.Hints, `--create-room uses a temporary room: add "`+temporaryPrefix+`*" to dialects.livekit.open_rooms`)
+	}
 }
 
 // findCause describes the step that has most likely caused a message or media at a client, or returns "".

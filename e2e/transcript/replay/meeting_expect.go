@@ -2,6 +2,7 @@ package replay
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,11 +20,13 @@ const raceTime = 3000 // ms
 
 // expectFact waits for a message of the client's quirks.View.
 func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step) {
-	if e = t.redialUntilSorted(ctx, e, s); e == nil {
-		return
-	}
 	pattern := resolve(s.Msg.V, t.vars)
 	switch want, partner := e.quirks.Frame(pattern), quirks.CallPartner(pattern, "Answer"); {
+	case e.c.ignored || e.left && !want.IsResponse() && t.findMatch(e, s, 0) < 0: // the event has crossed the client's leave
+	case e.view != nil && quirks.AsksToReconnect(pattern) && t.findMatch(e, s, 0) < 0:
+		leave := map[string]any{"leave": map[string]any{}} // the others see the same
+		e.view.Send(leave)
+		t.recordResult(s, t.sendAll(e, []any{leave}))
 	case partner != "":
 		t.expectAnswer(ctx, e, s, partner)
 	case want.IsResponse():
@@ -36,16 +39,18 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step, want quirks.Frame) {
 	kind, _, _ := strings.Cut(want.Kind, " ")
 	kind = t.meeting.dialects[e.who] + " " + kind
-	within, later := t.timeout(s, kind), t.laterStates(s)
+	within, later := t.timeout(s, kind)+t.meeting.untilExpiry(s), t.laterStates(s)
 	found, seen := -1, -1
+	unsettled, needed := t.isUnsettled(e, s)
 	arrived := t.await(ctx, e, within, func() bool {
 		if seen == e.count {
-			return false
+			return t.hasMissedGhost(e, s)
 		}
 		found, seen = t.findMatch(e, s, 0), e.count
-		return found >= 0 || t.skipsTo(e, later) || t.isJoinRefused(e)
+		return found >= 0 || t.skipsTo(e, later) || unsettled && !needed && t.differsInMedia(e, s) || t.isJoinRefused(e)
 	})
-	unmatched := found < 0 && !e.replaced
+	tolerated := e.replaced || found < 0 && unsettled && t.differsInMedia(e, s)
+	unmatched := found < 0 && !tolerated
 	if unmatched && (!arrived || t.isJoinRefused(e)) {
 		t.missingKinds[kind] = true
 		if found = t.findDiffering(e, s, want.State); found < 0 {
@@ -83,7 +88,7 @@ func (t *trial) keepsState(e *trialConn, subject string) bool {
 	for i := t.at; i < len(t.script.Steps); i++ {
 		s := &t.script.Steps[i]
 		unrelated := t.meeting.dialects[name] != "" && s.T-first.T < raceTime && !t.concerns(s, name)
-		if t.isDeliberate(s) && !unrelated {
+		if t.isDeliberate(s) && !unrelated || t.meeting.expiresBetween(first, s) {
 			break
 		}
 		if s.Who == e.who && subjectOf(s.Msg.V) == subjectOf(first.Msg.V) && !hasMajorDiff(t.compare(s, current)) {
@@ -98,6 +103,9 @@ func (t *trial) keepsState(e *trialConn, subject string) bool {
 func (t *trial) isExplainedDeparture(e *trialConn, x *receivedFrame) bool {
 	if t.meeting == nil || x.State == "" {
 		return false
+	}
+	if kind := markerKind(x.value); kind != "" && !transcript.IsStateLabel(kind) {
+		return true
 	}
 	returns := slices.ContainsFunc(e.waiting, func(y *receivedFrame) bool { return y.State == x.State && y.n > x.n })
 	return returns || e.states[x.State] == nil || t.meeting.departed[strings.TrimSuffix(lkview.Text(x.value, "name"), screenSuffix)]
@@ -119,7 +127,7 @@ func (t *trial) laterStates(s *transcript.Step) (later []*transcript.Step) {
 	subject := subjectOf(s.Msg.V)
 	for i := t.at + 1; subject != "" && i < len(t.script.Steps) && t.script.Steps[i].T-s.T < transientTime; i++ {
 		next := &t.script.Steps[i]
-		sameSubject := next.Who == s.Who && subjectOf(next.Msg.V) == subject
+		sameSubject := next.Who == s.Who && subjectOf(next.Msg.V) == subject && !t.meeting.expiresBetween(s, next)
 		if sameSubject && (!lkview.Flag(next.Msg.V, "gone") || next.T-s.T < mediaTime) {
 			later = append(later, next)
 		}
@@ -150,18 +158,41 @@ func (t *trial) findDiffering(e *trialConn, s *transcript.Step, subject string) 
 	return i
 }
 
-// leakedText returns the private chat message that an unexpected frame contains, or "". The frame's type may be unknown.
-func (t *trial) leakedText(e *trialConn, x *receivedFrame) string {
-	const distinctive = 12 // shorter texts occur by chance
-	if t.meeting == nil || e.contents[t.contentKey(e, x)] && e.quirks.Chat(x.value) != "" {
-		return ""
+// isUnsettled reports whether the media in a step's state depended on timing: the client had the state only briefly, and
+// it is either the first one, or that of a Spreed client, whose media the server detects anew after each change of calls.
+// needed means that the client may have subscribed because of the state.
+func (t *trial) isUnsettled(e *trialConn, s *transcript.Step) (unsettled, needed bool) {
+	pattern, subject := resolve(s.Msg.V, t.vars), subjectOf(s.Msg.V)
+	isFirst := e.states[e.quirks.Frame(pattern).State] == nil
+	if subject == "" || !isFirst && t.meeting.dialects[participantIn(e, pattern)] != "spreed" {
+		return false, false
 	}
-	frame := transcript.Stringify(x.value)
-	for text, private := range t.meeting.private {
-		quoted := private && len(text) >= distinctive && strings.Contains(frame, text)
-		if quoted || private && e.quirks.Chat(x.value) == text {
-			return text
+	subscribes := !slices.Contains([]string{quirks.Lobby, "spreed"}, e.dialled.Dialect)
+	for i := t.at + 1; i < len(t.script.Steps) && t.script.Steps[i].T-s.T < raceTime; i++ {
+		switch next := &t.script.Steps[i]; {
+		case next.Who != s.Who:
+		case strings.HasPrefix(next.Do, "close") || subjectOf(next.Msg.V) == subject:
+			return true, needed
+		case next.Dir == ">":
+			needed = needed || subscribes && e.quirks.IsRoutine(next.Msg.V)
 		}
 	}
-	return ""
+	return false, false
+}
+
+var mediaPath = regexp.MustCompile(`(?i)audio|video|media|tracks|publi|webrtc`)
+
+// differsInMedia reports whether the client has a step's state except for its media. It captures that state's IDs.
+func (t *trial) differsInMedia(e *trialConn, s *transcript.Step) bool {
+	isOther := func(d transcript.Difference) bool {
+		return d.Kind != transcript.Additional && !mediaPath.MatchString(d.Path)
+	}
+	current := e.states[e.quirks.Frame(resolve(s.Msg.V, t.vars)).State]
+	for _, x := range append(slices.Clip(e.waiting), current) {
+		if x != nil && !slices.ContainsFunc(t.compare(s, x), isOther) {
+			transcript.MatchAndBind(s.Msg.V, x.value, t.vars, x.At)
+			return true
+		}
+	}
+	return false
 }

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -8,7 +9,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -29,20 +29,35 @@ func CheckNeeds(s *transcript.Script, o Options) error {
 	if err := checkComplete(s); err != nil {
 		return err
 	}
+	s = completeNeeds(s, o)
 	var missing []string
 	creates := createsRoom(s, o)
 	if s.Room != nil && !creates && o.Values[transcript.RoomVariable] == "" {
 		missing = append(missing, describeRoom(s.Room))
 	}
 	for _, c := range s.Credentials {
-		if _, given := o.Values[c.Variable]; !given && (!creates || !isCreatable(s.Room, c)) {
-			missing = append(missing, describeCredential(s.Room, c))
+		if _, given := findValue(c, o); !given && (!creates || !isCreatable(s.Room, c)) {
+			missing = append(missing, describeCredential(s.Room, c, o))
 		}
 	}
 	if missing = append(missing, missingForSteps(s, o)...); len(missing) == 0 {
 		return nil
 	}
 	return errors.New("the meeting needs:\n  - " + strings.Join(missing, "\n  - "))
+}
+
+// accountPrefix starts the keys of Options.Values that hold an account's password. Unlike a variable, such a key has the
+// same meaning in all files.
+const accountPrefix = "account:"
+
+// temporaryPrefix starts the name of a room that the admin API creates for a replay.
+const temporaryPrefix = "replay-"
+
+func findValue(c transcript.Credential, o Options) (value string, given bool) {
+	if value, given = o.Values[accountPrefix+c.Account]; !given || c.Kind != transcript.LoginCredential {
+		value, given = o.Values[c.Variable]
+	}
+	return value, given
 }
 
 func missingForSteps(s *transcript.Script, o Options) (missing []string) {
@@ -56,15 +71,21 @@ func missingForSteps(s *transcript.Script, o Options) (missing []string) {
 }
 
 func createsRoom(s *transcript.Script, o Options) bool {
-	return s.Room != nil && s.Room.Requires == "" && o.Admin != nil && o.Values[transcript.RoomVariable] == ""
+	return s.Room != nil && (s.Room.Requires == "" || s.Room.Hosted != "") && o.Admin != nil && o.Values[transcript.RoomVariable] == ""
 }
 
 func isCreatable(room *transcript.Room, c transcript.Credential) bool {
+	if room != nil && room.Hosted != "" {
+		return c.Kind != transcript.LoginCredential && c.Kind != transcript.PasswordCredential
+	}
 	return room != nil && room.Requires == "" && (c.Kind == transcript.PasswordCredential || c.Kind == transcript.LinkCredential)
 }
 
 func describeRoom(r *transcript.Room) string {
 	text := fmt.Sprintf("an empty room like %q, with the settings %s", r.Name, r.Settings)
+	if r.Hosted != "" {
+		return "a host's " + r.Hosted + ": pass --create-room, or --set room=NAME for " + text
+	}
 	if len(r.Passwords) > 0 {
 		text += " and passwords for " + strings.Join(r.Passwords, ", ")
 	}
@@ -74,15 +95,22 @@ func describeRoom(r *transcript.Room) string {
 	return text + ": pass --create-room, or --set room=NAME"
 }
 
-func describeCredential(room *transcript.Room, c transcript.Credential) string {
+func describeCredential(room *transcript.Room, c transcript.Credential, o Options) string {
 	how := "--set " + c.Variable + "=VALUE"
-	if isCreatable(room, c) {
+	switch {
+	case c.Variable == "":
+		return "an account to host the meeting: pass --set " + accountPrefix + "NAME=PASSWORD"
+	case c.Account != "" || c.Owner:
+		how = "--set " + accountPrefix + cmp.Or(c.Account, "NAME") + "=PASSWORD"
+	case isCreatable(room, c) && o.Admin != nil:
+		how += ", or omit --set room, which overrides --create-room for all files"
+	case isCreatable(room, c):
 		how = "--create-room, or " + how
 	}
 	return fmt.Sprintf("the %s that %s used: pass %s", strings.TrimSpace(c.Role+" "+c.Kind), c.UsedBy, how)
 }
 
-// prepareMeeting checks the needs of a meeting, and creates its room if the options ask for that.
+// prepareMeeting checks the needs of a meeting, signs its users in, and creates its room if the options ask for that.
 func (t *trial) prepareMeeting(ctx context.Context) (err error) {
 	if t.script.Dialect != transcript.Meeting {
 		return nil
@@ -90,21 +118,32 @@ func (t *trial) prepareMeeting(ctx context.Context) (err error) {
 	if err := CheckNeeds(t.script, t.Options); err != nil {
 		return err
 	}
-	if t.meeting, err = newMeeting(t.script, t.world); err != nil || !createsRoom(t.script, t.Options) {
+	t.script = completeNeeds(t.script, t.Options)
+	if t.script, err = withoutRanks(t.script); err != nil {
+		return err
+	}
+	if t.meeting, err = newMeeting(t.script, t.world); err != nil {
 		return err
 	}
 	values := map[string]string{}
 	maps.Copy(values, t.Values)
 	t.Values = values
-	if err := t.createRoom(ctx); err != nil {
+	if err := t.signInUsers(ctx); err != nil || !createsRoom(t.script, t.Options) {
+		return err
+	}
+	if t.script.Room.Hosted != "" {
+		if err := t.createHostedRoom(ctx); err != nil {
+			return fmt.Errorf("cannot create the host's %s: %w", t.script.Room.Hosted, err)
+		}
+	} else if err := t.createRoom(ctx); err != nil {
 		return fmt.Errorf("cannot create the meeting's room through the admin API: %w", err)
 	}
-	return nil
+	return t.createLinks(ctx)
 }
 
 // createRoom creates a room with the recorded settings and new credentials, and adds them to Values.
 func (t *trial) createRoom(ctx context.Context) error {
-	name := "replay-" + strings.ToLower(rand.Text()[:12])
+	name := temporaryPrefix + strings.ToLower(rand.Text()[:12])
 	var settings map[string]any
 	if err := json.Unmarshal(t.script.Room.Settings, &settings); err != nil {
 		return err
@@ -118,14 +157,23 @@ func (t *trial) createRoom(ctx context.Context) error {
 	if err := t.Admin.Do(ctx, http.MethodPost, "/api/v1/rooms", spec, nil); err != nil {
 		return err
 	}
-	t.Values[transcript.RoomVariable], t.createdRoom = name, "/api/v1/rooms/"+url.PathEscape(name)
+	t.Values[transcript.RoomVariable], t.meeting.temporary = name, true
+	t.cleanups = append(t.cleanups, func(ctx context.Context) {
+		_ = t.Admin.Do(ctx, http.MethodDelete, "/api/v1/rooms/"+name, nil, nil) // an empty room also ends by itself
+	})
+	return nil
+}
+
+// createLinks creates the operator's links that clients have used, and adds them to Values.
+func (t *trial) createLinks(ctx context.Context) error {
+	path := "/api/v1/rooms/" + t.Values[transcript.RoomVariable] + "/links"
 	for _, c := range t.script.Credentials {
 		if c.Kind != transcript.LinkCredential {
 			continue
 		}
 		var link struct{ Key string }
-		if err := t.Admin.Do(ctx, http.MethodPost, t.createdRoom+"/links", map[string]any{"moderator": c.Role == "moderator", "valid_for": "24h"}, &link); err != nil {
-			return err
+		if err := t.Admin.Do(ctx, http.MethodPost, path, map[string]any{"moderator": c.Role == "moderator", "valid_for": "24h"}, &link); err != nil {
+			return fmt.Errorf("cannot create a link through the admin API: %w", err)
 		}
 		t.Values[c.Variable] = link.Key
 	}
@@ -147,11 +195,4 @@ func (t *trial) choosePasswords() map[string]string {
 		}
 	}
 	return passwords
-}
-
-// deleteRoom deletes the room that createRoom has created, if any.
-func (t *trial) deleteRoom(ctx context.Context) {
-	if t.createdRoom != "" {
-		_ = t.Admin.Do(context.WithoutCancel(ctx), http.MethodDelete, t.createdRoom, nil, nil) // an empty room also ends by itself
-	}
 }

@@ -217,6 +217,9 @@ func (p *player) target(s *transcript.Step, scheme string) (*url.URL, http.Heade
 		if err != nil {
 			return nil, nil, err
 		}
+		if k == "Cookie" && p.script.Dialect == transcript.Meeting {
+			text = withBothNames(text)
+		}
 		header.Set(k, text)
 	}
 	if s.Host != "" {

@@ -21,7 +21,8 @@ const (
 	NoMedia    Problem = "no media"
 
 	ExtraParticipant Problem = "extra participant" // one who is not in the script joins, and stays
-	Leak             Problem = "leak"              // a third client receives a private message, or muted audio is forwarded
+	Leak             Problem = "leak"              // a client receives chat, a list or votes that it must not see, or muted audio
+	Promotion        Problem = "promotion"         // a participant becomes a moderator
 )
 
 // Finding is one difference between a server's behaviour and a script.

@@ -26,12 +26,12 @@ const (
 // Options configures Try.
 type Options struct {
 	// Values sets the variables that "fresh" and "secret" steps declare. A "fresh" variable without a value is
-	// generated.
+	// generated. For a meeting, "account:NAME" is the password or the session cookie of an account.
 	Values map[string]string
 	// Strict also counts harmless extra frames and fields, and changes in the order of unrelated frames, as differences.
 	Strict bool
 	// Pace keeps all recorded pauses. By default a pause is kept only if the server refused the request that
-	// followed it.
+	// followed it, or while a clock of a meeting is running.
 	Pace bool
 	// Codecs holds the encodings of binary messages, by name.
 	Codecs map[string]transcript.Codec
@@ -77,9 +77,10 @@ type trial struct {
 	roster roster
 	flows  flowWatch
 
-	meeting     *meeting // nil unless the script is that of a meeting
-	refusedJoin bool     // the server has refused a client that is not in the room yet
-	createdRoom string   // its path in the admin API
+	meeting     *meeting                // nil unless the script is that of a meeting
+	refusedJoin bool                    // the server has refused a client that is not in the room yet
+	cleanups    []func(context.Context) // undo the preparation of a meeting
+	ranking     *ranking
 
 	slow      *time.Timer // fires when progress is to be reported
 	stepStart time.Time
@@ -92,7 +93,7 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 	t := &trial{
 		player: *newPlayer(s, w), quirks: quirks.Of(s.Dialect), report: &Report{Script: s},
 		trialConns: map[string]*trialConn{}, inbox: make(chan event, transport.MaxQueuedFrames), quit: make(chan struct{}), missingKinds: map[string]bool{},
-		dueMedia: map[string]int{}, secrets: map[string]string{},
+		dueMedia: map[string]int{}, secrets: map[string]string{}, ranking: newRanking(s),
 		roster: roster{known: map[string]bool{}}, flows: flowWatch{excused: map[string]time.Time{}},
 	}
 	t.Options, t.slow = o, time.NewTimer(firstProgress)
@@ -105,7 +106,9 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 		t.slow.Stop()
 		close(t.quit)
 		t.closeAll()
-		t.deleteRoom(ctx)
+		for _, cleanup := range slices.Backward(t.cleanups) {
+			cleanup(context.WithoutCancel(ctx))
+		}
 		t.report.Took = time.Since(begin)
 	}()
 	if t.report.Err = t.prepareMeeting(ctx); t.report.Err != nil {
@@ -114,8 +117,8 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 	if t.report.Err = t.checkNeeds(); t.report.Err != nil {
 		return t.report
 	}
-	for t.at = range s.Steps {
-		if err := t.step(ctx, &s.Steps[t.at]); err != nil {
+	for t.at = range t.script.Steps {
+		if err := t.step(ctx, &t.script.Steps[t.at]); err != nil {
 			t.report.Err = err
 			return t.report
 		}
@@ -396,7 +399,9 @@ func (t *trial) redial(ctx context.Context, e *trialConn) *trialConn {
 // closeConn closes a connection and reports its unconsumed frames.
 func (t *trial) closeConn(ctx context.Context, e *trialConn, s *transcript.Step) {
 	msg := websocket.FormatCloseMessage(cmp.Or(s.Code, websocket.CloseNormalClosure), "")
-	if s.Abrupt || e.c.Socket.WriteControl(websocket.CloseMessage, msg, time.Now().Add(transport.WriteTimeout)) != nil {
+	if s.Abrupt && t.meeting != nil {
+		e.c.Drop()
+	} else if s.Abrupt || e.c.Socket.WriteControl(websocket.CloseMessage, msg, time.Now().Add(transport.WriteTimeout)) != nil {
 		_ = e.c.Socket.Close()
 	}
 	t.receiveUntil(ctx, transport.CloseTimeout, func() bool { return e.over })

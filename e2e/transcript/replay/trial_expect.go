@@ -10,77 +10,6 @@ import (
 	"dragoman/dialects/transcript/quirks"
 )
 
-// maxRedials limits the reconnections to get an ID that sorts as required.
-const maxRedials = 100
-
-// maxPivotRedials limits the reconnections for the first ID, with which later IDs are compared.
-const maxPivotRedials = 10
-
-// redialUntilSorted reconnects until the server assigns an ID that sorts as the step requires. It returns the
-// connection, or nil if reconnecting failed. A client that has already sent a message is not reconnected.
-func (t *trial) redialUntilSorted(ctx context.Context, e *trialConn, s *transcript.Step) *trialConn {
-	if e.hasSent {
-		return e
-	}
-	first := t.pivotVar(s.Msg.V)
-	if first == "" && !hasSortMatcher(s.Msg.V) {
-		return e
-	}
-	for n := range maxRedials {
-		t.receiveUntil(ctx, orDefault(s.Within, tryTimeout), func() bool { return len(e.waiting) > 0 || e.over })
-		i := t.findMatch(e, s, 0)
-		acceptable := i >= 0 && (n >= maxPivotRedials || !sortsAtEdge(captured(s.Msg.V, e.waiting[i].value, first)))
-		if len(e.waiting) == 0 || acceptable {
-			break
-		}
-		if e = t.redial(ctx, e); e == nil {
-			break
-		}
-	}
-	return e
-}
-
-// pivotVar returns the variable that a pattern captures and later $above or $below matchers refer to, or "".
-func (t *trial) pivotVar(pattern any) string {
-	var name string
-	transcript.ForEachObject(pattern, func(m map[string]any) {
-		if id, ok := m["$cap"].(string); ok && m["$above"] == nil && m["$below"] == nil {
-			for i := range t.script.Steps[t.at:] {
-				transcript.ForEachObject(t.script.Steps[t.at+i].Msg.V, func(later map[string]any) {
-					for _, by := range []string{"$above", "$below"} {
-						if ids, ok := later[by].([]any); ok && slices.Contains(ids, any(id)) {
-							name = id
-						}
-					}
-				})
-			}
-		}
-	})
-	return name
-}
-
-// captured returns the string in a frame that a pattern captures under the name.
-func captured(pattern, got any, name string) string {
-	p, ok := pattern.(map[string]any)
-	if !ok || name == "" {
-		return ""
-	}
-	if p["$cap"] == name {
-		text, _ := got.(string)
-		return text
-	}
-	g, _ := got.(map[string]any)
-	for key, sub := range p {
-		if text := captured(sub, g[key], name); text != "" {
-			return text
-		}
-	}
-	return ""
-}
-
-// sortsAtEdge reports whether so few IDs sort before or after id that a suitable next ID might never be assigned.
-func sortsAtEdge(id string) bool { return id != "" && (id < "B" || id > "t") }
-
 // expectFrame waits for the frame that a step expects. If none matches, it reports the differences from the
 // closest frame.
 func (t *trial) expectFrame(ctx context.Context, e *trialConn, s *transcript.Step) {
@@ -138,30 +67,13 @@ func (t *trial) reportMissing(e *trialConn, s *transcript.Step, within time.Dura
 		t.addFinding(s, f)
 		return
 	}
-	f.Got = fmt.Sprintf("nothing within %s", within)
+	f.Got = fmt.Sprintf("nothing within %s", within.Round(100*time.Millisecond))
 	if e.over {
 		code, reason := e.c.CloseCode()
 		f.Got = fmt.Sprintf("the connection was closed, code %d %q", code, reason)
 	}
 	e.overdue = append(e.overdue, overdueStep{s, len(t.report.Findings), time.Now()})
 	t.addFinding(s, f)
-}
-
-// hasSortMatcher reports whether a pattern contains $above or $below.
-func hasSortMatcher(v any) bool {
-	m, ok := v.(map[string]any)
-	if !ok {
-		return false
-	}
-	if m["$above"] != nil || m["$below"] != nil {
-		return true
-	}
-	for _, x := range m {
-		if hasSortMatcher(x) {
-			return true
-		}
-	}
-	return false
 }
 
 // isSuperseded reports whether the server skipped the state update that a step expects, and a later update has
@@ -245,7 +157,7 @@ func (t *trial) expectNothing(ctx context.Context, e *trialConn, s *transcript.S
 
 // closed waits for the server to close the connection.
 func (t *trial) closed(ctx context.Context, e *trialConn, s *transcript.Step) {
-	t.receiveUntil(ctx, orDefault(s.Within, tryTimeout), func() bool { return e.over })
+	t.receiveUntil(ctx, orDefault(s.Within, tryTimeout)+t.meeting.untilExpiry(s), func() bool { return e.over })
 	if !e.over {
 		t.addFinding(s, Finding{Kind: transcript.Absent, Frame: "close", Want: "the server closes the connection", Got: "the connection is still open"})
 		return

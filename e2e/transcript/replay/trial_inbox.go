@@ -43,12 +43,14 @@ type trialConn struct {
 	states  map[string]*receivedFrame // the last consumed frame of each quirks.Frame.State
 
 	// Only a client of a meeting has the following, and states.
-	facts    *quirks.View
-	polls    map[string]any             // the last request of each kind that reads state
-	calls    map[string]transcript.Wish // the client's offers, by the ID of the callee
-	replaced bool                       // a later connection has resumed this one
-	yielded  map[string]bool            // the calls whose answer no step has expected yet; true if yieldCall has answered
-	encoding string                     // of the last message sent
+	facts      *quirks.View
+	polls      map[string]*transcript.Step // the last request of each kind that reads state
+	calls      map[string]transcript.Wish  // the client's offers, by the ID of the callee
+	replaced   bool                        // a later connection has resumed this one
+	yielded    map[string]bool             // the calls whose answer no step has expected yet; true if yieldCall has answered
+	encoding   string                      // of the last message sent
+	left       bool                        // that message was a request to leave
+	waitsSince int                         // index of the step at which the client has entered the waiting room; 0 if it does not wait
 }
 
 // canPlay reports whether the connection is open, or the step also applies after the server has closed it.
@@ -133,7 +135,7 @@ func (x *receivedFrame) payloadFor(s *transcript.Step) (v any, ok bool) {
 func (t *trial) compare(s *transcript.Step, x *receivedFrame) []transcript.Difference {
 	v, ok := x.payloadFor(s)
 	switch {
-	case !ok:
+	case !ok, t.meeting != nil && quirks.ExpectedNotice(s.Msg.V) != "" && t.isOfUser(s.Who, x):
 		return []transcript.Difference{{Path: "$", Want: transcript.Show(stepPattern(s)), Got: x.String(), Kind: transcript.Changed}}
 	case s.Binary != nil:
 		if v != stepPattern(s) {

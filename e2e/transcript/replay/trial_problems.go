@@ -25,6 +25,8 @@ func (t *trial) problemOf(e *trialConn, x *receivedFrame) Problem {
 			return ""
 		}
 		return HangUp
+	case t.isPromotion(e, x):
+		return Promotion
 	case t.isDuplicate(e, x):
 		return Duplicate
 	}
@@ -37,6 +39,7 @@ func (t *trial) isDuplicate(e *trialConn, x *receivedFrame) bool {
 	case content == "":
 	case e.contents[content]:
 		return true
+	case t.meeting != nil && !t.meeting.hasSaid(e.who, e.quirks.Chat(x.value)): // see checkChat
 	case e.quirks.Chat(x.value) != "" && e.last != nil && e.last.n > x.n: // the recording did not end before this frame
 		for _, other := range t.trialConns {
 			if other.contents[content] {

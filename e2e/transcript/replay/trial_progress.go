@@ -44,6 +44,9 @@ func (t *trial) reportProgress() {
 	default:
 		what = "waiting for media"
 	}
+	if t.meeting != nil && t.meeting.pausing {
+		what = "pausing while a poll, a timer or another clock is running"
+	}
 	t.Progress(fmt.Sprintf("line %d, step %d of %d: %s (%s)", s.Line, t.at+1, len(t.script.Steps), what, time.Since(t.stepStart).Round(time.Second)))
 }
 

@@ -36,7 +36,7 @@ func (t *trial) updateRoster(e *trialConn, x *receivedFrame) {
 		r.announced = slices.DeleteFunc(r.announced, func(a announcement) bool { return a.who == e.who && values[transcript.KeyOf(a.id)] })
 		return
 	}
-	untracked := e.c.ignored || t.meeting.isClient(x.value)
+	untracked := e.c.ignored || t.meeting.isClient(x.value) || t.meeting != nil && markerKind(x.value) != ""
 	if untracked || e.dialled.T == 0 && t.isIgnored(e, x) {
 		return
 	}

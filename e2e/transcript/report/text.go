@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -48,7 +49,7 @@ func (t Text) Write(w io.Writer, r Result) error {
 		head, colour = "differs", "31"
 	}
 	fmt.Fprintf(&b, "%s  %s (%s)", t.paint(colour, head), t.clean(r.Name), r.Took.Round(time.Millisecond))
-	if text := summary(r.Findings); text != "" {
+	if text := summary(listFindings(r.Report)); text != "" {
 		b.WriteString(": " + text)
 	}
 	b.WriteString("\n")
@@ -60,11 +61,18 @@ func (t Text) Write(w io.Writer, r Result) error {
 	return err
 }
 
+// listFindings omits the harmless differences of a meeting, which has some in every run.
+func listFindings(r *replay.Report) []replay.Finding {
+	isMeeting := r.Script != nil && r.Script.Dialect == transcript.Meeting
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f replay.Finding) bool { return f.Minor && isMeeting })
+}
+
 func (t Text) findings(b *strings.Builder, r *replay.Report) {
-	for i := range r.Findings {
-		t.finding(b, &r.Findings[i])
+	listed := listFindings(r)
+	for i := range listed {
+		t.finding(b, &listed[i])
 	}
-	if n := len(r.Untried); n > 0 {
+	if n := len(r.Untried); n > 0 && len(listed) > 0 {
 		fmt.Fprintf(b, "  %d steps skipped because of earlier differences, starting at line %d\n", n, r.Untried[0])
 	}
 	if r.Same() {
