@@ -44,7 +44,7 @@ func learnCommand() *cobra.Command {
 	f.IntVar(&l.runs, "runs", 3, "number of consecutive runs that must find no new difference")
 	f.DurationVar(&l.timeout, "timeout", defaultReplayTimeout, "timeout of one run")
 	f.StringVar(&l.secrets, "secrets", "", "file with the values of secrets, as written by record --secrets")
-	f.StringArrayVar(&l.set, "set", nil, "set a transcript variable, such as room1=team; may be repeated")
+	f.StringArrayVar(&l.set, "set", nil, "set a transcript variable, such as room1=team, or a password as account:NAME=PASSWORD; may be repeated")
 	l.addTLSFlags(c)
 	l.tcpFlag(c)
 	l.addPlayFlags(c)

@@ -1,13 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
-	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -49,9 +49,9 @@ func replayCommand() *cobra.Command {
 	f := c.Flags()
 	r.targetFlag(c, "URL of the server: http, https, ws or wss, with an optional path prefix; tcp or tls for asn over plain TCP")
 	f.StringVar(&r.old, "compare", "", "URL of a second server, usually the old one; report only differences between the two")
-	f.DurationVar(&r.timeout, "timeout", defaultReplayTimeout, "timeout for one transcript")
+	f.DurationVar(&r.timeout, "timeout", defaultReplayTimeout, "timeout for one transcript, in addition to its polls, timers and other clocks")
 	f.StringVar(&r.secrets, "secrets", "", "file with the values of secrets, as written by record --secrets")
-	f.StringArrayVar(&r.set, "set", nil, "set a transcript variable, such as room1=team; may be repeated")
+	f.StringArrayVar(&r.set, "set", nil, "set a transcript variable, such as room1=team, or a password as account:NAME=PASSWORD; may be repeated")
 	f.BoolVar(&r.strict, "strict", false, "treat all extra frames from the server as differences")
 	f.BoolVar(&r.fresh, "fresh", false, "generate new rooms and names for hand-written transcripts too, so that they can run concurrently")
 	f.BoolVar(&r.pace, "pace", false, "wait out all recorded pauses")
@@ -93,33 +93,44 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 		text.Sides = [2]string{"old", "new"}
 	}
 	var mu sync.Mutex
-	results, err := r.playAll(files, func(name string) (report.Result, error) {
-		script, options, err := r.prepare(c, name, values)
-		if err != nil {
-			return report.Result{}, err
-		}
-		options.Progress = func(text string) {
+	results := make([]report.Result, len(files))
+	var failed error // ends the command with its own message and exit code
+	r.playAll(ctx, len(files), func(i int) {
+		played, err := r.playFile(ctx, c, files[i], worlds, replay.Options{Values: values, Progress: func(text string) {
 			mu.Lock()
 			defer mu.Unlock()
-			printProgress(c, name, text)
-		}
-		res := report.Result{Name: name, Report: r.playScript(ctx, script, worlds, options)}
+			printProgress(c, files[i], text)
+		}})
 		mu.Lock()
 		defer mu.Unlock()
-		report.Accept(accepted, res.Report)
-		if r.output == "json" {
-			return res, ctx.Err()
+		results[i] = report.Result{Name: files[i], Report: played}
+		report.Accept(accepted, played)
+		if failed = errors.Join(failed, err); err == nil && r.output != "json" {
+			failed = errors.Join(failed, text.Write(unescaped(c.OutOrStdout()), results[i]))
 		}
-		return res, errors.Join(text.Write(unescaped(c.OutOrStdout()), res), ctx.Err())
 	})
-	if err != nil {
-		return err
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
 	for _, a := range report.Unused(accepted) {
 		c.PrintErrf("unused entry in --accept: %s %s %s (%s)\n", a.Kind, a.Frame, a.Path, a.Reason)
 	}
-	return r.finish(c, results)
+	return errors.Join(failed, r.finish(c, results))
 }
+
+// playFile returns an error if a file cannot be played. The report then has the same error.
+func (r *replayer) playFile(ctx context.Context, c *cobra.Command, name string, worlds []replay.World, given replay.Options) (*replay.Report, error) {
+	script, options, err := r.prepare(c, name, given.Values)
+	if err != nil {
+		unread := &transcript.Script{Header: transcript.Header{Dialect: "unknown"}}
+		return &replay.Report{Script: cmp.Or(script, unread), Err: unplayedError{err}}, err
+	}
+	options.Progress = given.Progress
+	return r.playScript(ctx, script, worlds, options), nil
+}
+
+// unplayedError is the error of a file that is invalid, or lacks one of its needs.
+type unplayedError struct{ error }
 
 // prepare loads a transcript, and returns the options for it.
 func (r *replayer) prepare(c *cobra.Command, name string, values map[string]string) (script *transcript.Script, o replay.Options, err error) {
@@ -131,7 +142,7 @@ func (r *replayer) prepare(c *cobra.Command, name string, values map[string]stri
 		return nil, o, err
 	}
 	if o, err = r.options(c, &r.targetServer, script, values); err != nil {
-		return nil, o, fmt.Errorf("%s: %w", name, err)
+		return script, o, fmt.Errorf("%s: %w", name, err)
 	}
 	o.Strict, o.Pace = r.strict, r.pace
 	return script, o, nil
@@ -155,7 +166,7 @@ func (r *replayer) finish(c *cobra.Command, results []report.Result) error {
 	}
 	failed := 0
 	for _, res := range results {
-		if !res.Same() {
+		if !res.Same() && !errors.As(res.Err, &unplayedError{}) {
 			failed++
 		}
 	}
@@ -206,43 +217,26 @@ func (r *replayer) playScript(ctx context.Context, s *transcript.Script, worlds 
 
 // playTranscript replays one transcript, with real media.
 func playTranscript(ctx context.Context, s *transcript.Script, w replay.World, limit time.Duration, o replay.Options) *replay.Report {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, limit+replay.ClockTime(s))
 	defer cancel()
 	o.Framer = framer(s.Dialect)
 	return media.Try(ctx, s, w, o)
 }
 
-// playAll replays files concurrently and returns the results in file order. It stops at the first error.
-func (r *replayer) playAll(files []string, play func(name string) (report.Result, error)) ([]report.Result, error) {
-	results, errs := make([]report.Result, len(files)), make([]error, len(files))
-	next := make(chan int)
-	quit := make(chan struct{})
-	var stop sync.Once
+// playAll calls play for the indexes below n, up to --jobs concurrently.
+func (r *replayer) playAll(ctx context.Context, n int, play func(i int)) {
+	slots := make(chan struct{}, max(1, r.jobs))
 	var workers sync.WaitGroup
-	for range min(max(1, r.jobs), len(files)) {
+	for i := range n {
+		if slots <- struct{}{}; ctx.Err() != nil {
+			break
+		}
 		workers.Go(func() {
-			for i := range next {
-				if results[i], errs[i] = play(files[i]); errs[i] != nil {
-					stop.Do(func() { close(quit) })
-				}
-			}
+			play(i)
+			<-slots
 		})
 	}
-feed:
-	for i := range files {
-		select {
-		case next <- i:
-		case <-quit:
-			break feed
-		}
-	}
-	close(next)
 	workers.Wait()
-	i := slices.IndexFunc(errs, func(err error) bool { return err != nil })
-	if i >= 0 {
-		return nil, errs[i]
-	}
-	return results, nil
 }
 
 // textFormat returns the format of the text report: coloured and side by side on a terminal.

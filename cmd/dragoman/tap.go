@@ -34,7 +34,8 @@ func tapCommand() *cobra.Command {
 		Use: "tap ROOM", Short: "Record a room's next meeting on all nodes as one transcript", Args: cobra.ExactArgs(1),
 		Long: "Records the signalling of all clients of a room, in all dialects and on all nodes, until the last\n" +
 			"participant has left or you press Ctrl-C. Start it before the first client connects. The node needs\n" +
-			"transcripts.dir, and keeps a copy there. The file has names and chat, but no secrets and no media.",
+			"transcripts.dir, and keeps a copy there. The file has names and chat, but no media. The server's links and\n" +
+			"the credentials that clients have used are replaced; chat may contain other secrets.",
 		Example: "  dragoman tap team --out team.jsonl",
 	}
 	c.Flags().StringVar(&t.out, "out", "", "file to write the transcript to")

@@ -20,6 +20,7 @@ import (
 
 	"dragoman/cmd/ctl"
 	"dragoman/config"
+	"dragoman/config/textfile"
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/transcript"
@@ -174,7 +175,7 @@ func (p *playOptions) options(c *cobra.Command, s *targetServer, script *transcr
 
 func (p *playOptions) addPlayFlags(c *cobra.Command) {
 	httpOnlyFlag(c, &p.httpOnly)
-	c.Flags().BoolVar(&p.createRoom, "create-room", false, "create a temporary room for a meeting, with its settings, passwords and links, through the admin API at --url")
+	c.Flags().BoolVar(&p.createRoom, "create-room", false, "create a temporary room for a meeting, with its settings, passwords and links, through the admin API at --url or as its host")
 	p.node = nodeFlags(c)
 	c.Flags().StringVar(&p.accept, "accept", "", "file of accepted differences, one JSON object each, with dialect, frame, path, kind and a required reason")
 	c.Flags().StringVar(&p.keyFile, "livekit-key-file", "", "file with the line \"KEY: SECRET\", to sign LiveKit tokens (default: $LIVEKIT_API_KEY and $LIVEKIT_API_SECRET)")
@@ -189,12 +190,11 @@ func (p *playOptions) accepted() ([]report.Accepted, error) {
 	if p.accept == "" {
 		return nil, nil
 	}
-	f, err := os.Open(p.accept)
+	text, err := textfile.Read(p.accept)
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	all, err := report.ReadAccepted(f)
+	all, err := report.ReadAccepted(strings.NewReader(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", p.accept, err)
 	}
@@ -301,17 +301,16 @@ func transcriptFiles(args []string) (files []string, err error) {
 func readVariables(file string, set []string) (map[string]string, error) {
 	values := map[string]string{}
 	if file != "" {
-		f, err := os.Open(file)
+		text, err := textfile.Read(file)
 		if err != nil {
 			return nil, err
 		}
-		defer f.Close()
-		for d := json.NewDecoder(f); ; {
+		for d := json.NewDecoder(strings.NewReader(text)); ; {
 			err := d.Decode(&values)
 			if errors.Is(err, io.EOF) {
 				break
 			}
-			if err != nil { // the decoder's error might quote a secret
+			if err != nil || values == nil { // the decoder's error might quote a secret
 				return nil, fmt.Errorf("%s is invalid: expected JSON objects like {\"password1\":\"…\"}", file)
 			}
 		}
@@ -319,6 +318,7 @@ func readVariables(file string, set []string) (map[string]string, error) {
 	for _, s := range set {
 		name, value, ok := strings.Cut(s, "=")
 		if !ok {
+			name, _, _ = strings.Cut(name, ":") // a password may follow
 			return nil, usageError{fmt.Errorf("invalid --set %q: expected name=value", name)}
 		}
 		values[name] = value

@@ -111,3 +111,25 @@ func TestTranscriptCommandErrors(t *testing.T) {
 		}
 	}
 }
+
+// Files that cannot be played do not stop a suite, and all files may have a byte order mark.
+func TestSuiteWithBadFiles(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"a.jsonl": `{"transcript":1,"dialect":"ahoy"}` + "\n" + `{"who":"a","do":"di`,
+		"b.jsonl": `{"transcript":1,"dialect":"meeting","room":{"name":"team","settings":{}}}`,
+		"c.jsonl": `{"transcript":1,"dialect":"ahoy"}` + "\n" + `{"who":"a","do":"dial","path":"/","subprotocols":["conference-protocol"]}`,
+		"secrets": `{"password1":"x"}`,
+		"accept":  `{"reason":"known","frame":"none"}`,
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("\ufeff"+text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	junit := filepath.Join(dir, "junit.xml")
+	out := want(t, exitFailed, "replay", dir, "--target", "ws://"+startNode(t).Dialects["ahoy"], "--junit", junit,
+		"--secrets", filepath.Join(dir, "secrets"), "--accept", filepath.Join(dir, "accept"))
+	contains(t, out, "a.jsonl: line 2", "b.jsonl: the meeting needs", "matches")
+	xml, _ := os.ReadFile(junit)
+	contains(t, string(xml), `<testsuites tests="3" failures="0" errors="2"`)
+}
