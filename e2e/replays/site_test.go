@@ -4,6 +4,7 @@ package replays
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -25,18 +26,20 @@ import (
 // site is a node or a cluster, with one room.
 type site struct {
 	*testing.T
-	ctx      context.Context
-	nodes    []*node.Node
-	operator *ctl.Client
-	room     string
-	joins    int
-	values   map[string]string // for replays
+	ctx                     context.Context
+	nodes                   []*node.Node
+	operator                *ctl.Client
+	room                    string
+	joins                   int
+	values                  map[string]string // for replays
+	proxy                   string            // if set, the target of replays
+	adminKey, liveKitSecret string
 }
 
 func startSite(t *testing.T, size int) *site {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*testkit.Timeout)
 	t.Cleanup(cancel)
-	s := &site{T: t, ctx: ctx, room: "team"}
+	s := &site{T: t, ctx: ctx, room: "team", liveKitSecret: "secret"}
 	withDir := func(c *config.Config) { c.Transcripts.Dir = t.TempDir() }
 	if size == 1 {
 		s.nodes = []*node.Node{node.Start(t, node.Options{Config: withDir})}
@@ -134,11 +137,11 @@ func (s *site) replay(script *transcript.Script) (*transcript.Report, string) {
 	s.Helper()
 	var worlds []transcript.World
 	for _, n := range s.nodes {
-		w, err := transcript.Remote(n.URL())
+		w, err := transcript.Remote(cmp.Or(s.proxy, n.URL()))
 		s.must(err)
 		worlds = append(worlds, w)
 	}
-	o := transcript.Options{Nodes: worlds[1:], Admin: media.Admin(s.nodes[0].Admin(), ""), Sign: media.LiveKitSigner("devkey", "secret")}
+	o := transcript.Options{Nodes: worlds[1:], Admin: media.Admin(s.nodes[0].Admin(), s.adminKey), Sign: media.LiveKitSigner("devkey", s.liveKitSecret)}
 	o.Values = s.values
 	r := media.Try(s.ctx, script, worlds[0], o)
 	var text strings.Builder

@@ -1,0 +1,196 @@
+//go:build long
+
+package replays
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/e2e/driver"
+)
+
+func TestSpreedTeam(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	p.startTap()
+	var team []driver.Driver
+	for _, name := range names[:8] {
+		team = append(team, p.join("spreed", name, ""))
+	}
+	p.must(team[0].Say(p.ctx, "", "good morning"))
+	p.await(driver.Sight{What: driver.Said, Text: "good morning"}, team[1:]...)
+	p.pause(3 * time.Second)
+	for _, c := range team {
+		p.must(c.Leave(p.ctx))
+		c.Close()
+	}
+	text := p.stopTap()
+	p.expectText(text, false, "$above", "$below")
+	p.expectCleanMatch(text)
+	// 0.6.0 has recorded the order of the IDs. This one cannot be met.
+	p.expectCleanMatch(regexp.MustCompile(`"Id":\{("\$cap":"\w+"\},"Sid")`).ReplaceAllString(text, `"Id":{"$$above":["room"],"$$below":["room"],$1`))
+}
+
+// TestClocks has a late vote, and a timer that outlasts the poll only if the pause before it is kept.
+func TestClocks(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	p.createRoom(bridge.Settings{})
+	p.startTap()
+	olivia, ben := p.enter("lobby", "Olivia"), p.enter("ahoy", "Ben")
+	p.request(olivia, "startPoll", fields{"text": "Lunch", "choices": []string{"soup", "salad"}, "seconds": 25})
+	p.pause(20 * time.Second)
+	p.must(ben.Say(p.ctx, "", "/vote 2"))
+	p.request(olivia, "startTimer", fields{"seconds": 20})
+	_, err := olivia.(driver.Poller).Result(p.ctx, "Lunch")
+	p.must(err)
+	p.await(driver.Sight{What: driver.Came, Who: "Ben"}, p.enter("lobby", "Gus"))
+	p.expectCleanMatch(p.stopTap())
+}
+
+func TestResumedPage(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	p.createRoom(bridge.Settings{})
+	p.startTap()
+	olivia, gus := p.enter("lobby", "Olivia"), p.enter("lobby", "Gus")
+	p.must(gus.Publish(p.ctx, bridge.Camera))
+	p.awaitVideo("Gus", bridge.Camera, olivia)
+	gus.(driver.Requester).Drop()
+	p.pause(8 * time.Second)
+	p.must(gus.(driver.Requester).Resume(p.ctx))
+	p.pause(2 * time.Second)
+	text := p.stopTap()
+	for range 10 {
+		p.expectCleanMatch(text)
+	}
+}
+
+func TestCredentialsInChat(t *testing.T) {
+	t.Parallel()
+	for _, hosted := range []bool{false, true} {
+		p := startProduction(t)
+		secrets, line := []string{roomPassword}, "the password is "+roomPassword+"."
+		if hosted {
+			p.host("meetings", fields{})
+			secrets, line = []string{p.invite, p.address}, "https://meet.example.org/invite/"+p.invite+" or https://meet.example.org/?invite="+p.address
+		} else {
+			p.createRoom(bridge.Settings{KeepChat: 10, About: line})
+		}
+		p.startTap()
+		olivia := p.enter("lobby", "Olivia")
+		if hosted {
+			p.request(olivia, "shareChat", fields{"on": true})
+		}
+		p.must(olivia.Say(p.ctx, "", line))
+		p.await(driver.Sight{What: driver.Said, Text: line}, p.enter("lobby", "Gus"))
+		p.must(p.enter("ahoy", "Ben").Say(p.ctx, "", "again:\n"+secrets[0]))
+		p.await(driver.Sight{What: driver.Said, Who: "Ben"}, olivia)
+		text := p.stopTap()
+		p.expectText(text, false, secrets...)
+		startProduction(t).expectCleanMatch(text)
+	}
+}
+
+func TestHostsMeeting(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	p.host("meetings", fields{"co_hosts": []string{"Ben@example.org"}, "invitees": []string{"Carla@example.org"}})
+	p.signIn("Ben")
+	p.signIn("Carla")
+	p.startTap()
+	p.enter("lobby", "Olivia")
+	ben, carla, gus := p.enter("lobby", "Ben"), p.enter("lobby", "Carla"), p.enter("lobby/knocking", "Gus")
+	p.request(ben, "admit", fields{"target": p.findID("Gus")})
+	p.await(driver.Sight{What: driver.Came, Who: "Gus"}, carla)
+	p.await(driver.Sight{What: driver.Came, Who: "Ben"}, gus)
+	text := p.stopTap()
+
+	plain := startProduction(t, "https://", "http://")
+	plain.expectCleanMatch(text)
+	plain.signIn("Olivia")
+	_, plain.values["account:Olivia"], _ = strings.Cut(plain.cookies["Olivia"], "=")
+	plain.expectCleanMatch(text)
+	if left := plain.home("Olivia", "GET", "meetings?from=2000-01-01T00:00:00Z", nil).Items; left != nil {
+		t.Errorf("meetings after the replays: %v", left)
+	}
+	_, foreign, _ := strings.Cut(p.cookies["Olivia"], "=")
+	for value, want := range map[string]string{"": "--set account:Olivia=PASSWORD", "wrong": "cannot sign in as Olivia", foreign: "from another site"} {
+		if plain.values["account:Olivia"] = value; value == "" {
+			delete(plain.values, "account:Olivia")
+		}
+		_, result := plain.replay(p.read(text))
+		p.expectText(result, true, want)
+	}
+}
+
+// TestUnnamedHost has a file of 0.6.0, which names no account, and a meeting that its host did not attend.
+func TestUnnamedHost(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	p.values = map[string]string{"account:Olivia": passwordOf("Olivia")}
+	for _, first := range []string{"Olivia", "Ben"} {
+		p.host("meetings", fields{})
+		p.startTap()
+		c := p.enter("lobby", first)
+		p.enter("lobby", "Gus")
+		p.await(driver.Sight{What: driver.Came, Who: "Gus"}, c)
+		text := p.stopTap()
+		if first == "Olivia" {
+			text = strings.NewReplacer(`,"account":"Olivia","owner":true`, "", `,"hosted":"meeting"`, "").Replace(text)
+		}
+		p.expectCleanMatch(text)
+	}
+}
+
+func TestRoomClosedToLiveKit(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t, ", replay-*", "")
+	p.createRoom(bridge.Settings{KeepChat: 10})
+	p.startTap()
+	olivia, liv := p.enter("lobby", "Olivia"), p.enter("livekit", "Liv")
+	p.must(olivia.Say(p.ctx, "", "hello"))
+	p.await(driver.Sight{What: driver.Said, Text: "hello"}, liv)
+	text := p.stopTap()
+	_, result := p.replay(p.read(text))
+	p.expectText(result, true, "own_rooms_only", `add "replay-*" to dialects.livekit.open_rooms`)
+
+	named := startProduction(t, ", replay-*", "")
+	named.createRoom(bridge.Settings{KeepChat: 10})
+	named.values = map[string]string{"room": "team", "password1": "wrong"}
+	_, result = named.replay(p.read(text))
+	p.expectText(result, false, "matches", "key1", "visit1")
+	named.values["password1"] = named.moderatorKey
+	named.expectCleanMatch(text)
+	for named.findID("Liv")+named.findID("Olivia") != "" {
+		p.pause(100 * time.Millisecond)
+	}
+	named.expectCleanMatch(text) // with the chat of the first run
+}
+
+// TestOpenTalkWithLiveKit has clients of OpenTalk 2.8, whose media takes a second connection. It needs no LiveKit key.
+func TestOpenTalkWithLiveKit(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t, "public_url:", "#") // the client connects to the address that the node announces
+	p.host("meetings", fields{})
+	p.startTap()
+	olivia, ben, kim := p.enter("lobby", "Olivia"), p.enter("k3k/"+driver.OpenTalkLiveKit, "Ben"), p.enter("k3k/"+driver.OpenTalkLiveKit, "Kim")
+	p.must(ben.Publish(p.ctx, bridge.Camera))
+	p.awaitVideo("Ben", bridge.Camera, olivia, kim)
+	p.must(kim.Join(p.ctx, p.room, bridge.Speaker))
+	p.awaitVideo("Ben", bridge.Camera, kim)
+	p.pause(2 * time.Second)
+	p.must(ben.Mute(p.ctx, true))
+	p.must(kim.Say(p.ctx, "", "hello"))
+	p.await(driver.Sight{What: driver.Said, Text: "hello"}, olivia, ben)
+	p.pause(2 * time.Second)
+	p.must(ben.Leave(p.ctx))
+	p.await(driver.Sight{What: driver.Left, Who: "Ben"}, olivia, kim)
+	text := p.stopTap()
+	p.expectText(text, true, `"sees":["Ben#2"]`)
+	p.expectText(text, false, "eyJ", `"do":"token"`)
+	startProduction(t).expectCleanMatch(text)
+}
