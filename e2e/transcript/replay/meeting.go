@@ -163,9 +163,13 @@ func (t *trial) await(ctx context.Context, e *trialConn, within time.Duration, h
 // detectionTime is how long the server may take to notice a mute or an unmute that a client does not signal.
 const detectionTime = 2000 // ms
 
-// trackMicrophones follows a step that switches a device. The recording has a Spreed client's silence when the server has
-// detected it, so the next ones start now. Waiting for each in turn would be slower than the meeting.
-func (t *trial) trackMicrophones(ctx context.Context, s *transcript.Step) {
+// switchMedia switches a device, or closes a peer connection.
+// The recording has a Spreed client's silence when the server has detected it, so the next ones start now. Waiting for each
+// in turn would be slower than the meeting.
+func (t *trial) switchMedia(ctx context.Context, s *transcript.Step) {
+	if err := t.media(ctx, s); s.Hangs == "" { // a call that has lost a race has no peer connection
+		t.recordResult(s, err)
+	}
 	if s.Publish == "microphone" {
 		t.meeting.switching[s.Who+"/on"] = s.T + detectionTime
 	}
@@ -203,8 +207,7 @@ func (t *trial) meetingStep(ctx context.Context, s *transcript.Step) bool {
 	case isMediaCheck(s):
 		t.expectFlows(ctx, e, s)
 	case s.Do == "media" && e.view == nil: // peer connections outlive their WebSocket
-		t.recordResult(s, t.media(ctx, s))
-		t.trackMicrophones(ctx, s)
+		t.switchMedia(ctx, s)
 	case s.Dir == "<" && s.Msg.Set && !e.c.Over:
 		t.expectFact(ctx, e, s)
 	case s.Channel != "":
@@ -212,16 +215,21 @@ func (t *trial) meetingStep(ctx context.Context, s *transcript.Step) bool {
 		t.recordResult(s, t.sendData(ctx, e, s))
 		t.awaitChat(ctx, s)
 	case s.Dir == ">":
-		if e.quirks.MayAdmit(s.Msg.V) { // a leak must not pass for a result of this request
-			t.flushBefore(ctx, s)
-		}
-		t.noteSent(e, s)
-		e.encoding = s.Encoding
-		return t.yieldCall(ctx, e, s)
+		return t.prepareRequest(ctx, e, s)
 	default:
 		return false
 	}
 	return true
+}
+
+// prepareRequest reports whether a step's request must not be sent.
+func (t *trial) prepareRequest(ctx context.Context, e *trialConn, s *transcript.Step) bool {
+	if e.quirks.MayAdmit(s.Msg.V) { // a leak must not pass for a result of this request
+		t.flushBefore(ctx, s)
+	}
+	t.noteSent(e, s)
+	e.encoding = s.Encoding
+	return t.yieldCall(ctx, e, s) || t.answersNobody(e, s)
 }
 
 func (t *trial) noteSent(e *trialConn, s *transcript.Step) {

@@ -67,3 +67,9 @@ func (t *trial) answerCalls(ctx context.Context) {
 		}
 	}
 }
+
+// answersNobody reports whether a step answers the call of a participant who has already gone; see hasSenderGone.
+func (t *trial) answersNobody(e *trialConn, s *transcript.Step) bool {
+	partner := quirks.CallPartner(t.preview(s), "Answer")
+	return e.facts.NameOf(partner) != "" && !e.facts.Has("participant", partner)
+}

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
@@ -47,7 +48,7 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 			return t.hasMissedGhost(e, s)
 		}
 		found, seen = t.findMatch(e, s, 0), e.count
-		return found >= 0 || t.skipsTo(e, later) || unsettled && !needed && t.differsInMedia(e, s) || t.isJoinRefused(e)
+		return found >= 0 || t.isPointless(e, s, later, unsettled && !needed)
 	})
 	tolerated := e.replaced || found < 0 && unsettled && t.differsInMedia(e, s)
 	unmatched := found < 0 && !tolerated
@@ -60,6 +61,30 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 	if found >= 0 {
 		t.consumeFact(e, s, found)
 	}
+}
+
+// isPointless reports whether a step's message will not arrive any more. anyMedia accepts a state with other media.
+func (t *trial) isPointless(e *trialConn, s *transcript.Step, later []*transcript.Step, anyMedia bool) bool {
+	return t.skipsTo(e, later) || t.hasSenderGone(e, s) || anyMedia && t.differsInMedia(e, s) || t.isJoinRefused(e)
+}
+
+// hasSenderGone reports whether a call or a chat message has lost a race with a move or a removal, which the recording
+// has right afterwards. The client's own call to that participant is then void.
+func (t *trial) hasSenderGone(e *trialConn, s *transcript.Step) bool {
+	pattern, _ := resolve(s.Msg.V, t.vars).(map[string]any)
+	partner := cmp.Or(quirks.CallPartner(pattern, "Answer"), quirks.CallPartner(pattern, "Offer"))
+	from := cmp.Or(partner, lkview.Text(pattern["chat"], "from"))
+	if from == "" || e.facts.Has("participant", from) {
+		return false
+	}
+	for i := t.at; i < len(t.script.Steps) && t.script.Steps[i].T-s.T < raceTime; i++ {
+		next := &t.script.Steps[i]
+		if next.Who == s.Who && lkview.Flag(next.Msg.V, "gone") && lkview.Text(resolve(next.Msg.V, t.vars), "id") == from {
+			e.offers = slices.DeleteFunc(e.offers, func(o sentOffer) bool { return o.peer == e.calls[partner].Name })
+			return partner != "" || e.facts.NameOf(from) != ""
+		}
+	}
+	return false
 }
 
 func (t *trial) isJoinRefused(e *trialConn) bool { return len(e.states) == 0 && t.findRefusal(e) >= 0 }
