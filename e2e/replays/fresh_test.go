@@ -164,8 +164,8 @@ func TestSecretVotes(t *testing.T) {
 	_, err := kim.(driver.Poller).Result(s.ctx, "Lunch")
 	s.must(err)
 	text := s.stopTap()
-	s.expectText(text, true, `"chosen":[0]`, `"choice_id":0`, "/vote 1")
-	s.expectText(text, false, "vote 2", "Your vote", `"count`)
+	s.expectText(text, true, `"chosen":[0]`, `"choice_id":0`, `"$votes":3`, "/vote 1")
+	s.expectText(text, false, "vote 2", "Your vote", `"count":`, `"counts":[`)
 	s.expectMatch(text)
 }
 

@@ -153,7 +153,8 @@ func (t *trial) laterStates(s *transcript.Step) (later []*transcript.Step) {
 	for i := t.at + 1; subject != "" && i < len(t.script.Steps) && t.script.Steps[i].T-s.T < transientTime; i++ {
 		next := &t.script.Steps[i]
 		sameSubject := next.Who == s.Who && subjectOf(next.Msg.V) == subject && !t.meeting.expiresBetween(s, next)
-		if sameSubject && (!lkview.Flag(next.Msg.V, "gone") || next.T-s.T < mediaTime) {
+		brief := next.T-s.T < mediaTime || lkview.Text(s.Msg.V, "state") == "elsewhere" && next.T-s.T < raceTime // moves have no order
+		if sameSubject && (!lkview.Flag(next.Msg.V, "gone") || brief) {
 			later = append(later, next)
 		}
 	}
