@@ -86,3 +86,10 @@ func replaceMembers(v *View, members map[string]any) (all []any) {
 	}
 	return all
 }
+
+// MissesPublisher reports whether a response refuses an NkMEDIA subscription because its publisher does not exist.
+func MissesPublisher(v any) bool {
+	const invalidPublisher = "304005"
+	m, _ := v.(map[string]any)
+	return at(m, "data", "code") == invalidPublisher
+}

@@ -167,6 +167,9 @@ const detectionTime = 2000 // ms
 // The recording has a Spreed client's silence when the server has detected it, so the next ones start now. Waiting for each
 // in turn would be slower than the meeting.
 func (t *trial) switchMedia(ctx context.Context, s *transcript.Step) {
+	if s.Hangs != "" { // it must not overtake the request that ends the call
+		t.flush(ctx, t.trialConns[s.Who])
+	}
 	if err := t.media(ctx, s); s.Hangs == "" { // a call that has lost a race has no peer connection
 		t.recordResult(s, err)
 	}

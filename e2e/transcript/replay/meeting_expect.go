@@ -30,6 +30,10 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 		t.recordResult(s, t.sendAll(e, []any{leave}))
 	case partner != "":
 		t.expectAnswer(ctx, e, s, partner)
+	case quirks.MissesPublisher(pattern): // the subscription has raced with the end of its stream
+		t.flush(ctx, e)
+		e.ignorePatterns = append(e.ignorePatterns, s.Msg.V)
+		e.waiting = slices.DeleteFunc(e.waiting, func(x *receivedFrame) bool { return x.Kind == want.Kind })
 	case want.IsResponse():
 		t.expectKind(ctx, e, s, want.Kind)
 	case t.findMatch(e, s, 0) >= 0 || !t.keepsState(e, want.State):
@@ -221,4 +225,14 @@ func (t *trial) differsInMedia(e *trialConn, s *transcript.Step) bool {
 		}
 	}
 	return false
+}
+
+// isOfOther reports whether a message cannot be a step's, although it may match: a new entity is not a known one of the
+// same name, and a notice is not from a user.
+func (t *trial) isOfOther(s *transcript.Step, x *receivedFrame) bool {
+	pattern, _ := s.Msg.V.(map[string]any)
+	if lkview.Text(pattern["id"], "$cap") != "" && t.trialConns[s.Who].states[x.State] != nil {
+		return true
+	}
+	return quirks.ExpectedNotice(pattern) != "" && t.isOfUser(s.Who, x)
 }

@@ -135,7 +135,7 @@ func (x *receivedFrame) payloadFor(s *transcript.Step) (v any, ok bool) {
 func (t *trial) compare(s *transcript.Step, x *receivedFrame) []transcript.Difference {
 	v, ok := x.payloadFor(s)
 	switch {
-	case !ok, t.meeting != nil && quirks.ExpectedNotice(s.Msg.V) != "" && t.isOfUser(s.Who, x):
+	case !ok, t.meeting != nil && t.isOfOther(s, x):
 		return []transcript.Difference{{Path: "$", Want: transcript.Show(stepPattern(s)), Got: x.String(), Kind: transcript.Changed}}
 	case s.Binary != nil:
 		if v != stepPattern(s) {
