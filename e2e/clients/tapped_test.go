@@ -56,7 +56,9 @@ func TestTappedMeeting(t *testing.T) {
 		}
 	}
 	for _, p := range s.pages[1:] {
-		host.call("whisper", p.name)
+		if p.dialect != "ahoy" { // it has no private chat
+			host.call("whisper", p.name)
+		}
 	}
 	host.call("mute", true)
 	s.awaitRoom("the mute", func(streams []admin.Stream) bool {
