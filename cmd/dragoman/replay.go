@@ -30,6 +30,7 @@ type replayer struct {
 	strict, pace, fresh         bool
 	timeout                     time.Duration
 	jobs                        int
+	logins                      replay.Logins
 }
 
 func replayCommand() *cobra.Command {
@@ -144,7 +145,7 @@ func (r *replayer) prepare(c *cobra.Command, name string, values map[string]stri
 	if o, err = r.options(c, &r.targetServer, script, values); err != nil {
 		return script, o, fmt.Errorf("%s: %w", name, err)
 	}
-	o.Strict, o.Pace = r.strict, r.pace
+	o.Strict, o.Pace, o.Logins = r.strict, r.pace, &r.logins
 	return script, o, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -151,6 +152,9 @@ func (p *production) newClient(dialect, name string) (c driver.Driver) {
 	dialect, habit, _ := strings.Cut(dialect, "/")
 	o := driver.Options{Name: name, Habit: habit, Cookie: p.cookies[name], Media: synth.Config{Sparse: true, FewCodecs: true}}
 	o.Addr, o.Path = p.nodes[0].Place(dialect)
+	o.DialMedia = func(ctx context.Context, network, _ string) (net.Conn, error) { // the node announces its public_url
+		return new(net.Dialer).DialContext(ctx, network, o.Addr)
+	}
 	switch {
 	case o.Cookie != "":
 	case name == names[0]:

@@ -194,3 +194,44 @@ func TestOpenTalkWithLiveKit(t *testing.T) {
 	p.expectText(text, false, "eyJ", `"do":"token"`)
 	startProduction(t).expectCleanMatch(text)
 }
+
+func TestReplayDeletesOnlyItsRecording(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	p.host("meetings", fields{})
+	p.startTap()
+	p.request(p.enter("lobby", "Olivia"), "record", fields{"on": true})
+	p.pause(time.Second)
+	p.expectCleanMatch(p.stopTap())
+	if left := p.home("Olivia", "GET", "recordings", nil).Items; len(left) != 1 {
+		t.Errorf("got %v, want only the original recording", left)
+	}
+}
+
+// TestRacedCommand expects the reply that a running recording causes, after the recording's stop.
+func TestRacedCommand(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	p.createRoom(bridge.Settings{})
+	p.startTap()
+	olivia, ben := p.enter("lobby", "Olivia"), p.enter("lobby", "Ben")
+	for _, on := range []bool{true, false} {
+		p.request(olivia, "record", fields{"on": on})
+		p.pause(time.Second)
+	}
+	p.must(ben.Say(p.ctx, "", "/consent no"))
+	p.pause(time.Second)
+	text := strings.Replace(p.stopTap(), "command.consent.objected", "notice.recording.excluded", 1)
+	for gap, matches := range map[float64]bool{4: true, 500: false} {
+		script, last := p.read(text), map[string]int{}
+		for i, s := range script.Steps {
+			if msg, _ := s.Msg.V.(fields); msg["type"] == "record" || msg["type"] == "say" {
+				last[s.Who] = i
+			}
+		}
+		script.Steps[last["Olivia"]].T = script.Steps[last["Ben"]].T - gap
+		if r, result := p.replay(script); r.Same() != matches {
+			t.Errorf("%v ms apart: %s", gap, result)
+		}
+	}
+}

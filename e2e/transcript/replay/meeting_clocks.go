@@ -79,6 +79,9 @@ func findClocks(script *transcript.Script) (all []*clock) {
 			start(i, milliseconds(absence(script, i))).lost = transcript.ParticipantOf(s.Who)
 		case s.Dir == ">" && rules[s.Who] != nil:
 			name, d := rules[s.Who].Clock(s.Msg.V)
+			if name == "" || wasRefused(rules[s.Who], script.Steps[i:]) {
+				continue
+			}
 			own := name + " of " + transcript.ParticipantOf(s.Who) // each breakout room has its own clocks
 			if d > 0 {
 				running[name] = start(i, d)
@@ -89,6 +92,21 @@ func findClocks(script *transcript.Script) (all []*clock) {
 		}
 	}
 	return slices.DeleteFunc(all, func(c *clock) bool { return c.to == c.from || c.to > script.Steps[len(script.Steps)-1].T })
+}
+
+// wasRefused reports whether the recorded response to the first step is an error. k3k's requests have no ID, so the next
+// message of their namespace counts, up to the client's next request in it.
+func wasRefused(rules *quirks.Dialect, steps []transcript.Step) bool {
+	request := &steps[0]
+	namespace, result := lkview.Text(request.Msg.V, "namespace"), fmt.Sprint("result ", lkview.Number(request.Msg.V, "id"))
+	for i := 1; i < len(steps) && steps[i].T-request.T < transientTime; i++ {
+		s := &steps[i]
+		related := namespace != "" && lkview.Text(s.Msg.V, "namespace") == namespace || rules.Frame(s.Msg.V).Kind == result
+		if s.Who == request.Who && related {
+			return quirks.Refuses(s.Msg.V)
+		}
+	}
+	return false
 }
 
 func timeLimit(room *transcript.Room) time.Duration {

@@ -22,6 +22,11 @@ func TestOnlyExpiredClocksTakeTime(t *testing.T) {
 		want  time.Duration
 	}{
 		{poll, time.Minute},
+		{poll + `{"who":"a","dir":">","t":20,"msg":{"id":2,"type":"startPoll","seconds":30}}
+{"who":"a","dir":"<","t":21,"msg":{"type":"result","data":{"id":1}}}
+{"who":"a","dir":"<","t":22,"msg":{"type":"result","data":{"id":2,"error":"exists"}}}`, time.Minute},
+		{poll + `{"who":"b","dir":">","t":20,"msg":{"namespace":"polls","payload":{"action":"finish"}}}
+{"who":"b","dir":"<","t":21,"msg":{"namespace":"polls","payload":{"message":"error"}}}`, time.Minute},
 		{poll + `{"who":"b","dir":">","t":50000,"msg":{"namespace":"polls","payload":{"action":"finish"}}}`, 0},
 		{`{"who":"b","dir":">","t":10,"msg":{"namespace":"breakout","payload":{"action":"start","duration":90}}}`, 90 * time.Second},
 		{`{"who":"a","dir":">","t":10,"msg":{"type":"startTimer","seconds":600}}`, 0},

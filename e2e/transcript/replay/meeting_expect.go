@@ -3,6 +3,7 @@ package replay
 import (
 	"cmp"
 	"context"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -36,8 +37,39 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 		e.waiting = slices.DeleteFunc(e.waiting, func(x *receivedFrame) bool { return x.Kind == want.Kind })
 	case want.IsResponse():
 		t.expectKind(ctx, e, s, want.Kind)
+	case t.isRacedReply(s):
+		t.acceptIfSent(ctx, e, s)
 	case t.findMatch(e, s, 0) >= 0 || !t.keepsState(e, want.State):
 		t.awaitFact(ctx, e, s, want)
+	}
+}
+
+// isRacedReply reports whether the current step expects the first notice after a chat command that raced with another
+// client's request. The server may have executed the two in either order, and the kind of the reply depends on that.
+func (t *trial) isRacedReply(s *transcript.Step) bool {
+	const overlap = 100 // ms
+	if quirks.ExpectedNotice(s.Msg.V) == "" {
+		return false
+	}
+	steps := t.script.Steps[:t.at]
+	for i := t.at - 1; i >= 0 && s.T-steps[i].T < raceTime; i-- {
+		switch own := &steps[i]; {
+		case own.Who != s.Who:
+		case quirks.ExpectedNotice(own.Msg.V) != "":
+			return false
+		case strings.HasPrefix(t.textOf(own), "/"):
+			return slices.ContainsFunc(steps, func(other transcript.Step) bool {
+				return other.Who != s.Who && other.Dir == ">" && math.Abs(other.T-own.T) < overlap && t.isDeliberate(&other)
+			})
+		}
+	}
+	return false
+}
+
+// acceptIfSent consumes a step's message if it arrives soon.
+func (t *trial) acceptIfSent(ctx context.Context, e *trialConn, s *transcript.Step) {
+	if t.await(ctx, e, shortTimeout, func() bool { return t.findMatch(e, s, 0) >= 0 }) {
+		t.consumeFact(e, s, t.findMatch(e, s, 0))
 	}
 }
 

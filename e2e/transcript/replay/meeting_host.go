@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"dragoman/dialects/transcript"
@@ -104,7 +105,7 @@ func (t *trial) signIn(ctx context.Context, account, secret string) (string, err
 	case account == "":
 		return "", errors.New("the file does not name the account: pass the session cookie or, for the host, only --set " + accountPrefix + "NAME=PASSWORD")
 	}
-	if err := user.do(ctx, http.MethodPost, "session", map[string]string{"user": account, "password": secret}, nil); err != nil {
+	if err := cmp.Or(t.Logins, &Logins{}).signIn(ctx, user, account, secret); err != nil {
 		return "", err
 	}
 	t.cleanups = append(t.cleanups, func(ctx context.Context) {
@@ -112,6 +113,33 @@ func (t *trial) signIn(ctx context.Context, account, secret string) (string, err
 	})
 	return user.cookie, nil
 }
+
+// Logins stores refused passwords, because each attempt counts in the account's login rate limit. The zero value is ready
+// for concurrent use.
+type Logins struct {
+	mu      sync.Mutex          // held during an attempt
+	refused map[[3]string]error // by server, account and password
+}
+
+func (l *Logins) signIn(ctx context.Context, user *homeClient, account, password string) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	key := [3]string{user.world.Base().String(), account, password}
+	if err := l.refused[key]; err != nil {
+		return err
+	}
+	err := user.do(ctx, http.MethodPost, "session", map[string]string{"user": account, "password": password}, nil)
+	if errors.As(err, &unauthorizedError{}) {
+		if l.refused == nil {
+			l.refused = map[[3]string]error{}
+		}
+		l.refused[key] = err
+	}
+	return err
+}
+
+// unauthorizedError is a response with status 401.
+type unauthorizedError struct{ error }
 
 // createHostedRoom creates the meeting or room with its invitations, and adds them to Values.
 func (t *trial) createHostedRoom(ctx context.Context) error {
@@ -221,7 +249,11 @@ func (c *homeClient) do(ctx context.Context, method, route string, in, out any) 
 	}
 	var refusal struct{ Error string }
 	_ = body.Decode(&refusal) // other handlers send no JSON
-	return errors.New(cmp.Or(refusal.Error, resp.Status+"; check --target and lobby.sign_in"))
+	err = errors.New(cmp.Or(refusal.Error, resp.Status+"; check --target and lobby.sign_in"))
+	if resp.StatusCode == http.StatusUnauthorized {
+		return unauthorizedError{err}
+	}
+	return err
 }
 
 // deleteRoom cancels the room's meeting, or else deletes the room.

@@ -138,6 +138,7 @@ func (t *trial) prepareMeeting(ctx context.Context) (err error) {
 	} else if err := t.createRoom(ctx); err != nil {
 		return fmt.Errorf("cannot create the meeting's room through the admin API: %w", err)
 	}
+	t.cleanups = append(t.cleanups, t.cleanUpRecordings)
 	return t.createLinks(ctx)
 }
 

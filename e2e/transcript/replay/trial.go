@@ -47,6 +47,8 @@ type Options struct {
 	Nodes []World
 	// Admin creates the room of a meeting with its passwords and links, unless Values names a room; may be nil.
 	Admin Admin
+	// Logins is shared by the replays of a suite, so that they try a wrong password only once; may be nil.
+	Logins *Logins
 
 	keep     bool // store received messages for Learn
 	failFast bool // stop at the first refusal or failed peer connection
