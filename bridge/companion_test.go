@@ -49,8 +49,12 @@ func TestCompanionHasOnlyMedia(t *testing.T) {
 	c := newScene(t, bridge.Spec{})
 	media, viewer := c.joinCompanion(c.mo.CompanionTicket()), c.joinCompanion(c.mo.ViewerTicket())
 	for _, command := range []bridge.Command{
-		bridge.Say{ID: bridge.NewMessageID(), Text: "hi"}, bridge.Kick{Target: id(c.ann)}, bridge.Unpublish{ID: c.cam},
-		bridge.Rename{Name: "Eve"}, bridge.SetConsent{}, bridge.Vote{},
+		bridge.Say{ID: bridge.NewMessageID(), Text: "hi"},
+		bridge.Kick{Target: id(c.ann)},
+		bridge.Unpublish{ID: c.cam},
+		bridge.Rename{Name: "Eve"},
+		bridge.SetConsent{},
+		bridge.Vote{},
 	} {
 		expectCode(t, media.Try(command), bridge.Forbidden)
 	}
@@ -100,7 +104,7 @@ func TestCompanionEndsWithTheMembership(t *testing.T) {
 			c.joinCompanion(c.bob.CompanionTicket())
 		},
 		"revocation": func(c *scene) {
-			for _, s := range c.Local.Sessions() {
+			for _, s := range c.Sessions() {
 				if s.Self == id(c.bob) {
 					bridge.EndRevoked(ctx(t), []bridge.LocalSession{s})
 				}
