@@ -11,6 +11,9 @@ import (
 // maxSenders is the default of media.max_speakers. Above it, forwarding depends on who is talking.
 const maxSenders = 8
 
+// minMute is how long a gate must have been closed to count as a mute. A move closes it briefly too.
+const minMute = 100 * time.Millisecond
+
 // flows derives from a meeting's entries which client receives whose media.
 type flows struct {
 	pending []entry // not applied yet
@@ -76,7 +79,8 @@ func (f *flows) list(since time.Duration) map[flow]bool {
 			continue
 		}
 		gate, silence := factKey{fact: forwarded, pub: key.pub, track: key.track}, factKey{fact: silent, pub: key.pub, track: key.track}
-		one := flow{from: source.Owner, to: to, pub: key.pub, track: key.track, screen: source.On, muted: is(false, gate)}
+		muted := is(false, gate) && f.facts[gate].since < since-minMute
+		one := flow{from: source.Owner, to: to, pub: key.pub, track: key.track, screen: source.On, muted: muted}
 		flowing := is(true, gate) && is(false, silence) && is(false, factKey{paused, key.peer, key.pub, key.track})
 		if one.muted || flowing {
 			all[one] = true

@@ -20,6 +20,9 @@ const transientTime = 15_000 // ms
 // raceTime is the recorded time within which the actions of different users count as concurrent.
 const raceTime = 3000 // ms
 
+// overlapTime is the recorded time within which the server may still be executing a request.
+const overlapTime = 100 // ms
+
 // expectFact waits for a message of the client's quirks.View.
 func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step) {
 	pattern := resolve(s.Msg.V, t.vars)
@@ -41,13 +44,23 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 		t.acceptIfSent(ctx, e, s)
 	case t.findMatch(e, s, 0) >= 0 || !t.keepsState(e, want.State):
 		t.awaitFact(ctx, e, s, want)
+	case t.isRenewal(s):
+		t.acceptIfSent(ctx, e, s)
 	}
+}
+
+// isRenewal reports whether the current step expects the end of a stream whose owner has just switched a device. The server
+// then announces the stream again, and an earlier subscription would lack the new track.
+func (t *trial) isRenewal(s *transcript.Step) bool {
+	owner := lkview.Text(resolve(s.Msg.V, t.vars), "name")
+	return lkview.Flag(s.Msg.V, "gone") && slices.ContainsFunc(t.script.Steps[:t.at], func(o transcript.Step) bool {
+		return o.Publish != "" && s.T-o.T < overlapTime && transcript.ParticipantOf(o.Who) == owner
+	})
 }
 
 // isRacedReply reports whether the current step expects the first notice after a chat command that raced with another
 // client's request. The server may have executed the two in either order, and the kind of the reply depends on that.
 func (t *trial) isRacedReply(s *transcript.Step) bool {
-	const overlap = 100 // ms
 	if quirks.ExpectedNotice(s.Msg.V) == "" {
 		return false
 	}
@@ -59,7 +72,7 @@ func (t *trial) isRacedReply(s *transcript.Step) bool {
 			return false
 		case strings.HasPrefix(t.textOf(own), "/"):
 			return slices.ContainsFunc(steps, func(other transcript.Step) bool {
-				return other.Who != s.Who && other.Dir == ">" && math.Abs(other.T-own.T) < overlap && t.isDeliberate(&other)
+				return other.Who != s.Who && other.Dir == ">" && math.Abs(other.T-own.T) < overlapTime && t.isDeliberate(&other)
 			})
 		}
 	}
