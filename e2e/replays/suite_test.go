@@ -34,6 +34,27 @@ func TestSpreedTeam(t *testing.T) {
 	p.expectCleanMatch(regexp.MustCompile(`"Id":\{("\$cap":"\w+"\},"Sid")`).ReplaceAllString(text, `"Id":{"$$above":["room"],"$$below":["room"],$1`))
 }
 
+// TestClosedPageEndsAllCalls removes the end of a call from the file, as if only the replay had that call.
+func TestClosedPageEndsAllCalls(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	p.createRoom(bridge.Settings{})
+	p.startTap()
+	p.enter("lobby", "Olivia")
+	p.enter("lobby", "Carla")
+	ben := p.enter("spreed", "Ben")
+	p.must(ben.Publish(p.ctx, bridge.Camera))
+	p.pause(3 * time.Second)
+	p.must(ben.Leave(p.ctx))
+	p.pause(time.Second)
+	text := regexp.MustCompile(`.*"hangs_up".*\n`).ReplaceAllString(p.stopTap(), "")
+	byes := regexp.MustCompile(`.*"unload".*\n`).FindAllString(text, -1)
+	if len(byes) != 2 {
+		t.Fatalf("the page has ended %d calls, want 2", len(byes))
+	}
+	p.expectCleanMatch(strings.Replace(text, byes[0], "", 1))
+}
+
 // TestClocks has a late vote, and a timer that outlasts the poll only if the pause before it is kept.
 func TestClocks(t *testing.T) {
 	t.Parallel()

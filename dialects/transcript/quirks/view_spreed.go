@@ -82,3 +82,14 @@ func AnswerCall(v any, sdp func(offer string) string) any {
 	description := map[string]any{"type": "answer", "sdp": sdp(at(m, "Data", "Offer", "sdp"))}
 	return map[string]any{"Type": "Answer", "Answer": map[string]any{"Type": "Answer", "To": m["From"], "Answer": description}}
 }
+
+// IsUnload reports whether a request is the Bye of a Spreed page that is being closed.
+func IsUnload(v any) bool {
+	m, _ := v.(map[string]any)
+	return at(child(m, "Bye", "Bye"), "Reason") == "unload"
+}
+
+// Unload returns such a request for one call.
+func Unload(partner string) any {
+	return map[string]any{"Type": "Bye", "Bye": map[string]any{"Type": "Bye", "To": partner, "Bye": map[string]any{"Reason": "unload"}}}
+}

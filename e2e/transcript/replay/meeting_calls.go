@@ -73,3 +73,14 @@ func (t *trial) answersNobody(e *trialConn, s *transcript.Step) bool {
 	partner := quirks.CallPartner(t.preview(s), "Answer")
 	return e.facts.NameOf(partner) != "" && !e.facts.Has("participant", partner)
 }
+
+// endCallsOnUnload ends all calls of a page that is being closed. It may have more than in the recording, and the server
+// would wait for a client with a connected call to return.
+func (t *trial) endCallsOnUnload(e *trialConn) {
+	unloads := func(s transcript.Step) bool { return s.Who == e.who && quirks.IsUnload(s.Msg.V) }
+	if len(e.calls) > 0 && slices.ContainsFunc(t.script.Steps, unloads) {
+		for partner := range e.calls {
+			t.sendUnscripted(e, quirks.Unload(partner))
+		}
+	}
+}

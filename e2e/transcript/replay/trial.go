@@ -400,6 +400,7 @@ func (t *trial) redial(ctx context.Context, e *trialConn) *trialConn {
 
 // closeConn closes a connection and reports its unconsumed frames.
 func (t *trial) closeConn(ctx context.Context, e *trialConn, s *transcript.Step) {
+	t.endCallsOnUnload(e)
 	msg := websocket.FormatCloseMessage(cmp.Or(s.Code, websocket.CloseNormalClosure), "")
 	if s.Abrupt && t.meeting != nil {
 		e.c.Drop()
