@@ -114,6 +114,12 @@ func moderatorMute(m *meeting) {
 	m.do("the other way", func(ctx context.Context) error { return m.b.Hears(ctx, "Anna") })
 	m.admin(http.MethodPost, m.path()+"/mute", map[string]any{"participants": who, "track": "audio", "off": true}, nil)
 	m.flushEvents(m.a, m.b) // wait until Ben's node knows that the mute was lifted
+	if m.pair[1].Variant == driver.OpenTalkLiveKit {
+		// His media connection gets no chat, so a mute flushes its events.
+		m.do("mute", func(ctx context.Context) error { return m.a.Mute(ctx, true) })
+		m.saw(m.b, driver.Sight{What: driver.Muted, Who: "Anna"})
+		m.do("unmute", func(ctx context.Context) error { return m.a.Mute(ctx, false) })
+	}
 	m.do("unmute", func(ctx context.Context) error { return m.b.Mute(ctx, false) })
 	m.waitForMedia(m.all(), m.all())
 }
