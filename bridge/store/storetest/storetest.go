@@ -35,9 +35,13 @@ func tempDir(t testing.TB) string {
 		return t.TempDir()
 	}
 	t.Cleanup(func() {
-		if err := os.RemoveAll(dir); err != nil {
-			t.Error(err)
+		// sql.DB.Close does not wait for a connection that is being opened, which may still create SQLite's files.
+		for range 10 {
+			if err = os.RemoveAll(dir); err == nil {
+				return
+			}
 		}
+		t.Error(err)
 	})
 	return dir
 }
