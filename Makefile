@@ -49,7 +49,7 @@ build: ## build bin/dragoman
 	@mkdir -p bin
 	$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
 
-# Build constraints assign test files to the tiers; see docs/testing.md. GOGC trades memory for CPU time.
+# Build constraints assign test files to the tiers; see docs/reference/testing.md. GOGC trades memory for CPU time.
 test: ## run the test gate; needs only Go
 	GOGC=400 $(GO) test -p $(JOBS) ./...
 

@@ -29,12 +29,13 @@ func TestAlertRulesMatchTheManual(t *testing.T) {
 	}
 	metric, rules := regexp.MustCompile(`dragoman_\w+`), read("deploy/alerts.yaml")
 	for _, name := range metric.FindAllString(rules, -1) {
-		if !strings.Contains(read("../docs/metrics.md"), "`"+name+"`") {
+		if !strings.Contains(read("../docs/reference/metrics.md"), "`"+name+"`") {
 			t.Errorf("there is no metric %s", name)
 		}
 	}
-	pages, _ := filepath.Glob("../docs/*.md")
-	for _, page := range pages {
+	guides, _ := filepath.Glob("../docs/*.md")
+	reference, _ := filepath.Glob("../docs/reference/*.md")
+	for _, page := range append(guides, reference...) {
 		advice := regexp.MustCompile(`(?i)alert (on|if|when) [^.|]*`).FindAllString(read(page), -1)
 		for _, name := range metric.FindAllString(strings.Join(advice, " "), -1) {
 			if !strings.Contains(rules, name) {

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// TestImportFromAnotherModule follows docs/go-packages.md.
+// TestImportFromAnotherModule follows docs/reference/go-packages.md.
 func TestImportFromAnotherModule(t *testing.T) {
-	page, err := os.ReadFile("../docs/go-packages.md")
+	page, err := os.ReadFile("../docs/reference/go-packages.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -153,7 +153,7 @@ func (e endpoint) checkReply(ctx context.Context, c *checkup, r route, seen repl
 	if err := r.probeWebSocket(ctx, e.root()); err != nil {
 		return []Finding{{
 			e.key, "fail", "clients cannot connect: the reverse proxy at " + e.root() + " does not forward WebSockets: " + err.Error(),
-			"make the proxy forward the headers Upgrade and Connection: see docs/proxy-and-tls.md, or generate its configuration with \"dragoman config init --proxy\"",
+			"make the proxy forward the headers Upgrade and Connection: see docs/reference/proxy-and-tls.md, or generate its configuration with \"dragoman config init --proxy\"",
 		}}
 	}
 	found := []Finding{{e.key, "ok", e.root() + " reaches this node, including WebSockets (checked from inside)", ""}}

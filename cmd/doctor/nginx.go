@@ -31,7 +31,7 @@ func checkNginx(ctx context.Context, c *checkup) (found []Finding) {
 		found = append(found, Finding{
 			what, "fail",
 			fmt.Sprintf("%s listens on port %s, which %s has taken: reloads have no effect, and nginx will not start again", conflict.Site.Place, conflict.Site.Port, conflict.Stream.Place),
-			`change that line as in "Other sites on the proxy" in docs/network.md`,
+			`change that line as in "Other sites on the proxy" in docs/reference/network.md`,
 		})
 	}
 	if found == nil {

@@ -33,7 +33,7 @@ func checkPaths(ctx context.Context, c *checkup, r *serve.DryRun) []Finding {
 	}
 	return append(found, Finding{
 		what, "warn", text + "; none is on TCP port 443, so clients whose network allows only the web get no audio or video",
-		`let the node terminate TLS on port 443, or share the proxy's port: see "Media on port 443" in docs/network.md`,
+		`let the node terminate TLS on port 443, or share the proxy's port: see "Media on port 443" in docs/reference/network.md`,
 	})
 }
 

@@ -310,7 +310,7 @@ func writeSetup(c *cobra.Command, s config.Setup, file string) error {
 		if shared := s.SharedPortFiles(); s.Obstacle != "" {
 			t.row()
 			t.row("Install nginx.conf. This nginx cannot carry media on port 443, because " + s.Obstacle)
-			t.row(`Guests whose network allows only port 443 then have no audio or video: see "Media on port 443" in docs/network.md.`)
+			t.row(`Guests whose network allows only port 443 then have no audio or video: see "Media on port 443" in docs/reference/network.md.`)
 		} else if shared != nil {
 			t.row()
 			t.row("Install " + strings.Join(shared, " and ") + ", so that guests whose network allows only port 443 have audio and video.")

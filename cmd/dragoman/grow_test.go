@@ -97,7 +97,7 @@ func TestProcedureGrowOnOrdinaryHosts(t *testing.T) {
 		{"docker0", "203.0.113.", public + "; link add docker0 up type bridge; addr add 172.17.0.1/16 dev docker0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			page := strings.ReplaceAll(readSection(t, "cluster.md", "From one node to three"), "10.0.0.", c.subnet)
+			page := strings.ReplaceAll(readSection(t, "reference/cluster.md", "From one node to three"), "10.0.0.", c.subnet)
 			s := newSiteOn(t, newNamespaces(t, c.layout), "")
 			s.postgres = createDatabase(t, page)
 			s.follow(page)

@@ -140,6 +140,8 @@ func testInstall(t *testing.T, name string) {
 		"share/doc/dragoman/dragoman.yaml":              "# The shared listener",
 		"share/doc/dragoman/nginx.conf":                 "proxy_pass",
 		"share/doc/dragoman/LICENSE":                    "Apache License",
+		"share/doc/dragoman/docs/install.md":            "# Install",
+		"share/doc/dragoman/docs/reference/network.md":  "## Media on port 443",
 		"share/doc/dragoman/THIRD-PARTY-NOTICES":        "github.com/pion/webrtc/v4@",
 		"lib/sysusers.d/dragoman.conf":                  "u dragoman",
 	} {

@@ -187,7 +187,7 @@ func (s *site) expectData(node string) {
 
 func TestProcedureBackup(t *testing.T) {
 	s := newSite(t, "")
-	backup, restore, _ := strings.Cut(read(t, docsDir, "backup.md"), "## Restore")
+	backup, restore, _ := strings.Cut(read(t, docsDir, "reference/backup.md"), "## Restore")
 	restore, _, _ = strings.Cut(restore, "## Set the store")
 	contains(t, s.follow(backup), "backed up", "rooms 1", "ok")
 	s.shell(`dragoman store backup - 2>/dev/null | dragoman store check -`)
@@ -210,12 +210,12 @@ func TestProcedureGrow(t *testing.T) {
 	if s.postgres, err = server.Database(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, s.follow(readSection(t, "cluster.md", "From one node to three")), "restored", "postgres", "node1")
+	contains(t, s.follow(readSection(t, "reference/cluster.md", "From one node to three")), "restored", "postgres", "node1")
 	wait(t, "three nodes", func() bool { return strings.Count(s.admin("node1", "node list"), "\nnode") == 3 })
 	s.expectData("node3")
 
 	// The cluster then rotates its key without stopping.
-	first, rest, _ := strings.Cut(readSection(t, "backup.md", "Rotate the store's key"), "## 2.")
+	first, rest, _ := strings.Cut(readSection(t, "reference/backup.md", "Rotate the store's key"), "## 2.")
 	rest, _, _ = strings.Cut(rest, "## After a leak")
 	s.follow(first)
 	contains(t, s.shell(`! dragoman store rotate-key`), "node2, node3")
@@ -233,7 +233,7 @@ func TestProcedureGrow(t *testing.T) {
 
 func TestProcedureRotateKey(t *testing.T) {
 	s := newSite(t, "store:\n  key_file: /etc/dragoman/store.key\n")
-	rotate, leak, _ := strings.Cut(readSection(t, "backup.md", "Rotate the store's key"), "## After a leak")
+	rotate, leak, _ := strings.Cut(readSection(t, "reference/backup.md", "Rotate the store's key"), "## After a leak")
 	contains(t, s.follow(rotate), "no longer needed", "ok")
 	s.expectData("node1")
 	s.follow(leak)
@@ -245,10 +245,10 @@ func TestProcedureRotateKey(t *testing.T) {
 func TestProcedureFirstKey(t *testing.T) {
 	s := newSite(t, "")
 	s.shell(`rm /etc/dragoman/store.key; chmod 640 /etc/dragoman/dragoman.yaml`)
-	contains(t, s.follow(readSection(t, "backup.md", "Set the store's first key")), "with store.key")
+	contains(t, s.follow(readSection(t, "reference/backup.md", "Set the store's first key")), "with store.key")
 	contains(t, s.shell(`stat -c %a /etc/dragoman/store.key`), "640")
 	s.expectData("node1")
-	_, leak, _ := strings.Cut(read(t, docsDir, "backup.md"), "## After a leak")
+	_, leak, _ := strings.Cut(read(t, docsDir, "reference/backup.md"), "## After a leak")
 	contains(t, s.follow(leak), "replaced the identity key")
 }
 
@@ -266,14 +266,14 @@ func TestProcedureRollBack(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, steps, _ := strings.Cut(read(t, docsDir, "upgrade.md"), "\n## Upgrade\n") // TestCheckReleaseAgainstMeeting runs the section before
+	_, steps, _ := strings.Cut(read(t, docsDir, "reference/upgrade.md"), "\n## Upgrade\n") // TestCheckReleaseAgainstMeeting runs the section before
 	s.follow(steps)
 	s.expectData("node1")
 }
 
 func TestProcedurePersonalData(t *testing.T) {
 	s := newSite(t, "")
-	s.follow(read(t, docsDir, "personal-data.md"))
+	s.follow(read(t, docsDir, "reference/personal-data.md"))
 	contains(t, read(t, s.root, "jdoe.json"), "file:jdoe", `"meetings": []`)
 	contains(t, s.shell(`dragoman config show`), "chat: 2160h")
 	s.expectData("node1")
@@ -289,5 +289,5 @@ func TestProcedureDoctor(t *testing.T) {
 	s.exports = fmt.Sprintf("export DRAGOMAN_ADMIN_LISTEN=%s DRAGOMAN_HTTP_LISTEN=%s DRAGOMAN_MEDIA_UDP=%s DRAGOMAN_MEDIA_TCP=%s DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1\n",
 		p.Admin, p.HTTP, p.UDP, p.TCP)
 	s.configure("log: {level: debug}\n")
-	contains(t, s.follow(read(t, docsDir, "troubleshooting.md")), "running and ready", "is out of date: log.level", "only from inside")
+	contains(t, s.follow(read(t, docsDir, "reference/troubleshooting.md")), "running and ready", "is out of date: log.level", "only from inside")
 }

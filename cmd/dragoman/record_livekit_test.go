@@ -17,7 +17,7 @@ import (
 	"dragoman/e2e/testkit"
 )
 
-// TestLiveKitMigration follows docs/dialects/livekit.md: it records a meeting at a real LiveKit server, learns it
+// TestLiveKitMigration follows docs/reference/dialects/livekit.md: it records a meeting at a real LiveKit server, learns it
 // there, and replays it against Dragoman.
 func TestLiveKitMigration(t *testing.T) {
 	quiet.SDK()

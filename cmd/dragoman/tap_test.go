@@ -20,7 +20,7 @@ import (
 
 // TestCheckReleaseAgainstMeeting runs the commands of the upgrade guide, with a cluster as the site.
 func TestCheckReleaseAgainstMeeting(t *testing.T) {
-	page, err := os.ReadFile("../../docs/upgrade.md")
+	page, err := os.ReadFile("../../docs/reference/upgrade.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -67,7 +67,7 @@ func TestTableOfMetrics(t *testing.T) {
 	if err := writeMetrics(&b, all); err != nil {
 		t.Fatal(err)
 	}
-	const file = "../../docs/metrics.md"
+	const file = "../../docs/reference/metrics.md"
 	if *update {
 		if err := os.WriteFile(file, b.Bytes(), 0o644); err != nil {
 			t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 )
 
 // The events in this file have no message in the protocol and are sent as chat messages, called notes (see
-// docs/dialects/ahoy.md).
+// docs/reference/dialects/ahoy.md).
 
 // onChanged updates a participant. Only changes of the name and of the raised hand are announced.
 func (ms *membership) onChanged(_ context.Context, e bridge.Changed) error {

@@ -31,9 +31,9 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// extractWorker saves the script of docs/agents.md beside its packages.
+// extractWorker saves the script of docs/reference/agents.md beside its packages.
 func extractWorker(t *testing.T) string {
-	manual, err := os.ReadFile("../../docs/agents.md")
+	manual, err := os.ReadFile("../../docs/reference/agents.md")
 	check(t, err)
 	_, script, _ := strings.Cut(string(manual), "```js\n")
 	script, _, _ = strings.Cut(script, "```")

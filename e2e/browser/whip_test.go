@@ -82,7 +82,7 @@ const playerHears = `(() => {
 
 // servePlayer serves the manual's page as /player.html.
 func servePlayer(t *testing.T) *httptest.Server {
-	manual, err := os.ReadFile("../../docs/whip.md")
+	manual, err := os.ReadFile("../../docs/reference/whip.md")
 	check(t, err)
 	page := regexp.MustCompile("(?s)```html\n(.*?)```").FindStringSubmatch(string(manual))[1]
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

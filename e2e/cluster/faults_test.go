@@ -46,13 +46,13 @@ func TestFaults(t *testing.T) {
 	m.people = m.spread(faultyRoom)
 	m.checkAgreement("on a detour")
 	m.waitForMedia(m.people)
-	m.expectOutput(m.follow("cluster-failures.md", "Find a broken link"), "node2 via node3", "node1 via node3",
+	m.expectOutput(m.follow("reference/cluster-failures.md", "Find a broken link"), "node2 via node3", "node1 via node3",
 		"ok\n", "the cluster link to node2 is routed through node3", "media to node2 is tunneled",
 		"dragoman_cluster_links_detoured 1", "dragoman_cluster_links_down 0", "dragoman_relay_lanes_tunneled 1")
 	m.repairLinks()
 
 	before := m.nodes[0].list()[0].Keys
-	m.expectOutput(m.follow("cluster.md", "Rotate the cluster key"), "applied", "KEYS")
+	m.expectOutput(m.follow("reference/cluster.md", "Rotate the cluster key"), "applied", "KEYS")
 	list := m.nodes[0].list()
 	for _, n := range list {
 		if len(n.Keys) != 1 || !slices.Equal(n.Keys, list[0].Keys) || slices.Equal(n.Keys, before) {

@@ -61,7 +61,7 @@ var differences = []difference{
 }
 
 func TestManualListsTheDifferences(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/dialects/livekit.md")
+	manual, err := os.ReadFile("../../docs/reference/dialects/livekit.md")
 	if err != nil {
 		t.Fatal(err)
 	}

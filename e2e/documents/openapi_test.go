@@ -30,7 +30,7 @@ import (
 
 func loadOpenAPI(t *testing.T) *openapi3.T {
 	t.Helper()
-	doc, err := openapi3.NewLoader().LoadFromFile("../../docs/openapi.yaml")
+	doc, err := openapi3.NewLoader().LoadFromFile("../../docs/reference/openapi.yaml")
 	if err == nil {
 		err = doc.Validate(t.Context())
 	}
