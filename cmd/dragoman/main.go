@@ -113,11 +113,7 @@ func newRoot() *cobra.Command {
 		SilenceUsage:  true,
 	}
 	root.SetFlagErrorFunc(explainFlagError)
-	root.AddCommand(
-		serveCommand(), roomCommand(), breakoutCommand(), nodeCommand(), userCommand(), storeCommand(), configCommand(), tokenCommand(), doctorCommand(),
-		recorderCommand(), streamKeyCommand(), recordCommand(), learnCommand(), replayCommand(), importCommand(), benchCommand(), demoCommand(), healthcheckCommand(), versionCommand(), manualCommand(),
-		historyCommand(), tapCommand(), unsupportedCommand(), &cobra.Command{Use: "exit-codes", Short: "List the exit codes", Long: exitCodes},
-	)
+	addCommands(root)
 	strictArgs(root)
 	addKeyFlags(root)
 	walk(root, handleHelpConfig)
