@@ -164,6 +164,10 @@ docs: ## regenerate the configuration, command and metric references
 	$(GO) test ./cmd/serve -run TestTableOfMetrics -update
 	$(GO) test ./cmd/dragoman -run TestDocsAreCurrent -update-docs
 
+.PHONY: screenshots
+screenshots: chromium ## renew the images of docs/meetings.md in Chromium
+	$(GO) test -tags long -count=1 -run '^TestScreenshots$$' ./e2e/browser -update-screenshots
+
 fmt: ## format
 	$(LINT) fmt ./...
 
