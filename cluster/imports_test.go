@@ -24,9 +24,12 @@ func TestImports(t *testing.T) {
 			"dragoman/bridge/transcription", "dragoman/bridge/catalog",
 			"dragoman/bridge", "dragoman/media", "dragoman/media/forward", "github.com/google/uuid", "github.com/livekit/protocol",
 			"github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "github.com/twitchtv/twirp", "google.golang.org/protobuf",
+			root + "/livekit/internal/sdkhook",
 		}, "federation connects rooms and media to LiveKit; it is independent of dialects and of other nodes"},
+		root + "/livekit/internal/sdkhook": {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion"}, "it only configures the SDK's peer connections"},
+
 		root + "/livekit/quiet":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "go.uber.org/zap"}, "it only disables the SDK's logging"},
-		root + "/livekit/guest":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "dragoman/media/synth"}, "it joins like a LiveKit client and knows a server only by its address"},
+		root + "/livekit/guest":       {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", root + "/livekit/internal/sdkhook", "dragoman/media/synth"}, "it joins like a LiveKit client and knows a server only by its address"},
 		root + "/livekit/livekittest": {[]string{"github.com/livekit/protocol", "github.com/pion", "github.com/thesyncim/gopus", "github.com/livekit/server-sdk-go/v2", root + "/livekit/guest", root + "/livekit/quiet", "dragoman/e2e/testkit", "dragoman/e2e/testkit/vacant"}, "tests use it to start a LiveKit server and join it as a LiveKit client"},
 		root + "/clustertest":         {[]string{"dragoman/bridge", root, root + "/link", root + "/membership", "dragoman/e2e/memnet", "github.com/hashicorp/memberlist"}, "dialect tests import it, so it may depend only on the cluster and in-memory connections"},
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"slices"
 	"sync"
@@ -44,13 +43,10 @@ func testLog(name string) *slog.Logger {
 
 // settings returns the federation settings for a test server.
 func settings(s *livekittest.Server, name string) livekit.Settings {
-	all, _ := net.Interfaces()
 	c := livekit.DefaultSettings()
 	c.Name, c.URL, c.Key, c.Secret, c.Rooms = name, s.URL(), livekittest.Key, bridge.Secret(s.Secret()), []string{"*"}
 	c.Room, c.OpenRooms = s.Room(c.Room), c.Rooms
-	c.DisableTURN = slices.ContainsFunc(all, func(i net.Interface) bool {
-		return i.Flags&net.FlagLoopback == 0 && i.Flags&net.FlagUp != 0
-	})
+	c.DisableTURN = true
 	return c
 }
 

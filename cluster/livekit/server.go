@@ -17,6 +17,7 @@ import (
 	lksdk "github.com/livekit/server-sdk-go/v2"
 
 	"dragoman/bridge"
+	"dragoman/cluster/livekit/internal/sdkhook"
 	"dragoman/cluster/livekit/quiet"
 )
 
@@ -118,11 +119,12 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 		return nil, err
 	}
 	room := lksdk.NewRoom(cb)
-	tuner := &transportTuner{Logger: quiet.Logger(), room: room, source: s.source.Load(), detach: listen != nil}
-	room.SetLogger(tuner) // the default logger would log tokens
+	tuner := &transportTuner{room: room, source: s.source.Load(), detach: listen != nil}
+	hook := &sdkhook.Hook{Logger: quiet.Logger(), Room: room, Tune: tuner.tune}
+	room.SetLogger(hook) // the default logger would log tokens
 	options := []lksdk.ConnectOption{
 		lksdk.WithAutoSubscribe(false), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(connectTime),
-		lksdk.WithRetransmitBufferSize(retransmitBuffer), lksdk.WithLogger(tuner),
+		lksdk.WithRetransmitBufferSize(retransmitBuffer), lksdk.WithLogger(hook),
 	}
 	if listen != nil {
 		options = append(options, listen(room), lksdk.WithIncludeDefaultInterceptors(true))

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/cluster/livekit/internal/sdkhook"
 )
 
 // noSource stands for TrackSource_UNKNOWN inside the SDK, which would replace that by a camera or a microphone.
@@ -27,7 +28,7 @@ func (s sourceRestorer) SignalAddTrack(q *livekit.AddTrackRequest) proto.Message
 
 // installSourceRestorer must run during the join, after the SDK has created its encoder and before other goroutines use it.
 func installSourceRestorer(room *lksdk.Room) {
-	if s := unexportedField[signalling.Signalling](room, "engine", "signalling"); s != nil {
+	if s := sdkhook.Field[signalling.Signalling](room, "engine", "signalling"); s != nil {
 		*s = sourceRestorer{*s}
 	}
 }

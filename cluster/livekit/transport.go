@@ -4,12 +4,10 @@ import (
 	"errors"
 	"io"
 	"net"
-	"reflect"
 	"slices"
 	"sync/atomic"
 
 	"github.com/livekit/protocol/livekit"
-	"github.com/livekit/protocol/logger"
 	lksdk "github.com/livekit/server-sdk-go/v2"
 	"github.com/pion/ice/v4"
 	"github.com/pion/webrtc/v4"
@@ -19,39 +17,18 @@ import (
 // that much for each data channel, and servers send data only on the subscribing one.
 const publisherMessageSize = 1024
 
-// transportTuner reduces the sockets and buffers of a room's peer connections. The SDK has no option for Pion's
-// settings. The tuner poses as its logger, because the SDK derives a logger for each new peer connection before it
-// uses that connection.
+// transportTuner reduces the sockets and buffers of a room's peer connections.
 type transportTuner struct {
-	logger.Logger
 	room    *lksdk.Room
 	source  *net.IP      // the only local address to gather; nil: all
 	detach  bool         // the caller reads the subscriber's data channels with readMessages
 	created atomic.Int32 // peer connections so far
 }
 
-// WithValues implements logger.Logger. The SDK holds the lock of its peer connections when it passes a SignalTarget.
-func (t *transportTuner) WithValues(keysAndValues ...any) logger.Logger {
-	for _, v := range keysAndValues {
-		if target, ok := v.(livekit.SignalTarget); ok {
-			t.tune(target)
-		}
-	}
-	return t
-}
-
-func (t *transportTuner) tune(target livekit.SignalTarget) {
+// tune is the value of sdkhook.Hook.Tune.
+func (t *transportTuner) tune(target livekit.SignalTarget, pc *webrtc.PeerConnection, settings *webrtc.SettingEngine) {
 	if t.created.Load() == 0 {
 		installSourceRestorer(t.room)
-	}
-	field := "subscriber"
-	if target == livekit.SignalTarget_PUBLISHER {
-		field = "publisher"
-	}
-	pc := unexportedField[webrtc.PeerConnection](t.room, "engine", field, "pc")
-	settings := unexportedField[webrtc.SettingEngine](pc, "api", "settingEngine")
-	if settings == nil { // another version of the SDK or of Pion; the defaults work too
-		return
 	}
 	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 	if target == livekit.SignalTarget_PUBLISHER {
@@ -94,24 +71,6 @@ func readMessages(c *webrtc.DataChannel, handle func(webrtc.DataChannelMessage))
 			}
 		}
 	})
-}
-
-// unexportedField follows a path of pointer fields. It returns nil if the path does not lead to a T or a *T.
-func unexportedField[T any](from any, path ...string) *T {
-	v := reflect.ValueOf(from)
-	for _, name := range path {
-		if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
-			return nil
-		}
-		v = v.Elem().FieldByName(name)
-	}
-	if v.CanAddr() && v.Type() == reflect.TypeFor[T]() {
-		v = v.Addr()
-	}
-	if !v.IsValid() || v.Type() != reflect.TypeFor[*T]() {
-		return nil
-	}
-	return (*T)(v.UnsafePointer())
 }
 
 // sourceAddress returns the local address of a connection that uses a UDP host candidate, and otherwise nil.

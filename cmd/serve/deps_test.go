@@ -29,7 +29,7 @@ func TestLibraryImports(t *testing.T) {
 		{"github.com/santhosh-tekuri/", []string{"dragoman/e2e/dialecttest"}, "only tests validate frames against a schema"},
 		{"github.com/zitadel/", []string{"dragoman/bridge/gate/oidctest"}, "only tests need an issuer of their own"},
 		{"dragoman/bridge/gate/oidctest", nil, "only tests need an issuer of their own"},
-		{"github.com/livekit/server-sdk-go", []string{"dragoman/cluster/livekit", "dragoman/cluster/livekit/quiet", "dragoman/cluster/livekit/guest", "dragoman/cluster/livekit/livekittest", "dragoman/e2e/driver", "dragoman/e2e/agents/agenttest"}, "only the federation and LiveKit's scripted clients know its SDK"},
+		{"github.com/livekit/server-sdk-go", []string{"dragoman/cluster/livekit", "dragoman/cluster/livekit/quiet", "dragoman/cluster/livekit/internal/sdkhook", "dragoman/cluster/livekit/guest", "dragoman/cluster/livekit/livekittest", "dragoman/e2e/driver", "dragoman/e2e/agents/agenttest"}, "only the federation and LiveKit's scripted clients know its SDK"},
 		{"dragoman/cluster/livekit/livekittest", []string{"dragoman/e2e/livekit"}, "only tests start a LiveKit server"},
 		{"dragoman/cmd/", []string{"dragoman/cmd/dragoman", "dragoman/cmd/doctor", "dragoman/cmd/serve", "dragoman/cmd/serve/certs", "dragoman/e2e/node"}, "commands are not a library"},
 	}

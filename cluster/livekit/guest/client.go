@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 	lksdk "github.com/livekit/server-sdk-go/v2"
 	"github.com/pion/interceptor"
 
+	"dragoman/cluster/livekit/internal/sdkhook"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/media/synth"
 )
@@ -115,14 +115,11 @@ func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*
 	}
 	options := []lksdk.ConnectOption{
 		lksdk.WithAutoSubscribe(!o.Manual), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(connectTimeout),
-		lksdk.WithLogger(quiet.Logger()),
+		lksdk.WithLogger(&sdkhook.Hook{Logger: quiet.Logger(), Room: c.Room}), lksdk.WithDisableTURN(),
 		lksdk.WithInterceptors([]interceptor.Factory{c.sent}), lksdk.WithIncludeDefaultInterceptors(true),
 	}
 	if o.Single {
 		options = append(options, lksdk.WithSinglePeerConnection())
-	}
-	if hasExternalInterface() {
-		options = append(options, lksdk.WithDisableTURN())
 	}
 	if err := c.Room.JoinWithContextAndToken(ctx, d.URL, token, options...); err != nil {
 		return nil, err
@@ -131,15 +128,6 @@ func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*
 		c.recordJoin(p)
 	}
 	return c, nil
-}
-
-// hasExternalInterface reports whether the host has a non-loopback interface. The SDK ignores loopback addresses,
-// so without one it needs the server's TURN.
-func hasExternalInterface() bool {
-	all, err := net.Interfaces()
-	return err == nil && slices.ContainsFunc(all, func(i net.Interface) bool {
-		return i.Flags&net.FlagLoopback == 0 && i.Flags&net.FlagUp != 0
-	})
 }
 
 // Token returns an access token for a room, for use by other clients.
