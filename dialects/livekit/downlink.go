@@ -301,9 +301,7 @@ func (d *downlink) sendOffer(ctx context.Context) error {
 
 func (d *downlink) writeOffer() error {
 	d.offerID++
-	d.expire = d.conn().After(d.answerTimeout(), func(context.Context) error {
-		return d.membership.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
-	})
+	d.expire = d.conn().After(d.answerTimeout(), d.onAnswerTimeout)
 	return d.membership.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Offer{Offer: &livekit.SessionDescription{
 		Type: "offer", Sdp: string(d.unanswered), Id: d.offerID, MidToTrackId: tracksByMid(d.unanswered),
 	}}})

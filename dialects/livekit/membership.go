@@ -92,6 +92,7 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 	}
 	ms.data.sendHistory(ctx, at.Chat)
 	ms.holdAfterReconnect(at)
+	ms.expectFirstOffer()
 	if err := ms.reconcile(ctx, at, nil); err != nil {
 		return err
 	}

@@ -68,3 +68,26 @@ func (d *downlink) answerTimeout() time.Duration {
 	}
 	return connectTime
 }
+
+// onAnswerTimeout ends the session of a client that has not answered an offer. Only a client that has had a transport
+// is asked to reconnect; any other would fail in the same way again.
+func (d *downlink) onAnswerTimeout(context.Context) error {
+	if d.connected {
+		return d.membership.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+	}
+	return d.membership.handler.disconnect(livekit.DisconnectReason_JOIN_FAILURE, livekit.LeaveRequest_DISCONNECT)
+}
+
+// expectFirstOffer limits the time in which a client with a single peer connection must create it. The peer's own
+// timeout applies afterwards.
+func (ms *membership) expectFirstOffer() {
+	if !ms.handler.single {
+		return
+	}
+	ms.handler.conn.After(connectTime, func(context.Context) error {
+		if ms.up.peer != nil {
+			return nil
+		}
+		return ms.handler.disconnect(livekit.DisconnectReason_JOIN_FAILURE, livekit.LeaveRequest_DISCONNECT)
+	})
+}

@@ -122,6 +122,7 @@ func (ms *membership) resume(ctx context.Context) error {
 		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	ms.resetConnectionState()
+	ms.expectFirstOffer()
 	ms.resumed = time.Now()
 	err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Reconnect{Reconnect: &livekit.ReconnectResponse{
 		IceServers: ms.handler.iceServers(), ServerInfo: api.ServerInfo(), LastMessageSeq: ms.data.lastSequence,
