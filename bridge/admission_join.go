@@ -75,6 +75,8 @@ type JoinRequest struct {
 	OfJoined time.Time
 	// OfVersion is CompanionTicket.Version.
 	OfVersion uint64
+	// Probe is set by ProbeJoin. The room checks the request, and adds no member.
+	Probe *JoinProbe
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

@@ -83,15 +83,20 @@ func (r *room) addCompanion(m *member, req JoinRequest) error {
 		return r.members.errNoParent(m.parent)
 	}
 	others := r.members.listCompanions(parent)
-	if old := r.members.byID[m.ID]; slices.Contains(others, old) {
-		r.endCompanion(old, Ended{Reason: ByMove})
-	} else if old != nil {
+	old := r.members.byID[m.ID]
+	if old != nil && !slices.Contains(others, old) {
 		return Errorf(Exists, "a participant with that id is already in the room")
 	}
 	publisher := parent.ID.companionID()
 	viewers := slices.DeleteFunc(others, func(o *member) bool { return o.ID == m.ID || o.ID == publisher })
 	if m.ID != publisher && len(viewers) >= maxViewers {
 		return Errorf(TooMany, "a participant may have at most %d additional windows", maxViewers)
+	}
+	if req.Probe != nil {
+		return errProbePassed
+	}
+	if old != nil {
+		r.endCompanion(old, Ended{Reason: ByMove})
 	}
 	m.Kind, m.Companion, m.Can = Service, true, parent.Can&Subscribing
 	r.appendMember(m)

@@ -51,7 +51,9 @@ func (t CompanionTicket) Request(dialect string) JoinRequest {
 func (req JoinRequest) IsCompanion() bool { return !req.Of.IsZero() }
 
 // IsViewer reports whether the request is from Session.ViewerTicket.
-func (req JoinRequest) IsViewer() bool { return req.IsCompanion() && req.ID != req.Of.companionID() }
+func (req JoinRequest) IsViewer() bool {
+	return req.IsCompanion() && req.unwrapProbe().ID != req.Of.companionID()
+}
 
 // IsCompanion reports whether the session has joined with a CompanionTicket.
 func (s *Session) IsCompanion() bool { return s.state.isCompanion() }

@@ -80,6 +80,9 @@ func TestViewersAreLimited(t *testing.T) {
 	}
 	_, err := c.Local.Join(ctx(t), c.bob.ViewerTicket().Request("media"))
 	expectCode(t, err, bridge.TooMany)
+	expectCode(t, bridge.ProbeJoin(ctx(t), c.Local, c.bob.ViewerTicket().Request("media")), bridge.TooMany)
+	expectCode(t, bridge.ProbeJoin(ctx(t), c.Local, last.Request("media")), 0)
+	expectCode(t, bridge.ProbeJoin(ctx(t), c.Local, c.bob.CompanionTicket().Request("media")), 0)
 	c.joinCompanion(last)
 	c.joinCompanion(c.bob.CompanionTicket())
 }

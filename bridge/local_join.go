@@ -19,7 +19,9 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	req.Parent = ""
 	link, at, err := l.admitMember(ctx, p, req, out)
 	if err != nil {
-		l.count.refused.Add(1)
+		if req.Probe == nil {
+			l.count.refused.Add(1)
+		}
 		return nil, err
 	}
 	st := newSessionState(l, link, req.Room, at, out)
@@ -137,7 +139,7 @@ func (l *Local) AddMember(ctx context.Context, req JoinRequest, out *Outbox) (Li
 		return nil, Snapshot{}, err
 	}
 	for {
-		s, at, err := l.tryAddMember(ctx, req, out)
+		s, at, err := l.tryAddMember(ctx, req.unwrapProbe(), out)
 		switch {
 		case err == nil:
 			return s, at, nil

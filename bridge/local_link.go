@@ -189,20 +189,26 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 	return m
 }
 
-// addMember adds a new member to the room or the waiting room. It runs in the loop.
-func (r *room) addMember(m *member, a admission, fresh bool) error {
+// checkNewMember applies the rules of admission to m, and returns its earlier attendances. It changes only m.
+func (r *room) checkNewMember(m *member, a admission, fresh bool) (past []earlier, returns bool, err error) {
 	old := r.members.byID[m.ID]
 	m.Proven, m.Owner = a.isProven(m, r.spec), r.isOwner(m)
 	m.attendance.Proven = m.Proven
-	past := r.attendances.findEarlier(&m.attendance)
-	returns := !a.trusted && m.restorePrivileges(past)
+	past = r.attendances.findEarlier(&m.attendance)
+	returns = !a.trusted && m.restorePrivileges(past)
 	if m.grant.Expired() && !m.outlastsGrant(returns) {
-		return errExpired()
+		return nil, false, errExpired()
 	}
 	if err := r.decideWaiting(m, old, a, r.findSentBack(past)); err != nil {
-		return err
+		return nil, false, err
 	}
-	if err := cmp.Or(r.lock.check(m, a, past, &r.attendances, r.decided.Locked), r.checkJoin(m, old, fresh)); err != nil {
+	return past, returns, cmp.Or(r.lock.check(m, a, past, &r.attendances, r.decided.Locked), r.checkJoin(m, old, fresh))
+}
+
+// addMember adds a new member to the room or the waiting room. It runs in the loop.
+func (r *room) addMember(m *member, a admission, req JoinRequest) error {
+	past, returns, err := r.checkNewMember(m, a, req.New)
+	if err != nil {
 		return err
 	}
 	if err := r.checkAttendanceMemory(m, returns); err != nil {
@@ -211,6 +217,10 @@ func (r *room) addMember(m *member, a admission, fresh bool) error {
 	if err := r.breakouts.checkGroup(m.In); err != nil && m.choosesGroup() {
 		return err
 	}
+	if req.Probe != nil {
+		return errProbePassed
+	}
+	old := r.members.byID[m.ID]
 	m.attendance.inheritVoter(past)
 	r.carryMicrophone(m, past)
 	r.carryReady(m, past)
@@ -263,6 +273,8 @@ func (r *room) countMember(m *member) {
 	}
 }
 
+var errHiddenWaits = Errorf(Forbidden, "you cannot observe the room until you are admitted")
+
 // decideWaiting determines whether a new member starts in the waiting room.
 func (r *room) decideWaiting(m, old *member, a admission, sentBack Stamp) error {
 	if r.changesGroup(m, old) {
@@ -273,7 +285,7 @@ func (r *room) decideWaiting(m, old *member, a admission, sentBack Stamp) error 
 	passes := m.attendance.Admitted || a.isVerified()
 	waits := m.NearBan || !passes && (r.needsAdmission(m) || sentBack != 0)
 	if waits && m.Kind.Hidden() {
-		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
+		return errHiddenWaits
 	}
 	m.waiting = waits && !m.Kind.Hidden()
 	if m.waiting {
@@ -292,7 +304,7 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 		return ErrRoomRemoved()
 	}
 	if !req.Again {
-		return r.addMember(m, a, req.New)
+		return r.addMember(m, a, req)
 	}
 	old := r.members.byID[m.ID]
 	if old == nil || !old.isInside() {

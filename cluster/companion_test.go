@@ -180,3 +180,19 @@ func TestRevocationEndsACompanionWithoutTheOwner(t *testing.T) {
 		s.settle()
 	})
 }
+
+func TestProbeJoinFromEachNode(t *testing.T) {
+	withCompanion(t, 0, 1, 2, func(s *companionScene) {
+		s.mo.must(bridge.SetWaitingRoom{On: true})
+		s.mo.must(bridge.Lock{On: true})
+		for i, n := range s.Nodes {
+			if err := bridge.ProbeJoin(s.t.Context(), n, s.ann.CompanionTicket().Request("media")); err != nil {
+				s.t.Errorf("node %d refuses the companion: %v", i, err)
+			}
+			if err := bridge.ProbeJoin(s.t.Context(), n, bridge.JoinRequest{Room: s.room, Name: "Eve"}); bridge.CodeOf(err) != bridge.RoomLocked {
+				s.t.Errorf("node %d returns %v for a newcomer", i, err)
+			}
+		}
+		s.expectCamera()
+	})
+}

@@ -1,7 +1,6 @@
 package livekit
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
 	"net/http"
@@ -70,18 +69,6 @@ func (p connectParams) memberID(room bridge.RoomID) bridge.ParticipantID {
 		return p.ticket.ID
 	}
 	return api.ParticipantID(room, p.roomIdentity())
-}
-
-// checkCompanion is checkJoin for a companion. The probe has its own id, so that it replaces no connection.
-func (srv *server) checkCompanion(ctx context.Context, t bridge.CompanionTicket) error {
-	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
-	defer cancel()
-	t.ID = bridge.NewParticipantID()
-	x, err := srv.env.Host.Join(ctx, t.Request(Name))
-	if err != nil {
-		return err
-	}
-	return x.Leave(ctx, bridge.ByWish)
 }
 
 func (ms *membership) isCompanion() bool { return ms.handler.ticket != nil }

@@ -306,14 +306,8 @@ func (srv *server) checkScope(ctx context.Context, p connectParams) error {
 func (srv *server) validateHandler(v1 bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		p, err := srv.parseConnect(r, v1)
-		switch {
-		case err != nil || p.resuming:
-		case p.ticket != nil:
-			err = srv.checkCompanion(r.Context(), *p.ticket)
-		default:
-			if err = srv.checkScope(r.Context(), p); err == nil {
-				err = srv.checkJoin(r.Context(), srv.joinRequest(p, r))
-			}
+		if err == nil && !p.resuming {
+			err = srv.checkJoin(p, r)
 		}
 		if err != nil {
 			api.WriteRefusal(w, err)
@@ -323,52 +317,21 @@ func (srv *server) validateHandler(v1 bool) http.HandlerFunc {
 	}
 }
 
-// checkJoin reports whether a join would succeed. It joins as a hidden participant, which is checked like any
-// other but causes no events.
-func (srv *server) checkJoin(ctx context.Context, req bridge.JoinRequest) error {
-	info, err := srv.env.Host.Lookup(ctx, req.Room)
-	opens := bridge.CodeOf(err) == bridge.NotFound && req.Create != nil
-	switch {
-	case opens:
-		req.Grant.Role = bridge.NoRole // a draining node would still admit a hidden moderator
-	case err != nil:
-		return err
-	case req.Grant.Private && info.Public:
-		return bridge.ErrPublic()
-	case req.Grant.Dispatch != "":
-		return nil // the room would announce the probe
-	case info.WaitingRoom:
-		return nil // the waiting room would refuse a hidden participant
-	}
-	probe := req
-	probe.Create, probe.ID, probe.Kind = nil, bridge.ParticipantID{}, bridge.Service
-	probe.Dependent = true // it must not restart the timeout of an empty room
-	ctx, cancel := context.WithTimeout(ctx, validateTimeout)
+// checkJoin returns the error that join would return.
+func (srv *server) checkJoin(p connectParams, r *http.Request) error {
+	ctx, cancel := context.WithTimeout(r.Context(), validateTimeout)
 	defer cancel()
-	x, err := srv.env.Host.Join(ctx, probe)
-	switch {
-	case err == nil:
-		err = cmp.Or(checkCapacity(x.At, req), x.Leave(ctx, bridge.ByWish))
-	case opens && bridge.CodeOf(err) == bridge.NotFound:
-		err = nil
+	if p.ticket != nil {
+		return bridge.ProbeJoin(ctx, srv.env.Host, p.ticket.Request(Name))
 	}
-	return err
-}
-
-// checkCapacity returns an error if the room's maximum refuses a join. Agents do not count, nor does the participant
-// that the join replaces.
-func checkCapacity(at bridge.Snapshot, req bridge.JoinRequest) error {
-	others := 0
-	for _, p := range at.Participants {
-		if !p.Dependent && p.ID != req.ID {
-			others++
-		}
+	if err := srv.checkScope(ctx, p); err != nil {
+		return err
 	}
-	takesPlace := !req.Kind.Hidden() && !req.Dependent
-	if most := at.Room.Max; most > 0 && others >= most && takesPlace {
-		return bridge.Errorf(bridge.RoomFull, "the room is full (at most %d participants)", most)
+	req := srv.joinRequest(p, r)
+	if req.Grant.Dispatch != "" {
+		return nil // parseConnect has found the dispatch, and an owner of 0.6.0 would announce the probe
 	}
-	return nil
+	return bridge.ProbeJoin(ctx, srv.env.Host, req)
 }
 
 // validateTimeout bounds checkJoin. Browsers wait 3 s for the validate response.

@@ -57,7 +57,7 @@ func (srv *server) inRoomOf(ctx context.Context, x *bridge.Session, id bridge.Pa
 // requestYield asks a participant's session to close its connection.
 func (srv *server) requestYield(ctx context.Context, p connectParams) error {
 	if p.ticket != nil {
-		if err := srv.checkCompanion(ctx, *p.ticket); bridge.CodeOf(err) == bridge.Forbidden {
+		if err := bridge.ProbeJoin(ctx, srv.env.Host, p.ticket.Request(Name)); bridge.CodeOf(err) == bridge.Forbidden {
 			return err
 		}
 	}
