@@ -37,9 +37,9 @@ func requireNoError(t *testing.T, errs ...error) {
 	}
 }
 
-// connectICE connects a pair in a synctest bubble. The server is the controlling agent. The client's candidate
-// is peer-reflexive unless the client signals it.
-func connectICE(t *testing.T, serverOptions []ice.AgentOption, clientSignals bool) icePair {
+// connectICE connects a pair in a synctest bubble. The server is the controlling agent, and only
+// its candidates are signaled, so the client's candidate is peer-reflexive.
+func connectICE(t *testing.T, serverOptions []ice.AgentOption) icePair {
 	t.Helper()
 	quiet := &logging.DefaultLoggerFactory{}
 	router, err := vnet.NewRouter(&vnet.RouterConfig{CIDR: "192.0.2.0/24", LoggerFactory: quiet})
@@ -60,12 +60,7 @@ func connectICE(t *testing.T, serverOptions []ice.AgentOption, clientSignals boo
 				close(p.failed)
 			}
 		}),
-		p.client.OnCandidate(func(c ice.Candidate) {
-			if c != nil && clientSignals {
-				remote, _ := ice.UnmarshalCandidate(c.Marshal())
-				p.server.AddRemoteCandidate(remote)
-			}
-		}),
+		p.client.OnCandidate(func(ice.Candidate) {}),
 		p.server.OnCandidate(func(c ice.Candidate) {
 			if c != nil {
 				remote, _ := ice.UnmarshalCandidate(c.Marshal())
@@ -94,21 +89,9 @@ func TestClientWithoutCandidatesConnectsImmediately(t *testing.T) {
 	options := engineAgentOptions(t)
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		connectICE(t, options, false)
+		connectICE(t, options)
 		if took := time.Since(start); took > 400*time.Millisecond { // two intervals between checks
 			t.Errorf("connected after %s", took)
-		}
-	})
-}
-
-// pion/ice 4.4.11 waits 50 ms between a check and the nomination.
-func TestNominationIsNotDelayed(t *testing.T) {
-	options := engineAgentOptions(t)
-	synctest.Test(t, func(t *testing.T) {
-		start := time.Now()
-		connectICE(t, options, true)
-		if took := time.Since(start); took > 0 {
-			t.Errorf("connected after %s on a network without latency", took)
 		}
 	})
 }
@@ -116,7 +99,7 @@ func TestNominationIsNotDelayed(t *testing.T) {
 func TestLostRelayIsDetectedInSeconds(t *testing.T) {
 	options := append(engineAgentOptions(t), relayTimeouts()...)
 	synctest.Test(t, func(t *testing.T) {
-		p := connectICE(t, options, false)
+		p := connectICE(t, options)
 		select {
 		case <-p.failed:
 			t.Fatal("an idle relay failed")
