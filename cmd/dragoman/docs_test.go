@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -151,10 +152,14 @@ func submatches(pattern, text string) (all []string) {
 // TestDocsYAML runs "config check" on each YAML example, with temporary files in place of its own.
 func TestDocsYAML(t *testing.T) {
 	dir := t.TempDir()
+	spreedClient := fstest.MapFS{"static/app.js": {}, "html/main.html": {Data: []byte(`<%define "mainPage"%>page<%end%>`)}}
+	if err := os.CopyFS(dir, spreedClient); err != nil {
+		t.Fatal(err)
+	}
 	cert, key := pair(t)
-	files := map[string]string{"cert.pem": cert, "key.pem": key, "dragoman": dir, "recordings": dir, "transcripts": dir}
+	files := map[string]string{"cert.pem": cert, "key.pem": key, "dragoman": dir, "recordings": dir, "transcripts": dir, "www": dir}
 	content := map[string]string{"users": "", "logo.svg": "<svg/>", "store.url": "postgres://dragoman@db.example.org/dragoman"}
-	fileKey := regexp.MustCompile(`(_file|dir|logo): ([\w./-]+)`)
+	fileKey := regexp.MustCompile(`(_file|dir|logo|assets): ([\w./-]+)`)
 	for path, text := range writtenPages(t) {
 		for _, example := range submatches("(?s)```yaml\n(.*?)```", text) {
 			example = fileKey.ReplaceAllStringFunc(example, func(s string) string {
@@ -189,8 +194,8 @@ func TestDocsCommands(t *testing.T) {
 	root := newRoot()
 	for path, text := range writtenPages(t) {
 		lines := submatches("`dragoman ([^`]+)`", text)
-		for _, script := range submatches("(?s)```sh\n(.*?)```", text) {
-			lines = append(lines, submatches(`(?m)(?:^|\s)dragoman ([^)|>\n]+)`, strings.ReplaceAll(script, "\\\n", ""))...)
+		for _, script := range submatches("(?s)```(?:sh|console)\n(.*?)```", text) {
+			lines = append(lines, submatches(`(?m)(?:^|\s)dragoman ([^/)|>\n][^)|>\n]*)`, strings.ReplaceAll(script, "\\\n", ""))...)
 		}
 		for _, line := range lines {
 			c, args, err := root.Find(strings.Fields(line))

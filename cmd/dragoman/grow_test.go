@@ -97,10 +97,11 @@ func TestProcedureGrowOnOrdinaryHosts(t *testing.T) {
 		{"docker0", "203.0.113.", public + "; link add docker0 up type bridge; addr add 172.17.0.1/16 dev docker0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			page := strings.ReplaceAll(readSection(t, "reference/cluster.md", "From one node to three"), "10.0.0.", c.subnet)
+			page := strings.ReplaceAll(readSection(t, "cluster.md", "From one node to two"), "10.0.0.", c.subnet)
 			s := newSiteOn(t, newNamespaces(t, c.layout), "")
 			s.postgres = createDatabase(t, page)
 			s.follow(page)
+			s.start("node3") // a further node is not among the seeds
 			s.admin("node1", "room create unstored")
 			for node, p := range s.ports {
 				if own := c.subnet + strings.TrimPrefix(node, "node"); p.Gossip != own+":7946" || p.Link != own+":7947" {

@@ -22,18 +22,19 @@ import (
 	"dragoman/e2e/testkit/vacant"
 )
 
-// guidePrelude stands in for systemd and the package manager. "turn" hands over to the test, and
+// guidePrelude stands in for systemd, certbot and the package manager. "turn" hands over to the test, and
 // waits for a line from it.
 const guidePrelude = `set -eu
 exec 2>&1
 turn() { echo "turn: $1"; read -r; }
 apt() { echo 'events { worker_connections 768; }' >"$etc/nginx/nginx.conf"; }
+certbot() { certified=1; }
 systemctl() {
   case "$*" in
   "enable --now dragoman")
     dragoman serve --config "$etc/dragoman/dragoman.yaml" --ports-file "$etc/ports" --drain-timeout 0s --drain-spread 0s 2>"$etc/log" &
     until [ -f "$etc/ports" ]; do kill -0 $! || { cat "$etc/log"; exit 1; }; sleep 0.05; done ;;
-  "reload nginx") turn nginx ;;
+  "reload nginx") : "${certified:?nginx needs the certificate}"; turn nginx ;;
   *) echo "systemctl $*?"; exit 1 ;;
   esac
 }
@@ -51,7 +52,8 @@ func followGuide(t *testing.T, binary string) {
 		}
 	}
 	script := guidePrelude
-	for _, block := range strings.Split(read(t, "../../docs/install.md"), "```sh\n")[1:] {
+	guide := read(t, docsDir, "install.md") + readSection(t, "operations.md", "Change the configuration")
+	for _, block := range strings.Split(guide, "```sh\n")[1:] {
 		commands, _, _ := strings.Cut(block, "```")
 		script += strings.ReplaceAll(commands, "/etc/", etc+"/")
 	}
@@ -61,7 +63,7 @@ func followGuide(t *testing.T, binary string) {
 	_, port, _ := strings.Cut(https, ":")
 	smtp, _ := smtptest.Start(t)
 	script = strings.NewReplacer("localhost:25", smtp, "/var/lib/dragoman", filepath.Join(etc, "data")).Replace(script)
-	c := exec.CommandContext(t.Context(), "bash", "-c", script+"turn meeting")
+	c := exec.CommandContext(t.Context(), "bash", "-c", script+"dragoman room create stand-up --title Stand-up --keep\nturn meeting")
 	c.Env = append(os.Environ(), "etc="+etc, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "SSL_CERT_FILE="+cert,
 		"DRAGOMAN_HTTP_LISTEN="+web, "DRAGOMAN_HTTP_PUBLIC_URL=https://"+https, "DRAGOMAN_ADMIN_LISTEN="+admin, "DRAGOMAN_ADMIN_URL="+admin,
 		"DRAGOMAN_HTTP_MEDIA_PORT="+port, "DRAGOMAN_HTTP_RETURN_TO="+inner,

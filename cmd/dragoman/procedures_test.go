@@ -187,16 +187,15 @@ func (s *site) expectData(node string) {
 
 func TestProcedureBackup(t *testing.T) {
 	s := newSite(t, "")
-	backup, restore, _ := strings.Cut(read(t, docsDir, "reference/backup.md"), "## Restore")
-	restore, _, _ = strings.Cut(restore, "## Set the store")
-	contains(t, s.follow(backup), "backed up", "rooms 1", "ok")
+	contains(t, s.follow(readSection(t, "operations.md", "Back up")), "backed up", "rooms 1", "ok")
 	s.shell(`dragoman store backup - 2>/dev/null | dragoman store check -`)
 	contains(t, s.shell(`! dragoman store backup /etc/dragoman/dragoman.yaml`), "is not a backup")
 	contains(t, s.shell(`! dragoman store restore --replace /var/backups/dragoman.backup`), "stop all nodes")
 	s.stop("node1")
 	s.shell(`rm -r /var/lib/dragoman`)
 	s.start("node1")
-	contains(t, s.follow(restore), "restored", "sqlite", "ok")
+	contains(t, s.follow(readSection(t, "operations.md", "Restore")), "restored")
+	contains(t, s.follow(readSection(t, "reference/backup.md", "Check the store")), "sqlite", "ok")
 	s.expectData("node1")
 }
 
@@ -210,7 +209,8 @@ func TestProcedureGrow(t *testing.T) {
 	if s.postgres, err = server.Database(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, s.follow(readSection(t, "reference/cluster.md", "From one node to three")), "restored", "postgres", "node1")
+	contains(t, s.follow(readSection(t, "cluster.md", "From one node to two")), "restored", "postgres", "node1")
+	s.start("node3")
 	wait(t, "three nodes", func() bool { return strings.Count(s.admin("node1", "node list"), "\nnode") == 3 })
 	s.expectData("node3")
 
@@ -266,8 +266,8 @@ func TestProcedureRollBack(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, steps, _ := strings.Cut(read(t, docsDir, "reference/upgrade.md"), "\n## Upgrade\n") // TestCheckReleaseAgainstMeeting runs the section before
-	s.follow(steps)
+	s.follow(read(t, docsDir, "upgrade.md"))
+	s.follow(read(t, docsDir, "reference/upgrade.md"))
 	s.expectData("node1")
 }
 
@@ -289,5 +289,5 @@ func TestProcedureDoctor(t *testing.T) {
 	s.exports = fmt.Sprintf("export DRAGOMAN_ADMIN_LISTEN=%s DRAGOMAN_HTTP_LISTEN=%s DRAGOMAN_MEDIA_UDP=%s DRAGOMAN_MEDIA_TCP=%s DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1\n",
 		p.Admin, p.HTTP, p.UDP, p.TCP)
 	s.configure("log: {level: debug}\n")
-	contains(t, s.follow(read(t, docsDir, "reference/troubleshooting.md")), "running and ready", "is out of date: log.level", "only from inside")
+	contains(t, s.follow(readSection(t, "troubleshooting.md", "Run the doctor")), "running and ready", "is out of date: log.level", "only from inside")
 }

@@ -18,15 +18,15 @@ import (
 	"dragoman/media/synth"
 )
 
-// TestCheckReleaseAgainstMeeting runs the commands of the upgrade guide, with a cluster as the site.
+// TestCheckReleaseAgainstMeeting runs the commands of docs/transcripts.md, with a cluster as the site.
 func TestCheckReleaseAgainstMeeting(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/upgrade.md")
+	page, err := os.ReadFile("../../docs/transcripts.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	site := testnode.Cluster(t, 2, func(c *config.Config) { c.Transcripts.Dir = t.TempDir() })
 	candidate := testnode.Start(t, testnode.Options{})
-	_, section, _ := strings.Cut(string(page), "## Check a release against your own meeting")
+	_, section, _ := strings.Cut(string(page), "## Record and replay a meeting")
 	section = strings.NewReplacer("https://meet.example.org", site[0].URL(), "https://test.example.org", candidate.URL()).Replace(section)
 	section, _, _ = strings.Cut(section, "\n#")
 	var commands [][]string

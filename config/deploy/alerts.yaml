@@ -23,7 +23,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The node does not respond.
-          manual: docs/reference/troubleshooting.md
+          manual: docs/troubleshooting.md
       - alert: DragomanJoinsRefused
         expr: sum without (reason) (increase(dragoman_load_refused_joins_total[10m])) > 0
         for: 15m
@@ -135,7 +135,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Mail was not delivered; the log has the cause.
-          manual: docs/reference/troubleshooting.md
+          manual: docs/troubleshooting.md
       - alert: DragomanRecordingFailed
         expr: increase(dragoman_recorder_failed_total[1h]) > 0
         labels: {severity: warning}
