@@ -99,6 +99,7 @@ func TestProcedureGrowOnOrdinaryHosts(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			page := strings.ReplaceAll(readSection(t, "cluster.md", "From one node to two"), "10.0.0.", c.subnet)
 			s := newSiteOn(t, newNamespaces(t, c.layout), "")
+			s.exports = exportAdminKey
 			s.postgres = createDatabase(t, page)
 			s.follow(page)
 			s.start("node3") // a further node is not among the seeds

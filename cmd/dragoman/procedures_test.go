@@ -37,6 +37,10 @@ type site struct {
 
 const siteKey = "the admin key of this test"
 
+// exportAdminKey is needed because a site's admin listeners are not at the configured address, to which alone a
+// command sends the installed key.
+const exportAdminKey = "export DRAGOMAN_ADMIN_KEY_FILE=/etc/dragoman/admin.key\n"
+
 // newSite starts node1 with a permanent room, and issues a token.
 func newSite(t *testing.T, moreConfig string) *site {
 	t.Helper()
@@ -206,6 +210,7 @@ func TestProcedureGrow(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = server.Close() })
 	s := newSite(t, "")
+	s.exports = exportAdminKey
 	if s.postgres, err = server.Database(t.Context()); err != nil {
 		t.Fatal(err)
 	}
