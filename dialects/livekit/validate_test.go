@@ -24,6 +24,10 @@ func (w *world) expectVerdict(query, token string, accepted bool) {
 	if err == nil {
 		defer ws.Close()
 		joined = http.StatusOK
+		if _, _, err := ws.ReadMessage(); err != nil { // the join or the resume must end before the test does
+			w.T.Error(err)
+		}
+		settle()
 	}
 	if validated != joined || accepted != (err == nil) {
 		w.T.Errorf("validate: %d, join: %d, want accepted: %t", validated, joined, accepted)
