@@ -14,6 +14,7 @@ func (h *connHandler) linger(ctx context.Context) {
 	if h.meeting == nil {
 		return
 	}
+	h.meeting.calls.endClosedCalls(ctx)
 	for h.meeting != nil && h.meeting.calls.anyConnected() && ctx.Err() == nil {
 		select {
 		case <-h.conn.Wake():

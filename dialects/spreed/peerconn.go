@@ -38,6 +38,7 @@ type peerConn struct {
 	conference          string
 	early               []bridge.Candidate // received in stateRinging
 	connected           bool
+	awaitsBye           bool                   // see awaitBye
 	open                bool                   // the data channel is open
 	receiving           bool                   // the client sends media on this connection
 	screen              string                 // token of the screen that the remote Spreed client announced last

@@ -3,6 +3,7 @@ package spreed
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"dragoman/bridge"
 	"dragoman/dialects/spreed/wire"
@@ -34,10 +35,33 @@ func (m *meeting) onPeerPath(e bridge.PeerPath) error {
 // onClosedByClient handles a peer connection that the client has closed. At a Conference document, a page replaces each
 // call whose ICE state was ever "disconnected". A Bye would cross its Offer and end the new call (PROTOCOL.md 14.6).
 func (cs *calls) onClosedByClient(ctx context.Context, l *peerConn) error {
-	if !cs.meeting.key.automatic() || !cs.handler().isPage() {
+	automatic := cs.meeting.key.automatic()
+	switch {
+	case automatic && cs.handler().isPage():
+		return cs.onClientFailure(ctx, l.remote, l)
+	case automatic || cs.handler().closed:
 		return cs.handleFailure(ctx, l, "failed")
 	}
-	return cs.onClientFailure(ctx, l.remote, l)
+	cs.awaitBye(ctx, l)
+	return nil
+}
+
+// awaitBye treats a closed manual call as failed only if no Bye follows. A page that hangs up closes its peer connection first.
+func (cs *calls) awaitBye(ctx context.Context, l *peerConn) {
+	l.stop()
+	l.queue.Close()
+	l.connected, l.open, l.awaitsBye = false, false, true
+	cs.up.chooseSource(ctx)
+	l.stop = cs.handler().after(byeTime, func(ctx context.Context) error { return cs.handleFailure(ctx, l, "failed") })
+}
+
+// endClosedCalls ends the calls whose Bye cannot arrive, because the socket has closed.
+func (cs *calls) endClosedCalls(ctx context.Context) {
+	for _, l := range slices.Clone(cs.order) {
+		if l.awaitsBye {
+			_ = cs.handleFailure(ctx, l, "failed") // there is no client to report an error to
+		}
+	}
 }
 
 // endLostCalls ends the calls whose Offer a resuming client may have lost with its previous connection. It would not

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects/spreed/client"
 )
 
 func TestLostOfferIsRepeatedAfterResume(t *testing.T) {
@@ -56,4 +57,31 @@ func TestSilentManualCallContinues(t *testing.T) {
 		time.Sleep(10 * time.Second) // virtual time
 		s.expectCalls(1, 1, a, b)
 	})
+}
+
+// A page that hangs up closes its peer connection before it sends Bye.
+func TestClosedManualCallWaitsForBye(t *testing.T) {
+	for next, reason := range map[string]string{"bye": "", "nothing": "failed", "disconnect": "failed"} {
+		onSite(t, manualCalls, func(s *site) {
+			a, b := s.addPair("A", "B")
+			s.addGuest("Amy") // this call keeps A in the room without its socket
+			s.must(a.Call(s.t.Context(), "Amy"))
+			self, _ := a.Self(s.t.Context())
+			id, _ := s.w.participant(self.ID)
+			s.w.Engine.Of(id)[0].Fire(bridge.PeerChanged{State: bridge.PeerClosed})
+			s.must(nil)
+			switch next {
+			case "bye":
+				s.must(a.Hangup(s.t.Context(), "B", ""))
+			case "disconnect":
+				s.must(s.sockets["A"].Close())
+			}
+			time.Sleep(3 * time.Second) // virtual time
+			log, _ := b.Log(s.t.Context())
+			byes := slices.DeleteFunc(log, func(e client.Entry) bool { return e.Kind != "bye" })
+			if len(byes) != 1 || byes[0].Text != reason {
+				t.Errorf("%s: the callee got %v, want one Bye with the reason %q", next, byes, reason)
+			}
+		})
+	}
 }

@@ -19,6 +19,7 @@ const (
 	detachedTime       = 30 * time.Second    // for handling one document or event
 	answerTime         = 35 * time.Second    // for a client to answer an offer, including ringing
 	consentTime        = 40 * time.Second    // for the callee to accept a call
+	byeTime            = 2 * time.Second     // for the Bye of a client that has closed a manual call
 	idleTime           = 5 * time.Second     // for a client to call after a Conference document (PROTOCOL.md 14.14)
 	firstRedialDelay   = time.Second         // delay before the first redial
 	maxRedialDelay     = 30 * time.Second    // maximum delay between redials
