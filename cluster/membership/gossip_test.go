@@ -352,6 +352,22 @@ func TestNoLoggingAfterClose(t *testing.T) {
 	}
 }
 
+func TestPortCheckLogsNoWarning(t *testing.T) {
+	var said strings.Builder
+	g := newSwarm(t, 0).add(func(c *membership.GossipConfig) { c.Log = slog.New(slog.NewTextHandler(&said, nil)) })
+	g.Say(`[ERR] memberlist: discarding stream with unacceptable label "": from=doctor`)
+	g.Say(`[ERR] memberlist: discarding stream with unacceptable label "other": from=stranger`)
+	if n := g.Stats().Rejected; n != 1 {
+		t.Errorf("%d messages count as rejected, want 1", n)
+	}
+	if err := g.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if text := said.String(); strings.Contains(text, "doctor") || !strings.Contains(text, "stranger") {
+		t.Errorf("the log has %q", text)
+	}
+}
+
 func TestAWorkingLinkOverrulesGossipForAWhile(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSwarm(t, 3)

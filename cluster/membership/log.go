@@ -29,7 +29,10 @@ func (l *logWriter) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
 	level, text, _ := strings.Cut(strings.TrimPrefix(text, "["), "] ")
 	text = strings.TrimPrefix(text, "memberlist: ")
-	if strings.Contains(text, "decrypt") || strings.Contains(text, "label") {
+	isPortCheck := strings.Contains(text, `stream with unacceptable label ""`) // by the doctor or a monitor
+	if isPortCheck {
+		level = "DEBUG"
+	} else if strings.Contains(text, "decrypt") || strings.Contains(text, "label") {
 		l.rejected.Add(1)
 	}
 	at := slog.LevelDebug
