@@ -36,7 +36,7 @@ func checkUserFiles(_ context.Context, c *checkup) (found []Finding) {
 		if name := files[dialect]; name != "" && c.dialectEnabled(dialect) && hasOnlyComments(name) {
 			found = append(found, Finding{
 				"dialects." + dialect + ".user_file", "warn", name + " lists no users, so every password login is refused",
-				"add a line NAME:HASH; generate the hash with \"dragoman token hash\"",
+				`add one with "dragoman user add NAME", or remove this key if all users have single sign-on`,
 			})
 		}
 	}

@@ -70,6 +70,7 @@ func TestAdmitAndBan(t *testing.T) {
 	p := startNode(t)
 	t.Setenv("DRAGOMAN_ADMIN_URL", p.Admin)
 	want(t, exitOK, "room", "create", "office", "--waiting-room")
+	contains(t, want(t, exitOK, "room", "show", "office"), "through the waiting room")
 	join := func(name string) <-chan error {
 		joined := make(chan error, 1)
 		go func() {

@@ -117,6 +117,9 @@ func writeRoom(t *table, r admin.Room) {
 		t.row("owner", strings.Join(strings.Fields(o.Name+" "+o.Mail+" "+string(o.User)), " "))
 	}
 	t.row("members", members(r))
+	if r.WaitingRoom {
+		t.row("admission", "through the waiting room")
+	}
 	if r.Waiting > 0 {
 		t.row("waiting", strconv.Itoa(r.Waiting))
 	}
