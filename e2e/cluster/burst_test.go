@@ -170,10 +170,14 @@ func TestOverloadedNodeKeepsAudioAndRecovers(t *testing.T) {
 	needed := percent() / 100
 	c.Logf("the meetings need %.2f cores", needed)
 	n.setQuota(needed / 2)
-	c.expectTimelyAudio(call)
-	if n.metric(limit) == 0 {
-		c.Error("the metric shows no overload")
-	}
+	var audio sync.WaitGroup
+	defer audio.Wait()
+	audio.Go(func() { c.expectTimelyAudio(call) })
+	c.within(40*time.Second, "the metric shows the overload", func() bool { // the node lifts the limit from time to time
+		<-time.After(3 * time.Second)
+		return n.metric(limit) > 0
+	})
+	audio.Wait()
 	n.setQuota(1)
 	c.Logf("the limit ended after %s", c.within(80*time.Second, "the limit ends", func() bool {
 		<-time.After(time.Second) // reading the metrics costs CPU time
