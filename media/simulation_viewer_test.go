@@ -167,7 +167,7 @@ func (c *simConnection) describeVideo(p *forward.Packet) simPacket {
 	history := c.flow.history(true)
 	if number, again := c.numbers[p.Seq]; again && p.SSRC == simVideoSSRC {
 		out.number = number
-		history.Repeat(number)
+		history.Repeat(number, time.Duration(p.At))
 	} else {
 		out.number = history.Next(time.Duration(p.At), forward.HeaderSize+p.Size())
 	}

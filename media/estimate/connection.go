@@ -127,7 +127,7 @@ func (c *Connection) TWCC(now time.Duration, h *History, feedback []byte) bool {
 			c.resumed, b.losses = now, losses{past: b.losses.past}
 		}
 		if ok && p.left >= c.resumed {
-			c.addResult(now, p.left, arrived, p.size, received && !p.repeated)
+			c.addResult(now, p.left, arrived, p.size, received && !p.mayBeCopy(arrived, c.delays.oneWay))
 		}
 	})
 	if c.delays.busy {

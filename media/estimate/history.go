@@ -11,10 +11,14 @@ const historySize = 1024
 // smallHistorySize applies until that many packets await feedback, which never happens with a small video.
 const smallHistorySize = 64
 
-// A slot packs a packet's sequence number and size (16 bits each) and its send time (30 bits of ticks) into one
-// word, so that several read loops can number packets without a lock. The lowest bit is set until feedback
-// arrives, and the next one after a retransmission.
+// A slot packs a packet's sequence number (16 bits), the time until its first retransmission (5), its size (11) and
+// its send time (30 bits of ticks) into one word, so that several read loops can number packets without a lock. The
+// lowest bit is set until feedback arrives, and the next one after a retransmission.
 const (
+	gapShift    = 43
+	gapMask     = 1<<5 - 1
+	gapUnit     = 8 * time.Millisecond
+	sizeMask    = 1<<11 - 1
 	tickShift   = 14 // a tick is 2^14 ns
 	tickLength  = time.Duration(1 << tickShift)
 	tickBits    = 30
@@ -36,7 +40,7 @@ type History struct {
 func (h *History) Next(now time.Duration, size int) uint16 {
 	seq := h.last.Add(1) & 0xffff
 	at := uint64(now>>tickShift) & tickMask
-	h.chooseSlot(seq).Store(uint64(seq)<<48 | uint64(min(size, 0xffff))<<32 | at<<2 | openBit)
+	h.chooseSlot(seq).Store(uint64(seq)<<48 | uint64(min(size, sizeMask))<<32 | at<<2 | openBit)
 	return uint16(seq)
 }
 
@@ -57,12 +61,12 @@ func (h *History) findSlot(seq uint16) *atomic.Uint64 {
 	return &h.small[seq%smallHistorySize]
 }
 
-// Repeat records that a packet is retransmitted with its original number. It then counts as lost, because a reported
-// arrival may be that of the copy. Any goroutine may call it.
-func (h *History) Repeat(seq uint16) {
+// Repeat records that a packet is retransmitted now with its original number. Any goroutine may call it.
+func (h *History) Repeat(seq uint16, now time.Duration) {
 	slot := h.findSlot(seq)
-	if v := slot.Load(); uint16(v>>48) == seq {
-		slot.CompareAndSwap(v, v|repeatedBit)
+	if v := slot.Load(); uint16(v>>48) == seq && v&repeatedBit == 0 {
+		gap := uint64(min((now-unwrapSendTime(v, now))/gapUnit, gapMask))
+		slot.CompareAndSwap(v, v|repeatedBit|gap<<gapShift)
 	}
 }
 
@@ -71,6 +75,13 @@ type sentPacket struct {
 	left     time.Duration
 	size     int
 	repeated bool
+	gap      time.Duration // until the first retransmission, rounded down
+}
+
+// mayBeCopy reports whether a reported arrival may be that of a retransmission, given the path's one-way delay. If not,
+// the original has arrived: the client has requested it because it was reordered, or late from its publisher.
+func (p sentPacket) mayBeCopy(arrived, oneWay time.Duration) bool {
+	return p.repeated && (p.gap == 0 || arrived-p.left-oneWay >= p.gap/2)
 }
 
 // take returns a packet. It succeeds only once per packet.
@@ -80,8 +91,12 @@ func (h *History) take(seq uint16, now time.Duration) (p sentPacket, ok bool) {
 	if v&openBit == 0 || uint16(v>>48) != seq || !slot.CompareAndSwap(v, v&^openBit) {
 		return p, false
 	}
-	// Unwrap to the latest time whose low bits match.
-	ago := (uint64(now>>tickShift) - v>>2) & tickMask
-	left := now>>tickShift<<tickShift - time.Duration(ago)*tickLength
-	return sentPacket{left: left, size: int(v >> 32 & 0xffff), repeated: v&repeatedBit != 0}, true
+	gap := time.Duration(v>>gapShift&gapMask) * gapUnit
+	return sentPacket{left: unwrapSendTime(v, now), size: int(v >> 32 & sizeMask), repeated: v&repeatedBit != 0, gap: gap}, true
+}
+
+// unwrapSendTime returns the latest time up to now whose low bits match those in a slot.
+func unwrapSendTime(slot uint64, now time.Duration) time.Duration {
+	ago := (uint64(now>>tickShift) - slot>>2) & tickMask
+	return now>>tickShift<<tickShift - time.Duration(ago)*tickLength
 }

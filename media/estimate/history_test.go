@@ -1,6 +1,9 @@
 package estimate
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestHistoryGrowsWithUnreportedPackets(t *testing.T) {
 	var h History
@@ -16,6 +19,29 @@ func TestHistoryGrowsWithUnreportedPackets(t *testing.T) {
 		}
 		if grown := h.large.Load() != nil; grown != (burst > smallHistorySize) {
 			t.Errorf("after %d unreported packets: grown = %t", burst, grown)
+		}
+	}
+}
+
+// Without RTX, a client reports one arrival for a packet and its retransmission.
+func TestRetransmittedPacketIsLostUnlessItsOriginalArrived(t *testing.T) {
+	const gap = 40 * ms
+	for _, originalArrives := range []bool{true, false} {
+		p, b := newPath(path{rate: 5e6, queue: 200 * ms}), newSingle()
+		for now := start; now < start+5*s; now += 100 * ms {
+			for i := range 10 {
+				p.send(now+time.Duration(i)*ms, 1000)
+			}
+			for _, i := range []int{3, 7} {
+				p.h.Repeat(p.pending[i].seq, now+time.Duration(i)*ms+gap)
+				if !originalArrives {
+					p.pending[i].arrives += gap
+				}
+			}
+			b.TWCC(now+100*ms, p.h, marshal(p.feedback(now+100*ms)))
+		}
+		if _, limited := b.Estimate(); limited == originalArrives {
+			t.Errorf("the originals arrive: %t; the line counts as limited: %t", originalArrives, limited)
 		}
 	}
 }

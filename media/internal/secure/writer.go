@@ -73,7 +73,7 @@ func (w *Writer) assignNumber(p *forward.Packet) (ok bool) {
 	isMedia := p.SSRC == w.ssrc
 	if isMedia && !w.window.markSent(p.Seq) {
 		if p.Number, ok = w.window.findNumber(p.Seq); ok {
-			w.sent.Repeat(p.Number)
+			w.sent.Repeat(p.Number, time.Duration(p.At))
 		}
 		return ok
 	}
