@@ -30,7 +30,7 @@ func TestMonthlyRulesFollowTheDate(t *testing.T) {
 
 func TestChatOfSeveralLinesAndWireTab(t *testing.T) {
 	t.Parallel()
-	page := "http://" + serveRoom(t, buildProgram(t)) + "/?room=board&audio=0&video=0"
+	page := "http://" + serveRoom(t, buildProgram(t), "default_role: moderator") + "/?room=board&audio=0&video=0"
 	ann := openLink(t, &chromium, page, "Ann", "lobby").submitsForm()
 	ann.presses("#show-chat", "")
 	ann.types("text", "one")

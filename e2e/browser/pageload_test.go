@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"slices"
 	"sync/atomic"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,11 +27,12 @@ const joinUsable = `window.usable = new Promise((resolve) => new MutationObserve
 	if (document.querySelector("#entrance:not(.loading) #join:not([hidden]) #enter:not(:empty)")) resolve(Math.round(performance.now()));
 }).observe(document, { subtree: true, attributeFilter: ["class"] }))`
 
-// serveRoom runs a program with the room "board", and returns its HTTP address.
-func serveRoom(t *testing.T, program string) string {
+// serveRoom runs a program with the room "board", which has the settings, and returns its HTTP address.
+func serveRoom(t *testing.T, program string, settings ...string) string {
 	t.Helper()
 	dir, web := t.TempDir(), vacant.Addr(t)
-	check(t, os.WriteFile(dir+"/dragoman.yaml", []byte("rooms: [{name: board}]\nhttp: {trusted_proxies: [127.0.0.1]}"), 0o600))
+	room := strings.Join(append(settings, "name: board"), ", ")
+	check(t, os.WriteFile(dir+"/dragoman.yaml", []byte("rooms: [{"+room+"}]\nhttp: {trusted_proxies: [127.0.0.1]}"), 0o600))
 	server := exec.CommandContext(t.Context(), program, "serve", "--config", dir+"/dragoman.yaml", "--ports-file", dir+"/ports")
 	server.Stderr = t.Output()
 	server.Env = []string{"DRAGOMAN_DATA_DIR=" + dir, "DRAGOMAN_HTTP_LISTEN=" + web, "DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1", "DRAGOMAN_LOG_LEVEL=error"}

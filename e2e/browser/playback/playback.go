@@ -94,6 +94,9 @@ func (s Snapshot) Trace(earlier Snapshot) string {
 	for _, v := range s.streamsSince(earlier, "outbound-rtp", "video") {
 		fmt.Fprintf(&line, "[sends %.0fpx %.0ffps %.0f/%.0fk %s] ", v.FrameWidth, v.FPS, v.Kbps, v.TargetBitrate/1000, v.QualityLimitationReason)
 	}
+	for _, a := range s.streamsSince(earlier, "outbound-rtp", "audio") {
+		fmt.Fprintf(&line, "[sends audio %.0fk] ", a.Kbps)
+	}
 	return line.String()
 }
 
