@@ -3,6 +3,7 @@
 package replays
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -134,6 +135,15 @@ func TestEventfulMeeting(t *testing.T) {
 	s.must(paula.Say(s.ctx, "", "back again"))
 	s.await(driver.Sight{What: driver.Said, Text: "back again"}, sam)
 	s.expectMatch(s.stopTap())
+}
+
+// TestEarlyMove replays a move that comes before a Spreed client's newest call has connected.
+func TestEarlyMove(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	text, err := os.ReadFile("testdata/early-move.jsonl")
+	s.must(err)
+	s.expectMatch(string(text))
 }
 
 // TestSlowReplay pauses before a Spreed client's call until the server has called instead.

@@ -48,6 +48,7 @@ type meeting struct {
 	switching map[string]float64         // by "CLIENT/on" or "CLIENT/off": the recorded time until which its audio is not checked
 	clocks    []*clock
 	pausing   bool            // for a clock
+	admitting bool            // the current step may admit a participant, and is not sent yet
 	temporary bool            // the admin API has created the room
 	departed  map[string]bool // by name
 	acted     time.Time       // when a client last acted
@@ -228,7 +229,9 @@ func (t *trial) meetingStep(ctx context.Context, s *transcript.Step) bool {
 // prepareRequest reports whether a step's request must not be sent.
 func (t *trial) prepareRequest(ctx context.Context, e *trialConn, s *transcript.Step) bool {
 	if e.quirks.MayAdmit(s.Msg.V) { // a leak must not pass for a result of this request
+		t.meeting.admitting = true
 		t.flushBefore(ctx, s)
+		t.meeting.admitting = false
 	}
 	t.noteSent(e, s)
 	e.encoding = s.Encoding

@@ -99,7 +99,7 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 		found, seen = t.findMatch(e, s, 0), e.count
 		return found >= 0 || t.isPointless(e, s, later, unsettled && !needed)
 	})
-	tolerated := e.replaced || found < 0 && unsettled && t.differsInMedia(e, s)
+	tolerated := e.replaced || found < 0 && (unsettled || t.precedesCall(e, s)) && t.differsInMedia(e, s)
 	unmatched := found < 0 && !tolerated
 	if unmatched && (!arrived || t.isJoinRefused(e)) {
 		t.missingKinds[kind] = true
@@ -253,6 +253,16 @@ func (t *trial) isUnsettled(e *trialConn, s *transcript.Step) (unsettled, needed
 		}
 	}
 	return false, false
+}
+
+// precedesCall reports whether a step expects the state of a Spreed client that is about to call. If a move has ended its
+// earlier calls, the server may know its media only from the new one.
+func (t *trial) precedesCall(e *trialConn, s *transcript.Step) bool {
+	name := participantIn(e, resolve(s.Msg.V, t.vars))
+	return slices.ContainsFunc(t.script.Steps[t.at:], func(next transcript.Step) bool {
+		isOwn := next.Dir == ">" && next.T-s.T < mediaTime && transcript.ParticipantOf(next.Who) == name
+		return isOwn && quirks.CallPartner(t.preview(&next), "Offer") != ""
+	})
 }
 
 var mediaPath = regexp.MustCompile(`(?i)audio|video|media|tracks|publi|webrtc`)

@@ -121,7 +121,7 @@ func (t *trial) isDue(from int, name string, expects func(*transcript.Step) bool
 		case transcript.ParticipantOf(s.Who) == name && expects(s):
 			return !blocked || s.T < admittedUntil
 		case !t.mayAdmit(s, name):
-		case i <= t.at:
+		case i < t.at, i == t.at && !t.meeting.admitting:
 			admittedUntil = s.T + transientTime
 		default:
 			blocked = true
