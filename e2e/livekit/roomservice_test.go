@@ -163,7 +163,8 @@ func runServiceCalls(t *testing.T, door guest.Door) (results []string) {
 		status, response := callService(t, door, c.method, fill.Replace(c.body))
 		result := fmt.Sprint(status, " ", member(response, "code"))
 		for path := range strings.FieldsSeq(c.fields) {
-			value := fmt.Sprint(member(response, path))
+			const newerField = "can_receive_sensitive_data:[] " // the compared server has an earlier version of the protocol
+			value := strings.ReplaceAll(fmt.Sprint(member(response, path)), newerField, "")
 			result += fmt.Sprintf(" %s=%.300s(%d)", path, value, len(value))
 		}
 		results = append(results, result)
