@@ -135,7 +135,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Mail was not delivered; the log has the cause.
-          manual: docs/troubleshooting.md
+          manual: docs/reference/deployment.md
       - alert: DragomanRecordingFailed
         expr: increase(dragoman_recorder_failed_total[1h]) > 0
         labels: {severity: warning}
