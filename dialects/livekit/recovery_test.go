@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
-	"dragoman/e2e/dialecttest"
 	"dragoman/dialects/transcript"
+	"dragoman/e2e/dialecttest"
 )
 
 func TestSilentPeerMakesClientResume(t *testing.T) {

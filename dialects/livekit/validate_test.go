@@ -17,7 +17,8 @@ func (w *world) expectVerdict(query, token string, accepted bool) {
 	validated := w.get(http.MethodGet, "/rtc/validate"+query, header).StatusCode
 	ws, resp, err := dialecttest.Dialer(w.Local).Dial("ws://dragoman.test/rtc"+query, header)
 	if resp == nil {
-		w.T.Fatal(err)
+		w.T.Error(err)
+		return
 	}
 	defer resp.Body.Close()
 	joined := resp.StatusCode

@@ -11,8 +11,8 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"sync/atomic"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
