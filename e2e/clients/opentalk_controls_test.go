@@ -26,6 +26,7 @@ func (m moderatedMeeting) awaitSilence(step string) {
 }
 
 func (m moderatedMeeting) unmuteGuest() {
+	m.guest.call("awaitLastSocket", true)
 	m.guest.call("press", "Audio")
 	m.await("unmuted", m.hearsGuest)
 }
@@ -34,6 +35,7 @@ func (m moderatedMeeting) unmuteGuest() {
 func (m moderatedMeeting) awaitGuestsReturn() {
 	if m.guest.resetsDevices() {
 		m.guest.call("waitFor", "[data-testid=ParticipantWindow]")
+		m.guest.call("awaitLastSocket", true)
 		m.guest.call("press", "Audio")
 	}
 	m.await("main room", m.hearsGuest)
@@ -47,7 +49,9 @@ func (m moderatedMeeting) rejoinGuest() {
 }
 
 func (m moderatedMeeting) muteGuest() {
-	m.owner.choose("Mute participants", "All", "Home")
+	m.owner.choose("Mute participants")
+	m.owner.call("waitFor", ".MuiCheckbox-root") // the list is empty at first
+	m.owner.choose("All", "Home")
 	m.guest.call("notifies", "You were muted by "+m.owner.name)
 	m.awaitSilence("muted")
 	m.unmuteGuest()
@@ -112,7 +116,7 @@ func (m moderatedMeeting) openGroups() {
 	m.guest.choose("Join Room")
 	m.awaitSilence("groups")
 	m.owner.choose("Close Room", "Home")
-	m.guest.choose("Leave Room")
+	m.guest.call("leaveGroup", true)
 	m.awaitGuestsReturn()
 }
 

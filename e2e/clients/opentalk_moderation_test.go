@@ -128,7 +128,7 @@ func (m moderatedMeeting) visitBreakoutRoom() {
 	m.guest.call("shows", "Red room")
 	m.await("breakout room", func() bool { return !m.hearsGuest() })
 	m.must(m.nodes[0].callAdmin(http.MethodDelete, path, nil, nil))
-	m.guest.call("choose", "Leave Room")
+	m.guest.call("leaveGroup", true)
 	m.awaitGuestsReturn()
 }
 

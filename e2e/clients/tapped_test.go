@@ -5,6 +5,7 @@ package clients
 import (
 	"flag"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -37,6 +38,7 @@ func TestTappedMeeting(t *testing.T) {
 	defer func() {
 		result, err := operator.TapMeeting(t.Context(), s.room, false)
 		s.must(err)
+		s.must(os.MkdirAll(filepath.Dir(*tapFile), 0o755))
 		file, err := os.Create(*tapFile)
 		s.must(err)
 		defer file.Close()

@@ -18,9 +18,11 @@ const chatField = "[name=message]";
 
 // An early frontend 2.x may undo a click on a device that precedes its media connection.
 let isMediaConnecting = false;
+let lastSocketAt = 0;
 globalThis.WebSocket = class extends WebSocket {
   constructor(url, protocols) {
     super(url, protocols);
+    lastSocketAt = Date.now();
     this.addEventListener("message", ({ data }) => {
       if (typeof data !== "string" && isMediaConnecting) setTimeout(() => (isMediaConnecting = false), 500);
       else if (data.includes?.("microphone_restriction_state")) isMediaConnecting = true;
@@ -70,6 +72,13 @@ globalThis.adapter = {
   click: (selector) => probe.click(selector),
   /** @param {string} selector */
   waitFor: (selector) => probe.until(selector),
+  /** After a change of room, frontend 2.8 may replace its media connection several times, which turns the devices off. */
+  awaitLastSocket: () => probe.until(() => Date.now() - lastSocketAt > 2000),
+  /** Returns from a breakout room. While media connects, a dialog has a button with the same label, which hangs up. */
+  async leaveGroup() {
+    const findButton = () => probe.all("button").findLast((e) => e.textContent.trim() === "Leave Room");
+    (await probe.until(() => !findButton()?.closest(".MuiDialog-root") && findButton())).click();
+  },
   /** Waits for a notification that no earlier call has found. @param {string} text */
   async notifies(text) {
     const isNew = (e) => !readNotifications.has(e) && e.textContent.includes(text);
