@@ -69,7 +69,7 @@ type JoinRequest struct {
 	RoleCapped bool
 	// Voter and Origin pass those fields of Participant to a breakout group.
 	Voter, Origin ParticipantID
-	// CallerKey replaces Key for a caller. An owner of 0.6.0 would take all calls with one Key for one person.
+	// CallerKey replaces Key for a caller.
 	CallerKey Secret
 	// OfJoined is CompanionTicket.Joined.
 	OfJoined time.Time

@@ -1,40 +1,28 @@
 package bridge_test
 
 import (
-	"context"
 	"testing"
 
 	"dragoman/bridge"
 )
 
-// probeIgnoringHost treats a probe as an owner of 0.6.0 does.
-type probeIgnoringHost struct{ bridge.Host }
-
-func (h probeIgnoringHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	req.Probe = nil
-	return h.Host.Join(ctx, req)
-}
-
 func TestProbeJoinChangesNothing(t *testing.T) {
 	c := newScene(t, bridge.Spec{Settings: bridge.Settings{Max: 4}})
 	ticket := c.bob.CompanionTicket()
 	media := c.joinCompanion(ticket)
-	for _, host := range []bridge.Host{c.Local, probeIgnoringHost{c.Local}} {
-		probe := func(who bridge.ParticipantID, kind bridge.Kind) error {
-			grant := bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Speaker}
-			return bridge.ProbeJoin(ctx(t), host, bridge.JoinRequest{Room: ticket.Room, ID: who, Kind: kind, User: "eve", Grant: grant})
-		}
-		c.drainAll()
-		expectCode(t, probe(bridge.NewParticipantID(), bridge.Person), bridge.RoomFull)
-		expectCode(t, probe(bridge.NewParticipantID(), bridge.Recorder), 0)
-		expectCode(t, probe(id(c.bob), bridge.Person), 0)
-		expectCode(t, bridge.ProbeJoin(ctx(t), host, ticket.Request("media")), 0)
-		equal(t, "events", len(c.mo.Unread())+len(c.bob.Unread()), 0)
-		media.Does(bridge.Subscribe{ID: c.cam}, bridge.Unsubscribe{ID: c.cam})
-
-		c.mo.Does(bridge.SetWaitingRoom{On: true})
-		expectCode(t, probe(bridge.NewParticipantID(), bridge.Person), 0)
-		expectCode(t, probe(bridge.NewParticipantID(), bridge.Service), bridge.Forbidden)
-		c.mo.Does(bridge.SetWaitingRoom{})
+	probe := func(who bridge.ParticipantID, kind bridge.Kind) error {
+		grant := bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Speaker}
+		return bridge.ProbeJoin(ctx(t), c.Local, bridge.JoinRequest{Room: ticket.Room, ID: who, Kind: kind, User: "eve", Grant: grant})
 	}
+	c.drainAll()
+	expectCode(t, probe(bridge.NewParticipantID(), bridge.Person), bridge.RoomFull)
+	expectCode(t, probe(bridge.NewParticipantID(), bridge.Recorder), 0)
+	expectCode(t, probe(id(c.bob), bridge.Person), 0)
+	expectCode(t, bridge.ProbeJoin(ctx(t), c.Local, ticket.Request("media")), 0)
+	equal(t, "events", len(c.mo.Unread())+len(c.bob.Unread()), 0)
+	media.Does(bridge.Subscribe{ID: c.cam}, bridge.Unsubscribe{ID: c.cam})
+
+	c.mo.Does(bridge.SetWaitingRoom{On: true})
+	expectCode(t, probe(bridge.NewParticipantID(), bridge.Person), 0)
+	expectCode(t, probe(bridge.NewParticipantID(), bridge.Service), bridge.Forbidden)
 }

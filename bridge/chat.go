@@ -13,9 +13,6 @@ func (c Say) apply(r *room, m *member) error {
 	if c.Attrs[attrForwardedAnswer] != "" {
 		return r.forwardAnswer(m, c)
 	}
-	if line := parseCommandLine(c.Text); line.word == consentWord {
-		return r.answerConsent(m, line)
-	}
 	if r.interceptVote(m, c.Text) {
 		return nil
 	}

@@ -1,9 +1,6 @@
 package bridge
 
-import (
-	"context"
-	"slices"
-)
+import "context"
 
 // The chat commands for clients that have no request for consent. Federated servers exchange answers in this form.
 const (
@@ -58,20 +55,6 @@ func (st *sessionState) answerConsent(ctx context.Context, line commandLine) (No
 		}
 		return err
 	})
-}
-
-// answerConsent runs /consent for a session on a node of 0.6.0, which passes the message on.
-func (r *room) answerConsent(m *member, line commandLine) error {
-	v := commandView{recording: r.recording, rule: r.spec.Consent}
-	v.setSelf(m.Participant)
-	v.federated = !r.recording && slices.ContainsFunc(r.members.order, (*member).IsRemote)
-	answer := r.consentWords.parse(line.args)
-	reply, err := v.answerConsent(answer, func(c Command) error { return c.apply(r, m) })
-	mayBeAutomatic := v.remote && v.recording && answer != ConsentUnknown
-	if err == nil && !reply.IsZero() && !mayBeAutomatic {
-		r.sendTo(m, reply.Event(m.ID))
-	}
-	return err
 }
 
 // answerConsent applies an answer with do, and returns the reply.

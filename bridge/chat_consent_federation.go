@@ -8,7 +8,7 @@ import (
 // A server that imports a room's participants can record them without that room being recorded. It requests consent by a notice,
 // and expects the answers as chat. This file forwards them, without showing them to local participants.
 
-// attrForwardedAnswer marks a Say with an answer that is only for federated servers. An owner of 0.6.0 delivers it to all.
+// attrForwardedAnswer marks a Say with an answer that is only for federated servers.
 const attrForwardedAnswer = "consent/forwarded"
 
 // federationDialect is the dialect of the service that exports a room.

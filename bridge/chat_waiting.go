@@ -6,7 +6,7 @@ import (
 )
 
 // MessageWaiting is the command that sends a notice to the participants who are in the waiting room now. It requires
-// Admitting, and returns NotFound if there are none. An owner of 0.6.0 returns NotSupported.
+// Admitting, and returns NotFound if there are none.
 type MessageWaiting struct {
 	Text string // at most MaxBreakoutMessage bytes
 }

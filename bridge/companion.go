@@ -177,7 +177,6 @@ func (r *room) claimCompanions(claims []Claim, taken []*member) {
 			r.members.lastNodeLoss = time.Now() // the parent's node may claim it later
 			continue
 		}
-		r.dropUnmarkedStreams(c.Publications)
 		taken[i], _ = r.claimMember(c, discardOutbox(), PersonalDecisions{})
 		r.revokeStreams(parent, ParticipantID{})
 		r.syncCompanions(parent)

@@ -66,14 +66,11 @@ func (st *sessionState) memberID() ParticipantID { return cmp.Or(st.companion, s
 func (st *sessionState) publishesForParent() bool { return st.companion == st.self.companionID() }
 
 // becomeCompanion makes a new session act as its parent, and returns the room as the dialect sees it.
-func (st *sessionState) becomeCompanion(parent ParticipantID, at Snapshot) (Snapshot, error) {
-	if !at.Self.Companion {
-		return at, errNoCompanions()
-	}
+func (st *sessionState) becomeCompanion(parent ParticipantID, at Snapshot) Snapshot {
 	st.companion, st.self, st.mediaOwner = at.Self.ID, parent, parent
 	at = st.companionView(at)
 	st.can, st.mediaKind = at.Self.Can, at.Self.Kind
-	return at, nil
+	return at
 }
 
 func (st *sessionState) companionView(at Snapshot) Snapshot {
@@ -128,10 +125,6 @@ func (st *sessionState) changeForCompanion(e Changed) Event {
 	case st.self:
 		e.P = st.limitToMedia(e.P)
 	case st.companion:
-		if !e.P.Companion { // a node of 0.6.0 has taken over the room
-			st.abort()
-			return Ended{Reason: ByShutdown} // before its streams end, so that the client publishes them again
-		}
 		return nil
 	}
 	return e

@@ -197,7 +197,6 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	r.chat.catchUp, r.memory = l.cfg.CatchUp, l.cfg.Memory
 	l.startArchive(r)
 	r.checkpoints = l.newCheckpointer(r)
-	r.consentWords = l.cfg.ConsentWords
 	before(r)
 	r.chargeMemory()
 	l.startObserver(r)

@@ -29,7 +29,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	st.route.start(req, at)
 	st.captionsInChat.Store(at.CaptionsInChat)
 	if req.IsCompanion() {
-		at, err = st.becomeCompanion(req.Of, at)
+		at = st.becomeCompanion(req.Of, at)
 	} else {
 		at, err = st.enterInitialGroup(ctx, at)
 	}

@@ -273,8 +273,6 @@ func (r *room) countMember(m *member) {
 	}
 }
 
-var errHiddenWaits = Errorf(Forbidden, "you cannot observe the room until you are admitted")
-
 // decideWaiting determines whether a new member starts in the waiting room.
 func (r *room) decideWaiting(m, old *member, a admission, sentBack Stamp) error {
 	if r.changesGroup(m, old) {
@@ -285,7 +283,7 @@ func (r *room) decideWaiting(m, old *member, a admission, sentBack Stamp) error 
 	passes := m.attendance.Admitted || a.isVerified()
 	waits := m.NearBan || !passes && (r.needsAdmission(m) || sentBack != 0)
 	if waits && m.Kind.Hidden() {
-		return errHiddenWaits
+		return Errorf(Forbidden, "you cannot observe the room until you are admitted")
 	}
 	m.waiting = waits && !m.Kind.Hidden()
 	if m.waiting {

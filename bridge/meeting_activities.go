@@ -15,7 +15,7 @@ type (
 	// PollChanged reports the start, the live result or the end of a poll. Poll is nil after a move to a room without one.
 	PollChanged struct {
 		Poll    *Poll
-		Results *PollResults // always nil from an owner of 0.6.0
+		Results *PollResults
 	}
 	// TimerChanged is the same for a timer.
 	TimerChanged struct{ Timer *Timer }

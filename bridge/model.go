@@ -156,7 +156,7 @@ type Participant struct {
 	// Origin is like Voter, for Attendance.Origin.
 	Origin ParticipantID
 
-	// Companion confirms that the room has applied JoinRequest.Of. An owner of 0.6.0 drops it.
+	// Companion confirms that the room has applied JoinRequest.Of. A node of 0.7.0 ends a companion without it.
 	Companion bool
 }
 

@@ -100,7 +100,7 @@ type (
 		Target ParticipantID
 		Ban    bool
 		Reason string
-		// Temporary ends the ban with the meeting, unless the room has Spec.Keep. An owner of 0.6.0 ignores it.
+		// Temporary ends the ban with the meeting, unless the room has Spec.Keep.
 		Temporary bool
 	}
 	// LiftBans lifts all bans of the room. It requires Kicking and, unless the realm IsAdHoc, Participant.Proven.
@@ -204,7 +204,7 @@ type (
 	// AllowChat enables or disables chat.
 	AllowChat struct {
 		On              bool
-		SpareModerators bool // see Info.ChatSparesModerators; an owner of 0.6.0 ignores it
+		SpareModerators bool // see Info.ChatSparesModerators
 	}
 	// SetMax changes the maximum number of participants; 0 means DefaultMax. No participant is removed.
 	SetMax struct{ Max int }

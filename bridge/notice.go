@@ -171,7 +171,7 @@ func (n Notice) Event(to ParticipantID) Data {
 	return Data{To: to, Topic: TopicNotice, Data: c.Data, Notice: c.Notice}
 }
 
-// AsNotice returns the notice of an event with TopicNotice. It has only a text if it has passed a node of 0.6.0.
+// AsNotice returns the notice of an event with TopicNotice. It may have only a text.
 func (e Data) AsNotice() (n Notice) {
 	if e.Notice != nil {
 		n = *e.Notice

@@ -16,8 +16,6 @@ type room struct {
 	log   *slog.Logger
 	count *counters
 
-	consentWords ConsentWords
-
 	requests chan request  // bounded; senders block when it is full
 	quit     chan struct{} // closed when the room has ended and is unregistered
 	idle     atomic.Bool   // no participant is inside or waiting

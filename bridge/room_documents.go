@@ -95,9 +95,6 @@ func (r *room) deleteDocs(with Lifetime) {
 
 // mergeDoc takes over a document of another instance of the room, if it is newer.
 func (r *room) mergeDoc(d Doc) {
-	if isObsoleteDoc(d) {
-		return
-	}
 	if old := r.docs.byKey[d.Key]; d.Version > old.Version && r.docs.bytes-old.size()+d.size() <= MaxDocs {
 		r.setDoc(d, ParticipantID{})
 	}

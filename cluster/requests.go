@@ -168,14 +168,14 @@ func (h *Host) answerList(ctx context.Context, _ bridge.NodeID, q link.ListRooms
 	size := 0
 	for i, r := range list {
 		if q.MaxBytes > 0 && size >= q.MaxBytes {
-			return link.Listed{Rooms: list[:i], More: true, Unlisted: q.Unlisted}, nil
+			return link.Listed{Rooms: list[:i], More: true}, nil
 		}
 		size += len(r.ID) + len(r.Title) + len(r.About)
 		for key, value := range r.Attrs {
 			size += len(key) + len(value)
 		}
 	}
-	return link.Listed{Rooms: list, Unlisted: q.Unlisted}, nil
+	return link.Listed{Rooms: list}, nil
 }
 
 func (h *Host) answerDrain(_ context.Context, from bridge.NodeID, q link.Drain) (any, error) {

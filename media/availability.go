@@ -60,13 +60,3 @@ func (a *Availability) add(t bridge.Track, s *forward.Source, now int64) {
 		a.Layers = append(a.Layers, forward.Offer{RID: l.Name(), Width: w, Height: h, Bitrate: l.Bitrate()})
 	}
 }
-
-// FilterLayers returns the layers to offer to the other node. A node of 0.6.0 orders layers by their resolution, so
-// its fast viewers might get a spare's layer that is as large as the main one.
-func (r *Relay) FilterLayers(all []forward.Offer) []forward.Offer {
-	smaller := len(all) == 2 && all[0].Width > 0 && all[0].Width < all[1].Width
-	if smaller || r.hasAudiences.Load() {
-		return all
-	}
-	return forward.WithoutSpare(all)
-}

@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/pion/rtcp"
@@ -30,8 +29,6 @@ type Relay struct {
 	local     RelayParams
 	transport *transport.Transport
 	closeDone chan struct{} // closed after Close
-
-	hasAudiences atomic.Bool // the other node has reported an audience, so it is newer than 0.6.0
 
 	mu        sync.Mutex // guards the fields below; taken before package forward's
 	closed    bool

@@ -11,7 +11,7 @@ import (
 
 // The receiving end of a relay reports the audience of each video with its receiver reports, and the publisher's node
 // responds with the track's floor. Both are RTCP APP packets (RFC 3550, 6.7) with the SSRC of a layer and a list of
-// 32-bit numbers. Nodes of 0.6.0 ignore them.
+// 32-bit numbers.
 const (
 	audienceName = "AUDI" // viewers, lowest grant, fair shares; see forward.Audience
 	floorName    = "FLOR" // see forward.Track.Floor
@@ -66,7 +66,6 @@ func (r *Relay) handleAppPacket(p *rtcp.ApplicationDefined) {
 		if len(a.Fair) > 0 {
 			a.Viewers = min(numbers[0], maxAudience)
 		}
-		r.hasAudiences.Store(true)
 		r.applyAudience(p.SSRC, a)
 	case p.Name == floorName && len(numbers) >= 1:
 		r.applyFloor(p.SSRC, numbers[0])

@@ -192,9 +192,6 @@ func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ss
 	snd.writer.SetExtensions(forward.Extensions{Level: relayLevel}, nil)
 	snd.down.SetFormats(codec.DefaultTypes())
 	snd.down.SetTarget(rid, false)
-	if !r.hasAudiences.Load() {
-		snd.down.SetAudience(forward.UnknownAudience())
-	}
 	r.sending[ssrc] = &sentLayer{sender: snd, of: pub, rid: rid}
 	r.updateSenders()
 	snd.attach(pub.tracks[track], r.engine.now())

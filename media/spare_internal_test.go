@@ -79,19 +79,6 @@ func TestNewCameraIsNotLimitedBeforeItsGateOpens(t *testing.T) {
 	}
 }
 
-func TestPreviousReleaseIsOfferedOnlyASmallerSpare(t *testing.T) {
-	var r Relay
-	count := func(width int) int {
-		return len(r.FilterLayers([]forward.Offer{{RID: forward.SpareRID, Width: width}, {Width: 640}}))
-	}
-	if count(320) != 2 || count(640) != 1 || count(0) != 1 {
-		t.Errorf("0.6.0 is offered %d, %d and %d layers", count(320), count(640), count(0))
-	}
-	if r.hasAudiences.Store(true); count(640) != 2 {
-		t.Error("a current node is not offered the spare")
-	}
-}
-
 func TestSlowViewerRaisesTheSpare(t *testing.T) {
 	f, in := newTestFlow("goog-remb")
 	second, spare := newTestFlow("goog-remb")

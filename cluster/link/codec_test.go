@@ -309,13 +309,9 @@ func TestReleasedFieldNumbers(t *testing.T) {
 		}
 		return all
 	}
-	reserved := []string{ // 0.6.0 only sends them
-		"bridge.Ballot 3 By bridge.ParticipantID", "bridge.Info 48 KnowsConsent bool", "bridge.Member 8 Movable bool",
-		"bridge.ReplicatedSettings 8 Sent []bridge.Ban", "link.Hello 2 Detours bool", "link.JoinRequest 26 Movable bool",
-		"link.RelayWatch 3 Encrypted bool",
-	}
+	reserved := []string{"link.Listed 3 Unlisted bool"} // 0.7.0 only sends them
 	current := append(fieldsOf("testdata/shapes.txt"), reserved...)
-	for _, field := range fieldsOf("testdata/shapes-efcbbfb.txt") {
+	for _, field := range fieldsOf("testdata/shapes-b6385fb.txt") {
 		if !slices.Contains(current, field) && !strings.Contains(field, " _ ") {
 			t.Errorf("a released field has changed: %s", field)
 		}

@@ -63,7 +63,7 @@ func (e *wireError) error() error {
 	return &bridge.Error{Code: e.Code, Msg: e.Msg, Node: e.Node, Reason: e.Reason}
 }
 
-// addNoticeText adds the English text to a notice, for a node that does not know its kind. 0.6.0 knows none.
+// addNoticeText adds the English text to a notice, for a node that does not know its kind.
 func addNoticeText(body any) any {
 	switch b := body.(type) {
 	case bridge.Data:

@@ -86,9 +86,9 @@ type (
 	}
 	// Listed is the response to ListRooms.
 	Listed struct {
-		Rooms    []bridge.Info // sorted by ID
-		More     bool          // further rooms exceed MaxBytes
-		Unlisted bool          // as in the request; only a node of 0.6.0 reads it
+		Rooms []bridge.Info // sorted by ID
+		More  bool          // further rooms exceed MaxBytes
+		_     bool          // a retired wire number
 	}
 	// Drain asks a node to start or cancel a drain. The response has no body.
 	Drain struct{ On bool }

@@ -60,7 +60,6 @@ type accessReport struct {
 	Absent    []bridge.ParticipantID `json:"absent,omitempty"`    // see localMember.isAbsent
 	Refuses   bool                   `json:"refuses,omitempty"`   // the local room has refused or removed a LiveKit participant
 	Site      string                 `json:"site,omitempty"`      // see Federation.siteOf
-	Captions  bool                   `json:"captions,omitempty"`  // always true; without it, the puppets on a node of 0.6.0 import captions too
 }
 
 // setView passes the room's state to the roster. Only the room actor calls it.
@@ -203,7 +202,7 @@ func (r *roster) refusedInstallations() map[string]bool {
 
 // reportAccess sends the accessReport if it has changed, and repeats it for nodes that have missed it.
 func (r *roster) reportAccess(now time.Time) {
-	report := accessReport{Recording: r.reported.Recording && len(r.members) > 0, Site: r.reported.Site, Captions: true}
+	report := accessReport{Recording: r.reported.Recording && len(r.members) > 0, Site: r.reported.Site}
 	if r.isConnected() {
 		report.Ready = !r.isOutside()
 		report.Open, report.Recording = report.Ready && r.isOpen(), r.conn.IsRecording()

@@ -292,7 +292,7 @@ func (s *server) offer(id bridge.PublicationID) link.RelayOffer {
 		ID: id, FromClient: m.FromClient, Talking: m.Talking, Open: m.Open[bridge.Audio], OpenVideo: m.Open[bridge.Video], Sound: m.Sound,
 		MaxSpeakers: m.MaxSpeakers, Microphone: m.MicrophoneOf != "",
 	}
-	for _, l := range s.lane.relay.FilterLayers(m.Layers) {
+	for _, l := range m.Layers {
 		o.Layers = append(o.Layers, link.RelayLayer(l))
 	}
 	return o

@@ -67,8 +67,8 @@ func (s *Server) updateDigests() {
 	s.drift.digests.Store(&digests)
 }
 
-// compareConfigs returns the linked nodes that differ from this one, and the names of those that have sent no digests, as
-// 0.6.0 does not. It ignores the keys that only one release has.
+// compareConfigs returns the linked nodes that differ from this one, and the names of those that have sent no digests.
+// It ignores the keys that only one release has.
 func (s *Server) compareConfigs(ctx context.Context) (differing []admin.DifferingNode, uncompared []string) {
 	own := s.drift.digests.Load()
 	if own == nil {

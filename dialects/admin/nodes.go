@@ -132,7 +132,7 @@ type Pending struct {
 	UnknownNodes   []string        `json:"unknown_nodes,omitempty"` // their version does not publish its configured rooms
 
 	DifferingNodes  []DifferingNode `json:"differing_nodes,omitempty"`
-	UncomparedNodes []string        `json:"uncompared_nodes,omitempty"` // they have not responded, or run 0.6.0
+	UncomparedNodes []string        `json:"uncompared_nodes,omitempty"` // they have not responded
 }
 
 // DifferingNode lists the keys that all nodes should share, but in which another node differs from this one.

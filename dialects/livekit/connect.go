@@ -329,7 +329,7 @@ func (srv *server) checkJoin(p connectParams, r *http.Request) error {
 	}
 	req := srv.joinRequest(p, r)
 	if req.Grant.Dispatch != "" {
-		return nil // parseConnect has found the dispatch, and an owner of 0.6.0 would announce the probe
+		return nil // parseConnect has found the dispatch
 	}
 	return bridge.ProbeJoin(ctx, srv.env.Host, req)
 }

@@ -1196,7 +1196,7 @@ components:
             properties:
               node: {type: string}
               keys: {type: array, items: {type: string}}
-        uncompared_nodes: {type: array, items: {type: string}, description: Nodes that have not responded to the comparison or run 0.6.0.}
+        uncompared_nodes: {type: array, items: {type: string}, description: Nodes that have not responded to the comparison.}
     Owner:
       type: object
       additionalProperties: false

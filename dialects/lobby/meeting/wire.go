@@ -156,7 +156,7 @@ type selfDoc struct {
 var permissionNames = map[string]bridge.Permissions{
 	"audio": bridge.PublishAudio, "video": bridge.PublishVideo, "screen": bridge.PublishScreen, "whisper": bridge.ChattingPrivately,
 	"hand": bridge.RaisingHand, "mute": bridge.MutingOthers, "kick": bridge.Kicking, "admit": bridge.Admitting, "manage": bridge.Managing,
-	"chat": bridge.Chatting, "messageWaiting": bridge.Admitting, // a node of 0.6.0 sends neither
+	"chat": bridge.Chatting, "messageWaiting": bridge.Admitting,
 }
 
 func selfOf(p bridge.Participant) selfDoc {

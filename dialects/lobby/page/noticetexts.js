@@ -1,7 +1,6 @@
 // Looks up the text and the effect of a server's notice by its kind.
 
 import { formatNotice } from "../../internal/assets/page/catalog.js";
-import { parsePreviousNotice } from "./previousnotices.js";
 import { formatTime, text } from "./texts.js";
 
 /** @import {Notice} from "../../internal/assets/page/catalog.js" */
@@ -43,7 +42,7 @@ function describeRestart({ args }) {
  * @returns {Effect & {message: string}} an unknown kind has the server's text
  */
 export function translateNotice(notice) {
-  const value = notice.value?.kind ? notice.value : parsePreviousNotice(notice.text);
+  const value = notice.value ?? {};
   const message = value.kind === "notice.restart" ? describeRestart(value) : formatNotice(value) ?? notice.text;
   return { message, ...effects[/** @type {keyof effects} */ (value.kind)] };
 }

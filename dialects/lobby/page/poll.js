@@ -11,7 +11,7 @@ import { hideToast, showToast } from "./toasts.js";
 
 /**
  * @typedef {{id: string, topic: string, choices: string[], live: boolean, multiple: boolean, over: boolean, counts: number[],
- *   voters: number, remaining: number, started?: string}} Poll
+ *   voters: number, remaining: number, started: string}} Poll
  * @typedef {{id: string, voted: boolean, voters: number, unable: number}} PollStatus
  */
 
@@ -120,7 +120,6 @@ export class Polls {
   /** @param {Poll} poll */
   #finish(poll) {
     this.#status.id = "";
-    this.#results.add([poll], this.#group); // a node of 0.6.0 sends no list
     notify("poll", text("poll.ended"), { symbol: "poll", panel: "polls", actions: [button(text("poll.showResult"), () => openPanel("polls"))] });
     announce(poll.choices.map((choice, i) => `${choice}: ${poll.counts[i]}`).join(", "));
   }

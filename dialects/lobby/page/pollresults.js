@@ -35,7 +35,7 @@ export class PollResults {
    * @param {string} group their breakout room, or "" for the main room
    */
   add(polls, group) {
-    const added = polls.map((p) => ({ ...p, group, at: new Date(p.started ?? Date.now()) })); // a node of 0.6.0 sends no time
+    const added = polls.map((p) => ({ ...p, group, at: new Date(p.started) }));
     const all = new Map([...this.#polls, ...added].map((p) => [p.id, p]));
     this.#polls = [...all.values()].sort((a, b) => b.at.getTime() - a.at.getTime()).slice(0, MAX_RESULTS);
     byId("poll-results").replaceChildren(...this.#polls.map(renderResult));

@@ -14,10 +14,9 @@ import { hideToast, showToast } from "./toasts.js";
  * @param {{room?: string, meetingView?: boolean}} options
  */
 export function showNotice(notice, { room, meetingView }) {
-  const translated = translateNotice(notice);
-  const { message, shows, hides } = meetingView ? translated : { message: notice.text, shows: "notice", hides: "" };
+  const { message, shows, hides } = meetingView ? translateNotice(notice) : { message: notice.text, shows: "notice", hides: "" };
   const [sentence, link] = splitLink(message, room);
-  if (translated.shows === "result") checkLinks();
+  if (shows === "result" || !meetingView) checkLinks(); // a dialect's notice has no kind
   if (hides) hideBanner(hides);
   if (!byId("admission").hidden) {
     byId("admission-notice").textContent = message && `${formatTime(new Date())} · ${message}`;

@@ -8,23 +8,18 @@ const { translateNotice } = await import("../page/noticetexts.js");
 const { addLink, checkLinks, drawLinks } = await import("../page/recordinglinks.js");
 const { formatTime } = await import("../page/texts.js");
 
-test("the notices of 0.6.0 are translated, and warnings last", (t) => {
+test("a restart warning lasts, and names a time of day", (t) => {
   t.mock.method(Date, "now", () => 0);
-  const restart = (when) => `The server restarts ${when}. You can come back right after that.`;
-  for (const [original, part, banner] of [
-    ["The recording has stopped: the node that was recording has failed.", "gestoppt: Der aufzeichnende Server ist ausgefallen.", "capture"],
-    ["The recording has failed: exit status 1.", "fehlgeschlagen: exit status 1.", "result"],
-    ["The recording continues.", "läuft weiter"],
-    [restart("now"), "gleich neu", "restart"],
-    [restart("in 30 seconds"), "gleich neu", "restart"],
-    [restart("in a minute"), "gegen " + formatTime(new Date(60000)), "restart"],
-    [restart("in 5 minutes"), "gegen " + formatTime(new Date(300000)), "restart"],
-    ["Mona to all rooms: The recording continues.", "Mona to all rooms: The recording continues."],
-  ]) {
-    const { message, shows } = translateNotice({ text: original });
+  for (const [delay, part] of [[0, "gleich neu"], [30000, "gleich neu"], [60000, "gegen " + formatTime(new Date(60000))]]) {
+    const value = { kind: "notice.restart", args: { at: { text: new Date(delay).toISOString() } } };
+    const { message, shows } = translateNotice({ text: "", value });
     assert.ok(message.includes(part), message);
-    assert.equal(shows, banner, original);
+    assert.equal(shows, "restart");
   }
+});
+
+test("a notice without a kind keeps its text", () => {
+  assert.deepEqual(translateNotice({ text: "The recording continues." }), { message: "The recording continues." });
 });
 
 test("the kind decides, whatever the English text", () => {
