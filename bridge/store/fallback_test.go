@@ -43,6 +43,9 @@ func TestFallback(t *testing.T) {
 		ok(t, verify("test:ann"))
 		fails(t, bridge.Unauthenticated, verify("test:eve"))
 		same(t, f.Tickets().Put(ctx, "a link", nil, time.Now().Add(time.Hour)) != nil, true)
+		ok(t, f.Tickets().Put(ctx, "a token", []byte("held"), time.Now().Add(time.Minute)))
+		same(t, f.Tickets().Put(ctx, "a token", nil, time.Now().Add(time.Hour)) != nil, true)
+		same(t, string(must(f.Tickets().Get(ctx, "a token"))(t)), "held")
 
 		peers, peerErr = nil, io.EOF // the lost node may still store revocations
 		same(t, f.Refresh(ctx) != nil, true)

@@ -28,8 +28,11 @@ func (f fallbackTickets) Put(ctx context.Context, ticket bridge.Secret, value []
 	hash := f.crypt.hash(ticket)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if err != nil && time.Until(expires) > maxUnstoredLife {
+		return err // an earlier value stays valid
+	}
 	f.deleteUnstored(hash)
-	if !isOutage(err) || time.Until(expires) > maxUnstoredLife || f.unstoredBytes >= maxUnstoredBytes {
+	if !isOutage(err) || f.unstoredBytes >= maxUnstoredBytes {
 		return err
 	}
 	f.unstored[hash] = timedValue{slices.Clone(value), expires}

@@ -21,6 +21,7 @@ type connHandler struct {
 	frontend frontend
 
 	wantsRoomInfo bool // the client has requested room_info, and shows the state of recordings itself
+	replaced      bool // another connection has taken over the participant
 
 	wait       *waitingJoin // nil unless the client is in the waiting room
 	membership *membership  // nil unless the client is in the room

@@ -17,7 +17,7 @@ func (srv *server) findReturningGuest(r *request, token string) (*resumptionReco
 	if !isToken(token) {
 		return nil, nil
 	}
-	was, err := readRecord(srv.env.Store.Tickets().Get(r.ctx(), bridge.Secret(token)))
+	was, err := srv.loadResumption(r.ctx(), token)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		return nil, err
 	}

@@ -83,6 +83,7 @@ func (h *connHandler) onRelocated(e bridge.Relocated) error {
 	if e.Node != "" || e.URL != "" {
 		return &dialects.Hangup{Code: websocket.CloseServiceRestart}
 	}
+	h.replaced = true
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 }
 

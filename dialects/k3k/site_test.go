@@ -24,7 +24,8 @@ import (
 type site struct {
 	*planner
 	client.Place
-	access *access.Host
+	access  *access.Host
+	tickets *flakyTickets
 }
 
 func atSite(t *testing.T, f func(s *site), options ...func(*k3k.Config)) {
@@ -38,6 +39,8 @@ func atSite(t *testing.T, f func(s *site), options ...func(*k3k.Config)) {
 			}
 		})
 		p.EnableRevocations()
+		s.tickets = &flakyTickets{Tickets: db.Tickets()}
+		p.Env.Store = flakyStore{db, s.tickets}
 		p.Env.MountCompanions = func(mux *http.ServeMux, env dialects.Env) dialects.CompanionIssuer {
 			env.Tap = nil // it checks frames against k3k's schema
 			return livekit.MountCompanions(mux, env)

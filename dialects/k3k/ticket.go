@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -108,97 +107,6 @@ func (srv *server) storeToken(ctx context.Context, token string, v any, until ti
 		return err
 	}
 	return srv.env.Store.Tickets().Put(ctx, bridge.Secret(token), data, until)
-}
-
-// findResumption returns the record of a resumption token, or nil if the token is not valid for this user and room
-// (PROTOCOL.md 5.2). A ticket is not a resumption token.
-func (srv *server) findResumption(ctx context.Context, c ticketClaims, token string) (*resumptionRecord, error) {
-	if !isToken(token) {
-		return nil, nil
-	}
-	r, err := readRecord(srv.env.Store.Tickets().Get(ctx, bridge.Secret(token)))
-	switch {
-	case isUnknownToken(err):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	case r.Resumption != token || r.Room != c.Room || r.User != c.User:
-		return nil, nil
-	}
-	return r, nil
-}
-
-// redeemResumption consumes the token of was, and returns its latest record. That is nil if was is nil, or if a
-// concurrent request has consumed the token.
-func (srv *server) redeemResumption(ctx context.Context, was *resumptionRecord) (*resumptionRecord, error) {
-	if was == nil {
-		return nil, nil
-	}
-	r, err := readRecord(srv.env.Store.Tickets().Take(ctx, bridge.Secret(was.Resumption)))
-	if isUnknownToken(err) {
-		return nil, nil
-	}
-	return r, err
-}
-
-// isUnknownToken reports whether a resumption token is ignored. During an outage of the store, the client joins as if
-// it had sent none.
-func isUnknownToken(err error) bool {
-	return bridge.CodeOf(err) == bridge.NotFound || bridge.CodeOf(err) == bridge.Unavailable
-}
-
-func readRecord(data []byte, err error) (*resumptionRecord, error) {
-	r := new(resumptionRecord)
-	if err == nil {
-		err = json.Unmarshal(data, r)
-	}
-	return r, err
-}
-
-// storeResumption stores the resumption token of an open connection (PROTOCOL.md 5.2).
-func (h *connHandler) storeResumption(ctx context.Context) {
-	r := resumptionRecord{ticketClaims: h.claims, Unfinished: true}
-	r.Admitted = false // the client can still be kicked
-	if err := h.server.storeToken(ctx, r.Resumption, r, time.Now().Add(restartLife)); err != nil {
-		h.conn.Log.Warn("could not store resumption token", "err", err) // the client will not be able to resume
-	}
-}
-
-// isRedeemed reports whether the connection's resumption token has been used.
-func (h *connHandler) isRedeemed(ctx context.Context) bool {
-	_, err := h.server.env.Store.Tickets().Get(ctx, bridge.Secret(h.claims.Resumption))
-	return bridge.CodeOf(err) == bridge.NotFound
-}
-
-// renewResumption extends the lifetime of the resumption token. It closes the connection if the token has been
-// redeemed, or if the grant is revoked before the join: the connection could outlast the record of that revocation.
-func (h *connHandler) renewResumption(ctx context.Context) error {
-	if h.membership == nil && h.wait == nil && bridge.CodeOf(h.server.env.Revocations.CheckGrant(ctx, h.claims.Grant)) == bridge.Forbidden {
-		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: dialects.RevokedReason}
-	}
-	if h.isRedeemed(ctx) {
-		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
-	}
-	h.storeResumption(ctx)
-	h.conn.After(resumeRenew, h.renewResumption)
-	return nil
-}
-
-// releaseResumption stores the final state of a connection, which cause has ended, in its resumption token.
-func (h *connHandler) releaseResumption(ctx context.Context, cause error) {
-	if h.isRedeemed(ctx) {
-		return
-	}
-	r, life := resumptionRecord{ticketClaims: h.claims}, resumeLife
-	hangup, ok := errors.AsType[*dialects.Hangup](cause)
-	if ok && hangup.Code == websocket.CloseNormalClosure {
-		r.Consent = bridge.ConsentUnknown // the page hangs up
-	} else if !errors.Is(cause, dialects.ErrGone) {
-		r.Unfinished, life = true, restartLife
-	}
-	if err := h.server.storeToken(ctx, r.Resumption, r, time.Now().Add(life)); err != nil {
-		h.baseLog.Warn("could not release resumption token", "err", err)
-	}
 }
 
 // protocolHeader is the header that carries the ticket and the subprotocol.

@@ -6,7 +6,6 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule"
-	"dragoman/bridge/store"
 )
 
 func TestEarlyTicketOfAPreviousOwner(t *testing.T) {
@@ -15,7 +14,7 @@ func TestEarlyTicketOfAPreviousOwner(t *testing.T) {
 		must(s.t, first.err)
 		s.refuses(s.asUser("ben"))
 		transfer := persist.Transfer{From: persist.Party{User: "test:ann"}, To: persist.Party{User: "test:ben"}}
-		_, err := s.Env.Schedule().Transfer(s.t.Context(), schedule.Transfer{Transfer: transfer, Owners: s.Env.Store.(*store.DB).Owners()})
+		_, err := s.Env.Schedule().Transfer(s.t.Context(), schedule.Transfer{Transfer: transfer, Owners: s.Env.Store.(flakyStore).Owners()})
 		must(s.t, err)
 		room, err := s.Env.Schedule().Rooms().Get(s.t.Context(), bridge.RoomID(s.Room))
 		must(s.t, err)

@@ -1,0 +1,148 @@
+package k3k
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+// A resumption token that the store lacks has not always been redeemed: it may have expired during an outage, or a standby
+// may have lost it. A redemption therefore leaves a tombstone.
+
+// tombstoneSize keeps tombstones out of the copy of small tickets that each node holds for an outage. In bytes.
+const tombstoneSize = 320
+
+func tombstoneOf(token string) string { return "k3k-redeemed/" + token }
+
+func (srv *server) hasTombstone(ctx context.Context, token string) bool {
+	_, err := srv.env.Store.Tickets().Get(ctx, bridge.Secret(tombstoneOf(token)))
+	return err == nil
+}
+
+// storeOrHold stores a value for life. During an outage, the node holds it for resumeLife, which is the store's limit.
+func (srv *server) storeOrHold(ctx context.Context, token string, v any, life time.Duration) error {
+	err := srv.storeToken(ctx, token, v, time.Now().Add(life))
+	if err != nil && life > resumeLife {
+		return srv.storeToken(ctx, token, v, time.Now().Add(resumeLife))
+	}
+	return err
+}
+
+// loadResumption returns the record of a token. It returns NotFound for a redeemed token that a concurrent renewal has
+// stored again.
+func (srv *server) loadResumption(ctx context.Context, token string) (*resumptionRecord, error) {
+	r, err := readRecord(srv.env.Store.Tickets().Get(ctx, bridge.Secret(token)))
+	if err == nil && srv.hasTombstone(ctx, token) {
+		return new(resumptionRecord), bridge.Errorf(bridge.NotFound, "the resumption token has been used")
+	}
+	return r, err
+}
+
+// findResumption returns the record of a resumption token, or nil if the token is not valid for this user and room
+// (PROTOCOL.md 5.2). A ticket is not a resumption token.
+func (srv *server) findResumption(ctx context.Context, c ticketClaims, token string) (*resumptionRecord, error) {
+	if !isToken(token) {
+		return nil, nil
+	}
+	r, err := srv.loadResumption(ctx, token)
+	switch {
+	case isUnknownToken(err):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case r.Resumption != token || r.Room != c.Room || r.User != c.User:
+		return nil, nil
+	}
+	return r, nil
+}
+
+// redeemResumption consumes the token of was, and returns its latest record. That is nil if was is nil, or if a
+// concurrent request has consumed the token.
+func (srv *server) redeemResumption(ctx context.Context, was *resumptionRecord) (*resumptionRecord, error) {
+	if was == nil {
+		return nil, nil
+	}
+	r, err := readRecord(srv.env.Store.Tickets().Take(ctx, bridge.Secret(was.Resumption)))
+	if isUnknownToken(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = srv.storeOrHold(ctx, tombstoneOf(was.Resumption), strings.Repeat(" ", tombstoneSize), restartLife+resumeRenew)
+	if err != nil {
+		srv.env.Log.Warn("could not mark a resumption token as used", "err", err) // the join still ends the old connection
+	}
+	return r, nil
+}
+
+// isUnknownToken reports whether a resumption token is ignored. During an outage of the store, the client joins as if
+// it had sent none.
+func isUnknownToken(err error) bool {
+	return bridge.CodeOf(err) == bridge.NotFound || bridge.CodeOf(err) == bridge.Unavailable
+}
+
+func readRecord(data []byte, err error) (*resumptionRecord, error) {
+	r := new(resumptionRecord)
+	if err == nil {
+		err = json.Unmarshal(data, r)
+	}
+	return r, err
+}
+
+// storeResumption stores the resumption token of an open connection (PROTOCOL.md 5.2).
+func (h *connHandler) storeResumption(ctx context.Context) {
+	r := resumptionRecord{ticketClaims: h.claims, Unfinished: true}
+	r.Admitted = false // the client can still be kicked
+	if err := h.server.storeOrHold(ctx, r.Resumption, r, restartLife); err != nil {
+		h.conn.Log.Warn("could not store resumption token", "err", err) // the client will not be able to resume
+	}
+}
+
+// isRedeemed reports whether the connection's resumption token has been used.
+func (h *connHandler) isRedeemed(ctx context.Context) bool {
+	if !h.replaced {
+		return h.server.hasTombstone(ctx, h.claims.Resumption)
+	}
+	// A node of 0.7.0 stores no tombstone, and one from an outage is only in its node's memory.
+	_, err := h.server.loadResumption(ctx, h.claims.Resumption)
+	return isUnknownToken(err)
+}
+
+// renewResumption extends the lifetime of the resumption token. It closes the connection if the token has been
+// redeemed, or if the grant is revoked before the join: the connection could outlast the record of that revocation.
+func (h *connHandler) renewResumption(ctx context.Context) error {
+	if h.membership == nil && h.wait == nil && bridge.CodeOf(h.server.env.Revocations.CheckGrant(ctx, h.claims.Grant)) == bridge.Forbidden {
+		return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: dialects.RevokedReason}
+	}
+	if h.isRedeemed(ctx) {
+		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
+	}
+	h.storeResumption(ctx)
+	h.conn.After(resumeRenew, h.renewResumption)
+	return nil
+}
+
+// releaseResumption stores the final state of a connection, which cause has ended, in its resumption token.
+func (h *connHandler) releaseResumption(ctx context.Context, cause error) {
+	if h.isRedeemed(ctx) {
+		return
+	}
+	r, life := resumptionRecord{ticketClaims: h.claims}, resumeLife
+	hangup, ok := errors.AsType[*dialects.Hangup](cause)
+	if ok && hangup.Code == websocket.CloseNormalClosure {
+		r.Consent = bridge.ConsentUnknown // the page hangs up
+	} else if !errors.Is(cause, dialects.ErrGone) {
+		r.Unfinished, life = true, restartLife
+	}
+	if err := h.server.storeOrHold(ctx, r.Resumption, r, life); err != nil {
+		h.baseLog.Warn("could not release resumption token", "err", err)
+	}
+}
