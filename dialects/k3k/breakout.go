@@ -84,10 +84,12 @@ func groupDocs(b *bridge.Breakouts) (all []groupDoc) {
 	return all
 }
 
-func elsewhereDocOf(p bridge.Participant) elsewhereDoc {
-	c := newMember(p).control()
+func elsewhereDocOf(p bridge.Participant) elsewhereDoc { return newMember(p).elsewhereDoc(p.In) }
+
+func (m *member) elsewhereDoc(in bridge.GroupID) elsewhereDoc {
+	c := m.control()
 	return elsewhereDoc{
-		breakoutLeft: breakoutLeft{groupOrNil(p.In), p.ID},
+		breakoutLeft: breakoutLeft{groupOrNil(in), m.info().ID},
 		DisplayName:  c.DisplayName, Role: c.Role, AvatarURL: c.AvatarURL, Kind: c.Kind, JoinedAt: c.JoinedAt,
 	}
 }
@@ -98,6 +100,13 @@ type breakoutView struct {
 	// arrivals holds the announcements of participants that have entered another room, but have not left the client's
 	// room yet. The two events come from different rooms, in any order.
 	arrivals map[bridge.ParticipantID]elsewhereDoc
+}
+
+func (v *breakoutView) delayArrival(p bridge.Participant) {
+	if v.arrivals == nil {
+		v.arrivals = map[bridge.ParticipantID]elsewhereDoc{}
+	}
+	v.arrivals[p.ID] = elsewhereDocOf(p)
 }
 
 func (ms *membership) startBreakouts(ctx context.Context, q startBreakouts) error {
@@ -133,18 +142,29 @@ func (ms *membership) reportBreakoutFailure(kind bridge.NoticeKind, err error) e
 	return ms.sendNotice(bridge.NewNotice(kind, "reason", err))
 }
 
-// addState completes join_success. A participant in another room is not also listed as departed, because the
-// web client stores one entry per ID.
-func (v *breakoutView) addState(j *joinSuccess, at bridge.Snapshot) {
-	b := at.Room.Breakouts
-	if !v.shown || !b.IsOpen() {
+// addBreakoutState completes join_success. It lists each participant once, because the web client stores one entry per ID.
+func (ms *membership) addBreakoutState(j *joinSuccess, at bridge.Snapshot) {
+	b, current := at.Room.Breakouts, at.Group.ID
+	if ms.followsTicket() && b.GroupOf(at.Self.ID).IsZero() {
+		current = ms.handler.shownGroup() // a client that has requested a group would show an empty room otherwise
+	}
+	if !ms.breakout.shown || !b.IsOpen() && current.IsZero() {
 		return
 	}
-	j.Breakout = &breakoutState{Current: groupOrNil(at.Group.ID), Expires: stampOrNil(b.Ends), Rooms: groupDocs(b), Participants: []elsewhereDoc{}}
+	j.Breakout = &breakoutState{Current: groupOrNil(current), Rooms: []groupDoc{}, Participants: []elsewhereDoc{}}
+	if b.IsOpen() {
+		j.Breakout.Expires, j.Breakout.Rooms = stampOrNil(b.Ends), groupDocs(b)
+	}
 	elsewhere := map[bridge.ParticipantID]bool{}
 	for _, p := range at.Elsewhere {
-		elsewhere[p.ID] = true
-		j.Breakout.Participants = append(j.Breakout.Participants, elsewhereDocOf(p))
+		switch {
+		case p.In == current:
+		case ms.members.Get(p.ID) != nil: // it is changing rooms, and the snapshots of both have it
+			ms.breakout.delayArrival(p)
+		default:
+			elsewhere[p.ID] = true
+			j.Breakout.Participants = append(j.Breakout.Participants, elsewhereDocOf(p))
+		}
 	}
 	j.Participants = slices.DeleteFunc(j.Participants, func(p person) bool { return p.Control.LeftAt != nil && elsewhere[p.ID] })
 }
@@ -157,7 +177,7 @@ func (ms *membership) sendBreakoutChange(was *bridge.Breakouts) error {
 	case !ms.breakout.shown, is.SameRound(was) && is.GroupOf(me) == was.GroupOf(me):
 		return nil
 	case is.IsOpen():
-		return ms.handler.send(nsBreakout, "started", breakoutStarted{groupDocs(is), stampOrNil(is.Ends), groupOrNil(is.GroupOf(me))})
+		return ms.handler.sendStarted(is, is.GroupOf(me))
 	case !was.IsOpen():
 		return nil
 	case is != nil && is.Expired:
@@ -166,21 +186,22 @@ func (ms *membership) sendBreakoutChange(was *bridge.Breakouts) error {
 	return ms.handler.send(nsBreakout, "stopped", nil)
 }
 
+func (h *connHandler) sendStarted(b *bridge.Breakouts, assignment bridge.GroupID) error {
+	return h.send(nsBreakout, "started", breakoutStarted{groupDocs(b), stampOrNil(b.Ends), groupOrNil(assignment)})
+}
+
 // onElsewhere reports a participant that enters or leaves another room. The web client stores one entry per ID, so
 // nothing is sent about a participant that it sees in its own room.
 func (ms *membership) onElsewhere(_ context.Context, e bridge.Elsewhere) error {
 	v, here := &ms.breakout, ms.members.Get(e.P.ID) != nil
 	switch {
-	case !v.shown, e.P.In == ms.handler.claims.Group: // after a move by the server, the client would show that room as its own
+	case !v.shown, e.P.In == ms.handler.shownGroup(): // after a move by the server, the client would show that room as its own
 		return nil
 	case here && e.Gone:
 		delete(v.arrivals, e.P.ID)
 		return nil
 	case here:
-		if v.arrivals == nil {
-			v.arrivals = map[bridge.ParticipantID]elsewhereDoc{}
-		}
-		v.arrivals[e.P.ID] = elsewhereDocOf(e.P)
+		v.delayArrival(e.P)
 		return nil
 	case e.Gone:
 		return ms.handler.send(nsBreakout, "left", breakoutLeft{groupOrNil(e.P.In), e.P.ID})

@@ -23,6 +23,9 @@ type connHandler struct {
 	wantsRoomInfo bool // the client has requested room_info, and shows the state of recordings itself
 	replaced      bool // another connection has taken over the participant
 
+	joinedGroup bridge.GroupID // the last breakout room that a join_success has named; see shownGroup
+	missedGroup bridge.GroupID // the assignment before a reconnection, until the client has received it
+
 	wait       *waitingJoin // nil unless the client is in the waiting room
 	membership *membership  // nil unless the client is in the room
 }

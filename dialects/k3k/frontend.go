@@ -24,6 +24,7 @@ const (
 	sinceLiveKit          = 100
 	sinceRoleReplies      = 101
 	sinceChatPages        = 106
+	sinceGroupFallback    = 106
 	sinceRestrictedButton = 108
 	sinceRoomserver       = 109 // no longer k3k
 )

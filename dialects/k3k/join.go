@@ -1,10 +1,13 @@
 package k3k
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"strings"
+
+	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -95,7 +98,7 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 		Room: c.Room, Create: create, ID: c.ID, User: c.User, Name: name, Kind: bridge.Guest, Dialect: Name,
 		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsWaiting | bridge.ShowsRecording,
 		Attrs: map[string]string{}, Secret: bridge.Secret(c.Secret),
-		Grant: h.server.grantOf(ctx, c), Key: bridge.Secret(c.Key), TemporaryKey: strings.HasPrefix(c.Key, issuedKeyPrefix),
+		Grant: h.server.grantOf(ctx, c), Key: bridge.Secret(c.Key), TemporaryKey: c.hasIssuedKey(),
 	}
 	for k, v := range map[string]string{
 		attrAvatar: c.Avatar, bridge.AttrGroups: strings.Join(c.Groups, "\n"),
@@ -111,7 +114,7 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 		req.Shows |= bridge.ShowsPolls
 	}
 	if showsBreakouts {
-		req.Shows, req.Group = req.Shows|bridge.ShowsBreakouts, c.Group
+		req.Shows, req.Group = req.Shows|bridge.ShowsBreakouts, h.chooseGroup(ctx)
 	}
 	if c.Caller != bridge.NoRole {
 		h.asCaller(&req)
@@ -173,6 +176,10 @@ func (h *connHandler) refuseJoin(err error) error {
 	switch bridge.CodeOf(err) {
 	case bridge.RoomFull:
 		return h.send(nsControl, "join_blocked", blockedDoc{"participant_limit_reached"})
+	case bridge.NotFound:
+		if !h.claims.Group.IsZero() { // the breakout room has just closed, so the client should try again
+			return &dialects.Hangup{Code: websocket.CloseServiceRestart}
+		}
 	case bridge.Banned:
 		if err := h.send(nsModeration, "banned", nil); err != nil {
 			return err
@@ -187,6 +194,7 @@ func (h *connHandler) startMembership(ctx context.Context, session *bridge.Sessi
 	h.conn.Log.Info("joined")
 	h.wait, h.claims.Admitted = nil, true
 	h.claims.Last = lastJoin{Created: at.Room.Created, Grant: session.Grant().ID, Realm: at.Room.Realm}
+	h.joinedGroup = cmp.Or(at.Group.ID, h.joinedGroup)
 	ms, err := newMembership(ctx, h, session, at)
 	if err != nil {
 		return err

@@ -131,6 +131,9 @@ func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) e
 	if err := ms.sendRoomInfo(); err != nil {
 		return err
 	}
+	if err := ms.sendRedirect(); err != nil {
+		return err
+	}
 	for _, k := range waiting {
 		if err := ms.announce(ctx, ms.members.Get(k.who), k.sort); err != nil {
 			return err
@@ -212,7 +215,7 @@ func (ms *membership) buildJoinSuccess(at bridge.Snapshot, members []*member) jo
 		j.Participants = append(j.Participants, d)
 	}
 	j.Participants = append(j.Participants, ms.departed(at)...)
-	ms.breakout.addState(&j, at)
+	ms.addBreakoutState(&j, at)
 	return j
 }
 

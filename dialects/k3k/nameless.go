@@ -63,7 +63,7 @@ func (ms *membership) announcePending(ctx context.Context, id bridge.Participant
 		return nil
 	}
 	ms.addMember(m)
-	if err := ms.sendPerson("joined", m, ms.joinedPerson); err != nil {
+	if err := ms.sendJoined(m); err != nil {
 		return err
 	}
 	for _, sort := range sessionTypes() {

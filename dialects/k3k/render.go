@@ -150,7 +150,7 @@ func (ms *membership) onJoined(_ context.Context, e bridge.Joined) error {
 	}
 	m := newMember(e.P)
 	ms.addMember(m)
-	return ms.sendPerson("joined", m, ms.joinedPerson)
+	return ms.sendJoined(m)
 }
 
 func (ms *membership) onLeft(ctx context.Context, e bridge.Left) error {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -20,6 +21,9 @@ const (
 
 // issuedKeyPrefix starts the key of a client that has sent none. It lasts only as long as the resumption token.
 const issuedKeyPrefix = "issued:"
+
+// hasIssuedKey reports whether the client has sent no key. Only the lobby sends one.
+func (c ticketClaims) hasIssuedKey() bool { return strings.HasPrefix(c.Key, issuedKeyPrefix) }
 
 // returnFields are the body fields with which a client proves that it has been in the meeting.
 type returnFields struct {

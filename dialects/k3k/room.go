@@ -195,7 +195,7 @@ func (srv *server) admitTicket(r *request, c ticketClaims, q startFields) (start
 	if err != nil {
 		return startResponse{}, err
 	}
-	if err := srv.checkBreakoutRoom(r.ctx(), c); err != nil {
+	if err := srv.checkBreakoutRoom(r.ctx(), c, was); err != nil {
 		return startResponse{}, err
 	}
 	if err := srv.tickets.Take(bridge.Creator{User: c.User, Remote: dialects.Remote(r.Request)}); err != nil {

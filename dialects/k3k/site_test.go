@@ -30,6 +30,11 @@ type site struct {
 
 func atSite(t *testing.T, f func(s *site), options ...func(*k3k.Config)) {
 	t.Helper()
+	atWrappedSite(t, func(h bridge.Host) bridge.Host { return h }, f, options...)
+}
+
+func atWrappedSite(t *testing.T, wrap func(bridge.Host) bridge.Host, f func(s *site), options ...func(*k3k.Config)) {
+	t.Helper()
 	s := &site{}
 	withPreparedPlanner(t, func(p *planner, db *store.DB) {
 		p.configure(func(c *k3k.Config) {
@@ -46,7 +51,7 @@ func atSite(t *testing.T, f func(s *site), options ...func(*k3k.Config)) {
 			return livekit.MountCompanions(mux, env)
 		}
 		s.access = access.New(access.Config{Rooms: p.Rooms, Local: p.Rooms.Locals()[0], Store: db, Revocations: p.Env.Revocations})
-		p.Env.Host, p.Env.Recorder = s.access, &dialecttest.Recorder{Host: s.access}
+		p.Env.Host, p.Env.Recorder = wrap(s.access), &dialecttest.Recorder{Host: s.access}
 		p.Env.Gate = gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig{Failures: 20})
 	}, func(p *planner) {
 		place, err := p.rest("ann").Meet(p.t.Context(), "Board", "")

@@ -36,11 +36,12 @@ type ticketClaims struct {
 	Groups     []string             `json:"groups,omitempty"`
 	Secret     string               `json:"secret,omitempty"` // the room secret to join with
 	Resumption string               `json:"resumption"`
-	Resumed    bool                 `json:"resumed,omitempty"` // the ticket was issued for a resumption token
-	Group      bridge.GroupID       `json:"group,omitzero"`    // the breakout room; zero: the main room
-	Mustang    bool                 `json:"mustang,omitempty"` // the login or the request came from Mustang
-	Caller     bridge.Role          `json:"caller,omitempty"`  // the role of a gateway's caller; zero for other clients
-	Grant      bridge.Grant         `json:"grant,omitzero"`    // zero for the owner, with ByName, and in the tickets of 0.3.0 and earlier
+	Resumed    bool                 `json:"resumed,omitempty"`    // the ticket was issued for a resumption token
+	Group      bridge.GroupID       `json:"group,omitzero"`       // the breakout room; zero: the main room
+	SameGroup  bool                 `json:"same_group,omitempty"` // the resumption token was for Group, too
+	Mustang    bool                 `json:"mustang,omitempty"`    // the login or the request came from Mustang
+	Caller     bridge.Role          `json:"caller,omitempty"`     // the role of a gateway's caller; zero for other clients
+	Grant      bridge.Grant         `json:"grant,omitzero"`       // zero for the owner, with ByName, and in the tickets of 0.3.0 and earlier
 
 	// State that survives a resumption.
 	Key      string         `json:"key,omitempty"` // see bridge.JoinRequest.Key
@@ -90,7 +91,7 @@ func (srv *server) issueTicket(ctx context.Context, c ticketClaims, was *resumpt
 	c.ID, c.Resumption, c.Admitted = bridge.NewParticipantID(), newToken(), false
 	if was != nil {
 		c.resume(was)
-		c.Resumed = true
+		c.Resumed, c.SameGroup = true, c.Group == was.Group
 		// The client now has only the new token, and needs it if its WebSocket fails to open.
 		next := resumptionRecord{ticketClaims: c, Unfinished: was.Unfinished}
 		if err := srv.storeToken(ctx, c.Resumption, next, time.Now().Add(resumeLife)); err != nil {
