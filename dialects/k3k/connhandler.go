@@ -21,6 +21,7 @@ type connHandler struct {
 	frontend frontend
 
 	wantsRoomInfo bool // the client has requested room_info, and shows the state of recordings itself
+	entersItself  bool // the client sends enter_room when its user is ready
 	replaced      bool // another connection has taken over the participant
 
 	joinedGroup bridge.GroupID // the last breakout room that a join_success has named; see shownGroup

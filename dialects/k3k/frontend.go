@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"dragoman/bridge"
 )
@@ -87,6 +88,23 @@ func (srv *server) frontendOf(r *http.Request, c ticketClaims, modern bool) fron
 		return frontend{sinceNewProtocol, newestWithJanus}
 	}
 	return frontend{0, sinceNewProtocol - 1}
+}
+
+// sendsEnterRoom reports whether the sender of a WebSocket upgrade is known to be the web frontend. Before 1.4, its
+// requests equal those of a current Mustang, so only the configuration identifies it.
+func (srv *server) sendsEnterRoom(r *http.Request, c ticketClaims, modern bool) bool {
+	origin := r.Header.Get("Origin")
+	switch {
+	case c.Caller != bridge.NoRole:
+		return false
+	case modern:
+		return true
+	case srv.cfg.FrontendURL != "":
+		return strings.HasPrefix(strings.ToLower(srv.cfg.FrontendURL)+"/", origin+"/")
+	}
+	hasOldPage := srv.cfg.FrontendVersion != "" && srv.cfg.frontend().mayLack(sinceNewProtocol)
+	inBrowser := strings.HasPrefix(origin, "http") && !strings.Contains(r.UserAgent(), "Electron/")
+	return hasOldPage && inBrowser && !c.Mustang
 }
 
 // sendSince sends a message unless the client is known to be older than the message.

@@ -253,7 +253,7 @@ func (h *connHandler) onWaitingEvent(ctx context.Context, e bridge.Event) error 
 		if h.claims.Admitted {
 			return h.reportError(nsControl, h.enterRoom(ctx))
 		}
-		if after := h.server.cfg.EnterAfter; after > 0 && w.cancelEntry == nil {
+		if after := h.server.cfg.EnterAfter; after > 0 && !h.entersItself && w.cancelEntry == nil {
 			w.cancelEntry = h.conn.After(after, func(ctx context.Context) error {
 				w.cancelEntry = nil
 				return h.reportError(nsControl, h.enterRoom(ctx))

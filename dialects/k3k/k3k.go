@@ -44,7 +44,7 @@ type Config struct {
 	// invite/verify.
 	ExpiredInvites bool
 	// Time after which a participant who was admitted from the waiting room enters automatically. The Mustang
-	// client never sends enter_room. 0 disables automatic entry.
+	// client never sends enter_room. OpenTalk's page is exempt. 0 disables automatic entry.
 	EnterAfter time.Duration
 	// Prefix of avatar URLs; the MD5 hash of the user's mail address is appended. Empty disables avatars.
 	AvatarPrefix string

@@ -102,8 +102,13 @@ type tab struct {
 // connect redeems a ticket and sends join. It returns the connection and the responses.
 func (s *site) connect(a attempt, name string) (*tab, string) {
 	s.t.Helper()
+	return s.connectWith(a, name, client.LaterProtocol, nil)
+}
+
+func (s *site) connectWith(a attempt, name, protocol string, header http.Header) (*tab, string) {
+	s.t.Helper()
 	must(s.t, a.err)
-	ws, _, err := dialecttest.Dialer(s.world, "ticket#"+a.Ticket, client.LaterProtocol).Dial("ws://k3k.test/signaling", nil)
+	ws, _, err := dialecttest.Dialer(s.world, "ticket#"+a.Ticket, protocol).Dial("ws://k3k.test/signaling", header)
 	must(s.t, err)
 	s.t.Cleanup(func() { ws.Close() })
 	c := &tab{site: s, resumption: a.Resumption, send: ws.WriteJSON, close: ws.Close, write: ws.WriteMessage, frames: make(chan string, 1000)}

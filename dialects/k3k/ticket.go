@@ -154,7 +154,7 @@ func (srv *server) signaling(w http.ResponseWriter, r *http.Request) {
 	r.Header.Set(protocolHeader, u.protocol) // so that the ticket is never selected or echoed
 	modern := u.protocol == newProtocol
 	dialects.Serve(w, r, srv.env, dialects.Options{Subprotocols: []string{u.protocol}, Limits: limits()},
-		&connHandler{server: srv, claims: c, modern: modern, frontend: srv.frontendOf(r, c, modern)})
+		&connHandler{server: srv, claims: c, modern: modern, frontend: srv.frontendOf(r, c, modern), entersItself: srv.sendsEnterRoom(r, c, modern)})
 }
 
 // redeemTicket consumes the ticket of an upgrade request and returns its claims.
