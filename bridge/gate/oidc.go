@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/sync/singleflight"
 	"golang.org/x/time/rate"
 
 	"dragoman/bridge"
@@ -58,6 +59,9 @@ type OIDC struct {
 
 	cache           introspectionCache
 	introspectSlots chan struct{} // semaphore for introspection requests
+
+	profiles        introspectionCache // results of LoadProfile
+	profileRequests singleflight.Group
 
 	warnings rate.Sometimes
 	stats    oidcCounts
@@ -336,8 +340,10 @@ func (o *OIDC) UserID(subject string) (bridge.UserID, error) {
 	if subject == "" || len(subject) > maxSubject || strings.ContainsFunc(subject, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 		return "", o.refuse(errors.New("the token has no valid subject"))
 	}
-	return bridge.UserID("oidc:" + o.cfg.Name + "/" + subject), nil
+	return bridge.UserID(o.userPrefix() + subject), nil
 }
+
+func (o *OIDC) userPrefix() string { return "oidc:" + o.cfg.Name + "/" }
 
 // withUserName adds the token's unverified user name to an error's cause, for the log.
 func withUserName(err error, token bridge.Secret) error {

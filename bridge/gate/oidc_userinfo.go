@@ -3,14 +3,75 @@ package gate
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"strings"
+	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+
+	"dragoman/bridge"
 )
 
-// completeProfile requests the claims that an ID token lacks from UserInfo (OpenID Connect Core 1.0, 5.3).
+// errNoUserInfo marks the failures of UserInfo that are no outage.
+var errNoUserInfo = errors.New("UserInfo has no profile for the token")
+
+// LoadProfile completes the Principal of an access token, which id has verified, from UserInfo. It returns BadRequest if a
+// required claim is missing there too. Only an OIDC has UserInfo; with any other Identity, p stays unchanged.
+func LoadProfile(ctx context.Context, id bridge.Identity, token bridge.Secret, p bridge.Principal) (bridge.Principal, error) {
+	if r, ok := id.(revocableIdentity); ok {
+		id = r.Identity
+	}
+	o, ok := id.(*OIDC)
+	if !ok || p.Complete {
+		return p, nil
+	}
+	hash := sha256.Sum256([]byte(token))
+	shared, err, _ := o.profileRequests.Do(string(hash[:]), func() (any, error) { // a page sends its first requests concurrently
+		if cached, ok := o.profiles.get(hash, time.Now()); ok {
+			return cached.grant, cached.err
+		}
+		complete, err := o.requestProfile(context.WithoutCancel(ctx), token, p) // the HTTP client has a timeout
+		life := validCacheTime
+		if bridge.CodeOf(err) == bridge.Unavailable {
+			life = invalidCacheTime
+		}
+		o.profiles.put(hash, introspectionResult{complete, err, time.Now().Add(life)}, time.Now())
+		return complete, err
+	})
+	p, _ = shared.(bridge.Principal)
+	return p, withUserName(err, token)
+}
+
+func (o *OIDC) requestProfile(ctx context.Context, token bridge.Secret, p bridge.Principal) (bridge.Principal, error) {
+	d, err := o.provider(ctx)
+	if err != nil {
+		return p, err
+	}
+	has := p.Profile
+	c := &claims{
+		Subject: strings.TrimPrefix(string(p.User), o.userPrefix()),
+		Mail:    has.Mail, Verified: looseBool(has.MailVerified), Given: has.First, Family: has.Last, Nickname: has.Nickname,
+		Phone: has.Phone, Groups: has.Groups, Tenant: has.Tenant, Tariff: has.Tariff,
+	}
+	err = o.completeProfile(ctx, d, c, &oauth2.Token{AccessToken: string(token)})
+	missing := o.missingClaim(c)
+	switch {
+	case errors.Is(err, errNoUserInfo):
+		return p, &bridge.Error{Code: bridge.BadRequest, Msg: "the access token has no " + missing, Err: truncateError(err)}
+	case err != nil:
+		return p, o.reportUnavailable(ctx, err)
+	case missing != "":
+		return p, bridge.Errorf(bridge.BadRequest, "neither the access token nor UserInfo has %s (oidc.required)", missing)
+	}
+	complete := o.grant(c, p.User)
+	p.Name, p.Profile, p.Complete = complete.Name, complete.Profile, true
+	return p, nil
+}
+
+// completeProfile requests the claims that a token lacks from UserInfo (OpenID Connect Core 1.0, 5.3).
 func (o *OIDC) completeProfile(ctx context.Context, d *discovered, c *claims, tokens *oauth2.Token) error {
 	verified := bool(c.Verified) || o.cfg.TrustMail
 	complete := verified && c.findMissing(append(profileClaims(), o.cfg.Required...)) == ""
@@ -23,10 +84,14 @@ func (o *OIDC) completeProfile(ctx context.Context, d *discovered, c *claims, to
 		err = info.Claims(&more)
 	}
 	switch {
-	case err != nil: // it quotes the response
-		return errors.New("UserInfo: " + strings.ReplaceAll(err.Error(), tokens.AccessToken, "redacted"))
+	case err != nil:
+		text := strings.ReplaceAll(err.Error(), tokens.AccessToken, "redacted") // it quotes the status and the response
+		if strings.HasPrefix(text, "401") || strings.HasPrefix(text, "403") {
+			return fmt.Errorf("%w: %s", errNoUserInfo, text)
+		}
+		return errors.New("UserInfo: " + text)
 	case more.Subject != c.Subject:
-		return errors.New("UserInfo describes another subject than the ID token")
+		return fmt.Errorf("%w: it describes another subject", errNoUserInfo)
 	}
 	c.addMissing(&more)
 	return nil

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,10 @@ type oidcFixture struct {
 
 // withOIDC runs a test in a synctest bubble.
 func withOIDC(t *testing.T, test func(p oidcFixture), changes ...func(*identity.OIDCConfig)) {
+	withConfiguredOIDC(t, func(*k3k.Config) {}, test, changes...)
+}
+
+func withConfiguredOIDC(t *testing.T, configure func(*k3k.Config), test func(p oidcFixture), changes ...func(*identity.OIDCConfig)) {
 	synctest.Test(t, func(t *testing.T) {
 		i, err := oidctest.New("https://login.example.org", "ES256")
 		if err != nil {
@@ -44,6 +49,8 @@ func withOIDC(t *testing.T, test func(p oidcFixture), changes ...func(*identity.
 		if w.Env.Login, err = identity.NewOIDC(cfg); err != nil {
 			t.Fatal(err)
 		}
+		w.configure(configure)
+		w.Env.Login = identity.NewRevocations(func() identity.TicketStore { return w.store.Tickets() }, w.Env.Log).Identity(w.Env.Login)
 		p := oidcFixture{t, http.NewServeMux(), i, log}
 		if err := k3k.New().Mount(p.mux, w.Env); err != nil {
 			t.Fatal(err)
@@ -255,4 +262,71 @@ func TestIssuerClockSkew(t *testing.T) {
 			}
 		}
 	}, func(c *identity.OIDCConfig) { c.Skew = time.Minute })
+}
+
+func (p oidcFixture) setUserInfo(status int, body string) {
+	p.i.Instead("/userinfo", func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(status)
+		w.Write([]byte(body))
+	})
+}
+
+func (p oidcFixture) expectUserInfoRequests(want int) {
+	p.Helper()
+	if got := p.i.Asked("/userinfo"); got != want {
+		p.Errorf("UserInfo got %d requests, want %d", got, want)
+	}
+}
+
+func TestProfileFromUserInfo(t *testing.T) {
+	withConfiguredOIDC(t, frontend28, func(p oidcFixture) {
+		token := p.code().Access
+		var requests sync.WaitGroup
+		for range 5 {
+			requests.Go(func() { p.request("GET /users/me", token, "", 200, "", "") })
+		}
+		requests.Wait()
+		time.Sleep(50 * time.Minute) // synctest
+		p.request("GET /users/me", token, "", 200, "", "")
+		p.expectUserInfoRequests(1)
+
+		ann := oidctest.Ann()
+		ann.Family = "Smith"
+		p.i.Add(ann)
+		for range 2 { // the second time, UserInfo is down
+			time.Sleep(2 * time.Hour) // synctest
+			me := p.request("GET /users/me", p.code().Access, "", 200, "", "")
+			if me["lastname"] != "Smith" || me["email"] != "ann@example.org" {
+				p.Errorf("unexpected profile: %v", me)
+			}
+			p.setUserInfo(503, "")
+		}
+		p.request("GET /users/me", token, "", 401, "unauthorized", invalidToken)
+	})
+}
+
+func TestUserInfoWithoutAProfile(t *testing.T) {
+	for _, c := range []struct {
+		status    int
+		body      string
+		want      int
+		code, log string
+	}{
+		{200, `{"sub":"` + oidctest.Ann().Subject + `","email":"a@x","given_name":"A"}`, 400, "invalid_claims", "family_name"},
+		{200, `{"sub":"other","email":"a@x","given_name":"A","family_name":"B"}`, 400, "invalid_claims", "another subject"},
+		{401, "", 400, "invalid_claims", "has no email"},
+		{503, "", 503, "service_unavailable", ""},
+	} {
+		withConfiguredOIDC(t, frontend28, func(p oidcFixture) {
+			token := p.code().Access
+			p.setUserInfo(c.status, c.body)
+			for range 3 {
+				p.request("GET /users/me", token, "", c.want, c.code, "")
+			}
+			p.expectUserInfoRequests(1)
+			if !strings.Contains(p.log.String(), c.log) {
+				p.Errorf("the log does not contain %q: %s", c.log, p.log)
+			}
+		})
+	}
 }

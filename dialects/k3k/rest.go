@@ -377,13 +377,8 @@ func (srv *server) authenticate(r *http.Request) (persist.Account, error) {
 	a, err := srv.env.Store.Accounts().Get(r.Context(), persist.AccountOf(grant.User))
 	unknown := bridge.CodeOf(err) == bridge.NotFound
 	over := err == nil && !a.Until.IsZero() && time.Now().After(a.Until)
-	switch {
-	case (unknown || over) && grant.Complete:
-		return srv.upsertAccount(r.Context(), grant, map[string]string{attrClient: mustang})
-	case unknown:
-		return a, &restError{http.StatusUnauthorized, "unknown_sub", "log in first"}
-	case over:
-		return a, &tokenError{"invalid_request"}
+	if unknown || over {
+		return srv.loginByAccessToken(r, grant, a, over)
 	}
 	return a, err
 }

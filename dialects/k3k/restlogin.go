@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 )
 
@@ -56,8 +57,31 @@ func (srv *server) login(r *request) (reply, error) {
 	}{[]string{}}}, nil
 }
 
+// loginByAccessToken logs in a user whose login has expired, or who has no account. A frontend 2.x may never send an ID
+// token, so UserInfo supplies the claims that its access token lacks.
+func (srv *server) loginByAccessToken(r *http.Request, grant bridge.Principal, stored persist.Account, expired bool) (persist.Account, error) {
+	var err error
+	if srv.cfg.frontend().mayHave(sinceLiveKit) {
+		grant, err = gate.LoadProfile(r.Context(), srv.env.Login, bridge.Secret(bearer(r)), grant)
+	}
+	switch {
+	case bridge.CodeOf(err) == bridge.BadRequest: // after a 401, the page would renew its token without end
+		srv.logRefusedToken(r, err)
+		return persist.Account{}, &restError{http.StatusBadRequest, "invalid_claims", bridge.MessageOf(err)}
+	case err != nil && expired && stored.HasLoggedIn(): // the token is valid, and only the profile is not updated
+		return stored, nil
+	case err != nil:
+		return persist.Account{}, err
+	case grant.Complete:
+		return srv.upsertAccount(r.Context(), grant, map[string]string{attrClient: mustang})
+	case expired:
+		return persist.Account{}, &tokenError{"invalid_request"}
+	}
+	return persist.Account{}, &restError{http.StatusUnauthorized, "unknown_sub", "log in first"}
+}
+
 // upsertAccount creates or updates a user's account. Only a new account gets attrs. It is also called for access
-// tokens, because one client skips auth/login.
+// tokens, because some clients skip auth/login.
 func (srv *server) upsertAccount(ctx context.Context, grant bridge.Principal, attrs map[string]string) (persist.Account, error) {
 	a := persist.Account{
 		ID: persist.AccountOf(grant.User), User: grant.User, Name: grant.Name, Until: grant.Expires, Created: time.Now(), Attrs: attrs,
