@@ -2,11 +2,13 @@ package k3k
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // The web frontend reconnects with its resumption token and without the password. It gives up after
@@ -26,6 +28,22 @@ func (srv *server) findReturningGuest(r *request, token string) (*resumptionReco
 		return nil, nil
 	}
 	return was, nil
+}
+
+// findInviteCode returns the code of the room's invite that yields a grant. The invite may no longer be valid.
+func (srv *server) findInviteCode(ctx context.Context, room bridge.RoomID, grant bridge.GrantID) (persist.InviteCode, error) {
+	const pageSize = 100
+	for offset := 0; ; offset += pageSize {
+		page, _, err := srv.env.Schedule().Invites().List(ctx, room, offset, pageSize)
+		if err != nil || len(page) == 0 {
+			return persist.InviteCode{}, cmp.Or(err, errNoInvite())
+		}
+		for _, i := range page {
+			if i.Grant().ID == grant {
+				return i.Code, nil
+			}
+		}
+	}
 }
 
 // hasPasswordOf reports whether the record, which may be nil, has a password that is still valid. A room that is not

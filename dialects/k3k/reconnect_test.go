@@ -82,3 +82,38 @@ func TestGuestReturnsToANamedRoom(t *testing.T) {
 		s.admits(s.resume(gus.resumption), gus.id)
 	})
 }
+
+func TestSignedInGuestChangesRooms(t *testing.T) {
+	atSite(t, func(s *site) {
+		ann, ben := s.admits(s.asUser("ann")), s.guestWithPassword()
+		start := func(room, token string, group any) attempt {
+			return s.post("ben", "/rooms/"+room+"/start", fields{"resumption": token, "breakout_room": group})
+		}
+		s.command(s.Room, bridge.SetWaitingRoom{On: true})
+		group := s.openGroup(ann, ben)
+		other, err := s.rest("ann").Meet(s.t.Context(), "Other", "")
+		must(s.t, err)
+		s.refuses(start(other.Room, ben.resumption, nil))
+		s.refuses(start(s.Room, ann.resumption, nil))
+		s.refuses(start(s.Room, "", nil))
+
+		used := ben.resumption
+		ben = s.admits(start(s.Room, used, group), `"join_success","id":"`+ben.id, `"current":"`+group, `"role":"guest"`)
+		s.refuses(start(s.Room, used, nil))
+		s.expireInvite() // a guest who attends may still return
+		ben = s.admits(start(s.Room, ben.resumption, nil), `"join_success","id":"`+ben.id)
+		s.do("DELETE /rooms/"+s.Room+"/invites/"+s.Invite, "")
+		s.refuses(start(s.Room, ben.resumption, nil))
+		s.kicks(ben)
+	})
+}
+
+func TestSignedInGuestResumesInANamedRoom(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.Room, s.Invite = k3k.RoomUUID("r"), k3k.InviteUUID("r")
+		must(s.t, s.post("", "/names", fields{"name": "r", "password": "sesame"}).err)
+		ben := s.admits(s.asGuest(s.Invite, fields{"password": "sesame"}))
+		s.refuses(s.asUser("ben"))
+		s.admits(s.post("ben", "/rooms/"+s.Room+"/start", fields{"resumption": ben.resumption}), `"join_success","id":"`+ben.id)
+	})
+}

@@ -1,7 +1,9 @@
 package k3k
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -158,10 +160,38 @@ type startFields struct {
 
 // start handles POST rooms/{id}/start (PROTOCOL.md 4.5).
 func (srv *server) start(r *request) (reply, error) {
-	q, err := decodeBody[startFields](r)
+	q, err := decodeBody[struct {
+		startFields
+		Password string `json:"password"` // ignored unless a guest resumes
+	}](r)
 	if err != nil {
 		return reply{}, err
 	}
+	// A signed-in page that has joined as a guest changes rooms with this request, without its invite code.
+	guest := &request{Request: r.Request, at: r.at}
+	was, outage := srv.findReturningGuest(r, q.Resumption)
+	if was != nil && was.ByName {
+		return srv.resumeByName(guest, was, q.Password, q.startFields)
+	}
+	a, err := srv.startUser(r, q.startFields)
+	switch {
+	case !errors.Is(err, errDenied):
+		return a, err
+	case was == nil:
+		return a, cmp.Or(outage, err) // the page gives up after a refusal
+	}
+	code, err := srv.findInviteCode(r.ctx(), was.Room, was.Grant.ID)
+	if err == nil {
+		a, err = srv.startGuest(guest, code, q.Password, q.startFields, was)
+	}
+	if bridge.CodeOf(err) == bridge.NotFound {
+		err = errDenied
+	}
+	return a, err
+}
+
+// startUser issues a user's ticket.
+func (srv *server) startUser(r *request, q startFields) (reply, error) {
 	at, err := srv.findRoom(r.ctx(), r.PathValue("room"))
 	if err != nil {
 		return reply{}, err
