@@ -77,6 +77,10 @@ type JoinRequest struct {
 	OfVersion uint64
 	// Probe is set by ProbeJoin. The room checks the request, and adds no member.
 	Probe *JoinProbe
+	// Reconnects is set for a client that has lost its connection and joins again by itself, with the same ID. It is a
+	// verified time at which the client was connected, at the latest that of its previous join. The client continues its
+	// Stay. The join fails if a moderator has removed the participant; see IsKicked.
+	Reconnects time.Time
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

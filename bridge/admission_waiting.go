@@ -80,7 +80,8 @@ func (c Enter) apply(r *room, m *member) error {
 	r.members.order = append(slices.DeleteFunc(r.members.order, func(o *member) bool { return o == m }), m)
 	r.dropSuperseded(m)
 	r.broadcastExcept(m, Joined{P: m.Participant})
-	r.sendTo(m, Entered{At: r.snapshot(m)})
+	r.startReading(m)
+	r.sendTo(m, Entered{At: r.snapshotForEntry(m)})
 	return nil
 }
 
@@ -153,9 +154,11 @@ func (r *room) sendToWaiting(t *member) {
 		r.deadlines.away[t] = away
 	}
 	t.waiting = true
+	t.returned = true
 	r.members.waiting++
 	r.announceDeparture(t, false, ByModerator)
 	t.Participant = withoutGroup(t.Participant)
+	t.endStay()
 	r.sendTo(t, Knocked{P: t.Participant})
 	r.announceWaiting(t, false)
 }

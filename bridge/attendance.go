@@ -55,6 +55,8 @@ type Attendance struct {
 	CaptionsInChat bool `json:"captions_in_chat,omitempty"` // see ChatCaptionsOn
 
 	Origin ParticipantID `json:"origin,omitzero"` // the first participant whose privileges this one has; zero: Visitor.ID
+
+	Stay Stay `json:"stay,omitzero"`
 }
 
 func hashKey(room RoomID, key Secret) string {

@@ -77,9 +77,9 @@ func (a *Attendance) hasOwnState(recent Stamp) bool {
 }
 
 // continuesStay reports whether a returning person gets more than a newcomer: the use of a grant that has expired
-// meanwhile, the chat of its earlier stay, or its consent.
+// meanwhile, the chat of its earlier stay, its consent, or its Stay.
 func (a *Attendance) continuesStay() bool {
-	return a.Grant != "" || a.Chat != ChatLimit{} || a.Decided.Consent != 0
+	return a.Grant != "" || a.Chat != ChatLimit{} || a.Decided.Consent != 0 || a.mayReconnect()
 }
 
 // affectsReturn reports whether an absent person would lose its vote or its access without the attendance.

@@ -174,7 +174,8 @@ func (t *attendanceTable) takeOverAbsent(m *member, past []earlier) {
 	}
 	continued := map[ParticipantID]bool{}
 	for _, o := range past {
-		if o.absent {
+		isOtherClient := m.returned && o.Visitor.ID != m.ID // such as a second tab, which may reconnect too
+		if o.absent && !isOtherClient {
 			o.Visitor.From = netip.Prefix{}
 			continued[o.Visitor.ID] = o.passesPrivilegesTo(&m.attendance)
 		}

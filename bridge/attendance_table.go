@@ -123,6 +123,7 @@ func (t *attendanceTable) load(all []Attendance, mutes []ForcedMute) {
 	if t.absent = slices.Clone(all); len(all) == 0 {
 		t.loadMutes(mutes)
 	}
+	t.interruptStays()
 	t.peak.record(min(len(all), maxGone)) // the previous instance does not pass its peak on
 	t.expireAdmissions()
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 )
 
@@ -40,7 +39,7 @@ func (c Say) apply(r *room, m *member) error {
 func (c Say) deliver(r *room, m, to *member) error {
 	said := Said{
 		ID: c.ID, From: m.ID, User: m.User, Name: m.Name, To: c.To, Group: c.Group,
-		Text: c.Text, Attrs: maps.Clone(c.Attrs), At: max(r.chat.boundary, r.decided.Cleared).notBefore(time.Now()),
+		Text: c.Text, Attrs: maps.Clone(c.Attrs), At: r.nextMessageTime(),
 	}
 	public := to == nil && c.Group == ""
 	receives := func(o *member) bool {
@@ -63,6 +62,8 @@ func (c Say) deliver(r *room, m, to *member) error {
 	if public {
 		r.chat.count++
 		said.Number = r.chat.count
+	} else {
+		r.holdUntilConfirmed(&said, receives)
 	}
 	if public && len(c.Except) == 0 {
 		r.chat.seq++
@@ -160,6 +161,7 @@ func (r *room) clearChat(by ParticipantID) {
 	r.changes.mark()
 	r.chat.stored, r.chat.bytes = nil, 0
 	r.chat.recent.Clear()
+	r.unconfirmed.deleteIf(func(s Said) bool { return s.Number != 0 })
 	r.updateHistory(0, r.chat.archive.clear)
 	r.broadcast(ChatCleared{By: by})
 	r.announceActivities() // deletes the polls' results

@@ -13,6 +13,7 @@ func (l *Local) PruneChat(ctx context.Context, drop func(Said) bool) error {
 	return l.changeRooms(ctx, func(r *room) {
 		r.chat.stored, r.chat.bytes = slices.DeleteFunc(r.chat.stored, drop), 0
 		r.chat.recent.Delete(drop)
+		r.unconfirmed.deleteIf(drop)
 		for _, s := range r.chat.stored {
 			r.chat.bytes += s.size()
 		}

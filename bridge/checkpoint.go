@@ -118,7 +118,7 @@ func (c Checkpoint) restricts() bool {
 
 func (c Checkpoint) hasMeeting() bool {
 	matters := func(a Attendance) bool {
-		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions()
+		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions() || a.Stay.Hand != 0
 	}
 	hasContent := c.Recorded || !c.ChatFrom.IsZero() || len(c.Docs) > 0
 	isModerated := c.Breakouts != nil || c.Ends != nil || c.Meeting != MeetingDecisions{}

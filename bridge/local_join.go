@@ -39,7 +39,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 		return nil, err
 	}
 	st.applyAudiences(at)
-	s := &Session{Link: st.link, At: st.filterSnapshot(at), state: st}
+	s := &Session{Link: st.link, At: st.filterSnapshot(st.startDelivery(at)), state: st}
 	st.holder = s
 	st.startCall()
 	l.mu.Lock()

@@ -56,7 +56,7 @@ func (l localLink) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
 		if err := out.Restart(); err != nil {
 			return at, err
 		}
-		at = r.snapshot(l.member)
+		at = r.snapshotForReturn(l.member, true)
 		r.resendState(l.member)
 		return at, nil
 	})
@@ -133,7 +133,7 @@ func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, a ad
 		if m.out = out; m.out.nodeQueue != nil && m.out.nodeQueue.markStarted() {
 			r.changes.mark() // the member's node does not have the room's settings yet
 		}
-		return r.snapshot(m), nil
+		return r.snapshotForEntry(m), nil
 	})
 	if err != nil && ctx.Err() != nil {
 		// The request may have been served after all.
@@ -221,6 +221,8 @@ func (r *room) addMember(m *member, a admission, req JoinRequest) error {
 		return errProbePassed
 	}
 	old := r.members.byID[m.ID]
+	previous := r.attendances.copyByID(m.ID) // the next steps may delete it
+	m.returned = previous != nil && !req.Reconnects.IsZero() && previous.isPerson(&m.attendance)
 	m.attendance.inheritVoter(past)
 	r.carryMicrophone(m, past)
 	r.carryReady(m, past)
@@ -229,6 +231,7 @@ func (r *room) addMember(m *member, a admission, req JoinRequest) error {
 		r.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
 	}
 	r.placeInGroup(m, r.attendances.restoreRestrictions(m, a, past, r.breakouts))
+	r.startStay(m, previous, req.Reconnects)
 	r.noteRejoined(m)
 	r.inheritChatLimit(m, past)
 	r.attendances.takeOverAbsent(m, past)
@@ -301,6 +304,9 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	if req.Removed && !a.trusted && r.attendances.isNewcomer(m) {
 		return ErrRoomRemoved()
 	}
+	if err := r.checkReconnect(req); err != nil {
+		return err
+	}
 	if !req.Again {
 		return r.addMember(m, a, req)
 	}
@@ -315,7 +321,11 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	m.Attrs, m.attendance.Absence = maps.Clone(old.Attrs), Absence{}
 	if r.breakouts.checkGroup(m.In) != nil {
 		m.Participant = withoutGroup(m.Participant)
+		m.Hand = time.Time{}
+		m.endStay()
+		r.startReading(m)
 	}
+	m.returned, m.sameRoom = true, m.In == old.In
 	r.sendTo(old, Relocated{})
 	r.replaceMember(old, m)
 	return nil
@@ -360,8 +370,12 @@ func (r *room) replaceMember(old, m *member) bool {
 	r.members.order[slices.Index(r.members.order, old)] = m
 	if m.In != old.In {
 		r.announceGroupChange(old.Participant, m.Participant, m)
-	} else if what := ParticipantChanges(old.Participant, m.Participant); what != 0 && m.In.IsZero() {
+		return true
+	}
+	what := ParticipantChanges(old.Participant, m.Participant)
+	if what != 0 && m.In.IsZero() {
 		r.broadcastExcept(m, Changed{P: m.Participant, Changes: what})
 	}
+	r.announceElsewhere(m, what)
 	return true
 }

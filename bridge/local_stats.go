@@ -17,6 +17,7 @@ type Stats struct {
 	PeersRefused uint64 // peer connections above a session's limit
 	Unkept       uint64 // chat changes that could not be stored
 	ChatGaps     uint64 // catch-ups after which participants still lacked chat messages
+	Unconfirmed  uint64 // private messages whose senders got NoticeUnconfirmed
 	Unsaved      uint64 // failed writes of checkpoints
 	Unplayable   uint64 // tracks that a subscriber could not play, once per subscriber
 
@@ -29,7 +30,7 @@ type Stats struct {
 type counters struct {
 	rooms, participants, sessions, detached, peers atomic.Int64
 
-	commands, refused, events, merged, lagged, unkept, unsaved, unplayable, peersRefused, chatGaps atomic.Uint64
+	commands, refused, events, merged, lagged, unkept, unsaved, unplayable, peersRefused, chatGaps, unconfirmed atomic.Uint64
 
 	moves, movesFailed, groupsRefused atomic.Uint64
 }
@@ -49,6 +50,7 @@ func (c *counters) stats() Stats {
 		PeersRefused: c.peersRefused.Load(),
 		Unkept:       c.unkept.Load(),
 		ChatGaps:     c.chatGaps.Load(),
+		Unconfirmed:  c.unconfirmed.Load(),
 		Unsaved:      c.unsaved.Load(),
 		Unplayable:   c.unplayable.Load(),
 

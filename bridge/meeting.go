@@ -10,6 +10,7 @@ type meeting struct {
 	current     MeetingDecisions
 	ballots     ballotBox
 	attendances attendanceTable
+	unconfirmed unconfirmedChat
 	breakouts   *Breakouts // replaced on every change; may be nil
 	firstJoin   time.Time
 	ends        time.Time // may be zero

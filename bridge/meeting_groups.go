@@ -27,14 +27,14 @@ type Transfer struct {
 // Events that concern moving.
 type (
 	// Elsewhere reports that a participant has entered or left another room of the same meeting. P.In is that room: a
-	// group, or zero for the main room. It is not sent again when the participant's name or role changes.
+	// group, or zero for the main room.
 	Elsewhere struct {
 		P      Participant
 		Gone   bool
 		Kicked bool // with Gone: a moderator or a revocation has removed the participant
 	}
-	// HandElsewhere reports that a participant in another room of the meeting has raised or lowered its hand.
-	HandElsewhere struct{ P Participant }
+	// ChangedElsewhere reports that a participant in another room of the meeting has a new name, role or hand.
+	ChangedElsewhere struct{ P Participant }
 	// MoveFailed notifies participants with Managing that a participant stays in its room.
 	MoveFailed struct {
 		ID   ParticipantID
@@ -48,13 +48,16 @@ type (
 	MoveOrdered struct{ Order Transfer }
 )
 
+// ShownElsewhere selects the changes that cause ChangedElsewhere.
+const ShownElsewhere = NameChanged | RoleChanged | HandChanged
+
 // Err returns why the move has failed.
 func (e MoveFailed) Err() error { return &Error{Code: e.Code, Msg: e.Text, Reason: e.Reason} }
 
-func (Elsewhere) key() string     { return "" }
-func (HandElsewhere) key() string { return "" }
-func (MoveFailed) key() string    { return "" }
-func (MoveOrdered) key() string   { return "move" }
+func (Elsewhere) key() string        { return "" }
+func (ChangedElsewhere) key() string { return "" }
+func (MoveFailed) key() string       { return "" }
+func (MoveOrdered) key() string      { return "move" }
 
 // Commands that only a session sends, on its own behalf.
 type (
@@ -164,6 +167,9 @@ func (r *room) setGroup(m *member, group GroupID) {
 		return
 	}
 	m.In, m.Talking, m.Hand = group, false, time.Time{}
+	m.endStay()
+	r.startReading(m)
+	r.changes.markSoon()
 	if m.Consent == ConsentYes {
 		m.Consent, m.attendance.Consent = ConsentUnknown, ConsentUnknown
 	}

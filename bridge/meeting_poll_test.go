@@ -120,7 +120,7 @@ func TestHandInBreakoutRoom(t *testing.T) {
 			r.do(s, bridge.RaiseHand{Up: up})
 			s.Drain(r.Context())
 			events, _ := r.host.Drain(r.Context())
-			hands := only[bridge.HandElsewhere](events)
+			hands := only[bridge.ChangedElsewhere](events)
 			equal(r.T, "event", len(hands) == 1 && hands[0].P.Hand.IsZero() != up, true)
 			equal(r.T, "snapshot", !r.participants()[s.At.Self.ID].Hand.IsZero(), up)
 		}

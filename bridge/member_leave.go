@@ -16,6 +16,9 @@ func (r *room) remove(m *member, why Reason, err error) {
 		r.noteSplit()
 	}
 	r.endReading(m)
+	if !why.isInterruption() {
+		m.endStay()
+	}
 	if r.spec.Parent != "" && why == ByMove { // the main room has any objection
 		m.attendance.Consent = ConsentUnknown
 	}

@@ -67,6 +67,9 @@ func (c LowerHands) apply(r *room, m *member) error {
 	if err != nil {
 		return err
 	}
+	if len(c.Targets) == 0 {
+		r.attendances.lowerAbsentHands()
+	}
 	r.lowerHands(targets, m.actorID())
 	return nil
 }

@@ -130,7 +130,7 @@ func (r *room) setPermissions(t *member, role Role, can Permissions, by Particip
 	t.Role, t.Can, t.Proven = role, can, proven
 	r.revokeStreams(t, by)
 	if !can.Has(RaisingHand) && !t.Hand.IsZero() {
-		t.Hand = time.Time{}
+		t.storeHand(time.Time{})
 		what |= HandChanged
 	}
 	r.announceChange(t, what, by)

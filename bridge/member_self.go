@@ -67,14 +67,15 @@ func (c RaiseHand) apply(r *room, m *member) error {
 
 // setHand raises or lowers a hand and announces the change.
 func (r *room) setHand(m *member, up bool, by ParticipantID) {
-	m.Hand = time.Time{}
+	var raised time.Time
 	if up {
-		m.Hand = time.Now()
+		raised = time.Now()
+	}
+	m.storeHand(raised)
+	if m.Shows.Has(KeepsHand) {
+		r.changes.markSoon()
 	}
 	r.announceChange(m, HandChanged, by)
-	if r.breakouts.IsOpen() && m.isInside() {
-		r.broadcastIf(HandElsewhere{m.Participant}, func(o *member) bool { return o.In != m.In })
-	}
 }
 
 func (c ReportTalking) apply(r *room, m *member) error {

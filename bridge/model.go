@@ -96,6 +96,10 @@ const (
 	NoReconnect    // the client does not reconnect by itself, so a drain disconnects it last
 
 	ShowsPolls // the user can vote, in a dialog or in the chat
+
+	ConfirmsChat // the connection calls Session.ConfirmChat, so that the client gets the missed messages when it reconnects
+	AppendsChat  // the client keeps its chat when it reconnects, and shows a repeated message twice
+	KeepsHand    // a raised hand stays up when the client reconnects
 )
 
 // Has reports whether all of want can be shown.
@@ -389,6 +393,8 @@ type Snapshot struct {
 	Activities   Activities
 
 	CaptionsInChat bool // see Attendance.CaptionsInChat; no event updates it
+
+	Return *Return // nil for a newcomer, and for dialects
 }
 
 // Doc is a shared document of a room. The room stores it and orders its versions; only

@@ -168,6 +168,8 @@ type (
 		// Origin identifies the instance of the room that accepted a public message, and Seq counts that instance's
 		// messages from 1. Both are 0 if unknown. See ChatMark.
 		Origin, Seq uint64
+		// Tracked marks an UnconfirmedMessage, which its recipients confirm by its ID.
+		Tracked bool
 	}
 	// ChatGap reports that the session has missed public messages that are no longer stored, because its node was
 	// separated from other nodes of the room.

@@ -88,6 +88,8 @@ func (s *Session) Requeue(events []Event) {
 // retains reports whether an event stays queued for a detached session. The mutex is held.
 func (o *Outbox) retains(e Event) bool {
 	switch e.(type) {
+	case ChatConfirmed: // must not overtake its retained message
+		return o.intake.retain != nil
 	case Data, Said, Caption, PeerMessage:
 		return o.intake.retain != nil && o.intake.retain(e)
 	}

@@ -66,6 +66,8 @@ type State struct {
 	Earlier      []Said // the messages of the RecentChat that precede Recent
 	Marks        []ChatMark
 	Refused      []Removal // in the result of ClaimMembers: the claims that a decision has ended
+
+	Unconfirmed []UnconfirmedMessage // only in the result of HandOver
 }
 
 // Claim is a membership that a node claims for its client. The room may not know the member, because it was
@@ -78,6 +80,7 @@ type Claim struct {
 	Subscriptions []Subscription
 	Recording     bool // this member is recording the room
 	LastSaid      MessageID
+	Confirmed     ChatPosition // the latest ConfirmChat.Public
 }
 
 // Subscription is a stream that a member receives, and the layer that it wants.

@@ -33,6 +33,9 @@ func (r *room) restoreState(s State) {
 func (r *room) mergeChatAndDocs(s State) {
 	r.mergeBreakouts(s.Room.Breakouts)
 	r.mergeChat(s)
+	for _, u := range s.Unconfirmed {
+		r.unconfirmed.add(u, r.chat.catchUp)
+	}
 	for _, d := range s.Docs {
 		r.mergeDoc(d)
 	}
@@ -100,6 +103,7 @@ func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions)
 	m.Talking = false // the session that detects speech reports it again
 	r.attendances.reattach(m, was, applied, r.decided.Latest)
 	r.restoreChatLimit(m)
+	r.restoreStay(m)
 	r.lock.cancelRejoin(m.ID)
 	r.members.insertByAge(m)
 	return m
@@ -216,6 +220,7 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox, applied PersonalDe
 	m.maxRole, m.extra, m.admitted, m.lastSaid = c.Member.Most, c.Member.Extra, c.Member.Admitted, c.LastSaid
 	r.attendances.update(m, c.Member, applied, r.decided.Latest)
 	r.restoreChatLimit(m)
+	r.restoreStay(m)
 	delete(r.deadlines.away, m)
 	if m.Away {
 		r.deadlines.startGrace(m, reclaimGrace)

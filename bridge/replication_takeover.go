@@ -65,6 +65,7 @@ func (l *Local) HandOver(ctx context.Context, id RoomID) (State, error) {
 	s, err := callRoomByID(context.WithoutCancel(ctx), l, id, func(r *room) (State, error) {
 		s := r.state()
 		s.Settings.Attendances = r.attendances.list()
+		s.Unconfirmed = r.unconfirmed.messages
 		r.handedOver = true
 		r.end(ByMove)
 		return s, nil
@@ -168,6 +169,7 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 	for i, m := range taken {
 		if m != nil {
 			r.resubscribe(m, claims[i].Subscriptions)
+			m.confirmPublic(claims[i].Confirmed)
 		}
 	}
 	if was != nil && !over {

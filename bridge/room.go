@@ -69,6 +69,8 @@ type member struct {
 	waiting    bool        // in the waiting room
 	admitted   bool        // may Enter
 	readmitted bool        // has joined under an earlier admission
+	returned   bool        // its client has been in the room before; see Return
+	sameRoom   bool        // see Return.SameRoom
 	grant      Grant
 	attendance Attendance
 	answers    int // changes of consent

@@ -58,6 +58,16 @@ func (r *room) announceChange(m *member, what ChangeMask, by ParticipantID) {
 	default:
 		r.broadcast(e)
 	}
+	r.announceElsewhere(m, what)
+}
+
+// announceElsewhere sends a participant's new state to the other rooms of the meeting.
+func (r *room) announceElsewhere(m *member, what ChangeMask) {
+	changedInGroup := !m.In.IsZero() && what&ShownElsewhere != 0
+	raisedInMain := r.breakouts.IsOpen() && what&HandChanged != 0 // a session of 0.7.0 does not convert Changed
+	if m.isInside() && (changedInGroup || raisedInMain) {
+		r.broadcastIf(ChangedElsewhere{m.Participant}, func(o *member) bool { return o.In != m.In })
+	}
 }
 
 // announceWaiting notifies the members with Admitting that m has entered or left the waiting room.

@@ -29,7 +29,7 @@ func (s Spec) chargedTo() Creator {
 
 // estimateMemory returns the bytes that the room holds even without members.
 func (r *room) estimateMemory() int {
-	n := roomBytes + len(r.spec.Title) + len(r.spec.About) + r.docs.bytes + r.current.Results.Value.size()
+	n := roomBytes + len(r.spec.Title) + len(r.spec.About) + r.docs.bytes + r.unconfirmed.bytes + r.current.Results.Value.size()
 	for k, v := range r.spec.Attrs {
 		n += len(k) + len(v)
 	}

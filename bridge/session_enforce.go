@@ -314,11 +314,13 @@ func (st *sessionState) pendingReports() (say []Command) {
 // drain takes the unread events, enforces them, and returns those meant for the dialect.
 func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Event, error) {
 	events, err := st.takeEvents(keep)
+	events = st.trackDelivery(events)
 	if err == nil {
 		st.followRoute(ctx, keep != nil)
-		events = append(events, st.takePending()...)
+		events = append(events, st.trackDelivery(st.takePending())...)
 	}
 	st.updateCommandView(events)
+	events = st.addOverdueNotices(events, keep != nil)
 	events = st.addCaptionLines(events)
 	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(st.limitEvents(events))))
 	if err == nil {

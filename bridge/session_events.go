@@ -41,6 +41,9 @@ func (st *sessionState) acceptAll(events []Event, translate func(Event) Event) [
 			kept = append(slices.Clip(kept), st.leaveGroupToWait()...)
 			return append(kept, st.acceptAll(events[i:], translate)...)
 		}
+		if st.takeConfirmation(e) {
+			continue
+		}
 		if e = translate(e); e == nil {
 			continue
 		}
@@ -131,6 +134,8 @@ func (st *sessionState) trackHome(e Event) Event {
 		about = e.P.ID
 	case Elsewhere:
 		about = e.P.ID
+	case ChangedElsewhere:
+		about = e.P.ID
 	}
 	if about == st.self {
 		return nil
@@ -144,23 +149,40 @@ func (st *sessionState) fromMainRoom(e Event) Event {
 	switch is := e.(type) {
 	case RoomChanged:
 		return RoomChanged{Room: st.groupInfo(st.group)}
-	case Joined:
-		return Elsewhere{P: is.P}
-	case Left:
-		return Elsewhere{P: withoutGroup(is.P), Gone: true, Kicked: is.Reason == ByModerator}
-	case Elsewhere:
-		if is.P.In != st.group.ID {
-			return e
-		}
+	case Joined, Left, Changed, Elsewhere, ChangedElsewhere:
+		return st.toElsewhere(e)
 	case Data:
 		if (is.Topic == TopicNotice || is.Topic == TopicAccess) && is.From.IsZero() { // see MessageBreakouts and RecheckAccess
 			return e
 		}
-	case Kicked, Ended, Relocated, Ending, Restarting, Knocked, MuteAsked, Invited, MoveFailed, Unplayable, HandElsewhere:
+	case Kicked, Ended, Relocated, Ending, Restarting, Knocked, MuteAsked, Invited, MoveFailed, Unplayable:
 		return e
 	}
 	if isPeerEvent(e) {
 		return e
+	}
+	return nil
+}
+
+// toElsewhere is fromMainRoom for the events about a participant.
+func (st *sessionState) toElsewhere(e Event) Event {
+	switch is := e.(type) {
+	case Joined:
+		return Elsewhere{P: is.P}
+	case Left:
+		return Elsewhere{P: withoutGroup(is.P), Gone: true, Kicked: is.Reason == ByModerator}
+	case Changed:
+		if is.P.ID != st.self && is.Changes&ShownElsewhere != 0 {
+			return ChangedElsewhere{P: is.P}
+		}
+	case Elsewhere:
+		if is.P.In != st.group.ID {
+			return e
+		}
+	case ChangedElsewhere:
+		if !is.P.In.IsZero() && is.P.In != st.group.ID { // Changed covers the main room
+			return e
+		}
 	}
 	return nil
 }
@@ -203,6 +225,7 @@ func (st *sessionState) groupView(g *groupMembership, at, main Snapshot) Snapsho
 	g.info, g.joined, g.version = at.Room, at.Self.Joined, at.Version
 	at.Room, at.Group, at.Knocking = st.groupInfo(g), g.Group, main.Knocking
 	at.Room.Speaker = g.info.Speaker
+	at.Return = mergeReturns(at, main.Return)
 	at.Elsewhere = slices.DeleteFunc(slices.Concat(main.Participants, main.Elsewhere), func(p Participant) bool { return p.In == g.ID })
 	return at
 }

@@ -209,8 +209,8 @@ func (st *sessionState) followAssignment(ctx context.Context) error {
 	return err
 }
 
-// joinGroup adds a membership in a group's room, and opens the room if necessary.
-func (st *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembership, Snapshot, error) {
+// joinGroup adds a membership in a group's room, and opens the room if necessary. reconnects is that of JoinRequest.
+func (st *sessionState) joinGroup(ctx context.Context, g Group, reconnects time.Time) (*groupMembership, Snapshot, error) {
 	self, out := st.route.self, st.out.newSibling()
 	spec := Spec{
 		Settings: groupSettings(st.route.info.Settings, g.Name), Attrs: st.route.info.Attrs, Parent: st.room, Realm: st.route.info.Realm,
@@ -219,7 +219,7 @@ func (st *sessionState) joinGroup(ctx context.Context, g Group) (*groupMembershi
 	link, at, err := st.route.admitter.AddMember(ctx, JoinRequest{
 		Room: g.Room, Create: &spec, Parent: st.room, ID: self.ID, User: self.User, Name: self.Name, Kind: self.Kind, RoleCapped: self.RoleCapped,
 		Dialect: self.Dialect, Shows: self.Shows, Remote: self.Remote, Attrs: self.Attrs, Dependent: self.Dependent, SignedIn: self.SignedIn,
-		Voter: self.Voter, Origin: self.Origin,
+		Voter: self.Voter, Origin: self.Origin, Reconnects: reconnects,
 		Grant: Grant{Kind: GrantServer, Role: self.Role, Add: self.Can, Without: ^self.Can, Invitee: self.Invitee, Owner: self.Owner},
 	}, out)
 	if err != nil {
@@ -235,10 +235,11 @@ func (st *sessionState) changeGroup(ctx context.Context, g Group) error {
 	var is Snapshot
 	var err error
 	if !g.ID.IsZero() {
-		if next, is, err = st.joinGroup(ctx, g); err != nil {
+		if next, is, err = st.joinGroup(ctx, g, time.Time{}); err != nil {
 			return err
 		}
 	}
+	st.holdUnconfirmed(ctx)
 	was, main, err := st.reportGroup(ctx, g.ID)
 	if err != nil {
 		if next != nil {
@@ -335,10 +336,17 @@ func (st *sessionState) enterInitialGroup(ctx context.Context, main Snapshot) (S
 	if !open {
 		return st.homeView(main), nil
 	}
-	next, at, err := st.joinGroup(ctx, g)
+	var reconnects time.Time
+	if main.Return != nil && main.Return.SameRoom {
+		reconnects = cmp.Or(st.route.req.Reconnects, main.Self.Joined)
+	}
+	next, at, err := st.joinGroup(ctx, g, reconnects)
 	if err == nil {
 		st.setGroup(next)
 		at, st.route.unsynced = st.groupView(next, at, main), true
+		if isUp := !at.Self.Hand.IsZero(); isUp == main.Self.Hand.IsZero() { // only one of the rooms has kept the hand
+			next.hand = &RaiseHand{Up: isUp}
+		}
 		st.syncGroup(ctx)
 		st.carryObjection(ctx, main.Self, &at.Self)
 		return at, nil

@@ -127,7 +127,7 @@ func (st *sessionState) setWakeChannel(wake chan struct{}) {
 	if st.group != nil {
 		st.group.out.setWakeChannel(wake)
 	}
-	if len(st.pending) > 0 || st.route.hasWork(st.groupID()) {
+	if len(st.pending)+len(st.delivery.sent) > 0 || st.route.hasWork(st.groupID()) {
 		st.wake()
 	}
 }

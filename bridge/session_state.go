@@ -40,6 +40,7 @@ type sessionState struct {
 	pending    []Event // already enforced; the next Drain returns them first
 	viewers    viewerFilter
 	chat       ChatLimit
+	delivery   delivery
 	recordable *recordFilter // nil unless the session is a recording service
 
 	captionsInChat atomic.Bool // see ChatCaptionsOn
@@ -118,6 +119,7 @@ func (st *sessionState) finish(why Reason) {
 	if st.route.timer != nil {
 		st.route.timer.Stop()
 	}
+	st.delivery.stopTimer()
 	st.mu.Unlock()
 	st.closePeers()
 	if !over {

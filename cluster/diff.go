@@ -29,7 +29,7 @@ func diffRoom(was, is *mirror) (events []bridge.Event) {
 			add(bridge.Left{P: p, Reason: bridge.ByLoss})
 		}
 	}
-	events = slices.Concat(events, diffGroups(was, is, true), diffGroups(is, was, false), diffParticipants(was, is))
+	events = slices.Concat(events, diffGroups(was, is, true), diffGroups(is, was, false), diffGroupMembers(was, is), diffParticipants(was, is))
 	for _, p := range is.pubs {
 		switch i := slices.IndexFunc(was.pubs, func(o bridge.Publication) bool { return o.ID == p.ID }); {
 		case i < 0:
@@ -77,6 +77,18 @@ func diffChatAndDocs(was, is *mirror) (events []bridge.Event) {
 		i := slices.IndexFunc(was.docs, func(o bridge.Doc) bool { return o.Key == d.Key })
 		if i < 0 || was.docs[i].Version != d.Version || !slices.Equal(was.docs[i].Value, d.Value) {
 			events = append(events, bridge.DocChanged{Doc: d})
+		}
+	}
+	return events
+}
+
+// diffGroupMembers returns the events for participants that have changed within their breakout group.
+func diffGroupMembers(was, is *mirror) (events []bridge.Event) {
+	for _, p := range is.inGroups {
+		i := indexOf(was.inGroups, p.ID)
+		hasStayed := i >= 0 && was.inGroups[i].In == p.In
+		if hasStayed && bridge.ParticipantChanges(was.inGroups[i], p)&bridge.ShownElsewhere != 0 {
+			events = append(events, bridge.ChangedElsewhere{P: p})
 		}
 	}
 	return events

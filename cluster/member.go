@@ -28,6 +28,7 @@ type member struct {
 	knocking      []bridge.Participant            // the waiting room list as this client knows it; empty unless it may admit
 	recording     bool
 	lastSaid      bridge.MessageID
+	confirmed     bridge.ChatPosition
 	lastPrivate   time.Time // see trackPrivate
 	over          error
 	early         []earlyEvent // events received before the response to the join
@@ -135,11 +136,14 @@ func (mb *member) Do(ctx context.Context, c bridge.Command) error {
 
 // recordCommand records the effects of a successful command that a claim must restore at a new owner.
 func (mb *member) recordCommand(c bridge.Command, err error) error {
+	mb.proxy.mu.Lock()
+	defer mb.proxy.mu.Unlock()
+	if confirm, ok := c.(bridge.ConfirmChat); ok { // true even if the owner has failed, or is of 0.7.0
+		mb.confirmed = mb.confirmed.Max(confirm.Public)
+	}
 	if err != nil {
 		return err
 	}
-	mb.proxy.mu.Lock()
-	defer mb.proxy.mu.Unlock()
 	switch c := c.(type) {
 	case bridge.Subscribe:
 		if _, ok := mb.subscriptions[c.ID]; !ok {
@@ -202,7 +206,7 @@ func (mb *member) Retake(ctx context.Context, out *bridge.Outbox) (bridge.Snapsh
 // claim returns the state needed to restore the member at an owner. The caller holds the mutex.
 func (mb *member) claim() bridge.Claim {
 	c := bridge.Claim{
-		Seat: mb.number, Since: mb.req.Since, Recording: mb.recording, LastSaid: mb.lastSaid,
+		Seat: mb.number, Since: mb.req.Since, Recording: mb.recording, LastSaid: mb.lastSaid, Confirmed: mb.confirmed,
 		Member:       mb.req.Member(),
 		Publications: mb.proxy.mirror.published(mb.self.ID),
 	}

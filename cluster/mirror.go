@@ -137,10 +137,10 @@ func (m *mirror) applyPeople(e bridge.Event) {
 		if m.inGroups = without(m.inGroups, e.P.ID); !e.Gone {
 			m.inGroups = append(m.inGroups, e.P)
 		}
+	case bridge.ChangedElsewhere:
+		replaceParticipant(m.inGroups, e.P)
 	case bridge.Changed:
-		if i := indexOf(m.people, e.P.ID); i >= 0 {
-			m.people[i] = e.P
-		}
+		replaceParticipant(m.people, e.P)
 	case bridge.Talking:
 		if i := indexOf(m.people, e.ID); i >= 0 {
 			m.people[i].Talking = e.On
@@ -242,6 +242,12 @@ func (m *mirror) snapshot(self bridge.Participant) bridge.Snapshot {
 
 func indexOf(people []bridge.Participant, id bridge.ParticipantID) int {
 	return slices.IndexFunc(people, func(p bridge.Participant) bool { return p.ID == id })
+}
+
+func replaceParticipant(people []bridge.Participant, p bridge.Participant) {
+	if i := indexOf(people, p.ID); i >= 0 {
+		people[i] = p
+	}
 }
 
 func without(people []bridge.Participant, id bridge.ParticipantID) []bridge.Participant {

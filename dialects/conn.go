@@ -80,6 +80,7 @@ type Conn struct {
 	timers    timers
 	offers    offerQueue
 	liveness  livenessFailure
+	chat      chatConfirmation
 	silent    map[bridge.PeerID]*silentPeer
 	replaced  time.Time     // when a silent peer was last reconnected
 	pongs     chan struct{} // signalled by the reader

@@ -37,5 +37,5 @@ func (c *Conn) checkLiveness(x *bridge.Session, e bridge.Event) error {
 	}
 	c.liveness.duplicate = false
 	c.transport.setPongDeadline(livenessTimeout)
-	return c.deferFailure(c.transport.ping(c.limits.Write))
+	return c.sendPing()
 }

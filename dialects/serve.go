@@ -138,9 +138,11 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 		select {
 		case f := <-frames:
 			c.gotFrame = true
+			c.confirmChat(ctx) // the frame may end a session
 			err = s.Frame(ctx, c, f)
 		case idle <- struct{}{}:
 		case <-c.wake:
+			c.confirmChat(ctx)
 			err = c.dispatchEvents(ctx, s)
 		case <-c.Revoked():
 			err = c.EndRevoked(ctx)
@@ -148,8 +150,10 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 			err = c.timers.run(ctx)
 		case <-c.pongs:
 			c.scheduleReconnects()
+			c.confirmChat(ctx)
+			c.signalWake() // further messages may need a ping
 		case <-ping.C:
-			err = c.deferFailure(c.transport.ping(c.limits.Write))
+			err = c.markChatAndPing()
 		case <-ctx.Done():
 			return causeOfEnd(ctx)
 		}
@@ -229,7 +233,7 @@ func (c *Conn) dispatchEvents(ctx context.Context, s ConnHandler) error {
 		}
 	}
 	clear(c.unread)
-	return nil
+	return c.requestChatConfirmation()
 }
 
 // handleEvents passes events of one session to the handler. The frames of consecutive roster events are sent together.
@@ -330,7 +334,8 @@ func (c *Conn) handleControlFrames(ctx context.Context, idle <-chan struct{}) {
 			return pong()
 		}
 		return ctx.Err()
-	}, func() error {
+	}, func(payload string) error {
+		c.chat.notePong(payload)
 		select {
 		case c.pongs <- struct{}{}:
 		default: // a signal is already pending
@@ -389,6 +394,7 @@ func (c *Conn) end(err error, s ConnHandler, silent bool) (sentClose bool) {
 			x.NoteHangup()
 		}
 	}
+	c.confirmChat(ctx)
 	s.Close(ctx, c, err)
 	for _, x := range c.sessions {
 		if failed := x.Leave(ctx, leaveReason(err)); failed != nil {

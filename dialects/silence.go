@@ -44,7 +44,7 @@ func (c *Conn) ReconnectIfSilent(e bridge.PeerPath, reconnect func(context.Conte
 		c.silent = map[bridge.PeerID]*silentPeer{}
 	}
 	c.silent[e.Peer] = &silentPeer{reconnect: reconnect, pinged: time.Now()}
-	return c.deferFailure(c.transport.ping(c.limits.Write))
+	return c.sendPing()
 }
 
 // scheduleReconnects starts the grace period of the silent peers. It is called for each pong.

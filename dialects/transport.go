@@ -13,12 +13,12 @@ type transport interface {
 	// setPongDeadline sets the read deadline, if the transport has pings.
 	setPongDeadline(timeout time.Duration)
 	// onControl makes read call ping before responding to a ping, and pong for each pong. read fails if they do.
-	onControl(ping, pong func() error)
+	onControl(ping func() error, pong func(payload string) error)
 	// read returns the next frame, of at most limit bytes.
 	read(limit int64) (Frame, error)
 	write(f Frame, within time.Duration) error
 	// ping sends a ping, if the transport supports it.
-	ping(within time.Duration) error
+	ping(payload []byte, within time.Duration) error
 	// sendClose sends a close frame, if the transport supports it.
 	sendClose(code int, reason string)
 	// interrupt makes reads fail from the given time on.
@@ -31,7 +31,7 @@ type socket struct{ *websocket.Conn }
 
 func (s socket) setPongDeadline(timeout time.Duration) { s.SetReadDeadline(time.Now().Add(timeout)) }
 
-func (s socket) onControl(ping, pong func() error) {
+func (s socket) onControl(ping func() error, pong func(payload string) error) {
 	answer := s.PingHandler()
 	s.SetPingHandler(func(data string) error {
 		if err := ping(); err != nil {
@@ -40,7 +40,7 @@ func (s socket) onControl(ping, pong func() error) {
 		_ = answer(data) // a client that has gone may have sent further frames
 		return nil
 	})
-	s.SetPongHandler(func(string) error { return pong() })
+	s.SetPongHandler(pong)
 }
 
 func (s socket) read(limit int64) (Frame, error) {
@@ -58,8 +58,8 @@ func (s socket) write(f Frame, within time.Duration) error {
 	return s.WriteMessage(kind, f.Data)
 }
 
-func (s socket) ping(within time.Duration) error {
-	return s.WriteControl(websocket.PingMessage, nil, time.Now().Add(within))
+func (s socket) ping(payload []byte, within time.Duration) error {
+	return s.WriteControl(websocket.PingMessage, payload, time.Now().Add(within))
 }
 
 func (s socket) sendClose(code int, reason string) {
@@ -84,8 +84,8 @@ type stream struct {
 	r      *bufio.Reader
 }
 
-func (s stream) onControl(_, _ func() error)     {}
-func (s stream) read(limit int64) (Frame, error) { return s.framer.Next(s.r, limit) }
+func (s stream) onControl(func() error, func(string) error) {}
+func (s stream) read(limit int64) (Frame, error)            { return s.framer.Next(s.r, limit) }
 
 func (s stream) write(f Frame, within time.Duration) error {
 	if err := s.SetWriteDeadline(time.Now().Add(within)); err != nil {
@@ -95,8 +95,8 @@ func (s stream) write(f Frame, within time.Duration) error {
 	return err
 }
 
-func (s stream) setPongDeadline(time.Duration) {}
-func (s stream) ping(time.Duration) error      { return nil }
-func (s stream) sendClose(int, string)         {}
-func (s stream) interrupt(at time.Time)        { _ = s.SetReadDeadline(at) } // the next read reports any error
-func (s stream) net() net.Conn                 { return s.Conn }
+func (s stream) setPongDeadline(time.Duration)    {}
+func (s stream) ping([]byte, time.Duration) error { return nil }
+func (s stream) sendClose(int, string)            {}
+func (s stream) interrupt(at time.Time)           { _ = s.SetReadDeadline(at) } // the next read reports any error
+func (s stream) net() net.Conn                    { return s.Conn }

@@ -9,6 +9,9 @@ import (
 	"dragoman/e2e/testkit"
 )
 
+// AllFeatures are those of a scripted member, which has no connection that confirms chat.
+const AllFeatures = ^(bridge.ConfirmsChat | bridge.AppendsChat)
+
 // eventTimeout is how long a test waits for an expected event. In a synctest bubble it expires as soon as all
 // goroutines are blocked.
 const eventTimeout = 10 * time.Second
@@ -59,7 +62,7 @@ type Member struct {
 func (r *Room) Enter(name string, role bridge.Role) *Member {
 	r.t.Helper()
 	m := r.Join(bridge.JoinRequest{
-		Name: name, Dialect: "test", Shows: ^bridge.Features(0),
+		Name: name, Dialect: "test", Shows: AllFeatures,
 		Secret: r.secret(role),
 		Grant:  bridge.Grant{Role: role},
 	})
@@ -83,7 +86,7 @@ func (r *Room) secret(role bridge.Role) bridge.Secret {
 // Service joins a hidden service with all permissions.
 func (r *Room) Service() *Member {
 	r.t.Helper()
-	return r.Join(bridge.JoinRequest{Name: "service", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}, Shows: ^bridge.Features(0)})
+	return r.Join(bridge.JoinRequest{Name: "service", Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}, Shows: AllFeatures})
 }
 
 // Join joins a member, to this room unless the request names another.

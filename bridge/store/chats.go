@@ -28,6 +28,7 @@ type message struct {
 	User   bridge.UserID `json:"user,omitempty"`
 
 	Origin, Seq uint64 `json:"-"`
+	Tracked     bool   `json:"-"`
 }
 
 func scanMessage(r row) (bridge.Said, error) {

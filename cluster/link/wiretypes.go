@@ -141,6 +141,8 @@ func commands() map[string]any {
 		"ShareChat":          bridge.ShareChat{},
 		"LiftBan":            bridge.LiftBan{},
 		"ChangeSecrets":      bridge.ChangeSecrets{},
+		"ConfirmChat":        bridge.ConfirmChat{},
+		"HoldChat":           bridge.HoldChat{},
 	}
 }
 
@@ -171,6 +173,7 @@ func events() map[string]any {
 		"ChatCleared":        bridge.ChatCleared{},
 		"ChatGap":            bridge.ChatGap{},
 		"ChatRevealed":       bridge.ChatRevealed{},
+		"ChatConfirmed":      bridge.ChatConfirmed{},
 		"SeenBy":             bridge.SeenBy{},
 		"TypingNow":          bridge.TypingNow{},
 		"Data":               bridge.Data{},
@@ -179,7 +182,7 @@ func events() map[string]any {
 		"PollStatus":         bridge.PollStatus{},
 		"Ballot":             bridge.Ballot{},
 		"TimerChanged":       bridge.TimerChanged{},
-		"HandElsewhere":      bridge.HandElsewhere{},
+		"HandElsewhere":      bridge.ChangedElsewhere{},
 		"Kicked":             bridge.Kicked{},
 		"MuteAsked":          bridge.MuteAsked{},
 		"Invited":            bridge.Invited{},

@@ -137,13 +137,13 @@ func (m *meeting) sendPrivate(ctx context.Context, x *member, c wire.Chat, raw [
 	text := plainText(*c.Chat)
 	var err error
 	switch {
-	case !x.virtual() && x.Away && !m.session.IsChatCommand(text): // the member may have reconnected but not yet rejoined
+	case text != "" && !m.session.IsChatCommand(text) && m.isRejoining(ctx, x):
 		err = m.handler.deliver(ctx, x.ID, c)
 	case text != "":
 		return m.sendPrivateText(ctx, x, c, text, raw)
 	case x.virtual():
 		err = m.forwardChatStatus(ctx, x, c.Chat.Status)
-	case raw != nil:
+	case raw != nil && !x.Away:
 		return m.calls.forward(ctx, x, raw)
 	default:
 		err = m.handler.deliver(ctx, x.ID, c)
@@ -152,6 +152,16 @@ func (m *meeting) sendPrivate(ctx context.Context, x *member, c wire.Chat, raw [
 		return err
 	}
 	return m.handler.confirmSent(c.To, c.Chat.Mid)
+}
+
+// isRejoining reports whether a member's client has reconnected, and has yet to repeat its Hello. Documents reach it over
+// the bus. For a client that is still disconnected, the room holds messages.
+func (m *meeting) isRejoining(ctx context.Context, x *member) bool {
+	if x.virtual() || !x.Away {
+		return false
+	}
+	answers, err := m.handler.bus.roundTrip(ctx, x.ID, topicLookup, busRequest{})
+	return err == nil && !answers[0].Lingers
 }
 
 // sendPrivateText sends a private message through the room, and reports it as sent or delivered.
@@ -252,7 +262,7 @@ func (m *meeting) onSaid(e bridge.Said) error {
 	if e.To.IsZero() {
 		return m.broadcastShared(x, [4]any{e.At, e.Text, extra, spreed}, func() any { return wire.Chat{Type: wire.TypeChat, Chat: &msg} })
 	}
-	if raw, ok := e.Attrs[attrChannel]; ok && m.calls.trySend(x, []byte(raw)) {
+	if raw, ok := e.Attrs[attrChannel]; ok && m.calls.trySendOnce(x, e.ID, []byte(raw)) {
 		return nil
 	}
 	if !spreed {

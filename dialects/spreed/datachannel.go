@@ -3,6 +3,7 @@ package spreed
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"dragoman/bridge"
 	"dragoman/dialects/spreed/wire"
@@ -127,6 +128,20 @@ func (cs *calls) enqueue(ctx context.Context, m *member, doc []byte) {
 func (cs *calls) trySend(m *member, doc []byte) bool {
 	l := cs.conns[m.ID]
 	return l != nil && l.open && l.queue.Empty() && l.peer.Message(wire.Channel, true, doc) == nil
+}
+
+// trySendOnce is trySend for a private message. The room repeats those after a reconnect, although the data channel has
+// delivered them meanwhile.
+func (cs *calls) trySendOnce(m *member, id bridge.MessageID, doc []byte) bool {
+	l := cs.conns[m.ID]
+	if l != nil && slices.Contains(l.sentChat, id) {
+		return true
+	}
+	if !cs.trySend(m, doc) {
+		return false
+	}
+	l.sentChat = append(l.sentChat[max(0, len(l.sentChat)+1-maxMids):], id)
+	return true
 }
 
 // onTalking sends Talking for a member of another dialect. Spreed clients send their own.

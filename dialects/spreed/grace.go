@@ -64,6 +64,9 @@ func (h *connHandler) endSession(why error) {
 		_ = h.meeting.session.Leave(ctx, reason) // there is no client to report an error to
 		h.meeting = nil
 	}
+	if h.waiting != nil {
+		_ = h.waiting.session.Leave(ctx, reason)
+	}
 	if !h.leaving {
 		h.notifyWatchers(ctx)
 	}

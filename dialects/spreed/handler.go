@@ -51,6 +51,9 @@ type connHandler struct {
 	returning bool           // the client has presented a resume token, and has not entered a room since
 	retrying  bool           // see retryLater
 	leaving   bool           // a new connection has taken the session over
+
+	reconnects time.Time // bridge.JoinRequest.Reconnects for the Hello that a client repeats by itself; may be zero
+	sentBack   bool      // the previous connection was moved to the waiting room
 }
 
 // pendingResume is a room membership that a reconnected client may resume.
@@ -80,6 +83,7 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	if known {
 		h.me, h.user, h.loggedIn = who.id, who.user, who.issued
 		h.returning = true
+		h.reconnects = who.issued
 		h.watchLogin()
 		if err := h.takeOver(ctx); err != nil {
 			return err
@@ -118,6 +122,7 @@ func (h *connHandler) takeOver(ctx context.Context) error {
 	h.counts.takenOver.Add(1)
 	a := answers[0]
 	h.rev, h.watchers = a.Rev, a.Fans
+	h.sentBack = a.SentBack
 	if a.Token != "" {
 		h.resumable = &pendingResume{key: a.Room, token: a.Token}
 		h.resumable.expire = h.after(handoverTime, h.abandonResume)
@@ -275,7 +280,7 @@ func (h *connHandler) Lost(ctx context.Context, c *dialects.Conn, x *bridge.Sess
 	case h.waiting != nil && x == h.waiting.session:
 		w := h.waiting
 		h.waiting = nil
-		return w.sendRefusal(err)
+		return w.onLost(err)
 	}
 	return nil
 }

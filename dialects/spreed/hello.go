@@ -3,6 +3,7 @@ package spreed
 import (
 	"context"
 	"maps"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -34,6 +35,7 @@ func (h *connHandler) onHello(ctx context.Context, r wire.Request) error {
 		t.hasCredentials, t.secret = true, bridge.Secret(c.PIN)
 	}
 	if h.names.disabled(t.key) {
+		h.reconnects = time.Time{} // the page was in no room
 		return h.refuseJoin(t, newError(codeNoDefaultRoom, "this server has no default room"))
 	}
 	if e := h.checkCode(&t); e != nil {
@@ -205,14 +207,22 @@ func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 		return h.refuseJoin(t, toHelloError(err, t.hasCredentials))
 	}
 	session, err := h.conn.Join(ctx, h.joinRequest(t, grant))
+	if bridge.IsKicked(err) {
+		return h.reportKick(t)
+	}
 	if err != nil {
 		h.retryLater(err)
 		return h.refuseJoin(t, toHelloError(err, t.hasCredentials))
 	}
 	h.counts.joins.Add(1)
+	wasSentBack := h.sentBack && !h.reconnects.IsZero()
+	h.reconnects = time.Time{}
 	m := newMeeting(h, t, session)
 	if session.At.Waiting {
-		h.waiting = &waitingJoin{handler: h, session: session, meeting: m, iid: t.iid}
+		h.waiting = &waitingJoin{handler: h, session: session, meeting: m, iid: t.iid, welcomed: wasSentBack}
+		if wasSentBack {
+			return m.welcomeAlone(t.iid, bridge.NewNotice("notice.spreed.sentToWaiting"))
+		}
 		return nil
 	}
 	h.meeting = m
@@ -228,7 +238,7 @@ func (h *connHandler) joinRequest(t joinAttempt, g bridge.Principal) bridge.Join
 	req := bridge.JoinRequest{
 		Room: t.room, ID: h.me, User: h.userID(), Name: h.name(), Kind: bridge.Guest,
 		Dialect: Name, Shows: shows, Attrs: attrs, Secret: t.secret, Key: h.key, TemporaryKey: h.keyIsTemporary,
-		Grant: bridge.Grant{Role: g.Role, Add: g.Add},
+		Grant: bridge.Grant{Role: g.Role, Add: g.Add}, Reconnects: h.reconnects,
 	}
 	if h.cfg.Notes {
 		req.Shows |= bridge.ShowsRecording | bridge.ShowsPolls
@@ -273,17 +283,17 @@ func (h *connHandler) resumeRoom(ctx context.Context, t joinAttempt) error {
 		return h.joinRoom(ctx, t) // the membership has expired
 	}
 	h.counts.resumed.Add(1)
-	session.WakeBy(h.conn.Wake())
-	h.conn.Attach(session)
 	m, ok := session.Memo.(*meeting)
-	if !ok || session.At.Waiting {
-		// The membership exists, but its calls are lost.
-		if err := h.conn.Leave(ctx, session, bridge.ByWish); err != nil {
-			return h.ignoreRefusal(err)
-		}
+	h.restoreStatus(session.At.Self, m)
+	if !ok || session.At.Waiting { // the calls are lost, so a new membership replaces this one
+		defer func() { _ = session.Leave(ctx, bridge.ByLoss) }()
+		h.sentBack = session.At.Waiting
 		return h.joinRoom(ctx, t)
 	}
+	session.WakeBy(h.conn.Wake())
+	h.conn.Attach(session)
 	session.Memo = nil
+	h.reconnects = time.Time{}
 	h.returning = false
 	h.meeting = m
 	if err := m.attach(ctx, h, session); err != nil {
@@ -293,44 +303,4 @@ func (h *connHandler) resumeRoom(ctx context.Context, t joinAttempt) error {
 		return err
 	}
 	return m.enterAgain(ctx, t.iid)
-}
-
-// waitingJoin is the state of a client in the waiting room. The Welcome is delayed until the client is admitted.
-type waitingJoin struct {
-	handler *connHandler
-	session *bridge.Session
-	meeting *meeting
-	iid     string
-	refusal wire.Error
-}
-
-func (w *waitingJoin) onEvent(ctx context.Context, e bridge.Event) error {
-	switch e := e.(type) {
-	case bridge.Admitted:
-		if err := w.session.Do(ctx, bridge.Enter{}); err != nil {
-			w.handler.leaveWaitingRoom(ctx)
-			return w.handler.reply(w.iid, toWireError(err))
-		}
-	case bridge.Entered:
-		w.handler.waiting, w.handler.meeting = nil, w.meeting
-		return w.meeting.enter(ctx, w.iid, e.At)
-	case bridge.Kicked:
-		w.refusal = newError(codeUnknown, "a moderator denied your request to join")
-	}
-	return nil
-}
-
-// sendRefusal notifies the client that it will not be admitted.
-func (w *waitingJoin) sendRefusal(err error) error {
-	if w.refusal.Code != "" {
-		return w.handler.reply(w.iid, w.refusal)
-	}
-	return w.handler.reply(w.iid, toWireError(err))
-}
-
-func (h *connHandler) leaveWaitingRoom(ctx context.Context) {
-	if w := h.waiting; w != nil {
-		h.waiting = nil
-		_ = h.conn.Leave(ctx, w.session, bridge.ByWish) // this notifies the moderators
-	}
 }

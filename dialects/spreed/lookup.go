@@ -141,7 +141,7 @@ func (h *connHandler) onLookup(ctx context.Context, d bridge.Data) error {
 	if err != nil {
 		return err
 	}
-	return h.respond(ctx, d, busResponse{N: q.N, OK: true, User: user})
+	return h.respond(ctx, d, busResponse{N: q.N, OK: true, User: user, Lingers: h.closed})
 }
 
 // userEntry returns this session as an entry of a user list.
@@ -162,7 +162,7 @@ func (h *connHandler) onNonceRequest(ctx context.Context, d bridge.Data) error {
 
 // onTakeover hands the session state over to the client's new connection, and closes this one (PROTOCOL.md 4.1).
 func (h *connHandler) onTakeover(ctx context.Context, d bridge.Data) error {
-	a := busResponse{OK: true, Rev: h.rev, Fans: h.watchers}
+	a := busResponse{OK: true, Rev: h.rev, Fans: h.watchers, SentBack: h.waiting != nil && h.waiting.welcomed}
 	switch {
 	case h.meeting != nil:
 		at := h.meeting

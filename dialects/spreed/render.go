@@ -35,6 +35,7 @@ var renderers = dialects.NewRenderers(
 	on((*meeting).onRoomChanged),
 	on(func(m *meeting, _ bridge.Relocated) error { m.moved = true; return nil }),
 	on((*meeting).onKicked),
+	dialects.On((*meeting).onKnocked),
 	on((*meeting).onEnded),
 	dialects.On((*meeting).onPublished),
 	dialects.On((*meeting).onPublicationChanged),
@@ -65,6 +66,9 @@ func (m *meeting) onEvent(ctx context.Context, e bridge.Event) error {
 	}
 	if err := renderers.Render(ctx, m, e); err != nil {
 		return err
+	}
+	if m.handler.waiting != nil { // see onKnocked; the feed cancels its timers
+		return m.notices.Observe(ctx, e)
 	}
 	if err := m.syncRelay(ctx); err != nil {
 		return err

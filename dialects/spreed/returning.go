@@ -3,6 +3,7 @@ package spreed
 import (
 	"context"
 	"strings"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
@@ -25,6 +26,36 @@ func (h *connHandler) retryLater(err error) {
 		}
 		return &dialects.Hangup{}
 	})
+}
+
+// reportKick responds to the Hello of a reconnecting client that a moderator has removed. The client ends up as after a
+// kick on an open connection. A page would not show an Error, and would repeat the Hello after each Self.
+func (h *connHandler) reportKick(t joinAttempt) error {
+	h.reconnects = time.Time{}
+	h.env.LogRefusedJoin(h.conn.Remote, t.room, "a moderator has removed the participant")
+	m := &meeting{handler: h, key: t.key, name: t.name}
+	if err := m.welcomeAlone(t.iid, bridge.NewNotice("notice.spreed.kickedEarlier")); err != nil {
+		return err
+	}
+	return m.sendSessionEvent(bridge.Kicked{})
+}
+
+// welcomeAlone shows a reconnecting client that is no longer in its room an empty one, and the reason.
+func (m *meeting) welcomeAlone(iid string, reason bridge.Notice) error {
+	h := m.handler
+	h.returning = false
+	if h.isPage() && !h.wantsSessionEvents {
+		if err := h.sendByeFrom(""); err != nil { // ends all calls
+			return err
+		}
+	}
+	self := h.userEntry()
+	self.Type = wire.Online
+	err := h.reply(iid, wire.Welcome{Type: wire.TypeWelcome, Room: wire.Room{Type: m.key.Kind, Name: m.name}, Users: []wire.User{self}})
+	if err != nil || !h.cfg.Notes {
+		return err
+	}
+	return m.sendNotice(reason)
 }
 
 // endDeadCalls ends the calls that a returning client had through its previous node. The client would keep them, and

@@ -126,4 +126,4 @@ func (s *server) serveWebSocket(w http.ResponseWriter, r *http.Request) {
 }
 
 // shows is the set of features of Spreed clients.
-const shows = bridge.ShowsTalking | bridge.ShowsTyping | bridge.ShowsPrivateChat | bridge.NoUnmuteSignal
+const shows = bridge.ShowsTalking | bridge.ShowsTyping | bridge.ShowsPrivateChat | bridge.NoUnmuteSignal | bridge.ConfirmsChat | bridge.AppendsChat

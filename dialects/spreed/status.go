@@ -115,6 +115,20 @@ func withDisplayName(status, name string) json.RawMessage {
 	return changed
 }
 
+// restoreStatus continues the status of a resumed membership, because a page sends its own only after a second. previous
+// is nil if the membership was on another node.
+func (h *connHandler) restoreStatus(self bridge.Participant, previous *meeting) {
+	status := self.Attrs[attrStatus]
+	if h.status != nil || status == "" {
+		return
+	}
+	h.status = json.RawMessage(status)
+	h.broadcastRev, _ = strconv.ParseUint(self.Attrs[attrBroadcastRev], 10, 64) // written by attrs
+	if previous != nil {
+		h.image = previous.handler.image
+	}
+}
+
 // shareStatus sends the session's name and attributes to the room.
 func (h *connHandler) shareStatus(ctx context.Context) error {
 	var session *bridge.Session
@@ -126,8 +140,10 @@ func (h *connHandler) shareStatus(ctx context.Context) error {
 	default:
 		return nil
 	}
-	if err := session.Do(ctx, bridge.Rename{Name: h.name()}); err != nil {
-		return h.reportFailure(err)
+	if h.status != nil { // otherwise the room may have restored the name
+		if err := session.Do(ctx, bridge.Rename{Name: h.name()}); err != nil {
+			return h.reportFailure(err)
+		}
 	}
 	return h.reportFailure(session.Do(ctx, bridge.SetAttrs{Attrs: h.attrs()}))
 }

@@ -118,7 +118,7 @@ func (w *world) create(ctx context.Context, s dialecttest.Act) (any, error) {
 // enter joins a guest to a room, and returns the Id under which Spreed clients see it.
 func (w *world) enter(ctx context.Context, s dialecttest.Act) (any, error) {
 	req := bridge.JoinRequest{
-		Room: s.Room, Name: s.Name, Dialect: s.Dialect, Shows: ^bridge.Features(0),
+		Room: s.Room, Name: s.Name, Dialect: s.Dialect, Shows: bridgetest.AllFeatures,
 		Secret: s.Secret, Create: &bridge.Spec{}, Attrs: s.Attrs,
 	}
 	if s.Dialect == "" {

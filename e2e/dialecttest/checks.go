@@ -155,7 +155,7 @@ func eventGaps(all, rendered []string, ignored map[string]string) (gaps []string
 // eventNames returns the types that implement bridge.Event, except those that never reach a dialect.
 func eventNames(t testing.TB) (names []string) {
 	t.Helper()
-	internal := []string{"Ballot", "ChatRevealed", "CompanionTraffic", "MoveOrdered", "PeerCodec", "PeerUndecodable", "ReplicatedSettings"}
+	internal := []string{"Ballot", "ChatConfirmed", "ChatRevealed", "CompanionTraffic", "MoveOrdered", "PeerCodec", "PeerUndecodable", "ReplicatedSettings"}
 	internal = append(internal, "PeerDTMF", "PeerHold", "PeerPlayed", "PeerRefused") // only telephone calls have them
 	paths, err := filepath.Glob("../../bridge/*.go")
 	if err != nil || len(paths) == 0 {

@@ -265,6 +265,8 @@ var byServer = map[string]string{
 	"StopAgents":        "as RequestCaptions",
 	"Transfer":          "only the admin API and RoomService send it",
 	"AssignGroup":       "only the admin API and the lobby send it; see TestModeratorsOnly",
+	"ConfirmChat":       "the session sends it when the client has responded to a ping",
+	"HoldChat":          "the session sends it before it changes its breakout room",
 	"ReportCaptions":    "the session sends it for the chat command /captions",
 	"ReportGroup":       "the session sends it when it has moved",
 	"ReportMoveFailure": "the session sends it when it cannot move",

@@ -116,6 +116,6 @@ func (ms *membership) onTimerChanged(_ context.Context, e bridge.TimerChanged) e
 	return ms.send("timer", d)
 }
 
-func (ms *membership) onHandElsewhere(_ context.Context, e bridge.HandElsewhere) error {
+func (ms *membership) onChangedElsewhere(_ context.Context, e bridge.ChangedElsewhere) error {
 	return ms.sendMember("elsewhere", memberOf(e.P), false)
 }

@@ -15,7 +15,7 @@ import (
 
 const (
 	shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsRecording | bridge.ShowsWaiting |
-		bridge.ShowsPolls
+		bridge.ShowsPolls | bridge.ConfirmsChat | bridge.KeepsHand
 
 	// attrCreator is the room attribute by which the guest who has created the room is recognized.
 	attrCreator = Name + "/creator"
@@ -95,6 +95,9 @@ func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Sess
 	}
 	req := bridge.JoinRequest{Room: who.Room, ID: q.participantID(), Name: q.Name, Kind: bridge.Guest, Dialect: Name, Shows: shows, Secret: q.Password, Key: q.Key}
 	req.Knocks = true
+	if was, ok := h.server.openReceipt(q.Receipt); ok && q.Again && was.ID == req.ID && was.Room == req.Room {
+		req.Reconnects = was.Joined
+	}
 	if err := req.Check(); err != nil {
 		return nil, err
 	}

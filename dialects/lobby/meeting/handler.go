@@ -82,10 +82,7 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 	}
 	if session == nil && err == nil {
 		if session, err = h.joinRoom(ctx, &q); err != nil {
-			h.conn.Env.LogRefusedJoin(h.conn.Remote, bridge.RoomID(q.Room), bridge.MessageOf(err))
-			if report := h.server.OnRefusal; report != nil {
-				report(Name, h.conn.Remote, q.Name, bridge.RoomID(q.Room), "join refused: "+bridge.MessageOf(err))
-			}
+			return h.refuseJoin(q, err)
 		}
 	}
 	if err != nil {
@@ -108,6 +105,17 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 		return err
 	}
 	return ms.rejoinAsCoHost(ctx) // a detached session misses bridge.RecheckAccess
+}
+
+func (h *connHandler) refuseJoin(q joinFields, err error) error {
+	if bridge.IsKicked(err) { // the store was unavailable for findEnd
+		return h.end(describeEnd(bridge.Kicked{}))
+	}
+	h.conn.Env.LogRefusedJoin(h.conn.Remote, bridge.RoomID(q.Room), bridge.MessageOf(err))
+	if report := h.server.OnRefusal; report != nil {
+		report(Name, h.conn.Remote, q.Name, bridge.RoomID(q.Room), "join refused: "+bridge.MessageOf(err))
+	}
+	return err
 }
 
 // resume returns the visit's detached session. It returns neither a session nor an error if the client may join again.
@@ -180,9 +188,13 @@ func (h *connHandler) Close(ctx context.Context, c *dialects.Conn, err error) {
 	if visit.Ended == "" && visit.Token == "" {
 		return
 	}
+	life := visitLife
+	if visit.Ended == "" {
+		life = resumeTime // during an outage of the database, the node holds only tickets with a short life
+	}
 	data, err := json.Marshal(visit)
 	if err == nil {
-		err = c.Env.Store.Tickets().Put(ctx, h.ticket, data, time.Now().Add(visitLife))
+		err = c.Env.Store.Tickets().Put(ctx, h.ticket, data, time.Now().Add(life))
 	}
 	if err != nil {
 		c.Log.Warn("could not store the session's state; a reconnecting page will join again", "err", err)

@@ -60,7 +60,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onChanged),
 	dialects.On((*membership).onLeft),
 	dialects.On((*membership).onElsewhere),
-	dialects.On((*membership).onHandElsewhere),
+	dialects.On((*membership).onChangedElsewhere),
 	dialects.On((*membership).onPollChanged),
 	dialects.On((*membership).onPollStatus),
 	dialects.On((*membership).onTimerChanged),

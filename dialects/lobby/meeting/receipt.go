@@ -40,12 +40,20 @@ func (ms *membership) sendReceipt() error {
 	return ms.send("receipt", ms.handler.server.receiptCipher().Seal(nil, nil, data, nil))
 }
 
+// openReceipt fails after the restart of a node without a store, which then has another key.
+func (srv *Server) openReceipt(encrypted []byte) (was receipt, ok bool) {
+	data, err := srv.receiptCipher().Open(nil, nil, encrypted, nil)
+	if err == nil {
+		err = json.Unmarshal(data, &was)
+	}
+	return was, err == nil
+}
+
 // findEnd returns why the membership of an encrypted receipt has ended, or "" if it was only interrupted.
 func (srv *Server) findEnd(ctx context.Context, encrypted []byte) string {
-	var was receipt
-	data, err := srv.receiptCipher().Open(nil, nil, encrypted, nil)
-	if err != nil || json.Unmarshal(data, &was) != nil {
-		return "" // a node without a store has another key after a restart
+	was, ok := srv.openReceipt(encrypted)
+	if !ok {
+		return ""
 	}
 	if bridge.CodeOf(srv.Env.Revocations.CheckGrant(ctx, was.Grant)) == bridge.Forbidden {
 		return "revoked"

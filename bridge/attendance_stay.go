@@ -1,0 +1,207 @@
+package bridge
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// This file has the rule for a client that reconnects by itself (DECISIONS.md 50).
+
+// A Stay is the state that a client continues when it reconnects under the same participant ID. Unlike the rest of an
+// Attendance, it does not pass to the person's other clients, or to a reloaded page. The JSON form is the stored form.
+type Stay struct {
+	Joined Stamp   `json:"joined,omitempty"` // of the latest connection
+	Group  GroupID `json:"group,omitzero"`
+	Hand   Stamp   `json:"hand,omitempty"` // when it was raised
+
+	From      ChatPosition `json:"from,omitzero"`      // since when the client reads this room's chat; zero: it does not
+	Confirmed ChatPosition `json:"confirmed,omitzero"` // the latest public message that the client has received
+	// Interrupted is set if another instance of the room had the client, so that Confirmed may be outdated.
+	Interrupted ChatPosition `json:"interrupted,omitzero"`
+}
+
+// A Return is the part of a snapshot for a client that has been in the room before. The session converts it to events.
+type Return struct {
+	SameRoom bool   // the client is in the breakout group in which it was, or in the main room again
+	Missed   []Said // the messages that it has not confirmed, oldest first
+	Gap      bool   // further messages are no longer stored
+	Sent     []Said // its private messages that their recipients have not confirmed
+}
+
+const reasonKicked NoticeKind = "refusal.kicked"
+
+// IsKicked reports whether a join with JoinRequest.Reconnects has failed because a moderator has removed the participant.
+func IsKicked(err error) bool { return ReasonOf(err).Kind == reasonKicked }
+
+// copyByID returns a copy of the attendance of a member or of a participant who has left, or nil.
+func (t *attendanceTable) copyByID(id ParticipantID) *Attendance {
+	if m := t.members.byID[id]; m != nil {
+		return new(m.attendance)
+	}
+	for i := len(t.absent) - 1; i >= 0; i-- {
+		if t.absent[i].Visitor.ID == id {
+			return new(t.absent[i])
+		}
+	}
+	return nil
+}
+
+// checkReconnect refuses a client that reconnects by itself after a kick. Its user can still join.
+func (r *room) checkReconnect(req JoinRequest) error {
+	if req.Reconnects.IsZero() || r.members.byID[req.ID] != nil {
+		return nil
+	}
+	joined := stampOf(req.Reconnects)
+	if a := r.attendances.copyByID(req.ID); a != nil {
+		joined = cmp.Or(a.Stay.Joined, joined)
+	}
+	if slices.ContainsFunc(r.decided.Removals, func(k Removal) bool { return k.ID == req.ID && k.At >= joined }) {
+		return Errorf(Forbidden, "a moderator has removed you from the room").WithReason(reasonKicked)
+	}
+	return nil
+}
+
+// startStay sets the Stay of a joining member, whose group is known. was is the earlier attendance of its ID, or nil.
+func (r *room) startStay(m *member, was *Attendance, reconnects time.Time) {
+	a := &m.attendance
+	switch {
+	case m.Kind.Hidden():
+		return
+	case m.returned:
+		r.continueStay(m, was)
+	case was != nil:
+		a.Stay.Confirmed = was.Stay.Confirmed
+	case !reconnects.IsZero():
+		r.assumeStay(m, reconnects)
+	}
+	if !m.returned {
+		r.unconfirmed.dropRecipient(m.ID)
+	}
+	a.Stay.Joined = max(stampOf(m.Joined), r.decided.joinFloor()+1)
+	a.Stay.Group = m.In
+	r.startReading(m)
+}
+
+func (r *room) continueStay(m *member, was *Attendance) {
+	a := &m.attendance
+	a.Stay.Interrupted = was.Stay.Interrupted
+	a.Stay.Confirmed = was.Stay.Confirmed
+	if m.Name == "" { // the client sends it later
+		a.Visitor.Name = was.Visitor.Name
+		m.Name = cmp.Or(a.Name, was.Visitor.Name)
+	}
+	if m.waiting || was.Stay.Group != m.In {
+		return
+	}
+	m.sameRoom = true
+	a.Stay.From = was.Stay.From
+	mayRaise := m.Shows.Has(KeepsHand) && m.Can.Has(RaisingHand) && !r.spec.NoHands
+	isRecent := !was.hasLeft() || stampOf(time.Now()) < was.Absence.Expires
+	if mayRaise && isRecent && was.Stay.Hand != 0 {
+		m.storeHand(time.Unix(0, int64(was.Stay.Hand)))
+	}
+}
+
+// assumeStay handles a client that was connected before this meeting started. A room without rules has no checkpoint, and
+// so knows none of its participants after a restart.
+func (r *room) assumeStay(m *member, connected time.Time) {
+	start := max(stampOf(r.created), r.decided.Replaced)
+	if stampOf(connected) >= start || m.waiting {
+		return
+	}
+	stay := &m.attendance.Stay
+	stay.Confirmed = positionAt(start, 0)
+	m.returned = true
+	if start == stampOf(r.created) && time.Since(r.created) < maxAbsence {
+		stay.From = stay.Confirmed
+	}
+}
+
+// startReading sets Stay.From for a member that has entered the room, unless it continues a stay.
+func (r *room) startReading(m *member) {
+	stay := &m.attendance.Stay
+	readsChat := m.isInside() && m.In.IsZero() && m.Shows.Has(ConfirmsChat)
+	if readsChat && stay.From.isZero() {
+		stay.From = r.chatPosition()
+	}
+}
+
+// endStay ends a member's claim to its hand and to the room's further chat.
+func (m *member) endStay() {
+	stay := &m.attendance.Stay
+	stay.From = ChatPosition{}
+	stay.Hand = 0
+	stay.Group = m.In
+}
+
+// mayReconnect reports whether an absent client has lost its connection a short time ago.
+func (a *Attendance) mayReconnect() bool {
+	return (a.Stay.Hand != 0 || !a.Stay.From.isZero()) && stampOf(time.Now()) < a.Absence.Expires
+}
+
+// isInterruption reports whether a client that leaves for this reason may reconnect by itself.
+func (r Reason) isInterruption() bool { return r == ByLoss || r == ByShutdown || r == TooSlow }
+
+func (m *member) storeHand(raised time.Time) {
+	m.Hand = raised
+	m.attendance.Stay.Hand = 0
+	if !raised.IsZero() && m.Shows.Has(KeepsHand) {
+		m.attendance.Stay.Hand = stampOf(raised)
+	}
+}
+
+func (t *attendanceTable) lowerAbsentHands() {
+	for i := range t.absent {
+		if stay := &t.absent[i].Stay; stay.Hand != 0 {
+			stay.Hand = 0
+			t.changes.markSoon()
+		}
+	}
+}
+
+// interruptStays marks the loaded attendances whose clients were connected to the previous instance of the room.
+func (t *attendanceTable) interruptStays() {
+	for i := range t.absent {
+		if a := &t.absent[i]; !a.hasLeft() && !a.Stay.From.isZero() {
+			a.Stay.Interrupted = positionAt(stampOf(time.Now()), 0)
+		}
+	}
+}
+
+// restoreStay completes the Stay of a member from another instance of the room, whose attendance may be outdated or missing.
+func (r *room) restoreStay(m *member) {
+	stay := &m.attendance.Stay
+	if m.waiting || stay.Group != m.In {
+		m.endStay()
+	}
+	if stay.From.isZero() {
+		r.startReading(m)
+		stay.Interrupted = stay.From
+	}
+	stay.Joined = max(stay.Joined, stampOf(m.Joined))
+	m.storeHand(m.Hand)
+}
+
+// snapshotForEntry returns the snapshot of a join or an admission.
+func (r *room) snapshotForEntry(m *member) Snapshot {
+	if m.returned {
+		return r.snapshotForReturn(m, m.sameRoom)
+	}
+	return r.snapshot(m)
+}
+
+// snapshotForReturn is snapshot for a member that may have missed messages.
+func (r *room) snapshotForReturn(m *member, sameRoom bool) Snapshot {
+	at := r.snapshot(m)
+	if m.waiting || m.Shows&(ConfirmsChat|KeepsHand) == 0 {
+		return at
+	}
+	at.Return = &Return{SameRoom: sameRoom}
+	if m.Shows.Has(ConfirmsChat) {
+		at.Return.Missed = r.listMissedChat(m)
+		at.Return.Gap = r.chat.hasGapFor(m.attendance.Stay)
+		at.Return.Sent = r.unconfirmed.listSentBy(m.ID)
+	}
+	return at
+}

@@ -1,0 +1,65 @@
+package dialects
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"sync/atomic"
+
+	"dragoman/bridge"
+)
+
+// chatConfirmation detects that a client has received chat messages. No dialect acknowledges them, but a pong proves that
+// all frames before its ping have arrived.
+type chatConfirmation struct {
+	number   uint64 // the payload of pings
+	pending  bool   // the sessions have marked messages, which the pong for number confirms
+	answered atomic.Uint64
+}
+
+// notePong is called by the reader.
+func (cc *chatConfirmation) notePong(payload string) {
+	if n, err := strconv.ParseUint(payload, 10, 64); err == nil {
+		cc.answered.Store(n)
+	}
+}
+
+// sendPing repeats a pending number, because a client may respond only to the latest ping (RFC 6455, 5.5.3).
+func (c *Conn) sendPing() error {
+	var payload []byte
+	if c.chat.pending {
+		payload = strconv.AppendUint(nil, c.chat.number, 10)
+	}
+	return c.deferFailure(c.transport.ping(payload, c.limits.Write))
+}
+
+// markChatAndPing sends a ping whose pong confirms the messages written so far. The handler must have no unwritten events.
+func (c *Conn) markChatAndPing() error {
+	if !c.chat.pending {
+		c.chat.number++
+		for _, s := range c.sessions {
+			hasMessages := s.MarkChat()
+			c.chat.pending = c.chat.pending || hasMessages
+		}
+	}
+	return c.sendPing()
+}
+
+// requestChatConfirmation calls markChatAndPing if a session cannot wait for the periodic ping.
+func (c *Conn) requestChatConfirmation() error {
+	if c.chat.pending || c.broken != nil || !slices.ContainsFunc(c.sessions, (*bridge.Session).NeedsChatConfirmation) {
+		return nil
+	}
+	return c.markChatAndPing()
+}
+
+// confirmChat notifies the sessions if the pending pong has arrived.
+func (c *Conn) confirmChat(ctx context.Context) {
+	if !c.chat.pending || c.chat.answered.Load() != c.chat.number {
+		return
+	}
+	c.chat.pending = false
+	for _, s := range c.sessions {
+		s.ConfirmChat(ctx)
+	}
+}
