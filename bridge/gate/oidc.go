@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
-	"golang.org/x/sync/singleflight"
 	"golang.org/x/time/rate"
 
 	"dragoman/bridge"
@@ -61,7 +60,7 @@ type OIDC struct {
 	introspectSlots chan struct{} // semaphore for introspection requests
 
 	profiles        introspectionCache // results of LoadProfile
-	profileRequests singleflight.Group
+	profileRequests sync.Map           // the running *profileRequest by the hash of its token
 
 	warnings rate.Sometimes
 	stats    oidcCounts

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -29,21 +30,25 @@ func LoadProfile(ctx context.Context, id bridge.Identity, token bridge.Secret, p
 		return p, nil
 	}
 	hash := sha256.Sum256([]byte(token))
-	shared, err, _ := o.profileRequests.Do(string(hash[:]), func() (any, error) { // a page sends its first requests concurrently
-		if cached, ok := o.profiles.get(hash, time.Now()); ok {
-			return cached.grant, cached.err
+	entry, _ := o.profileRequests.LoadOrStore(hash, new(profileRequest))
+	defer o.profileRequests.CompareAndDelete(hash, entry)
+	request, _ := entry.(*profileRequest)
+	request.Lock()
+	defer request.Unlock()
+	result, cached := o.profiles.get(hash, time.Now())
+	if !cached {
+		result.grant, result.err = o.requestProfile(context.WithoutCancel(ctx), token, p) // the HTTP client has a timeout
+		result.until = time.Now().Add(validCacheTime)
+		if bridge.CodeOf(result.err) == bridge.Unavailable {
+			result.until = time.Now().Add(invalidCacheTime)
 		}
-		complete, err := o.requestProfile(context.WithoutCancel(ctx), token, p) // the HTTP client has a timeout
-		life := validCacheTime
-		if bridge.CodeOf(err) == bridge.Unavailable {
-			life = invalidCacheTime
-		}
-		o.profiles.put(hash, introspectionResult{complete, err, time.Now().Add(life)}, time.Now())
-		return complete, err
-	})
-	p, _ = shared.(bridge.Principal)
-	return p, withUserName(err, token)
+		o.profiles.put(hash, result, time.Now())
+	}
+	return result.grant, withUserName(result.err, token)
 }
+
+// profileRequest serializes the lookups of one token, because a page sends its first requests concurrently.
+type profileRequest struct{ sync.Mutex }
 
 func (o *OIDC) requestProfile(ctx context.Context, token bridge.Secret, p bridge.Principal) (bridge.Principal, error) {
 	d, err := o.provider(ctx)
