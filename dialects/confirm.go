@@ -15,6 +15,7 @@ type chatConfirmation struct {
 	number   uint64 // the payload of pings
 	pending  bool   // the sessions have marked messages, which the pong for number confirms
 	answered atomic.Uint64
+	receipt  func(context.Context) error // see AfterReceipt; may be nil
 }
 
 // notePong is called by the reader.
@@ -62,4 +63,17 @@ func (c *Conn) confirmChat(ctx context.Context) {
 	for _, s := range c.sessions {
 		s.ConfirmChat(ctx)
 	}
+	if c.chat.receipt != nil {
+		c.After(0, c.chat.receipt)
+		c.chat.receipt = nil
+	}
+}
+
+// AfterReceipt runs f like a timer when the client has received all frames written so far. On a stalled connection, f never
+// runs. A second call replaces f.
+func (c *Conn) AfterReceipt(f func(context.Context) error) error {
+	c.chat.number++
+	c.chat.pending = true
+	c.chat.receipt = f
+	return c.sendPing()
 }

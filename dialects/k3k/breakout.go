@@ -100,7 +100,13 @@ type breakoutView struct {
 	// arrivals holds the announcements of participants that have entered another room, but have not left the client's
 	// room yet. The two events come from different rooms, in any order.
 	arrivals map[bridge.ParticipantID]elsewhereDoc
+	listed   *bridge.Roster[bridge.ParticipantID, elsewhereLabel] // as last sent to the client
 }
+
+// elsewhereLabel is the part of an elsewhereDoc that can change within one room.
+type elsewhereLabel struct{ name, role string }
+
+func (d elsewhereDoc) label() elsewhereLabel { return elsewhereLabel{d.DisplayName, d.Role} }
 
 func (v *breakoutView) delayArrival(p bridge.Participant) {
 	if v.arrivals == nil {
@@ -155,18 +161,18 @@ func (ms *membership) addBreakoutState(j *joinSuccess, at bridge.Snapshot) {
 	if b.IsOpen() {
 		j.Breakout.Expires, j.Breakout.Rooms = stampOrNil(b.Ends), groupDocs(b)
 	}
-	elsewhere := map[bridge.ParticipantID]bool{}
 	for _, p := range at.Elsewhere {
 		switch {
 		case p.In == current:
 		case ms.members.Get(p.ID) != nil: // it is changing rooms, and the snapshots of both have it
 			ms.breakout.delayArrival(p)
 		default:
-			elsewhere[p.ID] = true
-			j.Breakout.Participants = append(j.Breakout.Participants, elsewhereDocOf(p))
+			d := elsewhereDocOf(p)
+			ms.breakout.listed.Put(d.ID, d.label())
+			j.Breakout.Participants = append(j.Breakout.Participants, d)
 		}
 	}
-	j.Participants = slices.DeleteFunc(j.Participants, func(p person) bool { return p.Control.LeftAt != nil && elsewhere[p.ID] })
+	j.Participants = slices.DeleteFunc(j.Participants, func(p person) bool { return p.Control.LeftAt != nil && ms.breakout.listed.Get(p.ID) != nil })
 }
 
 // sendBreakoutChange notifies the client that the breakout rooms have changed since was. The protocol has no message
@@ -194,6 +200,7 @@ func (h *connHandler) sendStarted(b *bridge.Breakouts, assignment bridge.GroupID
 // nothing is sent about a participant that it sees in its own room.
 func (ms *membership) onElsewhere(_ context.Context, e bridge.Elsewhere) error {
 	v, here := &ms.breakout, ms.members.Get(e.P.ID) != nil
+	v.listed.Delete(e.P.ID)
 	switch {
 	case !v.shown, e.P.In == ms.handler.shownGroup(): // after a move by the server, the client would show that room as its own
 		return nil
@@ -206,7 +213,21 @@ func (ms *membership) onElsewhere(_ context.Context, e bridge.Elsewhere) error {
 	case e.Gone:
 		return ms.handler.send(nsBreakout, "left", breakoutLeft{groupOrNil(e.P.In), e.P.ID})
 	}
-	return ms.handler.send(nsBreakout, "joined", elsewhereDocOf(e.P))
+	return ms.sendElsewhere(elsewhereDocOf(e.P))
+}
+
+// onChangedElsewhere repeats joined for a new name or role, which updates the client's entry. The protocol has no hands of
+// other rooms.
+func (ms *membership) onChangedElsewhere(ctx context.Context, e bridge.ChangedElsewhere) error {
+	if ms.breakout.listed.Value(e.P.ID) == elsewhereDocOf(e.P).label() {
+		return nil
+	}
+	return ms.onElsewhere(ctx, bridge.Elsewhere{P: e.P})
+}
+
+func (ms *membership) sendElsewhere(d elsewhereDoc) error {
+	ms.breakout.listed.Put(d.ID, d.label())
+	return ms.handler.send(nsBreakout, "joined", d)
 }
 
 // sendDelayedArrival announces the new room of a participant that has just left the client's room, if it is known.
@@ -216,11 +237,10 @@ func (ms *membership) sendDelayedArrival(id bridge.ParticipantID) error {
 		return nil
 	}
 	delete(ms.breakout.arrivals, id)
-	return ms.handler.send(nsBreakout, "joined", d)
+	return ms.sendElsewhere(d)
 }
 
-// membersElsewhere returns the participants in the meeting's other rooms. It asks the main room, because no event
-// reports a change of their roles.
+// membersElsewhere returns the participants in the meeting's other rooms. It asks the main room, because the client may not list them.
 func (ms *membership) membersElsewhere(ctx context.Context) (all []*member, err error) {
 	if ms.room.Breakouts == nil {
 		return nil, nil

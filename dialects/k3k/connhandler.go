@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/gorilla/websocket"
+
 	"dragoman/bridge"
 	"dragoman/dialects"
 )
@@ -23,6 +25,9 @@ type connHandler struct {
 	wantsRoomInfo bool // the client has requested room_info, and shows the state of recordings itself
 	entersItself  bool // the client sends enter_room when its user is ready
 	replaced      bool // another connection has taken over the participant
+	dismissed     bool // the client has been removed, and the connection is about to close
+
+	reconnects time.Time // Connected of the ticket; zero unless the client resumes
 
 	joinedGroup bridge.GroupID // the last breakout room that a join_success has named; see shownGroup
 	missedGroup bridge.GroupID // the assignment before a reconnection, until the client has received it
@@ -77,6 +82,10 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	if h.claims.Admitted && h.claims.Last.Ended.IsZero() { // stored by 0.3.0 or earlier
 		h.claims.Last.Ended = time.Now()
 	}
+	h.reconnects = h.claims.Connected
+	if h.reconnects.IsZero() {
+		h.claims.Connected = time.Now()
+	}
 	h.watchLogin()
 	h.storeResumption(ctx)
 	c.After(resumeRenew, h.renewResumption)
@@ -85,6 +94,9 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 
 // Frame implements dialects.ConnHandler (PROTOCOL.md 6).
 func (h *connHandler) Frame(ctx context.Context, c *dialects.Conn, f dialects.Frame) error {
+	if h.dismissed {
+		return nil
+	}
 	e, err := decode(f.Data)
 	if err != nil {
 		return h.reportError(nsControl, refuse(invalidJSON))
@@ -176,6 +188,9 @@ func (h *connHandler) Event(ctx context.Context, _ *dialects.Conn, x *bridge.Ses
 
 // Lost implements dialects.ConnHandler.
 func (h *connHandler) Lost(_ context.Context, _ *dialects.Conn, _ *bridge.Session, err error) error {
+	if h.dismissed {
+		return nil
+	}
 	return &dialects.Hangup{Code: wireErrorOf(err).close}
 }
 
@@ -185,6 +200,9 @@ func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, cause error) 
 		h.claims.Last.Ended = time.Now()
 		h.membership.end()
 		h.membership.holdForSwitch(ctx, cause)
+	}
+	if closed, ok := errors.AsType[*websocket.CloseError](cause); ok && h.dismissed && closed.Code != websocket.CloseAbnormalClosure {
+		h.claims.confirmDismissal() // the page has hung up before its pong
 	}
 	h.releaseResumption(ctx, cause)
 }

@@ -4,10 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/gorilla/websocket"
-
 	"dragoman/bridge"
-	"dragoman/dialects"
 	"dragoman/dialects/notice"
 )
 
@@ -60,13 +57,10 @@ func (ms *membership) onDebrief(ctx context.Context, scope kickScope, by bridge.
 	if !scope.includes(ms.me) {
 		return ms.handler.send(nsModeration, "debriefing_started", issuedBy{by})
 	}
-	ms.handler.claims.dropAdmission()
+	ms.handler.claims.Admitted = false
 	// Unlike leaving, a kick ends the admission from the waiting room.
 	if err := ms.handler.server.runAsModerator(ctx, ms.session.MainRoom(), bridge.Kick{Target: ms.me.info().ID}); bridge.IgnoreGone(err) != nil {
 		return err
 	}
-	if err := ms.handler.send(nsModeration, "session_ended", issuedBy{by}); err != nil {
-		return err
-	}
-	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
+	return ms.handler.dismiss("session_ended", issuedBy{by})
 }

@@ -60,6 +60,9 @@ func (h *connHandler) join(ctx context.Context, payload json.RawMessage) error {
 	if h.membership != nil || h.wait != nil {
 		return refuse("already_joined")
 	}
+	if h.claims.Dismissal != nil {
+		return h.sendDismissal()
+	}
 	h.wantsRoomInfo = q.RoomInfo
 	h.frontend.applyJoin(q)
 	name := strings.Clone(strings.Join(strings.Fields(q.DisplayName), " ")) // without the clone, a one-word name would retain the whole input
@@ -97,7 +100,7 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	req := bridge.JoinRequest{
 		Room: c.Room, Create: create, ID: c.ID, User: c.User, Name: name, Kind: bridge.Guest, Dialect: Name,
 		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsWaiting | bridge.ShowsRecording,
-		Attrs: map[string]string{}, Secret: bridge.Secret(c.Secret),
+		Attrs: map[string]string{}, Secret: bridge.Secret(c.Secret), Reconnects: h.reconnects,
 		Grant: h.server.grantOf(ctx, c), Key: bridge.Secret(c.Key), TemporaryKey: c.hasIssuedKey(),
 	}
 	for k, v := range map[string]string{
@@ -118,6 +121,8 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	}
 	if c.Caller != bridge.NoRole {
 		h.asCaller(&req)
+	} else {
+		req.Shows |= bridge.ConfirmsChat
 	}
 	if c.Owner {
 		req.Attrs[attrOwner], req.Grant.Owner = "true", true
@@ -173,6 +178,9 @@ func (srv *server) runAsModerator(ctx context.Context, room bridge.RoomID, c bri
 // closes the connection.
 func (h *connHandler) refuseJoin(err error) error {
 	h.conn.Env.LogRefusedJoin(h.conn.Remote, h.claims.Room, bridge.MessageOf(err))
+	if bridge.IsKicked(err) {
+		return h.onKicked(bridge.Kicked{})
+	}
 	switch bridge.CodeOf(err) {
 	case bridge.RoomFull:
 		return h.send(nsControl, "join_blocked", blockedDoc{"participant_limit_reached"})

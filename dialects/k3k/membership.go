@@ -63,6 +63,7 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 		breakout:      breakoutView{shown: at.Self.Shows.Has(bridge.ShowsBreakouts)},
 		consent:       consentState{inRoom: at.Self.Consent},
 	}
+	ms.breakout.listed = bridge.NewRoster[bridge.ParticipantID](session, bridge.EqualValues[elsewhereLabel])
 	ms.queue.urgent = ms.urgentSessions
 	if h.frontend.mayHave(sinceChatPages) {
 		ms.history = at.Chat

@@ -9,7 +9,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
-	"dragoman/dialects/notice"
 )
 
 // renderers holds the handlers of room events. render_test.go lists the events without a handler.
@@ -21,6 +20,7 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onJoined),
 	dialects.On((*membership).onLeft),
 	dialects.On((*membership).onElsewhere),
+	dialects.On((*membership).onChangedElsewhere),
 	dialects.On((*membership).onKnocked),
 	dialects.On((*membership).onChanged),
 	dialects.On((*membership).onHandsLowered),
@@ -46,7 +46,7 @@ var renderers = dialects.NewRenderers(
 
 // onEvent translates a room event into messages to the client.
 func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
-	if err := renderers.Render(ctx, ms, e); err != nil {
+	if err := renderers.Render(ctx, ms, e); err != nil || ms.handler.dismissed {
 		return err
 	}
 	err := ms.notices.Observe(ctx, e)
@@ -84,26 +84,6 @@ func (h *connHandler) onRelocated(e bridge.Relocated) error {
 		return &dialects.Hangup{Code: websocket.CloseServiceRestart}
 	}
 	h.replaced = true
-	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
-}
-
-// onKicked closes the connection. A client that resumes must pass the waiting room again (PROTOCOL.md 10).
-func (h *connHandler) onKicked(e bridge.Kicked) error {
-	h.claims.dropAdmission()
-	message := "kicked"
-	if e.Banned {
-		message = "banned"
-	}
-	var fields any
-	if reason := notice.SessionEvent(e); h.wantsRoomInfo && reason != message {
-		fields = kickedDoc{reason}
-	}
-	if e.Debriefed && h.modern {
-		message, fields = "session_ended", issuedBy{e.By}
-	}
-	if err := h.send(nsModeration, message, fields); err != nil {
-		return err
-	}
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 }
 

@@ -142,6 +142,9 @@ func (h *connHandler) releaseResumption(ctx context.Context, cause error) {
 	} else if !errors.Is(cause, dialects.ErrGone) {
 		r.Unfinished, life = true, restartLife
 	}
+	if r.Dismissal != nil {
+		life = restartLife // without the token, the page would join as a new participant
+	}
 	if err := h.server.storeOrHold(ctx, r.Resumption, r, life); err != nil {
 		h.baseLog.Warn("could not release resumption token", "err", err)
 	}

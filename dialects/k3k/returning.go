@@ -61,15 +61,12 @@ func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnField
 // resume copies the state that survives a resumption.
 func (c *ticketClaims) resume(was *resumptionRecord) {
 	c.ID, c.Key, c.Seen, c.Last = was.ID, cmp.Or(c.Key, was.Key), was.Seen, was.Last
-	c.Consent = was.Consent
+	c.Consent, c.Connected, c.Dismissal = was.Consent, was.Connected, was.Dismissal
 	c.Admitted = was.Admitted && was.Last.isRecent() && !was.Live // an open connection can still be kicked
 	if c.Admitted && c.Last.Ended.IsZero() {                      // stored by 0.3.0 or earlier
 		c.Last.Ended = time.Now()
 	}
 }
-
-// dropAdmission makes a removed client pass the password and the waiting room again.
-func (c *ticketClaims) dropAdmission() { c.Admitted, c.Secret = false, "" }
 
 // provesAdmission reports whether the client was inside with the given grant, and the room cannot know that: it has
 // ended since, or 0.3.0 or earlier has stored the token.

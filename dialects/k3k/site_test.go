@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -97,6 +98,7 @@ type tab struct {
 	close          func() error
 	write          func(kind int, data []byte) error
 	frames         chan string
+	stalled        atomic.Bool // the client responds to no ping
 }
 
 // connect redeems a ticket and sends join. It returns the connection and the responses.
@@ -112,6 +114,13 @@ func (s *site) connectWith(a attempt, name, protocol string, header http.Header)
 	must(s.t, err)
 	s.t.Cleanup(func() { ws.Close() })
 	c := &tab{site: s, resumption: a.Resumption, send: ws.WriteJSON, close: ws.Close, write: ws.WriteMessage, frames: make(chan string, 1000)}
+	pong := ws.PingHandler()
+	ws.SetPingHandler(func(data string) error {
+		if c.stalled.Load() {
+			return nil
+		}
+		return pong(data)
+	})
 	go func() {
 		for {
 			_, data, err := ws.ReadMessage()

@@ -49,6 +49,9 @@ type ticketClaims struct {
 	Admitted bool           `json:"admitted,omitempty"` // admitted from the waiting room
 	Seen     readMarks      `json:"seen,omitzero"`
 	Consent  bridge.Consent `json:"consent,omitempty"` // the answer that the page has stored
+
+	Connected time.Time       `json:"connected,omitzero"`  // the first connection; see bridge.JoinRequest.Reconnects
+	Dismissal json.RawMessage `json:"dismissal,omitempty"` // the message about a removal, until the client has received it
 }
 
 // resumptionRecord is the data that a resumption token refers to.
