@@ -81,6 +81,9 @@ type JoinRequest struct {
 	// verified time at which the client was connected, at the latest that of its previous join. The client continues its
 	// Stay. The join fails if a moderator has removed the participant; see IsKicked.
 	Reconnects time.Time
+	// Alias is the room that a reconnecting client has named, if it was moved from there to Room; see Session.Move. The
+	// join fails with NotFound unless the client continues its stay in Room.
+	Alias *Info
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

@@ -13,7 +13,8 @@ import (
 type Stay struct {
 	Joined Stamp   `json:"joined,omitempty"` // of the latest connection
 	Group  GroupID `json:"group,omitzero"`
-	Hand   Stamp   `json:"hand,omitempty"` // when it was raised
+	Hand   Stamp   `json:"hand,omitempty"`  // when it was raised
+	Moved  bool    `json:"moved,omitempty"` // from another meeting, so the client has no credential for this one
 
 	From      ChatPosition `json:"from,omitzero"`      // since when the client reads this room's chat; zero: it does not
 	Confirmed ChatPosition `json:"confirmed,omitzero"` // the latest public message that the client has received
@@ -47,17 +48,21 @@ func (t *attendanceTable) copyByID(id ParticipantID) *Attendance {
 	return nil
 }
 
-// checkReconnect refuses a client that reconnects by itself after a kick. Its user can still join.
+// checkReconnect refuses a client that reconnects by itself after a kick. Its user can still join. It also applies
+// JoinRequest.Alias.
 func (r *room) checkReconnect(req JoinRequest) error {
 	if req.Reconnects.IsZero() || r.members.byID[req.ID] != nil {
 		return nil
 	}
-	joined := stampOf(req.Reconnects)
-	if a := r.attendances.copyByID(req.ID); a != nil {
+	joined, a := stampOf(req.Reconnects), r.attendances.copyByID(req.ID)
+	if a != nil {
 		joined = cmp.Or(a.Stay.Joined, joined)
 	}
 	if slices.ContainsFunc(r.decided.Removals, func(k Removal) bool { return k.ID == req.ID && k.At >= joined }) {
 		return Errorf(Forbidden, "a moderator has removed you from the room").WithReason(reasonKicked)
+	}
+	if req.Alias != nil && (a == nil || !a.isAdmitted()) {
+		return errNoMember()
 	}
 	return nil
 }
@@ -80,6 +85,7 @@ func (r *room) startStay(m *member, was *Attendance, reconnects time.Time) {
 	}
 	a.Stay.Joined = max(stampOf(m.Joined), r.decided.joinFloor()+1)
 	a.Stay.Group = m.In
+	a.Stay.Moved = m.grant.Kind == GrantServer && r.spec.Parent == "" && m.Shows.reconnects()
 	r.startReading(m)
 }
 
@@ -140,6 +146,9 @@ func (a *Attendance) mayReconnect() bool {
 	return (a.Stay.Hand != 0 || !a.Stay.From.isZero()) && stampOf(time.Now()) < a.Absence.Expires
 }
 
+// reconnects reports whether a client has a use for its Stay.
+func (f Features) reconnects() bool { return f&(ConfirmsChat|KeepsHand) != 0 }
+
 // isInterruption reports whether a client that leaves for this reason may reconnect by itself.
 func (r Reason) isInterruption() bool { return r == ByLoss || r == ByShutdown || r == TooSlow }
 
@@ -194,7 +203,7 @@ func (r *room) snapshotForEntry(m *member) Snapshot {
 // snapshotForReturn is snapshot for a member that may have missed messages.
 func (r *room) snapshotForReturn(m *member, sameRoom bool) Snapshot {
 	at := r.snapshot(m)
-	if m.waiting || m.Shows&(ConfirmsChat|KeepsHand) == 0 {
+	if m.waiting || !m.Shows.reconnects() {
 		return at
 	}
 	at.Return = &Return{SameRoom: sameRoom}

@@ -118,7 +118,8 @@ func (c Checkpoint) restricts() bool {
 
 func (c Checkpoint) hasMeeting() bool {
 	matters := func(a Attendance) bool {
-		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions() || a.Stay.Hand != 0
+		hasStay := a.Stay.Hand != 0 || a.Stay.Moved
+		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions() || hasStay
 	}
 	hasContent := c.Recorded || !c.ChatFrom.IsZero() || len(c.Docs) > 0
 	isModerated := c.Breakouts != nil || c.Ends != nil || c.Meeting != MeetingDecisions{}

@@ -28,9 +28,13 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	st.recordable, st.route.admitter = newRecordFilter(req), p
 	st.route.start(req, at)
 	st.captionsInChat.Store(at.CaptionsInChat)
-	if req.IsCompanion() {
+	st.route.alias = req.Alias
+	switch {
+	case req.IsCompanion():
 		at = st.becomeCompanion(req.Of, at)
-	} else {
+	case req.Alias != nil && at.Return == nil && !at.Waiting: // another person, or an owner of 0.7.0
+		err = errNoMember()
+	default:
 		at, err = st.enterInitialGroup(ctx, at)
 	}
 	if err != nil {

@@ -394,7 +394,8 @@ type Snapshot struct {
 
 	CaptionsInChat bool // see Attendance.CaptionsInChat; no event updates it
 
-	Return *Return // nil for a newcomer, and for dialects
+	Return   *Return // nil for a newcomer, and for dialects
+	SentBack bool    // with Waiting: a moderator has moved the person to the waiting room
 }
 
 // Doc is a shared document of a room. The room stores it and orders its versions; only

@@ -247,6 +247,7 @@ func (r *room) snapshot(m *member) Snapshot {
 	s.CaptionsInChat = m.attendance.CaptionsInChat
 	if m.waiting {
 		s.Room.Speaker, s.Room.Breakouts = ParticipantID{}, nil
+		s.SentBack = m.attendance.isSentBack()
 		return s
 	}
 	for _, o := range r.members.order {

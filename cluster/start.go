@@ -34,8 +34,8 @@ type Settings struct {
 	KeyFile string
 	// Connections that carry room commands and events between nodes.
 	Link LinkSettings
-	// Public chat messages that each room stores in memory, for participants whose node was hung or cut off. If
-	// they have missed more, they get a notice.
+	// Chat messages that each room stores in memory, for participants who were disconnected, or whose node was hung
+	// or cut off. If they have missed more, they get a notice. This also applies to a single node.
 	CatchUp CatchUpSettings
 }
 

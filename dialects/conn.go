@@ -81,6 +81,7 @@ type Conn struct {
 	offers    offerQueue
 	liveness  livenessFailure
 	chat      chatConfirmation
+	move      bridge.Secret // the ticket of the client's storedMove; may be empty
 	silent    map[bridge.PeerID]*silentPeer
 	replaced  time.Time     // when a silent peer was last reconnected
 	pongs     chan struct{} // signalled by the reader
@@ -117,7 +118,7 @@ func (c *Conn) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Sessio
 	if c.observer != nil {
 		c.observer.Joining(req.Room)
 	}
-	s, err := c.Env.Host.Join(ctx, req)
+	s, err := c.joinCurrentRoom(ctx, req)
 	if err != nil {
 		if c.observer != nil {
 			c.observer.JoinFailed(req, err)

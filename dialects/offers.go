@@ -177,6 +177,10 @@ func (c *Conn) endTurn(ctx context.Context, peer bridge.PeerID) error {
 
 // handleEvent passes an event to the handler. The end of a handshake also ends its turn.
 func (c *Conn) handleEvent(ctx context.Context, s ConnHandler, x *bridge.Session, e bridge.Event) error {
+	switch e.(type) { //nolint:gocritic // an assertion would copy the event to the stack
+	case bridge.SessionMoved:
+		c.storeMove(ctx, x, e)
+	}
 	err := s.Event(ctx, c, x, c.translateChat(e))
 	if changed, ok := e.(bridge.PeerChanged); ok && err == nil {
 		return c.endTurn(ctx, changed.Peer)

@@ -62,8 +62,7 @@ type busResponse struct {
 	Nonce string                 `json:",omitempty"`
 	User  json.RawMessage        `json:",omitempty"`
 
-	SentBack bool `json:",omitempty"` // a moderator has moved the client to the waiting room
-	Lingers  bool `json:",omitempty"` // the client is disconnected
+	Lingers bool `json:",omitempty"` // the client is disconnected
 
 	// An avatar image is split across several responses.
 	MIME  string    `json:",omitempty"`

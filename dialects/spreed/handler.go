@@ -53,7 +53,7 @@ type connHandler struct {
 	leaving   bool           // a new connection has taken the session over
 
 	reconnects time.Time // bridge.JoinRequest.Reconnects for the Hello that a client repeats by itself; may be zero
-	sentBack   bool      // the previous connection was moved to the waiting room
+	dropsChat  time.Time // until when the page may drop room chat; see unblockChat
 }
 
 // pendingResume is a room membership that a reconnected client may resume.
@@ -84,6 +84,7 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 		h.me, h.user, h.loggedIn = who.id, who.user, who.issued
 		h.returning = true
 		h.reconnects = who.issued
+		h.dropsChat = time.Now().Add(chatGroupTime)
 		h.watchLogin()
 		if err := h.takeOver(ctx); err != nil {
 			return err
@@ -122,7 +123,6 @@ func (h *connHandler) takeOver(ctx context.Context) error {
 	h.counts.takenOver.Add(1)
 	a := answers[0]
 	h.rev, h.watchers = a.Rev, a.Fans
-	h.sentBack = a.SentBack
 	if a.Token != "" {
 		h.resumable = &pendingResume{key: a.Room, token: a.Token}
 		h.resumable.expire = h.after(handoverTime, h.abandonResume)

@@ -215,7 +215,7 @@ func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 		return h.refuseJoin(t, toHelloError(err, t.hasCredentials))
 	}
 	h.counts.joins.Add(1)
-	wasSentBack := h.sentBack && !h.reconnects.IsZero()
+	wasSentBack := session.At.SentBack && !h.reconnects.IsZero()
 	h.reconnects = time.Time{}
 	m := newMeeting(h, t, session)
 	if session.At.Waiting {
@@ -287,7 +287,6 @@ func (h *connHandler) resumeRoom(ctx context.Context, t joinAttempt) error {
 	h.restoreStatus(session.At.Self, m)
 	if !ok || session.At.Waiting { // the calls are lost, so a new membership replaces this one
 		defer func() { _ = session.Leave(ctx, bridge.ByLoss) }()
-		h.sentBack = session.At.Waiting
 		return h.joinRoom(ctx, t)
 	}
 	session.WakeBy(h.conn.Wake())

@@ -162,7 +162,7 @@ func (h *connHandler) onNonceRequest(ctx context.Context, d bridge.Data) error {
 
 // onTakeover hands the session state over to the client's new connection, and closes this one (PROTOCOL.md 4.1).
 func (h *connHandler) onTakeover(ctx context.Context, d bridge.Data) error {
-	a := busResponse{OK: true, Rev: h.rev, Fans: h.watchers, SentBack: h.waiting != nil && h.waiting.welcomed}
+	a := busResponse{OK: true, Rev: h.rev, Fans: h.watchers}
 	switch {
 	case h.meeting != nil:
 		at := h.meeting

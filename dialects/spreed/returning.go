@@ -58,6 +58,16 @@ func (m *meeting) welcomeAlone(iid string, reason bridge.Notice) error {
 	return m.sendNotice(reason)
 }
 
+// unblockChat precedes a line of room chat. After a reconnection, the page drops the lines of the last sender that it has
+// shown, until it shows one of another sender (PROTOCOL.md 14.15).
+func (h *connHandler) unblockChat() error {
+	isAffected := h.isPage() && !h.wantsSessionEvents && time.Now().Before(h.dropsChat)
+	if !isAffected || h.meeting == nil || !h.cfg.Notes {
+		return nil
+	}
+	return h.meeting.sendNotice(bridge.NewNotice("notice.spreed.reconnected"))
+}
+
 // endDeadCalls ends the calls that a returning client had through its previous node. The client would keep them, and
 // so would not call their members again (PROTOCOL.md 14.15).
 func (m *meeting) endDeadCalls(ctx context.Context) error {

@@ -95,7 +95,7 @@ func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Sess
 	}
 	req := bridge.JoinRequest{Room: who.Room, ID: q.participantID(), Name: q.Name, Kind: bridge.Guest, Dialect: Name, Shows: shows, Secret: q.Password, Key: q.Key}
 	req.Knocks = true
-	if was, ok := h.server.openReceipt(q.Receipt); ok && q.Again && was.ID == req.ID && was.Room == req.Room {
+	if was, ok := h.server.openReceipt(q.Receipt); ok && q.Again && was.ID == req.ID && cmp.Or(was.Named, was.Room) == req.Room {
 		req.Reconnects = was.Joined
 	}
 	if err := req.Check(); err != nil {

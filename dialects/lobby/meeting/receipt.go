@@ -23,6 +23,7 @@ type receipt struct {
 	Joined time.Time            `json:"joined"`
 	Ends   time.Time            `json:"ends,omitzero"`
 	Grant  bridge.Grant         `json:"grant"`
+	Named  bridge.RoomID        `json:"named,omitempty"` // the room that the page joins; it differs from Room after a move
 }
 
 func (srv *Server) receiptCipher() cipher.AEAD {
@@ -33,7 +34,7 @@ func (srv *Server) receiptCipher() cipher.AEAD {
 }
 
 func (ms *membership) sendReceipt() error {
-	data, err := json.Marshal(receipt{ms.session.MainRoom(), ms.self.ID, ms.self.Joined, ms.room.Ends, ms.session.Grant()})
+	data, err := json.Marshal(receipt{ms.session.MainRoom(), ms.self.ID, ms.self.Joined, ms.room.Ends, ms.session.Grant(), ms.room.ID})
 	if err != nil {
 		return err
 	}
