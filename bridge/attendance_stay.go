@@ -119,7 +119,8 @@ func (r *room) assumeStay(m *member, connected time.Time) {
 	stay := &m.attendance.Stay
 	stay.Confirmed = positionAt(start, 0)
 	m.returned = true
-	if start == stampOf(r.created) && time.Since(r.created) < maxAbsence {
+	wasEnded := max(r.decided.Closed, r.decided.Ended, r.decided.Replaced).covers(connected)
+	if !wasEnded && !r.spec.needsCheckpoint() && time.Since(r.created) < maxAbsence {
 		stay.From = stay.Confirmed
 	}
 }
@@ -130,6 +131,16 @@ func (r *room) startReading(m *member) {
 	readsChat := m.isInside() && m.In.IsZero() && m.Shows.Has(ConfirmsChat)
 	if readsChat && stay.From.isZero() {
 		stay.From = r.chatPosition()
+	}
+}
+
+// leaveStay updates the Stay of a member that is being removed.
+func (r *room) leaveStay(m *member, why Reason) {
+	if !why.isInterruption() {
+		m.endStay()
+	}
+	if r.spec.Parent != "" && why == ByMove {
+		r.unconfirmed.confirmAll(m.ID)
 	}
 }
 

@@ -124,7 +124,7 @@ var interruptions = map[string]func(*returnRoom){
 		expectCode(r.T, err, 0)
 	},
 	"another node": func(r *returnRoom) {
-		r.guest = r.join(bridge.JoinRequest{Room: "room", ID: r.req.ID, Again: true})
+		r.guest = r.join(bridge.JoinRequest{Room: "room", ID: r.req.ID, Again: true, Shows: bridge.ConfirmsChat})
 	},
 	"two attempts": func(r *returnRoom) {
 		r.reconnect()
@@ -225,6 +225,17 @@ func TestWaitingClientMissesNoChat(t *testing.T) {
 			r.expectChat(want)
 		})
 	}
+}
+
+func TestReturnRespectsTheReadersOfAMessage(t *testing.T) {
+	inReturnRoom(t, "federated", 20, func(r *returnRoom) {
+		r.do(r.host, bridge.Say{ID: bridge.NewMessageID(), Text: "included", Except: []bridge.ParticipantID{bridge.NewParticipantID()}})
+		r.do(r.host, bridge.Say{ID: bridge.NewMessageID(), Text: "excluded", Except: []bridge.ParticipantID{r.req.ID}})
+		r.reconnect()
+		r.expectChat("included")
+		r.reconnect()
+		r.expectChat("")
+	})
 }
 
 func TestMissedChatIsBounded(t *testing.T) {

@@ -62,8 +62,6 @@ func (c Say) deliver(r *room, m, to *member) error {
 	if public {
 		r.chat.count++
 		said.Number = r.chat.count
-	} else {
-		r.holdUntilConfirmed(&said, receives)
 	}
 	if public && len(c.Except) == 0 {
 		r.chat.seq++
@@ -72,6 +70,8 @@ func (c Say) deliver(r *room, m, to *member) error {
 		r.changes.unsaved = r.changes.unsaved || len(r.chat.stored) == 0 && r.chat.archive.isTemporary() // for Checkpoint.ChatFrom
 		r.chat.store(said, most)
 		r.updateHistory(said.size(), func(ctx context.Context, h History) error { return h.Append(ctx, r.chat.archive.name, said, most) })
+	} else {
+		r.holdUntilConfirmed(&said, receives)
 	}
 	r.broadcastIf(said, receives)
 	r.trackPrivate(m, to)

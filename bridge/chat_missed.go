@@ -116,7 +116,8 @@ func (c *chatLog) listUnconfirmed(stay Stay) (missed []Said) {
 	}
 	isListed, from := idsOf(missed), stay.From.Max(stay.Confirmed)
 	for _, s := range c.recent.messages {
-		if positionOf(s).isAfter(from) && !isListed[s.ID] {
+		isForAll := s.Seq != 0 // an edge's copy also has the messages with Say.Except
+		if isForAll && positionOf(s).isAfter(from) && !isListed[s.ID] {
 			missed = append(missed, s)
 		}
 	}

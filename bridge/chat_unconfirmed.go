@@ -3,6 +3,7 @@ package bridge
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"time"
 )
 
@@ -14,6 +15,12 @@ type UnconfirmedMessage struct {
 
 func (u UnconfirmedMessage) size() int { return u.Said.size() + entryBytes }
 
+func (u *UnconfirmedMessage) removeRecipient(id ParticipantID) {
+	if i := slices.Index(u.To, id); i >= 0 {
+		u.To = slices.Concat(u.To[:i], u.To[i+1:]) // a State may share the slice
+	}
+}
+
 // unconfirmedChat holds messages for recipients that may reconnect, for at most maxAbsence. They are only in the memory of
 // the room's owner.
 type unconfirmedChat struct {
@@ -21,7 +28,7 @@ type unconfirmedChat struct {
 	bytes    int
 }
 
-// holdUntilConfirmed stores a message that is not public, and sets Said.Tracked, if one of its recipients confirms messages.
+// holdUntilConfirmed stores a message that is not for all, and sets Said.Tracked, if one of its recipients confirms messages.
 func (r *room) holdUntilConfirmed(said *Said, receives func(*member) bool) {
 	var to []ParticipantID
 	for _, o := range r.members.order {
@@ -62,7 +69,8 @@ func (c *unconfirmedChat) add(u UnconfirmedMessage, limit CatchUpLimit) {
 		known.To = slices.Concat(known.To, slices.DeleteFunc(slices.Clone(u.To), isKnown))
 		return
 	}
-	c.messages = append(c.messages, u)
+	later := sort.Search(len(c.messages), func(i int) bool { return c.messages[i].Said.At.After(u.Said.At) })
+	c.messages = slices.Insert(c.messages, later, u)
 	c.bytes += u.size()
 	for c.bytes > cmp.Or(limit.Bytes, defaultCatchUpBytes) {
 		c.deleteAt(0)
@@ -88,14 +96,21 @@ func (c *unconfirmedChat) confirm(id MessageID, by ParticipantID) {
 		return
 	}
 	u := &c.messages[i]
-	u.To = slices.DeleteFunc(slices.Clone(u.To), func(o ParticipantID) bool { return o == by })
+	u.removeRecipient(by)
 	if len(u.To) == 0 {
 		c.deleteAt(i)
 	}
 }
 
-// dropRecipient deletes the messages for a participant ID, which a new client is taking.
+// dropRecipient withholds the messages for a participant ID, which a new client is taking. They stay listed for their senders.
 func (c *unconfirmedChat) dropRecipient(id ParticipantID) {
+	for i := range c.messages {
+		c.messages[i].removeRecipient(id)
+	}
+}
+
+// confirmAll deletes the messages for a participant, whose session has passed them on with HoldChat.
+func (c *unconfirmedChat) confirmAll(id ParticipantID) {
 	for _, s := range c.listFor(id) {
 		c.confirm(s.ID, id)
 	}

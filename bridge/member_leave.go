@@ -16,9 +16,7 @@ func (r *room) remove(m *member, why Reason, err error) {
 		r.noteSplit()
 	}
 	r.endReading(m)
-	if !why.isInterruption() {
-		m.endStay()
-	}
+	r.leaveStay(m, why)
 	if r.spec.Parent != "" && why == ByMove { // the main room has any objection
 		m.attendance.Consent = ConsentUnknown
 	}

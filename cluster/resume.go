@@ -20,7 +20,7 @@ func (h *Host) Resume(ctx context.Context, token bridge.ResumeToken) (*bridge.Se
 	if !ok {
 		return nil, err
 	}
-	return h.local.JoinAt(ctx, h, bridge.JoinRequest{Room: at.Room, ID: at.ID, Again: true})
+	return h.local.JoinAt(ctx, h, bridge.JoinRequest{Room: at.Room, ID: at.ID, Again: true, Shows: bridge.ConfirmsChat})
 }
 
 // releaseRemote asks all other nodes to release the session with this token.
