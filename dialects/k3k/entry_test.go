@@ -3,11 +3,14 @@ package k3k_test
 import (
 	"net/http"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects/k3k/client"
+	"dragoman/dialects/transcript"
+	"dragoman/e2e/transcript/replay"
 )
 
 // acceptedGuest returns a guest whom the owner has admitted from the waiting room.
@@ -44,4 +47,28 @@ func TestOnlyMustangEntersWithoutAClick(t *testing.T) {
 			})
 		})
 	}
+}
+
+// automaticEntry is a recording of 0.7.0 in short, in which the server enters an admitted page.
+const automaticEntry = `{"transcript":1,"dialect":"k3k","title":"automatic entry","needs":[]}
+{"who":"o","do":"dial","t":1,"path":"/signaling","subprotocols":["ticket#OWNER","opentalk-signaling-json-v1.0"]}
+{"who":"o","dir":">","t":2,"msg":{"namespace":"control","payload":{"action":"join","display_name":"Ann"}}}
+{"who":"o","dir":"<","t":3,"msg":{"namespace":"control","payload":{"message":"join_success"}}}
+{"who":"g","do":"dial","t":4,"path":"/signaling","subprotocols":["ticket#GUEST","opentalk-signaling-json-v1.0"]}
+{"who":"g","dir":">","t":5,"msg":{"namespace":"control","payload":{"action":"join","display_name":"Gus"}}}
+{"who":"o","dir":"<","t":6,"msg":{"namespace":"moderation","payload":{"message":"joined_waiting_room","id":{"$cap":"g"}}}}
+{"who":"o","dir":">","t":7,"msg":{"namespace":"moderation","payload":{"action":"accept","target":"${g}"}}}
+{"who":"g","dir":"<","t":8,"msg":{"namespace":"moderation","payload":{"message":"accepted"}}}
+{"who":"o","dir":"<","t":5008,"msg":{"namespace":"control","payload":{"message":"joined","id":{"$ref":"g"}}}}
+{"who":"g","dir":"<","t":5009,"msg":{"namespace":"control","payload":{"message":"join_success"}}}
+`
+
+func TestRecordedAutomaticEntryStillMatches(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.do("PATCH /rooms/"+s.Room, `{"waiting_room":true}`)
+		tickets := strings.NewReplacer("OWNER", s.asUser("ann").Ticket, "GUEST", s.asGuest(s.Invite, fields{}).Ticket)
+		script, err := transcript.Read(strings.NewReader(tickets.Replace(automaticEntry)))
+		must(s.t, err)
+		must(s.t, replay.Try(s.t.Context(), script, s.world, replay.Options{}).Failure())
+	})
 }

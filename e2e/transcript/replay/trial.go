@@ -119,8 +119,9 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 	if t.report.Err = t.checkNeeds(); t.report.Err != nil {
 		return t.report
 	}
+	entries := findMissingEntries(t.script.Steps)
 	for t.at = range t.script.Steps {
-		if err := t.step(ctx, &t.script.Steps[t.at]); err != nil {
+		if err := t.stepAfter(ctx, entries[t.at]); err != nil {
 			t.report.Err = err
 			return t.report
 		}
