@@ -151,10 +151,13 @@ func (ms *membership) reportBreakoutFailure(kind bridge.NoticeKind, err error) e
 // addBreakoutState completes join_success. It lists each participant once, because the web client stores one entry per ID.
 func (ms *membership) addBreakoutState(j *joinSuccess, at bridge.Snapshot) {
 	b, current := at.Room.Breakouts, at.Group.ID
-	if ms.followsTicket() && b.GroupOf(at.Self.ID).IsZero() {
+	if !ms.breakout.shown {
+		b, current, at.Elsewhere = nil, bridge.GroupID{}, nil
+	}
+	if !ms.handler.wantsRoomInfo && b.GroupOf(at.Self.ID).IsZero() {
 		current = ms.handler.shownGroup() // a client that has requested a group would show an empty room otherwise
 	}
-	if !ms.breakout.shown || !b.IsOpen() && current.IsZero() {
+	if !b.IsOpen() && current.IsZero() {
 		return
 	}
 	j.Breakout = &breakoutState{Current: groupOrNil(current), Rooms: []groupDoc{}, Participants: []elsewhereDoc{}}

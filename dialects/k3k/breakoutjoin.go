@@ -138,6 +138,8 @@ func (ms *membership) holdForSwitch(ctx context.Context, cause error) {
 		ms.session.EndAdmission(ctx, bridge.EndAdmission{MayReload: maySwitch}) // the protocol has no request to leave
 		if !maySwitch {
 			ms.handler.claims.Admitted, ms.handler.claims.Consent = false, bridge.ConsentUnknown
+			ms.handler.claims.Connected = time.Time{} // its next join is no reconnection
+			ms.handler.claims.Last.Moved = false
 		}
 	}
 	if !maySwitch || !errors.Is(cause, dialects.ErrGone) {

@@ -107,8 +107,9 @@ func saidDoc(e bridge.Said) chatMessage {
 }
 
 func (ms *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
-	if e.Title != "" && ms.me.isOwner() { // the owner of the previous room has no privileges in this one
-		_ = ms.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOwner: ""}}) // the membership may have ended
+	ms.handler.claims.Last.Moved = ms.session.MainRoom() != ms.handler.claims.Room
+	if e.Title != "" && ms.me.isOwner() {
+		dropOwnerMark(ctx, ms.session)
 	}
 	if ms.usesLiveKit() { // the move has ended the media connection
 		return ms.sendCredentials(ctx, noFields{})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"strings"
 
 	"github.com/gorilla/websocket"
@@ -78,7 +79,8 @@ func (h *connHandler) join(ctx context.Context, payload json.RawMessage) error {
 	}
 	if session.At.Waiting {
 		h.wait = &waitingJoin{session: session}
-		h.claims.Admitted = h.claims.provesAdmission(session.At.Room, session.Grant().ID) && !h.server.mayBeDebriefed(ctx, h.claims.Room)
+		wasInside := session.MainRoom() == h.claims.Room && h.claims.provesAdmission(session.At.Room, session.Grant().ID)
+		h.claims.Admitted = wasInside && !h.server.mayBeDebriefed(ctx, h.claims.Room)
 		if h.claims.Admitted {
 			return h.readmit(ctx)
 		}
@@ -142,7 +144,7 @@ func (h *connHandler) joinWithoutScreen(ctx context.Context, req bridge.JoinRequ
 		return session, err
 	}
 	session.At.Self.Can |= bridge.PublishScreen // the snapshot predates the Permit command below
-	return session, h.server.runAsModerator(ctx, req.Room, bridge.Permit{Target: session.At.Self.ID, Add: bridge.PublishScreen})
+	return session, h.server.runAsModerator(ctx, session.MainRoom(), bridge.Permit{Target: session.At.Self.ID, Add: bridge.PublishScreen})
 }
 
 // recheckModerator updates the ticket of an owner or a co-host, who may have lost that role since it was issued.
@@ -202,7 +204,15 @@ func (h *connHandler) startMembership(ctx context.Context, session *bridge.Sessi
 	h.conn.Log.Info("joined")
 	h.wait, h.claims.Admitted = nil, true
 	h.claims.Last = lastJoin{Created: at.Room.Created, Grant: session.Grant().ID, Realm: at.Room.Realm}
-	h.joinedGroup = cmp.Or(at.Group.ID, h.joinedGroup)
+	if at.Self.Shows.Has(bridge.ShowsBreakouts) {
+		h.joinedGroup = cmp.Or(at.Group.ID, h.joinedGroup)
+	}
+	h.claims.Last.Moved = session.MainRoom() != h.claims.Room
+	if h.claims.Last.Moved && h.claims.Owner {
+		dropOwnerMark(ctx, session)
+		at.Self.Attrs = maps.Clone(at.Self.Attrs)
+		delete(at.Self.Attrs, attrOwner)
+	}
 	ms, err := newMembership(ctx, h, session, at)
 	if err != nil {
 		return err
@@ -216,6 +226,11 @@ func (h *connHandler) startMembership(ctx context.Context, session *bridge.Sessi
 		h.storeResumption(ctx) // reopenNamedRoom needs the room's realm after a crash
 	}
 	return err
+}
+
+// dropOwnerMark is for an owner who was moved to another meeting, and has no privileges there.
+func dropOwnerMark(ctx context.Context, session *bridge.Session) {
+	_ = session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrOwner: ""}}) // the membership may have ended
 }
 
 // waitingJoin is the state of a client in the waiting room.

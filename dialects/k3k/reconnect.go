@@ -60,7 +60,7 @@ func (srv *server) resumeByName(r *request, was *resumptionRecord, password stri
 	if _, err := srv.env.Gate.Admit(r.ctx(), srv.credentials(r)); err != nil {
 		return reply{}, err
 	}
-	if err := srv.reopenNamedRoom(r, was); err != nil {
+	if err := srv.reopenNamedRoom(r, was); err != nil && !was.Last.Moved {
 		return reply{}, err
 	}
 	c := ticketClaims{Room: was.Room, ByName: true, Secret: cmp.Or(password, was.Secret)}

@@ -37,7 +37,8 @@ type lastJoin struct {
 	Created time.Time      `json:"created"` // of the room
 	Grant   bridge.GrantID `json:"grant,omitempty"`
 	Realm   bridge.Realm   `json:"realm,omitempty"`
-	Ended   time.Time      `json:"ended,omitzero"` // of the membership
+	Ended   time.Time      `json:"ended,omitzero"`  // of the membership
+	Moved   bool           `json:"moved,omitempty"` // to another meeting, so the client no longer needs its first room
 }
 
 // isRecent reports whether the membership ended at most resumeLife ago. The token's own expiry does not show that,

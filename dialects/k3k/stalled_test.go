@@ -113,3 +113,48 @@ func TestNamesInOtherRoomsAreUpdated(t *testing.T) {
 		s.contains(gus.read(), `!"joined"`)
 	})
 }
+
+// move moves a client to the room "other", and returns a participant of that room.
+func (s *site) move(from string, c *tab) *tab {
+	s.openRoom("other", bridge.OperatorRealm)
+	eve, _ := s.connect(s.byName("other", ""), "Eve")
+	s.command(from, bridge.Transfer{Target: participantID(s.t, c.id), Room: "other", Role: bridge.Speaker})
+	return eve
+}
+
+func TestMovedOwnerReconnectsToTheTarget(t *testing.T) {
+	atSite(t, func(s *site) {
+		ann := s.admits(s.asUser("ann"))
+		resume := func() attempt { return s.post("ann", "/rooms/"+s.Room+"/start", fields{"resumption": ann.resumption}) }
+		eve := s.move(s.Room, ann)
+		ann.drop()
+		<-time.After(5 * time.Second)
+		ann = s.admits(resume(), eve.id, `!"is_room_owner":true`, `!"moderator"`)
+		s.admits(s.byName("other", ""), ann.id, `!"is_room_owner":true`)
+
+		ann.hangUp()
+		for range 2 { // the user joins again, and then the page reconnects
+			ann = s.admits(resume(), "!"+eve.id, `"is_room_owner":true`)
+		}
+	})
+}
+
+func TestGuestMovedFromAGroupShowsTheTarget(t *testing.T) {
+	atSite(t, func(s *site) {
+		_, gus, group := s.guestInGroup()
+		eve := s.move(s.Room, gus)
+		s.admits(s.resumeIn(group, gus), eve.id, `"current":"`+group)
+	})
+}
+
+func TestMovedGuestOutlastsItsNamedRoom(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.Room, s.Invite = k3k.RoomUUID("r"), k3k.InviteUUID("r")
+		must(s.t, s.post("", "/names", fields{"name": "r"}).err)
+		gus := s.admits(s.asGuest(s.Invite, fields{}))
+		eve := s.move("r", gus)
+		<-time.After(10 * time.Minute)
+		gus.drop()
+		s.admits(s.resume(gus.resumption), eve.id)
+	})
+}
