@@ -2,6 +2,7 @@ package bridge
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 )
@@ -20,6 +21,8 @@ type Stay struct {
 	Confirmed ChatPosition `json:"confirmed,omitzero"` // the latest public message that the client has received
 	// Interrupted is set if another instance of the room had the client, so that Confirmed may be outdated.
 	Interrupted ChatPosition `json:"interrupted,omitzero"`
+
+	Name string `json:"name,omitempty"` // a given name that does not become Attendance.Name
 }
 
 // A Return is the part of a snapshot for a client that has been in the room before. The session converts it to events.
@@ -34,6 +37,17 @@ const reasonKicked NoticeKind = "refusal.kicked"
 
 // IsKicked reports whether a join with JoinRequest.Reconnects has failed because a moderator has removed the participant.
 func IsKicked(err error) bool { return ReasonOf(err).Kind == reasonKicked }
+
+// WasKicked reports whether a join with this ID and JoinRequest.Reconnects would fail with IsKicked. It returns false if
+// the room does not respond within a second.
+func WasKicked(ctx context.Context, h Host, room RoomID, id ParticipantID, reconnects time.Time) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	req := ServiceRequest(room, "probe")
+	req.ID = id
+	req.Reconnects = reconnects
+	return IsKicked(ProbeJoin(ctx, h, req))
+}
 
 // copyByID returns a copy of the attendance of a member or of a participant who has left, or nil.
 func (t *attendanceTable) copyByID(id ParticipantID) *Attendance {
@@ -97,6 +111,8 @@ func (r *room) continueStay(m *member, was *Attendance) {
 		a.Visitor.Name = was.Visitor.Name
 		m.Name = cmp.Or(a.Name, was.Visitor.Name)
 	}
+	a.Stay.Name = was.Stay.Name
+	m.Name = cmp.Or(a.Stay.Name, m.Name)
 	if m.waiting || was.Stay.Group != m.In {
 		return
 	}
@@ -136,7 +152,7 @@ func (r *room) startReading(m *member) {
 
 // leaveStay updates the Stay of a member that is being removed.
 func (r *room) leaveStay(m *member, why Reason) {
-	if !why.isInterruption() {
+	if !m.isInterruptedBy(why) {
 		m.endStay()
 	}
 	if r.spec.Parent != "" && why == ByMove {
@@ -160,8 +176,10 @@ func (a *Attendance) mayReconnect() bool {
 // reconnects reports whether a client has a use for its Stay.
 func (f Features) reconnects() bool { return f&(ConfirmsChat|KeepsHand) != 0 }
 
-// isInterruption reports whether a client that leaves for this reason may reconnect by itself.
-func (r Reason) isInterruption() bool { return r == ByLoss || r == ByShutdown || r == TooSlow }
+// isInterruptedBy reports whether a client that leaves for this reason may reconnect by itself.
+func (m *member) isInterruptedBy(why Reason) bool {
+	return why == ByLoss || why == ByShutdown || why == TooSlow || why == ByWish && m.Shows.Has(LeavesToReconnect)
+}
 
 func (m *member) storeHand(raised time.Time) {
 	m.Hand = raised

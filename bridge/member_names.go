@@ -38,14 +38,18 @@ func (r *room) applyGivenName(m *member) {
 
 func (r *room) setName(m *member, name string, by ParticipantID) {
 	m.Name = name
+	m.attendance.Stay.Name = ""
 	r.announceChange(m, NameChanged, by)
 }
 
 // storeGivenName makes the name that a moderator has given to a guest part of its attendance.
 func (r *room) storeGivenName(m, t *member) {
 	if m.isService() || !t.attendance.isGuest() { // the credential decides again at the next join
+		t.attendance.Stay.Name = t.Name
+		r.changes.markSoon()
 		return
 	}
+	t.attendance.Stay.Name = ""
 	at := r.stamp()
 	r.attendances.changePerson(t, (*Attendance).isPerson, func(a *Attendance, o *member) {
 		a.Name, a.Decided.Name = t.Name, at

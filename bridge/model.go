@@ -100,6 +100,9 @@ const (
 	ConfirmsChat // the connection calls Session.ConfirmChat, so that the client gets the missed messages when it reconnects
 	AppendsChat  // the client keeps its chat when it reconnects, and shows a repeated message twice
 	KeepsHand    // a raised hand stays up when the client reconnects
+
+	ChatOnChannel     // chat travels on a data channel, which survives a resumption; the dialect confirms it, and not a pong
+	LeavesToReconnect // the client may leave with ByWish before it reconnects, so that does not end its Stay
 )
 
 // Has reports whether all of want can be shown.

@@ -70,6 +70,9 @@ func (s *Session) RetainMessages(match func(Event) bool) {
 // Requeue takes back drained events that were not handled because the connection ended. Those
 // that RetainMessages selects go to the front of the queue.
 func (s *Session) Requeue(events []Event) {
+	if s.state.heldBy(s) {
+		events = s.state.untrack(events)
+	}
 	o := s.state.currentOutbox()
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -83,6 +86,23 @@ func (s *Session) Requeue(events []Event) {
 		}
 	}
 	o.signal()
+}
+
+// takeRetained removes and returns the room's messages that RetainMessages selects.
+func (o *Outbox) takeRetained() (taken []Event) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.intake.retain == nil {
+		return nil
+	}
+	for _, e := range o.reset() {
+		if o.retains(e) && !isPeerEvent(e) {
+			taken = append(taken, e)
+		} else if e != nil {
+			o.add(e, e.key())
+		}
+	}
+	return taken
 }
 
 // retains reports whether an event stays queued for a detached session. The mutex is held.

@@ -254,6 +254,9 @@ type Peer interface {
 	// read earlier messages; a retry may succeed. It returns BadRequest if the message exceeds the client's
 	// maximum message size.
 	Message(label string, text bool, data []byte) error
+	// Unacknowledged returns how many bytes of the messages on a data channel the client's SCTP stack has yet to
+	// acknowledge. It fails if the channel is not open.
+	Unacknowledged(label string) (int, error)
 
 	// Play queues a prompt on a plain peer. Prompts are added to the client's mix one after another, and wait while
 	// nothing is sent: before the peer is connected, and on hold. Play returns BadRequest for an invalid file, and

@@ -67,7 +67,7 @@ type sentMessage struct {
 // NeedsChatConfirmation reports whether the client's connection should confirm the drained messages without delay.
 func (s *Session) NeedsChatConfirmation() bool {
 	st := s.state
-	if !st.shows.Has(ConfirmsChat) || !st.heldBy(s) || st.delivery.drained.isEmpty() {
+	if !s.ConfirmsChatByPong() || !st.heldBy(s) || st.delivery.drained.isEmpty() {
 		return false
 	}
 	return len(st.delivery.drained.private) > 0 || st.shows.Has(AppendsChat) || st.delivery.members <= largeChat
@@ -117,6 +117,10 @@ func (st *sessionState) applyReturn(at Snapshot) (_ Snapshot, missed []Event) {
 	if back.Gap {
 		st.local.ReportChatGap(st.room)
 		missed = append(missed, NewNotice(NoticeMissedChat).Event(st.self))
+	}
+	if st.shows.Has(ChatOnChannel) {
+		at.Chat = st.missedAsHistory(back.Missed)
+		back = &Return{Sent: back.Sent}
 	}
 	isInHistory := idsOf(at.Chat)
 	for _, said := range back.Missed {

@@ -70,7 +70,7 @@ func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session,
 		}
 		return nil, err
 	}
-	s := &Session{Link: st.link, At: st.filterSnapshot(st.startDelivery(at)), state: st}
+	s := &Session{Link: st.link, At: st.filterSnapshot(st.resumeDelivery(at)), state: st}
 	st.setWakeChannel(make(chan struct{}, 1))
 	st.mu.Lock()
 	over := st.over

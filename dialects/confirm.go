@@ -39,7 +39,7 @@ func (c *Conn) markChatAndPing() error {
 	if !c.chat.pending {
 		c.chat.number++
 		for _, s := range c.sessions {
-			hasMessages := s.MarkChat()
+			hasMessages := s.ConfirmsChatByPong() && s.MarkChat()
 			c.chat.pending = c.chat.pending || hasMessages
 		}
 	}

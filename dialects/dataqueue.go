@@ -23,11 +23,15 @@ type DataQueue struct {
 	// DropBelow, if not 0, is a rate in bit/s. A congested client that reads more slowly for Limits.DataStall loses the
 	// queued messages, and stays connected.
 	DropBelow int
+	// OnDrop, if not nil, is called when the client loses messages and stays connected.
+	OnDrop func()
 
-	flow   *DataFlow
-	write  func(data []byte) error // nil: the channel has not opened
-	failed func(context.Context, error) error
+	flow     *DataFlow
+	write    func(data []byte) error // nil: the channel has not opened
+	inFlight func() (int, error)     // see bridge.Peer.Unacknowledged
+	failed   func(context.Context, error) error
 
+	position  int64 // see Position
 	messages  [][]byte
 	bytes     int
 	congested bool      // from congestedBytes until the queue is empty
@@ -49,12 +53,32 @@ func (f *DataFlow) NewQueue(failed func(context.Context, error) error) *DataQueu
 // Open starts delivery on a peer's channel.
 func (q *DataQueue) Open(p bridge.Peer, label string, text bool) {
 	q.write = func(data []byte) error { return p.Message(label, text, data) }
+	q.inFlight = func() (int, error) { return p.Unacknowledged(label) }
 	q.flush()
 	q.flow.schedule()
 }
 
 // Empty reports whether the channel has accepted all messages.
 func (q *DataQueue) Empty() bool { return len(q.messages) == 0 }
+
+// Position returns the number of bytes that Send has accepted.
+func (q *DataQueue) Position() int64 { return q.position }
+
+// HasDelivered reports whether the client has acknowledged the messages up to a Position, except those that were dropped.
+func (q *DataQueue) HasDelivered(position int64) bool {
+	if q.write == nil || q.overflow {
+		return false
+	}
+	inFlight, err := q.inFlight()
+	queued := q.bytes - queueOverhead*len(q.messages)
+	return err == nil && q.position-int64(queued+inFlight) >= position
+}
+
+func (q *DataQueue) reportDrop() {
+	if q.OnDrop != nil {
+		q.OnDrop()
+	}
+}
 
 // Send writes or queues a message. The caller must not modify data afterwards.
 func (q *DataQueue) Send(ctx context.Context, data []byte) {
@@ -65,6 +89,7 @@ func (q *DataQueue) Send(ctx context.Context, data []byte) {
 	q.overflow = f.bytes+size > f.conn.limits.DataBuffer
 	if !q.overflow {
 		q.messages = append(q.messages, data)
+		q.position += int64(len(data))
 		q.bytes += size
 		f.bytes += size
 	}
@@ -92,6 +117,7 @@ func (q *DataQueue) flush() {
 			// Disconnecting the receiver would let any sender remove it from the room.
 			f.conn.Log.Warn("data message not delivered", "bytes", len(data), "err", err)
 			f.conn.Refused()
+			q.reportDrop()
 		} else if err != nil {
 			break
 		}
@@ -157,5 +183,6 @@ func (q *DataQueue) dropIfSlow() {
 		}
 		q.flow.bytes -= q.bytes
 		q.messages, q.bytes, q.congested, q.since = nil, 0, false, time.Time{}
+		q.reportDrop()
 	}
 }

@@ -122,6 +122,12 @@ func TestDataChannelBounds(t *testing.T) {
 	must(t, c.Send("big", false, bytes.Repeat([]byte{1}, 60_000)))
 	s.await(ctx, "large message", func(e bridge.Event) bool { m, ok := e.(bridge.PeerMessage); return ok && len(m.Data) == 60_000 })
 
+	must(t, s.Message("slow", false, []byte("first")))
+	until(ctx, t, "acknowledgement", func() bool { n, err := s.Unacknowledged("slow"); return n == 0 && err == nil })
+	if _, err := s.Unacknowledged("none"); err == nil {
+		t.Error("a channel that is not open reports acknowledgements")
+	}
+
 	chunk := bytes.Repeat([]byte{2}, 50_000)
 	for n := 0; ; n++ {
 		if err := s.Message("slow", false, chunk); err != nil {
@@ -134,4 +140,9 @@ func TestDataChannelBounds(t *testing.T) {
 			t.Fatal("10 MB are buffered for a client that does not read")
 		}
 	}
+	until(ctx, t, "unacknowledged bytes", func() bool {
+		_ = s.Message("slow", false, chunk) // until the client's window is full
+		n, _ := s.Unacknowledged("slow")
+		return n > 0
+	})
 }

@@ -48,3 +48,16 @@ func (p *peer) Message(label string, text bool, data []byte) error {
 		return nil
 	})
 }
+
+// Unacknowledged implements bridge.Peer.
+func (p *peer) Unacknowledged(label string) (bytes int, err error) {
+	err = p.runSerialized(func() error {
+		n, open := p.channels.Unacknowledged(label)
+		if !open {
+			return bridge.Errorf(bridge.Unavailable, "%s", transport.ErrNotOpen)
+		}
+		bytes = n
+		return nil
+	})
+	return bytes, err
+}

@@ -240,6 +240,9 @@ func (*plainPeer) ShowVideo(bridge.PublicationID) error { return errPlain("video
 // Message implements bridge.Peer.
 func (*plainPeer) Message(string, bool, []byte) error { return errPlain("data channels") }
 
+// Unacknowledged implements bridge.Peer.
+func (*plainPeer) Unacknowledged(string) (int, error) { return 0, errPlain("data channels") }
+
 func errPlain(feature string) error {
 	return bridge.Errorf(bridge.NotSupported, "a plain RTP peer does not support %s", feature)
 }

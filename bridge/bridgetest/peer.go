@@ -37,6 +37,8 @@ type Peer struct {
 	traffic    bridge.Traffic
 	metered    bool
 	window     int // bytes; see Grant
+	stalled    bool
+	inFlight   []Message // see StallChannels
 	mix        mixState
 	plain      plainState
 }
@@ -273,7 +275,8 @@ func (p *Peer) Message(label string, text bool, data []byte) error {
 			}
 			p.window -= len(data)
 		}
-		p.messages = append(p.messages, Message{label, text, slices.Clone(data)})
+		p.inFlight = append(p.inFlight, Message{label, text, slices.Clone(data)})
+		p.deliverMessages()
 		return nil
 	})
 }

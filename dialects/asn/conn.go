@@ -24,7 +24,7 @@ type connHandler struct {
 
 	// formerParty is the ended party whose session token the client has presented. The next join reuses the ID, by which
 	// the room recognizes a guest after a restart or a failover.
-	formerParty bridge.ParticipantID
+	formerParty formerParty
 
 	encodingKnown bool          // the first message has determined the encoding
 	encoding      rose.Encoding // PROTOCOL.md 3.4

@@ -5,13 +5,14 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects/asn/rose"
 )
 
 // shows lists the participant states that asn clients can display.
-const shows = bridge.ShowsMute | bridge.ShowsTalking | bridge.ShowsHands | bridge.ShowsWaiting | bridge.ShowsRecording
+const shows = bridge.ShowsMute | bridge.ShowsTalking | bridge.ShowsHands | bridge.ShowsWaiting | bridge.ShowsRecording | bridge.KeepsHand
 
 // maxMemberships is the maximum number of parties on one connection. A user's client has one party; a gateway to
 // many conferences should open one connection per conference.
@@ -102,7 +103,9 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 		Name: bridge.Truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
 		Shows: shows, Attrs: h.partyAttrs(text, self.ImageID),
 	}
-	req.ID, h.formerParty = h.formerParty, bridge.ParticipantID{}
+	req.ID = h.formerParty.id
+	req.Reconnects = h.formerParty.reconnects
+	h.formerParty = formerParty{}
 	if who.known() {
 		req.User, req.Kind = who.User, bridge.Person
 	}
@@ -162,7 +165,7 @@ func (c *caller) rejoin(ctx context.Context, room bridge.RoomID, a *rose.JoinCon
 	case ms == nil:
 		if ms, err = c.handler.takeOver(ctx, id, room); err != nil {
 			if errors.Is(err, errNoParty) {
-				c.handler.formerParty = id
+				err = c.handler.refuseRejoin(ctx, id, room)
 			}
 			return nil, err
 		}
@@ -192,6 +195,24 @@ func (c *caller) rejoin(ctx context.Context, room bridge.RoomID, a *rose.JoinCon
 		}
 	}
 	return ms, nil
+}
+
+// formerParty has the fields of bridge.JoinRequest with which a client continues an ended party.
+type formerParty struct {
+	id         bridge.ParticipantID
+	reconnects time.Time
+}
+
+// refuseRejoin returns the error for the session token of an ended party, and prepares the connection's next join. After
+// errNoParty a client joins again by itself, so a kick needs another error.
+func (h *connHandler) refuseRejoin(ctx context.Context, id bridge.ParticipantID, room bridge.RoomID) error {
+	earliest := time.Unix(1, 0) // a session token has no time; the room knows that of the party's last join
+	if bridge.WasKicked(ctx, h.server.env.Host, room, id, earliest) {
+		h.formerParty = formerParty{id: id}
+		return fail(rose.Forbidden, "a moderator has removed you from the conference")
+	}
+	h.formerParty = formerParty{id: id, reconnects: earliest}
+	return errNoParty
 }
 
 // joinResult returns the result of asnJoinConference.

@@ -202,6 +202,7 @@ func (d *dataChannels) sendToRoom(ctx context.Context, s *chatStream) error {
 // onSaid forwards a chat message as a text stream. It is not echoed to the sender, whose client displays it by
 // itself, nor to a client that has received the original packets.
 func (ms *membership) onSaid(ctx context.Context, e bridge.Said) error {
+	ms.data.scheduleConfirmation(0)
 	isForClient := e.From != ms.self.ID && e.Group == "" && !ms.isWithheld(e)
 	if !isForClient || ms.data.takeForwarded(e.ID) {
 		return nil
@@ -216,13 +217,18 @@ func (ms *membership) onSaid(ctx context.Context, e bridge.Said) error {
 	return ms.data.sendChat(ctx, e)
 }
 
-// sendHistory sends the chat history to a client that has joined. A federated server gets none, because it would
-// repost every message.
+// sendHistory sends the chat history to a client that has joined, or the missed messages to one that has reconnected. A
+// federated server gets none, because it would repost every message.
 func (d *dataChannels) sendHistory(ctx context.Context, chat []bridge.Said) {
 	if d.membership.isFederation() {
 		return
 	}
-	for _, e := range newestThatFit(chat, d.conn().Limits().DataBuffer/2) {
+	fitting := newestThatFit(chat, d.conn().Limits().DataBuffer/2)
+	d.reportOmitted(ctx, chat[:len(chat)-len(fitting)])
+	for _, e := range fitting {
+		if e.Group != "" {
+			continue
+		}
 		if d.membership.members.Get(e.From) == nil && e.Name != "" { // clients know only the names of present participants
 			e.Text = e.Name + ": " + e.Text
 		}

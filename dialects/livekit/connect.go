@@ -288,7 +288,7 @@ func (srv *server) join(p connectParams, r *http.Request) (*bridge.Session, erro
 	if err := srv.checkScope(r.Context(), p); err != nil {
 		return nil, err
 	}
-	req := srv.joinRequest(p, r)
+	req := srv.clientRequest(p, r)
 	srv.egress.PlanBeforeJoin(r.Context(), p.GetRoomConfiguration().GetEgress(), req.Create)
 	return srv.env.Host.Join(r.Context(), req)
 }
@@ -327,7 +327,7 @@ func (srv *server) checkJoin(p connectParams, r *http.Request) error {
 	if err := srv.checkScope(ctx, p); err != nil {
 		return err
 	}
-	req := srv.joinRequest(p, r)
+	req := srv.clientRequest(p, r)
 	if req.Grant.Dispatch != "" {
 		return nil // parseConnect has found the dispatch
 	}

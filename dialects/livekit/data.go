@@ -34,6 +34,7 @@ type dataChannels struct {
 	since      time.Time           // start of the current rate limit window for lossy packets
 	lossy      int
 
+	confirmation       chatConfirmation
 	lastSequence       uint32             // sequence number of the last reliable packet received
 	announcedEncrypted bool               // see announceEncrypted
 	forwarded          []bridge.MessageID // chat messages that the client has received as original packets, oldest first
@@ -49,6 +50,7 @@ func (d *dataChannels) attach() {
 		d.queue = d.flow.NewQueue(d.onStalled)
 		d.queue.DropBelow = d.membership.handler.server.cfg.SlowDataBitrate
 	}
+	d.queue.OnDrop = d.membership.session.AbandonPrivateChat
 	d.membership.session.RetainMessages(isReliable)
 	d.flow.Attach(d.conn(), d.membership.session)
 	d.membership.transcriber.restartFlush()

@@ -115,7 +115,11 @@ func (h *connHandler) Lost(context.Context, *dialects.Conn, *bridge.Session, err
 // Close implements dialects.ConnHandler. A closed connection is not a leave, whatever its close code, so the
 // session is stored for a resume (PROTOCOL.md 14).
 func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, err error) {
-	if h.membership != nil && !h.ended && err != dialects.ErrShutdown { //nolint:errorlint // this error is never wrapped
+	if h.membership == nil {
+		return
+	}
+	h.membership.data.confirmChat(ctx)
+	if !h.ended && err != dialects.ErrShutdown { //nolint:errorlint // this error is never wrapped
 		h.storeForResume(ctx)
 	}
 }

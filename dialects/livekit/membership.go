@@ -87,10 +87,11 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 		EnabledPublishCodecs: ms.up.enabledPublishCodecs(), ClientConfiguration: ms.handler.server.forcedRelays.takeConfiguration(ms.self.ID),
 		OtherParticipants: ms.otherInfos(),
 	}
+	ms.data.sendHistory(ctx, at.Chat) // first, because the client may resume after a failed write
+	ms.clearStaleHand(ctx)
 	if err := ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Join{Join: j}}); err != nil {
 		return err
 	}
-	ms.data.sendHistory(ctx, at.Chat)
 	ms.holdAfterReconnect(at)
 	ms.expectFirstOffer()
 	if err := ms.reconcile(ctx, at, nil); err != nil {
@@ -117,7 +118,7 @@ func (ms *membership) signToken() (string, error) {
 	p.Hidden = grant.Hidden != ms.me.invertsHidden() // a recorder is hidden without this grant
 	grant.UpdateFromPermission(p)
 	grant.RoomAdmin = grant.RoomAdmin && ms.self.Role == bridge.Moderator
-	return ms.handler.renew(ms.me, grant, ms.isFederation())
+	return ms.handler.renew(ms.me, ms.self.Joined, grant, ms.isFederation())
 }
 
 // refreshToken sends the client a token for use in reconnects, and schedules the next refresh.

@@ -101,6 +101,7 @@ func (ms *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved)
 	if e.Title != "" && ms.self.Shows.Has(bridge.ShowsMoves) {
 		return ms.sendRoomMoved(ctx, e.At)
 	}
+	ms.data.scheduleConfirmation(0) // for bridge.HoldChat
 	return nil
 }
 

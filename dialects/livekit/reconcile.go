@@ -18,6 +18,7 @@ import (
 // assumes that any earlier message may have been lost. roster sends the participants and the room; it is nil if the
 // previous message had them.
 func (ms *membership) reconcile(ctx context.Context, at bridge.Snapshot, roster func() error) error {
+	ms.data.scheduleConfirmation(0)
 	if err := ms.up.reconcile(ctx); err != nil { // first, because clients undo a mute that they see only in the roster
 		return err
 	}

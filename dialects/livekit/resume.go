@@ -60,8 +60,7 @@ func (h *connHandler) storeForResume(ctx context.Context) {
 func (h *connHandler) resumeSession(ctx context.Context) error {
 	session, err := h.server.reclaimSession(ctx, h.connectParams)
 	if err != nil {
-		h.conn.Log.Debug("could not resume the session; asking the client to reconnect", "err", err)
-		return h.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		return h.refuseResume(ctx, err)
 	}
 	session.WakeBy(h.conn.Wake())
 	h.conn.Attach(session)
@@ -142,6 +141,7 @@ func (ms *membership) resetConnectionState() {
 	ms.hold = nil // livekit-client emits its buffered events after a resume
 	ms.renewal, ms.blobs.pending, ms.down.pending, ms.down.expire = nil, nil, nil, nil
 	ms.up.watching, ms.counts.scheduled = false, false
+	ms.data.confirmation.scheduled = false
 	ms.down.owed, ms.down.tries = [2]int{}, 0
 	ms.down.restart = !ms.handler.single
 	ms.dataTracks.resend = ms.dataTracks.lastHandle != 0

@@ -101,20 +101,26 @@ func (tok accessToken) signRefreshed(grants *auth.ClaimGrants) (string, error) {
 	claims := struct {
 		jwt.RegisteredClaims
 		*auth.ClaimGrants
-		Refreshed bool `json:"refreshed"`
+		Refreshed bool      `json:"refreshed"`
+		Joined    time.Time `json:"joined,omitzero"`
 	}{jwt.RegisteredClaims{
 		Issuer: tok.key.Key, Subject: tok.Identity,
 		IssuedAt: jwt.NewNumericDate(tok.issued), NotBefore: jwt.NewNumericDate(now), ExpiresAt: jwt.NewNumericDate(expires),
-	}, grants, true}
+	}, grants, true, tok.joined.UTC()}
 	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(tok.key.Secret))
 }
 
-// isRefreshed reports whether a verified token is from signRefreshed.
-func isRefreshed(token string) bool {
-	claims := jwt.MapClaims{}
-	_, _, err := jwt.NewParser().ParseUnverified(token, claims)
-	refreshed, _ := claims["refreshed"].(bool)
-	return err == nil && refreshed
+// readRefreshClaims returns the claims that signRefreshed has added to a verified token.
+func readRefreshClaims(token string) (refreshed bool, joined time.Time) {
+	var claims struct {
+		jwt.RegisteredClaims
+		Refreshed bool      `json:"refreshed"`
+		Joined    time.Time `json:"joined"`
+	}
+	if _, _, err := jwt.NewParser().ParseUnverified(token, &claims); err != nil || !claims.Refreshed {
+		return false, time.Time{}
+	}
+	return true, claims.Joined
 }
 
 // watchLogin disconnects the client permanently when its token is revoked.

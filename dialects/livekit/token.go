@@ -19,7 +19,8 @@ type accessToken struct {
 	*auth.ClaimGrants
 	key       Key
 	expires   time.Time
-	refreshed bool // this server has signed it for a reconnect
+	refreshed bool      // this server has signed it for a reconnect
+	joined    time.Time // of the membership for which it was refreshed; may be zero
 
 	issued       time.Time // issue time of the application's token; a refresh keeps it
 	claimedIssue time.Time // the same as the token states it; may be zero or in the future
@@ -73,7 +74,8 @@ func (srv *server) verifyToken(token string) (tok accessToken, err error) {
 	if err != nil {
 		return tok, err
 	}
-	tok = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered), refreshed: isRefreshed(token)}
+	tok = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered)}
+	tok.refreshed, tok.joined = readRefreshClaims(token)
 	if registered.ExpiresAt != nil {
 		tok.expires = registered.ExpiresAt.Time
 	}
@@ -88,7 +90,8 @@ const refreshTime = 5 * time.Minute
 
 // renew signs a token with the participant's current name, metadata, attributes and grants, and the original
 // room configuration.
-func (tok accessToken) renew(m *member, grant *auth.VideoGrant, federates bool) (string, error) {
+func (tok accessToken) renew(m *member, joined time.Time, grant *auth.VideoGrant, federates bool) (string, error) {
+	tok.joined = joined
 	who := m.view()
 	attributes := who.attributes()
 	if !federates {

@@ -190,6 +190,15 @@ func (c *Channels) Send(label string, text bool, data []byte) error {
 	return err
 }
 
+// Unacknowledged returns the bytes that Send has accepted for a channel, and that no SACK has covered yet.
+func (c *Channels) Unacknowledged(label string) (bytes int, open bool) {
+	d := c.find(label)
+	if d == nil {
+		return 0, false
+	}
+	return int(d.BufferedAmount()), true
+}
+
 func (c *Channels) find(label string) *datachannel.DataChannel {
 	if c == nil {
 		return nil
