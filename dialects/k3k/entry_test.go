@@ -32,6 +32,7 @@ func TestOnlyMustangEntersWithoutAClick(t *testing.T) {
 		"page":                 {client.LaterProtocol, "https://other.example.org", true},
 		"page 1.0":             {client.Protocol, "https://meet.example.org", true},
 		"Mustang":              {client.Protocol, "file://", false},
+		"script":               {client.LaterProtocol, "", false},
 		"Mustang in a browser": {client.Protocol, "https://meet.example", false},
 	} {
 		t.Run(name, func(t *testing.T) {

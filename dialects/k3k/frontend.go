@@ -95,7 +95,7 @@ func (srv *server) frontendOf(r *http.Request, c ticketClaims, modern bool) fron
 func (srv *server) sendsEnterRoom(r *http.Request, c ticketClaims, modern bool) bool {
 	origin := r.Header.Get("Origin")
 	switch {
-	case c.Caller != bridge.NoRole:
+	case c.Caller != bridge.NoRole, origin == "": // a script may rely on the automatic entry
 		return false
 	case modern:
 		return true
