@@ -61,7 +61,7 @@ func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session,
 		_ = st.leave(ctx, ByModerator)
 		return nil, errNoMember()
 	}
-	at, _, err := st.retakeView(ctx)
+	at, home, err := st.retakeView(ctx)
 	st.pending = nil // the snapshot includes their effects
 	if err != nil {
 		_ = st.leave(ctx, ByLoss)
@@ -69,6 +69,9 @@ func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session,
 			return nil, errNoMember()
 		}
 		return nil, err
+	}
+	if !st.shows.Has(ShowsBreakouts) { // the client may have missed its move to a group
+		at.Gone = home.Gone
 	}
 	s := &Session{Link: st.link, At: st.filterSnapshot(st.resumeDelivery(at)), state: st}
 	st.setWakeChannel(make(chan struct{}, 1))

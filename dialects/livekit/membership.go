@@ -39,6 +39,7 @@ type membership struct {
 
 	notices       notice.Feed
 	counts        roomCounts
+	joined        time.Time // the meeting; self.Joined changes with the breakout room
 	lastDeparture time.Time // of another member
 	resumed       time.Time // when the client last resumed, or was asked to
 }
@@ -74,6 +75,7 @@ func (h *connHandler) iceServers() (all []*livekit.ICEServer) {
 // sees an empty room.
 func (ms *membership) sendJoin(ctx context.Context) error {
 	at := ms.session.At
+	ms.joined = at.Self.Joined
 	ms.loadSnapshot(at)
 	ms.handler.conn.Log = ms.log().With("room", at.Room.ID, "participant", at.Self.ID)
 	if ms.isCompanion() {

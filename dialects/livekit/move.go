@@ -111,6 +111,7 @@ func (ms *membership) sendRoomMoved(ctx context.Context, at bridge.Snapshot) err
 	ms.forgetRoom()
 	version := ms.me.version
 	ms.members = nil
+	ms.joined = at.Self.Joined
 	ms.loadSnapshot(at)
 	ms.me.version = version
 	ms.handler.room, ms.handler.Video.Room, ms.handler.Video.RoomAdmin = at.Room.ID, string(at.Room.ID), false

@@ -56,6 +56,7 @@ func (ms *membership) replaceView(ctx context.Context, at bridge.Snapshot) error
 	admitted := ms.waiting && !at.Waiting
 	ms.loadSnapshot(at)
 	if admitted {
+		ms.joined = at.Self.Joined
 		ms.data.sendHistory(ctx, at.Chat)
 	}
 	return ms.reconcile(ctx, at, func() error {
@@ -88,7 +89,7 @@ func (ms *membership) listDeparted(at bridge.Snapshot) map[bridge.ParticipantID]
 	}
 	gone := slices.Clone(at.Elsewhere)
 	for _, d := range at.Gone {
-		if time.Since(d.At) < lossTime && d.At.After(at.Self.Joined) {
+		if time.Since(d.At) < lossTime && d.At.After(ms.joined) && !ms.waiting {
 			gone = append(gone, d.P)
 		}
 	}

@@ -223,3 +223,18 @@ func TestUnconfirmedChatNotifiesClientsAndPuppets(t *testing.T) {
 		}
 	})
 }
+
+func TestResumeInBreakoutRoomRepeatsEarlierDepartures(t *testing.T) {
+	inBubble(t, func(w *world) {
+		mo, bob, ann := w.guest("Mo"), w.join("bob"), w.join("ann")
+		bob.do(`{"leave":{}}`)
+		mo.do(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Members: []bridge.ParticipantID{mo.lastJoinedID()}}}})
+		update := lastReceived(w.connect("ann", resumePath, ann.refreshedToken()), (*livekit.SignalResponse).GetUpdate)
+		isDeparture := func(p *livekit.ParticipantInfo) bool {
+			return p.GetIdentity() == "bob" && p.GetState() == livekit.ParticipantInfo_DISCONNECTED
+		}
+		if !slices.ContainsFunc(update.GetParticipants(), isDeparture) {
+			w.T.Errorf("the update lacks a departure from the main room: %v", update)
+		}
+	})
+}
