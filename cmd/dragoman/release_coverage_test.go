@@ -18,9 +18,6 @@ import (
 func checkCoverage(t *testing.T, all answers) {
 	readReleased := func(file string) []byte {
 		data, err := exec.Command("git", "show", path.Base(previousData)+":docs/reference/"+file).Output()
-		if err != nil { // 0.6.0 has its reference in docs
-			data, err = exec.Command("git", "show", path.Base(previousData)+":docs/"+file).Output()
-		}
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -74,7 +74,7 @@ func redate(checkpoint []byte, to time.Time) []byte {
 }
 
 func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
-	for _, dir := range []string{data040, data050, previousData} {
+	for _, dir := range []string{data040, data050, data060, previousData} {
 		t.Run(path.Base(dir), func(t *testing.T) { test(t, dir) })
 	}
 }
@@ -89,8 +89,11 @@ func TestPreviousData(t *testing.T) {
 		if dir != data040 {
 			n.useLastingData()
 		}
-		if dir == previousData {
+		if hasHostsData(dir) {
 			n.useHostsData()
+		}
+		if dir == previousData {
+			n.useGroupsData()
 		}
 	})
 }

@@ -2,6 +2,8 @@
 
 package main
 
+func hasHostsData(dir string) bool { return dir != data040 && dir != data050 }
+
 // useHostsData checks what the data has from 0.6.0 on: a transferred meeting with a co-host, single bans and a running poll.
 func (n *installation) useHostsData() {
 	contains(n.T, n.do("dragoman user show file:joe").text, "Lesson")

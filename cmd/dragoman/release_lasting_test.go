@@ -18,7 +18,7 @@ import (
 const bannedAddress = "203.0.113.1"
 
 func TestPreviousDataAWeekLater(t *testing.T) {
-	for _, dir := range []string{data050, previousData} {
+	for _, dir := range []string{data050, data060, previousData} {
 		n := installData(t, dir)
 		n.redateCheckpoints(time.Now().AddDate(0, 0, -7))
 		n.start(thisBuild)

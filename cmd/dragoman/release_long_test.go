@@ -21,7 +21,7 @@ import (
 )
 
 // make test-long builds the releases.
-const previousRelease, release030, release040 = "../../bin/dragoman-efcbbfb", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
+const previousRelease, release030, release040 = "../../bin/dragoman-b6385fb", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
 
 var recordRelease = flag.Bool("record-release", false, "write the previous release's answers, and its data if that is missing")
 
@@ -80,6 +80,7 @@ func TestPreviousReleaseRollback(t *testing.T) {
 				n.start(binary)
 				n.useData()
 				n.useHostsData()
+				n.useGroupsData()
 				if n.useLastingData(); n.Failed() {
 					n.Fatalf("failed with the binary %q", binary)
 				}
@@ -120,7 +121,7 @@ func recordData(t *testing.T) {
 	writeJSONFile(t, previousData+"manifest.json", n.vars)
 }
 
-// writeData starts a node, creates the data that useData and useLastingData expect, and stops the node during four meetings.
+// writeData starts a node, creates the data that useData and useLastingData expect, and stops the node during its meetings.
 func (n *installation) writeData(binary string) {
 	hash, _ := bcrypt.GenerateFromPassword([]byte("open sesame"), bcrypt.MinCost)
 	var users []byte
@@ -135,6 +136,7 @@ func (n *installation) writeData(binary string) {
 	n.recordHall()
 	n.holdMeetings()
 	n.holdLesson()
+	n.holdWorkshop()
 	n.stop()
 }
 
@@ -213,6 +215,33 @@ func (n *installation) holdLesson() {
 	jane.request(`"type": "startPoll", "text": "Lunch?", "choices": ["yes", "no"], "live": true, "seconds": 3600`)
 	vera := n.visit("poll", "Vera", `"invite": "$lessonCode"`)
 	vera.request(`"type": "vote", "chosen": [1], "activity": "` + vera.received["poll"].get("data.id") + `"`)
+}
+
+// holdWorkshop ends two polls and opens two breakout rooms. The host starts a poll in one, and returns to the main room.
+func (n *installation) holdWorkshop() {
+	n.do(`POST /api/v1/rooms {"id": "workshop", "keep": true, "password": "open sesame"}`)
+	n.vars["workshopLink"] = n.do(`POST /api/v1/rooms/workshop/links {"valid_for": "0", "moderator": true}`).get("key")
+	host := n.visit("snapshot", "Hana", `"room": "workshop", "password": "$workshopLink"`)
+	guest := n.visit("snapshot", "Gil", `"room": "workshop", "password": "open sesame"`)
+	poll := func(topic string, choice int) string {
+		host.request(`"type": "startPoll", "text": "` + topic + `", "choices": ["yes", "no"], "live": true, "seconds": 3600`)
+		wait(n.T, "the poll", func() bool { return guest.await("poll").get("data.topic") == topic })
+		id := guest.received["poll"].get("data.id")
+		guest.request(fmt.Sprintf(`"type": "vote", "chosen": [%d], "activity": %q`, choice, id))
+		return id
+	}
+	for choice, topic := range []string{"Morning?", "Evening?"} {
+		host.request(`"type": "stopPoll", "activity": "` + poll(topic, choice) + `"`)
+	}
+	n.find("workshop", "Hana")
+	n.find("workshop", "Gil")
+	host.request(`"type": "openBreakouts", "groups": [{"name": "Red", "assignments": ["$Hana", "$Gil"]}, {"name": "Blue"}]`)
+	host.await("moved")
+	guest.await("moved")
+	poll("Ready?", 1)
+	delete(host.received, "moved")
+	host.request(`"type": "assign", "target": "$Hana"`)
+	host.await("moved")
 }
 
 // removeAnnex leaves chat in a configured room, and removes it. A guest without a key is banned there and in hall.

@@ -21,7 +21,7 @@ func collectAnswers(t *testing.T, binary, dir string) answers {
 	if dir != data040 {
 		n.askAboutAdditionsOf050()
 	}
-	if dir == previousData {
+	if hasHostsData(dir) {
 		n.askAboutAdditionsOf060()
 	}
 	n.stop()
@@ -30,7 +30,7 @@ func collectAnswers(t *testing.T, binary, dir string) answers {
 	n.start(binary, "--cluster-node=a", "--cluster-bind=127.0.0.1:0", "--cluster-link-listen=127.0.0.1:0",
 		"--cluster-key-file="+write(t, "keys", strings.Repeat("A", 43)+"="), "--store-url-file="+write(t, "url", n.expand("sqlite:$data/dragoman.db")))
 	n.await("GET /api/v1/nodes", "hall")
-	if dir == previousData {
+	if hasHostsData(dir) {
 		n.do("DELETE /api/v1/recorder/$running") // its fields depend on whether it has captured a packet
 		n.ask("GET /api/v1/recorder/unshared")
 	}

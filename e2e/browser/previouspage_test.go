@@ -26,9 +26,9 @@ func mixReleases(t *testing.T, files, meeting string) string {
 	return proxy.URL
 }
 
-// TestPagesOfTwoReleases lets this page and that of 0.6.0 meet on a node of either release, as during an upgrade.
+// TestPagesOfTwoReleases lets this page and that of the previous release meet on a node of either, as during an upgrade.
 func TestPagesOfTwoReleases(t *testing.T) {
-	current, previous := node.Start(t, node.Options{}).Ports().HTTP, serveRoom(t, "../../bin/dragoman-efcbbfb")
+	current, previous := node.Start(t, node.Options{}).Ports().HTTP, serveRoom(t, previousRelease)
 	for name, server := range map[string]string{"current": current, "previous": previous} {
 		t.Run(name, func(t *testing.T) {
 			const query = "/?view=meeting&room=class&audio=0&video=0&name="
@@ -38,27 +38,24 @@ func TestPagesOfTwoReleases(t *testing.T) {
 			host.togglesWaitingRoom()
 			old := openLink(t, &chromium, mixReleases(t, previous, server)+query+"Gus", "Gus", "lobby").submitsForm()
 			host.opensDoor()
-			if offered := eval[bool](host, "!!"+visibleWith("#tell-waiting", "")); offered != (server == current) {
-				t.Errorf("a message to the waiting room is offered: %t", offered)
-			}
+			host.shows("#tell-waiting", "")
 			host.admits()
 			for _, topic := range []string{"Lunch?", "Dinner?"} {
 				host.startsPoll(topic, "Soup\nSalad")
+				old.presses("#show-poll", "")
 				old.shows("#poll-topic", topic)
-				old.presses("#poll label", "Salad")
-				old.presses("#poll-vote", "")
+				old.presses("#poll button", "Salad")
 				host.shows("#poll-turnout", "1 vote")
 				host.presses("#stop-poll", "")
-				old.shows("#poll label:nth-child(2)", "100%")
+				old.shows("#poll-results article:nth-child(1)", topic)
+				old.shows("#poll-results article:nth-child(1) li:nth-child(2)", "100%")
 			}
 			host.shows("#poll-results article:nth-child(2)", "Lunch?")
 			host.presses("#show-chat", "")
 			host.presses("#no-chat", "")
-			old.shows("#status", "switched off")
+			old.shows("#status", "The chat is disabled")
 			host.shows("#no-chat[aria-pressed=true]", "")
-			if writes := eval[bool](host, `!document.getElementById("text").readOnly`); writes != (server == current) {
-				t.Errorf("the moderator can write: %t", writes)
-			}
+			host.waitFor(`!document.getElementById("text").readOnly`)
 		})
 	}
 }

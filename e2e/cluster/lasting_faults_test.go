@@ -112,13 +112,13 @@ func TestCutOffNodeNotifiesEveryDialect(t *testing.T) {
 func TestPreviousReleaseDoctor(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
-	previous := &node{t: c, name: "previous", binary: previousRelease}
+	previous := &node{t: c, name: "previous", binary: previousRelease, extra: []string{"DRAGOMAN_LANGUAGES=de,en"}}
 	c.nodes = []*node{previous}
 	previous.start()
 	current := c.add("current")
 	c.add("other", "DRAGOMAN_LANGUAGES=de,en")
 	c.waitForCluster()
-	current.expectFindings("ok node previous", "ok node other", "differs on other: languages", "not compared with previous")
+	current.expectFindings("ok node previous", "ok node other", "differs on other: languages", "differs on previous: languages")
 	if log := previous.stopAndReadLog(); strings.Contains(log, "cluster link lost") || strings.Contains(log, "cluster link refused") {
 		t.Error("the doctor has disturbed the links")
 	}

@@ -99,7 +99,7 @@ func TestOpenTalkMediaReturns(t *testing.T) {
 	}
 }
 
-// TestPreviousReleaseOpenTalk has media while a current node runs the room, and none while the previous release does.
+// TestPreviousReleaseOpenTalk keeps the media of a client on each release, while either release runs the room.
 func TestPreviousReleaseOpenTalk(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
@@ -115,16 +115,13 @@ func TestPreviousReleaseOpenTalk(t *testing.T) {
 		from.do(http.MethodPost, "nodes/drain", admin.Drain{})
 	}
 	people := []*person{
-		c.enterByLink(previous, current, dialect(t, "livekit"), room, "Ben"), c.enterByLink(current, current, driver.OpenTalk(), room, "Ann"),
+		c.enterByLink(previous, current, driver.OpenTalk(), room, "Ben"), c.enterByLink(current, current, driver.OpenTalk(), room, "Ann"),
 	}
 	c.waitForMedia(people)
-	handOver(current, previous)
-	<-time.After(3 * time.Second) // the client tries to connect
-	if id := previous.findStream(room, "Ann"); id != "" {
-		t.Errorf("Ann has the stream %s", id)
+	for _, nodes := range [][2]*node{{current, previous}, {previous, current}} {
+		handOver(nodes[0], nodes[1])
+		c.waitForRoster(testkit.Timeout, room, "Ann", "Ben")
+		c.until("both have a stream", func() bool { return nodes[1].findStream(room, "Ann") != "" && nodes[1].findStream(room, "Ben") != "" })
+		c.waitForMedia(people)
 	}
-	c.waitForRoster(testkit.Timeout, room, "Ann", "Ben")
-	handOver(previous, current)
-	c.until("Ann publishes again", func() bool { return current.findStream(room, "Ann") != "" })
-	c.waitForMedia(people)
 }

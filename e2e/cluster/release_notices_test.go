@@ -7,16 +7,15 @@ import (
 	"testing"
 )
 
-// TestPreviousReleaseNotices sends a room's notices and refusals to other nodes. They are German if the room and the reader
-// are on current nodes, and English otherwise.
+// TestPreviousReleaseNotices sends a room's notices and refusals to other nodes. Each reader's node translates them.
 func TestPreviousReleaseNotices(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
-	previous := &node{t: c, name: "previous", binary: previousRelease}
+	previous := &node{t: c, name: "previous", binary: previousRelease, extra: []string{"DRAGOMAN_LANGUAGES=de,en"}}
 	c.nodes = []*node{previous}
 	previous.start()
 	current := c.add("current", "DRAGOMAN_LANGUAGES=de,en")
-	c.add("edge", "DRAGOMAN_LANGUAGES=de,en")
+	english := c.add("english")
 	c.waitForCluster()
 	for _, owner := range []*node{previous, current} {
 		r, chair := c.openEventOn(owner)
@@ -25,7 +24,7 @@ func TestPreviousReleaseNotices(t *testing.T) {
 		chair.startPoll("Lunch?", 600)
 		for i, n := range c.nodes {
 			broadcast, refusal := " to all rooms: hello", "the poll allows only one choice"
-			if owner != previous && n != previous {
+			if n != english {
 				broadcast, refusal = " an alle Räume: hello", "Die Umfrage erlaubt nur eine Antwort"
 			}
 			reader := r.join(n, visitor{name: fmt.Sprint("Reader ", i), address: 4}, "join_success")

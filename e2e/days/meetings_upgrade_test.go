@@ -17,7 +17,7 @@ func TestMeetingsThroughAnUpgrade(t *testing.T) {
 	t.Cleanup(far.Close)
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-efcbbfb")
+	released, err := filepath.Abs("../../bin/dragoman-b6385fb")
 	must(t, err)
 	old.binary = released
 	c.configure(`{drain: {spread: 0s}}`)

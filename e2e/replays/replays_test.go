@@ -22,6 +22,15 @@ func TestRealClients(t *testing.T) {
 	}
 }
 
+// TestReleasedLesson replays a file of 0.7.0, whose participants lost their consent to a recording in a breakout room.
+func TestReleasedLesson(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	released, err := os.ReadFile("../testdata/b6385fb/meeting.jsonl")
+	s.must(err)
+	s.expectMatch(string(released))
+}
+
 func TestIncompleteMeetings(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 1)
