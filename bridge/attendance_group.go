@@ -20,7 +20,7 @@ func (r *room) recognizeInGroup(m *member) {
 	r.attendances.each(func(o *Attendance, present *member) {
 		switch {
 		case o == a:
-		case o.origin() == a.origin():
+		case o.origin() == a.origin(), o.Visitor.ID == m.ID: // a participant who comes from the main room has no Origin yet
 			past = append(past, earlier{o, samePerson, present == nil})
 		case o.voter() == a.voter():
 			past = append(past, earlier{o, likelyPerson, present == nil})

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Consent is a participant's answer to being recorded. ConsentYes is reset when the room's last recording stops;
-// ConsentNo lasts until the participant changes it or the meeting ends.
+// Consent is a participant's answer to being recorded. ConsentYes applies to one room of a meeting, also after a stay in
+// another, until that room's last recording stops. ConsentNo applies to all rooms, and lasts
+// until the participant changes it or the meeting ends.
 type Consent uint8
 
 // The answers.
@@ -41,25 +42,34 @@ func (c SetConsent) apply(r *room, m *member) error {
 	if m.Consent == c.Consent && c.Consent == ConsentUnknown { // a repeated answer counts, because another copy of the room may differ
 		return nil
 	}
-	match, at := (*Attendance).sharesConsent, r.stamp()
-	if c.Consent == ConsentNo {
-		match = (*Attendance).objectsFor
+	onlyWithdrawsObjection := c.Consent == ConsentUnknown && !m.In.IsZero() // see consentInMainRoom
+	if onlyWithdrawsObjection && m.Consent == ConsentYes {
+		return nil
 	}
-	r.attendances.changePerson(m, match, func(a *Attendance, o *member) {
-		switch a.Consent, a.Decided.Consent = c.Consent, at; {
-		case o == m && !m.In.IsZero(): // only its own session gets the event; see route.setSelf
-			r.setConsent(m, c.Consent, m.ID)
-		case o == m:
-			r.setConsent(m, c.Consent, m.actorID())
-		case o != nil:
-			r.setConsent(o, c.Consent, ParticipantID{})
-		}
-	})
+	r.applyAnswer(m, c.Consent)
 	if m.answers++; m.answers > freeAnswers {
 		r.changes.unsent, r.changes.unsaved = false, false
 		r.changes.markSoon()
 	}
 	return nil
+}
+
+// applyAnswer sets the consent of all connections of a member's person.
+func (r *room) applyAnswer(m *member, answer Consent) {
+	match, at := (*Attendance).sharesConsent, r.stamp()
+	if answer == ConsentNo {
+		match = (*Attendance).objectsFor
+	}
+	r.attendances.changePerson(m, match, func(a *Attendance, o *member) {
+		switch a.Consent, a.Decided.Consent = answer, at; {
+		case o == m && !m.In.IsZero(): // only its own session gets the event; see route.setSelf
+			r.setConsent(m, answer, m.ID)
+		case o == m:
+			r.setConsent(m, answer, m.actorID())
+		case o != nil:
+			r.setConsent(o, answer, ParticipantID{})
+		}
+	})
 }
 
 func (r *room) setConsent(m *member, answer Consent, by ParticipantID) {
@@ -204,6 +214,14 @@ func consentInMainRoom(c Command) Command {
 		return SetConsent{}
 	}
 	return answer
+}
+
+// dropGroupObjection deletes the objection of a member that moves out of a group. The main room has it, and the
+// participant may withdraw it before returning.
+func (r *room) dropGroupObjection(m *member, why Reason) {
+	if r.spec.Parent != "" && why == ByMove && m.Consent == ConsentNo {
+		m.attendance.Consent = ConsentUnknown
+	}
 }
 
 // recorderGrace is how long a room waits for another node to continue the recording of a lost one.

@@ -128,3 +128,78 @@ func TestWithdrawnObjectionReachesAnotherTabInAGroup(t *testing.T) {
 		equal(t, "the other tab", tab.View.Self.Consent, bridge.ConsentUnknown)
 	})
 }
+
+// recordIn starts a recording of the room that a member is in.
+func (w *workshop) recordIn(m *bridgetest.Member) {
+	m.Does(bridge.Record{On: true})
+	w.settle()
+}
+
+func TestConsentOutlastsBreakouts(t *testing.T) {
+	yes, no := bridge.SetConsent{Consent: bridge.ConsentYes}, bridge.SetConsent{Consent: bridge.ConsentNo}
+	for name, c := range map[string]struct {
+		meanwhile func(w *workshop)
+		want      bridge.Consent
+	}{
+		"the same recording":    {func(*workshop) {}, bridge.ConsentYes},
+		"a yes in the group":    {func(w *workshop) { w.ann.Does(yes) }, bridge.ConsentYes},
+		"an objection":          {func(w *workshop) { w.ann.Does(no) }, bridge.ConsentNo},
+		"a withdrawn objection": {func(w *workshop) { w.ann.Does(no, yes) }, bridge.ConsentUnknown},
+		"a later recording":     {func(w *workshop) { w.mo.Does(bridge.Record{}, bridge.Record{On: true}) }, bridge.ConsentUnknown},
+	} {
+		inWorkshop(t, bridge.Spec{Settings: bridge.Settings{Consent: bridge.ConsentAsk}}, func(t *testing.T, w *workshop) {
+			w.recordIn(w.mo)
+			w.ann.Does(yes)
+			w.open(0, members(w.ann, w.bob), nil)
+			equal(t, name+": in the group", w.ann.View.Self.Consent, bridge.ConsentUnknown)
+			w.bob.Does(yes)
+			c.meanwhile(w)
+			w.mo.Does(bridge.CloseBreakouts{})
+			w.settle()
+			equal(t, name, w.ann.View.Self.Consent, c.want)
+			equal(t, name+": a yes only in the group", w.bob.View.Self.Consent, bridge.ConsentUnknown)
+		})
+	}
+}
+
+func TestConsentToAGroupOutlastsAVisitElsewhere(t *testing.T) {
+	for want, meanwhile := range map[bridge.Consent]func(w *workshop){
+		bridge.ConsentYes:     func(*workshop) {},
+		bridge.ConsentNo:      func(w *workshop) { w.ann.Does(bridge.SetConsent{Consent: bridge.ConsentNo}) },
+		bridge.ConsentUnknown: func(w *workshop) { w.mo.Does(bridge.Record{}, bridge.Record{On: true}) },
+	} {
+		inWorkshop(t, bridge.Spec{}, func(t *testing.T, w *workshop) {
+			w.open(0, members(w.ann, w.mo), nil)
+			group := w.ann.View.Group.ID
+			w.recordIn(w.mo)
+			w.ann.Does(bridge.SetConsent{Consent: bridge.ConsentYes})
+			w.mo.Does(bridge.AssignGroup{Target: id(w.ann)})
+			w.settle()
+			equal(t, "in the main room", w.ann.View.Self.Consent, bridge.ConsentUnknown)
+			meanwhile(w)
+			w.mo.Does(bridge.AssignGroup{Target: id(w.ann), Group: group})
+			w.settle()
+			equal(t, "after the return", w.ann.View.Self.Consent, want)
+		})
+	}
+}
+
+func TestConsentOutlastsReloadInAGroup(t *testing.T) {
+	for name, want := range map[string]bridge.Consent{"key": bridge.ConsentYes, "a namesake's key": bridge.ConsentUnknown} {
+		inAttendedRoom(t, name, func(r *attendedRoom) {
+			s := r.admit(alex("key", ""))
+			r.do(r.host, bridge.SetWaitingRoom{}, bridge.Record{On: true})
+			r.do(s, bridge.SetConsent{Consent: bridge.ConsentYes})
+			r.do(r.host, openRed(s))
+			s.Drain(r.Context())
+			s.Leave(r.Context(), bridge.ByLoss)
+			again := alex("", "")
+			again.Key = bridge.Secret(name)
+			s = r.join(again)
+			equal(r.T, "after the reload", s.At.Self.Consent, bridge.ConsentUnknown)
+			r.do(r.host, bridge.CloseBreakouts{})
+			s.Drain(r.Context())
+			equal(r.T, "in the main room", r.participants()[s.At.Self.ID].Consent, want)
+		})
+	}
+}

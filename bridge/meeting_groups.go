@@ -170,9 +170,6 @@ func (r *room) setGroup(m *member, group GroupID) {
 	m.endStay()
 	r.startReading(m)
 	r.changes.markSoon()
-	if m.Consent == ConsentYes {
-		m.Consent, m.attendance.Consent = ConsentUnknown, ConsentUnknown
-	}
 	m.exportMutes()
 	r.releaseMember(m)
 	if m.isInside() {
@@ -224,9 +221,6 @@ func (r *room) placeInGroup(m *member, last GroupID) {
 		r.assign(m.ID, m.In, ParticipantID{})
 	case isNew && m.checkMovable() == nil:
 		r.assign(m.ID, last, ParticipantID{})
-	}
-	if m.Consent == ConsentYes && !r.breakouts.GroupOf(m.ID).IsZero() { // the consent was for the main room's recording
-		m.Consent, m.attendance.Consent = ConsentUnknown, ConsentUnknown
 	}
 	m.In = GroupID{}
 	if !m.waiting {

@@ -17,9 +17,7 @@ func (r *room) remove(m *member, why Reason, err error) {
 	}
 	r.endReading(m)
 	r.leaveStay(m, why)
-	if r.spec.Parent != "" && why == ByMove { // the main room has any objection
-		m.attendance.Consent = ConsentUnknown
-	}
+	r.dropGroupObjection(m, why)
 	r.attendances.store(m)
 	r.changes.unsaved = r.changes.unsaved || r.lock.on // the checkpoint lists the participants inside
 	m.out.End(err)

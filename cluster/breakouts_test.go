@@ -109,3 +109,46 @@ func TestTransferToAnotherNode(t *testing.T) {
 		c.expectPlaces(map[string]string{"p11": "[oz]1", "oz": "[p11]1"})
 	})
 }
+
+func TestConsentOutlastsGroupWorkAndItsOwner(t *testing.T) {
+	for name, replaceOwner := range map[string]func(c *testCluster){
+		"no change": func(*testCluster) {},
+		"crash":     func(c *testCluster) { c.Kill(c.Nodes[0]) },
+		"handover": func(c *testCluster) {
+			if err := c.Nodes[0].Drain(c.t.Context(), true); err != nil {
+				c.t.Fatal(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, want := range []bridge.Consent{bridge.ConsentYes, bridge.ConsentUnknown} {
+				withCluster(t, 3, func(t *testing.T, c *testCluster) {
+					c.joinAll(c.Nodes...)
+					c.people = c.people[3:]
+					host := c.named("p10")
+					host.must(bridge.Record{On: true})
+					c.named("p11").must(bridge.SetConsent{Consent: bridge.ConsentYes})
+					c.named("p21").must(bridge.SetConsent{Consent: bridge.ConsentYes})
+					c.named("p22").must(bridge.SetConsent{Consent: bridge.ConsentNo})
+					host.must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{c.plan("red", "p11", "p20", "p21", "p22")}})
+					c.settle()
+					if want == bridge.ConsentUnknown {
+						host.must(bridge.Record{})
+						host.must(bridge.Record{On: true})
+						c.settle()
+					}
+					replaceOwner(c)
+					time.Sleep(30 * time.Second) // in a synctest bubble
+					c.settle()
+					host.must(bridge.CloseBreakouts{})
+					c.settle()
+					for who, want := range map[string]bridge.Consent{"p11": want, "p21": want, "p22": bridge.ConsentNo} {
+						if v := c.named(who).view; v.Self.Consent != want || !v.Room.Recording {
+							t.Errorf("%s has the consent %d, want %d; recording: %t", who, v.Self.Consent, want, v.Room.Recording)
+						}
+					}
+				})
+			}
+		})
+	}
+}

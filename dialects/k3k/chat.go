@@ -107,6 +107,7 @@ func saidDoc(e bridge.Said) chatMessage {
 }
 
 func (ms *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved) error {
+	ms.remindOfConsent(e.At)
 	ms.handler.claims.Last.Moved = ms.session.MainRoom() != ms.handler.claims.Room
 	if e.Title != "" && ms.me.isOwner() {
 		dropOwnerMark(ctx, ms.session)

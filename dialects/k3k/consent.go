@@ -140,6 +140,22 @@ func (ms *membership) repeatConsent(ctx context.Context) error {
 	return ms.sendNotice(bridge.NewNotice("notice.recording.consentRepeated"))
 }
 
+// remindOfConsent notifies a user who may be returning from group work that the earlier consent applies. Only the web
+// frontend needs this; other clients get the notice of the recording.
+func (ms *membership) remindOfConsent(at bridge.Snapshot) {
+	returns := at.Room.Breakouts != nil && at.Room.Recording && at.Self.Consent == bridge.ConsentYes
+	isWebFrontend := ms.queue.unpaced
+	if !returns || !isWebFrontend {
+		return
+	}
+	ms.handler.conn.After(0, func(context.Context) error { // after join_success
+		if ms.handler.membership != ms || ms.consent.inRoom != bridge.ConsentYes {
+			return nil
+		}
+		return ms.sendNotice(bridge.NewNotice("notice.recording.consentRepeated"))
+	})
+}
+
 // showRecordingNotice handles the notice of a recording for a page that announces recordings itself. A user who does
 // not consent in time gets a chat line, because the page may hold an answer that the server has lost.
 func (ms *membership) showRecordingNotice(n notice.Notice) error {

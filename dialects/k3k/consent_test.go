@@ -1,6 +1,7 @@
 package k3k_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -106,5 +107,27 @@ func TestOnlyPagesThatAskOnceKeepTheirConsent(t *testing.T) {
 			ann.read()
 			s.contains(ann.act("recording", c.start, target), `"namespace":"recording"`, "!error", c.want)
 		}, version(c.version))
+	}
+}
+
+// A frontend before 1.15 does not repeat its answer, so only the room can keep it.
+func TestConsentOutlastsAChangeOfRooms(t *testing.T) {
+	const consents = `"consents_recording":true`
+	for _, frontend := range []string{"1.14", "1.22", "2.8"} {
+		atSite(t, func(s *site) {
+			ann, gus := s.admits(s.asUser("ann")), s.admits(s.asGuest(s.Invite, fields{}))
+			s.recordAgain(bridge.RoomID(s.Room))
+			gus.consent(true)
+			group := s.openGroup(ann, gus)
+			gus.hangUp()
+			gus = s.admits(s.asGuest(s.Invite, fields{"resumption": gus.resumption, "breakout_room": group}), "!"+repeatedConsent)
+			ann.act("breakout", "stop", fields{})
+			gus.hangUp()
+			_, got := s.connect(s.resume(gus.resumption), "Gus")
+			if n := strings.Count(got, repeatedConsent); n != 1 {
+				s.t.Errorf("%s: %d reminders in %s", frontend, n, got)
+			}
+			s.contains(ann.read(), consents)
+		}, version(frontend))
 	}
 }

@@ -93,6 +93,7 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 	session.ConfirmAnswers()
 	ms.notices.Attach(h.conn, session, at, ms.showNotice)
 	ms.scheduleConsent(0)
+	ms.remindOfConsent(at)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot
 	return ms, nil
 }

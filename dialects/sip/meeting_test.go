@@ -154,6 +154,22 @@ func TestRecordingNoticeAndConsent(t *testing.T) {
 	})
 }
 
+func TestConsentOutlastsABreakoutRoom(t *testing.T) {
+	inWorld(t, func(w *world) { w.spec.Consent = bridge.ConsentAsk }, func(w *world) {
+		w.do(bridge.Record{On: true})
+		w.join()
+		w.hears("recording-ask", "joined", "muted", "help")
+		w.press("3")
+		w.do(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "a"}, Members: []bridge.ParticipantID{w.caller().ID}}}})
+		w.hears("breakout", "muted")
+		w.do(bridge.CloseBreakouts{})
+		w.hears("recording", "main-room", "muted")
+		if !w.look("r").Room.Records(w.caller()) {
+			w.Error("the caller is not recorded after the return")
+		}
+	})
+}
+
 func TestCallerWithoutNoticeIsNotRecorded(t *testing.T) {
 	for _, startsFirst := range []bool{true, false} {
 		inWorld(t, nil, func(w *world) {

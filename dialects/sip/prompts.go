@@ -124,7 +124,7 @@ func (c *call) interrupt(names ...string) {
 func (c *call) playRecordingNotice(ctx context.Context) {
 	c.noticeQueued = false // an earlier notice may be followed by the announcement of that recording's end
 	name := promptRecording
-	if c.consentRule == bridge.ConsentAsk {
+	if c.consentRule == bridge.ConsentAsk && c.self.Consent != bridge.ConsentYes {
 		name = promptRecordingAsk
 	}
 	c.interrupt()

@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	lkguest "dragoman/cluster/livekit/guest"
+	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/node"
 )
@@ -92,4 +93,45 @@ func TestLiveKitClientsMoveTogether(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// TestConsentOutlastsGroupWork records a host and a guest who visit a breakout room.
+func TestConsentOutlastsGroupWork(t *testing.T) {
+	n := node.Start(t, node.Options{Config: func(c *config.Config) {
+		c.Recorder.Dir = t.TempDir()
+		c.Rooms = []config.Room{{Name: "meeting", Settings: bridge.Settings{Consent: bridge.ConsentAsk}}}
+	}})
+	operator := node.Operator(n.Admin())
+	link, err := operator.Link(t.Context(), "meeting", admin.LinkRequest{Moderator: true})
+	check(t, err)
+	address := n.URL() + "/?view=meeting&room=meeting&audio=0&video=0"
+	mona := openLink(t, &chromium, address+"#key="+link.Key, "Mona", "lobby").submitsForm()
+	mona.presses("#record", "")
+	gus := openLink(t, &chromium, address, "Gus", "lobby").submitsForm()
+	gus.presses("#consent button", "Include me")
+	gus.shows("#status", "including you")
+	both := []*guest{mona, gus}
+	for _, g := range both {
+		g.run(`(() => {
+			const status = document.getElementById("status");
+			document.getElementById("consent").showModal = () => { window.wasAsked = true; };
+			new MutationObserver(() => { window.sawEnd ||= status.textContent.includes("has ended"); }).observe(status, {childList: true});
+		})()`)
+	}
+	openGroups(t, n, []string{"Mona", "Gus"})
+	for _, g := range both {
+		g.shows("#group", "")
+		g.waitFor(`document.getElementById("recording").hidden`)
+	}
+	check(t, operator.CloseBreakouts(t.Context(), "meeting"))
+	for _, g := range both {
+		g.shows("#recording-toast", "including you")
+		if got := eval[string](g, `(window.wasAsked ? "a question" : "") + (window.sawEnd ? "the recording's end" : "")`); got != "" {
+			t.Errorf("%s has seen %s", g.name, got)
+		}
+	}
+	gus.presses("#recording-toast button", "Leave me out")
+	gus.shows("#status", "without you")
+	mona.presses("#record", "")
+	gus.shows("#status", "The recording has ended")
 }

@@ -1,6 +1,8 @@
 package guards
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -74,4 +76,65 @@ func TestNoticeOfUnrecordedBreakoutRoom(t *testing.T) {
 		s.expectNotice("This breakout room is not recorded", dialect != "asn") // asn only removes its marker
 		s.expectNotice("The recording has ended", false)
 	})
+}
+
+func TestConsentOutlastsGroupWork(t *testing.T) {
+	for name, table := range dialectTables {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(n *node) {
+				s := n.newFixture(table, func(s *bridge.Spec) { s.Consent = bridge.ConsentAsk })
+				defer s.close()
+				table.enter(s.actor)
+				s.perform(speaks)
+				s.startRecording("")
+				if s.perform(consents) { // asn has no way to answer
+					s.checkGroupWork()
+				}
+			})
+		})
+	}
+}
+
+func (s *fixture) checkGroupWork() {
+	plan := bridge.GroupPlan{Group: bridge.Group{Name: "Red"}}
+	for _, p := range s.others() {
+		plan.Members = append(plan.Members, p.ID)
+	}
+	var delay time.Duration
+	if s.others()[0].Shows.Has(bridge.ShowsBreakouts) { // the actor does not change rooms by itself
+		delay = bridge.SelfMoveTimeout
+	}
+	t, reminders, exclusions := s.node.t, s.countNotices("To be left out"), s.countNotices("recorded without you")
+	s.must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{plan}})
+	<-time.After(delay)
+	waitIdle()
+	if len(s.others()) > 0 {
+		t.Error("the actor is still in the main room")
+	}
+	s.must(bridge.CloseBreakouts{})
+	<-time.After(delay)
+	waitIdle()
+	if reminders() == 0 || exclusions() > 0 {
+		t.Errorf("%d reminders, %d notices of an exclusion%s", reminders(), exclusions(), s.actor.recentFrames())
+	}
+	if !slices.ContainsFunc(s.others(), s.snapshot().Room.Records) {
+		t.Error("the actor is not recorded after the return")
+	}
+}
+
+// countNotices returns a function that counts how often the actor has received a text since this call.
+func (s *fixture) countNotices(text string) func() int {
+	peers := s.node.media.Of(s.others()[0].ID)
+	total := func() (n int) {
+		for _, peer := range peers {
+			for _, m := range peer.Messages() {
+				n += strings.Count(string(m.Data), text)
+			}
+		}
+		s.actor.mu.Lock()
+		defer s.actor.mu.Unlock()
+		return n + strings.Count(strings.Join(s.actor.received, "\n"), text)
+	}
+	before := total()
+	return func() int { return total() - before }
 }

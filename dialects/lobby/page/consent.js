@@ -1,11 +1,11 @@
 // Starts and stops a recording, shows that one is running, and asks for the user's consent.
 
 import { button, byId, dialogById, keepFocus } from "./elements.js";
-import { hideBanner, notify, showBanner, showStatus } from "./notices.js";
+import { announce, hideBanner, showBanner, showStatus } from "./notices.js";
 import { hideRecordingFailures } from "./servernotice.js";
 import { text } from "./texts.js";
 import { INFO, QUESTION } from "./toastqueue.js";
-import { hideToast } from "./toasts.js";
+import { hideToast, showToast } from "./toasts.js";
 
 const SHUTDOWN_TIME = 5000; // ms; a server that shuts down stops its recordings before it disconnects
 
@@ -22,6 +22,7 @@ export class Consent {
   #running = false;
   #starting = false; // the user has pressed Record, and is not asked
   #stopped = 0; // when the last recording stopped, in ms since the epoch
+  #group = ""; // the user's breakout room
   #interrupted = false; // the connection was lost during a recording
   #optIn = true; // the room records only participants who consent
   /** @type {boolean | undefined} */
@@ -68,15 +69,34 @@ export class Consent {
     if (this.#running && shown !== this.#describe()) this.#notify();
   }
 
+  /**
+   * Reminds a user who returns to a recording of the earlier consent. The previous room's recording has not ended.
+   * @param {string} group the user's breakout room, or "" for the main room
+   */
+  setGroup(group) {
+    if (group === this.#group) return;
+    this.#group = group;
+    this.#stopped = 0;
+    if (this.#running && this.#answer) this.#offerChange(QUESTION);
+  }
+
   /** @param {boolean} on whether a recording has started or stopped */
   setRunning(on) {
     if (this.#running && !on) {
       this.#stopped = Date.now();
-      showStatus(text("recording.ended"));
+      this.#reportEnd();
     }
     if (on) hideRecordingFailures();
     this.#running = false;
     this.show(on);
+  }
+
+  /** A move to another room starts like the end of the recording. The rest of it precedes the response to a ping. */
+  async #reportEnd() {
+    const group = this.#group;
+    await this.#session.client()?.ping?.();
+    const hasEnded = this.recorded && !this.#running && !this.#interrupted;
+    if (hasEnded && group === this.#group) showStatus(text("recording.ended"));
   }
 
   /**
@@ -101,6 +121,7 @@ export class Consent {
   }
 
   leave() {
+    this.#group = "";
     this.#answer = undefined;
     this.recorded = this.#interrupted = this.#running = false;
     this.show(false);
@@ -140,11 +161,17 @@ export class Consent {
   #notify() {
     if (this.#starting) return;
     if (this.#answer === undefined && this.#optIn) return this.#showDialog();
-    const excluded = this.#answer === false;
     dialogById("consent").close();
     hideBanner("recording");
+    this.#offerChange(this.#answer === undefined ? QUESTION : INFO);
+    announce(this.#describe());
+  }
+
+  /** @param {number} rank */
+  #offerChange(rank) {
+    const excluded = this.#answer === false;
     const change = button(text(excluded ? "recording.yes" : "recording.no"), () => this.#give(excluded));
-    notify("recording", this.#describe(), { symbol: "record", rank: this.#answer === undefined ? QUESTION : INFO, actions: [change] });
+    showToast("recording", [this.#describe()], { symbol: "record", rank, actions: [change] });
   }
 
   /** Escape closes the dialog without an answer. */

@@ -291,6 +291,7 @@ function showRoom(room) {
   moderation.showRoom(room);
   updateLeaving(client);
   if (room.consent) consent.update(room.consent, room.ownConsent);
+  consent.setGroup(room.group ?? "");
   if (!room.title) return;
   $("room-name").textContent = $("room-name").title = room.title;
   document.title = `${room.title} · ${site.title}`;

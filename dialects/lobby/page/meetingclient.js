@@ -403,6 +403,7 @@ export class Client extends Emitter {
   raiseHand = this.#action("hand", "on");
   rename = this.#action("rename", "name");
   consent = this.#action("consent", "on");
+  ping = () => this.#signalling.post("ping");
   startCaptions = this.#action("startCaptions");
   stopAgents = this.#action("stopAgents");
   visit = this.#action("visit", "group");

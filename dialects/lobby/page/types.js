@@ -72,6 +72,7 @@
  * @property {(id: string) => Promise<void>} [lowerHand]
  * @property {(name: string) => Promise<void>} rename
  * @property {() => Remaining | undefined} [remaining] undefined in the waiting room
+ * @property {() => Promise<unknown>} [ping] resolves after the events that the server has already sent
  * @property {() => Promise<boolean>} [isRecordedElsewhere] whether another room of the meeting is being recorded
  * @property {(on: boolean) => Promise<void>} setWaitingRoom
  * @property {(on: boolean) => Promise<void>} record

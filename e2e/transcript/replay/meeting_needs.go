@@ -118,7 +118,7 @@ func (t *trial) prepareMeeting(ctx context.Context) (err error) {
 	if err := CheckNeeds(t.script, t.Options); err != nil {
 		return err
 	}
-	t.script = completeNeeds(t.script, t.Options)
+	t.script = withoutLostConsent(completeNeeds(t.script, t.Options))
 	if t.script, err = withoutRanks(t.script); err != nil {
 		return err
 	}
