@@ -86,16 +86,6 @@ func (m moderatedMeeting) chooseFromMenu(label string) {
 	m.owner.call("choose", label)
 }
 
-func (m moderatedMeeting) await(step string, ok func() bool) {
-	m.Helper()
-	reached := poll(ok)
-	m.savePages(step)
-	if !reached {
-		m.Fatalf("%s failed; screenshots and logs are in %s", step, *outDir)
-	}
-	m.Log(step)
-}
-
 // record starts a recording, calls a method of both pages, and stops when the recorder has a file of each.
 func (m moderatedMeeting) record(step, method, argument string) {
 	captures := func() []string {

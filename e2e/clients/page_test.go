@@ -30,6 +30,9 @@ type page struct {
 	tab     *browser.Tab
 	node    atomic.Int32 // the node of the latest WebSocket, which the load balancer prefers
 	sharing bool
+
+	upstream upstream
+	sockets  atomic.Int32 // the number of WebSocket requests
 }
 
 // addPage starts a browser, and a web server with a load balancer for it.
@@ -65,7 +68,7 @@ func (p *page) startServer() {
 	if nodes == nil {
 		nodes = &httputil.ReverseProxy{
 			Rewrite:      p.routeRequest,
-			Transport:    &http.Transport{DisableKeepAlives: true},
+			Transport:    &http.Transport{DisableKeepAlives: true, DialContext: p.upstream.dial},
 			ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
 		}
 	}
@@ -78,12 +81,14 @@ func (p *page) startServer() {
 	server := &http.Server{Handler: serve(p, nodes)}
 	go func() { _ = server.Serve(l) }()
 	p.site.Cleanup(func() { _ = server.Close() })
+	p.site.Cleanup(p.upstream.reset)
 }
 
 func (p *page) routeRequest(r *httputil.ProxyRequest) {
 	n := p.site.pickNode(int(p.node.Load()))
 	if websocket.IsWebSocketUpgrade(r.In) {
 		p.node.Store(int32(n.number))
+		p.sockets.Add(1)
 	}
 	r.Out.URL.Scheme, r.Out.URL.Host = "http", n.addr()
 	r.SetXForwarded()

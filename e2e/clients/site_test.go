@@ -106,6 +106,17 @@ func poll(ok func() bool) bool {
 	return true
 }
 
+// await waits for a condition, and saves the pages under the name of the step.
+func (s *site) await(step string, ok func() bool) {
+	s.Helper()
+	reached := poll(ok)
+	s.savePages(step)
+	if !reached {
+		s.Fatalf("%s failed; screenshots and logs are in %s", step, *outDir)
+	}
+	s.Log(step)
+}
+
 // pickNode returns the preferred node if it is ready, and otherwise the other one.
 func (s *site) pickNode(preferred int) *process {
 	if s.nodes[preferred].ready.Load() {

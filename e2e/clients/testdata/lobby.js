@@ -25,5 +25,7 @@ globalThis.adapter = {
   mute: () => probe.click("#mute-audio"),
   kick: (name) => act(name, "Remove from the meeting"),
   chat: () => probe.all("#lines > *").map((e) => e.textContent),
+  privateChat: () => probe.adapter.chat(),
+  people: () => probe.all("#roster > *").map((e) => e.textContent),
   nameOf: (video) => video.closest(".tile")?.querySelector(".name").textContent,
 };

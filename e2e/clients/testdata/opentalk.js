@@ -166,6 +166,12 @@ globalThis.adapter = {
     for (let e = lines.at(-1); e; e = e.parentElement) e.scrollTop = e.scrollHeight; // the page renders only visible lines
     return lines.map((e) => e.textContent);
   },
+  /** Opens the list of conversations, which displays the last line of each. */
+  async privateChat() {
+    await this.choose("Messages");
+    return probe.all("[role=tabpanel] .MuiListItemText-root").map((e) => e.textContent);
+  },
+  people: () => probe.all("[data-testid=ParticipantWindow] [data-testid=nameTile]").map((e) => e.textContent),
   nameOf: (video) => video.closest("[data-testid=ParticipantWindow]")?.querySelector("[data-testid=nameTile]")?.textContent,
   dialog: () => document.querySelector("[role=dialog]")?.textContent ?? connectionError.exec(document.body.textContent)?.[0],
 };

@@ -20,6 +20,9 @@ globalThis.adapter = {
     await probe.click(".chat.with_pictures [ng-click='submit()']");
   },
   chat: () => probe.all(".chat .message").map((e) => e.textContent),
+  privateChat: () => probe.all(".chat:not(.with_pictures) .message").map((e) => e.textContent),
+  people: () => probe.all(".buddy1").map((e) => e.textContent),
+  calls: () => probe.all(".peerLabel").map((e) => e.textContent),
   nameOf: (video) => video.parentElement.querySelector(".peerLabel")?.textContent,
   dialog: () => document.querySelector(".modal-body")?.textContent,
 };
