@@ -36,7 +36,7 @@ type Requester interface {
 }
 
 type page struct {
-	*base[pageClient]
+	*base[PageClient]
 	key string // identifies the browser, so a second Join is a reload
 
 	// Guarded by mu.
@@ -52,7 +52,7 @@ type page struct {
 
 func newPage(o Options) Driver {
 	p := &page{key: rand.Text(), streams: map[feed]string{}}
-	p.base = newBase(o, protocol[pageClient]{(*pageClient).close, pageHistory, findPageMember, findPageScreen})
+	p.base = newBase(o, protocol[PageClient]{(*PageClient).Close, pageHistory, findPageMember, findPageScreen})
 	p.feeds.streamOf = func(at feed) string {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -76,7 +76,7 @@ func (p *page) Join(ctx context.Context, room string, as bridge.Role) error {
 // Drop implements Requester.
 func (p *page) Drop() {
 	if old := p.setClient(nil); old != nil {
-		old.close()
+		old.Close()
 	}
 }
 
@@ -96,9 +96,9 @@ func (p *page) connect(ctx context.Context, join pageFields) error {
 	}
 	_ = response.Body.Close()
 	lasting := context.WithoutCancel(ctx)
-	c := startPageClient(conn, func(c *pageClient, m pageMessage) error { return p.receiveMedia(lasting, c, m) })
-	if _, err := c.request(ctx, "join", join); err != nil {
-		c.close()
+	c := StartPageClient(conn, func(c *PageClient, m PageMessage) error { return p.receiveMedia(lasting, c, m) })
+	if _, err := c.Request(ctx, "join", join); err != nil {
+		c.Close()
 		return err
 	}
 	p.setClient(c)
@@ -106,7 +106,7 @@ func (p *page) connect(ctx context.Context, join pageFields) error {
 }
 
 // receiveMedia watches every stream, and answers the server's offers.
-func (p *page) receiveMedia(ctx context.Context, c *pageClient, m pageMessage) error {
+func (p *page) receiveMedia(ctx context.Context, c *PageClient, m PageMessage) error {
 	switch m.Type {
 	case "snapshot":
 		at := pageData[pageSnapshot](m)
@@ -127,12 +127,12 @@ func (p *page) receiveMedia(ctx context.Context, c *pageClient, m pageMessage) e
 		if err != nil {
 			return err
 		}
-		c.post("answer", pageFields{"peer": offer.Peer, "sdp": answer})
+		c.Post("answer", pageFields{"peer": offer.Peer, "sdp": answer})
 	}
 	return nil
 }
 
-func (p *page) watch(c *pageClient, s pageStream) {
+func (p *page) watch(c *PageClient, s pageStream) {
 	at := feed{s.Owner, bridge.Camera}
 	if s.Screen {
 		at.src = bridge.Screen
@@ -146,7 +146,7 @@ func (p *page) watch(c *pageClient, s pageStream) {
 	if p.downlink != nil {
 		p.feeds.put(at, p.downlink)
 	}
-	c.post("watch", pageFields{"stream": s.ID, "on": true, "layer": 2})
+	c.Post("watch", pageFields{"stream": s.ID, "on": true, "layer": 2})
 }
 
 func (p *page) replaceDownlink(id string) (err error) {
@@ -167,8 +167,8 @@ func (p *page) replaceDownlink(id string) (err error) {
 
 // Request implements Requester.
 func (p *page) Request(ctx context.Context, kind string, fields map[string]any) error {
-	return p.with(func(c *pageClient) error {
-		_, err := c.request(ctx, kind, fields)
+	return p.with(func(c *PageClient) error {
+		_, err := c.Request(ctx, kind, fields)
 		return err
 	})
 }
@@ -196,7 +196,7 @@ func (p *page) Publish(ctx context.Context, src bridge.Source) error {
 	if fields["sdp"], err = peer.Offer(ctx); err != nil {
 		return err
 	}
-	reply, err := c.request(ctx, "publish", fields)
+	reply, err := c.Request(ctx, "publish", fields)
 	if err != nil {
 		return err
 	}
@@ -231,13 +231,13 @@ func (p *page) Say(ctx context.Context, to, text string) error {
 	if to == "" {
 		return p.Request(ctx, "say", pageFields{"text": text})
 	}
-	return p.withID(ctx, to, func(_ *pageClient, id string) error {
+	return p.withID(ctx, to, func(_ *PageClient, id string) error {
 		return p.Request(ctx, "say", pageFields{"target": id, "text": text})
 	})
 }
 
 func (p *page) Kick(ctx context.Context, name string) error {
-	return p.withID(ctx, name, func(_ *pageClient, id string) error { return p.Request(ctx, "kick", pageFields{"target": id}) })
+	return p.withID(ctx, name, func(_ *PageClient, id string) error { return p.Request(ctx, "kick", pageFields{"target": id}) })
 }
 
 func (p *page) Lock(ctx context.Context, on bool) error {
@@ -246,8 +246,8 @@ func (p *page) Lock(ctx context.Context, on bool) error {
 
 // Leave waits until the server closes the connection, which it does in place of a result.
 func (p *page) Leave(ctx context.Context) error {
-	return p.with(func(c *pageClient) error {
-		if _, err := c.request(ctx, "leave", nil); !errors.Is(err, ErrClosed) {
+	return p.with(func(c *PageClient) error {
+		if _, err := c.Request(ctx, "leave", nil); !errors.Is(err, ErrClosed) {
 			return err
 		}
 		return nil

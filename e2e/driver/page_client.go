@@ -11,26 +11,26 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// pageClosed is the type of the last entry of a pageClient's log.
+// pageClosed is the type of the last entry of a PageClient's log.
 const pageClosed = "closed"
 
-// pageMessage is a frame from the server of the meeting view (dialects/lobby/meeting/README.md).
-type pageMessage struct {
+// PageMessage is a frame from the server of the meeting view (dialects/lobby/meeting/README.md).
+type PageMessage struct {
 	Type string
 	Data json.RawMessage
 }
 
 // pageData decodes the fields of a message that T has.
-func pageData[T any](m pageMessage) (data T) {
+func pageData[T any](m PageMessage) (data T) {
 	_ = json.Unmarshal(m.Data, &data) // fields of another type stay zero
 	return data
 }
 
 // pageFields are the parameters of a request.
-type pageFields map[string]any
+type pageFields = map[string]any
 
-// pageClient is the WebSocket of the meeting view, with a log of the received messages.
-type pageClient struct {
+// PageClient is the WebSocket of the meeting view, with a log of the received messages.
+type PageClient struct {
 	conn *websocket.Conn
 	done chan struct{} // closed when read has returned
 
@@ -38,31 +38,35 @@ type pageClient struct {
 	lastID  int
 
 	mu    sync.Mutex
-	log   []pageMessage
+	log   []PageMessage
 	grown chan struct{} // closed and replaced with each entry
 }
 
-// startPageClient calls handle for each message, before it is logged. An error of handle closes the connection.
-func startPageClient(conn *websocket.Conn, handle func(*pageClient, pageMessage) error) *pageClient {
-	c := &pageClient{conn: conn, done: make(chan struct{}), grown: make(chan struct{})}
+// StartPageClient calls handle for each message, before it is logged. An error of handle closes the connection.
+func StartPageClient(conn *websocket.Conn, handle func(*PageClient, PageMessage) error) *PageClient {
+	c := &PageClient{conn: conn, done: make(chan struct{}), grown: make(chan struct{})}
 	go c.read(handle)
 	return c
 }
 
-func (c *pageClient) read(handle func(*pageClient, pageMessage) error) {
+func (c *PageClient) read(handle func(*PageClient, PageMessage) error) {
 	defer close(c.done)
 	for {
-		var m pageMessage
-		if c.conn.ReadJSON(&m) != nil || handle(c, m) != nil {
+		_, frame, err := c.conn.ReadMessage()
+		if err == nil && len(frame) == 0 { // a heartbeat
+			continue
+		}
+		var m PageMessage
+		if err != nil || json.Unmarshal(frame, &m) != nil || handle(c, m) != nil {
 			break
 		}
 		c.record(m)
 	}
 	_ = c.conn.Close()
-	c.record(pageMessage{Type: pageClosed})
+	c.record(PageMessage{Type: pageClosed})
 }
 
-func (c *pageClient) record(m pageMessage) {
+func (c *PageClient) record(m PageMessage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.log = append(c.log, m)
@@ -70,20 +74,21 @@ func (c *pageClient) record(m pageMessage) {
 	c.grown = make(chan struct{})
 }
 
-func (c *pageClient) close() {
+// Close drops the connection without a close frame.
+func (c *PageClient) Close() {
 	_ = c.conn.Close()
 	<-c.done
 }
 
-// Log implements eventLog.
-func (c *pageClient) Log(context.Context) ([]pageMessage, error) {
+// Log returns the messages so far.
+func (c *PageClient) Log(context.Context) ([]PageMessage, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clip(c.log), nil
 }
 
-// Wait implements eventLog.
-func (c *pageClient) Wait(ctx context.Context, match func(pageMessage) bool) (pageMessage, error) {
+// Wait returns the first message that matches, or ErrClosed if the connection ends without one.
+func (c *PageClient) Wait(ctx context.Context, match func(PageMessage) bool) (PageMessage, error) {
 	for next := 0; ; {
 		c.mu.Lock()
 		log, grown := c.log, c.grown
@@ -100,13 +105,13 @@ func (c *pageClient) Wait(ctx context.Context, match func(pageMessage) bool) (pa
 		select {
 		case <-grown:
 		case <-ctx.Done():
-			return pageMessage{}, ctx.Err()
+			return PageMessage{}, ctx.Err()
 		}
 	}
 }
 
-// post sends a request and returns its ID. After a failed write, the log ends with pageClosed.
-func (c *pageClient) post(kind string, fields pageFields) int {
+// Post sends a request and returns its ID. After a failed write, the log ends with pageClosed.
+func (c *PageClient) Post(kind string, fields pageFields) int {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	c.lastID++
@@ -116,10 +121,10 @@ func (c *pageClient) post(kind string, fields pageFields) int {
 	return c.lastID
 }
 
-// request waits for the result of a request, and returns its reply if it has one.
-func (c *pageClient) request(ctx context.Context, kind string, fields pageFields) (reply pageMessage, err error) {
-	id := c.post(kind, fields)
-	m, err := c.Wait(ctx, func(m pageMessage) bool {
+// Request waits for the result of a request, and returns its reply if it has one.
+func (c *PageClient) Request(ctx context.Context, kind string, fields pageFields) (reply PageMessage, err error) {
+	id := c.Post(kind, fields)
+	m, err := c.Wait(ctx, func(m PageMessage) bool {
 		isResponse := (m.Type == "reply" || m.Type == "result") && pageData[struct{ ID int }](m).ID == id
 		if isResponse && m.Type == "reply" {
 			reply = m

@@ -39,33 +39,33 @@ type pageView struct {
 }
 
 // pageSights translates each message type into sights.
-var pageSights = map[string]func(v *pageView, m pageMessage) []Sight{
+var pageSights = map[string]func(v *pageView, m PageMessage) []Sight{
 	"pollStatus": pageTurnout,
 	"snapshot":   (*pageView).load,
-	"member":     func(v *pageView, m pageMessage) []Sight { return v.putMember(pageData[pageMember](m)) },
-	"stream":     func(v *pageView, m pageMessage) []Sight { return v.putStream(pageData[pageStream](m)) },
-	"chat":       func(v *pageView, m pageMessage) []Sight { return v.readChat(pageData[pageChat](m)) },
-	"notice": func(_ *pageView, m pageMessage) []Sight {
+	"member":     func(v *pageView, m PageMessage) []Sight { return v.putMember(pageData[pageMember](m)) },
+	"stream":     func(v *pageView, m PageMessage) []Sight { return v.putStream(pageData[pageStream](m)) },
+	"chat":       func(v *pageView, m PageMessage) []Sight { return v.readChat(pageData[pageChat](m)) },
+	"notice": func(_ *pageView, m PageMessage) []Sight {
 		return []Sight{{What: Whispered, Who: notice.ServerName, Text: pageData[pageChat](m).Text}}
 	},
-	"caption": func(_ *pageView, m pageMessage) []Sight {
+	"caption": func(_ *pageView, m PageMessage) []Sight {
 		c := pageData[pageChat](m)
 		return sightIf(pageData[struct{ Final bool }](m).Final, Sight{What: Captioned, Who: c.Name, Text: c.Text})
 	},
-	"activity": func(v *pageView, m pageMessage) []Sight {
+	"activity": func(v *pageView, m PageMessage) []Sight {
 		p := pageData[pageMember](m)
 		return sightIf(p.Talking, Sight{What: Talks, Who: v.names[p.ID]})
 	},
-	"room": func(v *pageView, m pageMessage) []Sight {
+	"room": func(v *pageView, m PageMessage) []Sight {
 		was := v.locked
 		v.locked = pageData[struct{ Locked bool }](m).Locked
 		return sightIf(v.locked && !was, Sight{What: Locked})
 	},
-	"ended": func(_ *pageView, m pageMessage) []Sight {
+	"ended": func(_ *pageView, m PageMessage) []Sight {
 		reason := pageData[struct{ Reason string }](m).Reason
 		return sightIf(reason == "kicked" || reason == "banned", Sight{What: ThrownOut})
 	},
-	pageClosed: func(*pageView, pageMessage) []Sight { return []Sight{{What: Gone}} },
+	pageClosed: func(*pageView, PageMessage) []Sight { return []Sight{{What: Gone}} },
 }
 
 func sightIf(condition bool, s Sight) []Sight {
@@ -75,7 +75,7 @@ func sightIf(condition bool, s Sight) []Sight {
 	return []Sight{s}
 }
 
-func readPageLog(log []pageMessage) (*pageView, [][]Sight) {
+func readPageLog(log []PageMessage) (*pageView, [][]Sight) {
 	v := &pageView{names: map[string]string{}, ids: map[string]string{}, present: map[string]bool{}, streams: map[string]pageStream{}}
 	all := make([][]Sight, len(log))
 	for i, m := range log {
@@ -86,7 +86,7 @@ func readPageLog(log []pageMessage) (*pageView, [][]Sight) {
 	return v, all
 }
 
-func (v *pageView) load(m pageMessage) (all []Sight) {
+func (v *pageView) load(m PageMessage) (all []Sight) {
 	at := pageData[pageSnapshot](m)
 	v.self, v.names[at.Self.ID] = at.Self.ID, at.Self.Name
 	for _, p := range at.Members {
@@ -137,23 +137,23 @@ func (v *pageView) readChat(line pageChat) []Sight {
 	return sightIf(line.From != v.self, Sight{What: what, Who: line.Name, Text: line.Text})
 }
 
-func pageHistory(c *pageClient) history {
-	return logHistory[pageMessage]{c, func(_ context.Context, log []pageMessage) [][]Sight {
+func pageHistory(c *PageClient) history {
+	return logHistory[PageMessage]{c, func(_ context.Context, log []PageMessage) [][]Sight {
 		_, all := readPageLog(log)
 		return all
 	}}
 }
 
-func findPageMember(ctx context.Context, c *pageClient, name string) (string, error) {
-	return awaitID(ctx, c, name, func(log []pageMessage) string {
+func findPageMember(ctx context.Context, c *PageClient, name string) (string, error) {
+	return awaitID(ctx, c, name, func(log []PageMessage) string {
 		v, _ := readPageLog(log)
 		return v.ids[name]
 	})
 }
 
 // findPageScreen finds the participant that shares a screen: its owner, or a second participant that only shares it.
-func findPageScreen(ctx context.Context, c *pageClient, name string) (feed, error) {
-	id, err := awaitID(ctx, c, name+screenSuffix, func(log []pageMessage) string {
+func findPageScreen(ctx context.Context, c *PageClient, name string) (feed, error) {
+	id, err := awaitID(ctx, c, name+screenSuffix, func(log []PageMessage) string {
 		v, _ := readPageLog(log)
 		for _, s := range v.streams {
 			if s.Screen && v.ownerOf(s) == name {

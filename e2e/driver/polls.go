@@ -33,14 +33,14 @@ type polled struct {
 	Results   []struct{ Count int }
 }
 
-func pageTurnout(_ *pageView, m pageMessage) []Sight {
+func pageTurnout(_ *pageView, m PageMessage) []Sight {
 	s := pageData[struct{ Voters, Unable int }](m)
 	return []Sight{{What: Turnout, Text: fmt.Sprintf("%d voted, %d cannot", s.Voters, s.Unable)}}
 }
 
 func (p *page) awaitPoll(ctx context.Context, topic string, over bool) (found polled, err error) {
-	err = p.with(func(c *pageClient) error {
-		_, err := c.Wait(ctx, func(m pageMessage) bool {
+	err = p.with(func(c *PageClient) error {
+		_, err := c.Wait(ctx, func(m PageMessage) bool {
 			found = pageData[polled](m)
 			return m.Type == "poll" && found.Topic == topic && found.Over == over
 		})

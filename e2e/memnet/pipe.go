@@ -99,7 +99,7 @@ func (h *half) write(b []byte) (n int, err error) {
 			return n, os.ErrDeadlineExceeded
 		case n == len(b):
 			return n, nil
-		case room > 0 && !h.abort:
+		case room > 0:
 			k := min(room, len(b)-n)
 			h.data = append(h.data, b[n:n+k]...)
 			n += k

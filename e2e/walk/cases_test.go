@@ -1,0 +1,38 @@
+package walk
+
+import "testing"
+
+// cases are plans that have failed.
+var cases = map[string]plan{
+	"all clients": "cluster chair view1 k3k1 opentalk1 spreed1 livekit1 asn1 ahoy1 nkmedia1 | say livekit1, say nkmedia1, hand k3k1, poll",
+
+	"k3k stays after an outage of the store":      "k3k1 | outage, reset k3k1, wait 20s",
+	"Spreed is sent back and admitted":            "chair spreed1 | send-back spreed1 | admit-all",
+	"OpenTalk returns after its group has closed": "k3k1 opentalk1 | open-groups 1 | reset k3k1, reset opentalk1, close-groups",
+	"OpenTalk returns after new groups":           "k3k1 opentalk1 | open-groups 1 | reset k3k1, reset opentalk1, open-groups 0",
+	"OpenTalk opens its link again in a group":    "k3k1 | open-groups 0 | leave k3k1 | join-all | visit host 1",
+	"Spreed keeps its name":                       "spreed1 | stall spreed1",
+	"Spreed keeps a given name":                   "spreed1 | give-name spreed1 | stall spreed1",
+	"other rooms get a new name":                  "view1 | open-groups 1 | rename view1",
+	"other rooms get the name of a Spreed page":   "spreed1 | open-groups 1 | reload spreed1",
+	"a private line during a reset":               "view1 | reset view1, wait 1s, whisper host view1",
+	"a private line during a stall":               "view1 k3k1 spreed1 | stall view1, stall k3k1, stall spreed1, whisper host view1, whisper host k3k1, whisper host spreed1",
+	"Spreed gets the lines of a stall":            "keep_chat spreed1 | stall spreed1, say host",
+	"Spreed gets the history once":                "keep_chat spreed1 view1 | say host | say view1 | drain 0",
+	"Spreed shows the last speaker after a stall": "spreed1 | say host | stall spreed1 | say host",
+	"the meeting view gets the lines of a reset":  "view1 | reset view1, wait 1s, say host",
+	"a hand outlasts a stall":                     "view1 | hand view1 | stall view1",
+	"a hand outlasts a restart":                   "view1 | hand view1 | drain 0",
+	"LiveKit agrees with the room about its hand": "livekit1 | hand livekit1 | drain 0",
+	"a kick outlasts a stall":                     "k3k1 spreed1 | stall k3k1, stall spreed1, kick k3k1, kick spreed1 | join-all",
+
+"OpenTalk returns at the start of an outage": "cluster waiting_room k3k1 k3k2 | reset k3k1, wait 1s, outage, roam k3k2, say host, wait 20s",
+"OpenTalk gets a poll's live result": "k3k1 | poll | vote host 1 | reset k3k1",
+"LiveKit gets the lines of a failover": "cluster livekit1 | crash 1, say host",
+}
+
+func TestCases(t *testing.T) {
+	for name, p := range cases {
+		t.Run(name, func(t *testing.T) { checkPlan(t, p) })
+	}
+}

@@ -1,0 +1,156 @@
+package walk
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing/synctest"
+
+	"dragoman/dialects/notice"
+)
+
+// finding is a broken rule. Shrinking keeps the rule and the kind of client.
+type finding struct{ rule, detail string }
+
+type verdict struct {
+	*walk
+	found []finding
+}
+
+func (v *verdict) report(t *tab, rule, format string, args ...any) {
+	detail := fmt.Sprintf("after burst %d, %s ", v.burst.number, t.id) + fmt.Sprintf(format, args...)
+	v.found = append(v.found, finding{fmt.Sprintf("%s (%s)", rule, t.kind), detail})
+}
+
+func (w *walk) judge() []finding {
+	if w.room.err != nil {
+		return []finding{{"no room", w.room.err.Error()}}
+	}
+	synctest.Wait()
+	v := &verdict{walk: w}
+	for _, p := range w.persons {
+		p.current.mu.Lock()
+		defer p.current.mu.Unlock()
+		v.checkPresence(p.current)
+	}
+	if len(v.found) > 0 {
+		return v.found
+	}
+	for _, p := range w.persons {
+		if t, m := p.current, w.room.find(p.id); t.ended == "" {
+			v.checkFacts(t, m)
+			v.checkPeople(t, m)
+			v.checkPoll(t, m)
+			v.checkHistory(t, m)
+		}
+	}
+	for _, l := range w.chat {
+		v.checkLine(l)
+	}
+	return v.found
+}
+
+func (v *verdict) checkPresence(t *tab) {
+	all := v.room.findAll(t.id)
+	switch {
+	case t.ended != "" && !v.mayBeOut(t):
+		v.report(t, "dropped", "is out of the meeting: %s", t.ended)
+	case t.ended != "" && len(all) > 0, len(all) > 1:
+		v.report(t, "ghost", "has left, but is still in %s", all[0].room)
+	case t.ended != "":
+	case t.kicked.Load():
+		v.report(t, "kick undone", "has not learned of its kick")
+	case len(all) == 0:
+		v.report(t, "absent", "is in no room, and was not told; online: %t", t.online)
+	case all[0].Away, t.moving, !t.online && all[0].room != waitingRoom:
+		v.report(t, "not back", "has not returned to %s", all[0].room)
+	}
+}
+
+func (v *verdict) mayBeOut(t *tab) bool {
+	lostConnection := t.disturbed || v.burst.stopped
+	failedToJoin := t.opened == v.burst.number && t.joins == 0 && (lostConnection || v.burst.outage)
+	cannotReturn := lostConnection && !t.kind.can(reconnecting) || v.burst.stopped && !t.kind.can(outlastingNode)
+	return t.excused || t.mayEnd || failedToJoin || cannotReturn
+}
+
+func (v *verdict) checkFacts(t *tab, m member) {
+	for _, f := range []fact{roomFact, nameFact, handFact} {
+		want, got := t.facts[f], m.facts()[f]
+		mayFall := f == handFact && got == handDown && t.joins > t.startJoins && !t.kind.can(keepingHand)
+		if want != nil && want.binding && want.value != got && !mayFall {
+			v.report(t, string(f)+" changed", "had the %s %q, and now has %q", f, want.value, got)
+		}
+	}
+	showsOwnHand := m.room != waitingRoom && (t.kind == view || t.kind == liveKit)
+	if showsOwnHand && t.hand == m.Hand.IsZero() {
+		v.report(t, "own hand", "shows its hand as raised: %t, but it is %s", t.hand, m.facts()[handFact])
+	}
+	if t.flicker != "" {
+		v.report(t, "name flickered", "has shown %s without a name", t.flicker)
+	}
+}
+
+func (v *verdict) checkPeople(t *tab, self member) {
+	got, want := map[place][]string{}, map[place][]string{}
+	for id, e := range t.people {
+		if t.kind == openTalk2 {
+			e.audible = t.app.(*openTalk).hears(id)
+		}
+		isNotice := e.name == notice.ServerName || strings.Count(e.name, " ") > 1
+		if t.online && !isNotice {
+			got[e.place] = append(got[e.place], e.describeFor(t.kind))
+		}
+	}
+	for _, m := range v.room.members {
+		e := entry{m.Name, placeFor(t, self, m), !m.Hand.IsZero(), m.audible}
+		want[e.place] = append(want[e.place], e.describeFor(t.kind))
+	}
+	for _, where := range []place{here, elsewhere, waiting} {
+		slices.Sort(got[where])
+		slices.Sort(want[where])
+		if !slices.Equal(got[where], want[where]) {
+			v.report(t, "list "+string(where), "in %s shows %q, but the room has %q", self.room, got[where], want[where])
+		}
+	}
+}
+
+// placeFor returns where a tab must list a member, or "" if it must not.
+func placeFor(t *tab, self, m member) place {
+	switch {
+	case m.ID == self.ID, self.room == waitingRoom:
+		return ""
+	case m.room == self.room:
+		return here
+	case m.room == waitingRoom && t.password != "":
+		return waiting
+	case m.room != waitingRoom && t.kind.can(listingOthers):
+		return elsewhere
+	}
+	return ""
+}
+
+func (e entry) describeFor(k kind) string {
+	text := e.name
+	if e.place == here && e.hand && k.can(showingHands) {
+		text += "+hand"
+	}
+	if e.place == here && e.audible && k.can(showingMutes) {
+		text += "+audio"
+	}
+	return text
+}
+
+func (v *verdict) checkPoll(t *tab, self member) {
+	poll := v.room.polls[self.room]
+	switch {
+	case !t.online || !t.kind.can(listingOthers):
+	case (poll == nil) != (t.poll == ""):
+		v.report(t, "poll", "shows the poll %q, but the room has %+v", t.poll, poll)
+	case poll == nil:
+	case poll.Voters > len(v.voters):
+		v.report(t, "votes", "has a poll with %d votes of %d voters", poll.Voters, len(v.voters))
+	case poll.Voters > 0 && !slices.Equal(t.counts, poll.Counts):
+		v.report(t, "votes", "shows the result %v, but the room has %v", t.counts, poll.Counts)
+	}
+}

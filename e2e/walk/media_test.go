@@ -1,0 +1,157 @@
+package walk
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/sdpscan"
+)
+
+// iceTimeout is the time after which one end of a peer connection notices that the other is gone.
+const iceTimeout = 5 * time.Second
+
+// engine is a media engine whose peer connections carry only data channel messages. Faults of the WebSocket do not
+// affect them.
+type engine struct {
+	bridgetest.Media
+	peers sync.Map // of *serverPeer, by ICE password
+}
+
+func (e *engine) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Peer, error) {
+	fake, err := e.Media.NewPeer(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	p := &serverPeer{Peer: fake.(*bridgetest.Peer)}
+	e.peers.Store(fmt.Sprintf("%x", cfg.ID.Array()), p)
+	return p, nil
+}
+
+type serverPeer struct {
+	*bridgetest.Peer
+	client    atomic.Pointer[clientPeer]
+	connected sync.Once
+}
+
+func (p *serverPeer) Accept(ctx context.Context, answer bridge.SDP) error {
+	err := p.Peer.Accept(ctx, answer)
+	if err == nil {
+		p.connect()
+	}
+	return err
+}
+
+// connect reports the connection and its tracks, once both ends have both SDPs.
+func (p *serverPeer) connect() {
+	p.connected.Do(func() {
+		p.Fire(bridge.PeerChanged{State: bridge.PeerConnected})
+		for _, label := range p.Config.Channels {
+			p.Fire(bridge.PeerChannel{Label: label, Open: true})
+		}
+		p.client.Load().onState(true)
+	})
+	for _, pub := range p.Receives() {
+		p.Fire(bridge.PeerTrack{Pub: pub, Track: bridge.Audio, Live: true})
+	}
+}
+
+func (p *serverPeer) Message(_ string, _ bool, data []byte) error {
+	c := p.client.Load()
+	if c == nil || p.Closed() {
+		return bridge.Errorf(bridge.Closed, "the data channel is not open")
+	}
+	if !c.closed.Load() {
+		c.onMessage(append([]byte(nil), data...))
+	}
+	return nil
+}
+
+func (p *serverPeer) Close() error {
+	if c := p.client.Load(); c != nil {
+		time.AfterFunc(iceTimeout, func() { c.onState(false) })
+	}
+	return p.Peer.Close()
+}
+
+// clientPeer is the client's end of a peer connection. It sends a microphone.
+type clientPeer struct {
+	engine    *engine
+	onState   func(connected bool)
+	onMessage func([]byte)
+	server    atomic.Pointer[serverPeer]
+	closed    atomic.Bool
+}
+
+func (e *engine) newClientPeer() *clientPeer {
+	return &clientPeer{engine: e, onState: func(bool) {}, onMessage: func([]byte) {}}
+}
+
+func (c *clientPeer) Offer(context.Context) (string, error) {
+	return c.describe("actpass", []sdpscan.Section{{Kind: "audio", Mid: "0"}, {Kind: "application", Mid: "1"}}), nil
+}
+
+func (c *clientPeer) Answer(_ context.Context, offer string) (string, error) {
+	var sections []sdpscan.Section
+	for s := range sdpscan.Media(bridge.SDP(offer)) {
+		sections = append(sections, s)
+	}
+	return c.describe("active", sections), c.findServer(offer)
+}
+
+func (c *clientPeer) Accept(_ context.Context, answer string) error {
+	err := c.findServer(answer)
+	if err == nil {
+		go c.server.Load().connect()
+	}
+	return err
+}
+
+func (c *clientPeer) findServer(sdp string) error {
+	_, rest, _ := strings.Cut(sdp, "a=ice-pwd:")
+	password, _, _ := strings.Cut(rest, "\r")
+	found, ok := c.engine.peers.Load(password)
+	if !ok {
+		return fmt.Errorf("no peer connection has the SDP %q", sdp)
+	}
+	p := found.(*serverPeer)
+	p.client.Store(c)
+	c.server.Store(p)
+	return nil
+}
+
+var sdpFormats = map[string]string{
+	"audio":       "UDP/TLS/RTP/SAVPF 111\r\na=rtpmap:111 opus/48000/2\r\na=msid:camera microphone",
+	"video":       "UDP/TLS/RTP/SAVPF 96\r\na=rtpmap:96 VP8/90000",
+	"application": "UDP/DTLS/SCTP webrtc-datachannel",
+}
+
+func (c *clientPeer) describe(setup string, sections []sdpscan.Section) string {
+	sdp := "v=0\r\no=- 1 1 IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\n"
+	for _, s := range sections {
+		sdp += fmt.Sprintf("m=%s 9 %s\r\na=mid:%s\r\na=sendrecv\r\na=setup:%s\r\na=ice-ufrag:%p\r\n", s.Kind, sdpFormats[s.Kind], s.Mid, setup, c)
+	}
+	return sdp
+}
+
+func (c *clientPeer) send(label string, text bool, data []byte) error {
+	p := c.server.Load()
+	if p == nil || p.Closed() {
+		return errUnreachable
+	}
+	p.Fire(bridge.PeerMessage{Label: label, Text: text, Data: data})
+	return nil
+}
+
+func (c *clientPeer) Close() error {
+	c.closed.Store(true)
+	if p := c.server.Load(); p != nil {
+		time.AfterFunc(iceTimeout, func() { p.Fire(bridge.PeerChanged{State: bridge.PeerFailed}) })
+	}
+	return nil
+}
