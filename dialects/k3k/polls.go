@@ -48,6 +48,7 @@ type pollDoc struct {
 	Choices  []choice         `json:"choices"`
 	Duration uint64           `json:"duration"`
 	Started  *stamp           `json:"started,omitempty"`
+	Results  []result         `json:"results,omitempty"` // of a live poll that has votes
 }
 
 type choice struct {
@@ -97,6 +98,9 @@ func pollDocOf(p *bridge.Poll) *pollDoc {
 	d := &pollDoc{ID: p.ID, Topic: p.Topic, Live: p.Live, Multiple: p.Multiple, Duration: toSeconds(p.Ends.Sub(p.Started)), Started: stampOrNil(p.Started)}
 	for i, text := range p.Choices {
 		d.Choices = append(d.Choices, choice{i, text})
+	}
+	if p.Live && p.Voters > 0 {
+		d.Results = resultsOf(p).Results
 	}
 	return d
 }
@@ -163,7 +167,12 @@ func (ms *membership) onPollChanged(_ context.Context, e bridge.PollChanged) err
 	case !known && p.IsRunning():
 		d := pollDocOf(p)
 		d.Started = nil // the envelope carries the time
-		return ms.handler.send(nsPolls, "started", d)
+		hasVotes := d.Results != nil
+		d.Results = nil // the page ignores them in this message
+		if err := ms.handler.send(nsPolls, "started", d); err != nil || !hasVotes {
+			return err
+		}
+		return ms.handler.send(nsPolls, "live_update", resultsOf(p))
 	}
 	return nil
 }
