@@ -96,7 +96,7 @@ func (f *Fallback) findLocal(key recordKey) (r copiedRecord, err error) {
 	var value any
 	if w, ok := f.written[key.ID]; ok && key.Kind == kindRevocation {
 		value, r.Known, r.Age = w.value, true, time.Since(w.at)
-	} else if value, r.Known = f.findUnstored(key); !r.Known {
+	} else if value, r.Known = f.findHeldTicket(key); !r.Known {
 		r.Age = time.Since(f.copied.at)
 		value, r.Known, err = f.copied.find(key, f.crypt)
 	}

@@ -54,6 +54,31 @@ func TestFallback(t *testing.T) {
 	})
 }
 
+func TestCopiedTicketIsRedeemedOnce(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx := t.Context()
+		f := store.NewFallback(db, store.FallbackConfig{Down: func() bool { return false }, Peers: func() []store.Peer { return nil }})
+		all := []bridge.Secret{"unused", "used here", "used elsewhere"}
+		for _, ticket := range all {
+			ok(t, f.Tickets().Put(ctx, ticket, []byte("claims"), time.Now().Add(time.Hour)))
+			f.CopyTicket(ticket, []byte("claims"), time.Hour)
+		}
+		must(f.Tickets().Take(ctx, "used here"))(t)
+		must(db.Tickets().Take(ctx, "used elsewhere"))(t)
+		_, err := f.Tickets().Get(ctx, "used elsewhere")
+		fails(t, bridge.NotFound, err)
+		f.CopyTicket("used elsewhere", nil, 0)
+		ok(t, db.Close())
+
+		same(t, string(must(f.Tickets().Take(ctx, "unused"))(t)), "claims")
+		for _, ticket := range all {
+			if _, err := f.Tickets().Take(ctx, ticket); err == nil {
+				t.Errorf("the ticket %q was redeemed twice", string(ticket))
+			}
+		}
+	})
+}
+
 func TestCopiedRevocationHoldsWithoutAPeer(t *testing.T) {
 	forEachDB(t, func(t *testing.T, db *store.DB) {
 		ctx, log := t.Context(), slog.New(slog.DiscardHandler)

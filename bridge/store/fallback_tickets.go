@@ -55,6 +55,9 @@ func (f *Fallback) readTicket(ctx context.Context, kind string, ticket bridge.Se
 	f.mu.Lock()
 	value, ok := f.findUnstored(key)
 	f.mu.Unlock()
+	if kind == kindTake {
+		defer f.CopyTicket(ticket, nil, 0)
+	}
 	if !ok {
 		return readOrFind(ctx, f, key, func(ctx context.Context) ([]byte, error) { return read(ctx, ticket) })
 	}
@@ -63,6 +66,32 @@ func (f *Fallback) readTicket(ctx context.Context, kind string, ticket bridge.Se
 		return err
 	})
 	return value, nil
+}
+
+// copyPrefix separates the copies of stored tickets from the other keys of Fallback.unstored.
+const copyPrefix = "copy "
+
+// CopyTicket keeps a stored ticket readable if an outage starts within life. A life of 0 deletes the copy. The caller
+// must do that when it learns that another node has redeemed the ticket.
+func (f *Fallback) CopyTicket(ticket bridge.Secret, value []byte, life time.Duration) {
+	key := copyPrefix + f.crypt.hash(ticket)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.deleteUnstored(key)
+	if life > 0 && f.unstoredBytes < maxUnstoredBytes/2 { // the other half is for the joins during an outage
+		f.unstored[key] = timedValue{slices.Clone(value), time.Now().Add(life)}
+		f.unstoredBytes += unstoredOverhead + len(value)
+	}
+}
+
+// findHeldTicket returns an unstored ticket, or else the copy of a stored one. It requires f.mu.
+func (f *Fallback) findHeldTicket(key recordKey) ([]byte, bool) {
+	copied, isCopied := f.findUnstored(recordKey{key.Kind, copyPrefix + key.ID})
+	value, isUnstored := f.findUnstored(key)
+	if isUnstored {
+		return value, true
+	}
+	return copied, isCopied
 }
 
 // findUnstored requires f.mu.

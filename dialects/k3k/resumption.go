@@ -35,6 +35,24 @@ func (srv *server) storeOrHold(ctx context.Context, token string, v any, life ti
 	return err
 }
 
+// lostCopyLife covers the page's first attempts to reconnect. It is short, because a closed connection does not learn
+// that its token has been redeemed.
+const lostCopyLife = 15 * time.Second
+
+// ticketCopier is implemented by store.Fallback.
+type ticketCopier interface {
+	CopyTicket(ticket bridge.Secret, value []byte, life time.Duration)
+}
+
+// copyResumption keeps a token valid if an outage of the store starts within life. A life of 0 deletes the copy.
+func (srv *server) copyResumption(r resumptionRecord, life time.Duration) {
+	copier, ok := srv.env.Store.(ticketCopier)
+	value, err := json.Marshal(r)
+	if ok && err == nil {
+		copier.CopyTicket(bridge.Secret(r.Resumption), value, life)
+	}
+}
+
 // loadResumption returns the record of a token. It returns NotFound for a redeemed token that a concurrent renewal has
 // stored again.
 func (srv *server) loadResumption(ctx context.Context, token string) (*resumptionRecord, error) {
@@ -101,6 +119,7 @@ func readRecord(data []byte, err error) (*resumptionRecord, error) {
 func (h *connHandler) storeResumption(ctx context.Context) {
 	r := resumptionRecord{ticketClaims: h.claims, Unfinished: true}
 	r.Admitted = false // the client can still be kicked
+	h.server.copyResumption(r, resumeLife)
 	if err := h.server.storeOrHold(ctx, r.Resumption, r, restartLife); err != nil {
 		h.conn.Log.Warn("could not store resumption token", "err", err) // the client will not be able to resume
 	}
@@ -132,10 +151,11 @@ func (h *connHandler) renewResumption(ctx context.Context) error {
 
 // releaseResumption stores the final state of a connection, which cause has ended, in its resumption token.
 func (h *connHandler) releaseResumption(ctx context.Context, cause error) {
+	r, life := resumptionRecord{ticketClaims: h.claims}, resumeLife
 	if h.isRedeemed(ctx) {
+		h.server.copyResumption(r, 0)
 		return
 	}
-	r, life := resumptionRecord{ticketClaims: h.claims}, resumeLife
 	hangup, ok := errors.AsType[*dialects.Hangup](cause)
 	if ok && hangup.Code == websocket.CloseNormalClosure {
 		r.Consent = bridge.ConsentUnknown // the page hangs up
@@ -145,6 +165,7 @@ func (h *connHandler) releaseResumption(ctx context.Context, cause error) {
 	if r.Dismissal != nil {
 		life = restartLife // without the token, the page would join as a new participant
 	}
+	h.server.copyResumption(r, lostCopyLife)
 	if err := h.server.storeOrHold(ctx, r.Resumption, r, life); err != nil {
 		h.baseLog.Warn("could not release resumption token", "err", err)
 	}
