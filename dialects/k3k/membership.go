@@ -2,6 +2,7 @@ package k3k
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -141,7 +142,21 @@ func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) e
 			return err
 		}
 	}
-	return ms.sendFocus()
+	return errors.Join(ms.sendFocus(), ms.repeatWaitingList(at.Knocking))
+}
+
+// repeatWaitingList announces the participants who wait although the waiting room is off. The web frontend then ignores
+// the list in join_success.
+func (ms *membership) repeatWaitingList(knocking []bridge.Participant) error {
+	if ms.room.WaitingRoom || !ms.handler.modern || !ms.me.isModerator() {
+		return nil
+	}
+	for _, p := range knocking {
+		if err := ms.handler.send(nsModeration, "joined_waiting_room", person{ID: p.ID, Control: newMember(p).control()}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // announceFirst marks the media sessions of join_success as announced, and returns the others.
