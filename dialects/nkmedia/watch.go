@@ -163,6 +163,9 @@ func (h *connHandler) watchRoom(ctx context.Context, room bridge.RoomID, news bo
 
 // start sends events for the members that are not settled and, if news is set, for the room.
 func (w *watch) start(ctx context.Context, news bool) error {
+	if err := w.stopDeparted(); err != nil {
+		return err
+	}
 	if news {
 		if err := w.sendConfEvent("created", confOf(w.session.At.Room).created()); err != nil {
 			return err
@@ -307,8 +310,7 @@ func (w *watch) onRoomChanged(ctx context.Context, room bridge.Info) error {
 	if isOpen || w.inRoom(w.room) || w.controls {
 		return nil
 	}
-	w.leave(ctx, w.session)
-	return w.onLost(ctx, nil)
+	return w.suspend(ctx)
 }
 
 // docEnd marks a room that an NkMEDIA client is about to destroy. It is a room document, so that a watch that
