@@ -17,7 +17,7 @@ func newAhoyPage(t *tab) app { return &ahoyPage{tab: t} }
 func (a *ahoyPage) run() {
 	cfg := client.Config{URL: "ws://" + siteHost + "/ahoy/", Dialer: a.dialer(), Blind: true}
 	cfg.Peers = func(context.Context, client.Use) (client.Negotiator, error) {
-		return ahoyPeer{a.site.engine.newClientPeer()}, nil
+		return ahoyPeer{a.newClientPeer()}, nil
 	}
 	c, err := fetch(a.tab, func() (*client.Client, error) {
 		return client.Join(a.ctx, cfg, client.Ticket{Room: roomName, Name: a.name})

@@ -25,7 +25,7 @@ func newAsnApp(t *tab) app { return &asnApp{tab: t} }
 func (a *asnApp) run() {
 	cfg := client.Config{URL: "ws://" + siteHost + "/asn/ws", Dialer: a.dialer()}
 	cfg.Peers = func(context.Context, client.Use) (client.Negotiator, error) {
-		return asnPeer{a.site.engine.newClientPeer()}, nil
+		return asnPeer{a.newClientPeer()}, nil
 	}
 	for delay := time.Duration(0); a.sleep(delay); delay = time.Second {
 		ticket := client.Ticket{Conference: roomName, Name: a.name, Session: a.session}

@@ -142,7 +142,7 @@ func (l *liveKitApp) load(join *livekit.JoinResponse) {
 	l.enter()
 	clear(l.others)
 	l.resumes, l.failures, l.publishing, l.track = true, 0, false, ""
-	l.up, l.down = l.site.engine.newClientPeer(), l.site.engine.newClientPeer()
+	l.up, l.down = l.newClientPeer(), l.newClientPeer()
 	l.up.onMessage, l.down.onMessage = l.receivePacket, l.receivePacket
 	l.self = join.Participant
 	l.update(append(join.OtherParticipants, join.Participant))

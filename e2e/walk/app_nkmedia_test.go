@@ -19,7 +19,7 @@ func newNkMediaApp(t *tab) app { return &nkMediaApp{tab: t} }
 func (n *nkMediaApp) run() {
 	cfg := client.Config{URL: "ws://" + siteHost + "/nkmedia/", Dialer: n.dialer(), Blind: true}
 	cfg.Peers = func(context.Context, client.Use) (client.Negotiator, error) {
-		return n.site.engine.newClientPeer(), nil
+		return n.newClientPeer(), nil
 	}
 	c, err := fetch(n.tab, func() (*client.Client, error) {
 		return client.Join(n.ctx, cfg, client.Ticket{Conf: roomName, User: n.name, Pass: "any"})

@@ -81,7 +81,7 @@ func (o *openTalk) connect() error {
 	}
 	if cfg.Latest {
 		cfg.Peers = func(context.Context, client.Session, bool) (client.Negotiator, error) {
-			return o.site.engine.newClientPeer(), nil
+			return o.newClientPeer(), nil
 		}
 	}
 	c, err := fetch(o.tab, func() (*client.Client, error) { return client.Join(o.ctx, cfg, pass) })

@@ -60,9 +60,13 @@ func (s *spreedPage) apply(e client.Entry) {
 			s.setUser(u.ID, decode[struct{ DisplayName string }](u.Status).DisplayName)
 		}
 	case "error":
-		if !s.online { // the page does not repeat a refused Hello
-			s.end(string(e.Doc))
-		}
+		mine := s.changes
+		s.spawn(func() {
+			s.sleep(5 * time.Second)
+			if !s.online && mine == s.changes { // the page repeats a refused Hello only on a new connection
+				s.end(string(e.Doc))
+			}
+		})
 	case "joined", "status":
 		s.setUser(e.From, e.Name)
 	case "left":
@@ -135,7 +139,7 @@ func (s *spreedPage) write(id, text string) error {
 type spreedPeer struct{ *clientPeer }
 
 func (s *spreedPage) newPeer(_ context.Context, cfg client.PeerConfig) (client.Peer, error) {
-	p := s.site.engine.newClientPeer()
+	p := s.newClientPeer()
 	p.onMessage = func(data []byte) { cfg.Notify(client.PeerEvent{What: client.PeerMessage, Data: data}) }
 	p.onState = func(connected bool) {
 		events := []client.What{client.PeerShut, client.PeerDisconnected}

@@ -40,7 +40,7 @@ type viewChat struct{ ID, Text string }
 
 func newMeetingView(t *tab) app {
 	return &meetingView{
-		tab: t, read: map[string]bool{}, groups: map[string]string{}, streams: map[string]viewStream{}, downlink: t.site.engine.newClientPeer(),
+		tab: t, read: map[string]bool{}, groups: map[string]string{}, streams: map[string]viewStream{}, downlink: t.newClientPeer(),
 		credentials: object{"room": roomName, "name": t.name, "password": t.password, "key": t.browser, "visit": rand.Text()},
 	}
 }
@@ -228,7 +228,7 @@ func (v *meetingView) showChat(line viewChat) {
 
 func (v *meetingView) publish() {
 	v.uplink = nil
-	peer := v.site.engine.newClientPeer()
+	peer := v.newClientPeer()
 	offer, _ := peer.Offer(v.ctx)
 	reply, err := v.fetchReply("publish", object{"audio": v.audioState(), "sdp": offer})
 	if err == nil {

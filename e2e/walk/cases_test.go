@@ -26,9 +26,12 @@ var cases = map[string]plan{
 	"LiveKit agrees with the room about its hand": "livekit1 | hand livekit1 | drain 0",
 	"a kick outlasts a stall":                     "k3k1 spreed1 | stall k3k1, stall spreed1, kick k3k1, kick spreed1 | join-all",
 
-"OpenTalk returns at the start of an outage": "cluster waiting_room k3k1 k3k2 | reset k3k1, wait 1s, outage, roam k3k2, say host, wait 20s",
-"OpenTalk gets a poll's live result": "k3k1 | poll | vote host 1 | reset k3k1",
-"LiveKit gets the lines of a failover": "cluster livekit1 | crash 1, say host",
+	"OpenTalk returns at the start of an outage":       "cluster waiting_room k3k1 k3k2 | reset k3k1, wait 1s, outage, roam k3k2, say host, wait 20s",
+	"OpenTalk gets a poll's live result":               "k3k1 | poll | vote host 1 | reset k3k1",
+	"LiveKit gets the lines of a failover":             "cluster livekit1 | crash 1, say host",
+	"LiveKit misses a departure from its group":        "spreed1 livekit1 | open-groups 1, stall livekit1, kick spreed1",
+	"OpenTalk lists a guest who was sent back":         "chair view1 | send-back view1 | reset chair",
+	"NkMEDIA returns to its group past a waiting room": "waiting_room chair nkmedia1 nkmedia2 | open-groups 1, crash 1 | leave chair | join-all",
 }
 
 func TestCases(t *testing.T) {

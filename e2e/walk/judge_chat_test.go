@@ -75,7 +75,8 @@ func (v *verdict) mustRead(t *tab, l *chatLine) bool {
 
 // checkHistory checks that a newcomer to the main room has the stored lines.
 func (v *verdict) checkHistory(t *tab, self member) {
-	isNewcomer := t.opened == v.burst.number && self.room == mainRoom
+	wasMoved := t.facts[roomFact] != nil // a move brings no history
+	isNewcomer := t.opened == v.burst.number && self.room == mainRoom && !wasMoved
 	if !isNewcomer || !t.kind.can(chatting) || !t.kind.can(readingHistory) {
 		return
 	}

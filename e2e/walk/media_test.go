@@ -16,8 +16,8 @@ import (
 // iceTimeout is the time after which one end of a peer connection notices that the other is gone.
 const iceTimeout = 5 * time.Second
 
-// engine is a media engine whose peer connections carry only data channel messages. Faults of the WebSocket do not
-// affect them.
+// engine is a media engine whose peer connections carry only data channel messages. A fault of the client's network
+// delays those from the server.
 type engine struct {
 	bridgetest.Media
 	peers sync.Map // of *serverPeer, by ICE password
@@ -29,6 +29,7 @@ func (e *engine) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Pee
 		return nil, err
 	}
 	p := &serverPeer{Peer: fake.(*bridgetest.Peer)}
+	p.StallChannels(true) // see deliver
 	e.peers.Store(fmt.Sprintf("%x", cfg.ID.Array()), p)
 	return p, nil
 }
@@ -37,6 +38,9 @@ type serverPeer struct {
 	*bridgetest.Peer
 	client    atomic.Pointer[clientPeer]
 	connected sync.Once
+
+	mu        sync.Mutex
+	delivered int // messages
 }
 
 func (p *serverPeer) Accept(ctx context.Context, answer bridge.SDP) error {
@@ -61,15 +65,31 @@ func (p *serverPeer) connect() {
 	}
 }
 
-func (p *serverPeer) Message(_ string, _ bool, data []byte) error {
+func (p *serverPeer) Message(label string, text bool, data []byte) error {
 	c := p.client.Load()
 	if c == nil || p.Closed() {
 		return bridge.Errorf(bridge.Closed, "the data channel is not open")
 	}
-	if !c.closed.Load() {
-		c.onMessage(append([]byte(nil), data...))
+	defer p.deliver(c)
+	return p.Peer.Message(label, text, data)
+}
+
+// deliver passes the queued messages on as soon as the client is reachable. Until then, they are unacknowledged.
+func (p *serverPeer) deliver(c *clientPeer) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case c.closed.Load() || p.Closed():
+	case c.route.cuts.Load() > 0:
+		time.AfterFunc(500*time.Millisecond, func() { p.deliver(c) })
+	default:
+		p.StallChannels(false)
+		p.StallChannels(true)
+		for _, m := range p.Messages()[p.delivered:] {
+			c.onMessage(m.Data)
+			p.delivered++
+		}
 	}
-	return nil
 }
 
 func (p *serverPeer) Close() error {
@@ -81,15 +101,15 @@ func (p *serverPeer) Close() error {
 
 // clientPeer is the client's end of a peer connection. It sends a microphone.
 type clientPeer struct {
-	engine    *engine
+	route     *route
 	onState   func(connected bool)
 	onMessage func([]byte)
 	server    atomic.Pointer[serverPeer]
 	closed    atomic.Bool
 }
 
-func (e *engine) newClientPeer() *clientPeer {
-	return &clientPeer{engine: e, onState: func(bool) {}, onMessage: func([]byte) {}}
+func (r *route) newClientPeer() *clientPeer {
+	return &clientPeer{route: r, onState: func(bool) {}, onMessage: func([]byte) {}}
 }
 
 func (c *clientPeer) Offer(context.Context) (string, error) {
@@ -115,7 +135,7 @@ func (c *clientPeer) Accept(_ context.Context, answer string) error {
 func (c *clientPeer) findServer(sdp string) error {
 	_, rest, _ := strings.Cut(sdp, "a=ice-pwd:")
 	password, _, _ := strings.Cut(rest, "\r")
-	found, ok := c.engine.peers.Load(password)
+	found, ok := c.route.site.engine.peers.Load(password)
 	if !ok {
 		return fmt.Errorf("no peer connection has the SDP %q", sdp)
 	}
