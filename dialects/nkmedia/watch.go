@@ -163,9 +163,6 @@ func (h *connHandler) watchRoom(ctx context.Context, room bridge.RoomID, news bo
 
 // start sends events for the members that are not settled and, if news is set, for the room.
 func (w *watch) start(ctx context.Context, news bool) error {
-	if err := w.stopDeparted(); err != nil {
-		return err
-	}
 	if news {
 		if err := w.sendConfEvent("created", confOf(w.session.At.Room).created()); err != nil {
 			return err
@@ -178,7 +175,7 @@ func (w *watch) start(ctx context.Context, news bool) error {
 		}
 	}
 	w.syncReader(ctx)
-	return nil
+	return w.stopDeparted()
 }
 
 // visibleMembers returns the members that represent a participant. It omits this client's own reader.
