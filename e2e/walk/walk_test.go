@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	gateSeeds  = 40
+	gateSeeds  = 26
 	shortSeeds = 4
 )
 
