@@ -135,5 +135,6 @@ func (m *returnMeeting) keepConsent() {
 	}
 	m.await("main room", func() bool { return m.isGuestInMainRoom() && m.listsHost() })
 	m.await("consent after the return", m.hasConsent)
-	m.await("reminder", func() bool { return m.count("chat", "because you consented earlier") == 1 })
+	want := map[string]int{"opentalk": 1, "spreed": 2}[m.guest.kind] // Spreed's page still has the confirmation of the consent
+	m.await("reminder", func() bool { return m.count("chat", "To be left out, send /consent no") == want })
 }
