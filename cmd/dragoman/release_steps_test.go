@@ -23,6 +23,10 @@ func collectAnswers(t *testing.T, binary, dir string) answers {
 	}
 	if hasHostsData(dir) {
 		n.askAboutAdditionsOf060()
+		wait(t, "the files of the stopped recording", func() bool { // only a finished one can be deleted
+			state := n.do("GET /api/v1/recorder/$running").get("state")
+			return state != "active" && state != "ending"
+		})
 	}
 	n.stop()
 	n.ask("dragoman store backup $tmp/backup", "dragoman store check $tmp/backup -o json", "dragoman store erase-user file:joe")
