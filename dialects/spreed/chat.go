@@ -26,11 +26,6 @@ func (h *connHandler) onChat(ctx context.Context, r wire.Request) error {
 		return nil
 	}
 	c := *r.Chat
-	if c.To == "" && c.Chat.Message != "" {
-		if err := h.unblockChat(); err != nil {
-			return err
-		}
-	}
 	if !c.Chat.NoEcho {
 		if err := h.unicast(address{id: h.me}, h.id, c); err != nil {
 			return err
@@ -265,9 +260,6 @@ func (m *meeting) onSaid(e bridge.Said) error {
 		x.update(p)
 	}
 	if e.To.IsZero() {
-		if err := m.handler.unblockChat(); err != nil {
-			return err
-		}
 		return m.broadcastShared(x, [4]any{e.At, e.Text, extra, spreed}, func() any { return wire.Chat{Type: wire.TypeChat, Chat: &msg} })
 	}
 	if raw, ok := e.Attrs[attrChannel]; ok && m.calls.trySendOnce(x, e.ID, []byte(raw)) {

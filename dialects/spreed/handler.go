@@ -53,7 +53,7 @@ type connHandler struct {
 	leaving   bool           // a new connection has taken the session over
 
 	reconnects time.Time // bridge.JoinRequest.Reconnects for the Hello that a client repeats by itself; may be zero
-	dropsChat  time.Time // until when the page may drop room chat; see unblockChat
+	dropsChat  bool      // see unblockChat
 }
 
 // pendingResume is a room membership that a reconnected client may resume.
@@ -84,7 +84,7 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 		h.me, h.user, h.loggedIn = who.id, who.user, who.issued
 		h.returning = true
 		h.reconnects = who.issued
-		h.dropsChat = time.Now().Add(chatGroupTime)
+		h.dropsChat = h.isPage()
 		h.watchLogin()
 		if err := h.takeOver(ctx); err != nil {
 			return err

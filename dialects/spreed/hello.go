@@ -36,6 +36,7 @@ func (h *connHandler) onHello(ctx context.Context, r wire.Request) error {
 	}
 	if h.names.disabled(t.key) {
 		h.reconnects = time.Time{} // the page was in no room
+		h.dropsChat = false
 		return h.refuseJoin(t, newError(codeNoDefaultRoom, "this server has no default room"))
 	}
 	if e := h.checkCode(&t); e != nil {

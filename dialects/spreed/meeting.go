@@ -117,6 +117,9 @@ func (m *meeting) sendWelcome(ctx context.Context, iid string) error {
 	if err := m.calls.sendConference(ctx); err != nil {
 		return err
 	}
+	if err := m.unblockChat(); err != nil {
+		return err
+	}
 	return m.syncRelay(ctx)
 }
 

@@ -70,7 +70,6 @@ func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
 // sendNotice sends a chat line from a session that joins for this one message. Clients open
 // their chat only for messages of others, and show only the names of known sessions.
 func (m *meeting) sendNotice(n bridge.Notice) error {
-	m.handler.dropsChat = time.Time{}
 	p := notice.NewSender(notice.ServerName)
 	x := &member{memberState: memberState{id: m.handler.ids.of(p)}}
 	x.update(p)

@@ -44,6 +44,7 @@ func (h *connHandler) reportKick(t joinAttempt) error {
 func (m *meeting) welcomeAlone(iid string, reason bridge.Notice) error {
 	h := m.handler
 	h.returning = false
+	h.dropsChat = false
 	if h.isPage() && !h.wantsSessionEvents {
 		if err := h.sendByeFrom(""); err != nil { // ends all calls
 			return err
@@ -58,14 +59,15 @@ func (m *meeting) welcomeAlone(iid string, reason bridge.Notice) error {
 	return m.sendNotice(reason)
 }
 
-// unblockChat precedes a line of room chat. After a reconnection, the page drops the lines of the last sender that it has
-// shown, until it shows one of another sender (PROTOCOL.md 14.15).
-func (h *connHandler) unblockChat() error {
-	isAffected := h.isPage() && !h.wantsSessionEvents && time.Now().Before(h.dropsChat)
-	if !isAffected || h.meeting == nil || !h.cfg.Notes {
+// unblockChat follows the Welcome of a reconnection. The page then drops the lines of the last sender that it has shown,
+// even its own, until it shows one of another sender (PROTOCOL.md 14.15).
+func (m *meeting) unblockChat() error {
+	h := m.handler
+	if !h.dropsChat || h.wantsSessionEvents || !h.cfg.Notes {
 		return nil
 	}
-	return h.meeting.sendNotice(bridge.NewNotice("notice.spreed.reconnected"))
+	h.dropsChat = false
+	return m.sendNotice(bridge.NewNotice("notice.spreed.reconnected"))
 }
 
 // endDeadCalls ends the calls that a returning client had through its previous node. The client would keep them, and

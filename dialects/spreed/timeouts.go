@@ -30,5 +30,4 @@ const (
 	storeTimeout       = time.Second         // for reading or writing that list
 	closeDelay         = time.Second         // for the last data channel message to arrive before the close
 	secondTrackTimeout = time.Second         // for a client's second track to start after its first
-	chatGroupTime      = 65 * time.Second    // until a page has ended its group of one sender's chat lines
 )
