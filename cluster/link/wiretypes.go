@@ -12,6 +12,7 @@ import (
 func wireTypes() map[string]any {
 	all := messages()
 	maps.Copy(all, commands())
+	maps.Copy(all, meetingCommands())
 	maps.Copy(all, events())
 	return all
 }
@@ -112,7 +113,11 @@ func commands() map[string]any {
 		"CloseRoom":        bridge.CloseRoom{},
 		"Touch":            bridge.Touch{},
 		"ReportCongestion": bridge.ReportCongestion{},
+	}
+}
 
+func meetingCommands() map[string]any {
+	return map[string]any{
 		"SendCaption":     bridge.SendCaption{},
 		"ReportCaptions":  bridge.ReportCaptions{},
 		"RequestCaptions": bridge.RequestCaptions{},
