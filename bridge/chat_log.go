@@ -14,10 +14,24 @@ type chatLog struct {
 	recent      RecentChat
 	catchUp     CatchUpLimit
 	origin, seq uint64    // Said.Origin and the last Said.Seq of this instance
+	started     time.Time // of this instance
 	merged      bool      // has taken over the chat of another instance
 	from        time.Time // Checkpoint.ChatFrom before a restart
 	archive     *archive  // persists the chat; may be nil
 	boundary    Stamp     // no new message is dated earlier; see drawBoundary
+}
+
+// missedSince returns the time from which a member lacks the messages that this instance lacks. An earlier connection has
+// received those from before both the instance and the current connection.
+func (c *chatLog) missedSince(m *member) time.Time {
+	since := m.since
+	if c.started.Before(since) {
+		since = c.started
+	}
+	if m.Joined.After(since) {
+		return m.Joined
+	}
+	return since
 }
 
 // alreadySaid reports whether a message was delivered by another instance of the room. The sender's node may

@@ -152,7 +152,7 @@ func (r *room) mergeChat(s State) {
 	r.chat.recent.merge(missed.Messages, s.Marks, r.chat.catchUp)
 	r.chat.merged = true
 	// Members whose nodes have yet to attach compare their own copy of the chat then.
-	hasGap := func(m *member) bool { return !m.waiting && !m.out.discards() && missed.HasGap(m.Joined) }
+	hasGap := func(m *member) bool { return !m.waiting && !m.out.discards() && missed.HasGap(r.chat.missedSince(m)) }
 	if slices.ContainsFunc(r.members.order, hasGap) {
 		r.count.chatGaps.Add(1)
 		r.log.Warn(chatGapWarning)
@@ -164,7 +164,7 @@ func (r *room) mergeChat(s State) {
 			r.chat.stored = append(r.chat.stored, said)
 			r.chat.bytes += said.size()
 		}
-		r.broadcastIf(said, func(m *member) bool { return missed.IsFor(said, m.Joined) })
+		r.broadcastIf(said, func(m *member) bool { return missed.IsFor(said, r.chat.missedSince(m)) })
 	}
 	slices.SortStableFunc(r.chat.stored, compareTimes)
 	r.chat.trim(r.spec.KeepChat)

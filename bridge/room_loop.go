@@ -18,7 +18,7 @@ func newRoom(s Spec, mailbox int, log *slog.Logger, count *counters) *room {
 		members:  memberTable{byID: map[ParticipantID]*member{}},
 		pubs:     map[PublicationID]*publication{},
 		docs:     documents{byKey: map[string]Doc{}},
-		chat:     chatLog{origin: rand.Uint64() | 1},
+		chat:     chatLog{origin: rand.Uint64() | 1, started: time.Now()},
 		created:  time.Now(),
 	}
 	r.meeting = r.newMeeting()

@@ -316,12 +316,15 @@ func (mb *member) resync(m bridge.Member, events []bridge.Event, now *mirror) {
 
 // deliverMissed delivers the chat messages that the client has missed, and reports whether a gap remains. The caller
 // holds the mutex.
-func (mb *member) deliverMissed(missed bridge.MissedChat) (gap bool) {
-	if gap = missed.HasGap(mb.self.Joined); gap {
+func (mb *member) deliverMissed(missed bridge.MissedChat, since time.Time) (gap bool) {
+	if mb.self.Joined.After(since) {
+		since = mb.self.Joined
+	}
+	if gap = missed.HasGap(since); gap {
 		mb.deliver(bridge.ChatGap{})
 	}
 	for _, said := range missed.Messages {
-		if missed.IsFor(said, mb.self.Joined) {
+		if missed.IsFor(said, since) {
 			mb.deliver(said)
 		}
 	}

@@ -26,6 +26,10 @@ type mirror struct {
 	gone     []bridge.Departed
 
 	activities bridge.Activities
+
+	// started is when enter initialized the mirror, or zero. recent lacks the earlier messages, which a member may have
+	// received through another node before it resumed on this one.
+	started time.Time
 }
 
 // mirrorOf builds a mirror from a room's state.
@@ -59,6 +63,7 @@ func (m *mirror) enter(at bridge.Snapshot) {
 	m.people, m.pubs = slices.Clone(at.Participants), slices.Clone(at.Publications)
 	m.chat, m.docs, m.inGroups = slices.Clone(at.Chat), slices.Clone(at.Docs), slices.Clone(at.Elsewhere)
 	m.knocking, m.recent, m.gone = slices.Clone(at.Knocking), bridge.RecentChat{}, at.Gone
+	m.started = time.Now()
 	for _, said := range at.Chat {
 		m.recent.Add(said, m.catchUp)
 	}

@@ -250,6 +250,7 @@ func (p *roomProxy) claims() (claims []bridge.Claim, seats []*member) {
 func (p *roomProxy) resync(is bridge.State, seats []*member, taken func(i int) bool) {
 	now := mirrorOf(is, p.mirror.catchUp)
 	events, missed, gap := diffRoom(&p.mirror, &now), p.mirror.recent.Missed(p.mirror.chat, is), false
+	started := p.mirror.started
 	p.mirror, p.known = now, p.at.Epoch
 	for i, mb := range seats {
 		if !taken(i) {
@@ -265,7 +266,7 @@ func (p *roomProxy) resync(is bridge.State, seats []*member, taken func(i int) b
 			if m.Participant.ID == mb.self.ID {
 				inside := !mb.waiting && !m.Waiting // a member that enters now gets the history in its snapshot
 				mb.resync(m, events, &p.mirror)
-				gap = inside && mb.deliverMissed(missed) || gap
+				gap = inside && mb.deliverMissed(missed, started) || gap
 			}
 		}
 	}
