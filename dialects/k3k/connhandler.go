@@ -87,8 +87,8 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 		h.claims.Connected = time.Now()
 	}
 	h.watchLogin()
-	h.storeResumption(ctx)
-	c.After(resumeRenew, h.renewResumption)
+	renewal := h.storeResumption(ctx)
+	c.After(renewal, h.renewResumption)
 	return nil
 }
 

@@ -141,3 +141,14 @@ func (ms *membership) onData(ctx context.Context, e bridge.Data) error {
 	}
 	return ms.handler.reportError(nsModeration, do(ms, ctx, e))
 }
+
+// sendLeftWaitingRoom repeats joined if a breakout room's event has overtaken the main room's, because the web frontend
+// deletes the participant at left_waiting_room.
+func (ms *membership) sendLeftWaitingRoom(id bridge.ParticipantID) error {
+	err := ms.handler.send(nsModeration, "left_waiting_room", idDoc{id})
+	m := ms.members.Get(id)
+	if err != nil || m == nil || !ms.handler.modern {
+		return err
+	}
+	return ms.sendJoined(m)
+}

@@ -183,7 +183,7 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 		}
 		return h.send(nsModeration, "in_waiting_room", nil)
 	case e.Gone:
-		return ms.handler.send(nsModeration, "left_waiting_room", idDoc{e.P.ID})
+		return ms.sendLeftWaitingRoom(e.P.ID)
 	case e.P.NearBan:
 		if err := ms.sendNotice(bridge.NewNotice("notice.k3k.waitingNearBan", "name", e.P.Name)); err != nil {
 			return err

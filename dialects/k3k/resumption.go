@@ -35,6 +35,9 @@ func (srv *server) storeOrHold(ctx context.Context, token string, v any, life ti
 	return err
 }
 
+// heldRenew replaces resumeRenew for a token that is only in this node's memory.
+const heldRenew = 10 * time.Second
+
 // lostCopyLife covers the page's first attempts to reconnect. It is short, because a closed connection does not learn
 // that its token has been redeemed.
 const lostCopyLife = 15 * time.Second
@@ -115,14 +118,22 @@ func readRecord(data []byte, err error) (*resumptionRecord, error) {
 	return r, err
 }
 
-// storeResumption stores the resumption token of an open connection (PROTOCOL.md 5.2).
-func (h *connHandler) storeResumption(ctx context.Context) {
+// storeResumption stores the resumption token of an open connection (PROTOCOL.md 5.2), and returns the time until its
+// renewal.
+func (h *connHandler) storeResumption(ctx context.Context) time.Duration {
 	r := resumptionRecord{ticketClaims: h.claims, Unfinished: true}
 	r.Admitted = false // the client can still be kicked
 	h.server.copyResumption(r, resumeLife)
-	if err := h.server.storeOrHold(ctx, r.Resumption, r, restartLife); err != nil {
-		h.conn.Log.Warn("could not store resumption token", "err", err) // the client will not be able to resume
+	err := h.server.storeToken(ctx, r.Resumption, r, time.Now().Add(restartLife))
+	if err == nil {
+		return resumeRenew
 	}
+	err = h.server.storeToken(ctx, r.Resumption, r, time.Now().Add(resumeLife)) // see storeOrHold
+	if err != nil {
+		h.conn.Log.Warn("could not store resumption token", "err", err) // the client will not be able to resume
+		return resumeRenew
+	}
+	return heldRenew
 }
 
 // isRedeemed reports whether the connection's resumption token has been used.
@@ -144,8 +155,8 @@ func (h *connHandler) renewResumption(ctx context.Context) error {
 	if h.isRedeemed(ctx) {
 		return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 	}
-	h.storeResumption(ctx)
-	h.conn.After(resumeRenew, h.renewResumption)
+	renewal := h.storeResumption(ctx)
+	h.conn.After(renewal, h.renewResumption)
 	return nil
 }
 
