@@ -132,7 +132,11 @@ func (o *openTalk) apply(m client.Message) {
 		if old, ok := o.people[m.ID]; ok {
 			o.setPerson(decode[client.Person](m.Raw), old.place)
 		}
-	case "control/left", "breakout/left", "moderation/left_waiting_room":
+	case "control/left", "breakout/left":
+		if o.people[m.ID].place != waiting {
+			delete(o.people, m.ID)
+		}
+	case "moderation/left_waiting_room":
 		delete(o.people, m.ID)
 	case "breakout/joined":
 		o.setOther(decode[openTalkOther](m.Raw))

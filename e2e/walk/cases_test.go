@@ -31,6 +31,9 @@ var cases = map[string]plan{
 	"LiveKit gets the lines of a failover":             "cluster livekit1 | crash 1, say host",
 	"LiveKit misses a departure from its group":        "spreed1 livekit1 | open-groups 1, stall livekit1, kick spreed1",
 	"OpenTalk lists a guest who was sent back":         "chair view1 | send-back view1 | reset chair",
+	"OpenTalk's token is stored after an outage":       "waiting_room k3k1 | outage, reset k3k1, wait 6s | crash 0",
+	"a failover repeats no line on a new node":         "cluster view1 k3k2 | drain 1 | roam k3k2, roam k3k2, say host | crash 0",
+	"OpenTalk sees an admission to its group":          "chair view1 | open-groups 0 | assign view1 1 | send-back view1 | admit-all",
 	"NkMEDIA returns to its group past a waiting room": "waiting_room chair nkmedia1 nkmedia2 | open-groups 1, crash 1 | leave chair | join-all",
 }
 

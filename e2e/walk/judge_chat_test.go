@@ -11,6 +11,8 @@ type chatLine struct {
 	from, to *tab // to is nil for a public line
 	burst    int
 	sent     bool // the sender's client has reported no error
+
+	beforeStop bool // no node had stopped in its burst yet
 }
 
 var (
@@ -70,7 +72,8 @@ func (v *verdict) mustRead(t *tab, l *chatLine) bool {
 	}
 	together := !t.moved && !l.from.moved && t.startRoom == l.from.startRoom
 	knowsOfGap := v.burst.stopped && t.hasNotice(gapNotice)
-	return together && v.hasReachedServer(l) && !knowsOfGap
+	endedWithNode := l.beforeStop && v.burst.stopped && v.cluster == nil && v.spec.KeepChat == 0 && t.disturbed
+	return together && v.hasReachedServer(l) && !knowsOfGap && !endedWithNode
 }
 
 // checkHistory checks that a newcomer to the main room has the stored lines.

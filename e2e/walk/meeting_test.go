@@ -70,8 +70,8 @@ type walk struct {
 }
 
 type burstState struct {
-	number                   int
-	stopped, crashed, outage bool
+	number          int
+	stopped, outage bool
 }
 
 // play returns the first findings that outlast a burst. It must be called in a synctest bubble.
@@ -174,6 +174,9 @@ func (w *walk) settle() (found []finding) {
 		w.forgetState()
 	}
 	w.repair()
+	if w.burst.outage {
+		pass(10 * time.Second) // the nodes store what they have held in memory
+	}
 	for slices.ContainsFunc(w.persons, func(p *person) bool { return p.cuts.Load() > 0 }) {
 		pass(time.Second)
 	}

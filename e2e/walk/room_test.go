@@ -117,6 +117,7 @@ func (m member) facts() map[fact]string {
 type expectation struct {
 	value   string
 	binding bool
+	applied time.Time // zero if that was in an earlier burst
 }
 
 // expectations is what the judge knows about a tab. Except for kicked, only the walk's goroutine accesses it.
@@ -160,7 +161,7 @@ func (w *walk) sample() {
 		for f, value := range m.facts() {
 			e := p.current.facts[f]
 			if e != nil && !e.binding && !m.ID.IsZero() && strings.HasPrefix(value, e.value) {
-				*e = expectation{value, true}
+				*e = expectation{value, true, time.Now()}
 			}
 		}
 	}
@@ -171,7 +172,7 @@ func (w *walk) closeBurst() {
 	for _, p := range w.persons {
 		t, m := p.current, w.room.find(p.id)
 		for f, value := range m.facts() {
-			t.facts[f] = &expectation{value, true}
+			t.facts[f] = &expectation{value: value, binding: true}
 		}
 		t.startRoom, t.mayEnd, t.moved, t.disturbed = m.room, false, false, false
 		t.locked(func() { t.excused, t.startJoins, t.notices = t.ended != "", t.joins, nil })

@@ -78,7 +78,7 @@ func (s step) newText(prefix string) string {
 }
 
 func (s step) write() {
-	l := &chatLine{text: s.newText("line"), from: s.who, to: s.other, burst: s.burst.number}
+	l := &chatLine{text: s.newText("line"), from: s.who, to: s.other, burst: s.burst.number, beforeStop: !s.burst.stopped}
 	var id string
 	if l.to != nil {
 		s.who.locked(func() { id = s.who.findID(l.to.person) })
@@ -288,11 +288,16 @@ func (s step) stopNode(crash bool) {
 	if s.burst.stopped {
 		return
 	}
-	s.burst.stopped, s.burst.crashed = true, crash
-	if crash {
-		s.crash(s.number % len(s.slots))
-	} else {
+	s.burst.stopped = true
+	if !crash {
 		s.drain(s.number % len(s.slots))
+		return
+	}
+	s.crash(s.number % len(s.slots))
+	for _, p := range s.persons {
+		if e := p.current.facts[handFact]; e != nil && time.Since(e.applied) < time.Second { // no checkpoint has it yet
+			delete(p.current.facts, handFact)
+		}
 	}
 }
 
