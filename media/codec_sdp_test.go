@@ -47,6 +47,14 @@ func TestOpusParametersInTheAnswer(t *testing.T) {
 	}
 }
 
+func TestAnswerHasReducedRTCPOnlyIfOffered(t *testing.T) {
+	s := newSide(t, newEngine(t), bridge.NewParticipantID(), bridge.PeerOptions{})
+	answer, err := s.Answer(testContext(t), clientOffer("a=group:BUNDLE v a\n", "minptime=10\na=rtcp-rsize"))
+	if d := describeSDP(t, answer, err); d.Media[0].ReducedRTCP || !d.Media[1].ReducedRTCP {
+		t.Errorf("only the audio should have a=rtcp-rsize:\n%s", answer)
+	}
+}
+
 func TestClientWithoutBundleKeepsAudio(t *testing.T) {
 	ctx := testContext(t)
 	s := newSide(t, newEngine(t), bridge.NewParticipantID(), bridge.PeerOptions{})

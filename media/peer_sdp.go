@@ -37,7 +37,7 @@ func (p *peer) offerLine(l *line) sdp.Media {
 	// Pion clients never reuse a line that was inactive in two offers.
 	free := l.send == nil && l.out != nil && l.out.named
 	recv := l.receive != nil || l.clientSends || free
-	m := sdp.Media{Kind: l.kind.String(), MID: l.mid}
+	m := sdp.Media{Kind: l.kind.String(), MID: l.mid, ReducedRTCP: true}
 	m.Codecs, m.Extensions = p.codecs.Offer(m.Kind, l.formats, recv)
 	if p.cfg.Simulcast && recv && l.kind == video {
 		if m.RIDs = l.layers; len(m.RIDs) == 0 {
@@ -57,7 +57,7 @@ func (p *peer) answerLines(theirs sdp.Summary) sdp.Summary {
 	for i, at := range p.slots {
 		m := dataLine(at)
 		if l := at.line; l != nil {
-			m = sdp.Media{Kind: l.kind.String(), MID: l.mid, Rejected: l.rejected, RIDs: l.layers}
+			m = sdp.Media{Kind: l.kind.String(), MID: l.mid, Rejected: l.rejected, RIDs: l.layers, ReducedRTCP: theirs.Media[i].ReducedRTCP}
 			m.Codecs, m.Extensions = p.codecs.Answer(theirs.Media[i], l.clientSends)
 			p.setDirection(&m, l, l.clientSends, theirs.Media[i].Direction.Receives())
 		}

@@ -47,6 +47,7 @@ type Media struct {
 	Proto       string
 	Port        int
 	Rejected    bool // port 0 without a=bundle-only
+	ReducedRTCP bool // a=rtcp-rsize (RFC 5506)
 	Direction   Direction
 	Codecs      []Codec
 	RIDs        []RID    // in the order of a=simulcast where there is one
@@ -190,6 +191,8 @@ func (s *section) describe(d *description) Media {
 			if n, err := strconv.ParseUint(a.value, 10, 31); err == nil {
 				m.MaxMessage = int(n)
 			}
+		case "rtcp-rsize":
+			m.ReducedRTCP = true
 		case "extmap":
 			m.extension(a.value)
 		case "ssrc":

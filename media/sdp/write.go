@@ -79,7 +79,9 @@ func (s *section) writeRTP(m *Media) {
 		s.bands = []string{"AS:" + strconv.Itoa(max(1, m.Bitrate/1000)), "TIAS:" + strconv.Itoa(m.Bitrate)}
 	}
 	s.add("rtcp-mux", "")
-	s.add("rtcp-rsize", "")
+	if m.ReducedRTCP {
+		s.add("rtcp-rsize", "")
+	}
 	for _, c := range m.Codecs {
 		s.writeCodec(c)
 	}

@@ -12,7 +12,7 @@ func own() Own {
 		Summary: Summary{Bundle: []string{"v", "d"}, Mixed: true, Lite: true, Media: []Media{
 			{Kind: "audio", MID: "a", Rejected: true},
 			{
-				Kind: "video", MID: "v", Direction: SendRecv, Bitrate: 500_900, Streams: []string{"s"}, SSRCs: []uint32{1, 2},
+				Kind: "video", MID: "v", Direction: SendRecv, Bitrate: 500_900, Streams: []string{"s"}, SSRCs: []uint32{1, 2}, ReducedRTCP: true,
 				Codecs:     []Codec{{Type: 96, Name: "VP8", Rate: 90000, Feedback: []string{"nack pli"}}, {Type: 97, Name: "rtx", Rate: 90000, Params: "apt=96"}},
 				Extensions: map[string]uint16{"urn:b": 3, "urn:a": 10}, RIDs: []RID{{ID: "q", Initial: true}, {ID: "f"}},
 			},
