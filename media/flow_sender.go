@@ -183,6 +183,7 @@ func (snd *sender) applyAllocation(now int64) {
 	rid, _ := snd.target()
 	paused := snd.pausedBy(snd.sub.Wish) || snd.kind == video && snd.sub.Starved()
 	if snd.kind == video {
+		snd.down.PaceSlides(snd.sub.PaceRate())
 		snd.down.SetLimit(snd.limit(), now) // first, so that a start from the cache has the limit
 	}
 	if snd.down.SetTarget(rid, paused) {

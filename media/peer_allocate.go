@@ -54,6 +54,7 @@ func (snd *sender) updateLayers(choices []forward.Choice, now int64) []forward.C
 	for _, c := range choices {
 		snd.sub.Layers = append(snd.sub.Layers, layer.Layer{
 			RID: c.RID, Bitrate: c.Bitrate, Base: c.Base, Middle: c.Middle, Last: time.Duration(c.Last),
+			Bursts: layer.Bursts(c.Bursts),
 		})
 	}
 	isSilent := snd.kind == audio && (!snd.isWanted() || snd.track.Withheld() && !snd.exempt)

@@ -23,6 +23,7 @@ type simulation struct {
 	random  *rand.Rand
 	cameras []*simCamera
 	viewers []*simViewer
+	onStep  func(now int64) // may be nil
 }
 
 const (
@@ -47,6 +48,9 @@ func (s *simulation) run(d time.Duration) {
 	for range d / simStep {
 		<-time.After(simStep)
 		now := s.engine.now()
+		if s.onStep != nil {
+			s.onStep(now)
+		}
 		for _, c := range s.cameras {
 			c.step(now)
 		}

@@ -42,6 +42,7 @@ type simPacket struct {
 	seq, number uint16
 	key, marker bool
 	isProbe     bool // padding on the RTX stream
+	slide       byte // see simSlides
 }
 
 func (v *simViewer) resetCounters(period time.Duration) {
@@ -110,6 +111,7 @@ type simConnection struct {
 	decodedAt     int64
 	frames        int
 	lostAudio     bool // since the last feedback
+	slide         byte // of the last complete frame
 }
 
 func newSimConnection(v *simViewer, p *peer) *simConnection {
@@ -180,6 +182,9 @@ func (c *simConnection) describeVideo(p *forward.Packet) simPacket {
 		out.seq, payload = binary.BigEndian.Uint16(payload), payload[2:]
 	}
 	out.key = len(payload) > 1 && payload[0] == 0x10 && payload[1]&1 == 0
+	if len(payload) > 2 {
+		out.slide = payload[2]
+	}
 	return out
 }
 
@@ -199,6 +204,9 @@ func (c *simConnection) receive(p simPacket) {
 		if q := c.buffer[c.next]; q.marker && p.arrives-q.arrives < int64(time.Second) {
 			c.frames++
 			c.decodedAt = p.arrives
+		}
+		if c.buffer[c.next].marker {
+			c.slide = c.buffer[c.next].slide
 		}
 		delete(c.buffer, c.next)
 	}

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -71,7 +72,7 @@ type Down struct {
 	target     string // rid of the best layer to send; empty: the best there is
 	formats    Formats
 	repairs    Formats   // payload types of retransmissions (RFC 4588)
-	before     []segment // oldest first; at most maxSegments
+	before     []segment // oldest first; see archive
 	pads       []padRun  // oldest first; at most maxPadRuns
 	pace       pace
 	red        red
@@ -79,6 +80,7 @@ type Down struct {
 	blank      blanker
 	announced  int // packets that Announce has sent
 	still      still
+	slides     slidePacer
 	loss       downLoss
 	need       downNeed
 
@@ -98,6 +100,7 @@ type segment struct {
 	pt       uint8
 	limit    Limit
 	shift    shift
+	sent     uint32 // send time of paced packets, in abs-send-time format; 0: each packet's arrival
 }
 
 // repeat records the retransmissions of one packet.
@@ -271,9 +274,12 @@ func (d *Down) stop() {
 
 // archive stores the current segment for retransmissions and late packets.
 func (d *Down) archive(to uint64) {
-	if len(d.before) == maxSegments {
-		copy(d.before, d.before[1:])
-		d.before = d.before[:maxSegments-1]
+	limit := maxSegments
+	if d.isPaced() {
+		limit = maxPacedSegments
+	}
+	if len(d.before) >= limit {
+		d.before = slices.Delete(d.before, 0, len(d.before)-limit+1)
 	}
 	s := d.now
 	s.to = to

@@ -38,8 +38,9 @@ func (d *Down) WantKey(now int64) {
 	if l == nil {
 		l = d.current
 	}
+	isExplained := d.explainsKeyRequest(now)
 	d.mu.Unlock()
-	if l == nil {
+	if l == nil || isExplained {
 		return
 	}
 	// Relays and outlets (exact) request on behalf of many subscribers and are not limited.

@@ -67,6 +67,8 @@ type Layer struct {
 	line     timeline
 	timing   audioTiming
 	counts   reception
+	bursts   burstMeter
+	still    []packet // copy of the key frame, shared by all stills; nil: none
 
 	measured struct {
 		at, times int64
@@ -76,7 +78,8 @@ type Layer struct {
 	parts      partRates
 	switchable atomic.Bool // the stream marks the frames at which temporal layers can be added
 
-	fewKeysUntil atomic.Int64 // see AbandonMissing
+	fewKeysUntil  atomic.Int64 // see AbandonMissing
+	needsDeepRing atomic.Bool  // only Push may resize the ring
 }
 
 // keyFrame locates the start of the last key frame.
@@ -85,11 +88,14 @@ type keyFrame struct {
 	seq   uint64
 	ts    uint32
 	at    int64
+	bytes int // received so far
 }
 
 const (
 	ringVideo = 512
 	ringSound = 32
+	// ringDeep replaces ringVideo once a subscription is paced, or a frame fills half of the ring.
+	ringDeep = 4096
 	// ringLossySound replaces ringSound after a long loss, so that the retransmissions still reach a recording.
 	ringLossySound = maxMissing
 	// restart is the number of consecutive out-of-range packets after which the sender is assumed to have
@@ -162,6 +168,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 		l.counts.duplicates++
 		return nil, false
 	}
+	l.deepenRing()
 	fresh = l.recordArrival(a.At)
 	newest := !l.begun || seq > l.high
 	l.trackSequence(seq, h, a, newest)
@@ -173,6 +180,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	p.ts, p.marker, p.pad = h.TS, h.Marker, h.Padding
 	p.level, p.heard, p.late = a.Level, a.HasLevel, !newest
 	l.inspect(p, newest)
+	l.measureFrame(p)
 	l.counts.add(p, h)
 	return p, fresh
 }
@@ -369,7 +377,11 @@ func (l *Layer) measure(now int64) {
 		}
 		average(&l.rate, l.counts.bytes-m.bytes, passed, parts)
 		l.rate.CompareAndSwap(0, 1) // 0 means unknown, and a static screen is known to cost nothing
+		l.bursts.addRate(l.counts.bytes-m.bytes, passed)
 		l.parts.measure(&l.counts.upper, &m.upper, l.counts.bytes != m.bytes, passed, parts)
+	}
+	if now-l.key.at > stillGap {
+		l.still = nil
 	}
 	m.at, m.bytes, m.upper = now, l.counts.bytes, l.counts.upper
 }

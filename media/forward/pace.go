@@ -21,7 +21,7 @@ const (
 type pace struct {
 	each  int      // packets per tick; 0: maxPace
 	spent int      // packets sent since the last tick
-	queue []uint16 // pending retransmissions; at most maxQueuedRepairs
+	queue []uint16 // pending retransmissions; at most maxQueuedRepairs, or maxCredit for slides
 
 	repairLimit int // see LimitRepairs; in packets
 	repairs     int // packets requested under that limit
@@ -60,7 +60,7 @@ func (d *Down) LimitRepairs(bytes int) {
 
 // countRepair applies LimitRepairs to a requested packet.
 func (d *Down) countRepair(seq uint16) {
-	if d.pace.repairLimit == 0 || d.sound || d.extendOutgoing(seq) < d.over {
+	if d.pace.repairLimit == 0 || d.sound || d.isPaced() || d.extendOutgoing(seq) < d.over {
 		return
 	}
 	d.pace.repairs++
@@ -85,6 +85,10 @@ func (d *Down) Tick(now int64) {
 	d.out.At = now
 	d.sendDeferredKeyRequest(now)
 	d.sendStill(now)
+	if d.isPaced() {
+		d.sendPaced(now)
+		return
+	}
 	d.continueCatchUp()
 	queue := d.pace.queue
 	done := 0
@@ -137,6 +141,10 @@ func (d *Down) catchUpCovers(seq uint64) bool { return d.catchUpNext != 0 && seq
 // continueCatchUp sends the next catch-up packets, in one batch if possible.
 func (d *Down) continueCatchUp() {
 	if d.catchUpNext == 0 || d.current == nil {
+		return
+	}
+	if d.isPaced() {
+		d.scheduleTick()
 		return
 	}
 	g, ok := d.writer.(Gatherer)

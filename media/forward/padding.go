@@ -63,10 +63,8 @@ func (d *Down) padMedia(now int64, packets int, pt uint8) {
 	}
 	run := padRun{from: d.lastOut + 1, to: d.lastOut + uint64(packets), ts: d.lastTS, time: SendTime(now), pt: pt}
 	if d.current != nil {
-		if d.lastIn >= d.now.from {
-			d.archive(d.lastIn)
-		}
-		d.now.from, d.now.delta = d.lastIn+1, int64(run.to)-int64(d.lastIn)
+		d.splitSegment()
+		d.now.delta = int64(run.to) - int64(d.lastIn)
 	}
 	if d.blank.out == d.lastOut {
 		d.blank.out = run.to // the placeholder is still the last frame

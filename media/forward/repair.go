@@ -22,16 +22,26 @@ func (d *Down) Repeat(seqs []uint16, now int64, out any) int {
 		d.countNACK(seq)
 		d.countRepair(seq)
 		switch {
+		case d.isPaced():
+			d.queuePacedRepair(seq, now)
 		case d.pace.left() > 0:
 			n += d.answerNACK(seq, now)
-		case slices.Contains(d.pace.queue, seq):
-		case len(d.pace.queue) < maxQueuedRepairs:
-			d.pace.queue = append(d.pace.queue, seq)
 		default:
-			d.counts.Unrepaired++
+			d.queueRepair(seq, maxQueuedRepairs)
 		}
 	}
 	return n
+}
+
+// queueRepair adds a retransmission to the queue, unless that has limit entries.
+func (d *Down) queueRepair(seq uint16, limit int) {
+	switch {
+	case slices.Contains(d.pace.queue, seq):
+	case len(d.pace.queue) < limit:
+		d.pace.queue = append(d.pace.queue, seq)
+	default:
+		d.counts.Unrepaired++
+	}
 }
 
 // extendOutgoing returns the extended form of an outgoing sequence number.

@@ -40,7 +40,7 @@ func (d *Down) Report(now int64) (ts, packets, octets uint32, ok bool) {
 		if d.recordable && d.current.awaitsReport(now) {
 			return 0, 0, 0, false
 		}
-		ts = d.current.timestampAt(now) + d.now.ts
+		ts = d.current.timestampAt(now) + d.now.ts - d.slides.lag
 	}
 	c := &d.counts
 	if d.repair == 0 {

@@ -34,14 +34,27 @@ func (d *Down) pushOne(l *Layer, p *packet) (switched bool) {
 	case d.held != 0:
 		switched = p.at-d.held > holdLimit && d.switchToHeld(p.at)
 	case !p.picture.begins || d.rejectOutdated(l, p):
-	case d.current != nil && d.open && !d.sound:
+	case d.mustFinishFrame():
 		d.held = max(p.at, 1)
 	default:
 		switched = d.current != nil
-		d.startSegment(l, p)
-		d.forwardPacket(l, p)
+		d.startLayer(l, p)
 	}
 	return switched
+}
+
+// mustFinishFrame reports whether a layer switch waits for the end of a frame. A paced frame may take seconds.
+func (d *Down) mustFinishFrame() bool { return d.current != nil && d.open && !d.sound && !d.isPaced() }
+
+// startLayer starts to send a layer at the first packet of a key frame.
+func (d *Down) startLayer(l *Layer, p *packet) {
+	d.startSegment(l, p)
+	if d.isPaced() {
+		d.catchUpNext = p.seq
+		d.scheduleTick()
+		return
+	}
+	d.forwardPacket(l, p)
 }
 
 // pushCurrent forwards a packet of the current layer. At the end of a frame it switches to a held key frame of the
@@ -115,6 +128,8 @@ func (d *Down) startSegment(l *Layer, p *packet) {
 		d.now.shift = shift{pid: next - v.pid, tl0: d.last.tl0 + 1 - v.tl0, key: d.last.key + 1 - v.key}
 	}
 	d.current, d.lastIn, d.caught, d.catchUpNext, d.held, d.tail = l, p.seq-1, 0, 0, 0, 0
+	d.slides.frame = pacedFrame{}
+	d.slides.lag, d.slides.askedAt = 0, 0
 }
 
 // firstTimestamp returns the outgoing timestamp for a segment's first packet. Without a common sender clock, the
@@ -140,7 +155,7 @@ func (d *Down) alignedTimestamp(l *Layer, p *packet) (uint32, bool) {
 	if was == nil || was.source.clock != l.source.clock || was.Rate != l.Rate {
 		return 0, false
 	}
-	return was.timestampAt(p.at) + d.now.ts - l.timestampAt(p.at) + p.ts, true
+	return was.timestampAt(p.at) + d.now.ts - d.slides.lag - l.timestampAt(p.at) + p.ts, true
 }
 
 // forwardPacket forwards a packet of the current layer.
@@ -216,7 +231,7 @@ func (d *Down) segmentOfOutgoing(out uint64) (s *segment, in uint64) {
 // send rewrites and writes a packet. A late or retransmitted packet does not count as the latest.
 func (d *Down) send(s *segment, p *packet, late bool) {
 	o := &d.out
-	out := d.compose(s, p, p.sent)
+	out := d.compose(s, p, s.sendTime(p))
 	d.recordSent(s, p, out)
 	if !late {
 		d.lastAt, d.open, d.tail = p.at, !o.Marker, 0
@@ -235,6 +250,14 @@ func (d *Down) send(s *segment, p *packet, late bool) {
 		}
 	}
 	d.write(p.picture.begins && !d.sound)
+}
+
+// sendTime returns the abs-send-time of a packet's first transmission.
+func (s *segment) sendTime(p *packet) uint32 {
+	if s.sent != 0 {
+		return s.sent
+	}
+	return p.sent
 }
 
 // compose builds the rewritten packet in d.out and returns its extended sequence number.

@@ -32,6 +32,8 @@ const (
 	smallSize = 192  // bytes; fits 20 ms of G.711, or of Opus at 64 kbit/s
 	// minRetention is the age from which a video payload may be dropped before the ring has wrapped.
 	minRetention = int64(10 * time.Second)
+	// deepRetention replaces minRetention in a ring of ringDeep entries.
+	deepRetention = int64(time.Minute)
 )
 
 // ring keeps the last packets of a layer. A slot's memory is allocated when the
@@ -102,7 +104,11 @@ func (r *ring) buffer(i uint64, size int, now int64) *slot {
 
 // takeSlab returns a slab whose video packets have all expired, or else a new one.
 func (r *ring) takeSlab(now int64) *[slabSize]slot {
-	isRecent := func(p packet) bool { return p.held && now-p.at < minRetention }
+	retention := minRetention
+	if len(r.slots) == ringDeep {
+		retention = deepRetention
+	}
+	isRecent := func(p packet) bool { return p.held && now-p.at < retention }
 	for i, slab := range r.slabs {
 		packets := r.slots[i*slabSize:][:slabSize]
 		if slab == nil || r.small != nil || slices.ContainsFunc(packets, isRecent) {

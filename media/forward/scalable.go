@@ -146,6 +146,7 @@ func (l *Layer) appendChoices(all []Choice, c Choice, split bool) []Choice {
 		c.Base, c.Middle = l.BaseBitrate(), l.bitrateBelow(partTemporal+1)
 	}
 	if !split || n == 1 {
+		c.Bursts = l.readBursts()
 		return append(all, c)
 	}
 	for i := range n {

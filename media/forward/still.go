@@ -8,10 +8,11 @@ import (
 // still sends an occasional key frame to a paused subscription. If bandwidth is lacking, it does so slowly enough that
 // audio does not queue behind it.
 type still struct {
-	rate    int64 // bit/s; 0: stills are off
-	due     int64 // when the next packet may leave, or the next frame be taken
-	eager   bool  // SendStills has started the stills
-	packets []packet
+	rate    int64    // bit/s; 0: stills are off
+	due     int64    // when the next packet may leave, or the next frame be taken
+	eager   bool     // SendStills has started the stills
+	packets []packet // shared with other subscriptions
+	endsAt  int64    // when the last packet is due
 	segment segment
 }
 
@@ -19,7 +20,9 @@ const (
 	// stillGap is the time between two stills. Each may cost all viewers a key frame.
 	stillGap = int64(5 * time.Second)
 	// maxStill is how many packets a still may have. Larger key frames are not shown.
-	maxStill = 128
+	maxStill = 2048
+	// shortStill is the number of unsent packets up to which a still keeps its rate, on which its timestamp depends.
+	shortStill = 64
 	// stillHold is how long the placeholder waits after the stills end, so that it does not flash before the video.
 	stillHold = int64(2 * time.Second)
 	// stillBurst is the longest sending time that one Tick makes up for.
@@ -80,7 +83,7 @@ func (d *Down) stillDue(bps int, now int64) bool {
 	if bps == 0 || s.rate == 0 {
 		*s = still{due: now + stillGap} // the last frame before the pause is the first still
 	}
-	if len(s.packets) == 0 { // the timestamp of a still depends on its rate
+	if len(s.packets) == 0 || len(s.packets) > shortStill {
 		s.rate = int64(bps)
 	}
 	return now >= s.due && len(s.packets) == 0
@@ -93,7 +96,7 @@ func (d *Down) takeStill(l *Layer, now int64) bool {
 	if !d.live || !d.paused || d.still.rate == 0 || d.current != nil || d.formats[l.Format] == NoFormat {
 		return true
 	}
-	frame := l.copyKeyFrame(now - stillGap)
+	frame := l.shareKeyFrame(now - stillGap)
 	if frame == nil {
 		return false
 	}
@@ -102,11 +105,10 @@ func (d *Down) takeStill(l *Layer, now int64) bool {
 	for i := range len(frame) - 1 {
 		complete += d.still.timeFor(&frame[i])
 	}
-	for i := range frame {
-		frame[i].at = complete
-	}
-	d.still.due = now
-	d.startSegment(l, &frame[0])
+	first := frame[0]
+	first.at = complete
+	d.still.due, d.still.endsAt = now, complete
+	d.startSegment(l, &first)
 	d.still.packets, d.still.segment = frame, d.now
 	d.current, d.now = nil, segment{}
 	d.scheduleTick()
@@ -124,10 +126,10 @@ func (d *Down) sendStill(now int64) {
 	}
 	d.scheduleTick()
 	for s.due = max(s.due, now-stillBurst); len(s.packets) > 0 && s.due <= now; s.packets = s.packets[1:] {
-		p := &s.packets[0]
-		p.sent = SendTime(now)
-		d.send(&s.segment, p, false)
-		s.due += s.timeFor(p)
+		p := s.packets[0]
+		p.at, p.sent = s.endsAt, SendTime(now)
+		d.send(&s.segment, &p, false)
+		s.due += s.timeFor(&p)
 		if len(s.packets) > 1 { // video that interrupts the still continues from the current time
 			d.lastTS, d.lastAt = d.out.TS-ticks(p.at-now, d.rate), now
 		}
@@ -137,31 +139,38 @@ func (d *Down) sendStill(now int64) {
 	}
 }
 
-// copyKeyFrame returns a copy of the latest key frame's lowest spatial layer, or nil if it is incomplete or arrived
-// before after.
-func (l *Layer) copyKeyFrame(after int64) []packet {
+// shareKeyFrame returns the latest key frame's lowest spatial layer, or nil if it is incomplete or arrived before
+// after. All callers get the same copy, and must not modify it.
+func (l *Layer) shareKeyFrame(after int64) []packet {
 	l.mu.Lock()
-	key, n, layered := l.key, 0, l.spatialLayers() > 1
-	for i := range maxStill {
-		p := l.ring.get(key.seq + uint64(i))
-		if p == nil || !key.known || key.at < after {
-			break
-		}
-		if p.marker || layered && p.picture.desc.ends {
-			n = i + 1
-			break
-		}
+	defer l.mu.Unlock()
+	if !l.key.known || l.key.at < after {
+		return nil
 	}
-	l.mu.Unlock()
-	var frame []packet
-	for i := range n {
-		frame = append(frame, packet{})
-		if !l.fetch(key.seq+uint64(i), &frame[i], new(slot)) {
-			return nil
-		}
+	if l.still == nil || l.still[0].seq != l.key.seq {
+		l.still = l.copyKeyFrame()
 	}
-	if n > 0 {
-		frame[n-1].marker = true
+	return l.still
+}
+
+// copyKeyFrame copies the frame for shareKeyFrame. The lock is held.
+func (l *Layer) copyKeyFrame() []packet {
+	layered := l.spatialLayers() > 1
+	isLast := func(p *packet) bool { return p.marker || layered && p.picture.desc.ends }
+	last := l.ring.get(l.key.seq)
+	for last != nil && !isLast(last) {
+		last = l.ring.get(last.seq + 1)
 	}
+	if last == nil || last.seq-l.key.seq >= maxStill {
+		return nil
+	}
+	frame := make([]packet, last.seq-l.key.seq+1)
+	payloads := make([]slot, len(frame))
+	for i := range frame {
+		frame[i] = *l.ring.get(l.key.seq + uint64(i))
+		copy(payloads[i][:], frame[i].payload())
+		frame[i].buf = &payloads[i]
+	}
+	frame[len(frame)-1].marker = true
 	return frame
 }

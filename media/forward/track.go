@@ -93,11 +93,12 @@ func (t *Track) Formats() (all []int) {
 // Choice is a layer that a subscription can have.
 type Choice struct {
 	RID     string
-	Bitrate int   // bit/s; 0: not known
-	Base    int   // see Layer.BaseBitrate
-	Middle  int   // bitrate of the two lowest temporal layers; 0: there is no third
-	Spatial uint8 // number of spatial layers of the stream RID; 0: the choice is a whole stream
-	Last    int64 // when its last packet came; at most lastActive
+	Bitrate int    // bit/s; 0: not known
+	Base    int    // see Layer.BaseBitrate
+	Middle  int    // bitrate of the two lowest temporal layers; 0: there is no third
+	Spatial uint8  // number of spatial layers of the stream RID; 0: the choice is a whole stream
+	Last    int64  // when its last packet came; at most lastActive
+	Bursts  Bursts // not known for spatial layers
 }
 
 // Choices appends the available layers, lowest first: those that the source offers, or else those being received.

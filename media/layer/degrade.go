@@ -70,15 +70,8 @@ func degradeToFit(now time.Duration, b Budget, audio float64, subs []*Subscripti
 // degrade sets the degradation that fits into left; used is the bitrate already given to audio and other video.
 // Degrading is delayed by wait; recovery is immediate.
 func (s *Subscription) degrade(now, wait time.Duration, left, used float64) {
-	fits := func(d degradation) bool {
-		if d == middle && !s.hasMiddle() {
-			return false
-		}
-		cost := s.lowest(d)
-		return cost <= safeTrackBitrate || cost+used <= safeTotalBitrate || s.requiredBitrate(d) <= left
-	}
 	best := whole
-	for best < starved && !fits(best) {
+	for best < starved && !s.fits(best, left, used) {
 		best++
 	}
 	switch {
@@ -100,6 +93,16 @@ func (s *Subscription) degrade(now, wait time.Duration, left, used float64) {
 	case starved:
 		s.need, s.choice, s.now = s.requiredBitrate(baseOnly), s.choice[:0], 0
 	}
+}
+
+// fits reports whether the subscription can have level d; left and used are as in degrade.
+func (s *Subscription) fits(d degradation, left, used float64) bool {
+	if d == middle && !s.hasMiddle() {
+		return false
+	}
+	cost := s.lowest(d)
+	isSafe := cost <= safeTrackBitrate || cost+used <= safeTotalBitrate
+	return isSafe || s.pacing.elastic || s.requiredBitrate(d) <= left
 }
 
 // requiredBitrate returns the bandwidth needed to stay at level d, or to recover to it.
@@ -151,7 +154,8 @@ func (s *Subscription) StillRate() int { return int(s.stills) }
 // minStills is the lowest rate of stills, in bit/s.
 const minStills = 8000
 
-// shareStills divides a third of the remaining bandwidth equally among the paused video tracks.
+// shareStills divides a third of the remaining bandwidth equally among the paused video tracks. A paced screen
+// gets three times as much.
 func shareStills(left float64, subs []*Subscription) {
 	n := 0
 	for _, s := range subs {
@@ -161,7 +165,11 @@ func shareStills(left float64, subs []*Subscription) {
 	}
 	for _, s := range subs {
 		if s.stills = 0; s.Starved() {
-			s.stills = max(left/float64(3*n), minStills)
+			part := left / float64(n)
+			if !s.pacing.on {
+				part /= 3
+			}
+			s.stills = max(part, minStills)
 		}
 	}
 }

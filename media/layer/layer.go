@@ -30,13 +30,14 @@ type Layer struct {
 	Base    int           // the temporal base layer's part of Bitrate; 0: no temporal layers
 	Middle  int           // the part in the two lowest temporal layers; 0: there is no third
 	Last    time.Duration // when its latest packet arrived; 0: none yet
+	Bursts  Bursts
 }
 
 // Subscription is one track of one subscriber. The caller sets the exported
 // fields before each Allocate. The zero value is ready.
 type Subscription struct {
 	Audio  bool
-	Layers []Layer // lowest first; of audio only the first counts. Read during Allocate, and not kept
+	Layers []Layer // lowest first; of audio only the first counts. Allocate may change their bitrates
 	Wish   bridge.LayerWish
 	// Priority applies to video.
 	Priority Priority
@@ -58,6 +59,7 @@ type Subscription struct {
 	need        float64       // additional bit/s needed to undo one step of degradation
 	failed      float64       // the bitrate that did not fit
 	stills      float64       // see StillRate
+	pacing      pacing
 
 	fair, granted float64 // see Shares
 	least, most   float64 // the range of the budget that it takes, in bit/s
@@ -126,11 +128,13 @@ func (a *Allocator) Allocate(now time.Duration, b Budget, subs []*Subscription) 
 			screens++
 		}
 	}
+	budgetSlides(b, audio, subs)
 	assignShares(line-audio, limit-audio, subs)
 	left := limit - degradeToFit(now, b, audio, subs)
 	left = a.upgrade(subs[:screens], left, b)
 	left = a.upgrade(subs[screens:], left, b)
 	shareStills(left, subs)
+	sharePacing(left, subs)
 	changed := false
 	for _, s := range subs {
 		changed = s.updateTarget(now, a.cfg, b.Losing) || changed
@@ -162,7 +166,7 @@ func (a *Allocator) Wanted(b Budget, subs []*Subscription) int {
 		if b.Ceiling > 0 && b.Estimate >= b.Ceiling {
 			continue
 		}
-		if s.isHeldBack() {
+		if s.isHeldBack() || s.pacing.elastic {
 			heldBack += s.cost(s.plan)
 		}
 		if next := s.plan + 1; next < len(s.choice) && s.cost(next) > 0 {
