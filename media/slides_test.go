@@ -150,6 +150,7 @@ func TestSlidesOnSlowLines(t *testing.T) {
 		"800 kbit without RTX":     {simLine{rate: 800e3, noRTX: true}, dense, 5 * second, every, false, 0},
 		"800 kbit on another node": {simLine{rate: 800e3}, dense, 5 * second, every, true, 0},
 		"1200 kbit with loss":      {simLine{rate: 1200e3, loss: 0.02}, dense, 5 * second, every, false, 0},
+		"2 Mbit":                   {simLine{rate: 2e6}, dense, 5 * second, every, false, 0},
 		"400 kbit":                 {simLine{rate: 400e3}, dense, 5 * second, current, false, 0},
 		"400 kbit on another node": {simLine{rate: 400e3}, dense, 5 * second, current, true, 0},
 		"400 kbit, five viewers":   {simLine{rate: 400e3}, dense, 5 * second, current, false, 4},

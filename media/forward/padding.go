@@ -41,6 +41,7 @@ func (d *Down) Pad(now int64, bytes int) (sent int) {
 		d.padMedia(now, packets, d.formats[format])
 	}
 	d.out = Packet{SSRC: d.ssrc}
+	d.slides.yieldToProbe(now)
 	return packets * padSize
 }
 

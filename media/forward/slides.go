@@ -27,6 +27,8 @@ const (
 	overflowTail = 2 * feedbackTime
 	// maxPacedSegments replaces maxSegments, because each tick adds one.
 	maxPacedSegments = 256
+	// rateLag is how long the bandwidth estimator needs to measure a new send rate.
+	rateLag = int64(time.Second)
 	// maxDrainRate is the rate at which the backlog is sent at most after pacing was turned off, in bit/s.
 	maxDrainRate = 20_000_000
 )
@@ -40,6 +42,7 @@ type slidePacer struct {
 	frame        pacedFrame
 	lag          uint32 // the part of the segment's timestamp offset that is due to pacing
 	askedAt      int64  // when a key frame was requested; 0: none is expected
+	idleAt       int64  // when there was last nothing to send
 	finishedAt   int64  // when the last frame was sent completely
 	excusedUntil int64  // see explainsKeyRequest
 }
@@ -53,6 +56,13 @@ type pacedFrame struct {
 
 // timeFor returns the time that bytes take at the pacer's rate.
 func (s *slidePacer) timeFor(bytes int) int64 { return int64(bytes) * 8 * int64(time.Second) / s.rate }
+
+// yieldToProbe suspends a slide that has just started, because the probe's padding was computed for an idle line.
+func (s *slidePacer) yieldToProbe(now int64) {
+	if s.frame.stampAt > now && now-s.idleAt < rateLag {
+		s.due = max(s.due, now+stillBurst)
+	}
+}
 
 // PaceSlides limits the video and its retransmissions to bps, in bit/s; 0 ends the limit. Neither change needs a key
 // frame. It is called periodically.
@@ -94,6 +104,7 @@ func (d *Down) sendPaced(now int64) {
 		if len(d.pace.queue) > 0 {
 			d.sendPacedRepair(now)
 		} else if !d.sendPacedPacket(l, now) {
+			s.idleAt = now
 			break
 		}
 		s.due += s.timeFor(int(d.counts.Bytes - bytes + HeaderSize*(d.counts.Packets-packets)))

@@ -158,3 +158,22 @@ func TestLargeStillIsShared(t *testing.T) {
 		t.Errorf("%d packets were sent", n)
 	}
 }
+
+func TestAnotherSourceInterruptsAPacedSlide(t *testing.T) {
+	w := newPacedSlide(t)
+	before := len(w.out.packets)
+	clock, _, _, _ := w.down.Report(w.now)
+	s := NewSource(w.up, &Clock{})
+	w.layer = video(s, "")
+	w.track.Feed(s, w.now)
+	w.pushFrame(200, true)
+	if n := len(w.out.packets) - before; n > 0 {
+		t.Fatalf("%d packets were not paced", n)
+	}
+	w.pace(400_000, 5000*ms)
+	later, _, _, _ := w.down.Report(w.now)
+	passed := int32(later-clock) / 90
+	if n := len(w.out.packets) - before; n != 200 || passed < 4900 || passed > 5100 {
+		t.Errorf("%d packets were sent, and the RTP clock has advanced by %d ms", n, passed)
+	}
+}
