@@ -42,6 +42,7 @@ func TestImports(t *testing.T) {
 			"it only connects transcripts to the testing package",
 		},
 		"memnet":         {nil, "the replay and the cluster's tests use it"},
+		"netline":        {[]string{"golang.org/x/sys/unix"}, "it only carries frames"},
 		"testkit":        {nil, "the tests of every folder use it"},
 		"testkit/leaks":  {[]string{"dragoman/e2e/testkit", "go.uber.org/goleak"}, "it only inspects goroutines"},
 		"testkit/vacant": {nil, "it only probes ports"},
