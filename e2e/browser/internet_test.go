@@ -21,6 +21,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sys/unix"
 
+	"dragoman/e2e/netline"
 	"dragoman/e2e/node"
 )
 
@@ -99,6 +100,7 @@ func (n *namespace) nft(format string, args ...any) {
 type internet struct {
 	router *namespace
 	links  int
+	line   *netline.Line // of the link with access.emulated
 }
 
 func newInternet(t *testing.T) *internet {
@@ -114,14 +116,20 @@ type access struct {
 	server     bool   // it accepts connections
 	firewall   string // nftables rules for the packets that it sends
 	httpProxy  bool   // its browser uses a proxy on the router
+	emulated   bool   // the link is a netline.Line
 }
 
 // connect gives a host another link, and returns its number N. The device is ethN; earlier links are preferred.
 func (in *internet) connect(host *namespace, a access) int {
 	in.links++
 	n, router := in.links, in.router
-	router.ip("link add eth%d up type veth peer name eth%[1]d netns %s", n, host.name)
-	host.ip("link set eth%d up", n)
+	if a.emulated {
+		device := fmt.Sprint("eth", n)
+		in.line = netline.Connect(host.t, netline.End{Namespace: router.name, Device: device}, netline.End{Namespace: host.name, Device: device})
+	} else {
+		router.ip("link add eth%d up type veth peer name eth%[1]d netns %s", n, host.name)
+		host.ip("link set eth%d up", n)
+	}
 	if a.ipv4 {
 		router.ip("addr add 10.0.%d.1/24 dev eth%[1]d", n)
 		host.ip("addr add 10.0.%d.2/24 dev eth%[1]d", n)

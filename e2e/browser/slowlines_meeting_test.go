@@ -12,15 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
-
 	"dragoman/e2e/browser/playback"
+	"dragoman/e2e/netline"
 	"dragoman/e2e/node"
 )
 
 const lineRoom = "call"
 
-// lineMeeting is a row of TestSlowLines on one server. Each page has its own host and its own Chromium.
+// lineMeeting is a row of TestSlowLines on one server. Each page but the sibling has its own host and its own Chromium.
 type lineMeeting struct {
 	lineRow
 	t                         *testing.T
@@ -30,12 +29,18 @@ type lineMeeting struct {
 	joined                    []*linePage
 	seconds                   int // observed so far
 	trace                     strings.Builder
+
+	// Only with a wanRow:
+	sibling *linePage
+	line    *netline.Line
+	traced  netline.Counters
 }
 
 type linePage struct {
 	*guest
 	laptop    *laptop
 	snapshots []playback.Snapshot // one a second
+	frames    playback.Frames
 }
 
 func startLineMeeting(t *testing.T, row lineRow, server lineServer, devices playback.Devices) *lineMeeting {
@@ -51,8 +56,7 @@ func startLineMeeting(t *testing.T, row lineRow, server lineServer, devices play
 	if row.secondNode {
 		last = m.startNode(1, server)
 	}
-	addPage := func(name, origin string, camera []chromedp.ExecAllocatorOption) *linePage {
-		l := in.addLaptop(t, reachable, camera...)
+	addPage := func(name, origin string, l *laptop) *linePage {
 		g := &guest{T: t, Tab: l.chromium.tab(t, name), name: name, dialect: row.client}
 		check(t, g.Preload(playback.Probe), g.Preload(transparentPage))
 		p := &linePage{guest: g, laptop: l}
@@ -60,15 +64,20 @@ func startLineMeeting(t *testing.T, row lineRow, server lineServer, devices play
 		return p
 	}
 	m.callAdmin("room", "create", lineRoom, "--keep")
-	m.sender = addPage("Sender", first, devices.Noisy)
+	m.sender = addPage("Sender", first, in.addLaptop(t, reachable, devices.Noisy...))
 	if !row.pair {
-		m.bystander = addPage("Bystander", first, devices.Noisy)
+		m.bystander = addPage("Bystander", first, in.addLaptop(t, reachable, devices.Noisy...))
 	}
 	camera := devices.Plain
 	if row.up > 0 || row.loss > 0 {
 		camera = devices.Noisy
 	}
-	m.viewer = addPage("Viewer", last, camera)
+	reachable.emulated = row.wan != nil
+	m.viewer = addPage("Viewer", last, in.addLaptop(t, reachable, camera...))
+	m.line = in.line
+	if row.wan != nil && row.wan.sibling {
+		m.sibling = addPage("Sibling", last, m.viewer.laptop)
+	}
 	return m
 }
 
@@ -111,7 +120,7 @@ func (m *lineMeeting) callAdmin(args ...string) {
 
 // usesSpreedPage reports whether the pages are Spreed's own, which share a screen only with a browser extension.
 func (m *lineMeeting) usesSpreedPage() bool {
-	return m.client == "spreed" && *netSpreed != "" && !m.screen
+	return m.client == "spreed" && *netSpreed != "" && !m.screen && m.wan == nil
 }
 
 // load opens a page without joining the room.
@@ -120,6 +129,13 @@ func (m *lineMeeting) load(p *linePage, origin string) {
 	if m.client == "lobby" {
 		q.Del("dialect")
 		q.Set("view", "meeting")
+	}
+	if m.wan != nil && p.name != "Sender" {
+		q.Set("audio", "0")
+		q.Set("video", "0")
+	}
+	if m.wan != nil && m.wan.slides {
+		q.Set("video", "0")
 	}
 	path, loaded := "/?"+q.Encode(), `document.querySelector("[name=dialect]:checked")`
 	if m.usesSpreedPage() {
@@ -186,12 +202,18 @@ func (m *lineMeeting) observe(d time.Duration) {
 			}
 			p.snapshots = append(p.snapshots, now)
 		}
+		if m.wan != nil {
+			m.observeLine()
+		}
 	}
 }
 
 // evaluate returns the media that a page has played in the period that was last observed.
 func (m *lineMeeting) evaluate(p *linePage, period time.Duration) playback.Result {
 	last, audio := len(p.snapshots)-1, len(m.joined)-1
+	if m.wan != nil {
+		audio = 1
+	}
 	video := audio
 	if m.screen {
 		video++

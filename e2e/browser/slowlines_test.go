@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -26,7 +27,7 @@ var (
 	netTrace    = flag.String("net.trace", "", "directory for each meeting's SDP, node logs, and streams second by second")
 )
 
-// lineRow is a meeting of a sender, a bystander on a fast line, and a viewer on a poor line. All three publish.
+// lineRow is a meeting of a sender, a bystander on a fast line, and a viewer on a poor line. Without wan, all three publish.
 type lineRow struct {
 	name, client string
 	down, up     int  // the viewer's line in kbit/s; 0: unlimited
@@ -36,6 +37,7 @@ type lineRow struct {
 	recorded     bool
 	screen       bool // the sender also shares a screen
 	secondNode   bool // the viewer is on another node
+	wan          *wanRow
 }
 
 var lineRows = []lineRow{
@@ -50,6 +52,14 @@ var lineRows = []lineRow{
 	{name: "spreed-uplink", client: "spreed", up: 1000},
 	{name: "spreed-two-nodes", client: "spreed", down: 1000, secondNode: true},
 	{name: "ahoy-two-nodes", client: "ahoy", down: 700, secondNode: true},
+	{name: "ahoy-downloads", client: "ahoy", down: 10_000, wan: twoDownloads},
+	{name: "spreed-downloads", client: "spreed", down: 10_000, wan: twoDownloads},
+	{name: "lobby-downloads", client: "lobby", down: 10_000, wan: twoDownloads},
+	{name: "ahoy-glide", client: "ahoy", down: 20_000, wan: glidingDelay},
+	{name: "spreed-glide", client: "spreed", down: 20_000, wan: glidingDelay},
+	{name: "lobby-slides-800", client: "lobby", down: 800, wan: allSlides},
+	{name: "lobby-slides-400", client: "lobby", down: 400, wan: someSlides},
+	{name: "ahoy-siblings", client: "ahoy", down: 1000, wan: twoViewers},
 }
 
 // lineServer is a program under test. With the name directCalls it relays only signalling, as Spreed's own server does.
@@ -71,13 +81,13 @@ func TestSlowLines(t *testing.T) {
 	}
 	devices, err := playback.CreateDevices(t.TempDir())
 	check(t, err)
-	var lines []string
+	tables := map[string][]string{} // lines by their columns
 	for _, row := range slices.Repeat(lineRows, *netRounds) {
 		for _, server := range row.listServers(t) {
 			if name := row.name + "/" + server.name; selected.MatchString(name) {
 				t.Run(name, func(t *testing.T) {
-					result := startLineMeeting(t, row, server, devices).measure()
-					lines = append(lines, name+"\t"+result.String())
+					columns, result := startLineMeeting(t, row, server, devices).measureRow()
+					tables[columns] = append(tables[columns], name+"\t"+result.String())
 					if server.name == thisBuild {
 						result.checkLimits(t, row)
 					}
@@ -85,13 +95,28 @@ func TestSlowLines(t *testing.T) {
 			}
 		}
 	}
-	if len(lines) == 0 {
+	if len(tables) == 0 {
 		t.Fatal("no row was measured")
 	}
-	slices.Sort(lines)
-	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "row\tviewer: %s\tbystander: %[1]s\trestored s\thost busy %%\n%s\n", playback.Columns, strings.Join(lines, "\n"))
-	table.Flush()
+	for _, columns := range slices.Sorted(maps.Keys(tables)) {
+		slices.Sort(tables[columns])
+		table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+		fmt.Fprintf(table, "row\t%s\n%s\n", columns, strings.Join(tables[columns], "\n"))
+		table.Flush()
+	}
+}
+
+// rowResult is a lineResult or a wanResult.
+type rowResult interface {
+	fmt.Stringer
+	checkLimits(*testing.T, lineRow)
+}
+
+func (m *lineMeeting) measureRow() (columns string, result rowResult) {
+	if m.wan != nil {
+		return wanColumns, m.measureWAN()
+	}
+	return lineColumns, m.measure()
 }
 
 func (r lineRow) listServers(t *testing.T) []lineServer {
@@ -112,17 +137,24 @@ type lineResult struct {
 	busy              float64       // percent of the host's CPU time
 }
 
+const lineColumns = "viewer: " + playback.Columns + "\tbystander: " + playback.Columns + "\trestored s\thost busy %"
+
 func (r lineResult) String() string {
-	bystander, restored := r.bystander.String(), fmt.Sprintf("%.0f", r.restored.Seconds())
+	bystander := r.bystander.String()
 	if r.bystander.Video == nil {
 		bystander = "-\t-\t-\t-\t-"
 	}
-	if r.restored == 0 {
-		restored = "-"
-	} else if r.restored > maxRestoreTime {
-		restored = fmt.Sprint("over ", maxRestoreTime.Seconds())
+	return fmt.Sprintf("%s\t%s\t%s\t%.0f", r.viewer, bystander, formatRestoreTime(r.restored), r.busy)
+}
+
+func formatRestoreTime(took time.Duration) string {
+	switch {
+	case took == 0:
+		return "-"
+	case took > maxRestoreTime:
+		return fmt.Sprint("over ", maxRestoreTime.Seconds())
 	}
-	return fmt.Sprintf("%s\t%s\t%s\t%.0f", r.viewer, bystander, restored, r.busy)
+	return fmt.Sprint(took.Seconds())
 }
 
 func (r lineResult) checkLimits(t *testing.T, row lineRow) {

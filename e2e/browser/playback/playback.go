@@ -42,7 +42,8 @@ type Stats struct {
 	Port                                        int
 	BytesReceived, BytesSent, PacketsLost       float64
 	FramesDecoded, FramesSent, FrameWidth       float64
-	KeyFramesDecoded, TargetBitrate             float64
+	KeyFramesDecoded, KeyFramesEncoded          float64
+	PLICount, TargetBitrate                     float64
 	TotalSamplesReceived, ConcealedSamples      float64
 	JitterBufferDelay, JitterBufferEmittedCount float64
 	QualityLimitationReason                     string
@@ -86,13 +87,15 @@ func (s Snapshot) streamsSince(earlier Snapshot, statsType, kind string) (stream
 func (s Snapshot) Trace(earlier Snapshot) string {
 	var line strings.Builder
 	for _, v := range s.streamsSince(earlier, "inbound-rtp", "video") {
-		fmt.Fprintf(&line, "[video %.0fpx %.0ffps %.0fk lost=%.0f keys=%.0f] ", v.FrameWidth, v.FPS, v.Kbps, v.PacketsLost, v.KeyFramesDecoded)
+		fmt.Fprintf(&line, "[video %.0fpx %.0ffps %.0fk lost=%.0f keys=%.0f pli=%.0f] ",
+			v.FrameWidth, v.FPS, v.Kbps, v.PacketsLost, v.KeyFramesDecoded, v.PLICount)
 	}
 	for _, a := range s.streamsSince(earlier, "inbound-rtp", "audio") {
 		fmt.Fprintf(&line, "[audio %.0fk %.0f%% %.2fs] ", a.Kbps, a.Concealed, a.PlayoutDelay)
 	}
 	for _, v := range s.streamsSince(earlier, "outbound-rtp", "video") {
-		fmt.Fprintf(&line, "[sends %.0fpx %.0ffps %.0f/%.0fk %s] ", v.FrameWidth, v.FPS, v.Kbps, v.TargetBitrate/1000, v.QualityLimitationReason)
+		fmt.Fprintf(&line, "[sends %.0fpx %.0ffps %.0f/%.0fk keys=%.0f %s] ",
+			v.FrameWidth, v.FPS, v.Kbps, v.TargetBitrate/1000, v.KeyFramesEncoded, v.QualityLimitationReason)
 	}
 	for _, a := range s.streamsSince(earlier, "outbound-rtp", "audio") {
 		fmt.Fprintf(&line, "[sends audio %.0fk] ", a.Kbps)

@@ -45,8 +45,89 @@ if (navigator.mediaDevices) {
     return stream;
   };
 
+  const slidePeriod = 5000; // SlidePeriod in frames.go
+  const markBits = 16;
+
+  /**
+   * Draws a page of dense text. A bar at the top holds the low byte of the slide's number, and its complement.
+   * @type {(pen: CanvasRenderingContext2D, number: number) => void}
+   */
+  const drawSlide = (pen, number) => {
+    const { width, height } = pen.canvas;
+    const createWord = () => Math.random().toString(36).slice(2, 4 + 8 * Math.random());
+    pen.fillStyle = "white";
+    pen.fillRect(0, 0, width, height);
+    pen.fillStyle = "black";
+    pen.font = "14px sans-serif";
+    for (let top = 36; top < height; top += 20) pen.fillText(Array.from({ length: 24 }, createWord).join(" "), 8, top);
+    const mark = (number & 255) | (~number << 8);
+    for (let bit = 0; bit < markBits; bit++) {
+      if ((mark >> bit) & 1) pen.fillRect((bit * width) / markBits, 0, width / markBits, 16);
+    }
+  };
+
+  /** Returns a screen of 5 fps, with a new slide in each slidePeriod. */
+  const createSlides = () => {
+    const canvas = Object.assign(document.createElement("canvas"), { width: 1280, height: 720 });
+    const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d", { alpha: false }));
+    let shown = 0;
+    setInterval(() => {
+      const number = Math.floor(Date.now() / slidePeriod);
+      if (number !== shown) drawSlide(pen, number);
+      shown = number;
+      pen.fillRect(0, canvas.height - 1, 1, 1); // a canvas is captured only after drawing
+    }, 200);
+    const stream = canvas.captureStream();
+    stream.getVideoTracks()[0].contentHint = "detail";
+    return stream;
+  };
+
+  /**
+   * Returns the time at which the sender first showed a frame's slide, or 0 for other video.
+   * @param {VideoFrame} frame
+   */
+  const readSlideTime = async (frame) => {
+    const rect = { x: 0, y: 2, width: frame.displayWidth, height: 2 };
+    const luma = new Uint8Array(frame.allocationSize({ rect }));
+    await frame.copyTo(luma, { rect });
+    let mark = 0;
+    for (let bit = 0; bit < markBits; bit++) {
+      if (luma[Math.floor(((bit + 0.5) * rect.width) / markBits)] < 128) mark |= 1 << bit;
+    }
+    if (mark >> 8 !== (~mark & 255)) return 0;
+    const current = Math.floor(Date.now() / slidePeriod);
+    return (current - ((current - mark) & 255)) * slidePeriod;
+  };
+
+  /** @type {{at: number, slide: number}[]} */
+  const decoded = [];
+  /** @type {WeakSet<MediaStreamTrack>} */
+  const watched = new WeakSet();
+
+  /** @param {MediaStreamTrack} track */
+  const watchTrack = async (track) => {
+    watched.add(track);
+    const Processor = Object(window).MediaStreamTrackProcessor;
+    for await (const frame of new Processor({ track }).readable) {
+      const entry = { at: Date.now(), slide: await readSlideTime(frame) };
+      decoded.push(entry);
+      frame.close();
+    }
+  };
+
+  /** Returns the frames that were decoded since the previous call, and starts to watch new tracks. */
+  const readFrames = () => {
+    for (const { track } of [...connections].flatMap((pc) => pc.getReceivers())) {
+      const isLiveVideo = track.kind === "video" && track.readyState === "live";
+      if (isLiveVideo && !watched.has(track)) void watchTrack(track);
+    }
+    return decoded.splice(0);
+  };
+
   Object(window).playbackProbe = {
     createScreen,
+    createSlides,
+    readFrames,
     readStats: async () => (await Promise.all([...connections].map(readConnection))).flat(),
     readSDP: () => [...connections].map((pc) => `local:\n${pc.localDescription?.sdp}remote:\n${pc.remoteDescription?.sdp}`).join("\n"),
   };
