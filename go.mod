@@ -34,7 +34,7 @@ require (
 	github.com/nicksnyder/go-i18n/v2 v2.7.0
 	github.com/pion/datachannel v1.6.4
 	github.com/pion/dtls/v3 v3.1.16
-	github.com/pion/ice/v4 v4.4.10 // see media/DECISIONS.md before an update
+	github.com/pion/ice/v4 v4.4.11
 	github.com/pion/interceptor v0.1.53
 	github.com/pion/logging v0.2.4
 	github.com/pion/rtcp v1.2.21
