@@ -138,6 +138,7 @@ func (o *overload) limitBudget(b *layer.Budget, subs []*layer.Subscription, audi
 		return false
 	}
 	b.Estimate, b.Confirmed = bps, true
+	b.Tentative = false
 	b.Overflowing = b.Overflowing || o.saturated.Load() // the queued video is not worth sending
 	return true
 }

@@ -122,6 +122,7 @@ func (v *viewer) divideBudget(now int64) {
 	e := v.estimator
 	budget := layer.Budget{Confirmed: e.Confirmed(), Overflowing: e.Overflowing(at), Losing: e.Numbered(at) && e.Losing()}
 	budget.Estimate, _ = e.Estimate()
+	budget.Tentative = e.Tentative()
 	congested, lossy := e.Congested(at), e.Lossy()
 	v.estimateMu.Unlock()
 

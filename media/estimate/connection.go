@@ -105,6 +105,7 @@ func (c *Connection) Loss(now time.Duration, fraction uint8) {
 	part := b.sum(func(o *Connection) float64 { return o.lost * o.videoRate(now) }) / max(sent, 1)
 	switch {
 	case b.losses.addSample(sent, part, true):
+		b.markCertain(now)
 		b.decrease(now, b.sound+sent*(1-part/2))
 	case part < clean+2*b.losses.natural:
 		b.grow(now)
@@ -151,6 +152,7 @@ func (c *Connection) addResult(now, left, arrived time.Duration, size int, recei
 	if !received {
 		if c.delays.busy {
 			b.overflowAt = now
+			c.delays.hidden = true
 		}
 		return
 	}
@@ -160,8 +162,20 @@ func (c *Connection) addResult(now, left, arrived time.Duration, size int, recei
 	}
 	c.acked.add(now, video)
 	b.acked.add(now, size)
-	if c.delays.add(now, left, arrived, size) > 0 {
-		b.applyQueue(now)
+	c.addDelay(now, left, arrived, size)
+}
+
+// addDelay records the timing of a delivered packet.
+func (c *Connection) addDelay(now, left, arrived time.Duration, size int) {
+	b, d := c.line, &c.delays
+	if d.busy && isPair(left-d.left, size, max(b.rate, b.sound+b.acked.rate(now))) {
+		b.pairs.add(now, arrived-d.left-d.oneWay, size)
+	}
+	measured := d.add(now, left, arrived, size)
+	b.shared.addDelay(now, d.queued)
+	d.hidden = d.hidden || b.shared.state != untried
+	if measured {
+		b.applyQueue(now, d.standing)
 	}
 }
 
@@ -172,7 +186,7 @@ func (c *Connection) isQueued(now time.Duration) bool {
 
 // applyQueue lowers the estimate after a connection has found a persistent queue. The line's capacity is the sum of the
 // delivery rates.
-func (b *Bandwidth) applyQueue(now time.Duration) {
+func (b *Bandwidth) applyQueue(now, delay time.Duration) {
 	var queued, other float64
 	for _, c := range b.connections {
 		if c.isQueued(now) && c.delays.carried > 0 {
@@ -192,7 +206,13 @@ func (b *Bandwidth) applyQueue(now time.Duration) {
 	if now-b.deliveredAt > drainTime || queued > b.delivered {
 		b.delivered, b.deliveredAt = queued, now
 	}
-	b.decreaseBelow(now, max(queued+other, nearCapacity*b.delivered))
+	delivered := max(queued+other, nearCapacity*b.delivered)
+	if !b.isOwnQueue(now, delay, delivered) {
+		b.applySharedQueue(now, delay, delivered)
+		return
+	}
+	b.markCertain(now)
+	b.decreaseBelow(now, delivered)
 }
 
 // Probe requests a test of bps, in bit/s. If the estimate is lower, it may start a probe on this connection, even while
@@ -200,7 +220,7 @@ func (b *Bandwidth) applyQueue(now time.Duration) {
 func (c *Connection) Probe(now time.Duration, bps int) bool {
 	b := c.line
 	b.applyProbe(now) // no feedback arrives while nothing is sent
-	if b.rate == 0 || float64(bps) <= b.rate || !b.numbered || b.queued.isQueued(now) || !b.probe.isDue(now) {
+	if b.rate == 0 || float64(bps) <= b.rate || !b.numbered || b.isHeldByQueue(now) || !b.probe.isDue(now) {
 		return false
 	}
 	step := float64(probeStep)

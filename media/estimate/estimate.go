@@ -63,13 +63,19 @@ type Bandwidth struct {
 	randomAt    time.Duration // when packets were last lost outside one
 	prober      *Connection   // carries the padding of probe
 	probe       probe
+	pairs       pairs
+	shared      sharedQueue
+	certainAt   time.Duration // when loss or the call's own queue last lowered the estimate
 }
 
 const never = time.Duration(math.MinInt64 / 2)
 
 // New returns a Bandwidth with no estimate and no connections.
 func New() *Bandwidth {
-	return &Bandwidth{cutAt: never, congestedAt: never, overflowAt: never, randomAt: never, sampledAt: never}
+	return &Bandwidth{
+		cutAt: never, congestedAt: never, overflowAt: never, randomAt: never, sampledAt: never,
+		certainAt: never, shared: sharedQueue{seenAt: never},
+	}
 }
 
 // SetSound sets the audio bitrate of all connections, in bit/s, which the feedback does not cover.
@@ -111,6 +117,12 @@ func (b *Bandwidth) applyLosses(now time.Duration) {
 	sent, part := b.losses.evaluate(!queued)
 	if b.losses.random {
 		b.randomAt = now
+	}
+	if sent > 0 {
+		if b.shared.isPresent(now) && b.losses.lastingPart() < lossy {
+			return // TCP overflows a queue briefly
+		}
+		b.markCertain(now)
 	}
 	isQueueFull := b.losses.isShaped() || queued && part > overflowLoss
 	switch {
@@ -187,7 +199,7 @@ func (b *Bandwidth) grow(now time.Duration) {
 		if sent := b.videoRate(now); sent > floor && b.rate > b.sound+discardFactor*sent || b.rate > maxUnverified {
 			b.rate, b.cutAt = 0, never
 		}
-	case b.queued.isQueued(now) || b.rate > b.sound+maxUnprobedFactor*b.acked.rate(now)+floor:
+	case b.isHeldByQueue(now) || b.rate > b.sound+maxUnprobedFactor*b.acked.rate(now)+floor:
 	case b.capacity > 0 && b.rate > nearCapacity*b.capacity:
 		b.rate *= 1 + slowGrowth*elapsed.Seconds()
 	default:
@@ -206,10 +218,11 @@ func (b *Bandwidth) Estimate() (int, bool) { return int(b.rate), b.rate > 0 }
 
 // meter measures a bitrate.
 type meter struct {
-	begun bool
-	from  time.Duration
-	bytes int
-	last  float64
+	begun  bool
+	from   time.Duration
+	bytes  int
+	last   float64
+	before float64
 }
 
 const slice = 500 * time.Millisecond
@@ -225,12 +238,19 @@ func (m *meter) rate(now time.Duration) float64 {
 	return m.last
 }
 
+// steadyRate returns bit/s of the last second that is complete.
+func (m *meter) steadyRate(now time.Duration) float64 {
+	m.roll(now)
+	return (m.last + m.before) / 2
+}
+
 func (m *meter) roll(now time.Duration) {
 	d := now - m.from
 	switch {
 	case !m.begun:
 		m.begun, m.from = true, now
 	case d >= slice:
+		m.before = m.last
 		m.last = float64(m.bytes) * 8 / d.Seconds()
 		m.from, m.bytes = now, 0
 	}

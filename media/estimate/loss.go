@@ -27,6 +27,7 @@ type losses struct {
 // past holds the results of earlier samples.
 type past struct {
 	part    float64 // fraction lost in the last sample
+	before  float64 // and in the one before it
 	eased   bool    // the last sample was sent well below cutFrom, without queueing
 	cutFrom float64 // highest send rate of the congested samples, in bit/s
 	drops   int     // consecutive samples that lost packets only in a queue
@@ -75,12 +76,16 @@ func (l *losses) isDelayRare() bool {
 	return math.Pow(float64(l.delayed)/float64(l.counted), float64(l.lostDelayed)) < chance
 }
 
+// lastingPart returns the fraction that both of the last two samples have lost.
+func (l *past) lastingPart() float64 { return min(l.part, l.before) }
+
 // isShaped reports whether a short queue keeps dropping packets. Two samples may be due to key frames.
 func (l *past) isShaped() bool { return l.drops > 2 }
 
 // addSample records the fraction lost at a send rate, and reports whether it is congestion.
 func (l *past) addSample(sent, part float64, calm bool) bool {
 	before := l.part
+	l.before = before
 	wasEased := l.eased
 	l.part, l.eased = part, calm && sent < eased*l.cutFrom
 	switch both := min(part, before); {

@@ -15,6 +15,8 @@ type Budget struct {
 	Ceiling int
 	// Confirmed means that the estimate is reliable enough to pause video.
 	Confirmed bool
+	// Tentative means that other traffic may have lowered the estimate. Video that moves keeps its floor or its lowest layer.
+	Tentative bool
 	// Overflowing means that the line's queue is full and drops packets.
 	Overflowing bool
 	// Losing means that the line loses packets. Probes still succeed, but an upgrade rarely lasts, and each switch
@@ -61,7 +63,7 @@ func (s *Subscription) shown() bool { return !s.Audio && len(s.choice) > 0 }
 
 // assignShares divides pool among the video. The floors are granted by priority while they fit into line, which is the
 // pool without the ceiling.
-func assignShares(line, pool float64, subs []*Subscription) {
+func assignShares(line, pool float64, tentative bool, subs []*Subscription) {
 	pool = max(pool, 1)
 	for _, s := range subs {
 		s.least, s.most, s.fair = 0, 0, 0
@@ -76,7 +78,7 @@ func assignShares(line, pool float64, subs []*Subscription) {
 			continue
 		}
 		s.fair = max(min(weights[s.Priority]*level, pool), 1)
-		s.reserveFloor(line)
+		s.reserveFloor(line, tentative)
 		line -= s.least
 	}
 	level = findLevel(pool, subs)
@@ -88,11 +90,14 @@ func assignShares(line, pool float64, subs []*Subscription) {
 }
 
 // reserveFloor sets the least bitrate at which the video moves, if that fits into left.
-func (s *Subscription) reserveFloor(left float64) {
+func (s *Subscription) reserveFloor(left float64, tentative bool) {
 	floor := float64(s.Floor)
 	required := grantFloor * floor
 	if s.granted > 0 || floor <= s.fair {
 		required = keepFloor * floor
+	}
+	if tentative && !s.Starved() {
+		left = math.Inf(1)
 	}
 	s.granted = 0
 	switch {

@@ -53,6 +53,8 @@ func degradeToFit(now time.Duration, b Budget, audio float64, subs []*Subscripti
 		}
 		wait, before := grace, s.degradation
 		switch {
+		case b.Tentative:
+			wait = math.MaxInt64
 		case overloaded && b.Overflowing: // a later key frame costs less than the retransmissions
 			wait = 0
 		case s.adapts() && !overloaded:
