@@ -17,6 +17,23 @@ const (
 	keyBackoffReset  = int64(10 * time.Second) // the backoff resets after this long without a request
 )
 
+const (
+	largeFrame = 100_000 // bytes
+	// largeKeyDelay is how long a key frame may wait in its publisher's pacer behind a largeFrame.
+	largeKeyDelay = int64(2 * time.Second)
+)
+
+// expectsLargeKeyFrame reports whether the response to a request is probably on its way. Repeating the request would
+// cause a second key frame.
+func (l *Layer) expectsLargeKeyFrame(askedAt, now int64) bool {
+	if l.bursts.largest.Load() < largeFrame || now-askedAt >= largeKeyDelay {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.key.at < askedAt
+}
+
 // allow reports whether a request may be forwarded now.
 func (w *keyRequestLimiter) allow(now int64) bool {
 	switch passed := now - w.last; {

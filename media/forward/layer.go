@@ -291,7 +291,7 @@ func (l *Layer) sendKeyRequest(now int64) {
 	if now < l.fewKeysUntil.Load() {
 		gap = keyGap * int64(8+l.SSRC%4) // differs between publishers, to spread their key frames
 	}
-	if !l.wanted.Load() || last != 0 && now-last < gap {
+	if !l.wanted.Load() || last != 0 && now-last < gap || l.expectsLargeKeyFrame(last, now) {
 		return
 	}
 	if l.asked.CompareAndSwap(last, max(now, 1)) {

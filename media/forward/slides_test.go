@@ -61,6 +61,17 @@ func TestPLIIsIgnoredOnlyDuringASlide(t *testing.T) {
 	}
 }
 
+func TestRequestForALargeKeyFrameIsRepeatedLate(t *testing.T) {
+	w := newPacedSlide(t)
+	w.layer.WantKey(w.now)
+	for want := 1; want <= 2; want++ {
+		w.pace(400_000, 1500*ms)
+		if got := w.up.keys[""]; got != want {
+			t.Fatalf("%d key frames were requested, want %d", got, want)
+		}
+	}
+}
+
 func TestPacingEndsWithoutAKeyFrame(t *testing.T) {
 	w := newPacedSlide(t)
 	for range 5 {
