@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package media
 
 import (
@@ -17,11 +19,13 @@ type simSlides struct {
 	*simCamera
 	size     int // of a slide's first frame, in bytes
 	interval time.Duration
+	coarse   bool       // a slide starts with half of size, and its refinements have twice that size
 	mirror   *simCamera // the publication on another node, or nil
 
 	changedAt   []int64 // by slide
 	refinements int     // frames that are still to come
 	keyFrames   int
+	unrefined   int // bytes that are still to come if coarse is set
 }
 
 // addSlides adds a presenter, and a participant with only a microphone.
@@ -72,6 +76,13 @@ func (p *simSlides) encodeSlide(now int64) {
 	}
 	size := 100
 	switch {
+	case p.coarse && p.keyWanted:
+		size, p.unrefined = p.size, max(p.unrefined-p.size/2, p.size)
+	case p.coarse && isNew:
+		size, p.unrefined = p.size/2, 2*p.size
+	case p.coarse:
+		size += p.unrefined / 7
+		p.unrefined -= p.unrefined / 7
 	case isNew || p.keyWanted:
 		size, p.refinements = p.size, 7
 	case p.refinements > 0:
@@ -176,6 +187,24 @@ func TestSlidesOnSlowLines(t *testing.T) {
 					s.Errorf("the presenter is limited to %.0f bit/s", p.limit)
 				}
 			})
+		})
+	}
+}
+
+// With these sizes, which Chromium produces for dense text, the stream exceeds both lines.
+func TestSlidesWithLongRefinement(t *testing.T) {
+	for rate, limit := range map[float64]slideResult{
+		800e3: {keyFrames: 5, latency: 5 * time.Second, gap: 8 * time.Second},
+		400e3: {missed: 6, keyFrames: 8, latency: 13 * time.Second, gap: 10 * time.Second},
+	} {
+		simulate(t, func(s *simulation) {
+			p := s.addSlides(170_000, 5*time.Second)
+			p.coarse = true
+			s.addViewer(simLine{})
+			v := s.addViewer(simLine{rate: rate})
+			p.present(20*time.Second, v)
+			p.present(time.Minute, v).expectAtMost(s, limit)
+			v.expectCall()
 		})
 	}
 }

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"cmp"
 	"slices"
 	"sync/atomic"
 )
@@ -18,8 +17,9 @@ const burstWindow = 16
 
 // burstMeter measures Bursts. The layer's lock guards it.
 type burstMeter struct {
-	ts    uint32 // of the newest frame
-	bytes int32  // of that frame
+	ts       uint32 // of the newest frame
+	bytes    int32  // of that frame
+	previous int32  // bytes of the frame before it
 
 	rates        [burstWindow]int32 // bit/s
 	count        int                // measurements so far
@@ -34,6 +34,7 @@ type burstMeter struct {
 
 func (m *burstMeter) addPacket(p *packet) {
 	if p.ts != m.ts {
+		m.previous = m.bytes
 		m.ts, m.bytes = p.ts, 0
 	}
 	m.bytes = min(m.bytes+int32(p.n), ringDeep*slotSize)
@@ -105,14 +106,15 @@ type unsent struct {
 	size int
 
 	total, largest int   // all frames, and the largest one
-	toLastSlide    int   // up to the end of the last frame that has half the size of the key frame; 0: there is none
+	toLastSlide    int   // up to the end of the last frame for which isSlide holds; 0: there is none
 	blockedAt      int64 // arrival of the first packet after a missing one; 0: none is missing
 }
 
-// skipGain returns the bytes that a new key frame would save until the current slide is visible. The frames that
-// refine that slide do not count, because a key frame is refined too.
-func (u *unsent) skipGain() int {
-	return cmp.Or(u.toLastSlide, u.total) - max(u.largest, u.key.bytes)
+// isSlide reports whether a frame probably shows new content, given its size and those of the previous frame and of a
+// key frame. The frames that refine a slide become smaller.
+func isSlide(size, previous, key int) bool {
+	followsRest := previous > 0 && size > 4*previous
+	return size > key*9/10 || followsRest && size > key/4
 }
 
 // findUnsent describes the packets from a sequence number on, within a limit.
@@ -141,7 +143,7 @@ func (l *Layer) findUnsent(from uint64, limit Limit) unsent {
 			frames.addPacket(p)
 			u.total += HeaderSize + int(p.n)
 		}
-		if 2*int(frames.bytes) > l.key.bytes {
+		if isSlide(int(frames.bytes), int(frames.previous), l.key.bytes) {
 			u.toLastSlide = u.total
 		}
 		if seq == u.end {

@@ -9,6 +9,8 @@ import "time"
 const (
 	// minSkipGain is the time that a key frame must save to be requested.
 	minSkipGain = int64(1500 * time.Millisecond)
+	// minRefinementGain replaces minSkipGain if the unsent frames seem only to refine the visible slide.
+	minRefinementGain = int64(6 * time.Second)
 	// skipGap is the age of a layer's key frame from which paced subscriptions may request the next one.
 	skipGap = int64(8 * time.Second)
 	// skipPatience is how long the line is kept free for a requested key frame, or for a missing packet.
@@ -203,7 +205,7 @@ func (d *Down) skipToKeyFrame(l *Layer, seq uint64) bool {
 func (d *Down) awaitKeyFrame(l *Layer, u *unsent, isKey bool, now int64) bool {
 	s := &d.slides
 	isBlocked := u.end == 0 && u.blockedAt != 0 && now-u.blockedAt > skipPatience
-	isBehind := !isKey && s.timeFor(u.skipGain()) > minSkipGain
+	isBehind := !isKey && s.isWorthSkipping(u, l.bursts.steady.Load())
 	if !isBlocked && !isBehind {
 		s.askedAt = 0
 		return false
@@ -217,6 +219,19 @@ func (d *Down) awaitKeyFrame(l *Layer, u *unsent, isKey bool, now int64) bool {
 		l.Due.Mark()
 	}
 	return now-s.askedAt < skipPatience
+}
+
+// isWorthSkipping reports whether a key frame would show the current content much earlier. It costs the other viewers
+// least at a new slide, which is not yet refined.
+func (s *slidePacer) isWorthSkipping(u *unsent, isFilm bool) bool {
+	key := max(u.largest, u.key.bytes)
+	switch {
+	case isFilm:
+		return s.timeFor(u.total-key) > minSkipGain
+	case u.toLastSlide > 0:
+		return s.timeFor(u.toLastSlide-key) > minSkipGain
+	}
+	return s.timeFor(u.total-key) > minRefinementGain
 }
 
 // delayTimestamp moves the next frame, whose incoming timestamp is ts, by lag nanoseconds. A browser would take a late
