@@ -59,14 +59,14 @@ if (navigator.mediaDevices) {
     pen.fillRect(0, 0, width, height);
     pen.fillStyle = "black";
     pen.font = "14px sans-serif";
-    for (let top = 36; top < height; top += 20) pen.fillText(Array.from({ length: 24 }, createWord).join(" "), 8, top);
+    for (let top = 36; top < height; top += 20) pen.fillText(Array.from({ length: 18 }, createWord).join(" "), 8, top);
     const mark = (number & 255) | (~number << 8);
     for (let bit = 0; bit < markBits; bit++) {
       if ((mark >> bit) & 1) pen.fillRect((bit * width) / markBits, 0, width / markBits, 16);
     }
   };
 
-  /** Returns a screen of 5 fps, with a new slide in each slidePeriod. */
+  /** Returns a screen of 5 fps and about 520 kbit/s, with a new slide in each slidePeriod. */
   const createSlides = () => {
     const canvas = Object.assign(document.createElement("canvas"), { width: 1280, height: 720 });
     const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d", { alpha: false }));
