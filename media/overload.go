@@ -127,6 +127,7 @@ func (o *overload) limitBudget(b *layer.Budget, subs []*layer.Subscription, audi
 	if limit == 0 {
 		return false
 	}
+	b.Tentative = false // the node needs less video, whatever the line carries
 	videos := 0.0
 	for _, s := range subs {
 		if !s.Audio && !s.Wish.NoMore && len(s.Layers) > 0 {
@@ -138,7 +139,6 @@ func (o *overload) limitBudget(b *layer.Budget, subs []*layer.Subscription, audi
 		return false
 	}
 	b.Estimate, b.Confirmed = bps, true
-	b.Tentative = false
 	b.Overflowing = b.Overflowing || o.saturated.Load() // the queued video is not worth sending
 	return true
 }

@@ -1,7 +1,6 @@
 package media
 
 import (
-	"cmp"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -22,17 +21,25 @@ const (
 
 // simViewer is a client behind one queue for all its connections.
 type simViewer struct {
-	simLine
-	sim         *simulation
+	*simLink
 	connections []*simConnection
-	free        int64 // when the queue is empty
 	inFlight    []simPacket
+	detour      time.Duration // added to the line's latency in both directions
+	uplink      *simLink      // carries the feedback; nil: it is not congested
+	reports     []simReport
 
 	// Counters of the last run.
 	period               time.Duration
 	bytes                int
 	audioLost, redundant int
 	audioDelays          []time.Duration
+}
+
+// simReport is RTCP on its way to the node.
+type simReport struct {
+	to      *flow
+	arrives int64
+	data    []byte
 }
 
 // simPacket is a video packet.
@@ -54,22 +61,38 @@ func (v *simViewer) resetCounters(period time.Duration) {
 
 // transmit returns when a packet arrives, or false if it is lost.
 func (v *simViewer) transmit(payload int, now int64) (arrives int64, ok bool) {
-	const headers, latency = 68, int64(20 * time.Millisecond)
-	v.free = max(v.free, now)
-	if time.Duration(v.free-now) > cmp.Or(v.queue, 300*time.Millisecond) {
+	size := payload + simHeaders
+	left, ok := v.enqueue(size, now)
+	if !ok {
 		return 0, false
 	}
-	v.bytes += payload + headers
-	if v.rate > 0 {
-		v.free += int64(float64(payload+headers) * 8e9 / v.rate)
+	v.bytes += size
+	return v.propagate(left) + int64(v.detour), !v.loses(now)
+}
+
+// sendReport sends RTCP to the node.
+func (v *simViewer) sendReport(to *flow, data []byte, now int64) {
+	left, ok := now, len(data) > 0
+	if ok && v.uplink != nil {
+		left, ok = v.uplink.enqueue(len(data)+simHeaders, now)
 	}
-	return v.free + latency, v.sim.random.Float64() >= v.loss
+	if ok {
+		v.reports = append(v.reports, simReport{to, left + int64(v.roundTrip/2+v.detour), data})
+	}
+	v.deliverReports(now)
+}
+
+func (v *simViewer) deliverReports(now int64) {
+	for ; len(v.reports) > 0 && v.reports[0].arrives <= now; v.reports = v.reports[1:] {
+		v.reports[0].to.readRTCP(v.reports[0].data, nil)
+	}
 }
 
 func (v *simViewer) step(now int64) {
 	for ; len(v.inFlight) > 0 && v.inFlight[0].arrives <= now; v.inFlight = v.inFlight[1:] {
 		v.inFlight[0].to.receive(v.inFlight[0])
 	}
+	v.deliverReports(now)
 	if !isEvery(tick, now) {
 		return
 	}
@@ -106,9 +129,12 @@ type simConnection struct {
 	offset   int64 // of the client's clock
 
 	buffer        map[uint16]simPacket
+	nackDue       map[uint16]int64
 	begun         bool
 	next, highest uint16 // sequence numbers
-	decodedAt     int64
+	decodedAt     int64  // or when a key frame was requested
+	shownAt       int64
+	standstill    time.Duration // the sum of the gaps of more than a second between frames
 	frames        int
 	lostAudio     bool // since the last feedback
 	slide         byte // of the last complete frame
@@ -116,8 +142,8 @@ type simConnection struct {
 
 func newSimConnection(v *simViewer, p *peer) *simConnection {
 	return &simConnection{
-		peer: p, client: v, numbers: map[uint16]uint16{}, buffer: map[uint16]simPacket{},
-		feedback: twcc.NewRecorder(1), offset: v.sim.random.Int64N(int64(time.Hour)), decodedAt: p.engine.now(),
+		peer: p, client: v, numbers: map[uint16]uint16{}, buffer: map[uint16]simPacket{}, nackDue: map[uint16]int64{},
+		feedback: twcc.NewRecorder(1), offset: v.sim.random.Int64N(int64(time.Hour)), decodedAt: p.engine.now(), shownAt: p.engine.now(),
 	}
 }
 
@@ -203,6 +229,8 @@ func (c *simConnection) receive(p simPacket) {
 	for c.buffer[p.seq] = p; c.begun && c.buffer[c.next].to != nil; c.next++ {
 		if q := c.buffer[c.next]; q.marker && p.arrives-q.arrives < int64(time.Second) {
 			c.frames++
+			c.standstill += c.standstillAt(p.arrives)
+			c.shownAt = p.arrives
 			c.decodedAt = p.arrives
 		}
 		if c.buffer[c.next].marker {
@@ -212,6 +240,14 @@ func (c *simConnection) receive(p simPacket) {
 	}
 }
 
+// standstillAt returns the time since the last frame if that is a standstill, and otherwise 0.
+func (c *simConnection) standstillAt(now int64) time.Duration {
+	if gap := time.Duration(now - c.shownAt); gap > time.Second {
+		return gap
+	}
+	return 0
+}
+
 func (c *simConnection) sendFeedback(now int64) {
 	packets := c.feedback.BuildFeedbackPacket()
 	if c.client.noTWCC {
@@ -219,7 +255,8 @@ func (c *simConnection) sendFeedback(now int64) {
 	}
 	var missing []uint16
 	for seq := c.next; c.begun && int16(c.highest-seq) > 0; seq++ {
-		if c.buffer[seq].to == nil {
+		if c.buffer[seq].to == nil && now >= c.nackDue[seq] {
+			c.nackDue[seq] = now + int64(c.client.roundTrip+2*c.client.detour)
 			missing = append(missing, seq)
 		}
 	}
@@ -238,5 +275,5 @@ func (c *simConnection) sendFeedback(now int64) {
 	if err != nil {
 		c.client.sim.Fatal(err)
 	}
-	c.flow.readRTCP(b, nil)
+	c.client.sendReport(&c.flow, b, now)
 }

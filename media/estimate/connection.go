@@ -184,8 +184,8 @@ func (c *Connection) isQueued(now time.Duration) bool {
 	return c != nil && c.delays.busy && now-c.reported < probeAnswer
 }
 
-// applyQueue lowers the estimate after a connection has found a persistent queue. The line's capacity is the sum of the
-// delivery rates.
+// applyQueue applies a persistent queue that a connection has found. In the call's own queue, the line's capacity is the
+// sum of the delivery rates.
 func (b *Bandwidth) applyQueue(now, delay time.Duration) {
 	var queued, other float64
 	for _, c := range b.connections {
@@ -207,7 +207,7 @@ func (b *Bandwidth) applyQueue(now, delay time.Duration) {
 		b.delivered, b.deliveredAt = queued, now
 	}
 	delivered := max(queued+other, nearCapacity*b.delivered)
-	if !b.isOwnQueue(now, delay, delivered) {
+	if !b.isOwnQueue(now, delay, queued+other) {
 		b.applySharedQueue(now, delay, delivered)
 		return
 	}

@@ -4,9 +4,10 @@
 //
 // With transport-wide feedback (TWCC), the estimate is based on delay and loss, similar to
 // draft-ietf-rmcat-gcc-02. Congestion is defined differently, because video is not paced here and a key frame
-// causes a short, harmless queue. Only a persistent queue is congestion. While it lasts, the delivery rate is the
-// path's capacity and becomes the estimate, however low the average send rate is. To detect spare bandwidth, a
-// probe briefly adds padding to the video, up to the rate being tested.
+// causes a short, harmless queue. Only a persistent queue is congestion. If the call fills the bottleneck, the delivery
+// rate is the path's capacity and becomes the estimate. In a queue that is shared with other traffic, the estimate stays
+// lowered only if the queue then drains. To detect spare bandwidth, a probe briefly adds padding to the video, up to the
+// rate being tested.
 //
 // Without TWCC, the estimate uses the client's REMB and the loss in receiver reports, which are less precise and
 // slower.

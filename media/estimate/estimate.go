@@ -152,7 +152,8 @@ func (b *Bandwidth) applyProbe(now time.Duration) {
 	if b.capacity > 0 { // one probe is less precise than a persistent queue
 		bps = min(bps, nearCapacity*b.capacity)
 	}
-	b.probe.scheduleNext(now, exceeds || good && (b.capacity == 0 || bps > b.rate))
+	succeeded := exceeds || good && (b.capacity == 0 || bps > b.rate)
+	b.probe.scheduleNext(now, succeeded && !b.hasRivals(now))
 	if bps > b.rate && b.rate > 0 {
 		b.rate, b.moved = bps, now
 	}

@@ -6,27 +6,29 @@ import (
 )
 
 // If the call takes only a part of the bottleneck, its delivery rate says nothing about the capacity. The estimate is
-// then lowered once, as a trial. Other calls on the line do the same, and the queue drains. A download fills it again:
+// then lowered as a trial. Other calls on the line do the same, and the queue drains. A download fills it again:
 // the queue is foreign, and the estimate is restored.
 
 const (
-	ownPart        = 0.65                     // a call with this fraction of the bottleneck's rate has caused the queue
-	fairPart       = 0.5                      // the fraction that video may take beside a download
-	toleratedDelay = 100 * time.Millisecond   // a shorter shared queue starts no trial
-	trialWait      = 400 * time.Millisecond   // how long the queue must exceed toleratedDelay
-	firstTrialWait = 1500 * time.Millisecond  // replaces trialWait unless the line is contended; outlasts TCP's slow start
-	trialTime      = 3500 * time.Millisecond  // publishers need about half of it to slow down
-	contendedTime  = 30000 * time.Millisecond // how long after congestion a shared queue is expected to come from calls
-	minTrialRate   = 60_000                   // less video, such as a screen at rest, is not reduced; in bit/s
-	trialPart      = 0.8                      // the fraction of the video that a trial keeps on a contended line
-	trialBonus     = 50_000                   // bit/s added to that; small shares yield less than large ones, so that they converge
-	drainedAfter   = 1000 * time.Millisecond  // a queue that stays away this long has drained
-	foreignMemory  = 5000 * time.Millisecond  // replaces drainedAfter for a foreign queue
-	retrialWait    = 2000 * time.Millisecond  // minimum time between two trials of one queue
-	retrialLoss    = 0.04                     // lasting loss above which a foreign queue is tried again
-	retrialGrowth  = 200 * time.Millisecond   // likewise, its growth since the trial
-	maxSharedDelay = 1500 * time.Millisecond  // a queue that grows beyond this is congestion, whatever has caused it
-	certainTime    = 4000 * time.Millisecond  // how long certain congestion may degrade video although the queue is shared
+	ownPart        = 0.65                    // a call with this fraction of the bottleneck's rate has caused the queue
+	fairPart       = 0.5                     // the fraction that video may take beside a download
+	toleratedDelay = 100 * time.Millisecond  // a shorter shared queue starts no trial
+	trialWait      = 400 * time.Millisecond  // how long the queue must exceed toleratedDelay
+	firstTrialWait = 1500 * time.Millisecond // replaces trialWait unless the line is contended; outlasts TCP's slow start
+	trialTime      = 3500 * time.Millisecond // publishers need about half of it to slow down
+	contendedTime  = 30 * time.Second        // how long after congestion a shared queue is expected to come from calls
+	rivalTime      = 15 * time.Second        // how long probes are spaced out after a trial on such a line
+	smallShare     = 300_000                 // a share up to this, in bit/s, recovers without that delay
+	minTrialRate   = 60_000                  // less video, such as a screen at rest, is not reduced; in bit/s
+	trialPart      = 0.7                     // the fraction of the video that a trial keeps on a contended line
+	trialBonus     = 70_000                  // bit/s added to that; small shares yield less than large ones, so that they converge
+	drainedAfter   = time.Second             // a queue that stays away this long has drained
+	foreignMemory  = 5 * time.Second         // replaces drainedAfter for a foreign queue
+	retrialWait    = 2 * time.Second         // minimum time between two trials of one queue
+	retrialLoss    = 0.04                    // lasting loss above which a foreign queue is tried again
+	retrialGrowth  = 200 * time.Millisecond  // likewise, its growth since the trial
+	maxSharedDelay = 1500 * time.Millisecond // a queue that grows beyond this is congestion, whatever has caused it
+	certainTime    = 4 * time.Second         // how long certain congestion may degrade video although the queue is shared
 )
 
 type queueState int
@@ -48,6 +50,7 @@ type sharedQueue struct {
 	before    float64       // the estimate before the trial
 	level     time.Duration // the delay at its last clear change during the trial
 	highest   time.Duration // the highest delay during the trial
+	startedAt time.Duration // the trial's start
 	deadline  time.Duration // its end
 }
 
@@ -113,6 +116,8 @@ func (b *Bandwidth) startTrial(now, delay time.Duration) {
 	q := &b.shared
 	q.state = onTrial
 	q.before = b.rate
+	q.startedAt = now
+	b.certainAt = never
 	q.level, q.highest = delay, delay
 	q.deadline = now + trialTime
 	q.contended = b.isContended(now)
@@ -135,6 +140,8 @@ func (b *Bandwidth) continueTrial(now, delay time.Duration, delivered float64) {
 	case delay < q.level-queueing:
 		q.level = delay
 		q.deadline = max(q.deadline, now+trialTime/2)
+	case now >= q.deadline && q.deadline-q.startedAt > 2*trialTime: // the queue has shrunk for longer than TCP pauses
+		b.startTrial(now, delay)
 	case now >= q.deadline && delay > toleratedDelay:
 		b.undoTrial(now)
 	case q.contended && isWorse:
@@ -154,11 +161,11 @@ func (b *Bandwidth) undoTrial(now time.Duration) {
 	b.limitToFairPart(now)
 }
 
-// limitToFairPart leaves room for TCP, which shows itself by overflowing the queue.
+// limitToFairPart leaves room for the other traffic.
 func (b *Bandwidth) limitToFairPart(now time.Duration) {
 	limit := max(b.sound+fairPart*b.pairs.rate(now), floor)
 	isAbove := b.rate == 0 || b.rate > limit
-	if isAbove && limit < maxUnverified && now-b.overflowAt < window {
+	if isAbove && limit < maxUnverified {
 		b.rate = limit
 	}
 }
@@ -166,12 +173,23 @@ func (b *Bandwidth) limitToFairPart(now time.Duration) {
 // markCertain records congestion that needs no trial: high loss, or the call's own queue.
 func (b *Bandwidth) markCertain(now time.Duration) {
 	b.certainAt = now
-	b.shared.state = untried
+	b.shared = sharedQueue{seenAt: b.shared.seenAt, shortAt: now, initial: math.MaxInt64}
 }
 
 // isHeldByQueue reports whether a queue prevents growth and probes.
 func (b *Bandwidth) isHeldByQueue(now time.Duration) bool {
-	return b.queued.isQueued(now) && b.shared.state != foreign
+	if !b.queued.isQueued(now) || b.shared.state == foreign {
+		return false
+	}
+	// Stills are too sparse for a trial, so only a probe can resume paused video beside a download.
+	video := b.acked.steadyRate(now)
+	return video >= minTrialRate || b.sound+video >= ownPart*b.pairs.rate(now)
+}
+
+// hasRivals reports whether other calls seem to compete for the line. Their probes all find the same spare bandwidth.
+func (b *Bandwidth) hasRivals(now time.Duration) bool {
+	hasYielded := b.shared.contended && now-b.shared.deadline < rivalTime && b.isContended(now)
+	return hasYielded && b.rate-b.sound > smallShare
 }
 
 // Tentative reports whether the latest congestion was only a shared queue, which does not justify pausing video.
