@@ -29,7 +29,7 @@ RACE    := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race $(
 # These packages start no goroutines in the gate, so the race detector has nothing to check.
 SEQUENTIAL := config e2e/documents dialects/asn/rose/gen media/forward media/layer media/sdp media/srtp
 # These tests only repeat, many times over, steps that other tests take under the race detector.
-REPETITIVE := BansAreBounded|RestrictionsCannotBeShed|RareMeetings|OutageWithStatus500LosesNothing|RFC8867|ViewersShareOneLine|DownloadsDoNotStopVideo
+REPETITIVE := BansAreBounded|RestrictionsCannotBeShed|RareMeetings|OutageWithStatus500LosesNothing|ViewersShareOneLine|DownloadsDoNotStopVideo
 # Many tests wait, so one more package than there are cores runs at a time.
 JOBS    ?= $(shell expr $$(nproc 2>/dev/null || echo 2) + 1)
 JS_LINT := .ci/lint/node_modules/.package-lock.json
