@@ -321,6 +321,19 @@ func TestReconnectDoesNotUndoAKick(t *testing.T) {
 	}
 }
 
+func TestDrainedClientInAGroupLearnsThatItCanReconnect(t *testing.T) {
+	inReturnRoom(t, "dismissed", 0, func(r *returnRoom) {
+		r.openGroup(r.req.ID)
+		for _, s := range r.rooms.Sessions() {
+			expectCode(r.T, s.Dismiss(r.Context()), 0)
+		}
+		events, _ := r.guest.Drain(r.Context())
+		if got := eventsOf[bridge.Ended](events); len(got) != 1 || got[0].Reason != bridge.ByShutdown {
+			r.Errorf("got %+v, want the shutdown", got)
+		}
+	})
+}
+
 func TestReturnKeepsAGivenName(t *testing.T) {
 	inReturnRoom(t, "no name in the join", 0, func(r *returnRoom) {
 		r.do(r.host, bridge.Amend{Target: r.req.ID, Name: "Alexandra"})

@@ -16,7 +16,8 @@ func (st *sessionState) takeEvents(keep func(Event) bool) ([]Event, error) {
 		inGroup, groupErr = st.group.out.take(keep)
 		inGroup = st.acceptAll(inGroup, st.fromGroup)
 	}
-	if groupErr != nil {
+	homeHasReason := groupErr != nil && st.out.Over() && !slices.ContainsFunc(inGroup, isLastEvent) // as after Dismiss
+	if groupErr != nil && !homeHasReason {
 		return append(st.takePending(), inGroup...), groupErr
 	}
 	events, err := st.out.take(keep)
@@ -25,6 +26,14 @@ func (st *sessionState) takeEvents(keep func(Event) bool) ([]Event, error) {
 		events = slices.Concat(st.takePending(), inGroup, events)
 	}
 	return events, err
+}
+
+func isLastEvent(e Event) bool {
+	switch e.(type) {
+	case Kicked, Ended, Relocated:
+		return true
+	}
+	return false
 }
 
 func (st *sessionState) takePending() []Event {
