@@ -31,7 +31,7 @@ func TestRFC8867(t *testing.T) {
 		{"5.8", 3.5e6, (*simCase).pauseOneCall, usual},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			simulateCase(t, 1, simLine{rate: test.rate, roundTrip: 100 * simMS, jitter: 30 * simMS}, 1.5e6, func(c *simCase) {
+			simulateCase(t, 1, simLine{rate: test.rate, roundTrip: 100 * time.Millisecond, jitter: 30 * time.Millisecond}, 1.5e6, func(c *simCase) {
 				test.run(c)
 				got, limit := c.score(), test.limit
 				c.expect(got.use >= limit.use && got.downloads >= limit.downloads, fmt.Sprint("at least the use and TCP of: ", limit))
@@ -79,9 +79,9 @@ func (c *simCase) addCompetingCalls() {
 }
 
 func (c *simCase) varyRoundTrips() {
-	c.link.roundTrip = 20 * simMS
+	c.link.roundTrip = 20 * time.Millisecond
 	for _, oneWay := range []time.Duration{10, 25, 50, 100, 150} {
-		c.addCall().detour = oneWay*simMS - c.link.roundTrip/2
+		c.addCall().detour = oneWay*time.Millisecond - c.link.roundTrip/2
 		c.measure(10)
 	}
 	c.measure(250)

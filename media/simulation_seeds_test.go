@@ -16,12 +16,12 @@ func drawLine(random *rand.Rand) simLine {
 		if random.IntN(3) > 0 {
 			return 0
 		}
-		return time.Duration(random.IntN(most)) * simMS
+		return time.Duration(random.IntN(most)) * time.Millisecond
 	}
 	return simLine{
 		rate:      700e3 * math.Pow(32, random.Float64()),
-		queue:     time.Duration(60*math.Pow(16, random.Float64())) * simMS,
-		roundTrip: time.Duration(10+random.IntN(190)) * simMS,
+		queue:     time.Duration(60*math.Pow(16, random.Float64())) * time.Millisecond,
+		roundTrip: time.Duration(10+random.IntN(190)) * time.Millisecond,
 		glide:     sometimes(150), stall: sometimes(500), burst: sometimes(150),
 	}
 }

@@ -8,7 +8,6 @@ import (
 )
 
 const (
-	simMS = time.Millisecond
 	// simCameraRate is the bitrate of a camera of 640x360 in Chromium, in bit/s.
 	simCameraRate = 850_000
 )
@@ -37,7 +36,7 @@ func TestDownloadsDoNotStopVideo(t *testing.T) {
 		"a second time":  {1, 2, false, true, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateCase(t, 1, simLine{rate: 10e6, roundTrip: 40 * simMS}, simCameraRate, func(c *simCase) {
+			simulateCase(t, 1, simLine{rate: 10e6, roundTrip: 40 * time.Millisecond}, simCameraRate, func(c *simCase) {
 				v := c.startMeeting(test.cameras)
 				c.cameras[0].ignoresREMB = test.ignoresREMB
 				if test.again {
@@ -63,7 +62,7 @@ func TestDownloadDoesNotStopSlides(t *testing.T) {
 	simulate(t, func(s *simulation) {
 		p := s.addSlides(190_000, 5*time.Second)
 		s.addViewer(simLine{})
-		v := s.addViewer(simLine{rate: 10e6, roundTrip: 40 * simMS})
+		v := s.addViewer(simLine{rate: 10e6, roundTrip: 40 * time.Millisecond})
 		p.present(12*time.Second, v)
 		v.startDownloads(1, math.MaxInt)
 		p.present(time.Minute, v).expectAtMost(s, slideResult{keyFrames: 2, latency: 5 * time.Second, gap: 10 * time.Second})
@@ -72,12 +71,12 @@ func TestDownloadDoesNotStopSlides(t *testing.T) {
 
 func TestVaryingDelayDoesNotSlowVideo(t *testing.T) {
 	for name, change := range map[string]func(*simLink){
-		"gliding":        func(l *simLink) { l.glide = 100 * simMS },
-		"a longer route": func(l *simLink) { l.roundTrip = 400 * simMS },
-		"a busy client":  func(l *simLink) { l.glide, l.stall = 250*simMS, 400*simMS },
+		"gliding":        func(l *simLink) { l.glide = 100 * time.Millisecond },
+		"a longer route": func(l *simLink) { l.roundTrip = 400 * time.Millisecond },
+		"a busy client":  func(l *simLink) { l.glide, l.stall = 250*time.Millisecond, 400*time.Millisecond },
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateCase(t, 1, simLine{rate: 20e6, roundTrip: 60 * simMS}, simCameraRate, func(c *simCase) {
+			simulateCase(t, 1, simLine{rate: 20e6, roundTrip: 60 * time.Millisecond}, simCameraRate, func(c *simCase) {
 				c.startMeeting(1)
 				change(c.link)
 				c.measure(40)
@@ -95,25 +94,25 @@ func TestViewersShareOneLine(t *testing.T) {
 		queue            time.Duration
 		afterDownload    bool
 	}{
-		{2, 1, 300 * simMS, false},
-		{2, 2, 300 * simMS, false},
-		{2, 2, 2000 * simMS, false},
-		{2, 2, 500 * simMS, true},
-		{6, 6, 500 * simMS, true},
-		{20, 1, 300 * simMS, false},
-		{20, 20, 300 * simMS, false},
-		{20, 5, 2000 * simMS, false},
+		{2, 1, 300 * time.Millisecond, false},
+		{2, 2, 300 * time.Millisecond, false},
+		{2, 2, 2000 * time.Millisecond, false},
+		{2, 2, 500 * time.Millisecond, true},
+		{6, 6, 500 * time.Millisecond, true},
+		{20, 1, 300 * time.Millisecond, false},
+		{20, 20, 300 * time.Millisecond, false},
+		{20, 5, 2000 * time.Millisecond, false},
 	} {
 		t.Run(fmt.Sprintf("%d viewers of %d, %s, download %t", test.viewers, test.cameras, test.queue, test.afterDownload), func(t *testing.T) {
 			const audioRate = 60_000
-			line := simLine{rate: float64(test.viewers) * (simCameraRate/2 + audioRate), queue: test.queue, roundTrip: 40 * simMS}
+			line := simLine{rate: float64(test.viewers) * (simCameraRate/2 + audioRate), queue: test.queue, roundTrip: 40 * time.Millisecond}
 			simulateCase(t, 1, line, simCameraRate, func(c *simCase) {
 				for i := range test.viewers {
 					if i < test.cameras {
 						c.addCamera(c.sender)
 					}
 					c.watch(c.cameras[i%test.cameras])
-					c.run(140 * simMS)
+					c.run(140 * time.Millisecond)
 				}
 				if test.afterDownload {
 					c.link.startDownloads(1, math.MaxInt)
