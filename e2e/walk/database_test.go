@@ -2,14 +2,17 @@ package walk
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"modernc.org/sqlite"
 
+	"dragoman/bridge/store"
 	"dragoman/bridge/store/storetest"
 )
 
@@ -20,6 +23,7 @@ type database struct {
 
 	mu    sync.Mutex
 	conns []io.Closer
+	users []*store.DB
 }
 
 // databases holds each *database by its URL.
@@ -49,8 +53,24 @@ func acceptConnection(conn sqlite.ExecQuerierContext, dsn string) error {
 	return nil
 }
 
-func (d *database) stop() {
+func (d *database) addUser(db *store.DB) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.users = append(d.users, db)
+}
+
+func (d *database) isInUse() bool {
 	synctest.Wait()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.users, func(db *store.DB) bool { return db.Stats().InUse > 0 })
+}
+
+// stop first waits for running statements. One may be sleeping in SQLite's busy handler, and would then use freed memory.
+func (d *database) stop() {
+	for d.isInUse() {
+		time.Sleep(time.Millisecond) // virtual time
+	}
 	d.down.Store(true)
 	d.mu.Lock()
 	defer d.mu.Unlock()

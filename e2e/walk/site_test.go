@@ -128,6 +128,7 @@ func (s *site) repair() {
 func (s *site) startNode() *node {
 	db, err := store.Open(s.t.Context(), store.Config{URL: s.store.url, Key: dialecttest.Key})
 	s.must(err)
+	s.store.addUser(db)
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &node{db: db, cancel: cancel, listener: memnet.NewListener(&net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 80}, 0)}
 	n.fallback = store.NewFallback(db, store.FallbackConfig{
