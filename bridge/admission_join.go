@@ -73,7 +73,7 @@ type JoinRequest struct {
 	CallerKey Secret
 	// OfJoined is CompanionTicket.Joined.
 	OfJoined time.Time
-	// OfVersion is CompanionTicket.Version.
+	// OfVersion is CompanionTicket.Version or, with Parent, the session's latest Snapshot.Version of the main room.
 	OfVersion uint64
 	// Probe is set by ProbeJoin. The room checks the request, and adds no member.
 	Probe *JoinProbe

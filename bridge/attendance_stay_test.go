@@ -334,6 +334,31 @@ func TestDrainedClientInAGroupLearnsThatItCanReconnect(t *testing.T) {
 	})
 }
 
+// delayedGroupJoin runs meanwhile before a session's join of a breakout group arrives.
+type delayedGroupJoin struct {
+	*bridge.Local
+	meanwhile func()
+}
+
+func (d delayedGroupJoin) AddMember(ctx context.Context, req bridge.JoinRequest, out *bridge.Outbox) (bridge.Link, bridge.Snapshot, error) {
+	if req.Parent != "" {
+		d.meanwhile()
+	}
+	return d.Local.AddMember(ctx, req, out)
+}
+
+func TestReplacedSessionDoesNotDisplaceItsSuccessorFromAGroup(t *testing.T) {
+	inReturnRoom(t, "during the move", 0, func(r *returnRoom) {
+		var err error
+		r.guest, err = r.rooms.JoinAt(r.Context(), delayedGroupJoin{r.rooms, r.reconnect}, r.req)
+		expectCode(r.T, err, 0)
+		r.openGroup(r.req.ID)
+		if _, err := r.guest.Drain(r.Context()); err != nil || r.guest.At.Group.Name != "red" {
+			r.Errorf("the new session is in %q, and has the error %v", r.guest.At.Group.Name, err)
+		}
+	})
+}
+
 func TestReturnKeepsAGivenName(t *testing.T) {
 	inReturnRoom(t, "no name in the join", 0, func(r *returnRoom) {
 		r.do(r.host, bridge.Amend{Target: r.req.ID, Name: "Alexandra"})

@@ -175,6 +175,7 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 		m.ID = NewParticipantID()
 	}
 	m.attendance = Attendance{Visitor: visitorOf(m.Participant), Key: from.Key, TemporaryKey: req.TemporaryKey, Base: a.role}
+	m.mainVersion = req.OfVersion
 	m.attendance.Voter, m.attendance.Origin = req.Voter, req.Origin
 	m.Invitee, m.SignedIn, m.Owner = req.Grant.Invitee, req.SignedIn, req.Grant.Owner
 	m.RoleCapped = req.RoleCapped || m.roleLimit() < Moderator
@@ -339,6 +340,9 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 func (r *room) checkJoin(m, old *member, fresh bool) error {
 	if fresh && old != nil {
 		return Errorf(Exists, "a participant with that id is already in the room")
+	}
+	if m.isOvertakenBy(old) {
+		return errNoMember()
 	}
 	if r.members.isSuperseded(m) {
 		return Errorf(Exists, "the participant has already joined through its own server")

@@ -209,6 +209,13 @@ func (r *room) changesGroup(m, old *member) bool {
 	return sameGrant && old.isInside() && m.choosesGroup()
 }
 
+// isOvertakenBy reports whether a session that joins a group was replaced during its move, and its successor has arrived
+// first. present may be nil. A node of 0.7.0 sends no version.
+func (m *member) isOvertakenBy(present *member) bool {
+	isConnected := present != nil && !present.Away && !present.nodeLost()
+	return isConnected && m.mainVersion != 0 && m.mainVersion < present.mainVersion
+}
+
 func (m *member) choosesGroup() bool { return m.Shows.Has(ShowsBreakouts) && m.checkMovable() == nil }
 
 // placeInGroup sets the group of a joining member, whose person was last assigned to the given one. A client that chooses

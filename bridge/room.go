@@ -84,6 +84,8 @@ type member struct {
 
 	// minTicket is the lowest valid CompanionTicket.Version. A claim resets it, because versions differ between copies of a room.
 	minTicket uint64
+	// mainVersion is JoinRequest.OfVersion. It orders the sessions of one participant in a breakout group.
+	mainVersion uint64
 
 	congestion congestion
 	private    privateChat
