@@ -58,17 +58,6 @@ func TestDownloadsDoNotStopVideo(t *testing.T) {
 	}
 }
 
-func TestDownloadDoesNotStopSlides(t *testing.T) {
-	simulate(t, func(s *simulation) {
-		p := s.addSlides(190_000, 5*time.Second)
-		s.addViewer(simLine{})
-		v := s.addViewer(simLine{rate: 10e6, roundTrip: 40 * time.Millisecond})
-		p.present(12*time.Second, v)
-		v.startDownloads(1, math.MaxInt)
-		p.present(time.Minute, v).expectAtMost(s, slideResult{keyFrames: 2, latency: 5 * time.Second, gap: 10 * time.Second})
-	})
-}
-
 func TestVaryingDelayDoesNotSlowVideo(t *testing.T) {
 	for name, change := range map[string]func(*simLink){
 		"gliding":        func(l *simLink) { l.glide = 100 * time.Millisecond },

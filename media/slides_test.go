@@ -249,3 +249,14 @@ func TestCameraMovesBesideSlides(t *testing.T) {
 		v.expectCall(2)
 	})
 }
+
+func TestDownloadDoesNotStopSlides(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		p := s.addSlides(190_000, 5*time.Second)
+		s.addViewer(simLine{})
+		v := s.addViewer(simLine{rate: 10e6, roundTrip: 40 * time.Millisecond})
+		p.present(12*time.Second, v)
+		v.startDownloads(1, math.MaxInt)
+		p.present(time.Minute, v).expectAtMost(s, slideResult{keyFrames: 2, latency: 5 * time.Second, gap: 10 * time.Second})
+	})
+}
