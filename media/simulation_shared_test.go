@@ -7,10 +7,8 @@ import (
 	"time"
 )
 
-const (
-	// simCameraRate is the bitrate of a camera of 640x360 in Chromium, in bit/s.
-	simCameraRate = 850_000
-)
+// simCameraRate is the bitrate of a camera of 640x360 in Chromium, in bit/s.
+const simCameraRate = 850_000
 
 // startMeeting adds cameras, a bystander and the viewer, and lets them settle.
 func (c *simCase) startMeeting(cameras int) *simViewer {

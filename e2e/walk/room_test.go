@@ -120,7 +120,7 @@ type expectation struct {
 	applied time.Time // zero if that was in an earlier burst
 }
 
-// expectations is what the judge knows about a tab. Except for kicked, only the walk's goroutine accesses it.
+// expectations holds the expected state of a tab. Except for kicked, only the walk's goroutine accesses it.
 type expectations struct {
 	opened  int // the number of that burst
 	facts   map[fact]*expectation

@@ -14,6 +14,7 @@ const (
 	pairFactor   = 2                      // two packets are a pair if they are sent at this multiple of the bitrate and of the estimate
 	maxPairGap   = 10 * time.Millisecond  // and at most this far apart
 	pairLifetime = 4 * time.Second        // how long the latest pair is valid
+	minPairBits  = 40_000                 // in fewer pairs, one foreign packet distorts the rate
 	pairMemory   = 0.9                    // minimum weight of recent pairs at each new one; a low bitrate has few
 )
 

@@ -11,6 +11,7 @@ import (
 
 const (
 	ownPart        = 0.65                    // a call with this fraction of the bottleneck's rate has caused the queue
+	largePart      = 0.3                     // with this fraction, it has probably contributed to the queue
 	fairPart       = 0.5                     // the fraction that video may take beside a download
 	toleratedDelay = 100 * time.Millisecond  // a shorter shared queue starts no trial
 	trialWait      = 400 * time.Millisecond  // how long the queue must exceed toleratedDelay
@@ -19,6 +20,7 @@ const (
 	contendedTime  = 30 * time.Second        // how long after congestion a shared queue is expected to come from calls
 	rivalTime      = 15 * time.Second        // how long probes are spaced out after a trial on such a line
 	smallShare     = 300_000                 // a share up to this, in bit/s, recovers without that delay
+	largeShare     = 400_000                 // a share above this, in bit/s, yields before the others
 	minTrialRate   = 60_000                  // less video, such as a screen at rest, is not reduced; in bit/s
 	trialPart      = 0.7                     // the fraction of the video that a trial keeps on a contended line
 	trialBonus     = 70_000                  // bit/s added to that; small shares yield less than large ones, so that they converge
@@ -46,7 +48,8 @@ type sharedQueue struct {
 	shortAt time.Duration // when a packet last had less than toleratedDelay
 	initial time.Duration // the lowest delay that was measured since
 
-	contended bool          // see isContended; at the start of the trial
+	contended bool          // calls were the likely cause at the start of the trial
+	crowded   bool          // and this call was one of many
 	before    float64       // the estimate before the trial
 	level     time.Duration // the delay at its last clear change during the trial
 	highest   time.Duration // the highest delay during the trial
@@ -105,11 +108,27 @@ func (b *Bandwidth) isTrialDue(now, delay time.Duration) bool {
 		isLosing := b.losses.lastingPart() > retrialLoss && now >= q.deadline+retrialWait
 		return isLosing || delay > q.highest+retrialGrowth
 	}
+	if b.suspectsCalls(now) {
+		return true
+	}
 	wait := trialWait
 	if !b.isContended(now) {
 		wait = firstTrialWait
 	}
 	return now-q.shortAt >= wait && (q.hasGrown(delay) || b.overflowAt > q.shortAt)
+}
+
+// suspectsCalls reports whether calls have probably caused the queue, so that waiting would only cost audio.
+func (b *Bandwidth) suspectsCalls(now time.Duration) bool {
+	if b.hasLargePart(now) {
+		return now-b.shared.shortAt < lasting // it grows slowly; TCP's slow start and a stall exceed toleratedDelay sooner
+	}
+	hasOverflowed := b.isContended(now) && now-b.overflowAt < contendedTime
+	return hasOverflowed && b.acked.steadyRate(now) > largeShare
+}
+
+func (b *Bandwidth) hasLargePart(now time.Duration) bool {
+	return b.pairs.bits >= minPairBits && b.sound+b.acked.steadyRate(now) >= largePart*b.pairs.rate(now)
 }
 
 func (b *Bandwidth) startTrial(now, delay time.Duration) {
@@ -120,7 +139,8 @@ func (b *Bandwidth) startTrial(now, delay time.Duration) {
 	b.certainAt = never
 	q.level, q.highest = delay, delay
 	q.deadline = now + trialTime
-	q.contended = b.isContended(now)
+	q.contended = b.isContended(now) || b.hasLargePart(now)
+	q.crowded = b.isContended(now) && !b.hasLargePart(now)
 	video := b.acked.steadyRate(now)
 	if video < minTrialRate {
 		return
@@ -188,7 +208,7 @@ func (b *Bandwidth) isHeldByQueue(now time.Duration) bool {
 
 // hasRivals reports whether other calls seem to compete for the line. Their probes all find the same spare bandwidth.
 func (b *Bandwidth) hasRivals(now time.Duration) bool {
-	hasYielded := b.shared.contended && now-b.shared.deadline < rivalTime && b.isContended(now)
+	hasYielded := b.shared.crowded && now-b.shared.deadline < rivalTime && b.isContended(now)
 	return hasYielded && b.rate-b.sound > smallShare
 }
 
