@@ -34,7 +34,9 @@ func (r *room) closeCheckpoints() *lastState {
 		return nil
 	}
 	last := &lastState{own: r.checkpoint(), continues: r.continues(), unused: r.why == Unused}
-	if err := cp.writeLastState(last); err != nil {
+	ctx, cancel := context.WithTimeout(context.Background(), archiveDrainTime) // the room's name is in use meanwhile
+	defer cancel()
+	if err := cp.writeLastState(ctx, last); err != nil {
 		cp.countFailure(err, true)
 		return last
 	}
@@ -46,21 +48,22 @@ func (r *room) continues() bool { return r.handedOver || r.why == ByShutdown }
 
 // retryLastWrite calls writeLastState until the store is available, for at most checkpointLife.
 func (cp *checkpointer) retryLastWrite(ctx context.Context, s *lastState) {
-	for range checkpointLife / checkpointRetry {
+	for start := time.Now(); time.Since(start) < checkpointLife; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(checkpointRetry):
 		}
-		if cp.writeLastState(s) == nil {
+		attempt, cancel := newWriteContext(ctx)
+		err := cp.writeLastState(attempt, s)
+		cancel()
+		if err == nil {
 			return
 		}
 	}
 }
 
-func (cp *checkpointer) writeLastState(s *lastState) error {
-	ctx, cancel := context.WithTimeout(context.Background(), archiveDrainTime)
-	defer cancel()
+func (cp *checkpointer) writeLastState(ctx context.Context, s *lastState) error {
 	for {
 		rec, err := cp.store.Read(ctx, cp.room.id)
 		if err != nil || rec.Closed.covers(s.own.Created) && rec.Closed >= s.own.Decided.Closed {

@@ -116,10 +116,24 @@ func (cp *checkpointer) countFailure(err error, first bool) {
 	}
 }
 
+// newWriteContext returns the context for one attempt to store a checkpoint. When running ends, the attempt has
+// archiveDrainTime left, because a handover or a shutdown waits for it.
+func newWriteContext(running context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(running), archiveTimeout)
+	stop := context.AfterFunc(running, func() {
+		Sleep(ctx, archiveDrainTime)
+		cancel()
+	})
+	return ctx, func() {
+		stop()
+		cancel()
+	}
+}
+
 // sync merges the record if another owner has written it, and stores the pending checkpoint. The context running ends
-// with the room's loop, which does not interrupt a write.
+// with the room's loop.
 func (cp *checkpointer) sync(running context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(running), archiveDrainTime)
+	ctx, cancel := newWriteContext(running)
 	defer cancel()
 	for {
 		if cp.stale.Swap(false) {
