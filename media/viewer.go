@@ -120,10 +120,8 @@ func (v *viewer) divideBudget(now int64) {
 	at := time.Duration(now)
 	v.estimateMu.Lock()
 	e := v.estimator
-	budget := layer.Budget{Confirmed: e.Confirmed(), Overflowing: e.Overflowing(at), Losing: e.Numbered(at) && e.Losing()}
-	budget.Estimate, _ = e.Estimate()
-	budget.Tentative = e.Tentative()
-	congested, lossy := e.Congested(at), e.Lossy()
+	state := readLine(e, now)
+	budget, congested, lossy := state.Budget, state.congested, state.lossy
 	v.estimateMu.Unlock()
 
 	budget.Ceiling = v.ceiling()

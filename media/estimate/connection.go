@@ -142,6 +142,12 @@ func (c *Connection) TWCC(now time.Duration, h *History, feedback []byte) bool {
 // addResult records the feedback for one packet.
 func (c *Connection) addResult(now, left, arrived time.Duration, size int, received bool) {
 	b := c.line
+	if left < b.measuredFrom && b.measuredFrom > 0 {
+		if received {
+			c.watchDelay(now, left, arrived)
+		}
+		return
+	}
 	if c == b.prober {
 		b.probe.addResult(left, arrived, size, received)
 	}
@@ -168,13 +174,13 @@ func (c *Connection) addResult(now, left, arrived time.Duration, size int, recei
 // addDelay records the timing of a delivered packet.
 func (c *Connection) addDelay(now, left, arrived time.Duration, size int) {
 	b, d := c.line, &c.delays
-	if d.busy && isPair(left-d.left, size, max(b.rate, b.sound+b.acked.rate(now))) {
+	if d.busy && !b.isWarmingUp() && isPair(left-d.left, size, max(b.rate, b.sound+b.acked.rate(now))) {
 		b.pairs.add(now, arrived-d.left-d.oneWay, size)
 	}
 	measured := d.add(now, left, arrived, size)
 	b.shared.addDelay(now, d.queued)
 	d.hidden = d.hidden || b.shared.state != untried
-	if measured {
+	if measured && !b.isWarmingUp() {
 		b.applyQueue(now, d.standing)
 	}
 }

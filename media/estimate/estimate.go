@@ -66,6 +66,9 @@ type Bandwidth struct {
 	pairs       pairs
 	shared      sharedQueue
 	certainAt   time.Duration // when loss or the call's own queue last lowered the estimate
+
+	measuredFrom   time.Duration // earlier packets only update the delay; see Suspend
+	delayedPackets int
 }
 
 const never = time.Duration(math.MinInt64 / 2)

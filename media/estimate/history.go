@@ -30,9 +30,16 @@ const (
 // History assigns transport-wide sequence numbers and stores the send times. The zero value is ready to use.
 type History struct {
 	last  atomic.Uint32
+	full  atomic.Pointer[[1 << 16]atomic.Uint64]     // see Enlarge
 	large atomic.Pointer[[historySize]atomic.Uint64] // nil while small suffices
 	small [smallHistorySize]atomic.Uint64
 }
+
+// Enlarge makes room for every sequence number, which takes 512 KiB. Feedback on earlier packets is ignored.
+func (h *History) Enlarge() { h.full.Store(new([1 << 16]atomic.Uint64)) }
+
+// Shrink undoes Enlarge.
+func (h *History) Shrink() { h.full.Store(nil) }
 
 // Next returns the transport-wide sequence number
 // (draft-holmer-rmcat-transport-wide-cc-extensions-01) of a packet of size bytes
@@ -45,6 +52,9 @@ func (h *History) Next(now time.Duration, size int) uint16 {
 }
 
 func (h *History) chooseSlot(seq uint32) *atomic.Uint64 {
+	if full := h.full.Load(); full != nil {
+		return &full[seq]
+	}
 	if h.large.Load() == nil {
 		if slot := &h.small[seq%smallHistorySize]; slot.Load()&openBit == 0 {
 			return slot
@@ -55,6 +65,9 @@ func (h *History) chooseSlot(seq uint32) *atomic.Uint64 {
 }
 
 func (h *History) findSlot(seq uint16) *atomic.Uint64 {
+	if full := h.full.Load(); full != nil {
+		return &full[seq]
+	}
 	if large := h.large.Load(); large != nil && large[seq%historySize].Load() != 0 {
 		return &large[seq%historySize]
 	}

@@ -33,6 +33,8 @@ type past struct {
 	drops   int     // consecutive samples that lost packets only in a queue
 	random  bool    // it lost several outside one
 	natural float64 // rate-independent loss, as on a radio link; at most lossy
+
+	minTime time.Duration // of a sample with very many packets
 }
 
 // add records whether a packet was received.
@@ -54,7 +56,8 @@ func (l *losses) add(left time.Duration, size int, received, delayed bool) {
 // evaluate returns the send rate in bit/s and the fraction lost if there is congestion. Otherwise sent is 0 and
 // part is the recent loss. calm means that no queue is detected.
 func (l *losses) evaluate(calm bool) (sent, part float64) {
-	enough := l.counted >= sample && l.left.last-l.left.first >= sampleTime || l.counted >= 4*sample
+	passed := l.left.last - l.left.first
+	enough := l.counted >= sample && passed >= sampleTime || l.counted >= 4*sample && passed >= l.minTime
 	if !enough {
 		return 0, l.part
 	}

@@ -29,6 +29,7 @@ type probe struct {
 	padded      int // bytes
 	due         time.Duration
 	gap         time.Duration // wait before the next probe if this one fails
+	burst       int           // replaces probeBurst if it is higher
 
 	// Feedback for the packets sent during the probe.
 	packets, lost int
@@ -57,7 +58,7 @@ func (p *probe) isDue(now time.Duration) bool { return p.goal == 0 && now >= p.d
 
 // begin starts a probe.
 func (p *probe) begin(now time.Duration, goal, beside, other float64) {
-	*p = probe{goal: goal, beside: beside, other: other, videoPart: beside / goal, from: now, until: now + probeLength, gap: p.gap}
+	*p = probe{goal: goal, beside: beside, other: other, videoPart: beside / goal, from: now, until: now + probeLength, gap: p.gap, burst: p.burst}
 }
 
 // covers reports whether a packet was sent during the latest probe.
@@ -70,7 +71,7 @@ func (p *probe) padding(now time.Duration) int {
 	}
 	const tick = 20 * time.Millisecond // send enough to last until the next call
 	total := int((p.goal - p.beside) / 8 * (now + tick - p.from).Seconds())
-	n := min(total-p.padded, probeBurst)
+	n := min(total-p.padded, max(p.burst, probeBurst))
 	p.padded = total
 	return n
 }

@@ -60,47 +60,50 @@ type Down struct {
 	head        [maxDescriptor]byte
 	counts      DownStats
 
-	rate       int64 // of the RTP clock of the latest segment, in Hz
-	exact      bool  // never changes
-	recordable bool  // never changes
-	joins      bool  // see joinLayers; never changes
-	numbered   bool  // packets have transport-wide numbers
-	mismatch   bool
-	outdated   outdatedKey
-	silenced   bool   // the last audio packet was silence in place of a withheld packet
-	paused     bool   // no layer is to be sent
-	target     string // rid of the best layer to send; empty: the best there is
-	formats    Formats
-	repairs    Formats   // payload types of retransmissions (RFC 4588)
-	before     []segment // oldest first; see archive
-	pads       []padRun  // oldest first; at most maxPadRuns
-	pace       pace
-	red        red
-	keyLimiter keyRequestLimiter
-	blank      blanker
-	announced  int // packets that Announce has sent
-	still      still
-	slides     slidePacer
-	loss       downLoss
-	need       downNeed
+	rate         int64 // of the RTP clock of the latest segment, in Hz
+	exact        bool  // never changes
+	recordable   bool  // never changes
+	joins        bool  // see joinLayers; never changes
+	numbered     bool  // packets have transport-wide numbers
+	omitsNumbers bool  // see OmitNumbers
+	mismatch     bool
+	outdated     outdatedKey
+	silenced     bool   // the last audio packet was silence in place of a withheld packet
+	paused       bool   // no layer is to be sent
+	target       string // rid of the best layer to send; empty: the best there is
+	formats      Formats
+	repairs      Formats   // payload types of retransmissions (RFC 4588)
+	before       []segment // oldest first; see archive
+	pads         []padRun  // oldest first; at most maxPadRuns
+	pace         pace
+	red          red
+	keyLimiter   keyRequestLimiter
+	blank        blanker
+	announced    int // packets that Announce has sent
+	still        still
+	slides       slidePacer
+	loss         downLoss
+	need         downNeed
 
 	over      uint64 // packets before this one predate a pause or a large loss, and are not retransmitted
 	repair    uint32 // RTX SSRC; 0: retransmit on the media SSRC
 	repairSeq uint16
+	budget    *RepairBudget           // may be nil; never changes
 	repeats   *[repeatsSize]repeat    // nil until the first NACK
 	original  [2 + maxDescriptor]byte // buffer for the start of an RTX payload
 }
 
 // segment is a range of packets that share the same rewriting offsets.
 type segment struct {
-	layer    *Layer
-	from, to uint64 // incoming sequence numbers; to is set when the segment is archived
-	delta    int64  // outgoing minus incoming
-	ts       uint32
-	pt       uint8
-	limit    Limit
-	shift    shift
-	sent     uint32 // send time of paced packets, in abs-send-time format; 0: each packet's arrival
+	layer      *Layer
+	from, to   uint64 // incoming sequence numbers; to is set when the segment is archived
+	delta      int64  // outgoing minus incoming
+	ts         uint32
+	pt         uint8
+	unnumbered bool // see OmitNumbers
+	limit      Limit
+	shift      shift
+	sent       uint32 // send time of paced packets, in abs-send-time format; 0: each packet's arrival
 }
 
 // repeat records the retransmissions of one packet.
@@ -140,6 +143,8 @@ type DownConfig struct {
 	JoinAV1 bool
 	// Recordable marks a recording, or a relay that may feed one. It also gets audio that is too late to be played.
 	Recordable bool
+	// Repairs limits the retransmissions of video, and may be nil.
+	Repairs *RepairBudget
 }
 
 // NewDown creates a subscription. It sends nothing until it is added to a track and set live.
@@ -152,6 +157,9 @@ func NewDown(cfg DownConfig) *Down {
 	d.lastTS = rand.Uint32()
 	d.red.pt = NoFormat
 	d.changed = cfg.Changed
+	if !cfg.Sound {
+		d.budget = cfg.Repairs
+	}
 	d.out.SSRC = cfg.SSRC
 	for i := range d.formats {
 		d.formats[i], d.repairs[i] = NoFormat, NoFormat

@@ -118,20 +118,21 @@ func (h *Header) UnwrapRTX(pt uint8, ssrc uint32) bool {
 
 // Packet is a packet to be written. Its payload is Head and then Body.
 type Packet struct {
-	Marker   bool
-	PT       uint8
-	Seq      uint16
-	TS       uint32
-	SSRC     uint32
-	Time     uint32 // abs-send-time: seconds modulo 64, with 18 fractional bits
-	Level    uint8  // of audio, as in RFC 6464
-	HasLevel bool
-	Padding  uint8
-	At       int64  // arrival time; the current time for retransmissions, catch-up and padding
-	Number   uint16 // transport-wide sequence number, set by the Writer
-	Head     []byte // rewritten beginning of the payload
-	Body     []byte // shared with other subscriptions
-	Out      any    // Arrival.Out or the argument of Burst.Forward; nil: send immediately
+	Marker     bool
+	PT         uint8
+	Seq        uint16
+	TS         uint32
+	SSRC       uint32
+	Time       uint32 // abs-send-time: seconds modulo 64, with 18 fractional bits
+	Level      uint8  // of audio, as in RFC 6464
+	HasLevel   bool
+	Padding    uint8
+	Unnumbered bool   // Number is omitted
+	At         int64  // arrival time; the current time for retransmissions, catch-up and padding
+	Number     uint16 // transport-wide sequence number, set by the Writer
+	Head       []byte // rewritten beginning of the payload
+	Body       []byte // shared with other subscriptions
+	Out        any    // Arrival.Out or the argument of Burst.Forward; nil: send immediately
 }
 
 // A Writer encrypts packets and sends them to one subscriber. Write must not block on the network, or retain or
@@ -163,6 +164,9 @@ type Extensions struct {
 
 // AppendHeader appends the header with its extensions, which is not encrypted.
 func (p *Packet) AppendHeader(b []byte, ids Extensions) []byte {
+	if p.Unnumbered {
+		ids.Number = 0
+	}
 	first, second := byte(0x80), p.PT
 	level, sent := p.HasLevel && ids.Level != 0, ids.Time != 0
 	extended := level || sent || ids.Number != 0

@@ -55,7 +55,7 @@ func UnknownAudience() *Audience {
 type downNeed struct {
 	fair, granted atomic.Int32
 	many          atomic.Bool
-	audience      atomic.Pointer[Audience] // replaces the share; nil for a client
+	audience      atomic.Pointer[Audience] // the share limits it; nil for a client
 }
 
 // trackNeed is the state of a track's limits.
@@ -116,6 +116,7 @@ func (t *Track) collectShares() (fair []int, granted int) {
 	for _, d := range t.downs {
 		grant := int(d.need.granted.Load())
 		if a := d.need.audience.Load(); a != nil {
+			a = a.through(int(d.need.fair.Load()), grant)
 			grant = a.Granted
 			for i := range a.Viewers {
 				fair = append(fair, a.Fair[i*len(a.Fair)/a.Viewers])

@@ -66,6 +66,7 @@ func (d *Down) answerNACK(seq uint16, now int64) int {
 	r := &d.repeats[number%repeatsSize]
 	r.at = now
 	r.tries++
+	d.budget.spend()
 	d.spendPace()
 	return 1
 }
@@ -80,6 +81,8 @@ func (d *Down) mayRetransmit(out uint64, now int64) bool {
 		*r = repeat{out: out}
 	}
 	switch {
+	case !d.isPaced() && !d.budget.allows(r, now): // a paced subscription has its own rate
+		return false
 	case r.tries == 0:
 		return true
 	case r.tries >= fewRepeats && d.credit <= maxCredit/2:

@@ -120,7 +120,7 @@ func (d *Down) startSegment(l *Layer, p *packet) {
 	}
 	d.now = segment{
 		layer: l, from: p.seq, delta: int64(d.lastOut+1) - int64(p.seq),
-		ts: ts - p.ts, pt: d.formats[l.Format], limit: d.limit,
+		ts: ts - p.ts, pt: d.formats[l.Format], limit: d.limit, unnumbered: d.omitsNumbers,
 	}
 	if d.begun {
 		v := &p.picture.desc
@@ -267,6 +267,7 @@ func (d *Down) compose(s *segment, p *packet, time uint32) uint64 {
 	o.Marker, o.PT, o.Seq, o.TS = p.marker, s.pt, uint16(out), p.ts+s.ts
 	o.Level, o.HasLevel, o.Time, o.Padding = p.level, p.heard, time, 0
 	o.Head, o.Body = nil, p.payload()
+	o.Unnumbered = s.unnumbered
 	v := &p.picture.desc
 	if v.ends && v.spatial+1 == s.limit.Spatial {
 		o.Marker = true // the picture ends here for this subscription

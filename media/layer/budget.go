@@ -22,6 +22,8 @@ type Budget struct {
 	// Losing means that the line loses packets. Probes still succeed, but an upgrade rarely lasts, and each switch
 	// costs all viewers a key frame.
 	Losing bool
+	// LayersFirst slows publishers down only if the lowest layers of the simulcast cameras leave too little.
+	LayersFirst bool
 }
 
 // orUnlimited converts a limit of a Budget.
@@ -63,12 +65,15 @@ func (s *Subscription) shown() bool { return !s.Audio && len(s.choice) > 0 }
 
 // assignShares divides pool among the video. The floors are granted by priority while they fit into line, which is the
 // pool without the ceiling.
-func assignShares(line, pool float64, tentative bool, subs []*Subscription) {
+func assignShares(line, pool float64, b Budget, subs []*Subscription) {
 	pool = max(pool, 1)
 	for _, s := range subs {
 		s.least, s.most, s.fair = 0, 0, 0
 		if s.shown() {
 			s.most = growthRoom * orUnlimited(s.Layers[s.choice[len(s.choice)-1]].Bitrate)
+		}
+		if b.LayersFirst && s.Priority == Camera && s.Floor == 0 && len(s.choice) > 1 {
+			s.most = s.lowest(whole)
 		}
 	}
 	level := findLevel(pool, subs)
@@ -78,7 +83,7 @@ func assignShares(line, pool float64, tentative bool, subs []*Subscription) {
 			continue
 		}
 		s.fair = max(min(weights[s.Priority]*level, pool), 1)
-		s.reserveFloor(line, tentative)
+		s.reserveFloor(line, b.Tentative)
 		line -= s.least
 	}
 	level = findLevel(pool, subs)

@@ -129,7 +129,7 @@ func (a *Allocator) Allocate(now time.Duration, b Budget, subs []*Subscription) 
 		}
 	}
 	budgetSlides(b, audio, subs)
-	assignShares(line-audio, limit-audio, b.Tentative, subs)
+	assignShares(line-audio, limit-audio, b, subs)
 	left := limit - degradeToFit(now, b, audio, subs)
 	left = a.upgrade(subs[:screens], left, b)
 	left = a.upgrade(subs[screens:], left, b)

@@ -71,6 +71,10 @@ func (w *Writer) Write(p *forward.Packet) error {
 // is not known.
 func (w *Writer) assignNumber(p *forward.Packet) (ok bool) {
 	isMedia := p.SSRC == w.ssrc
+	if p.Unnumbered {
+		w.window.markSent(p.Seq) // the window must be current when the numbers resume
+		return true
+	}
 	if isMedia && !w.window.markSent(p.Seq) {
 		if p.Number, ok = w.window.findNumber(p.Seq); ok {
 			w.sent.Repeat(p.Number, time.Duration(p.At))
