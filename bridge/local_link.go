@@ -64,6 +64,7 @@ func (l localLink) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
 
 // resendState sends a member the state that snapshots do not contain.
 func (r *room) resendState(m *member) {
+	m.knowsOutage = false // announceOutage follows
 	if m.admitted {
 		r.sendTo(m, Admitted{})
 	}
@@ -319,6 +320,7 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	*m = *old
 	m.out, m.since, m.pubs, m.score, m.expected = out, since, 0, -1, false
 	m.Away, m.Talking, m.MissedRecording = false, false, false
+	m.knowsOutage = false
 	m.Attrs, m.attendance.Absence = maps.Clone(old.Attrs), Absence{}
 	if r.breakouts.checkGroup(m.In) != nil {
 		m.Participant = withoutGroup(m.Participant)

@@ -106,6 +106,7 @@ func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions)
 	r.restoreStay(m)
 	r.lock.cancelRejoin(m.ID)
 	r.members.insertByAge(m)
+	r.outages.noteChange(m)
 	return m
 }
 

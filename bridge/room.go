@@ -25,6 +25,7 @@ type room struct {
 	members     memberTable
 	lock        roomLock
 	agents      agentTable
+	outages     outageTable
 	docs        documents
 	chat        chatLog
 	gone        []Departed // shared with snapshots; existing elements are never modified
@@ -90,6 +91,8 @@ type member struct {
 	congestion congestion
 	private    privateChat
 	pollStatus PollStatus // as last sent
+
+	knowsOutage bool // its current connection has received NoticeSiteInterrupted
 }
 
 // publication is a stream with its subscribers.

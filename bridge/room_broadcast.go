@@ -44,6 +44,7 @@ func (r *room) sendTo(m *member, e Event) {
 // announceChange sends a participant's new state to the members that can see the participant.
 func (r *room) announceChange(m *member, what ChangeMask, by ParticipantID) {
 	e := Changed{P: m.Participant, Changes: what, By: by}
+	r.outages.noteChange(m)
 	switch {
 	case m.waiting:
 		r.sendTo(m, e)

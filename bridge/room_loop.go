@@ -38,7 +38,7 @@ func (r *room) loop(stop <-chan struct{}) {
 	for !r.over {
 		r.saveCheckpoint()
 		next := r.deadlines.next(r.ends, r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends,
-			r.ballots.due, r.unconfirmed.nextExpiry(), r.current.Activities().NextEnd())
+			r.ballots.due, r.outages.due, r.unconfirmed.nextExpiry(), r.current.Activities().NextEnd())
 		if next != r.deadlines.armed {
 			r.deadlines.armed = next
 			timer.Reset(time.Until(next))
@@ -56,6 +56,7 @@ func (r *room) loop(stop <-chan struct{}) {
 		case <-stop:
 			r.end(ByShutdown)
 		}
+		r.announceOutage()
 		r.dropSlow()
 		r.noteUsage()
 	}
