@@ -95,7 +95,7 @@ bench: build postgresql $(PREVIOUS) $(LIVEKIT) ## measure forwarding beside the 
 	$(BIN) bench --previous $(PREVIOUS) --livekit $(LIVEKIT) $(BENCH)
 
 ROUNDS ?= 3
-.PHONY: net-livekit net-lines
+.PHONY: net-livekit net-lines net-sites
 net: ## measure audio and video on poor networks in Chromium: net-livekit, then net-lines
 	$(MAKE) -j1 net-livekit net-lines
 
@@ -105,6 +105,9 @@ net-lines: build chromium ffmpeg iproute2 nftables $(PREVIOUS) ## measure legacy
 
 net-livekit: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure livekit-client on poor networks, beside a LiveKit server (eight minutes for each of ROUNDS)
 	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser $(FLAGS)
+
+net-sites: build postgresql iproute2 $(PREVIOUS) $(LIVEKIT) ## measure a cluster and federations across a poor link; needs root (ONLY=cluster selects)
+	$(GO) test -tags long -count=1 -v -timeout 0 ./e2e/sites -sites.binary $(abspath $(BIN)) -sites.rows '$(or $(value ONLY),.)' $(FLAGS)
 
 .PHONY: recovery
 ROWS ?= (tcp-reset|udp-starts)/tcp/lobby|udp-stops/udp|(guest-drop-3s|microphone-stall)/udp/lobby|guest-drop-10s/tcp/livekit
