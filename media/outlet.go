@@ -29,6 +29,8 @@ type OutletConfig struct {
 	Passive bool
 	// JoinAV1 makes the spatial layers of an AV1 picture one frame, as for a client. Best implies it.
 	JoinAV1 bool
+	// Stream makes the outlet a part of an Uplink, and may be nil. Write then also gets retransmissions and padding.
+	Stream *UplinkStream
 	// Write receives each packet. It must not block on the network, call any Outlet method except RequestKeyFrame,
 	// or retain its arguments. It may modify the header, but the payload is shared. level is the audio level (RFC
 	// 6464). Errors are only counted.
@@ -71,10 +73,14 @@ type Outlet struct {
 	target  atomic.Pointer[string] // OutletConfig.RID, or the result of Fit
 	end     func()
 	onClose func(*Outlet)
+	stream  *uplinkStream // nil without an Uplink
+
+	targetMu sync.Mutex // orders the calls of down.SetTarget
+	withheld bool       // the Uplink has no bandwidth for the layer; written with its mu and targetMu held
 }
 
 func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, error) {
-	hasWriter := cfg.Write != nil || cfg.WriteTimed != nil
+	hasWriter := cfg.Write != nil || cfg.WriteTimed != nil && cfg.Stream == nil
 	if !hasWriter || cfg.Publication.IsZero() || cfg.Track > bridge.Video {
 		return nil, bridge.Errorf(bridge.BadRequest, "an outlet requires a publication, a valid track and a Write function")
 	}
@@ -85,20 +91,8 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 	if cfg.Best {
 		cfg.RID = ""
 	}
-	sound := cfg.Track == bridge.Audio
-	rate := 90000
-	if sound {
-		rate = 48000
-	}
 	o := &Outlet{engine: e, cfg: cfg, pub: pub, onClose: onClose}
-	var w forward.Writer = &outletWriter{write: cfg.Write}
-	if cfg.WriteTimed != nil {
-		w = &timedWriter{outlet: o}
-	}
-	o.down = forward.NewDown(forward.DownConfig{
-		SSRC: rand.Uint32(), Rate: rate, Sound: sound, Exact: !cfg.Best, JoinAV1: cfg.JoinAV1, Writer: w, Recordable: cfg.WriteTimed != nil,
-	})
-	o.down.SetFormats(codec.DefaultTypes())
+	o.createDown()
 	o.target.Store(&cfg.RID)
 	o.down.SetTarget(cfg.RID, false)
 	o.down.SetSelective(cfg.Selective)
@@ -106,9 +100,30 @@ func newOutlet(e *shared, cfg OutletConfig, onClose func(*Outlet)) (*Outlet, err
 		o.down.SetAudience(forward.UnknownAudience())
 	}
 	o.end = sync.OnceFunc(o.close)
+	if o.stream != nil {
+		o.stream.Conn.link.addStream(o.stream)
+	}
 	o.down.SetLive(true)
 	pub.tracks[cfg.Track].Add(o.down, e.now())
 	return o, nil
+}
+
+func (o *Outlet) createDown() {
+	cfg := forward.DownConfig{
+		SSRC: rand.Uint32(), Rate: 90000, Exact: !o.cfg.Best, JoinAV1: o.cfg.JoinAV1, Writer: &outletWriter{write: o.cfg.Write},
+	}
+	if o.cfg.Track == bridge.Audio {
+		cfg.Sound, cfg.Rate = true, 48000
+	}
+	if o.cfg.Stream != nil {
+		o.stream = newUplinkStream(o, cfg)
+		return
+	}
+	if o.cfg.WriteTimed != nil {
+		cfg.Writer, cfg.Recordable = &timedWriter{outlet: o}, true
+	}
+	o.down = forward.NewDown(cfg)
+	o.down.SetFormats(codec.DefaultTypes())
 }
 
 // RequestKeyFrame requests a key frame from the publisher at the engine's next tick. Requests from all subscribers
@@ -136,8 +151,20 @@ func (o *Outlet) Fit(width, height int) (rid string) {
 	return rid
 }
 
+// selectLayer applies an Uplink's allocation.
+func (o *Outlet) selectLayer(rid string, withheld bool) {
+	o.targetMu.Lock()
+	o.target.Store(&rid)
+	o.withheld = withheld
+	o.targetMu.Unlock()
+	o.applyTarget()
+}
+
 func (o *Outlet) applyTarget() {
-	if o.down.SetTarget(*o.target.Load(), o.paused.Load()) {
+	o.targetMu.Lock()
+	changed := o.down.SetTarget(*o.target.Load(), o.paused.Load() || o.withheld)
+	o.targetMu.Unlock()
+	if changed {
 		o.pub.tracks[o.cfg.Track].Update(o.engine.now())
 		o.engine.demand.signal()
 	}
@@ -146,6 +173,10 @@ func (o *Outlet) applyTarget() {
 // tick sends paced packets and a pending key frame request.
 func (o *Outlet) tick(now int64) {
 	o.down.Tick(now)
+	if o.stream != nil {
+		o.stream.tick(now)
+		return
+	}
 	if o.key.Load() && o.key.Swap(false) {
 		o.down.WantKey(now)
 	}
@@ -159,6 +190,9 @@ func (o *Outlet) Close() { o.end() }
 
 func (o *Outlet) close() {
 	o.down.SetLive(false) // final: nothing sets it live again
+	if o.stream != nil {
+		o.stream.Conn.link.removeStream(o.stream)
+	}
 	o.pub.tracks[o.cfg.Track].Remove(o.down)
 	o.engine.pubs.release(o.pub)
 	o.onClose(o)

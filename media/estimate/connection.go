@@ -17,6 +17,9 @@ const drainTime = 2 * time.Second
 // A Connection is one of the peer connections that share a Bandwidth. It has its own sequence numbers and its own
 // receiver clock, so it measures the delay by itself.
 type Connection struct {
+	// Batched means that the receiver may delay its feedback until it has a Batch, however long that takes.
+	Batched bool
+
 	line *Bandwidth
 
 	// State for transport-wide feedback.
@@ -119,7 +122,8 @@ func (c *Connection) TWCC(now time.Duration, h *History, feedback []byte) bool {
 		return false
 	}
 	b := c.line
-	wasSilent := c.numbered && now-c.reported > minOutage
+	isSlowBatch := c.Batched && CountReported(feedback) <= 2*Batch
+	wasSilent := c.numbered && now-c.reported > minOutage && !isSlowBatch
 	c.numbered, c.reported = true, now
 	b.numbered, b.reported = true, now
 	whole := parseFeedback(feedback, &c.clock, func(seq uint16, received bool, arrived time.Duration) {

@@ -24,13 +24,19 @@ func IsFeedback(b []byte) bool {
 	return len(b) >= feedbackHeader && b[0]&0x1f == format && b[1] == transport
 }
 
+// Batch is the number of packets that a LiveKit server receives before it sends feedback.
+const Batch = 21
+
+// CountReported returns the number of received and lost packets in feedback that IsFeedback has accepted.
+func CountReported(b []byte) int { return int(binary.BigEndian.Uint16(b[14:])) }
+
 // parseFeedback calls f for each reported packet; arrived is on the receiver's clock. It stops and reports false
 // at the first malformed field.
 func parseFeedback(b []byte, clock *reference, f func(seq uint16, received bool, arrived time.Duration)) bool {
 	if !IsFeedback(b) {
 		return false
 	}
-	seq, count := binary.BigEndian.Uint16(b[12:]), int(binary.BigEndian.Uint16(b[14:]))
+	seq, count := binary.BigEndian.Uint16(b[12:]), CountReported(b)
 	arrived := clock.read(uint32(b[16])<<16 | uint32(b[17])<<8 | uint32(b[18]))
 	b = b[feedbackHeader:]
 	chunks := 0

@@ -143,8 +143,8 @@ type DownConfig struct {
 	JoinAV1 bool
 	// Recordable marks a recording, or a relay that may feed one. It also gets audio that is too late to be played.
 	Recordable bool
-	// Repairs limits the retransmissions of video, and may be nil.
-	Repairs *RepairBudget
+	// Repairs limits the retransmissions of video, and AudioRepairs those of audio. Both may be nil.
+	Repairs, AudioRepairs *RepairBudget
 }
 
 // NewDown creates a subscription. It sends nothing until it is added to a track and set live.
@@ -157,6 +157,7 @@ func NewDown(cfg DownConfig) *Down {
 	d.lastTS = rand.Uint32()
 	d.red.pt = NoFormat
 	d.changed = cfg.Changed
+	d.budget = cfg.AudioRepairs
 	if !cfg.Sound {
 		d.budget = cfg.Repairs
 	}

@@ -34,7 +34,7 @@ func (d *Down) Pad(now int64, bytes int) (sent int) {
 	case format < 0 || d.formats[format] == NoFormat:
 		return 0
 	case d.repair != 0 && d.repairs[format] != NoFormat:
-		d.padRTX(now, packets, d.repairs[format])
+		d.padRTX(now, packets, d.repairs[format], padSize)
 	case d.current != nil && d.open:
 		return 0
 	default:
@@ -45,10 +45,21 @@ func (d *Down) Pad(now int64, bytes int) (sent int) {
 	return packets * padSize
 }
 
+// PadPackets sends a number of the smallest possible packets. It requires RTX.
+func (d *Down) PadPackets(now int64, packets int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	format := slices.IndexFunc(d.repairs[:], func(pt uint8) bool { return pt != NoFormat })
+	if d.live && d.repair != 0 && format >= 0 {
+		d.padRTX(now, packets, d.repairs[format], 1)
+		d.out = Packet{SSRC: d.ssrc}
+	}
+}
+
 // padRTX sends padding on the RTX stream.
-func (d *Down) padRTX(now int64, packets int, pt uint8) {
+func (d *Down) padRTX(now int64, packets int, pt, size uint8) {
 	for range packets {
-		d.out = Packet{PT: pt, SSRC: d.repair, Seq: d.repairSeq, TS: d.lastTS, Time: SendTime(now), At: now, Padding: padSize}
+		d.out = Packet{PT: pt, SSRC: d.repair, Seq: d.repairSeq, TS: d.lastTS, Time: SendTime(now), At: now, Padding: size}
 		d.repairSeq++
 		if d.writer.Write(&d.out) != nil {
 			return

@@ -1,0 +1,153 @@
+//go:build !race
+
+package media
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+// addExportedCameras adds cameras of 700 kbit/s. The last one speaks.
+func (s *simulation) addExportedCameras(n int, simulcast bool) {
+	for i := range n {
+		s.addCamera(browserSender(700_000, simulcast)).talks = i == n-1
+	}
+}
+
+func (v *simServer) expectAudioAndVideo(camera int) {
+	v.sim.Helper()
+	if v.audioPart() < 0.98 || v.droppedPart() >= 0.05 || v.frameRates(camera)[0] < 12 {
+		v.sim.Errorf("audio %.3f, dropped %.3f, frame rates %.1f", v.audioPart(), v.droppedPart(), v.frameRates(camera))
+	}
+}
+
+func TestUplinkFitsNarrowLink(t *testing.T) {
+	for _, c := range []struct {
+		cameras            int
+		simulcast, batches bool
+	}{{1, false, false}, {1, true, true}, {3, false, true}, {3, true, false}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			simulate(t, func(s *simulation) {
+				s.addExportedCameras(c.cameras, c.simulcast)
+				v := s.addServer(simLine{}, c.batches)
+				v.measure(5 * time.Second)
+				v.rate = 0.75 * v.bitrate()
+				v.measure(15 * time.Second)
+				v.measure(15 * time.Second)
+				v.expectAudioAndVideo(c.cameras - 1)
+				if _, budget := v.uplink.Status(); budget == 0 || float64(budget) > v.rate {
+					s.Errorf("budget %d on a link of %.0f bit/s", budget, v.rate)
+				}
+				if camera := s.cameras[0]; c.simulcast && camera.bitrate < camera.top {
+					s.Errorf("a simulcast camera was slowed to %.0f bit/s", camera.bitrate)
+				}
+				v.rate = 0
+				v.measure(13 * time.Second)
+				v.measure(2 * time.Second)
+				if _, budget := v.uplink.Status(); !v.hasFullQuality() || budget != 0 {
+					s.Errorf("15 s after the link has widened: budget %d, sent %.0f bit/s", budget, v.bitrate())
+				}
+			})
+		})
+	}
+}
+
+func TestUplinkRepairsRandomLoss(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.addExportedCameras(1, false)
+		s.addExportedCameras(1, true)
+		v := s.addServer(simLine{loss: 0.02}, false)
+		v.measure(2 * time.Second)
+		v.measure(30 * time.Second)
+		if v.audioPart() < 0.995 || v.audioRepairs > v.audioSent*3/100 || !v.hasFullQuality() {
+			s.Errorf("%+v, frame rates %.1f", v.simServerCounts, v.frameRates(1))
+		}
+		if loss, budget := v.uplink.Status(); loss < 0.01 || loss > 0.03 || budget != 0 {
+			s.Errorf("loss %.3f, budget %d", loss, budget)
+		}
+	})
+}
+
+func TestUplinkPrefersScreenAndSpeaker(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.addExportedCameras(4, false)
+		for _, c := range s.cameras {
+			c.ignoresREMB = true
+		}
+		s.cameras[2].screen = true
+		v := s.addServer(simLine{}, false)
+		v.measure(3 * time.Second)
+		v.rate = 2_300_000
+		v.measure(15 * time.Second)
+		v.measure(15 * time.Second)
+		v.expectAudioAndVideo(2)
+		v.expectAudioAndVideo(3)
+		if fps := v.frameRates(1)[0]; fps == 0 || fps > 1 {
+			s.Errorf("a silent participant has %.2f fps, want stills", fps)
+		}
+	})
+}
+
+// A server that batches its feedback reports on stills and probes only after further packets.
+func TestUplinkWithoutRoomForVideo(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.addExportedCameras(1, false)
+		s.addViewer(simLine{})
+		v := s.addServer(simLine{}, true)
+		v.measure(3 * time.Second)
+		v.rate = 180_000
+		v.measure(20 * time.Second)
+		v.measure(15 * time.Second)
+		if c := s.cameras[0]; v.audioPart() < 0.98 || c.limit < c.top {
+			s.Errorf("audio %.3f, the camera's limit %.0f bit/s", v.audioPart(), c.limit)
+		}
+		v.rate = 0
+		v.measure(13 * time.Second)
+		v.measure(2 * time.Second)
+		v.expectAudioAndVideo(0)
+		v.measure(35 * time.Second)
+		if v.uplink.estimate != 0 {
+			s.Errorf("an estimate of %d bit/s would limit later meetings", v.uplink.estimate)
+		}
+	})
+}
+
+func TestUplinkDoesNotRepairAudioIntoOverload(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.addExportedCameras(3, false)
+		v := s.addServer(simLine{rate: 130_000}, false)
+		for _, p := range v.puppets {
+			p.streams[1].outlet.Pause(true)
+		}
+		v.measure(3 * time.Second)
+		v.measure(5 * time.Second)
+		if v.audioRepairs > 0 {
+			s.Errorf("%+v", v.simServerCounts)
+		}
+	})
+}
+
+func TestLimitedUplinkSpacesKeyFrameRequests(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.addExportedCameras(1, false)
+		v := s.addServer(simLine{}, false)
+		countRequests := func() uint64 {
+			before := s.cameras[0].video.Stats().KeyRequests
+			for range 12 {
+				v.puppets[0].streams[1].outlet.RequestKeyFrame()
+				s.run(time.Second)
+			}
+			return s.cameras[0].video.Stats().KeyRequests - before
+		}
+		s.run(2 * time.Second)
+		if n := countRequests(); n < 12 {
+			s.Errorf("%d of 12 requests were forwarded on a wide link", n)
+		}
+		v.rate = 640_000
+		s.run(15 * time.Second)
+		if n := countRequests(); n == 0 || n > 4 {
+			s.Errorf("%d of 12 requests were forwarded on a narrow link", n)
+		}
+	})
+}
