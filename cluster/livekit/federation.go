@@ -85,7 +85,9 @@ func Start(cfg Config) (*Federation, error) {
 		if slices.ContainsFunc(cfg.Servers[:i], func(o Settings) bool { return o.Name == s.Name }) {
 			return nil, bridge.Errorf(bridge.BadRequest, "livekit: duplicate server name %q", s.Name)
 		}
-		f.servers = append(f.servers, newServer(s, &f.count, f.log))
+		remote := newServer(s, &f.count, f.log)
+		remote.exporter = newExporter(cfg.Media)
+		f.servers = append(f.servers, remote)
 	}
 	if len(f.servers) > 0 {
 		quiet.SDK()

@@ -166,7 +166,9 @@ type tracksFixture struct {
 func newTracksFixture(ctx context.Context, t testing.TB, n mediaNode, s *livekittest.Server, room string, transit bool) *tracksFixture {
 	t.Helper()
 	p := &tracksFixture{}
-	p.tracks = newTracks(tracksConfig{engine: n.Engine, room: "room", transit: transit, log: testLog(), onMuted: func(_ bridge.PublicationID, track bridge.Track) {
+	remote := newServer(Settings{URL: s.URL(), Key: livekittest.Key, Secret: bridge.Secret(s.Secret())}, &counts{}, quietLog())
+	remote.exporter = newExporter(n.Engine)
+	p.tracks = newTracks(tracksConfig{engine: n.Engine, exporter: remote.exporter, room: "room", transit: transit, log: testLog(), onMuted: func(_ bridge.PublicationID, track bridge.Track) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.mutes = append(p.mutes, track)
@@ -174,7 +176,7 @@ func newTracksFixture(ctx context.Context, t testing.TB, n mediaNode, s *livekit
 	cb := &lksdk.RoomCallback{ParticipantCallback: p.callbacks(), OnLocalTrackSubscribed: p.subscribed, OnReconnected: p.reconnected}
 	grant := puppetGrant(s.Room(room), bridge.PublishAudio|bridge.PublishVideo|bridge.PublishScreen)
 	var err error
-	p.room, err = dial(ctx, s, "ours/puppet", grant, cb)
+	p.room, err = remote.dial(ctx, identity{id: "ours/puppet", grant: grant}, cb, nil)
 	must(t, err)
 	p.attach(p.room)
 	quit, done := make(chan struct{}), make(chan struct{})

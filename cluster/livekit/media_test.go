@@ -54,7 +54,7 @@ func TestTracks(t *testing.T) {
 
 	sent := func() (all [3]uint64) {
 		for i, l := range p.layers(c.id) {
-			all[i] = l.out.Stats().Bytes
+			_, all[i] = l.countSent()
 		}
 		return all
 	}

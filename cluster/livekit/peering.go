@@ -223,7 +223,7 @@ func (p *peering) newPuppet(who bridge.Participant) *puppet {
 	if f.cfg.Media != nil {
 		_, remote := federated(who)
 		one.media = newTracks(tracksConfig{
-			engine: f.cfg.Media, room: p.room.id, transit: remote, log: one.log, renew: func() { signal(one.renew) },
+			engine: f.cfg.Media, exporter: p.server.exporter, room: p.room.id, transit: remote, log: one.log, renew: func() { signal(one.renew) },
 			onMuted: func(id bridge.PublicationID, t bridge.Track) { p.room.post(func() { p.applyRemoteMute(id, t) }) },
 		})
 	}
@@ -379,6 +379,9 @@ func (p *peering) report() Peering {
 	}
 	all := p.account()
 	is.BytesIn, is.BytesOut = all.bytesIn, all.bytesOut
+	if e := p.server.exporter; e != nil {
+		is.LossOut, is.BudgetOut = e.uplink.Status()
+	}
 	if p.roster != nil {
 		is.In = int(p.roster.seated.Load())
 		is.State, is.Since, is.Error = p.roster.status.get()

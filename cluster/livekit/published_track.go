@@ -1,8 +1,6 @@
 package livekit
 
 import (
-	"context"
-	"io"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -15,7 +13,6 @@ import (
 	"github.com/pion/rtcp"
 	"github.com/pion/rtp"
 	"github.com/pion/webrtc/v4"
-	sdkmedia "github.com/pion/webrtc/v4/pkg/media"
 
 	"dragoman/bridge"
 	"dragoman/media"
@@ -40,76 +37,6 @@ type publishedTrack struct {
 	mu     sync.Mutex // guards the fields below
 	pub    *lksdk.LocalTrackPublication
 	layers []*publishedLayer // lowest first; empty while unpublished
-}
-
-// publishedLayer is a simulcast layer, or the whole track without simulcast.
-type publishedLayer struct {
-	rid   string // the local RID
-	track *lksdk.LocalTrack
-	out   *media.Outlet
-	probe *demandProbe // nil if the layer is always sent
-	asked atomic.Int64 // time of LiveKit's last key frame request, in Unix nanoseconds
-
-	// Used by write, which is never called concurrently.
-	vp9    *vp9Joiner // nil for other codecs
-	packet rtp.Packet
-	level  uint8
-	levels lksdk.SampleWriteOptions // points to level
-}
-
-// demandProbe detects whether LiveKit wants a layer. The SDK does not expose that, but it asks a sample provider
-// for the audio level only while the layer is enabled. demandProbe is an lksdk.AudioSampleProvider that provides
-// empty samples.
-type demandProbe struct {
-	lksdk.BaseSampleProvider
-	at   atomic.Int64 // when the layer was last wanted, in Unix nanoseconds
-	note func()       // called when the layer is wanted again
-	over atomic.Bool  // the layer is closed; the SDK's Close misses a writer that is just starting
-}
-
-// NextSample implements lksdk.SampleProvider.
-func (p *demandProbe) NextSample(ctx context.Context) (sdkmedia.Sample, error) {
-	if p.over.Load() {
-		return sdkmedia.Sample{}, io.EOF
-	}
-	return sdkmedia.Sample{Duration: probeInterval}, ctx.Err()
-}
-
-// CurrentAudioLevel implements lksdk.AudioSampleProvider.
-func (p *demandProbe) CurrentAudioLevel() uint8 {
-	now := time.Now().UnixNano()
-	if now-p.at.Swap(now) > int64(4*probeInterval) {
-		p.note()
-	}
-	return 0
-}
-
-// close closes the layer's track and stops its probe.
-func (l *publishedLayer) close() {
-	if l.probe != nil {
-		l.probe.over.Store(true)
-	}
-	_ = l.track.Close() // it never fails
-}
-
-// wanted reports whether LiveKit wants the layer.
-func (l *publishedLayer) wanted(now time.Time) bool {
-	return l.probe == nil || now.UnixNano()-l.probe.at.Load() <= int64(4*probeInterval) ||
-		now.UnixNano()-l.asked.Load() <= int64(askedTime)
-}
-
-// write sends an RTP packet to LiveKit. It serves as media.OutletConfig.Write.
-func (l *publishedLayer) write(h *rtp.Header, payload []byte, level uint8, hasLevel bool) error {
-	if l.vp9 != nil {
-		payload = l.vp9.join(h, payload)
-	}
-	l.packet.Header, l.packet.Payload = *h, payload
-	var o *lksdk.SampleWriteOptions
-	if hasLevel {
-		l.level = level & 0x7f // the SDK expects the level without the voice activity bit
-		l.levels.AudioLevel, o = &l.level, &l.levels
-	}
-	return l.track.WriteRTP(&l.packet, o)
 }
 
 func (t *publishedTrack) published() bool { return len(t.currentLayers()) > 0 }
@@ -137,7 +64,7 @@ func (t *publishedTrack) matches(pub lksdk.TrackPublication) bool {
 // requestKeyFrames requests a key frame on every layer.
 func (t *publishedTrack) requestKeyFrames() {
 	for _, l := range t.currentLayers() {
-		l.out.RequestKeyFrame()
+		l.requestKeyFrame()
 	}
 }
 
@@ -148,7 +75,7 @@ func (t *publishedTrack) outdated(codec webrtc.RTPCodecCapability, offer media.A
 		return true
 	}
 	return t.key.track == bridge.Video && slices.ContainsFunc(offer.Layers, func(o forward.Offer) bool {
-		return !slices.ContainsFunc(t.currentLayers(), func(l *publishedLayer) bool { return l.rid == o.RID })
+		return !slices.ContainsFunc(t.currentLayers(), func(l *publishedLayer) bool { return l.source.RID == o.RID })
 	})
 }
 
@@ -188,7 +115,7 @@ func (t *publishedTrack) prime(on bool, offer media.Availability) {
 // publish publishes the track. It blocks until the server responds.
 func (t *publishedTrack) publish(pub bridge.Publication, codec webrtc.RTPCodecCapability, layers []forward.Offer, now time.Time) {
 	o := trackOptions(pub, t.key.track, t.room.LocalParticipant.Permissions().GetCanPublishSources())
-	made, err := t.createLayers(codec, layers)
+	made, err := t.createLayers(codec, layers, pub.Source == bridge.Screen)
 	if err == nil {
 		t.codec, t.missed = codec, time.Time{}
 		t.mu.Lock()
@@ -209,20 +136,19 @@ func (t *publishedTrack) publish(pub bridge.Publication, codec webrtc.RTPCodecCa
 	t.requestKeyFrames()
 }
 
-// createLayers creates the SDK track and the engine outlet of each layer.
-func (t *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []forward.Offer) (all []*publishedLayer, err error) {
+// createLayers creates the SDK track of each layer.
+func (t *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []forward.Offer, screen bool) (all []*publishedLayer, err error) {
 	defer func() {
 		if err != nil {
-			closeLayers(all)
+			t.closeLayers(all)
 			all = nil
 		}
 	}()
 	id := "TR" + strconv.FormatUint(rand.Uint64(), 36)
 	for i, o := range layers {
-		l := &publishedLayer{rid: o.RID}
-		if codec.MimeType == webrtc.MimeTypeVP9 {
-			l.vp9 = &vp9Joiner{}
-		}
+		l := &publishedLayer{engine: t.tracks.cfg.engine, screen: screen, source: media.OutletConfig{
+			Publication: t.key.pub, Track: t.key.track, RID: o.RID, Room: t.tracks.cfg.room, Selective: true, JoinAV1: true,
+		}}
 		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(func(p rtcp.Packet) { t.handleRTCP(l, p) })}
 		if len(layers) > 1 {
 			options = append(options, lksdk.WithSimulcast(id, &livekit.VideoLayer{
@@ -233,14 +159,8 @@ func (t *publishedTrack) createLayers(codec webrtc.RTPCodecCapability, layers []
 		if l.track, err = lksdk.NewLocalTrack(codec, options...); err != nil {
 			return all, err
 		}
-		l.out, err = t.tracks.cfg.engine.NewOutlet(media.OutletConfig{
-			Publication: t.key.pub, Track: t.key.track, RID: o.RID, Room: t.tracks.cfg.room, Write: l.write, Selective: true, JoinAV1: true,
-		})
-		if err != nil {
-			return all, err
-		}
 		all = append(all, l)
-		l.track.OnBind(l.out.RequestKeyFrame)
+		t.tracks.cfg.exporter.addLayer(l, t.room)
 		if len(layers) > 1 {
 			l.probe = &demandProbe{note: t.tracks.nudge}
 			l.probe.at.Store(time.Now().UnixNano())
@@ -257,7 +177,7 @@ func (t *publishedTrack) handleRTCP(l *publishedLayer, p rtcp.Packet) {
 	switch p.(type) {
 	case *rtcp.PictureLossIndication, *rtcp.FullIntraRequest:
 		before := l.asked.Swap(time.Now().UnixNano())
-		l.out.RequestKeyFrame()
+		l.requestKeyFrame()
 		if l.probe != nil && time.Now().UnixNano()-before > int64(askedTime) {
 			t.tracks.nudge()
 		}
@@ -316,14 +236,15 @@ func (t *publishedTrack) isLost(now time.Time) bool {
 // pauseUnwanted pauses the layers that are muted or that LiveKit does not want, and resumes the others.
 func (t *publishedTrack) pauseUnwanted(now time.Time) {
 	for _, l := range t.currentLayers() {
-		l.out.Pause(t.muted.Load() || !l.wanted(now))
+		l.pause(t.muted.Load() || !l.wanted(now))
 	}
 }
 
 // followRecording sends old audio too while the remote room is recorded. A remote Dragoman withholds it from its listeners.
 func (t *publishedTrack) followRecording() {
+	recorded := t.room.IsRecording()
 	for _, l := range t.currentLayers() {
-		l.out.KeepBacklog(t.room.IsRecording())
+		l.withOutlet(func(o *media.Outlet) { o.KeepBacklog(recorded) })
 	}
 }
 
@@ -344,20 +265,20 @@ func (t *publishedTrack) release() {
 	all := t.layers
 	t.layers, t.pub = nil, nil
 	t.mu.Unlock()
-	packets, bytes := closeLayers(all)
+	packets, bytes := t.closeLayers(all)
 	t.tracks.mu.Lock()
 	t.tracks.past.Packets += packets
 	t.tracks.past.Bytes += bytes
 	t.tracks.mu.Unlock()
 }
 
-func closeLayers(all []*publishedLayer) (packets, bytes uint64) {
+func (t *publishedTrack) closeLayers(all []*publishedLayer) (packets, bytes uint64) {
 	for _, l := range all {
-		l.out.Close()
 		l.close()
-		c := l.out.Stats()
-		packets += c.Packets
-		bytes += c.Bytes
+		t.tracks.cfg.exporter.removeLayer(l)
+		p, b := l.countSent()
+		packets += p
+		bytes += b
 	}
 	return packets, bytes
 }

@@ -33,9 +33,6 @@ const (
 // maxConcurrentJoins limits the concurrent connection attempts to a server.
 const maxConcurrentJoins = 10
 
-// retransmitBuffer is the number of packets kept for retransmission.
-const retransmitBuffer = 256
-
 // server is one LiveKit server.
 type server struct {
 	Settings
@@ -48,6 +45,8 @@ type server struct {
 	// source is the local address of the latest connection. The next one gathers no other ICE candidate. It is nil
 	// after a failure, and if the server is reached only through STUN, TURN or TCP.
 	source atomic.Pointer[net.IP]
+
+	exporter *exporter // nil without a media engine
 }
 
 func newServer(s Settings, count *counts, log *slog.Logger) *server {
@@ -119,12 +118,12 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 		return nil, err
 	}
 	room := lksdk.NewRoom(cb)
-	tuner := &transportTuner{room: room, source: s.source.Load(), detach: listen != nil}
+	tuner := &transportTuner{room: room, source: s.source.Load(), detach: listen != nil, exporter: s.exporter}
 	hook := &sdkhook.Hook{Logger: quiet.Logger(), Room: room, Tune: tuner.tune}
 	room.SetLogger(hook) // the default logger would log tokens
 	options := []lksdk.ConnectOption{
 		lksdk.WithAutoSubscribe(false), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(connectTime),
-		lksdk.WithRetransmitBufferSize(retransmitBuffer), lksdk.WithLogger(hook),
+		lksdk.WithLogger(hook),
 	}
 	if listen != nil {
 		options = append(options, listen(room), lksdk.WithIncludeDefaultInterceptors(true))

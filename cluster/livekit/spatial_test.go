@@ -22,6 +22,7 @@ func TestVP9LayersAreJoined(t *testing.T) {
 		{"lower layers skipped", 4, 2, true, "fc023402", "fc023002"},
 		{"lower layer lost", 6, 3, true, "7c1202", "741002"},
 		{"retransmission", 5, 3, false, "7c1002", "781002"},
+		{"lower layers skipped, retransmitted", 4, 2, true, "fc023402", "fc023002"},
 		{"no layers", 7, 4, true, "8c8004ff", "8c8004ff"},
 		{"truncated", 8, 5, true, "bc8005", "bc8005"},
 		{"padding", 9, 5, false, "", ""},

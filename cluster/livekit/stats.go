@@ -52,6 +52,8 @@ type Peering struct {
 	Views   int       // LiveKit streams that this node receives
 	// Media bytes received from and sent to LiveKit.
 	BytesIn, BytesOut uint64
+	LossOut           float64 // fraction of all that this node has recently sent to the server
+	BudgetOut         int     // for all rooms, in bit/s; 0: not limited
 }
 
 // Stats holds the metrics of a Federation. The int fields are gauges, the others counters.

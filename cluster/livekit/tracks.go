@@ -18,8 +18,9 @@ import (
 
 // tracksConfig configures tracks.
 type tracksConfig struct {
-	engine *media.Engine
-	room   bridge.RoomID // the local room, for tracks that flow only on demand
+	engine   *media.Engine
+	exporter *exporter     // of the server
+	room     bridge.RoomID // the local room, for tracks that flow only on demand
 	// transit means that the participant comes from another LiveKit room, so its media flows only on demand.
 	transit bool
 	log     *slog.Logger // nil: none
@@ -309,9 +310,9 @@ func (t *tracks) stats() trackStats {
 			s.Published++
 		}
 		for _, l := range u.currentLayers() {
-			c := l.out.Stats()
-			s.Packets += c.Packets
-			s.Bytes += c.Bytes
+			packets, bytes := l.countSent()
+			s.Packets += packets
+			s.Bytes += bytes
 		}
 	}
 	return s

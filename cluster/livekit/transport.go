@@ -23,6 +23,8 @@ type transportTuner struct {
 	source  *net.IP      // the only local address to gather; nil: all
 	detach  bool         // the caller reads the subscriber's data channels with readMessages
 	created atomic.Int32 // peer connections so far
+
+	exporter *exporter // may be nil
 }
 
 // tune is the value of sdkhook.Hook.Tune.
@@ -33,6 +35,7 @@ func (t *transportTuner) tune(target livekit.SignalTarget, pc *webrtc.PeerConnec
 	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 	if target == livekit.SignalTarget_PUBLISHER {
 		settings.SetSCTPMaxMessageSize(publisherMessageSize)
+		t.exporter.install(t.room, pc, settings)
 	} else if t.detach {
 		settings.DetachDataChannels()
 	}
