@@ -88,6 +88,7 @@ type flow struct {
 	nacks    []uint16
 	recorder *twcc.Recorder // nil until a packet with a transport-wide sequence number arrives
 	recorded []arrival      // spare buffer, swapped with arrivals.list
+	reported uint16         // the last transport-wide sequence number in a shard's feedback
 }
 
 // arrivals lists the packets with transport-wide sequence numbers since the last feedback. They are passed to the
@@ -102,6 +103,7 @@ type arrival struct {
 	at   int64
 	ssrc uint32
 	seq  uint16
+	late bool // a later packet of the SSRC has arrived before
 }
 
 // init prepares a flow in place: its owner holds it by value.

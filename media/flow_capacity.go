@@ -44,6 +44,10 @@ func (f *flow) hasFeedback() bool { return f.feedbackAt.Load() != 0 }
 
 // handleTWCC passes transport-wide feedback to the bandwidth estimator.
 func (f *flow) handleTWCC(b []byte) {
+	if f.relay != nil {
+		f.relay.handleTWCC(b)
+		return
+	}
 	sent := f.history(false)
 	if sent == nil {
 		return
@@ -60,6 +64,10 @@ func (f *flow) handleTWCC(b []byte) {
 // sendProbe sends the padding of a running bandwidth probe.
 func (f *flow) sendProbe(now int64) {
 	if !f.capacity.probing.Load() {
+		return
+	}
+	if f.relay != nil {
+		f.relay.sendProbe(now)
 		return
 	}
 	f.updateCapacity(func(c *capacity) {

@@ -15,13 +15,16 @@ import (
 // further packets as lost.
 const maxArrivals = 8192
 
+// maxRelayArrivals replaces maxArrivals for a relay's shard. Sequence numbers further apart cannot be ordered.
+const maxRelayArrivals = 1<<15 - 1
+
 // recordArrival records a packet for transport-wide feedback.
-func (f *flow) recordArrival(ssrc uint32, seq uint16, sound bool, now int64) {
+func (f *flow) recordArrival(p arrival, sound bool) {
 	a := &f.arrivals
 	a.Lock()
 	defer a.Unlock()
-	if len(a.list) < maxArrivals {
-		a.list = append(a.list, arrival{now, ssrc, seq})
+	if len(a.list) < maxArrivals || f.relay != nil && len(a.list) < maxRelayArrivals {
+		a.list = append(a.list, p)
 	}
 	a.video = a.video || !sound
 }

@@ -22,8 +22,10 @@ type sink struct {
 	transport uint8 // header extension ids
 	level     uint8
 	sound     bool
-	pt        uint8 // payload type of the last packet
-	known     bool  // payload is valid for pt
+	begun     bool
+	highest   uint16 // sequence number; valid if begun
+	pt        uint8  // payload type of the last packet
+	known     bool   // payload is valid for pt
 	payload   payload
 	routes    *routes
 	in        *receiver
@@ -41,12 +43,12 @@ func (s *sink) receivePacket(h *forward.Header, size int, now int64, out *port.B
 	}
 	routed := s.routes == r || s.resolve(r, h)
 	if s.transport != 0 {
-		if x := h.Extension(s.transport); len(x) == 2 {
-			s.flow.recordArrival(s.ssrc, binary.BigEndian.Uint16(x), s.sound, now)
-		}
+		s.recordNumber(h, now)
 	}
 	if !routed {
-		s.flow.unrouted.Add(1)
+		if isProbe := s.flow.relay != nil && s.ssrc >= firstProbeSSRC; !isProbe {
+			s.flow.unrouted.Add(1)
+		}
 		return
 	}
 	a := forward.Arrival{At: now}
@@ -61,6 +63,17 @@ func (s *sink) receivePacket(h *forward.Header, size int, now int64, out *port.B
 	s.deliver(h, a, size)
 	if began && !s.flow.burst.Empty() {
 		out.Later(s.flow)
+	}
+}
+
+// recordNumber records a packet for transport-wide feedback, if it has a number.
+func (s *sink) recordNumber(h *forward.Header, now int64) {
+	late := s.begun && int16(h.Seq-s.highest) < 0
+	if !late {
+		s.begun, s.highest = true, h.Seq
+	}
+	if x := h.Extension(s.transport); len(x) == 2 {
+		s.flow.recordArrival(arrival{at: now, ssrc: s.ssrc, seq: binary.BigEndian.Uint16(x), late: late}, s.sound)
 	}
 }
 

@@ -57,6 +57,9 @@ func (snd *sender) initStream(ssrc, repair uint32) {
 	if v := snd.flow.viewer; v != nil {
 		cfg.Changed = &v.changed
 	}
+	if r := snd.flow.relay; r != nil {
+		cfg.Repairs, cfg.AudioRepairs = &r.budget.repairs[bridge.Video], &r.budget.repairs[bridge.Audio]
+	}
 	cfg.Recordable = !snd.flow.client
 	if snd.kind == video {
 		cfg.Rate, cfg.Repair, snd.repair = 90000, repair, repair

@@ -143,7 +143,7 @@ func TestAudioOnlyFeedbackIsRarer(t *testing.T) {
 	for sound, want := range map[bool]int{false: 10, true: 1} {
 		f, _ := newTestFlow()
 		for seq := range uint16(everySecond) {
-			f.recordArrival(testSSRC, seq, sound, f.at)
+			f.recordArrival(arrival{at: f.at, ssrc: testSSRC, seq: seq}, sound)
 			f.advance(1)
 		}
 		reported := 0

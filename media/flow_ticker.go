@@ -109,8 +109,18 @@ func (f *flow) sendTWCC(soundDue bool) {
 	}
 	a.list, a.video = f.recorded[:0], false
 	a.Unlock()
-	if f.recorded = list; f.recorder == nil {
-		f.recorder = twcc.NewRecorder(f.ssrc)
+	f.recorded = list
+	if f.relay == nil {
+		f.reportArrivals(f.ssrc, list)
+		return
+	}
+	f.reportRelayArrivals(list)
+}
+
+// reportArrivals sends transport-wide feedback. A flow always passes the same ssrc.
+func (f *flow) reportArrivals(ssrc uint32, list []arrival) {
+	if f.recorder == nil {
+		f.recorder = twcc.NewRecorder(ssrc)
 	}
 	for _, p := range list {
 		f.recorder.Record(p.ssrc, p.seq, p.at/int64(time.Microsecond))

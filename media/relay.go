@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pion/rtcp"
@@ -21,6 +22,8 @@ type Relay struct {
 	flow flow // sends
 	// shards receive, one in each loop. The layers of a publication share a shard, which their SSRCs select.
 	shards []*flow
+	// meter is nil before Connect, and if the other node sends no transport-wide feedback, as 0.7.0 does not.
+	meter atomic.Pointer[relayMeter]
 
 	engine    *shared
 	cfg       RelayConfig
@@ -37,6 +40,7 @@ type Relay struct {
 	feeds     map[bridge.PublicationID]*feed
 	receiving map[uint32]*receivedLayer
 	sending   map[uint32]*sentLayer
+	budget    relayBudget
 	past      RelayCounts // counters of layers that are no longer sent
 }
 
@@ -57,6 +61,7 @@ type RelayParams struct {
 	Password    bridge.Secret
 	Candidates  []string // RFC 8839, without "candidate:"
 	Fingerprint string   // SHA-256 of the certificate, in hexadecimal
+	Shards      int      // the number of shards that send transport-wide feedback
 }
 
 // maxRelayed is the maximum number of incoming SSRCs on one relay, enough for several hundred rooms.
@@ -80,7 +85,9 @@ const (
 type sentLayer struct {
 	*sender
 	of  *publication
-	rid string
+	rid string // as requested; a limited link may carry a lower layer
+
+	packets, repeated, repeatedBytes uint64 // the counters at the last check of the link
 }
 
 // RelayCounts holds a relay's traffic counters. BytesIn includes headers; BytesOut counts only payload.

@@ -13,24 +13,12 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/internal/transport"
+	"dragoman/media/port"
 )
 
 func newRelay(e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) {
-	r := &Relay{
-		engine: e, cfg: cfg, log: e.log.With("relay", cfg.Peer), onClose: onClose, closeDone: make(chan struct{}),
-		feeds: map[bridge.PublicationID]*feed{}, receiving: map[uint32]*receivedLayer{}, sending: map[uint32]*sentLayer{},
-	}
-	e.initServerFlow(&r.flow, r)
-	r.flow.relay = r
-	r.flow.openLink(e.port)
-	for range e.port.Loops() {
-		f := new(flow)
-		e.initServerFlow(f, relayShard{r})
-		f.relay = r
-		f.openLink(e.port)
-		r.flow.link.AddShard(f.link)
-		r.shards = append(r.shards, f)
-	}
+	r := newRelayFlows(e, e.port.Loops())
+	r.cfg, r.log, r.onClose = cfg, e.log.With("relay", cfg.Peer), onClose
 	identity, err := transport.NewIdentity()
 	if err != nil {
 		return nil, err
@@ -54,6 +42,28 @@ func newRelay(e *shared, cfg RelayConfig, onClose func(*Relay)) (*Relay, error) 
 	return r, nil
 }
 
+// newRelayFlows returns a relay without a transport.
+func newRelayFlows(e *shared, shards int) *Relay {
+	r := &Relay{
+		engine: e, closeDone: make(chan struct{}),
+		feeds: map[bridge.PublicationID]*feed{}, receiving: map[uint32]*receivedLayer{}, sending: map[uint32]*sentLayer{},
+	}
+	e.initServerFlow(&r.flow, r)
+	r.flow.relay = r
+	r.flow.openLink(e.port)
+	for range shards {
+		f := new(flow)
+		e.initServerFlow(f, relayShard{r})
+		f.relay = r
+		f.receives.Store(true) // heartbeats
+		r.reroute(f)
+		f.openLink(e.port)
+		r.flow.link.AddShard(f.link)
+		r.shards = append(r.shards, f)
+	}
+	return r
+}
+
 // allowsIP reports whether a local address may be used for relays.
 func (r *Relay) allowsIP(ip net.IP) bool {
 	addr, ok := netip.AddrFromSlice(ip)
@@ -72,6 +82,7 @@ func (r *Relay) gather(identity *transport.Identity) error {
 		return bridge.Errorf(bridge.Unavailable, "cannot open a relay: no local address is in the allowed networks")
 	}
 	r.local = RelayParams{Ufrag: local.Ufrag, Password: bridge.Secret(local.Password), Fingerprint: hex.EncodeToString(identity.Fingerprint.Sum)}
+	r.local.Shards = len(r.shards)
 	for _, text := range local.Candidates {
 		for _, candidate := range append([]string{text}, advertised(text, r.engine.advertise.current())...) {
 			if !slices.Contains(r.local.Candidates, candidate) {
@@ -88,6 +99,9 @@ func (r *Relay) Connect(ctx context.Context, theirs RelayParams) error {
 		if err := r.transport.AddCandidate(text, theirs.Ufrag); err != nil {
 			return bridge.Errorf(bridge.BadRequest, "invalid ICE candidate %q", text)
 		}
+	}
+	if theirs.Shards > 0 && theirs.Shards <= port.LoopsMost {
+		r.meter.Store(newRelayMeter(r.flow.link, theirs.Shards))
 	}
 	err := r.transport.Start(transport.Remote{
 		Ufrag: theirs.Ufrag, Password: string(theirs.Password), Fingerprint: transport.ParseFingerprint("sha-256 " + theirs.Fingerprint),

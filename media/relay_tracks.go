@@ -6,14 +6,16 @@ import (
 	"slices"
 
 	"dragoman/bridge"
-	"dragoman/media/forward"
 	"dragoman/media/internal/codec"
 	"dragoman/media/internal/transport"
 	"dragoman/media/port"
 )
 
-// relayLevel is the ID of the audio level extension (RFC 6464), the only header extension on relays.
-const relayLevel = 1
+// The IDs of the header extensions on relays.
+const (
+	relayLevel  = 1 // audio level (RFC 6464)
+	relayNumber = 2 // transport-wide sequence number
+)
 
 // Watch makes the relay the source of a publication, without any layers yet. It returns Exists if a local client
 // publishes it.
@@ -125,7 +127,7 @@ func (r *Relay) unwatch(id bridge.PublicationID) {
 // reroute rebuilds the routes of a shard's SSRCs. The lock is held.
 func (r *Relay) reroute(shard *flow) {
 	before := shard.routes.Load()
-	all := &routes{ssrcs: make(map[uint32]*route, len(before.ssrcs)+1)}
+	all := &routes{ssrcs: make(map[uint32]*route, len(before.ssrcs)+1), transport: relayNumber}
 	for ssrc, rl := range r.receiving {
 		if rl.in.flow != shard {
 			continue
@@ -186,21 +188,21 @@ func (r *Relay) Send(id bridge.PublicationID, track bridge.Track, rid string, ss
 		r.engine.pubs.release(pub)
 		return bridge.Errorf(bridge.NotFound, "no client of this node publishes the stream")
 	}
-	snd := newSender(&r.flow, kindOf(track), id.String())
-	snd.relayed = pub.tracks[track]
-	snd.initStream(ssrc, 0)
-	snd.writer.SetExtensions(forward.Extensions{Level: relayLevel}, nil)
-	snd.down.SetFormats(codec.DefaultTypes())
-	snd.down.SetTarget(rid, false)
-	r.sending[ssrc] = &sentLayer{sender: snd, of: pub, rid: rid}
+	s := &sentLayer{sender: newSender(&r.flow, kindOf(track), id.String()), of: pub, rid: rid}
+	s.relayed, s.exempt = pub.tracks[track], true
+	s.initStream(ssrc, 0)
+	s.down.SetFormats(codec.DefaultTypes())
+	awaitsBudget := r.budget.controls(s)
+	s.down.SetTarget(rid, awaitsBudget)
+	r.sending[ssrc] = s
+	r.addToBudget(s)
 	r.updateSenders()
-	snd.attach(pub.tracks[track], r.engine.now())
-	// The other node needs the layer's timing with the first packet, at which its subscribers may switch.
 	now := r.engine.now()
-	if ts, ok := snd.track.ReportAhead(snd.down, now); ok {
-		snd.writeReport(now, ts, 0, 0)
+	s.attach(pub.tracks[track], now)
+	if !awaitsBudget {
+		s.reportAhead(now)
 	}
-	snd.setLive(true, now)
+	s.setLive(true, now)
 	return nil
 }
 
@@ -217,6 +219,7 @@ func (r *Relay) stopSending(ssrc uint32) {
 		return
 	}
 	delete(r.sending, ssrc)
+	r.budget.removeLayer(s)
 	r.updateSenders()
 	s.detach()
 	r.flow.link.RetireOutgoing(ssrc)
@@ -231,6 +234,7 @@ func (r *Relay) stopSending(ssrc uint32) {
 type RelayStats struct {
 	RelayCounts
 	Up, Frozen bool
+	Budget     int    // towards the other node, in bit/s; 0: it limits no video
 	Lost       uint64 // packets lost on the current incoming layers
 	Dropped    Drops  // packets that were not forwarded
 	Takes      []RelayStream
@@ -242,6 +246,9 @@ func (r *Relay) Stats() RelayStats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := RelayStats{RelayCounts: r.past, Up: r.flow.connected.Load() && !r.closed, Frozen: r.transport.State() == transport.Disconnected}
+	if r.budget.limited {
+		s.Budget = r.budget.estimate
+	}
 	all := r.flow.counts()
 	for _, f := range r.shards {
 		all.add(f.counts())

@@ -22,6 +22,8 @@ type simulation struct {
 	viewers []*simViewer
 	onStep  func(now int64) // may be nil
 	links   []*simLink
+
+	stepRelay func(now int64) // may be nil
 }
 
 const (
@@ -32,10 +34,12 @@ const (
 )
 
 func simulate(t *testing.T, run func(s *simulation)) {
-	synctest.Test(t, func(t *testing.T) {
-		e := &shared{timebase: timebase{time.Now().Add(-time.Minute)}, cfg: Default(), allocator: layer.New(layer.Config{})}
-		run(&simulation{T: t, engine: e, random: rand.New(rand.NewPCG(1, 2)), order: rand.New(rand.NewPCG(3, 4))})
-	})
+	synctest.Test(t, func(t *testing.T) { run(newSimulation(t)) })
+}
+
+func newSimulation(t *testing.T) *simulation {
+	e := &shared{timebase: timebase{time.Now().Add(-time.Minute)}, cfg: Default(), allocator: layer.New(layer.Config{})}
+	return &simulation{T: t, engine: e, random: rand.New(rand.NewPCG(1, 2)), order: rand.New(rand.NewPCG(3, 4))}
 }
 
 // run resets the viewers' counters and advances the time.
@@ -54,6 +58,9 @@ func (s *simulation) run(d time.Duration) {
 		}
 		for _, i := range s.order.Perm(len(s.cameras)) {
 			s.cameras[i].step(now)
+		}
+		if s.stepRelay != nil {
+			s.stepRelay(now)
 		}
 		for _, v := range s.viewers {
 			v.step(now)

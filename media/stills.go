@@ -48,14 +48,3 @@ func (snd *sender) neededRID() (rid string, ok bool) {
 	}
 	return snd.sub.Layers[0].RID, true
 }
-
-// tickTracks implements flowOwner. It only sends stills, because the receiving node chooses the layers.
-func (r *Relay) tickTracks(now int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, s := range r.sending {
-		if s.stills {
-			s.track.SendStills(s.down, now)
-		}
-	}
-}

@@ -74,7 +74,10 @@ func (r *Relay) SetSelective(ssrc uint32, on bool) {
 	defer r.mu.Unlock()
 	if s := r.sending[ssrc]; s != nil {
 		s.stills = on && s.kind == video
-		s.down.SetTarget(s.rid, s.stills)
+		s.exempt = !on
+		if !r.budget.controls(s) {
+			s.sendAsRequested(r.engine.now())
+		}
 		s.down.SetSelective(on && s.kind == audio)
 		s.track.Update(r.engine.now())
 	}

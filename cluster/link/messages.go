@@ -133,7 +133,8 @@ type (
 		// Tunnel requests, or confirms, that the relay's datagrams follow on this stream as Tunneled messages.
 		Tunnel bool
 		// Probe tests the direct path with a relay that carries no tracks and replaces no other relay.
-		Probe bool
+		Probe  bool
+		Shards int // see media.RelayParams; 0 from 0.7.0
 	}
 	// RelayBye reports that the sender has closed its end of a relay. The response has no body.
 	RelayBye struct{ Relay uint64 }

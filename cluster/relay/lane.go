@@ -132,11 +132,11 @@ func (r *Relays) createRelay(ctx context.Context, l *lane) error {
 
 func endOf(l *lane) link.RelayEnd {
 	p := l.relay.Params()
-	return link.RelayEnd{Relay: l.id, Ufrag: p.Ufrag, Password: p.Password, Candidates: p.Candidates, Fingerprint: p.Fingerprint}
+	return link.RelayEnd{Relay: l.id, Ufrag: p.Ufrag, Password: p.Password, Candidates: p.Candidates, Fingerprint: p.Fingerprint, Shards: p.Shards}
 }
 
 func paramsOf(e link.RelayEnd) media.RelayParams {
-	return media.RelayParams{Ufrag: e.Ufrag, Password: e.Password, Candidates: e.Candidates, Fingerprint: e.Fingerprint}
+	return media.RelayParams{Ufrag: e.Ufrag, Password: e.Password, Candidates: e.Candidates, Fingerprint: e.Fingerprint, Shards: e.Shards}
 }
 
 // finishOpening publishes the result of opening a lane, and monitors the lane if it is up.

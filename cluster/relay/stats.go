@@ -28,6 +28,8 @@ type Stats struct {
 	Counts
 	Lanes   int // open now
 	Tunnels int // open lanes that are tunneled through the cluster link
+	Limited int // open lanes whose bandwidth limits the outgoing video
+	Budget  int // the sum of their budgets, in bit/s
 	Taken   int // layers being received
 	Served  int // layers being sent
 	Opened  uint64
@@ -60,6 +62,10 @@ func (r *Relays) Stats() Stats {
 	r.mu.Unlock()
 	for _, l := range lanes {
 		s.Lanes++
+		if l.Budget > 0 {
+			s.Limited++
+			s.Budget += l.Budget
+		}
 		s.Taken += len(l.Takes)
 		s.Served += len(l.Serves)
 	}

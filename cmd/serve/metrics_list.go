@@ -266,6 +266,8 @@ func clusterMetrics() []metric[clusterStats] {
 		newMetric(counter, "cluster_lagged_total", "Link streams on which the other node read too slowly.", func(s c) uint64 { return s.host.Lagged }),
 		newMetric(gauge, "relay_lanes", "Open media relay connections to other nodes.", func(s c) int64 { return int64(s.relays.Lanes) }),
 		newMetric(gauge, "relay_lanes_tunneled", "Media relay connections that use the cluster link because UDP is blocked.", func(s c) int64 { return int64(s.relays.Tunnels) }),
+		newMetric(gauge, "relay_lanes_limited", "Media relay connections on which this node reduces video for lack of bandwidth.", func(s c) int64 { return int64(s.relays.Limited) }),
+		newMetric(gauge, "relay_budget_bytes_per_second", "Sum of the bandwidth estimates of the limited media relay connections.", func(s c) int64 { return int64(s.relays.Budget / 8) }),
 		newMetric(gauge, "relay_layers_taken", "Media layers currently received from other nodes.", func(s c) int64 { return int64(s.relays.Taken) }),
 		newMetric(gauge, "relay_layers_served", "Media layers currently sent to other nodes.", func(s c) int64 { return int64(s.relays.Served) }),
 		newMetric(counter, "relay_lanes_opened_total", "Media relay connections to other nodes that were established.", func(s c) uint64 { return s.relays.Opened }),

@@ -146,10 +146,8 @@ func (c *Connection) TWCC(now time.Duration, h *History, feedback []byte) bool {
 // addResult records the feedback for one packet.
 func (c *Connection) addResult(now, left, arrived time.Duration, size int, received bool) {
 	b := c.line
-	if left < b.measuredFrom && b.measuredFrom > 0 {
-		if received {
-			c.watchDelay(now, left, arrived)
-		}
+	if b.isSuspendedAt(left) {
+		c.watchDelay(now, left, arrived, received)
 		return
 	}
 	if c == b.prober {
@@ -172,6 +170,9 @@ func (c *Connection) addResult(now, left, arrived time.Duration, size int, recei
 	}
 	c.acked.add(now, video)
 	b.acked.add(now, size)
+	if b.measuredFrom > 0 && b.acked.before == 0 { // the video was flowing before Resume
+		b.acked.before = b.acked.last
+	}
 	c.addDelay(now, left, arrived, size)
 }
 

@@ -67,8 +67,9 @@ type Bandwidth struct {
 	shared      sharedQueue
 	certainAt   time.Duration // when loss or the call's own queue last lowered the estimate
 
-	measuredFrom   time.Duration // earlier packets only update the delay; see Suspend
-	delayedPackets int
+	measuredFrom time.Duration // earlier packets only update the delay; see Suspend
+	lateArrivals int           // see HasLastingQueue
+	lateAt       time.Duration // the last of them, on the receiver's clock
 }
 
 const never = time.Duration(math.MinInt64 / 2)

@@ -11,6 +11,9 @@ const (
 	linkSampleTime = 400 * time.Millisecond // minimum duration of a loss sample
 )
 
+// On a suspended link, a queue lasts if this many packets in a row are late, and arrive at least arrivalGap apart.
+const lastingArrivals, arrivalGap = 3, 100 * time.Millisecond
+
 // NewLink returns a Bandwidth for the link to another server.
 func NewLink() *Bandwidth {
 	b := New()
@@ -31,18 +34,28 @@ func (b *Bandwidth) Suspend() {
 // Resume undoes Suspend. All video must be numbered from now on.
 func (b *Bandwidth) Resume(now time.Duration) { b.measuredFrom = now }
 
-// DelayedPackets returns how many packets in a row have waited in a queue since Suspend.
-func (b *Bandwidth) DelayedPackets() int { return b.delayedPackets }
+// HasLastingQueue reports whether a suspended link keeps delivering packets late. After a stall, they arrive together.
+func (b *Bandwidth) HasLastingQueue() bool { return b.lateArrivals >= lastingArrivals }
+
+func (b *Bandwidth) isSuspendedAt(at time.Duration) bool {
+	return b.measuredFrom > 0 && at < b.measuredFrom
+}
 
 // isWarmingUp reports whether the bitrate is still unknown after Resume.
 func (b *Bandwidth) isWarmingUp() bool { return b.measuredFrom > 0 && b.rate == 0 && b.acked.last == 0 }
 
-// watchDelay records a delivered packet that says nothing about the delivery rate.
-func (c *Connection) watchDelay(now, left, arrived time.Duration) {
+// watchDelay records a packet that says nothing about the delivery rate.
+func (c *Connection) watchDelay(now, left, arrived time.Duration, received bool) {
+	if !received {
+		return
+	}
 	c.delays.add(now, left, arrived, 0)
 	c.delays.busy = false
-	c.line.delayedPackets++
-	if c.delays.queued < queueing {
-		c.line.delayedPackets = 0
+	switch b := c.line; {
+	case c.delays.queued < queueing:
+		b.lateArrivals = 0
+	case (arrived - b.lateAt).Abs() >= arrivalGap:
+		b.lateArrivals++
+		b.lateAt = arrived
 	}
 }
