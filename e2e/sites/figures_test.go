@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/e2e/netline"
+	"dragoman/media/synth"
 )
 
 const (
@@ -80,6 +81,15 @@ func (a *arrivals) measureLatencies(source uint32, sent []time.Time, during inte
 	return all
 }
 
+func measureStall(audioSent []time.Time, during interval) (longest time.Duration) {
+	for i, at := range audioSent[1:] {
+		if during.contains(at) {
+			longest = max(longest, at.Sub(audioSent[i])-synth.SoundGap)
+		}
+	}
+	return longest
+}
+
 func percentWithin(latencies []float64, limit time.Duration) float64 {
 	n := 0
 	for _, latency := range latencies {
@@ -102,6 +112,7 @@ type figures struct {
 	link        netline.Counters
 	audio, late float64        // percent of all microphones' packets
 	message     float64        // highest latency of a data message, in seconds
+	stall       time.Duration  // the longest time for which the clients did not run
 	far, local  []videoFigures // the speaker first
 }
 
@@ -117,6 +128,7 @@ func (m *meetings) measure(from, to sample) figures {
 		f.far = append(f.far, m.far.measureVideo(p.source, f.interval))
 		f.local = append(f.local, m.local.measureVideo(p.source, f.interval))
 	}
+	f.stall = measureStall(m.publishers[0].audio.all(), f.interval)
 	f.audio = percentWithin(audio, lostAudio)
 	f.late = f.audio - percentWithin(audio, lateAudio)
 	return f
@@ -142,7 +154,8 @@ func (m *meetings) measureRecovery(during interval) float64 {
 	return seconds
 }
 
-const figuresHeader = "link kbit/s\tpackets/s\tdropped %\tqueue ms\taudio %\tlate %\tfps\tstandstill s\tlatency s\tfar kbit/s\tlocal kbit/s\tkey frames\tmessage s"
+const figuresHeader = "link kbit/s\tpackets/s\tdropped %\tqueue ms\taudio %\tlate %\t" +
+	"fps\tstandstill s\tlatency s\tfar kbit/s\tlocal kbit/s\tkey frames\tmessage s\tstall ms"
 
 // String returns the cells for figuresHeader.
 func (f figures) String() string {
@@ -154,9 +167,10 @@ func (f figures) String() string {
 		keys = append(keys, fmt.Sprint(f.local[i].keyFrames))
 	}
 	offered := float64(f.link.Frames+f.link.Dropped+f.link.Lost) / f.seconds()
-	return fmt.Sprintf("%.0f\t%.0f\t%.1f\t%d\t%.1f\t%.1f\t%s\t%.1f\t%.2f\t%s\t%s\t%s\t%.1f",
+	return fmt.Sprintf("%.0f\t%.0f\t%.1f\t%d\t%.1f\t%.1f\t%s\t%.1f\t%.2f\t%s\t%s\t%s\t%.1f\t%d",
 		f.linkKbps(), offered, f.link.DroppedPercent(), f.link.MeanQueue().Milliseconds(), f.audio, f.late, strings.Join(fps, "/"),
-		f.far[0].standstill, f.far[0].latency, strings.Join(far, "/"), strings.Join(local, "/"), strings.Join(keys, "/"), f.message)
+		f.far[0].standstill, f.far[0].latency, strings.Join(far, "/"), strings.Join(local, "/"), strings.Join(keys, "/"),
+		f.message, f.stall.Milliseconds())
 }
 
 // formatTable aligns lines whose cells are separated by tabs.

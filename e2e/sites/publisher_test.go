@@ -159,6 +159,7 @@ func (p *publisher) sendMessages(ctx context.Context) {
 func (p *publisher) sendMedia(ctx context.Context) {
 	start := time.Now()
 	var packets, frames uint32
+	var previous time.Duration
 	for ctx.Err() == nil {
 		<-time.After(time.Until(time.Now().Truncate(pacerInterval).Add(pacerInterval))) // common wake-ups save CPU time
 		elapsed := time.Since(start)
@@ -170,8 +171,9 @@ func (p *publisher) sendMedia(ctx context.Context) {
 			p.encodeLayers()
 		}
 		for _, e := range p.encoders {
-			e.sendPackets()
+			e.sendPackets(elapsed - previous)
 		}
+		previous = elapsed
 	}
 }
 
@@ -228,8 +230,8 @@ func (e *encoder) encodeFrame(key bool) {
 	e.queue = append(e.queue, e.packetizer.Packetize(e.frame.Append(nil, size), 90000/cameraFPS)...)
 }
 
-func (e *encoder) sendPackets() {
-	e.credit = min(e.credit, 0) + pacingFactor*max(e.bitrate, minBitrate)/8*pacerInterval.Seconds()
+func (e *encoder) sendPackets(passed time.Duration) {
+	e.credit = min(e.credit, 0) + pacingFactor*max(e.bitrate, minBitrate)/8*passed.Seconds()
 	for len(e.queue) > 0 && e.credit > 0 {
 		e.credit -= float64(len(e.queue[0].Payload))
 		e.track.WriteRTP(e.queue[0], nil)
