@@ -90,11 +90,11 @@ func (h *Host) ListStopped(ctx context.Context, running []bridge.Info) (stopped 
 	seen := map[bridge.RoomID]bool{}
 	for i, info := range slices.Concat(running, defined) {
 		if i >= len(running) && !seen[info.ID] && !info.Unlisted {
-			stopped = append(stopped, h.withLock(ctx, info))
+			stopped = append(stopped, info)
 		}
 		seen[info.ID] = true
 	}
-	return stopped, err == nil
+	return h.withLocks(ctx, stopped...), err == nil
 }
 
 // LookUpStopped returns a configured or stored room as it is while it does not run, or NotFound.
@@ -102,7 +102,7 @@ func (h *Host) LookUpStopped(ctx context.Context, id bridge.RoomID) (bridge.Info
 	if h.cfg.Configured != nil {
 		for _, info := range h.cfg.Configured.List() {
 			if info.ID == id {
-				return h.withLock(ctx, info), nil
+				return h.withLocks(ctx, info)[0], nil
 			}
 		}
 	}
@@ -110,13 +110,19 @@ func (h *Host) LookUpStopped(ctx context.Context, id bridge.RoomID) (bridge.Info
 	if err != nil {
 		return bridge.Info{}, err
 	}
-	return h.withLock(ctx, r.Info()), nil
+	return h.withLocks(ctx, r.Info())[0], nil
 }
 
-func (h *Host) withLock(ctx context.Context, info bridge.Info) bridge.Info {
-	c, err := h.stored.Checkpoints().Load(ctx, info.ID)
-	info.Locked = err == nil && c.Spec.Keep && c.Lasting().Locked
-	return info
+func (h *Host) withLocks(ctx context.Context, rooms ...bridge.Info) []bridge.Info {
+	var ids []bridge.RoomID
+	for _, info := range rooms {
+		ids = append(ids, info.ID)
+	}
+	locked, _ := h.stored.FindLocked(ctx, ids) // the health check reports an unusable database
+	for i, id := range ids {
+		rooms[i].Locked = locked[id]
+	}
+	return rooms
 }
 
 // OpenKept opens a configured or kept room unless it runs. It returns NotFound for any other name.

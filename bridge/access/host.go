@@ -19,6 +19,8 @@ type Store interface {
 	persist.Store
 	Grants() persist.Grants
 	StreamKeys() persist.StreamKeys
+	// FindLocked reports which rooms are locked while they do not run. With an error, the result is incomplete.
+	FindLocked(context.Context, []bridge.RoomID) (map[bridge.RoomID]bool, error)
 }
 
 // Config holds the dependencies of a Host.

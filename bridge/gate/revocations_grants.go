@@ -94,7 +94,7 @@ func (r *Revocations) RevokedAt(ctx context.Context, issuer string) (time.Time, 
 	if r == nil || issuer == "" {
 		return time.Time{}, nil
 	}
-	rec, err := r.loadGrant(ctx, issuer)
+	rec, err := r.loadGrant(ctx, nil, issuer)
 	return rec.At, err
 }
 
@@ -147,8 +147,10 @@ func (r *Revocations) CheckGrant(ctx context.Context, g bridge.Grant) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, grantCheckTimeout)
 	defer cancel()
-	for _, name := range revocableNames(g) {
-		rec, err := r.loadGrant(ctx, name)
+	names := revocableNames(g)
+	batch := r.readBatch(ctx, names)
+	for _, name := range names {
+		rec, err := r.loadGrant(ctx, batch, name)
 		if rec.covers(g.Issued) && !r.IsExempt(ctx, name, string(g.Room), g.Issued, rec.At) {
 			return &bridge.Error{Code: bridge.Forbidden, Msg: "cannot join: the credential was revoked; ask for a new one", Err: ErrRevoked}
 		}
@@ -167,8 +169,8 @@ type unconfirmedError interface {
 }
 
 // loadGrant returns the revocation of a grant or an issuer. With an error, it returns the cached one.
-func (r *Revocations) loadGrant(ctx context.Context, name string) (revocation, error) {
-	rec, err := r.load(ctx, grantTicket(name))
+func (r *Revocations) loadGrant(ctx context.Context, batch revocationBatch, name string) (revocation, error) {
+	rec, err := r.loadFrom(ctx, batch, grantTicket(name))
 	if err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -219,9 +221,16 @@ func (r *Revocations) sweepGrants(ctx context.Context, generation string, sessio
 	maps.DeleteFunc(r.swept, func(name string, s sweptGrant) bool { return s.generation != generation || sessions[name] == nil })
 	var ended []bridge.LocalSession
 	defer func() { bridge.EndRevoked(ctx, ended) }()
+	var unread []string
+	for name := range sessions {
+		if _, read := r.swept[name]; !read {
+			unread = append(unread, name)
+		}
+	}
+	batch := r.readBatch(ctx, unread)
 	for name, holders := range sessions {
 		if _, read := r.swept[name]; !read {
-			rec, err := r.loadGrant(ctx, name)
+			rec, err := r.loadGrant(ctx, batch, name)
 			if err != nil {
 				return err
 			}

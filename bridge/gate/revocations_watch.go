@@ -113,6 +113,13 @@ func (r *Revocations) sweepRevoked(ctx context.Context) error {
 
 // sweepLogins ends the watches of revoked logins. It reads a user's record only for a new watch or after a revocation.
 func (r *Revocations) sweepLogins(ctx context.Context, generation string, watches []*loginWatch) (err error) {
+	var unread []string
+	for _, w := range watches {
+		if w.generation != generation {
+			unread = append(unread, loginNamePrefix+string(w.login.User))
+		}
+	}
+	batch := r.readBatch(ctx, unread)
 	records := map[bridge.UserID]revocation{}
 	for _, w := range watches {
 		if w.generation == generation {
@@ -120,7 +127,7 @@ func (r *Revocations) sweepLogins(ctx context.Context, generation string, watche
 		}
 		rec, ok := records[w.login.User]
 		if !ok {
-			if rec, err = r.load(ctx, revocationTicket(w.login.User)); err != nil {
+			if rec, err = r.loadFrom(ctx, batch, revocationTicket(w.login.User)); err != nil {
 				return err
 			}
 			records[w.login.User] = rec

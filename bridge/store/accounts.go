@@ -100,7 +100,7 @@ func applyLogin(stored *persist.Account, login persist.Account) {
 
 // Get implements persist.Accounts.
 func (s accounts) Get(ctx context.Context, id persist.AccountID) (a persist.Account, err error) {
-	err = s.readTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readOnce(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
 		a, err = scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts WHERE id = $1`, idText(id)))
 		return err
 	})
@@ -117,7 +117,7 @@ func (s accounts) ByMail(ctx context.Context, mail string) (a persist.Account, e
 	if key == "" || checkText(key) != nil {
 		return a, bridge.Errorf(bridge.NotFound, "there is no such account")
 	}
-	err = s.readTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readOnce(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
 		a, err = scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts
 			WHERE mail = $1 AND profile LIKE $2 ORDER BY subject LIKE 'file:%' OR subject LIKE 'callback:%', created, id LIMIT 1`, key, verifiedMailPattern))
 		return err

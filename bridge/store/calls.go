@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"encoding/base64"
-	"errors"
 	"slices"
 	"strconv"
 	"time"
@@ -26,11 +25,15 @@ func (s calls) Save(ctx context.Context, records []history.Record) error {
 		if err != nil {
 			return err
 		}
+		indexed, err := readIndexedCalls(ctx, tx, records)
+		if err != nil {
+			return err
+		}
 		for _, r := range records {
 			if isCallErased(erased, r) {
 				continue
 			}
-			if err := saveCall(ctx, tx, r); err != nil {
+			if err := saveCall(ctx, tx, r, indexed); err != nil {
 				return err
 			}
 		}
@@ -38,22 +41,46 @@ func (s calls) Save(ctx context.Context, records []history.Record) error {
 	})
 }
 
-func saveCall(ctx context.Context, tx *sql.Tx, r history.Record) error {
-	id, room, words := idText(r.ID), hashTerm(string(r.Room)), normalizeName(r.Name)
-	var oldWords string
-	var oldUntil time.Time
-	var oldTerms []int64
-	switch err := tx.QueryRowContext(ctx, `SELECT words, seen FROM call_records WHERE id = $1`, id).Scan(&oldWords, timeScanner{&oldUntil}); {
-	case err == nil:
-		oldTerms = callTerms(oldWords, r.Joined, oldUntil)
-	case !errors.Is(err, sql.ErrNoRows):
-		return err
+// indexedCall holds the fields from which the search terms of a stored record were derived.
+type indexedCall struct {
+	words string
+	until time.Time
+}
+
+// readIndexedCalls returns the stored ones of the records, by ID.
+func readIndexedCalls(ctx context.Context, tx *sql.Tx, records []history.Record) (map[string]indexedCall, error) {
+	indexed := map[string]indexedCall{}
+	for part := range slices.Chunk(records, maxPage) {
+		var ids []any
+		for _, r := range part {
+			ids = append(ids, idText(r.ID))
+		}
+		_, err := collect(ctx, tx, func(r row) (id string, err error) {
+			var c indexedCall
+			err = r.Scan(&id, &c.words, timeScanner{&c.until})
+			indexed[id] = c
+			return id, err
+		}, `SELECT id, words, seen FROM call_records WHERE id IN (`+placeholders(1, len(ids))+`)`, ids...)
+		if err != nil {
+			return nil, err
+		}
 	}
+	return indexed, nil
+}
+
+// saveCall stores a record and its search terms, and updates indexed.
+func saveCall(ctx context.Context, tx *sql.Tx, r history.Record, indexed map[string]indexedCall) error {
+	id, room, words := idText(r.ID), hashTerm(string(r.Room)), normalizeName(r.Name)
+	var oldTerms []int64
+	if old, ok := indexed[id]; ok {
+		oldTerms = callTerms(old.words, r.Joined, old.until)
+	}
+	indexed[id] = indexedCall{words, r.Until}
 	body, series, err := encodeCall(r)
 	if err != nil {
 		return err
 	}
-	if _, err := tx.ExecContext(ctx, `INSERT INTO call_records (id, room, joined, seen, account, words, body, series)
+	if err := execQueued(ctx, tx, `INSERT INTO call_records (id, room, joined, seen, account, words, body, series)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (id) DO UPDATE SET
 		seen = excluded.seen, account = excluded.account, words = excluded.words, body = excluded.body, series = excluded.series`,
 		id, room, toMicros(r.Joined), toMicros(r.Until), accountText(r.User), words, body, series); err != nil {
@@ -61,7 +88,7 @@ func saveCall(ctx context.Context, tx *sql.Tx, r history.Record) error {
 	}
 	terms := callTerms(words, r.Joined, r.Until)
 	if slices.ContainsFunc(oldTerms, func(term int64) bool { return !slices.Contains(terms, term) }) {
-		if _, err := tx.ExecContext(ctx, `DELETE FROM call_terms WHERE id = $1`, id); err != nil {
+		if err := execQueued(ctx, tx, `DELETE FROM call_terms WHERE id = $1`, id); err != nil {
 			return err
 		}
 		oldTerms = nil
@@ -72,7 +99,7 @@ func saveCall(ctx context.Context, tx *sql.Tx, r history.Record) error {
 			rows = append(rows, []any{term, room, toMicros(r.Joined), id})
 		}
 	}
-	return insert(ctx, tx, `INSERT INTO call_terms (term, room, joined, id) VALUES `, rows)
+	return insert(asQueued(ctx), tx, `INSERT INTO call_terms (term, room, joined, id) VALUES `, rows)
 }
 
 func encodeCall(r history.Record) (body, series string, err error) {

@@ -63,17 +63,16 @@ func (s chats) Append(ctx context.Context, room bridge.RoomID, said bridge.Said,
 		}
 		if needed := min(max(keep, stored), bridge.MaxKeepChat); needed > capacity {
 			capacity = needed
-			if _, err := tx.ExecContext(ctx, `UPDATE chats SET capacity = $2 WHERE room = $1`, string(room), capacity); err != nil {
+			if err := execQueued(ctx, tx, `UPDATE chats SET capacity = $2 WHERE room = $1`, string(room), capacity); err != nil {
 				return err
 			}
 		}
-		if _, err := tx.ExecContext(ctx, `INSERT INTO messages (room, number, id, at, body) VALUES ($1, $2, $3, $4, $5)
+		if err := execQueued(ctx, tx, `INSERT INTO messages (room, number, id, at, body) VALUES ($1, $2, $3, $4, $5)
 			ON CONFLICT (room, id) DO NOTHING`, string(room), number, idText(said.ID), toMicros(said.At), body); err != nil {
 			return err
 		}
-		_, err := tx.ExecContext(ctx, `DELETE FROM messages WHERE room = $1 AND number <=
+		return execQueued(ctx, tx, `DELETE FROM messages WHERE room = $1 AND number <=
 			(SELECT number FROM messages WHERE room = $1 ORDER BY number DESC LIMIT 1 OFFSET $2)`, string(room), capacity)
-		return err
 	})
 }
 
@@ -82,7 +81,7 @@ func (s chats) Last(ctx context.Context, room bridge.RoomID, limit int) (found [
 	if checkText(string(room)) != nil {
 		return nil, nil
 	}
-	err = s.readTx(ctx, "message", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readOnce(ctx, "message", func(ctx context.Context, tx *sql.Tx) (err error) {
 		found, err = collect(ctx, tx, scanMessage, `SELECT id, at, body FROM messages WHERE room = $1
 			ORDER BY number DESC LIMIT $2`, string(room), min(max(0, limit), bridge.MaxKeepChat))
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"slices"
 
 	"dragoman/bridge"
 )
@@ -73,24 +74,60 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (checkpoint, error) {
 }
 
 // Load implements bridge.Checkpoints.
-func (s checkpoints) Load(ctx context.Context, room bridge.RoomID) (c bridge.Checkpoint, err error) {
-	err = s.readTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
-		row, err := s.loadCheckpoint(ctx, tx, room, s.checkpointHash(room))
-		if row.IsOver() {
-			return sql.ErrNoRows
-		}
-		c = row.Checkpoint
-		return err
-	})
-	return c, err
+func (s checkpoints) Load(ctx context.Context, room bridge.RoomID) (bridge.Checkpoint, error) {
+	hash := s.checkpointHash(room)
+	found, err := s.readTickets(ctx, hash)
+	if err != nil {
+		return bridge.Checkpoint{}, err
+	}
+	c, err := s.decryptCheckpoint(found, room, hash)
+	if err == nil && (c == nil || c.IsOver()) {
+		err = sql.ErrNoRows
+	}
+	if err != nil {
+		return bridge.Checkpoint{}, s.wrapError("checkpoint", err)
+	}
+	return c.Checkpoint, nil
 }
 
-func (db *DB) loadCheckpoint(ctx context.Context, tx *sql.Tx, room bridge.RoomID, hash string) (checkpoint, error) {
-	data, err := db.findTicket(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > $2`, hash)
-	if err != nil {
-		return checkpoint{}, err
+// maxLockQuery is the number of rooms in one query of FindLocked.
+const maxLockQuery = 1000
+
+// FindLocked implements access.Store.
+func (db *DB) FindLocked(ctx context.Context, rooms []bridge.RoomID) (map[bridge.RoomID]bool, error) {
+	locked := map[bridge.RoomID]bool{}
+	for part := range slices.Chunk(rooms, maxLockQuery) {
+		var hashes []any
+		for _, room := range part {
+			hashes = append(hashes, db.checkpointHash(room))
+		}
+		found, err := db.readTickets(ctx, hashes...)
+		if err != nil {
+			return locked, err
+		}
+		for _, room := range part {
+			c, _ := db.decryptCheckpoint(found, room, db.checkpointHash(room)) // an unreadable one must not hide the others
+			locked[room] = c != nil && !c.IsOver() && c.Spec.Keep && c.Lasting().Locked
+		}
 	}
-	return decodeCheckpoint(room, data)
+	return locked, nil
+}
+
+// decryptCheckpoint returns the checkpoint with a hash, or nil.
+func (db *DB) decryptCheckpoint(from encryptedTickets, room bridge.RoomID, hash string) (*checkpoint, error) {
+	encrypted, ok := from[hash]
+	if !ok {
+		return nil, nil
+	}
+	data, err := db.crypt.decrypt("ticket "+hash, encrypted)
+	if err != nil {
+		return nil, err
+	}
+	c, err := decodeCheckpoint(room, data)
+	if err != nil {
+		return nil, err
+	}
+	return &c, nil
 }
 
 // Delete implements bridge.Checkpoints.
@@ -99,6 +136,5 @@ func (s checkpoints) Delete(ctx context.Context, room bridge.RoomID) error {
 }
 
 func (db *DB) deleteCheckpoint(ctx context.Context, tx *sql.Tx, room bridge.RoomID) error {
-	_, err := tx.ExecContext(ctx, `DELETE FROM tickets WHERE hash = $1`, db.checkpointHash(room))
-	return err
+	return deleteTicket(ctx, tx, db.checkpointHash(room))
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"strconv"
 	"time"
 )
 
@@ -14,4 +15,12 @@ func (db *DB) nowMicros(ctx context.Context, tx *sql.Tx) (now int64, err error) 
 	}
 	err = tx.QueryRowContext(ctx, `SELECT CAST(EXTRACT(EPOCH FROM clock_timestamp()) * 1000000 AS BIGINT)`).Scan(&now)
 	return now, err
+}
+
+// nowSQL returns nowMicros as an expression, which needs no round trip.
+func (db *DB) nowSQL() string {
+	if db.isSQLite() {
+		return strconv.FormatInt(toMicros(time.Now()), 10)
+	}
+	return `CAST(EXTRACT(EPOCH FROM statement_timestamp()) * 1000000 AS BIGINT)` // unlike clock_timestamp, it can use an index
 }

@@ -87,7 +87,7 @@ func (c *connector) connectAs(ctx context.Context, l *login) (driver.Conn, error
 	}
 	c.accepted.Store(l)
 	c.open.Add(1)
-	return &postgresConn{conn.(*stdlib.Conn), sync.OnceFunc(func() { c.open.Add(-1) })}, nil
+	return &postgresConn{Conn: conn.(*stdlib.Conn), onClose: sync.OnceFunc(func() { c.open.Add(-1) })}, nil
 }
 
 // Driver implements driver.Connector.

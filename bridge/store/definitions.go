@@ -45,19 +45,39 @@ func (db *DB) RecordDefinitions(ctx context.Context, all []Definition, contested
 		if err != nil {
 			return err
 		}
-		for i, d := range all {
+		for _, d := range all {
 			update := `seen = $3`
 			if !contested(d) {
 				update += `, since = $3`
 			}
-			if err := tx.QueryRowContext(ctx, `INSERT INTO room_definitions (digest, room, since, seen) VALUES ($1, $2, $3, $3)
-				ON CONFLICT (digest) DO UPDATE SET `+update+` RETURNING since`, d.Digest, string(d.Room), now).Scan(&all[i].Since); err != nil {
+			if err := execQueued(ctx, tx, `INSERT INTO room_definitions (digest, room, since, seen) VALUES ($1, $2, $3, $3)
+				ON CONFLICT (digest) DO UPDATE SET `+update, d.Digest, string(d.Room), now); err != nil {
 				return err
 			}
 		}
-		_, err = tx.ExecContext(ctx, `DELETE FROM room_definitions WHERE seen < $1`, now-definitionLife.Microseconds())
-		return err
+		if err := execQueued(ctx, tx, `DELETE FROM room_definitions WHERE seen < $1`, now-definitionLife.Microseconds()); err != nil {
+			return err
+		}
+		return readSince(ctx, tx, all, now)
 	})
+}
+
+// readSince sets Since in the definitions that the transaction has recorded at the given time.
+func readSince(ctx context.Context, tx *sql.Tx, all []Definition, seen int64) error {
+	since := map[string]int64{}
+	_, err := collect(ctx, tx, func(r row) (digest string, err error) {
+		var at int64
+		err = r.Scan(&digest, &at)
+		since[digest] = at
+		return digest, err
+	}, `SELECT digest, since FROM room_definitions WHERE seen = $1`, seen)
+	if err != nil {
+		return err
+	}
+	for i, d := range all {
+		all[i].Since = since[d.Digest]
+	}
+	return nil
 }
 
 // NodeRooms is the rooms in the configuration of one node.
@@ -106,7 +126,7 @@ func (db *DB) ListNodeRooms(ctx context.Context, cluster string, cached []NodeRo
 		if err != nil {
 			return err
 		}
-		all, err = collect(ctx, tx, func(r row) (n NodeRooms, err error) {
+		all, err = collect(asLastQuery(ctx), tx, func(r row) (n NodeRooms, err error) {
 			var renewed int64
 			var encrypted string
 			err = r.Scan(&n.ID, &n.Node, &n.Name, &renewed, &encrypted)

@@ -101,7 +101,7 @@ func (s dialIns) find(ctx context.Context, column, value string) (d persist.Dial
 	if checkText(value) != nil {
 		return d, bridge.Errorf(bridge.NotFound, "there is no such %s", dialInName)
 	}
-	err = s.readTx(ctx, dialInName, func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readOnce(ctx, dialInName, func(ctx context.Context, tx *sql.Tx) (err error) {
 		d, err = s.scan(tx.QueryRowContext(ctx, selectDialIn+column+` = $1`, value))
 		return err
 	})

@@ -169,9 +169,9 @@ func openPostgres(text string) (engine, error) {
 		cfg.RuntimeParams["application_name"] = "dragoman"
 	}
 	// A pooler (PgBouncer) may run each transaction on a different connection, which lacks the statements prepared
-	// on the previous one. Cached statement descriptions are valid on all of them.
-	if cfg.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
-		cfg.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+	// on the previous one. Describing a statement would cost a round trip on each connection, and postgresRows needs text.
+	if cfg.DefaultQueryExecMode != pgx.QueryExecModeSimpleProtocol {
+		cfg.DefaultQueryExecMode = pgx.QueryExecModeExec
 	}
 	if cfg.ValidateConnect == nil { // among several hosts, select the writable one
 		cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite

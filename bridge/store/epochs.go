@@ -24,29 +24,34 @@ func (s checkpoints) retiredHash(room bridge.RoomID) string {
 // Read implements bridge.Checkpoints.
 func (s checkpoints) Read(ctx context.Context, room bridge.RoomID) (rec bridge.RoomRecord, err error) {
 	err = s.readTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) (err error) {
-		if rec, err = readEpoch(ctx, tx, room, s.scope); err != nil {
+		rec, _, err = s.readEpoch(ctx, tx, room, s.scope)
+		if err != nil {
+			return err
+		}
+		found, err := s.findTickets(ctx, tx, s.checkpointHash(room), s.retiredHash(room), s.keptHash(room), s.bansHash(room))
+		if err != nil {
 			return err
 		}
 		for hash, to := range map[string]**bridge.Checkpoint{s.checkpointHash(room): &rec.Checkpoint, s.retiredHash(room): &rec.Retired} {
-			switch c, err := s.loadCheckpoint(ctx, tx, room, hash); {
-			case err == nil:
+			switch c, err := s.decryptCheckpoint(found, room, hash); {
+			case c != nil:
 				*to, rec.Foreign = &c.Checkpoint, rec.Foreign || c.Scope != "" && c.Scope != s.scope
-			case !errors.Is(err, sql.ErrNoRows):
+			case err != nil:
 				return err
 			}
 		}
 		if rec.Checkpoint == nil || !rec.Checkpoint.Spec.Keep {
-			if rec.Kept, _, err = s.loadKept(ctx, tx, room); err != nil {
+			if rec.Kept, _, err = s.decryptKept(found, room); err != nil {
 				return err
 			}
 		}
-		return s.readDefinition(ctx, tx, room, &rec)
+		return s.readDefinition(asLastQuery(ctx), tx, room, found, &rec)
 	})
 	return rec, err
 }
 
 // readDefinition adds the stored room of a name to its record.
-func (s checkpoints) readDefinition(ctx context.Context, tx *sql.Tx, room bridge.RoomID, rec *bridge.RoomRecord) error {
+func (s checkpoints) readDefinition(ctx context.Context, tx *sql.Tx, room bridge.RoomID, found encryptedTickets, rec *bridge.RoomRecord) error {
 	stored, err := s.scanRoom(tx.QueryRowContext(ctx, `SELECT `+roomColumns+` FROM rooms WHERE id = $1`, string(room)))
 	if errors.Is(err, sql.ErrNoRows) {
 		rec.Rekeyed = 0
@@ -61,7 +66,7 @@ func (s checkpoints) readDefinition(ctx context.Context, tx *sql.Tx, room bridge
 		rec.Secrets = stored.Spec.Secrets
 	}
 	if !stored.Spec.Keep {
-		rec.Bans, err = s.loadBans(ctx, tx, room)
+		rec.Bans, err = s.decryptBans(found, room)
 	}
 	return err
 }
@@ -74,10 +79,19 @@ func (db *DB) loadSecrets(ctx context.Context, tx *sql.Tx, room bridge.RoomID) (
 	return db.crypt.decryptSecrets(room, encrypted)
 }
 
-// Replace implements bridge.Checkpoints.
+// Replace implements bridge.Checkpoints. It waits for a slow database, but not for one that hangs, so that the next
+// attempt reaches a promoted standby.
 func (s checkpoints) Replace(ctx context.Context, room bridge.RoomID, rec bridge.RoomRecord, expires time.Time) (epoch int64, err error) {
+	err = s.hang.interrupt(ctx, func(ctx context.Context) (err error) {
+		epoch, err = s.writeRecord(ctx, room, rec, expires)
+		return err
+	})
+	return epoch, s.wrapError("checkpoint", err)
+}
+
+func (s checkpoints) writeRecord(ctx context.Context, room bridge.RoomID, rec bridge.RoomRecord, expires time.Time) (epoch int64, err error) {
 	err = s.writeTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
-		was, err := lockEpoch(ctx, tx, room, s.scope)
+		was, next, err := s.lockEpoch(ctx, tx, room, s.scope)
 		if err != nil {
 			return err
 		}
@@ -85,7 +99,8 @@ func (s checkpoints) Replace(ctx context.Context, room bridge.RoomID, rec bridge
 			return bridge.Errorf(bridge.Moved, "cannot store the checkpoint: another owner of the room has changed it")
 		}
 		was.Closed = max(was.Closed, rec.Closed)
-		if epoch, err = s.advanceEpoch(ctx, tx, room, s.scope, was); err != nil {
+		epoch = next
+		if err := s.advanceEpoch(ctx, tx, room, s.scope, was, epoch); err != nil {
 			return err
 		}
 		if rec.Retired != nil {
@@ -115,49 +130,42 @@ func (s checkpoints) put(ctx context.Context, tx *sql.Tx, hash string, c bridge.
 	return s.putTicket(ctx, tx, hash, data, expires)
 }
 
-// readEpoch returns a room's record without its checkpoints and passwords.
-func readEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, scope string) (rec bridge.RoomRecord, err error) {
-	err = tx.QueryRowContext(ctx, `SELECT COALESCE(MAX(epoch), 0), COALESCE(MAX(closed), 0), COALESCE(MAX(rekeyed), 0)
-		FROM room_epochs WHERE room = $1 AND scope IN ('', $2)`, string(room), scope).Scan(&rec.Epoch, &rec.Closed, &rec.Rekeyed)
-	return rec, err
+// readEpoch returns a room's record without its checkpoints and passwords, and the epoch for its next write.
+func (db *DB) readEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, scope string) (rec bridge.RoomRecord, next int64, err error) {
+	var latest, now int64
+	err = tx.QueryRowContext(ctx, `SELECT COALESCE(MAX(epoch), 0), COALESCE(MAX(closed), 0), COALESCE(MAX(rekeyed), 0),
+		(SELECT COALESCE(MAX(epoch), 0) FROM room_epochs WHERE room = $1), `+db.nowSQL()+`
+		FROM room_epochs WHERE room = $1 AND scope IN ('', $2)`, string(room), scope).Scan(&rec.Epoch, &rec.Closed, &rec.Rekeyed, &latest, &now)
+	return rec, max(latest+1, now), err
 }
 
 // lockEpoch is readEpoch, and locks the room's records of all scopes until the transaction ends.
-func lockEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, scope string) (bridge.RoomRecord, error) {
-	if _, err := tx.ExecContext(ctx, `INSERT INTO room_epochs (room, scope, epoch, closed, rekeyed) VALUES ($1, '', 0, 0, 0)
+func (db *DB) lockEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, scope string) (_ bridge.RoomRecord, next int64, _ error) {
+	if err := execQueued(ctx, tx, `INSERT INTO room_epochs (room, scope, epoch, closed, rekeyed) VALUES ($1, '', 0, 0, 0)
 		ON CONFLICT (room, scope) DO UPDATE SET closed = room_epochs.closed`, string(room)); err != nil {
-		return bridge.RoomRecord{}, err
+		return bridge.RoomRecord{}, 0, err
 	}
-	return readEpoch(ctx, tx, room, scope)
+	return db.readEpoch(ctx, tx, room, scope)
 }
 
 // advanceEpoch stores a locked record with the next epoch, and deletes the expired records.
-func (db *DB) advanceEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, scope string, rec bridge.RoomRecord) (epoch int64, err error) {
-	now, err := db.nowMicros(ctx, tx)
-	if err != nil {
-		return 0, err
-	}
-	if err := tx.QueryRowContext(ctx, `SELECT MAX(epoch) FROM room_epochs WHERE room = $1`, string(room)).Scan(&epoch); err != nil {
-		return 0, err
-	}
-	epoch = max(epoch+1, now)
-	if _, err := tx.ExecContext(ctx, `INSERT INTO room_epochs (room, scope, epoch, closed, rekeyed) VALUES ($1, $2, $3, $4, $5)
+func (db *DB) advanceEpoch(ctx context.Context, tx *sql.Tx, room bridge.RoomID, scope string, rec bridge.RoomRecord, next int64) error {
+	if err := execQueued(ctx, tx, `INSERT INTO room_epochs (room, scope, epoch, closed, rekeyed) VALUES ($1, $2, $3, $4, $5)
 		ON CONFLICT (room, scope) DO UPDATE SET epoch = excluded.epoch, closed = excluded.closed, rekeyed = excluded.rekeyed`,
-		string(room), scope, epoch, int64(rec.Closed), int64(rec.Rekeyed)); err != nil {
-		return 0, err
+		string(room), scope, next, int64(rec.Closed), int64(rec.Rekeyed)); err != nil {
+		return err
 	}
-	_, err = tx.ExecContext(ctx, `DELETE FROM room_epochs WHERE epoch < $1`, now-epochLife.Microseconds())
-	return epoch, err
+	return execQueued(ctx, tx, `DELETE FROM room_epochs WHERE epoch < `+db.nowSQL()+` - $1`, epochLife.Microseconds())
 }
 
 // deleteAndCloseRoom is deleteRoom, and also ends the running copies of the room that the caller cannot reach.
 func (db *DB) deleteAndCloseRoom(ctx context.Context, tx *sql.Tx, room bridge.RoomID) error {
-	rec, err := lockEpoch(ctx, tx, room, allClusters)
+	rec, epoch, err := db.lockEpoch(ctx, tx, room, allClusters)
 	if err != nil {
 		return err
 	}
 	rec.Closed = max(rec.Closed+1, bridge.Stamp(time.Now().UnixNano()))
-	if _, err := db.advanceEpoch(ctx, tx, room, allClusters, rec); err != nil {
+	if err := db.advanceEpoch(ctx, tx, room, allClusters, rec, epoch); err != nil {
 		return err
 	}
 	return db.deleteRoom(ctx, tx, room)
@@ -168,13 +176,12 @@ func (db *DB) stampSecrets(ctx context.Context, tx *sql.Tx, next bridge.Spec) er
 	if was, err := db.loadSecrets(ctx, tx, next.ID); err != nil || maps.Equal(was, next.Secrets) {
 		return err
 	}
-	rec, err := lockEpoch(ctx, tx, next.ID, allClusters)
+	rec, epoch, err := db.lockEpoch(ctx, tx, next.ID, allClusters)
 	if err != nil {
 		return err
 	}
 	rec.Rekeyed = max(rec.Rekeyed+1, bridge.Stamp(time.Now().UnixNano()))
-	_, err = db.advanceEpoch(ctx, tx, next.ID, allClusters, rec)
-	return err
+	return db.advanceEpoch(ctx, tx, next.ID, allClusters, rec, epoch)
 }
 
 // Changes implements bridge.Checkpoints.
@@ -185,7 +192,7 @@ func (s checkpoints) Changes(ctx context.Context, cursor int64) (epochs map[brid
 			return err
 		}
 		// A write becomes visible up to one timeout after the time in its epoch.
-		_, err = collect(ctx, tx, func(r row) (room bridge.RoomID, err error) {
+		_, err = collect(asLastQuery(ctx), tx, func(r row) (room bridge.RoomID, err error) {
 			var epoch int64
 			err = r.Scan(&room, &epoch)
 			epochs[room] = max(epochs[room], epoch)

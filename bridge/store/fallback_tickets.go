@@ -153,3 +153,30 @@ func (s fallbackRevocations) Get(ctx context.Context, ticket bridge.Secret) ([]b
 	}
 	return readOrFind(ctx, s.f, recordKey{kindRevocation, s.crypt.hash(ticket)}, read)
 }
+
+// GetAll returns the stored ones of at least one ticket, in one round trip. It does not use the copies, so after an error
+// the caller must use Get.
+func (s fallbackRevocations) GetAll(ctx context.Context, all []bridge.Secret) (map[bridge.Secret][]byte, error) {
+	if s.f.cfg.Down() {
+		return nil, bridge.Errorf(bridge.Unavailable, "the database is unavailable")
+	}
+	var hashes []any
+	names := map[string]bridge.Secret{}
+	for _, ticket := range all {
+		hash := s.crypt.hash(ticket)
+		hashes = append(hashes, hash)
+		names[hash] = ticket
+	}
+	found, err := s.readTickets(ctx, hashes...)
+	if err != nil {
+		return nil, err
+	}
+	values := map[bridge.Secret][]byte{}
+	for hash, encrypted := range found {
+		values[names[hash]], err = s.crypt.decrypt("ticket "+hash, encrypted)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return values, nil
+}

@@ -82,7 +82,7 @@ func (s grants) find(ctx context.Context, condition, value string) (found []brid
 	err = s.readTx(ctx, "grant", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := s.nowMicros(ctx, tx)
 		if err == nil {
-			found, err = collect(ctx, tx, scanGrant, selectGrants+listedGrant+` AND `+condition, now, now-expiredGrantLife.Microseconds(), value)
+			found, err = collect(asLastQuery(ctx), tx, scanGrant, selectGrants+listedGrant+` AND `+condition, now, now-expiredGrantLife.Microseconds(), value)
 		}
 		return err
 	})

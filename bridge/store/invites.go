@@ -34,7 +34,7 @@ func (s invites) Create(ctx context.Context, i persist.Invite) error {
 
 // Get implements persist.Invites.
 func (s invites) Get(ctx context.Context, code persist.InviteCode) (i persist.Invite, err error) {
-	err = s.readTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readOnce(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
 		i, err = scanInvite(tx.QueryRowContext(ctx, `SELECT `+inviteColumns+` FROM invites WHERE code = $1`, idText(code)))
 		return err
 	})
@@ -50,7 +50,7 @@ func (s invites) List(ctx context.Context, room bridge.RoomID, offset, limit int
 		if all, err = count(ctx, tx, `SELECT COUNT(*) FROM invites WHERE room = $1`, string(room)); err != nil {
 			return err
 		}
-		found, err = collect(ctx, tx, scanInvite, `SELECT `+inviteColumns+` FROM invites WHERE room = $1
+		found, err = collect(asLastQuery(ctx), tx, scanInvite, `SELECT `+inviteColumns+` FROM invites WHERE room = $1
 			ORDER BY created, code LIMIT $2 OFFSET $3`, string(room), clampLimit(limit, maxPage, maxPage), max(0, offset))
 		return err
 	})

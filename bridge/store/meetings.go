@@ -167,7 +167,10 @@ func (s meetings) one(ctx context.Context, viewer persist.AccountID, where strin
 		if e.Meeting, err = s.scanMeeting(tx.QueryRowContext(ctx, `SELECT `+meetingColumns+` FROM `+meetingTables+` `+where, arg)); err != nil {
 			return err
 		}
-		if err := readAttendees(ctx, tx, persist.MaxAttendees, &e.Meeting); err != nil || viewer.IsZero() {
+		if viewer.IsZero() {
+			return readAttendees(asLastQuery(ctx), tx, persist.MaxAttendees, &e.Meeting)
+		}
+		if err := readAttendees(ctx, tx, persist.MaxAttendees, &e.Meeting); err != nil {
 			return err
 		}
 		if i := slices.IndexFunc(e.Attendees, func(a persist.Attendee) bool { return a.Account == viewer }); i >= 0 {

@@ -10,7 +10,7 @@ import (
 
 // Agreed returns the stored peering state of a room that the configuration defines, or "" if there is none.
 func (db *DB) Agreed(ctx context.Context, room bridge.RoomID) (agreed string, err error) {
-	err = db.readTx(ctx, "peering", func(ctx context.Context, tx *sql.Tx) error {
+	err = db.readOnce(ctx, "peering", func(ctx context.Context, tx *sql.Tx) error {
 		err := tx.QueryRowContext(ctx, `SELECT agreed FROM peerings WHERE room = $1`, string(room)).Scan(&agreed)
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil

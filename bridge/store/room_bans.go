@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"errors"
 
 	"dragoman/bridge"
 )
@@ -14,12 +13,12 @@ func (db *DB) bansHash(room bridge.RoomID) string {
 	return "bans " + db.crypt.hash(bridge.Secret(room))
 }
 
-func (db *DB) loadBans(ctx context.Context, tx *sql.Tx, room bridge.RoomID) (*bridge.Checkpoint, error) {
-	c, err := db.loadCheckpoint(ctx, tx, room, db.bansHash(room))
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil, nil
+func (db *DB) decryptBans(from encryptedTickets, room bridge.RoomID) (*bridge.Checkpoint, error) {
+	c, err := db.decryptCheckpoint(from, room, db.bansHash(room))
+	if c == nil {
+		return nil, err
 	}
-	return &c.Checkpoint, err
+	return &c.Checkpoint, nil
 }
 
 func (s checkpoints) updateBans(ctx context.Context, tx *sql.Tx, room bridge.RoomID, rec bridge.RoomRecord) error {
@@ -33,6 +32,5 @@ func (s checkpoints) updateBans(ctx context.Context, tx *sql.Tx, room bridge.Roo
 }
 
 func (db *DB) deleteBans(ctx context.Context, tx *sql.Tx, room bridge.RoomID) error {
-	_, err := tx.ExecContext(ctx, `DELETE FROM tickets WHERE hash = $1`, db.bansHash(room))
-	return err
+	return deleteTicket(ctx, tx, db.bansHash(room))
 }

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"errors"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -19,12 +18,21 @@ func (db *DB) keptHash(room bridge.RoomID) string {
 // loadKept returns the last checkpoint of a name's room with Spec.Keep, or nil. current is false if another room of the
 // name has replaced or deleted that checkpoint, so that only the copy is left.
 func (db *DB) loadKept(ctx context.Context, tx *sql.Tx, room bridge.RoomID) (_ *bridge.Checkpoint, current bool, _ error) {
+	found, err := db.findTickets(ctx, tx, db.checkpointHash(room), db.keptHash(room))
+	if err != nil {
+		return nil, false, err
+	}
+	return db.decryptKept(found, room)
+}
+
+// decryptKept is loadKept for tickets that have been read.
+func (db *DB) decryptKept(from encryptedTickets, room bridge.RoomID) (_ *bridge.Checkpoint, current bool, _ error) {
 	for i, hash := range []string{db.checkpointHash(room), db.keptHash(room)} {
-		c, err := db.loadCheckpoint(ctx, tx, room, hash)
-		if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		c, err := db.decryptCheckpoint(from, room, hash)
+		if err != nil {
 			return nil, false, err
 		}
-		if c.Spec.Keep {
+		if c != nil && c.Spec.Keep {
 			return &c.Checkpoint, i == 0, nil
 		}
 	}
@@ -45,7 +53,7 @@ func (s checkpoints) updateKept(ctx context.Context, tx *sql.Tx, room bridge.Roo
 
 // putKept copies the bans and the lock of c, which may be nil. A stored room needs no copy, because its name is never free.
 func (s checkpoints) putKept(ctx context.Context, tx *sql.Tx, room bridge.RoomID, c *bridge.Checkpoint) error {
-	_, err := tx.ExecContext(ctx, `DELETE FROM tickets WHERE hash = $1`, s.keptHash(room))
+	err := deleteTicket(ctx, tx, s.keptHash(room))
 	restricts := c != nil && (len(c.Banned) != 0 || c.Locked)
 	if err != nil || !restricts {
 		return err

@@ -149,7 +149,7 @@ func (s rooms) Get(ctx context.Context, id bridge.RoomID) (r persist.StoredRoom,
 	if checkText(string(id)) != nil {
 		return r, bridge.Errorf(bridge.NotFound, "there is no such room")
 	}
-	err = s.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readOnce(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
 		r, err = s.scanRoom(tx.QueryRowContext(ctx, `SELECT `+roomColumns+` FROM rooms WHERE id = $1`, string(id)))
 		return err
 	})
@@ -166,7 +166,7 @@ func (s rooms) List(ctx context.Context, creator persist.AccountID, offset, limi
 		if all, err = count(ctx, tx, `SELECT COUNT(*) FROM rooms WHERE creator = $1 AND `+notCancelled, idText(creator)); err != nil {
 			return err
 		}
-		found, err = collect(ctx, tx, s.scanRoom, `SELECT `+roomColumns+` FROM rooms WHERE creator = $1 AND `+notCancelled+`
+		found, err = collect(asLastQuery(ctx), tx, s.scanRoom, `SELECT `+roomColumns+` FROM rooms WHERE creator = $1 AND `+notCancelled+`
 			ORDER BY created, id LIMIT $2 OFFSET $3`, idText(creator), clampLimit(limit, maxPage, maxPage), max(0, offset))
 		return err
 	})
@@ -178,7 +178,7 @@ const isStandingRoom = `(body LIKE '%"timeless":true%' AND body LIKE '%"` + pers
 
 // ListUnscheduledRooms returns a page of an account's rooms that have no scheduled meeting, newest first.
 func (db *DB) ListUnscheduledRooms(ctx context.Context, creator persist.AccountID, offset, limit int) (found []persist.StoredRoom, err error) {
-	err = db.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = db.readOnce(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
 		found, err = collect(ctx, tx, db.scanRoom, `SELECT `+roomColumns+` FROM rooms
 			WHERE creator = $1 AND NOT EXISTS (SELECT 1 FROM meetings WHERE meetings.room = rooms.id AND NOT `+isStandingRoom+`)
 			ORDER BY created DESC, id DESC LIMIT $2 OFFSET $3`, idText(creator), clampLimit(limit, maxPage, maxPage), max(0, offset))

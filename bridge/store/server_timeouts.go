@@ -1,13 +1,6 @@
 package store
 
-import (
-	"context"
-	"database/sql"
-	"database/sql/driver"
-
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/stdlib"
-)
+import "context"
 
 // serverTimeouts are statements that make PostgreSQL end the transaction of a node that hangs or has lost power, and
 // release its locks. SET LOCAL also passes through a pooler.
@@ -30,47 +23,3 @@ type serverTimeoutsKey struct{}
 func withServerTimeouts(ctx context.Context, t serverTimeouts) context.Context {
 	return context.WithValue(ctx, serverTimeoutsKey{}, t)
 }
-
-// postgresConn sends the serverTimeouts in the same round trip as BEGIN.
-type postgresConn struct {
-	*stdlib.Conn
-	onClose func()
-}
-
-// BeginTx implements driver.ConnBeginTx.
-func (c *postgresConn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
-	conn := c.Conn.Conn()
-	timeouts, ok := ctx.Value(serverTimeoutsKey{}).(serverTimeouts)
-	if !ok || conn.IsClosed() {
-		return c.Conn.BeginTx(ctx, o)
-	}
-	begin := "BEGIN"
-	if level := sql.IsolationLevel(o.Isolation); level != sql.LevelDefault {
-		begin += " ISOLATION LEVEL " + level.String()
-	}
-	if o.ReadOnly {
-		begin += " READ ONLY"
-	}
-	tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin + string(timeouts)})
-	if err != nil {
-		return nil, err
-	}
-	return postgresTx{ctx, tx}, nil
-}
-
-// Close implements driver.Conn.
-func (c *postgresConn) Close() error {
-	c.onClose()
-	return c.Conn.Close()
-}
-
-type postgresTx struct {
-	ctx context.Context
-	tx  pgx.Tx
-}
-
-// Commit implements driver.Tx.
-func (t postgresTx) Commit() error { return t.tx.Commit(t.ctx) }
-
-// Rollback implements driver.Tx.
-func (t postgresTx) Rollback() error { return t.tx.Rollback(t.ctx) }

@@ -178,7 +178,7 @@ func (db *DB) Tickets() persist.Tickets { return tickets{db} }
 func (db *DB) Ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var n int64 // without a transaction, which would triple the round trips of an idle node
+	var n int64
 	return db.wrapError("database", awaitConnection(ctx, func() error {
 		return db.read.QueryRowContext(ctx, `SELECT COUNT(*) FROM meta`).Scan(&n)
 	}))

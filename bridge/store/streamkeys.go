@@ -70,7 +70,7 @@ func (s streamKeys) Find(ctx context.Context, secret bridge.Secret) (persist.Str
 }
 
 func (s streamKeys) read(ctx context.Context, condition, value string) (k persist.StreamKey, err error) {
-	err = s.readTx(ctx, "stream key", func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.readOnce(ctx, "stream key", func(ctx context.Context, tx *sql.Tx) (err error) {
 		k, err = selectStreamKey(ctx, tx, condition, value)
 		return err
 	})

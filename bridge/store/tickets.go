@@ -26,23 +26,22 @@ func (s tickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, ex
 
 // putTicket encrypts and stores a value, and deletes the expired ones.
 func (db *DB) putTicket(ctx context.Context, tx *sql.Tx, hash string, value []byte, expires time.Time) error {
-	now, err := db.nowMicros(ctx, tx)
-	if err != nil {
+	if err := execQueued(ctx, tx, `DELETE FROM tickets WHERE expires <= `+db.nowSQL()); err != nil {
 		return err
 	}
-	if _, err := tx.ExecContext(ctx, `DELETE FROM tickets WHERE expires <= $1`, now); err != nil {
-		return err
-	}
-	_, err = tx.ExecContext(ctx, `INSERT INTO tickets (hash, value, expires) VALUES ($1, $2, $3)
+	return execQueued(ctx, tx, `INSERT INTO tickets (hash, value, expires) VALUES ($1, $2, $3 + `+db.nowSQL()+`)
 		ON CONFLICT (hash) DO UPDATE SET value = excluded.value, expires = excluded.expires`,
-		hash, db.crypt.encrypt("ticket "+hash, value), now+time.Until(expires).Microseconds())
-	return err
+		hash, db.crypt.encrypt("ticket "+hash, value), time.Until(expires).Microseconds())
+}
+
+func deleteTicket(ctx context.Context, tx *sql.Tx, hash string) error {
+	return execQueued(ctx, tx, `DELETE FROM tickets WHERE hash = $1`, hash)
 }
 
 // Get implements persist.Tickets.
 func (s tickets) Get(ctx context.Context, ticket bridge.Secret) (value []byte, err error) {
-	err = s.readTx(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) (err error) {
-		value, err = s.findTicket(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > $2`, s.crypt.hash(ticket))
+	err = s.readOnce(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) (err error) {
+		value, err = s.findTicket(ctx, tx, `SELECT value FROM tickets WHERE hash = $1 AND expires > `+s.nowSQL(), s.crypt.hash(ticket))
 		return err
 	})
 	return value, err
@@ -51,20 +50,40 @@ func (s tickets) Get(ctx context.Context, ticket bridge.Secret) (value []byte, e
 // Take implements persist.Tickets.
 func (s tickets) Take(ctx context.Context, ticket bridge.Secret) (value []byte, err error) {
 	err = s.writeTx(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) (err error) {
-		value, err = s.findTicket(ctx, tx, `DELETE FROM tickets WHERE hash = $1 AND expires > $2 RETURNING value`, s.crypt.hash(ticket))
+		value, err = s.findTicket(ctx, tx, `DELETE FROM tickets WHERE hash = $1 AND expires > `+s.nowSQL()+` RETURNING value`, s.crypt.hash(ticket))
 		return err
 	})
 	return value, err
 }
 
 func (db *DB) findTicket(ctx context.Context, tx *sql.Tx, query, hash string) ([]byte, error) {
-	now, err := db.nowMicros(ctx, tx)
-	if err != nil {
-		return nil, err
-	}
 	var sealed string
-	if err := tx.QueryRowContext(ctx, query, hash, now).Scan(&sealed); err != nil {
+	if err := tx.QueryRowContext(ctx, query, hash).Scan(&sealed); err != nil {
 		return nil, err
 	}
 	return db.crypt.decrypt("ticket "+hash, sealed)
+}
+
+// encryptedTickets holds the values of tickets by their hashes.
+type encryptedTickets map[string]string
+
+// findTickets reads at least one ticket in one query. The result lacks the unknown and the expired ones.
+func (db *DB) findTickets(ctx context.Context, tx *sql.Tx, hashes ...any) (encryptedTickets, error) {
+	found := encryptedTickets{}
+	_, err := collect(ctx, tx, func(r row) (hash string, err error) {
+		var value string
+		err = r.Scan(&hash, &value)
+		found[hash] = value
+		return hash, err
+	}, `SELECT hash, value FROM tickets WHERE hash IN (`+placeholders(1, len(hashes))+`) AND expires > `+db.nowSQL(), hashes...)
+	return found, err
+}
+
+// readTickets is findTickets in its own transaction.
+func (db *DB) readTickets(ctx context.Context, hashes ...any) (found encryptedTickets, err error) {
+	err = db.readOnce(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) (err error) {
+		found, err = db.findTickets(ctx, tx, hashes...)
+		return err
+	})
+	return found, err
 }

@@ -35,7 +35,7 @@ func (s timelines) Update(ctx context.Context, id bridge.UUID, remove []recordin
 			return err
 		}
 		for _, f := range remove {
-			if _, err := tx.ExecContext(ctx, `DELETE FROM recording_notes WHERE recording = $1 AND kind <> 'account' AND
+			if err := execQueued(ctx, tx, `DELETE FROM recording_notes WHERE recording = $1 AND kind <> 'account' AND
 				(kind = $2 OR participant = NULLIF($3, '') OR account = NULLIF($4, ''))`,
 				parent, string(f.Kind), idText(f.Participant), accountText(f.User)); err != nil {
 				return err
@@ -55,7 +55,7 @@ func insertNotes(ctx context.Context, tx *sql.Tx, parent string, notes []recordi
 		if err != nil {
 			return err
 		}
-		if _, err := tx.ExecContext(ctx, `INSERT INTO recording_notes (recording, id, kind, participant, account, at, body)
+		if err := execQueued(ctx, tx, `INSERT INTO recording_notes (recording, id, kind, participant, account, at, body)
 			VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (recording, id) DO NOTHING`,
 			parent, n.ID, string(n.Kind), idText(n.Participant), accountText(n.User), toMicros(n.At), body); err != nil {
 			return err

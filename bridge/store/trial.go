@@ -5,7 +5,9 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -51,6 +53,33 @@ func (db *DB) tryPrepare(ctx context.Context, tx *sql.Tx) ([]string, error) {
 		return nil, err
 	}
 	return db.runningNodes(ctx, tx, had, "")
+}
+
+// MaxRoundTrip is the longest supported round trip between a node and PostgreSQL.
+const MaxRoundTrip = 100 * time.Millisecond
+
+// MeasureRoundTrip returns the median time of five empty queries on one connection to PostgreSQL.
+func MeasureRoundTrip(ctx context.Context, url string) (time.Duration, error) {
+	e, err := openPostgres(url)
+	if err != nil {
+		return 0, err
+	}
+	defer e.read.Close() //nolint:errcheck // nothing was written
+	conn, err := e.read.Conn(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close() //nolint:errcheck // nothing was written
+	times := make([]time.Duration, 5)
+	for i := range times {
+		start := time.Now()
+		if err := conn.PingContext(ctx); err != nil {
+			return 0, err
+		}
+		times[i] = time.Since(start)
+	}
+	slices.Sort(times)
+	return times[len(times)/2], nil
 }
 
 // PostgresAdvice returns what an operator should change after TryOpen has failed on PostgreSQL.

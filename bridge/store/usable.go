@@ -10,8 +10,7 @@ import (
 func (db *DB) Usable(ctx context.Context) error {
 	return db.writeTx(ctx, "database", func(ctx context.Context, tx *sql.Tx) error {
 		id, _ := db.nodeID.Load().(string)
-		_, err := tx.ExecContext(ctx, `UPDATE open_nodes SET expires = expires WHERE id = $1`, id)
-		return err
+		return execQueued(ctx, tx, `UPDATE open_nodes SET expires = expires WHERE id = $1`, id)
 	})
 }
 

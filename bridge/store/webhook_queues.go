@@ -56,7 +56,7 @@ func (s webhooks) enqueueWebhooks(ctx context.Context, tx *sql.Tx, room bridge.R
 		_, err = tx.ExecContext(ctx, `DELETE FROM webhook_queues WHERE receiver = $1 AND room = $2`, q.Receiver, string(room))
 		return lost, err
 	}
-	if _, err := tx.ExecContext(ctx, `UPDATE webhook_queues SET tail = $1 WHERE receiver = $2 AND room = $3`, tail, q.Receiver, string(room)); err != nil {
+	if err := execQueued(ctx, tx, `UPDATE webhook_queues SET tail = $1 WHERE receiver = $2 AND room = $3`, tail, q.Receiver, string(room)); err != nil {
 		return 0, err
 	}
 	return lost, insert(ctx, tx, `INSERT INTO webhook_events (receiver, room, place, id, type, body, accounts, queued) VALUES `, rows)
@@ -84,10 +84,10 @@ func (s webhooks) evictWebhooks(ctx context.Context, tx *sql.Tx, receiver string
 		next := min(tail, head+n-evicted)
 		evicted += next - head
 		// An empty queue stays until Finish, because a sender may hold its lease.
-		if _, err := tx.ExecContext(ctx, `UPDATE webhook_queues SET head = $1 WHERE receiver = $2 AND room = $3`, next, receiver, room); err != nil {
+		if err := execQueued(ctx, tx, `UPDATE webhook_queues SET head = $1 WHERE receiver = $2 AND room = $3`, next, receiver, room); err != nil {
 			return 0, err
 		}
-		if _, err := tx.ExecContext(ctx, deleteWebhookEvents, receiver, room, next); err != nil {
+		if err := execQueued(ctx, tx, deleteWebhookEvents, receiver, room, next); err != nil {
 			return 0, err
 		}
 	}

@@ -33,7 +33,7 @@ func (s webhooks) Update(ctx context.Context, room bridge.RoomID, own string, ch
 			return callerError{err}
 		}
 		now := toMicros(r.Now)
-		if _, err := tx.ExecContext(ctx, `UPDATE webhook_rooms SET number = $1, updated = $2 WHERE room = $3`, int64(r.Number), now, string(room)); err != nil {
+		if err := execQueued(ctx, tx, `UPDATE webhook_rooms SET number = $1, updated = $2 WHERE room = $3`, int64(r.Number), now, string(room)); err != nil {
 			return err
 		}
 		if err := writeInstances(ctx, tx, room, before, r.Instances); err != nil {
@@ -95,7 +95,7 @@ func writeInstances(ctx context.Context, tx *sql.Tx, room bridge.RoomID, before,
 		if slices.Contains(after, in) {
 			continue
 		}
-		if _, err := tx.ExecContext(ctx, `DELETE FROM webhook_instances WHERE id = $1`, in.ID); err != nil {
+		if err := execQueued(ctx, tx, `DELETE FROM webhook_instances WHERE id = $1`, in.ID); err != nil {
 			return err
 		}
 	}
@@ -104,7 +104,7 @@ func writeInstances(ctx context.Context, tx *sql.Tx, room bridge.RoomID, before,
 		if in.Retired {
 			retired = 1
 		}
-		if _, err := tx.ExecContext(ctx, `INSERT INTO webhook_instances (id, room, started, expires, version, retired) VALUES ($1, $2, $3, $4, $5, $6)
+		if err := execQueued(ctx, tx, `INSERT INTO webhook_instances (id, room, started, expires, version, retired) VALUES ($1, $2, $3, $4, $5, $6)
 			ON CONFLICT (id) DO UPDATE SET expires = excluded.expires, version = excluded.version, retired = excluded.retired`,
 			in.ID, string(room), toMicros(in.Started), toMicros(in.Expires), in.Version, retired); err != nil {
 			return err
@@ -125,7 +125,7 @@ func writeEntries(ctx context.Context, tx *sql.Tx, in *persist.RoomInstance) err
 				rows = append(rows, []any{in.ID, name, string(in.Changed[name])})
 			}
 		}
-		if _, err := tx.ExecContext(ctx, `DELETE FROM webhook_entries WHERE instance = $1 AND name IN (`+placeholders(2, len(names))+`)`, args...); err != nil {
+		if err := execQueued(ctx, tx, `DELETE FROM webhook_entries WHERE instance = $1 AND name IN (`+placeholders(2, len(names))+`)`, args...); err != nil {
 			return err
 		}
 		if err := insert(ctx, tx, `INSERT INTO webhook_entries (instance, name, body) VALUES `, rows); err != nil {
