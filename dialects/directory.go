@@ -81,6 +81,7 @@ func (d *Directory) list(ctx context.Context) (*listing, error) {
 		next := &listing{begun: time.Now(), done: make(chan struct{})}
 		if d.last.CompareAndSwap(l, next) {
 			next.load(ctx, d.host)
+			return next, next.err // it may have taken longer than listAge
 		}
 		l = d.last.Load()
 	}

@@ -84,3 +84,27 @@ func TestDirectory(t *testing.T) {
 		}
 	})
 }
+
+// slowHost takes longer for its first lists than a list is cached.
+type slowHost struct {
+	bridge.Host
+	lists int
+}
+
+func (h *slowHost) List(ctx context.Context) ([]bridge.Info, error) {
+	h.lists++
+	if h.lists < 5 {
+		bridge.Sleep(ctx, 2*time.Second)
+	}
+	return []bridge.Info{{ID: "room"}}, nil
+}
+
+func TestDirectoryReturnsASlowList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &slowHost{}
+		rooms, err := dialects.NewDirectory(h).List(t.Context())
+		if err != nil || len(rooms) != 1 || h.lists != 1 {
+			t.Errorf("%d rooms after %d lists: %v", len(rooms), h.lists, err)
+		}
+	})
+}

@@ -65,7 +65,7 @@ func (srv *server) verify(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	at, err := srv.findRoom(r.ctx(), RoomUUID(i.Room))
+	at, err := srv.findInvitedRoom(r.ctx(), i, RoomUUID(i.Room))
 	if err != nil {
 		return reply{}, err
 	}

@@ -68,6 +68,15 @@ func (srv *server) findRoom(ctx context.Context, uuid string) (roomRef, error) {
 	return srv.findNamedRoom(ctx, func(r bridge.RoomID) bool { return RoomUUID(r) == string(p.id) })
 }
 
+// findInvitedRoom is findRoom after findInvite, which has already found the named room of a derived invite.
+func (srv *server) findInvitedRoom(ctx context.Context, i persist.Invite, uuid string) (roomRef, error) {
+	isNamed := new(persist.MeetingID).UnmarshalText([]byte(i.Room)) != nil
+	if i.Created.IsZero() && isNamed && uuid == RoomUUID(i.Room) {
+		return roomRef{id: i.Room}, nil
+	}
+	return srv.findRoom(ctx, uuid)
+}
+
 // findNamedRoom returns the first running, listed room whose name matches.
 func (srv *server) findNamedRoom(ctx context.Context, match func(bridge.RoomID) bool) (roomRef, error) {
 	found, err := srv.names.Find(ctx, func(r bridge.Info) bool { return match(r.ID) })
@@ -269,7 +278,7 @@ func (srv *server) startGuest(r *request, code persist.InviteCode, password stri
 	if err != nil {
 		return reply{}, err
 	}
-	at, err := srv.findRoom(r.ctx(), r.PathValue("room"))
+	at, err := srv.findInvitedRoom(r.ctx(), i, r.PathValue("room"))
 	if bridge.CodeOf(err) == bridge.NotFound || err == nil && at.id != i.Room {
 		return reply{}, bridge.Errorf(bridge.BadRequest, "the invite is for another room")
 	}
