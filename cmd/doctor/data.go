@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -112,6 +113,10 @@ func checkStore(ctx context.Context, c *checkup) []Finding {
 	defer cancel()
 	c.storeNodes, c.storeErr = serve.PingStore(ctx, c.cfg, c.running)
 	found := []Finding{describeStore(serve.SQLiteFile(c.cfg), c.storeErr)}
+	isReachable := c.storeErr == nil || errors.Is(c.storeErr, store.ErrNoStore)
+	if isReachable && serve.SQLiteFile(c.cfg) == "" {
+		found = append(found, describeRoundTrip(store.MeasureRoundTrip(ctx, string(c.cfg.Store.URL))))
+	}
 	if file, n, err := serve.CountUnusedSQLite(ctx, c.cfg); n > 0 || err != nil {
 		found = append(found, Finding{
 			"data directory", "warn", "the SQLite store " + file + " is unused, because store.url names another database",
@@ -119,6 +124,22 @@ func checkStore(ctx context.Context, c *checkup) []Finding {
 		})
 	}
 	return found
+}
+
+// describeRoundTrip grades the result of store.MeasureRoundTrip.
+func describeRoundTrip(took time.Duration, err error) Finding {
+	const what = "database latency"
+	if err != nil {
+		return Finding{what, "warn", "not measured: " + errorCause(err), store.PostgresAdvice(err)}
+	}
+	text := fmt.Sprintf("a round trip takes %.1f ms", took.Seconds()*1000)
+	if took <= store.MaxRoundTrip {
+		return Finding{what, "ok", text, ""}
+	}
+	return Finding{
+		what, "warn", fmt.Sprintf("%s; the supported maximum is %d ms", text, store.MaxRoundTrip.Milliseconds()),
+		"joins take seconds: move the node closer to PostgreSQL, or give its site its own database and federate the rooms",
+	}
 }
 
 // describeStore grades the result of serve.PingStore. file is empty for PostgreSQL.

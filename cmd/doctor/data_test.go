@@ -184,3 +184,11 @@ func TestAdviceFollowsTheConfiguration(t *testing.T) {
 	e := endpoint{"dialects.ahoy.hosts", url.URL{Scheme: "https", Host: "uc.example.org"}, true}
 	contains(t, e.describeFailure(c, errOtherServer).Advice, "add uc.example.org to the reverse proxy's server names", "http.allow_from")
 }
+
+func TestDatabaseLatency(t *testing.T) {
+	for took, want := range map[time.Duration]string{time.Millisecond: "ok", 100 * time.Millisecond: "ok", 101 * time.Millisecond: "warn"} {
+		if f := describeRoundTrip(took, nil); f.Grade != want {
+			t.Errorf("%s: %+v, want %s", took, f, want)
+		}
+	}
+}
