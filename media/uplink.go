@@ -17,10 +17,8 @@ const (
 	uplinkLossWindow = 5
 	// overloadLoss is the fraction of a second's packets above which loss counts as an overload.
 	overloadLoss = 0.2
-	// Each 200 ms permit one retransmission for uplinkRepairRatio packets, plus a number that depends on congestion.
-	uplinkRepairRatio, congestedRepairs, uncongestedRepairs = 6, 8, 256
-	// maxUplinkRoundTrip bounds the time for which a retransmission is awaited. A queue may have inflated the round trip.
-	maxUplinkRoundTrip = 300 * time.Millisecond
+	// uncongestedRepairs replaces minRepairs on a link without congestion.
+	uncongestedRepairs = 256
 )
 
 // Uplink is the link to a server that receives outlets over the peer connections of another library. All those outlets
@@ -79,7 +77,7 @@ func (u *Uplink) addStream(s *uplinkStream) {
 	defer u.mu.Unlock()
 	c, o := s.Conn, s.outlet
 	if len(c.streams) == 0 {
-		c.connection = estimate.Connection{Batched: true}
+		c.connection = estimate.Connection{Batched: true} // until feedback covers fewer packets
 		u.estimator.Add(&c.connection)
 		u.conns = append(u.conns, c)
 	}
@@ -186,21 +184,21 @@ func (u *Uplink) limitRepairs(line lineState) {
 	const smoothing = 16
 	u.repairRate += (8*repairedBytes*everySecond/everyTenth - u.repairRate) / smoothing
 	overloaded := line.Overflowing || u.lossWithin(1) > overloadLoss
-	audioLimit, extra := audioPackets/uplinkRepairRatio+congestedRepairs, uncongestedRepairs
+	audioLimit, extra := audioPackets/repairRatio+minRepairs, uncongestedRepairs
 	if overloaded {
 		audioLimit = 0
 	}
 	if overloaded || line.Estimate > 0 {
-		extra = congestedRepairs
+		extra = minRepairs
 	}
 	u.audioRepairs.Allow(audioLimit, u.roundTrip)
-	u.videoRepairs.Allow(videoPackets/uplinkRepairRatio+extra, u.roundTrip)
+	u.videoRepairs.Allow(videoPackets/repairRatio+extra, u.roundTrip)
 }
 
 // divideBudget allocates the estimate, less the retransmissions. The lock is held.
 func (u *Uplink) divideBudget(line lineState, now int64) {
 	u.estimate = line.Estimate
-	reserved := min(u.repairRate, line.Estimate/uplinkRepairRatio)
+	reserved := min(u.repairRate, line.Estimate/repairRatio)
 	line.Estimate -= reserved
 	line.LayersFirst = true
 	videos := 0

@@ -34,12 +34,11 @@ type UplinkConn struct {
 	// Guarded by the link's mu.
 	connection estimate.Connection
 	streams    []*uplinkStream
-	isBatched  bool // no feedback has covered fewer packets than estimate.Batch
 }
 
 // Connect adds a peer connection. sendRTCP sends its sender reports, and must not block.
 func (u *Uplink) Connect(sendRTCP func([]rtcp.Packet)) *UplinkConn {
-	return &UplinkConn{link: u, sendRTCP: sendRTCP, isBatched: true}
+	return &UplinkConn{link: u, sendRTCP: sendRTCP}
 }
 
 // HandleRTCP handles one packet of a compound packet, and reports whether the caller can discard it. Key frame requests
@@ -52,7 +51,7 @@ func (c *UplinkConn) HandleRTCP(b []byte) (consumed bool) {
 	}
 	now := c.link.engine.now()
 	if estimate.IsFeedback(b) {
-		c.isBatched = c.isBatched && estimate.CountReported(b) >= estimate.Batch
+		c.connection.Batched = c.connection.Batched && estimate.CountReported(b) >= estimate.Batch
 		c.connection.TWCC(time.Duration(now), &c.history, b)
 		return true
 	}
@@ -82,7 +81,7 @@ func (c *UplinkConn) findDown(ssrc uint32) *forward.Down {
 func (c *UplinkConn) handleReports(reports []rtcp.ReceptionReport, now int64) {
 	for _, r := range reports {
 		if rtt, ok := forward.RoundTrip(r.LastSenderReport, r.Delay, c.link.engine.begin.Add(time.Duration(now))); ok {
-			c.link.roundTrip = min(rtt, maxUplinkRoundTrip)
+			c.link.roundTrip = min(rtt, maxRepairGap)
 		}
 		if down := c.findDown(r.SSRC); down != nil {
 			down.NoteReport(r.LastSequenceNumber, r.TotalLost)

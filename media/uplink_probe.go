@@ -46,7 +46,7 @@ func (u *Uplink) sendProbe(now int64) {
 		p.owed += u.estimator.Padding(time.Duration(now))
 		p.owed -= s.outlet.down.Pad(now, p.owed)
 		p.packets = s.Conn.numbered.Load()
-	case p.flushed < flushTicks && s.Conn.isBatched:
+	case p.flushed < flushTicks && s.Conn.connection.Batched:
 		sent := int(s.Conn.numbered.Load() - p.packets)
 		s.outlet.down.PadPackets(now, p.flushed*flushPerTick-sent)
 		p.flushed++

@@ -56,6 +56,21 @@ func (t *uplinkTrack) updateVideo(now int64) {
 		}
 		sub.Layers, t.carriers = append(sub.Layers, l), append(t.carriers, s)
 	}
+	t.addResumeMargin()
+}
+
+// addResumeMargin raises the cost of a paused camera whose publisher exceeds its share. The allocator would otherwise take
+// the dip after each still's key frame for a slower publisher, and resume the video. A speaker is worth that risk.
+func (t *uplinkTrack) addResumeMargin() {
+	const margin = 1.3
+	_, granted := t.sub.Shares()
+	isPausedCamera := t.sub.Starved() && t.sub.Priority == layer.Camera
+	if !isPausedCamera || t.sub.Floor == 0 || granted == 0 || len(t.sub.Layers) == 0 {
+		return
+	}
+	if l := &t.sub.Layers[0]; l.Bitrate > granted {
+		l.Bitrate = int(margin * float64(max(l.Bitrate, l.Bursts.Mean)))
+	}
 }
 
 // findCarrier returns the stream on which the server wants a layer, or nil. A publisher's second, low encoding can

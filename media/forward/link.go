@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A RepairBudget limits the retransmissions of all video on one link. The zero value, or nil, sets no limit.
+// A RepairBudget limits the retransmissions of all video, or all audio, on one link. The zero value, or nil, sets no limit.
 type RepairBudget struct {
 	limited atomic.Bool
 	left    atomic.Int64 // packets
