@@ -112,7 +112,7 @@ func TestSampleOfLiveKit(t *testing.T) {
 			t.Errorf("the sample has no %q", want)
 		}
 	}
-	if err := livekit.DefaultSettings().Check(); err == nil || bridge.CodeOf(err) == 0 {
+	if err := livekit.DefaultSettings().Check(false); err == nil || bridge.CodeOf(err) == 0 {
 		t.Errorf("an empty entry: %v", err)
 	}
 }

@@ -253,7 +253,7 @@ func (c *Config) checkLiveKit(p *Problems) {
 	names := map[string]bool{}
 	for i, s := range c.LiveKit {
 		path := fmt.Sprintf("livekit[%d]", i)
-		p.addEach(path, s.Check())
+		p.addEach(path, s.Check(c.Dev))
 		if s.Name != "" && names[s.Name] {
 			p.addf(path+".name", "duplicate server name %q: each server needs a unique name", s.Name)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/livekit/protocol/livekit"
 	lksdk "github.com/livekit/server-sdk-go/v2"
+	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
 )
@@ -98,8 +99,13 @@ func markAttributes(marks []string) map[string]string {
 // streamText sends a text stream to the given identities, or to all participants if to is empty.
 func streamText(room *lksdk.Room, id, text string, at time.Time, to []string, attributes map[string]string) error {
 	size := uint64(len(text))
+	channel := reliableChannel(room)
 	send := func(p *livekit.DataPacket) error {
-		return room.LocalParticipant.PublishDataPacket(packet{p}, lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination(to))
+		err := room.LocalParticipant.PublishDataPacket(packet{p}, lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination(to))
+		if err == nil && channel.ReadyState() != webrtc.DataChannelStateOpen {
+			return errChannelClosed
+		}
+		return err
 	}
 	err := send(&livekit.DataPacket{Value: &livekit.DataPacket_StreamHeader{StreamHeader: &livekit.DataStream_Header{
 		StreamId: id, MimeType: "text/plain", Topic: chatTopic, Timestamp: at.UnixMilli(), TotalLength: &size, Attributes: attributes,

@@ -79,7 +79,7 @@ func Start(cfg Config) (*Federation, error) {
 		return nil, bridge.Errorf(bridge.BadRequest, "livekit: the cluster name must consist of letters, digits, dots, - and _, and the node ID must be set")
 	}
 	for i, s := range cfg.Servers {
-		if err := s.Check(); err != nil {
+		if err := s.Check(cfg.Dev); err != nil {
 			return nil, err
 		}
 		if slices.ContainsFunc(cfg.Servers[:i], func(o Settings) bool { return o.Name == s.Name }) {

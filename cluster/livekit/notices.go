@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/livekit/protocol/livekit"
+	lksdk "github.com/livekit/server-sdk-go/v2"
 
 	"dragoman/bridge"
 	"dragoman/bridge/catalog"
@@ -14,12 +15,13 @@ import (
 
 // The notices of a federated room. They read the same on both servers.
 const (
-	noticeRefused    bridge.NoticeKind = "notice.federation.refused"
-	noticeDeleted    bridge.NoticeKind = "notice.federation.deleted"
-	noticeForceMuted bridge.NoticeKind = "notice.federation.forceMuted"
-	noticeGap        bridge.NoticeKind = "notice.federation.gap"
-	noticeLostChat   bridge.NoticeKind = "notice.federation.lostChat"
-	noticeLostData   bridge.NoticeKind = "notice.federation.lostData"
+	noticeRefused     bridge.NoticeKind = "notice.federation.refused"
+	noticeUnconnected bridge.NoticeKind = "notice.federation.unconnected"
+	noticeDeleted     bridge.NoticeKind = "notice.federation.deleted"
+	noticeForceMuted  bridge.NoticeKind = "notice.federation.forceMuted"
+	noticeGap         bridge.NoticeKind = "notice.federation.gap"
+	noticeLostChat    bridge.NoticeKind = "notice.federation.lostChat"
+	noticeLostData    bridge.NoticeKind = "notice.federation.lostData"
 )
 
 // postNotice sends a notice to a local participant. Any goroutine may call it.
@@ -79,9 +81,10 @@ func (r *roster) notifyRemote(n bridge.Notice, members ...*remoteMember) {
 	if len(streams) == 0 {
 		return
 	}
+	deadline := time.Now().Add(sayTime)
 	send := func() { // the first message blocks while the SDK connects its publisher
 		for _, s := range streams {
-			if err := streamText(conn, s.id, s.text, time.Now(), s.to, s.attrs); err != nil {
+			if err := r.sendNoticeStream(conn, s, deadline); err != nil {
 				r.count.dropped.Add(1)
 				r.log.Info("could not send a notice to LiveKit", "err", r.server.scrub(err, ""))
 			}
@@ -91,6 +94,18 @@ func (r *roster) notifyRemote(n bridge.Notice, members ...*remoteMember) {
 	case r.notices <- send:
 	default:
 		r.count.dropped.Add(1)
+	}
+}
+
+// sendNoticeStream retries until the deadline, because a lasting notice is sent only once, and the SDK waits only connectTime for
+// its publisher.
+func (r *roster) sendNoticeStream(conn *lksdk.Room, s noticeStream, deadline time.Time) error {
+	for {
+		err := streamText(conn, s.id, s.text, time.Now(), s.to, s.attrs)
+		isFinal := err == nil || time.Now().After(deadline) || conn.ConnectionState() == lksdk.ConnectionStateDisconnected
+		if isFinal || !bridge.Sleep(r.ctx, tickTime) {
+			return err
+		}
 	}
 }
 
@@ -202,7 +217,7 @@ func (r *roster) syncNotices(now time.Time) {
 	for id, l := range r.locals {
 		next := noticeState{aboutEncryption: encrypted}
 		if l.isAbsent(now) {
-			next = noticeState{aboutAdmission: bridge.NewNotice(noticeRefused)}
+			next = noticeState{aboutAdmission: r.admissionNotice(l, now)}
 		}
 		local = addRecipient(local, id, l.noticed.change(next))
 	}
@@ -217,6 +232,8 @@ func (r *roster) reportGap() {
 	for _, m := range r.members {
 		if m.isInside() {
 			members = append(members, m)
+		} else if m.isRefused() {
+			m.noticed[aboutAdmission] = bridge.Notice{} // the old connection may have lost that notice
 		}
 	}
 	if len(members) > 0 {

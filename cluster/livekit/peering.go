@@ -34,6 +34,7 @@ type peering struct {
 	sharedSite   string    // see shareSite
 	access       accessReport
 	accessAt     time.Time
+	removalsAt   time.Time // see repeatRemovals
 	rules        atomic.Pointer[exportRules]
 	transitRules atomic.Pointer[exportRules]              // for the puppets of imported participants
 	early        map[bridge.ParticipantID][]inboundPacket // by recipient
@@ -279,6 +280,7 @@ func (p *peering) tick(now time.Time) {
 	p.assignAgentTracks()
 	p.flushCaptions()
 	p.expireAccess(now)
+	p.repeatRemovals(now)
 	for _, one := range p.puppets {
 		one.expire(now)
 	}

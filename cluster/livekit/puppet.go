@@ -8,6 +8,7 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/livekit/protocol/livekit"
@@ -45,6 +46,10 @@ type puppet struct {
 	viewers    string             // the value of attrViewers at the server
 	lastSent   bridge.Participant // the state last sent to the server
 
+	unconfirmed unconfirmedChat
+	outage      outageClock
+	wasRemoved  atomic.Bool // by a moderator of the server
+
 	mu     sync.Mutex
 	is     bridge.Participant
 	pubs   []bridge.Publication
@@ -57,6 +62,7 @@ func (p *puppet) start(ctx context.Context, tasks *sync.WaitGroup) {
 	ctx, p.stop = context.WithCancel(ctx)
 	p.wake, p.queued, p.done = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{})
 	p.status.set(Connecting, nil)
+	p.outage.start(time.Now())
 	tasks.Go(func() {
 		defer close(p.done)
 		defer p.server.releasePuppet()
@@ -112,9 +118,7 @@ func (p *puppet) run(ctx context.Context) {
 			break
 		}
 		if c.err != nil {
-			p.status.set(Failed, c.err)
-			p.reportAdmission(false)
-			p.log.Warn("could not connect a participant to the LiveKit room; retrying", "participant", p.id.String(), "err", c.err)
+			p.reportFailure(ctx, c.err)
 			if !bridge.Sleep(ctx, wait.next(c.err)) {
 				break
 			}
@@ -135,6 +139,16 @@ func (p *puppet) run(ctx context.Context) {
 	}
 	if p.media != nil {
 		p.media.close()
+	}
+}
+
+// reportFailure handles a failed connection attempt.
+func (p *puppet) reportFailure(ctx context.Context, err error) {
+	level := p.status.setFailed(err)
+	p.log.Log(ctx, level, "could not connect a participant to the LiveKit room; retrying", "participant", p.id.String(), "err", err)
+	p.outage.observeFailure(isUnreachable(err))
+	if !isUnreachable(err) {
+		p.reportAdmission(false)
 	}
 }
 
@@ -187,9 +201,10 @@ func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant)
 	p.appliedRules = appliedRules{}
 	p.restrictSubscribers(p.rules.Load()) // before any track is published
 	p.setUp(true)
-	p.status.set(Up, nil)
+	p.checkOutage()
 	defer func() {
 		p.setUp(false)
+		p.requeueUnconfirmed()
 		c.room.Disconnect()
 	}()
 	if p.media != nil {
@@ -205,7 +220,8 @@ func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant)
 			return livekit.DisconnectReason_CLIENT_INITIATED
 		case <-p.feed.over:
 			return c.room.DisconnectReason()
-		case <-p.wake:
+		case <-p.wake: // at least every settleTime
+			p.checkReconnect(ctx)
 			p.sync(ctx)
 		case <-p.renew:
 			return livekit.DisconnectReason_MIGRATION
@@ -223,13 +239,22 @@ func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant)
 	}
 }
 
+// checkOutage updates the outage clock and the status.
+func (p *puppet) checkOutage() {
+	p.outage.observe(p.conn, p.feed, time.Now())
+	if p.outage.isRunning() {
+		p.status.set(Connecting, nil)
+	} else {
+		p.status.set(Up, nil)
+	}
+}
+
 // checkReconnect updates the status, and resends the state after the SDK has reconnected.
 func (p *puppet) checkReconnect(ctx context.Context) {
-	if _, lost := p.feed.lostAt(); lost {
-		p.status.set(Connecting, nil)
+	p.checkOutage()
+	if p.outage.isRunning() {
 		return
 	}
-	p.status.set(Up, nil)
 	if !p.feed.back.CompareAndSwap(true, false) {
 		return
 	}
@@ -258,7 +283,8 @@ func (p *puppet) sync(ctx context.Context) {
 	if isDragoman(p.conn) { // LiveKit's server cannot hide a participant from only some
 		viewers = p.rules.Load().viewers
 	}
-	if !p.admitted || sameProfile(is, p.lastSent) && viewers == p.viewers || time.Now().Before(p.retry) {
+	mayUpdate := p.admitted && !p.outage.isRunning() && !time.Now().Before(p.retry)
+	if !mayUpdate || sameProfile(is, p.lastSent) && viewers == p.viewers {
 		return
 	}
 	req := p.buildUpdate(is, viewers)
@@ -306,10 +332,12 @@ func (p *puppet) waitToReconnect(ctx context.Context, why livekit.DisconnectReas
 		p.reportAdmission(false)
 		return false
 	case livekit.DisconnectReason_ROOM_DELETED:
+		p.outage.stop()
 		p.status.set(Failed, bridge.Errorf(bridge.Closed, "the LiveKit room was deleted"))
 		return bridge.Sleep(ctx, refusedTime)
 	}
 	p.status.set(Connecting, nil)
+	p.outage.start(time.Now())
 	return bridge.Sleep(ctx, wait.next(nil))
 }
 
@@ -320,6 +348,8 @@ func (p *puppet) removed() {
 }
 
 func (p *puppet) halt(err error) {
+	p.outage.stop()
+	p.wasRemoved.Store(errors.Is(err, errRemoved))
 	p.mu.Lock()
 	p.halted = time.Now()
 	p.mu.Unlock()

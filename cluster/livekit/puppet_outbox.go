@@ -16,7 +16,8 @@ import (
 const (
 	maxOutbox    = 4 << 20          // bytes
 	outgoingCost = 256              // bytes that a message counts in addition to its size
-	sayTime      = 30 * time.Second // a message that has waited this long is dropped
+	sayTime      = 30 * time.Second // a packet that has waited this long is dropped
+	chatTime     = time.Minute      // the same for a chat message
 )
 
 // outgoing is a chat message or a packet to send to LiveKit.
@@ -28,6 +29,17 @@ type outgoing struct {
 	at       time.Time
 
 	transcription bool // the text repeats a caption
+}
+
+// lifetime returns how long the message may wait.
+func (m outgoing) lifetime() time.Duration {
+	switch {
+	case m.text != "":
+		return chatTime
+	case m.packet.lossy:
+		return connectTime
+	}
+	return sayTime
 }
 
 // outbox holds a puppet's messages until it is connected and admitted.
@@ -88,9 +100,14 @@ func (p *puppet) queue(m outgoing) {
 
 // expire drops the messages that have waited too long. Any goroutine may call it.
 func (p *puppet) expire(now time.Time) {
-	old := func(m outgoing) bool { return now.Sub(m.at) > sayTime || m.packet.lossy && now.Sub(m.at) > connectTime }
+	old := func(m outgoing) bool { return now.Sub(m.at) > m.lifetime() }
 	for m, ok := p.outbox.popIf(old); ok; m, ok = p.outbox.popIf(old) {
-		p.reportLoss(m, bridge.NewNotice("notice.federation.unreachable"))
+		why := bridge.NewNotice("notice.federation.unreachable")
+		isRefused := slices.Contains(p.rules.Load().Absent, p.id) && !p.outage.isRunning()
+		if !isRefused {
+			why = bridge.NewNotice("notice.federation.noConnection")
+		}
+		p.reportLoss(m, why)
 	}
 }
 
@@ -139,7 +156,11 @@ func (r *room) reportUnsent(one *puppet) {
 func (p *puppet) sendNext() {
 	rules := p.rules.Load()
 	_, lost := p.feed.lostAt()
-	maySend := func(outgoing) bool { return p.admitted && !lost && rules.Ready && !slices.Contains(rules.Absent, p.id) }
+	p.unconfirmed.settle(&p.outbox, sentChat.hasClosedChannel)
+	isBlocked := lost || p.outage.isRunning() || len(p.unconfirmed.messages) >= maxUnconfirmed
+	maySend := func(outgoing) bool {
+		return p.admitted && !isBlocked && rules.Ready && !slices.Contains(rules.Absent, p.id)
+	}
 	m, ok := p.outbox.popIf(maySend)
 	if !ok {
 		return
@@ -154,6 +175,7 @@ func (p *puppet) sendNext() {
 }
 
 func (p *puppet) send(m outgoing, rules *exportRules) error {
+	original := m // a repeated message goes to the readers of that time
 	var mark string
 	switch {
 	case len(m.to) > 0:
@@ -165,8 +187,13 @@ func (p *puppet) send(m outgoing, rules *exportRules) error {
 			return nil
 		}
 	}
+	channel := reliableChannel(p.conn)
 	if m.text == "" {
-		return publishPacket(p.conn, m)
+		err := publishPacket(p.conn, m)
+		if err == nil {
+			p.unconfirmed.add(m, channel)
+		}
+		return err
 	}
 	marks := []string{mark}
 	if m.transcription {
@@ -178,6 +205,7 @@ func (p *puppet) send(m outgoing, rules *exportRules) error {
 	err := streamText(p.conn, m.id, m.text, m.at, m.to, markAttributes(marks))
 	if err == nil {
 		p.server.count.chats.Add(1)
+		p.unconfirmed.add(original, channel)
 	}
 	return err
 }

@@ -25,9 +25,13 @@ type Reached struct {
 	// Version is the server's version. It is empty if the test join failed, for example because the server does
 	// not create rooms automatically.
 	Version string
+	Path    bridge.Path // of the test join's media connection
+	// JoinError is the reason why the test join failed. NoMedia means that only its signalling worked.
+	JoinError error
+	NoMedia   bool
 }
 
-// Reach checks a server's API and credentials without starting a node. It returns Unavailable if the server is
+// Reach checks a server's API, credentials and media path without starting a node. It returns Unavailable if the server is
 // unreachable or is not LiveKit, Unauthenticated if the key, the secret or a clock is wrong, and Forbidden if the
 // key may not list rooms. Reached.Skew is set even if the server refuses.
 func Reach(ctx context.Context, s Settings) (out Reached, err error) {
@@ -49,22 +53,29 @@ func Reach(ctx context.Context, s Settings) (out Reached, err error) {
 		return out, translateAPIError(err)
 	}
 	out.Rooms = len(rooms.GetRooms())
-	out.Version = versionOf(ctx, s)
+	out.joinTestRoom(ctx, s)
 	return out, nil
 }
 
-// versionOf joins a temporary room to learn the server's version, which the API does not report.
-func versionOf(ctx context.Context, s Settings) string {
+// joinTestRoom joins a temporary room to learn the media path, and the server's version, which the API does not report.
+func (r *Reached) joinTestRoom(ctx context.Context, s Settings) {
 	quiet.SDK()
 	server := newServer(s, &counts{}, slog.New(slog.DiscardHandler))
 	defer server.http.CloseIdleConnections()
 	name := "doctor-" + uuid.NewString()
-	room, err := server.dial(ctx, identity{id: name, grant: observerGrant(name)}, lksdk.NewRoomCallback(), nil)
+	who := identity{id: name, grant: observerGrant(name)}
+	room, err := server.dial(ctx, who, lksdk.NewRoomCallback(), nil)
+	if errors.Is(err, errNoUDP) {
+		room, err = server.dial(ctx, who, lksdk.NewRoomCallback(), nil)
+	}
 	if err != nil {
-		return ""
+		r.JoinError = err
+		r.NoMedia = errors.Is(err, errNoMedia)
+		return
 	}
 	defer room.Disconnect()
-	return room.ServerInfo().GetVersion()
+	r.Version = room.ServerInfo().GetVersion()
+	r.Path = mediaPath(room)
 }
 
 // translateAPIError converts an API error to a bridge.Error.

@@ -43,8 +43,9 @@ type room struct {
 	// Owned by the actor's goroutine.
 	session   *bridge.Session
 	info      bridge.Info
-	unproven  bool // the meeting has had a moderator who is not proven
-	mirrors   bool // see mirrorRecording
+	unproven  bool   // the meeting has had a moderator who is not proven
+	mirrors   bool   // see mirrorRecording
+	link      string // see reportOutage
 	overrides overrides
 	people    map[bridge.ParticipantID]bridge.Participant
 	pubs      map[bridge.PublicationID]bridge.Publication
@@ -203,6 +204,7 @@ func (r *room) joinHidden() bool {
 // loadSnapshot initializes the actor's state from a new session.
 func (r *room) loadSnapshot(s *bridge.Session) {
 	r.session, r.info, r.mirrors = s, s.At.Room, false
+	r.link = ""
 	r.overrides, _ = decodeOverrides([]byte(s.At.Room.Attrs[Agreed]))
 	clear(r.people)
 	clear(r.pubs)
@@ -296,6 +298,9 @@ func (r *room) forwardMessage(e bridge.Event) {
 }
 
 func (r *room) setParticipant(who bridge.Participant) {
+	if who.Kind.Hidden() { // the actor itself
+		return
+	}
 	r.unproven = r.unproven && len(r.people) > 0 || !who.Proven && who.Can&(bridge.MutingOthers|bridge.Admitting|bridge.Managing) != 0
 	r.people[who.ID], r.dirty = who, true
 }
@@ -308,6 +313,7 @@ func (r *room) tick(now time.Time) {
 	for _, p := range r.peerings {
 		p.tick(now)
 	}
+	r.reportOutage(now)
 }
 
 // reconcile creates, updates and closes peerings to match the configuration.

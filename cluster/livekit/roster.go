@@ -59,6 +59,7 @@ type roster struct {
 	nextView  atomic.Pointer[roomView]
 	seated    atomic.Int64
 	status    status
+	outage    outageClock
 
 	// Owned by the roster's goroutine.
 	conn    *lksdk.Room // nil while disconnected
@@ -84,6 +85,8 @@ type roster struct {
 	gap        bool // see reportGap
 	reported   accessReport
 	reportedAt time.Time
+	reachedAt  time.Time // the end of the latest outage
+	silent     bool      // the members were marked as away before the SDK had reported a loss
 }
 
 // receivedMessage is a nodeMessage and its sender. The source is zero for this node.
@@ -147,6 +150,7 @@ func (r *roster) start(ctx context.Context, tasks *sync.WaitGroup) {
 	r.captions = make(chan func(), maxQueuedCaptions)
 	r.feed = newConnEvents(r.count) // a placeholder that delivers no events
 	r.status.set(Connecting, nil)
+	r.outage.start(time.Now())
 	tasks.Go(func() {
 		defer close(r.done)
 		var own sync.WaitGroup
@@ -237,8 +241,12 @@ func disconnect(room *lksdk.Room) {
 func (r *roster) handleConnectResult(c connection) {
 	if c.err != nil {
 		r.next = time.Now().Add(r.wait.next(c.err))
-		r.status.set(Failed, c.err)
-		r.log.Warn("could not connect to LiveKit; retrying", "err", c.err)
+		r.outage.observeFailure(isUnavailable(c.err))
+		if r.outage.isRunning() {
+			r.discardRejections()
+		}
+		level := r.status.setFailed(c.err)
+		r.log.Log(r.ctx, level, "could not connect to LiveKit; retrying", "err", c.err)
 		return
 	}
 	r.wait.reset()
@@ -258,15 +266,18 @@ func (r *roster) handleDisconnect() {
 	switch why {
 	case livekit.DisconnectReason_ROOM_CLOSED:
 		r.idle = true
+		r.outage.stop()
 		r.leaveAll(bridge.ByWish) // the LiveKit room was empty
 		r.status.set(Waiting, nil)
 	case livekit.DisconnectReason_ROOM_DELETED:
+		r.outage.stop()
 		r.leaveAll(bridge.ByEnd)
 		r.notifyLocal(bridge.NewNotice(noticeDeleted), slices.Collect(maps.Keys(r.locals)))
 		r.next = time.Now().Add(refusedTime)
 		r.status.set(Failed, bridge.Errorf(bridge.Closed, "the LiveKit room was deleted"))
 	default:
 		r.gap = true
+		r.outage.start(time.Now())
 		r.markAway(time.Now())
 		r.next = time.Now().Add(r.wait.next(nil))
 		r.status.set(Connecting, nil)
@@ -277,6 +288,7 @@ func (r *roster) handleDisconnect() {
 func (r *roster) dropConn() {
 	disconnect(r.conn)
 	r.conn, r.feed = nil, newConnEvents(r.count)
+	r.silent = false
 }
 
 // markAway marks all members as temporarily disconnected after the connection is lost.

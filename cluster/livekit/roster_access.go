@@ -41,6 +41,7 @@ type localMember struct {
 	admitted  bool
 	sees      bool      // it is admitted, or its puppet is only reconnecting
 	refused   bool      // its puppet has reported a refusal or a waiting room
+	rejected  bool      // the same for notices; an outdated listing of a removed puppet does not reset it
 	confirmed time.Time // when its puppet reported its admission, which LiveKit announces up to 3 s later
 	since     time.Time // when it joined, or was last admitted
 	noticed   noticeState
@@ -70,7 +71,7 @@ func (r *roster) setView(v roomView) {
 
 func (r *roster) isConnected() bool {
 	_, lost := r.feed.lostAt()
-	return r.conn != nil && !lost
+	return r.conn != nil && !lost && !r.outage.isRunning()
 }
 
 // syncLocals determines which local participants may receive the LiveKit room: those whose puppets are listed there
@@ -86,6 +87,7 @@ func (r *roster) syncLocals(listed map[bridge.ParticipantID]bool, now time.Time)
 		subscribes, isListed := listed[id]
 		if isListed {
 			l.confirmed, l.refused = time.Time{}, !subscribes
+			l.rejected = l.rejected || !subscribes
 		}
 		l.admitted = !exported || subscribes || now.Sub(l.confirmed) < earlyTime || listed == nil && l.admitted
 		l.sees = l.admitted || l.sees && !l.isAbsent(now)
@@ -138,6 +140,7 @@ func (r *roster) isOutside() bool { return len(r.except) == len(r.locals) }
 // handleAdmission applies a puppet's report.
 func (r *roster) handleAdmission(n nodeMessage, now time.Time) {
 	l := r.localMember(n.From, now)
+	l.rejected = !n.Admitted
 	if l.refused, l.confirmed = !n.Admitted, (time.Time{}); n.Admitted {
 		l.confirmed, r.reportedAt = now, time.Time{} // the puppet's node may have no report yet
 	}

@@ -54,6 +54,7 @@ func (r *roster) applyListing(l listing) {
 // sync updates the local room to match the LiveKit room.
 func (r *roster) sync(now time.Time) {
 	r.view = *r.nextView.Load()
+	r.checkOutage(now)
 	if r.isConnected() {
 		r.syncConnected(now)
 	} else {
@@ -73,6 +74,13 @@ func (r *roster) syncDisconnected(now time.Time) {
 			r.leaveAll(bridge.ByLoss)
 		}
 		r.status.set(Connecting, nil)
+	} else if r.conn != nil {
+		r.silent = true
+		r.markAway(now.Add(iceFailTime))
+		r.status.set(Connecting, errSilent)
+	}
+	if r.conn != nil || r.outage.needsNotice(now) {
+		r.discardRejections()
 	}
 	r.syncLocals(nil, now)
 	for _, m := range r.members {

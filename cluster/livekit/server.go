@@ -27,6 +27,7 @@ const (
 	apiTime     = 5 * time.Second
 	minBackoff  = time.Second
 	maxBackoff  = 30 * time.Second
+	outageRetry = 4 * time.Second  // replaces maxBackoff while the server is unreachable
 	refusedTime = 30 * time.Second // before retrying a server that refused the connection
 )
 
@@ -45,6 +46,8 @@ type server struct {
 	// source is the local address of the latest connection. The next one gathers no other ICE candidate. It is nil
 	// after a failure, and if the server is reached only through STUN, TURN or TCP.
 	source atomic.Pointer[net.IP]
+	// needsTCP is set from a connection without media until one that uses UDP.
+	needsTCP atomic.Bool
 
 	exporter *exporter // nil without a media engine
 }
@@ -119,6 +122,8 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 	}
 	room := lksdk.NewRoom(cb)
 	tuner := &transportTuner{room: room, source: s.source.Load(), detach: listen != nil, exporter: s.exporter}
+	triesTCP, started := s.needsTCP.Load(), time.Now()
+	tuner.tcp.enabled = triesTCP
 	hook := &sdkhook.Hook{Logger: quiet.Logger(), Room: room, Tune: tuner.tune}
 	room.SetLogger(hook) // the default logger would log tokens
 	options := []lksdk.ConnectOption{
@@ -141,9 +146,13 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 			return nil, errRemoved
 		}
 		s.count.refused.Add(1)
-		return nil, s.scrub(err, token)
+		if errors.Is(err, lksdk.ErrConnectionTimeout) {
+			s.needsTCP.Store(true)
+		}
+		return nil, s.classifyDialError(err, token, time.Since(started), triesTCP)
 	}
 	s.source.Store(sourceAddress(room))
+	s.needsTCP.Store(mediaPath(room) == bridge.PathTCP)
 	s.count.joins.Add(1)
 	return room, nil
 }
@@ -188,7 +197,9 @@ type backoff struct{ last time.Duration }
 // next doubles the backoff and returns a random duration between half and all of it.
 func (b *backoff) next(err error) time.Duration {
 	b.last = min(cmp.Or(2*b.last, minBackoff), maxBackoff)
-	if err != nil && isRefusal(err) {
+	if isUnreachable(err) {
+		b.last = min(b.last, outageRetry)
+	} else if err != nil && isRefusal(err) {
 		b.last = refusedTime
 	}
 	return b.last/2 + rand.N(b.last/2)

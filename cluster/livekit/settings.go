@@ -3,6 +3,7 @@ package livekit
 import (
 	"cmp"
 	"errors"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -67,12 +68,14 @@ const (
 	maxServerName = 64
 	maxRemoteName = 256 // length of a LiveKit room name or identity, in bytes
 	minSecret     = 16
+	devSecret     = "secret" // of livekit-server --dev
 	ourRoom       = "{room}" // placeholder in Settings.Room
 )
 
 // Check validates the settings without contacting the server. It returns the errors joined; each starts with the
-// key that it concerns.
-func (s Settings) Check() error {
+// key that it concerns. In development mode, a server on loopback may have the secret of livekit-server --dev.
+func (s Settings) Check(dev bool) error {
+	isDevServer := dev && s.Secret == devSecret && isLoopback(s.URL) && isLoopback(s.apiURL())
 	var errs []error
 	for _, c := range []struct {
 		bad       bool
@@ -84,7 +87,7 @@ func (s Settings) Check() error {
 		{s.APIURL != "" && !validURL(s.APIURL, "http", "https"), "api_url", "is invalid; expected a URL such as https://livekit.example.org, or omit it to use the host of url"},
 		{s.Key == "", "key", "is missing; use an API key from the keys list in the LiveKit server's configuration"},
 		{s.Secret == "", "secret", "is missing; set secret or secret_file to the API key's secret from the LiveKit server's configuration"},
-		{s.Secret != "" && len(s.Secret) < minSecret, "secret", "has fewer than 16 characters; use a longer API secret"},
+		{s.Secret != "" && len(s.Secret) < minSecret && !isDevServer, "secret", "has fewer than 16 characters; use a longer API secret. That of livekit-server --dev needs development mode and a loopback URL"},
 		{s.Room == "", "room", "is empty; set it to {room} to use the local room's name"},
 		{len(s.Room) > maxRemoteName, "room", "is longer than 256 bytes"},
 		{s.matchesManyRooms() && !strings.Contains(s.Room, ourRoom), "room", "must contain {room} because rooms names more than one room; otherwise all would share one LiveKit room"},
@@ -131,6 +134,15 @@ func validName(s string) bool {
 func validURL(s string, schemes ...string) bool {
 	u, err := url.Parse(s)
 	return err == nil && u.Host != "" && u.User == nil && slices.Contains(schemes, u.Scheme)
+}
+
+func isLoopback(address string) bool {
+	u, err := url.Parse(address)
+	if err != nil {
+		return false
+	}
+	ip, err := netip.ParseAddr(u.Hostname())
+	return u.Hostname() == "localhost" || err == nil && ip.IsLoopback()
 }
 
 // matchesRoom reports whether a rule matches a room. Internal rooms never match.

@@ -52,8 +52,10 @@ type Peering struct {
 	Views   int       // LiveKit streams that this node receives
 	// Media bytes received from and sent to LiveKit.
 	BytesIn, BytesOut uint64
-	LossOut           float64 // fraction of all that this node has recently sent to the server
-	BudgetOut         int     // for all rooms, in bit/s; 0: not limited
+	// The fraction of the packets from and to the server that were lost in the last seconds.
+	LossIn, LossOut float64
+	// The node's budget for all media from and to the server, in bit/s; 0 unless it limits the video.
+	BudgetIn, BudgetOut int
 }
 
 // Stats holds the metrics of a Federation. The int fields are gauges, the others counters.

@@ -23,6 +23,7 @@ type transportTuner struct {
 	source  *net.IP      // the only local address to gather; nil: all
 	detach  bool         // the caller reads the subscriber's data channels with readMessages
 	created atomic.Int32 // peer connections so far
+	tcp     tcpFallback
 
 	exporter *exporter // may be nil
 }
@@ -39,6 +40,7 @@ func (t *transportTuner) tune(target livekit.SignalTarget, pc *webrtc.PeerConnec
 	} else if t.detach {
 		settings.DetachDataChannels()
 	}
+	t.tcp.configure(target, settings)
 	c := pc.GetConfiguration()
 	reconnects := t.created.Add(1) > 2 // the network may have changed
 	if t.source == nil || reconnects || c.ICETransportPolicy == webrtc.ICETransportPolicyRelay {

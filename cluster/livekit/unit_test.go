@@ -26,7 +26,7 @@ func validSettings(change func(*Settings)) Settings {
 }
 
 func TestSettings(t *testing.T) {
-	if err := validSettings(nil).Check(); err != nil {
+	if err := validSettings(nil).Check(false); err != nil {
 		t.Errorf("good settings: %v", err)
 	}
 	for key, change := range map[string]func(*Settings){
@@ -43,7 +43,7 @@ func TestSettings(t *testing.T) {
 		"rooms[0]: \"a*b": func(s *Settings) { s.Rooms = []string{"a*b"} },
 		"rooms[0]: \"\"":  func(s *Settings) { s.Rooms = []string{""} },
 	} {
-		err := validSettings(change).Check()
+		err := validSettings(change).Check(false)
 		if err == nil || !strings.Contains(err.Error(), key) || strings.Contains(err.Error(), "for tests") {
 			t.Errorf("%s: %v", key, err)
 		}

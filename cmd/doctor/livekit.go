@@ -15,7 +15,7 @@ import (
 // maxLiveKitSkew is the tolerated clock skew of a LiveKit server, which validates tokens issued by this node.
 const maxLiveKitSkew = 30 * time.Second
 
-// checkLiveKit checks that each LiveKit server accepts the API key, and that the webhook URL is reachable.
+// checkLiveKit checks that each LiveKit server accepts the API key and a media connection, and that the webhook URL is reachable.
 func checkLiveKit(ctx context.Context, c *checkup) []Finding {
 	var found []Finding
 	for i, s := range c.cfg.LiveKit {
@@ -29,7 +29,7 @@ func checkLiveKit(ctx context.Context, c *checkup) []Finding {
 }
 
 func checkServer(ctx context.Context, what string, s livekit.Settings) []Finding {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	got, err := livekit.Reach(ctx, s)
 	var found []Finding
@@ -46,6 +46,7 @@ func checkServer(ctx context.Context, what string, s livekit.Settings) []Finding
 			version = "version unknown"
 		}
 		found = append(found, Finding{what, "ok", fmt.Sprintf("%s (LiveKit %s) is reachable and accepts the key; rooms: %d", s.Name, version, got.Rooms), ""})
+		found = append(found, describeMediaPath(what, s.Name, got))
 	case bridge.Unauthenticated:
 		found = append(found, Finding{
 			what, "fail", s.Name + ": " + bridge.MessageOf(err),
@@ -61,6 +62,27 @@ func checkServer(ctx context.Context, what string, s livekit.Settings) []Finding
 		found = append(found, Finding{what, "warn", "tokens are sent to " + s.Name + " unencrypted", "use wss:// in livekit[].url, unless the network is trusted"})
 	}
 	return found
+}
+
+func describeMediaPath(what, server string, got livekit.Reached) Finding {
+	const openUDP = "allow UDP from this host to the server's media ports (LiveKit: rtc.udp_port or rtc.port_range_start to _end; Dragoman: media.udp)"
+	switch {
+	case got.NoMedia:
+		return Finding{
+			what, "fail", "signalling with " + server + " works, but media connects over neither UDP nor ICE-TCP",
+			openUDP + ", and check the address that it advertises",
+		}
+	case got.JoinError != nil:
+		return Finding{
+			what, "warn", "the media path to " + server + " is untested, because joining a test room failed: " + got.JoinError.Error(),
+			"check livekit[].url; if the server creates no rooms automatically, run dragoman room peerings during a meeting",
+		}
+	case got.Path == bridge.PathTCP:
+		return Finding{what, "warn", "media reaches " + server + " over ICE-TCP, but not over UDP; packet loss will delay it", openUDP}
+	case got.Path == bridge.PathTURN:
+		return Finding{what, "ok", "media reaches " + server + " through TURN", ""}
+	}
+	return Finding{what, "ok", "media reaches " + server + " over UDP", ""}
 }
 
 // isUnencrypted reports whether traffic to a URL leaves the host without TLS.

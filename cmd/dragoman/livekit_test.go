@@ -45,7 +45,8 @@ func TestDoctorAndLiveKit(t *testing.T) {
 	defer off.Close()
 	at := vacant.Addr(t)
 	contains(t, want(t, exitOK, "doctor", "-c", liveKitNode(t, at, "http://"+at, good)),
-		"livekit[0]", "main (LiveKit 1.", ") is reachable and accepts the key; rooms: 0", "http://"+at+"/livekit/webhook, once a node is running", "urls: [http://"+at+"/livekit/webhook]")
+		"livekit[0]", "main (LiveKit 1.", ") is reachable and accepts the key; rooms: 0", "media reaches main over UDP",
+		"http://"+at+"/livekit/webhook, once a node is running", "urls: [http://"+at+"/livekit/webhook]")
 	for what, c := range map[string]struct {
 		entry string
 		says  []string

@@ -22,7 +22,8 @@ func roomPeerings(n *adminTarget) *cobra.Command {
 		Use: "peerings [ROOM]", Short: "List the rooms that are federated with LiveKit", Args: cobra.MaximumNArgs(1), ValidArgsFunction: n.completeRooms,
 		Long: "Lists the rooms that are federated with a room on a LiveKit server, with one row per node.\n" +
 			"IN is the number of LiveKit participants that the node imports. OUT is the number of its\n" +
-			"participants that are connected to LiveKit, out of those that should be.",
+			"participants that are connected to LiveKit, out of those that should be. A further line shows\n" +
+			"an error, packet loss, or a budget that limits the video.",
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -47,10 +48,24 @@ func listPeerings(t *table, all []admin.Peering) {
 	for _, p := range all {
 		t.row(p.Room, p.Server, p.Theirs, p.Origin, p.State, formatTime(p.Since),
 			strconv.Itoa(p.In), fmt.Sprintf("%d of %d", p.Puppets, p.Out), strconv.Itoa(p.Views), cmp.Or(p.Node, "–"))
-		if p.Error != "" {
-			t.row("", "", "", "", "→ "+p.Error)
+		for _, line := range []string{p.Error, describeLink("receiving", p.LossIn, p.BudgetIn), describeLink("sending", p.LossOut, p.BudgetOut)} {
+			if line != "" {
+				t.row("", "", "", "", "→ "+line)
+			}
 		}
 	}
+}
+
+// describeLink returns the loss and the budget of one direction, or "" if it has neither.
+func describeLink(direction string, loss float64, budget int) string {
+	if loss < 0.001 && budget == 0 {
+		return ""
+	}
+	line := fmt.Sprintf("%s: %.1f %% loss", direction, 100*loss)
+	if budget > 0 {
+		line += fmt.Sprintf(", limited to %d kbit/s", budget/1000)
+	}
+	return line
 }
 
 func formatTime(t time.Time) string {

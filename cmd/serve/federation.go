@@ -203,6 +203,7 @@ func (fed *federator) Local() (all []admin.Peering) {
 			Room: string(one.Room), Server: one.Server, Theirs: one.Theirs, Origin: string(one.Origin), Node: node,
 			State: one.State.String(), Roster: one.Roster, Since: one.Since, Error: one.Error,
 			In: one.In, Out: one.Out, Puppets: one.Puppets, Views: one.Views, BytesIn: one.BytesIn, BytesOut: one.BytesOut,
+			LossIn: one.LossIn, LossOut: one.LossOut, BudgetIn: one.BudgetIn, BudgetOut: one.BudgetOut,
 		})
 	}
 	return all

@@ -44,6 +44,12 @@ type Peering struct {
 	// Media bytes since the peering started on this node. Poll twice to compute a rate.
 	BytesIn  uint64 `json:"bytes_in"`
 	BytesOut uint64 `json:"bytes_out"`
+	// The fraction of the packets that were lost in the last seconds.
+	LossIn  float64 `json:"loss_in,omitempty"`
+	LossOut float64 `json:"loss_out,omitempty"`
+	// The node's budget for all media from and to the server, in bit/s; absent unless it limits the video.
+	BudgetIn  int `json:"budget_in,omitempty"`
+	BudgetOut int `json:"budget_out,omitempty"`
 }
 
 func (p Peering) key() peeringKey { return peeringKey{p.Room, p.Server, p.Node} }

@@ -31,6 +31,7 @@ type membership struct {
 	blobs       blobs
 	transcriber transcriber
 	simulated   simulation
+	silence     siteSilence
 	renewal     func() // cancels the next token refresh; nil if none is scheduled
 
 	joinOffer   *livekit.SessionDescription // not answered yet; see handleJoinOffer

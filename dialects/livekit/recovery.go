@@ -44,7 +44,8 @@ func (ms *membership) onPeerCandidate(_ context.Context, e bridge.PeerCandidate)
 
 // onPeerPath makes the client resume, which restarts ICE, if a peer connection finds no other candidate pair. Clients
 // that know only can_reconnect join again (PROTOCOL.md 14).
-func (ms *membership) onPeerPath(_ context.Context, e bridge.PeerPath) error {
+func (ms *membership) onPeerPath(ctx context.Context, e bridge.PeerPath) error {
+	ms.reportSiteSilence(ctx, e)
 	return ms.handler.conn.ReconnectIfSilent(e, func(context.Context) error {
 		if _, open := ms.targetOf(e.Peer); !open || time.Since(ms.resumed) < restartTime {
 			return nil

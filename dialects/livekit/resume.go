@@ -142,6 +142,7 @@ func (ms *membership) resetConnectionState() {
 	ms.renewal, ms.blobs.pending, ms.down.pending, ms.down.expire = nil, nil, nil, nil
 	ms.up.watching, ms.counts.scheduled = false, false
 	ms.data.confirmation.scheduled = false
+	ms.silence = siteSilence{}
 	ms.down.owed, ms.down.tries = [2]int{}, 0
 	ms.down.restart = !ms.handler.single
 	ms.dataTracks.resend = ms.dataTracks.lastHandle != 0

@@ -1347,6 +1347,10 @@ components:
         views: {type: integer, description: Layers that this node receives.}
         bytes_in: {type: integer}
         bytes_out: {type: integer}
+        loss_in: {type: number, description: Fraction of the packets lost in the last seconds.}
+        loss_out: {type: number}
+        budget_in: {type: integer, description: "Bit/s for all media from the server, while that limits the video."}
+        budget_out: {type: integer}
     Traffic:
       type: object
       description: Counters of one track since it started.

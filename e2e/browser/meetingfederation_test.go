@@ -78,6 +78,24 @@ func TestMeetingViewWithLiveKit(t *testing.T) {
 	})
 }
 
+// TestMeetingViewDuringOutage checks the banner and the marks while a federated server is down.
+func TestMeetingViewDuringOutage(t *testing.T) {
+	t.Parallel()
+	remote := livekittest.Start(t, livekittest.Options{})
+	_, join := startFederatedSite(t, federatedWith(remote.Door()), bridge.Settings{})
+	remote.Join(t, "r", "Lara", livekittest.JoinOptions{})
+	mona := join("Mona", true, "&audio=0&video=0")
+	mona.shows("#roster", "Lara")
+	remote.Kill()
+	mona.shows(".tile.away", "Connection interrupted")
+	mona.shows("#roster", "Connection interrupted")
+	mona.shows("#outage-banner", "cannot be reached")
+	mona.savePicture("outage")
+	mona.reloadsPage().submitsForm().shows("#outage-banner", "cannot be reached")
+	remote.Restart()
+	mona.waitFor(`!document.querySelector("#outage-banner, .tile.away")`)
+}
+
 // reports waits until an expression about the client's report s is true.
 func (f lkClient) reports(expression string) {
 	f.Helper()

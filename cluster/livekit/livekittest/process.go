@@ -29,7 +29,7 @@ type process struct {
 // configuration makes the server use loopback only. The TURN relay ports are outside the ephemeral range.
 const configuration = `port: %d
 bind_addresses: ["127.0.0.1"]
-rtc: {udp_port: %d, tcp_port: 0, node_ip: 127.0.0.1, use_external_ip: false, enable_loopback_candidate: true,
+rtc: {udp_port: %d, tcp_port: %d, node_ip: 127.0.0.1, use_external_ip: false, enable_loopback_candidate: true,
       interfaces: {includes: [lo]}, ips: {includes: ["127.0.0.1/32"]}}
 turn: {enabled: true, udp_port: %d, bind_addresses: ["127.0.0.1"], relay_range_start: 20000, relay_range_end: 29999,
        allow_restricted_peer_cidrs: ["127.0.0.0/8"]}
@@ -59,14 +59,17 @@ func launchOnce(dir string, o Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	var ports [3]int // a restarted server reuses these ports
+	var ports [4]int // a restarted server reuses these ports
 	for i := range ports {
 		if ports[i], err = vacant.Port(); err != nil {
 			return nil, err
 		}
 	}
 	p := &process{binary: binary, file: filepath.Join(dir, "livekit.yaml"), addr: fmt.Sprintf("127.0.0.1:%d", ports[0]), udp: ports[1]}
-	text := fmt.Sprintf(configuration, ports[0], ports[1], ports[2], Key, Secret)
+	if !o.TCP {
+		ports[3] = 0
+	}
+	text := fmt.Sprintf(configuration, ports[0], ports[1], ports[3], ports[2], Key, Secret)
 	if o.Webhook != "" {
 		text += fmt.Sprintf("webhook: {api_key: %s, urls: [%q]}\n", Key, o.Webhook)
 	}

@@ -20,6 +20,8 @@ type Options struct {
 	// SlowVideo makes the server forward upper simulcast layers at low packet rates, such as a fake camera's on a busy
 	// host. By default it drops a layer with fewer than 5 packets in 500 ms, until that rate has held for 10 s.
 	SlowVideo bool
+	// TCP enables ICE-TCP, for which the server listens on all interfaces.
+	TCP bool
 }
 
 // Server is a LiveKit server process on loopback. It keeps its ports across restarts.

@@ -119,6 +119,7 @@ type memberDoc struct {
 	Quality   uint8                `json:"quality"`
 	Group     bridge.GroupID       `json:"group,omitzero"`
 	NearBan   bool                 `json:"nearBan,omitempty"`
+	Away      bool                 `json:"away,omitempty"`
 	Gone      bool                 `json:"gone,omitempty"`
 
 	NoControls bool `json:"noControls,omitempty"` // the client could not moderate
@@ -136,7 +137,7 @@ type memberDoc struct {
 func memberOf(p bridge.Participant) memberDoc {
 	return memberDoc{
 		ID: p.ID, Name: p.Name, Moderator: p.Role == bridge.Moderator, Listener: !p.Can.Has(bridge.PublishAudio),
-		Hand: p.Hand, Talking: p.Talking, Quality: p.Quality, Group: p.In, NearBan: p.NearBan,
+		Hand: p.Hand, Talking: p.Talking, Quality: p.Quality, Group: p.In, NearBan: p.NearBan, Away: p.Away,
 		NoControls: p.Kind != bridge.Person && p.Kind != bridge.Guest || p.Dialect == "whip", Guest: isGuest(p),
 		Owner: p.Owner, Capped: p.RoleCapped || p.Kind == bridge.Phone, Remote: p.IsRemote(),
 		NoPrivateChat: !p.Shows.Has(bridge.ShowsPrivateChat),

@@ -88,7 +88,7 @@ export class RoomView {
         const id = stream === camera ? owner : `${owner}#${stream?.id}`;
         const state = id === owner ? { moderator, talking, hand: hand ? Date.parse(hand) : 0 } : { screen: true };
         const audible = (id === owner ? own : [stream]).some((s) => s.audio === LIVE);
-        this.#emit("member", { id, name, audioMuted: listener || !audible, videoMuted: stream?.video !== LIVE, ...state });
+        this.#emit("member", { id, name, audioMuted: listener || !audible, videoMuted: stream?.video !== LIVE, away: !!member.away, ...state });
         this.#setTile(id, owner, stream?.id);
         shown.add(id);
       }

@@ -94,7 +94,7 @@ export class Roster {
     }
     entry.row.classList.toggle("talking", p.talking && !p.muted);
     const { role, standing } = this.#describe(p);
-    const quality = this.#quality.get(p.id), shown = JSON.stringify([p.name, role, standing, position, p.muted, p.dark, quality]);
+    const quality = !p.away && this.#quality.get(p.id), shown = JSON.stringify([p.name, role, standing, position, p.muted, p.dark, quality]);
     if (entry.shown === shown) return entry.row;
     entry.shown = shown;
     entry.more.ariaLabel = entry.more.title = text("people.actions", { name: p.name });
@@ -114,7 +114,8 @@ export class Roster {
   /** @param {Person} p */
   #describe(p) {
     const client = this.#session.client(), member = client?.findMember?.(p.id);
-    return { role: p.moderator && text(member?.owner ? "people.owner" : "people.moderator"), standing: client?.can.admit ? member?.standing : undefined };
+    const role = p.moderator && text(member?.owner ? "people.owner" : "people.moderator");
+    return { role: p.away ? text("people.away") : role, standing: client?.can.admit ? member?.standing : undefined };
   }
 
   /**

@@ -48,6 +48,7 @@ export function hideNotices() {
   hideBanner("notice");
   hideBanner("restart");
   hideBanner("cutoff");
+  hideBanner("outage");
 }
 
 export function hideRecordingFailures() {

@@ -16,7 +16,7 @@ export class Stage {
   }
 
   // change adds a participant or changes what is known of one.
-  change({ id, name, audioMuted, videoMuted, talking, screen, self, moderator, hand }) {
+  change({ id, name, audioMuted, videoMuted, talking, screen, self, moderator, hand, away }) {
     let p = this.people.get(id);
     if (!p) {
       if (name === undefined) return;
@@ -28,6 +28,7 @@ export class Stage {
     if (talking !== undefined && talking !== p.talking) Object.assign(p, { talking, spoke: Date.now() });
     if (hand !== undefined) p.hand = hand === true ? p.hand || Date.now() : hand || 0; // true, false or the time
     if (moderator !== undefined) p.moderator = moderator;
+    if (away !== undefined) p.away = away;
     this.#draw(p);
   }
 
@@ -92,6 +93,7 @@ export class Stage {
     const enlarge = () => (document.fullscreenElement ? document.exitFullscreen() : tile.requestFullscreen?.())?.catch(() => {}); // the browser may forbid it
     const full = el("button", { type: "button", className: "full", hidden: !document.fullscreenEnabled, onclick: enlarge }, icon("full"));
     const tile = el("li", { className: "tile", hidden: true }, el("div", { className: "initials", ariaHidden: "true" }), video, sound, trouble, raised,
+      el("p", { className: "away-mark" }, tr("people.away")),
       el("div", { className: "caption" }, mark, label), el("div", { className: "tile-actions" }, pin, full));
     tile.classList.toggle("self", self && !screen);
     tile.classList.toggle("screen", screen);
@@ -118,6 +120,7 @@ export class Stage {
     p.tile.classList.toggle("talking", p.talking && !p.muted);
     p.mark.hidden = !p.muted || p.screen;
     p.raised.hidden = !p.hand;
+    p.tile.classList.toggle("away", !!p.away);
     if (p.label.textContent !== label) {
       p.tile.firstChild.textContent = initials(p.name);
       p.tile.firstChild.dataset.hue = hue(p.name);
