@@ -182,7 +182,11 @@ func TestDocsYAML(t *testing.T) {
 				t.Fatal(err)
 			}
 			var out bytes.Buffer
-			if code := run([]string{"config", "check", file}, &out, &out); code != exitOK {
+			args := []string{"config", "check", file}
+			if strings.Contains(example, "only in development mode") {
+				args = append(args, "--dev")
+			}
+			if code := run(args, &out, &out); code != exitOK {
 				t.Errorf("%s: config check fails:\n%s%s", path, example, &out)
 			}
 		}
