@@ -179,8 +179,12 @@ func (p *publisher) sendMedia(ctx context.Context) {
 
 func (p *publisher) sendAudio(n uint32) {
 	header := rtp.Header{Version: 2, SequenceNumber: uint16(n), Timestamp: 960 * n}
+	level := p.level
+	if level == speechLevel && n/100%2 == 1 { // LiveKit reports a speaker to a later subscriber only when its level changes
+		level /= 3
+	}
 	p.audio.add(time.Now())
-	p.microphone.WriteRTP(&rtp.Packet{Header: header, Payload: synth.Sound(p.source, n)}, &lksdk.SampleWriteOptions{AudioLevel: &p.level})
+	p.microphone.WriteRTP(&rtp.Packet{Header: header, Payload: synth.Sound(p.source, n)}, &lksdk.SampleWriteOptions{AudioLevel: &level})
 }
 
 func (p *publisher) followREMB(immediately bool) {
