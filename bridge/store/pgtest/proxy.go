@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"dragoman/bridge"
 )
 
 // Proxy makes a database distant, and counts the round trips to it.
@@ -69,7 +67,7 @@ func (p *Proxy) CountRoundTrips(f func()) int {
 func (p *Proxy) serve(ctx context.Context, client net.Conn, address string) {
 	defer client.Close()
 	defer context.AfterFunc(ctx, func() { client.Close() })()
-	bridge.Sleep(ctx, time.Duration(p.delay.Load())) // TCP's handshake
+	p.waitForDelay(ctx) // TCP's handshake
 	server, err := net.Dial("tcp", address)
 	if err != nil {
 		return
@@ -88,7 +86,7 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, address string) {
 		if !bytes.Contains(data, []byte("-- ping")) {
 			p.trips.Add(1)
 		}
-		bridge.Sleep(ctx, time.Duration(p.delay.Load()))
+		p.waitForDelay(ctx)
 	})
 }
 
@@ -104,5 +102,12 @@ func forward(to io.Writer, from io.Reader, before func([]byte)) {
 		if _, err := to.Write(buffer[:n]); err != nil {
 			return
 		}
+	}
+}
+
+func (p *Proxy) waitForDelay(ctx context.Context) {
+	select {
+	case <-time.After(time.Duration(p.delay.Load())):
+	case <-ctx.Done():
 	}
 }
