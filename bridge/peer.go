@@ -74,6 +74,9 @@ type PeerOptions struct {
 	Lossy []string
 	// SendBuffer is how many unread bytes of a reliable data channel make Message fail. 0 selects the engine's limit.
 	SendBuffer int
+	// RemoteNode names the node of a federated site for which a Service receives. All peers with one name share a
+	// bandwidth budget, across rooms, so the name must come from verified credentials.
+	RemoteNode string
 	// Codecs restricts the negotiated codecs: "opus", "VP8", "H264", "VP9", "AV1". By default, all of the engine's
 	// codecs are negotiated.
 	Codecs []string

@@ -76,6 +76,7 @@ func (f *flow) tickReports(n uint64, now int64) {
 	}
 	if isSenderReportDue(n) {
 		f.senderReports(now)
+		f.reportBudget()
 	}
 }
 

@@ -15,9 +15,8 @@ import (
 	"dragoman/media/mix"
 )
 
-// Inlet feeds a publication with RTP from in-process code, such as another SFU's client library. It sends no
-// NACKs; the caller handles packet loss. Its methods are safe for concurrent use, but the callback passed to
-// NewInlet must not call them.
+// Inlet feeds a publication with RTP from in-process code, such as another SFU's client library. Its methods are
+// safe for concurrent use, but its callbacks must not call them.
 type Inlet struct {
 	flow flow
 
@@ -28,6 +27,7 @@ type Inlet struct {
 	feed    *feed
 	mirrors atomic.Bool   // it belongs to Engine.Mirror
 	shut    atomic.Uint64 // packets dropped at a closed gate
+	nacks   sync.Map      // the callbacks of AddRepairedStream, by SSRC
 
 	mu      sync.Mutex // guards the fields below; taken before the flow's recvMu
 	closed  bool
@@ -73,10 +73,23 @@ func (in *Inlet) start() {
 // requestKeyFrame implements flowOwner.
 func (in *Inlet) requestKeyFrame(_ *receiver, l *forward.Layer) { in.key(l.RID) }
 
-// The rest of flowOwner is empty: an inlet has no network and sends nothing.
-func (*Inlet) sendRTCP([]rtcp.Packet) {}
-func (*Inlet) checkTimeout(int64)     {}
-func (*Inlet) tickTracks(int64)       {}
+// sendRTCP implements flowOwner. Only NACKs reach the caller.
+func (in *Inlet) sendRTCP(packets []rtcp.Packet) {
+	for _, p := range packets {
+		nack, ok := p.(*rtcp.TransportLayerNack)
+		if !ok {
+			continue
+		}
+		value, _ := in.nacks.Load(nack.MediaSSRC)
+		if request, ok := value.(func([]uint16)); ok {
+			request(expandNACK(nack.Nacks))
+		}
+	}
+}
+
+// The rest of flowOwner is empty: an inlet has no network and sends no media.
+func (*Inlet) checkTimeout(int64) {}
+func (*Inlet) tickTracks(int64)   {}
 
 // SetAvailability sets the available layers, lowest first, and the gate states. Packets written to a closed gate
 // are dropped. Both gates start closed.
@@ -122,6 +135,12 @@ func (in *Inlet) open(track bridge.Track) bool {
 // optionally with format parameters: "H264;packetization-mode=1;profile-level-id=42e01f". It returns NotSupported
 // for an unknown codec.
 func (in *Inlet) AddStream(track bridge.Track, rid, format string) (*InletStream, error) {
+	return in.AddRepairedStream(track, rid, format, nil)
+}
+
+// AddRepairedStream is AddStream for a source that retransmits. request, unless it is nil, is called repeatedly with
+// the sequence numbers of missing packets, and must not block.
+func (in *Inlet) AddRepairedStream(track bridge.Track, rid, format string, request func(seqs []uint16)) (*InletStream, error) {
 	if track > bridge.Video {
 		return nil, bridge.Errorf(bridge.BadRequest, "invalid track; expected audio or video")
 	}
@@ -142,6 +161,10 @@ func (in *Inlet) AddStream(track bridge.Track, rid, format string) (*InletStream
 	}
 	in.next++
 	to := in.feed.route(track, rid, in.next)
+	if request != nil {
+		to.nack[n] = true
+		in.nacks.Store(in.next, request)
+	}
 	to.in.route.Store(to)
 	s := &InletStream{in: in, track: track, rid: rid, pt: codec.Formats[n].PT, sink: sink{flow: &in.flow, ssrc: in.next}}
 	s.sink.setRoute(to, rid)
@@ -203,12 +226,35 @@ func (s *InletStream) SenderReport(ntp uint64, rtp uint32) {
 	}
 }
 
+// BasePart returns the temporal base layer's fraction of the bitrate, or 0 without temporal layers.
+func (s *InletStream) BasePart() float64 {
+	f := &s.in.flow
+	f.recvMu.Lock()
+	defer f.recvMu.Unlock()
+	if l := s.sink.stream; l != nil && l.Bitrate() > 0 {
+		return float64(l.BaseBitrate()) / float64(l.Bitrate())
+	}
+	return 0
+}
+
+// LastKeyFrame returns when the latest key frame started to arrive, or a time before the stream's start.
+func (s *InletStream) LastKeyFrame() time.Time {
+	f := &s.in.flow
+	f.recvMu.Lock()
+	defer f.recvMu.Unlock()
+	if l := s.sink.stream; l != nil {
+		return f.begin.Add(time.Duration(l.LastKeyFrame()))
+	}
+	return time.Time{}
+}
+
 // end stops the stream but keeps its layer. When it returns, no packet is being handled.
 func (s *InletStream) end() {
 	f := &s.in.flow
 	f.recvMu.Lock()
 	defer f.recvMu.Unlock()
 	s.closed, s.sink.stream = true, nil
+	s.in.nacks.Delete(s.sink.ssrc)
 }
 
 // Close ends the layer. It is idempotent.

@@ -147,3 +147,20 @@ func TestInletsWithoutLevelsCompete(t *testing.T) {
 		t.Errorf("withheld: the quiet microphone %t, the loud one %t", q, l)
 	}
 }
+
+func TestInletRequestsMissingAudio(t *testing.T) {
+	h, _ := newHops(t)
+	requests := make(chan []uint16, 16)
+	var err error
+	h.in, err = h.in.in.AddRepairedStream(bridge.Audio, "", "opus", func(seqs []uint16) { requests <- seqs })
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.push(t, 960)
+	lost := binary.BigEndian.Uint16(h.buf[2:]) + 1
+	binary.BigEndian.PutUint16(h.buf[2:], lost)
+	h.push(t, 1920)
+	if got := <-requests; len(got) != 1 || got[0] != lost {
+		t.Errorf("packets %v are requested in place of %d", got, lost)
+	}
+}

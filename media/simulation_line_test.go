@@ -30,6 +30,7 @@ type simLine struct {
 	noRTX, noTWCC bool
 	kind          bridge.Kind
 	namesTiles    bool
+	remoteNode    string
 }
 
 // simLink is a drop-tail queue that viewers and downloads share. Packets stay in order.

@@ -82,6 +82,7 @@ func (s *simulation) addViewerOn(link *simLink, cameras ...*simCamera) *simViewe
 		camera.pub.tracks[bridge.Video].SetScreen(camera.screen)
 		p := &peer{engine: s.engine, log: slog.New(slog.DiscardHandler), events: newMailbox(func(bridge.Event) {})}
 		p.cfg.Owner, p.cfg.Kind, p.cfg.ReduceVideo = owner, link.kind, !link.namesTiles
+		p.cfg.RemoteNode = link.remoteNode
 		c := newSimConnection(v, p)
 		p.flow.init(flowConfig{timebase: s.engine.timebase, owner: c, events: p.events, demand: &s.engine.demand, client: true})
 		p.flow.connected.Store(true)

@@ -23,11 +23,12 @@ const (
 	speakerHold = int64(2 * time.Second)
 )
 
-// viewer is the downlink of one participant. All its peer connections use the same line, so they have one bandwidth
-// estimate and one budget.
+// viewer is the downlink of one participant, or of one node of a federated site. All its peer connections use the same
+// line, so they have one bandwidth estimate and one budget.
 type viewer struct {
 	engine  *shared
 	kind    bridge.Kind
+	site    *siteBudget // nil for a participant
 	changed forward.Due // the budget must be divided again
 	ticks   uint64      // used only by the ticker
 
@@ -112,11 +113,7 @@ func (v *viewer) allocate(now int64) {
 
 // divideBudget allocates layers and shares to v.lines, and applies them. The locks of the viewer and its peers are held.
 func (v *viewer) divideBudget(now int64) {
-	v.chooseSpeaker(now)
-	for _, l := range v.lines {
-		l.out.sub.Priority = v.priorityOf(l.send)
-		v.subs = append(v.subs, &l.out.sub)
-	}
+	v.listSubscriptions(now)
 	at := time.Duration(now)
 	v.estimateMu.Lock()
 	e := v.estimator
@@ -125,6 +122,7 @@ func (v *viewer) divideBudget(now int64) {
 	v.estimateMu.Unlock()
 
 	budget.Ceiling = v.ceiling()
+	budget.LayersFirst = v.site != nil
 	audioRate := v.budgetAudio(budget.Estimate, congested, now)
 	overloaded := v.engine.overload.limitBudget(&budget, v.subs, audioRate)
 	v.engine.allocator.Allocate(at, budget, v.subs)
@@ -145,8 +143,23 @@ func (v *viewer) divideBudget(now int64) {
 	v.estimateMu.Lock()
 	defer v.estimateMu.Unlock()
 	e.SetSound(audioRate)
+	wanted := v.engine.allocator.Wanted(budget, v.subs)
+	v.site.recordAllocation(v.subs, budget.Estimate, wanted)
 	if !overloaded {
-		v.startProbe(v.engine.allocator.Wanted(budget, v.subs), now)
+		v.startProbe(wanted, now)
+	}
+}
+
+// listSubscriptions fills v.subs, and sets the priorities.
+func (v *viewer) listSubscriptions(now int64) {
+	if v.site != nil {
+		v.subs = v.site.rankSubscriptions(v.subs, v.lines, now)
+		return
+	}
+	v.chooseSpeaker(now)
+	for _, l := range v.lines {
+		l.out.sub.Priority = v.priorityOf(l.send)
+		v.subs = append(v.subs, &l.out.sub)
 	}
 }
 

@@ -7,35 +7,57 @@ import (
 	"sync/atomic"
 
 	"dragoman/bridge"
+	"dragoman/media/estimate"
+	"dragoman/media/layer"
 )
 
-// viewers holds an engine's viewers by participant. The zero value is ready to use.
+// viewers holds an engine's viewers. The zero value is ready to use.
 type viewers struct {
 	mu   sync.Mutex // taken before a viewer's
-	all  map[bridge.ParticipantID]*viewer
+	all  map[viewerKey]*viewer
 	list atomic.Pointer[[]*viewer] // the values of all; nil after a change
 }
 
-// add makes a new peer a connection of its participant's viewer.
+// viewerKey identifies a participant, or a node of a federated site.
+type viewerKey struct {
+	owner bridge.ParticipantID
+	node  string
+}
+
+func (p *peer) viewerKey() viewerKey {
+	if p.cfg.RemoteNode != "" && p.cfg.Kind == bridge.Service {
+		return viewerKey{node: p.cfg.RemoteNode}
+	}
+	return viewerKey{owner: p.cfg.Owner}
+}
+
+// add makes a new peer a connection of its viewer.
 func (vs *viewers) add(p *peer) {
+	key := p.viewerKey()
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 	if vs.all == nil {
-		vs.all = map[bridge.ParticipantID]*viewer{}
+		vs.all = map[viewerKey]*viewer{}
 	}
-	if vs.all[p.cfg.Owner] == nil {
-		vs.all[p.cfg.Owner] = newViewer(p.engine, p.cfg.Kind)
+	if vs.all[key] == nil {
+		v := newViewer(p.engine, p.cfg.Kind)
+		if key.node != "" {
+			v.site = &siteBudget{ranks: map[*layer.Subscription]int{}}
+			v.estimator = estimate.NewLink()
+		}
+		vs.all[key] = v
 		vs.list.Store(nil)
 	}
-	vs.all[p.cfg.Owner].addPeer(p)
+	vs.all[key].addPeer(p)
 }
 
 // remove undoes add.
 func (vs *viewers) remove(p *peer) {
+	key := p.viewerKey()
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 	if p.flow.viewer.removePeer(p) == 0 {
-		delete(vs.all, p.cfg.Owner)
+		delete(vs.all, key)
 		vs.list.Store(nil)
 	}
 }

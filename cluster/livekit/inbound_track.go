@@ -1,7 +1,7 @@
 package livekit
 
 import (
-	"errors"
+	"encoding/binary"
 	"math"
 	"strings"
 	"sync/atomic"
@@ -15,6 +15,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/media"
 	"dragoman/media/forward"
+	"dragoman/media/inbound"
 )
 
 // inboundTrack is an RTP stream received from LiveKit.
@@ -24,10 +25,31 @@ type inboundTrack struct {
 	sid     string
 	track   *webrtc.TrackRemote
 	rp      *lksdk.RemoteParticipant
-	in      atomic.Pointer[media.InletStream] // nil while the engine does not want the stream
-	key     atomic.Bool                       // a key frame is needed
-	asked   time.Time                         // time of the last PLI; owned by the view's goroutine
+	in      atomic.Pointer[trackSink] // nil while the engine does not want the stream
+	key     atomic.Bool               // a key frame is needed
+	pli     keyRequest                // owned by the view's goroutine
 	packets atomic.Uint64
+
+	levelID, timeID uint8 // of the header extensions for the audio level (RFC 6464) and abs-send-time; 0: none
+}
+
+// trackSink is an inbound track's stream in the engine and in the link's budget.
+type trackSink struct {
+	*media.InletStream
+	link *inbound.Stream
+}
+
+func (s *trackSink) close() {
+	s.Close()
+	s.link.Close()
+}
+
+// sink returns nil if the track is nil or not attached.
+func (t *inboundTrack) sink() *trackSink {
+	if t == nil {
+		return nil
+	}
+	return t.in.Load()
 }
 
 // demandPollInterval is how often an unused stream checks whether it is needed again.
@@ -38,14 +60,11 @@ const forever = time.Duration(math.MaxInt64)
 // run reads the stream until it ends, and forwards it to the engine while there is demand. The demand and the
 // inlet may disappear and return without the server noticing.
 func (t *inboundTrack) run(pub *lksdk.RemoteTrackPublication) {
-	pub.OnRTCP(func(p rtcp.Packet) {
-		if in := t.in.Load(); in != nil {
-			if r, ok := p.(*rtcp.SenderReport); ok {
-				in.SenderReport(r.NTPTime, r.RTPTime)
-			}
-		}
-	})
-	for level := levelID(pub.Receiver()); ; {
+	pub.OnRTCP(t.handleRTCP)
+	t.levelID = extensionID(pub.Receiver(), sdp.AudioLevelURI)
+	t.timeID = extensionID(pub.Receiver(), sdp.ABSSendTimeURI)
+	t.view.repairs.addTrack(t)
+	for {
 		p, err := t.attach()
 		if err != nil {
 			t.view.views.count.refused.Add(1)
@@ -57,12 +76,23 @@ func (t *inboundTrack) run(pub *lksdk.RemoteTrackPublication) {
 		if p == nil {
 			more = t.discard(demandPollInterval)
 		} else {
-			more = t.forwardPackets(level)
+			more = t.forwardPackets()
 			t.detach(p)
 		}
 		if !more {
 			return
 		}
+	}
+}
+
+func (t *inboundTrack) handleRTCP(p rtcp.Packet) {
+	if r, ok := p.(*rtcp.SenderReport); ok {
+		if in := t.sink(); in != nil {
+			in.SenderReport(r.NTPTime, r.RTPTime)
+		}
+	}
+	if budget, ok := media.ParseBudgetReport(p); ok {
+		t.view.views.reported.Store(&budgetReport{budget, time.Now()})
 	}
 }
 
@@ -81,13 +111,17 @@ func (t *inboundTrack) attach() (*remotePublication, error) {
 	if line := t.track.Codec().SDPFmtpLine; line != "" && t.at.track == bridge.Video {
 		codec += ";" + line
 	}
-	to, err := in.AddStream(t.at.track, t.at.rid, codec)
+	link := v.views.cfg.link.Add(inbound.Config{Audio: t.at.track == bridge.Audio, Budgeted: v.budgeted.Load(), SendNACK: t.queueNACK, Changed: v.nudge})
+	to, err := in.AddRepairedStream(t.at.track, t.at.rid, codec, link.RequestRepairs)
+	if err != nil {
+		link.Close()
+	}
 	if bridge.CodeOf(err) == bridge.Closed {
 		return nil, nil // the inlet has just closed
 	} else if err != nil {
 		return nil, err
 	}
-	t.in.Store(to)
+	t.in.Store(&trackSink{to, link})
 	p.keys.Lock()
 	p.flows[t.at] = t
 	p.keys.Unlock()
@@ -103,12 +137,11 @@ func (t *inboundTrack) detach(p *remotePublication) {
 		delete(p.flows, t.at)
 	}
 	p.keys.Unlock()
-	t.in.Swap(nil).Close()
+	t.in.Swap(nil).close()
 }
 
 // forwardPackets writes packets to the engine until it refuses them. It reports false if the stream has ended.
-// level is the ID of the audio level header extension, or 0.
-func (t *inboundTrack) forwardPackets(level uint8) bool {
+func (t *inboundTrack) forwardPackets() bool {
 	count, in := &t.view.views.count, t.in.Load()
 	var h forward.Header
 	for buf := make([]byte, 1600); ; {
@@ -119,19 +152,46 @@ func (t *inboundTrack) forwardPackets(level uint8) bool {
 		t.packets.Add(1)
 		count.packets.Add(1)
 		count.bytes.Add(uint64(n))
-		var loud []byte
-		if level != 0 && h.Parse(buf[:n]) == nil {
-			loud = h.Extension(level)
+		err = h.Parse(buf[:n])
+		if err != nil {
+			continue
 		}
-		if len(loud) > 0 {
+		missed := in.link.Receive(t.describePacket(&h, n))
+		if missed > 0 {
+			count.missed.Add(uint64(missed))
+		}
+		if loud := h.Extension(t.levelID); len(loud) > 0 {
 			err = in.Write(buf[:n], loud[0], true)
 		} else {
 			err = in.Write(buf[:n], 0, false)
 		}
-		if err != nil && !errors.Is(err, forward.ErrMalformed) {
+		if err != nil {
 			return true // the inlet is closed, or the publication has another source
 		}
 	}
+}
+
+func (t *inboundTrack) describePacket(h *forward.Header, size int) inbound.Packet {
+	return inbound.Packet{Seq: h.Seq, Size: size, Marker: h.Marker, SendTime: h.Extension(t.timeID)}
+}
+
+// forwardRepair restores the original of an RTX packet (RFC 4588, 4) in place, and writes it to the engine.
+func (t *inboundTrack) forwardRepair(b []byte) {
+	const seqSize = 2
+	var h forward.Header
+	in, err := t.sink(), h.Parse(b)
+	if in == nil || err != nil || len(h.Payload) < seqSize {
+		return
+	}
+	t.view.views.count.bytes.Add(uint64(len(b)))
+	original := binary.BigEndian.Uint16(h.Payload)
+	needed := in.link.ReceiveRepair(t.describePacket(&h, len(b)), original)
+	if !needed {
+		return
+	}
+	binary.BigEndian.PutUint16(b[2:], original)
+	copy(b[seqSize:], b[:len(b)-int(h.Padding)-len(h.Payload)])
+	_ = in.Write(b[seqSize:], 0, false) // forwardPackets gets the same error
 }
 
 // discard reads and drops packets for up to the given time, because the SDK would buffer them. It reports false if
@@ -146,11 +206,11 @@ func (t *inboundTrack) discard(most time.Duration) bool {
 	return true
 }
 
-// levelID returns the ID of the audio level header extension (RFC 6464), or 0.
-func levelID(r *webrtc.RTPReceiver) uint8 {
+// extensionID returns the ID of a header extension, or 0.
+func extensionID(r *webrtc.RTPReceiver, uri string) uint8 {
 	if r != nil {
 		for _, x := range r.GetParameters().HeaderExtensions {
-			if x.URI == sdp.AudioLevelURI && x.ID > 0 && x.ID < 256 {
+			if x.URI == uri && x.ID > 0 && x.ID < 256 {
 				return uint8(x.ID)
 			}
 		}

@@ -144,15 +144,15 @@ func (n mediaNode) watch(ctx context.Context, id bridge.PublicationID) client {
 func (c client) video() synth.Stats { return c.pc.Stats()[c.id.String()+"/video"] }
 
 // dial joins a room of a server, as the federation does.
-func dial(ctx context.Context, s *livekittest.Server, id string, grant auth.VideoGrant, cb *lksdk.RoomCallback) (*lksdk.Room, error) {
+func dial(ctx context.Context, s *livekittest.Server, id string, grant auth.VideoGrant, cb *lksdk.RoomCallback, more ...lksdk.ConnectOption) (*lksdk.Room, error) {
 	token, err := Settings{Key: livekittest.Key, Secret: bridge.Secret(s.Secret())}.token(identity{id: id, grant: grant})
 	if err != nil {
 		return nil, err
 	}
 	room := lksdk.NewRoom(cb)
-	return room, room.JoinWithContextAndToken(ctx, s.URL(), string(token),
+	return room, room.JoinWithContextAndToken(ctx, s.URL(), string(token), append(more,
 		lksdk.WithAutoSubscribe(false), lksdk.WithDisableRegionDiscovery(), lksdk.WithConnectTimeout(testkit.Timeout),
-		lksdk.WithRetransmitBufferSize(256), lksdk.WithLogger(quiet.Logger()))
+		lksdk.WithRetransmitBufferSize(256), lksdk.WithLogger(quiet.Logger()))...)
 }
 
 // tracksFixture is a tracks attached to a LiveKit room.
@@ -228,8 +228,8 @@ func newViewer(t testing.TB, n mediaNode, s *livekittest.Server, room string) *v
 			src, _ := sourceOf(info)
 			return idOf(who, src)
 		},
-		dial: func(ctx context.Context, name string, cb *lksdk.RoomCallback) (*lksdk.Room, error) {
-			return dial(ctx, s, "ours/node/"+name, observerGrant(s.Room(room)), cb)
+		dial: func(ctx context.Context, name string, cb *lksdk.RoomCallback, option lksdk.ConnectOption) (*lksdk.Room, error) {
+			return dial(ctx, s, "ours/node/"+name, observerGrant(s.Room(room)), cb, option)
 		},
 		speakers: func(all []string) {
 			v.mu.Lock()

@@ -310,6 +310,7 @@ func (p *peering) syncViews(wishes map[bridge.PublicationID]media.Demand, foreig
 		}
 		p.views = newViews(viewsConfig{
 			engine: p.room.federation.cfg.Media, room: p.room.id, log: p.room.log.With("livekit", p.server.Name), dial: p.dial,
+			link: &p.server.inbound,
 			ids: func(_ string, info *livekit.TrackInfo) bridge.PublicationID {
 				return p.index.Load().bySID[info.Sid]
 			},
@@ -324,8 +325,8 @@ func (p *peering) syncViews(wishes map[bridge.PublicationID]media.Demand, foreig
 }
 
 // dial opens a hidden connection for receiving media.
-func (p *peering) dial(ctx context.Context, name string, cb *lksdk.RoomCallback) (*lksdk.Room, error) {
-	return p.server.dial(ctx, p.observer("media-"+name), cb, nil)
+func (p *peering) dial(ctx context.Context, name string, cb *lksdk.RoomCallback, option lksdk.ConnectOption) (*lksdk.Room, error) {
+	return p.server.dial(ctx, p.observer("media-"+name), cb, nil, option)
 }
 
 // close stops the views, the roster and the puppets.
@@ -389,7 +390,8 @@ func (p *peering) report() Peering {
 		is.State, is.Since, is.Error = p.roster.status.get()
 	}
 	if p.views != nil {
-		is.Views = len(p.views.stats().Streams)
+		in := p.views.stats()
+		is.Views, is.LossIn, is.BudgetIn = len(in.Streams), in.Loss, in.Budget
 	}
 	for _, one := range p.puppets {
 		if up, _ := one.ready(); up {

@@ -19,6 +19,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/cluster/livekit/internal/sdkhook"
 	"dragoman/cluster/livekit/quiet"
+	"dragoman/media/inbound"
 )
 
 // Connection timeouts. Reconnects back off exponentially from minBackoff to maxBackoff.
@@ -37,6 +38,7 @@ const maxConcurrentJoins = 10
 // server is one LiveKit server.
 type server struct {
 	Settings
+	inbound inbound.Link // shared by the views of all rooms
 	rooms   livekit.RoomService
 	http    *http.Transport
 	joins   chan struct{} // semaphore for connection attempts; capacity maxConcurrentJoins
@@ -109,7 +111,9 @@ func (s *server) list(ctx context.Context, remote string) (all map[string]*livek
 
 // dial joins a LiveKit room. listen, if not nil, returns the option for receiving chat. The returned error
 // contains no secret.
-func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback, listen func(*lksdk.Room) lksdk.ConnectOption) (*lksdk.Room, error) {
+func (s *server) dial(
+	ctx context.Context, who identity, cb *lksdk.RoomCallback, listen func(*lksdk.Room) lksdk.ConnectOption, more ...lksdk.ConnectOption,
+) (*lksdk.Room, error) {
 	select {
 	case s.joins <- struct{}{}:
 		defer func() { <-s.joins }()
@@ -138,7 +142,7 @@ func (s *server) dial(ctx context.Context, who identity, cb *lksdk.RoomCallback,
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*connectTime)
 	defer cancel()
-	if err := room.JoinWithContextAndToken(ctx, s.URL, string(token), options...); err != nil {
+	if err := room.JoinWithContextAndToken(ctx, s.URL, string(token), append(options, more...)...); err != nil {
 		s.source.Store(nil)
 		why := room.DisconnectReason()
 		room.Disconnect()

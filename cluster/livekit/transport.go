@@ -41,6 +41,9 @@ func (t *transportTuner) tune(target livekit.SignalTarget, pc *webrtc.PeerConnec
 		settings.DetachDataChannels()
 	}
 	t.tcp.configure(target, settings)
+	if target == livekit.SignalTarget_SUBSCRIBER {
+		acceptSendTime(pc)
+	}
 	c := pc.GetConfiguration()
 	reconnects := t.created.Add(1) > 2 // the network may have changed
 	if t.source == nil || reconnects || c.ICETransportPolicy == webrtc.ICETransportPolicyRelay {

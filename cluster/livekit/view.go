@@ -12,9 +12,12 @@ import (
 
 	"github.com/livekit/protocol/livekit"
 	lksdk "github.com/livekit/server-sdk-go/v2"
+	"github.com/pion/rtcp"
 	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
+	"dragoman/media/forward"
+	"dragoman/media/inbound"
 )
 
 // view is a hidden connection that receives the streams of one video quality. Fields without a lock belong to its
@@ -37,6 +40,12 @@ type view struct {
 	watchdog watchdog
 	reads    sync.WaitGroup
 
+	repairs   repairReader
+	nacks     chan rtcp.Packet // capacity maxQueuedNACKs
+	budgeted  atomic.Bool      // the server is not a Dragoman
+	roundTrip time.Duration    // at the time in measured
+	measured  time.Time
+
 	mu     sync.Mutex // guards the fields below
 	wanted map[target]bool
 	agents agentTracks
@@ -49,11 +58,12 @@ func (v *view) log() *slog.Logger { return v.views.cfg.log }
 
 // subscription is a track requested from the server.
 type subscription struct {
-	sid   string
-	pub   *lksdk.RemoteTrackPublication
-	rp    *lksdk.RemoteParticipant
-	watch stallState
-	renew time.Time // when to resubscribe after the watchdog unsubscribed; otherwise zero
+	sid    string
+	pub    *lksdk.RemoteTrackPublication
+	rp     *lksdk.RemoteParticipant
+	watch  stallState
+	renew  time.Time      // when to resubscribe after the watchdog unsubscribed; otherwise zero
+	choice inbound.Choice // as last requested
 }
 
 const (
@@ -69,6 +79,7 @@ const (
 
 func newView(v *views, q livekit.VideoQuality) *view {
 	c := &view{views: v, quality: q, wake: make(chan struct{}, 1), tracks: map[*webrtc.TrackRemote]string{}}
+	c.nacks = make(chan rtcp.Packet, maxQueuedNACKs)
 	c.ctx, c.stop = context.WithCancel(v.ctx)
 	return c
 }
@@ -104,7 +115,7 @@ func (v *view) runConnection() {
 	lost := make(chan struct{})
 	end := sync.OnceFunc(func() { close(lost) })
 	name := "view-" + strings.ToLower(v.quality.String())
-	room, err := v.views.cfg.dial(v.ctx, name, v.callbacks(end))
+	room, err := v.views.cfg.dial(v.ctx, name, v.callbacks(end), v.interceptors())
 	if err != nil {
 		if v.ctx.Err() == nil {
 			v.views.count.failed.Add(1)
@@ -112,6 +123,9 @@ func (v *view) runConnection() {
 		}
 		return
 	}
+	defer end()
+	v.views.tasks.Go(func() { v.sendNACKs(room.LocalParticipant.GetSubscriberPeerConnection(), lost) })
+	v.budgeted.Store(!isDragoman(room))
 	v.up.Store(true)
 	v.watchdog = watchdog{since: time.Now(), wait: v.watchdog.wait}
 	v.subs, v.left = map[target]*subscription{}, map[string]time.Time{}
@@ -214,6 +228,7 @@ func (v *view) reconcile(room *lksdk.Room, now time.Time) {
 		v.subscribe(at, now)
 	}
 	v.shareSubscriptions()
+	v.applyBudget(room, now)
 	v.sendKeyFrameRequests(now)
 	if v.quality == livekit.VideoQuality_HIGH && v.views.cfg.speakers != nil {
 		v.pollSpeakers(room)
@@ -279,6 +294,7 @@ func (v *view) requestTrack(at target, s *subscription) error {
 		return err
 	}
 	if at.track == bridge.Video {
+		s.choice = inbound.Choice{}
 		return s.pub.SetVideoQuality(v.quality)
 	}
 	return nil
@@ -286,8 +302,10 @@ func (v *view) requestTrack(at target, s *subscription) error {
 
 // remoteTrack is a track in the LiveKit room and its participant.
 type remoteTrack struct {
-	pub *lksdk.RemoteTrackPublication
-	rp  *lksdk.RemoteParticipant
+	pub    *lksdk.RemoteTrackPublication
+	rp     *lksdk.RemoteParticipant
+	source bridge.Source
+	layers []forward.Offer
 }
 
 // scanTracks returns the room's usable tracks, by publication and kind. End-to-end encrypted tracks are skipped.
@@ -303,9 +321,9 @@ func (v *view) scanTracks(room *lksdk.Room) map[target]remoteTrack {
 			if !isForwardable(info) {
 				continue
 			}
-			_, track := sourceOf(info)
+			source, track := sourceOf(info)
 			at := target{pub: v.views.cfg.ids(rp.Identity(), info), track: track}
-			all[at] = remoteTrack{pub, rp}
+			all[at] = remoteTrack{pub, rp, source, offersOf(info)}
 			of := known[at.pub]
 			of[track] = info
 			known[at.pub] = of
@@ -331,6 +349,7 @@ func (v *view) pollSpeakers(room *lksdk.Room) {
 func (v *view) reportSpeakers(all []string) {
 	if !slices.Equal(all, v.talking) {
 		v.talking = all
+		v.views.chooseSpeaker(all)
 		v.views.cfg.speakers(all)
 	}
 }
@@ -377,22 +396,8 @@ func (v *view) inboundFor(at target, sid string) *inboundTrack {
 
 // stopForwarding stops an unwanted stream without waiting for the server.
 func (v *view) stopForwarding(at target, sid string) {
-	if t := v.inboundFor(at, sid); t != nil {
-		if in := t.in.Load(); in != nil {
-			in.Close()
-		}
-	}
-}
-
-// sendKeyFrameRequests sends the PLIs that are due.
-func (v *view) sendKeyFrameRequests(now time.Time) {
-	for at, sub := range v.subs {
-		t := v.inboundFor(at, sub.sid)
-		if t != nil && t.key.Load() && now.Sub(t.asked) >= keyTime {
-			t.key.Store(false)
-			t.asked = now
-			t.rp.WritePLI(t.track.SSRC())
-		}
+	if in := v.inboundFor(at, sid).sink(); in != nil {
+		in.close()
 	}
 }
 

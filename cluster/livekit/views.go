@@ -13,15 +13,17 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
+	"dragoman/media/inbound"
 )
 
 // viewsConfig configures views.
 type viewsConfig struct {
 	engine *media.Engine
 	room   bridge.RoomID
-	log    *slog.Logger // nil: none
+	log    *slog.Logger  // nil: none
+	link   *inbound.Link // nil: not shared with other rooms
 	// dial opens a hidden connection without auto-subscribe. name distinguishes a node's connections.
-	dial func(ctx context.Context, name string, cb *lksdk.RoomCallback) (*lksdk.Room, error)
+	dial func(ctx context.Context, name string, cb *lksdk.RoomCallback, option lksdk.ConnectOption) (*lksdk.Room, error)
 	// ids returns the ID of the publication that a LiveKit track belongs to.
 	ids func(identity string, info *livekit.TrackInfo) bridge.PublicationID
 	// speakers is called with the identities of LiveKit's active speakers. It must not block and may be nil.
@@ -41,6 +43,10 @@ type views struct {
 	tasks sync.WaitGroup
 	count viewCounts
 
+	loss     inboundLoss
+	reported atomic.Pointer[budgetReport]
+	speaker  atomic.Value // the identity of the latest speaker
+
 	mu     sync.Mutex // guards the fields below
 	wants  map[bridge.PublicationID]media.Demand
 	gates  map[bridge.PublicationID][2]bool
@@ -52,18 +58,20 @@ type views struct {
 
 // viewCounts holds monotonic counters.
 type viewCounts struct {
-	packets, bytes, refused    atomic.Uint64
-	failed, lost, resubscribed atomic.Uint64
+	packets, bytes, missed, refused atomic.Uint64
+	failed, lost, resubscribed      atomic.Uint64
 }
 
 // viewStats holds the counters of views.
 type viewStats struct {
 	Connections    int // currently open
 	Streams        []viewStream
-	Packets, Bytes uint64 // totals of all streams, including headers
-	Refused        uint64 // streams with a codec that the engine does not support
-	Failed, Lost   uint64 // connections
-	Resubscribed   uint64 // streams that stalled and were resubscribed
+	Packets, Bytes uint64  // totals of all streams, including headers
+	Refused        uint64  // streams with a codec that the engine does not support
+	Failed, Lost   uint64  // connections
+	Resubscribed   uint64  // streams that stalled and were resubscribed
+	Loss           float64 // see inboundLoss
+	Budget         int     // see readBudget
 }
 
 // viewStream describes a received layer.
@@ -103,6 +111,9 @@ type remotePublication struct {
 func newViews(cfg viewsConfig) *views {
 	if cfg.log == nil {
 		cfg.log = slog.New(slog.DiscardHandler)
+	}
+	if cfg.link == nil {
+		cfg.link = &inbound.Link{}
 	}
 	v := &views{
 		cfg: cfg, wake: make(chan struct{}, 1), feeds: map[bridge.PublicationID]*remotePublication{},
@@ -162,6 +173,7 @@ func (v *views) run() {
 			return
 		}
 		v.reconcile(time.Now())
+		v.loss.update(&v.count, time.Now())
 	}
 }
 
@@ -346,7 +358,7 @@ func (v *views) stats() viewStats {
 	c := &v.count
 	s := viewStats{
 		Packets: c.packets.Load(), Bytes: c.bytes.Load(), Refused: c.refused.Load(), Resubscribed: c.resubscribed.Load(),
-		Failed: c.failed.Load(), Lost: c.lost.Load(),
+		Failed: c.failed.Load(), Lost: c.lost.Load(), Loss: v.loss.update(c, time.Now()), Budget: v.readBudget(time.Now()),
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -104,7 +104,8 @@ func (w *watchdog) check(v *view, now time.Time) bool {
 			packets = f.packets.Load()
 		}
 		total += packets
-		do, is := s.watch.check(packets, s.pub.IsMuted() || !v.views.isOpen(at), now)
+		mayBePaused := at.track == bridge.Video && v.views.readBudget(now) > 0
+		do, is := s.watch.check(packets, mayBePaused || s.pub.IsMuted() || !v.views.isOpen(at), now)
 		if is {
 			silent++
 		}

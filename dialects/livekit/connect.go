@@ -43,6 +43,7 @@ type connectParams struct {
 	sid               string
 	publish           string               // names an additional connection of the identity, which only publishes
 	via               string               // see attrVia
+	remoteNode        string               // see bridge.PeerOptions.RemoteNode
 	initialRequest    *livekit.JoinRequest // the v1 join request, with the tracks to publish immediately
 	dispatch          agents.Dispatch
 
@@ -75,6 +76,7 @@ func (srv *server) parseConnect(r *http.Request, v1 bool) (p connectParams, err 
 		return p, err
 	}
 	p.via = p.Attributes[attrCluster] // read from the token, before the client's attributes are merged
+	p.remoteNode = p.federatedNode()
 	if err = p.readParameters(r, v1, srv.cfg.MaxRequestElements); err != nil {
 		return p, err
 	}

@@ -230,7 +230,7 @@ func (d *downlink) connect(ctx context.Context) error {
 	var err error
 	d.peer, err = d.membership.session.Connect(ctx, bridge.PeerOptions{
 		Channels: []string{reliable}, Lossy: []string{lossy, dataTrackLabel}, Timeout: connectTime, Waits: true, MaxTracks: d.membership.handler.server.cfg.MaxTracks,
-		SendBuffer: d.membership.handler.server.cfg.sendBuffer(),
+		SendBuffer: d.membership.handler.server.cfg.sendBuffer(), RemoteNode: d.membership.handler.remoteNode,
 	})
 	return err
 }

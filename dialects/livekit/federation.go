@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +34,20 @@ const (
 // knowsExtensions reports whether the client is a federation that sets bridge.AttrSites.
 func (ms *membership) knowsExtensions() bool {
 	return ms.isFederation() && ms.self.Attrs[bridge.AttrSites] != ""
+}
+
+// federatedNode returns a name for the node whose hidden connection has this token, or "" for any other client. The
+// identity of such a connection starts with CLUSTER/NODE/. The name includes the API key, so that the holder of another
+// key cannot join the node's budget.
+func (tok accessToken) federatedNode() string {
+	cluster := tok.Attributes[attrCluster]
+	rest, inCluster := strings.CutPrefix(tok.Identity, cluster+"/")
+	node, _, hasNode := strings.Cut(rest, "/")
+	isObserver := tok.Video.Hidden && tok.Video.RoomAdmin && !tok.Video.GetCanUpdateOwnMetadata()
+	if cluster == "" || !inCluster || !hasNode || !isObserver {
+		return ""
+	}
+	return fmt.Sprintf("%q", []string{tok.key.Key, tok.Attributes[bridge.AppAttrSites], cluster, node})
 }
 
 // identifyPuppet makes bans and attendance apply to the person behind a puppet, whose identity changes with each join.

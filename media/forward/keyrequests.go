@@ -102,3 +102,10 @@ func (d *Down) sendDeferredKeyRequest(now int64) {
 		d.scheduleTick()
 	}
 }
+
+// LastKeyFrame returns when the latest key frame started to arrive, or 0.
+func (l *Layer) LastKeyFrame() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.key.at
+}
