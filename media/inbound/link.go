@@ -18,7 +18,7 @@ import (
 const (
 	tick     = 100 * time.Millisecond // replaces the interval of transport-wide feedback
 	fastTick = 20 * time.Millisecond  // during a probe or a still
-	// enforceTime is how long the budget applies after loss or a long queue, or after it last lowered a stream.
+	// enforceTime is how long the budget applies after heavy loss or a long queue, or after it last lowered a stream.
 	enforceTime = 5 * time.Second
 )
 
@@ -122,7 +122,7 @@ func (l *Link) update(now time.Duration) time.Duration {
 	if known || l.Budget() > 0 {
 		l.allocate(now)
 	}
-	if l.estimator.Probing(now) {
+	if l.prober != nil && now-l.prober.probe.from < probeTime { // outlasts the padding, because a later packet ends a probe
 		l.prober.requestCopies(now, l.estimator.Padding(now))
 		return fastTick
 	}
@@ -132,7 +132,7 @@ func (l *Link) update(now time.Duration) time.Duration {
 	return tick
 }
 
-// allocate divides the estimate among the streams. A short delay without loss lowers nothing, because the arrival times
+// allocate divides the estimate among the streams. A short delay without heavy loss lowers nothing, because the arrival times
 // include this host's scheduling delay.
 func (l *Link) allocate(now time.Duration) {
 	e := l.estimator

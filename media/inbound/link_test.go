@@ -69,7 +69,7 @@ func TestRandomLossIsRepairedOnce(t *testing.T) {
 func TestOtherFaultsLowerNothing(t *testing.T) {
 	for name, disturb := range map[string]func(s *server, second int){
 		"the publisher's loss": func(s *server, _ int) { s.tracks[0].uplinkLoss = 0.3 },
-		"a busy host":          func(s *server, second int) { s.lag = time.Duration(second%5) * 80 * time.Millisecond },
+		"a busy host":          func(s *server, second int) { s.lag, s.loss = time.Duration(second%5)*250*time.Millisecond, 0.02 },
 		"an outage":            func(s *server, second int) { s.loss = map[int]float64{5: 1, 6: 1}[second] },
 	} {
 		simulate(t, func(s *server) {
@@ -94,6 +94,26 @@ func TestPausedVideoIsMeasuredAgain(t *testing.T) {
 		s.run(rateMemory + stillGap)
 		if budget := s.link.Budget(); budget != 0 {
 			s.Errorf("the budget of %d bit/s still pauses the screen", budget)
+		}
+	})
+}
+
+func TestLinkThatIsTooNarrowForAudio(t *testing.T) {
+	simulate(t, func(s *server) {
+		for range 3 {
+			s.addTrack(0)
+			s.addTrack(layer.Camera, single...)
+		}
+		s.run(3 * time.Second)
+		s.rate = 150e3
+		s.run(30 * time.Second)
+		if audio := s.tracks[0]; audio.repeated > audio.sent/5 {
+			s.Errorf("%d of %d audio packets are retransmitted", audio.repeated, audio.sent)
+		}
+		s.rate = 100e6
+		s.run(20 * time.Second)
+		if budget := s.link.Budget(); budget != 0 {
+			s.Errorf("the wide link has a budget of %d bit/s", budget)
 		}
 	})
 }

@@ -9,6 +9,8 @@ import (
 const (
 	responseTime = 30 * time.Millisecond // added to the round trip before a NACK is repeated
 	repairBurst  = 60 * time.Millisecond // how much of its rate a repairLimiter saves up
+	// One retransmission of audio is permitted for audioRepairCost received packets, plus audioRepairBurst.
+	audioRepairCost, audioRepairBurst = 6, 30
 )
 
 // The limits of a LiveKit server's retransmissions.
@@ -66,7 +68,7 @@ func (s *Stream) RequestRepairs(seqs []uint16) {
 		if now-e.askedAt < s.shortest+s.delay.queued+responseTime {
 			continue
 		}
-		allowed := s.cfg.Audio || s.link.repairs.take(now, e.size)
+		allowed := s.takeRepair(now, e.size)
 		if allowed {
 			due = append(due, seq)
 			e.countRequest(now)
@@ -75,6 +77,17 @@ func (s *Stream) RequestRepairs(seqs []uint16) {
 	if len(due) > 0 {
 		s.cfg.SendNACK(due)
 	}
+}
+
+func (s *Stream) takeRepair(now time.Duration, bytes uint16) bool {
+	if !s.cfg.Audio {
+		return s.link.repairs.take(now, bytes)
+	}
+	if s.audioDebt >= audioRepairCost*audioRepairBurst {
+		return false
+	}
+	s.audioDebt += audioRepairCost
+	return true
 }
 
 func (e *entry) countRequest(now time.Duration) {

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	stillGap     = 8 * time.Second        // the minimum between two stills of a link; each may overflow its queue
+	stillGap     = 8 * time.Second        // between two stills of a link; each may overflow its queue
 	stillLength  = 500 * time.Millisecond // a still costs this much of its video, because the server stops late
 	stillTimeout = 3 * time.Second
 )
@@ -17,6 +17,7 @@ type still struct {
 	stream   *Stream       // resumed for a still, or nil
 	from     time.Duration // the start of the latest still, or when no stream was paused
 	measures bool          // the stream stays resumed until its bitrate is known
+	budget   int           // at the start of the latest still
 	checked  time.Duration // the start of the latest such still
 }
 
@@ -38,6 +39,7 @@ func (l *Link) updateStill(now time.Duration) {
 	case now-st.from >= gap && !l.estimator.Probing(now):
 		st.stream, st.from = next, now
 		next.stillAt = now
+		st.budget = l.Budget()
 		st.measures = now-st.checked > rateMemory && !next.rates.isMeasured(now, next.sub.Layers[0].RID)
 		if st.measures { // the publisher may send less by now
 			st.checked = now
@@ -58,6 +60,9 @@ func (l *Link) findNextStill(now time.Duration) (next *Stream, gap time.Duration
 		if next == nil || s.stillAt < next.stillAt {
 			next = s
 		}
+	}
+	if !moves && l.still.budget > 0 && 4*l.Budget() > 5*l.still.budget { // the probes succeed, and need more packets
+		return next, cacheTime / 2
 	}
 	if next == nil || !moves {
 		return next, stillGap

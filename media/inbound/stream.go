@@ -15,9 +15,11 @@ const (
 	// shortQueue is the delay from which a gap is attributed to the link immediately. Another gap may be the
 	// publisher's loss, and counts only if the server retransmits the packet.
 	shortQueue = 25 * time.Millisecond
-	longQueue  = 500 * time.Millisecond  // more than a busy host adds
+	longQueue  = 2 * time.Second         // more than a busy host adds
 	minOutage  = 1500 * time.Millisecond // the loss in a longer silence says nothing about the bandwidth
-	clockDrift = 500                     // the minimum delay rises by one part in this many
+	heavyLoss  = 0.08                    // fraction of about lossMemory packets
+	lossMemory = 64
+	clockDrift = 500 // the minimum delay rises by one part in this many
 )
 
 // Config describes a stream. Its functions must not block or call this package.
@@ -37,17 +39,19 @@ type Stream struct {
 	cfg  Config
 	allocation
 
-	mu       sync.Mutex // guards the fields below
-	track    Track
-	choice   Choice
-	shortest time.Duration // the minimum of track.RoundTrip
-	history  [historySize]entry
-	highest  uint16
-	lastAt   time.Duration // when highest arrived; 0: never
-	repair   uint16        // the last sequence number of the RTX stream
-	repairAt time.Duration
-	delay    delay
-	pending  arrivals
+	mu        sync.Mutex // guards the fields below
+	track     Track
+	choice    Choice
+	shortest  time.Duration // the minimum of track.RoundTrip
+	history   [historySize]entry
+	highest   uint16
+	lastAt    time.Duration // when highest arrived; 0: never
+	repair    uint16        // the last sequence number of the RTX stream
+	repairAt  time.Duration
+	delay     delay
+	loss      float64 // moving average
+	audioDebt int     // see audioRepairCost
+	pending   arrivals
 }
 
 // arrivals holds the measurements since the last tick.
@@ -56,7 +60,7 @@ type arrivals struct {
 	bytes    int // sent by the server, without retransmissions
 	packets  int
 	frames   int
-	strained bool // the link has lost a packet, or has a longQueue
+	strained bool // the link has heavyLoss or a longQueue
 }
 
 // entry is a recent packet.
@@ -101,6 +105,7 @@ func (s *Stream) Receive(p Packet) (missing int) {
 	s.addResult(result)
 	s.history[p.Seq%historySize] = entry{at: now, seq: p.Seq, size: uint16(p.Size)}
 	s.highest, s.lastAt = p.Seq, now
+	s.audioDebt = max(s.audioDebt-1, 0)
 	s.pending.bytes += (1 + missing) * p.Size
 	s.pending.packets += 1 + missing
 	if p.Marker {
@@ -153,7 +158,11 @@ func (s *Stream) addLosses(r estimate.Result, n int) {
 func (s *Stream) addResult(r estimate.Result) {
 	if s.cfg.Budgeted && !s.cfg.Audio && len(s.pending.results) < maxResults {
 		s.pending.results = append(s.pending.results, r)
-		s.pending.strained = s.pending.strained || r.Lost || s.delay.queued > longQueue
+		s.loss -= s.loss / lossMemory
+		if r.Lost {
+			s.loss += 1.0 / lossMemory
+		}
+		s.pending.strained = s.pending.strained || s.loss > heavyLoss || s.delay.queued > longQueue
 	}
 }
 
