@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	stillGap     = 8 * time.Second        // between two stills of a link; each may overflow its queue
+	stillGap     = 10 * time.Second       // between two stills of a link; each may overflow its queue
 	stillLength  = 500 * time.Millisecond // a still costs this much of its video, because the server stops late
 	stillTimeout = 3 * time.Second
 )
