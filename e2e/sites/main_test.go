@@ -21,7 +21,7 @@ import (
 var (
 	rowPattern    = flag.String("sites.rows", ".", "regular expression that selects rows")
 	phasePattern  = flag.String("sites.phases", ".", "regular expression that selects the phases after the clean one")
-	parallelRows  = flag.Int("sites.parallel", 6, "number of rows that run concurrently")
+	parallelRows  = flag.Int("sites.parallel", 3, "number of rows that run concurrently")
 	narrowShare   = flag.Float64("sites.share", 0.75, "rate of the narrow link, as a fraction of the clean link's traffic")
 	defaultBinary = flag.String("sites.binary", "", "Dragoman binary of both sites; empty: a new build")
 	eastBinary    = flag.String("sites.east", "", "Dragoman binary of east only")

@@ -45,7 +45,7 @@ func selectPhases(pattern *regexp.Regexp) []phase {
 	phases := []phase{
 		{name: "clean", seconds: 6},
 		{name: "loss", seconds: 20, loss: 0.02},
-		{name: "narrow", seconds: 30, settle: 15},
+		{name: "narrow", seconds: 35, settle: 15}, // two whole periods of stills
 		{name: "wide", seconds: 20, settle: 15},
 	}
 	return slices.DeleteFunc(phases, func(p phase) bool { return p.name != "clean" && !pattern.MatchString(p.name) })
