@@ -3,14 +3,47 @@ package dialects
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 
+	"dragoman/bridge"
 	"dragoman/bridge/gate"
 )
 
 // RevokedReason is the reason that a client is given when its login is no longer valid.
 const RevokedReason = "login revoked"
+
+// NewPasswordGate returns the gate for a dialect's user file or callback. With neither, it returns nil in development mode,
+// and otherwise gate.DenyAll, because any client could claim any account.
+func (e Env) NewPasswordGate(userFile string, callback gate.CallbackConfig) (bridge.Gate, error) {
+	switch {
+	case userFile != "":
+		users, err := gate.NewUsers(userFile, e.Log)
+		if err != nil {
+			return nil, fmt.Errorf("user_file: %w", err)
+		}
+		return users, nil
+	case callback.URL != "":
+		return gate.NewCallback(callback)
+	case e.Dev:
+		return nil, nil
+	}
+	return gate.DenyAll{}, nil
+}
+
+// CheckPassword checks a login with e.Gate, which rate-limits failed logins, and then with the result of NewPasswordGate.
+func (e Env) CheckPassword(ctx context.Context, passwords bridge.Gate, c bridge.Credentials) (bridge.Principal, error) {
+	p, err := e.Gate.Admit(ctx, c)
+	if err != nil || passwords == nil {
+		return p, err
+	}
+	p, err = passwords.Admit(ctx, c)
+	if code := bridge.CodeOf(err); code == bridge.Unauthenticated || code == bridge.WrongSecret {
+		e.Gate.Failed(c)
+	}
+	return p, err
+}
 
 // VerifyLogin checks the login behind a token and counts a refusal. See gate.Revocations.Verify.
 func (e Env) VerifyLogin(ctx context.Context, l gate.Login) (gate.Login, error) {

@@ -17,7 +17,6 @@ package asn
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -215,7 +214,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if env.Store == nil {
 		return errors.New("a store is required for scheduled meetings")
 	}
-	passwords, err := newPasswordGate(cfg, env)
+	passwords, err := env.NewPasswordGate(cfg.UserFile, gate.CallbackConfig{URL: cfg.Callback, Secret: cfg.CallbackSecret, Timeout: cfg.CallbackTimeout})
 	if err != nil {
 		return err
 	}
@@ -237,27 +236,6 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	}
 	d.server.mount(mux)
 	return nil
-}
-
-// newPasswordGate returns the gate for password logins, or nil to accept every login that env.Gate accepts.
-// Outside development mode it refuses all logins unless a method is configured; otherwise any client could claim
-// to be a meeting's organizer.
-func newPasswordGate(cfg Config, env dialects.Env) (bridge.Gate, error) {
-	switch {
-	case cfg.UserFile != "":
-		users, err := gate.NewUsers(cfg.UserFile, env.Log)
-		if err != nil {
-			return nil, fmt.Errorf("user_file: %w", err)
-		}
-		return users, nil
-	case cfg.Callback != "":
-		return gate.NewCallback(gate.CallbackConfig{
-			URL: cfg.Callback, Secret: cfg.CallbackSecret, Timeout: cfg.CallbackTimeout,
-		})
-	case env.Dev:
-		return nil, nil
-	}
-	return gate.DenyAll{}, nil
 }
 
 // Raw implements dialects.RawDialect (PROTOCOL.md 4.4).

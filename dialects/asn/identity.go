@@ -86,13 +86,7 @@ func (srv *server) logIn(ctx context.Context, r *http.Request, user string, pass
 		return account{}, bridge.Errorf(bridge.Unauthenticated, "the user name is missing")
 	}
 	at := time.Now() // before the check, so that a concurrent revocation covers this login
-	g, err := srv.env.Gate.Admit(ctx, c)
-	if err == nil && srv.passwords != nil {
-		g, err = srv.passwords.Admit(ctx, c)
-		if code := bridge.CodeOf(err); code == bridge.Unauthenticated || code == bridge.WrongSecret {
-			srv.env.Gate.Failed(c)
-		}
-	}
+	g, err := srv.env.CheckPassword(ctx, srv.passwords, c)
 	if err == nil && g.User == "" {
 		err = bridge.Errorf(bridge.Unauthenticated, "the user could not be verified")
 	}

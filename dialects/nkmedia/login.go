@@ -162,19 +162,9 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// authenticate checks the credentials with the server's gate, which rate-limits failed logins, and then with the
-// dialect's own gate, if there is one.
 func (h *connHandler) authenticate(ctx context.Context, v values, more []byte) (bridge.Principal, error) {
 	c := bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, User: v.text("user"), Secret: bridge.Secret(v.text("pass")), Fields: more}
-	grant, err := h.server.env.Gate.Admit(ctx, c)
-	if err != nil || h.server.users == nil {
-		return grant, err
-	}
-	grant, err = h.server.users.Admit(ctx, c)
-	if code := bridge.CodeOf(err); code == bridge.Unauthenticated || code == bridge.WrongSecret {
-		h.server.env.Gate.Failed(c)
-	}
-	return grant, err
+	return h.server.env.CheckPassword(ctx, h.server.users, c)
 }
 
 // openMailbox joins the connection bus. It retries briefly, because a client that reconnects with the same ID may

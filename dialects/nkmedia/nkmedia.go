@@ -166,11 +166,14 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err := cfg.Validate(); err != nil {
 		return err
 	}
-	srv := &server{cfg: cfg, env: env, buses: newBuses(env.IDs), rooms: dialects.NewDirectory(env.Host), commands: commands()}
-	var err error
-	if srv.users, err = loginGate(cfg, env); err != nil {
+	users, err := env.NewPasswordGate(cfg.UserFile, gate.CallbackConfig{URL: cfg.Callback, Secret: cfg.CallbackSecret, Timeout: cfg.CallbackTimeout})
+	if err != nil {
 		return err
 	}
+	if _, refusesAll := users.(gate.DenyAll); refusesAll { // no error, so that the node still serves other dialects
+		env.Log.Warn("all NkMEDIA logins will be refused: set dialects.nkmedia.user_file or dialects.nkmedia.callback")
+	}
+	srv := &server{cfg: cfg, env: env, users: users, buses: newBuses(env.IDs), rooms: dialects.NewDirectory(env.Host), commands: commands()}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if !websocket.IsWebSocketUpgrade(r) {
 			w.Header().Set("Upgrade", "websocket")
@@ -180,26 +183,4 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		dialects.Serve(w, r, env, dialects.Options{Limits: limits()}, newConnHandler(srv))
 	})
 	return nil
-}
-
-// loginGate returns the gate for logins, or nil if the server's gate alone decides. If no login method is
-// configured, it returns a gate that refuses all logins instead of an error, so that the node still serves other
-// dialects.
-func loginGate(cfg Config, env dialects.Env) (bridge.Gate, error) {
-	switch {
-	case cfg.UserFile != "":
-		users, err := gate.NewUsers(cfg.UserFile, env.Log)
-		if err != nil {
-			return nil, fmt.Errorf("user_file: %w", err)
-		}
-		return users, nil
-	case cfg.Callback != "":
-		return gate.NewCallback(gate.CallbackConfig{
-			URL: cfg.Callback, Secret: cfg.CallbackSecret, Timeout: cfg.CallbackTimeout,
-		})
-	case env.Dev:
-		return nil, nil
-	}
-	env.Log.Warn("all NkMEDIA logins will be refused: set dialects.nkmedia.user_file or dialects.nkmedia.callback")
-	return gate.DenyAll{}, nil
 }
