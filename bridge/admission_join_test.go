@@ -10,10 +10,10 @@ import (
 )
 
 // failureCounter is a LoginLimiter that refuses no login.
-type failureCounter struct{ failed int }
+type failureCounter struct{ opened, failed int }
 
 func (*failureCounter) Try(bridge.Credentials) error { return nil }
-func (*failureCounter) Opened(bridge.Credentials)    {}
+func (c *failureCounter) Opened(bridge.Credentials)  { c.opened++ }
 func (c *failureCounter) Failed(bridge.Credentials)  { c.failed++ }
 
 func TestOnlyAWrongPasswordIsAFailedLogin(t *testing.T) {

@@ -22,7 +22,7 @@ func ProbeJoin(ctx context.Context, h Host, req JoinRequest) error {
 	probe.Create, probe.Again = nil, false
 	_, err := h.Join(ctx, probe)
 	wouldCreate := CodeOf(err) == NotFound && req.Create != nil
-	if wouldCreate || MessageOf(err) == MessageOf(errProbePassed) {
+	if wouldCreate || isProbePassed(err) {
 		return nil
 	}
 	return err
@@ -35,3 +35,5 @@ func (req JoinRequest) unwrapProbe() JoinRequest {
 	}
 	return req
 }
+
+func isProbePassed(err error) bool { return MessageOf(err) == MessageOf(errProbePassed) }

@@ -6,6 +6,19 @@ import (
 	"dragoman/bridge"
 )
 
+// The login rate limit lets a known correct password pass, so the join after a successful probe is not throttled.
+func TestProbeJoinCountsAsALogin(t *testing.T) {
+	var logins failureCounter
+	l := newLocal(t, bridge.LocalConfig{LoginLimiter: &logins})
+	req := guestAt("Ann", "192.0.2.1")
+	expectCode(t, l.Create(ctx(t), bridge.Spec{ID: req.Room, Secrets: bridge.WithRoomPassword(nil, "pw")}), 0)
+	req.Secret = "pw"
+	expectCode(t, bridge.ProbeJoin(ctx(t), l, req), 0)
+	req.Secret = "guess"
+	expectCode(t, bridge.ProbeJoin(ctx(t), l, req), bridge.WrongSecret)
+	equal(t, "logins", logins, failureCounter{opened: 1, failed: 1})
+}
+
 func TestProbeJoinChangesNothing(t *testing.T) {
 	c := newScene(t, bridge.Spec{Settings: bridge.Settings{Max: 4}})
 	ticket := c.bob.CompanionTicket()

@@ -88,7 +88,7 @@ func (l *Local) admitMember(ctx context.Context, p Admitter, req JoinRequest, ou
 	}
 	link, at, err := p.AddMember(ctx, req, out)
 	switch {
-	case guess && err == nil:
+	case guess && (err == nil || isProbePassed(err)):
 		l.cfg.LoginLimiter.Opened(attempt.credentials())
 	case guess:
 		l.countRefusal(attempt, err, false)

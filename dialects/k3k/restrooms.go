@@ -21,22 +21,19 @@ func (srv *server) credentials(r *request) bridge.Credentials {
 	return bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r.Request)}
 }
 
-// joinHidden joins and leaves a running room as a hidden participant with a client's credentials.
-func (srv *server) joinHidden(r *request, c ticketClaims) error {
-	s, err := srv.env.Host.Join(r.ctx(), bridge.JoinRequest{
+// probeCredentials checks a client's credentials in a running room. The probe is hidden, and leaves the node's load to the
+// join: the client has not sent its name yet, without which a returning guest may not be recognized.
+func (srv *server) probeCredentials(r *request, c ticketClaims) error {
+	return bridge.ProbeJoin(r.ctx(), srv.env.Host, bridge.JoinRequest{
 		Room: c.Room, User: c.User, Kind: bridge.Service, Dialect: Name,
 		Remote: dialects.Remote(r.Request), Secret: bridge.Secret(c.Secret),
 		Grant: srv.grantOf(r.ctx(), c), Key: bridge.Secret(c.Key),
 	})
-	if err != nil {
-		return err
-	}
-	return s.Leave(r.ctx(), bridge.ByWish)
 }
 
 // probeJoin checks whether a running room would refuse a client.
 func (srv *server) probeJoin(r *request, c ticketClaims) error {
-	err := srv.joinHidden(r, c)
+	err := srv.probeCredentials(r, c)
 	if errors.Is(err, gate.ErrRevoked) {
 		return err
 	}

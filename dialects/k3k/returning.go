@@ -112,7 +112,7 @@ func (srv *server) checkReturn(r *request, i persist.Invite, q returnFields) err
 		return err
 	}
 	c.Secret = string(room.Spec.Secrets[bridge.Speaker])
-	switch err := srv.joinHidden(r, c); {
+	switch err := srv.probeCredentials(r, c); {
 	case bridge.CodeOf(err) == bridge.WrongSecret:
 		return errNoInvite()
 	case bridge.CodeOf(err) == bridge.NotFound && !c.Admitted: // after a restart, the room decides at the join

@@ -179,16 +179,13 @@ func (h *connHandler) recheckSecret(ctx context.Context, t joinAttempt) *wire.Er
 	return &e
 }
 
-// trySecret checks a room secret by briefly joining as a hidden participant.
+// trySecret checks a room secret. The probe is hidden, because it stands for no new client.
 func (h *connHandler) trySecret(ctx context.Context, room bridge.RoomID, secret bridge.Secret) error {
-	x, err := h.env.Host.Join(ctx, bridge.JoinRequest{
+	err := bridge.ProbeJoin(ctx, h.env.Host, bridge.JoinRequest{
 		Room: room, Kind: bridge.Service, Dialect: Name, User: h.userID(), Remote: h.conn.Remote, Secret: secret, Key: h.key,
 		Grant: bridge.Grant{ServerSecret: secret == h.defaultSecret()},
 	})
 	switch bridge.CodeOf(err) {
-	case 0:
-		_ = x.Leave(ctx, bridge.ByWish) // a hidden participant causes no events
-		return nil
 	case bridge.RoomLocked, bridge.RoomFull, bridge.Forbidden: // the secret was accepted: these checks and the waiting room come after it
 		return nil
 	}

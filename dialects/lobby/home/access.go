@@ -87,8 +87,8 @@ func (s *Server) isModerator(ctx context.Context, u session, room bridge.RoomID)
 	return err == nil && g.Role == bridge.Moderator
 }
 
-// probeJoin joins briefly as a hidden participant, because only the room knows who attends. It returns WrongSecret if an
-// expired grant no longer admits the user.
+// probeJoin asks the room, which alone knows who attends. It returns WrongSecret if an expired grant no longer admits the
+// user. The probe is hidden, because it stands for no new client.
 func (s *Server) probeJoin(r *http.Request, u session, g bridge.Grant) error {
 	ctx := r.Context()
 	if info, err := s.env.Host.Lookup(ctx, g.Room); err == nil && info.Created.IsZero() { // a join would open the room
@@ -96,13 +96,9 @@ func (s *Server) probeJoin(r *http.Request, u session, g bridge.Grant) error {
 			return bridge.Errorf(bridge.WrongSecret, "the meeting has ended")
 		}
 	}
-	probe, err := s.env.Host.Join(ctx, bridge.JoinRequest{
+	return bridge.ProbeJoin(ctx, s.env.Host, bridge.JoinRequest{
 		Room: g.Room, Kind: bridge.Service, Dialect: dialectName, User: u.User, Remote: dialects.Remote(r), Grant: g,
 	})
-	if err != nil {
-		return err
-	}
-	return probe.Leave(context.WithoutCancel(ctx), bridge.ByLoss)
 }
 
 // requireHost is requireUser for the meeting view. It accepts an expired sign-in whose user attends the room in the path.
