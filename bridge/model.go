@@ -103,6 +103,8 @@ const (
 
 	ChatOnChannel     // chat travels on a data channel, which survives a resumption; the dialect confirms it, and not a pong
 	LeavesToReconnect // the client may leave with ByWish before it reconnects, so that does not end its Stay
+
+	ShowsWaitingNotices // the user can read notices in the waiting room; see MessageWaiting
 )
 
 // Has reports whether all of want can be shown.

@@ -80,7 +80,7 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 	if !mayTry || r.isOutside() || r.hasReverseRoute() {
 		return
 	}
-	shows := bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPolls
+	shows := bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPolls | bridge.ShowsWaitingNotices
 	if r.server.Export == exportAll {
 		shows |= bridge.ShowsPrivateChat // every sender has a puppet that can forward the message
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 // shows lists the participant states that asn clients can display.
-const shows = bridge.ShowsMute | bridge.ShowsTalking | bridge.ShowsHands | bridge.ShowsWaiting | bridge.ShowsRecording | bridge.KeepsHand
+const shows = bridge.ShowsMute | bridge.ShowsTalking | bridge.ShowsHands | bridge.ShowsWaiting | bridge.ShowsRecording | bridge.KeepsHand |
+	bridge.ShowsWaitingNotices
 
 // maxMemberships is the maximum number of parties on one connection. A user's client has one party; a gateway to
 // many conferences should open one connection per conference.

@@ -204,7 +204,8 @@ func (p *connectParams) mergeMetadata(metadata string, attributes map[string]str
 }
 
 // shows is the set of features that LiveKit clients can display.
-const shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsRecording | bridge.ShowsPolls
+const shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsRecording | bridge.ShowsPolls |
+	bridge.ShowsWaitingNotices
 
 // joinRequest returns the room join for a token. A valid token bypasses the room's passwords (PROTOCOL.md 18.1).
 func (srv *server) joinRequest(p connectParams, r *http.Request) bridge.JoinRequest {

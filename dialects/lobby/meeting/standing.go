@@ -117,9 +117,14 @@ func (ms *membership) describeMember(ctx context.Context, p bridge.Participant) 
 // arrive before the promotion.
 func (ms *membership) describeKnock(ctx context.Context, p bridge.Participant) memberDoc {
 	d := memberOf(p)
-	d.NoNotices = slices.Contains([]string{"ahoy", "k3k", "nkmedia", "sip", "spreed", "whip"}, p.Dialect)
+	d.NoNotices = !showsWaitingNotices(p)
 	d.Standing = ms.describeStanding(ctx, evidenceOf(p))
 	return d
+}
+
+func showsWaitingNotices(p bridge.Participant) bool {
+	isImplied := slices.Contains([]string{"asn", "livekit", Name}, p.Dialect) // a node of 0.7.0 does not send the feature
+	return isImplied || p.Shows.Has(bridge.ShowsWaitingNotices)
 }
 
 func (ms *membership) describeMembers(ctx context.Context, all []bridge.Participant) []memberDoc {
