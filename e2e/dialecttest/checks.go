@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"maps"
 	"os"
 	"path/filepath"
@@ -110,21 +111,46 @@ func Rendered[S any](table dialects.Renderers[S]) (names []string) {
 }
 
 // EveryEvent fails unless each event of the room model is rendered, has a notice, or is in ignored
-// with a reason. It runs in the dialect's folder.
+// with a reason. Notices count only if the package in the working directory uses a notice.Feed.
 func EveryEvent(t testing.TB, rendered []string, ignored map[string]string) {
 	t.Helper()
-	// A dialect may still list an event as ignored when it gets a notice.
-	noticed := slices.DeleteFunc(noticedEvents(t), func(name string) bool { return ignored[name] != "" })
+	var noticed []string
+	if usesFeed(t) {
+		// A dialect may still list an event as ignored when it gets a notice.
+		noticed = slices.DeleteFunc(noticedEvents(t), func(name string) bool { return ignored[name] != "" })
+	}
 	for _, gap := range eventGaps(eventNames(t), slices.Concat(rendered, noticed), ignored) {
 		t.Error(gap)
 	}
+}
+
+// usesFeed reports whether the package in the working directory has a notice.Feed, and calls its Attach and Observe.
+func usesFeed(t testing.TB) bool {
+	t.Helper()
+	var feeds []*ast.Ident
+	called := map[string]bool{} // by field and method
+	for _, file := range parsePackage(t, ".") {
+		for node := range ast.Preorder(file) {
+			switch n := node.(type) {
+			case *ast.Field:
+				if strings.TrimPrefix(types.ExprString(n.Type), "*") == "notice.Feed" {
+					feeds = append(feeds, n.Names...)
+				}
+			case *ast.SelectorExpr:
+				if field, ok := n.X.(*ast.SelectorExpr); ok {
+					called[field.Sel.Name+"."+n.Sel.Name] = true
+				}
+			}
+		}
+	}
+	return slices.ContainsFunc(feeds, func(f *ast.Ident) bool { return called[f.Name+".Attach"] && called[f.Name+".Observe"] })
 }
 
 // noticedEvents returns the events that package notice handles for all dialects: those that a Feed or the session tracks, and the
 // cases of ForEvent.
 func noticedEvents(t testing.TB) []string {
 	t.Helper()
-	source, err := os.ReadFile("../notice/texts.go")
+	source, err := os.ReadFile(findInModule(t, "dialects/notice/texts.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +167,7 @@ func eventGaps(all, rendered []string, ignored map[string]string) (gaps []string
 		case has && why != "":
 			gaps = append(gaps, name+" is both rendered and listed as ignored")
 		case !has && why == "":
-			gaps = append(gaps, name+" is not rendered: add a renderer, or list it as ignored with the reason")
+			gaps = append(gaps, name+" is not rendered: add a renderer or a notice.Feed, or list it as ignored with the reason")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(ignored)) { // the compiler checks the rendered ones
@@ -157,15 +183,7 @@ func eventNames(t testing.TB) (names []string) {
 	t.Helper()
 	internal := []string{"Ballot", "ChatConfirmed", "ChatRevealed", "CompanionTraffic", "MoveOrdered", "PeerCodec", "PeerUndecodable", "ReplicatedSettings"}
 	internal = append(internal, "PeerDTMF", "PeerHold", "PeerPlayed", "PeerRefused") // only telephone calls have them
-	paths, err := filepath.Glob("../../bridge/*.go")
-	if err != nil || len(paths) == 0 {
-		t.Fatalf("cannot find the files of package bridge: %v", err)
-	}
-	for _, path := range slices.DeleteFunc(paths, func(p string) bool { return strings.HasSuffix(p, "_test.go") }) {
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, file := range parsePackage(t, findInModule(t, "bridge")) {
 		for _, d := range file.Decls {
 			if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil && f.Name.Name == "key" {
 				if id, ok := f.Recv.List[0].Type.(*ast.Ident); ok && !slices.Contains(internal, id.Name) {
@@ -175,4 +193,35 @@ func eventNames(t testing.TB) (names []string) {
 		}
 	}
 	return names
+}
+
+// parsePackage parses the Go files of a folder, without its tests.
+func parsePackage(t testing.TB, dir string) (files []*ast.File) {
+	t.Helper()
+	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("cannot find Go files in %s: %v", dir, err)
+	}
+	for _, path := range slices.DeleteFunc(paths, func(p string) bool { return strings.HasSuffix(p, "_test.go") }) {
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, file)
+	}
+	return files
+}
+
+// findInModule resolves a path that is relative to the module's root.
+func findInModule(t testing.TB, path string) string {
+	t.Helper()
+	const maxDepth = 8
+	for depth := range maxDepth {
+		root := strings.Repeat("../", depth)
+		if _, err := os.Stat(root + "go.mod"); err == nil {
+			return root + path
+		}
+	}
+	t.Fatal("cannot find go.mod above the working directory")
+	return ""
 }

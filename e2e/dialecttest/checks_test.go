@@ -1,8 +1,10 @@
 package dialecttest
 
 import (
+	"os"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 )
 
@@ -20,6 +22,40 @@ func TestEventGaps(t *testing.T) {
 	}
 	if strings.Join(names, " ") != "Both Neither Gone" {
 		t.Errorf("the gaps are %q", gaps)
+	}
+}
+
+type errorCounter struct {
+	testing.TB
+	count int
+}
+
+func (c *errorCounter) Error(...any) { c.count++ }
+
+func TestNoticesNeedAFeed(t *testing.T) {
+	const feed = "type m struct{ notices notice.Feed }; "
+	for source, want := range map[string]int{
+		"": 2,
+		feed + "func f() { x.notices.Attach(); x.other.Observe() }":   2,
+		feed + "func f() { x.notices.Observe() }":                     2,
+		feed + "func f() { x.notices.Attach(); x.notices.Observe() }": 0,
+	} {
+		root := t.TempDir()
+		err := os.CopyFS(root, fstest.MapFS{
+			"go.mod":                   {},
+			"bridge/events.go":         {Data: []byte("package bridge; func (Recording) key(); func (ChatGap) key()")},
+			"dialects/notice/texts.go": {Data: []byte("case bridge.ChatGap:")},
+			"dialects/mine/mine.go":    {Data: []byte("package mine; " + source)},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Chdir(root + "/dialects/mine")
+		gaps := &errorCounter{TB: t}
+		EveryEvent(gaps, nil, nil)
+		if gaps.count != want {
+			t.Errorf("%q: %d gaps, want %d", source, gaps.count, want)
+		}
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 )
 
 func TestEveryEvent(t *testing.T) {
-	t.Chdir("..") // EveryEvent reads source files relative to a dialect's folder
 	const absent = "the page has no such feature"
 	dialecttest.EveryEvent(t, dialecttest.Rendered(renderers), map[string]string{
 		"DocChanged": absent, "TypingNow": absent, "SeenBy": absent, "PeerChannel": absent, "PeerMessage": absent,
