@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dragoman/cluster/livekit/livekittest"
+	"dragoman/dialects/transcript/quirks"
 	"dragoman/e2e/node"
 )
 
@@ -31,7 +32,7 @@ func TestAllAudioTracksArePlayed(t *testing.T) {
 	lk := livekittest.Start(t, livekittest.Options{})
 	n := node.Start(t, federatedWith(lk.Door()))
 	check(t, node.Operator(n.Admin()).Do(t.Context(), http.MethodPost, "/api/v1/rooms", map[string]any{"id": "lobby"}, nil))
-	for _, dialect := range []string{"lobby", "ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} {
+	for _, dialect := range append([]string{"lobby"}, quirks.Names()...) {
 		t.Run(dialect, func(t *testing.T) {
 			agent := lk.Join(t, dialect, "Agent", livekittest.JoinOptions{Manual: true})
 			voice := livekittest.PublishTone(t, agent, livekittest.Microphone, 500)

@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/config"
+	"dragoman/dialects/transcript/quirks"
 	"dragoman/e2e/node"
 )
 
@@ -78,7 +79,7 @@ func TestASNGuestWaits(t *testing.T) {
 func TestDevicesInEveryDialect(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
-	for _, dialect := range []string{"ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} {
+	for _, dialect := range quirks.Names() {
 		t.Run(dialect, func(t *testing.T) {
 			g := open(t, n, "Gus", dialect, url.Values{"room": {t.Name()}, "autojoin": {"1"}, "video": {"0"}, "height": {small}})
 			g.waitJoined()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"dragoman/dialects/transcript/quirks"
 	"dragoman/e2e/node"
 )
 
@@ -39,7 +40,7 @@ func TestFirstMinute(t *testing.T) {
 	unseen.leaves(host)
 	host.run(fmt.Sprintf(drawnCamera, 200))
 	host.presses("#mute-video", "")
-	for _, dialect := range []string{"ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} {
+	for _, dialect := range quirks.Names() {
 		other := host.opensOtherClient(dialect)
 		other.waitJoined()
 		host.shows(".tile.seen", other.name)

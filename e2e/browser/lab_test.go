@@ -21,6 +21,7 @@ import (
 
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
+	"dragoman/dialects/transcript/quirks"
 	"dragoman/e2e/testkit"
 	"dragoman/media/mediatest"
 )
@@ -90,7 +91,7 @@ func freePortFlags() (args []string) {
 	for name := range strings.FieldsSeq("http-listen admin-listen sip-listen media-udp media-tcp") {
 		args = append(args, "--"+name+"=127.0.0.1:0")
 	}
-	for dialect := range strings.FieldsSeq("ahoy asn k3k livekit nkmedia spreed") {
+	for _, dialect := range quirks.Names() {
 		args = append(args, "--dialects-"+dialect+"-listen=127.0.0.1:0")
 	}
 	return args

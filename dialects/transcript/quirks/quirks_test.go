@@ -6,7 +6,14 @@ import (
 	"testing"
 )
 
-var dialects = []string{"ahoy", "asn", "k3k", "nkmedia", "spreed"}
+// Of accepts any name, so a tap would record the secrets of a listed dialect that it lacks.
+func TestEachNameIsDescribed(t *testing.T) {
+	for _, name := range append(Names(), Lobby) {
+		if d := Of(name); len(d.members) == 0 || d.meeting.reduce == nil {
+			t.Errorf("%s has no classes of fields, or no meetingRules", name)
+		}
+	}
+}
 
 func TestMember(t *testing.T) {
 	for _, c := range []struct {
@@ -76,7 +83,7 @@ func TestFrame(t *testing.T) {
 			t.Errorf("%s: %+v and %+v", c.dialect, a, b)
 		}
 	}
-	for _, d := range append(dialects, "another") {
+	for _, d := range append(Names(), "another") {
 		for _, text := range []string{`{}`, `[]`, `7`, `null`, `{"Data":1,"payload":[],"invoke":"x","cmd":{}}`} {
 			Of(d).Frame(value(t, text)) // must not panic on malformed messages
 		}
