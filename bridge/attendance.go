@@ -87,12 +87,16 @@ func (m *member) attends() bool {
 }
 
 func (m *member) setGrant(g Grant) {
-	m.grant, m.attendance.Kind = g, m.Kind
-	m.attendance.Invitee = g.Invitee
-	isCaller := m.Kind == Phone && (m.User == "" || g.Kind == GrantPIN || g.Invitee != "")
-	m.attendance.Shared = isCaller || g.Kind == GrantStreamKey && g.Role == Listener
+	m.grant = g
+	m.attendance.setGrant(m.Kind, m.User, g)
+}
+
+func (a *Attendance) setGrant(kind Kind, user UserID, g Grant) {
+	a.Kind, a.Invitee = kind, g.Invitee
+	isCaller := kind == Phone && (user == "" || g.Kind == GrantPIN || g.Invitee != "")
+	a.Shared = isCaller || g.Kind == GrantStreamKey && g.Role == Listener
 	if g.Kind != GrantPassword {
-		m.attendance.Grant = g.ID
+		a.Grant = g.ID
 	}
 }
 
