@@ -136,6 +136,11 @@ func (req JoinRequest) IsAuxiliary() bool {
 	return req.Kind.Hidden() && !req.Grant.ReplacesPassword() || req.IsCompanion()
 }
 
+// IsProgram reports whether the request is for a hidden session that the server opens for itself, or for a client that has joined.
+func (req JoinRequest) IsProgram() bool {
+	return req.unwrapProbe().Kind.Hidden() && req.Grant.Role != NoRole && !req.Grant.ReplacesPassword()
+}
+
 // Member returns the state of a member that follows from its request alone.
 func (req JoinRequest) Member() Member {
 	m := Member{Extra: req.Grant.Add, Of: req.Of, Grant: req.Grant, Key: hashKey(req.Room, cmp.Or(req.CallerKey, req.Key))}

@@ -68,6 +68,7 @@ type Local struct {
 	tasks   sync.WaitGroup // room loops and the goroutines of detached sessions
 
 	shares roomShares
+	places placeTable
 
 	maxPeers    atomic.Int64 // per session
 	maxCameras  atomic.Int64 // per session; 0: no limit
@@ -76,7 +77,8 @@ type Local struct {
 	grantCheck  atomic.Pointer[func(context.Context, Grant) error]
 	resolveSpec atomic.Pointer[func(context.Context, RoomID, *Spec) (*Spec, error)]
 
-	captionAgent atomic.Pointer[func(context.Context, RoomID) error] // see SetCaptionAgent
+	captionAgent  atomic.Pointer[func(context.Context, RoomID) error] // see SetCaptionAgent
+	arrivalPolicy atomic.Pointer[ArrivalPolicy]
 
 	mu       sync.Mutex // held only for short lookups and updates
 	closed   bool

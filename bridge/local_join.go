@@ -46,6 +46,9 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	s := &Session{Link: st.link, At: st.filterSnapshot(st.startDelivery(at)), state: st}
 	st.holder = s
 	st.startCall()
+	if req.Again { // a resumption is no arrival
+		l.places.enter(st, nil)
+	}
 	l.mu.Lock()
 	closed := l.closed
 	if !closed {

@@ -101,6 +101,7 @@ func (st *sessionState) enforceSelf(e Event) {
 			st.mu.Lock()
 			st.call.next.Name = e.P.Name
 			st.mu.Unlock()
+			st.local.places.rename(st, e.P.Name)
 			st.applyPermissions(e.P.Can)
 		}
 	case MuteAsked:
@@ -111,6 +112,7 @@ func (st *sessionState) enforceSelf(e Event) {
 		st.mu.Lock()
 		st.waiting, st.call.next.Name = false, e.At.Self.Name
 		st.mu.Unlock()
+		st.local.places.rename(st, e.At.Self.Name)
 		st.applyPermissions(e.At.Self.Can)
 		st.applyAudiences(e.At)
 	case Knocked:

@@ -51,7 +51,7 @@ func (s *Session) Move(ctx context.Context, req JoinRequest) error {
 	if !st.heldBy(s) {
 		return errDetached()
 	}
-	err := st.move(ctx, req)
+	err := s.moveOrArrive(ctx, req)
 	st.republish(ctx)
 	if len(st.pending) > 0 {
 		st.wake()
@@ -154,11 +154,20 @@ func (r *route) transferRequest(c Transfer) JoinRequest {
 	}
 }
 
+// completeMove sets the fields of a move's request that follow from the session.
+func (st *sessionState) completeMove(req JoinRequest) JoinRequest {
+	self := &st.route.self
+	req.ID = cmp.Or(req.ID, self.ID)
+	req.Kind, req.Dialect = self.Kind, self.Dialect
+	req.Shows, req.Remote = self.Shows, self.Remote
+	req.Wake, req.Parent = nil, ""
+	return req
+}
+
 // move implements Move, except for publishing the streams again.
 func (st *sessionState) move(ctx context.Context, req JoinRequest) error {
 	self, shows := st.route.self, st.route.self.Shows.Has(ShowsMoves)
-	req.ID, req.Kind, req.Dialect, req.Shows, req.Remote = cmp.Or(req.ID, self.ID), self.Kind, self.Dialect, self.Shows, self.Remote
-	req.Wake, req.Parent = nil, ""
+	req = st.completeMove(req)
 	if !shows {
 		req.Shows &^= ShowsBreakouts // the client would look for the group in the room that it joined
 	}
@@ -183,6 +192,7 @@ func (st *sessionState) move(ctx context.Context, req JoinRequest) error {
 	st.endCall(ByMove)
 	st.replaceHome(ctx, req, link, out, at)
 	st.startCall()
+	st.local.places.followMove(st)
 	if !shows {
 		st.route.alias = new(was.Room)
 	}

@@ -14,6 +14,7 @@ func (st *sessionState) detach(ctx context.Context, s *Session, grace time.Durat
 	st.mu.Lock()
 	st.holder, st.memo, st.away = nil, s.Memo, away
 	st.mu.Unlock()
+	st.local.places.detach(st)
 	if grace <= 0 || st.link.Away(ctx, true, grace) != nil {
 		_ = st.leave(ctx, ByLoss)
 		return ""
@@ -86,6 +87,7 @@ func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session,
 	if over {
 		return nil, errNoMember()
 	}
+	st.local.places.resume(st)
 	st.applyPermissions(at.Self.Can)
 	st.applyAudiences(at)
 	return s, nil

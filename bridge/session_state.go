@@ -21,6 +21,7 @@ const commandTimeout = 10 * time.Second
 type sessionState struct {
 	local      *Local
 	share      *roomShare
+	place      *place        // guarded by the placeTable; may be nil
 	link       Link          // a sessionLink
 	room       RoomID        // changed by a move, with the mutexes of the session and the Local held
 	self       ParticipantID // the same
@@ -123,6 +124,7 @@ func (st *sessionState) finish(why Reason) {
 	st.mu.Unlock()
 	st.closePeers()
 	if !over {
+		st.local.places.leave(st)
 		st.local.removeSession(st)
 		st.local.shares.release(st.share)
 	}

@@ -31,8 +31,6 @@ type Config struct {
 	// Revocations ends the sessions of revoked grants. The caller runs it.
 	Revocations *gate.Revocations
 	Configured  Configured // may be nil
-	// AcceptsClients reports whether the drain state allows a client to join a room. It may be nil.
-	AcceptsClients func(context.Context, bridge.RoomID) bool
 }
 
 // Host is the bridge.Host that dialects use. It adds four rules.
@@ -41,8 +39,7 @@ type Config struct {
 //
 // The key of an operator's link replaces the room's password.
 //
-// While the server drains, no new meeting can start. Running meetings stay open to returning and late
-// participants, unless another node can take them.
+// The node's bridge.ArrivalPolicy can refuse a client or a new room.
 //
 // A stored room is always created from its stored spec, in any dialect, so that its password and waiting room
 // apply to all clients. The same holds for a configured room, and for any room that has a checkpoint.
@@ -70,19 +67,11 @@ func New(c Config) *Host {
 	return h
 }
 
-func (h *Host) acceptsClients(ctx context.Context, room bridge.RoomID) bool {
-	return h.cfg.AcceptsClients == nil || h.cfg.AcceptsClients(ctx, room)
-}
-
 func (h *Host) configuredSpec(ctx context.Context, room bridge.RoomID) *bridge.Spec {
 	if h.cfg.Configured == nil {
 		return nil
 	}
 	return h.cfg.Configured.FindSpec(ctx, room)
-}
-
-func errDraining() error {
-	return bridge.Errorf(bridge.Unavailable, "the server is shutting down: try again in a moment").WithReason("refusal.shuttingDown")
 }
 
 func errCancelled() error {
@@ -107,8 +96,8 @@ func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error
 
 // Create implements bridge.Host. It returns Exists also for a room that is stored but not running.
 func (h *Host) Create(ctx context.Context, s bridge.Spec) error {
-	if !h.acceptsClients(ctx, s.ID) {
-		return errDraining()
+	if err := h.cfg.Local.CheckCreate(ctx, s.ID); err != nil {
+		return err
 	}
 	known, err := h.definedSpec(ctx, s.ID)
 	if err == nil && known == nil {
@@ -138,7 +127,7 @@ func (h *Host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Sessio
 		h.cfg.Local.CountRefusal(req, err)
 		return nil, err
 	}
-	s, err := h.joinOrOpen(ctx, req)
+	s, err := h.arrive(ctx, req)
 	if err == nil && req.Grant.Realm == "" && s.At.Room.Realm.Known() != "" {
 		_ = h.bind(ctx, req.Grant, secret, s.At.Room) // the next use tries again
 	}
@@ -160,16 +149,16 @@ func (h *Host) bind(ctx context.Context, g bridge.Grant, secret bridge.Secret, r
 	return err
 }
 
-// joinOrOpen joins a room, and opens it from the right spec if it is not running.
-func (h *Host) joinOrOpen(ctx context.Context, req bridge.JoinRequest) (_ *bridge.Session, err error) {
-	// Dialects use hidden sessions in internal rooms on behalf of clients that have already joined.
-	program := req.Kind.Hidden() && req.Grant.Role != bridge.NoRole && !req.Grant.ReplacesPassword()
-	if program {
+// arrive joins a room if the node takes the client.
+func (h *Host) arrive(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+	if req.IsProgram() {
 		return h.Host.Join(ctx, req)
 	}
-	if !h.acceptsClients(ctx, req.Room) {
-		return nil, errDraining()
-	}
+	return h.cfg.Local.Arrive(ctx, req, func() (*bridge.Session, error) { return h.joinOrOpen(ctx, req) })
+}
+
+// joinOrOpen joins a room, and opens it from the right spec if it is not running.
+func (h *Host) joinOrOpen(ctx context.Context, req bridge.JoinRequest) (_ *bridge.Session, err error) {
 	running, removed, err := h.checkRunning(ctx, req.Room)
 	if err != nil {
 		return nil, err

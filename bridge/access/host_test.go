@@ -106,7 +106,9 @@ func TestCancelledMeetingDoesNotOpen(t *testing.T) {
 
 func TestDrainingNodeAdmitsOnlyPrograms(t *testing.T) {
 	onNode(t, func(n node) {
-		n = n.otherNode(access.Config{AcceptsClients: func(context.Context, bridge.RoomID) bool { return false }})
+		n.local.SetArrivalPolicy(func(context.Context, bridge.Arrival, bridge.StandingFunc) (func(bool), error) {
+			return nil, bridge.ErrDraining
+		})
 		n.expect(bridge.Unavailable, n.host.Create(n.Context(), bridge.Spec{ID: "r"}))
 		n.join(0, bridge.JoinRequest{Kind: bridge.Service, Grant: bridge.Grant{Role: bridge.Moderator}, Create: &bridge.Spec{}})
 		n.join(bridge.Unavailable, bridge.JoinRequest{Grant: bridge.Grant{Role: bridge.Moderator}})

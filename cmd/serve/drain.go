@@ -10,7 +10,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster"
-	"dragoman/dialects/sip"
 	"dragoman/media/recorder"
 )
 
@@ -45,7 +44,10 @@ func (d *drainer) isDraining() bool { return d.draining.Load() || d.life.closing
 
 // acceptsClients reports whether a client may join a room. The last node keeps its running meetings open while it drains.
 func (d *drainer) acceptsClients(ctx context.Context, room bridge.RoomID) bool {
-	return !d.isDraining() || d.isLastNode() && (sip.IsEntryRoom(room) || d.rooms.Meeting(ctx, room, rejoinGrace))
+	if room == "" { // see bridge.Arrival
+		return !d.refusesCalls()
+	}
+	return !d.isDraining() || d.isLastNode() && d.rooms.Meeting(ctx, room, rejoinGrace)
 }
 
 // refusesCalls reports whether a telephone call cannot reach any meeting through this node.

@@ -17,20 +17,20 @@ import (
 	"dragoman/cluster/load"
 	"dragoman/cluster/membership"
 	"dragoman/cluster/relay"
-	"dragoman/dialects/nkmedia"
 	"dragoman/media"
 )
 
 // monitor determines the node's load and readiness, for admission control, load balancers and other nodes.
 type monitor struct {
 	*env
-	db      *database
-	engine  *media.Engine
-	rooms   *bridge.Local
-	node    *cluster.Running // nil without a cluster
-	relays  *relay.Relays    // likewise
-	drainer *drainer
-	load    *load.Controller
+	db       *database
+	engine   *media.Engine
+	rooms    *bridge.Local
+	allRooms bridge.Host
+	node     *cluster.Running // nil without a cluster
+	relays   *relay.Relays    // likewise
+	drainer  *drainer
+	load     *load.Controller
 
 	unfit      atomic.Bool // see updateFitness
 	worseSince time.Time   // since when only other nodes have had the database; only updateFitness accesses it
@@ -41,9 +41,10 @@ type monitor struct {
 func startLoad(_ context.Context, s *Server) error {
 	m := &monitor{
 		env: s.env, db: s.db, engine: s.engine, rooms: s.rooms, node: s.node, relays: s.relays, drainer: s.drainer,
-		load: load.New(s.loadLimits, s.slots.Count),
+		allRooms: s.allRooms(), load: load.New(s.loadLimits, s.slots.Count),
 	}
 	s.monitor = m
+	s.rooms.SetArrivalPolicy(m.admit)
 	m.gossipLoad(m.load.Status())
 	s.life.spawn(m.watchLoad)
 	export(s.metrics, loadMetrics(), func() loadStats {
@@ -162,32 +163,6 @@ func (m *monitor) gossipLoad(status load.Status) {
 		Known: true, NoStore: m.db.health.state() != nil, Level: uint8(status.Level), Percent: uint8(steps * percentPerLoadStep),
 		URL: m.currentConfig().Load.NodeURL,
 	})
-}
-
-// admittingHost applies admission control to the joins of clients. Creating a room costs little and is not limited.
-type admittingHost struct {
-	bridge.Host
-	load         *load.Controller
-	hasOtherNode func() bool // reports whether another node is better for new clients
-}
-
-// Join implements bridge.Host.
-func (h admittingHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
-	if req.IsAuxiliary() && !req.IsViewer() { // sessions that dialects open for themselves, or for clients that have joined
-		return h.Host.Join(ctx, req)
-	}
-	running := req.IsViewer()
-	if !running && h.load.Status().Level == load.Busy && !h.hasOtherNode() {
-		info, err := h.Lookup(ctx, req.Room)
-		running = err == nil && info.Members > 0
-	}
-	wait := ctx
-	if req.Dialect == nkmedia.Name {
-		var cancel context.CancelFunc
-		wait, cancel = context.WithTimeout(ctx, nkmedia.RequestTimeout)
-		defer cancel()
-	}
-	return h.load.Join(wait, req, running, func() (*bridge.Session, error) { return h.Host.Join(ctx, req) })
 }
 
 // loadStats holds the values of loadMetrics.

@@ -114,9 +114,7 @@ type mountedDialects struct {
 
 // startDialects mounts the dialects and the lobby.
 func startDialects(_ context.Context, s *Server) error {
-	var rooms bridge.Host = federatedHost{s.access, &s.federation.running}
-	rooms = admittingHost{rooms, s.monitor.load, s.monitor.hasBetterNode}
-	rooms = s.tracer.Host(rooms)
+	rooms := s.tracer.Host(federatedHost{s.access, &s.federation.running})
 	shared := dialects.Env{
 		Host: rooms, Gate: s.auth.gate, Store: clusterStore{s.db.fallback, s.cfg.Cluster.Name}, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
 		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recorder.forDialects(), Telephone: s.cfg.SIP.Number,

@@ -59,7 +59,7 @@ func startSIP(ctx context.Context, s *Server) error {
 func sipConfig(s *Server) (sip.Config, error) {
 	in := s.cfg.SIP
 	c := sip.Config{
-		Draining: s.drainer.refusesCalls, AcceptsClients: s.drainer.acceptsClients, Locate: locate.Resolver{DNS: net.DefaultResolver}.Locate, Dial: sip.Dial,
+		Draining: s.drainer.refusesCalls, Locate: locate.Resolver{DNS: net.DefaultResolver}.Locate, Dial: sip.Dial,
 		CheckGrant: s.access.CheckGrant,
 		OnRefusal:  func(remote netip.Addr, reason string) { s.taps.Failed(sip.Name, remote, "", "", reason) },
 		TLSName:    in.TLSName, Prompts: in.Prompts, StartMuted: in.StartMuted, ShowNumbers: in.ShowNumbers,

@@ -176,11 +176,23 @@ func TestRestartIsAnnounced(t *testing.T) {
 }
 
 func TestDrainingNodeStartsNoMeeting(t *testing.T) {
-	inWorld(t, func(w *world) { w.cfg.AcceptsClients = func(context.Context, bridge.RoomID) bool { return false } }, func(w *world) {
-		p := w.join()
-		w.hears("restart", "goodbye")
-		p.Accept("BYE", "")
-	})
+	for _, running := range []bool{true, false} {
+		inWorld(t, nil, func(w *world) {
+			if !running {
+				w.must(w.mo.Do(w.Context(), bridge.CloseRoom{Reason: bridge.ByEnd}))
+				synctest.Wait()
+			}
+			w.rooms.SetArrivalPolicy(func(_ context.Context, a bridge.Arrival, _ bridge.StandingFunc) (func(bool), error) {
+				if a.Room != "" {
+					return nil, bridge.ErrDraining
+				}
+				return func(bool) {}, nil
+			})
+			p := w.join()
+			w.hears("restart", "goodbye")
+			p.Accept("BYE", "")
+		})
+	}
 }
 
 func TestIndividualRoomDependsOnlyOnFrom(t *testing.T) {

@@ -185,6 +185,8 @@ func (c *call) joinByNumber(ctx context.Context, holder pins.Caller) {
 	switch {
 	case bridge.CodeOf(err) != bridge.NotFound:
 		c.refuseJoin(err)
+	case c.isDrainedFrom(ctx, holder.Grant.Room):
+		c.refuseJoin(bridge.ErrDraining)
 	case c.stage != awaitingRoom:
 		c.stage = awaitingRoom
 		c.interrupt(promptNotStarted)
@@ -192,6 +194,12 @@ func (c *call) joinByNumber(ctx context.Context, holder pins.Caller) {
 	default:
 		c.entryTimer.Reset(roomPollPeriod)
 	}
+}
+
+// isDrainedFrom reports whether a drain keeps the call from a room that is not running, so that waiting is useless.
+func (c *call) isDrainedFrom(ctx context.Context, room bridge.RoomID) bool {
+	err := bridge.ProbeJoin(ctx, c.server.env.Host, bridge.JoinRequest{Room: room, Kind: bridge.Service, Dialect: Name})
+	return errors.Is(err, bridge.ErrDraining)
 }
 
 // pollRoom tries to join again, unless the PIN has become invalid meanwhile.
@@ -251,14 +259,9 @@ func (c *call) chooseIdentity(ctx context.Context, room bridge.RoomID, showsNumb
 	return byNumber
 }
 
-var errDraining = bridge.Errorf(bridge.Unavailable, "the node is draining")
-
 // join moves the call from the entry room to a meeting. named is false if the caller has influenced the
 // room's name, which could then be that of any room.
 func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) error {
-	if accepts := c.server.cfg.AcceptsClients; accepts != nil && !accepts(ctx, req.Room) {
-		return errDraining
-	}
 	info, err := c.server.env.Host.Lookup(ctx, req.Room)
 	if err != nil && (req.Create == nil || bridge.CodeOf(err) != bridge.NotFound) {
 		return err
@@ -309,7 +312,7 @@ func (c *call) refuseJoin(err error) {
 		return
 	}
 	c.server.env.LogRefusedJoin(c.flow.remote.Addr(), "", bridge.MessageOf(err))
-	if errors.Is(err, errDraining) {
+	if errors.Is(err, bridge.ErrDraining) {
 		c.sayGoodbye(bridge.MessageOf(err), promptRestart)
 		return
 	}

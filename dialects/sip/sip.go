@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -26,9 +25,6 @@ import (
 const Name = "sip"
 
 const entryRoomPrefix = Name + "*"
-
-// IsEntryRoom reports whether a room holds the calls that have not joined a meeting yet.
-func IsEntryRoom(room bridge.RoomID) bool { return strings.HasPrefix(string(room), entryRoomPrefix) }
 
 // Config holds the settings of a Server. config.SIP documents those that an operator chooses.
 type Config struct {
@@ -49,8 +45,6 @@ type Config struct {
 	Advertises func(local netip.Addr) bool
 	// Draining reports whether the node refuses new calls.
 	Draining func() bool
-	// AcceptsClients reports whether the drain state allows a caller to join a room. It may be nil.
-	AcceptsClients func(context.Context, bridge.RoomID) bool
 	// InRuleScope reports whether dispatch rules may send callers to an existing room. Nil allows all rooms.
 	InRuleScope func(bridge.Info) bool
 	// CheckGrant returns Forbidden for a grant whose API key was revoked or removed. It may be nil.

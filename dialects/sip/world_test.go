@@ -2,6 +2,7 @@ package sip_test
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -64,7 +65,7 @@ func inWorld(t *testing.T, change func(*world), f func(*world)) {
 		w.must(err)
 		var log bytes.Buffer
 		w.server, err = sip.Start(w.cfg, dialects.Env{
-			Host: w.rooms, Store: &w.store, IDs: ids, Gate: gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig{}),
+			Host: arrivingHost{w.rooms}, Store: &w.store, IDs: ids, Gate: gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig{}),
 			Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		})
 		w.must(err)
@@ -78,6 +79,13 @@ func inWorld(t *testing.T, change func(*world), f func(*world)) {
 		}()
 		f(w)
 	})
+}
+
+// arrivingHost applies the ArrivalPolicy to joins, as the host of a node does.
+type arrivingHost struct{ *bridge.Local }
+
+func (h arrivingHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+	return h.Arrive(ctx, req, func() (*bridge.Session, error) { return h.Local.Join(ctx, req) })
 }
 
 func (w *world) must(err error) {

@@ -179,7 +179,12 @@ func (s *site) startRooms(n *node) {
 func (s *site) mountDialects(n *node, revocations *gate.Revocations) http.Handler {
 	host := access.New(access.Config{
 		Rooms: n.rooms, Local: n.local, Store: n.fallback, Revocations: revocations, Configured: s,
-		AcceptsClients: func(context.Context, bridge.RoomID) bool { return !n.draining.Load() },
+	})
+	n.local.SetArrivalPolicy(func(context.Context, bridge.Arrival, bridge.StandingFunc) (func(bool), error) {
+		if n.draining.Load() {
+			return nil, bridge.ErrDraining
+		}
+		return func(bool) {}, nil
 	})
 	s.must(host.SetAPIKeys(s.t.Context(), []string{liveKitKey}))
 	env := dialects.Env{
