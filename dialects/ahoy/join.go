@@ -203,7 +203,7 @@ func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 		req.Name = grant.Name
 	}
 	req.Person = strings.TrimSuffix(req.Name, screenSuffix)
-	session, err := h.conn.Join(ctx, req)
+	session, err := h.conn.Join(bridge.WithMaxWait(ctx, bridge.LongWait), req)
 	if bridge.CodeOf(err) == bridge.Unavailable {
 		if other, ok := strings.CutPrefix(h.conn.Env.OtherNode(), "http"); ok {
 			return nil, &redirectError{"ws" + other}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"strings"
+	"time"
 
 	"github.com/gorilla/websocket"
 
@@ -129,11 +130,15 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	if c.Owner {
 		req.Attrs[attrOwner], req.Grant.Owner = "true", true
 	}
+	ctx = bridge.WithMaxWait(ctx, maxJoinWait)
 	if h.server.cfg.GrantPresenter && !c.Owner {
 		return h.joinWithoutScreen(ctx, req)
 	}
 	return h.conn.Join(ctx, req)
 }
+
+// maxJoinWait is below the 10 s for which the lobby's client waits for a join, and OpenTalk's page for an echo.
+const maxJoinWait = 8 * time.Second
 
 // joinWithoutScreen joins under Config.GrantPresenter. The room restores the permission of a returning presenter. A
 // moderator gets it afterwards, because only the room knows the role.

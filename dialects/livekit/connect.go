@@ -285,15 +285,29 @@ func (srv *server) connectHandler(v1 bool) http.HandlerFunc {
 
 // join adds a client to the room of its token.
 func (srv *server) join(p connectParams, r *http.Request) (*bridge.Session, error) {
+	ctx := bridge.WithMaxWait(r.Context(), p.maxJoinWait())
 	if p.ticket != nil {
-		return srv.env.Host.Join(r.Context(), p.ticket.Request(Name))
+		return srv.env.Host.Join(ctx, p.ticket.Request(Name))
 	}
 	if err := srv.checkScope(r.Context(), p); err != nil {
 		return nil, err
 	}
 	req := srv.clientRequest(p, r)
 	srv.egress.PlanBeforeJoin(r.Context(), p.GetRoomConfiguration().GetEgress(), req.Create)
-	return srv.env.Host.Join(r.Context(), req)
+	return srv.env.Host.Join(ctx, req)
+}
+
+// maxJoinWait returns how long a join may be delayed, by the default timeout of the client's SDK.
+func (p connectParams) maxJoinWait() time.Duration {
+	if p.javaScript { // 15 s
+		return bridge.LongWait
+	}
+	switch p.initialRequest.GetClientInfo().GetSdk() {
+	case livekit.ClientInfo_SWIFT, livekit.ClientInfo_ANDROID, livekit.ClientInfo_FLUTTER: // 10 s
+		return 7 * time.Second
+	default: // 5 s in Go, in the federation, in Rust and in the SDKs that are built on Rust's
+		return bridge.DefaultMaxWait
+	}
 }
 
 // checkScope applies Config.OwnRoomsOnly to a client's token. The operator's caption agent serves all rooms.

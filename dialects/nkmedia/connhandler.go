@@ -235,14 +235,14 @@ func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, _ error) {
 	}
 }
 
-// RequestTimeout is how long a client waits for a join, which cannot be acknowledged while it blocks the connection.
-const RequestTimeout = answerTime
+// maxJoinWait is short, because a join cannot be acknowledged while it blocks the connection.
+const maxJoinWait = answerTime - time.Second
 
 // join joins a room and routes its events to p.
 func (h *connHandler) join(ctx context.Context, req bridge.JoinRequest, p eventHandler) (*bridge.Session, error) {
 	req.Dialect = Name
 	req.Shows |= bridge.NoReconnect
-	x, err := h.conn.Join(ctx, req)
+	x, err := h.conn.Join(bridge.WithMaxWait(ctx, maxJoinWait), req)
 	if err != nil {
 		return nil, err
 	}

@@ -197,6 +197,9 @@ func (h *connHandler) credentials(t joinAttempt) bridge.Credentials {
 	return bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Room: t.room, User: h.user}
 }
 
+// maxJoinWait is below the 11.5 s without a message after which the page drops its socket (PROTOCOL.md 12.1).
+const maxJoinWait = 9 * time.Second
+
 // joinRoom asks the gate for admission and joins the room as a new member.
 func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 	grant, err := h.env.Gate.Admit(ctx, h.credentials(t))
@@ -204,7 +207,7 @@ func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 		h.retryLater(err)
 		return h.refuseJoin(t, toHelloError(err, t.hasCredentials))
 	}
-	session, err := h.conn.Join(ctx, h.joinRequest(t, grant))
+	session, err := h.conn.Join(bridge.WithMaxWait(ctx, maxJoinWait), h.joinRequest(t, grant))
 	if bridge.IsKicked(err) {
 		return h.reportKick(t)
 	}

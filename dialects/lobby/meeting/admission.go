@@ -101,7 +101,7 @@ func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Sess
 	if err := req.Check(); err != nil {
 		return nil, err
 	}
-	return h.joinByCredential(ctx, req, invite, q)
+	return h.joinByCredential(bridge.WithMaxWait(ctx, bridge.LongWait), req, invite, q)
 }
 
 // joinByCredential joins with the client's best credential: an account, an invitation, a link, or the room's name.
