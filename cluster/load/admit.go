@@ -2,41 +2,9 @@ package load
 
 import (
 	"context"
-	"maps"
-	"net/netip"
-	"time"
 
 	"dragoman/bridge"
 )
-
-const (
-	// returnTime is how long a participant that has left, or reloads its page, can rejoin at any load.
-	returnTime = 30 * time.Second
-	// maxClients bounds the table of participants. One that does not fit is treated as new when it returns.
-	maxClients = 1 << 16
-)
-
-// client identifies a participant across joins. In several dialects each join has a new participant ID.
-type client struct {
-	room   bridge.RoomID
-	user   bridge.UserID
-	name   string
-	remote netip.Addr // only for guests
-}
-
-func clientOf(req bridge.JoinRequest) client {
-	c := client{room: req.Room, user: req.User, name: req.Name}
-	if req.User == "" {
-		c.remote = req.Remote
-	}
-	return c
-}
-
-// presence records when a client was last in its room.
-type presence struct {
-	id   bridge.ParticipantID
-	seen time.Time
-}
 
 // Refusals counts refused joins, by the node's level.
 type Refusals struct{ Busy, Full uint64 }
@@ -48,83 +16,103 @@ func (c *Controller) Refusals() Refusals {
 	return c.refused
 }
 
-// Join calls join if the load allows it, and otherwise returns Unavailable. A busy node admits clients to the
-// meetings that it has participants of, and to the requested one if running is set and the node is not overloaded.
-// If only the estimate is too high, Join waits for the measurement, because the newest participants may cost little.
-func (c *Controller) Join(ctx context.Context, req bridge.JoinRequest, running bool, join func() (*bridge.Session, error)) (*bridge.Session, error) {
-	reserved, err := c.awaitReservation(ctx, req, running)
-	if err != nil {
-		return nil, err
+// request is an arrival that needs a decision. The controller's lock guards its fields.
+type request struct {
+	bridge.Arrival
+	standing bridge.Standing
+	wake     chan struct{} // closed when a measurement ends the wait
+
+	decided  bool
+	reserved int // participants that the request adds to the estimate
+	err      error
+}
+
+// Admit returns Unavailable if the load does not allow an arrival. Otherwise the caller must call done with the result
+// of the join. If only the estimate is too high, Admit waits for the measurement, but a probe passes.
+// It calls standing at most once, and only if the client cannot be admitted immediately without it.
+func (c *Controller) Admit(ctx context.Context, a bridge.Arrival, standing func() bridge.Standing) (done func(joined bool), err error) {
+	r := &request{Arrival: a}
+	if !c.admitIfFree(r) {
+		r.standing = standing()
+		c.awaitDecision(ctx, r)
 	}
-	s, err := join()
+	if r.err != nil {
+		return nil, r.err
+	}
+	return func(joined bool) { c.finishJoin(r, joined) }, nil
+}
+
+// admitIfFree admits a request if both the measurement and the cautious estimate allow it.
+func (c *Controller) admitIfFree(r *request) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.joining.add(req.Room, -reserved)
-	if err != nil || req.Kind.Hidden() {
-		c.recent.add(req.Room, -reserved)
-		return s, err
+	if max(c.statusForClient().Level, c.estimate(r.Room, cautious).Level) >= c.refusingLevel(r) {
+		return false
 	}
-	if len(c.clients) < maxClients {
-		now := time.Now()
-		c.clients[clientOf(req)], c.rooms[req.Room] = presence{s.At.Self.ID, now}, now
-	}
-	return s, nil
+	c.reserve(r)
+	return true
 }
 
-// reserve decides on a join, and returns the number of participants that it adds to the estimate. The lock is held.
-func (c *Controller) reserve(w *waiter, canWait bool) (int, error) {
-	req := &w.req
-	if _, returns := c.clients[clientOf(w.req)]; returns {
-		return 0, nil
+func (c *Controller) finishJoin(r *request, joined bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.joining.add(r.Room, -r.reserved)
+	if !joined {
+		c.recent.add(r.Room, -r.reserved)
 	}
-	_, here := c.rooms[req.Room]
-	refusing := Busy
-	if here || w.running && c.overloaded == 0 {
-		refusing = Full
-	}
-	s := c.status(c.connections() - 1) // the client's own connection is open already
-	if expected := c.estimate(req.Room); s.Level < refusing && expected.Level >= refusing {
-		if canWait {
-			return 0, errUnmeasured
-		}
-		if c.supportsEstimate(refusing, w.loadBefore) {
-			s.Level, s.Key = refusing, expected.Key
-		}
-	}
+}
+
+// decide admits or refuses a request. It leaves the request undecided if only the cautious estimate is too high.
+// The lock is held.
+func (c *Controller) decide(r *request, measured Status, kind estimateKind) {
+	refusing := c.refusingLevel(r)
+	expected := c.estimate(r.Room, kind)
 	switch {
-	case s.Level == Full:
-		c.refused.Full++
-		return 0, bridge.Errorf(bridge.Unavailable, "the server is full (%s): try again later", s.Key).WithReason("refusal.serverFull")
-	case s.Level >= refusing:
-		c.refused.Busy++
-		return 0, bridge.Errorf(bridge.Unavailable, "the server is too busy for another meeting (%s): try again later", s.Key).
-			WithReason("refusal.serverFull")
-	case req.Kind.Hidden():
-		return 0, nil
+	case measured.Level >= refusing:
+		c.refuse(r, measured.Level, measured.Key)
+	case expected.Level < refusing || r.Probe:
+		c.reserve(r)
+	case kind == best:
+		c.refuse(r, refusing, expected.Key)
 	}
-	c.joining.add(req.Room, 1)
-	c.recent.add(req.Room, 1)
-	return 1, nil
 }
 
-// refresh updates the tables of clients and rooms, and counts the participants. The lock is held.
-func (c *Controller) refresh(sessions []bridge.LocalSession) (participants int, byRoom map[bridge.RoomID]int) {
-	byRoom = map[bridge.RoomID]int{}
-	now, present := time.Now(), make(map[bridge.ParticipantID]bool, len(sessions))
-	for _, s := range sessions {
-		if s.Kind != bridge.Federated {
-			participants++
-			byRoom[s.Room]++
-			present[s.Self], c.rooms[s.Room] = true, now
-		}
+// statusForClient returns the measured load without the client's own connection. The lock is held.
+func (c *Controller) statusForClient() Status { return c.status(c.connections() - 1) }
+
+// refusingLevel returns the lowest level that refuses a request. The lock is held.
+func (c *Controller) refusingLevel(r *request) Level {
+	if c.isMeetingHere(r) || r.standing == bridge.MeetingElsewhere && c.overloaded == 0 {
+		return Full
 	}
-	for who, p := range c.clients {
-		if present[p.id] {
-			c.clients[who] = presence{p.id, now}
-		} else if now.Sub(p.seen) > returnTime {
-			delete(c.clients, who)
-		}
+	return Busy
+}
+
+// isMeetingHere also recognizes a meeting that has started during the request's wait. The lock is held.
+func (c *Controller) isMeetingHere(r *request) bool {
+	return r.standing == bridge.MeetingHere || c.recent.byRoom[r.Room] > 0 || c.sampleAt(0).rooms[r.Room] > 0
+}
+
+// reserve admits a request, and adds a new participant to the estimate. The lock is held.
+func (c *Controller) reserve(r *request) {
+	r.decided = true
+	if r.Hidden || r.Counted || r.Probe {
+		return
 	}
-	maps.DeleteFunc(c.rooms, func(_ bridge.RoomID, seen time.Time) bool { return now.Sub(seen) > returnTime })
-	return participants, byRoom
+	r.reserved = 1
+	c.joining.add(r.Room, 1)
+	c.recent.add(r.Room, 1)
+}
+
+// refuse sets the request's error, which names the configuration key of the scarce resource. The lock is held.
+func (c *Controller) refuse(r *request, level Level, key string) {
+	state, counter := "too busy for another meeting", &c.refused.Busy
+	if level == Full {
+		state, counter = "full", &c.refused.Full
+	}
+	if !r.Probe {
+		*counter++
+	}
+	r.decided = true
+	r.err = bridge.Errorf(bridge.Unavailable, "the server is %s (%s): try again later", state, key).WithReason("refusal.serverFull")
 }

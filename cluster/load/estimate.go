@@ -5,85 +5,41 @@ import "dragoman/bridge"
 // The estimate adds the participants whose media may not flow yet to the load. Without it, a group that joins together
 // would be admitted before any of it is measured.
 
+// estimateKind selects what an estimate assumes about such participants.
+type estimateKind uint8
+
 const (
-	// The range of the cores that a joiner is expected to use. The measured average is too low on an empty node, and
+	cautious estimateKind = iota // for a client that can wait; never refuses
+	best                         // for a client whose wait is over
+)
+
+const (
+	// The range of the cores that a joiner is assumed to use. The measured average is too low on an empty node, and
 	// too high during other work, such as a backup.
 	minJoinerCores, maxJoinerCores = 0.005, 0.02
-	// With fewer participants than fewSettled, the average is mostly the cost of an idle node, and the maximum is halved.
-	fewSettled = 10
-	// maxGroup is the number of a meeting's joiners that count for the CPU. Further ones are likely to only listen.
+	// With fewer participants than fewSettled, the average includes the cost of an idle node, so its limit is lower.
+	fewSettled, maxCoresWithFew = 10, 0.016
+	// The most that a joiner is assumed to receive, in bit/s and as a part of the uplink: clients adapt to a narrow one.
+	maxJoinerBitrate, maxJoinerShare = 2.5e6, 0.025
+	// tolerance is the load by which joiners of the highest cost may exceed a level. Reduced video makes up for it.
+	tolerance = 0.25
+	// handshakeSeconds is the CPU time of a join, which is no lasting cost.
+	handshakeSeconds = 0.02
+	// maxGroup is the number of a meeting's joiners that are assumed to have a cost. Further ones are likely to only listen.
 	maxGroup = 30
 	// minBurst is the CPU load that joiners must add for the estimate to apply. Less fits above Limits.Full.
 	minBurst = 0.1
 )
 
-// joiners counts the recent joiners of each meeting.
-type joiners struct {
-	byRoom map[bridge.RoomID]int
-	total  int
-	capped int // with at most maxGroup for each meeting
-}
-
-// add changes a meeting's count by n, which may be negative.
-func (j *joiners) add(room bridge.RoomID, n int) {
-	if j.byRoom == nil {
-		j.byRoom = map[bridge.RoomID]int{}
-	}
-	was := j.byRoom[room]
-	j.total += n
-	j.capped += min(was+n, maxGroup) - min(was, maxGroup)
-	j.byRoom[room] = was + n
-	if was+n == 0 {
-		delete(j.byRoom, room)
-	}
-}
-
-// largestGroup returns the meeting with the most joiners.
-func (j *joiners) largestGroup() (largest bridge.RoomID) {
-	most := 0
-	for room, n := range j.byRoom {
-		if n > most || n == most && room < largest {
-			largest, most = room, n
-		}
-	}
-	return largest
-}
-
-// recountJoiners derives the recent joiners from the growth of each meeting during rampSamples. The lock is held.
-func (c *Controller) recountJoiners() {
-	var before sample
-	if n := len(c.samples); n > rampSamples {
-		before = c.samples[n-1-rampSamples]
-	}
-	now := c.samples[len(c.samples)-1]
-	c.recent, c.settled = joiners{}, min(before.participants, now.participants)
-	for room, n := range now.rooms {
-		c.recent.add(room, max(n-before.rooms[room], 0))
-	}
-	c.replacing = c.recent.total - (now.participants - c.settled)
-	for room, n := range c.joining.byRoom {
-		c.recent.add(room, n)
-	}
-}
-
-// estimate returns the load that is expected when the media of all participants flows. The joiners of the meeting
-// own do not count for the CPU, so that a class or a webinar never waits for itself. The lock is held.
-func (c *Controller) estimate(own bridge.RoomID) Status {
+// estimate returns the load that is expected when the media of all participants flows, for a client of the meeting
+// own. The lock is held.
+func (c *Controller) estimate(own bridge.RoomID, kind estimateKind) Status {
 	l, s := c.limits(), Status{Key: "load.bandwidth_mbit"}
-	added := c.recent.total - c.replacing
-	if added > 0 {
-		s.Bandwidth = c.loadPerParticipant(l.bandwidthLoad) * float64(c.settled+added)
+	if l.Bandwidth > 0 {
+		s.Bandwidth = c.estimateBandwidth(l.Bandwidth, own, kind)
 	}
 	if l.Cores > 0 {
-		average := c.loadPerParticipant(l.cpuLoad)
-		each := min(max(average, minJoinerCores/l.Cores), maxJoinerCores/l.Cores)
-		if c.settled < fewSettled {
-			each = min(each, maxJoinerCores/2/l.Cores)
-		}
-		others := min(c.recent.cappedWithout(own), added)
-		if each*float64(others+c.waiting.cappedWithout(own)) >= minBurst {
-			s.CPU = average*float64(c.settled) + each*float64(others)
-		}
+		s.CPU = c.estimateCPU(l.Cores, own, kind)
 	}
 	if s.CPU > s.Bandwidth {
 		s.Key = "load.cores"
@@ -96,30 +52,70 @@ func (c *Controller) estimate(own bridge.RoomID) Status {
 	return s
 }
 
-func (j *joiners) cappedWithout(room bridge.RoomID) int {
-	return j.capped - min(j.byRoom[room], maxGroup)
-}
-
-// loadPerParticipant returns the highest average since the recent joiners started to arrive, because they lower it
-// until their media flows. The lock is held.
-func (c *Controller) loadPerParticipant(load func(sample) float64) (highest float64) {
-	for end := max(len(c.samples)-rampSamples, 1); end <= len(c.samples); end++ {
-		total := sum(last(c.samples[:end], rateSamples))
-		highest = max(highest, fraction(load(total), float64(total.participants)))
+func (c *Controller) estimateBandwidth(capacity float64, own bridge.RoomID, kind estimateKind) float64 {
+	if c.unsettled() <= 0 && len(c.queue) == 0 {
+		return 0
 	}
-	return highest
+	k, others := c.bandwidth, c.otherJoiners(own)
+	highest := min(maxJoinerBitrate/capacity, maxJoinerShare)
+	lowest := highest * minJoinerCores / maxJoinerCores
+	if k.before < noise { // almost no media flows, so the average says nothing
+		lowest = highest * maxCoresWithFew / maxJoinerCores
+	}
+	each := k.correct(k.average * c.discount(kind))
+	added := max(each*float64(c.unsettled()), k.correct(lowest*c.discount(kind))*others)
+	if kind == cautious {
+		added = max(added, c.worstCase(highest, others))
+	}
+	return k.before + each*c.settledJoiners() + added
 }
 
-// supportsEstimate reports whether the measured load is near the level that an estimate predicts, and has risen half
-// of the way there from the load before. The lock is held.
-func (c *Controller) supportsEstimate(level Level, before float64) bool {
-	const near = 2.0 / 3
-	now := c.meanLoad(last(c.samples, rateSamples))
-	return c.limits().level(min(now/near, now+max(now-before, 0)), Open) >= level
+func (c *Controller) estimateCPU(cores float64, own bridge.RoomID, kind estimateKind) float64 {
+	k, others := c.cpu, c.otherJoiners(own)
+	lowest, highest := minJoinerCores/cores, maxJoinerCores/cores
+	assumed := min(max(k.average, lowest), highest)
+	if c.sampleAt(c.burstAge).participants < fewSettled {
+		assumed = min(assumed, maxCoresWithFew/cores)
+	}
+	each := k.correct(assumed * c.discount(kind))
+	added := min(each, highest) * others
+	if kind == cautious {
+		added = max(added, lowest*others, c.worstCase(highest, others))
+	}
+	if c.hasMeasuredGroup(own) {
+		added = max(added, min(k.likely, highest)*float64(c.unsettled()))
+	}
+	if added < minBurst && len(c.queue) == 0 {
+		return 0
+	}
+	return k.before + max(k.rise, each*c.settledJoiners()+added)
 }
 
-// meanLoad returns the higher of the CPU and the bandwidth load during some samples.
-func (c *Controller) meanLoad(samples []sample) float64 {
-	l, total := c.limits(), sum(samples)
-	return max(l.cpuLoad(total), l.bandwidthLoad(total))
+// worstCase returns the load that unsettled joiners add if they have the highest cost, less the tolerance. Each settled
+// joiner of the burst exempts one of them, so the admitted groups grow.
+func (c *Controller) worstCase(highest, unsettled float64) float64 {
+	return highest*(unsettled-c.settledJoiners()) - tolerance
+}
+
+// otherJoiners returns the number of unsettled participants that are assumed to have a cost. Those of the meeting own
+// are not, so that a class or a webinar does not wait for itself.
+func (c *Controller) otherJoiners(own bridge.RoomID) float64 {
+	return float64(min(c.recent.cappedWithout(own), c.unsettled()))
+}
+
+// settledJoiners returns the number of the burst's joiners whose media flows.
+func (c *Controller) settledJoiners() float64 { return min(c.joinersAt(rampSamples), c.joinersAt(0)) }
+
+// hasMeasuredGroup reports whether enough of a meeting's joiners have settled to show the cost of its further ones.
+func (c *Controller) hasMeasuredGroup(room bridge.RoomID) bool {
+	growth := c.sampleAt(rampSamples).rooms[room] - c.sampleAt(c.burstAge).rooms[room]
+	return c.burstAge > rampSamples && growth >= maxGroup
+}
+
+// discount returns the factor for an assumed cost. It leaves room for clients that cannot wait for the whole ramp.
+func (c *Controller) discount(kind estimateKind) float64 {
+	if kind == best && c.joinersAt(earlySamples) > 0 {
+		return 1 - earlyDiscount
+	}
+	return 1
 }

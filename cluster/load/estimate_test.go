@@ -4,56 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"dragoman/bridge"
 )
-
-// burst is a group of clients that arrives at a node with a call of two.
-type burst struct {
-	cores, idle, each float64 // the node's capacity, its other use, and the use of a participant after 2 s
-	clients, meetings int
-	within            time.Duration
-}
-
-// run returns the number of admitted clients and the longest wait.
-func (b burst) run(t *testing.T) (admitted int, longest time.Duration) {
-	synctest.Test(t, func(t *testing.T) {
-		c := New(func() Limits { return Limits{Cores: b.cores, Busy: 0.75, Full: 0.9} }, func() int { return 0 })
-		var mu sync.Mutex
-		sessions := []bridge.LocalSession{{Room: "0"}, {Room: "0"}}
-		for i := range b.clients {
-			// No two clients act at the same time.
-			time.AfterFunc(10*time.Second+time.Duration(i+1)*(b.within/time.Duration(b.clients)+1), func() {
-				req, start := bridge.JoinRequest{Room: bridge.RoomID(fmt.Sprint(i * b.meetings / b.clients)), Name: fmt.Sprint(i)}, time.Now()
-				_, err := c.Join(t.Context(), req, false, func() (*bridge.Session, error) { return &bridge.Session{}, nil })
-				mu.Lock()
-				defer mu.Unlock()
-				if longest = max(longest, time.Since(start)); err == nil {
-					admitted++
-					sessions = append(sessions, bridge.LocalSession{Room: req.Room})
-				}
-			})
-		}
-		counts := []int{2, 2}
-		for second := range 25 + int(b.within.Seconds()) {
-			<-time.After(time.Second)
-			synctest.Wait()
-			mu.Lock()
-			counts = append(counts, len(sessions))
-			used := min(b.idle+b.each*float64(counts[second]), b.cores)
-			c.Record(Usage{Period: time.Second, CPU: time.Duration(used * 1e9), Sessions: slices.Clone(sessions)})
-			mu.Unlock()
-		}
-		if left := len(c.waiting.byRoom) + len(c.joining.byRoom); left > 0 {
-			t.Errorf("%d entries are left", left)
-		}
-	})
-	return admitted, longest
-}
 
 func TestBurstIsAdmittedUpToTheCapacity(t *testing.T) {
 	for _, b := range []burst{
@@ -61,11 +16,19 @@ func TestBurstIsAdmittedUpToTheCapacity(t *testing.T) {
 		{cores: 0.1, idle: 0.005, each: 0.0045, clients: 56, meetings: 14},
 		{cores: 2, idle: 0.01, each: 0.0045, clients: 1200, meetings: 300, within: time.Second},
 		{cores: 2, idle: 0.01, each: 0.017, clients: 400, meetings: 40, within: 20 * time.Second},
+		{cores: 2, idle: 0.01, each: 0.017, clients: 400, meetings: 40},
+		{cores: 2, idle: 0.01, each: 0.01, clients: 400, meetings: 1, within: 20 * time.Second},
+		{cores: 2, idle: 0.01, each: 0.0045, present: 10, clients: 1200, meetings: 300, within: time.Second, waits: seconds(3)},
+		{cores: 2, idle: 0.01, each: 0.0045, present: 10, clients: 1200, meetings: 300, within: time.Second, waits: seconds(4)},
+		{cores: 2, idle: 0.01, each: 0.002, present: 10, clients: 2500, meetings: 625, within: time.Second},
+		{mbit: 100, each: 2, present: 10, clients: 150, meetings: 38, within: time.Second, waits: seconds(3)},
+		{mbit: 100, each: 2, present: 10, clients: 150, meetings: 1, within: time.Second, waits: seconds(3)},
+		{mbit: 100, each: 2, present: -1, clients: 150, meetings: 38, within: time.Second, waits: seconds(3)},
 	} {
-		admitted, longest := b.run(t)
-		load := (b.idle + b.each*float64(admitted+2)) / b.cores
-		if load < 0.6 || load > 1.4 || longest > maxJoinDelay { // a nearly empty node underestimates expensive clients
-			t.Errorf("%+v: %d clients are admitted within %s, for a load of %.2f", b, admitted, longest, load)
+		got := b.run(t)
+		t.Logf("%d clients at %v: %+v", b.clients, b.each, got)
+		if got.load < 0.6 || got.load > 1.2 {
+			t.Errorf("%+v: %+v", b, got)
 		}
 	}
 }
@@ -77,30 +40,57 @@ func TestGroupThatFitsDoesNotWait(t *testing.T) {
 		"a class beside a backup": {cores: 2, idle: 1.2, each: 0.001, clients: 200, meetings: 1, within: 10 * time.Second},
 		"three classes":           {cores: 2, idle: 0.01, each: 0.012, clients: 90, meetings: 3},
 		"four classes":            {cores: 2, idle: 0.03, each: 0.006, clients: 120, meetings: 4},
+		"a webinar's handshakes":  {cores: 2, idle: 0.03, each: 0.0005, handshake: 0.015, clients: 1500, meetings: 1, within: 30 * time.Second},
+		"a class on an uplink":    {mbit: 100, each: 1.5, clients: 30, meetings: 1, within: 10 * time.Second},
 		"two webinars":            {cores: 2, idle: 0.03, each: 0.0005, clients: 2000, meetings: 2, within: 10 * time.Second},
 	} {
-		if admitted, longest := b.run(t); admitted != b.clients || longest > 0 {
-			t.Errorf("%s: %d of %d clients are admitted within %s", name, admitted, b.clients, longest)
+		got := b.run(t)
+		if got.admitted != b.clients || got.longest > 0 {
+			t.Errorf("%s: %d of %d clients are admitted within %s", name, got.admitted, b.clients, got.longest)
 		}
 	}
 }
 
-func TestEstimateAloneRefusesNoClient(t *testing.T) {
-	b := burst{cores: 0.5, idle: 0.03, each: 0.0005, clients: 500, meetings: 250}
-	if admitted, _ := b.run(t); admitted != b.clients {
-		t.Errorf("%d of %d clients are admitted", admitted, b.clients)
+func TestClientsThatProveCheapAreNotRefused(t *testing.T) {
+	oneImpatient := append(slices.Repeat(seconds(12), 108), 3*time.Second)
+	for name, b := range map[string]burst{
+		"cheap":                      {cores: 0.5, idle: 0.03, each: 0.0005, clients: 500, meetings: 250},
+		"free, beside other work":    {cores: 2, idle: 1, present: 10, clients: 1000, meetings: 250},
+		"free, beside other traffic": {mbit: 100, idle: 50, present: 10, clients: 200, meetings: 50},
+		"the last cannot wait":       {cores: 0.25, idle: 0.01, handshake: 0.002, present: -1, clients: 109, meetings: 109, within: time.Second / 2, waits: oneImpatient},
+	} {
+		got := b.run(t)
+		if got.admitted != b.clients {
+			t.Errorf("%s: %d of %d clients are admitted", name, got.admitted, b.clients)
+		}
 	}
 }
 
 func TestWaitEndsBeforeTheCallersDeadline(t *testing.T) {
 	withNode(t, func(n *node) {
 		n.expect("daily", "Ann", "")
-		n.run(10, 0, 65) // near the limit, but not rising
+		n.run(10, 0, 45)
 		n.expect("daily", "Ben", "")
+		n.run(3, 0, 45)
 		ctx, cancel := context.WithTimeout(n.t.Context(), 4*time.Second)
 		defer cancel()
-		if _, err := n.Join(ctx, bridge.JoinRequest{Room: "daily"}, false, func() (*bridge.Session, error) { return &bridge.Session{}, ctx.Err() }); err != nil {
-			n.t.Error(err)
+		start := time.Now()
+		err := admit(ctx, n.Controller, bridge.Arrival{Room: "daily", MaxWait: maxJoinDelay}, bridge.MeetingHere)
+		if err != nil || time.Since(start) != 3*time.Second {
+			n.t.Errorf("%v after %s", err, time.Since(start))
+		}
+	})
+}
+
+func TestCancelledWaitReservesNothing(t *testing.T) {
+	withNode(t, func(n *node) {
+		n.Record(Usage{Period: time.Second, Overloaded: true})
+		ctx, cancel := context.WithCancel(n.t.Context())
+		time.AfterFunc(time.Second, cancel)
+		err := admit(ctx, n.Controller, bridge.Arrival{Room: "daily"}, bridge.NewMeeting)
+		n.run(1, 0, 0)
+		if err == nil || n.recent.total != 0 || n.Refusals() != (Refusals{}) {
+			n.t.Errorf("%v, %d reserved, %+v", err, n.recent.total, n.Refusals())
 		}
 	})
 }
@@ -125,7 +115,7 @@ func TestOverloadedNodeAdmitsOnlyToItsOwnMeetings(t *testing.T) {
 			n.Record(Usage{Period: time.Second, Sessions: n.sessions, Overloaded: true})
 		}
 		n.expect("daily", "Moderator", "")
-		if n.join("remote", "Ben", true) == nil {
+		if n.join("remote", bridge.MeetingElsewhere) == nil {
 			n.t.Error("a meeting of another node was admitted")
 		}
 		n.run(1, 0, 0)

@@ -3,6 +3,7 @@
 package load
 
 import (
+	"math"
 	"sync"
 	"time"
 
@@ -85,9 +86,10 @@ const SampleInterval = time.Second
 
 // Numbers of samples.
 const (
-	cpuSamples  = 10 // the CPU load is averaged over these, so that a burst of handshakes does not count
-	rateSamples = 3  // the bitrate and the estimate are averaged over these, so that key frames do not count
-	rampSamples = 5  // a participant's media is assumed to flow after these
+	cpuSamples   = 10 // the CPU load is averaged over these, so that a burst of handshakes does not count
+	rateSamples  = 3  // the bitrate and the load before a burst are averaged over these, so that key frames do not count
+	rampSamples  = 5  // a participant's media is assumed to flow after these
+	burstSamples = 20 // the cost of joiners is measured over at most these
 )
 
 // sample is one recorded Usage.
@@ -96,6 +98,8 @@ type sample struct {
 	sent              uint64
 	participants      int
 	rooms             map[bridge.RoomID]int // participants by room
+	overloaded        bool
+	calm              bool // all participants had settled, and no client waited
 }
 
 // Controller is the admission control of one node. Its methods may be called from any goroutine.
@@ -104,34 +108,35 @@ type Controller struct {
 	connections func() int
 
 	mu         sync.Mutex
-	samples    []sample // the last cpuSamples, oldest first
+	samples    []sample // the last burstSamples+rateSamples, oldest first
 	level      Level    // by CPU, bandwidth and memory
 	memory     uint64   // of the last Usage
 	overloaded int      // the number of samples in a row with Usage.Overloaded
-	clients    map[client]presence
-	rooms      map[bridge.RoomID]time.Time // when each room last had a participant on this node
 	refused    Refusals
 
-	queue     []*waiter // oldest first; decided ones stay until the next sample
-	waiting   joiners   // clients that wait for a measurement
-	joining   joiners   // admitted clients whose join has not returned
-	recent    joiners   // those, and the participants that have joined within rampSamples
-	replacing int       // how many of recent are offset by departures, as in a move to a breakout room
-	settled   int       // the number of participants without the growth during rampSamples
+	queue     []*request // bounded by the open connections; decided requests stay until the next sample
+	joining   joiners    // admitted clients whose join has not returned
+	recent    joiners    // those, and the participants that have joined within rampSamples
+	replacing int        // how many of recent are offset by departures, as in a move to a breakout room
+	settled   int        // the number of participants without the growth during rampSamples
+
+	burstAge       int  // the age of the last calm sample, at most burstSamples
+	cpu, bandwidth cost // since that sample
 }
 
 // New returns a controller. The functions return the current limits and the number of open connections.
 func New(limits func() Limits, connections func() int) *Controller {
-	return &Controller{limits: limits, connections: connections, clients: map[client]presence{}, rooms: map[bridge.RoomID]time.Time{}}
+	unmeasured := cost{atMost: math.Inf(1)}
+	return &Controller{limits: limits, connections: connections, cpu: unmeasured, bandwidth: unmeasured}
 }
 
 // Record adds a measurement.
 func (c *Controller) Record(u Usage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := sample{period: u.Period, cpu: u.CPU, loop: u.Loop, sent: u.Sent}
-	s.participants, s.rooms = c.refresh(u.Sessions)
-	c.samples = append(last(c.samples, cpuSamples-1), s)
+	s := sample{period: u.Period, cpu: u.CPU, loop: u.Loop, sent: u.Sent, overloaded: u.Overloaded}
+	s.participants, s.rooms = countParticipants(u.Sessions)
+	c.samples = append(last(c.samples, burstSamples+rateSamples-1), s)
 	c.memory = u.Memory
 	if u.Overloaded {
 		c.overloaded++
@@ -139,6 +144,7 @@ func (c *Controller) Record(u Usage) {
 		c.overloaded = 0
 	}
 	c.recountJoiners()
+	c.measureBurst()
 	c.decideWaiters()
 }
 
@@ -147,7 +153,7 @@ func (c *Controller) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.status(c.connections())
-	if expected := c.estimate(c.recent.largestGroup()); expected.Level > Open && s.Level == Open {
+	if expected := c.estimate(c.recent.largestGroup(), cautious); expected.Level > Open && s.Level == Open {
 		// Other nodes are better for new clients, but only a measurement makes this one full.
 		s.Level, s.Load, s.Key = Busy, max(s.Load, expected.Load), expected.Key
 		s.Bandwidth = max(s.Bandwidth, expected.Bandwidth)
@@ -166,7 +172,7 @@ func (c *Controller) CPU(cores float64) float64 {
 func (c *Controller) status(connections int) Status {
 	l := c.limits()
 	s := Status{
-		CPU: c.cpuLoad(l.Cores), Bandwidth: l.peakBandwidthLoad(c.samples),
+		CPU: c.cpuLoad(l.Cores), Bandwidth: l.peakBandwidthLoad(last(c.samples, cpuSamples)),
 		Memory: fraction(float64(c.memory), l.Memory), Connections: fraction(float64(max(connections, 0)), float64(l.Connections)),
 	}
 	c.level = l.level(max(s.CPU, s.Bandwidth, s.Memory), c.level)
@@ -188,9 +194,9 @@ func (c *Controller) status(connections int) Status {
 	return s
 }
 
-// cpuLoad returns the mean CPU load of all samples. The time before the node's start counts as idle.
+// cpuLoad returns the mean CPU load of cpuSamples. The time before the node's start counts as idle.
 func (c *Controller) cpuLoad(cores float64) float64 {
-	total := sum(c.samples)
+	total := sum(last(c.samples, cpuSamples))
 	total.period = max(total.period, cpuSamples*SampleInterval)
 	return Limits{Cores: cores}.cpuLoad(total)
 }

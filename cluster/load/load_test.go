@@ -1,6 +1,7 @@
 package load
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -38,20 +39,27 @@ func (n *node) run(seconds int, cores, mbit float64) {
 	}
 }
 
-func (n *node) join(room bridge.RoomID, name string, running bool) error {
-	_, err := n.Join(n.t.Context(), bridge.JoinRequest{Room: room, Name: name}, running, func() (*bridge.Session, error) {
-		s := &bridge.Session{}
-		s.At.Self.ID = bridge.NewParticipantID()
-		n.sessions = append(n.sessions, bridge.LocalSession{Room: room, Self: s.At.Self.ID})
-		return s, nil
-	})
+// admit makes a client with a standing join.
+func admit(ctx context.Context, c *Controller, a bridge.Arrival, standing bridge.Standing) error {
+	done, err := c.Admit(ctx, a, func() bridge.Standing { return standing })
+	if err == nil {
+		done(true)
+	}
+	return err
+}
+
+func (n *node) join(room bridge.RoomID, standing bridge.Standing) error {
+	err := admit(n.t.Context(), n.Controller, bridge.Arrival{Room: room}, standing)
+	if err == nil {
+		n.sessions = append(n.sessions, bridge.LocalSession{Room: room})
+	}
 	return err
 }
 
 // expect joins, and checks that the refusal contains a text, or that there is none.
 func (n *node) expect(room bridge.RoomID, name, refusal string) {
 	n.t.Helper()
-	err := n.join(room, name, false)
+	err := n.join(room, bridge.NewMeeting)
 	if (err == nil) != (refusal == "") || err != nil && (bridge.CodeOf(err) != bridge.Unavailable || !strings.Contains(err.Error(), refusal)) {
 		n.t.Errorf("%s joins %s: %v, want %q", name, room, err, refusal)
 	}
@@ -70,12 +78,14 @@ func TestNewMeetingsAreRefusedFirst(t *testing.T) {
 			n.expect("other", "Ben", "another meeting ("+key+")")
 			n.expect("daily", "Carla", "")
 			use(n, 0.8)
-			if err := n.join("remote", "Dan", true); err != nil {
+			if err := n.join("remote", bridge.MeetingElsewhere); err != nil {
 				n.t.Errorf("a late joiner with no other node: %v", err)
 			}
 			use(n, 0.95)
 			n.expect("daily", "Eve", "full ("+key+")")
-			n.expect("daily", "Ann", "")
+			if err := n.join("daily", bridge.Returning); err != nil {
+				n.t.Errorf("a returning participant: %v", err)
+			}
 			use(n, 0.3)
 			n.expect("other", "Ben", "")
 			if got := n.Refusals(); got != (Refusals{1, 1}) {
@@ -85,18 +95,38 @@ func TestNewMeetingsAreRefusedFirst(t *testing.T) {
 	}
 }
 
-func TestAParticipantReturnsToAFullNode(t *testing.T) {
+func TestOpenNodeNeedsNoStanding(t *testing.T) {
 	withNode(t, func(n *node) {
-		n.expect("daily", "Ann", "")
-		n.run(100, 2, 0)
-		n.sessions = nil
-		n.run(20, 2, 0)
-		n.expect("daily", "Ann", "")
-		n.sessions = nil
-		n.run(31, 2, 0)
-		n.expect("daily", "Ann", "full")
-		if len(n.clients)+len(n.rooms) > 0 {
-			n.t.Errorf("entries are left: %v %v", n.clients, n.rooms)
+		if _, err := n.Admit(n.t.Context(), bridge.Arrival{Room: "daily"}, nil); err != nil {
+			n.t.Error(err)
+		}
+	})
+}
+
+func TestOnlyNewParticipantsAreReserved(t *testing.T) {
+	withNode(t, func(n *node) {
+		for _, a := range []bridge.Arrival{{Probe: true}, {Hidden: true}, {Counted: true}} {
+			err := admit(n.t.Context(), n.Controller, a, bridge.NewMeeting)
+			if err != nil || n.recent.total != 0 {
+				n.t.Errorf("%+v: %v, %d reserved", a, err, n.recent.total)
+			}
+		}
+	})
+}
+
+func TestProbeNeitherWaitsNorCounts(t *testing.T) {
+	withNode(t, func(n *node) {
+		probe := bridge.Arrival{Room: "daily", Probe: true}
+		n.Record(Usage{Period: time.Second, Overloaded: true})
+		start := time.Now()
+		err := admit(n.t.Context(), n.Controller, probe, bridge.NewMeeting)
+		if err != nil || time.Since(start) > 0 {
+			n.t.Errorf("while a join would wait: %v after %s", err, time.Since(start))
+		}
+		n.run(10, 2, 0)
+		err = admit(n.t.Context(), n.Controller, probe, bridge.MeetingHere)
+		if err == nil || n.Refusals() != (Refusals{}) {
+			n.t.Errorf("on a full node: %v, %+v", err, n.Refusals())
 		}
 	})
 }
@@ -106,20 +136,21 @@ func TestAGroupCountsBeforeItsMediaFlows(t *testing.T) {
 		for i := range 10 {
 			n.expect("daily", fmt.Sprint(i), "")
 		}
-		n.run(10, 0, 65)
+		n.run(10, 0, 50)
 		for range 20 { // failed joins reserve nothing
-			_, _ = n.Join(n.t.Context(), bridge.JoinRequest{Room: "daily"}, false, func() (*bridge.Session, error) { return nil, bridge.Errorf(bridge.WrongSecret, "") })
+			done, _ := n.Admit(n.t.Context(), bridge.Arrival{Room: "daily"}, nil)
+			done(false)
 		}
-		admitted, start := 0, time.Now()
-		for i := range 30 {
-			if n.join("other", fmt.Sprint(i), false) == nil && time.Since(start) == 0 {
+		admitted := 0
+		for range 30 {
+			if n.join("other", bridge.NewMeeting) == nil {
 				admitted++
 			}
 		}
-		if admitted != 4 { // 6.5 Mbit/s each, from 65 to 91
-			n.t.Errorf("%d of 30 were admitted without a wait, want 4", admitted)
+		if admitted != 8 { // 5 Mbit/s each, from 50 to 90
+			n.t.Errorf("%d of 30 were admitted, want 8", admitted)
 		}
-		n.run(10, 0, 68)
+		n.run(10, 0, 55)
 		if s := n.Status(); s.Level != Open {
 			n.t.Errorf("the group needs less than expected, but the status is %+v", s)
 		}
@@ -127,7 +158,7 @@ func TestAGroupCountsBeforeItsMediaFlows(t *testing.T) {
 }
 
 func TestQuickJoinsWaitForTheMeasurement(t *testing.T) {
-	for mbit, admit := range map[float64]bool{20: true, 95: false} {
+	for mbit, want := range map[float64]bool{20: true, 95: false} {
 		withNode(t, func(n *node) {
 			n.expect("daily", "Ann", "")
 			n.expect("daily", "Ben", "")
@@ -140,11 +171,10 @@ func TestQuickJoinsWaitForTheMeasurement(t *testing.T) {
 			}
 			result := make(chan error)
 			go func() {
-				_, err := n.Join(n.t.Context(), bridge.JoinRequest{Room: "daily"}, false, func() (*bridge.Session, error) { return &bridge.Session{}, nil })
-				result <- err
+				result <- admit(n.t.Context(), n.Controller, bridge.Arrival{Room: "daily", MaxWait: maxJoinDelay}, bridge.MeetingHere)
 			}()
 			n.run(10, 0, mbit)
-			if err := <-result; (err == nil) != admit {
+			if err := <-result; (err == nil) != want {
 				n.t.Errorf("at %v Mbit/s: %v", mbit, err)
 			}
 		})
