@@ -14,7 +14,8 @@ type JoinProbe struct {
 var errProbePassed = Errorf(Exists, "the join would succeed")
 
 // ProbeJoin returns the error with which h would refuse a new member, without adding one. It ignores Again, and does not
-// check whether the room could be created from Create.
+// check whether the room could be created from Create. A request for a Service without an ID stands for no client: it checks
+// credentials, regardless of the node's load.
 func ProbeJoin(ctx context.Context, h Host, req JoinRequest) error {
 	probe := req
 	probe.Probe = &JoinProbe{ID: req.ID, Kind: req.Kind, Dependent: req.Dependent}
@@ -34,6 +35,10 @@ func (req JoinRequest) unwrapProbe() JoinRequest {
 		req.ID, req.Kind, req.Dependent = p.ID, p.Kind, p.Dependent
 	}
 	return req
+}
+
+func (req JoinRequest) checksCredentialsOnly() bool {
+	return req.Probe != nil && req.Probe.Kind == Service && req.Probe.ID.IsZero()
 }
 
 func isProbePassed(err error) bool { return MessageOf(err) == MessageOf(errProbePassed) }

@@ -93,7 +93,8 @@ func (l *Local) arrive(ctx context.Context, a Arrival, req *JoinRequest, join fu
 }
 
 func (req JoinRequest) arrival(ctx context.Context) Arrival {
-	a := Arrival{Room: req.Room, Hidden: req.Kind.Hidden(), Probe: req.Probe != nil, Auxiliary: req.IsAuxiliary() && !req.IsViewer()}
+	a := Arrival{Room: req.Room, Hidden: req.Kind.Hidden(), Probe: req.Probe != nil}
+	a.Auxiliary = (req.IsAuxiliary() || req.checksCredentialsOnly()) && !req.IsViewer()
 	a.MaxWait, _ = ctx.Value(maxWaitKey{}).(time.Duration)
 	if req.awaitsPIN() {
 		a.Room = ""

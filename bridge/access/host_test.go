@@ -104,6 +104,24 @@ func TestCancelledMeetingDoesNotOpen(t *testing.T) {
 	})
 }
 
+// A link or a sign-in makes a hidden participant a client, but checking one adds no load.
+func TestFullNodeChecksCredentials(t *testing.T) {
+	onNode(t, func(n node) {
+		key, _ := n.moderatorLink(time.Now().Add(time.Hour))
+		n.local.SetArrivalPolicy(func(_ context.Context, a bridge.Arrival, _ bridge.StandingFunc) (func(bool), error) {
+			if !a.Auxiliary {
+				return nil, bridge.Errorf(bridge.Unavailable, "full")
+			}
+			return func(bool) {}, nil
+		})
+		req := bridge.JoinRequest{Room: "r", Kind: bridge.Service, Secret: key}
+		n.expect(0, bridge.ProbeJoin(n.Context(), n.host, req))
+		n.join(bridge.Unavailable, req)
+		req.ID = bridge.NewParticipantID()
+		n.expect(bridge.Unavailable, bridge.ProbeJoin(n.Context(), n.host, req))
+	})
+}
+
 func TestDrainingNodeAdmitsOnlyPrograms(t *testing.T) {
 	onNode(t, func(n node) {
 		n.local.SetArrivalPolicy(func(context.Context, bridge.Arrival, bridge.StandingFunc) (func(bool), error) {
