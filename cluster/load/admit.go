@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"time"
 
 	"dragoman/bridge"
 )
@@ -28,7 +29,7 @@ type request struct {
 }
 
 // Admit returns Unavailable if the load does not allow an arrival. Otherwise the caller must call done with the result
-// of the join. If only the estimate is too high, Admit waits for the measurement, but a probe passes.
+// of the join. If only the estimate is too high, Admit waits for the measurement, except for a probe.
 // It calls standing at most once, and only if the client cannot be admitted immediately without it.
 func (c *Controller) Admit(ctx context.Context, a bridge.Arrival, standing func() bridge.Standing) (done func(joined bool), err error) {
 	r := &request{Arrival: a}
@@ -70,7 +71,7 @@ func (c *Controller) decide(r *request, measured Status, kind estimateKind) {
 	switch {
 	case measured.Level >= refusing:
 		c.refuse(r, measured.Level, measured.Key)
-	case expected.Level < refusing || r.Probe:
+	case expected.Level < refusing:
 		c.reserve(r)
 	case kind == best:
 		c.refuse(r, refusing, expected.Key)
@@ -112,6 +113,7 @@ func (c *Controller) refuse(r *request, level Level, key string) {
 	}
 	if !r.Probe {
 		*counter++
+		c.lastRefusal = time.Now()
 	}
 	r.decided = true
 	r.err = bridge.Errorf(bridge.Unavailable, "the server is %s (%s): try again later", state, key).WithReason("refusal.serverFull")

@@ -54,6 +54,19 @@ func (c *Controller) joinersAt(age int) float64 {
 	return float64(max(c.sampleAt(age).participants-c.sampleAt(c.burstAge).participants, 0))
 }
 
+// groupSizeAt returns how many of the burst's joiners shared an average joiner's meeting at the sample of an age. A
+// participant's cost may grow in proportion to that number. The lock is held.
+func (c *Controller) groupSizeAt(age int) float64 {
+	before := c.sampleAt(c.burstAge).rooms
+	var total, pairs int
+	for room, n := range c.sampleAt(age).rooms {
+		group := max(n-before[room], 0)
+		total += group
+		pairs += group * min(group, maxGroup)
+	}
+	return fraction(float64(pairs), float64(total))
+}
+
 // measureCost compares the load with that before the burst. One join a second causes the load handshake. The lock is held.
 func (c *Controller) measureCost(load func(sample) float64, handshake float64) cost {
 	start := sum(last(c.samples[:len(c.samples)-c.burstAge], rateSamples))
@@ -62,21 +75,27 @@ func (c *Controller) measureCost(load func(sample) float64, handshake float64) c
 		average: fraction(load(start), float64(start.participants)),
 		atMost:  math.Inf(1),
 	}
-	joinRate := max(c.joinersAt(0)-c.joinersAt(1), c.joinersAt(1)-c.joinersAt(2), 0)
-	k.rise = max(load(c.sampleAt(0))-k.before-handshake*joinRate-noise, 0)
+	riseAt := func(age int) float64 {
+		joinRate := max(c.joinersAt(age)-c.joinersAt(age+1), c.joinersAt(age+1)-c.joinersAt(age+2), 0)
+		return max(load(c.sampleAt(age))-k.before-handshake*joinRate-noise, 0)
+	}
+	k.rise = riseAt(0)
 
 	var sending float64
 	for age := range startSamples {
 		sending += c.joinersAt(age) / startSamples
 	}
-	k.likely = fraction(k.rise, sending)
 
-	// Later joiners only add to a sample, so the lowest quotient is the closest.
+	// Earlier samples count too, because the newest joiners blur the cost of those before them.
+	var atLeast float64
 	for age := range rampSamples + 1 {
+		atLeast = max(atLeast, fraction(riseAt(age), c.joinersAt(age)))
 		s, settled := c.sampleAt(age), c.joinersAt(age+startSamples)
 		if settled > 0 && !s.overloaded && load(s) < saturated {
-			k.atMost = min(k.atMost, max(load(s)-k.before, noise)/settled)
+			growth := max(fraction(c.groupSizeAt(0), c.groupSizeAt(age+startSamples)), 1)
+			k.atMost = min(k.atMost, max((load(s)-k.before)*growth, noise)/settled)
 		}
 	}
+	k.likely = max(fraction(k.rise, sending), min(atLeast, k.atMost))
 	return k
 }

@@ -20,7 +20,7 @@ const (
 	// With fewer participants than fewSettled, the average includes the cost of an idle node, so its limit is lower.
 	fewSettled, maxCoresWithFew = 10, 0.016
 	// The most that a joiner is assumed to receive, in bit/s and as a part of the uplink: clients adapt to a narrow one.
-	maxJoinerBitrate, maxJoinerShare = 2.5e6, 0.025
+	maxJoinerBitrate, maxJoinerShare = 2.5e6, 0.1
 	// tolerance is the load by which joiners of the highest cost may exceed a level. Reduced video makes up for it.
 	tolerance = 0.25
 	// handshakeSeconds is the CPU time of a join, which is no lasting cost.
@@ -65,7 +65,7 @@ func (c *Controller) estimateBandwidth(capacity float64, own bridge.RoomID, kind
 	each := k.correct(k.average * c.discount(kind))
 	added := max(each*float64(c.unsettled()), k.correct(lowest*c.discount(kind))*others)
 	if kind == cautious {
-		added = max(added, c.worstCase(highest, others))
+		added = max(added, k.average*others, c.worstCase(highest, others))
 	}
 	return k.before + each*c.settledJoiners() + added
 }
@@ -76,6 +76,8 @@ func (c *Controller) estimateCPU(cores float64, own bridge.RoomID, kind estimate
 	assumed := min(max(k.average, lowest), highest)
 	if c.sampleAt(c.burstAge).participants < fewSettled {
 		assumed = min(assumed, maxCoresWithFew/cores)
+	} else {
+		lowest = assumed // the first joiners cost less while their meetings are incomplete
 	}
 	each := k.correct(assumed * c.discount(kind))
 	added := min(each, highest) * others
@@ -91,10 +93,10 @@ func (c *Controller) estimateCPU(cores float64, own bridge.RoomID, kind estimate
 	return k.before + max(k.rise, each*c.settledJoiners()+added)
 }
 
-// worstCase returns the load that unsettled joiners add if they have the highest cost, less the tolerance. Each settled
-// joiner of the burst exempts one of them, so the admitted groups grow.
+// worstCase returns the load that unsettled joiners add if they have the highest cost, less the tolerance. Two settled
+// joiners of the burst exempt one of them, so the admitted groups grow.
 func (c *Controller) worstCase(highest, unsettled float64) float64 {
-	return highest*(unsettled-c.settledJoiners()) - tolerance
+	return highest*(unsettled-c.settledJoiners()/2) - tolerance
 }
 
 // otherJoiners returns the number of unsettled participants that are assumed to have a cost. Those of the meeting own

@@ -107,12 +107,13 @@ type Controller struct {
 	limits      func() Limits
 	connections func() int
 
-	mu         sync.Mutex
-	samples    []sample // the last burstSamples+rateSamples, oldest first
-	level      Level    // by CPU, bandwidth and memory
-	memory     uint64   // of the last Usage
-	overloaded int      // the number of samples in a row with Usage.Overloaded
-	refused    Refusals
+	mu          sync.Mutex
+	samples     []sample // the last burstSamples+rateSamples, oldest first
+	level       Level    // by CPU, bandwidth and memory
+	memory      uint64   // of the last Usage
+	overloaded  int      // the number of samples in a row with Usage.Overloaded
+	refused     Refusals
+	lastRefusal time.Time
 
 	queue     []*request // bounded by the open connections; decided requests stay until the next sample
 	joining   joiners    // admitted clients whose join has not returned

@@ -123,9 +123,14 @@ func TestProbeNeitherWaitsNorCounts(t *testing.T) {
 		if err != nil || time.Since(start) > 0 {
 			n.t.Errorf("while a join would wait: %v after %s", err, time.Since(start))
 		}
+		n.expect("daily", "Ann", "another meeting")
+		err = admit(n.t.Context(), n.Controller, probe, bridge.NewMeeting)
+		if err == nil {
+			n.t.Error("the probe passes after the join was refused")
+		}
 		n.run(10, 2, 0)
 		err = admit(n.t.Context(), n.Controller, probe, bridge.MeetingHere)
-		if err == nil || n.Refusals() != (Refusals{}) {
+		if err == nil || n.Refusals() != (Refusals{Busy: 1}) {
 			n.t.Errorf("on a full node: %v, %+v", err, n.Refusals())
 		}
 	})

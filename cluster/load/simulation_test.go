@@ -17,7 +17,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 0, "first seed of TestSeededBursts")
-	seedCount = flag.Uint64("seeds", 25, "number of bursts of each kind in TestSeededBursts")
+	seedCount = flag.Uint64("seeds", 12, "number of bursts of each kind in TestSeededBursts")
 )
 
 // burst is a group of clients that arrives at a node with a running call.
@@ -31,6 +31,7 @@ type burst struct {
 	within            time.Duration
 	waits             []time.Duration // the clients' MaxWait, in turn; by default the longest
 	delay             time.Duration   // until media starts; 0 means 2 s
+	mutual            bool            // a client's use grows with the admitted part of its meeting
 	shuffled          bool            // the clients do not arrive meeting by meeting
 	jitter            float64         // relative variation of each client's delay and use; the measurement has a tenth of it
 	seed              uint64
@@ -44,6 +45,7 @@ type outcome struct {
 
 // consumer is a simulated participant.
 type consumer struct {
+	room   bridge.RoomID
 	joined time.Time
 	delay  time.Duration
 	use    float64
@@ -59,7 +61,8 @@ type simulation struct {
 	mu        sync.Mutex
 	sessions  []bridge.LocalSession
 	consumers []consumer
-	backlog   float64 // CPU seconds of unfinished handshakes
+	sizes     map[bridge.RoomID]int // admitted clients
+	backlog   float64               // CPU seconds of unfinished handshakes
 }
 
 func seconds(values ...time.Duration) []time.Duration {
@@ -84,8 +87,7 @@ func (b burst) demand() float64 {
 
 func (b burst) run(t *testing.T) outcome {
 	const lead = 12 * time.Second
-	s := &simulation{burst: b, random: rand.New(rand.NewPCG(b.seed, 1))}
-	s.load = b.useBefore() / b.capacity()
+	s := &simulation{burst: b, sizes: map[bridge.RoomID]int{}, random: rand.New(rand.NewPCG(b.seed, 1))}
 	s.sessions = slices.Repeat([]bridge.LocalSession{{Room: "0"}}, b.callSize())
 	limits := Limits{Cores: b.cores, Bandwidth: b.mbit * 1e6, Busy: 0.75, Full: 0.9}
 	s.controller = New(func() Limits { return limits }, func() int { return 0 })
@@ -100,7 +102,18 @@ func (b burst) run(t *testing.T) outcome {
 	if left := len(s.controller.queue) + len(s.controller.joining.byRoom); left > 0 {
 		t.Errorf("%+v: %d entries are left", b, left)
 	}
+	s.load = b.useBefore() / b.capacity()
+	for _, c := range s.consumers {
+		s.load += s.useOf(c) / b.capacity()
+	}
 	return s.outcome
+}
+
+func (s *simulation) useOf(c consumer) float64 {
+	if !s.mutual {
+		return c.use
+	}
+	return c.use * float64(s.sizes[c.room]*s.meetings) / float64(s.clients)
 }
 
 func (s *simulation) vary(value, by float64) float64 {
@@ -117,7 +130,7 @@ func (s *simulation) scheduleClients(t *testing.T, start time.Duration) {
 			a.MaxWait = s.waits[i%len(s.waits)]
 		}
 		delay := s.vary(float64(cmp.Or(s.delay, 2*time.Second)), s.jitter)
-		c := consumer{delay: time.Duration(delay), use: s.vary(s.each, s.jitter)}
+		c := consumer{room: a.Room, delay: time.Duration(delay), use: s.vary(s.each, s.jitter)}
 		gap := (s.within / time.Duration(s.clients)).Truncate(10*time.Microsecond) + 1 // no two clients act at the same time
 		time.AfterFunc(start+time.Duration(i+1)*gap, func() { s.join(t, a, c) })
 	}
@@ -137,7 +150,7 @@ func (s *simulation) join(t *testing.T, a bridge.Arrival, c consumer) {
 	}
 	c.joined = time.Now()
 	s.admitted++
-	s.load += c.use / s.capacity()
+	s.sizes[a.Room]++
 	s.backlog += s.handshake
 	s.consumers = append(s.consumers, c)
 	s.sessions = append(s.sessions, bridge.LocalSession{Room: a.Room})
@@ -149,7 +162,7 @@ func (s *simulation) record() {
 	defer s.mu.Unlock()
 	used := s.useBefore()
 	for _, c := range s.consumers {
-		used += c.use * min(max((time.Since(c.joined)-c.delay).Seconds(), 0), 1)
+		used += s.useOf(c) * min(max((time.Since(c.joined)-c.delay).Seconds(), 0), 1)
 	}
 	used = min(s.vary(used, s.jitter/10), s.capacity())
 	handshakes := min(s.backlog, s.capacity()-used)
@@ -190,39 +203,58 @@ func randomBurst(seed uint64, alike bool, waits []time.Duration) burst {
 	b.clients = min(int(between(0.1, 4)*b.capacity()/b.each)+1, 1000)
 	size := int(min(between(2, 30), b.capacity()/5/b.each))
 	b.meetings = (b.clients + size - 1) / size
+	b.mutual = random.IntN(2) == 0
 	return b
+}
+
+// A client with a short wait is judged before any joiner's media must flow, so by an assumed cost. These two methods
+// report whether that assumption is too far from a burst's cost; docs/reference/load.md states both limits.
+
+func (b burst) looksCheaper() bool { return b.waits[0] < maxJoinDelay && b.each > b.presentEach }
+
+func (b burst) looksDearer() bool {
+	lowest := minJoinerCores
+	if b.mbit > 0 {
+		lowest = maxJoinerBitrate / 1e6 * minJoinerCores / maxJoinerCores
+	}
+	b.each = max(lowest, b.useBefore()/float64(b.callSize()))
+	return b.waits[0] < maxJoinDelay && b.demand() >= 0.5
 }
 
 func TestSeededBursts(t *testing.T) {
 	for _, alike := range []bool{true, false} {
-		for _, waits := range [][]time.Duration{seconds(12), seconds(3, 4, 12), seconds(3)} {
-			var highest, sum float64
-			var large, overloaded, small, cut int
-			for i := range *seedCount {
-				b := randomBurst(*firstSeed+i, alike, waits)
-				got := b.run(t)
-				highest = max(highest, got.load)
-				if b.demand() > 1.2 {
-					large++
-					sum += got.load
-				}
-				if got.load > 1.2 {
-					overloaded++
-					if overloaded < 5 {
-						t.Logf("OVER %.3v %.3v", b, got)
-					}
-				}
-				if b.demand() < 0.5 {
-					small++
-					if got.admitted < b.clients {
-						cut++
-						if cut < 5 {
-							t.Logf("CUT %.3v %.3v", b, got)
-						}
-					}
-				}
-			}
-			t.Logf("alike %v, waits %v: %d of %d large bursts overload (mean %.2f, highest %.2f); %d of %d small ones have refusals", alike, waits, overloaded, large, sum/float64(large), highest, cut, small)
+		for _, waits := range [][]time.Duration{seconds(12), seconds(3, 4, 8, 12), seconds(3)} {
+			t.Run(fmt.Sprint("alike=", alike, ",waits=", waits), func(t *testing.T) { runSeeds(t, alike, waits) })
 		}
 	}
+}
+
+func runSeeds(t *testing.T, alike bool, waits []time.Duration) {
+	var highest, total float64
+	var large, overloaded, small, cut int
+	for i := range *seedCount {
+		b := randomBurst(*firstSeed+i, alike, waits)
+		got := b.run(t)
+		highest = max(highest, got.load)
+		if b.demand() > 1.2 {
+			large++
+			total += got.load
+		}
+		if b.demand() < 0.5 {
+			small++
+		}
+		overloads := got.load > 1.2
+		if overloads {
+			overloaded++
+		}
+		isCut := b.demand() < 0.5 && got.admitted < b.clients
+		if isCut {
+			cut++
+		}
+		if overloads && !b.looksCheaper() || isCut && !b.looksDearer() {
+			t.Errorf("%+v: %+v", b, got)
+		}
+	}
+	t.Logf("%d of %d large bursts overload the node (mean %.2f, highest %.2f); %d of %d small ones have refusals",
+		overloaded, large, total/float64(large), highest, cut, small)
 }

@@ -44,9 +44,23 @@ func (c *Controller) decideOrQueue(r *request) (queued bool) {
 	if r.decided {
 		return false
 	}
+	if r.Probe {
+		c.decideProbe(r)
+		return false
+	}
 	r.wake = make(chan struct{})
 	c.queue = append(c.queue, r)
 	return true
+}
+
+// decideProbe predicts the result of a wait. A client probes to learn why its join has failed, so the best estimate
+// decides while joins are refused. Otherwise the join may well succeed. The lock is held.
+func (c *Controller) decideProbe(r *request) {
+	if time.Since(c.lastRefusal) < bridge.DefaultMaxWait {
+		c.decide(r, c.statusForClient(), best)
+		return
+	}
+	c.reserve(r)
 }
 
 func allowedWait(ctx context.Context, a bridge.Arrival) time.Duration {

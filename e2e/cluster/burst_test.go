@@ -148,7 +148,7 @@ func TestClientsOfACrashedNodeSpareRunningCalls(t *testing.T) {
 	<-time.After(3 * time.Second)
 	load := percent() / 100 / smallNode
 	c.Logf("the nodes' load is %.2f", load)
-	if load < 0.4 || refused.Load() == 0 {
+	if admitted.Load() < 8 || load < 0.4 || refused.Load() == 0 {
 		c.Error("the nodes should admit the clients that fit, and refuse the others")
 	}
 }
