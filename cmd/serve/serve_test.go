@@ -59,7 +59,12 @@ func free() config.Config {
 
 func start(t *testing.T, c config.Config) *Server {
 	t.Helper()
-	s, err := New(c, Options{Version: "test"})
+	return startWith(t, c, Options{Version: "test"})
+}
+
+func startWith(t *testing.T, c config.Config, o Options) *Server {
+	t.Helper()
+	s, err := New(c, o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -99,15 +99,21 @@ func (p *Phone) Response() *sip.Response {
 	}
 }
 
-// Do sends a request and returns its response, which must have a status. It acknowledges the response to an INVITE,
-// and answers an offer in it.
+// Do is like Try, but the response must have a status.
 func (p *Phone) Do(status int, method, body string, headers ...string) *sip.Response {
 	p.t.Helper()
-	p.Send(p.Text(method, body, headers...))
-	res := p.Response()
+	res := p.Try(method, body, headers...)
 	if res.StatusCode != status {
 		p.t.Fatalf("%s: want status %d, got\n%s", method, status, res)
 	}
+	return res
+}
+
+// Try sends a request and returns its response. It acknowledges the response to an INVITE, and answers an offer in it.
+func (p *Phone) Try(method, body string, headers ...string) *sip.Response {
+	p.t.Helper()
+	p.Send(p.Text(method, body, headers...))
+	res := p.Response()
 	if answer := ""; method == "INVITE" {
 		if res.IsSuccess() {
 			p.toTag, p.branch = ";tag="+res.To().Params.GetOr("tag", ""), rand.Text()
