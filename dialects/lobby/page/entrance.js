@@ -137,7 +137,7 @@ async function followRoom(link) {
 function showRoom(link, room) {
   const obstacle = obstacleOf(link, room), waits = room.waiting_room && !room.guest_key && !attendanceOf(link).state.joined;
   $("join").hidden = !!obstacle && $("admission").hidden;
-  $("have-code").hidden = !obstacle || !room.needs_link;
+  $("have-code").hidden = !obstacle || !room.needs_link || !pickDialect(server, {});
   $("have-password").hidden = !!link.key || !!room.account || !!room.no_password;
   $("headline").textContent = room.title || (obstacle ? tr("entrance.headline") : link.room) || tr("entrance.invited");
   $("what").textContent = obstacle || tr(waits ? "entrance.readyToWait" : "entrance.ready");
@@ -157,8 +157,12 @@ function askForCode() {
 
 const isInvalid = (link, room) => room.link_invalid && !(room.exists && (room.account || attendanceOf(link).state.joined));
 
-// A dialect's client asks for its own credential.
-const obstacleOf = (link, room) => findObstacle(room, { joined: attendanceOf(link).state.joined, hasCode: $("have-password").open || !!requested });
+// A dialect's client asks for its own credential. Without any dialect, a room's name admits no guest.
+function obstacleOf(link, room) {
+  const obstacle = findObstacle(room, { joined: attendanceOf(link).state.joined, hasCode: $("have-password").open || !!requested });
+  const hasNoClient = room.exists && !pickDialect(server, { granted: link.key || link.invite || room.account });
+  return obstacle || (hasNoClient ? tr("entrance.needsLink") : "");
+}
 
 // checkRoom returns the state of a room. If there is none, it throws, and offers to create the room.
 function checkRoom(link, room) {

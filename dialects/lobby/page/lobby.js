@@ -304,7 +304,7 @@ function showRights(c) {
   captions.update();
   showChatRules(c);
   updateChatField();
-  $("other-clients").hidden = !site.development && !c?.can.kick;
+  $("other-clients").hidden = !site.dialects.length || !site.development && !c?.can.kick;
   for (const view of [poll, timer, distantHands, door, breakouts]) view.update();
   if (c) stage.change({ id: c.id, moderator: !!c.can.kick });
   const chats = able(c).chat;
