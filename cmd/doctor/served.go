@@ -13,6 +13,8 @@ import (
 const (
 	servedCertificate = "served certificate"
 	renewAdvice       = "renew it, and reload the server that terminates TLS"
+	privateCAAdvice   = "for a private CA, copy its certificate to /usr/local/share/ca-certificates/NAME.crt and run update-ca-certificates " +
+		"(Debian, Ubuntu), or run the doctor with SSL_CERT_FILE=FILE"
 )
 
 // describeRejection explains why clients reject the certificate that is served for a host.
@@ -27,9 +29,9 @@ func describeRejection(host string, rejected *tls.CertificateVerificationError) 
 	case isInvalid && invalid.Reason == x509.Expired:
 		f.Advice = renewAdvice
 	case unknown && len(chain) == 1 && chain[0].Issuer.String() != chain[0].Subject.String():
-		f.Advice = "serve the full chain (fullchain.pem), not only the certificate; for a private CA, set SSL_CERT_FILE"
+		f.Advice = "serve the full chain (fullchain.pem), not only the certificate; " + privateCAAdvice
 	case unknown:
-		f.Advice += "; for a private CA, set SSL_CERT_FILE"
+		f.Advice += "; " + privateCAAdvice
 	}
 	return f
 }

@@ -108,7 +108,7 @@ groups:
         annotations:
           summary: The nodes differ in keys that they should share; the doctor names them.
           manual: docs/reference/cluster.md
-      - alert: DragomanCertificateExpires
+      - alert: DragomanCertificateExpires # only if the node terminates TLS; a proxy's certificate needs a probe
         expr: dragoman_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 15m
         labels: {severity: warning}

@@ -195,7 +195,7 @@ func WithPortAdvice(err error, key string) error {
 	if !errors.Is(err, syscall.EADDRINUSE) {
 		return err
 	}
-	return fmt.Errorf("%w: is a node already running? Choose another port with --%s or %s; 0 picks a free port", err, config.FlagName(key), config.EnvName(key))
+	return fmt.Errorf("%w: is a node already running, or does another program use the port? Choose another port with --%s or %s; 0 picks a free port", err, config.FlagName(key), config.EnvName(key))
 }
 
 // trackRequests makes Close wait for WebSocket handlers, which http.Server stops tracking after the hijack.

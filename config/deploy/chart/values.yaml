@@ -24,6 +24,9 @@ publicURL: https://meet.example.org
 trustedProxies: [10.0.0.0/8]
 
 # true: the pods use the host's network. false: only media, TURN and dial-in use host ports.
+# Both need a namespace with the Pod Security level "privileged".
+# With false, use "helm upgrade --force" in Helm 3 to add or change media.port, config.media.turn or config.sip.listen.
+# A plain upgrade loses one of a UDP and a TCP port with the same number. Helm 4's server-side apply keeps both.
 hostNetwork: true
 # On the host's network, plain HTTP and the admin listener with /metrics accept connections only
 # from the host, from trustedProxies and from these networks. Narrow them to the pods and hosts.
@@ -32,7 +35,7 @@ clusterNetworks: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, "fc0
 ports: {http: 8080, admin: 9090, gossip: 7946, link: 7947}
 
 media:
-  # Media bypasses the ingress and uses this UDP and TCP port on each pod's host.
+  # Media bypasses the ingress and uses this UDP and TCP port on each pod's host. Before you change it, see hostNetwork.
   port: 7000
   # Addresses to advertise instead of the host's own; see media.advertise. For several hosts, list PUBLIC/HOST_IP for each.
   advertise: []
