@@ -15,7 +15,7 @@ type Setup struct {
 	CertFile, KeyFile string         // used if the node terminates TLS without ACME
 	ACME              bool           // obtain the certificate automatically
 	ACMEMail          string         // contact address for the CA; may be empty
-	Dialects          []SetupDialect // enabled dialects; empty means all
+	Dialects          []SetupDialect // enabled dialects; empty means only the lobby
 	Names             []string       // host names of the node in addition to the dialects' hosts
 	Address           string         // advertised media address; empty means the host's own
 	DataDir           string
@@ -134,14 +134,30 @@ func (s Setup) Write(w io.Writer) error {
 	if s.UserFile != "" {
 		fmt.Fprintf(&b, "  user_file: %q # accounts of hosts\n", s.UserFile)
 	}
-	if len(s.Dialects) > 0 {
-		b.WriteString("\ndialects: # unlisted dialects are disabled\n")
-	}
-	for _, d := range s.Dialects {
-		d.write(&b)
-	}
+	s.writeDialects(&b)
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func (s Setup) writeDialects(b *strings.Builder) {
+	if len(s.Dialects) > 0 {
+		b.WriteString("\ndialects: # unlisted dialects are disabled; deleting this key enables all\n")
+	} else {
+		b.WriteString("\ndialects: [] # only the lobby; deleting this key enables all dialects, and lets visitors create rooms\n")
+	}
+	for _, d := range s.Dialects {
+		d.write(b)
+	}
+}
+
+// OpenDialects returns the names of the dialects through which visitors without an account can create rooms.
+func (s Setup) OpenDialects() (names []string) {
+	for _, d := range s.Dialects {
+		if d.Create != nil && *d.Create {
+			names = append(names, d.Name)
+		}
+	}
+	return names
 }
 
 func (d SetupDialect) write(b *strings.Builder) {

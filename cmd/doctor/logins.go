@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dragoman/cmd/serve"
+	"dragoman/config"
 	"dragoman/config/textfile"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/nkmedia"
@@ -41,6 +42,20 @@ func checkUserFiles(_ context.Context, c *checkup) (found []Finding) {
 		}
 	}
 	return found
+}
+
+// checkLobbyUsers warns if the lobby is the only client, and no host can sign in. A site with dialects may need no hosts.
+func checkLobbyUsers(_ context.Context, c *checkup) []Finding {
+	l := c.cfg.Lobby
+	hasDialect := slices.ContainsFunc(c.cfg.Dialects, func(d config.Dialect) bool { return d.Enabled })
+	needsPassword := l.Enabled && l.SignIn && l.ClientID == ""
+	if hasDialect || !needsPassword || !hasOnlyComments(l.UserFile) {
+		return nil
+	}
+	return []Finding{{
+		"lobby.user_file", "warn", l.UserFile + " lists no users, so no host can sign in",
+		`add one with "dragoman user add NAME", or set up single sign-on`,
+	}}
 }
 
 // hasOnlyComments reports whether a readable file has only blank lines and comments.

@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/bridge/catalog"
+	"dragoman/cmd/doctor"
 	"dragoman/config"
 	"dragoman/dialects/ahoy"
 	"dragoman/dialects/all"
@@ -52,7 +53,7 @@ func configInit() *cobra.Command {
 	f.StringVar(&s.ACMEMail, "acme-mail", "", "with --acme: contact email address for the CA")
 	f.StringVar(&s.CertFile, "cert-file", "", "without a proxy: PEM file with the certificate and its chain")
 	f.StringVar(&s.KeyFile, "key-file", "", "without a proxy: PEM file with the certificate's private key")
-	f.StringArrayVar(&dialects, "dialect", nil, "dialect to enable, as NAME or NAME=HOST to give it its own host name; may be repeated (default all)")
+	f.StringArrayVar(&dialects, "dialect", nil, "dialect to enable, as NAME or NAME=HOST to give it its own host name; may be repeated; none: only the lobby (default all)")
 	f.StringVar(&s.Address, "address", "", "public IP address for media, if the host is behind NAT")
 	f.StringVar(&s.DataDir, "data-dir", "/var/lib/dragoman", "directory for persistent data")
 	f.StringSliceVar(&s.Languages, "languages", nil, "languages of notices and telephone prompts, such as de,en; the first is the fallback (default en)")
@@ -148,7 +149,7 @@ func askSetup(s *config.Setup, dialects *[]string, in io.Reader, out io.Writer) 
 		return nil
 	}
 	var all string
-	err := p.ask(&all, "Dialects to enable, separated by spaces (NAME=HOST keeps the host name of an old server)", "all")
+	err := p.ask(&all, "Dialects to enable, separated by spaces, or none for only the lobby (NAME=HOST keeps the host name of an old server)", "all")
 	if all != "all" {
 		*dialects = strings.Fields(strings.ReplaceAll(all, ",", " "))
 	}
@@ -177,21 +178,35 @@ func checkCertificateSource(s config.Setup) error {
 // hostName is strict because names go unquoted into the proxy's file.
 var hostName = regexp.MustCompile(`^\w([\w.-]*\w)?$`)
 
-// addDialects adds the dialects given as NAME or NAME=HOST, or all for none, with the names
-// that their clients derive from the domain.
-func addDialects(s *config.Setup, dialects []string) error {
+// expandDialects returns the dialects that the values of --dialect select from names.
+func expandDialects(values, names []string) ([]string, error) {
+	switch {
+	case len(values) == 0:
+		return names, nil
+	case !slices.Contains(values, "none"):
+		return values, nil
+	case len(values) > 1:
+		return nil, errors.New("--dialect none cannot be combined with another --dialect: omit it, because the lobby is always enabled")
+	}
+	return nil, nil
+}
+
+// addDialects adds the dialects that the values of --dialect select, with the names that their clients derive from
+// the domain.
+func addDialects(s *config.Setup, values []string) error {
 	var names []string
 	for _, e := range all.List() {
 		names = append(names, e.New().Name())
 	}
-	if len(dialects) == 0 {
-		dialects = names
+	dialects, err := expandDialects(values, names)
+	if err != nil {
+		return err
 	}
 	for _, d := range dialects {
 		name, host, _ := strings.Cut(d, "=")
 		i := slices.Index(names, name)
 		if i < 0 {
-			return fmt.Errorf("unknown dialect %q: choose from %s", name, strings.Join(names, ", "))
+			return fmt.Errorf("unknown dialect %q: choose from %s, or none for only the lobby", d, strings.Join(names, ", "))
 		}
 		if slices.ContainsFunc(s.Dialects, func(d config.SetupDialect) bool { return d.Name == name }) {
 			return fmt.Errorf("--dialect %s is given twice: to add more host names, edit the dialect's hosts in the generated file", name)
@@ -316,6 +331,8 @@ func writeSetup(c *cobra.Command, s config.Setup, file string) error {
 			t.row("Install " + strings.Join(shared, " and ") + ", so that guests whose network allows only port 443 have audio and video.")
 			t.row("Other sites on this proxy can then no longer listen on port 443 themselves: " + shared[len(shared)-1] + " says what to change.")
 		}
+		t.row()
+		t.row("Room creation: " + doctor.DescribeRoomCreation(s.OpenDialects()) + ".")
 		t.row()
 		t.row("Host names for DNS and the certificate:", strings.Join(s.Hosts(), " "))
 		t.row()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,6 +43,7 @@ func TestSetup(t *testing.T) {
 	for _, bad := range []string{
 		"--proxy apache", "", "--proxy nginx --dialect latin", "--cert-file x", "--acme --proxy nginx", "--proxy nginx --acme-mail a@example.org",
 		"--acme --dialect ahoy=https://uc", "--acme --dialect asn --dialect asn", "--acme --domain=",
+		"--acme --dialect none --dialect asn", "--acme --dialect none=uc.example.org", "--acme --dialect none --domain=https://uc",
 	} {
 		want(t, exitUsage, append([]string{"config", "init", "--domain", "meet.example.org"}, strings.Fields(bad)...)...)
 	}
@@ -58,6 +60,40 @@ func TestSetup(t *testing.T) {
 	contains(t, out.String(), "Host name at which", "Source of the TLS certificate", "443/tcp")
 	if l, err = config.Load(config.Options{File: file, Sections: sections()}); err != nil || l.TLS.KeyFile != "/key.pem" || l.HTTP.Listen != ":443" {
 		t.Errorf("%v, %+v", err, l.TLS)
+	}
+}
+
+func TestSetupReportsRoomCreation(t *testing.T) {
+	for flags, tc := range map[string]struct {
+		enabled int
+		report  string
+	}{
+		"":               {6, `can create rooms; to prevent that, set "create: false" for ahoy, spreed.`},
+		"--dialect k3k":  {1, "cannot create rooms"},
+		"--dialect none": {0, "cannot create rooms"},
+		"--ask":          {0, "cannot create rooms"},
+	} {
+		file := filepath.Join(t.TempDir(), "dragoman.yaml")
+		var out bytes.Buffer
+		root := newRoot()
+		root.SetArgs(append([]string{"config", "init", file, "--domain=meet.example.org", "--proxy=haproxy"}, strings.Fields(flags)...))
+		root.SetIn(strings.NewReader("none\n"))
+		root.SetOut(&out)
+		if err := root.Execute(); err != nil {
+			t.Fatal(err)
+		}
+		contains(t, out.String(), tc.report)
+		l, err := config.Load(config.Options{File: file, Sections: sections()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		enabled := slices.DeleteFunc(l.Dialects, func(d config.Dialect) bool { return !d.Enabled })
+		if len(enabled) != tc.enabled || len(l.Warnings) > 0 {
+			t.Errorf("%q: enabled %v, warnings %v", flags, enabled, l.Warnings)
+		}
+		if tc.enabled == 0 && (!l.Lobby.SignIn || !fileExists(l.Lobby.UserFile)) {
+			t.Errorf("%q: no host can sign in: %+v", flags, l.Lobby)
+		}
 	}
 }
 

@@ -73,6 +73,7 @@ func skewedIssuer(t *testing.T, behind time.Duration) string {
 func TestDoctorFindsFaults(t *testing.T) {
 	text := want(t, exitOK, "doctor", "-c", configured(t, healthyConfig(t)))
 	contains(t, text, "reaches this node, including WebSockets", "reach this node", "TURN answers", "accepts the SMTP connection")
+	contains(t, text, "visitors without an account can create rooms")
 	readable := write(t, "store.key", "a key of enough bytes")
 	if err := os.Chmod(readable, 0o644); err != nil {
 		t.Fatal(err)

@@ -73,6 +73,14 @@ func (Dialect) Policy(env dialects.Env) dialects.Policy {
 	return p
 }
 
+// LetsVisitorsCreate reports whether a client can create a room without a code or an account from the operator.
+func (c *Config) LetsVisitorsCreate() bool {
+	u := c.Users
+	needsAccount := u.Enabled && (u.AuthorizeRoomJoin || u.AuthorizeRoomCreation) && u.PublicRooms == ""
+	canRegister := u.AllowRegistration && u.Mode == modeSecret
+	return c.Create && len(c.Codes) == 0 && (!needsAccount || canRegister)
+}
+
 // Mount implements dialects.Dialect.
 func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	cfg := DefaultConfig()

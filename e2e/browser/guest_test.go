@@ -148,8 +148,8 @@ func openLink(t *testing.T, in *shared, link, name, dialect string) *guest {
 	if err := b.Open(ctx, link); err != nil {
 		t.Fatalf("%s cannot open the lobby: %v", name, err)
 	}
-	if err := b.Wait(ctx, `document.querySelector("[name=dialect]:checked")`); err != nil {
-		t.Fatalf("the lobby offers %s no dialect: %v", name, err)
+	if err := b.Wait(ctx, `document.querySelector("#entrance:not(.loading)")`); err != nil {
+		t.Fatalf("the entrance of %s has not loaded: %v", name, err)
 	}
 	return g
 }

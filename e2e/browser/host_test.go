@@ -30,8 +30,8 @@ type installation struct {
 }
 
 // install runs the guide's commands that configure the node and add a user, with other paths and ports. The test
-// replaces systemd.
-func install(t *testing.T, binary string) installation {
+// replaces systemd. edits alternates between texts of the commands and their replacements.
+func install(t *testing.T, binary string, edits ...string) installation {
 	t.Helper()
 	guide, err := os.ReadFile("../../docs/install.md")
 	etc, https, web := t.TempDir(), vacant.Addr(t), vacant.Addr(t)
@@ -40,7 +40,8 @@ func install(t *testing.T, binary string) installation {
 	smtp, mails := smtptest.Start(t)
 	commandsOf := func(heading string) string {
 		block := regexp.MustCompile("(?s)## " + heading + ".*?```sh\n(.*?)```").FindSubmatch(guide)[1]
-		return strings.NewReplacer("/etc/", etc+"/", "/var/lib/dragoman", etc+"/data", "localhost:25", smtp).Replace(string(block))
+		commands := strings.NewReplacer(edits...).Replace(string(block))
+		return strings.NewReplacer("/etc/", etc+"/", "/var/lib/dragoman", etc+"/data", "localhost:25", smtp).Replace(commands)
 	}
 	shell := func(script string) *exec.Cmd {
 		c := exec.CommandContext(t.Context(), "bash", "-ec", "systemctl() { :; }\n"+script)
