@@ -214,7 +214,7 @@ func (r *room) inheritByName(m *member) {
 	r.setConsent(m, a.Consent, ParticipantID{})
 	role, can := m.attendedRole()
 	if a.Role != NoRole || a.Removed != 0 {
-		r.setPermissions(m, min(role, m.Role), can&m.Can, ParticipantID{})
+		r.setPermissions(m, min(role, m.Role), can&m.granted(), ParticipantID{})
 	}
 	if r.breakouts.GroupOf(m.ID).IsZero() && m.checkMovable() == nil && !m.choosesGroup() {
 		r.assign(m.ID, group, ParticipantID{})
@@ -233,7 +233,7 @@ func (r *room) treatAsNewcomer(m *member) {
 	}
 	role := cmp.Or(a.Role, a.Base)
 	a.Added, a.Origin = 0, ParticipantID{}
-	r.setPermissions(m, role, m.Can&(role.Permissions()|m.extra), ParticipantID{})
+	r.setPermissions(m, role, m.granted()&(role.Permissions()|m.extra), ParticipantID{})
 	if m.Consent == ConsentYes {
 		r.setConsent(m, ConsentUnknown, ParticipantID{})
 	}

@@ -14,12 +14,14 @@ type chatCommand func(st *sessionState, ctx context.Context, line commandLine) (
 // chatCommands has the commands by their first word. Votes are recognized by parseVote.
 var chatCommands = map[string]chatCommand{
 	broadcastWord: (*sessionState).broadcastByChat,
+	cameraWord:    (*sessionState).resumeCamera,
 	captionsWord:  (*sessionState).switchCaptions,
 	consentWord:   (*sessionState).answerConsent,
 }
 
 const (
 	broadcastWord = "/broadcast"
+	cameraWord    = "/camera"
 	captionsWord  = "/captions"
 	consentWord   = "/consent"
 
@@ -62,6 +64,9 @@ func (st *sessionState) findChatCommand(text string) (chatCommand, commandLine) 
 	}
 	line := parseCommandLine(text)
 	if line.word == broadcastWord && !st.loadCommandView().offersBroadcast() {
+		return nil, line
+	}
+	if line.word == cameraWord && !st.loadCommandView().shows.Has(CameraByChat) {
 		return nil, line
 	}
 	return chatCommands[line.word], line

@@ -233,6 +233,7 @@ func (r *room) addMember(m *member, a admission, req JoinRequest) error {
 		r.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
 	}
 	r.placeInGroup(m, r.attendances.restoreRestrictions(m, a, past, r.breakouts))
+	r.initScreenLimit(m)
 	r.startStay(m, previous, req.Reconnects)
 	r.noteRejoined(m)
 	r.inheritChatLimit(m, past)
@@ -281,7 +282,7 @@ func (r *room) countMember(m *member) {
 // decideWaiting determines whether a new member starts in the waiting room.
 func (r *room) decideWaiting(m, old *member, a admission, sentBack Stamp) error {
 	if r.changesGroup(m, old) {
-		m.Role, m.Can, m.attendance.Proven = old.Role, old.Can, old.Proven
+		m.Role, m.Can, m.attendance.Proven = old.Role, old.granted(), old.Proven
 		return nil
 	}
 	m.readmitted = m.attendance.Admitted && !a.isVerified()

@@ -14,6 +14,8 @@ type MeetingDecisions struct {
 	CaptionsStopped Decision[bool] `json:"captions_stopped,omitzero"`
 
 	Results Decision[*PollResults] `json:"results,omitzero"`
+
+	ScreensLimited Decision[bool] `json:"screens_limited,omitzero"`
 }
 
 // A Decision is a value with the time at which it was set. The value is never modified in place.
@@ -42,6 +44,7 @@ func (r *room) applyMeetingDecisions(by ParticipantID) {
 	r.announceActivities()
 	r.revealChat(func(*member) bool { return r.current.ChatShared.Value })
 	for _, m := range r.members.order {
+		r.applyScreenLimit(m)
 		if m.pubs > 0 {
 			r.applyMutes(m, by)
 		}

@@ -24,6 +24,9 @@ func (c Amend) Preview(p Participant) (Participant, error) {
 		p.Name = SingleLine(c.Name)
 	}
 	p.Attrs, p.Can = attrs, p.Can&^c.Remove|c.Add
+	if p.ScreenWithheld { // a service makes no presenter
+		p.Can &^= PublishScreen
+	}
 	return p, nil
 }
 

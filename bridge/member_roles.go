@@ -29,7 +29,7 @@ func (c SetRole) apply(r *room, m *member) error {
 // assignRole gives a role to all connections of t's person.
 func (r *room) assignRole(m, t *member, role Role) {
 	// A new role does not restore a permission that both the sender and the target have lost.
-	can := role.Permissions() & (m.Can | t.Can)
+	can := role.Permissions() & (m.granted() | t.granted())
 	proven := role == Moderator && (m.Proven || t.Proven)
 	at := r.stamp()
 	r.attendances.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
@@ -63,8 +63,10 @@ func (c Permit) apply(r *room, m *member) error {
 		return c.applyAs(r, actor, held)
 	case c.Add != 0 && c.Add&held == 0:
 		return Errorf(Forbidden, "a moderator has withdrawn that permission").WithReason("refusal.withdrawn")
+	case c.Add == PublishScreen && r.limitsScreen(actor, actor.Role):
+		return errScreen()
 	}
-	r.setPermissions(actor, actor.Role, actor.Can&^c.Remove|c.Add&held, ParticipantID{})
+	r.setPermissions(actor, actor.Role, actor.granted()&^c.Remove|c.Add&held, ParticipantID{})
 	return nil
 }
 
@@ -92,23 +94,32 @@ func (c Permit) applyAs(r *room, m *member, held Permissions) error {
 	case c.withdraws() && r.protectsOwner(m, t):
 		return errOwner("demoted")
 	case c.Suspend:
-		r.setPermissions(t, t.Role, t.Can&^c.Remove|c.Add, m.actorID())
+		r.setPermissions(t, t.Role, t.granted()&^c.Remove|c.Add, m.actorID())
 		return nil
 	case m.isService():
 		t.attendance.Added, t.attendance.Removed = t.attendance.Added&^c.Remove, t.attendance.Removed&^c.Add
-		r.setPermissions(t, t.Role, t.Can&^c.Remove|c.Add, m.actorID())
+		r.setPermissions(t, t.Role, t.granted()&^c.Remove|c.Add, m.actorID())
 		return nil
 	}
+	c.applyToPerson(r, m, t, added)
+	return nil
+}
+
+// applyToPerson stores a participant's decision in the attendances of t's person, and updates its connections.
+func (c Permit) applyToPerson(r *room, m, t *member, added Permissions) {
 	removed := c.Remove &^ c.Add
+	lasting := removed
+	if c.onlyEndsPresenting(r, t) {
+		lasting = 0
+	}
 	at := r.stamp()
 	r.attendances.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
 		a.Decided.Role = at
-		a.Added, a.Removed = a.Added&^removed|added, a.Removed&^added|removed
+		a.Added, a.Removed = a.Added&^removed|added, a.Removed&^added|lasting
 		if o != nil {
-			r.setPermissions(o, o.Role, o.Can&^removed|added&(o.roleLimit().Permissions()|o.extra), m.actorIDForChange(o))
+			r.setPermissions(o, o.Role, o.granted()&^lasting|added&(o.roleLimit().Permissions()|o.extra), m.actorIDForChange(o))
 		}
 	})
-	return nil
 }
 
 // actorIDForChange is actorID for a Changed event about t. It is zero if t is waiting, because t does not know m then.
@@ -120,14 +131,15 @@ func (m *member) actorIDForChange(t *member) ParticipantID {
 }
 
 // setPermissions changes a participant's role and permissions, and ends the activities that are no longer
-// permitted.
-func (r *room) setPermissions(t *member, role Role, can Permissions, by ParticipantID) {
+// permitted. It applies LimitScreens, so callers derive the permissions from Participant.granted and not from Can.
+func (r *room) setPermissions(t *member, role Role, granted Permissions, by ParticipantID) {
+	can, withheld := r.withholdScreen(t, role, granted)
 	proven := role == Moderator && t.attendance.Proven
-	if role == t.Role && can == t.Can && proven == t.Proven {
+	if role == t.Role && can == t.Can && withheld == t.ScreenWithheld && proven == t.Proven {
 		return
 	}
 	had, what := t.Can, RoleChanged
-	t.Role, t.Can, t.Proven = role, can, proven
+	t.Role, t.Can, t.ScreenWithheld, t.Proven = role, can, withheld, proven
 	r.revokeStreams(t, by)
 	if !can.Has(RaisingHand) && !t.Hand.IsZero() {
 		t.storeHand(time.Time{})

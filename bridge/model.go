@@ -105,6 +105,7 @@ const (
 	LeavesToReconnect // the client may leave with ByWish before it reconnects, so that does not end its Stay
 
 	ShowsWaitingNotices // the user can read notices in the waiting room; see MessageWaiting
+	CameraByChat        // with NoUnmuteSignal: the user can undo StopCamera with a chat command
 )
 
 // Has reports whether all of want can be shown.
@@ -167,6 +168,9 @@ type Participant struct {
 
 	// Companion confirms that the room has applied JoinRequest.Of. A node of 0.7.0 ends a companion without it.
 	Companion bool
+
+	// ScreenWithheld reports that Can lacks PublishScreen only because of LimitScreens. A breakout group does not set it.
+	ScreenWithheld bool
 }
 
 // Size limits of data from participants.
@@ -365,6 +369,7 @@ type Info struct {
 	CaptionsStopped bool    // see StopAgents
 
 	ChatSparesModerators bool // NoChat applies neither to moderators nor to private messages to them
+	ScreensLimited       bool // see LimitScreens
 }
 
 // Remaining returns how long the room has before its end, and false when it has

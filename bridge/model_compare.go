@@ -29,7 +29,8 @@ func ParticipantChanges(a, b Participant) (what ChangeMask) {
 }
 
 func sameRole(a, b Participant) bool {
-	return a.Role == b.Role && a.Can == b.Can && a.Kind == b.Kind && a.Proven == b.Proven && a.Owner == b.Owner && a.RoleCapped == b.RoleCapped
+	samePermissions := a.Can == b.Can && a.ScreenWithheld == b.ScreenWithheld
+	return a.Role == b.Role && samePermissions && a.Kind == b.Kind && a.Proven == b.Proven && a.Owner == b.Owner && a.RoleCapped == b.RoleCapped
 }
 
 func sameClient(a, b Participant) bool {
@@ -58,7 +59,7 @@ func SameSettings(a, b Info) bool {
 }
 
 func sameMeeting(a, b Info) bool {
-	sameDecisions := a.Microphones.Equal(b.Microphones) && a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
+	sameDecisions := a.Microphones.Equal(b.Microphones) && a.ScreensLimited == b.ScreensLimited && a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
 	sameAgents := slices.Equal(a.Agents, b.Agents) && a.CaptionsStopped == b.CaptionsStopped
 	return sameDecisions && sameAgents && a.PreviousEnd.Equal(b.PreviousEnd) && a.RemoteRecording == b.RemoteRecording
 }

@@ -221,6 +221,7 @@ type (
 		Source   Source // Screen only for a Federated participant, whose server is also asked to apply forced mutes
 
 		Publication PublicationID // see Mute.Publication; zero: all streams of Source
+		Stopped     bool          // StopCamera has already muted the track
 	}
 	// Invited asks a participant to move to another room.
 	Invited struct {

@@ -136,7 +136,7 @@ func (m *member) mayPublish(p Publication) error {
 	can := m.Can
 	switch {
 	case p.Source == Screen && !can.Has(PublishScreen):
-		return Errorf(Forbidden, "you are not allowed to share your screen").WithReason("refusal.screen")
+		return errScreen()
 	case p.Source == Screen:
 		return nil
 	case p.Audio != Absent && !can.Has(PublishAudio):
@@ -147,6 +147,10 @@ func (m *member) mayPublish(p Publication) error {
 		return Errorf(Forbidden, "you are not allowed to publish").WithReason("refusal.publish")
 	}
 	return nil
+}
+
+func errScreen() error {
+	return Errorf(Forbidden, "you are not allowed to share your screen").WithReason("refusal.screen")
 }
 
 // validRID reports whether s is a rid-id (RFC 8851, 10: letters, digits, "-" and

@@ -111,6 +111,9 @@ func (s *Session) Do(ctx context.Context, c Command) error {
 				}
 			}
 		})
+		if s.state.mustMuteCamera(&p.Publication) {
+			p.Publication.Video = Muted
+		}
 		c = p
 	}
 	return s.Link.Do(ctx, c)

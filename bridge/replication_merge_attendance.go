@@ -93,7 +93,7 @@ func (r *room) applyDecisions(m *member, applied PersonalDecisions) {
 		r.applyGivenName(m)
 	}
 	if d.Role > applied.Role {
-		most, can := m.roleLimit(), m.Can
+		most, can := m.roleLimit(), m.granted()
 		role := min(cmp.Or(a.Role, a.Base), most)
 		if role != m.Role {
 			can = (role.Permissions() | m.extra) &^ m.grant.Without

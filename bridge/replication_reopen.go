@@ -102,6 +102,7 @@ func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions)
 	}
 	m.Talking = false // the session that detects speech reports it again
 	r.attendances.reattach(m, was, applied, r.decided.Latest)
+	r.initScreenLimit(m)
 	r.restoreChatLimit(m)
 	r.restoreStay(m)
 	r.lock.cancelRejoin(m.ID)
@@ -114,7 +115,8 @@ func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions)
 func (r *room) republish(m *member, pubs []Publication) {
 	m = cmp.Or(r.members.byID[m.parent], m)
 	for _, p := range pubs {
-		mayPublish := m.pubs < MaxPublications && !m.waiting
+		isWithheld := p.Source == Screen && m.ScreenWithheld
+		mayPublish := m.pubs < MaxPublications && !m.waiting && !isWithheld
 		if checkStored(p) == nil && r.pubs[p.ID] == nil && mayPublish {
 			r.adoptPublication(m, &p)
 			r.publish(m, p)
@@ -218,8 +220,10 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox, applied PersonalDe
 	old := m.Participant
 	m.Participant, m.out, m.since, m.expected = c.Member.Participant, out, c.Since, false
 	m.Joined, m.Talking = old.Joined, false
+	m.ScreenWithheld = m.ScreenWithheld || old.ScreenWithheld && m.Can == old.Can // a node of 0.7.0 drops the field
 	m.maxRole, m.extra, m.admitted, m.lastSaid = c.Member.Most, c.Member.Extra, c.Member.Admitted, c.LastSaid
 	r.attendances.update(m, c.Member, applied, r.decided.Latest)
+	r.initScreenLimit(m)
 	r.restoreChatLimit(m)
 	r.restoreStay(m)
 	delete(r.deadlines.away, m)

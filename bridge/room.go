@@ -227,6 +227,7 @@ func (r *room) info() Info {
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
 	i.Agents, i.CaptionsStopped = r.agents.announced, r.current.CaptionsStopped.Value
 	i.Resumes, i.Microphones = r.resumes, r.current.Microphones.Value
+	i.ScreensLimited = r.current.ScreensLimited.Value
 	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.banned.hasRemote()
 	i.ChatShared = r.current.ChatShared.Value
 	i.OpenAddress = r.isAddressOpen()

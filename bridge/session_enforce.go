@@ -108,6 +108,9 @@ func (st *sessionState) enforceSelf(e Event) {
 		if e.Enforced {
 			st.suppressMicrophone()
 		}
+		if e.Stopped {
+			st.holdCamera()
+		}
 	case Entered:
 		st.mu.Lock()
 		st.waiting, st.call.next.Name = false, e.At.Self.Name
@@ -264,6 +267,9 @@ func (st *sessionState) reportHeard(ctx context.Context) {
 		}
 		switch c := c.(type) {
 		case SetTrack:
+			if c.Track == Video {
+				continue
+			}
 			st.updateOwnPub(c.ID, func(p *ownPublication) {
 				if p.autoMuted = c.Muted; !c.Muted && p.pub.Audio == Muted { // the dialect may publish again before the event arrives
 					p.pub.Audio = Live
@@ -297,7 +303,7 @@ func (st *sessionState) pendingReports() (say []Command) {
 		if !p.published || p.carried {
 			continue
 		}
-		say = p.appendCodecReports(say)
+		say = st.appendCameraMute(p.appendCodecReports(say), &p.pub)
 		switch audio := p.pub.Audio; {
 		case audio == Live && p.isInaudible():
 			say = append(say, SetTrack{ID: id, Track: Audio, Muted: true})

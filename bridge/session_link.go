@@ -66,7 +66,7 @@ func concernsMeeting(c Command) bool {
 	case Enter, EndAdmission, Rename, SetAttrs, ReportCaptions, Mute, SetRole, Permit, Amend, Kick, MoveTo, Transfer,
 		Debrief, LiftBans, LiftBan, Admit, SendToWaiting, OpenAddress, RecheckAccess,
 		Lock, SetSecrets, ChangeSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, ShareChat, SetMax, CloseRoom,
-		OpenBreakouts, AssignGroup, CloseBreakouts, MessageBreakouts, MessageWaiting:
+		OpenBreakouts, AssignGroup, CloseBreakouts, MessageBreakouts, MessageWaiting, LimitScreens:
 		return true
 	}
 	return false

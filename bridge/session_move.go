@@ -140,13 +140,13 @@ func (r *route) transferRequest(c Transfer) JoinRequest {
 	was := r.req.Grant
 	g := Grant{
 		Holder: was.Holder, Issuer: was.Issuer, Issued: was.Issued, Private: was.Private,
-		Role: min(was.Role, Speaker), Without: r.self.Role.Permissions() &^ r.self.Can,
+		Role: min(was.Role, Speaker), Without: r.self.Role.Permissions() &^ r.self.granted(),
 	}
 	if was.Kind != GrantPassword {
 		g.ID = was.ID
 	}
 	if c.Role != NoRole {
-		g.Kind, g.Role, g.Add = GrantServer, c.Role, was.Add&r.self.Can&Speaker.Permissions()
+		g.Kind, g.Role, g.Add = GrantServer, c.Role, was.Add&r.self.granted()&Speaker.Permissions()
 	}
 	return JoinRequest{
 		Room: c.Room, Create: c.Create, ID: c.ID, User: r.self.User, Name: r.self.Name, Attrs: r.self.Attrs, Dependent: r.self.Dependent,

@@ -45,6 +45,7 @@ type sessionState struct {
 	recordable *recordFilter // nil unless the session is a recording service
 
 	captionsInChat atomic.Bool // see ChatCaptionsOn
+	cameraHeld     atomic.Bool // see holdCamera
 
 	showsEncrypted  bool // the participant has ShowsEncrypted
 	noticedMessages bool // the notice for TopicEncrypted was passed on; used only by drain

@@ -42,7 +42,7 @@ func (d *hangDetector) lastResumed(beat time.Duration) time.Time {
 func (es *edgeStream) mayBeOutdated(request any) bool {
 	switch request.(type) {
 	case bridge.Lock, bridge.Kick, bridge.LiftBans, bridge.CloseRoom, bridge.SetConsent, bridge.Mute, bridge.SetRole, bridge.Permit,
-		bridge.RequestCaptions, bridge.StopAgents, bridge.ChangeSecrets,
+		bridge.RequestCaptions, bridge.StopAgents, bridge.ChangeSecrets, bridge.LimitScreens, bridge.StopCamera,
 		bridge.Amend, bridge.Admit, bridge.SendToWaiting, bridge.SetSecrets, bridge.SetWaitingRoom, bridge.OpenAddress, bridge.Configure,
 		bridge.DisableMicrophones, bridge.EnableMicrophones, bridge.Debrief, bridge.ShareChat, bridge.ClearChat,
 		bridge.StartPoll, bridge.Vote, bridge.StopPoll, bridge.StartTimer, bridge.StopTimer,

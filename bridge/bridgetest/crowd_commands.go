@@ -48,7 +48,7 @@ func (c *crowd) command(h *actor) bridge.Command {
 		bridge.Typing{To: to, On: on},
 		bridge.Seen{Scope: pick(c, []string{"", "g", id.String()}), At: time.Now()},
 		bridge.ClearChat{},
-		pick(c, []bridge.Command{bridge.DisableMicrophones{}, bridge.EnableMicrophones{}, bridge.ShareChat{On: on}}),
+		pick(c, []bridge.Command{bridge.DisableMicrophones{}, bridge.EnableMicrophones{}, bridge.ShareChat{On: on}, bridge.LimitScreens{On: on}}),
 		bridge.Send{To: to, Topic: pick(c, []string{"ahoy/x", "poll/x"})},
 		bridge.PutDoc{Key: pick(c, []string{"a", "b"}), Value: []byte(pick(c, []string{"", text})), IfVersion: pick(c, []uint64{0, 1, 2, bridge.AnyVersion})},
 		bridge.Lock{On: on},

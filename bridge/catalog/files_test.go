@@ -16,7 +16,7 @@ import (
 
 var (
 	placeholder = regexp.MustCompile(`\{\{\.(\w+)\}\}`)
-	chatCommand = regexp.MustCompile(`/(consent|captions|vote|broadcast)\b`)
+	chatCommand = regexp.MustCompile(`/(consent|camera|captions|vote|broadcast)\b`)
 	keyLine     = regexp.MustCompile(`(?m)^  "([^"]+)":`)
 )
 

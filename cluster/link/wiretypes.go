@@ -141,6 +141,8 @@ func meetingCommands() map[string]any {
 
 		"DisableMicrophones": bridge.DisableMicrophones{},
 		"EnableMicrophones":  bridge.EnableMicrophones{},
+		"LimitScreens":       bridge.LimitScreens{},
+		"StopCamera":         bridge.StopCamera{},
 		"Debrief":            bridge.Debrief{},
 		"MessageWaiting":     bridge.MessageWaiting{},
 		"ShareChat":          bridge.ShareChat{},

@@ -116,6 +116,7 @@ const (
 	aboutEncryption
 	aboutForcedMute
 	aboutMicrophones
+	aboutScreens
 	aboutAgents
 	noticeSubjects
 )
@@ -128,6 +129,7 @@ var endingNotices = noticeState{
 	aboutAdmission:   bridge.NewNotice("notice.federation.admitted"),
 	aboutRecording:   bridge.NewNotice("notice.federation.recordingEnded"),
 	aboutMicrophones: bridge.NewNotice("notice.microphones.enabled").AsRemote(),
+	aboutScreens:     bridge.NewNotice("notice.screens.allowed").AsRemote(),
 	aboutAgents:      bridge.NewNotice("notice.agents.gone").AsRemote(),
 }
 
@@ -168,6 +170,9 @@ func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool) (s no
 	}
 	if m.attrs[attrEncrypted] != "" {
 		s[aboutEncryption] = bridge.NewNotice("notice.federation.encrypted")
+	}
+	if m.isScreenLimited() {
+		s[aboutScreens] = bridge.NewNotice("notice.screens.limited").AsRemote()
 	}
 	if m.microphones.Disables(bridge.Participant{ID: m.id}) {
 		s[aboutMicrophones] = bridge.NewNotice("notice.microphones.disabled").AsRemote()

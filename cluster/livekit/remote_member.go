@@ -32,7 +32,8 @@ type remoteMember struct {
 	away    bool
 	talking bool
 
-	microphones *bridge.MicrophoneRule // of the local room
+	microphones    *bridge.MicrophoneRule // of the local room
+	screenWithheld bool                   // see bridge.Participant
 
 	activities, noticedActivities bridge.Activities
 
@@ -62,6 +63,11 @@ func (m *remoteMember) isInside() bool { return m.session != nil && !m.waiting }
 func (m *remoteMember) isRefused() bool { return m.refused || m.waiting }
 
 func (m *remoteMember) mayReceive() bool { return m.isInside() && m.can.Has(bridge.Subscribing) }
+
+// isScreenLimited reports whether the notice about limited screens applies. It ends only when the member may share.
+func (m *remoteMember) isScreenLimited() bool {
+	return m.screenWithheld || !m.noticed[aboutScreens].IsZero() && !m.can.Has(bridge.PublishScreen)
+}
 
 // audible reports whether the local room knows of an unmuted microphone. Until then the room drops talking
 // reports, and LiveKit may report a speaker before the unmute.
@@ -107,6 +113,7 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 	m.name, m.attrs, m.hand, m.away, m.talking, m.removed = name, attrs, false, false, false, ""
 	m.refused, m.consent, m.microphones = false, self.Consent, session.At.Room.Microphones
 	m.activities = session.At.Activities
+	m.screenWithheld = self.ScreenWithheld
 	clear(m.sent)
 	r.seated.Add(1)
 	signal(r.wake) // read the events that arrived during the join
@@ -322,7 +329,7 @@ func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 		m.activities.Apply(e)
 		signal(r.feed.changed)
 	case bridge.Entered:
-		m.activities = e.At.Activities
+		m.activities, m.screenWithheld = e.At.Activities, e.At.Self.ScreenWithheld
 		m.waiting, m.can, m.microphones = false, e.At.Self.Can, e.At.Room.Microphones
 		clear(m.cut)
 		signal(r.feed.changed)
@@ -341,7 +348,7 @@ func (r *roster) handleChanged(m *remoteMember, e bridge.Changed) {
 		r.notifyRemote(bridge.NewNotice("notice.renamed.byModerator", "name", bridge.Quote(e.P.Name)).AsRemote(), m)
 	}
 	if e.Changes&bridge.RoleChanged != 0 {
-		m.can = e.P.Can
+		m.can, m.screenWithheld = e.P.Can, e.P.ScreenWithheld
 		clear(m.cut) // a restored permission allows the ended publications again
 		signal(r.feed.changed)
 	}

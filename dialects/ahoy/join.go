@@ -188,7 +188,7 @@ func (h *connHandler) redirectIfMoved(err error) error {
 func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody, grant bridge.Principal) (*bridge.Session, error) {
 	req := bridge.JoinRequest{
 		Room: id, User: grant.User, Name: q.Name, Kind: bridge.Guest, Dialect: Name,
-		Shows:  bridge.ShowsMute | bridge.ShowsTalking | bridge.NoUnmuteSignal | bridge.NoReconnect,
+		Shows:  bridge.ShowsMute | bridge.ShowsTalking | bridge.NoUnmuteSignal | bridge.CameraByChat | bridge.NoReconnect,
 		Secret: bridge.Secret(q.Password),
 		Key:    bridge.Secret(q.AttendanceKey),
 		Grant:  bridge.Grant{Role: grant.Role, Add: grant.Add},

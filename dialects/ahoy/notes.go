@@ -78,7 +78,7 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 }
 
 func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
-	if e.Enforced {
+	if e.Enforced || e.Stopped {
 		return nil // the feed has a notice
 	}
 	m, name := ms.noteSender(e.By)

@@ -124,7 +124,7 @@ func (ms *membership) setPublisher(ctx context.Context, on *bool) error {
 		if ms.me.info().Can&publishing == 0 {
 			return nil
 		}
-		ms.restorable |= ms.me.info().Can & publishing
+		ms.restorable |= ms.me.info().Can&publishing | ms.session.WithheldPermissions()
 		return ms.permit(ctx, bridge.Permit{Target: ms.id, Remove: publishing, Suspend: true})
 	}
 	if ms.me.info().Can&publishing == 0 {
@@ -161,7 +161,7 @@ func (ms *membership) applySettings(ctx context.Context, all []rose.MediaSetting
 	for _, s := range all {
 		w := ms.wants[s.MediaType]
 		if s.Muted != nil {
-			w.muted = *s.Muted
+			w.muted, w.stopped = *s.Muted, w.stopped && *s.Muted
 		}
 		if s.Enabled != nil {
 			w.off, w.revoked = !*s.Enabled, false
@@ -174,6 +174,18 @@ func (ms *membership) applySettings(ctx context.Context, all []rose.MediaSetting
 		ms.wants[s.MediaType] = w
 	}
 	return ms.up.publish(ctx)
+}
+
+// onMuteAsked marks a camera that a moderator has stopped. The protocol has no message for a request to mute.
+func (ms *membership) onMuteAsked(ctx context.Context, e bridge.MuteAsked) error {
+	if !e.Stopped {
+		return nil
+	}
+	w := ms.wants[rose.MediaVideo]
+	w.muted, w.stopped = true, true
+	ms.wants[rose.MediaVideo] = w
+	_ = ms.up.publish(ctx) // only needed if another change has overtaken the event
+	return nil
 }
 
 // onPermissionsChanged handles a change of the party's permissions to publish. The room has already unpublished
@@ -212,7 +224,7 @@ func (ms *membership) applyModeratorChange(ctx context.Context, n moderatorChang
 	ms.restorable |= n.Lifts
 	for m, muted := range n.Muted {
 		w := ms.wants[m]
-		w.muted = muted
+		w.muted = muted || w.stopped
 		ms.wants[m] = w
 	}
 	err := ms.up.publish(ctx)

@@ -15,7 +15,6 @@ func TestEveryEvent(t *testing.T) {
 		"HandsLowered":     "no message",
 		"Quality":          "no message",
 		"Wanted":           "no message",
-		"MuteAsked":        "no message",
 		"Relocated":        "the session is lost next",
 		"Said":             "no chat",
 		"ChatCleared":      "no chat",

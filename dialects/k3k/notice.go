@@ -3,6 +3,7 @@ package k3k
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"dragoman/bridge"
 	"dragoman/dialects/notice"
@@ -10,6 +11,7 @@ import (
 
 // showNotice sends a notice as a chat line, unless the client shows the subject itself.
 func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
+	needsLabel := slices.Contains([]notice.Topic{notice.Invitation, notice.Screens, notice.Camera, notice.Closing}, n.Topic)
 	switch {
 	case ms.handler.membership != ms: // sent to the waiting room
 		return nil
@@ -21,7 +23,7 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 		return ms.sendNotice(n.Value)
 	case n.Lasting:
 		return ms.replaceMarker(n)
-	case n.Topic == notice.Invitation && !ms.queue.unpaced: // Mustang
+	case needsLabel && !ms.queue.unpaced: // Mustang
 		p := notice.NewMarker(ms.handler.conn, n.Label)
 		ms.handler.conn.After(notice.LabelTime, func(context.Context) error {
 			if ms.handler.membership != ms {

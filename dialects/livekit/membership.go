@@ -117,7 +117,9 @@ func (ms *membership) signToken() (string, error) {
 		return ms.handler.server.signCompanionToken(companionClaims{CompanionOptions: ms.handler.companionOptions, Ticket: *ms.handler.ticket, Refreshed: true})
 	}
 	grant := ms.handler.Video.Clone()
-	p := ms.me.view().permission()
+	view := ms.me.view()
+	view.can |= ms.session.WithheldPermissions()
+	p := view.permission()
 	p.Hidden = grant.Hidden != ms.me.invertsHidden() // a recorder is hidden without this grant
 	grant.UpdateFromPermission(p)
 	grant.RoomAdmin = grant.RoomAdmin && ms.self.Role == bridge.Moderator

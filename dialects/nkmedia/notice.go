@@ -36,7 +36,7 @@ func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 	switch {
 	case n.Topic == notice.Recording:
 		onResponse = ms.trackRecordingNotice(ctx, n)
-	case n.Topic == notice.Chat, n.Topic == notice.Move && ms.ownMove:
+	case n.Topic == notice.Chat, n.Topic == notice.Screens, n.Topic == notice.Move && ms.ownMove:
 		return nil
 	case n.Topic == notice.Move && w != nil && w.wantsMessages():
 		return w.sendNotice(n.Value, nil)

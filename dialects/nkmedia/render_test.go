@@ -22,7 +22,6 @@ func TestEveryEvent(t *testing.T) {
 		"ChatCleared":      "a later msglog_get returns an empty log",
 		"SeenBy":           "no message",
 		"TypingNow":        "no message",
-		"MuteAsked":        "a notice if it is enforced, and otherwise no message",
 		"PeerCandidate":    "candidates are in the SDP",
 		"PeerTrack":        "the published tracks are known from the SDP",
 		"PeerChannel":      "data channels carry nothing",

@@ -40,9 +40,10 @@ func (m *mediaSession) update(ctx context.Context, q *request) (any, error) {
 // setTracks applies the mute states in a request to the room. was holds the previous states.
 func (m *mediaSession) setTracks(ctx context.Context, q *request, was dialects.Kinds) error {
 	changes := m.mute != was || q.values.has("bitrate")
+	setsVideo := q.values.has("mute_video") && m.releaseVideo(changes, was)
 	for track, k := range map[bridge.Track]struct{ told, muted, before bool }{
 		bridge.Audio: {m.tracks[bridge.Audio] && q.values.has("mute_audio"), m.mute[bridge.Audio], was[bridge.Audio]},
-		bridge.Video: {m.tracks[bridge.Video] && q.values.has("mute_video"), m.mute[bridge.Video], was[bridge.Video]},
+		bridge.Video: {m.tracks[bridge.Video] && setsVideo, m.mute[bridge.Video], was[bridge.Video]},
 	} {
 		if !k.told {
 			continue
@@ -56,6 +57,21 @@ func (m *mediaSession) setTracks(ctx context.Context, q *request, was dialects.K
 		}
 	}
 	return nil
+}
+
+// onMuteAsked marks a camera that a moderator has stopped. The protocol has no message for a request to mute.
+func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
+	for _, m := range ms.sessions {
+		m.videoHeld = m.videoHeld || e.Stopped
+	}
+	return nil
+}
+
+// releaseVideo reports whether a request's mute_video applies. A stopped camera stays off if the client only repeats
+// that state with other changes.
+func (m *mediaSession) releaseVideo(changes bool, was dialects.Kinds) bool {
+	m.videoHeld = m.videoHeld && changes && m.mute[bridge.Video] == was[bridge.Video]
+	return !m.videoHeld
 }
 
 // updateForeign mutes or unmutes another member, if the room allows it. A member who has muted

@@ -14,6 +14,9 @@ type moderationState struct {
 	microphones  *bridge.MicrophoneRule
 	showsNoAudio bool // the latest notice says that the microphone is disabled
 	inGroup      bool
+
+	screensLimited bool
+	showsNoScreen  bool // the latest notice says that the user may not share
 }
 
 func (f *Feed) loadModeration(at bridge.Snapshot) {
@@ -24,6 +27,10 @@ func (f *Feed) loadModeration(at bridge.Snapshot) {
 	if f.microphones != nil || f.showsNoAudio {
 		f.after(0, f.updateMicrophone)
 	}
+	f.screensLimited = at.Room.ScreensLimited
+	if f.screensLimited || f.showsNoScreen {
+		f.after(0, f.updateScreen)
+	}
 }
 
 // IsMicrophoneDisabled reports whether the room's rule mutes the user, according to the observed events.
@@ -33,9 +40,12 @@ func (f *Feed) IsMicrophoneDisabled() bool { return f.microphones.Disables(f.sel
 func (f *Feed) observeModeration(ctx context.Context, e bridge.Event, oldName string) error {
 	switch e := e.(type) {
 	case bridge.RoomChanged:
-		f.microphones = e.Room.Microphones
+		f.microphones, f.screensLimited = e.Room.Microphones, e.Room.ScreensLimited
 	case bridge.SessionMoved:
 		f.microphones, f.inGroup = e.At.Room.Microphones, !e.At.Group.ID.IsZero()
+		f.screensLimited = e.At.Room.ScreensLimited
+	case bridge.MuteAsked:
+		return f.reportCamera(ctx, e)
 	case bridge.Changed:
 		if err := f.reportName(ctx, e.By, oldName); err != nil {
 			return err
@@ -43,7 +53,36 @@ func (f *Feed) observeModeration(ctx context.Context, e bridge.Event, oldName st
 	default:
 		return nil
 	}
+	if err := f.updateScreen(ctx); err != nil {
+		return err
+	}
 	return f.updateMicrophone(ctx)
+}
+
+func (f *Feed) reportCamera(ctx context.Context, e bridge.MuteAsked) error {
+	switch {
+	case !e.Stopped:
+		return nil
+	case f.self.Shows.Has(bridge.CameraByChat):
+		return f.show(ctx, brief(Camera, bridge.NewNotice("notice.camera.offUntilCommand")))
+	}
+	return f.show(ctx, brief(Camera, bridge.NewNotice("notice.camera.off")))
+}
+
+// updateScreen announces the limit in advance, because several clients do not display the refusal of a screen.
+func (f *Feed) updateScreen(ctx context.Context) error {
+	mayShare := f.self.Can.Has(bridge.PublishScreen)
+	isLimited := f.screensLimited && !mayShare && f.self.Role == bridge.Speaker
+	switch {
+	case f.waiting || f.self.Kind.Hidden():
+	case isLimited && !f.showsNoScreen:
+		f.showsNoScreen = true
+		return f.show(ctx, brief(Screens, bridge.NewNotice("notice.screens.limited")))
+	case mayShare && f.showsNoScreen:
+		f.showsNoScreen = false
+		return f.show(ctx, brief(Screens, bridge.NewNotice("notice.screens.allowed")))
+	}
+	return nil
 }
 
 // reportName notifies the user of a name that another participant has given.

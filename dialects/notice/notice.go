@@ -40,6 +40,9 @@ const (
 	Debriefing        // a moderator ends the meeting for some participants
 	Turnout           // for a moderator: some participants cannot vote
 	CutOff            // the node cannot reach a part of the meeting
+	Screens           // the limit on screens starts or stops to apply to the user
+	Camera            // a moderator has turned off the user's camera
+	Closing           // the breakout rooms end soon
 )
 
 // The sender of notices.
@@ -92,6 +95,7 @@ type Feed struct {
 	recordingState
 	moderationState
 	agentState
+	breakoutState
 }
 
 // Attach starts with a snapshot of a session that c has attached. Notices about the snapshot are shown after the
@@ -102,6 +106,7 @@ func (f *Feed) Attach(c *dialects.Conn, s *bridge.Session, at bridge.Snapshot, s
 	f.loadModeration(at)
 	f.loadAgents(at.Room)
 	f.loadActivities(at)
+	f.loadBreakouts(at.Room.Breakouts)
 }
 
 // Observe shows the notices that result from an event.
@@ -117,6 +122,7 @@ func (f *Feed) Observe(ctx context.Context, e bridge.Event) error {
 	if err := f.observeActivities(ctx, e); err != nil {
 		return err
 	}
+	f.observeBreakouts(e)
 	oldName := f.self.Name
 	if err := f.observeRecording(ctx, e); err != nil {
 		return err

@@ -25,7 +25,7 @@ func (m *meeting) sendNote(x *member, kind bridge.NoticeKind, args ...any) error
 }
 
 func (m *meeting) onMuteAsked(e bridge.MuteAsked) error {
-	if e.Enforced {
+	if e.Enforced || e.Stopped {
 		m.muted = true
 		return nil // the feed has a notice
 	}

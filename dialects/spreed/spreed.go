@@ -134,4 +134,5 @@ func (s *server) serveWebSocket(w http.ResponseWriter, r *http.Request) {
 }
 
 // shows is the set of features of Spreed clients.
-const shows = bridge.ShowsTalking | bridge.ShowsTyping | bridge.ShowsPrivateChat | bridge.NoUnmuteSignal | bridge.ConfirmsChat | bridge.AppendsChat
+const shows = bridge.ShowsTalking | bridge.ShowsTyping | bridge.ShowsPrivateChat | bridge.NoUnmuteSignal | bridge.CameraByChat |
+	bridge.ConfirmsChat | bridge.AppendsChat

@@ -34,6 +34,9 @@ var commands = map[string]func(q request) bridge.Command{
 	"lock":           func(q request) bridge.Command { return bridge.Lock{On: q.On} },
 	"waitingRoom":    func(q request) bridge.Command { return bridge.SetWaitingRoom{On: q.On} },
 	"noMicrophones":  microphonesCommand,
+	"limitScreens":   func(q request) bridge.Command { return bridge.LimitScreens{On: q.On} },
+	"allowScreen":    presenterCommand,
+	"stopCamera":     func(q request) bridge.Command { return bridge.StopCamera{Target: q.Target} },
 	"noChat":         func(q request) bridge.Command { return bridge.AllowChat{On: !q.On, SpareModerators: true} },
 	"startPoll":      startPollCommand,
 	"vote":           func(q request) bridge.Command { return bridge.Vote{Poll: q.Activity, Choices: q.Chosen} },
@@ -105,6 +108,13 @@ func consentCommand(q request) bridge.Command {
 		return bridge.SetConsent{Consent: bridge.ConsentYes}
 	}
 	return bridge.SetConsent{Consent: bridge.ConsentNo}
+}
+
+func presenterCommand(q request) bridge.Command {
+	if q.On {
+		return bridge.Permit{Target: q.Target, Add: bridge.PublishScreen}
+	}
+	return bridge.Permit{Target: q.Target, Remove: bridge.PublishScreen}
 }
 
 func breakoutsCommand(q request) bridge.Command {

@@ -130,6 +130,7 @@ type memberDoc struct {
 
 	NoPrivateChat bool `json:"noPrivateChat,omitempty"`
 	NoNotices     bool `json:"noNotices,omitempty"` // in the waiting room
+	NoScreen      bool `json:"noScreen,omitempty"`  // may not share a screen
 
 	Standing standingDoc `json:"standing,omitzero"`
 }
@@ -140,7 +141,7 @@ func memberOf(p bridge.Participant) memberDoc {
 		Hand: p.Hand, Talking: p.Talking, Quality: p.Quality, Group: p.In, NearBan: p.NearBan, Away: p.Away,
 		NoControls: p.Kind != bridge.Person && p.Kind != bridge.Guest || p.Dialect == "whip", Guest: isGuest(p),
 		Owner: p.Owner, Capped: p.RoleCapped || p.Kind == bridge.Phone, Remote: p.IsRemote(),
-		NoPrivateChat: !p.Shows.Has(bridge.ShowsPrivateChat),
+		NoPrivateChat: !p.Shows.Has(bridge.ShowsPrivateChat), NoScreen: !p.Can.Has(bridge.PublishScreen),
 	}
 }
 
@@ -186,6 +187,8 @@ type roomDoc struct {
 	Captions    captionStateDoc `json:"captions"`
 	Chat        chatRulesDoc    `json:"chat"`
 	Microphones *microphonesDoc `json:"microphones,omitempty"` // nil: enabled
+
+	ScreensLimited bool `json:"screensLimited,omitempty"`
 }
 
 type chatRulesDoc struct {
@@ -210,7 +213,7 @@ func (ms *membership) roomDoc() roomDoc {
 		Recording: r.Recording, Consent: cmp.Or(r.Consent, bridge.ConsentNotice), Ends: r.Ends, Groups: []groupDoc{}, Group: ms.group,
 		Chat: chatRulesDoc{r.NoChat, r.KeepChat, r.HidesEarlierChat, r.ChatShared, r.NoChat && r.ChatSparesModerators}, Microphones: ms.microphonesDoc(),
 	}
-	d.Captions = ms.captionStateDoc()
+	d.Captions, d.ScreensLimited = ms.captionStateDoc(), r.ScreensLimited
 	if r.Breakouts.IsOpen() {
 		d.GroupsEnd = r.Breakouts.Ends
 		d.Groups = convert(r.Breakouts.Groups, func(g bridge.Group) groupDoc { return groupDoc{g.ID, g.Name, ms.mayVisit(g.ID)} })

@@ -1,0 +1,71 @@
+package bridge
+
+import (
+	"context"
+	"slices"
+)
+
+// StopCamera mutes the camera video of a participant in the sender's room, which may be a breakout group, and sends it
+// MuteAsked.Stopped. Only that participant can unmute the video, so the command refuses a client that has no way to do
+// so. It requires MutingOthers.
+type StopCamera struct{ Target ParticipantID }
+
+func (c StopCamera) apply(r *room, m *member) error {
+	if err := m.checkPermission(MutingOthers); err != nil {
+		return err
+	}
+	t, err := r.members.find(c.Target)
+	if err != nil {
+		return err
+	}
+	isCamera := func(p *publication) bool { return p.owner == t && p.hasCameraVideo() }
+	switch {
+	case m.actsOnlyLocally(t):
+		return ErrUnproven("mute a participant on another server")
+	case !slices.ContainsFunc(r.pubOrder, isCamera):
+		return Errorf(NotFound, "there is no such stream").WithReason("refusal.noStream")
+	case t.Shows.Has(NoUnmuteSignal) && !t.Shows.Has(CameraByChat):
+		return Errorf(NotSupported, "this participant could not turn the camera on again").WithReason("refusal.cameraStaysOff")
+	}
+	r.muteOnce(t, Mute{Track: Video}, m.actorID())
+	r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: Video, Stopped: true})
+	return nil
+}
+
+func (p *Publication) hasCameraVideo() bool { return p.Source == Camera && p.Video != Absent }
+
+// holdCamera keeps the camera of a client with CameraByChat muted, although its dialect publishes it as live.
+func (st *sessionState) holdCamera() {
+	st.cameraHeld.Store(st.route.self.Shows.Has(CameraByChat | NoUnmuteSignal))
+}
+
+// mustMuteCamera reports whether a stream's video is live in spite of holdCamera.
+func (st *sessionState) mustMuteCamera(p *Publication) bool {
+	return p.Source == Camera && p.Video == Live && st.cameraHeld.Load()
+}
+
+// appendCameraMute repeats the mute if the dialect has published the stream between StopCamera and its event.
+func (st *sessionState) appendCameraMute(all []Command, p *Publication) []Command {
+	if st.mustMuteCamera(p) {
+		return append(all, SetTrack{ID: p.ID, Track: Video, Muted: true})
+	}
+	return all
+}
+
+// resumeCamera runs the chat command /camera.
+func (st *sessionState) resumeCamera(ctx context.Context, line commandLine) (Notice, error) {
+	if normalizeKeyword(line.args) != "on" {
+		return NewNotice("command.camera.usage"), nil
+	}
+	wasHeld := st.cameraHeld.Swap(false)
+	for _, p := range st.published() {
+		if !p.hasCameraVideo() {
+			continue
+		}
+		if err := st.link.Do(ctx, SetTrack{ID: p.ID, Track: Video}); err != nil {
+			st.cameraHeld.Store(wasHeld)
+			return NewNotice("command.camera.refused", "reason", err), nil
+		}
+	}
+	return NewNotice("command.camera.on"), nil
+}
