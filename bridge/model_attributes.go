@@ -14,6 +14,9 @@ const (
 	AppAttrViewers = "bridge.viewers"
 )
 
+// AppAttrFederation marks the token of a federation's RoomService calls.
+const AppAttrFederation = "bridge.federation"
+
 // The attributes of participants.
 const (
 	// AttrIdentity holds the identity that an application has given to a token holder, or to a dispatch rule's caller.

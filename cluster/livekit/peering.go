@@ -253,6 +253,7 @@ func (p *peering) isAuthenticatedModerator(who bridge.Participant) bool {
 // applyRemoteMute asks a local participant to mute a track that a LiveKit moderator has muted. This includes
 // moderators, because the track is already silent in LiveKit. A screen share has no mute request, so it is
 // force-muted. A LiveKit client is muted as by its own server: only that track, and it may unmute.
+// A camera is turned off if possible, because the puppet unmutes it only after a change of the local track.
 func (p *peering) applyRemoteMute(id bridge.PublicationID, t bridge.Track) {
 	pub, there := p.room.pubs[id]
 	force := pub.Source == bridge.Screen
@@ -265,6 +266,12 @@ func (p *peering) applyRemoteMute(id bridge.PublicationID, t bridge.Track) {
 	if pub.Description(t) != "" {
 		p.room.do(bridge.Mute{Targets: targets, Source: pub.Source, Track: t, Once: true, Publication: id})
 		return
+	}
+	if !force && t == bridge.Video {
+		err := p.room.tryCommand(bridge.StopCamera{Target: pub.Owner})
+		if err == nil {
+			return
+		}
 	}
 	p.room.do(bridge.Mute{Targets: targets, Source: pub.Source, Track: t, Force: force})
 }

@@ -33,6 +33,7 @@ type remoteMember struct {
 	talking bool
 
 	microphones    *bridge.MicrophoneRule // of the local room
+	screensLimited bool                   // likewise
 	screenWithheld bool                   // see bridge.Participant
 
 	activities, noticedActivities bridge.Activities
@@ -113,7 +114,7 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 	m.name, m.attrs, m.hand, m.away, m.talking, m.removed = name, attrs, false, false, false, ""
 	m.refused, m.consent, m.microphones = false, self.Consent, session.At.Room.Microphones
 	m.activities = session.At.Activities
-	m.screenWithheld = self.ScreenWithheld
+	m.screensLimited, m.screenWithheld = session.At.Room.ScreensLimited, self.ScreenWithheld
 	clear(m.sent)
 	r.seated.Add(1)
 	signal(r.wake) // read the events that arrived during the join
@@ -284,7 +285,9 @@ func (r *roster) handleEvent(m *remoteMember, e bridge.Event) {
 		if _, was := m.sent[e.Pub.ID]; e.Pub.Owner == m.id && was {
 			delete(m.sent, e.Pub.ID)
 			m.cut[e.Pub.ID] = true
-			if r.view.proven[bridge.ParticipantID{}] { // the event names no actor
+			// Another Dragoman would force-mute the screen beyond the end of the limit.
+			isLimited := e.Pub.Source == bridge.Screen && m.screensLimited
+			if !isLimited && r.view.proven[bridge.ParticipantID{}] { // the event names no actor
 				r.muteRemote(m, e.Pub.ID, bridge.Audio, bridge.Video)
 			}
 		}
@@ -324,12 +327,12 @@ func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 	case bridge.Admitted:
 		r.do(m, bridge.Enter{})
 	case bridge.RoomChanged:
-		m.microphones = e.Room.Microphones
+		m.microphones, m.screensLimited = e.Room.Microphones, e.Room.ScreensLimited
 	case bridge.PollChanged, bridge.TimerChanged:
 		m.activities.Apply(e)
 		signal(r.feed.changed)
 	case bridge.Entered:
-		m.activities, m.screenWithheld = e.At.Activities, e.At.Self.ScreenWithheld
+		m.activities, m.screensLimited, m.screenWithheld = e.At.Activities, e.At.Room.ScreensLimited, e.At.Self.ScreenWithheld
 		m.waiting, m.can, m.microphones = false, e.At.Self.Can, e.At.Room.Microphones
 		clear(m.cut)
 		signal(r.feed.changed)

@@ -79,7 +79,7 @@ type roomKey struct{}
 // Do implements livekit.HTTPClient.
 func (s signer) Do(r *http.Request) (*http.Response, error) {
 	remote, _ := r.Context().Value(roomKey{}).(string)
-	token, err := s.s.token(identity{grant: auth.VideoGrant{RoomAdmin: true, Room: remote}})
+	token, err := s.s.token(identity{grant: auth.VideoGrant{RoomAdmin: true, Room: remote}, attrs: map[string]string{bridge.AppAttrFederation: "true"}})
 	if err != nil {
 		return nil, err
 	}

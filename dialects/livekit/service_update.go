@@ -127,11 +127,26 @@ func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrac
 				if api.IsNative(p) { // the main room stores only forced mutes
 					return s.server.inRoomOf(ctx, x, p.ID, mute)
 				}
+				if q.GetMuted() && isRemoteCameraMute(ctx, p, pub, track) {
+					return stopCamera(ctx, x, p, mute)
+				}
 				return mute(x)
 			}
 		}
 		return bridge.Errorf(bridge.NotFound, "track is not found")
 	})
+}
+
+func isRemoteCameraMute(ctx context.Context, p bridge.Participant, pub bridge.Publication, track bridge.Track) bool {
+	return pub.Source == bridge.Camera && track == bridge.Video && !p.IsRemote() && api.IsFederationCall(ctx)
+}
+
+// stopCamera avoids a forced mute, which another site's moderator could not lift. It uses force if the room refuses.
+func stopCamera(ctx context.Context, x *bridge.Session, p bridge.Participant, force func(*bridge.Session) error) error {
+	if err := x.Do(ctx, bridge.StopCamera{Target: p.ID}); err != nil {
+		return force(x)
+	}
+	return nil
 }
 
 // setMuted mutes a track. The only unmute that it performs is to lift a force-mute of a participant that is no local

@@ -23,6 +23,11 @@ func RequireGrant(ctx context.Context, grant func(*auth.ClaimGrants) bool) error
 	return TwirpError(bridge.Errorf(bridge.Unauthenticated, "permissions denied"))
 }
 
+// IsFederationCall reports whether a call passes on the action of another site's moderator.
+func IsFederationCall(ctx context.Context) bool {
+	return RequireGrant(ctx, func(p *auth.ClaimGrants) bool { return p.Attributes[bridge.AppAttrFederation] != "" }) == nil
+}
+
 // IsAdminOf returns a check for the roomAdmin grant of a room.
 func IsAdminOf(room string) func(*auth.ClaimGrants) bool {
 	return func(p *auth.ClaimGrants) bool { return p.Video.RoomAdmin && p.Video.Room == room }
