@@ -45,7 +45,7 @@ func TestEveryCommandHasALifetime(t *testing.T) {
 		// Sessions send these.
 		"ConfirmChat HoldChat ReportCaptions ReportCodec ReportCongestion ReportGroup ReportMoveFailure ReportQuality ReportTalking ReportTraffic ReportUnplayable SyncGroup",
 		// These act once, and leave no rule.
-		"LowerHands MessageBreakouts MessageWaiting MoveTo SendCaption Transfer Unpublish",
+		"LowerHands MessageBreakouts MessageWaiting MoveTo SendCaption StopCamera Transfer Unpublish",
 		// A recording lasts as long as its recorder's session, and closing is a column.
 		"Record CloseRoom",
 		// This one announces a change that the store already has.
@@ -96,6 +96,11 @@ func guestSends(command bridge.Command) func(*lifeCell) any {
 }
 
 func guestMicrophone(c *lifeCell) any { return c.tryMicrophone(theGuest) }
+
+func (c *lifeCell) tryScreen(p lifePerson) any {
+	pub := bridge.Publication{ID: bridge.NewPublicationID(), Source: bridge.Screen, Video: bridge.Live}
+	return c.tryCommand(c.join(p), bridge.Publish{Publication: pub})
+}
 
 func chatLine(text string) bridge.Say { return bridge.Say{ID: bridge.NewMessageID(), Text: text} }
 
@@ -277,6 +282,18 @@ func enforcedActs() []lifeAct {
 				c.moderate(bridge.DisableMicrophones{Allowed: []bridge.ParticipantID{c.enter(theGuest)}})
 			},
 			observe: func(c *lifeCell) any { return c.tryMicrophone(theGuest) + " " + c.tryMicrophone(theStranger) },
+		},
+		{
+			name: "LimitScreens", lasts: forMeeting, holds: "accepted forbidden", ended: "accepted accepted",
+			do: func(c *lifeCell) {
+				c.moderate(bridge.LimitScreens{On: true}, bridge.Permit{Target: c.enter(theGuest), Add: bridge.PublishScreen})
+			},
+			observe: func(c *lifeCell) any { return fmt.Sprintf("%v %v", c.tryScreen(theGuest), c.tryScreen(theStranger)) },
+		},
+		{
+			name: "LimitScreens off", variant: true, lasts: forever, holds: "accepted",
+			do:      chairSends(bridge.LimitScreens{On: true}, bridge.LimitScreens{}),
+			observe: func(c *lifeCell) any { return c.tryScreen(theGuest) },
 		},
 		{
 			name: "StopAgents", lasts: forMeeting, holds: bridge.Forbidden, ended: "accepted",

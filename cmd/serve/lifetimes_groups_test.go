@@ -12,7 +12,7 @@ import (
 func groupActs() (acts []lifeAct) {
 	commands := []string{
 		"StartPoll", "Vote", "StopPoll", "StartTimer", "SetReady", "StopTimer", "DisableMicrophones", "EnableMicrophones",
-		"Say", "ClearChat", "PutDoc", "Mute", "SetRole", "Amend",
+		"Say", "ClearChat", "PutDoc", "Mute", "SetRole", "Amend", "LimitScreens",
 	}
 	for _, a := range lifeActs() {
 		if !slices.Contains(commands, a.command()) || a.only != "" {

@@ -19,8 +19,10 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/bridge"
 	"dragoman/dialects/admin"
 	k3k "dragoman/dialects/k3k/client"
+	"dragoman/e2e/driver"
 )
 
 // visitor is a k3k client's identity. Each has its own loopback address, so that a ban affects no other.
@@ -274,6 +276,39 @@ func TestPreviousReleaseDisablesMicrophones(t *testing.T) {
 			chairs[i].await("force_mute_disabled", r.find(chairs[1-i].name).ID)
 			r.expectMicrophoneRule("disabled")
 			expectMicrophones("after lifting the rule that came from "+from.name, true)
+		}
+	})
+}
+
+// TestPreviousReleaseAndLimitedScreens checks that the previous release refuses the rule as an owner, and obeys it as an edge.
+func TestPreviousReleaseAndLimitedScreens(t *testing.T) {
+	t.Parallel()
+	forEachOwner(t, func(r *moderatedRoom, owner, _ *node, chairs []*k3kClient) {
+		previous, current := r.nodes[0], r.nodes[1]
+		pupil := r.join(previous, employee, "join_success")
+		r.enterByLink(previous, current, dialect(r.TB, "ahoy"), r.id, "Legacy").audioState()
+		r.enterByLink(previous, current, dialect(r.TB, "livekit"), r.id, "Modern").audioState()
+		host := dialect(r.TB, driver.Page).New(driver.Options{Addr: current.ports.HTTP, Name: "Host", Invite: r.Invite})
+		r.Cleanup(host.Close)
+		r.do("the host joins", func(ctx context.Context) error { return host.Join(ctx, r.id, bridge.Speaker) })
+		chairs[0].await("joined", "Host")
+		chairs[0].act("control", "grant_moderator_role", map[string]any{"target": r.find("Host").ID})
+		r.until("the promotion", func() bool { return r.find("Host").Role == "moderator" })
+		expect := func(accepted bool, kind string, fields map[string]any) {
+			err := host.(driver.Requester).Request(r.Context(), kind, fields)
+			refusal, _ := errors.AsType[*driver.Refused](err)
+			isUnsupported := refusal != nil && refusal.Code == bridge.NotSupported.String()
+			if accepted && err != nil || !accepted && !isUnsupported {
+				r.Fatalf("%s %v: %v, want accepted: %t", kind, fields, err, accepted)
+			}
+		}
+		expect(false, "stopCamera", map[string]any{"target": r.find("Legacy").ID})
+		expect(owner == current, "stopCamera", map[string]any{"target": r.find("Modern").ID})
+		expect(owner == current, "limitScreens", map[string]any{"on": true})
+		if owner == current {
+			pupil.await("presenter_revoked", "")
+			expect(true, "limitScreens", nil)
+			pupil.await("presenter_granted", "")
 		}
 	})
 }

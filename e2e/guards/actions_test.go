@@ -237,7 +237,7 @@ func actions() []*action {
 		hasSeen, clearsChat, sends, locks, setsSecrets, describes, setsWaiting, allowsHands, allowsChat, setsMax,
 		setsEnd, records, stopsRecording, consents, endsRoom, opensGroups, closesGroups, messagesGroups, entersGroup,
 		startsPoll, votes, stopsPoll, startsTimer, stopsTimer, getsReady,
-		disablesMicrophones, enablesMicrophones, debriefs,
+		disablesMicrophones, enablesMicrophones, debriefs, limitsScreens, freesScreens, stopsCamera,
 	}
 }
 

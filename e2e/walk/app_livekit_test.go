@@ -160,7 +160,7 @@ func (l *liveKitApp) update(all []*livekit.ParticipantInfo) {
 			delete(l.people, p.Identity)
 		case old.GetSid() != p.Sid || old.GetVersion() <= p.Version:
 			audible := slices.ContainsFunc(p.Tracks, func(t *livekit.TrackInfo) bool { return t.Type == livekit.TrackType_AUDIO && !t.Muted })
-			l.others[p.Identity], l.people[p.Identity] = p, entry{p.Name, here, p.Attributes[liveKitHand] != "", audible}
+			l.others[p.Identity], l.people[p.Identity] = p, entry{p.Name, here, p.Attributes[liveKitHand] != "", audible, false}
 		}
 	}
 }

@@ -264,7 +264,7 @@ func (o *openTalk) placeOf(group string) place {
 }
 
 func (o *openTalk) setPerson(p client.Person, where place) {
-	o.people[p.ID] = entry{p.Control.Name, where, p.Control.Hand, p.Media.Video != nil && p.Media.Video.Audio}
+	o.people[p.ID] = entry{p.Control.Name, where, p.Control.Hand, p.Media.Video != nil && p.Media.Video.Audio, p.Media.Presenter}
 	if p.Control.LeftAt != nil {
 		delete(o.people, p.ID)
 	}

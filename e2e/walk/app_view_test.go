@@ -27,7 +27,7 @@ type meetingView struct {
 
 type viewMember struct {
 	ID, Name, Hand, Group string
-	Gone                  bool
+	Gone, NoScreen        bool
 }
 
 type viewStream struct {
@@ -195,7 +195,7 @@ func (v *meetingView) setMember(m viewMember, where place) {
 	switch {
 	case m.ID == v.self:
 	case !m.Gone:
-		v.people[key], v.groups[key] = entry{m.Name, where, m.Hand != "", v.isAudible(m.ID)}, m.Group
+		v.people[key], v.groups[key] = entry{m.Name, where, m.Hand != "", v.isAudible(m.ID), !m.NoScreen}, m.Group
 	case where != elsewhere || v.groups[key] == m.Group:
 		delete(v.people, key)
 	}

@@ -26,6 +26,9 @@ var cases = map[string]plan{
 	"LiveKit agrees with the room about its hand": "livekit1 | hand livekit1 | drain 0",
 	"a kick outlasts a stall":                     "k3k1 spreed1 | stall k3k1, stall spreed1, kick k3k1, kick spreed1 | join-all",
 
+	"limited screens outlast a failover": "cluster chair view1 k3k1 spreed1 | limit-screens | presenter k3k1 | open-groups 1 | crash 0 | reload spreed1 | limit-screens",
+	"LiveKit's token outlasts the limit": "livekit1 livekit2 | limit-screens | open-groups 0 | drain 0 | limit-screens",
+
 	"OpenTalk returns at the start of an outage":       "cluster waiting_room k3k1 k3k2 | reset k3k1, wait 1s, outage, roam k3k2, say host, wait 20s",
 	"OpenTalk gets a poll's live result":               "k3k1 | poll | vote host 1 | reset k3k1",
 	"LiveKit gets the lines of a failover":             "cluster livekit1 | crash 1, say host",

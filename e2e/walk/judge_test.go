@@ -41,6 +41,7 @@ func (w *walk) judge() []finding {
 			v.checkFacts(t, m)
 			v.checkPeople(t, m)
 			v.checkPoll(t, m)
+			v.checkScreen(t, m)
 			v.checkHistory(t, m)
 		}
 	}
@@ -75,7 +76,7 @@ func (v *verdict) mayBeOut(t *tab) bool {
 }
 
 func (v *verdict) checkFacts(t *tab, m member) {
-	for _, f := range []fact{roomFact, nameFact, handFact} {
+	for _, f := range []fact{roomFact, nameFact, handFact, screenFact} {
 		want, got := t.facts[f], m.facts()[f]
 		mayFall := f == handFact && got == handDown && t.joins > t.startJoins && !t.kind.can(keepingHand)
 		if want != nil && want.binding && want.value != got && !mayFall {
@@ -91,6 +92,13 @@ func (v *verdict) checkFacts(t *tab, m member) {
 	}
 }
 
+func (v *verdict) checkScreen(t *tab, m member) {
+	want := !v.room.screensLimited || t.password != ""
+	if !t.screenDecided && m.presents() != want {
+		v.report(t, "screen limit", "may share: %t, but screens are limited: %t", m.presents(), v.room.screensLimited)
+	}
+}
+
 func (v *verdict) checkPeople(t *tab, self member) {
 	got, want := map[place][]string{}, map[place][]string{}
 	for id, e := range t.people {
@@ -103,7 +111,7 @@ func (v *verdict) checkPeople(t *tab, self member) {
 		}
 	}
 	for _, m := range v.room.members {
-		e := entry{m.Name, placeFor(t, self, m), !m.Hand.IsZero(), m.audible}
+		e := entry{m.Name, placeFor(t, self, m), !m.Hand.IsZero(), m.audible, m.presents()}
 		want[e.place] = append(want[e.place], e.describeFor(t.kind))
 	}
 	for _, where := range []place{here, elsewhere, waiting} {
@@ -137,6 +145,9 @@ func (e entry) describeFor(k kind) string {
 	}
 	if e.place == here && e.audible && k.can(showingMutes) {
 		text += "+audio"
+	}
+	if e.place == here && e.presents && (k == view || k == openTalk1) {
+		text += "+presenter"
 	}
 	return text
 }

@@ -56,6 +56,8 @@ type person struct {
 	role
 	route
 	current *tab
+
+	screenDecided bool // a step has given or taken the presenter role
 }
 
 // walk plays one plan.

@@ -3,6 +3,7 @@ package walk
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,8 @@ type roomState struct {
 	groups  []bridge.Group
 	polls   map[string]*bridge.Poll // the running ones, by room
 	history []bridge.Said           // of the main room
+
+	screensLimited bool
 }
 
 type member struct {
@@ -30,6 +33,8 @@ type member struct {
 	room    string
 	audible bool
 }
+
+func (m member) presents() bool { return m.Can.Has(bridge.PublishScreen) }
 
 func (s *site) readRoom() (roomState, error) {
 	r := roomState{polls: map[string]*bridge.Poll{}}
@@ -45,7 +50,7 @@ func (s *site) readRoom() (roomState, error) {
 	}
 	r.add(mainRoom, main)
 	r.add(waitingRoom, bridge.Snapshot{Participants: main.Knocking})
-	r.history = main.Chat
+	r.history, r.screensLimited = main.Chat, main.Room.ScreensLimited
 	if main.Room.Breakouts.IsOpen() {
 		r.groups = main.Room.Breakouts.Groups
 	}
@@ -93,9 +98,10 @@ func (r *roomState) findGroup(number int) string {
 type fact string
 
 const (
-	nameFact fact = "name"
-	handFact fact = "hand"
-	roomFact fact = "room"
+	nameFact   fact = "name"
+	handFact   fact = "hand"
+	roomFact   fact = "room"
+	screenFact fact = "permission to share"
 )
 
 // Values of facts.
@@ -110,7 +116,7 @@ func (m member) facts() map[fact]string {
 	if !m.Hand.IsZero() {
 		hand = handUp + m.Hand.UTC().Format(" since 04:05.000") // the time is its place in the queue
 	}
-	return map[fact]string{nameFact: m.Name, handFact: hand, roomFact: m.room}
+	return map[fact]string{nameFact: m.Name, handFact: hand, roomFact: m.room, screenFact: strconv.FormatBool(m.presents())}
 }
 
 // expectation is the value of a fact. A request can be lost, so it binds only once the room has had the value.

@@ -34,6 +34,8 @@ var verbs = []verb{
 	{"give-name", "p", 3, step.giveName},
 	{"force-mute", "p", 1, func(s step) { s.moderateTarget("mute", object{}) }},
 	{"lower-hand", "p", 1, step.lowerHand},
+	{"limit-screens", "", 2, step.toggleScreenLimit},
+	{"presenter", "p", 2, step.togglePresenter},
 	{"poll", "", 2, step.togglePoll},
 	{"open-groups", "n", 3, step.openGroups},
 	{"assign", "pn", 3, step.assign},
@@ -220,6 +222,22 @@ func (s step) giveName() {
 func (s step) lowerHand() {
 	s.who.request(handFact, handDown)
 	s.moderateTarget("lowerHand", object{})
+}
+
+func (s step) toggleScreenLimit() {
+	for _, p := range s.persons {
+		p.current.request(screenFact, anyValue)
+	}
+	s.moderate("limitScreens", object{"on": !s.room.screensLimited})
+}
+
+func (s step) togglePresenter() {
+	if s.who.password != "" {
+		return
+	}
+	s.who.screenDecided = true
+	s.who.request(screenFact, anyValue)
+	s.moderateTarget("allowScreen", object{"on": !s.room.find(s.who.id).presents()})
 }
 
 func (s step) togglePoll() {

@@ -50,6 +50,7 @@ type entry struct {
 	name          string
 	place         place
 	hand, audible bool
+	presents      bool
 }
 
 // tab is one visit of a person, from loading the page until it ends. Like a page's scripts, its code runs under one

@@ -129,6 +129,30 @@ func TestDisabledMicrophones(t *testing.T) {
 	}
 }
 
+func TestScreensAndCamerasInABreakoutRoom(t *testing.T) {
+	inWorld(t, func(_ *testing.T, w world) {
+		host, guest := w.join(), w.join()
+		host.openGroupWith(guest)
+		guest.publish(true)
+		host.expect("", "limitScreens", fields{"on": true})
+		guest.receives("room", `"screensLimited":true`)
+		guest.receives("unpublished", `"screen":true`)
+		guest.receives("notice", "notice.screens.limited")
+		host.receives("member", `"noScreen":true`)
+		host.expect("", "allowScreen", fields{"target": guest.Self.ID, "on": true})
+		guest.receives("notice", "notice.screens.allowed")
+		guest.publish(true)
+
+		host.expect("not found", "stopCamera", guest.asTarget())
+		guest.publish(false)
+		host.expect("", "stopCamera", guest.asTarget())
+		guest.receives("muted", "video")
+		host.receives("stream", `"audio":1,"video":2`)
+		guest.expect("", "tracks", fields{"audio": bridge.Live, "video": bridge.Live})
+		host.receives("stream", `"audio":1,"video":1`)
+	})
+}
+
 func TestRenamingAGuest(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
 		host := w.join()
