@@ -64,7 +64,7 @@ func TestStopCameraNeedsAWayBack(t *testing.T) {
 		req := alex("key", "")
 		req.Shows = bridge.NoUnmuteSignal
 		s := r.admit(req)
-		r.do(s, camera(fresh(), bridge.Live, bridge.Live))
+		r.do(s, camera(bridge.NewPublicationID(), bridge.Live, bridge.Live))
 		expectCode(r.T, r.host.Do(r.Context(), bridge.StopCamera{Target: s.At.Self.ID}), bridge.NotSupported)
 	})
 }

@@ -46,12 +46,12 @@ func TestNoticesOfInvitationAndRestart(t *testing.T) {
 func TestNoticeBeforeBreakoutRoomsEnd(t *testing.T) {
 	inEachDialect(t, func(_ string, s *fixture) {
 		const text = "The breakout rooms close in a minute"
-		for _, seconds := range []time.Duration{61, 64} { // the second round replaces the first
+		for _, seconds := range []time.Duration{63, 72} { // the second round replaces the first
 			s.must(bridge.OpenBreakouts{Duration: seconds * time.Second, Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "Red"}}}})
 		}
-		<-time.After(3 * time.Second)
+		<-time.After(4 * time.Second)
 		s.expectNotice("The breakout rooms close", false)
-		<-time.After(2 * time.Second)
+		<-time.After(8 * time.Second)
 		s.expectNotice(text, true)
 		repetitions := s.countNotices(text)
 		s.must(bridge.Lock{On: true})

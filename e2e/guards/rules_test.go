@@ -93,8 +93,8 @@ func rules() []rule {
 		rule{name: "joins while microphones are disabled", before: disableMicrophones, may: allowsOnlyVideo},
 		rule{name: "while screens are limited", after: limitScreens, may: allowsScreen(false)},
 		rule{name: "joins while screens are limited", before: limitScreens, may: allowsScreen(false)},
-		rule{name: "a presenter", before: limitScreens, after: choosePresenters, may: allowsScreen(true)},
-		rule{name: "promoted while screens are limited", moderator: true, before: limitScreens, after: promote, may: allowsScreen(true)},
+		rule{name: "a presenter", before: limitScreens, after: withPresentingPeer(choosePresenters), may: allowsScreen(true)},
+		rule{name: "promoted while screens are limited", moderator: true, before: limitScreens, after: withPresentingPeer(promote), may: allowsScreen(true)},
 		rule{name: "after screens were limited", before: limitScreens, after: freeScreens, may: allowsScreen(true)},
 		rule{
 			name: "outside the audience", before: restrictAudience,

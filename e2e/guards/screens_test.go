@@ -32,6 +32,16 @@ func choosePresenters(s *fixture) {
 	}
 }
 
+// withPresentingPeer is for Spreed's rows, whose invalid SDP counts as a screen in both directions.
+func withPresentingPeer(apply func(*fixture)) func(*fixture) {
+	return func(s *fixture) {
+		apply(s)
+		if s.peer != nil {
+			s.asModerator(bridge.Permit{Target: s.pietsID, Add: bridge.PublishScreen})
+		}
+	}
+}
+
 func allowsScreen(may bool) func(*action, bridge.Permissions) (bool, bool) {
 	return func(d *action, _ bridge.Permissions) (bool, bool) { return may, d.needs == bridge.PublishScreen }
 }
@@ -61,6 +71,23 @@ func TestLimitStopsARunningScreen(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSpreedWatchesAPresenterUnderTheLimit(t *testing.T) {
+	inBubble(t, func(n *node) {
+		s := n.newFixture(dialectTables["spreed"], nil)
+		defer s.close()
+		s.joinPeer()
+		s.table.enter(s.actor)
+		withPresentingPeer(limitScreens)(s)
+		for direction, want := range map[string]bool{"recvonly": true, "sendonly": false} {
+			token := "screen-" + direction
+			spreedSay("Offer", `"To":"$piet","Type":"Offer","Offer":{"type":"offer","sdp":"`+offer(direction)+`","_token":"`+token+`","_id":0}`)(s.actor)
+			if got := s.peer.learned(token); got != want {
+				n.t.Errorf("a %s offer reaches the presenter: %t, want %t", direction, got, want)
+			}
+		}
+	})
 }
 
 // cameraControl holds a dialect's requests after a moderator has turned the camera off.
@@ -103,7 +130,9 @@ func cameraControls() map[string]cameraControl {
 
 func unmuteByAsnModerator(p *person) {
 	target := p.s.others()[0].ID
-	p.s.joinPeer()
+	p.s.peer = newPerson(p.s, "Piet")
+	p.s.peer.moderator = true
+	p.s.table.enter(p.s.peer)
 	piet, _ := p.s.findByName("Piet")
 	p.s.must(bridge.SetRole{Target: piet.ID, Role: bridge.Moderator})
 	asnDo("3504", `,"u8sPartyID":"`+target.String()+`","media":[{"eMediaType":2,"bMuted":false}]`)(p.s.peer)
