@@ -23,7 +23,7 @@ import (
 	"dragoman/dialects"
 )
 
-const starter bridge.UserID = "file:mo"
+const starter bridge.UserID = "oidc:test/mo"
 
 // world is a room with a recording that Mo has started. It is also the recorder and the mailer.
 type world struct {
@@ -223,6 +223,20 @@ func TestStarterGetsMailAfterMeeting(t *testing.T) {
 			t.Fatalf("mails: %+v", w.mails)
 		}
 		w.expect(http.StatusOK, findKey(w.mails[1].Text))
+	})
+}
+
+func TestOperatorsAddressNeedsNoVerification(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		for _, user := range []bridge.UserID{"file:jane", "callback:jane"} {
+			_, err := w.db.Accounts().LogIn(t.Context(), persist.Account{User: user, Profile: bridge.Profile{Mail: "jane@example.org"}})
+			w.ok(err)
+			w.rec.By, w.mails = user, nil
+			w.notify(recording.Complete)
+			if len(w.mails) != 1 || w.mails[0].To.Mail != "jane@example.org" {
+				t.Errorf("mails to %s: %+v", user, w.mails)
+			}
+		}
 	})
 }
 
