@@ -233,6 +233,8 @@ type Lobby struct {
 	ClientID string
 	// Client secret for client_id. Empty: a public client.
 	ClientSecret bridge.Secret
+	// Further scopes to request for client_id, if the issuer needs one to send oidc.host_claim.
+	Scopes []string
 	// Time after which a user must sign in again. Must be positive.
 	LoginLife time.Duration
 	// Interval at which a signed-in account is checked again with the identity provider. 0: never, and no refresh token is requested.
@@ -299,6 +301,11 @@ type OIDC struct {
 	// Treat email addresses as verified even without the email_verified claim. Enable this only if users cannot
 	// choose their address, because access to meetings is granted by address.
 	TrustMail bool
+	// Claim that decides which of the issuer's accounts may create rooms and meetings, such as groups or
+	// realm_access.roles. Empty: all may.
+	HostClaim string
+	// Values of host_claim, of which a host needs one. Set both or neither.
+	HostValues []string
 	// Client ID for introspection of access tokens (RFC 7662). Empty: no introspection, and access tokens must be
 	// JWTs.
 	IntrospectID string

@@ -293,9 +293,21 @@ func (p *Problems) optionalLink(key, link string) {
 	}
 }
 
+func (o OIDC) checkHostRule(p *Problems) {
+	switch {
+	case (o.HostClaim == "") != (len(o.HostValues) == 0):
+		p.addf("oidc.host_claim", "must be set together with oidc.host_values")
+	case slices.Contains(o.HostValues, ""):
+		p.addf("oidc.host_values", "has an empty value")
+	case o.HostClaim != "" && o.Issuer == "":
+		p.addf("oidc.host_claim", "requires oidc.issuer")
+	}
+}
+
 func (o OIDC) check(p *Problems) {
 	p.notNegative("oidc.skew", int64(o.Skew))
 	p.positive("oidc.timeout", int64(o.Timeout))
+	o.checkHostRule(p)
 	for i, name := range o.Required {
 		if !slices.Contains(gate.Claims(), name) {
 			p.addf(fmt.Sprintf("oidc.required[%d]", i), "%q is not one of %s", name, strings.Join(gate.Claims(), ", "))

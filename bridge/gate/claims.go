@@ -46,6 +46,7 @@ type claims struct {
 
 	kind    string // typ of the JWT header: "JWT", "at+jwt"
 	expires time.Time
+	all     claimSet // only of UserInfo and introspection
 }
 
 // stringList is a JSON string or an array of strings. Any other value is treated as absent, because issuers put

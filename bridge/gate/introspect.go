@@ -154,7 +154,7 @@ func (o *OIDC) postIntrospection(ctx context.Context, endpoint string, token bri
 		Active bool `json:"active"`
 	}
 	c = &claims{}
-	if err := errors.Join(json.Unmarshal(data, &state), json.Unmarshal(data, c)); err != nil {
+	if err := errors.Join(json.Unmarshal(data, &state), json.Unmarshal(data, c), json.Unmarshal(data, &c.all)); err != nil {
 		return nil, false, fmt.Errorf("introspection: %w", err)
 	}
 	if c.Expires > 0 {

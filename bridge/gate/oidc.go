@@ -32,6 +32,9 @@ type OIDCConfig struct {
 	Required  []string // claims that an ID token must have; nil: email, given_name, family_name, but none for a CodeClient
 	TrustMail bool     // treat email addresses as verified, regardless of email_verified
 
+	HostClaim  string   // the claim of the HostRule; empty: every account may host
+	HostValues []string // a host has one of them
+
 	// With these client credentials, the server introspects each access token (RFC 7662). Without them, access
 	// tokens must be JWTs.
 	IntrospectID     string
@@ -59,8 +62,11 @@ type OIDC struct {
 	cache           introspectionCache
 	introspectSlots chan struct{} // semaphore for introspection requests
 
-	profiles        introspectionCache // results of LoadProfile
-	profileRequests sync.Map           // the running *profileRequest by the hash of its token
+	profiles        introspectionCache // results of loadCached
+	profileRequests sync.Map           // the running *profileRequest by the hash of its key
+
+	hosts      HostRule
+	exclusions introspectionCache // the lines that the HostRule has logged
 
 	warnings rate.Sometimes
 	stats    oidcCounts
@@ -111,12 +117,14 @@ func NewOIDC(cfg OIDCConfig) (*OIDC, error) {
 	if cfg.Transport == nil {
 		cfg.Transport = http.DefaultTransport
 	}
-	return &OIDC{
+	o := &OIDC{
 		cfg:           cfg,
 		client:        &http.Client{Timeout: cfg.Timeout, Transport: limitedTransport{cfg.Transport}},
 		discoveryLock: make(chan struct{}, 1), introspectSlots: make(chan struct{}, maxIntrospections),
 		warnings: rate.Sometimes{Interval: warnInterval},
-	}, nil
+	}
+	o.hosts = newHostRule(o)
+	return o, nil
 }
 
 // Issuer implements bridge.Identity.

@@ -22,6 +22,7 @@ type CodeClient struct {
 	Issuer *OIDC
 	ID     string        // one of OIDCConfig.ClientIDs
 	Secret bridge.Secret // empty for a public client
+	Scopes []string      // requested in addition to those of the profile
 }
 
 // An AuthRequest is an authorization request.
@@ -46,6 +47,7 @@ func (q AuthRequest) deriveParameter(name string) string {
 type AuthResult struct {
 	bridge.Principal
 	RefreshToken bridge.Secret // may be empty
+	Host         HostVerdict
 	// NeedsConsent reports that the issuer supports refresh tokens, but has issued none without AuthRequest.Consent.
 	NeedsConsent bool
 	// Partial reports that UserInfo has failed, so that the profile is only that of the ID token.
@@ -73,7 +75,7 @@ const googleIssuer = "https://accounts.google.com"
 func (c CodeClient) config(d *discovered, redirectURI string) *oauth2.Config {
 	return &oauth2.Config{
 		ClientID: c.ID, ClientSecret: string(c.Secret), Endpoint: d.provider.Endpoint(), RedirectURL: redirectURI,
-		Scopes: []string{oidc.ScopeOpenID, "profile", "email"},
+		Scopes: append([]string{oidc.ScopeOpenID, "profile", "email"}, c.Scopes...),
 	}
 }
 
@@ -158,6 +160,7 @@ func (c CodeClient) readTokens(ctx context.Context, d *discovered, q AuthRequest
 	}
 	res.Principal = o.grant(claims, user)
 	res.Name = cmp.Or(res.Name, claims.Subject)
+	res.Host = o.hosts.evaluateResponse(ctx, d, user, tokens)
 	res.RefreshToken = bridge.Secret(tokens.RefreshToken)
 	res.NeedsConsent = q.Offline && !q.Consent && res.RefreshToken == "" && (d.offlineScope || d.refreshGrant)
 	return res, nil
@@ -165,10 +168,10 @@ func (c CodeClient) readTokens(ctx context.Context, d *discovered, q AuthRequest
 
 // Refresh redeems a refresh token (RFC 6749 6) and returns the next one. Only invalid_grant results in Unauthenticated:
 // the other errors concern this client or the issuer, not the account. It is a ConfirmFunc.
-func (c CodeClient) Refresh(ctx context.Context, token bridge.Secret) (bridge.Secret, error) {
+func (c CodeClient) Refresh(ctx context.Context, user bridge.UserID, token bridge.Secret) (bridge.Secret, HostVerdict, error) {
 	d, err := c.Issuer.provider(ctx)
 	if err != nil {
-		return "", err
+		return "", HostVerdict{}, err
 	}
 	cfg := c.config(d, "")
 	next, refusal, err := requestTokens(cfg, func() (*oauth2.Token, error) {
@@ -176,13 +179,13 @@ func (c CodeClient) Refresh(ctx context.Context, token bridge.Secret) (bridge.Se
 	})
 	switch {
 	case err == nil:
-		return bridge.Secret(next.RefreshToken), nil
+		return bridge.Secret(next.RefreshToken), c.Issuer.hosts.evaluateResponse(ctx, d, user, next), nil
 	case refusal == nil || refusal.ErrorCode != "invalid_grant":
-		return "", unavailable(err)
+		return "", HostVerdict{}, unavailable(err)
 	case c.hasExpired(token, refusal):
-		return "", errSignInEnded(ErrSignInExpired)
+		return "", HostVerdict{}, errSignInEnded(ErrSignInExpired)
 	}
-	return "", c.Issuer.refuse(err)
+	return "", HostVerdict{}, c.Issuer.refuse(err)
 }
 
 // hasExpired reports whether a refresh token is known to be refused for its age. OAuth has the same error for a deleted

@@ -22,14 +22,27 @@ var errNoUserInfo = errors.New("UserInfo has no profile for the token")
 // LoadProfile completes the Principal of an access token, which id has verified, from UserInfo. It returns BadRequest if a
 // required claim is missing there too. Only an OIDC has UserInfo; with any other Identity, p stays unchanged.
 func LoadProfile(ctx context.Context, id bridge.Identity, token bridge.Secret, p bridge.Principal) (bridge.Principal, error) {
+	o, ok := unwrapOIDC(id)
+	if !ok || p.Complete {
+		return p, nil
+	}
+	complete, err := o.loadCached("profile "+token, func() (bridge.Principal, error) {
+		return o.requestProfile(context.WithoutCancel(ctx), token, p) // the HTTP client has a timeout
+	})
+	return complete, withUserName(err, token)
+}
+
+func unwrapOIDC(id bridge.Identity) (*OIDC, bool) {
 	if r, ok := id.(revocableIdentity); ok {
 		id = r.Identity
 	}
 	o, ok := id.(*OIDC)
-	if !ok || p.Complete {
-		return p, nil
-	}
-	hash := sha256.Sum256([]byte(token))
+	return o, ok
+}
+
+// loadCached briefly caches the result of a lookup at the issuer.
+func (o *OIDC) loadCached(key bridge.Secret, load func() (bridge.Principal, error)) (bridge.Principal, error) {
+	hash := sha256.Sum256([]byte(key))
 	entry, _ := o.profileRequests.LoadOrStore(hash, new(profileRequest))
 	defer o.profileRequests.CompareAndDelete(hash, entry)
 	request, _ := entry.(*profileRequest)
@@ -37,14 +50,14 @@ func LoadProfile(ctx context.Context, id bridge.Identity, token bridge.Secret, p
 	defer request.Unlock()
 	result, cached := o.profiles.get(hash, time.Now())
 	if !cached {
-		result.grant, result.err = o.requestProfile(context.WithoutCancel(ctx), token, p) // the HTTP client has a timeout
+		result.grant, result.err = load()
 		result.until = time.Now().Add(validCacheTime)
 		if bridge.CodeOf(result.err) == bridge.Unavailable {
 			result.until = time.Now().Add(invalidCacheTime)
 		}
 		o.profiles.put(hash, result, time.Now())
 	}
-	return result.grant, withUserName(result.err, token)
+	return result.grant, result.err
 }
 
 // profileRequest serializes the lookups of one token, because a page sends its first requests concurrently.
@@ -83,23 +96,31 @@ func (o *OIDC) completeProfile(ctx context.Context, d *discovered, c *claims, to
 	if complete || d.provider.UserInfoEndpoint() == "" {
 		return nil
 	}
+	more, err := o.requestUserInfo(ctx, d, c.Subject, tokens)
+	if err != nil {
+		return err
+	}
+	c.addMissing(more)
+	return nil
+}
+
+func (o *OIDC) requestUserInfo(ctx context.Context, d *discovered, subject string, tokens *oauth2.Token) (*claims, error) {
 	var more claims
 	info, err := d.provider.UserInfo(oidc.ClientContext(ctx, o.client), oauth2.StaticTokenSource(tokens))
 	if err == nil {
-		err = info.Claims(&more)
+		err = errors.Join(info.Claims(&more), info.Claims(&more.all))
 	}
 	switch {
 	case err != nil:
 		text := strings.ReplaceAll(err.Error(), tokens.AccessToken, "redacted") // it quotes the status and the response
 		if strings.HasPrefix(text, "401") || strings.HasPrefix(text, "403") {
-			return fmt.Errorf("%w: %s", errNoUserInfo, text)
+			return nil, fmt.Errorf("%w: %s", errNoUserInfo, text)
 		}
-		return errors.New("UserInfo: " + text)
-	case more.Subject != c.Subject:
-		return fmt.Errorf("%w: it describes another subject", errNoUserInfo)
+		return nil, errors.New("UserInfo: " + text)
+	case more.Subject != subject:
+		return nil, fmt.Errorf("%w: it describes another subject", errNoUserInfo)
 	}
-	c.addMissing(&more)
-	return nil
+	return &more, nil
 }
 
 func (c *claims) addMissing(from *claims) {

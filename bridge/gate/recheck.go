@@ -34,13 +34,14 @@ type Leases interface {
 // A ConfirmFunc presents a credential to the source of an account, and returns the credential for the next check.
 // Unauthenticated means that the source has refused it, which revokes the sign-in unless the cause is ErrSignInExpired. Any
 // other error counts as an outage.
-type ConfirmFunc func(ctx context.Context, credential bridge.Secret) (bridge.Secret, error)
+type ConfirmFunc func(ctx context.Context, user bridge.UserID, credential bridge.Secret) (bridge.Secret, HostVerdict, error)
 
 // A Rechecker ends the sign-ins whose account an identity provider no longer accepts. It stores each
 // refresh token encrypted with SignIn.Key, so neither the database nor the cookie alone reveals it.
 type Rechecker struct {
 	Interval    time.Duration // between the checks of a sign-in that is in use; 0: no checks
 	Confirm     ConfirmFunc
+	Hosts       HostRule // the rule of Confirm's verdicts
 	Tickets     TicketStore
 	Leases      Leases
 	Revocations *Revocations
@@ -49,9 +50,10 @@ type Rechecker struct {
 
 // recheckState is the stored state of one sign-in.
 type recheckState struct {
-	Credential   string    `json:"credential"`
-	Attempted    time.Time `json:"attempted"`
-	FailingSince time.Time `json:"failing_since,omitzero"`
+	Credential   string      `json:"credential"`
+	Attempted    time.Time   `json:"attempted"`
+	FailingSince time.Time   `json:"failing_since,omitzero"`
+	Host         HostVerdict `json:"host,omitzero"`
 }
 
 func (s recheckState) hasFailedTooLong() bool {
@@ -71,7 +73,7 @@ func (r *Rechecker) Enroll(ctx context.Context, s *SignIn, credential bridge.Sec
 		return nil
 	}
 	s.Key = rand.Text()
-	return r.save(ctx, *s, recheckState{Credential: string(credential), Attempted: s.Issued})
+	return r.save(ctx, *s, recheckState{Credential: string(credential), Attempted: s.Issued, Host: s.Host})
 }
 
 // SignOut is Revocations.SignOut, and also deletes the credential.
@@ -106,6 +108,15 @@ func (r *Rechecker) Verify(ctx context.Context, s SignIn) error {
 	return nil
 }
 
+// LoadHostVerdict returns the latest verdict for a verified sign-in.
+func (r *Rechecker) LoadHostVerdict(ctx context.Context, s SignIn) (HostVerdict, error) {
+	if !r.Hosts.appliesTo(s.User) || r.Interval == 0 || s.Key == "" {
+		return s.Host, nil
+	}
+	state, err := r.load(ctx, s)
+	return state.Host, err
+}
+
 // Watch verifies a sign-in periodically until ctx ends. It is for a browser in a meeting, which sends no requests.
 func (r *Rechecker) Watch(ctx context.Context, s SignIn) {
 	for r.Interval > 0 && s.Key != "" {
@@ -120,7 +131,15 @@ func (r *Rechecker) Watch(ctx context.Context, s SignIn) {
 
 func (r *Rechecker) isDue(state recheckState) bool {
 	age := time.Since(state.Attempted)
-	return age >= r.Interval || !state.FailingSince.IsZero() && age >= recheckRetry
+	hasRule := r.Hosts.id != ""
+	switch {
+	case !state.FailingSince.IsZero():
+	case hasRule && state.Host.Rule != r.Hosts.id: // the rule has changed, or a node without it has made the last check
+		return true
+	case !hasRule || state.Host.Checked != 0:
+		return age >= r.Interval
+	}
+	return age >= min(r.Interval, recheckRetry)
 }
 
 // checkWithLease serializes the checks of all nodes: a provider may revoke a refresh token that is used twice.
@@ -155,10 +174,11 @@ func (r *Rechecker) checkWithLease(ctx context.Context, s SignIn) error {
 func (r *Rechecker) checkAccount(ctx context.Context, s SignIn, state recheckState) error {
 	limited, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
-	next, err := r.Confirm(limited, bridge.Secret(state.Credential))
+	next, verdict, err := r.Confirm(limited, s.User, bridge.Secret(state.Credential))
 	switch state.Attempted = time.Now(); {
 	case err == nil:
 		state.Credential, state.FailingSince = string(next), time.Time{}
+		state.Host = state.Host.updatedBy(verdict)
 	case errors.Is(err, ErrSignInExpired), bridge.CodeOf(err) != bridge.Unauthenticated && state.hasFailedTooLong():
 		r.Log.Info("sign-in expired: the refresh token is too old, or could not be checked for an hour", "user", string(s.User), "err", err)
 		return errSignInEnded(errors.Join(ErrSignInExpired, r.DeleteCredential(ctx, s)))

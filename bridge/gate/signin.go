@@ -33,6 +33,8 @@ type SignIn struct {
 	Key string `json:"key,omitempty"`
 	// First is the GrantID of the same user's previous sign-in in this browser. It may be empty.
 	First bridge.GrantID `json:"first,omitempty"`
+	// Host is the verdict at the time of the sign-in; see Rechecker.LoadHostVerdict.
+	Host HostVerdict `json:"host,omitzero"`
 }
 
 // NewSignIn returns a sign-in with a random ID. issued must precede the check of the credential, so that a concurrent

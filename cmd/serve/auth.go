@@ -46,6 +46,7 @@ func newOIDC(cfg config.Config, log *slog.Logger) (*gate.OIDC, error) {
 	}
 	return gate.NewOIDC(gate.OIDCConfig{
 		Issuer: o.Issuer, Name: o.Name, ClientIDs: o.ClientIDs, Audience: o.Audience, Required: required, TrustMail: o.TrustMail,
+		HostClaim: o.HostClaim, HostValues: o.HostValues,
 		IntrospectID: o.IntrospectID, IntrospectSecret: o.IntrospectSecret, Skew: o.Skew, Timeout: o.Timeout, Log: log,
 	})
 }

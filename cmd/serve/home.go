@@ -32,7 +32,7 @@ func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 		return nil, err
 	}
 	if issuer, ok := s.auth.login.(*gate.OIDC); ok && l.SignIn && l.ClientID != "" {
-		c.OIDC = &gate.CodeClient{Issuer: issuer, ID: l.ClientID, Secret: l.ClientSecret}
+		c.OIDC = &gate.CodeClient{Issuer: issuer, ID: l.ClientID, Secret: l.ClientSecret, Scopes: l.Scopes}
 	}
 	if _, ok := c.Passwords.(*gate.Callback); ok && c.OIDC == nil { // a stored refresh token looks like a password
 		s.life.spawn(s.erasePasswords)

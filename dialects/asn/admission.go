@@ -125,7 +125,8 @@ func (c Claims) grantsModerator(in conference) bool {
 // mayCreate reports whether a token may create an unscheduled conference. claims is nil without a token. The third
 // party allocates conferences on its own platform, so its token may create the one that it is bound to.
 func (srv *server) mayCreate(claims *Claims) bool {
-	return srv.cfg.Adhoc && claims != nil && (claims.Conference == "" || claims.isThirdParty())
+	isHost := claims != nil && srv.checkHost(*claims) == nil
+	return srv.cfg.Adhoc && isHost && (claims.Conference == "" || claims.isThirdParty())
 }
 
 // secretFor returns the room password that a moderator or an invited account is entitled to, or "". The third

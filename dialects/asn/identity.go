@@ -27,6 +27,8 @@ type account struct {
 
 	AuthTime int64 `json:"auth_time_ms,omitempty"` // Unix milliseconds of the login
 	Expires  int64 `json:"exp,omitempty"`          // Unix seconds at which the presented token expires; 0: no token
+
+	Host gate.HostVerdict `json:"host,omitzero"`
 }
 
 func (a account) known() bool { return a.User != "" }
@@ -42,11 +44,11 @@ func (a account) person() schedule.Person {
 }
 
 func (c Claims) account() account {
-	return account{User: c.User, Login: c.Login, Name: c.Name, Mail: c.Mail, AuthTime: cmp.Or(c.AuthTime, c.Issued*1000), Expires: c.Expires}
+	return account{User: c.User, Login: c.Login, Name: c.Name, Mail: c.Mail, AuthTime: cmp.Or(c.AuthTime, c.Issued*1000), Expires: c.Expires, Host: c.Host}
 }
 
 func (a account) claims() Claims {
-	return Claims{User: a.User, Login: a.Login, Name: a.Name, Mail: a.Mail, AuthTime: a.AuthTime, Expires: a.Expires}
+	return Claims{User: a.User, Login: a.Login, Name: a.Name, Mail: a.Mail, AuthTime: a.AuthTime, Expires: a.Expires, Host: a.Host}
 }
 
 // passwordAccount returns the account of a password login. If no verified mail address is known and the login name
@@ -117,7 +119,14 @@ func (srv *server) authenticateIDToken(ctx context.Context, token bridge.Secret)
 	if err != nil {
 		return account{}, err
 	}
-	return issuerAccount(g, at), nil
+	a := issuerAccount(g, at)
+	a.Host = gate.HostRuleOf(srv.env.Login).EvaluateIDToken(g.User, token)
+	return a, nil
+}
+
+// checkHost returns Forbidden if a user may not create conferences.
+func (srv *server) checkHost(c Claims) error {
+	return gate.HostRuleOf(srv.env.Login).Check(c.User, c.Host)
 }
 
 // authenticateHeader verifies the Authorization header. Without the header the caller is a guest (PROTOCOL.md

@@ -104,6 +104,9 @@ func outcomeWithMail(value rose.Value, missed *[]string, saved schedule.Result) 
 func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) (outcome, error) {
 	claims, err := c.requireUser(ctx, a.Token)
 	if err == nil {
+		err = c.server.checkHost(claims)
+	}
+	if err == nil {
 		err = rose.Check(a)
 	}
 	if err != nil {

@@ -30,6 +30,8 @@ type Claims struct {
 	Issuer     string        `json:"iss"`
 	Issued     int64         `json:"iat"` // seconds
 	Expires    int64         `json:"exp"` // seconds
+
+	Host gate.HostVerdict `json:"host,omitzero"` // of the login; renewal keeps it
 }
 
 // grant returns the grant of a token that the operator or the third party has bound to a conference. Any other token is

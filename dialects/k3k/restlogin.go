@@ -80,6 +80,16 @@ func (srv *server) loginByAccessToken(r *http.Request, grant bridge.Principal, s
 	return persist.Account{}, &restError{http.StatusUnauthorized, "unknown_sub", "log in first"}
 }
 
+// requireHost refuses the accounts that may not create rooms and events.
+func requireHost(do func(*server, *request) (reply, error)) func(*server, *request) (reply, error) {
+	return func(srv *server, r *request) (reply, error) {
+		if err := gate.HostRuleOf(srv.env.Login).CheckAccessToken(r.ctx(), r.me.User, bridge.Secret(bearer(r.Request))); err != nil {
+			return reply{}, err
+		}
+		return do(srv, r)
+	}
+}
+
 // upsertAccount creates or updates a user's account. Only a new account gets attrs. It is also called for access
 // tokens, because some clients skip auth/login.
 func (srv *server) upsertAccount(ctx context.Context, grant bridge.Principal, attrs map[string]string) (persist.Account, error) {

@@ -99,3 +99,29 @@ func TestRealProvider(t *testing.T) {
 		})
 	}
 }
+
+// The provider has the claim only in UserInfo, and only with its scope.
+func TestHostClaimAtRealProvider(t *testing.T) {
+	s := newSite(t)
+	listen := vacant.Addr(t)
+	issuer := s.startRealProvider("http://" + listen)
+	n := s.start(checkAlways, func(c *config.Config) {
+		c.HTTP.Listen, c.OIDC.Issuer, c.OIDC.ClientIDs = listen, issuer, []string{"refreshing"}
+		c.OIDC.HostClaim, c.OIDC.HostValues = "groups", []string{"teachers"}
+		c.Lobby.ClientID, c.Lobby.ClientSecret, c.Lobby.Scopes = "refreshing", "secret", []string{"groups"}
+	})
+	teacher, pupil := s.newClient(n), s.newClient(n)
+	teacher.signOn("teacher", "login consent consent")
+	pupil.signOn("pupil", "login consent consent")
+	teacher.expectHost(true)
+	pupil.expectHost(false)
+
+	room := teacher.do(200, "POST", "rooms", object{"title": "German", "waits": "nobody"})
+	running := teacher.join(true, "room", room.Room)
+	pupil.join(true, "invite", teacher.address("POST", room, nil))
+	s.contains(running.await("member"), `"as":"pupil@example.org"`)
+
+	teacher.readPage(teacher.http.PostForm(issuer+"/demote", nil))
+	teacher.expectHost(false)
+	running.request(true, object{"type": "lock", "on": true})
+}

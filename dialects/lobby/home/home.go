@@ -45,7 +45,7 @@ type Config struct {
 	Limiter         bridge.LoginLimiter // may be nil
 	Budget          *bridge.Quota       // of sign-ins, and of new rooms and links; may be nil
 	LoginLife       time.Duration
-	Recheck         gate.Rechecker  // New sets its Confirm
+	Recheck         gate.Rechecker  // New sets its Confirm and Hosts
 	Limits          schedule.Limits // requires ListUnscheduled; New sets Budget and Refused
 	Room            bridge.Settings // Max, MaxBitrate and Limit of new rooms
 }
@@ -79,6 +79,7 @@ func New(cfg Config) *Server {
 	s.cfg.Room.KeepChat = keptChat
 	if cfg.OIDC != nil {
 		s.cfg.Recheck.Confirm = cfg.OIDC.Refresh
+		s.cfg.Recheck.Hosts = gate.HostRuleOf(cfg.OIDC.Issuer)
 	}
 	if public := cfg.Env.Outside.Public; public != nil { // a proxy may change the Host header
 		_ = s.origins.AddTrustedOrigin(public.Scheme + "://" + strings.ToLower(public.Host)) // the configuration is validated
@@ -121,7 +122,7 @@ func (s *Server) routes() *http.ServeMux {
 		"DELETE session": s.signOut,
 
 		"GET rooms":           s.requireUser(s.listRooms),
-		"POST rooms":          s.requireUser(s.createRoom),
+		"POST rooms":          s.requireCreator(s.createRoom),
 		"PUT rooms/{room}":    s.requireUser(s.changeRoom),
 		"DELETE rooms/{room}": s.requireUser(s.deleteRoom),
 
@@ -134,15 +135,15 @@ func (s *Server) routes() *http.ServeMux {
 		"DELETE rooms/{room}/links/{link}": s.requireUser(s.revokeLink),
 
 		"GET meetings":              s.requireUser(s.listMeetings),
-		"POST meetings":             s.requireUser(s.createMeeting),
+		"POST meetings":             s.requireCreator(s.createMeeting),
 		"GET meetings/{meeting}":    s.requireUser(s.getMeeting),
 		"PUT meetings/{meeting}":    s.requireUser(s.changeMeeting),
 		"DELETE meetings/{meeting}": s.requireUser(s.cancelMeeting),
 
 		// The page uses these aliases.
-		"POST v2/rooms":             s.requireUser(s.createRoom),
+		"POST v2/rooms":             s.requireCreator(s.createRoom),
 		"PUT v2/rooms/{room}":       s.requireUser(s.changeRoom),
-		"POST v2/meetings":          s.requireUser(s.createMeeting),
+		"POST v2/meetings":          s.requireCreator(s.createMeeting),
 		"PUT v2/meetings/{meeting}": s.requireUser(s.changeMeeting),
 
 		"GET meetings/{meeting}/calendar":        s.requireUser(s.downloadCalendar),

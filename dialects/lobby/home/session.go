@@ -179,11 +179,26 @@ func (s *Server) requireUser(e endpoint) endpoint {
 	}
 }
 
+// requireCreator is requireUser for an endpoint that creates a room or a meeting.
+func (s *Server) requireCreator(e endpoint) endpoint {
+	return s.requireUser(func(ctx context.Context, r *request) (any, error) {
+		verdict, err := s.cfg.Recheck.LoadHostVerdict(ctx, r.user.SignIn)
+		if err != nil {
+			return nil, err
+		}
+		if err := s.cfg.Recheck.Hosts.Check(r.user.User, verdict); err != nil {
+			return nil, err
+		}
+		return e(ctx, r)
+	})
+}
+
 // userDoc describes the user, and the features that the node offers to users.
 type userDoc struct {
-	Name       string `json:"name"`
-	SendsMail  bool   `json:"sends_mail"`
-	Recordings bool   `json:"recordings"`
+	Name        string `json:"name"`
+	SendsMail   bool   `json:"sends_mail"`
+	Recordings  bool   `json:"recordings"`
+	AttendsOnly bool   `json:"attends_only,omitempty"`
 }
 
 func (s *Server) getSession(ctx context.Context, r *request) (any, error) {
@@ -197,7 +212,8 @@ func (s *Server) getSession(ctx context.Context, r *request) (any, error) {
 		return doc, nil
 	}
 	s.erasePassword(ctx, r, u)
-	doc.User = &userDoc{u.Name, s.env.Mail != nil, s.env.Recorder != nil}
+	verdict, _ := s.cfg.Recheck.LoadHostVerdict(ctx, u.SignIn) // requireCreator reports a failure
+	doc.User = &userDoc{u.Name, s.env.Mail != nil, s.env.Recorder != nil, s.cfg.Recheck.Hosts.Excludes(verdict)}
 	return doc, err
 }
 

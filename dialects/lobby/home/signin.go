@@ -61,6 +61,7 @@ func (s *Server) signIn(ctx context.Context, r *request, res gate.AuthResult, is
 		return err
 	}
 	r.user.SignIn = gate.NewSignIn(res.User, issued, s.cfg.LoginLife)
+	r.user.Host = res.Host
 	if was, err := s.readSession(r.Request); err == nil && was.User == res.User {
 		r.user.First = was.GrantID()
 	}

@@ -23,28 +23,31 @@ function storeReturn(url) {
 
 export const findUserName = async () => (await callHome("session"))?.user?.name ?? "";
 
-let wasSignedIn = false;
+/** @param {{attends_only?: boolean} | null} [user] */
+export const mayHost = (user) => !!user && !user.attends_only;
 
-/** @returns {Promise<string | undefined>} the name of the signed-in user */
+let wasHost = false;
+
+/** @returns {Promise<{name: string, attends_only?: boolean} | undefined>} the signed-in user */
 export async function showHomeLink() {
   storeReturn("");
   const session = await callHome("session");
-  wasSignedIn = !!session?.user;
+  wasHost = mayHost(session?.user);
   byId("home").setAttribute("href", "lobby/home/");
   byId("home").hidden = !session?.password && !session?.oidc;
   byId("home").textContent = text(session?.user ? "entrance.home" : "entrance.signIn");
-  return session?.user?.name;
+  return session?.user ?? undefined;
 }
 
 /**
  * Stores a room for the signed-in user, as Start a meeting on the home page does. A failure must not turn a host into a guest,
  * so it throws.
- * @returns {Promise<{room: string, name: string} | undefined>} undefined for a guest
+ * @returns {Promise<{room: string, name: string} | undefined>} undefined for a guest, and for an account that may not host
  */
 export async function storeRoom() {
   const session = await callHome("session");
-  if (!session?.user && wasSignedIn) throw new Error(text(session ? "entrance.signedOut" : "refused.unavailable"));
-  if (!session?.user) return undefined;
+  if (!session?.user && wasHost) throw new Error(text(session ? "entrance.signedOut" : "refused.unavailable"));
+  if (!wasHost && !mayHost(session?.user)) return undefined;
   const { name } = session.user, body = JSON.stringify({ title: text("entrance.startTitle", { name }), waiting_room: true });
   const saved = await fetch("lobby/home/api/rooms", { method: "POST", body }).then((r) => r.json()).catch(() => {});
   if (!saved?.room) throw new Error(saved?.error ? text("refused.other", { reason: saved.error }) : text("server.unreachable"));

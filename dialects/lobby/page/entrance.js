@@ -1,6 +1,6 @@
 // The form at the entrance: who, where, in which dialect.
 
-import { findUserName, offerSignIn, showHomeLink, storeRoom } from "./account.js";
+import { findUserName, mayHost, offerSignIn, showHomeLink, storeRoom } from "./account.js";
 import { ownURL, showAddress, storeOwnName } from "./address.js";
 import { Attendance, restoreDevices } from "./attendance.js";
 import { $, el } from "./dom.js";
@@ -25,14 +25,14 @@ const attendanceOf = (link) => new Attendance(link, site.developer ? $("name").v
 
 // fill asks the server what there is to choose from. It reports whether a link has led to a room that the user can join.
 export async function fill(params) {
-  const last = loadPreferences(STORAGE), userName = showHomeLink();
+  const last = loadPreferences(STORAGE), user = showHomeLink();
   try {
     server = await (await fetch("lobby/server.json")).json();
   } catch {
     throw new Error(tr("entrance.noServer"));
   }
   showSite(params);
-  if (!site.developer && !linked(ownURL()) && (server.creates || await userName !== undefined)) offerStart();
+  if (!site.developer && !linked(ownURL()) && (server.creates || mayHost(await user))) offerStart();
   $("password").value = new URLSearchParams(location.hash.slice(1)).get("code") ?? "";
   requested = params.get("dialect") || "";
   $("rooms").replaceChildren(...server.rooms.map((r) => el("option", { value: r })));
@@ -40,6 +40,7 @@ export async function fill(params) {
   // The server recognizes a room's creator by the name.
   const generated = params.has("room") && attendanceOf({ room: params.get("room") }).state.generatedName || "";
   $("name").value = params.get("name") ?? (last.name || generated);
+  user.then((u) => { if (u?.attends_only) $("name").value ||= u.name; });
   restoreDevices(params, () => attendanceOf(linked(ownURL()) || { room: $("room").value.trim() }));
   $("name").onchange = () => {
     storePreferences(STORAGE, { name: $("name").value.trim() });

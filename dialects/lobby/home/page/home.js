@@ -46,6 +46,8 @@ function showUser(current) {
   byId("sign-in").hidden = user !== nobody;
   byId("overview").hidden = byId("account").hidden = user === nobody;
   byId("user-name").textContent = user.name;
+  for (const id of ["start", "schedule", "new-room"]) byId(id).hidden = !!user.attends_only;
+  byId("attends-only").hidden = !user.attends_only;
   byId("recordings-card").hidden = !user.recordings;
   byId("invitees-hint").textContent = text(user.sends_mail ? "form.mailHint" : "form.noMailHint");
   byId(user === nobody ? "user" : "headline").focus();
