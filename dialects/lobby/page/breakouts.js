@@ -1,5 +1,6 @@
 // Breakout rooms: the dialog that opens them, their list under People, and the notices of a move.
 
+import { Clock, measureClockOffset } from "./clock.js";
 import { button, byId, coalesce, create, dialogById, inputById, keepFocus, labelledIcon } from "./elements.js";
 import { hideBanner, notify, showBanner, showStatus } from "./notices.js";
 import { openPanel } from "./tabs.js";
@@ -39,6 +40,7 @@ export class Breakouts {
   /** @type {BreakoutState | null} */
   #state = null;
   #timer = 0;
+  #clock = new Clock(byId("group-clock"));
   /** @type {Map<string, HTMLSelectElement>} the planned room of each participant */
   #plan = new Map();
 
@@ -81,11 +83,19 @@ export class Breakouts {
     byId("group").hidden = false;
     byId("group-name").textContent = this.#nameOf(current);
     byId("breakout-until").textContent = until;
+    if (expires) this.#startCountdown(Date.parse(expires));
     const action = current ? button(text("breakout.return"), () => this.#visit(null)) : button(text("meeting.show"), showList);
     notify("breakout", `${where} ${until}`, { symbol: "rooms", actions: [action] });
   }
 
+  /** @param {number} end on the server's clock, in ms since the epoch */
+  async #startCountdown(end) {
+    const state = this.#state, offset = await measureClockOffset();
+    if (state === this.#state) this.#clock.start(end - offset - Date.now());
+  }
+
   reset() {
+    this.#clock.stop();
     clearTimeout(this.#timer);
     this.#state = null;
     byId("group").hidden = true;

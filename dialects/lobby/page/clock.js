@@ -1,10 +1,20 @@
 // A time that counts down or up.
 
+const DATE_PRECISION = 1000; // ms
+
 /** @param {number} seconds */
 export function formatClock(seconds) {
   const pad = (/** @type {number} */ n) => String(n).padStart(2, "0");
   const hours = Math.floor(seconds / 3600), minutes = Math.floor(seconds / 60) % 60;
   return `${hours ? `${hours}:${pad(minutes)}` : minutes}:${pad(seconds % 60)}`;
+}
+
+/** Returns the ms by which the server's clock is ahead of the device's; 0 if they agree or the request fails. */
+export async function measureClockOffset() {
+  const sent = Date.now(), response = await fetch("lobby/server.json", { method: "HEAD", cache: "no-store" }).catch(() => {});
+  const date = Date.parse(response?.headers.get("Date") ?? ""), received = Date.now();
+  const differs = date > received || date + DATE_PRECISION < sent;
+  return differs ? date + DATE_PRECISION / 2 - (sent + received) / 2 : 0;
 }
 
 export class Clock {

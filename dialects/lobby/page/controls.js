@@ -48,7 +48,7 @@ export class Controls {
       byId("with-" + kind).onchange = () => this.#applySwitch(kind);
     }
     byId("try").onclick = () => this.openDevices();
-    byId("share").onclick = () => session.run((c) => (isPressed("share") ? c.unshare() : this.#pickScreen()));
+    byId("share").onclick = () => session.run((c) => this.#toggleScreen(c));
     byId("hand").onclick = () => session.run((c) => c.raiseHand(!isPressed("hand")));
     addEventListener("keydown", pressShortcut);
   }
@@ -90,8 +90,10 @@ export class Controls {
   /** Shows only the buttons that the dialect, the user's role and the browser offer. */
   showButtons() {
     const can = this.#session.client()?.can ?? {}, share = /** @type {HTMLButtonElement} */ (byId("share"));
+    const isOffered = can.screen || this.#session.client()?.room?.screensLimited; // a press then explains the limit
     keepFocus(() => {
-      share.hidden = share.disabled = !can.screen || !navigator.mediaDevices?.getDisplayMedia;
+      share.hidden = share.disabled = !isOffered || !navigator.mediaDevices?.getDisplayMedia;
+      share.ariaDisabled = String(!can.screen);
       byId("hand").hidden = !can.hand;
       byId("rename").hidden = !can.rename;
     });
@@ -162,6 +164,12 @@ export class Controls {
     if (!screen) return this.#stage.remove(OWN_SCREEN);
     this.#stage.change({ id: OWN_SCREEN, name: text("tile.ownScreen"), self: true, screen: true });
     this.#stage.media(OWN_SCREEN, screen);
+  }
+
+  /** @param {import("./types.js").Client} client */
+  #toggleScreen(client) {
+    if (isPressed("share")) return client.unshare();
+    return client.can.screen ? this.#pickScreen() : showStatus(text("screens.needsPermission"));
   }
 
   async #pickScreen() {

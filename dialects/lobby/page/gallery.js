@@ -28,6 +28,12 @@ function markSpeaker(shown, main) {
   for (const p of shown) p.tile.classList.toggle("speaker", p === (main ?? latest));
 }
 
+/**
+ * Returns the screen to show large: the latest running one of a moderator, or else the latest one.
+ * @param {Person[]} screens
+ */
+export const chooseScreen = (screens) => screens.findLast((p) => p.moderator && !p.dark && !p.away) ?? screens.at(-1);
+
 export class Gallery {
   /** Whether layers follow the size of the tiles, and video pauses in a background tab. */
   adaptive = true;
@@ -101,7 +107,7 @@ export class Gallery {
 
   #chooseMain() {
     const others = this.#order.filter((p) => !p.self);
-    const chosen = this.#order.find((p) => p.id === this.pinned) ?? others.findLast((p) => p.screen && !this.#dismissed.has(p));
+    const chosen = this.#order.find((p) => p.id === this.pinned) ?? chooseScreen(others.filter((p) => p.screen && !this.#dismissed.has(p)));
     if (chosen || !this.#speakerView) return chosen;
     if (this.#main?.talking && others.includes(this.#main)) return this.#main;
     return others.find((p) => p.talking) ?? others.toSorted((a, b) => b.spoke - a.spoke)[0] ?? this.#order[0];

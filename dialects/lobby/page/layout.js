@@ -158,20 +158,23 @@ export function measureOverlap(a, b) {
 }
 
 /**
- * Returns the corner of the box in which a notice covers the least of the speaker, and then of the other cameras. It
- * returns undefined if the box is too small, so that more than an edge of the speaker would be covered.
+ * Returns the place at a side of the box in which a notice covers no name, the least of the speaker, and then of the
+ * other cameras. It returns undefined if the box is too small, so that a name or more than an edge of the speaker would be covered.
  * @param {Size} notice
  * @param {Rect} box
  * @param {{rect: Rect, speaker: boolean, camera: boolean}[]} tiles
+ * @param {Rect[]} [names]
  * @returns {Rect | undefined}
  */
-export function placeToast({ width, height }, box, tiles) {
-  const corners = [box.top + box.height - height - GAP, box.top + GAP].flatMap((top) => (
+export function placeToast({ width, height }, box, tiles, names = []) {
+  const aboveNames = names.map((name) => name.top - height - GAP / 2).filter((top) => top >= box.top).sort((a, b) => b - a);
+  const places = [box.top + box.height - height - GAP, box.top + GAP, ...new Set(aboveNames)].flatMap((top) => (
     [box.left + GAP, box.left + box.width - width - GAP].map((left) => ({ left, top, width, height }))));
-  /** @type {(corner: Rect, kind: "speaker" | "camera") => number} in percent of a tile */
-  const covered = (corner, kind) => Math.ceil(100 * sum(tiles.filter((t) => t[kind]).map(({ rect }) => (
-    measureOverlap(corner, rect) / Math.max(1, rect.width * rect.height)))));
-  const [best] = corners.sort((a, b) => covered(a, "speaker") - covered(b, "speaker") || covered(a, "camera") - covered(b, "camera"));
+  /** @type {(place: Rect, kind: "speaker" | "camera") => number} in percent of a tile */
+  const covered = (place, kind) => Math.ceil(100 * sum(tiles.filter((t) => t[kind]).map(({ rect }) => (
+    measureOverlap(place, rect) / Math.max(1, rect.width * rect.height)))));
+  const free = places.filter((place) => covered(place, "speaker") <= 12 && names.every((name) => measureOverlap(place, name) === 0));
+  const [best] = free.sort((a, b) => covered(a, "speaker") - covered(b, "speaker") || covered(a, "camera") - covered(b, "camera"));
   const fits = box.width >= NARROW / 2 && box.height >= 3 * height;
-  return fits && covered(best, "speaker") <= 12 ? best : undefined;
+  return fits ? best : undefined;
 }

@@ -2,6 +2,7 @@
 
 import { Downlink } from "./downlink.js";
 import { hasWebRTC, kinds } from "./localmedia.js";
+import { refusals } from "./refusals.js";
 import { describeRoomChange } from "./roomchanges.js";
 import { RoomView } from "./roomview.js";
 import { endings } from "./sessionevents.js";
@@ -16,18 +17,6 @@ import { Emitter, Trouble, randomHex } from "./wire.js";
 const RECONNECT_TIME = 15 * 60000; // ms
 const MAX_MISSING = 8; // attempts in which a room may be missing, because its creator reopens it after a restart without a store
 const MAX_READ = 2000; // IDs of chat messages; more than a room stores
-
-/** @type {Record<string, [string, import("./texts.js").TextKey]>} the page's code and text for a refused join */
-const refusals = {
-  "unauthenticated": ["password", "refused.needsPassword"],
-  "wrong secret": ["password", "refused.password"],
-  "not found": ["missing", "refused.missing"],
-  "room locked": ["locked", "refused.locked"],
-  "room full": ["full", "refused.full"],
-  "banned": ["banned", "refused.banned"],
-  "closed": ["unreachable", "refused.unavailable"],
-  "unavailable": ["unreachable", "refused.unavailable"],
-};
 
 export class Client extends Emitter {
   dialect = "lobby";
@@ -239,7 +228,7 @@ export class Client extends Emitter {
       screen, whisper, kick, admit, ban: kick, hand: hand && room.hands, muteOthers: mute, lowerHands: mute, lock: manage, promote: manage,
       waitingRoom: manage && !room.waits, breakouts: manage, end: manage, record: room.recording ? manage : record && this.#recorder, screenAudio: true, idleUplink: true,
       rename: true, renameGuests: manage, manageChat: manage, microphones: mute, activities: manage, listBans: bans, waits: manage && !!room.waits,
-      messageWaiting: this.#self.can.messageWaiting,
+      messageWaiting: this.#self.can.messageWaiting, limitScreens: manage, stopCamera: mute,
     };
     this.#adoptName(this.#self.name);
     this.emit("can", {});
@@ -322,7 +311,7 @@ export class Client extends Emitter {
     const member = this.findMember(id), can = { ...this.can, whisper: this.mayWriteTo(id) };
     if (member?.owner && !this.#self?.owner) Object.assign(can, { ban: false, promote: can.promote && !member.moderator });
     if (member?.capped && !member.moderator) can.promote = false;
-    if (member?.remote && this.#self?.can.muteRemote === false) can.muteOthers = false;
+    if (member?.remote && this.#self?.can.muteRemote === false) Object.assign(can, { muteOthers: false, stopCamera: false });
     return can;
   }
 
@@ -385,7 +374,8 @@ export class Client extends Emitter {
 
   /** @param {MediaStream} screen */
   async share(screen) {
-    if (this.#state !== "inside" || !this.can.screen) throw new Error(text("media.cannotSend"));
+    if (this.#state !== "inside") throw new Error(text("media.cannotSend"));
+    if (!this.can.screen) throw new Error(text("screens.needsPermission"));
     this.unshare();
     this.#shared = screen;
     this.#screen.sync();
@@ -426,6 +416,9 @@ export class Client extends Emitter {
   disableMicrophones = this.#action("noMicrophones", "on");
   endSpeaking = this.#action("endSpeaking", "target");
   allowSpeaking = this.#action("allowSpeaking", "target");
+  limitScreens = this.#action("limitScreens", "on");
+  allowScreen = this.#action("allowScreen", "target", "on");
+  stopCamera = this.#action("stopCamera", "target");
   stopStream = this.#action("stopStream", "stream");
   lowerHand = this.#action("lowerHand", "target");
   lowerHands = this.#action("lowerHands");

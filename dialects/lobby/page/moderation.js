@@ -21,6 +21,7 @@ export class Moderation {
     }));
     byId("lower-hands").onclick = () => run((c) => c.lowerHands());
     byId("no-microphones").onclick = () => run((c) => c.disableMicrophones(!isPressed("no-microphones")));
+    byId("limit-screens").onclick = () => run((c) => c.limitScreens(!isPressed("limit-screens")));
     byId("show-bans").onclick = () => showBans(session);
     byId("end-meeting").onclick = async () => await confirmAction(text("moderate.endTitle"), text("moderate.endText"), text("moderate.end")) && run((c) => c.end());
     byId("mute-all").onclick = () => run((c) => c.muteOthers([...people.values()].filter((p) => !p.self && !p.screen && !p.muted).map((p) => p.id)));
@@ -31,7 +32,7 @@ export class Moderation {
     const can = this.#session.client()?.can ?? {};
     const offered = {
       "lock": can.lock || can.secret, "waiting-room": can.waitingRoom, "mute-all": can.muteOthers, "record": can.record, "lower-hands": can.lowerHands,
-      "no-microphones": can.microphones, "show-bans": can.listBans, "waits-row": can.waits, "end-meeting": can.end,
+      "no-microphones": can.microphones, "limit-screens": can.limitScreens, "show-bans": can.listBans, "waits-row": can.waits, "end-meeting": can.end,
     };
     keepFocus(() => {
       for (const [id, on] of Object.entries(offered)) byId(id).hidden = !on;
@@ -39,6 +40,7 @@ export class Moderation {
     });
     byId("lock-label").textContent = text(can.secret ? "moderate.pin" : "moderate.lock");
     setPressed("no-microphones", !!this.#session.client()?.room?.microphones);
+    setPressed("limit-screens", !!this.#session.client()?.room?.screensLimited);
     inputById("waits").value = this.#session.client()?.room?.waits ?? "";
   }
 

@@ -11,6 +11,7 @@ import { text } from "./texts.js";
 export function describeRoomChange(was, room, moderates) {
   if (!was.microphones && room.microphones?.own === false) return text("microphones.othersDisabled");
   if (was.microphones?.own === false && !room.microphones) return text("microphones.enabled");
+  if (moderates && room.screensLimited && !was.screensLimited) return text("screens.othersLimited");
   const isRestricted = room.chat?.sparesModerators && !was.chat?.sparesModerators;
   if (isRestricted) return text(moderates ? "chat.restrictedOthers" : "chat.restricted");
   return was.chat && room.chat ? describeChatChange(was.chat, room.chat) : "";

@@ -142,10 +142,25 @@ export class Roster {
     ];
   }
 
+  /**
+   * @param {Person} p
+   * @returns {Action[]}
+   */
+  #listVideoActions(p) {
+    const { client, run } = this.#session, can = this.#findRights(p), member = client()?.findMember?.(p.id);
+    const screens = client()?.screensOf?.(p.id) ?? [];
+    const isExempt = client()?.room?.screensLimited && !p.moderator && !member?.noScreen;
+    return [
+      [can.stopCamera && !p.dark && !member?.noControls, "moderate.stopCamera", () => run((c) => c.stopCamera(p.id))],
+      [can.muteOthers && screens.length > 0, "moderate.stopScreen", () => run((c) => Promise.all(screens.map((id) => c.stopStream(id))))],
+      [can.limitScreens && member?.noScreen, "screens.allow", () => run((c) => c.allowScreen(p.id, true))],
+      [can.limitScreens && isExempt, "screens.disallow", () => run((c) => c.allowScreen(p.id, false))],
+    ];
+  }
+
   /** @param {Person} p */
   #showActions(p) {
     const { client, run } = this.#session, can = this.#findRights(p), dialog = dialogById("person");
-    const screens = client()?.screensOf?.(p.id) ?? [];
     /** @type {Action[]} */
     const actions = [
       [true, this.#gallery.pinned === p.id ? "people.unpin" : "people.pin", () => this.#gallery.togglePin(p.id)],
@@ -153,7 +168,7 @@ export class Roster {
       [can.lowerHands && p.hand > 0 && !!client()?.lowerHand, "moderate.lowerHand", () => run((c) => c.lowerHand?.(p.id))],
       [can.whisper, "people.whisper", () => this.#whisper(p)],
       [can.muteOthers && !p.muted, "moderate.mute", () => run((c) => c.muteOthers([p.id]))],
-      [can.muteOthers && screens.length > 0, "moderate.stopScreen", () => run((c) => Promise.all(screens.map((id) => c.stopStream(id))))],
+      ...this.#listVideoActions(p),
       ...this.#listGuestActions(p),
       [can.promote && !p.moderator, "moderate.promote", () => run((c) => c.promote(p.id, true))],
       [can.promote && p.moderator, "moderate.demote", () => run((c) => c.promote(p.id, false))],

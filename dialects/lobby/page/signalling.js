@@ -10,7 +10,7 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
 /**
  * @typedef {{id: string, name: string, moderator: boolean, listener: boolean, talking: boolean, quality: number, hand?: string,
  *   group?: string, nearBan?: boolean, noControls?: boolean, guest?: boolean, gone?: boolean, owner?: boolean, capped?: boolean,
- *   remote?: boolean, away?: boolean, standing?: Standing, noPrivateChat?: boolean, noNotices?: boolean}} Member
+ *   remote?: boolean, away?: boolean, standing?: Standing, noPrivateChat?: boolean, noNotices?: boolean, noScreen?: boolean}} Member
  * @typedef {{kind: "account" | "invited" | "guest", as?: string, invited?: boolean}} Standing
  * @typedef {Member & {can: Record<string, boolean>, consent?: "yes" | "no"}} Self
  * @typedef {{id: string, owner: string, screen: boolean, audio: number, video: number, gone?: boolean}} Stream
@@ -18,7 +18,7 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
  * @typedef {{off: boolean, kept: number, hidesEarlier: boolean, shared: boolean, sparesModerators?: boolean}} ChatRules
  * @typedef {{id: string, title: string, locked: boolean, waitingRoom: boolean, hands: boolean, recording: boolean, consent: string,
  *   ends?: string, groups: {id: string, name: string, open: boolean}[], group?: string, groupsEnd?: string, chat?: ChatRules,
- *   microphones?: {own: boolean, allowed: string[]}, waits?: string, captions?: import("./captions.js").CaptionState}} Room
+ *   microphones?: {own: boolean, allowed: string[]}, screensLimited?: boolean, waits?: string, captions?: import("./captions.js").CaptionState}} Room
  * @typedef {{resumed: boolean, ice: RTCIceServer[], recorder: boolean, self: Self, room: Room, members: Member[], elsewhere: Member[],
  *   knocking: Member[], streams: Stream[], chat: ChatMessage[]}} Snapshot
  */

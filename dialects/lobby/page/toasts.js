@@ -1,4 +1,4 @@
-// Shows one brief notice at a time over the tiles, away from the speaker. Its actions must also be available elsewhere.
+// Shows one brief notice at a time over the tiles, away from the speaker and the names. Its actions must also be available elsewhere.
 
 import { icon } from "./dom.js";
 import { byId, create, isHovered, keepFocus } from "./elements.js";
@@ -7,6 +7,7 @@ import { isPanelOpen, openPanel } from "./tabs.js";
 import { text } from "./texts.js";
 import { FEEDBACK, INFO, ToastQueue } from "./toastqueue.js";
 
+const NAMES = ".tile:not([hidden]) .name";
 const TICK = 250; // ms
 const SETTLE_TIME = 400; // ms in which a press was still aimed at the previous content of that place
 
@@ -28,7 +29,7 @@ export function wireToasts() {
   setInterval(() => {
     if (!document.hidden) queue.advance(TICK, isHeld());
     draw();
-    avoidSpeaker();
+    moveIfCovering();
   }, TICK);
   new ResizeObserver(place).observe(byId("tiles"));
   byId("toasts").addEventListener("click", (e) => {
@@ -85,13 +86,16 @@ function draw() {
   place();
 }
 
-/** Moves a notice that covers the speaker, unless the user is about to press it. */
-function avoidSpeaker() {
-  const slot = byId("toasts"), speaker = byId("tiles").querySelector(".speaker:not([hidden])");
-  if (!slot.firstElementChild || !speaker) return;
+/** @param {string} selector of tiles or their parts */
+const measureAll = (selector) => [...byId("tiles").querySelectorAll(selector)].map((e) => e.getBoundingClientRect());
+
+/** Moves a notice that covers the speaker or a name, unless the user is about to press it. */
+function moveIfCovering() {
+  const slot = byId("toasts");
+  if (!slot.firstElementChild) return;
   if (isHeld() || slot.matches(":active, .over-header")) return;
   const before = slot.getBoundingClientRect();
-  if (measureOverlap(before, speaker.getBoundingClientRect()) === 0) return;
+  if (measureAll(`.speaker:not([hidden]), ${NAMES}`).every((rect) => measureOverlap(before, rect) === 0)) return;
   place();
   const after = slot.getBoundingClientRect();
   if (after.top !== before.top || after.left !== before.left) appeared = performance.now();
@@ -104,7 +108,7 @@ function place() {
   slot.style.setProperty("--space", `${box.width}px`);
   const tiles = [...byId("tiles").querySelectorAll(".tile:not([hidden])")].map((tile) => (
     { rect: tile.getBoundingClientRect(), speaker: tile.matches(".speaker"), camera: tile.matches(".seen:not(.self)") }));
-  const at = placeToast(slot.getBoundingClientRect(), box, tiles);
+  const at = placeToast(slot.getBoundingClientRect(), box, tiles, measureAll(NAMES));
   if (at) slot.style.setProperty("--place", `${at.top}px auto auto ${at.left}px`);
   else slot.className = "over-header";
 }

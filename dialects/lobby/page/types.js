@@ -14,7 +14,7 @@
  * @property {boolean} talking
  * @property {number} spoke when the participant last started or stopped talking, in ms since the epoch; 0 if never
  * @property {number} hand when the hand was raised, in ms since the epoch; 0 if it is down
- * @property {boolean} [moderator]
+ * @property {boolean} [moderator] for a screen: a moderator shares it
  * @property {boolean} [away] the server waits for the participant to reconnect
  * @property {HTMLElement} tile
  * @property {number} [aspect] the width of the latest frame, divided by its height
@@ -38,7 +38,8 @@
 /**
  * @typedef {"kick" | "lock" | "secret" | "admit" | "screen" | "chat" | "whisper" | "hand" | "muteOthers" | "promote"
  *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera" | "idleUplink" | "screenAudio" | "ban" | "end" | "rename"
- *   | "renameGuests" | "manageChat" | "activities" | "microphones" | "listBans" | "waits" | "messageWaiting"} Capability
+ *   | "renameGuests" | "manageChat" | "activities" | "microphones" | "listBans" | "waits" | "messageWaiting" | "limitScreens"
+ *   | "stopCamera"} Capability
  */
 
 /**
@@ -114,6 +115,9 @@
  * @property {(kind: Kind) => boolean} [blocked] whether the server drops the user's media of this kind
  * @property {(id: string) => boolean} [isSilenced] whether a participant needs allowSpeaking
  * @property {(id: string) => Promise<void>} allowSpeaking
+ * @property {(on: boolean) => Promise<void>} limitScreens
+ * @property {(id: string, on: boolean) => Promise<void>} allowScreen
+ * @property {(id: string) => Promise<void>} stopCamera
  * @property {(id: string) => string[]} [screensOf] a participant's arguments for stopStream
  * @property {(stream: string) => Promise<void>} stopStream
  * @property {() => Map<string, number>} [scores] the server's rating of each participant's connection, from 1 to 5; 0 is unknown

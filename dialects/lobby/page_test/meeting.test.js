@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { shortcutOf } from "../page/controls.js";
 import { formatLink } from "../page/address.js";
+import { measureClockOffset } from "../page/clock.js";
+import { chooseScreen } from "../page/gallery.js";
 import { loadAddress } from "../page/invitation.js";
 import { splitLinks } from "../page/linkify.js";
 import { linked } from "../page/links.js";
@@ -9,6 +11,8 @@ import { formatClientLink } from "../page/otherclients.js";
 import { describeChange } from "../page/presence.js";
 import { rateLoss } from "../page/quality.js";
 import { pickDialect } from "../page/rooms.js";
+import { RoomView } from "../page/roomview.js";
+import { LIVE, MUTED } from "../page/signalling.js";
 
 test("only web addresses become links, and no text is lost", () => {
   for (const [message, links] of [
@@ -67,4 +71,27 @@ test("the address outlasts an outage of the store, but not its revocation", asyn
   assert.equal(await loadAddress(visit), "https://meet.example/?invite=code");
   state.meeting = {};
   assert.equal(await loadAddress(visit), "https://meet.example/?room=r");
+});
+
+test("only a moderator's running screen keeps a later one off the stage", () => {
+  const choose = (first, stream, second) => {
+    const tiles = [], screen = { screen: true, video: LIVE };
+    const view = new RoomView((_, tile) => tile.screen && tiles.push({ ...tile, dark: tile.videoMuted }), () => []);
+    view.load([{ id: "a", name: "first", ...first }, { id: "b", name: "second", ...second }],
+      [{ id: "1", owner: "a", video: LIVE }, { id: "2", owner: "a", ...screen, ...stream }, { id: "3", owner: "b", ...screen }]);
+    return chooseScreen(tiles).name;
+  };
+  const moderator = { moderator: true };
+  assert.equal(choose(moderator), "first");
+  for (const args of [[], [moderator, {}, moderator], [moderator, { video: MUTED }], [moderator, { screen: false }], [{ ...moderator, away: true }]]) {
+    assert.equal(choose(...args), "second", JSON.stringify(args));
+  }
+});
+
+test("a countdown follows the server's clock", async (t) => {
+  t.mock.method(Date, "now", () => 600500);
+  for (const [date, offset] of [[600000, 0], [900000, 300000], [300000, -300000], [NaN, 0]]) {
+    t.mock.method(globalThis, "fetch", async () => new Response(null, { headers: { Date: new Date(date).toUTCString() } }));
+    assert.equal(await measureClockOffset(), offset);
+  }
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { placeToast } from "../page/layout.js";
+import { gridCapacity, measureOverlap, placeGrid, placeToast } from "../page/layout.js";
 import { CHATTER, FEEDBACK, INFO, QUESTION, ToastQueue } from "../page/toastqueue.js";
 
 /** Returns the name that is shown in each of 40 seconds. */
@@ -50,4 +50,15 @@ test("a notice avoids the speaker", () => {
   assert.equal(placeToast(size, box, speakerAt(0)).top, 342);
   assert.equal(placeToast(size, box, speakerAt(270)).top, 8);
   assert.equal(placeToast(size, { ...box, height: 130 }, speakerAt(0)), undefined);
+});
+
+test("a notice finds a place that covers no name", () => {
+  for (const box of [{ left: 0, top: 0, width: 1342, height: 520 }, { left: 0, top: 0, width: 374, height: 556 }]) {
+    for (let count = 1; count <= gridCapacity(box); count++) {
+      const tiles = placeGrid(count, box).map((rect, i) => ({ rect, speaker: i === 1, camera: true }));
+      const names = tiles.map(({ rect }) => ({ left: rect.left + 6, top: rect.top + rect.height - 30, width: 120, height: 24 }));
+      const at = placeToast({ width: 358, height: 50 }, box, tiles, names);
+      assert.ok(at && names.every((name) => measureOverlap(at, name) === 0), JSON.stringify({ box, count, at }));
+    }
+  }
 });
