@@ -151,7 +151,7 @@ func (l lesson) startEverything() {
 	l.pupil.checkLesson("everything", "#caption-text", ".speaker.seen", "#show-poll svg", "#timer-clock")
 	l.class.run(`Promise.all([knock("Jonas Lehmann"), ...pupils.slice(0, 7).map((c, i) => c.vote(pollID, [i % 3 ? 3 : 0]))])`)
 	l.teacher.shows(".toast", "Jonas Lehmann")
-	l.teacher.checkLesson("everything", "#caption-text", ".speaker.seen", "#waiting-count", "#invite svg")
+	l.teacher.checkLesson("everything", "#caption-text", ".speaker.seen", "#waiting-count", "#invite svg", ".tile .name")
 	l.teacher.presses("#show-poll", "")
 	l.class.run(`knock("Clara Vogel")`)
 	l.teacher.shows(".toast", "Clara Vogel")

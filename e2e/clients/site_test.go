@@ -26,6 +26,7 @@ type site struct {
 	*testing.T
 	room     string
 	values   map[string]string // set by an adapter's prepare; scripts read them as probe.values
+	config   string            // the file of a single node in production mode, instead of the cluster
 	env      []string
 	nodes    [2]*process
 	pages    []*page
@@ -66,15 +67,7 @@ func startSite(t *testing.T, clients []client) *site {
 		}
 	}
 	for i := range s.nodes {
-		n := &process{site: s, number: i}
-		n.log, err = os.Create(filepath.Join(*outDir, n.name()+".log"))
-		s.must(err)
-		t.Cleanup(func() {
-			n.stop(syscall.SIGKILL)
-			_ = n.log.Close()
-		})
-		s.nodes[i] = n
-		n.start()
+		s.nodes[i] = s.startNode(i)
 	}
 	if *recordDir == "" { // in a transcript, a client must create the room
 		s.must(s.nodes[0].callAdmin(http.MethodPost, "rooms", admin.Spec{ID: s.room, Keep: true}, nil))
@@ -85,6 +78,19 @@ func startSite(t *testing.T, clients []client) *site {
 		}
 	}
 	return s
+}
+
+func (s *site) startNode(number int) *process {
+	n := &process{site: s, number: number}
+	log, err := os.Create(filepath.Join(*outDir, n.name()+".log"))
+	s.must(err)
+	n.log = log
+	s.Cleanup(func() {
+		n.stop(syscall.SIGKILL)
+		_ = n.log.Close()
+	})
+	n.start()
+	return n
 }
 
 func (s *site) must(err error) {
@@ -148,9 +154,13 @@ func (n *process) callAdmin(method, path string, in, out any) error {
 // start runs the node, and waits until it is ready.
 func (n *process) start() {
 	media := loopback(mediaPort + n.number)
-	cmd := exec.Command(*binary, "serve", "--dev", "--cluster-node", n.name(), "--media-udp", media, "--media-tcp", media,
-		"--http-listen", n.addr(), "--admin-listen", loopback(adminPort+n.number),
-		"--cluster-bind", loopback(gossipPort+n.number), "--cluster-link-listen", loopback(linkPort+n.number))
+	cmd := exec.Command(*binary, "serve", "--media-udp", media, "--media-tcp", media, "--http-listen", n.addr(), "--admin-listen", loopback(adminPort+n.number))
+	if n.site.config != "" {
+		cmd.Args = append(cmd.Args, "-c", n.site.config)
+	} else {
+		cmd.Args = append(cmd.Args, "--dev", "--cluster-node", n.name(),
+			"--cluster-bind", loopback(gossipPort+n.number), "--cluster-link-listen", loopback(linkPort+n.number))
+	}
 	cmd.Env = append(os.Environ(), n.site.env...)
 	cmd.Stderr = n.log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

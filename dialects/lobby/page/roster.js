@@ -148,12 +148,13 @@ export class Roster {
    */
   #listVideoActions(p) {
     const { client, run } = this.#session, can = this.#findRights(p), member = client()?.findMember?.(p.id);
-    const screens = client()?.screensOf?.(p.id) ?? [];
-    const isExempt = client()?.room?.screensLimited && !p.moderator && !member?.noScreen;
+    const screens = client()?.screensOf?.(p.id) ?? [], isLimited = client()?.room?.screensLimited;
+    const needsPermission = member?.noScreen && (isLimited || !member.noControls);
+    const isExempt = isLimited && !p.moderator && !member?.noScreen;
     return [
       [can.stopCamera && !p.dark && !member?.noControls, "moderate.stopCamera", () => run((c) => c.stopCamera(p.id))],
       [can.muteOthers && screens.length > 0, "moderate.stopScreen", () => run((c) => Promise.all(screens.map((id) => c.stopStream(id))))],
-      [can.limitScreens && member?.noScreen, "screens.allow", () => run((c) => c.allowScreen(p.id, true))],
+      [can.limitScreens && needsPermission, "screens.allow", () => run((c) => c.allowScreen(p.id, true))],
       [can.limitScreens && isExempt, "screens.disallow", () => run((c) => c.allowScreen(p.id, false))],
     ];
   }

@@ -10,7 +10,7 @@ const act = async (name, label) => {
 
 globalThis.adapter = {
   async join(name) {
-    await probe.until(() => document.activeElement?.id === "name");
+    await probe.until(() => ["name", "enter"].includes(document.activeElement?.id));
     await probe.type("#name", name);
     await probe.click("#enter");
     await probe.until("#tiles .tile");
@@ -24,6 +24,17 @@ globalThis.adapter = {
   },
   mute: () => probe.click("#mute-audio"),
   kick: (name) => act(name, "Remove from the meeting"),
+  click: (selector) => probe.click(selector),
+  setWaits: (who) => probe.type("#waits", who),
+  allowScreen: (name) => act(name, "Allow screen sharing"),
+  disallowScreen: (name) => act(name, "Disallow screen sharing"),
+  stopCamera: (name) => act(name, "Turn camera off"),
+  resumeCamera: () => probe.click("#mute-video[aria-pressed=true]"),
+  async failToShare() {
+    await probe.click("#share");
+    await probe.until(() => document.querySelector("#status-toast")?.textContent.includes("only if a moderator allows it"));
+  },
+  shareWhenAllowed: () => probe.click("#share[aria-disabled=false]"),
   chat: () => probe.all("#lines > *").map((e) => e.textContent),
   privateChat: () => probe.adapter.chat(),
   people: () => probe.all("#roster > *").map((e) => e.textContent),

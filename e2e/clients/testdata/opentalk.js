@@ -156,6 +156,9 @@ globalThis.adapter = {
   },
   closePoll: () => probe.adapter.choose("Close dialog"),
   share: () => press(document.querySelector("[data-testid=toolbarShareScreenButton]") ? "ShareScreen" : "BlurScreen"),
+  failToShare: () => probe.until("[data-testid=toolbarShareScreenButton]:is([disabled], [aria-disabled=true])"),
+  shareWhenAllowed: () => press("ShareScreen"),
+  resumeCamera: () => press("Video"),
   refresh() {
     if (probe.resetsDevices) restoreDevices();
     // The page shows a presenter's camera only while the mouse moves over the screen. Older versions misspell the ID.
