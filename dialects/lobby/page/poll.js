@@ -120,6 +120,7 @@ export class Polls {
   /** @param {Poll} poll */
   #finish(poll) {
     this.#status.id = "";
+    this.#results.add([poll], this.#group); // the server's list may arrive later, and an empty panel would close
     notify("poll", text("poll.ended"), { symbol: "poll", panel: "polls", actions: [button(text("poll.showResult"), () => openPanel("polls"))] });
     announce(poll.choices.map((choice, i) => `${choice}: ${poll.counts[i]}`).join(", "));
   }
