@@ -23,6 +23,8 @@ type Stay struct {
 	Interrupted ChatPosition `json:"interrupted,omitzero"`
 
 	Name string `json:"name,omitempty"` // a given name that does not become Attendance.Name
+
+	CameraHeld bool `json:"camera_held,omitempty"` // after StopCamera, until the user turns the camera on by chat
 }
 
 // A Return is the part of a snapshot for a client that has been in the room before. The session converts it to events.
@@ -31,6 +33,8 @@ type Return struct {
 	Missed   []Said // the messages that it has not confirmed, oldest first
 	Gap      bool   // further messages are no longer stored
 	Sent     []Said // its private messages that their recipients have not confirmed
+
+	CameraHeld bool // see Stay.CameraHeld
 }
 
 const reasonKicked NoticeKind = "refusal.kicked"
@@ -112,6 +116,7 @@ func (r *room) continueStay(m *member, was *Attendance) {
 		m.Name = cmp.Or(a.Name, was.Visitor.Name)
 	}
 	a.Stay.Name = was.Stay.Name
+	a.Stay.CameraHeld = was.Stay.CameraHeld
 	m.Name = cmp.Or(a.Stay.Name, m.Name)
 	if m.waiting || was.Stay.Group != m.In {
 		return
@@ -170,7 +175,7 @@ func (m *member) endStay() {
 
 // mayReconnect reports whether an absent client has lost its connection a short time ago.
 func (a *Attendance) mayReconnect() bool {
-	return (a.Stay.Hand != 0 || !a.Stay.From.isZero()) && stampOf(time.Now()) < a.Absence.Expires
+	return (a.Stay.Hand != 0 || a.Stay.CameraHeld || !a.Stay.From.isZero()) && stampOf(time.Now()) < a.Absence.Expires
 }
 
 // reconnects reports whether a client has a use for its Stay.
@@ -235,7 +240,7 @@ func (r *room) snapshotForReturn(m *member, sameRoom bool) Snapshot {
 	if m.waiting || !m.Shows.reconnects() {
 		return at
 	}
-	at.Return = &Return{SameRoom: sameRoom}
+	at.Return = &Return{SameRoom: sameRoom, CameraHeld: m.attendance.Stay.CameraHeld}
 	if m.Shows.Has(ConfirmsChat) {
 		at.Return.Missed = r.listMissedChat(m)
 		at.Return.Gap = r.chat.hasGapFor(m.attendance.Stay)

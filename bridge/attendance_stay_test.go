@@ -383,3 +383,42 @@ func TestOtherRoomsGetANewName(t *testing.T) {
 		}
 	})
 }
+
+func TestStoppedCameraStaysOffAfterAReconnection(t *testing.T) {
+	for name, test := range map[string]struct {
+		inGroup   bool
+		meanwhile func(*returnRoom)
+		want      bridge.TrackState
+	}{
+		"a stalled connection": {false, func(*returnRoom) {}, bridge.Muted},
+		"twice":                {false, (*returnRoom).reconnect, bridge.Muted},
+		"a crash":              {false, (*returnRoom).crash, bridge.Muted},
+		"in a group":           {true, func(r *returnRoom) { r.receive() }, bridge.Muted},
+		"turned on again": {false, func(r *returnRoom) {
+			r.receive()
+			_ = r.guest.Do(r.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: "/camera on"})
+		}, bridge.Live},
+	} {
+		inReturnRoom(t, name, 0, func(r *returnRoom) {
+			r.req.Shows |= bridge.CameraByChat | bridge.NoUnmuteSignal
+			r.reconnect()
+			if test.inGroup {
+				r.openGroup(r.host.At.Self.ID, r.req.ID)
+			}
+			r.publishCamera()
+			r.do(r.host, bridge.StopCamera{Target: r.req.ID})
+			test.meanwhile(r)
+			r.reconnect()
+			if got := r.publishCamera(); got != test.want {
+				r.Errorf("the video is %v, want %v", got, test.want)
+			}
+		})
+	}
+}
+
+// publishCamera returns the state in which the host gets the guest's new video.
+func (r *returnRoom) publishCamera() bridge.TrackState {
+	r.do(r.guest, bridge.Publish{Publication: bridge.Publication{ID: bridge.NewPublicationID(), Video: bridge.Live}})
+	events, _ := r.host.Drain(r.Context())
+	return eventsOf[bridge.Published](events)[0].Pub.Video
+}

@@ -118,7 +118,7 @@ func (c Checkpoint) restricts() bool {
 
 func (c Checkpoint) hasMeeting() bool {
 	matters := func(a Attendance) bool {
-		hasStay := a.Stay.Hand != 0 || a.Stay.Moved
+		hasStay := a.Stay.Hand != 0 || a.Stay.Moved || a.Stay.CameraHeld
 		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions() || hasStay
 	}
 	hasContent := c.Recorded || !c.ChatFrom.IsZero() || len(c.Docs) > 0

@@ -88,7 +88,7 @@ func TestOutageOfListedServer(t *testing.T) {
 		expectNoticeAfter(t, time.Hour, bridge.NoticeSiteInterrupted, mo)
 
 		var err error
-		mo.Session, err = r.Local.Resume(t.Context(), mo.Detach(t.Context(), time.Minute))
+		mo.Session, err = r.Resume(t.Context(), mo.Detach(t.Context(), time.Minute))
 		equal(t, "Resume", err, nil)
 		expectNoticeAfter(t, 0, bridge.NoticeSiteInterrupted, mo)
 		second.Leaves()

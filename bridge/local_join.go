@@ -28,6 +28,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	st.recordable, st.route.admitter = newRecordFilter(req), p
 	st.route.start(req, at)
 	st.captionsInChat.Store(at.CaptionsInChat)
+	st.cameraHeld.Store(at.Return != nil && at.Return.CameraHeld)
 	st.route.alias = req.Alias
 	switch {
 	case req.IsCompanion():

@@ -28,15 +28,38 @@ func (c StopCamera) apply(r *room, m *member) error {
 		return Errorf(NotSupported, "this participant could not turn the camera on again").WithReason("refusal.cameraStaysOff")
 	}
 	r.muteOnce(t, Mute{Track: Video}, m.actorID())
+	r.storeCameraHold(t, true) // a stalled session cannot report it
 	r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: Video, Stopped: true})
 	return nil
+}
+
+// ReportCamera is the command by which a session sets Stay.CameraHeld in the main room. It requires no permission.
+type ReportCamera struct{ Held bool }
+
+func (c ReportCamera) apply(r *room, m *member) error {
+	r.storeCameraHold(m, c.Held)
+	return nil
+}
+
+func (r *room) storeCameraHold(m *member, held bool) {
+	stay := &m.attendance.Stay
+	if stay.CameraHeld != held && m.Shows.Has(CameraByChat|NoUnmuteSignal) {
+		stay.CameraHeld = held
+		r.changes.markSoon()
+	}
 }
 
 func (p *Publication) hasCameraVideo() bool { return p.Source == Camera && p.Video != Absent }
 
 // holdCamera keeps the camera of a client with CameraByChat muted, although its dialect publishes it as live.
 func (st *sessionState) holdCamera() {
-	st.cameraHeld.Store(st.route.self.Shows.Has(CameraByChat | NoUnmuteSignal))
+	if !st.route.self.Shows.Has(CameraByChat | NoUnmuteSignal) {
+		return
+	}
+	st.cameraHeld.Store(true)
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.call.unsent = append(st.call.unsent, ReportCamera{Held: true})
 }
 
 // mustMuteCamera reports whether a stream's video is live in spite of holdCamera.
@@ -67,5 +90,6 @@ func (st *sessionState) resumeCamera(ctx context.Context, line commandLine) (Not
 			return NewNotice("command.camera.refused", "reason", err), nil
 		}
 	}
+	_ = st.link.Do(ctx, ReportCamera{}) // after a failure, a reconnection turns the camera off again
 	return NewNotice("command.camera.on"), nil
 }

@@ -119,6 +119,7 @@ func commands() map[string]any {
 func meetingCommands() map[string]any {
 	return map[string]any{
 		"SendCaption":     bridge.SendCaption{},
+		"ReportCamera":    bridge.ReportCamera{},
 		"ReportCaptions":  bridge.ReportCaptions{},
 		"RequestCaptions": bridge.RequestCaptions{},
 		"StopAgents":      bridge.StopAgents{},
