@@ -24,7 +24,7 @@ func TestImports(t *testing.T) {
 			"dragoman/bridge/transcription", "dragoman/bridge/catalog",
 			"dragoman/bridge", "dragoman/media", "dragoman/media/forward", "github.com/google/uuid", "github.com/livekit/protocol",
 			"github.com/livekit/server-sdk-go/v2", "github.com/pion", root + "/livekit/quiet", "github.com/twitchtv/twirp", "google.golang.org/protobuf",
-			root + "/livekit/internal/sdkhook",
+			root + "/livekit/internal/sdkhook", "dragoman/media/inbound", "dragoman/media/layer",
 		}, "federation connects rooms and media to LiveKit; it is independent of dialects and of other nodes"},
 		root + "/livekit/internal/sdkhook": {[]string{"github.com/livekit/protocol", "github.com/livekit/server-sdk-go/v2", "github.com/pion"}, "it only configures the SDK's peer connections"},
 
