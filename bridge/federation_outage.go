@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"maps"
 	"strings"
 	"time"
 )
@@ -30,19 +31,39 @@ const (
 	siteResumeTime = 5 * time.Second
 	// siteReturnTime is how long the room expects a site. A site whose participants have left meanwhile never returns.
 	siteReturnTime = 10 * time.Minute
+	// linkReportTime is how long a room's new owner waits for its own federation to report an inherited outage.
+	linkReportTime = 20 * time.Second
 )
 
-// outageTable is a room's state of unreachable servers. It is not replicated.
-type outageTable struct {
-	sites     map[string]siteOutage // by member.connectingSite
-	changed   bool                  // a remote member has changed
-	announced bool
-	due       time.Time // of the next change without a request; may be zero
+// Outages is the replicated part of a room's state of unreachable servers.
+type Outages struct {
+	Sites     map[string]SiteOutage // by member.connectingSite
+	LinkDown  bool                  // a federation of this installation cannot reach its server
+	Announced bool
 }
 
-type siteOutage struct {
-	since time.Time
-	link  string // the attrExportedFrom of its puppets
+// SiteOutage is the outage of an installation that connects to this one.
+type SiteOutage struct {
+	Since time.Time
+	Link  string // the attrExportedFrom of its puppets
+}
+
+func (o Outages) clone() Outages {
+	o.Sites = maps.Clone(o.Sites)
+	return o
+}
+
+func (o Outages) equal(other Outages) bool {
+	return o.LinkDown == other.LinkDown && o.Announced == other.Announced && maps.Equal(o.Sites, other.Sites)
+}
+
+// outageTable is a room's state of unreachable servers.
+type outageTable struct {
+	Outages
+	changed   bool       // see noteChange
+	end       NoticeKind // of the last announced outage
+	reportDue time.Time  // see linkReportTime; may be zero
+	due       time.Time  // of the next change without a request; may be zero
 }
 
 // sitePresence counts the members that one installation has connected to the room.
@@ -112,35 +133,37 @@ func (p sitePresence) with(m *member) sitePresence {
 }
 
 // noteChange is called when a member has changed, or has arrived with its state from another node.
-func (t *outageTable) noteChange(m *member) { t.changed = t.changed || m.Attrs[AttrVia] != "" }
+func (t *outageTable) noteChange(m *member) {
+	t.changed = t.changed || m.knowsOutage || m.Attrs[AttrVia] != ""
+}
 
 // addLostSites records the start of new outages.
 func (t *outageTable) addLostSites(c federationCensus, now time.Time) {
 	for site, p := range c.sites {
-		if _, known := t.sites[site]; known || !p.isLost() {
+		if _, known := t.Sites[site]; known || !p.isLost() {
 			continue
 		}
-		if t.sites == nil {
-			t.sites = map[string]siteOutage{}
+		if t.Sites == nil {
+			t.Sites = map[string]SiteOutage{}
 		}
-		t.sites[site] = siteOutage{since: now, link: p.link}
+		t.Sites[site] = SiteOutage{Since: now, Link: p.link}
 	}
 }
 
 // advance deletes the outages that have ended. It reports whether another needs a notice, and whether a site has returned.
 func (t *outageTable) advance(c federationCensus, now time.Time) (down, returned bool) {
-	t.due = time.Time{}
-	for site, o := range t.sites {
-		isBack := c.sites[site].isConnected() || c.imported[o.link] // two sites that list each other may swap their roles
-		if isBack || now.Sub(o.since) >= siteReturnTime {
+	t.due = t.reportDue
+	for site, o := range t.Sites {
+		isBack := c.sites[site].isConnected() || c.imported[o.Link] // two sites that list each other may swap their roles
+		if isBack || now.Sub(o.Since) >= siteReturnTime {
 			returned = returned || isBack
-			delete(t.sites, site)
+			delete(t.Sites, site)
 			continue
 		}
-		next := o.since.Add(siteResumeTime)
+		next := o.Since.Add(siteResumeTime)
 		if !now.Before(next) {
 			down = true
-			next = o.since.Add(siteReturnTime)
+			next = o.Since.Add(siteReturnTime)
 		}
 		if t.due.IsZero() || next.Before(t.due) {
 			t.due = next
@@ -149,36 +172,74 @@ func (t *outageTable) advance(c federationCensus, now time.Time) (down, returned
 	return down, returned
 }
 
-// announceOutage notifies the participants that do not know of an outage or of its end. It runs after each request.
-func (r *room) announceOutage() {
-	t := &r.outages
-	isQuiet := !t.changed && !t.announced && len(t.sites) == 0
-	if isQuiet || r.over {
-		return
+// update applies a census.
+func (t *outageTable) update(c federationCensus, now time.Time) {
+	isLinkUp := c.links[FederationUp] || len(c.imported) > 0 // a new service reports nothing until its first outage
+	if isLinkUp || !now.Before(t.reportDue) {
+		t.reportDue = time.Time{}
 	}
-	census, now := takeFederationCensus(r.members.order), time.Now()
-	t.addLostSites(census, now)
-	down, returned := t.advance(census, now)
+	t.addLostSites(c, now)
+	down, returned := t.advance(c, now)
+	switch {
+	case !t.Announced:
+	case returned || t.LinkDown && isLinkUp:
+		t.end = NoticeSiteRestored
+	default:
+		t.end = NoticeSiteAbandoned
+	}
+	t.LinkDown = c.links[FederationDown] || !t.reportDue.IsZero()
+	t.Announced = down || t.LinkDown
 	t.changed = false
-	t.announced = down || census.links[FederationDown]
-	kind := NoticeSiteAbandoned
-	if t.announced {
-		kind = NoticeSiteInterrupted
-	} else if returned || census.links[FederationUp] {
-		kind = NoticeSiteRestored
+}
+
+// restoreOutages continues the outages of the room's previous owner, which has notified the reserved members.
+func (r *room) restoreOutages(was Outages, now time.Time) {
+	r.outages.Outages = was.clone()
+	if was.LinkDown {
+		r.outages.reportDue = now.Add(linkReportTime)
 	}
 	for _, m := range r.members.order {
-		if m.needsOutageNotice(t.announced) {
-			m.knowsOutage = t.announced
-			r.sendTo(m, NewNotice(kind).Event(m.ID))
-		}
+		m.knowsOutage = was.Announced && m.isInside() && !m.IsRemote()
 	}
 }
 
-// needsOutageNotice excludes breakout rooms, which have no remote participants.
-func (m *member) needsOutageNotice(down bool) bool {
-	if !down {
-		return m.knowsOutage
+// noteReconnect makes announceOutage send a member's new connection the current outage, or the end that it has missed.
+func (t *outageTable) noteReconnect(m *member) {
+	if t.Announced && m.In.IsZero() {
+		m.knowsOutage = false
 	}
-	return !m.knowsOutage && m.isInside() && m.In.IsZero() && !m.IsRemote()
+	t.noteChange(m)
+}
+
+// announceOutage notifies the participants that do not know of an outage or of its end. It runs after each request.
+func (r *room) announceOutage() {
+	t := &r.outages
+	isQuiet := !t.changed && !t.Announced && len(t.Sites) == 0
+	if isQuiet || r.over {
+		return
+	}
+	before := t.clone()
+	t.update(takeFederationCensus(r.members.order), time.Now())
+	kind := t.end
+	if t.Announced {
+		kind = NoticeSiteInterrupted
+	}
+	for _, m := range r.members.order {
+		if m.needsOutageNotice(t.Announced) {
+			m.knowsOutage = t.Announced
+			r.sendTo(m, NewNotice(kind).Event(m.ID))
+		}
+	}
+	if !t.equal(before) {
+		r.changes.unsent = true
+		r.replicateSettings()
+	}
+}
+
+// needsOutageNotice is false while the notice would be discarded. Breakout rooms have no remote participants.
+func (m *member) needsOutageNotice(down bool) bool {
+	if m.knowsOutage == down || m.Away || m.nodeLost() {
+		return false
+	}
+	return !down || m.isInside() && m.In.IsZero() && !m.IsRemote()
 }

@@ -57,6 +57,7 @@ func (l localLink) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
 			return at, err
 		}
 		at = r.snapshotForReturn(l.member, true)
+		r.outages.noteReconnect(l.member)
 		r.resendState(l.member)
 		return at, nil
 	})
@@ -64,7 +65,7 @@ func (l localLink) Retake(ctx context.Context, out *Outbox) (Snapshot, error) {
 
 // resendState sends a member the state that snapshots do not contain.
 func (r *room) resendState(m *member) {
-	m.knowsOutage = false // announceOutage follows
+	r.outages.noteChange(m)
 	if m.admitted {
 		r.sendTo(m, Admitted{})
 	}
@@ -321,7 +322,6 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	*m = *old
 	m.out, m.since, m.pubs, m.score, m.expected = out, since, 0, -1, false
 	m.Away, m.Talking, m.MissedRecording = false, false, false
-	m.knowsOutage = false
 	m.Attrs, m.attendance.Absence = maps.Clone(old.Attrs), Absence{}
 	if r.breakouts.checkGroup(m.In) != nil {
 		m.Participant = withoutGroup(m.Participant)
@@ -333,6 +333,7 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 		m.Shows &^= ConfirmsChat | AppendsChat
 	}
 	m.returned, m.sameRoom = true, m.In == old.In
+	r.outages.noteReconnect(m)
 	r.sendTo(old, Relocated{})
 	r.replaceMember(old, m)
 	return nil

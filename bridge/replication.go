@@ -24,6 +24,7 @@ type ReplicatedSettings struct {
 	Meeting     MeetingDecisions
 	Ballots     []Ballot
 	Vacancy     Vacancy
+	Outages     Outages
 }
 
 func (ReplicatedSettings) key() string { return "estate" }
@@ -95,6 +96,7 @@ func (r *room) replicatedSettings() ReplicatedSettings {
 	return ReplicatedSettings{
 		Spec: c.Spec, Defined: c.Defined, Created: c.Created, Joined: c.Joined, Ends: r.ends, Decided: c.Decided, Meeting: c.Meeting,
 		Locked: c.Locked, Rejoining: c.Rejoining, Banned: c.Banned, Attendances: c.Attendances, Ballots: c.Ballots, Vacancy: c.Vacancy,
+		Outages: r.outages.clone(),
 	}
 }
 

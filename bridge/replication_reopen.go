@@ -22,6 +22,7 @@ func (r *room) restoreState(s State) {
 	}
 	r.mergeChatAndDocs(s)
 	r.reserveMembers(s)
+	r.restoreOutages(e.Outages, now)
 	if s.omitsParticipants() {
 		r.noteSplit()
 	}

@@ -92,7 +92,7 @@ type member struct {
 	private    privateChat
 	pollStatus PollStatus // as last sent
 
-	knowsOutage bool // its current connection has received NoticeSiteInterrupted
+	knowsOutage bool // its client has received NoticeSiteInterrupted, but not the end
 }
 
 // publication is a stream with its subscribers.
