@@ -12,10 +12,17 @@ import (
 type encoder struct {
 	session *session
 	id      bridge.PublicationID
+	self    bridge.ParticipantID
 	tracks  dialects.Kinds
 	muted   dialects.Kinds // at a moderator's request
 	layers  []bridge.Layer
 	inside  bool // has entered the room
+
+	receives  bool // the peer receives the publication
+	published bool
+	limited   bool // the stream is a screen, and the room limits screens
+	permitted bool // the participant may share a screen
+	withheld  bool // the screen is unpublished until it is permitted
 }
 
 func (enc *encoder) peerOptions() bridge.PeerOptions {
@@ -34,13 +41,56 @@ func (enc *encoder) checkAnswer(answered dialects.Kinds) error {
 
 func (enc *encoder) enter(ctx context.Context, at bridge.Snapshot) error {
 	enc.inside = true
-	if err := enc.session.peer.Receive(enc.id, enc.session.Source); err != nil {
-		return err
-	}
-	if err := enc.publish(ctx); err != nil {
-		return err
+	enc.setSnapshot(at)
+	enc.withheld = enc.limited && !enc.permitted
+	if !enc.withheld {
+		if err := enc.startStream(ctx); err != nil {
+			return err
+		}
 	}
 	return enc.consent(ctx, at.Room.Recording)
+}
+
+func (enc *encoder) setSnapshot(at bridge.Snapshot) {
+	enc.self, enc.permitted = at.Self.ID, at.Self.Can.Has(bridge.PublishScreen)
+	enc.setRoom(at.Room)
+}
+
+func (enc *encoder) setRoom(room bridge.Info) {
+	enc.limited = room.ScreensLimited && enc.session.Source == bridge.Screen
+}
+
+func (enc *encoder) startStream(ctx context.Context) error {
+	if !enc.receives {
+		if err := enc.session.peer.Receive(enc.id, enc.session.Source); err != nil {
+			return err
+		}
+		enc.receives = true
+	}
+	err := enc.publish(ctx)
+	enc.published = err == nil
+	return err
+}
+
+// followScreenLimit publishes a withheld screen when it is permitted. After a failure, the next event repeats that.
+func (enc *encoder) followScreenLimit(ctx context.Context, e bridge.Event) error {
+	switch e := e.(type) {
+	case bridge.RoomChanged:
+		enc.setRoom(e.Room)
+	case bridge.SessionMoved:
+		enc.setSnapshot(e.At)
+	case bridge.Changed:
+		if e.P.ID == enc.self {
+			enc.permitted = e.P.Can.Has(bridge.PublishScreen)
+		}
+	}
+	enc.withheld = enc.withheld || enc.limited && !enc.permitted
+	if !enc.inside || !enc.withheld || !enc.permitted {
+		return nil
+	}
+	err := enc.startStream(ctx)
+	enc.withheld = err != nil
+	return err
 }
 
 func (enc *encoder) publish(ctx context.Context) error {
@@ -71,9 +121,7 @@ func (enc *encoder) consent(ctx context.Context, recording bool) error {
 func (enc *encoder) observe(ctx context.Context, e bridge.Event) (err error) {
 	switch e := e.(type) {
 	case bridge.Unpublished:
-		if e.Pub.ID == enc.id && !e.Moved {
-			return endReason(bridge.ByModerator)
-		}
+		return enc.onUnpublished(e)
 	case bridge.PublicationChanged:
 		err = enc.followForcedMute(ctx, e.Pub)
 	case bridge.MuteAsked:
@@ -81,15 +129,38 @@ func (enc *encoder) observe(ctx context.Context, e bridge.Event) (err error) {
 	case bridge.Recording:
 		err = enc.consent(ctx, e.On)
 	case bridge.PeerTrack:
-		if enc.inside && len(e.Layers) > 0 && !slices.Equal(e.Layers, enc.layers) {
-			enc.layers = e.Layers
-			err = enc.publish(ctx)
-		}
+		err = enc.updateLayers(ctx, e.Layers)
+	default:
+		err = enc.followScreenLimit(ctx, e)
 	}
 	if dialects.IsServerFailure(err) { // the media continues, for example while the room changes its node
 		enc.session.log.Warn("room command failed", "err", err)
 	}
 	return nil
+}
+
+// onUnpublished ends the session with its stream. Under limited screens the encoder stays, because a moderator can
+// permit only a present participant.
+func (enc *encoder) onUnpublished(e bridge.Unpublished) error {
+	if e.Pub.ID != enc.id || e.Moved {
+		return nil
+	}
+	enc.published = false
+	if enc.limited {
+		return nil
+	}
+	return endReason(bridge.ByModerator)
+}
+
+func (enc *encoder) updateLayers(ctx context.Context, layers []bridge.Layer) error {
+	if len(layers) == 0 || slices.Equal(layers, enc.layers) {
+		return nil
+	}
+	enc.layers = layers
+	if !enc.published {
+		return nil
+	}
+	return enc.publish(ctx)
 }
 
 // mute follows a moderator's request, which the encoder itself cannot receive.

@@ -88,8 +88,8 @@ func testRow(t *testing.T, l *dialectTable, w route) {
 		for _, d := range w.does {
 			cells := map[bool][]string{}
 			for i, r := range rules() {
-				if !r.appliesTo(l) {
-					continue
+				if r.guest && l.pullsState || r.needsCredential && l.usesTokens || r.moderator && l.neverModerates {
+					continue // NkMEDIA has no guests, and LiveKit clients cannot join without a token
 				}
 				may, concerns := w.allowedUnder(r, d)
 				sampled := len(cells[may]) == 0 || (i+len(w.request))%8 == 0
@@ -101,16 +101,6 @@ func testRow(t *testing.T, l *dialectTable, w route) {
 			n.t.Logf("%s:\n  yes: %s\n  no: %s", d.name, strings.Join(cells[true], "; "), strings.Join(cells[false], "; "))
 		}
 	})
-}
-
-// appliesTo reports whether a dialect's client can be in the rule's situation.
-func (r rule) appliesTo(l *dialectTable) bool {
-	if r.gainsScreen && l.name == "whip" { // an encoder publishes only with its join
-		return false
-	}
-	// NkMEDIA has no guests, and LiveKit clients cannot join without a token.
-	isExcluded := r.guest && l.pullsState || r.needsCredential && l.usesTokens || r.moderator && l.neverModerates
-	return !isExcluded
 }
 
 // allowedUnder reports whether the route may perform an action under a rule, and whether the rule applies at all.

@@ -4,8 +4,6 @@ import "dragoman/bridge"
 
 // rule is a column of the table: a state of the room or of the actor that allows or forbids actions.
 type rule struct {
-	gainsScreen bool // the actor joins without the permission for a screen, and gets it later
-
 	name string
 	// may reports whether the room model allows an action, and whether the rule applies to it at all.
 	may func(d *action, more bridge.Permissions) (may, concerns bool)
@@ -95,9 +93,9 @@ func rules() []rule {
 		rule{name: "joins while microphones are disabled", before: disableMicrophones, may: allowsOnlyVideo},
 		rule{name: "while screens are limited", after: limitScreens, may: allowsScreen(false)},
 		rule{name: "joins while screens are limited", before: limitScreens, may: allowsScreen(false)},
-		rule{name: "a presenter", gainsScreen: true, before: limitScreens, after: withPresentingPeer(choosePresenters), may: allowsScreen(true)},
-		rule{name: "promoted while screens are limited", gainsScreen: true, moderator: true, before: limitScreens, after: withPresentingPeer(promote), may: allowsScreen(true)},
-		rule{name: "after screens were limited", gainsScreen: true, before: limitScreens, after: freeScreens, may: allowsScreen(true)},
+		rule{name: "a presenter", before: limitScreens, after: withPresentingPeer(choosePresenters), may: allowsScreen(true)},
+		rule{name: "promoted while screens are limited", moderator: true, before: limitScreens, after: withPresentingPeer(promote), may: allowsScreen(true)},
+		rule{name: "after screens were limited", before: limitScreens, after: freeScreens, may: allowsScreen(true)},
 		rule{
 			name: "outside the audience", before: restrictAudience,
 			may: func(d *action, _ bridge.Permissions) (bool, bool) { return false, d == receives },
