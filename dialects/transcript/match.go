@@ -157,7 +157,7 @@ func (m *matching) value(path string, want, got any) {
 		text, err := m.vars.Expand(want)
 		if err != nil {
 			m.reportUndefined(path, err, got)
-		} else if got != any(text) {
+		} else if !matchesText(text, got) {
 			m.differ(path, Show(text), got)
 		}
 	case json.Number:

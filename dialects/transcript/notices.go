@@ -24,6 +24,19 @@ var (
 		`^notice\.(ahoy\.\w+Failed|recording\.(omitted|noneOmitted)|spreed\.(relayed|restarting))|^command\.(captions|recording|vote\.uncertain)\b`)
 )
 
+// laterSentences removes the sentences that were appended to notices after 0.7.0. The transcript of a single connection
+// has a notice's text and not its kind, and the target of a replay may run an earlier release.
+var laterSentences = strings.NewReplacer(
+	" A recording can contain your name, audio, video, shared screen, public chat messages and captions.", "",
+	" Eine Aufzeichnung kann Ihren Namen, Ihren Ton, Ihr Bild, Ihre Bildschirmfreigabe, Ihre öffentlichen Chatnachrichten und Ihre Untertitel enthalten.", "",
+)
+
+// matchesText reports whether a received value is the expected text, apart from laterSentences.
+func matchesText(want string, got any) bool {
+	text, ok := got.(string)
+	return ok && (text == want || len(text) > len(want) && laterSentences.Replace(text) == want)
+}
+
 // A wording is one text of a kind of notice.
 type wording struct {
 	kind    string
@@ -40,7 +53,7 @@ var wordings = sync.OnceValue(func() (all []wording) {
 		for kind, forms := range messages {
 			for _, text := range forms {
 				if !noticePart.MatchString(kind) {
-					all = append(all, newWording(kind, text))
+					all = append(all, newWording(kind, laterSentences.Replace(text)))
 				}
 			}
 		}

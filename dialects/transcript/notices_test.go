@@ -46,3 +46,28 @@ func TestNoticeAndVotesMatchers(t *testing.T) {
 		}
 	}
 }
+
+func TestReleasedQuestionForConsentMatches(t *testing.T) {
+	const kind = "notice.recording.excluded"
+	var builtIn *catalog.Catalog
+	released := map[string]string{
+		"en": "This meeting is being recorded without you. To be included, send /consent yes in the chat.",
+		"de": "Diese Besprechung wird ohne Sie aufgezeichnet. Um mit aufgezeichnet zu werden, senden Sie /consent yes im Chat.",
+	}
+	matches := func(want, got string) bool { return Match(want, got, Vars{}, time.Time{}) == nil }
+	for _, l := range builtIn.All() {
+		old, text := released[l.Code()], l.Text(kind)
+		if old == "" {
+			continue
+		}
+		if !regexp.MustCompile("chat messages and captions|Chatnachrichten und Ihre Untertitel").MatchString(text) {
+			t.Errorf("%q does not name what is recorded", text)
+		}
+		if !matches(old, text) || NoticeKind(old) != kind {
+			t.Errorf("%q does not match %q, or is not recognized", old, text)
+		}
+		if matches(text, old) || matches(old, old+" More.") {
+			t.Errorf("%s: another text matches", l.Code())
+		}
+	}
+}

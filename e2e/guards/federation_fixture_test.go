@@ -31,7 +31,8 @@ const (
 	refusedNotice     = "The other server of this meeting has not admitted you. You and its participants cannot see, hear or write to each other."
 	siteRefusedNotice = "You cannot see or hear the participants of one server of this meeting, because it has not admitted another participant of your server."
 	recordedNotice    = "This meeting is being recorded, including you. To be left out, send /consent no in the chat."
-	omittedNotice     = "The other server is recording this meeting without you. To be included, send /consent yes in the chat."
+	omittedStart      = "The other server is recording this meeting without you. To be included, send /consent yes in the chat."
+	omittedNotice     = omittedStart + " A recording can contain your name, audio, video, shared screen, public chat messages and captions."
 )
 
 // site is one server of a federation, with real connections.
