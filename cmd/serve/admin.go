@@ -36,6 +36,7 @@ func startAdmin(_ context.Context, s *Server) error {
 		Degraded: s.monitor.degraded, Load: s.monitor.loadReport, Pending: s.findPending, MovedID: livekit.MovedID,
 		Failures: s.taps.Failures, Unsupported: s.unsupported.Report, Taps: s.taps, Access: s.access,
 		Removed: s.configured, IsConfigured: s.configured.isConfigured, LobbyURL: s.dialects.lobbyURL, Running: s.listRunning,
+		LobbyOnly:  s.cfg.Lobby.Enabled && len(s.dialects.enabled) == 0,
 		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
 		Unreached:  func() []string { return unreachedParticipants(s.engine) },
 		RoundTrips: func() map[string]float64 { return roundTrips(s.engine) },

@@ -45,6 +45,8 @@ type Config struct {
 	// JoinMethods returns how to join a room from each dialect. invite is a stored invitation code, or empty. It may be
 	// nil.
 	JoinMethods func(room bridge.Info, invite string) []JoinMethod
+	// LobbyOnly reports that the lobby is enabled, and no dialect. It requires LobbyURL.
+	LobbyOnly bool
 	// StreamURL returns the URL of a room's WHIP endpoint or, with play, its WHEP endpoint. It may be nil.
 	StreamURL func(room bridge.RoomID, play bool) string
 	// Traffic returns the receive statistics of this node's publications. It may be nil.

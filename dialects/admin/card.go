@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"time"
 
 	"dragoman/bridge"
@@ -26,7 +27,8 @@ const (
 	noteOwnCode    = "The room requires an invitation. Create a code with `dragoman room invite`; clients enter it as the password."
 	noteCode       = "Clients of other dialects than k3k enter the invitation code as the password. " +
 		"If the room also has a password, they enter the code, a space and the password."
-	noteUnlisted = "The room is unlisted, so k3k clients need an invitation from its owner."
+	noteUnlisted  = "The room is unlisted, so k3k clients need an invitation from its owner."
+	noteNeedsLink = "This address admits only the room's signed-in owner and invitees. Create a link for guests with `dragoman room link`."
 )
 
 // card lists how to join a room, whether or not it exists yet.
@@ -53,8 +55,23 @@ func (d *Dialect) card(w http.ResponseWriter, r *http.Request) error {
 	if d.cfg.JoinMethods != nil {
 		card.JoinMethods = append(card.JoinMethods, d.cfg.JoinMethods(info, code)...)
 	}
+	if d.cfg.LobbyOnly {
+		card.addLobby(d.cfg.LobbyURL(), code)
+	}
 	writeJSON(w, http.StatusOK, card)
 	return nil
+}
+
+// addLobby completes the card of a site without dialects, where a room's name admits no guest. code may be empty.
+func (c *Card) addLobby(page, code string) {
+	address := page + "?room=" + url.QueryEscape(c.Room)
+	switch {
+	case code != "":
+		address, c.Note = page+"?invite="+code, ""
+	case c.Note != noteReadOnly:
+		c.Note = noteNeedsLink
+	}
+	c.JoinMethods = append(c.JoinMethods, JoinMethod{Dialect: "lobby", How: "Browser", URL: address})
 }
 
 // cardInvite returns the stored invitation code that the request may see, if any, and the note of the card.
