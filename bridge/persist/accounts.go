@@ -42,6 +42,16 @@ type Account struct {
 	Attrs          map[string]string // dialect-specific data (title, language, theme); at most MaxAttrs bytes
 }
 
+// TrustedMail returns the address if an identity provider has verified it or the operator has supplied it, or else "".
+// Beside a provider, the operator's addresses lack MailVerified, so that k3k invites the provider's account.
+func (a Account) TrustedMail() string {
+	source, _, _ := strings.Cut(string(a.User), ":")
+	if a.MailVerified || source == "file" || source == "callback" {
+		return a.Mail
+	}
+	return ""
+}
+
 // NeverLoggedIn returns the Until of an imported account. It is in the past, so the user must still log in.
 func NeverLoggedIn() time.Time { return time.Unix(1, 0) }
 
@@ -67,7 +77,7 @@ type Accounts interface {
 	// over the rooms, meetings and invites of its placeholder.
 	LogIn(ctx context.Context, a Account) (Account, error)
 	Get(ctx context.Context, id AccountID) (Account, error)
-	// ByMail returns the oldest account that has this address as a verified one (see Profile.MailVerified).
+	// ByMail returns the oldest account with this Account.TrustedMail. It prefers the accounts of an identity provider.
 	ByMail(ctx context.Context, mail string) (Account, error)
 	// Change changes Name, Attrs, Until and Profile.
 	Change(ctx context.Context, id AccountID, change func(*Account) error) (Account, error)

@@ -16,12 +16,7 @@ type Person struct {
 }
 
 // PersonOf returns the Person of an account.
-func PersonOf(a persist.Account) Person {
-	if !a.MailVerified {
-		return Person{Account: a.ID}
-	}
-	return Person{a.ID, a.Mail}
-}
+func PersonOf(a persist.Account) Person { return Person{a.ID, a.TrustedMail()} }
 
 func (p Person) matches(account persist.AccountID, address string) bool {
 	if !account.IsZero() && account == p.Account {

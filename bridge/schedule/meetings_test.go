@@ -121,6 +121,19 @@ func TestAccessOfInvitees(t *testing.T) {
 	})
 }
 
+func TestOperatorsAddressesAreTrusted(t *testing.T) {
+	onSite(t, func(s *site) {
+		for user, want := range map[bridge.UserID]string{"file:jo": "jo@example.org", "callback:jo": "jo@example.org", "oidc:test/jo": ""} {
+			a, err := s.env.Store.Accounts().LogIn(s.ctx, persist.Account{User: user, Profile: bridge.Profile{Mail: "jo@example.org"}})
+			hasCode(s.t, 0, err)
+			contact, err := s.Links.ContactOf(s.ctx, persist.Attendee{Account: a.ID})
+			hasCode(s.t, 0, err)
+			s.expect("contact", contact.Mail, want)
+			s.expect("person", schedule.PersonOf(a).Mail, want)
+		}
+	})
+}
+
 func TestChangesReachTheRunningRoom(t *testing.T) {
 	onSite(t, func(s *site) {
 		m := s.create(0, persist.Attendee{Account: persist.AccountOf("test:ben")})

@@ -107,9 +107,14 @@ func (s accounts) Get(ctx context.Context, id persist.AccountID) (a persist.Acco
 	return a, err
 }
 
-// verifiedMailPattern is a LIKE pattern that matches a stored profile with a verified address. It cannot match
-// inside a string value, where the quotes would be escaped.
-const verifiedMailPattern = `%"mail_verified":true%`
+// Conditions on a row of accounts with the alias "own".
+const (
+	// hasVerifiedMail cannot match inside a string value, where the quotes would be escaped.
+	hasVerifiedMail = `(own.profile LIKE '%"mail_verified":true%')`
+	hasPassword     = `(own.subject LIKE 'file:%' OR own.subject LIKE 'callback:%')`
+	// hasTrustedMail corresponds to persist.Account.TrustedMail.
+	hasTrustedMail = `own.mail <> '' AND (` + hasVerifiedMail + ` OR ` + hasPassword + `)`
+)
 
 // ByMail implements persist.Accounts. Accounts with a password come last, because k3k's users cannot log in to them.
 func (s accounts) ByMail(ctx context.Context, mail string) (a persist.Account, err error) {
@@ -118,8 +123,8 @@ func (s accounts) ByMail(ctx context.Context, mail string) (a persist.Account, e
 		return a, bridge.Errorf(bridge.NotFound, "there is no such account")
 	}
 	err = s.readOnce(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
-		a, err = scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts
-			WHERE mail = $1 AND profile LIKE $2 ORDER BY subject LIKE 'file:%' OR subject LIKE 'callback:%', created, id LIMIT 1`, key, verifiedMailPattern))
+		a, err = scanAccount(tx.QueryRowContext(ctx, `SELECT `+accountColumns+` FROM accounts own
+			WHERE mail = $1 AND `+hasTrustedMail+` ORDER BY `+hasPassword+`, `+hasVerifiedMail+` DESC, created, id LIMIT 1`, key))
 		return err
 	})
 	return a, err

@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/recording"
 	"dragoman/bridge/store"
 )
 
@@ -80,6 +81,34 @@ func TestUnverifiedAddressIsNotThePersons(t *testing.T) {
 		ok(t, db.Meetings().Create(t.Context(), meeting("with a@example.org")))
 		_, counts, err := db.Erase(t.Context(), store.Person{Users: []bridge.UserID{"test:a"}})
 		same(t, must(counts, err)(t), store.Counts{{Table: "accounts", Records: 1}})
+	})
+}
+
+func TestOperatorsAddressIsThePersons(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		ctx, owner := t.Context(), persist.AccountOf("file:ann")
+		logIn := func(user bridge.UserID, verified bool) persist.AccountID {
+			return must(db.Accounts().LogIn(ctx, persist.Account{User: user, Profile: bridge.Profile{Mail: "jo@example.org", MailVerified: verified}}))(t).ID
+		}
+		logIn("oidc:test/mallory", false)
+		jo := logIn("file:jo", false)
+		same(t, must(db.Accounts().ByMail(ctx, "jo@example.org"))(t).ID, jo)
+		want := store.Person{Users: []bridge.UserID{"file:jo"}, Mails: []string{"jo@example.org"}}
+		for _, given := range []store.Person{{Users: want.Users}, {Mails: want.Mails}} {
+			same(t, must(db.Export(ctx, given))(t)["person"], any(want))
+		}
+
+		m := persist.Meeting{ID: persist.NewMeetingID(), Creator: owner, Room: persist.StoredRoom{Spec: bridge.Spec{ID: "r"}, Creator: owner}}
+		m.Timeless, m.Attendees = true, []persist.Attendee{{Contact: persist.Contact{Mail: "jo@example.org"}, Role: bridge.Moderator}}
+		ok(t, db.Meetings().Create(ctx, m))
+		for user, want := range map[bridge.UserID]int{"file:jo": 1, "oidc:test/mallory": 0} {
+			createRecording(t, db, recording.Request{Room: "r", By: user})
+			_, total, err := db.Recordings().List(ctx, recording.Filter{Account: user})
+			same(t, must(total, err)(t), want)
+		}
+
+		preferred := logIn("oidc:test/jo", true)
+		same(t, must(db.Accounts().ByMail(ctx, "jo@example.org"))(t).ID, preferred)
 	})
 }
 

@@ -124,12 +124,12 @@ func (s recordings) Latest(ctx context.Context, room bridge.RoomID, key string) 
 	return e, err
 }
 
-// recordingOfAccount is the condition of Filter.Account. Its arguments are the parameter numbers of the account and of
-// verifiedMailPattern, and the lowest role. A breakout room's recording has the main room as its label.
+// recordingOfAccount is the condition of Filter.Account. Its arguments are the parameter number of the account,
+// hasTrustedMail, and the lowest role. A breakout room's recording has the main room as its label.
 const recordingOfAccount = `(owner = $%[1]d OR account = $%[1]d AND (owner = '' OR EXISTS (
 	SELECT 1 FROM meetings m
 	LEFT JOIN attendees a ON a.meeting = m.id AND a.role >= %[3]d
-	LEFT JOIN accounts own ON own.id = $%[1]d AND own.mail <> '' AND own.profile LIKE $%[2]d
+	LEFT JOIN accounts own ON own.id = $%[1]d AND %[2]s
 	WHERE m.series IS NULL AND m.room = CASE WHEN recordings.room LIKE '%%*%%' THEN recordings.label ELSE recordings.room END
 	AND ($%[1]d IN (m.creator, a.account) OR own.mail IN (LOWER(a.mail), (SELECT mail FROM accounts WHERE id = recordings.owner))))))`
 
@@ -150,8 +150,8 @@ func recordingsWhere(f recording.Filter) (clause string, args []any) {
 		if f.AsInvitee {
 			role = bridge.NoRole
 		}
-		terms = append(terms, fmt.Sprintf(recordingOfAccount, len(args)+1, len(args)+2, role))
-		args = append(args, accountText(f.Account), verifiedMailPattern)
+		terms = append(terms, fmt.Sprintf(recordingOfAccount, len(args)+1, hasTrustedMail, role))
+		args = append(args, accountText(f.Account))
 	}
 	if f.Running || f.Key != "" {
 		terms = append(terms, `phase = 'running'`)

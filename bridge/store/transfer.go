@@ -71,7 +71,7 @@ func (t *roomTransfer) passMeetings(ctx context.Context) error {
 // findOrganizer returns the new Meeting.Organizer. An address that both accounts have would let the old one own the
 // meeting, so it is omitted if mails can take it from the new account.
 func (t *roomTransfer) findOrganizer(ctx context.Context) (persist.Contact, error) {
-	verified, err := count(ctx, t.tx, `SELECT COUNT(*) FROM accounts WHERE id = $1 AND profile LIKE $2`, idText(t.To.Account()), verifiedMailPattern)
+	verified, err := count(ctx, t.tx, `SELECT COUNT(*) FROM accounts own WHERE id = $1 AND `+hasTrustedMail, idText(t.To.Account()))
 	if verified > 0 && t.IsOnePerson() {
 		return persist.Contact{Name: t.To.Name}, err
 	}

@@ -93,7 +93,7 @@ func (im *importer) ensureOwner(ctx context.Context, u exportedUser) (persist.Ac
 	if im.tenant != "" {
 		return persist.AccountID{}, errors.New("its owner is not imported")
 	}
-	a, err := im.store.Accounts().ByMail(ctx, u.Mail)
+	a, err := findVerifiedAccount(ctx, im.store.Accounts(), u.Mail)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		if !mail.IsAddress(u.Mail) || strings.HasSuffix(u.Mail, noMail) {
 			return a.ID, fmt.Errorf("the owner's mail address %.100q is invalid", u.Mail)
@@ -124,7 +124,7 @@ func (im *importer) findAttendees(ctx context.Context, x *exported) (all []persi
 	for _, i := range x.Invitees {
 		a, known := im.accounts[i.Profile.ID]
 		if !known {
-			if a, err = im.store.Accounts().ByMail(ctx, i.Profile.Mail); err != nil && bridge.CodeOf(err) != bridge.NotFound {
+			if a, err = findVerifiedAccount(ctx, im.store.Accounts(), i.Profile.Mail); err != nil && bridge.CodeOf(err) != bridge.NotFound {
 				return nil, err
 			}
 			known = err == nil && a.User != persist.PlaceholderUser(a.Mail)

@@ -162,12 +162,21 @@ func newAttendee(who persist.Account, role inviteeRole) persist.Attendee {
 	return a
 }
 
+// findVerifiedAccount is Accounts.ByMail without the accounts that k3k's users cannot log in to.
+func findVerifiedAccount(ctx context.Context, accounts persist.Accounts, address string) (persist.Account, error) {
+	a, err := accounts.ByMail(ctx, address)
+	if err == nil && !a.MailVerified {
+		return persist.Account{}, bridge.Errorf(bridge.NotFound, "there is no such account")
+	}
+	return a, err
+}
+
 // accountByMail returns the account with a verified mail address. If there is none, the result has only the address.
 func (srv *server) accountByMail(ctx context.Context, address string) (persist.Account, error) {
 	if !mail.IsAddress(address) {
 		return persist.Account{}, &invalidField{"email", "invalid_email", "invalid mail address"}
 	}
-	a, err := srv.env.Store.Accounts().ByMail(ctx, address)
+	a, err := findVerifiedAccount(ctx, srv.env.Store.Accounts(), address)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return persist.Account{Profile: bridge.Profile{Mail: address, MailVerified: true}}, nil
 	}

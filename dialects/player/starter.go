@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -106,20 +105,13 @@ func (s *Service) sendMail(ctx context.Context, r recording.Recording, link reco
 	if err != nil {
 		return bridge.IgnoreGone(err)
 	}
-	if !hasTrustedAddress(account) {
+	if account.TrustedMail() == "" {
 		s.env.Log.Warn("skipped the mail about a recording: the account has no verified mail address (oidc.trust_mail)", "recording", r.ID, "account", account.ID)
 		return nil
 	}
 	m := composeMail(s.findLanguage(ctx, r, account), r, link)
 	m.To, m.Sender = persist.Contact{Name: account.Name, Mail: account.Mail}, account.ID
 	return errors.Join(s.env.Mail.Post(ctx, []persist.Mail{m})...)
-}
-
-// hasTrustedAddress includes the addresses from the operator's own sources. Beside an identity provider, those are stored as
-// unverified, so that k3k invites the provider's account.
-func hasTrustedAddress(a persist.Account) bool {
-	source, _, _ := strings.Cut(string(a.User), ":")
-	return a.Mail != "" && (a.MailVerified || source == "file" || source == "callback")
 }
 
 // findLanguage returns the first enabled one among the languages of the meeting, of the starter's profile and of the site.

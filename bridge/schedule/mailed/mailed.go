@@ -181,10 +181,7 @@ func (l Links) ContactOf(ctx context.Context, a persist.Attendee) (persist.Conta
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return persist.Contact{}, nil
 	}
-	if !account.MailVerified {
-		account.Mail = ""
-	}
-	return persist.Contact{Name: account.Name, Mail: account.Mail}, err
+	return persist.Contact{Name: account.Name, Mail: account.TrustedMail()}, err
 }
 
 // SplitAttendees returns the attendees of a list whose invitation is not in another list, and those whose invitation is.
