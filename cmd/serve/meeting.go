@@ -13,6 +13,9 @@ func (set *dialectSet) meetingServers(shared dialects.Env, hosts *home.Server, t
 	env.Outside, env.Log, env.Counts = set.publicEndpoints(enabledDialect{}), shared.Log.With("dialect", meeting.Name), &set.lobbyCounts
 	env.Observer = taps.Observer(meeting.Name)
 	return func(dialect string) *meeting.Server {
-		return meeting.New(meeting.Options{Env: env, Policy: set.guestPolicy(dialect), Account: hosts.Identify, SignedIn: hosts.FindUser, OnRefusal: taps.Failed})
+		return meeting.New(meeting.Options{
+			Env: env, Policy: set.guestPolicy(dialect), OnRefusal: taps.Failed,
+			Account: hosts.Identify, SignedIn: hosts.FindUser, FixedName: hosts.FindFixedName,
+		})
 	}
 }

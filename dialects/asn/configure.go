@@ -79,7 +79,7 @@ func (ms *membership) configureSelf(ctx context.Context, a *rose.ConfigurePublis
 		}
 		next.ImageID = &id
 	}
-	if err := ms.updateDetails(ctx, next); err != nil {
+	if err := ms.updateOwnDetails(ctx, next); err != nil {
 		if a.Image != nil {
 			ms.server.deleteImage(ctx, *next.ImageID)
 		}

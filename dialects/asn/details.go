@@ -33,6 +33,14 @@ func marshalDetails(p rose.ConferenceParty) (string, error) {
 	return string(text), nil
 }
 
+// updateOwnDetails is updateDetails for a request of the party itself.
+func (ms *membership) updateOwnDetails(ctx context.Context, next rose.ConferenceParty) error {
+	if ms.nameFixed {
+		next.Contact.DisplayName = ms.self.Contact.DisplayName
+	}
+	return ms.updateDetails(ctx, next)
+}
+
 // updateDetails changes the party's contact, capabilities, properties and image.
 func (ms *membership) updateDetails(ctx context.Context, next rose.ConferenceParty) error {
 	text, err := marshalDetails(next)

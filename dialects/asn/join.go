@@ -80,6 +80,10 @@ func (c *caller) checkJoin(ctx context.Context, a *rose.JoinConferenceArgument) 
 // createMembership joins the room as a new party.
 func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArgument, who account, w admission) (_ *membership, err error) {
 	h := c.handler
+	nameFixed := c.server.checkHost(who.claims()) != nil
+	if nameFixed && who.Name != "" {
+		a.Contact.DisplayName = sanitizeLine(who.Name)
+	}
 	self := rose.ConferenceParty{
 		Contact: a.Contact, Capabilities: withoutDuplicates(a.Capabilities), Properties: clientProperties(a.Properties), Media: []rose.PublishedMedia{},
 	}
@@ -122,7 +126,7 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 		_ = h.conn.Leave(ctx, session, bridge.ByLoss)
 		return nil, err
 	}
-	ms.self = self
+	ms.self, ms.nameFixed = self, nameFixed
 	ms.watchLogin(c.server.loginOf(who))
 	if !a.Publisher {
 		ms.restorable = ms.me.defaultPermissions() // the party may become a publisher later, if its role allows it
@@ -184,7 +188,7 @@ func (c *caller) rejoin(ctx context.Context, room bridge.RoomID, a *rose.JoinCon
 	}
 	next := ms.self
 	next.Contact, next.Capabilities, next.Properties = a.Contact, withoutDuplicates(a.Capabilities), clientProperties(a.Properties)
-	if err := ms.updateDetails(ctx, next); err != nil {
+	if err := ms.updateOwnDetails(ctx, next); err != nil {
 		return nil, err
 	}
 	if err := ms.sync(ctx); err != nil {

@@ -27,6 +27,7 @@ type membership struct {
 	calls   reassembler // incomplete messages to the inbox
 
 	login     gate.Login // the login with which the party joined
+	nameFixed bool       // the account may not host, so it attends under its verified name
 	stopWatch func()     // stops watching login for revocation; may be nil
 
 	deadline  time.Time            // when the party is removed unless the client sends a call
@@ -312,6 +313,8 @@ func (h *connHandler) rebuildMembership(ctx context.Context, session *bridge.Ses
 		return nil, errNoParty
 	}
 	ms.self, _ = ms.me.info().clientDetails()
+	// The verdict of the login has stayed on the other node, so this also applies to a host.
+	ms.nameFixed = h.server.checkHost(Claims{User: ms.login.User}) != nil
 	ms.rebuilt, ms.restorable = true, ms.me.defaultPermissions()&^ms.me.info().Can // the room refuses withdrawn ones
 	return ms, nil
 }

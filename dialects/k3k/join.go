@@ -101,7 +101,7 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	}
 	c := h.claims
 	req := bridge.JoinRequest{
-		Room: c.Room, Create: create, ID: c.ID, User: c.User, Name: name, Kind: bridge.Guest, Dialect: Name,
+		Room: c.Room, Create: create, ID: c.ID, User: c.User, Name: cmp.Or(c.FixedName, name), Kind: bridge.Guest, Dialect: Name,
 		Shows: bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsWaiting | bridge.ShowsRecording,
 		Attrs: map[string]string{}, Secret: bridge.Secret(c.Secret), Reconnects: h.reconnects,
 		Grant: h.server.grantOf(ctx, c), Key: bridge.Secret(c.Key), TemporaryKey: c.hasIssuedKey(),

@@ -1,6 +1,7 @@
 package k3k
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -83,11 +84,24 @@ func (srv *server) loginByAccessToken(r *http.Request, grant bridge.Principal, s
 // requireHost refuses the accounts that may not create rooms and events.
 func requireHost(do func(*server, *request) (reply, error)) func(*server, *request) (reply, error) {
 	return func(srv *server, r *request) (reply, error) {
-		if err := gate.HostRuleOf(srv.env.Login).CheckAccessToken(r.ctx(), r.me.User, bridge.Secret(bearer(r.Request))); err != nil {
+		if err := srv.checkHost(r); err != nil {
 			return reply{}, err
 		}
 		return do(srv, r)
 	}
+}
+
+func (srv *server) checkHost(r *request) error {
+	return gate.HostRuleOf(srv.env.Login).CheckAccessToken(r.ctx(), r.me.User, bridge.Secret(bearer(r.Request)))
+}
+
+// findFixedName returns the name under which an account that may not host attends, or "". It prefers the provider's
+// names, because the user may have edited the account's name earlier.
+func (srv *server) findFixedName(r *request) string {
+	if srv.checkHost(r) == nil {
+		return ""
+	}
+	return bridge.Truncate(cmp.Or(r.me.Nickname, strings.TrimSpace(r.me.First+" "+r.me.Last), r.me.Name), bridge.MaxName)
 }
 
 // upsertAccount creates or updates a user's account. Only a new account gets attrs. It is also called for access

@@ -119,8 +119,9 @@ func (srv *server) changeMe(r *request) (reply, error) {
 	if !some {
 		return noContent(), nil
 	}
+	renames := q.DisplayName != nil && srv.checkHost(r) == nil // see findFixedName
 	a, err := srv.env.Store.Accounts().Change(r.ctx(), r.me.ID, func(a *persist.Account) error {
-		if q.DisplayName != nil {
+		if renames {
 			a.Name = bridge.SingleLine(*q.DisplayName)
 		}
 		attrs := map[string]string{}

@@ -217,6 +217,7 @@ func (srv *server) startUser(r *request, q startFields) (reply, error) {
 		c.Owner, c.Grant = access.Owner, access.Grant
 		c.Secret = string(at.stored.Spec.Secrets[access.Role])
 	}
+	c.FixedName = srv.findFixedName(r)
 	t, err := srv.admitTicket(r, c, q)
 	return reply{body: t}, err
 }

@@ -43,6 +43,8 @@ type ticketClaims struct {
 	Caller     bridge.Role          `json:"caller,omitempty"`     // the role of a gateway's caller; zero for other clients
 	Grant      bridge.Grant         `json:"grant,omitzero"`       // zero for the owner, with ByName, and in the tickets of 0.3.0 and earlier
 
+	FixedName string `json:"fixed_name,omitempty"` // replaces the name in the join; see findFixedName
+
 	// State that survives a resumption.
 	Key      string         `json:"key,omitempty"` // see bridge.JoinRequest.Key
 	Last     lastJoin       `json:"last,omitzero"`

@@ -193,6 +193,23 @@ func (s *Server) requireCreator(e endpoint) endpoint {
 	})
 }
 
+// FindFixedName returns the name under which an account that may not host attends, or "". The caller has verified the
+// request's session.
+func (s *Server) FindFixedName(r *http.Request) string {
+	u, err := s.readSession(r)
+	if err != nil {
+		return ""
+	}
+	verdict, err := s.cfg.Recheck.LoadHostVerdict(r.Context(), u.SignIn)
+	if err != nil { // the sign-in has expired, or the store is down
+		verdict = u.Host
+	}
+	if s.cfg.Recheck.Hosts.Check(u.User, verdict) == nil {
+		return ""
+	}
+	return bridge.Truncate(u.Name, bridge.MaxName)
+}
+
 // userDoc describes the user, and the features that the node offers to users.
 type userDoc struct {
 	Name        string `json:"name"`

@@ -109,18 +109,29 @@ func (h *connHandler) joinByCredential(ctx context.Context, req bridge.JoinReque
 	switch req.User, req.Grant, err = h.server.FindAccount(h.conn.Request, req.Room); {
 	case err != nil:
 		return nil, err
-	case req.User != "":
-		return h.joinByAccount(ctx, req)
-	case h.server.SignedIn != nil && h.server.isSameOrigin(h.conn.Request):
+	case req.User == "" && h.server.SignedIn != nil && h.server.isSameOrigin(h.conn.Request):
 		req.SignedIn = h.server.SignedIn(h.conn.Request)
 	}
+	req.Name = cmp.Or(h.findFixedName(cmp.Or(req.User, req.SignedIn)), req.Name)
 	switch {
+	case req.User != "":
+		return h.joinByAccount(ctx, req)
 	case invite.Invites():
 		req.Grant = invite
 	case !persist.IsLinkKey(req.Secret): // the Host checks a link
 		return h.joinByName(ctx, req, q)
 	}
 	return h.conn.Join(ctx, req)
+}
+
+// findFixedName returns Options.FixedName for the verified user of a join, who may be empty.
+func (h *connHandler) findFixedName(user bridge.UserID) string {
+	if user == "" || h.server.FixedName == nil {
+		return ""
+	}
+	brief, cancel := context.WithTimeout(h.conn.Request.Context(), storeTimeout)
+	defer cancel()
+	return h.server.FixedName(h.conn.Request.WithContext(brief))
 }
 
 // joinByAccount joins a signed-in user. An invitee may also have the moderator's password or link.

@@ -1,6 +1,7 @@
 package meeting
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -97,7 +98,8 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 	h.conn.Log.Info("joined")
 	ms, resumed := session.Memo.(*membership)
 	if !resumed {
-		ms = &membership{}
+		self := session.At.Self
+		ms = &membership{nameFixed: h.findFixedName(cmp.Or(self.User, self.SignedIn)) != ""}
 	}
 	h.membership, ms.handler, ms.session, session.Memo = ms, h, session, nil
 	ms.results.markSeen(q.Polls...)

@@ -22,6 +22,8 @@ type Options struct {
 	Account func(r *http.Request, room bridge.RoomID) (user bridge.UserID, name string, g bridge.Grant, err error)
 	// SignedIn returns the request's signed-in user, or "". It may be nil.
 	SignedIn func(r *http.Request) bridge.UserID
+	// FixedName returns the name that the request's signed-in user must attend under, or "". It may be nil.
+	FixedName func(r *http.Request) string
 	// OnRefusal reports a refused join to the operator. It may be nil.
 	OnRefusal func(dialect string, remote netip.Addr, name string, room bridge.RoomID, reason string)
 }

@@ -25,6 +25,7 @@ type membership struct {
 
 	addresses addressBook
 
+	nameFixed  bool   // see Options.FixedName
 	chosenName string // of the last rename request; a breakout room does not report the author of a change
 
 	shownPoll bridge.MessageID // the latest poll that the page has seen running

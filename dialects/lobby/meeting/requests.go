@@ -151,6 +151,9 @@ func (ms *membership) allowSpeaking(ctx context.Context, q request) error {
 }
 
 func (ms *membership) rename(ctx context.Context, q request) error {
+	if ms.nameFixed {
+		return bridge.Errorf(bridge.Forbidden, "only guests and callers can be renamed").WithReason("refusal.renameAccount")
+	}
 	ms.chosenName = bridge.SingleLine(q.Name)
 	return ms.session.Do(ctx, bridge.Rename{Name: q.Name})
 }

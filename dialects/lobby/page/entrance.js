@@ -40,7 +40,7 @@ export async function fill(params) {
   // The server recognizes a room's creator by the name.
   const generated = params.has("room") && attendanceOf({ room: params.get("room") }).state.generatedName || "";
   $("name").value = params.get("name") ?? (last.name || generated);
-  user.then((u) => { if (u?.attends_only) $("name").value ||= u.name; });
+  user.then((u) => { if (u?.attends_only) Object.assign($("name"), { value: u.name, readOnly: true }); });
   restoreDevices(params, () => attendanceOf(linked(ownURL()) || { room: $("room").value.trim() }));
   $("name").onchange = () => {
     storePreferences(STORAGE, { name: $("name").value.trim() });

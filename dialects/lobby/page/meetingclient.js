@@ -227,8 +227,8 @@ export class Client extends Emitter {
     this.can = {
       screen, whisper, kick, admit, ban: kick, hand: hand && room.hands, muteOthers: mute, lowerHands: mute, lock: manage, promote: manage,
       waitingRoom: manage && !room.waits, breakouts: manage, end: manage, record: room.recording ? manage : record && this.#recorder, screenAudio: true, idleUplink: true,
-      rename: true, renameGuests: manage, manageChat: manage, microphones: mute, activities: manage, listBans: bans, waits: manage && !!room.waits,
-      messageWaiting: this.#self.can.messageWaiting, limitScreens: manage, stopCamera: mute,
+      renameGuests: manage, manageChat: manage, microphones: mute, activities: manage, listBans: bans, waits: manage && !!room.waits,
+      messageWaiting: this.#self.can.messageWaiting, limitScreens: manage, stopCamera: mute, rename: this.#self.can.rename ?? true,
     };
     this.#adoptName(this.#self.name);
     this.emit("can", {});
