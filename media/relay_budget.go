@@ -196,6 +196,7 @@ func (b *relayBudget) divide(a *layer.Allocator, line lineState, now int64) (wan
 	reserved := b.sendTiles(now) + min(b.repairRate, line.Estimate/repairRatio)
 	line.Estimate -= reserved
 	line.LayersFirst = true
+	b.demoteSecondLayers()
 	a.Allocate(time.Duration(now), line.Budget, b.subs)
 	moving := map[*publication]bool{}
 	for _, s := range b.layers {
@@ -213,6 +214,26 @@ func (b *relayBudget) divide(a *layer.Allocator, line lineState, now int64) (wan
 		wanted += reserved
 	}
 	return wanted
+}
+
+// demoteSecondLayers puts the further layers of a camera behind all other video. Without them, the other node's viewers use the
+// highest requested layer, which on such a link carries the lowest one.
+func (b *relayBudget) demoteSecondLayers() {
+	highest := map[*publication]int{}
+	for _, s := range b.layers {
+		if b.controls(s) {
+			highest[s.of] = max(highest[s.of], len(s.sub.Layers))
+		}
+	}
+	rank := map[*layer.Subscription]int{}
+	for _, s := range b.layers {
+		isSecond := b.controls(s) && len(s.sub.Layers) < highest[s.of]
+		if isSecond && s.sub.Priority != layer.Screen {
+			s.sub.Priority = layer.Camera
+			rank[&s.sub] = 1
+		}
+	}
+	slices.SortStableFunc(b.subs, func(x, y *layer.Subscription) int { return rank[x] - rank[y] })
 }
 
 // sendTiles sends the stills that the other node has requested, and returns the bitrate to reserve for them.

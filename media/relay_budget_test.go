@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
+	"dragoman/media/layer"
 )
 
 var distantLink = simLine{roundTrip: 100 * time.Millisecond, queue: 100 * time.Millisecond}
@@ -105,6 +106,26 @@ func TestRelayLowersLayersBeforeSenders(t *testing.T) {
 		if c := s.cameras[0]; c.limit < 0.9*c.top {
 			s.Errorf("the camera without layers is limited to %.0f bit/s", c.limit)
 		}
+	})
+}
+
+func TestRelayCarriesEachCameraBeforeSecondLayers(t *testing.T) {
+	simulateSites(t, distantLink, func(s *simSites) {
+		fast := s.startMeeting(3, "q", "f")
+		slow := s.addFarViewer(simLine{rate: 700e3}, s.cameras...)
+		s.run(3 * time.Second)
+		s.from.meter.Store(nil) // a fixed estimate replaces it
+		s.stepRelay = func(now int64) {
+			s.step(now)
+			if isEvery(everyTenth*tick, now) {
+				s.from.budget.updateSubscriptions(now)
+				s.from.budget.divide(s.engine.allocator, lineState{Budget: layer.Budget{Estimate: 520e3, Confirmed: true}}, now)
+			}
+		}
+		s.run(8 * time.Second)
+		s.run(5 * time.Second)
+		s.expectMeeting(fast, 0, 1, 2)
+		s.expectMeeting(slow, 0, 1, 2)
 	})
 }
 
