@@ -37,7 +37,7 @@ func (r *Relay) Watch(id bridge.PublicationID) error {
 		fd.pub.tracks[i].Feed(in.source, r.engine.now())
 	}
 	r.feeds[id] = fd
-	r.updateReceivers(shard)
+	shard.setTracks(slices.Concat(*shard.ins.Load(), fd.ins[:]), nil)
 	return nil
 }
 
@@ -121,7 +121,9 @@ func (r *Relay) unwatch(id bridge.PublicationID) {
 		fd.pub.tracks[i].RemoveSource(in.source, r.engine.now())
 	}
 	r.engine.pubs.release(fd.pub)
-	r.updateReceivers(fd.ins[bridge.Audio].flow)
+	shard := fd.ins[bridge.Audio].flow
+	isRemoved := func(in *receiver) bool { return slices.Contains(fd.ins[:], in) }
+	shard.setTracks(slices.DeleteFunc(slices.Clone(*shard.ins.Load()), isRemoved), nil)
 }
 
 // reroute rebuilds the routes of a shard's SSRCs. The lock is held.
@@ -146,21 +148,10 @@ func (r *Relay) reroute(shard *flow) {
 	shard.routes.Store(all)
 }
 
-// updateReceivers gives a shard its current tracks. The lock is held.
-func (r *Relay) updateReceivers(shard *flow) {
-	var ins []*receiver
-	for _, fd := range r.feeds {
-		if fd.ins[bridge.Audio].flow == shard {
-			ins = append(ins, fd.ins[:]...)
-		}
-	}
-	shard.setTracks(ins, nil)
-}
-
-// updateSenders gives the flow the current outgoing tracks. The lock is held.
+// updateSenders gives the flow the current outgoing tracks, oldest first. The lock is held.
 func (r *Relay) updateSenders() {
 	outs := make([]*sender, 0, len(r.sending))
-	for _, s := range r.sending {
+	for _, s := range r.budget.layers {
 		outs = append(outs, s.sender)
 	}
 	r.flow.setTracks(nil, outs)
