@@ -83,6 +83,8 @@ func (c *Controller) estimateCPU(cores float64, own bridge.RoomID, kind estimate
 	added := min(each, highest) * others
 	if kind == cautious {
 		added = max(added, lowest*others, c.worstCase(highest, others))
+	} else { // the client has waited already, so the joiners of its own meeting count too, with their measured cost
+		added = max(added, min(k.likely, highest)*float64(min(c.recent.capped, c.unsettled())))
 	}
 	if c.hasMeasuredGroup(own) {
 		added = max(added, min(k.likely, highest)*float64(c.unsettled()))

@@ -24,6 +24,7 @@ func TestBurstIsAdmittedUpToTheCapacity(t *testing.T) {
 		{mbit: 100, each: 2, present: 10, clients: 150, meetings: 38, within: time.Second, waits: seconds(3)},
 		{mbit: 100, each: 2, present: 10, clients: 150, meetings: 1, within: time.Second, waits: seconds(3)},
 		{mbit: 100, each: 2, present: -1, clients: 150, meetings: 38, within: time.Second, waits: seconds(3)},
+		randomBurst(50067, true, seconds(12)), // large meetings are still incomplete when the wait ends
 	} {
 		got := b.run(t)
 		t.Logf("%d clients at %v: %+v", b.clients, b.each, got)
