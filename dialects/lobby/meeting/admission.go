@@ -141,8 +141,9 @@ func (h *connHandler) joinByAccount(ctx context.Context, req bridge.JoinRequest)
 		if err == nil && (room.Secured[bridge.Moderator] || persist.IsLinkKey(req.Secret)) {
 			bySecret := req
 			bySecret.Grant.Kind, bySecret.Grant.Role = bridge.GrantInvitation, bridge.NoRole
-			if s, err := h.conn.Join(ctx, bySecret); err == nil {
-				return s, nil
+			s, err := h.conn.Join(ctx, bySecret)
+			if err == nil || bridge.ReasonOf(err).Kind == "refusal.serverFull" { // a second join would wait again
+				return s, err
 			}
 		}
 	}
