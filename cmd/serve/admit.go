@@ -41,7 +41,7 @@ func (m *monitor) findStanding(ctx context.Context, a bridge.Arrival, local brid
 // runsElsewhere reports whether a meeting has participants on other nodes or sites. Without a room, it reports whether any may.
 func (m *monitor) runsElsewhere(ctx context.Context, room bridge.RoomID) bool {
 	if room == "" {
-		return m.node != nil
+		return m.node != nil && len(m.node.OtherNodes()) > 0
 	}
 	info, err := m.allRooms.Lookup(ctx, room)
 	return err == nil && info.Members > 0

@@ -163,6 +163,9 @@ func (c *call) answerCall(ctx context.Context) bool {
 		Grant:  bridge.Grant{Kind: bridge.GrantServer, Role: bridge.Listener},
 	})
 	if err == nil {
+		err = c.checkLoad(ctx)
+	}
+	if err == nil {
 		if h := m.req.GetHeader("User-Agent"); h != nil {
 			c.session.SetClient(h.Value())
 		}

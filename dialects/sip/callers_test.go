@@ -195,6 +195,41 @@ func TestDrainingNodeStartsNoMeeting(t *testing.T) {
 	}
 }
 
+// A trunk tries another node only if the INVITE is refused.
+func TestBusyNodeRefusesAKnownMeetingBeforeTheAnswer(t *testing.T) {
+	twoPINs := func(w *world) {
+		withRule("1", persist.DispatchRule{Room: "new"})(w)
+		second := persist.CallRoute{ID: "SDR_2", Secret: "2", Rule: &persist.DispatchRule{Room: "r", Trunks: []string{"pbx"}}}
+		w.store.CallRoutes = append(w.store.CallRoutes, second)
+	}
+	for name, c := range map[string]struct {
+		change func(*world)
+		called string
+		status int
+	}{
+		"no ID":                        {nil, "100", 200},
+		"a number that is no ID":       {nil, "3012345678", 200},
+		"the ID of a running meeting":  {nil, siptest.ID, 200},
+		"the ID of a new meeting":      {func(w *world) { w.store.Room = "new" }, siptest.ID, 503},
+		"a rule for a running meeting": {withRule("", persist.DispatchRule{Room: "r"}), "100", 200},
+		"a rule for new meetings":      {withRule("", persist.DispatchRule{Room: "r", Random: true}), "100", 503},
+		"a PIN for a new meeting":      {withRule("1", persist.DispatchRule{Room: "new"}), "100", 503},
+		"a PIN for each":               {twoPINs, "100", 200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, c.change, func(w *world) {
+				w.rooms.SetArrivalPolicy(func(_ context.Context, a bridge.Arrival, _ bridge.StandingFunc) (func(bool), error) {
+					if a.Room != "" && a.Room != "r" {
+						return nil, bridge.Errorf(bridge.Unavailable, "busy").WithReason("refusal.serverFull")
+					}
+					return func(bool) {}, nil
+				})
+				w.phoneAt(trunkIP, number, c.called).Do(c.status, "INVITE", siptest.Offer("sendrecv"))
+			})
+		})
+	}
+}
+
 func TestIndividualRoomDependsOnlyOnFrom(t *testing.T) {
 	inWorld(t, withRule("", persist.DispatchRule{Room: "call", Append: persist.AppendCaller}), func(w *world) {
 		w.callFrom([]string{personal, asserted + switchboard}, "")

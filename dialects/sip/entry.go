@@ -54,7 +54,7 @@ type entry struct {
 // startEntry asks the first question. A call to a dial-in ID skips it.
 func (c *call) startEntry(ctx context.Context) {
 	switch {
-	case slices.ContainsFunc(c.rules, func(r persist.CallRoute) bool { return r.Secret != "" }):
+	case c.needsRulePIN():
 		c.stage = askingRulePIN
 	case len(c.rules) > 0:
 		c.joinByRule(ctx, c.rules[0])
@@ -65,6 +65,10 @@ func (c *call) startEntry(ctx context.Context) {
 		}
 	}
 	c.ask()
+}
+
+func (c *call) needsRulePIN() bool {
+	return slices.ContainsFunc(c.rules, func(r persist.CallRoute) bool { return r.Secret != "" })
 }
 
 // ask plays the stage's question, after the given prompts.
@@ -214,12 +218,15 @@ func (c *call) pollRoom(ctx context.Context) {
 	}
 }
 
-func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
-	rule := route.Rule
-	shown, label := "***"+dialects.LastDigits(c.caller.number), hex.EncodeToString(c.server.env.IDs.PseudoAddress(c.caller.line).AsSlice()[1:8])
-	showsNumber := c.server.cfg.ShowNumbers && !rule.HideNumber && c.caller.number != ""
-	if showsNumber {
-		shown, label = c.caller.number, c.caller.number
+func (c *call) showsNumber(rule *persist.DispatchRule) bool {
+	return c.server.cfg.ShowNumbers && !rule.HideNumber && c.caller.number != ""
+}
+
+// roomOfRule returns the room to which a rule sends the call. With DispatchRule.Random, each result is a new room.
+func (c *call) roomOfRule(rule *persist.DispatchRule) (bridge.RoomID, error) {
+	label := hex.EncodeToString(c.server.env.IDs.PseudoAddress(c.caller.line).AsSlice()[1:8])
+	if c.showsNumber(rule) {
+		label = c.caller.number
 	}
 	parts := []string{rule.Room, map[string]string{persist.AppendCaller: label, persist.AppendCallee: c.called}[rule.Append]}
 	if rule.Random {
@@ -227,8 +234,21 @@ func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
 	}
 	room, err := bridge.Normalize(strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "_"))
 	if err != nil || room.Internal() {
-		c.refuseJoin(bridge.Errorf(bridge.BadRequest, "the dispatch rule yields an invalid room name"))
+		return "", bridge.Errorf(bridge.BadRequest, "the dispatch rule yields an invalid room name")
+	}
+	return room, nil
+}
+
+func (c *call) joinByRule(ctx context.Context, route persist.CallRoute) {
+	rule := route.Rule
+	room, err := c.roomOfRule(rule)
+	if err != nil {
+		c.refuseJoin(err)
 		return
+	}
+	shown, showsNumber := "***"+dialects.LastDigits(c.caller.number), c.showsNumber(rule)
+	if showsNumber {
+		shown = c.caller.number
 	}
 	req := bridge.JoinRequest{Room: room, Create: new(rule.Spec), Grant: route.Grant(), Attrs: map[string]string{}}
 	maps.Copy(req.Attrs, rule.Attrs)
@@ -277,9 +297,7 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) err
 	if req.Grant.Role, err = dialects.CallerRole(info); err != nil {
 		return err
 	}
-	req.Name = dialects.CallerName(c.caller.number)
-	req.Person = dialects.CallerName("") // the derived address identifies the caller, who may withhold the number next time
-	c.server.env.IDs.SetCallerKey(&req, c.caller.own)
+	c.describeCaller(&req)
 	if err := c.session.Move(ctx, req); err != nil {
 		return err
 	}
@@ -289,6 +307,13 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) err
 	c.log = c.log.With("room", req.Room, "participant", c.session.At.Self.ID)
 	c.log.Info("joined")
 	return nil
+}
+
+// describeCaller sets the fields by which a room and the node recognize the caller.
+func (c *call) describeCaller(req *bridge.JoinRequest) {
+	req.Name = dialects.CallerName(c.caller.number)
+	req.Person = dialects.CallerName("") // the derived address identifies the caller, who may withhold the number next time
+	c.server.env.IDs.SetCallerKey(req, c.caller.own)
 }
 
 // isClosedToRule reports whether a room refuses the callers of a rule that does not name it. The rooms of the rule's own
