@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -222,7 +223,13 @@ func (l *callLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func newCaller(v *visitor) func() error {
+// newCaller dials the meeting's ID.
+func newCaller(v *visitor) func() error { return v.callNumber("") }
+
+// newMenuCaller enters the ID after the answer.
+func newMenuCaller(v *visitor) func() error { return v.callNumber("100") }
+
+func (v *visitor) callNumber(called string) func() error {
 	caller := fmt.Sprint("+493012345", v.name[0])
 	rtp, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	noError(v.t, err)
@@ -237,7 +244,7 @@ func newCaller(v *visitor) func() error {
 		if err != nil {
 			return err
 		}
-		phone := siptest.NewPhone(v.t, conn, caller, number.ID)
+		phone := siptest.NewPhone(v.t, conn, caller, cmp.Or(called, number.ID))
 		phone.Contact = phone.Via
 		response := phone.Try("INVITE", offer)
 		if !response.IsSuccess() {
@@ -245,6 +252,9 @@ func newCaller(v *visitor) func() error {
 		}
 		calls := &v.node.calls
 		joined, refused := calls.joined.Load(), calls.refused.Load()
+		if called != "" {
+			phone.Press(number.ID)
+		}
 		phone.Press(string(number.PIN))
 		wait(v.t, "the PIN has a result", func() bool { return calls.joined.Load() > joined || calls.refused.Load() > refused })
 		v.t.Cleanup(func() { phone.Try("BYE", "") })

@@ -38,6 +38,7 @@ var arrivalRows = []arrivalRow{
 	{name: "view", newClient: newViewClient, refusals: []string{bridge.Unavailable.String()}, hasKey: true},
 	{name: "companion", newClient: newCompanionClient, refusals: []string{"1013", "service_unavailable", "503"}, hasKey: true},
 	{name: "caller", newClient: newCaller, refusals: []string{"503", refusedAfterPIN}, hasKey: true},
+	{name: "caller-menu", newClient: newMenuCaller, refusals: []string{"503", refusedAfterPIN}, hasKey: true},
 	{name: "whip", newClient: newEncoder, refusals: []string{"503"}},
 }
 
@@ -67,25 +68,25 @@ func TestEveryDialectHasAnArrivalRow(t *testing.T) {
 	}
 }
 
-// TestArrivals checks which clients a node admits in each state. Ann has joined each row's meeting before.
+// TestArrivals checks which clients a node admits in each state. Some clients never connect their media, and
+// would time out during the other rows, so each cell starts its own meeting.
 func TestArrivals(t *testing.T) {
 	for _, column := range arrivalColumns {
 		t.Run(column.name, func(t *testing.T) {
 			t.Parallel()
 			n := startArrivalNode(t, column.hasPeer)
-			var participants []*visitor
-			for _, row := range arrivalRows {
-				participants = append(participants, n.startMeeting(t, row, row.name))
+			for _, room := range []string{"caller-new", "caller-menu-new", "ahoy-key-new"} { // these clients create no room
+				n.addRoom(t, room)
 			}
-			n.addRoom(t, "caller-new") // these two clients create no room
-			n.addRoom(t, "ahoy-key-new")
-			n.setLevel(t, column.level)
-			n.Drain(column.draining)
-			for i, row := range arrivalRows {
+			for _, row := range arrivalRows {
 				t.Run(row.name, func(t *testing.T) {
+					ann := n.startMeeting(t, row, row.name)
+					n.setLevel(t, column.level)
+					n.Drain(column.draining)
+					defer n.Drain(false)
 					n.newVisitor(t, row, row.name+"-new", "Ben", 3).expect(t, "a new meeting", column.newMeeting)
 					n.newVisitor(t, row, row.name, "Carla", 4).expect(t, "a latecomer", column.latecomer)
-					participants[i].expect(t, "a reload", column.reload)
+					ann.expect(t, "a reload", column.reload)
 					// Before the reload, a Spreed client without a name would pass for it.
 					n.newVisitor(t, row, row.name, "Dan", 2).expect(t, "a stranger at Ann's address", column.latecomer)
 				})
@@ -95,6 +96,7 @@ func TestArrivals(t *testing.T) {
 }
 
 func TestClientWithAKeyReturnsToAFullNode(t *testing.T) {
+	t.Parallel()
 	changes := map[string]func(*visitor){
 		"rename": func(v *visitor) {
 			v.moderate(bridge.Amend{Target: v.findSession().Self, Name: "Annie"})
@@ -109,21 +111,36 @@ func TestClientWithAKeyReturnsToAFullNode(t *testing.T) {
 		"network-change": func(v *visitor) { v.host.Store(9) },
 	}
 	n := startArrivalNode(t, false)
-	participants := map[string][]*visitor{}
-	for name := range changes {
-		for _, row := range arrivalRows {
-			if row.hasKey {
-				participants[name] = append(participants[name], n.startMeeting(t, row, row.name+"-"+name))
-			}
-		}
-	}
-	n.setLevel(t, load.Full)
 	for name, change := range changes {
-		for _, ann := range participants[name] {
-			change(ann)
-			ann.expect(t, "a return after a "+name, true)
+		for _, row := range arrivalRows {
+			if !row.hasKey {
+				continue
+			}
+			t.Run(row.name+"-"+name, func(t *testing.T) {
+				ann := n.startMeeting(t, row, row.name+"-"+name)
+				n.setLevel(t, load.Full)
+				change(ann)
+				ann.expect(t, "a return after a "+name, true)
+			})
 		}
 	}
+}
+
+// A trunk tries another node only if the INVITE is refused.
+func TestBusyNodeDoesNotAnswerACallThatItMustRefuse(t *testing.T) {
+	n := &arrivalNode{Server: newClusterWith(t, configureArrivals, "n0")[0]}
+	n.addRoom(t, "new")
+	t.Run("no meeting and no other node", func(t *testing.T) {
+		n.setLevel(t, load.Busy)
+		row := arrivalRow{newClient: newMenuCaller, refusals: []string{"503"}}
+		n.newVisitor(t, row, "new", "Ben", 3).expect(t, "a call", false)
+	})
+	t.Run("the ID of a new meeting", func(t *testing.T) {
+		n.startMeeting(t, arrivalRows[0], "running")
+		n.setLevel(t, load.Busy)
+		row := arrivalRow{newClient: newCaller, refusals: []string{"503"}}
+		n.newVisitor(t, row, "new", "Ben", 3).expect(t, "a call", false)
+	})
 }
 
 // OpenTalk's page changes to a breakout room with a new connection.
@@ -150,6 +167,12 @@ type arrivalNode struct {
 	calls callLog
 }
 
+func configureArrivals(c *config.Config) {
+	limited(c)
+	c.SIP.Listen = "127.0.0.1:0"
+	c.Drain = config.Drain{Timeout: time.Hour}
+}
+
 func startArrivalNode(t *testing.T, hasPeer bool) *arrivalNode {
 	c := free()
 	if hasPeer {
@@ -157,9 +180,7 @@ func startArrivalNode(t *testing.T, hasPeer bool) *arrivalNode {
 		c.Store, c.Cluster = peer.cfg.Store, peer.cfg.Cluster
 		c.Cluster.Node, c.Cluster.Seeds = "n1", []string{peer.Ports().Gossip}
 	}
-	limited(&c)
-	c.SIP.Listen = "127.0.0.1:0"
-	c.Drain = config.Drain{Timeout: time.Hour}
+	configureArrivals(&c)
 	n := &arrivalNode{}
 	n.Server = startWith(t, c, Options{Version: "test", Log: n.calls.newLogger()})
 	wait(t, "the nodes are linked", func() bool { return !hasPeer || n.node.HasOtherNodes() && !n.node.IsJoining() })
@@ -178,8 +199,14 @@ func (n *arrivalNode) addRoom(t *testing.T, room string) {
 	noError(t, n.access.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(room)}))
 }
 
+// setLevel occupies connection slots until the test ends.
 func (n *arrivalNode) setLevel(t *testing.T, level load.Level) {
-	n.addLoad(map[load.Level]int{load.Busy: 76, load.Full: 90}[level])
+	count := map[load.Level]int{load.Busy: 760, load.Full: 910}[level]
+	for range count {
+		conn, err := n.slots.Limit(endlessListener{}).Accept()
+		noError(t, err)
+		t.Cleanup(func() { conn.Close() })
+	}
 	if got := n.monitor.load.Status(); got.Level != level {
 		t.Fatalf("the load is %+v, want the level %v", got, level)
 	}
