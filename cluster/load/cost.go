@@ -77,6 +77,7 @@ func (c *Controller) measureCost(load func(sample) float64, handshake float64) c
 	}
 	riseAt := func(age int) float64 {
 		joinRate := max(c.joinersAt(age)-c.joinersAt(age+1), c.joinersAt(age+1)-c.joinersAt(age+2), 0)
+		joinRate += float64(c.sampleAt(age).joining)
 		return max(load(c.sampleAt(age))-k.before-handshake*joinRate-noise, 0)
 	}
 	k.rise = riseAt(0)
@@ -89,7 +90,9 @@ func (c *Controller) measureCost(load func(sample) float64, handshake float64) c
 	// Earlier samples count too, because the newest joiners blur the cost of those before them.
 	var atLeast float64
 	for age := range rampSamples + 1 {
-		atLeast = max(atLeast, fraction(riseAt(age), c.joinersAt(age)))
+		if handshake == 0 || c.joinersAt(age+1) > 0 { // the first sample includes the connections of later joiners
+			atLeast = max(atLeast, fraction(riseAt(age), c.joinersAt(age)))
+		}
 		s, settled := c.sampleAt(age), c.joinersAt(age+startSamples)
 		if settled > 0 && !s.overloaded && load(s) < saturated {
 			growth := max(fraction(c.groupSizeAt(0), c.groupSizeAt(age+startSamples)), 1)

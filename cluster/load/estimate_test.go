@@ -67,6 +67,30 @@ func TestClientsThatProveCheapAreNotRefused(t *testing.T) {
 	}
 }
 
+// A sample can include the connections of a whole burst, but only its first few participants.
+func TestConnectionsOfABurstAreNoLastingCost(t *testing.T) {
+	for name, cores := range map[string][2]float64{"before the joins": {0.15, 0.01}, "during the joins": {0.01, 0.25}} {
+		withNode(t, func(n *node) {
+			n.run(10, 0.01, 0)
+			n.limits = func() Limits { return Limits{Cores: 0.25, Busy: 0.75, Full: 0.9} }
+			n.expect("first", "Ann", "")
+			n.run(1, cores[0], 0)
+			var pending []func(bool)
+			for range 13 {
+				done, _ := n.Admit(n.t.Context(), bridge.Arrival{Room: "first"}, nil)
+				pending = append(pending, done)
+			}
+			n.run(1, cores[1], 0)
+			for _, done := range pending {
+				done(true)
+				n.sessions = append(n.sessions, bridge.LocalSession{Room: "first"})
+			}
+			n.run(1, 0.01, 0)
+			n.expect("other", name, "")
+		})
+	}
+}
+
 func TestWaitEndsBeforeTheCallersDeadline(t *testing.T) {
 	withNode(t, func(n *node) {
 		n.expect("daily", "Ann", "")

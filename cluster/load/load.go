@@ -97,6 +97,7 @@ type sample struct {
 	period, cpu, loop time.Duration
 	sent              uint64
 	participants      int
+	joining           int                   // admitted clients whose join had not returned
 	rooms             map[bridge.RoomID]int // participants by room
 	overloaded        bool
 	calm              bool // all participants had settled, and no client waited
@@ -135,7 +136,7 @@ func New(limits func() Limits, connections func() int) *Controller {
 func (c *Controller) Record(u Usage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := sample{period: u.Period, cpu: u.CPU, loop: u.Loop, sent: u.Sent, overloaded: u.Overloaded}
+	s := sample{period: u.Period, cpu: u.CPU, loop: u.Loop, sent: u.Sent, overloaded: u.Overloaded, joining: c.joining.total}
 	s.participants, s.rooms = countParticipants(u.Sessions)
 	c.samples = append(last(c.samples, burstSamples+rateSamples-1), s)
 	c.memory = u.Memory
