@@ -195,7 +195,7 @@ func (b *relayBudget) divide(a *layer.Allocator, line lineState, now int64) (wan
 	b.estimate = line.Estimate
 	reserved := b.sendTiles(now) + min(b.repairRate, line.Estimate/repairRatio)
 	line.Estimate -= reserved
-	line.LayersFirst = true
+	line.Link = true
 	b.demoteSecondLayers()
 	a.Allocate(time.Duration(now), line.Budget, b.subs)
 	moving := map[*publication]bool{}

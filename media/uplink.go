@@ -200,7 +200,7 @@ func (u *Uplink) divideBudget(line lineState, now int64) {
 	u.estimate = line.Estimate
 	reserved := min(u.repairRate, line.Estimate/repairRatio)
 	line.Estimate -= reserved
-	line.LayersFirst = true
+	line.Link = true
 	videos := 0
 	for _, t := range u.tracks {
 		if t.kind == video {

@@ -122,7 +122,7 @@ func (v *viewer) divideBudget(now int64) {
 	v.estimateMu.Unlock()
 
 	budget.Ceiling = v.ceiling()
-	budget.LayersFirst = v.site != nil
+	budget.Link = v.site != nil
 	audioRate := v.budgetAudio(budget.Estimate, congested, now)
 	overloaded := v.engine.overload.limitBudget(&budget, v.subs, audioRate)
 	v.engine.allocator.Allocate(at, budget, v.subs)

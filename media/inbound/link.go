@@ -137,6 +137,7 @@ func (l *Link) update(now time.Duration) time.Duration {
 func (l *Link) allocate(now time.Duration) {
 	e := l.estimator
 	budget := layer.Budget{Confirmed: e.Confirmed(), Tentative: e.Tentative(), Overflowing: e.Overflowing(now), Losing: e.Numbered(now) && e.Losing()}
+	budget.Link = true
 	budget.Estimate, _ = e.Estimate()
 	for _, s := range l.streams {
 		s.updateSubscription(now)

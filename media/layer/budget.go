@@ -22,8 +22,9 @@ type Budget struct {
 	// Losing means that the line loses packets. Probes still succeed, but an upgrade rarely lasts, and each switch
 	// costs all viewers a key frame.
 	Losing bool
-	// LayersFirst slows publishers down only if the lowest layers of the simulcast cameras leave too little.
-	LayersFirst bool
+	// Link means that the line leads to another server. Publishers then slow down only if the lowest layers of the
+	// simulcast cameras leave too little, and speakers take higher layers from other cameras.
+	Link bool
 }
 
 // orUnlimited converts a limit of a Budget.
@@ -72,7 +73,7 @@ func assignShares(line, pool float64, b Budget, subs []*Subscription) {
 		if s.shown() {
 			s.most = growthRoom * orUnlimited(s.Layers[s.choice[len(s.choice)-1]].Bitrate)
 		}
-		if b.LayersFirst && s.Priority == Camera && s.Floor == 0 && len(s.choice) > 1 {
+		if b.Link && s.Priority == Camera && s.Floor == 0 && len(s.choice) > 1 {
 			s.most = s.lowest(whole)
 		}
 	}

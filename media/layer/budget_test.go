@@ -55,6 +55,20 @@ func TestCeilingSelectsLayersByPriority(t *testing.T) {
 	}
 }
 
+func TestSpeakerTakesTheTopLayerOnALink(t *testing.T) {
+	for link, want := range map[bool][]int{true: {1, 2}, false: {2, 1}} {
+		a, subs := New(Config{}), []*Subscription{{Layers: three(start)}, {Layers: three(start)}}
+		a.Allocate(start, confirmed(2_500_000), slices.Clone(subs))
+		subs[1].Priority = Speaker
+		for passed := time.Duration(0); passed < time.Minute; passed += 200 * time.Millisecond {
+			a.Allocate(start+time.Minute+passed, Budget{Estimate: 2_050_000, Confirmed: true, Link: link}, slices.Clone(subs))
+			if got := targets(subs); passed > time.Second && !slices.Equal(got, want) {
+				t.Fatalf("link %t: after %s, the layers are %v, want %v", link, passed, got, want)
+			}
+		}
+	}
+}
+
 // Video that does not fit is paused after the grace period, unless its bitrate is very low.
 func TestLowBitrateVideoIsNotPaused(t *testing.T) {
 	for bitrate, want := range map[int]bool{150_000: false, 400_000: true} {

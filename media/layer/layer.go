@@ -144,13 +144,32 @@ func (a *Allocator) Allocate(now time.Duration, b Budget, subs []*Subscription) 
 
 // upgrade spends left on higher layers, first on those that are being sent. It returns the rest.
 func (a *Allocator) upgrade(subs []*Subscription, left float64, b Budget) float64 {
-	left = raisePlans(subs, left, func(*Subscription, int) float64 { return 0 }, func(s *Subscription) int { return s.now })
+	best := 0
+	for _, s := range subs {
+		if s.Priority == Camera {
+			best = max(best, s.now)
+		}
+	}
+	left = raisePlans(subs, left, func(*Subscription, int) float64 { return 0 }, func(s *Subscription) int { return s.claim(b, best) })
 	return raisePlans(subs, left, func(s *Subscription, to int) float64 {
 		if b.Estimate > 0 && s.Layers[s.choice[to]].Bitrate == 0 {
 			return math.Inf(1) // its bitrate is unknown
 		}
 		return a.cfg.Margin * s.cost(to)
 	}, func(s *Subscription) int { return len(s.choice) - 1 })
+}
+
+// claim returns the position in choice that needs no margin. On a link, a speaker claims that of the best other camera,
+// and keeps the claim while it waits for the upgrade.
+func (s *Subscription) claim(b Budget, best int) int {
+	if !b.Link || b.Losing || s.Priority != Speaker {
+		return s.now
+	}
+	own := s.now
+	if s.waits {
+		own++
+	}
+	return min(max(own, best), len(s.choice)-1)
 }
 
 // Wanted returns the total bandwidth, in bit/s, at which one more subscription could be upgraded, or publishers could
