@@ -41,12 +41,16 @@ type phase struct {
 	loss    float64
 }
 
-func selectPhases(pattern *regexp.Regexp) []phase {
+func selectPhases(r row, pattern *regexp.Regexp) []phase {
+	recovery := 15
+	if r.String() == "livekit/out/simulcast" { // a LiveKit server forwards a resumed layer only after 10 s
+		recovery += 10
+	}
 	phases := []phase{
 		{name: "clean", seconds: 6},
 		{name: "loss", seconds: 20, loss: 0.02},
 		{name: "narrow", seconds: 35, settle: 15}, // two whole periods of stills
-		{name: "wide", seconds: 20, settle: 15},
+		{name: "wide", seconds: recovery + 5, settle: recovery},
 	}
 	return slices.DeleteFunc(phases, func(p phase) bool { return p.name != "clean" && !pattern.MatchString(p.name) })
 }
@@ -54,7 +58,6 @@ func selectPhases(pattern *regexp.Regexp) []phase {
 // TestLinkBetweenSites takes each row through the phases, and logs one table.
 func TestLinkBetweenSites(t *testing.T) {
 	rows := selectRows(regexp.MustCompile(*rowPattern))
-	phases := selectPhases(regexp.MustCompile(*phasePattern))
 	if len(rows) == 0 {
 		t.Fatalf("no row matches %q", *rowPattern)
 	}
@@ -72,7 +75,7 @@ func TestLinkBetweenSites(t *testing.T) {
 		var batch sync.WaitGroup
 		for i := first; i < min(first+*parallelRows, len(rows)); i++ {
 			batch.Go(func() {
-				t.Run(rows[i].String(), func(t *testing.T) { lines[i] = runRow(t, rows[i], phases, postgres) })
+				t.Run(rows[i].String(), func(t *testing.T) { lines[i] = runRow(t, rows[i], postgres) })
 			})
 		}
 		batch.Wait()
@@ -81,9 +84,9 @@ func TestLinkBetweenSites(t *testing.T) {
 }
 
 // runRow returns a line of the table for each phase.
-func runRow(t *testing.T, r row, phases []phase, postgres *pgtest.Server) (lines []string) {
+func runRow(t *testing.T, r row, postgres *pgtest.Server) (lines []string) {
 	m := startMeetings(t, r, postgres)
-	recordings := m.runPhases(phases)
+	recordings := m.runPhases(selectPhases(r, regexp.MustCompile(*phasePattern)))
 	if *traceDir != "" {
 		m.writeTrace(recordings)
 	}
@@ -127,6 +130,6 @@ func findMissedLimits(r row, rec recording, f figures, recovery float64) (missed
 	require("speaker", speakerMoves)
 	require("far", !slices.ContainsFunc(f.far, videoFigures.isLowered))
 	require("local", !localLowered)
-	require("restored", recovery <= 15)
+	require("restored", recovery <= float64(rec.settle))
 	return missed
 }
