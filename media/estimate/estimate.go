@@ -148,6 +148,7 @@ func (b *Bandwidth) applyProbe(now time.Duration) {
 	if !over {
 		return
 	}
+	b.applyProbeOverflow()
 	exceeds := good && b.probe.addedDelay() < probeCalm && (bps > b.capacity || b.rate >= nearCapacity*b.capacity)
 	if exceeds && b.exceeded {
 		b.capacity = 0

@@ -41,6 +41,19 @@ func (b *Bandwidth) isSuspendedAt(at time.Duration) bool {
 	return b.measuredFrom > 0 && at < b.measuredFrom
 }
 
+// applyProbeOverflow takes a link's capacity from a probe that has overflowed its queue. A short queue adds too little delay
+// to stop the estimate's growth. The probes of a client's line have too few packets for this.
+func (b *Bandwidth) applyProbeOverflow() {
+	p := &b.probe
+	isLink := p.burst > 0
+	lost := float64(p.lost) / float64(max(p.packets, 1))
+	if !isLink || b.capacity > 0 || p.packets-p.lost < probeFew || lost < overflowLoss+b.losses.natural {
+		return
+	}
+	b.capacity = p.arrived.rate(p.bytes) + p.other*(1-lost)
+	b.rate = min(b.rate, max(nearCapacity*b.capacity, backoff*b.rate))
+}
+
 // isWarmingUp reports whether the bitrate is still unknown after Resume.
 func (b *Bandwidth) isWarmingUp() bool { return b.measuredFrom > 0 && b.rate == 0 && b.acked.last == 0 }
 
