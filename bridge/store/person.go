@@ -52,8 +52,8 @@ func (p *person) hasAccount(id persist.AccountID) bool {
 	return slices.Contains(p.accounts, idText(id))
 }
 
-// findPerson adds the trusted addresses of the given accounts, and the accounts that have one of the addresses as a
-// trusted one. Any other address may belong to another person.
+// findPerson adds the verified addresses of the given accounts, and the accounts that have verified one of the
+// addresses. An unverified address may belong to another person.
 func findPerson(ctx context.Context, tx *sql.Tx, given Person) (*person, error) {
 	p := &person{}
 	for _, name := range given.Guests {
@@ -69,14 +69,16 @@ func findPerson(ctx context.Context, tx *sql.Tx, given Person) (*person, error) 
 		return nil, err
 	}
 	for _, a := range verified {
-		p.addMail(a.TrustedMail())
+		if a.MailVerified {
+			p.addMail(a.Mail)
+		}
 	}
 	for _, mail := range given.Mails {
 		p.addMail(mail)
 	}
 	owners, err := collectFor(ctx, tx, scanAccount, `SELECT `+accountColumns+` FROM accounts WHERE mail = $1`, p.Mails)
 	for _, a := range owners {
-		if a.TrustedMail() != "" {
+		if a.MailVerified {
 			p.addUser(a.User)
 		}
 	}

@@ -93,10 +93,6 @@ func TestOperatorsAddressIsThePersons(t *testing.T) {
 		logIn("oidc:test/mallory", false)
 		jo := logIn("file:jo", false)
 		same(t, must(db.Accounts().ByMail(ctx, "jo@example.org"))(t).ID, jo)
-		want := store.Person{Users: []bridge.UserID{"file:jo"}, Mails: []string{"jo@example.org"}}
-		for _, given := range []store.Person{{Users: want.Users}, {Mails: want.Mails}} {
-			same(t, must(db.Export(ctx, given))(t)["person"], any(want))
-		}
 
 		m := persist.Meeting{ID: persist.NewMeetingID(), Creator: owner, Room: persist.StoredRoom{Spec: bridge.Spec{ID: "r"}, Creator: owner}}
 		m.Timeless, m.Attendees = true, []persist.Attendee{{Contact: persist.Contact{Mail: "jo@example.org"}, Role: bridge.Moderator}}
@@ -109,6 +105,9 @@ func TestOperatorsAddressIsThePersons(t *testing.T) {
 
 		preferred := logIn("oidc:test/jo", true)
 		same(t, must(db.Accounts().ByMail(ctx, "jo@example.org"))(t).ID, preferred)
+
+		retired := store.Person{Users: []bridge.UserID{"file:jo"}} // its erasure must spare the provider's account
+		same(t, must(db.Export(ctx, retired))(t)["person"].(store.Person).Users, retired.Users)
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 const personHelp = `Each argument is a user ID, as for "dragoman user revoke", or an email address. Name all that belong
-to the person. An address and an account imply each other, unless an identity provider has sent it unverified.
+to the person. An address and an account imply each other if the identity provider has verified it.
 An address also selects a user of any other source, if no other user has it.
 --guest selects all guests with that complete name, in the call history and the timelines of recordings.`
 
