@@ -50,6 +50,7 @@ func newCall(s *Server, invite message, t trunk) *call {
 		},
 		nextHop: nextHop{hop: invite.flow, hopKnown: invite.flow.transport != viaUDP},
 		entry:   entry{entryTimer: newStoppedTimer()},
+		meeting: meeting{closingTimer: newStoppedTimer()},
 	}
 }
 
@@ -131,6 +132,8 @@ func (c *call) serve(ctx context.Context) {
 			c.onSessionTimer(ctx)
 		case <-c.entryTimer.C:
 			c.onEntryTimer(ctx)
+		case <-c.closingTimer.C:
+			c.play(promptClosing)
 		case <-limit.C:
 			c.server.count.limited.Add(1)
 			c.end("the call lasted too long (sip.max_duration)")

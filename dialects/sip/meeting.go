@@ -18,8 +18,9 @@ type meeting struct {
 	feed         dialects.RoomFeed
 	consentRule  string
 	recording    bool
-	hasAgent     bool // the caller knows that a dispatched agent listens
-	noticeQueued bool // the notice of a recording has not been played to its end
+	hasAgent     bool        // the caller knows that a dispatched agent listens
+	noticeQueued bool        // the notice of a recording has not been played to its end
+	closingTimer *time.Timer // fires a minute before the breakout rooms end
 }
 
 func (c *call) onMoved(ctx context.Context, e bridge.SessionMoved) {
@@ -45,6 +46,7 @@ func (c *call) enterRoom(ctx context.Context, at bridge.Snapshot, greeting strin
 		return
 	}
 	c.feed.Load(at)
+	c.scheduleClosingPrompt(at.Room.Breakouts)
 	c.logFeedError(c.feed.Attach(c.peer, bridge.SendOptions{NoVideo: true}))
 	for _, p := range at.Publications {
 		c.followOwnAudio(p.ID, p.Audio)
@@ -70,6 +72,7 @@ func (c *call) enterRoom(ctx context.Context, at bridge.Snapshot, greeting strin
 func (c *call) onRoomEvent(ctx context.Context, e bridge.Event) {
 	c.logFeedError(c.feed.Observe(e))
 	c.observeAgents(e)
+	c.observeBreakouts(e)
 	switch e := e.(type) {
 	case bridge.Published:
 		c.followOwnAudio(e.Pub.ID, e.Pub.Audio)
@@ -98,9 +101,23 @@ func (c *call) onRoomEvent(ctx context.Context, e bridge.Event) {
 	}
 }
 
+func (c *call) observeBreakouts(e bridge.Event) {
+	if changed, ok := e.(bridge.RoomChanged); ok && !c.waiting {
+		c.scheduleClosingPrompt(changed.Room.Breakouts)
+	}
+}
+
+func (c *call) scheduleClosingPrompt(b *bridge.Breakouts) {
+	c.closingTimer.Stop()
+	if b.IsOpen() && time.Until(b.Ends) > time.Minute {
+		c.closingTimer.Reset(time.Until(b.Ends) - time.Minute)
+	}
+}
+
 // returnToWaitingRoom replaces the peer, which the session has closed.
 func (c *call) returnToWaitingRoom(ctx context.Context) {
 	c.waiting = true
+	c.closingTimer.Stop()
 	c.feed.Detach()
 	if slices.Contains(c.session.Peers(), c.peer) {
 		return

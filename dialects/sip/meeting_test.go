@@ -238,6 +238,25 @@ func TestBreakoutRoom(t *testing.T) {
 	})
 }
 
+func TestBreakoutRoomAnnouncesItsEnd(t *testing.T) {
+	for _, closesEarly := range []bool{false, true} {
+		inWorld(t, nil, func(w *world) {
+			w.join()
+			plan := []bridge.GroupPlan{{Group: bridge.Group{Name: "a"}, Members: []bridge.ParticipantID{w.caller().ID}}}
+			w.do(bridge.OpenBreakouts{Groups: plan, Duration: 2 * time.Minute})
+			<-time.After(50 * time.Second)
+			early := slices.Contains(w.peer().Prompts(), "breakout-ending")
+			if closesEarly {
+				w.do(bridge.CloseBreakouts{})
+			}
+			<-time.After(20 * time.Second)
+			if prompts := w.peer().Prompts(); early || slices.Contains(prompts, "breakout-ending") == closesEarly {
+				w.Errorf("closed early: %t, announced early: %t, prompts %v", closesEarly, early, prompts)
+			}
+		})
+	}
+}
+
 func TestDispatchRules(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.store.CallRoutes = []persist.CallRoute{

@@ -48,6 +48,7 @@ const (
 	promptConsentNo    = "consent-no"
 	promptAgent        = "agent"
 	promptBreakout     = "breakout"
+	promptClosing      = "breakout-ending"
 	promptMainRoom     = "main-room"
 	promptRestart      = "restart"
 	promptRestartOff   = "restart-off"
