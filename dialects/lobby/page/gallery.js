@@ -58,7 +58,7 @@ export class Gallery {
   /** @param {import("./types.js").Session} session */
   constructor(session) {
     this.#session = session;
-    new ResizeObserver(() => this.#arrange()).observe(byId("tiles"));
+    new ResizeObserver(() => this.#resize()).observe(byId("tiles"));
     for (const event of ["visibilitychange", "fullscreenchange"]) document.addEventListener(event, () => this.#arrange());
     byId("previous-page").onclick = () => this.#turnPage(-1);
     byId("next-page").onclick = () => this.#turnPage(1);
@@ -143,6 +143,13 @@ export class Gallery {
     setPressed("speaker-view", !!main);
     const number = text("page.number", { page: this.#page + 1, pages });
     if (byId("page-number").textContent !== number) byId("page-number").textContent = number; // a live region
+  }
+
+  /** The pager takes space from the tiles, which must be in their final places before a notice chooses its own. */
+  #resize() {
+    const { hidden } = byId("pager");
+    this.#arrange();
+    if (byId("pager").hidden !== hidden) this.#arrange();
   }
 
   /**
