@@ -99,9 +99,12 @@ func markAttributes(marks []string) map[string]string {
 // streamText sends a text stream to the given identities, or to all participants if to is empty.
 func streamText(room *lksdk.Room, id, text string, at time.Time, to []string, attributes map[string]string) error {
 	size := uint64(len(text))
-	channel := reliableChannel(room)
+	var channel *webrtc.DataChannel
 	send := func(p *livekit.DataPacket) error {
 		err := room.LocalParticipant.PublishDataPacket(packet{p}, lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination(to))
+		if channel == nil { // the SDK may have held the header until it had reconnected
+			channel = reliableChannel(room)
+		}
 		if err == nil && channel.ReadyState() != webrtc.DataChannelStateOpen {
 			return errChannelClosed
 		}

@@ -187,11 +187,10 @@ func (p *puppet) send(m outgoing, rules *exportRules) error {
 			return nil
 		}
 	}
-	channel := reliableChannel(p.conn)
 	if m.text == "" {
 		err := publishPacket(p.conn, m)
 		if err == nil {
-			p.unconfirmed.add(m, channel)
+			p.unconfirmed.add(m, reliableChannel(p.conn))
 		}
 		return err
 	}
@@ -205,7 +204,7 @@ func (p *puppet) send(m outgoing, rules *exportRules) error {
 	err := streamText(p.conn, m.id, m.text, m.at, m.to, markAttributes(marks))
 	if err == nil {
 		p.server.count.chats.Add(1)
-		p.unconfirmed.add(original, channel)
+		p.unconfirmed.add(original, reliableChannel(p.conn))
 	}
 	return err
 }
