@@ -52,6 +52,9 @@
 // In a world that is a replay.Coder, every "msg" is a binary frame in that world's encoding. "encoding" sets the
 // encoding of a single message, for example "ber".
 //
+// These are the rules of replay.Play. replay.Try, and so the replay command, waits 15s instead of 5s, and tolerates
+// additional fields and frames unless it is strict.
+//
 // Frames that no step has consumed cause a failure at close, at closed and at the end of the script, unless they
 // are ignored.
 //

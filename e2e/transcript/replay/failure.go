@@ -18,6 +18,7 @@ type Failure struct {
 	Waiting     []string // frames received but not yet consumed by a step
 
 	refused bool // the server responded with an HTTP error instead of success
+	status  int  // of that response
 }
 
 // Error returns a multi-line description.

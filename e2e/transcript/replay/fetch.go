@@ -54,6 +54,7 @@ func (p *player) fetch(req *http.Request, s *transcript.Step) error {
 			Differences: diffs,
 			Frames:      []string{transcript.Shorten(string(data))},
 			refused:     refusesRequest(want, resp.StatusCode, body),
+			status:      resp.StatusCode,
 		}
 	}
 	return nil

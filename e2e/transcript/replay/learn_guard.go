@@ -94,8 +94,8 @@ func (r *Report) addHints(refusal *Finding) {
 		used := strings.Contains(text, s.As+"}") || strings.Contains(text, s.As+":") || strings.Contains(text, `"$ref":"`+s.As+`"`)
 		hint := fmt.Sprintf("%q was replaced by a generated name; if it must exist on the server, pass --set %q to learn and replay", s.Like, s.As+"="+s.Like)
 		isName := r.Script.Dialect != transcript.Meeting || s.As == transcript.RoomVariable
-		if used && isName && !slices.Contains(r.Hints, hint) {
-			r.Hints = append(r.Hints, hint)
+		if used && isName {
+			r.addHint(hint)
 		}
 	}
 }

@@ -261,7 +261,7 @@ func (p *player) dialWebSocket(ctx context.Context, s *transcript.Step) error {
 		return nil
 	}
 	if err != nil {
-		return &Failure{What: fmt.Sprintf("dial: %v, status %d", err, status), refused: true}
+		return &Failure{What: fmt.Sprintf("dial: %v, status %d", err, status), refused: true, status: status}
 	}
 	got := c.WebSocket.Subprotocol()
 	unexpected := s.Protocol != "" && got != s.Protocol

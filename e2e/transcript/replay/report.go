@@ -70,7 +70,7 @@ type Report struct {
 	Untried []int
 	// Unset lists the secrets that had no value. Their names were sent instead.
 	Unset []string
-	// Hints suggests values for the generated names in refused requests.
+	// Hints names likely causes of the findings, such as a generated name in a refused request.
 	Hints []string
 	// Err is the reason why the script was not played to the end, such as an unreachable server or a timeout.
 	Err  error

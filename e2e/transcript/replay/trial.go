@@ -113,10 +113,8 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 		}
 		t.report.Took = time.Since(begin)
 	}()
-	if t.report.Err = t.prepareMeeting(ctx); t.report.Err != nil {
-		return t.report
-	}
-	if t.report.Err = t.checkNeeds(); t.report.Err != nil {
+	t.report.Err = t.prepare(ctx)
+	if t.report.Err != nil {
 		return t.report
 	}
 	entries := findMissingEntries(t.script.Steps)
@@ -138,6 +136,16 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 	t.finishTrial(ctx)
 	t.report.Err = ctx.Err()
 	return t.report
+}
+
+func (t *trial) prepare(ctx context.Context) error {
+	if err := t.checkVariables(); err != nil {
+		return err
+	}
+	if err := t.prepareMeeting(ctx); err != nil {
+		return err
+	}
+	return t.checkNeeds()
 }
 
 // stopsEarly reports whether the remaining steps are pointless. In a meeting, each of them would miss a refused client.
@@ -297,6 +305,7 @@ func (t *trial) recordResult(s *transcript.Step, err error) {
 			f.Kind, f.Minor = classifyDiffs(f.Differences)
 		}
 		if failure.refused {
+			t.suggestPrefix(s, failure.status)
 			f.Problem, f.Minor = Refused, false
 			f.Got = strings.Join(append([]string{f.Got}, failure.Frames...), " ")
 		}

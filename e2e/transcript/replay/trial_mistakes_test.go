@@ -1,0 +1,50 @@
+package replay
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"dragoman/dialects/transcript"
+)
+
+func TestReportsNameMistakes(t *testing.T) {
+	const (
+		dial    = `{"who":"a","do":"dial","path":"/"}` + "\n"
+		capture = `{"who":"a","dir":"<","msg":{"id":{"$cap":"room"}}}` + "\n"
+		typo    = `{"who":"a","dir":"<","msg":{"id":{"$ref":"rom"}}}` + "\n"
+	)
+	twice := scriptedServer(`{"id":"7"}`, `{"id":"7"}`)
+	status := func(code int) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) })
+	}
+	for name, c := range map[string]struct {
+		server      http.Handler
+		steps, want string
+	}{
+		"reference":        {twice, dial + capture + typo, `line 4: undefined variable "rom": no step captures or declares it; the file defines ["room"]`},
+		"placeholder":      {twice, dial + capture + `{"who":"a","dir":"<","msg":{"id":"${rom}"}}`, `line 4: undefined variable "rom"`},
+		"request":          {twice, dial + `{"who":"a","dir":">","msg":"${path:rom}"}` + "\n" + `{"who":"a","do":"closed"}`, `[undefined variable "rom"`},
+		"implicit capture": {twice, dial + typo + typo, "true <nil>"},
+		"named group":      {twice, dial + `{"who":"a","dir":"<","msg":{"id":{"$re":"(?P<rom>.)"}},"note":"${x}"}` + "\n" + typo, "true <nil> []"},
+		"escape":           {scriptedServer(`"${x}"`), dial + `{"who":"a","dir":"<","msg":"$${x}"}`, "true <nil> []"},
+		"lobby's page":     {status(200), dial, "the prefix /nkmedia"},
+		"unknown route":    {status(404), `{"who":"a","do":"http","path":"/v1","expect":{"status":200}}`, "the prefix /nkmedia"},
+		"refusal":          {status(403), dial, "false <nil> []"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, err := transcript.Read(strings.NewReader(`{"transcript":1,"dialect":"nkmedia","title":"t","needs":[]}` + "\n" + c.steps))
+			if err != nil {
+				t.Fatal(name, err)
+			}
+			w := Handler(c.server)
+			defer w.Close()
+			r := Try(t.Context(), s, w, Options{})
+			if got := fmt.Sprint(r.Same(), r.Err, r.Hints); !strings.Contains(got, c.want) {
+				t.Errorf("%s: got %s, want %s", name, got, c.want)
+			}
+		})
+	}
+}
