@@ -25,6 +25,7 @@ type Wish struct {
 	Escaped                   bool   // percent-escape the SDP like JavaScript's escape
 	Candidates                bool   // include one host candidate
 	Name                      string // names the peer connection, if a client has several
+	Unconnected               bool   // the peer connection is negotiated, but never connects
 }
 
 // directions maps each offered direction to the direction of the answer.

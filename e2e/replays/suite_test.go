@@ -8,8 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pion/transport/v5/vnet"
+
 	"dragoman/bridge"
 	"dragoman/e2e/driver"
+	"dragoman/media/synth"
 )
 
 func TestSpreedTeam(t *testing.T) {
@@ -53,6 +56,31 @@ func TestClosedPageEndsAllCalls(t *testing.T) {
 		t.Fatalf("the page has ended %d calls, want 2", len(byes))
 	}
 	p.expectCleanMatch(strings.Replace(text, byes[0], "", 1))
+}
+
+// TestSlowHandshake has a Spreed client whose call has not connected when an asn client joins, and when its WebSocket is lost.
+func TestSlowHandshake(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	s.startTap()
+	olivia := s.join("lobby", "Olivia", "")
+	isolated, err := vnet.NewNet(&vnet.NetConfig{})
+	s.must(err)
+	o := driver.Options{Name: "Ben", Habit: driver.SpreedReturning, Media: synth.Config{Sparse: true, FewCodecs: true, Net: isolated}}
+	o.Addr, o.Path = s.nodes[0].Place("spreed")
+	spreed, _ := driver.Lookup("spreed")
+	ben := spreed.New(o)
+	defer ben.Close()
+	s.must(ben.Join(s.ctx, s.room, bridge.NoRole))
+	s.must(olivia.Publish(s.ctx, bridge.Camera))
+	s.awaitVideo("Olivia", bridge.Camera, s.join("asn", "Emma", ""))
+	<-time.After(2 * time.Second) // the replay then waits for that video, which gives Ben's calls time to connect
+	s.must(ben.Join(s.ctx, s.room, bridge.NoRole))
+	s.must(ben.Say(s.ctx, "", "back again"))
+	s.await(driver.Sight{What: driver.Said, Text: "back again"}, olivia)
+	text := s.stopTap()
+	s.expectText(text, true, `"unconnected":true`)
+	s.expectMatch(text)
 }
 
 // TestClocks has a late vote, and a timer that outlasts the poll only if the pause before it is kept.

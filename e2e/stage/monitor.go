@@ -134,7 +134,9 @@ func (s *Stage) Trickle(who, candidate string) {
 	}
 	c.candidates = append(c.candidates[max(0, len(c.candidates)-kept+1):], candidate)
 	for _, p := range c.peers {
-		tryCandidates(p, candidate)
+		if !c.unconnected[p] {
+			tryCandidates(p, candidate)
+		}
 	}
 }
 

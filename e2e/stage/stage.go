@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -43,8 +44,9 @@ type mediaClient struct {
 	inbound *inbound
 	session *session // the latest one of a LiveKit client
 
-	offers     map[*synth.Peer]string // unanswered offers
-	candidates []string               // the latest trickled candidates of the server
+	offers      map[*synth.Peer]string // unanswered offers
+	unconnected map[*synth.Peer]bool   // see transcript.Wish
+	candidates  []string               // the latest trickled candidates of the server
 }
 
 // New adds media to a world.
@@ -77,6 +79,7 @@ func (s *Stage) client(who string) *mediaClient {
 			inbound: in,
 			devices: synth.NewClient(synth.Config{Sparse: true, AllInterfaces: true, Firewalled: true, OnAudio: in.noteAudio}), offers: map[*synth.Peer]string{},
 			peers: map[string]*synth.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, sends: map[*synth.Peer]bool{},
+			unconnected: map[*synth.Peer]bool{},
 		}
 		s.clients[who] = c
 	}
@@ -109,9 +112,14 @@ func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, off
 			return "", err
 		}
 	}
-	var text string
+	return s.createSDP(ctx, who, p, w, offer)
+}
+
+func (s *Stage) createSDP(ctx context.Context, who string, p *synth.Peer, w transcript.Wish, offer string) (text string, err error) {
+	c := s.client(who)
+	c.unconnected[p] = w.Unconnected
 	if w.Type == "answer" {
-		text, err = p.Answer(ctx, transcript.Unescape(offer))
+		text, err = p.Answer(ctx, c.filterRemoteSDP(p, transcript.Unescape(offer)))
 		c.answers[text] = true
 		s.negotiated(who, p, text, transcript.Unescape(offer))
 	} else {
@@ -124,9 +132,22 @@ func (s *Stage) Describe(ctx context.Context, who string, w transcript.Wish, off
 	return text, err
 }
 
+var candidateLine = regexp.MustCompile(`(?m)^a=candidate:.*\n`)
+
+// filterRemoteSDP withholds the candidates from a peer connection that must not connect. Its firewall drops the server's checks.
+func (c *mediaClient) filterRemoteSDP(p *synth.Peer, sdp string) string {
+	if c.unconnected[p] {
+		return candidateLine.ReplaceAllString(sdp, "")
+	}
+	return sdp
+}
+
 // negotiated registers a peer connection that has a local and a remote SDP.
 func (s *Stage) negotiated(who string, p *synth.Peer, local, remote string) {
 	c := s.client(who)
+	if c.unconnected[p] {
+		return
+	}
 	tryCandidates(p, c.candidates...)
 	for name, peer := range c.peers {
 		if peer == p {
@@ -215,7 +236,7 @@ func (s *Stage) Answered(ctx context.Context, who, answer string) error {
 	}
 	p := c.last
 	c.last, c.answers[answer] = nil, true
-	err := p.Accept(ctx, answer)
+	err := p.Accept(ctx, c.filterRemoteSDP(p, answer))
 	s.negotiated(who, p, c.offers[p], answer)
 	delete(c.offers, p)
 	return err

@@ -118,6 +118,12 @@ func (d *Dialect) Clock(v any) (name string, duration time.Duration) {
 	return name, duration
 }
 
+// Votes reports whether a request is a vote outside the chat.
+func (d *Dialect) Votes(v any) bool { return listed("vote polls/vote", d.Action(v)) }
+
+// StopsPoll reports whether a request ends a poll.
+func (d *Dialect) StopsPoll(v any) bool { return listed("stopPoll polls/finish", d.Action(v)) }
+
 var widening = regexp.MustCompile(`(?i)admit|accept|enter|wait|breakout|assign|visit|move|promote|role|grant|shareChat`)
 
 // MayAdmit reports whether a request may let a participant read further chat, usually by moving it to another room.

@@ -62,3 +62,12 @@ func reduceASN(v *View, m map[string]any) []any {
 	parties := take(result, "parties")
 	return slices.Concat(v.pass(m), each(parties, put))
 }
+
+// MissesParty reports whether a response refuses an asn subscription because the party has left, or does not publish.
+func MissesParty(request, response any) bool {
+	const partyNotFound, notPublishing = "460", "462"
+	q, _ := request.(map[string]any)
+	r, _ := response.(map[string]any)
+	isPair := at(q, "invoke", "operationName") == "asnSubscribeMedia" && at(q, "invoke", "invokeID") == at(r, "error", "invokedID")
+	return isPair && slices.Contains([]string{partyNotFound, notPublishing}, at(r, "error", "error_value"))
+}

@@ -65,6 +65,8 @@ type Meeting struct {
 	secrets map[string]string    // the variables of "secret" steps, by value
 	acted   time.Time            // of the last deliberate action
 	closed  map[string]time.Time // when each participant, by name, last closed a connection
+
+	unconnected map[string]bool // by "CLIENT/PEER"
 }
 
 // NewMeeting starts the transcript of a meeting.
@@ -72,7 +74,7 @@ func NewMeeting(o MeetingOptions) *Meeting {
 	r := NewTranscriber(transcript.Meeting, "a meeting in room "+o.Room)
 	m := &Meeting{
 		MeetingOptions: o, r: r, feed: r.Feed(), said: map[string]bool{}, secrets: map[string]string{}, closed: map[string]time.Time{},
-		quirks: map[string]*quirks.Dialect{}, codecs: map[string]map[string]transcript.Codec{},
+		quirks: map[string]*quirks.Dialect{}, codecs: map[string]map[string]transcript.Codec{}, unconnected: map[string]bool{},
 	}
 	r.d.meeting = m
 	r.d.declare("fresh", transcript.RoomVariable, o.Room)
@@ -182,6 +184,20 @@ func (m *Meeting) HangUp(c *Client, peer string) {
 		m.Before(false)
 		m.Add(transcript.Step{Who: c.Who, Do: "media", Hangs: name})
 	}
+}
+
+// MarkUnconnected records that a peer connection has never connected.
+func (m *Meeting) MarkUnconnected(c *Client, peer string) {
+	m.unconnected[c.Who+"/"+c.peers[peer]] = true
+}
+
+func (m *Meeting) applyUnconnected(s *transcript.Step) {
+	transcript.ForEachObject(s.Msg.V, func(object map[string]any) {
+		wish, _ := object["$sdp"].(map[string]any)
+		if name, ok := wish["name"].(string); ok && m.unconnected[s.Who+"/"+name] {
+			wish["unconnected"] = true
+		}
+	})
 }
 
 // SwitchDevice records a change that a client has not signalled. publish is as in a media step.
@@ -320,6 +336,9 @@ func DescribeClient(name, dialect string) string {
 func (m *Meeting) Script() *transcript.Script {
 	s := m.r.Script()
 	s.Needs, s.Room, s.Credentials = []string{"media"}, m.Existed, m.needed
+	for i := range s.Steps {
+		m.applyUnconnected(&s.Steps[i])
+	}
 	m.hideSecrets(s)
 	return s
 }

@@ -142,6 +142,9 @@ func (w *meetingWriter) writeMedia(e *entry) {
 	switch m.Fact {
 	case described:
 		w.peers[m.Peer] = string(m.Data)
+		if c.Dialect == "spreed" && !w.connects[m.Peer] { // only a connected call outlasts its WebSocket
+			w.out.MarkUnconnected(&c.Client, w.peers[m.Peer])
+		}
 	case hungUp:
 		w.out.HangUp(&c.Client, w.peers[m.Peer])
 	case message:

@@ -36,10 +36,11 @@ type client struct {
 
 // survey holds the facts that a transcript needs before the entries that show them.
 type survey struct {
-	options record.MeetingOptions
-	clients map[connKey]*client
-	members map[string]*client // the latest connection of each participant, by ID
-	screens map[bridge.PublicationID]bool
+	options  record.MeetingOptions
+	clients  map[connKey]*client
+	members  map[string]*client // the latest connection of each participant, by ID
+	screens  map[bridge.PublicationID]bool
+	connects map[bridge.PeerID]bool // at any time
 }
 
 // isMixed reports whether no file of one dialect on this node has all clients.
@@ -56,6 +57,7 @@ func isMixed(entries []entry) bool {
 
 func newSurvey(entries []entry) *survey {
 	s := &survey{clients: map[connKey]*client{}, members: map[string]*client{}, screens: map[bridge.PublicationID]bool{}}
+	s.connects = map[bridge.PeerID]bool{}
 	s.options.Credentials = map[string]transcript.Credential{}
 	var order []*client
 	for _, e := range entries {
@@ -101,6 +103,8 @@ func (s *survey) addMedia(e *mediaEntry, at time.Duration) {
 	switch {
 	case e.Fact == published:
 		s.screens[e.Pub] = e.On
+	case e.Fact == connected && e.On:
+		s.connects[e.Peer] = true
 	case c != nil && cameraArrives:
 		c.firstPacket[e.Track] = cmp.Or(c.firstPacket[e.Track], at)
 	}

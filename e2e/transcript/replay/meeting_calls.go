@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -46,7 +47,7 @@ func (t *trial) answerCall(ctx context.Context, e *trialConn, partner string) bo
 			continue
 		}
 		_ = t.media(ctx, &transcript.Step{Who: e.who, Hangs: wish.Name}) // it may not exist yet
-		wish.Type = "answer"
+		wish.Type, wish.Unconnected = "answer", false
 		t.sendUnscripted(e, quirks.AnswerCall(x.value, func(offer string) string {
 			sdp, _ := t.meeting.stage.Describe(ctx, e.who, wish, offer) // the media steps find a failure
 			return sdp
@@ -72,6 +73,18 @@ func (t *trial) answerCalls(ctx context.Context) {
 func (t *trial) answersNobody(e *trialConn, s *transcript.Step) bool {
 	partner := quirks.CallPartner(t.preview(s), "Answer")
 	return e.facts.NameOf(partner) != "" && !e.facts.Has("participant", partner)
+}
+
+// awaitCalls lets the calls of a Spreed client connect before a step replaces or drops its WebSocket. The server ends the others.
+func (t *trial) awaitCalls(ctx context.Context, s *transcript.Step) {
+	who := cmp.Or(s.Resumes, s.Who)
+	m, monitored := t.world.(Monitor)
+	disconnects := s.Abrupt || s.Resumes != ""
+	if !monitored || !disconnects || t.meeting.dialects[who] != "spreed" || t.trialConns[who] == nil {
+		return
+	}
+	isPending := func(g Gap) bool { return g.Who == who && g.Kind == "" && !g.Failed }
+	t.await(ctx, t.trialConns[who], shortTimeout, func() bool { return !slices.ContainsFunc(m.Missing(), isPending) })
 }
 
 // endCallsOnUnload ends all calls of a page that is being closed. It may have more than in the recording, and the server

@@ -94,19 +94,28 @@ func findClocks(script *transcript.Script) (all []*clock) {
 	return slices.DeleteFunc(all, func(c *clock) bool { return c.to == c.from || c.to > script.Steps[len(script.Steps)-1].T })
 }
 
-// wasRefused reports whether the recorded response to the first step is an error. k3k's requests have no ID, so the next
-// message of their namespace counts, up to the client's next request in it.
+// wasRefused reports whether the recorded response to the first step is an error.
 func wasRefused(rules *quirks.Dialect, steps []transcript.Step) bool {
-	request := &steps[0]
-	namespace, result := lkview.Text(request.Msg.V, "namespace"), fmt.Sprint("result ", lkview.Number(request.Msg.V, "id"))
-	for i := 1; i < len(steps) && steps[i].T-request.T < transientTime; i++ {
-		s := &steps[i]
-		related := namespace != "" && lkview.Text(s.Msg.V, "namespace") == namespace || rules.Frame(s.Msg.V).Kind == result
-		if s.Who == request.Who && related {
-			return quirks.Refuses(s.Msg.V)
+	i := findResponse(rules, steps)
+	return i >= 0 && quirks.Refuses(steps[i].Msg.V)
+}
+
+// findResponse returns the index of the response to the first step, or -1.
+func findResponse(rules *quirks.Dialect, steps []transcript.Step) int {
+	for i := 1; i < len(steps) && steps[i].T-steps[0].T < transientTime; i++ {
+		if isResponse(rules, &steps[0], &steps[i]) {
+			return i
 		}
 	}
-	return false
+	return -1
+}
+
+// isResponse reports whether a step ends the wait for a response. k3k's requests have no ID, so the next message of their
+// namespace counts, or the client's next request in it.
+func isResponse(rules *quirks.Dialect, request, s *transcript.Step) bool {
+	namespace, result := lkview.Text(request.Msg.V, "namespace"), fmt.Sprint("result ", lkview.Number(request.Msg.V, "id"))
+	related := namespace != "" && lkview.Text(s.Msg.V, "namespace") == namespace || rules.Frame(s.Msg.V).Kind == result
+	return s.Who == request.Who && related
 }
 
 func timeLimit(room *transcript.Room) time.Duration {

@@ -34,7 +34,7 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 		t.recordResult(s, t.sendAll(e, []any{leave}))
 	case partner != "":
 		t.expectAnswer(ctx, e, s, partner)
-	case quirks.MissesPublisher(pattern): // the subscription has raced with the end of its stream
+	case t.missesPublisher(e, pattern): // the subscription has raced with the end of its stream
 		t.flush(ctx, e)
 		e.ignorePatterns = append(e.ignorePatterns, s.Msg.V)
 		e.waiting = slices.DeleteFunc(e.waiting, func(x *receivedFrame) bool { return x.Kind == want.Kind })
@@ -47,6 +47,13 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 	case t.isRenewal(s):
 		t.acceptIfSent(ctx, e, s)
 	}
+}
+
+// missesPublisher reports whether the current step expects the refusal of a subscription to a stream that has ended.
+func (t *trial) missesPublisher(e *trialConn, response any) bool {
+	return quirks.MissesPublisher(response) || quirks.Refuses(response) && slices.ContainsFunc(t.script.Steps[:t.at], func(s transcript.Step) bool {
+		return s.Who == e.who && quirks.MissesParty(s.Msg.V, response)
+	})
 }
 
 // isRenewal reports whether the current step expects the end of a stream whose owner has just switched a device. The server
@@ -72,11 +79,17 @@ func (t *trial) isRacedReply(s *transcript.Step) bool {
 			return false
 		case strings.HasPrefix(t.textOf(own), "/"):
 			return slices.ContainsFunc(steps, func(other transcript.Step) bool {
-				return other.Who != s.Who && other.Dir == ">" && math.Abs(other.T-own.T) < overlapTime && t.isDeliberate(&other)
+				return other.Who != s.Who && other.Dir == ">" && t.racesCommand(&other, own, s)
 			})
 		}
 	}
 	return false
+}
+
+func (t *trial) racesCommand(request, command, reply *transcript.Step) bool {
+	gap := math.Abs(request.T - command.T)
+	endsVoting := gap < raceTime && refusesChatVote(reply.Msg.V) && t.quirksOf(request.Who).StopsPoll(request.Msg.V)
+	return endsVoting || gap < overlapTime && t.isDeliberate(request)
 }
 
 // acceptIfSent consumes a step's message if it arrives soon.
@@ -265,7 +278,7 @@ func (t *trial) precedesCall(e *trialConn, s *transcript.Step) bool {
 	})
 }
 
-var mediaPath = regexp.MustCompile(`(?i)audio|video|media|tracks|publi|webrtc`)
+var mediaPath = regexp.MustCompile(`(?i)audio|video|media|tracks|publi|webrtc|eClientCapabilities`)
 
 // differsInMedia reports whether the client has a step's state except for its media. It captures that state's IDs.
 func (t *trial) differsInMedia(e *trialConn, s *transcript.Step) bool {

@@ -119,6 +119,7 @@ func (t *trial) prepareMeeting(ctx context.Context) (err error) {
 		return err
 	}
 	t.script = withoutLostConsent(completeNeeds(t.script, t.Options))
+	t.script = withVotesInOrder(t.script)
 	if t.script, err = withoutRanks(t.script); err != nil {
 		return err
 	}
