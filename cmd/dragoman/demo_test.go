@@ -15,7 +15,12 @@ import (
 func TestDemo(t *testing.T) {
 	text := want(t, exitOK, "demo")
 	t.Logf("\n%s", text)
-	contains(t, text, "Anna joins with ahoy", "audio+video", "; the others receive it", "shares a screen; the others receive it", "Anna leaves")
+	contains(t, text, "Anna joins with ahoy", "A: audio, V: video", "; the others receive it", "shares a screen; the others receive it", "Anna leaves")
+	for line := range strings.Lines(text) {
+		if len(line) > 100 {
+			t.Errorf("a line has %d columns: %s", len(line), line)
+		}
+	}
 	for _, s := range sections() {
 		if line := " joins with " + s.Name + "\n"; strings.Count(text, line) != 2 {
 			t.Errorf("want %q twice", line)

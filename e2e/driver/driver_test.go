@@ -184,10 +184,11 @@ func TestMatrix(t *testing.T) {
 			{fake{source: 3}, "Carla", "x"},
 		}
 		m := Look(t.Context(), people, people)
-		want := `receiver        Anna (x)        Ben (y)         Carla (x)     
-Anna (x)                        audio+video 0s  audio+video 0s
-Ben (y)         audio only                      video only    
-Carla (x)       nothing         nothing                       `
+		want := `receiver  Anna Ben Carla
+Anna (x)  .    AV  AV
+Ben (y)   A!   .   !V
+Carla (x) !!   !!  .
+A: audio, V: video`
 		if got := m.String(); got != want {
 			t.Errorf("got\n%s", got)
 		}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
+	"text/tabwriter"
 	"time"
 
 	"dragoman/bridge"
@@ -125,34 +127,42 @@ func (m Matrix) Err() error {
 
 // String returns a table: a row per listener, a column per speaker.
 func (m Matrix) String() string {
-	width := len("receiver")
-	label := func(x Member) string { return x.Name + " (" + x.Dialect + ")" }
-	for _, x := range m.members {
-		width = max(width, len(label(x)))
-		for _, r := range m.got[x.Name] {
-			width = max(width, len(r.String()))
-		}
-	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%-*s", width, "receiver")
+	b.WriteString("receiver")
 	for _, s := range m.members {
-		fmt.Fprintf(&b, "  %-*s", width, label(s))
+		b.WriteString("\t" + s.Name)
 	}
 	for _, l := range m.members {
 		row, listens := m.got[l.Name]
 		if !listens {
 			continue
 		}
-		fmt.Fprintf(&b, "\n%-*s", width, label(l))
+		fmt.Fprintf(&b, "\n%s (%s)", l.Name, l.Dialect)
 		for _, s := range m.members {
-			cell := ""
+			cell := "."
 			if r, ok := row[s.Name]; ok {
-				cell = r.String()
+				cell = r.cell()
 			}
-			fmt.Fprintf(&b, "  %-*s", width, cell)
+			b.WriteString("\t" + cell)
 		}
 	}
-	return b.String()
+	var table strings.Builder
+	w := tabwriter.NewWriter(&table, 0, 0, 1, ' ', 0)
+	_, _ = io.WriteString(w, b.String()) // a Builder does not fail
+	_ = w.Flush()
+	return table.String() + "\nA: audio, V: video"
+}
+
+// cell has a letter for each kind of media that arrived, and "!" for a missing one.
+func (r Reception) cell() string {
+	audio, video := "!", "!"
+	if r.Heard {
+		audio = "A"
+	}
+	if r.Saw {
+		video = "V"
+	}
+	return audio + video
 }
 
 // String summarizes the reception.
