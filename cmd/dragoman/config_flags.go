@@ -45,6 +45,18 @@ func hideKeys(c *cobra.Command) {
 	})
 }
 
+// plainSwitch hides the method IsBoolFlag, for which pflag appends "[=true|false]" to a flag's name in the help.
+type plainSwitch struct{ pflag.Value }
+
+// hideBoolValues keeps that suffix only for flags that are true by default.
+func hideBoolValues(flags *pflag.FlagSet) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Value.Type() == "bool" && f.DefValue != "true" {
+			f.Value = plainSwitch{f.Value}
+		}
+	})
+}
+
 // handleHelpConfig makes a command list the flags of configuration keys, instead of running, if --help-config is
 // given.
 func handleHelpConfig(c *cobra.Command) {
@@ -63,6 +75,7 @@ func handleHelpConfig(c *cobra.Command) {
 				keys.AddFlag(f)
 			}
 		})
+		hideBoolValues(keys)
 		_, err := fmt.Fprintf(c.OutOrStdout(), "Flags for configuration keys (\"dragoman config docs\" prints the full descriptions):\n\n%s",
 			strings.TrimLeft(keys.FlagUsagesWrapped(100), "\n"))
 		return err

@@ -54,6 +54,14 @@ func (s sharedFlags) replaceByLink(c *cobra.Command) string {
 	return fmt.Sprintf(" Takes the [%s](#%s).", title, strings.ReplaceAll(title, " ", "-"))
 }
 
+func TestHelpShowsPlainSwitches(t *testing.T) {
+	for _, args := range [][]string{{"--help"}, {"room", "create", "--help"}, {"help", "room", "create"}} {
+		if text := want(t, exitOK, args...); strings.Contains(text, "true|false") {
+			t.Errorf("%v:\n%s", args, text)
+		}
+	}
+}
+
 // commandReference renders the help of all commands as Markdown.
 func commandReference() string {
 	var b strings.Builder
@@ -64,6 +72,7 @@ func commandReference() string {
 		findSharedFlags(root, "room", "Admin flags", "config", "key-file", "url"),
 	}
 	for _, s := range shared {
+		hideBoolValues(s.flags)
 		fmt.Fprintf(&b, "\n## %s\n\n```text\n%s```\n", s.title, s.flags.FlagUsages())
 	}
 	var render func(c *cobra.Command)
@@ -72,6 +81,7 @@ func commandReference() string {
 			return
 		}
 		hideKeys(c)
+		hideBoolValues(c.LocalFlags())
 		var links string
 		for _, s := range shared {
 			links += s.replaceByLink(c)

@@ -121,6 +121,7 @@ func newRoot() *cobra.Command {
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
 		hideKeys(c)
+		hideBoolValues(c.Flags())
 		help(c, args)
 	})
 	return root
