@@ -6,7 +6,6 @@ import (
 	"io"
 	"reflect"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 
@@ -229,16 +228,13 @@ func WriteReference(w io.Writer, sections []Section) error {
 		"A relative path refers to the working directory. If it is written in the file and exists only in the file's directory,\n" +
 		"that directory is used. A path that exists in neither, such as a new `data_dir`, refers to the working directory.\n")
 	keys := Keys(sections)
-	b.WriteString("\n## Common keys\n\nStart with these. The following sections list all keys.\n\n")
+	b.WriteString("\n## Common keys\n\nStart with these. The following sections describe all keys.\n\n")
 	for _, path := range commonKeys {
-		if i := slices.IndexFunc(keys, func(k Key) bool { return k.Path == path }); i >= 0 {
-			writeKey(&b, keys[i])
-		}
+		fmt.Fprintf(&b, "- [`%s`](#%s)\n", path, sectionOf(path))
 	}
 	last := ""
 	for _, k := range keys {
-		head, _, _ := strings.Cut(k.Path, ".")
-		if head = strings.TrimSuffix(head, "[]"); head != last {
+		if head := sectionOf(k.Path); head != last {
 			last = head
 			fmt.Fprintf(&b, "\n## %s\n\n", head)
 		}
@@ -246,6 +242,11 @@ func WriteReference(w io.Writer, sections []Section) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func sectionOf(path string) string {
+	head, _, _ := strings.Cut(path, ".")
+	return strings.TrimSuffix(head, "[]")
 }
 
 func writeKey(b *strings.Builder, k Key) {

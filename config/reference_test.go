@@ -61,8 +61,8 @@ func TestReferenceStartsWithCommonKeys(t *testing.T) {
 	}
 	first := strings.Split(b.String(), "\n## ")[1]
 	for _, path := range commonKeys {
-		if !strings.Contains(first, "\n- `"+path+"` (") {
-			t.Errorf("the first section lacks %s", path)
+		if !strings.Contains(first, "\n- [`"+path+"`](#") || strings.Count(b.String(), "\n- `"+path+"` (") != 1 {
+			t.Errorf("want a link to %s in the first section, and one description", path)
 		}
 	}
 }

@@ -36,7 +36,7 @@ for n in 0 1 2; do
   done
 done
 
-echo "Three nodes are one. Start a meeting on one, and join its room on the others: all hear, see and read each other."
+echo "The three nodes form a cluster. Start a meeting on one node, and join its room on the others."
 for n in 0 1 2; do
   echo "  lobby of n$n      http://$(port 8080)/"
 done
