@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -52,8 +53,7 @@ func TestMain(m *testing.M) {
 
 // measuresAudio reports whether this run counts gaps in audio, which shareCPU would cause.
 func measuresAudio() bool {
-	rows := flag.Lookup("net.rows") // only in the long tier
-	return flag.Lookup("test.bench").Value.String() != "" || rows != nil && rows.Value.String() != ""
+	return flag.Lookup("test.bench").Value.String() != "" || strings.Contains(flag.Lookup("test.run").Value.String(), "SlowLines")
 }
 
 // slack is the timer slack of browsers and servers, which lets the kernel wake many of their threads together. In

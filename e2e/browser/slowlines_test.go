@@ -160,7 +160,7 @@ func formatRestoreTime(took time.Duration) string {
 func (r lineResult) checkLimits(t *testing.T, row lineRow) {
 	checkPage := func(name string, played playback.Result, minWidth float64) {
 		var audio error
-		if row.loss == 0 && measuresAudio() { // otherwise the line or the sender loses more than the limit
+		if row.loss == 0 { // otherwise the line itself loses more than the limit
 			audio = played.CheckAudio()
 		}
 		cameras := slices.DeleteFunc(slices.Clone(played.Video), isMovingScreen)
