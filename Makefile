@@ -20,6 +20,8 @@ VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # The program is static. Only the race detector needs cgo.
 export CGO_ENABLED := 0
+# The compiler and the linker collect garbage only near 1 GiB, which saves a sixth of their CPU time.
+TOOLS   := -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
 # These libraries only compute, and are many times slower with the race detector's instrumentation.
 UNCHECKED := modernc.org/sqlite/lib modernc.org/libc modernc.org/memory golang.org/x/crypto/blowfish golang.org/x/crypto/argon2 \
   $(addprefix github.com/thesyncim/gopus/internal/,celt silk opusmath rangecoding) \
@@ -47,11 +49,12 @@ cluster: build ## start three nodes of a cluster on loopback; prints the address
 
 build: ## build bin/dragoman
 	@mkdir -p bin
-	$(GO) build -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
+	$(GO) build $(TOOLS) -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
 
 # Build constraints assign test files to the tiers; see docs/reference/testing.md. GOGC trades memory for CPU time.
+# The target lint includes go vet, which here would type-check every library again.
 test: ## run the test gate; needs only Go
-	GOGC=400 $(GO) test -p $(JOBS) ./...
+	GOGC=400 $(GO) test $(TOOLS) -vet=off -p $(JOBS) ./...
 
 test-fast: test
 
