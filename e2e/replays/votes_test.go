@@ -26,12 +26,8 @@ func TestVoteRacesStop(t *testing.T) {
 			if first < 0 {
 				t.Fatalf("the vote or the stop is missing:\n%s", text)
 			}
-			overtaker := script.Steps[second]
-			overtaker.T = script.Steps[first].T
-			script.Steps = slices.Insert(slices.Delete(script.Steps, second, second+1), first, overtaker)
-			if r, result := s.replay(script); !r.Same() {
-				t.Error(result)
-			}
+			moveStep(script, second, first)
+			s.expectScriptMatch(script)
 		}
 	}
 }

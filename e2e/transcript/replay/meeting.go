@@ -95,6 +95,7 @@ func (t *trial) quirksOf(who string) *quirks.Dialect {
 func (t *trial) attachToMeeting(e *trialConn) {
 	e.facts, e.polls = e.quirks.NewView(), map[string]*transcript.Step{}
 	e.calls, e.yielded = map[string]transcript.Wish{}, map[string]bool{}
+	e.received, e.streams = map[string]int{}, k3kStreams{}
 	if old := t.trialConns[e.dialled.Resumes]; old != nil { // it is a race which side closes it
 		old.replaced, old.leaving, e.calls = true, time.Now(), old.calls
 	}
@@ -117,6 +118,7 @@ func (t *trial) queueFacts(ctx context.Context, e *trialConn, x *receivedFrame) 
 		t.sendUnscripted(e, answer)
 	}
 	for _, msg := range e.facts.Receive(x.value) {
+		e.streams.noteState(msg)
 		e.count++
 		t.queueFrame(e, &receivedFrame{Message: x.Message, Frame: e.quirks.Frame(msg), n: e.count, value: msg, decoded: true})
 	}
@@ -241,6 +243,7 @@ func (t *trial) prepareRequest(ctx context.Context, e *trialConn, s *transcript.
 func (t *trial) noteSent(e *trialConn, s *transcript.Step) {
 	msg := t.preview(s)
 	e.facts.Send(msg)
+	e.streams.noteRequest(msg)
 	e.left = strings.Contains(strings.ToLower(e.quirks.Action(msg)), "leave")
 	if e.quirks.IsPoll(msg) {
 		e.polls[e.quirks.Action(msg)] = s
@@ -290,6 +293,9 @@ func (t *trial) expectFlows(ctx context.Context, e *trialConn, s *transcript.Ste
 	t.await(ctx, e, t.timeout(s, "media of "+s.Who), func() bool {
 		t.answerCalls(ctx)
 		wrong = slices.DeleteFunc(t.compareFlows(s), isReported)
+		if len(wrong) > 0 {
+			t.repeatEarlySubscriptions(e)
+		}
 		return len(wrong) == 0
 	})
 	for _, f := range wrong {

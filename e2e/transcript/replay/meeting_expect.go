@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/lkview"
@@ -40,7 +41,7 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 		e.waiting = slices.DeleteFunc(e.waiting, func(x *receivedFrame) bool { return x.Kind == want.Kind })
 	case want.IsResponse():
 		t.expectKind(ctx, e, s, want.Kind)
-	case t.isRacedReply(s):
+	case t.isRacedReply(s), t.showsLeaver(e, s):
 		t.acceptIfSent(ctx, e, s)
 	case t.findMatch(e, s, 0) >= 0 || !t.keepsState(e, want.State):
 		t.awaitFact(ctx, e, s, want)
@@ -68,13 +69,13 @@ func (t *trial) isRenewal(s *transcript.Step) bool {
 // isRacedReply reports whether the current step expects the first notice after a chat command that raced with another
 // client's request. The server may have executed the two in either order, and the kind of the reply depends on that.
 func (t *trial) isRacedReply(s *transcript.Step) bool {
-	if quirks.ExpectedNotice(s.Msg.V) == "" {
+	if quirks.ExpectedNotice(s.Msg.V) == "" || showsResult(s) {
 		return false
 	}
 	steps := t.script.Steps[:t.at]
 	for i := t.at - 1; i >= 0 && s.T-steps[i].T < raceTime; i-- {
 		switch own := &steps[i]; {
-		case own.Who != s.Who:
+		case own.Who != s.Who, showsResult(own):
 		case quirks.ExpectedNotice(own.Msg.V) != "":
 			return false
 		case strings.HasPrefix(t.textOf(own), "/"):
@@ -107,7 +108,7 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 	unsettled, needed := t.isUnsettled(e, s)
 	arrived := t.await(ctx, e, within, func() bool {
 		if seen == e.count {
-			return t.hasMissedGhost(e, s)
+			return t.hasMissedGhost(e, s) || t.awaitsCall(e, s)
 		}
 		found, seen = t.findMatch(e, s, 0), e.count
 		return found >= 0 || t.isPointless(e, s, later, unsettled && !needed)
@@ -276,6 +277,11 @@ func (t *trial) precedesCall(e *trialConn, s *transcript.Step) bool {
 		isOwn := next.Dir == ">" && next.T-s.T < mediaTime && transcript.ParticipantOf(next.Who) == name
 		return isOwn && quirks.CallPartner(t.preview(&next), "Offer") != ""
 	})
+}
+
+// awaitsCall reports whether a state lacks only media that the server will not detect before the next call.
+func (t *trial) awaitsCall(e *trialConn, s *transcript.Step) bool {
+	return time.Since(t.meeting.acted) > milliseconds(detectionTime) && t.differsInMedia(e, s) && t.precedesCall(e, s)
 }
 
 var mediaPath = regexp.MustCompile(`(?i)audio|video|media|tracks|publi|webrtc|eClientCapabilities`)

@@ -50,6 +50,7 @@ func (t *trial) checkChat(e *trialConn, x *receivedFrame) bool {
 		return t.checkNotice(e, x, transcript.NoticeKind(text))
 	}
 	name := transcript.ParticipantOf(e.who)
+	e.received[text]++
 	expects := func(s *transcript.Step) bool { return t.expectsText(s, text) }
 	tolerated := func(l chatLine) bool { return l.private || !t.isSecretVote(text) && t.mayHaveRaced(l, name, text) } // see leakedText
 	if t.meeting.hasSaid(e.who, text) || t.isDue(lines[0].step, name, expects) || slices.ContainsFunc(lines, tolerated) {
@@ -57,6 +58,20 @@ func (t *trial) checkChat(e *trialConn, x *receivedFrame) bool {
 	}
 	t.reportLeak(e, x)
 	return true
+}
+
+// isRepeatedLine reports whether users have sent a text again, so late that the client's recording may have ended before it.
+func (t *trial) isRepeatedLine(e *trialConn, x *receivedFrame) bool {
+	if t.meeting == nil {
+		return false
+	}
+	text := e.quirks.Chat(x.value)
+	lines := t.meeting.said[text]
+	if len(lines) < 2 || e.received[text] > len(lines) {
+		return false
+	}
+	expects := func(s transcript.Step) bool { return s.Who == e.who && t.expectsText(&s, text) }
+	return !slices.ContainsFunc(t.script.Steps[lines[len(lines)-1].step:], expects)
 }
 
 // checkNotice is checkChat for a notice, a caption, or the chat of an earlier run.

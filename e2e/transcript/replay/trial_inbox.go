@@ -48,9 +48,11 @@ type trialConn struct {
 	calls      map[string]transcript.Wish  // the client's offers, by the ID of the callee
 	replaced   bool                        // a later connection has resumed this one
 	yielded    map[string]bool             // the calls whose answer no step has expected yet; true if yieldCall has answered
-	encoding   string                      // of the last message sent
-	left       bool                        // that message was a request to leave
-	waitsSince int                         // index of the step at which the client has entered the waiting room; 0 if it does not wait
+	received   map[string]int              // how often each chat text has arrived
+	streams    k3kStreams
+	encoding   string // of the last message sent
+	left       bool   // that message was a request to leave
+	waitsSince int    // index of the step at which the client has entered the waiting room; 0 if it does not wait
 }
 
 // canPlay reports whether the connection is open, or the step also applies after the server has closed it.

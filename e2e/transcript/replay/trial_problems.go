@@ -38,7 +38,7 @@ func (t *trial) isDuplicate(e *trialConn, x *receivedFrame) bool {
 	switch content := t.contentKey(e, x); {
 	case content == "":
 	case e.contents[content]:
-		return true
+		return !t.isRepeatedLine(e, x)
 	case t.meeting != nil && !t.meeting.hasSaid(e.who, e.quirks.Chat(x.value)): // see checkChat
 	case e.quirks.Chat(x.value) != "" && e.last != nil && e.last.n > x.n: // the recording did not end before this frame
 		for _, other := range t.trialConns {

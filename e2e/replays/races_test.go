@@ -1,0 +1,77 @@
+//go:build !race || long
+
+package replays
+
+import (
+	"slices"
+	"testing"
+
+	"dragoman/bridge"
+	"dragoman/e2e/driver"
+	"dragoman/e2e/transcript"
+)
+
+func moveStep(script *transcript.Script, from, to int) {
+	step := script.Steps[from]
+	step.T = script.Steps[to].T
+	script.Steps = slices.Insert(slices.Delete(script.Steps, from, from+1), to, step)
+}
+
+func findAction(script *transcript.Script, who, do string) int {
+	return slices.IndexFunc(script.Steps, func(step transcript.Step) bool { return step.Who == who && step.Do == do })
+}
+
+func (s *site) expectScriptMatch(script *transcript.Script) {
+	s.Helper()
+	if r, result := s.replay(script); !r.Same() {
+		s.Error(result)
+	}
+}
+
+func TestSubscriptionOvertakesItsStream(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	s.startTap()
+	anna, kim := s.join("lobby", "Anna", ""), s.join("k3k", "Kim", "")
+	s.must(anna.Publish(s.ctx, bridge.Camera))
+	s.awaitVideo("Anna", bridge.Camera, kim)
+	script := s.parse(s.stopTap())
+	moveStep(script, findRequest(script, "Kim", `"subscribe"`), findRequest(script, "Anna", `"publish"`))
+	script.Steps = append(script.Steps, transcript.Step{Who: "Kim", Do: "media", Sees: []string{"Anna"}})
+	s.expectScriptMatch(script)
+}
+
+func TestJoinRacesALeave(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	s.startTap()
+	anna, ben, kim := s.join("lobby", "Anna", ""), s.join("k3k", "Ben", ""), s.join("lobby", "Kim", "")
+	s.must(ben.Leave(s.ctx))
+	s.await(driver.Sight{What: driver.Left, Who: "Ben"}, anna, kim)
+	script := s.parse(s.stopTap())
+	moveStep(script, findAction(script, "Ben", "close"), findAction(script, "Kim", "dial"))
+	for i := range script.Steps {
+		script.Steps[i].T = float64(1 + i)
+	}
+	s.expectScriptMatch(script)
+}
+
+// TestRepeatedLineRacesALeave ends a client's recording before the second of two equal lines.
+func TestRepeatedLineRacesALeave(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	s.startTap()
+	anna, kim := s.join("lobby", "Anna", ""), s.join("k3k", "Kim", "")
+	for _, text := range []string{"ok", "and", "ok", "bye"} {
+		s.must(anna.Say(s.ctx, "", text))
+		s.await(driver.Sight{What: driver.Said, Text: text}, kim)
+	}
+	script := s.parse(s.stopTap())
+	for i, omitted := len(script.Steps)-1, 0; omitted < 2; i-- {
+		if script.Steps[i].Who == "Kim" {
+			script.Steps = slices.Delete(script.Steps, i, i+1)
+			omitted++
+		}
+	}
+	s.expectScriptMatch(script)
+}

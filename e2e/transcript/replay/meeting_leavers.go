@@ -1,0 +1,34 @@
+package replay
+
+import (
+	"slices"
+
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/lkview"
+)
+
+// showsLeaver reports whether a step concerns a participant who had disconnected before the client connected, and whose leave
+// the server was still executing. A replay waits for that leave, so its client may never see the participant.
+func (t *trial) showsLeaver(e *trialConn, s *transcript.Step) bool {
+	id := idVariable(s)
+	if id == "" || s.T-e.dialled.T > mediaTime || e.facts.Has("participant", lkview.Text(resolve(s.Msg.V, t.vars), "id")) {
+		return false
+	}
+	return slices.ContainsFunc(t.script.Steps, func(removal transcript.Step) bool {
+		isSoon := removal.Who == e.who && removal.T >= s.T && removal.T-e.dialled.T < mediaTime
+		removes := isSoon && lkview.Flag(removal.Msg.V, "gone") && idVariable(&removal) == id
+		return removes && t.hasClosedBefore(lkview.Text(resolve(removal.Msg.V, t.vars), "name"), e.dialled)
+	})
+}
+
+func (t *trial) hasClosedBefore(name string, dial *transcript.Step) bool {
+	return slices.ContainsFunc(t.script.Steps[:t.at], func(s transcript.Step) bool {
+		return s.Do == "close" && transcript.ParticipantOf(s.Who) == name && dial.T-s.T < mediaTime
+	})
+}
+
+// idVariable returns the variable that holds the ID of the entity whose state a step expects, or "".
+func idVariable(s *transcript.Step) string {
+	state, _ := s.Msg.V.(map[string]any)
+	return lkview.Text(state["id"], "$ref") + lkview.Text(state["id"], "$cap")
+}

@@ -1,0 +1,49 @@
+package replay
+
+import "dragoman/dialects/transcript/lkview"
+
+// A k3k client subscribes when the server announces a stream. A replay may skip brief states, and then subscribes too early.
+
+// k3kStreams holds the streams that one client knows.
+type k3kStreams map[k3kStreamID]k3kStream
+
+type k3kStreamID struct{ owner, kind string }
+
+type k3kStream struct {
+	published bool
+	request   any  // the latest subscription, or nil
+	early     bool // the stream was announced after that request
+}
+
+func (all k3kStreams) noteRequest(msg any) {
+	request, _ := msg.(map[string]any)
+	payload := request["payload"]
+	if lkview.Text(payload, "action") == "subscribe" {
+		id := k3kStreamID{lkview.Text(payload, "target"), lkview.Text(payload, "media_session_type")}
+		all[id] = k3kStream{published: all[id].published, request: msg}
+	}
+}
+
+func (all k3kStreams) noteState(msg any) {
+	state, _ := msg.(map[string]any)
+	if state["state"] != "participant" {
+		return
+	}
+	participant, _ := state["is"].(map[string]any)
+	media, _ := participant["media"].(map[string]any)
+	for _, kind := range []string{"video", "screen"} {
+		id, published := k3kStreamID{lkview.Text(state, "id"), kind}, media[kind] != nil
+		if was := all[id]; was.published != published {
+			all[id] = k3kStream{published: published, request: was.request, early: published && was.request != nil}
+		}
+	}
+}
+
+func (t *trial) repeatEarlySubscriptions(e *trialConn) {
+	for _, stream := range e.streams {
+		if stream.early {
+			t.sendUnscripted(e, stream.request)
+			e.streams.noteRequest(stream.request)
+		}
+	}
+}
