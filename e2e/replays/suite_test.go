@@ -80,7 +80,7 @@ func TestSlowHandshake(t *testing.T) {
 	s.await(driver.Sight{What: driver.Said, Text: "back again"}, olivia)
 	text := s.stopTap()
 	s.expectText(text, true, `"unconnected":true`)
-	s.expectMatch(text)
+	s.expectMatch(text + `{"do":"wait","for":"3s"}` + "\n" + `{"who":"Olivia","do":"media","silent":["Ben"]}`)
 }
 
 // TestClocks has a late vote, and a timer that outlasts the poll only if the pause before it is kept.

@@ -173,6 +173,9 @@ func (t *trial) switchMedia(ctx context.Context, s *transcript.Step) {
 	if s.Hangs != "" { // it must not overtake the request that ends the call
 		t.flush(ctx, t.trialConns[s.Who])
 	}
+	if s.Hangs != "" && t.meeting.dialects[s.Who] == "nkmedia" { // its server reports that, if DTLS has connected
+		t.awaitHandshakes(ctx, s.Who, s.Hangs)
+	}
 	if err := t.media(ctx, s); s.Hangs == "" { // a call that has lost a race has no peer connection
 		t.recordResult(s, err)
 	}

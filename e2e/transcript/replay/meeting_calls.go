@@ -78,12 +78,19 @@ func (t *trial) answersNobody(e *trialConn, s *transcript.Step) bool {
 // awaitCalls lets the calls of a Spreed client connect before a step replaces or drops its WebSocket. The server ends the others.
 func (t *trial) awaitCalls(ctx context.Context, s *transcript.Step) {
 	who := cmp.Or(s.Resumes, s.Who)
-	m, monitored := t.world.(Monitor)
 	disconnects := s.Abrupt || s.Resumes != ""
-	if !monitored || !disconnects || t.meeting.dialects[who] != "spreed" || t.trialConns[who] == nil {
+	if disconnects && t.meeting.dialects[who] == "spreed" {
+		t.awaitHandshakes(ctx, who, "")
+	}
+}
+
+// awaitHandshakes gives a client's peer connection some time to connect. An empty name selects all.
+func (t *trial) awaitHandshakes(ctx context.Context, who, peer string) {
+	m, monitored := t.world.(Monitor)
+	if !monitored || t.trialConns[who] == nil {
 		return
 	}
-	isPending := func(g Gap) bool { return g.Who == who && g.Kind == "" && !g.Failed }
+	isPending := func(g Gap) bool { return g.Who == who && g.Peer == cmp.Or(peer, g.Peer) && g.Kind == "" && !g.Failed }
 	t.await(ctx, t.trialConns[who], shortTimeout, func() bool { return !slices.ContainsFunc(m.Missing(), isPending) })
 }
 

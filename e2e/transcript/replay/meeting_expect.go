@@ -3,6 +3,7 @@ package replay
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -42,11 +43,21 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 	case want.IsResponse():
 		t.expectKind(ctx, e, s, want.Kind)
 	case t.isRacedReply(s), t.showsLeaver(e, s):
-		t.acceptIfSent(ctx, e, s)
+		t.acceptIfSent(ctx, e, s, shortTimeout)
 	case t.findMatch(e, s, 0) >= 0 || !t.keepsState(e, want.State):
 		t.awaitFact(ctx, e, s, want)
+	default:
+		t.awaitBriefState(ctx, e, s)
+	}
+}
+
+// awaitBriefState waits a little for a state that is not required, if a subscription depends on it.
+func (t *trial) awaitBriefState(ctx context.Context, e *trialConn, s *transcript.Step) {
+	switch {
 	case t.isRenewal(s):
-		t.acceptIfSent(ctx, e, s)
+		t.acceptIfSent(ctx, e, s, shortTimeout)
+	case t.precedesSubscription(e, s):
+		t.acceptIfSent(ctx, e, s, milliseconds(detectionTime))
 	}
 }
 
@@ -94,8 +105,8 @@ func (t *trial) racesCommand(request, command, reply *transcript.Step) bool {
 }
 
 // acceptIfSent consumes a step's message if it arrives soon.
-func (t *trial) acceptIfSent(ctx context.Context, e *trialConn, s *transcript.Step) {
-	if t.await(ctx, e, shortTimeout, func() bool { return t.findMatch(e, s, 0) >= 0 }) {
+func (t *trial) acceptIfSent(ctx context.Context, e *trialConn, s *transcript.Step, within time.Duration) {
+	if t.await(ctx, e, within, func() bool { return t.findMatch(e, s, 0) >= 0 }) {
 		t.consumeFact(e, s, t.findMatch(e, s, 0))
 	}
 }
@@ -281,7 +292,7 @@ func (t *trial) precedesCall(e *trialConn, s *transcript.Step) bool {
 
 // awaitsCall reports whether a state lacks only media that the server will not detect before the next call.
 func (t *trial) awaitsCall(e *trialConn, s *transcript.Step) bool {
-	return time.Since(t.meeting.acted) > milliseconds(detectionTime) && t.differsInMedia(e, s) && t.precedesCall(e, s)
+	return time.Since(t.meeting.acted) > milliseconds(detectionTime) && t.precedesCall(e, s) && t.differsInMedia(e, s)
 }
 
 var mediaPath = regexp.MustCompile(`(?i)audio|video|media|tracks|publi|webrtc|eClientCapabilities`)
@@ -294,11 +305,24 @@ func (t *trial) differsInMedia(e *trialConn, s *transcript.Step) bool {
 	current := e.states[e.quirks.Frame(resolve(s.Msg.V, t.vars)).State]
 	for _, x := range append(slices.Clip(e.waiting), current) {
 		if x != nil && !slices.ContainsFunc(t.compare(s, x), isOther) {
-			transcript.MatchAndBind(s.Msg.V, x.value, t.vars, x.At)
+			transcript.MatchAndBind(withoutTracks(s.Msg.V), x.value, t.vars, x.At)
 			return true
 		}
 	}
 	return false
+}
+
+// withoutTracks omits LiveKit's tracks from the pattern of a state. With other media, their positions hold other IDs.
+func withoutTracks(pattern any) any {
+	state, _ := pattern.(map[string]any)
+	participant, _ := state["is"].(map[string]any)
+	if participant["tracks"] == nil {
+		return pattern
+	}
+	state, participant = maps.Clone(state), maps.Clone(participant)
+	delete(participant, "tracks")
+	state["is"] = participant
+	return state
 }
 
 // isOfOther reports whether a message cannot be a step's, although it may match: a new entity is not a known one of the

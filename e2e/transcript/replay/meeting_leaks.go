@@ -194,7 +194,8 @@ func (t *trial) leakedText(e *trialConn, x *receivedFrame) string {
 	frame := transcript.Stringify(x.value)
 	for text, lines := range t.meeting.said {
 		quoted := len(text) >= distinctive && strings.Contains(frame, text) || e.quirks.Chat(x.value) == text
-		if quoted && !slices.ContainsFunc(lines, func(l chatLine) bool { return !l.private }) {
+		isReminder := t.meeting.hasSaid(e.who, text) && transcript.NoticeKind(e.quirks.Chat(x.value)) != "" // that it may not have arrived
+		if quoted && !isReminder && !slices.ContainsFunc(lines, func(l chatLine) bool { return !l.private }) {
 			return text
 		}
 	}

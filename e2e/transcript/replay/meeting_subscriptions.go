@@ -1,6 +1,11 @@
 package replay
 
-import "dragoman/dialects/transcript/lkview"
+import (
+	"strings"
+
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/lkview"
+)
 
 // A k3k client subscribes when the server announces a stream. A replay may skip brief states, and then subscribes too early.
 
@@ -46,4 +51,19 @@ func (t *trial) repeatEarlySubscriptions(e *trialConn) {
 			e.streams.noteRequest(stream.request)
 		}
 	}
+}
+
+// precedesSubscription reports whether the client has subscribed because of the current step's state, which it lacks so far.
+func (t *trial) precedesSubscription(e *trialConn, s *transcript.Step) bool {
+	current := e.states[e.quirks.Frame(resolve(s.Msg.V, t.vars)).State]
+	id := transcript.Stringify(transcript.MatcherOf("$ref", idVariable(s)))
+	for _, next := range t.script.Steps[t.at+1:] {
+		switch {
+		case next.T-s.T > overlapTime, next.Who == s.Who && subjectOf(next.Msg.V) == subjectOf(s.Msg.V):
+			return false
+		case next.Who == s.Who && next.Dir == ">" && e.quirks.IsRoutine(next.Msg.V) && strings.Contains(transcript.Stringify(next.Msg.V), id):
+			return hasMajorDiff(t.compare(s, current))
+		}
+	}
+	return false
 }
