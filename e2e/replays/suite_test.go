@@ -74,13 +74,15 @@ func TestSlowHandshake(t *testing.T) {
 	s.must(ben.Join(s.ctx, s.room, bridge.NoRole))
 	s.must(olivia.Publish(s.ctx, bridge.Camera))
 	s.awaitVideo("Olivia", bridge.Camera, s.join("asn", "Emma", ""))
-	<-time.After(2 * time.Second) // the replay then waits for that video, which gives Ben's calls time to connect
+	<-time.After(2 * time.Second) // for Ben's offers, which no event reports
 	s.must(ben.Join(s.ctx, s.room, bridge.NoRole))
 	s.must(ben.Say(s.ctx, "", "back again"))
 	s.await(driver.Sight{What: driver.Said, Text: "back again"}, olivia)
 	text := s.stopTap()
 	s.expectText(text, true, `"unconnected":true`)
-	s.expectMatch(text + `{"do":"wait","for":"3s"}` + "\n" + `{"who":"Olivia","do":"media","silent":["Ben"]}`)
+	const silence = `{"do":"wait","for":"2s"}` + "\n" + `{"who":"Olivia","do":"media","silent":["Ben"]}` + "\n"
+	lost := regexp.MustCompile(`\{"who":"(Ben#2","do":"dial|Ben","do":"close)`).FindStringIndex(text)[0]
+	s.expectMatch(text[:lost] + silence + text[lost:])
 }
 
 // TestClocks has a late vote, and a timer that outlasts the poll only if the pause before it is kept.

@@ -42,18 +42,19 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 		e.waiting = slices.DeleteFunc(e.waiting, func(x *receivedFrame) bool { return x.Kind == want.Kind })
 	case want.IsResponse():
 		t.expectKind(ctx, e, s, want.Kind)
-	case t.isRacedReply(s), t.showsLeaver(e, s):
-		t.acceptIfSent(ctx, e, s, shortTimeout)
-	case t.findMatch(e, s, 0) >= 0 || !t.keepsState(e, want.State):
-		t.awaitFact(ctx, e, s, want)
 	default:
-		t.awaitBriefState(ctx, e, s)
+		t.expectEvent(ctx, e, s, want)
 	}
 }
 
-// awaitBriefState waits a little for a state that is not required, if a subscription depends on it.
-func (t *trial) awaitBriefState(ctx context.Context, e *trialConn, s *transcript.Step) {
+// expectEvent is expectFact for a state, a chat message or another event.
+func (t *trial) expectEvent(ctx context.Context, e *trialConn, s *transcript.Step, want quirks.Frame) {
 	switch {
+	case t.isRacedReply(s), t.showsLeaver(e, s):
+		t.acceptIfSent(ctx, e, s, shortTimeout)
+	case t.showsLostName(e, s):
+	case t.findMatch(e, s, 0) >= 0 || !t.keepsState(e, want.State):
+		t.awaitFact(ctx, e, s, want)
 	case t.isRenewal(s):
 		t.acceptIfSent(ctx, e, s, shortTimeout)
 	case t.precedesSubscription(e, s):

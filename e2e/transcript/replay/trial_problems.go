@@ -108,7 +108,9 @@ func (t *trial) findRefusal(e *trialConn) int {
 
 // reportClose reports that the server has closed a connection which the script still uses.
 func (t *trial) reportClose(e *trialConn) {
-	expected := e.c.Over || e.c.ignored || e.replaced
+	// The tap may have stopped between a kick and its close.
+	removedLast := t.meeting != nil && !e.leaving.IsZero() && t.meeting.departed[transcript.ParticipantOf(e.who)]
+	expected := e.c.Over || e.c.ignored || e.replaced || removedLast
 	if !e.over || expected {
 		return
 	}
