@@ -46,6 +46,8 @@ func (s *site) tapVote(dialect string, late bool) string {
 	exchange(ben, anna, "hello")
 	s.must(host.StartPoll(s.ctx, "Lunch", "soup", "salad"))
 	exchange(anna, ben, "please choose")
+	// Responses overtake events, and a stop cannot be moved before the event with the poll's ID.
+	exchange(ben, anna, "one moment")
 	if late {
 		s.must(host.StopPoll(s.ctx, "Lunch"))
 	}
