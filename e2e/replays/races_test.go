@@ -21,6 +21,15 @@ func findAction(script *transcript.Script, who, do string) int {
 	return slices.IndexFunc(script.Steps, func(step transcript.Step) bool { return step.Who == who && step.Do == do })
 }
 
+func findLast(script *transcript.Script, who string) int {
+	for i, step := range slices.Backward(script.Steps) {
+		if step.Who == who {
+			return i
+		}
+	}
+	return -1
+}
+
 func (s *site) expectScriptMatch(script *transcript.Script) {
 	s.Helper()
 	if r, result := s.replay(script); !r.Same() {
@@ -67,11 +76,13 @@ func TestRepeatedLineRacesALeave(t *testing.T) {
 		s.await(driver.Sight{What: driver.Said, Text: text}, kim)
 	}
 	script := s.parse(s.stopTap())
-	for i, omitted := len(script.Steps)-1, 0; omitted < 2; i-- {
-		if script.Steps[i].Who == "Kim" {
-			script.Steps = slices.Delete(script.Steps, i, i+1)
-			omitted++
-		}
+	for range 3 {
+		last := findLast(script, "Kim")
+		script.Steps = slices.Delete(script.Steps, last, last+1)
 	}
+	s.expectScriptMatch(script)
+
+	// Kim receives the first line only after Anna has sent all.
+	moveStep(script, findLast(script, "Kim"), len(script.Steps)-1)
 	s.expectScriptMatch(script)
 }

@@ -70,8 +70,19 @@ func (t *trial) isRepeatedLine(e *trialConn, x *receivedFrame) bool {
 	if len(lines) < 2 || e.received[text] > len(lines) {
 		return false
 	}
-	expects := func(s transcript.Step) bool { return s.Who == e.who && t.expectsText(&s, text) }
-	return !slices.ContainsFunc(t.script.Steps[lines[len(lines)-1].step:], expects)
+	undelivered := 0
+	for i := range t.script.Steps {
+		switch s := &t.script.Steps[i]; {
+		case slices.ContainsFunc(lines, func(l chatLine) bool { return l.step == i }):
+			undelivered++
+		case s.Who != e.who:
+		case s.Do == "dial":
+			undelivered = 0
+		case t.expectsText(s, text):
+			undelivered = max(0, undelivered-1)
+		}
+	}
+	return undelivered > 0
 }
 
 // checkNotice is checkChat for a notice, a caption, or the chat of an earlier run.
