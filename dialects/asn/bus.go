@@ -48,6 +48,8 @@ type busReply struct {
 	Number rose.ConferenceError `json:",omitempty"`
 	Text   string               `json:",omitempty"`
 	Token  string               `json:",omitempty"` // resumes the party's session after a takeover
+
+	NameFixed bool `json:",omitempty"` // of the membership, after a takeover
 }
 
 // fragment is a part of a call or a reply. Room messages have a size limit.

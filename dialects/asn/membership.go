@@ -239,7 +239,9 @@ func (ms *membership) handleBusCall(ctx context.Context, topic string, c busCall
 		if c.Room != ms.room.ID {
 			return busReply{Number: rose.TokenInvalid, Text: "the session token belongs to another conference"}
 		}
-		return busReply{Token: string(ms.release(ctx))}
+		reply := busReply{NameFixed: ms.nameFixed}
+		reply.Token = string(ms.release(ctx))
+		return reply
 	}
 	op, ok := rose.Lookup(c.Op, "")
 	do := actions[op.ID]
@@ -294,7 +296,7 @@ func (h *connHandler) takeOver(ctx context.Context, id bridge.ParticipantID, roo
 	h.conn.Attach(session)
 	ms, ok := session.Memo.(*membership)
 	if !ok {
-		return h.rebuildMembership(ctx, session)
+		return h.rebuildMembership(ctx, session, r.NameFixed)
 	}
 	ms.handler, ms.session, ms.calls = h, session, reassembler{}
 	if err := ms.attach(ctx); err != nil {
@@ -306,15 +308,14 @@ func (h *connHandler) takeOver(ctx context.Context, id bridge.ParticipantID, roo
 
 // rebuildMembership creates the membership for a session that comes from another node. The peer connections are
 // lost; the party's details are read from the room.
-func (h *connHandler) rebuildMembership(ctx context.Context, session *bridge.Session) (*membership, error) {
+func (h *connHandler) rebuildMembership(ctx context.Context, session *bridge.Session, nameFixed bool) (*membership, error) {
 	ms, err := h.server.newMembership(ctx, h, session)
 	if err != nil {
 		_ = h.conn.Leave(ctx, session, bridge.ByLoss) // the party would be unreachable without an inbox
 		return nil, errNoParty
 	}
 	ms.self, _ = ms.me.info().clientDetails()
-	// The verdict of the login has stayed on the other node, so this also applies to a host.
-	ms.nameFixed = h.server.checkHost(Claims{User: ms.login.User}) != nil
+	ms.nameFixed = nameFixed
 	ms.rebuilt, ms.restorable = true, ms.me.defaultPermissions()&^ms.me.info().Can // the room refuses withdrawn ones
 	return ms, nil
 }

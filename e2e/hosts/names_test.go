@@ -10,6 +10,7 @@ import (
 	asnclient "dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
 	k3kclient "dragoman/dialects/k3k/client"
+	"dragoman/e2e/node"
 )
 
 func (c k3kAPI) joinAs(room, name string) {
@@ -68,6 +69,33 @@ func TestOtherAccountsAttendUnderVerifiedNames(t *testing.T) {
 			s.check(operator(n).Do(t.Context(), "POST", "/api/v1/rooms", object{"id": "uninvited"}, nil))
 			page.join(true, "room", "uninvited").request(chooses, rename)
 			expectNames("uninvited", 1)
+		})
+	}
+}
+
+func TestAsnPartyChangesItsNodeAndItsName(t *testing.T) {
+	for hosts, want := range map[string]string{"/board": "Annie", "/staff": "Headmaster"} {
+		t.Run(want, func(t *testing.T) {
+			s := newSite(t)
+			issuer, useIssuer := s.startProvider()
+			nodes := node.Cluster(t, 2, s.configure, useIssuer, limitHostsTo(hosts))
+			_, _, asn := s.connectAPIs(nodes[0], issuer)
+			room := s.signIn(nodes[0], "jane").do(200, "POST", "rooms", withCoHosts(object{"title": "Choir"}, "ann")).Room
+			ticket := asnclient.Ticket{Conference: fmt.Sprint(room), Name: "First", Token: bridge.Secret(asn.token)}
+			join := func(n *node.Node) *asnclient.Client {
+				party, err := asnclient.Join(t.Context(), asnclient.Config{URL: "ws" + n.URL()[len("http"):] + "/asn/ws", Encoding: rose.JSON}, ticket)
+				s.check(err)
+				t.Cleanup(party.Kill)
+				return party
+			}
+			session, err := join(nodes[0]).Session(t.Context())
+			s.check(err)
+			ticket.Session, ticket.Name = session, "Headmaster"
+			self, err := join(nodes[1]).Self(t.Context())
+			s.check(err)
+			if got := self.Contact.DisplayName; got != want {
+				t.Errorf("with the hosts %s, the name is %q, want %q", hosts, got, want)
+			}
 		})
 	}
 }
