@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"text/tabwriter"
-	"time"
 
 	"dragoman/bridge"
 )
@@ -37,9 +36,7 @@ func Each(ctx context.Context, members []Member, f func(ctx context.Context, m M
 // Reception describes the audio and video that one member received from another.
 type Reception struct {
 	Heard, Saw bool
-	// After is the time from the call of Look until both audio and video had arrived.
-	After time.Duration
-	Err   error // nil if both arrived
+	Err        error // nil if both arrived
 }
 
 // Matrix holds a Reception for each pair of listener and speaker.
@@ -54,7 +51,6 @@ func Look(ctx context.Context, listeners, speakers []Member) Matrix {
 	m := Matrix{got: map[string]map[string]Reception{}}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	begin := time.Now()
 	m.add(listeners)
 	m.add(speakers)
 	for _, l := range listeners {
@@ -67,7 +63,6 @@ func Look(ctx context.Context, listeners, speakers []Member) Matrix {
 			}
 			wg.Go(func() {
 				r := receive(ctx, l, s)
-				r.After = time.Since(begin)
 				mu.Lock()
 				defer mu.Unlock()
 				m.got[l.Name][s.Name] = r
@@ -163,17 +158,4 @@ func (r Reception) cell() string {
 		video = "V"
 	}
 	return audio + video
-}
-
-// String summarizes the reception.
-func (r Reception) String() string {
-	switch {
-	case r.Heard && r.Saw:
-		return fmt.Sprintf("audio+video %s", r.After.Round(time.Millisecond))
-	case r.Heard:
-		return "audio only"
-	case r.Saw:
-		return "video only"
-	}
-	return "nothing"
 }
