@@ -185,6 +185,8 @@ func TestCostOfAVisit(t *testing.T) {
 		visit(0)
 	}
 	c.waitForRoster(time.Minute, "hall", "Host")
+	// Hundreds of visitors have lost their connections together, and the room stores them while they may reconnect.
+	<-time.After(2 * time.Minute)
 	last := min(measure(), measure(), measure()) // the call history and autovacuum write too
 	t.Logf("the first visit wrote %d bytes, and one after 2000 visitors %d", first, last)
 	if last > 10*first {
