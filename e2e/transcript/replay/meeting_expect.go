@@ -278,7 +278,25 @@ func (t *trial) isUnsettled(e *trialConn, s *transcript.Step) (unsettled, needed
 			needed = needed || subscribes && e.quirks.IsRoutine(next.Msg.V)
 		}
 	}
-	return false, false
+	return t.followsNewCall(s, participantIn(e, pattern)), needed
+}
+
+// followsNewCall reports whether a Spreed client has just unmuted and then called. The tap also records an unmute
+// when a move ends the client's calls, although the others may still see the client as muted.
+func (t *trial) followsNewCall(s *transcript.Step, name string) bool {
+	called := false
+	for i := t.at - 1; i >= 0; i-- {
+		switch own := &t.script.Steps[i]; {
+		case transcript.ParticipantOf(own.Who) != name:
+		case own.T == 0 || s.T-own.T > detectionTime:
+			return false
+		case own.Publish != "":
+			return called && own.Publish == "microphone"
+		case own.Dir == ">":
+			called = called || quirks.CallPartner(t.preview(own), "Offer") != ""
+		}
+	}
+	return false
 }
 
 // precedesCall reports whether a step expects the state of a Spreed client that is about to call. If a move has ended its
