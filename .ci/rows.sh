@@ -27,10 +27,9 @@ run_row() {
 		echo "== $name: $result"
 		grep -aE '^ *--- (FAIL|SKIP)|^panic:' "$log" || tail -n 20 "$log"
 	fi
-	[ $result = ok ]
 }
 
-rows=()
+rows=0
 
 # start_row LIMIT NAME COMMAND... starts run_row as soon as fewer than LIMIT rows are running.
 start_row() {
@@ -40,7 +39,7 @@ start_row() {
 	set -m # the row gets its own process group, and does not ignore SIGINT
 	run_row "${@:2}" &
 	set +m
-	rows+=($!)
+	rows=$((rows + 1))
 }
 
 interrupt() {
@@ -53,11 +52,11 @@ interrupt() {
 
 # print_table waits for the rows, and ends the script.
 print_table() {
-	local row result=ok
-	[ ${#rows[@]} -gt 0 ] || { echo "no test is selected" >&2; exit 1; }
-	for row in "${rows[@]}"; do
-		wait "$row" || result=FAILED
-	done
+	local result=ok
+	[ "$rows" -gt 0 ] || { echo "no test is selected" >&2; exit 1; }
+	wait
+	# The table decides, because Bash loses a row's exit status when its process ID is used again.
+	[ "$(grep -cE ' ok +[0-9]+ +[0-9]+:' "$table")" -eq "$rows" ] || result=FAILED
 	add_line total $result '' $SECONDS
 	printf '\n%-38s %-7s %6s %6s  %s\n' '' result passed time failed
 	cat "$table"
