@@ -216,6 +216,10 @@ func TestHistoryNamesTheCause(t *testing.T) {
 // TestHistoryOnTwoNodes distinguishes loss between nodes from loss on a publisher's uplink, and follows a participant
 // whose node crashes. The far node has its own network namespace, so the near node's media reaches it only by a proxy.
 func TestHistoryOnTwoNodes(t *testing.T) {
+	if *sickChild == 0 {
+		runIsolated(t, t.Name(), 1)
+		return
+	}
 	const farHost, farMedia = clients + "11", clients + "11:7000"
 	w, c := newNetwork(t), newTestCluster(t)
 	c.database = "sqlite:" + c.dir + "/db"

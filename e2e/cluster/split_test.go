@@ -5,7 +5,6 @@ package cluster
 import (
 	"fmt"
 	"net/http"
-	"os/exec"
 	"testing"
 	"time"
 
@@ -27,20 +26,21 @@ func (w *network) ip(args string) {
 	inprocess.IP(w.t, args)
 }
 
-// The test's subnets. Nothing else on the host may use them.
+// The test's subnets.
 const (
 	clients = "10.213.1."
 	between = "10.213.2."
 )
 
-// newNetwork creates the two Linux bridges.
+// newNetwork creates the two Linux bridges. The kernel removes the network when the child process of runIsolated exits.
 func newNetwork(t *testing.T) *network {
 	t.Helper()
+	if *sickChild == 0 {
+		t.Fatal("use runIsolated: a change of the host's network aborts page loads in other packages' browsers")
+	}
 	w := &network{t: t, prefix: "dg"}
 	for _, b := range []struct{ name, address string }{{w.prefix + "-out", clients + "1/24"}, {w.prefix + "-in", ""}} {
-		_ = exec.Command("ip", "link", "del", b.name).Run() // left over from a killed test
 		w.ip("link add " + b.name + " type bridge")
-		t.Cleanup(func() { w.ip("link del " + b.name) })
 		if b.address != "" {
 			w.ip("addr add " + b.address + " dev " + b.name)
 		}
@@ -53,13 +53,9 @@ func newNetwork(t *testing.T) *network {
 func (w *network) host(i int) (name string) {
 	w.t.Helper()
 	name = fmt.Sprintf("%s-n%d", w.prefix, i)
-	_ = exec.Command("ip", "netns", "del", name).Run() // left over from a killed test
 	w.ip("netns add " + name)
-	w.t.Cleanup(func() { w.ip("netns del " + name) })
 	for _, side := range []struct{ bridge, dev, address string }{{"out", "eth0", clients}, {"in", "eth1", between}} {
 		outer := fmt.Sprintf("%s-%s%d", w.prefix, side.bridge, i)
-		_ = exec.Command("ip", "link", "del", outer).Run() // left over from a killed test
-		w.t.Cleanup(func() { w.ip("link del " + outer) })  // before its namespace, which lasts until it is unused
 		w.ip(fmt.Sprintf("link add %s type veth peer name %s netns %s", outer, side.dev, name))
 		w.ip(fmt.Sprintf("link set %s master %s-%s up", outer, w.prefix, side.bridge))
 		w.ip(fmt.Sprintf("-n %s addr add %s%d/24 dev %s", name, side.address, 10+i, side.dev))
@@ -108,6 +104,10 @@ const healTimeout = 15 * time.Second
 // TestSplit partitions a node from the others until gossip has removed it. Both sides continue independently, and
 // the room merges when the network heals.
 func TestSplit(t *testing.T) {
+	if *sickChild == 0 {
+		runIsolated(t, t.Name(), 1)
+		return
+	}
 	c, w := startInNamespaces(t)
 	c.nodes[0].do(http.MethodPost, "rooms", map[string]any{"id": "meeting", "keep_chat": 100})
 	people := c.joinNine("meeting")
