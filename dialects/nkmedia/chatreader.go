@@ -78,9 +78,13 @@ func (ms *membership) extendReading() {
 // events only watches, unless the client has used the message log.
 func (w *watch) wantsMessages() bool {
 	return slices.ContainsFunc(w.subs, func(sub subscription) bool {
-		_, ok := sub.matchLevel(topic{mediaClass, confClass, "msglog_new_msg", string(w.room)})
+		_, ok := sub.matchLevel(w.chatTopic())
 		return ok && sub.Obj != wildcard && (sub.Type != wildcard || w.usesLog)
 	})
+}
+
+func (w *watch) chatTopic() topic {
+	return topic{mediaClass, confClass, "msglog_new_msg", string(w.room)}
 }
 
 // mayRead reports whether the client may receive the conference's messages.

@@ -79,6 +79,7 @@ func (h *connHandler) subscribe(ctx context.Context, q *request) (any, error) {
 	}
 	if isNew && t.Class == mediaClass {
 		q.after(h.repeatRecordingNotices)
+		q.after(h.sendEarlyNotices)
 	}
 	if err != nil && isNew {
 		h.subs.remove(t)

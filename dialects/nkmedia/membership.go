@@ -32,7 +32,8 @@ type membership struct {
 
 	notices         notice.Feed
 	recordingNotice notice.Notice // the latest one
-	notified        bool          // the client has confirmed it
+	earlyNotices    []earlyNotice
+	notified        bool // the client has confirmed it
 
 	following followState
 }

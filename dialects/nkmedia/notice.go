@@ -12,7 +12,7 @@ import (
 // sendNotice sends a chat message from the server. The message is not in the log, so its msg_id is 0.
 func (w *watch) sendNotice(n bridge.Notice, onResponse responseFunc) error {
 	at := time.Now().UnixMicro()
-	return w.deliverAndAwait(topic{mediaClass, confClass, "msglog_new_msg", string(w.room)}, object{
+	return w.deliverAndAwait(w.chatTopic(), object{
 		"type": "text", "text": w.conn.FormatNotice(n), "msg_id": 0, "user_id": notice.ServerName, "session_id": notice.ServerDialect,
 		"timestamp": at, misspelled: at,
 	}, onResponse)
@@ -41,8 +41,12 @@ func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 	case n.Topic == notice.Move && w != nil && w.wantsMessages():
 		return w.sendNotice(n.Value, nil)
 	}
+	inChat := n.Topic != notice.Restart && ms.handler.membershipIn(ms.room) == ms
+	if inChat && n.Topic != notice.Recording { // see repeatRecordingNotices
+		ms.storeEarlyNotice(n.Value)
+	}
 	err := ms.sendNotice(ctx, n.Value, onResponse)
-	if err == nil && w != nil && n.Topic != notice.Restart && ms.handler.membershipIn(ms.room) == ms {
+	if err == nil && w != nil && inChat {
 		err = w.sendNotice(n.Value, onResponse)
 	}
 	return ms.handler.ignoreRefusal(err)
