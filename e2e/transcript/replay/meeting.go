@@ -93,6 +93,7 @@ func (t *trial) quirksOf(who string) *quirks.Dialect {
 
 // attachToMeeting gives a new connection its view and its data channels.
 func (t *trial) attachToMeeting(e *trialConn) {
+	e.opened = time.Now()
 	e.facts, e.polls = e.quirks.NewView(), map[string]*transcript.Step{}
 	e.calls, e.yielded = map[string]transcript.Wish{}, map[string]bool{}
 	e.received, e.streams = map[string]int{}, k3kStreams{}

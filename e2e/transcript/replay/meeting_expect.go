@@ -348,8 +348,8 @@ func withoutTracks(pattern any) any {
 // same name, and a notice is not from a user.
 func (t *trial) isOfOther(s *transcript.Step, x *receivedFrame) bool {
 	pattern, _ := s.Msg.V.(map[string]any)
-	if lkview.Text(pattern["id"], "$cap") != "" && t.trialConns[s.Who].states[x.State] != nil {
-		return true
+	if lkview.Text(pattern["id"], "$cap") != "" {
+		return t.trialConns[s.Who].states[x.State] != nil || t.precedesReload(s, x)
 	}
 	return quirks.ExpectedNotice(pattern) != "" && t.isOfUser(s.Who, x)
 }

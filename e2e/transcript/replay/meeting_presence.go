@@ -27,6 +27,28 @@ func (t *trial) hasClosedBefore(name string, dial *transcript.Step) bool {
 	})
 }
 
+// precedesReload reports whether a message announces an entity that has ended with its owner's earlier connection, while
+// the step's entity outlasts the reload. A brief visit can have a stream in this run and none in the recording.
+func (t *trial) precedesReload(s *transcript.Step, x *receivedFrame) bool {
+	if t.trialConns[s.Who].facts.Has(lkview.Text(x.value, "state"), lkview.Text(x.value, "id")) {
+		return false
+	}
+	for who, owner := range t.trialConns {
+		reloaded := transcript.ParticipantOf(who) == lkview.Text(x.value, "name") && owner.dialled.Resumes == "" && x.At.Before(owner.opened)
+		if reloaded && !t.isRemovedBefore(s, max(s.T+overlapTime, owner.dialled.T+mediaTime)) {
+			return true
+		}
+	}
+	return false
+}
+
+// isRemovedBefore reports whether a step's entity ends before a recorded time.
+func (t *trial) isRemovedBefore(s *transcript.Step, recorded float64) bool {
+	return slices.ContainsFunc(t.script.Steps, func(removal transcript.Step) bool {
+		return removal.Who == s.Who && removal.T < recorded && lkview.Flag(removal.Msg.V, "gone") && idVariable(&removal) == idVariable(s)
+	})
+}
+
 // showsLostName reports whether a step expects a known participant without a name, just after a Spreed client has
 // reconnected. Up to release 0.7.0, such a client had no name until its next Status.
 func (t *trial) showsLostName(e *trialConn, s *transcript.Step) bool {

@@ -43,6 +43,7 @@ type trialConn struct {
 	states  map[string]*receivedFrame // the last consumed frame of each quirks.Frame.State
 
 	// Only a client of a meeting has the following, and states.
+	opened     time.Time
 	facts      *quirks.View
 	polls      map[string]*transcript.Step // the last request of each kind that reads state
 	calls      map[string]transcript.Wish  // the client's offers, by the ID of the callee

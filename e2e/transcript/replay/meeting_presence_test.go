@@ -1,0 +1,43 @@
+package replay
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/quirks"
+)
+
+func TestNewStreamIsNotOneFromBeforeAReload(t *testing.T) {
+	const meeting = `{"transcript":1,"dialect":"meeting"}
+{"who":"Emma","do":"dial","t":1,"dialect":"nkmedia"}
+{"who":"Ivan#2","do":"dial","t":1000,"dialect":"spreed"}
+{"who":"Emma","dir":"<","t":1100,"msg":{"state":"publisher","name":"Ivan","id":{"$cap":"id1"}}}
+`
+	const removal = `{"who":"Emma","dir":"<","t":1200,"msg":{"state":"publisher","name":"Ivan","id":{"$ref":"id1"},"gone":true}}`
+	for name, c := range map[string]struct {
+		more    string
+		arrival time.Duration
+		want    bool
+	}{
+		"before the reload":            {"", -time.Second, true},
+		"after the reload":             {"", time.Second, false},
+		"the recording has it as well": {removal, -time.Second, false},
+	} {
+		script, err := transcript.Read(strings.NewReader(meeting + c.more))
+		if err != nil {
+			t.Fatal(err)
+		}
+		reload := time.Now()
+		run := &trial{player: player{script: script}, trialConns: map[string]*trialConn{
+			"Emma":   {who: "Emma", dialled: &script.Steps[0], facts: quirks.ForMeeting("nkmedia").NewView()},
+			"Ivan#2": {who: "Ivan#2", dialled: &script.Steps[1], opened: reload},
+		}}
+		frame := &receivedFrame{value: map[string]any{"state": "publisher", "name": "Ivan", "id": "ended"}}
+		frame.At = reload.Add(c.arrival)
+		if got := run.isOfOther(&script.Steps[2], frame); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
