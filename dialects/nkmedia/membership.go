@@ -33,7 +33,7 @@ type membership struct {
 	notices         notice.Feed
 	recordingNotice notice.Notice // the latest one
 	earlyNotices    []earlyNotice
-	notified        bool // the client has confirmed it
+	notified        bool // the client has confirmed recordingNotice
 
 	following followState
 }
