@@ -250,32 +250,6 @@ func (p *peering) isAuthenticatedModerator(who bridge.Participant) bool {
 	return who.Role >= bridge.Moderator && p.room.info.Secured[bridge.Moderator] && who.Proven
 }
 
-// applyRemoteMute asks a local participant to mute a track that a LiveKit moderator has muted. This includes
-// moderators, because the track is already silent in LiveKit. A screen share has no mute request, so it is
-// force-muted. A LiveKit client is muted as by its own server: only that track, and it may unmute.
-// A camera is turned off if possible, because the puppet unmutes it only after a change of the local track.
-func (p *peering) applyRemoteMute(id bridge.PublicationID, t bridge.Track) {
-	pub, there := p.room.pubs[id]
-	force := pub.Source == bridge.Screen
-	live := there && pub.State(t) == bridge.Live
-	protected := force && p.isAuthenticatedModerator(p.room.people[pub.Owner])
-	if !p.server.Moderates || !live || protected {
-		return
-	}
-	targets := []bridge.ParticipantID{pub.Owner}
-	if pub.Description(t) != "" {
-		p.room.do(bridge.Mute{Targets: targets, Source: pub.Source, Track: t, Once: true, Publication: id})
-		return
-	}
-	if !force && t == bridge.Video {
-		err := p.room.tryCommand(bridge.StopCamera{Target: pub.Owner})
-		if err == nil {
-			return
-		}
-	}
-	p.room.do(bridge.Mute{Targets: targets, Source: pub.Source, Track: t, Force: force})
-}
-
 // reportSpeakers passes the active LiveKit speakers whose audio this node receives to the roster.
 func (p *peering) reportSpeakers(who []string) {
 	p.speaking, p.spoken = who[:min(len(who), maxSpeakers)], time.Now()

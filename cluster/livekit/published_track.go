@@ -33,6 +33,7 @@ type publishedTrack struct {
 	primed *media.Outlet // creates demand for a track that only flows on demand; nil if not needed
 	rid    string        // the layer that primed requests
 	muted  atomic.Bool   // the mute state last sent to LiveKit
+	resend atomic.Bool   // see tracks.resendMuteState
 
 	mu     sync.Mutex // guards the fields below
 	pub    *lksdk.LocalTrackPublication
@@ -216,7 +217,9 @@ func (t *publishedTrack) setMuted(on, again bool) {
 			}
 		}
 	}
-	if t.muted.Swap(on) != on || again && on {
+	resend := t.resend.Swap(false)
+	changed := t.muted.Swap(on) != on
+	if changed || resend || again && on {
 		t.pub.SetMuted(on)
 	}
 }

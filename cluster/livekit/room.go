@@ -270,6 +270,7 @@ func (r *room) apply(e bridge.Event) {
 	case bridge.Published:
 		r.pubs[e.Pub.ID], r.dirty = e.Pub, true
 	case bridge.PublicationChanged:
+		r.reportUnmutes(e.Pub)
 		r.pubs[e.Pub.ID], r.dirty = e.Pub, true
 	case bridge.Unpublished:
 		delete(r.pubs, e.Pub.ID)
@@ -374,7 +375,12 @@ func (r *room) updateStatus() {
 
 // do sends a command as the hidden participant, and logs a refusal.
 func (r *room) do(c bridge.Command) {
-	if err := r.tryCommand(c); err != nil && r.session != nil {
+	err := r.tryCommand(c)
+	r.logRefusal(err)
+}
+
+func (r *room) logRefusal(err error) {
+	if err != nil && r.session != nil {
 		r.log.Info("the room refused a command from the LiveKit federation", "err", err)
 	}
 }

@@ -109,6 +109,15 @@ func (t *tracks) poll(time.Time) {
 // reconnected is called after a reconnect, in which the SDK may have republished all tracks unmuted.
 func (t *tracks) reconnected() { t.update(func() { t.again = true }) }
 
+// resendMuteState makes the local state of a track replace a mute by LiveKit.
+func (t *tracks) resendMuteState(key trackKey) {
+	t.update(func() {
+		if u := t.byKey[key]; u != nil {
+			u.resend.Store(true)
+		}
+	})
+}
+
 func (t *tracks) update(note func()) {
 	t.mu.Lock()
 	note()

@@ -135,3 +135,35 @@ func TestTransitMedia(t *testing.T) {
 	id, err := max.WaitNamed(ctx, "Lucy")
 	must(t, err, max.WaitVideo(ctx, id, livekittest.Camera, 10))
 }
+
+// Events and desired states are merged on their way to a puppet, so it may never see the track muted.
+func TestUnmuteImmediatelyAfterRemoteMute(t *testing.T) {
+	t.Parallel()
+	s, ctx, n := livekittest.Share(t), within(t), newMediaNode(t)
+	f, local := startWithMedia(t, n, serverAt(s, "server"))
+	c := n.publish(ctx, false)
+	ann, wait := joinAndPublish(ctx, t, f, local, c, "Ann")
+	who := &protocol.RoomParticipantIdentity{Room: s.Room("room"), Identity: puppetIdentity("here", ann.At.Self.ID)}
+	var camera *protocol.TrackInfo
+	isLive := func() bool {
+		p, _ := s.API().GetParticipant(ctx, who)
+		return slices.ContainsFunc(p.GetTracks(), func(track *protocol.TrackInfo) bool {
+			camera = track
+			return track.Source == livekittest.Camera && !track.Muted
+		})
+	}
+	until(ctx, t, "the camera", isLive)
+	for range 10 {
+		muted := make(chan error, 1)
+		go func() {
+			_, err := s.API().MutePublishedTrack(ctx, &protocol.MuteRoomTrackRequest{Room: who.Room, Identity: who.Identity, TrackSid: camera.Sid, Muted: true})
+			muted <- err
+		}()
+		wait(func(e bridge.Event) bool {
+			asked, ok := e.(bridge.MuteAsked)
+			return ok && asked.Stopped
+		})
+		must(t, ann.Do(ctx, bridge.SetTrack{ID: c.id, Track: bridge.Video}), <-muted)
+		until(ctx, t, "the unmute", isLive)
+	}
+}
