@@ -29,6 +29,7 @@ type object = map[string]any
 type standIn struct {
 	mu      sync.Mutex
 	last    int
+	varies  bool // see alternate
 	members map[string]*standInClient
 	handle  func(s *standIn, from *standInClient, m object)
 	greet   func(s *standIn, from *standInClient)
@@ -43,6 +44,12 @@ type standInClient struct {
 }
 
 func (c *standInClient) send(m object) { _ = c.ws.WriteJSON(m) } // guarded by the server's lock
+
+// alternate returns true on every second call. A random choice would sometimes be the same in all runs of replay.Learn.
+func (s *standIn) alternate() bool {
+	s.varies = !s.varies
+	return s.varies
+}
 
 // others calls f for every other client in the room.
 func (s *standIn) others(from *standInClient, f func(c *standInClient)) {
@@ -111,7 +118,6 @@ func oldAhoy() *standIn {
 				from.room, from.name = text(m, "conferenceID"), text(m, "name")
 				members := []object{}
 				s.others(from, func(c *standInClient) { members = append(members, member(c)) })
-				rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 				for k, v := range (object{
 					"conferenceID": from.room, "conferenceName": from.room, "description": "", "remainingSeconds": -1, "locked": false,
 					"speakerID": from.id, "memberID": from.id, "moderator": true, "speaker": true, "webrtc": true, "members": members,
@@ -128,7 +134,7 @@ func oldAhoy() *standIn {
 				s.others(from, func(c *standInClient) {
 					c.send(object{"messageType": "CHAT_MESSAGE_indication", "from": object{"name": from.name, "memberID": from.id}, "message": m["message"]})
 				})
-				if rand.IntN(2) == 0 {
+				if s.alternate() {
 					from.send(object{"messageType": "NEWS_indication", "load": rand.IntN(100)})
 				}
 			}
@@ -166,7 +172,9 @@ func oldSpreed() *standIn {
 				from.room = text(body, "Name")
 				users := []object{user(from)}
 				s.others(from, func(c *standInClient) { users = append(users, user(c)) })
-				rand.Shuffle(len(users), func(i, j int) { users[i], users[j] = users[j], users[i] })
+				if len(users) > 1 && s.alternate() {
+					slices.Reverse(users)
+				}
 				from.send(object{"From": from.id, "Iid": m["Iid"], "Data": object{
 					"Type": "Welcome", "Users": users, "Room": object{"Type": "Room", "Name": from.room, "Credentials": nil, "Since": "yesterday"}, // planted
 				}})
