@@ -45,6 +45,8 @@ type DB struct {
 	hang   hangState
 	opened int64 // by nowMicros
 
+	commits atomic.Uint64 // write transactions that have succeeded
+
 	sharesPool bool         // the pool's size follows the number of nodes
 	nodeID     atomic.Value // a string; see RegisterNode
 }
@@ -248,6 +250,9 @@ func (db *DB) runWrite(ctx context.Context, what string, f func(context.Context,
 	for n := 1; n < maxAttempts && shouldRetry(err); n++ {
 		db.again.Add(1)
 		err = runTx(ctx, db.write, nil, write)
+	}
+	if err == nil {
+		db.commits.Add(1)
 	}
 	return db.wrapError(what, err)
 }

@@ -3,7 +3,23 @@ package store
 import (
 	"context"
 	"database/sql"
+	"errors"
 )
+
+// CheckHealth calls Probe, and Usable if write is set. With SQLite, a check that times out passes if another write has
+// succeeded meanwhile: the check has only waited in the queue, and a reported outage would refuse joins.
+func (db *DB) CheckHealth(ctx context.Context, write bool) error {
+	before := db.commits.Load()
+	err := db.Probe(ctx)
+	if err == nil && write {
+		err = db.Usable(ctx)
+	}
+	onlyBusy := errors.Is(ctx.Err(), context.DeadlineExceeded) && db.commits.Load() != before
+	if db.isSQLite() && onlyBusy {
+		return nil
+	}
+	return err
+}
 
 // Usable returns an error if the database does not accept writes. It rewrites only the row of RegisterNode, so that
 // it waits for no other node.

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -59,4 +60,28 @@ func TestWritesRunInOrderOfArrival(t *testing.T) {
 			t.Errorf("order %v, %+v", order, db.Stats())
 		}
 	})
+}
+
+func TestBusyDatabaseIsUsable(t *testing.T) {
+	for perWrite, want := range map[time.Duration]bool{700 * time.Millisecond: true, 3 * time.Second: false} {
+		synctest.Test(t, func(t *testing.T) {
+			db := open(t, "sqlite:"+t.TempDir()+"/db")
+			var writers sync.WaitGroup
+			defer writers.Wait()
+			for range 4 {
+				writers.Go(func() {
+					db.Atomically(t.Context(), func(context.Context) error {
+						time.Sleep(perWrite) // virtual time
+						return nil
+					})
+				})
+			}
+			synctest.Wait()
+			check, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			defer cancel()
+			if err := db.CheckHealth(check, true); (err == nil) != want {
+				t.Errorf("behind writes of %v each: %v", perWrite, err)
+			}
+		})
+	}
 }

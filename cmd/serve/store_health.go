@@ -55,10 +55,7 @@ func (d *database) checkHealth(ctx context.Context, write bool) error {
 			return bridge.Errorf(bridge.Unavailable, "no space left on the database's disk")
 		}
 	}
-	if err := d.Probe(ctx); err != nil || !write {
-		return err
-	}
-	return d.Usable(ctx)
+	return d.CheckHealth(ctx, write)
 }
 
 // state returns the error of the last check, or nil.
