@@ -12,7 +12,7 @@ const livenessTimeout = 5 * time.Second
 // livenessFailure is the evidence that a client's connection is dead.
 type livenessFailure struct {
 	mediaDown bool // its peer connection is disconnected or has failed
-	duplicate bool // a participant with the same name and dialect has joined after it
+	duplicate bool // a participant with the same name and dialect has joined since its last pong
 }
 
 // checkLiveness updates the evidence from a session's event. A client that changes networks and has no resume
@@ -32,10 +32,12 @@ func (c *Conn) checkLiveness(x *bridge.Session, e bridge.Event) error {
 	case bridge.Joined:
 		c.liveness.duplicate = c.liveness.duplicate || e.P.Name == x.At.Self.Name && e.P.Dialect == x.At.Self.Dialect
 	}
-	if c.liveness == was || !c.liveness.mediaDown || !c.liveness.duplicate {
+	if c.liveness == was || !c.liveness.duplicate {
 		return nil
 	}
-	c.liveness.duplicate = false
-	c.transport.setPongDeadline(livenessTimeout)
-	return c.sendPing()
+	if c.liveness.mediaDown {
+		c.liveness.duplicate = false
+		c.transport.setPongDeadline(livenessTimeout)
+	}
+	return c.sendPing() // a pong shows that the joiner is another client: Spreed's pages all join without a name
 }

@@ -2,6 +2,7 @@ package dialects_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,12 +17,14 @@ import (
 func TestLivenessCheck(t *testing.T) {
 	for name, tt := range map[string]struct {
 		newcomer string
-		answers  bool
+		answers  bool // until its media is down
+		recovers bool // afterwards
 		gone     bool // after six seconds
 	}{
-		"comes back":            {"Ann", false, true},
-		"another user joins":    {"Ben", false, false},
-		"has two tabs, one bad": {"Ann", true, false},
+		"comes back":                         {"Ann", false, false, true},
+		"another user joins":                 {"Ben", false, false, false},
+		"has two tabs, one bad":              {"Ann", true, true, false},
+		"outage after a namesake has joined": {"Ann", true, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &testHandler{open: func(ctx context.Context, c *dialects.Conn) error {
@@ -42,15 +45,23 @@ func TestLivenessCheck(t *testing.T) {
 				if err := n.rooms.Create(t.Context(), bridge.Spec{ID: "r"}); err != nil {
 					t.Fatal(err)
 				}
-				if tt.answers {
-					n.dial()
-				} else {
-					n.dialWithoutReading()
-				}
+				var reachable atomic.Bool
+				reachable.Store(tt.answers)
+				ws := n.dialWithoutReading().ws
+				sendPong := ws.PingHandler()
+				ws.SetPingHandler(func(payload string) error {
+					if !reachable.Load() {
+						return nil
+					}
+					return sendPong(payload)
+				})
+				go ws.ReadMessage()
 				synctest.Wait()
 				if _, err := n.rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", Name: tt.newcomer, Dialect: "old"}); err != nil {
 					t.Fatal(err)
 				}
+				synctest.Wait()
+				reachable.Store(tt.recovers)
 				media.Peers()[0].Fire(bridge.PeerChanged{State: bridge.PeerDisconnected})
 				wait(6 * time.Second)
 				if gone := len(s.closed()) > 0; gone != tt.gone {

@@ -149,6 +149,7 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 		case <-c.timers.clock.C:
 			err = c.timers.run(ctx)
 		case <-c.pongs:
+			c.liveness.duplicate = false
 			c.scheduleReconnects()
 			c.confirmChat(ctx)
 			c.signalWake() // further messages may need a ping
