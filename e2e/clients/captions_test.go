@@ -21,7 +21,7 @@ func (s *site) readCaptions(step string) {
 				return slices.ContainsFunc(v.Chat, func(line string) bool { return strings.Contains(line, text) })
 			}) {
 				s.savePages("failed")
-				s.Fatalf("%s: %s (%s) does not show %q; screenshots and logs are in %s", step, p.name, p.label, text, *outDir)
+				s.Fatalf("%s: %s (%s) does not show %q; screenshots and logs are in %s", step, p.name, p.label, text, s.outputDir())
 			}
 		}
 	}

@@ -62,7 +62,7 @@ func (s *site) check(step string, since time.Time, pages []*page) (longest time.
 	s.Logf("%s\n%s", step, m)
 	if !ok {
 		s.savePages("failed")
-		s.Fatalf("%s failed; screenshots and logs are in %s", step, *outDir)
+		s.Fatalf("%s failed; screenshots and logs are in %s", step, s.outputDir())
 	}
 	for _, gap := range m.gaps {
 		longest = max(longest, gap)

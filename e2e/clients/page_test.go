@@ -131,7 +131,7 @@ func (s *site) savePages(step string) {
 	defer cancel()
 	for _, p := range s.pages {
 		_, _ = eval[any](p, "probe.reveal()") // Save reports a page that does not respond
-		if err := p.tab.Save(ctx, *outDir, step); err != nil {
+		if err := p.tab.Save(ctx, s.outputDir(), step); err != nil {
 			s.Logf("could not save the page of %s: %v", p.name, err)
 		}
 		_, _ = eval[any](p, "probe.hide()")

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -69,9 +68,6 @@ func TestReturns(t *testing.T) {
 // startReturnMeeting joins the host and a page. The vendors' pages meet in an event, which stores its chat.
 // The meeting view meets in a room that stores none.
 func startReturnMeeting(t *testing.T, clients []client, c client) *returnMeeting {
-	parent := *outDir
-	*outDir = filepath.Join(parent, t.Name())
-	t.Cleanup(func() { *outDir = parent })
 	t.Setenv("DRAGOMAN_RECORDER_DIR", t.TempDir())
 	if c.kind == "lobby" {
 		clients = nil

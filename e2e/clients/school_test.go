@@ -69,7 +69,7 @@ func TestSchool(t *testing.T) {
 func startSchool(t *testing.T, spreed, openTalk client) *school {
 	setUpNetwork(t)
 	s := &school{site: &site{T: t, values: map[string]string{}}, origin: "http://" + loopback(httpPort)}
-	s.must(os.MkdirAll(*outDir, 0o755))
+	s.must(os.MkdirAll(s.outputDir(), 0o755))
 	s.config = filepath.Join(t.TempDir(), "dragoman.yaml")
 	s.must(os.WriteFile(s.config, fmt.Appendf(nil, schoolConfig, t.TempDir(), s.origin, s.startProvider(), spreed.dir, openTalk.openTalk2()), 0o600))
 	n := s.startNode(0)

@@ -46,7 +46,7 @@ type process struct {
 
 func startSite(t *testing.T, clients []client) *site {
 	s := &site{T: t, room: "meeting", values: map[string]string{}}
-	s.must(os.MkdirAll(*outDir, 0o755))
+	s.must(os.MkdirAll(s.outputDir(), 0o755))
 	server, err := pgtest.Start(t.Context())
 	s.must(err)
 	t.Cleanup(func() { _ = server.Close() })
@@ -82,7 +82,7 @@ func startSite(t *testing.T, clients []client) *site {
 
 func (s *site) startNode(number int) *process {
 	n := &process{site: s, number: number}
-	log, err := os.Create(filepath.Join(*outDir, n.name()+".log"))
+	log, err := os.Create(filepath.Join(s.outputDir(), n.name()+".log"))
 	s.must(err)
 	n.log = log
 	s.Cleanup(func() {
@@ -118,7 +118,7 @@ func (s *site) await(step string, ok func() bool) {
 	reached := poll(ok)
 	s.savePages(step)
 	if !reached {
-		s.Fatalf("%s failed; screenshots and logs are in %s", step, *outDir)
+		s.Fatalf("%s failed; screenshots and logs are in %s", step, s.outputDir())
 	}
 	s.Log(step)
 }
@@ -191,3 +191,6 @@ func (n *process) stop(signal syscall.Signal) {
 	_ = n.cmd.Wait() // the exit status does not matter
 	n.cmd = nil
 }
+
+// outputDir returns the directory for this test's screenshots and logs.
+func (s *site) outputDir() string { return filepath.Join(*outDir, s.Name()) }
