@@ -23,6 +23,15 @@ type upstreamConn struct {
 	stalled atomic.Bool
 }
 
+// Read discards the data that arrives between a stall's deadline and the moment at which the blocked reader runs.
+func (c *upstreamConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if c.stalled.Load() {
+		return 0, net.ErrClosed
+	}
+	return n, err
+}
+
 // Close leaves a stalled connection open, so that the node does not notice the loss.
 func (c *upstreamConn) Close() error {
 	if c.stalled.Load() {
