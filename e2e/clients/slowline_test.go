@@ -40,18 +40,19 @@ func TestSlowLine(t *testing.T) {
 				p.node.Store(0)
 				p.join()
 			}
-			s.checkSlowLine(s.pages[2], s.pages[1])
+			s.checkSlowLine(s.pages[0], s.pages[1], s.pages[2])
 		})
 	}
 }
 
-func (s *site) checkSlowLine(viewer, bystander *page) {
+func (s *site) checkSlowLine(sender, bystander, viewer *page) {
 	others := len(s.pages) - 1
 	for _, p := range s.pages {
 		p.waitForCameras(others)
 	}
 	s.limitDownlink(viewer.takeSnapshot())
 	<-time.After(playback.AdaptTime)
+	senderStart := sender.takeSnapshot()
 	slowStart, fastStart := viewer.takeSnapshot(), bystander.takeSnapshot()
 	<-time.After(playback.MeasureTime)
 	slow, fast := viewer.takeSnapshot().Measure(slowStart, others, others), bystander.takeSnapshot().Measure(fastStart, others, others)
@@ -71,6 +72,7 @@ func (s *site) checkSlowLine(viewer, bystander *page) {
 	}
 	if err := errors.Join(fast.CheckAudio(), fast.CheckVideo(minWidth)); err != nil {
 		s.Errorf("bystander: %v", err)
+		s.Log("sender, with Chromium's reason for each limited video:", sender.takeSnapshot().Trace(senderStart))
 	}
 }
 
