@@ -46,6 +46,21 @@ func TestOutboxMerges(t *testing.T) {
 	}
 }
 
+func TestMergedMuteIsNotTheOwners(t *testing.T) {
+	o := NewOutbox(0, nil)
+	owner, moderator := NewParticipantID(), NewParticipantID()
+	muted := Publication{Owner: owner, Audio: Muted}
+	withCodec := Publication{Owner: owner, Audio: Muted, AudioCodec: Codec{Name: "opus"}}
+	o.Push(PublicationChanged{Pub: muted, By: moderator})
+	o.Push(PublicationChanged{Pub: withCodec, By: owner})
+	expect(t, o, 0, PublicationChanged{Pub: withCodec})
+
+	unmute := PublicationChanged{Pub: Publication{Owner: owner, Audio: Live}, By: owner}
+	o.Push(PublicationChanged{Pub: muted, By: moderator})
+	o.Push(unmute)
+	expect(t, o, 0, unmute)
+}
+
 // A merged Changed event is never delivered before the Joined of its participant.
 func TestOutboxKeepsMembershipOrder(t *testing.T) {
 	o := NewOutbox(0, nil)

@@ -194,9 +194,17 @@ func eventSize(e Event) int {
 
 // mergeEvents returns the event that replaces an unread event with the same key.
 func mergeEvents(old, e Event) Event {
-	if c, ok := e.(Changed); ok {
+	switch c := e.(type) {
+	case Changed:
 		if what := c.Changes | old.(Changed).Changes; what != c.Changes {
 			c.Changes = what
+			return c
+		}
+	case PublicationChanged: // dialects do not send a client the mutes that name it as the actor
+		was := old.(PublicationChanged)
+		sameStates := was.Pub.Audio == c.Pub.Audio && was.Pub.Video == c.Pub.Video
+		if sameStates && c.By == c.Pub.Owner && was.By != c.By {
+			c.By = ParticipantID{} // the actor may have left between the two events
 			return c
 		}
 	}
