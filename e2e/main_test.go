@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 		os.Exit(runChildNode(text))
 	}
 	quiet.SDK()
-	testkit.SetParallel(16)
+	testkit.SetParallel(8) // with more meetings on a busy host, a call exceeds the 5 s of asn's protocol
 	mediatest.Main(m, goleak.IgnoreAnyFunction(mediatest.Unstopped),
 		goleak.IgnoreAnyFunction(clustertest.LastProbe))
 }
