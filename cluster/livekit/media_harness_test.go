@@ -17,6 +17,7 @@ import (
 	lksdk "github.com/livekit/server-sdk-go/v2"
 
 	"dragoman/bridge"
+	"dragoman/cluster/livekit/internal/sdkhook"
 	"dragoman/cluster/livekit/livekittest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/e2e/testkit"
@@ -195,7 +196,7 @@ func newTracksFixture(ctx context.Context, t testing.TB, n mediaNode, s *livekit
 		close(quit)
 		<-done
 		p.close()
-		p.room.Disconnect()
+		sdkhook.Disconnect(p.room)
 	})
 	return p
 }

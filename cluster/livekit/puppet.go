@@ -15,6 +15,7 @@ import (
 	lksdk "github.com/livekit/server-sdk-go/v2"
 
 	"dragoman/bridge"
+	"dragoman/cluster/livekit/internal/sdkhook"
 )
 
 const mediaTime = 200 * time.Millisecond // interval of media reconciliation
@@ -205,7 +206,7 @@ func (p *puppet) serve(ctx context.Context, c connection, is bridge.Participant)
 	defer func() {
 		p.setUp(false)
 		p.requeueUnconfirmed()
-		c.room.Disconnect()
+		sdkhook.Disconnect(c.room)
 	}()
 	if p.media != nil {
 		p.media.set(nil) // until sync has applied the rules

@@ -15,6 +15,7 @@ import (
 	"github.com/twitchtv/twirp"
 
 	"dragoman/bridge"
+	"dragoman/cluster/livekit/internal/sdkhook"
 	"dragoman/cluster/livekit/quiet"
 )
 
@@ -73,7 +74,7 @@ func (r *Reached) joinTestRoom(ctx context.Context, s Settings) {
 		r.NoMedia = errors.Is(err, errNoMedia)
 		return
 	}
-	defer room.Disconnect()
+	defer sdkhook.Disconnect(room)
 	r.Version = room.ServerInfo().GetVersion()
 	r.Path = mediaPath(room)
 }

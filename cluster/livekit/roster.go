@@ -14,6 +14,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/catalog"
+	"dragoman/cluster/livekit/internal/sdkhook"
 )
 
 const (
@@ -233,7 +234,7 @@ func (r *roster) connectAsync(own *sync.WaitGroup) {
 // disconnect disconnects room unless it is nil.
 func disconnect(room *lksdk.Room) {
 	if room != nil {
-		room.Disconnect()
+		sdkhook.Disconnect(room)
 	}
 }
 

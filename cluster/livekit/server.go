@@ -145,7 +145,7 @@ func (s *server) dial(
 	if err := room.JoinWithContextAndToken(ctx, s.URL, string(token), append(options, more...)...); err != nil {
 		s.source.Store(nil)
 		why := room.DisconnectReason()
-		room.Disconnect()
+		sdkhook.Disconnect(room)
 		if why == livekit.DisconnectReason_PARTICIPANT_REMOVED {
 			return nil, errRemoved
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
+	"dragoman/cluster/livekit/internal/sdkhook"
 	"dragoman/cluster/livekit/livekittest"
 )
 
@@ -23,15 +24,15 @@ func TestTransportTuning(t *testing.T) {
 	}
 	s.source.Store(new(net.IPv4bcast)) // no interface has it, as after a change of the network
 	if room, err := join("stale"); err == nil {
-		room.Disconnect()
+		sdkhook.Disconnect(room)
 		t.Fatal("the connection ignored the source address")
 	}
 	first, err := join("first")
 	must(t, err)
-	defer first.Disconnect()
+	defer sdkhook.Disconnect(first)
 	second, err := join("second")
 	must(t, err)
-	defer second.Disconnect()
+	defer sdkhook.Disconnect(second)
 	for _, pc := range []*webrtc.PeerConnection{second.LocalParticipant.GetPublisherPeerConnection(), second.LocalParticipant.GetSubscriberPeerConnection()} {
 		until(ctx, t, "the peer connection", func() bool { return pc.ConnectionState() == webrtc.PeerConnectionStateConnected })
 		candidates := 0

@@ -16,6 +16,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"dragoman/bridge"
+	"dragoman/cluster/livekit/internal/sdkhook"
 	"dragoman/media/forward"
 	"dragoman/media/inbound"
 )
@@ -137,7 +138,7 @@ func (v *view) runConnection() {
 	v.up.Store(false)
 	v.stopReaders()
 	deleted := room.DisconnectReason() == livekit.DisconnectReason_ROOM_DELETED
-	room.Disconnect()
+	sdkhook.Disconnect(room)
 	v.reportSpeakers(nil)
 	if deleted { // wait until the unused view is stopped, because a join would create the room again
 		bridge.Sleep(v.ctx, lingerTime+2*idleTime)

@@ -157,7 +157,7 @@ func (c *Client) Source() uint32 { return c.source }
 func (c *Client) Leave() {
 	c.once.Do(func() {
 		c.update(func() { c.over.Store(true) })
-		c.Room.Disconnect()
+		sdkhook.Disconnect(c.Room)
 	})
 	c.wg.Wait()
 }
