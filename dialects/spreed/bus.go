@@ -34,6 +34,7 @@ const (
 	topicAnswer   = "spreed/answer"   // response to a busRequest
 
 	topicJoined    = "spreed/joined"  // the sender said Hello again
+	topicReturned  = "spreed/return"  // the sender's client has reconnected without its calls
 	topicRoom      = "spreed/room"    // the sender changed the room; the payload is encrypted
 	topicBroadcast = "spreed/shout"   // a document for all clients in the room
 	topicCall      = "spreed/call"    // the sender's client calls the receiver's

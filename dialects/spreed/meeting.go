@@ -87,6 +87,9 @@ func (m *meeting) enter(ctx context.Context, iid string, at bridge.Snapshot) err
 		if err := m.endDeadCalls(ctx); err != nil {
 			return err
 		}
+		if err := m.announceReturn(ctx); err != nil {
+			return err
+		}
 	}
 	if err := m.sendWelcome(ctx, iid); err != nil {
 		return err

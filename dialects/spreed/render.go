@@ -314,6 +314,8 @@ func (m *meeting) onData(ctx context.Context, e bridge.Data) error {
 		return m.broadcast(x, json.RawMessage(e.Data))
 	case topicJoined:
 		return m.announceMember(ctx, x)
+	case topicReturned:
+		return m.calls.onMemberReturned(ctx, x)
 	case topicRoom:
 		return m.onRoomDocument(ctx, x, e.Data)
 	case topicCall:

@@ -94,6 +94,24 @@ func (m *meeting) endDeadCalls(ctx context.Context) error {
 	return h.sendByeFrom("") // ends all calls, also those with members that have left
 }
 
+// announceReturn notifies the other members' handlers. If the new membership has replaced the old one, they get neither
+// Left nor Joined, and their clients' calls continue.
+func (m *meeting) announceReturn(ctx context.Context) error {
+	if !m.key.automatic() {
+		return nil
+	}
+	return m.handler.ignoreRefusal(m.session.Do(ctx, bridge.Send{Topic: topicReturned}))
+}
+
+// onMemberReturned repeats the client's call to a member that has lost its side of it. The callee would not call back.
+func (cs *calls) onMemberReturned(ctx context.Context, m *member) error {
+	l := cs.conns[m.ID]
+	if l == nil || l.serverOffered || !cs.isRoomConference(l.conference) {
+		return nil
+	}
+	return cs.ringMember(ctx, m, l.conference)
+}
+
 // mayCallDirectly reports whether the client can have calls that do not depend on a node. A manual call can lead to
 // another room.
 func (m *meeting) mayCallDirectly() bool {

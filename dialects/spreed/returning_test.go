@@ -257,3 +257,29 @@ func TestReturningClientIsMadeToRetry(t *testing.T) {
 		saw(s.t, a, "closed", "", "")
 	})
 }
+
+// otherNode is a host on which a resumed session has lost its calls.
+type otherNode struct{ bridge.Host }
+
+func (h otherNode) Resume(ctx context.Context, token bridge.ResumeToken) (*bridge.Session, error) {
+	session, err := h.Host.Resume(ctx, token)
+	if err == nil {
+		session.Memo = nil
+	}
+	return session, err
+}
+
+// Only the page with the lower Id calls, so each page returns once.
+func TestReturnToPageThatHasKeptItsCall(t *testing.T) {
+	onSite(t, nil, func(s *site) {
+		s.w.Close()
+		s.w = newWorld(s.t)
+		s.w.Env.Host = otherNode{s.w.Env.Host}
+		s.w.open()
+		pages := []*client.Client{s.addPage("Cleo"), s.addPage("Dan")}
+		for _, page := range pages {
+			s.reconnect(page)
+			s.expectCalls(1, 1, pages...)
+		}
+	})
+}
