@@ -309,10 +309,8 @@ func TestReleasedFieldNumbers(t *testing.T) {
 		}
 		return all
 	}
-	reserved := []string{"link.Listed 3 Unlisted bool"} // 0.7.0 only sends them
-	current := append(fieldsOf("testdata/shapes.txt"), reserved...)
-	for _, field := range fieldsOf("testdata/shapes-b6385fb.txt") {
-		field = strings.Replace(field, "bridge.HandElsewhere ", "bridge.ChangedElsewhere ", 1) // its wire name is the same
+	current := fieldsOf("testdata/shapes.txt")
+	for _, field := range fieldsOf("testdata/shapes-89c2338.txt") {
 		if !slices.Contains(current, field) && !strings.Contains(field, " _ ") {
 			t.Errorf("a released field has changed: %s", field)
 		}
