@@ -124,7 +124,7 @@ var interruptions = map[string]func(*returnRoom){
 		expectCode(r.T, err, 0)
 	},
 	"another node": func(r *returnRoom) {
-		r.guest = r.join(bridge.JoinRequest{Room: "room", ID: r.req.ID, Again: true, Shows: bridge.ConfirmsChat})
+		r.guest = r.join(bridge.JoinRequest{Room: "room", ID: r.req.ID, Again: true})
 	},
 	"two attempts": func(r *returnRoom) {
 		r.reconnect()

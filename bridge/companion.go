@@ -98,7 +98,7 @@ func (r *room) addCompanion(m *member, req JoinRequest) error {
 	if old != nil {
 		r.endCompanion(old, Ended{Reason: ByMove})
 	}
-	m.Kind, m.Companion, m.Can = Service, true, parent.Can&Subscribing
+	m.Kind, m.Can = Service, parent.Can&Subscribing
 	r.appendMember(m)
 	return nil
 }
@@ -158,7 +158,7 @@ func (r *room) reserveCompanion(parent *member, pubs []Publication) {
 	if !slices.ContainsFunc(pubs, func(p Publication) bool { return p.ByCompanion }) {
 		return
 	}
-	p := Participant{ID: parent.ID.companionID(), Kind: Service, Role: Listener, Companion: true, Joined: parent.Joined}
+	p := Participant{ID: parent.ID.companionID(), Kind: Service, Role: Listener, Joined: parent.Joined}
 	m := r.restoreMember(Member{Participant: p, Of: parent.ID}, discardOutbox(), PersonalDecisions{})
 	m.expected = true
 	r.countMember(m)

@@ -33,7 +33,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	switch {
 	case req.IsCompanion():
 		at = st.becomeCompanion(req.Of, at)
-	case req.Alias != nil && at.Return == nil && !at.Waiting: // another person, or an owner of 0.7.0
+	case req.Alias != nil && at.Return == nil && !at.Waiting: // another person
 		err = errNoMember()
 	default:
 		at, err = st.enterInitialGroup(ctx, at)

@@ -329,9 +329,6 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 		m.endStay()
 		r.startReading(m)
 	}
-	if !req.Shows.Has(ConfirmsChat) { // a node of 0.7.0
-		m.Shows &^= ConfirmsChat | AppendsChat
-	}
 	m.returned, m.sameRoom = true, m.In == old.In
 	r.outages.noteReconnect(m)
 	r.sendTo(old, Relocated{})

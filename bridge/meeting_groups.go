@@ -210,10 +210,10 @@ func (r *room) changesGroup(m, old *member) bool {
 }
 
 // isOvertakenBy reports whether a session that joins a group was replaced during its move, and its successor has arrived
-// first. present may be nil. A node of 0.7.0 sends no version.
+// first. present may be nil.
 func (m *member) isOvertakenBy(present *member) bool {
 	isConnected := present != nil && !present.Away && !present.nodeLost()
-	return isConnected && m.mainVersion != 0 && m.mainVersion < present.mainVersion
+	return isConnected && m.mainVersion < present.mainVersion
 }
 
 func (m *member) choosesGroup() bool { return m.Shows.Has(ShowsBreakouts) && m.checkMovable() == nil }

@@ -166,8 +166,7 @@ type Participant struct {
 	// Origin is like Voter, for Attendance.Origin.
 	Origin ParticipantID
 
-	// Companion confirms that the room has applied JoinRequest.Of. A node of 0.7.0 ends a companion without it.
-	Companion bool
+	_ bool // a retired wire number
 
 	// ScreenWithheld reports that Can lacks PublishScreen only because of LimitScreens. A breakout group does not set it.
 	ScreenWithheld bool

@@ -221,7 +221,6 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox, applied PersonalDe
 	old := m.Participant
 	m.Participant, m.out, m.since, m.expected = c.Member.Participant, out, c.Since, false
 	m.Joined, m.Talking = old.Joined, false
-	m.ScreenWithheld = m.ScreenWithheld || old.ScreenWithheld && m.Can == old.Can // a node of 0.7.0 drops the field
 	m.maxRole, m.extra, m.admitted, m.lastSaid = c.Member.Most, c.Member.Extra, c.Member.Admitted, c.LastSaid
 	r.attendances.update(m, c.Member, applied, r.decided.Latest)
 	r.initScreenLimit(m)

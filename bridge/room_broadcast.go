@@ -62,11 +62,10 @@ func (r *room) announceChange(m *member, what ChangeMask, by ParticipantID) {
 	r.announceElsewhere(m, what)
 }
 
-// announceElsewhere sends a participant's new state to the other rooms of the meeting.
+// announceElsewhere sends the new state of a participant in a breakout group to the other rooms of the meeting.
 func (r *room) announceElsewhere(m *member, what ChangeMask) {
 	changedInGroup := !m.In.IsZero() && what&ShownElsewhere != 0
-	raisedInMain := r.breakouts.IsOpen() && what&HandChanged != 0 // a session of 0.7.0 does not convert Changed
-	if m.isInside() && (changedInGroup || raisedInMain) {
+	if m.isInside() && changedInGroup {
 		r.broadcastIf(ChangedElsewhere{m.Participant}, func(o *member) bool { return o.In != m.In })
 	}
 }

@@ -138,7 +138,7 @@ func (mb *member) Do(ctx context.Context, c bridge.Command) error {
 func (mb *member) recordCommand(c bridge.Command, err error) error {
 	mb.proxy.mu.Lock()
 	defer mb.proxy.mu.Unlock()
-	if confirm, ok := c.(bridge.ConfirmChat); ok { // true even if the owner has failed, or is of 0.7.0
+	if confirm, ok := c.(bridge.ConfirmChat); ok { // true even if the owner has failed
 		mb.confirmed = mb.confirmed.Max(confirm.Public)
 	}
 	if err != nil {

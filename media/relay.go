@@ -22,7 +22,7 @@ type Relay struct {
 	flow flow // sends
 	// shards receive, one in each loop. The layers of a publication share a shard, which their SSRCs select.
 	shards []*flow
-	// meter is nil before Connect, and if the other node sends no transport-wide feedback, as 0.7.0 does not.
+	// meter is nil before Connect, and if RelayParams.Shards of the other node is out of range.
 	meter atomic.Pointer[relayMeter]
 
 	engine    *shared

@@ -309,7 +309,8 @@ func TestReleasedFieldNumbers(t *testing.T) {
 		}
 		return all
 	}
-	current := fieldsOf("testdata/shapes.txt")
+	reserved := []string{"bridge.Participant 62 Companion bool"} // 0.8.0 only sends them
+	current := append(fieldsOf("testdata/shapes.txt"), reserved...)
 	for _, field := range fieldsOf("testdata/shapes-89c2338.txt") {
 		if !slices.Contains(current, field) && !strings.Contains(field, " _ ") {
 			t.Errorf("a released field has changed: %s", field)

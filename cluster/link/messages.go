@@ -134,7 +134,7 @@ type (
 		Tunnel bool
 		// Probe tests the direct path with a relay that carries no tracks and replaces no other relay.
 		Probe  bool
-		Shards int // see media.RelayParams; 0 from 0.7.0
+		Shards int // see media.RelayParams
 	}
 	// RelayBye reports that the sender has closed its end of a relay. The response has no body.
 	RelayBye struct{ Relay uint64 }

@@ -154,8 +154,8 @@ func (r *roster) admissionNotice(l *localMember, now time.Time) bridge.Notice {
 	return l.noticed[aboutAdmission]
 }
 
-// discardRejections deletes the unannounced refusals during an outage. A puppet cannot always distinguish the two, and one of
-// 0.7.0 never does. A puppet that is really refused reports that again.
+// discardRejections deletes the unannounced refusals during an outage. A puppet cannot always distinguish the two.
+// A puppet that is really refused reports that again.
 func (r *roster) discardRejections() {
 	for _, l := range r.locals {
 		l.rejected = l.noticed[aboutAdmission].Kind == noticeRefused

@@ -52,7 +52,7 @@ func TestAdmissionNotices(t *testing.T) {
 		got = ""
 	}
 	r.outage.start(now)
-	r.handleAdmission(nodeMessage{From: id}, now) // as a node of 0.7.0 does
+	r.handleAdmission(nodeMessage{From: id}, now) // a puppet has mistaken the outage for a refusal
 	expect("during an outage", "")
 	r.outage.stop()
 	expect("without a puppet", noticeUnconnected)

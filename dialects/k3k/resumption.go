@@ -141,7 +141,7 @@ func (h *connHandler) isRedeemed(ctx context.Context) bool {
 	if !h.replaced {
 		return h.server.hasTombstone(ctx, h.claims.Resumption)
 	}
-	// A node of 0.7.0 stores no tombstone, and one from an outage is only in its node's memory.
+	// A tombstone from an outage is only in its node's memory.
 	_, err := h.server.loadResumption(ctx, h.claims.Resumption)
 	return isUnknownToken(err)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -117,14 +116,9 @@ func (ms *membership) describeMember(ctx context.Context, p bridge.Participant) 
 // arrive before the promotion.
 func (ms *membership) describeKnock(ctx context.Context, p bridge.Participant) memberDoc {
 	d := memberOf(p)
-	d.NoNotices = !showsWaitingNotices(p)
+	d.NoNotices = !p.Shows.Has(bridge.ShowsWaitingNotices)
 	d.Standing = ms.describeStanding(ctx, evidenceOf(p))
 	return d
-}
-
-func showsWaitingNotices(p bridge.Participant) bool {
-	isImplied := slices.Contains([]string{"asn", "livekit", Name}, p.Dialect) // a node of 0.7.0 does not send the feature
-	return isImplied || p.Shows.Has(bridge.ShowsWaitingNotices)
 }
 
 func (ms *membership) describeMembers(ctx context.Context, all []bridge.Participant) []memberDoc {
