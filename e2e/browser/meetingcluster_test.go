@@ -23,7 +23,7 @@ import (
 )
 
 // previousRelease is built by make test-long.
-const previousRelease = "../../bin/dragoman-b6385fb"
+const previousRelease = "../../bin/dragoman-89c2338"
 
 // process is a node of a cluster, with the defaults of production.
 type process struct {

@@ -280,10 +280,10 @@ func TestPreviousReleaseDisablesMicrophones(t *testing.T) {
 	})
 }
 
-// TestPreviousReleaseAndLimitedScreens checks that the previous release refuses the rule as an owner, and obeys it as an edge.
+// TestPreviousReleaseAndLimitedScreens limits the screens and stops the cameras of the previous release's clients.
 func TestPreviousReleaseAndLimitedScreens(t *testing.T) {
 	t.Parallel()
-	forEachOwner(t, func(r *moderatedRoom, owner, _ *node, chairs []*k3kClient) {
+	forEachOwner(t, func(r *moderatedRoom, _, _ *node, chairs []*k3kClient) {
 		previous, current := r.nodes[0], r.nodes[1]
 		pupil := r.join(previous, employee, "join_success")
 		r.enterByLink(previous, current, dialect(r.TB, "ahoy"), r.id, "Legacy").audioState()
@@ -294,22 +294,15 @@ func TestPreviousReleaseAndLimitedScreens(t *testing.T) {
 		chairs[0].await("joined", "Host")
 		chairs[0].act("control", "grant_moderator_role", map[string]any{"target": r.find("Host").ID})
 		r.until("the promotion", func() bool { return r.find("Host").Role == "moderator" })
-		expect := func(accepted bool, kind string, fields map[string]any) {
-			err := host.(driver.Requester).Request(r.Context(), kind, fields)
-			refusal, _ := errors.AsType[*driver.Refused](err)
-			isUnsupported := refusal != nil && refusal.Code == bridge.NotSupported.String()
-			if accepted && err != nil || !accepted && !isUnsupported {
-				r.Fatalf("%s %v: %v, want accepted: %t", kind, fields, err, accepted)
-			}
+		request := func(kind string, fields map[string]any) {
+			r.do(kind, func(ctx context.Context) error { return host.(driver.Requester).Request(ctx, kind, fields) })
 		}
-		expect(false, "stopCamera", map[string]any{"target": r.find("Legacy").ID})
-		expect(owner == current, "stopCamera", map[string]any{"target": r.find("Modern").ID})
-		expect(owner == current, "limitScreens", map[string]any{"on": true})
-		if owner == current {
-			pupil.await("presenter_revoked", "")
-			expect(true, "limitScreens", nil)
-			pupil.await("presenter_granted", "")
-		}
+		request("stopCamera", map[string]any{"target": r.find("Legacy").ID})
+		request("stopCamera", map[string]any{"target": r.find("Modern").ID})
+		request("limitScreens", map[string]any{"on": true})
+		pupil.await("presenter_revoked", "")
+		request("limitScreens", nil)
+		pupil.await("presenter_granted", "")
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 func TestBansDuringAnUpgrade(t *testing.T) {
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-b6385fb")
+	released, err := filepath.Abs("../../bin/dragoman-89c2338")
 	must(t, err)
 	old.binary = released
 	c.configure(`{drain: {spread: 0s}}`)

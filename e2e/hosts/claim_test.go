@@ -103,7 +103,7 @@ func TestHostClaimInEveryAPI(t *testing.T) {
 	page.expectHost(true)
 }
 
-// A login from before the rule has no verdict, like that of a node of 0.7.0.
+// A login from before the rule has no verdict.
 func TestLoginsAfterChangeOfHostRule(t *testing.T) {
 	s := newSite(t)
 	issuer, useIssuer := s.startProvider()
