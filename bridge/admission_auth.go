@@ -96,6 +96,7 @@ type Profile struct {
 	Mail                  string // compared case-insensitively
 	MailVerified          bool
 	First, Last, Nickname string
+	FullName              string // the claim "name"
 	Phone                 string
 	Tenant, Tariff        string
 	Groups                []string // shared, do not modify

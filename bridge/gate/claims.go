@@ -174,10 +174,23 @@ func (c *claims) grant(user bridge.UserID) bridge.Principal {
 		User: user, Issued: issued, Name: truncateName(cmp.Or(c.Nickname, c.Name, both, c.Username, c.Mail)), Expires: c.expires,
 		Roles: c.Realm.roles,
 		Profile: &bridge.Profile{
-			Mail: c.Mail, MailVerified: bool(c.Verified), First: c.Given, Last: c.Family, Nickname: c.Nickname,
+			Mail: c.Mail, MailVerified: bool(c.Verified), First: c.Given, Last: c.Family, Nickname: c.Nickname, FullName: truncateName(c.Name),
 			Phone: c.Phone, Tenant: c.Tenant, Tariff: c.Tariff, Groups: groups,
 		},
 	}
+}
+
+// FixedName returns the name under which an account that may not host attends. A nickname is often the login, so it comes
+// last. The profile may be nil.
+func FixedName(p *bridge.Profile, fallback string) string {
+	if p != nil {
+		for _, name := range []string{p.FullName, p.First + " " + p.Last, p.Nickname} {
+			if name = strings.TrimSpace(bridge.SingleLine(name)); name != "" {
+				return truncateName(name)
+			}
+		}
+	}
+	return truncateName(fallback)
 }
 
 // truncateName makes a name valid UTF-8 of at most bridge.MaxName bytes.

@@ -12,8 +12,24 @@ import (
 const maxClaimDepth = 5
 
 // A claimSet holds the values of all claims as text. The name of a nested claim is its path, joined with dots, so a name
-// that contains dots needs no escaping. An empty list is not nil.
-type claimSet map[string][]string
+// that contains dots needs no escaping.
+type claimSet map[string]claimValues
+
+// claimValues are the values of one claim.
+type claimValues struct {
+	form  claimForm
+	texts []string
+}
+
+// A claimForm is the JSON structure that holds a claim's values. Where a name has several forms, only the highest counts,
+// so an unrelated object cannot add a role to a plain list.
+type claimForm int
+
+const (
+	claimAbsent  claimForm = iota
+	claimDerived           // the keys of an object, or a member of the objects in a list
+	claimPlain             // a value, or a list of values
+)
 
 // readClaimSet returns the claims of a JWT without verifying it. An opaque token has none.
 func readClaimSet(token string) (set claimSet) {
@@ -37,11 +53,11 @@ func (s *claimSet) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	*s = claimSet{}
-	s.addObject("", object, maxClaimDepth)
+	s.addObject("", object, claimPlain, maxClaimDepth)
 	return nil
 }
 
-func (s *claimSet) addObject(prefix string, object map[string]any, depth int) {
+func (s *claimSet) addObject(prefix string, object map[string]any, form claimForm, depth int) {
 	if depth == 0 {
 		return
 	}
@@ -49,22 +65,56 @@ func (s *claimSet) addObject(prefix string, object map[string]any, depth int) {
 		switch v := value.(type) {
 		case nil:
 		case map[string]any:
-			s.addObject(prefix+name+".", v, depth-1)
+			s.addValues(prefix+name, claimDerived, listEnabledKeys(v)...)
+			s.addObject(prefix+name+".", v, form, depth-1)
 		case []any:
-			s.addValues(prefix+name, v...)
+			s.addValues(prefix+name, form, v...)
+			for _, element := range v {
+				if member, ok := element.(map[string]any); ok {
+					s.addObject(prefix+name+".", member, claimDerived, depth-1)
+				}
+			}
 		default:
-			s.addValues(prefix+name, v)
+			s.addValues(prefix+name, form, v)
 		}
 	}
 }
 
-func (s *claimSet) addValues(name string, values ...any) {
-	texts := append([]string{}, (*s)[name]...)
+// listEnabledKeys omits the keys that name a role only to deny it.
+func listEnabledKeys(object map[string]any) (keys []any) {
+	for key, value := range object {
+		switch value {
+		case nil, false, "false", json.Number("0"):
+		default:
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+func (s *claimSet) addValues(name string, form claimForm, values ...any) {
+	claim := (*s)[name]
+	if form < claim.form {
+		return
+	}
+	if form > claim.form {
+		claim = claimValues{form: form}
+	}
 	for _, v := range values {
 		switch v.(type) {
 		case string, bool, json.Number:
-			texts = append(texts, fmt.Sprint(v))
+			claim.texts = append(claim.texts, fmt.Sprint(v))
 		}
 	}
-	(*s)[name] = texts
+	(*s)[name] = claim
+}
+
+// listNames returns the names of the claims that have a prefix.
+func (s *claimSet) listNames(prefix string) (names []string) {
+	for name := range *s {
+		if strings.HasPrefix(name, prefix) {
+			names = append(names, name)
+		}
+	}
+	return names
 }

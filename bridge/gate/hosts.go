@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,13 +14,11 @@ import (
 	"dragoman/bridge"
 )
 
-// hostLogInterval is the minimum time between identical log lines about an account that may not host.
-const hostLogInterval = 10 * time.Minute
-
 // A HostRule selects the accounts of an identity provider that may create rooms and meetings. The zero value permits all.
 type HostRule struct {
 	issuer *OIDC
-	id     string // changes with the claim and its values
+	id     string      // changes with the claim and its values
+	logins TicketStore // see WithLogins; may be nil
 }
 
 // A HostVerdict is the result of a HostRule for one login. The JSON form is part of cookies and tokens.
@@ -29,13 +26,23 @@ type HostVerdict struct {
 	Rule    string `json:"rule"`
 	Allowed bool   `json:"allowed,omitempty"`
 	Checked int64  `json:"checked,omitempty"` // Unix seconds; 0: the claim could not be read
+	// NeedsIDToken reports that the account may host, and that no other source has the claim.
+	NeedsIDToken bool `json:"needs_id_token,omitempty"`
+
+	// withoutIDToken is set if a refresh has returned neither an ID token nor the claim. It has not been logged.
+	withoutIDToken *claimFinding
 }
 
-// updatedBy returns the verdict after another check. A failed check changes nothing for MaxUnconfirmed.
-func (v HostVerdict) updatedBy(next HostVerdict) HostVerdict {
-	isUsable := v.Rule == next.Rule && time.Since(time.Unix(v.Checked, 0)) < MaxUnconfirmed
-	if next.Checked == 0 && isUsable {
-		return v
+// updateVerdict returns the verdict after another check. A failed check changes nothing for MaxUnconfirmed. A refresh may
+// omit the ID token (OpenID Connect Core 1.0, 12.2), and then proves nothing about a claim that only that token has.
+func (h HostRule) updateVerdict(user bridge.UserID, was, next HostVerdict) HostVerdict {
+	lacksSource := next.withoutIDToken != nil && was.NeedsIDToken
+	isBriefOutage := next.Checked == 0 && time.Since(time.Unix(was.Checked, 0)) < MaxUnconfirmed
+	if was.Rule == next.Rule && (lacksSource || isBriefOutage) {
+		return was
+	}
+	if next.withoutIDToken != nil && h.Excludes(next) {
+		h.logExclusion(user, *next.withoutIDToken)
 	}
 	return next
 }
@@ -45,7 +52,7 @@ func newHostRule(o *OIDC) HostRule {
 		return HostRule{}
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", o.cfg.HostClaim, slices.Sorted(slices.Values(o.cfg.HostValues))))
-	return HostRule{o, fmt.Sprintf("%x", sum[:8])}
+	return HostRule{issuer: o, id: fmt.Sprintf("%x", sum[:8])}
 }
 
 // HostRuleOf returns the rule of an identity provider, which may be nil.
@@ -79,7 +86,7 @@ func (h HostRule) EvaluateIDToken(user bridge.UserID, token bridge.Secret) HostV
 	if !h.appliesTo(user) {
 		return HostVerdict{}
 	}
-	return h.evaluate(user, readClaimSet(string(token)))
+	return h.decide(user, h.findClaim(sourceIDToken, readClaimSet(string(token))))
 }
 
 // CheckAccessToken is Check for an access token that the caller has verified. It returns Unavailable during an outage
@@ -88,32 +95,48 @@ func (h HostRule) CheckAccessToken(ctx context.Context, user bridge.UserID, toke
 	if !h.appliesTo(user) {
 		return nil
 	}
-	_, err := h.issuer.loadCached("host "+token, func() (bridge.Principal, error) {
-		v, err := h.evaluateAccessToken(context.WithoutCancel(ctx), user, token) // the HTTP client has a timeout
+	login := h.loadLogin(ctx, user)
+	key := bridge.Secret(fmt.Sprintf("host %d %t ", login.Issued, login.Found.Allowed)) + token
+	_, err := h.issuer.loadCached(key, func() (bridge.Principal, error) {
+		found, err := h.searchAccessToken(context.WithoutCancel(ctx), user, token, login) // the HTTP client has a timeout
 		if err != nil {
 			return bridge.Principal{}, err
 		}
-		return bridge.Principal{}, h.Check(user, v)
+		return bridge.Principal{}, h.Check(user, h.decide(user, found))
 	})
 	return err
 }
 
-func (h HostRule) evaluateAccessToken(ctx context.Context, user bridge.UserID, token bridge.Secret) (HostVerdict, error) {
+// searchAccessToken uses the login last, because it is the oldest source.
+func (h HostRule) searchAccessToken(ctx context.Context, user bridge.UserID, token bridge.Secret, login storedLogin) (claimFinding, error) {
 	o := h.issuer
 	d, err := o.provider(ctx)
 	if err != nil {
-		return HostVerdict{}, err
+		return claimFinding{}, err
 	}
 	set := readClaimSet(string(token))
-	if o.cfg.IntrospectID != "" && !h.hasClaim(set) {
+	found, issued := h.findClaim(sourceAccessToken, set), readIssueTime(set)
+	if o.cfg.IntrospectID != "" && found.Form != claimPlain {
 		o.stats.introspections.Add(1)
 		c, _, err := o.postIntrospection(ctx, d.introspect, token)
 		if err != nil {
-			return HostVerdict{}, o.reportUnavailable(ctx, err)
+			return claimFinding{}, o.reportUnavailable(ctx, err)
 		}
-		set = c.all
+		found = found.combine(h.findClaim(sourceIntrospection, c.all))
+		issued = max(issued, int64(c.Issued))
 	}
-	return h.evaluateWithUserInfo(ctx, d, user, &oauth2.Token{AccessToken: string(token)}, set)
+	if found.Form != claimPlain {
+		info, err := h.searchUserInfo(ctx, d, user, &oauth2.Token{AccessToken: string(token)})
+		if err != nil {
+			return claimFinding{}, err
+		}
+		found = found.combine(info)
+	}
+	needsLogin := found.Form == claimAbsent || found.Form < login.Found.Form
+	if needsLogin && login.coversToken(issued) {
+		found = found.combine(login.Found)
+	}
+	return found, nil
 }
 
 // evaluateResponse returns the verdict for a response of the token endpoint. Its tokens come directly from the issuer, so
@@ -123,59 +146,55 @@ func (h HostRule) evaluateResponse(ctx context.Context, d *discovered, user brid
 		return HostVerdict{}
 	}
 	idToken, _ := tokens.Extra("id_token").(string)
-	v, err := h.evaluateWithUserInfo(ctx, d, user, tokens, readClaimSet(idToken), readClaimSet(tokens.AccessToken))
-	if err != nil { // it is logged, and the user can still attend
-		return HostVerdict{Rule: h.id}
+	access := h.findClaim(sourceAccessToken, readClaimSet(tokens.AccessToken))
+	found := h.findClaim(sourceIDToken, readClaimSet(idToken)).combine(access)
+	var info claimFinding
+	var outage error // it is logged, and the user can still attend
+	mayNeedIDToken := found.Allowed && access.Form == claimAbsent
+	if found.Form != claimPlain || mayNeedIDToken {
+		info, outage = h.searchUserInfo(ctx, d, user, tokens)
+	}
+	v := HostVerdict{Rule: h.id}
+	if found.Form != claimPlain {
+		found = found.combine(info)
+	}
+	if outage == nil || found.Form == claimPlain {
+		v = h.newVerdict(found)
+	}
+	v.NeedsIDToken = mayNeedIDToken && outage == nil && info.Form == claimAbsent
+	if idToken == "" && found.Form == claimAbsent {
+		v.withoutIDToken = &found
+	} else if h.Excludes(v) {
+		h.logExclusion(user, found)
 	}
 	return v
 }
 
-// evaluateWithUserInfo requests UserInfo if none of the sets has the claim.
-func (h HostRule) evaluateWithUserInfo(ctx context.Context, d *discovered, user bridge.UserID, tokens *oauth2.Token, sets ...claimSet) (HostVerdict, error) {
-	if slices.ContainsFunc(sets, h.hasClaim) || d.provider.UserInfoEndpoint() == "" {
-		return h.evaluate(user, sets...), nil
+// searchUserInfo returns an error only for an outage.
+func (h HostRule) searchUserInfo(ctx context.Context, d *discovered, user bridge.UserID, tokens *oauth2.Token) (claimFinding, error) {
+	if d.provider.UserInfoEndpoint() == "" {
+		return claimFinding{}, nil
 	}
 	o := h.issuer
 	info, err := o.requestUserInfo(ctx, d, strings.TrimPrefix(string(user), o.userPrefix()), tokens)
 	if err == nil {
-		return h.evaluate(user, append(sets, info.all)...), nil
+		return h.findClaim(sourceUserInfo, info.all), nil
 	}
 	outage := o.reportUnavailable(ctx, err)
 	if errors.Is(err, errNoUserInfo) {
-		return h.evaluate(user, sets...), nil
+		return claimFinding{}, nil
 	}
-	return HostVerdict{}, outage
+	return claimFinding{}, outage
 }
 
-func (h HostRule) hasClaim(set claimSet) bool { return set[h.issuer.cfg.HostClaim] != nil }
-
-// evaluate logs what an excluded account has instead, which reveals a typo in the configuration.
-func (h HostRule) evaluate(user bridge.UserID, sets ...claimSet) HostVerdict {
-	cfg := &h.issuer.cfg
-	var names, values []string
-	for _, set := range sets {
-		names = slices.AppendSeq(names, maps.Keys(set))
-		values = append(values, set[cfg.HostClaim]...)
-	}
-	allowed := slices.ContainsFunc(values, func(v string) bool { return slices.Contains(cfg.HostValues, v) })
-	switch {
-	case allowed:
-	case slices.ContainsFunc(sets, h.hasClaim):
-		h.logExclusion("account may not host: the claim has none of oidc.host_values", user, values)
-	default:
-		h.logExclusion("account may not host: the identity provider has not sent oidc.host_claim", user, names)
-	}
-	return HostVerdict{Rule: h.id, Allowed: allowed, Checked: time.Now().Unix()}
+func (h HostRule) newVerdict(found claimFinding) HostVerdict {
+	return HostVerdict{Rule: h.id, Allowed: found.Allowed, Checked: time.Now().Unix()}
 }
 
-func (h HostRule) logExclusion(message string, user bridge.UserID, received []string) {
-	o, now := h.issuer, time.Now()
-	slices.Sort(received)
-	list := bridge.Truncate(strings.Join(slices.Compact(received), ", "), 2*maxCause)
-	key := sha256.Sum256([]byte(string(user) + "\n" + list))
-	if _, logged := o.exclusions.get(key, now); logged {
-		return
+// decide is newVerdict, and also logs an exclusion.
+func (h HostRule) decide(user bridge.UserID, found claimFinding) HostVerdict {
+	if !found.Allowed {
+		h.logExclusion(user, found)
 	}
-	o.exclusions.put(key, introspectionResult{until: now.Add(hostLogInterval)}, now)
-	o.cfg.Log.Info(message, "user", string(user), "claim", o.cfg.HostClaim, "received", list)
+	return h.newVerdict(found)
 }

@@ -72,7 +72,7 @@ func (o *OIDC) requestProfile(ctx context.Context, token bridge.Secret, p bridge
 	c := &claims{
 		Subject: strings.TrimPrefix(string(p.User), o.userPrefix()),
 		Mail:    has.Mail, Verified: looseBool(has.MailVerified), Given: has.First, Family: has.Last, Nickname: has.Nickname,
-		Phone: has.Phone, Groups: has.Groups, Tenant: has.Tenant, Tariff: has.Tariff,
+		Name: has.FullName, Phone: has.Phone, Groups: has.Groups, Tenant: has.Tenant, Tariff: has.Tariff,
 	}
 	err = o.completeProfile(ctx, d, c, &oauth2.Token{AccessToken: string(token)})
 	missing := o.missingClaim(c)

@@ -178,7 +178,7 @@ func (r *Rechecker) checkAccount(ctx context.Context, s SignIn, state recheckSta
 	switch state.Attempted = time.Now(); {
 	case err == nil:
 		state.Credential, state.FailingSince = string(next), time.Time{}
-		state.Host = state.Host.updatedBy(verdict)
+		state.Host = r.Hosts.updateVerdict(s.User, state.Host, verdict)
 	case errors.Is(err, ErrSignInExpired), bridge.CodeOf(err) != bridge.Unauthenticated && state.hasFailedTooLong():
 		r.Log.Info("sign-in expired: the refresh token is too old, or could not be checked for an hour", "user", string(s.User), "err", err)
 		return errSignInEnded(errors.Join(ErrSignInExpired, r.DeleteCredential(ctx, s)))

@@ -22,6 +22,7 @@ type profile struct {
 	First        string   `json:"first,omitempty"`
 	Last         string   `json:"last,omitempty"`
 	Nickname     string   `json:"nickname,omitempty"`
+	FullName     string   `json:"full_name,omitempty"`
 	Phone        string   `json:"phone,omitempty"`
 	Tenant       string   `json:"tenant,omitempty"`
 	Tariff       string   `json:"tariff,omitempty"`

@@ -121,6 +121,9 @@ func (srv *server) authenticateIDToken(ctx context.Context, token bridge.Secret)
 	}
 	a := issuerAccount(g, at)
 	a.Host = gate.HostRuleOf(srv.env.Login).EvaluateIDToken(g.User, token)
+	if srv.checkHost(a.claims()) != nil {
+		a.Name = gate.FixedName(g.Profile, a.Name)
+	}
 	return a, nil
 }
 

@@ -1,7 +1,6 @@
 package k3k
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -50,6 +49,9 @@ func (srv *server) login(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	if err := srv.hostRule().StoreLogin(r.Context(), grant, bridge.Secret(*q.IDToken)); err != nil {
+		return reply{}, err
+	}
 	if err := srv.storeClientType(r, a); err != nil {
 		return reply{}, err
 	}
@@ -91,8 +93,12 @@ func requireHost(do func(*server, *request) (reply, error)) func(*server, *reque
 	}
 }
 
+func (srv *server) hostRule() gate.HostRule {
+	return gate.HostRuleOf(srv.env.Login).WithLogins(srv.env.Store.Tickets())
+}
+
 func (srv *server) checkHost(r *request) error {
-	return gate.HostRuleOf(srv.env.Login).CheckAccessToken(r.ctx(), r.me.User, bridge.Secret(bearer(r.Request)))
+	return srv.hostRule().CheckAccessToken(r.ctx(), r.me.User, bridge.Secret(bearer(r.Request)))
 }
 
 // findFixedName returns the name under which an account that may not host attends, or "". It prefers the provider's
@@ -101,7 +107,7 @@ func (srv *server) findFixedName(r *request) string {
 	if srv.checkHost(r) == nil {
 		return ""
 	}
-	return bridge.Truncate(cmp.Or(r.me.Nickname, strings.TrimSpace(r.me.First+" "+r.me.Last), r.me.Name), bridge.MaxName)
+	return gate.FixedName(&r.me.Profile, r.me.Name)
 }
 
 // upsertAccount creates or updates a user's account. Only a new account gets attrs. It is also called for access

@@ -1,6 +1,7 @@
 package k3k
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"unicode/utf8"
@@ -55,7 +56,8 @@ func (srv *server) public(a persist.Account) publicProfile {
 	return p
 }
 
-func (srv *server) own(a persist.Account) ownProfile {
+func (srv *server) own(r *request, a persist.Account) ownProfile {
+	a.Name = cmp.Or(srv.findFixedName(r), a.Name)
 	p := ownProfile{srv.public(a), usualTheme, usualTheme, a.Attrs[attrLanguage], nil}
 	if theme := a.Attrs[attrDashboard]; theme != "" {
 		p.Dashboard = theme
@@ -77,7 +79,7 @@ func (srv *server) profileOf(ctx context.Context, id persist.AccountID) (publicP
 }
 
 func (srv *server) me(r *request) (reply, error) {
-	p := srv.own(r.me)
+	p := srv.own(r, r.me)
 	if assets, err := srv.findOwnAssets(r); err == nil && srv.env.Recorder != nil { // clients need the profile to join, but not this sum
 		p.Storage = new(int64)
 		for _, a := range assets {
@@ -138,7 +140,7 @@ func (srv *server) changeMe(r *request) (reply, error) {
 		a.Attrs = attrs
 		return nil
 	})
-	return reply{body: srv.own(a)}, err
+	return reply{body: srv.own(r, a)}, err
 }
 
 // longestTitle is the maximum length of titles and names, in characters.

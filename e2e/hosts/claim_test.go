@@ -103,6 +103,22 @@ func TestHostClaimInEveryAPI(t *testing.T) {
 	page.expectHost(true)
 }
 
+func TestK3kUsesTheIDTokenOfItsLogin(t *testing.T) {
+	s := newSite(t)
+	issuer, useIssuer := s.startProvider()
+	nodes := node.Cluster(t, 2, s.configure, useIssuer, func(c *config.Config) {
+		c.OIDC.HostClaim, c.OIDC.HostValues = "iserv:roles.id", []string{"ROLE_TEACHER"}
+	})
+	_, k3k, asn := s.connectAPIs(nodes[0], issuer)
+	for role, status := range map[string]int{"ROLE_TEACHER": 200, "ROLE_STUDENT": 403} {
+		token, err := issuer.Resign(asn.token, func(_, claims map[string]any) { claims["iserv:roles"] = []object{{"id": role}} })
+		s.check(err)
+		s.newClient(nodes[1]).do(200, "POST", "/k3k/v1/auth/login", object{"id_token": token})
+		k3k.do(status, "POST", "/k3k/v1/rooms", object{})
+		asn.with("Authorization", "Bearer "+token).do(status, "POST", "/asn/rest/asnScheduleMeeting", asn.form(lesson))
+	}
+}
+
 // A login from before the rule has no verdict.
 func TestLoginsAfterChangeOfHostRule(t *testing.T) {
 	s := newSite(t)

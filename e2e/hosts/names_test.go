@@ -41,7 +41,7 @@ func TestOtherAccountsAttendUnderVerifiedNames(t *testing.T) {
 			issuer, useIssuer := s.startProvider()
 			n := s.start(useIssuer, rule)
 			page, k3k, asn := s.connectAPIs(n, issuer)
-			chooses, want := name != "pupil", "Annie"
+			chooses, want := name != "pupil", "Ann Lee"
 			if chooses {
 				want = "Headmaster"
 			}
@@ -74,7 +74,7 @@ func TestOtherAccountsAttendUnderVerifiedNames(t *testing.T) {
 }
 
 func TestAsnPartyChangesItsNodeAndItsName(t *testing.T) {
-	for hosts, want := range map[string]string{"/board": "Annie", "/staff": "Headmaster"} {
+	for hosts, want := range map[string]string{"/board": "Ann Lee", "/staff": "Headmaster"} {
 		t.Run(want, func(t *testing.T) {
 			s := newSite(t)
 			issuer, useIssuer := s.startProvider()

@@ -117,6 +117,7 @@ func (s *Server) signInByCode(r *request, q gate.AuthRequest) (gate.AuthResult, 
 		}
 	}
 	r.user.setProfile(res.Principal, "")
+	r.user.FixedName = gate.FixedName(res.Profile, r.user.Name)
 	return res, s.signIn(ctx, r, res, issued)
 }
 

@@ -1,6 +1,7 @@
 package home
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -23,6 +24,8 @@ type session struct {
 	gate.SignIn
 	Name string `json:"name"`
 	Mail string `json:"mail,omitempty"` // trusted; identifies organizers and attendees
+	// FixedName is the result of gate.FixedName. A cookie of 0.8.0 lacks it.
+	FixedName string `json:"fixed_name,omitempty"`
 	// Stamp is the passwordStamp at the time of the sign-in.
 	Stamp string `json:"stamp,omitempty"`
 
@@ -207,7 +210,7 @@ func (s *Server) FindFixedName(r *http.Request) string {
 	if s.cfg.Recheck.Hosts.Check(u.User, verdict) == nil {
 		return ""
 	}
-	return bridge.Truncate(u.Name, bridge.MaxName)
+	return bridge.Truncate(cmp.Or(u.FixedName, u.Name), bridge.MaxName)
 }
 
 // userDoc describes the user, and the features that the node offers to users.
@@ -231,6 +234,9 @@ func (s *Server) getSession(ctx context.Context, r *request) (any, error) {
 	s.erasePassword(ctx, r, u)
 	verdict, _ := s.cfg.Recheck.LoadHostVerdict(ctx, u.SignIn) // requireCreator reports a failure
 	doc.User = &userDoc{u.Name, s.env.Mail != nil, s.env.Recorder != nil, s.cfg.Recheck.Hosts.Excludes(verdict)}
+	if doc.User.AttendsOnly {
+		doc.User.Name = cmp.Or(u.FixedName, u.Name)
+	}
 	return doc, err
 }
 
