@@ -40,6 +40,7 @@ type connectParams struct {
 	autoSubscribeData bool   // auto_subscribe_data_track
 	brokenEncoder     string // a video codec that the device must not publish; may be empty
 	resuming          bool   // the client resumes the session named by sid
+	missedMove        bool   // see followMoves
 	sid               string
 	publish           string               // names an additional connection of the identity, which only publishes
 	via               string               // see attrVia
@@ -71,6 +72,9 @@ func (srv *server) parseConnect(r *http.Request, v1 bool) (p connectParams, err 
 		return p, err
 	}
 	p.publish = r.FormValue("publish")
+	if err = srv.followMoves(r.Context(), &p); err != nil {
+		return p, err
+	}
 	p.RoomConfig = (*auth.RoomConfiguration)(srv.applyPreset(p.RoomPreset, p.GetRoomConfiguration()))
 	if err = cmp.Or(p.restrictToPublishing(), srv.checkRevoked(r.Context(), p), srv.agents.CheckDispatches(p.GetRoomConfiguration().GetAgents()...)); err != nil {
 		return p, err

@@ -69,6 +69,9 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	h.conn = c
 	defer h.dropJoinData()
 	h.watchLogin()
+	if h.resuming && h.missedMove { // only a join response replaces the client's view
+		return h.refuseResume(ctx, bridge.Errorf(bridge.NotFound, "cannot resume: the participant has moved to another room"))
+	}
 	if h.resuming {
 		return h.resumeSession(ctx)
 	}
@@ -119,6 +122,7 @@ func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, err error) {
 		return
 	}
 	h.membership.data.confirmChat(ctx)
+	h.membership.storePendingMove(ctx)
 	if !h.ended && err != dialects.ErrShutdown { //nolint:errorlint // this error is never wrapped
 		h.storeForResume(ctx)
 	}

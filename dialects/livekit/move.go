@@ -109,15 +109,13 @@ func (ms *membership) onSessionMoved(ctx context.Context, e bridge.SessionMoved)
 // published tracks, and drops all remote participants by itself.
 func (ms *membership) sendRoomMoved(ctx context.Context, at bridge.Snapshot) error {
 	ms.forgetRoom()
-	version := ms.me.version
+	version, joined := ms.me.version, ms.self.Joined
 	ms.members = nil
 	ms.joined = at.Self.Joined
 	ms.loadSnapshot(at)
 	ms.me.version = version
-	ms.handler.room, ms.handler.Video.Room, ms.handler.Video.RoomAdmin = at.Room.ID, string(at.Room.ID), false
-	ms.handler.RoomConfig = nil // it describes the previous room
 	ms.log().Info("moved", "to", at.Room.ID, "as", at.Self.ID)
-	token, err := ms.signToken()
+	token, err := ms.switchRoom(ctx, at.Room.ID, joined)
 	if err != nil {
 		return err
 	}

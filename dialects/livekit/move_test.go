@@ -20,13 +20,17 @@ func (w *world) moveWith(granted, identity, to string) error {
 
 // callMove calls MoveParticipant for the room r, with a token that names the given destination.
 func (w *world) callMove(granted, identity, to string) error {
-	jwt := token(w.T, "", func(g *auth.VideoGrant) { *g = auth.VideoGrant{RoomAdmin: true, Room: "r", DestinationRoom: granted} })
+	return w.callMoveFrom("r", granted, identity, to)
+}
+
+func (w *world) callMoveFrom(room, granted, identity, to string) error {
+	jwt := token(w.T, "", func(g *auth.VideoGrant) { *g = auth.VideoGrant{RoomAdmin: true, Room: room, DestinationRoom: granted} })
 	ctx, err := twirp.WithHTTPRequestHeaders(w.T.Context(), http.Header{"Authorization": {"Bearer " + jwt}})
 	if err != nil {
 		return err
 	}
 	api := livekit.NewRoomServiceProtobufClient("http://dragoman.test", dialecttest.HTTPClient(w.Local))
-	_, err = api.MoveParticipant(ctx, &livekit.MoveParticipantRequest{Room: "r", Identity: identity, DestinationRoom: to})
+	_, err = api.MoveParticipant(ctx, &livekit.MoveParticipantRequest{Room: room, Identity: identity, DestinationRoom: to})
 	return err
 }
 

@@ -2,7 +2,6 @@ package livekit_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -47,8 +46,13 @@ func (s *ticketStore) Put(_ context.Context, ticket bridge.Secret, value []byte,
 	return nil
 }
 
-func (s *ticketStore) Get(context.Context, bridge.Secret) ([]byte, error) {
-	return nil, errors.New("Get is not implemented")
+func (s *ticketStore) Get(_ context.Context, ticket bridge.Secret) ([]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if value, ok := s.all[ticket]; ok {
+		return value, nil
+	}
+	return nil, bridge.Errorf(bridge.NotFound, "ticket not found")
 }
 
 func (s *ticketStore) Take(_ context.Context, ticket bridge.Secret) ([]byte, error) {
