@@ -49,12 +49,36 @@ func (srv *server) createInvite(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	if err := srv.checkInviter(r, room.Spec.ID); err != nil {
+		return reply{}, err
+	}
 	i, err := srv.env.Schedule().CreateInvite(r.ctx(), srv.actor(r), room.Spec.ID, q.at())
 	if err != nil {
 		return reply{}, err
 	}
 	doc, err := srv.inviteDoc(r, i)
 	return reply{body: doc}, err
+}
+
+// checkInviter refuses an invitee who is banned, or may not host and is no co-host. The new invite would admit that user
+// under any name.
+func (srv *server) checkInviter(r *request, room bridge.RoomID) error {
+	access, err := srv.findAccess(r.ctx(), r.me, room)
+	if err != nil || access.Owner {
+		return err
+	}
+	stored, err := srv.env.Store.Checkpoints().Read(r.ctx(), room)
+	switch {
+	case err != nil:
+		return err
+	case stored.HasBanned(r.me.User):
+		return errDenied
+	case access.Role == bridge.Moderator: // a co-host also passes the ban of a forwarded link
+		return nil
+	case stored.HasBanned(access.Grant.Invitee):
+		return errDenied
+	}
+	return srv.checkHost(r)
 }
 
 func (srv *server) listInvites(r *request) (reply, error) {
