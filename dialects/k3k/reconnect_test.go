@@ -108,6 +108,22 @@ func TestSignedInGuestChangesRooms(t *testing.T) {
 	})
 }
 
+func TestInviteeAtTheGuestLinkChangesRooms(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.invite("ben", "user")
+		ann, ben := s.admits(s.asUser("ann")), s.guestWithPassword()
+		group := s.openGroup(ann, ben)
+		s.command(s.Room, bridge.SetWaitingRoom{On: true})
+		start := func(group any) attempt {
+			return s.post("ben", "/rooms/"+s.Room+"/start", fields{"resumption": ben.resumption, "breakout_room": group})
+		}
+		ben = s.admits(start(group), `"join_success","id":"`+ben.id, `"current":"`+group)
+		ben = s.admits(start(nil), `"join_success","id":"`+ben.id)
+		s.command(s.Room, bridge.SetWaitingRoom{})
+		s.admits(start(nil), `"role":"user"`) // from the dashboard
+	})
+}
+
 func TestSignedInGuestResumesInANamedRoom(t *testing.T) {
 	atSite(t, func(s *site) {
 		s.Room, s.Invite = k3k.RoomUUID("r"), k3k.InviteUUID("r")

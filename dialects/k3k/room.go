@@ -182,6 +182,11 @@ func (srv *server) start(r *request) (reply, error) {
 	if was != nil && was.ByName {
 		return srv.resumeByName(guest, was, q.Password, q.startFields)
 	}
+	if changesGroup := was != nil && !cmp.Or(q.Group, was.Group).IsZero(); changesGroup { // an invitee stays the same participant too
+		if a, err := srv.resumeGuest(guest, was, q.Password, q.startFields); err == nil {
+			return a, nil
+		}
+	}
 	a, err := srv.startUser(r, q.startFields)
 	switch {
 	case !errors.Is(err, errDenied):
@@ -189,9 +194,14 @@ func (srv *server) start(r *request) (reply, error) {
 	case was == nil:
 		return a, cmp.Or(outage, err) // the page gives up after a refusal
 	}
+	return srv.resumeGuest(guest, was, q.Password, q.startFields)
+}
+
+// resumeGuest issues a ticket with the invite of a guest's resumption token.
+func (srv *server) resumeGuest(r *request, was *resumptionRecord, password string, q startFields) (a reply, err error) {
 	code, err := srv.findInviteCode(r.ctx(), was.Room, was.Grant.ID)
 	if err == nil {
-		a, err = srv.startGuest(guest, code, q.Password, q.startFields, was)
+		a, err = srv.startGuest(r, code, password, q, was)
 	}
 	if bridge.CodeOf(err) == bridge.NotFound {
 		err = errDenied
