@@ -21,7 +21,12 @@ function storeReturn(url) {
   } catch { /* a browser that blocks storage also blocks the session cookie */ }
 }
 
-export const findUserName = async () => (await callHome("session"))?.user?.name ?? "";
+/** Stores this meeting without the tab's name, which may be that of the browser's previous user. */
+function storeOwnReturn() {
+  const url = new URL(ownURL());
+  url.searchParams.delete("name");
+  storeReturn(url.href);
+}
 
 /** @param {{attends_only?: boolean} | null} [user] */
 export const mayHost = (user) => !!user && !user.attends_only;
@@ -62,7 +67,7 @@ export async function offerSignIn(useful) {
   const offered = useful && await callHome("session").then((s) => !s?.user && (s?.password || s?.oidc));
   byId("sign-in").hidden = !offered;
   byId("sign-in").setAttribute("href", "lobby/home/");
-  byId("sign-in").onclick = byId("home").onclick = offered ? () => storeReturn(ownURL()) : null;
+  byId("sign-in").onclick = byId("home").onclick = offered ? storeOwnReturn : null;
 }
 
 /**

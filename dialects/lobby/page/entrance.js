@@ -1,6 +1,6 @@
 // The form at the entrance: who, where, in which dialect.
 
-import { findUserName, mayHost, offerSignIn, showHomeLink, storeRoom } from "./account.js";
+import { mayHost, offerSignIn, showHomeLink, storeRoom } from "./account.js";
 import { ownURL, showAddress, storeOwnName } from "./address.js";
 import { Attendance, restoreDevices } from "./attendance.js";
 import { $, el } from "./dom.js";
@@ -14,6 +14,7 @@ import { text as tr } from "./texts.js";
 
 const STORAGE = "dragoman-lobby";
 
+let nameOwner = ""; // the signed-in user's name; the form offers a stored name only to the user who has typed it
 let server = { dialects: [], rooms: [] };
 let followed = null; // the link that has led here, if it decides the room; see linked
 let requested = ""; // the dialect that the page's URL names
@@ -25,25 +26,28 @@ const attendanceOf = (link) => new Attendance(link, site.developer ? $("name").v
 
 // fill asks the server what there is to choose from. It reports whether a link has led to a room that the user can join.
 export async function fill(params) {
-  const last = loadPreferences(STORAGE), user = showHomeLink();
+  const last = loadPreferences(STORAGE), signedIn = showHomeLink();
   try {
     server = await (await fetch("lobby/server.json")).json();
   } catch {
     throw new Error(tr("entrance.noServer"));
   }
+  const user = await signedIn;
+  nameOwner = user?.name ?? "";
   showSite(params);
-  if (!site.developer && !linked(ownURL()) && (server.creates || mayHost(await user))) offerStart();
+  if (!site.developer && !linked(ownURL()) && (server.creates || mayHost(user))) offerStart();
   $("password").value = new URLSearchParams(location.hash.slice(1)).get("code") ?? "";
   requested = params.get("dialect") || "";
   $("rooms").replaceChildren(...server.rooms.map((r) => el("option", { value: r })));
   $("room").value = params.get("room") ?? last.room ?? (site.developer ? "demo" : "");
   // The server recognizes a room's creator by the name.
   const generated = params.has("room") && attendanceOf({ room: params.get("room") }).state.generatedName || "";
-  $("name").value = params.get("name") ?? (last.name || generated);
-  user.then((u) => { if (u?.attends_only) Object.assign($("name"), { value: u.name, readOnly: true }); });
+  const ownName = (last.nameOwner ?? "") === nameOwner && last.name;
+  $("name").value = params.get("name") ?? (ownName || generated || nameOwner);
+  if (user?.attends_only) Object.assign($("name"), { value: user.name, readOnly: true });
   restoreDevices(params, () => attendanceOf(linked(ownURL()) || { room: $("room").value.trim() }));
   $("name").onchange = () => {
-    storePreferences(STORAGE, { name: $("name").value.trim() });
+    storePreferences(STORAGE, { name: $("name").value.trim(), nameOwner });
     storeOwnName($("name").value.trim());
   };
   $("room").oninput = () => { $("create").hidden = true; };
@@ -110,10 +114,9 @@ function showDialects(wanted) {
 // follow shows who has followed a link what is left to say. In the developer view, a room's name only fills in the form.
 async function follow(link) {
   if (!link || site.developer && !link.invite && !link.key) return false;
-  const room = await followRoom(link);
+  await followRoom(link);
   $("enter").classList.add("primary");
   $("starting").hidden = $("which").hidden = $("speak").hidden = $("room").disabled = true;
-  if (room.account && !$("name").value) $("name").value = await findUserName();
   return !$("join").hidden;
 }
 
@@ -203,5 +206,5 @@ export function remember(dialect, want) {
   storeOwnName(want.name);
   if (site.developer && new URLSearchParams(location.search).has("autojoin")) return; // the link has chosen the name
   const isOwn = want.name !== tr("entrance.host"); // a typed name is already stored
-  storePreferences(STORAGE, { ...(isOwn && { name: want.name }), ...(want.room && !want.key && { dialect, room: want.room }) });
+  storePreferences(STORAGE, { ...(isOwn && { name: want.name, nameOwner }), ...(want.room && !want.key && { dialect, room: want.room }) });
 }
