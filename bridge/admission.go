@@ -134,7 +134,7 @@ func checkAdmission(d admissionRules, req JoinRequest, check func(stored, given 
 		return admission{}, err
 	case d.invited && !req.Grant.Invites() && !a.moderatorSecret:
 		return admission{}, errUninvited(req.Secret)
-	case d.users && req.User == "" && !a.moderatorSecret:
+	case d.users && req.EntitledUser() == "" && !a.moderatorSecret:
 		return admission{}, Errorf(Unauthenticated, "the room requires an account: log in, or enter the moderator password").
 			WithReason("refusal.needsAccount")
 	case req.Grant.Role != NoRole:

@@ -26,7 +26,7 @@ func (a *Attendance) compareCallers(b *Attendance, succeeds bool) match {
 // compareCallerWithClient is compare if only one of the two is a caller. An invitee may use the telephone for audio.
 func (a *Attendance) compareCallerWithClient(b *Attendance, succeeds bool) match {
 	x, y := a.identity(), b.identity()
-	sameAccount := a.Visitor.User != "" && a.Visitor.User == b.Visitor.User
+	sameAccount := a.Visitor.user() != "" && a.Visitor.user() == b.Visitor.user()
 	sameInvitation := x.invitee != "" && x.invitee == y.invitee
 	return possibleIf(sameAccount || sameInvitation && succeeds)
 }

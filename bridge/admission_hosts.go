@@ -4,7 +4,7 @@ package bridge
 
 // isOwner relies on the main room in a breakout group, which lacks Spec.Owner.
 func (r *room) isOwner(m *member) bool {
-	return m.Owner || r.spec.Parent == "" && r.spec.isOwnedBy(m.User)
+	return m.Owner || r.spec.Parent == "" && r.spec.isOwnedBy(m.EntitledUser())
 }
 
 // protectsOwner reports whether t is the room's owner, and m is another user or a guest. The server's own services act
@@ -21,7 +21,7 @@ func errOwner(action string) error {
 // TopicAccess is the topic of the Data event for RecheckAccess. Its From is zero, which no client can imitate.
 const TopicAccess = "access/changed"
 
-// RecheckAccess is the command that reports a new co-host to the members with Participant.SignedIn, including waiting
+// RecheckAccess is the command that reports a new co-host to the members with Participant.AsGuest, including waiting
 // ones. Only AccessService may send it.
 type RecheckAccess struct {
 	Owner UserID // to whom the room was transferred; empty: unchanged
@@ -35,7 +35,7 @@ func (c RecheckAccess) apply(r *room, m *member) error {
 		r.replaceOwner(c.Owner)
 	}
 	for _, o := range r.members.order {
-		if o.SignedIn != "" {
+		if o.AsGuest {
 			r.sendTo(o, Data{To: o.ID, Topic: TopicAccess})
 		}
 	}
@@ -46,7 +46,7 @@ func (r *room) replaceOwner(user UserID) {
 	r.spec.Owner = AccountIssuer(user)
 	r.changes.mark()
 	for _, m := range r.members.order {
-		if owns := m.User == user; owns != m.Owner {
+		if owns := m.EntitledUser() == user; owns != m.Owner {
 			m.Owner = owns
 			r.announceChange(m, RoleChanged, ParticipantID{})
 		}

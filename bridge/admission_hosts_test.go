@@ -80,7 +80,7 @@ func TestOpenAddress(t *testing.T) {
 
 func TestRecheckAccess(t *testing.T) {
 	r, req := roomOfAnn(t), guestAtAddress("colleague")
-	req.SignedIn = "test:ben"
+	req.User, req.AsGuest = "test:ben", true
 	colleague, guest := r.join(req), r.join(guestAtAddress("guest"))
 	expectCode(t, r.host.Do(t.Context(), bridge.RecheckAccess{}), bridge.Forbidden)
 	expectCode(t, bridge.RunCommands(t.Context(), r.rooms, "room", bridge.AccessService, bridge.RecheckAccess{}), 0)

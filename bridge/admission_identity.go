@@ -9,6 +9,7 @@ import (
 // identity holds the evidence of who a client is, best first (DECISIONS.md 5). Any part may be missing.
 type identity struct {
 	account   UserID
+	asGuest   bool   // see JoinRequest.AsGuest
 	invitee   UserID // from a personal link or PIN; see Grant.Invitee
 	secret    string // see Attendance.Key
 	site      string // the federated server that has verified the secret
@@ -18,11 +19,12 @@ type identity struct {
 }
 
 func (a *Attendance) identity() identity {
-	user := a.Visitor.User
+	user := a.Visitor.user()
 	if guest, ok := parseGuestPseudonym(user); ok {
 		return guest
 	}
 	who := identity{account: user, invitee: a.Invitee, secret: a.Key, temporary: a.TemporaryKey, address: banKey{from: a.Visitor.From}}
+	who.asGuest = a.Visitor.GuestUser != ""
 	if strings.HasPrefix(string(user), inviteePrefix) {
 		who.account, who.invitee = "", user
 	}
@@ -119,6 +121,9 @@ func (a *Attendance) hasOtherKey(b *Attendance) bool {
 
 // compareRejoined ignores the name unless the admission has ended, because a moderator can rename a participant.
 func (a *Attendance) compareRejoined(b *Attendance) match {
+	if a.Visitor.hasOtherUser(b.Visitor) { // another tab has changed the browser's account
+		return possiblePerson
+	}
 	continues := !a.hasLeft() || a.Admitted || a.Visitor.User != ""
 	if continues && a.Visitor.User == b.Visitor.User {
 		return samePerson

@@ -15,7 +15,7 @@ func TestRejoinWithTheSameIDAndAnotherName(t *testing.T) {
 		"absent guest who is admitted":    {Attendance{Absence: left, Admitted: true}, "", samePerson},
 		"guest whose admission has ended": {Attendance{Absence: left}, "", likelyPerson},
 		"user whose admission has ended":  {Attendance{Absence: left, Visitor: Visitor{User: "ann"}}, "ann", samePerson},
-		"another user":                    {Attendance{Admitted: true, Visitor: Visitor{User: "ann"}}, "ben", likelyPerson},
+		"another user":                    {Attendance{Admitted: true, Visitor: Visitor{User: "ann"}}, "ben", possiblePerson},
 	} {
 		c.was.Visitor.ID, c.was.Visitor.Name = nthID(1), "Ann"
 		joiner := Attendance{Visitor: Visitor{ID: nthID(1), Name: "Ben", User: c.user}}

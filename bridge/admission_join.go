@@ -62,9 +62,9 @@ type JoinRequest struct {
 	TemporaryKey bool
 	// Knocks lets an unknown guest at a banned address wait for a moderator instead of being refused.
 	Knocks bool
-	// SignedIn is the verified account of a client that joins as a guest, because that account has no right to the room.
-	// Moderators see it. It affects no rule.
-	SignedIn UserID
+	// AsGuest marks a User who has no right to the room, and joins with a guest's credential. The account identifies the
+	// person like any other; see EntitledUser.
+	AsGuest bool
 	// RoleCapped passes Participant.RoleCapped to a breakout group. The main room enforces it.
 	RoleCapped bool
 	// Voter and Origin pass those fields of Participant to a breakout group.
@@ -129,6 +129,19 @@ func (req JoinRequest) Check() error {
 		return err
 	}
 	return checkParticipantAttrs(req.Attrs)
+}
+
+// EntitledUser is like Participant.EntitledUser.
+func (req JoinRequest) EntitledUser() UserID {
+	return Participant{User: req.User, AsGuest: req.AsGuest}.EntitledUser()
+}
+
+// EntitledUser returns User for a rule that gives a right to an account. It is empty for a signed-in guest.
+func (p Participant) EntitledUser() UserID {
+	if p.AsGuest {
+		return ""
+	}
+	return p.User
 }
 
 // IsAuxiliary reports whether the request is for a service, an observer or a companion, and so adds no client to a meeting.

@@ -26,7 +26,8 @@ func (l *roomLock) check(m *member, a admission, past []earlier, known *attendan
 	replaces := old != nil && (!old.attendance.hasLeft() || old.attendance.isAdmitted())
 	wasInside := func(o earlier) bool {
 		moderates := a.isVerified() && !o.mayBeBanned()
-		return o.passesPrivilegesTo(&m.attendance) && (moderates || o.passesLock(lockedAt))
+		admitted := !o.withholds && o.passesLock(lockedAt)
+		return o.passesPrivilegesTo(&m.attendance) && (moderates || admitted)
 	}
 	if replaces || slices.ContainsFunc(past, wasInside) || len(l.findRejoining(m, known)) > 0 {
 		return nil

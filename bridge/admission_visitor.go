@@ -1,6 +1,9 @@
 package bridge
 
-import "net/netip"
+import (
+	"cmp"
+	"net/netip"
+)
 
 // Visitor identifies a participant who is not in the room, so that it is recognized when it rejoins.
 type Visitor struct {
@@ -9,11 +12,25 @@ type Visitor struct {
 	From    netip.Prefix  `json:"from,omitzero"` // as in Ban
 	Name    string        `json:"name,omitempty"`
 	Dialect string        `json:"dialect,omitempty"`
+	// GuestUser replaces User for Participant.AsGuest, so that 0.8.0 still recognizes the guest after a rollback.
+	GuestUser UserID `json:"guest_user,omitempty"`
 }
 
 func visitorOf(p Participant) Visitor {
 	key, _ := guestKey(p.Remote)
-	return Visitor{ID: p.ID, User: p.User, From: key.from, Name: p.Name, Dialect: p.Dialect}
+	v := Visitor{ID: p.ID, User: p.EntitledUser(), From: key.from, Name: p.Name, Dialect: p.Dialect}
+	if p.AsGuest {
+		v.GuestUser = p.User
+	}
+	return v
+}
+
+// user returns Participant.User.
+func (v Visitor) user() UserID { return cmp.Or(v.User, v.GuestUser) }
+
+// hasOtherUser reports whether both visitors have a user, and not the same one.
+func (v Visitor) hasOtherUser(o Visitor) bool {
+	return v.user() != "" && o.user() != "" && v.user() != o.user()
 }
 
 // mayReturnAs compares a visitor whose attendance has no better evidence with a client that may have no name yet.

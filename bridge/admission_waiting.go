@@ -44,6 +44,7 @@ func (r *room) admitWaiting(m *member) {
 	at, limit := r.stamp(), r.nextChatLimit(m)
 	r.attendances.changePerson(m, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
 		a.Admitted, a.Decided.Admitted, a.Chat = true, at, limit
+		a.Exclusive = false
 		if o != nil {
 			r.allowEnter(o)
 		}

@@ -157,7 +157,7 @@ type placeSearch struct {
 // findStanding is a StandingFunc. It asks no other node, and so reports most meetings elsewhere as NewMeeting.
 func (s *placeSearch) findStanding(replacesConnected bool) Standing {
 	t, req := s.table, s.req
-	who := req.evidence(Participant{ID: req.ID, User: req.User, Kind: req.Kind, Dialect: req.Dialect, Remote: req.Remote})
+	who := req.evidence(Participant{ID: req.ID, User: req.User, AsGuest: req.AsGuest, Kind: req.Kind, Dialect: req.Dialect, Remote: req.Remote})
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.evictEnded()

@@ -57,6 +57,9 @@ type Attendance struct {
 	Origin ParticipantID `json:"origin,omitzero"` // the first participant whose privileges this one has; zero: Visitor.ID
 
 	Stay Stay `json:"stay,omitzero"`
+
+	// Exclusive is set when another connection of the person is removed. Only this client then has the privileges.
+	Exclusive bool `json:"exclusive,omitempty"`
 }
 
 func hashKey(room RoomID, key Secret) string {
@@ -100,7 +103,7 @@ func (a *Attendance) setGrant(kind Kind, user UserID, g Grant) {
 	}
 }
 
-// isGuest reports whether the person has not signed in. That includes all callers.
+// isGuest reports whether no account has admitted the person. That includes all callers.
 func (a *Attendance) isGuest() bool {
 	return a.Kind == Phone || a.Kind == Guest || a.identity().account == ""
 }

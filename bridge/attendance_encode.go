@@ -92,6 +92,10 @@ func (r *room) affectsReturn(a *Attendance) bool {
 	if len(r.banned) == 0 {
 		return false
 	}
-	scope, _ := r.banned.find(a.identity()) // see attendsApart
+	who := a.identity()
+	if who.asGuest { // covers the results of banList.find, which reads the whole list
+		who.account = ""
+	}
+	scope, _ := r.banned.findByBestEvidence(who) // see attendsApart
 	return scope != notBanned
 }

@@ -21,9 +21,9 @@ func (r *room) recognizeInGroup(m *member) {
 		switch {
 		case o == a:
 		case o.origin() == a.origin(), o.Visitor.ID == m.ID: // a participant who comes from the main room has no Origin yet
-			past = append(past, earlier{o, samePerson, present == nil})
+			past = append(past, earlier{Attendance: o, match: samePerson, absent: present == nil})
 		case o.voter() == a.voter():
-			past = append(past, earlier{o, likelyPerson, present == nil})
+			past = append(past, earlier{Attendance: o, match: likelyPerson, absent: present == nil})
 		}
 	})
 	r.carryMicrophone(m, past)

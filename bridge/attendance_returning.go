@@ -11,12 +11,19 @@ import (
 // earlier is an attendance that may belong to the person of a joining member. It is valid until the table changes.
 type earlier struct {
 	*Attendance
-	match  match
-	absent bool
+	match     match
+	absent    bool
+	withholds bool // see Attendance.withholdsFrom
 }
 
 func (o earlier) passesPrivilegesTo(a *Attendance) bool {
 	return o.match == samePerson && o.Grant == a.Grant
+}
+
+// withholdsFrom reports whether a is Exclusive, and b is neither the reconnection nor the reload of its client.
+func (a *Attendance) withholdsFrom(b *Attendance, disconnected bool) bool {
+	reloads := disconnected && (a.TemporaryKey || !a.hasOtherKey(b))
+	return a.Exclusive && a.Visitor.ID != b.Visitor.ID && !reloads
 }
 
 // findEarlier returns the attendances from which a inherits, in the order of each.
@@ -33,7 +40,7 @@ func (t *attendanceTable) findEarlier(a *Attendance) (found []earlier) {
 			}
 			disconnected := m == nil || m.Away
 			if how := o.compare(a, isNew && disconnected); how != otherPerson {
-				found = append(found, earlier{o, how, m == nil})
+				found = append(found, earlier{o, how, m == nil, o.withholdsFrom(a, disconnected)})
 			}
 		})
 		if slices.ContainsFunc(found, isLikely) {
@@ -49,8 +56,12 @@ func (m *member) restorePrivileges(past []earlier) (returns bool) {
 	a := &m.attendance
 	var was *Attendance
 	for _, o := range past {
-		if o.passesPrivilegesTo(a) {
-			was, a.Admitted = o.Attendance, a.Admitted || o.isAdmitted()
+		if !o.passesPrivilegesTo(a) || o.withholds {
+			continue
+		}
+		a.Admitted = a.Admitted || o.isAdmitted()
+		if !a.Exclusive { // a later attendance is that of the removed connection
+			was, a.Exclusive = o.Attendance, o.Exclusive
 		}
 	}
 	if was == nil {
@@ -70,7 +81,7 @@ func (m *member) restorePrivileges(past []earlier) (returns bool) {
 // outlastsGrant reports whether an expired grant admits a joining member. A moderator's sign-in ends with the admission,
 // because the next user of the browser would have it too.
 func (m *member) outlastsGrant(returns bool) bool {
-	signedIn := m.User != "" && m.grant.PassesLock()
+	signedIn := m.EntitledUser() != "" && m.grant.PassesLock()
 	return returns && m.grant.ID != "" && (m.attendance.Admitted || !signedIn)
 }
 
@@ -94,14 +105,40 @@ func (m *member) roleLimit() Role {
 	return Moderator
 }
 
-// inheritVoter lets a joining member share the vote of the best match.
-func (a *Attendance) inheritVoter(past []earlier) {
-	best := possiblePerson
+// inheritVoter lets a joining member share the vote of the best match. Two accounts never share one, even if a signed-out
+// guest has used their browser in between.
+func (a *Attendance) inheritVoter(past []earlier, known *attendanceTable, ballots *ballotBox) {
+	if len(past) == 0 {
+		return
+	}
+	best, account := possiblePerson, a.identity().account
+	taken := known.listOtherVoters(account)
 	for _, o := range past {
-		if o.match > best {
+		other := o.identity().account
+		signsOutAfterVoting := account == "" && ballots.byVoter[o.voter()].Choices != 0
+		switch {
+		case o.match < likelyPerson:
+		case other != "" && !o.Shared && (other == account || signsOutAfterVoting):
+			a.Voter = o.voter()
+			return
+		case o.match > best && !taken[o.voter()]:
 			a.Voter, best = o.voter(), o.match
 		}
 	}
+}
+
+// listOtherVoters returns the voters of all other accounts, or nil without an account.
+func (t *attendanceTable) listOtherVoters(account UserID) map[ParticipantID]bool {
+	if account == "" {
+		return nil
+	}
+	voters := map[ParticipantID]bool{}
+	t.each(func(o *Attendance, _ *member) {
+		if other := o.identity().account; other != "" && other != account {
+			voters[o.voter()] = true
+		}
+	})
+	return voters
 }
 
 // inherit adds the restrictions and the consent of earlier attendances, and returns the breakout group of the latest
@@ -177,10 +214,18 @@ func (t *attendanceTable) takeOverAbsent(m *member, past []earlier) {
 		isOtherClient := m.returned && o.Visitor.ID != m.ID // such as a second tab, which may reconnect too
 		if o.absent && !isOtherClient {
 			o.Visitor.From = netip.Prefix{}
-			continued[o.Visitor.ID] = o.passesPrivilegesTo(&m.attendance)
+			continued[o.Visitor.ID] = o.passesPrivilegesTo(&m.attendance) && !o.hasEvidenceBeyond(&m.attendance)
 		}
 	}
 	t.absent = slices.DeleteFunc(t.absent, func(o Attendance) bool { return continued[o.Visitor.ID] })
+}
+
+// hasEvidenceBeyond reports whether a connects an account with a browser, and b lacks one of them. Without a, the person
+// could shed its restrictions by signing out and changing devices.
+func (a *Attendance) hasEvidenceBeyond(b *Attendance) bool {
+	x, y := a.identity(), b.identity()
+	connects := x.account != "" && x.secret != "" && !x.temporary
+	return connects && (x.account != y.account || x.secret != y.secret)
 }
 
 // recognizeByName applies a guest's attendance when the guest first gives a name. Clients of some dialects do that only
@@ -190,7 +235,7 @@ func (r *room) recognizeByName(m *member, name string, first bool) {
 	isOther := a.Visitor.Name != "" && !a.hasName(name)
 	a.Visitor.Name = name
 	r.changes.markSoon()
-	if !first || m.User != "" || !m.attends() {
+	if !first || m.EntitledUser() != "" || !m.attends() {
 		return
 	}
 	if isOther {
@@ -205,7 +250,7 @@ func (r *room) inheritByName(m *member) {
 	a := &m.attendance
 	past := r.attendances.findEarlier(a)
 	group, sentBack := a.inherit(past, r.breakouts, m.Proven), r.findSentBack(past)
-	a.inheritVoter(past)
+	a.inheritVoter(past, &r.attendances, &r.ballots)
 	r.carryReady(m, past)
 	r.attendances.takeOverAbsent(m, past)
 	r.applyGivenName(m)

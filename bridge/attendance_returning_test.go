@@ -53,7 +53,7 @@ func TestInheritedGroupIsThatOfTheLatestBestMatch(t *testing.T) {
 	for matches, want := range map[[2]match]byte{
 		{samePerson, samePerson}: 2, {samePerson, likelyPerson}: 1, {likelyPerson, samePerson}: 2, {likelyPerson, likelyPerson}: 2,
 	} {
-		past := []earlier{{&Attendance{Visitor: guestAt(1, "")}, matches[0], true}, {&Attendance{Visitor: guestAt(2, "")}, matches[1], true}}
+		past := []earlier{{&Attendance{Visitor: guestAt(1, "")}, matches[0], true, false}, {&Attendance{Visitor: guestAt(2, "")}, matches[1], true, false}}
 		expectSame(t, "group", new(Attendance).inherit(past, groups, false), groups.GroupOf(nthID(want)))
 	}
 }

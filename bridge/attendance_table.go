@@ -52,6 +52,8 @@ func (t *attendanceTable) dropPrivileges(m *member, at Stamp) {
 	t.changePerson(m, (*Attendance).isPerson, func(a *Attendance, o *member) {
 		if o == nil || o == m {
 			a.dropPrivileges(at)
+		} else {
+			a.Exclusive = true
 		}
 	})
 }
@@ -87,7 +89,7 @@ func (t *attendanceTable) store(m *member) {
 func (t *attendanceTable) recall(id ParticipantID) *member {
 	for _, a := range slices.Backward(t.absent) {
 		if v := a.Visitor; v.ID == id && !a.Kind.Hidden() && len(a.identity().keys()) > 0 {
-			return &member{Participant: Participant{ID: id, User: v.User, Name: cmp.Or(a.Name, v.Name), Kind: a.Kind}, attendance: a}
+			return &member{Participant: Participant{ID: id, User: v.user(), Name: cmp.Or(a.Name, v.Name), Kind: a.Kind}, attendance: a}
 		}
 	}
 	return nil
@@ -138,6 +140,7 @@ func (t *attendanceTable) reattach(m *member, was Member, applied PersonalDecisi
 	a := &m.attendance
 	// takeOverAbsent may have cleared the address.
 	a.Visitor.From = cmp.Or(a.Visitor.From, visitorOf(m.Participant).From)
+	a.Visitor.GuestUser = visitorOf(m.Participant).GuestUser           // 0.8.0 does not store it
 	if a.Decided.Dropped != 0 && a.Role == NoRole && m.Role > a.Base { // the kick of another connection has taken this one for absent
 		a.Role = m.Role
 	}

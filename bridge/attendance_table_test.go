@@ -38,6 +38,7 @@ func TestDropPrivilegesSparesOtherConnections(t *testing.T) {
 		m := memberWith(a)
 		table := tableOf([]Attendance{a}, m, memberWith(a))
 		table.dropPrivileges(m, 7)
+		a.Exclusive = true
 		expectSame(t, "attendances", table.list(), []Attendance{dropped, dropped, a})
 	}
 }

@@ -17,7 +17,36 @@ const (
 	bannedPerson          // its best evidence
 )
 
+// find returns the way in which the bans concern a client. A ban without an account may be that of any signed-in guest, so
+// the guest's account is no evidence against it.
 func (l banList) find(who identity) (banScope, Stamp) {
+	scope, at := l.findByBestEvidence(who)
+	if !who.asGuest {
+		return scope, at
+	}
+	who.account = ""
+	if asGuest, guestAt := l.listWithoutAccount(who).findByBestEvidence(who); asGuest > scope {
+		return asGuest, guestAt
+	}
+	return scope, at
+}
+
+// listWithoutAccount returns a client's evidence in the bans that have no account.
+func (l banList) listWithoutAccount(who identity) (found banList) {
+	keys, hasAccount := who.keys(), map[Stamp]bool{}
+	for _, b := range l {
+		var rec BanRecord
+		rec.addEvidence(b)
+		if slices.Contains(keys, banKey{b.User, b.From}) {
+			found = append(found, b)
+		} else if rec.Account != "" && b.At != 0 {
+			hasAccount[b.At] = true
+		}
+	}
+	return slices.DeleteFunc(found, func(b Ban) bool { return hasAccount[b.At] })
+}
+
+func (l banList) findByBestEvidence(who identity) (banScope, Stamp) {
 	secretAt, bySecret := l.lookUp(who.secretKey())
 	linkAt, byLink := l.lookUp(banKey{user: who.invitee})
 	addressAt, byAddress := l.lookUp(who.address)
@@ -94,7 +123,13 @@ func (d Decisions) isBanInForce(k Removal) bool {
 func (a *Attendance) isClient(b *Attendance) bool {
 	x, y := a.identity(), b.identity()
 	sameGuest := x.sharesSecret(y) && x.invitee == y.invitee
-	return a.Visitor.ID == b.Visitor.ID || x.account == y.account && (x.account != "" || sameGuest)
+	switch {
+	case a.Visitor.ID == b.Visitor.ID:
+		return true
+	case x.account != "" && y.account != "":
+		return x.account == y.account
+	}
+	return sameGuest && (x.account == y.account || x.asGuest || y.asGuest)
 }
 
 // attendsApart reports whether a joining member already attends, and so is not the subject of a decision at the given

@@ -109,7 +109,7 @@ func (r *room) banMember(m, t *member, forMeeting bool) (BanID, error) {
 	who := t.attendance.identity()
 	ban := Ban{At: r.stamp(), Details: BanDetails{Name: t.Name, By: m.Name, Anonymous: who.isAnonymous()}}
 	var evidence []Ban
-	for _, key := range who.keys() {
+	for _, key := range append(who.keys(), r.attendances.listOtherBrowsers(&t.attendance)...) {
 		ban.User, ban.From = key.user, key.from
 		isExtraAddress := key == who.address && !who.isAnonymous()
 		isTemporary := key == who.secretKey() && who.temporary
@@ -118,6 +118,22 @@ func (r *room) banMember(m, t *member, forMeeting bool) (BanID, error) {
 	}
 	r.setBans(r.banned.with(evidence...))
 	return ban.id(), nil
+}
+
+// maxOtherBrowsers limits the size of a ban, because a client chooses its secrets.
+const maxOtherBrowsers = 4
+
+// listOtherBrowsers returns the latest other secrets with which an account has attended. Signing out there must not evade
+// its ban.
+func (t *attendanceTable) listOtherBrowsers(a *Attendance) (keys []banKey) {
+	t.each(func(o *Attendance, _ *member) {
+		who := o.identity()
+		sameAccount := !a.Shared && who.account == a.identity().account
+		if sameAccount && o.hasEvidenceBeyond(a) && !slices.Contains(keys, who.secretKey()) {
+			keys = append(keys, who.secretKey())
+		}
+	})
+	return keys[max(0, len(keys)-maxOtherBrowsers):]
 }
 
 // recordAbsentBan stores the removal of a banned participant who had already left, as kickMember does for a member.

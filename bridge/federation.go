@@ -64,6 +64,7 @@ func (p Participant) Pseudonym(hash func(string) []byte) (id string, guest bool)
 	if p.Kind == Phone && p.Invitee != "" { // several callers may have the PIN
 		return "", true
 	}
+	p.User = p.EntitledUser() // with a new pseudonym, signing in would evade the other server's bans
 	keys := p.BanKeys()
 	if p.User == "" && p.Invitee != "" {
 		keys = []string{string(p.Invitee)}

@@ -137,7 +137,7 @@ func (req JoinRequest) isGuess() bool {
 }
 
 func (req JoinRequest) credentials() Credentials {
-	return Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret, Person: string(cmp.Or(req.User, req.Grant.Invitee))}
+	return Credentials{Dialect: req.Dialect, Remote: req.Remote, Room: req.Room, Secret: req.Secret, Person: string(cmp.Or(req.EntitledUser(), req.Grant.Invitee))}
 }
 
 // AddMember adds a member to a room of this process. The outbox receives every event that is newer than the
@@ -189,7 +189,7 @@ func (l *Local) findOrCreateRoom(ctx context.Context, req JoinRequest) (*room, e
 	s := *req.Create
 	s.ID = req.Room
 	if !req.isTrustedService() {
-		s.Creator.User, s.Creator.Remote = req.User, req.Remote
+		s.Creator.User, s.Creator.Remote = req.EntitledUser(), req.Remote
 	}
 	if s, err = prepareSpec(s.withRealm(), l.cfg.Defaults); err != nil {
 		return nil, err

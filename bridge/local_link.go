@@ -150,6 +150,7 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 		Participant: Participant{
 			ID:      req.ID,
 			User:    req.User,
+			AsGuest: req.AsGuest,
 			Name:    SingleLine(req.Name),
 			Kind:    req.Kind,
 			Role:    a.role,
@@ -179,7 +180,7 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 	m.attendance = Attendance{Visitor: visitorOf(m.Participant), Key: from.Key, TemporaryKey: req.TemporaryKey, Base: a.role}
 	m.mainVersion = req.OfVersion
 	m.attendance.Voter, m.attendance.Origin = req.Voter, req.Origin
-	m.Invitee, m.SignedIn, m.Owner = req.Grant.Invitee, req.SignedIn, req.Grant.Owner
+	m.Invitee, m.Owner = req.Grant.Invitee, req.Grant.Owner
 	m.RoleCapped = req.RoleCapped || m.roleLimit() < Moderator
 	if !req.TemporaryKey {
 		m.Device = from.Key
@@ -226,7 +227,7 @@ func (r *room) addMember(m *member, a admission, req JoinRequest) error {
 	old := r.members.byID[m.ID]
 	previous := r.attendances.copyByID(m.ID) // the next steps may delete it
 	m.returned = previous != nil && !req.Reconnects.IsZero() && previous.isPerson(&m.attendance)
-	m.attendance.inheritVoter(past)
+	m.attendance.inheritVoter(past, &r.attendances, &r.ballots)
 	r.carryMicrophone(m, past)
 	r.carryReady(m, past)
 	r.recognizeInGroup(m)

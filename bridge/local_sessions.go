@@ -24,6 +24,18 @@ type LocalSession struct {
 	state *sessionState
 }
 
+// BindSignIn makes the session of a signed-in guest end with the grant of its sign-in, in addition to the grant that has
+// admitted it. Only this node stores that, so a dialect calls it again after a resumption.
+func (s *Session) BindSignIn(g Grant) { s.state.signIn.Store(&g) }
+
+// Grants returns the grants whose revocation ends the session.
+func (s LocalSession) Grants() []Grant {
+	if signIn := s.state.signIn.Load(); signIn != nil {
+		return []Grant{s.Grant, *signIn}
+	}
+	return []Grant{s.Grant}
+}
+
 // Sessions lists the sessions of visible participants, including detached and waiting ones, sorted by participant id.
 func (l *Local) Sessions() []LocalSession {
 	return slices.DeleteFunc(l.SessionsWithHidden(), func(s LocalSession) bool { return s.Kind.Hidden() })

@@ -65,7 +65,7 @@ type Kind uint8
 // The kinds of participant.
 const (
 	Person    Kind = iota
-	Guest          // an unauthenticated person
+	Guest          // a person whom no account has admitted
 	Phone          // audio only, from a telephone
 	Federated      // a person on another server
 	Recorder       // hidden; subscribes but does not publish
@@ -156,8 +156,8 @@ type Participant struct {
 	// Voter passes Attendance.Voter of a participant in a group to its session, like ForcedMutes.
 	Voter ParticipantID
 
-	// SignedIn is JoinRequest.SignedIn.
-	SignedIn UserID
+	// AsGuest is JoinRequest.AsGuest.
+	AsGuest bool
 	// Owner marks the user who has stored the room. No other participant can ban or demote that user.
 	Owner bool
 	// RoleCapped marks a participant whose credential excludes the moderator role.
@@ -282,7 +282,7 @@ type Spec struct {
 	Attrs        map[string]string `json:"attrs,omitempty"`
 	Invited      bool              `json:"invited,omitempty"` // joining requires an invitation or the moderator secret; see Grant.Invites
 	Creator      Creator           `json:"-"`                 // the client that created the room; zero: an internal service. See LocalConfig.Unused
-	Users        bool              `json:"users,omitempty"`   // joining requires an account (JoinRequest.User) or the moderator secret
+	Users        bool              `json:"users,omitempty"`   // joining requires an account (EntitledUser) or the moderator secret
 
 	LongAbout bool `json:"long_about,omitempty"` // About is an application's metadata, and may have MaxMetadata bytes
 

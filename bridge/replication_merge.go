@@ -138,7 +138,7 @@ func (d *Decisions) removalFinder(bans banList, known *attendanceTable) func(*me
 	var banned []*member
 	known.each(func(a *Attendance, _ *member) {
 		if byID[a.Visitor.ID].Banned {
-			banned = append(banned, &member{Participant: Participant{ID: a.Visitor.ID, User: a.Visitor.User}, attendance: *a})
+			banned = append(banned, &member{Participant: Participant{ID: a.Visitor.ID, User: a.Visitor.user()}, attendance: *a})
 		}
 	})
 	return func(m *member) (Removal, bool) {

@@ -150,7 +150,7 @@ func (r *route) transferRequest(c Transfer) JoinRequest {
 	}
 	return JoinRequest{
 		Room: c.Room, Create: c.Create, ID: c.ID, User: r.self.User, Name: r.self.Name, Attrs: r.self.Attrs, Dependent: r.self.Dependent,
-		Grant: g, Key: r.req.Key, CallerKey: r.req.CallerKey, TemporaryKey: r.req.TemporaryKey, SignedIn: r.self.SignedIn,
+		Grant: g, Key: r.req.Key, CallerKey: r.req.CallerKey, TemporaryKey: r.req.TemporaryKey, AsGuest: r.self.AsGuest,
 	}
 }
 

@@ -44,8 +44,9 @@ type sessionState struct {
 	delivery   delivery
 	recordable *recordFilter // nil unless the session is a recording service
 
-	captionsInChat atomic.Bool // see ChatCaptionsOn
-	cameraHeld     atomic.Bool // see holdCamera
+	captionsInChat atomic.Bool           // see ChatCaptionsOn
+	signIn         atomic.Pointer[Grant] // see Session.BindSignIn
+	cameraHeld     atomic.Bool           // see holdCamera
 
 	showsEncrypted  bool // the participant has ShowsEncrypted
 	noticedMessages bool // the notice for TopicEncrypted was passed on; used only by drain

@@ -200,7 +200,7 @@ type sweptGrant struct {
 	exemptions map[bridge.RoomID]Exemption
 }
 
-// sessionsByName returns the guarded sessions under each of their sessionNames.
+// sessionsByName returns the guarded sessions under each of their sessionNames, with the grant that has the name.
 func (r *Revocations) sessionsByName() map[string][]bridge.LocalSession {
 	r.mu.Lock()
 	guarded := slices.Clone(r.guarded)
@@ -208,8 +208,11 @@ func (r *Revocations) sessionsByName() map[string][]bridge.LocalSession {
 	all := map[string][]bridge.LocalSession{}
 	for _, l := range guarded {
 		for _, s := range l.SessionsWithHidden() {
-			for _, name := range sessionNames(s) {
-				all[name] = append(all[name], s)
+			for _, g := range s.Grants() {
+				s.Grant = g
+				for _, name := range sessionNames(s) {
+					all[name] = append(all[name], s)
+				}
 			}
 		}
 	}

@@ -96,7 +96,7 @@ func (s *Service) updateRunningRoles(ctx context.Context, u roomUpdate, m persis
 		}
 		for _, p := range slices.Concat(room.At.Participants, room.At.Elsewhere, room.At.Knocking) {
 			role := cmp.Or(byAccount[persist.AccountOf(p.User)], byGrant[grants[p.ID]])
-			affected := role != bridge.NoRole && p.User != "" && p.Kind != bridge.Phone && !p.Owner
+			affected := role != bridge.NoRole && p.EntitledUser() != "" && p.Kind != bridge.Phone && !p.Owner
 			if affected && (p.Role == bridge.Moderator) != (role == bridge.Moderator) {
 				err = errors.Join(err, bridge.IgnoreGone(room.Do(ctx, bridge.SetRole{Target: p.ID, Role: role})))
 			}

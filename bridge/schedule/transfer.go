@@ -219,7 +219,7 @@ func (s *Service) replaceRunningOwner(ctx context.Context, t Transfer, id bridge
 			if p.User == t.From.User {
 				commands = append(commands, bridge.Kick{Target: p.ID, Reason: "the meeting has a new owner"})
 			}
-			if p.User == t.To.User && p.Kind != bridge.Phone {
+			if p.EntitledUser() == t.To.User && p.Kind != bridge.Phone {
 				commands = append(commands, bridge.SetRole{Target: p.ID, Role: bridge.Moderator}, bridge.Admit{Target: p.ID, OK: true})
 			}
 		}

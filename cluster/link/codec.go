@@ -36,6 +36,9 @@ type field struct {
 	index    []int
 	number   uint64
 	inverted bool // a boolean that is negated on the wire
+	// asGuest is the index of the struct's AsGuest, and guests the value for which this field is sent; see splitUser.
+	asGuest []int
+	guests  bool
 }
 
 // fixedNumbers lists, from number 1, the fields of the structs whose declaration order has changed, as released nodes
@@ -58,15 +61,31 @@ func numberFields(t reflect.Type) (all []field) {
 	for _, f := range reflect.VisibleFields(t) {
 		switch at := max(slices.Index(fixed, f.Name), slices.Index(fixed, "!"+f.Name)); {
 		case len(fixed) == 0 && len(f.Index) == 1:
-			all = append(all, field{f.Index, uint64(f.Index[0] + 1), false})
+			all = append(all, field{index: f.Index, number: uint64(f.Index[0] + 1)})
 		case at >= 0:
-			all = append(all, field{f.Index, uint64(at + 1), fixed[at] != f.Name})
+			all = append(all, field{index: f.Index, number: uint64(at + 1), inverted: fixed[at] != f.Name})
 		case len(fixed) > 0 && !f.Anonymous:
-			all = append(all, field{f.Index, uint64(32*len(f.Index) + f.Index[len(f.Index)-1]), false})
+			all = append(all, field{index: f.Index, number: uint64(32*len(f.Index) + f.Index[len(f.Index)-1])})
 		}
 	}
 	slices.SortFunc(all, func(a, b field) int { return cmp.Compare(a.number, b.number) })
+	splitUser(t, all)
 	return all
+}
+
+// splitUser sends the User of a signed-in guest under the number of AsGuest. Under its own number, a node of 0.8.0 would
+// give the guest the rights of an account.
+func splitUser(t reflect.Type, all []field) {
+	asGuest, ok := t.FieldByName("AsGuest")
+	if !ok {
+		return
+	}
+	user, _ := t.FieldByName("User")
+	for i, f := range all {
+		if guests := slices.Equal(f.index, asGuest.Index); guests || slices.Equal(f.index, user.Index) {
+			all[i] = field{index: user.Index, number: f.number, asGuest: asGuest.Index, guests: guests}
+		}
+	}
 }
 
 // NewCodec returns a codec for the types in wireTypes.
@@ -174,7 +193,8 @@ func (c *Codec) appendStruct(b []byte, p *plan, v reflect.Value) (_ []byte, err 
 		if f.inverted {
 			value = reflect.ValueOf(!value.Bool())
 		}
-		if value.IsZero() {
+		hasOtherNumber := f.asGuest != nil && v.FieldByIndex(f.asGuest).Bool() != f.guests
+		if value.IsZero() || hasOtherNumber {
 			continue
 		}
 		b = binary.AppendUvarint(b, f.number)
@@ -353,6 +373,9 @@ func (r *reader) structure(p *plan, v reflect.Value) {
 		}
 		inner := reader{codec: r.codec, b: raw}
 		inner.value(v.FieldByIndex(p.fields[i].index))
+		if f := p.fields[i]; f.guests && !v.FieldByIndex(f.index).IsZero() {
+			v.FieldByIndex(f.asGuest).SetBool(true)
+		}
 		if len(inner.b) > 0 {
 			inner.fail("a field is longer than its value")
 		}

@@ -266,6 +266,21 @@ func TestSettingsKeepTheirEncoding(t *testing.T) {
 	}
 }
 
+// A node of 0.8.0 reads field 6 as an account with rights, and field 90 as that of a guest.
+func TestUserOfAGuestHasItsOwnNumber(t *testing.T) {
+	for asGuest, number := range map[bool]byte{false: 6, true: 90} {
+		c, want := link.NewCodec(), link.Join{}
+		want.Request.User, want.Request.AsGuest = "max", asGuest
+		b, err := c.Encode(&link.Envelope{Body: want})
+		if err != nil || bytes.Count(b, []byte("max")) != 1 || !bytes.Contains(b, []byte{number, 4, 3, 'm'}) {
+			t.Errorf("encoded as %x, %v; want only field %d", b, err, number)
+		}
+		if have, err := c.Decode(b); err != nil || !reflect.DeepEqual(have.Body, want) {
+			t.Errorf("have %+v, %v", have, err)
+		}
+	}
+}
+
 var update = flag.Bool("update", false, "rewrite testdata/shapes.txt")
 
 // TestShapes pins the field numbers, because nodes of different versions communicate during a rolling upgrade. Add
@@ -312,6 +327,7 @@ func TestReleasedFieldNumbers(t *testing.T) {
 	reserved := []string{"bridge.Participant 62 Companion bool"} // 0.8.0 only sends them
 	current := append(fieldsOf("testdata/shapes.txt"), reserved...)
 	for _, field := range fieldsOf("testdata/shapes-89c2338.txt") {
+		field = strings.Replace(field, " SignedIn ", " User ", 1) // see splitUser
 		if !slices.Contains(current, field) && !strings.Contains(field, " _ ") {
 			t.Errorf("a released field has changed: %s", field)
 		}

@@ -15,7 +15,7 @@ func (set *dialectSet) meetingServers(shared dialects.Env, hosts *home.Server, t
 	return func(dialect string) *meeting.Server {
 		return meeting.New(meeting.Options{
 			Env: env, Policy: set.guestPolicy(dialect), OnRefusal: taps.Failed,
-			Account: hosts.Identify, SignedIn: hosts.FindUser, FixedName: hosts.FindFixedName,
+			Account: hosts.Identify, SignIn: hosts.FindSignIn, FixedName: hosts.FindFixedName,
 		})
 	}
 }

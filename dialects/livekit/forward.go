@@ -95,7 +95,7 @@ func (f *forwarder) open(ctx context.Context, q *livekit.ForwardParticipantReque
 func (f *forwarder) joinRequest(to bridge.Transfer, issuer string) bridge.JoinRequest {
 	p := f.original
 	req := bridge.JoinRequest{
-		Room: to.Room, Create: to.Create, ID: p.ID, New: true, User: p.User, Remote: p.Remote, Name: p.Name, Attrs: forwardedAttrs(p),
+		Room: to.Room, Create: to.Create, ID: p.ID, New: true, User: p.User, AsGuest: p.AsGuest, Remote: p.Remote, Name: p.Name, Attrs: forwardedAttrs(p),
 		Dialect: Name, Shows: bridge.ShowsEncrypted, Dependent: p.Dependent, Wake: f.wake,
 		Grant: bridge.Grant{
 			Kind: bridge.GrantServer, Issuer: issuer, Issued: time.Now(), Private: !f.server.rooms.IsOpen(to.Room),

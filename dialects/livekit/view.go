@@ -130,7 +130,7 @@ func viewWithSID(p bridge.Participant, sid string) participantView {
 	if api.IsNative(p) {
 		who.client, who.dataTracks = p.Attrs[attrClient], p.Attrs[attrDataTracks]
 	} else if p.Kind != bridge.Phone { // callers share the address of their trunk
-		who.user, who.remote, who.device, who.invitee = p.User, p.Remote, p.Device, p.Invitee
+		who.user, who.remote, who.device, who.invitee = p.EntitledUser(), p.Remote, p.Device, p.Invitee
 	}
 	who.forwarded, who.caller = p.Attrs[attrForwarded] != "", p.CallerIdentity() != ""
 	own := map[string]string{}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -53,13 +54,25 @@ func (s *Server) Identify(r *http.Request, room bridge.RoomID) (_ bridge.UserID,
 	return u.User, u.Name, g, nil
 }
 
-// FindUser returns the signed-in user of a request from this origin, or "".
-func (s *Server) FindUser(r *http.Request) bridge.UserID {
-	u, err := s.authenticate(r)
-	if err != nil || s.checkOrigin(r) != nil {
-		return ""
+// FindSignIn returns the grant of a request's sign-in, which admits to no room and may have expired. It returns
+// Unauthenticated unless the request has this origin and a sign-in that was not revoked.
+func (s *Server) FindSignIn(r *http.Request) (bridge.Grant, error) {
+	if s.checkOrigin(r) != nil {
+		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "sign in first")
 	}
-	return u.User
+	u, err := s.verifySession(r)
+	if err != nil && bridge.CodeOf(err) != bridge.Unauthenticated { // the first sweep after the outage applies a revocation
+		u, err = s.readSession(r)
+		u.expired = !time.Now().Before(u.Expires)
+	}
+	if err != nil {
+		return bridge.Grant{}, err
+	}
+	g := u.Grant("", bridge.NoRole)
+	if u.expired {
+		g.Expires = u.Issued
+	}
+	return g, nil
 }
 
 // findGrant returns the grant of a room's owner or invitee, or NotFound.

@@ -65,6 +65,14 @@ func (srv *Server) FindAccount(r *http.Request, room bridge.RoomID) (bridge.User
 	return user, g, nil
 }
 
+// findSignIn returns Options.SignIn, or the zero Grant.
+func (srv *Server) findSignIn(r *http.Request) (g bridge.Grant) {
+	if srv.SignIn != nil && srv.isSameOrigin(r) {
+		g, _ = srv.SignIn(r) // the client is then anonymous
+	}
+	return g
+}
+
 // isSameOrigin reports whether a request's cookies may be used. Browsers also send them with another site's WebSocket.
 func (srv *Server) isSameOrigin(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
@@ -106,15 +114,17 @@ func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Sess
 
 // joinByCredential joins with the client's best credential: an account, an invitation, a link, or the room's name.
 func (h *connHandler) joinByCredential(ctx context.Context, req bridge.JoinRequest, invite bridge.Grant, q *joinFields) (_ *bridge.Session, err error) {
-	switch req.User, req.Grant, err = h.server.FindAccount(h.conn.Request, req.Room); {
-	case err != nil:
+	if req.User, req.Grant, err = h.server.FindAccount(h.conn.Request, req.Room); err != nil {
 		return nil, err
-	case req.User == "" && h.server.SignedIn != nil && h.server.isSameOrigin(h.conn.Request):
-		req.SignedIn = h.server.SignedIn(h.conn.Request)
 	}
-	req.Name = cmp.Or(h.findFixedName(cmp.Or(req.User, req.SignedIn)), req.Name)
+	// An expired sign-in may be that of the browser's previous user.
+	identifies := h.signIn.Holder != "" && (!h.signIn.Expired() || !req.Reconnects.IsZero())
+	if req.User == "" && identifies {
+		req.User, req.AsGuest = bridge.UserID(h.signIn.Holder), true
+	}
+	req.Name = cmp.Or(h.findFixedName(req.User), req.Name)
 	switch {
-	case req.User != "":
+	case req.EntitledUser() != "":
 		return h.joinByAccount(ctx, req)
 	case invite.Invites():
 		req.Grant = invite

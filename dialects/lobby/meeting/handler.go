@@ -1,7 +1,6 @@
 package meeting
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,6 +31,7 @@ type connHandler struct {
 	conn       *dialects.Conn
 	ticket     bridge.Secret // of the storedVisit
 	key        bridge.Secret // see bridge.JoinRequest.Key
+	signIn     bridge.Grant  // see Options.SignIn
 	membership *membership   // nil before the join
 	ended      string        // see storedVisit.Ended
 }
@@ -77,6 +77,7 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 	}
 	h.ticket = bridge.Secret("lobby visit " + q.participantID().String())
 	h.key = q.Key
+	h.signIn = h.server.findSignIn(h.conn.Request)
 	var session *bridge.Session
 	if q.Again {
 		session, err = h.resume(ctx, q.Receipt)
@@ -96,10 +97,12 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 	}
 	h.conn.Log = h.conn.Log.With("room", session.At.Room.ID, "participant", session.At.Self.ID)
 	h.conn.Log.Info("joined")
+	if session.At.Self.AsGuest {
+		session.BindSignIn(h.signIn)
+	}
 	ms, resumed := session.Memo.(*membership)
 	if !resumed {
-		self := session.At.Self
-		ms = &membership{nameFixed: h.findFixedName(cmp.Or(self.User, self.SignedIn)) != ""}
+		ms = &membership{nameFixed: h.findFixedName(session.At.Self.User) != ""}
 	}
 	h.membership, ms.handler, ms.session, session.Memo = ms, h, session, nil
 	ms.results.markSeen(q.Polls...)
@@ -130,6 +133,10 @@ func (h *connHandler) resume(ctx context.Context, encryptedReceipt []byte) (*bri
 	if err == nil {
 		session.WakeBy(h.conn.Wake())
 		h.conn.Attach(session)
+		if self := session.At.Self; self.AsGuest && string(self.User) != h.signIn.Holder { // the user has signed out meanwhile
+			_ = h.conn.Leave(ctx, session, bridge.ByModerator) // fails only if the membership has ended
+			return nil, h.end(describeEnd(bridge.Kicked{Reason: bridge.RevokedReason}))
+		}
 		return session, nil
 	}
 	if reason := h.server.findEnd(ctx, encryptedReceipt); reason != "" {

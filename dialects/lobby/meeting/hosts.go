@@ -15,7 +15,7 @@ func isAccessChange(e bridge.Event) bool {
 // rejoinAsCoHost replaces the session of a guest whose account has become a co-host. The new session has the account's
 // grant, so it ends with the sign-in or the invitation. After a failure, the client stays a guest.
 func (ms *membership) rejoinAsCoHost(ctx context.Context) error {
-	if ms.self.SignedIn == "" {
+	if !ms.self.AsGuest {
 		return nil
 	}
 	h, room := ms.handler, ms.session.MainRoom()

@@ -10,8 +10,8 @@ import (
 
 func TestGuestBecomesCoHostDuringAnOutage(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
-		w.server.SignedIn = func(*http.Request) bridge.UserID { return "file:ben" }
 		w.join()
+		w.server.SignIn = func(*http.Request) (bridge.Grant, error) { return bridge.Grant{Holder: "file:ben"}, nil }
 		ben := w.join()
 		ben.ws.Close()
 		synctest.Wait()

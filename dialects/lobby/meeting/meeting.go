@@ -20,8 +20,8 @@ type Options struct {
 	Policy dialects.GuestPolicy
 	// Account returns the grant that the request's signed-in user has for a room, or NotFound. It may be nil.
 	Account func(r *http.Request, room bridge.RoomID) (user bridge.UserID, name string, g bridge.Grant, err error)
-	// SignedIn returns the request's signed-in user, or "". It may be nil.
-	SignedIn func(r *http.Request) bridge.UserID
+	// SignIn returns the grant of the request's sign-in, whose Holder is the user, or Unauthenticated. It may be nil.
+	SignIn func(r *http.Request) (bridge.Grant, error)
 	// FixedName returns the name that the request's signed-in user must attend under, or "". It may be nil.
 	FixedName func(r *http.Request) string
 	// OnRefusal reports a refused join to the operator. It may be nil.

@@ -206,8 +206,8 @@ func (ms *membership) record(ctx context.Context, q request) error {
 	room, err := c.Env.Host.Lookup(ctx, ms.session.Room())
 	if err == nil {
 		_, err = c.Env.Recorder.Start(ctx, recording.Request{
-			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: ms.self.User, ByName: ms.self.Name, Starter: ms.self.ID,
-			Client: bridge.Creator{User: ms.self.User, Remote: c.Remote},
+			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: ms.self.EntitledUser(), ByName: ms.self.Name, Starter: ms.self.ID,
+			Client: bridge.Creator{User: ms.self.EntitledUser(), Remote: c.Remote},
 		})
 	}
 	return err

@@ -31,10 +31,10 @@ type evidence struct{ account, invitee bridge.UserID }
 // evidenceOf ignores the users that a client, an application or a federated server has chosen. A caller has not signed
 // in, although a personal PIN names a user.
 func evidenceOf(p bridge.Participant) evidence {
-	e := evidence{p.SignedIn, p.Invitee}
+	e := evidence{invitee: p.Invitee}
 	source, _, _ := strings.Cut(string(p.User), ":")
 	isVerified := source == "file" || source == "callback" || source == "oidc" || p.Dialect == Name
-	if isVerified && p.Kind == bridge.Person {
+	if isVerified && (p.Kind == bridge.Person || p.AsGuest) {
 		e.account = p.User
 	}
 	return e
@@ -98,7 +98,7 @@ func (ms *membership) describeStanding(ctx context.Context, e evidence) standing
 	if e.account != "" {
 		d.Kind = "account"
 	}
-	if ms.self.User != "" {
+	if ms.self.EntitledUser() != "" {
 		d.As = ms.findAddress(ctx, e)
 	}
 	return d

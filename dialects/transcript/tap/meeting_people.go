@@ -91,10 +91,10 @@ func (c *conn) notePeople(t *tap, self membership, people ...bridge.Participant)
 // Admitted implements dialects.RoomObserver.
 func (c *conn) Admitted(req bridge.JoinRequest, s *bridge.Session) {
 	if t := c.hub.findMeeting(req.Room); t != nil {
-		_, account, _ := strings.Cut(string(req.User), ":")
+		_, account, _ := strings.Cut(string(req.EntitledUser()), ":")
 		t.note(c, entry{Join: &joinEntry{
 			Account: account, Owner: s.At.Self.Owner,
-			HasAccount: req.User != "", Secret: string(req.Secret), Grant: s.Grant().Kind, Role: bridge.RoleNames()[s.At.Self.Role],
+			HasAccount: req.EntitledUser() != "", Secret: string(req.Secret), Grant: s.Grant().Kind, Role: bridge.RoleNames()[s.At.Self.Role],
 		}})
 	}
 }
