@@ -74,7 +74,7 @@ func redate(checkpoint []byte, to time.Time) []byte {
 }
 
 func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
-	for _, dir := range []string{data040, data050, data060, previousData} {
+	for _, dir := range []string{data040, data050, data060, data070, previousData} {
 		t.Run(path.Base(dir), func(t *testing.T) { test(t, dir) })
 	}
 }
@@ -92,8 +92,11 @@ func TestPreviousData(t *testing.T) {
 		if hasHostsData(dir) {
 			n.useHostsData()
 		}
-		if dir == previousData {
+		if dir == data070 || dir == previousData {
 			n.useGroupsData()
+		}
+		if dir == previousData {
+			n.useClassData()
 		}
 	})
 }

@@ -18,11 +18,14 @@ import (
 const bannedAddress = "203.0.113.1"
 
 func TestPreviousDataAWeekLater(t *testing.T) {
-	for _, dir := range []string{data050, data060, previousData} {
+	for _, dir := range []string{data050, data060, data070, previousData} {
 		n := installData(t, dir)
 		n.redateCheckpoints(time.Now().AddDate(0, 0, -7))
 		n.start(thisBuild)
 		n.useLastingData()
+		if dir == previousData {
+			n.useClassBans()
+		}
 		n.stop()
 	}
 }

@@ -21,7 +21,7 @@ import (
 )
 
 // make test-long builds the releases.
-const previousRelease, release030, release040 = "../../bin/dragoman-b6385fb", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
+const previousRelease, release030, release040 = "../../bin/dragoman-89c2338", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
 
 var recordRelease = flag.Bool("record-release", false, "write the previous release's answers, and its data if that is missing")
 
@@ -81,6 +81,7 @@ func TestPreviousReleaseRollback(t *testing.T) {
 				n.useData()
 				n.useHostsData()
 				n.useGroupsData()
+				n.useClassData()
 				if n.useLastingData(); n.Failed() {
 					n.Fatalf("failed with the binary %q", binary)
 				}
@@ -125,7 +126,7 @@ func recordData(t *testing.T) {
 func (n *installation) writeData(binary string) {
 	hash, _ := bcrypt.GenerateFromPassword([]byte("open sesame"), bcrypt.MinCost)
 	var users []byte
-	for _, name := range []string{"jane", "joe", "rex", "tom"} {
+	for _, name := range []string{"jane", "joe", "max", "rex", "tom"} {
 		users = fmt.Appendf(users, "%s:%s %[1]s Doe <%[1]s@example.org>\n", name, hash)
 	}
 	n.check(os.WriteFile(n.expand("$data/users"), users, 0o600))
@@ -137,6 +138,7 @@ func (n *installation) writeData(binary string) {
 	n.holdMeetings()
 	n.holdLesson()
 	n.holdWorkshop()
+	n.holdClass()
 	n.stop()
 }
 
@@ -242,6 +244,39 @@ func (n *installation) holdWorkshop() {
 	delete(host.received, "moved")
 	host.request(`"type": "assign", "target": "$Hana"`)
 	host.await("moved")
+}
+
+// holdClass bans an invitee, a guest and a guest who has signed in, and limits screens to Pat. Abe raises his hand and loses
+// his connection.
+func (n *installation) holdClass() {
+	n.vars["maxCookie"] = n.do(`POST /lobby/home/api/session {"user": "max", "password": "open sesame"}`).cookie
+	n.vars["cookie"] = n.vars["janeCookie"]
+	n.vars["class"] = n.do(`POST /lobby/home/api/v2/meetings {"title": "Class", "zone": "Europe/Berlin", "waits": "nobody",
+		"starts": "2099-07-01T09:00:00Z", "ends": "2099-07-01T10:00:00Z", "invitees": ["joe@example.org"]}`).get("room")
+	_, n.vars["classCode"], _ = strings.Cut(n.do("POST /lobby/home/api/rooms/$class/address {}").get("url"), "invite=")
+	banned := []lobbyTab{
+		n.visitWith(n.headerOf("192.0.2.1", "$joeCookie"), "snapshot", "Joe", classLink),
+		n.visit("snapshot", "Greg", classLink),
+		n.visitWith(n.headerOf("192.0.2.3", "$maxCookie"), "snapshot", "Max", classLink),
+	}
+	jane := n.visitWith(n.headerOf("192.0.2.2", "$janeCookie"), "snapshot", "Jane", `"room": "$class"`)
+	contains(n.T, jane.received["snapshot"].text, "max@example.org")
+	for _, tab := range banned {
+		jane.request(`"type": "ban", "target": "` + tab.received["snapshot"].get("data.self.id") + `"`)
+	}
+	jane.request(`"type": "limitScreens", "on": true`)
+	n.visit("snapshot", "Pat", classLink)
+	n.find("$class", "Pat")
+	jane.request(`"type": "allowScreen", "target": "$Pat", "on": true`)
+
+	n.vars["absentVisit"] = "the visit of the client that is absent"
+	abe := n.visit("snapshot", "Abe", classLink+`, "visit": "$absentVisit"`)
+	n.vars["absentReceipt"] = abe.await("receipt").get("data")
+	abe.request(`"type": "hand", "on": true`)
+	n.check(abe.ws.Close())
+	wait(n.T, "the absence", func() bool {
+		return regexp.MustCompile(`"away": ?true`).MatchString(n.do("GET /api/v1/rooms/$class").text)
+	})
 }
 
 // removeAnnex leaves chat in a configured room, and removes it. A guest without a key is banned there and in hall.
