@@ -25,6 +25,9 @@ type Stay struct {
 	Name string `json:"name,omitempty"` // a given name that does not become Attendance.Name
 
 	CameraHeld bool `json:"camera_held,omitempty"` // after StopCamera, until the user turns the camera on by chat
+
+	// TurnedOff lists the devices that a moderator has turned off, until the client confirms that or its user turns them on.
+	TurnedOff Devices `json:"turned_off,omitempty"`
 }
 
 // A Return is the part of a snapshot for a client that has been in the room before. The session converts it to events.
@@ -117,6 +120,7 @@ func (r *room) continueStay(m *member, was *Attendance) {
 	}
 	a.Stay.Name = was.Stay.Name
 	a.Stay.CameraHeld = was.Stay.CameraHeld
+	a.Stay.TurnedOff = was.Stay.TurnedOff
 	m.Name = cmp.Or(a.Stay.Name, m.Name)
 	if m.waiting || was.Stay.Group != m.In {
 		return
@@ -175,8 +179,10 @@ func (m *member) endStay() {
 
 // mayReconnect reports whether an absent client has lost its connection a short time ago.
 func (a *Attendance) mayReconnect() bool {
-	return (a.Stay.Hand != 0 || a.Stay.CameraHeld || !a.Stay.From.isZero()) && stampOf(time.Now()) < a.Absence.Expires
+	return (a.Stay.Hand != 0 || a.Stay.holdsDevices() || !a.Stay.From.isZero()) && stampOf(time.Now()) < a.Absence.Expires
 }
+
+func (s Stay) holdsDevices() bool { return s.CameraHeld || s.TurnedOff != 0 }
 
 // reconnects reports whether a client has a use for its Stay.
 func (f Features) reconnects() bool { return f&(ConfirmsChat|KeepsHand) != 0 }

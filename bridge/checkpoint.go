@@ -118,7 +118,8 @@ func (c Checkpoint) restricts() bool {
 
 func (c Checkpoint) hasMeeting() bool {
 	matters := func(a Attendance) bool {
-		hasStay := a.Stay.Hand != 0 || a.Stay.Moved || a.Stay.CameraHeld
+		mayShowCleared := c.Decided.Cleared != 0 && !a.Stay.From.isZero()
+		hasStay := a.Stay.Hand != 0 || a.Stay.Moved || a.Stay.holdsDevices() || mayShowCleared
 		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions() || hasStay
 	}
 	hasContent := c.Recorded || !c.ChatFrom.IsZero() || len(c.Docs) > 0

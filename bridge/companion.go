@@ -129,7 +129,7 @@ func (r *room) applyCommand(c Command, m *member) error {
 	}
 	parent, publishes := r.members.byID[m.parent], m.ID == m.parent.companionID()
 	switch is := c.(type) {
-	case Subscribe, Unsubscribe, Want:
+	case Subscribe, Unsubscribe, Want, ReportDevices:
 		return c.apply(r, m)
 	case ReportUnplayable:
 		if !publishes || is.Why == EncryptedTrack { // another session of the participant reports it too

@@ -75,6 +75,9 @@ func (st *sessionState) becomeCompanion(parent ParticipantID, at Snapshot) Snaps
 
 func (st *sessionState) companionView(at Snapshot) Snapshot {
 	view := Snapshot{Version: at.Version, Room: at.Room, Gone: at.Gone, Elsewhere: at.Elsewhere}
+	if st.publishesForParent() {
+		view.TurnedOff = at.TurnedOff
+	}
 	for _, p := range at.Participants {
 		if p.ID == st.self {
 			view.Self = st.limitToMedia(p)

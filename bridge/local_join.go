@@ -43,6 +43,8 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 		_ = st.leave(ctx, ByLoss)
 		return nil, err
 	}
+	st.holdDevices(at.TurnedOff)
+	st.reportDevices(ctx)
 	st.applyAudiences(at)
 	s := &Session{Link: st.link, At: st.filterSnapshot(st.startDelivery(at)), state: st}
 	st.holder = s

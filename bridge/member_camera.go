@@ -27,6 +27,7 @@ func (c StopCamera) apply(r *room, m *member) error {
 	case t.Shows.Has(NoUnmuteSignal) && !t.Shows.Has(CameraByChat):
 		return Errorf(NotSupported, "this participant could not turn the camera on again").WithReason("refusal.cameraStaysOff")
 	}
+	r.recordMute(t, Camera, Video)
 	r.muteOnce(t, Mute{Track: Video}, m.actorID())
 	r.storeCameraHold(t, true) // a stalled session cannot report it
 	r.sendTo(t, MuteAsked{By: m.actorIDFor(t), Track: Video, Stopped: true})
@@ -90,6 +91,7 @@ func (st *sessionState) resumeCamera(ctx context.Context, line commandLine) (Not
 			return NewNotice("command.camera.refused", "reason", err), nil
 		}
 	}
+	st.updateDevices(func(d *deviceState) { d.remove(DeviceOf(Camera, Video)) })
 	_ = st.link.Do(ctx, ReportCamera{}) // after a failure, a reconnection turns the camera off again
 	return NewNotice("command.camera.on"), nil
 }

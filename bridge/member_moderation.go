@@ -48,6 +48,9 @@ func (c Mute) applyTo(r *room, m, t *member) {
 	if c.isForbidden(m, t) {
 		return
 	}
+	if c.turnsOff(t) {
+		r.recordMute(t, c.Source, c.Track)
+	}
 	if c.Force || c.Off {
 		r.forceMute(t, c.Source, c.Track, !c.Off, m.actorID())
 	} else if c.Once {

@@ -106,6 +106,7 @@ const (
 
 	ShowsWaitingNotices // the user can read notices in the waiting room; see MessageWaiting
 	CameraByChat        // with NoUnmuteSignal: the user can undo StopCamera with a chat command
+	ObeysMute           // the client follows MuteAsked without asking its user
 )
 
 // Has reports whether all of want can be shown.
@@ -405,6 +406,10 @@ type Snapshot struct {
 
 	Return   *Return // nil for a newcomer, and for dialects
 	SentBack bool    // with Waiting: a moderator has moved the person to the waiting room
+
+	TurnedOff Devices // see Stay.TurnedOff; dialects use Session.TurnedOff
+	// The messages from before these times were cleared in the main room, and in Group. No event updates them.
+	ChatCleared, GroupChatCleared Stamp
 }
 
 // Doc is a shared document of a room. The room stores it and orders its versions; only

@@ -222,6 +222,7 @@ type (
 
 		Publication PublicationID // see Mute.Publication; zero: all streams of Source
 		Stopped     bool          // StopCamera has already muted the track
+		Repeated    bool          // the session has kept the track muted for a client that has reconnected; By is zero
 	}
 	// Invited asks a participant to move to another room.
 	Invited struct {
@@ -288,8 +289,9 @@ type (
 	// PeerSilence reports that the engine detected a mute or unmute that the client did not signal
 	// (PeerOptions.DetectMute). The session converts it to SetTrack; dialects do not receive it.
 	PeerSilence struct {
-		Pub    PublicationID
-		Silent bool
+		Pub     PublicationID
+		Silent  bool
+		Stalled bool // the silence is a lack of packets, as in an outage
 	}
 )
 

@@ -227,6 +227,9 @@ func (c Unpublish) apply(r *room, m *member) error {
 	if err != nil {
 		return err
 	}
+	if p.owner != m {
+		r.recordStop(p)
+	}
 	r.unpublish(p)
 	return nil
 }

@@ -101,9 +101,17 @@ type PeerCodec struct {
 func (e PeerCodec) key() string { return "c/" + string(e.Pub.uuid[:]) + string(rune(e.Track)) }
 
 // Do sends a command to the room. It adds the codecs that the engine receives to a Publish, which saves every
-// participant a PublicationChanged.
+// participant a PublicationChanged. If a Publish restores a device in TurnedOff, the events of that decision follow again.
 func (s *Session) Do(ctx context.Context, c Command) error {
-	if p, ok := c.(Publish); ok && s.state != nil {
+	if s.state == nil || c == nil {
+		return s.Link.Do(ctx, c)
+	}
+	defer s.state.reportDevices(ctx)
+	if c = s.state.filterDevices(c); c == nil {
+		s.state.wake()
+		return nil
+	}
+	if p, ok := c.(Publish); ok {
 		s.state.updateOwnPub(p.Publication.ID, func(f *ownPublication) {
 			for _, t := range tracks() {
 				if f.codecs[t] != (Codec{}) {

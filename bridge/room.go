@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -251,6 +252,8 @@ func (m *member) seesHidden() bool {
 func (r *room) snapshot(m *member) Snapshot {
 	s := Snapshot{Version: r.version, Room: r.info(), Self: m.Participant, Waiting: m.waiting, Grant: m.grant, Present: r.members.listPresent(m)}
 	s.CaptionsInChat = m.attendance.CaptionsInChat
+	s.TurnedOff = cmp.Or(r.members.byID[m.parent], m).attendance.Stay.TurnedOff
+	s.ChatCleared = r.decided.Cleared
 	if m.waiting {
 		s.Room.Speaker, s.Room.Breakouts = ParticipantID{}, nil
 		s.SentBack = m.attendance.isSentBack()

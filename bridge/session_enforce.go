@@ -3,6 +3,7 @@ package bridge
 import (
 	"context"
 	"slices"
+	"time"
 )
 
 // enforce applies an event to the session's peers. It reports whether the event is passed on to the dialect.
@@ -63,12 +64,14 @@ func (st *sessionState) trackStarted(e PeerTrack) {
 }
 
 // setSilence records the engine's mute detection. Either value ends a suppression, because the end of a silence can
-// replace its start in the outbox.
+// replace its start in the outbox. An outage does not.
 func (st *sessionState) setSilence(e PeerSilence) {
 	var released *ownPublication
 	st.updateOwnPub(e.Pub, func(p *ownPublication) {
-		if p.silent = e.Silent; p.suppressed {
+		p.silent, p.stalled = e.Silent, e.Stalled
+		if p.suppressed && !e.Stalled {
 			p.suppressed, p.autoMuted, released = false, true, p
+			st.devices.remove(DeviceOf(Camera, Audio))
 		}
 	})
 	if released != nil {
@@ -82,10 +85,9 @@ func (st *sessionState) suppressMicrophone() {
 	st.mu.Lock()
 	for _, p := range st.ownPubs {
 		detectsTalking := p.peer != nil && p.peer.detect
-		isOpenMicrophone := p.pub.Source == Camera && p.pub.Audio != ForceMuted && !p.silent
-		if detectsTalking && isOpenMicrophone {
-			p.suppressed, changed = true, append(changed, p)
-		}
+		isOpenMicrophone := p.pub.Source == Camera && p.pub.Audio != ForceMuted && !p.isMutedByUser()
+		p.suppressed = p.suppressed || detectsTalking && isOpenMicrophone
+		changed = append(changed, p)
 	}
 	st.mu.Unlock()
 	for _, p := range changed {
@@ -114,6 +116,7 @@ func (st *sessionState) enforceSelf(e Event) {
 	case Entered:
 		st.mu.Lock()
 		st.waiting, st.call.next.Name = false, e.At.Self.Name
+		st.devices.until = time.Now().Add(republishTime)
 		st.mu.Unlock()
 		st.local.places.rename(st, e.At.Self.Name)
 		st.applyPermissions(e.At.Self.Can)
@@ -220,6 +223,7 @@ func (st *sessionState) endPublication(pub Publication) {
 // the engine asks the client to send at a low bitrate.
 func (st *sessionState) updateGates(p *ownPublication) {
 	st.mu.Lock()
+	st.holdMicrophone(p)
 	var changed []Track
 	for _, t := range tracks() {
 		shut := !p.published || p.carried || p.dropsTrack(t) || st.waiting || !st.can.Has(permissionFor(p.pub.Source, t))
@@ -246,6 +250,8 @@ func (p *ownPublication) dropsTrack(t Track) bool {
 	state, detected := p.pub.State(t), t == Audio && p.autoMuted
 	return state == ForceMuted || state == Muted && !detected || t == Audio && p.suppressed
 }
+
+func (p *ownPublication) isMutedByUser() bool { return p.silent && !p.stalled }
 
 func (p *ownPublication) isInaudible() bool { return p.silent || p.suppressed }
 
@@ -327,12 +333,14 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 		st.followRoute(ctx, keep != nil)
 		events = append(events, st.trackDelivery(st.takePending())...)
 	}
+	events = st.repeatDecisions(events)
 	st.updateCommandView(events)
 	events = st.addOverdueNotices(events, keep != nil)
 	events = st.addCaptionLines(events)
 	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(st.limitEvents(events))))
 	if err == nil {
 		st.updateCameras()
+		st.reportDevices(ctx)
 		st.reportHeard(ctx)
 		return st.appendAudioFaults(events), nil
 	}

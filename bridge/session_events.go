@@ -50,7 +50,7 @@ func (st *sessionState) acceptAll(events []Event, translate func(Event) Event) [
 			kept = append(slices.Clip(kept), st.leaveGroupToWait()...)
 			return append(kept, st.acceptAll(events[i:], translate)...)
 		}
-		if st.takeConfirmation(e) {
+		if st.takeConfirmation(e) || st.takeDevicesChange(e) {
 			continue
 		}
 		if e = translate(e); e == nil {
@@ -235,6 +235,8 @@ func (st *sessionState) groupView(g *groupMembership, at, main Snapshot) Snapsho
 	at.Room, at.Group, at.Knocking = st.groupInfo(g), g.Group, main.Knocking
 	at.Room.Speaker = g.info.Speaker
 	at.Return = mergeReturns(at, main.Return)
+	at.TurnedOff |= main.TurnedOff
+	at.ChatCleared, at.GroupChatCleared = main.ChatCleared, at.ChatCleared
 	at.Elsewhere = slices.DeleteFunc(slices.Concat(main.Participants, main.Elsewhere), func(p Participant) bool { return p.In == g.ID })
 	return at
 }

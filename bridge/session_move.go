@@ -283,6 +283,7 @@ func (st *sessionState) enterRoom(was Snapshot, moved SessionMoved) {
 	room := st.currentRoom()
 	st.mu.Lock()
 	st.waiting, st.talking, st.quality.reported = moved.At.Waiting, false, 0
+	st.devices.unsent.Add = st.devices.off
 	for _, p := range st.ownPubs {
 		p.carried, p.reported = p.published, [2]Codec{}
 	}

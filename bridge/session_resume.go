@@ -74,6 +74,7 @@ func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session,
 	if !st.shows.Has(ShowsBreakouts) { // the client may have missed its move to a group
 		at.Gone = home.Gone
 	}
+	st.resumeDevices(at.TurnedOff)
 	s := &Session{Link: st.link, At: st.filterSnapshot(st.resumeDelivery(at)), state: st}
 	st.setWakeChannel(make(chan struct{}, 1))
 	st.mu.Lock()

@@ -64,6 +64,7 @@ type sessionState struct {
 	talking  bool            // as last reported to the room
 	speakers []ParticipantID // the room's participants who are talking, in the order in which they started
 	cameras  liveCameras
+	devices  deviceState
 	quality  qualityMeter
 	audio    audioMonitor
 	call     callMeter
@@ -275,6 +276,7 @@ type ownPublication struct {
 	published  bool
 	peer       *peerConn // the peer that receives it; nil: none
 	silent     bool      // the engine detects that the client has muted
+	stalled    bool      // see PeerSilence.Stalled
 	heard      bool      // the engine detects speech
 	autoMuted  bool      // the session muted the audio because of that detection
 	suppressed bool      // the audio is muted until the client mutes it too; see Mute.Enforce

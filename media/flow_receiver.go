@@ -281,12 +281,13 @@ func (in *receiver) reportLevelAndUnlock(c level.Change) {
 		in.mu.Unlock()
 		return
 	}
+	stalled := in.meter.Stalled()
 	in.mu.Unlock()
 	if c.Has(level.Started) || c.Has(level.Stopped) {
 		in.flow.events.enqueue(bridge.PeerHeard{Pub: pub, Talking: c.Has(level.Started)})
 	}
 	if in.flow.detectMute && (c.Has(level.Muted) || c.Has(level.Unmuted)) {
-		in.flow.events.enqueue(bridge.PeerSilence{Pub: pub, Silent: c.Has(level.Muted)})
+		in.flow.events.enqueue(bridge.PeerSilence{Pub: pub, Silent: c.Has(level.Muted), Stalled: stalled})
 	}
 	in.flow.events.flush()
 }

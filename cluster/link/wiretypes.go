@@ -120,6 +120,7 @@ func meetingCommands() map[string]any {
 	return map[string]any{
 		"SendCaption":     bridge.SendCaption{},
 		"ReportCamera":    bridge.ReportCamera{},
+		"ReportDevices":   bridge.ReportDevices{},
 		"ReportCaptions":  bridge.ReportCaptions{},
 		"RequestCaptions": bridge.RequestCaptions{},
 		"StopAgents":      bridge.StopAgents{},
@@ -182,6 +183,7 @@ func events() map[string]any {
 		"ChatGap":            bridge.ChatGap{},
 		"ChatRevealed":       bridge.ChatRevealed{},
 		"ChatConfirmed":      bridge.ChatConfirmed{},
+		"DevicesChanged":     bridge.DevicesChanged{},
 		"SeenBy":             bridge.SeenBy{},
 		"TypingNow":          bridge.TypingNow{},
 		"Data":               bridge.Data{},

@@ -26,6 +26,7 @@ const (
 	sinceRoleReplies      = 101
 	sinceChatPages        = 106
 	sinceGroupFallback    = 106
+	sinceRejoinsOff       = 107 // the page rejoins without its devices
 	sinceRestrictedButton = 108
 	sinceRoomserver       = 109 // no longer k3k
 )

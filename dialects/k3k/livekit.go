@@ -74,9 +74,12 @@ func (ms *membership) issueCredentials(t bridge.CompanionTicket) (credentialsDoc
 }
 
 // addLiveKitState sets join_success.livekit for a client that needs it.
-func (ms *membership) addLiveKitState(j *joinSuccess) error {
+func (ms *membership) addLiveKitState(ctx context.Context, j *joinSuccess) error {
 	if !ms.usesLiveKit() {
 		return nil
+	}
+	if ms.handler.frontend.mayHave(sinceRejoinsOff) {
+		ms.session.ConfirmOff(ctx, ms.session.TurnedOff())
 	}
 	c, err := ms.issueCredentials(ms.session.CompanionTicket())
 	j.LiveKit = &liveKitState{c, restrictions(*ms.forceMuteState())}

@@ -117,7 +117,7 @@ func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) e
 	}
 	waiting := ms.announceFirst(members)
 	j := ms.buildJoinSuccess(at, members)
-	if err := ms.addLiveKitState(&j); err != nil {
+	if err := ms.addLiveKitState(ctx, &j); err != nil {
 		return err
 	}
 	if err := ms.handler.addDetails(ctx, &j); err != nil {

@@ -187,6 +187,11 @@ func (p *publication) publishState(ctx context.Context, q stateCommand) error {
 		pub.Video = trackState(p.videoOn && !p.videoHeld)
 	}
 	p.audioOn = pub.Audio == bridge.Live
+	for t, on := range [...]bool{bridge.Audio: p.audioOn, bridge.Video: p.videoOn} {
+		if p.kinds[t] && !on {
+			p.membership.session.ConfirmOff(ctx, bridge.DeviceOf(pub.Source, bridge.Track(t)))
+		}
+	}
 	if err := p.membership.session.Do(ctx, bridge.Publish{Publication: pub}); err != nil {
 		return err
 	}
@@ -223,6 +228,9 @@ func (ms *membership) updateSession(ctx context.Context, q stateCommand) error {
 
 // unpublishOwn handles unpublish. It is not an error if the session is not published (PROTOCOL.md 8.3).
 func (ms *membership) unpublishOwn(ctx context.Context, q unpublish) error {
+	if q.Sort == screen {
+		ms.session.ConfirmOff(ctx, bridge.ScreenShare)
+	}
 	p := ms.publications[q.Sort]
 	if p == nil {
 		return nil

@@ -22,7 +22,7 @@ func (srv *server) clientRequest(p connectParams, r *http.Request) bridge.JoinRe
 	req.Reconnects = p.joined
 	delete(req.Attrs, attrOwn+attrHand) // derived from the room's state
 	if !req.Kind.Hidden() {
-		req.Shows |= bridge.KeepsHand | bridge.LeavesToReconnect | bridge.ConfirmsChat | bridge.AppendsChat | bridge.ChatOnChannel
+		req.Shows |= bridge.KeepsHand | bridge.LeavesToReconnect | bridge.ConfirmsChat | bridge.AppendsChat | bridge.ChatOnChannel | bridge.ObeysMute
 	}
 	return req
 }

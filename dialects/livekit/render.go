@@ -342,6 +342,10 @@ func (h *connHandler) sendSpeakersChanged(all ...*livekit.SpeakerInfo) error {
 
 // onMuteAsked sends mute messages for the matching tracks. LiveKit clients obey them without asking the user.
 func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
+	if e.Repeated {
+		ms.up.repeatMute(e)
+		return nil
+	}
 	for _, one := range ms.up.tracks {
 		if one.kind == e.Track && one.pub.src == bridge.Camera && !one.info.Muted {
 			if err := ms.up.muteClient(one); err != nil {

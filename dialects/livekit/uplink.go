@@ -25,6 +25,8 @@ type uplink struct {
 	queued  []*livekit.AddTrackRequest // wait for the track with the same cid to end; at most one per track
 	revoked []string                   // sids of the latest tracks that the server has ended
 
+	screenStopped bool // by a moderator, and the client still offers it
+
 	watching bool // a demand check is scheduled
 	firefox  bool
 }
@@ -52,6 +54,7 @@ type track struct {
 	codecInOffer   bool          // the first codec of the m-line is the one that the client sends
 	unconfirmed    bool          // track_published has not been sent yet
 	muteAsked      bool          // the client was asked to mute the track, and has sent no mute request since
+	echoDue        time.Time     // see echoTime
 }
 
 // publication groups the audio and video track of one source.
@@ -181,6 +184,7 @@ func (u *uplink) applyOffer(ctx context.Context, offered []mediaSection) error {
 		}
 	}
 	u.matchBackups()
+	u.confirmStop(ctx)
 	if err := u.serveQueued(ctx); err != nil {
 		return err
 	}
@@ -366,6 +370,7 @@ func (u *uplink) revoke(is func(*track) bool) error {
 			continue
 		}
 		u.removeTrack(t)
+		u.repeatStop(t)
 		u.revoked = append(u.revoked[max(0, len(u.revoked)-2*bridge.MaxPublications):], t.info.Sid)
 		if err := u.sendUnpublished(t.info.Sid); err != nil {
 			return err
@@ -396,6 +401,11 @@ func (ms *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) e
 	t := ms.up.bySID(q.GetSid())
 	if t == nil {
 		return ms.handler.refuse(&livekit.RequestResponse{Reason: livekit.RequestResponse_NOT_FOUND, Request: &livekit.RequestResponse_Mute{Mute: q}})
+	}
+	if q.GetMuted() {
+		ms.session.ConfirmOff(ctx, bridge.DeviceOf(t.pub.src, t.kind))
+	} else if t.awaitsEcho() {
+		return ms.up.muteClient(t)
 	}
 	t.info.Muted, t.muteAsked = q.GetMuted(), false
 	if !t.pub.live {

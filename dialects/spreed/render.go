@@ -273,6 +273,9 @@ func (m *meeting) onUnpublished(ctx context.Context, e bridge.Unpublished) error
 	m.deleteStream(e.Pub)
 	if e.Pub.Owner == m.self.ID {
 		m.calls.up.unpublished(e.Pub)
+		if e.Pub.Source == bridge.Screen {
+			m.screens.noteStop()
+		}
 		return nil
 	}
 	m.screens.onUnpublished(ctx, e.Pub)

@@ -14,6 +14,8 @@ import (
 // its own, which the server fetches once for all other dialects. Between Spreed clients, screens are sent peer to
 // peer.
 type screens struct {
+	stopped string // the token of the client's screen that a moderator has stopped; the page keeps announcing it
+
 	meeting *meeting
 	views   []*screenView
 	own     *screenPull // nil if the client shares no screen
@@ -234,6 +236,7 @@ func (sc *screens) attach(ctx context.Context) {
 			sc.remove(w)
 		}
 	}
+	sc.noteStop()
 	p := sc.own
 	if p == nil || p.via == nil {
 		return
@@ -244,10 +247,21 @@ func (sc *screens) attach(ctx context.Context) {
 	}
 }
 
+// noteStop records the token of a screen that a moderator has stopped, and notifies the user, whose page keeps sharing.
+func (sc *screens) noteStop() {
+	if p := sc.own; p != nil && p.live && sc.meeting.session.TurnedOff().Has(bridge.ScreenShare) {
+		sc.stopped = p.token
+		_ = sc.meeting.sendNotice(bridge.NewNotice("notice.screens.stopped")) // the read loop detects a closed socket
+	}
+}
+
 // onShareStarted handles the client's announcement of its screen, which arrives on every call.
 func (sc *screens) onShareStarted(ctx context.Context, token string) {
 	if err := sc.meeting.handler.checkFields(token); err != nil {
 		_ = sc.meeting.handler.reportFailure(err) // the read loop detects a closed socket
+		return
+	}
+	if sc.stopped != "" && sc.stopped == token {
 		return
 	}
 	if sc.own != nil && sc.own.token == token {
@@ -343,7 +357,7 @@ func (sc *screens) onShareStopped(ctx context.Context) {
 
 // unpublishIdle unpublishes the client's screen if the server no longer fetches it. The token stays valid.
 func (sc *screens) unpublishIdle(ctx context.Context) {
-	if p := sc.own; p != nil && p.live && p.peer == nil {
+	if p := sc.own; p != nil && p.live && p.peer == nil && p.token != sc.stopped {
 		sc.onShareStopped(ctx)
 		sc.own = &screenPull{token: p.token, stream: bridge.NewPublicationID()}
 	}
@@ -420,6 +434,7 @@ func (sc *screens) onPeerMessage(ctx context.Context, e bridge.PeerMessage) bool
 	case bye && w != nil:
 		sc.remove(w)
 	case bye:
+		sc.meeting.session.ConfirmOff(ctx, bridge.ScreenShare)
 		sc.onShareStopped(ctx)
 	}
 	return true

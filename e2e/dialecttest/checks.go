@@ -181,7 +181,7 @@ func eventGaps(all, rendered []string, ignored map[string]string) (gaps []string
 // eventNames returns the types that implement bridge.Event, except those that never reach a dialect.
 func eventNames(t testing.TB) (names []string) {
 	t.Helper()
-	internal := []string{"Ballot", "ChatConfirmed", "ChatRevealed", "CompanionTraffic", "MoveOrdered", "PeerCodec", "PeerUndecodable", "ReplicatedSettings"}
+	internal := []string{"Ballot", "ChatConfirmed", "ChatRevealed", "CompanionTraffic", "DevicesChanged", "MoveOrdered", "PeerCodec", "PeerUndecodable", "ReplicatedSettings"}
 	internal = append(internal, "PeerDTMF", "PeerHold", "PeerPlayed", "PeerRefused") // only telephone calls have them
 	for _, file := range parsePackage(t, findInModule(t, "bridge")) {
 		for _, d := range file.Decls {

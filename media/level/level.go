@@ -98,6 +98,7 @@ type Meter struct {
 	talking bool
 	muted   bool
 	gone    bool // muted because no packets arrived
+	stalled bool // see Stalled
 	voiced  bool // the voice flag has been seen
 	sizes   span
 }
@@ -110,6 +111,9 @@ func New(cfg Config) *Meter {
 
 // Talking reports whether speech is detected.
 func (m *Meter) Talking() bool { return m.talking }
+
+// Stalled reports whether the current or the latest mute was only a lack of packets, without digital silence.
+func (m *Meter) Stalled() bool { return m.stalled }
 
 // Packet records a packet's arrival time, level (RFC 6464, or Unknown), voice flag and payload size without
 // padding. Once a sender has set the voice flag, its packets without the flag count as noise, however loud.
@@ -162,7 +166,8 @@ func (m *Meter) Tick(now time.Duration) Change {
 		c |= m.stop()
 	}
 	if !m.muted && now-m.last >= m.cfg.Mute {
-		m.muted, m.gone = true, true
+		m.muted, m.gone, m.stalled = true, true, true
+		m.silent = false
 		c |= Muted | m.stop()
 	}
 	return c
@@ -199,8 +204,10 @@ func (m *Meter) updateState(silent bool) Change {
 	case !m.silent:
 		m.silent, m.quiet = true, m.last
 	case !m.muted && m.last-m.quiet >= m.cfg.Mute:
-		m.muted, m.gone = true, false
+		m.muted, m.gone, m.stalled = true, false, false
 		c |= Muted
+	case m.last-m.quiet >= m.cfg.Mute:
+		m.stalled = false
 	}
 	switch {
 	case m.talking && (m.muted || m.last-m.heard >= m.cfg.Off):

@@ -15,7 +15,7 @@ import (
 
 const (
 	shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsRecording | bridge.ShowsWaiting |
-		bridge.ShowsPolls | bridge.ConfirmsChat | bridge.KeepsHand | bridge.ShowsWaitingNotices
+		bridge.ShowsPolls | bridge.ConfirmsChat | bridge.KeepsHand | bridge.ShowsWaitingNotices | bridge.ObeysMute
 
 	// attrCreator is the room attribute by which the guest who has created the room is recognized.
 	attrCreator = Name + "/creator"

@@ -113,7 +113,7 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 	err := ms.send("snapshot", snapshotDoc{
 		Resumed: resumed, ICE: ms.iceServers(), Recorder: ms.handler.conn.Env.Recorder != nil, Self: ms.describeSelf(), Room: ms.roomDoc(),
 		Members: ms.describeMembers(ctx, at.Participants), Elsewhere: convert(at.Elsewhere, memberOf), Knocking: ms.describeMembers(ctx, at.Knocking),
-		Streams: convert(append(streams, ms.session.Published()...), streamOf), Chat: convert(at.Chat, chatOf),
+		Streams: convert(append(streams, ms.session.Published()...), streamOf), Chat: convert(at.Chat, chatOf), Cleared: listCleared(at),
 	})
 	return cmp.Or(err, ms.sendActivities(ctx, at.Activities))
 }

@@ -19,7 +19,8 @@ type uplink struct {
 
 // publish answers the page's offer, and replaces the source's publication.
 func (ms *membership) publish(ctx context.Context, q request) error {
-	if err := ms.unpublish(ctx, q); err != nil {
+	ms.confirmMutes(ctx, q)
+	if err := ms.closeUplink(ctx, q); err != nil {
 		return err
 	}
 	peer, err := ms.session.Connect(ctx, bridge.PeerOptions{Simulcast: true})
@@ -59,14 +60,46 @@ func (ms *membership) setTracks(ctx context.Context, q request) error {
 	}
 	next := up.pub
 	next.Audio, next.Video = q.Audio, q.Video
-	err := ms.session.Do(ctx, bridge.Publish{Publication: next})
+	ms.confirmMutes(ctx, q)
+	err := ms.session.Do(ctx, bridge.Publish{Publication: up.keepMutes(next, ms.session.TurnedOff())})
 	if err == nil {
 		up.pub = next
 	}
 	return err
 }
 
+// keepMutes mutes a turned-off track that the page only repeats while it changes the other one. It has yet to read the mute.
+func (up *uplink) keepMutes(next bridge.Publication, off bridge.Devices) bridge.Publication {
+	sameAudio, sameVideo := next.Audio == up.pub.Audio, next.Video == up.pub.Video
+	switch {
+	case sameAudio == sameVideo:
+	case sameAudio && off.Has(bridge.DeviceOf(next.Source, bridge.Audio)):
+		next.Audio = bridge.Muted
+	case sameVideo && off.Has(bridge.DeviceOf(next.Source, bridge.Video)):
+		next.Video = bridge.Muted
+	}
+	return next
+}
+
+// confirmMutes reports the tracks that a request does not declare as live.
+func (ms *membership) confirmMutes(ctx context.Context, q request) {
+	for t, state := range [...]bridge.TrackState{bridge.Audio: q.Audio, bridge.Video: q.Video} {
+		if state != bridge.Live {
+			ms.session.ConfirmOff(ctx, bridge.DeviceOf(q.source(), bridge.Track(t)))
+		}
+	}
+}
+
+// unpublish also follows each snapshot, for a source that the page does not send.
 func (ms *membership) unpublish(ctx context.Context, q request) error {
+	ms.confirmMutes(ctx, q)
+	if q.source() == bridge.Screen {
+		ms.session.ConfirmOff(ctx, bridge.ScreenShare)
+	}
+	return ms.closeUplink(ctx, q)
+}
+
+func (ms *membership) closeUplink(ctx context.Context, q request) error {
 	up := ms.uplinks[q.source()]
 	if up == nil {
 		return nil
@@ -84,13 +117,27 @@ func (ms *membership) revokeUplink(up *uplink) error {
 }
 
 // reportMutes notifies the page of the devices that a moderator has muted.
-func (ms *membership) reportMutes(now bridge.Publication) (err error) {
+func (ms *membership) reportMutes(now bridge.Publication) error {
 	up := ms.uplinks[bridge.Camera]
 	if up == nil || up.pub.ID != now.ID {
 		return nil
 	}
+	return ms.sendMutes(up.listMutes(now))
+}
+
+// listMutes returns the devices that are muted in the room, although the page has declared them as live.
+func (up *uplink) listMutes(now bridge.Publication) (muted bridge.Devices) {
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		if up.pub.State(t) == bridge.Live && now.State(t) == bridge.Muted {
+			muted |= bridge.DeviceOf(now.Source, t)
+		}
+	}
+	return muted
+}
+
+func (ms *membership) sendMutes(muted bridge.Devices) (err error) {
+	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
+		if muted.Has(bridge.DeviceOf(bridge.Camera, t)) {
 			err = cmp.Or(err, ms.sendMuted(t))
 		}
 	}
@@ -98,6 +145,9 @@ func (ms *membership) reportMutes(now bridge.Publication) (err error) {
 }
 
 func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
+	if e.Repeated {
+		return nil // reportMutes has sent it
+	}
 	return ms.sendMuted(e.Track)
 }
 
@@ -105,20 +155,24 @@ func (ms *membership) sendMuted(t bridge.Track) error {
 	return ms.send("muted", fields{"kind": [...]string{bridge.Audio: "audio", bridge.Video: "video"}[t]})
 }
 
-// resumeUplinks reports the moderators' changes that the page has missed while it was disconnected.
+// resumeUplinks reports the moderators' decisions that the page may have missed. It precedes the snapshot, after which the
+// page publishes its devices again.
 func (ms *membership) resumeUplinks() (err error) {
-	published := ms.session.Published()
+	off, published := ms.session.TurnedOff(), ms.session.Published()
+	if off.Has(bridge.ScreenShare) && ms.uplinks[bridge.Screen] == nil {
+		err = ms.send("unpublished", fields{"screen": true})
+	}
 	for _, up := range ms.uplinks {
 		if up == nil {
 			continue
 		}
 		if i := slices.IndexFunc(published, func(p bridge.Publication) bool { return p.ID == up.pub.ID }); i >= 0 {
-			err = cmp.Or(err, ms.reportMutes(published[i]))
+			off |= up.listMutes(published[i])
 		} else {
 			err = cmp.Or(err, ms.revokeUplink(up))
 		}
 	}
-	return err
+	return cmp.Or(err, ms.sendMutes(off))
 }
 
 func (ms *membership) addCandidate(ctx context.Context, q request) error {

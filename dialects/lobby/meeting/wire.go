@@ -107,6 +107,24 @@ type snapshotDoc struct {
 	Knocking  []memberDoc `json:"knocking"`
 	Streams   []streamDoc `json:"streams"`
 	Chat      []chatDoc   `json:"chat"`
+
+	Cleared []clearedDoc `json:"cleared,omitempty"`
+}
+
+// clearedDoc names the messages that a moderator has deleted, and that a page may still show after an outage.
+type clearedDoc struct {
+	Group  bridge.GroupID `json:"group,omitzero"`
+	Before time.Time      `json:"before"`
+}
+
+func listCleared(at bridge.Snapshot) (all []clearedDoc) {
+	if at.ChatCleared != 0 {
+		all = append(all, clearedDoc{Before: time.Unix(0, int64(at.ChatCleared))})
+	}
+	if at.GroupChatCleared != 0 {
+		all = append(all, clearedDoc{Group: at.Group.ID, Before: time.Unix(0, int64(at.GroupChatCleared))})
+	}
+	return all
 }
 
 type memberDoc struct {

@@ -198,7 +198,7 @@ export class Client extends Emitter {
   };
 
   /** @param {import("./signalling.js").Snapshot} snapshot */
-  #load({ resumed, ice, recorder, self, room, members, elsewhere, knocking, streams, chat }) {
+  #load({ resumed, ice, recorder, self, room, members, elsewhere, knocking, streams, chat, cleared = [] }) {
     Object.assign(this, { id: self.id, room });
     this.#state = "inside";
     this.#self = self;
@@ -214,6 +214,8 @@ export class Client extends Emitter {
     this.#view.load(members, streams);
     this.#showState();
     for (const member of knocking) this.emit("knock", member);
+    for (const range of cleared) this.emit("chatCleared", range);
+    if (cleared.some(({ group }) => group === room.group)) this.emit("resultsCleared", {}); // the later results follow
     this.#loadChat(chat, resumed);
     if (this.#shared && !self.can.screen) this.#stopSending(true, text("moderated.screen"));
     this.#camera.sync();
@@ -256,7 +258,7 @@ export class Client extends Emitter {
    * @param {boolean} resumed
    */
   #loadChat(stored, resumed) {
-    // A room that has neither restarted nor evicted messages lacks only those that were cleared during the outage.
+    // Nodes of 0.8.0 send no `cleared`. A room that has neither restarted nor evicted messages lacks only the cleared ones.
     const isComplete = resumed && stored.length < (this.room?.chat?.kept ?? 0);
     if (isComplete) this.emit("chatCleared", { group: this.room?.group, before: stored[0]?.at });
     for (const message of stored) this.#showChat({ ...message, earlier: true });

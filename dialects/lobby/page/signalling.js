@@ -20,7 +20,7 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
  *   ends?: string, groups: {id: string, name: string, open: boolean}[], group?: string, groupsEnd?: string, chat?: ChatRules,
  *   microphones?: {own: boolean, allowed: string[]}, screensLimited?: boolean, waits?: string, captions?: import("./captions.js").CaptionState}} Room
  * @typedef {{resumed: boolean, ice: RTCIceServer[], recorder: boolean, self: Self, room: Room, members: Member[], elsewhere: Member[],
- *   knocking: Member[], streams: Stream[], chat: ChatMessage[]}} Snapshot
+ *   knocking: Member[], streams: Stream[], chat: ChatMessage[], cleared?: {group?: string, before: string}[]}} Snapshot
  */
 
 const PING_INTERVAL = 10000; // ms

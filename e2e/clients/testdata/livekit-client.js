@@ -35,6 +35,9 @@ globalThis.adapter = {
     return me.publishData(data, LivekitClient.DataPacket_Kind.RELIABLE, { topic: legacyTopic }); // version 1
   },
   share: (on) => room.localParticipant.setScreenShareEnabled(on),
+  startScreen: () => room.localParticipant.setScreenShareEnabled(true),
+  resumeMicrophone: () => room.localParticipant.setMicrophoneEnabled(true),
+  resumeCamera: () => room.localParticipant.setCameraEnabled(true),
   chat: () => lines,
   nameOf: (video) => owners.get(video)?.name,
 };

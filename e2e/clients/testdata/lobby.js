@@ -29,6 +29,14 @@ globalThis.adapter = {
   allowScreen: (name) => act(name, "Allow screen sharing"),
   disallowScreen: (name) => act(name, "Disallow screen sharing"),
   stopCamera: (name) => act(name, "Turn camera off"),
+  muteOther: (name) => act(name, "Mute"),
+  stopScreen: (name) => act(name, "Stop the screen share"),
+  async clearChat() {
+    await probe.click("#clear-chat");
+    await probe.click("dialog[open] .danger");
+  },
+  startScreen: () => probe.click("#share[aria-pressed=false]"),
+  resumeMicrophone: () => probe.click("#mute-audio[aria-pressed=true]"),
   resumeCamera: () => probe.click("#mute-video[aria-pressed=true]"),
   async failToShare() {
     await probe.click("#share");

@@ -43,6 +43,13 @@ globalThis.adapter = {
     await awaitChat("You can share your screen now");
     await shareScreen();
   },
+  startScreen: shareScreen,
+  async resumeMicrophone() {
+    await awaitChat("wait three seconds");
+    await probe.click(".btn-mutemicrophone");
+    await new Promise((resolve) => setTimeout(resolve, 3000));
+    await probe.click(".btn-mutemicrophone");
+  },
   async resumeCamera() {
     await awaitChat("send /camera on");
     await this.say("/camera on");
