@@ -1,9 +1,11 @@
 package k3k
 
 import (
+	"slices"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/access"
 	"dragoman/bridge/persist"
 )
 
@@ -63,19 +65,24 @@ func (srv *server) createInvite(r *request) (reply, error) {
 // checkInviter refuses an invitee who is banned, or may not host and is no co-host. The new invite would admit that user
 // under any name.
 func (srv *server) checkInviter(r *request, room bridge.RoomID) error {
-	access, err := srv.findAccess(r.ctx(), r.me, room)
-	if err != nil || access.Owner {
+	rights, err := srv.findAccess(r.ctx(), r.me, room)
+	if err != nil || rights.Owner {
 		return err
 	}
+	running, err := access.ReadBans(r.ctx(), srv.env.Host, room) // the store may not have the latest ban yet
+	if bridge.IgnoreGone(err) != nil {
+		return err
+	}
+	isOwnBan := func(b bridge.BanRecord) bool { return b.Account == r.me.User }
 	stored, err := srv.env.Store.Checkpoints().Read(r.ctx(), room)
 	switch {
 	case err != nil:
 		return err
-	case stored.HasBanned(r.me.User):
+	case stored.HasBanned(r.me.User), slices.ContainsFunc(running, isOwnBan):
 		return errDenied
-	case access.Role == bridge.Moderator: // a co-host also passes the ban of a forwarded link
+	case rights.Role == bridge.Moderator: // a co-host also passes the ban of a forwarded link
 		return nil
-	case stored.HasBanned(access.Grant.Invitee):
+	case stored.HasBanned(rights.Grant.Invitee):
 		return errDenied
 	}
 	return srv.checkHost(r)

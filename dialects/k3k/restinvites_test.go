@@ -2,32 +2,21 @@ package k3k_test
 
 import (
 	"testing"
-	"time"
 
 	"dragoman/bridge"
 )
 
 func TestBannedInviteeIssuesNoLinks(t *testing.T) {
-	for _, how := range []string{"account", "personal link"} {
-		atSite(t, func(s *site) {
-			code := s.invite("ben", "user").code
-			s.admits(s.asUser("ann"))
-			entry := s.asUser("ben")
-			if how == "personal link" {
-				entry = s.asGuest(code, fields{})
-			}
-			ban := bridge.Kick{Ban: true}
-			must(s.t, ban.Target.UnmarshalText([]byte(s.admits(entry).id)))
-			issueAfter := func(c bridge.Command) error {
-				s.command(s.Room, c)
-				time.Sleep(time.Millisecond) // virtual time
-				return s.post("ben", "/rooms/"+s.Room+"/invites", fields{}).err
-			}
-			if issueAfter(ban) == nil {
-				s.t.Errorf("an invitee with a banned %s has created an invite", how)
-			}
-			time.Sleep(time.Second) // virtual time
-			must(s.t, issueAfter(bridge.LiftBans{}))
-		})
-	}
+	atSite(t, func(s *site) {
+		s.invite("ben", "moderator")
+		s.admits(s.asUser("ann"))
+		ban, invites := bridge.Kick{Ban: true}, "/rooms/"+s.Room+"/invites"
+		must(s.t, ban.Target.UnmarshalText([]byte(s.admits(s.asUser("ben")).id)))
+		s.command(s.Room, ban)
+		if s.post("ben", invites, fields{}).err == nil {
+			s.t.Error("a banned invitee has created an invite")
+		}
+		s.command(s.Room, bridge.LiftBans{})
+		must(s.t, s.post("ben", invites, fields{}).err)
+	})
 }

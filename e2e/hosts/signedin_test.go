@@ -65,16 +65,41 @@ func TestExportHasTheChatOfASignedInGuest(t *testing.T) {
 
 func TestInviteeWhoMayNotHostIssuesNoLinks(t *testing.T) {
 	for group, status := range map[string]int{"/staff": http.StatusOK, "/board": http.StatusForbidden} {
-		s := newSite(t)
-		issuer, useIssuer := s.startProvider()
-		n := s.start(useIssuer, limitHostsTo(group))
-		_, ann, _ := s.connectAPIs(n, issuer)
-		jane, form := s.signIn(n, "jane"), meetingForm("Lesson", "ann")
-		jane.do(200, "POST", "meetings", form)
-		m := jane.only(upcoming)
-		invites := "/k3k/v1/" + m.roomPath() + "/invites"
-		ann.do(status, "POST", invites, object{})
-		jane.do(200, "PUT", "v2/meetings/"+m.ID, withCoHosts(meetingForm("Lesson"), "ann"))
-		ann.do(200, "POST", invites, object{})
+		t.Run(group[1:], func(t *testing.T) {
+			s := newSite(t)
+			issuer, useIssuer := s.startProvider()
+			n := s.start(useIssuer, limitHostsTo(group))
+			_, ann, _ := s.connectAPIs(n, issuer)
+			jane, form := s.signIn(n, "jane"), meetingForm("Lesson", "ann")
+			jane.do(200, "POST", "meetings", form)
+			m := jane.only(upcoming)
+			invites := "/k3k/v1/" + m.roomPath() + "/invites"
+			ann.do(status, "POST", invites, object{})
+			jane.do(200, "PUT", "v2/meetings/"+m.ID, withCoHosts(meetingForm("Lesson"), "ann"))
+			ann.do(200, "POST", invites, object{})
+		})
+	}
+}
+
+func TestInviteeWithAStoredBanIssuesNoLinks(t *testing.T) {
+	for name, signsIn := range map[string]bool{"account": true, "personal link": false} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			issuer, useIssuer := s.startProvider()
+			n := s.start(useIssuer)
+			page, ann, _ := s.connectAPIs(n, issuer)
+			jane, form := s.signIn(n, "jane"), meetingForm("Lesson", "ann")
+			form["waits"] = "invitees_enter"
+			jane.do(200, "POST", "meetings", form)
+			code, m := s.readMails(1)["ann"].code, jane.only(upcoming)
+			host := jane.join(true, "room", m.Room)
+			if !signsIn {
+				page.client = s.newClient(n)
+			}
+			page.join(true, "invite", code)
+			host.request(true, object{"type": "ban", "target": host.readID("member")})
+			s.check(n.Close())
+			ann.at(s.start(useIssuer)).do(403, "POST", "/k3k/v1/"+m.roomPath()+"/invites", object{})
+		})
 	}
 }
