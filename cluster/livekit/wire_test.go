@@ -5,8 +5,6 @@ package livekit
 import (
 	"context"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	protocol "github.com/livekit/protocol/livekit"
@@ -145,38 +143,34 @@ func TestUnmuteImmediatelyAfterRemoteMute(t *testing.T) {
 	f, local := startWithMedia(t, n, serverAt(s, "server"))
 	lucy := s.Join(t, "room", "lucy", livekittest.JoinOptions{})
 	c := n.publish(ctx, false)
-	ann, _ := joinAndPublish(ctx, t, f, local, c, "Ann")
+	ann, wait := joinAndPublish(ctx, t, f, local, c, "Ann")
 	who := &protocol.RoomParticipantIdentity{Room: s.Room("room"), Identity: puppetIdentity("here", ann.At.Self.ID)}
-	must(t, lucy.WaitVideo(ctx, who.Identity, livekittest.Camera, 10))
-	camera := lucy.Track(who.Identity, livekittest.Camera).Sid
-
-	var unmutes atomic.Int32
-	var user sync.WaitGroup
-	defer user.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	user.Go(func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-ann.Ready():
-			}
-			events, _ := ann.Drain(ctx)
-			for _, e := range events {
-				if _, muted := e.(bridge.MuteAsked); muted {
-					_ = ann.Do(ctx, bridge.SetTrack{ID: c.id, Track: bridge.Video}) // a failure leaves the track muted
-					unmutes.Add(1)
-				}
-			}
-		}
-	})
-	for unmutes.Load() < 10 { // the SDK repeats an unmute, which may undo the next mute before Ann gets it
-		_, err := s.API().MutePublishedTrack(ctx, &protocol.MuteRoomTrackRequest{Room: who.Room, Identity: who.Identity, TrackSid: camera, Muted: true})
-		must(t, err)
-		until(ctx, t, "the unmute", func() bool {
-			p, _ := s.API().GetParticipant(ctx, who)
-			return slices.ContainsFunc(p.GetTracks(), func(track *protocol.TrackInfo) bool { return track.Sid == camera && !track.Muted })
+	var camera *protocol.TrackInfo
+	isLive := func() bool {
+		p, _ := s.API().GetParticipant(ctx, who)
+		return slices.ContainsFunc(p.GetTracks(), func(track *protocol.TrackInfo) bool {
+			camera = track
+			return track.Source == livekittest.Camera && !track.Muted
 		})
+	}
+	until(ctx, t, "the camera", isLive)
+	for range 10 {
+		// The server's state alone does not show that Ann's latest unmute has arrived.
+		must(t, lucy.WaitVideo(ctx, who.Identity, livekittest.Camera, 10))
+		muted := make(chan error, 1)
+		go func() {
+			_, err := s.API().MutePublishedTrack(ctx, &protocol.MuteRoomTrackRequest{Room: who.Room, Identity: who.Identity, TrackSid: camera.Sid, Muted: true})
+			muted <- err
+		}()
+		wait(func(e bridge.Event) bool {
+			asked, ok := e.(bridge.MuteAsked)
+			return ok && asked.Stopped
+		})
+		must(t, ann.Do(ctx, bridge.SetTrack{ID: c.id, Track: bridge.Video}), <-muted)
+		wait(func(e bridge.Event) bool { // the session forwards media again when it reads this event
+			changed, ok := e.(bridge.PublicationChanged)
+			return ok && changed.Pub.Video == bridge.Live
+		})
+		until(ctx, t, "the unmute", isLive)
 	}
 }

@@ -407,6 +407,10 @@ func (ms *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) e
 	} else if t.awaitsEcho() {
 		return ms.up.muteClient(t)
 	}
+	// SDKs repeat an unmute after an outdated participant update. It would undo a moderator's mute that is still in the outbox.
+	if !q.GetMuted() && !t.info.Muted && !t.muteAsked {
+		return nil
+	}
 	t.info.Muted, t.muteAsked = q.GetMuted(), false
 	if !t.pub.live {
 		return nil
