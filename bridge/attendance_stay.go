@@ -249,7 +249,8 @@ func (r *room) snapshotForReturn(m *member, sameRoom bool) Snapshot {
 	at.Return = &Return{SameRoom: sameRoom, CameraHeld: m.attendance.Stay.CameraHeld}
 	if m.Shows.Has(ConfirmsChat) {
 		at.Return.Missed = r.listMissedChat(m)
-		at.Return.Gap = r.chat.hasGapFor(m.attendance.Stay)
+		isLost := r.takeLostChat(m)
+		at.Return.Gap = isLost || r.chat.hasGapFor(m.attendance.Stay)
 		at.Return.Sent = r.unconfirmed.listSentBy(m.ID)
 	}
 	return at

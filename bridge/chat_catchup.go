@@ -247,4 +247,4 @@ func (l *Local) ReportChatGap(room RoomID) {
 	l.cfg.Log.Warn(chatGapWarning, "room", string(room))
 }
 
-const chatGapWarning = "chat messages were lost: participants missed more than cluster.catch_up.time and cluster.catch_up.bytes allow"
+const chatGapWarning = "chat messages were lost: participants missed more than cluster.catch_up.time and cluster.catch_up.bytes allow, or the node has restarted"

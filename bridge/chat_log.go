@@ -12,6 +12,7 @@ type chatLog struct {
 	bytes       int    // of stored
 	count       uint64 // number of public messages since the room was created
 	recent      RecentChat
+	unread      unreadChat
 	catchUp     CatchUpLimit
 	origin, seq uint64    // Said.Origin and the last Said.Seq of this instance
 	started     time.Time // of this instance
@@ -44,6 +45,7 @@ func (c *chatLog) alreadySaid(id MessageID) bool {
 // store stores a message for late joiners, who receive the latest most messages.
 func (c *chatLog) store(s Said, most int) {
 	c.recent.Add(s, c.catchUp)
+	c.unread.scheduleReview()
 	if most == 0 {
 		return
 	}

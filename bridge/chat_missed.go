@@ -73,6 +73,9 @@ func (c ConfirmChat) apply(r *room, m *member) error {
 	if !c.Public.isZero() {
 		m.confirmPublic(c.Public)
 	}
+	if r.chat.unread.has(m.ID) {
+		r.chat.unread.scheduleReview()
+	}
 	for _, ref := range c.Private {
 		r.unconfirmed.confirm(ref.ID, m.ID)
 		if sender := r.members.byID[ref.From]; sender != nil {

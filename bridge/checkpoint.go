@@ -3,6 +3,7 @@ package bridge
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 )
@@ -98,6 +99,8 @@ type Checkpoint struct {
 	Over    bool             `json:"over,omitempty"` // see IsOver
 	Ballots []Ballot         `json:"ballots,omitempty"`
 	Vacancy Vacancy          `json:"vacancy,omitzero"`
+
+	Unread map[ParticipantID]ChatPosition `json:"unread,omitempty"` // see unreadChat
 }
 
 // KeptCheckpointLife is how long the bans and other rules of a configured or stored room outlast its last run.
@@ -117,14 +120,16 @@ func (c Checkpoint) restricts() bool {
 }
 
 func (c Checkpoint) hasMeeting() bool {
-	matters := func(a Attendance) bool {
-		mayShowCleared := c.Decided.Cleared != 0 && !a.Stay.From.isZero()
-		hasStay := a.Stay.Hand != 0 || a.Stay.Moved || a.Stay.holdsDevices() || mayShowCleared
-		return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions() || hasStay
-	}
 	hasContent := c.Recorded || !c.ChatFrom.IsZero() || len(c.Docs) > 0
 	isModerated := c.Breakouts != nil || c.Ends != nil || c.Meeting != MeetingDecisions{}
-	return hasContent || isModerated || slices.ContainsFunc(c.Attendances, matters)
+	return hasContent || isModerated || slices.ContainsFunc(c.Attendances, c.needsAttendance)
+}
+
+func (c Checkpoint) needsAttendance(a Attendance) bool {
+	mayShowCleared := c.Decided.Cleared != 0 && !a.Stay.From.isZero()
+	lacksChat := a.Stay.lacks(c.Unread[a.Visitor.ID])
+	hasStay := a.Stay.Hand != 0 || a.Stay.Moved || a.Stay.holdsDevices() || mayShowCleared
+	return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions() || hasStay || lacksChat
 }
 
 func (c Checkpoint) hasDecisions() bool {
@@ -162,6 +167,9 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 func (r *room) checkpoint() Checkpoint {
 	c := r.encode()
 	c.Ends, c.Docs = r.meetingEnd(), r.listStoredDocs()
+	if unread := r.chat.unread.byReader; len(unread) > 0 {
+		c.Unread = maps.Clone(unread)
+	}
 	c.Recorded = !r.deadlines.recorders.IsZero() || slices.ContainsFunc(r.recorders, (*member).isRecordingService)
 	if r.chat.archive.isTemporary() && len(r.chat.stored) > 0 {
 		c.ChatFrom = cmp.Or(r.chat.from, r.created)
@@ -283,6 +291,7 @@ func (r *room) restore(c Checkpoint) {
 	r.restoreSettings(c)
 	r.mergeStoredDocs(c.Docs)
 	r.chat.from = c.findChat(r.spec)
+	r.chat.unread.byReader = maps.Clone(c.Unread)
 	if c.Recorded && time.Since(c.Saved) <= restartLife {
 		r.resumes = c.Created
 		r.expectRecorders(time.Now())

@@ -27,8 +27,7 @@ func (r *room) closeCheckpoints() *lastState {
 	}
 	changed := cp.stored || r.decided.Closed.covers(r.created) && (cp.loaded || !r.firstJoin.IsZero()) // the liveness probe must not need the store
 	if r.continues() {
-		mayBePartial := !r.handedOver && len(r.attendances.absent) > recentAbsent
-		changed = (mayBePartial || !r.changes.due.IsZero()) && r.checkpoint().restricts()
+		changed = r.prepareLastCheckpoint()
 	}
 	if !changed && !cp.pending {
 		return nil
@@ -41,6 +40,15 @@ func (r *room) closeCheckpoints() *lastState {
 		return last
 	}
 	return nil
+}
+
+// prepareLastCheckpoint reports whether a room whose meeting continues has state that it has not stored yet.
+func (r *room) prepareLastCheckpoint() bool {
+	if !r.handedOver && r.reviewUnread() {
+		return true
+	}
+	mayBePartial := !r.handedOver && len(r.attendances.absent) > recentAbsent
+	return (mayBePartial || !r.changes.due.IsZero()) && r.checkpoint().restricts()
 }
 
 // continues reports whether the meeting of an ended room continues on another node or after a restart.

@@ -38,7 +38,7 @@ func (r *room) loop(stop <-chan struct{}) {
 	for !r.over {
 		r.saveCheckpoint()
 		next := r.deadlines.next(r.ends, r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends,
-			r.ballots.due, r.outages.due, r.unconfirmed.nextExpiry(), r.current.Activities().NextEnd())
+			r.ballots.due, r.outages.due, r.chat.unread.due, r.unconfirmed.nextExpiry(), r.current.Activities().NextEnd())
 		if next != r.deadlines.armed {
 			r.deadlines.armed = next
 			timer.Reset(time.Until(next))
@@ -169,6 +169,9 @@ func (r *room) expireRoom(now time.Time, past func(time.Time) bool) {
 func (r *room) expireAttendances(past func(time.Time) bool) {
 	for past(r.unconfirmed.nextExpiry()) {
 		r.unconfirmed.deleteAt(0)
+	}
+	if past(r.chat.unread.due) && r.reviewUnread() {
+		r.changes.unsaved = true
 	}
 	if past(r.lock.rejoinEnds) {
 		r.expireRejoining()

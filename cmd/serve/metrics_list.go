@@ -33,7 +33,7 @@ func roomMetrics() []metric[bridge.Stats] {
 		newMetric(counter, "events_merged_total", "Room events that replaced an older unread event.", func(s bridge.Stats) uint64 { return s.Merged }),
 		newMetric(counter, "lagged_total", "Sessions that read their room events too slowly and overflowed their outbox.", func(s bridge.Stats) uint64 { return s.Lagged }),
 		newMetric(counter, "chat_unkept_total", "Chat history changes that could not be written to the database.", func(s bridge.Stats) uint64 { return s.Unkept }),
-		newMetric(counter, "chat_gaps_total", "Times that a room's participants had missed more chat messages than cluster.catch_up stores.", func(s bridge.Stats) uint64 { return s.ChatGaps }),
+		newMetric(counter, "chat_gaps_total", "Times that a room's participants had missed more chat messages than cluster.catch_up stores, or had lost some in a restart.", func(s bridge.Stats) uint64 { return s.ChatGaps }),
 		newMetric(counter, "chat_unconfirmed_total", "Private messages that their recipient did not confirm within 20 s; the sender got a notice.", func(s bridge.Stats) uint64 { return s.Unconfirmed }),
 		newMetric(counter, "room_checkpoint_failures_total", "Failed attempts to store a room's passwords, bans, lock and forced mutes.", func(s bridge.Stats) uint64 { return s.Unsaved }),
 		newMetric(counter, "unplayable_tracks_total", "Tracks that a subscriber could not decode or decrypt, counted once per subscriber.", func(s bridge.Stats) uint64 { return s.Unplayable }),
