@@ -12,25 +12,31 @@ import (
 // chatConfirmation detects that a client has received chat messages. No dialect acknowledges them, but a pong proves that
 // all frames before its ping have arrived.
 type chatConfirmation struct {
-	number   uint64 // the payload of pings
-	pending  bool   // the sessions have marked messages, which the pong for number confirms
+	number   uint64        // the payload of pings
+	pending  bool          // the sessions have marked messages, which the pong for number confirms
+	sent     atomic.Uint64 // the number of the latest ping
 	answered atomic.Uint64
+	echoes   bool                        // a pong has had a payload; used only by the reader
 	receipt  func(context.Context) error // see AfterReceipt; may be nil
 }
 
-// notePong is called by the reader.
+// notePong is called by the reader. Some libraries and gateways omit the payload; their pong counts for the latest ping.
 func (cc *chatConfirmation) notePong(payload string) {
-	if n, err := strconv.ParseUint(payload, 10, 64); err == nil {
+	n, err := strconv.ParseUint(payload, 10, 64)
+	switch {
+	case err == nil:
+		cc.echoes = true
 		cc.answered.Store(n)
+	case !cc.echoes:
+		cc.answered.Store(cc.sent.Load())
 	}
 }
 
-// sendPing repeats a pending number, because a client may respond only to the latest ping (RFC 6455, 5.5.3).
+// sendPing repeats a pending number, because a client may respond only to the latest ping (RFC 6455, 5.5.3). Every ping has
+// a number, so that a late pong is not taken for one of a client that omits payloads.
 func (c *Conn) sendPing() error {
-	var payload []byte
-	if c.chat.pending {
-		payload = strconv.AppendUint(nil, c.chat.number, 10)
-	}
+	c.chat.sent.Store(c.chat.number)
+	payload := strconv.AppendUint(nil, c.chat.number, 10)
 	return c.deferFailure(c.transport.ping(payload, c.limits.Write))
 }
 
