@@ -33,6 +33,7 @@ type connHandler struct {
 	nonce        nonce
 	ua           string
 	rev          uint64
+	hasStatus    bool   // status was sent or restored; it may be null
 	broadcastRev uint64 // rev at the last Status
 	status       json.RawMessage
 	image        picture

@@ -54,6 +54,7 @@ func (h *connHandler) onStatus(ctx context.Context, r wire.Request) error {
 		h.image = image
 	}
 	h.status = status
+	h.hasStatus = true
 	h.rev++
 	h.broadcastRev = h.rev
 	return h.shareStatus(ctx)
@@ -119,10 +120,11 @@ func withDisplayName(status, name string) json.RawMessage {
 // is nil if the membership was on another node.
 func (h *connHandler) restoreStatus(self bridge.Participant, previous *meeting) {
 	status := self.Attrs[attrStatus]
-	if h.status != nil || status == "" {
+	if h.hasStatus || status == "" {
 		return
 	}
 	h.status = json.RawMessage(status)
+	h.hasStatus = true
 	h.broadcastRev, _ = strconv.ParseUint(self.Attrs[attrBroadcastRev], 10, 64) // written by attrs
 	if previous != nil {
 		h.image = previous.handler.image
@@ -140,7 +142,7 @@ func (h *connHandler) shareStatus(ctx context.Context) error {
 	default:
 		return nil
 	}
-	if h.status != nil { // otherwise the room may have restored the name
+	if h.hasStatus { // otherwise the room may have restored the name
 		if err := session.Do(ctx, bridge.Rename{Name: h.name()}); err != nil {
 			return h.reportFailure(err)
 		}
