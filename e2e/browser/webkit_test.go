@@ -89,6 +89,25 @@ func startWebKit(t *testing.T) *shared {
 	return &shared{start: func(context.Context) (*Browser, error) { return b, nil }}
 }
 
+// checkDialogHeights compares each modal dialog with its height in normal flow.
+func checkDialogHeights(t *testing.T, g *guest) {
+	t.Helper()
+	stretched := eval[[]string](g, `[...document.querySelectorAll("dialog:not([open])")].filter((d) => {
+		d.style.position = "static";
+		d.open = true;
+		const content = d.offsetHeight;
+		d.open = false;
+		d.style.position = "";
+		d.showModal();
+		const modal = d.offsetHeight;
+		d.close();
+		return modal > content + 1;
+	}).map((d) => d.id)`)
+	if len(stretched) > 0 {
+		t.Errorf("dialogs are taller than their content: %v", stretched)
+	}
+}
+
 // TestWebKit uses the pages in WebKit. Debian builds it without WebRTC, so there is no audio or video.
 func TestWebKit(t *testing.T) {
 	n := node.Start(t, node.Options{})
@@ -103,12 +122,15 @@ func TestWebKit(t *testing.T) {
 	gus.presses("#hand", "")
 	host.shows(".toast", "Gus raised a hand")
 	host.savePicture("meeting")
+	checkDialogHeights(t, host)
 	host.presses("#leave", "")
+	host.savePicture("dialog")
 	host.presses("#end-instead", "")
 	host.shows("#ended", "The meeting is over")
 	host.opensHome().signsIn("jane", "any")
 	host.saves("#schedule", "", "title", "Budget review")
 	host.shows("#meetings", "Budget review")
+	checkDialogHeights(t, host)
 	check(t, host.Open(t.Context(), n.Admin()))
 	host.shows("#rooms", "")
 }
