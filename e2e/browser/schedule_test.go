@@ -156,6 +156,8 @@ func TestWeeklyMeeting(t *testing.T) {
 	jane.shows("#meetings", "1 im Warteraum")
 	jane.checkAccessibility("series-waiting")
 	tablet := openLink(t, &chromium, address, "Jane Doe", "lobby")
+	tablet.shows("#sign-in", "")
+	tablet.types("name", "The previous user")
 	tablet.presses("#sign-in", "")
 	tablet.shows("#password-form", "")
 	tablet.signsIn("jdoe", "open sesame")
