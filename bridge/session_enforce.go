@@ -226,7 +226,8 @@ func (st *sessionState) updateGates(p *ownPublication) {
 	st.holdMicrophone(p)
 	var changed []Track
 	for _, t := range tracks() {
-		shut := !p.published || p.carried || p.dropsTrack(t) || st.waiting || !st.can.Has(permissionFor(p.pub.Source, t))
+		isHeld := t == Video && p.pub.Source == Camera && st.cameraHeld.Load() // its first packet may precede its publication
+		shut := !p.published || p.carried || isHeld || p.dropsTrack(t) || st.waiting || !st.can.Has(permissionFor(p.pub.Source, t))
 		if shut != p.gateClosed[t] || p.resendGate {
 			p.gateClosed[t] = shut
 			changed = append(changed, t)
