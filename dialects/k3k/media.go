@@ -151,7 +151,7 @@ func (ms *membership) onMuteAsked(ctx context.Context, e bridge.MuteAsked) error
 	if e.Track != bridge.Audio {
 		return nil
 	}
-	return ms.sendMuteRequest(muteDoc{Issuer: e.By, Force: e.Repeated})
+	return ms.sendMuteRequest(muteDoc{Issuer: e.By, Force: e.Repeated || e.Enforced})
 }
 
 // onForceMuted sends a forced request_mute when the room has force-muted the client. It sends nothing if the
