@@ -309,7 +309,7 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	if req.Removed && !a.trusted && r.attendances.isNewcomer(m) {
 		return ErrRoomRemoved()
 	}
-	if err := r.checkReconnect(req); err != nil {
+	if err := cmp.Or(r.checkReconnect(req), r.checkMissedEnd(req)); err != nil {
 		return err
 	}
 	if !req.Again {

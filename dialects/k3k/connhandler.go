@@ -201,7 +201,9 @@ func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, cause error) 
 		h.membership.end()
 		h.membership.holdForSwitch(ctx, cause)
 	}
-	if closed, ok := errors.AsType[*websocket.CloseError](cause); ok && h.dismissed && closed.Code != websocket.CloseAbnormalClosure {
+	closed, ok := errors.AsType[*websocket.CloseError](cause)
+	h.claims.HungUp = ok && closed.Code != websocket.CloseAbnormalClosure
+	if h.claims.HungUp && h.dismissed {
 		h.claims.confirmDismissal() // the page has hung up before its pong
 	}
 	h.releaseResumption(ctx, cause)

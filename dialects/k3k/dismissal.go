@@ -44,6 +44,15 @@ func (h *connHandler) dismiss(message string, fields any) error {
 }
 
 func (h *connHandler) sendDismissal() error {
+	h.stopAttending()
+	h.claims.Admitted = false
+	if err := h.write(nsModeration, time.Now(), h.claims.Dismissal); err != nil {
+		return err
+	}
+	return h.closeAfterReceipt()
+}
+
+func (h *connHandler) stopAttending() {
 	if h.membership != nil {
 		h.claims.Last.Ended = time.Now()
 		h.membership.end()
@@ -53,10 +62,9 @@ func (h *connHandler) sendDismissal() error {
 	}
 	h.membership, h.wait = nil, nil
 	h.dismissed = true
-	h.claims.Admitted = false
-	if err := h.write(nsModeration, time.Now(), h.claims.Dismissal); err != nil {
-		return err
-	}
+}
+
+func (h *connHandler) closeAfterReceipt() error {
 	hangup := &dialects.Hangup{Code: websocket.CloseNormalClosure}
 	h.conn.After(receiptTime, func(context.Context) error { return hangup })
 	return h.conn.AfterReceipt(func(ctx context.Context) error {
@@ -66,10 +74,13 @@ func (h *connHandler) sendDismissal() error {
 	})
 }
 
-// confirmDismissal makes the client's next join a new one, which needs the password again.
+// confirmDismissal makes the client's next join a new one. After a removal, that join needs the password again.
 func (c *ticketClaims) confirmDismissal() {
-	c.Dismissal = nil
 	c.Connected = time.Time{}
+	if c.Dismissal == nil { // the meeting has ended
+		return
+	}
+	c.Dismissal = nil
 	c.Secret = ""
 	c.Consent = bridge.ConsentUnknown
 }

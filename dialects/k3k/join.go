@@ -185,6 +185,9 @@ func (srv *server) runAsModerator(ctx context.Context, room bridge.RoomID, c bri
 // closes the connection.
 func (h *connHandler) refuseJoin(err error) error {
 	h.conn.Env.LogRefusedJoin(h.conn.Remote, h.claims.Room, bridge.MessageOf(err))
+	if bridge.HasMissedEnd(err) {
+		return h.onEnded(bridge.ByEnd)
+	}
 	if bridge.IsKicked(err) {
 		return h.onKicked(bridge.Kicked{})
 	}

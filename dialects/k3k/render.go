@@ -74,7 +74,11 @@ func (h *connHandler) onEnded(why bridge.Reason) error {
 			return err
 		}
 	}
-	return &dialects.Hangup{Code: code}
+	if code != websocket.CloseNormalClosure {
+		return &dialects.Hangup{Code: code}
+	}
+	h.stopAttending()
+	return h.closeAfterReceipt()
 }
 
 // onRelocated closes the connection, because another connection has resumed the participant or the room has moved

@@ -63,6 +63,9 @@ func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnField
 func (c *ticketClaims) resume(was *resumptionRecord) {
 	c.ID, c.Key, c.Seen, c.Last = was.ID, cmp.Or(c.Key, was.Key), was.Seen, was.Last
 	c.Consent, c.Connected, c.Dismissal = was.Consent, was.Connected, was.Dismissal
+	if was.HungUp && !was.Connected.IsZero() { // its user may be joining the next meeting
+		c.Connected = time.Now()
+	}
 	c.Admitted = was.Admitted && was.Last.isRecent() && !was.Live // an open connection can still be kicked
 	if c.Admitted && c.Last.Ended.IsZero() {                      // stored by 0.3.0 or earlier
 		c.Last.Ended = time.Now()

@@ -54,6 +54,7 @@ type ticketClaims struct {
 
 	Connected time.Time       `json:"connected,omitzero"`  // the first connection; see bridge.JoinRequest.Reconnects
 	Dismissal json.RawMessage `json:"dismissal,omitempty"` // the message about a removal, until the client has received it
+	HungUp    bool            `json:"hung_up,omitempty"`   // the client has closed its last connection on purpose
 }
 
 // resumptionRecord is the data that a resumption token refers to.

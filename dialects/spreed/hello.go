@@ -209,7 +209,10 @@ func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 	}
 	session, err := h.conn.Join(bridge.WithMaxWait(ctx, maxJoinWait), h.joinRequest(t, grant))
 	if bridge.IsKicked(err) {
-		return h.reportKick(t)
+		return h.reportMissed(t, err, "notice.spreed.kickedEarlier", bridge.Kicked{})
+	}
+	if bridge.HasMissedEnd(err) {
+		return h.reportMissed(t, err, "notice.spreed.ended", bridge.Ended{Reason: bridge.ByEnd})
 	}
 	if err != nil {
 		h.retryLater(err)

@@ -28,16 +28,16 @@ func (h *connHandler) retryLater(err error) {
 	})
 }
 
-// reportKick responds to the Hello of a reconnecting client that a moderator has removed. The client ends up as after a
-// kick on an open connection. A page would not show an Error, and would repeat the Hello after each Self.
-func (h *connHandler) reportKick(t joinAttempt) error {
+// reportMissed responds to the Hello of a reconnecting client that has missed its kick or the meeting's end. The client ends
+// up as on an open connection. A page would not show an Error, and would repeat the Hello after each Self.
+func (h *connHandler) reportMissed(t joinAttempt, refusal error, text bridge.NoticeKind, last bridge.Event) error {
 	h.reconnects = time.Time{}
-	h.env.LogRefusedJoin(h.conn.Remote, t.room, "a moderator has removed the participant")
+	h.env.LogRefusedJoin(h.conn.Remote, t.room, bridge.MessageOf(refusal))
 	m := &meeting{handler: h, key: t.key, name: t.name}
-	if err := m.welcomeAlone(t.iid, bridge.NewNotice("notice.spreed.kickedEarlier")); err != nil {
+	if err := m.welcomeAlone(t.iid, bridge.NewNotice(text)); err != nil {
 		return err
 	}
-	return m.sendSessionEvent(bridge.Kicked{})
+	return m.sendSessionEvent(last)
 }
 
 // welcomeAlone shows a reconnecting client that is no longer in its room an empty one, and the reason.
