@@ -32,7 +32,7 @@ func (a *ahoyPage) run() {
 	for _, m := range joined.Members {
 		a.setMember(m)
 	}
-	go c.Publish(a.ctx, true, false)
+	go c.Publish(a.ctx, true, true)
 	follow(a.tab, c.Wait, a.apply, c.Kill)
 	a.end("the connection has ended")
 }

@@ -34,7 +34,7 @@ func (a *asnApp) run() {
 		switch {
 		case err == nil:
 			a.client = c
-			go c.Publish(a.ctx, client.Media{Audio: true})
+			go c.Publish(a.ctx, client.Media{Audio: true, Video: true})
 			follow(a.tab, c.Wait, a.apply, c.Kill)
 		case a.joins == 0, refused && refusal.Number != http.StatusServiceUnavailable:
 			a.end(err.Error())
@@ -78,9 +78,12 @@ func (a *asnApp) leave() {
 	a.await(func() error { return c.Leave(a.ctx) })
 }
 
-func (a *asnApp) mute(on bool) {
-	a.muted = on
-	go a.client.Mute(a.ctx, "", rose.MediaAudio, on)
+func (*asnApp) hasButton(d device) bool { return d != screen }
+
+func (a *asnApp) press(d device) {
+	a.sends[d] = !a.sends[d]
+	c, muted := a.client, !a.sends[d]
+	a.enqueue(func() { c.Mute(a.ctx, "", [...]rose.ConferenceMediaType{rose.MediaAudio, rose.MediaVideo}[d], muted) })
 }
 
 type asnPeer struct{ *clientPeer }

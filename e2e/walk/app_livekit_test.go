@@ -30,7 +30,7 @@ type liveKitApp struct {
 	failures   int
 	up, down   *clientPeer
 	publishing bool
-	track      string
+	tracks     []*liveKitTrack // of this session, in the order of their media sections
 }
 
 func newLiveKitApp(t *tab) app {
@@ -125,10 +125,11 @@ func (l *liveKitApp) apply(response *livekit.SignalResponse) {
 	case *livekit.SignalResponse_Answer:
 		l.up.Accept(l.ctx, m.Answer.Sdp)
 	case *livekit.SignalResponse_TrackPublished:
-		l.track = m.TrackPublished.Track.Sid
-		l.sendOffer()
+		l.onPublished(m.TrackPublished)
+	case *livekit.SignalResponse_TrackUnpublished:
+		l.onUnpublished(m.TrackUnpublished.TrackSid)
 	case *livekit.SignalResponse_Mute:
-		l.mute(m.Mute.Muted)
+		l.onMuted(m.Mute)
 	case *livekit.SignalResponse_Leave:
 		l.resumes = m.Leave.Action == livekit.LeaveRequest_RESUME
 		l.ws.Close()
@@ -141,7 +142,7 @@ func (l *liveKitApp) apply(response *livekit.SignalResponse) {
 func (l *liveKitApp) load(join *livekit.JoinResponse) {
 	l.enter()
 	clear(l.others)
-	l.resumes, l.failures, l.publishing, l.track = true, 0, false, ""
+	l.resumes, l.failures, l.publishing, l.tracks = true, 0, false, nil
 	l.up, l.down = l.newClientPeer(), l.newClientPeer()
 	l.up.onMessage, l.down.onMessage = l.receivePacket, l.receivePacket
 	l.self = join.Participant
@@ -155,6 +156,7 @@ func (l *liveKitApp) update(all []*livekit.ParticipantInfo) {
 		case p.Identity == l.self.Identity:
 			l.hand = p.Attributes[liveKitHand] != ""
 			l.publish(p.Permission)
+			l.reconcileMutes(p.Tracks)
 		case p.State == livekit.ParticipantInfo_DISCONNECTED:
 			delete(l.others, p.Identity)
 			delete(l.people, p.Identity)
@@ -162,22 +164,6 @@ func (l *liveKitApp) update(all []*livekit.ParticipantInfo) {
 			audible := slices.ContainsFunc(p.Tracks, func(t *livekit.TrackInfo) bool { return t.Type == livekit.TrackType_AUDIO && !t.Muted })
 			l.others[p.Identity], l.people[p.Identity] = p, entry{p.Name, here, p.Attributes[liveKitHand] != "", audible, false}
 		}
-	}
-}
-
-func (l *liveKitApp) publish(permission *livekit.ParticipantPermission) {
-	if l.publishing || !permission.GetCanPublish() {
-		return
-	}
-	l.publishing = true
-	track := &livekit.AddTrackRequest{Cid: "microphone", Source: livekit.TrackSource_MICROPHONE, Muted: l.muted}
-	l.send(&livekit.SignalRequest{Message: &livekit.SignalRequest_AddTrack{AddTrack: track}})
-}
-
-func (l *liveKitApp) sendOffer() {
-	if l.publishing {
-		sdp, _ := l.up.Offer(l.ctx)
-		l.send(&livekit.SignalRequest{Message: &livekit.SignalRequest_Offer{Offer: &livekit.SessionDescription{Type: "offer", Sdp: sdp}}})
 	}
 }
 
@@ -222,11 +208,6 @@ func (l *liveKitApp) write(identity, text string) error {
 
 func (l *liveKitApp) leave() {
 	l.send(&livekit.SignalRequest{Message: &livekit.SignalRequest_Leave{Leave: &livekit.LeaveRequest{}}})
-}
-
-func (l *liveKitApp) mute(on bool) {
-	l.muted = on
-	l.send(&livekit.SignalRequest{Message: &livekit.SignalRequest_Mute{Mute: &livekit.MuteTrackRequest{Sid: l.track, Muted: on}}})
 }
 
 func (l *liveKitApp) rename(name string) { l.describe(&livekit.UpdateParticipantMetadata{Name: name}) }

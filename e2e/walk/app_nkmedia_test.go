@@ -71,7 +71,11 @@ func (n *nkMediaApp) write(_, text string) error {
 	return n.await(func() error { return n.client.Say(n.ctx, text) })
 }
 
-func (n *nkMediaApp) mute(on bool) {
-	n.muted = on
-	go n.client.Update(n.ctx, n.session, &on, nil, nil)
+func (*nkMediaApp) hasButton(d device) bool { return d != screen }
+
+func (n *nkMediaApp) press(d device) {
+	n.sends[d] = !n.sends[d]
+	var muted [deviceCount]*bool
+	muted[d] = new(!n.sends[d])
+	n.enqueue(func() { n.client.Update(n.ctx, n.session, muted[microphone], muted[camera], nil) })
 }

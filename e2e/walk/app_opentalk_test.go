@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -157,7 +158,7 @@ func (o *openTalk) apply(m client.Message) {
 		o.connectMedia(m.Credentials())
 	case "moderation/accepted":
 		o.spawn(func() { o.act("control", "enter_room", nil) })
-	case "moderation/kicked", "moderation/banned", "moderation/session_ended":
+	case "moderation/kicked", "moderation/banned", "moderation/session_ended", "control/room_deleted":
 		o.end(m.Name)
 	case "moderation/display_name_changed":
 		name := decode[map[string]string](m.Raw)["new_name"]
@@ -167,6 +168,16 @@ func (o *openTalk) apply(m client.Message) {
 		}
 	case "chat/message_sent":
 		o.display(m.Content)
+	case "chat/history_cleared":
+		clear(o.shown)
+	case "media/request_mute": // without force, the page only asks its user
+		if decode[struct{ Force bool }](m.Raw).Force && o.sends[microphone] {
+			o.press(microphone)
+		}
+	case "control/role_updated":
+		if decode[map[string]string](m.Raw)["new_role"] != "moderator" {
+			maps.DeleteFunc(o.people, func(_ string, e entry) bool { return e.place == waiting })
+		}
 	case "polls/started", "polls/live_update":
 		o.setPoll(decode[openTalkPoll](m.Raw))
 	case "polls/done":
@@ -190,6 +201,10 @@ func (o *openTalk) load(m client.Message) {
 			History json.RawMessage `json:"room_history"`
 		}
 	}](m.Raw)
+	if o.kind == openTalk2 && o.joins > 0 { // 2.8 returns with its devices off
+		clear(o.sends[:])
+		o.devices[microphone].mayBeOff, o.devices[camera].mayBeOff = true, true
+	}
 	o.enter()
 	o.self = m.ID
 	if at.Breakout.Current != "" {
@@ -214,7 +229,7 @@ func (o *openTalk) load(m client.Message) {
 		o.display(string(line))
 	}
 	if o.kind == openTalk1 {
-		go o.client.Publish(o.ctx, "video", client.State{Audio: !o.muted})
+		go o.client.Publish(o.ctx, "video", o.mediaState())
 	} else {
 		o.connectMedia(m.Credentials())
 	}
@@ -228,7 +243,7 @@ func (o *openTalk) connectMedia(c client.Credentials) {
 		return
 	}
 	t := newTab(o.ctx, o.person)
-	t.parent, t.mu, t.muted = o.tab, o.mu, o.muted
+	t.parent, t.mu, t.sends = o.tab, o.mu, o.sends
 	media := newLiveKitConnection(t, strings.Replace(c.URL, "http", "ws", 1), c.Token)
 	o.media = media
 	o.spawn(func() {
@@ -324,13 +339,23 @@ func (o *openTalk) write(id, text string) error {
 	return o.await(func() error { return c.Say(o.ctx, id, text) })
 }
 
-func (o *openTalk) mute(on bool) {
-	o.muted = on
-	if o.kind == openTalk1 {
-		go o.client.SetState(o.ctx, "video", client.State{Audio: !on})
-	} else if o.media != nil {
-		o.media.mute(on)
+func (o *openTalk) mediaState() client.State {
+	return client.State{Audio: o.sends[microphone], Video: o.sends[camera]}
+}
+
+func (o *openTalk) hasButton(d device) bool {
+	return d != screen && (o.kind == openTalk1 || o.media != nil && o.media.hasButton(d))
+}
+
+// press sends the state of both devices in version 1.
+func (o *openTalk) press(d device) {
+	if o.kind == openTalk2 {
+		o.media.press(d)
+		return
 	}
+	o.sends[d] = !o.sends[d]
+	c, state := o.client, o.mediaState()
+	o.enqueue(func() { c.SetState(o.ctx, "video", state) })
 }
 
 func (o *openTalk) raiseHand(up bool) {

@@ -75,7 +75,7 @@ func (s *spreedPage) apply(e client.Entry) {
 		if e.Kind == "whisper" || !s.dropsLineOf(e.From) {
 			s.showChat(e)
 		}
-		if strings.Contains(e.Text, "removed you") {
+		if strings.Contains(e.Text, "removed you") || strings.Contains(e.Text, "meeting has ended") {
 			s.end(e.Text)
 		}
 	}

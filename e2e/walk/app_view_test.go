@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"maps"
+	"net/http"
 	"time"
 
 	"dragoman/bridge"
@@ -21,8 +23,14 @@ type meetingView struct {
 	read        map[string]bool // IDs of chat messages
 	groups      map[string]string
 	streams     map[string]viewStream
-	uplink      *clientPeer // nil until it is connected
+	uplinks     [2]*viewUplink // by bridge.Source
 	downlink    *clientPeer
+	lines       []viewChat
+	group       string
+	keptLines   int
+	settings    settings
+	votedIn     string // the ID of a poll
+	refusal     string // the latest one
 }
 
 type viewMember struct {
@@ -36,11 +44,16 @@ type viewStream struct {
 	Gone      bool
 }
 
-type viewChat struct{ ID, Text string }
+type viewChat struct {
+	ID, Text, To string
+	At           time.Time
+	group        string
+}
 
 func newMeetingView(t *tab) app {
 	return &meetingView{
 		tab: t, read: map[string]bool{}, groups: map[string]string{}, streams: map[string]viewStream{}, downlink: t.newClientPeer(),
+		uplinks:     [2]*viewUplink{{}, {}},
 		credentials: object{"room": roomName, "name": t.name, "password": t.password, "key": t.browser, "visit": rand.Text()},
 	}
 }
@@ -62,7 +75,7 @@ func (v *meetingView) run() {
 // connect returns the error of the join, or nil when a connection that has joined ends.
 func (v *meetingView) connect() error {
 	c, err := fetch(v.tab, func() (*driver.PageClient, error) {
-		ws, _, err := v.dialer().DialContext(v.ctx, "ws://"+siteHost+"/lobby/meeting?polls&heartbeat", nil)
+		ws, _, err := v.dialer().DialContext(v.ctx, "ws://"+siteHost+"/lobby/meeting?polls&heartbeat", http.Header{"Cookie": {accountCookie + "=" + v.login}})
 		if err != nil {
 			return nil, err
 		}
@@ -108,7 +121,8 @@ func (v *meetingView) apply(m driver.PageMessage) {
 	case "receipt":
 		v.credentials["receipt"] = m.Data
 	case "waiting":
-		v.online, v.uplink = false, nil
+		v.online, v.sends[screen] = false, false
+		v.uplinks = [2]*viewUplink{{}, {}}
 	case "ended":
 		v.end(string(m.Data))
 	case "self":
@@ -126,7 +140,22 @@ func (v *meetingView) apply(m driver.PageMessage) {
 	case "notice":
 		v.display(decode[viewChat](m.Data).Text)
 	case "muted":
-		v.mute(true)
+		v.turnOff(map[string]device{"audio": microphone, "video": camera}[decode[struct{ Kind string }](m.Data).Kind])
+	case "unpublished":
+		v.stopSending(map[bool]bridge.Source{true: bridge.Screen, false: bridge.Camera}[decode[struct{ Screen bool }](m.Data).Screen])
+	case "chatCleared":
+		v.clearChat(v.group, time.Time{})
+	case "room":
+		v.setRoom(m.Data)
+	case "timer":
+		timer := decode[*struct{ Over bool }](m.Data)
+		v.settings.Timer = timer != nil && !timer.Over
+	case "pollStatus":
+		if status := decode[object](m.Data); status["voted"] == true {
+			v.votedIn = status["id"].(string)
+		}
+	case "result":
+		v.refusal = cmp.Or(decode[struct{ Message string }](m.Data).Message, v.refusal)
 	case "offer":
 		offer := decode[struct{ Peer, SDP string }](m.Data)
 		answer, _ := v.downlink.Answer(v.ctx, offer.SDP)
@@ -146,6 +175,11 @@ func (v *meetingView) apply(m driver.PageMessage) {
 
 func (v *meetingView) load(data []byte) {
 	at := decode[struct {
+		Room    json.RawMessage
+		Cleared []struct {
+			Group  string
+			Before time.Time
+		}
 		Resumed                      bool
 		Self                         viewMember
 		Members, Elsewhere, Knocking []viewMember
@@ -153,7 +187,8 @@ func (v *meetingView) load(data []byte) {
 		Chat                         []viewChat
 	}](data)
 	v.enter()
-	v.poll = ""
+	v.poll, v.settings.Timer = "", false
+	v.setRoom(at.Room)
 	clear(v.streams)
 	if v.hand { // lobby.js restores the hand
 		v.raiseHand(true)
@@ -167,11 +202,35 @@ func (v *meetingView) load(data []byte) {
 	for _, s := range at.Streams {
 		v.setStream(s)
 	}
+	if at.Resumed && len(at.Chat) < v.keptLines {
+		v.clearChat(v.group, append(at.Chat, viewChat{})[0].At)
+	}
+	for _, c := range at.Cleared {
+		v.clearChat(c.Group, c.Before)
+	}
 	for _, line := range at.Chat {
 		v.showChat(line)
 	}
-	if !at.Resumed || v.uplink == nil {
-		v.spawn(v.publish)
+	v.restoreUplinks(at.Resumed, !at.Self.NoScreen)
+}
+
+func (v *meetingView) setRoom(data []byte) {
+	room := decode[struct {
+		Group       string
+		Chat        struct{ Kept int }
+		Microphones *struct{}
+	}](data)
+	next := decode[settings](data)
+	next.NoMicrophones, next.Timer = room.Microphones != nil, v.settings.Timer
+	v.settings, v.group, v.keptLines = next, room.Group, room.Chat.Kept
+}
+
+// clearChat removes a room's public lines before a time, or all of them for the zero time.
+func (v *meetingView) clearChat(group string, before time.Time) {
+	for _, line := range v.lines {
+		if line.To == "" && line.group == group && (before.IsZero() || line.At.Before(before)) {
+			delete(v.shown, line.Text)
+		}
 	}
 }
 
@@ -222,31 +281,10 @@ func (v *meetingView) isAudible(id string) bool {
 func (v *meetingView) showChat(line viewChat) {
 	if !v.read[line.ID] {
 		v.read[line.ID] = true
+		line.group = v.group
+		v.lines = append(v.lines, line)
 		v.display(line.Text)
 	}
-}
-
-func (v *meetingView) publish() {
-	v.uplink = nil
-	peer := v.newClientPeer()
-	offer, _ := peer.Offer(v.ctx)
-	reply, err := v.fetchReply("publish", object{"audio": v.audioState(), "sdp": offer})
-	if err == nil {
-		v.uplink = peer
-		peer.Accept(v.ctx, decode[struct{ SDP string }](reply.Data).SDP)
-	}
-}
-
-func (v *meetingView) audioState() bridge.TrackState {
-	if v.muted {
-		return bridge.Muted
-	}
-	return bridge.Live
-}
-
-func (v *meetingView) mute(on bool) {
-	v.muted = on
-	v.client.Post("tracks", object{"audio": v.audioState()})
 }
 
 func (v *meetingView) write(id, text string) error {

@@ -38,6 +38,20 @@ var cases = map[string]plan{
 	"a failover repeats no line on a new node":         "cluster view1 k3k2 | drain 1 | roam k3k2, roam k3k2, say host | crash 0",
 	"OpenTalk sees an admission to its group":          "chair view1 | open-groups 0 | assign view1 1 | send-back view1 | admit-all",
 	"NkMEDIA returns to its group past a waiting room": "waiting_room chair nkmedia1 nkmedia2 | open-groups 1, crash 1 | leave chair | join-all",
+
+	"stopped devices outlast a new session":    "view1 | share view1 | roam view1, stop-microphone view1, stop-camera view1, stop-screen view1",
+	"a stopped screen outlasts a resumption":   "view1 | share view1 | stall-reset view1, stop-screen view1",
+	"a cleared chat outlasts a new session":    "view1 | say host | roam view1, clear-chat",
+	"a ban applies to the account's phone":     "max1 max2 | leave max2 | ban max1 | join-all",
+	"a ban spares the browser's next user":     "max1 cleo | ban max1 | reload cleo",
+	"an account has one vote":                  "max1 max2 | poll | vote max1 0, vote max2 1",
+	"the browser's next user has its own vote": "max1 cleo | poll | vote max1 0 | switch-user",
+
+	"the end outlasts a stall":                       "k3k1 spreed1 livekit1 | stall k3k1, stall spreed1, stall livekit1, end | join-all | reset k3k1, stall spreed1",
+	"OpenTalk's stopped camera stays off in a group": "k3k1 | stop-camera k3k1 | open-groups 0",
+	"OpenTalk's camera button does not unmute":       "k3k1 | stop-microphone k3k1 | camera k3k1",
+	"Spreed's new call forwards no stopped camera":   "spreed1 | stall spreed1, stop-camera spreed1, wait 100ms, crash 0",
+	"signing in sheds no vote or ban":                "view2 | poll | vote view2 0 | sign-in | vote view2 1 | ban view2 | sign-in",
 }
 
 func TestCases(t *testing.T) {

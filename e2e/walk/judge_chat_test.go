@@ -13,6 +13,10 @@ type chatLine struct {
 	sent     bool // the sender's client has reported no error
 
 	beforeStop bool // no node had stopped in its burst yet
+
+	// These are set after its burst.
+	room         string // empty if it is uncertain
+	mayBeCleared bool
 }
 
 var (
@@ -48,7 +52,7 @@ func (v *verdict) checkLine(l *chatLine) {
 
 // hasReachedServer reports whether a line of the current burst has certainly done so.
 func (v *verdict) hasReachedServer(l *chatLine) bool {
-	if !l.from.disturbed && !l.from.moved && !v.burst.stopped {
+	if !l.from.disturbed && !l.from.moved && !v.burst.stopped && !v.burst.chatOff {
 		return l.sent && l.from.startRoom != waitingRoom
 	}
 	return slices.ContainsFunc(v.persons, func(p *person) bool { return p != l.from.person && p.current.received[l.text] })
@@ -57,7 +61,7 @@ func (v *verdict) hasReachedServer(l *chatLine) bool {
 func (v *verdict) mayRead(t *tab, l *chatLine) bool {
 	switch {
 	case l.to != nil:
-		return t.browser == l.to.browser || t.browser == l.from.browser
+		return t.isKnownAs(l.to) || t.isKnownAs(l.from)
 	case l.burst < v.burst.number:
 		return t.opened <= l.burst || v.spec.KeepChat > 0
 	case t.moved:
@@ -67,7 +71,7 @@ func (v *verdict) mayRead(t *tab, l *chatLine) bool {
 }
 
 func (v *verdict) mustRead(t *tab, l *chatLine) bool {
-	if l.to != nil || l.burst != v.burst.number || t.ended != "" || !t.kind.can(chatting) {
+	if l.to != nil || l.burst != v.burst.number || t.ended != "" || !t.kind.can(chatting) || v.burst.cleared {
 		return false
 	}
 	together := !t.moved && !l.from.moved && t.startRoom == l.from.startRoom
@@ -83,9 +87,37 @@ func (v *verdict) checkHistory(t *tab, self member) {
 	if !isNewcomer || !t.kind.can(chatting) || !t.kind.can(readingHistory) {
 		return
 	}
-	for _, said := range v.room.history {
+	for _, said := range v.room.rooms[mainRoom].Chat {
 		if linePattern.MatchString(said.Text) && !t.received[said.Text] {
 			v.report(t, "history", "lacks the stored %s", said.Text)
 		}
+	}
+}
+
+// checkClearing checks that a public line disappears if a moderator clears its room's chat, and not otherwise.
+func (v *verdict) checkClearing(l *chatLine) {
+	moderator := v.findTab(host)
+	isCleared := moderator.cleared.Load() && !moderator.moved && l.room == moderator.startRoom
+	for _, p := range v.persons {
+		switch t := p.current; {
+		case l.to != nil || t.ended != "" || !t.kind.can(clearingChat):
+		case isCleared && !t.moved && t.startRoom == l.room && t.shown[l.text] > 0:
+			v.report(t, "line not cleared", "still shows %s", l.text)
+		case t.kind == view && t.received[l.text] && t.shown[l.text] == 0 && !l.mayBeCleared && !v.burst.cleared:
+			v.report(t, "line cleared", "no longer shows %s", l.text)
+		}
+	}
+}
+
+// closeLines is part of closeBurst.
+func (w *walk) closeLines() {
+	for _, l := range w.chat {
+		if l.burst == w.burst.number && !l.from.moved {
+			l.room = l.from.startRoom
+		}
+		if l.room != mainRoom && w.burst.regrouped { // new groups have the same names
+			l.room = ""
+		}
+		l.mayBeCleared = l.mayBeCleared || w.burst.cleared
 	}
 }

@@ -2,10 +2,12 @@ package walk
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing/synctest"
 
+	"dragoman/bridge"
 	"dragoman/dialects/notice"
 )
 
@@ -43,9 +45,16 @@ func (w *walk) judge() []finding {
 			v.checkPoll(t, m)
 			v.checkScreen(t, m)
 			v.checkHistory(t, m)
+			v.checkDevices(t, m)
+			v.checkUser(t, m)
+			v.checkPage(t, m)
 		}
 	}
+	if now := w.room.settings(); now != w.burst.settings && !w.burst.configured && w.burst.number > 0 {
+		v.report(w.findTab(host), "settings changed", "had set %+v, and now has %+v", w.burst.settings, now)
+	}
 	for _, l := range w.chat {
+		v.checkClearing(l)
 		v.checkLine(l)
 	}
 	return v.found
@@ -60,7 +69,7 @@ func (v *verdict) checkPresence(t *tab) {
 		v.report(t, "ghost", "has left, but is still in %s", all[0].room)
 	case t.ended != "":
 	case t.kicked.Load():
-		v.report(t, "kick undone", "has not learned of its kick")
+		v.report(t, "kick undone", "has not learned of its kick, or of the meeting's end")
 	case len(all) == 0:
 		v.report(t, "absent", "is in no room, and was not told; online: %t", t.online)
 	case all[0].Away, t.moving, !t.online && all[0].room != waitingRoom:
@@ -70,13 +79,14 @@ func (v *verdict) checkPresence(t *tab) {
 
 func (v *verdict) mayBeOut(t *tab) bool {
 	lostConnection := t.disturbed || v.burst.stopped
-	failedToJoin := t.opened == v.burst.number && t.joins == 0 && (lostConnection || v.burst.outage)
+	mayBeRefused := t.mayBeBanned || v.burst.locked
+	failedToJoin := t.opened == v.burst.number && t.joins == 0 && (lostConnection || v.burst.outage || mayBeRefused)
 	cannotReturn := lostConnection && !t.kind.can(reconnecting) || v.burst.stopped && !t.kind.can(outlastingNode)
 	return t.excused || t.mayEnd || failedToJoin || cannotReturn
 }
 
 func (v *verdict) checkFacts(t *tab, m member) {
-	for _, f := range []fact{roomFact, nameFact, handFact, screenFact} {
+	for _, f := range []fact{roomFact, nameFact, handFact, screenFact, roleFact, muteFact} {
 		want, got := t.facts[f], m.facts()[f]
 		mayFall := f == handFact && got == handDown && t.joins > t.startJoins && !t.kind.can(keepingHand)
 		if want != nil && want.binding && want.value != got && !mayFall {
@@ -93,11 +103,14 @@ func (v *verdict) checkFacts(t *tab, m member) {
 }
 
 func (v *verdict) checkScreen(t *tab, m member) {
-	want := !v.room.screensLimited || t.password != ""
+	want := !v.room.main().ScreensLimited || m.moderates()
 	if !t.screenDecided && m.presents() != want {
-		v.report(t, "screen limit", "may share: %t, but screens are limited: %t", m.presents(), v.room.screensLimited)
+		v.report(t, "screen limit", "may share: %t, but screens are limited: %t", m.presents(), v.room.main().ScreensLimited)
 	}
 }
+
+// screenSuffixes has the clients that list a screen as a participant.
+var screenSuffixes = map[kind]string{ahoy: " (screen)", nkMedia: ""}
 
 func (v *verdict) checkPeople(t *tab, self member) {
 	got, want := map[place][]string{}, map[place][]string{}
@@ -111,8 +124,11 @@ func (v *verdict) checkPeople(t *tab, self member) {
 		}
 	}
 	for _, m := range v.room.members {
-		e := entry{m.Name, placeFor(t, self, m), !m.Hand.IsZero(), m.audible, m.presents()}
+		e := entry{m.Name, placeFor(t, self, m), !m.Hand.IsZero(), m.devices[microphone] == bridge.Live, m.presents()}
 		want[e.place] = append(want[e.place], e.describeFor(t.kind))
+		if suffix, listed := screenSuffixes[t.kind]; listed && !m.screenID.IsZero() {
+			want[e.place] = append(want[e.place], m.Name+suffix)
+		}
 	}
 	for _, where := range []place{here, elsewhere, waiting} {
 		slices.Sort(got[where])
@@ -130,7 +146,7 @@ func placeFor(t *tab, self, m member) place {
 		return ""
 	case m.room == self.room:
 		return here
-	case m.room == waitingRoom && t.password != "":
+	case m.room == waitingRoom && self.moderates() && t.kind.can(listingOthers):
 		return waiting
 	case m.room != waitingRoom && t.kind.can(listingOthers):
 		return elsewhere
@@ -163,5 +179,22 @@ func (v *verdict) checkPoll(t *tab, self member) {
 		v.report(t, "votes", "has a poll with %d votes of %d voters", poll.Voters, len(v.voters))
 	case poll.Voters > 0 && !slices.Equal(t.counts, poll.Counts):
 		v.report(t, "votes", "shows the result %v, but the room has %v", t.counts, poll.Counts)
+	}
+}
+
+// checkPage checks the state that only the meeting view keeps.
+func (v *verdict) checkPage(t *tab, self member) {
+	page, ok := t.app.(*meetingView)
+	if !ok {
+		return
+	}
+	if want := v.room.settings(); self.room == mainRoom && page.settings != want {
+		v.report(t, "settings", "shows %+v, but the room has %+v", page.settings, want)
+	}
+	if t.online && t.poll != "" && page.votedIn == t.poll && !slices.Contains(slices.Collect(maps.Values(v.voters)), t.user) {
+		v.report(t, "foreign vote", "is told that it has voted")
+	}
+	if v.strict && t.id == host && page.refusal != "" {
+		v.report(t, "refused", "has received %s", page.refusal)
 	}
 }

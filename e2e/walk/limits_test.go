@@ -36,6 +36,7 @@ const (
 	chatting       ability = "chat"
 	whispering     ability = "chat privately"
 	readingHistory ability = "read the chat history"
+	clearingChat   ability = "remove the lines that a moderator has cleared"
 )
 
 // limits lists what a protocol cannot do. A defect of the server does not belong here.
@@ -54,6 +55,7 @@ var limits = []struct {
 	{[]kind{asn}, chatting, "no such message"},
 	{[]kind{ahoy, nkMedia}, whispering, "a message has no recipient"},
 	{[]kind{ahoy}, readingHistory, "a message has no time, and needs a sender who is present"},
+	{[]kind{ahoy, liveKit, nkMedia, spreed}, clearingChat, "no such message"},
 }
 
 func (k kind) can(a ability) bool {

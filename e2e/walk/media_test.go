@@ -3,6 +3,7 @@ package walk
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,45 @@ const iceTimeout = 5 * time.Second
 type engine struct {
 	bridgetest.Media
 	peers sync.Map // of *serverPeer, by ICE password
+
+	mu       sync.Mutex
+	openings []opening
+	sources  sync.Map // of source, by publication
+}
+
+// opening is the start of a track's forwarding.
+type opening struct {
+	pub   bridge.PublicationID
+	track bridge.Track
+	at    time.Time
+}
+
+type source struct {
+	peer *serverPeer
+	kind bridge.Source
+}
+
+func (e *engine) Gate(pub bridge.PublicationID, track bridge.Track, open bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if open {
+		e.openings = append(e.openings, opening{pub, track, time.Now()})
+	}
+}
+
+// hasOpened reports whether the server has started to forward a device after a time.
+func (e *engine) hasOpened(from *route, d device, after time.Time) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.ContainsFunc(e.openings, func(o opening) bool {
+		found, ok := e.sources.Load(o.pub)
+		if !ok || !o.at.After(after) {
+			return false
+		}
+		s := found.(source)
+		client := s.peer.client.Load()
+		return client != nil && client.route == from && deviceOf(s.kind, o.track) == d
+	})
 }
 
 func (e *engine) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Peer, error) {
@@ -28,7 +68,7 @@ func (e *engine) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Pee
 	if err != nil {
 		return nil, err
 	}
-	p := &serverPeer{Peer: fake.(*bridgetest.Peer)}
+	p := &serverPeer{Peer: fake.(*bridgetest.Peer), engine: e}
 	p.StallChannels(true) // see deliver
 	e.peers.Store(fmt.Sprintf("%x", cfg.ID.Array()), p)
 	return p, nil
@@ -36,11 +76,17 @@ func (e *engine) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Pee
 
 type serverPeer struct {
 	*bridgetest.Peer
+	engine    *engine
 	client    atomic.Pointer[clientPeer]
 	connected sync.Once
 
 	mu        sync.Mutex
 	delivered int // messages
+}
+
+func (p *serverPeer) Receive(pub bridge.PublicationID, kind bridge.Source, mids ...string) error {
+	p.engine.sources.Store(pub, source{p, kind})
+	return p.Peer.Receive(pub, kind, mids...)
 }
 
 func (p *serverPeer) Accept(ctx context.Context, answer bridge.SDP) error {
@@ -62,6 +108,7 @@ func (p *serverPeer) connect() {
 	})
 	for _, pub := range p.Receives() {
 		p.Fire(bridge.PeerTrack{Pub: pub, Track: bridge.Audio, Live: true})
+		p.Fire(bridge.PeerTrack{Pub: pub, Track: bridge.Video, Live: true})
 	}
 }
 
@@ -99,7 +146,7 @@ func (p *serverPeer) Close() error {
 	return p.Peer.Close()
 }
 
-// clientPeer is the client's end of a peer connection. It sends a microphone.
+// clientPeer is the client's end of a peer connection. It sends a microphone and a camera.
 type clientPeer struct {
 	route     *route
 	onState   func(connected bool)
@@ -113,7 +160,7 @@ func (r *route) newClientPeer() *clientPeer {
 }
 
 func (c *clientPeer) Offer(context.Context) (string, error) {
-	return c.describe("actpass", []sdpscan.Section{{Kind: "audio", Mid: "0"}, {Kind: "application", Mid: "1"}}), nil
+	return c.describe("actpass", []sdpscan.Section{{Kind: "audio", Mid: "0"}, {Kind: "application", Mid: "1"}, {Kind: "video", Mid: "2"}}), nil
 }
 
 func (c *clientPeer) Answer(_ context.Context, offer string) (string, error) {
@@ -146,15 +193,25 @@ func (c *clientPeer) findServer(sdp string) error {
 }
 
 var sdpFormats = map[string]string{
-	"audio":       "UDP/TLS/RTP/SAVPF 111\r\na=rtpmap:111 opus/48000/2\r\na=msid:camera microphone",
+	"audio":       "UDP/TLS/RTP/SAVPF 111\r\na=rtpmap:111 opus/48000/2",
 	"video":       "UDP/TLS/RTP/SAVPF 96\r\na=rtpmap:96 VP8/90000",
 	"application": "UDP/DTLS/SCTP webrtc-datachannel",
 }
 
+const sdpHeader = "v=0\r\no=- 1 1 IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\n"
+
 func (c *clientPeer) describe(setup string, sections []sdpscan.Section) string {
-	sdp := "v=0\r\no=- 1 1 IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\n"
+	sdp := sdpHeader
 	for _, s := range sections {
-		sdp += fmt.Sprintf("m=%s 9 %s\r\na=mid:%s\r\na=sendrecv\r\na=setup:%s\r\na=ice-ufrag:%p\r\n", s.Kind, sdpFormats[s.Kind], s.Mid, setup, c)
+		sdp += c.describeSection(s.Kind, s.Mid, "sendrecv", setup, s.Kind)
+	}
+	return sdp
+}
+
+func (c *clientPeer) describeSection(kind, mid, direction, setup, track string) string {
+	sdp := fmt.Sprintf("m=%s 9 %s\r\na=mid:%s\r\na=%s\r\na=setup:%s\r\na=ice-ufrag:%p\r\n", kind, sdpFormats[kind], mid, direction, setup, c)
+	if kind != "application" {
+		sdp += "a=msid:stream " + track + "\r\n"
 	}
 	return sdp
 }

@@ -24,13 +24,17 @@ type role struct {
 	kind     kind
 	password string
 	patient  bool // lets countdowns run out
+
+	account      string
+	signsInLater bool // starts without its account
+	atSchool     bool // shares browser and address with the other such person, one at a time
 }
 
 var roles = []role{
 	{id: host, kind: view, password: moderatorPassword},
 	{id: chair, kind: openTalk1, password: moderatorPassword},
 	{id: "view1", kind: view},
-	{id: "view2", kind: view},
+	{id: "view2", kind: view, account: "dana", signsInLater: true},
 	{id: "k3k1", kind: openTalk1},
 	{id: "k3k2", kind: openTalk1, patient: true},
 	{id: "opentalk1", kind: openTalk2},
@@ -45,6 +49,9 @@ var roles = []role{
 	{id: "ahoy2", kind: ahoy},
 	{id: "nkmedia1", kind: nkMedia},
 	{id: "nkmedia2", kind: nkMedia},
+	{id: "max1", kind: view, account: "max", atSchool: true},
+	{id: "max2", kind: view, account: "max"},
+	{id: "cleo", kind: view, account: "cleo", atSchool: true},
 }
 
 var apps = map[kind]func(*tab) app{
@@ -52,12 +59,13 @@ var apps = map[kind]func(*tab) app{
 	liveKit: newLiveKitApp, asn: newAsnApp, ahoy: newAhoyPage, nkMedia: newNkMediaApp,
 }
 
+// person is a user at one device.
 type person struct {
 	role
 	route
-	current *tab
-
-	screenDecided bool // a step has given or taken the presenter role
+	*user
+	current  *tab
+	signedIn bool
 }
 
 // walk plays one plan.
@@ -66,26 +74,30 @@ type walk struct {
 	persons []*person
 	room    roomState // the latest sample
 	chat    []*chatLine
-	serial  int             // of names and lines
-	voters  map[string]bool // see step.vote
+	serial  int              // of names and lines
+	voters  map[string]*user // of the running polls, by voterKey
+	strict  bool             // see withoutRefusals
 	burst   burstState
 }
 
 type burstState struct {
 	number          int
 	stopped, outage bool
+	settings        settings // at its start
+
+	// These may hold for a part of the burst.
+	locked, chatOff bool
+	// These may have been done by a moderator.
+	configured, cleared, unbanned, regrouped bool
 }
 
 // play returns the first findings that outlast a burst. It must be called in a synctest bubble.
 func play(t *testing.T, p plan, log *slog.Logger) []finding {
-	w := &walk{site: startSite(t, p, log), voters: map[string]bool{}}
+	w := &walk{site: startSite(t, p, log), voters: map[string]*user{}, strict: p.has(withoutRefusals)}
 	defer w.close()
 	for i, r := range roles {
 		if r.id == host || p.has(r.id) {
-			who := &person{role: r, route: route{site: w.site, address: net.IPv4(192, 0, 2, byte(1+i))}}
-			who.slot.Store(int32(i))
-			w.persons = append(w.persons, who)
-			w.openTab(who, rand.Text())
+			w.addPerson(i, r)
 		}
 	}
 	defer func() {
@@ -107,16 +119,41 @@ func play(t *testing.T, p plan, log *slog.Logger) []finding {
 	return nil
 }
 
+func (w *walk) addPerson(number int, r role) {
+	p := &person{role: r, route: route{site: w.site, address: net.IPv4(192, 0, 2, byte(1+number))}, user: w.findOrCreateUser(r), signedIn: !r.signsInLater}
+	p.slot.Store(int32(number))
+	p.persons = append(p.persons, p)
+	w.persons = append(w.persons, p)
+	browser := rand.Text()
+	if r.atSchool {
+		p.address, browser = net.IPv4(192, 0, 2, 200), "the browser of the school"
+	}
+	if w.findOccupant(p) == nil {
+		w.openTab(p, browser)
+		return
+	}
+	w.createTab(p, browser).end("the computer is in use")
+	p.current.excused = true
+}
+
 func (w *walk) openTab(p *person, browser string) {
+	t := w.createTab(p, browser)
+	t.spawn(t.app.run)
+}
+
+func (w *walk) createTab(p *person, browser string) *tab {
 	t := newTab(context.Background(), p)
 	t.browser = browser
+	if p.signedIn {
+		t.login = p.account
+	}
 	t.expectations = expectations{opened: w.burst.number, facts: map[fact]*expectation{}, moved: true, disturbed: p.cuts.Load() > 0}
 	if old := p.current; old != nil {
 		t.mayEnd = old.mayEnd // a kick may still be on its way
 	}
 	t.app = apps[p.kind](t)
 	p.current = t
-	t.spawn(t.app.run)
+	return t
 }
 
 // findTab returns a person's latest tab, or nil if the plan lacks that person.
@@ -165,7 +202,9 @@ func (w *walk) forgetState() {
 		clear(p.current.facts)
 		p.current.moved = true
 		p.current.kicked.Store(false)
+		p.current.locked(func() { clear(p.current.devices[:]) })
 	}
+	w.burst.configured, w.burst.unbanned = true, true
 }
 
 // settle repairs the site, and waits until the judge has no findings. The longest timeout that it must outlast is the

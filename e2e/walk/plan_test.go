@@ -13,6 +13,7 @@ const (
 	withCluster     = "cluster"
 	withKeptChat    = "keep_chat"
 	withWaitingRoom = "waiting_room"
+	withoutRefusals = "no_refusals" // the server must accept each request of the host
 )
 
 // plan is a meeting as text, such as "cluster spreed1 | stall spreed1, say host | kick spreed1". The first part has the
@@ -35,9 +36,14 @@ var plans = rapid.Custom(func(t *rapid.T) plan {
 		}
 	}
 	r := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "theme"), 0))
-	g := generator{cast: head, verbs: weighVerbs(themes[r.IntN(len(themes))]), lead: pickPerson(r, head), salt: r.Uint64()}
+	theme, leads := themes[r.IntN(len(themes))], head
+	if theme == accountTheme {
+		leads = []string{"view2", "max1", "max2", "cleo"}
+		head = append(slices.DeleteFunc(head, func(id string) bool { return slices.Contains(leads, id) }), leads...)
+	}
+	g := generator{cast: head, verbs: weighVerbs(theme), lead: pickPerson(r, leads), salt: r.Uint64()}
 	bursts := rapid.Custom(g.drawBurst)
-	parts := append([]string{strings.Join(head, " ")}, rapid.SliceOfN(bursts, 4, 16).Draw(t, "bursts")...)
+	parts := append([]string{strings.Join(head, " "), "share " + g.lead}, rapid.SliceOfN(bursts, 4, 16).Draw(t, "bursts")...)
 	return plan(strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " | "))
 })
 
@@ -56,7 +62,12 @@ var themes = []string{
 	"send-back admit-all kick join-all stall",
 	"drain crash outage say hand",
 	"poll vote hand give-name lower-hand roam",
+	"stop-microphone stop-camera stop-screen share camera mute clear-chat",
+	accountTheme,
 }
+
+// accountTheme also adds the persons who have accounts.
+const accountTheme = "ban lift-bans force-mute switch-user sign-in join-all poll vote-all"
 
 type generator struct {
 	cast  []string
@@ -84,8 +95,14 @@ func (g generator) drawBurst(t *rapid.T) string {
 			}
 			words = append(words, choices[r.IntN(len(choices))])
 		}
+		if slices.ContainsFunc(actions, func(a action) bool { return a.name == v.name }) && r.IntN(3) == 0 {
+			steps = append(steps, drawFault(r, v, words, focus)...)
+		}
 		steps = append(steps, strings.Join(words, " "))
-		if slices.Contains([]string{"reset", "stall", "roam"}, v.name) && r.IntN(2) == 0 {
+		if v.name == "end" || v.name == "debrief" { // the further bursts need participants
+			return strings.Join(steps, ", ") + " | join-all, wait 3s, admit-all"
+		}
+		if slices.Contains(faults, v.name) && r.IntN(2) == 0 {
 			sender := pickPerson(r, g.cast)
 			steps = append(steps, []string{"say " + sender, "whisper " + sender + " " + words[1]}[r.IntN(2)])
 		}
@@ -94,6 +111,17 @@ func (g generator) drawBurst(t *rapid.T) string {
 		}
 	}
 	return strings.Join(steps, ", ")
+}
+
+// faults are the verbs after which a client reconnects.
+var faults = []string{"reset", "stall", "stall-reset", "roam"}
+
+// drawFault returns steps that disconnect the target of an action, or else another person.
+func drawFault(r *rand.Rand, v verb, words []string, who string) []string {
+	if strings.HasPrefix(v.parameters, "p") {
+		who = words[1]
+	}
+	return []string{faults[r.IntN(len(faults))] + " " + who, "wait 1s"}[:1+r.IntN(2)]
 }
 
 func pickPerson(r *rand.Rand, cast []string) string {

@@ -23,34 +23,57 @@ type roomState struct {
 	members []member
 	groups  []bridge.Group
 	polls   map[string]*bridge.Poll // the running ones, by room
-	history []bridge.Said           // of the main room
+	rooms   map[string]bridge.Snapshot
+	bans    []bridge.BanRecord
+}
 
-	screensLimited bool
+func (r *roomState) main() bridge.Info       { return r.rooms[mainRoom].Room }
+func (r *roomState) ofHost() bridge.Snapshot { return r.rooms[r.find(host).room] }
+
+// settings are a moderator's decisions about the main room, as the meeting view receives them.
+type settings struct {
+	Locked, WaitingRoom, Hands, ScreensLimited bool
+	Chat                                       struct{ Off, Shared bool }
+	NoMicrophones, Timer                       bool
+}
+
+func (r *roomState) settings() settings {
+	i := r.main()
+	s := settings{
+		Locked: i.Locked, WaitingRoom: i.WaitingRoom, Hands: !i.NoHands, ScreensLimited: i.ScreensLimited,
+		NoMicrophones: i.Microphones != nil, Timer: r.rooms[mainRoom].Activities.Timer.IsRunning(),
+	}
+	s.Chat.Off, s.Chat.Shared = i.NoChat, i.ChatShared
+	return s
 }
 
 type member struct {
 	bridge.Participant
-	room    string
-	audible bool
+	room     string
+	devices  [deviceCount]bridge.TrackState
+	screenID bridge.PublicationID
 }
 
-func (m member) presents() bool { return m.Can.Has(bridge.PublishScreen) }
+func (m member) moderates() bool { return m.Role == bridge.Moderator }
+func (m member) presents() bool  { return m.Can.Has(bridge.PublishScreen) }
 
 func (s *site) readRoom() (roomState, error) {
-	r := roomState{polls: map[string]*bridge.Poll{}}
+	r := roomState{polls: map[string]*bridge.Poll{}, rooms: map[string]bridge.Snapshot{}}
 	n := s.findNode(0)
 	if n == nil {
 		return r, errUnreachable
 	}
 	ctx, cancel := context.WithTimeout(s.t.Context(), 100*time.Millisecond)
 	defer cancel()
-	main, err := bridge.ReadRoom(ctx, n.rooms, roomName, "admin")
+	main, err := bridge.ReadRoom(ctx, n.rooms, roomName, bridge.AccessService)
 	if err != nil {
 		return r, err
 	}
 	r.add(mainRoom, main)
 	r.add(waitingRoom, bridge.Snapshot{Participants: main.Knocking})
-	r.history, r.screensLimited = main.Chat, main.Room.ScreensLimited
+	if main.Bans != nil {
+		r.bans = *main.Bans
+	}
 	if main.Room.Breakouts.IsOpen() {
 		r.groups = main.Room.Breakouts.Groups
 	}
@@ -65,12 +88,29 @@ func (s *site) readRoom() (roomState, error) {
 }
 
 func (r *roomState) add(room string, at bridge.Snapshot) {
+	r.rooms[room] = at
 	for _, p := range at.Participants {
-		audible := slices.ContainsFunc(at.Publications, func(x bridge.Publication) bool { return x.Owner == p.ID && x.Audio == bridge.Live })
-		r.members = append(r.members, member{p, room, audible})
+		m := member{Participant: p, room: room}
+		for _, x := range at.Publications {
+			switch {
+			case x.Owner != p.ID:
+			case x.Source == bridge.Screen:
+				m.devices[screen], m.screenID = x.Video, x.ID
+			default:
+				m.addTrack(microphone, x.Audio)
+				m.addTrack(camera, x.Video)
+			}
+		}
+		r.members = append(r.members, m)
 	}
 	if poll := at.Activities.Poll; poll != nil && !poll.Over {
 		r.polls[room] = poll
+	}
+}
+
+func (m *member) addTrack(d device, state bridge.TrackState) {
+	if state != bridge.Absent && m.devices[d] != bridge.Live {
+		m.devices[d] = state
 	}
 }
 
@@ -102,6 +142,8 @@ const (
 	handFact   fact = "hand"
 	roomFact   fact = "room"
 	screenFact fact = "permission to share"
+	roleFact   fact = "moderator role"
+	muteFact   fact = "forced mute"
 )
 
 // Values of facts.
@@ -116,7 +158,10 @@ func (m member) facts() map[fact]string {
 	if !m.Hand.IsZero() {
 		hand = handUp + m.Hand.UTC().Format(" since 04:05.000") // the time is its place in the queue
 	}
-	return map[fact]string{nameFact: m.Name, handFact: hand, roomFact: m.room, screenFact: strconv.FormatBool(m.presents())}
+	return map[fact]string{
+		nameFact: m.Name, handFact: hand, roomFact: m.room, screenFact: strconv.FormatBool(m.presents()),
+		roleFact: strconv.FormatBool(m.moderates()), muteFact: strconv.FormatBool(m.ForcedMutes != 0),
+	}
 }
 
 // expectation is the value of a fact. A request can be lost, so it binds only once the room has had the value.
@@ -126,7 +171,7 @@ type expectation struct {
 	applied time.Time // zero if that was in an earlier burst
 }
 
-// expectations holds the expected state of a tab. Except for kicked, only the walk's goroutine accesses it.
+// expectations holds the expected state of a tab. Except for the atomic fields, only the walk's goroutine accesses it.
 type expectations struct {
 	opened  int // the number of that burst
 	facts   map[fact]*expectation
@@ -134,6 +179,7 @@ type expectations struct {
 	excused bool        // the tab has ended in an earlier burst
 
 	// These describe the current burst.
+	cleared    atomic.Bool // the server has confirmed its request to clear the chat
 	startRoom  string
 	startJoins int
 	mayEnd     bool
@@ -175,6 +221,7 @@ func (w *walk) sample() {
 
 // closeBurst makes the state that the judge has accepted the start of the next burst.
 func (w *walk) closeBurst() {
+	w.closeLines()
 	for _, p := range w.persons {
 		t, m := p.current, w.room.find(p.id)
 		for f, value := range m.facts() {
@@ -182,6 +229,18 @@ func (w *walk) closeBurst() {
 		}
 		t.startRoom, t.mayEnd, t.moved, t.disturbed = m.room, false, false, false
 		t.locked(func() { t.excused, t.startJoins, t.notices = t.ended != "", t.joins, nil })
+		t.locked(func() { t.restartDeviceHistories(m) })
+		t.cleared.Store(false)
+		p.mayBeBanned = p.mayBeBanned && (len(w.room.bans) > 0 || m.NearBan)
+		if w.burst.unbanned {
+			p.banned.Store(nil)
+		}
 	}
-	w.burst = burstState{number: w.burst.number + 1}
+	if len(w.room.polls) == 0 {
+		clear(w.voters)
+	}
+	w.burst = burstState{number: w.burst.number + 1, settings: w.room.settings(), locked: w.room.main().Locked}
+	for _, at := range w.room.rooms {
+		w.burst.chatOff = w.burst.chatOff || at.Room.NoChat
+	}
 }

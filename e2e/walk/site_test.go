@@ -200,7 +200,7 @@ func (s *site) mountDialects(n *node, revocations *gate.Revocations) http.Handle
 		routes = append(routes, dialects.Route{Dialect: d, Prefix: "/" + d.Name() + "/", Env: env})
 	}
 	guests := dialects.GuestPolicy{AnyGroup: true, ByName: func(bridge.Info, bool) bridge.Role { return bridge.NoRole }}
-	router, err := dialects.NewRouter(routes, meeting.New(meeting.Options{Env: env, Policy: guests}))
+	router, err := dialects.NewRouter(routes, meeting.New(meeting.Options{Env: env, Policy: guests, SignIn: findSignIn}))
 	s.must(err)
 	return router
 }

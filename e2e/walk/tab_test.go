@@ -28,10 +28,14 @@ type app interface {
 type (
 	writer    interface{ write(id, text string) error }
 	renamer   interface{ rename(name string) }
-	muter     interface{ mute(on bool) }
 	handOwner interface{ raiseHand(up bool) }
 	voter     interface{ vote(choice int) }
 	visitor   interface{ visit(group string) }
+
+	deviceOwner interface {
+		hasButton(device) bool
+		press(device)
+	}
 )
 
 type object = map[string]any
@@ -59,6 +63,7 @@ type tab struct {
 	*person
 	app     app
 	browser string // its attendance key
+	login   string // the account that is signed in; may be empty
 	ctx     context.Context
 	cancel  context.CancelFunc
 	conns   lines
@@ -66,8 +71,10 @@ type tab struct {
 	expectations
 
 	mu       *sync.Mutex
+	enqueued chan struct{} // closed when the latest function of enqueue has returned
 	name     string
-	muted    bool
+	sends    *[deviceCount]bool // the devices that the client has on
+	devices  [deviceCount]deviceHistory
 	hand     bool
 	online   bool   // the client believes that it is in the meeting
 	moving   bool   // a countdown to another room is running
@@ -84,6 +91,7 @@ type tab struct {
 
 func newTab(ctx context.Context, p *person) *tab {
 	t := &tab{person: p, name: p.id, mu: new(sync.Mutex), people: map[string]entry{}, shown: map[string]int{}, received: map[string]bool{}}
+	t.sends = &[deviceCount]bool{microphone: true, camera: true}
 	t.ctx, t.cancel = context.WithCancel(ctx)
 	return t
 }
@@ -95,6 +103,19 @@ func (t *tab) locked(f func()) {
 }
 
 func (t *tab) spawn(f func()) { go t.locked(f) }
+
+// enqueue calls a blocking function without the lock, after those that were enqueued before.
+func (t *tab) enqueue(f func()) {
+	previous, done := t.enqueued, make(chan struct{})
+	t.enqueued = done
+	go func() {
+		defer close(done)
+		if previous != nil {
+			<-previous
+		}
+		f()
+	}()
+}
 
 // await calls a blocking function without the lock.
 func (t *tab) await(f func() error) error {

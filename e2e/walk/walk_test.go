@@ -15,15 +15,16 @@ import (
 )
 
 const (
-	gateSeeds  = 26
+	gateSeeds  = 20
 	shortSeeds = 4
 )
 
 var (
-	seeds    = flag.Int("walk.seeds", 0, "play the seeds from 1 to this number, instead of the gate's")
-	shrink   = flag.Bool("walk.shrink", false, "shrink the plan of each failed seed")
-	onlyPlan = flag.String("walk.plan", "", "play this plan instead of the seeds")
-	trace    = flag.Bool("walk.trace", false, "print the steps, the frames and the server's log")
+	seeds     = flag.Int("walk.seeds", 0, "play this number of seeds, instead of the gate's")
+	firstSeed = flag.Int("walk.first", 1, "the first seed")
+	shrink    = flag.Bool("walk.shrink", false, "shrink the plan of each failed seed")
+	onlyPlan  = flag.String("walk.plan", "", "play this plan instead of the seeds")
+	trace     = flag.Bool("walk.trace", false, "print the steps, the frames and the server's log")
 )
 
 func TestMain(m *testing.M) {
@@ -36,7 +37,7 @@ func TestWalk(t *testing.T) {
 		checkPlan(t, plan(*onlyPlan))
 		return
 	}
-	for seed := 1; seed <= countSeeds(); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+countSeeds(); seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			found := checkPlan(t, plans.Example(seed))
 			if *shrink && len(found) > 0 {
