@@ -274,7 +274,7 @@ func (m *meeting) onUnpublished(ctx context.Context, e bridge.Unpublished) error
 	if e.Pub.Owner == m.self.ID {
 		m.calls.up.unpublished(e.Pub)
 		if e.Pub.Source == bridge.Screen {
-			m.screens.noteStop()
+			m.screens.noteStop(ctx)
 		}
 		return nil
 	}

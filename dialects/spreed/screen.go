@@ -236,7 +236,7 @@ func (sc *screens) attach(ctx context.Context) {
 			sc.remove(w)
 		}
 	}
-	sc.noteStop()
+	sc.noteStop(ctx)
 	p := sc.own
 	if p == nil || p.via == nil {
 		return
@@ -244,14 +244,6 @@ func (sc *screens) attach(ctx context.Context) {
 	if p.via = sc.meeting.members.Get(p.via.ID); p.via == nil {
 		sc.stopPull(p)
 		sc.startPull(ctx, p)
-	}
-}
-
-// noteStop records the token of a screen that a moderator has stopped, and notifies the user, whose page keeps sharing.
-func (sc *screens) noteStop() {
-	if p := sc.own; p != nil && p.live && sc.meeting.session.TurnedOff().Has(bridge.ScreenShare) {
-		sc.stopped = p.token
-		_ = sc.meeting.sendNotice(bridge.NewNotice("notice.screens.stopped")) // the read loop detects a closed socket
 	}
 }
 
@@ -271,6 +263,7 @@ func (sc *screens) onShareStarted(ctx context.Context, token string) {
 		return
 	}
 	sc.onShareStopped(ctx)
+	sc.confirmNewShare(ctx, token)
 	sc.own = &screenPull{token: token, stream: bridge.NewPublicationID()}
 	sc.startPull(ctx, sc.own)
 }

@@ -58,6 +58,9 @@ func TestDecisionsInOutage(t *testing.T) {
 		t.Run(c.kind, func(t *testing.T) {
 			l := startLesson(t, clients, c)
 			l.interrupt(outages[2], func() {})
+			if c.kind == "spreed" { // the page ends its share with its calls
+				l.pupil.call("startScreen", true)
+			}
 			l.await("untouched devices return", l.receivesAll)
 			for _, o := range outages {
 				l.missDecisions(o)
