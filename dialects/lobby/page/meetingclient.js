@@ -51,6 +51,8 @@ export class Client extends Emitter {
   #read = new Set();
   #breakouts = ""; // the last state that was emitted
   #reconnects = 0;
+  /** @type {Set<string>} the notices that precede the snapshot of a reconnection, which would hide them */
+  #missed = new Set();
   #onpagehide = () => this.#signalling.close();
   #onpageshow = (/** @type {PageTransitionEvent} */ e) => e.persisted && this.leave();
 
@@ -193,7 +195,7 @@ export class Client extends Emitter {
     unpublished: ({ screen }) => this.#stopSending(screen, text(screen ? "moderated.screen" : "moderated.devices")),
     muted: (/** @type {{kind: Kind}} */ { kind }) => {
       this.emit("muted", { kind });
-      this.emit("problem", { text: text(`moderated.off.${kind}`) });
+      this.#explainStop(text(`moderated.off.${kind}`));
     },
   };
 
@@ -217,6 +219,8 @@ export class Client extends Emitter {
     for (const range of cleared) this.emit("chatCleared", range);
     if (cleared.some(({ group }) => group === room.group)) this.emit("resultsCleared", {}); // the later results follow
     this.#loadChat(chat, resumed);
+    if (this.#missed.size) this.emit("problem", { text: [...this.#missed].join(" ") });
+    this.#missed.clear();
     if (this.#shared && !self.can.screen) this.#stopSending(true, text("moderated.screen"));
     this.#camera.sync();
     this.#screen.sync();
@@ -283,7 +287,13 @@ export class Client extends Emitter {
       this.#camera.close();
       for (const kind of kinds) this.emit("muted", { kind });
     }
-    this.emit("problem", { text: reason });
+    this.#explainStop(reason);
+  }
+
+  /** @param {string} reason */
+  #explainStop(reason) {
+    if (this.#state === "reconnecting") this.#missed.add(reason);
+    else this.emit("problem", { text: reason });
   }
 
   #closeMedia() {
