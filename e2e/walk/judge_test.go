@@ -82,7 +82,8 @@ func (v *verdict) mayBeOut(t *tab) bool {
 	mayBeRefused := t.mayBeBanned || v.burst.locked
 	failedToJoin := t.opened == v.burst.number && t.joins == 0 && (lostConnection || v.burst.outage || mayBeRefused)
 	cannotReturn := lostConnection && !t.kind.can(reconnecting) || v.burst.stopped && !t.kind.can(outlastingNode)
-	return t.excused || t.mayEnd || failedToJoin || cannotReturn
+	lockedOut := lostConnection && v.burst.locked && (t.startRoom == waitingRoom || t.sentBack) // only an admission passes a lock
+	return t.excused || t.mayEnd || lockedOut || failedToJoin || cannotReturn
 }
 
 func (v *verdict) checkFacts(t *tab, m member) {

@@ -202,6 +202,7 @@ func (w *walk) forgetState() {
 		clear(p.current.facts)
 		p.current.moved = true
 		p.current.kicked.Store(false)
+		p.roleDecided = p.roleDecided || p.id == chair // OpenTalk reconnects without its password
 		p.current.locked(func() { clear(p.current.devices[:]) })
 	}
 	w.burst.configured, w.burst.unbanned = true, true

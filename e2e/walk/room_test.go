@@ -182,6 +182,7 @@ type expectations struct {
 	cleared    atomic.Bool // the server has confirmed its request to clear the chat
 	startRoom  string
 	startJoins int
+	sentBack   bool
 	mayEnd     bool
 	moved      bool // it may have entered or left a room
 	disturbed  bool // its connection had a fault, or was closed
@@ -230,6 +231,7 @@ func (w *walk) closeBurst() {
 		t.startRoom, t.mayEnd, t.moved, t.disturbed = m.room, false, false, false
 		t.locked(func() { t.excused, t.startJoins, t.notices = t.ended != "", t.joins, nil })
 		t.locked(func() { t.restartDeviceHistories(m) })
+		t.sentBack = false
 		t.cleared.Store(false)
 		p.mayBeBanned = p.mayBeBanned && (len(w.room.bans) > 0 || m.NearBan)
 		if w.burst.unbanned {

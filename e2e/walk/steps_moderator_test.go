@@ -80,6 +80,7 @@ func (s step) sendBack() {
 	}
 	s.burst.configured = true // it turns the waiting room on
 	for _, t := range s.who.listTabs() {
+		t.sentBack = true
 		t.requestMove(waitingRoom)
 	}
 	s.who.mayEnd = s.who.mayEnd || !s.who.kind.can(waitingAgain)
