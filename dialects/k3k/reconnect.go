@@ -19,11 +19,11 @@ func (srv *server) findReturningGuest(r *request, token string) (*resumptionReco
 	if !isToken(token) {
 		return nil, nil
 	}
-	was, err := srv.loadResumption(r.ctx(), token)
+	was, err := srv.loadPresented(r.ctx(), token)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		return nil, err
 	}
-	isGuest := was.Resumption == token && was.User == "" && was.Caller == bridge.NoRole
+	isGuest := err == nil && was.User == "" && was.Caller == bridge.NoRole
 	if !isGuest || !strings.EqualFold(RoomUUID(was.Room), r.PathValue("room")) {
 		return nil, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +19,16 @@ import (
 
 // tombstoneSize keeps tombstones out of the copy of small tickets that each node holds for an outage. In bytes.
 const tombstoneSize = 320
+
+// retryLife is how long a client can repeat a request whose response, with the next token, was lost.
+const retryLife = time.Minute
+
+// A tombstone marks a redeemed token. Those of 0.8.0 are strings.
+type tombstone struct {
+	Next    string    `json:"next"` // the token that has replaced it
+	At      time.Time `json:"at"`
+	Padding string    `json:"padding"`
+}
 
 func tombstoneOf(token string) string { return "k3k-redeemed/" + token }
 
@@ -66,27 +77,55 @@ func (srv *server) loadResumption(ctx context.Context, token string) (*resumptio
 	return r, err
 }
 
+// loadPresented returns the record for the token in a request. For retryLife, a redeemed token stands for its successor,
+// unless that has been used. A ticket is not a resumption token.
+func (srv *server) loadPresented(ctx context.Context, token string) (*resumptionRecord, error) {
+	r, err := srv.loadResumption(ctx, token)
+	isValid := r.Resumption == token
+	if isUnknownToken(err) {
+		if next := srv.findSuccessor(ctx, token); next != "" {
+			r, err = srv.loadResumption(ctx, next)
+			isValid = r.Unopened
+		}
+	}
+	if err == nil && !isValid {
+		return new(resumptionRecord), bridge.Errorf(bridge.NotFound, "the resumption token is not valid")
+	}
+	r.presented = token
+	return r, err
+}
+
+// findSuccessor returns the token that has replaced a token within retryLife, or "".
+func (srv *server) findSuccessor(ctx context.Context, token string) string {
+	var t tombstone
+	data, err := srv.env.Store.Tickets().Get(ctx, bridge.Secret(tombstoneOf(token)))
+	if err != nil || json.Unmarshal(data, &t) != nil || time.Since(t.At) > retryLife {
+		return ""
+	}
+	return t.Next
+}
+
 // findResumption returns the record of a resumption token, or nil if the token is not valid for this user and room
-// (PROTOCOL.md 5.2). A ticket is not a resumption token.
+// (PROTOCOL.md 5.2).
 func (srv *server) findResumption(ctx context.Context, c ticketClaims, token string) (*resumptionRecord, error) {
 	if !isToken(token) {
 		return nil, nil
 	}
-	r, err := srv.loadResumption(ctx, token)
+	r, err := srv.loadPresented(ctx, token)
 	switch {
 	case isUnknownToken(err):
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case r.Resumption != token || r.Room != c.Room || r.User != c.User:
+	case r.Room != c.Room || r.User != c.User:
 		return nil, nil
 	}
 	return r, nil
 }
 
-// redeemResumption consumes the token of was, and returns its latest record. That is nil if was is nil, or if a
+// redeemResumption replaces the token of was with next, and returns its latest record. That is nil if was is nil, or if a
 // concurrent request has consumed the token.
-func (srv *server) redeemResumption(ctx context.Context, was *resumptionRecord) (*resumptionRecord, error) {
+func (srv *server) redeemResumption(ctx context.Context, was *resumptionRecord, next string) (*resumptionRecord, error) {
 	if was == nil {
 		return nil, nil
 	}
@@ -97,9 +136,11 @@ func (srv *server) redeemResumption(ctx context.Context, was *resumptionRecord) 
 	if err != nil {
 		return nil, err
 	}
-	err = srv.storeOrHold(ctx, tombstoneOf(was.Resumption), strings.Repeat(" ", tombstoneSize), restartLife+resumeRenew)
-	if err != nil {
-		srv.env.Log.Warn("could not mark a resumption token as used", "err", err) // the join still ends the old connection
+	mark := tombstone{Next: next, At: time.Now(), Padding: strings.Repeat(" ", tombstoneSize)}
+	for _, token := range slices.Compact([]string{was.Resumption, was.presented}) {
+		if err := srv.storeOrHold(ctx, tombstoneOf(token), mark, restartLife+resumeRenew); err != nil {
+			srv.env.Log.Warn("could not mark a resumption token as used", "err", err) // the join still ends the old connection
+		}
 	}
 	return r, nil
 }

@@ -101,3 +101,18 @@ func TestTokenRedeemedWithoutATombstoneStaysUsed(t *testing.T) {
 		s.contains(codeOf(s.resume(gus.resumption).err), "wrong_room_password")
 	})
 }
+
+func TestTokenOutlastsLostResponses(t *testing.T) {
+	atSite(t, func(s *site) {
+		gus := s.guestWithPassword()
+		gus.drop()
+		for range 2 {
+			must(s.t, s.resume(gus.resumption).err)
+			<-time.After(5 * time.Second)
+		}
+		back := s.admits(s.resume(gus.resumption), `"join_success","id":"`+gus.id)
+		s.contains(codeOf(s.resume(gus.resumption).err), "wrong_room_password")
+		back.drop()
+		s.contains(codeOf(s.resume(gus.resumption).err), "wrong_room_password")
+	})
+}

@@ -62,6 +62,9 @@ type resumptionRecord struct {
 	ticketClaims
 	Live       bool `json:"live,omitempty"`       // stored by 0.1.0 while its connection was open
 	Unfinished bool `json:"unfinished,omitempty"` // its connection is open, or has ended with its node
+
+	Unopened  bool   `json:"unopened,omitempty"` // no connection has used the token, so the client may not have received it
+	presented string // the token in the request; see loadPresented
 }
 
 // newToken returns 64 random letters and digits.
@@ -90,16 +93,19 @@ type startResponse struct {
 // issueTicket creates and stores a ticket. It consumes the resumption token of was, which may be nil; the participant
 // then keeps its ID.
 func (srv *server) issueTicket(ctx context.Context, c ticketClaims, was *resumptionRecord) (startResponse, error) {
-	was, err := srv.redeemResumption(ctx, was)
+	// A client that disconnects now must not lose its token between the writes.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ticketLife)
+	defer cancel()
+	c.ID, c.Resumption, c.Admitted = bridge.NewParticipantID(), newToken(), false
+	was, err := srv.redeemResumption(ctx, was, c.Resumption)
 	if err != nil {
 		return startResponse{}, err
 	}
-	c.ID, c.Resumption, c.Admitted = bridge.NewParticipantID(), newToken(), false
 	if was != nil {
 		c.resume(was)
 		c.Resumed, c.SameGroup = true, c.Group == was.Group
 		// The client now has only the new token, and needs it if its WebSocket fails to open.
-		next := resumptionRecord{ticketClaims: c, Unfinished: was.Unfinished}
+		next := resumptionRecord{ticketClaims: c, Unfinished: was.Unfinished, Unopened: true}
 		if err := srv.storeToken(ctx, c.Resumption, next, time.Now().Add(resumeLife)); err != nil {
 			return startResponse{}, err
 		}
