@@ -410,6 +410,7 @@ type Snapshot struct {
 	TurnedOff Devices // see Stay.TurnedOff; dialects use Session.TurnedOff
 	// The messages from before these times were cleared in the main room, and in Group. No event updates them.
 	ChatCleared, GroupChatCleared Stamp
+	GroupsCleared                 []GroupClearing // the same for all groups, by the main room's clock; shared
 }
 
 // Doc is a shared document of a room. The room stores it and orders its versions; only

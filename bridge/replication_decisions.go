@@ -43,6 +43,8 @@ type Decisions struct {
 	Replaced Stamp `json:"replaced,omitempty"`
 	// ChatSpares qualifies Settings.NoChat; see Info.ChatSparesModerators.
 	ChatSpares Decision[bool] `json:"chat_spares,omitzero"`
+
+	GroupsCleared []GroupClearing `json:"groups_cleared,omitempty"` // one for each group, latest first
 }
 
 // A Removal ends a membership in all copies of a room.

@@ -254,6 +254,7 @@ func (r *room) snapshot(m *member) Snapshot {
 	s.CaptionsInChat = m.attendance.CaptionsInChat
 	s.TurnedOff = cmp.Or(r.members.byID[m.parent], m).attendance.Stay.TurnedOff
 	s.ChatCleared = r.decided.Cleared
+	s.GroupsCleared = r.decided.GroupsCleared
 	if m.waiting {
 		s.Room.Speaker, s.Room.Breakouts = ParticipantID{}, nil
 		s.SentBack = m.attendance.isSentBack()

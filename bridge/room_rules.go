@@ -26,6 +26,7 @@ func mergeRules(local rules, other Checkpoint) (merged rules, removes bool) {
 	d.Latest.advance(other.Decided.Latest)
 	d.Ended.advance(other.Decided.Ended)
 	d.Cleared.advance(other.Decided.Cleared)
+	d.addClearings(other.Decided.GroupsCleared...)
 	d.Unbanned.advance(other.Decided.Unbanned)
 	if !d.Ended.covers(other.Joined) {
 		d.Locked.advance(other.Decided.Locked)

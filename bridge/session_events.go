@@ -237,6 +237,7 @@ func (st *sessionState) groupView(g *groupMembership, at, main Snapshot) Snapsho
 	at.Return = mergeReturns(at, main.Return)
 	at.TurnedOff |= main.TurnedOff
 	at.ChatCleared, at.GroupChatCleared = main.ChatCleared, at.ChatCleared
+	at.GroupsCleared = main.GroupsCleared
 	at.Elsewhere = slices.DeleteFunc(slices.Concat(main.Participants, main.Elsewhere), func(p Participant) bool { return p.In == g.ID })
 	return at
 }

@@ -44,11 +44,7 @@ func (l sessionLink) routeCommand(ctx context.Context, c Command) error {
 	}
 	home, group := l.h.links()
 	if group != nil && !concernsMeeting(c) {
-		err := group.Do(ctx, c)
-		if answer := consentInMainRoom(c); answer != nil && err == nil {
-			return home.Do(ctx, answer)
-		}
-		return err
+		return runInGroup(ctx, c, home, group)
 	}
 	err := home.Do(ctx, c)
 	mute, ok := c.(Mute)
@@ -58,6 +54,20 @@ func (l sessionLink) routeCommand(ctx context.Context, c Command) error {
 		_ = group.Do(ctx, c) // fails if a target is in another room
 	}
 	return err
+}
+
+// runInGroup runs a command in a breakout group, and passes the effects that outlast the group to the main room.
+func runInGroup(ctx context.Context, c Command, home, group Link) error {
+	if err := group.Do(ctx, c); err != nil {
+		return err
+	}
+	if answer := consentInMainRoom(c); answer != nil {
+		return home.Do(ctx, answer)
+	}
+	if _, clears := c.(ClearChat); clears {
+		_ = home.Do(ctx, ReportClearing{}) // an owner of 0.8.0 refuses it
+	}
+	return nil
 }
 
 // concernsMeeting reports whether a command that is sent from a breakout group goes to the main room.

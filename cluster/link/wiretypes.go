@@ -121,6 +121,7 @@ func meetingCommands() map[string]any {
 		"SendCaption":     bridge.SendCaption{},
 		"ReportCamera":    bridge.ReportCamera{},
 		"ReportDevices":   bridge.ReportDevices{},
+		"ReportClearing":  bridge.ReportClearing{},
 		"ReportCaptions":  bridge.ReportCaptions{},
 		"RequestCaptions": bridge.RequestCaptions{},
 		"StopAgents":      bridge.StopAgents{},

@@ -43,7 +43,8 @@ func TestEveryCommandHasALifetime(t *testing.T) {
 		// These concern only their sender.
 		"EndAdmission Enter Publish RaiseHand Rename Seen Send SetAttrs SetConsent SetTrack Subscribe Touch Typing Unsubscribe Want",
 		// Sessions send these.
-		"ConfirmChat HoldChat ReportCamera ReportCaptions ReportCodec ReportCongestion ReportDevices ReportGroup ReportMoveFailure ReportQuality ReportTalking ReportTraffic ReportUnplayable SyncGroup",
+		"ConfirmChat HoldChat ReportCamera ReportCaptions ReportClearing ReportCodec ReportCongestion ReportDevices " +
+			"ReportGroup ReportMoveFailure ReportQuality ReportTalking ReportTraffic ReportUnplayable SyncGroup",
 		// These act once, and leave no rule.
 		"LowerHands MessageBreakouts MessageWaiting MoveTo SendCaption StopCamera Transfer Unpublish",
 		// A recording lasts as long as its recorder's session, and closing is a column.

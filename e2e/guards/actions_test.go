@@ -267,6 +267,7 @@ var byServer = map[string]string{
 	"AssignGroup":       "only the admin API and the lobby send it; see TestModeratorsOnly",
 	"ConfirmChat":       "the session sends it when the client has responded to a ping",
 	"HoldChat":          "the session sends it before it changes its breakout room",
+	"ReportClearing":    "the session sends it after ClearChat in a breakout group",
 	"ReportDevices":     "the session sends it for the devices that a moderator has turned off",
 	"ReportCamera":      "the session sends it after StopCamera, and for the chat command /camera",
 	"ReportCaptions":    "the session sends it for the chat command /captions",

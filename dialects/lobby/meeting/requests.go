@@ -125,12 +125,36 @@ func breakoutsCommand(q request) bridge.Command {
 
 // mute turns a participant's microphone off. The participant may turn it on again.
 func (ms *membership) mute(ctx context.Context, q request) error {
-	if m := ms.members.Get(q.Target); m != nil {
+	m := ms.members.Get(q.Target)
+	if m != nil {
 		if err := moderate.MuteOnce(ctx, ms.session, bridge.Participant{ID: q.Target, Dialect: m.dialect, Shows: m.shows}); err != nil {
 			return err
 		}
 	}
-	return ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{q.Target}, Track: bridge.Audio, Enforce: true})
+	err := ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{q.Target}, Track: bridge.Audio, Enforce: true})
+	if err != nil || m != nil {
+		return err
+	}
+	return ms.muteElsewhere(ctx, q.Target)
+}
+
+// muteElsewhere mutes a microphone in the room of the meeting that has its stream. It acts as the server, so the main room
+// must have accepted the moderator's Mute.
+func (ms *membership) muteElsewhere(ctx context.Context, id bridge.ParticipantID) error {
+	host, room := ms.handler.conn.Env.Host, ms.session.MainRoom()
+	at, err := bridge.ReadRoom(ctx, host, room, bridge.AccessService)
+	if err != nil {
+		return err
+	}
+	all := slices.Concat(at.Participants, at.Elsewhere)
+	i := slices.IndexFunc(all, func(p bridge.Participant) bool { return p.ID == id })
+	if i < 0 {
+		return nil // it is waiting or has left, so it has no stream
+	}
+	if group, ok := at.Room.Breakouts.Find(all[i].In); ok {
+		room = group.Room
+	}
+	return bridge.AsService(ctx, host, room, Name, func(s *bridge.Session) error { return moderate.MuteOnce(ctx, s, all[i]) })
 }
 
 // allowSpeaking makes a listener a speaker, exempts it from disabled microphones, and lifts a forced mute.

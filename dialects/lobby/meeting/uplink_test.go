@@ -52,3 +52,44 @@ func TestConfirmingOneMuteKeepsTheOther(t *testing.T) {
 		}
 	})
 }
+
+func TestMuteInAnotherRoom(t *testing.T) {
+	for name, hostInGroup := range map[string]bool{"in a group": false, "from a group": true} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(_ *testing.T, w world) {
+				host, guest, listener := w.join(), w.join(), w.join()
+				members := []bridge.ParticipantID{guest.Self.ID, listener.Self.ID}
+				if hostInGroup {
+					members = []bridge.ParticipantID{host.Self.ID}
+				}
+				host.expect("", "openBreakouts", fields{"groups": []groupPlan{{"Red", members}}})
+				guest.publish(false)
+				w.join().expect("forbidden", "mute", host.asTarget())
+				listener.receives("stream", `"audio":1`)
+				host.expect("", "mute", guest.asTarget())
+				listener.receives("stream", `"audio":2`)
+				guest.expect("", "tracks", fields{"audio": bridge.Live, "video": bridge.Live})
+				listener.receives("stream", `"audio":1`)
+			})
+		})
+	}
+}
+
+func TestPageReturnsFromAClearedGroupToAnotherRoom(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host, guest := w.join(), w.join()
+		host.openGroupWith(guest)
+		host.expect("", "clearChat", nil)
+		host.expect("", "clearChat", nil)
+		host.expect("", "closeBreakouts", nil)
+		if guest = guest.reconnect(); len(guest.Cleared) != 1 || guest.Cleared[0].Group.IsZero() {
+			t.Errorf("cleared = %v, want the closed group", guest.Cleared)
+		}
+	})
+}
+
+func TestInferredMuteIsMarked(t *testing.T) {
+	if !memberOf(bridge.Participant{Shows: bridge.NoUnmuteSignal}).MuteInferred || memberOf(bridge.Participant{Shows: shows}).MuteInferred {
+		t.Error("muteInferred does not follow NoUnmuteSignal")
+	}
+}

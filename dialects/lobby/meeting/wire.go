@@ -124,6 +124,11 @@ func listCleared(at bridge.Snapshot) (all []clearedDoc) {
 	if at.GroupChatCleared != 0 {
 		all = append(all, clearedDoc{Group: at.Group.ID, Before: time.Unix(0, int64(at.GroupChatCleared))})
 	}
+	for _, c := range at.GroupsCleared {
+		if c.Group != at.Group.ID || at.GroupChatCleared == 0 { // a group's room stops while it is empty
+			all = append(all, clearedDoc{Group: c.Group, Before: time.Unix(0, int64(c.At))})
+		}
+	}
 	return all
 }
 
@@ -147,8 +152,9 @@ type memberDoc struct {
 	Remote     bool `json:"remote,omitempty"` // on a federated server
 
 	NoPrivateChat bool `json:"noPrivateChat,omitempty"`
-	NoNotices     bool `json:"noNotices,omitempty"` // in the waiting room
-	NoScreen      bool `json:"noScreen,omitempty"`  // may not share a screen
+	NoNotices     bool `json:"noNotices,omitempty"`    // in the waiting room
+	NoScreen      bool `json:"noScreen,omitempty"`     // may not share a screen
+	MuteInferred  bool `json:"muteInferred,omitempty"` // its microphone also appears muted during an outage
 
 	Standing standingDoc `json:"standing,omitzero"`
 }
@@ -160,6 +166,7 @@ func memberOf(p bridge.Participant) memberDoc {
 		NoControls: p.Kind != bridge.Person && p.Kind != bridge.Guest || p.Dialect == "whip", Guest: isGuest(p),
 		Owner: p.Owner, Capped: p.RoleCapped || p.Kind == bridge.Phone, Remote: p.IsRemote(),
 		NoPrivateChat: !p.Shows.Has(bridge.ShowsPrivateChat), NoScreen: !p.Can.Has(bridge.PublishScreen),
+		MuteInferred: p.Shows.Has(bridge.NoUnmuteSignal),
 	}
 }
 

@@ -24,7 +24,7 @@ export class Moderation {
     byId("limit-screens").onclick = () => run((c) => c.limitScreens(!isPressed("limit-screens")));
     byId("show-bans").onclick = () => showBans(session);
     byId("end-meeting").onclick = async () => await confirmAction(text("moderate.endTitle"), text("moderate.endText"), text("moderate.end")) && run((c) => c.end());
-    byId("mute-all").onclick = () => run((c) => c.muteOthers([...people.values()].filter((p) => !p.self && !p.screen && !p.muted).map((p) => p.id)));
+    byId("mute-all").onclick = () => run((c) => c.muteOthers([...people.values()].filter((p) => !p.self && !p.screen && mayBeLive(c, p)).map((p) => p.id)));
   }
 
   /** Shows only the controls that the dialect and the user's role offer. */
@@ -52,6 +52,13 @@ export class Moderation {
     byId("locked").hidden = !locked;
   }
 }
+
+/**
+ * Reports whether a microphone may be on. That of a client without a mute message also appears muted during an outage.
+ * @param {import("./types.js").Client} client
+ * @param {{id: string, muted?: boolean}} person
+ */
+function mayBeLive(client, person) { return !person.muted || !!client.findMember?.(person.id)?.muteInferred; }
 
 /**
  * Locks or unlocks the room. A dialect without a lock sets or removes a PIN.
