@@ -57,9 +57,9 @@ func (e *exporter) findLayer(room *lksdk.Room, ssrc uint32) *publishedLayer {
 
 // install hands the RTP and the feedback of a new publishing peer connection to the engine. e may be nil.
 func (e *exporter) install(room *lksdk.Room, pc *webrtc.PeerConnection, settings *webrtc.SettingEngine) {
-	chain := sdkhook.Field[interceptor.Interceptor](pc, "api", "interceptor")
-	codecs := sdkhook.Field[webrtc.MediaEngine](pc, "api", "mediaEngine")
-	if e == nil || chain == nil || codecs == nil { // TestTracks fails with a Pion that lacks these fields
+	chain := sdkhook.Interceptor.Of(pc)
+	codecs := sdkhook.MediaEngine.Of(pc)
+	if e == nil || chain == nil || codecs == nil {
 		return
 	}
 	codecs.RegisterFeedback(webrtc.RTCPFeedback{Type: webrtc.TypeRTCPFBNACK}, webrtc.RTPCodecTypeAudio)

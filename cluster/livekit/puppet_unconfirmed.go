@@ -26,7 +26,7 @@ type sendChannel interface {
 
 // reliableChannel returns the data channel on which a connection currently sends.
 func reliableChannel(conn *lksdk.Room) *webrtc.DataChannel {
-	return sdkhook.Field[lksdk.RTCEngine](conn, "engine").GetDataChannel(livekit.DataPacket_RELIABLE)
+	return sdkhook.Engine.Of(conn).GetDataChannel(livekit.DataPacket_RELIABLE)
 }
 
 // unconfirmedChat holds a puppet's chat messages until SCTP has acknowledged them. An outage is detected only after 10 s, and

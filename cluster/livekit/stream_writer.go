@@ -37,7 +37,7 @@ func newStreamWriter(track *lksdk.LocalTrack, info *interceptor.StreamInfo, srtp
 	if strings.EqualFold(info.MimeType, webrtc.MimeTypeVP9) {
 		w.vp9 = &vp9Joiner{}
 	}
-	if t := sdkhook.Field[webrtc.RTPTransceiver](track, "transceiver"); t != nil { // set only for simulcast
+	if t := sdkhook.Transceiver.Of(track); t != nil { // set only for simulcast
 		w.mid = []byte(t.Mid())
 	}
 	return w

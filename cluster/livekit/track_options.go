@@ -28,7 +28,7 @@ func (s sourceRestorer) SignalAddTrack(q *livekit.AddTrackRequest) proto.Message
 
 // installSourceRestorer must run during the join, after the SDK has created its encoder and before other goroutines use it.
 func installSourceRestorer(room *lksdk.Room) {
-	if s := sdkhook.Field[signalling.Signalling](room, "engine", "signalling"); s != nil {
+	if s := sdkhook.Signalling.Of(room); s != nil {
 		*s = sourceRestorer{*s}
 	}
 }

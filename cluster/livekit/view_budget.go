@@ -80,7 +80,7 @@ func (v *view) requestChoice(room *lksdk.Room, s *subscription, c inbound.Choice
 	if c.BaseOnly {
 		settings.Fps = baseFrameRate
 	}
-	engine := sdkhook.Field[lksdk.RTCEngine](room, "engine")
+	engine := sdkhook.Engine.Of(room)
 	if engine == nil {
 		return
 	}

@@ -29,7 +29,7 @@ func (v *view) interceptors() lksdk.ConnectOption {
 
 // acceptSendTime negotiates abs-send-time, from which media/inbound measures the link's queue.
 func acceptSendTime(pc *webrtc.PeerConnection) {
-	if engine := sdkhook.Field[webrtc.MediaEngine](pc, "api", "mediaEngine"); engine != nil {
+	if engine := sdkhook.MediaEngine.Of(pc); engine != nil {
 		// This fails only for an invalid direction.
 		_ = engine.RegisterHeaderExtension(webrtc.RTPHeaderExtensionCapability{URI: sdp.ABSSendTimeURI}, webrtc.RTPCodecTypeVideo)
 	}

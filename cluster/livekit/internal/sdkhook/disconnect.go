@@ -27,13 +27,12 @@ func Disconnect(room *lksdk.Room) {
 
 // unblockReaders returns when the transport's sessions are closed. Pion closes the one for RTP first.
 func unblockReaders(t *webrtc.DTLSTransport) {
-	discardStreams[*srtp.ReadStreamSRTP](t, "srtpSession")
-	discardStreams[*srtp.ReadStreamSRTCP](t, "srtcpSession")
+	discardStreams[*srtp.ReadStreamSRTP](srtpSession.Of(t))
+	discardStreams[*srtp.ReadStreamSRTCP](srtcpSession.Of(t))
 }
 
-func discardStreams[Stream any](t *webrtc.DTLSTransport, field string) {
-	value := Field[atomic.Value](t, field)
-	if value == nil { // another version of Pion; TestCloseWithBlockedReaders fails
+func discardStreams[Stream any](value *atomic.Value) {
+	if value == nil {
 		return
 	}
 	session, open := value.Load().(interface {

@@ -3,7 +3,6 @@ package sdkhook
 import (
 	"errors"
 	"net"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -37,8 +36,8 @@ func TestCloseWithBlockedReaders(t *testing.T) {
 		control, controlErr := srtp.NewSessionSRTCP(receive(sender.EncryptRTCP(nil, pli, nil)), config)
 		must(mediaErr, controlErr)
 		transport := new(webrtc.DTLSTransport)
-		Field[atomic.Value](transport, "srtpSession").Store(media)
-		Field[atomic.Value](transport, "srtcpSession").Store(control)
+		srtpSession.Of(transport).Store(media)
+		srtcpSession.Of(transport).Store(control)
 		synctest.Wait()
 
 		stopped := make(chan error, 1)

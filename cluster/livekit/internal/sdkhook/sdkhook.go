@@ -3,7 +3,6 @@ package sdkhook
 
 import (
 	"net"
-	"reflect"
 	"slices"
 
 	"github.com/livekit/protocol/livekit"
@@ -32,13 +31,13 @@ func (h *Hook) WithValues(keysAndValues ...any) logger.Logger {
 }
 
 func (h *Hook) configurePeer(target livekit.SignalTarget) {
-	field := "subscriber"
+	field := subscriber
 	if target == livekit.SignalTarget_PUBLISHER {
-		field = "publisher"
+		field = publisher
 	}
-	pc := Field[webrtc.PeerConnection](h.Room, "engine", field, "pc")
-	settings := Field[webrtc.SettingEngine](pc, "api", "settingEngine")
-	if settings == nil { // another version of the SDK or of Pion; TestTransportTuning fails
+	pc := field.Of(h.Room)
+	settings := settingEngine.Of(pc)
+	if settings == nil {
 		return
 	}
 	if all, err := net.Interfaces(); err == nil && !slices.ContainsFunc(all, hasIPv4Candidate) {
@@ -59,22 +58,4 @@ func hasIPv4Candidate(i net.Interface) bool {
 		prefix, ok := a.(*net.IPNet)
 		return ok && prefix.IP.To4() != nil
 	})
-}
-
-// Field follows a path of unexported pointer fields. It returns nil if the path does not lead to a T or a *T.
-func Field[T any](from any, path ...string) *T {
-	v := reflect.ValueOf(from)
-	for _, name := range path {
-		if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
-			return nil
-		}
-		v = v.Elem().FieldByName(name)
-	}
-	if v.CanAddr() && v.Type() == reflect.TypeFor[T]() {
-		v = v.Addr()
-	}
-	if !v.IsValid() || v.Type() != reflect.TypeFor[*T]() {
-		return nil
-	}
-	return (*T)(v.UnsafePointer())
 }
