@@ -24,6 +24,7 @@ type lineMeeting struct {
 	lineRow
 	t                         *testing.T
 	host                      *cloudHost
+	origin                    string // of the first node
 	router                    *namespace
 	sender, bystander, viewer *linePage
 	joined                    []*linePage
@@ -56,29 +57,42 @@ func startLineMeeting(t *testing.T, row lineRow, server lineServer, devices play
 	if row.secondNode {
 		last = m.startNode(1, server)
 	}
-	addPage := func(name, origin string, l *laptop) *linePage {
-		g := &guest{T: t, Tab: l.chromium.tab(t, name), name: name, dialect: row.client}
-		check(t, g.Preload(playback.Probe), g.Preload(transparentPage))
-		p := &linePage{guest: g, laptop: l}
-		m.load(p, origin)
-		return p
-	}
+	m.origin = first
 	m.callAdmin("room", "create", lineRoom, "--keep")
-	m.sender = addPage("Sender", first, in.addLaptop(t, reachable, devices.Noisy...))
+	m.sender = m.addPage("Sender", row.client, first, in.addLaptop(t, reachable, devices.Noisy...))
 	if !row.pair {
-		m.bystander = addPage("Bystander", first, in.addLaptop(t, reachable, devices.Noisy...))
+		m.bystander = m.addPage("Bystander", row.client, first, in.addLaptop(t, reachable, devices.Noisy...))
 	}
 	camera := devices.Plain
 	if row.up > 0 || row.loss > 0 {
 		camera = devices.Noisy
 	}
 	reachable.emulated = row.wan != nil
-	m.viewer = addPage("Viewer", last, in.addLaptop(t, reachable, camera...))
+	client := row.client
+	if row.wan == departure {
+		client = "ahoy"
+	}
+	m.viewer = m.addPage("Viewer", client, last, in.addLaptop(t, reachable, camera...))
 	m.line = in.line
 	if row.wan != nil && row.wan.sibling {
-		m.sibling = addPage("Sibling", last, m.viewer.laptop)
+		m.sibling = m.addPage("Sibling", row.client, last, m.viewer.laptop)
 	}
 	return m
+}
+
+func (m *lineMeeting) addPage(name, client, origin string, l *laptop) *linePage {
+	p := &linePage{guest: &guest{T: m.t, name: name, dialect: client}, laptop: l}
+	if m.firefox && name == "Viewer" { // it opens no devices, so the probe may start after the page
+		p.Tab = l.firefox.tab(m.t, name)
+		m.load(p, origin)
+		p.run("(() => {" + playback.Probe + "})()")
+		p.run("document.documentElement.style.opacity = 0")
+		return p
+	}
+	p.Tab = l.chromium.tab(m.t, name)
+	check(m.t, p.Preload(playback.Probe), p.Preload(transparentPage))
+	m.load(p, origin)
+	return p
 }
 
 // transparentPage saves the CPU time for drawing, and keeps the layout from which the meeting view selects layers.
@@ -125,8 +139,8 @@ func (m *lineMeeting) usesSpreedPage() bool {
 
 // load opens a page without joining the room.
 func (m *lineMeeting) load(p *linePage, origin string) {
-	q := url.Values{"room": {lineRoom}, "name": {p.name}, "dialect": {m.client}}
-	if m.client == "lobby" {
+	q := url.Values{"room": {lineRoom}, "name": {p.name}, "dialect": {p.dialect}}
+	if p.dialect == "lobby" {
 		q.Del("dialect")
 		q.Set("view", "meeting")
 	}
@@ -136,6 +150,9 @@ func (m *lineMeeting) load(p *linePage, origin string) {
 	}
 	if m.wan != nil && m.wan.slides {
 		q.Set("video", "0")
+	}
+	if strings.HasPrefix(p.name, "Camera") {
+		q.Del("video")
 	}
 	path, loaded := "/?"+q.Encode(), `document.querySelector("[name=dialect]:checked")`
 	if m.usesSpreedPage() {
@@ -192,8 +209,12 @@ func (m *lineMeeting) removeSlowLine() {
 // observe takes a snapshot of each page every second.
 func (m *lineMeeting) observe(d time.Duration) {
 	tick := time.Tick(time.Second)
+	deadline := time.Now().Add(d + 10*time.Second)
 	for range d / time.Second {
 		<-tick
+		if m.wan != nil && time.Now().After(deadline) { // these rows compare snapshots with wall time
+			m.t.Fatal("the host is too busy for a snapshot every second")
+		}
 		m.seconds++
 		for _, p := range m.joined {
 			now := eval[playback.Snapshot](p.guest, playback.ReadStats)
@@ -217,6 +238,9 @@ func (m *lineMeeting) evaluate(p *linePage, period time.Duration) playback.Resul
 	video := audio
 	if m.screen {
 		video++
+	}
+	if m.wan == scrolling {
+		video += scrollCameras
 	}
 	return p.snapshots[last].Measure(p.snapshots[last-int(period/time.Second)], audio, video)
 }

@@ -37,6 +37,7 @@ type lineRow struct {
 	recorded     bool
 	screen       bool // the sender also shares a screen
 	secondNode   bool // the viewer is on another node
+	firefox      bool // is the viewer's browser
 	wan          *wanRow
 }
 
@@ -60,6 +61,11 @@ var lineRows = []lineRow{
 	{name: "lobby-slides-800", client: "lobby", down: 800, wan: allSlides},
 	{name: "lobby-slides-400", client: "lobby", down: 400, wan: someSlides},
 	{name: "ahoy-siblings", client: "ahoy", down: 1000, wan: twoViewers},
+	{name: "lobby-scroll", client: "lobby", down: 3000, wan: scrolling},
+	{name: "lobby-scroll-firefox", client: "lobby", down: 3000, wan: scrolling, firefox: true},
+	{name: "ahoy-pages", client: "ahoy", down: 6000, wan: webPages},
+	{name: "ahoy-pages-firefox", client: "ahoy", down: 6000, wan: webPages, firefox: true},
+	{name: "spreed-departure", client: "spreed", pair: true, wan: departure},
 }
 
 // lineServer is a program under test. With the name directCalls it relays only signalling, as Spreed's own server does.
@@ -113,15 +119,20 @@ type rowResult interface {
 }
 
 func (m *lineMeeting) measureRow() (columns string, result rowResult) {
-	if m.wan != nil {
-		return wanColumns, m.measureWAN()
+	switch m.wan {
+	case nil:
+		return lineColumns, m.measure()
+	case scrolling:
+		return scrollColumns, m.measureScrolling()
+	case departure:
+		return departureColumns, m.measureDeparture()
 	}
-	return lineColumns, m.measure()
+	return wanColumns, m.measureWAN()
 }
 
 func (r lineRow) listServers(t *testing.T) []lineServer {
 	servers := []lineServer{{thisBuild, buildProgram(t)}}
-	if r.client == "spreed" && !r.recorded && !r.secondNode {
+	if r.client == "spreed" && !r.recorded && !r.secondNode && r.wan != departure {
 		servers = append(servers, lineServer{directCalls, buildProgram(t)})
 	}
 	for program := range strings.FieldsSeq(*netBinaries) {

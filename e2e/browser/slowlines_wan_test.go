@@ -24,6 +24,7 @@ type wanRow struct {
 	roundTrip time.Duration
 	glide     time.Duration // of the downlink's delay
 	downloads int
+	pages     bool // web pages load on the line
 	slides    bool // they replace the sender's camera
 	sibling   bool // a second viewer shares the line
 
@@ -37,6 +38,9 @@ var (
 	allSlides    = &wanRow{roundTrip: 40 * time.Millisecond, slides: true, minKept: 80, everySlide: true}
 	someSlides   = &wanRow{roundTrip: 40 * time.Millisecond, slides: true, minKept: 80}
 	twoViewers   = &wanRow{roundTrip: 40 * time.Millisecond, sibling: true}
+	webPages     = &wanRow{roundTrip: 40 * time.Millisecond, pages: true, minKept: 80}
+	scrolling    = &wanRow{roundTrip: 40 * time.Millisecond, slides: true}
+	departure    = &wanRow{}
 )
 
 // isNarrow reports whether the call itself exceeds the line. Other lines are wide, and disturbed for a time.
@@ -94,7 +98,7 @@ func (r wanResult) checkLimits(t *testing.T, row lineRow) {
 	atLeast("percent of the bystander's bitrate", r.kept, w.minKept)
 	if w.isNarrow() { // otherwise the line itself delays and drops audio
 		atMost("percent of concealed audio", r.viewer.Concealed, 2)
-	} else {
+	} else if !w.pages {
 		atMost("seconds of standstill", r.standstill.Seconds(), 1)
 		atMost("seconds until the quality is restored", r.restored.Seconds(), 5)
 	}
@@ -147,13 +151,18 @@ func (m *lineMeeting) measureDisturbedLine() wanResult {
 	for range m.wan.downloads {
 		downloads = append(downloads, m.startDownload())
 	}
+	if m.wan.pages {
+		m.scheduleWebPages()
+	}
 	r := m.measurePeriod(m.evaluate(m.bystander, wanBaselineTime))
 	for _, d := range downloads {
 		d.stop()
 		r.downloads += 100 * d.kbps / float64(m.down)
 	}
 	m.shapeLine(0)
-	r.restored = m.waitForQuality(m.viewer, before)
+	if !m.wan.pages { // the period includes the recovery from each page
+		r.restored = m.waitForQuality(m.viewer, before)
+	}
 	return r
 }
 
@@ -201,7 +210,8 @@ func (m *lineMeeting) shapeLine(glide time.Duration) {
 // observeLine collects the last second's frames behind the line, and traces the line.
 func (m *lineMeeting) observeLine() {
 	for _, p := range m.joined {
-		if p.laptop != m.viewer.laptop {
+		isReference := m.wan == scrolling && p == m.bystander
+		if p.laptop != m.viewer.laptop && !isReference {
 			continue
 		}
 		known := len(p.frames.NewSlides())
@@ -222,10 +232,10 @@ type download struct {
 	kbps float64 // set by stop
 }
 
-func (m *lineMeeting) startDownload() *download {
+// connectAcrossLine returns the ends of a TCP connection from the server's host to the viewer's.
+func (m *lineMeeting) connectAcrossLine() (sender, receiver net.Conn) {
 	var (
 		listener net.Listener
-		sender   net.Conn
 		err      error
 	)
 	m.viewer.laptop.do(func() { listener, err = net.Listen("tcp", fmt.Sprintf("10.0.%d.2:0", m.viewer.laptop.link)) })
@@ -234,9 +244,13 @@ func (m *lineMeeting) startDownload() *download {
 	dialer := net.Dialer{Control: selectCubic}
 	m.host.do(func() { sender, err = dialer.DialContext(timeoutContext(m.t), "tcp", listener.Addr().String()) })
 	check(m.t, err)
-	receiver, err := listener.Accept()
+	receiver, err = listener.Accept()
 	check(m.t, err, sender.(*net.TCPConn).SetLinger(0)) // closing discards the unsent data
+	return sender, receiver
+}
 
+func (m *lineMeeting) startDownload() *download {
+	sender, receiver := m.connectAcrossLine()
 	d := &download{}
 	var ends sync.WaitGroup
 	ends.Go(func() { io.CopyN(sender, rand.Reader, 1<<30) })
@@ -252,6 +266,25 @@ func (m *lineMeeting) startDownload() *download {
 	}
 	m.t.Cleanup(d.stop)
 	return d
+}
+
+// scheduleWebPages loads two pages during wanMeasureTime. A page has 30 connections of 30 to 50 kB, which start together.
+func (m *lineMeeting) scheduleWebPages() {
+	const connections = 30
+	var senders []net.Conn
+	for range 2 * connections {
+		sender, receiver := m.connectAcrossLine()
+		m.t.Cleanup(func() {
+			sender.Close()
+			receiver.Close()
+		})
+		go io.Copy(io.Discard, receiver)
+		senders = append(senders, sender)
+	}
+	for i, sender := range senders {
+		start := time.Second + time.Duration(i/connections)*wanMeasureTime/2
+		time.AfterFunc(start, func() { sender.Write(make([]byte, 30_000+i%3*10_000)) })
+	}
 }
 
 // selectCubic overrides the host's default, because BBR does not fill a queue.

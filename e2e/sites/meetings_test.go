@@ -28,7 +28,7 @@ type meetings struct {
 	local, far audience
 }
 
-func startMeetings(t *testing.T, r row, postgres *pgtest.Server) *meetings {
+func startSites(t *testing.T, r row, postgres *pgtest.Server) *meetings {
 	m := &meetings{t: t, dir: t.TempDir()}
 	if *traceDir != "" {
 		m.dir = filepath.Join(*traceDir, strings.ReplaceAll(r.String(), "/", "-"))
@@ -39,6 +39,8 @@ func startMeetings(t *testing.T, r row, postgres *pgtest.Server) *meetings {
 	m.east = &site{host: east, t: t, files: filepath.Join(m.dir, "east")}
 	m.west = &site{host: west, t: t, files: filepath.Join(m.dir, "west")}
 	switch r.servers {
+	case "viewer":
+		m.east.startDragoman(*eastBinary, "")
 	case "cluster":
 		startCluster(t, m.east, m.west, postgres)
 	case "dragoman":
@@ -49,31 +51,36 @@ func startMeetings(t *testing.T, r row, postgres *pgtest.Server) *meetings {
 		m.east.startFederatedWith(m.west)
 	}
 	line.Set(wideLink)
-	m.startClients(r)
 	return m
 }
 
-func (m *meetings) startClients(r row) {
-	local, far := m.east, m.west
+// selectDirection returns the site of the publishers, and the other one.
+func (m *meetings) selectDirection(r row) (local, far *site) {
+	local, far = m.east, m.west
 	m.media = m.line.Down
 	if r.direction == "in" {
 		local, far = far, local
 		m.media = m.line.Up
 	}
+	return local, far
+}
+
+func (m *meetings) startClients(r row) {
+	local, far := m.selectDirection(r)
 	rooms := []string{"first", "second", "second"} // of each camera
 	if r.cameras == "alone" {
 		rooms = rooms[:1]
 	}
 	for _, room := range slices.Compact(slices.Clone(rooms)) {
-		local.startViewer(room, &m.local)
-		far.startViewer(room, &m.far)
+		local.startViewer(room, "local", &m.local)
+		far.startViewer(room, "far", &m.far)
 	}
 	for i, room := range rooms {
 		level := uint8(noiseLevel)
 		if i == len(rooms)-1 { // the speaker joins last, so that the order of joins does not favour it
 			level = speechLevel
 		}
-		m.publishers = append(m.publishers, local.startPublisher(room, uint32(i+1), level, r.cameras == "simulcast"))
+		m.publishers = append(m.publishers, local.startPublisher(room, uint32(i+1), level, cameraBitrate, r.cameras == "simulcast"))
 	}
 	slices.Reverse(m.publishers)
 }

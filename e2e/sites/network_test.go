@@ -62,8 +62,8 @@ func createHosts(t *testing.T, subnet int) (east, west host, line *netline.Line)
 	return east, west, line
 }
 
-// listen opens a TCP port in the host's namespace.
-func (h host) listen(t *testing.T) net.Listener {
+// do calls f on a thread in the host's namespace.
+func (h host) do(t *testing.T, f func() error) {
 	runtime.LockOSThread()
 	home, errHome := os.Open("/proc/thread-self/ns/net")
 	target, err := os.Open("/run/netns/" + h.namespace)
@@ -71,9 +71,17 @@ func (h host) listen(t *testing.T) net.Listener {
 	defer home.Close()
 	defer target.Close()
 	check(t, unix.Setns(int(target.Fd()), unix.CLONE_NEWNET))
-	listener, err := net.Listen("tcp", h.address+":0")
+	err = f()
 	check(t, err, unix.Setns(int(home.Fd()), unix.CLONE_NEWNET))
 	runtime.UnlockOSThread()
+}
+
+// listen opens a TCP port in the host's namespace.
+func (h host) listen(t *testing.T) (listener net.Listener) {
+	h.do(t, func() (err error) {
+		listener, err = net.Listen("tcp", h.address+":0")
+		return err
+	})
 	t.Cleanup(func() { listener.Close() })
 	return listener
 }

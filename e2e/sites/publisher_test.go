@@ -40,9 +40,8 @@ const (
 
 	speechLevel = 30 // in -dBov
 	noiseLevel  = 54 // too quiet for speech, and too loud to be withheld
+	silentLevel = 127
 )
-
-var layerBitrates = [topLayer + 1]float64{cameraBitrate / 10, cameraBitrate / 3, cameraBitrate}
 
 // publisher is a client that sends a camera, a microphone and one data message a second. It subscribes to nothing.
 type publisher struct {
@@ -69,10 +68,18 @@ type encoder struct {
 	packetizer rtp.Packetizer
 	random     *rand.Rand
 	frame      synth.Frame // the previous one
-	bitrate    float64     // 0: paused
-	debt       int         // bytes by which a key frame has exceeded the bitrate
-	credit     float64     // bytes that the pacer may send
+	maxBitrate float64
+	bitrate    float64 // 0: paused
+	debt       int     // bytes by which a key frame has exceeded the bitrate
+	credit     float64 // bytes that the pacer may send
 	queue      []*rtp.Packet
+}
+
+func newEncoder(track *lksdk.LocalTrack, frame synth.Frame, maxBitrate float64) *encoder {
+	return &encoder{
+		track: track, frame: frame, maxBitrate: maxBitrate, random: rand.New(rand.NewPCG(uint64(frame.Source), 0)),
+		packetizer: rtp.NewPacketizer(1150, 0, 0, &codecs.VP8Payloader{EnablePictureID: true}, rtp.NewRandomSequencer(), 90000),
+	}
 }
 
 func (s *site) join(room, identity string, callback *lksdk.RoomCallback, subscribe bool) *lksdk.Room {
@@ -84,11 +91,11 @@ func (s *site) join(room, identity string, callback *lksdk.RoomCallback, subscri
 	return joined
 }
 
-func (s *site) startPublisher(room string, source uint32, level uint8, simulcast bool) *publisher {
+func (s *site) startPublisher(room string, source uint32, level uint8, bitrate float64, simulcast bool) *publisher {
 	p := &publisher{source: source, level: level, room: s.join(room, fmt.Sprint("camera", source), nil, false)}
 	p.remb.Store(math.MaxInt32)
 	check(s.t, p.publishMicrophone())
-	check(s.t, p.publishCamera(simulcast))
+	check(s.t, p.publishCamera(bitrate, simulcast))
 	var senders sync.WaitGroup
 	senders.Go(func() { p.sendMedia(s.t.Context()) })
 	senders.Go(func() { p.sendMessages(s.t.Context()) })
@@ -105,9 +112,9 @@ func (p *publisher) publishMicrophone() (err error) {
 	return err
 }
 
-func (p *publisher) publishCamera(simulcast bool) (err error) {
+func (p *publisher) publishCamera(top float64, simulcast bool) (err error) {
 	var tracks []*lksdk.LocalTrack
-	for layer, bitrate := range layerBitrates {
+	for layer, bitrate := range []float64{top / 10, top / 3, top} {
 		frame := synth.Frame{Source: p.source, Layer: uint8(layer), Width: 160 << layer, Height: 90 << layer}
 		options := []lksdk.LocalTrackOptions{lksdk.WithRTCPHandler(p.handleRTCP)}
 		if simulcast {
@@ -123,10 +130,7 @@ func (p *publisher) publishCamera(simulcast bool) (err error) {
 		}
 		tracks = append(tracks, track)
 		p.maxBitrate += bitrate
-		p.encoders = append(p.encoders, &encoder{
-			track: track, frame: frame, random: rand.New(rand.NewPCG(uint64(p.source), 0)),
-			packetizer: rtp.NewPacketizer(1150, 0, 0, &codecs.VP8Payloader{EnablePictureID: true}, rtp.NewRandomSequencer(), 90000),
-		})
+		p.encoders = append(p.encoders, newEncoder(track, frame, bitrate))
 	}
 	options := &lksdk.TrackPublicationOptions{VideoWidth: 160 << topLayer, VideoHeight: 90 << topLayer}
 	if simulcast {
@@ -205,7 +209,7 @@ func (p *publisher) encodeLayers() {
 	}
 	remaining := p.bitrate
 	for i, e := range p.encoders {
-		full := layerBitrates[e.frame.Layer]
+		full := e.maxBitrate
 		if i > 0 && remaining < full/2 {
 			e.bitrate = 0
 			e.packetizer.SkipSamples(90000 / cameraFPS)
@@ -228,6 +232,10 @@ func (e *encoder) encodeFrame(key bool) {
 		e.debt -= repaid
 		size -= repaid
 	}
+	e.queueFrame(key, size)
+}
+
+func (e *encoder) queueFrame(key bool, size int) {
 	e.frame.Number++
 	e.frame.Key = key
 	e.frame.Sent = time.Now()

@@ -53,6 +53,8 @@ type site struct {
 	files string // path of the configuration and the log, without the extension
 	url   string // for LiveKit clients
 	admin string // base URL; empty for a LiveKit server
+
+	process *os.Process
 }
 
 // startCluster starts two nodes. The database is at east, so west's queries cross the link.
@@ -95,6 +97,7 @@ func (s *site) startServer(config, readyURL string, command ...string) {
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	check(s.t, cmd.Start())
+	s.process = cmd.Process
 	s.t.Cleanup(func() { cmd.Wait() })
 	ready := waitFor(func() bool {
 		_, err := fetch(readyURL)

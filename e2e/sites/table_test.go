@@ -59,7 +59,7 @@ func selectPhases(r row, pattern *regexp.Regexp) []phase {
 func TestLinkBetweenSites(t *testing.T) {
 	rows := selectRows(regexp.MustCompile(*rowPattern))
 	if len(rows) == 0 {
-		t.Fatalf("no row matches %q", *rowPattern)
+		t.Skipf("no row matches %q", *rowPattern)
 	}
 	createClientNetwork(t)
 	var postgres *pgtest.Server
@@ -85,7 +85,8 @@ func TestLinkBetweenSites(t *testing.T) {
 
 // runRow returns a line of the table for each phase.
 func runRow(t *testing.T, r row, postgres *pgtest.Server) (lines []string) {
-	m := startMeetings(t, r, postgres)
+	m := startSites(t, r, postgres)
+	m.startClients(r)
 	recordings := m.runPhases(selectPhases(r, regexp.MustCompile(*phasePattern)))
 	if *traceDir != "" {
 		m.writeTrace(recordings)

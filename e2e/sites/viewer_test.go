@@ -71,7 +71,7 @@ type videoFrame struct {
 	decoded   time.Time
 }
 
-func (s *site) startViewer(room string, a *audience) {
+func (s *site) startViewer(room, name string, a *audience) *lksdk.Room {
 	callback := lksdk.NewRoomCallback()
 	callback.OnReconnecting = func() { a.departures.Add(1) }
 	callback.OnParticipantDisconnected = func(*lksdk.RemoteParticipant) { a.departures.Add(1) }
@@ -81,7 +81,7 @@ func (s *site) startViewer(room string, a *audience) {
 	callback.OnTrackSubscribed = func(track *webrtc.TrackRemote, _ *lksdk.RemoteTrackPublication, p *lksdk.RemoteParticipant) {
 		go a.readTrack(track, p)
 	}
-	s.join(room, "viewer-"+s.namespace, callback, true)
+	return s.join(room, name, callback, true)
 }
 
 func (a *audience) readTrack(track *webrtc.TrackRemote, p *lksdk.RemoteParticipant) {

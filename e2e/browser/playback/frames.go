@@ -1,6 +1,9 @@
 package playback
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // ReadFrames is the expression that returns the Frames that a page has decoded since the previous call.
 const ReadFrames = "playbackProbe.readFrames()"
@@ -10,6 +13,7 @@ const SlidePeriod = 5 * time.Second
 
 // Frame is a decoded video frame. Times are Unix milliseconds.
 type Frame struct {
+	Track string
 	At    int64
 	Slide int64 // when the sender first showed the frame's slide; 0: the frame is no slide
 }
@@ -38,6 +42,35 @@ func (frames Frames) NewSlides() (first Frames) {
 		}
 	}
 	return first
+}
+
+// LagsBehind returns, in ascending order, how much later than a reference the frames showed each slide of a period, or a
+// newer one. A slide that has not arrived counts until the period's end.
+func (frames Frames) LagsBehind(reference Frames, from, to time.Time) (lags []time.Duration) {
+	for _, r := range reference.NewSlides() {
+		shown, arrived := time.UnixMilli(r.At), to
+		if shown.Before(from) || shown.After(to) {
+			continue
+		}
+		if i := slices.IndexFunc(frames, func(f Frame) bool { return f.Slide >= r.Slide }); i >= 0 {
+			arrived = time.UnixMilli(frames[i].At)
+		}
+		lags = append(lags, arrived.Sub(shown))
+	}
+	slices.Sort(lags)
+	return lags
+}
+
+// Cameras returns the frames of each track that has no slides.
+func (frames Frames) Cameras() map[string]Frames {
+	tracks := map[string]Frames{}
+	for _, f := range frames {
+		tracks[f.Track] = append(tracks[f.Track], f)
+	}
+	for _, f := range frames.NewSlides() {
+		delete(tracks, f.Track)
+	}
+	return tracks
 }
 
 // CountSlides returns how many of the slides that started in a period have arrived, and their highest latency.
