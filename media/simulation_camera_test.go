@@ -1,7 +1,9 @@
 package media
 
 import (
+	"encoding/binary"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/pion/rtcp"
@@ -39,6 +41,9 @@ type simCamera struct {
 
 	bitrate, limit float64
 	audioSeq       uint16
+	content        *simContent // nil for a camera
+	keyCount       int
+	scratch        []byte
 }
 
 // simEncoder produces one layer.
@@ -112,14 +117,17 @@ func (c *simCamera) step(now int64) {
 			e.nextFrame += int64(time.Second / simFPS)
 			c.encodeFrame(e, now)
 		}
-		e.sendPackets(now)
+		c.sendPackets(e, now)
 	}
 	if !isEvery(tick, now) {
 		return
 	}
 	if !c.muted {
 		c.audioSeq++
-		c.audio.Push(&forward.Header{Seq: c.audioSeq, TS: 960 * uint32(c.audioSeq), Payload: simZeros[:80]}, forward.Arrival{At: now})
+		c.push(c.audio, forward.Header{Seq: c.audioSeq, TS: 960 * uint32(c.audioSeq), Payload: c.addStamp(simZeros[:80], now)}, now)
+	}
+	if now < c.sim.resumeAt {
+		return
 	}
 	if c.talks {
 		c.pub.talkedAt.Store(now)
@@ -141,18 +149,15 @@ func (c *simCamera) encodeFrame(e *simEncoder, now int64) {
 	if e.scale == 1 {
 		c.bitrate = min(max(c.limit, c.fall*c.bitrate), c.rise*c.bitrate)
 	}
-	size := int(e.scale * c.bitrate / 8 / simFPS * (1 - c.noise + 2*c.noise*c.sim.random.Float64()))
-	payload := &simDeltaStart
-	if e.keyWanted {
-		e.keyWanted = false
-		e.debt = (c.keySize - 1) * size
-		size += e.debt
-		payload = &simKeyStart
-	} else {
-		repaid := min(e.debt, size/3)
-		e.debt -= repaid
-		size -= repaid
+	size, payload := c.drawFrameSize(e), &simDeltaStart
+	if size == 0 {
+		return
 	}
+	if e.keyWanted {
+		payload = &simKeyStart
+		c.keyCount += int(e.scale)
+	}
+	e.keyWanted = false
 	packets := size/len(payload) + 1
 	for range packets {
 		e.queue = append(e.queue, payload[:size/packets])
@@ -161,10 +166,56 @@ func (c *simCamera) encodeFrame(e *simEncoder, now int64) {
 	e.ts = uint32(now / 1e6 * 90)
 }
 
-func (e *simEncoder) sendPackets(now int64) {
+// drawFrameSize returns the bytes of the next frame, or 0 if the encoder skips it.
+func (c *simCamera) drawFrameSize(e *simEncoder) int {
+	if c.content != nil {
+		return c.content.nextSize(c.bitrate, e.keyWanted)
+	}
+	size := int(e.scale * c.bitrate / 8 / simFPS * (1 - c.noise + 2*c.noise*c.sim.random.Float64()))
+	if e.keyWanted {
+		e.debt = (c.keySize - 1) * size
+		return size + e.debt
+	}
+	repaid := min(e.debt, size/3)
+	e.debt -= repaid
+	return size - repaid
+}
+
+func (c *simCamera) sendPackets(e *simEncoder, now int64) {
 	for range min(len(e.queue), 2) {
 		e.seq++
-		e.video.Push(&forward.Header{Marker: len(e.queue) == 1, Seq: e.seq, TS: e.ts, Payload: e.queue[0]}, forward.Arrival{At: now})
+		h := forward.Header{Marker: len(e.queue) == 1, Seq: e.seq, TS: e.ts, Payload: e.queue[0]}
+		if h.Marker {
+			h.Payload = c.addStamp(h.Payload, now)
+			c.content.finishFrame(now)
+		}
+		c.push(e.video, h, now)
 		e.queue = e.queue[1:]
 	}
+}
+
+// push passes a packet to the node, or to its socket during a pause.
+func (c *simCamera) push(l *forward.Layer, h forward.Header, now int64) {
+	s := c.sim
+	if now >= s.resumeAt {
+		l.Push(&h, forward.Arrival{At: now})
+		return
+	}
+	held := h
+	held.Payload = slices.Clone(h.Payload)
+	s.held = append(s.held, func() { l.Push(&held, forward.Arrival{At: s.engine.now()}) })
+}
+
+// addStamp returns a temporary copy of a payload that ends with its arrival at the node.
+func (c *simCamera) addStamp(payload []byte, now int64) []byte {
+	c.scratch = binary.BigEndian.AppendUint32(append(c.scratch[:0], payload[:len(payload)-4]...), uint32(now/1e6))
+	return c.scratch
+}
+
+// readStamp returns the time of addStamp, or 0.
+func readStamp(payload []byte) int64 {
+	if len(payload) < 4 {
+		return 0
+	}
+	return int64(binary.BigEndian.Uint32(payload[len(payload)-4:])) * 1e6
 }

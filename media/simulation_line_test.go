@@ -27,7 +27,11 @@ type simLine struct {
 	burst     time.Duration // how long all packets are occasionally lost
 	loss      float64       // fraction lost at random
 
+	policed bool // the line drops what exceeds its rate and a burst of the queue's length, and delays nothing
+
 	noRTX, noTWCC bool
+	sendsREMB     bool
+	bundles       bool // the client has one connection for all tracks
 	kind          bridge.Kind
 	namesTiles    bool
 	remoteNode    string
@@ -41,10 +45,13 @@ type simLink struct {
 	arrived            int64     // when the latest packet arrives
 	glides             []float64 // a random fraction of glide for each simGlideTime
 	stallEnd, burstEnd int64
+	dropoutEnd         int64 // unlike a burst, a dropout also loses the feedback
 
 	downloads  []*simDownload
 	acks       []simACK
 	downloaded int // bytes
+
+	constant, constantDue float64 // a UDP stream that does not yield, in bit/s; its unsent bytes
 }
 
 func (s *simulation) addLink(line simLine) *simLink {
@@ -62,7 +69,17 @@ func (l *simLink) enqueue(size int, now int64) (left int64, ok bool) {
 	if l.rate > 0 {
 		l.free += int64(float64(size) * 8e9 / l.rate)
 	}
+	if l.policed {
+		return now, true
+	}
 	return l.free, true
+}
+
+// sendConstant sends the packets of the UDP stream that are due.
+func (l *simLink) sendConstant(now int64) {
+	for ; l.constantDue >= simSegment; l.constantDue -= simSegment {
+		l.enqueue(simSegment, now)
+	}
 }
 
 // propagate returns when a packet that has left the queue arrives.
@@ -83,11 +100,17 @@ func (l *simLink) propagate(left int64) int64 {
 	return l.arrived
 }
 
-func (l *simLink) loses(now int64) bool { return l.sim.random.Float64() < l.loss || now < l.burstEnd }
+func (l *simLink) loses(now int64) bool {
+	return l.sim.random.Float64() < l.loss || now < max(l.burstEnd, l.dropoutEnd)
+}
 
 func (l *simLink) isEventDue() bool { return l.sim.random.Int64N(int64(simEventGap/simStep)) == 0 }
 
 func (l *simLink) step(now int64) {
+	l.constantDue += l.constant / 8 * simStep.Seconds()
+	if l.constant > 0 && l.sim.order.IntN(2) == 0 { // otherwise after the calls' packets
+		l.sendConstant(now)
+	}
 	if l.stall > 0 && l.isEventDue() {
 		l.stallEnd = now + int64(l.stall)
 	}

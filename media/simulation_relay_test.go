@@ -97,16 +97,20 @@ type simSites struct {
 }
 
 func simulateSites(t *testing.T, line simLine, run func(s *simSites)) {
-	simulate(t, func(near *simulation) {
-		far := *near
-		far.engine = &shared{timebase: near.engine.timebase, cfg: Default(), allocator: near.engine.allocator}
-		s := &simSites{simulation: near, far: &far, link: &simWire{simLink: near.addLink(line)}}
-		s.back = &simWire{simLink: near.addLink(simLine{roundTrip: line.roundTrip, loss: line.loss})}
-		near.engine.pubs.pubs = map[bridge.PublicationID]*publication{}
-		near.stepRelay = s.step
-		s.connect()
-		run(s)
-	})
+	simulate(t, func(near *simulation) { run(near.addSite(near.addLink(line))) })
+}
+
+// addSite adds a second node at the end of a link.
+func (s *simulation) addSite(link *simLink) *simSites {
+	far := *s
+	far.viewers = nil
+	far.engine = &shared{timebase: s.engine.timebase, cfg: Default(), allocator: s.engine.allocator}
+	sites := &simSites{simulation: s, far: &far, link: &simWire{simLink: link}}
+	sites.back = &simWire{simLink: s.addLink(simLine{roundTrip: link.roundTrip, loss: link.loss})}
+	s.engine.pubs.pubs = map[bridge.PublicationID]*publication{}
+	s.stepRelay = sites.step
+	sites.connect()
+	return sites
 }
 
 func (s *simSites) connect() {
@@ -150,11 +154,16 @@ func (s *simSites) addFarViewer(line simLine, cameras ...*simCamera) *simViewer 
 
 func (s *simSites) step(now int64) {
 	s.link.deliver(now)
-	s.back.deliver(now)
+	s.back.dropoutEnd = s.link.dropoutEnd
+	if now >= s.resumeAt {
+		s.back.deliver(now)
+	}
 	if !isEvery(tick, now) {
 		return
 	}
-	s.from.flow.tick(now)
+	if now >= s.resumeAt {
+		s.from.flow.tick(now)
+	}
 	for _, f := range s.to.shards {
 		f.tick(now)
 	}

@@ -24,6 +24,9 @@ type simulation struct {
 	links   []*simLink
 
 	stepRelay func(now int64) // may be nil
+
+	resumeAt int64    // the end of the node's pause
+	held     []func() // the packets that wait in its socket
 }
 
 const (
@@ -48,8 +51,11 @@ func (s *simulation) run(d time.Duration) {
 		v.resetCounters(d)
 	}
 	for range d / simStep {
-		<-time.After(simStep)
+		time.Sleep(simStep) // virtual time
 		now := s.engine.now()
+		for ; len(s.held) > 0 && now >= s.resumeAt; s.held = s.held[1:] {
+			s.held[0]()
+		}
 		if s.onStep != nil {
 			s.onStep(now)
 		}
@@ -65,6 +71,9 @@ func (s *simulation) run(d time.Duration) {
 		for _, v := range s.viewers {
 			v.step(now)
 		}
+		for _, l := range s.links {
+			l.sendConstant(now)
+		}
 	}
 }
 
@@ -75,11 +84,16 @@ func (s *simulation) addViewer(network simLine) *simViewer {
 	return s.addViewerOn(s.addLink(network), s.cameras...)
 }
 
-// addViewerOn adds a participant with one connection for each of the cameras.
+// addViewerOn adds a participant with one connection for each of the cameras, or one for all.
 func (s *simulation) addViewerOn(link *simLink, cameras ...*simCamera) *simViewer {
 	v, owner := &simViewer{simLink: link}, bridge.NewParticipantID()
 	for _, camera := range cameras {
 		camera.pub.tracks[bridge.Video].SetScreen(camera.screen)
+		claim := &sendClaim{pub: camera.pub, o: bridge.SendOptions{Screen: camera.screen}}
+		if link.bundles && len(v.connections) > 0 {
+			v.addToBundle(claim)
+			continue
+		}
 		p := &peer{engine: s.engine, log: slog.New(slog.DiscardHandler), events: newMailbox(func(bridge.Event) {})}
 		p.cfg.Owner, p.cfg.Kind, p.cfg.ReduceVideo = owner, link.kind, !link.namesTiles
 		p.cfg.RemoteNode = link.remoteNode
@@ -88,7 +102,7 @@ func (s *simulation) addViewerOn(link *simLink, cameras ...*simCamera) *simViewe
 		p.flow.connected.Store(true)
 		s.engine.viewers.add(p)
 		p.flow.viewer.ticks = 0
-		c.subscribe(&sendClaim{pub: camera.pub, o: bridge.SendOptions{Screen: camera.screen}})
+		c.subscribe(claim)
 		v.connections = append(v.connections, c)
 	}
 	s.viewers = append(s.viewers, v)

@@ -24,7 +24,7 @@ type simServer struct {
 	uplink     *Uplink
 	batches    bool // its feedback is that of a LiveKit server
 	puppets    []*simPuppet
-	down, back []simArrival
+	down, back simArrivals
 
 	simServerCounts
 }
@@ -62,7 +62,11 @@ type simExport struct {
 // addServer exports all cameras over a link with a round trip and a queue of 100 ms.
 func (s *simulation) addServer(line simLine, batches bool) *simServer {
 	line.roundTrip, line.queue = 100*time.Millisecond, 100*time.Millisecond
-	v := &simServer{simLink: s.addLink(line), uplink: newUplink(s.engine), batches: batches}
+	return s.addServerOn(s.addLink(line), batches)
+}
+
+func (s *simulation) addServerOn(link *simLink, batches bool) *simServer {
+	v := &simServer{simLink: link, uplink: newUplink(s.engine), batches: batches}
 	s.engine.pubs.pubs = map[bridge.PublicationID]*publication{}
 	for _, c := range s.cameras {
 		s.engine.pubs.pubs[c.pub.id] = c.pub
@@ -133,12 +137,29 @@ func (x *simExport) receive(h *forward.Header, number []byte, at int64) {
 		return
 	}
 	x.layer.Push(h, forward.Arrival{At: at})
-	if x.layer.Codec != forward.Sound {
-		key := len(h.Payload) > 1 && h.Payload[0] == 0x10 && h.Payload[1]&1 == 0
-		x.decoder.receive(simPacket{to: x.decoder, arrives: at, seq: h.Seq, marker: h.Marker, key: key})
-	} else if !x.heard[h.Seq] {
+	x.decoder.play(h, x.layer.Codec, at)
+	if x.layer.Codec == forward.Sound && !x.heard[h.Seq] {
 		x.heard[h.Seq] = true
 		p.server.audioReceived++
+	}
+}
+
+// play passes a server's packet to the decoder of one of its viewers.
+func (c *simConnection) play(h *forward.Header, kind forward.Codec, at int64) {
+	if kind == forward.Sound {
+		c.hear(&forward.Packet{Body: h.Payload}, at)
+		return
+	}
+	key := len(h.Payload) > 1 && h.Payload[0] == 0x10 && h.Payload[1]&1 == 0
+	c.decode(simPacket{to: c, arrives: at, seq: h.Seq, marker: h.Marker, key: key, size: len(h.Payload), stamp: readStamp(h.Payload)})
+}
+
+// simArrivals is a queue in the order of arrival.
+type simArrivals []simArrival
+
+func (q *simArrivals) deliver(now int64) {
+	for ; len(*q) > 0 && (*q)[0].at <= now; *q = (*q)[1:] {
+		(*q)[0].handle()
 	}
 }
 
@@ -173,10 +194,9 @@ func (p *simPuppet) answerReport(packets []rtcp.Packet) {
 }
 
 func (v *simServer) step(now int64) {
-	for _, queue := range []*[]simArrival{&v.down, &v.back} {
-		for ; len(*queue) > 0 && (*queue)[0].at <= now; *queue = (*queue)[1:] {
-			(*queue)[0].handle()
-		}
+	v.down.deliver(now)
+	if now >= v.sim.resumeAt {
+		v.back.deliver(now)
 	}
 	if !isEvery(tick, now) {
 		return
@@ -189,7 +209,9 @@ func (v *simServer) step(now int64) {
 			if missing := x.layer.Tick(now, nil); len(missing) > 0 {
 				p.sendRTCP(&rtcp.TransportLayerNack{MediaSSRC: x.layer.SSRC, Nacks: rtcp.NackPairsFromSequenceNumbers(missing)})
 			}
-			x.outlet.tick(now)
+			if now >= v.sim.resumeAt {
+				x.outlet.tick(now)
+			}
 		}
 	}
 }

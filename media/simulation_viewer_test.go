@@ -50,6 +50,8 @@ type simPacket struct {
 	key, marker bool
 	isProbe     bool // padding on the RTX stream
 	slide       byte // see simSlides
+	size        int
+	left, stamp int64 // see readStamp
 }
 
 func (v *simViewer) resetCounters(period time.Duration) {
@@ -72,7 +74,7 @@ func (v *simViewer) transmit(payload int, now int64) (arrives int64, ok bool) {
 
 // sendReport sends RTCP to the node.
 func (v *simViewer) sendReport(to *flow, data []byte, now int64) {
-	left, ok := now, len(data) > 0
+	left, ok := now, len(data) > 0 && now >= v.dropoutEnd
 	if ok && v.uplink != nil {
 		left, ok = v.uplink.enqueue(len(data)+simHeaders, now)
 	}
@@ -82,8 +84,12 @@ func (v *simViewer) sendReport(to *flow, data []byte, now int64) {
 	v.deliverReports(now)
 }
 
+func (v *simViewer) isNodePaused(now int64) bool {
+	return now < v.sim.resumeAt && v.connections[0].engine == v.sim.engine
+}
+
 func (v *simViewer) deliverReports(now int64) {
-	for ; len(v.reports) > 0 && v.reports[0].arrives <= now; v.reports = v.reports[1:] {
+	for ; len(v.reports) > 0 && v.reports[0].arrives <= now && !v.isNodePaused(now); v.reports = v.reports[1:] {
 		v.reports[0].to.readRTCP(v.reports[0].data, nil)
 	}
 }
@@ -100,9 +106,13 @@ func (v *simViewer) step(now int64) {
 		if isEvery(everyFifth*tick, now+int64(2*i)*int64(tick)) {
 			c.sendFeedback(now)
 		}
-		c.flow.tick(now)
+		if c.base == 0 && !v.isNodePaused(now) {
+			c.flow.tick(now)
+		}
 	}
-	v.connections[0].flow.viewer.tick(now)
+	if !v.isNodePaused(now) {
+		v.connections[0].flow.viewer.tick(now)
+	}
 }
 
 // frameRates returns the decoded frames per second of each camera.
@@ -126,7 +136,13 @@ type simConnection struct {
 	client   *simViewer
 	numbers  map[uint16]uint16 // the transport-wide numbers, by sequence number
 	feedback *twcc.Recorder
-	offset   int64 // of the client's clock
+	offset   int64  // of the client's clock
+	base     uint32 // added to the SSRCs; 0 for the first tracks of a connection
+	remb     simREMB
+
+	onFrame    func(at, stamp int64, bytes int) // may be nil
+	onAudio    func(at, stamp int64)            // likewise
+	frameBytes int
 
 	buffer        map[uint16]simPacket
 	nackDue       map[uint16]int64
@@ -147,16 +163,24 @@ func newSimConnection(v *simViewer, p *peer) *simConnection {
 	}
 }
 
+func (v *simViewer) addToBundle(claim *sendClaim) {
+	first := v.connections[0]
+	c := newSimConnection(v, first.peer)
+	c.feedback, c.offset, c.base = first.feedback, first.offset, uint32(len(v.connections))*simRTXSSRC
+	c.subscribe(claim)
+	v.connections = append(v.connections, c)
+}
+
 func (*simConnection) sendRTCP([]rtcp.Packet) {}
 
 func (c *simConnection) subscribe(claim *sendClaim) {
 	for _, kind := range []webrtc.RTPCodecType{audio, video} {
-		cfg := forward.DownConfig{SSRC: simAudioSSRC, Sound: kind == audio, Writer: c, Due: &c.flow.due, Changed: &c.flow.viewer.changed}
+		cfg := forward.DownConfig{SSRC: c.base + simAudioSSRC, Sound: kind == audio, Writer: c, Due: &c.flow.due, Changed: &c.flow.viewer.changed}
 		if kind == video {
-			cfg.SSRC = simVideoSSRC
+			cfg.SSRC = c.base + simVideoSSRC
 		}
 		if kind == video && !c.client.noRTX {
-			cfg.Repair = simRTXSSRC
+			cfg.Repair = c.base + simRTXSSRC
 		}
 		l := &line{kind: kind, outgoing: true, out: newSender(&c.flow, kind, "")}
 		l.out.down = forward.NewDown(cfg)
@@ -174,14 +198,15 @@ func (c *simConnection) Write(p *forward.Packet) error {
 	v, now := c.client, c.engine.now()
 	arrives, ok := v.transmit(p.Size(), now)
 	switch {
-	case p.SSRC != simAudioSSRC:
+	case p.SSRC != c.base+simAudioSSRC:
 		if packet := c.describeVideo(p); ok {
-			packet.arrives = arrives
+			packet.left, packet.arrives = now, arrives
 			v.inFlight = append(v.inFlight, packet)
 		}
 	case ok:
 		v.audioDelays = append(v.audioDelays, time.Duration(arrives-now))
 		v.redundant += min(len(p.Head), 1)
+		c.hear(p, arrives)
 	default:
 		v.audioLost++
 		c.lostAudio = true
@@ -189,19 +214,32 @@ func (c *simConnection) Write(p *forward.Packet) error {
 	return nil
 }
 
+// hear reports an audio packet, and the two before it if it is a RED packet.
+func (c *simConnection) hear(p *forward.Packet, at int64) {
+	if c.onAudio == nil {
+		return
+	}
+	for back := range int64(1 + 2*min(len(p.Head), 1)) {
+		c.onAudio(at, readStamp(p.Body)-back*int64(tick))
+	}
+}
+
 // describeVideo numbers a packet as secure.Writer does.
 func (c *simConnection) describeVideo(p *forward.Packet) simPacket {
-	out, payload := simPacket{to: c, seq: p.Seq, marker: p.Marker}, slices.Concat(p.Head, p.Body[:min(len(p.Body), 4)])
+	out := simPacket{to: c, seq: p.Seq, marker: p.Marker, size: p.Size(), stamp: readStamp(p.Body)}
+	payload := append(append(make([]byte, 0, 32), p.Head...), p.Body[:min(len(p.Body), 4)]...)
 	history := c.flow.history(true)
-	if number, again := c.numbers[p.Seq]; again && p.SSRC == simVideoSSRC {
+	if number, again := c.numbers[p.Seq]; again && p.SSRC == c.base+simVideoSSRC {
 		out.number = number
 		history.Repeat(number, time.Duration(p.At))
 	} else {
 		out.number = history.Next(time.Duration(p.At), forward.HeaderSize+p.Size())
 	}
 	switch {
-	case p.SSRC == simVideoSSRC:
-		c.numbers[p.Seq] = out.number
+	case p.SSRC == c.base+simVideoSSRC:
+		if c.client.noRTX {
+			c.numbers[p.Seq] = out.number
+		}
 	case len(payload) == 0:
 		out.isProbe = true
 	default:
@@ -214,9 +252,16 @@ func (c *simConnection) describeVideo(p *forward.Packet) simPacket {
 	return out
 }
 
-// receive decodes the frames that follow a key frame without a gap, unless they are late by a second.
 func (c *simConnection) receive(p simPacket) {
-	c.feedback.Record(simVideoSSRC, p.number, (p.arrives+c.offset)/1000)
+	if !c.client.noTWCC {
+		c.feedback.Record(simVideoSSRC, p.number, (p.arrives+c.offset)/1000)
+	}
+	c.remb.addPacket(p)
+	c.decode(p)
+}
+
+// decode decodes the frames that follow a key frame without a gap.
+func (c *simConnection) decode(p simPacket) {
 	if p.isProbe || c.begun && int16(p.seq-c.next) < 0 {
 		return
 	}
@@ -226,18 +271,32 @@ func (c *simConnection) receive(p simPacket) {
 	if p.key {
 		c.begun, c.next = true, p.seq
 	}
-	for c.buffer[p.seq] = p; c.begun && c.buffer[c.next].to != nil; c.next++ {
-		if q := c.buffer[c.next]; q.marker && p.arrives-q.arrives < int64(time.Second) {
-			c.frames++
-			c.standstill += c.standstillAt(p.arrives)
-			c.shownAt = p.arrives
-			c.decodedAt = p.arrives
-		}
-		if c.buffer[c.next].marker {
-			c.slide = c.buffer[c.next].slide
+	if !c.begun || p.seq != c.next {
+		c.buffer[p.seq] = p
+		return
+	}
+	for q := p; q.to != nil; q = c.buffer[c.next] {
+		c.frameBytes += q.size
+		if q.marker {
+			c.showFrame(q, p.arrives)
 		}
 		delete(c.buffer, c.next)
+		c.next++
 	}
+}
+
+// showFrame counts a frame, unless it has waited for a second.
+func (c *simConnection) showFrame(last simPacket, now int64) {
+	if now-last.arrives < int64(time.Second) {
+		c.frames++
+		c.standstill += c.standstillAt(now)
+		c.shownAt = now
+		c.decodedAt = now
+	}
+	if c.onFrame != nil {
+		c.onFrame(now, last.stamp, c.frameBytes)
+	}
+	c.slide, c.frameBytes = last.slide, 0
 }
 
 // standstillAt returns the time since the last frame if that is a standstill, and otherwise 0.
@@ -249,9 +308,11 @@ func (c *simConnection) standstillAt(now int64) time.Duration {
 }
 
 func (c *simConnection) sendFeedback(now int64) {
-	packets := c.feedback.BuildFeedbackPacket()
-	if c.client.noTWCC {
-		packets = nil
+	var packets []rtcp.Packet
+	if c.client.sendsREMB {
+		packets = c.remb.report(now)
+	} else if c.base == 0 {
+		packets = c.feedback.BuildFeedbackPacket()
 	}
 	var missing []uint16
 	for seq := c.next; c.begun && int16(c.highest-seq) > 0; seq++ {
@@ -261,15 +322,15 @@ func (c *simConnection) sendFeedback(now int64) {
 		}
 	}
 	if len(missing) > 0 {
-		packets = append(packets, &rtcp.TransportLayerNack{MediaSSRC: simVideoSSRC, Nacks: rtcp.NackPairsFromSequenceNumbers(missing)})
+		packets = append(packets, &rtcp.TransportLayerNack{MediaSSRC: c.base + simVideoSSRC, Nacks: rtcp.NackPairsFromSequenceNumbers(missing)})
 	}
 	if now-c.decodedAt > int64(3*time.Second) {
 		c.decodedAt = now
-		packets = append(packets, &rtcp.PictureLossIndication{MediaSSRC: simVideoSSRC})
+		packets = append(packets, &rtcp.PictureLossIndication{MediaSSRC: c.base + simVideoSSRC})
 	}
 	if c.lostAudio {
 		c.lostAudio = false
-		packets = append(packets, &rtcp.ReceiverReport{Reports: []rtcp.ReceptionReport{{SSRC: simAudioSSRC, FractionLost: 1}}})
+		packets = append(packets, &rtcp.ReceiverReport{Reports: []rtcp.ReceptionReport{{SSRC: c.base + simAudioSSRC, FractionLost: 1}}})
 	}
 	b, err := rtcp.Marshal(packets)
 	if err != nil {

@@ -1,0 +1,106 @@
+//go:build !race
+
+package media
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"time"
+)
+
+// The values of the scorecard's dimensions. A value that is listed twice is drawn twice as often.
+var (
+	planScreens      = []string{"none", "none", "resting", "slides", "scrolling", "film"}
+	planPaths        = []string{"viewer", "viewer", "viewer", "viewer", "remb", "relay", "to-site", "from-dragoman", "from-livekit"}
+	planFlaws        = []string{"none", "none", "none", "policer", "loss", "jitter", "narrows"}
+	planDisturbances = []string{"none", "downloads", "pages", "udp", "calls", "dropout", "pause"}
+)
+
+// The course of a meeting, in seconds from the viewer's join.
+const (
+	planDisturbedAt = 14
+	planCalmAt      = 39
+	planEnd         = 54
+)
+
+// planScreenRate is the limit of a screen's encoder, in bit/s.
+const planScreenRate = 2_400_000
+
+// meetingPlan describes a meeting in which one receiver has the line that is being judged.
+type meetingPlan struct {
+	seed       uint64
+	cameras    int // the first one speaks
+	cameraRate float64
+	simulcast  bool
+	screen     string
+	path       string
+	line       simLine
+	flaw       string
+
+	disturbance string
+	strength    float64 // from 0 to 1
+}
+
+func drawPlan(seed uint64) meetingPlan {
+	r := rand.New(rand.NewPCG(seed, 7))
+	pick := func(values []string) string { return values[r.IntN(len(values))] }
+	between := func(low, high float64) float64 { return low * math.Pow(high/low, r.Float64()) }
+	p := meetingPlan{
+		seed: seed, cameras: int(between(1, 9)), cameraRate: between(400e3, 1700e3), simulcast: r.IntN(2) == 0,
+		screen: pick(planScreens), path: pick(planPaths), flaw: pick(planFlaws), disturbance: pick(planDisturbances), strength: r.Float64(),
+	}
+	p.line = simLine{
+		rate:      between(400e3, 2*p.demand()),
+		queue:     time.Duration(between(60, 1000)) * time.Millisecond,
+		roundTrip: time.Duration(between(10, 200)) * time.Millisecond,
+		bundles:   r.IntN(2) == 0,
+	}
+	if r.IntN(5) < 2 {
+		p.line.rate = between(2*p.demand(), between(2*p.demand(), 100e6))
+	}
+	switch p.flaw {
+	case "policer":
+		p.line.policed = true
+	case "loss":
+		p.line.loss = between(0.005, 0.08)
+	case "jitter":
+		p.line.jitter, p.line.glide = 20*time.Millisecond, time.Duration(between(30, 150))*time.Millisecond
+	}
+	return p
+}
+
+// demand returns the meeting's bitrate without a limit, roughly.
+func (p meetingPlan) demand() float64 {
+	screen := map[string]float64{"slides": 500e3, "scrolling": 1000e3, "film": planScreenRate}
+	return 1.06*float64(p.cameras)*p.cameraRate + screen[p.screen] + 120e3
+}
+
+// rows returns the meeting's value of each dimension.
+func (p meetingPlan) rows() []string {
+	class := func(value, low, high float64, names ...string) string {
+		if value < low {
+			return names[0]
+		} else if value < high {
+			return names[1]
+		}
+		return names[2]
+	}
+	return []string{
+		"all",
+		"cameras/" + class(float64(p.cameras), 2, 4, "1", "2-3", "4-8"),
+		"encoding/" + map[bool]string{false: "single", true: "simulcast"}[p.simulcast],
+		"screen/" + p.screen,
+		"path/" + p.path,
+		"rate/" + class(p.line.rate/p.demand(), 0.5, 2, "narrow", "tight", "ample"),
+		"queue/" + class(p.line.queue.Seconds(), 0.15, 0.4, "short", "medium", "deep"),
+		"trip/" + class(p.line.roundTrip.Seconds(), 0.03, 0.08, "short", "medium", "long"),
+		"flaw/" + p.flaw,
+		"beside/" + p.disturbance,
+	}
+}
+
+func (p meetingPlan) String() string {
+	return fmt.Sprintf("seed %d %v: %d x %.0f on %.0f kbit/s, queue %s, trip %s, strength %.2f",
+		p.seed, p.rows()[1:], p.cameras, p.cameraRate/1000, p.line.rate/1000, p.line.queue, p.line.roundTrip, p.strength)
+}
