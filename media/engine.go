@@ -13,7 +13,6 @@ import (
 	"dragoman/bridge"
 	"dragoman/media/forward"
 	"dragoman/media/hugepages"
-	"dragoman/media/layer"
 )
 
 // Engine is the SFU of one node. It implements bridge.Media.
@@ -47,7 +46,7 @@ func New(cfg Config) (*Engine, error) {
 	e := &Engine{
 		shared: shared{
 			timebase: timebase{time.Now()}, cfg: cfg, log: cfg.Log,
-			blank: forward.Black(160, 90), allocator: layer.New(layer.Config{}), pubs: registry{maxSpeakers: cfg.MaxSpeakers},
+			blank: forward.Black(160, 90), pubs: registry{maxSpeakers: cfg.MaxSpeakers},
 		},
 		quit: make(chan struct{}), registered: make(chan struct{}, 1), peers: map[*peer]bool{}, plains: map[*plainPeer]bool{},
 		relays: map[*Relay]bool{}, inlets: map[*Inlet]bool{},

@@ -77,7 +77,7 @@ func (e *Engine) PeerStats() []PeerStats {
 
 func (p *peer) stats() PeerStats {
 	f := &p.flow
-	rate := f.viewer.readEstimate()
+	rate := f.viewer.readLine(f.now()).Estimate
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := PeerStats{

@@ -18,7 +18,7 @@ func TestSpatialLayerFollowsWishAndBandwidth(t *testing.T) {
 		snd := &sender{sub: layer.Subscription{Layers: []layer.Layer{{Bitrate: choices[0].Bitrate}, {Bitrate: choices[1].Bitrate}}}}
 		snd.sub.Wish.RID = tt.wish
 		snd.applySpatial(choices)
-		layer.New(layer.Config{}).Allocate(time.Second, layer.Budget{Estimate: tt.bps}, []*layer.Subscription{&snd.sub})
+		layer.Allocate(time.Second, layer.Budget{Estimate: tt.bps}, []*layer.Subscription{&snd.sub})
 		if rid, _ := snd.target(); rid != "a" || snd.limit().Spatial != tt.want {
 			t.Errorf("%+v: stream %q with %+v", tt, rid, snd.limit())
 		}

@@ -61,6 +61,9 @@ func (snd *sender) updateLayers(choices []forward.Choice, now int64) []forward.C
 	if isSilent && len(snd.sub.Layers) > 0 {
 		snd.sub.Layers[0].Bitrate = 0 // the bandwidth is free for video
 	}
+	if snd.kind == video && snd.down != nil {
+		snd.sub.Backlog = snd.down.Backlog()
+	}
 	snd.applySpatial(choices)
 	return choices
 }

@@ -87,7 +87,7 @@ type sentLayer struct {
 	of  *publication
 	rid string // as requested; a limited link may carry a lower layer
 
-	packets, repeated, repeatedBytes uint64 // the counters at the last check of the link
+	counted forward.DownStats // the counters at the last check of the link
 }
 
 // RelayCounts holds a relay's traffic counters. BytesIn includes headers; BytesOut counts only payload.

@@ -14,30 +14,18 @@ const (
 	suspectChecks = 3
 	// A check suspects congestion if more than one of suspectRepairs audio or video packets was a retransmission.
 	suspectRepairs = 10
-	// relayCalmTime is how long a measurement continues without suspicion and without reduced video.
-	relayCalmTime = int64(20 * time.Second)
-	// During a measurement, a check permits one retransmission for repairRatio video packets, and one for audioRepairRatio
-	// audio packets, each plus minRepairs.
-	repairRatio, audioRepairRatio, minRepairs = 6, 2, 8
-	// maxRepairGap bounds the round trip for which a retransmission is awaited. A queue may have inflated it.
-	maxRepairGap = 300 * time.Millisecond
 	// Stills that the other node has requested get a tenth of the estimate, within these bit/s for each video.
 	minTileRate, maxTileRate = 8000, 50_000
 )
 
-// relayBudget divides the bandwidth towards the other node among the outgoing layers of all rooms. The relay's mu guards it.
+// relayBudget is the linkBudget of a Relay. The relay's mu guards it.
 type relayBudget struct {
-	layers  []*sentLayer          // oldest first
-	subs    []*layer.Subscription // theirs, in the order of the last allocation
-	videos  int
-	repairs [2]forward.RepairBudget // by bridge.Track
+	linkBudget
+	layers []*sentLayer // oldest first
+	videos int
 
-	lossyChecks int   // consecutive checks with many retransmissions
-	repairRate  int   // their recent bitrate, including audio, in bit/s
-	measuring   bool  // video has transport-wide sequence numbers
-	neededAt    int64 // when there was last a reason to measure
-	estimate    int   // of the last allocation, in bit/s; 0: the layers are sent as requested
-	limited     bool  // a higher estimate would improve a video
+	lossyChecks int  // consecutive checks with many retransmissions
+	measuring   bool // video has transport-wide sequence numbers
 }
 
 // addToBudget adds a layer that is not yet live. The lock is held.
@@ -61,8 +49,8 @@ func (r *Relay) addToBudget(s *sentLayer) {
 }
 
 func (b *relayBudget) removeLayer(s *sentLayer) {
-	b.layers = slices.DeleteFunc(b.layers, func(o *sentLayer) bool { return o == s })
-	b.subs = slices.DeleteFunc(b.subs, func(o *layer.Subscription) bool { return o == &s.sub })
+	b.layers = deleteItem(b.layers, s)
+	b.subs = deleteItem(b.subs, &s.sub)
 	if s.kind == video {
 		b.videos--
 	}
@@ -92,26 +80,21 @@ func (r *Relay) checkLink(m *relayMeter, now int64) {
 	b := &r.budget
 	m.sendHeartbeats(min(b.videos, 1), now)
 	line, queued := m.read(now)
-	packets := b.countPackets()
-	isQueued := !b.measuring && queued
-	if isQueued || b.lossyChecks >= suspectChecks || b.limited || line.congested {
-		b.neededAt = now
-	}
-	b.setMeasuring(m, b.neededAt != 0 && now-b.neededAt < relayCalmTime, now)
+	traffic := b.countPackets()
+	isSuspect := !b.measuring && queued || b.lossyChecks >= suspectChecks
+	needed := b.isNeeded(line, isSuspect, now)
+	b.setMeasuring(m, needed, now)
 	if !b.measuring {
 		return
 	}
-	gap := min(time.Duration(r.flow.roundTrip.Load()), maxRepairGap)
-	b.repairs[bridge.Audio].Allow(packets[bridge.Audio]/audioRepairRatio+minRepairs, gap)
-	b.repairs[bridge.Video].Allow(packets[bridge.Video]/repairRatio+minRepairs, gap)
+	b.limitRepairs(traffic, minRepairs, time.Duration(r.flow.roundTrip.Load()))
 	audioRate := b.updateSubscriptions(now)
 	wanted := 0
 	if line.Estimate > 0 {
-		wanted = b.divide(r.engine.allocator, line, now)
+		wanted = b.divide(line.Budget, now)
 	} else {
 		b.restoreLayers(now)
 	}
-	b.limited = wanted > 0
 	m.reportDemand(audioRate+b.repairRate, wanted, now)
 	r.flow.capacity.probing.Store(true)
 	r.flow.due.Mark()
@@ -128,25 +111,17 @@ func (r *Relay) sendProbe(now int64) {
 	}
 }
 
-// countPackets returns the packets that were first sent since the last call, by bridge.Track, and measures the retransmissions.
-func (b *relayBudget) countPackets() (packets [2]int) {
-	var repeated [2]int
-	bytes := 0
+// countPackets returns the traffic since the last call, and updates lossyChecks.
+func (b *relayBudget) countPackets() (c linkTraffic) {
 	for _, s := range b.layers {
-		c := s.down.Stats()
-		again := int(c.Repeated - s.repeated)
-		repeated[trackOf(s.kind)] += again
-		packets[trackOf(s.kind)] += max(int(c.Packets-s.packets)-again, 0)
-		bytes += int(c.RepeatedBytes-s.repeatedBytes) + again*forward.HeaderSize
-		s.packets, s.repeated, s.repeatedBytes = c.Packets, c.Repeated, c.RepeatedBytes
+		c.add(trackOf(s.kind), s.down, &s.counted)
 	}
-	b.repairRate = (b.repairRate + 8*bytes*everySecond/everyTenth) / 2
-	isLossy := func(t bridge.Track) bool { return repeated[t]*suspectRepairs > packets[t]+repeated[t] }
+	isLossy := func(t bridge.Track) bool { return c.repeated[t]*suspectRepairs > c.first[t]+c.repeated[t] }
 	b.lossyChecks++
 	if !isLossy(bridge.Audio) && !isLossy(bridge.Video) {
 		b.lossyChecks = 0
 	}
-	return packets
+	return c
 }
 
 func (b *relayBudget) setMeasuring(m *relayMeter, on bool, now int64) {
@@ -173,31 +148,27 @@ func (b *relayBudget) setMeasuring(m *relayMeter, on bool, now int64) {
 func (b *relayBudget) updateSubscriptions(now int64) (audioRate int) {
 	choices := make([]forward.Choice, 0, 4)
 	for _, s := range b.layers {
-		sub := &s.sub
-		sub.Audio, sub.Floor, sub.Wish.NoMore = s.kind == audio, s.track.Floor(), s.stills || !s.track.Open()
-		choices = s.updateLayers(choices, now)
-		if s.kind == video {
-			sub.Priority = linkPriority(s.of, now)
-			for len(choices) > 0 && choices[len(choices)-1].RID != s.rid { // above the requested layer
-				choices = choices[:len(choices)-1]
-			}
-			sub.Layers = sub.Layers[:len(choices)]
-		} else if len(sub.Layers) > 0 {
-			sub.Layers[0].Bitrate += min(sub.Layers[0].Bitrate, audioHeaders)
-			audioRate += sub.Layers[0].Bitrate
+		if s.kind == audio {
+			audioRate += s.budgetLinkAudio(now)
+			continue
 		}
+		sub := &s.sub
+		sub.Floor, sub.Wish.NoMore, sub.Priority = s.track.Floor(), s.stills || !s.track.Open(), linkPriority(s.of, now)
+		choices = s.updateLayers(choices, now)
+		for len(choices) > 0 && choices[len(choices)-1].RID != s.rid { // above the requested layer
+			choices = choices[:len(choices)-1]
+		}
+		sub.Layers = sub.Layers[:len(choices)]
 	}
 	return audioRate
 }
 
 // divide allocates the estimate, and returns the bandwidth that would improve a video, or 0.
-func (b *relayBudget) divide(a *layer.Allocator, line lineState, now int64) (wanted int) {
+func (b *relayBudget) divide(line layer.Budget, now int64) (wanted int) {
 	b.estimate = line.Estimate
-	reserved := b.sendTiles(now) + min(b.repairRate, line.Estimate/repairRatio)
-	line.Estimate -= reserved
-	line.Link = true
+	reserved := b.sendTiles(now)
 	b.demoteSecondLayers()
-	a.Allocate(time.Duration(now), line.Budget, b.subs)
+	wanted = b.allocate(line, reserved, now)
 	moving := map[*publication]bool{}
 	for _, s := range b.layers {
 		if b.controls(s) && s.sub.Target() != layer.Paused {
@@ -206,12 +177,9 @@ func (b *relayBudget) divide(a *layer.Allocator, line lineState, now int64) (wan
 	}
 	for _, s := range b.layers {
 		if b.controls(s) {
-			s.down.SetPace(line.Estimate/b.videos, int64(tick))
+			s.limitLinkVideo(s.down, line.Estimate/b.videos, s.sub.PaceRate(), now)
 			s.applyBudget(!moving[s.of], now)
 		}
-	}
-	if wanted = a.Wanted(line.Budget, b.subs); wanted > 0 {
-		wanted += reserved
 	}
 	return wanted
 }
@@ -255,37 +223,25 @@ func (b *relayBudget) sendTiles(now int64) (reserved int) {
 
 // restoreLayers undoes divide. Each call speeds up the slides that are still behind.
 func (b *relayBudget) restoreLayers(now int64) {
-	b.estimate = 0
+	b.estimate, b.limited = 0, false
 	for _, s := range b.layers {
-		s.sub = layer.Subscription{}
 		s.sendAsRequested(now)
 	}
 }
 
 // sendAsRequested removes the effects of the budget.
 func (s *sentLayer) sendAsRequested(now int64) {
-	s.down.SetShare(forward.Share{})
-	s.down.SetPace(0, int64(tick))
-	s.down.PaceSlides(0)
-	s.down.SetLimit(forward.Limit{}, now)
+	s.freeLinkVideo(s.down, now)
 	s.selectLayer(s.rid, s.stills, now)
 }
 
 // applyBudget sends the allocated layer in place of the requested one. Stills are not allowed beside another layer that
 // moves, because the other node would switch to each of them.
 func (s *sentLayer) applyBudget(allowStills bool, now int64) {
-	var share forward.Share
-	share.Fair, share.Granted = s.sub.Shares()
-	urgent := s.down.SetShare(share)
-	if urgent {
-		notifyPublisher(s.track)
-	}
 	rid, ok := s.neededRID()
 	if !ok {
 		rid = s.rid
 	}
-	s.down.PaceSlides(s.sub.PaceRate())
-	s.down.SetLimit(s.limit(), now)
 	s.selectLayer(rid, s.sub.Target() == layer.Paused, now)
 	stillRate := 0
 	if allowStills {

@@ -119,7 +119,7 @@ func TestRelayCarriesEachCameraBeforeSecondLayers(t *testing.T) {
 			s.step(now)
 			if isEvery(everyTenth*tick, now) {
 				s.from.budget.updateSubscriptions(now)
-				s.from.budget.divide(s.engine.allocator, lineState{Budget: layer.Budget{Estimate: 520e3, Confirmed: true}}, now)
+				s.from.budget.divide(layer.Budget{Estimate: 520e3, Confirmed: true, Link: true}, now)
 			}
 		}
 		s.run(8 * time.Second)

@@ -92,10 +92,10 @@ func (m *relayMeter) suspend() {
 }
 
 // read returns the state of the link, and whether the heartbeats of a suspended meter show a queue.
-func (m *relayMeter) read(now int64) (line lineState, queued bool) {
+func (m *relayMeter) read(now int64) (line estimate.State, queued bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return readLine(m.estimator, now), m.estimator.HasLastingQueue()
+	return m.estimator.State(time.Duration(now)), m.estimator.HasLastingQueue()
 }
 
 // reportDemand sets the bitrate that feedback does not cover, and the bandwidth that would improve a video, in bit/s.

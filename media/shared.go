@@ -12,7 +12,6 @@ import (
 	"dragoman/media/internal/plain"
 	"dragoman/media/internal/socket"
 	"dragoman/media/internal/transport"
-	"dragoman/media/layer"
 	"dragoman/media/port"
 )
 
@@ -35,7 +34,6 @@ type shared struct {
 	listeners       listeners
 	mixers          mixers
 	ports           plain.Ports
-	allocator       *layer.Allocator
 	overload        overload
 	demand          broadcast    // signalled when subscriptions change
 	stalled         atomic.Int64 // the sum of the ticker's pauses above maxTickGap, in ns

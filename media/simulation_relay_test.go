@@ -104,7 +104,7 @@ func simulateSites(t *testing.T, line simLine, run func(s *simSites)) {
 func (s *simulation) addSite(link *simLink) *simSites {
 	far := *s
 	far.viewers = nil
-	far.engine = &shared{timebase: s.engine.timebase, cfg: Default(), allocator: s.engine.allocator}
+	far.engine = &shared{timebase: s.engine.timebase, cfg: Default()}
 	sites := &simSites{simulation: s, far: &far, link: &simWire{simLink: link}}
 	sites.back = &simWire{simLink: s.addLink(simLine{roundTrip: link.roundTrip, loss: link.loss})}
 	s.engine.pubs.pubs = map[bridge.PublicationID]*publication{}

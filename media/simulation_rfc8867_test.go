@@ -3,7 +3,6 @@
 package media
 
 import (
-	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -11,7 +10,7 @@ import (
 
 // The cases of RFC 8867, section 5. Unlike there, a sender starts at its full bitrate, as it does for a late joiner.
 func TestRFC8867(t *testing.T) {
-	usual := simScore{use: 40, queue: 80, audioLost: 1, standstill: 11} // 5.1 has 6 to 10 %, depending on the seed
+	usual := simScore{use: 40, queue: 80, audioLost: 1.5, standstill: 11}
 	withTCP := simScore{use: 20, downloads: 45, queue: 300, audioLost: 4, standstill: 8}
 	inDeepQueue := simScore{use: 12, downloads: 45, queue: 1000, audioLost: 5, standstill: 35}
 	for _, test := range []struct {
@@ -31,14 +30,8 @@ func TestRFC8867(t *testing.T) {
 		{"5.8", 3.5e6, (*simCase).pauseOneCall, usual},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			simulateCase(t, 1, simLine{rate: test.rate, roundTrip: 100 * time.Millisecond, jitter: 30 * time.Millisecond}, 1.5e6, func(c *simCase) {
-				test.run(c)
-				got, limit := c.score(), test.limit
-				c.expect(got.use >= limit.use && got.downloads >= limit.downloads, fmt.Sprint("at least the use and TCP of: ", limit))
-				isSmooth := got.queue <= limit.queue && got.audioLost <= limit.audioLost && got.standstill <= limit.standstill
-				c.expect(isSmooth, fmt.Sprint("at most the queue, loss and standstill of: ", limit))
-				c.expect(got.spread < 3, "shares within a factor of 3")
-			})
+			test.limit.spread = 3
+			simulateCase(t, simLine{rate: test.rate, roundTrip: 100 * time.Millisecond, jitter: 30 * time.Millisecond}, 1.5e6, test.limit, test.run)
 		})
 	}
 }

@@ -1,6 +1,9 @@
+//go:build long && !race
+
 package media
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -8,6 +11,8 @@ import (
 	"testing"
 	"time"
 )
+
+var caseSeeds = flag.Uint64("seeds", 8, "the number of seeds of each simCase")
 
 // simCase measures calls that share one line.
 type simCase struct {
@@ -37,18 +42,37 @@ func (s simScore) String() string {
 		s.use, s.downloads, s.queue, s.audioLost, s.standstill, s.others, s.spread)
 }
 
-// simulateCase runs a case with senders of top bit/s, once with one encoding and once with simulcast, and logs the scores.
-func simulateCase(t *testing.T, seed uint64, line simLine, top float64, run func(c *simCase)) {
+// simulateCase runs a case with senders of top bit/s, with one encoding and with simulcast. The mean score of several seeds must
+// reach the use, downloads and others of limit, and stay within its remaining values.
+func simulateCase(t *testing.T, line simLine, top float64, limit simScore, run func(c *simCase)) {
+	seeds := *caseSeeds
 	for _, name := range []string{"single", "simulcast"} {
-		t.Run(name, func(t *testing.T) {
+		var mean simScore
+		for seed := range seeds {
 			simulate(t, func(s *simulation) {
 				s.random = rand.New(rand.NewPCG(seed, 2))
 				c := &simCase{simulation: s, link: s.addLink(line), sender: browserSender(top, name == "simulcast"), received: map[*simViewer]int{}}
 				run(c)
-				s.Log(s.Name(), c.score())
+				mean.add(c.score(), 1/float64(seeds))
 			})
-		})
+		}
+		t.Log(t.Name(), name, mean)
+		isUsed := mean.use >= limit.use && mean.downloads >= limit.downloads && mean.others >= limit.others
+		isSmooth := mean.queue <= limit.queue && mean.audioLost <= limit.audioLost && mean.standstill <= limit.standstill
+		if !isUsed || !isSmooth || mean.spread > limit.spread {
+			t.Error("the limits are", limit)
+		}
 	}
+}
+
+func (s *simScore) add(o simScore, weight float64) {
+	s.use += weight * o.use
+	s.downloads += weight * o.downloads
+	s.queue += weight * o.queue
+	s.audioLost += weight * o.audioLost
+	s.standstill += weight * o.standstill
+	s.others += weight * o.others
+	s.spread += weight * o.spread
 }
 
 // addCall adds a sender, and its viewer on the line.
@@ -118,12 +142,5 @@ func (c *simCase) score() simScore {
 	return simScore{
 		use: c.sums.use / seconds, downloads: c.sums.downloads / seconds, queue: c.sums.queue / seconds, others: c.sums.others / seconds,
 		audioLost: c.sums.audioLost / samples, standstill: c.sums.standstill / samples, spread: float64(bytes[len(bytes)-1]) / float64(bytes[0]),
-	}
-}
-
-func (c *simCase) expect(ok bool, want string) {
-	c.Helper()
-	if !ok {
-		c.Errorf("want %s", want)
 	}
 }

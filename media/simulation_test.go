@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/media/layer"
 )
 
 // simulation is a meeting in virtual time. It has the engine's flows, viewers and tracks, but no sockets and no SRTP.
@@ -41,7 +40,7 @@ func simulate(t *testing.T, run func(s *simulation)) {
 }
 
 func newSimulation(t *testing.T) *simulation {
-	e := &shared{timebase: timebase{time.Now().Add(-time.Minute)}, cfg: Default(), allocator: layer.New(layer.Config{})}
+	e := &shared{timebase: timebase{time.Now().Add(-time.Minute)}, cfg: Default()}
 	return &simulation{T: t, engine: e, random: rand.New(rand.NewPCG(1, 2)), order: rand.New(rand.NewPCG(3, 4))}
 }
 

@@ -134,7 +134,7 @@ func (p *simSlides) present(d time.Duration, v *simViewer) (r slideResult) {
 	r.keyFrames = p.keyFrames
 	lost, delay := v.audioQuality()
 	s.Logf("%d missed, %d key frames, latency %s, gap %s; audio: %.1f %% lost, %s late; %.0f of an estimated %d kbit/s",
-		r.missed, r.keyFrames, r.latency, r.gap, 100*lost, delay, float64(v.bytes)/125/d.Seconds(), c.flow.viewer.readEstimate()/1000)
+		r.missed, r.keyFrames, r.latency, r.gap, 100*lost, delay, float64(v.bytes)/125/d.Seconds(), c.flow.viewer.readLine(s.engine.now()).Estimate/1000)
 	return r
 }
 
@@ -247,6 +247,26 @@ func TestCameraMovesBesideSlides(t *testing.T) {
 		p.present(20*time.Second, v)
 		p.present(time.Minute, v).expectAtMost(s, slideResult{latency: 5 * time.Second, gap: 12 * time.Second})
 		v.expectCall(2)
+	})
+}
+
+// Lip sync must return after each slide, and the other viewers must get no key frame for it.
+func TestCameraCatchesUpAfterSlide(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		p := s.addSlides(190_000, 10*time.Second)
+		speaker := s.addCamera(browserSender(1500e3, false))
+		speaker.talks = true
+		s.addViewer(simLine{})
+		v := s.addViewer(simLine{rate: 2e6})
+		p.present(20*time.Second, v)
+		var lags []time.Duration
+		v.connections[2].onFrame = func(at, stamp int64, _ int) { lags = append(lags, time.Duration(at-stamp)) }
+		speaker.keyCount = 0
+		p.present(time.Minute, v).expectAtMost(s, slideResult{latency: 2 * time.Second, gap: 12 * time.Second})
+		slices.Sort(lags)
+		if usual, most := lags[len(lags)*2/3], lags[len(lags)-1]; usual > 100*time.Millisecond || most > time.Second || speaker.keyCount > 0 {
+			s.Errorf("the camera is usually %s late, and at most %s; it has sent %d key frames", usual, most, speaker.keyCount)
+		}
 	})
 }
 

@@ -5,14 +5,13 @@ import (
 	"sync"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/media/estimate"
 	"dragoman/media/forward"
 	"dragoman/media/layer"
 )
 
 const (
-	// uplinkCalmTime is how long an estimate is kept that limits no video. No probe verifies such an estimate.
-	uplinkCalmTime = int64(20 * time.Second)
 	// uplinkLossWindow is the period of the reported loss, in seconds.
 	uplinkLossWindow = 5
 	// overloadLoss is the fraction of a second's packets above which loss counts as an overload.
@@ -25,24 +24,18 @@ const (
 // have one bandwidth estimate and one budget. An Uplink without outlets does no work, and need not be closed. Its methods
 // are safe for concurrent use.
 type Uplink struct {
-	engine                     *shared
-	videoRepairs, audioRepairs forward.RepairBudget
-	tickedAt                   int64 // used only by the ticker
+	engine   *shared
+	tickedAt int64 // used only by the ticker
 
-	mu        sync.Mutex // guards the fields below, and the connections and tracks; taken before the locks of package forward
+	mu sync.Mutex // guards the fields below, and the connections and tracks; taken before the locks of package forward
+	linkBudget
 	ticks     uint64
 	estimator *estimate.Bandwidth
-	conns     []*UplinkConn         // those with streams
-	tracks    []*uplinkTrack        // oldest first
-	subs      []*layer.Subscription // theirs, in the order of the last allocation
+	conns     []*UplinkConn  // those with streams
+	tracks    []*uplinkTrack // oldest first
 	probe     uplinkProbe
 	roundTrip time.Duration
-
-	estimate   int                                // of the last allocation, in bit/s; 0: the layers are sent as requested
-	limited    bool                               // a higher estimate would improve a video
-	neededAt   int64                              // when the link was last limited or congested
-	delivered  [uplinkLossWindow]forward.Delivery // by second, the latest first
-	repairRate int                                // smoothed bitrate of retransmissions
+	delivered [uplinkLossWindow]forward.Delivery // by second, the latest first
 }
 
 // NewUplink returns a link without a limit.
@@ -147,60 +140,46 @@ func (u *Uplink) measureLoss(now int64) {
 
 // updateBudget limits the retransmissions, and divides the estimate if there is one. The lock is held.
 func (u *Uplink) updateBudget(now int64) {
-	line := readLine(u.estimator, now)
-	u.limitRepairs(line)
+	line := u.estimator.State(time.Duration(now))
+	u.allowRepairs(line.Budget)
 	audioRate := 0
 	for _, t := range u.tracks {
 		if t.kind == audio {
-			audioRate += t.updateAudio(now)
+			t.sub.Wish.Silent = t.streams[0].outlet.paused.Load()
+			audioRate += t.budgetLinkAudio(now)
 		}
 	}
 	u.estimator.SetSound(audioRate)
-	if u.estimate == 0 || u.limited || line.congested {
-		u.neededAt = now
-	}
+	needed := u.isNeeded(line, u.estimate == 0, now)
 	switch {
-	case line.Estimate > 0 && now-u.neededAt < uplinkCalmTime:
-		u.divideBudget(line, now)
+	case line.Estimate > 0 && needed:
+		u.divideBudget(line.Budget, now)
 	case u.estimate > 0:
 		u.removeLimit(now)
 	}
 }
 
-// limitRepairs sets the retransmissions of the next 200 ms. The lock is held.
-func (u *Uplink) limitRepairs(line lineState) {
-	var audioPackets, videoPackets, repairedBytes int
-	for _, c := range u.conns {
-		for _, s := range c.streams {
-			packets, repaired := s.takeCounts()
-			repairedBytes += repaired
-			if s.track.kind == audio {
-				audioPackets += packets
-			} else {
-				videoPackets += packets
-			}
+// allowRepairs sets the retransmissions of the next 200 ms. The lock is held.
+func (u *Uplink) allowRepairs(line layer.Budget) {
+	var traffic linkTraffic
+	for _, t := range u.tracks {
+		for _, s := range t.streams {
+			traffic.add(trackOf(t.kind), s.outlet.down, &s.counted)
 		}
 	}
-	const smoothing = 16
-	u.repairRate += (8*repairedBytes*everySecond/everyTenth - u.repairRate) / smoothing
 	overloaded := line.Overflowing || u.lossWithin(1) > overloadLoss
-	audioLimit, extra := audioPackets/repairRatio+minRepairs, uncongestedRepairs
-	if overloaded {
-		audioLimit = 0
-	}
+	extra := uncongestedRepairs
 	if overloaded || line.Estimate > 0 {
 		extra = minRepairs
 	}
-	u.audioRepairs.Allow(audioLimit, u.roundTrip)
-	u.videoRepairs.Allow(videoPackets/repairRatio+extra, u.roundTrip)
+	u.limitRepairs(traffic, extra, u.roundTrip)
+	if overloaded && traffic.first[bridge.Video] == 0 { // they could only displace other audio
+		u.repairs[bridge.Audio].Allow(0, 0)
+	}
 }
 
 // divideBudget allocates the estimate, less the retransmissions. The lock is held.
-func (u *Uplink) divideBudget(line lineState, now int64) {
-	u.estimate = line.Estimate
-	reserved := min(u.repairRate, line.Estimate/repairRatio)
-	line.Estimate -= reserved
-	line.Link = true
+func (u *Uplink) divideBudget(line layer.Budget, now int64) {
 	videos := 0
 	for _, t := range u.tracks {
 		if t.kind == video {
@@ -208,16 +187,14 @@ func (u *Uplink) divideBudget(line lineState, now int64) {
 			videos++
 		}
 	}
-	u.engine.allocator.Allocate(time.Duration(now), line.Budget, u.subs)
+	wanted := u.allocate(line, 0, now)
 	for _, t := range u.tracks {
 		if t.kind == video {
 			t.applyBudget(line.Estimate/videos, now)
 		}
 	}
-	wanted := u.engine.allocator.Wanted(line.Budget, u.subs)
-	u.limited = wanted > 0
 	if u.limited {
-		u.startProbe(wanted+reserved, now)
+		u.startProbe(wanted, now)
 	}
 }
 

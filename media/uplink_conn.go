@@ -81,7 +81,7 @@ func (c *UplinkConn) findDown(ssrc uint32) *forward.Down {
 func (c *UplinkConn) handleReports(reports []rtcp.ReceptionReport, now int64) {
 	for _, r := range reports {
 		if rtt, ok := forward.RoundTrip(r.LastSenderReport, r.Delay, c.link.engine.begin.Add(time.Duration(now))); ok {
-			c.link.roundTrip = min(rtt, maxRepairGap)
+			c.link.roundTrip = rtt
 		}
 		if down := c.findDown(r.SSRC); down != nil {
 			down.NoteReport(r.LastSequenceNumber, r.TotalLost)
@@ -126,8 +126,8 @@ type uplinkStream struct {
 	outlet *Outlet
 	track  *uplinkTrack
 
-	packets, repairedBytes uint64 // at the last takeCounts; guarded by the link's mu
-	reportedAt             int64  // used only by the ticker
+	counted    forward.DownStats // at the last check; guarded by the link's mu
+	reportedAt int64             // used only by the ticker
 
 	// Used by write.
 	startedAt int64
@@ -141,7 +141,7 @@ func newUplinkStream(o *Outlet, cfg forward.DownConfig) *uplinkStream {
 		s.NumberID = 0 // a retransmission on the media SSRC must be bit-identical
 	}
 	cfg.SSRC, cfg.Repair, cfg.Writer = s.SSRC, s.RepairSSRC, &outletWriter{write: s.write}
-	cfg.Repairs, cfg.AudioRepairs = &s.Conn.link.videoRepairs, &s.Conn.link.audioRepairs
+	cfg.Repairs, cfg.AudioRepairs = &s.Conn.link.repairs[bridge.Video], &s.Conn.link.repairs[bridge.Audio]
 	o.down = forward.NewDown(cfg)
 	o.down.SetFormats(formatsOfCodec(s.Codec, s.PT))
 	o.down.SetRepairs(formatsOfCodec(s.Codec, s.RepairPT), s.NumberID != 0)
@@ -179,15 +179,6 @@ func (s *uplinkStream) addNumber(h *rtp.Header, size int) {
 	s.Conn.numbered.Add(1)
 	binary.BigEndian.PutUint16(s.number[:], s.Conn.history.Next(time.Duration(now), size))
 	_ = h.SetExtension(s.NumberID, s.number[:]) // the first extension never fails
-}
-
-// takeCounts returns the first transmissions and the retransmitted bytes since the last call.
-func (s *uplinkStream) takeCounts() (packets, repairedBytes int) {
-	c := s.outlet.down.Stats()
-	first := max(c.Packets-min(c.Repeated, c.Packets), s.packets)
-	packets, repairedBytes = int(first-s.packets), int(c.RepeatedBytes-s.repairedBytes)
-	s.packets, s.repairedBytes = first, c.RepeatedBytes
-	return packets, repairedBytes
 }
 
 // tick ticks the link, and sends a sender report and a pending key frame request if they are due.

@@ -18,18 +18,6 @@ type uplinkTrack struct {
 	keyRequestAt int64
 }
 
-// updateAudio prepares audio for an allocation, and returns its bitrate.
-func (t *uplinkTrack) updateAudio(now int64) int {
-	t.sub.Audio, t.sub.Wish.Silent = true, t.streams[0].outlet.paused.Load()
-	t.choices = t.updateLayers(t.choices, now)
-	if len(t.sub.Layers) == 0 {
-		return 0
-	}
-	l := &t.sub.Layers[0]
-	l.Bitrate += min(l.Bitrate, audioHeaders)
-	return l.Bitrate
-}
-
 // updateVideo prepares video for an allocation. The bitrate of a simulcast layer includes those below it.
 func (t *uplinkTrack) updateVideo(now int64) {
 	sub := &t.sub
@@ -38,6 +26,10 @@ func (t *uplinkTrack) updateVideo(now int64) {
 		sub.Priority = layer.Screen
 	}
 	t.choices = t.updateLayers(t.choices, now)
+	sub.Backlog = 0
+	for _, s := range t.streams {
+		sub.Backlog += s.outlet.down.Backlog()
+	}
 	all := sub.Layers
 	sub.Layers, t.carriers, t.lowest = all[:0], t.carriers[:0], nil
 	for i, l := range all {
@@ -56,21 +48,6 @@ func (t *uplinkTrack) updateVideo(now int64) {
 		}
 		sub.Layers, t.carriers = append(sub.Layers, l), append(t.carriers, s)
 	}
-	t.addResumeMargin()
-}
-
-// addResumeMargin raises the cost of a paused camera whose publisher exceeds its share. The allocator would otherwise take
-// the dip after each still's key frame for a slower publisher, and resume the video. A speaker is worth that risk.
-func (t *uplinkTrack) addResumeMargin() {
-	const margin = 1.3
-	_, granted := t.sub.Shares()
-	isPausedCamera := t.sub.Starved() && t.sub.Priority == layer.Camera
-	if !isPausedCamera || t.sub.Floor == 0 || granted == 0 || len(t.sub.Layers) == 0 {
-		return
-	}
-	if l := &t.sub.Layers[0]; l.Bitrate > granted {
-		l.Bitrate = int(margin * float64(max(l.Bitrate, l.Bursts.Mean)))
-	}
 }
 
 // findCarrier returns the stream on which the server wants a layer, or nil. A publisher's second, low encoding can
@@ -88,21 +65,13 @@ func (t *uplinkTrack) findCarrier(rid string) *uplinkStream {
 
 // applyBudget applies the allocation. pace is the bitrate for forward.Down.SetPace.
 func (t *uplinkTrack) applyBudget(pace int, now int64) {
-	var share forward.Share
-	share.Fair, share.Granted = t.sub.Shares()
 	sent := t.carriers[:t.sub.Target()+1]
 	for _, s := range t.streams {
 		down, rid := s.outlet.down, s.outlet.cfg.RID
-		urgent := down.SetShare(share)
-		if urgent {
-			notifyPublisher(t.track)
-		}
 		if needed, ok := t.neededRID(); ok && rid == "" {
 			rid = needed
 		}
-		down.SetPace(pace, int64(tick))
-		down.PaceSlides(t.slideRate(s, sent))
-		down.SetLimit(t.limit(), now)
+		t.limitLinkVideo(down, pace, t.slideRate(s, sent), now)
 		s.outlet.selectLayer(rid, !slices.Contains(sent, s))
 		stillRate := 0
 		if s == t.lowest {
@@ -112,7 +81,7 @@ func (t *uplinkTrack) applyBudget(pace int, now int64) {
 	}
 }
 
-// slideRate returns a stream's part of a paced screen's bitrate. Each layer gets twice as much as the one below it.
+// slideRate returns a stream's part of the bitrate of paced video. Each layer gets twice as much as the one below it.
 func (t *uplinkTrack) slideRate(s *uplinkStream, sent []*uplinkStream) int {
 	i := slices.Index(sent, s)
 	if i < 0 || len(t.streams) == 1 {
@@ -123,14 +92,9 @@ func (t *uplinkTrack) slideRate(s *uplinkStream, sent []*uplinkStream) int {
 
 // sendAsRequested undoes applyBudget.
 func (t *uplinkTrack) sendAsRequested(now int64) {
-	t.sub = layer.Subscription{}
 	for _, s := range t.streams {
-		down := s.outlet.down
-		down.SetShare(forward.Share{})
-		down.SetPace(0, int64(tick))
-		down.PaceSlides(0)
-		down.SetLimit(forward.Limit{}, now)
-		t.track.Still(down, 0, now)
+		t.freeLinkVideo(s.outlet.down, now)
+		t.track.Still(s.outlet.down, 0, now)
 		s.outlet.selectLayer(s.outlet.cfg.RID, false)
 	}
 }

@@ -75,12 +75,10 @@ func (v *viewer) markChanged() {
 	}
 }
 
-// readEstimate returns the bandwidth estimate in bit/s, or 0 if there is none.
-func (v *viewer) readEstimate() int {
+func (v *viewer) readLine(now int64) estimate.State {
 	v.estimateMu.Lock()
 	defer v.estimateMu.Unlock()
-	bps, _ := v.estimator.Estimate()
-	return bps
+	return v.estimator.State(time.Duration(now))
 }
 
 // tick divides the budget if that is due. A line has an estimate only after congestion, and it then changes continuously.
@@ -89,7 +87,8 @@ func (v *viewer) tick(now int64) {
 	if v.ticks%everyTenth != 0 {
 		return
 	}
-	if v.changed.Take() || v.ticks%everyRefresh == 0 || v.readEstimate() > 0 || v.engine.overload.limit.Load() > 0 {
+	isLimited := v.readLine(now).Estimate > 0 || v.engine.overload.limit.Load() > 0
+	if v.changed.Take() || v.ticks%everyRefresh == 0 || isLimited {
 		v.allocate(now)
 	}
 }
@@ -115,23 +114,18 @@ func (v *viewer) allocate(now int64) {
 func (v *viewer) divideBudget(now int64) {
 	v.listSubscriptions(now)
 	at := time.Duration(now)
-	v.estimateMu.Lock()
-	e := v.estimator
-	state := readLine(e, now)
-	budget, congested, lossy := state.Budget, state.congested, state.lossy
-	v.estimateMu.Unlock()
-
+	state := v.readLine(now)
+	budget := state.Budget
 	budget.Ceiling = v.ceiling()
-	budget.Link = v.site != nil
-	audioRate := v.budgetAudio(budget.Estimate, congested, now)
+	audioRate := v.budgetAudio(budget.Estimate, state.Congested, now)
 	overloaded := v.engine.overload.limitBudget(&budget, v.subs, audioRate)
-	v.engine.allocator.Allocate(at, budget, v.subs)
+	layer.Allocate(at, budget, v.subs)
 	repairLimit := 0
-	if budget.Overflowing && congested {
+	if budget.Overflowing && state.Congested && !budget.Tentative { // in a shared queue, a key frame would be lost too
 		repairLimit = int(maxRepairTime.Seconds() * float64(budget.Estimate) / 8)
 	}
 	for _, l := range v.lines {
-		l.out.down.SetLossy(lossy)
+		l.out.down.SetLossy(state.Lossy)
 		l.out.down.LimitRepairs(repairLimit)
 		l.out.down.SetPace(budget.Estimate, int64(tick))
 		l.out.reportDemand()
@@ -142,8 +136,8 @@ func (v *viewer) divideBudget(now int64) {
 	}
 	v.estimateMu.Lock()
 	defer v.estimateMu.Unlock()
-	e.SetSound(audioRate)
-	wanted := v.engine.allocator.Wanted(budget, v.subs)
+	v.estimator.SetSound(audioRate)
+	wanted := layer.Wanted(budget, v.subs)
 	v.site.recordAllocation(v.subs, budget.Estimate, wanted)
 	if !overloaded {
 		v.startProbe(wanted, now)

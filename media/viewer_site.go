@@ -30,7 +30,7 @@ func (b *siteBudget) rankSubscriptions(subs []*layer.Subscription, lines []*line
 	return subs
 }
 
-// recordAllocation does nothing for a nil siteBudget. wanted is the result of layer.Allocator.Wanted.
+// recordAllocation does nothing for a nil siteBudget. wanted is the result of layer.Wanted.
 func (b *siteBudget) recordAllocation(subs []*layer.Subscription, bandwidth, wanted int) {
 	if b == nil {
 		return

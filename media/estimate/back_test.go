@@ -51,7 +51,7 @@ func TestRecoveryDoesNotStall(t *testing.T) {
 }
 
 func TestOutageIsNotCongestion(t *testing.T) {
-	for _, length := range []time.Duration{2 * s, 3 * s, 10 * s} {
+	for _, length := range []time.Duration{500 * ms, s, 2 * s, 3 * s, 10 * s} {
 		v := newViewer(newPath(path{rate: 5e6, queue: 300 * ms}))
 		v.watch(10 * s)
 		v.path.down = true
@@ -61,6 +61,17 @@ func TestOutageIsNotCongestion(t *testing.T) {
 		if v.watch(10 * s); v.at[2] < 10*s {
 			t.Errorf("after an outage of %s, the layers were sent for %v", length, v.at)
 		}
+	}
+}
+
+func TestRepeatedOutagesAreNotCongestion(t *testing.T) {
+	v := newViewer(newPath(path{rate: 5e6, queue: 300 * ms}))
+	v.watch(10 * s)
+	for _, v.path.down = range []bool{true, false, true, false, true, false} {
+		v.watch(2 * s)
+	}
+	if bps, known := v.b.Estimate(); known {
+		t.Errorf("the estimate is %d bit/s", bps)
 	}
 }
 

@@ -6,10 +6,6 @@ import (
 	"time"
 )
 
-// congestedPart is the fraction of the video that must pass through a queue for congestion. A connection with few
-// packets sees a queue by chance.
-const congestedPart = 1.0 / 3
-
 // drainTime is how long a delivery rate bounds later ones. While a queue drains, the rates of the connections add up to
 // too little.
 const drainTime = 2 * time.Second
@@ -25,7 +21,6 @@ type Connection struct {
 	// State for transport-wide feedback.
 	numbered bool // feedback has been received
 	reported time.Duration
-	resumed  time.Duration // the end of the last outage
 	clock    reference
 	acked    meter
 	delays   delays
@@ -39,7 +34,7 @@ type Connection struct {
 
 // Add adds a connection, which must be new. The caller owns its memory.
 func (b *Bandwidth) Add(c *Connection) {
-	c.line, c.resumed = b, math.MinInt64
+	c.line = b
 	b.connections = append(b.connections, c)
 }
 
@@ -115,45 +110,89 @@ func (c *Connection) Loss(now time.Duration, fraction uint8) {
 	}
 }
 
+// Result is the fate of one packet.
+type Result struct {
+	Left    time.Duration // on the caller's clock
+	Arrived time.Duration // on any clock
+	Size    int           // bytes
+	Lost    bool
+}
+
 // TWCC handles a transport-wide feedback packet, including its RTCP header, for packets numbered by h. It does not
 // allocate. It reports false if the packet is malformed.
 func (c *Connection) TWCC(now time.Duration, h *History, feedback []byte) bool {
 	if !IsFeedback(feedback) {
 		return false
 	}
-	b := c.line
-	isSlowBatch := c.Batched && CountReported(feedback) <= 2*Batch
-	wasSilent := c.numbered && now-c.reported > minOutage && !isSlowBatch
-	c.numbered, c.reported = true, now
-	b.numbered, b.reported = true, now
+	silence := c.startFeedback(now)
 	whole := parseFeedback(feedback, &c.clock, func(seq uint16, received bool, arrived time.Duration) {
-		p, ok := h.take(seq, now) // only the first report counts; a packet reported lost stays lost
-		if ok && wasSilent && now-p.left > minOutage {
-			c.resumed, b.losses = now, losses{past: b.losses.past}
-		}
-		if ok && p.left >= c.resumed {
-			c.addResult(now, p.left, arrived, p.size, received && !p.mayBeCopy(arrived, c.delays.oneWay))
+		if p, ok := h.take(seq, now); ok { // only the first report counts; a packet reported lost stays lost
+			c.addResult(now, silence, Result{p.left, arrived, p.size, !received || p.mayBeCopy(arrived, c.delays.oneWay)})
 		}
 	})
-	if c.delays.busy {
-		b.queued = c
-	}
-	b.applyProbe(now)
-	b.applyLosses(now)
+	c.finishFeedback(now)
 	return whole
 }
 
-// addResult records the feedback for one packet.
-func (c *Connection) addResult(now, left, arrived time.Duration, size int, received bool) {
-	b := c.line
-	if b.isSuspendedAt(left) {
-		c.watchDelay(now, left, arrived, received)
+// AddResults replaces TWCC for a caller that is the receiver of the packets.
+func (c *Connection) AddResults(now time.Duration, results []Result) {
+	if len(results) == 0 {
 		return
 	}
+	silence := c.startFeedback(now)
+	for _, r := range results {
+		c.addResult(now, silence, r)
+	}
+	c.finishFeedback(now)
+}
+
+// startFeedback returns for how long the line has had no feedback, or 0 if a queue, a batch or a repetition explains that.
+func (c *Connection) startFeedback(now time.Duration) (silence time.Duration) {
+	b, usual := c.line, MinGap+2*c.delays.queued
+	if c.Batched {
+		const batchBits = Batch * 8 * 1500
+		usual = max(usual, batchBits*time.Second/time.Duration(min(c.acked.last, c.acked.before)+floor))
+	}
+	isRepeated := b.reported-b.resumed < fresh && (c.Batched || now-b.reported < fresh/2) // a policer can look like short gaps
+	if b.numbered && now-b.reported > usual && !isRepeated {
+		silence = now - b.reported
+	}
+	c.numbered, c.reported = true, now
+	b.numbered, b.reported = true, now
+	return silence
+}
+
+func (c *Connection) finishFeedback(now time.Duration) {
+	if c.delays.busy {
+		c.line.queued = c
+	}
+	c.line.applyProbe(now)
+	c.line.applyLosses(now)
+}
+
+// addResult records the feedback for one packet, unless it was sent before the end of a gap.
+func (c *Connection) addResult(now, silence time.Duration, r Result) {
+	b := c.line
+	isOverdue := silence > 0 && now-r.Left > silence*2/3+c.delays.queued // otherwise there was nothing to report
+	if isOverdue {
+		b.resumed, b.losses = now, losses{past: b.losses.past}
+		b.acked.skipTo(now)
+	}
+	switch {
+	case r.Left < b.resumed:
+	case b.isSuspendedAt(r.Left):
+		c.watchDelay(now, r.Left, r.Arrived, !r.Lost)
+	default:
+		c.measurePacket(now, r.Left, r.Arrived, r.Size, !r.Lost)
+	}
+}
+
+func (c *Connection) measurePacket(now, left, arrived time.Duration, size int, received bool) {
+	b := c.line
 	if c == b.prober {
 		b.probe.addResult(left, arrived, size, received)
 	}
-	isNew := left > max(b.cutAt, b.congestedAt+minDecreaseGap) // earlier losses have already lowered the estimate
+	isNew := left > max(b.cutAt, b.congestedAt+minDecreaseGap, b.resumed+sampleTime) // earlier losses have lowered the estimate, or are due to the burst after a gap
 	if isNew && !b.probe.covers(left) {
 		b.losses.add(left, size, received, c.delays.queued > shortQueue)
 	}
@@ -182,11 +221,12 @@ func (c *Connection) addDelay(now, left, arrived time.Duration, size int) {
 	if d.busy && !b.isWarmingUp() && isPair(left-d.left, size, max(b.rate, b.sound+b.acked.rate(now))) {
 		b.pairs.add(now, arrived-d.left-d.oneWay, size)
 	}
+	before := d.queued
 	measured := d.add(now, left, arrived, size)
-	b.shared.addDelay(now, d.queued)
+	b.shared.addDelay(now, before, d.queued)
 	d.hidden = d.hidden || b.shared.state != untried
 	if measured && !b.isWarmingUp() {
-		b.applyQueue(now, d.standing)
+		b.applyQueue(now, d)
 	}
 }
 
@@ -197,7 +237,7 @@ func (c *Connection) isQueued(now time.Duration) bool {
 
 // applyQueue applies a persistent queue that a connection has found. In the call's own queue, the line's capacity is the
 // sum of the delivery rates.
-func (b *Bandwidth) applyQueue(now, delay time.Duration) {
+func (b *Bandwidth) applyQueue(now time.Duration, d *delays) {
 	var queued, other float64
 	for _, c := range b.connections {
 		if c.isQueued(now) && c.delays.carried > 0 {
@@ -205,9 +245,6 @@ func (b *Bandwidth) applyQueue(now, delay time.Duration) {
 		} else {
 			other += c.videoRate(now)
 		}
-	}
-	if queued < congestedPart*(queued+other) {
-		return
 	}
 	if now-b.overflowAt < lasting { // a full queue drops audio too
 		queued += b.sound / 2
@@ -218,8 +255,8 @@ func (b *Bandwidth) applyQueue(now, delay time.Duration) {
 		b.delivered, b.deliveredAt = queued, now
 	}
 	delivered := max(queued+other, nearCapacity*b.delivered)
-	if !b.isOwnQueue(now, delay, queued+other) {
-		b.applySharedQueue(now, delay, delivered)
+	if !b.isOwnQueue(now, d.standing, queued+other) {
+		b.applySharedQueue(now, d, delivered)
 		return
 	}
 	b.markCertain(now)

@@ -35,6 +35,8 @@ type delays struct {
 	carried  float64       // the latest delivery rate in this queue, in bit/s; 0: none yet
 	least    time.Duration // minimum queueing delay in the current measurement
 	standing time.Duration // that of the last complete one
+	calmAt   time.Duration // the send time of the last packet without a queue
+	growth   float64       // the delay's change since then, or since the previous measurement, in seconds per second
 }
 
 // add records a delivered packet. It reports whether that has completed a measurement of the delivery rate.
@@ -59,7 +61,7 @@ func (d *delays) add(now, left, arrived time.Duration, size int) bool {
 	d.shortest[1] = min(d.shortest[1], way)
 	d.queued = way - min(d.shortest[0], d.shortest[1])
 	if d.queued < queueing+jitterFactor*d.jitter {
-		d.busy = false
+		d.busy, d.calmAt = false, left
 		return false
 	}
 	if !d.busy || mayHaveDrained {
@@ -75,6 +77,10 @@ func (d *delays) add(now, left, arrived time.Duration, size int) bool {
 	}
 	if passed < lasting {
 		return false
+	}
+	d.growth = (d.queued - queueing).Seconds() / max(left-d.calmAt, lasting).Seconds()
+	if left-d.calmAt > 2*lasting {
+		d.growth = (d.least - d.standing).Abs().Seconds() / passed.Seconds()
 	}
 	d.standing = d.least
 	d.startMeasurement(arrived)

@@ -3,12 +3,15 @@ package estimate
 import (
 	"math"
 	"time"
+
+	"dragoman/media/layer"
 )
 
 const (
 	growth            = 0.08                   // relative increase per second without congestion
 	lossy             = 0.10                   // more loss than this is congestion
 	clean             = 0.02                   // less loss than this is ignored
+	losing            = 0.04                   // with more loss than this, an upgrade rarely lasts, and a foreign queue is tried again
 	backoff           = 0.85                   // fraction of the delivery rate used as the estimate during congestion
 	minDecreaseGap    = 500 * time.Millisecond // minimum interval between two decreases
 	rembHoldoff       = 10 * time.Second       // how long after a decrease a REMB cannot raise the estimate directly
@@ -21,14 +24,14 @@ const (
 const (
 	nearCapacity   = 0.9             // fraction of the measured capacity above which slowGrowth applies
 	slowGrowth     = 0.002           // publishers follow the estimate, so faster growth would fill the queue every few seconds
-	overflowLoss   = 0.3             // with more loss than this in a queue, the delivery rate is the capacity
+	overflowLoss   = 0.3             // with more loss than this, the delivery rate is the capacity
 	maxUnverified  = 100e6           // without TWCC, a higher estimate is discarded even while video is paused; in bit/s
 	reportInterval = 8 * time.Second // browsers report on audio at least this often
 )
 
-// minOutage is the time without feedback on a packet, or on any other, that counts as an outage. A congested path still
-// delivers some packets, so the loss and delay of an outage say nothing about its bandwidth.
-const minOutage = 1500 * time.Millisecond
+// MinGap is the time without feedback on any packet that counts as a dropout, or as a pause of this node. A congested path
+// still delivers some packets, so the loss and delay of a gap say nothing about its bandwidth.
+const MinGap = 300 * time.Millisecond
 
 // Bandwidth estimates the bandwidth of one client's line, which all its connections share.
 // There is no estimate until a REMB sets one or congestion is detected
@@ -51,6 +54,7 @@ type Bandwidth struct {
 	// State for transport-wide feedback.
 	numbered    bool // feedback has been received
 	reported    time.Duration
+	resumed     time.Duration // the end of the last gap
 	acked       meter
 	losses      losses
 	queued      *Connection // the last one that has seen a queue, or nil
@@ -78,7 +82,7 @@ const never = time.Duration(math.MinInt64 / 2)
 func New() *Bandwidth {
 	return &Bandwidth{
 		cutAt: never, congestedAt: never, overflowAt: never, randomAt: never, sampledAt: never,
-		certainAt: never, shared: sharedQueue{seenAt: never},
+		certainAt: never, resumed: never, shared: sharedQueue{seenAt: never},
 	}
 }
 
@@ -88,19 +92,6 @@ func (b *Bandwidth) SetSound(bps int) { b.sound = float64(bps) }
 // Numbered reports whether the estimate is based on TWCC.
 func (b *Bandwidth) Numbered(now time.Duration) bool {
 	return b.numbered && now-b.reported < fresh
-}
-
-// Confirmed reports whether loss or a queue has lowered the estimate. A REMB alone may be a client's fixed setting.
-func (b *Bandwidth) Confirmed() bool { return b.cutAt != never }
-
-// Congested reports whether only a queue has caused the loss in the client's current receiver reports.
-func (b *Bandwidth) Congested(now time.Duration) bool {
-	return now-b.congestedAt < reportInterval && now-b.randomAt >= reportInterval
-}
-
-// Overflowing reports whether a persistent queue has dropped packets within the last second.
-func (b *Bandwidth) Overflowing(now time.Duration) bool {
-	return now-min(b.congestedAt, b.overflowAt) < time.Second
 }
 
 // applyREMB applies the REMBs of all connections. limit means that they reflect the path.
@@ -117,18 +108,17 @@ func (b *Bandwidth) applyREMB(now time.Duration, remb float64, limit bool) {
 
 // applyLosses applies the loss in transport-wide feedback.
 func (b *Bandwidth) applyLosses(now time.Duration) {
-	queued := b.queued.isQueued(now)
-	sent, part := b.losses.evaluate(!queued)
+	sent, part := b.losses.evaluate(!b.queued.isQueued(now))
 	if b.losses.random {
 		b.randomAt = now
 	}
 	if sent > 0 {
-		if b.shared.isPresent(now) && b.losses.lastingPart() < lossy {
-			return // TCP overflows a queue briefly
+		if b.isBriefOverflow(now) {
+			return
 		}
 		b.markCertain(now)
 	}
-	isQueueFull := b.losses.isShaped() || queued && part > overflowLoss
+	isQueueFull := b.losses.isShaped() || part > overflowLoss
 	switch {
 	case sent > 0 && isQueueFull:
 		b.decreaseBelow(now, (b.sound+sent)*(1-part))
@@ -213,11 +203,30 @@ func (b *Bandwidth) grow(now time.Duration) {
 	}
 }
 
-// Lossy reports whether the path has high loss at any send rate, without queueing.
-func (b *Bandwidth) Lossy() bool { return b.losses.natural > lossy/2 && !b.queued.isQueued(b.reported) }
+// State is the estimator's view of a line.
+type State struct {
+	layer.Budget
+	// Congested means that only a queue has caused the loss in the client's current receiver reports.
+	Congested bool
+	// Lossy means that the path has high loss at any send rate, without queueing.
+	Lossy bool
+}
 
-// Losing reports whether the latest sample lost more than 4 %, for any reason.
-func (b *Bandwidth) Losing() bool { return b.losses.part > 2*clean }
+// State returns the current State.
+func (b *Bandwidth) State(now time.Duration) State {
+	return State{
+		Budget: layer.Budget{
+			Estimate:    int(b.rate),
+			Confirmed:   b.cutAt != never, // a REMB alone may be a client's fixed setting
+			Tentative:   b.shared.seenAt > b.certainAt+trialTime,
+			Overflowing: now-min(b.congestedAt, b.overflowAt) < time.Second,
+			Losing:      b.Numbered(now) && b.losses.part > losing,
+			Link:        b.isLink(),
+		},
+		Congested: now-b.congestedAt < reportInterval && now-b.randomAt >= reportInterval,
+		Lossy:     b.losses.natural > lossy/2 && !b.queued.isQueued(b.reported),
+	}
+}
 
 // Estimate returns the estimate in bit/s, and false if there is none.
 func (b *Bandwidth) Estimate() (int, bool) { return int(b.rate), b.rate > 0 }
@@ -237,6 +246,9 @@ func (m *meter) add(now time.Duration, size int) {
 	m.roll(now)
 	m.bytes += size
 }
+
+// skipTo leaves the time since the last complete slice out.
+func (m *meter) skipTo(now time.Duration) { m.from, m.bytes = now, 0 }
 
 // rate returns bit/s of the last half second that is complete.
 func (m *meter) rate(now time.Duration) float64 {

@@ -22,6 +22,8 @@ func NewLink() *Bandwidth {
 	return b
 }
 
+func (b *Bandwidth) isLink() bool { return b.probe.burst > 0 }
+
 // Suspend discards the estimate of a link. Until Resume, feedback only updates the delay, so a few numbered packets a
 // second suffice.
 func (b *Bandwidth) Suspend() {
@@ -45,9 +47,8 @@ func (b *Bandwidth) isSuspendedAt(at time.Duration) bool {
 // to stop the estimate's growth. The probes of a client's line have too few packets for this.
 func (b *Bandwidth) applyProbeOverflow() {
 	p := &b.probe
-	isLink := p.burst > 0
 	lost := float64(p.lost) / float64(max(p.packets, 1))
-	if !isLink || b.capacity > 0 || p.packets-p.lost < probeFew || lost < overflowLoss+b.losses.natural {
+	if !b.isLink() || b.capacity > 0 || p.packets-p.lost < probeFew || lost < overflowLoss+b.losses.natural {
 		return
 	}
 	b.capacity = p.arrived.rate(p.bytes) + p.other*(1-lost)

@@ -104,7 +104,7 @@ func TestLosing(t *testing.T) {
 	v := newViewer(newPath(path{rate: 5e6, queue: 200 * ms}))
 	for _, v.path.loss = range []float64{0, 0.15, 0} {
 		v.watch(20 * s)
-		if got := v.b.Losing(); got != (v.path.loss > 0) {
+		if got := v.b.State(v.now).Losing; got != (v.path.loss > 0) {
 			t.Errorf("with %v of the packets lost: losing is %t", v.path.loss, got)
 		}
 	}

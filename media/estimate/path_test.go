@@ -132,7 +132,6 @@ func marshal(cc *rtcp.TransportLayerCC) []byte {
 type viewer struct {
 	path   *path
 	b      single
-	a      *layer.Allocator
 	video  *layer.Subscription
 	layers []layer.Layer
 	now    time.Duration
@@ -148,7 +147,7 @@ type viewer struct {
 }
 
 func newViewer(p *path) *viewer {
-	v := &viewer{path: p, b: newSingle(), a: layer.New(layer.Config{}), now: start, shown: -1, gap: 40 * ms}
+	v := &viewer{path: p, b: newSingle(), now: start, shown: -1, gap: 40 * ms}
 	v.layers = []layer.Layer{{RID: "q", Bitrate: 150_000}, {RID: "h", Bitrate: 500_000}, {RID: "f", Bitrate: 1_500_000}}
 	v.video = &layer.Subscription{Layers: v.layers}
 	return v
@@ -190,15 +189,15 @@ func (v *viewer) choose() {
 	}
 	audio := (1 + v.path.voices) * 48_000
 	v.b.SetSound(audio)
-	budget := layer.Budget{Confirmed: v.pauses, Overflowing: v.b.Overflowing(v.now)}
+	budget := layer.Budget{Confirmed: v.pauses, Overflowing: v.b.State(v.now).Overflowing}
 	budget.Estimate, _ = v.b.Estimate()
 	subs := []*layer.Subscription{v.video, {Audio: true, Layers: []layer.Layer{{Bitrate: audio}}}}
 	before := v.video.Target()
-	v.a.Allocate(v.now, budget, subs)
+	layer.Allocate(v.now, budget, subs)
 	if v.video.Target() != before {
 		v.changes++
 	}
-	if want := v.a.Wanted(budget, subs); want > 0 {
+	if want := layer.Wanted(budget, subs); want > 0 {
 		v.b.Probe(v.now, want)
 	}
 }

@@ -134,8 +134,8 @@ func (p *probe) addedDelay() time.Duration {
 	return (p.arrived.last - p.left.last) - (p.arrived.first - p.left.first)
 }
 
-// postpone delays the next probe.
+// postpone discards a running probe, and delays the next one.
 func (p *probe) postpone(now time.Duration) {
 	p.gap = max(p.gap, probeFirst)
-	p.due = now + p.gap
+	p.goal, p.due = 0, now+p.gap
 }

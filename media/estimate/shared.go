@@ -5,32 +5,24 @@ import (
 	"time"
 )
 
-// If the call takes only a part of the bottleneck, its delivery rate says nothing about the capacity. The estimate is
-// then lowered as a trial. Other calls on the line do the same, and the queue drains. A download fills it again:
-// the queue is foreign, and the estimate is restored.
+// If the call takes only a part of the bottleneck, its delivery rate says nothing about the capacity. The estimate is then
+// lowered as a trial: promptly if that will probably empty the queue, and otherwise only if the queue outlasts a web page.
+// A download fills the queue again. That queue is foreign, and the estimate is restored.
 
 const (
 	ownPart        = 0.65                    // a call with this fraction of the bottleneck's rate has caused the queue
 	largePart      = 0.3                     // with this fraction, it has probably contributed to the queue
 	fairPart       = 0.5                     // the fraction that video may take beside a download
-	toleratedDelay = 100 * time.Millisecond  // a shorter shared queue starts no trial
-	trialWait      = 400 * time.Millisecond  // how long the queue must exceed toleratedDelay
-	firstTrialWait = 1500 * time.Millisecond // replaces trialWait unless the line is contended; outlasts TCP's slow start
+	toleratedDelay = 100 * time.Millisecond  // a shorter shared queue harms no call
+	pageTime       = 3 * time.Second         // how long a web page or TCP's slow start fills a queue
 	trialTime      = 3500 * time.Millisecond // publishers need about half of it to slow down
 	contendedTime  = 30 * time.Second        // how long after congestion a shared queue is expected to come from calls
-	rivalTime      = 15 * time.Second        // how long probes are spaced out after a trial on such a line
-	smallShare     = 300_000                 // a share up to this, in bit/s, recovers without that delay
-	largeShare     = 400_000                 // a share above this, in bit/s, yields before the others
-	minTrialRate   = 60_000                  // less video, such as a screen at rest, is not reduced; in bit/s
-	trialPart      = 0.7                     // the fraction of the video that a trial keeps on a contended line
-	trialBonus     = 70_000                  // bit/s added to that; small shares yield less than large ones, so that they converge
+	largeShare     = 350_000                 // a share above this, in bit/s, yields before the others, and recovers after them
+	trialPart      = 0.3                     // the fraction of the video that each of many calls gives up, and that any call keeps
+	trialBonus     = 80_000                  // bit/s that it also keeps, so that small and large shares converge
 	drainedAfter   = time.Second             // a queue that stays away this long has drained
 	foreignMemory  = 5 * time.Second         // replaces drainedAfter for a foreign queue
-	retrialWait    = 2 * time.Second         // minimum time between two trials of one queue
-	retrialLoss    = 0.04                    // lasting loss above which a foreign queue is tried again
-	retrialGrowth  = 200 * time.Millisecond  // likewise, its growth since the trial
 	maxSharedDelay = 1500 * time.Millisecond // a queue that grows beyond this is congestion, whatever has caused it
-	certainTime    = 4 * time.Second         // how long certain congestion may degrade video although the queue is shared
 )
 
 type queueState int
@@ -43,112 +35,126 @@ const (
 
 // sharedQueue is the state of a queue that the call does not fill alone.
 type sharedQueue struct {
-	state   queueState
-	seenAt  time.Duration // when it was last measured
-	shortAt time.Duration // when a packet last had less than toleratedDelay
-	initial time.Duration // the lowest delay that was measured since
+	state           queueState
+	since, seenAt   time.Duration // when it was first and last measured
+	shortAt, longAt time.Duration // when a packet last had less than toleratedDelay, and more
+	initial         time.Duration // the lowest delay that was measured since shortAt
+	growth          float64       // the fastest change of the delay, in seconds per second
+	isBurst         bool          // it has appeared between two packets, as when many TCP connections start
 
-	contended bool          // calls were the likely cause at the start of the trial
-	crowded   bool          // and this call was one of many
-	before    float64       // the estimate before the trial
-	level     time.Duration // the delay at its last clear change during the trial
-	highest   time.Duration // the highest delay during the trial
-	startedAt time.Duration // the trial's start
-	deadline  time.Duration // its end
+	byCalls  bool          // calls were the likely cause at the start of the trial
+	crowded  bool          // and this call was one of many
+	before   float64       // the estimate before the trial
+	level    time.Duration // the delay at its last clear change during the trial
+	highest  time.Duration // the highest delay during the trial
+	deadline time.Duration // the trial's end
 }
 
-// addDelay records the queueing delay of a packet.
-func (q *sharedQueue) addDelay(now, delay time.Duration) {
-	if delay < toleratedDelay {
-		q.shortAt = now
-		q.initial = math.MaxInt64
+// addDelay records the queueing delay of a packet, and that of the one before it.
+func (q *sharedQueue) addDelay(now, before, delay time.Duration) {
+	switch {
+	case delay < toleratedDelay:
+		q.shortAt, q.initial = now, math.MaxInt64
+	case now-q.longAt > drainedAfter:
+		q.longAt, q.isBurst = now, delay-before > toleratedDelay
+	default:
+		q.longAt = now
 	}
 	hasDrained := q.state == onTrial && !q.isPresent(now)
 	if hasDrained || now-q.seenAt > foreignMemory {
-		q.state = untried
+		q.state, q.growth = untried, 0
 	}
 }
 
 func (q *sharedQueue) isPresent(now time.Duration) bool { return now-q.seenAt <= drainedAfter }
 
 // hasGrown is false for the constant delay of a longer route.
-func (q *sharedQueue) hasGrown(delay time.Duration) bool { return delay-q.initial > queueing/2 }
+func (q *sharedQueue) hasGrown(delay time.Duration) bool { return delay-q.initial > shortQueue }
 
 // isOwnQueue reports whether the delivery rate, in bit/s, is to be taken as the line's capacity.
 func (b *Bandwidth) isOwnQueue(now, delay time.Duration, delivered float64) bool {
-	if b.shared.state != untried { // one burst does not end a trial or its result
+	q := &b.shared
+	isKnownShared := q.state != untried || q.isBurst && q.isPresent(now)
+	if isKnownShared { // a key frame or retransmissions do not change that
 		delivered = min(delivered, b.sound+b.acked.steadyRate(now))
 	}
-	return delivered >= ownPart*b.pairs.rate(now) || delay > maxSharedDelay && b.shared.hasGrown(delay)
+	return delivered >= ownPart*b.pairs.rate(now) || delay > maxSharedDelay && q.hasGrown(delay)
+}
+
+// isBriefOverflow reports whether other traffic has caused the loss, and will probably stop doing so.
+func (b *Bandwidth) isBriefOverflow(now time.Duration) bool {
+	q := &b.shared
+	mayBePage := now-q.since < pageTime && (q.isBurst || !b.isContended(now))
+	return q.isPresent(now) && (mayBePage || b.losses.lastingPart() < lossy)
 }
 
 // applySharedQueue applies a measurement of a shared queue.
-func (b *Bandwidth) applySharedQueue(now, delay time.Duration, delivered float64) {
+func (b *Bandwidth) applySharedQueue(now time.Duration, d *delays, delivered float64) {
 	q := &b.shared
-	q.seenAt = now
-	if delay >= toleratedDelay {
-		q.initial = min(q.initial, delay)
+	if !q.isPresent(now) {
+		q.since = now
+	}
+	q.seenAt, q.growth = now, max(q.growth, d.growth)
+	if d.standing >= toleratedDelay {
+		q.initial = min(q.initial, d.standing)
 	}
 	switch {
 	case q.state == onTrial:
-		b.continueTrial(now, delay, delivered)
-	case b.isTrialDue(now, delay):
-		b.startTrial(now, delay)
+		b.continueTrial(now, d.standing, delivered)
+	case b.isTrialDue(now, d.standing):
+		b.startTrial(now, d.standing)
 	case q.state == foreign:
 		b.limitToFairPart(now)
 	}
 }
 
+// planTrial returns the video's bitrate for a trial, and whether that will probably empty the queue. The queue's growth, or
+// its loss, shows by how much all traffic exceeds the line.
+func (b *Bandwidth) planTrial(now time.Duration) (bps float64, empties bool) {
+	video := b.acked.steadyRate(now)
+	excess := max(b.shared.growth, b.losses.lastingPart()) * b.pairs.rate(now) / backoff
+	switch {
+	case b.shared.isBurst:
+	case excess < video && b.pairs.bits >= minPairBits:
+		return min(video, max(video-excess, trialPart*video+trialBonus)), true
+	case b.isContended(now): // other calls do the same
+		return min(video, (1-trialPart)*video+trialBonus), true
+	}
+	return video, false
+}
+
 func (b *Bandwidth) isTrialDue(now, delay time.Duration) bool {
 	q := &b.shared
-	if now-b.cutAt < minDecreaseGap {
+	_, empties := b.planTrial(now)
+	isRising := q.hasGrown(delay) || b.overflowAt > q.shortAt
+	switch lasted := now - q.shortAt; {
+	case now-b.cutAt < minDecreaseGap:
 		return false
+	case q.state == foreign: // calls may have taken the place of the download
+		isLosing := b.losses.lastingPart() > losing && now >= q.deadline+drainTime
+		return isLosing || delay > q.highest+2*toleratedDelay
+	case !empties:
+		return lasted >= pageTime && isRising
+	case b.isContended(now) && now-b.overflowAt < contendedTime:
+		return lasted > lasting || b.acked.steadyRate(now) > largeShare
+	default:
+		return isRising || lasted > 0 && !b.isContended(now)
 	}
-	if q.state == foreign { // calls may have taken the place of the download
-		isLosing := b.losses.lastingPart() > retrialLoss && now >= q.deadline+retrialWait
-		return isLosing || delay > q.highest+retrialGrowth
-	}
-	if b.suspectsCalls(now) {
-		return true
-	}
-	wait := trialWait
-	if !b.isContended(now) {
-		wait = firstTrialWait
-	}
-	return now-q.shortAt >= wait && (q.hasGrown(delay) || b.overflowAt > q.shortAt)
-}
-
-// suspectsCalls reports whether calls have probably caused the queue, so that waiting would only cost audio.
-func (b *Bandwidth) suspectsCalls(now time.Duration) bool {
-	if b.hasLargePart(now) {
-		return now-b.shared.shortAt < lasting // it grows slowly; TCP's slow start and a stall exceed toleratedDelay sooner
-	}
-	hasOverflowed := b.isContended(now) && now-b.overflowAt < contendedTime
-	return hasOverflowed && b.acked.steadyRate(now) > largeShare
-}
-
-func (b *Bandwidth) hasLargePart(now time.Duration) bool {
-	return b.pairs.bits >= minPairBits && b.sound+b.acked.steadyRate(now) >= largePart*b.pairs.rate(now)
 }
 
 func (b *Bandwidth) startTrial(now, delay time.Duration) {
 	q := &b.shared
-	q.state = onTrial
+	video, empties := b.planTrial(now)
+	hasLargePart := b.sound+b.acked.steadyRate(now) >= largePart*b.pairs.rate(now)
+	q.state, q.deadline = onTrial, now+trialTime
 	q.before = b.rate
-	q.startedAt = now
+	q.level, q.highest, q.growth = delay, delay, 0
+	q.byCalls = empties || hasLargePart
+	q.crowded = b.isContended(now) && !hasLargePart
 	b.certainAt = never
-	q.level, q.highest = delay, delay
-	q.deadline = now + trialTime
-	q.contended = b.isContended(now) || b.hasLargePart(now)
-	q.crowded = b.isContended(now) && !b.hasLargePart(now)
-	video := b.acked.steadyRate(now)
-	if video < minTrialRate {
-		return
+	if video > trialBonus { // less, such as a screen at rest, is not worth reducing
+		b.decreaseBelow(now, b.sound+video)
 	}
-	if q.contended {
-		video = min(video, trialPart*video+trialBonus)
-	}
-	b.decreaseBelow(now, b.sound+video)
 }
 
 // continueTrial extends the trial while the queue shrinks. It lowers the estimate again if other calls have sent more.
@@ -157,14 +163,14 @@ func (b *Bandwidth) continueTrial(now, delay time.Duration, delivered float64) {
 	q.highest = max(q.highest, delay)
 	isWorse := delay > q.level+toleratedDelay || b.losses.part > severeLoss
 	switch {
-	case delay < q.level-queueing:
+	case delay < q.level-shortQueue:
 		q.level = delay
 		q.deadline = max(q.deadline, now+trialTime/2)
-	case now >= q.deadline && q.deadline-q.startedAt > 2*trialTime: // the queue has shrunk for longer than TCP pauses
-		b.startTrial(now, delay)
-	case now >= q.deadline && delay > toleratedDelay:
-		b.undoTrial(now)
-	case q.contended && isWorse:
+	case now >= q.deadline:
+		q.state = foreign
+		b.rate, b.capacity, b.congestedAt = q.before, 0, never
+		b.limitToFairPart(now)
+	case q.byCalls && isWorse:
 		q.level = delay
 		b.decreaseBelow(now, delivered)
 	}
@@ -172,14 +178,6 @@ func (b *Bandwidth) continueTrial(now, delay time.Duration, delivered float64) {
 
 // isContended reports whether the line has recently had a queue that was not foreign.
 func (b *Bandwidth) isContended(now time.Duration) bool { return now-b.congestedAt < contendedTime }
-
-func (b *Bandwidth) undoTrial(now time.Duration) {
-	b.shared.state = foreign
-	b.rate = b.shared.before
-	b.capacity = 0
-	b.congestedAt = never
-	b.limitToFairPart(now)
-}
 
 // limitToFairPart leaves room for the other traffic.
 func (b *Bandwidth) limitToFairPart(now time.Duration) {
@@ -193,24 +191,16 @@ func (b *Bandwidth) limitToFairPart(now time.Duration) {
 // markCertain records congestion that needs no trial: high loss, or the call's own queue.
 func (b *Bandwidth) markCertain(now time.Duration) {
 	b.certainAt = now
-	b.shared = sharedQueue{seenAt: b.shared.seenAt, shortAt: now, initial: math.MaxInt64}
+	b.shared.state, b.shared.shortAt, b.shared.initial = untried, now, math.MaxInt64
 }
 
 // isHeldByQueue reports whether a queue prevents growth and probes.
 func (b *Bandwidth) isHeldByQueue(now time.Duration) bool {
-	if !b.queued.isQueued(now) || b.shared.state == foreign {
-		return false
-	}
-	// Stills are too sparse for a trial, so only a probe can resume paused video beside a download.
-	video := b.acked.steadyRate(now)
-	return video >= minTrialRate || b.sound+video >= ownPart*b.pairs.rate(now)
+	return b.queued.isQueued(now) && b.shared.state != foreign
 }
 
 // hasRivals reports whether other calls seem to compete for the line. Their probes all find the same spare bandwidth.
 func (b *Bandwidth) hasRivals(now time.Duration) bool {
-	hasYielded := b.shared.crowded && now-b.shared.deadline < rivalTime && b.isContended(now)
-	return hasYielded && b.rate-b.sound > smallShare
+	hasYielded := b.shared.crowded && now-b.shared.deadline < contendedTime/2 && b.isContended(now)
+	return hasYielded && b.rate > largeShare
 }
-
-// Tentative reports whether the latest congestion was only a shared queue, which does not justify pausing video.
-func (b *Bandwidth) Tentative() bool { return b.shared.seenAt > b.certainAt+certainTime }

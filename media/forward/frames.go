@@ -7,9 +7,9 @@ import (
 
 // Bursts describes how unevenly a layer's packets arrive. The zero value means that this is not known.
 type Bursts struct {
-	Frame  int  // size of the largest frame, in bits
-	Mean   int  // bit/s over about 10 s
-	Steady bool // neither rests nor large delta frames in that time, as in a film and unlike in slides
+	Frame     int // size of the largest frame, in bits
+	Mean      int // bit/s over about 10 s
+	Sustained int // the bit/s to which the layer has fallen for a second of that time
 }
 
 // burstWindow is the number of bitrate measurements that Bursts covers.
@@ -21,15 +21,13 @@ type burstMeter struct {
 	bytes    int32  // of that frame
 	previous int32  // bytes of the frame before it
 
-	rates        [burstWindow]int32 // bit/s
-	count        int                // measurements so far
-	largestDelta int32              // bytes of the largest delta frame since the last measurement
-	lastSlide    int                // count at the last delta frame that was worth half a second
+	rates [burstWindow]int32 // bit/s
+	count int                // measurements so far
 
 	// The results, which viewers read without the lock.
-	largest atomic.Int32 // bytes
-	mean    atomic.Int32
-	steady  atomic.Bool
+	largest   atomic.Int32 // bytes
+	mean      atomic.Int32
+	sustained atomic.Int32
 }
 
 func (m *burstMeter) addPacket(p *packet) {
@@ -54,12 +52,7 @@ func (m *burstMeter) addRate(bytes uint64, passed int64) {
 		mean += int(rate) / min(m.count, burstWindow)
 	}
 	m.mean.Store(int32(mean))
-	if 8*int(m.largestDelta) > mean/2 {
-		m.lastSlide = m.count
-	}
-	m.largestDelta = 0
-	rests := int(sorted[burstWindow/4]) <= mean/2
-	m.steady.Store(!rests && m.count-m.lastSlide >= burstWindow)
+	m.sustained.Store(sorted[1])
 }
 
 // measureFrame adds a stored packet to the size of its video frame. The lock is held.
@@ -72,8 +65,6 @@ func (l *Layer) measureFrame(p *packet) {
 	}
 	if p.ts == l.key.ts {
 		l.key.bytes += int(p.n)
-	} else if !p.late {
-		l.bursts.largestDelta = max(l.bursts.largestDelta, l.bursts.bytes)
 	}
 }
 
@@ -92,7 +83,7 @@ func (l *Layer) readBursts() Bursts {
 	if l.Bitrate() == 0 {
 		return Bursts{}
 	}
-	return Bursts{Frame: 8 * int(m.largest.Load()), Mean: int(m.mean.Load()), Steady: m.steady.Load()}
+	return Bursts{Frame: 8 * int(m.largest.Load()), Mean: int(m.mean.Load()), Sustained: int(m.sustained.Load())}
 }
 
 // unsent describes the packets of a layer that a paced subscription has yet to send. Sizes are in bytes.

@@ -87,6 +87,16 @@ func (d *Down) PaceSlides(bps int) {
 	}
 }
 
+// Backlog returns the bits that a paced subscription has yet to send.
+func (d *Down) Backlog() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.isPaced() || d.current == nil || d.catchUpNext == 0 {
+		return 0
+	}
+	return 8 * (d.current.findUnsent(d.catchUpNext, d.now.limit).total + len(d.pace.queue)*pacedSize)
+}
+
 func (d *Down) isPaced() bool { return d.slides.rate > 0 }
 
 // sendPaced sends the retransmissions and then the new packets that are due.
@@ -205,7 +215,7 @@ func (d *Down) skipToKeyFrame(l *Layer, seq uint64) bool {
 func (d *Down) awaitKeyFrame(l *Layer, u *unsent, isKey bool, now int64) bool {
 	s := &d.slides
 	isBlocked := u.end == 0 && u.blockedAt != 0 && now-u.blockedAt > skipPatience
-	isBehind := !isKey && s.isWorthSkipping(u, l.bursts.steady.Load())
+	isBehind := !isKey && s.isWorthSkipping(u, int64(l.bursts.sustained.Load()) > s.rate)
 	if !isBlocked && !isBehind {
 		s.askedAt = 0
 		return false
@@ -223,10 +233,10 @@ func (d *Down) awaitKeyFrame(l *Layer, u *unsent, isKey bool, now int64) bool {
 
 // isWorthSkipping reports whether a key frame would show the current content much earlier. It costs the other viewers
 // least at a new slide, which is not yet refined.
-func (s *slidePacer) isWorthSkipping(u *unsent, isFilm bool) bool {
+func (s *slidePacer) isWorthSkipping(u *unsent, neverCatchesUp bool) bool {
 	key := max(u.largest, u.key.bytes)
 	switch {
-	case isFilm:
+	case neverCatchesUp:
 		return s.timeFor(u.total-key) > minSkipGain
 	case u.toLastSlide > 0:
 		return s.timeFor(u.toLastSlide-key) > minSkipGain

@@ -32,7 +32,6 @@ type Link struct {
 	streams      []*Stream
 	stop         chan struct{}
 	estimator    *estimate.Bandwidth
-	allocator    *layer.Allocator
 	enforceUntil time.Duration
 	prober       *Stream
 	probes       int // the streams take turns
@@ -65,7 +64,6 @@ func (l *Link) Add(cfg Config) *Stream {
 	defer l.mu.Unlock()
 	if len(l.streams) == 0 {
 		l.estimator = estimate.NewLink()
-		l.allocator = layer.New(layer.Config{})
 		l.stop = make(chan struct{})
 		go l.run(l.stop)
 	}
@@ -135,16 +133,13 @@ func (l *Link) update(now time.Duration) time.Duration {
 // allocate divides the estimate among the streams. A short delay without heavy loss lowers nothing, because the arrival times
 // include this host's scheduling delay.
 func (l *Link) allocate(now time.Duration) {
-	e := l.estimator
-	budget := layer.Budget{Confirmed: e.Confirmed(), Tentative: e.Tentative(), Overflowing: e.Overflowing(now), Losing: e.Numbered(now) && e.Losing()}
-	budget.Link = true
-	budget.Estimate, _ = e.Estimate()
+	budget := l.estimator.State(now).Budget
 	for _, s := range l.streams {
 		s.updateSubscription(now)
 		l.subs = append(l.subs, &s.sub)
 	}
-	l.allocator.Allocate(now, budget, l.subs)
-	wanted := l.allocator.Wanted(budget, l.subs)
+	layer.Allocate(now, budget, l.subs)
+	wanted := layer.Wanted(budget, l.subs)
 	clear(l.subs)
 	l.subs = l.subs[:0]
 	if now < l.enforceUntil || l.Budget() > 0 {

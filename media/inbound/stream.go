@@ -15,9 +15,8 @@ const (
 	// shortQueue is the delay from which a gap is attributed to the link immediately. Another gap may be the
 	// publisher's loss, and counts only if the server retransmits the packet.
 	shortQueue = 25 * time.Millisecond
-	longQueue  = 2 * time.Second         // more than a busy host adds
-	minOutage  = 1500 * time.Millisecond // the loss in a longer silence says nothing about the bandwidth
-	heavyLoss  = 0.08                    // fraction of about lossMemory packets
+	longQueue  = 2 * time.Second // more than a busy host adds
+	heavyLoss  = 0.08            // fraction of about lossMemory packets
 	lossMemory = 64
 	clockDrift = 500 // the minimum delay rises by one part in this many
 )
@@ -94,8 +93,12 @@ func (s *Stream) Receive(p Packet) (missing int) {
 	default:
 		missing = step - 1
 	}
+	before := s.lastAt - s.delay.queued - s.shortest
 	result := s.measure(now, p)
-	isQueued, isOutage := s.delay.queued > shortQueue, now-s.lastAt > minOutage
+	isQueued, isOutage := s.delay.queued > shortQueue, result.Left-before > estimate.MinGap
+	if isOutage && missing > 0 {
+		s.addLosses(estimate.Result{Left: before, Size: p.Size}, 1) // shows the estimator that the silence was a gap
+	}
 	for seq := p.Seq - uint16(missing); seq != p.Seq; seq++ {
 		s.history[seq%historySize] = entry{at: now, seq: seq, size: uint16(p.Size), missing: true, uncounted: !isQueued && !isOutage}
 	}

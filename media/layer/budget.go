@@ -71,7 +71,7 @@ func assignShares(line, pool float64, b Budget, subs []*Subscription) {
 	for _, s := range subs {
 		s.least, s.most, s.fair = 0, 0, 0
 		if s.shown() {
-			s.most = growthRoom * orUnlimited(s.Layers[s.choice[len(s.choice)-1]].Bitrate)
+			s.most = growthRoom * (orUnlimited(s.Layers[s.choice[len(s.choice)-1]].Bitrate) + s.pacing.drain)
 		}
 		if b.Link && s.Priority == Camera && s.Floor == 0 && len(s.choice) > 1 {
 			s.most = s.lowest(whole)

@@ -34,7 +34,7 @@ func TestShares(t *testing.T) {
 		"the ceiling refuses no floor":     {Budget{Ceiling: 230_000}, []*Subscription{camera(), camera()}, []int{200, 200}},
 	} {
 		audio := &Subscription{Audio: true, Layers: []Layer{{Bitrate: 30_000, Last: start}}}
-		New(Config{}).Allocate(start, test.budget, append([]*Subscription{audio}, test.subs...))
+		Allocate(start, test.budget, append([]*Subscription{audio}, test.subs...))
 		for i, s := range test.subs {
 			if _, granted := s.Shares(); granted/1000 != test.granted[i] {
 				t.Errorf("%s: track %d is granted %d bit/s, want %d kbit/s", name, i, granted, test.granted[i])
@@ -45,9 +45,9 @@ func TestShares(t *testing.T) {
 
 func TestCeilingSelectsLayersByPriority(t *testing.T) {
 	for ceiling, want := range map[int][]int{100_000: {0, 0, 0}, 2_000_000: {0, 0, 2}, 2_300_000: {0, 1, 2}} {
-		a, subs := New(Config{}), []*Subscription{{Layers: three(start)}, {Layers: three(start), Priority: Speaker}, {Layers: three(start), Priority: Screen}}
+		subs := []*Subscription{{Layers: three(start)}, {Layers: three(start), Priority: Speaker}, {Layers: three(start), Priority: Screen}}
 		for _, now := range []time.Duration{start, start + time.Minute} {
-			a.Allocate(now, Budget{Ceiling: ceiling, Confirmed: true}, slices.Clone(subs))
+			Allocate(now, Budget{Ceiling: ceiling, Confirmed: true}, slices.Clone(subs))
 		}
 		if got := targets(subs); !slices.Equal(got, want) {
 			t.Errorf("under %d bit/s, the layers are %v, want %v", ceiling, got, want)
@@ -57,11 +57,11 @@ func TestCeilingSelectsLayersByPriority(t *testing.T) {
 
 func TestSpeakerTakesTheTopLayerOnALink(t *testing.T) {
 	for link, want := range map[bool][]int{true: {1, 2}, false: {2, 1}} {
-		a, subs := New(Config{}), []*Subscription{{Layers: three(start)}, {Layers: three(start)}}
-		a.Allocate(start, confirmed(2_500_000), slices.Clone(subs))
+		subs := []*Subscription{{Layers: three(start)}, {Layers: three(start)}}
+		Allocate(start, confirmed(2_500_000), slices.Clone(subs))
 		subs[1].Priority = Speaker
 		for passed := time.Duration(0); passed < time.Minute; passed += 200 * time.Millisecond {
-			a.Allocate(start+time.Minute+passed, Budget{Estimate: 2_050_000, Confirmed: true, Link: link}, slices.Clone(subs))
+			Allocate(start+time.Minute+passed, Budget{Estimate: 2_050_000, Confirmed: true, Link: link}, slices.Clone(subs))
 			if got := targets(subs); passed > time.Second && !slices.Equal(got, want) {
 				t.Fatalf("link %t: after %s, the layers are %v, want %v", link, passed, got, want)
 			}
@@ -72,10 +72,10 @@ func TestSpeakerTakesTheTopLayerOnALink(t *testing.T) {
 // Video that does not fit is paused after the grace period, unless its bitrate is very low.
 func TestLowBitrateVideoIsNotPaused(t *testing.T) {
 	for bitrate, want := range map[int]bool{150_000: false, 400_000: true} {
-		a, s := New(Config{}), &Subscription{}
+		s := &Subscription{}
 		for now := start; now < start+3*grace; now += grace / 4 {
 			s.Layers = []Layer{{Bitrate: bitrate, Last: now}}
-			a.Allocate(now, confirmed(40_000), []*Subscription{s})
+			Allocate(now, confirmed(40_000), []*Subscription{s})
 		}
 		if s.Starved() != want {
 			t.Errorf("%d bit/s: paused %v", bitrate, s.Starved())
@@ -85,12 +85,12 @@ func TestLowBitrateVideoIsNotPaused(t *testing.T) {
 
 // safeTotalBitrate applies to all of a participant's video.
 func TestLowBitratesAddUp(t *testing.T) {
-	a, subs := New(Config{}), make([]*Subscription, 3)
+	subs := make([]*Subscription, 3)
 	for i := range subs {
 		subs[i] = &Subscription{Layers: []Layer{{Bitrate: 150_000, Last: start}}}
 	}
-	a.Allocate(start, confirmed(90_000), subs)
-	a.Allocate(start+grace, confirmed(90_000), subs)
+	Allocate(start, confirmed(90_000), subs)
+	Allocate(start+grace, confirmed(90_000), subs)
 	if got := targets(subs); !slices.Equal(got, []int{0, Paused, Paused}) || subs[1].StillRate() != minStills {
 		t.Errorf("the targets are %v, with stills of %d bit/s", got, subs[1].StillRate())
 	}
@@ -98,7 +98,7 @@ func TestLowBitratesAddUp(t *testing.T) {
 
 // Temporal layers are dropped before the video is paused, and each recovery step is probed for.
 func TestBaseLayerBeforeAPause(t *testing.T) {
-	a, now := New(Config{}), start
+	now := start
 	subs := []*Subscription{{Layers: []Layer{{Bitrate: 800_000, Base: 300_000, Last: start}}}}
 	for _, step := range []struct {
 		bps    int
@@ -107,10 +107,10 @@ func TestBaseLayerBeforeAPause(t *testing.T) {
 	}{{500_000, baseOnly, 1_040_000}, {200_000, starved, 400_000}, {330_000, starved, 400_000}, {750_000, baseOnly, 1_040_000}, {2_000_000, whole, 0}} {
 		for range 2 {
 			now += grace
-			a.Allocate(now, confirmed(step.bps), subs)
+			Allocate(now, confirmed(step.bps), subs)
 		}
-		if got := subs[0].degradation; got != step.diet || a.Wanted(confirmed(step.bps), subs) != step.wanted || (subs[0].Target() == Paused) != (got == starved) {
-			t.Errorf("%+v: degradation %d, target %d, %d wanted", step, got, subs[0].Target(), a.Wanted(confirmed(step.bps), subs))
+		if got := subs[0].degradation; got != step.diet || Wanted(confirmed(step.bps), subs) != step.wanted || (subs[0].Target() == Paused) != (got == starved) {
+			t.Errorf("%+v: degradation %d, target %d, %d wanted", step, got, subs[0].Target(), Wanted(confirmed(step.bps), subs))
 		}
 	}
 }
@@ -118,10 +118,10 @@ func TestBaseLayerBeforeAPause(t *testing.T) {
 // Paused video that barely fits resumes only if its publisher was limited to that bitrate.
 func TestBitrateDipDoesNotResumeVideo(t *testing.T) {
 	for floor, fixed := range map[int]bool{120_000: false, 0: true} {
-		a, s := New(Config{}), &Subscription{Floor: floor}
+		s := &Subscription{Floor: floor}
 		for i, bitrate := range []int{400_000, 400_000, 290_000} {
 			s.Layers = []Layer{{Bitrate: bitrate, Last: start}}
-			a.Allocate(start+time.Duration(i)*grace, confirmed(300_000), []*Subscription{s})
+			Allocate(start+time.Duration(i)*grace, confirmed(300_000), []*Subscription{s})
 		}
 		if s.Starved() != fixed {
 			t.Errorf("fixed %t: paused %t", fixed, s.Starved())
@@ -132,28 +132,28 @@ func TestBitrateDipDoesNotResumeVideo(t *testing.T) {
 // Encoders skip frames after a key frame, so a short stall must not cause a switch to a layer that does not fit.
 func TestLowLayerMayStallForAWhile(t *testing.T) {
 	for stall, stays := range map[time.Duration]bool{2 * time.Second: true, 4 * time.Second: false} {
-		a, s := New(Config{}), &Subscription{Layers: three(start)}
-		a.Allocate(start, confirmed(200_000), []*Subscription{s})
+		s := &Subscription{Layers: three(start)}
+		Allocate(start, confirmed(200_000), []*Subscription{s})
 		s.Layers = three(start + stall)
 		s.Layers[0].Last = start
-		if a.Allocate(start+stall, confirmed(200_000), []*Subscription{s}); (s.Target() == 0) != stays {
+		if Allocate(start+stall, confirmed(200_000), []*Subscription{s}); (s.Target() == 0) != stays {
 			t.Errorf("after %s: layer %d", stall, s.Target())
 		}
 	}
 }
 
 func TestMiddleTemporalLayer(t *testing.T) {
-	a, now := New(Config{}), start
+	now := start
 	subs := []*Subscription{{Layers: []Layer{{Bitrate: 800_000, Middle: 500_000, Base: 300_000, Last: start}}}}
 	for _, step := range []struct{ bps, layers, wanted int }{
 		{600_000, 2, 1_040_000}, {400_000, 1, 550_000}, {520_000, 1, 550_000}, {560_000, 2, 1_040_000}, {2_000_000, 0, 0},
 	} {
 		for range 2 {
 			now += grace
-			a.Allocate(now, confirmed(step.bps), subs)
+			Allocate(now, confirmed(step.bps), subs)
 		}
-		if got := subs[0].TemporalLayers(); got != step.layers || a.Wanted(confirmed(step.bps), subs) != step.wanted {
-			t.Errorf("%+v: %d layers, %d wanted", step, got, a.Wanted(confirmed(step.bps), subs))
+		if got := subs[0].TemporalLayers(); got != step.layers || Wanted(confirmed(step.bps), subs) != step.wanted {
+			t.Errorf("%+v: %d layers, %d wanted", step, got, Wanted(confirmed(step.bps), subs))
 		}
 	}
 }

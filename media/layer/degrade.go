@@ -25,7 +25,7 @@ const (
 const (
 	fitFactor      = 0.9                     // a layer fits while this fraction of its bitrate is available, since bitrates vary
 	recoveryFactor = 1.3                     // multiple required to recover: an attempt costs a key frame, and a failed one disrupts audio
-	middleFactor   = 1.1                     // multiple required for the middle temporal layer, or for video that keeps to its share
+	middleFactor   = 1.1                     // multiple required for the middle temporal layer, for the speaker, or for video that keeps to its share
 	reserve        = 100_000                 // minimum extra bit/s to recover, because even low-resolution key frames are large
 	grace          = 1200 * time.Millisecond // how long a layer may exceed the bandwidth, as it does during a key frame
 )
@@ -114,7 +114,7 @@ func (s *Subscription) requiredBitrate(d degradation) float64 {
 		return fitFactor * cost
 	case cost < fitFactor*s.failed && s.adapts(): // the publisher sends less
 		return cost
-	case d == middle && s.degradation == baseOnly, s.adapts() && cost <= s.granted:
+	case d == middle && s.degradation == baseOnly, s.adapts() && cost <= s.granted, s.Priority == Speaker:
 		return middleFactor * cost
 	default:
 		return max(recoveryFactor*cost, cost+reserve)

@@ -43,6 +43,8 @@ type Subscription struct {
 	Priority Priority
 	// Floor is the lowest share to which the publisher adapts its lowest layer, in bit/s; 0: it does not adapt.
 	Floor int
+	// Backlog is the paced video that is waiting to be sent, in bits.
+	Backlog int
 
 	target  int // index into Layers plus one; 0: Paused
 	rid     string
@@ -76,51 +78,26 @@ func (s *Subscription) Target() int { return s.target - 1 }
 // AwaitsUpgrade reports whether a later Allocate will raise the target even if nothing changes.
 func (s *Subscription) AwaitsUpgrade() bool { return s.waits }
 
-// Config holds an Allocator's timing parameters. The zero value of each field selects its default.
-type Config struct {
-	// Dead is how far a layer's last packet may lag behind the most recent layer's before the layer counts as
-	// stalled. Default 1 s. Since this is relative, a static screen share stalls no layer.
-	Dead time.Duration
-	// Hold is how long a higher layer must fit before switching to it. Default 1 s. It doubles after each upgrade
-	// that did not last, up to a minute.
-	Hold time.Duration
-	// Margin is the spare bandwidth required for an upgrade, as a fraction of the higher layer's bitrate. Default
-	// 0.1.
-	Margin float64
-}
-
 const (
-	maxHold    = time.Minute
-	losingHold = 30 * time.Second // in place of a shorter Hold, see Budget.Losing
-	lasting    = 10               // an upgrade that lasts this multiple of Hold counts as successful
+	// stalledAfter is how far a layer's last packet may lag behind the most recent layer's. Since this is relative, a static
+	// screen share stalls no layer.
+	stalledAfter = time.Second
+	// A higher layer must fit for minHold before the switch. That time doubles after each upgrade that did not last.
+	minHold, maxHold = time.Second, time.Minute
+	losingHold       = 30 * time.Second // in place of a shorter hold, see Budget.Losing
+	lasting          = 10               // an upgrade that lasts this multiple of the hold counts as successful
+	upgradeMargin    = 0.1              // the spare bandwidth required for an upgrade, as a fraction of the higher layer's bitrate
 )
-
-// An Allocator shares the bandwidth of one participant among its subscriptions.
-type Allocator struct{ cfg Config }
-
-// New returns an Allocator.
-func New(cfg Config) *Allocator {
-	if cfg.Dead == 0 {
-		cfg.Dead = time.Second
-	}
-	if cfg.Hold == 0 {
-		cfg.Hold = time.Second
-	}
-	if cfg.Margin == 0 {
-		cfg.Margin = 0.1
-	}
-	return &Allocator{cfg: cfg}
-}
 
 // Allocate chooses a layer and a share for each subscription, and reports whether a target has changed. Without a limit,
 // every subscription gets its requested layer. It sorts subs by priority.
-func (a *Allocator) Allocate(now time.Duration, b Budget, subs []*Subscription) bool {
+func Allocate(now time.Duration, b Budget, subs []*Subscription) bool {
 	slices.SortStableFunc(subs, func(x, y *Subscription) int { return cmp.Compare(y.Priority, x.Priority) })
 	line := orUnlimited(b.Estimate)
 	limit := min(line, orUnlimited(b.Ceiling))
 	audio, screens := 0.0, 0
 	for _, s := range subs {
-		s.findChoices(a.cfg.Dead, b.Confirmed)
+		s.findChoices(b.Confirmed)
 		if s.Audio {
 			audio += s.cost(0)
 		}
@@ -128,22 +105,25 @@ func (a *Allocator) Allocate(now time.Duration, b Budget, subs []*Subscription) 
 			screens++
 		}
 	}
-	budgetSlides(b, audio, subs)
+	budgetScreens(b, line-audio, subs)
 	assignShares(line-audio, limit-audio, b, subs)
 	left := limit - degradeToFit(now, b, audio, subs)
-	left = a.upgrade(subs[:screens], left, b)
-	left = a.upgrade(subs[screens:], left, b)
+	left = upgrade(subs[:screens], left, b)
+	for _, s := range subs[:screens] {
+		left -= s.pacing.drain
+	}
+	left = upgrade(subs[screens:], left, b)
 	shareStills(left, subs)
-	sharePacing(left, subs)
+	sharePacing(line-audio, subs)
 	changed := false
 	for _, s := range subs {
-		changed = s.updateTarget(now, a.cfg, b.Losing) || changed
+		changed = s.updateTarget(now, b.Losing) || changed
 	}
 	return changed
 }
 
 // upgrade spends left on higher layers, first on those that are being sent. It returns the rest.
-func (a *Allocator) upgrade(subs []*Subscription, left float64, b Budget) float64 {
+func upgrade(subs []*Subscription, left float64, b Budget) float64 {
 	best := 0
 	for _, s := range subs {
 		if s.Priority == Camera {
@@ -155,7 +135,7 @@ func (a *Allocator) upgrade(subs []*Subscription, left float64, b Budget) float6
 		if b.Estimate > 0 && s.Layers[s.choice[to]].Bitrate == 0 {
 			return math.Inf(1) // its bitrate is unknown
 		}
-		return a.cfg.Margin * s.cost(to)
+		return upgradeMargin * s.cost(to)
 	}, func(s *Subscription) int { return len(s.choice) - 1 })
 }
 
@@ -174,7 +154,7 @@ func (s *Subscription) claim(b Budget, best int) int {
 
 // Wanted returns the total bandwidth, in bit/s, at which one more subscription could be upgraded, or publishers could
 // send more. It is 0 if a higher estimate would change nothing.
-func (a *Allocator) Wanted(b Budget, subs []*Subscription) int {
+func Wanted(b Budget, subs []*Subscription) int {
 	sum, heldBack, least := 0.0, 0.0, math.Inf(1)
 	for _, s := range subs {
 		sum += s.cost(s.plan)
@@ -189,7 +169,7 @@ func (a *Allocator) Wanted(b Budget, subs []*Subscription) int {
 			heldBack += s.cost(s.plan)
 		}
 		if next := s.plan + 1; next < len(s.choice) && s.cost(next) > 0 {
-			least = min(least, (1+a.cfg.Margin)*s.cost(next)-s.cost(s.plan))
+			least = min(least, (1+upgradeMargin)*s.cost(next)-s.cost(s.plan))
 		}
 	}
 	wanted := sum + max(least, 0)
@@ -239,7 +219,7 @@ func (s *Subscription) cost(at int) float64 {
 }
 
 // findChoices lists the layers that the subscription can use.
-func (s *Subscription) findChoices(dead time.Duration, limited bool) {
+func (s *Subscription) findChoices(limited bool) {
 	s.choice, s.now, s.plan = s.choice[:0], 0, 0
 	if len(s.Layers) == 0 || s.Wish.NoMore && !s.Audio {
 		return
@@ -254,7 +234,7 @@ func (s *Subscription) findChoices(dead time.Duration, limited bool) {
 	freshest := slices.MaxFunc(s.Layers, func(a, b Layer) int { return cmp.Compare(a.Last, b.Last) }).Last
 	at := slices.IndexFunc(s.Layers, func(l Layer) bool { return l.RID == s.rid })
 	for i, l := range s.Layers[:best+1] {
-		most := dead
+		most := stalledAfter
 		if i <= at && at < len(s.Layers)-1 && limited {
 			most *= 3 // encoders skip frames after a key frame, and the next layer may not fit
 		}
@@ -269,7 +249,7 @@ func (s *Subscription) findChoices(dead time.Duration, limited bool) {
 }
 
 // updateTarget moves the target towards the plan, and reports whether it changed.
-func (s *Subscription) updateTarget(now time.Duration, cfg Config, losing bool) bool {
+func (s *Subscription) updateTarget(now time.Duration, losing bool) bool {
 	old, oldRID := s.target, s.rid
 	if len(s.choice) == 0 {
 		s.target, s.waits = 0, false
@@ -277,11 +257,11 @@ func (s *Subscription) updateTarget(now time.Duration, cfg Config, losing bool) 
 	}
 	switch alive := old > 0 && s.Layers[s.choice[s.now]].RID == s.rid; {
 	case old == 0:
-		s.since, s.raised, s.hold, s.now = now, now-lasting*cfg.Hold, cfg.Hold, s.plan
-	case !alive || s.Wish.RID != s.wished.RID || s.Wish.Stills != s.wished.Stills || now-s.since < cfg.Hold:
+		s.since, s.raised, s.hold, s.now = now, now-lasting*minHold, minHold, s.plan
+	case !alive || s.Wish.RID != s.wished.RID || s.Wish.Stills != s.wished.Stills || now-s.since < minHold:
 		s.now = s.plan
 	default:
-		s.applyPlan(now, cfg, losing)
+		s.applyPlan(now, losing)
 	}
 	if s.plan <= s.now {
 		s.waits = false
@@ -293,17 +273,17 @@ func (s *Subscription) updateTarget(now time.Duration, cfg Config, losing bool) 
 }
 
 // applyPlan downgrades immediately, and upgrades after the hold time.
-func (s *Subscription) applyPlan(now time.Duration, cfg Config, losing bool) {
+func (s *Subscription) applyPlan(now time.Duration, losing bool) {
 	kept := now - s.raised
 	switch {
 	case s.plan < s.now:
-		if kept < lasting*cfg.Hold {
+		if kept < lasting*minHold {
 			s.hold = min(2*s.hold, maxHold)
 		}
 		s.now = s.plan
 	case s.plan == s.now:
 		if kept >= lasting*s.hold {
-			s.hold = cfg.Hold
+			s.hold = minHold
 		}
 	case !s.waits:
 		s.waits, s.waiting = true, now

@@ -84,7 +84,7 @@ func TestAllocateOne(t *testing.T) {
 		"the lowest dies":           {{wish: h, bps: 200_000, want: 0}, {after: s, wish: h, bps: 200_000, dead: "q", want: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a, sub := New(Config{}), &Subscription{}
+			sub := &Subscription{}
 			now := start
 			for i, m := range moments {
 				now += m.after
@@ -95,7 +95,7 @@ func TestAllocateOne(t *testing.T) {
 					}
 				}
 				before := sub.Target()
-				changed := a.Allocate(now, Budget{Estimate: m.bps, Losing: m.lossy}, []*Subscription{sub})
+				changed := Allocate(now, Budget{Estimate: m.bps, Losing: m.lossy}, []*Subscription{sub})
 				if got := sub.Target(); got != m.want {
 					t.Fatalf("moment %d: got %d, want %d", i, got, m.want)
 				}
@@ -139,7 +139,7 @@ func TestAllocateMany(t *testing.T) {
 					s.Layers = three(start)
 				}
 			}
-			New(Config{}).Allocate(start, Budget{Estimate: test.bps}, test.subs)
+			Allocate(start, Budget{Estimate: test.bps}, test.subs)
 			if got := targets(test.subs); !slices.Equal(got, test.want) {
 				t.Errorf("got %v, want %v", got, test.want)
 			}
@@ -150,14 +150,13 @@ func TestAllocateMany(t *testing.T) {
 // An existing subscription keeps its higher layer. A new one gets the remaining bandwidth, but at least the lowest
 // layer.
 func TestNewcomer(t *testing.T) {
-	a := New(Config{})
 	old := &Subscription{Layers: three(start)}
-	a.Allocate(start, Budget{Estimate: 700_000}, []*Subscription{old})
+	Allocate(start, Budget{Estimate: 700_000}, []*Subscription{old})
 	newcomer := &Subscription{Layers: three(start)}
-	if a.Allocate(start+5*s, Budget{Estimate: 700_000}, []*Subscription{newcomer, old}); old.Target() != 1 || newcomer.Target() != 0 {
+	if Allocate(start+5*s, Budget{Estimate: 700_000}, []*Subscription{newcomer, old}); old.Target() != 1 || newcomer.Target() != 0 {
 		t.Errorf("old gets %d, new %d", old.Target(), newcomer.Target())
 	}
-	a.Allocate(start+6*s, Budget{Estimate: 600_000}, []*Subscription{newcomer, old})
+	Allocate(start+6*s, Budget{Estimate: 600_000}, []*Subscription{newcomer, old})
 	if old.Target() != 0 || newcomer.Target() != 0 {
 		t.Errorf("when that is too much, old gets %d, new %d", old.Target(), newcomer.Target())
 	}
@@ -165,20 +164,20 @@ func TestNewcomer(t *testing.T) {
 
 // The target follows its layer when lower layers are added.
 func TestLayersAreAdded(t *testing.T) {
-	a, sub := New(Config{}), &Subscription{Wish: bridge.LayerWish{RID: "h"}}
+	sub := &Subscription{Wish: bridge.LayerWish{RID: "h"}}
 	sub.Layers = three(start)[1:]
-	a.Allocate(start, Budget{}, []*Subscription{sub})
+	Allocate(start, Budget{}, []*Subscription{sub})
 	sub.Layers = three(start + 5*s)
-	if changed := a.Allocate(start+5*s, Budget{}, []*Subscription{sub}); sub.Target() != 1 || !changed {
+	if changed := Allocate(start+5*s, Budget{}, []*Subscription{sub}); sub.Target() != 1 || !changed {
 		t.Errorf("the target is %d, changed %v", sub.Target(), changed)
 	}
 }
 
 // A shared screen that does not change sends nothing on any layer.
 func TestStillPicture(t *testing.T) {
-	a, sub := New(Config{}), &Subscription{Layers: three(start)}
-	a.Allocate(start, Budget{}, []*Subscription{sub})
-	if a.Allocate(start+time.Hour, Budget{}, []*Subscription{sub}) || sub.Target() != 2 {
+	sub := &Subscription{Layers: three(start)}
+	Allocate(start, Budget{}, []*Subscription{sub})
+	if Allocate(start+time.Hour, Budget{}, []*Subscription{sub}) || sub.Target() != 2 {
 		t.Errorf("the target is %d", sub.Target())
 	}
 }
@@ -268,10 +267,10 @@ func (sc *scene) check(known bool) error {
 func TestProperties(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	for range 100 {
-		sc, a, known := newScene(random), New(Config{}), random.IntN(4) > 0
+		sc, known := newScene(random), random.IntN(4) > 0
 		for range 60 {
 			sc.step(random, true)
-			a.Allocate(sc.now, sc.budget(known), sc.subs)
+			Allocate(sc.now, sc.budget(known), sc.subs)
 			if err := sc.check(known); err != nil {
 				t.Fatal(err)
 			}
@@ -280,7 +279,7 @@ func TestProperties(t *testing.T) {
 		changes := 0
 		for i := range 1000 {
 			sc.step(random, false)
-			if a.Allocate(sc.now, sc.budget(known), sc.subs) {
+			if Allocate(sc.now, sc.budget(known), sc.subs) {
 				changes++
 				if i > int((maxHold+s)/(200*ms)) {
 					t.Fatalf("after %d steps of the same, targets are %v", i, targets(sc.subs))
@@ -330,28 +329,26 @@ func TestWanted(t *testing.T) {
 		"the best":          {1_000_000, "", 150_000 + 20_000 + 1_650_000},
 		"a wish for little": {300_000, "q", 0},
 	} {
-		a := New(Config{})
 		sub := &Subscription{Layers: three(start), Wish: bridge.LayerWish{RID: test.wish}}
 		other := &Subscription{Layers: three(start), Wish: bridge.LayerWish{RID: "q"}}
 		sound := &Subscription{Audio: true, Layers: []Layer{{Bitrate: 20_000, Last: start}}}
 		subs := []*Subscription{sound, sub, other}
-		a.Allocate(start, Budget{Estimate: test.bps}, subs)
-		if got := a.Wanted(Budget{Estimate: test.bps}, subs); got != test.want {
+		Allocate(start, Budget{Estimate: test.bps}, subs)
+		if got := Wanted(Budget{Estimate: test.bps}, subs); got != test.want {
 			t.Errorf("%s: %d is wanted, should be %d", name, got, test.want)
 		}
 	}
-	if got := New(Config{}).Wanted(Budget{}, nil); got != 0 {
+	if got := Wanted(Budget{}, nil); got != 0 {
 		t.Errorf("Wanted(nil) = %d, want 0", got)
 	}
 }
 
 func TestAllocateDoesNotAllocate(t *testing.T) {
-	a := New(Config{})
 	subs := []*Subscription{{Layers: three(start)}, {Layers: three(start)}, {Layers: three(start)}}
 	now := start
 	if n := testing.AllocsPerRun(200, func() {
 		now += 100 * ms
-		a.Allocate(now, Budget{Estimate: 1_000_000}, subs)
+		Allocate(now, Budget{Estimate: 1_000_000}, subs)
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
 	}

@@ -1,99 +1,129 @@
 package layer
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
-// A screen whose frames are large for the line is paced. Slides then fit any line, because they only arrive later.
+// A screen whose frames are large for the line is paced. Its backlog takes bandwidth from the cameras, which are paced too
+// until they have caught up. Unlike a pause or a lower share, that acts immediately, and costs other viewers nothing.
 
 const (
-	maxUnpacedTime = 0.2     // seconds that a frame may occupy the line without pacing
+	maxUnpacedTime = 0.2     // seconds that a frame may occupy the line without pacing; also the time between two allocations
 	usualSlide     = 500_000 // bits of a frame that any screen may send next
-	slideTime      = 4       // seconds in which a frame should arrive beside cameras
-	steadyExcess   = 1.4     // multiple of a steady bitrate at which it is paced at least, so that its lag shrinks
+	backlogTime    = 0.3     // seconds in which a screen's backlog should be sent
+	maxCameraLag   = 1.0     // seconds for which a camera yields; the speaker's weight shortens them
+	speakerPart    = 2.0 / 3 // the most of the line that the speaker keeps beside a screen
 )
 
 // Bursts describes how unevenly a layer's packets arrive, as forward.Bursts does.
-type Bursts struct {
-	Frame  int // size of the largest frame, in bits; 0: not known
-	Mean   int // bit/s
-	Steady bool
-}
+type Bursts struct{ Frame, Mean, Sustained int }
 
-// pacing is the part of an allocation that concerns a paced screen.
+// pacing is the part of an allocation that concerns paced video. Rates are in bit/s.
 type pacing struct {
-	on      bool
-	elastic bool    // the lowest layer shows slides, and is never degraded
-	most    float64 // its part of the line beside the audio, in bit/s
+	on      bool    // the video is a paced screen
+	elastic bool    // it can catch up, so it is never degraded
+	most    float64 // its part of the line beside the audio and the speaker
+	drain   float64 // lowers the cameras' shares and layers, in case the backlog outlasts maxCameraLag
 	rate    float64 // see PaceRate
 }
 
-// PaceRate returns the bitrate at which a screen is paced, in bit/s, or 0 if it is not.
+// PaceRate returns the bitrate at which the video is paced, in bit/s, or 0 if it is not.
 func (s *Subscription) PaceRate() int { return int(s.pacing.rate) }
 
-// budgetSlides decides which screens are paced, and replaces their momentary bitrates by the bandwidth to reserve.
-// audio is in bit/s.
-func budgetSlides(b Budget, audio float64, subs []*Subscription) {
-	screens := 0.0
+// budgetScreens decides which screens are paced. line is the bandwidth beside the audio.
+func budgetScreens(b Budget, line float64, subs []*Subscription) {
+	var screens, speaker float64
 	for _, s := range subs {
 		s.pacing = pacing{}
 		if s.isShownScreen() {
 			screens++
+		} else if s.Priority == Speaker && s.leastMoving() < speakerPart*line {
+			speaker = max(speaker, s.leastMoving())
 		}
 	}
-	if !b.Confirmed || b.Estimate == 0 || screens == 0 {
+	if !b.Confirmed || screens == 0 {
 		return
 	}
-	available := max((float64(b.Estimate)-audio)/screens, safeTrackBitrate)
-	isLarge := func(l Layer) bool { return float64(max(l.Bursts.Frame, usualSlide)) > maxUnpacedTime*available }
+	most := max((line-speaker)/screens, safeTrackBitrate)
+	isLarge := func(l Layer) bool { return float64(max(l.Bursts.Frame, usualSlide)) > maxUnpacedTime*most }
 	for _, s := range subs {
 		if s.isShownScreen() && slices.ContainsFunc(s.Layers, isLarge) {
-			s.reserveForSlides(int(available))
+			s.reserveForScreen(most)
 		}
 	}
 }
 
 func (s *Subscription) isShownScreen() bool { return s.Priority == Screen && s.shown() }
 
-// reserveForSlides sets the bitrates of a paced screen. At rest it leaves half of available or more to the cameras.
-func (s *Subscription) reserveForSlides(available int) {
-	s.pacing = pacing{on: true, most: float64(available)}
-	for i, at := range s.choice {
-		l := &s.Layers[at]
-		showsSlides := l.Bursts.Frame > 0 && !l.Bursts.Steady
-		if showsSlides {
+// leastMoving returns the bandwidth at which a camera moves.
+func (s *Subscription) leastMoving() float64 {
+	return math.Ceil(min(grantFloor*orUnlimited(s.Floor), s.requiredBitrate(baseOnly)))
+}
+
+// reserveForScreen replaces the momentary bitrates of a paced screen by their means, so that one slide pauses no camera.
+func (s *Subscription) reserveForScreen(most float64) {
+	for _, at := range s.choice {
+		if l := &s.Layers[at]; l.Bursts.Frame > 0 {
 			l.Bitrate = l.Bursts.Mean
-		} else if l.Bursts.Steady { // a publisher may have slowed down
-			l.Bitrate = min(l.Bitrate, l.Bursts.Mean)
 		}
-		least := l.Bursts.Frame / slideTime
-		if i == 0 {
-			least = min(least, available/2)
+	}
+	lowest, limit := &s.Layers[s.choice[0]], most
+	if s.degradation == whole {
+		limit *= recoveryFactor
+	}
+	s.pacing = pacing{on: true, most: most, drain: float64(s.Backlog) / (maxCameraLag + backlogTime)}
+	if lowest.Bursts.Frame > 0 && float64(lowest.Bursts.Sustained) <= limit {
+		s.pacing.elastic = true
+		lowest.Bitrate = min(lowest.Bitrate, int(most))
+	}
+}
+
+// sharePacing divides line, the bandwidth beside the audio, among the video that moves, if that includes a paced screen.
+func sharePacing(line float64, subs []*Subscription) {
+	var screens, sustained float64
+	var usual, least, wanted float64 // sums over the other video
+	for _, s := range subs {
+		line -= s.stills
+		if s.pacing.on && s.shown() {
+			screens++
+			sustained += min(float64(s.Layers[s.choice[s.plan]].Bursts.Sustained), s.cost(s.plan))
+		} else if s.shown() {
+			usual += s.cost(s.plan)
+			least += s.leastPace()
+			wanted += s.wantedPace()
 		}
-		l.Bitrate = max(l.Bitrate, least)
-		if i == 0 && showsSlides {
-			s.pacing.elastic = true
-			l.Bitrate = min(l.Bitrate, available)
+	}
+	peak := max(middleFactor*line, middleFactor*usual+sustained) // only a backlog delays cameras, and never a low estimate
+	left := peak
+	for _, s := range subs {
+		if s.pacing.on && s.shown() {
+			needed := min(float64(s.Backlog)/backlogTime, (peak-least)/screens, s.pacing.most)
+			s.pacing.rate = max((line-usual)/screens, needed, s.cost(s.plan), safeTrackBitrate)
+			left -= max(needed, sustained/screens)
+		}
+	}
+	camerasWait := left < wanted || wanted > middleFactor*usual
+	if screens > 0 && camerasWait {
+		paceCameras(max(left-least, 0)/max(wanted-least, 1), subs)
+	}
+}
+
+// paceCameras gives each camera its leastPace, and a part of the rest of its wantedPace.
+func paceCameras(part float64, subs []*Subscription) {
+	for _, s := range subs {
+		if !s.pacing.on && s.shown() {
+			s.pacing.rate = max(s.leastPace()+part*(s.wantedPace()-s.leastPace()), safeTrackBitrate)
 		}
 	}
 }
 
-// sharePacing gives each paced screen its reserved bitrate, and a part of what the stills leave of left.
-func sharePacing(left float64, subs []*Subscription) {
-	screens := 0.0
-	for _, s := range subs {
-		left -= s.stills
-		if s.pacing.on && s.shown() {
-			screens++
-		}
-	}
-	for _, s := range subs {
-		if !s.pacing.on || !s.shown() {
-			continue
-		}
-		cost := s.cost(s.plan)
-		least := cost / 2 // left is negative until the cameras have given way
-		if s.Layers[s.choice[s.plan]].Bursts.Steady {
-			least = min(steadyExcess*cost, s.pacing.most)
-		}
-		s.pacing.rate = max(cost+left/screens, least, safeTrackBitrate)
-	}
+// leastPace returns the bitrate that keeps a camera within maxCameraLag until the next allocation.
+func (s *Subscription) leastPace() float64 {
+	return weights[s.Priority] * (float64(s.Backlog) + maxUnpacedTime*s.cost(s.plan)) / maxCameraLag
+}
+
+// wantedPace returns the bitrate at which a camera catches up.
+func (s *Subscription) wantedPace() float64 {
+	return max(s.cost(s.plan)+float64(s.Backlog)/maxCameraLag, s.leastPace())
 }
