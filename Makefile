@@ -31,7 +31,7 @@ RACE    := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race $(
 # These packages start no goroutines in the gate, so the race detector has nothing to check.
 SEQUENTIAL := config e2e/documents dialects/asn/rose/gen media/forward media/layer media/sdp media/srtp
 # These tests only repeat, many times over, steps that other tests take under the race detector.
-REPETITIVE := BansAreBounded|RestrictionsCannotBeShed|RareMeetings|OutageWithStatus500LosesNothing|ViewersShareOneLine|DownloadsDoNotStopVideo
+REPETITIVE := BansAreBounded|RestrictionsCannotBeShed|RareMeetings|OutageWithStatus500LosesNothing
 # Many tests wait, so one more package than there are cores runs at a time.
 JOBS    ?= $(shell expr $$(nproc 2>/dev/null || echo 2) + 1)
 JS_LINT := .ci/lint/node_modules/.package-lock.json
@@ -96,6 +96,10 @@ bench: build postgresql $(PREVIOUS) $(LIVEKIT) ## measure forwarding beside the 
 	$(GO) test -run '^$$' -bench . -benchmem -tags long ./cluster/livekit
 	$(GO) test -run '^$$' -bench 'Joins|Class' -benchtime 1x -tags long ./e2e/cluster
 	$(BIN) bench --previous $(PREVIOUS) --livekit $(LIVEKIT) $(BENCH)
+
+.PHONY: scorecard
+scorecard: ## score congestion control in simulated meetings, and fail if a row is worse than stored (FLAGS=-scorecard.update stores)
+	GOGC=800 $(GO) test -tags long -vet=off -count=1 -v -timeout 0 -run '^TestScorecard$$' ./media $(FLAGS)
 
 ROUNDS ?= 3
 .PHONY: net-livekit net-lines net-sites
