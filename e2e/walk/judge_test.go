@@ -113,6 +113,12 @@ func (v *verdict) checkScreen(t *tab, m member) {
 // screenSuffixes has the clients that list a screen as a participant.
 var screenSuffixes = map[kind]string{ahoy: " (screen)", nkMedia: ""}
 
+// hasSecondEntry reports whether such a client lists the member beside its screen. NkMEDIA has one entry for each stream.
+func (m member) hasSecondEntry(k kind) bool {
+	hasCameraStream := m.devices[microphone] != bridge.Absent || m.devices[camera] != bridge.Absent
+	return !m.screenID.IsZero() && (k != nkMedia || hasCameraStream)
+}
+
 func (v *verdict) checkPeople(t *tab, self member) {
 	got, want := map[place][]string{}, map[place][]string{}
 	for id, e := range t.people {
@@ -127,7 +133,7 @@ func (v *verdict) checkPeople(t *tab, self member) {
 	for _, m := range v.room.members {
 		e := entry{m.Name, placeFor(t, self, m), !m.Hand.IsZero(), m.devices[microphone] == bridge.Live, m.presents()}
 		want[e.place] = append(want[e.place], e.describeFor(t.kind))
-		if suffix, listed := screenSuffixes[t.kind]; listed && !m.screenID.IsZero() {
+		if suffix, listed := screenSuffixes[t.kind]; listed && m.hasSecondEntry(t.kind) {
 			want[e.place] = append(want[e.place], m.Name+suffix)
 		}
 	}
