@@ -198,8 +198,6 @@ func (st *sessionState) holdMicrophone(p *ownPublication) {
 	case p.isMutedByUser():
 		p.autoMuted = p.pub.Audio == Muted
 		st.devices.remove(microphone)
-	case p.pub.Audio == ForceMuted:
-		st.devices.remove(microphone)
 	default:
 		p.suppressed = true
 	}

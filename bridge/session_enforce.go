@@ -226,8 +226,7 @@ func (st *sessionState) updateGates(p *ownPublication) {
 	st.holdMicrophone(p)
 	var changed []Track
 	for _, t := range tracks() {
-		isHeld := t == Video && p.pub.Source == Camera && st.cameraHeld.Load() // its first packet may precede its publication
-		shut := !p.published || p.carried || isHeld || p.dropsTrack(t) || st.waiting || !st.can.Has(permissionFor(p.pub.Source, t))
+		shut := !p.published || p.carried || st.holdsTrack(p, t) || p.dropsTrack(t) || st.waiting || !st.can.Has(permissionFor(p.pub.Source, t))
 		if shut != p.gateClosed[t] || p.resendGate {
 			p.gateClosed[t] = shut
 			changed = append(changed, t)
@@ -244,6 +243,14 @@ func (st *sessionState) updateGates(p *ownPublication) {
 			}
 		}
 	}
+}
+
+// holdsTrack reports whether a track stays closed because its first packet may precede its publication as muted.
+func (st *sessionState) holdsTrack(p *ownPublication, t Track) bool {
+	if t == Video {
+		return p.pub.Source == Camera && st.cameraHeld.Load()
+	}
+	return p.pub.Source == Camera && p.pub.Audio == Absent && st.shows.Has(NoUnmuteSignal)
 }
 
 // dropsTrack reports whether a mute closes the gate of a track.

@@ -51,6 +51,8 @@ var cases = map[string]plan{
 	"OpenTalk's stopped camera stays off in a group": "k3k1 | stop-camera k3k1 | open-groups 0",
 	"OpenTalk's camera button does not unmute":       "k3k1 | stop-microphone k3k1 | camera k3k1",
 	"Spreed's new call forwards no stopped camera":   "spreed1 | stall spreed1, stop-camera spreed1, wait 100ms, crash 0",
+	"Spreed's mute outlasts disabled microphones":    "spreed1 | stop-microphone spreed1 | microphones | crash 0 | microphones",
+	"Ahoy's mute outlasts a forced one":              "ahoy1 | stop-microphone ahoy1 | force-mute ahoy1 | force-mute ahoy1",
 	"signing in sheds no vote or ban":                "view2 | poll | vote view2 0 | sign-in | vote view2 1 | ban view2 | sign-in",
 }
 
