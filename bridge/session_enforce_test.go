@@ -21,7 +21,13 @@ func TestEnforcedMuteRequest(t *testing.T) {
 	for _, unmute := range []func(){
 		func() { silent(true); c.expectAudio(t, bridge.Muted); silent(false) },
 		func() { silent(false) }, // the outbox has merged both events
-		func() { mute(bridge.Mute{Force: true}); mute(bridge.Mute{Off: true}) },
+		func() {
+			mute(bridge.Mute{Force: true})
+			mute(bridge.Mute{Off: true})
+			c.expectGates(t, false, true) // only the user ends the mute
+			silent(true)
+			silent(false)
+		},
 	} {
 		mute(bridge.Mute{Enforce: true})
 		c.expectGates(t, false, true)
