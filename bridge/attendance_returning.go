@@ -141,8 +141,8 @@ func (t *attendanceTable) listOtherVoters(account UserID) map[ParticipantID]bool
 	return voters
 }
 
-// inherit adds the restrictions and the consent of earlier attendances, and returns the breakout group of the latest
-// one. A verified moderator inherits a demotion only from its own person, and not from a namesake.
+// inherit adds the restrictions and the consent of earlier attendances, and returns the breakout group of the client's
+// own one, or else of the latest. A verified moderator inherits a demotion only from its own person, and not from a namesake.
 func (a *Attendance) inherit(past []earlier, groups *Breakouts, verified bool) (group GroupID) {
 	certain := false
 	for _, o := range past {
@@ -157,6 +157,9 @@ func (a *Attendance) inherit(past []earlier, groups *Breakouts, verified bool) (
 			a.Consent = o.Consent
 			a.Decided.Consent.advance(o.Decided.Consent)
 		}
+	}
+	if slices.ContainsFunc(past, func(o earlier) bool { return o.Visitor.ID == a.Visitor.ID }) {
+		return groups.GroupOf(a.Visitor.ID) // the person's other device may be in another room
 	}
 	return group
 }

@@ -53,6 +53,7 @@ var cases = map[string]plan{
 	"Spreed's new call forwards no stopped camera":   "spreed1 | stall spreed1, stop-camera spreed1, wait 100ms, crash 0",
 	"Spreed's mute outlasts disabled microphones":    "spreed1 | stop-microphone spreed1 | microphones | crash 0 | microphones",
 	"Ahoy's mute outlasts a forced one":              "ahoy1 | stop-microphone ahoy1 | force-mute ahoy1 | force-mute ahoy1",
+	"two devices stay in their own rooms":            "cluster max1 max2 | open-groups 0 | assign max1 0 | assign max2 1 | roam max2 | drain 0 | drain 1",
 	"signing in sheds no vote or ban":                "view2 | poll | vote view2 0 | sign-in | vote view2 1 | ban view2 | sign-in",
 }
 
