@@ -99,7 +99,7 @@ bench: build postgresql $(PREVIOUS) $(LIVEKIT) ## measure forwarding beside the 
 
 .PHONY: scorecard
 scorecard: ## score congestion control in simulated meetings, and fail if a row is worse than stored (FLAGS=-scorecard.update stores)
-	GOGC=800 $(GO) test -tags long -vet=off -count=1 -v -timeout 0 -run '^TestScorecard$$' ./media $(FLAGS)
+	GOGC=400 GOMEMLIMIT=1GiB $(GO) test -tags long -vet=off -count=1 -v -timeout 0 -run '^TestScorecard$$' ./media $(FLAGS)
 
 ROUNDS ?= 3
 .PHONY: net-livekit net-lines net-sites
