@@ -27,7 +27,9 @@ func (l *roomLock) check(m *member, a admission, past []earlier, known *attendan
 	wasInside := func(o earlier) bool {
 		moderates := a.isVerified() && !o.mayBeBanned()
 		admitted := !o.withholds && o.passesLock(lockedAt)
-		return o.passesPrivilegesTo(&m.attendance) && (moderates || admitted)
+		// Some clients must reconnect to reach the waiting room.
+		goesToWait := o.Visitor.ID == m.ID && o.isSentBack() && o.Decided.SentBack.covers(time.Now().Add(-reloadTime))
+		return o.passesPrivilegesTo(&m.attendance) && (moderates || admitted || goesToWait)
 	}
 	if replaces || slices.ContainsFunc(past, wasInside) || len(l.findRejoining(m, known)) > 0 {
 		return nil

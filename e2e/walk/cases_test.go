@@ -54,6 +54,7 @@ var cases = map[string]plan{
 	"Spreed's mute outlasts disabled microphones":    "spreed1 | stop-microphone spreed1 | microphones | crash 0 | microphones",
 	"Ahoy's mute outlasts a forced one":              "ahoy1 | stop-microphone ahoy1 | force-mute ahoy1 | force-mute ahoy1",
 	"two devices stay in their own rooms":            "cluster max1 max2 | open-groups 0 | assign max1 0 | assign max2 1 | roam max2 | drain 0 | drain 1",
+	"LiveKit is sent back in a locked room":          "waiting_room livekit1 | admit-all | lock | send-back livekit1",
 	"signing in sheds no vote or ban":                "view2 | poll | vote view2 0 | sign-in | vote view2 1 | ban view2 | sign-in",
 }
 
