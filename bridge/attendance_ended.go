@@ -5,7 +5,9 @@ import "time"
 const reasonEnded NoticeKind = "refusal.ended"
 
 // HasMissedEnd reports whether a join with JoinRequest.Reconnects has failed because a moderator has ended the client's meeting.
-func HasMissedEnd(err error) bool { return CodeOf(err) == Forbidden && ReasonOf(err).Kind == reasonEnded }
+func HasMissedEnd(err error) bool {
+	return CodeOf(err) == Forbidden && ReasonOf(err).Kind == reasonEnded
+}
 
 // checkMissedEnd refuses a client that reconnects by itself after the end of its meeting, because it would start the next
 // meeting with its devices on. Its user can still join.
