@@ -24,17 +24,20 @@ func (l *roomLock) check(m *member, a admission, past []earlier, known *attendan
 	}
 	old := known.members.byID[m.ID]
 	replaces := old != nil && (!old.attendance.hasLeft() || old.attendance.isAdmitted())
-	wasInside := func(o earlier) bool {
-		moderates := a.isVerified() && !o.mayBeBanned()
-		admitted := !o.withholds && o.passesLock(lockedAt)
-		// Some clients must reconnect to reach the waiting room.
-		goesToWait := o.Visitor.ID == m.ID && o.isSentBack() && o.Decided.SentBack.covers(time.Now().Add(-reloadTime))
-		return o.passesPrivilegesTo(&m.attendance) && (moderates || admitted || goesToWait)
-	}
+	wasInside := func(o earlier) bool { return o.opensLockFor(m, a, lockedAt) }
 	if replaces || slices.ContainsFunc(past, wasInside) || len(l.findRejoining(m, known)) > 0 {
 		return nil
 	}
 	return Errorf(RoomLocked, "the room is locked").WithReason("refusal.locked")
+}
+
+// opensLockFor reports whether an earlier attendance lets a joining member pass the lock.
+func (o earlier) opensLockFor(m *member, a admission, lockedAt Stamp) bool {
+	moderates := a.isVerified() && !o.mayBeBanned()
+	admitted := !o.withholds && o.passesLock(lockedAt)
+	// Some clients must reconnect to reach the waiting room.
+	goesToWait := o.Visitor.ID == m.ID && o.isSentBack() && o.Decided.SentBack.covers(time.Now().Add(-reloadTime))
+	return o.passesPrivilegesTo(&m.attendance) && (moderates || admitted || goesToWait)
 }
 
 // allowRejoin lets participants who were disconnected by the server pass the lock once.
