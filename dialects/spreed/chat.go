@@ -262,7 +262,7 @@ func (m *meeting) onSaid(e bridge.Said) error {
 	if e.To.IsZero() {
 		return m.broadcastShared(x, [4]any{e.At, e.Text, extra, spreed}, func() any { return wire.Chat{Type: wire.TypeChat, Chat: &msg} })
 	}
-	if raw, ok := e.Attrs[attrChannel]; ok && m.calls.trySendOnce(x, e.ID, []byte(raw)) {
+	if raw, ok := e.Attrs[attrChannel]; ok && m.calls.trySendOnce(x, channelMessage{id: e.ID, mid: msg.Mid}, []byte(raw)) {
 		return nil
 	}
 	if !spreed {

@@ -4,10 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects/spreed/wire"
 )
+
+// receiptTimeout keeps a failover from blocking the connection in confirmReceipt.
+const receiptTimeout = time.Second
 
 // onPeerChanged handles a change of a peer connection's transport state.
 func (cs *calls) onPeerChanged(ctx context.Context, e bridge.PeerChanged) error {
@@ -80,6 +84,7 @@ func (cs *calls) handleDocument(ctx context.Context, l *peerConn, d wire.Channel
 			return nil
 		}
 		cs.handler().counts.unicastChats.Add(1)
+		cs.confirmReceipt(ctx, l, d.Chat.Status)
 		return cs.meeting.handlePrivateChat(ctx, l.remote, wire.Chat{To: l.remote.id, Type: wire.TypeChat, Chat: d.Chat}, raw)
 	case wire.TypeScreenshare:
 		if !cs.meeting.self.Can.Has(bridge.PublishScreen) {
@@ -130,18 +135,40 @@ func (cs *calls) trySend(m *member, doc []byte) bool {
 	return l != nil && l.open && l.queue.Empty() && l.peer.Message(wire.Channel, true, doc) == nil
 }
 
+// channelMessage identifies a private message that was sent on a data channel.
+type channelMessage struct {
+	id  bridge.MessageID
+	mid string // chosen by the sender's client; may be empty
+}
+
 // trySendOnce is trySend for a private message. The room repeats those after a reconnect, although the data channel has
 // delivered them meanwhile.
-func (cs *calls) trySendOnce(m *member, id bridge.MessageID, doc []byte) bool {
+func (cs *calls) trySendOnce(m *member, msg channelMessage, doc []byte) bool {
 	l := cs.conns[m.ID]
-	if l != nil && slices.Contains(l.sentChat, id) {
+	if l != nil && slices.Contains(l.sentChat, msg) {
 		return true
 	}
 	if !cs.trySend(m, doc) {
 		return false
 	}
-	l.sentChat = append(l.sentChat[max(0, len(l.sentChat)+1-maxMids):], id)
+	l.sentChat = append(l.sentChat[max(0, len(l.sentChat)+1-maxMids):], msg)
 	return true
+}
+
+// confirmReceipt reports a client's delivery receipt to the room. A stalled WebSocket confirms nothing, so another node would
+// repeat the message. st may be nil.
+func (cs *calls) confirmReceipt(ctx context.Context, l *peerConn, st *wire.ChatStatus) {
+	if st == nil || st.State != wire.StateDelivered {
+		return
+	}
+	i := slices.IndexFunc(l.sentChat, func(msg channelMessage) bool { return msg.mid == st.Mid })
+	if i < 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, receiptTimeout)
+	defer cancel()
+	confirm := bridge.ConfirmChat{Private: []bridge.MessageRef{{ID: l.sentChat[i].id, From: l.remote.ID}}}
+	_ = cs.meeting.session.Do(ctx, confirm) // the next pong also confirms the message
 }
 
 // onTalking sends Talking for a member of another dialect. Spreed clients send their own.

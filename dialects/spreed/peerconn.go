@@ -46,7 +46,7 @@ type peerConn struct {
 	announced           []bridge.PublicationID // the announced screens of a member of another dialect
 	stop                func()                 // cancels the timer
 	queue               *dialects.DataQueue    // outgoing data channel messages
-	sentChat            []bridge.MessageID     // the latest private messages on the data channel
+	sentChat            []channelMessage       // the latest private messages on the data channel
 }
 
 // maxEarly is the maximum number of ICE candidates buffered for a peerConn that has no peer yet.

@@ -56,6 +56,7 @@ var cases = map[string]plan{
 	"two devices stay in their own rooms":            "cluster max1 max2 | open-groups 0 | assign max1 0 | assign max2 1 | roam max2 | drain 0 | drain 1",
 	"LiveKit is sent back in a locked room":          "waiting_room livekit1 | admit-all | lock | send-back livekit1",
 	"signing in sheds no vote or ban":                "view2 | poll | vote view2 0 | sign-in | vote view2 1 | ban view2 | sign-in",
+	"Spreed's receipt prevents a repeated line":      "cluster spreed1 spreed2 | roam spreed2, whisper spreed1 spreed2 | roam spreed1, whisper spreed2 spreed1",
 }
 
 func TestCases(t *testing.T) {
