@@ -42,6 +42,7 @@ type membership struct {
 	counts        roomCounts
 	joined        time.Time // the meeting; self.Joined changes with the breakout room
 	lastDeparture time.Time // of another member
+	goneVersion   uint32    // the highest version of a member that has left
 	resumed       time.Time // when the client last resumed, or was asked to
 }
 

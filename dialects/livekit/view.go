@@ -235,6 +235,7 @@ func (ms *membership) otherInfos() (all []*livekit.ParticipantInfo) {
 	for id, m := range ms.members.All() {
 		if m != ms.me {
 			next := *m
+			next.version = max(next.version, ms.goneVersion) // the client may have missed that the member left and returned
 			all = append(all, ms.nextInfo(&next))
 			ms.members.Put(id, next)
 		}
@@ -313,6 +314,7 @@ func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInf
 // disconnectedInfo returns the ParticipantInfo of a member that has left.
 func (ms *membership) disconnectedInfo(m *member, why bridge.Reason) *livekit.ParticipantInfo {
 	i := ms.nextInfo(m)
+	ms.goneVersion = max(ms.goneVersion, m.version)
 	i.State, i.Tracks, i.DataTracks, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, nil, nil, disconnectReason(why)
 	return i
 }

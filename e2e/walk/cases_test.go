@@ -57,6 +57,7 @@ var cases = map[string]plan{
 	"LiveKit is sent back in a locked room":          "waiting_room livekit1 | admit-all | lock | send-back livekit1",
 	"signing in sheds no vote or ban":                "view2 | poll | vote view2 0 | sign-in | vote view2 1 | ban view2 | sign-in",
 	"Spreed's receipt prevents a repeated line":      "cluster spreed1 spreed2 | roam spreed2, whisper spreed1 spreed2 | roam spreed1, whisper spreed2 spreed1",
+	"LiveKit misses a departure and a return":        "view2 livekit2 | hand view2 | hand view2 | hand view2 | stall livekit2, open-groups 1, wait 1s, close-groups",
 }
 
 func TestCases(t *testing.T) {
