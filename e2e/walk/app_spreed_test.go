@@ -108,7 +108,9 @@ func (s *spreedPage) reconnect() {
 
 // sendStatus sends the name one second after connecting or renaming.
 func (s *spreedPage) sendStatus() {
+	s.namesDue++
 	s.sleep(time.Second)
+	s.namesDue--
 	frame, _ := json.Marshal(object{"Type": "Status", "Status": object{"Type": "Status", "Status": object{"displayName": s.name}}})
 	s.await(func() error { return s.client.SendRaw(s.ctx, frame) })
 }

@@ -74,6 +74,8 @@ func (v *verdict) checkPresence(t *tab) {
 		v.report(t, "absent", "is in no room, and was not told; online: %t", t.online)
 	case all[0].Away, t.moving, !t.online && all[0].room != waitingRoom:
 		v.report(t, "not back", "has not returned to %s", all[0].room)
+	case t.namesDue > 0 && t.name != all[0].Name:
+		v.report(t, "not back", "has yet to send its name")
 	}
 }
 

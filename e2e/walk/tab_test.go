@@ -78,6 +78,7 @@ type tab struct {
 	hand     bool
 	online   bool   // the client believes that it is in the meeting
 	moving   bool   // a countdown to another room is running
+	namesDue int    // timers that will send the name
 	joins    int    // including reconnections
 	ended    string // why the client has stopped
 	people   map[string]entry
