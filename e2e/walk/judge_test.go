@@ -85,6 +85,8 @@ func (v *verdict) mayBeOut(t *tab) bool {
 	failedToJoin := t.opened == v.burst.number && t.joins == 0 && (lostConnection || v.burst.outage || mayBeRefused)
 	cannotReturn := lostConnection && !t.kind.can(reconnecting) || v.burst.stopped && !t.kind.can(outlastingNode)
 	lockedOut := lostConnection && v.burst.locked && (t.startRoom == waitingRoom || t.sentBack) // only an admission passes a lock
+	mayBeNewcomer := v.burst.stopped && v.burst.outage && (t.kind == openTalk1 || t.kind == openTalk2)
+	lockedOut = lockedOut || mayBeNewcomer && v.burst.locked
 	return t.excused || t.mayEnd || lockedOut || failedToJoin || cannotReturn
 }
 
