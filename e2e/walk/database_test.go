@@ -78,4 +78,7 @@ func (d *database) stop() {
 		c.Close()
 	}
 	d.conns = nil
+	for _, db := range d.users {
+		db.Stats() // the locks of its pools order the closes before the next use of a connection
+	}
 }
