@@ -107,7 +107,7 @@ net: ## measure audio and video on poor networks in Chromium: net-livekit, then 
 	$(MAKE) -j1 net-livekit net-lines
 
 net-lines: build chromium ffmpeg iproute2 nftables $(PREVIOUS) ## measure legacy clients on slow lines, beside direct calls and the previous release; needs root (ONLY=ahoy selects)
-	DRAGOMAN_DAYS_BINARY=$(abspath $(BIN)) $(GO) test -tags long -count=1 -v -timeout 0 -run '^TestSlowLines$$' ./e2e/browser \
+	TEST_BINARY=$(abspath $(BIN)) $(GO) test -tags long -count=1 -v -timeout 0 -run '^TestSlowLines$$' ./e2e/browser \
 	  -net.rows '$(or $(value ONLY),.)' -net.rounds $(ROUNDS) -net.against '$(abspath $(PREVIOUS))' $(FLAGS)
 
 net-livekit: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure livekit-client on poor networks, beside a LiveKit server (eight minutes for each of ROUNDS)
@@ -120,7 +120,7 @@ net-sites: build postgresql iproute2 $(PREVIOUS) $(LIVEKIT) ## measure a cluster
 ROWS ?= (tcp-reset|udp-starts)/tcp/lobby|udp-stops/udp|(guest-drop-3s|microphone-stall)/udp/lobby|guest-drop-10s/tcp/livekit
 AGAINST ?= bin/dragoman-8a28161 bin/dragoman-efcbbfb $(PREVIOUS)
 recovery: build chromium ffmpeg iproute2 nftables nginx $(AGAINST) $(LIVEKIT_JS) ## measure how calls recover from faults in Chromium, beside earlier releases; needs root (ROWS=. runs all rows)
-	DRAGOMAN_DAYS_BINARY=$(abspath $(BIN)) $(GO) test -tags long -count=1 -v -timeout 0 -run '^TestRecovery$$' ./e2e/browser \
+	TEST_BINARY=$(abspath $(BIN)) $(GO) test -tags long -count=1 -v -timeout 0 -run '^TestRecovery$$' ./e2e/browser \
 	  -recovery.rows '$(value ROWS)' -recovery.against '$(abspath $(AGAINST))' $(FLAGS)
 
 profile: build ## show where forwarding spends its time, as a flame graph in the browser

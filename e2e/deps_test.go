@@ -73,7 +73,7 @@ func TestImports(t *testing.T) {
 			},
 			"the driver of LiveKit's clients must not depend on a node",
 		},
-		"node": {[]string{"dragoman/bridge", "dragoman/bridge/catalog", "dragoman/cmd/ctl", "dragoman/cmd/serve", "dragoman/config", "dragoman/dialects/admin"}, "a test node is the real server with its real configuration"},
+		"node": {[]string{"dragoman/bridge", "dragoman/bridge/catalog", "dragoman/cmd/ctl", "dragoman/cmd/serve", "dragoman/config", "dragoman/dialects/admin", "dragoman/e2e/testkit"}, "a test node is the real server with its real configuration"},
 		".":    {nil, "scenarios are tests"},
 	} {
 		imports, found := packages[path.Join("dragoman/e2e", pkg)]

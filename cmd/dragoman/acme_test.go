@@ -16,6 +16,7 @@ import (
 
 	"dragoman/cmd/serve"
 	"dragoman/cmd/serve/pebbletest"
+	testnode "dragoman/e2e/node"
 	"dragoman/e2e/testkit/vacant"
 )
 
@@ -81,22 +82,17 @@ media: {turn: {tls: "127.0.0.1:0", host: turn.example.org}}
 store: {url: "sqlite:%s/store.db", key: a key that all nodes share}
 cluster: {seeds: [%q], bind: "127.0.0.1:0", link: {listen: "127.0.0.1:0"}, key_file: %q}
 `, directory, ca, dir, gossip, write(t, "keys", base64.StdEncoding.EncodeToString(make([]byte, 32)))))
+	processes := map[string]*testnode.Process{}
 	for i, at := range listen {
-		args := append(anyPorts(), "serve", "-c", cfg, "--http-listen", at, "--cluster-node", fmt.Sprint("node", i), "--ports-file", filepath.Join(dir, at))
+		args := append(testnode.FreePortFlags(), "serve", "-c", cfg, "--http-listen", at, "--cluster-node", fmt.Sprint("node", i), "--ports-file", filepath.Join(dir, at))
 		if i == 0 {
 			args = append(args, "--cluster-bind", gossip)
 		}
-		c, out := program(t, args...)
-		t.Cleanup(func() {
-			_, _ = c.Process.Kill(), c.Wait()
-			if t.Failed() {
-				t.Log(out)
-			}
-		})
+		processes[at], _ = program(t, args...)
 	}
 	var nodes []serve.Ports
 	for _, at := range listen {
-		nodes = append(nodes, ports(t, filepath.Join(dir, at)))
+		nodes = append(nodes, processes[at].AwaitPorts(filepath.Join(dir, at)))
 	}
 	meet, turn := servedCertificate(t, listen[0], "meet.example.org"), servedCertificate(t, listen[0], "turn.example.org")
 	if meet.VerifyHostname("meet.example.org") != nil || turn.VerifyHostname("turn.example.org") != nil {

@@ -11,12 +11,13 @@ import (
 	"testing"
 
 	"dragoman/cmd/doctor"
+	testnode "dragoman/e2e/node"
 )
 
 // TestDoctorAsServiceUser checks faults that root does not notice, and that the advice fixes them.
 func TestDoctorAsServiceUser(t *testing.T) {
 	if os.Geteuid() != 0 { // only root can switch
-		contains(t, want(t, exitFailed, append([]string{"doctor", "--user=0:0"}, anyPorts()...)...), "cannot run the checks as user")
+		contains(t, want(t, exitFailed, append([]string{"doctor", "--user=0:0"}, testnode.FreePortFlags()...)...), "cannot run the checks as user")
 		return
 	}
 	const nobody = 65534

@@ -9,6 +9,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/history"
 	"dragoman/bridge/store"
+	testnode "dragoman/e2e/node"
 )
 
 // startNodeWithCalls starts a node whose store has the records.
@@ -26,8 +27,7 @@ func startNodeWithCalls(t *testing.T, records []history.Record) {
 	}
 	t.Setenv("DRAGOMAN_DATA_DIR", dir)
 	t.Setenv("DRAGOMAN_STORE_KEY", key)
-	program(t, append([]string{"serve", "--ports-file", dir + "/ports"}, anyPorts()...)...)
-	t.Setenv("DRAGOMAN_ADMIN_URL", ports(t, dir+"/ports").Admin)
+	t.Setenv("DRAGOMAN_ADMIN_URL", serveProgram(t, testnode.FreePortFlags()...).Ports.Admin)
 }
 
 func TestHistoryCommand(t *testing.T) {

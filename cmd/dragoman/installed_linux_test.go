@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	testnode "dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 )
 
@@ -79,24 +80,16 @@ func testAsService(t *testing.T, name string) {
 		}
 	}
 	configure("")
-	var log strings.Builder
 	c := exec.CommandContext(t.Context(), "/dragoman", "serve", "--config", "/c.yaml", "--ports-file", "/ports.json")
-	c.Dir, c.Env, c.Stderr = "/", []string{"NOTIFY_SOCKET=/notify", "WATCHDOG_USEC=3000000"}, &log
+	c.Dir, c.Env = "/", []string{"NOTIFY_SOCKET=/notify", "WATCHDOG_USEC=3000000"}
 	c.SysProcAttr = &syscall.SysProcAttr{Chroot: root}
 	if id := os.Getuid(); id != 0 { // an unprivileged chroot needs a user namespace
 		c.SysProcAttr.Cloneflags = syscall.CLONE_NEWUSER
 		c.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: id, Size: 1}}
 	}
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if t.Failed() {
-			t.Log(log.String())
-		}
-	}()
+	p := testnode.Launch(t, c)
 	awaitNotifications(t, systemd, "READY=1", "WATCHDOG=1")
-	t.Setenv("DRAGOMAN_ADMIN_URL", ports(t, filepath.Join(root, "ports.json")).Admin)
+	t.Setenv("DRAGOMAN_ADMIN_URL", p.AwaitPorts(filepath.Join(root, "ports.json")).Admin)
 	t.Setenv("DRAGOMAN_ADMIN_KEY", "a-key-that-may-do-everything")
 	want(t, exitOK, "healthcheck", "--ready")
 
@@ -106,18 +99,14 @@ func testAsService(t *testing.T, name string) {
 	configure("log: {level: loud}\n")
 	contains(t, want(t, exitFailed, "node", "reload"), "keeping the previous one", `/c.yaml:4: log.level: "loud"`)
 	configure("rooms: [{name: weekly}]\n")
-	if err := c.Process.Signal(syscall.SIGHUP); err != nil {
-		t.Fatal(err)
-	}
+	p.Signal(syscall.SIGHUP)
 	wait(t, "the room of the new configuration", func() bool {
 		text := want(t, exitOK, "room", "list")
 		return strings.Contains(text, "weekly") && !strings.Contains(text, "daily")
 	})
-	if err := c.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	p.Signal(syscall.SIGTERM)
 	awaitNotifications(t, systemd, "STOPPING=1", "EXTEND_TIMEOUT_USEC=187")
-	if err := c.Wait(); err != nil {
+	if err := p.Wait(); err != nil {
 		t.Error(err)
 	}
 }

@@ -32,6 +32,7 @@ import (
 	"dragoman/dialects/all"
 	asn "dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
+	testnode "dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/vacant"
 	"dragoman/media/mediatest"
@@ -162,26 +163,22 @@ func TestConfigCommands(t *testing.T) {
 }
 
 // program starts the program in a process of its own.
-func program(t *testing.T, args ...string) (*exec.Cmd, *bytes.Buffer) {
+func program(t *testing.T, args ...string) (*testnode.Process, testnode.Log) {
 	t.Helper()
-	return startCommand(t, exec.CommandContext(t.Context(), os.Args[0], args...))
+	p := testnode.Launch(t, asProgram(exec.Command(os.Args[0], args...)))
+	return p, p.Log
 }
 
-func startCommand(t *testing.T, c *exec.Cmd) (*exec.Cmd, *bytes.Buffer) {
+// serveProgram runs "dragoman serve" in a child process, and waits until it listens.
+func serveProgram(t *testing.T, flags ...string) *testnode.Process {
 	t.Helper()
+	return testnode.Serve(t, asProgram(exec.Command(os.Args[0], append([]string{"serve"}, flags...)...)))
+}
+
+// asProgram makes the test binary in a command run main, which saves a build.
+func asProgram(c *exec.Cmd) *exec.Cmd {
 	c.Env = append(os.Environ(), runMain+"=1")
-	var out bytes.Buffer
-	c.Stdout, c.Stderr = &out, &out
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if c.ProcessState == nil {
-			_ = c.Process.Kill()
-			_ = c.Wait()
-		}
-	})
-	return c, &out
+	return c
 }
 
 func wait(t *testing.T, what string, ok func() bool) {
@@ -196,30 +193,10 @@ func wait(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-// ports waits for a ports file.
-func ports(t *testing.T, name string) (p serve.Ports) {
-	t.Helper()
-	wait(t, name, func() bool {
-		data, err := os.ReadFile(name)
-		return err == nil && json.Unmarshal(data, &p) == nil
-	})
-	return p
-}
-
-// anyPorts returns flags that make a node use free ports.
-func anyPorts() []string {
-	const free = "-listen=127.0.0.1:0"
-	flags := []string{"--http" + free, "--admin" + free, "--media-udp=127.0.0.1:0", "--media-tcp=127.0.0.1:0", "--sip-listen=127.0.0.1:0"}
-	for _, s := range sections() {
-		flags = append(flags, "--dialects-"+s.Name+free)
-	}
-	return flags
-}
-
 func TestServeLifecycle(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ports.json")
-	c, out := program(t, append(anyPorts(), "serve", "--ports-file="+file, "--drain-timeout=1h")...)
-	p := ports(t, file)
+	c, out := program(t, append(testnode.FreePortFlags(), "serve", "--ports-file="+file, "--drain-timeout=1h")...)
+	p := c.AwaitPorts(file)
 	if p.PID != c.Process.Pid {
 		t.Errorf("pid %d, want %d", p.PID, c.Process.Pid)
 	}
@@ -231,17 +208,13 @@ func TestServeLifecycle(t *testing.T) {
 	}
 	defer ann.Close()
 	contains(t, want(t, exitOK, "room", "show", "demo", admin), "Ann", "ahoy", "moderator")
-	if err := c.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	c.Signal(syscall.SIGTERM)
 	wait(t, "draining", func() bool {
 		code, _, stderr := dragoman("healthcheck", admin, "--ready")
 		return code == exitFailed && strings.Contains(stderr, "draining")
 	})
 	want(t, exitOK, "healthcheck", admin)
-	if err := c.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	c.Signal(syscall.SIGTERM)
 	if err := c.Wait(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
@@ -261,9 +234,7 @@ func TestTokenOfASN(t *testing.T) {
 		want(t, exitUsage, bad...)
 	}
 	contains(t, want(t, exitFailed, "token", "asn", "--user", "ann"), "data_dir is not set")
-	at := filepath.Join(t.TempDir(), "ports.json")
-	program(t, "serve", "-c", file, "--ports-file="+at)
-	p := ports(t, at)
+	p := serveProgram(t, "-c", file).Ports
 	ann, err := asn.Join(t.Context(), asn.Config{URL: "ws://" + p.HTTP + "/asn/ws"}, asn.Ticket{Conference: "standup", Name: "Ann", Token: bridge.Secret(token)})
 	if r, ok := errors.AsType[*asn.Refusal](err); !ok || r.Number != 404 {
 		t.Errorf("a token for a nonexistent conference: %v, %v", ann, err)
@@ -327,9 +298,7 @@ func TestAdminKeys(t *testing.T) {
 	}
 	contains(t, want(t, exitOK, "token", "admin", "--name", "ops"), `- name: "ops"`, "hash: ")
 	cfg := write(t, "c.yaml", "http: {listen: '127.0.0.1:0'}\nmedia: {udp: '127.0.0.1:0', tcp: '127.0.0.1:0'}\nadmin:\n  listen: 127.0.0.1:0\n  keys:\n    - {name: ops, hash: "+key.Hash+", read_only: true}\n")
-	file := filepath.Join(t.TempDir(), "ports.json")
-	_, _ = program(t, "serve", "--config", cfg, "--ports-file", file)
-	admin := "--url=http://" + ports(t, file).Admin
+	admin := "--url=http://" + serveProgram(t, "--config", cfg).Ports.Admin
 	contains(t, want(t, exitRefused, "room", "list", admin), "needs a key", "DRAGOMAN_ADMIN_KEY", "--key-file")
 	name := write(t, "key", key.Key+"\n")
 	want(t, exitOK, "room", "list", "--key-file", name, admin)
@@ -374,9 +343,7 @@ func TestRecordAndReplay(t *testing.T) {
 		t.Fatal(err)
 	}
 	ann.Close()
-	if err := c.Process.Signal(os.Interrupt); err != nil {
-		t.Fatal(err)
-	}
+	c.Signal(os.Interrupt)
 	if err := c.Wait(); err != nil {
 		t.Fatalf("%v\n%s", err, log)
 	}
@@ -392,7 +359,7 @@ func TestDoctor(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	free := anyPorts()
+	free := testnode.FreePortFlags()
 	contains(t, want(t, exitOK, append([]string{"doctor"}, free...)...), "configuration", "is free", "this host only")
 	text := want(t, exitFailed, append(append([]string{"doctor"}, free...), "--http-listen="+taken.Addr().String())...)
 	contains(t, text, "fail   http.listen", "DRAGOMAN_HTTP_LISTEN", "1 of")

@@ -7,8 +7,6 @@ import (
 	"database/sql"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
@@ -17,6 +15,7 @@ import (
 	"dragoman/bridge/store/pgtest"
 	"dragoman/cmd/serve"
 	asn "dragoman/dialects/asn/client"
+	testnode "dragoman/e2e/node"
 	"dragoman/e2e/testkit/vacant"
 )
 
@@ -28,7 +27,7 @@ type site struct {
 	exports  string // the export statements so far
 	postgres string
 	gossip   string // of node1
-	nodes    map[string]*exec.Cmd
+	nodes    map[string]*testnode.Process
 	ports    map[string]serve.Ports
 	token    string
 	onApt    func()
@@ -49,7 +48,7 @@ func newSite(t *testing.T, moreConfig string) *site {
 
 func newSiteOn(t *testing.T, hosts *namespaces, moreConfig string) *site {
 	t.Helper()
-	s := &site{t: t, hosts: hosts, root: t.TempDir(), gossip: vacant.Addr(t), nodes: map[string]*exec.Cmd{}, ports: map[string]serve.Ports{}, onApt: func() {}}
+	s := &site{t: t, hosts: hosts, root: t.TempDir(), gossip: vacant.Addr(t), nodes: map[string]*testnode.Process{}, ports: map[string]serve.Ports{}, onApt: func() {}}
 	s.shell(`mkdir -p /etc/dragoman /var/backups /var/lib/dragoman; echo ` + siteKey + ` > /etc/dragoman/admin.key; echo the first key of this store > /etc/dragoman/store.key`)
 	s.configure(fmt.Sprintf("data_dir: /var/lib/dragoman\nadmin:\n  keys: [{name: admin, hash: %x}]\n%s", sha256.Sum256([]byte(siteKey)), moreConfig))
 	s.start("node1")
@@ -91,8 +90,8 @@ func (s *site) configure(yaml string) {
 
 func (s *site) start(node string) {
 	s.t.Helper()
-	file, cfg := filepath.Join(s.t.TempDir(), "ports.json"), s.localize("/etc/dragoman/dragoman.yaml")
-	args := append(anyPorts(), "serve", "-c", cfg, "--ports-file", file, "--drain-timeout=0s", "--drain-spread=0s")
+	cfg := s.localize("/etc/dragoman/dragoman.yaml")
+	args := append(testnode.FreePortFlags(), "serve", "-c", cfg, "--drain-timeout=0s", "--drain-spread=0s")
 	bind := s.gossip
 	if node != "node1" {
 		args, bind = append(args, "--data-dir", s.t.TempDir()), "127.0.0.1:0"
@@ -100,21 +99,13 @@ func (s *site) start(node string) {
 	if s.hosts == nil && strings.Contains(read(s.t, cfg), "cluster:") {
 		args = append(args, "--cluster-node", node, "--cluster-seeds", s.gossip, "--cluster-bind", bind, "--cluster-link-listen=127.0.0.1:0")
 	}
-	c, out := startCommand(s.t, s.hosts.command(s.t, node, os.Args[0], args...))
-	s.t.Cleanup(func() {
-		if s.t.Failed() {
-			_, _ = c.Process.Kill(), c.Wait() // it may have exited
-			s.t.Logf("%s:\n%s", node, out)
-		}
-	})
-	s.nodes[node], s.ports[node] = c, ports(s.t, file)
+	p := testnode.Serve(s.t, asProgram(s.hosts.command(s.t, node, os.Args[0], args...)))
+	s.nodes[node], s.ports[node] = p, p.Ports
 }
 
 func (s *site) stop(node string) {
 	s.t.Helper()
-	if err := s.nodes[node].Process.Signal(syscall.SIGTERM); err != nil {
-		s.t.Fatal(err)
-	}
+	s.nodes[node].Signal(syscall.SIGTERM)
 	if err := s.nodes[node].Wait(); err != nil {
 		s.t.Fatal(err)
 	}

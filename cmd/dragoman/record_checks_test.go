@@ -28,9 +28,7 @@ func recordVisit(t *testing.T, upstream, dialect string, visit func(at string)) 
 		return err == nil && conn.Close() == nil
 	})
 	visit(at)
-	if err := c.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	c.Signal(syscall.SIGTERM)
 	err = c.Wait()
 	return file, log.String(), err
 }

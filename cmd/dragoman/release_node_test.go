@@ -11,7 +11,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -23,6 +22,7 @@ import (
 	"dragoman/bridge/notify/smtptest"
 	"dragoman/cmd/serve"
 	"dragoman/e2e/driver"
+	testnode "dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/media/synth"
 )
@@ -71,7 +71,7 @@ type installation struct {
 	vars    map[string]string // replace $name in steps
 	mails   <-chan smtptest.Mail
 	ports   serve.Ports
-	process *exec.Cmd
+	process *testnode.Process
 	answers answers
 }
 
@@ -111,22 +111,15 @@ func (n *installation) start(binary string, flags ...string) {
 	if n.binary = binary; binary == thisBuild {
 		binary = os.Args[0]
 	}
-	file := filepath.Join(n.TempDir(), "ports.json")
-	var log fmt.Stringer
-	n.Cleanup(func() { // after the process has ended
-		if n.Failed() {
-			n.Logf("%s:\n%s", binary, log)
-		}
-	})
-	n.process, log = startCommand(n.T, exec.Command(binary, append([]string{"serve", "--ports-file", file}, flags...)...))
-	n.ports = ports(n.T, file)
+	n.process = testnode.Serve(n.T, asProgram(exec.Command(binary, append([]string{"serve"}, flags...)...)))
+	n.ports = n.process.Ports
 	n.vars["http"] = n.ports.HTTP
 	n.Setenv("DRAGOMAN_ADMIN_URL", "http://"+n.ports.Admin)
 	wait(n.T, "readiness", func() bool { return n.try("GET /readyz").accepted })
 }
 
 func (n *installation) stop() {
-	n.check(n.process.Process.Signal(syscall.SIGTERM))
+	n.process.Signal(syscall.SIGTERM)
 	n.check(n.process.Wait())
 }
 

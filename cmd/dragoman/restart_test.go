@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"dragoman/cluster/livekit/guest"
 	"dragoman/cmd/serve"
 	"dragoman/e2e/driver"
+	testnode "dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/media/synth"
 )
@@ -25,34 +25,11 @@ import (
 // always connect with a ticket for a room.
 var idlePaths = []string{"/ahoy/", "/asn/ws", "/nkmedia/nkapi/ws", "/spreed/ws"}
 
-// startProgram runs "dragoman serve" in a child process, on free ports.
-func startProgram(t *testing.T, flags ...string) (end func(syscall.Signal), over <-chan struct{}, p serve.Ports) {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "ports.json")
-	c, out := program(t, append(append(anyPorts(), "serve", "--ports-file="+file), flags...)...)
-	p = ports(t, file)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		if err := c.Wait(); err != nil && t.Context().Err() == nil {
-			t.Errorf("%v\n%s", err, out)
-		}
-	}()
-	t.Cleanup(func() {
-		_ = c.Process.Kill() // it may have exited
-		<-ended
-	})
-	return func(s syscall.Signal) {
-		if err := c.Process.Signal(s); err != nil {
-			t.Fatal(err)
-		}
-	}, ended, p
-}
-
 // Clients that are connected but in no meeting do not delay shutdown.
 func TestStopWithIdleConnections(t *testing.T) {
 	t.Parallel()
-	end, over, p := startProgram(t, "--drain-timeout=30m", "--drain-spread=1m")
+	c := serveProgram(t, append(testnode.FreePortFlags(), "--drain-timeout=30m", "--drain-spread=1m")...)
+	p := c.Ports
 	for _, path := range idlePaths {
 		ws, r, err := websocket.DefaultDialer.DialContext(t.Context(), "ws://"+p.HTTP+path, nil)
 		if err != nil {
@@ -61,9 +38,12 @@ func TestStopWithIdleConnections(t *testing.T) {
 		r.Body.Close()
 		defer ws.Close()
 	}
-	end(syscall.SIGTERM)
+	c.Signal(syscall.SIGTERM)
 	select {
-	case <-over:
+	case <-c.Exited:
+		if err := c.Wait(); err != nil {
+			t.Error(err)
+		}
 	case <-time.After(testkit.Timeout):
 		t.Error("the node did not exit")
 	}
@@ -85,7 +65,8 @@ func joinAs(ctx context.Context, t *testing.T, p serve.Ports, d driver.Dialect, 
 // dialect, and no participant is disconnected early.
 func TestStopWithAMeeting(t *testing.T) {
 	t.Parallel()
-	end, over, p := startProgram(t, "--drain-timeout=30m", "--drain-spread=0s")
+	c := serveProgram(t, append(testnode.FreePortFlags(), "--drain-timeout=30m", "--drain-spread=0s")...)
+	p := c.Ports
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	in := map[string]driver.Driver{}
@@ -101,7 +82,7 @@ func TestStopWithAMeeting(t *testing.T) {
 		enter(d, "stays "+d.Name)
 		enter(d, "reloads "+d.Name)
 	}
-	end(syscall.SIGTERM)
+	c.Signal(syscall.SIGTERM)
 	wait(t, "draining", func() bool {
 		_, _, stderr := dragoman("healthcheck", "--url=http://"+p.Admin, "--ready")
 		return strings.Contains(stderr, "draining")
@@ -121,13 +102,15 @@ func TestStopWithAMeeting(t *testing.T) {
 			t.Errorf("%s was disconnected: %v", name, err)
 		}
 	}
-	end(syscall.SIGTERM)
+	c.Signal(syscall.SIGTERM)
 	for name, v := range in {
 		if err := awaitShutdownNotice(ctx, v); err != nil && !errors.Is(err, driver.ErrClosed) {
 			t.Errorf("%s was not notified of the shutdown: %v", name, err)
 		}
 	}
-	<-over
+	if err := c.Wait(); err != nil {
+		t.Error(err)
+	}
 }
 
 func awaitShutdownNotice(ctx context.Context, v driver.Driver) error {

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	testnode "dragoman/e2e/node"
 	"dragoman/e2e/testkit/vacant"
 )
 
@@ -14,7 +15,7 @@ func TestServeWaitsForTheDatabaseUntilItIsStopped(t *testing.T) {
 	admin := vacant.Addr(t)
 	t.Setenv("DRAGOMAN_STORE_URL", "postgres://u:s3cret@"+vacant.Addr(t)+"/d")
 	t.Setenv("DRAGOMAN_STORE_KEY", "0123456789abcdef")
-	c, out := program(t, append(anyPorts(), "serve", "--admin-listen="+admin)...)
+	c, out := program(t, append(testnode.FreePortFlags(), "serve", "--admin-listen="+admin)...)
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	wait(t, "the node is unready", func() bool {
 		r, err := client.Get("http://" + admin + "/readyz")

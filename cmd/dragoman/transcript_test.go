@@ -37,9 +37,7 @@ func recordSession(t *testing.T, upstream string, end syscall.Signal) (dir, secr
 	if err := ann.Say(t.Context(), "hello"); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Process.Signal(end); err != nil {
-		t.Fatal(err)
-	}
+	c.Signal(end)
 	if err := c.Wait(); err != nil && end != syscall.SIGKILL {
 		t.Fatalf("%v\n%s", err, log)
 	}

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -33,10 +32,7 @@ func upgradedNode(t *testing.T, moreConfig string, flags ...string) serve.Ports 
 	if err := os.CopyFS(dir, os.DirFS(released+"data")); err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(dir, "ports.json")
-	t.Setenv("DRAGOMAN_PORTS_FILE", file)
-	program(t, append([]string{"serve", "--data-dir", dir, "-c", write(t, "c.yaml", read(t, released, "dragoman.yaml")+moreConfig)}, flags...)...)
-	return ports(t, file)
+	return serveProgram(t, append([]string{"--data-dir", dir, "-c", write(t, "c.yaml", read(t, released, "dragoman.yaml")+moreConfig)}, flags...)...).Ports
 }
 
 // exchange is a request, and the released build's response to it.

@@ -4,7 +4,6 @@ package ahoy_test
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,10 +15,8 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"dragoman/e2e/testkit/vacant"
+	"dragoman/e2e/node"
 )
-
-var webinarBinary = flag.String("webinar.binary", "../../bin/dragoman", "the server that BenchmarkWebinar measures")
 
 // BenchmarkWebinar measures a server process with two speakers and many listeners over TCP, without media: its
 // memory, and its CPU time for a join while the room fills and for a single further join. Run it with -benchtime 20x.
@@ -61,29 +58,19 @@ type webinar struct {
 }
 
 func startWebinar(b *testing.B) *webinar {
-	address := vacant.Addr(b)
-	server := exec.CommandContext(b.Context(), *webinarBinary, "serve", "--dev", "--data-dir", b.TempDir(), "--log-level", "error",
-		"--transcripts-live=false", "--history-retention", "0s", // the defaults outside development mode
-		"--http-listen", address, "--admin-listen", vacant.Addr(b), "--media-udp", vacant.Addr(b))
-	server.Stderr = os.Stderr
-	if err := server.Start(); err != nil {
-		b.Fatal(err)
-	}
-	w := &webinar{b: b, url: "ws://" + address + "/ahoy/", pid: server.Process.Pid}
+	server := node.Serve(b, exec.Command(node.Binary(b), append(node.FreePortFlags(), "serve", "--dev", "--data-dir", b.TempDir(), "--log-level", "error",
+		"--transcripts-live=false", "--history-retention", "0s")...)) // the defaults outside development mode
+	w := &webinar{b: b, url: "ws://" + server.Ports.HTTP + "/ahoy/", pid: server.Process.Pid}
 	b.Cleanup(func() {
-		server.Wait()
+		server.Kill()
 		w.readers.Wait()
 	})
-	for deadline := time.Now().Add(20 * time.Second); ; <-time.After(100 * time.Millisecond) {
-		ws, err := w.request("CREATE", `"moderatorPassword":"lead","password":"speak","listenerPassword":"listen","maxMember":6000`)
-		if err == nil {
-			ws.Close()
-			return w
-		}
-		if time.Now().After(deadline) {
-			b.Fatal(err)
-		}
+	ws, err := w.request("CREATE", `"moderatorPassword":"lead","password":"speak","listenerPassword":"listen","maxMember":6000`)
+	if err != nil {
+		b.Fatal(err)
 	}
+	ws.Close()
+	return w
 }
 
 // request sends a request on a new connection, and waits for its success.

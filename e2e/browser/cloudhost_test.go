@@ -13,35 +13,13 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"dragoman/e2e/node"
 )
-
-// buildProgram returns the path of the program: DRAGOMAN_DAYS_BINARY, or else a build that all tests share.
-func buildProgram(t testing.TB) string {
-	t.Helper()
-	if path := os.Getenv("DRAGOMAN_DAYS_BINARY"); path != "" {
-		return path
-	}
-	path, err := buildOnce()
-	check(t, err)
-	return path
-}
-
-var buildOnce = sync.OnceValues(func() (path string, err error) {
-	if programDir, err = os.MkdirTemp("", "dragoman-browser-"); err != nil {
-		return "", err
-	}
-	path = filepath.Join(programDir, "dragoman")
-	if out, err := exec.Command("go", "build", "-ldflags", "-s -w", "-o", path, "dragoman/cmd/dragoman").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build the program: %w\n%s", err, out)
-	}
-	return path, nil
-})
 
 // cloudHost is a host with the files of "config init". It has IPv6, and IPv4 behind NAT.
 type cloudHost struct {
@@ -136,27 +114,15 @@ func (s *cloudHost) start(flags ...string) *cloudHost {
 // startServer runs a process until the test ends, and waits until it listens on a port.
 func (s *cloudHost) startServer(logName, port string, args ...string) {
 	s.t.Helper()
-	log, err := os.Create(s.path(logName))
-	check(s.t, err)
-	defer log.Close()
-	cmd := s.command(args...)
-	cmd.Stdout, cmd.Stderr = log, log
-	check(s.t, cmd.Start())
-	s.t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-		if text := s.read(logName); s.t.Failed() {
-			s.t.Logf("the end of %s:\n%s", logName, text[max(0, len(text)-4000):])
-		}
+	node.LaunchWithLog(s.t, s.command(args...), s.write(logName, "")).Await("port "+port+" is open", func() (open bool) {
+		s.do(func() {
+			if c, err := net.Dial("tcp", "127.0.0.1:"+port); err == nil {
+				c.Close()
+				open = true
+			}
+		})
+		return open
 	})
-	for ctx, tick := timeoutContext(s.t), time.Tick(50*time.Millisecond); ctx.Err() == nil; <-tick {
-		var c net.Conn
-		if s.do(func() { c, err = net.Dial("tcp", "127.0.0.1:"+port) }); err == nil {
-			c.Close()
-			return
-		}
-	}
-	s.t.Fatalf("%s does not listen: %v", args[0], err)
 }
 
 // cheapDevices makes a page send a tone, whose gain is window.volume, and a small canvas at five frames per second.

@@ -5,6 +5,8 @@ package browser
 import (
 	"strings"
 	"testing"
+
+	"dragoman/e2e/node"
 )
 
 // opensWithoutDevices opens a link of the meeting view, and waits for its entrance.
@@ -17,7 +19,7 @@ func (g *guest) opensWithoutDevices(link string) *guest {
 
 // TestHostIsIll has a host name a co-host from home, while that colleague and the guests already wait.
 func TestHostIsIll(t *testing.T) {
-	s := install(t, buildProgram(t))
+	s := install(t, node.Binary(t))
 	jane := openLink(t, &chromium, s.url, "Jane Doe", "lobby").opensHome()
 	jane.signsIn("jdoe", "open sesame")
 	jane.saves("#schedule", "", "title", "Weekly", "repeat", "weekly", "invitees", "gus@example.org")

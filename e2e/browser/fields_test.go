@@ -7,11 +7,13 @@ import (
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
+
+	"dragoman/e2e/node"
 )
 
 func TestMonthlyRulesFollowTheDate(t *testing.T) {
 	t.Parallel()
-	s := install(t, buildProgram(t))
+	s := install(t, node.Binary(t))
 	jane := s.visitFrom(t, "Europe/Berlin", "en-US", "Jane Doe", s.url).opensHome()
 	jane.signsIn("jdoe", "open sesame")
 	jane.presses("#schedule", "")
@@ -30,7 +32,7 @@ func TestMonthlyRulesFollowTheDate(t *testing.T) {
 
 func TestChatOfSeveralLinesAndWireTab(t *testing.T) {
 	t.Parallel()
-	page := "http://" + serveRoom(t, buildProgram(t), "default_role: moderator") + "/?room=board&audio=0&video=0"
+	page := "http://" + serveRoom(t, node.Binary(t), "default_role: moderator") + "/?room=board&audio=0&video=0"
 	ann := openLink(t, &chromium, page, "Ann", "lobby").submitsForm()
 	ann.presses("#show-chat", "")
 	ann.types("text", "one")

@@ -22,6 +22,7 @@ import (
 
 	"dragoman/bridge/history"
 	"dragoman/bridge/store/pgtest"
+	"dragoman/e2e/node"
 )
 
 // Firewalls of clients. onlyTLS drops a connection's data unless it starts with a TLS handshake record.
@@ -44,7 +45,7 @@ var directOnly = []string{"no-udp", "connect", "ipv6"}
 
 // TestFirewalls holds calls from restricted networks with each installation of the install guide.
 func TestFirewalls(t *testing.T) {
-	program := buildProgram(t)
+	program := node.Binary(t)
 	for _, proxy := range proxies {
 		t.Run(proxy, func(t *testing.T) {
 			in := newInternet(t)
@@ -183,7 +184,7 @@ func (s *cloudHost) waitForRecords(t *testing.T, room string, n int) []history.R
 // TestSharedPortServesHTTPS checks the doctor, and the address and scheme that the node sees for each kind of client.
 func TestSharedPortServesHTTPS(t *testing.T) {
 	t.Parallel()
-	program := buildProgram(t)
+	program := node.Binary(t)
 	for _, proxy := range proxies {
 		t.Run(proxy, func(t *testing.T) {
 			in := newInternet(t)
@@ -239,7 +240,7 @@ func (l *laptop) get(server, url string, alpn []string) string {
 
 // TestUpgradedSite runs this build with the files of release 0.4.0. Without a proxy it gains port 443.
 func TestUpgradedSite(t *testing.T) {
-	program := buildProgram(t)
+	program := node.Binary(t)
 	previous, err := filepath.Abs("../../bin/dragoman-4e2bb01")
 	check(t, err)
 	for _, proxy := range proxies {
@@ -265,7 +266,7 @@ func (s *cloudHost) meetOnce(t *testing.T, home, away *laptop, room string) {
 
 // TestFirewallsInCluster lets two clients with only port 443 meet, each on another node.
 func TestFirewallsInCluster(t *testing.T) {
-	program, in, key := buildProgram(t), newInternet(t), base64.StdEncoding.EncodeToString([]byte(rand.Text()[:24]))
+	program, in, key := node.Binary(t), newInternet(t), base64.StdEncoding.EncodeToString([]byte(rand.Text()[:24]))
 	postgres, err := pgtest.Start(t.Context())
 	check(t, err)
 	t.Cleanup(func() { postgres.Close() })
@@ -297,7 +298,7 @@ cluster: {node: node%[3]d, key_file: %[2]q, bind: "10.0.%[3]d.2:7946", seeds: ["
 func TestCrowdOverTURN(t *testing.T) {
 	const crowd = 40
 	in := newInternet(t)
-	s := in.install(t, buildProgram(t), "nginx").start("--whip-enabled", "--media-max-speakers", "0")
+	s := in.install(t, node.Binary(t), "nginx").start("--whip-enabled", "--media-max-speakers", "0")
 	s.run("room", "create", "crowd", "--keep")
 	studio := openSite(t, &in.addLaptop(t, access{ipv4: true}).chromium, "crowd", "Studio", "lobby")
 	studio.run(`window.microphone = await navigator.mediaDevices.getUserMedia({ audio: true })`)

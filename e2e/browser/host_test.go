@@ -19,6 +19,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"dragoman/bridge/notify/smtptest"
+	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/vacant"
 )
@@ -54,15 +55,8 @@ func install(t *testing.T, binary string, edits ...string) installation {
 		}
 		return c
 	}
-	server := shell("exec dragoman serve --config " + etc + "/dragoman/dragoman.yaml --ports-file " + etc + "/ports")
-	check(t, shell(commandsOf("Configure and start")).Run(), server.Start())
-	t.Cleanup(func() { _ = server.Wait() }) // the end of the test kills it
-	for ctx, tick := timeoutContext(t), time.Tick(20*time.Millisecond); ; <-tick {
-		if _, err := os.Stat(etc + "/ports"); err == nil {
-			break
-		}
-		check(t, ctx.Err())
-	}
+	check(t, shell(commandsOf("Configure and start")).Run())
+	node.Serve(t, shell("exec dragoman serve --config "+etc+"/dragoman/dragoman.yaml"))
 	startNginx(t, https, web)
 	add := commandsOf("Add a user")
 	check(t, shell(add+strings.NewReplacer("jdoe", "mweber", "Jane Doe", "Mona Weber", "jane@", "mona@").Replace(add)).Run())
@@ -122,7 +116,7 @@ func (g *guest) joinsFromPreview() {
 
 // TestHostInProduction takes a host from signing in to playing the recording of a scheduled meeting.
 func TestHostInProduction(t *testing.T) {
-	binary := buildProgram(t)
+	binary := node.Binary(t)
 	for name, in := range map[string]*shared{"chromium": &chromium, "firefox": loopbackFirefox(t)} {
 		t.Run(name, func(t *testing.T) {
 			s := install(t, binary)

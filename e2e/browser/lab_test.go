@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -21,7 +20,7 @@ import (
 
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
-	"dragoman/dialects/transcript/quirks"
+	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/media/mediatest"
 )
@@ -34,7 +33,7 @@ func BenchmarkPoorNetworks(b *testing.B) {
 	defer browser.Close()
 	var labs []*lab
 	page := serve(b)
-	for _, program := range append([]string{buildProgram(b)}, strings.Fields(*netBinaries)...) {
+	for _, program := range append([]string{node.Binary(b)}, strings.Fields(*netBinaries)...) {
 		web, udp := startDevNode(b, program)
 		labs = append(labs, &lab{TB: b, server: filepath.Base(program), browser: browser, page: page, door: liveKitEndpoint(web), udp: udp})
 	}
@@ -68,33 +67,8 @@ func BenchmarkPoorNetworks(b *testing.B) {
 
 // startDevNode runs a program in development mode on loopback, and returns its HTTP and media addresses.
 func startDevNode(b *testing.B, program string) (web, udp string) {
-	file := filepath.Join(b.TempDir(), "ports")
-	cmd := exec.CommandContext(b.Context(), program, append([]string{"serve", "--dev", "--ports-file", file}, freePortFlags()...)...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(b, cmd.Start())
-	b.Cleanup(func() { cmd.Wait() })
-	for start, tick := time.Now(), time.Tick(50*time.Millisecond); time.Since(start) < testkit.Timeout; <-tick {
-		var ports struct {
-			HTTP string
-			UDP  string `json:"media_udp"`
-		}
-		if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &ports) == nil {
-			return ports.HTTP, ports.UDP
-		}
-	}
-	b.Fatalf("%s did not start", cmd)
-	return "", ""
-}
-
-// freePortFlags returns the flags that move all listeners of development mode to free ports. Later flags override them.
-func freePortFlags() (args []string) {
-	for name := range strings.FieldsSeq("http-listen admin-listen sip-listen media-udp media-tcp") {
-		args = append(args, "--"+name+"=127.0.0.1:0")
-	}
-	for _, dialect := range quirks.Names() {
-		args = append(args, "--dialects-"+dialect+"-listen=127.0.0.1:0")
-	}
-	return args
+	p := node.Serve(b, exec.Command(program, append(node.FreePortFlags(), "serve", "--dev")...))
+	return p.Ports.HTTP, p.Ports.UDP
 }
 
 // Durations of a scenario's phases.

@@ -2,11 +2,15 @@
 
 package browser
 
-import "testing"
+import (
+	"testing"
+
+	"dragoman/e2e/node"
+)
 
 // TestSiteWithOnlyTheLobby follows the guide with --dialect none. A host meets a guest, and a visitor gets no room.
 func TestSiteWithOnlyTheLobby(t *testing.T) {
-	s := install(t, buildProgram(t), "--dialect ahoy --dialect asn", "--dialect none", "<<EOF\n", "<<EOF\nrooms: [{name: staff}]\n")
+	s := install(t, node.Binary(t), "--dialect ahoy --dialect asn", "--dialect none", "<<EOF\n", "<<EOF\nrooms: [{name: staff}]\n")
 	gus := openLink(t, &chromium, s.url+"/?room=mine", "Gus", "lobby")
 	gus.shows("#entrance", "There is no room named")
 	gus.waitFor(`document.getElementById("create").hidden`)

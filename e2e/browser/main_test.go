@@ -24,9 +24,6 @@ import (
 // uses a quarter of a core, so tests with more than three tabs run alone.
 func parallelism() int { return max(3, runtime.GOMAXPROCS(0)) }
 
-// programDir holds the program, if a test has built it.
-var programDir string
-
 func TestMain(m *testing.M) {
 	if os.Getenv(asNode) != "" {
 		if err := runNode(); err != nil {
@@ -47,7 +44,6 @@ func TestMain(m *testing.M) {
 			b.browser.Close()
 		}
 	}
-	os.RemoveAll(programDir)
 	os.Exit(code)
 }
 

@@ -5,7 +5,6 @@ package browser
 import (
 	"crypto/rand"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -48,9 +47,7 @@ func startProcesses(t *testing.T, binaries ...string) (all []process) {
 	key := rand.Text() + rand.Text()
 	check(t, os.WriteFile(dir+"/config.yaml", []byte("drain: {timeout: 1s, spread: 1s}\nadmin: {keys: [{name: test, key: "+key+"}]}\n"), 0o600))
 	for i, binary := range binaries {
-		ports := filepath.Join(dir, fmt.Sprint(i))
-		cmd := exec.CommandContext(t.Context(), binary, "serve", "--config="+dir+"/config.yaml", "--ports-file="+ports)
-		cmd.Stderr, cmd.SysProcAttr = t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		cmd := exec.Command(binary, "serve", "--config="+dir+"/config.yaml")
 		cmd.Env = []string{
 			fmt.Sprint("DRAGOMAN_CLUSTER_NODE=n", i), "DRAGOMAN_CLUSTER_KEY_FILE=" + dir + "/keys", "DRAGOMAN_STORE_KEY=" + peerSecret,
 			"DRAGOMAN_STORE_URL=sqlite:" + dir + "/db",
@@ -61,13 +58,8 @@ func startProcesses(t *testing.T, binaries ...string) (all []process) {
 		if i > 0 {
 			cmd.Env = append(cmd.Env, "DRAGOMAN_CLUSTER_SEEDS="+all[0].Gossip)
 		}
-		check(t, cmd.Start())
-		t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test kills it
-		p := process{Process: cmd.Process}
-		await(t, "the node serves", func() bool {
-			data, err := os.ReadFile(ports)
-			return err == nil && json.Unmarshal(data, &p.Ports) == nil
-		})
+		started := node.Serve(t, cmd)
+		p := process{Process: started.Process, Ports: started.Ports}
 		p.operator = node.Operator("http://" + p.Admin)
 		p.operator.Key = bridge.Secret(key)
 		all = append(all, p)
@@ -104,7 +96,7 @@ func followAt(t *testing.T, operator *ctl.Client, addr, room, name string, moder
 // TestMeetingViewInCluster has the host and a guest on different nodes, and takes the room's owner away.
 func TestMeetingViewInCluster(t *testing.T) {
 	t.Parallel()
-	current := buildProgram(t)
+	current := node.Binary(t)
 	for name, c := range map[string]struct {
 		owner   string
 		guestAt int // 0 is the owner

@@ -14,11 +14,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
+	"dragoman/e2e/node"
 	"dragoman/e2e/testkit/vacant"
 )
 
@@ -33,20 +33,12 @@ func serveRoom(t *testing.T, program string, settings ...string) string {
 	dir, web := t.TempDir(), vacant.Addr(t)
 	room := strings.Join(append(settings, "name: board"), ", ")
 	check(t, os.WriteFile(dir+"/dragoman.yaml", []byte("rooms: [{"+room+"}]\nhttp: {trusted_proxies: [127.0.0.1]}"), 0o600))
-	server := exec.CommandContext(t.Context(), program, "serve", "--config", dir+"/dragoman.yaml", "--ports-file", dir+"/ports")
-	server.Stderr = t.Output()
+	server := exec.CommandContext(t.Context(), program, "serve", "--config", dir+"/dragoman.yaml")
 	server.Env = []string{"DRAGOMAN_DATA_DIR=" + dir, "DRAGOMAN_HTTP_LISTEN=" + web, "DRAGOMAN_MEDIA_ADVERTISE=127.0.0.1", "DRAGOMAN_LOG_LEVEL=error"}
 	for _, key := range []string{"ADMIN_LISTEN", "MEDIA_UDP", "MEDIA_TCP"} {
 		server.Env = append(server.Env, "DRAGOMAN_"+key+"="+vacant.Addr(t))
 	}
-	check(t, server.Start())
-	t.Cleanup(func() { _ = server.Wait() }) // the end of the test kills it
-	for ctx, tick := timeoutContext(t), time.Tick(20*time.Millisecond); ; <-tick {
-		if _, err := os.Stat(dir + "/ports"); err == nil {
-			return web
-		}
-		check(t, ctx.Err())
-	}
+	return node.Serve(t, server).Ports.HTTP
 }
 
 // cachingChromium trusts the tests' certificate. Chromium caches nothing after an ignored certificate error.
@@ -102,7 +94,7 @@ func TestPageLoad(t *testing.T) {
 		t.Logf("%s, first and second visit: %+v", name, rounds)
 		return rounds[0] // other work on the host only adds time
 	}
-	upstream, previous := serveRoom(t, buildProgram(t)), serveRoom(t, "../../bin/dragoman-8a28161")
+	upstream, previous := serveRoom(t, node.Binary(t)), serveRoom(t, "../../bin/dragoman-8a28161")
 	for address, want := range map[string]string{upstream: "no-store", previous: "no-cache"} {
 		resp, err := http.Head("http://" + address + "/lobby/lobby.js?v=0123456789ab")
 		check(t, err)

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"text/tabwriter"
 	"time"
+
+	"dragoman/e2e/node"
 )
 
 var (
@@ -43,7 +45,7 @@ const settleTime = 6
 // TestRecovery measures what faults of networks and devices do to a call, a bystander and the recording. All binaries
 // run a row concurrently, so that they see the same load of the host. See docs/reference/testing.md.
 func TestRecovery(t *testing.T) {
-	programs := append([]string{buildProgram(t)}, strings.Fields(*recoveryBinaries)...)
+	programs := append([]string{node.Binary(t)}, strings.Fields(*recoveryBinaries)...)
 	var lines []string
 	for _, row := range slices.Repeat(selectRecoveryRows(), *recoveryRounds) {
 		t.Run(row.String(), func(t *testing.T) { lines = append(lines, row.run(t, programs)...) })

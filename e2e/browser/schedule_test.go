@@ -20,6 +20,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"dragoman/bridge/notify/smtptest"
+	"dragoman/e2e/node"
 )
 
 // mailbox holds the texts, with their senders, and the calendar entries that one address has received.
@@ -93,7 +94,7 @@ func (g *guest) passesOn(address string) {
 
 // TestWeeklyMeeting follows a series across the change to summer time in Berlin, on 28 March 2049.
 func TestWeeklyMeeting(t *testing.T) {
-	s, mails := install(t, buildProgram(t)), mailboxes{}
+	s, mails := install(t, node.Binary(t)), mailboxes{}
 	jane := s.visitFrom(t, "Europe/Berlin", "de", "Jane Doe", s.url).opensHome()
 	jane.signsIn("jdoe", "open sesame")
 	jane.presses("#schedule", "")
@@ -207,7 +208,7 @@ func TestWeeklyMeeting(t *testing.T) {
 }
 
 func TestScheduleFormKeepsItsButtonInView(t *testing.T) {
-	s := install(t, buildProgram(t))
+	s := install(t, node.Binary(t))
 	jane := s.visitFrom(t, "Europe/Berlin", "de", "Jane Doe", s.url).opensHome()
 	jane.signsIn("jdoe", "open sesame")
 	jane.presses("#schedule", "")

@@ -111,7 +111,7 @@ func (m *lineMeeting) startNode(number int, server lineServer) string {
 		"env", "DRAGOMAN_STORE_URL=sqlite:" + m.host.path("store.db"), "DRAGOMAN_STORE_KEY=a key that both nodes share",
 		server.program, "serve", "--dev", "--insecure", "--tls-mode=files", "--tls-cert-file", pem, "--tls-key-file", pem,
 	}
-	args = append(args, freePortFlags()...)
+	args = append(args, node.FreePortFlags()...)
 	args = append(args, "--http-listen", public(8080), "--media-udp", public(7000), "--media-tcp", public(7000), "--admin-listen", local(9090),
 		"--dialects-spreed-assets="+*netSpreed, "--recorder-dir", m.host.path("recordings"))
 	if server.name == directCalls {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dragoman/e2e/browser/playback"
+	"dragoman/e2e/node"
 )
 
 var (
@@ -131,9 +132,9 @@ func (m *lineMeeting) measureRow() (columns string, result rowResult) {
 }
 
 func (r lineRow) listServers(t *testing.T) []lineServer {
-	servers := []lineServer{{thisBuild, buildProgram(t)}}
+	servers := []lineServer{{thisBuild, node.Binary(t)}}
 	if r.client == "spreed" && !r.recorded && !r.secondNode && r.wan != departure {
-		servers = append(servers, lineServer{directCalls, buildProgram(t)})
+		servers = append(servers, lineServer{directCalls, node.Binary(t)})
 	}
 	for program := range strings.FieldsSeq(*netBinaries) {
 		servers = append(servers, lineServer{filepath.Base(program), program})

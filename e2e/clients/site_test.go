@@ -39,9 +39,9 @@ type site struct {
 type process struct {
 	site   *site
 	number int
-	log    *os.File
-	cmd    *exec.Cmd   // nil while the node is stopped
-	ready  atomic.Bool // the load balancer sends it new connections
+	log    string        // a path
+	cmd    *node.Process // nil while the node is stopped
+	ready  atomic.Bool   // the load balancer sends it new connections
 }
 
 func startSite(t *testing.T, clients []client) *site {
@@ -82,13 +82,8 @@ func startSite(t *testing.T, clients []client) *site {
 
 func (s *site) startNode(number int) *process {
 	n := &process{site: s, number: number}
-	log, err := os.Create(filepath.Join(s.outputDir(), n.name()+".log"))
-	s.must(err)
-	n.log = log
-	s.Cleanup(func() {
-		n.stop(syscall.SIGKILL)
-		_ = n.log.Close()
-	})
+	n.log = filepath.Join(s.outputDir(), n.name()+".log")
+	s.must(os.WriteFile(n.log, nil, 0o644))
 	n.start()
 	return n
 }
@@ -162,13 +157,8 @@ func (n *process) start() {
 			"--cluster-bind", loopback(gossipPort+n.number), "--cluster-link-listen", loopback(linkPort+n.number))
 	}
 	cmd.Env = append(os.Environ(), n.site.env...)
-	cmd.Stderr = n.log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	n.site.must(cmd.Start())
-	n.cmd = cmd
-	if !poll(n.isReady) {
-		n.site.Fatalf("%s did not become ready; see %s", n.name(), n.log.Name())
-	}
+	n.cmd = node.LaunchWithLog(n.site, cmd, n.log)
+	n.cmd.Await(n.name()+" is ready", n.isReady)
 	n.ready.Store(true)
 }
 
@@ -187,8 +177,8 @@ func (n *process) stop(signal syscall.Signal) {
 		return
 	}
 	n.ready.Store(false)
-	n.site.must(n.cmd.Process.Signal(signal))
-	_ = n.cmd.Wait() // the exit status does not matter
+	n.cmd.Signal(signal)
+	<-n.cmd.Exited
 	n.cmd = nil
 }
 

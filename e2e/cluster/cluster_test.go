@@ -3,12 +3,10 @@
 package cluster
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -21,6 +19,7 @@ import (
 	"time"
 
 	"dragoman/bridge/store/pgtest"
+	"dragoman/cmd/serve"
 	"dragoman/dialects/admin"
 	inprocess "dragoman/e2e/node"
 	"dragoman/e2e/testkit"
@@ -28,12 +27,8 @@ import (
 
 // world holds the resources that all tests of this package share.
 var world struct {
-	binary   string
 	database *pgtest.Server
 }
-
-// binaryVariable names a program to test instead of a new build. The nodes inherit it, so it lacks their prefix.
-const binaryVariable = "CLUSTER_TEST_BINARY"
 
 // Tests that mostly wait are parallel. A test runs alone if it measures media or CPU time, or calls newNetwork.
 func TestMain(m *testing.M) {
@@ -41,21 +36,9 @@ func TestMain(m *testing.M) {
 	os.Exit(run(m))
 }
 
-// run builds the program and starts a PostgreSQL.
+// run starts PostgreSQL.
 func run(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "dragoman-cluster-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	if world.binary = os.Getenv(binaryVariable); world.binary == "" {
-		world.binary = filepath.Join(dir, "dragoman")
-		if out, err := exec.Command("go", "build", "-ldflags", "-s -w", "-o", world.binary, "dragoman/cmd/dragoman").CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
-			return 1
-		}
-	}
+	var err error
 	if world.database, err = pgtest.Start(context.Background()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
@@ -78,18 +61,12 @@ type testCluster struct {
 type node struct {
 	t     *testCluster
 	name  string
-	cmd   *exec.Cmd
-	ports ports
-	over  chan struct{} // closed when the process has exited
-	extra []string      // additional environment variables
-	wrap  []string      // command prefix; may be empty
+	cmd   *inprocess.Process
+	ports serve.Ports
+	extra []string // additional environment variables
+	wrap  []string // command prefix; may be empty
 
 	binary string // empty: the current version
-}
-
-type ports struct {
-	HTTP, Admin, Gossip, Link string
-	UDP                       string `json:"media_udp"`
 }
 
 func newTestCluster(t *testing.T) *testCluster {
@@ -142,73 +119,23 @@ func (c *testCluster) add(name string, extra ...string) *node {
 // start runs the process and waits until it serves.
 func (n *node) start() {
 	n.t.Helper()
-	file := filepath.Join(n.t.dir, n.name+".ports")
-	os.Remove(file)
-	args := append(slices.Clone(n.wrap), cmp.Or(n.binary, world.binary), "serve", "--dev", "--ports-file="+file)
-	n.cmd = exec.Command(args[0], args[1:]...)
-	const free = "127.0.0.1:0"
-	n.cmd.Env = append(os.Environ(),
-		"DRAGOMAN_HTTP_LISTEN="+free, "DRAGOMAN_ADMIN_LISTEN="+free, "DRAGOMAN_MEDIA_UDP="+free, "DRAGOMAN_MEDIA_TCP="+free,
-		"DRAGOMAN_DIALECTS_AHOY_LISTEN="+free, "DRAGOMAN_DIALECTS_ASN_LISTEN="+free, "DRAGOMAN_DIALECTS_K3K_LISTEN="+free, "DRAGOMAN_DIALECTS_LIVEKIT_LISTEN="+free,
-		"DRAGOMAN_DIALECTS_NKMEDIA_LISTEN="+free, "DRAGOMAN_DIALECTS_SPREED_LISTEN="+free, "DRAGOMAN_DRAIN_TIMEOUT=1s", "DRAGOMAN_DRAIN_SPREAD=1s",
+	args := append(slices.Clone(n.wrap), cmp.Or(n.binary, inprocess.Binary(n.t)), "serve", "--dev", "--cluster-node="+n.name)
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Env = append(inprocess.FreePortEnv(), "DRAGOMAN_DRAIN_TIMEOUT=1s", "DRAGOMAN_DRAIN_SPREAD=1s",
 		"DRAGOMAN_STORE_URL="+n.t.database, "DRAGOMAN_STORE_KEY=a key that all nodes share",
 		"DRAGOMAN_CLUSTER_NODE="+n.name, "DRAGOMAN_CLUSTER_KEY_FILE="+n.t.keys,
-		"DRAGOMAN_CLUSTER_BIND="+free, "DRAGOMAN_CLUSTER_LINK_LISTEN="+free, "DRAGOMAN_SIP_LISTEN="+free)
-	n.cmd.Env = append(n.cmd.Env, n.extra...)
-	log := &tail{}
-	n.cmd.Stderr = log
-	n.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := n.cmd.Start(); err != nil {
-		n.t.Fatal(err)
-	}
-	over := make(chan struct{})
-	n.over = over
-	cmd := n.cmd
-	go func() {
-		_ = cmd.Wait() // the exit status does not matter
-		close(over)
-	}()
-	n.t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have exited already
-		<-over
-		if n.t.Failed() {
-			n.t.Logf("end of the log of %s:\n%s", n.name, log)
-		}
-	})
-	n.t.until(n.name+" serves", func() bool {
-		select {
-		case <-over:
-			n.t.Fatalf("%s has exited", n.name)
-		default:
-		}
-		data, err := os.ReadFile(file)
-		return err == nil && json.Unmarshal(data, &n.ports) == nil
-	})
-}
-
-// tail stores the end of a log.
-type tail struct{ buf bytes.Buffer }
-
-func (t *tail) Write(p []byte) (int, error) {
-	if t.buf.Len() > 1<<20 {
-		t.buf.Next(1 << 19)
-	}
-	return t.buf.Write(p)
-}
-
-func (t *tail) String() string {
-	s := t.buf.String()
-	return s[max(0, len(s)-16<<10):]
+		"DRAGOMAN_CLUSTER_BIND=127.0.0.1:0", "DRAGOMAN_CLUSTER_LINK_LISTEN=127.0.0.1:0")
+	cmd.Env = append(cmd.Env, n.extra...)
+	n.cmd = inprocess.Serve(n.t, cmd)
+	n.ports = n.cmd.Ports
 }
 
 // signal sends a signal to the process. For SIGKILL it waits until the process has exited.
 func (n *node) signal(s syscall.Signal) {
 	n.t.Helper()
-	if err := n.cmd.Process.Signal(s); err != nil {
-		n.t.Fatal(err)
-	}
+	n.cmd.Signal(s)
 	if s == syscall.SIGKILL {
-		<-n.over
+		<-n.cmd.Exited
 	}
 }
 
@@ -237,7 +164,7 @@ func (c *testCluster) within(most time.Duration, what string, ok func() bool) ti
 func (c *testCluster) live() (all []*node) {
 	for _, n := range c.nodes {
 		select {
-		case <-n.over:
+		case <-n.cmd.Exited:
 		default:
 			all = append(all, n)
 		}

@@ -16,6 +16,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/store/pgtest"
 	"dragoman/e2e/driver"
+	inprocess "dragoman/e2e/node"
 )
 
 // startDistantNode starts a cluster's first node, which reaches the database through a proxy.
@@ -89,7 +90,7 @@ func TestDistantDatabaseInTheDoctor(t *testing.T) {
 	_, far, proxy := startDistantNode(t)
 	for delay, grade := range map[time.Duration]string{40 * time.Millisecond: "ok", 150 * time.Millisecond: "warn"} {
 		proxy.SetRoundTrip(delay)
-		doctor := exec.CommandContext(t.Context(), world.binary, "doctor", "--dev")
+		doctor := exec.CommandContext(t.Context(), inprocess.Binary(t), "doctor", "--dev")
 		doctor.Env = far.cmd.Env
 		out, _ := doctor.CombinedOutput() // other checks may fail
 		line := regexp.MustCompile(grade + ` +database latency +a round trip takes.*`).Find(out)

@@ -20,6 +20,7 @@ import (
 
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
+	inprocess "dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 )
 
@@ -116,7 +117,7 @@ func (m *faultyMeeting) follow(page, heading string) string {
 		script += block[1]
 	}
 	cmd := exec.CommandContext(m.Context(), "bash", "-euc", script)
-	cmd.Dir, cmd.Env = m.dir, append(os.Environ(), "no_proxy=127.0.0.1", "PATH="+filepath.Dir(world.binary)+":"+os.Getenv("PATH"))
+	cmd.Dir, cmd.Env = m.dir, append(os.Environ(), "no_proxy=127.0.0.1", "PATH="+filepath.Dir(inprocess.Binary(m))+":"+os.Getenv("PATH"))
 	for _, n := range m.nodes {
 		cmd.Env = append(cmd.Env, n.name+"="+n.ports.Admin)
 	}

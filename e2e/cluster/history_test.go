@@ -108,7 +108,7 @@ func burst(p *mediatest.Proxy, l mediatest.Loss) func() {
 
 func (n *node) stop() {
 	n.signal(syscall.SIGTERM)
-	<-n.over
+	<-n.cmd.Exited
 }
 
 // readHistory returns the participants of a room's latest meeting.

@@ -19,6 +19,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/e2e/driver"
+	inprocess "dragoman/e2e/node"
 )
 
 // inOwnNetwork runs a test on the nodes of startOnOwnHosts, in a child process.
@@ -34,7 +35,7 @@ func inOwnNetwork(t *testing.T, test func(*testCluster)) {
 // expectFindings runs the doctor of this version with a node's configuration.
 func (n *node) expectFindings(findings ...string) {
 	n.t.Helper()
-	args := append(slices.Clone(n.wrap), world.binary, "doctor", "--dev")
+	args := append(slices.Clone(n.wrap), inprocess.Binary(n.t), "doctor", "--dev")
 	doctor := exec.Command(args[0], args[1:]...)
 	doctor.Env = append(slices.Clone(n.cmd.Env), "DRAGOMAN_ADMIN_LISTEN="+n.ports.Admin, "DRAGOMAN_RECORDER_DIR=")
 	out, _ := doctor.CombinedOutput() // a failed check is also an error
@@ -48,7 +49,7 @@ func (n *node) expectFindings(findings ...string) {
 // stopAndReadLog kills the node, because its log has no lock.
 func (n *node) stopAndReadLog() string {
 	n.signal(syscall.SIGKILL)
-	return n.cmd.Stderr.(*tail).buf.String()
+	return n.cmd.Log.String()
 }
 
 func TestWrongMTUIsNamed(t *testing.T) {

@@ -161,7 +161,7 @@ func TestRollingDrain(t *testing.T) {
 		}
 		c.within(testkit.Timeout, n.name+" ends", func() bool {
 			select {
-			case <-n.over:
+			case <-n.cmd.Exited:
 				return true
 			default:
 				return false

@@ -50,7 +50,7 @@ func TestRecordingFaultRestart(t *testing.T) {
 		return err == nil && syscall.Kill(pid, syscall.SIGTERM) == nil
 	})
 	m.front.signal(syscall.SIGTERM)
-	<-m.front.over
+	<-m.front.cmd.Exited
 	m.front.start()
 	m.await("the next process shows its progress", func(r admin.MediaRecording) bool {
 		return r.Progress.RemainingSeconds > 0 || r.State == recording.Complete

@@ -11,6 +11,7 @@ import (
 
 	"dragoman/bridge/recording"
 	"dragoman/dialects/admin"
+	inprocess "dragoman/e2e/node"
 )
 
 // This is "Move recordings off a node" in the manual.
@@ -24,12 +25,12 @@ func TestRecordingMovesOffADrainedNode(t *testing.T) {
 	before := m.await("the recording is complete", func(r admin.MediaRecording) bool { return r.State == recording.Complete })
 	run := func(on *node, command, want string, succeeds bool) {
 		t.Helper()
-		out, err := exec.CommandContext(t.Context(), world.binary, append(strings.Fields(command), "--url", "http://"+on.ports.Admin)...).CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), inprocess.Binary(t), append(strings.Fields(command), "--url", "http://"+on.ports.Admin)...).CombinedOutput()
 		if (err == nil) != succeeds || !strings.Contains(string(out), want) {
 			t.Fatalf("%s: %v: %s", command, err, out)
 		}
 	}
-	doctor := exec.CommandContext(t.Context(), world.binary, "doctor", "--dev")
+	doctor := exec.CommandContext(t.Context(), inprocess.Binary(t), "doctor", "--dev")
 	doctor.Env = append(leaves.cmd.Environ(), "DRAGOMAN_ADMIN_LISTEN="+leaves.ports.Admin)
 	if out, _ := doctor.CombinedOutput(); !strings.Contains(string(out), "1 only on this node") {
 		t.Errorf("doctor: %s", out)

@@ -346,7 +346,7 @@ func TestPreviousReleaseLosesNoBan(t *testing.T) {
 	}
 	restart := func(binary string) {
 		n.signal(syscall.SIGTERM)
-		<-n.over
+		<-n.cmd.Exited
 		n.binary = binary
 		n.start()
 	}

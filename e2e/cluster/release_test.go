@@ -124,7 +124,7 @@ func TestUnsupportedRelease(t *testing.T) {
 	c.until("the new node is ready", current.isReady)
 	c.enterByLink(current, current, dialect(t, "ahoy"), "board", "Ben")
 	current.stop()
-	if log := current.cmd.Stderr.(*tail).buf.String(); !strings.Contains(log, refusal) || !strings.Contains(log, "stop all nodes") {
+	if log := current.cmd.Log.String(); !strings.Contains(log, refusal) || !strings.Contains(log, "stop all nodes") {
 		t.Error("the log lacks the versions or the advice")
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
+	inprocess "dragoman/e2e/node"
 	"dragoman/media/synth"
 )
 
@@ -51,7 +52,7 @@ func runIsolated(t *testing.T, test string, seed int) {
 	const isolate = `ip link set lo up && mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns && exec "$@"`
 	child := exec.CommandContext(t.Context(), "unshare", "--net", "--mount", "sh", "-c", isolate, "sh",
 		os.Args[0], "-test.run=^"+test+"$", "-test.v", "-test.timeout=8m", fmt.Sprint("-sick.child=", seed))
-	child.Env = append(os.Environ(), binaryVariable+"="+world.binary)
+	child.Env = append(os.Environ(), inprocess.BinaryVariable+"="+inprocess.Binary(t))
 	out, err := child.CombinedOutput()
 	if t.Logf("%s", out); err != nil {
 		t.Error(err)

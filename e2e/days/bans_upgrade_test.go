@@ -5,6 +5,8 @@ package days
 import (
 	"path/filepath"
 	"testing"
+
+	"dragoman/e2e/node"
 )
 
 // TestBansDuringAnUpgrade manages bans on another node than the room's owner, which at first runs the previous release.
@@ -30,7 +32,7 @@ func TestBansDuringAnUpgrade(t *testing.T) {
 	current.prints(current.run("room", "bans", "class"), first, "browser")
 
 	old.drain()
-	old.binary = binary
+	old.binary = node.Binary(t)
 	old.start()
 	awaitCluster(old, current)
 	_, others := c.owner("class")

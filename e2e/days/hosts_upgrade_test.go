@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dragoman/bridge/gate"
+	"dragoman/e2e/node"
 )
 
 // TestHostsThroughAnUpgrade upgrades a team room on PostgreSQL, and rolls it back with a co-host and an open address.
@@ -29,7 +30,7 @@ func TestHostsThroughAnUpgrade(t *testing.T) {
 		guest.is(outcome, guest.joinWith(address))
 	}
 
-	restartAndJoin(binary, "Gus", waiting)
+	restartAndJoin(node.Binary(t), "Gus", waiting)
 	ann.callHome("PUT", "v2/rooms/"+saved.Room, fields{"title": "Team", "waits": "nobody", "co_hosts": []string{"ben@example.org"}})
 	restartAndJoin(released, "Ida", waiting)
 	ben.is(inside, ben.joinWith(address))
@@ -37,7 +38,7 @@ func TestHostsThroughAnUpgrade(t *testing.T) {
 	s.prints(ann.callHome("GET", "meetings", nil), "Team")
 	refused, _ := s.request(ann.header, "PUT", "/lobby/home/api/v2/rooms/"+saved.Room, `{"title": "Team", "co_hosts": []}`)
 	s.prints(refused.Status, "404")
-	restartAndJoin(binary, "Max", inside)
+	restartAndJoin(node.Binary(t), "Max", inside)
 	s.prints(ann.callHome("GET", "rooms", nil), "Team")
 	s.prints(ben.callHome("GET", "meetings", nil), `"co_host":true`)
 }

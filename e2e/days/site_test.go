@@ -17,36 +17,16 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/vacant"
 )
 
 const domain = "meet.example.org"
 
-// binary is the program under test.
-var binary = os.Getenv("DRAGOMAN_DAYS_BINARY")
-
 func TestMain(m *testing.M) {
 	testkit.SetParallel(4)
-	os.Exit(buildAndRun(m))
-}
-
-func buildAndRun(m *testing.M) int {
-	if binary != "" {
-		return m.Run()
-	}
-	dir, err := os.MkdirTemp("", "dragoman-days-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	binary = filepath.Join(dir, "dragoman")
-	if out, err := exec.Command("go", "build", "-ldflags", "-s -w", "-o", binary, "dragoman/cmd/dragoman").CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
-		return 1
-	}
-	return m.Run()
+	m.Run()
 }
 
 func must(t testing.TB, err error) {
@@ -74,23 +54,16 @@ type site struct {
 	binary      string
 	dir         string // holds the files of config init, the data and the log
 	http, admin string // listen addresses
-	process     *os.Process
-	exited      chan struct{}
+	process     *node.Process
 }
 
 // install runs config init with further flags, and moves the listeners to free ports on loopback.
 func install(t *testing.T, flags ...string) *site {
 	t.Helper()
-	s := &site{t: t, binary: binary, dir: t.TempDir(), http: vacant.Addr(t), admin: vacant.Addr(t)}
+	s := &site{t: t, binary: node.Binary(t), dir: t.TempDir(), http: vacant.Addr(t), admin: vacant.Addr(t)}
 	s.run(append([]string{"config", "init", s.file("dragoman.yaml"), "--domain", domain, "--proxy", "nginx", "--data-dir", s.file("data")}, flags...)...)
 	s.configure(`{http: {listen: %q}, admin: {listen: %q}, media: {udp: %[3]q, tcp: %[3]q, turn: {udp: %[4]q, tcp: %[4]q}}}`,
 		s.http, s.admin, vacant.Addr(t), vacant.Addr(t))
-	t.Cleanup(func() {
-		s.crash()
-		if log := s.log(); t.Failed() {
-			t.Logf("the end of the log of %s:\n%s", s.http, log[max(0, len(log)-4000):])
-		}
-	})
 	return s
 }
 
@@ -163,31 +136,14 @@ func (s *site) link(room string, flags ...string) string {
 // launch starts the node without waiting for it.
 func (s *site) launch() {
 	s.t.Helper()
-	log, err := os.OpenFile(s.file("log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	must(s.t, err)
-	defer log.Close()
-	cmd, exited := s.command("serve", "--config", s.file("dragoman.yaml")), make(chan struct{})
-	cmd.Stdout, cmd.Stderr = log, log
-	must(s.t, cmd.Start())
-	s.process, s.exited = cmd.Process, exited
-	go func() {
-		defer close(exited)
-		cmd.Wait()
-	}()
+	s.process = node.LaunchWithLog(s.t, s.command("serve", "--config", s.file("dragoman.yaml")), s.file("log"))
 }
 
 // start starts the node, and waits until it is ready.
 func (s *site) start() *site {
 	s.t.Helper()
 	s.launch()
-	eventually(s.t, "the node is ready", func() bool {
-		select {
-		case <-s.exited:
-			s.t.Fatal("the node has exited")
-		default:
-		}
-		return s.isReady()
-	})
+	s.process.Await("the node is ready", s.isReady)
 	return s
 }
 
@@ -203,23 +159,22 @@ func (s *site) isReady() bool {
 // stop stops the node as an operator does who does not wait for the drain.
 func (s *site) stop() {
 	s.t.Helper()
-	must(s.t, s.process.Signal(syscall.SIGTERM))
+	s.process.Signal(syscall.SIGTERM)
 	eventually(s.t, "the node drains", func() bool { return !s.isReady() })
-	s.process.Signal(syscall.SIGTERM) // an empty node has already exited
-	<-s.exited
+	s.process.Process.Signal(syscall.SIGTERM) // an empty node has already exited
+	<-s.process.Exited
 }
 
 // drain stops the node as systemd does.
 func (s *site) drain() {
 	s.t.Helper()
-	must(s.t, s.process.Signal(syscall.SIGTERM))
-	<-s.exited
+	s.process.Signal(syscall.SIGTERM)
+	<-s.process.Exited
 }
 
 func (s *site) crash() {
 	if s.process != nil {
 		s.process.Kill()
-		<-s.exited
 	}
 }
 

@@ -3,7 +3,6 @@
 package guards
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,7 +15,6 @@ import (
 
 	"dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
-	"dragoman/cmd/serve"
 	"dragoman/config"
 	realnode "dragoman/e2e/node"
 )
@@ -50,7 +48,7 @@ func TestCaptionsFromPreviousRelease(t *testing.T) {
 // startRelease starts an earlier release, with further lines of configuration.
 func startRelease(t *testing.T, commit, more string) site {
 	m, dir := newMeeting(t), t.TempDir()
-	file, portsFile := filepath.Join(dir, "dragoman.yaml"), filepath.Join(dir, "ports.json")
+	file := filepath.Join(dir, "dragoman.yaml")
 	m.must(os.WriteFile(file, fmt.Appendf(nil, `
 http: {listen: "127.0.0.1:0"}
 admin: {listen: "127.0.0.1:0"}
@@ -59,15 +57,9 @@ sip: {listen: "127.0.0.1:0"}
 dialects: [{name: livekit, keys: [{key: %s, secret: %s}]}, {name: ahoy}]
 %s
 `, siteKey, siteSecret, more), 0o600))
-	cmd := exec.CommandContext(t.Context(), "../../bin/dragoman-"+commit, "serve", "--dev", "-c", file, "--ports-file", portsFile)
-	cmd.Stderr, cmd.Env = t.Output(), append(os.Environ(), "TMPDIR="+dir)
-	m.must(cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the context kills it
-	var ports serve.Ports
-	m.until("the previous release to start", func() bool {
-		data, _ := os.ReadFile(portsFile)
-		return json.Unmarshal(data, &ports) == nil
-	})
+	cmd := exec.CommandContext(t.Context(), "../../bin/dragoman-"+commit, "serve", "--dev", "-c", file)
+	cmd.Env = append(os.Environ(), "TMPDIR="+dir)
+	ports := realnode.Serve(t, cmd).Ports
 	return site{
 		door: guest.Door{URL: "ws://" + ports.HTTP + "/livekit", Key: siteKey, Secret: siteSecret}, admin: "http://" + ports.Admin,
 	}

@@ -3,11 +3,9 @@
 package livekit
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -15,11 +13,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"testing"
 
 	"dragoman/cluster/livekit/livekittest"
-	"dragoman/cmd/serve"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
@@ -29,20 +25,17 @@ import (
 // testCluster is a cluster of nodes in separate processes, so that one can be killed.
 type testCluster struct {
 	*stage
-	dir, binary string
-	nodes       []*process
+	dir   string
+	nodes []*process
 }
 
 // process is a node.
 type process struct {
-	name  string
-	cmd   *exec.Cmd
-	over  chan struct{} // closed when the process has exited
-	log   bytes.Buffer  // read only after the process has exited
-	ports serve.Ports
+	*node.Process
+	name string
 }
 
-func (p *process) root() string { return "http://" + p.ports.Admin }
+func (p *process) root() string { return "http://" + p.Ports.Admin }
 
 // newTestCluster starts nodes that federate all rooms with a LiveKit server, and waits until they form a cluster.
 func newTestCluster(t *testing.T, lk *livekittest.Server, size int) *testCluster {
@@ -54,11 +47,6 @@ func newTestCluster(t *testing.T, lk *livekittest.Server, size int) *testCluster
 func startTestCluster(t *testing.T, size int, yaml string) *testCluster {
 	t.Helper()
 	c := &testCluster{stage: newStage(t), dir: t.TempDir()}
-	c.binary = filepath.Join(c.dir, "dragoman")
-	build := exec.CommandContext(c.ctx, "go", "build", "-ldflags", "-s -w", "-o", c.binary, "dragoman/cmd/dragoman")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
 	var key [32]byte
 	rand.Read(key[:])
 	c.write("keys", base64.StdEncoding.EncodeToString(key[:])+"\n")
@@ -87,47 +75,15 @@ func (c *testCluster) write(name, text string) {
 // start starts another node, with the first node as its seed.
 func (c *testCluster) start(name string) {
 	c.Helper()
-	const free = "127.0.0.1:0"
-	ports := filepath.Join(c.dir, name+".ports")
-	p := &process{name: name, over: make(chan struct{})}
-	p.cmd = exec.Command(c.binary, "serve", "--dev", "--config="+filepath.Join(c.dir, "dragoman.yaml"), "--ports-file="+ports)
-	p.cmd.Env = append(os.Environ(),
-		"DRAGOMAN_HTTP_LISTEN="+free, "DRAGOMAN_ADMIN_LISTEN="+free, "DRAGOMAN_MEDIA_UDP="+free, "DRAGOMAN_MEDIA_TCP="+free,
-		"DRAGOMAN_DIALECTS_AHOY_LISTEN="+free, "DRAGOMAN_DIALECTS_ASN_LISTEN="+free, "DRAGOMAN_DIALECTS_K3K_LISTEN="+free, "DRAGOMAN_DIALECTS_LIVEKIT_LISTEN="+free,
-		"DRAGOMAN_DIALECTS_NKMEDIA_LISTEN="+free, "DRAGOMAN_DIALECTS_SPREED_LISTEN="+free,
+	cmd := exec.Command(node.Binary(c), "serve", "--dev", "--cluster-node="+name, "--config="+filepath.Join(c.dir, "dragoman.yaml"))
+	cmd.Env = append(node.FreePortEnv(),
 		"DRAGOMAN_STORE_URL=sqlite:"+filepath.Join(c.dir, "store.db"), "DRAGOMAN_STORE_KEY=a key that all nodes share",
-		"DRAGOMAN_CLUSTER_NODE="+name, "DRAGOMAN_CLUSTER_KEY_FILE="+filepath.Join(c.dir, "keys"),
-		"DRAGOMAN_CLUSTER_BIND="+free, "DRAGOMAN_CLUSTER_LINK_LISTEN="+free, "DRAGOMAN_SIP_LISTEN="+free)
+		"DRAGOMAN_CLUSTER_KEY_FILE="+filepath.Join(c.dir, "keys"),
+		"DRAGOMAN_CLUSTER_BIND=127.0.0.1:0", "DRAGOMAN_CLUSTER_LINK_LISTEN=127.0.0.1:0")
 	if len(c.nodes) > 0 {
-		p.cmd.Env = append(p.cmd.Env, "DRAGOMAN_CLUSTER_SEEDS="+c.nodes[0].ports.Gossip)
+		cmd.Env = append(cmd.Env, "DRAGOMAN_CLUSTER_SEEDS="+c.nodes[0].Ports.Gossip)
 	}
-	log := &p.log
-	p.cmd.Stderr = log
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := p.cmd.Start(); err != nil {
-		c.Fatal(err)
-	}
-	go func() {
-		_ = p.cmd.Wait() // the exit status does not matter
-		close(p.over)
-	}()
-	c.Cleanup(func() {
-		p.kill()
-		if c.Failed() {
-			c.Logf("end of the log of %s:\n%s", name, log.Bytes()[max(0, log.Len()-16<<10):])
-		}
-	})
-	c.until(testkit.Timeout, name+" serves", func() error {
-		data, err := os.ReadFile(ports)
-		return errors.Join(err, json.Unmarshal(data, &p.ports))
-	})
-	c.nodes = append(c.nodes, p)
-}
-
-// kill sends SIGKILL and waits for the process to exit.
-func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it may have exited already
-	<-p.over
+	c.nodes = append(c.nodes, &process{node.Serve(c, cmd), name})
 }
 
 // list returns the cluster members that a node reports.
@@ -159,7 +115,7 @@ func (c *testCluster) owner(of *process, room string) (at *process) {
 // enter joins a participant through a node.
 func (c *testCluster) enter(n *process, dialect, room, name string) driver.Member {
 	c.Helper()
-	return c.stage.enter(n.ports.HTTP, dialect, room, name)
+	return c.stage.enter(n.Ports.HTTP, dialect, room, name)
 }
 
 // choose requests a layer of a participant's camera.

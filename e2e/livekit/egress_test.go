@@ -74,7 +74,7 @@ dialects: [{name: ahoy}, {name: asn}, {name: k3k}, {name: nkmedia}, {name: spree
 }
 
 // url returns the dialect's own listener, because the SDK for Node drops a path.
-func (s *egressStage) url(node int) string { return "ws://" + s.nodes[node].ports.Dialects["livekit"] }
+func (s *egressStage) url(node int) string { return "ws://" + s.nodes[node].Ports.Dialects["livekit"] }
 
 func (s *egressStage) run(name string, args ...string) []byte {
 	s.Helper()
@@ -231,7 +231,7 @@ func TestEgress(t *testing.T) {
 	s.recordAutomatically()
 	s.killRecordingNode()
 	for _, n := range s.nodes {
-		if n.kill(); strings.Contains(n.log.String(), "planted") {
+		if n.Kill(); strings.Contains(n.Log.String(), "planted") {
 			t.Errorf("%s has logged a credential", n.name)
 		}
 	}
@@ -329,7 +329,7 @@ func (s *egressStage) killRecordingNode() {
 	id := s.startAudio("k", 0, "killed", nil)
 	s.waitForWebhook(id, "EGRESS_ACTIVE")
 	s.waitForRecordingFlag(dee, true)
-	s.nodes[1].kill()
+	s.nodes[1].Kill()
 	s.egress = lksdk.NewEgressClient(s.url(0), "peer", peerSecret)
 	s.until(testkit.Timeout, "the remaining node stops the egress", func() error {
 		_, err := s.egress.StopEgress(s.ctx, &protocol.StopEgressRequest{EgressId: id})

@@ -85,7 +85,7 @@ func (c *testCluster) killRosterNode(lk *livekittest.Server, all []driver.Member
 			roots = append(roots, n.root())
 		}
 	}
-	owner.kill()
+	owner.Kill()
 	took := c.waitForRoster(20*time.Second, roots, "r", names...)
 	c.Logf("%s is gone: the room is complete after %s", owner.name, took.Round(10*time.Millisecond))
 	c.waitForLiveKitRoster(lk, "r", names...)

@@ -17,8 +17,6 @@ import (
 	"dragoman/cmd/serve"
 	"dragoman/config"
 	"dragoman/e2e/node"
-	"dragoman/e2e/testkit"
-	"dragoman/e2e/testkit/vacant"
 	"dragoman/media/recorder/capture"
 	"dragoman/media/recorder/capture/capturetest"
 	"dragoman/media/synth"
@@ -106,20 +104,15 @@ func TestUnfinishedRecordingOfPreviousRelease(t *testing.T) {
 }
 
 func finishRecordingOf(t *testing.T, binary string, continues bool) {
-	data, web, api, media := t.TempDir(), vacant.Addr(t), vacant.Addr(t), vacant.Addr(t)
-	old := exec.CommandContext(t.Context(), binary, "serve", "--dev", "--http-listen", web, "--admin-listen", api, "--media-udp", media, "--media-tcp", media)
-	old.Env = []string{"DRAGOMAN_DATA_DIR=" + data, "DRAGOMAN_RECORDER_DIR=" + filepath.Join(data, "recordings")}
-	old.Stderr = t.Output()
-	check(t, old.Start())
-	operator := node.Operator("http://" + api)
-	for deadline := time.Now().Add(testkit.Timeout); operator.Do(t.Context(), "GET", "/api/v1/rooms", nil, nil) != nil && time.Now().Before(deadline); {
-		<-time.After(50 * time.Millisecond)
-	}
-	join(t, "ahoy", web, "Ann", synth.Config{Real: newClips(t, "red", 1000)})
-	id := startRecording(t, operator)
+	data := t.TempDir()
+	cmd := exec.Command(binary, "serve", "--dev")
+	cmd.Env = append(node.FreePortEnv(), "DRAGOMAN_DATA_DIR="+data, "DRAGOMAN_RECORDER_DIR="+filepath.Join(data, "recordings"))
+	old := node.Serve(t, cmd)
+	join(t, "ahoy", old.Ports.HTTP, "Ann", synth.Config{Real: newClips(t, "red", 1000)})
+	id := startRecording(t, node.Operator("http://"+old.Ports.Admin))
 	<-time.After(10 * time.Second)
-	check(t, old.Process.Kill())
-	_ = old.Wait()
+	old.Signal(os.Kill)
+	<-old.Exited
 
 	n := startNode(t, data, "ffmpeg")
 	join(t, "ahoy", n.Ports().HTTP, "Ann", synth.Config{Sparse: true})

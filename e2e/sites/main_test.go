@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"syscall"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"dragoman/cluster/livekit/quiet"
+	"dragoman/e2e/node"
 )
 
 var (
@@ -51,18 +51,12 @@ func TestMain(m *testing.M) {
 // runIsolated runs this program again in new network and mount namespaces. Concurrent runs therefore share no
 // addresses or names, and a killed run leaves no devices.
 func runIsolated() error {
-	dir, err := os.MkdirTemp("", "dragoman-sites-")
+	if *defaultBinary != "" {
+		os.Setenv(node.BinaryVariable, *defaultBinary)
+	}
+	binary, err := node.Build()
 	if err != nil {
 		return err
-	}
-	defer os.RemoveAll(dir)
-	binary := *defaultBinary
-	if binary == "" {
-		binary = filepath.Join(dir, "dragoman")
-		out, err := exec.Command("go", "build", "-ldflags", "-s -w", "-o", binary, "dragoman/cmd/dragoman").CombinedOutput()
-		if err != nil {
-			return fmt.Errorf("build dragoman: %w\n%s", err, out)
-		}
 	}
 	cmd := exec.Command(os.Args[0], append(os.Args[1:], "-sites.binary", binary)...)
 	cmd.Env = append(os.Environ(), isolatedVariable+"=1")

@@ -14,11 +14,11 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"dragoman/bridge/store/pgtest"
+	"dragoman/e2e/node"
 )
 
 const (
@@ -88,24 +88,16 @@ func (s *site) startLiveKit() {
 
 func (s *site) startServer(config, readyURL string, command ...string) {
 	check(s.t, os.WriteFile(s.files+".yaml", []byte(config), 0o600))
-	log, err := os.Create(s.files + ".log")
-	check(s.t, err)
-	defer log.Close()
+	check(s.t, os.WriteFile(s.files+".log", nil, 0o644))
 	cmd := exec.CommandContext(s.t.Context(), "ip", "netns", "exec", s.namespace)
 	cmd.Args = append(append(cmd.Args, command...), "--config", s.files+".yaml")
 	cmd.Env = append(os.Environ(), "TMPDIR="+s.t.TempDir())
-	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(s.t, cmd.Start())
-	s.process = cmd.Process
-	s.t.Cleanup(func() { cmd.Wait() })
-	ready := waitFor(func() bool {
+	p := node.LaunchWithLog(s.t, cmd, s.files+".log")
+	s.process = p.Process
+	p.Await("the server is ready", func() bool {
 		_, err := fetch(readyURL)
 		return err == nil
 	})
-	if !ready {
-		s.t.Fatalf("%s did not become ready:\n%s", command[0], s.readLog())
-	}
 }
 
 func (s *site) readLog() string {

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package node
+
+import "os/exec"
+
+func killWithParent(*exec.Cmd) {}
