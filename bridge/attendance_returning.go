@@ -112,7 +112,6 @@ func (a *Attendance) inheritVoter(past []earlier, known *attendanceTable, ballot
 		return
 	}
 	best, account := possiblePerson, a.identity().account
-	taken := known.listOtherVoters(account)
 	for _, o := range past {
 		other := o.identity().account
 		signsOutAfterVoting := account == "" && ballots.byVoter[o.voter()].Choices != 0
@@ -121,24 +120,24 @@ func (a *Attendance) inheritVoter(past []earlier, known *attendanceTable, ballot
 		case other != "" && !o.Shared && (other == account || signsOutAfterVoting):
 			a.Voter = o.voter()
 			return
-		case o.match > best && !taken[o.voter()]:
+		case o.match > best && !known.isOtherVoter(o.voter(), account):
 			a.Voter, best = o.voter(), o.match
 		}
 	}
 }
 
-// listOtherVoters returns the voters of all other accounts, or nil without an account.
-func (t *attendanceTable) listOtherVoters(account UserID) map[ParticipantID]bool {
+// isOtherVoter reports whether another account has a voter. It is false without an account.
+func (t *attendanceTable) isOtherVoter(voter ParticipantID, account UserID) (taken bool) {
 	if account == "" {
-		return nil
+		return false
 	}
-	voters := map[ParticipantID]bool{}
 	t.each(func(o *Attendance, _ *member) {
-		if other := o.identity().account; other != "" && other != account {
-			voters[o.voter()] = true
+		if o.voter() == voter {
+			other := o.identity().account
+			taken = taken || other != "" && other != account
 		}
 	})
-	return voters
+	return taken
 }
 
 // inherit adds the restrictions and the consent of earlier attendances, and returns the breakout group of the client's

@@ -33,17 +33,21 @@ func (l banList) find(who identity) (banScope, Stamp) {
 
 // listWithoutAccount returns a client's evidence in the bans that have no account.
 func (l banList) listWithoutAccount(who identity) (found banList) {
-	keys, hasAccount := who.keys(), map[Stamp]bool{}
+	keys := who.keys()
+	isOwn := func(b Ban) bool { return slices.Contains(keys, banKey{b.User, b.From}) }
 	for _, b := range l {
-		var rec BanRecord
-		rec.addEvidence(b)
-		if slices.Contains(keys, banKey{b.User, b.From}) {
+		isAccountOfBan := func(o Ban) bool {
+			var rec BanRecord
+			if o.At == b.At && o.At != 0 && !isOwn(o) {
+				rec.addEvidence(o)
+			}
+			return rec.Account != ""
+		}
+		if isOwn(b) && !slices.ContainsFunc(l, isAccountOfBan) {
 			found = append(found, b)
-		} else if rec.Account != "" && b.At != 0 {
-			hasAccount[b.At] = true
 		}
 	}
-	return slices.DeleteFunc(found, func(b Ban) bool { return hasAccount[b.At] })
+	return found
 }
 
 func (l banList) findByBestEvidence(who identity) (banScope, Stamp) {
