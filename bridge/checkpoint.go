@@ -36,6 +36,8 @@ type RoomRecord struct {
 	Keep bool
 	// OfUser is set for Replace by a user's stored room.
 	OfUser bool
+	// Rewrites is set for Replace by the room that has written the record of Epoch.
+	Rewrites bool
 
 	// Replace ignores these fields.
 	Kept       *Checkpoint     // the Lasting part of a configured room's checkpoint, which other rooms of its name do not replace

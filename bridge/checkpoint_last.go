@@ -29,7 +29,7 @@ func (r *room) closeCheckpoints() *lastState {
 	if r.continues() {
 		changed = r.prepareLastCheckpoint()
 	}
-	if !changed && !cp.pending {
+	if !changed && !cp.pending && !r.commits.hasUnsaved() {
 		return nil
 	}
 	last := &lastState{own: r.checkpoint(), continues: r.continues(), unused: r.why == Unused}

@@ -22,6 +22,7 @@ type checkpointer struct {
 	epoch atomic.Int64 // of the record that the room has last written or merged
 	stale atomic.Bool  // the record must be merged before the next write
 
+	ownEpoch     int64       // of the last successful write; owned by the writer
 	unreconciled *openedCopy // owned by the goroutine once it runs; may be nil
 
 	// Owned by the room's loop.
@@ -42,9 +43,9 @@ func (l *Local) newCheckpointer(r *room) *checkpointer {
 	return &checkpointer{store: l.cfg.Checkpoints, chat: l.cfg.History, room: r, keep: r.spec.Keep, wake: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
-// put queues a checkpoint; one without restrictions deletes the stored one. The returned function,
-// which may be nil, waits briefly for the write.
-func (cp *checkpointer) put(c Checkpoint) func(context.Context) {
+// put queues a checkpoint; one without restrictions deletes the stored one. The returned channel,
+// which may be nil, is closed after the attempt to write it.
+func (cp *checkpointer) put(c Checkpoint) <-chan struct{} {
 	restricts := c.restricts()
 	if !restricts && !cp.stored {
 		return nil
@@ -57,15 +58,7 @@ func (cp *checkpointer) put(c Checkpoint) func(context.Context) {
 	written := cp.written
 	cp.mu.Unlock()
 	cp.wakeWriter()
-	return func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, archiveWait)
-		defer cancel()
-		select {
-		case <-written:
-		case <-cp.room.quit:
-		case <-ctx.Done():
-		}
-	}
+	return written
 }
 
 // wakeWriter runs in the room's loop.
@@ -180,12 +173,14 @@ func (cp *checkpointer) write(ctx context.Context) error {
 
 func (cp *checkpointer) replace(ctx context.Context, rec RoomRecord, c Checkpoint) error {
 	rec.Closed, rec.Keep = c.Decided.Closed, cp.keep
+	rec.Rewrites = rec.Epoch != 0 && rec.Epoch == cp.ownEpoch
 	if c.Saved = time.Now(); c.restricts() {
 		rec.Checkpoint = &c
 	}
 	epoch, err := cp.store.Replace(ctx, cp.room.id, rec, c.expiry(c.Saved))
 	if err == nil {
 		cp.epoch.Store(epoch)
+		cp.ownEpoch = epoch
 	}
 	return err
 }
@@ -211,7 +206,6 @@ func (r *room) mergeRecord(rec RoomRecord, from *openedCopy, past []Said) error 
 	cp.latest = r.checkpoint()
 	cp.mu.Unlock()
 	cp.stored = c != nil
-	r.saveCheckpoint()
 	return nil
 }
 
@@ -246,13 +240,14 @@ func (r *room) applyStoredSecrets(rec RoomRecord) {
 	}
 }
 
-// saveCheckpoint queues a checkpoint if the room has changed; see checkpointer.put.
-func (r *room) saveCheckpoint() func(context.Context) {
-	if r.checkpoints == nil || !r.changes.unsaved || r.over {
+// saveCheckpoint queues a checkpoint; see checkpointer.put.
+func (r *room) saveCheckpoint() <-chan struct{} {
+	if r.checkpoints == nil || r.over {
 		return nil
 	}
-	r.changes.unsaved = false
-	return r.checkpoints.put(r.checkpoint())
+	c := r.checkpoint()
+	r.commits.encoded = len(c.Attendances)
+	return r.checkpoints.put(c)
 }
 
 // SyncRooms makes the rooms merge the decisions that other owners have stored. A cluster calls it periodically with

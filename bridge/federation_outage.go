@@ -231,7 +231,6 @@ func (r *room) announceOutage() {
 		}
 	}
 	if !t.equal(before) {
-		r.changes.unsent = true
 		r.replicateSettings()
 	}
 }

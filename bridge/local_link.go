@@ -82,6 +82,7 @@ func (l localLink) post(ctx context.Context, f func(*room) error) error {
 		if !r.members.has(l.member) {
 			return nil
 		}
+		r.changes.mayWait = true
 		return f(r)
 	}})
 	return IgnoreCode(err, Closed)
@@ -132,8 +133,10 @@ func (r *room) join(ctx context.Context, req JoinRequest, d admissionRules, a ad
 		m.exportMutes()
 		m.out = discardOutbox() // the snapshot includes the effects of the next call
 		r.dropStaleMember(m)
+		r.changes.mayWait = true
 		if m.out = out; m.out.nodeQueue != nil && m.out.nodeQueue.markStarted() {
 			r.changes.mark() // the member's node does not have the room's settings yet
+			r.changes.mayWait = false
 		}
 		return r.snapshotForEntry(m), nil
 	})

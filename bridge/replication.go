@@ -125,12 +125,8 @@ func (r *room) state() State {
 	return s
 }
 
-// replicateSettings sends the ReplicatedSettings to all nodes with members, if they have changed.
+// replicateSettings sends the ReplicatedSettings to all nodes with members.
 func (r *room) replicateSettings() {
-	if !r.changes.unsent {
-		return
-	}
-	r.changes.unsent = false
 	told := map[*NodeQueue]bool{}
 	var e ReplicatedSettings
 	for _, m := range r.members.order {
@@ -140,6 +136,7 @@ func (r *room) replicateSettings() {
 		}
 		if len(told) == 0 {
 			e = r.replicatedSettings()
+			r.commits.encoded = len(e.Attendances)
 		}
 		told[q] = true
 		q.pushToNode(e)
@@ -150,11 +147,11 @@ func (r *room) replicateSettings() {
 type pendingChanges struct {
 	unsent  bool      // the ReplicatedSettings have changed
 	unsaved bool      // the checkpoint has changed
+	mayWait bool      // the current request may share a later commit
 	due     time.Time // when the room must call mark; may be zero
 }
 
-// mark records that the ReplicatedSettings have changed. They are sent to the nodes after the current
-// request.
+// mark records that the ReplicatedSettings have changed. See commitChanges.
 func (p *pendingChanges) mark() { p.unsent, p.unsaved = true, true }
 
 // markSoon schedules mark within arrivalDelay.

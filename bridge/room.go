@@ -32,6 +32,7 @@ type room struct {
 	gone        []Departed // shared with snapshots; existing elements are never modified
 	deadlines   deadlines
 	changes     pendingChanges
+	commits     commitPace
 	checkpoints *checkpointer // nil: the room has no checkpoints
 
 	pubs       map[PublicationID]*publication
@@ -89,6 +90,7 @@ type member struct {
 	// mainVersion is JoinRequest.OfVersion. It orders the sessions of one participant in a breakout group.
 	mainVersion uint64
 
+	commit     *commit // of its latest command with IsSeriesCommand; may be nil
 	congestion congestion
 	private    privateChat
 	pollStatus PollStatus // as last sent
@@ -127,30 +129,33 @@ func (r *room) end(why Reason) {
 }
 
 // do sends a request to the loop and waits for the response. It returns Closed if the room has ended.
-func (r *room) do(ctx context.Context, l request) error {
+func (r *room) do(ctx context.Context, l request) error { return r.submit(ctx, l).finish(ctx) }
+
+// submit is do without the follow-up work.
+func (r *room) submit(ctx context.Context, l request) response {
 	if err := ctx.Err(); err != nil {
-		return errInterrupted(err)
+		return response{err: errInterrupted(err)}
 	}
 	l.done = make(chan response, 1)
 	select {
 	case r.requests <- l:
 	case <-r.quit:
-		return errRoomOver()
+		return response{err: errRoomOver()}
 	case <-ctx.Done():
-		return errInterrupted(ctx.Err())
+		return response{err: errInterrupted(ctx.Err())}
 	}
 	select {
 	case r := <-l.done:
-		return r.finish(ctx)
+		return r
 	case <-r.quit:
 		select {
 		case r := <-l.done: // the request was served just before the room ended
-			return r.finish(ctx)
+			return r
 		default:
-			return errRoomOver()
+			return response{err: errRoomOver()}
 		}
 	case <-ctx.Done():
-		return errInterrupted(ctx.Err())
+		return response{err: errInterrupted(ctx.Err())}
 	}
 }
 

@@ -36,9 +36,9 @@ func (r *room) loop(stop <-chan struct{}) {
 	defer timer.Stop()
 	r.expireVacancy()
 	for !r.over {
-		r.saveCheckpoint()
+		r.commitChanges()
 		next := r.deadlines.next(r.ends, r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends,
-			r.ballots.due, r.outages.due, r.chat.unread.due, r.unconfirmed.nextExpiry(), r.current.Activities().NextEnd())
+			r.commits.due, r.ballots.due, r.outages.due, r.chat.unread.due, r.unconfirmed.nextExpiry(), r.current.Activities().NextEnd())
 		if next != r.deadlines.armed {
 			r.deadlines.armed = next
 			timer.Reset(time.Until(next))
@@ -52,7 +52,7 @@ func (r *room) loop(stop <-chan struct{}) {
 			r.deadlines.armed = time.Time{}
 			r.expire(time.Now())
 			r.announceAgents()
-			r.replicateSettings()
+			r.commitChanges()
 		case <-stop:
 			r.end(ByShutdown)
 		}
@@ -71,9 +71,9 @@ func (r *room) noteUsage() {
 
 // serve executes one request.
 func (r *room) serve(l request) response {
-	defer r.replicateSettings()
-	defer r.announceAgents()
 	if l.call != nil {
+		defer r.commitChanges()
+		defer r.announceAgents()
 		return response{err: l.call(r)}
 	}
 	r.count.commands.Add(1)
@@ -89,7 +89,8 @@ func (r *room) serve(l request) response {
 	if err != nil {
 		r.count.refused.Add(1)
 	}
-	rest, saved := r.followUp, r.saveCheckpoint()
+	r.announceAgents()
+	rest, saved := r.followUp, r.commitCommand(l.cmd, l.from)
 	if rest == nil {
 		rest = saved
 	}
@@ -98,6 +99,9 @@ func (r *room) serve(l request) response {
 
 // finish notifies all members that the room has ended.
 func (r *room) finish() {
+	if r.commits.next != nil {
+		r.replicateSettings()
+	}
 	for _, m := range r.members.byID {
 		r.addToGauge(m, -1)
 	}
@@ -179,7 +183,7 @@ func (r *room) expireAttendances(past func(time.Time) bool) {
 	if past(r.attendances.nextExpiry) {
 		r.attendances.expireAdmissions()
 	}
-	if past(r.changes.due) {
+	if past(r.changes.due) || past(r.commits.due) {
 		r.changes.due = time.Time{}
 		r.changes.mark()
 	}

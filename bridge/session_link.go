@@ -46,19 +46,19 @@ func (l sessionLink) routeCommand(ctx context.Context, c Command) error {
 	if group != nil && !concernsMeeting(c) {
 		return runInGroup(ctx, c, home, group)
 	}
-	err := home.Do(ctx, c)
+	err := doInSeries(ctx, home, c)
 	mute, ok := c.(Mute)
 	changesTracks := ok && (mute.Force || mute.Off || mute.Once)
 	if changesTracks && err == nil && group != nil {
 		// The group has the target's streams, and the target's session passes only lasting mutes on to it.
-		_ = group.Do(ctx, c) // fails if a target is in another room
+		_ = doInSeries(ctx, group, c) // fails if a target is in another room
 	}
 	return err
 }
 
 // runInGroup runs a command in a breakout group, and passes the effects that outlast the group to the main room.
 func runInGroup(ctx context.Context, c Command, home, group Link) error {
-	if err := group.Do(ctx, c); err != nil {
+	if err := doInSeries(ctx, group, c); err != nil {
 		return err
 	}
 	if answer := consentInMainRoom(c); answer != nil {

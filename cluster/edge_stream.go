@@ -31,7 +31,10 @@ type edgeStream struct {
 	pausedUntil time.Time // commands wait until this time
 
 	moving atomic.Bool   // the room has been handed over, or is about to be
-	serves chan struct{} // held from the start of a request until its response is queued; capacity 1
+	serves chan struct{} // held from the start of a request until respondWhenStored returns; capacity 1
+
+	unanswered chan struct{} // semaphore for respondWhenStored
+	answered   chan struct{} // closed when its latest response is queued; guarded by serves; may be nil
 
 	mu      sync.Mutex
 	members map[uint32]edgeMember
@@ -49,6 +52,7 @@ func (h *Host) serveEdge(ctx context.Context, a link.Attach, s *link.Stream) {
 	es := &edgeStream{
 		host: h, room: a.Room, stream: s, queue: bridge.NewNodeQueue(0), members: map[uint32]edgeMember{}, opened: time.Now(),
 		epoch: a.Epoch, joins: make(chan struct{}, maxJoins), replies: h.replyCacheFor(s.Peer, a.Room), serves: make(chan struct{}, 1),
+		unanswered: make(chan struct{}, maxUnanswered),
 	}
 	attached, to, err := es.attach(ctx, a)
 	if to != nil {
@@ -205,11 +209,12 @@ func (es *edgeStream) serve(ctx context.Context, e *link.Envelope, tasks *sync.W
 		es.retake(ctx, e, seat)
 		return
 	}
-	if err, again := es.replies.get(e.Number); again {
-		es.respond(e, nil, err)
+	if cached, again := es.replies.get(e.Number); again {
+		es.respondWhenStored(e, cached, tasks)
 		return
 	}
 	var err error
+	var wait func() error
 	silent := false // Leave and Away return no error from a stopped room, although they had no effect
 	switch body := e.Body.(type) {
 	case link.Leave:
@@ -225,7 +230,7 @@ func (es *edgeStream) serve(ctx context.Context, e *link.Envelope, tasks *sync.W
 		silent = true
 	case bridge.Command:
 		if err = bridge.Errorf(bridge.Closed, "you are no longer in the room").WithReason("refusal.notInRoom"); ok {
-			err = seat.Do(ctx, body)
+			wait, err = seat.Link.(bridge.Starter).Start(ctx, body)
 		}
 	default:
 		err = bridge.Errorf(bridge.BadRequest, "unsupported request type for a room member")
@@ -233,8 +238,8 @@ func (es *edgeStream) serve(ctx context.Context, e *link.Envelope, tasks *sync.W
 	if es.edgeWillRetry(ctx, err) || silent && es.moving.Load() {
 		return
 	}
-	es.replies.put(e.Number, err)
-	es.respond(e, nil, err)
+	es.replies.put(e.Number, reply{err, wait})
+	es.respondWhenStored(e, reply{err, wait}, tasks)
 }
 
 // joinAsync runs a join in a goroutine. It blocks while maxJoins joins are in progress.
@@ -263,6 +268,9 @@ func (es *edgeStream) edgeWillRetry(ctx context.Context, err error) bool {
 func (es *edgeStream) sendMoving(to link.Holding) {
 	es.serves <- struct{}{}
 	defer func() { <-es.serves }()
+	if es.answered != nil {
+		<-es.answered
+	}
 	es.queue.Put(&link.Envelope{Body: link.Moving{To: to}})
 }
 

@@ -45,6 +45,8 @@ func (p *roomProxy) handleMessage(e *link.Envelope) (idle bool) {
 			mb.end(e.Err)
 			delete(p.members, e.Seat)
 		}
+	case link.Applied:
+		p.noteApplied(e.Number)
 	case bridge.Event:
 		p.applyEvent(e, body)
 	default:

@@ -78,7 +78,7 @@ func (h *Host) replyCacheFor(node bridge.NodeID, room bridge.RoomID) *replyCache
 	defer h.mu.Unlock()
 	key := replyCacheKey{node, room}
 	if h.replyCaches[key] == nil {
-		h.replyCaches[key] = &replyCache{answers: map[uint64]error{}, used: time.Now()}
+		h.replyCaches[key] = &replyCache{answers: map[uint64]reply{}, used: time.Now()}
 	}
 	return h.replyCaches[key]
 }

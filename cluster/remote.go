@@ -238,9 +238,7 @@ func (p *roomProxy) openHere() bool {
 	p.mu.Unlock()
 	p.host.markRunning(p.room)
 	p.host.log.Info("room reopened on this node", "room", string(p.room))
-	for _, c := range pending {
-		p.host.tasks.Go(func() { p.retryLocally(c) })
-	}
+	p.host.tasks.Go(func() { p.retryAllLocally(pending) })
 	return true
 }
 

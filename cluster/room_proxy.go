@@ -41,12 +41,13 @@ type roomProxy struct {
 
 // call is a pending request to the owner.
 type call struct {
-	number uint64
-	member *member
-	body   any
-	on     *link.Stream // the stream on which it was last sent
-	done   chan error   // capacity 1
-	at     bridge.Snapshot
+	number  uint64
+	member  *member
+	body    any
+	on      *link.Stream  // the stream on which it was last sent
+	done    chan error    // capacity 1
+	applied chan struct{} // signalled by link.Applied; capacity 1; may be nil
+	at      bridge.Snapshot
 }
 
 func newRoomProxy(h *Host, at link.Holding) *roomProxy {
@@ -143,14 +144,22 @@ func (p *roomProxy) roundTrip(ctx context.Context, mb *member, body any) (bridge
 	if err != nil {
 		return bridge.Snapshot{}, err
 	}
+	if err := p.awaitCall(ctx, c); err != nil {
+		return bridge.Snapshot{}, err
+	}
+	return c.at, nil
+}
+
+// awaitCall waits for the response to a call, and abandons the call when ctx is done.
+func (p *roomProxy) awaitCall(ctx context.Context, c *call) error {
 	select {
 	case err := <-c.done:
-		return c.at, err
+		return err
 	case <-ctx.Done():
 		p.mu.Lock()
 		delete(p.calls, c.number)
 		p.mu.Unlock()
-		return bridge.Snapshot{}, interrupted(ctx.Err())
+		return interrupted(ctx.Err())
 	}
 }
 
@@ -168,7 +177,7 @@ func (p *roomProxy) startCall(ctx context.Context, mb *member, body any) (*call,
 		}
 		return nil, bridge.Errorf(bridge.Closed, "you are no longer in the room").WithReason("refusal.notInRoom")
 	}
-	c := &call{number: p.host.calls.Add(1), member: mb, body: body, done: make(chan error, 1), on: p.stream}
+	c := &call{number: p.host.calls.Add(1), member: mb, body: body, done: make(chan error, 1), applied: make(chan struct{}, 1), on: p.stream}
 	p.calls[c.number] = c
 	stream := p.stream
 	p.mu.Unlock()

@@ -35,6 +35,9 @@ func (cc *chatConfirmation) notePong(payload string) {
 // sendPing repeats a pending number, because a client may respond only to the latest ping (RFC 6455, 5.5.3). Every ping has
 // a number, so that a late pong is not taken for one of a client that omits payloads.
 func (c *Conn) sendPing() error {
+	if err := c.releaseHeld(); err != nil { // the pong confirms them too
+		return err
+	}
 	c.chat.sent.Store(c.chat.number)
 	payload := strconv.AppendUint(nil, c.chat.number, 10)
 	return c.deferFailure(c.transport.ping(payload, c.limits.Write))

@@ -79,6 +79,7 @@ type Conn struct {
 	ended     bool              // the main loop has returned
 	timers    timers
 	offers    offerQueue
+	series    *series // nil unless a frame is being handled
 	liveness  livenessFailure
 	chat      chatConfirmation
 	move      bridge.Secret // the ticket of the client's storedMove; may be empty
@@ -97,6 +98,7 @@ func (c *Conn) Wake() chan struct{} { return c.wake }
 func (c *Conn) Attach(s *bridge.Session) {
 	s.SetClient(c.Client)
 	c.joined = true
+	c.creditKnocks(len(s.At.Knocking))
 	c.sessions = append(c.sessions, s)
 	if c.observer != nil {
 		c.observer.Session(s, true)
@@ -144,6 +146,13 @@ func (c *Conn) Write(data []byte) error { return c.WriteFrame(Frame{Data: data})
 
 // WriteFrame is Write for frames of either kind.
 func (c *Conn) WriteFrame(f Frame) error {
+	if c.series.hold(f) {
+		return nil
+	}
+	return c.sendFrame(f)
+}
+
+func (c *Conn) sendFrame(f Frame) error {
 	c.observe(Out, f)
 	if n := c.Env.Counts; n != nil {
 		n.FramesOut.Add(1)

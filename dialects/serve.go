@@ -138,8 +138,7 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 		select {
 		case f := <-frames:
 			c.gotFrame = true
-			c.confirmChat(ctx) // the frame may end a session
-			err = s.Frame(ctx, c, f)
+			err = c.handleSeries(ctx, s, f, frames)
 		case idle <- struct{}{}:
 		case <-c.wake:
 			c.confirmChat(ctx)
@@ -179,7 +178,7 @@ func (c *Conn) handleLastFrames(ctx context.Context, s ConnHandler, frames <-cha
 	for late := time.After(lastFramesTime); ; {
 		select {
 		case f := <-frames:
-			if err := s.Frame(ctx, c, f); err != nil {
+			if err := c.handleSeries(ctx, s, f, frames); err != nil {
 				return err
 			}
 		case idle <- struct{}{}:
@@ -251,6 +250,9 @@ func (c *Conn) handleEvents(ctx context.Context, s ConnHandler, x *bridge.Sessio
 		}
 		if o, ok := c.observer.(RoomObserver); ok {
 			o.Event(x, e)
+		}
+		if k, ok := e.(bridge.Knocked); ok && !k.Gone {
+			c.creditKnocks(1)
 		}
 		if err := c.handleEvent(ctx, s, x, e); err != nil {
 			x.Requeue(events[i+1:])

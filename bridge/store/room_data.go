@@ -44,6 +44,9 @@ func (s checkpoints) updateKept(ctx context.Context, tx *sql.Tx, room bridge.Roo
 	if rec.Keep {
 		return s.putKept(ctx, tx, room, rec.Checkpoint)
 	}
+	if rec.Rewrites {
+		return nil
+	}
 	c, current, err := s.loadKept(ctx, tx, room)
 	if !current {
 		return err

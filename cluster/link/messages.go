@@ -221,6 +221,8 @@ type (
 	Join struct{ Request JoinRequest }
 	// Seated carries a member's snapshot of the room.
 	Seated struct{ At bridge.Snapshot }
+	// Applied precedes the response to a command that has succeeded, but is not stored yet; see bridge.Starter.
+	Applied struct{}
 	// Leave removes a member from the room.
 	Leave struct{ Reason bridge.Reason }
 	// Away reports that a client is temporarily disconnected, or has reconnected.

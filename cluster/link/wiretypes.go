@@ -54,6 +54,7 @@ func messages() map[string]any {
 		"Attached":    Attached{},
 		"Join":        Join{},
 		"Seated":      Seated{},
+		"Applied":     Applied{},
 		"Leave":       Leave{},
 		"Away":        Away{},
 		"Retake":      Retake{},
