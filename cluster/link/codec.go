@@ -135,8 +135,21 @@ func (c *Codec) addPlan(t reflect.Type) {
 	}
 }
 
+// encoder encodes one message.
+type encoder struct {
+	*Codec
+	cuts []int // ascending offsets of the boundaries of the elements of long lists and maps; see deltaWriter
+}
+
+// cut records the end of b as a boundary in a list of the given length.
+func (c *encoder) cut(b []byte, length int) {
+	if length >= longList {
+		c.cuts = append(c.cuts, len(b))
+	}
+}
+
 // append appends the encoding of v to b.
-func (c *Codec) append(b []byte, v reflect.Value) ([]byte, error) {
+func (c *encoder) append(b []byte, v reflect.Value) ([]byte, error) {
 	p := c.plans[v.Type()]
 	if p == nil {
 		return nil, fmt.Errorf("cannot encode type %s", v.Type())
@@ -187,7 +200,7 @@ func appendBytes(b, raw []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(raw))), raw...)
 }
 
-func (c *Codec) appendStruct(b []byte, p *plan, v reflect.Value) (_ []byte, err error) {
+func (c *encoder) appendStruct(b []byte, p *plan, v reflect.Value) (_ []byte, err error) {
 	for _, f := range p.fields {
 		value := v.FieldByIndex(f.index)
 		if f.inverted {
@@ -198,7 +211,7 @@ func (c *Codec) appendStruct(b []byte, p *plan, v reflect.Value) (_ []byte, err 
 			continue
 		}
 		b = binary.AppendUvarint(b, f.number)
-		at := len(b)
+		at, earlier := len(b), len(c.cuts)
 		if b, err = c.append(b, value); err != nil {
 			return nil, err
 		}
@@ -206,22 +219,27 @@ func (c *Codec) appendStruct(b []byte, p *plan, v reflect.Value) (_ []byte, err 
 		var size [binary.MaxVarintLen64]byte
 		n := binary.PutUvarint(size[:], uint64(len(b)-at))
 		b = slices.Insert(b, at, size[:n]...)
+		for i := earlier; i < len(c.cuts); i++ {
+			c.cuts[i] += n
+		}
 	}
 	return append(b, 0), nil
 }
 
-func (c *Codec) appendList(b []byte, v reflect.Value) (_ []byte, err error) {
+func (c *encoder) appendList(b []byte, v reflect.Value) (_ []byte, err error) {
 	b = binary.AppendUvarint(b, uint64(v.Len()))
+	c.cut(b, v.Len())
 	for i := range v.Len() {
 		if b, err = c.append(b, v.Index(i)); err != nil {
 			return nil, err
 		}
+		c.cut(b, v.Len())
 	}
 	return b, nil
 }
 
 // appendMap encodes the pairs sorted by their encoded keys.
-func (c *Codec) appendMap(b []byte, v reflect.Value) ([]byte, error) {
+func (c *encoder) appendMap(b []byte, v reflect.Value) ([]byte, error) {
 	type pair struct {
 		key   []byte
 		value reflect.Value
@@ -236,11 +254,13 @@ func (c *Codec) appendMap(b []byte, v reflect.Value) ([]byte, error) {
 	}
 	slices.SortFunc(pairs, func(a, b pair) int { return bytes.Compare(a.key, b.key) })
 	b = binary.AppendUvarint(b, uint64(len(pairs)))
+	c.cut(b, len(pairs))
 	for _, p := range pairs {
 		var err error
 		if b, err = c.append(append(b, p.key...), p.value); err != nil {
 			return nil, err
 		}
+		c.cut(b, len(pairs))
 	}
 	return b, nil
 }

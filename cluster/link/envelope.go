@@ -82,19 +82,26 @@ func addNoticeText(body any) any {
 
 // Encode encodes an envelope.
 func (c *Codec) Encode(e *Envelope) ([]byte, error) {
+	b, _, err := c.encode(e)
+	return b, err
+}
+
+// encode also returns encoder.cuts.
+func (c *Codec) encode(e *Envelope) (b []byte, cuts []int, err error) {
 	h := head{Seat: e.Seat, Number: e.Number, To: e.To, Version: e.Version, Fault: toWireError(e.Err)}
 	var body reflect.Value
 	if e.Body != nil {
 		body = reflect.ValueOf(addNoticeText(e.Body))
 		if h.Name = c.names[body.Type()]; h.Name == "" {
-			return nil, fmt.Errorf("type %s cannot be sent over a cluster link", body.Type())
+			return nil, nil, fmt.Errorf("type %s cannot be sent over a cluster link", body.Type())
 		}
 	}
-	b, err := c.append([]byte{wireVersion}, reflect.ValueOf(h))
-	if err != nil || e.Body == nil {
-		return b, err
+	enc := encoder{Codec: c}
+	b, err = enc.append([]byte{wireVersion}, reflect.ValueOf(h))
+	if err == nil && e.Body != nil {
+		b, err = enc.append(b, body)
 	}
-	return c.append(b, body)
+	return b, enc.cuts, err
 }
 
 // Decode decodes an envelope. For an unknown body type, which comes from a newer node, it returns the envelope

@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"errors"
+	"reflect"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
@@ -54,17 +55,24 @@ type Stream struct {
 	ctx   context.Context
 	end   context.CancelFunc
 	half  func() error // half-closes the stream; nil on the accepting side
+
+	sent     deltaWriter // nil without SendDeltas
+	received deltaReader
 }
+
+// SendDeltas makes Send omit the list elements that an earlier message had. The other end must have offered that.
+func (s *Stream) SendDeltas() { s.sent = deltaWriter{} }
 
 // Context returns a context that is canceled when the stream ends.
 func (s *Stream) Context() context.Context { return s.ctx }
 
 // Send sends an envelope. It blocks while the other end is not reading fast enough.
 func (s *Stream) Send(e *Envelope) error {
-	b, err := s.codec.Encode(e)
+	b, cuts, err := s.codec.encode(e)
 	if err != nil {
 		return err
 	}
+	b = s.sent.shorten(reflect.TypeOf(e.Body), b, cuts)
 	if err := s.raw.SendMsg(&b); err != nil {
 		return broken(err)
 	}
@@ -76,6 +84,10 @@ func (s *Stream) Recv() (*Envelope, error) {
 	var b []byte
 	if err := s.raw.RecvMsg(&b); err != nil {
 		return nil, broken(err)
+	}
+	b, err := s.received.expand(b)
+	if err != nil {
+		return nil, err
 	}
 	return s.codec.Decode(b)
 }
