@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dragoman/e2e/memnet"
@@ -24,6 +25,8 @@ const latency = time.Millisecond
 
 // Network connects simulated hosts. mu guards the fields below it.
 type Network struct {
+	Written atomic.Int64 // bytes on all connections
+
 	mu     sync.Mutex
 	rand   *rand.Rand
 	loss   float64 // packet loss probability
@@ -215,6 +218,12 @@ func (n *Network) pipe(a, b *Host, port uint16) (near, far *end) {
 type end struct {
 	*memnet.Conn
 	host *Host
+}
+
+// Write implements net.Conn.
+func (e *end) Write(b []byte) (int, error) {
+	e.host.net.Written.Add(int64(len(b)))
+	return e.Conn.Write(b)
 }
 
 // Close implements net.Conn.

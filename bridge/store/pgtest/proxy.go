@@ -18,6 +18,7 @@ type Proxy struct {
 
 	delay atomic.Int64
 	trips atomic.Int64
+	bytes atomic.Int64
 	tasks sync.WaitGroup
 }
 
@@ -56,6 +57,9 @@ func NewProxy(t testing.TB, database string) *Proxy {
 // SetRoundTrip sets the time that is added to each round trip.
 func (p *Proxy) SetRoundTrip(d time.Duration) { p.delay.Store(int64(d)) }
 
+// Bytes returns the traffic so far, in both directions.
+func (p *Proxy) Bytes() int64 { return p.bytes.Load() }
+
 // CountRoundTrips returns the number of round trips on all connections while f runs. It omits the pings of connections
 // that have been idle for a second, because they depend on the host's speed.
 func (p *Proxy) CountRoundTrips(f func()) int {
@@ -76,9 +80,9 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, address string) {
 	var awaitsResponse atomic.Bool
 	p.tasks.Go(func() {
 		defer client.Close()
-		forward(client, server, func([]byte) { awaitsResponse.Store(false) })
+		p.forward(client, server, func([]byte) { awaitsResponse.Store(false) })
 	})
-	forward(server, client, func(data []byte) {
+	p.forward(server, client, func(data []byte) {
 		continuesRequest := awaitsResponse.Swap(true)
 		if continuesRequest {
 			return
@@ -91,13 +95,14 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, address string) {
 }
 
 // forward copies data until either side fails, and calls before for each part.
-func forward(to io.Writer, from io.Reader, before func([]byte)) {
+func (p *Proxy) forward(to io.Writer, from io.Reader, before func([]byte)) {
 	buffer := make([]byte, 1<<20)
 	for {
 		n, err := from.Read(buffer)
 		if err != nil {
 			return
 		}
+		p.bytes.Add(int64(n))
 		before(buffer[:n])
 		if _, err := to.Write(buffer[:n]); err != nil {
 			return
