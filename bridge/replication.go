@@ -81,7 +81,8 @@ type Claim struct {
 	Subscriptions []Subscription
 	Recording     bool // this member is recording the room
 	LastSaid      MessageID
-	Confirmed     ChatPosition // the latest ConfirmChat.Public
+	Confirmed     ChatPosition  // the latest ConfirmChat.Public
+	Leaving       *EndAdmission // the member has sent this command; may be nil
 }
 
 // Subscription is a stream that a member receives, and the layer that it wants.

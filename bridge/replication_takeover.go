@@ -170,6 +170,7 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 		if m != nil {
 			r.resubscribe(m, claims[i].Subscriptions)
 			m.confirmPublic(claims[i].Confirmed)
+			r.restoreLeaving(m, claims[i])
 		}
 	}
 	if was != nil && !over {
@@ -230,4 +231,11 @@ func (l *Local) OwnersAndPermissions(
 func canMerge(a, b Spec) bool {
 	closed := func(s Spec) bool { return s.Invited || s.Users || s.Keep }
 	return (!a.Public() || !closed(b)) && (!b.Public() || !closed(a))
+}
+
+// restoreLeaving repeats a member's EndAdmission, which its claim has undone.
+func (r *room) restoreLeaving(m *member, c Claim) {
+	if c.Leaving != nil {
+		_ = c.Leaving.apply(r, m) // never fails
+	}
 }

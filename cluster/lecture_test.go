@@ -108,7 +108,7 @@ var bursts = []burst{
 		return bridge.Mute{Targets: []bridge.ParticipantID{id}, Track: bridge.Audio, Force: true}
 	}, func(a bridge.Attendance) bool { return a.Mutes != 0 }},
 	{"leave", byGuest(bridge.EndAdmission{}), func(a bridge.Attendance) bool {
-		return a.Absence.Expires != 0 && int64(a.Absence.Expires) <= time.Now().UnixNano()
+		return !a.Admitted || a.Absence.Expires != 0 && int64(a.Absence.Expires) <= time.Now().UnixNano()
 	}},
 }
 

@@ -29,7 +29,8 @@ type member struct {
 	recording     bool
 	lastSaid      bridge.MessageID
 	confirmed     bridge.ChatPosition
-	lastPrivate   time.Time // see trackPrivate
+	lastPrivate   time.Time            // see trackPrivate
+	leaving       *bridge.EndAdmission // see bridge.Claim
 	over          error
 	early         []earlyEvent // events received before the response to the join
 }
@@ -130,6 +131,11 @@ func (mb *member) Do(ctx context.Context, c bridge.Command) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
+	if end, ok := c.(bridge.EndAdmission); ok { // a claim may precede the response
+		mb.proxy.mu.Lock()
+		mb.leaving = &end
+		mb.proxy.mu.Unlock()
+	}
 	_, err := mb.execute(ctx, c)
 	return mb.recordCommand(c, err)
 }
@@ -194,7 +200,7 @@ func (mb *member) Retake(ctx context.Context, out *bridge.Outbox) (bridge.Snapsh
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	mb.proxy.mu.Lock()
-	mb.out = out
+	mb.out, mb.leaving = out, nil
 	mb.proxy.mu.Unlock()
 	at, err := mb.execute(ctx, link.Retake{})
 	if bridge.CodeOf(err) == bridge.Closed {
@@ -207,6 +213,7 @@ func (mb *member) Retake(ctx context.Context, out *bridge.Outbox) (bridge.Snapsh
 func (mb *member) claim() bridge.Claim {
 	c := bridge.Claim{
 		Seat: mb.number, Since: mb.req.Since, Recording: mb.recording, LastSaid: mb.lastSaid, Confirmed: mb.confirmed,
+		Leaving:      mb.leaving,
 		Member:       mb.req.Member(),
 		Publications: mb.proxy.mirror.published(mb.self.ID),
 	}
