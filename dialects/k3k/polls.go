@@ -159,7 +159,13 @@ func (ms *membership) finishPoll(ctx context.Context, q finishPoll) error {
 func (ms *membership) onPollChanged(_ context.Context, e bridge.PollChanged) error {
 	was, p := ms.activities.Poll, e.Poll
 	ms.activities.Poll = p
-	switch known := p.Continues(was); {
+	known := p.Continues(was)
+	if was.IsRunning() && !known { // the client has moved to another room
+		if err := ms.handler.send(nsPolls, "done", resultsOf(was)); err != nil {
+			return err
+		}
+	}
+	switch {
 	case known && p.Over:
 		return ms.handler.send(nsPolls, "done", resultsOf(p))
 	case known && p.Live:

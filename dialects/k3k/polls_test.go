@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects/k3k/client"
 )
 
 func TestPollCountsPersons(t *testing.T) {
@@ -23,5 +24,15 @@ func TestPollCountsPersons(t *testing.T) {
 		<-time.After(bridge.PollInterval)
 		s.contains(guest.read(), "!polls")
 		s.contains(ann.act("polls", "finish", fields{"id": id}), `{"id":0,"count":0},{"id":1,"count":1}`)
+	})
+}
+
+func TestMoveEndsThePollOfThePreviousRoom(t *testing.T) {
+	inClass(t, func(c *class) {
+		c.do(bridge.StartPoll{ID: bridge.NewMessageID(), Topic: "Day", Choices: []string{"Mon", "Tue"}, Duration: time.Minute})
+		c.do(bridge.Transfer{Target: participantID(c.T, c.ann.id), Room: "other", Role: bridge.Speaker, Create: &bridge.Spec{}})
+		if n := c.count(c.ann, func(m client.Message) bool { return m.Namespace == "polls" && m.Name == "done" }); n != 1 {
+			c.Errorf("the client received polls/done %d times, want once", n)
+		}
 	})
 }
