@@ -18,6 +18,8 @@ export class Downlink {
   peer = "";
   /** @type {Map<string, RTCRtpReceiver[]>} by the ID of their stream */
   receivers = new Map();
+  /** @type {Set<string>} the streams whose video may be on at the server */
+  visible = new Set();
 
   #signalling;
   #onchange;
@@ -64,5 +66,19 @@ export class Downlink {
     this.pc?.close();
     this.pc = undefined;
     this.receivers = new Map();
+  }
+
+  /**
+   * Selects the video of a stream. It is off by default, and a request for each hidden tile would exceed the rate limit.
+   * @param {string} stream
+   * @param {boolean} on
+   * @param {number} layer
+   */
+  watch(stream, on, layer) {
+    if (on) this.visible.add(stream);
+    else if (!this.visible.delete(stream)) return;
+    this.#signalling.request("watch", { stream, on, layer }).catch((error) => {
+      if (error.code === "unreachable") this.visible.add(stream); // the gallery repeats the request after the reconnection
+    });
   }
 }

@@ -2,6 +2,9 @@
 
 import { icon } from "./dom.js";
 
+const REST_RATIO = 8; // the pause after a coalesced call, in multiples of its duration
+const MAX_REST = 500; // ms
+
 /** @param {string} id */
 export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
@@ -65,18 +68,37 @@ export function keepFocus(change, fallback = () => null) {
 }
 
 /**
- * Returns a function that schedules one call of f, however often it is called during the delay.
+ * Is like replaceChildren, but leaves the children in place that it can. They then need no new layout.
+ * @param {HTMLElement} parent
+ * @param {Element[]} children
+ */
+export function setChildren(parent, children) {
+  const wanted = new Set(children);
+  for (const child of [...parent.children]) if (!wanted.has(child)) child.remove();
+  let next = parent.firstElementChild;
+  for (const child of children) {
+    if (child === next?.nextElementSibling) next = child; // the skipped child has moved down
+    if (child === next) next = child.nextElementSibling;
+    else parent.insertBefore(child, next);
+  }
+}
+
+/**
+ * Returns a function that schedules one call of f, however often it is called during the delay. A slow f extends the delay,
+ * so that a large meeting leaves time for its events and for the user.
  * @param {() => void} f
  * @param {number} delay in ms
  */
 export function coalesce(f, delay) {
-  let scheduled = false;
+  let scheduled = false, restUntil = 0;
   return () => {
     if (scheduled) return;
     scheduled = true;
     setTimeout(() => {
       scheduled = false;
+      const start = performance.now();
       f();
-    }, delay);
+      restUntil = performance.now() + Math.min(MAX_REST, REST_RATIO * (performance.now() - start));
+    }, Math.max(delay, restUntil - performance.now()));
   };
 }

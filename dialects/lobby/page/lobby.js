@@ -22,7 +22,7 @@ import { Consent } from "./consent.js";
 import { Controls } from "./controls.js";
 import { DistantHands } from "./distanthands.js";
 import { Door } from "./door.js";
-import { isPressed, setPressed } from "./elements.js";
+import { coalesce, isPressed, setPressed } from "./elements.js";
 import { Gallery } from "./gallery.js";
 import { showInvitation } from "./invitation.js";
 import { requestLeave, showEnd, updateLeaving } from "./leaving.js";
@@ -194,7 +194,10 @@ function listen(c) {
     can: () => showRights(c),
     muted: (x) => media.setMuted(x.kind, true, x.atLeast),
     interrupted: hideRoomState,
-    reconnecting: () => updateLeaving(c),
+    reconnecting() {
+      updateLeaving(c);
+      door.setConnected(false);
+    },
     knock: (x) => door.show(x),
     unshared: () => controls.showScreen(null),
     recording: (x) => consent.setRunning(x.on),
@@ -207,12 +210,13 @@ function listen(c) {
     resultsCleared: () => poll.clearResults(),
     pollStatus: (x) => poll.showStatus(x),
     timer: (x) => timer.show(x),
-    whereabouts() {
+    whereabouts: coalesce(() => {
+      if (c !== client || c.remaining?.()?.offline) return;
       distantHands.update();
       breakouts.update();
       updateChatField();
       updateLeaving(c);
-    },
+    }, 30),
     over(x) {
       if (x.why === "banned") visit?.attendance.store({ banned: true });
       left(x);
@@ -243,7 +247,7 @@ function hideRoomState() {
   breakouts.reset();
   distantHands.hide();
   for (const view of [poll, timer]) view.show(null);
-  door.clear();
+  door.setConnected(false);
   showAudioFault("");
   hideBanner("admission");
   hideNotices();
@@ -272,7 +276,7 @@ function entered(c, x) {
   setPressed("hand", false);
   for (const view of [poll, timer]) view.show(null);
   presence.reset();
-  door.clear();
+  door.setConnected(true);
   showAudioFault("");
   hideBanner("admission");
   hideNotices();
@@ -373,6 +377,8 @@ function finish(message, why = "") {
   controls.closeDevices();
   clearMeeting();
   consent.leave();
+  door.leave();
+  moderation.leave();
   poll.leave();
   captions.leave();
   hideToast();
@@ -422,7 +428,6 @@ function wire() {
   addEventListener("hashchange", () => state === "idle" && location.reload()); // another link to the same room
   document.addEventListener("visibilitychange", () => document.hidden || refresh());
   setInterval(() => document.hidden || $("entrance").hidden || refresh(), REFRESH_INTERVAL);
-  new Panel(frames);
   wireTabs();
   wireChat(session);
   wireChatRules(session);
@@ -439,6 +444,7 @@ async function start() {
   } catch (e) {
     problem(e.message);
   }
+  if (site.developer) new Panel(frames);
   gallery.adaptive = !site.developer;
   $("side").hidden = !site.developer || innerWidth < 900;
   if (params.get("view") === "developer") show("wire");

@@ -165,7 +165,10 @@ export class Client extends Emitter {
       Object.assign((change.id === this.id ? this.#self : this.#view.members.get(change.id)) ?? {}, change);
       this.emit("member", change);
     },
-    stream: (stream) => this.#view.setStream(stream) === this.id && !stream.gone && this.emit("can", {}),
+    stream: (stream) => {
+      if (stream.gone) this.#downlink.visible.delete(stream.id);
+      if (this.#view.setStream(stream) === this.id && !stream.gone) this.emit("can", {});
+    },
     knock: (member) => {
       if (member.gone) this.#knocking.delete(member.id);
       else this.#knocking.add(member.id);
@@ -377,7 +380,7 @@ export class Client extends Emitter {
    */
   configure(id, { video, substream }) {
     const stream = this.#view.tiles.get(id)?.stream;
-    if (stream) this.#signalling.post("watch", { stream, on: video, layer: substream });
+    if (stream) this.#downlink.watch(stream, video, substream);
   }
 
   mute() { this.#camera.sync(); }
@@ -462,7 +465,7 @@ export class Client extends Emitter {
 
   /** @param {string[]} ids */
   async muteOthers(ids) {
-    await Promise.all(ids.filter((id) => this.canActOn(id).muteOthers).map((target) => this.#signalling.request("mute", { target })));
+    await Promise.all(ids.map((target) => this.#signalling.request("mute", { target })));
   }
 
   async listBans() { return (await this.#signalling.request("bans")).bans; }

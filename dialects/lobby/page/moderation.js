@@ -4,14 +4,17 @@ import { ask } from "./ask.js";
 import { showBans } from "./bans.js";
 import { confirmAction } from "./confirm.js";
 import { byId, inputById, isPressed, keepFocus, setPressed } from "./elements.js";
+import { ActionForAll } from "./forall.js";
 import { text } from "./texts.js";
 
 export class Moderation {
   #session;
+  #muteAll;
 
   /** @param {import("./types.js").Session} session */
   constructor(session) {
     this.#session = session;
+    this.#muteAll = new ActionForAll(session, "muteAll", (c, id) => c.muteOthers([id]));
     const { run, people } = session;
     byId("lock").onclick = () => run((c) => toggleLock(c));
     byId("waiting-room").onclick = () => run((c) => c.setWaitingRoom(!isPressed("waiting-room")));
@@ -24,8 +27,10 @@ export class Moderation {
     byId("limit-screens").onclick = () => run((c) => c.limitScreens(!isPressed("limit-screens")));
     byId("show-bans").onclick = () => showBans(session);
     byId("end-meeting").onclick = async () => await confirmAction(text("moderate.endTitle"), text("moderate.endText"), text("moderate.end")) && run((c) => c.end());
-    byId("mute-all").onclick = () => run((c) => c.muteOthers([...people.values()].filter((p) => !p.self && !p.screen && mayBeLive(c, p)).map((p) => p.id)));
+    byId("mute-all").onclick = () => run((c) => this.#muteAll.run([...people.values()].filter((p) => !p.self && !p.screen && mayBeLive(c, p))));
   }
+
+  leave() { this.#muteAll.leave(); }
 
   /** Shows only the controls that the dialect and the user's role offer. */
   showControls() {

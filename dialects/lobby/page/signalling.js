@@ -50,6 +50,7 @@ export class Signalling {
   #socket;
   #lastID = 0;
   #pings = 0;
+  #deadline = 0;
   #stopWatching = () => {};
   /** @type {Map<number, {settle: (error?: Error) => void, reply?: unknown}>} */
   #pending = new Map();
@@ -77,17 +78,24 @@ export class Signalling {
   request(type, fields) {
     return new Promise((resolve, reject) => {
       if (!this.#socket) throw lost();
-      const id = ++this.#lastID, timer = setTimeout(() => this.abandon(), TIMEOUT);
+      const id = ++this.#lastID;
       this.#pending.set(id, {
         settle: (error) => {
-          clearTimeout(timer);
           if (error) reject(error);
           else resolve(this.#pending.get(id)?.reply);
           this.#pending.delete(id);
+          this.#renewDeadline();
         },
       });
+      if (this.#pending.size === 1) this.#renewDeadline();
       this.#socket.send({ type, id, ...fields });
     });
+  }
+
+  /** The server handles requests in order, so only the oldest one can be overdue. */
+  #renewDeadline() {
+    clearTimeout(this.#deadline);
+    if (this.#pending.size > 0) this.#deadline = window.setTimeout(() => this.abandon(), TIMEOUT);
   }
 
   /**

@@ -30,5 +30,6 @@ const known = {};
 Object.assign(globalThis, {
   document: { createElement: (tag) => new Element(tag), createElementNS: (_, tag) => new Element(tag), getElementById: (id) => known[id] ||= new Element(id) },
   ResizeObserver: class { observe() {} },
+  HTMLElement: Element,
   MediaStream: Stream,
 });

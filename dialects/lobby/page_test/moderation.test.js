@@ -3,9 +3,10 @@ import { test } from "node:test";
 import "./dom.js";
 import { Moderation } from "../page/moderation.js";
 
-test("Mute all includes a client that may only appear muted", () => {
+test("Mute all includes a client that may only appear muted", async () => {
   const people = [{ id: "self", self: true }, { id: "live" }, { id: "muted", muted: true }, { id: "stalled", muted: true }];
-  const client = { findMember: (id) => ({ muteInferred: id === "stalled" }), muteOthers: (ids) => ids };
-  new Moderation({ people, run: (action) => action(client) });
-  assert.deepEqual(globalThis.document.getElementById("mute-all").onclick(), ["live", "stalled"]);
+  const muted = [], client = { findMember: (id) => ({ muteInferred: id === "stalled" }), muteOthers: (ids) => muted.push(...ids) };
+  new Moderation({ people, client: () => client, run: (action) => action(client) });
+  await globalThis.document.getElementById("mute-all").onclick();
+  assert.deepEqual(muted, ["live", "stalled"]);
 });
