@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
-	"reflect"
 	"slices"
 	"time"
 
@@ -15,7 +15,7 @@ import (
 // Limits of event streams.
 const (
 	MaxStreams = 20  // concurrent event streams
-	MaxWatched = 500 // rooms that one stream watches; further rooms produce no events
+	MaxWatched = 500 // rooms that one stream watches; it polls the others
 
 	pollInterval = time.Second      // how often a stream checks for new rooms
 	keepalive    = 15 * time.Second // so that proxies do not close an idle stream
@@ -49,7 +49,7 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 	default:
 		return bridge.Errorf(bridge.TooMany, "too many event streams: the limit is %d", MaxStreams)
 	}
-	s := &stream{dialect: d, w: w, ctl: http.NewResponseController(w), wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
+	s := newStream(d, w)
 	if only := r.URL.Query().Get("room"); only != "" {
 		id, err := bridge.Normalize(only)
 		if err != nil {
@@ -61,7 +61,7 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no")
-	defer s.leave(r.Context())
+	defer func() { s.leaveRooms(r.Context(), slices.Collect(maps.Keys(s.rooms))) }()
 	if err := s.run(r.Context()); err != nil {
 		if !s.started {
 			return err
@@ -71,7 +71,7 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// stream is the state of one event consumer. It joins each room as a hidden participant.
+// stream is the state of one event consumer. It watches a room as a hidden participant.
 type stream struct {
 	dialect *Dialect
 	w       http.ResponseWriter
@@ -84,8 +84,12 @@ type stream struct {
 	unlisted bool
 	mask     *nameMask
 
-	stopped  map[string]Room        // the rooms that do not run, as last reported
+	polled   map[string]Room        // the rooms that are not watched, as last reported
 	peerings map[peeringKey]Peering // as last reported
+}
+
+func newStream(d *Dialect, w http.ResponseWriter) *stream {
+	return &stream{dialect: d, w: w, ctl: http.NewResponseController(w), wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
 }
 
 func (s *stream) run(ctx context.Context) error {
@@ -118,77 +122,10 @@ func (s *stream) run(ctx context.Context) error {
 
 // poll joins new rooms and reports changed peerings.
 func (s *stream) poll(ctx context.Context) error {
-	if err := s.joinNewRooms(ctx); err != nil {
+	if err := s.pollRooms(ctx); err != nil {
 		return err
 	}
 	return s.reportPeerings()
-}
-
-func (s *stream) joinNewRooms(ctx context.Context) error {
-	ids := []bridge.RoomID{s.only}
-	if s.only == "" {
-		infos, _, err := s.dialect.listRunning(ctx, s.unlisted)
-		if err != nil {
-			return err
-		}
-		s.mask.retain(s.rooms)
-		s.mask.learn(infos...)
-		if err := s.reportStopped(ctx, infos); err != nil {
-			return err
-		}
-		ids = ids[:0]
-		for _, info := range infos {
-			ids = append(ids, info.ID)
-		}
-	}
-	for _, id := range ids {
-		if s.rooms[id] != nil || len(s.rooms) >= MaxWatched {
-			continue
-		}
-		req := bridge.ServiceRequest(id, "admin")
-		req.Wake = s.wake
-		x, err := s.dialect.host.Join(ctx, req)
-		if err != nil {
-			continue // the room has just ended, or does not exist yet
-		}
-		s.rooms[id] = x
-		is := viewOf(x.At)
-		x.At = bridge.Snapshot{} // release the snapshot, which holds the chat and documents
-		if err := s.send(streamEvent{Kind: "room", Room: string(id), Is: &is}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// reportStopped sends "room" for a configured or kept room that does not run, and "closed" when it no longer exists.
-func (s *stream) reportStopped(ctx context.Context, running []bridge.Info) error {
-	was := s.stopped
-	s.stopped = map[string]Room{}
-	rooms, complete := s.dialect.listStopped(ctx, running)
-	for _, room := range rooms {
-		if s.rooms[bridge.RoomID(room.ID)] != nil { // its "closed" comes first
-			continue
-		}
-		s.stopped[room.ID] = room
-		if !reflect.DeepEqual(was[room.ID], room) {
-			if err := s.send(streamEvent{Kind: "room", Room: room.ID, Is: &room}); err != nil {
-				return err
-			}
-		}
-	}
-	for id := range was {
-		switch {
-		case s.stopped[id].ID != "", slices.ContainsFunc(running, func(r bridge.Info) bool { return string(r.ID) == id }):
-		case !complete:
-			s.stopped[id] = was[id]
-		default:
-			if err := s.send(streamEvent{Kind: "closed", Room: id, Reason: "the room no longer exists"}); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // drain emits the pending events of all rooms. If a session has ended, because its room closed or the consumer was
@@ -212,16 +149,6 @@ func (s *stream) drain(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-func (s *stream) leave(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
-	defer cancel()
-	for id, x := range s.rooms {
-		if err := x.Leave(ctx, bridge.ByWish); err != nil {
-			s.dialect.log.Warn("admin event stream could not leave a room", "room", string(id), "err", err)
-		}
-	}
 }
 
 func (s *stream) send(t streamEvent) error {

@@ -45,13 +45,13 @@ func (m *nameMask) learn(rooms ...bridge.Info) {
 }
 
 // retain deletes the cached results, except those of the rooms that an event stream follows.
-func (m *nameMask) retain(followed map[bridge.RoomID]*bridge.Session) {
+func (m *nameMask) retain(isFollowed func(name string) bool) {
 	if m == nil {
 		return
 	}
 	m.failed = false
 	for name := range m.secret {
-		if followed[bridge.RoomID(name)] == nil {
+		if !isFollowed(name) {
 			delete(m.secret, name)
 		}
 	}

@@ -29,8 +29,8 @@ func TestOutageDoesNotCloseStoppedRooms(t *testing.T) {
 	reportsClosed := func() bool {
 		w := deadlineRecorder{httptest.NewRecorder()}
 		s := &stream{dialect: &Dialect{cfg: Config{Access: host}}, w: w, ctl: http.NewResponseController(w)}
-		s.stopped = map[string]Room{"kept": {ID: "kept"}}
-		if err := s.reportStopped(t.Context(), nil); err != nil {
+		s.polled = map[string]Room{"kept": {ID: "kept", Stopped: true}}
+		if err := s.reportPolled(t.Context(), nil); err != nil {
 			t.Fatal(err)
 		}
 		return strings.Contains(w.Body.String(), "no longer exists")

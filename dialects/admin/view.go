@@ -34,7 +34,9 @@ type Room struct {
 	Stopped  bool              `json:"stopped,omitempty"`  // the room is configured or stored, and opens with the next join
 	Restored *persist.RoomData `json:"restored,omitempty"` // the data of a removed room; only in the response to POST rooms
 
-	// Events and webhooks have neither Owner nor Waiting.
+	Unwatched bool `json:"unwatched,omitempty"` // only in an event: the stream reports no participants of this room
+
+	// Events and webhooks have no Owner, and Waiting only with Unwatched.
 	Owner      Owner `json:"owner,omitzero"`
 	Waiting    int   `json:"waiting,omitempty"`
 	NameHidden bool  `json:"name_hidden,omitempty"` // ID is a substitute; see nameMask

@@ -3,7 +3,6 @@
 package browser
 
 import (
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/config"
 	"dragoman/e2e/node"
 )
 
@@ -27,23 +27,12 @@ func holdScriptedMeeting(t *testing.T, n *node.Node, host, title string, guests 
 		check(t, err)
 		check(t, json.NewDecoder(resp.Body).Decode(&saved), resp.Body.Close())
 	}
-	join := func(dialer *websocket.Dialer, name, by, value string) {
-		ws, _, err := dialer.Dial("ws"+strings.TrimPrefix(n.URL(), "http")+"/lobby/meeting", nil)
-		check(t, err)
-		t.Cleanup(func() { ws.Close() })
-		check(t, ws.WriteJSON(map[string]string{"type": "join", by: value, "name": name, "key": rand.Text(), "visit": rand.Text()}))
-		go func() {
-			for err == nil { // reading responds to pings
-				_, _, err = ws.ReadMessage()
-			}
-		}()
-	}
 	post("session", `{"user": %q, "password": "any"}`, host)
 	post("rooms", `{"title": %q, "waiting_room": %t}`, title, wait)
 	post("rooms/"+saved.Room+"/links", "{}")
-	join(&websocket.Dialer{Jar: jar}, host, "room", saved.Room)
+	joinScripted(t, n, &websocket.Dialer{Jar: jar}, host, "room", saved.Room)
 	for i := range guests {
-		join(websocket.DefaultDialer, fmt.Sprint("Guest ", i+1), "invite", path.Base(saved.URL))
+		joinScripted(t, n, websocket.DefaultDialer, fmt.Sprint("Guest ", i+1), "invite", path.Base(saved.URL))
 	}
 }
 
@@ -64,4 +53,27 @@ func TestDashboardWithThirtyMeetings(t *testing.T) {
 	op.presses("#rooms button", "Admit")
 	op.shows("#rooms article:first-child", "2 inside")
 	op.checkTables("meeting")
+}
+
+func TestDashboardWithManyPermanentRooms(t *testing.T) {
+	nodes := node.Cluster(t, 2, func(c *config.Config) {
+		for i := range 520 {
+			c.Rooms = append(c.Rooms, config.Room{Name: fmt.Sprintf("course-%04d", i)})
+		}
+	})
+	op := openDashboard(t, nodes[0].Admin())
+	op.shows("#omitted", "470 empty rooms are not shown")
+	for _, n := range nodes {
+		joinScripted(t, n, websocket.DefaultDialer, "Gus", "room", "course-0519")
+	}
+	holdScriptedMeeting(t, nodes[1], "Nora", "Seminar", 1, true)
+	op.waitFor(`document.getElementById("totals").textContent.startsWith("Rooms521Participants3Waiting1")`)
+	op.presses("#rooms article:nth-child(2) button", "Seminar")
+	op.presses("#rooms button", "Admit")
+	op.shows("#rooms article:nth-child(2)", "2 inside")
+	if pictures() {
+		op.save("occupied")
+	}
+	op.presses("#show-omitted", "")
+	op.shows("#rooms article:nth-child(521)", "course-0518")
 }

@@ -6,10 +6,11 @@ import { $, act, call, el, key, open, setKey, size } from "./common.js";
 import { showGrants } from "./grants.js";
 import { graph } from "./graphs.js";
 import { addLossGraphs, lossCell } from "./loss.js";
-import { buildSummary, compareRooms, isExpanded, labelOf, loadOwners } from "./overview.js";
+import { buildSummary, countWaiting, isExpanded, keepExpansion, labelOf, loadOwners } from "./overview.js";
 import { recorder } from "./recorder.js";
 import { failures, recordings } from "./recordings.js";
 import { clip, grid } from "./table.js";
+import { selectRooms, showTotals } from "./totals.js";
 import { watch } from "./wire.js";
 
 const rooms = new Map(); // id → room as the API shows it, with participants
@@ -76,7 +77,7 @@ async function traffic() {
       if (lost) parts.push(`${(100 * lost / (packets + lost)).toFixed(1)} % lost`);
       rates.set(id, parts.join(", "));
     }
-    showPeople([...rooms.values()].reduce((n, r) => n + (r.participants || []).length, 0));
+    showPeople([...rooms.values()].reduce((n, r) => n + r.members + countWaiting(r), 0));
     showRate(all.bytes * 8 / seconds / 1000);
     showLoss(answer.loss_percent);
     const times = Object.values(trips).sort((a, b) => a - b);
@@ -93,6 +94,7 @@ async function nodes() {
   let list;
   try { ({ nodes: list } = await (await call("GET", "nodes?unlisted=true")).json()); } catch { return; }
   homes = new Map(list.flatMap((n) => n.rooms.map((r) => [r, n.name])));
+  $("unreachable").hidden = list.every((n) => n.answers);
   $("cluster").hidden = !list.length;
   const titles = ["Node", "State", "Rooms", "Load", "Version", ""].map((t) => el("th", { scope: "col" }, t));
   const rows = list.map((n) => {
@@ -244,30 +246,25 @@ function card(room) {
   return el("article", {}, summary, head, grid(titles, listed.map((p) => row(room, p))));
 }
 
-function totals() {
-  const people = [...rooms.values()].flatMap((r) => r.participants || []);
-  const by = new Map();
-  for (const p of people) by.set(p.dialect, (by.get(p.dialect) || 0) + 1);
-  const streams = people.reduce((n, p) => n + p.streams.length, 0);
-  const waiting = people.filter((p) => p.waiting).length;
-  const list = [["Rooms", rooms.size], ["Participants", people.length - waiting], ["Waiting", waiting], ["Streams", streams], ...[...by].sort()];
-  $("totals").replaceChildren(...list.map(([t, n]) => el("div", {}, el("dt", {}, t), el("dd", {}, String(n)))));
-}
-
+let live = false; // the event stream has sent all rooms
 let drawing = false;
+let nextDraw = 0; // a large table takes at most a quarter of the time
 function draw() {
   if (drawing) return;
   drawing = true;
-  requestAnimationFrame(() => {
+  setTimeout(() => requestAnimationFrame(() => {
+    const start = performance.now();
     drawing = false;
     const focus = document.activeElement?.textContent;
     const at = [...$("rooms").querySelectorAll("button")].indexOf(document.activeElement);
-    $("rooms").replaceChildren(...[...rooms.values()].sort(compareRooms).map(card));
+    $("rooms").replaceChildren(...selectRooms([...rooms.values()], draw).map(card));
     const again = $("rooms").querySelectorAll("button")[at];
     if (at >= 0 && again?.textContent === focus) again.focus();
-    $("empty").hidden = rooms.size > 0;
-    totals();
-  });
+    $("empty").hidden = rooms.size > 0 || !live;
+    showTotals([...rooms.values()], live);
+    $("rooms").getBoundingClientRect(); // the layout is most of the cost
+    nextDraw = start + 4 * (performance.now() - start);
+  }), nextDraw - performance.now());
 }
 
 function note(text) {
@@ -280,7 +277,12 @@ const find = (room, id) => room?.participants.find((p) => p.id === id);
 
 // What each event does to what we know.
 const on = {
-  room: (e) => { rooms.set(e.room, { participants: [], ...e.is }); if (!e.is.stopped) note(`${labelOf(e.is)} is open`); },
+  ready: () => { live = true; },
+  room: (e, was) => {
+    rooms.set(e.room, { participants: [], ...e.is });
+    if (was) keepExpansion(was, rooms.get(e.room));
+    if (!e.is.stopped && (!was || was.stopped)) note(`${labelOf(e.is)} is open`);
+  },
   closed: (e, room) => { rooms.delete(e.room); note(`${labelOf(room)} is closed: ${e.reason || ""}`); },
   changed: (e, room) => { if (room) Object.assign(room, { breakout_rooms: undefined }, e.is, { participants: room.participants }); },
   joined: (e, room) => {
@@ -317,7 +319,7 @@ const on = {
     peerings();
   },
 };
-const roomless = ["room", "peering", "unpeered"]; // kinds that may be of a room that is not shown
+const roomless = ["ready", "room", "peering", "unpeered"]; // kinds that may be of a room that is not shown
 
 function take(block) {
   let kind = "", data = "";
@@ -330,7 +332,7 @@ function take(block) {
   const room = rooms.get(e.room);
   if (!room && !roomless.includes(kind)) return;
   on[kind](e, room);
-  if (room) room.members = room.participants.filter((p) => !p.waiting).length;
+  if (room && !room.unwatched) room.members = room.participants.filter((p) => !p.waiting).length;
   draw();
 }
 
@@ -380,6 +382,8 @@ async function main() {
       }
       $("refused").textContent = "";
     }
+    live = false;
+    draw();
     $("state").textContent = "connection to the node lost, retrying…";
     $("state").className = "bad";
     await new Promise((r) => setTimeout(r, wait));

@@ -9,11 +9,14 @@ import { button, clip } from "./table.js";
  * @property {string} title
  * @property {number} members
  * @property {number} max
- * @property {{waiting: boolean}[]} [participants]
+ * @property {{waiting: boolean, dialect: string, streams: unknown[]}[]} [participants]
+ * @property {boolean} [unwatched] the event stream reports only the numbers of its participants
+ * @property {number} [waiting] with unwatched
  * @property {{user?: string, name?: string, mail?: string}} [owner]
  */
 
 const maxExpanded = 4; // rooms
+const collator = new Intl.Collator(undefined, { numeric: true });
 
 /** @type {Map<string, Room>} the latest list, which unlike the events has the owners and the titles of meetings */
 let listed = new Map();
@@ -44,7 +47,10 @@ const titleOf = (room) => room.title || listed.get(room.id)?.title || room.id;
 export const labelOf = (room) => /^[\da-f-]{36}$/.test(room.id) ? titleOf(room) : room.id;
 
 /** @param {Room} room */
-const isEmpty = (room) => !room.participants?.length;
+export const countWaiting = (room) => room.waiting ?? room.participants?.filter((p) => p.waiting).length ?? 0;
+
+/** @param {Room} room */
+export const isEmpty = (room) => !room.participants?.length && !room.members && !room.waiting;
 
 /**
  * Sorts the occupied rooms before the empty ones.
@@ -52,13 +58,23 @@ const isEmpty = (room) => !room.participants?.length;
  * @param {Room} b
  */
 export const compareRooms = (a, b) => Number(isEmpty(a)) - Number(isEmpty(b)) ||
-  titleOf(a).localeCompare(titleOf(b), undefined, { numeric: true }) || a.id.localeCompare(b.id);
+  collator.compare(titleOf(a), titleOf(b)) || a.id.localeCompare(b.id);
 
 /**
  * @param {Room} room
  * @param {number} count of all rooms
  */
 export const isExpanded = (room, count) => chosen.get(room) ?? count <= maxExpanded;
+
+/**
+ * Keeps a room expanded or collapsed when an event replaces its state.
+ * @param {Room} was
+ * @param {Room} room
+ */
+export function keepExpansion(was, room) {
+  const expanded = chosen.get(was);
+  if (expanded !== undefined) chosen.set(room, expanded);
+}
 
 /**
  * Returns the line with a room's title, owner and numbers.
@@ -68,7 +84,7 @@ export const isExpanded = (room, count) => chosen.get(room) ?? count <= maxExpan
  * @param {() => void} draw
  */
 export function buildSummary(room, badges, expanded, draw) {
-  const owner = listed.get(room.id)?.owner, waiting = room.participants?.filter((p) => p.waiting).length;
+  const owner = listed.get(room.id)?.owner, waiting = countWaiting(room);
   const toggle = button("", () => {
     chosen.set(room, !expanded);
     draw();
