@@ -38,6 +38,7 @@ type Return struct {
 	Sent     []Said // its private messages that their recipients have not confirmed
 
 	CameraHeld bool // see Stay.CameraHeld
+	Withheld   bool // Missed omits messages that the client may have received before a restart
 }
 
 const reasonKicked NoticeKind = "refusal.kicked"
@@ -148,6 +149,10 @@ func (r *room) assumeStay(m *member, connected time.Time) {
 	if !wasEnded && !r.spec.needsCheckpoint() && time.Since(r.created) < maxAbsence {
 		stay.From = stay.Confirmed
 	}
+	if !wasEnded && m.Shows.Has(AppendsChat) { // see skipUnsureChat
+		stay.Interrupted = stay.Confirmed
+		stay.Confirmed = positionAt(stampOf(connected), 0)
+	}
 }
 
 // startReading sets Stay.From for a member that has entered the room, unless it continues a stay.
@@ -166,6 +171,7 @@ func (r *room) leaveStay(m *member, why Reason) {
 	}
 	if r.spec.Parent != "" && why == ByMove {
 		r.unconfirmed.confirmAll(m.ID)
+		m.confirmPublic(r.chatPosition())
 	}
 }
 
@@ -248,8 +254,9 @@ func (r *room) snapshotForReturn(m *member, sameRoom bool) Snapshot {
 	}
 	at.Return = &Return{SameRoom: sameRoom, CameraHeld: m.attendance.Stay.CameraHeld}
 	if m.Shows.Has(ConfirmsChat) {
+		isLost := r.takeLostChat(m) // before skipUnsureChat confirms that message
+		at.Return.Withheld = r.skipUnsureChat(m)
 		at.Return.Missed = r.listMissedChat(m)
-		isLost := r.takeLostChat(m)
 		at.Return.Gap = isLost || r.chat.hasGapFor(m.attendance.Stay)
 		at.Return.Sent = r.unconfirmed.listSentBy(m.ID)
 	}

@@ -91,14 +91,26 @@ func (m *member) confirmPublic(until ChatPosition) {
 	stay.Interrupted = ChatPosition{}
 }
 
+// skipUnsureChat confirms the messages whose confirmation a restart may have lost, if the client would show them twice.
+// It reports whether another participant has sent one of them during the stay.
+func (r *room) skipUnsureChat(m *member) (skipped bool) {
+	stay := &m.attendance.Stay
+	if !m.Shows.Has(AppendsChat) || !stay.Interrupted.isAfter(stay.Confirmed) {
+		return false
+	}
+	since := cmp.Or(stay.Confirmed, stay.From)
+	skipped = slices.ContainsFunc(r.chat.listUnconfirmed(*stay), func(s Said) bool {
+		p := positionOf(s)
+		return s.From != m.ID && p.isAfter(since) && !p.isAfter(stay.Interrupted)
+	})
+	stay.Confirmed = stay.Interrupted
+	return skipped
+}
+
 // listMissedChat returns the messages that a member may read and has not confirmed.
 func (r *room) listMissedChat(m *member) (missed []Said) {
-	stay := m.attendance.Stay
-	if m.Shows.Has(AppendsChat) { // it has probably received the messages in between, and would show them twice
-		stay.Confirmed = stay.Confirmed.Max(stay.Interrupted)
-	}
 	if m.In.IsZero() {
-		missed = r.chat.listUnconfirmed(stay)
+		missed = r.chat.listUnconfirmed(m.attendance.Stay)
 	}
 	held := r.unconfirmed.listFor(m.ID)
 	isHeld := idsOf(held)

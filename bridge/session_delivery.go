@@ -28,6 +28,7 @@ const (
 const (
 	NoticeUnconfirmed NoticeKind = "notice.chat.unconfirmed"
 	NoticeMissedChat  NoticeKind = "notice.chat.missed"
+	NoticeUnsureChat  NoticeKind = "notice.chat.unsure"
 )
 
 // delivery is used only by the session's goroutine.
@@ -117,6 +118,8 @@ func (st *sessionState) applyReturn(at Snapshot) (_ Snapshot, missed []Event) {
 	if back.Gap {
 		st.local.ReportChatGap(st.room)
 		missed = append(missed, NewNotice(NoticeMissedChat).Event(st.self))
+	} else if back.Withheld {
+		missed = append(missed, NewNotice(NoticeUnsureChat).Event(st.self))
 	}
 	if st.shows.Has(ChatOnChannel) {
 		at.Chat = st.missedAsHistory(back.Missed)
@@ -247,6 +250,9 @@ func (st *sessionState) noteReceived(said Said) {
 	case !st.shows.Has(ConfirmsChat):
 	case said.Tracked && said.From != st.self:
 		d.drained.add(chatReceipt{private: []MessageRef{refOf(said)}})
+		if said.Number != 0 { // after HoldChat, the main room's history may also have it
+			d.drained.add(chatReceipt{main: positionOf(said)})
+		}
 	case said.Number == 0:
 	case d.inGroup.IsZero():
 		d.drained.add(chatReceipt{main: positionOf(said)})

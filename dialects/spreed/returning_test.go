@@ -48,6 +48,7 @@ func (s *ticketStore) Take(ctx context.Context, ticket bridge.Secret) ([]byte, e
 type site struct {
 	t       *testing.T
 	w       *world
+	rooms   bridge.LocalConfig
 	store   ticketStore
 	sockets map[string]net.Conn
 	muted   atomic.Bool
@@ -65,7 +66,7 @@ func onSite(t *testing.T, cfg func(*spreed.Config), test func(s *site)) {
 func manualCalls(c *spreed.Config) { c.Type = "Room" }
 
 func (s *site) start(cfg func(*spreed.Config)) {
-	s.w = newWorld(s.t)
+	s.w = newWorldWith(s.t, dialecttest.Options{Rooms: s.rooms})
 	s.w.cfg, s.w.Env.Store = cfg, &s.store
 	s.w.open()
 }

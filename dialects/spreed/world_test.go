@@ -30,7 +30,12 @@ type world struct {
 func newWorld(t testing.TB) *world { return newWorldOn(t, nil) }
 
 func newWorldOn(t testing.TB, rooms dialecttest.Topology) *world {
-	w := &world{World: dialecttest.New(t, dialecttest.Options{Topology: rooms, Check: checkFrame})}
+	return newWorldWith(t, dialecttest.Options{Topology: rooms})
+}
+
+func newWorldWith(t testing.TB, o dialecttest.Options) *world {
+	o.Check = checkFrame
+	w := &world{World: dialecttest.New(t, o)}
 	w.Engine.Connects = true
 	w.Env.Config = func(into any) error { return dialecttest.Section(w.cfg)(into) }
 	w.Script.Resolve = func(_ *dialecttest.Guest, to string) (bridge.ParticipantID, error) { return w.participant(to) }

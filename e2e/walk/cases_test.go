@@ -58,6 +58,9 @@ var cases = map[string]plan{
 	"signing in sheds no vote or ban":                "view2 | poll | vote view2 0 | sign-in | vote view2 1 | ban view2 | sign-in",
 	"Spreed's receipt prevents a repeated line":      "cluster spreed1 spreed2 | roam spreed2, whisper spreed1 spreed2 | roam spreed1, whisper spreed2 spreed1",
 	"LiveKit misses a departure and a return":        "view2 livekit2 | hand view2 | hand view2 | hand view2 | stall livekit2, open-groups 1, wait 1s, close-groups",
+	"a line that is held over a move arrives once":   "keep_chat spreed1 | roam spreed1, say host, wait 100ms, open-groups 0 | roam spreed1, close-groups",
+	"a group's held line arrives once":               "keep_chat spreed1 view2 | open-groups 0 | assign spreed1 1, assign view2 1 | roam spreed1, say view2, wait 100ms, assign spreed1 0 | roam spreed1, assign spreed1 1",
+	"Spreed learns of a line that a crash withholds": "keep_chat chair spreed2 | roam spreed2, say chair, wait 100ms, crash 1",
 }
 
 func TestCases(t *testing.T) {
