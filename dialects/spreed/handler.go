@@ -126,7 +126,8 @@ func (h *connHandler) takeOver(ctx context.Context) error {
 	h.rev, h.watchers = a.Rev, a.Fans
 	if a.Token != "" {
 		h.resumable = &pendingResume{key: a.Room, token: a.Token}
-		h.resumable.expire = h.after(handoverTime, h.abandonResume)
+		// The room's own timer expires first, so the session is not resumed only to leave.
+		h.resumable.expire = h.after(handoverTime+time.Millisecond, h.abandonResume)
 	}
 	return nil
 }
