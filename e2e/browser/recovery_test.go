@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit/measure"
 )
 
 var (
@@ -45,10 +47,11 @@ const settleTime = 6
 // TestRecovery measures what faults of networks and devices do to a call, a bystander and the recording. All binaries
 // run a row concurrently, so that they see the same load of the host. See docs/reference/testing.md.
 func TestRecovery(t *testing.T) {
-	programs := append([]string{node.Binary(t)}, strings.Fields(*recoveryBinaries)...)
 	var lines []string
 	for _, row := range slices.Repeat(selectRecoveryRows(), *recoveryRounds) {
-		t.Run(row.String(), func(t *testing.T) { lines = append(lines, row.run(t, programs)...) })
+		t.Run(row.String(), func(t *testing.T) {
+			measure.Row(t, func(run *measure.Run) { lines = append(lines, row.run(run)...) })
+		})
 	}
 	if len(lines) == 0 {
 		t.Fatal("no row was measured")
@@ -83,7 +86,9 @@ func selectRecoveryRows() (rows []recoveryRow) {
 }
 
 // run returns a line of the table for each program. The first program is this build.
-func (r recoveryRow) run(t *testing.T, programs []string) (lines []string) {
+func (r recoveryRow) run(run *measure.Run) (lines []string) {
+	t := run.T
+	programs := append([]string{cmp.Or(run.Previous, node.Binary(t))}, strings.Fields(*recoveryBinaries)...)
 	var calls []*recoveryCall
 	for _, program := range programs {
 		calls = append(calls, startRecoveryCall(t, program, r.network, r.client))
@@ -97,6 +102,7 @@ func (r recoveryRow) run(t *testing.T, programs []string) (lines []string) {
 	}
 	<-time.After(4 * time.Second) // for the first sender reports
 	<-aged
+	run.Control("media flows before the event", calls[0].recording != "" && calls[0].hasFlowed(3))
 	r.apply(calls)
 	<-time.After(settleTime * time.Second)
 	waitForCalls(calls, *recoveryPatience-settleTime*time.Second, func(c *recoveryCall) bool {
@@ -106,8 +112,8 @@ func (r recoveryRow) run(t *testing.T, programs []string) (lines []string) {
 	for i, c := range calls {
 		binary, result := filepath.Base(c.program), c.measure(end)
 		if i == 0 {
-			binary = "this build"
-			result.checkLimits(t, r)
+			binary = "this build" + run.Attempt.Suffix()
+			result.checkLimits(run, r)
 		}
 		lines = append(lines, fmt.Sprintf("%s\t%s\t%s", r, binary, result))
 	}
@@ -179,21 +185,20 @@ func (r recoveryResult) String() string {
 		r.audioUp, r.audioDown, r.videoUp, r.videoDown, r.playout, r.late, r.lost, r.moved, r.shift)
 }
 
-func (r recoveryResult) checkLimits(t *testing.T, row recoveryRow) {
+func (r recoveryResult) checkLimits(run *measure.Run, row recoveryRow) {
 	event, client, limit := row.recoveryEvent, row.client, maxLegacyReturn
 	if client == "lobby" || client == "livekit" {
 		limit = max(maxReturn, slowReturns[row.String()])
 	}
 	if r.before == "" {
-		t.Errorf("%s could not connect", client)
+		run.T.Errorf("%s could not connect", client)
 	}
-	if r.back > limit {
-		t.Errorf("%s: audio is back after %.1f s, want at most %.0f s", client, r.back, limit)
+	if r.back > max(limit, recoveryPatience.Seconds()-settleTime) { // a fault, whatever the previous release does
+		run.T.Errorf("%s: audio has not returned", client)
 	}
-	if r.moved > 0 {
-		t.Errorf("%s: the recording has moved %d words, by up to %.2f s", client, r.moved, r.shift)
-	}
+	run.AtMost("seconds until audio is back", r.back, limit)
+	run.AtMost("moved words in the recording", float64(r.moved), 0)
 	if !event.acceptsTransport(r.after) {
-		t.Errorf("%s ends on %s, want %s", client, r.after, event.transport)
+		run.T.Errorf("%s ends on %s, want %s", client, r.after, event.transport)
 	}
 }

@@ -5,10 +5,10 @@ package browser
 import (
 	"fmt"
 	"slices"
-	"testing"
 	"time"
 
 	"dragoman/e2e/browser/playback"
+	"dragoman/e2e/testkit/measure"
 )
 
 // departureResult holds the width of the viewer's video before a departure, and in each second after it.
@@ -23,10 +23,8 @@ func (r departureResult) String() string {
 	return fmt.Sprintf("%v\t%v\t%.0f", r.widths[0], r.widths[1:], r.busy)
 }
 
-func (r departureResult) checkLimits(t *testing.T, _ lineRow) {
-	if width := slices.Min(r.widths); width < playback.CameraWidth {
-		t.Errorf("the video was %.0f pixels wide, want %d", width, playback.CameraWidth)
-	}
+func (r departureResult) checkLimits(run *measure.Run, _ lineRow) {
+	run.AtLeast("video width", slices.Min(r.widths), playback.CameraWidth)
 }
 
 // measureDeparture makes the participant leave whose call carries a Spreed client's camera.

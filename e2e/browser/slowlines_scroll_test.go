@@ -4,11 +4,11 @@ package browser
 
 import (
 	"fmt"
-	"testing"
 	"time"
 
 	"dragoman/e2e/browser/playback"
 	"dragoman/e2e/netline"
+	"dragoman/e2e/testkit/measure"
 )
 
 const (
@@ -32,14 +32,12 @@ func (r scrollResult) String() string {
 		r.line.MeanQueue().Milliseconds(), r.line.DroppedPercent(), r.busy)
 }
 
-func (r scrollResult) checkLimits(t *testing.T, _ lineRow) {
-	if r.lag >= maxScreenLag {
-		t.Errorf("the screen is %s behind the bystander's, want under %s", r.lag, maxScreenLag)
-	}
+func (r scrollResult) checkLimits(run *measure.Run, _ lineRow) {
+	run.Under("seconds by which the screen is behind the bystander's", r.lag.Seconds(), maxScreenLag.Seconds())
 	if len(r.standstills) != scrollCameras {
-		t.Errorf("the viewer has decoded %d cameras, want %d", len(r.standstills), scrollCameras)
+		run.T.Errorf("the viewer has decoded %d cameras, want %d", len(r.standstills), scrollCameras)
 	}
-	check(t, r.viewer.CheckAudio())
+	checkPlayedAudio(run, "viewer", r.viewer)
 }
 
 func (m *lineMeeting) measureScrolling() (r scrollResult) {

@@ -3,7 +3,7 @@
 package browser
 
 import (
-	"errors"
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -18,6 +18,7 @@ import (
 
 	"dragoman/e2e/browser/playback"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit/measure"
 )
 
 var (
@@ -93,11 +94,10 @@ func TestSlowLines(t *testing.T) {
 		for _, server := range row.listServers(t) {
 			if name := row.name + "/" + server.name; selected.MatchString(name) {
 				t.Run(name, func(t *testing.T) {
-					columns, result := startLineMeeting(t, row, server, devices).measureRow()
-					tables[columns] = append(tables[columns], name+"\t"+result.String())
-					if server.name == thisBuild {
-						result.checkLimits(t, row)
-					}
+					measure.Row(t, func(run *measure.Run) {
+						columns, result := row.run(run, server, devices)
+						tables[columns] = append(tables[columns], name+run.Attempt.Suffix()+"\t"+result.String())
+					})
 				})
 			}
 		}
@@ -113,10 +113,22 @@ func TestSlowLines(t *testing.T) {
 	}
 }
 
+func (r lineRow) run(run *measure.Run, server lineServer, devices playback.Devices) (columns string, result rowResult) {
+	server.program = cmp.Or(run.Previous, server.program)
+	m := startLineMeeting(run.T, r, server, devices)
+	busy := measureHostLoad(run.T)
+	columns, result = m.measureRow()
+	run.Control("the host has idle CPU time", busy() < 90)
+	if server.name == thisBuild {
+		result.checkLimits(run, r)
+	}
+	return columns, result
+}
+
 // rowResult is a lineResult or a wanResult.
 type rowResult interface {
 	fmt.Stringer
-	checkLimits(*testing.T, lineRow)
+	checkLimits(*measure.Run, lineRow)
 }
 
 func (m *lineMeeting) measureRow() (columns string, result rowResult) {
@@ -169,15 +181,14 @@ func formatRestoreTime(took time.Duration) string {
 	return fmt.Sprint(took.Seconds())
 }
 
-func (r lineResult) checkLimits(t *testing.T, row lineRow) {
+func (r lineResult) checkLimits(run *measure.Run, row lineRow) {
 	checkPage := func(name string, played playback.Result, minWidth float64) {
-		var audio error
 		if row.loss == 0 { // otherwise the line itself loses more than the limit
-			audio = played.CheckAudio()
+			checkPlayedAudio(run, name, played)
 		}
-		cameras := slices.DeleteFunc(slices.Clone(played.Video), isMovingScreen)
-		if err := errors.Join(audio, playback.Result{Video: cameras}.CheckVideo(minWidth)); err != nil {
-			t.Errorf("%s: %v", name, err)
+		for _, camera := range slices.DeleteFunc(slices.Clone(played.Video), isMovingScreen) {
+			run.AtLeast(name+"'s fps", camera.FPS, playback.MinFPS)
+			run.AtLeast(name+"'s video width", camera.FrameWidth, minWidth)
 		}
 	}
 	checkPage("viewer", r.viewer, 0)
@@ -186,9 +197,12 @@ func (r lineResult) checkLimits(t *testing.T, row lineRow) {
 	} else {
 		checkPage("bystander", r.bystander, 0)
 	}
-	if r.restored > maxRestoreTime {
-		t.Errorf("video has not regained its quality after %s", maxRestoreTime)
-	}
+	run.AtMost("seconds until the quality is restored", r.restored.Seconds(), maxRestoreTime.Seconds())
+}
+
+func checkPlayedAudio(run *measure.Run, name string, played playback.Result) {
+	run.Under(name+"'s percent of concealed audio", played.Concealed, playback.MaxConcealed)
+	run.Under(name+"'s playout delay in seconds", played.PlayoutDelay, playback.MaxDelay)
 }
 
 func isMovingScreen(s playback.Stream) bool { return s.FrameWidth > playback.CameraWidth && s.FPS >= 1 }

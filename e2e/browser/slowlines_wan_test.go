@@ -10,13 +10,13 @@ import (
 	"net"
 	"sync"
 	"syscall"
-	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"dragoman/e2e/browser/playback"
 	"dragoman/e2e/netline"
+	"dragoman/e2e/testkit/measure"
 )
 
 // wanRow describes a viewer's line that has a round trip. Only the sender publishes.
@@ -83,37 +83,27 @@ func (r wanResult) String() string {
 		r.kept, r.keyFrames, optional(r.downloads), r.line.MeanQueue().Milliseconds(), r.line.DroppedPercent(), r.busy)
 }
 
-func (r wanResult) checkLimits(t *testing.T, row lineRow) {
-	atMost := func(what string, got, limit float64) {
-		if got > limit {
-			t.Errorf("%s: %.1f, want at most %.1f", what, got, limit)
-		}
-	}
-	atLeast := func(what string, got, limit float64) {
-		if got < limit {
-			t.Errorf("%s: %.1f, want at least %.1f", what, got, limit)
-		}
-	}
+func (r wanResult) checkLimits(run *measure.Run, row lineRow) {
 	w := row.wan
-	atLeast("percent of the bystander's bitrate", r.kept, w.minKept)
+	run.AtLeast("percent of the bystander's bitrate", r.kept, w.minKept)
 	if w.isNarrow() { // otherwise the line itself delays and drops audio
-		atMost("percent of concealed audio", r.viewer.Concealed, 2)
+		run.AtMost("percent of concealed audio", r.viewer.Concealed, 2)
 	} else if !w.pages {
-		atMost("seconds of standstill", r.standstill.Seconds(), 1)
-		atMost("seconds until the quality is restored", r.restored.Seconds(), 5)
+		run.AtMost("seconds of standstill", r.standstill.Seconds(), 1)
+		run.AtMost("seconds until the quality is restored", r.restored.Seconds(), 5)
 	}
-	atLeast("the downloads' percent of the line", r.downloads, 100*float64(w.downloads)/float64(w.downloads+1))
+	run.AtLeast("the downloads' percent of the line", r.downloads, 100*float64(w.downloads)/float64(w.downloads+1))
 	if w.slides {
-		atMost("seconds without a new slide", r.standstill.Seconds(), 10)
-		atMost("the bystander's key frames", r.keyFrames, float64(wanSlides+1))
+		run.AtMost("seconds without a new slide", r.standstill.Seconds(), 10)
+		run.AtMost("the bystander's key frames", r.keyFrames, float64(wanSlides+1))
 	}
 	if w.everySlide {
-		atLeast("slides", float64(r.slides), float64(wanSlides))
-		atMost("a slide's latency in seconds", r.slideLatency.Seconds(), 5)
+		run.AtLeast("slides", float64(r.slides), float64(wanSlides))
+		run.AtMost("a slide's latency in seconds", r.slideLatency.Seconds(), 5)
 	}
 	if w.sibling {
-		atMost("mean queue in ms", float64(r.line.MeanQueue().Milliseconds()), 150)
-		atMost("ratio of the viewers' bitrates", r.imbalance, 3)
+		run.AtMost("mean queue in ms", float64(r.line.MeanQueue().Milliseconds()), 150)
+		run.AtMost("ratio of the viewers' bitrates", r.imbalance, 3)
 	}
 }
 

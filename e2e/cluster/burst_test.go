@@ -18,6 +18,7 @@ import (
 	"github.com/pion/transport/v5/stdnet"
 
 	"dragoman/e2e/driver"
+	"dragoman/e2e/testkit/measure"
 	"dragoman/media/synth"
 )
 
@@ -75,20 +76,28 @@ func (c *testCluster) startTimedCall(n *node) *timedCall {
 	return call
 }
 
-// expectTimelyAudio checks that 98 % of each call's audio arrives in time during the next 40 s.
-func (c *testCluster) expectTimelyAudio(calls ...*timedCall) {
+// minTimelyAudio is the percentage of each call's audio that must arrive in time.
+const minTimelyAudio = 98
+
+// expectTimelyAudio checks the calls' audio during the next 40 s.
+func (c *testCluster) expectTimelyAudio(run *measure.Run, calls ...*timedCall) {
+	run.AtLeast("percent of timely audio", c.measureTimelyAudio(40*time.Second, calls...), minTimelyAudio)
+}
+
+// measureTimelyAudio returns the percentage of the worst call during the next period.
+func (c *testCluster) measureTimelyAudio(period time.Duration, calls ...*timedCall) float64 {
+	worst := 100.0
 	start := time.Now()
 	for _, call := range calls {
 		call.timely.Store(0)
 	}
-	<-time.After(40 * time.Second)
+	<-time.After(period)
 	for _, call := range calls {
 		percent := 100 * float64(call.timely.Load()) / float64(2*time.Since(start)/synth.SoundGap)
 		c.Logf("%s: %.1f %% of the audio arrived in time", call.people[0].room, percent)
-		if percent < 98 {
-			c.Fail()
-		}
+		worst = min(worst, percent)
 	}
+	return worst
 }
 
 // newCrowdMember returns the ith client of meetings of four. It discards its incoming media, to spare the host.
@@ -106,9 +115,12 @@ func (c *testCluster) newCrowdMember(n *node, i, bitrate int) *person {
 }
 
 // The clients of a large node arrive at two small ones within 5 s.
-func TestClientsOfACrashedNodeSpareRunningCalls(t *testing.T) {
+func TestClientsOfACrashedNodeSpareRunningCalls(t *testing.T) { measure.Row(t, measureCrashedNode) }
+
+func measureCrashedNode(run *measure.Run) {
 	const clients = 112
-	c := newTestCluster(t)
+	c := newTestCluster(run.T)
+	c.binary = run.Previous
 	small := []*node{c.addConfined("n0", smallNode).node, c.addConfined("n1", smallNode).node}
 	c.waitForCluster()
 	calls := []*timedCall{c.startTimedCall(small[0]), c.startTimedCall(small[1])}
@@ -119,7 +131,8 @@ func TestClientsOfACrashedNodeSpareRunningCalls(t *testing.T) {
 		crowd = append(crowd, c.newCrowdMember(large, i, 0))
 		c.do("a client joins the large node", crowd[i].joinAndPublish)
 	}
-	<-time.After(10 * time.Second) // until the joins have left the load's mean
+	// Meanwhile, the joins leave the load's mean.
+	run.Control("audio is timely before the crash", c.measureTimelyAudio(10*time.Second, calls...) >= minTimelyAudio)
 	large.signal(syscall.SIGKILL)
 
 	var joins sync.WaitGroup
@@ -141,22 +154,27 @@ func TestClientsOfACrashedNodeSpareRunningCalls(t *testing.T) {
 			}
 		})
 	}
-	c.expectTimelyAudio(calls...)
+	c.expectTimelyAudio(run, calls...)
 	joins.Wait()
 	c.Logf("%d clients were admitted and %d refused", admitted.Load(), refused.Load())
 	percent := c.measureCPU(small)
 	<-time.After(3 * time.Second)
 	load := percent() / 100 / smallNode
 	c.Logf("the nodes' load is %.2f", load)
-	if admitted.Load() < 8 || load < 0.4 || refused.Load() == 0 {
-		c.Error("the nodes should admit the clients that fit, and refuse the others")
+	run.AtLeast("admitted clients", float64(admitted.Load()), 8)
+	run.AtLeast("the nodes' load", load, 0.4)
+	if refused.Load() == 0 {
+		c.Error("the nodes should refuse the clients that do not fit")
 	}
 }
 
 // The node loses CPU time that its participants need, and does not know that: load.cores stays the same.
-func TestOverloadedNodeKeepsAudioAndRecovers(t *testing.T) {
+func TestOverloadedNodeKeepsAudioAndRecovers(t *testing.T) { measure.Row(t, measureOverload) }
+
+func measureOverload(run *measure.Run) {
 	const limit = "load_video_limit_bytes_per_second"
-	c := newTestCluster(t)
+	c := newTestCluster(run.T)
+	c.binary = run.Previous
 	n := c.addConfined("n0", 1)
 	call := c.startTimedCall(n.node)
 	for i := range 24 {
@@ -166,13 +184,13 @@ func TestOverloadedNodeKeepsAudioAndRecovers(t *testing.T) {
 	}
 	<-time.After(5 * time.Second) // for the remaining handshakes
 	percent := c.measureCPU([]*node{n.node})
-	<-time.After(3 * time.Second)
+	run.Control("audio is timely before the overload", c.measureTimelyAudio(3*time.Second, call) >= minTimelyAudio)
 	needed := percent() / 100
 	c.Logf("the meetings need %.2f cores", needed)
 	n.setQuota(needed / 2)
 	var audio sync.WaitGroup
 	defer audio.Wait()
-	audio.Go(func() { c.expectTimelyAudio(call) })
+	audio.Go(func() { c.expectTimelyAudio(run, call) })
 	c.within(40*time.Second, "the metric shows the overload", func() bool { // the node lifts the limit from time to time
 		<-time.After(3 * time.Second)
 		return n.metric(limit) > 0
@@ -185,7 +203,5 @@ func TestOverloadedNodeKeepsAudioAndRecovers(t *testing.T) {
 	}))
 	longestGap := c.measureVideoGaps(call.people)
 	<-time.After(3 * time.Second)
-	if gap := longestGap(); gap > time.Second {
-		c.Errorf("video still has a gap of %s", gap)
-	}
+	run.AtMost("seconds of the longest gap in video", longestGap().Seconds(), 1)
 }

@@ -54,7 +54,8 @@ type testCluster struct {
 	keys     string
 	database string
 	nodes    []*node
-	noMedia  bool // the clients cannot reach the nodes' media ports
+	binary   string // of all nodes that have none; empty: the current version
+	noMedia  bool   // the clients cannot reach the nodes' media ports
 }
 
 // node is one process.
@@ -119,7 +120,7 @@ func (c *testCluster) add(name string, extra ...string) *node {
 // start runs the process and waits until it serves.
 func (n *node) start() {
 	n.t.Helper()
-	args := append(slices.Clone(n.wrap), cmp.Or(n.binary, inprocess.Binary(n.t)), "serve", "--dev", "--cluster-node="+n.name)
+	args := append(slices.Clone(n.wrap), cmp.Or(n.binary, n.t.binary, inprocess.Binary(n.t)), "serve", "--dev", "--cluster-node="+n.name)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Env = append(inprocess.FreePortEnv(), "DRAGOMAN_DRAIN_TIMEOUT=1s", "DRAGOMAN_DRAIN_SPREAD=1s",
 		"DRAGOMAN_STORE_URL="+n.t.database, "DRAGOMAN_STORE_KEY=a key that all nodes share",

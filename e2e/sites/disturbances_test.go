@@ -19,6 +19,7 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"dragoman/e2e/netline"
+	"dragoman/e2e/testkit/measure"
 )
 
 // disturbance is a row with one meeting and one event. With the servers "viewer", west is only the far viewer's router.
@@ -59,7 +60,9 @@ func TestDisturbances(t *testing.T) {
 	for i, d := range disturbances {
 		if pattern.MatchString(d.name) {
 			rows.Go(func() {
-				t.Run(d.name, func(t *testing.T) { lines.add(d.measure(d.startMeeting(t, 100+i))) })
+				t.Run(d.name, func(t *testing.T) {
+					measure.Row(t, func(run *measure.Run) { lines.add(d.measure(run, d.startMeeting(run, 100+i))) })
+				})
 			})
 		}
 	}
@@ -75,11 +78,11 @@ func (d disturbance) wideShape() netline.Shape {
 	return netline.Shape{Kbps: 50_000, Queue: wideLink.Queue, Delay: d.delay}
 }
 
-func (d disturbance) startMeeting(t *testing.T, subnet int) *meetings {
+func (d disturbance) startMeeting(run *measure.Run, subnet int) *meetings {
 	const room = "first"
 	parts := strings.Split(d.name, "/")
 	r := row{parts[0], parts[1], parts[2], subnet}
-	m := startSites(t, r, nil)
+	m := startSites(run, r, nil)
 	m.line.Set(d.wideShape())
 	local, far := m.selectDirection(r)
 	local.startViewer(room, "local", &m.local)
@@ -157,7 +160,7 @@ func (d disturbance) disturb(m *meetings) phase {
 }
 
 // measure returns the row's line of the table.
-func (d disturbance) measure(m *meetings) string {
+func (d disturbance) measure(run *measure.Run, m *meetings) string {
 	clean := recording{phase: phase{name: "clean", seconds: 12, settle: 9}}
 	clean.samples = m.sampleLink(clean.seconds)
 	before := m.measure(clean.samples[clean.settle], clean.samples[clean.seconds])
@@ -173,12 +176,10 @@ func (d disturbance) measure(m *meetings) string {
 	audio := m.far.audio.measureLatencies(speaker.source, speaker.audio.all(), f.interval)
 	f.audio = percentWithin(audio, lostAudio)
 	f.late = f.audio - percentWithin(audio, lateAudio)
-	missed := strings.Join(d.findMissedLimits(before, f), ",")
-	if missed != "" {
-		m.t.Errorf("missed limits: %s", missed)
-	}
+	d.checkLimits(run, before, f)
+	missed := strings.Join(run.Missed(""), ",")
 	shared := m.far.measureVideo(screenSource, f.interval)
-	return fmt.Sprintf("%s\t%s\t%.1f\t%.1f\t%.2f\t%s", d.name, f, f.worstStandstill(), shared.fps, shared.latency, cmp.Or(missed, "-"))
+	return fmt.Sprintf("%s\t%s\t%.1f\t%.1f\t%.2f\t%s", d.name+run.Attempt.Suffix(), f, f.worstStandstill(), shared.fps, shared.latency, cmp.Or(missed, "-"))
 }
 
 func (f figures) worstStandstill() (seconds float64) {
@@ -188,23 +189,27 @@ func (f figures) worstStandstill() (seconds float64) {
 	return seconds
 }
 
-func (d disturbance) findMissedLimits(before, f figures) (missed []string) {
-	require := func(name string, met bool) {
-		if !met {
-			missed = append(missed, name)
-		}
+func (d disturbance) checkLimits(run *measure.Run, before, f figures) {
+	kbps := d.bitrate / 1000
+	for _, v := range before.far {
+		run.AtLeast("start", v.kbps, 0.8*kbps)
 	}
-	isSlowed := func(v videoFigures) bool { return 1000*v.kbps < 0.8*d.bitrate }
-	stands := func(v videoFigures) bool { return v.fps < 10 || v.standstill > f.seconds()/10 }
-	require("start", !slices.ContainsFunc(before.far, isSlowed) && 1000*before.linkKbps() > d.bitrate/2)
+	run.AtLeast("start-link", before.linkKbps(), kbps/2)
+	run.Control("video has its bitrate before the event", run.Missed("start") == nil)
+	f.checkHost(run)
 	if gap := d.dropout + d.pause; gap > 0 {
-		require("local", !slices.ContainsFunc(f.local, isSlowed))
-		require("standstill", f.worstStandstill() <= gap.Seconds()+1)
-		return missed
+		for _, v := range f.local {
+			run.AtLeast("local", v.kbps, 0.8*kbps)
+		}
+		run.AtMost("standstill", f.worstStandstill(), gap.Seconds()+1)
+		return
 	}
-	require("audio", f.audio >= 98)
-	require("speaker", !stands(f.far[0]))
-	require("cameras", len(slices.DeleteFunc(slices.Clone(f.far), stands)) >= d.moving)
-	require("queue", d.maxQueue == 0 || f.link.MeanQueue() <= d.maxQueue)
-	return missed
+	stands := func(v videoFigures) bool { return v.fps < 10 || v.standstill > f.seconds()/10 }
+	run.AtLeast("audio", f.audio, 98)
+	run.AtLeast("fps", f.far[0].fps, 10)
+	run.AtMost("standstill", f.far[0].standstill, f.seconds()/10)
+	run.AtLeast("cameras", float64(len(slices.DeleteFunc(slices.Clone(f.far), stands))), float64(d.moving))
+	if d.maxQueue > 0 {
+		run.AtMost("queue", f.link.MeanQueue().Seconds(), d.maxQueue.Seconds())
+	}
 }

@@ -19,6 +19,7 @@ const (
 	lostAudio     = time.Second            // later audio counts as lost
 	standstillGap = 500 * time.Millisecond // a longer time between two frames is a standstill
 	qualityWindow = 3 * time.Second
+	fullKbps      = 0.85 * cameraBitrate / 1000
 )
 
 type interval struct{ from, to time.Time }
@@ -35,7 +36,7 @@ type videoFigures struct {
 	lowFrames  int // of other layers than the top one
 }
 
-func (v videoFigures) isLowered() bool { return v.lowFrames > 0 || v.kbps < 0.85*cameraBitrate/1000 }
+func (v videoFigures) isLowered() bool { return v.lowFrames > 0 || v.kbps < fullKbps }
 
 func (a *audience) measureVideo(source uint32, during interval) (v videoFigures) {
 	frames, previous := 0.0, during.from

@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge/store/pgtest"
 	"dragoman/e2e/netline"
+	"dragoman/e2e/testkit/measure"
 )
 
 var wideLink = netline.Shape{Kbps: 20_000, Queue: 100 * time.Millisecond, Delay: 50 * time.Millisecond}
@@ -28,16 +29,17 @@ type meetings struct {
 	local, far audience
 }
 
-func startSites(t *testing.T, r row, postgres *pgtest.Server) *meetings {
+func startSites(run *measure.Run, r row, postgres *pgtest.Server) *meetings {
+	t := run.T
 	m := &meetings{t: t, dir: t.TempDir()}
 	if *traceDir != "" {
-		m.dir = filepath.Join(*traceDir, strings.ReplaceAll(r.String(), "/", "-"))
+		m.dir = filepath.Join(*traceDir, strings.ReplaceAll(r.String(), "/", "-")+run.Attempt.Suffix())
 		check(t, os.MkdirAll(m.dir, 0o755))
 	}
-	east, west, line := createHosts(t, r.subnet)
+	east, west, line := createHosts(t, r.subnet+30*int(run.Attempt)) // namespaces outlast an attempt
 	m.line = line
-	m.east = &site{host: east, t: t, files: filepath.Join(m.dir, "east")}
-	m.west = &site{host: west, t: t, files: filepath.Join(m.dir, "west")}
+	m.east = &site{host: east, t: t, previous: run.Previous, files: filepath.Join(m.dir, "east")}
+	m.west = &site{host: west, t: t, previous: run.Previous, files: filepath.Join(m.dir, "west")}
 	switch r.servers {
 	case "viewer":
 		m.east.startDragoman(*eastBinary, "")

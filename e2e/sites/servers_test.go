@@ -54,7 +54,8 @@ type site struct {
 	url   string // for LiveKit clients
 	admin string // base URL; empty for a LiveKit server
 
-	process *os.Process
+	previous string // replaces the Dragoman binary; may be empty
+	process  *os.Process
 }
 
 // startCluster starts two nodes. The database is at east, so west's queries cross the link.
@@ -78,7 +79,7 @@ func (s *site) startDragoman(binary, config string) {
 	s.url = "ws://" + s.address + ":8080/livekit"
 	s.admin = "http://" + s.address + ":9090"
 	config += fmt.Sprintf(dragomanConfig, s.address, apiKey, apiSecret)
-	s.startServer(config, s.admin+"/readyz", cmp.Or(binary, *defaultBinary), "serve", "--dev", "--insecure")
+	s.startServer(config, s.admin+"/readyz", cmp.Or(s.previous, binary, *defaultBinary), "serve", "--dev", "--insecure")
 }
 
 func (s *site) startLiveKit() {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"dragoman/bridge/store/pgtest"
+	"dragoman/e2e/testkit/measure"
 )
 
 // row is a pair of sites with its meetings. docs/reference/testing.md explains the values.
@@ -75,7 +76,9 @@ func TestLinkBetweenSites(t *testing.T) {
 		var batch sync.WaitGroup
 		for i := first; i < min(first+*parallelRows, len(rows)); i++ {
 			batch.Go(func() {
-				t.Run(rows[i].String(), func(t *testing.T) { lines[i] = runRow(t, rows[i], postgres) })
+				t.Run(rows[i].String(), func(t *testing.T) {
+					measure.Row(t, func(run *measure.Run) { lines[i] = append(lines[i], runRow(run, rows[i], postgres)...) })
+				})
 			})
 		}
 		batch.Wait()
@@ -84,8 +87,8 @@ func TestLinkBetweenSites(t *testing.T) {
 }
 
 // runRow returns a line of the table for each phase.
-func runRow(t *testing.T, r row, postgres *pgtest.Server) (lines []string) {
-	m := startSites(t, r, postgres)
+func runRow(run *measure.Run, r row, postgres *pgtest.Server) (lines []string) {
+	m := startSites(run, r, postgres)
 	m.startClients(r)
 	recordings := m.runPhases(selectPhases(r, regexp.MustCompile(*phasePattern)))
 	if *traceDir != "" {
@@ -98,39 +101,46 @@ func runRow(t *testing.T, r row, postgres *pgtest.Server) (lines []string) {
 			recovery = m.measureRecovery(interval{rec.samples[0].at, f.to})
 			restored = fmt.Sprint(recovery)
 		}
-		missed := strings.Join(findMissedLimits(r, rec, f, recovery), ",")
-		if missed != "" {
-			t.Errorf("phase %s missed limits: %s", rec.name, missed)
-		}
+		checkLimits(run, r, rec, f, recovery)
+		missed := strings.Join(run.Missed(rec.name+" "), ",")
+		run.Control("the clean phase meets its limits", rec.name != "clean" || missed == "")
 		outages := cmp.Or(strings.Join(rec.outages, ","), "-")
-		lines = append(lines, fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%s", r, rec.name, f, outages, restored, cmp.Or(missed, "-")))
+		lines = append(lines, fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%s", r.String()+run.Attempt.Suffix(), rec.name, f, outages, restored, cmp.Or(missed, "-")))
 	}
 	return lines
 }
 
-func findMissedLimits(r row, rec recording, f figures, recovery float64) (missed []string) {
-	require := func(name string, met bool) {
-		if !met {
-			missed = append(missed, name)
-		}
+func checkLimits(run *measure.Run, r row, rec recording, f figures, recovery float64) {
+	in, narrow := rec.name+" ", rec.name == "narrow"
+	f.checkHost(run)
+	run.AtMost(in+"outages", float64(len(rec.outages)), 0)
+	run.AtMost(in+"message", f.message, 5)
+	run.Under(in+"dropped", f.link.DroppedPercent(), 5)
+	// A LiveKit server does not slow a publisher for a subscriber, so this row's only encoding cannot fit.
+	if !narrow || r.String() != "livekit/in/alone" {
+		run.AtLeast(in+"fps", f.far[0].fps, 10)
+		run.AtMost(in+"standstill", f.far[0].standstill, f.seconds()/10)
+		run.AtMost(in+"latency", f.far[0].latency, 1)
 	}
-	speaker := f.far[0]
-	speakerMoves := speaker.fps >= 10 && speaker.standstill <= f.seconds()/10 && speaker.latency <= 1
-	localLowered := slices.ContainsFunc(f.local, videoFigures.isLowered)
-	require("signalling", len(rec.outages) == 0 && f.message <= 5)
-	require("dropped", f.link.DroppedPercent() < 5)
-	if rec.name == "narrow" {
-		// A LiveKit server does not slow a publisher for a subscriber, so this row's only encoding cannot fit.
-		cannotFit := r.String() == "livekit/in/alone"
-		require("audio", f.audio >= 98)
-		require("speaker", speakerMoves || cannotFit)
-		require("local", !localLowered || r.cameras != "simulcast")
-		return missed
+	if !narrow || r.cameras == "simulcast" {
+		checkFullQuality(run, in+"local", f.local)
 	}
-	require("audio", f.audio >= 99.5)
-	require("speaker", speakerMoves)
-	require("far", !slices.ContainsFunc(f.far, videoFigures.isLowered))
-	require("local", !localLowered)
-	require("restored", recovery <= float64(rec.settle))
-	return missed
+	if narrow {
+		run.AtLeast(in+"audio", f.audio, 98)
+		return
+	}
+	run.AtLeast(in+"audio", f.audio, 99.5)
+	checkFullQuality(run, in+"far", f.far)
+	run.AtMost(in+"restored", recovery, float64(rec.settle))
+}
+
+func checkFullQuality(run *measure.Run, name string, cameras []videoFigures) {
+	for _, v := range cameras {
+		run.AtLeast(name+"-kbps", v.kbps, fullKbps)
+		run.AtMost(name+"-low-frames", float64(v.lowFrames), 0)
+	}
+}
+
+func (f figures) checkHost(run *measure.Run) {
+	run.Control("the clients run without a stall", f.stall <= 100*ms)
 }

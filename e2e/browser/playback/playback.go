@@ -27,9 +27,9 @@ const (
 
 // The limits for a usable meeting.
 const (
-	minFPS       = 10
-	maxConcealed = 2    // percent
-	maxDelay     = 0.25 // seconds
+	MinFPS       = 10
+	MaxConcealed = 2    // percent
+	MaxDelay     = 0.25 // seconds
 )
 
 // Snapshot holds the statistics of all peer connections of a page.
@@ -144,11 +144,11 @@ func (r Result) String() string {
 
 // CheckAudio returns an error if audio was concealed or late.
 func (r Result) CheckAudio() (err error) {
-	if r.Concealed >= maxConcealed {
-		err = fmt.Errorf("%.1f %% of the audio is concealed, want under %d %%", r.Concealed, maxConcealed)
+	if r.Concealed >= MaxConcealed {
+		err = fmt.Errorf("%.1f %% of the audio is concealed, want under %d %%", r.Concealed, MaxConcealed)
 	}
-	if r.PlayoutDelay >= maxDelay {
-		err = errors.Join(err, fmt.Errorf("the playout delay is %.2f s, want under %.2f s", r.PlayoutDelay, maxDelay))
+	if r.PlayoutDelay >= MaxDelay {
+		err = errors.Join(err, fmt.Errorf("the playout delay is %.2f s, want under %.2f s", r.PlayoutDelay, MaxDelay))
 	}
 	return err
 }
@@ -156,8 +156,8 @@ func (r Result) CheckAudio() (err error) {
 // CheckVideo returns an error if a video was not fluent, or is narrower than minWidth.
 func (r Result) CheckVideo(minWidth float64) (err error) {
 	for _, v := range r.Video {
-		if v.FPS < minFPS {
-			err = errors.Join(err, fmt.Errorf("a video has %.1f fps, want at least %d", v.FPS, minFPS))
+		if v.FPS < MinFPS {
+			err = errors.Join(err, fmt.Errorf("a video has %.1f fps, want at least %d", v.FPS, MinFPS))
 		}
 		if v.FrameWidth < minWidth {
 			err = errors.Join(err, fmt.Errorf("a video is %.0f pixels wide, want %.0f", v.FrameWidth, minWidth))
