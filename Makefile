@@ -69,7 +69,7 @@ test-smoke: chromium postgresql npm $(OIDC_JS) ## run the store on PostgreSQL, t
 LOGS ?= bin/logs/$@
 LONG_JOBS ?= 2
 test-long: espeak-ng pocketsphinx ffmpeg fonts gstreamer chromium firefox webkit postgresql iproute2 nftables nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(ICAL_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
-	@GO=$(GO) LOGS=$(LOGS) LONG_JOBS=$(LONG_JOBS) PKG='$(PKG)' RUN='$(value RUN)' .ci/long env $(RACE)
+	@GO=$(GO) LOGS=$(LOGS) LONG_JOBS=$(LONG_JOBS) PREVIOUS=$(abspath $(PREVIOUS)) ONLY='$(value ONLY)' PKG='$(PKG)' RUN='$(value RUN)' .ci/long env $(RACE)
 
 .PHONY: release-check
 release-check: chromium ffmpeg postgresql iproute2 nftables nginx systemd $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) ## run the tests that decide on a release, and print one table; needs root (ONLY=days selects)
