@@ -26,8 +26,12 @@ TOOLS   := -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
 UNCHECKED := modernc.org/sqlite/lib modernc.org/libc modernc.org/memory golang.org/x/crypto/blowfish golang.org/x/crypto/argon2 \
   $(addprefix github.com/thesyncim/gopus/internal/,celt silk opusmath rangecoding) \
   github.com/go-text/typesetting/font/opentype/... github.com/spf13/pflag
+RACE_FLAGS := -race $(foreach p,$(UNCHECKED),'-gcflags=$(p)=-race=false')
 # By default, every process with the race detector sleeps for a second when it exits.
-RACE    := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race $(foreach p,$(UNCHECKED),'-gcflags=$(p)=-race=false')
+RACE    := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test $(RACE_FLAGS)
+# These packages hold meetings with real media or processes, so the product's timeouts run on the host's clock.
+# The gate runs them last, one at a time. Their tests must import e2e/testkit, which waits for the lock.
+REALTIME := media cluster/relay cluster/livekit e2e/stage e2e/whip e2e/replays e2e/guards e2e cmd/dragoman e2e/days
 # These packages start no goroutines in the gate, so the race detector has nothing to check.
 SEQUENTIAL := config e2e/documents dialects/asn/rose/gen media/forward media/layer media/sdp media/srtp
 # These tests only repeat, many times over, steps that other tests take under the race detector.
@@ -53,8 +57,11 @@ build: ## build bin/dragoman
 
 # Build constraints assign test files to the tiers; see docs/reference/testing.md. GOGC trades memory for CPU time.
 # The target lint includes go vet, which here would type-check every library again.
+# In the second command, the timeout includes the wait for the lock.
+GATE = GOGC=400 $(GO) test $(TOOLS) -vet=off -p $(JOBS)
 test: ## run the test gate; needs only Go
-	GOGC=400 $(GO) test $(TOOLS) -vet=off -p $(JOBS) ./...
+	$(GATE) $$($(GO) list -e -find ./... | grep -vx $(REALTIME:%=-e dragoman/%)); status=$$?; \
+	TEST_LOCK='$(CURDIR)/Makefile' $(GATE) -timeout 30m $(REALTIME:%=./%) && exit $$status
 
 test-fast: test
 
@@ -62,13 +69,17 @@ test-fast: test
 test-race: ## run the tests without real-time deadlines under the race detector; needs a C compiler
 	GOGC=400 $(RACE) -p $(JOBS) -short -skip '^Test($(REPETITIVE))$$' -timeout 20m $$($(GO) list -e ./... | grep -vx $(SEQUENTIAL:%=-e dragoman/%))
 
+.PHONY: test-compile
+test-compile: ## compile the tests that neither lint nor the other steps of .ci/run cover; needs a C compiler
+	@GO=$(GO) GOGC=400 .ci/compile env CGO_ENABLED=1 $(GO) list $(RACE_FLAGS)
+
 test-smoke: chromium postgresql npm $(OIDC_JS) ## run the store on PostgreSQL, the lobby's scripts, single sign-on, and one meeting in Chromium
 	$(GO) test -tags smoke -count=1 -p 1 -skip '/^sqlite$$' ./bridge/store ./dialects/lobby ./e2e/browser
 	$(GO) test -tags smoke -count=1 -run RealProvider ./e2e/hosts
 
 LOGS ?= bin/logs/$@
 LONG_JOBS ?= 2
-test-long: espeak-ng pocketsphinx ffmpeg fonts gstreamer chromium firefox webkit postgresql iproute2 nftables nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(ICAL_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects)
+test-long: espeak-ng pocketsphinx ffmpeg fonts gstreamer chromium firefox webkit postgresql iproute2 nftables nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(ICAL_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects; AGAIN=failed repeats)
 	@GO=$(GO) LOGS=$(LOGS) LONG_JOBS=$(LONG_JOBS) PREVIOUS=$(abspath $(PREVIOUS)) ONLY='$(value ONLY)' PKG='$(PKG)' RUN='$(value RUN)' .ci/long env $(RACE)
 
 .PHONY: release-check
