@@ -87,8 +87,9 @@ type Gossip struct {
 	linked   atomic.Pointer[func(bridge.NodeID) bool]
 	retained map[bridge.NodeID]time.Time // since when; only refreshView and watch use it
 
-	keysMu   sync.Mutex // ring modifies the slice that it returns
-	updateMu sync.Mutex // serializes calls of UpdateNode
+	keysMu sync.Mutex // ring modifies the slice that it returns
+	// updating serializes calls of UpdateNode. It is no mutex, because virtual time stands still while a goroutine waits for one.
+	updating chan struct{}
 
 	mu      sync.Mutex
 	self    Node
@@ -322,8 +323,8 @@ func (g *Gossip) announce(told []byte) {
 
 // broadcastMeta broadcasts this node's metadata.
 func (g *Gossip) broadcastMeta(wait time.Duration) error {
-	g.updateMu.Lock()
-	defer g.updateMu.Unlock()
+	g.updating <- struct{}{}
+	defer func() { <-g.updating }()
 	return g.list.UpdateNode(wait)
 }
 

@@ -58,8 +58,8 @@ func prepareGossip(cfg GossipConfig) (*Gossip, error) {
 	cfg.Bind = cmp.Or(cfg.Bind, net.JoinHostPort("", strconv.Itoa(defaultPort)))
 	g := &Gossip{
 		cfg: cfg, id: bridge.NodeID(cfg.Node + "-" + bootID()),
-		rejoinNow: make(chan struct{}, 1),
-		notice:    make(chan struct{}, 1), announceNow: make(chan struct{}, 1), members: map[bridge.NodeID]Node{},
+		rejoinNow: make(chan struct{}, 1), updating: make(chan struct{}, 1),
+		notice: make(chan struct{}, 1), announceNow: make(chan struct{}, 1), members: map[bridge.NodeID]Node{},
 	}
 	g.log = cfg.Log.With("node", string(g.id))
 	g.logWriter = &logWriter{log: g.log, rejected: &g.rejected}

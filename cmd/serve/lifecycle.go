@@ -25,12 +25,13 @@ type lifecycle struct {
 
 	up, closing atomic.Bool
 
-	mu            sync.Mutex // held during start-up
+	// starting is full during start-up. It is no mutex, because virtual time stands still while a goroutine waits for one.
+	starting      chan struct{}
 	stops, closes []func(context.Context) error
 }
 
 func newLifecycle() *lifecycle {
-	l := &lifecycle{}
+	l := &lifecycle{starting: make(chan struct{}, 1)}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
@@ -46,8 +47,8 @@ func (l *lifecycle) spawn(task func(context.Context)) { l.tasks.Go(func() { task
 
 // start runs the services in order, until one fails.
 func (l *lifecycle) start(ctx context.Context, s *Server, all []service) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.starting <- struct{}{}
+	defer func() { <-l.starting }()
 	if l.up.Load() || l.closing.Load() {
 		return errors.New("cannot start the server: it was already started or closed")
 	}
@@ -66,8 +67,8 @@ func (l *lifecycle) waitForStart() bool {
 	if l.up.Load() {
 		return true
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.starting <- struct{}{}
+	defer func() { <-l.starting }()
 	return l.up.Load()
 }
 
