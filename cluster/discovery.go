@@ -140,12 +140,12 @@ func (list ListRegistrations) awaitWrite(ctx context.Context, nodes []membership
 
 // FindsOriginal reports whether the database is a copy whose original is in use: no node has written to it, and the
 // registered nodes or the seeds run with another one. Nothing else distinguishes a physical copy from a promoted standby.
-func FindsOriginal(ctx context.Context, s Settings, list ListRegistrations) (bool, error) {
+func FindsOriginal(ctx context.Context, s Settings, network Network, list ListRegistrations) (bool, error) {
 	entries, err := list(ctx)
 	if err != nil || len(entries) == 0 || slices.ContainsFunc(entries, func(e Registration) bool { return e.Confirmed }) {
 		return false, err
 	}
-	cfg := membership.GossipConfig{Cluster: s.Name, Seeds: slices.Clone(s.Seeds)}
+	cfg := membership.GossipConfig{Cluster: s.Name, Seeds: slices.Clone(s.Seeds), Transport: network.Gossip}
 	if cfg.Keys, err = s.readKeys(); err != nil {
 		return false, err
 	}

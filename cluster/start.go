@@ -147,6 +147,7 @@ type Parts struct {
 	Log     *slog.Logger
 
 	Discovery *Discovery // may be nil; see Config.Discovery
+	Network   Network
 }
 
 // Running is a started cluster node.
@@ -181,13 +182,13 @@ func Start(s Settings, p Parts) (*Running, error) {
 	if guessed && p.Log != nil {
 		p.Log.Warn("cluster address guessed, because there is no route to a seed; set cluster.advertise if other nodes cannot reach it", "addr", s.Advertise)
 	}
-	l, err := net.Listen("tcp", s.Link.Listen)
+	l, err := p.Network.ListenTCP(context.Background(), s.Link.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("listen on cluster.link.listen: %w", err)
 	}
 	gc := membership.GossipConfig{
 		Cluster: s.Name, Node: s.Node, Bind: s.Bind, Advertise: s.Advertise, Seeds: s.Seeds, Keys: keys,
-		Link: s.linkAddress(l.Addr()), Media: p.Media, Version: p.Version, Log: p.Log,
+		Link: s.linkAddress(l.Addr()), Media: p.Media, Version: p.Version, Log: p.Log, Transport: p.Network.Gossip,
 	}
 	if p.Discovery != nil {
 		gc.Directory = p.Discovery
@@ -197,7 +198,10 @@ func Start(s Settings, p Parts) (*Running, error) {
 		_ = l.Close()
 		return nil, err
 	}
-	h := New(Config{Local: p.Local, Members: gossip, Discovery: p.Discovery, Listener: l, Identity: identity, Asked: p.Asked, Report: p.Report, Log: p.Log})
+	h := New(Config{
+		Local: p.Local, Members: gossip, Discovery: p.Discovery, Listener: l, Dial: p.Network.DialTCP, Identity: identity,
+		Asked: p.Asked, Report: p.Report, Log: p.Log,
+	})
 	ids := keyIDs(keys)
 	h.keyIDs.Store(&ids)
 	return &Running{Host: h, Gossip: gossip, settings: s}, nil

@@ -14,6 +14,9 @@ import (
 	"dragoman/bridge/udpsource"
 )
 
+// Transport carries the packets and streams of gossip.
+type Transport = memberlist.Transport
+
 // createMemberlist starts memberlist. A node that listens on all interfaces gets a wildcardTransport.
 func createMemberlist(mc *memberlist.Config) (*memberlist.Memberlist, error) {
 	advertised, _ := netip.ParseAddr(mc.AdvertiseAddr) // invalid if it is empty

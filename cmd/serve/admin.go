@@ -37,9 +37,9 @@ func startAdmin(_ context.Context, s *Server) error {
 		Failures: s.taps.Failures, Unsupported: s.unsupported.Report, Taps: s.taps, Access: s.access,
 		Removed: s.configured, IsConfigured: s.configured.isConfigured, LobbyURL: s.dialects.lobbyURL, Running: s.listRunning,
 		LobbyOnly:  s.cfg.Lobby.Enabled && len(s.dialects.enabled) == 0,
-		Traffic:    func() []admin.Traffic { return traffic(s.engine) },
-		Unreached:  func() []string { return unreachedParticipants(s.engine) },
-		RoundTrips: func() map[string]float64 { return roundTrips(s.engine) },
+		Traffic:    func() []admin.Traffic { return traffic(s.meter) },
+		Unreached:  func() []string { return unreachedParticipants(s.meter) },
+		RoundTrips: func() map[string]float64 { return roundTrips(s.meter) },
 		History:    func() (history.Store, time.Duration) { return s.db.Calls(), s.currentConfig().History.Retention },
 		Loss:       func() map[string]admin.Loss { return packetLoss(s.rooms) },
 		StreamURL: func(room bridge.RoomID, play bool) string {

@@ -14,6 +14,9 @@ const advertiseInterval = 10 * time.Second
 
 // startAdvertising keeps the advertised media addresses current.
 func startAdvertising(_ context.Context, s *Server) error {
+	if s.engine == nil {
+		return nil
+	}
 	s.life.spawn(func(ctx context.Context) {
 		for bridge.Sleep(ctx, advertiseInterval) {
 			s.engine.ResolveAdvertise(ctx)
@@ -25,6 +28,9 @@ func startAdvertising(_ context.Context, s *Server) error {
 
 // applyAdvertise changes the addresses for new peer connections.
 func applyAdvertise(ctx context.Context, s *Server, _, is *config.Config) ([]string, error) {
+	if s.engine == nil {
+		return nil, nil
+	}
 	defer s.turn.updateMedia(s.engine)
 	return nil, s.engine.SetAdvertise(ctx, is.Media.Advertise)
 }

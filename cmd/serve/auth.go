@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"log/slog"
+	"net/http"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -28,7 +29,7 @@ func newAuth(e *env, taps *tap.Hub) (*auth, error) {
 		export(e.metrics, brakeMetrics(), a.limiter.Stats)
 	}
 	if e.cfg.OIDC.Issuer != "" {
-		oidc, err := newOIDC(e.cfg, e.log)
+		oidc, err := newOIDC(e.cfg, e.httpTransport(), e.log)
 		if err != nil {
 			return nil, err
 		}
@@ -38,7 +39,7 @@ func newAuth(e *env, taps *tap.Hub) (*auth, error) {
 	return a, nil
 }
 
-func newOIDC(cfg config.Config, log *slog.Logger) (*gate.OIDC, error) {
+func newOIDC(cfg config.Config, transport http.RoundTripper, log *slog.Logger) (*gate.OIDC, error) {
 	o := cfg.OIDC
 	var required []string // nil selects the default claims
 	if len(o.Required) > 0 {
@@ -46,7 +47,7 @@ func newOIDC(cfg config.Config, log *slog.Logger) (*gate.OIDC, error) {
 	}
 	return gate.NewOIDC(gate.OIDCConfig{
 		Issuer: o.Issuer, Name: o.Name, ClientIDs: o.ClientIDs, Audience: o.Audience, Required: required, TrustMail: o.TrustMail,
-		HostClaim: o.HostClaim, HostValues: o.HostValues,
+		HostClaim: o.HostClaim, HostValues: o.HostValues, Transport: transport,
 		IntrospectID: o.IntrospectID, IntrospectSecret: o.IntrospectSecret, Skew: o.Skew, Timeout: o.Timeout, Log: log,
 	})
 }

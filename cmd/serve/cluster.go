@@ -23,12 +23,9 @@ func startCluster(ctx context.Context, s *Server) error {
 	}
 	// This is the only dependency cycle: the drainer and the federation need the cluster, and the cluster calls them
 	// for other nodes. Those calls (s.Drain, s.report and isLiveKitStream) therefore wait for the end of the start-up.
-	isLiveKitStream := func(room bridge.RoomID, id bridge.PublicationID) bool {
-		return s.life.waitForStart() && s.federation.feeds(room, id)
-	}
 	node, err := cluster.Start(s.cfg.Cluster, cluster.Parts{
 		Local: s.rooms, Version: s.version, Asked: s.Drain, Report: s.report, Log: s.log.With("part", "cluster"),
-		Discovery: cluster.NewDiscovery(s.listMembers),
+		Discovery: cluster.NewDiscovery(s.listMembers), Network: s.network,
 	})
 	if err != nil {
 		return listen.WithPortAdvice(err, "cluster.bind")
@@ -36,7 +33,33 @@ func startCluster(ctx context.Context, s *Server) error {
 	s.node = node
 	s.life.onStop(node.Leave) // the rooms continue on other nodes
 	s.watchRegistry(ctx)
-	relays, err := relay.Start(relay.Config{Settings: s.cfg.Relay, Cluster: node, Media: s.engine, Elsewhere: isLiveKitStream, Connected: s.tracer.Relay, Log: s.log})
+	if err := startRelays(s); err != nil {
+		return err
+	}
+	export(s.metrics, clusterMetrics(), func() clusterStats {
+		stats := clusterStats{host: node.Stats(), gossip: node.Gossip.Stats(), faults: len(node.RegistryFaults())}
+		if s.relays != nil {
+			stats.relays = s.relays.Stats()
+		}
+		return stats
+	})
+	if s.cfg.Cluster.Link.CertFile != "" {
+		export(s.metrics, []metric[time.Time]{linkCertificateMetric()}, node.CertificateExpiry)
+	}
+	self, _ := node.Gossip.View().Get(node.Gossip.Self().ID)
+	s.ports.update(func(p *Ports) { p.Gossip, p.Link = self.Gossip, self.Link })
+	s.log.Info("cluster node started", "node", string(node.Gossip.Self().ID), "gossip", self.Gossip, "link", self.Link)
+	return nil
+}
+
+func startRelays(s *Server) error {
+	if s.engine == nil {
+		return nil
+	}
+	isLiveKitStream := func(room bridge.RoomID, id bridge.PublicationID) bool {
+		return s.life.waitForStart() && s.federation.feeds(room, id)
+	}
+	relays, err := relay.Start(relay.Config{Settings: s.cfg.Relay, Cluster: s.node, Media: s.engine, Elsewhere: isLiveKitStream, Connected: s.tracer.Relay, Log: s.log})
 	if err != nil {
 		return err
 	}
@@ -45,15 +68,6 @@ func startCluster(ctx context.Context, s *Server) error {
 		return nil
 	})
 	s.relays = relays
-	export(s.metrics, clusterMetrics(), func() clusterStats {
-		return clusterStats{node.Stats(), node.Gossip.Stats(), relays.Stats(), len(node.RegistryFaults())}
-	})
-	if s.cfg.Cluster.Link.CertFile != "" {
-		export(s.metrics, []metric[time.Time]{linkCertificateMetric()}, node.CertificateExpiry)
-	}
-	self, _ := node.Gossip.View().Get(node.Gossip.Self().ID)
-	s.ports.update(func(p *Ports) { p.Gossip, p.Link = self.Gossip, self.Link })
-	s.log.Info("cluster node started", "node", string(node.Gossip.Self().ID), "gossip", self.Gossip, "link", self.Link)
 	return nil
 }
 

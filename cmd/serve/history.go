@@ -7,7 +7,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/history"
-	"dragoman/media"
 )
 
 // historyFlushTime is how long a shutdown waits for the last records of the call history.
@@ -16,7 +15,7 @@ const historyFlushTime = 3 * time.Second
 // openHistory creates the collector of the call history, to which the sessions report.
 func openHistory(_ context.Context, s *Server) error {
 	name, _ := s.cfg.Cluster.NodeName() // records are useful without a host name, too
-	s.calls = history.NewCollector(bridge.NodeID(name), historyNode{s.engine, s}, func() bool { return s.currentConfig().History.Retention > 0 })
+	s.calls = history.NewCollector(bridge.NodeID(name), historyNode{s.meter, s}, func() bool { return s.currentConfig().History.Retention > 0 })
 	export(s.metrics, historyMetrics(), s.calls.Stats)
 	return nil
 }
@@ -38,7 +37,7 @@ func runHistory(_ context.Context, s *Server) error {
 
 // historyNode implements history.Node.
 type historyNode struct {
-	*media.Engine
+	mediaMeter
 	server *Server
 }
 

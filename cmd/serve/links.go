@@ -20,6 +20,9 @@ func (m *monitor) linkFaults() (all []string) {
 		}
 		all = append(all, fmt.Sprintf("the cluster link to %s is routed through %s", link.NameOf(f.Node), link.NameOf(f.Via)))
 	}
+	if m.relays == nil {
+		return all
+	}
 	for _, node := range m.relays.Tunneled() {
 		all = append(all, fmt.Sprintf("media to %s is tunneled through the cluster link", link.NameOf(node)))
 	}

@@ -15,7 +15,7 @@ type listeners struct {
 }
 
 func newListeners(e *env, tls clientTLS) *listeners {
-	ls := &listeners{e, listen.NewGroup(e.life.ctx, e.cfg.HTTP, e.log), tls}
+	ls := &listeners{e, listen.NewGroup(e.life.ctx, e.cfg.HTTP, e.network.ListenTCP, e.log), tls}
 	e.slots.Set(e.cfg.Limits.Connections)
 	e.life.onClose(func(ctx context.Context) error {
 		e.ports.update(func(p *Ports) { p.HTTP, p.Admin, p.Agent, p.Dialects, p.Raw = "", "", "", nil, nil })

@@ -17,18 +17,17 @@ import (
 	"dragoman/cluster/load"
 	"dragoman/cluster/membership"
 	"dragoman/cluster/relay"
-	"dragoman/media"
 )
 
 // monitor determines the node's load and readiness, for admission control, load balancers and other nodes.
 type monitor struct {
 	*env
 	db       *database
-	engine   *media.Engine
+	engine   loadMeter
 	rooms    *bridge.Local
 	allRooms bridge.Host
 	node     *cluster.Running // nil without a cluster
-	relays   *relay.Relays    // likewise
+	relays   *relay.Relays    // may be nil
 	drainer  *drainer
 	load     *load.Controller
 
@@ -40,7 +39,7 @@ type monitor struct {
 // startLoad starts measuring the node's load, and gossips it in a cluster.
 func startLoad(_ context.Context, s *Server) error {
 	m := &monitor{
-		env: s.env, db: s.db, engine: s.engine, rooms: s.rooms, node: s.node, relays: s.relays, drainer: s.drainer,
+		env: s.env, db: s.db, engine: s.meter, rooms: s.rooms, node: s.node, relays: s.relays, drainer: s.drainer,
 		allRooms: s.allRooms(), load: load.New(s.loadLimits, s.slots.Count),
 	}
 	s.monitor = m
@@ -48,7 +47,7 @@ func startLoad(_ context.Context, s *Server) error {
 	m.gossipLoad(m.load.Status())
 	s.life.spawn(m.watchLoad)
 	export(s.metrics, loadMetrics(), func() loadStats {
-		return loadStats{m.load.Status(), m.load.Refusals(), s.slots.Refused(), s.engine.VideoLimit()}
+		return loadStats{m.load.Status(), m.load.Refusals(), s.slots.Refused(), s.meter.VideoLimit()}
 	})
 	return nil
 }

@@ -21,6 +21,7 @@ func startMail(_ context.Context, s *Server) error {
 	}
 	m := notify.New(s.cfg.Mail, s.db.Mails(), notify.Options{
 		Log: s.log.With("part", "mail"), Attempted: s.tracer.Mail, Budget: s.budgets.mails, Cancellations: s.budgets.cancellations,
+		Dial: s.network.Dial,
 	})
 	s.mailer = m
 	s.life.onClose(func(context.Context) error {

@@ -11,8 +11,28 @@ import (
 	"dragoman/media"
 )
 
-// startMedia opens the media ports.
+// mediaMeter is the part of media.Engine that the load, the call history and the admin API use.
+type mediaMeter interface {
+	loadMeter
+	PeerStats() []media.PeerStats
+	SocketDrops() uint64
+	MeasureImport(bridge.PublicationID) (bitrate int, loss float64)
+}
+
+// loadMeter measures and limits the work of the media engine.
+type loadMeter interface {
+	Stats() media.Stats
+	WatchLoops() func(period time.Duration) time.Duration
+	ControlOverload(enabled bool, cpu float64) bool
+	VideoLimit() int
+}
+
+// startMedia opens the media ports, unless Options.Media replaces the engine.
 func startMedia(_ context.Context, s *Server) error {
+	if s.media != nil {
+		s.meter = idleMeter{}
+		return checkWithoutEngine(&s.cfg)
+	}
 	cfg := s.cfg.Media
 	cfg.Log = s.log.With("part", "media")
 	cfg.OnHandshakeFailure = s.taps.MediaFailed
@@ -24,7 +44,7 @@ func openMedia(s *Server, cfg media.Config) error {
 	if err != nil {
 		return err
 	}
-	s.engine = engine
+	s.engine, s.media, s.meter = engine, engine, engine
 	s.life.onClose(func(context.Context) error { return engine.Close() })
 	udp, tcp := engine.Addrs()
 	s.ports.update(func(p *Ports) { p.UDP, p.TCP = udp.String(), addrString(tcp) })
@@ -35,7 +55,7 @@ func openMedia(s *Server, cfg media.Config) error {
 }
 
 // traffic returns the receive statistics of each publication on this node.
-func traffic(engine *media.Engine) []admin.Traffic {
+func traffic(engine mediaMeter) []admin.Traffic {
 	var all []admin.Traffic
 	for _, p := range engine.PeerStats() {
 		for _, in := range p.Receives {
@@ -58,7 +78,7 @@ var tracks = map[bridge.Track]string{bridge.Audio: "audio", bridge.Video: "video
 
 // unreachedParticipants returns the IDs of the participants whose media connection to this node could not be
 // established.
-func unreachedParticipants(engine *media.Engine) (ids []string) {
+func unreachedParticipants(engine mediaMeter) (ids []string) {
 	for _, p := range engine.PeerStats() {
 		if p.Unreached && !slices.Contains(ids, p.Owner.String()) {
 			ids = append(ids, p.Owner.String())
@@ -68,7 +88,7 @@ func unreachedParticipants(engine *media.Engine) (ids []string) {
 }
 
 // roundTrips returns the round-trip time of each participant's slowest peer, in milliseconds.
-func roundTrips(engine *media.Engine) map[string]float64 {
+func roundTrips(engine mediaMeter) map[string]float64 {
 	all := map[string]float64{}
 	for _, p := range engine.PeerStats() {
 		if id := p.Owner.String(); p.RoundTrip > 0 && p.State == bridge.PeerConnected {

@@ -64,7 +64,7 @@ func withExistingStore(ctx context.Context, cfg config.Config, use func(dialects
 func UserOfSubject(ctx context.Context, cfg config.Config) (func(subject string) (bridge.UserID, error), error) {
 	switch {
 	case cfg.OIDC.Issuer != "":
-		o, err := newOIDC(cfg, nil)
+		o, err := newOIDC(cfg, nil, nil)
 		return o.UserID, err
 	case cfg.Dev:
 		return func(subject string) (bridge.UserID, error) {

@@ -20,7 +20,7 @@ func PingIssuer(ctx context.Context, cfg config.Config) error {
 	if cfg.OIDC.Issuer == "" {
 		return nil
 	}
-	oidc, err := newOIDC(cfg, slog.New(slog.DiscardHandler))
+	oidc, err := newOIDC(cfg, nil, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}

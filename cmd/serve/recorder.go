@@ -30,7 +30,7 @@ type recorderService struct {
 
 // openRecorder precedes startRooms, so that automatic recordings see every room.
 func openRecorder(_ context.Context, s *Server) error {
-	if s.cfg.Recorder.Dir != "" || s.cfg.Dev {
+	if s.cfg.Recorder.Dir != "" || s.cfg.Dev && s.engine != nil {
 		s.recorder.starter = recorder.NewStarter()
 		s.life.onClose(func(context.Context) error {
 			s.recorder.starter.Close() // for a failed start-up

@@ -15,7 +15,7 @@ import (
 func startRooms(_ context.Context, s *Server) error {
 	c := bridge.LocalConfig{
 		ConsentWords: listConsentWords(s.catalog),
-		Media:        s.taps.Media(s.tracer.Media(s.engine)),
+		Media:        s.taps.Media(s.tracer.Media(s.media)),
 		Check:        gate.Check, History: s.db.History(), Checkpoints: s.db.CheckpointsOf(s.cfg.Cluster.Name), Invite: access.CheckInvite(s.db.fallback), Observe: s.observeRoom,
 		Peers: s.cfg.Limits.PeerConnections, Rooms: s.cfg.Limits.Rooms, Unused: s.cfg.Limits.UnusedRooms, Log: slog.New(roomLog{s.log.Handler()}),
 		Memory: s.budgets.memory, CatchUp: bridge.CatchUpLimit{Time: s.cfg.Cluster.CatchUp.Time, Bytes: int(s.cfg.Cluster.CatchUp.Bytes)},

@@ -24,6 +24,7 @@ import (
 	"dragoman/cmd/serve/listen"
 	"dragoman/cmd/serve/tracing"
 	"dragoman/config"
+	"dragoman/dialects"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/all"
 	"dragoman/dialects/transcript/tap"
@@ -89,6 +90,13 @@ type Options struct {
 	MixProgram string
 	// Catalog, which may be nil, replaces the built-in languages and the key languages.
 	Catalog *catalog.Catalog
+	// Network carries the TCP listeners, the cluster, mail, webhooks and OIDC. A simulated one has no SIP over UDP.
+	// Other outgoing connections, such as those of login callbacks and the federation, always use the host's network.
+	Network cluster.Network
+	// Media, which may be nil, replaces the media engine. The node then relays, records and federates no media.
+	Media bridge.Media
+	// Tap, which may be nil, receives the frames of all clients.
+	Tap dialects.Tap
 }
 
 // env holds the state that all components of a server share.
@@ -97,6 +105,7 @@ type env struct {
 	live    atomic.Pointer[config.Config] // including reloads; see currentConfig
 	log     *slog.Logger
 	catalog *catalog.Catalog
+	network cluster.Network
 	version string
 	process string // random ID of this server, reported at WhoamiPath
 	key     []byte // identity key for IDs, tokens and the store
@@ -118,6 +127,7 @@ type Server struct {
 	shutdown func() error
 	waiting  func(reason string) // see Options.Waiting
 	mixer    string              // see Options.MixProgram
+	frames   dialects.Tap        // see Options.Tap
 
 	// New builds these components, which open nothing.
 	taps     *tap.Hub
@@ -129,7 +139,9 @@ type Server struct {
 	// Each of these is set once, by its service.
 	tracer     *tracing.Tracer // nil if tracing is off
 	db         *database
-	engine     *media.Engine
+	engine     *media.Engine // nil with Options.Media
+	media      bridge.Media  // engine, or Options.Media
+	meter      mediaMeter
 	tls        clientTLS
 	turn       *turnServer // nil if TURN is disabled
 	budgets    budgets
@@ -138,7 +150,7 @@ type Server struct {
 	calls      *history.Collector
 	rooms      *bridge.Local
 	node       *cluster.Running // nil without a cluster
-	relays     *relay.Relays    // nil without a cluster
+	relays     *relay.Relays    // nil without a cluster or an engine
 	monitor    *monitor
 	federation *federator
 	drainer    *drainer
@@ -174,11 +186,14 @@ func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, e
 	if e.catalog = o.Catalog; e.catalog == nil {
 		e.catalog, _ = catalog.New(cfg.Languages) // Validate has checked them
 	}
+	e.network = o.Network
 	e.live.Store(&cfg)
 	e.cores = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // before the media engine raises GOMAXPROCS
 	s := &Server{env: e, reloader: reloader{read: o.Read, tune: o.Tune}, taps: newTaps(cfg.Transcripts, o.Log), dialects: newDialectSet(e, o.Dialects)}
 	s.waiting = o.Waiting
 	s.mixer = o.MixProgram
+	s.media = o.Media
+	s.frames = o.Tap
 	s.shutdown = sync.OnceValue(func() error {
 		defer e.log.Info("stopped")
 		return e.life.shutdown()

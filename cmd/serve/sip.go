@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"dragoman/bridge/gate"
+	"dragoman/cluster"
 	"dragoman/cmd/serve/listen"
 	"dragoman/config"
 	"dragoman/dialects"
@@ -28,7 +29,7 @@ func startSIP(ctx context.Context, s *Server) error {
 	if err != nil {
 		return err
 	}
-	err = listenSIP(ctx, s.cfg.SIP, &c)
+	err = listenSIP(ctx, s.network, s.cfg.SIP, &c)
 	if s.cfg.Dev && s.cfg.SIP.Listen == config.DevSIPListen && errors.Is(err, syscall.EADDRINUSE) { // by a softphone, for example
 		s.log.Warn("dial-in is off: the SIP port is in use; choose another with --sip-listen", "err", err)
 		return nil
@@ -129,10 +130,9 @@ func chooseAddress(advertised []netip.AddrPort, trunk netip.Addr) (best netip.Ad
 }
 
 // listenSIP opens the sockets of c. On error, none stays open.
-func listenSIP(ctx context.Context, in config.SIP, c *sip.Config) (err error) {
-	var l net.ListenConfig
+func listenSIP(ctx context.Context, network cluster.Network, in config.SIP, c *sip.Config) (err error) {
 	if in.TLSListen != "" {
-		if c.TLS, err = l.Listen(ctx, "tcp", in.TLSListen); err != nil {
+		if c.TLS, err = network.ListenTCP(ctx, in.TLSListen); err != nil {
 			return listen.WithPortAdvice(fmt.Errorf("sip.tls_listen: %w", err), "sip.tls_listen")
 		}
 	}
@@ -141,8 +141,11 @@ func listenSIP(ctx context.Context, in config.SIP, c *sip.Config) (err error) {
 	}
 	const attempts = 10 // with port 0, the port that TCP gets may be in use for UDP
 	for range attempts {
-		if c.TCP, err = l.Listen(ctx, "tcp", in.Listen); err != nil {
+		if c.TCP, err = network.ListenTCP(ctx, in.Listen); err != nil {
 			break
+		}
+		if network.IsSimulated() {
+			return nil
 		}
 		at, _ := netip.ParseAddrPort(c.TCP.Addr().String()) // a TCP address is valid
 		if c.UDP, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(at)); err == nil {

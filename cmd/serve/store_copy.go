@@ -28,7 +28,7 @@ func holdCopiedQueues(ctx context.Context, s *Server) error {
 	if queued, err := s.db.HasQueued(ctx); err != nil || !queued {
 		return err
 	}
-	if copied, err := cluster.FindsOriginal(ctx, s.cfg.Cluster, s.listMembers); err != nil || !copied {
+	if copied, err := cluster.FindsOriginal(ctx, s.cfg.Cluster, s.network, s.listMembers); err != nil || !copied {
 		return err
 	}
 	return s.db.HoldQueues(ctx)
@@ -81,7 +81,7 @@ func (e *env) respondsAtPublicURL(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	client := http.Client{Timeout: heldCheckInterval, Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Timeout: heldCheckInterval, Transport: &http.Transport{DialContext: e.network.Dial, DisableKeepAlives: true}}
 	response, err := client.Do(q)
 	if err != nil {
 		return false

@@ -3,7 +3,6 @@ package serve
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -29,7 +28,7 @@ func (d *database) startFallback(s *Server) {
 			slices.Sort(rooms)
 			return slices.Compact(rooms)
 		},
-		Stopped: isStopped,
+		Stopped: s.isStopped,
 		Down:    func() bool { return d.health.state() != nil },
 		Peers: func() (peers []store.Peer) {
 			if !started.Load() || s.node == nil {
@@ -57,8 +56,10 @@ func (d *database) startFallback(s *Server) {
 }
 
 // isStopped reports whether a node's host refuses connections to its gossip port. A node that is cut off gets no response.
-func isStopped(ctx context.Context, p store.Peer) bool {
-	c, err := (&net.Dialer{Timeout: 250 * time.Millisecond}).DialContext(ctx, "tcp", p.Address)
+func (e *env) isStopped(ctx context.Context, p store.Peer) bool {
+	ctx, cancel := context.WithTimeout(ctx, 250*time.Millisecond)
+	defer cancel()
+	c, err := e.network.DialTCP(ctx, p.Address)
 	if err == nil {
 		c.Close()
 	}

@@ -72,7 +72,7 @@ func serveUnready(ctx context.Context, e *env) (stop func(), err error) {
 		b.TLS = cert.Config()
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	group := listen.NewGroup(ctx, e.cfg.HTTP, e.log)
+	group := listen.NewGroup(ctx, e.cfg.HTTP, e.network.ListenTCP, e.log)
 	at, err := group.OpenHTTP(ctx, b, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		if r.URL.Path == "/livez" {

@@ -27,6 +27,7 @@ import (
 type Group struct {
 	base       context.Context
 	cfg        config.HTTP
+	listen     Func
 	log        *slog.Logger
 	closers    []func(context.Context)
 	tasks      sync.WaitGroup // accept loops, plain TCP connections, and requests including WebSockets
@@ -36,10 +37,13 @@ type Group struct {
 	returnWarning rate.Sometimes
 }
 
+// Func opens a TCP listener.
+type Func func(ctx context.Context, address string) (net.Listener, error)
+
 // NewGroup returns an empty group. The contexts of its connections and requests end with base.
-func NewGroup(base context.Context, c config.HTTP, log *slog.Logger) *Group {
+func NewGroup(base context.Context, c config.HTTP, listen Func, log *slog.Logger) *Group {
 	return &Group{
-		base: base, cfg: c, log: log, returnWarning: rate.Sometimes{Interval: time.Minute},
+		base: base, cfg: c, listen: listen, log: log, returnWarning: rate.Sometimes{Interval: time.Minute},
 		unidentified: unidentified{limit: c.MaxUnidentified, timeout: c.HeaderTimeout, log: log, warning: rate.Sometimes{Interval: time.Minute}},
 	}
 }
@@ -67,7 +71,7 @@ func (g *Group) open(ctx context.Context, b Binding) (net.Listener, []netip.Pref
 	if err != nil {
 		return nil, nil, err
 	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", b.Address)
+	l, err := g.listen(ctx, b.Address)
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot open the %s listener: %w", b.Name, WithPortAdvice(err, b.Key))
 	}

@@ -15,7 +15,7 @@ func TestUnidentified(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		cfg := config.Default().HTTP
-		g := NewGroup(t.Context(), cfg, slog.New(slog.NewTextHandler(&log, nil)))
+		g := NewGroup(t.Context(), cfg, nil, slog.New(slog.NewTextHandler(&log, nil)))
 		connect := func(n int) map[net.Conn]func() {
 			all := map[net.Conn]func(){}
 			for range n {

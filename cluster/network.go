@@ -1,0 +1,34 @@
+package cluster
+
+import (
+	"context"
+	"net"
+
+	"dragoman/cluster/membership"
+)
+
+// Network opens a node's sockets. The zero value is the host's network; a simulated one sets all fields.
+type Network struct {
+	Listen func(ctx context.Context, network, address string) (net.Listener, error)
+	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	Gossip membership.Transport
+}
+
+// IsSimulated reports whether n replaces the host's network.
+func (n Network) IsSimulated() bool { return n.Dial != nil }
+
+// ListenTCP opens a listener.
+func (n Network) ListenTCP(ctx context.Context, address string) (net.Listener, error) {
+	if n.IsSimulated() {
+		return n.Listen(ctx, "tcp", address)
+	}
+	return new(net.ListenConfig).Listen(ctx, "tcp", address)
+}
+
+// DialTCP opens a connection.
+func (n Network) DialTCP(ctx context.Context, address string) (net.Conn, error) {
+	if n.IsSimulated() {
+		return n.Dial(ctx, "tcp", address)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
