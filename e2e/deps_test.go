@@ -73,8 +73,14 @@ func TestImports(t *testing.T) {
 			},
 			"the driver of LiveKit's clients must not depend on a node",
 		},
-		"node": {[]string{"dragoman/bridge", "dragoman/bridge/catalog", "dragoman/cmd/ctl", "dragoman/cmd/serve", "dragoman/config", "dragoman/dialects/admin", "dragoman/e2e/testkit"}, "a test node is the real server with its real configuration"},
-		".":    {nil, "scenarios are tests"},
+		"node": {
+			[]string{
+				"dragoman/bridge", "dragoman/bridge/catalog", "dragoman/cmd/ctl", "dragoman/cmd/serve", "dragoman/config", "dragoman/dialects/admin", "dragoman/e2e/testkit",
+				"dragoman/bridge/bridgetest", "dragoman/bridge/store/storetest", "dragoman/cluster", "dragoman/cluster/clustertest", "dragoman/dialects",
+			},
+			"a test node is the real server with its real configuration",
+		},
+		".": {nil, "scenarios are tests"},
 	} {
 		imports, found := packages[path.Join("dragoman/e2e", pkg)]
 		if !found {

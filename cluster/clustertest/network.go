@@ -4,6 +4,7 @@
 package clustertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"dragoman/e2e/memnet"
@@ -25,12 +27,14 @@ const latency = time.Millisecond
 
 // Network connects simulated hosts. mu guards the fields below it.
 type Network struct {
-	Written atomic.Int64 // bytes on all connections
+	Written atomic.Int64  // bytes on all connections
+	dialled atomic.Uint32 // connections so far
 
 	mu     sync.Mutex
 	rand   *rand.Rand
 	loss   float64 // packet loss probability
 	hosts  map[netip.Addr]*Host
+	owners map[uint16]*Host  // of the loopback ports
 	groups map[*Host]int     // hosts in different groups cannot reach each other
 	cuts   map[[2]*Host]bool // packets from the first host to the second are dropped
 	sent   int
@@ -39,7 +43,7 @@ type Network struct {
 // New creates a network. The seed determines which packets are lost.
 func New(seed uint64) *Network {
 	return &Network{
-		rand: rand.New(rand.NewPCG(seed, 2)), hosts: map[netip.Addr]*Host{}, cuts: map[[2]*Host]bool{},
+		rand: rand.New(rand.NewPCG(seed, 2)), hosts: map[netip.Addr]*Host{}, owners: map[uint16]*Host{}, cuts: map[[2]*Host]bool{},
 	}
 }
 
@@ -49,6 +53,7 @@ type Host struct {
 
 	net       *Network
 	dead      bool
+	refuses   bool // only its process is dead
 	packets   map[uint16]*Transport
 	listeners map[uint16]*listener
 	conns     map[*end]struct{}
@@ -125,6 +130,11 @@ func (n *Network) reaches(a, b *Host) bool {
 func (n *Network) open(a, b *Host) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	return n.connects(a, b)
+}
+
+// connects reports whether the route between two hosts works in both directions. The caller holds the mutex.
+func (n *Network) connects(a, b *Host) bool {
 	return n.groups[a] == n.groups[b] && !n.cuts[[2]*Host{a, b}] && !n.cuts[[2]*Host{b, a}]
 }
 
@@ -161,12 +171,25 @@ func (h *Host) Kill() {
 	}
 }
 
+// KillProcess is Kill for a host that stays up, and therefore refuses new connections.
+func (h *Host) KillProcess() {
+	h.net.mu.Lock()
+	h.refuses = true
+	h.net.mu.Unlock()
+	h.Kill()
+}
+
 // Listen accepts connections on a port.
 func (h *Host) Listen(port uint16) net.Listener {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	l := &listener{Listener: memnet.NewListener(tcpAddr(h, port), 128), host: h, port: port}
-	h.listeners[port] = l
+	return h.addListener(netip.AddrPortFrom(h.Addr, port))
+}
+
+// addListener opens a port. The caller holds the mutex.
+func (h *Host) addListener(at netip.AddrPort) net.Listener {
+	l := &listener{Listener: memnet.NewListener(net.TCPAddrFromAddrPort(at), 128), host: h, port: at.Port()}
+	h.listeners[l.port] = l
 	return l
 }
 
@@ -175,28 +198,43 @@ func (h *Host) At(port uint16) string { return netip.AddrPortFrom(h.Addr, port).
 
 // Dial connects to an address in the network. If the host is dead or unreachable, it blocks until ctx is done.
 func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	return h.dial(ctx, h.Addr, addr)
+}
+
+// findListener returns the listener at an address, or nil, and reports whether the address responds to h.
+func (h *Host) findListener(to netip.AddrPort) (_ *listener, reached bool) {
+	n := h.net
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	peer := n.hosts[to.Addr()]
+	if to.Addr() == loopback() {
+		peer = cmp.Or(n.owners[to.Port()], h)
+	}
+	if peer == nil || h.dead || !n.connects(h, peer) {
+		return nil, false
+	}
+	if peer.dead {
+		return nil, peer.refuses
+	}
+	return peer.listeners[to.Port()], true
+}
+
+func (h *Host) dial(ctx context.Context, from netip.Addr, addr string) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
 		return nil, err
 	}
-	h.net.mu.Lock()
-	peer := h.net.hosts[to.Addr()]
-	reached := peer != nil && h.net.reaches(h, peer) && h.net.reaches(peer, h)
-	var l *listener
-	if reached {
-		l = peer.listeners[to.Port()]
-	}
-	h.net.mu.Unlock()
+	l, reached := h.findListener(to)
 	switch {
 	case !reached:
 		<-ctx.Done()
 		return nil, fmt.Errorf("dial %s: %w", addr, ctx.Err())
 	case l == nil:
-		return nil, fmt.Errorf("dial %s: connection refused", addr)
+		return nil, fmt.Errorf("dial %s: %w", addr, syscall.ECONNREFUSED)
 	}
-	near, far := h.net.pipe(h, peer, to.Port())
+	near, far := h.net.pipe(h, l.host, from, l.Addr())
 	if err := l.Offer(ctx, far); errors.Is(err, net.ErrClosed) {
-		return nil, fmt.Errorf("dial %s: connection refused", addr)
+		return nil, fmt.Errorf("dial %s: %w", addr, syscall.ECONNREFUSED)
 	} else if err != nil {
 		return nil, err
 	}
@@ -204,9 +242,10 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // pipe creates a connection between two hosts.
-func (n *Network) pipe(a, b *Host, port uint16) (near, far *end) {
-	const ephemeral, bufferSize = 40_000, 256 << 10
-	client, server := memnet.Pipe(tcpAddr(a, ephemeral), tcpAddr(b, port), bufferSize, func() bool { return n.open(a, b) })
+func (n *Network) pipe(a, b *Host, from netip.Addr, to net.Addr) (near, far *end) {
+	const firstEphemeral, bufferSize = 1 << 15, 256 << 10
+	source := netip.AddrPortFrom(from, firstEphemeral|uint16(n.dialled.Add(1)))
+	client, server := memnet.Pipe(net.TCPAddrFromAddrPort(source), to, bufferSize, func() bool { return n.open(a, b) })
 	near, far = &end{client, a}, &end{server, b}
 	n.mu.Lock()
 	defer n.mu.Unlock()

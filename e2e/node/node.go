@@ -2,10 +2,13 @@
 package node
 
 import (
+	"cmp"
+	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,8 +18,13 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/catalog"
+	"dragoman/bridge/store/storetest"
+	"dragoman/cluster"
+	"dragoman/cluster/clustertest"
+	"dragoman/cmd/ctl"
 	"dragoman/cmd/serve"
 	"dragoman/config"
+	"dragoman/dialects"
 	"dragoman/dialects/admin"
 )
 
@@ -26,7 +34,10 @@ type Options struct {
 	Config func(c *config.Config)
 	// Level is the log level; the default is info. The log is shown if the test fails.
 	Level slog.Level
-	// MixProgram and Catalog are as in serve.Options.
+	// Log, which may be nil, replaces the test's log.
+	Log *slog.Logger
+	// Tap, MixProgram and Catalog are as in serve.Options.
+	Tap        dialects.Tap
 	MixProgram string
 	Catalog    *catalog.Catalog
 }
@@ -34,12 +45,21 @@ type Options struct {
 // Node is a running server.
 type Node struct {
 	*serve.Server
-	ports serve.Ports
-	cfg   *config.Config // read by a reload
+	Host *clustertest.Host // nil on real sockets
+
+	ports   serve.Ports
+	cfg     *config.Config                                                       // read by a reload
+	dial    func(ctx context.Context, network, address string) (net.Conn, error) // nil on real sockets
+	crashed bool
 }
 
 // Start starts a server that stops when the test ends.
 func Start(t testing.TB, o Options) *Node {
+	t.Helper()
+	return start(t, o, serve.Options{})
+}
+
+func start(t testing.TB, o Options, with serve.Options) *Node {
 	t.Helper()
 	cfg := config.Development()
 	cfg.HTTP.Listen, cfg.Admin.Listen = "127.0.0.1:0", "127.0.0.1:0"
@@ -47,12 +67,18 @@ func Start(t testing.TB, o Options) *Node {
 	if o.Config != nil {
 		o.Config(&cfg)
 	}
-	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: o.Level}))
-	s, err := serve.New(cfg, serve.Options{Log: log, Version: "test", MixProgram: o.MixProgram, Catalog: o.Catalog, Read: func() (config.Config, error) { return cfg, nil }})
+	with.Log = cmp.Or(o.Log, slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: o.Level})))
+	with.Version, with.Tap, with.MixProgram, with.Catalog = "test", o.Tap, o.MixProgram, o.Catalog
+	with.Read = func() (config.Config, error) { return cfg, nil }
+	s, err := serve.New(cfg, with)
 	if err != nil {
 		t.Fatal(err)
 	}
+	n := &Node{Server: s, cfg: &cfg}
 	t.Cleanup(func() {
+		if n.crashed {
+			return
+		}
 		if err := s.Close(); err != nil {
 			t.Errorf("close the server: %v", err)
 		}
@@ -60,7 +86,8 @@ func Start(t testing.TB, o Options) *Node {
 	if err := s.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return &Node{Server: s, ports: s.Ports(), cfg: &cfg}
+	n.ports = s.Ports()
+	return n
 }
 
 // Reconfigure edits the configuration and reloads it.
@@ -76,22 +103,36 @@ func (n *Node) Reconfigure(t testing.TB, edit func(c *config.Config)) {
 // configuration.
 func Cluster(t testing.TB, size int, edit ...func(c *config.Config)) []*Node {
 	t.Helper()
-	dir := t.TempDir()
-	keys := filepath.Join(dir, "keys")
+	return startCluster(t, Start, size, edit)
+}
+
+// ClusterSettings returns a function that configures each further node of a new cluster. The nodes also need a common store.
+func ClusterSettings(t testing.TB) func(seeds ...*Node) cluster.Settings {
+	t.Helper()
+	keys := filepath.Join(t.TempDir(), "keys")
 	var key [32]byte
 	rand.Read(key[:])
 	if err := os.WriteFile(keys, []byte(base64.StdEncoding.EncodeToString(key[:])), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var nodes []*Node
+	count := 0
+	return func(seeds ...*Node) cluster.Settings {
+		c := config.Development().Cluster
+		c.Node, c.KeyFile, c.Bind, c.Link.Listen = fmt.Sprint("n", count), keys, "127.0.0.1:0", "127.0.0.1:0"
+		count++
+		for _, seed := range seeds {
+			c.Seeds = append(c.Seeds, seed.ports.Gossip)
+		}
+		return c
+	}
+}
+
+func startCluster(t testing.TB, startNode func(testing.TB, Options) *Node, size int, edit []func(c *config.Config)) (nodes []*Node) {
+	t.Helper()
+	url, key, settings := storetest.URL(t), rand.Text()+rand.Text(), ClusterSettings(t)
 	for i := range size {
-		nodes = append(nodes, Start(t, Options{Config: func(c *config.Config) {
-			c.Store.URL, c.Store.Key = bridge.Secret("sqlite:"+filepath.Join(dir, "store.db")), bridge.Secret(base64.StdEncoding.EncodeToString(key[:]))
-			c.Cluster.Node, c.Cluster.KeyFile = fmt.Sprint("n", i), keys
-			c.Cluster.Bind, c.Cluster.Link.Listen = "127.0.0.1:0", "127.0.0.1:0"
-			if i > 0 {
-				c.Cluster.Seeds = []string{nodes[0].ports.Gossip}
-			}
+		nodes = append(nodes, startNode(t, Options{Config: func(c *config.Config) {
+			c.Store.URL, c.Store.Key, c.Cluster = bridge.Secret(url), bridge.Secret(key), settings(nodes[:min(i, 1)]...)
 			for _, f := range edit {
 				f(c)
 			}
@@ -108,10 +149,7 @@ func (n *Node) waitForCluster(t testing.TB, size int) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	operator := Operator(n.Admin())
-	if keys := n.cfg.Admin.Keys; len(keys) > 0 {
-		operator.Key = keys[0].Key
-	}
+	operator := n.Operator()
 	for deadline := time.Now().Add(time.Minute); ; <-tick.C {
 		var seen struct{ Nodes []admin.Node }
 		err := operator.Do(t.Context(), http.MethodGet, "/api/v1/nodes", nil, &seen)
@@ -122,6 +160,16 @@ func (n *Node) waitForCluster(t testing.TB, size int) {
 			t.Fatalf("the nodes did not form a cluster: %+v", seen)
 		}
 	}
+}
+
+// Operator returns a client of the node's admin API, with the first admin key.
+func (n *Node) Operator() *ctl.Client {
+	c := Operator(n.Admin())
+	c.HTTP.Transport = localhostTransport{&http.Transport{DialContext: n.dial, DisableKeepAlives: true}}
+	if keys := n.cfg.Admin.Keys; len(keys) > 0 {
+		c.Key = keys[0].Key
+	}
+	return c
 }
 
 // Place returns the address of the shared listener and the dialect's path prefix on it.

@@ -100,11 +100,19 @@ func Start() (*Issuer, error) {
 	if err != nil {
 		return nil, err
 	}
+	i, err := Serve(l)
+	if err == nil {
+		i.listens = true
+	}
+	return i, err
+}
+
+// Serve is Start on an in-memory listener. Resume does not open it again.
+func Serve(l net.Listener) (*Issuer, error) {
 	i, err := New("http://"+l.Addr().String(), "RS256")
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	i.listens = true
 	i.serve(l)
 	return i, nil
 }
@@ -124,7 +132,7 @@ func (i *Issuer) URL() string { return i.url }
 // for Resume.
 func (i *Issuer) Stop() error {
 	i.with(func() { i.down = true })
-	if !i.listens {
+	if i.server == nil {
 		return nil
 	}
 	err := i.server.Close()

@@ -22,11 +22,16 @@ const maxUnread = 100
 // Start starts a server on a free loopback port. It stops when the test ends.
 func Start(t testing.TB) (addr string, got <-chan Mail) {
 	t.Helper()
-	o := backend{make(chan Mail, maxUnread)}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+	return Serve(t, l)
+}
+
+// Serve is Start on a given listener.
+func Serve(t testing.TB, l net.Listener) (addr string, got <-chan Mail) {
+	o := backend{make(chan Mail, maxUnread)}
 	s := smtp.NewServer(o)
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()
