@@ -22,117 +22,122 @@ func (c client) hasDates(id, want string) {
 }
 
 func TestRepetition(t *testing.T) {
-	s := newSite(t)
-	jane := s.signIn(s.start(), "jane").with("Dragoman-Repetitions", "all")
-	jane.do(200, "POST", "meetings", meetingForm("Review"))
-	id := jane.only(upcoming).ID
-	for _, c := range []struct{ repeat, first, until, want string }{
-		{"daily", "03-28T09", "03-30", "03-28T09 03-29T08 03-30T08"},
-		{"monthly", "01-15T09", "04-14", "01-15T09 02-15T09 03-15T09"},
-		{"monthly", "01-30T23", "04-30", "01-30T23 02-27T23 03-30T22 04-29T22"}, // the 31st in Berlin
-		{"weekdays", "01-08T09", "01-12", "01-08T09 01-09T09 01-12T09"},
-		{"weekdays", "03-28T09", "03-31", "03-30T08 03-31T08"}, // from a Saturday
-		{"biweekly", "01-05T09", "02-02", "01-05T09 01-19T09 02-02T09"},
-		{"monthly_weekday", "01-05T23", "03-31", "01-05T23 02-02T23 03-02T23"}, // the first Tuesday in Berlin
-		{"monthly_weekday", "01-27T09", "03-31", "01-27T09 02-24T09 03-24T09"},
-		{"monthly_last_weekday", "01-27T09", "03-31", "01-27T09 02-24T09 03-31T08"},
-		{"weekly", "10-19T08", "10-26", "10-19T08 10-26T09"},
-	} {
-		jane.edit(200, id, object{"repeat": c.repeat, "starts": "2099-" + c.first + ":00:00Z", "ends": "2099-" + c.first + ":30:00Z", "until": "2099-" + c.until})
-		jane.hasDates(id, c.want)
-		s.contains(jane.do(200, "GET", "meetings/"+id, nil).text, c.repeat, `"until":"2099-`+c.until, `"starts":"2099-`+c.want[:8])
-	}
-	for _, invalid := range []object{{"repeat": "hourly"}, {"until": "2099-10-18"}, {"until": "soon"}, {"starts": starts, "zone": "Nowhere"}} {
-		jane.edit(400, id, invalid)
-	}
-	jane.edit(200, id, object{"until": "2099-11-02", "zone": "Asia/Tokyo"})
-	jane.edit(200, id, object{"repeat": nil, "until": nil}) // a page of an older version
-	jane.hasDates(id, "10-19T08 10-26T09 11-02T09")
+	runSite(t, func(s *site) {
+		jane := s.signIn(s.start(), "jane").with("Dragoman-Repetitions", "all")
+		jane.do(200, "POST", "meetings", meetingForm("Review"))
+		id := jane.only(upcoming).ID
+		for _, c := range []struct{ repeat, first, until, want string }{
+			{"daily", "03-28T09", "03-30", "03-28T09 03-29T08 03-30T08"},
+			{"monthly", "01-15T09", "04-14", "01-15T09 02-15T09 03-15T09"},
+			{"monthly", "01-30T23", "04-30", "01-30T23 02-27T23 03-30T22 04-29T22"}, // the 31st in Berlin
+			{"weekdays", "01-08T09", "01-12", "01-08T09 01-09T09 01-12T09"},
+			{"weekdays", "03-28T09", "03-31", "03-30T08 03-31T08"}, // from a Saturday
+			{"biweekly", "01-05T09", "02-02", "01-05T09 01-19T09 02-02T09"},
+			{"monthly_weekday", "01-05T23", "03-31", "01-05T23 02-02T23 03-02T23"}, // the first Tuesday in Berlin
+			{"monthly_weekday", "01-27T09", "03-31", "01-27T09 02-24T09 03-24T09"},
+			{"monthly_last_weekday", "01-27T09", "03-31", "01-27T09 02-24T09 03-31T08"},
+			{"weekly", "10-19T08", "10-26", "10-19T08 10-26T09"},
+		} {
+			jane.edit(200, id, object{"repeat": c.repeat, "starts": "2099-" + c.first + ":00:00Z", "ends": "2099-" + c.first + ":30:00Z", "until": "2099-" + c.until})
+			jane.hasDates(id, c.want)
+			s.contains(jane.do(200, "GET", "meetings/"+id, nil).text, c.repeat, `"until":"2099-`+c.until, `"starts":"2099-`+c.want[:8])
+		}
+		for _, invalid := range []object{{"repeat": "hourly"}, {"until": "2099-10-18"}, {"until": "soon"}, {"starts": starts, "zone": "Nowhere"}} {
+			jane.edit(400, id, invalid)
+		}
+		jane.edit(200, id, object{"until": "2099-11-02", "zone": "Asia/Tokyo"})
+		jane.edit(200, id, object{"repeat": nil, "until": nil}) // a page of an older version
+		jane.hasDates(id, "10-19T08 10-26T09 11-02T09")
 
-	past := object{"title": "Old", "starts": "2020-01-06T09:00:00Z", "ends": "2020-01-06T10:00:00Z", "repeat": "weekly", "until": ""}
-	jane.edit(200, id, past)
-	first := jane.do(200, "GET", "meetings/"+id+"/dates", nil)
-	if second := jane.do(200, "GET", "meetings/"+id+"/dates?after="+first.Next, nil); second.Items[0].Starts <= first.Items[19].Starts {
-		t.Errorf("the second page repeats the first: %s", second.text)
-	}
-	past["until"] = "2020-02-01"
-	jane.do(400, "POST", "meetings", past)
-	jane.edit(200, id, object{"repeat": "", "starts": starts, "ends": ends})
-	jane.do(404, "GET", "meetings/"+id+"/dates", nil)
+		past := object{"title": "Old", "starts": "2020-01-06T09:00:00Z", "ends": "2020-01-06T10:00:00Z", "repeat": "weekly", "until": ""}
+		jane.edit(200, id, past)
+		first := jane.do(200, "GET", "meetings/"+id+"/dates", nil)
+		if second := jane.do(200, "GET", "meetings/"+id+"/dates?after="+first.Next, nil); second.Items[0].Starts <= first.Items[19].Starts {
+			s.Errorf("the second page repeats the first: %s", second.text)
+		}
+		past["until"] = "2020-02-01"
+		jane.do(400, "POST", "meetings", past)
+		jane.edit(200, id, object{"repeat": "", "starts": starts, "ends": ends})
+		jane.do(404, "GET", "meetings/"+id+"/dates", nil)
+	})
 }
 
 func TestSingleDates(t *testing.T) {
-	s := newSite(t)
-	issuer, useIssuer := s.startProvider()
-	n := s.start(useIssuer, func(c *config.Config) { c.Dialects[1].Settings = object{"limits": object{"exceptions": 2}} })
-	ann, k3k, asn := s.connectAPIs(n, issuer)
-	form := meetingForm("Review", "joe")
-	form["repeat"], form["until"] = "weekly", "2099-01-19"
-	ann.do(200, "POST", "meetings", form)
-	m := ann.only(upcoming)
-	dates := "meetings/" + m.ID + "/dates"
-	later := object{"starts": "2099-02-02T09:00:00Z", "ends": "2099-02-02T10:00:00Z"}
-	for method, path := range map[string]string{"GET": dates, "PUT": dates + "/" + starts, "DELETE": dates + "/" + starts} {
-		s.signIn(n, "joe").do(404, method, path, later)
-		s.newClient(n).do(401, method, path, later)
-	}
-	ann.do(404, "PUT", dates+"/"+ends, later)
-	ann.do(400, "PUT", dates+"/"+starts, object{"starts": ends, "ends": starts})
+	runSite(t, func(s *site) {
+		issuer, useIssuer := s.startProvider()
+		n := s.start(useIssuer, func(c *config.Config) { c.Dialects[1].Settings = object{"limits": object{"exceptions": 2}} })
+		ann, k3k, asn := s.connectAPIs(n, issuer)
+		form := meetingForm("Review", "joe")
+		form["repeat"], form["until"] = "weekly", "2099-01-19"
+		ann.do(200, "POST", "meetings", form)
+		m := ann.only(upcoming)
+		dates := "meetings/" + m.ID + "/dates"
+		later := object{"starts": "2099-02-02T09:00:00Z", "ends": "2099-02-02T10:00:00Z"}
+		for method, path := range map[string]string{"GET": dates, "PUT": dates + "/" + starts, "DELETE": dates + "/" + starts} {
+			s.signIn(n, "joe").do(404, method, path, later)
+			s.newClient(n).do(401, method, path, later)
+		}
+		ann.do(404, "PUT", dates+"/"+ends, later)
+		ann.do(400, "PUT", dates+"/"+starts, object{"starts": ends, "ends": starts})
 
-	ann.do(200, "PUT", dates+"/"+starts, later)
-	s.contains(ann.only(upcoming).Starts, "01-12")
-	s.contains(ann.only("meetings?from=2099-02-01T00:00:00Z").Starts, "02-02")
-	ann.do(200, "DELETE", dates+"/2099-01-12T09:00:00Z", nil)
-	s.contains(ann.only(upcoming).Starts, "01-19")
-	s.contains(k3k.do(200, "GET", events+"/"+m.ID+"/instances", nil).text, "2099-02-02T09", `"20990112T090000Z","status":"cancelled"`)
-	s.contains(ann.do(429, "DELETE", dates+"/2099-01-19T09:00:00Z", nil).Error, "dialects.k3k.limits.exceptions")
-	ann.do(200, "PUT", dates+"/2099-01-12T09:00:00Z", object{"starts": "2099-01-12T09:00:00Z", "ends": "2099-01-12T10:00:00Z"})
-	s.contains(ann.only(upcoming).Starts, "01-12")
+		ann.do(200, "PUT", dates+"/"+starts, later)
+		s.contains(ann.only(upcoming).Starts, "01-12")
+		s.contains(ann.only("meetings?from=2099-02-01T00:00:00Z").Starts, "02-02")
+		ann.do(200, "DELETE", dates+"/2099-01-12T09:00:00Z", nil)
+		s.contains(ann.only(upcoming).Starts, "01-19")
+		s.contains(k3k.do(200, "GET", events+"/"+m.ID+"/instances", nil).text, "2099-02-02T09", `"20990112T090000Z","status":"cancelled"`)
+		s.contains(ann.do(429, "DELETE", dates+"/2099-01-19T09:00:00Z", nil).Error, "dialects.k3k.limits.exceptions")
+		ann.do(200, "PUT", dates+"/2099-01-12T09:00:00Z", object{"starts": "2099-01-12T09:00:00Z", "ends": "2099-01-12T10:00:00Z"})
+		s.contains(ann.only(upcoming).Starts, "01-12")
 
-	// Moving the series deletes the exceptions of its old dates.
-	asn.change(plan{}, plan{room: fmt.Sprint(m.Room), title: "Review", day: "2099-01-06"})
-	ann.hasDates(m.ID, "01-06T09 01-13T09")
-	ann.do(200, "DELETE", dates+"/2099-01-13T09:00:00Z", nil)
+		// Moving the series deletes the exceptions of its old dates.
+		asn.change(plan{}, plan{room: fmt.Sprint(m.Room), title: "Review", day: "2099-01-06"})
+		ann.hasDates(m.ID, "01-06T09 01-13T09")
+		ann.do(200, "DELETE", dates+"/2099-01-13T09:00:00Z", nil)
+	})
 }
 
 func TestGuestLinkOfMeetingDoesNotExpire(t *testing.T) {
-	s := newSite(t)
-	jane := s.signIn(s.start(), "jane")
-	at := jane.do(200, "POST", "meetings", meetingForm("Review")).roomPath()
-	s.contains(jane.do(200, "POST", at+"/links", object{"days": 7}).text, "expires")
-	if link := jane.do(200, "POST", at+"/guest-link", nil); strings.Contains(link.text, "expires") {
-		t.Error(link.text)
-	}
+	runSite(t, func(s *site) {
+		jane := s.signIn(s.start(), "jane")
+		at := jane.do(200, "POST", "meetings", meetingForm("Review")).roomPath()
+		s.contains(jane.do(200, "POST", at+"/links", object{"days": 7}).text, "expires")
+		if link := jane.do(200, "POST", at+"/guest-link", nil); strings.Contains(link.text, "expires") {
+			s.Error(link.text)
+		}
+	})
 }
 
 func TestSeriesInASN(t *testing.T) {
-	s := newSite(t)
-	ann, _, asn := s.connectAPIs(s.startWithIssuer())
-	today := time.Now().UTC()
-	on := func(days int) plan {
-		return plan{title: "Renamed", day: today.AddDate(0, 0, days).Format(time.DateOnly)}
-	}
-	first, next := on(-18), on(3)
-	ann.do(200, "POST", "meetings", object{"title": "Review", "starts": first.starts(), "ends": first.ends(), "repeat": "weekly"})
-	s.contains(asn.list(), next.day)
-	s.contains(asn.call("asnListScheduledMeetings", object{"stFrom": on(4).starts()}), on(10).day)
-	s.contains(asn.call("asnListScheduledMeetings", object{"stTo": next.starts()}), `"meetings":[]`)
+	runSite(t, func(s *site) {
+		ann, _, asn := s.connectAPIs(s.startWithIssuer())
+		today := time.Now().UTC()
+		on := func(days int) plan {
+			return plan{title: "Renamed", day: today.AddDate(0, 0, days).Format(time.DateOnly)}
+		}
+		first, next := on(-18), on(3)
+		ann.do(200, "POST", "meetings", object{"title": "Review", "starts": first.starts(), "ends": first.ends(), "repeat": "weekly"})
+		s.contains(asn.list(), next.day)
+		s.contains(asn.call("asnListScheduledMeetings", object{"stFrom": on(4).starts()}), on(10).day)
+		s.contains(asn.call("asnListScheduledMeetings", object{"stTo": next.starts()}), `"meetings":[]`)
 
-	next.room = fmt.Sprint(ann.only(upcoming).Room)
-	asn.change(plan{}, next)
-	s.contains(ann.list(), "Renamed", first.starts())
+		next.room = fmt.Sprint(ann.only(upcoming).Room)
+		asn.change(plan{}, next)
+		s.contains(ann.list(), "Renamed", first.starts())
+	})
 }
 
 func TestEarlierPageKeepsAnUnknownRepetition(t *testing.T) {
-	s := newSite(t)
-	jane := s.signIn(s.start(), "jane")
-	jane.do(200, "POST", "v2/meetings", object{
-		"title": "Review", "starts": "2099-01-05T09:00:00Z", "ends": "2099-01-05T10:00:00Z", "repeat": "biweekly", "until": "2099-01-31",
+	runSite(t, func(s *site) {
+		jane := s.signIn(s.start(), "jane")
+		jane.do(200, "POST", "v2/meetings", object{
+			"title": "Review", "starts": "2099-01-05T09:00:00Z", "ends": "2099-01-05T10:00:00Z", "repeat": "biweekly", "until": "2099-01-31",
+		})
+		id := jane.only(upcoming).ID
+		s.contains(jane.with("Dragoman-Repetitions", "all").do(200, "GET", upcoming, nil).text, "biweekly")
+		s.omits(jane.do(200, "GET", upcoming, nil).text, "biweekly")
+		s.omits(jane.do(200, "GET", "meetings/"+id, nil).text, "starts", "repeat") // the page then hides both fields
+		jane.edit(200, id, object{"title": "Renamed"})
+		jane.hasDates(id, "01-05T09 01-19T09")
 	})
-	id := jane.only(upcoming).ID
-	s.contains(jane.with("Dragoman-Repetitions", "all").do(200, "GET", upcoming, nil).text, "biweekly")
-	s.omits(jane.do(200, "GET", upcoming, nil).text, "biweekly")
-	s.omits(jane.do(200, "GET", "meetings/"+id, nil).text, "starts", "repeat") // the page then hides both fields
-	jane.edit(200, id, object{"title": "Renamed"})
-	jane.hasDates(id, "01-05T09 01-19T09")
 }

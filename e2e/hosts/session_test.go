@@ -27,102 +27,108 @@ func TestSessionEnds(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t)
-			nodes := node.Cluster(t, 2, s.configure)
-			jane, joe := s.signIn(nodes[0], "jane"), s.signIn(nodes[0], "joe")
-			elsewhere := s.newClient(nodes[1]).with("Cookie", jane.cookie())
-			room := elsewhere.do(200, "POST", "rooms", object{"title": "Team", "waiting_room": true}).Room
-			jane.join(true, "room", room)
-			present := elsewhere.join(true, "room", room)
-			present.request(true, object{"type": "lock", "on": false})
+			runSite(t, func(s *site) {
+				nodes := s.startPair()
+				jane, joe := s.signIn(nodes[0], "jane"), s.signIn(nodes[0], "joe")
+				elsewhere := s.newClient(nodes[1]).with("Cookie", jane.cookie())
+				room := elsewhere.do(200, "POST", "rooms", object{"title": "Team", "waiting_room": true}).Room
+				jane.join(true, "room", room)
+				present := elsewhere.join(true, "room", room)
+				present.request(true, object{"type": "lock", "on": false})
 
-			end(jane, nodes[0])
-			elsewhere.do(401, "GET", "rooms", nil)
-			elsewhere.join(false, "room", room)
-			present.await("ended")
-			joe.at(nodes[1]).do(200, "GET", "rooms", nil)
+				end(jane, nodes[0])
+				elsewhere.do(401, "GET", "rooms", nil)
+				elsewhere.join(false, "room", room)
+				present.await("ended")
+				joe.at(nodes[1]).do(200, "GET", "rooms", nil)
+			})
 		})
 	}
 }
 
 // A configuration without a lobby section must not let the accounts of asn record, or those of NkMEDIA send mail.
 func TestSignInIsOffByDefault(t *testing.T) {
-	s := newSite(t)
-	n := s.start(func(c *config.Config) { c.Lobby = config.Default().Lobby })
-	s.newClient(n).do(403, "POST", "session", object{"user": "jane", "password": password})
+	runSite(t, func(s *site) {
+		n := s.start(func(c *config.Config) { c.Lobby = config.Default().Lobby })
+		s.newClient(n).do(403, "POST", "session", object{"user": "jane", "password": password})
+	})
 }
 
 func TestNewHashEndsSession(t *testing.T) {
-	s := newSite(t)
-	n := s.start()
-	jane := s.signIn(n, "jane")
-	s.hash = nil
-	s.writeUsers("jane")
-	jane.do(401, "GET", "rooms", nil)
-	s.signIn(n, "jane").do(200, "GET", "rooms", nil)
+	runSite(t, func(s *site) {
+		n := s.start()
+		jane := s.signIn(n, "jane")
+		s.hash = nil
+		s.writeUsers("jane")
+		jane.do(401, "GET", "rooms", nil)
+		s.signIn(n, "jane").do(200, "GET", "rooms", nil)
+	})
 }
 
 func TestSessionAfterRestart(t *testing.T) {
-	s := newSite(t)
-	n := s.start()
-	jane, second := s.signIn(n, "jane"), s.signIn(n, "jane")
-	signedOut := s.newClient(n).with("Cookie", second.cookie())
-	second.do(200, "DELETE", "session", nil)
-	for _, c := range []struct {
-		status int
-		edit   func(*config.Config)
-	}{
-		{200, func(*config.Config) {}},
-		{200, func(c *config.Config) { c.Dialects, c.Lobby.UserFile = c.Dialects[1:], s.users }},
-		{401, func(c *config.Config) { c.Dialects = c.Dialects[1:] }},
-		{401, func(c *config.Config) { c.Lobby.SignIn = false }},
-		{401, func(c *config.Config) { c.Lobby.LoginLife = time.Microsecond }},
-		{404, func(c *config.Config) { c.Lobby.Enabled = false }},
-	} {
-		s.check(n.Close())
-		n = s.start(c.edit)
-		jane.at(n).do(c.status, "GET", "rooms", nil)
-		signedOut.at(n).do(max(c.status, 401), "GET", "rooms", nil)
-	}
+	runSite(t, func(s *site) {
+		n := s.start()
+		jane, second := s.signIn(n, "jane"), s.signIn(n, "jane")
+		signedOut := s.newClient(n).with("Cookie", second.cookie())
+		second.do(200, "DELETE", "session", nil)
+		for _, c := range []struct {
+			status int
+			edit   func(*config.Config)
+		}{
+			{200, func(*config.Config) {}},
+			{200, func(c *config.Config) { c.Dialects, c.Lobby.UserFile = c.Dialects[1:], s.users }},
+			{401, func(c *config.Config) { c.Dialects = c.Dialects[1:] }},
+			{401, func(c *config.Config) { c.Lobby.SignIn = false }},
+			{401, func(c *config.Config) { c.Lobby.LoginLife = time.Microsecond }},
+			{404, func(c *config.Config) { c.Lobby.Enabled = false }},
+		} {
+			s.check(n.Close())
+			n = s.start(c.edit)
+			jane.at(n).do(c.status, "GET", "rooms", nil)
+			signedOut.at(n).do(max(c.status, 401), "GET", "rooms", nil)
+		}
+	})
 }
 
 func TestCookieAndOrigin(t *testing.T) {
-	s := newSite(t)
-	n := s.start(func(c *config.Config) { c.HTTP.PublicURL = "https://meet.example.org" })
-	login := object{"user": "jane", "password": password}
-	set := s.newClient(n).do(200, "POST", "session", login).header.Get("Set-Cookie")
-	s.contains(set, "__Host-", "HttpOnly", "Secure", "SameSite=Lax")
-	cookie, _, _ := strings.Cut(set, ";")
-	jane := s.newClient(n).with("Cookie", cookie)
-	room := jane.do(200, "POST", "rooms", object{"title": "Team"})
-	for _, h := range [][2]string{{"Origin", "https://other.example.org"}, {"Origin", "null"}, {"Sec-Fetch-Site", "same-site"}, {"Sec-Fetch-Site", "cross-site"}} {
-		foreign := jane.with(h[0], h[1])
-		foreign.do(403, "POST", "session", login)
-		foreign.do(403, "GET", "rooms", nil)
-		foreign.do(403, "DELETE", room.roomPath(), nil)
-		foreign.join(false, "room", room.Room)
-		s.contains(foreign.do(200, "GET", "/lobby/home", nil).header.Get("Content-Security-Policy"), "frame-ancestors 'none'")
-	}
-	jane.with("Origin", "https://meet.example.org").join(true, "room", room.Room)
+	runSite(t, func(s *site) {
+		n := s.start(func(c *config.Config) { c.HTTP.PublicURL = "https://meet.example.org" })
+		login := object{"user": "jane", "password": password}
+		set := s.newClient(n).do(200, "POST", "session", login).header.Get("Set-Cookie")
+		s.contains(set, "__Host-", "HttpOnly", "Secure", "SameSite=Lax")
+		cookie, _, _ := strings.Cut(set, ";")
+		jane := s.newClient(n).with("Cookie", cookie)
+		room := jane.do(200, "POST", "rooms", object{"title": "Team"})
+		for _, h := range [][2]string{{"Origin", "https://other.example.org"}, {"Origin", "null"}, {"Sec-Fetch-Site", "same-site"}, {"Sec-Fetch-Site", "cross-site"}} {
+			foreign := jane.with(h[0], h[1])
+			foreign.do(403, "POST", "session", login)
+			foreign.do(403, "GET", "rooms", nil)
+			foreign.do(403, "DELETE", room.roomPath(), nil)
+			foreign.join(false, "room", room.Room)
+			s.contains(foreign.do(200, "GET", "/lobby/home", nil).header.Get("Content-Security-Policy"), "frame-ancestors 'none'")
+		}
+		jane.with("Origin", "https://meet.example.org").join(true, "room", room.Room)
 
-	encoded := cookie[strings.Index(cookie, "=")+1 : strings.Index(cookie, ".")]
-	payload, _ := base64.RawURLEncoding.DecodeString(encoded)
-	altered := base64.RawURLEncoding.EncodeToString([]byte(strings.ReplaceAll(string(payload), "jane", "joe")))
-	for _, invalid := range []string{strings.Replace(cookie, encoded, altered, 1), cookie[:len(cookie)-1], strings.TrimPrefix(cookie, "__Host-")} {
-		jane.with("Cookie", invalid).do(401, "GET", "rooms", nil)
-	}
+		encoded := cookie[strings.Index(cookie, "=")+1 : strings.Index(cookie, ".")]
+		payload, _ := base64.RawURLEncoding.DecodeString(encoded)
+		altered := base64.RawURLEncoding.EncodeToString([]byte(strings.ReplaceAll(string(payload), "jane", "joe")))
+		for _, invalid := range []string{strings.Replace(cookie, encoded, altered, 1), cookie[:len(cookie)-1], strings.TrimPrefix(cookie, "__Host-")} {
+			jane.with("Cookie", invalid).do(401, "GET", "rooms", nil)
+		}
+	})
 }
 
 func TestLoginRateLimit(t *testing.T) {
-	s := newSite(t)
-	n := s.start(func(c *config.Config) { c.Brake.Failures, c.Brake.Window = 2, time.Hour })
-	s.signIn(n, "jane")
-	c := s.newClient(n)
-	for _, status := range []int{401, 401, 429} {
-		c.do(status, "POST", "session", object{"user": "joe", "password": "mistyped"})
-	}
-	c.do(429, "POST", "session", object{"user": "joe", "password": password})
-	s.signIn(n, "jane") // a colleague at the same address
+	runSite(t, func(s *site) {
+		n := s.start(func(c *config.Config) { c.Brake.Failures, c.Brake.Window = 2, time.Hour })
+		s.signIn(n, "jane")
+		c := s.newClient(n)
+		for _, status := range []int{401, 401, 429} {
+			c.do(status, "POST", "session", object{"user": "joe", "password": "mistyped"})
+		}
+		c.do(429, "POST", "session", object{"user": "joe", "password": password})
+		s.signIn(n, "jane") // a colleague at the same address
+	})
 }
 
 func TestCallback(t *testing.T) {
@@ -165,20 +171,21 @@ func (c client) submitAsAnn(form string) string {
 }
 
 func TestOpenIDConnect(t *testing.T) {
-	s := newSite(t)
-	n, issuer := s.startWithIssuer()
-	ann, other := s.newClient(n), s.newClient(n)
-	s.contains(other.submitAsAnn(ann.openIssuer()), "?failed=401")
-	other.openIssuer()
-	s.contains(other.submitAsAnn(ann.openIssuer()), "?failed=401")
-	other.do(401, "GET", "rooms", nil)
+	runSite(t, func(s *site) {
+		n, issuer := s.startWithIssuer()
+		ann, other := s.newClient(n), s.newClient(n)
+		s.contains(other.submitAsAnn(ann.openIssuer()), "?failed=401")
+		other.openIssuer()
+		s.contains(other.submitAsAnn(ann.openIssuer()), "?failed=401")
+		other.do(401, "GET", "rooms", nil)
 
-	if at := ann.submitAsAnn(ann.openIssuer()); at != "/lobby/home/" {
-		t.Fatal(at)
-	}
-	s.contains(ann.do(200, "GET", "session", nil).text, `"name":"Ann`)
+		if at := ann.submitAsAnn(ann.openIssuer()); at != "/lobby/home/" {
+			s.Fatal(at)
+		}
+		s.contains(ann.do(200, "GET", "session", nil).text, `"name":"Ann`)
 
-	issuer.Instead(oidctest.Token, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
-	s.contains(other.submitAsAnn(other.openIssuer()), "?failed=503")
-	ann.do(200, "GET", "rooms", nil)
+		issuer.Instead(oidctest.Token, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
+		s.contains(other.submitAsAnn(other.openIssuer()), "?failed=503")
+		ann.do(200, "GET", "rooms", nil)
+	})
 }

@@ -2,26 +2,32 @@ package hosts
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
 	"mime/quotedprintable"
+	"net"
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gorilla/websocket"
 	"golang.org/x/crypto/bcrypt"
 
+	"dragoman/bridge"
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/bridge/notify/smtptest"
+	"dragoman/bridge/store/storetest"
 	"dragoman/cmd/ctl"
 	"dragoman/config"
 	"dragoman/e2e/node"
@@ -39,17 +45,37 @@ type object = map[string]any
 // site holds the services around a node in production mode. Its user file lists jane and joe.
 type site struct {
 	*testing.T
-	users, data, smtp string
-	hash              []byte // of all passwords
-	mails             <-chan smtptest.Mail
+	virtual                  *node.Virtual // nil on real sockets
+	users, data, store, smtp string
+	hash                     []byte // of all passwords
+	mails                    <-chan smtptest.Mail
+	dial                     func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
+// runSite runs a test in virtual time.
+func runSite(t *testing.T, test func(*site)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		v := node.NewVirtual(t)
+		s := &site{T: t, virtual: v, dial: v.Outside.DialContext}
+		s.smtp, s.mails = smtptest.Serve(t, v.Listen(t))
+		s.createFiles()
+		test(s)
+	})
+}
+
+// newSite uses real sockets, which the recorder, login callbacks, LiveKit's SDK and other processes need.
 func newSite(t *testing.T) *site {
 	t.Parallel()
-	s := &site{T: t, users: filepath.Join(t.TempDir(), "users"), data: t.TempDir()}
+	s := &site{T: t}
 	s.smtp, s.mails = smtptest.Start(t)
-	s.writeUsers("jane", "joe")
+	s.createFiles()
 	return s
+}
+
+func (s *site) createFiles() {
+	s.users, s.data, s.store = filepath.Join(s.TempDir(), "users"), s.TempDir(), storetest.URL(s)
+	s.writeUsers("jane", "joe")
 }
 
 func (s *site) check(err error) {
@@ -78,9 +104,13 @@ func (s *site) configure(c *config.Config) {
 
 // start starts a node with the site's data.
 func (s *site) start(edits ...func(*config.Config)) *node.Node {
-	return node.Start(s.T, node.Options{Config: func(c *config.Config) {
+	startNode := node.Start
+	if s.virtual != nil {
+		startNode = s.virtual.Start
+	}
+	return startNode(s.T, node.Options{Config: func(c *config.Config) {
 		s.configure(c)
-		c.DataDir = s.data
+		c.DataDir, c.Store.URL, c.Store.Key = s.data, bridge.Secret(s.store), "the key of the site's store"
 		for _, edit := range edits {
 			edit(c)
 		}
@@ -92,11 +122,14 @@ func (s *site) startWithIssuer() (*node.Node, *oidctest.Issuer) {
 	return s.start(useIssuer), issuer
 }
 
-func operator(n *node.Node) *ctl.Client {
-	c := node.Operator(n.Admin())
-	c.Key = adminKey
-	return c
+// startPair starts a cluster of two nodes.
+func (s *site) startPair(edits ...func(*config.Config)) []*node.Node {
+	return s.virtual.Cluster(s.T, 2, slices.Insert(edits, 0, s.configure)...)
 }
+
+func (s *site) dialer() *websocket.Dialer { return &websocket.Dialer{NetDialContext: s.dial} }
+
+func operator(n *node.Node) *ctl.Client { return n.Operator() }
 
 // mail is the summary of a received mail.
 type mail struct{ subject, uid, code string }
@@ -134,7 +167,7 @@ type client struct {
 
 func (s *site) newClient(n *node.Node) client {
 	jar, _ := cookiejar.New(nil)
-	return client{s, &http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true}}, n.URL(), http.Header{}}
+	return client{s, &http.Client{Jar: jar, Transport: &http.Transport{DialContext: s.dial, DisableKeepAlives: true}}, n.URL(), http.Header{}}
 }
 
 func (s *site) signIn(n *node.Node, user string) client {
@@ -215,7 +248,7 @@ type participant struct {
 // join joins by "room" or by "invite", and checks whether that succeeds.
 func (c client) join(succeeds bool, by string, value any) participant {
 	c.Helper()
-	ws, _, err := (&websocket.Dialer{Jar: c.http.Jar}).Dial("ws"+c.origin[len("http"):]+"/lobby/meeting", c.header)
+	ws, _, err := (&websocket.Dialer{NetDialContext: c.dial, Jar: c.http.Jar}).Dial("ws"+c.origin[len("http"):]+"/lobby/meeting", c.header)
 	c.check(err)
 	c.Cleanup(func() { ws.Close() })
 	p := participant{c.site, ws}

@@ -1,7 +1,6 @@
 package hosts
 
 import (
-	"net"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,37 +10,38 @@ import (
 )
 
 func TestCoHostInvitesCallers(t *testing.T) {
-	s := newSite(t)
-	n := s.start(func(c *config.Config) {
-		c.SIP.Listen, c.SIP.Number, c.SIP.RTPPorts = "127.0.0.1:0", "+4930100", ""
-		c.SIP.Trunks = []config.SIPTrunk{{Name: "pbx", Addresses: []string{"127.0.0.1"}}}
+	runSite(t, func(s *site) {
+		n := s.start(func(c *config.Config) {
+			c.SIP.Listen, c.SIP.Number, c.SIP.Address = "127.0.0.1:0", "+4930100", "127.0.0.1"
+			c.SIP.Trunks = []config.SIPTrunk{{Name: "pbx", Addresses: []string{"127.0.0.1"}}}
+		})
+		jane, joe, form := s.signIn(n, "jane"), s.signIn(n, "joe"), withCoHosts(meetingForm("Parents"), "joe")
+		form["waits"] = "everyone"
+		jane.do(200, "POST", "meetings", form)
+		m := jane.only(upcoming)
+		host, coHost := jane.join(true, "room", m.Room), joe.join(true, "room", m.Room)
+		readDigits := func(p participant) string {
+			s.check(p.ws.WriteJSON(object{"type": "dialIn"}))
+			defer p.await("result")
+			return strings.Join(regexp.MustCompile(`\d{10}`).FindAllString(p.await("reply"), 2), "")
+		}
+		digits := readDigits(coHost)
+		s.omits(readDigits(host)+s.nextMail(), digits[10:])
+		for _, number := range []string{"+49301234111", "+49301234222"} {
+			conn, err := s.dial(s.Context(), "tcp", n.Ports().SIP)
+			s.check(err)
+			defer conn.Close()
+			phone := siptest.NewPhone(s.T, conn, number, "100")
+			phone.Call()
+			phone.Press(digits)
+			knock := host.await("knock")
+			s.contains(knock, number[9:])
+			s.omits(knock, "joe@", "invited")
+		}
+		jane.do(200, "PUT", "meetings/"+m.ID, withCoHosts(form))
+		s.contains(host.await("knock"), `"gone":true`)
+		s.contains(host.await("knock"), `"gone":true`)
 	})
-	jane, joe, form := s.signIn(n, "jane"), s.signIn(n, "joe"), withCoHosts(meetingForm("Parents"), "joe")
-	form["waits"] = "everyone"
-	jane.do(200, "POST", "meetings", form)
-	m := jane.only(upcoming)
-	host, coHost := jane.join(true, "room", m.Room), joe.join(true, "room", m.Room)
-	readDigits := func(p participant) string {
-		s.check(p.ws.WriteJSON(object{"type": "dialIn"}))
-		defer p.await("result")
-		return strings.Join(regexp.MustCompile(`\d{10}`).FindAllString(p.await("reply"), 2), "")
-	}
-	digits := readDigits(coHost)
-	s.omits(readDigits(host)+s.nextMail(), digits[10:])
-	for _, number := range []string{"+49301234111", "+49301234222"} {
-		conn, err := net.Dial("tcp", n.Ports().SIP)
-		s.check(err)
-		defer conn.Close()
-		phone := siptest.NewPhone(t, conn, number, "100")
-		phone.Call()
-		phone.Press(digits)
-		knock := host.await("knock")
-		s.contains(knock, number[9:])
-		s.omits(knock, "joe@", "invited")
-	}
-	jane.do(200, "PUT", "meetings/"+m.ID, withCoHosts(form))
-	s.contains(host.await("knock"), `"gone":true`)
-	s.contains(host.await("knock"), `"gone":true`)
 }
 
 func TestRecordingOfAStandIn(t *testing.T) {
