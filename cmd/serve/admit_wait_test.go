@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gorilla/websocket"
-
 	"dragoman/bridge"
 	"dragoman/cluster/load"
 	"dragoman/e2e/driver"
@@ -21,7 +19,7 @@ func (s *Server) expectLiveKitStatus(t *testing.T, identity, sdk string, want in
 	t.Helper()
 	path, query := s.Ports().HTTP+"/livekit/rtc", "?sdk="+sdk+"&access_token="+signLiveKit(t, "devkey", identity)
 	validated, _ := get(t, "http://"+path+"/validate"+query)
-	ws, r, err := websocket.DefaultDialer.DialContext(t.Context(), "ws://"+path+query, nil)
+	ws, r, err := dialerOf(t).DialContext(t.Context(), "ws://"+path+query, nil)
 	if r == nil {
 		t.Fatal(err)
 	}
@@ -36,18 +34,20 @@ func (s *Server) expectLiveKitStatus(t *testing.T, identity, sdk string, want in
 }
 
 func TestValidateAgreesWithTheJoinUnderLoad(t *testing.T) {
-	c := free()
-	limited(&c)
-	s := start(t, c)
-	s.expectLiveKitStatus(t, "ann", "js", http.StatusOK)
-	s.addLoad(80)
-	s.expectLiveKitStatus(t, "ben", "js", http.StatusOK)
-	s.addLoad(15)
-	s.expectLiveKitStatus(t, "eve", "js", http.StatusServiceUnavailable)
-	s.expectLiveKitStatus(t, "ann", "js", http.StatusOK)
-	if got := s.monitor.load.Refusals(); got != (load.Refusals{Full: 1}) {
-		t.Errorf("refusals: %+v", got)
-	}
+	runVirtual(t, func(t *testing.T) {
+		c := free()
+		limited(&c)
+		s := start(t, c)
+		s.expectLiveKitStatus(t, "ann", "js", http.StatusOK)
+		s.AddLoad(80)
+		s.expectLiveKitStatus(t, "ben", "js", http.StatusOK)
+		s.AddLoad(15)
+		s.expectLiveKitStatus(t, "eve", "js", http.StatusServiceUnavailable)
+		s.expectLiveKitStatus(t, "ann", "js", http.StatusOK)
+		if got := s.monitor.load.Refusals(); got != (load.Refusals{Full: 1}) {
+			t.Errorf("refusals: %+v", got)
+		}
+	})
 }
 
 func TestEachClientHasItsOwnWait(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 func startReloadable(t *testing.T, c *config.Config) *Server {
 	t.Helper()
 	s := start(t, *c)
+	c.Store = s.cfg.Store
 	s.reloader.read = func() (config.Config, error) { return *c, nil }
 	return s
 }

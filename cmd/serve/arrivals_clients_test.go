@@ -3,11 +3,11 @@ package serve
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -19,10 +19,11 @@ import (
 	"dragoman/bridge"
 	"dragoman/dialects/ahoy/client"
 	k3kclient "dragoman/dialects/k3k/client"
+	nkmedia "dragoman/dialects/nkmedia/client"
 	"dragoman/dialects/sip/siptest"
+	spreed "dragoman/dialects/spreed/client"
 	"dragoman/dialects/transcript"
 	"dragoman/e2e/driver"
-	"dragoman/media/synth"
 )
 
 // The clients of arrivalRows.
@@ -42,17 +43,50 @@ func withoutKey(dialect string) func(*visitor) func() error {
 	d, _ := driver.Lookup(dialect)
 	return func(v *visitor) func() error {
 		return func() error {
-			p := d.New(driver.Options{
-				Addr: v.node.Ports().HTTP, Path: "/" + dialect, Name: v.name, Dial: v.dial, Media: synth.Config{Sparse: true, FewCodecs: true},
-			})
+			p := d.New(driver.Options{Addr: v.node.Ports().HTTP, Path: "/" + dialect, Name: v.name, Dial: v.dial})
 			v.t.Cleanup(p.Close)
-			err := p.Join(v.t.Context(), v.room, bridge.NoRole)
-			if err == nil && d.JoinsByMedia {
-				return p.Publish(v.t.Context(), bridge.Camera)
-			}
-			return err
+			return p.Join(v.t.Context(), v.room, bridge.NoRole)
 		}
 	}
+}
+
+// newSpreedClient and newNkMediaClient replace drivers that would open real peer connections.
+func newSpreedClient(v *visitor) func() error {
+	return func() error {
+		c, err := spreed.Dial(v.t.Context(), spreed.Config{URL: v.url("ws", "/spreed/ws"), Dialer: v.dialer(), Name: v.name})
+		noError(v.t, err)
+		v.t.Cleanup(func() { c.Close() })
+		err = c.Join(v.t.Context(), v.room, "")
+		if r, ok := errors.AsType[*spreed.Refused](err); ok {
+			return refusedWith(r.Code)
+		}
+		return err
+	}
+}
+
+func newNkMediaClient(v *visitor) func() error {
+	cfg := nkmedia.Config{URL: v.url("ws", "/nkmedia/"), Dialer: v.dialer(), Blind: true}
+	cfg.Peers = func(context.Context, nkmedia.Use) (nkmedia.Negotiator, error) { return offerer{}, nil }
+	return func() error {
+		c, err := nkmedia.Join(v.t.Context(), cfg, nkmedia.Ticket{Conf: v.room, User: v.name, Pass: "of " + v.name, Create: true})
+		if err == nil {
+			v.t.Cleanup(c.Kill)
+			_, err = c.Publish(v.t.Context(), nil)
+		}
+		if r, ok := errors.AsType[*nkmedia.Refusal](err); ok {
+			return refusedWith(r.Code)
+		}
+		return err
+	}
+}
+
+type offerer struct{ nkmedia.Negotiator }
+
+func (offerer) Accept(context.Context, string) error { return nil }
+func (offerer) Close() error                         { return nil }
+
+func (offerer) Offer(context.Context) (string, error) {
+	return transcript.Wish{Type: "offer", Audio: "sendonly"}.Offer(), nil
 }
 
 func convertK3kRefusal(err error) error {
@@ -231,10 +265,7 @@ func newMenuCaller(v *visitor) func() error { return v.callNumber("100") }
 
 func (v *visitor) callNumber(called string) func() error {
 	caller := fmt.Sprint("+493012345", v.name[0])
-	rtp, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	noError(v.t, err)
-	v.t.Cleanup(func() { rtp.Close() })
-	offer := strings.Replace(siptest.Offer("inactive"), "audio 9", fmt.Sprint("audio ", rtp.LocalAddr().(*net.UDPAddr).Port), 1) + "a=rtcp-mux\r\n"
+	offer := siptest.Offer("inactive")
 	return func() error {
 		number, _, err := v.node.db.DialIns().Put(v.t.Context(), bridge.RoomID(v.room), nil)
 		if err != nil {

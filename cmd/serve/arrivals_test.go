@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -33,8 +34,8 @@ var arrivalRows = []arrivalRow{
 	{name: "k3k", newClient: withoutKey("k3k"), refusals: []string{"1013", "service_unavailable"}},
 	{name: "k3k-resumption", newClient: newOpenTalkClient, refusals: []string{"1013", "service_unavailable"}, hasKey: true},
 	{name: "livekit", newClient: newLiveKitClient, refusals: []string{"503"}, hasKey: true},
-	{name: "nkmedia", newClient: withoutKey("nkmedia"), refusals: []string{"300001"}},
-	{name: "spreed", newClient: withoutKey("spreed"), refusals: []string{"unknown"}},
+	{name: "nkmedia", newClient: newNkMediaClient, refusals: []string{"300001"}},
+	{name: "spreed", newClient: newSpreedClient, refusals: []string{"unknown"}},
 	{name: "view", newClient: newViewClient, refusals: []string{bridge.Unavailable.String()}, hasKey: true},
 	{name: "companion", newClient: newCompanionClient, refusals: []string{"1013", "service_unavailable", "503"}, hasKey: true},
 	{name: "caller", newClient: newCaller, refusals: []string{"503", refusedAfterPIN}, hasKey: true},
@@ -68,35 +69,34 @@ func TestEveryDialectHasAnArrivalRow(t *testing.T) {
 	}
 }
 
-// TestArrivals checks which clients a node admits in each state. Some clients never connect their media, and
-// would time out during the other rows, so each cell starts its own meeting.
+// runCell runs a subtest in virtual time.
+func runCell(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { runVirtual(t, test) })
+}
+
+// TestArrivals checks which clients a node admits in each state.
 func TestArrivals(t *testing.T) {
 	for _, column := range arrivalColumns {
-		t.Run(column.name, func(t *testing.T) {
-			t.Parallel()
-			n := startArrivalNode(t, column.hasPeer)
-			for _, room := range []string{"caller-new", "caller-menu-new", "ahoy-key-new"} { // these clients create no room
-				n.addRoom(t, room)
-			}
-			for _, row := range arrivalRows {
-				t.Run(row.name, func(t *testing.T) {
-					ann := n.startMeeting(t, row, row.name)
-					n.setLevel(t, column.level)
-					n.Drain(column.draining)
-					defer n.Drain(false)
-					n.newVisitor(t, row, row.name+"-new", "Ben", 3).expect(t, "a new meeting", column.newMeeting)
-					n.newVisitor(t, row, row.name, "Carla", 4).expect(t, "a latecomer", column.latecomer)
-					ann.expect(t, "a reload", column.reload)
-					// Before the reload, a Spreed client without a name would pass for it.
-					n.newVisitor(t, row, row.name, "Dan", 2).expect(t, "a stranger at Ann's address", column.latecomer)
-				})
-			}
-		})
+		for _, row := range arrivalRows {
+			runCell(t, column.name+"/"+row.name, func(t *testing.T) {
+				n := startArrivalNode(t, column.hasPeer)
+				if slices.Contains([]string{"caller", "caller-menu", "ahoy-key"}, row.name) { // these clients create no room
+					n.addRoom(t, row.name+"-new")
+				}
+				ann := n.startMeeting(t, row, row.name)
+				n.setLevel(t, column.level)
+				n.Drain(column.draining)
+				n.newVisitor(t, row, row.name+"-new", "Ben", 3).expect(t, "a new meeting", column.newMeeting)
+				n.newVisitor(t, row, row.name, "Carla", 4).expect(t, "a latecomer", column.latecomer)
+				ann.expect(t, "a reload", column.reload)
+				// Before the reload, a Spreed client without a name would pass for it.
+				n.newVisitor(t, row, row.name, "Dan", 2).expect(t, "a stranger at Ann's address", column.latecomer)
+			})
+		}
 	}
 }
 
 func TestClientWithAKeyReturnsToAFullNode(t *testing.T) {
-	t.Parallel()
 	changes := map[string]func(*visitor){
 		"rename": func(v *visitor) {
 			v.moderate(bridge.Amend{Target: v.findSession().Self, Name: "Annie"})
@@ -110,13 +110,13 @@ func TestClientWithAKeyReturnsToAFullNode(t *testing.T) {
 		},
 		"network-change": func(v *visitor) { v.host.Store(9) },
 	}
-	n := startArrivalNode(t, false)
 	for name, change := range changes {
 		for _, row := range arrivalRows {
 			if !row.hasKey {
 				continue
 			}
-			t.Run(row.name+"-"+name, func(t *testing.T) {
+			runCell(t, row.name+"-"+name, func(t *testing.T) {
+				n := startArrivalNode(t, false)
 				ann := n.startMeeting(t, row, row.name+"-"+name)
 				n.setLevel(t, load.Full)
 				change(ann)
@@ -128,14 +128,16 @@ func TestClientWithAKeyReturnsToAFullNode(t *testing.T) {
 
 // A trunk tries another node only if the INVITE is refused.
 func TestBusyNodeDoesNotAnswerACallThatItMustRefuse(t *testing.T) {
-	n := &arrivalNode{Server: newClusterWith(t, configureArrivals, "n0")[0]}
-	n.addRoom(t, "new")
-	t.Run("no meeting and no other node", func(t *testing.T) {
+	runCell(t, "no meeting and no other node", func(t *testing.T) {
+		n := &arrivalNode{Server: newClusterWith(t, configureArrivals, "n0")[0]}
+		n.addRoom(t, "new")
 		n.setLevel(t, load.Busy)
 		row := arrivalRow{newClient: newMenuCaller, refusals: []string{"503"}}
 		n.newVisitor(t, row, "new", "Ben", 3).expect(t, "a call", false)
 	})
-	t.Run("the ID of a new meeting", func(t *testing.T) {
+	runCell(t, "the ID of a new meeting", func(t *testing.T) {
+		n := &arrivalNode{Server: newClusterWith(t, configureArrivals, "n0")[0]}
+		n.addRoom(t, "new")
 		n.startMeeting(t, arrivalRows[0], "running")
 		n.setLevel(t, load.Busy)
 		row := arrivalRow{newClient: newCaller, refusals: []string{"503"}}
@@ -145,20 +147,22 @@ func TestBusyNodeDoesNotAnswerACallThatItMustRefuse(t *testing.T) {
 
 // OpenTalk's page changes to a breakout room with a new connection.
 func TestOpenTalkEntersABreakoutRoomOnAFullNode(t *testing.T) {
-	n := startArrivalNode(t, false)
-	ann := &openTalkPage{visitor: &visitor{t: t, node: n, room: "class", name: "Ann"}}
-	ann.host.Store(2)
-	noError(t, ann.enter(""))
-	n.setLevel(t, load.Full)
-	group := bridge.GroupPlan{Group: bridge.Group{Name: "One"}, Members: []bridge.ParticipantID{ann.findSession().Self}}
-	ann.moderate(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{group}})
-	breakouts, err := ann.conn.WaitBreakouts(t.Context())
-	noError(t, err)
-	for _, target := range []string{breakouts.Rooms[0].ID, ""} {
-		ann.conn.Close()
-		noError(t, ann.enter(target))
-		noError(t, ann.connectMedia())
-	}
+	runVirtual(t, func(t *testing.T) {
+		n := startArrivalNode(t, false)
+		ann := &openTalkPage{visitor: &visitor{t: t, node: n, room: "class", name: "Ann"}}
+		ann.host.Store(2)
+		noError(t, ann.enter(""))
+		n.setLevel(t, load.Full)
+		group := bridge.GroupPlan{Group: bridge.Group{Name: "One"}, Members: []bridge.ParticipantID{ann.findSession().Self}}
+		ann.moderate(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{group}})
+		breakouts, err := ann.conn.WaitBreakouts(t.Context())
+		noError(t, err)
+		for _, target := range []string{breakouts.Rooms[0].ID, ""} {
+			ann.conn.Close()
+			noError(t, ann.enter(target))
+			noError(t, ann.connectMedia())
+		}
+	})
 }
 
 // arrivalNode is a node whose load depends only on its connections.
@@ -169,7 +173,7 @@ type arrivalNode struct {
 
 func configureArrivals(c *config.Config) {
 	limited(c)
-	c.SIP.Listen = "127.0.0.1:0"
+	c.SIP.Listen, c.SIP.Address = "127.0.0.1:0", "127.0.0.1"
 	c.Drain = config.Drain{Timeout: time.Hour}
 }
 
@@ -182,7 +186,7 @@ func startArrivalNode(t *testing.T, hasPeer bool) *arrivalNode {
 	}
 	configureArrivals(&c)
 	n := &arrivalNode{}
-	n.Server = startWith(t, c, Options{Version: "test", Log: n.calls.newLogger()})
+	n.Server = startWith(t, withStore(t, c), Options{Version: "test", Log: n.calls.newLogger()})
 	wait(t, "the nodes are linked", func() bool { return !hasPeer || n.node.HasOtherNodes() && !n.node.IsJoining() })
 	return n
 }
@@ -199,14 +203,8 @@ func (n *arrivalNode) addRoom(t *testing.T, room string) {
 	noError(t, n.access.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(room)}))
 }
 
-// setLevel occupies connection slots until the test ends.
 func (n *arrivalNode) setLevel(t *testing.T, level load.Level) {
-	count := map[load.Level]int{load.Busy: 760, load.Full: 910}[level]
-	for range count {
-		conn, err := n.slots.Limit(endlessListener{}).Accept()
-		noError(t, err)
-		t.Cleanup(func() { conn.Close() })
-	}
+	n.AddLoad(map[load.Level]int{load.Busy: 76, load.Full: 91}[level])
 	if got := n.monitor.load.Status(); got.Level != level {
 		t.Fatalf("the load is %+v, want the level %v", got, level)
 	}
@@ -233,9 +231,8 @@ func (n *arrivalNode) newVisitor(t *testing.T, row arrivalRow, room, name string
 	return v
 }
 
-func (v *visitor) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(v.host.Load()))}}
-	return d.DialContext(ctx, network, addr)
+func (v *visitor) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	return bubbleOf(v.t).clients.DialFrom(ctx, netip.AddrFrom4([4]byte{127, 0, 0, byte(v.host.Load())}), addr)
 }
 
 func (v *visitor) expect(t *testing.T, what string, admitted bool) {

@@ -14,23 +14,25 @@ import (
 )
 
 func TestDriftFollowsAReload(t *testing.T) {
-	nodes := newClusterWith(t, func(c *config.Config) {
-		if c.Cluster.Node == "b" {
-			c.Lobby.Title, c.Limits.LiveCameras, c.Limits.Connections = "Other", 7, 777
+	runVirtual(t, func(t *testing.T) {
+		nodes := newClusterWith(t, func(c *config.Config) {
+			if c.Cluster.Node == "b" {
+				c.Lobby.Title, c.Limits.LiveCameras, c.Limits.Connections = "Other", 7, 777
+			}
+		}, "a", "b")
+		expect := func(want string) {
+			t.Helper()
+			wait(t, "the differences are "+want, func() bool { return fmt.Sprint(nodes[0].findPending(t.Context()).DifferingNodes) == want })
 		}
-	}, "a", "b")
-	expect := func(want string) {
-		t.Helper()
-		wait(t, "the differences are "+want, func() bool { return fmt.Sprint(nodes[0].findPending(t.Context()).DifferingNodes) == want })
-	}
-	expect("[{b [limits.live_cameras lobby.title]}]")
-	file := nodes[1].cfg
-	file.Lobby, file.Limits = nodes[0].cfg.Lobby, nodes[0].cfg.Limits
-	nodes[1].reloader.read = func() (config.Config, error) { return file, nil }
-	if _, err := nodes[1].Reload(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	expect("[{b [lobby.title]}]") // needs a restart
+		expect("[{b [limits.live_cameras lobby.title]}]")
+		file := nodes[1].cfg
+		file.Lobby, file.Limits = nodes[0].cfg.Lobby, nodes[0].cfg.Limits
+		nodes[1].reloader.read = func() (config.Config, error) { return file, nil }
+		if _, err := nodes[1].Reload(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		expect("[{b [lobby.title]}]") // needs a restart
+	})
 }
 
 func TestDigestsOfSecrets(t *testing.T) {

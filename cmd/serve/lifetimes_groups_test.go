@@ -1,4 +1,4 @@
-package serve
+package serve_test
 
 import (
 	"slices"
@@ -42,7 +42,7 @@ func TestRecordEndsWithBreakoutRoom(t *testing.T) {
 		room := c.people[theChair].Room()
 		expectStored := func(want bool) {
 			v.Helper()
-			rec, err := l.edge.db.CheckpointsOf(v.cfg.Cluster.Name).Read(v.Context(), room)
+			rec, err := l.edge.DB.CheckpointsOf(v.cfg.Cluster.Name).Read(v.Context(), room)
 			v.must(err)
 			if stored := rec.Checkpoint != nil || rec.Retired != nil; stored != want {
 				v.Errorf("the group has a record: %t, want %t", stored, want)
@@ -96,13 +96,13 @@ func (c *lifeCell) moveToGroup(client *virtualClient) {
 	if c.group.ID.IsZero() || client.Room() != c.room {
 		return
 	}
-	err := bridge.RunCommands(c.Context(), c.edge.access, c.room, "test", bridge.AssignGroup{Target: client.At.Self.ID, Group: c.group.ID})
+	err := bridge.RunCommands(c.Context(), c.edge.Access, c.room, "test", bridge.AssignGroup{Target: client.At.Self.ID, Group: c.group.ID})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return
 	}
 	c.check(err)
 	c.pass(20 * time.Millisecond)
-	at, err := bridge.ReadRoom(c.Context(), c.edge.access, client.Room(), "test")
+	at, err := bridge.ReadRoom(c.Context(), c.edge.Access, client.Room(), "test")
 	if c.check(err); at.Room.Parent != c.room {
 		c.Fatalf("%s: %s has not moved", c.room, client.At.Self.Name)
 	}
@@ -110,7 +110,7 @@ func (c *lifeCell) moveToGroup(client *virtualClient) {
 }
 
 func (c *lifeCell) readGroupMicrophone(client *virtualClient) string {
-	at, err := bridge.ReadRoom(c.Context(), c.edge.access, client.Room(), "test")
+	at, err := bridge.ReadRoom(c.Context(), c.edge.Access, client.Room(), "test")
 	c.check(err)
 	for _, p := range at.Publications {
 		if p.Owner == client.At.Self.ID {

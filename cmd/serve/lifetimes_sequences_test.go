@@ -1,7 +1,6 @@
-package serve
+package serve_test
 
 import (
-	"net/http"
 	"testing"
 	"time"
 
@@ -28,7 +27,7 @@ func (c *lifeCell) expect(what string, got, want any) {
 }
 
 func (c *lifeCell) reload() {
-	c.must(c.edge.call(http.MethodPost, "nodes/reload", struct{}{}, nil))
+	c.edge.Reconfigure(c.T, c.configure)
 	c.pass(5 * time.Second)
 }
 

@@ -1,4 +1,4 @@
-package serve
+package serve_test
 
 import (
 	"fmt"
@@ -263,8 +263,8 @@ func (l *lifeTable) configureTitles() {
 // reloadTitles changes the title in the configuration, and as the owner of each user's room.
 func (l *lifeTable) reloadTitles() {
 	l.configureTitles()
-	l.must(l.edge.call(http.MethodPost, "nodes/reload", struct{}{}, nil))
-	service := schedule.New(mailed.Env{Store: l.edge.db, Host: l.edge.access})
+	l.edge.Reconfigure(l.T, l.configure)
+	service := schedule.New(mailed.Env{Store: l.edge.DB, Host: l.edge.Access})
 	for _, c := range l.cells {
 		if c.kind == userKind {
 			_, err := service.ChangeRoom(l.Context(), schedule.Actor{Authorized: true}, c.room, func(r *persist.StoredRoom) error {
@@ -291,7 +291,7 @@ func (l *lifeTable) moveRooms(evict func(owner *virtualNode)) {
 	expectOwner := func(n *virtualNode) {
 		for _, c := range l.cells {
 			if !n.runs(c.room) {
-				l.Fatalf("%s does not run on %s", c.room, n.node.Self())
+				l.Fatalf("%s does not run on %s", c.room, n.Cluster.Self())
 			}
 		}
 	}
@@ -355,11 +355,11 @@ func (c *lifeCell) define() {
 		in := admin.Spec{ID: string(c.room), Keep: true, Settings: settings, Secrets: map[string]string{"moderator": chairPassword}}
 		c.must(c.edge.call(http.MethodPost, "rooms", in, nil))
 	case userKind:
-		owner, err := c.edge.db.Accounts().LogIn(c.Context(), persist.Account{ID: persist.AccountOf(theChair.account), User: theChair.account})
+		owner, err := c.edge.DB.Accounts().LogIn(c.Context(), persist.Account{ID: persist.AccountOf(theChair.account), User: theChair.account})
 		c.must(err)
 		r := schedule.NewRoom(owner.ID, spec.Settings)
 		r.Spec.ID, r.Spec.Secrets, r.Spec.HidesEarlierChat = spec.ID, spec.Secrets, true
-		c.must(c.edge.db.Rooms().Create(c.Context(), r))
+		c.must(c.edge.DB.Rooms().Create(c.Context(), r))
 	}
 }
 
@@ -452,7 +452,7 @@ func (c *lifeCell) show() (r admin.Room) {
 }
 
 func (c *lifeCell) listBans() []bridge.BanRecord {
-	at, err := bridge.ReadRoom(c.Context(), c.edge.access, c.room, bridge.AccessService)
+	at, err := bridge.ReadRoom(c.Context(), c.edge.Access, c.room, bridge.AccessService)
 	c.check(err)
 	return *at.Bans
 }

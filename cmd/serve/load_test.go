@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gorilla/websocket"
-
 	"dragoman/bridge"
 	"dragoman/cluster/load"
 	"dragoman/config"
@@ -24,15 +22,15 @@ import (
 	"dragoman/media/synth"
 )
 
-// limited gives a node 1000 connections, of which addLoad can occupy some.
+// limited gives a node 1000 connections, of which AddLoad can occupy some.
 func limited(c *config.Config) { c.Limits.Connections, c.Admin.AgentListen = 1000, "127.0.0.1:0" }
 
 type endlessListener struct{ net.Listener }
 
 func (endlessListener) Accept() (net.Conn, error) { return &net.TCPConn{}, nil }
 
-// addLoad adds to the load of a limited node, and announces the result.
-func (s *Server) addLoad(percent int) {
+// AddLoad adds to the load of a limited node, and announces the result.
+func (s *Server) AddLoad(percent int) {
 	for range 10 * percent {
 		s.slots.Limit(endlessListener{}).Accept()
 	}
@@ -44,7 +42,7 @@ func (s *Server) balancerView(t *testing.T) (ready, loadz int, agent string) {
 	t.Helper()
 	ready, _ = get(t, "http://"+s.Ports().Admin+"/readyz")
 	loadz, _ = get(t, "http://"+s.Ports().Admin+"/loadz")
-	c, err := net.Dial("tcp", s.Ports().Agent)
+	c, err := dialOf(t)(t.Context(), "tcp", s.Ports().Agent)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +64,7 @@ func (s *Server) expectView(t *testing.T, ready, loadz int, agent string) {
 // upgradeStatus opens a WebSocket as a proxy that can retry does.
 func upgradeStatus(t *testing.T, s *Server) int {
 	t.Helper()
-	ws, r, err := websocket.DefaultDialer.DialContext(t.Context(), ahoy(s), http.Header{retryHeader: {"1"}})
+	ws, r, err := dialerOf(t).DialContext(t.Context(), ahoy(s), http.Header{retryHeader: {"1"}})
 	if r == nil {
 		t.Fatal(err)
 	}
@@ -79,7 +77,7 @@ func upgradeStatus(t *testing.T, s *Server) int {
 
 func refusalOf(t *testing.T, s *Server, room, name string) client.Refusal {
 	t.Helper()
-	c, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: room, Name: name, Create: !s.Draining()})
+	c, err := client.Join(t.Context(), client.Config{URL: ahoy(s), Dialer: dialerOf(t)}, client.Ticket{Room: room, Name: name, Create: !s.Draining()})
 	r, ok := errors.AsType[*client.Refusal](err)
 	if !ok {
 		if c != nil {
@@ -95,7 +93,7 @@ func TestABusyNodeRefusesNewMeetingsInEveryDialect(t *testing.T) {
 	limited(&c)
 	s := startReloadable(t, &c)
 	join(t, ahoy(s), "daily", "Ann")
-	s.addLoad(80)
+	s.AddLoad(80)
 	for _, d := range driver.Dialects() {
 		before := s.monitor.load.Refusals().Busy
 		p := d.New(driver.Options{Addr: s.Ports().HTTP, Path: "/" + d.Name, Name: "Ben", Media: synth.Config{Sparse: true, FewCodecs: true}})
@@ -110,7 +108,7 @@ func TestABusyNodeRefusesNewMeetingsInEveryDialect(t *testing.T) {
 		}
 	}
 	join(t, ahoy(s), "daily", "Carla")
-	s.addLoad(15)
+	s.AddLoad(15)
 	if r := refusalOf(t, s, "daily", "Dan"); r.Status != 503 {
 		t.Errorf("a late joiner at a full node: %+v", r)
 	}
@@ -125,43 +123,45 @@ func TestABusyNodeRefusesNewMeetingsInEveryDialect(t *testing.T) {
 }
 
 func TestABusyNodeSendsClientsToAnEmptierOne(t *testing.T) {
-	nodes := newClusterWith(t, func(c *config.Config) {
-		limited(c)
-		c.Load.NodeURL = "https://" + c.Cluster.Node + ".example.org/"
-	}, "n0", "n1")
-	busy, other := nodes[0], nodes[1]
-	join(t, ahoy(other), "daily", "Ann")
-	busy.addLoad(80)
-	wait(t, "the other node is known", busy.monitor.hasBetterNode)
-	wait(t, "the level is gossiped", func() bool { return other.nodesByName(t)["n0"].Level == "busy" })
-	busy.expectView(t, 200, 503, "drain\n")
-	other.expectView(t, 200, 200, "ready 100%\n")
-	if a, b := upgradeStatus(t, busy), upgradeStatus(t, other); a != 503 || b != 101 {
-		t.Errorf("WebSockets of a proxy that retries: %d and %d", a, b)
-	}
-	if r := refusalOf(t, busy, "daily", "Ben"); r.Status != 302 || r.URL != "wss://n1.example.org/ahoy/" {
-		t.Errorf("Ahoy: %+v", r)
-	}
-	if _, text := get(t, "http://"+busy.Ports().HTTP+"/asn/controller/client/ucws?ucsid=local"); !strings.Contains(text, `"https://n1.example.org/asn"`) {
-		t.Errorf("asn: %s", text)
-	}
+	runVirtual(t, func(t *testing.T) {
+		nodes := newClusterWith(t, func(c *config.Config) {
+			limited(c)
+			c.Load.NodeURL = "https://" + c.Cluster.Node + ".example.org/"
+		}, "n0", "n1")
+		busy, other := nodes[0], nodes[1]
+		join(t, ahoy(other), "daily", "Ann")
+		busy.AddLoad(80)
+		wait(t, "the other node is known", busy.monitor.hasBetterNode)
+		wait(t, "the level is gossiped", func() bool { return other.nodesByName(t)["n0"].Level == "busy" })
+		busy.expectView(t, 200, 503, "drain\n")
+		other.expectView(t, 200, 200, "ready 100%\n")
+		if a, b := upgradeStatus(t, busy), upgradeStatus(t, other); a != 503 || b != 101 {
+			t.Errorf("WebSockets of a proxy that retries: %d and %d", a, b)
+		}
+		if r := refusalOf(t, busy, "daily", "Ben"); r.Status != 302 || r.URL != "wss://n1.example.org/ahoy/" {
+			t.Errorf("Ahoy: %+v", r)
+		}
+		if _, text := get(t, "http://"+busy.Ports().HTTP+"/asn/controller/client/ucws?ucsid=local"); !strings.Contains(text, `"https://n1.example.org/asn"`) {
+			t.Errorf("asn: %s", text)
+		}
 
-	other.addLoad(80)
-	wait(t, "both are busy", func() bool { return !busy.monitor.hasBetterNode() })
-	busy.expectView(t, 200, 200, "ready ")
-	if status := upgradeStatus(t, busy); status != 101 {
-		t.Errorf("a WebSocket while all nodes are busy: %d", status)
-	}
-	join(t, ahoy(busy), "daily", "Ben")
-	if r := refusalOf(t, busy, "new", "Carla"); r.Status != 503 {
-		t.Errorf("a new meeting while all nodes are busy: %+v", r)
-	}
+		other.AddLoad(80)
+		wait(t, "both are busy", func() bool { return !busy.monitor.hasBetterNode() })
+		busy.expectView(t, 200, 200, "ready ")
+		if status := upgradeStatus(t, busy); status != 101 {
+			t.Errorf("a WebSocket while all nodes are busy: %d", status)
+		}
+		join(t, ahoy(busy), "daily", "Ben")
+		if r := refusalOf(t, busy, "new", "Carla"); r.Status != 503 {
+			t.Errorf("a new meeting while all nodes are busy: %+v", r)
+		}
 
-	busy.Drain(true)
-	busy.expectView(t, 503, 503, "drain\n")
-	if r := refusalOf(t, busy, "daily", "Dan"); r.Status != 302 {
-		t.Errorf("a draining node: %+v", r)
-	}
+		busy.Drain(true)
+		busy.expectView(t, 503, 503, "drain\n")
+		if r := refusalOf(t, busy, "daily", "Dan"); r.Status != 302 {
+			t.Errorf("a draining node: %+v", r)
+		}
+	})
 }
 
 func TestCPUIsMeasured(t *testing.T) {
@@ -186,52 +186,56 @@ func withoutStore(s *Server, age time.Duration) *monitor {
 }
 
 func TestReadinessOfOneNodeWithoutTheStore(t *testing.T) {
-	s := start(t, free())
-	if withoutStore(s, time.Minute).checkReady() == nil {
-		t.Error("a node that can serve nothing is ready")
-	}
-	join(t, ahoy(s), "daily", "Ann")
-	if cut := withoutStore(s, time.Minute); cut.checkReady() != nil || len(cut.degraded()) != 1 {
-		t.Errorf("with a meeting: %v, %q", cut.checkReady(), cut.degraded())
-	}
+	runVirtual(t, func(t *testing.T) {
+		s := start(t, free())
+		if withoutStore(s, time.Minute).checkReady() == nil {
+			t.Error("a node that can serve nothing is ready")
+		}
+		join(t, ahoy(s), "daily", "Ann")
+		if cut := withoutStore(s, time.Minute); cut.checkReady() != nil || len(cut.degraded()) != 1 {
+			t.Errorf("with a meeting: %v, %q", cut.checkReady(), cut.degraded())
+		}
+	})
 }
 
 func TestReadinessOfAClusterWithoutTheStore(t *testing.T) {
-	nodes := newCluster(t, "n0", "n1")
-	wait(t, "the other node is known", func() bool { return len(nodes[0].monitor.otherNodes()) == 1 })
-	if err := withoutStore(nodes[0], 0).checkReady(); err != nil {
-		t.Errorf("before the other node can have noticed the outage: %v", err)
-	}
-	createRooms := func(prefix string) {
-		for i := range 20 {
-			noError(t, nodes[1].node.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(fmt.Sprint(prefix, i))}))
+	runVirtual(t, func(t *testing.T) {
+		nodes := newCluster(t, "n0", "n1")
+		wait(t, "the other node is known", func() bool { return len(nodes[0].monitor.otherNodes()) == 1 })
+		if err := withoutStore(nodes[0], 0).checkReady(); err != nil {
+			t.Errorf("before the other node can have noticed the outage: %v", err)
 		}
-	}
-	wait(t, "the first node is known", nodes[1].node.HasOtherNodes)
-	createRooms("before")
-	if len(nodes[0].rooms.Rooms()) == 0 {
-		t.Fatal("a healthy node got no room")
-	}
-	cut := withoutStore(nodes[0], time.Minute)
-	wait(t, "the rooms have moved", func() bool { return len(nodes[0].rooms.Rooms()) == 0 && !nodes[1].node.HasOtherNodes() })
-	createRooms("during")
-	if rooms := nodes[0].rooms.Rooms(); len(rooms) > 0 {
-		t.Errorf("the node without the database runs %v", rooms)
-	}
-	join(t, ahoy(nodes[0]), "before0", "Ann")
-	if cut.checkReady() == nil {
-		t.Error("the node is ready although only the other node has the database")
-	}
-	if err := nodes[1].db.DB.Close(); err != nil {
-		t.Fatal(err)
-	}
-	wait(t, "the node is ready because no node has the database", func() bool {
-		cut.updateFitness(time.Now())
-		return cut.checkReady() == nil && nodes[1].node.HasOtherNodes()
+		createRooms := func(prefix string) {
+			for i := range 20 {
+				noError(t, nodes[1].node.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(fmt.Sprint(prefix, i))}))
+			}
+		}
+		wait(t, "the first node is known", nodes[1].node.HasOtherNodes)
+		createRooms("before")
+		if len(nodes[0].rooms.Rooms()) == 0 {
+			t.Fatal("a healthy node got no room")
+		}
+		cut := withoutStore(nodes[0], time.Minute)
+		wait(t, "the rooms have moved", func() bool { return len(nodes[0].rooms.Rooms()) == 0 && !nodes[1].node.HasOtherNodes() })
+		createRooms("during")
+		if rooms := nodes[0].rooms.Rooms(); len(rooms) > 0 {
+			t.Errorf("the node without the database runs %v", rooms)
+		}
+		join(t, ahoy(nodes[0]), "before0", "Ann")
+		if cut.checkReady() == nil {
+			t.Error("the node is ready although only the other node has the database")
+		}
+		if err := nodes[1].db.DB.Close(); err != nil {
+			t.Fatal(err)
+		}
+		wait(t, "the node is ready because no node has the database", func() bool {
+			cut.updateFitness(time.Now())
+			return cut.checkReady() == nil && nodes[1].node.HasOtherNodes()
+		})
+		if status, text := get(t, "http://"+nodes[1].Ports().Admin+"/readyz"); status == 200 && !strings.Contains(text, "degraded: ") {
+			t.Errorf("/readyz hides the outage: %s", text)
+		}
 	})
-	if status, text := get(t, "http://"+nodes[1].Ports().Admin+"/readyz"); status == 200 && !strings.Contains(text, "degraded: ") {
-		t.Errorf("/readyz hides the outage: %s", text)
-	}
 }
 
 func TestLoadLogKeepsItsSeverity(t *testing.T) {
@@ -246,20 +250,22 @@ func TestLoadLogKeepsItsSeverity(t *testing.T) {
 }
 
 func TestIdleConnectionsDoNotFillANode(t *testing.T) {
-	c := free()
-	c.Limits.Connections = 4
-	s := start(t, c)
-	for i := range 8 {
-		browser := &http.Client{Transport: &http.Transport{}}
-		defer browser.CloseIdleConnections()
-		r, err := browser.Get("http://" + s.Ports().HTTP + WhoamiPath)
-		if err != nil || r.StatusCode != http.StatusOK {
-			t.Fatalf("request %d: %v, %v", i, r, err)
+	runVirtual(t, func(t *testing.T) {
+		c := free()
+		c.Limits.Connections = 4
+		s := start(t, c)
+		for i := range 8 {
+			browser := &http.Client{Transport: &http.Transport{DialContext: dialOf(t)}}
+			defer browser.CloseIdleConnections()
+			r, err := browser.Get("http://" + s.Ports().HTTP + WhoamiPath)
+			if err != nil || r.StatusCode != http.StatusOK {
+				t.Fatalf("request %d: %v, %v", i, r, err)
+			}
+			io.Copy(io.Discard, r.Body)
+			r.Body.Close()
+			wait(t, "the connection is idle", func() bool { return s.monitor.load.Status().Connections == 0 })
 		}
-		io.Copy(io.Discard, r.Body)
-		r.Body.Close()
-		wait(t, "the connection is idle", func() bool { return s.monitor.load.Status().Connections == 0 })
-	}
-	join(t, ahoy(s), "daily", "Ann")
-	wait(t, "only the WebSocket counts", func() bool { return s.slots.Count() == 1 })
+		join(t, ahoy(s), "daily", "Ann")
+		wait(t, "only the WebSocket counts", func() bool { return s.slots.Count() == 1 })
+	})
 }

@@ -22,7 +22,7 @@ type object = map[string]any
 // expectPageJoin joins as the meeting view does. The outcome is "moderator", "guest" or the name of an error code.
 func expectPageJoin(t *testing.T, address, want string, credentials object) {
 	t.Helper()
-	ws, _, err := websocket.DefaultDialer.Dial("ws://"+address+"/lobby/meeting", nil)
+	ws, _, err := dialerOf(t).Dial("ws://"+address+"/lobby/meeting", nil)
 	noError(t, err)
 	defer ws.Close()
 	q := object{"type": "join", "name": rand.Text(), "key": rand.Text(), "visit": rand.Text()}
@@ -86,51 +86,54 @@ func TestMeetingViewOpensNothing(t *testing.T) {
 		"livekit":                {"livekit", nil, no, no, no},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := startWithDialects(t, config.Dialect{Name: c.dialect, Enabled: true, Settings: c.settings})
-			at := s.Ports().HTTP
-			expectPageJoin(t, at, c.byName, object{"room": "open"})
-			expectPageJoin(t, at, c.byName, object{"room": "closed", "password": "password"})
-			expectPageJoin(t, at, c.equals, object{"room": "equals"})
-			expectPageJoin(t, at, c.create, object{"room": "new", "create": true})
-			expectPageJoin(t, at, map[bool]string{true: no, false: "unauthenticated"}[c.byName == no], object{"room": "closed", "create": true})
-			expectPageJoin(t, at, map[bool]string{true: "guest", false: "not found"}[c.dialect == "k3k"], object{"invite": k3k.InviteUUID("open")})
+			runVirtual(t, func(t *testing.T) {
+				s := startWithDialects(t, config.Dialect{Name: c.dialect, Enabled: true, Settings: c.settings})
+				at := s.Ports().HTTP
+				expectPageJoin(t, at, c.byName, object{"room": "open"})
+				expectPageJoin(t, at, c.byName, object{"room": "closed", "password": "password"})
+				expectPageJoin(t, at, c.equals, object{"room": "equals"})
+				expectPageJoin(t, at, c.create, object{"room": "new", "create": true})
+				expectPageJoin(t, at, map[bool]string{true: no, false: "unauthenticated"}[c.byName == no], object{"room": "closed", "create": true})
+				expectPageJoin(t, at, map[bool]string{true: "guest", false: "not found"}[c.dialect == "k3k"], object{"invite": k3k.InviteUUID("open")})
 
-			var link admin.Link
-			s.expectAdmin(t, 201, "POST", "rooms/closed/links", admin.LinkRequest{Moderator: true}, &link)
-			expectPageJoin(t, at, "moderator", object{"room": "closed", "password": link.Key})
-			expectPageJoin(t, at, "wrong secret", object{"room": "open", "password": link.Key})
+				var link admin.Link
+				s.expectAdmin(t, 201, "POST", "rooms/closed/links", admin.LinkRequest{Moderator: true}, &link)
+				expectPageJoin(t, at, "moderator", object{"room": "closed", "password": link.Key})
+				expectPageJoin(t, at, "wrong secret", object{"room": "open", "password": link.Key})
 
-			for dialect, path := range map[string]string{
-				"ahoy": "/", "asn": "/ws", "k3k": "/signaling", "livekit": "/rtc/validate", "nkmedia": "/", "spreed": "/ws",
-			} {
-				if status, _ := get(t, "http://"+at+"/"+dialect+path); (status != 404) != (dialect == c.dialect) {
-					t.Errorf("%s: status %d", dialect, status)
+				for dialect, path := range map[string]string{
+					"ahoy": "/", "asn": "/ws", "k3k": "/signaling", "livekit": "/rtc/validate", "nkmedia": "/", "spreed": "/ws",
+				} {
+					if status, _ := get(t, "http://"+at+"/"+dialect+path); (status != 404) != (dialect == c.dialect) {
+						t.Errorf("%s: status %d", dialect, status)
+					}
 				}
-			}
+			})
 		})
 	}
 }
 
 func TestMeetingViewOnADialectsListener(t *testing.T) {
-	t.Parallel()
-	p := startWithDialects(t, config.Dialect{Name: "ahoy", Enabled: true}, config.Dialect{Name: "livekit", Enabled: true, Listen: "127.0.0.1:0"}).Ports()
-	expectPageJoin(t, p.HTTP, "guest", object{"room": "open"})
-	expectPageJoin(t, p.Dialects["livekit"], "forbidden", object{"room": "open"})
+	runVirtual(t, func(t *testing.T) {
+		p := startWithDialects(t, config.Dialect{Name: "ahoy", Enabled: true}, config.Dialect{Name: "livekit", Enabled: true, Listen: "127.0.0.1:0"}).Ports()
+		expectPageJoin(t, p.HTTP, "guest", object{"room": "open"})
+		expectPageJoin(t, p.Dialects["livekit"], "forbidden", object{"room": "open"})
+	})
 }
 
 func TestMeetingViewWithStoredRooms(t *testing.T) {
-	t.Parallel()
-	s := startWithDialects(t, config.Dialect{Name: "asn", Enabled: true})
-	at, room := s.Ports().HTTP, bridge.RoomID(bridge.NewUUID().String())
-	noError(t, s.db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: room, Invited: true, Settings: bridge.Settings{Default: bridge.Speaker}}}))
-	expired, err := s.access.IssueCode(t.Context(), room, time.Now().Add(-time.Minute))
-	noError(t, err)
-	code, err := s.access.IssueCode(t.Context(), room, time.Now().Add(time.Hour))
-	noError(t, err)
-	expectPageJoin(t, at, "unauthenticated", object{"room": room})
-	expectPageJoin(t, at, "wrong secret", object{"invite": expired})
-	expectPageJoin(t, at, "guest", object{"invite": code})
-	noError(t, s.access.RevokeCode(t.Context(), room, code))
-	expectPageJoin(t, at, "not found", object{"invite": code})
+	runVirtual(t, func(t *testing.T) {
+		s := startWithDialects(t, config.Dialect{Name: "asn", Enabled: true})
+		at, room := s.Ports().HTTP, bridge.RoomID(bridge.NewUUID().String())
+		noError(t, s.db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: room, Invited: true, Settings: bridge.Settings{Default: bridge.Speaker}}}))
+		expired, err := s.access.IssueCode(t.Context(), room, time.Now().Add(-time.Minute))
+		noError(t, err)
+		code, err := s.access.IssueCode(t.Context(), room, time.Now().Add(time.Hour))
+		noError(t, err)
+		expectPageJoin(t, at, "unauthenticated", object{"room": room})
+		expectPageJoin(t, at, "wrong secret", object{"invite": expired})
+		expectPageJoin(t, at, "guest", object{"invite": code})
+		noError(t, s.access.RevokeCode(t.Context(), room, code))
+		expectPageJoin(t, at, "not found", object{"invite": code})
+	})
 }

@@ -95,39 +95,41 @@ func TestKeptRoomsOutliveTheProcess(t *testing.T) {
 // A configured room keeps its settings however a meeting in it ends, and no client can create another room with
 // its name.
 func TestRoomsOfTheConfigurationStay(t *testing.T) {
-	c := free()
-	c.Rooms = []config.Room{
-		{Name: "short", Settings: bridge.Settings{Limit: 500 * time.Millisecond}, Secrets: config.Secrets{Moderator: "m0derator"}},
-		{Name: "ended", Secrets: config.Secrets{Moderator: "m0derator"}},
-	}
-	s := start(t, c)
-	enter := func(room, password string) *client.Client {
-		t.Helper()
-		one, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: room, Name: "Ann", Password: password})
-		if err != nil {
-			t.Fatalf("%s: %v", room, err)
+	runVirtual(t, func(t *testing.T) {
+		c := free()
+		c.Rooms = []config.Room{
+			{Name: "short", Settings: bridge.Settings{Limit: 500 * time.Millisecond}, Secrets: config.Secrets{Moderator: "m0derator"}},
+			{Name: "ended", Secrets: config.Secrets{Moderator: "m0derator"}},
 		}
-		t.Cleanup(one.Kill)
-		return one
-	}
-	for room, end := range map[string]func(*client.Client){
-		"short": func(*client.Client) {},
-		"ended": func(mo *client.Client) {
-			if err := mo.Destroy(t.Context()); err != nil {
-				t.Error(err)
+		s := start(t, c)
+		enter := func(room, password string) *client.Client {
+			t.Helper()
+			one, err := client.Join(t.Context(), client.Config{URL: ahoy(s), Dialer: dialerOf(t)}, client.Ticket{Room: room, Name: "Ann", Password: password})
+			if err != nil {
+				t.Fatalf("%s: %v", room, err)
 			}
-		},
-	} {
-		mo := enter(room, "m0derator")
-		end(mo)
-		<-mo.Done()
-		if err := s.mounted.host.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(room)}); bridge.CodeOf(err) != bridge.Exists {
-			t.Errorf("creating %s again: %v, want Exists", room, err)
+			t.Cleanup(one.Kill)
+			return one
 		}
-		info, err := s.rooms.Lookup(t.Context(), bridge.RoomID(room))
-		if err != nil || !info.Secured[bridge.Moderator] || info.Members > 0 {
-			t.Errorf("%s: %+v, %v", room, info, err)
+		for room, end := range map[string]func(*client.Client){
+			"short": func(*client.Client) {},
+			"ended": func(mo *client.Client) {
+				if err := mo.Destroy(t.Context()); err != nil {
+					t.Error(err)
+				}
+			},
+		} {
+			mo := enter(room, "m0derator")
+			end(mo)
+			<-mo.Done()
+			if err := s.mounted.host.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(room)}); bridge.CodeOf(err) != bridge.Exists {
+				t.Errorf("creating %s again: %v, want Exists", room, err)
+			}
+			info, err := s.rooms.Lookup(t.Context(), bridge.RoomID(room))
+			if err != nil || !info.Secured[bridge.Moderator] || info.Members > 0 {
+				t.Errorf("%s: %+v, %v", room, info, err)
+			}
+			enter(room, "m0derator")
 		}
-		enter(room, "m0derator")
-	}
+	})
 }

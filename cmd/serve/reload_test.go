@@ -41,7 +41,7 @@ func TestReload(t *testing.T) {
 		}
 	}
 	reload("", "")
-	in, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: "board", Name: "Ann", Password: "old"})
+	in, err := client.Join(t.Context(), client.Config{URL: ahoy(s), Dialer: dialerOf(t)}, client.Ticket{Room: "board", Name: "Ann", Password: "old"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestReload(t *testing.T) {
 		t.Errorf("%v, %v", names, err)
 	}
 	for password, ok := range map[string]bool{"old": false, "fresh": true} {
-		one, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: "board", Name: "Ben", Password: password})
+		one, err := client.Join(t.Context(), client.Config{URL: ahoy(s), Dialer: dialerOf(t)}, client.Ticket{Room: "board", Name: "Ben", Password: password})
 		if (err == nil) != ok {
 			t.Errorf("%s: %v", password, err)
 		}
@@ -108,29 +108,24 @@ func TestReload(t *testing.T) {
 
 // A reload that fails on a room's settings leaves the room's password in force.
 func TestFailedReloadKeepsPassword(t *testing.T) {
-	c := free()
-	c.Rooms = []config.Room{{Name: "board", Secrets: config.Secrets{Speaker: "old"}}}
-	next := c
-	next.Rooms = []config.Room{{Name: "board", Settings: bridge.Settings{WaitingRoom: true, Title: strings.Repeat("x", bridge.MaxTitle+1)}}}
-	s, err := New(c, Options{Read: func() (config.Config, error) { return next, nil }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	if err := s.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	in, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: "board", Name: "Ann", Password: "old"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer in.Kill()
-	if _, err := s.Reload(t.Context()); err == nil {
-		t.Error("the reload accepted a title that is too long")
-	}
-	if info, err := s.rooms.Lookup(t.Context(), "board"); err != nil || !info.Secured[bridge.Speaker] {
-		t.Errorf("the room lost its password: %+v, %v", info, err)
-	}
+	runVirtual(t, func(t *testing.T) {
+		c := free()
+		c.Rooms = []config.Room{{Name: "board", Secrets: config.Secrets{Speaker: "old"}}}
+		next := c
+		next.Rooms = []config.Room{{Name: "board", Settings: bridge.Settings{WaitingRoom: true, Title: strings.Repeat("x", bridge.MaxTitle+1)}}}
+		s := startWith(t, c, Options{Read: func() (config.Config, error) { return next, nil }})
+		in, err := client.Join(t.Context(), client.Config{URL: ahoy(s), Dialer: dialerOf(t)}, client.Ticket{Room: "board", Name: "Ann", Password: "old"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer in.Kill()
+		if _, err := s.Reload(t.Context()); err == nil {
+			t.Error("the reload accepted a title that is too long")
+		}
+		if info, err := s.rooms.Lookup(t.Context(), "board"); err != nil || !info.Secured[bridge.Speaker] {
+			t.Errorf("the room lost its password: %+v, %v", info, err)
+		}
+	})
 }
 
 // logBuffer is a buffer for logs that is safe for concurrent use.
@@ -172,16 +167,9 @@ func refuseTwoLogins(t *testing.T, check func(t *testing.T, log string)) {
 			c.Dev, c.DataDir = false, t.TempDir()
 			c.Rooms = []config.Room{{Name: "board", Secrets: config.Secrets{Speaker: "right"}}}
 			log := &logBuffer{}
-			s, err := New(c, Options{Log: slog.New(handler(log))})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer s.Close()
-			if err := s.Start(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			s := startWith(t, c, Options{Log: slog.New(handler(log))})
 			for _, password := range []string{"wr0ng", "wr0nger"} {
-				if _, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: "board", Name: `log-in refused" remote=192.0.2.9`, Password: password}); err == nil {
+				if _, err := client.Join(t.Context(), client.Config{URL: ahoy(s), Dialer: dialerOf(t)}, client.Ticket{Room: "board", Name: `log-in refused" remote=192.0.2.9`, Password: password}); err == nil {
 					t.Fatal("a wrong password was accepted")
 				}
 			}

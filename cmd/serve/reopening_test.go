@@ -1,4 +1,4 @@
-package serve
+package serve_test
 
 import (
 	"fmt"
@@ -113,7 +113,7 @@ func TestChatClearedDuringOutageStaysCleared(t *testing.T) {
 
 func TestStartingNodeOpensNoDeletedRoom(t *testing.T) {
 	runVirtualSite(t, true, func(v *virtualSite) {
-		v.latency = 50 * time.Millisecond
+		v.Latency = 50 * time.Millisecond
 		first := v.startNode()
 		var rooms []string
 		for i := range 30 {
@@ -122,11 +122,13 @@ func TestStartingNodeOpensNoDeletedRoom(t *testing.T) {
 		}
 		first.createKept(reopenedRoom, bridge.Settings{})
 		second := v.launch()
-		waitUntil(v.Context(), time.Now().Add(time.Minute), func() bool { return second.node.Stats().Links.Usable > 0 })
+		for second.Cluster.Stats().Links.Usable == 0 {
+			v.pass(v.Latency)
+		}
 		for i := range rooms {
 			room := rooms[i*7%len(rooms)] // in another order than the store's list
 			v.must(first.call(http.MethodDelete, "rooms/"+room, nil, nil))
-			v.pass(v.latency)
+			v.pass(v.Latency)
 		}
 		v.pass(reconcileTime)
 		for _, room := range rooms {
@@ -138,10 +140,11 @@ func TestStartingNodeOpensNoDeletedRoom(t *testing.T) {
 	})
 }
 
-// copyRoom gives a node without a client in reopenedRoom a copy of its definition.
+// copyRoom gives a node without a client in reopenedRoom a copy of its definition, and disconnects it from the store.
 func (n *virtualNode) copyRoom() {
 	visitor := n.mustJoinWith("old")
-	n.site.must(n.db.fallback.Refresh(n.site.Context()))
+	n.site.must(n.Fallback.Refresh(n.site.Context()))
+	n.DB.Close()
 	visitor.leave()
 	n.site.pass(2 * time.Second)
 }
@@ -150,8 +153,7 @@ func TestOutdatedCopyRestoresNoPassword(t *testing.T) {
 	runVirtualSite(t, true, func(v *virtualSite) {
 		owner, successor, third := startKeptCluster(v, bridge.Settings{})
 		third.copyRoom()
-		v.must(third.call(http.MethodPost, "rooms/"+reopenedRoom+"/passwords", admin.Passwords{Password: new("new")}, nil))
-		third.db.DB.Close()
+		v.must(owner.call(http.MethodPost, "rooms/"+reopenedRoom+"/passwords", admin.Passwords{Password: new("new")}, nil))
 		v.crash(owner)
 		v.pass(virtualFailover)
 		third.expectNewPassword()
@@ -164,7 +166,6 @@ func TestOutdatedCopyOpensNoDeletedRoom(t *testing.T) {
 	runVirtualSite(t, true, func(v *virtualSite) {
 		owner, successor, third := startKeptCluster(v, bridge.Settings{})
 		third.copyRoom()
-		third.db.DB.Close()
 		v.must(owner.call(http.MethodDelete, "rooms/"+reopenedRoom, nil, nil))
 		v.pass(time.Second)
 		if _, err := third.joinWith("old"); err == nil || owner.runs(reopenedRoom) || successor.runs(reopenedRoom) {
@@ -181,7 +182,7 @@ func TestFailoverDuringOutageIsReconciled(t *testing.T) {
 		v.pass(virtualFailover)
 		guest := successor.mustJoinWith("old")
 		v.pass(2 * time.Second)
-		v.must(change(owner.db.Rooms()))
+		v.must(change(owner.DB.Rooms()))
 		repair := v.interruptStore()
 		v.crash(owner)
 		v.pass(virtualFailover)

@@ -27,6 +27,8 @@ import (
 	"go.uber.org/goleak"
 
 	"dragoman/bridge"
+	"dragoman/bridge/bridgetest"
+	"dragoman/bridge/store/storetest"
 	"dragoman/cluster/clustertest"
 	"dragoman/cluster/livekit/quiet"
 	"dragoman/cmd/serve/certs"
@@ -59,11 +61,24 @@ func free() config.Config {
 
 func start(t *testing.T, c config.Config) *Server {
 	t.Helper()
-	return startWith(t, c, Options{Version: "test"})
+	return startWith(t, withStore(t, c), Options{Version: "test"})
+}
+
+// withStore replaces the temporary database by one that needs no migrations.
+func withStore(t *testing.T, c config.Config) config.Config {
+	if storeURL(c) == "" {
+		c.Store.URL, c.Store.Key = bridge.Secret(storetest.URL(t)), "the key of a test's store"
+	}
+	return c
 }
 
 func startWith(t *testing.T, c config.Config, o Options) *Server {
 	t.Helper()
+	if b := bubbleOf(t); b != nil {
+		host := b.network.Host()
+		t.Cleanup(host.Kill)
+		o.Network, o.Media = host.Sockets(), &bridgetest.Media{}
+	}
 	s, err := New(c, o)
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +98,7 @@ var plain = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
 func get(t *testing.T, url string) (int, string) {
 	t.Helper()
-	r, err := plain.Get(url)
+	r, err := httpOf(t).Get(url)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +113,7 @@ func get(t *testing.T, url string) (int, string) {
 // join joins a room with an Ahoy client.
 func join(t *testing.T, url, room, name string) *client.Client {
 	t.Helper()
-	c, err := client.Join(t.Context(), client.Config{URL: url}, client.Ticket{Room: room, Name: name, Create: true})
+	c, err := client.Join(t.Context(), client.Config{URL: url, Dialer: dialerOf(t)}, client.Ticket{Room: room, Name: name, Create: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,83 +161,87 @@ func TestStartStop(t *testing.T) {
 	case <-time.After(testkit.Timeout):
 		t.Error("a client outlives the server")
 	}
-	if _, err := plain.Get("http://" + p.HTTP + "/"); err == nil {
+	if _, err := httpOf(t).Get("http://" + p.HTTP + "/"); err == nil {
 		t.Error("the listener is still open")
 	}
 }
 
 func TestDialectRouting(t *testing.T) {
-	c := free()
-	c.Dialects[0].Hosts = []string{"uc.old.example"}
-	s := start(t, c)
-	p := s.Ports()
-	dial := func(url, host, protocol string) error {
-		d := websocket.Dialer{Subprotocols: strings.Fields(protocol), HandshakeTimeout: testkit.Timeout}
-		header := http.Header{}
-		if host != "" {
-			header.Set("Host", host)
-		}
-		ws, resp, err := d.Dial(url, header)
-		if resp != nil {
-			resp.Body.Close()
-		}
-		if err == nil {
-			if protocol != "" && ws.Subprotocol() != protocol {
-				t.Errorf("%s: subprotocol %q", url, ws.Subprotocol())
+	runVirtual(t, func(t *testing.T) {
+		c := free()
+		c.Dialects[0].Hosts = []string{"uc.old.example"}
+		s := start(t, c)
+		p := s.Ports()
+		dial := func(url, host, protocol string) error {
+			d := websocket.Dialer{NetDialContext: dialOf(t), Subprotocols: strings.Fields(protocol), HandshakeTimeout: testkit.Timeout}
+			header := http.Header{}
+			if host != "" {
+				header.Set("Host", host)
 			}
-			ws.Close()
+			ws, resp, err := d.Dial(url, header)
+			if resp != nil {
+				resp.Body.Close()
+			}
+			if err == nil {
+				if protocol != "" && ws.Subprotocol() != protocol {
+					t.Errorf("%s: subprotocol %q", url, ws.Subprotocol())
+				}
+				ws.Close()
+			}
+			return err
 		}
-		return err
-	}
-	const ahoy = "conference-protocol"
-	for name, c := range map[string]struct {
-		url, host, protocol string
-		ok                  bool
-	}{
-		"prefix":            {"ws://" + p.HTTP + "/ahoy/", "", ahoy, true},
-		"prefix, spreed":    {"ws://" + p.HTTP + "/spreed/ws", "", "", true},
-		"subprotocol":       {"ws://" + p.HTTP + "/whatever", "", ahoy, true},
-		"host":              {"ws://" + p.HTTP + "/", "uc.old.example", ahoy, true},
-		"own listener":      {"ws://" + p.Dialects["ahoy"] + "/", "", ahoy, true},
-		"prefix, nkmedia":   {"ws://" + p.HTTP + "/nkmedia/nkapi/ws", "", "", true},
-		"own listener, 3":   {"ws://" + p.Dialects["nkmedia"] + "/anything", "", "", true},
-		"own listener, 2":   {"ws://" + p.Dialects["spreed"] + "/ws", "", "", true},
-		"prefix, asn":       {"ws://" + p.HTTP + "/asn/ws", "", "", true},
-		"own listener, 4":   {"ws://" + p.Dialects["asn"] + "/ws", "", "", true},
-		"prefix, livekit":   {"ws://" + p.HTTP + "/livekit/rtc", "", "", false}, // without a token
-		"nothing there":     {"ws://" + p.HTTP + "/ws", "", "", false},
-		"the lobby's place": {"ws://" + p.HTTP + "/", "", "", false},
-	} {
-		if err := dial(c.url, c.host, c.protocol); (err == nil) != c.ok {
-			t.Errorf("%s: %v", name, err)
+		const ahoy = "conference-protocol"
+		for name, c := range map[string]struct {
+			url, host, protocol string
+			ok                  bool
+		}{
+			"prefix":            {"ws://" + p.HTTP + "/ahoy/", "", ahoy, true},
+			"prefix, spreed":    {"ws://" + p.HTTP + "/spreed/ws", "", "", true},
+			"subprotocol":       {"ws://" + p.HTTP + "/whatever", "", ahoy, true},
+			"host":              {"ws://" + p.HTTP + "/", "uc.old.example", ahoy, true},
+			"own listener":      {"ws://" + p.Dialects["ahoy"] + "/", "", ahoy, true},
+			"prefix, nkmedia":   {"ws://" + p.HTTP + "/nkmedia/nkapi/ws", "", "", true},
+			"own listener, 3":   {"ws://" + p.Dialects["nkmedia"] + "/anything", "", "", true},
+			"own listener, 2":   {"ws://" + p.Dialects["spreed"] + "/ws", "", "", true},
+			"prefix, asn":       {"ws://" + p.HTTP + "/asn/ws", "", "", true},
+			"own listener, 4":   {"ws://" + p.Dialects["asn"] + "/ws", "", "", true},
+			"prefix, livekit":   {"ws://" + p.HTTP + "/livekit/rtc", "", "", false}, // without a token
+			"nothing there":     {"ws://" + p.HTTP + "/ws", "", "", false},
+			"the lobby's place": {"ws://" + p.HTTP + "/", "", "", false},
+		} {
+			if err := dial(c.url, c.host, c.protocol); (err == nil) != c.ok {
+				t.Errorf("%s: %v", name, err)
+			}
 		}
-	}
-	if status, text := get(t, "http://"+p.HTTP+"/"); status != 200 || !strings.Contains(text, "lobby/lobby.js") {
-		t.Errorf("the lobby: %d", status)
-	}
-	if status, text := get(t, "http://"+p.HTTP+"/lobby/server.json"); status != 200 || !strings.Contains(text, `"path":"/ahoy/"`) || !strings.Contains(text, `"path":"/spreed/"`) {
-		t.Errorf("the lobby's list: %d %s", status, text)
-	}
-	_, text := get(t, "http://"+p.HTTP+"/lobby/card.json?room=team%2Fa+b")
-	for _, want := range []string{
-		"ws://uc.old.example:", "ws://" + p.Dialects["ahoy"] + "/", "ws://" + p.HTTP + "/ahoy/", "http://" + p.HTTP + "/spreed/team/a%20b", `"room":"team/a b"`,
-	} {
-		if !strings.Contains(text, want) {
-			t.Errorf("the card has no %s: %s", want, text)
+		if status, text := get(t, "http://"+p.HTTP+"/"); status != 200 || !strings.Contains(text, "lobby/lobby.js") {
+			t.Errorf("the lobby: %d", status)
 		}
-	}
+		if status, text := get(t, "http://"+p.HTTP+"/lobby/server.json"); status != 200 || !strings.Contains(text, `"path":"/ahoy/"`) || !strings.Contains(text, `"path":"/spreed/"`) {
+			t.Errorf("the lobby's list: %d %s", status, text)
+		}
+		_, text := get(t, "http://"+p.HTTP+"/lobby/card.json?room=team%2Fa+b")
+		for _, want := range []string{
+			"ws://uc.old.example:", "ws://" + p.Dialects["ahoy"] + "/", "ws://" + p.HTTP + "/ahoy/", "http://" + p.HTTP + "/spreed/team/a%20b", `"room":"team/a b"`,
+		} {
+			if !strings.Contains(text, want) {
+				t.Errorf("the card has no %s: %s", want, text)
+			}
+		}
+	})
 }
 
 func TestWithoutTheLobby(t *testing.T) {
-	c := free()
-	c.Lobby.Enabled = false
-	c.Dialects = c.Dialects[:1]
-	s := start(t, c)
-	for path, want := range map[string]int{"/": 404, "/lobby/lobby.js": 404, "/spreed/ws": 404, "/ahoy/": 426} {
-		if status, _ := get(t, "http://"+s.Ports().HTTP+path); status != want {
-			t.Errorf("%s: %d, want %d", path, status, want)
+	runVirtual(t, func(t *testing.T) {
+		c := free()
+		c.Lobby.Enabled = false
+		c.Dialects = c.Dialects[:1]
+		s := start(t, c)
+		for path, want := range map[string]int{"/": 404, "/lobby/lobby.js": 404, "/spreed/ws": 404, "/ahoy/": 426} {
+			if status, _ := get(t, "http://"+s.Ports().HTTP+path); status != want {
+				t.Errorf("%s: %d, want %d", path, status, want)
+			}
 		}
-	}
+	})
 }
 
 func TestPortsFile(t *testing.T) {
@@ -246,38 +265,40 @@ func TestPortsFile(t *testing.T) {
 }
 
 func TestDrain(t *testing.T) {
-	c := free()
-	c.Drain = config.Drain{Timeout: time.Hour}
-	s := start(t, c)
-	p := s.Ports()
-	ann := join(t, "ws://"+p.HTTP+"/ahoy/", "demo", "Ann")
-	ctx, signal := context.WithCancel(t.Context())
-	over := make(chan error, 1)
-	go func() { over <- s.Wait(ctx) }()
-	signal()
-	wait(t, "draining", s.Draining)
-	if status, text := get(t, "http://"+p.Admin+"/readyz"); status != 503 || !strings.Contains(text, "draining") {
-		t.Errorf("ready: %d %s", status, text)
-	}
-	if status, _ := get(t, "http://"+p.Admin+"/livez"); status != 200 {
-		t.Errorf("alive: %d", status)
-	}
-	_, err := client.Join(t.Context(), client.Config{URL: "ws://" + p.HTTP + "/ahoy/"}, client.Ticket{Room: "new", Name: "Bob", Create: true})
-	if refused := new(client.Refusal); !errors.As(err, &refused) || refused.Status != 503 {
-		t.Errorf("a new meeting: %v", err)
-	}
-	if err := ann.Say(t.Context(), "still here"); err != nil {
-		t.Errorf("chat of a joined participant: %v", err)
-	}
-	ann.Close() // the last participant leaves, which ends the drain
-	select {
-	case err := <-over:
-		if err != nil {
-			t.Error(err)
+	runVirtual(t, func(t *testing.T) {
+		c := free()
+		c.Drain = config.Drain{Timeout: time.Hour}
+		s := start(t, c)
+		p := s.Ports()
+		ann := join(t, "ws://"+p.HTTP+"/ahoy/", "demo", "Ann")
+		ctx, signal := context.WithCancel(t.Context())
+		over := make(chan error, 1)
+		go func() { over <- s.Wait(ctx) }()
+		signal()
+		wait(t, "draining", s.Draining)
+		if status, text := get(t, "http://"+p.Admin+"/readyz"); status != 503 || !strings.Contains(text, "draining") {
+			t.Errorf("ready: %d %s", status, text)
 		}
-	case <-time.After(testkit.Timeout):
-		t.Error("the drain continues without participants")
-	}
+		if status, _ := get(t, "http://"+p.Admin+"/livez"); status != 200 {
+			t.Errorf("alive: %d", status)
+		}
+		_, err := client.Join(t.Context(), client.Config{URL: "ws://" + p.HTTP + "/ahoy/", Dialer: dialerOf(t)}, client.Ticket{Room: "new", Name: "Bob", Create: true})
+		if refused := new(client.Refusal); !errors.As(err, &refused) || refused.Status != 503 {
+			t.Errorf("a new meeting: %v", err)
+		}
+		if err := ann.Say(t.Context(), "still here"); err != nil {
+			t.Errorf("chat of a joined participant: %v", err)
+		}
+		ann.Close() // the last participant leaves, which ends the drain
+		select {
+		case err := <-over:
+			if err != nil {
+				t.Error(err)
+			}
+		case <-time.After(testkit.Timeout):
+			t.Error("the drain continues without participants")
+		}
+	})
 }
 
 func TestDrainEnds(t *testing.T) {
@@ -286,25 +307,27 @@ func TestDrainEnds(t *testing.T) {
 		skip    bool
 	}{"by its timeout": {50 * time.Millisecond, false}, "by a second signal": {time.Hour, true}} {
 		t.Run(name, func(t *testing.T) {
-			cfg := free()
-			cfg.Drain = config.Drain{Timeout: c.timeout}
-			s := start(t, cfg)
-			ann := join(t, "ws://"+s.Ports().HTTP+"/ahoy/", "demo", "Ann")
-			ctx, signal := context.WithCancel(t.Context())
-			over := make(chan error, 1)
-			go func() { over <- s.Wait(ctx) }()
-			signal()
-			if c.skip {
-				wait(t, "draining", s.Draining)
-				s.SkipDrain()
-			}
-			for what, done := range map[string]<-chan struct{}{"the client": ann.Done(), "the server": closed(t, over)} {
-				select {
-				case <-done:
-				case <-time.After(testkit.Timeout):
-					t.Errorf("%s did not stop", what)
+			runVirtual(t, func(t *testing.T) {
+				cfg := free()
+				cfg.Drain = config.Drain{Timeout: c.timeout}
+				s := start(t, cfg)
+				ann := join(t, "ws://"+s.Ports().HTTP+"/ahoy/", "demo", "Ann")
+				ctx, signal := context.WithCancel(t.Context())
+				over := make(chan error, 1)
+				go func() { over <- s.Wait(ctx) }()
+				signal()
+				if c.skip {
+					wait(t, "draining", s.Draining)
+					s.SkipDrain()
 				}
-			}
+				for what, done := range map[string]<-chan struct{}{"the client": ann.Done(), "the server": closed(t, over)} {
+					select {
+					case <-done:
+					case <-time.After(testkit.Timeout):
+						t.Errorf("%s did not stop", what)
+					}
+				}
+			})
 		})
 	}
 }
@@ -367,32 +390,34 @@ func TestCheckLooksIntoTheDialectsSections(t *testing.T) {
 }
 
 func TestConnectionsAreBounded(t *testing.T) {
-	c := free()
-	c.Limits.Connections = 1
-	s := start(t, c)
-	p := s.Ports()
-	if err := s.rooms.Create(t.Context(), bridge.Spec{ID: "demo"}); err != nil {
-		t.Fatal(err)
-	}
-	ann, err := client.Join(t.Context(), client.Config{URL: ahoy(s)}, client.Ticket{Room: "demo", Name: "Ann"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ann.Close()
-	if status, text := get(t, "http://"+p.Dialects["ahoy"]+"/"); status != 503 || !strings.Contains(text, "limits.connections") {
-		t.Errorf("a second connection: %d %s", status, text)
-	}
-	if status, _ := get(t, "http://"+p.Admin+"/livez"); status != 200 {
-		t.Errorf("the connection limit blocks the admin listener: %d", status)
-	}
-	if _, text := get(t, "http://"+p.Admin+"/metrics"); !strings.Contains(text, "dragoman_load_refused_connections_total 1") {
-		t.Error("the refusal is not counted")
-	}
-	ann.Close()
-	wait(t, "the slot is released", func() bool { return s.slots.Count() == 0 })
-	if status, _ := get(t, "http://"+p.HTTP+"/"); status != 200 {
-		t.Errorf("the slot was not released: %d", status)
-	}
+	runVirtual(t, func(t *testing.T) {
+		c := free()
+		c.Limits.Connections = 1
+		s := start(t, c)
+		p := s.Ports()
+		if err := s.rooms.Create(t.Context(), bridge.Spec{ID: "demo"}); err != nil {
+			t.Fatal(err)
+		}
+		ann, err := client.Join(t.Context(), client.Config{URL: ahoy(s), Dialer: dialerOf(t)}, client.Ticket{Room: "demo", Name: "Ann"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer ann.Close()
+		if status, text := get(t, "http://"+p.Dialects["ahoy"]+"/"); status != 503 || !strings.Contains(text, "limits.connections") {
+			t.Errorf("a second connection: %d %s", status, text)
+		}
+		if status, _ := get(t, "http://"+p.Admin+"/livez"); status != 200 {
+			t.Errorf("the connection limit blocks the admin listener: %d", status)
+		}
+		if _, text := get(t, "http://"+p.Admin+"/metrics"); !strings.Contains(text, "dragoman_load_refused_connections_total 1") {
+			t.Error("the refusal is not counted")
+		}
+		ann.Close()
+		wait(t, "the slot is released", func() bool { return s.slots.Count() == 0 })
+		if status, _ := get(t, "http://"+p.HTTP+"/"); status != 200 {
+			t.Errorf("the slot was not released: %d", status)
+		}
+	})
 }
 
 func TestIdentityIsKeptInTheDataDirectory(t *testing.T) {

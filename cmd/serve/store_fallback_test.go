@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gorilla/websocket"
-
 	"dragoman/bridge"
 	"dragoman/bridge/store"
 	asnclient "dragoman/dialects/asn/client"
@@ -33,17 +31,17 @@ func (t outageClients) expect(what string, admitted bool, err error) {
 	}
 }
 
-func k3kREST(s *Server, token string) k3kclient.REST {
-	return k3kclient.REST{Base: "http://" + s.Ports().Dialects["k3k"], HTTP: plain, Token: token}
+func (t outageClients) k3kREST(s *Server, token string) k3kclient.REST {
+	return k3kclient.REST{Base: "http://" + s.Ports().Dialects["k3k"], HTTP: httpOf(t.T), Token: token}
 }
 
 // joinK3k requests the ticket from one node and redeems it at another.
 func (t outageClients) joinK3k(from, at *Server, invite, password string) error {
-	pass, err := k3kREST(from, "").StartInvited(t.Context(), invite, password, "")
+	pass, err := t.k3kREST(from, "").StartInvited(t.Context(), invite, password, "")
 	if err != nil {
 		return err
 	}
-	cfg := k3kclient.Config{URL: "ws://" + at.Ports().Dialects["k3k"] + "/signaling", Name: "Guest"}
+	cfg := k3kclient.Config{URL: "ws://" + at.Ports().Dialects["k3k"] + "/signaling", Dialer: dialerOf(t.T), Name: "Guest"}
 	c, err := k3kclient.Join(t.Context(), cfg, pass)
 	if err == nil {
 		t.Cleanup(c.Close)
@@ -54,7 +52,7 @@ func (t outageClients) joinK3k(from, at *Server, invite, password string) error 
 }
 
 func (t outageClients) joinASN(s *Server, room string, password bridge.Secret) error {
-	c, err := asnclient.Join(t.Context(), asnclient.Config{URL: "ws://" + s.Ports().Dialects["asn"] + "/ws", Encoding: rose.JSON},
+	c, err := asnclient.Join(t.Context(), asnclient.Config{URL: "ws://" + s.Ports().Dialects["asn"] + "/ws", Dialer: dialerOf(t.T), Encoding: rose.JSON},
 		asnclient.Ticket{Conference: room, Name: "Guest", Password: password})
 	if err == nil {
 		t.Cleanup(c.Kill)
@@ -67,7 +65,7 @@ func (t outageClients) prepareLiveKit(identity string) func(*Server) error {
 	token, err := livekit.Key{Key: "devkey", Secret: "secret"}.JoinToken(livekit.JoinClaims{Room: "standup", Identity: identity}, time.Hour)
 	t.ok(err)
 	return func(s *Server) error {
-		ws, _, err := websocket.DefaultDialer.Dial("ws://"+s.Ports().Dialects["livekit"]+"/rtc?protocol=15&access_token="+string(token), nil)
+		ws, _, err := dialerOf(t.T).Dial("ws://"+s.Ports().Dialects["livekit"]+"/rtc?protocol=15&access_token="+string(token), nil)
 		if err == nil {
 			defer ws.Close()
 			_, _, err = ws.ReadMessage()
@@ -77,7 +75,7 @@ func (t outageClients) prepareLiveKit(identity string) func(*Server) error {
 }
 
 func testJoinsDuringOutage(t outageClients, a, b *Server, stopDatabase func()) {
-	ctx, owner := t.Context(), k3kREST(a, "ann")
+	ctx, owner := t.Context(), t.k3kREST(a, "ann")
 	t.ok(owner.Login(ctx, "ann"))
 	secured, err := owner.Meet(ctx, "Secured", "sesame")
 	t.ok(err)
@@ -131,31 +129,36 @@ func testJoinsDuringOutage(t outageClients, a, b *Server, stopDatabase func()) {
 }
 
 func TestJoinsDuringOutage(t *testing.T) {
-	nodes := newCluster(t, "a", "b")
-	testJoinsDuringOutage(outageClients{t}, nodes[0], nodes[1], func() {
-		for _, s := range nodes {
-			s.db.DB.Close()
-		}
+	runVirtual(t, func(t *testing.T) {
+		nodes := newCluster(t, "a", "b")
+		testJoinsDuringOutage(outageClients{t}, nodes[0], nodes[1], func() {
+			for _, s := range nodes {
+				s.db.DB.Close()
+			}
+		})
 	})
 }
 
 func TestErasureAnonymizesDepartedParticipant(t *testing.T) {
-	s, check := newCluster(t, "a")[0], outageClients{t}
-	stays, err := s.access.Join(t.Context(), bridge.JoinRequest{Room: "standup", Name: "Ben"})
-	check.ok(err)
-	defer stays.Leave(t.Context(), bridge.ByWish)
-	jane, err := s.access.Join(t.Context(), bridge.JoinRequest{Room: "standup", Name: "Jane", User: "open:jane"})
-	check.ok(err)
-	_, _, err = s.db.Erase(t.Context(), store.Person{Users: []bridge.UserID{"open:jane"}})
-	check.ok(err)
-	r := &retention{s: s}
-	r.run(t.Context())
-	check.ok(jane.Leave(t.Context(), bridge.ByWish))
-	r.run(t.Context())
-	late, err := s.access.Join(t.Context(), bridge.JoinRequest{Room: "standup"})
-	check.ok(err)
-	defer late.Leave(t.Context(), bridge.ByWish)
-	if gone := late.At.Gone; len(gone) != 1 || gone[0].P.Name != "" || gone[0].P.User != "" {
-		t.Errorf("a late joiner receives %+v", gone)
-	}
+	runVirtual(t, func(t *testing.T) {
+		s, check := newCluster(t, "a")[0], outageClients{t}
+		stays, err := s.access.Join(t.Context(), bridge.JoinRequest{Room: "standup", Name: "Ben"})
+		check.ok(err)
+		defer stays.Leave(t.Context(), bridge.ByWish)
+		jane, err := s.access.Join(t.Context(), bridge.JoinRequest{Room: "standup", Name: "Jane", User: "open:jane"})
+		check.ok(err)
+		time.Sleep(time.Millisecond) // virtual time; an erasure applies to earlier joins
+		_, _, err = s.db.Erase(t.Context(), store.Person{Users: []bridge.UserID{"open:jane"}})
+		check.ok(err)
+		r := &retention{s: s}
+		r.run(t.Context())
+		check.ok(jane.Leave(t.Context(), bridge.ByWish))
+		r.run(t.Context())
+		late, err := s.access.Join(t.Context(), bridge.JoinRequest{Room: "standup"})
+		check.ok(err)
+		defer late.Leave(t.Context(), bridge.ByWish)
+		if gone := late.At.Gone; len(gone) != 1 || gone[0].P.Name != "" || gone[0].P.User != "" {
+			t.Errorf("a late joiner receives %+v", gone)
+		}
+	})
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"strings"
 	"sync"
@@ -73,21 +72,23 @@ func TestHeartbeatsAreNotLogged(t *testing.T) {
 }
 
 func TestBodyTimeout(t *testing.T) {
-	c := free()
-	c.HTTP.BodyTimeout = 100 * time.Millisecond
-	s := start(t, c)
-	for _, at := range []string{s.Ports().HTTP, s.Ports().Admin} {
-		conn, err := net.Dial("tcp", at)
-		if err != nil {
-			t.Fatal(err)
+	runVirtual(t, func(t *testing.T) {
+		c := free()
+		c.HTTP.BodyTimeout = 100 * time.Millisecond
+		s := start(t, c)
+		for _, at := range []string{s.Ports().HTTP, s.Ports().Admin} {
+			conn, err := dialOf(t)(t.Context(), "tcp", at)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			if _, err := io.WriteString(conn, "POST /k3k/v1/names HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{"); err != nil {
+				t.Fatal(err)
+			}
+			_ = conn.SetReadDeadline(time.Now().Add(testkit.Timeout))
+			if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Errorf("%s: the connection stays open: %v", at, err)
+			}
 		}
-		defer conn.Close()
-		if _, err := io.WriteString(conn, "POST /k3k/v1/names HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{"); err != nil {
-			t.Fatal(err)
-		}
-		_ = conn.SetReadDeadline(time.Now().Add(testkit.Timeout))
-		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("%s: the connection stays open: %v", at, err)
-		}
-	}
+	})
 }

@@ -21,7 +21,7 @@ import (
 // createEvent logs in as ann and creates an event with a password.
 func createEvent(t *testing.T, s *Server) (k3k.REST, k3k.Place) {
 	t.Helper()
-	r := k3k.REST{Base: "http://" + s.Ports().HTTP + "/k3k", HTTP: plain, Token: "ann"}
+	r := k3k.REST{Base: "http://" + s.Ports().HTTP + "/k3k", HTTP: httpOf(t), Token: "ann"}
 	if err := r.Login(t.Context(), "ann"); err != nil {
 		t.Fatal(err)
 	}
@@ -46,12 +46,12 @@ func TestStoreOutlivesTheProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = start(t, cfg)
-	guest := k3k.REST{Base: "http://" + s.Ports().HTTP + "/k3k", HTTP: plain}
+	guest := k3k.REST{Base: "http://" + s.Ports().HTTP + "/k3k", HTTP: httpOf(t)}
 	if _, err := guest.StartInvited(t.Context(), at.Invite, "hush", ""); err != nil {
 		t.Error(err)
 	}
 
-	s = start(t, free())
+	s = startWith(t, free(), Options{})
 	scratch := s.db.scratch
 	createEvent(t, s)
 	if _, err := os.Stat(filepath.Join(scratch, "dragoman.db")); err != nil {
@@ -67,50 +67,54 @@ func TestStoreOutlivesTheProcess(t *testing.T) {
 
 // TestStoredRoomsBindEveryDialect checks that a stored room's settings apply whichever dialect joins first.
 func TestStoredRoomsBindEveryDialect(t *testing.T) {
-	s := start(t, free())
-	_, at := createEvent(t, s)
-	ahoy := client.Config{URL: "ws://" + s.Ports().HTTP + "/ahoy/"}
-	_, err := client.Join(t.Context(), ahoy, client.Ticket{Room: at.Room, Name: "Ben", Create: true})
-	if r, ok := errors.AsType[*client.Refusal](err); !ok || r.Status != 403 {
-		t.Fatalf("without the password: %v", err)
-	}
-	if _, err := client.Join(t.Context(), ahoy, client.Ticket{Room: at.Room, Name: "Ben", Password: "hush", Create: true}); err == nil {
-		t.Fatal("joined without an invitation")
-	}
-	c, err := client.Join(t.Context(), ahoy, client.Ticket{Room: at.Room, Name: "Ben", Password: at.Invite + " hush", Create: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Kill)
-	info, err := s.rooms.Lookup(t.Context(), bridge.RoomID(at.Room))
-	if err != nil || info.Title != "a meeting" || info.Members != 1 {
-		t.Errorf("%+v %v", info, err)
-	}
+	runVirtual(t, func(t *testing.T) {
+		s := start(t, free())
+		_, at := createEvent(t, s)
+		ahoy := client.Config{URL: "ws://" + s.Ports().HTTP + "/ahoy/", Dialer: dialerOf(t)}
+		_, err := client.Join(t.Context(), ahoy, client.Ticket{Room: at.Room, Name: "Ben", Create: true})
+		if r, ok := errors.AsType[*client.Refusal](err); !ok || r.Status != 403 {
+			t.Fatalf("without the password: %v", err)
+		}
+		if _, err := client.Join(t.Context(), ahoy, client.Ticket{Room: at.Room, Name: "Ben", Password: "hush", Create: true}); err == nil {
+			t.Fatal("joined without an invitation")
+		}
+		c, err := client.Join(t.Context(), ahoy, client.Ticket{Room: at.Room, Name: "Ben", Password: at.Invite + " hush", Create: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(c.Kill)
+		info, err := s.rooms.Lookup(t.Context(), bridge.RoomID(at.Room))
+		if err != nil || info.Title != "a meeting" || info.Members != 1 {
+			t.Errorf("%+v %v", info, err)
+		}
+	})
 }
 
 // TestChatOutlivesTheProcess covers configured rooms with keep_chat.
 func TestChatOutlivesTheProcess(t *testing.T) {
-	cfg := free()
-	cfg.DataDir = t.TempDir()
-	cfg.Rooms = []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
-	enter := func(s *Server) *bridge.Session {
-		t.Helper()
-		x, err := s.rooms.Join(t.Context(), bridge.JoinRequest{Room: "hall", Name: "Ann"})
-		if err != nil {
+	runVirtual(t, func(t *testing.T) {
+		cfg := free()
+		cfg.DataDir = t.TempDir()
+		cfg.Rooms = []config.Room{{Name: "hall", Settings: bridge.Settings{KeepChat: 10}}}
+		enter := func(s *Server) *bridge.Session {
+			t.Helper()
+			x, err := s.rooms.Join(t.Context(), bridge.JoinRequest{Room: "hall", Name: "Ann"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return x
+		}
+		s := start(t, cfg)
+		if err := enter(s).Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: "remember me"}); err != nil {
 			t.Fatal(err)
 		}
-		return x
-	}
-	s := start(t, cfg)
-	if err := enter(s).Do(t.Context(), bridge.Say{ID: bridge.NewMessageID(), Text: "remember me"}); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if chat := enter(start(t, cfg)).At.Chat; len(chat) != 1 || chat[0].Text != "remember me" || chat[0].Name != "Ann" {
-		t.Errorf("the chat is %+v", chat)
-	}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if chat := enter(start(t, cfg)).At.Chat; len(chat) != 1 || chat[0].Text != "remember me" || chat[0].Name != "Ann" {
+			t.Errorf("the chat is %+v", chat)
+		}
+	})
 }
 
 // TestLoginPolicy checks that development mode accepts any login, and that otherwise only the issuer's users can
@@ -143,7 +147,7 @@ func TestLoginPolicy(t *testing.T) {
 	}
 	login := func(s *Server) error {
 		const token = "eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJhbm4ifQ.AAAA" // invalid signature
-		return k3k.REST{Base: "http://" + s.Ports().HTTP + "/k3k", HTTP: plain}.Login(t.Context(), token)
+		return k3k.REST{Base: "http://" + s.Ports().HTTP + "/k3k", HTTP: httpOf(t)}.Login(t.Context(), token)
 	}
 	nkLogin := func(s *Server) error {
 		c, err := nkmedia.Join(t.Context(), nkmedia.Config{URL: "ws://" + s.Ports().HTTP + "/nkmedia/"}, nkmedia.Ticket{Conf: "x", User: "ann", Create: true})
