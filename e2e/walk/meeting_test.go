@@ -66,6 +66,7 @@ type person struct {
 	*user
 	current  *tab
 	signedIn bool
+	cookies  map[string]string // by account
 }
 
 // walk plays one plan.
@@ -121,6 +122,9 @@ func play(t *testing.T, p plan, log *slog.Logger) []finding {
 
 func (w *walk) addPerson(number int, r role) {
 	p := &person{role: r, route: route{site: w.site, address: net.IPv4(192, 0, 2, byte(1+number))}, user: w.findOrCreateUser(r), signedIn: !r.signsInLater}
+	if r.account != "" {
+		p.cookies = map[string]string{r.account: w.signIn(r.account)}
+	}
 	p.slot.Store(int32(number))
 	p.persons = append(p.persons, p)
 	w.persons = append(w.persons, p)

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -79,10 +81,10 @@ func (r *route) dial(ctx context.Context) (*line, error) {
 	if n == nil || r.cuts.Load() > 0 {
 		return nil, errUnreachable
 	}
-	l := &line{}
-	l.Conn, l.far = memnet.Pipe(&net.TCPAddr{IP: r.address, Port: 40_000}, n.listener.Addr(), 1<<20, func() bool { return !l.stalled.Load() })
+	l, to := &line{}, netip.MustParseAddrPort(strings.TrimPrefix(n.URL(), "http://"))
+	l.Conn, l.far = memnet.Pipe(&net.TCPAddr{IP: r.address, Port: 40_000}, net.TCPAddrFromAddrPort(to), 1<<20, func() bool { return !l.stalled.Load() })
 	n.conns.add(l)
-	return l, n.listener.Offer(ctx, l.far)
+	return l, n.Host.Offer(ctx, to.Port(), l.far)
 }
 
 // interrupt stalls connections and refuses new ones. After a time, it calls end for each of the former.

@@ -6,12 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
-
-	"dragoman/bridge"
 )
-
-const accountCookie = "account"
 
 // user is the human behind one person, or behind several with one account. Its fields record the moderators' requests.
 type user struct {
@@ -24,13 +21,16 @@ type user struct {
 	banned        atomic.Pointer[tab] // the target of a ban that the server has confirmed
 }
 
-// findSignIn stands in for the lobby's sign-in. No account has a right to the room.
-func findSignIn(r *http.Request) (bridge.Grant, error) {
-	c, err := r.Cookie(accountCookie)
-	if err != nil || c.Value == "" {
-		return bridge.Grant{}, bridge.Errorf(bridge.Unauthenticated, "sign in first")
-	}
-	return bridge.Grant{Holder: "oidc:" + c.Value}, nil
+// signIn returns the cookie of a new sign-in. No account has a right to the room.
+func (w *walk) signIn(account string) string {
+	client := http.Client{Transport: &http.Transport{DialContext: w.virtual.Outside.DialContext, DisableKeepAlives: true}}
+	form := fmt.Sprintf(`{"user": %q, "password": "any"}`, account)
+	r, err := client.Post(w.findNode(0).URL()+"/lobby/home/api/session", "application/json", strings.NewReader(form))
+	w.must(err)
+	defer r.Body.Close()
+	cookie, err := http.ParseSetCookie(r.Header.Get("Set-Cookie"))
+	w.must(err)
+	return cookie.Name + "=" + cookie.Value
 }
 
 func (w *walk) findOrCreateUser(r role) *user {
