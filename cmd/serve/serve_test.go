@@ -75,6 +75,7 @@ func withStore(t *testing.T, c config.Config) config.Config {
 func startWith(t *testing.T, c config.Config, o Options) *Server {
 	t.Helper()
 	if b := bubbleOf(t); b != nil {
+		time.Sleep(time.Millisecond) // virtual time; a cluster ranks its nodes by their start
 		host := b.network.Host()
 		t.Cleanup(host.Kill)
 		o.Network, o.Media = host.Sockets(), &bridgetest.Media{}

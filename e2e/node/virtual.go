@@ -45,6 +45,7 @@ func NewVirtual(t testing.TB) *Virtual {
 // Start is the function Start on this network.
 func (v *Virtual) Start(t testing.TB, o Options) *Node {
 	t.Helper()
+	<-time.After(time.Millisecond) // a cluster ranks its nodes by their start
 	host, latency := v.Net.Host(), v.Latency
 	t.Cleanup(host.Kill)
 	sockets := host.Sockets()
