@@ -43,6 +43,13 @@ type Store interface {
 	IdentitySince() time.Time
 }
 
+// Ticket holds the arguments of Tickets.Put.
+type Ticket struct {
+	Secret  bridge.Secret
+	Value   []byte
+	Expires time.Time
+}
+
 // Tickets stores values under short-lived secrets that are valid on every node. The secrets are stored as hashes,
 // and the values are encrypted.
 type Tickets interface {

@@ -36,3 +36,18 @@ func (db *DB) Size(ctx context.Context) (n int64, err error) {
 
 // CloseIdleConnections makes the next call connect.
 func (db *DB) CloseIdleConnections() { db.closeIdleConnections() }
+
+// CountCommits returns the number of write transactions that have succeeded.
+func (db *DB) CountCommits() uint64 { return db.commits.Load() }
+
+// HoldReaders makes all other reads wait until f returns.
+func (db *DB) HoldReaders(ctx context.Context, f func()) error {
+	db.read.SetMaxOpenConns(1)
+	return db.readTx(ctx, "test", func(context.Context, *sql.Tx) error {
+		f()
+		return nil
+	})
+}
+
+// RecordRead has the effect of a read that has overtaken the waiting ones.
+func (db *DB) RecordRead() { db.lastRead.record() }

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 )
@@ -57,8 +56,8 @@ func (h *hangState) interrupt(ctx context.Context, query func(context.Context) e
 func (db *DB) Probe(ctx context.Context) error {
 	before := db.hang.responses.Load()
 	err := db.Ready(ctx)
-	onlyBusy := db.hang.responses.Load() != before
-	if err == nil || onlyBusy || db.isSQLite() || !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	onlyBusy := db.hang.responses.Load() != before || db.hasRecentResponse()
+	if err == nil || onlyBusy || db.isSQLite() || !hasTimedOut(ctx) {
 		db.hang.reset()
 		return err
 	}

@@ -46,6 +46,9 @@ type DB struct {
 	opened int64 // by nowMicros
 
 	commits atomic.Uint64 // write transactions that have succeeded
+	puts    pendingPuts
+
+	lastRead, lastCommit progress
 
 	sharesPool bool         // the pool's size follows the number of nodes
 	nodeID     atomic.Value // a string; see RegisterNode
@@ -253,6 +256,7 @@ func (db *DB) runWrite(ctx context.Context, what string, f func(context.Context,
 	}
 	if err == nil {
 		db.commits.Add(1)
+		db.lastCommit.record()
 	}
 	return db.wrapError(what, err)
 }
@@ -265,7 +269,11 @@ func (db *DB) readTx(ctx context.Context, what string, f func(context.Context, *
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	ctx = withServerTimeouts(ctx, idleTimeouts)
-	return db.wrapError(what, db.hang.interrupt(ctx, func(ctx context.Context) error { return runTx(ctx, db.read, db.snapshot, f) }))
+	err := db.hang.interrupt(ctx, func(ctx context.Context) error { return runTx(ctx, db.read, db.snapshot, f) })
+	if err == nil || errors.Is(err, sql.ErrNoRows) {
+		db.lastRead.record()
+	}
+	return db.wrapError(what, err)
 }
 
 func runTx(ctx context.Context, h *sql.DB, o *sql.TxOptions, f func(context.Context, *sql.Tx) error) error {

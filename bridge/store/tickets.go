@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // tickets implements persist.Tickets.
@@ -16,12 +17,36 @@ const maxTicket = 64 << 10
 
 // Put implements persist.Tickets.
 func (s tickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
-	if ticket == "" || len(value) > maxTicket {
+	t := &persist.Ticket{Secret: ticket, Value: value, Expires: expires}
+	if err := checkTicket(t); err != nil {
+		return err
+	}
+	if s.isSQLite() && s.findSharedTx(ctx) == nil {
+		return s.putShared(ctx, t)
+	}
+	return s.writeTx(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) error { return s.putTickets(ctx, tx, t) })
+}
+
+func checkTicket(t *persist.Ticket) error {
+	if t.Secret == "" || len(t.Value) > maxTicket {
 		return bridge.Errorf(bridge.BadRequest, "a ticket must not be empty, and its value must not exceed %d bytes", maxTicket)
 	}
-	return s.writeTx(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) error {
-		return s.putTicket(ctx, tx, s.crypt.hash(ticket), value, expires)
-	})
+	return nil
+}
+
+// putTickets is putTicket for several tickets.
+func (db *DB) putTickets(ctx context.Context, tx *sql.Tx, all ...*persist.Ticket) error {
+	put := db.putTicket
+	for _, t := range all {
+		if err := checkTicket(t); err != nil {
+			return err
+		}
+		if err := put(ctx, tx, db.crypt.hash(t.Secret), t.Value, t.Expires); err != nil {
+			return err
+		}
+		put = db.insertTicket
+	}
+	return nil
 }
 
 // putTicket encrypts and stores a value, and deletes the expired ones.
@@ -29,6 +54,10 @@ func (db *DB) putTicket(ctx context.Context, tx *sql.Tx, hash string, value []by
 	if err := execQueued(ctx, tx, `DELETE FROM tickets WHERE expires <= `+db.nowSQL()); err != nil {
 		return err
 	}
+	return db.insertTicket(ctx, tx, hash, value, expires)
+}
+
+func (db *DB) insertTicket(ctx context.Context, tx *sql.Tx, hash string, value []byte, expires time.Time) error {
 	return execQueued(ctx, tx, `INSERT INTO tickets (hash, value, expires) VALUES ($1, $2, $3 + `+db.nowSQL()+`)
 		ON CONFLICT (hash) DO UPDATE SET value = excluded.value, expires = excluded.expires`,
 		hash, db.crypt.encrypt("ticket "+hash, value), time.Until(expires).Microseconds())
@@ -50,10 +79,14 @@ func (s tickets) Get(ctx context.Context, ticket bridge.Secret) (value []byte, e
 // Take implements persist.Tickets.
 func (s tickets) Take(ctx context.Context, ticket bridge.Secret) (value []byte, err error) {
 	err = s.writeTx(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) (err error) {
-		value, err = s.findTicket(ctx, tx, `DELETE FROM tickets WHERE hash = $1 AND expires > `+s.nowSQL()+` RETURNING value`, s.crypt.hash(ticket))
+		value, err = s.takeTicket(ctx, tx, s.crypt.hash(ticket))
 		return err
 	})
 	return value, err
+}
+
+func (db *DB) takeTicket(ctx context.Context, tx *sql.Tx, hash string) ([]byte, error) {
+	return db.findTicket(ctx, tx, `DELETE FROM tickets WHERE hash = $1 AND expires > `+db.nowSQL()+` RETURNING value`, hash)
 }
 
 func (db *DB) findTicket(ctx context.Context, tx *sql.Tx, query, hash string) ([]byte, error) {

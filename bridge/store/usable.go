@@ -4,18 +4,42 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"sync/atomic"
+	"time"
 )
 
-// CheckHealth calls Probe, and Usable if write is set. With SQLite, a check that times out passes if another write has
-// succeeded meanwhile: the check has only waited in the queue, and a reported outage would refuse joins.
+// progressLife is how long a response shows that the database works. It is shorter than a health check, so the responses
+// before an outage do not delay its detection.
+const progressLife = time.Second
+
+// progress is the time of the last response of one kind.
+type progress struct{ at atomic.Pointer[time.Time] }
+
+func (p *progress) record() { p.at.Store(new(time.Now())) }
+
+func (p *progress) isRecent() bool {
+	at := p.at.Load()
+	return at != nil && time.Since(*at) < progressLife
+}
+
+func (db *DB) hasRecentResponse() bool { return db.lastRead.isRecent() || db.lastCommit.isRecent() }
+
+func hasTimedOut(ctx context.Context) bool {
+	return errors.Is(ctx.Err(), context.DeadlineExceeded)
+}
+
+// CheckHealth calls Probe, and Usable if write is set. A check that times out passes if the calls before it still succeed:
+// it has only waited behind this node's own work, and a reported outage would refuse joins.
 func (db *DB) CheckHealth(ctx context.Context, write bool) error {
-	before := db.commits.Load()
+	before, needsCommit := db.commits.Load(), false
 	err := db.Probe(ctx)
 	if err == nil && write {
-		err = db.Usable(ctx)
+		needsCommit = db.isSQLite() // PostgreSQL's writes wait for the same connections as its reads
+		err = db.tryWrite(ctx, func() { needsCommit = true })
 	}
-	onlyBusy := errors.Is(ctx.Err(), context.DeadlineExceeded) && db.commits.Load() != before
-	if db.isSQLite() && onlyBusy {
+	commits := db.lastCommit.isRecent() || db.isSQLite() && db.commits.Load() != before
+	onlyBusy := commits || !needsCommit && db.lastRead.isRecent()
+	if hasTimedOut(ctx) && onlyBusy {
 		return nil
 	}
 	return err
@@ -23,8 +47,11 @@ func (db *DB) CheckHealth(ctx context.Context, write bool) error {
 
 // Usable returns an error if the database does not accept writes. It rewrites only the row of RegisterNode, so that
 // it waits for no other node.
-func (db *DB) Usable(ctx context.Context) error {
+func (db *DB) Usable(ctx context.Context) error { return db.tryWrite(ctx, func() {}) }
+
+func (db *DB) tryWrite(ctx context.Context, onConnection func()) error {
 	return db.writeTx(ctx, "database", func(ctx context.Context, tx *sql.Tx) error {
+		onConnection()
 		id, _ := db.nodeID.Load().(string)
 		return execQueued(ctx, tx, `UPDATE open_nodes SET expires = expires WHERE id = $1`, id)
 	})

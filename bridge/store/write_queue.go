@@ -15,10 +15,12 @@ type writeQueues struct {
 	// Each room stores and delivers its webhooks concurrently. These queues precede all, so that a join waits for two
 	// such transactions, whatever the number of rooms. Meanwhile a room's events collect into one transaction.
 	webhookEvents, webhookProgress writeQueue
+	// tickets also precedes all; see putShared.
+	tickets writeQueue
 }
 
 func newWriteQueues() writeQueues {
-	return writeQueues{make(writeQueue, 1), make(writeQueue, 1), make(writeQueue, 1)}
+	return writeQueues{make(writeQueue, 1), make(writeQueue, 1), make(writeQueue, 1), make(writeQueue, 1)}
 }
 
 // enter waits until the earlier callers have called leave.
