@@ -81,6 +81,9 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 		o.nodeQueue.push([]uint32{o.slot}, e, key, version)
 		return true
 	}
+	if o.roster.skips(e) {
+		return true
+	}
 	if _, ends := e.(Unpublished); ends {
 		o.stall.arm()
 	}

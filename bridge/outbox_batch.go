@@ -17,13 +17,33 @@ const (
 type rosterPace struct {
 	refilled time.Time // when the bucket is full again
 	pending  bool      // a timer will wake the reader
+
+	detached ParticipantID // the reader's own ID while it has no client; otherwise zero
+}
+
+// skips reports whether an event only tells a detached session of another lost or restored connection. There is nothing to
+// enforce, and a snapshot follows. When all connections are lost together, those are most of the events.
+func (p *rosterPace) skips(e Event) bool {
+	if p.detached.IsZero() {
+		return false
+	}
+	c, ok := e.(Changed)
+	return ok && c.P.ID != p.detached && IsRosterEvent(e)
+}
+
+func (o *Outbox) setDetached(self ParticipantID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.roster.detached = self
 }
 
 // IsRosterEvent reports whether an event is one that every participant causes for all others.
 func IsRosterEvent(e Event) bool {
-	switch e.(type) {
+	switch e := e.(type) {
 	case Joined, Left, Quality:
 		return true
+	case Changed:
+		return e.Changes == PresenceChanged && e.P.ForcedMutes == 0 && e.P.In.IsZero() // a lost connection, or its return
 	}
 	return false
 }

@@ -40,3 +40,21 @@ func TestBurstOfJoinsWakesTheReaderRarely(t *testing.T) {
 		}
 	})
 }
+
+func TestLostConnectionsArePacedLikeJoins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, wakeups := NewOutbox(0, nil), 0
+		for i := range 500 {
+			o.Push(Changed{P: Participant{ID: NewParticipantID(), Away: i%2 == 0}, Changes: PresenceChanged})
+			select {
+			case <-o.Ready():
+				_, _ = o.Drain()
+				wakeups++
+			default:
+			}
+		}
+		if wakeups < rosterBurst || wakeups > 70 {
+			t.Errorf("500 losses and returns caused %d wakeups", wakeups)
+		}
+	})
+}

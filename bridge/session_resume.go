@@ -31,6 +31,8 @@ func (st *sessionState) detach(ctx context.Context, s *Session, grace time.Durat
 // runDetached enforces events while the client is away. It returns when the membership ends or the client resumes.
 func (st *sessionState) runDetached(ctx context.Context, away *detachment, wake <-chan struct{}) {
 	defer close(away.done)
+	st.out.setDetached(st.self)
+	defer st.out.setDetached(ParticipantID{})
 	for {
 		select {
 		case <-wake:
