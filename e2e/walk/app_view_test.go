@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -31,6 +32,8 @@ type meetingView struct {
 	settings    settings
 	votedIn     string // the ID of a poll
 	refusal     string // the latest one
+	renaming    []any  // the earlier names and the new one, until the room has confirmed it; see PendingName in retries.js
+	renameID    int    // of that request on this connection
 }
 
 type viewMember struct {
@@ -87,7 +90,7 @@ func (v *meetingView) connect() error {
 	if err != nil {
 		return err
 	}
-	v.client = c
+	v.client, v.renameID = c, 0
 	err = v.request("join", maps.Clone(v.credentials))
 	v.await(func() error {
 		defer c.Close()
@@ -155,7 +158,7 @@ func (v *meetingView) apply(m driver.PageMessage) {
 			v.votedIn = status["id"].(string)
 		}
 	case "result":
-		v.refusal = cmp.Or(decode[struct{ Message string }](m.Data).Message, v.refusal)
+		v.onResult(m.Data)
 	case "offer":
 		offer := decode[struct{ Peer, SDP string }](m.Data)
 		answer, _ := v.downlink.Answer(v.ctx, offer.SDP)
@@ -194,6 +197,7 @@ func (v *meetingView) load(data []byte) {
 		v.raiseHand(true)
 	}
 	v.setSelf(at.Self)
+	v.repeatRename(at.Self.Name)
 	for where, members := range map[place][]viewMember{here: at.Members, elsewhere: at.Elsewhere, waiting: at.Knocking} {
 		for _, m := range members {
 			v.setMember(m, where)
@@ -298,11 +302,36 @@ func withOptional(fields object, key, value string) object {
 	return fields
 }
 
-func (v *meetingView) leave()             { v.client.Post("leave", nil) }
-func (v *meetingView) rename(name string) { v.client.Post("rename", object{"name": name}) }
-func (v *meetingView) raiseHand(up bool)  { v.client.Post("hand", object{"on": up}) }
+func (v *meetingView) leave()            { v.client.Post("leave", nil) }
+func (v *meetingView) raiseHand(up bool) { v.client.Post("hand", object{"on": up}) }
 func (v *meetingView) visit(group string) {
 	v.client.Post("visit", withOptional(object{}, "group", group))
+}
+
+func (v *meetingView) rename(name string) {
+	v.renaming = append(v.renaming, v.credentials["name"], name)
+	v.renameID = v.client.Post("rename", object{"name": name})
+}
+
+// repeatRename follows each snapshot.
+func (v *meetingView) repeatRename(current string) {
+	last := len(v.renaming) - 1
+	if last < 0 || !slices.Contains(v.renaming[:last], any(current)) {
+		v.renaming = nil
+		return
+	}
+	v.renameID = v.client.Post("rename", object{"name": v.renaming[last]})
+}
+
+func (v *meetingView) onResult(data []byte) {
+	result := decode[struct {
+		ID      int
+		Message string
+	}](data)
+	v.refusal = cmp.Or(result.Message, v.refusal)
+	if result.ID == v.renameID {
+		v.renaming = nil
+	}
 }
 
 func (v *meetingView) vote(choice int) {

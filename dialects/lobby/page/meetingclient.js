@@ -3,6 +3,7 @@
 import { Downlink } from "./downlink.js";
 import { hasWebRTC, kinds } from "./localmedia.js";
 import { refusals } from "./refusals.js";
+import { PendingName, spreadRetry } from "./retries.js";
 import { describeRoomChange } from "./roomchanges.js";
 import { RoomView } from "./roomview.js";
 import { endings } from "./sessionevents.js";
@@ -51,6 +52,8 @@ export class Client extends Emitter {
   #read = new Set();
   #breakouts = ""; // the last state that was emitted
   #reconnects = 0;
+  #opened = 0; // when the WebSocket of the last attempt opened; 0 if it did not
+  #pendingName = new PendingName((name) => this.#signalling.request("rename", { name }));
   /** @type {Set<string>} the notices that precede the snapshot of a reconnection, which would hide them */
   #missed = new Set();
   #onpagehide = () => this.#signalling.close();
@@ -90,7 +93,9 @@ export class Client extends Emitter {
    */
   async #connect(again) {
     try {
+      this.#opened = 0;
       await this.#signalling.open();
+      this.#opened = Date.now();
       if (this.#state === "over") return this.#signalling.close();
       await this.#signalling.request("join", { ...this.#credentials, again });
     } catch (e) {
@@ -107,15 +112,16 @@ export class Client extends Emitter {
     this.emit("reconnecting", {});
     this.emit("problem", { text: text("server.reconnecting"), lasting: true });
     const mine = ++this.#reconnects, start = Date.now(), going = () => this.#state === "reconnecting" && mine === this.#reconnects;
-    for (let delay = 200, missing = 0; going(); delay = Math.min(delay * 1.5, 2000)) {
+    for (let delay = 200, spread = 0, missing = 0; going(); delay = Math.min(delay * 1.5, 2000)) {
       if (ended || !this.connections().some(({ pc }) => pc.connectionState === "connected")) {
         this.#view.load([], this.#view.streamsOf(this.id));
         this.emit("interrupted", {});
       }
-      await new Promise((resolve) => { setTimeout(resolve, delay * (1 + Math.random() / 2)); });
+      await new Promise((resolve) => { setTimeout(resolve, spread + delay * (1 + Math.random() / 2)); });
       if (Date.now() - start > RECONNECT_TIME) return this.over("gone", text("server.gone"));
       const error = going() && await this.#connect(true);
       if (!error) continue;
+      spread = spreadRetry(this.#opened && Date.now() - this.#opened, this.#lastRemaining?.others.length ?? 0);
       const mayRecover = error.code === "unreachable" || error.code === "missing" && ++missing < MAX_MISSING;
       if (mayRecover) continue;
       this.over("refused", error.code === "password" ? text("over.noAccess") : error.message);
@@ -224,6 +230,7 @@ export class Client extends Emitter {
     this.#loadChat(chat, resumed);
     if (this.#missed.size) this.emit("problem", { text: [...this.#missed].join(" ") });
     this.#missed.clear();
+    this.#pendingName.repeat(self.name);
     if (this.#shared && !self.can.screen) this.#stopSending(true, text("moderated.screen"));
     this.#camera.sync();
     this.#screen.sync();
@@ -406,7 +413,7 @@ export class Client extends Emitter {
 
   say = this.#action("say", "text", "target");
   raiseHand = this.#action("hand", "on");
-  rename = this.#action("rename", "name");
+  rename = (/** @type {string} */ name) => this.#pendingName.request(name, this.#credentials.name);
   consent = this.#action("consent", "on");
   ping = () => this.#signalling.post("ping");
   startCaptions = this.#action("startCaptions");
