@@ -80,6 +80,7 @@ type Conn struct {
 	timers    timers
 	offers    offerQueue
 	series    *series // nil unless a frame is being handled
+	returning connReturn
 	liveness  livenessFailure
 	chat      chatConfirmation
 	move      bridge.Secret // the ticket of the client's storedMove; may be empty

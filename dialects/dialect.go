@@ -91,6 +91,7 @@ type Env struct {
 
 	Avatars    map[string]AvatarSource // by dialect name; set by NewRouter
 	Handshakes *Handshakes             // set by NewRouter; see Conn.QueueOffer
+	Returns    *Returns                // shared by all dialects; may be nil
 }
 
 // Schedule returns the service for scheduled meetings, users' rooms and invites. It requires a Store.

@@ -66,6 +66,11 @@ func (c *Conn) deleteMove(ctx context.Context) {
 
 // joinCurrentRoom joins the room to which a reconnecting client was moved, or else the requested one.
 func (c *Conn) joinCurrentRoom(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+	if !req.Reconnects.IsZero() {
+		if err := c.AwaitReturn(ctx, req.Room); err != nil {
+			return nil, err
+		}
+	}
 	if moved, ok := c.loadMove(ctx, req); ok {
 		c.move = moveTicket(req.Room, req.ID)
 		s, err := c.Env.Host.Join(ctx, moved)

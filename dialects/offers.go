@@ -41,7 +41,7 @@ type Offer struct {
 // Handshakes holds the number of running handshakes of each room. A nil value counts nothing.
 type Handshakes struct {
 	budget int
-	lag    atomic.Int64       // a moving average, in ns; see recordLag
+	lag    timerLag
 	rooms  [4096]atomic.Int32 // by a hash of the name; a collision only makes two rooms share a budget
 }
 
@@ -152,13 +152,15 @@ func (c *Conn) scheduleExpiry(t *offerTurn) {
 	})
 }
 
-// recordLag records how late a timer has run, and reports whether recent timers have waited for a core.
-func (h *Handshakes) recordLag(lag time.Duration) (busy bool) {
+func (h *Handshakes) recordLag(lag time.Duration) (busy bool) { return h != nil && h.lag.record(lag) }
+
+// timerLag is a moving average of how late timers run, in ns.
+type timerLag struct{ atomic.Int64 }
+
+// record adds a timer's lag, and reports whether recent timers have waited for a core.
+func (l *timerLag) record(lag time.Duration) (busy bool) {
 	const weight = 8
-	if h == nil {
-		return false
-	}
-	average := h.lag.Add((int64(min(lag, maxTurn)) - h.lag.Load()) / weight)
+	average := l.Add((int64(min(lag, maxTurn)) - l.Load()) / weight)
 	return average > int64(busyLag)
 }
 

@@ -117,6 +117,8 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 		return err
 	}
 	frames, idle := make(chan Frame), make(chan struct{})
+	c.returning = connReturn{ConnHandler: s, frames: frames, idle: idle}
+	s = &c.returning
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -238,7 +240,7 @@ func (c *Conn) dispatchEvents(ctx context.Context, s ConnHandler) error {
 
 // handleEvents passes events of one session to the handler. The frames of consecutive roster events are sent together.
 func (c *Conn) handleEvents(ctx context.Context, s ConnHandler, x *bridge.Session, events []bridge.Event) (err error) {
-	const minCorked = 4
+	const minCorked = 2
 	defer func() { err = cmp.Or(err, c.setCorked(false)) }()
 	for i, e := range events {
 		if !c.Has(x) {
@@ -379,6 +381,7 @@ const endTime = 5 * time.Second
 
 // end sends the close frame and then leaves the rooms. It reports whether a close frame was sent.
 func (c *Conn) end(err error, s ConnHandler, silent bool) (sentClose bool) {
+	defer c.countLoss(err).End()
 	c.ended = true
 	if c.observer != nil {
 		c.observer.Closed(c.ending(err, silent))

@@ -43,6 +43,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, timelineMetrics()...)
 	appendUnique(&all, whipMetrics()...)
 	appendUnique(&all, sipMetrics()...)
+	appendUnique(&all, returnMetrics()...)
 	appendUnique(&all, agentMetrics()...)
 	appendUnique(&all, traceMetrics()...)
 	appendUnique(&all, clusterMetrics()...)

@@ -221,6 +221,14 @@ func webhookMetrics() []metric[notify.WebhookStats] {
 	}
 }
 
+func returnMetrics() []metric[*dialects.Returns] {
+	type r = *dialects.Returns
+	return []metric[r]{
+		newMetric(gauge, "reconnections_waiting", "Reconnecting clients that wait for their turn.", func(s r) int64 { return s.Waiting.Load() }),
+		newMetric(counter, "reconnections_dropped_total", "Attempts to reconnect that ended before their turn.", func(s r) int64 { return s.Dropped.Load() }),
+	}
+}
+
 func agentMetrics() []metric[*agents.Counts] {
 	type c = *agents.Counts
 	return []metric[c]{

@@ -65,6 +65,9 @@ func (h *connHandler) join(ctx context.Context, payload json.RawMessage) error {
 	if h.claims.Dismissal != nil {
 		return h.sendDismissal()
 	}
+	if h.claims.Resumed {
+		h.conn.ContinueReturn(bridge.RoomID(RoomUUID(h.claims.Room)))
+	}
 	h.wantsRoomInfo = q.RoomInfo
 	h.frontend.applyJoin(q)
 	name := strings.Clone(strings.Join(strings.Fields(q.DisplayName), " ")) // without the clone, a one-word name would retain the whole input

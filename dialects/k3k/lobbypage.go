@@ -38,6 +38,11 @@ func (srv *server) startByName(r *request) (reply, error) {
 	if _, err := srv.env.Gate.Admit(r.ctx(), who); err != nil {
 		return reply{}, err
 	}
+	turn, err := srv.awaitReturn(r, RoomUUID(who.Room), q.Resumption)
+	if err != nil {
+		return reply{}, err
+	}
+	defer turn.End()
 	room, err := srv.env.Host.Lookup(r.ctx(), who.Room)
 	if err != nil {
 		return reply{}, err

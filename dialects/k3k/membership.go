@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 	"time"
-	"unique"
 
 	"dragoman/bridge"
 	"dragoman/dialects/notice"
@@ -123,7 +122,11 @@ func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) e
 	if err := ms.handler.addDetails(ctx, &j); err != nil {
 		ms.log().Warn("could not load the meeting's details", "err", err) // they are only displayed
 	}
-	if err := ms.handler.send(nsControl, "join_success", j); err != nil {
+	payload, err := ms.encodeJoinSuccess(j)
+	if err != nil {
+		return err
+	}
+	if err := ms.handler.write(nsControl, time.Now(), payload); err != nil {
 		return err
 	}
 	if ms.handler.frontend.mayLack(sincePresenterState) && ms.me.isPresenter() && !ms.me.isModerator() {
@@ -228,6 +231,8 @@ func (ms *membership) buildJoinSuccess(at bridge.Snapshot, members []*member) jo
 		d := ms.joinedPerson(m)
 		if t := ms.activities.Timer; t != nil && t.Ready[m.info().ID] {
 			d.Timer = &readyDoc{true}
+		} else {
+			d.key = ms.keyOf("", m)
 		}
 		j.Participants = append(j.Participants, d)
 	}
@@ -246,7 +251,8 @@ func (ms *membership) departed(at bridge.Snapshot) (all []person) {
 	add := func(p bridge.Participant, left time.Time) {
 		if !known[p.ID] && !p.Kind.Hidden() {
 			known[p.ID] = true
-			d := person{ID: p.ID, Control: newMember(p).control(), Media: &mediaDoc{}}
+			m := newMember(p)
+			d := person{ID: p.ID, Control: m.control(), Media: &mediaDoc{}, key: personKey{who: m.interned, left: left.UnixNano()}}
 			d.Control.LeftAt = stampOrNil(left)
 			all = append(all, d)
 		}
@@ -288,26 +294,6 @@ func (ms *membership) joinedPerson(m *member) person {
 // sendUpdate sends the current state of a participant.
 func (ms *membership) sendUpdate(m *member) error {
 	return ms.sendPerson("update", m, ms.person)
-}
-
-// sendPerson sends a message about a participant. Clients with the same view of the participant share its encoding.
-func (ms *membership) sendPerson(message string, m *member, build func(*member) person) error {
-	type key struct {
-		message, ownGroups string
-		who                unique.Handle[participant]
-		hand               int64
-		camera, screen     mediaState
-	}
-	id := m.info().ID
-	k := key{message, "", m.interned, m.hand, ms.announced.Value(sessionKey{id, camera}), ms.announced.Value(sessionKey{id, screen})}
-	if m.info().Groups != "" {
-		k.ownGroups = ms.me.info().Groups
-	}
-	payload, err := ms.session.EncodeOnce(k, func() ([]byte, error) { return payloadOf(message, build(m)) })
-	if err != nil {
-		return err
-	}
-	return ms.handler.write(nsControl, time.Now(), payload)
 }
 
 // connect opens a peer connection whose events go to p.

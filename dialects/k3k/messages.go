@@ -16,6 +16,8 @@ type person struct {
 	Recording *consentDoc `json:"recording,omitempty"`
 	// Waiting is set only for participants in the waiting room (PROTOCOL.md 10).
 	Waiting string `json:"waiting_room_state,omitempty"`
+
+	key any // a personKey for encodeJoinSuccess; may be nil
 }
 
 type controlDoc struct {
@@ -74,7 +76,7 @@ type joinSuccess struct {
 	Timer        *timerDoc            `json:"timer,omitempty"`
 	Polls        *pollDoc             `json:"polls,omitempty"`
 	Breakout     *breakoutState       `json:"breakout,omitempty"`
-	Participants []person             `json:"participants"`
+	Participants []person             `json:"participants"` // must be the last field
 }
 
 // tariffDoc lists the quotas and modules of the installation (PROTOCOL.md 4.3, 7.4).

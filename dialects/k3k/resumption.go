@@ -11,6 +11,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
 
@@ -28,6 +29,17 @@ type tombstone struct {
 	Next    string    `json:"next"` // the token that has replaced it
 	At      time.Time `json:"at"`
 	Padding string    `json:"padding"`
+}
+
+const tombstoneLife = restartLife + resumeRenew
+
+func newTombstone(next string) tombstone {
+	return tombstone{Next: next, At: time.Now(), Padding: strings.Repeat(" ", tombstoneSize)}
+}
+
+// listTokens returns the tokens that the redemption of a record consumes.
+func (r *resumptionRecord) listTokens() []string {
+	return slices.Compact([]string{r.Resumption, r.presented})
 }
 
 func tombstoneOf(token string) string { return "k3k-redeemed/" + token }
@@ -107,11 +119,13 @@ func (srv *server) findSuccessor(ctx context.Context, token string) string {
 
 // findResumption returns the record of a resumption token, or nil if the token is not valid for this user and room
 // (PROTOCOL.md 5.2).
-func (srv *server) findResumption(ctx context.Context, c ticketClaims, token string) (*resumptionRecord, error) {
-	if !isToken(token) {
+func (srv *server) findResumption(ctx context.Context, c ticketClaims, q returnFields) (r *resumptionRecord, err error) {
+	if !isToken(q.Resumption) {
 		return nil, nil
 	}
-	r, err := srv.loadPresented(ctx, token)
+	if r = q.loaded; r == nil {
+		r, err = srv.loadPresented(ctx, q.Resumption)
+	}
 	switch {
 	case isUnknownToken(err):
 		return nil, nil
@@ -121,6 +135,43 @@ func (srv *server) findResumption(ctx context.Context, c ticketClaims, token str
 		return nil, nil
 	}
 	return r, nil
+}
+
+// awaitReturn waits for the turn of a request with a resumption token. The caller must end the turn, which may be nil.
+func (srv *server) awaitReturn(r *request, roomUUID, token string) (*dialects.Turn, error) {
+	if !isToken(token) {
+		return nil, nil
+	}
+	return srv.env.Returns.Await(r.ctx(), bridge.RoomID(roomUUID))
+}
+
+// ticketExchanger is implemented by store.Fallback.
+type ticketExchanger interface {
+	ExchangeTicket(ctx context.Context, old bridge.Secret, replace func([]byte) ([]*persist.Ticket, error)) error
+}
+
+// exchangeResumption tries the writes of issueTicket in one transaction, and reports whether that has succeeded.
+func (srv *server) exchangeResumption(ctx context.Context, c ticketClaims, was *resumptionRecord, ticket string) bool {
+	store, ok := srv.env.Store.(ticketExchanger)
+	if !ok || was == nil {
+		return false
+	}
+	err := store.ExchangeTicket(ctx, bridge.Secret(was.Resumption), func(value []byte) (all []*persist.Ticket, err error) {
+		latest, err := readRecord(value, nil)
+		add := func(token string, v any, life time.Duration) {
+			data, failed := json.Marshal(v)
+			err = errors.Join(err, failed)
+			all = append(all, &persist.Ticket{Secret: bridge.Secret(token), Value: data, Expires: time.Now().Add(life)})
+		}
+		for _, token := range was.listTokens() {
+			add(tombstoneOf(token), newTombstone(c.Resumption), tombstoneLife)
+		}
+		next := latest.successor(c)
+		add(c.Resumption, next, resumeLife)
+		add(ticket, next.ticketClaims, ticketLife)
+		return all, err
+	})
+	return err == nil
 }
 
 // redeemResumption replaces the token of was with next, and returns its latest record. That is nil if was is nil, or if a
@@ -136,9 +187,8 @@ func (srv *server) redeemResumption(ctx context.Context, was *resumptionRecord, 
 	if err != nil {
 		return nil, err
 	}
-	mark := tombstone{Next: next, At: time.Now(), Padding: strings.Repeat(" ", tombstoneSize)}
-	for _, token := range slices.Compact([]string{was.Resumption, was.presented}) {
-		if err := srv.storeOrHold(ctx, tombstoneOf(token), mark, restartLife+resumeRenew); err != nil {
+	for _, token := range was.listTokens() {
+		if err := srv.storeOrHold(ctx, tombstoneOf(token), newTombstone(next), tombstoneLife); err != nil {
 			srv.env.Log.Warn("could not mark a resumption token as used", "err", err) // the join still ends the old connection
 		}
 	}

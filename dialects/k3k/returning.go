@@ -29,6 +29,8 @@ func (c ticketClaims) hasIssuedKey() bool { return strings.HasPrefix(c.Key, issu
 type returnFields struct {
 	Resumption string `json:"resumption"`
 	Key        string `json:"attendance_key"` // a Dragoman extension
+
+	loaded *resumptionRecord // of Resumption, if the request has read it already
 }
 
 // lastJoin identifies the meeting that a client has entered, and its grant there. It is zero in the tokens of 0.3.0
@@ -51,7 +53,7 @@ func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnField
 	if q.Key != "" && (len(q.Key) < shortestKey || len(q.Key) > longestKey) {
 		return nil, &invalidField{"attendance_key", "invalid_length", "the key must have 16 to 256 bytes"}
 	}
-	was, err := srv.findResumption(ctx, *c, q.Resumption)
+	was, err := srv.findResumption(ctx, *c, q)
 	if c.Key = q.Key; was != nil {
 		c.resume(was)
 	}

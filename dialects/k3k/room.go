@@ -176,6 +176,11 @@ func (srv *server) start(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	turn, err := srv.awaitReturn(r, r.PathValue("room"), q.Resumption)
+	if err != nil {
+		return reply{}, err
+	}
+	defer turn.End()
 	// A signed-in page that has joined as a guest changes rooms with this request, without its invite code.
 	guest := &request{Request: r.Request, at: r.at}
 	was, outage := srv.findReturningGuest(r, q.Resumption)
@@ -272,7 +277,13 @@ func (srv *server) startInvited(r *request) (reply, error) {
 	if code.UnmarshalText([]byte(*q.Code)) != nil {
 		return reply{}, &invalidField{"invite_code", "invalid_value", "the invite code is not valid"}
 	}
+	turn, err := srv.awaitReturn(r, r.PathValue("room"), q.Resumption)
+	if err != nil {
+		return reply{}, err
+	}
+	defer turn.End()
 	was, outage := srv.findReturningGuest(r, q.Resumption)
+	q.loaded = was
 	if was != nil && was.ByName && code.String() == InviteUUID(was.Room) {
 		return srv.resumeByName(r, was, q.Password, q.startFields)
 	}

@@ -97,21 +97,29 @@ func (srv *server) issueTicket(ctx context.Context, c ticketClaims, was *resumpt
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ticketLife)
 	defer cancel()
 	c.ID, c.Resumption, c.Admitted = bridge.NewParticipantID(), newToken(), false
+	t := startResponse{newToken(), c.Resumption}
+	if srv.exchangeResumption(ctx, c, was, t.Ticket) {
+		return t, nil
+	}
 	was, err := srv.redeemResumption(ctx, was, c.Resumption)
 	if err != nil {
 		return startResponse{}, err
 	}
 	if was != nil {
-		c.resume(was)
-		c.Resumed, c.SameGroup = true, c.Group == was.Group
-		// The client now has only the new token, and needs it if its WebSocket fails to open.
-		next := resumptionRecord{ticketClaims: c, Unfinished: was.Unfinished, Unopened: true}
+		next := was.successor(c)
+		c = next.ticketClaims
 		if err := srv.storeToken(ctx, c.Resumption, next, time.Now().Add(resumeLife)); err != nil {
 			return startResponse{}, err
 		}
 	}
-	t := startResponse{newToken(), c.Resumption}
 	return t, srv.storeToken(ctx, t.Ticket, c, time.Now().Add(ticketLife))
+}
+
+// successor returns the record for the new token in c. The client needs it if its WebSocket fails to open.
+func (r *resumptionRecord) successor(c ticketClaims) resumptionRecord {
+	c.resume(r)
+	c.Resumed, c.SameGroup = true, c.Group == r.Group
+	return resumptionRecord{ticketClaims: c, Unfinished: r.Unfinished, Unopened: true}
 }
 
 func (srv *server) storeToken(ctx context.Context, token string, v any, until time.Time) error {

@@ -271,7 +271,11 @@ func (srv *server) connectHandler(v1 bool) http.HandlerFunc {
 		h := &connHandler{server: srv}
 		before := func() bool {
 			var err error
-			if h.connectParams, err = srv.parseConnect(r, v1); err == nil && !h.resuming {
+			h.connectParams, err = srv.parseConnect(r, v1)
+			if returns := h.resuming || !h.joined.IsZero(); err == nil && returns {
+				h.turn, err = srv.env.Returns.Await(r.Context(), h.room)
+			}
+			if err == nil && !h.resuming {
 				h.session, err = srv.join(h.connectParams, r)
 			}
 			if err != nil {
@@ -281,6 +285,7 @@ func (srv *server) connectHandler(v1 bool) http.HandlerFunc {
 			return err == nil
 		}
 		dialects.Serve(w, r, srv.env, dialects.Options{Limits: limits(srv.cfg.MaxTracks), Before: before}, h)
+		h.turn.End()
 		if h.conn == nil && h.session != nil { // the upgrade failed
 			_ = h.session.Leave(r.Context(), bridge.ByLoss)
 		}

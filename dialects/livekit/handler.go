@@ -21,6 +21,7 @@ type connHandler struct {
 	server     *server
 	session    *bridge.Session // joined before the upgrade; nil if the client resumes
 	conn       *dialects.Conn
+	turn       *dialects.Turn // of a reconnection, until Open returns; may be nil
 	membership *membership
 	useJSON    bool // the client's last frame was JSON
 	ended      bool // the session has ended and must not be stored for a resume
@@ -67,6 +68,7 @@ var requestOneof = (&livekit.SignalRequest{}).ProtoReflect().Descriptor().Oneofs
 func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	c.Client = h.describeClient(c.Request)
 	h.conn = c
+	defer h.turn.End()
 	defer h.dropJoinData()
 	h.watchLogin()
 	if h.resuming && h.missedMove { // only a join response replaces the client's view

@@ -42,13 +42,14 @@ func (h *connHandler) storeForResume(ctx context.Context) {
 	ms := h.membership
 	h.conn.Release(ms.session)
 	ms.session.Memo = ms
-	token := ms.session.Detach(ctx, keepTime)
+	grace := h.server.env.Returns.ExtendGrace(ms.room.ID, keepTime)
+	token := ms.session.Detach(ctx, grace)
 	if token == "" || h.server.env.Store == nil {
-		return // the participant has left, or leaves after keepTime
+		return // the participant has left, or leaves after the grace period
 	}
 	value, err := json.Marshal(storedSession{api.ParticipantSID(ms.self), string(token)})
 	if err == nil {
-		err = h.server.env.Store.Tickets().Put(ctx, h.sessionKey(ms.room.ID), value, time.Now().Add(keepTime))
+		err = h.server.env.Store.Tickets().Put(ctx, h.sessionKey(ms.room.ID), value, time.Now().Add(grace))
 	}
 	if err != nil {
 		h.conn.Log.Warn("could not store the session for resumption; the client will have to rejoin", "err", err)

@@ -1,6 +1,7 @@
 package meeting
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,12 +18,16 @@ const (
 	resumeTime = 20 * time.Second
 	// visitLife is how long the page tries to reconnect.
 	visitLife = 15 * time.Minute
+	// maxTurnWait leaves a return enough of the 20 s for which the page waits. After a refusal, the page tries again.
+	maxTurnWait = 16 * time.Second
 )
 
 // storedVisit is the record of a closed connection, for a page that reconnects.
 type storedVisit struct {
 	Ended string `json:"ended,omitempty"` // why the session has ended; the page may not have received that
 	Token string `json:"token,omitempty"` // resumes the session
+
+	Closed time.Time `json:"closed,omitzero"` // a later receipt shows that Token is spent
 }
 
 // connHandler serves one WebSocket.
@@ -80,20 +85,12 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 	h.signIn = h.server.findSignIn(h.conn.Request)
 	var session *bridge.Session
 	if q.Again {
-		session, err = h.resume(ctx, q.Receipt)
-	}
-	if session == nil && err == nil {
-		if session, err = h.joinRoom(ctx, &q); err != nil {
-			return h.refuseJoin(q, err)
-		}
+		session, err = h.reconnect(ctx, q)
+	} else if session, err = h.joinRoom(ctx, &q); err != nil {
+		return h.refuseJoin(q, err)
 	}
 	if err != nil {
 		return err
-	}
-	if q.Again {
-		brief, cancel := context.WithTimeout(ctx, storeTimeout)
-		_, _ = h.conn.Env.Store.Tickets().Take(brief, h.ticket) // there may be none
-		cancel()
 	}
 	h.conn.Log = h.conn.Log.With("room", session.At.Room.ID, "participant", session.At.Self.ID)
 	h.conn.Log.Info("joined")
@@ -123,26 +120,56 @@ func (h *connHandler) refuseJoin(q joinFields, err error) error {
 	return err
 }
 
-// resume returns the visit's detached session. It returns neither a session nor an error if the client may join again.
-func (h *connHandler) resume(ctx context.Context, encryptedReceipt []byte) (*bridge.Session, error) {
+// reconnect resumes the visit's session, or else joins again unless the membership has ended.
+func (h *connHandler) reconnect(ctx context.Context, q joinFields) (*bridge.Session, error) {
+	was, _ := h.server.openReceipt(q.Receipt)
+	brief, cancel := context.WithTimeout(ctx, maxTurnWait)
+	defer cancel()
+	if err := h.conn.AwaitReturn(brief, cmp.Or(was.Named, was.Room)); err != nil {
+		return nil, err
+	}
+	session, err := h.resume(ctx, was)
+	if session != nil || err != nil {
+		return session, err
+	}
+	maxAge := recordLife // the room refuses the join after a later decision
+	if q.Create || was.Named != was.Room {
+		maxAge = 0 // the join could open a new room, or return to the first one
+	}
+	if reason := h.server.findEnd(ctx, was, maxAge); reason != "" {
+		return nil, h.end(reason)
+	}
+	if session, err = h.joinRoom(ctx, &q); err == nil {
+		return session, nil
+	}
+	if isFinal := bridge.CodeOf(err) != bridge.Unavailable && ctx.Err() == nil; isFinal {
+		if reason := h.server.findEnd(ctx, was, 0); reason != "" {
+			return nil, h.end(reason)
+		}
+	}
+	return nil, h.refuseJoin(q, err)
+}
+
+// resume returns the visit's detached session. It returns neither a session nor an error if there is none.
+func (h *connHandler) resume(ctx context.Context, last receipt) (*bridge.Session, error) {
 	was := h.loadVisit(ctx)
 	if was.Ended != "" {
 		return nil, h.end(was.Ended)
 	}
-	session, err := h.conn.Env.Host.Resume(ctx, bridge.ResumeToken(was.Token))
-	if err == nil {
-		session.WakeBy(h.conn.Wake())
-		h.conn.Attach(session)
-		if self := session.At.Self; self.AsGuest && string(self.User) != h.signIn.Holder { // the user has signed out meanwhile
-			_ = h.conn.Leave(ctx, session, bridge.ByModerator) // fails only if the membership has ended
-			return nil, h.end(describeEnd(bridge.Kicked{Reason: bridge.RevokedReason}))
-		}
-		return session, nil
+	if isSpent := !was.Closed.IsZero() && was.Closed.Before(last.Issued); isSpent {
+		return nil, nil // a search for the token would wait for a node that has just failed
 	}
-	if reason := h.server.findEnd(ctx, encryptedReceipt); reason != "" {
-		return nil, h.end(reason)
+	session, _ := h.conn.Env.Host.Resume(ctx, bridge.ResumeToken(was.Token)) // after any failure, the client joins again
+	if session == nil {
+		return nil, nil
 	}
-	return nil, nil
+	session.WakeBy(h.conn.Wake())
+	h.conn.Attach(session)
+	if self := session.At.Self; self.AsGuest && string(self.User) != h.signIn.Holder { // the user has signed out meanwhile
+		_ = h.conn.Leave(ctx, session, bridge.ByModerator) // fails only if the membership has ended
+		return nil, h.end(describeEnd(bridge.Kicked{Reason: bridge.RevokedReason}))
+	}
+	return session, nil
 }
 
 // loadVisit returns the zero value if the connection has left no record.
@@ -185,21 +212,20 @@ func (*connHandler) Lost(context.Context, *dialects.Conn, *bridge.Session, error
 
 // Close implements dialects.ConnHandler. The page leaves by closing the WebSocket normally.
 func (h *connHandler) Close(ctx context.Context, c *dialects.Conn, err error) {
-	visit := storedVisit{Ended: h.ended}
+	visit := storedVisit{Ended: h.ended, Closed: time.Now()}
 	closed, ok := errors.AsType[*websocket.CloseError](err)
 	left := ok && (closed.Code == websocket.CloseNormalClosure || closed.Code == websocket.CloseGoingAway)
 	connectionLost := h.ended == "" && !left && errors.Is(err, dialects.ErrGone)
+	life := visitLife
 	if ms := h.membership; ms != nil && !ms.waiting && connectionLost {
 		c.Release(ms.session)
 		ms.session.Memo = ms
-		visit.Token = string(ms.session.Detach(ctx, resumeTime))
+		// During an outage of the database, the node holds only tickets with such a short life.
+		life = c.Env.Returns.ExtendGrace(ms.room.ID, resumeTime)
+		visit.Token = string(ms.session.Detach(ctx, life))
 	}
 	if visit.Ended == "" && visit.Token == "" {
 		return
-	}
-	life := visitLife
-	if visit.Ended == "" {
-		life = resumeTime // during an outage of the database, the node holds only tickets with a short life
 	}
 	data, err := json.Marshal(visit)
 	if err == nil {

@@ -31,12 +31,14 @@ type Options struct {
 // Server serves the page's WebSocket.
 type Server struct {
 	Options
-	names *dialects.Directory
+	names   *dialects.Directory
+	records recordCache
 }
 
 // New returns a Server.
 func New(o Options) *Server {
-	return &Server{Options: o, names: dialects.NewDirectory(o.Env.Host)}
+	records := recordCache{lock: make(chan struct{}, 1), reads: map[bridge.RoomID]*recordRead{}}
+	return &Server{Options: o, names: dialects.NewDirectory(o.Env.Host), records: records}
 }
 
 // ServeHTTP implements http.Handler.

@@ -1,6 +1,7 @@
 package meeting
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -110,12 +111,36 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 	}
 	streams := slices.DeleteFunc(slices.Clone(at.Publications), func(p bridge.Publication) bool { return !ms.isMember(p.Owner) })
 	ms.loadSubscriptions(streams)
-	err := ms.send("snapshot", snapshotDoc{
+	err := ms.sendSnapshot(snapshotDoc{
 		Resumed: resumed, ICE: ms.iceServers(), Recorder: ms.handler.conn.Env.Recorder != nil, Self: ms.describeSelf(), Room: ms.roomDoc(),
 		Members: ms.describeMembers(ctx, at.Participants), Elsewhere: convert(at.Elsewhere, memberOf), Knocking: ms.describeMembers(ctx, at.Knocking),
 		Streams: convert(append(streams, ms.session.Published()...), streamOf), Chat: convert(at.Chat, chatOf), Cleared: listCleared(at),
 	})
 	return cmp.Or(err, ms.sendActivities(ctx, at.Activities))
+}
+
+// sendSnapshot inserts the shared encodings of the members. In a large room, they are most of a return's work.
+func (ms *membership) sendSnapshot(d snapshotDoc) error {
+	const start, memberSize = `"members":[`, 200 // bytes; in a string, the quotes would be escaped
+	members := d.Members
+	d.Members = []memberDoc{}
+	rest, err := json.Marshal(message{"snapshot", d})
+	if err != nil {
+		return err
+	}
+	at := bytes.Index(rest, []byte(start)) + len(start)
+	frame := append(make([]byte, 0, len(rest)+len(members)*memberSize), rest[:at]...)
+	for i := range members {
+		data, err := ms.session.EncodeOnce(members[i], func() ([]byte, error) { return json.Marshal(&members[i]) })
+		if err != nil {
+			return err
+		}
+		if i > 0 {
+			frame = append(frame, ',')
+		}
+		frame = append(frame, data...)
+	}
+	return ms.handler.conn.Write(append(frame, rest[at:]...))
 }
 
 func (ms *membership) isMember(id bridge.ParticipantID) bool {

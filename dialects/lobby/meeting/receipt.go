@@ -24,6 +24,7 @@ type receipt struct {
 	Ends   time.Time            `json:"ends,omitzero"`
 	Grant  bridge.Grant         `json:"grant"`
 	Named  bridge.RoomID        `json:"named,omitempty"` // the room that the page joins; it differs from Room after a move
+	Issued time.Time            `json:"issued,omitzero"`
 }
 
 func (srv *Server) receiptCipher() cipher.AEAD {
@@ -34,7 +35,7 @@ func (srv *Server) receiptCipher() cipher.AEAD {
 }
 
 func (ms *membership) sendReceipt() error {
-	data, err := json.Marshal(receipt{ms.session.MainRoom(), ms.self.ID, ms.self.Joined, ms.room.Ends, ms.session.Grant(), ms.room.ID})
+	data, err := json.Marshal(receipt{ms.session.MainRoom(), ms.self.ID, ms.self.Joined, ms.room.Ends, ms.session.Grant(), ms.room.ID, time.Now()})
 	if err != nil {
 		return err
 	}
@@ -50,22 +51,16 @@ func (srv *Server) openReceipt(encrypted []byte) (was receipt, ok bool) {
 	return was, err == nil
 }
 
-// findEnd returns why the membership of an encrypted receipt has ended, or "" if it was only interrupted.
-func (srv *Server) findEnd(ctx context.Context, encrypted []byte) string {
-	was, ok := srv.openReceipt(encrypted)
-	if !ok {
+// findEnd returns why the membership of a receipt has ended, or "" if it was only interrupted. The receipt may be zero. A
+// moderator's decisions of the last maxAge may be missed.
+func (srv *Server) findEnd(ctx context.Context, was receipt, maxAge time.Duration) string {
+	if was.Room == "" {
 		return ""
 	}
 	if bridge.CodeOf(srv.Env.Revocations.CheckGrant(ctx, was.Grant)) == bridge.Forbidden {
 		return "revoked"
 	}
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	record, err := srv.Env.Store.Checkpoints().Read(ctx, was.Room)
-	if err != nil {
-		srv.Env.Log.Warn("could not read the room's record; a reconnecting page will join again", "room", was.Room, "err", err)
-	}
-	if last := record.FindEnd(was.ID, was.Joined); last != nil {
+	if last := srv.readDecisions(ctx, was.Room, maxAge).FindEnd(was.ID, was.Joined); last != nil {
 		return describeEnd(last)
 	}
 	if !was.Ends.IsZero() && time.Now().After(was.Ends) {
