@@ -129,6 +129,7 @@ func TestAdmitAllLosesItsConnection(t *testing.T) {
 	host.presses("#admit-all", "")
 	host.shows("#door-state", "Not connected")
 	host.shows("#admitAll-banner", "and 3 more")
+	host.waitFor("!" + visibleWith("#alone", ""))
 	if pictures() {
 		host.save("offline")
 	}

@@ -1,7 +1,7 @@
 // The moderator's view of the waiting room: its badge, its panel, and a notice for each knock.
 
 import { playChime } from "./chime.js";
-import { button, byId, coalesce, create, inputById, isHovered, keepFocus } from "./elements.js";
+import { button, byId, coalesce, create, inputById, isHovered, keepFocus, markIfLong } from "./elements.js";
 import { ActionForAll } from "./forall.js";
 import { announce, showStatus } from "./notices.js";
 import { renderStanding } from "./standing.js";
@@ -151,6 +151,7 @@ export class Door {
 
   #draw() {
     const count = this.#waiting.size, unreachable = [...this.#waiting.values()].filter(({ knock }) => knock.noNotices).length;
+    markIfLong(byId("knocking"));
     byId("show-door").hidden = count === 0;
     byId("tab-door").classList.toggle("due", count > 0);
     byId("waiting-count").textContent = String(count);

@@ -2,6 +2,7 @@
 
 import { icon } from "./dom.js";
 
+const LONG_LIST = 100; // rows
 const REST_RATIO = 8; // the pause after a coalesced call, in multiples of its duration
 const MAX_REST = 500; // ms
 
@@ -66,6 +67,9 @@ export function keepFocus(change, fallback = () => null) {
   if (focused.getClientRects().length === 0) (fallback() ?? byId("room-name")).focus();
   else if (focused !== document.activeElement) focused.focus();
 }
+
+/** @param {HTMLElement} list if it is long, the browser skips the layout of the rows that are out of view */
+export const markIfLong = (list) => list.classList.toggle("long", list.childElementCount > LONG_LIST);
 
 /**
  * Is like replaceChildren, but leaves the children in place that it can. They then need no new layout.

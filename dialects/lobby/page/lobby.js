@@ -196,7 +196,7 @@ function listen(c) {
     interrupted: hideRoomState,
     reconnecting() {
       updateLeaving(c);
-      door.setConnected(false);
+      showConnected(false);
     },
     knock: (x) => door.show(x),
     unshared: () => controls.showScreen(null),
@@ -240,6 +240,12 @@ function awaitAdmission() {
   status(tr("waiting.text"), true);
 }
 
+// showConnected keeps a page without a connection from reporting an empty meeting or waiting room.
+function showConnected(on) {
+  door.setConnected(on);
+  $("alone").classList.toggle("unknown", !on);
+}
+
 // hideRoomState hides the banners that may become false while the user is outside the room.
 function hideRoomState() {
   captions.reset();
@@ -247,7 +253,7 @@ function hideRoomState() {
   breakouts.reset();
   distantHands.hide();
   for (const view of [poll, timer]) view.show(null);
-  door.setConnected(false);
+  showConnected(false);
   showAudioFault("");
   hideBanner("admission");
   hideNotices();
@@ -276,7 +282,7 @@ function entered(c, x) {
   setPressed("hand", false);
   for (const view of [poll, timer]) view.show(null);
   presence.reset();
-  door.setConnected(true);
+  showConnected(true);
   showAudioFault("");
   hideBanner("admission");
   hideNotices();

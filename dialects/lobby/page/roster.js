@@ -2,7 +2,7 @@
 
 import { requestBan } from "./bans.js";
 import { icon } from "./dom.js";
-import { button, byId, coalesce, create, dialogById, keepFocus, labelledIcon, setChildren } from "./elements.js";
+import { button, byId, coalesce, create, dialogById, keepFocus, labelledIcon, markIfLong, setChildren } from "./elements.js";
 import { QualityMeter } from "./quality.js";
 import { showRename, showRenameGuest } from "./rename.js";
 import { renderStanding } from "./standing.js";
@@ -74,7 +74,10 @@ export class Roster {
     const queue = people.filter((p) => p.hand).sort((a, b) => a.hand - b.hand), hands = queue.length;
     const rows = people.map((p) => this.#drawRow(p, queue.indexOf(p) + 1)), list = byId("roster");
     if (rows.length !== list.childElementCount || rows.some((row, i) => row !== list.children[i])) {
-      keepFocus(() => setChildren(list, rows), () => byId("tab-people"));
+      keepFocus(() => {
+        setChildren(list, rows);
+        markIfLong(list);
+      }, () => byId("tab-people"));
     }
     byId("people-count").textContent = String(people.length);
     byId("people-count").classList.toggle("hands", hands > 0);
