@@ -778,6 +778,7 @@ components:
         restored: {$ref: "#/components/schemas/RoomData"}
         owner: {$ref: "#/components/schemas/Owner"}
         waiting: {type: integer, description: "Participants in the waiting room. Absent if there are none, and in events."}
+        unwatched: {type: boolean, description: "Only in an event. The stream reports no participants of this room."}
         name_hidden: {type: boolean, description: "The name would admit the holder of this read-only key, so id is a substitute."}
         title: {type: string}
         about: {type: string}
