@@ -21,7 +21,6 @@ import (
 	"dragoman/bridge/store/pgtest"
 	"dragoman/config"
 	"dragoman/e2e/node"
-	"dragoman/e2e/testkit"
 )
 
 var lectureGuests = flag.Int("lecture.guests", 500, "the number of guests in TestAdmitAllInALecture")
@@ -92,7 +91,7 @@ func TestAdmitAllInALecture(t *testing.T) {
 		window.WebSocket = class extends WebSocket { constructor(...args) { super(...args); sockets++; } };
 	})()`)
 
-	start, timeout := time.Now(), time.After(testkit.Timeout)
+	start, timeout := time.Now(), time.After(time.Minute)
 	host.presses("#admit-all", "")
 	for i, inside := range guests {
 		select {
@@ -108,6 +107,8 @@ func TestAdmitAllInALecture(t *testing.T) {
 	shown := time.Since(start)
 	host.presses("#hand", "")
 	host.shows("#roster .hand", "")
+	host.presses("#previous-page", "")
+	host.waitFor(`[...document.querySelectorAll(".tile")].at(-1).checkVisibility()`)
 	pause := eval[float64](host, "longestPause")
 	t.Logf("%d guests are inside after %v, and listed after %v; the page paused for at most %.0f ms", len(guests), admitted, shown, pause)
 	if shown > 10*time.Second || pause > 1000 {

@@ -158,6 +158,7 @@ export class Gallery {
    */
   #place(p, rect) {
     const full = "fullscreenElement" in document && document.fullscreenElement;
+    if (rect && !p.tile.isConnected) byId("tiles").append(p.tile); // see EAGER_TILES in stage.js
     p.tile.hidden = !rect && full !== p.tile;
     p.tile.classList.toggle("main", p === this.#main);
     p.pin.setAttribute("aria-pressed", String(p.id === this.pinned));

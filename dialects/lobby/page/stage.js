@@ -3,6 +3,9 @@
 import { $, el, icon } from "./dom.js";
 import { text as tr } from "./texts.js";
 
+// Inserting media elements into the document is slow, so further tiles wait until they are shown or get a stream.
+const EAGER_TILES = 50;
+
 export class Stage {
   // onchange is called after every change, and onpin with the id of a tile whose pin is pressed. play starts a person's audio.
   constructor({ onchange = () => {}, onpin, play = (p) => p.sound.play() }) {
@@ -46,6 +49,7 @@ export class Stage {
   media(id, stream) {
     const p = this.people.get(id);
     if (!p) return;
+    if (stream && !p.tile.isConnected) $("tiles").append(p.tile);
     if (p.video.srcObject !== stream) p.video.srcObject = stream;
     p.stream = stream;
     this.#hear(p);
@@ -105,7 +109,7 @@ export class Stage {
     };
     this.people.set(id, p);
     if (this.speaker) this.#route(p);
-    $("tiles").append(tile);
+    if (this.people.size <= EAGER_TILES) $("tiles").append(tile);
     this.#count();
     return p;
   }
