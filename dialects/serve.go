@@ -274,8 +274,10 @@ func (c *Conn) Has(x *bridge.Session) bool { return slices.Contains(c.sessions, 
 func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct{}) error {
 	tokens, renew := rate.NewLimiter(rate.Limit(c.limits.Rate), c.limits.Burst), true
 	c.handleControlFrames(ctx, idle)
+	var delayed time.Duration // by the handler, since the last renewal
 	for {
 		if renew {
+			delayed = 0
 			c.transport.setPongDeadline(c.limits.Pong)
 		}
 		if ctx.Err() != nil {
@@ -305,7 +307,8 @@ func (c *Conn) read(ctx context.Context, frames chan<- Frame, idle <-chan struct
 		}
 		// While the server delays reading, the client's pongs wait in the socket, so renew the deadline. Otherwise
 		// a client that sends frames but no pongs is not reading.
-		renew = c.limits.Talks || wait > 0 || time.Since(begin) > maxHandlerDelay
+		delayed += time.Since(begin)
+		renew = c.limits.Talks || wait > 0 || delayed > maxHandlerDelay
 	}
 }
 
