@@ -23,6 +23,8 @@ const (
 
 	// shortfallTime is how long the main layer may stay below its expected bitrate without growing.
 	shortfallTime = int64(5 * time.Second)
+	// uplinkMemory exceeds the time in which a sender's bandwidth estimate grows back to the uplink's capacity.
+	uplinkMemory = int64(time.Minute)
 	// After a shortfall, the spare stays at the minimum for a time that grows from minSpareRest to maxSpareRest.
 	minSpareRest = int64(15 * time.Second)
 	maxSpareRest = int64(16 * time.Minute)
@@ -65,6 +67,8 @@ type spareControl struct {
 	isLow        bool
 	before       int // the main layer's bitrate before the spare became the low layer
 	updated      int64
+	faults       uint64 // of the last cameraState
+	clearAt      int64  // from when the uplink counts as free of congestion
 }
 
 // ownLimit returns the bitrate up to which Chromium encodes a camera without a limit, in bit/s.
@@ -83,6 +87,8 @@ type cameraState struct {
 	bitrate, pixels int // of the main layer
 	limit           int // of the main layer
 	low             int // the bitrate that slow viewers need; 0: none
+
+	faults uint64 // lost packets and queued reports on the uplink so far
 }
 
 // update returns the spare's bitrate, and whether it is the low layer.
@@ -93,11 +99,18 @@ func (c *spareControl) update(s cameraState, now int64) (bitrate int, isLow bool
 	if !c.isLow {
 		c.before = s.bitrate
 	}
+	if s.faults != c.faults {
+		c.faults, c.clearAt = s.faults, now+uplinkMemory
+	}
 	c.updated = now
 	c.pixels = max(c.pixels, s.pixels)
 	full := ownLimit(c.pixels)
 	// An encoder reaches its own limit, but only nine tenths of a REMB, which includes the headers.
-	standbyFits := c.standby.update(s.bitrate, min(s.limit*4/5, full*19/20), now)
+	expected := min(s.limit*4/5, full*19/20)
+	if now >= c.clearAt { // a low bitrate is due to the content or the encoder
+		expected = 0
+	}
+	standbyFits := c.standby.update(s.bitrate, expected, now)
 	lowFits := c.low.update(s.bitrate, min(s.limit, fairBitrate, c.before)*4/5, now)
 	if s.low > 0 {
 		c.lowBitrate, c.lowUntil = s.low, now+lowLinger
@@ -127,7 +140,9 @@ func (in *receiver) limitVideo(t *forward.Track, most int, now int64) int {
 	limit, low := t.Limits(flows && !in.spares.low.failed)
 	limit = min(cmp.Or(limit, most), most)
 	width, height := main.Size()
-	bitrate, isLow := in.spares.update(cameraState{bitrate: main.Bitrate(), pixels: width * height, limit: limit, low: low}, now)
+	state := cameraState{bitrate: main.Bitrate(), pixels: width * height, limit: limit, low: low}
+	state.faults = main.Stats().Missed + in.flow.clock.QueuedReports()
+	bitrate, isLow := in.spares.update(state, now)
 	t.ListSpare(isLow, now)
 	limitSpare(t, bitrate)
 	return limit

@@ -28,6 +28,7 @@ func TestSpareYieldsToTheMainLayer(t *testing.T) {
 		spare, raised := 0, 0
 		for i := range int64(seconds) {
 			s := cameraState{bitrate: min(tt.uplink-spare, tt.limit, 1_700_000), pixels: 640 * 360, limit: tt.limit, low: tt.low}
+			s.faults = uint64(1 + i/20) // a sender fills its uplink only now and then
 			if spare, _ = c.update(s, (i+1)*int64(time.Second)); spare > 0 {
 				raised++
 			}
@@ -37,6 +38,17 @@ func TestSpareYieldsToTheMainLayer(t *testing.T) {
 		}
 		if raised < tt.least || raised > tt.most {
 			t.Errorf("%s: the spare was raised for %d s, want %d to %d", name, raised, tt.least, tt.most)
+		}
+	}
+}
+
+func TestCalmCameraKeepsItsStandbyOnAClearUplink(t *testing.T) {
+	var c spareControl
+	for i := range int64(300) {
+		s := cameraState{bitrate: 900_000, limit: 2_500_000, faults: uint64(i / 150)}
+		spare, _ := c.update(s, (i+1)*int64(time.Second))
+		if followsFault := i >= 154 && i < 210; (spare == 0) != followsFault {
+			t.Fatalf("the spare has %d bit/s after %d s", spare, i)
 		}
 	}
 }
@@ -55,7 +67,7 @@ func TestGrowingMainLayerKeepsTheLowLayer(t *testing.T) {
 func TestCalmCameraGetsALowLayerAfterAMute(t *testing.T) {
 	var c spareControl
 	c.update(cameraState{bitrate: 1_700_000, limit: 2_500_000}, int64(time.Second))
-	if bitrate, _ := c.update(cameraState{bitrate: 30_000, limit: 2_500_000}, int64(time.Minute)); bitrate == 0 {
+	if bitrate, _ := c.update(cameraState{bitrate: 30_000, limit: 2_500_000, faults: 1}, int64(time.Minute)); bitrate == 0 {
 		t.Error("the mute counts as a shortfall")
 	}
 	for i := range int64(30) {

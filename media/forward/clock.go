@@ -12,6 +12,9 @@ const (
 	clockPatience  = int64(30 * time.Second)
 )
 
+// minQueueDelay is about the queueing delay at which a browser lowers its bandwidth estimate.
+const minQueueDelay = int64(20 * time.Millisecond)
+
 // Clock maps the NTP clock of a sender's reports to the local clock. All sources of a connection share one, which
 // keeps audio and video in sync (RFC 3550, 6.4).
 type Clock struct {
@@ -19,6 +22,9 @@ type Clock struct {
 	known   bool
 	offset  int64 // local minus sender time, at the shortest delay seen
 	updated int64 // when a report last counted
+
+	wasLate bool   // the last report had minQueueDelay
+	queued  uint64 // see QueuedReports
 }
 
 // ntpNanos turns an NTP time stamp into nanoseconds.
@@ -39,7 +45,19 @@ func (c *Clock) observe(ntp uint64, now int64) (sent int64) {
 	case excess <= maxReportDelay:
 		c.offset, c.updated = c.offset+excess/64, now // clocks drift apart
 	}
+	isLate := now-sent-c.offset > minQueueDelay
+	if isLate && c.wasLate {
+		c.queued++
+	}
+	c.wasLate = isLate
 	return sent
+}
+
+// QueuedReports returns how many reports were late after a late one. Unlike a late frame, that cannot be due to the encoder.
+func (c *Clock) QueuedReports() uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.queued
 }
 
 // toLocal converts a time on the sender's clock to the local clock.
