@@ -10,7 +10,7 @@ import (
 
 // The cases of RFC 8867, section 5. Unlike there, a sender starts at its full bitrate, as it does for a late joiner.
 func TestRFC8867(t *testing.T) {
-	usual := simScore{use: 40, queue: 80, audioLost: 1.5, standstill: 11}
+	usual := simScore{use: 40, queue: 80, audioLost: 1, standstill: 11}
 	withTCP := simScore{use: 20, downloads: 45, queue: 300, audioLost: 4, standstill: 8}
 	inDeepQueue := simScore{use: 12, downloads: 45, queue: 1000, audioLost: 5, standstill: 35}
 	for _, test := range []struct {

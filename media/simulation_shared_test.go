@@ -69,7 +69,7 @@ func TestViewersShareOneLine(t *testing.T) {
 			line := simLine{rate: float64(test.viewers) * (simCameraRate/2 + audioRate), queue: test.queue, roundTrip: 40 * time.Millisecond}
 			limit := simScore{queue: 150, audioLost: 4, standstill: 10, spread: 3}
 			if test.viewers > 2 {
-				limit.spread = 4 // layers are a factor of 3 apart, and a download leaves unequal shares
+				limit.spread = 4.5 // layers are a factor of 3 apart, and one viewer may keep the highest
 			}
 			simulateCase(t, line, simCameraRate, limit, func(c *simCase) {
 				for i := range test.viewers {

@@ -112,17 +112,14 @@ func (b *Bandwidth) applyLosses(now time.Duration) {
 	if b.losses.random {
 		b.randomAt = now
 	}
-	if sent > 0 {
-		if b.isBriefOverflow(now) {
-			return
-		}
-		b.markCertain(now)
-	}
 	isQueueFull := b.losses.isShaped() || part > overflowLoss
 	switch {
+	case sent > 0 && b.isBriefOverflow(now):
 	case sent > 0 && isQueueFull:
+		b.markCertain(now)
 		b.decreaseBelow(now, (b.sound+sent)*(1-part))
 	case sent > 0:
+		b.markCertain(now)
 		if b.rate > 0 {
 			sent = min(sent, max(b.rate-b.sound, floor))
 		}
@@ -214,11 +211,15 @@ type State struct {
 
 // State returns the current State.
 func (b *Bandwidth) State(now time.Duration) State {
+	hasQueue := b.isHeldByQueue(now) && b.queued.delays.queued > toleratedDelay
+	isSilent := b.Numbered(now) && now-b.reported > MinGap && !b.isLink() // servers may batch their feedback
+	isNearGap := isSilent || now-b.resumed < sampleTime
 	return State{
 		Budget: layer.Budget{
 			Estimate:    int(b.rate),
 			Confirmed:   b.cutAt != never, // a REMB alone may be a client's fixed setting
 			Tentative:   b.shared.seenAt > b.certainAt+trialTime,
+			Queued:      hasQueue || isNearGap,
 			Overflowing: now-min(b.congestedAt, b.overflowAt) < time.Second,
 			Losing:      b.Numbered(now) && b.losses.part > losing,
 			Link:        b.isLink(),
@@ -227,9 +228,6 @@ func (b *Bandwidth) State(now time.Duration) State {
 		Lossy:     b.losses.natural > lossy/2 && !b.queued.isQueued(b.reported),
 	}
 }
-
-// Estimate returns the estimate in bit/s, and false if there is none.
-func (b *Bandwidth) Estimate() (int, bool) { return int(b.rate), b.rate > 0 }
 
 // meter measures a bitrate.
 type meter struct {

@@ -271,3 +271,6 @@ func BenchmarkNext(b *testing.B) {
 		h.Next(now, 1100)
 	}
 }
+
+// Estimate returns the estimate in bit/s, and false if there is none.
+func (b *Bandwidth) Estimate() (int, bool) { return int(b.rate), b.rate > 0 }

@@ -18,8 +18,9 @@ const (
 	trialTime      = 3500 * time.Millisecond // publishers need about half of it to slow down
 	contendedTime  = 30 * time.Second        // how long after congestion a shared queue is expected to come from calls
 	largeShare     = 350_000                 // a share above this, in bit/s, yields before the others, and recovers after them
-	trialPart      = 0.3                     // the fraction of the video that each of many calls gives up, and that any call keeps
-	trialBonus     = 80_000                  // bit/s that it also keeps, so that small and large shares converge
+	trialPart      = 0.3                     // the fraction of the video that a call keeps in a trial
+	trialBonus     = 80_000                  // bit/s that it also keeps
+	crowdBonus     = 120_000                 // bit/s that each of many calls keeps beside half of its video, so that their shares converge
 	drainedAfter   = time.Second             // a queue that stays away this long has drained
 	foreignMemory  = 5 * time.Second         // replaces drainedAfter for a foreign queue
 	maxSharedDelay = 1500 * time.Millisecond // a queue that grows beyond this is congestion, whatever has caused it
@@ -113,14 +114,19 @@ func (b *Bandwidth) applySharedQueue(now time.Duration, d *delays, delivered flo
 func (b *Bandwidth) planTrial(now time.Duration) (bps float64, empties bool) {
 	video := b.acked.steadyRate(now)
 	excess := max(b.shared.growth, b.losses.lastingPart()) * b.pairs.rate(now) / backoff
+	isCrowded := b.isContended(now) && !b.hasLargePart(now)
 	switch {
 	case b.shared.isBurst:
-	case excess < video && b.pairs.bits >= minPairBits:
+	case excess < video && b.pairs.bits >= minPairBits && !isCrowded:
 		return min(video, max(video-excess, trialPart*video+trialBonus)), true
 	case b.isContended(now): // other calls do the same
-		return min(video, (1-trialPart)*video+trialBonus), true
+		return min(video, video/2+crowdBonus), true
 	}
 	return video, false
+}
+
+func (b *Bandwidth) hasLargePart(now time.Duration) bool {
+	return b.sound+b.acked.steadyRate(now) >= largePart*b.pairs.rate(now)
 }
 
 func (b *Bandwidth) isTrialDue(now, delay time.Duration) bool {
@@ -135,22 +141,21 @@ func (b *Bandwidth) isTrialDue(now, delay time.Duration) bool {
 		return isLosing || delay > q.highest+2*toleratedDelay
 	case !empties:
 		return lasted >= pageTime && isRising
-	case b.isContended(now) && now-b.overflowAt < contendedTime:
+	case b.isContended(now):
 		return lasted > lasting || b.acked.steadyRate(now) > largeShare
 	default:
-		return isRising || lasted > 0 && !b.isContended(now)
+		return isRising || lasted > 0
 	}
 }
 
 func (b *Bandwidth) startTrial(now, delay time.Duration) {
 	q := &b.shared
 	video, empties := b.planTrial(now)
-	hasLargePart := b.sound+b.acked.steadyRate(now) >= largePart*b.pairs.rate(now)
 	q.state, q.deadline = onTrial, now+trialTime
 	q.before = b.rate
 	q.level, q.highest, q.growth = delay, delay, 0
-	q.byCalls = empties || hasLargePart
-	q.crowded = b.isContended(now) && !hasLargePart
+	q.byCalls = empties || b.hasLargePart(now)
+	q.crowded = b.isContended(now) && !b.hasLargePart(now)
 	b.certainAt = never
 	if video > trialBonus { // less, such as a screen at rest, is not worth reducing
 		b.decreaseBelow(now, b.sound+video)

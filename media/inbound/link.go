@@ -116,8 +116,7 @@ func (l *Link) update(now time.Duration) time.Duration {
 		}
 	}
 	l.estimator.SetSound(audio)
-	_, known := l.estimator.Estimate()
-	if known || l.Budget() > 0 {
+	if l.estimator.State(now).Estimate > 0 || l.Budget() > 0 {
 		l.allocate(now)
 	}
 	if l.prober != nil && now-l.prober.probe.from < probeTime { // outlasts the padding, because a later packet ends a probe

@@ -17,6 +17,8 @@ type Budget struct {
 	Confirmed bool
 	// Tentative means that other traffic may have lowered the estimate. Video that moves keeps its floor or its lowest layer.
 	Tentative bool
+	// Queued means that a queue delays the audio, or that the retransmissions after a gap would.
+	Queued bool
 	// Overflowing means that the line's queue is full and drops packets.
 	Overflowing bool
 	// Losing means that the line loses packets. Probes still succeed, but an upgrade rarely lasts, and each switch

@@ -114,7 +114,7 @@ func Allocate(now time.Duration, b Budget, subs []*Subscription) bool {
 	}
 	left = upgrade(subs[screens:], left, b)
 	shareStills(left, subs)
-	sharePacing(line-audio, subs)
+	sharePacing(b, line-audio, subs)
 	changed := false
 	for _, s := range subs {
 		changed = s.updateTarget(now, b.Losing) || changed

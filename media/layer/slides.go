@@ -6,13 +6,15 @@ import (
 )
 
 // A screen whose frames are large for the line is paced. Its backlog takes bandwidth from the cameras, which are paced too
-// until they have caught up. Unlike a pause or a lower share, that acts immediately, and costs other viewers nothing.
+// until they have caught up. All video is also paced while a queue drains, so that it waits here and not ahead of the audio.
+// Unlike a pause or a lower share, that acts immediately, and costs other viewers nothing.
 
 const (
 	maxUnpacedTime = 0.2     // seconds that a frame may occupy the line without pacing; also the time between two allocations
 	usualSlide     = 500_000 // bits of a frame that any screen may send next
 	backlogTime    = 0.3     // seconds in which a screen's backlog should be sent
 	maxCameraLag   = 1.0     // seconds for which a camera yields; the speaker's weight shortens them
+	queuedPart     = 0.85    // the part of the line that paced video takes while a queue drains
 	speakerPart    = 2.0 / 3 // the most of the line that the speaker keeps beside a screen
 )
 
@@ -42,13 +44,10 @@ func budgetScreens(b Budget, line float64, subs []*Subscription) {
 			speaker = max(speaker, s.leastMoving())
 		}
 	}
-	if !b.Confirmed || screens == 0 {
-		return
-	}
-	most := max((line-speaker)/screens, safeTrackBitrate)
+	most := max((line-speaker)/max(screens, 1), safeTrackBitrate)
 	isLarge := func(l Layer) bool { return float64(max(l.Bursts.Frame, usualSlide)) > maxUnpacedTime*most }
 	for _, s := range subs {
-		if s.isShownScreen() && slices.ContainsFunc(s.Layers, isLarge) {
+		if b.Confirmed && s.isShownScreen() && slices.ContainsFunc(s.Layers, isLarge) {
 			s.reserveForScreen(most)
 		}
 	}
@@ -79,10 +78,10 @@ func (s *Subscription) reserveForScreen(most float64) {
 	}
 }
 
-// sharePacing divides line, the bandwidth beside the audio, among the video that moves, if that includes a paced screen.
-func sharePacing(line float64, subs []*Subscription) {
+// sharePacing divides line, the bandwidth beside the audio, among the video that moves.
+func sharePacing(b Budget, line float64, subs []*Subscription) {
 	var screens, sustained float64
-	var usual, least, wanted float64 // sums over the other video
+	var usual, least, wanted, backlog float64 // sums over the other video
 	for _, s := range subs {
 		line -= s.stills
 		if s.pacing.on && s.shown() {
@@ -92,19 +91,23 @@ func sharePacing(line float64, subs []*Subscription) {
 			usual += s.cost(s.plan)
 			least += s.leastPace()
 			wanted += s.wantedPace()
+			backlog += float64(s.Backlog)
 		}
 	}
-	peak := max(middleFactor*line, middleFactor*usual+sustained) // only a backlog delays cameras, and never a low estimate
+	peak := max(middleFactor*line, middleFactor*usual+sustained) // a low estimate alone delays no camera
+	if b.Queued {
+		peak = queuedPart * line
+	}
 	left := peak
 	for _, s := range subs {
 		if s.pacing.on && s.shown() {
 			needed := min(float64(s.Backlog)/backlogTime, (peak-least)/screens, s.pacing.most)
-			s.pacing.rate = max((line-usual)/screens, needed, s.cost(s.plan), safeTrackBitrate)
+			s.pacing.rate = max((line-usual)/screens, needed, min(s.cost(s.plan), peak-least), safeTrackBitrate)
 			left -= max(needed, sustained/screens)
 		}
 	}
-	camerasWait := left < wanted || wanted > middleFactor*usual
-	if screens > 0 && camerasWait {
+	camerasWait := b.Queued || screens > 0 && left < wanted || usual+backlog/maxCameraLag > middleFactor*usual
+	if b.Confirmed && camerasWait {
 		paceCameras(max(left-least, 0)/max(wanted-least, 1), subs)
 	}
 }
