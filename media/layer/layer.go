@@ -89,9 +89,9 @@ const (
 	upgradeMargin    = 0.1              // the spare bandwidth required for an upgrade, as a fraction of the higher layer's bitrate
 )
 
-// Allocate chooses a layer and a share for each subscription, and reports whether a target has changed. Without a limit,
+// Allocate chooses a layer and a share for each subscription. Without a limit,
 // every subscription gets its requested layer. It sorts subs by priority.
-func Allocate(now time.Duration, b Budget, subs []*Subscription) bool {
+func Allocate(now time.Duration, b Budget, subs []*Subscription) {
 	slices.SortStableFunc(subs, func(x, y *Subscription) int { return cmp.Compare(y.Priority, x.Priority) })
 	line := orUnlimited(b.Estimate)
 	limit := min(line, orUnlimited(b.Ceiling))
@@ -115,11 +115,9 @@ func Allocate(now time.Duration, b Budget, subs []*Subscription) bool {
 	left = upgrade(subs[screens:], left, b)
 	shareStills(left, subs)
 	sharePacing(b, line-audio, subs)
-	changed := false
 	for _, s := range subs {
-		changed = s.updateTarget(now, b.Losing) || changed
+		s.updateTarget(now, b.Losing)
 	}
-	return changed
 }
 
 // upgrade spends left on higher layers, first on those that are being sent. It returns the rest.
@@ -249,14 +247,13 @@ func (s *Subscription) findChoices(limited bool) {
 }
 
 // updateTarget moves the target towards the plan, and reports whether it changed.
-func (s *Subscription) updateTarget(now time.Duration, losing bool) bool {
-	old, oldRID := s.target, s.rid
+func (s *Subscription) updateTarget(now time.Duration, losing bool) {
 	if len(s.choice) == 0 {
 		s.target, s.waits = 0, false
-		return old != 0
+		return
 	}
-	switch alive := old > 0 && s.Layers[s.choice[s.now]].RID == s.rid; {
-	case old == 0:
+	switch alive := s.target > 0 && s.Layers[s.choice[s.now]].RID == s.rid; {
+	case s.target == 0:
 		s.since, s.raised, s.hold, s.now = now, now-lasting*minHold, minHold, s.plan
 	case !alive || s.Wish.RID != s.wished.RID || s.Wish.Stills != s.wished.Stills || now-s.since < minHold:
 		s.now = s.plan
@@ -269,7 +266,6 @@ func (s *Subscription) updateTarget(now time.Duration, losing bool) bool {
 	s.wished = s.Wish
 	s.target = s.choice[s.now] + 1
 	s.rid = s.Layers[s.target-1].RID
-	return old != s.target || oldRID != s.rid
 }
 
 // applyPlan downgrades immediately, and upgrades after the hold time.

@@ -95,7 +95,7 @@ func TestAllocateOne(t *testing.T) {
 					}
 				}
 				before := sub.Target()
-				changed := Allocate(now, Budget{Estimate: m.bps, Losing: m.lossy}, []*Subscription{sub})
+				changed := changesTarget(now, Budget{Estimate: m.bps, Losing: m.lossy}, []*Subscription{sub})
 				if got := sub.Target(); got != m.want {
 					t.Fatalf("moment %d: got %d, want %d", i, got, m.want)
 				}
@@ -168,7 +168,7 @@ func TestLayersAreAdded(t *testing.T) {
 	sub.Layers = three(start)[1:]
 	Allocate(start, Budget{}, []*Subscription{sub})
 	sub.Layers = three(start + 5*s)
-	if changed := Allocate(start+5*s, Budget{}, []*Subscription{sub}); sub.Target() != 1 || !changed {
+	if changed := changesTarget(start+5*s, Budget{}, []*Subscription{sub}); sub.Target() != 1 || !changed {
 		t.Errorf("the target is %d, changed %v", sub.Target(), changed)
 	}
 }
@@ -177,7 +177,7 @@ func TestLayersAreAdded(t *testing.T) {
 func TestStillPicture(t *testing.T) {
 	sub := &Subscription{Layers: three(start)}
 	Allocate(start, Budget{}, []*Subscription{sub})
-	if Allocate(start+time.Hour, Budget{}, []*Subscription{sub}) || sub.Target() != 2 {
+	if changesTarget(start+time.Hour, Budget{}, []*Subscription{sub}) || sub.Target() != 2 {
 		t.Errorf("the target is %d", sub.Target())
 	}
 }
@@ -279,7 +279,7 @@ func TestProperties(t *testing.T) {
 		changes := 0
 		for i := range 1000 {
 			sc.step(random, false)
-			if Allocate(sc.now, sc.budget(known), sc.subs) {
+			if changesTarget(sc.now, sc.budget(known), sc.subs) {
 				changes++
 				if i > int((maxHold+s)/(200*ms)) {
 					t.Fatalf("after %d steps of the same, targets are %v", i, targets(sc.subs))
@@ -352,4 +352,17 @@ func TestAllocateDoesNotAllocate(t *testing.T) {
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
+}
+
+// changesTarget calls Allocate, and reports whether a subscription has a new target.
+func changesTarget(now time.Duration, b Budget, subs []*Subscription) (changed bool) {
+	before := map[*Subscription]Subscription{}
+	for _, s := range subs {
+		before[s] = *s
+	}
+	Allocate(now, b, subs)
+	for s, old := range before {
+		changed = changed || s.target != old.target || s.rid != old.rid
+	}
+	return changed
 }
