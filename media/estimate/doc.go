@@ -3,7 +3,7 @@
 // is safe for concurrent use.
 //
 // With transport-wide feedback (TWCC), the estimate is based on delay and loss, similar to
-// draft-ietf-rmcat-gcc-02. Congestion is defined differently, because video is not paced here and a key frame
+// draft-ietf-rmcat-gcc-02. Congestion is defined differently, because video is rarely paced here and a key frame
 // causes a short, harmless queue. Only a persistent queue is congestion. If the call fills the bottleneck, the delivery
 // rate is the path's capacity and becomes the estimate. In a queue that is shared with other traffic, the estimate stays
 // lowered only if the queue then drains. To detect spare bandwidth, a probe briefly adds padding to the video, up to the
@@ -11,7 +11,4 @@
 //
 // Without TWCC, the estimate uses the client's REMB and the loss in receiver reports, which are less precise and
 // slower.
-//
-// The estimator of pion/interceptor (gcc) is not used: it needs a goroutine and a lock per peer, stores packets in
-// a map, allocates for each packet, and reads the clock.
 package estimate

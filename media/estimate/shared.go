@@ -48,6 +48,7 @@ type sharedQueue struct {
 	before   float64       // the estimate before the trial
 	level    time.Duration // the delay at its last clear change during the trial
 	highest  time.Duration // the highest delay during the trial
+	lowest   time.Duration // the lowest one since then, roughly
 	deadline time.Duration // the trial's end
 }
 
@@ -116,6 +117,8 @@ func (b *Bandwidth) planTrial(now time.Duration) (bps float64, empties bool) {
 	excess := max(b.shared.growth, b.losses.lastingPart()) * b.pairs.rate(now) / backoff
 	isCrowded := b.isContended(now) && !b.hasLargePart(now)
 	switch {
+	case b.shared.state == foreign && b.losses.lastingPart() > losing: // a download would have slowed down
+		return min(video, trialPart*video+trialBonus), true
 	case b.shared.isBurst:
 	case excess < video && b.pairs.bits >= minPairBits && !isCrowded:
 		return min(video, max(video-excess, trialPart*video+trialBonus)), true
@@ -153,7 +156,7 @@ func (b *Bandwidth) startTrial(now, delay time.Duration) {
 	video, empties := b.planTrial(now)
 	q.state, q.deadline = onTrial, now+trialTime
 	q.before = b.rate
-	q.level, q.highest, q.growth = delay, delay, 0
+	q.level, q.highest, q.lowest, q.growth = delay, delay, delay, 0
 	q.byCalls = empties || b.hasLargePart(now)
 	q.crowded = b.isContended(now) && !b.hasLargePart(now)
 	b.certainAt = never
@@ -165,11 +168,14 @@ func (b *Bandwidth) startTrial(now, delay time.Duration) {
 // continueTrial extends the trial while the queue shrinks. It lowers the estimate again if other calls have sent more.
 func (b *Bandwidth) continueTrial(now, delay time.Duration, delivered float64) {
 	q := &b.shared
+	if q.byCalls && delay > q.highest { // the queue grows until the publishers have slowed down
+		q.lowest = delay
+	}
 	q.highest = max(q.highest, delay)
 	isWorse := delay > q.level+toleratedDelay || b.losses.part > severeLoss
 	switch {
-	case delay < q.level-shortQueue:
-		q.level = delay
+	case delay < q.lowest-shortQueue:
+		q.level, q.lowest = delay, delay
 		q.deadline = max(q.deadline, now+trialTime/2)
 	case now >= q.deadline:
 		q.state = foreign
