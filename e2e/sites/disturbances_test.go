@@ -46,7 +46,8 @@ var disturbances = []disturbance{
 	{name: "viewer/out/udp", cameras: 1, bitrate: 850_000, delay: 40 * ms, kbps: 4000, queue: 600 * ms, udpKbps: 3500, moving: 1, maxQueue: 150 * ms},
 	{name: "viewer/out/film", cameras: 1, bitrate: 400_000, screen: &screen{70_000, 6400, 70_000}, delay: 40 * ms, kbps: 700, queue: 300 * ms, moving: 1},
 	{name: "dragoman/out/dropout-500", cameras: 2, bitrate: cameraBitrate, delay: 15 * ms, dropout: 500 * ms},
-	{name: "dragoman/out/dropout-1000", cameras: 2, bitrate: cameraBitrate, delay: 15 * ms, dropout: 1000 * ms},
+	// The viewer is a Pion client, whose SRTP replay window of 64 packets must cover the gap.
+	{name: "dragoman/out/dropout-1000", cameras: 2, bitrate: 400_000, delay: 15 * ms, dropout: 1000 * ms},
 	{name: "livekit/out/dropout-1000", cameras: 2, bitrate: cameraBitrate, delay: 15 * ms, dropout: 1000 * ms},
 	{name: "livekit/in/pause", cameras: 2, bitrate: cameraBitrate, delay: 5 * ms, pause: 1000 * ms},
 }

@@ -246,7 +246,7 @@ func (s *Subscription) findChoices(limited bool) {
 	}
 }
 
-// updateTarget moves the target towards the plan, and reports whether it changed.
+// updateTarget moves the target towards the plan.
 func (s *Subscription) updateTarget(now time.Duration, losing bool) {
 	if len(s.choice) == 0 {
 		s.target, s.waits = 0, false
