@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The measures of a meeting; docs/reference/testing.md defines them.
+// The measures of a meeting; SCORECARD.md defines them.
 const (
 	audioLost = iota
 	audioLate

@@ -45,7 +45,7 @@ var slowReturns = map[string]float64{
 const settleTime = 6
 
 // TestRecovery measures what faults of networks and devices do to a call, a bystander and the recording. All binaries
-// run a row concurrently, so that they see the same load of the host. See docs/reference/testing.md.
+// run a row concurrently, so that they see the same load of the host. See README.md.
 func TestRecovery(t *testing.T) {
 	var lines []string
 	for _, row := range slices.Repeat(selectRecoveryRows(), *recoveryRounds) {

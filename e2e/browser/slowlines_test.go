@@ -81,7 +81,7 @@ const (
 // maxRestoreTime is the time in which video must regain its quality when the slow line is gone.
 const maxRestoreTime = 20 * time.Second
 
-// TestSlowLines measures the media of a viewer on a poor line and of a bystander, beside direct calls. See docs/reference/testing.md.
+// TestSlowLines measures the media of a viewer on a poor line and of a bystander, beside direct calls. See README.md.
 func TestSlowLines(t *testing.T) {
 	selected := regexp.MustCompile("spreed-recorded/" + thisBuild)
 	if *netRows != "" {

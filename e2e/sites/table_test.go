@@ -15,7 +15,7 @@ import (
 	"dragoman/e2e/testkit/measure"
 )
 
-// row is a pair of sites with its meetings. docs/reference/testing.md explains the values.
+// row is a pair of sites with its meetings. README.md explains the values.
 type row struct {
 	servers, direction, cameras string
 	subnet                      int
