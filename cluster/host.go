@@ -203,9 +203,7 @@ func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error
 	if err != nil {
 		return bridge.Info{}, err
 	}
-	answer, err := h.request(ctx, at.Owner, link.LookUp{Room: id, Epoch: at.Epoch})
-	found, _ := answer.(link.Found)
-	return found.Info, err
+	return h.lookUpAt(ctx, id, at)
 }
 
 // List returns the listed rooms of all reachable nodes, sorted by ID.

@@ -248,3 +248,23 @@ func TestSingleDecisionsAreNotDelayed(t *testing.T) {
 		l.play(bursts[2], 400*time.Millisecond)
 	})
 }
+
+func TestLookupOmitsMirroredAssignments(t *testing.T) {
+	t.Parallel()
+	withLecture(t, 50, 1, func(l *lecture) {
+		l.check(l.host.Do(l.t.Context(), bridge.SetWaitingRoom{}))
+		l.spread(time.Second, l.knock)
+		plan := bridge.GroupPlan{Group: bridge.Group{Name: "All"}}
+		for _, s := range l.guests {
+			plan.Members = append(plan.Members, s.At.Self.ID)
+		}
+		for i, c := range []bridge.Command{bridge.OpenBreakouts{Groups: []bridge.GroupPlan{plan}}, bridge.AssignGroup{Target: plan.Members[0]}} {
+			l.check(l.host.Do(l.t.Context(), c))
+			var info bridge.Info
+			_, links := l.measure(func() { info, _ = l.Nodes[2].Lookup(l.t.Context(), l.room) })
+			if !info.Breakouts.IsOpen() || len(info.Breakouts.Assigned) != len(l.guests)-i || links > 1500 {
+				t.Errorf("after %T, a lookup takes %d bytes, and returns %v", c, links, info.Breakouts)
+			}
+		}
+	})
+}

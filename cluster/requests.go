@@ -141,7 +141,7 @@ func (h *Host) answerLookUp(ctx context.Context, _ bridge.NodeID, q link.LookUp)
 		mayArrive := placement.HasMoved(q.Epoch) && !h.hasAnnounced(q.Room) && time.Since(begun) < handoverTime
 		info, err := h.local.Lookup(ctx, q.Room)
 		if err == nil {
-			return link.Found{Info: info}, nil
+			return newFound(info, q), nil
 		}
 		if bridge.CodeOf(err) != bridge.NotFound {
 			return nil, err

@@ -74,10 +74,19 @@ type (
 	// LookUp asks a room's owner for its public information. The response is Found.
 	LookUp struct {
 		Room  bridge.RoomID
-		Epoch uint64 // from Located
+		Epoch uint64      // from Located
+		Has   BreakoutsID // of the sender's mirror; may be zero
+	}
+	// BreakoutsID identifies a state of open breakout groups in one instance of a room.
+	BreakoutsID struct {
+		FirstRoom bridge.RoomID // random for each round
+		Version   uint64
 	}
 	// Found is the response to LookUp.
-	Found struct{ Info bridge.Info }
+	Found struct {
+		Info          bridge.Info
+		SameBreakouts bool // Info.Breakouts is omitted, because it matches LookUp.Has
+	}
 	// ListRooms asks a node for the rooms that it owns. The response is Listed.
 	ListRooms struct {
 		After    bridge.RoomID // only rooms with a greater ID
