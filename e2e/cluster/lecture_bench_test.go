@@ -38,16 +38,23 @@ func BenchmarkLecture(b *testing.B) {
 		for size := range strings.SplitSeq(*lectureSizes, ",") {
 			for _, build := range [][2]string{{"previous", previousRelease}, {"this", ""}} {
 				b.Run(store+"/"+size+"/"+build[0], func(b *testing.B) {
-					l := startLecture(b, store, build[1])
 					guests, err := strconv.Atoi(size)
-					l.check(err)
-					l.open(guests)
-					fmt.Printf("\n%s\n%-10s %9s %9s %9s %9s %9s\n", b.Name(), "step", "wait ms", "CPU ms", "store B", "links B", "connects")
-					l.play()
+					if err != nil {
+						b.Fatal(err)
+					}
+					startLecture(b, store, build[1], build[1]).play(guests)
 					b.ReportMetric(0, "ns/op")
 				})
 			}
 		}
+	}
+}
+
+// The lecture is large enough for shared writes and for deltas on the links.
+func TestPreviousReleaseLecture(t *testing.T) {
+	t.Parallel()
+	for name, builds := range map[string][2]string{"owner": {previousRelease, ""}, "edges": {"", previousRelease}} {
+		t.Run(name, func(t *testing.T) { startLecture(t, "postgres", builds[0], builds[1]).play(40) })
 	}
 }
 
@@ -60,48 +67,59 @@ type lecture struct {
 	clients sync.WaitGroup
 }
 
-// startLecture starts one node with SQLite, or three with PostgreSQL at a round trip of 20 ms.
-func startLecture(b *testing.B, store, binary string) *lecture {
-	l := &lecture{testCluster: &testCluster{TB: b, dir: b.TempDir()}}
+// startLecture starts one node with SQLite, or three with PostgreSQL at a round trip of 20 ms. The room is on the first
+// node, and the host on the last. owner and edges name their binaries.
+func startLecture(t testing.TB, store, owner, edges string) *lecture {
+	l := &lecture{testCluster: &testCluster{TB: t, dir: t.TempDir()}}
+	t.Cleanup(l.clients.Wait)
 	l.keys, l.database = l.keyFile("keys"), "sqlite:"+l.dir+"/db"
-	nodes := 1
 	if store == "postgres" {
-		database, err := world.database.Database(b.Context())
+		database, err := world.database.Database(t.Context())
 		l.check(err)
-		l.proxy = pgtest.NewProxy(b, database)
-		l.database, nodes = l.proxy.URL, 3
-		defer l.proxy.SetRoundTrip(20 * time.Millisecond)
+		l.proxy = pgtest.NewProxy(t, database)
+		l.database = l.proxy.URL
 	}
-	for i := range nodes {
-		n := &node{t: l.testCluster, name: fmt.Sprint("n", i), binary: binary, extra: []string{"DRAGOMAN_LOAD_CORES=0", "DRAGOMAN_RECORDER_DIR=" + l.dir}}
-		if i > 0 {
-			n.extra = append(n.extra, "DRAGOMAN_CLUSTER_SEEDS="+l.nodes[0].ports.Gossip)
-		}
-		n.start()
-		l.nodes = append(l.nodes, n)
+	l.addNode(owner)
+	l.connectHost()
+	if l.proxy != nil {
+		l.addNode(edges)
+		l.addNode(edges)
+		l.host.left.Store(true) // the next connection replaces this one
+		l.connectHost()
+		l.proxy.SetRoundTrip(20 * time.Millisecond)
 	}
-	l.waitForCluster()
-	b.Cleanup(l.clients.Wait)
+	l.host.request("waitingRoom", document{"on": true})
+	l.until("the waiting room is on", l.isHostAnswered)
 	return l
 }
 
-func (l *lecture) open(guests int) {
-	l.host = newAttendee(0, l.nodes[0]).attendeeApp.(*viewAttendee)
+func (l *lecture) addNode(binary string) {
+	n := &node{t: l.testCluster, name: fmt.Sprint("n", len(l.nodes)), binary: binary}
+	n.extra = []string{"DRAGOMAN_LOAD_CORES=0", "DRAGOMAN_RECORDER_DIR=" + l.dir} // k3k accepts consent only with a recorder
+	if len(l.nodes) > 0 {
+		n.extra = append(n.extra, "DRAGOMAN_CLUSTER_SEEDS="+l.nodes[0].ports.Gossip)
+	}
+	n.start()
+	l.nodes = append(l.nodes, n)
+	l.waitForCluster()
+}
+
+func (l *lecture) connectHost() {
+	l.host = newAttendee(0, l.nodes[len(l.nodes)-1]).attendeeApp.(*viewAttendee)
 	l.host.watch = l.view.apply
 	l.connect(l.host.attendee)
 	l.until("the host is inside", l.host.inside.Load)
-	l.host.request("waitingRoom", document{"on": true})
-	l.until("the waiting room is on", l.isHostAnswered)
-	for i := range guests {
-		l.guests = append(l.guests, newAttendee(1+i, l.nodes[i%len(l.nodes)]))
-	}
 }
 
 func (l *lecture) connect(a *attendee) { l.clients.Go(func() { a.run(l.Context()) }) }
 
 func (l *lecture) isHostAnswered() bool { return l.host.inside.Load() && l.host.pending.Load() == 0 }
 
-func (l *lecture) play() {
+func (l *lecture) play(guests int) {
+	for i := range guests {
+		l.guests = append(l.guests, newAttendee(1+i, l.nodes[i%len(l.nodes)]))
+	}
+	fmt.Printf("\n%s\n%-10s %9s %9s %9s %9s %9s\n", l.Name(), "step", "wait ms", "CPU ms", "store B", "links B", "connects")
 	l.measure("knock", func() { l.spread(l.connect) }, func() bool { return len(l.view.list("knock")) == len(l.guests) })
 	pressed := l.host.attempts.Load()
 	l.measure("admit", func() { l.requestForAll("admit", "knock") }, func() bool {
@@ -189,7 +207,7 @@ func (l *lecture) areAllIn(list string) bool {
 	return l.isHostAnswered() && !slices.ContainsFunc(l.guests, isOutside) && len(l.view.list(list)) == len(l.guests)
 }
 
-// measure prints a step's row. A step that does not end is marked, because the previous release has such steps.
+// measure prints a step's row.
 func (l *lecture) measure(name string, start func(), isDone func() bool) {
 	before := l.readCosts()
 	start()
@@ -203,7 +221,7 @@ func (l *lecture) measure(name string, start func(), isDone func() bool) {
 	fmt.Printf("%-10s %9d %9.2f %9d %9d %9d\n", name, wait.Milliseconds(), (after.cpu-before.cpu).Seconds()*1000/float64(guests),
 		(after.store-before.store)/guests, (after.links-before.links)/guests, after.connects-before.connects)
 	if wait >= stepTimeout {
-		fmt.Printf("  incomplete: %d inside, %d elsewhere, %d waiting\n", len(l.view.list("member")), len(l.view.list("elsewhere")), len(l.view.list("knock")))
+		l.Fatalf("the step is incomplete: %d inside, %d elsewhere, %d waiting", len(l.view.list("member")), len(l.view.list("elsewhere")), len(l.view.list("knock")))
 	}
 }
 
