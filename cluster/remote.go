@@ -232,13 +232,16 @@ func (p *roomProxy) openHere() bool {
 		mb.link = links[i]
 	}
 	p.local, p.pausedUntil = true, p.host.pausedUntil(p.room)
-	pending := p.calls
-	p.calls = map[uint64]*call{}
+	pending, retried := p.calls, make(chan struct{})
+	p.calls, p.retried = map[uint64]*call{}, retried
 	p.notifyChanged()
 	p.mu.Unlock()
 	p.host.markRunning(p.room)
 	p.host.log.Info("room reopened on this node", "room", string(p.room))
-	p.host.tasks.Go(func() { p.retryAllLocally(pending) })
+	p.host.tasks.Go(func() {
+		p.retryAllLocally(pending)
+		close(retried)
+	})
 	return true
 }
 

@@ -24,10 +24,11 @@ type roomProxy struct {
 
 	mu          sync.Mutex
 	at          link.Holding
-	local       bool      // the room runs on this node
-	moving      bool      // the local room is being handed over
-	moves       uint64    // number of handovers away from this node
-	pausedUntil time.Time // commands to the local room wait until this time
+	local       bool          // the room runs on this node
+	moving      bool          // the local room is being handed over
+	moves       uint64        // number of handovers away from this node
+	pausedUntil time.Time     // commands to the local room wait until this time
+	retried     chan struct{} // closed when retryAllLocally has returned; may be nil
 	closed      bool
 	entering    int // joins of the local room in progress; they keep the proxy from being idle
 	members     map[uint32]*member

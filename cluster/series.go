@@ -24,6 +24,11 @@ func (mb *member) Start(ctx context.Context, c bridge.Command) (wait func() erro
 	if mb.req.Kind.Hidden() { // a service leaves after its command, which could then not be resent
 		return nil, mb.Do(ctx, c)
 	}
+	return mb.start(ctx, c, false)
+}
+
+// start does not let a new command overtake the retries of its series.
+func (mb *member) start(ctx context.Context, c bridge.Command, isRetry bool) (wait func() error, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, interrupted(err)
 	}
@@ -32,6 +37,9 @@ func (mb *member) Start(ctx context.Context, c bridge.Command) (wait func() erro
 	for {
 		if in, moves := mb.localLink(); in != nil {
 			mb.waitForPause(ctx)
+			if !isRetry {
+				mb.proxy.waitForRetries(ctx)
+			}
 			wait, err = in.(bridge.Starter).Start(ctx, c)
 			if bridge.CodeOf(err) != bridge.Closed || !mb.movedSince(ctx, moves) {
 				return wait, err
@@ -40,6 +48,15 @@ func (mb *member) Start(ctx context.Context, c bridge.Command) (wait func() erro
 		if wait, err = mb.proxy.startCommand(ctx, mb, c); !errors.Is(err, errHere) {
 			return wait, err
 		}
+	}
+}
+
+func (p *roomProxy) waitForRetries(ctx context.Context) {
+	p.mu.Lock()
+	retried := p.retried
+	p.mu.Unlock()
+	if retried != nil {
+		wait(ctx, retried)
 	}
 }
 
@@ -82,7 +99,7 @@ func (p *roomProxy) retryAllLocally(calls map[uint64]*call) {
 			p.host.tasks.Go(func() { p.retryLocally(c) })
 			continue
 		}
-		wait, err := c.member.Start(p.ctx, command)
+		wait, err := c.member.start(p.ctx, command, true)
 		if wait == nil {
 			c.done <- err
 			continue

@@ -29,7 +29,11 @@ func TestRoundTrips(t *testing.T) {
 	for _, spec := range []bridge.Spec{{ID: "temporary"}, {ID: "configured", Keep: true}, {ID: "stored", Stored: true}} {
 		c := &bridge.Checkpoint{Spec: spec, Saved: time.Now(), Locked: true}
 		rec := bridge.RoomRecord{Checkpoint: c, Retired: c, Keep: spec.Keep, OfUser: spec.Stored}
-		expect("write a checkpoint", 4, func() { must(db.Checkpoints().Replace(ctx, spec.ID, rec, later))(t) })
+		expect("write a checkpoint", 4, func() { rec.Epoch = must(db.Checkpoints().Replace(ctx, spec.ID, rec, later))(t) })
+		if !spec.Keep {
+			rec.Rewrites = true
+			expect("write it again", 3, func() { must(db.Checkpoints().Replace(ctx, spec.ID, rec, later))(t) })
+		}
 		expect("read a room's record", 3, func() { must(db.Checkpoints().Read(ctx, spec.ID))(t) })
 		expect("load a checkpoint", 1, func() { must(db.Checkpoints().Load(ctx, spec.ID))(t) })
 	}
