@@ -92,6 +92,7 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 		e = mergeEvents(o.events[i], e)
 		if i == len(o.events)-1 {
 			o.events[i] = e
+			o.signalFor(e)
 			return true
 		}
 		o.events[i] = nil

@@ -28,7 +28,7 @@ func (p *rosterPace) skips(e Event) bool {
 		return false
 	}
 	c, ok := e.(Changed)
-	return ok && c.P.ID != p.detached && IsRosterEvent(e)
+	return ok && c.P.ID != p.detached && c.Changes == PresenceChanged && IsRosterEvent(e)
 }
 
 func (o *Outbox) setDetached(self ParticipantID) {
@@ -40,10 +40,15 @@ func (o *Outbox) setDetached(self ParticipantID) {
 // IsRosterEvent reports whether an event is one that every participant causes for all others.
 func IsRosterEvent(e Event) bool {
 	switch e := e.(type) {
-	case Joined, Left, Quality:
+	case Joined, Left, Quality, Elsewhere, ChangedElsewhere:
 		return true
 	case Changed:
-		return e.Changes == PresenceChanged && e.P.ForcedMutes == 0 && e.P.In.IsZero() // a lost connection, or its return
+		common := PresenceChanged | HandChanged
+		if e.P.Consent == ConsentYes { // a recorder must read any other answer immediately
+			common |= ConsentChanged
+		}
+		isCommon := e.Changes != 0 && e.Changes&^common == 0
+		return isCommon && e.P.ForcedMutes == 0 && e.P.In.IsZero()
 	}
 	return false
 }
