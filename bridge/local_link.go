@@ -28,6 +28,7 @@ func (l localLink) Leave(ctx context.Context, why Reason) error {
 	return l.post(ctx, func(r *room) error {
 		if why == ByModerator { // a revocation; the grant can be issued again with the same id
 			r.attendances.dropPrivileges(l.member, r.stamp())
+			r.changes.mayWait = false
 		}
 		r.remove(l.member, why, Errorf(Closed, "you have left the room"))
 		return nil

@@ -68,6 +68,7 @@ type commitPace struct {
 	refilled  time.Time // when the bucket is full again
 	encoded   int       // the number of attendances in the latest commit
 	ofService *commit   // member.commit of all hidden members, because each API request joins as a new one
+	objection *commit   // of the latest objection to recording
 }
 
 // reserve returns the time of the next commit of a room with the given number of members; zero: immediately.
@@ -127,27 +128,48 @@ func (r *room) startCommit() {
 	r.commits.next, r.commits.due = nil, time.Time{}
 }
 
-// commitCommand is commitChanges for a command. It returns a function that waits for the commit, or nil. A moderator's
-// decision is delayed only behind its own previous one, so a moderator that awaits each response is never slowed.
+// commitCommand is commitChanges for a command. It returns a function that waits for the commit, or nil.
 func (r *room) commitCommand(cmd Command, m *member) func(context.Context) {
-	previous := &m.commit
-	if m.Kind.Hidden() {
-		previous = &r.commits.ofService
-	}
-	inSeries := IsSeriesCommand(cmd)
-	if inSeries && r.commits.hasUnsaved() { // a repeated decision changes nothing, but the first may not be stored yet
+	if IsSeriesCommand(cmd) && r.commits.hasUnsaved() { // a repeated decision changes nothing, but the first may not be stored yet
 		r.changes.unsaved = true
 	}
-	r.changes.mayWait = isOwnStep(cmd, m) || inSeries && (*previous).isPending()
+	previous := r.commits.findPrevious(cmd, m)
+	if previous != nil {
+		r.changes.mayWait = (*previous).isPending() && !removesMember(cmd)
+	} else {
+		r.changes.mayWait = isOwnStep(cmd, m)
+	}
 	c := r.commitChanges()
 	if !c.isPending() {
 		return nil
 	}
-	if inSeries {
+	if previous != nil {
 		*previous = c
 	}
 	quit := r.quit
 	return func(context.Context) { c.wait(quit) }
+}
+
+// findPrevious returns the place of the only commit behind which a decision may be delayed, or nil for other commands. Thus
+// neither a single objection nor a moderator that awaits each response is slowed.
+func (p *commitPace) findPrevious(cmd Command, m *member) **commit {
+	switch answer, _ := cmd.(SetConsent); {
+	case answer.Consent == ConsentNo:
+		return &p.objection
+	case !IsSeriesCommand(cmd):
+		return nil
+	case m.Kind.Hidden():
+		return &p.ofService
+	}
+	return &m.commit
+}
+
+// removesMember reports whether a command must be replicated with its events. The next owner could not repeat it, because
+// its target has left.
+func removesMember(cmd Command) bool {
+	_, kicks := cmd.(Kick)
+	admit, decides := cmd.(Admit)
+	return kicks || decides && !admit.OK
 }
 
 // isOwnStep reports whether a command is one that all participants may send at the same time.
@@ -156,5 +178,5 @@ func isOwnStep(cmd Command, m *member) bool {
 	case Enter, EndAdmission, SetConsent, Say, ReportDevices, ReportGroup, SyncGroup:
 		return true
 	}
-	return m.Role < Moderator && !IsSeriesCommand(cmd)
+	return m.Role < Moderator
 }

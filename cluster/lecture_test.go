@@ -245,7 +245,8 @@ func TestSingleDecisionsAreNotDelayed(t *testing.T) {
 		l.play(bursts[1], 0)
 		expect(1, l.guests[0], bridge.SetConsent{Consent: bridge.ConsentNo})
 		time.AfterFunc(205*time.Millisecond, func() { expect(2, l.host, bridge.Kick{Target: banned, Ban: true}) }) // after the running write
-		l.play(bursts[2], 400*time.Millisecond)
+		time.AfterFunc(405*time.Millisecond, func() { expect(2, l.guests[0], bridge.SetConsent{Consent: bridge.ConsentNo}) })
+		l.play(burst{command: byGuest(bridge.SetConsent{Consent: bridge.ConsentYes})}, 600*time.Millisecond)
 	})
 }
 
@@ -264,6 +265,27 @@ func TestLookupOmitsMirroredAssignments(t *testing.T) {
 			_, links := l.measure(func() { info, _ = l.Nodes[2].Lookup(l.t.Context(), l.room) })
 			if !info.Breakouts.IsOpen() || len(info.Breakouts.Assigned) != len(l.guests)-i || links > 1500 {
 				t.Errorf("after %T, a lookup takes %d bytes, and returns %v", c, links, info.Breakouts)
+			}
+		}
+	})
+}
+
+func TestSeriesOfKicksSurvivesACrash(t *testing.T) {
+	t.Parallel()
+	withLecture(t, 40, 1, func(l *lecture) {
+		l.spread(time.Second, l.knock)
+		l.play(bursts[0], 0)
+		l.play(bursts[1], 0)
+		var series bridge.Series
+		for _, s := range l.guests[:10] {
+			l.check(l.host.Do(series.Bind(l.t.Context()), bridge.Kick{Target: s.At.Self.ID}))
+		}
+		l.crash()
+		l.Kill(l.Nodes[0])
+		l.check(series.Wait())
+		for i := range 10 {
+			if err := l.knock(i); err != nil || !l.guests[i].At.Waiting {
+				t.Errorf("guest %d does not wait after its kick: %v", i, err)
 			}
 		}
 	})
