@@ -6,6 +6,8 @@ import "testing"
 var cases = map[string]plan{
 	"all clients": "cluster chair view1 k3k1 opentalk1 spreed1 livekit1 asn1 ahoy1 nkmedia1 | say livekit1, say nkmedia1, hand k3k1, poll",
 
+	"a rename outlasts the loss of its result": "host cluster view1 asn1 | rename host, force-mute asn1, poll, roam host, wait 1s",
+
 	"k3k stays after an outage of the store":      "k3k1 | outage, reset k3k1, wait 20s",
 	"Spreed is sent back and admitted":            "chair spreed1 | send-back spreed1 | admit-all",
 	"OpenTalk returns after its group has closed": "k3k1 opentalk1 | open-groups 1 | reset k3k1, reset opentalk1, close-groups",
