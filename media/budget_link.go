@@ -46,9 +46,10 @@ func (t *linkTraffic) add(track bridge.Track, down *forward.Down, last *forward.
 	*last = c
 }
 
-// isNeeded reports whether the link has recently been congested, limited or suspect.
+// isNeeded reports whether the link has recently been congested, limited, paced or suspect.
 func (b *linkBudget) isNeeded(line estimate.State, suspect bool, now int64) bool {
-	if suspect || b.limited || line.Congested {
+	isPaced := line.Queued && b.estimate > 0
+	if suspect || b.limited || line.Congested || isPaced {
 		b.neededAt = now
 	}
 	return b.neededAt != 0 && now-b.neededAt < linkCalmTime

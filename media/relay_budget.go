@@ -221,7 +221,7 @@ func (b *relayBudget) sendTiles(now int64) (reserved int) {
 	return reserved
 }
 
-// restoreLayers undoes divide.
+// restoreLayers undoes divide. Each call speeds up the slides that are still behind.
 func (b *relayBudget) restoreLayers(now int64) {
 	b.estimate, b.limited = 0, false
 	for _, s := range b.layers {

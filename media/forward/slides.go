@@ -33,8 +33,6 @@ const (
 	rateLag = int64(time.Second)
 	// maxDrainRate is the rate at which the backlog is sent at most after pacing was turned off, in bit/s.
 	maxDrainRate = 20_000_000
-	// drainTicks lets the rate grow towards maxDrainRate: by one part in this many at each tick, so that it doubles in 200 ms.
-	drainTicks = 14
 )
 
 // slidePacer is the state of a paced subscription. Its position is Down.catchUpNext.
@@ -69,7 +67,7 @@ func (s *slidePacer) yieldToProbe(now int64) {
 }
 
 // PaceSlides limits the video and its retransmissions to bps, in bit/s; 0 ends the limit. Neither change needs a key
-// frame.
+// frame. It is called periodically.
 func (d *Down) PaceSlides(bps int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -84,6 +82,8 @@ func (d *Down) PaceSlides(bps int) {
 		d.scheduleTick()
 	case d.current == nil:
 		*s = slidePacer{}
+	default:
+		s.rate = min(2*s.rate, maxDrainRate)
 	}
 }
 
@@ -109,9 +109,6 @@ func (d *Down) sendPaced(now int64) {
 	d.scheduleTick()
 	if len(d.pace.queue) > manyRepairs {
 		d.dropOutdatedRepairs(l)
-	}
-	if s.ending {
-		s.rate = min(s.rate+s.rate/drainTicks, maxDrainRate)
 	}
 	s.due = max(s.due, now-stillBurst)
 	for s.due <= now {
