@@ -93,5 +93,12 @@ func TestReadsDoNotHideHangingWrites(t *testing.T) {
 			fails(t, bridge.Unavailable, db.CheckHealth(check, true))
 			return nil
 		}))
+		ok(t, db.HoldReaders(t.Context(), func() { // as hanging writes hold PostgreSQL's connections
+			time.AfterFunc(1500*time.Millisecond, db.RecordRead)
+			check, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			defer cancel()
+			same(t, db.CheckHealth(check, true) != nil, true)
+		}))
+		ok(t, db.CheckHealth(t.Context(), true))
 	})
 }

@@ -29,18 +29,22 @@ func hasTimedOut(ctx context.Context) bool {
 }
 
 // CheckHealth calls Probe, and Usable if write is set. A check that times out passes if the calls before it still succeed:
-// it has only waited behind this node's own work, and a reported outage would refuse joins.
+// it has only waited behind this node's own work, and a reported outage would refuse joins. Only a commit ends an outage
+// of writes.
 func (db *DB) CheckHealth(ctx context.Context, write bool) error {
-	before, needsCommit := db.commits.Load(), false
+	before, needsCommit := db.commits.Load(), write && db.isUnwritable.Load()
 	err := db.Probe(ctx)
 	if err == nil && write {
-		needsCommit = db.isSQLite() // PostgreSQL's writes wait for the same connections as its reads
+		needsCommit = needsCommit || db.isSQLite() // PostgreSQL's writes wait for the same connections as its reads
 		err = db.tryWrite(ctx, func() { needsCommit = true })
 	}
 	commits := db.lastCommit.isRecent() || db.isSQLite() && db.commits.Load() != before
 	onlyBusy := commits || !needsCommit && db.lastRead.isRecent()
 	if hasTimedOut(ctx) && onlyBusy {
-		return nil
+		err = nil
+	}
+	if write {
+		db.isUnwritable.Store(err != nil)
 	}
 	return err
 }
