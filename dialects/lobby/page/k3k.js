@@ -189,7 +189,7 @@ export class Client extends Emitter {
 
   role(role, tell = true) {
     const moderator = role === "moderator";
-    for (const action of ["kick", "admit", "lock", "muteOthers", "promote", "lowerHands", "waitingRoom"]) this.can[action] = moderator;
+    for (const action of ["kick", "admit", "lock", "muteOthers", "muteInOneRequest", "promote", "lowerHands", "waitingRoom"]) this.can[action] = moderator;
     this.can.record = moderator && this.modules.includes("recording");
     this.can.breakouts = moderator && this.modules.includes("breakout");
     if (tell && moderator) this.emit("problem", { text: tr("moderated.promoted") });

@@ -27,7 +27,10 @@ export class Moderation {
     byId("limit-screens").onclick = () => run((c) => c.limitScreens(!isPressed("limit-screens")));
     byId("show-bans").onclick = () => showBans(session);
     byId("end-meeting").onclick = async () => await confirmAction(text("moderate.endTitle"), text("moderate.endText"), text("moderate.end")) && run((c) => c.end());
-    byId("mute-all").onclick = () => run((c) => this.#muteAll.run([...people.values()].filter((p) => !p.self && !p.screen && mayBeLive(c, p))));
+    byId("mute-all").onclick = () => run((c) => {
+      const targets = [...people.values()].filter((p) => !p.self && !p.screen && mayBeLive(c, p));
+      return c.can.muteInOneRequest ? c.muteOthers(targets.map((p) => p.id)) : this.#muteAll.run(targets);
+    });
   }
 
   leave() { this.#muteAll.leave(); }

@@ -39,7 +39,7 @@
  * @typedef {"kick" | "lock" | "secret" | "admit" | "screen" | "chat" | "whisper" | "hand" | "muteOthers" | "promote"
  *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera" | "idleUplink" | "screenAudio" | "ban" | "end" | "rename"
  *   | "renameGuests" | "manageChat" | "activities" | "microphones" | "listBans" | "waits" | "messageWaiting" | "limitScreens"
- *   | "stopCamera"} Capability
+ *   | "stopCamera" | "muteInOneRequest"} Capability
  */
 
 /**
