@@ -99,7 +99,10 @@ func (c *Conn) Wake() chan struct{} { return c.wake }
 func (c *Conn) Attach(s *bridge.Session) {
 	s.SetClient(c.Client)
 	c.joined = true
-	c.creditKnocks(len(s.At.Knocking))
+	c.creditDecisions(len(s.At.Knocking))
+	if s.At.Self.Role >= bridge.Moderator {
+		c.creditDecisions(len(s.At.Participants))
+	}
 	c.sessions = append(c.sessions, s)
 	if c.observer != nil {
 		c.observer.Session(s, true)

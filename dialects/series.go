@@ -80,8 +80,17 @@ func (c *Conn) releaseHeld() error {
 	return nil
 }
 
-// creditKnocks exempts a moderator's decisions about waiting participants from the rate limit.
-func (c *Conn) creditKnocks(count int) {
+// creditArrival calls creditDecisions for a participant whom the client may admit or mute.
+func (c *Conn) creditArrival(s *bridge.Session, e bridge.Event) {
+	knock, knocks := e.(bridge.Knocked)
+	_, joins := e.(bridge.Joined)
+	if knocks && !knock.Gone || joins && s.At.Self.Role >= bridge.Moderator {
+		c.creditDecisions(1)
+	}
+}
+
+// creditDecisions exempts a moderator's requests from the rate limit, so that an action for all is not throttled.
+func (c *Conn) creditDecisions(count int) {
 	if c.owed.Load() < bridge.DefaultMax {
 		c.owed.Add(int64(count))
 	}

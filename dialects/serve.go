@@ -253,9 +253,7 @@ func (c *Conn) handleEvents(ctx context.Context, s ConnHandler, x *bridge.Sessio
 		if o, ok := c.observer.(RoomObserver); ok {
 			o.Event(x, e)
 		}
-		if k, ok := e.(bridge.Knocked); ok && !k.Gone {
-			c.creditKnocks(1)
-		}
+		c.creditArrival(x, e)
 		if err := c.handleEvent(ctx, s, x, e); err != nil {
 			x.Requeue(events[i+1:])
 			return err
