@@ -18,7 +18,7 @@ const (
 // next join. The person's other open connections stay admitted. It requires no permission.
 type EndAdmission struct {
 	// MayReload is for clients that leave in the same way when they reload. The admission then ends after 20 s, or when
-	// the room is locked.
+	// the room is locked. A meeting that uses breakout rooms adds its CrowdDelay.
 	MayReload bool
 }
 
@@ -27,6 +27,9 @@ func (c EndAdmission) apply(r *room, m *member) error {
 	left := Absence{Since: stampOf(now.Add(-reloadTime)), Expires: stampOf(now)}
 	if c.MayReload {
 		left.Expires = stampOf(now.Add(reloadTime))
+	}
+	if c.MayReload && r.breakouts != nil {
+		left.Expires += Stamp(CrowdDelay(len(r.members.order)))
 	}
 	r.attendances.each(func(a *Attendance, o *member) {
 		disconnected := o == nil || o.Away

@@ -68,6 +68,7 @@ type Local struct {
 	tasks   sync.WaitGroup // room loops and the goroutines of detached sessions
 
 	shares roomShares
+	moves  moveTurns
 	places placeTable
 
 	maxPeers    atomic.Int64 // per session

@@ -22,6 +22,13 @@ const (
 	maxSpread     = 10 * time.Second
 )
 
+// CrowdDelay returns how much longer a client may need to reconnect to another breakout room in a meeting of the given size.
+// All clients do so together, and each move is announced to all of them.
+func CrowdDelay(members int) time.Duration {
+	const perMember, most = 150 * time.Millisecond, 100 * time.Second
+	return min(time.Duration(max(members-unspreadMoves, 0))*perMember, most)
+}
+
 // groupMembership is a session's membership in the room of a breakout group.
 type groupMembership struct {
 	Group
@@ -193,6 +200,12 @@ func (st *sessionState) reportMoveFailure(ctx context.Context, err error) {
 // followAssignment moves the session to its assigned group or to the main room. If that group refuses it, a session in
 // a group that has closed returns to the main room.
 func (st *sessionState) followAssignment(ctx context.Context) error {
+	hasTurn := st.local.moves.tryStart(st.room)
+	if !hasTurn {
+		st.wakeAfter(turnRetry)
+		return nil
+	}
+	defer st.local.moves.finish(st.room)
 	b := st.route.info.Breakouts
 	g, _ := b.Find(st.route.assigned())
 	err := st.changeGroup(ctx, g)

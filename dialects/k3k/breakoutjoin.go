@@ -17,7 +17,7 @@ import (
 // The web client changes between the rooms of a meeting with a new ticket and a new connection (PROTOCOL.md 11.5).
 
 // switchTime is how long the main room keeps a participant whose connection has closed and may be replaced by one to
-// another breakout room.
+// another breakout room. A large meeting adds its bridge.CrowdDelay.
 const switchTime = 10 * time.Second
 
 // sendsTextJSON reports whether a request has the content type that only Mustang uses (PROTOCOL.md 4).
@@ -152,5 +152,6 @@ func (ms *membership) holdForSwitch(ctx context.Context, cause error) {
 		_ = ms.session.Do(ctx, bridge.Unpublish{ID: p.ID}) // otherwise the stream ends with the membership
 	}
 	ms.handler.conn.Release(ms.session)
-	ms.session.Detach(ctx, switchTime) // the next join replaces the member by its ID, so the token is not needed
+	grace := switchTime + bridge.CrowdDelay(ms.members.Len()+ms.breakout.listed.Len())
+	ms.session.Detach(ctx, grace) // the next join replaces the member by its ID, so the token is not needed
 }

@@ -25,7 +25,7 @@ var lectureSizes = flag.String("lecture", "5,100,1000", "the numbers of guests i
 
 const (
 	stepTime    = 5 * time.Second // within which all guests take a step
-	stepTimeout = 2 * time.Minute
+	stepTimeout = 3 * time.Minute
 )
 
 // BenchmarkLecture prints the cost of each step that all guests of a lecture take, for each guest. Six of ten use the

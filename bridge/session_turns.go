@@ -1,0 +1,43 @@
+package bridge
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// maxConcurrentMoves limits the moves between a meeting's rooms on one node. A moving session reads no events, so on a
+	// busy node, hundreds of concurrent moves would all exceed LagTimeout.
+	maxConcurrentMoves = 32
+	// turnRetry is how long a session without a turn waits at most before it tries again. It reads its events meanwhile.
+	turnRetry = 250 * time.Millisecond
+)
+
+// moveTurns counts the running moves of each meeting. The zero value is ready for use.
+type moveTurns struct {
+	mu      sync.Mutex
+	running map[RoomID]int
+}
+
+// tryStart reports whether a move may start. If so, the caller must call finish.
+func (t *moveTurns) tryStart(room RoomID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.running[room] >= maxConcurrentMoves {
+		return false
+	}
+	if t.running == nil {
+		t.running = map[RoomID]int{}
+	}
+	t.running[room]++
+	return true
+}
+
+func (t *moveTurns) finish(room RoomID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.running[room]--
+	if t.running[room] == 0 {
+		delete(t.running, room)
+	}
+}
