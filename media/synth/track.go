@@ -30,7 +30,7 @@ type binding struct {
 	seq             uint16
 	offset          uint32 // of timestamps
 	midValue        string
-	reported        bool // a receiver report for this SSRC has arrived
+	reports         int // receiver reports for this SSRC
 }
 
 func newTrack(kind webrtc.RTPCodecType, mime, stream, name, rid string) *track {
@@ -99,16 +99,18 @@ func (t *track) report(ssrc uint32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, b := range t.sent {
-		b.reported = b.reported || b.ssrc == ssrc
+		if b.ssrc == ssrc {
+			b.reports++
+		}
 	}
 }
 
-// reports returns whether every binding has had a receiver report.
-func (t *track) reports() bool {
+// hasReports reports whether each binding has had n receiver reports.
+func (t *track) hasReports(n int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, b := range t.sent {
-		if !b.reported {
+		if b.reports < n {
 			return false
 		}
 	}
@@ -137,7 +139,7 @@ func (t *track) write(ts uint32, level uint8, last func(), payloads ...[]byte) {
 			if b.level != 0 && t.kind == webrtc.RTPCodecTypeAudio {
 				_ = h.SetExtension(b.level, []byte{level})
 			}
-			if t.rid != "" && b.rid != 0 && b.midValue != "" && !b.reported { // as browsers
+			if t.rid != "" && b.rid != 0 && b.midValue != "" && b.reports == 0 { // as browsers
 				_ = h.SetExtension(b.mid, []byte(b.midValue))
 				_ = h.SetExtension(b.rid, []byte(t.rid))
 			}

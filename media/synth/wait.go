@@ -125,8 +125,12 @@ func (p *Peer) WaitSettled(ctx context.Context, camera bool) error {
 	ended := []webrtc.PeerConnectionState{webrtc.PeerConnectionStateFailed, webrtc.PeerConnectionStateClosed}
 	return p.wait(ctx, "a settled connection", func() bool {
 		up := p.state == webrtc.PeerConnectionStateConnected
+		needed := 1
+		if !p.c.mic.hasReports(1) { // the first report can precede the first audio packet
+			needed = 2
+		}
 		for _, l := range p.c.camera {
-			up = up && (!camera || l.reports())
+			up = up && (!camera || l.hasReports(needed))
 		}
 		return up || slices.Contains(ended, p.state)
 	})
