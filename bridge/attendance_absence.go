@@ -18,7 +18,7 @@ const (
 // next join. The person's other open connections stay admitted. It requires no permission.
 type EndAdmission struct {
 	// MayReload is for clients that leave in the same way when they reload. The admission then ends after 20 s, or when
-	// the room is locked. A meeting that uses breakout rooms adds its CrowdDelay.
+	// the room is locked. A client that reconnects to change breakout rooms also gets the CrowdDelay.
 	MayReload bool
 }
 
@@ -28,7 +28,8 @@ func (c EndAdmission) apply(r *room, m *member) error {
 	if c.MayReload {
 		left.Expires = stampOf(now.Add(reloadTime))
 	}
-	if c.MayReload && r.breakouts != nil {
+	mayChangeRooms := r.breakouts != nil && m.Shows.Has(ShowsBreakouts)
+	if c.MayReload && mayChangeRooms {
 		left.Expires += Stamp(CrowdDelay(len(r.members.order)))
 	}
 	r.attendances.each(func(a *Attendance, o *member) {
