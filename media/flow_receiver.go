@@ -43,6 +43,7 @@ type receiver struct {
 type stream struct {
 	*forward.Layer
 	repair   uint32         // SSRC of its retransmissions; 0: none seen
+	replaced bool           // another SSRC or format has taken the layer; guarded by the flow's recvMu
 	reported reportedCounts // guarded by the mutex of the flow's relayLoss
 }
 
@@ -210,6 +211,7 @@ func (in *receiver) layer(r *route, rid string, ssrc uint32, format int, now int
 	}
 	list = slices.Clone(list)
 	if i >= 0 {
+		list[i].replaced = true
 		list[i] = s
 	} else {
 		list = append(list, s)

@@ -111,13 +111,13 @@ func (s *sink) deliver(h *forward.Header, a forward.Arrival, size int) {
 		s.deliverRED(h, a, size)
 		return
 	case pt.rtx:
-		if s.stream == nil {
+		if !s.hasLayer() {
 			s.stream = in.repaired(s.rid, s.ssrc)
 		}
 		if s.stream == nil || !h.UnwrapRTX(pt.apt, s.stream.SSRC) {
 			return
 		}
-	case s.stream == nil || s.stream.Format != pt.format || s.stream.SSRC != s.ssrc:
+	case !s.hasLayer() || s.stream.Format != pt.format || s.stream.SSRC != s.ssrc:
 		s.stream = in.layer(s.route, s.rid, s.ssrc, pt.format, a.At)
 		if s.stream == nil {
 			return
@@ -138,6 +138,8 @@ func (s *sink) meterAudio(payload []byte, now int64, level uint8, known bool) {
 	}
 	s.in.meterPacket(now, level, known, len(payload))
 }
+
+func (s *sink) hasLayer() bool { return s.stream != nil && !s.stream.replaced }
 
 // layer returns the sink's layer, or nil before the first packet.
 func (s *sink) layer() *forward.Layer {
@@ -171,7 +173,7 @@ func (s *sink) resolve(r *routes, h *forward.Header) bool {
 		route = r.lines[s.route.in]
 	}
 	if route == nil {
-		route = r.types[h.PT]
+		route = s.routeByType(r, h.PT)
 	}
 	if route == nil {
 		return false
@@ -192,6 +194,16 @@ func (s *sink) resolve(r *routes, h *forward.Header) bool {
 	s.routes = r
 	s.setRoute(route, rid)
 	return true
+}
+
+// routeByType returns the only route with a payload type, or nil. The late packets of an ended m-line must not replace
+// the declared SSRC of another.
+func (s *sink) routeByType(r *routes, pt uint8) *route {
+	only := r.types[pt]
+	if only != nil && s.route != nil && len(only.declared) > 0 {
+		return nil
+	}
+	return only
 }
 
 // payloadOf looks up a payload type and caches the result.

@@ -46,9 +46,11 @@ func newTestFlow(feedback ...string) (*testFlow, *receiver) {
 }
 
 // receive passes a single-packet key frame to the flow.
-func (f *testFlow) receive(pt uint8, seq uint16) {
+func (f *testFlow) receive(pt uint8, seq uint16) { f.receiveFrom(testSSRC, pt, seq) }
+
+func (f *testFlow) receiveFrom(ssrc uint32, pt uint8, seq uint16) {
 	b, _ := rtp.Packet{
-		Header:  rtp.Header{Version: 2, Marker: true, PayloadType: pt, SequenceNumber: seq, Timestamp: 3000 * uint32(seq), SSRC: testSSRC},
+		Header:  rtp.Header{Version: 2, Marker: true, PayloadType: pt, SequenceNumber: seq, Timestamp: 3000 * uint32(seq), SSRC: ssrc},
 		Payload: []byte{0x10, 0x10, 0, 0, 0x9d, 0x01, 0x2a, 0x80, 0x02, 0x68, 0x01},
 	}.Marshal()
 	f.ReceiveRTP(b, f.at, nil)
@@ -169,5 +171,34 @@ func TestSteadyFlowIsSkippedUntilFeedbackStops(t *testing.T) {
 	steady := f.timeouts
 	if f.advance(everySecond); steady != 2 || f.timeouts != steady+4 {
 		t.Errorf("%d visits in two seconds with feedback, and %d in one without", steady, f.timeouts-steady)
+	}
+}
+
+func TestLatePacketOfAnEndedTrackReachesNoOther(t *testing.T) {
+	f, in := newTestFlow()
+	line := func(mid string, in *receiver, ssrc uint32) negotiatedLine {
+		m := sdp.Media{SSRCs: []uint32{ssrc}, Codecs: []sdp.Codec{{Type: 96, Name: "VP8", Rate: 90000}}}
+		return negotiatedLine{mid: mid, in: in, local: m, remote: m, answer: m}
+	}
+	lines := []negotiatedLine{line("0", in, testSSRC), line("1", newReceiver(&f.flow, video), 8)}
+	f.routes.Store(makeRoutes(lines, false))
+	f.receive(96, 1)
+	f.receiveFrom(8, 96, 1)
+	f.at += int64(time.Second)
+	f.routes.Store(makeRoutes(lines[:1], false))
+	f.receiveFrom(8, 96, 2)
+	if got := in.source.Layers()[0].SSRC; got != testSSRC {
+		t.Errorf("the remaining track forwards SSRC %d", got)
+	}
+}
+
+func TestPausedSSRCRegainsItsLayer(t *testing.T) {
+	f, in := newTestFlow()
+	for i, ssrc := range []uint32{testSSRC, 9, testSSRC} {
+		f.at += int64(time.Second)
+		f.receiveFrom(ssrc, 96, uint16(i))
+		if got := in.source.Layers()[0].SSRC; got != ssrc {
+			t.Errorf("after a packet of SSRC %d, the track forwards %d", ssrc, got)
+		}
 	}
 }
