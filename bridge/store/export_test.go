@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"time"
 )
 
 // OnAll runs a statement on each connection that is open for writing.
@@ -43,11 +44,16 @@ func (db *DB) CountCommits() uint64 { return db.commits.Load() }
 // HoldReaders makes all other reads wait until f returns.
 func (db *DB) HoldReaders(ctx context.Context, f func()) error {
 	db.read.SetMaxOpenConns(1)
-	return db.readTx(ctx, "test", func(context.Context, *sql.Tx) error {
-		f()
-		return nil
-	})
+	c, err := db.read.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	f()
+	return c.Close()
 }
 
 // RecordRead has the effect of a read that has overtaken the waiting ones.
 func (db *DB) RecordRead() { db.lastRead.record() }
+
+// SetSchedulerLatency simulates a lack of CPU time.
+func (db *DB) SetSchedulerLatency(d time.Duration) { db.backlog.addedLatency = d }

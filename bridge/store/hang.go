@@ -56,7 +56,7 @@ func (h *hangState) interrupt(ctx context.Context, query func(context.Context) e
 func (db *DB) Probe(ctx context.Context) error {
 	before := db.hang.responses.Load()
 	err := db.Ready(ctx)
-	onlyBusy := db.hang.responses.Load() != before || db.hasRecentResponse()
+	onlyBusy := db.hang.responses.Load() != before || db.hasRecentResponse() || db.backlog.excusesTimeout()
 	if err == nil || onlyBusy || db.isSQLite() || !hasTimedOut(ctx) {
 		db.hang.reset()
 		return err

@@ -49,6 +49,7 @@ type DB struct {
 	puts    pendingPuts
 
 	lastRead, lastCommit progress
+	backlog              cpuBacklog
 	isUnwritable         atomic.Bool // the last health check with a write has failed
 
 	sharesPool bool         // the pool's size follows the number of nodes

@@ -102,3 +102,20 @@ func TestReadsDoNotHideHangingWrites(t *testing.T) {
 		ok(t, db.CheckHealth(t.Context(), true))
 	})
 }
+
+func TestLackOfCPUTimeIsNoOutage(t *testing.T) {
+	for latency, want := range map[time.Duration]int{10 * time.Millisecond: 0, time.Second: 5} {
+		synctest.Test(t, func(t *testing.T) {
+			db := open(t, "sqlite:"+t.TempDir()+"/db")
+			db.SetSchedulerLatency(latency)
+			ok(t, db.CheckHealth(t.Context(), true))
+			ok(t, db.HoldReaders(t.Context(), func() {
+				for i := range 8 {
+					check, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+					same(t, db.CheckHealth(check, true) == nil, i < want)
+					cancel()
+				}
+			}))
+		})
+	}
+}

@@ -30,8 +30,9 @@ func hasTimedOut(ctx context.Context) bool {
 
 // CheckHealth calls Probe, and Usable if write is set. A check that times out passes if the calls before it still succeed:
 // it has only waited behind this node's own work, and a reported outage would refuse joins. Only a commit ends an outage
-// of writes.
+// of writes. See also cpuBacklog.
 func (db *DB) CheckHealth(ctx context.Context, write bool) error {
+	defer db.backlog.watch(ctx)()
 	before, needsCommit := db.commits.Load(), write && db.isUnwritable.Load()
 	err := db.Probe(ctx)
 	if err == nil && write {
@@ -43,6 +44,7 @@ func (db *DB) CheckHealth(ctx context.Context, write bool) error {
 	if hasTimedOut(ctx) && onlyBusy {
 		err = nil
 	}
+	err = db.backlog.judge(ctx, err)
 	if write {
 		db.isUnwritable.Store(err != nil)
 	}
