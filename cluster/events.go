@@ -102,10 +102,8 @@ func (p *roomProxy) applyEventFor(mb *member, e bridge.Event) {
 
 // pendingJoin returns the member with number n if its join is pending, or nil.
 func (p *roomProxy) pendingJoin(n uint32) *member {
-	for _, c := range p.calls {
-		if _, ok := c.body.(link.Join); ok && c.member.number == n {
-			return c.member
-		}
+	if c := p.calls[p.joins[n]]; c != nil {
+		return c.member
 	}
 	return nil
 }

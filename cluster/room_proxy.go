@@ -33,8 +33,9 @@ type roomProxy struct {
 	entering    int // joins of the local room in progress; they keep the proxy from being idle
 	members     map[uint32]*member
 	calls       map[uint64]*call
-	lastN       uint32       // last member number assigned
-	stream      *link.Stream // nil while disconnected from the owner
+	joins       map[uint32]uint64 // the call number of each joining member
+	lastN       uint32            // last member number assigned
+	stream      *link.Stream      // nil while disconnected from the owner
 	changed     chan struct{}
 	mirror      mirror
 	known       uint64 // epoch of the mirrored room; 0 if none
@@ -54,7 +55,7 @@ type call struct {
 func newRoomProxy(h *Host, at link.Holding) *roomProxy {
 	p := &roomProxy{
 		host: h, room: at.Room, at: at, local: at.Owner == h.self, sendLock: make(chan struct{}, 1),
-		members: map[uint32]*member{}, calls: map[uint64]*call{}, changed: make(chan struct{}),
+		members: map[uint32]*member{}, calls: map[uint64]*call{}, joins: map[uint32]uint64{}, changed: make(chan struct{}),
 		mirror: mirror{catchUp: h.local.CatchUpLimit()},
 	}
 	p.ctx, p.stop = context.WithCancel(h.ctx)
@@ -145,10 +146,19 @@ func (p *roomProxy) roundTrip(ctx context.Context, mb *member, body any) (bridge
 	if err != nil {
 		return bridge.Snapshot{}, err
 	}
+	if _, joins := body.(link.Join); joins {
+		defer p.deleteJoin(mb)
+	}
 	if err := p.awaitCall(ctx, c); err != nil {
 		return bridge.Snapshot{}, err
 	}
 	return c.at, nil
+}
+
+func (p *roomProxy) deleteJoin(mb *member) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.joins, mb.number)
 }
 
 // awaitCall waits for the response to a call, and abandons the call when ctx is done.
@@ -180,6 +190,9 @@ func (p *roomProxy) startCall(ctx context.Context, mb *member, body any) (*call,
 	}
 	c := &call{number: p.host.calls.Add(1), member: mb, body: body, done: make(chan error, 1), applied: make(chan struct{}, 1), on: p.stream}
 	p.calls[c.number] = c
+	if _, joins := body.(link.Join); joins {
+		p.joins[mb.number] = c.number
+	}
 	stream := p.stream
 	p.mu.Unlock()
 	if stream != nil {

@@ -411,13 +411,12 @@ func (r *reader) slice(v reflect.Value) {
 		return
 	}
 	n := r.count()
-	s := reflect.MakeSlice(v.Type(), 0, min(n, 1024))
-	zero := reflect.Zero(v.Type().Elem())
+	v.Set(reflect.MakeSlice(v.Type(), 0, min(n, 1024)))
 	for i := 0; i < n && r.err == nil; i++ {
-		s = reflect.Append(s, zero)
-		r.value(s.Index(i))
+		v.Grow(1)
+		v.SetLen(i + 1)
+		r.value(v.Index(i))
 	}
-	v.Set(s)
 }
 
 func (r *reader) mapping(v reflect.Value) {
