@@ -2,7 +2,6 @@ package tap
 
 import (
 	"time"
-	"unique"
 
 	"dragoman/dialects"
 )
@@ -17,24 +16,28 @@ type history struct {
 
 type pastFrame struct {
 	at     int64 // Unix time in nanoseconds
-	data   unique.Handle[string]
+	data   string
 	dir    dialects.Direction
 	binary bool
 }
 
 // add stores an event of kind dialed or framed.
 func (h *history) add(e event, limit int) {
+	if e.size() > limit { // it would evict all events, and then itself
+		*h = history{}
+		return
+	}
 	if h.size += e.size(); e.kind == dialed {
 		h.dialed = e.at
 	} else {
-		h.frames = append(h.frames, pastFrame{e.at.UnixNano(), unique.Make(string(e.frame.Data)), e.dir, e.frame.Binary})
+		h.frames = append(h.frames, pastFrame{e.at.UnixNano(), e.conn.hub.frames.intern(e.frame.Data), e.dir, e.frame.Binary})
 	}
 	if h.size > limit && !h.dialed.IsZero() {
 		h.dialed = time.Time{}
 		h.size -= event{kind: dialed, conn: e.conn}.size()
 	}
 	for h.size > limit {
-		h.size -= eventOverhead + len(h.frames[0].data.Value())
+		h.size -= eventOverhead + len(h.frames[0].data)
 		h.frames[0] = pastFrame{}
 		h.frames = h.frames[1:]
 	}
@@ -47,7 +50,7 @@ func (h *history) events(c *conn) (all []event) {
 	}
 	for _, f := range h.frames {
 		all = append(all, event{
-			kind: framed, conn: c, at: time.Unix(0, f.at), dir: f.dir, frame: dialects.Frame{Binary: f.binary, Data: []byte(f.data.Value())},
+			kind: framed, conn: c, at: time.Unix(0, f.at), dir: f.dir, frame: dialects.Frame{Binary: f.binary, Data: []byte(f.data)},
 		})
 	}
 	return all

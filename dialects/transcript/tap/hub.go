@@ -40,6 +40,8 @@ type Stats struct{ Running, Refused, Stopped int64 }
 
 // Hub owns the taps of a node. It implements admin.Taps, and is safe for concurrent use.
 type Hub struct {
+	frames frameCache
+
 	cfg              Config
 	folder           *folder
 	running          atomic.Pointer[[]*tap] // read for every frame; replaced under mu
