@@ -9,8 +9,8 @@ import (
 // DefaultOutbox is the default number of events that a session may leave unread for longer than LagTimeout.
 const DefaultOutbox = 256
 
-// LagTimeout is how long a session may have more unread events than its outbox size. It keeps a burst of joins or
-// leaves from being mistaken for a slow reader.
+// LagTimeout is how long a session may have more unread events than its outbox size. It keeps a burst from being
+// mistaken for a slow reader. Roster events do not count: those of a lecture can occupy the node or a client's line for longer.
 const LagTimeout = 10 * time.Second
 
 // Hard limits that apply even within LagTimeout: a multiple of the outbox size, and an approximate number of
@@ -114,7 +114,8 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 // lags reports whether a reader with too many unread events must be dropped.
 func (o *Outbox) lags() bool {
 	now := time.Now()
-	if o.full.IsZero() {
+	onlyRosterIsLate := now.Sub(o.full) >= LagTimeout && o.unread-o.countRosterEvents() < o.size
+	if o.full.IsZero() || onlyRosterIsLate {
 		o.full = now
 	}
 	return now.Sub(o.full) >= LagTimeout || o.unread >= burst*o.size || o.bytes > maxBurstBytes

@@ -9,14 +9,16 @@ const (
 	// rosterBurst is the number of roster events that wake the reader immediately. One more is earned each rosterGap.
 	rosterBurst = 64
 	rosterGap   = 100 * time.Millisecond
-	// rosterDelay is how long the others wait at most.
+	// rosterDelay is how long the others wait, unless the node is short of CPU time; see wakeupQueue.
 	rosterDelay = 500 * time.Millisecond
+	// presenceDelay replaces rosterDelay in a burst of lost and restored connections, whose returns need the CPU time.
+	presenceDelay = 3 * time.Second
 )
 
 // rosterPace is a token bucket for an outbox's roster events. The outbox's mutex guards it.
 type rosterPace struct {
 	refilled time.Time // when the bucket is full again
-	pending  bool      // a timer will wake the reader
+	pending  bool      // signalBatch will wake the reader
 
 	detached ParticipantID // the reader's own ID while it has no client; otherwise zero
 }
@@ -53,10 +55,20 @@ func IsRosterEvent(e Event) bool {
 	return false
 }
 
-// signalFor wakes the reader for an event, now or within rosterDelay. The caller holds the mutex.
+// countRosterEvents returns the number of unread roster events. The caller holds the mutex.
+func (o *Outbox) countRosterEvents() (n int) {
+	for _, e := range o.events {
+		if IsRosterEvent(e) {
+			n++
+		}
+	}
+	return n
+}
+
+// signalFor wakes the reader for an event, now or with a batch. The caller holds the mutex.
 func (o *Outbox) signalFor(e Event) {
 	p := &o.roster
-	if o.woken || !IsRosterEvent(e) || o.unread > o.size/2 {
+	if o.woken || !IsRosterEvent(e) || o.unread > burst*o.size/2 {
 		o.signal()
 		return
 	}
@@ -69,12 +81,29 @@ func (o *Outbox) signalFor(e Event) {
 		o.signal()
 	default:
 		p.pending = true
-		time.AfterFunc(rosterDelay, func() {
-			o.mu.Lock()
-			defer o.mu.Unlock()
-			if p.pending = false; o.unread > 0 {
-				o.signal()
-			}
-		})
+		time.AfterFunc(batchDelay(e), o.queueBatch)
+	}
+}
+
+func batchDelay(first Event) time.Duration {
+	if c, ok := first.(Changed); ok && c.Changes == PresenceChanged {
+		return presenceDelay
+	}
+	return rosterDelay
+}
+
+func (o *Outbox) queueBatch() {
+	if st := o.stall.session.Load(); st != nil {
+		st.share.wakeups.add(o.signalBatch)
+		return
+	}
+	o.signalBatch()
+}
+
+func (o *Outbox) signalBatch() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.roster.pending = false; o.unread > 0 {
+		o.signal()
 	}
 }

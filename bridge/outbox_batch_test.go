@@ -58,3 +58,34 @@ func TestLostConnectionsArePacedLikeJoins(t *testing.T) {
 		}
 	})
 }
+
+func TestRosterEventsHaveOnlyTheHardLimit(t *testing.T) {
+	for want, e := range map[int]Event{burst * DefaultOutbox: Joined{}, DefaultOutbox + 100: Said{}} {
+		synctest.Test(t, func(t *testing.T) {
+			o, accepted := NewOutbox(0, nil), 0
+			for ; o.Push(e); accepted++ {
+				time.Sleep(LagTimeout / 100) // virtual time
+			}
+			if accepted != want {
+				t.Errorf("the reader was dropped after %d of %T, want %d", accepted, e, want)
+			}
+		})
+	}
+}
+
+func TestMoveRepeatsNoParticipantOfOtherGroups(t *testing.T) {
+	stays, renamed := Participant{ID: NewParticipantID()}, Participant{ID: NewParticipantID()}
+	was := Snapshot{Elsewhere: []Participant{stays, renamed}}
+	renamed.Name = "Ann"
+	var last Elsewhere
+	for _, e := range diffViews(was, Snapshot{Elsewhere: []Participant{stays, renamed}}) {
+		if e, ok := e.(Elsewhere); ok {
+			if last = e; e.P.ID == stays.ID {
+				t.Errorf("an unchanged participant is sent again: %+v", e)
+			}
+		}
+	}
+	if last.Gone || last.P.Name != "Ann" {
+		t.Errorf("the changed participant ends as %+v", last)
+	}
+}

@@ -93,7 +93,7 @@ func TestOutboxTakesBursts(t *testing.T) {
 		o := NewOutbox(0, nil)
 		crowd := func() {
 			for range 2 * DefaultOutbox {
-				if !o.Push(Left{}) {
+				if !o.Push(Said{}) {
 					t.Fatal("a burst was treated as a slow reader")
 				}
 			}
@@ -107,7 +107,7 @@ func TestOutboxTakesBursts(t *testing.T) {
 		}
 		crowd()
 		<-time.After(LagTimeout)
-		if o.Push(Left{}) {
+		if o.Push(Said{}) {
 			t.Error("a reader that does not drain was not dropped")
 		}
 	})

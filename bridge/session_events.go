@@ -286,6 +286,7 @@ func (st *sessionState) retakeView(ctx context.Context) (view, home Snapshot, er
 // diffViews returns the events that replace everything in one room with the content of another. No event refers to a
 // participant or publication that the client does not know.
 func diffViews(was, is Snapshot) (events []Event) {
+	was.Elsewhere, is.Elsewhere = subtractParticipants(was.Elsewhere, is.Elsewhere), subtractParticipants(is.Elsewhere, was.Elsewhere)
 	events = appendRemovals(events, was)
 	if was.Room.Recording {
 		events = append(events, Recording{})
@@ -310,6 +311,20 @@ func diffViews(was, is Snapshot) (events []Event) {
 		events = append(events, Recording{On: true})
 	}
 	return appendContent(events, was, is)
+}
+
+// subtractParticipants returns the participants of a list that another list lacks, or has in another state.
+func subtractParticipants(list, other []Participant) (rest []Participant) {
+	known := make(map[ParticipantID]*Participant, len(other))
+	for i := range other {
+		known[other[i].ID] = &other[i]
+	}
+	for _, p := range list {
+		if o := known[p.ID]; o == nil || ParticipantChanges(*o, p) != 0 {
+			rest = append(rest, p)
+		}
+	}
+	return rest
 }
 
 // appendRemovals appends the events that empty a room.

@@ -156,7 +156,7 @@ func (st *sessionState) wakeAfter(d time.Duration) {
 	switch {
 	case st.over:
 	case st.route.timer == nil:
-		st.route.timer = time.AfterFunc(d, st.wake)
+		st.route.timer = time.AfterFunc(d, func() { st.share.wakeups.add(st.wake) })
 	default:
 		st.route.timer.Reset(d)
 	}

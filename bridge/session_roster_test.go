@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -73,7 +74,9 @@ func TestUnreachableRosterReleasesItsEntries(t *testing.T) {
 	}
 }
 
-func TestEncodeOnce(t *testing.T) {
+func TestEncodeOnce(t *testing.T) { synctest.Test(t, testEncodeOnce) }
+
+func testEncodeOnce(t *testing.T) {
 	l := NewLocal(LocalConfig{})
 	defer l.Close(t.Context())
 	var all []*Session
@@ -95,8 +98,15 @@ func TestEncodeOnce(t *testing.T) {
 	for key := range 1000 {
 		all[0].EncodeOnce(key, encode)
 	}
-	if n := len(all[0].share().encoded); n*encodedOverhead > 3*encodedPerSession {
-		t.Errorf("the cache has grown to %d entries", n)
+	for _, limit := range []int{3 * encodedPerSession * encodedBurst, 0} {
+		synctest.Wait()
+		share := all[0].share()
+		share.mu.Lock()
+		if n := len(share.encoded); n*encodedOverhead > limit {
+			t.Errorf("the cache has %d entries, want at most %d bytes", n, limit)
+		}
+		share.mu.Unlock()
+		time.Sleep(encodedBurstTime) // virtual time
 	}
 	for _, s := range all {
 		s.Leave(t.Context(), ByWish)

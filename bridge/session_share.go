@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // The size of a room's cache of encodings, in bytes.
@@ -12,16 +13,25 @@ const (
 	encodedOverhead   = 256 // counted for each entry's key
 )
 
+// When all participants take a step, each session reads the same few events for each of them, but at another time. The cache
+// may then be encodedBurst times as large, for encodedBurstTime.
+const (
+	encodedBurst     = 8
+	encodedBurstTime = 10 * time.Second
+)
+
 // roomShare is the state that this node's sessions of one room have in common. A session keeps it after a move,
 // because its content is found by value.
 type roomShare struct {
 	room     RoomID
 	sessions atomic.Int64
 	tables   sync.Map // each *rosterTable by its type
+	wakeups  wakeupQueue
 
 	mu      sync.Mutex
 	encoded map[any][]byte
 	bytes   int64
+	inBurst bool // endBurst is scheduled
 }
 
 // roomShares holds the roomShare of each room that has sessions on this node.
@@ -88,8 +98,18 @@ func (share *roomShare) storeEncoded(key any, data []byte) {
 	}
 	share.mu.Lock()
 	defer share.mu.Unlock()
-	if share.bytes += size; share.bytes > limit {
+	if share.bytes += size; share.bytes > encodedBurst*limit {
 		share.encoded, share.bytes = map[any][]byte{}, size
 	}
 	share.encoded[key] = data
+	if share.bytes > limit && !share.inBurst {
+		share.inBurst = true
+		time.AfterFunc(encodedBurstTime, share.endBurst)
+	}
+}
+
+func (share *roomShare) endBurst() {
+	share.mu.Lock()
+	defer share.mu.Unlock()
+	share.encoded, share.bytes, share.inBurst = map[any][]byte{}, 0, false
 }

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// maxConcurrentMoves limits the moves between a meeting's rooms on one node. A moving session reads no events, so on a
-	// busy node, hundreds of concurrent moves would all exceed LagTimeout.
+	// maxConcurrentMoves limits the moves between a meeting's rooms on one node. On a busy node, hundreds of
+	// concurrent moves would all exceed their timeouts.
 	maxConcurrentMoves = 32
 	// turnRetry is how long a session without a turn waits at most before it tries again. It reads its events meanwhile.
 	turnRetry = 250 * time.Millisecond
