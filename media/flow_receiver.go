@@ -234,15 +234,15 @@ func (in *receiver) talking() bool {
 	return in.meter != nil && in.meter.Talking()
 }
 
-// repaired returns the layer whose retransmissions an SSRC carries.
-func (in *receiver) repaired(rid string, ssrc uint32) *stream {
+// repaired returns the layer whose retransmissions an SSRC carries. After a first layer, was, it follows only that layer's SSRC.
+func (in *receiver) repaired(rid string, ssrc uint32, was *stream) *stream {
 	for _, s := range *in.layers.Load() {
-		if s.RID == rid {
+		if s.RID == rid && (was == nil || was.SSRC == s.SSRC) {
 			s.repair = ssrc
 			return s
 		}
 	}
-	return nil
+	return was
 }
 
 // meterPacket passes the level of an audio packet to the meter.

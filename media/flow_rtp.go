@@ -112,7 +112,7 @@ func (s *sink) deliver(h *forward.Header, a forward.Arrival, size int) {
 		return
 	case pt.rtx:
 		if !s.hasLayer() {
-			s.stream = in.repaired(s.rid, s.ssrc)
+			s.stream = in.repaired(s.rid, s.ssrc, s.stream)
 		}
 		if s.stream == nil || !h.UnwrapRTX(pt.apt, s.stream.SSRC) {
 			return
