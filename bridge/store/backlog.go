@@ -24,6 +24,7 @@ type cpuBacklog struct {
 	start   atomic.Pointer[time.Time] // of the running check; may be nil
 	ticks   atomic.Int64
 	excuses atomic.Int64 // left until a check passes again
+	excused atomic.Bool  // the last check
 }
 
 // watch samples the scheduler until stop is called.
@@ -51,11 +52,13 @@ func (b *cpuBacklog) excusesTimeout() bool {
 
 // judge returns the result of a check that has ended with err. An excused timeout never ends an outage.
 func (b *cpuBacklog) judge(ctx context.Context, err error) error {
+	b.excused.Store(false)
 	switch {
 	case err == nil:
 		b.excuses.Store(maxExcusedChecks)
 	case hasTimedOut(ctx) && b.excusesTimeout():
 		b.excuses.Add(-1)
+		b.excused.Store(true)
 		return nil
 	default:
 		b.excuses.Store(0)

@@ -119,3 +119,20 @@ func TestLackOfCPUTimeIsNoOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestLackOfCPUTimeDoesNotHideHangingWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := open(t, "sqlite:"+t.TempDir()+"/db")
+		db.SetSchedulerLatency(time.Second)
+		ok(t, db.CheckHealth(t.Context(), true))
+		time.Sleep(time.Second) // virtual time
+		ok(t, db.Atomically(t.Context(), func(context.Context) error {
+			for i := range 6 {
+				check, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+				same(t, db.CheckHealth(check, i == 0) == nil, i < 5)
+				cancel()
+			}
+			return nil
+		}))
+	})
+}

@@ -33,6 +33,7 @@ func hasTimedOut(ctx context.Context) bool {
 // of writes. See also cpuBacklog.
 func (db *DB) CheckHealth(ctx context.Context, write bool) error {
 	defer db.backlog.watch(ctx)()
+	write = write || db.backlog.excused.Load() // a read must not clear the doubt about a write
 	before, needsCommit := db.commits.Load(), write && db.isUnwritable.Load()
 	err := db.Probe(ctx)
 	if err == nil && write {
