@@ -2,6 +2,7 @@ package tap
 
 import (
 	"time"
+	"unique"
 
 	"dragoman/dialects"
 )
@@ -17,8 +18,20 @@ type history struct {
 type pastFrame struct {
 	at     int64 // Unix time in nanoseconds
 	data   string
+	handle unique.Handle[string] // keeps data interned; zero for a frame from the frameCache
 	dir    dialects.Direction
 	binary bool
+}
+
+func newPastFrame(e event) pastFrame {
+	f := pastFrame{at: e.at.UnixNano(), dir: e.dir, binary: e.frame.Binary}
+	if e.dir == dialects.Out && len(e.frame.Data) <= maxShortFrame { // a client's password must not outlast its history
+		f.data = e.conn.hub.frames.intern(e.frame.Data)
+		return f
+	}
+	f.handle = unique.Make(string(e.frame.Data))
+	f.data = f.handle.Value()
+	return f
 }
 
 // add stores an event of kind dialed or framed.
@@ -30,7 +43,7 @@ func (h *history) add(e event, limit int) {
 	if h.size += e.size(); e.kind == dialed {
 		h.dialed = e.at
 	} else {
-		h.frames = append(h.frames, pastFrame{e.at.UnixNano(), e.conn.hub.frames.intern(e.frame.Data), e.dir, e.frame.Binary})
+		h.frames = append(h.frames, newPastFrame(e))
 	}
 	if h.size > limit && !h.dialed.IsZero() {
 		h.dialed = time.Time{}

@@ -3,7 +3,6 @@ package tap
 import (
 	"hash/maphash"
 	"sync/atomic"
-	"unique"
 )
 
 // maxShortFrame is the size in bytes up to which a frameCache holds a frame.
@@ -17,9 +16,6 @@ var frameSeed = maphash.MakeSeed()
 
 // intern returns a copy of data, which earlier callers may have received too.
 func (c *frameCache) intern(data []byte) string {
-	if len(data) > maxShortFrame {
-		return unique.Make(string(data)).Value()
-	}
 	slot := &c[maphash.Bytes(frameSeed, data)%uint64(len(c))]
 	if cached := slot.Load(); cached != nil && *cached == string(data) {
 		return *cached
