@@ -39,8 +39,9 @@ type Outbox struct {
 	woken  bool           // signalled since the last take
 	events []Event        // nil entries were merged into a newer event
 	unread int            // number of non-nil events
+	urgent int            // the sum of their urgency
 	bytes  int            // total size of the messages in events
-	full   time.Time      // when unread first exceeded size; zero if it has not
+	full   time.Time      // when urgent first exceeded size; zero if it has not
 	at     map[string]int // index in events by event key
 	old    []Event        // events removed by Restart
 	end    error          // why the outbox has ended; nil while it is open
@@ -89,9 +90,11 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 	}
 	if i, ok := o.at[key]; ok {
 		o.merges++
+		o.urgent -= urgency(o.events[i])
 		e = mergeEvents(o.events[i], e)
 		if i == len(o.events)-1 {
 			o.events[i] = e
+			o.urgent += urgency(e)
 			o.signalFor(e)
 			return true
 		}
@@ -114,11 +117,11 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 // lags reports whether a reader with too many unread events must be dropped.
 func (o *Outbox) lags() bool {
 	now := time.Now()
-	onlyRosterIsLate := now.Sub(o.full) >= LagTimeout && o.unread-o.countRosterEvents() < o.size
-	if o.full.IsZero() || onlyRosterIsLate {
+	if o.full.IsZero() && o.urgent >= o.size {
 		o.full = now
 	}
-	return now.Sub(o.full) >= LagTimeout || o.unread >= burst*o.size || o.bytes > maxBurstBytes
+	isLate := !o.full.IsZero() && now.Sub(o.full) >= LagTimeout
+	return isLate || o.unread >= burst*o.size || o.bytes > maxBurstBytes
 }
 
 // add appends an event.
@@ -128,6 +131,7 @@ func (o *Outbox) add(e Event, key string) {
 	}
 	o.events = append(o.events, e)
 	o.unread++
+	o.urgent += urgency(e)
 	o.bytes += eventSize(e)
 	if m, ok := e.(PeerMessage); ok {
 		o.intake.messages++
@@ -148,7 +152,7 @@ func (o *Outbox) compact() {
 // reset empties the outbox and returns its previous entries.
 func (o *Outbox) reset() []Event {
 	events := o.events
-	o.events, o.unread, o.bytes, o.full = nil, 0, 0, time.Time{}
+	o.events, o.unread, o.urgent, o.bytes, o.full = nil, 0, 0, 0, time.Time{}
 	o.intake.messages, o.intake.bytes = 0, 0
 	clear(o.at)
 	return events

@@ -55,14 +55,12 @@ func IsRosterEvent(e Event) bool {
 	return false
 }
 
-// countRosterEvents returns the number of unread roster events. The caller holds the mutex.
-func (o *Outbox) countRosterEvents() (n int) {
-	for _, e := range o.events {
-		if IsRosterEvent(e) {
-			n++
-		}
+// urgency returns how an event counts for LagTimeout: 0 for a roster event, and otherwise 1.
+func urgency(e Event) int {
+	if IsRosterEvent(e) {
+		return 0
 	}
-	return n
+	return 1
 }
 
 // signalFor wakes the reader for an event, now or with a batch. The caller holds the mutex.

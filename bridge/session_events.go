@@ -286,7 +286,7 @@ func (st *sessionState) retakeView(ctx context.Context) (view, home Snapshot, er
 // diffViews returns the events that replace everything in one room with the content of another. No event refers to a
 // participant or publication that the client does not know.
 func diffViews(was, is Snapshot) (events []Event) {
-	was.Elsewhere, is.Elsewhere = subtractParticipants(was.Elsewhere, is.Elsewhere), subtractParticipants(is.Elsewhere, was.Elsewhere)
+	was.Elsewhere, is.Elsewhere = diffElsewhere(was, is)
 	events = appendRemovals(events, was)
 	if was.Room.Recording {
 		events = append(events, Recording{})
@@ -313,18 +313,31 @@ func diffViews(was, is Snapshot) (events []Event) {
 	return appendContent(events, was, is)
 }
 
-// subtractParticipants returns the participants of a list that another list lacks, or has in another state.
-func subtractParticipants(list, other []Participant) (rest []Participant) {
-	known := make(map[ParticipantID]*Participant, len(other))
-	for i := range other {
-		known[other[i].ID] = &other[i]
+// diffElsewhere returns Snapshot.Elsewhere of both views without their common entries. A participant that is moving too can
+// also be in a view's room. Its entries stay, because a client may hold each ID only once.
+func diffElsewhere(was, is Snapshot) (removed, added []Participant) {
+	known, isCommon := make(map[ParticipantID]*Participant, len(was.Elsewhere)), map[ParticipantID]bool{}
+	for i := range was.Elsewhere {
+		known[was.Elsewhere[i].ID] = &was.Elsewhere[i]
 	}
-	for _, p := range list {
-		if o := known[p.ID]; o == nil || ParticipantChanges(*o, p) != 0 {
-			rest = append(rest, p)
+	for _, inRoom := range [][]Participant{was.Participants, is.Participants} {
+		for i := range inRoom {
+			delete(known, inRoom[i].ID)
 		}
 	}
-	return rest
+	for _, p := range is.Elsewhere {
+		if o := known[p.ID]; o != nil && ParticipantChanges(*o, p) == 0 {
+			isCommon[p.ID] = true
+		} else {
+			added = append(added, p)
+		}
+	}
+	for _, p := range was.Elsewhere {
+		if !isCommon[p.ID] {
+			removed = append(removed, p)
+		}
+	}
+	return removed, added
 }
 
 // appendRemovals appends the events that empty a room.

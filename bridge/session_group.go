@@ -156,7 +156,7 @@ func (st *sessionState) wakeAfter(d time.Duration) {
 	switch {
 	case st.over:
 	case st.route.timer == nil:
-		st.route.timer = time.AfterFunc(d, func() { st.share.wakeups.add(st.wake) })
+		st.route.timer = time.AfterFunc(d, st.wake)
 	default:
 		st.route.timer.Reset(d)
 	}
@@ -202,7 +202,7 @@ func (st *sessionState) reportMoveFailure(ctx context.Context, err error) {
 func (st *sessionState) followAssignment(ctx context.Context) error {
 	hasTurn := st.local.moves.tryStart(st.room)
 	if !hasTurn {
-		st.wakeAfter(turnRetry)
+		st.wakeForTurn()
 		return nil
 	}
 	defer st.local.moves.finish(st.room)

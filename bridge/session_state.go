@@ -38,7 +38,8 @@ type sessionState struct {
 	out   *Outbox    // for the events of room and of the peers
 
 	route      route
-	pending    []Event // already enforced; the next Drain returns them first
+	awaitsTurn atomic.Bool // see wakeForTurn
+	pending    []Event     // already enforced; the next Drain returns them first
 	viewers    viewerFilter
 	chat       ChatLimit
 	delivery   delivery

@@ -9,7 +9,7 @@ const (
 	// maxConcurrentMoves limits the moves between a meeting's rooms on one node. On a busy node, hundreds of
 	// concurrent moves would all exceed their timeouts.
 	maxConcurrentMoves = 32
-	// turnRetry is how long a session without a turn waits at most before it tries again. It reads its events meanwhile.
+	// turnRetry is how long a session without a turn waits before it tries again. It reads its events meanwhile.
 	turnRetry = 250 * time.Millisecond
 )
 
@@ -40,4 +40,17 @@ func (t *moveTurns) finish(room RoomID) {
 	if t.running[room] == 0 {
 		delete(t.running, room)
 	}
+}
+
+// wakeForTurn makes the session's goroutine call Drain after turnRetry, or later if the node is short of CPU time.
+func (st *sessionState) wakeForTurn() {
+	if st.awaitsTurn.Swap(true) {
+		return
+	}
+	time.AfterFunc(turnRetry, func() {
+		st.share.wakeups.add(func() {
+			st.awaitsTurn.Store(false)
+			st.wake()
+		})
+	})
 }

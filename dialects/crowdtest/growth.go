@@ -48,18 +48,19 @@ func (c *crowd) addGuests(t *testing.T, n int) {
 // tables and caches grow.
 func (c *crowd) measureClient(t *testing.T) float64 {
 	var sizes []float64
-	before := heapAfter(3 * time.Second) // the delayed announcements of the guests
+	before := measureSettledHeap()
 	for range 9 {
 		c.join(t)
-		after := heapAfter(100 * time.Millisecond)
+		after := measureSettledHeap()
 		sizes, before = append(sizes, after-before), after
 	}
 	slices.Sort(sizes)
 	return sizes[len(sizes)/2]
 }
 
-func heapAfter(wait time.Duration) float64 {
-	<-time.After(wait)
+// measureSettledHeap first waits for delayed announcements, and until the room has released the encodings of a burst.
+func measureSettledHeap() float64 {
+	<-time.After(14 * time.Second)
 	synctest.Wait()
 	heap, _ := measureMemory()
 	return heap
