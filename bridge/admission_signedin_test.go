@@ -120,3 +120,12 @@ func TestRemovedConnectionWaits(t *testing.T) {
 		})
 	}
 }
+
+func TestPromotionAfterARemovalReachesANewTab(t *testing.T) {
+	inAttendedRoom(t, "two tabs", func(r *attendedRoom) {
+		stays := r.admit(pupil("max", "pc"))
+		r.do(r.host, bridge.Kick{Target: r.join(pupil("max", "pc")).At.Self.ID})
+		r.do(r.host, bridge.SetRole{Target: stays.At.Self.ID, Role: bridge.Moderator})
+		equal(r.T, "role", r.join(pupil("max", "pc")).At.Self.Role, bridge.Moderator)
+	})
+}

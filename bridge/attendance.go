@@ -58,7 +58,8 @@ type Attendance struct {
 
 	Stay Stay `json:"stay,omitzero"`
 
-	// Exclusive is set when another connection of the person is removed. Only this client then has the privileges.
+	// Exclusive is set when another connection of the person is removed. Only this client then has the privileges,
+	// until the person is admitted or promoted again.
 	Exclusive bool `json:"exclusive,omitempty"`
 }
 

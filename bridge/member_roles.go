@@ -35,6 +35,7 @@ func (r *room) assignRole(m, t *member, role Role) {
 	r.attendances.changePerson(t, (*Attendance).sharesPrivileges, func(a *Attendance, o *member) {
 		a.Decided.Role = at
 		a.Role, a.Added, a.Removed, a.Proven = role, 0, role.Permissions()&^can, proven
+		a.Exclusive = a.Exclusive && role != Moderator
 		if m.isService() {
 			a.Base, a.Role, a.Removed = role, NoRole, 0
 		}

@@ -238,6 +238,10 @@ func (r *run) join(t *rapid.T) {
 }
 
 func (r *run) joinAs(t *rapid.T, p *person, c *credential) {
+	if r.model.needsExclusivePrivileges(p, c) {
+		t.Log("the model cannot predict this join")
+		return
+	}
 	t.Logf("%s joins by %+v", p.name, *c)
 	at := rapid.IntRange(0, nodes-1).Draw(t, "node")
 	if r.reachable != nil {

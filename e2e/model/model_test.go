@@ -53,6 +53,7 @@ type attendance struct {
 
 type privileges struct {
 	admitted, promoted bool
+	exclusive          bool      // another connection of the person was removed since the last grant
 	lockedOut          bool      // had been gone for 20 s when the room was last locked
 	left               time.Time // when a connection last ended
 }
@@ -194,6 +195,20 @@ func (m *model) isConnected(p *person, c *credential) bool {
 func (m *model) dropPrivileges(p *person) {
 	p.attends = slices.ContainsFunc(m.tabs, func(t *tab) bool { return t.person == p })
 	maps.DeleteFunc(p.privileges, func(c *credential, _ *privileges) bool { return !m.isConnected(p, c) })
+	for _, had := range p.privileges {
+		had.exclusive = true
+	}
+}
+
+// needsExclusivePrivileges reports whether a join depends on privileges that only another connection has. The model has
+// one set for all of a person's connections, so it cannot predict that join.
+func (m *model) needsExclusivePrivileges(p *person, c *credential) bool {
+	had := p.privileges[c.revocable()]
+	if had == nil || !had.exclusive || !m.isConnected(p, c.revocable()) {
+		return false
+	}
+	needsAdmission := c.kind != moderatorLink && had.admitted && (m.waitingRoom || m.locked)
+	return had.promoted || c.expired || needsAdmission
 }
 
 // grant changes the privileges of a connection, and of those that provably belong with it.
@@ -202,6 +217,7 @@ func (m *model) grant(t *tab, change func(*tab, *privileges)) {
 	if had == nil {
 		had = &privileges{}
 	}
+	had.exclusive = false
 	for _, o := range m.tabs {
 		if o == t || o.person == t.person && t.recognizable() && o.credential.revocable() == t.credential.revocable() {
 			change(o, had)
