@@ -16,6 +16,7 @@ const republishTime = time.Minute
 type deviceState struct {
 	off     Devices // see Stay.TurnedOff
 	held    Devices // the part of off whose next publication is automatic
+	resumed Devices // the part of held that only a resumption has added
 	until   time.Time
 	muted   Devices       // the part of held that was published as muted; the dialect does not know that yet
 	stopped []Publication // the same for screens, which were not published
@@ -79,6 +80,12 @@ func (s *Session) ConfirmOff(ctx context.Context, some Devices) {
 	s.state.reportDevices(ctx)
 }
 
+// ExpectNewTrack announces a track of a client that publishes nothing by itself when it resumes. Unless the client has also
+// joined again, the track is its user's choice.
+func (s *Session) ExpectNewTrack() {
+	s.state.updateDevices(func(d *deviceState) { d.held &^= d.resumed })
+}
+
 func (st *sessionState) updateDevices(update func(*deviceState)) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -90,7 +97,7 @@ func (st *sessionState) holdDevices(off Devices) {
 	st.mu.Lock()
 	d := &st.devices
 	d.add(off &^ d.unsent.Remove)
-	d.held = d.off
+	d.held, d.resumed = d.off, 0
 	d.until = time.Now().Add(republishTime)
 	st.mu.Unlock()
 	if off.Has(DeviceOf(Camera, Video)) { // only a breakout group may have known
@@ -100,7 +107,14 @@ func (st *sessionState) holdDevices(off Devices) {
 
 // resumeDevices is holdDevices for a session that keeps its publications. A dialect with ObeysMute repeats its own messages.
 func (st *sessionState) resumeDevices(off Devices) {
+	var awaited Devices // since an earlier reconnection
+	st.updateDevices(func(d *deviceState) {
+		if !time.Now().After(d.until) {
+			awaited = d.held &^ d.resumed
+		}
+	})
 	st.holdDevices(off)
+	st.updateDevices(func(d *deviceState) { d.resumed = d.held &^ awaited })
 	if off == 0 || st.shows.Has(ObeysMute) || st.isCompanion() {
 		return
 	}

@@ -80,6 +80,24 @@ func TestUserTurnsDevicesOnAfterAReconnection(t *testing.T) {
 	}
 }
 
+func TestNewTrackAfterAResumption(t *testing.T) {
+	for name, rejoins := range map[string]bool{"only resumed": false, "joined again, and then resumed": true} {
+		inReturnRoom(t, name, 0, func(r *returnRoom) {
+			r.req.Shows |= bridge.ObeysMute
+			r.reconnect()
+			r.turnOffDevices(r.guest)
+			r.receive()
+			if rejoins {
+				r.reconnect()
+			}
+			resumed, err := r.rooms.Resume(r.Context(), r.guest.Detach(r.Context(), time.Minute))
+			expectCode(r.T, err, 0)
+			resumed.ExpectNewTrack()
+			r.expectDevices(resumed, !rejoins)
+		})
+	}
+}
+
 func TestDevicesOfACompanionStayOff(t *testing.T) {
 	inReturnRoom(t, "both reconnect", 0, func(r *returnRoom) {
 		connectMedia := func() *bridge.Session { return r.join(r.guest.CompanionTicket().Request("test")) }

@@ -22,6 +22,7 @@ func (ms *membership) onAddTrack(ctx context.Context, q *livekit.AddTrackRequest
 	if err := u.checkAddTrack(q); err != nil {
 		return u.refuseTrack(q, err)
 	}
+	ms.session.ExpectNewTrack()
 	if err := u.endReplaced(ctx, q.GetCid()); err != nil {
 		return err
 	}
