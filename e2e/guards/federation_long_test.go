@@ -54,7 +54,7 @@ http: {listen: "127.0.0.1:0"}
 admin: {listen: "127.0.0.1:0"}
 media: {udp: "127.0.0.1:0", tcp: "127.0.0.1:0"}
 sip: {listen: "127.0.0.1:0"}
-dialects: [{name: livekit, keys: [{key: %s, secret: %s}]}, {name: ahoy}]
+dialects: [{name: livekit, listen: "127.0.0.1:0", keys: [{key: %s, secret: %s}]}, {name: ahoy, listen: "127.0.0.1:0"}]
 %s
 `, siteKey, siteSecret, more), 0o600))
 	cmd := exec.CommandContext(t.Context(), "../../bin/dragoman-"+commit, "serve", "--dev", "-c", file)

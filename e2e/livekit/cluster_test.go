@@ -46,6 +46,7 @@ func newTestCluster(t *testing.T, lk *livekittest.Server, size int) *testCluster
 // startTestCluster starts nodes with a configuration file, and waits until they form a cluster.
 func startTestCluster(t *testing.T, size int, yaml string) *testCluster {
 	t.Helper()
+	node.Binary(t) // the build must not count toward the deadline
 	c := &testCluster{stage: newStage(t), dir: t.TempDir()}
 	var key [32]byte
 	rand.Read(key[:])

@@ -41,6 +41,9 @@ var buildOnce = sync.OnceValues(func() (string, error) {
 		var stderr strings.Builder
 		cmd := exec.Command("go", "run", "-exec", "echo", "dragoman/cmd/dragoman")
 		cmd.Stderr = &stderr
+		if os.Getenv("CGO_ENABLED") == "1" { // set for the race detector; most libraries would be compiled a third time
+			cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+		}
 		out, err := cmd.Output()
 		if err != nil {
 			return "", fmt.Errorf("build dragoman: %w\n%s", err, &stderr)
