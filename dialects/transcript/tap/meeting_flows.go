@@ -14,6 +14,9 @@ const maxSenders = 8
 // minMute is how long a gate must have been closed to count as a mute. A move closes it briefly too.
 const minMute = 100 * time.Millisecond
 
+// publishTime is how long a busy node may take to publish a track that has started to arrive. Its gate is closed until then.
+const publishTime = 5 * time.Second
+
 // flows derives from a meeting's entries which client receives whose media.
 type flows struct {
 	pending []entry // not applied yet
@@ -79,7 +82,7 @@ func (f *flows) list(since time.Duration) map[flow]bool {
 			continue
 		}
 		gate, silence := factKey{fact: forwarded, pub: key.pub, track: key.track}, factKey{fact: silent, pub: key.pub, track: key.track}
-		muted := is(false, gate) && f.facts[gate].since < since-minMute
+		muted := is(false, gate) && f.facts[gate].since < since-minMute && !f.awaitsPublication(gate)
 		one := flow{from: source.Owner, to: to, pub: key.pub, track: key.track, screen: source.On, muted: muted}
 		flowing := is(true, gate) && is(false, silence) && is(false, factKey{paused, key.peer, key.pub, key.track})
 		if one.muted || flowing {
@@ -93,6 +96,20 @@ func (f *flows) list(since time.Duration) map[flow]bool {
 		return nil
 	}
 	return all
+}
+
+// awaitsPublication reports whether a gate that was closed when its track arrived opens within publishTime.
+func (f *flows) awaitsPublication(gate factKey) bool {
+	arrived := f.facts[factKey{fact: arriving, pub: gate.pub, track: gate.track}].since
+	if f.facts[gate].since > arrived {
+		return false
+	}
+	for i := 0; i < len(f.pending) && f.pending[i].At < arrived+publishTime; i++ {
+		if e := f.pending[i].Media; e != nil && e.On && (factKey{e.Fact, e.Peer, e.Pub, e.Track}) == gate {
+			return true
+		}
+	}
+	return false
 }
 
 // isLinked reports whether a subscribed track arrives from its publisher, and has a path to its subscriber.

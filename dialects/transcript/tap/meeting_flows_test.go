@@ -19,3 +19,17 @@ func TestGateThatHasJustClosedIsNoMute(t *testing.T) {
 		t.Errorf("after a mute: %v", got)
 	}
 }
+
+func TestTrackThatAwaitsItsPublicationIsNoMute(t *testing.T) {
+	for opens, isMute := range map[time.Duration]bool{3 * time.Second: false, time.Minute: true} {
+		var entries []entry
+		for _, fact := range []mediaFact{published, connected, accepts, subscribed, arriving} {
+			entries = append(entries, entry{At: time.Second, Media: &mediaEntry{Fact: fact, On: fact != published}})
+		}
+		f := newFlows(append(entries, entry{At: opens, Media: &mediaEntry{Fact: forwarded, On: true}}))
+		f.advance(2 * time.Second)
+		if got := f.list(2 * time.Second); got[flow{muted: true}] != isMute {
+			t.Errorf("the gate opens after %v: %v", opens, got)
+		}
+	}
+}
