@@ -117,12 +117,29 @@ func (q *sequence) add(s step) bool {
 	} else if q.browser && s.Track != "" && q.oneIn(2) { // few seeds have to cover sync_state
 		s.Cut, s.Silent = s.Who, true
 	}
-	needsResponse := s.Cut == s.Who && (s.Do == "join" || s.Do == "publish")
-	if needsResponse || slices.ContainsFunc(differences, func(d difference) bool { return d.noCut != nil && d.noCut(q, s) }) {
+	breaksCall := s.Cut == s.Who && q.needsWebSocket(s)
+	if breaksCall || slices.ContainsFunc(differences, func(d difference) bool { return d.noCut != nil && d.noCut(q, s) }) {
 		s.Cut = ""
 	}
 	q.steps = append(q.steps, s)
 	return true
+}
+
+// needsWebSocket reports whether a client's call may fail during its cut, with any server. After a resume, livekit-client
+// sends its pending data only if the server has had an earlier packet.
+func (q *sequence) needsWebSocket(s step) bool {
+	isFirstData := q.browser && s.Do == "data" && !q.hasSentData(s.Who)
+	return s.Do == "join" || s.Do == "publish" || isFirstData
+}
+
+// hasSentData reports whether a client has sent data since its last join.
+func (q *sequence) hasSentData(who string) bool {
+	for _, s := range slices.Backward(q.steps) {
+		if s.Who == who && (s.Do == "data" || s.Do == "join") {
+			return s.Do == "data"
+		}
+	}
+	return false
 }
 
 func (q *sequence) complete(s *step) bool {

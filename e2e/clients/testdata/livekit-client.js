@@ -27,7 +27,9 @@ globalThis.adapter = {
     await room.localParticipant.setMicrophoneEnabled(true);
     await room.localParticipant.setCameraEnabled(true);
   },
-  say(message) {
+  async say(message) {
+    // 2.23.0 reports a full reconnection as complete up to 2 s early, and does not send the data of that time.
+    await probe.until(() => !room.engine.attemptingReconnect);
     const me = room.localParticipant;
     if (me.sendText) return me.sendText(message, { topic: "lk.chat" });
     const data = new TextEncoder().encode(JSON.stringify({ id: crypto.randomUUID(), timestamp: Date.now(), message }));
