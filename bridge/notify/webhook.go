@@ -28,7 +28,7 @@ type Webhook struct {
 	Rooms []string
 	// Also post the events of unlisted rooms, such as those of k3k events.
 	Unlisted bool
-	// Maximum number of queued events; further events are dropped and counted. 0 means 10000.
+	// Maximum number of queued events. Beyond it, events are dropped and counted, rejected ones first. 0 means 10000.
 	Queue int
 	// Age of an event after which a failed delivery is not retried; at most 168h. 0 means 24h.
 	RetryFor time.Duration

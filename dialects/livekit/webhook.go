@@ -22,7 +22,7 @@ type Webhook struct {
 	URL string
 	// Name of the API key that signs the events. Empty: the first entry of keys.
 	Key string
-	// Maximum number of events queued for the receiver. Further events are dropped and counted. 0: 10 000.
+	// Maximum number of events queued for the receiver. Beyond it, events are dropped and counted, rejected ones first. 0: 10 000.
 	Queue int
 	// Age of an event after which a failed delivery is not retried; at most 168h. 0: 24h.
 	RetryFor time.Duration
