@@ -59,6 +59,7 @@ func TestDecisionsInOutage(t *testing.T) {
 			l := startLesson(t, clients, c)
 			l.interrupt(outages[2], func() {})
 			if c.kind == "spreed" { // the page ends its share with its calls
+				<-time.After(quietTime) // the old calls may recover before the page reconnects and replaces them
 				l.pupil.call("startScreen", true)
 			}
 			l.await("untouched devices return", l.receivesAll)
