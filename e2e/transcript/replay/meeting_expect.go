@@ -351,5 +351,8 @@ func (t *trial) isOfOther(s *transcript.Step, x *receivedFrame) bool {
 	if lkview.Text(pattern["id"], "$cap") != "" {
 		return t.trialConns[s.Who].states[x.State] != nil || t.precedesReload(s, x)
 	}
+	if lkview.Text(resolve(pattern["id"], t.vars), "$ref") != "" { // a later state of an entity that is not captured yet
+		return t.trialConns[s.Who].states[x.State] != nil
+	}
 	return quirks.ExpectedNotice(pattern) != "" && t.isOfUser(s.Who, x)
 }

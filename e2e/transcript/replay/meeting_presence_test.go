@@ -41,3 +41,21 @@ func TestNewStreamIsNotOneFromBeforeAReload(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaveOfNewParticipantIsNotThatOfAKnownOne(t *testing.T) {
+	script, err := transcript.Read(strings.NewReader(`{"transcript":1,"dialect":"meeting"}
+{"who":"Emma","do":"dial","t":1,"dialect":"lobby"}
+{"who":"Emma","dir":"<","t":100,"msg":{"state":"participant","name":"Ivan","id":{"$cap":"id1"}}}
+{"who":"Emma","dir":"<","t":200,"msg":{"state":"participant","name":"Ivan","id":{"$ref":"id1"},"gone":true}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := &trial{player: player{script: script}, trialConns: map[string]*trialConn{"Emma": {states: map[string]*receivedFrame{"known": {}}}}}
+	for subject, want := range map[string]bool{"known": true, "new": false} {
+		frame := &receivedFrame{}
+		frame.State = subject
+		if got := run.isOfOther(&script.Steps[2], frame); got != want {
+			t.Errorf("%s: got %t, want %t", subject, got, want)
+		}
+	}
+}
