@@ -65,6 +65,31 @@ func TestJoinRacesALeave(t *testing.T) {
 	s.expectScriptMatch(script)
 }
 
+// TestStreamRacesALeave has a publisher whose stream is announced only after its leave.
+func TestStreamRacesALeave(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	s.startTap()
+	anna, ben := s.join("lobby", "Anna", ""), s.join("livekit", "Ben", "")
+	s.must(ben.Publish(s.ctx, bridge.Camera))
+	s.awaitVideo("Ben", bridge.Camera, anna)
+	s.must(ben.Leave(s.ctx))
+	s.await(driver.Sight{What: driver.Left, Who: "Ben"}, anna)
+	script := s.parse(s.stopTap())
+	first := slices.IndexFunc(script.Steps, func(step transcript.Step) bool { return step.Publish != "" })
+	var actions, effects []transcript.Step
+	for _, step := range script.Steps[first:] {
+		switch step.T = script.Steps[first].T; {
+		case step.Who == "Anna" && step.Dir == "<":
+			effects = append(effects, step)
+		case step.Who == "Ben" && step.Dir != "<":
+			actions = append(actions, step)
+		}
+	}
+	script.Steps = slices.Concat(script.Steps[:first], actions, effects)
+	s.expectScriptMatch(script)
+}
+
 // TestRepeatedLineRacesALeave ends a client's recording before the second of two equal lines.
 func TestRepeatedLineRacesALeave(t *testing.T) {
 	t.Parallel()

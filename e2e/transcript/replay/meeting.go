@@ -210,9 +210,11 @@ func (t *trial) repeatPolls(e *trialConn) {
 // meetingStep plays a step that has its own meaning in a meeting, and reports whether it did.
 func (t *trial) meetingStep(ctx context.Context, s *transcript.Step) bool {
 	e := t.trialConns[s.Who]
-	switch {
-	case t.meeting == nil || e == nil:
+	if t.meeting == nil || e == nil {
 		return false
+	}
+	t.awaitLastStreams(ctx, e, s)
+	switch {
 	case e.replaced && (isMediaCheck(s) || s.Do == "closed"):
 	case isMediaCheck(s):
 		t.expectFlows(ctx, e, s)
@@ -248,7 +250,7 @@ func (t *trial) noteSent(e *trialConn, s *transcript.Step) {
 	msg := t.preview(s)
 	e.facts.Send(msg)
 	e.streams.noteRequest(msg)
-	e.left = strings.Contains(strings.ToLower(e.quirks.Action(msg)), "leave")
+	e.left = e.isLeave(msg)
 	if e.quirks.IsPoll(msg) {
 		e.polls[e.quirks.Action(msg)] = s
 	}

@@ -1,7 +1,9 @@
 package replay
 
 import (
+	"context"
 	"slices"
+	"strings"
 
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/lkview"
@@ -25,6 +27,36 @@ func (t *trial) hasClosedBefore(name string, dial *transcript.Step) bool {
 	return slices.ContainsFunc(t.script.Steps[:t.at], func(s transcript.Step) bool {
 		return s.Do == "close" && transcript.ParticipantOf(s.Who) == name && dial.T-s.T < mediaTime
 	})
+}
+
+func (e *trialConn) isLeave(msg any) bool {
+	return strings.Contains(strings.ToLower(e.quirks.Action(msg)), "leave")
+}
+
+// awaitLastStreams delays a client's leave until the others know the streams whose announcements have crossed it in the
+// recording. Otherwise the leave could overtake the first packet, and the server would never announce those streams.
+func (t *trial) awaitLastStreams(ctx context.Context, e *trialConn, s *transcript.Step) {
+	leaves := s.Do == "close" && !e.left || s.Dir == ">" && e.isLeave(s.Msg.V)
+	if !leaves {
+		return
+	}
+	name := transcript.ParticipantOf(s.Who)
+	for i := t.at + 1; i < len(t.script.Steps) && t.script.Steps[i].T-s.T < mediaTime; i++ {
+		next := &t.script.Steps[i]
+		if next.Who != s.Who && t.isDeliberate(next) {
+			return // later streams may depend on that action
+		}
+		if viewer := t.trialConns[next.Who]; viewer != e && t.announcesStreamOf(name, viewer, next) {
+			t.await(ctx, viewer, milliseconds(raceTime), func() bool { return t.findMatch(viewer, next, 0) >= 0 })
+		}
+	}
+}
+
+// announcesStreamOf reports whether a step expects a new stream of a participant. viewer may be nil.
+func (t *trial) announcesStreamOf(name string, viewer *trialConn, s *transcript.Step) bool {
+	state, _ := resolve(s.Msg.V, t.vars).(map[string]any)
+	isNew := state["state"] != nil && state["gone"] == nil && lkview.Text(state, "id") == ""
+	return viewer != nil && isNew && state["state"] != "participant" && participantIn(viewer, state) == name
 }
 
 // precedesReload reports whether a message announces an entity that has ended with its owner's earlier connection, while
