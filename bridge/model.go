@@ -107,6 +107,10 @@ const (
 	ShowsWaitingNotices // the user can read notices in the waiting room; see MessageWaiting
 	CameraByChat        // with NoUnmuteSignal: the user can undo StopCamera with a chat command
 	ObeysMute           // the client follows MuteAsked without asking its user
+
+	// PrivateCalls means that the Audience of the client's camera lists the parties of a call. The room does not learn who
+	// talks in that call. The dialect removes the Audience while the room records the client.
+	PrivateCalls
 )
 
 // Has reports whether all of want can be shown.

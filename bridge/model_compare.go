@@ -40,7 +40,7 @@ func sameClient(a, b Participant) bool {
 // SamePublication reports whether two states of a publication are equal. It ignores the ids.
 func SamePublication(a, b Publication) bool {
 	return a.SentBy() == b.SentBy() && a.Source == b.Source && sameTracks(a, b) &&
-		slices.Equal(a.Layers, b.Layers) && a.Audience.equal(b.Audience) && slices.Equal(a.Except, b.Except)
+		slices.Equal(a.Layers, b.Layers) && a.Audience.Equal(b.Audience) && slices.Equal(a.Except, b.Except)
 }
 
 func sameTracks(a, b Publication) bool {

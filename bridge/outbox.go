@@ -85,7 +85,7 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 	if o.roster.skips(e) {
 		return true
 	}
-	if _, ends := e.(Unpublished); ends {
+	if mayWithdrawStream(e) {
 		o.stall.arm()
 	}
 	if i, ok := o.at[key]; ok {

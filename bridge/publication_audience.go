@@ -22,7 +22,19 @@ func (p Publication) Allows(id ParticipantID, t Track) bool {
 	return slices.Contains(p.Audience.Audio, id)
 }
 
-func (a *Audience) equal(b *Audience) bool {
+// IsPrivateCall reports whether the publication belongs to a private call, given the features of its owner.
+func (p Publication) IsPrivateCall(owner Features) bool {
+	return p.Audience != nil && owner.Has(PrivateCalls)
+}
+
+// NoteTalking reports a speaker of a private call, of whom the room sends no event. The session then shows that camera as video.
+func (s *Session) NoteTalking(e Talking) {
+	s.state.followRoom(e)
+	s.state.updateCameras()
+}
+
+// Equal reports whether two audiences are the same. Either may be nil.
+func (a *Audience) Equal(b *Audience) bool {
 	if a == nil || b == nil {
 		return a == b
 	}

@@ -323,7 +323,7 @@ func (st *sessionState) pendingReports() (say []Command) {
 			say = append(say, SetTrack{ID: id, Track: Audio, Muted: true})
 		case audio == Muted && p.autoMuted && !p.isInaudible():
 			say = append(say, SetTrack{ID: id, Track: Audio})
-		case audio == Live && p.heard && p.pub.Source == Camera:
+		case audio == Live && p.heard && p.pub.Source == Camera && !p.pub.IsPrivateCall(st.shows):
 			talking = true
 		}
 	}

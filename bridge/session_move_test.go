@@ -141,6 +141,9 @@ func TestStalledSessionLosesStreams(t *testing.T) {
 		"the publisher moves": func(t *testing.T, w *workshop) {
 			expectCode(t, w.ann.Move(ctx(t), bridge.JoinRequest{Room: "other"}), 0)
 		},
+		"the audience excludes the subscriber": func(_ *testing.T, w *workshop) {
+			w.ann.Does(bridge.Publish{Publication: bridge.Publication{ID: w.annCam, Audio: bridge.Live, Video: bridge.Live, Audience: &bridge.Audience{}}})
+		},
 		"the subscriber is kicked": func(_ *testing.T, w *workshop) { w.mo.Does(bridge.Kick{Target: id(w.bob)}) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// stallTime is how long a session may leave the end of a stream unread before the stream is paused for it.
+// stallTime is how long a session may leave the end of a stream, or its new audience, unread before the stream is paused for it.
 const stallTime = 100 * time.Millisecond
 
 // stallGuard pauses the streams that a session may no longer receive while its dialect does not call Drain, for example
@@ -41,19 +41,47 @@ func (g *stallGuard) pauseEndedStreams() {
 	if over || current.Over() {
 		st.pauseSubscriptions()
 	}
-	for _, pub := range current.endedStreams() {
-		st.forgetAudience(pub)
+	for _, e := range current.listWithdrawals() {
+		switch e := e.(type) {
+		case Unpublished:
+			st.forgetAudience(e.Pub.ID)
+		case PublicationChanged:
+			st.narrowAudience(e.Pub)
+		}
 	}
 }
 
-// endedStreams returns the publications of the unread Unpublished events.
-func (o *Outbox) endedStreams() (ended []PublicationID) {
+// narrowAudience is applyAudience without resuming a track.
+func (st *sessionState) narrowAudience(pub Publication) {
+	st.mu.Lock()
+	denied := st.denied[pub.ID]
+	for _, t := range tracks() {
+		denied[t] = denied[t] || !pub.Allows(st.self, t)
+	}
+	st.mu.Unlock()
+	st.denyTracks(pub.ID, denied)
+	st.updateMixes(pub.Owner)
+}
+
+// mayWithdrawStream reports whether an event can end a session's right to receive a stream.
+func mayWithdrawStream(e Event) bool {
+	switch e := e.(type) {
+	case Unpublished:
+		return true
+	case PublicationChanged:
+		return e.Pub.Audience != nil
+	}
+	return false
+}
+
+// listWithdrawals returns the unread events for which mayWithdrawStream is true.
+func (o *Outbox) listWithdrawals() (found []Event) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, e := range o.events {
-		if e, ok := e.(Unpublished); ok {
-			ended = append(ended, e.Pub.ID)
+		if mayWithdrawStream(e) {
+			found = append(found, e)
 		}
 	}
-	return ended
+	return found
 }

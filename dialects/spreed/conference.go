@@ -17,11 +17,8 @@ func (h *connHandler) onConference(ctx context.Context, r wire.Request) error {
 	if r.Conference == nil || len(r.Conference.Conference) > maxConference {
 		return nil
 	}
-	if h.meeting != nil {
-		if h.meeting.key.automatic() {
-			return nil
-		}
-		h.meeting.calls.conference = r.Conference.ID
+	if h.meeting != nil && h.meeting.key.automatic() {
+		return nil
 	}
 	// A client calls the higher Ids, which respond with busy unless they already have the document.
 	for _, id := range slices.Backward(slices.Sorted(slices.Values(r.Conference.Conference))) {
@@ -33,7 +30,10 @@ func (h *connHandler) onConference(ctx context.Context, r wire.Request) error {
 			return err
 		}
 	}
-	return nil
+	if h.meeting == nil {
+		return nil
+	}
+	return h.meeting.calls.setConferenceID(ctx, r.Conference.ID)
 }
 
 // sendConference sends the Conference document of a room of type Conference. The client then calls every member
@@ -96,7 +96,7 @@ func (cs *calls) watchIdle() {
 	cs.idle = cs.meeting.handler.after(idleTime, func(ctx context.Context) error {
 		caller := cs.meeting.firstVirtual()
 		hasCall := cs.rung || len(cs.conns) > 0
-		if hasCall || caller == nil || slices.ContainsFunc(cs.meeting.members.Values(), func(x *member) bool { return x.direct }) {
+		if hasCall || caller == nil || cs.meeting.hasDirectCall() {
 			return nil
 		}
 		cs.rung = true
@@ -108,16 +108,10 @@ func (cs *calls) watchIdle() {
 // (PROTOCOL.md 14.7). The Conference document is From a member that the client has a call with.
 func (cs *calls) extendCall(ctx context.Context) error {
 	m := cs.meeting
-	if m.key.automatic() || cs.handler().cfg.Peers == peersRelay {
+	if !cs.extendsCalls() {
 		return nil
 	}
-	var from *peerConn
-	for _, l := range cs.order {
-		if l.state == stateNegotiated && l.remote.virtual() {
-			from = l
-			break
-		}
-	}
+	from := cs.firstVirtualCall()
 	if from == nil {
 		return cs.callBack(ctx)
 	}
@@ -127,7 +121,7 @@ func (cs *calls) extendCall(ctx context.Context) error {
 		missing = missing || in && cs.conns[x.ID] == nil
 		return in
 	})
-	if !missing {
+	if !missing || cs.awaitsConferenceID() {
 		return nil
 	}
 	if cs.conference == "" {
@@ -135,6 +129,11 @@ func (cs *calls) extendCall(ctx context.Context) error {
 	}
 	doc := wire.Conference{ID: cs.conference, Type: wire.TypeConference, Conference: ids}
 	return m.handler.write(wire.Envelope{Data: doc, From: from.remote.id, To: m.handler.id, A: m.attestationOf(from.remote)})
+}
+
+// extendsCalls reports whether extendCall applies. With peers: relay, the server does not know all calls of a client.
+func (cs *calls) extendsCalls() bool {
+	return !cs.meeting.key.automatic() && cs.handler().cfg.Peers != peersRelay
 }
 
 // callBack calls a client whose calls were all ended by a move, on behalf of a member of another dialect. In a room
@@ -150,13 +149,13 @@ func (cs *calls) callBack(ctx context.Context) error {
 }
 
 // inMeeting reports whether a member takes part in the meeting. A Spreed session does so only while it sends
-// media.
+// media to the whole room.
 func (cs *calls) inMeeting(m *member) bool {
 	if m.virtual() {
 		return true
 	}
 	p, ok := cs.meeting.camera(m.ID)
-	return ok && (p.Audio != bridge.Absent || p.Video != bridge.Absent)
+	return ok && !m.camera.private && (p.Audio != bridge.Absent || p.Video != bridge.Absent)
 }
 
 // isRoomConference reports whether conference is the room's own, whose calls need no consent.

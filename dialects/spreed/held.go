@@ -18,6 +18,7 @@ import (
 type heldCalls struct {
 	meeting     *meeting
 	peers       []string // the Ids of the interrupted calls
+	names       []string // of the lost members of other dialects; nil if the store has supplied the peers
 	placeholder string   // an Id; empty if there is none
 	dialled     bool     // the page has called the placeholder, so its user had not hung up
 	stop        func()   // cancels the expiry; may be nil
@@ -71,6 +72,9 @@ func (hc *heldCalls) restore(ctx context.Context) error {
 	}
 	defer hc.save(ctx)
 	for id := range strings.FieldsSeq(string(value)) {
+		if isVirtualID(id) {
+			hc.meeting.privacy.warned = true
+		}
 		if err := hc.hold(id, true); err != nil {
 			return err
 		}
@@ -87,6 +91,9 @@ func (hc *heldCalls) onLeft(ctx context.Context, e bridge.Left) error {
 	l := cs.conns[e.P.ID]
 	if l == nil || l.state != stateNegotiated || e.Reason != bridge.ByLoss && e.Reason != bridge.ByShutdown {
 		return nil
+	}
+	if l.remote.virtual() && hc.enabled() && len(hc.names) < maxConference {
+		hc.names = append(hc.names, e.P.Name)
 	}
 	defer hc.save(ctx) // this node may be the next to go, before the page has called the placeholder
 	return hc.hold(l.remote.id, len(cs.conns) == 1)
@@ -163,6 +170,8 @@ func (hc *heldCalls) awaits(x *member) bool {
 		return false
 	case !x.virtual():
 		return slices.Contains(hc.peers, x.id)
+	case hc.names != nil && !slices.Contains(hc.names, x.Name) && !slices.Contains(hc.peers, x.id):
+		return false // a new visitor
 	}
 	return slices.ContainsFunc(hc.peers, isVirtualID) && !slices.ContainsFunc(cs.order, func(l *peerConn) bool { return l.remote.virtual() })
 }
@@ -193,6 +202,9 @@ func (hc *heldCalls) onHeldByPeer(ctx context.Context, x *member) error {
 
 // sendOffer adds a member to the page's running call.
 func (hc *heldCalls) sendOffer(ctx context.Context, x *member) error {
+	if x.virtual() && !slices.Contains(hc.peers, x.id) {
+		hc.meeting.privacy.warned = false // it may be another person
+	}
 	hc.peers = slices.DeleteFunc(hc.peers, func(id string) bool { return id == x.id || x.virtual() && isVirtualID(id) })
 	cs := &hc.meeting.calls
 	others := cs.sessionIDs(func(o *member) bool { return cs.conns[o.ID] != nil })[1:]
@@ -215,11 +227,15 @@ func (hc *heldCalls) endPlaceholder() error {
 		return nil
 	}
 	hc.placeholder, hc.dialled = "", false
+	if cs := &hc.meeting.calls; len(cs.order) < 2 {
+		cs.conference = "" // the page also discards the id
+	}
 	return hc.meeting.handler.sendByeFrom(id)
 }
 
 // release gives the held calls up.
 func (hc *heldCalls) release() error {
-	hc.peers = nil
+	hc.peers, hc.names = nil, nil
+	hc.meeting.scheduleReview()
 	return hc.endPlaceholder()
 }

@@ -77,8 +77,7 @@ func (h *connHandler) leaveOtherRoom(ctx context.Context, key roomKey) error {
 	return nil
 }
 
-// leaveRoom leaves the current room. No Bye is sent: the client hangs up by itself, even after it has joined
-// another room (PROTOCOL.md 12.1).
+// leaveRoom leaves the current room, and ends the calls that pass through it.
 func (h *connHandler) leaveRoom(ctx context.Context) error {
 	if h.meeting == nil {
 		return nil

@@ -30,6 +30,7 @@ type meeting struct {
 
 	calls   calls
 	held    heldCalls
+	privacy privacy
 	screens screens
 	permits permits
 	relay   relayRecording
@@ -74,6 +75,8 @@ func (m *meeting) loadSnapshot(at bridge.Snapshot) {
 			m.unlistScreen(x)
 		}
 	}
+	m.privacy.isReviewDue = false // its timer belongs to the previous connection
+	m.scheduleReview()
 	m.notices.Attach(m.handler.conn, m.session, at, m.showNotice)
 	m.session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // frees the rest of the snapshot
 }

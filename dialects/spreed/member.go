@@ -93,6 +93,7 @@ type cameraState struct {
 	id           bridge.PublicationID // zero if the member has no camera
 	audio, video bridge.TrackState
 	codec        string // of the video
+	private      bool   // it has an audience
 }
 
 // update copies the participant's current state into the member.
@@ -166,6 +167,9 @@ func (m *member) sendOptions() bridge.SendOptions {
 
 // storeStream stores a publication.
 func (m *meeting) storeStream(p bridge.Publication) {
+	if p.ID == m.calls.up.id {
+		m.calls.up.audience = p.Audience // a move or a failover may restore an earlier one
+	}
 	if x := m.members.Get(p.Owner); x != nil && x.camera.id.IsZero() && p.Source == bridge.Camera {
 		delete(m.streams, p.ID)
 		m.setCamera(x, cameraStateOf(p)) // its only camera
@@ -206,7 +210,7 @@ func (m *meeting) selectCamera(id bridge.ParticipantID) {
 }
 
 func cameraStateOf(p bridge.Publication) cameraState {
-	return cameraState{p.ID, p.Audio, p.Video, p.VideoCodec.Name}
+	return cameraState{p.ID, p.Audio, p.Video, p.VideoCodec.Name, p.Audience != nil}
 }
 
 func (m *meeting) setCamera(x *member, c cameraState) {
@@ -225,8 +229,12 @@ func (m *meeting) camera(id bridge.ParticipantID) (found bridge.Publication, ok 
 	if x == nil || x.camera.id.IsZero() {
 		return found, false
 	}
-	return bridge.Publication{
+	found = bridge.Publication{
 		ID: x.camera.id, Owner: id, Source: bridge.Camera, Audio: x.camera.audio, Video: x.camera.video,
 		VideoCodec: bridge.Codec{Name: x.camera.codec},
-	}, true
+	}
+	if x.camera.private {
+		found.Audience = &bridge.Audience{} // the session enforces the real one
+	}
+	return found, true
 }

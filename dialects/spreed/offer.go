@@ -183,6 +183,7 @@ func (h *connHandler) onBye(ctx context.Context, r wire.Request) error {
 		return nil // the iOS client sends such a Bye when its user leaves the room's view
 	}
 	if h.peerToPeer(to) {
+		h.meeting.endDirectCall(to.member)
 		return h.forward(ctx, to.to.id, r.Bye)
 	}
 	cs := &h.meeting.calls
@@ -233,6 +234,7 @@ func (cs *calls) startCall(ctx context.Context, m *member, d wire.Description) e
 	if m.virtual() {
 		return cs.sendAnswer(ctx, l)
 	}
+	cs.meeting.syncAudience(ctx) // the callee's page shows no video that starts late
 	if err := cs.ringMember(ctx, m, d.Conference); err != nil {
 		return err
 	}
@@ -264,10 +266,7 @@ func (cs *calls) ringMember(ctx context.Context, m *member, conference string) e
 func (cs *calls) onIncomingCall(ctx context.Context, m *member, n callNote) error {
 	switch l := cs.conns[m.ID]; {
 	case l == nil:
-		if err := cs.meeting.held.endPlaceholder(); err != nil { // the page would respond with busy
-			return err
-		}
-		return cs.sendOffer(ctx, m, n.Conference)
+		return cs.offerCall(ctx, m, n.Conference)
 	case l.state == stateRinging: // glare: both clients have called each other
 		if err := cs.sendAccept(ctx, m); err != nil {
 			return err
@@ -310,6 +309,7 @@ func (cs *calls) handleAnswer(ctx context.Context, l *peerConn, d wire.Descripti
 		return cs.replaceCall(ctx, l)
 	}
 	cs.up.chooseSource(ctx)
+	cs.meeting.syncAudience(ctx)
 	if err := cs.meeting.held.endPlaceholder(); err != nil {
 		return err
 	}
@@ -351,6 +351,7 @@ func (cs *calls) forwardBye(ctx context.Context, m *member, why wire.Object) err
 
 // byeFrom ends the call with a member whose client has hung up.
 func (cs *calls) byeFrom(ctx context.Context, m *member, why []byte) error {
+	cs.waitingCallers = slices.DeleteFunc(cs.waitingCallers, func(id bridge.ParticipantID) bool { return id == m.ID })
 	l := cs.conns[m.ID]
 	if l == nil {
 		return nil

@@ -66,6 +66,9 @@ type calls struct {
 	flow        *dialects.DataFlow
 	idle        func() // cancels the timer of watchIdle
 
+	introduced     []string               // the Ids that parties have added to the manual call; see isIntruder
+	waitingCallers []bridge.ParticipantID // see offerInMeeting
+
 	screenCodec     string // the video codec that the client sends; see selectCodecs
 	videoKnown      bool   // screenCodec comes from the client's SDP
 	slides, youTube presentation
@@ -122,7 +125,9 @@ func (cs *calls) remove(ctx context.Context, l *peerConn) {
 		delete(cs.conns, l.remote.ID)
 	}
 	cs.order = slices.DeleteFunc(cs.order, func(o *peerConn) bool { return o == l })
+	cs.introduced = slices.DeleteFunc(cs.introduced, func(id string) bool { return id == l.remote.id || len(cs.order) == 0 })
 	cs.up.chooseSource(ctx)
+	cs.meeting.syncAudience(ctx)
 	if l.peer != nil {
 		if err := l.peer.Close(); err != nil {
 			cs.log().Debug("could not close peer connection", "peer", l.peer.ID(), "err", err)
@@ -133,12 +138,15 @@ func (cs *calls) remove(ctx context.Context, l *peerConn) {
 	}
 }
 
-// close closes all peer connections without sending Bye.
+// close closes all peer connections. Only a manual call gets a Bye: a client ends the calls of a Conference room itself.
 func (cs *calls) close(ctx context.Context) {
 	cs.idle()
 	cs.flow.Stop()
 	for _, l := range slices.Clone(cs.order) {
 		cs.remove(ctx, l)
+		if !cs.meeting.key.automatic() && l.state == stateNegotiated {
+			_ = cs.sendBye(l.remote, "") // the read loop detects a closed socket
+		}
 	}
 }
 
@@ -195,6 +203,7 @@ func (cs *calls) sendAnswer(ctx context.Context, l *peerConn) error {
 	if err := cs.meeting.unicast(l.remote, doc); err != nil {
 		return err
 	}
+	cs.meeting.syncAudience(ctx)
 	return cs.extendCall(ctx)
 }
 
@@ -250,6 +259,7 @@ func (cs *calls) hangUp(ctx context.Context, m *member, reason string) error {
 }
 
 func (cs *calls) sendBye(m *member, reason string) error {
+	cs.meeting.endDirectCall(m)
 	return cs.meeting.unicast(m, wire.Bye{To: cs.handler().id, Type: wire.TypeBye, Bye: toObject(wire.Reason{Reason: reason})})
 }
 

@@ -47,14 +47,22 @@ func (m *meeting) noteDirectCall(ctx context.Context, r route, d wire.Descriptio
 	}
 }
 
+// isRecorded reports whether a running recording includes the client.
+func (m *meeting) isRecorded() bool {
+	room := m.room
+	room.Recording = m.relay.running
+	return room.Records(m.self)
+}
+
 // isRecorder reports whether x is the member that the client calls to be recorded.
 func (m *meeting) isRecorder(x *member) bool {
 	return m.relay.recorder != nil && m.relay.recorder.ID == x.ID
 }
 
-// syncRelay adapts the client's calls to the state of the recording and to mutes.
+// syncRelay adapts the client's calls and their audience to the state of the recording and to mutes.
 func (m *meeting) syncRelay(ctx context.Context) error {
 	m.announceMute(ctx)
+	m.syncAudience(ctx)
 	switch {
 	case m.handler.closed: // a client that reconnects catches up in sendWelcome
 		return nil
@@ -90,9 +98,7 @@ func (m *meeting) screenNeedsRecorder() bool {
 
 // syncRecorder adds or removes the member that the client calls to be recorded.
 func (m *meeting) syncRecorder(ctx context.Context) error {
-	room := m.room
-	room.Recording = m.relay.running
-	wanted := room.Records(m.self) && (m.cameraNeedsRecorder() || m.screenNeedsRecorder())
+	wanted := m.isRecorded() && (m.cameraNeedsRecorder() || m.screenNeedsRecorder())
 	switch was := m.relay.recorder; {
 	case wanted && was == nil:
 		p := notice.NewMarker(m.handler.conn, bridge.NewNotice(recorderName))

@@ -145,7 +145,10 @@ func (m *meeting) announceMember(ctx context.Context, x *member) error {
 	if err := m.calls.announceNewcomer(ctx, x); err != nil {
 		return err
 	}
-	m.screens.onMemberJoined(ctx)
+	m.screens.resumePull(ctx)
+	if x.virtual() && !m.privacy.hinted {
+		m.scheduleReview()
+	}
 	return m.held.onPresent(ctx, x)
 }
 
@@ -180,6 +183,7 @@ func (m *meeting) removeMember(ctx context.Context, x *member, how string) error
 	}
 	m.showOrphanedScreens(x)
 	m.screens.onMemberLeft(ctx, x)
+	defer m.renewHint(m.calls.joinsMeeting())
 	if err := m.calls.hangUp(ctx, x, ""); err != nil {
 		return err
 	}
@@ -312,7 +316,7 @@ func (m *meeting) onData(ctx context.Context, e bridge.Data) error {
 	}
 	switch e.Topic {
 	case topicDocument:
-		return m.unicast(x, m.held.omitFromConference(e.Data))
+		return m.onMemberDocument(x, e.Data)
 	case topicBroadcast:
 		return m.broadcast(x, json.RawMessage(e.Data))
 	case topicJoined:

@@ -105,6 +105,9 @@ func (sc *screens) announceOwn(ctx context.Context, m *member) {
 // announced only once, as soon as the channel is open: a client displays a screen once per announcement.
 func (sc *screens) forwardDocument(ctx context.Context, m *member, doc []byte) {
 	d, err := wire.DecodeChannel(doc)
+	if err == nil && d.Type == wire.TypeTalking && m.camera.private {
+		sc.meeting.session.NoteTalking(bridge.Talking{ID: m.ID, On: d.Talking})
+	}
 	if err != nil || d.Type != wire.TypeScreenshare || d.Screenshare == nil {
 		sc.meeting.calls.enqueue(ctx, m, doc)
 		return
@@ -268,18 +271,29 @@ func (sc *screens) onShareStarted(ctx context.Context, token string) {
 	sc.startPull(ctx, sc.own)
 }
 
-// onMemberJoined fetches the client's screen once a member of another dialect is present.
-func (sc *screens) onMemberJoined(ctx context.Context) {
+// setPublic starts or stops fetching the client's screen when its call joins or leaves the room's meeting.
+func (sc *screens) setPublic(ctx context.Context, isPublic bool) {
+	switch {
+	case isPublic:
+		sc.resumePull(ctx)
+	case sc.own != nil:
+		sc.stopPull(sc.own)
+		sc.unpublishIdle(ctx)
+	}
+}
+
+// resumePull fetches the client's screen once a member of another dialect is present.
+func (sc *screens) resumePull(ctx context.Context) {
 	if sc.own != nil && sc.own.peer == nil {
 		sc.startPull(ctx, sc.own)
 	}
 }
 
-// startPull requests the client's screen on behalf of a member of another dialect. Without such a member, the
-// server does not need the screen.
+// startPull requests the client's screen on behalf of a member of another dialect. Without such a member, or in a
+// private call, the server does not need the screen.
 func (sc *screens) startPull(ctx context.Context, p *screenPull) {
 	via := sc.meeting.firstVirtual()
-	if via == nil || !sc.meeting.self.Can.Has(bridge.PublishScreen) {
+	if via == nil || !sc.meeting.isPublic() || !sc.meeting.self.Can.Has(bridge.PublishScreen) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)

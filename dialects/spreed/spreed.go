@@ -135,4 +135,4 @@ func (s *server) serveWebSocket(w http.ResponseWriter, r *http.Request) {
 
 // shows is the set of features of Spreed clients.
 const shows = bridge.ShowsTalking | bridge.ShowsTyping | bridge.ShowsPrivateChat | bridge.NoUnmuteSignal | bridge.CameraByChat |
-	bridge.ConfirmsChat | bridge.AppendsChat
+	bridge.ConfirmsChat | bridge.AppendsChat | bridge.PrivateCalls

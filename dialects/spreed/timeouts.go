@@ -28,6 +28,7 @@ const (
 	holdTime           = 30 * time.Second    // for the other side of an interrupted manual call to return
 	storedCallsLife    = 24 * time.Hour      // of the list of a client's manual calls
 	storeTimeout       = time.Second         // for reading or writing that list
+	reviewDelay        = 2 * time.Second     // for a series of calls or hang-ups to end, before a notice reports the result
 	closeDelay         = time.Second         // for the last data channel message to arrive before the close
 	secondTrackTimeout = time.Second         // for a client's second track to start after its first
 )

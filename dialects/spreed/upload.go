@@ -14,12 +14,13 @@ import (
 // save the client's uplink bandwidth. Connections that the server offers always receive: the client adds its tracks
 // before it reads the offer, and would renegotiate immediately if they had no m-line.
 type upload struct {
-	meeting *meeting
-	id      bridge.PublicationID
-	source  *peerConn // nil if no connection is the source
-	standby *peerConn // may be nil
-	now     bridge.Publication
-	off     [2]bool // no packets arrive, indexed by bridge.Track
+	meeting  *meeting
+	id       bridge.PublicationID
+	source   *peerConn // nil if no connection is the source
+	standby  *peerConn // may be nil
+	now      bridge.Publication
+	audience *bridge.Audience // as last published
+	off      [2]bool          // no packets arrive, indexed by bridge.Track
 	// late cancels the wait for the second track. It may be nil.
 	late func()
 
@@ -162,9 +163,22 @@ func (u *upload) publishState(ctx context.Context) error {
 	for t, off := range u.off {
 		u.standIn[t] = u.standIn[t] || u.watching && off
 	}
-	return u.meeting.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
-		ID: u.id, Source: bridge.Camera, Audio: u.track(bridge.Audio), Video: u.track(bridge.Video),
+	audience := u.meeting.audience()
+	err := u.meeting.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
+		ID: u.id, Source: bridge.Camera, Audio: u.track(bridge.Audio), Video: u.track(bridge.Video), Audience: audience,
 	}})
+	if err == nil {
+		u.audience = audience
+	}
+	return err
+}
+
+// setAudience publishes the camera again if the room has it with another audience.
+func (u *upload) setAudience(ctx context.Context, audience *bridge.Audience) error {
+	if _, isPublished := u.meeting.streams[u.id]; !isPublished || !u.allowed() || audience.Equal(u.audience) {
+		return nil
+	}
+	return u.publishState(ctx)
 }
 
 func (u *upload) track(t bridge.Track) bridge.TrackState {

@@ -111,7 +111,10 @@ func findTrackOwner(at bridge.Snapshot, id bridge.PublicationID, track bridge.Tr
 		return owner, bridge.Errorf(bridge.NotFound, "there is no such track")
 	}
 	pub := at.Publications[i]
-	if pub.Audience != nil || id.Encrypted() || !slices.ContainsFunc(at.Participants, func(p bridge.Participant) bool { return p.ID == pub.Owner }) {
+	isRecordableOwner := func(p bridge.Participant) bool {
+		return p.ID == pub.Owner && (pub.Audience == nil || pub.IsPrivateCall(p.Shows))
+	}
+	if id.Encrypted() || !slices.ContainsFunc(at.Participants, isRecordableOwner) {
 		return owner, bridge.Errorf(bridge.Forbidden, "the track is encrypted, restricted to certain subscribers or hidden, and cannot be recorded")
 	}
 	return pub.Owner, nil

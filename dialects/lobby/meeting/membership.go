@@ -114,7 +114,7 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 	err := ms.sendSnapshot(snapshotDoc{
 		Resumed: resumed, ICE: ms.iceServers(), Recorder: ms.handler.conn.Env.Recorder != nil, Self: ms.describeSelf(), Room: ms.roomDoc(),
 		Members: ms.describeMembers(ctx, at.Participants), Elsewhere: convert(at.Elsewhere, memberOf), Knocking: ms.describeMembers(ctx, at.Knocking),
-		Streams: convert(append(streams, ms.session.Published()...), streamOf), Chat: convert(at.Chat, chatOf), Cleared: listCleared(at),
+		Streams: convert(append(streams, ms.session.Published()...), ms.describeStream), Chat: convert(at.Chat, chatOf), Cleared: listCleared(at),
 	})
 	return cmp.Or(err, ms.sendActivities(ctx, at.Activities))
 }
@@ -338,7 +338,7 @@ func (ms *membership) onPublicationChanged(_ context.Context, e bridge.Publicati
 			return err
 		}
 	}
-	return ms.send("stream", streamOf(e.Pub))
+	return ms.send("stream", ms.describeStream(e.Pub))
 }
 
 func (ms *membership) onUnpublished(_ context.Context, e bridge.Unpublished) error {

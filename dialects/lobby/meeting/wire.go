@@ -255,7 +255,15 @@ type streamDoc struct {
 	Gone   bool                 `json:"gone,omitempty"`
 }
 
-func streamOf(p bridge.Publication) streamDoc {
+// describeStream shows the tracks of a private call as muted. The page would wait for their frames.
+func (ms *membership) describeStream(p bridge.Publication) streamDoc {
+	if p.IsPrivateCall(ms.members.Value(p.Owner).shows) {
+		for _, state := range []*bridge.TrackState{&p.Audio, &p.Video} {
+			if *state == bridge.Live {
+				*state = bridge.Muted
+			}
+		}
+	}
 	return streamDoc{ID: p.ID, Owner: p.Owner, Screen: p.Source == bridge.Screen, Audio: p.Audio, Video: p.Video}
 }
 
