@@ -78,7 +78,7 @@ func Run(ctx context.Context, o Options) ([]Finding, error) {
 	if err != nil {
 		return explainLoadFailure(ctx, c, err)
 	}
-	found = slices.Insert(found, 0, Finding{"configuration", "ok", "is valid", ""})
+	found = slices.Insert(found, 0, Finding{"configuration", "ok", c.describeSource() + " is valid", ""})
 	for _, w := range loaded.Warnings {
 		found = append(found, Finding{cmp.Or(w.Path, "configuration"), "warn", w.Text, ""})
 	}
@@ -90,6 +90,14 @@ func Run(ctx context.Context, o Options) ([]Finding, error) {
 		found[i].Text = strings.Join(strings.Fields(f.Text), " ") // errors of libraries have several lines
 	}
 	return found, nil
+}
+
+// describeSource names the configuration, which may be another than that of the installed node.
+func (c *checkup) describeSource() string {
+	if c.cfg.Dev {
+		return cmp.Or(c.files[""], "the default configuration of development mode")
+	}
+	return cmp.Or(c.files[""], "the configuration from variables and flags")
 }
 
 func hasFailure(found []Finding) bool {

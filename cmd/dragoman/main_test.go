@@ -360,7 +360,9 @@ func TestDoctor(t *testing.T) {
 	}
 	defer taken.Close()
 	free := testnode.FreePortFlags()
-	contains(t, want(t, exitOK, append([]string{"doctor"}, free...)...), "configuration", "is free", "this host only")
+	contains(t, want(t, exitOK, append([]string{"doctor"}, free...)...), "development mode is valid", "is free", "this host only")
+	file := write(t, "dragoman.yaml", "log: {level: warn}\n")
+	contains(t, want(t, exitOK, append([]string{"doctor", "--dev", "--config", file}, free...)...), file+" is valid")
 	text := want(t, exitFailed, append(append([]string{"doctor"}, free...), "--http-listen="+taken.Addr().String())...)
 	contains(t, text, "fail   http.listen", "DRAGOMAN_HTTP_LISTEN", "1 of")
 	var found []doctor.Finding
