@@ -84,6 +84,21 @@ func (s *spreed) Flush(ctx context.Context) error {
 	})
 }
 
+// A Caller is a client whose user starts calls, as in a Spreed room of the type Room.
+type Caller interface {
+	Call(ctx context.Context, name string) error
+}
+
+// Call implements Caller.
+func (s *spreed) Call(ctx context.Context, name string) error {
+	return s.with(func(c *client.Client) error {
+		if _, err := spreedFind(ctx, c, name); err != nil {
+			return err
+		}
+		return c.Call(ctx, name)
+	})
+}
+
 // peer creates the client's side of a peer connection. It implements client.Peers.
 func (s *spreed) peer(_ context.Context, cfg client.PeerConfig) (client.Peer, error) {
 	raw, err := s.newPeer()

@@ -192,10 +192,10 @@ func (p *production) request(c driver.Driver, kind string, with fields) {
 func (p *production) pause(d time.Duration) { <-time.After(d) }
 
 // read parses a transcript, and keeps its timeouts.
-func (p *production) read(text string) *transcript.Script {
-	p.Helper()
+func (s *site) read(text string) *transcript.Script {
+	s.Helper()
 	script, err := transcript.Read(strings.NewReader(text))
-	p.must(err)
+	s.must(err)
 	return script
 }
 

@@ -31,6 +31,15 @@ func TestReleasedLesson(t *testing.T) {
 	s.expectMatch(string(released))
 }
 
+// TestImportedSite replays a file of 0.9.0 from a site with type Room and ignore_room_case, on a node without them.
+func TestImportedSite(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	released, err := os.ReadFile("testdata/imported-site.jsonl")
+	s.must(err)
+	s.expectMatch(string(released))
+}
+
 func TestIncompleteMeetings(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 1)

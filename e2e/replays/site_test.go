@@ -36,12 +36,15 @@ type site struct {
 	adminKey, liveKitSecret string
 }
 
-func startSite(t *testing.T, size int) *site {
+func startSite(t *testing.T, size int, edits ...func(*config.Config)) *site {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*testkit.Timeout)
 	t.Cleanup(cancel)
 	s := &site{T: t, ctx: ctx, room: "team", liveKitSecret: "secret"}
 	withDir := func(c *config.Config) {
 		c.Transcripts.Dir, c.Recorder.Dir, c.Recorder.FFmpeg, c.Recorder.MinFree = t.TempDir(), t.TempDir(), "", 0
+		for _, edit := range edits {
+			edit(c)
+		}
 	}
 	if size == 1 {
 		s.nodes = []*node.Node{node.Start(t, node.Options{Config: withDir})}

@@ -30,7 +30,7 @@ type meetingRules struct {
 func ForMeeting(name string) *Dialect {
 	d := Of(name)
 	d.inMeeting, d.noise, d.once, d.quiet = true, nil, nil, nil
-	members := indexByKey(map[Sort]string{Chosen: "name title", Given: "id chat.from", Plain: "chat.text"})
+	members := indexByKey(map[Sort]string{Chosen: "name title livekit.room", Given: "id chat.from", Plain: "chat.text"})
 	maps.Copy(members, d.members)
 	d.members = members
 	return d

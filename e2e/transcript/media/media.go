@@ -10,6 +10,7 @@ import (
 	"dragoman/e2e/stage"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/ber"
+	"dragoman/e2e/transcript/replay"
 )
 
 // Try is [transcript.Try] with a synthetic camera and microphone for each client. Where a recording has negotiated
@@ -21,12 +22,14 @@ func Try(ctx context.Context, s *transcript.Script, w transcript.World, o transc
 	if o.Framer == nil && s.Dialect == transcript.Meeting {
 		o.Framer = asn.Framer()
 	}
-	clients := stage.New(w)
-	report := transcript.Try(ctx, s, clients, o)
-	if err := clients.Close(); report.Err == nil {
-		report.Err = err
-	}
-	return report
+	return replay.WithRoomType(o, func(o transcript.Options) *transcript.Report {
+		clients := stage.New(w)
+		report := transcript.Try(ctx, s, clients, o)
+		if err := clients.Close(); report.Err == nil {
+			report.Err = err
+		}
+		return report
+	})
 }
 
 // Codecs returns the codecs of a dialect's binary messages.

@@ -17,11 +17,12 @@ func (m *meeting) describe(who string) string { return fmt.Sprintf("%s (%s)", wh
 func (t *trial) explain(s *transcript.Step, f *Finding) {
 	if f.Dialect = t.meeting.dialects[s.Who]; f.Counts() {
 		f.Cause = t.findCause(s, f)
+		t.explainSettings(s, f)
 	}
 	e := t.trialConns[s.Who]
 	t.refusedJoin = f.Problem == Refused && (e == nil || len(e.states) == 0)
 	if t.refusedJoin && t.meeting.temporary && strings.Contains(f.Got, "open_rooms") {
-		t.report.Hints = append(t.report.Hints, `--create-room uses a temporary room: add "`+temporaryPrefix+`*" to dialects.livekit.open_rooms`)
+		t.report.Hints = append(t.report.Hints, `--create-room uses a temporary room: add "`+t.roomPrefix()+`*" to dialects.livekit.open_rooms`)
 	}
 }
 

@@ -123,12 +123,16 @@ func (t *trial) prepareMeeting(ctx context.Context) (err error) {
 	if t.script, err = withoutRanks(t.script); err != nil {
 		return err
 	}
+	t.redirectSpreedClients()
 	if t.meeting, err = newMeeting(t.script, t.world); err != nil {
 		return err
 	}
 	values := map[string]string{}
 	maps.Copy(values, t.Values)
 	t.Values = values
+	if t.roomType != "" && t.script.Room == nil {
+		values[transcript.RoomVariable] = t.newRoomName()
+	}
 	if err := t.signInUsers(ctx); err != nil || !createsRoom(t.script, t.Options) {
 		return err
 	}
@@ -145,7 +149,7 @@ func (t *trial) prepareMeeting(ctx context.Context) (err error) {
 
 // createRoom creates a room with the recorded settings and new credentials, and adds them to Values.
 func (t *trial) createRoom(ctx context.Context) error {
-	name := temporaryPrefix + strings.ToLower(rand.Text()[:12])
+	name := t.newRoomName()
 	var settings map[string]any
 	if err := json.Unmarshal(t.script.Room.Settings, &settings); err != nil {
 		return err

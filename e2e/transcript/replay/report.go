@@ -82,6 +82,8 @@ type Report struct {
 	heardAt   map[int]time.Time  // when the messages in heard were consumed
 	generated []*transcript.Step // the "fresh" steps whose value was generated
 	stopped   bool               // Options.failFast has ended the run
+
+	neededType string // the Spreed room type with which WithRoomType starts again
 }
 
 // storeReceived stores the message received for a step.

@@ -52,6 +52,9 @@ type Options struct {
 
 	keep     bool // store received messages for Learn
 	failFast bool // stop at the first refusal or failed peer connection
+
+	mayRestart bool   // stop if the room needs another type; see WithRoomType
+	roomType   string // the type that Spreed clients ask for; empty: the server's
 }
 
 // trial plays a script to its end and collects all differences.
@@ -154,7 +157,7 @@ func (t *trial) stopsEarly() bool {
 		t.report.Untried = append(t.report.Untried, linesOf(t.script.Steps[t.at+1:])...)
 		return true
 	}
-	return t.failFast && (t.report.stopped || t.mediaDown)
+	return t.report.neededType != "" || t.failFast && (t.report.stopped || t.mediaDown)
 }
 
 func linesOf(steps []transcript.Step) (lines []int) {
@@ -200,6 +203,9 @@ func (t *trial) declare(s *transcript.Step) {
 		t.report.Unset = append(t.report.Unset, s.As)
 	}
 	t.vars[s.As] = value
+	if t.meeting != nil && s.As == transcript.RoomVariable {
+		t.declareSpreedRoom(value)
+	}
 }
 
 // step plays one step. An error aborts the trial.
