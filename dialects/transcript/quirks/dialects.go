@@ -225,7 +225,7 @@ func spreed() *Dialect {
 			Chosen:  "Name displayName Hello.Id _conference",
 			Given:   "Id From To Conference _token name",
 			Passing: "Turn Stun Version Ua Rev Time ttl A",
-			Secret:  "Sid Token Suserid PIN Nonce",
+			Secret:  "Sid Token Suserid PIN Nonce a", // a is the form field of an access code
 		}),
 		effects: effects{
 			hangUps:    "Bye Left",

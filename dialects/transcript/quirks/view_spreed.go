@@ -5,7 +5,7 @@ import "slices"
 func spreedMeeting() meetingRules {
 	return meetingRules{
 		reduce:    reduceSpreed,
-		logins:    "t secret useridcombo",
+		logins:    "a t secret useridcombo",
 		automatic: "Alive Candidate Sessions Users Talking Chat", // Chat without a text is typing, or a receipt
 		routine:   "Offer Answer Bye",
 		requestID: func(m map[string]any) string { return at(m, "Iid") },

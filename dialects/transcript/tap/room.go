@@ -82,6 +82,10 @@ func (f *roomFilter) request(e event) error {
 
 // release writes the waiting events of a connection, and the requests that have led to it.
 func (f *roomFilter) release(c *conn, remote netip.Addr, known ids) error {
+	// A request may also follow its ID: a Spreed client logs in with the session ID from the server's first frame.
+	if i := slices.IndexFunc(f.waiting.events, func(e event) bool { return e.kind == framed && e.conn == c }); i >= 0 {
+		known.add(f.waiting.events[i].frame.Data)
+	}
 	for _, e := range f.extract(func(e event) bool {
 		switch {
 		case e.kind != requested && e.conn == c:
