@@ -266,7 +266,7 @@ func TestSettingsKeepTheirEncoding(t *testing.T) {
 	}
 }
 
-// A node of 0.8.0 reads field 6 as an account with rights, and field 90 as that of a guest.
+// A released node reads field 6 as an account with rights, and field 90 as that of a guest.
 func TestUserOfAGuestHasItsOwnNumber(t *testing.T) {
 	for asGuest, number := range map[bool]byte{false: 6, true: 90} {
 		c, want := link.NewCodec(), link.Join{}
@@ -324,10 +324,8 @@ func TestReleasedFieldNumbers(t *testing.T) {
 		}
 		return all
 	}
-	reserved := []string{"bridge.Participant 62 Companion bool"} // 0.8.0 only sends them
-	current := append(fieldsOf("testdata/shapes.txt"), reserved...)
-	for _, field := range fieldsOf("testdata/shapes-89c2338.txt") {
-		field = strings.Replace(field, " SignedIn ", " User ", 1) // see splitUser
+	current := fieldsOf("testdata/shapes.txt")
+	for _, field := range fieldsOf("testdata/shapes-1c86682.txt") {
 		if !slices.Contains(current, field) && !strings.Contains(field, " _ ") {
 			t.Errorf("a released field has changed: %s", field)
 		}

@@ -4,9 +4,15 @@ package main
 
 const classLink = `"invite": "$classCode"`
 
+func hasClassData(dir string) bool { return dir == data080 || dir == previousData }
+
 // useClassData checks the running meeting that the data has from 0.8.0 on: limited screens, a presenter and an absent client.
-func (n *installation) useClassData() {
+// From 0.9.0 on, the room holds a mute for that client.
+func (n *installation) useClassData(holdsMute bool) {
 	abe := n.visit("snapshot", "Abe", classLink+`, "visit": "$absentVisit", "again": true, "receipt": "$absentReceipt"`)
+	if muted := abe.received["muted"].get("data.kind") == "audio"; muted != holdsMute {
+		n.Errorf("the absent client is muted: %t, want %t", muted, holdsMute)
+	}
 	abe.shows("room.screensLimited", "true")
 	abe.shows("self.noScreen", "true")
 	if snapshot := abe.received["snapshot"]; snapshot.get("data.self.hand") == "" {
@@ -26,4 +32,18 @@ func (n *installation) useClassBans() {
 		contains(n.T, tab.received["refused"].text, "banned")
 	}
 	n.visitWith(n.headerOf(elsewhere, ""), "snapshot", "Nora", classLink)
+}
+
+// useSignedInGuests checks that the room recognizes guests by the accounts that the data has from 0.9.0 on.
+// Their browsers, names and addresses are new.
+func (n *installation) useSignedInGuests() {
+	tom := n.visitWith(n.headerOf("198.51.100.3", "$tomCookie"), "snapshot", "Thomas", classLink)
+	tom.shows("self.noScreen", "")
+	tom.shows("self.moderator", "false")
+	n.useSignedInBan()
+}
+
+func (n *installation) useSignedInBan() {
+	tab := n.visitWith(n.headerOf("198.51.100.4", "$maxCookie"), "refused", "Maximilian", classLink)
+	contains(n.T, tab.received["refused"].text, "banned")
 }

@@ -74,7 +74,7 @@ func redate(checkpoint []byte, to time.Time) []byte {
 }
 
 func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
-	for _, dir := range []string{data040, data050, data060, data070, previousData} {
+	for _, dir := range []string{data040, data050, data060, data070, data080, previousData} {
 		t.Run(path.Base(dir), func(t *testing.T) { test(t, dir) })
 	}
 }
@@ -92,11 +92,14 @@ func TestPreviousData(t *testing.T) {
 		if hasHostsData(dir) {
 			n.useHostsData()
 		}
-		if dir == data070 || dir == previousData {
+		if dir == data070 || hasClassData(dir) {
 			n.useGroupsData()
 		}
 		if dir == previousData {
-			n.useClassData()
+			n.useSignedInGuests()
+		}
+		if hasClassData(dir) {
+			n.useClassData(dir == previousData)
 		}
 	})
 }

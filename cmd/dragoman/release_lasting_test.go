@@ -18,12 +18,15 @@ import (
 const bannedAddress = "203.0.113.1"
 
 func TestPreviousDataAWeekLater(t *testing.T) {
-	for _, dir := range []string{data050, data060, data070, previousData} {
+	for _, dir := range []string{data050, data060, data070, data080, previousData} {
 		n := installData(t, dir)
 		n.redateCheckpoints(time.Now().AddDate(0, 0, -7))
 		n.start(thisBuild)
 		n.useLastingData()
 		if dir == previousData {
+			n.useSignedInBan()
+		}
+		if hasClassData(dir) {
 			n.useClassBans()
 		}
 		n.stop()

@@ -21,7 +21,7 @@ import (
 )
 
 // make test-long builds the releases.
-const previousRelease, release030, release040 = "../../bin/dragoman-89c2338", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
+const previousRelease, release030, release040 = "../../bin/dragoman-1c86682", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
 
 var recordRelease = flag.Bool("record-release", false, "write the previous release's answers, and its data if that is missing")
 
@@ -81,7 +81,8 @@ func TestPreviousReleaseRollback(t *testing.T) {
 				n.useData()
 				n.useHostsData()
 				n.useGroupsData()
-				n.useClassData()
+				n.useSignedInGuests()
+				n.useClassData(true)
 				if n.useLastingData(); n.Failed() {
 					n.Fatalf("failed with the binary %q", binary)
 				}
@@ -246,8 +247,8 @@ func (n *installation) holdWorkshop() {
 	host.await("moved")
 }
 
-// holdClass bans an invitee, a guest and a guest who has signed in, and limits screens to Pat. Abe raises his hand and loses
-// his connection.
+// holdClass bans an invitee, a guest and a guest who has signed in, and limits screens to Pat and the signed-in guest Tom.
+// Abe raises his hand, loses his connection, and is muted.
 func (n *installation) holdClass() {
 	n.vars["maxCookie"] = n.do(`POST /lobby/home/api/session {"user": "max", "password": "open sesame"}`).cookie
 	n.vars["cookie"] = n.vars["janeCookie"]
@@ -268,6 +269,10 @@ func (n *installation) holdClass() {
 	n.visit("snapshot", "Pat", classLink)
 	n.find("$class", "Pat")
 	jane.request(`"type": "allowScreen", "target": "$Pat", "on": true`)
+	n.vars["tomCookie"] = n.do(`POST /lobby/home/api/session {"user": "tom", "password": "open sesame"}`).cookie
+	tom := n.visitWith(n.headerOf("192.0.2.4", "$tomCookie"), "snapshot", "Tom", classLink)
+	tom.shows("self.noScreen", "true")
+	jane.request(`"type": "allowScreen", "on": true, "target": "` + tom.received["snapshot"].get("data.self.id") + `"`)
 
 	n.vars["absentVisit"] = "the visit of the client that is absent"
 	abe := n.visit("snapshot", "Abe", classLink+`, "visit": "$absentVisit"`)
@@ -277,6 +282,7 @@ func (n *installation) holdClass() {
 	wait(n.T, "the absence", func() bool {
 		return regexp.MustCompile(`"away": ?true`).MatchString(n.do("GET /api/v1/rooms/$class").text)
 	})
+	jane.request(`"type": "mute", "target": "` + abe.received["snapshot"].get("data.self.id") + `"`)
 }
 
 // removeAnnex leaves chat in a configured room, and removes it. A guest without a key is banned there and in hall.
