@@ -140,7 +140,6 @@ func (t *attendanceTable) reattach(m *member, was Member, applied PersonalDecisi
 	a := &m.attendance
 	// takeOverAbsent may have cleared the address.
 	a.Visitor.From = cmp.Or(a.Visitor.From, visitorOf(m.Participant).From)
-	a.Visitor.GuestUser = visitorOf(m.Participant).GuestUser           // 0.8.0 does not store it
 	if a.Decided.Dropped != 0 && a.Role == NoRole && m.Role > a.Base { // the kick of another connection has taken this one for absent
 		a.Role = m.Role
 	}

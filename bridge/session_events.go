@@ -189,7 +189,7 @@ func (st *sessionState) toElsewhere(e Event) Event {
 			return e
 		}
 	case ChangedElsewhere:
-		if !is.P.In.IsZero() && is.P.In != st.group.ID { // an owner of 0.8.0 also sends it for the main room, beside Changed
+		if is.P.In != st.group.ID {
 			return e
 		}
 	}

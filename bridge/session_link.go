@@ -65,7 +65,7 @@ func runInGroup(ctx context.Context, c Command, home, group Link) error {
 		return home.Do(ctx, answer)
 	}
 	if _, clears := c.(ClearChat); clears {
-		_ = home.Do(ctx, ReportClearing{}) // an owner of 0.8.0 refuses it
+		return home.Do(ctx, ReportClearing{})
 	}
 	return nil
 }

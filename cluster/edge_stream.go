@@ -70,9 +70,7 @@ func (h *Host) serveEdge(ctx context.Context, a link.Attach, s *link.Stream) {
 	if sendLarge(s, &link.Envelope{Body: attached}) != nil {
 		return
 	}
-	if a.Deltas {
-		s.SendDeltas()
-	}
+	s.SendDeltas()
 	var tasks sync.WaitGroup
 	tasks.Go(func() { es.writeLoop(ctx) })
 	for {

@@ -20,8 +20,7 @@ func (h *Host) Resume(ctx context.Context, token bridge.ResumeToken) (*bridge.Se
 	if !ok {
 		return nil, err
 	}
-	// An owner of 0.8.0 ends the confirmation of chat unless the request has the feature.
-	return h.local.JoinAt(ctx, h, bridge.JoinRequest{Room: at.Room, ID: at.ID, Again: true, Shows: bridge.ConfirmsChat})
+	return h.local.JoinAt(ctx, h, bridge.JoinRequest{Room: at.Room, ID: at.ID, Again: true})
 }
 
 // releaseRemote asks all other nodes to release the session with this token.

@@ -60,7 +60,7 @@ func (p *roomProxy) waitForRetries(ctx context.Context) {
 	}
 }
 
-// startCommand is Start for a remote room. An owner of 0.8.0 sends no link.Applied.
+// startCommand is Start for a remote room.
 func (p *roomProxy) startCommand(ctx context.Context, mb *member, command bridge.Command) (wait func() error, err error) {
 	c, err := p.startCall(ctx, mb, command)
 	if err != nil {

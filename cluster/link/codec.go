@@ -73,7 +73,7 @@ func numberFields(t reflect.Type) (all []field) {
 	return all
 }
 
-// splitUser sends the User of a signed-in guest under the number of AsGuest. Under its own number, a node of 0.8.0 would
+// splitUser sends the User of a signed-in guest under the number of AsGuest. Under its own number, a released node would
 // give the guest the rights of an account.
 func splitUser(t reflect.Type, all []field) {
 	asGuest, ok := t.FieldByName("AsGuest")

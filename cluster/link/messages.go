@@ -220,7 +220,7 @@ type (
 		Epoch  uint64
 		Claims []bridge.Claim
 		Was    *bridge.State
-		Deltas bool // the owner may call Stream.SendDeltas; false from 0.8.0
+		Deltas bool // always true; without it, an owner of 0.9.0 sends whole lists
 	}
 	// Attached carries the room's current state, and for each claim whether it was accepted.
 	Attached struct {

@@ -60,7 +60,7 @@ type Stream struct {
 	received deltaReader
 }
 
-// SendDeltas makes Send omit the list elements that an earlier message had. The other end must have offered that.
+// SendDeltas makes Send omit the list elements that an earlier message had.
 func (s *Stream) SendDeltas() { s.sent = deltaWriter{} }
 
 // Context returns a context that is canceled when the stream ends.

@@ -227,7 +227,7 @@ export class Client extends Emitter {
     for (const member of knocking) this.emit("knock", member);
     for (const range of cleared) this.emit("chatCleared", range);
     if (cleared.some(({ group }) => group === room.group)) this.emit("resultsCleared", {}); // the later results follow
-    this.#loadChat(chat, resumed);
+    for (const message of chat) this.#showChat({ ...message, earlier: true });
     if (this.#missed.size) this.emit("problem", { text: [...this.#missed].join(" ") });
     this.#missed.clear();
     this.#pendingName.repeat(self.name);
@@ -265,17 +265,6 @@ export class Client extends Emitter {
     const firstName = this.#credentials.firstName ?? this.#credentials.name;
     Object.assign(this.#credentials, { name, firstName });
     this.emit("renamed", { name, firstName });
-  }
-
-  /**
-   * @param {import("./signalling.js").ChatMessage[]} stored
-   * @param {boolean} resumed
-   */
-  #loadChat(stored, resumed) {
-    // Nodes of 0.8.0 send no `cleared`. A room that has neither restarted nor evicted messages lacks only the cleared ones.
-    const isComplete = resumed && stored.length < (this.room?.chat?.kept ?? 0);
-    if (isComplete) this.emit("chatCleared", { group: this.room?.group, before: stored[0]?.at });
-    for (const message of stored) this.#showChat({ ...message, earlier: true });
   }
 
   /** @param {import("./signalling.js").ChatMessage} message */
