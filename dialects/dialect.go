@@ -92,6 +92,9 @@ type Env struct {
 	Avatars    map[string]AvatarSource // by dialect name; set by NewRouter
 	Handshakes *Handshakes             // set by NewRouter; see Conn.QueueOffer
 	Returns    *Returns                // shared by all dialects; may be nil
+
+	// GuestsByName reports that an enabled dialect admits guests who have only a room's name; see GuestPolicy.ByName.
+	GuestsByName bool
 }
 
 // Schedule returns the service for scheduled meetings, users' rooms and invites. It requires a Store.

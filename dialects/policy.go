@@ -5,7 +5,7 @@ import (
 	"dragoman/bridge/schedule"
 )
 
-// A PolicyDialect is a Dialect whose rules also apply on the lobby's pages.
+// A PolicyDialect is a Dialect whose rules also apply on the lobby's pages, or to other dialects.
 type PolicyDialect interface {
 	// Policy does not require Mount. It ignores an invalid section, which Mount reports.
 	Policy(env Env) Policy
@@ -19,6 +19,8 @@ type Policy struct {
 	// Limits and Room hold only the values that the operator has set. Room has Max, MaxBitrate and Limit.
 	Limits schedule.Limits
 	Room   bridge.Settings
+	// RestrictRoom amends the spec of a room that a client of any dialect creates. It may be nil.
+	RestrictRoom func(bridge.Spec) bridge.Spec
 }
 
 // GuestPolicy holds the rights that dialects give to guests. With the zero value, only links, stored invitations

@@ -31,6 +31,8 @@ type Config struct {
 	// Revocations ends the sessions of revoked grants. The caller runs it.
 	Revocations *gate.Revocations
 	Configured  Configured // may be nil
+	// Restrictions amend the spec of a new room that a client creates, unless the room requires an invitation.
+	Restrictions []func(bridge.Spec) bridge.Spec
 }
 
 // Host is the bridge.Host that dialects use. It adds four rules.
@@ -198,7 +200,7 @@ func (h *Host) specForJoin(ctx context.Context, id bridge.RoomID, requested *bri
 }
 
 // clientSpec marks a spec as a client's. If the operator has issued invitation codes for the name,
-// it replaces the client's access rules.
+// it replaces the client's access rules. Otherwise it applies Config.Restrictions.
 func (h *Host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) (bridge.Spec, error) {
 	if c := h.cfg.Configured; c != nil {
 		if err := c.CheckName(ctx, id); err != nil {
@@ -217,7 +219,11 @@ func (h *Host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) 
 	}
 	until, err := h.reservedUntil(ctx, id)
 	if !until.IsZero() {
-		s = bridge.Spec{ID: id, Creator: s.Creator, Realm: bridge.TokenRealm, Invited: true, Settings: bridge.Settings{Default: bridge.Speaker}}
+		return bridge.Spec{ID: id, Creator: s.Creator, Realm: bridge.TokenRealm, Invited: true, Settings: bridge.Settings{Default: bridge.Speaker}}, err
+	}
+	s.ID = id
+	for _, restrict := range h.cfg.Restrictions {
+		s = restrict(s)
 	}
 	return s, err
 }

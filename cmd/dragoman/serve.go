@@ -67,6 +67,7 @@ func (s *configSource) load() (*config.Loaded, error) {
 	loaded, err := config.Load(o)
 	if err == nil {
 		warnOfSpreedMode(loaded)
+		serve.WarnOfOpenedSite(loaded)
 	}
 	return loaded, err
 }

@@ -43,6 +43,16 @@ func (set *dialectSet) guestPolicy(only string) (g dialects.GuestPolicy) {
 	return g
 }
 
+// roomRestrictions returns access.Config.Restrictions.
+func (set *dialectSet) roomRestrictions() (all []func(bridge.Spec) bridge.Spec) {
+	for _, p := range set.policies("") {
+		if p.RestrictRoom != nil {
+			all = append(all, p.RestrictRoom)
+		}
+	}
+	return all
+}
+
 // homeLimits returns the strictest limits of the lobby and the enabled dialects. They share their accounts and rooms, so
 // the page must not be a way around a dialect's limits.
 func (set *dialectSet) homeLimits() (l schedule.Limits, room bridge.Settings) {

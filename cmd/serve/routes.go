@@ -61,6 +61,7 @@ func (set *dialectSet) completeEnv(shared dialects.Env) dialects.Env {
 	shared.Now = func() dialects.Limits { return limits(set.currentConfig().Limits) }
 	shared.CalendarDomain = calendarDomain(&set.cfg)
 	shared.Catalog = set.catalog
+	shared.GuestsByName = set.guestPolicy("").ByName != nil
 	shared.MountCompanions = livekit.MountCompanions
 	shared.Refusals = &gate.LogLimiter{}
 	return shared

@@ -61,7 +61,7 @@ func (s *server) hasCodeCookie(r *http.Request) bool {
 
 // defaultSecret returns the password of rooms without a PIN: the first access code, if any. This makes clients of
 // other dialects need a code, too. Spreed clients have already presented one and are not asked again.
-func (s *server) defaultSecret() bridge.Secret {
+func (s *siteRules) defaultSecret() bridge.Secret {
 	if len(s.cfg.Codes) == 0 {
 		return ""
 	}

@@ -143,12 +143,6 @@ func (h *connHandler) checkJoin(ctx context.Context, t *joinAttempt) *wire.Error
 	return nil
 }
 
-// needsAccount reports whether only users may join a room, or create it.
-func (s *server) needsAccount(k roomKey, create bool) bool {
-	u := s.cfg.Users
-	return u.Enabled && (u.AuthorizeRoomJoin || u.AuthorizeRoomCreation && create) && !s.names.isPublic(k)
-}
-
 // checkPIN returns the credential errors that can be detected without trying the PIN (PROTOCOL.md 6).
 func checkPIN(t joinAttempt, info bridge.Info, exists bool) *wire.Error {
 	e := newError(codeNoCredentials, "the room has no PIN")
@@ -253,10 +247,7 @@ func (h *connHandler) joinRequest(t joinAttempt, g bridge.Principal) bridge.Join
 		req.Kind = bridge.Person
 	}
 	if h.cfg.Create {
-		req.Create = &bridge.Spec{Users: h.needsAccount(t.key, false)}
-		if t.secret != "" {
-			req.Create.Secrets = pinSecrets(t.secret)
-		}
+		req.Create = h.newSpec(t)
 	}
 	return req
 }

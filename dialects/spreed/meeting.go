@@ -102,7 +102,7 @@ func (m *meeting) enter(ctx context.Context, iid string, at bridge.Snapshot) err
 			return err
 		}
 	}
-	return nil
+	return m.noteOpenRoom()
 }
 
 // enterAgain handles a repeated Hello for the same room. The other clients receive Joined again (PROTOCOL.md 5.2).

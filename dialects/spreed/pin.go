@@ -98,6 +98,11 @@ func (m *meeting) onRoomDocument(ctx context.Context, x *member, sealed []byte) 
 func (m *meeting) onRoomChanged(e bridge.RoomChanged) error {
 	was := m.room
 	m.room = e.Room
+	if !admitsByName(was) {
+		if err := m.noteOpenRoom(); err != nil {
+			return err
+		}
+	}
 	by := m.members.Get(e.By)
 	bySpreedClient := e.By == m.self.ID || by != nil && !by.virtual()
 	if bySpreedClient || !needsSecret(was) || e.Room.Secured[bridge.Speaker] {

@@ -13,7 +13,7 @@ import (
 func (Dialect) Requests() []string {
 	var all dialects.Patterns
 	everything := Config{Stats: true, Users: Users{Enabled: true, Mode: modeSecret, AllowRegistration: true}}
-	(&server{cfg: everything}).registerRoutes(&all)
+	(&server{siteRules: siteRules{cfg: everything}}).registerRoutes(&all)
 	all = append(all, slices.Sorted(maps.Keys(requestHandlers()))...)
 	for _, kind := range []string{wire.TypeChat, wire.TypeScreenshare, wire.TypeTalking, wire.TypePresentation, wire.TypeYouTubeVideo} {
 		all = append(all, "channel/"+kind)

@@ -18,6 +18,10 @@ func (k roomKey) String() string { return k.Kind + ":" + k.Name }
 // automatic reports whether all participants of the room are connected automatically.
 func (k roomKey) automatic() bool { return k.Kind == typeConference }
 
+// randomName matches the names that api/v1/rooms generates, here and on the original server. It also matches words of
+// that length, because a generated name may have only small letters.
+var randomName = regexp.MustCompile(`^[a-zA-Z0-9]{11}$`)
+
 // roomNamer maps the room names and types of clients to room ids.
 type roomNamer struct {
 	patterns    []pattern
@@ -93,6 +97,15 @@ func (n roomNamer) foldCase(ctx context.Context, host bridge.Host, k roomKey) (r
 		return lower, nil
 	}
 	return k, bridge.IgnoreCode(err, bridge.BadRequest) // the join reports an invalid name
+}
+
+// isNamed reports whether a room has a configured name, in any spelling that Config.IgnoreRoomCase accepts for it.
+func (n roomNamer) isNamed(room bridge.RoomID, name string) bool {
+	id, name := string(room), strings.TrimSpace(name)
+	if n.ignoreCase {
+		id, name = strings.ToLower(id), strings.ToLower(name)
+	}
+	return id == name
 }
 
 // isPublic reports whether a room matches Users.PublicRooms.

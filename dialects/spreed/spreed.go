@@ -40,8 +40,7 @@ func (Dialect) HasPages() {}
 
 // server is the state that all connections share. It is immutable except for counts.
 type server struct {
-	cfg    Config
-	names  roomNamer
+	siteRules
 	env    dialects.Env
 	ids    idCodec
 	tokens tokens
@@ -66,9 +65,11 @@ type counts struct {
 func (Dialect) Policy(env dialects.Env) dialects.Policy {
 	c := DefaultConfig()
 	_ = env.Config(&c)
-	p := dialects.Policy{Creates: c.Create, Rank: 1}
-	if len(c.Codes) == 0 && (!c.Users.Enabled || !c.Users.AuthorizeRoomJoin) {
-		p.Guests = dialects.OpenToGuests(c.Create && (!c.Users.Enabled || !c.Users.AuthorizeRoomCreation), bridge.Spec{})
+	names, _ := newRoomNamer(c)
+	rules := &siteRules{c, names}
+	p := dialects.Policy{Creates: c.Create, Rank: 1, RestrictRoom: rules.restrictRoom}
+	if !c.isClosed() {
+		p.Guests = dialects.OpenToGuests(c.Create && c.RestrictingKey() == "", bridge.Spec{})
 	}
 	return p
 }
@@ -99,7 +100,7 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		return err
 	}
 	s := &server{
-		cfg: cfg, names: names, env: env, pages: pages,
+		siteRules: siteRules{cfg, names}, env: env, pages: pages,
 		ids: idCodec{env.IDs}, tokens: newTokens(env.IDs), bus: newBus(env), rooms: dialects.NewDirectory(env.Host),
 		requests: requestHandlers(), busHandlers: busHandlers(),
 	}

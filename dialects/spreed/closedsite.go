@@ -1,0 +1,111 @@
+package spreed
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"dragoman/bridge"
+)
+
+// A closed site requires an access code or an account of its Spreed clients. Other dialects may still admit strangers,
+// who have neither.
+
+// attrCreatorHasCode marks a room whose creator has presented an access code, and so may choose its PIN.
+const attrCreatorHasCode = Name + "/creator-has-code"
+
+// siteRules derives the access rules of rooms from the configuration.
+type siteRules struct {
+	cfg   Config
+	names roomNamer
+}
+
+// isClosed reports whether Spreed clients need an access code or an account, at least outside Users.PublicRooms.
+func (c *Config) isClosed() bool {
+	return len(c.Codes) > 0 || c.Users.Enabled && c.Users.AuthorizeRoomJoin
+}
+
+// RestrictingKey returns a key that requires an access code or an account for creating rooms, or "".
+func (c *Config) RestrictingKey() string {
+	switch {
+	case len(c.Codes) > 0:
+		return "codes"
+	case c.isClosed():
+		return "users.authorize_room_join"
+	case c.Users.Enabled && c.Users.AuthorizeRoomCreation:
+		return "users.authorize_room_creation"
+	}
+	return ""
+}
+
+// ClosesRoom reports whether Spreed clients need an access code or an account for the room of this name.
+func (c *Config) ClosesRoom(name string) bool {
+	names, _ := newRoomNamer(*c) // Validate reports the error
+	rules := siteRules{*c, names}
+	return rules.closes(roomKey{Name: name})
+}
+
+func (s *siteRules) closes(k roomKey) bool { return len(s.cfg.Codes) > 0 || s.needsAccount(k, false) }
+
+// needsAccount reports whether only users may join a room, or create it.
+func (s *siteRules) needsAccount(k roomKey, create bool) bool {
+	u := s.cfg.Users
+	return u.Enabled && (u.AuthorizeRoomJoin || u.AuthorizeRoomCreation && create) && !s.names.isPublic(k)
+}
+
+// newSpec returns the spec of a room that a Spreed client creates.
+func (s *siteRules) newSpec(t joinAttempt) *bridge.Spec {
+	spec := &bridge.Spec{Users: s.needsAccount(t.key, false), Secrets: pinSecrets(cmp.Or(t.secret, s.defaultSecret()))}
+	if len(s.cfg.Codes) > 0 {
+		markRoom(spec, attrCreatorHasCode)
+	}
+	if randomName.MatchString(t.key.Name) {
+		markRoom(spec, bridge.AttrSecretName)
+	}
+	return spec
+}
+
+// restrictRoom is the dialects.Policy.RestrictRoom. On a closed site, the default room and the global room get the site's
+// rules, whichever client comes first. None of that client's passwords and settings remain.
+func (s *siteRules) restrictRoom(spec bridge.Spec) bridge.Spec {
+	var keys []roomKey
+	if s.names.isNamed(spec.ID, s.cfg.DefaultRoom) {
+		keys = append(keys, roomKey{})
+	}
+	isGlobal := s.names.isNamed(spec.ID, s.cfg.GlobalRoom)
+	if isGlobal {
+		keys = append(keys, roomKey{Name: s.cfg.GlobalRoom})
+	}
+	needsAccount := slices.ContainsFunc(keys, func(k roomKey) bool { return s.needsAccount(k, false) })
+	lacksCode := len(keys) > 0 && len(s.cfg.Codes) > 0 && spec.Attrs[attrCreatorHasCode] == ""
+	if spec.Public() && (needsAccount || lacksCode) {
+		spec = bridge.Spec{ID: spec.ID, Creator: spec.Creator, Users: needsAccount, Secrets: pinSecrets(s.defaultSecret())}
+	}
+	if isGlobal {
+		markRoom(&spec, bridge.AttrSecretName)
+	}
+	return spec
+}
+
+// markRoom sets an attribute. It copies the map, which other specs may share.
+func markRoom(spec *bridge.Spec, attr string) {
+	attrs := map[string]string{attr: "1"}
+	maps.Copy(attrs, spec.Attrs)
+	spec.Attrs = attrs
+}
+
+// admitsByName reports whether a room's own rules require no credential. A breakout room has no rules of its own.
+func admitsByName(room bridge.Info) bool {
+	return room.Parent == "" && !room.Invited && !room.Users && room.RoleWithoutPassword() != bridge.NoRole
+}
+
+// noteOpenRoom notifies a user of a closed site if strangers can enter the room.
+func (m *meeting) noteOpenRoom() error {
+	h := m.handler
+	expectsClosed := len(h.cfg.Codes) > 0 || h.cfg.isClosed() && h.user != ""
+	reachable := h.env.GuestsByName || !h.closes(m.key)
+	if !h.cfg.Notes || !expectsClosed || !reachable || !admitsByName(m.room) {
+		return nil
+	}
+	return m.sendNotice(bridge.NewNotice("notice.spreed.openRoom"))
+}
