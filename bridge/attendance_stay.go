@@ -24,7 +24,7 @@ type Stay struct {
 
 	Name string `json:"name,omitempty"` // a given name that does not become Attendance.Name
 
-	CameraHeld bool `json:"camera_held,omitempty"` // after StopCamera, until the user turns the camera on by chat
+	CameraHeld bool `json:"camera_held,omitempty"` // for 0.9.0: TurnedOff has a camera that only a chat command turns on
 
 	// TurnedOff lists the devices that a moderator has turned off, until the client confirms that or its user turns them on.
 	TurnedOff Devices `json:"turned_off,omitempty"`
@@ -122,6 +122,9 @@ func (r *room) continueStay(m *member, was *Attendance) {
 	a.Stay.Name = was.Stay.Name
 	a.Stay.CameraHeld = was.Stay.CameraHeld
 	a.Stay.TurnedOff = was.Stay.TurnedOff
+	if a.Stay.CameraHeld { // 0.8.0 has stored only this form
+		a.Stay.TurnedOff |= cameraDevice
+	}
 	m.Name = cmp.Or(a.Stay.Name, m.Name)
 	if m.waiting || was.Stay.Group != m.In {
 		return

@@ -28,11 +28,14 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	st.recordable, st.route.admitter = newRecordFilter(req), p
 	st.route.start(req, at)
 	st.captionsInChat.Store(at.CaptionsInChat)
-	st.cameraHeld.Store(at.Return != nil && at.Return.CameraHeld)
+	if at.Return != nil && at.Return.CameraHeld { // an owner of 0.9.0 may have only this form
+		st.devices.add(cameraDevice)
+	}
 	st.route.alias = req.Alias
 	switch {
 	case req.IsCompanion():
 		at = st.becomeCompanion(req.Of, at)
+		st.devices.shows |= ObeysMute
 	case req.Alias != nil && at.Return == nil && !at.Waiting: // another person
 		err = errNoMember()
 	default:
@@ -43,7 +46,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 		_ = st.leave(ctx, ByLoss)
 		return nil, err
 	}
-	st.holdDevices(at.TurnedOff)
+	st.updateDevices(func(d *deviceRecord) { d.hold(at.TurnedOff) })
 	st.reportDevices(ctx)
 	st.applyAudiences(at)
 	s := &Session{Link: st.link, At: st.filterSnapshot(st.startDelivery(at)), state: st}

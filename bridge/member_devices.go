@@ -36,11 +36,13 @@ func (c ReportDevices) apply(r *room, m *member) error {
 func (r *room) storeTurnedOff(m *member, all Devices) {
 	if stay := &m.attendance.Stay; stay.TurnedOff != all {
 		stay.TurnedOff = all
+		stay.CameraHeld = all.Has(cameraDevice) && m.Shows.isUnsignalled()
 		r.changes.mark()
 	}
 }
 
 // recordTurnedOff records a moderator's decision about a client that can reconnect. Call it before the decision's events.
+// The session of another client derives its record from MuteAsked.
 func (r *room) recordTurnedOff(m *member, d Devices) {
 	if !m.Shows.reconnects() {
 		return

@@ -100,31 +100,22 @@ type PeerCodec struct {
 
 func (e PeerCodec) key() string { return "c/" + string(e.Pub.uuid[:]) + string(rune(e.Track)) }
 
-// Do sends a command to the room. It adds the codecs that the engine receives to a Publish, which saves every
-// participant a PublicationChanged. If a Publish restores a device in TurnedOff, the events of that decision follow again.
+// Do sends a command to the room. If a Publish restores a device in TurnedOff, the events of that decision follow again.
 func (s *Session) Do(ctx context.Context, c Command) error {
 	if s.state == nil || c == nil {
 		return s.Link.Do(ctx, c)
 	}
-	defer s.state.reportDevices(ctx)
-	if c = s.state.filterDevices(c); c == nil {
-		s.state.wake()
-		return nil
-	}
-	if p, ok := c.(Publish); ok {
-		s.state.updateOwnPub(p.Publication.ID, func(f *ownPublication) {
-			for _, t := range tracks() {
-				if f.codecs[t] != (Codec{}) {
-					p.Publication.setCodec(t, f.codecs[t])
-				}
-			}
-		})
-		if s.state.mustMuteCamera(&p.Publication) {
-			p.Publication.Video = Muted
+	return s.Repeat(ctx, c, 0)
+}
+
+// addCodecs returns pub with the codecs that the engine receives, which saves every participant a PublicationChanged. p may be nil.
+func (p *ownPublication) addCodecs(pub Publication) Publication {
+	for _, t := range tracks() {
+		if p != nil && p.codecs[t] != (Codec{}) {
+			pub.setCodec(t, p.codecs[t])
 		}
-		c = p
 	}
-	return s.Link.Do(ctx, c)
+	return pub
 }
 
 // appendCodecReports appends the commands for the received codecs that the room does not have.

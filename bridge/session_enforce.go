@@ -63,36 +63,17 @@ func (st *sessionState) trackStarted(e PeerTrack) {
 	}
 }
 
-// setSilence records the engine's mute detection. Either value ends a suppression, because the end of a silence can
+// setSilence records the engine's mute detection. Either value ends a moderator's mute, because the end of a silence can
 // replace its start in the outbox. An outage does not.
 func (st *sessionState) setSilence(e PeerSilence) {
-	var released *ownPublication
-	st.updateOwnPub(e.Pub, func(p *ownPublication) {
-		p.silent, p.stalled = e.Silent, e.Stalled
-		if p.suppressed && !e.Stalled {
-			p.suppressed, p.autoMuted, released = false, true, p
-			st.devices.remove(DeviceOf(Camera, Audio))
+	st.updateDevices(func(d *deviceRecord) {
+		if p := st.ownPubs[e.Pub]; p != nil {
+			p.silent, p.stalled = e.Silent, e.Stalled
+			if !e.Stalled {
+				d.releaseMicrophone(p)
+			}
 		}
 	})
-	if released != nil {
-		st.updateGates(released)
-	}
-}
-
-// suppressMicrophone implements Mute.Enforce.
-func (st *sessionState) suppressMicrophone() {
-	var changed []*ownPublication
-	st.mu.Lock()
-	for _, p := range st.ownPubs {
-		detectsTalking := p.peer != nil && p.peer.detect
-		isOpenMicrophone := p.pub.Source == Camera && p.pub.Audio != ForceMuted && !p.isMutedByUser()
-		p.suppressed = p.suppressed || detectsTalking && isOpenMicrophone
-		changed = append(changed, p)
-	}
-	st.mu.Unlock()
-	for _, p := range changed {
-		st.updateGates(p)
-	}
 }
 
 // enforceSelf applies the events that concern this participant.
@@ -107,12 +88,11 @@ func (st *sessionState) enforceSelf(e Event) {
 			st.applyPermissions(e.P.Can)
 		}
 	case MuteAsked:
-		if e.Enforced {
-			st.suppressMicrophone()
-		}
-		if e.Stopped {
-			st.holdCamera()
-		}
+		st.updateDevices(func(d *deviceRecord) {
+			if len(st.ownPubs) > 0 && !st.isCompanion() {
+				d.addDecision(e)
+			}
+		})
 	case Entered:
 		st.mu.Lock()
 		st.waiting, st.call.next.Name = false, e.At.Self.Name
@@ -191,7 +171,6 @@ func (st *sessionState) setPublication(pub Publication) {
 		// This client cannot signal an unmute, so the track follows the engine's silence detection.
 		p.autoMuted = true
 	}
-	p.suppressed = p.suppressed && pub.Audio != ForceMuted
 	p.pub, p.published, p.carried = pub, true, false
 	st.mu.Unlock()
 	st.updateGates(p)
@@ -205,7 +184,7 @@ func (st *sessionState) endPublication(pub Publication) {
 	st.mu.Lock()
 	p := st.ownPubs[pub.ID]
 	if p != nil {
-		p.published, p.carried, p.autoMuted, p.suppressed, p.pub = false, false, false, false, pub
+		p.published, p.carried, p.autoMuted, p.pub = false, false, false, pub
 		p.pub.Audio, p.pub.Video = Muted, Muted
 		if p.peer == nil {
 			delete(st.ownPubs, pub.ID)
@@ -217,16 +196,13 @@ func (st *sessionState) endPublication(pub Publication) {
 	}
 }
 
-// updateGates opens and closes the tracks of one of this session's publications. A track is open if it is
-// published, permitted and not muted. A mute that the engine detected leaves the track open, so that the engine
-// can detect the unmute. A track that was never published in the room is closed: it can have no subscriber, and
-// the engine asks the client to send at a low bitrate.
+// updateGates opens and closes the tracks of one of this session's publications. For a closed track, the engine asks
+// the client to send at a low bitrate.
 func (st *sessionState) updateGates(p *ownPublication) {
 	st.mu.Lock()
-	st.holdMicrophone(p)
 	var changed []Track
 	for _, t := range tracks() {
-		shut := !p.published || p.carried || st.holdsTrack(p, t) || p.dropsTrack(t) || st.waiting || !st.can.Has(permissionFor(p.pub.Source, t))
+		shut := !st.devices.forwards(p, t) || st.waiting || !st.can.Has(permissionFor(p.pub.Source, t))
 		if shut != p.gateClosed[t] || p.resendGate {
 			p.gateClosed[t] = shut
 			changed = append(changed, t)
@@ -245,24 +221,6 @@ func (st *sessionState) updateGates(p *ownPublication) {
 	}
 }
 
-// holdsTrack reports whether a track stays closed because its first packet may precede its publication as muted.
-func (st *sessionState) holdsTrack(p *ownPublication, t Track) bool {
-	if t == Video {
-		return p.pub.Source == Camera && st.cameraHeld.Load()
-	}
-	return p.pub.Source == Camera && p.pub.Audio == Absent && st.shows.Has(NoUnmuteSignal)
-}
-
-// dropsTrack reports whether a mute closes the gate of a track.
-func (p *ownPublication) dropsTrack(t Track) bool {
-	state, detected := p.pub.State(t), t == Audio && p.autoMuted
-	return state == ForceMuted || state == Muted && !detected || t == Audio && p.suppressed
-}
-
-func (p *ownPublication) isMutedByUser() bool { return p.silent && !p.stalled }
-
-func (p *ownPublication) isInaudible() bool { return p.silent || p.suppressed }
-
 // updateOwnPub calls note, with the mutex held, on one of this session's publications if it exists.
 func (st *sessionState) updateOwnPub(pub PublicationID, note func(*ownPublication)) {
 	st.mu.Lock()
@@ -273,7 +231,6 @@ func (st *sessionState) updateOwnPub(pub PublicationID, note func(*ownPublicatio
 }
 
 // reportHeard sends the engine's audio detection to the room: talking, and mutes that the client did not signal.
-// It unmutes only tracks that it muted itself.
 func (st *sessionState) reportHeard(ctx context.Context) {
 	for _, c := range st.pendingReports() {
 		if err := st.link.Do(ctx, c); err != nil {
@@ -285,7 +242,8 @@ func (st *sessionState) reportHeard(ctx context.Context) {
 				continue
 			}
 			st.updateOwnPub(c.ID, func(p *ownPublication) {
-				if p.autoMuted = c.Muted; !c.Muted && p.pub.Audio == Muted { // the dialect may publish again before the event arrives
+				p.autoMuted = c.Muted && p.silent
+				if !c.Muted && p.pub.Audio == Muted { // the dialect may publish again before the event arrives
 					p.pub.Audio = Live
 				}
 			})
@@ -313,19 +271,13 @@ func (st *sessionState) pendingReports() (say []Command) {
 	}
 	say, st.call.unsent = st.call.unsent, nil
 	talking := false
-	for id, p := range st.ownPubs {
+	for _, p := range st.ownPubs {
 		if !p.published || p.carried {
 			continue
 		}
-		say = st.appendCameraMute(p.appendCodecReports(say), &p.pub)
-		switch audio := p.pub.Audio; {
-		case audio == Live && p.isInaudible():
-			say = append(say, SetTrack{ID: id, Track: Audio, Muted: true})
-		case audio == Muted && p.autoMuted && !p.isInaudible():
-			say = append(say, SetTrack{ID: id, Track: Audio})
-		case audio == Live && p.heard && p.pub.Source == Camera && !p.pub.IsPrivateCall(st.shows):
-			talking = true
-		}
+		say = st.devices.appendCorrections(p.appendCodecReports(say), p)
+		isAudible := p.pub.Source == Camera && p.pub.Audio == Live && !p.silent && !p.gateClosed[Audio]
+		talking = talking || isAudible && p.heard && !p.pub.IsPrivateCall(st.shows)
 	}
 	if talking != st.talking {
 		say = append(say, ReportTalking{On: talking})

@@ -47,7 +47,6 @@ type sessionState struct {
 
 	captionsInChat atomic.Bool           // see ChatCaptionsOn
 	signIn         atomic.Pointer[Grant] // see Session.BindSignIn
-	cameraHeld     atomic.Bool           // see holdCamera
 
 	showsEncrypted  bool // the participant has ShowsEncrypted
 	noticedMessages bool // the notice for TopicEncrypted was passed on; used only by drain
@@ -65,7 +64,7 @@ type sessionState struct {
 	talking  bool            // as last reported to the room
 	speakers []ParticipantID // the room's participants who are talking, in the order in which they started
 	cameras  liveCameras
-	devices  deviceState
+	devices  deviceRecord
 	quality  qualityMeter
 	audio    audioMonitor
 	call     callMeter
@@ -89,7 +88,7 @@ func newSessionState(l *Local, link Link, room RoomID, at Snapshot, out *Outbox)
 		local: l, home: link, room: room, self: at.Self.ID, mediaOwner: at.Self.ID, mediaKind: at.Self.Kind,
 		kind: at.Self.Kind, dialect: at.Self.Dialect, shows: at.Self.Shows, out: out,
 		maxBitrate: at.Room.MaxBitrate, codecs: at.Room.Codecs(), waiting: at.Waiting, can: at.Self.Can,
-		showsEncrypted: at.Self.Shows.Has(ShowsEncrypted),
+		showsEncrypted: at.Self.Shows.Has(ShowsEncrypted), devices: deviceRecord{shows: at.Self.Shows},
 
 		opening: map[PeerID]struct{}{},
 		ownPubs: map[PublicationID]*ownPublication{},
@@ -280,7 +279,6 @@ type ownPublication struct {
 	stalled    bool      // see PeerSilence.Stalled
 	heard      bool      // the engine detects speech
 	autoMuted  bool      // the session muted the audio because of that detection
-	suppressed bool      // the audio is muted until the client mutes it too; see Mute.Enforce
 	codecs     [2]Codec  // by Track: as the engine receives them
 	reported   [2]Codec  // by Track: the codec of the last ReportCodec, until the room has it
 	gateClosed [2]bool

@@ -74,6 +74,7 @@ func (ms *membership) share(ctx context.Context, m message) (result, error) {
 	if src != pb.source {
 		pb.endStream(ctx) // a publication cannot change its source
 	}
+	pb.confirmUnsharedAudio(ctx)
 	pb.request, pb.source, pb.retried = q, src, false
 	if pb.queue.id != "" {
 		return result{}, pb.queue.whenFree(ctx, pb.openAndOffer)
@@ -83,6 +84,13 @@ func (ms *membership) share(ctx context.Context, m message) (result, error) {
 		return result{}, &bridge.Error{Code: bridge.Internal, Err: err}
 	}
 	return result{then: func(context.Context) error { return pb.sendOffer(l, offer) }}, nil
+}
+
+// confirmUnsharedAudio ends a moderator's mute of a client that shares no audio. Only its user starts to share.
+func (pb *publisher) confirmUnsharedAudio(ctx context.Context) {
+	if pb.pub.IsZero() || !bool(pb.request.Audio) {
+		pb.membership.session.ConfirmOff(ctx, bridge.DeviceOf(bridge.Camera, bridge.Audio))
+	}
 }
 
 // maySend reports whether the permissions allow all kinds of the source.

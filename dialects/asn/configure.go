@@ -161,7 +161,7 @@ func (ms *membership) applySettings(ctx context.Context, all []rose.MediaSetting
 	for _, s := range all {
 		w := ms.wants[s.MediaType]
 		if s.Muted != nil {
-			w.muted, w.stopped = *s.Muted, w.stopped && *s.Muted
+			w.muted = *s.Muted
 		}
 		if s.Enabled != nil {
 			w.off, w.revoked = !*s.Enabled, false
@@ -174,18 +174,6 @@ func (ms *membership) applySettings(ctx context.Context, all []rose.MediaSetting
 		ms.wants[s.MediaType] = w
 	}
 	return ms.up.publish(ctx)
-}
-
-// onMuteAsked marks a camera that a moderator has stopped. The protocol has no message for a request to mute.
-func (ms *membership) onMuteAsked(ctx context.Context, e bridge.MuteAsked) error {
-	if !e.Stopped {
-		return nil
-	}
-	w := ms.wants[rose.MediaVideo]
-	w.muted, w.stopped = true, true
-	ms.wants[rose.MediaVideo] = w
-	_ = ms.up.publish(ctx) // only needed if another change has overtaken the event
-	return nil
 }
 
 // onPermissionsChanged handles a change of the party's permissions to publish. The room has already unpublished
@@ -224,7 +212,8 @@ func (ms *membership) applyModeratorChange(ctx context.Context, n moderatorChang
 	ms.restorable |= n.Lifts
 	for m, muted := range n.Muted {
 		w := ms.wants[m]
-		w.muted = muted || w.stopped
+		isStopped := m == rose.MediaVideo && ms.session.TurnedOff().Has(bridge.DeviceOf(bridge.Camera, bridge.Video))
+		w.muted = muted || isStopped // only the party itself turns a stopped camera on
 		ms.wants[m] = w
 	}
 	err := ms.up.publish(ctx)

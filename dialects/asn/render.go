@@ -27,7 +27,6 @@ var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onUnpublished),
 	dialects.On((*membership).onTalking),
 	dialects.On((*membership).onData),
-	dialects.On((*membership).onMuteAsked),
 	dialects.On((*membership).onCandidate),
 	dialects.On((*membership).onPeerChanged),
 	dialects.On((*membership).onPeerNegotiate),

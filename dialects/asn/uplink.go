@@ -33,7 +33,6 @@ type sendSettings struct {
 	off     bool // not enabled
 	muted   bool
 	revoked bool // a moderator has ended the stream; cleared when the party enables it again
-	stopped bool // by bridge.StopCamera, so only the party itself can unmute
 }
 
 func (ms *membership) newUplink(ctx context.Context) error {

@@ -144,10 +144,7 @@ func (ms *membership) sendMuteRequest(d muteDoc) error {
 }
 
 // onMuteAsked forwards a mute request from another dialect. The protocol has no such request for video.
-func (ms *membership) onMuteAsked(ctx context.Context, e bridge.MuteAsked) error {
-	if p := ms.publications[camera]; p != nil && e.Stopped {
-		p.holdVideo(ctx)
-	}
+func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
 	if e.Track != bridge.Audio {
 		return nil
 	}

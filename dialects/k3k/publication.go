@@ -34,7 +34,6 @@ type publication struct {
 	published  bool               // published in the room
 	audioOn    bool               // the client sends audio, even if the room drops it
 	videoOn    bool               // likewise
-	videoHeld  bool               // see holdVideo
 
 	received       [2]bool // whether audio [0] and video [1] packets are arriving
 	times          int     // number of webrtc_up messages sent
@@ -182,28 +181,22 @@ func (p *publication) publishState(ctx context.Context, q stateCommand) error {
 		pub.Audio = trackState(*q.State.Audio)
 	}
 	if p.kinds[bridge.Video] {
-		p.videoOn = *q.State.Video
-		p.videoHeld = p.videoHeld && p.videoOn
-		pub.Video = trackState(p.videoOn && !p.videoHeld)
+		pub.Video = trackState(*q.State.Video)
 	}
-	p.audioOn = pub.Audio == bridge.Live
+	var repeated bridge.Devices // the client sends both states whenever one changes, and does not know of a stopped camera
+	if p.videoOn {
+		repeated = bridge.DeviceOf(pub.Source, bridge.Video)
+	}
+	p.audioOn, p.videoOn = pub.Audio == bridge.Live, pub.Video == bridge.Live
 	for t, on := range [...]bool{bridge.Audio: p.audioOn, bridge.Video: p.videoOn} {
 		if p.kinds[t] && !on {
 			p.membership.session.ConfirmOff(ctx, bridge.DeviceOf(pub.Source, bridge.Track(t)))
 		}
 	}
-	if err := p.membership.session.Do(ctx, bridge.Publish{Publication: pub}); err != nil {
+	if err := p.membership.session.Repeat(ctx, bridge.Publish{Publication: pub}, repeated); err != nil {
 		return err
 	}
 	return p.membership.muteDisabledMicrophone()
-}
-
-// holdVideo keeps a camera that a moderator has stopped muted until its user turns it off and on. The client does not
-// know of that mute, and repeats its own state whenever the microphone changes.
-func (p *publication) holdVideo(ctx context.Context) {
-	p.videoHeld = p.videoOn
-	// Such a repetition may have overtaken the event. The command fails if the stream has ended.
-	_ = p.membership.session.Do(ctx, bridge.SetTrack{ID: p.pub, Track: bridge.Video, Muted: true})
 }
 
 func trackState(on bool) bridge.TrackState {

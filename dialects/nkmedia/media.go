@@ -45,7 +45,6 @@ type mediaSession struct {
 	tracks        dialects.Kinds // the negotiated tracks
 	heard         dialects.Kinds // tracks that the publisher may have without ending this listener
 	mute          dialects.Kinds // the tracks that the client has muted
-	videoHeld     bool           // a moderator has stopped the camera, and the client has not switched it since
 	published     bool
 	attrSet       bool // its attrSession is set
 	made          bool // the conference was created for this session

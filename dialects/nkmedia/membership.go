@@ -217,7 +217,6 @@ var membershipRenderers = dialects.NewRenderers(
 	dialects.On((*membership).onKnocked),
 	dialects.On((*membership).onChanged),
 	dialects.On((*membership).onKicked),
-	dialects.On((*membership).onMuteAsked),
 	dialects.On((*membership).onEnded),
 	dialects.On((*membership).onSessionMoved),
 	dialects.On((*membership).onPeerChanged),

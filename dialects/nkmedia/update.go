@@ -40,38 +40,21 @@ func (m *mediaSession) update(ctx context.Context, q *request) (any, error) {
 // setTracks applies the mute states in a request to the room. was holds the previous states.
 func (m *mediaSession) setTracks(ctx context.Context, q *request, was dialects.Kinds) error {
 	changes := m.mute != was || q.values.has("bitrate")
-	setsVideo := q.values.has("mute_video") && m.releaseVideo(changes, was)
-	for track, k := range map[bridge.Track]struct{ told, muted, before bool }{
-		bridge.Audio: {m.tracks[bridge.Audio] && q.values.has("mute_audio"), m.mute[bridge.Audio], was[bridge.Audio]},
-		bridge.Video: {m.tracks[bridge.Video] && setsVideo, m.mute[bridge.Video], was[bridge.Video]},
-	} {
-		if !k.told {
+	for t, name := range [...]string{bridge.Audio: "mute_audio", bridge.Video: "mute_video"} {
+		if !m.tracks[t] || !q.values.has(name) {
 			continue
 		}
-		// Set the state even if the client has sent it before: a moderator may have changed it since.
-		err := m.membership.session.Do(ctx, bridge.SetTrack{ID: m.pub, Track: track, Muted: k.muted})
 		// Clients repeat one state when they change the other. A forced mute must not block that.
-		repeated := changes && k.muted == k.before && bridge.CodeOf(err) == bridge.Forbidden
-		if err != nil && !repeated {
+		var repeated bridge.Devices
+		if changes && m.mute[t] == was[t] {
+			repeated = bridge.DeviceOf(bridge.Camera, bridge.Track(t))
+		}
+		err := m.membership.session.Repeat(ctx, bridge.SetTrack{ID: m.pub, Track: bridge.Track(t), Muted: m.mute[t]}, repeated)
+		if err != nil && (repeated == 0 || bridge.CodeOf(err) != bridge.Forbidden) {
 			return err
 		}
 	}
 	return nil
-}
-
-// onMuteAsked marks a camera that a moderator has stopped. The protocol has no message for a request to mute.
-func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
-	for _, m := range ms.sessions {
-		m.videoHeld = m.videoHeld || e.Stopped
-	}
-	return nil
-}
-
-// releaseVideo reports whether a request's mute_video applies. A stopped camera stays off if the client only repeats
-// that state with other changes.
-func (m *mediaSession) releaseVideo(changes bool, was dialects.Kinds) bool {
-	m.videoHeld = m.videoHeld && changes && m.mute[bridge.Video] == was[bridge.Video]
-	return !m.videoHeld
 }
 
 // updateForeign mutes or unmutes another member, if the room allows it. A member who has muted

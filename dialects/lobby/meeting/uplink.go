@@ -61,24 +61,22 @@ func (ms *membership) setTracks(ctx context.Context, q request) error {
 	next := up.pub
 	next.Audio, next.Video = q.Audio, q.Video
 	ms.confirmMutes(ctx, q)
-	err := ms.session.Do(ctx, bridge.Publish{Publication: up.keepMutes(next, ms.session.TurnedOff())})
+	err := ms.session.Repeat(ctx, bridge.Publish{Publication: next}, up.findRepeated(next))
 	if err == nil {
 		up.pub = next
 	}
 	return err
 }
 
-// keepMutes mutes a turned-off track that the page only repeats while it changes the other one. It has yet to read the mute.
-func (up *uplink) keepMutes(next bridge.Publication, off bridge.Devices) bridge.Publication {
-	sameAudio, sameVideo := next.Audio == up.pub.Audio, next.Video == up.pub.Video
-	switch {
+// findRepeated returns the device whose state the page only repeats while it changes the other one.
+func (up *uplink) findRepeated(next bridge.Publication) bridge.Devices {
+	switch sameAudio, sameVideo := next.Audio == up.pub.Audio, next.Video == up.pub.Video; {
 	case sameAudio == sameVideo:
-	case sameAudio && off.Has(bridge.DeviceOf(next.Source, bridge.Audio)):
-		next.Audio = bridge.Muted
-	case sameVideo && off.Has(bridge.DeviceOf(next.Source, bridge.Video)):
-		next.Video = bridge.Muted
+		return 0
+	case sameAudio:
+		return bridge.DeviceOf(next.Source, bridge.Audio)
 	}
-	return next
+	return bridge.DeviceOf(next.Source, bridge.Video)
 }
 
 // confirmMutes reports the tracks that a request does not declare as live.
