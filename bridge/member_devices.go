@@ -37,7 +37,7 @@ func (r *room) storeTurnedOff(m *member, all Devices) {
 	if stay := &m.attendance.Stay; stay.TurnedOff != all {
 		stay.TurnedOff = all
 		stay.CameraHeld = all.Has(cameraDevice) && m.Shows.isUnsignalled()
-		r.changes.mark()
+		r.changes.markSoon() // a script that mutes a class must not wait for each write
 	}
 }
 
