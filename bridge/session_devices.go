@@ -15,6 +15,12 @@ func (s *Session) TurnedOff() Devices {
 	return s.state.devices.off
 }
 
+// Receives reports whether one of the session's peers receives a publication from the client.
+func (s *Session) Receives(pub PublicationID) (found bool) {
+	s.state.updateOwnPub(pub, func(p *ownPublication) { found = p.peer != nil })
+	return found
+}
+
 // ConfirmOff reports that the client itself has turned devices off. That ends a moderator's decision about them.
 func (s *Session) ConfirmOff(ctx context.Context, some Devices) {
 	s.state.updateDevices(func(d *deviceRecord) { d.remove(some) })

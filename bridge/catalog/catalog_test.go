@@ -101,7 +101,7 @@ func TestLimitsBetweenSites(t *testing.T) {
 	for range 20 {
 		deep = deep.AsRemote()
 	}
-	inflated := bridge.Notice{Kind: "notice.muted", Items: make([]bridge.Notice, 4000)}
+	inflated := bridge.Notice{Kind: "notice.microphones.enabled", Items: make([]bridge.Notice, 4000)}
 	for _, n := range []bridge.Notice{deep, inflated, bridge.Quote(strings.Repeat("x", 20_000))} {
 		if got := transmit(n); got != "English" {
 			t.Errorf("%s arrives as %.50q", n.Kind, got)

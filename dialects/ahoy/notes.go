@@ -77,7 +77,8 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 	return ms.sendNote(ms.me, bridge.NewNotice("notice.ahoy.waiting", "name", notice.Subject(e.P.Name)))
 }
 
-func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
+func (ms *membership) onMuteAsked(ctx context.Context, e bridge.MuteAsked) error {
+	ms.publisher.confirmUnsharedAudio(ctx)
 	if e.Enforced || e.Stopped {
 		return nil // the feed has a notice
 	}
@@ -94,7 +95,8 @@ var webUITransaction = regexp.MustCompile(`^[0-9A-Za-z]{32}$`)
 // showNotice sends a chat message from the server. Its sender joins for this one message, because ahoy-js drops
 // messages of unknown members. ahoy-ui accepts them, and would add a line for each join and leave.
 func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
-	if !ms.handler.cfg.Notes || n.Topic == notice.Mute && ms.handler.wantsSessionEvents {
+	isShownOtherwise := n.Topic == notice.ForcedMute || n.Topic == notice.Mute && ms.handler.wantsSessionEvents
+	if !ms.handler.cfg.Notes || isShownOtherwise {
 		return nil
 	}
 	message, err := wrapChat(ms.handler.conn.FormatNotice(n.Value))

@@ -66,10 +66,13 @@ func (ms *membership) sendMicrophoneChange(was *bridge.MicrophoneRule, by bridge
 	return ms.handler.sendSince(sinceForceMute, nsMedia, "force_mute_enabled", forceMute{allowList(rule), issuedBy{rule.By}})
 }
 
-// muteDisabledMicrophone sends request_mute to a client that has a disabled microphone on, and may not know the rule.
+// muteDisabledMicrophone sends request_mute to a client that has a disabled or force-muted microphone on, and may not know the rule.
 func (ms *membership) muteDisabledMicrophone() error {
 	p, rule := ms.publications[camera], ms.room.Microphones
 	isAudible := p != nil && p.audioOn
+	if isAudible && ms.notices.IsMicrophoneForced() {
+		return ms.sendMuteRequest(muteDoc{Force: true})
+	}
 	isDisabled := rule != nil && ms.notices.IsMicrophoneDisabled()
 	if !isAudible || !isDisabled || !ms.handler.frontend.mayLack(sinceForceMute) {
 		return nil

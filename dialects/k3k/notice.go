@@ -43,6 +43,8 @@ func (h *connHandler) omitsNotice(topic notice.Topic) bool {
 		return !h.wantsRoomInfo // the lobby's client has neither
 	case notice.Microphones:
 		return !h.frontend.mayLack(sinceForceMute)
+	case notice.ForcedMute:
+		return !h.frontend.mayLack(sinceLiveKit) || !h.isWebFrontend() && !h.wantsRoomInfo // Mustang has no chat
 	case notice.Renamed:
 		hasChat := h.isWebFrontend() || h.wantsRoomInfo
 		return !hasChat || !h.frontend.mayLack(sinceRenameEvent)

@@ -187,6 +187,9 @@ func (p *publication) publishState(ctx context.Context, q stateCommand) error {
 	if p.videoOn {
 		repeated = bridge.DeviceOf(pub.Source, bridge.Video)
 	}
+	if switchesVideo := p.videoOn != (pub.Video == bridge.Live); p.audioOn && switchesVideo {
+		repeated |= bridge.DeviceOf(pub.Source, bridge.Audio)
+	}
 	p.audioOn, p.videoOn = pub.Audio == bridge.Live, pub.Video == bridge.Live
 	for t, on := range [...]bool{bridge.Audio: p.audioOn, bridge.Video: p.videoOn} {
 		if p.kinds[t] && !on {

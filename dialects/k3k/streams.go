@@ -17,6 +17,10 @@ func (ms *membership) putStream(p bridge.Publication) *member {
 
 // onPublished records a new stream of another participant and announces it.
 func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error {
+	mayBeForced := e.Pub.Owner == ms.me.info().ID && !ms.notices.IsMicrophoneDisabled() && !ms.notices.IsMicrophoneForced()
+	if mayBeForced && !ms.usesLiveKit() { // otherwise publishState has sent the request
+		return ms.onForceMuted(bridge.PublicationChanged{Pub: e.Pub})
+	}
 	m := ms.putStream(e.Pub)
 	if m == nil {
 		return nil // the client's own stream, or a hidden participant's

@@ -65,7 +65,7 @@ func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 	if ms.knowsExtensions() && concernsPuppet {
 		return ms.data.sendPuppetNotice(ctx, n.Value.AsRemote())
 	}
-	if ms.isFederation() || ms.self.Dependent || n.Topic == notice.Mute {
+	if ms.isFederation() || ms.self.Dependent || n.Topic == notice.ForcedMute {
 		return nil
 	}
 	if n.Topic == notice.Activity {

@@ -28,6 +28,16 @@ func (ms *membership) sendNotice(ctx context.Context, n bridge.Notice, onRespons
 	return nil
 }
 
+// sendsAudio reports whether the client has a microphone that it has not muted itself.
+func (ms *membership) sendsAudio() bool {
+	for _, m := range ms.sessions {
+		if m.published && m.tracks[bridge.Audio] && !m.mute[bridge.Audio] {
+			return true
+		}
+	}
+	return false
+}
+
 // showNotice sends a notice as a session's info event and, once per room, as a chat message. The watch sends the chat
 // messages of the topics Chat and Restart itself.
 func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
@@ -37,6 +47,8 @@ func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 	case n.Topic == notice.Recording:
 		onResponse = ms.trackRecordingNotice(ctx, n)
 	case n.Topic == notice.Chat, n.Topic == notice.Screens, n.Topic == notice.Move && ms.ownMove:
+		return nil
+	case n.Topic == notice.Mute && !ms.sendsAudio():
 		return nil
 	case n.Topic == notice.Move && w != nil && w.wantsMessages():
 		return w.sendNotice(n.Value, nil)

@@ -11,38 +11,27 @@ const DebriefTopic = "notice/debrief" // a topic with the prefix k3k would reach
 
 // moderationState is a Feed's view of the moderators' decisions about its user.
 type moderationState struct {
-	microphones  *bridge.MicrophoneRule
-	showsNoAudio bool // the latest notice says that the microphone is disabled
-	inGroup      bool
+	inGroup bool
 
 	screensLimited bool
 	showsNoScreen  bool // the latest notice says that the user may not share
 }
 
 func (f *Feed) loadModeration(at bridge.Snapshot) {
-	f.microphones, f.inGroup = at.Room.Microphones, !at.Group.ID.IsZero()
-	if f.microphones.Disables(f.self) {
-		f.showsNoAudio = false // the client may have lost the notice with its connection
-	}
-	if f.microphones != nil || f.showsNoAudio {
-		f.after(0, f.updateMicrophone)
-	}
+	f.inGroup = !at.Group.ID.IsZero()
 	f.screensLimited = at.Room.ScreensLimited
 	if f.screensLimited || f.showsNoScreen {
 		f.after(0, f.updateScreen)
 	}
 }
 
-// IsMicrophoneDisabled reports whether the room's rule mutes the user, according to the observed events.
-func (f *Feed) IsMicrophoneDisabled() bool { return f.microphones.Disables(f.self) }
-
 // observeModeration runs after f.self has been updated. oldName is the user's name before the event.
 func (f *Feed) observeModeration(ctx context.Context, e bridge.Event, oldName string) error {
 	switch e := e.(type) {
 	case bridge.RoomChanged:
-		f.microphones, f.screensLimited = e.Room.Microphones, e.Room.ScreensLimited
+		f.screensLimited = e.Room.ScreensLimited
 	case bridge.SessionMoved:
-		f.microphones, f.inGroup = e.At.Room.Microphones, !e.At.Group.ID.IsZero()
+		f.inGroup = !e.At.Group.ID.IsZero()
 		f.screensLimited = e.At.Room.ScreensLimited
 	case bridge.MuteAsked:
 		return f.reportCamera(ctx, e)
@@ -53,10 +42,7 @@ func (f *Feed) observeModeration(ctx context.Context, e bridge.Event, oldName st
 	default:
 		return nil
 	}
-	if err := f.updateScreen(ctx); err != nil {
-		return err
-	}
-	return f.updateMicrophone(ctx)
+	return f.updateScreen(ctx)
 }
 
 func (f *Feed) reportCamera(ctx context.Context, e bridge.MuteAsked) error {
@@ -95,16 +81,4 @@ func (f *Feed) reportName(ctx context.Context, by bridge.ParticipantID, oldName 
 		return f.show(ctx, brief(Renamed, bridge.NewNotice("notice.renamed", "name", bridge.Quote(f.self.Name))))
 	}
 	return nil
-}
-
-func (f *Feed) updateMicrophone(ctx context.Context) error {
-	disabled := f.microphones.Disables(f.self)
-	if disabled == f.showsNoAudio || f.waiting || f.self.Kind.Hidden() {
-		return nil
-	}
-	f.showsNoAudio = disabled
-	if disabled {
-		return f.show(ctx, startState(Microphones, bridge.NewNotice("notice.microphones.disabled")))
-	}
-	return f.show(ctx, endState(Microphones, "notice.microphones.enabled"))
 }

@@ -43,6 +43,7 @@ const (
 	Screens           // the limit on screens starts or stops to apply to the user
 	Camera            // a moderator has turned off the user's camera
 	Closing           // the breakout rooms end soon
+	ForcedMute        // a forced mute of the microphone starts or ends
 )
 
 // The sender of notices.
@@ -94,6 +95,7 @@ type Feed struct {
 	activityState
 	recordingState
 	moderationState
+	microphoneState
 	agentState
 	breakoutState
 }
@@ -103,6 +105,7 @@ type Feed struct {
 func (f *Feed) Attach(c *dialects.Conn, s *bridge.Session, at bridge.Snapshot, show func(context.Context, Notice) error) {
 	f.conn, f.session, f.show, f.self, f.waiting = c, s, show, at.Self, at.Waiting
 	f.loadRecording(at)
+	f.loadMicrophone(at)
 	f.loadModeration(at)
 	f.loadAgents(at.Room)
 	f.loadActivities(at)
@@ -130,7 +133,10 @@ func (f *Feed) Observe(ctx context.Context, e bridge.Event) error {
 	if err := f.observeAgents(ctx, e); err != nil {
 		return err
 	}
-	return f.observeModeration(ctx, e, oldName)
+	if err := f.observeModeration(ctx, e, oldName); err != nil {
+		return err
+	}
+	return f.observeMicrophone(ctx, e)
 }
 
 // after calls do later, unless the session has left the connection by then.

@@ -16,10 +16,6 @@ func ForEvent(e bridge.Event) (Notice, bool) {
 		return audioNotice(e.Faults), true
 	case bridge.ChatGap:
 		return Notice{Topic: Chat, Value: bridge.NewNotice("notice.chat.gap")}, true
-	case bridge.MuteAsked:
-		if e.Enforced {
-			return Notice{Topic: Mute, Value: bridge.NewNotice("notice.muted")}, true
-		}
 	case bridge.Data:
 		return dataNotice(e)
 	case bridge.Invited:

@@ -24,15 +24,24 @@ func (m *meeting) sendNote(x *member, kind bridge.NoticeKind, args ...any) error
 	return m.broadcast(x, doc)
 }
 
+// sendAction is sendNote for a text whose subject is the sender. The server stands in for an operator, and for a moderator
+// in another room: a line without a sender would appear as the user's own.
+func (m *meeting) sendAction(by bridge.ParticipantID, kind bridge.NoticeKind) error {
+	if x := m.members.Get(by); x != nil || by == m.self.ID || !m.handler.cfg.Notes {
+		return m.sendNote(x, kind)
+	}
+	return m.sendNotice(bridge.Verbatim("* " + m.handler.conn.FormatNotice(bridge.NewNotice(kind))))
+}
+
 func (m *meeting) onMuteAsked(e bridge.MuteAsked) error {
 	if e.Enforced || e.Stopped {
 		m.muted = true
 		return nil // the feed has a notice
 	}
 	if e.Track == bridge.Video {
-		return m.sendNote(m.members.Get(e.By), "notice.spreed.muteCamera")
+		return m.sendAction(e.By, "notice.spreed.muteCamera")
 	}
-	return m.sendNote(m.members.Get(e.By), "notice.spreed.muteMicrophone")
+	return m.sendAction(e.By, "notice.spreed.muteMicrophone")
 }
 
 // onRecording names the participant that has started or stopped a recording. A recording service is hidden.
@@ -42,9 +51,9 @@ func (m *meeting) onRecording(e bridge.Recording) error {
 	case e.By.IsZero():
 		return nil
 	case e.On:
-		return m.sendNote(m.members.Get(e.By), "notice.spreed.recording")
+		return m.sendAction(e.By, "notice.spreed.recording")
 	}
-	return m.sendNote(m.members.Get(e.By), "notice.spreed.recordingStopped")
+	return m.sendAction(e.By, "notice.spreed.recordingStopped")
 }
 
 func (m *meeting) onEnding(e bridge.Ending) error {
@@ -55,7 +64,8 @@ func (m *meeting) onEnding(e bridge.Ending) error {
 }
 
 func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
-	if !m.handler.cfg.Notes || n.Topic == notice.Mute && m.handler.wantsSessionEvents {
+	isShownOtherwise := n.Topic == notice.ForcedMute || n.Topic == notice.Mute && m.handler.wantsSessionEvents // see noteForceMute
+	if !m.handler.cfg.Notes || isShownOtherwise {
 		return nil
 	}
 	if n.Topic == notice.Mute && slices.ContainsFunc(m.listVisible(), m.escapesMute) {
@@ -96,7 +106,7 @@ func (m *meeting) sendSessionEvent(e bridge.Event) error {
 
 // onKicked and onEnded only report the reason. The calls are ended when the room session is lost.
 func (m *meeting) onKicked(e bridge.Kicked) error {
-	return m.sendNote(m.members.Get(e.By), "notice.spreed.kicked")
+	return m.sendAction(e.By, "notice.spreed.kicked")
 }
 
 func (m *meeting) onEnded(e bridge.Ended) error {
@@ -116,9 +126,10 @@ func (m *meeting) noteForceMute(old bridge.Publication, e bridge.PublicationChan
 		was, is := old.State(bridge.Track(track)), e.Pub.State(bridge.Track(track))
 		switch {
 		case is == bridge.ForceMuted && was != bridge.ForceMuted:
-			return m.sendNote(m.members.Get(e.By), device+".off")
-		case is != bridge.ForceMuted && was == bridge.ForceMuted:
-			return m.sendNote(m.members.Get(e.By), device+".allowed")
+			return m.sendAction(e.By, device+".off")
+		case was != bridge.ForceMuted || is == bridge.ForceMuted || is == bridge.Absent:
+		case !m.session.TurnedOff().Has(bridge.DeviceOf(e.Pub.Source, bridge.Track(track))): // otherwise the user must act first
+			return m.sendAction(e.By, device+".allowed")
 		}
 	}
 	return nil

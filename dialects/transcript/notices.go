@@ -17,7 +17,7 @@ import (
 // patterns classify kinds.
 var (
 	// noticePart occurs only inside other notices.
-	noticePart = regexp.MustCompile(`^notice\.(list|media|reason|unnamed|when|quoted|withDetail|agents\.named|federation\.duration)\b|` +
+	noticePart = regexp.MustCompile(`^notice\.(list|media|microphone|reason|unnamed|when|quoted|withDetail|agents\.named|federation\.duration)\b|` +
 		`^notice\.recording\.(more|possiblyOthers|unnamed|unnotified)$|^command\.(moderator|poll\.choice|poll\.result|vote\.by)`)
 	// variableNotice depends on the network, on codecs, on the site, on a clock or on a rate limit.
 	variableNotice = regexp.MustCompile(`^notice\.(agents|audio|chat\.(gap|missed|privateLost|unconfirmed)|cutOff|federation|groups\.closing|recorder|remote|restart|spreed\.reconnected|unplayable|poll\.unable)\b|` +

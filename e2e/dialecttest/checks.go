@@ -154,7 +154,7 @@ func noticedEvents(t testing.TB) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := []string{"Recording", "Caption", "PollChanged", "PollStatus", "TimerChanged"}
+	names := []string{"Recording", "Caption", "MuteAsked", "PollChanged", "PollStatus", "TimerChanged"}
 	for _, match := range regexp.MustCompile(`case bridge\.(\w+):`).FindAllSubmatch(source, -1) {
 		names = append(names, string(match[1]))
 	}

@@ -175,7 +175,7 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 		if ms.showsActivities() {
 			return nil
 		}
-	case notice.Recording, notice.Move, notice.Mute, notice.Camera, notice.Audio, notice.Microphones, notice.Renamed:
+	case notice.Recording, notice.Move, notice.ForcedMute, notice.Camera, notice.Audio, notice.Microphones, notice.Renamed:
 		return nil
 	}
 	return ms.send("notice", fields{"text": catalog.English().Format(n.Value), "value": n.Value})
