@@ -108,3 +108,10 @@ func livekitRefuses(m map[string]any) bool {
 	reason := at(m, "requestResponse", "reason")
 	return reason != "" && reason != "OK" && reason != "QUEUED" || m["subscriptionResponse"] != nil
 }
+
+// EndsNotice reports whether a Spreed message removes the sender of a notice, which an earlier message has announced.
+func EndsNotice(v, earlier any) bool {
+	left, _ := v.(map[string]any)
+	joined, _ := earlier.(map[string]any)
+	return at(left, "Data", "Type") == "Left" && at(joined, "Data", "Ua") == "Dragoman (server)" && at(joined, "Data", "Id") == at(left, "Data", "Id")
+}

@@ -199,10 +199,10 @@ func (t *trial) keepsState(e *trialConn, subject string) bool {
 }
 
 // isExplainedDeparture reports whether the unexpected removal of a participant is harmless: the participant has
-// returned, or has indeed left, and the client's recording ended before the news.
+// only delivered a notice, has returned, or has indeed left, and the client's recording ended before the news.
 func (t *trial) isExplainedDeparture(e *trialConn, x *receivedFrame) bool {
 	if t.meeting == nil || x.State == "" {
-		return false
+		return slices.ContainsFunc(e.waiting, func(y *receivedFrame) bool { return quirks.EndsNotice(x.value, y.value) })
 	}
 	if kind := markerKind(x.value); kind != "" && !transcript.IsStateLabel(kind) {
 		return true

@@ -43,6 +43,7 @@ func tryScripted(ctx context.Context, s *transcript.Script, o Options, lines ...
 func TestProblems(t *testing.T) {
 	const (
 		bye, left  = `{"From":"b","Data":{"Type":"Bye"}}`, `{"From":"b","Data":{"Type":"Left","Id":"b"}}`
+		server     = `{"From":"b","Data":{"Type":"Joined","Id":"b","Ua":"Dragoman (server)"}}`
 		conference = `{"Data":{"Type":"Conference"}}`
 		ok, failed = `{"result":"ok","tid":1}`, `{"result":"error","tid":1}`
 		destroyed  = `{"cmd":"event","data":{"subclass":"session","type":"destroyed"}}`
@@ -67,6 +68,8 @@ func TestProblems(t *testing.T) {
 		"a doubled event":             {"asn", []string{added}, []string{added, added}, Duplicate},
 		"a repeated state":            {"spreed", []string{conference}, []string{conference, conference}, ""},
 		"Bye":                         {"spreed", []string{conference, left}, []string{bye, conference, left}, HangUp},
+		"the sender of a notice":      {"spreed", []string{conference}, []string{server, left, conference}, ""},
+		"Left of a user":              {"spreed", []string{conference}, []string{left, conference}, HangUp},
 		"Bye of a leaving peer":       {"spreed", []string{conference, left}, []string{conference, bye, left}, ""},
 		"a hang-up before a request":  {"nkmedia", []string{ok, destroy}, []string{ok, destroyed, "+1s", "?"}, HangUp},
 		"a hang-up after the request": {"nkmedia", []string{ok, destroy}, []string{ok, "?", destroyed}, ""},
