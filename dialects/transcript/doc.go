@@ -79,7 +79,7 @@
 //	{"$time":"5s"}                    a time this close to now: RFC 3339, or Unix seconds or milliseconds
 //	{"$json":{…}}                     a string that contains matching JSON
 //	{"$sdp":{"audio":"recvonly"}}     SDP with these properties; see Meaning
-//	{"$notice":"notice.move.back"}    a server's text, unless it is a notice of another kind; see NoticeKind
+//	{"$notice":"notice.move.back"}    a server's text, unless it is a notice of another kind; see NoticeKind and RecordedKind
 //	{"$votes":3}                      a poll's result whose counts have this sum
 //	{"$unordered":[…]}                an array in any order; "$rest":true allows additional items
 //	"$rest":true                      in an object: allows additional fields

@@ -31,6 +31,41 @@ var laterSentences = strings.NewReplacer(
 	" Eine Aufzeichnung kann Ihren Namen, Ihren Ton, Ihr Bild, Ihre Bildschirmfreigabe, Ihre öffentlichen Chatnachrichten und Ihre Untertitel enthalten.", "",
 )
 
+// revisedKinds lists the notices that 0.9.0 and earlier releases sent regardless of the state of the user's device.
+var revisedKinds = []string{"notice.muted", "notice.microphones.enabled", "notice.spreed.microphone.allowed", "notice.spreed.camera.allowed"}
+
+// revisedText matches their texts in those releases, as far as the clients of a single dialect can cause them.
+var revisedText = regexp.MustCompile(`muted you\. To speak again, turn your microphone off, wait|enabled again\. If the others cannot hear you|` +
+	`hat Sie stummgeschaltet\. Um wieder zu sprechen, schalten Sie Ihr Mikrofon aus und nach|wieder freigegeben\. Wenn die anderen Sie nicht hören`)
+
+// RecordedKind returns the argument of "$notice" for a kind. A suffix marks the current revision, because a file does not
+// name its release.
+func RecordedKind(kind string) string {
+	if slices.Contains(revisedKinds, kind) {
+		return kind + "/2"
+	}
+	return kind
+}
+
+// ExpectsOutdatedNotice reports whether a recorded step expects a notice that this release may omit or replace.
+func ExpectsOutdatedNotice(s Step) (found bool) {
+	if s.Dir == "<" && s.T > 0 {
+		ForEachObject(s.Msg.V, func(m map[string]any) {
+			for key, v := range m {
+				text, _ := v.(string)
+				found = found || key == "$notice" && slices.Contains(revisedKinds, text) || revisedText.MatchString(text)
+			}
+		})
+	}
+	return found
+}
+
+// ReplacesOutdatedNotice reports whether this release may send a text in place of such a notice.
+func ReplacesOutdatedNotice(text string) bool {
+	kind := NoticeKind(text)
+	return slices.Contains(revisedKinds, kind) || kind == "notice.microphones.ended" || strings.HasPrefix(kind, "notice.forcedMute")
+}
+
 // matchesText reports whether a received value is the expected text, apart from laterSentences.
 func matchesText(want string, got any) bool {
 	text, ok := got.(string)
@@ -100,7 +135,7 @@ func IsStateLabel(kind string) bool {
 // notice accepts an unknown text, because another release may have reworded the notice.
 func (m *matching) notice(path string, arg, got any) {
 	text, _ := got.(string)
-	if text == "" || !slices.Contains([]any{arg, ""}, any(NoticeKind(text))) {
+	if kind := NoticeKind(text); text == "" || kind != "" && arg != kind && arg != RecordedKind(kind) {
 		m.differ(path, "the notice "+Stringify(arg), got)
 	}
 }

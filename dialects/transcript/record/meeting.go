@@ -268,7 +268,7 @@ func (m *Meeting) receiveNotice(c *Client, msg any) bool {
 	if !transcript.IsCheckedNotice(kind) || c.view.IsStored(text) || gone && !transcript.IsStateLabel(kind) {
 		return text != "" || kind != ""
 	}
-	notice := transcript.MatcherOf("$notice", kind)
+	notice := transcript.MatcherOf("$notice", transcript.RecordedKind(kind))
 	m.r.add(true, transcript.Step{Who: c.Who, Dir: "<", Within: m.within(msg)}, func(g *generalizer, s *transcript.Step) bool {
 		pattern := map[string]any{}
 		if text != "" {

@@ -82,6 +82,8 @@ type trial struct {
 	roster roster
 	flows  flowWatch
 
+	noticeSenders map[string]bool // by transcript.KeyOf their IDs; nil unless the script had outdated notices
+
 	meeting     *meeting                // nil unless the script is that of a meeting
 	refusedJoin bool                    // the server has refused a client that is not in the room yet
 	cleanups    []func(context.Context) // undo the preparation of a meeting
@@ -145,6 +147,7 @@ func (t *trial) prepare(ctx context.Context) error {
 	if err := t.checkVariables(); err != nil {
 		return err
 	}
+	t.dropOutdatedNotices()
 	if err := t.prepareMeeting(ctx); err != nil {
 		return err
 	}

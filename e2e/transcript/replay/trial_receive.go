@@ -85,7 +85,7 @@ func (t *trial) queueFrame(e *trialConn, x *receivedFrame) {
 	if e.c.ignored || t.matchOverdue(e, x) {
 		return
 	}
-	x.idle = t.isIgnored(e, x) || t.meeting != nil && t.checkChat(e, x)
+	x.idle = t.isIgnored(e, x) || t.meeting != nil && t.checkChat(e, x) || t.replacesOutdatedNotice(e, x)
 	e.waiting = append(e.waiting, x)
 	if len(e.waiting) > maxWaiting {
 		t.reportUnexpected(e, e.waiting[0])
