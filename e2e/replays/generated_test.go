@@ -47,6 +47,33 @@ func TestGeneratedMeetings(t *testing.T) {
 	}
 }
 
+// TestGeneratedMutes covers each dialect, which the seeds do only by chance.
+func TestGeneratedMutes(t *testing.T) {
+	t.Parallel()
+	for _, dialect := range []string{"lobby", "ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} {
+		t.Run(dialect, func(t *testing.T) {
+			t.Parallel()
+			g := &generator{production: startProduction(t)}
+			g.createRoom(bridge.Settings{})
+			g.startTap()
+			host := &attendee{Driver: g.enter("lobby", names[0])}
+			user := &attendee{Driver: g.enter(dialect, names[1]), name: names[1], dialect: dialect}
+			g.present = []*attendee{host, user}
+			g.publish(user)
+			g.must(host.Hears(g.ctx, user.name))
+			g.muteAndUnmute(user)
+			g.must(host.Hears(g.ctx, user.name))
+			g.pause(time.Second)
+			g.must(user.Leave(g.ctx))
+			g.must(host.Leave(g.ctx))
+			text := g.stopTap()
+			g.expectText(text, true, `"hears":["Ben"]`)
+			g.expectText(text, slices.Contains([]string{"ahoy", "nkmedia", "spreed"}, dialect), `"notice.muted/2"`)
+			startProduction(t).expectCleanMatch(text)
+		})
+	}
+}
+
 type attendee struct {
 	driver.Driver
 	name, dialect string
@@ -85,6 +112,7 @@ func (g *generator) holdMeeting() string {
 	for range 8 {
 		plan = append(plan, pick(g, g.chat, g.whisper, g.useDevices, g.useDevices, g.reload, g.dropConnection, g.leave, g.poll, g.timer, g.breakouts, g.record))
 	}
+	plan = append(plan, func() { g.muteAndUnmute(g.present[len(g.present)-1]) })
 	g.Shuffle(len(plan), func(i, j int) { plan[i], plan[j] = plan[j], plan[i] })
 	g.act(append(plan, g.chat)...)
 	for len(g.present) > 1 {
@@ -188,6 +216,21 @@ func (g *generator) useDevices() {
 	a := g.present[i]
 	a.muted = !a.muted
 	g.try(func(ctx context.Context) error { return a.Mute(ctx, a.muted) })
+}
+
+// muteAndUnmute lets the host mute a user, who then turns the microphone off and on.
+func (g *generator) muteAndUnmute(a *attendee) {
+	g.Logf("the host mutes %s (%s)", a.name, a.dialect)
+	if !a.camera {
+		g.publish(a)
+	}
+	g.pause(time.Second)
+	g.moderate("mute", fields{"target": g.findID(a.name)})
+	g.pause(time.Second)
+	g.try(func(ctx context.Context) error { return a.Mute(ctx, true) })
+	g.pause(3 * time.Second) // as the notice says
+	g.try(func(ctx context.Context) error { return a.Mute(ctx, false) })
+	a.muted = false
 }
 
 func (g *generator) reload() {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"dragoman/config"
 )
 
 // TestRealClients replays the meeting that TestTappedMeeting in e2e/clients has recorded on two nodes, and a released one.
@@ -36,6 +38,26 @@ func TestImportedSite(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 1)
 	released, err := os.ReadFile("testdata/imported-site.jsonl")
+	s.must(err)
+	s.expectMatch(string(released))
+}
+
+// TestReleasedMutes replays a tap of 0.9.0. A moderator mutes an OpenTalk user and a Spreed user, and disables and enables
+// the microphones. The Spreed user then ends the mute by a silence.
+func TestReleasedMutes(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	released, err := os.ReadFile("testdata/mutes.jsonl")
+	s.must(err)
+	s.expectMatch(string(released))
+}
+
+// TestReleasedMutesOfOneDialect replays a file of 0.9.0 that has the texts of its notices, and their sender's join and leave.
+func TestReleasedMutesOfOneDialect(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1, func(c *config.Config) { c.Languages = []string{"de"} })
+	s.proxy = s.nodes[0].URL() + "/k3k"
+	released, err := os.ReadFile("testdata/mutes-k3k.jsonl")
 	s.must(err)
 	s.expectMatch(string(released))
 }

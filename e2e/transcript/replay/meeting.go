@@ -46,6 +46,7 @@ type meeting struct {
 	said      map[string][]chatLine      // sent so far, by text
 	chats     int                        // messages and notices received so far
 	switching map[string]float64         // by "CLIENT/on" or "CLIENT/off": the recorded time until which its audio is not checked
+	silences  map[string]silence         // by client
 	clocks    []*clock
 	pausing   bool            // for a clock
 	admitting bool            // the current step may admit a participant, and is not sent yet
@@ -63,7 +64,7 @@ func newMeeting(s *transcript.Script, w World) (*meeting, error) {
 	m := &meeting{
 		stage: stage, dialects: map[string]string{}, quirks: map[string]*quirks.Dialect{},
 		said: map[string][]chatLine{}, clocks: findClocks(s), switching: map[string]float64{},
-		departed: map[string]bool{}, keptAlive: time.Now(),
+		departed: map[string]bool{}, silences: map[string]silence{}, keptAlive: time.Now(),
 	}
 	for i := range s.Steps {
 		if step := &s.Steps[i]; step.Do == "dial" {
@@ -162,40 +163,6 @@ func (t *trial) await(ctx context.Context, e *trialConn, within time.Duration, h
 		}
 	}
 	return true
-}
-
-// detectionTime is how long the server may take to notice a mute or an unmute that a client does not signal.
-const detectionTime = 2000 // ms
-
-// switchMedia switches a device, or closes a peer connection.
-// The recording has a Spreed client's silence when the server has detected it, so the next ones start now. Waiting for each
-// in turn would be slower than the meeting.
-func (t *trial) switchMedia(ctx context.Context, s *transcript.Step) {
-	if s.Hangs != "" { // it must not overtake the request that ends the call
-		t.flush(ctx, t.trialConns[s.Who])
-	}
-	if s.Hangs != "" && t.meeting.dialects[s.Who] == "nkmedia" { // its server reports that, if DTLS has connected
-		t.awaitHandshakes(ctx, s.Who, s.Hangs)
-	}
-	if err := t.media(ctx, s); s.Hangs == "" { // a call that has lost a race has no peer connection
-		t.recordResult(s, err)
-	}
-	if s.Publish == "microphone" {
-		t.meeting.switching[s.Who+"/on"] = s.T + detectionTime
-	}
-	steps, switched := t.script.Steps, map[string]bool{s.Who: true}
-	for i := t.at; s.Publish == "silence" && i < len(steps) && steps[i].T-s.T < detectionTime; i++ {
-		next := &steps[i]
-		if next.Publish == "silence" && !switched[next.Who] && t.meeting.dialects[next.Who] == "spreed" {
-			t.meeting.switching[next.Who+"/off"] = next.T
-			t.recordResult(next, t.media(ctx, next))
-		}
-		switched[next.Who] = switched[next.Who] || next.Publish != "" || next.Do == "dial"
-	}
-}
-
-func (m *meeting) isSwitching(key string, s *transcript.Step) bool {
-	return s.T > 0 && s.T <= m.switching[key]
 }
 
 // repeatPolls reads the chat's history only where the recorded client did. Later it has lines that the client never read.

@@ -34,6 +34,7 @@ func (t *trial) pace(ctx context.Context, s *transcript.Step) {
 	switch {
 	case t.meeting != nil:
 		t.awaitCalls(ctx, s)
+		t.awaitSilences(ctx, s)
 		t.followClocks(ctx, s)
 		t.paceMeeting(s)
 		return
