@@ -44,7 +44,7 @@ func (s countedTickets) Take(ctx context.Context, ticket bridge.Secret) ([]byte,
 func TestReturnWritesAsOftenAsAJoin(t *testing.T) {
 	counted := new(countingStore)
 	withPreparedPlanner(t, func(p *planner, db *store.DB) {
-		counted.Fallback = store.NewFallback(db, store.FallbackConfig{Down: func() bool { return false }})
+		counted.Fallback = store.NewFallback(db, store.FallbackConfig{Down: func() bool { return false }, Peers: func() []store.Peer { return nil }})
 		p.Env.Store = counted
 	}, func(p *planner) {
 		place, err := p.rest("ann").Meet(p.t.Context(), "Board", "")
