@@ -31,6 +31,7 @@ func (d *Dialect) newNameMask(r *http.Request) *nameMask {
 }
 
 func hasSecretName(room bridge.Info) bool {
+	room.Attrs = nil // bridge.AttrSecretName also marks ordinary words, which an operator's scripts request by name
 	return room.Unlisted && !room.Invited || room.HasSecretName()
 }
 
