@@ -62,9 +62,13 @@ func install(t *testing.T, flags ...string) *site {
 	t.Helper()
 	s := &site{t: t, binary: node.Binary(t), dir: t.TempDir(), http: vacant.Addr(t), admin: vacant.Addr(t)}
 	s.run(append([]string{"config", "init", s.file("dragoman.yaml"), "--domain", domain, "--proxy", "nginx", "--data-dir", s.file("data")}, flags...)...)
-	s.configure(`{http: {listen: %q}, admin: {listen: %q}, media: {udp: %[3]q, tcp: %[3]q, turn: {udp: %[4]q, tcp: %[4]q}}}`,
-		s.http, s.admin, vacant.Addr(t), vacant.Addr(t))
+	s.moveListeners()
 	return s
+}
+
+func (s *site) moveListeners() {
+	s.configure(`{http: {listen: %q}, admin: {listen: %q}, media: {udp: %[3]q, tcp: %[3]q, turn: {udp: %[4]q, tcp: %[4]q}}}`,
+		s.http, s.admin, vacant.Addr(s.t), vacant.Addr(s.t))
 }
 
 func (s *site) file(name string) string { return filepath.Join(s.dir, name) }

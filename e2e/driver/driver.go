@@ -70,6 +70,21 @@ type Chooser interface {
 	Choose(ctx context.Context, name string, layer int) error
 }
 
+// Caller is a Driver whose users place calls manually. It accepts every call.
+type Caller interface {
+	Driver
+	// Call calls a participant, or adds it to the running call.
+	Call(ctx context.Context, name string) error
+	// HangUp ends all calls.
+	HangUp(ctx context.Context) error
+}
+
+// TrackLister is a Driver that reports its incoming media without knowing the senders.
+type TrackLister interface {
+	// Tracks returns the statistics of the received tracks. A track may be listed twice.
+	Tracks() []synth.Stats
+}
+
 // Senses gives access to the media and events that a client receives.
 type Senses interface {
 	// Hears waits until non-silent audio arrives from a participant.

@@ -159,6 +159,18 @@ func (s *feeds) received(who string) (audio, video synth.Stats) {
 	return audio, video
 }
 
+// Tracks implements TrackLister.
+func (b *base[C]) Tracks() (all []synth.Stats) {
+	b.feeds.mu.Lock()
+	defer b.feeds.mu.Unlock()
+	for _, peers := range b.feeds.open {
+		for _, p := range peers {
+			all = slices.AppendSeq(all, maps.Values(p.Stats()))
+		}
+	}
+	return all
+}
+
 // feedPeer is a peer connection that unregisters from its feed, if any, when it is closed.
 type feedPeer struct {
 	*synth.Peer

@@ -328,6 +328,15 @@ func (g *Guest) Received(ctx context.Context, name string) (audio, video synth.S
 	return c.Received(id, guest.Microphone).Stats, c.Received(id, guest.Camera).Stats, nil
 }
 
+// Tracks implements TrackLister. The guest must have joined.
+func (g *Guest) Tracks() (all []synth.Stats) {
+	c := g.Client()
+	for _, id := range c.People() {
+		all = append(all, c.Received(id, guest.Microphone).Stats, c.Received(id, guest.Camera).Stats, c.Received(id, guest.Screen).Stats)
+	}
+	return all
+}
+
 // guestSights maps each kind of sight to the LiveKit client's event.
 var guestSights = map[What]guest.Told{
 	Came:      {What: guest.Came},

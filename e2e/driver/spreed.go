@@ -84,19 +84,14 @@ func (s *spreed) Flush(ctx context.Context) error {
 	})
 }
 
-// A Caller is a client whose user starts calls, as in a Spreed room of the type Room.
-type Caller interface {
-	Call(ctx context.Context, name string) error
-}
-
 // Call implements Caller.
 func (s *spreed) Call(ctx context.Context, name string) error {
-	return s.with(func(c *client.Client) error {
-		if _, err := spreedFind(ctx, c, name); err != nil {
-			return err
-		}
-		return c.Call(ctx, name)
-	})
+	return s.withID(ctx, name, func(c *client.Client, _ string) error { return c.Call(ctx, name) })
+}
+
+// HangUp implements Caller.
+func (s *spreed) HangUp(ctx context.Context) error {
+	return s.with(func(c *client.Client) error { return c.HangupAll(ctx) })
 }
 
 // peer creates the client's side of a peer connection. It implements client.Peers.

@@ -43,6 +43,11 @@ func (c *Client) Hangup(ctx context.Context, name, reason string) error {
 	return c.withParticipant(ctx, name, func(id string) error { c.hangUp(id, reason); return nil })
 }
 
+// HangupAll ends all calls, as the page's button does.
+func (c *Client) HangupAll(ctx context.Context) error {
+	return c.loop.Do(ctx, func() { c.hangUpAll("") })
+}
+
 // Take accepts a ringing call.
 func (c *Client) Take(ctx context.Context, name string) error {
 	return c.withParticipant(ctx, name, func(id string) error {
