@@ -44,10 +44,32 @@ func (m *meeting) audience() *bridge.Audience {
 // isChosen reports whether the client has placed or accepted the call.
 func (l *peerConn) isChosen() bool { return l.state != stateOffered }
 
+// attrApart marks a client whose call has no audience only because it is recorded.
+const attrApart = "spreed/apart"
+
+// isApart reports whether a Spreed member stays outside the meeting's calls.
+func (m *member) isApart() bool { return m.camera.private || m.Attrs[attrApart] != "" }
+
+// setApart sets or removes attrApart. After a failure, the next event retries.
+func (m *meeting) setApart(ctx context.Context, value string) {
+	if m.self.Attrs[attrApart] != value {
+		_ = m.handler.ignoreRefusal(m.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrApart: value}}))
+	}
+}
+
+// warning is the reason for a public call that the user has read. A higher one covers the lower ones.
+type warning uint8
+
+const (
+	notWarned warning = iota
+	warnedOfRecording
+	warnedOfMeeting
+)
+
 // privacy holds what the server has applied and reported of a client's audience.
 type privacy struct {
 	isScreenPublic bool
-	warned         bool // the user has read that the current call is public
+	warned         warning
 	hinted         bool // the user knows how to join the meeting
 	isReviewDue    bool // reviewAudience is scheduled
 }
@@ -56,6 +78,11 @@ type privacy struct {
 func (m *meeting) syncAudience(ctx context.Context) {
 	if m.key.automatic() || m.handler.meeting != m {
 		return
+	}
+	if m.isRecorded() && len(m.calls.order) > 0 && !m.calls.joinsMeeting() {
+		m.setApart(ctx, "1")
+	} else {
+		defer m.setApart(ctx, "") // only once the camera has its audience again
 	}
 	audience := m.audience()
 	if err := m.calls.up.setAudience(ctx, audience); bridge.CodeOf(err) == bridge.Unavailable {
@@ -67,7 +94,7 @@ func (m *meeting) syncAudience(ctx context.Context) {
 	}
 	_ = m.warnOfPublicCall() // the read loop detects a closed socket
 	m.privacy.hinted = m.privacy.hinted || m.calls.joinsMeeting()
-	if m.privacy.warned && !m.hasPublicCall() {
+	if m.privacy.warned != notWarned && !m.hasPublicCall() {
 		m.scheduleReview()
 	}
 }
@@ -78,14 +105,15 @@ func (m *meeting) hasPublicCall() bool {
 
 // warnOfPublicCall notifies the user once that the whole room receives the call.
 func (m *meeting) warnOfPublicCall() error {
-	if m.privacy.warned || m.handler.closed || !m.hasPublicCall() {
+	due, text := warnedOfRecording, bridge.NoticeKind("notice.spreed.call.recorded")
+	if m.calls.joinsMeeting() {
+		due, text = warnedOfMeeting, "notice.spreed.call.public"
+	}
+	if m.privacy.warned >= due || m.handler.closed || !m.hasPublicCall() {
 		return nil
 	}
-	m.privacy.warned = true
-	if !m.calls.joinsMeeting() {
-		return m.sendCallNotice("notice.spreed.call.recorded")
-	}
-	return m.sendCallNotice("notice.spreed.call.public")
+	m.privacy.warned = due
+	return m.sendCallNotice(text)
 }
 
 // renewHint makes reviewAudience repeat its hint if the departure of a member has taken the client out of the meeting.
@@ -93,6 +121,13 @@ func (m *meeting) renewHint(wasInMeeting bool) {
 	if wasInMeeting && !m.calls.joinsMeeting() {
 		m.privacy.hinted = false
 	}
+}
+
+// onMoved repeats the hint, because a breakout room has its own meeting.
+func (m *meeting) onMoved(bridge.SessionMoved) error {
+	m.privacy.hinted = false
+	m.scheduleReview()
+	return nil
 }
 
 // scheduleReview delays reviewAudience, because a page hangs up its calls one after another.
@@ -120,13 +155,15 @@ func (m *meeting) reviewAudience(ctx context.Context) error {
 	}
 	other := m.firstVirtual()
 	hasMeeting := other != nil && !m.isRecorder(other)
-	if m.privacy.warned && !m.hasPublicCall() {
-		m.privacy.warned = false
-		if err := m.confirmPrivateCall(ctx); err != nil {
+	if m.privacy.warned != notWarned && !m.hasPublicCall() {
+		m.privacy.warned = notWarned
+		m.held.save(ctx) // otherwise a restart would take the client for a part of the meeting
+		if err := m.confirmPrivateCall(); err != nil {
 			return err
 		}
 	}
 	if m.privacy.hinted || !hasMeeting {
+		m.privacy.hinted = hasMeeting // the next meeting gets its own hint
 		return nil
 	}
 	m.privacy.hinted = true
@@ -141,11 +178,10 @@ func (m *meeting) reviewAudience(ctx context.Context) error {
 }
 
 // confirmPrivateCall notifies the user of a call that continues without the meeting, if there is one.
-func (m *meeting) confirmPrivateCall(ctx context.Context) error {
+func (m *meeting) confirmPrivateCall() error {
 	if m.isPublic() || !m.calls.anyConnected() && !m.hasDirectCall() {
 		return nil
 	}
-	m.held.save(ctx) // otherwise a restart would connect the call to the meeting again
 	return m.sendCallNotice("notice.spreed.call.private")
 }
 

@@ -155,7 +155,7 @@ func (cs *calls) inMeeting(m *member) bool {
 		return true
 	}
 	p, ok := cs.meeting.camera(m.ID)
-	return ok && !m.camera.private && (p.Audio != bridge.Absent || p.Video != bridge.Absent)
+	return ok && !m.isApart() && (p.Audio != bridge.Absent || p.Video != bridge.Absent)
 }
 
 // isRoomConference reports whether conference is the room's own, whose calls need no consent.

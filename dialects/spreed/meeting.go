@@ -141,7 +141,9 @@ func (m *meeting) publishCamera(ctx context.Context) {
 func (m *meeting) attach(ctx context.Context, h *connHandler, session *bridge.Session) error {
 	m.handler, m.session = h, session
 	m.calls.flow.Attach(h.conn, session)
+	earlier := m.members.Values()
 	m.loadSnapshot(session.At)
+	m.restoreDirectCalls(earlier)
 	if err := m.calls.attach(ctx); err != nil {
 		return err
 	}

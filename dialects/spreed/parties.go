@@ -21,6 +21,15 @@ func (m *meeting) hasDirectCall() bool {
 	return slices.ContainsFunc(m.members.Values(), func(x *member) bool { return x.direct })
 }
 
+// restoreDirectCalls copies the direct manual calls from the members of an earlier snapshot.
+func (m *meeting) restoreDirectCalls(earlier []*member) {
+	for _, x := range earlier {
+		if x.direct && !m.key.automatic() {
+			m.pinMember(x).direct = true
+		}
+	}
+}
+
 // endDirectCall records the end of a manual call that has bypassed the server. x may be nil.
 func (m *meeting) endDirectCall(x *member) {
 	if x != nil && x.direct && !m.key.automatic() {
@@ -76,7 +85,7 @@ func (cs *calls) offerCall(ctx context.Context, x *member, conference string) er
 	if err := cs.meeting.held.endPlaceholder(); err != nil { // the page would respond with busy
 		return err
 	}
-	if conference != "" && cs.extendsCalls() && cs.joinsMeeting() && !x.camera.private {
+	if conference != "" && cs.extendsCalls() && cs.joinsMeeting() && !x.isApart() {
 		return cs.offerInMeeting(ctx, x)
 	}
 	return cs.sendOffer(ctx, x, conference)

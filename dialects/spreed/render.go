@@ -30,10 +30,16 @@ var renderers = dialects.NewRenderers(
 		if err := m.endMutedCalls(ctx, e.P); err != nil {
 			return err
 		}
-		return m.onChanged(ctx, e)
+		x := m.members.Get(e.P.ID)
+		wasApart := x != nil && x.Attrs[attrApart] != ""
+		if err := m.onChanged(ctx, e); err != nil || !wasApart {
+			return err
+		}
+		return m.calls.extendCall(ctx)
 	}),
 	on((*meeting).onRoomChanged),
 	on(func(m *meeting, _ bridge.Relocated) error { m.moved = true; return nil }),
+	on((*meeting).onMoved),
 	on((*meeting).onKicked),
 	dialects.On((*meeting).onKnocked),
 	on((*meeting).onEnded),
@@ -183,6 +189,9 @@ func (m *meeting) removeMember(ctx context.Context, x *member, how string) error
 	}
 	m.showOrphanedScreens(x)
 	m.screens.onMemberLeft(ctx, x)
+	if x.virtual() {
+		m.scheduleReview()
+	}
 	defer m.renewHint(m.calls.joinsMeeting())
 	if err := m.calls.hangUp(ctx, x, ""); err != nil {
 		return err
