@@ -111,3 +111,26 @@ func TestRepeatedLineRacesALeave(t *testing.T) {
 	moveStep(script, findLast(script, "Kim"), len(script.Steps)-1)
 	s.expectScriptMatch(script)
 }
+
+// TestChatRacesALostConnection expects a line at the resumed connection, although the old one receives it.
+func TestChatRacesALostConnection(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	s.startTap()
+	anna, ben := s.join("lobby", "Anna", ""), s.join("lobby", "Ben", "")
+	s.must(anna.Say(s.ctx, "", "hello"))
+	s.await(driver.Sight{What: driver.Said, Text: "hello"}, ben)
+	ben.(driver.Requester).Drop()
+	s.must(ben.(driver.Requester).Resume(s.ctx))
+	script := s.parse(s.stopTap())
+	line := script.Steps[slices.IndexFunc(script.Steps, func(step transcript.Step) bool {
+		msg, _ := step.Msg.V.(map[string]any)
+		return step.Who == "Ben" && msg["chat"] != nil
+	})]
+	line.Who = "Ben#2"
+	script.Steps = append(script.Steps, line)
+	for i := range script.Steps {
+		script.Steps[i].T = float64(1 + i)
+	}
+	s.expectScriptMatch(script)
+}

@@ -50,7 +50,7 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 // expectEvent is expectFact for a state, a chat message or another event.
 func (t *trial) expectEvent(ctx context.Context, e *trialConn, s *transcript.Step, want quirks.Frame) {
 	switch {
-	case t.isRacedReply(s), t.showsLeaver(e, s):
+	case t.isRacedReply(s), t.showsLeaver(e, s), t.hasCrossedLoss(e, s):
 		t.acceptIfSent(ctx, e, s, shortTimeout)
 	case t.showsLostName(e, s):
 	case t.findMatch(e, s, 0) >= 0 || !t.keepsState(e, want.State):
@@ -67,6 +67,20 @@ func (t *trial) missesPublisher(e *trialConn, response any) bool {
 	return quirks.MissesPublisher(response) || quirks.Refuses(response) && slices.ContainsFunc(t.script.Steps[:t.at], func(s transcript.Step) bool {
 		return s.Who == e.who && quirks.MissesParty(s.Msg.V, response)
 	})
+}
+
+// hasCrossedLoss reports whether a resumed client expects a chat message that was sent just before it lost its connection.
+// The server may have written the message to either connection.
+func (t *trial) hasCrossedLoss(e *trialConn, s *transcript.Step) bool {
+	for _, line := range t.meeting.said[e.quirks.Chat(resolve(s.Msg.V, t.vars))] {
+		steps := t.script.Steps[line.step:t.at]
+		for i := 1; i < len(steps) && steps[i].T-steps[0].T < overlapTime; i++ {
+			if strings.HasPrefix(steps[i].Do, "close") && steps[i].Who == e.dialled.Resumes {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // isRenewal reports whether the current step expects the end of a stream whose owner has just switched a device. The server
