@@ -33,7 +33,7 @@ func (s *Session) ExpectNewTrack() {
 	s.state.updateDevices(func(d *deviceRecord) { d.held &^= d.resumed })
 }
 
-// Repeat is Do for a Publish or SetTrack in which the client only repeats its earlier state of some devices.
+// Repeat is Do for a Publish in which the client only repeats its earlier state of some devices.
 // A moderator's decision about those devices holds.
 func (s *Session) Repeat(ctx context.Context, c Command, repeated Devices) error {
 	defer s.state.reportDevices(ctx)
@@ -89,10 +89,7 @@ func (st *sessionState) filterDevices(c Command, repeated Devices) Command {
 			}
 		case SetTrack:
 			if p := st.ownPubs[is.ID]; p != nil && !is.Muted {
-				device := DeviceOf(p.pub.Source, is.Track)
-				d.remove(device &^ repeated)
-				is.Muted = d.off.Has(device)
-				c = is
+				d.remove(DeviceOf(p.pub.Source, is.Track))
 			}
 		}
 	})

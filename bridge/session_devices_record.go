@@ -53,7 +53,7 @@ func (d *deviceRecord) forwards(p *ownPublication, t Track) bool {
 func (d *deviceRecord) appendCorrections(all []Command, p *ownPublication) []Command {
 	for _, t := range tracks() {
 		isOff := d.blocks(p.pub.Source, t) || t == Audio && p.silent
-		mayUnmute := t == Audio && p.autoMuted && p.pub.Audio == Muted
+		mayUnmute := t == Audio && p.autoMuted && p.pub.Audio == Muted && p.peer != nil
 		if isOff && p.pub.State(t) == Live || !isOff && mayUnmute {
 			all = append(all, SetTrack{ID: p.pub.ID, Track: t, Muted: isOff})
 		}

@@ -164,10 +164,11 @@ func (st *sessionState) setPublication(pub Publication) {
 		p = &ownPublication{resendGate: true} // the engine may still have the gate state from an earlier Unpublish
 		st.ownPubs[pub.ID] = p
 	}
+	isDetected := p.peer != nil && p.peer.detect || p.peer == nil && st.shows.isUnsignalled() // a move may have ended its call
 	switch lifted := p.published && p.pub.Audio == ForceMuted && pub.Audio == Muted; {
 	case pub.Audio != Muted:
 		p.autoMuted = false
-	case lifted && p.peer != nil && p.peer.detect:
+	case lifted && isDetected:
 		// This client cannot signal an unmute, so the track follows the engine's silence detection.
 		p.autoMuted = true
 	}

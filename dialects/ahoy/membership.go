@@ -45,6 +45,7 @@ func newMembership(h *connHandler, session *bridge.Session, at bridge.Snapshot) 
 	ms.initialMembers = ms.loadSnapshot(at)
 	ms.addMember(at.Self)
 	ms.me = ms.participants.Edit(at.Self.ID)
+	ms.notices.SendsAudio = ms.publisher.sharesAudio
 	ms.notices.Attach(h.conn, session, at, ms.showNotice)
 	session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // release the rest of the snapshot
 	return ms

@@ -86,9 +86,11 @@ func (ms *membership) share(ctx context.Context, m message) (result, error) {
 	return result{then: func(context.Context) error { return pb.sendOffer(l, offer) }}, nil
 }
 
+func (pb *publisher) sharesAudio() bool { return !pb.pub.IsZero() && bool(pb.request.Audio) }
+
 // confirmUnsharedAudio ends a moderator's mute of a client that shares no audio. Only its user starts to share.
 func (pb *publisher) confirmUnsharedAudio(ctx context.Context) {
-	if pb.pub.IsZero() || !bool(pb.request.Audio) {
+	if !pb.sharesAudio() {
 		pb.membership.session.ConfirmOff(ctx, bridge.DeviceOf(bridge.Camera, bridge.Audio))
 	}
 }

@@ -81,6 +81,7 @@ func (h *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 		t.feed = &dialects.RoomFeed{}
 		t.feed.Load(x.At)
 	}
+	t.notices.SendsAudio = t.sendsAudio
 	t.notices.Attach(h.conn, x, x.At, t.showNotice)
 	dropSnapshot(x)
 	t.following = followState{room: x.Room(), open: x.At.Room.Breakouts.IsOpen()}

@@ -48,8 +48,6 @@ func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 		onResponse = ms.trackRecordingNotice(ctx, n)
 	case n.Topic == notice.Chat, n.Topic == notice.Screens, n.Topic == notice.Move && ms.ownMove:
 		return nil
-	case n.Topic == notice.Mute && !ms.sendsAudio():
-		return nil
 	case n.Topic == notice.Move && w != nil && w.wantsMessages():
 		return w.sendNotice(n.Value, nil)
 	}

@@ -41,16 +41,11 @@ func (m *mediaSession) update(ctx context.Context, q *request) (any, error) {
 func (m *mediaSession) setTracks(ctx context.Context, q *request, was dialects.Kinds) error {
 	changes := m.mute != was || q.values.has("bitrate")
 	for t, name := range [...]string{bridge.Audio: "mute_audio", bridge.Video: "mute_video"} {
-		if !m.tracks[t] || !q.values.has(name) {
+		isRepeated := changes && m.mute[t] == was[t] // clients repeat one state when they change the other
+		if !m.tracks[t] || !q.values.has(name) || isRepeated {
 			continue
 		}
-		// Clients repeat one state when they change the other. A forced mute must not block that.
-		var repeated bridge.Devices
-		if changes && m.mute[t] == was[t] {
-			repeated = bridge.DeviceOf(bridge.Camera, bridge.Track(t))
-		}
-		err := m.membership.session.Repeat(ctx, bridge.SetTrack{ID: m.pub, Track: bridge.Track(t), Muted: m.mute[t]}, repeated)
-		if err != nil && (repeated == 0 || bridge.CodeOf(err) != bridge.Forbidden) {
+		if err := m.membership.session.Do(ctx, bridge.SetTrack{ID: m.pub, Track: bridge.Track(t), Muted: m.mute[t]}); err != nil {
 			return err
 		}
 	}

@@ -118,6 +118,9 @@ func (f *Feed) isMuted() bool {
 
 // keepsButtonOn reports whether the client's microphone button stays on when a moderator mutes it.
 func (f *Feed) keepsButtonOn() bool {
+	if f.SendsAudio != nil && !f.SendsAudio() {
+		return false
+	}
 	return f.self.Shows.Has(bridge.NoUnmuteSignal) || !f.self.Shows.Has(bridge.ShowsMute)
 }
 

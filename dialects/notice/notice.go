@@ -86,6 +86,9 @@ func (m *Markers) Replace(c *dialects.Conn, n Notice) (left, joined *bridge.Part
 // A Feed converts the events of one session to notices. A dialect calls Attach with every snapshot, and Observe after
 // it has rendered an event. The zero value shows nothing.
 type Feed struct {
+	// SendsAudio, which may be nil, is false while the user has turned the microphone off, and so needs no instruction.
+	SendsAudio func() bool
+
 	conn    *dialects.Conn
 	session *bridge.Session
 	show    func(context.Context, Notice) error

@@ -125,6 +125,8 @@ func (m *meeting) noteForceMute(old bridge.Publication, e bridge.PublicationChan
 	for track, device := range [...]bridge.NoticeKind{bridge.Audio: "notice.spreed.microphone", bridge.Video: "notice.spreed.camera"} {
 		was, is := old.State(bridge.Track(track)), e.Pub.State(bridge.Track(track))
 		switch {
+		case is == bridge.ForceMuted && was == bridge.Absent: // the event's author is the user, who has started a call
+			return m.sendAction(bridge.ParticipantID{}, device+".off")
 		case is == bridge.ForceMuted && was != bridge.ForceMuted:
 			return m.sendAction(e.By, device+".off")
 		case was != bridge.ForceMuted || is == bridge.ForceMuted || is == bridge.Absent:

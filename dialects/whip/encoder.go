@@ -12,9 +12,11 @@ import (
 type encoder struct {
 	session *session
 	id      bridge.PublicationID
-	self    bridge.ParticipantID
+	self    bridge.Participant
 	tracks  dialects.Kinds
 	muted   dialects.Kinds // at a moderator's request
+	forced  dialects.Kinds // also by the rule
+	rule    *bridge.MicrophoneRule
 	layers  []bridge.Layer
 	inside  bool // has entered the room
 
@@ -52,11 +54,12 @@ func (enc *encoder) enter(ctx context.Context, at bridge.Snapshot) error {
 }
 
 func (enc *encoder) setSnapshot(at bridge.Snapshot) {
-	enc.self, enc.permitted = at.Self.ID, at.Self.Can.Has(bridge.PublishScreen)
+	enc.self, enc.permitted = at.Self, at.Self.Can.Has(bridge.PublishScreen)
 	enc.setRoom(at.Room)
 }
 
 func (enc *encoder) setRoom(room bridge.Info) {
+	enc.rule = room.Microphones
 	enc.limited = room.ScreensLimited && enc.session.Source == bridge.Screen
 }
 
@@ -80,8 +83,8 @@ func (enc *encoder) followScreenLimit(ctx context.Context, e bridge.Event) error
 	case bridge.SessionMoved:
 		enc.setSnapshot(e.At)
 	case bridge.Changed:
-		if e.P.ID == enc.self {
-			enc.permitted = e.P.Can.Has(bridge.PublishScreen)
+		if e.P.ID == enc.self.ID {
+			enc.self, enc.permitted = e.P, e.P.Can.Has(bridge.PublishScreen)
 		}
 	}
 	enc.withheld = enc.withheld || enc.limited && !enc.permitted
@@ -172,14 +175,17 @@ func (enc *encoder) mute(ctx context.Context, t bridge.Track) error {
 	return enc.session.room.Do(ctx, bridge.SetTrack{ID: enc.id, Track: t, Muted: true})
 }
 
-// followForcedMute unmutes a track when its forced mute is lifted, which the encoder itself cannot do.
+// followForcedMute unmutes a track when its forced mute is lifted, which the encoder itself cannot do. A forced mute
+// replaces an earlier request to mute. Disabled microphones do not, because they are no decision about this encoder.
 func (enc *encoder) followForcedMute(ctx context.Context, pub bridge.Publication) error {
 	if pub.ID != enc.id {
 		return nil
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		switch state := pub.State(t); {
-		case state == bridge.ForceMuted:
+		state, wasForced := pub.State(t), enc.forced[t]
+		enc.forced[t] = state == bridge.ForceMuted
+		switch isByRule := t == bridge.Audio && enc.rule.Disables(enc.self); {
+		case enc.forced[t] && !wasForced && !isByRule:
 			enc.muted[t] = false
 		case state == bridge.Muted && !enc.muted[t]:
 			if err := enc.session.room.Do(ctx, bridge.SetTrack{ID: enc.id, Track: t}); err != nil {
