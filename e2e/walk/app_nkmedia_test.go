@@ -12,6 +12,7 @@ type nkMediaApp struct {
 	*tab
 	client  *client.Client
 	session string
+	repeats bool // it sends the states of both devices
 }
 
 func newNkMediaApp(t *tab) app { return &nkMediaApp{tab: t} }
@@ -60,6 +61,8 @@ func (n *nkMediaApp) apply(e client.Event) {
 		delete(n.people, e.Member.ID)
 	case "msglog_new_msg":
 		n.display(e.Text)
+	case "info":
+		n.display(decode[struct{ Info struct{ Text string } }](e.Body).Info.Text)
 	case "destroyed":
 		n.end(string(e.Body))
 	}
@@ -76,6 +79,10 @@ func (*nkMediaApp) hasButton(d device) bool { return d != screen }
 func (n *nkMediaApp) press(d device) {
 	n.sends[d] = !n.sends[d]
 	var muted [deviceCount]*bool
-	muted[d] = new(!n.sends[d])
+	for other := range screen {
+		if other == d || n.repeats {
+			muted[other] = new(!n.sends[other])
+		}
+	}
 	n.enqueue(func() { n.client.Update(n.ctx, n.session, muted[microphone], muted[camera], nil) })
 }

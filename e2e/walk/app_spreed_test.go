@@ -19,6 +19,7 @@ type spreedPage struct {
 	self    string
 	changes int // of the connection's state
 
+	ownLine     string // the latest one under the name "Me"
 	lastSender  string // in the room's chat
 	lastLine    time.Time
 	interrupted bool // the page has printed a line of its own since
@@ -88,6 +89,9 @@ func (s *spreedPage) dropsLineOf(sender string) bool {
 
 func (s *spreedPage) showChat(e client.Entry) {
 	s.display(e.Text)
+	if e.From == s.self || e.From == "" {
+		s.ownLine = e.Text
+	}
 	if e.Kind == "chat" {
 		s.lastSender, s.lastLine, s.interrupted = e.From, time.Now(), false
 	}

@@ -30,6 +30,7 @@ type meetingView struct {
 	group       string
 	keptLines   int
 	settings    settings
+	disabled    bool   // the rule for all microphones applies to this user
 	votedIn     string // the ID of a poll
 	refusal     string // the latest one
 	renaming    []any  // the earlier names and the new one, until the room has confirmed it; see PendingName in retries.js
@@ -42,9 +43,9 @@ type viewMember struct {
 }
 
 type viewStream struct {
-	ID, Owner string
-	Audio     bridge.TrackState
-	Gone      bool
+	ID, Owner    string
+	Audio, Video bridge.TrackState
+	Gone         bool
 }
 
 type viewChat struct {
@@ -83,7 +84,10 @@ func (v *meetingView) connect() error {
 			return nil, err
 		}
 		return driver.StartPageClient(ws, func(_ *driver.PageClient, m driver.PageMessage) error {
-			v.locked(func() { v.apply(m) })
+			v.locked(func() {
+				v.apply(m)
+				v.muteIfBlocked()
+			})
 			return nil
 		}), nil
 	})
@@ -222,8 +226,9 @@ func (v *meetingView) setRoom(data []byte) {
 	room := decode[struct {
 		Group       string
 		Chat        struct{ Kept int }
-		Microphones *struct{}
+		Microphones *struct{ Own bool }
 	}](data)
+	v.disabled = room.Microphones != nil && room.Microphones.Own
 	next := decode[settings](data)
 	next.NoMicrophones, next.Timer = room.Microphones != nil, v.settings.Timer
 	v.settings, v.group, v.keptLines = next, room.Group, room.Chat.Kept

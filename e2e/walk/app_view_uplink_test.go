@@ -15,7 +15,23 @@ type viewUplink struct {
 	declared *[2]bridge.TrackState // nil: unknown
 }
 
-func (v *meetingView) hasButton(device) bool { return true }
+func (v *meetingView) hasButton(d device) bool { return d != microphone || !v.isBlocked() }
+
+func (v *meetingView) isBlocked() bool {
+	for _, s := range v.streams {
+		if s.Owner == v.self && s.Audio == bridge.ForceMuted {
+			return true
+		}
+	}
+	return v.disabled
+}
+
+// muteIfBlocked follows controls.js.
+func (v *meetingView) muteIfBlocked() {
+	if v.online && v.sends[microphone] && v.isBlocked() {
+		v.turnOff(microphone)
+	}
+}
 
 func (v *meetingView) press(d device) {
 	if v.sends[d] {

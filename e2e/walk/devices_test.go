@@ -79,6 +79,15 @@ func (s step) stopDevice(d device) {
 // suspectDevice records that a step of the moderator may turn a device off.
 func (t *tab) suspectDevice(d device) { t.locked(func() { t.devices[d].mayBeOff = true }) }
 
+// excuseRecentStops follows a crash, which loses the stops that no checkpoint has yet.
+func (t *tab) excuseRecentStops() {
+	for d, h := range t.devices {
+		if time.Since(h.stopped) < time.Second {
+			t.devices[d].stopped = time.Time{}
+		}
+	}
+}
+
 func (v *verdict) checkDevices(t *tab, m member) {
 	for d := range deviceCount {
 		h, live := t.devices[d], m.devices[d] == bridge.Live

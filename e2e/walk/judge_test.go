@@ -92,9 +92,10 @@ func (v *verdict) mayBeOut(t *tab) bool {
 
 func (v *verdict) checkFacts(t *tab, m member) {
 	for _, f := range []fact{roomFact, nameFact, handFact, screenFact, roleFact, muteFact} {
-		want, got := t.facts[f], m.facts()[f]
+		want := t.facts[f]
+		got, isKnown := m.facts()[f]
 		mayFall := f == handFact && got == handDown && t.joins > t.startJoins && !t.kind.can(keepingHand)
-		if want != nil && want.binding && want.value != got && !mayFall {
+		if isKnown && want != nil && want.binding && want.value != got && !mayFall {
 			v.report(t, string(f)+" changed", "had the %s %q, and now has %q", f, want.value, got)
 		}
 	}

@@ -20,6 +20,10 @@ const (
 	openTalk2 kind = "OpenTalk 2"
 	spreed    kind = "Spreed"
 	view      kind = "the meeting view"
+
+	// Only the sequences of mutes have these.
+	telephone kind = "telephone"
+	whip      kind = "WHIP"
 )
 
 // ability is something that the judge expects of each client, unless limits excuses it.

@@ -25,7 +25,13 @@ type engine struct {
 
 	mu       sync.Mutex
 	openings []opening
+	shut     sync.Map // of bool, by gate
 	sources  sync.Map // of source, by publication
+}
+
+type gate struct {
+	pub   string
+	track bridge.Track
 }
 
 // opening is the start of a track's forwarding.
@@ -43,9 +49,15 @@ type source struct {
 func (e *engine) Gate(pub bridge.PublicationID, track bridge.Track, open bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.shut.Store(gate{pub.String(), track}, !open)
 	if open {
 		e.openings = append(e.openings, opening{pub, track, time.Now()})
 	}
+}
+
+func (e *engine) isOpen(g gate) bool {
+	shut, ok := e.shut.Load(g)
+	return !ok || !shut.(bool)
 }
 
 // hasOpened reports whether the server has started to forward a device after a time.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"dragoman/config"
 )
 
 // The moderators. The host is in every meeting.
@@ -56,7 +58,7 @@ var roles = []role{
 
 var apps = map[kind]func(*tab) app{
 	view: newMeetingView, openTalk1: newOpenTalk, openTalk2: newOpenTalk, spreed: newSpreedPage,
-	liveKit: newLiveKitApp, asn: newAsnApp, ahoy: newAhoyPage, nkMedia: newNkMediaApp,
+	liveKit: newLiveKitApp, asn: newAsnApp, ahoy: newAhoyPage, nkMedia: newNkMediaApp, telephone: newPhone, whip: newEncoder,
 }
 
 // person is a user at one device.
@@ -94,22 +96,34 @@ type burstState struct {
 
 // play returns the first findings that outlast a burst. It must be called in a synctest bubble.
 func play(t *testing.T, p plan, log *slog.Logger) []finding {
-	w := &walk{site: startSite(t, p, log), voters: map[string]*user{}, strict: p.has(withoutRefusals)}
-	defer w.close()
+	w := startWalk(t, p, log)
+	defer w.stop()
+	// The last burst shows the effects of the server's timeouts.
+	return w.playBursts(slices.Concat([]string{"wait 2s, admit-all"}, p.bursts(), []string{"wait 70s"})...)
+}
+
+// startWalk starts the site and the persons of a plan's first part.
+func startWalk(t *testing.T, p plan, log *slog.Logger, edits ...func(*config.Config)) *walk {
+	w := &walk{site: startSite(t, p, log, edits), voters: map[string]*user{}, strict: p.has(withoutRefusals)}
 	for i, r := range roles {
 		if r.id == host || p.has(r.id) {
 			w.addPerson(i, r)
 		}
 	}
-	defer func() {
-		for _, who := range w.persons {
-			who.current.cancel()
-		}
-	}()
-	// The last burst shows the effects of the server's timeouts.
-	for _, burst := range slices.Concat([]string{"wait 2s, admit-all"}, p.bursts(), []string{"wait 70s"}) {
+	return w
+}
+
+func (w *walk) stop() {
+	for _, who := range w.persons {
+		who.current.cancel()
+	}
+	w.close()
+}
+
+func (w *walk) playBursts(bursts ...string) []finding {
+	for _, burst := range bursts {
 		for text := range strings.SplitSeq(burst, ",") {
-			log.Info("STEP " + text)
+			w.log.Info("STEP " + text)
 			w.take(strings.Fields(text))
 		}
 		if found := w.settle(); len(found) > 0 {

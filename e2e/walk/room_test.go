@@ -52,7 +52,13 @@ type member struct {
 	room     string
 	devices  [deviceCount]bridge.TrackState
 	screenID bridge.PublicationID
+	disabled bool // by the room's rule for all microphones
 }
+
+// showsForcedMute reports whether isForced is reliable. A snapshot shows a forced mute only as the state of a track.
+func (m member) showsForcedMute() bool { return m.devices[microphone] != bridge.Absent && !m.disabled }
+
+func (m member) isForced() bool { return m.devices[microphone] == bridge.ForceMuted && !m.disabled }
 
 func (m member) moderates() bool { return m.Role == bridge.Moderator }
 func (m member) presents() bool  { return m.Can.Has(bridge.PublishScreen) }
@@ -90,7 +96,7 @@ func (s *site) readRoom() (roomState, error) {
 func (r *roomState) add(room string, at bridge.Snapshot) {
 	r.rooms[room] = at
 	for _, p := range at.Participants {
-		m := member{Participant: p, room: room}
+		m := member{Participant: p, room: room, disabled: at.Room.Microphones.Disables(p)}
 		for _, x := range at.Publications {
 			switch {
 			case x.Owner != p.ID:
@@ -158,10 +164,14 @@ func (m member) facts() map[fact]string {
 	if !m.Hand.IsZero() {
 		hand = handUp + m.Hand.UTC().Format(" since 04:05.000") // the time is its place in the queue
 	}
-	return map[fact]string{
+	all := map[fact]string{
 		nameFact: m.Name, handFact: hand, roomFact: m.room, screenFact: strconv.FormatBool(m.presents()),
-		roleFact: strconv.FormatBool(m.moderates()), muteFact: strconv.FormatBool(m.ForcedMutes != 0),
+		roleFact: strconv.FormatBool(m.moderates()),
 	}
+	if m.showsForcedMute() {
+		all[muteFact] = strconv.FormatBool(m.isForced())
+	}
+	return all
 }
 
 // expectation is the value of a fact. A request can be lost, so it binds only once the room has had the value.

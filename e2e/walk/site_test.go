@@ -30,6 +30,7 @@ type site struct {
 	log     *slog.Logger
 	virtual *node.Virtual
 	spec    config.Room
+	edits   []func(*config.Config)
 	store   *database
 	engine  engine
 	cluster func(seeds ...*node.Node) cluster.Settings // nil: a single node
@@ -43,8 +44,8 @@ type server struct {
 	conns lines
 }
 
-func startSite(t *testing.T, p plan, log *slog.Logger) *site {
-	s := &site{t: t, log: log, store: newDatabase(t), virtual: node.NewVirtual(t), slots: make([]atomic.Pointer[server], 1)}
+func startSite(t *testing.T, p plan, log *slog.Logger, edits []func(*config.Config)) *site {
+	s := &site{t: t, log: log, edits: edits, store: newDatabase(t), virtual: node.NewVirtual(t), slots: make([]atomic.Pointer[server], 1)}
 	s.virtual.Media = &s.engine
 	s.spec = config.Room{Name: roomName, Secrets: config.Secrets{Moderator: moderatorPassword}}
 	s.spec.WaitingRoom = p.has(withWaitingRoom)
@@ -90,6 +91,9 @@ func (s *site) configure(c *config.Config) {
 	c.History.Retention, c.Transcripts.Live = 0, false
 	if s.cluster != nil {
 		c.Cluster = s.cluster(s.listNodes()...)
+	}
+	for _, edit := range s.edits {
+		edit(c)
 	}
 }
 

@@ -203,12 +203,13 @@ func (s step) toggleForcedMute() {
 	if m.ID.IsZero() {
 		return
 	}
-	s.who.muteDecided = true
+	lifts := m.isForced() || !m.showsForcedMute() && s.who.forced
+	s.who.muteDecided, s.who.forced = true, !lifts
 	for _, t := range s.who.listTabs() {
 		t.request(muteFact, anyValue)
 		t.suspectDevice(microphone)
 	}
-	s.operate(bridge.Mute{Targets: []bridge.ParticipantID{m.ID}, Track: bridge.Audio, Force: m.ForcedMutes == 0, Off: m.ForcedMutes != 0})
+	s.operate(bridge.Mute{Targets: []bridge.ParticipantID{m.ID}, Track: bridge.Audio, Force: !lifts, Off: lifts})
 }
 
 func (s step) toggleMicrophones() {

@@ -201,6 +201,7 @@ func (s step) stopNode(crash bool) {
 		if e := p.current.facts[handFact]; e != nil && time.Since(e.applied) < time.Second { // no checkpoint has it yet
 			delete(p.current.facts, handFact)
 		}
+		p.current.locked(p.current.excuseRecentStops)
 	}
 }
 

@@ -87,6 +87,7 @@ type tab struct {
 	shown    map[string]int  // how often the chat displays each line
 	received map[string]bool // also the lines that it no longer displays
 	notices  []string        // of the current burst
+	lastText string          // of a line or a notice
 	flicker  string          // a name that has been displayed as empty
 }
 
@@ -184,6 +185,7 @@ var linePattern = regexp.MustCompile(`line-\d+`)
 // display adds a chat line or a notice.
 func (t *tab) display(text string) {
 	t.site.log.Info("chat", "who", t.id, "text", text)
+	t.lastText = text
 	line := linePattern.FindString(text)
 	if line == "" || undeliveredNotice.MatchString(text) {
 		t.notices = append(t.notices, text)

@@ -17,6 +17,7 @@ type user struct {
 	screenDecided bool // a step has given or taken the presenter role
 	roleDecided   bool
 	muteDecided   bool
+	forced        bool // the latest decision
 	mayBeBanned   bool
 	banned        atomic.Pointer[tab] // the target of a ban that the server has confirmed
 }
@@ -108,14 +109,14 @@ func (v *verdict) checkUser(t *tab, m member) {
 	if m.NearBan && m.room == waitingRoom && !t.mayBeBanned {
 		v.report(t, "foreign ban", "waits because of another user's ban")
 	}
-	if m.ForcedMutes != 0 && !t.muteDecided {
+	if m.isForced() && !t.muteDecided {
 		v.report(t, "foreign mute", "has another user's forced mute")
 	}
 	if m.moderates() != (t.password != "") && !t.roleDecided {
 		v.report(t, "foreign role", "moderates: %t", m.moderates())
 	}
 	for _, other := range t.listTabs() {
-		if o := v.room.find(other.id); o.ForcedMutes != 0 && m.ForcedMutes == 0 && m.room == mainRoom {
+		if o := v.room.find(other.id); o.isForced() && m.showsForcedMute() && !m.isForced() {
 			v.report(t, "mute evaded", "lacks the forced mute of %s", other.id)
 		}
 	}

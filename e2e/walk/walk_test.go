@@ -73,14 +73,15 @@ func describeFailure(p plan, found []finding) (text string) {
 }
 
 func playInBubble(t *testing.T, p plan) (found []finding) {
-	synctest.Test(t, func(t *testing.T) {
-		handler := slog.DiscardHandler
-		if *trace {
-			handler = slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})
-		}
-		found = play(t, p, slog.New(handler))
-	})
+	synctest.Test(t, func(t *testing.T) { found = play(t, p, newLog(t)) })
 	return found
+}
+
+func newLog(t *testing.T) *slog.Logger {
+	if *trace {
+		return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
+	}
+	return slog.New(slog.DiscardHandler)
 }
 
 // frameLog is a dialects.Tap that logs text frames.
