@@ -156,7 +156,7 @@ func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
 func (ms *membership) onForceMuted(e bridge.PublicationChanged) error {
 	p := ms.publications[sessionTypeOf(e.Pub.Source)]
 	isOwn := p != nil && p.pub == e.Pub.ID || ms.usesLiveKit() && e.Pub.Source == bridge.Camera
-	if !isOwn || e.Pub.Audio != bridge.ForceMuted || e.By == ms.me.info().ID {
+	if !isOwn || e.Pub.Audio != bridge.ForceMuted {
 		return nil
 	}
 	if ms.notices.IsMicrophoneDisabled() {

@@ -17,7 +17,8 @@ func (ms *membership) putStream(p bridge.Publication) *member {
 
 // onPublished records a new stream of another participant and announces it.
 func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error {
-	mayBeForced := e.Pub.Owner == ms.me.info().ID && !ms.notices.IsMicrophoneDisabled() && !ms.notices.IsMicrophoneForced()
+	isOwnCamera := e.Pub.Owner == ms.me.info().ID && e.Pub.Source == bridge.Camera
+	mayBeForced := isOwnCamera && !ms.notices.IsMicrophoneDisabled() && !ms.notices.IsMicrophoneForced()
 	if mayBeForced && !ms.usesLiveKit() { // otherwise publishState has sent the request
 		return ms.onForceMuted(bridge.PublicationChanged{Pub: e.Pub})
 	}
@@ -29,7 +30,7 @@ func (ms *membership) onPublished(ctx context.Context, e bridge.Published) error
 }
 
 func (ms *membership) onPublicationChanged(ctx context.Context, e bridge.PublicationChanged) error {
-	if e.Pub.Owner == ms.me.info().ID {
+	if self := ms.me.info().ID; e.Pub.Owner == self && e.By != self {
 		return ms.onForceMuted(e)
 	}
 	return ms.onPublished(ctx, bridge.Published{Pub: e.Pub})

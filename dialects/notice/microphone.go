@@ -44,8 +44,8 @@ func (f *Feed) loadMicrophone(at bridge.Snapshot) {
 // IsMicrophoneDisabled reports whether the room's rule mutes the user, according to the observed events.
 func (f *Feed) IsMicrophoneDisabled() bool { return f.microphones.Disables(f.self) }
 
-// IsMicrophoneForced reports whether the user has a forced mute apart from that rule.
-func (f *Feed) IsMicrophoneForced() bool { return f.shown == forced }
+// IsMicrophoneForced reports whether the user's track has a forced mute apart from that rule. Without a track, the mute may have ended.
+func (f *Feed) IsMicrophoneForced() bool { return f.shown == forced && f.audio == bridge.ForceMuted }
 
 func (f *Feed) findRestriction() restriction {
 	switch {
