@@ -158,6 +158,8 @@ globalThis.adapter = {
   share: () => press(document.querySelector("[data-testid=toolbarShareScreenButton]") ? "ShareScreen" : "BlurScreen"),
   failToShare: () => probe.until("[data-testid=toolbarShareScreenButton]:is([disabled], [aria-disabled=true])"),
   shareWhenAllowed: () => press("ShareScreen"),
+  clickMicrophone: () => press("Audio"),
+  isMicrophoneOff: () => document.querySelector("[aria-label='Turn On Audio']"),
   resumeCamera: () => press("Video"),
   refresh() {
     if (probe.resetsDevices) restoreDevices();

@@ -140,6 +140,13 @@ Object.assign(probe, {
     return field;
   },
 
+  /** Turns the microphone off for three seconds, as the notice of a mute says. */
+  async pauseMicrophone() {
+    await probe.adapter.clickMicrophone();
+    await new Promise((resolve) => setTimeout(resolve, 3000));
+    await probe.adapter.clickMicrophone();
+  },
+
   /** @param {string} src */
   loadScript: (src) =>
     new Promise((onload, onerror) => document.head.append(Object.assign(document.createElement("script"), { src, onload, onerror }))),

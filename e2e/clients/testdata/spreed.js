@@ -46,9 +46,15 @@ globalThis.adapter = {
   startScreen: shareScreen,
   async resumeMicrophone() {
     await awaitChat("wait three seconds");
-    await probe.click(".btn-mutemicrophone");
-    await new Promise((resolve) => setTimeout(resolve, 3000));
-    await probe.click(".btn-mutemicrophone");
+    await this.pauseMicrophone();
+  },
+  clickMicrophone: () => probe.click(".btn-mutemicrophone"),
+  pauseMicrophone: probe.pauseMicrophone,
+  isMicrophoneOff: () => document.querySelector(".btn-mutemicrophone.active"),
+  async startCall(name) {
+    const buddy = await probe.until(() => probe.all(".buddy").find((e) => e.textContent.includes(name)));
+    buddy.dispatchEvent(new MouseEvent("mouseover", { bubbles: true }));
+    await probe.click(".buddy [data-action=call]");
   },
   async resumeCamera() {
     await awaitChat("send /camera on");
