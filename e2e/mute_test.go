@@ -9,7 +9,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/catalog"
-	"dragoman/dialects/notice"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 )
@@ -20,7 +19,8 @@ func TestMuteFromK3K(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{})
 	k3k, _ := driver.Lookup("k3k")
-	line, _ := notice.ForEvent(bridge.MuteAsked{Enforced: true})
+	english := catalog.English()
+	steps := map[string]bridge.NoticeKind{"ahoy": "pause", "spreed": "pause", "nkmedia": "switchOrJoin"}
 	for _, d := range driver.Dialects() {
 		t.Run(d.Name, func(t *testing.T) {
 			t.Parallel()
@@ -30,11 +30,11 @@ func TestMuteFromK3K(t *testing.T) {
 			m.do("mute", func(ctx context.Context) error { return anna.Driver.(driver.Muter).MuteOther(ctx, "Ben", true) })
 			m.saw(anna, driver.Sight{What: driver.Muted, Who: "Ben"})
 			m.do("silence", func(ctx context.Context) error { return anna.Deaf(ctx, "Ben") })
-			switch d.Name {
-			case "ahoy", "spreed", "nkmedia":
-				m.saw(ben, driver.Sight{What: driver.Said, Text: catalog.English().Format(line.Value)})
+			if step := steps[d.Name]; step != "" {
+				line := english.Text("notice.muted") + " " + english.Text("notice.microphone."+step)
+				m.saw(ben, driver.Sight{What: driver.Said, Text: line})
 				m.expectCount(ben, driver.Sight{What: driver.Said}, 1)
-			default:
+			} else {
 				m.saw(ben, driver.Sight{What: driver.Muted, Who: "Ben"})
 			}
 			m.do("microphone off", func(ctx context.Context) error { return ben.Mute(ctx, true) })
