@@ -146,10 +146,11 @@ func (st *sessionState) reportDevices(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmTimeout)
 	defer cancel()
 	home, group := st.links()
-	if (report.Add | report.Remove).Has(cameraDevice) && st.shows.isUnsignalled() {
-		_ = home.Do(ctx, ReportCamera{Held: report.Add.Has(cameraDevice)}) // for an owner of 0.9.0; retried with the report
-	}
+	hasCamera := (report.Add | report.Remove).Has(cameraDevice) && st.shows.isUnsignalled()
 	for _, room := range []Link{home, group} {
+		if room != nil && hasCamera {
+			_ = room.Do(ctx, ReportCamera{Held: report.Add.Has(cameraDevice)}) // for an owner of 0.9.0; retried with the report
+		}
 		if room == nil || CodeOf(room.Do(ctx, report)) != Unavailable {
 			continue
 		}
