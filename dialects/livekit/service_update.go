@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/bridge"
+	"dragoman/dialects/internal/moderate"
 	"dragoman/dialects/livekit/internal/api"
 )
 
@@ -127,8 +128,8 @@ func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrac
 				if api.IsNative(p) { // the main room stores only forced mutes
 					return s.server.inRoomOf(ctx, x, p.ID, mute)
 				}
-				if q.GetMuted() && isRemoteCameraMute(ctx, p, pub, track) {
-					return stopCamera(ctx, x, p, mute)
+				if q.GetMuted() && isRemoteDeviceMute(ctx, p, pub) {
+					return turnOffDevice(ctx, x, p, track, mute)
 				}
 				return mute(x)
 			}
@@ -137,12 +138,19 @@ func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrac
 	})
 }
 
-func isRemoteCameraMute(ctx context.Context, p bridge.Participant, pub bridge.Publication, track bridge.Track) bool {
-	return pub.Source == bridge.Camera && track == bridge.Video && !p.IsRemote() && api.IsFederationCall(ctx)
+func isRemoteDeviceMute(ctx context.Context, p bridge.Participant, pub bridge.Publication) bool {
+	return pub.Source == bridge.Camera && !p.IsRemote() && api.IsFederationCall(ctx)
 }
 
-// stopCamera avoids a forced mute, which another site's moderator could not lift. It uses force if the room refuses.
-func stopCamera(ctx context.Context, x *bridge.Session, p bridge.Participant, force func(*bridge.Session) error) error {
+// turnOffDevice avoids a forced mute, which another site's moderator could not lift. It uses force if the room refuses to
+// stop a camera.
+func turnOffDevice(ctx context.Context, x *bridge.Session, p bridge.Participant, track bridge.Track, force func(*bridge.Session) error) error {
+	if track == bridge.Audio {
+		if err := moderate.MuteOnce(ctx, x, p); err != nil {
+			return err
+		}
+		return x.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{p.ID}, Enforce: true})
+	}
 	if err := x.Do(ctx, bridge.StopCamera{Target: p.ID}); err != nil {
 		return force(x)
 	}

@@ -5,6 +5,7 @@ package guards
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/cluster/livekit/guest"
@@ -13,7 +14,7 @@ import (
 	realnode "dragoman/e2e/node"
 )
 
-func TestScreensAndCamerasOfFederatedParticipants(t *testing.T) {
+func TestDevicesOfFederatedParticipants(t *testing.T) {
 	quietSDK()
 	far := siteAt(realnode.Start(t, realnode.Options{Config: siteConfig()}))
 	near := siteAt(realnode.Start(t, realnode.Options{Config: siteConfig(far)}))
@@ -45,7 +46,12 @@ func TestScreensAndCamerasOfFederatedParticipants(t *testing.T) {
 			m.awaitVideo(sites[1], "Ann", "muted")
 			m.awaitVideo(home, "Ann", "muted")
 			m.must(legacy.Say(m.ctx, "", "/camera on"))
-			m.awaitVideo(home, "Ann", "live")
+			id = m.awaitVideo(home, "Ann", "live")
+
+			m.must(host.Hears(m.ctx, "Ann"), request(m.ctx, "mute", map[string]any{"target": id}), host.Deaf(m.ctx, "Ann"))
+			m.must(legacy.Mute(m.ctx, true))
+			<-time.After(4 * time.Second) // no event reports the silence of a muted track
+			m.must(legacy.Mute(m.ctx, false), host.Hears(m.ctx, "Ann"))
 		})
 	}
 }
