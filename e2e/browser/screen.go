@@ -16,6 +16,19 @@ type Screen struct {
 	Dark          bool // prefer the dark colour scheme
 }
 
+// MoveMouse moves the mouse to a point of the viewport, and optionally clicks there. It requires Chromium.
+func (t *Tab) MoveMouse(ctx context.Context, x, y float64, click bool) error {
+	c, ok := t.driver.(*chromiumTab)
+	if !ok {
+		return errors.New("moving the mouse requires Chromium")
+	}
+	_, err := run(ctx, c, chromedp.MouseEvent("mouseMoved", x, y))
+	if err == nil && click {
+		_, err = run(ctx, c, chromedp.MouseClickXY(x, y))
+	}
+	return err
+}
+
 // Show makes a Chromium tab emulate a screen.
 func (t *Tab) Show(ctx context.Context, s Screen) error {
 	c, ok := t.driver.(*chromiumTab)

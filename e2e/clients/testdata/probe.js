@@ -53,7 +53,7 @@ const createAudioTrack = () => {
 
 /** @param {MediaStreamConstraints} wanted */
 const getUserMedia = async (wanted) =>
-  new MediaStream([wanted.audio && createAudioTrack(), wanted.video && createVideoTrack(false)].filter(Boolean));
+  new MediaStream([wanted.audio && createAudioTrack(), wanted.video && createVideoTrack(JSON.stringify(wanted).includes("chromeMediaSource"))].filter(Boolean));
 navigator.mediaDevices.getUserMedia = getUserMedia;
 navigator.mediaDevices.getDisplayMedia = async () => new MediaStream([createVideoTrack(true)]);
 navigator.getUserMedia = navigator.webkitGetUserMedia = (wanted, resolve) => void getUserMedia(wanted).then(resolve);
@@ -130,6 +130,13 @@ Object.assign(probe, {
 
   /** @param {string} selector */
   click: async (selector) => (await probe.until(selector + ":not([disabled])")).click(),
+
+  /** Returns a point at which the mouse reaches an element, if any. @param {Element} element */
+  findPoint(element) {
+    probe.adapter.uncover?.();
+    const { x, y, width, height } = element.getBoundingClientRect();
+    return [x + width / 2, x + 10].map((at) => [at, y + height / 2]).find(([at, top]) => element.contains(document.elementFromPoint(at, top)));
+  },
 
   /** Fills in a field, and returns it. @param {string} selector @param {string} text */
   async type(selector, text) {

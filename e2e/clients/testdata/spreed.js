@@ -6,7 +6,7 @@ const awaitChat = (text) => probe.until(() => probe.adapter.chat().some((line) =
 
 /** Starts a screen share, or restarts it. This replaces the browser extension with which the page picks a screen. */
 const shareScreen = async () => {
-  globalThis.angular.element(document.body).injector().get("screensharing").prepare = async () => ({});
+  globalThis.angular.element(document.body).injector().get("screensharing").prepare = async () => ({ chromeMediaSource: "desktop" });
   const button = await probe.until(".btn-screenshare:not(.ng-hide)");
   button.disabled = false;
   if (button.matches(".active")) button.click();
@@ -31,6 +31,8 @@ globalThis.adapter = {
     await probe.type("#settings [ng-model='user.displayName']", name);
     await probe.click("[ng-click='layout.settings=false']");
   },
+  // On a first visit, the page can open its settings again after the join.
+  uncover: () => document.querySelector(".withSettings [ng-click='layout.settings=false']")?.click(),
   async say(text) {
     await probe.type(".chat.with_pictures textarea", text);
     await probe.click(".chat.with_pictures [ng-click='submit()']");
