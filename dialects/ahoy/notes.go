@@ -95,7 +95,8 @@ var webUITransaction = regexp.MustCompile(`^[0-9A-Za-z]{32}$`)
 // showNotice sends a chat message from the server. Its sender joins for this one message, because ahoy-js drops
 // messages of unknown members. ahoy-ui accepts them, and would add a line for each join and leave.
 func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
-	isShownOtherwise := n.Topic == notice.ForcedMute || n.Topic == notice.Mute && ms.handler.wantsSessionEvents
+	// A forced mute is also a MEDIA_event, which ahoy-ui does not tell from a mute that its user can undo.
+	isShownOtherwise := n.Topic == notice.ForcedMute && !ms.handler.isWebUI || n.Topic == notice.Mute && ms.handler.wantsSessionEvents
 	if !ms.handler.cfg.Notes || isShownOtherwise {
 		return nil
 	}

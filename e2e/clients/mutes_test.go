@@ -196,6 +196,7 @@ func (m *muteMeeting) runCommand(command string) {
 	case command == "room mute" && m.guest.kind == "spreed":
 		m.awaitNotice(`(?s)Server.*\* turned off your microphone`)
 	case command == "room mute" && m.guest.kind == "ahoy-ui":
+		m.awaitNotice("has blocked your microphone")
 		m.guest.waitUntil(fmt.Sprintf("probe.adapter.hasMuteIcon(%q)", m.guest.name))
 	case command == "room unmute" && m.guest.kind == "opentalk" && m.guest.openTalk2() == "":
 		m.awaitNotice("Your microphone is no longer blocked")
