@@ -208,3 +208,24 @@ func TestNewVisitorDoesNotContinueACall(t *testing.T) {
 		})
 	}
 }
+
+// The room sends no Talking event for a private call, so limits.live_cameras follows the pages' own documents.
+func TestSpeakerOfAPrivateCallIsNoStill(t *testing.T) {
+	onSite(t, manualCalls, func(s *site) {
+		s.w.Rooms.(interface{ LimitCameras(int) }).LimitCameras(1)
+		anna := s.w.openTab(nil, nil).join().expect("Welcome")
+		others := []*tab{s.w.openTab(nil, nil).join().expect("Welcome"), s.w.openTab(nil, nil).join().expect("Welcome")}
+		for _, c := range others {
+			anna.call(c.self.ID)
+			c.expect("Offer").answer(anna.self.ID).expect().fire(anna.self.ID, dialecttest.Act{Text: "track", Track: "video", On: true}).expectLater()
+		}
+		others[1].fire(anna.self.ID, dialecttest.Act{Text: "message", Data: []byte(`{"Type":"Talking","Talking":true}`)}).expect()
+		for i, c := range others {
+			p, err := s.w.peer(anna.self.ID, c.self.ID)
+			s.must(err)
+			if wish, _ := p.Wish(s.w.cameraOf(c.self.ID).ID); wish.Stills != (i == 0) {
+				t.Errorf("camera %d has stills: %v", i, wish.Stills)
+			}
+		}
+	})
+}

@@ -98,7 +98,7 @@ func installByGuides(t *testing.T) *site {
 	s := &site{t: t, binary: node.Binary(t), dir: t.TempDir(), http: vacant.Addr(t), admin: vacant.Addr(t)}
 	for _, heading := range []string{"Install the program", "Get a certificate", "Configure and start", "Add a user"} {
 		commands := strings.Join(s.guideBlocks("install.md", heading, "sh"), "")
-		s.shell(regexp.MustCompile(`( --dialect \w+)+`).ReplaceAllString(commands, " --dialect none")) // as migration.md says
+		s.shell(regexp.MustCompile(`( --dialect \w+)+`).ReplaceAllString(commands, " --dialect none")) // as docs/migration.md says
 	}
 	s.moveListeners()
 

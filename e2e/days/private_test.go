@@ -302,7 +302,7 @@ func (d *callDay) finishRecording(leavers ...driver.Driver) string {
 	return file.Name()
 }
 
-// A call beside a visitor is tapped, learned and replayed, as transcripts.md describes. The previous release sent no
+// A call beside a visitor is tapped, learned and replayed, as docs/transcripts.md describes. The previous release sent no
 // notices about calls, and its transcript of a mixed meeting must still match.
 func TestTranscriptOfAManualCall(t *testing.T) {
 	previous, err := filepath.Abs("../../bin/dragoman-1c86682")

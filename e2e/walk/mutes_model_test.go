@@ -117,7 +117,7 @@ func (m muteModel) judgeNotice(text string) string {
 		return "is muted"
 	case containsAny(text, saysUnheard) && m.isHeard():
 		return "is heard"
-	case containsAny(text, instructs) && !m.needsInstruction() && !(m.unnoticed && m.muted):
+	case containsAny(text, instructs) && !m.needsInstruction() && (!m.unnoticed || !m.muted):
 		return "needs no instruction"
 	}
 	return ""
