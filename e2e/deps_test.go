@@ -32,7 +32,7 @@ func TestImports(t *testing.T) {
 		"transcript/report": {[]string{"dragoman/dialects/transcript", "dragoman/e2e/transcript/replay"}, "it only formats results"},
 		"transcript/media": {
 			[]string{
-				"dragoman/dialects/asn", "dragoman/dialects/transcript/lkproto", "dragoman/e2e/stage",
+				"dragoman/dialects/asn", "dragoman/dialects/transcript/lkproto", "dragoman/e2e/stage", "dragoman/e2e/transcript/replay",
 				"dragoman/e2e/transcript", "dragoman/e2e/transcript/ber",
 			},
 			"it only connects the released API to the stage and the admin API",
