@@ -123,13 +123,17 @@ func listSequences(m muteModel, start []string, length int) (all [][]string) {
 // playSequences shares a meeting among sequences, because each ends as it has started, and a new node costs far more.
 func playSequences(t *testing.T, c muteClient, all [][]string) {
 	const perMeeting, maxFailures = 200, 6
+	const maxRejoins = 15 // each may add an attendance, and a larger room delays its responses in a burst
 	for failures := 0; len(all) > 0 && failures < maxFailures; {
 		var failure string
 		synctest.Test(t, func(t *testing.T) {
 			m := startMuteMeeting(t, c)
 			defer m.stop()
+			rejoins := 0
 			for range min(len(all), perMeeting) {
-				if failure, all = m.playSequence(all[0]), all[1:]; failure != "" {
+				failure, all = m.playSequence(all[0]), all[1:]
+				rejoins += strings.Count(strings.Join(m.taken, " "), "rejoin")
+				if failure != "" || rejoins > maxRejoins {
 					return
 				}
 			}
