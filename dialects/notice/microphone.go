@@ -45,7 +45,9 @@ func (f *Feed) loadMicrophone(at bridge.Snapshot) {
 func (f *Feed) IsMicrophoneDisabled() bool { return f.microphones.Disables(f.self) }
 
 // IsMicrophoneForced reports whether the user's track has a forced mute apart from that rule. Without a track, the mute may have ended.
-func (f *Feed) IsMicrophoneForced() bool { return f.shown == forced && f.audio == bridge.ForceMuted }
+func (f *Feed) IsMicrophoneForced() bool {
+	return !f.IsMicrophoneDisabled() && f.audio == bridge.ForceMuted
+}
 
 func (f *Feed) findRestriction() restriction {
 	switch {

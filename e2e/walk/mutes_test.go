@@ -45,6 +45,8 @@ func (c muteClient) has(step string) bool { return slices.Contains(strings.Field
 
 // muteCases are sequences that have failed, after the client's name.
 var muteCases = map[string]string{
+	"a mute of a muted page in a group":               "view microphone move mute reconnect",
+	"a forced mute outlasts the rule":                 "OpenTalk1 force disable disable microphone",
 	"Ahoy's mute outlasts disabled microphones":       "Ahoy mute disable disable",
 	"Ahoy's user shares again":                        "Ahoy mute send send",
 	"only the end of a silence arrives":               "Ahoy mute pause",

@@ -142,7 +142,10 @@ func (ms *membership) sendMutes(muted bridge.Devices) (err error) {
 	return err
 }
 
-func (ms *membership) onMuteAsked(_ context.Context, e bridge.MuteAsked) error {
+func (ms *membership) onMuteAsked(ctx context.Context, e bridge.MuteAsked) error {
+	if up := ms.uplinks[e.Source]; up != nil && up.pub.State(e.Track) != bridge.Live {
+		ms.session.ConfirmOff(ctx, bridge.DeviceOf(e.Source, e.Track)) // the page does not confirm a device that is already off
+	}
 	if e.Repeated {
 		return nil // reportMutes has sent it
 	}
