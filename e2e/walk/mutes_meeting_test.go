@@ -170,7 +170,7 @@ func (m *muteMeeting) takeNotices() (all []string) {
 func (m *muteMeeting) checkNotices(before muteModel) {
 	now, news := m.model, m.takeNotices()
 	for _, m.notice = range news {
-		if fault := now.judgeNotice(m.notice); fault != "" {
+		if fault := now.asKnownAfter(before).judgeNotice(m.notice); fault != "" {
 			m.fail("%s, but reads %q", fault, m.notice)
 		}
 	}

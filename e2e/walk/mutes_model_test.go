@@ -110,6 +110,14 @@ func containsAny(text string, phrases []string) bool {
 	return slices.ContainsFunc(phrases, func(p string) bool { return strings.Contains(text, p) })
 }
 
+// asKnownAfter returns the state as the server can know it. At the start of a call, it has yet to detect a silence.
+func (m muteModel) asKnownAfter(before muteModel) muteModel {
+	if m.unsignalled && before.idle && !m.idle && before.muted {
+		m.muted, m.buttonOff = true, false
+	}
+	return m
+}
+
 // judgeNotice returns what is wrong with a new notice, or "".
 func (m muteModel) judgeNotice(text string) string {
 	switch {
