@@ -26,11 +26,18 @@ type HostVerdict struct {
 	Rule    string `json:"rule"`
 	Allowed bool   `json:"allowed,omitempty"`
 	Checked int64  `json:"checked,omitempty"` // Unix seconds; 0: the claim could not be read
-	// NeedsIDToken reports that the account may host, and that no other source has the claim.
+	// NeedsIDToken reports that the account may host, and that no other source is known to have the claim.
 	NeedsIDToken bool `json:"needs_id_token,omitempty"`
+	// UserInfo is the result of the latest request to that endpoint, so that a recheck can omit the request.
+	UserInfo userInfoResult `json:"user_info,omitzero"`
 
 	// withoutIDToken is set if a refresh has returned neither an ID token nor the claim. It has not been logged.
 	withoutIDToken *claimFinding
+}
+
+type userInfoResult struct {
+	Known bool      `json:"known"`
+	Form  claimForm `json:"form,omitempty"`
 }
 
 // updateVerdict returns the verdict after another check. A failed check changes nothing for MaxUnconfirmed. A refresh may
@@ -141,33 +148,53 @@ func (h HostRule) searchAccessToken(ctx context.Context, user bridge.UserID, tok
 
 // evaluateResponse returns the verdict for a response of the token endpoint. Its tokens come directly from the issuer, so
 // their signatures need no check (OpenID Connect Core 1.0, 3.1.3.7). By default, Keycloak has roles only in the access token.
-func (h HostRule) evaluateResponse(ctx context.Context, d *discovered, user bridge.UserID, tokens *oauth2.Token) HostVerdict {
+// was is the previous verdict of a refresh, and nil for a sign-in.
+func (h HostRule) evaluateResponse(ctx context.Context, d *discovered, user bridge.UserID, tokens *oauth2.Token, was *HostVerdict) HostVerdict {
 	if !h.appliesTo(user) {
 		return HostVerdict{}
 	}
 	idToken, _ := tokens.Extra("id_token").(string)
 	access := h.findClaim(sourceAccessToken, readClaimSet(tokens.AccessToken))
 	found := h.findClaim(sourceIDToken, readClaimSet(idToken)).combine(access)
-	var info claimFinding
-	var outage error // it is logged, and the user can still attend
 	mayNeedIDToken := found.Allowed && access.Form == claimAbsent
-	if found.Form != claimPlain || mayNeedIDToken {
-		info, outage = h.searchUserInfo(ctx, d, user, tokens)
-	}
 	v := HostVerdict{Rule: h.id}
-	if found.Form != claimPlain {
-		found = found.combine(info)
+	if was != nil && was.Rule == h.id {
+		v.UserInfo = was.UserInfo
 	}
-	if outage == nil || found.Form == claimPlain {
-		v = h.newVerdict(found)
+	switch {
+	case !found.isFinal(v.UserInfo):
+		info, outage := h.searchUserInfo(ctx, d, user, tokens)
+		if outage != nil { // it is logged, and the user can still attend
+			return h.completeVerdict(v, user, found, idToken)
+		}
+		found, v.UserInfo = found.combine(info), userInfoResult{true, info.Form}
+	case was == nil && mayNeedIDToken:
+		v.UserInfo = h.probeUserInfo(ctx, d, user, tokens)
 	}
-	v.NeedsIDToken = mayNeedIDToken && outage == nil && info.Form == claimAbsent
+	v.Allowed, v.Checked = found.Allowed, time.Now().Unix()
+	v.NeedsIDToken = mayNeedIDToken && v.UserInfo.Form == claimAbsent
+	return h.completeVerdict(v, user, found, idToken)
+}
+
+// completeVerdict logs an exclusion, or leaves that to updateVerdict.
+func (h HostRule) completeVerdict(v HostVerdict, user bridge.UserID, found claimFinding, idToken string) HostVerdict {
 	if idToken == "" && found.Form == claimAbsent {
 		v.withoutIDToken = &found
 	} else if h.Excludes(v) {
 		h.logExclusion(user, found)
 	}
 	return v
+}
+
+// probeUserInfo determines whether UserInfo has a claim that the ID token has already decided. A failure harms no user.
+func (h HostRule) probeUserInfo(ctx context.Context, d *discovered, user bridge.UserID, tokens *oauth2.Token) userInfoResult {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	info, err := h.issuer.requestUserInfo(ctx, d, strings.TrimPrefix(string(user), h.issuer.userPrefix()), tokens)
+	if err != nil {
+		return userInfoResult{}
+	}
+	return userInfoResult{true, h.findClaim(sourceUserInfo, info.all).Form}
 }
 
 // searchUserInfo returns an error only for an outage.
@@ -187,14 +214,10 @@ func (h HostRule) searchUserInfo(ctx context.Context, d *discovered, user bridge
 	return claimFinding{}, outage
 }
 
-func (h HostRule) newVerdict(found claimFinding) HostVerdict {
-	return HostVerdict{Rule: h.id, Allowed: found.Allowed, Checked: time.Now().Unix()}
-}
-
-// decide is newVerdict, and also logs an exclusion.
+// decide returns the verdict for a finding, and logs an exclusion.
 func (h HostRule) decide(user bridge.UserID, found claimFinding) HostVerdict {
 	if !found.Allowed {
 		h.logExclusion(user, found)
 	}
-	return h.newVerdict(found)
+	return HostVerdict{Rule: h.id, Allowed: found.Allowed, Checked: time.Now().Unix()}
 }

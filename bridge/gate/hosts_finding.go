@@ -59,6 +59,12 @@ func (f claimFinding) combine(other claimFinding) claimFinding {
 	}
 }
 
+// isFinal reports whether UserInfo, judging by its latest result, cannot change the finding in the tokens.
+func (f claimFinding) isFinal(info userInfoResult) bool {
+	outranks := f.Form > info.Form || f.Form == info.Form && f.Allowed
+	return f.Form == claimPlain || info.Known && outranks
+}
+
 // logExclusion logs what an excluded account has instead, which reveals a typo in the configuration.
 func (h HostRule) logExclusion(user bridge.UserID, f claimFinding) {
 	o, now := h.issuer, time.Now()

@@ -86,6 +86,54 @@ func TestHostClaimAfterRefresh(t *testing.T) {
 	}
 }
 
+func TestRecheckWithTheClaimOmitsUserInfo(t *testing.T) {
+	staff, keys := members{"role": "staff"}, members{"role": members{"staff": true}}
+	for name, c := range map[string]struct {
+		id, laterID, info members
+		status            int // of UserInfo at the sign-in
+		keepsHosting      bool
+	}{
+		"a value":               {staff, staff, nil, 200, true},
+		"an object's keys":      {keys, keys, nil, 200, true},
+		"UserInfo refuses":      {staff, staff, nil, 401, true},
+		"UserInfo was down":     {staff, staff, nil, 503, true},
+		"a promoted pupil":      {members{"role": "pupil"}, staff, nil, 200, true},
+		"removed from UserInfo": {staff, staff, staff, 200, false},
+	} {
+		inScene(t, func(s *scene) {
+			r := gate.Rechecker{
+				Interval: 5 * time.Minute, Tickets: &flakyTickets{}, Leases: &memoryLeases{}, Revocations: runRevocations(s.T, &flakyTickets{}),
+				Log: slog.New(slog.DiscardHandler), Confirm: s.codeClient().Refresh, Hosts: gate.HostRuleOf(s.o),
+			}
+			s.setUserInfo(c.info)
+			if c.status != 200 {
+				s.respondAt("/userinfo", c.status, nil)
+			}
+			res, _, err := s.signInWith(c.id)
+			in := gate.NewSignIn(res.User, time.Now(), 24*time.Hour)
+			in.Host = res.Host
+			if err != nil || r.Enroll(s.Context(), &in, "refresh") != nil {
+				s.Fatalf("the sign-in has failed: %v", err)
+			}
+			hostsAfter := func(response members) bool {
+				s.respondAt(oidctest.Token, 200, response)
+				time.Sleep(r.Interval) // virtual time
+				err := r.Verify(s.Context(), in)
+				v, _ := r.LoadHostVerdict(s.Context(), in)
+				return err == nil && v.Allowed
+			}
+			s.setUserInfo(nil)
+			requests := s.i.Asked("/userinfo")
+			if !hostsAfter(members{"access_token": "opaque", "id_token": s.signNow(c.laterID)}) || s.i.Asked("/userinfo") != requests {
+				s.Errorf("%s: the recheck has requested UserInfo, or has ended hosting", name)
+			}
+			if got := hostsAfter(members{"access_token": "opaque"}); got != c.keepsHosting {
+				s.Errorf("%s: hosts after a refresh without an ID token: %t", name, got)
+			}
+		}, withHosts("role", "staff"))
+	}
+}
+
 func TestHostClaimOfStoredLogin(t *testing.T) {
 	inScene(t, func(s *scene) {
 		rule := gate.HostRuleOf(s.o).WithLogins(&flakyTickets{})

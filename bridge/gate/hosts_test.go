@@ -56,7 +56,7 @@ func TestHostClaimForms(t *testing.T) {
 
 			token, _ := s.i.Sign(members{}, c.claims)
 			s.respondAt(oidctest.Token, 200, members{"access_token": token})
-			_, v, err := s.codeClient().Refresh(s.Context(), res.User, "refresh")
+			_, v, err := s.codeClient().Refresh(s.Context(), res.User, "refresh", res.Host)
 			expect("the access token", v, err)
 
 			c.claims["sub"] = "42"

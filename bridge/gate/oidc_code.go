@@ -160,7 +160,7 @@ func (c CodeClient) readTokens(ctx context.Context, d *discovered, q AuthRequest
 	}
 	res.Principal = o.grant(claims, user)
 	res.Name = cmp.Or(res.Name, claims.Subject)
-	res.Host = o.hosts.evaluateResponse(ctx, d, user, tokens)
+	res.Host = o.hosts.evaluateResponse(ctx, d, user, tokens, nil)
 	res.RefreshToken = bridge.Secret(tokens.RefreshToken)
 	res.NeedsConsent = q.Offline && !q.Consent && res.RefreshToken == "" && (d.offlineScope || d.refreshGrant)
 	return res, nil
@@ -168,7 +168,7 @@ func (c CodeClient) readTokens(ctx context.Context, d *discovered, q AuthRequest
 
 // Refresh redeems a refresh token (RFC 6749 6) and returns the next one. Only invalid_grant results in Unauthenticated:
 // the other errors concern this client or the issuer, not the account. It is a ConfirmFunc.
-func (c CodeClient) Refresh(ctx context.Context, user bridge.UserID, token bridge.Secret) (bridge.Secret, HostVerdict, error) {
+func (c CodeClient) Refresh(ctx context.Context, user bridge.UserID, token bridge.Secret, was HostVerdict) (bridge.Secret, HostVerdict, error) {
 	d, err := c.Issuer.provider(ctx)
 	if err != nil {
 		return "", HostVerdict{}, err
@@ -179,7 +179,7 @@ func (c CodeClient) Refresh(ctx context.Context, user bridge.UserID, token bridg
 	})
 	switch {
 	case err == nil:
-		return bridge.Secret(next.RefreshToken), c.Issuer.hosts.evaluateResponse(ctx, d, user, next), nil
+		return bridge.Secret(next.RefreshToken), c.Issuer.hosts.evaluateResponse(ctx, d, user, next, &was), nil
 	case refusal == nil || refusal.ErrorCode != "invalid_grant":
 		return "", HostVerdict{}, unavailable(err)
 	case c.hasExpired(token, refusal):

@@ -115,7 +115,7 @@ func TestRefreshTokenWithExpiry(t *testing.T) {
 		s.respondAt(oidctest.Token, 400, members{"error": "invalid_grant"})
 		for _, life := range []int64{-1, 3600} {
 			token, _ := s.i.Sign(members{}, members{"sub": "42", "exp": time.Now().Unix() + life})
-			if _, _, err := s.codeClient().Refresh(s.Context(), "", bridge.Secret(token)); errors.Is(err, gate.ErrSignInExpired) != (life < 0) {
+			if _, _, err := s.codeClient().Refresh(s.Context(), "", bridge.Secret(token), gate.HostVerdict{}); errors.Is(err, gate.ErrSignInExpired) != (life < 0) {
 				s.Errorf("valid for %d s: %v", life, err)
 			}
 		}

@@ -34,7 +34,7 @@ type Leases interface {
 // A ConfirmFunc presents a credential to the source of an account, and returns the credential for the next check.
 // Unauthenticated means that the source has refused it, which revokes the sign-in unless the cause is ErrSignInExpired. Any
 // other error counts as an outage.
-type ConfirmFunc func(ctx context.Context, user bridge.UserID, credential bridge.Secret) (bridge.Secret, HostVerdict, error)
+type ConfirmFunc func(ctx context.Context, user bridge.UserID, credential bridge.Secret, was HostVerdict) (bridge.Secret, HostVerdict, error)
 
 // A Rechecker ends the sign-ins whose account an identity provider no longer accepts. It stores each
 // refresh token encrypted with SignIn.Key, so neither the database nor the cookie alone reveals it.
@@ -174,7 +174,7 @@ func (r *Rechecker) checkWithLease(ctx context.Context, s SignIn) error {
 func (r *Rechecker) checkAccount(ctx context.Context, s SignIn, state recheckState) error {
 	limited, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
-	next, verdict, err := r.Confirm(limited, s.User, bridge.Secret(state.Credential))
+	next, verdict, err := r.Confirm(limited, s.User, bridge.Secret(state.Credential), state.Host)
 	switch state.Attempted = time.Now(); {
 	case err == nil:
 		state.Credential, state.FailingSince = string(next), time.Time{}

@@ -48,7 +48,7 @@ func TestRecheck(t *testing.T) {
 		tickets, current := &failingWrites{}, bridge.Secret("refresh token")
 		r := gate.Rechecker{
 			Interval: 5 * time.Minute, Tickets: tickets, Leases: &memoryLeases{}, Revocations: runRevocations(t, &flakyTickets{}), Log: slog.New(slog.DiscardHandler),
-			Confirm: func(_ context.Context, _ bridge.UserID, token bridge.Secret) (bridge.Secret, gate.HostVerdict, error) {
+			Confirm: func(_ context.Context, _ bridge.UserID, token bridge.Secret, _ gate.HostVerdict) (bridge.Secret, gate.HostVerdict, error) {
 				<-time.After(time.Second)
 				if calls++; token != current {
 					t.Error("a token was used twice")
@@ -130,7 +130,7 @@ func TestRefreshWithClientSecret(t *testing.T) {
 				fmt.Fprintf(w, `{"access_token":"a","error":%q,"error_description":%q}`, code, token)
 			})
 			for token, want := range map[bridge.Secret]bridge.Code{"valid": 0, "of-deleted-user": bridge.Unauthenticated, "of-disabled-client": bridge.Unavailable} {
-				next, _, err := gate.CodeClient{Issuer: s.o, ID: oidctest.Server, Secret: oidctest.ServerSecret}.Refresh(s.Context(), "", token)
+				next, _, err := gate.CodeClient{Issuer: s.o, ID: oidctest.Server, Secret: oidctest.ServerSecret}.Refresh(s.Context(), "", token, gate.HostVerdict{})
 				if s.note(string(token), bridge.Principal{}, err); bridge.CodeOf(err) != want || err == nil && next != token {
 					s.Errorf("%s, secret in the header %t: %v", string(token), inHeader, err)
 				}
