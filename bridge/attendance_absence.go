@@ -18,8 +18,10 @@ const (
 // next join. The person's other open connections stay admitted. It requires no permission.
 type EndAdmission struct {
 	// MayReload is for clients that leave in the same way when they reload. The admission then ends after 20 s, or when
-	// the room is locked. A client that reconnects to change breakout rooms also gets the CrowdDelay.
+	// the room is locked.
 	MayReload bool
+	// InAssignedRoom reports that a client with ShowsBreakouts has no assignment to follow; see findMoveDelay.
+	InAssignedRoom bool
 }
 
 func (c EndAdmission) apply(r *room, m *member) error {
@@ -30,7 +32,7 @@ func (c EndAdmission) apply(r *room, m *member) error {
 	}
 	mayChangeRooms := r.breakouts != nil && m.Shows.Has(ShowsBreakouts)
 	if c.MayReload && mayChangeRooms {
-		left.Expires += Stamp(CrowdDelay(len(r.members.order)))
+		left.Expires += Stamp(c.findMoveDelay(r))
 	}
 	r.attendances.each(func(a *Attendance, o *member) {
 		disconnected := o == nil || o.Away
@@ -45,6 +47,21 @@ func (c EndAdmission) apply(r *room, m *member) error {
 		r.changes.mark()
 	}
 	return nil
+}
+
+// findMoveDelay returns how much longer the admission of a client lasts that reconnects to change breakout rooms. One without
+// an assignment may choose a room itself, and is then delayed only by the clients that are on their way.
+func (c EndAdmission) findMoveDelay(r *room) time.Duration {
+	if !c.InAssignedRoom {
+		return CrowdDelay(len(r.members.order))
+	}
+	moving := 0
+	for _, o := range r.members.order {
+		if o.Away && o.In != r.breakouts.GroupOf(o.ID) {
+			moving++
+		}
+	}
+	return CrowdDelay(moving)
 }
 
 // Absence limits the admission of a person who has left. It is zero for one who is present. The JSON form is the stored form.

@@ -162,25 +162,6 @@ func TestChangingRoomsKeepsRoleAndAdmission(t *testing.T) {
 	})
 }
 
-func TestSlowChangeOfRoomsInALecture(t *testing.T) {
-	inClass(t, func(c *class) {
-		for range 130 {
-			_, err := c.w.Rooms.Join(c.Context(), bridge.JoinRequest{Room: bridge.RoomID(c.at.Room), Name: "Student", Grant: bridge.Grant{Kind: bridge.GrantServer, Role: bridge.Speaker}})
-			must(c.T, err)
-		}
-		gus := c.guest("Gus", client.LaterProtocol, "")
-		c.do(bridge.SetWaitingRoom{On: true})
-		c.do(bridge.Lock{On: true})
-		group := c.open(gus.id)
-		must(c.T, gus.Leave(c.Context()))
-		time.Sleep(23 * time.Second) // virtual time
-		pass, err := c.w.rest("").StartInvitedIn(c.Context(), c.at, "", group, gus.resumption)
-		must(c.T, err)
-		gus = c.join("Gus", client.LaterProtocol, pass)
-		c.expect(c.ann, gus, inGroup)
-	})
-}
-
 func TestClientThatLeavesDuringBreakoutsIsRemoved(t *testing.T) {
 	inClass(t, func(c *class) {
 		gus := c.guest("Gus", client.LaterProtocol, "")

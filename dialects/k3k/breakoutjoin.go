@@ -17,7 +17,7 @@ import (
 // The web client changes between the rooms of a meeting with a new ticket and a new connection (PROTOCOL.md 11.5).
 
 // switchTime is how long the main room keeps a participant whose connection has closed and may be replaced by one to
-// another breakout room. A large meeting adds its bridge.CrowdDelay.
+// another breakout room. A client that has an assignment to follow also gets the bridge.CrowdDelay.
 const switchTime = 10 * time.Second
 
 // sendsTextJSON reports whether a request has the content type that only Mustang uses (PROTOCOL.md 4).
@@ -88,6 +88,12 @@ func (h *connHandler) chooseGroup(ctx context.Context) bridge.GroupID {
 // main room.
 func (h *connHandler) shownGroup() bridge.GroupID { return cmp.Or(h.joinedGroup, h.claims.Group) }
 
+// isInAssignedRoom reports whether the client has requested and displays the room that it belongs in.
+func (ms *membership) isInAssignedRoom() bool {
+	assigned := ms.room.Breakouts.GroupOf(ms.me.info().ID)
+	return assigned == ms.handler.claims.Group && assigned == ms.handler.shownGroup()
+}
+
 // followsTicket reports whether the client files each control/joined under the room of its ticket, as the web client does.
 func (ms *membership) followsTicket() bool { return ms.breakout.shown && !ms.handler.wantsRoomInfo }
 
@@ -135,7 +141,7 @@ func (h *connHandler) changesRoomsItself(q join) bool {
 func (ms *membership) holdForSwitch(ctx context.Context, cause error) {
 	maySwitch := ms.breakout.shown && (ms.room.Breakouts.IsOpen() || !ms.handler.shownGroup().IsZero())
 	if c, ok := errors.AsType[*websocket.CloseError](cause); ok && c.Code == websocket.CloseNormalClosure {
-		ms.session.EndAdmission(ctx, bridge.EndAdmission{MayReload: maySwitch}) // the protocol has no request to leave
+		ms.session.EndAdmission(ctx, bridge.EndAdmission{MayReload: maySwitch, InAssignedRoom: ms.isInAssignedRoom()}) // the protocol has no request to leave
 		if !maySwitch {
 			ms.handler.claims.Admitted, ms.handler.claims.Consent = false, bridge.ConsentUnknown
 			ms.handler.claims.Connected = time.Time{} // its next join is no reconnection
@@ -152,6 +158,9 @@ func (ms *membership) holdForSwitch(ctx context.Context, cause error) {
 		_ = ms.session.Do(ctx, bridge.Unpublish{ID: p.ID}) // otherwise the stream ends with the membership
 	}
 	ms.handler.conn.Release(ms.session)
-	grace := switchTime + bridge.CrowdDelay(ms.members.Len()+ms.breakout.listed.Len())
+	grace := switchTime
+	if !ms.isInAssignedRoom() {
+		grace += bridge.CrowdDelay(ms.members.Len() + ms.breakout.listed.Len())
+	}
 	ms.session.Detach(ctx, grace) // the next join replaces the member by its ID, so the token is not needed
 }
