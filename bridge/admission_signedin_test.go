@@ -47,6 +47,39 @@ func TestBanOfASignedInGuest(t *testing.T) {
 	}
 }
 
+func TestBanSparesTheNextUserOfABrowser(t *testing.T) {
+	cleo := withName(pupil("", "pc"), "Cleo")
+	for name, c := range map[string]struct {
+		beforeBan func(r *attendedRoom)
+		want      string
+	}{
+		"inside":           {func(r *attendedRoom) { r.join(cleo) }, "inside"},
+		"reloading":        {func(r *attendedRoom) { r.join(cleo).Leave(r.Context(), bridge.ByLoss) }, "inside"},
+		"with a sign-in":   {func(r *attendedRoom) { r.join(pupil("cleo", "pc")) }, "inside"},
+		"beside Max's tab": {func(r *attendedRoom) { r.join(pupil("max", "pc")); r.join(cleo) }, "inside"},
+		"after she has left": {func(r *attendedRoom) {
+			s := r.join(cleo)
+			r.do(s, bridge.EndAdmission{})
+			s.Leave(r.Context(), bridge.ByWish)
+		}, "banned"},
+		"before Max signed in there": {func(r *attendedRoom) {
+			r.join(cleo).Leave(r.Context(), bridge.ByWish)
+			r.join(pupil("max", "pc")).Leave(r.Context(), bridge.ByWish)
+		}, "banned"},
+	} {
+		withEachFault(t, name, func(r *attendedRoom, fault func()) {
+			r.do(r.host, bridge.SetWaitingRoom{})
+			r.join(pupil("max", "pc")).Leave(r.Context(), bridge.ByWish)
+			c.beforeBan(r)
+			r.do(r.host, ban(r.join(pupil("max", "phone"))))
+			fault()
+			equal(r.T, "Max", r.outcome(pupil("max", "pc")), "banned")
+			equal(r.T, "Max, signed out", r.outcome(pupil("", "phone")), "banned")
+			equal(r.T, "Cleo", r.outcome(cleo), c.want)
+		})
+	}
+}
+
 func TestVotesAndMutesOfSignedInGuests(t *testing.T) {
 	type visits = []bridge.JoinRequest
 	pc, phone, signedOut, cleo := pupil("max", "pc"), pupil("max", "phone"), pupil("", "pc"), pupil("cleo", "pc")

@@ -113,7 +113,8 @@ func (l banList) check(m *member, p admission, knocks bool, known *attendanceTab
 // secrets of the guests that 0.4.0 or earlier has banned.
 func (t *attendanceTable) wasBanned(a *Attendance, d Decisions) bool {
 	return slices.ContainsFunc(t.absent, func(o Attendance) bool {
-		return o.isClient(a) && slices.ContainsFunc(d.Removals, func(k Removal) bool {
+		mayBeNextUser := o.Visitor.ID != a.Visitor.ID && o.identity().account != "" && a.identity().account == ""
+		return !mayBeNextUser && o.isClient(a) && slices.ContainsFunc(d.Removals, func(k Removal) bool {
 			return k.ID == o.Visitor.ID && d.isBanInForce(k)
 		})
 	})

@@ -110,6 +110,9 @@ func (r *room) banMember(m, t *member, forMeeting bool) (BanID, error) {
 	ban := Ban{At: r.stamp(), Details: BanDetails{Name: t.Name, By: m.Name, Anonymous: who.isAnonymous()}}
 	var evidence []Ban
 	for _, key := range append(who.keys(), r.attendances.listOtherBrowsers(&t.attendance)...) {
+		if who.account != "" && r.attendances.hasOtherPersonIn(key, t) {
+			continue
+		}
 		ban.User, ban.From = key.user, key.from
 		isExtraAddress := key == who.address && !who.isAnonymous()
 		isTemporary := key == who.secretKey() && who.temporary
@@ -134,6 +137,23 @@ func (t *attendanceTable) listOtherBrowsers(a *Attendance) (keys []banKey) {
 		}
 	})
 	return keys[max(0, len(keys)-maxOtherBrowsers):]
+}
+
+// hasOtherPersonIn reports whether a browser's latest user attends the meeting, and is not removed by the ban of a member. That
+// user may be the banned person after a sign-out, whom the moderator can see and ban too.
+func (t *attendanceTable) hasOtherPersonIn(browser banKey, banned *member) (found bool) {
+	t.each(func(a *Attendance, m *member) {
+		if a.Kind.Hidden() || a.identity().secretKey() != browser {
+			return
+		}
+		isOther := banned.attendance.compare(a, false) < likelyPerson && a.identity().account != banned.attendance.identity().account
+		if m == nil {
+			found = isOther && a.isAdmitted()
+		} else {
+			found = found || isOther
+		}
+	})
+	return found
 }
 
 // recordAbsentBan stores the removal of a banned participant who had already left, as kickMember does for a member.
