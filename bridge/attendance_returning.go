@@ -78,11 +78,20 @@ func (m *member) restorePrivileges(past []earlier) (returns bool) {
 	return true
 }
 
-// outlastsGrant reports whether an expired grant admits a joining member. A moderator's sign-in ends with the admission,
+// outlastsGrant reports whether an expired grant admits a returning person. A moderator's sign-in ends with the admission,
 // because the next user of the browser would have it too.
-func (m *member) outlastsGrant(returns bool) bool {
+func (m *member) outlastsGrant(past []earlier) bool {
 	signedIn := m.EntitledUser() != "" && m.grant.PassesLock()
-	return returns && m.grant.ID != "" && (m.attendance.Admitted || !signedIn)
+	return m.grant.ID != "" && (m.attendance.Admitted || !signedIn) && !m.isInviteeInNewBrowser(past)
+}
+
+// isInviteeInNewBrowser reports whether a member has an invitee's sign-in, in a browser in which that invitee has not
+// attended. Only the owner's grant has another ID in each browser.
+func (m *member) isInviteeInNewBrowser(past []earlier) bool {
+	g, a := m.grant, &m.attendance
+	isSignIn := g.Kind == GrantLink && g.Holder != "" && g.Holder == string(m.EntitledUser())
+	isOwnBrowser := func(o earlier) bool { return o.match == samePerson && !o.hasOtherKey(a) }
+	return isSignIn && !g.Owner && !slices.ContainsFunc(past, isOwnBrowser)
 }
 
 // attendedRole returns the role and the permissions that result from a member's grant and attendance.

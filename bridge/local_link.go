@@ -204,7 +204,7 @@ func (r *room) checkNewMember(m *member, a admission, fresh bool) (past []earlie
 	m.attendance.Proven = m.Proven
 	past = r.attendances.findEarlier(&m.attendance)
 	returns = !a.trusted && m.restorePrivileges(past)
-	if m.grant.Expired() && !m.outlastsGrant(returns) {
+	if m.grant.Expired() && (!returns || !m.outlastsGrant(past)) {
 		return nil, false, errExpired()
 	}
 	if err := r.decideWaiting(m, old, a, r.findSentBack(past)); err != nil {

@@ -36,9 +36,28 @@ func TestSignedInGuestIsDisconnected(t *testing.T) {
 		s.check(err)
 		s.writeUsers("jane", "leaves", "revoked")
 		for _, p := range []participant{laptop, revoked, deleted} {
-			p.await("ended")
+			s.contains(p.await("ended"), `"reason":"revoked"`, `"signedOut":true`)
 		}
 		phone.request(true, object{"type": "hand", "on": true})
+	})
+}
+
+func TestExpiredSignInOfACoHostAdmitsOnlyItsOwnBrowser(t *testing.T) {
+	runSite(t, func(s *site) {
+		s.writeUsers("jane", "joe")
+		n := s.start()
+		jane, laptop, classroom := s.signIn(n, "jane"), s.signIn(n, "joe"), s.signIn(n, "joe")
+		form := withCoHosts(meetingForm("Lesson"), "joe")
+		form["waits"] = "nobody"
+		jane.do(200, "POST", "meetings", form)
+		code := jane.address("POST", jane.only(upcoming), nil)
+		moderate := object{"type": "noMicrophones", "on": true}
+		laptop.joinWithKey(true, "invite", code, "the key of Joe's laptop").request(true, moderate)
+
+		s.check(n.Close())
+		n = s.start(func(c *config.Config) { c.Lobby.LoginLife = time.Microsecond })
+		laptop.at(n).joinWithKey(true, "invite", code, "the key of Joe's laptop").request(true, moderate)
+		classroom.at(n).join(true, "invite", code).request(false, moderate)
 	})
 }
 

@@ -248,11 +248,16 @@ type participant struct {
 // join joins by "room" or by "invite", and checks whether that succeeds.
 func (c client) join(succeeds bool, by string, value any) participant {
 	c.Helper()
+	return c.joinWithKey(succeeds, by, value, rand.Text())
+}
+
+func (c client) joinWithKey(succeeds bool, by string, value any, key string) participant {
+	c.Helper()
 	ws, _, err := (&websocket.Dialer{NetDialContext: c.dial, Jar: c.http.Jar}).Dial("ws"+c.origin[len("http"):]+"/lobby/meeting", c.header)
 	c.check(err)
 	c.Cleanup(func() { ws.Close() })
 	p := participant{c.site, ws}
-	p.request(succeeds, object{"type": "join", by: value, "name": rand.Text(), "key": rand.Text(), "visit": rand.Text()})
+	p.request(succeeds, object{"type": "join", by: value, "name": rand.Text(), "key": key, "visit": rand.Text()})
 	return p
 }
 

@@ -113,19 +113,21 @@ func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Sess
 }
 
 // joinByCredential joins with the client's best credential: an account, an invitation, a link, or the room's name.
-func (h *connHandler) joinByCredential(ctx context.Context, req bridge.JoinRequest, invite bridge.Grant, q *joinFields) (_ *bridge.Session, err error) {
-	if req.User, req.Grant, err = h.server.FindAccount(h.conn.Request, req.Room); err != nil {
+func (h *connHandler) joinByCredential(ctx context.Context, req bridge.JoinRequest, invite bridge.Grant, q *joinFields) (*bridge.Session, error) {
+	anonymous := req
+	if err := h.identify(&req); err != nil {
 		return nil, err
 	}
-	// An expired sign-in may be that of the browser's previous user.
-	identifies := h.signIn.Holder != "" && (!h.signIn.Expired() || !req.Reconnects.IsZero())
-	if req.User == "" && identifies {
-		req.User, req.AsGuest = bridge.UserID(h.signIn.Holder), true
-	}
 	req.Name = cmp.Or(h.findFixedName(req.User), req.Name)
+	if req.EntitledUser() != "" {
+		s, err := h.joinByAccount(ctx, req)
+		attendsElsewhere := req.Grant.Expired() && bridge.CodeOf(err) == bridge.WrongSecret
+		if !attendsElsewhere || !req.Reconnects.IsZero() {
+			return s, err
+		}
+		req = anonymous
+	}
 	switch {
-	case req.EntitledUser() != "":
-		return h.joinByAccount(ctx, req)
 	case invite.Invites():
 		req.Grant = invite
 	case !persist.IsLinkKey(req.Secret): // the Host checks a link

@@ -36,7 +36,7 @@ type connHandler struct {
 	conn       *dialects.Conn
 	ticket     bridge.Secret // of the storedVisit
 	key        bridge.Secret // see bridge.JoinRequest.Key
-	signIn     bridge.Grant  // see Options.SignIn
+	signIn     bridge.Grant  // of the cookie, and after the join that of the visit; see Options.SignIn
 	membership *membership   // nil before the join
 	ended      string        // see storedVisit.Ended
 }
@@ -94,9 +94,7 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 	}
 	h.conn.Log = h.conn.Log.With("room", session.At.Room.ID, "participant", session.At.Self.ID)
 	h.conn.Log.Info("joined")
-	if session.At.Self.AsGuest {
-		session.BindSignIn(h.signIn)
-	}
+	h.bindSignIn(session)
 	ms, resumed := session.Memo.(*membership)
 	if !resumed {
 		ms = &membership{nameFixed: h.findFixedName(session.At.Self.User) != ""}
@@ -136,7 +134,12 @@ func (h *connHandler) reconnect(ctx context.Context, q joinFields) (*bridge.Sess
 	if q.Create || was.Named != was.Room {
 		maxAge = 0 // the join could open a new room, or return to the first one
 	}
-	if reason := h.server.findEnd(ctx, was, maxAge); reason != "" {
+	reason := h.server.findEnd(ctx, was, maxAge)
+	isSignedOut := was.ID == q.participantID() && !h.continueIdentity(ctx, was)
+	if isSignedOut && (reason == "" || reason == endRevoked) {
+		reason = endSignedOut
+	}
+	if reason != "" {
 		return nil, h.end(reason)
 	}
 	if session, err = h.joinRoom(ctx, &q); err == nil {
@@ -167,7 +170,7 @@ func (h *connHandler) resume(ctx context.Context, last receipt) (*bridge.Session
 	h.conn.Attach(session)
 	if self := session.At.Self; self.AsGuest && string(self.User) != h.signIn.Holder { // the user has signed out meanwhile
 		_ = h.conn.Leave(ctx, session, bridge.ByModerator) // fails only if the membership has ended
-		return nil, h.end(describeEnd(bridge.Kicked{Reason: bridge.RevokedReason}))
+		return nil, h.end(endSignedOut)
 	}
 	return session, nil
 }
@@ -185,7 +188,11 @@ func (h *connHandler) loadVisit(ctx context.Context) (was storedVisit) {
 // end closes the connection, after which the page must not join again by itself.
 func (h *connHandler) end(reason string) error {
 	h.ended = reason
-	if err := h.send("ended", fields{"reason": reason}); err != nil {
+	data := fields{"reason": reason}
+	if reason == endSignedOut {
+		data = fields{"reason": endRevoked, "signedOut": true}
+	}
+	if err := h.send("ended", data); err != nil {
 		return err
 	}
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}

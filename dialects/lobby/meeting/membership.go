@@ -189,11 +189,15 @@ func describeEnd(e bridge.Event) string {
 	return notice.SessionEvent(e)
 }
 
-func endSession[E bridge.Event](ms *membership, _ context.Context, e E) error { //nolint:revive // the signature of a method expression
-	if reason := describeEnd(e); reason != "" {
-		return ms.handler.end(reason)
+func endSession[E bridge.Event](ms *membership, ctx context.Context, e E) error { //nolint:revive // the signature of a method expression
+	h, reason := ms.handler, describeEnd(e)
+	if reason == "" {
+		return errReconnect
 	}
-	return errReconnect
+	if reason == endRevoked && h.server.isRevoked(ctx, h.signIn) {
+		reason = endSignedOut
+	}
+	return h.end(reason)
 }
 
 func (ms *membership) sendRoom() error {

@@ -25,6 +25,7 @@ type receipt struct {
 	Grant  bridge.Grant         `json:"grant"`
 	Named  bridge.RoomID        `json:"named,omitempty"` // the room that the page joins; it differs from Room after a move
 	Issued time.Time            `json:"issued,omitzero"`
+	SignIn *bridge.Grant        `json:"sign_in"` // zero for an anonymous guest; nil from 0.9.0 and earlier
 }
 
 func (srv *Server) receiptCipher() cipher.AEAD {
@@ -35,7 +36,10 @@ func (srv *Server) receiptCipher() cipher.AEAD {
 }
 
 func (ms *membership) sendReceipt() error {
-	data, err := json.Marshal(receipt{ms.session.MainRoom(), ms.self.ID, ms.self.Joined, ms.room.Ends, ms.session.Grant(), ms.room.ID, time.Now()})
+	data, err := json.Marshal(receipt{
+		Room: ms.session.MainRoom(), ID: ms.self.ID, Joined: ms.self.Joined, Ends: ms.room.Ends, Grant: ms.session.Grant(),
+		Named: ms.room.ID, Issued: time.Now(), SignIn: &ms.handler.signIn,
+	})
 	if err != nil {
 		return err
 	}
@@ -57,10 +61,10 @@ func (srv *Server) findEnd(ctx context.Context, was receipt, maxAge time.Duratio
 	if was.Room == "" {
 		return ""
 	}
-	if bridge.CodeOf(srv.Env.Revocations.CheckGrant(ctx, was.Grant)) == bridge.Forbidden {
-		return "revoked"
+	if srv.isRevoked(ctx, was.Grant) {
+		return endRevoked
 	}
-	if last := srv.readDecisions(ctx, was.Room, maxAge).FindEnd(was.ID, was.Joined); last != nil {
+	if last := srv.readRecord(ctx, was.Room, maxAge).record.FindEnd(was.ID, was.Joined); last != nil {
 		return describeEnd(last)
 	}
 	if !was.Ends.IsZero() && time.Now().After(was.Ends) {

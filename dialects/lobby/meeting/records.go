@@ -1,6 +1,7 @@
 package meeting
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"time"
@@ -20,7 +21,8 @@ type recordCache struct {
 type recordRead struct {
 	started time.Time
 	done    chan struct{}
-	record  bridge.RoomRecord // only the fields for FindEnd; zero after a failure
+	record  bridge.RoomRecord                      // only the fields for FindEnd; zero after a failure
+	users   map[bridge.ParticipantID]bridge.UserID // of the attendances; empty for an anonymous guest
 }
 
 // find returns a read that has started less than maxAge ago, or else a new one, which the caller must complete.
@@ -41,12 +43,12 @@ func (c *recordCache) evict(room bridge.RoomID) {
 	delete(c.reads, room)
 }
 
-// readDecisions returns a room's record for FindEnd. It is zero if the store is unavailable.
-func (srv *Server) readDecisions(ctx context.Context, room bridge.RoomID, maxAge time.Duration) bridge.RoomRecord {
+// readRecord returns a completed read of a room's record. Its results are zero if the store is unavailable.
+func (srv *Server) readRecord(ctx context.Context, room bridge.RoomID, maxAge time.Duration) *recordRead {
 	r, isNew := srv.records.find(room, maxAge)
 	if !isNew {
 		<-r.done
-		return r.record
+		return r
 	}
 	defer close(r.done)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout) // other pages may wait for the result
@@ -60,5 +62,11 @@ func (srv *Server) readDecisions(ctx context.Context, room bridge.RoomID, maxAge
 	if c := whole.Checkpoint; c != nil {
 		r.record.Checkpoint = &bridge.Checkpoint{Decided: c.Decided}
 	}
-	return r.record
+	if c := cmp.Or(whole.Checkpoint, whole.Kept); c != nil {
+		r.users = make(map[bridge.ParticipantID]bridge.UserID, len(c.Attendances))
+		for _, a := range c.Attendances {
+			r.users[a.Visitor.ID] = cmp.Or(a.Visitor.User, a.Visitor.GuestUser)
+		}
+	}
+	return r
 }

@@ -92,7 +92,7 @@ func TestSharedRecordHidesNoDecision(t *testing.T) {
 		t.Run(request, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w world) {
 				host, guests, _ := w.cutGuests()
-				w.server.readDecisions(t.Context(), "r", recordLife)
+				w.server.readRecord(t.Context(), "r", recordLife)
 				host.expect("", request, guests[0].asTarget())
 				guests[0].reconnect().receives("ended", reason)
 			})

@@ -329,7 +329,7 @@ function left({ why, message }) {
   if (state !== "joined") return; // the client's join reports it
   client = null;
   watch.stop();
-  if (why === "revoked") visit.attendance.store({ joined: false, roomID: undefined });
+  if (why === "revoked" || why === "signed_out") visit.attendance.store({ joined: false, roomID: undefined });
   if (why === "lost") wait(visit);
   else finish(why === "left" ? "" : message, why);
 }

@@ -139,7 +139,10 @@ export class Client extends Emitter {
       this.#view.load([], []);
       this.emit("waiting", {});
     },
-    ended: ({ reason }) => this.over(reason, reason === "kicked" && !this.id ? text("waiting.rejected") : endings.get(reason) ?? text("over.ended")),
+    ended: ({ reason, signedOut }) => {
+      const why = signedOut ? "signed_out" : reason;
+      this.over(why, why === "kicked" && !this.id ? text("waiting.rejected") : endings.get(why) ?? text("over.ended"));
+    },
     room: (room) => {
       if (room.recording !== this.room?.recording) this.emit("recording", { on: room.recording });
       const change = describeRoomChange(this.room ?? room, room, this.#self?.moderator);

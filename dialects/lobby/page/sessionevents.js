@@ -8,6 +8,7 @@ export const endings = new Map([
   ["banned", text("over.banned")],
   ["debriefed", text("over.debriefed")],
   ["revoked", text("over.revoked")],
+  ["signed_out", text("over.signedOut")],
   ["time_limit", text("over.timeLimit")],
   ["closed", text("over.closed")],
   ["full", text("refused.full")],
