@@ -36,7 +36,7 @@ type liveKitApp struct {
 func newLiveKitApp(t *tab) app {
 	grant := &auth.VideoGrant{RoomJoin: true, Room: roomName}
 	grant.SetCanUpdateOwnMetadata(true)
-	token, err := auth.NewAccessToken(liveKitKey, "secret").SetIdentity(t.browser).SetName(t.name).SetVideoGrant(grant).ToJWT()
+	token, err := auth.NewAccessToken(liveKitKey, "secret").SetIdentity(t.browser.key).SetName(t.name).SetVideoGrant(grant).ToJWT()
 	t.site.must(err)
 	return newLiveKitConnection(t, "ws://"+siteHost+"/livekit", token)
 }

@@ -30,7 +30,7 @@ func newSpreedPage(t *tab) app { return &spreedPage{tab: t} }
 func (s *spreedPage) run() {
 	cfg := client.Config{
 		URL: "ws://" + siteHost + "/spreed/ws", Dialer: s.dialer(), Pickup: true, Peers: s.newPeer,
-		Header: http.Header{"Origin": {"http://" + siteHost}, "Cookie": {"spreed-attendance=" + s.browser}},
+		Header: http.Header{"Origin": {"http://" + siteHost}, "Cookie": {"spreed-attendance=" + s.browser.key}},
 	}
 	c, err := fetch(s.tab, func() (*client.Client, error) { return client.Dial(s.ctx, cfg) })
 	if err != nil {

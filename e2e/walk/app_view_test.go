@@ -20,6 +20,7 @@ type meetingView struct {
 	*tab
 	client      *driver.PageClient
 	credentials object
+	cookie      string
 	self        string
 	read        map[string]bool // IDs of chat messages
 	groups      map[string]string
@@ -57,8 +58,9 @@ type viewChat struct {
 func newMeetingView(t *tab) app {
 	return &meetingView{
 		tab: t, read: map[string]bool{}, groups: map[string]string{}, streams: map[string]viewStream{}, downlink: t.newClientPeer(),
+		cookie:      t.browser.cookie,
 		uplinks:     [2]*viewUplink{{}, {}},
-		credentials: object{"room": roomName, "name": t.name, "password": t.password, "key": t.browser, "visit": rand.Text()},
+		credentials: object{"room": roomName, "name": t.name, "password": t.password, "key": t.browser.key, "visit": rand.Text()},
 	}
 }
 
@@ -79,7 +81,7 @@ func (v *meetingView) run() {
 // connect returns the error of the join, or nil when a connection that has joined ends.
 func (v *meetingView) connect() error {
 	c, err := fetch(v.tab, func() (*driver.PageClient, error) {
-		ws, _, err := v.dialer().DialContext(v.ctx, "ws://"+siteHost+"/lobby/meeting?polls&heartbeat", http.Header{"Cookie": {v.cookies[v.login]}})
+		ws, _, err := v.dialer().DialContext(v.ctx, "ws://"+siteHost+"/lobby/meeting?polls&heartbeat", http.Header{"Cookie": {v.cookie}})
 		if err != nil {
 			return nil, err
 		}

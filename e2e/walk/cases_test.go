@@ -49,6 +49,15 @@ var cases = map[string]plan{
 	"an account has one vote":                  "max1 max2 | poll | vote max1 0, vote max2 1",
 	"the browser's next user has its own vote": "max1 cleo | poll | vote max1 0 | switch-user",
 
+	"a reconnection takes no expired sign-in":      "expiry max1 cleo | expire, switch-guest | stall cleo",
+	"a restart or a move takes no expired sign-in": "expiry max1 cleo | expire, switch-guest | crash 0 | open-groups 0",
+	"a waiting guest takes no expired sign-in":     "expiry waiting_room max1 max2 cleo | expire, switch-guest | reset cleo",
+	"a guest's ban spares the previous user":       "expiry max1 max2 cleo | expire, switch-guest | stall cleo, wait 6s, ban cleo | stall max2",
+	"a reconnection takes no later sign-in":        "view2 | other-tab view2 | stall view2 | other-tab view2 | crash 0",
+	"a page learns of its sign-out":                "max1 max2 | other-tab max1 | roam max2, other-tab max2",
+	"a visit outlasts its sign-in":                 "expiry max1 max2 | expire | stall max1 | crash 0 | open-groups 1 | roam max1, ban max2 | join-all",
+	"a ban spares a guest who is inside":           "max1 max2 cleo | switch-guest | ban max2 | stall cleo | reload cleo | crash 0 | switch-user",
+
 	"the end outlasts a stall":                       "k3k1 spreed1 livekit1 | stall k3k1, stall spreed1, stall livekit1, end | join-all | reset k3k1, stall spreed1",
 	"OpenTalk's stopped camera stays off in a group": "k3k1 | stop-camera k3k1 | open-groups 0",
 	"OpenTalk's camera button does not unmute":       "k3k1 | stop-microphone k3k1 | camera k3k1",

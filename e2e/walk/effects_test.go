@@ -104,6 +104,28 @@ func TestEveryActionTakesEffect(t *testing.T) {
 	})
 }
 
+func TestBrowserStepsTakeEffect(t *testing.T) {
+	readAccount := func(w *walk) any { return w.room.find("max1").User + w.room.find("cleo").User }
+	readCookie := func(w *walk) any { return w.school.cookie }
+	synctest.Test(t, func(t *testing.T) {
+		w := startWalk(t, withExpiry+" max1 cleo", newLog(t))
+		defer w.stop()
+		for _, e := range []effect{
+			{"wait 2s", false, nil},
+			{"switch-user", true, readAccount},
+			{"switch-guest", false, readCookie},
+			{"other-tab cleo", true, readCookie},
+			{"switch-user", false, readAccount},
+			{"expire, switch-guest", false, readAccount},
+		} {
+			w.playEffect(e)
+		}
+		if w.school.account != "max" {
+			t.Errorf("the browser has the cookie of %q, want the expired one of max", w.school.account)
+		}
+	})
+}
+
 func (w *walk) playEffect(e effect) {
 	run := func() {
 		if found := w.playBursts(e.burst); len(found) > 0 {

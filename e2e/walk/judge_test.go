@@ -40,7 +40,9 @@ func (w *walk) judge() []finding {
 	}
 	for _, p := range w.persons {
 		if t, m := p.current, w.room.find(p.id); t.ended == "" {
+			v.checkIdentity(t, m)
 			v.checkFacts(t, m)
+			v.checkOwnView(t, m)
 			v.checkPeople(t, m)
 			v.checkPoll(t, m)
 			v.checkScreen(t, m)
@@ -64,9 +66,11 @@ func (v *verdict) checkPresence(t *tab) {
 	all := v.room.findAll(t.id)
 	switch {
 	case t.ended != "" && !v.mayBeOut(t):
-		v.report(t, "dropped", "is out of the meeting: %s", t.ended)
+		v.checkDrop(t)
 	case t.ended != "" && len(all) > 0, len(all) > 1:
 		v.report(t, "ghost", "has left, but is still in %s", all[0].room)
+	case t.hasMissedSignOut():
+		v.report(t, "sign-out", "has not learned that its sign-in has ended; its end: %q", t.ended)
 	case t.ended != "":
 	case t.kicked.Load():
 		v.report(t, "kick undone", "has not learned of its kick, or of the meeting's end")
@@ -76,6 +80,16 @@ func (v *verdict) checkPresence(t *tab) {
 		v.report(t, "not back", "has not returned to %s", all[0].room)
 	case t.namesDue > 0 && t.name != all[0].Name:
 		v.report(t, "not back", "has yet to send its name")
+	}
+}
+
+// checkDrop judges a tab that has ended without a step or a fault that explains it.
+func (v *verdict) checkDrop(t *tab) {
+	switch {
+	case !strings.Contains(t.ended, "banned"):
+		v.report(t, "dropped", "is out of the meeting: %s", t.ended)
+	case !t.mayShareBan():
+		v.report(t, "shut out", "is refused because of another person's ban; inside at that time: %t", t.spared)
 	}
 }
 
@@ -95,10 +109,13 @@ func (v *verdict) checkFacts(t *tab, m member) {
 		want := t.facts[f]
 		got, isKnown := m.facts()[f]
 		mayFall := f == handFact && got == handDown && t.joins > t.startJoins && !t.kind.can(keepingHand)
-		if isKnown && want != nil && want.binding && want.value != got && !mayFall {
+		if isKnown && want != nil && want.binding && want.value != got && !mayFall && !v.mayInheritLate(t, f, got) {
 			v.report(t, string(f)+" changed", "had the %s %q, and now has %q", f, want.value, got)
 		}
 	}
+}
+
+func (v *verdict) checkOwnView(t *tab, m member) {
 	showsOwnHand := m.room != waitingRoom && (t.kind == view || t.kind == liveKit)
 	if showsOwnHand && t.hand == m.Hand.IsZero() {
 		v.report(t, "own hand", "shows its hand as raised: %t, but it is %s", t.hand, m.facts()[handFact])
@@ -110,7 +127,7 @@ func (v *verdict) checkFacts(t *tab, m member) {
 
 func (v *verdict) checkScreen(t *tab, m member) {
 	want := !v.room.main().ScreensLimited || m.moderates()
-	if !t.screenDecided && m.presents() != want {
+	if !v.mayInherit(t, func(u *user) bool { return u.screenDecided }) && m.presents() != want {
 		v.report(t, "screen limit", "may share: %t, but screens are limited: %t", m.presents(), v.room.main().ScreensLimited)
 	}
 }
@@ -203,7 +220,8 @@ func (v *verdict) checkPage(t *tab, self member) {
 	if want := v.room.settings(); self.room == mainRoom && page.settings != want {
 		v.report(t, "settings", "shows %+v, but the room has %+v", page.settings, want)
 	}
-	if t.online && t.poll != "" && page.votedIn == t.poll && !slices.Contains(slices.Collect(maps.Values(v.voters)), t.user) {
+	hasVoted := func(u *user) bool { return slices.Contains(slices.Collect(maps.Values(v.voters)), u) }
+	if t.online && t.poll != "" && page.votedIn == t.poll && !v.mayInherit(t, hasVoted) {
 		v.report(t, "foreign vote", "is told that it has voted")
 	}
 	if v.strict && t.id == host && page.refusal != "" {

@@ -2,7 +2,6 @@ package walk
 
 import (
 	"context"
-	"crypto/rand"
 	"log/slog"
 	"net"
 	"slices"
@@ -66,9 +65,9 @@ type person struct {
 	role
 	route
 	*user
-	current  *tab
-	signedIn bool
-	cookies  map[string]string // by account
+	current      *tab
+	prefersGuest bool // does not sign in for its next visit
+	browserBan   browserBan
 }
 
 // walk plays one plan.
@@ -81,6 +80,9 @@ type walk struct {
 	voters  map[string]*user // of the running polls, by voterKey
 	strict  bool             // see withoutRefusals
 	burst   burstState
+
+	school         *browser // see role.atSchool
+	schoolHadGuest bool     // one of its users has joined without an account
 }
 
 type burstState struct {
@@ -104,7 +106,7 @@ func play(t *testing.T, p plan, log *slog.Logger) []finding {
 
 // startWalk starts the site and the persons of a plan's first part.
 func startWalk(t *testing.T, p plan, log *slog.Logger, edits ...func(*config.Config)) *walk {
-	w := &walk{site: startSite(t, p, log, edits), voters: map[string]*user{}, strict: p.has(withoutRefusals)}
+	w := &walk{site: startSite(t, p, log, edits), voters: map[string]*user{}, strict: p.has(withoutRefusals), school: newBrowser()}
 	for i, r := range roles {
 		if r.id == host || p.has(r.id) {
 			w.addPerson(i, r)
@@ -135,36 +137,34 @@ func (w *walk) playBursts(bursts ...string) []finding {
 }
 
 func (w *walk) addPerson(number int, r role) {
-	p := &person{role: r, route: route{site: w.site, address: net.IPv4(192, 0, 2, byte(1+number))}, user: w.findOrCreateUser(r), signedIn: !r.signsInLater}
-	if r.account != "" {
-		p.cookies = map[string]string{r.account: w.signIn(r.account)}
-	}
+	p := &person{role: r, route: route{site: w.site, address: net.IPv4(192, 0, 2, byte(1+number))}, user: w.findOrCreateUser(r), prefersGuest: r.signsInLater}
 	p.slot.Store(int32(number))
 	p.persons = append(p.persons, p)
 	w.persons = append(w.persons, p)
-	browser := rand.Text()
+	b := newBrowser()
 	if r.atSchool {
-		p.address, browser = net.IPv4(192, 0, 2, 200), "the browser of the school"
+		p.address, b = net.IPv4(192, 0, 2, 200), w.school
 	}
 	if w.findOccupant(p) == nil {
-		w.openTab(p, browser)
+		if !p.prefersGuest {
+			w.setLogin(b, p.account)
+		}
+		w.openTab(p, b)
 		return
 	}
-	w.createTab(p, browser).end("the computer is in use")
+	w.createTab(p, b).end("the computer is in use")
 	p.current.excused = true
 }
 
-func (w *walk) openTab(p *person, browser string) {
-	t := w.createTab(p, browser)
+func (w *walk) openTab(p *person, b *browser) {
+	t := w.createTab(p, b)
+	w.schoolHadGuest = w.schoolHadGuest || p.usesSchool() && t.login == ""
 	t.spawn(t.app.run)
 }
 
-func (w *walk) createTab(p *person, browser string) *tab {
+func (w *walk) createTab(p *person, b *browser) *tab {
 	t := newTab(context.Background(), p)
-	t.browser = browser
-	if p.signedIn {
-		t.login = p.account
-	}
+	t.browser, t.login = b, b.findLogin()
 	t.expectations = expectations{opened: w.burst.number, facts: map[fact]*expectation{}, moved: true, disturbed: p.cuts.Load() > 0}
 	if old := p.current; old != nil {
 		t.mayEnd = old.mayEnd // a kick may still be on its way

@@ -13,6 +13,7 @@ const (
 	withCluster     = "cluster"
 	withKeptChat    = "keep_chat"
 	withWaitingRoom = "waiting_room"
+	withExpiry      = "expiry"      // sign-ins last for shortLoginLife
 	withoutRefusals = "no_refusals" // the server must accept each request of the host
 )
 
@@ -30,20 +31,27 @@ func (p plan) bursts() []string { return strings.Split(string(p), "|")[1:] }
 // plans generates meetings. Removing a guest or a step leaves the other steps as they are, so plans shrink well.
 var plans = rapid.Custom(func(t *rapid.T) plan {
 	head := []string{host}
-	for _, word := range slices.Concat([]string{withCluster, withKeptChat, withWaitingRoom}, listGuests()) {
+	for _, word := range slices.Concat([]string{withCluster, withKeptChat, withWaitingRoom, withExpiry}, listGuests()) {
 		if rapid.Bool().Draw(t, word) {
 			head = append(head, word)
 		}
 	}
 	r := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "theme"), 0))
 	theme, leads := themes[r.IntN(len(themes))], head
-	if theme == accountTheme {
+	if theme == browserTheme { // few persons, so that most steps concern the shared browser
+		head = slices.DeleteFunc(head, func(id string) bool { return id != chair && slices.Contains(listGuests(), id) })
+	}
+	if theme == accountTheme || theme == browserTheme {
 		leads = []string{"view2", "max1", "max2", "cleo"}
 		head = append(slices.DeleteFunc(head, func(id string) bool { return slices.Contains(leads, id) }), leads...)
 	}
 	g := generator{cast: head, verbs: weighVerbs(theme), lead: pickPerson(r, leads), salt: r.Uint64()}
 	bursts := rapid.Custom(g.drawBurst)
-	parts := append([]string{strings.Join(head, " "), "share " + g.lead}, rapid.SliceOfN(bursts, 4, 16).Draw(t, "bursts")...)
+	opening := "share " + g.lead
+	if theme == browserTheme {
+		opening = "expire, switch-guest | admit-all"
+	}
+	parts := append([]string{strings.Join(head, " "), opening}, rapid.SliceOfN(bursts, 4, 16).Draw(t, "bursts")...)
 	return plan(strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " | "))
 })
 
@@ -64,10 +72,14 @@ var themes = []string{
 	"poll vote hand give-name lower-hand roam",
 	"stop-microphone stop-camera stop-screen share camera mute clear-chat",
 	accountTheme,
+	browserTheme,
 }
 
-// accountTheme also adds the persons who have accounts.
-const accountTheme = "ban lift-bans force-mute switch-user sign-in join-all poll vote-all"
+// These themes also add the persons who have accounts.
+const (
+	accountTheme = "ban lift-bans force-mute switch-user sign-in join-all poll vote-all"
+	browserTheme = "switch-guest expire ban reload stall-all"
+)
 
 type generator struct {
 	cast  []string

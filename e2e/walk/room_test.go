@@ -187,12 +187,14 @@ type expectations struct {
 	facts   map[fact]*expectation
 	kicked  atomic.Bool // the server has confirmed it
 	excused bool        // the tab has ended in an earlier burst
+	spared  bool        // its person was inside at the ban of another person, and has at most reloaded since
 
 	// These describe the current burst.
 	cleared    atomic.Bool // the server has confirmed its request to clear the chat
 	startRoom  string
 	startJoins int
 	sentBack   bool
+	signedOut  bool // the sign-in of its join has ended
 	mayEnd     bool
 	moved      bool // it may have entered or left a room
 	disturbed  bool // its connection had a fault, or was closed
@@ -244,6 +246,9 @@ func (w *walk) closeBurst() {
 		t.sentBack = false
 		t.cleared.Store(false)
 		p.mayBeBanned = p.mayBeBanned && (len(w.room.bans) > 0 || m.NearBan)
+		if len(w.room.bans) == 0 && !m.NearBan {
+			p.browserBan = refusesNone
+		}
 		if w.burst.unbanned {
 			p.banned.Store(nil)
 		}

@@ -35,6 +35,8 @@ type site struct {
 	engine  engine
 	cluster func(seeds ...*node.Node) cluster.Settings // nil: a single node
 	slots   []atomic.Pointer[server]                   // nil while that node is down
+
+	loginLife time.Duration
 }
 
 // server is a node, and the connections of its clients.
@@ -49,6 +51,10 @@ func startSite(t *testing.T, p plan, log *slog.Logger, edits []func(*config.Conf
 	s.virtual.Media = &s.engine
 	s.spec = config.Room{Name: roomName, Secrets: config.Secrets{Moderator: moderatorPassword}}
 	s.spec.WaitingRoom = p.has(withWaitingRoom)
+	s.loginLife = 24 * time.Hour
+	if p.has(withExpiry) {
+		s.loginLife = shortLoginLife
+	}
 	if p.has(withKeptChat) {
 		s.spec.KeepChat = 100
 	}
@@ -89,6 +95,7 @@ func (s *site) repair() {
 func (s *site) configure(c *config.Config) {
 	c.Store.URL, c.Store.Key, c.Rooms = bridge.Secret(s.store.url), dialecttest.Key, []config.Room{s.spec}
 	c.History.Retention, c.Transcripts.Live = 0, false
+	c.Lobby.LoginLife = s.loginLife
 	if s.cluster != nil {
 		c.Cluster = s.cluster(s.listNodes()...)
 	}

@@ -113,6 +113,7 @@ func (s step) remove(request string, confirmed func()) {
 func (s step) ban() {
 	if t := s.who; t.password == "" {
 		t.mayBeBanned = true
+		s.banBrowsers(t)
 		s.remove("ban", func() { t.banned.Store(t) })
 	}
 }
@@ -257,7 +258,7 @@ func (s step) changeListenerPassword() {
 }
 
 func (s step) giveName() {
-	if len(s.who.persons) > 1 { // the judge tells a user's devices apart by their names
+	if len(s.who.persons) > 1 || s.who.atSchool { // the name would pass to another person, and the judge tells persons apart by name
 		return
 	}
 	name := s.newText(s.who.id)

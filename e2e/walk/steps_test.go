@@ -24,14 +24,18 @@ var verbs = append(listActionVerbs(), []verb{
 	{"vote-all", "n", 1, step.voteAll},
 	{"visit", "pn", 3, step.visit},
 	{"leave", "p", 2, step.leave},
-	{"reload", "p", 4, func(s step) { s.replaceTab(s.who.browser) }},
+	{"reload", "p", 4, step.reload},
 	{"namesake", "p", 1, step.changeBrowser},
-	{"switch-user", "", 2, step.switchUser},
+	{"switch-user", "", 2, func(s step) { s.switchUser(false) }},
+	{"switch-guest", "", 1, func(s step) { s.switchUser(true) }},
+	{"expire", "", 1, step.expireSignIns},
 	{"sign-in", "", 2, step.toggleSignIn},
+	{"other-tab", "p", 3, step.useOtherTab},
 	{"join-all", "", 4, step.joinAll},
 
 	{"reset", "p", 6, step.reset},
 	{"stall", "p", 6, func(s step) { s.stall(shortFault) }},
+	{"stall-all", "", 0, step.stallAll},
 	{"stall-reset", "p", 2, func(s step) { s.interrupt(shortFault, (*line).reset) }},
 	{"roam", "p", 3, step.roam},
 	{"delay", "p", 2, func(s step) { s.interrupt(shortFault, func(l *line) { l.setStalled(false) }) }},
@@ -136,15 +140,6 @@ func (s step) leave() {
 	}
 }
 
-func (s step) replaceTab(browser string) {
-	if other := s.findOccupant(s.who.person); other != nil {
-		other.mayEnd = true
-		other.unload()
-	}
-	s.who.unload()
-	s.openTab(s.who.person, browser)
-}
-
 func (t *tab) unload() {
 	t.moved, t.disturbed = true, true
 	t.locked(func() {
@@ -159,7 +154,7 @@ func (t *tab) unload() {
 func (s step) joinAll() {
 	for _, p := range s.persons {
 		if p.current.ctx.Err() != nil && p.current.excused && s.findOccupant(p) == nil {
-			s.openTab(p, p.current.browser)
+			s.startVisit(p, p.current.browser, p.prefersGuest)
 		}
 	}
 }
@@ -179,6 +174,14 @@ func (s step) reset() {
 
 // stall ends the connections only for the client, after a time in which nothing arrives.
 func (s step) stall(d time.Duration) { s.interrupt(d, func(l *line) { l.Close() }) }
+
+func (s step) stallAll() {
+	for _, p := range s.persons {
+		if s.who = p.current; p.id != host {
+			s.stall(shortFault)
+		}
+	}
+}
 
 // roam is a stall that lasts until a heartbeat fails, and after which the client reaches another node.
 func (s step) roam() {

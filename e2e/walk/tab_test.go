@@ -62,8 +62,8 @@ type entry struct {
 type tab struct {
 	*person
 	app     app
-	browser string // its attendance key
-	login   string // the account that is signed in; may be empty
+	browser *browser
+	login   string // the account that was signed in at its join; may be empty
 	ctx     context.Context
 	cancel  context.CancelFunc
 	conns   lines

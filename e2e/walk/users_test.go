@@ -2,9 +2,7 @@ package walk
 
 import (
 	"cmp"
-	"crypto/rand"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,18 +18,6 @@ type user struct {
 	forced        bool // the latest decision
 	mayBeBanned   bool
 	banned        atomic.Pointer[tab] // the target of a ban that the server has confirmed
-}
-
-// signIn returns the cookie of a new sign-in. No account has a right to the room.
-func (w *walk) signIn(account string) string {
-	client := http.Client{Transport: &http.Transport{DialContext: w.virtual.Outside.DialContext, DisableKeepAlives: true}}
-	form := fmt.Sprintf(`{"user": %q, "password": "any"}`, account)
-	r, err := client.Post(w.findNode(0).URL()+"/lobby/home/api/session", "application/json", strings.NewReader(form))
-	w.must(err)
-	defer r.Body.Close()
-	cookie, err := http.ParseSetCookie(r.Header.Get("Set-Cookie"))
-	w.must(err)
-	return cookie.Name + "=" + cookie.Value
 }
 
 func (w *walk) findOrCreateUser(r role) *user {
@@ -51,38 +37,57 @@ func (u *user) listTabs() (all []*tab) {
 	return all
 }
 
-// findOccupant returns the open tab of another person on p's browser, or nil.
-func (w *walk) findOccupant(p *person) *tab {
-	for _, o := range w.persons {
-		if o != p && o.atSchool && p.atSchool && o.current.ctx.Err() == nil {
-			return o.current
+func (u *user) usesSchool() bool {
+	return slices.ContainsFunc(u.persons, func(p *person) bool { return p.atSchool })
+}
+
+// isAmbiguous reports whether the server may take a guest for a tab's user. Only accounts distinguish the users of one browser.
+func (w *walk) isAmbiguous(t *tab) bool { return w.schoolHadGuest && t.usesSchool() }
+
+// mayInherit reports whether a restriction of a tab's user, or of a user whom the server cannot tell from it, may apply.
+func (w *walk) mayInherit(t *tab, restricted func(*user) bool) bool {
+	return restricted(t.user) || w.isAmbiguous(t) &&
+		slices.ContainsFunc(w.persons, func(p *person) bool { return p.atSchool && restricted(p.user) })
+}
+
+// mayInheritLate reports whether a fact's value is such a restriction, which the room applies at the next reconnection.
+func (w *walk) mayInheritLate(t *tab, f fact, value string) bool {
+	return w.isAmbiguous(t) && (t.disturbed || t.moved || w.burst.stopped) && w.mayInherit(t, func(u *user) bool {
+		return f == muteFact && value == "true" && u.muteDecided || f == screenFact && value == "false" && u.screenDecided
+	})
+}
+
+// browserBan is the set of visits that a ban may refuse because of their browser.
+type browserBan int
+
+const (
+	refusesNone browserBan = iota
+	refusesGuests
+	refusesAll // the ban names no account, so signing in does not help
+)
+
+// banBrowsers records a ban's effect on the browsers of its target's user.
+func (w *walk) banBrowsers(target *tab) {
+	mayBeGuest := target.login == "" || target.opened == w.burst.number // the ban may hit the previous tab
+	for _, p := range w.persons {
+		if p == target.person || p.user != target.user && !(p.atSchool && target.usesSchool()) {
+			continue
+		}
+		t := p.current
+		t.spared = t.ctx.Err() == nil && t.opened < w.burst.number && t.startRoom != waitingRoom && !t.sentBack
+		p.browserBan = max(p.browserBan, refusesGuests)
+		if t.browser == target.browser && mayBeGuest {
+			p.browserBan = refusesAll
+		}
+		if t.browser == target.browser && t.mayShareBan() { // the ban also removes a successor who has just joined
+			t.mayEnd = true
 		}
 	}
-	return nil
 }
 
-// changeBrowser joins under the same name and address, but without the browser's storage.
-func (s step) changeBrowser() {
-	if !s.who.atSchool {
-		s.replaceTab(rand.Text())
-	}
-}
-
-// switchUser gives the school's computer to its other user.
-func (s step) switchUser() {
-	if i := slices.IndexFunc(s.persons, func(p *person) bool { return p.atSchool && p.current.ctx.Err() != nil }); i >= 0 {
-		s.who = s.persons[i].current
-		s.replaceTab(s.who.browser)
-	}
-}
-
-// toggleSignIn lets a guest sign in or out, and join again.
-func (s step) toggleSignIn() {
-	if i := slices.IndexFunc(s.persons, func(p *person) bool { return p.signsInLater }); i >= 0 {
-		s.who = s.persons[i].current
-		s.who.signedIn = !s.who.signedIn
-		s.replaceTab(s.who.browser)
-	}
+// mayShareBan reports whether the ban of another person may refuse a tab.
+func (t *tab) mayShareBan() bool {
+	return !t.spared && (t.browserBan == refusesAll || t.browserBan == refusesGuests && t.login == "")
 }
 
 // isKnownAs reports whether the server has evidence that two tabs belong to one user.
@@ -96,9 +101,22 @@ func (t *tab) voterKey() string {
 	case t.kind != view:
 		return fmt.Sprintf("%p", t)
 	case t.signsInLater:
-		return t.browser
+		return t.browser.key
 	}
-	return cmp.Or(t.login, t.browser)
+	return cmp.Or(t.login, t.browser.key+t.id)
+}
+
+// hasMissedSignOut reports whether a page continues after its sign-out, or blames the link.
+func (t *tab) hasMissedSignOut() bool {
+	end := decode[object]([]byte(t.ended))
+	return t.signedOut && (t.ended == "" || end["reason"] == "revoked" && end["signedOut"] != true)
+}
+
+// checkIdentity checks that a visit has the account of its join, whichever cookie its browser sends later.
+func (v *verdict) checkIdentity(t *tab, m member) {
+	if account := strings.TrimPrefix(string(m.User), "open:"); t.kind == view && account != t.login {
+		v.report(t, "identity changed", "has joined with the account %q, and now has %q", t.login, account)
+	}
 }
 
 // checkUser checks that the decisions about a user apply to all of its devices, and to no other user.
@@ -106,17 +124,21 @@ func (v *verdict) checkUser(t *tab, m member) {
 	if target := t.banned.Load(); target != nil && !v.burst.unbanned && t.isKnownAs(target) {
 		v.report(t, "ban evaded", "is in %s after the ban of %s", m.room, target.id)
 	}
-	if m.NearBan && m.room == waitingRoom && !t.mayBeBanned {
+	if m.NearBan && m.room == waitingRoom && !t.mayBeBanned && !t.mayShareBan() {
 		v.report(t, "foreign ban", "waits because of another user's ban")
-	}
-	if m.isForced() && !t.muteDecided {
-		v.report(t, "foreign mute", "has another user's forced mute")
 	}
 	if m.moderates() != (t.password != "") && !t.roleDecided {
 		v.report(t, "foreign role", "moderates: %t", m.moderates())
 	}
+	v.checkForcedMute(t, m)
+}
+
+func (v *verdict) checkForcedMute(t *tab, m member) {
+	if m.isForced() && !v.mayInherit(t, func(u *user) bool { return u.muteDecided }) {
+		v.report(t, "foreign mute", "has another user's forced mute")
+	}
 	for _, other := range t.listTabs() {
-		if o := v.room.find(other.id); o.isForced() && m.showsForcedMute() && !m.isForced() {
+		if o := v.room.find(other.id); !v.isAmbiguous(t) && o.isForced() && m.showsForcedMute() && !m.isForced() {
 			v.report(t, "mute evaded", "lacks the forced mute of %s", other.id)
 		}
 	}
