@@ -92,6 +92,7 @@ func (c Admit) apply(r *room, m *member) error {
 	}
 	t := r.members.byID[c.Target]
 	switch {
+	case t == nil && c.OK && r.admitUnclaimed(c.Target):
 	case t == nil:
 		return Errorf(NotFound, "there is no such participant").WithReason("refusal.noParticipant")
 	case !t.waiting || t.admitted && c.OK:

@@ -44,6 +44,7 @@ func (c EndAdmission) apply(r *room, m *member) error {
 	})
 	r.attendances.expireAdmissions()
 	if r.lock.on || r.needsAdmission(m) {
+		r.stampDeparture(m)
 		r.changes.mark()
 	}
 	return nil
@@ -124,12 +125,10 @@ func (t *attendanceTable) mergeAbsences(others []Attendance) (ids []ParticipantI
 	}
 	t.each(func(a *Attendance, m *member) {
 		left, ok := ended[a.Visitor.ID]
-		disconnected := m == nil || m.expected || m.nodeLost()
-		if ok && disconnected && a.isAdmitted() {
+		if ok && m.isDisconnected() && a.isAdmitted() {
 			a.Absence = left
 			ids = append(ids, a.Visitor.ID)
 		}
 	})
-	t.expireAdmissions()
-	return ids
+	return append(ids, t.applyDepartures(others)...)
 }

@@ -36,7 +36,8 @@ func (r *room) encodeAttendances() (all []Attendance) {
 	r.attendances.each(func(a *Attendance, _ *member) {
 		older--
 		takesBreak := older < r.attendances.peak.size && a.Absence.Since > recent && a.continuesStay()
-		if older < 0 || takesBreak || named[a.Visitor.ID] || a.hasOwnState(recent) || r.affectsReturn(a) {
+		mayBeReadmitted := older < r.attendances.peak.size && a.hasRecentDeparture()
+		if older < 0 || takesBreak || mayBeReadmitted || named[a.Visitor.ID] || a.hasOwnState(recent) || r.affectsReturn(a) {
 			all = append(all, *a)
 		}
 	})

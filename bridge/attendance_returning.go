@@ -69,6 +69,9 @@ func (m *member) restorePrivileges(past []earlier) (returns bool) {
 	}
 	a.Origin = was.origin()
 	a.Decided, a.Visitor.Name = was.Decided, cmp.Or(a.Visitor.Name, was.Visitor.Name)
+	if !a.Admitted { // a merge must not take the inherited stamp for a new admission
+		a.Decided.Left.advance(a.Decided.Admitted)
+	}
 	if was.Base == a.Base && m.attends() { // otherwise the new credential decides
 		a.Role, a.Added, a.Removed = was.Role, was.Added, was.Removed
 		a.Proven = a.Proven || was.Proven && was.Role == Moderator

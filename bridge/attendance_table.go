@@ -16,6 +16,8 @@ type attendanceTable struct {
 	absent     []Attendance // oldest first
 	nextExpiry time.Time    // when the next admission of an absent person ends
 	peak       peakSize
+
+	unclaimed map[ParticipantID]bool // see noteUnclaimed
 }
 
 // each calls f for the attendances of absent participants and then for those of members, each oldest first. The
@@ -133,6 +135,7 @@ func (t *attendanceTable) load(all []Attendance, mutes []ForcedMute) {
 // reattach gives a member from another instance of the room its stored attendance, or else a new one.
 func (t *attendanceTable) reattach(m *member, was Member, applied PersonalDecisions, latest Stamp) {
 	m.attendance = Attendance{}
+	delete(t.unclaimed, m.ID)
 	if i := slices.IndexFunc(t.absent, func(a Attendance) bool { return a.Visitor.ID == m.ID }); i >= 0 {
 		m.attendance = t.absent[i]
 		t.absent = slices.Delete(t.absent, i, i+1)

@@ -103,6 +103,10 @@ type Checkpoint struct {
 	Vacancy Vacancy          `json:"vacancy,omitzero"`
 
 	Unread map[ParticipantID]ChatPosition `json:"unread,omitempty"` // see unreadChat
+
+	// Writer identifies the instance of the room whose state this is, because a write that has timed out may still be
+	// committed. It is zero in a combination of two instances, and from 0.9.0 and earlier.
+	Writer uint64 `json:"writer,omitempty"`
 }
 
 // KeptCheckpointLife is how long the bans and other rules of a configured or stored room outlast its last run.
@@ -168,6 +172,9 @@ func (c Checkpoint) expiry(now time.Time) time.Time {
 // checkpoint returns the room's current checkpoint. It runs in the loop.
 func (r *room) checkpoint() Checkpoint {
 	c := r.encode()
+	if r.checkpoints != nil {
+		c.Writer = r.checkpoints.id
+	}
 	c.Ends, c.Docs = r.meetingEnd(), r.listStoredDocs()
 	if unread := r.chat.unread.byReader; len(unread) > 0 {
 		c.Unread = maps.Clone(unread)

@@ -103,7 +103,7 @@ func (s *lastState) lastCheckpoint(rec RoomRecord, epoch int64) Checkpoint {
 	if rec.Closed.covers(s.own.Created) { // the definition may have been deleted
 		c = Checkpoint{Spec: s.own.Spec, Created: s.own.Created}
 	}
-	if other := rec.Checkpoint; other != nil && !rec.Foreign && rec.Epoch != epoch {
+	if other := rec.Checkpoint; other != nil && !rec.Foreign && rec.Epoch != epoch && other.Writer != s.own.Writer {
 		c = s.combine(*other, c)
 		c.Spec.Stored = s.own.Spec.Stored
 		if !other.Over && !s.own.Decided.Closed.covers(other.Created) {
@@ -117,10 +117,13 @@ func (s *lastState) lastCheckpoint(rec RoomRecord, epoch int64) Checkpoint {
 		return Checkpoint{}
 	}
 	c.Locked = c.Locked && len(c.Attendances) == 0
-	return c.Lasting()
+	lasting := c.Lasting()
+	lasting.Writer = c.Writer
+	return lasting
 }
 
-// combine returns a stored checkpoint with the later decisions of the ended room's own.
+// combine returns a stored checkpoint with the later decisions of the ended room's own. The result counts all
+// participants as absent, so an owner that still runs replaces it.
 func (s *lastState) combine(stored, own Checkpoint) Checkpoint {
 	isSuccessor := s.own.Decided.Closed.covers(s.own.Created) && !s.own.Decided.Closed.covers(stored.Created)
 	if !stored.belongsTo(s.own.Spec) || !canMerge(s.own.Spec, stored.Spec) || isSuccessor {
@@ -134,5 +137,7 @@ func (s *lastState) combine(stored, own Checkpoint) Checkpoint {
 	if scratch.mergeCheckpoint(own) {
 		scratch.mergeStoredDocs(own.Docs)
 	}
-	return scratch.checkpoint()
+	combined := scratch.checkpoint()
+	combined.ChatFrom = scratch.chat.from
+	return combined
 }

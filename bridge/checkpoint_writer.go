@@ -2,6 +2,7 @@ package bridge
 
 import (
 	"context"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ type checkpointer struct {
 	store Checkpoints
 	chat  History // may be nil
 	room  *room
+	id    uint64        // see Checkpoint.Writer
 	keep  bool          // Spec.Keep
 	wake  chan struct{} // capacity 1
 	done  chan struct{}
@@ -40,7 +42,10 @@ func (l *Local) newCheckpointer(r *room) *checkpointer {
 	if !l.hasCheckpoints(r.spec) {
 		return nil
 	}
-	return &checkpointer{store: l.cfg.Checkpoints, chat: l.cfg.History, room: r, keep: r.spec.Keep, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	return &checkpointer{
+		store: l.cfg.Checkpoints, chat: l.cfg.History, room: r, id: rand.Uint64() | 1, keep: r.spec.Keep,
+		wake: make(chan struct{}, 1), done: make(chan struct{}),
+	}
 }
 
 // put queues a checkpoint; one without restrictions deletes the stored one. The returned channel,
@@ -200,7 +205,8 @@ func (r *room) mergeRecord(rec RoomRecord, from *openedCopy, past []Said) error 
 	}
 	cp.epoch.Store(rec.Epoch)
 	lockHolds := r.lock.on && r.decided.Locked > r.decided.Unlocked
-	outdated := c == nil || lockHolds && !c.Locked && r.decided.Locked == c.Decided.Locked
+	isPartial := c == nil || c.Writer == 0 && !rec.Foreign // see lastState.combine
+	outdated := isPartial || lockHolds && !c.Locked && r.decided.Locked == c.Decided.Locked
 	cp.mu.Lock()
 	r.changes.unsaved = cp.pending || outdated
 	cp.latest = r.checkpoint()
@@ -220,7 +226,7 @@ func (r *room) applyRecord(rec RoomRecord) {
 	if c := rec.Retired; isCopy(c) && r.created.Before(c.Saved) {
 		r.mergeCheckpoint(*c)
 	}
-	if c := rec.Checkpoint; isCopy(c) && !rec.Foreign {
+	if c := rec.Checkpoint; isCopy(c) && !rec.Foreign && c.Writer != r.checkpoints.id {
 		r.mergeCheckpoint(c.currentAfter(r.decided.Replaced))
 	}
 	r.mergeLastingBans(rec)

@@ -135,6 +135,7 @@ type PersonalDecisions struct {
 	ScreenAudio Stamp `json:"screen_audio,omitempty"`
 	ScreenVideo Stamp `json:"screen_video,omitempty"`
 	Name        Stamp `json:"name,omitempty"`
+	Left        Stamp `json:"left,omitempty"` // the admissions until then have ended; see stampDeparture
 }
 
 // mute returns the stamp of a track's forced mute.

@@ -70,8 +70,11 @@ func (a *Attendance) adoptPrivileges(o *Attendance) {
 		return
 	}
 	dropped := max(d.Dropped, from.Dropped)
-	if from.Admitted > max(dropped, d.SentBack) && d.Admitted.advance(from.Admitted) {
+	if from.Admitted > max(dropped, d.SentBack, d.Left, from.Left) && d.Admitted.advance(from.Admitted) {
 		a.Admitted, a.Chat = true, o.Chat
+		if a.hasLeft() && d.Left != 0 { // the person has returned to the other copy
+			a.Absence = o.Absence
+		}
 	}
 	if from.Role > dropped && d.Role.advance(from.Role) {
 		a.Role, a.Added, a.Removed, a.Proven = o.Role, o.Added, o.Removed, o.Proven
@@ -104,7 +107,7 @@ func (r *room) applyDecisions(m *member, applied PersonalDecisions) {
 	case d.SentBack > max(applied.SentBack, d.Admitted) && !m.Kind.Hidden():
 		a.Admitted = false
 		r.sendToWaiting(m)
-	case d.Admitted > max(applied.Admitted, d.SentBack, d.Dropped):
+	case d.Admitted > max(applied.Admitted, d.SentBack, d.Dropped, d.Left):
 		a.Admitted = true
 		r.allowEnter(m)
 	}

@@ -21,12 +21,35 @@ func (r *room) restoreState(s State) {
 		r.expectRecorders(now)
 	}
 	r.mergeChatAndDocs(s)
+	r.attendances.noteUnclaimed(e.Attendances)
 	r.reserveMembers(s)
 	r.restoreOutages(e.Outages, now)
 	if s.omitsParticipants() {
 		r.noteSplit()
 	}
 	r.sortPublicationsLike(s.Publications)
+}
+
+// noteUnclaimed records the participants that were connected to the previous instance.
+func (t *attendanceTable) noteUnclaimed(all []Attendance) {
+	t.unclaimed = map[ParticipantID]bool{}
+	for i := range all {
+		t.unclaimed[all[i].Visitor.ID] = !all[i].hasLeft()
+	}
+}
+
+// admitUnclaimed admits a guest who was waiting when the previous owner failed, and reports whether there is one. Such a
+// guest is not reserved if its admission was announced but not yet replicated, or if the mirror's node has no moderator.
+func (r *room) admitUnclaimed(id ParticipantID) bool {
+	wasRemoved := slices.ContainsFunc(r.decided.Removals, func(k Removal) bool { return k.ID == id })
+	guest := r.attendances.recall(id)
+	if !r.attendances.unclaimed[id] || wasRemoved || guest == nil || guest.attendance.Absence.Expires <= stampOf(time.Now()) {
+		return false
+	}
+	if !guest.attendance.Admitted {
+		r.admitWaiting(guest)
+	}
+	return true
 }
 
 // mergeChatAndDocs merges the data of another instance of this room: messages that this instance lacks, in time
@@ -196,8 +219,10 @@ func (r *room) reserveMembers(s State) {
 		if _, removed := findRemoval(Claim{Member: was}.preview()); removed {
 			continue
 		}
+		known := r.attendances.copyByID(id)
 		m := r.restoreMember(was, discardOutbox(), applied[id])
 		m.expected = true
+		m.keepDeparture(known)
 		if !hidden {
 			r.noteArrival(m)
 		}
@@ -207,6 +232,7 @@ func (r *room) reserveMembers(s State) {
 		r.deadlines.startGrace(m, expectGrace)
 		r.applyDecisions(m, applied[id])
 	}
+	r.attendances.applyDepartures(s.Settings.Attendances)
 }
 
 // claimReserved gives a reserved member to the node that claims it, and notifies the others of any differences. If

@@ -180,6 +180,7 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 		r.mergeChatAndDocs(*was) // after their authors, whose names clients look up
 		r.sortPublicationsLike(was.Publications)
 	}
+	r.attendances.applyDepartures(nil) // a claim may have created the attendance of a guest who knocks again
 	r.restoreLapsedLock()
 	return taken, refused
 }
