@@ -14,4 +14,5 @@ func TestMoreSeeds(t *testing.T) {
 	t.Run("commands", TestRandomCommands)
 	t.Run("breaks", TestRandomBreaks)
 	t.Run("moves", TestRandomMoves)
+	t.Run("timeouts", TestDatabaseTimeoutsDuringABurst)
 }
