@@ -25,11 +25,13 @@ var (
 // TestMassReconnection closes the connections of all guests of a lecture, as the restart of a proxy does, on a node that
 // is short of CPU time. TEST_BINARY selects another release.
 func TestMassReconnection(t *testing.T) {
-	t.Run("view", func(t *testing.T) { reconnectAll(t, (*returner).connectView) })
-	t.Run("k3k", func(t *testing.T) { reconnectAll(t, (*returner).connectK3K) })
+	t.Run("view", func(t *testing.T) { reconnectAll(t, (*returner).connectView, 1.5) })
+	// A k3k return includes a departure and a token exchange.
+	t.Run("k3k", func(t *testing.T) { reconnectAll(t, (*returner).connectK3K, 1.8) })
 }
 
-func reconnectAll(t *testing.T, connect connectFunc) {
+// reconnectAll fails if the returns take more than maxRatio times as long as the joins.
+func reconnectAll(t *testing.T, connect connectFunc, maxRatio float64) {
 	c := &testCluster{TB: t, dir: t.TempDir()}
 	c.keys, c.database = c.keyFile("keys"), "sqlite:"+c.dir+"/db"
 	n := &node{t: c, name: "n0", extra: []string{"GOMAXPROCS=1", "DRAGOMAN_LOAD_CORES=0"}}
@@ -55,8 +57,8 @@ func reconnectAll(t *testing.T, connect connectFunc) {
 	})
 	<-time.After(3 * time.Second) // the node sends the last joins to all
 	returns := a.measure("returns", 1+2**returnsGuests, restartProxy)
-	if returns > joins*3/2 {
-		t.Errorf("the returns took %v, want at most 1.5 times the %v of the joins", returns, joins)
+	if returns.Seconds() > maxRatio*joins.Seconds() {
+		t.Errorf("the returns took %v, want at most %v times the %v of the joins", returns, maxRatio, joins)
 	}
 	if got := len(n.people(a.place.Room)); got != 1+*returnsGuests || a.dropped.Load() != 0 {
 		t.Errorf("%d participants are inside, and %d were dropped", got, a.dropped.Load())
