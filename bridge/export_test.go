@@ -12,7 +12,10 @@ func (s *Session) Fresh(ctx context.Context) (at Snapshot, err error) {
 		if !r.members.has(st.member) {
 			return errNoMember()
 		}
+		out := st.member.out
+		st.member.out = nil // without its filter
 		at = r.snapshot(st.member)
+		st.member.out = out
 		return nil
 	}})
 	return at, err

@@ -49,6 +49,8 @@ type Outbox struct {
 	merges uint64
 	intake intake
 	roster rosterPace
+
+	elsewhere elsewhereFilter
 }
 
 // NewOutbox creates an outbox for size events, or DefaultOutbox if size is 0. It signals wake, which has a
@@ -82,7 +84,7 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 		o.nodeQueue.push([]uint32{o.slot}, e, key, version)
 		return true
 	}
-	if o.roster.skips(e) {
+	if o.skips(e) {
 		return true
 	}
 	if mayWithdrawStream(e) {

@@ -292,6 +292,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 	events = st.trackDelivery(events)
 	if err == nil {
 		st.followRoute(ctx, keep != nil)
+		st.syncElsewhere(ctx, keep != nil)
 		events = append(events, st.trackDelivery(st.takePending())...)
 	}
 	events = st.repeatDecisions(events)

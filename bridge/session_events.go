@@ -94,6 +94,9 @@ func (st *sessionState) fromHome(e Event) Event {
 		}
 	case Entered:
 		is.At.Room = st.route.shownInfo(is.At.Room)
+		if st.hidesElsewhere {
+			is.At.Elsewhere = nil
+		}
 		return is
 	case Changed:
 		if is.P.ID == st.self {
@@ -114,7 +117,7 @@ func withoutGroup(p Participant) Participant {
 }
 
 // trackHome updates the route from an event of the session's room. It returns nil for an event that only concerns the
-// route, or that reports the session's own move.
+// route, that reports the session's own move, or that concerns a room that the client does not show.
 func (st *sessionState) trackHome(e Event) Event {
 	about := ParticipantID{}
 	switch e := e.(type) {
@@ -146,7 +149,7 @@ func (st *sessionState) trackHome(e Event) Event {
 	case ChangedElsewhere:
 		about = e.P.ID
 	}
-	if about == st.self {
+	if about == st.self || st.currentElsewhereFilter().skips(e) {
 		return nil
 	}
 	return e
@@ -226,6 +229,9 @@ func (st *sessionState) homeView(at Snapshot) Snapshot {
 		return st.companionView(at)
 	}
 	at.Room, at.Self = st.route.shownInfo(at.Room), withoutGroup(at.Self)
+	if st.hidesElsewhere {
+		at.Elsewhere = nil
+	}
 	return at
 }
 
@@ -238,7 +244,9 @@ func (st *sessionState) groupView(g *groupMembership, at, main Snapshot) Snapsho
 	at.TurnedOff |= main.TurnedOff
 	at.ChatCleared, at.GroupChatCleared = main.ChatCleared, at.ChatCleared
 	at.GroupsCleared = main.GroupsCleared
-	at.Elsewhere = slices.DeleteFunc(slices.Concat(main.Participants, main.Elsewhere), func(p Participant) bool { return p.In == g.ID })
+	if !st.hidesElsewhere {
+		at.Elsewhere = listElsewhere(&main, g.ID)
+	}
 	return at
 }
 
@@ -287,6 +295,8 @@ func (st *sessionState) retakeView(ctx context.Context) (view, home Snapshot, er
 // participant or publication that the client does not know.
 func diffViews(was, is Snapshot) (events []Event) {
 	was.Elsewhere, is.Elsewhere = diffElsewhere(was, is)
+	const others = 8 // a typical number of events that concern no participant
+	events = make([]Event, 0, len(was.Participants)+len(was.Elsewhere)+len(is.Participants)+len(is.Elsewhere)+others)
 	events = appendRemovals(events, was)
 	if was.Room.Recording {
 		events = append(events, Recording{})
@@ -311,33 +321,6 @@ func diffViews(was, is Snapshot) (events []Event) {
 		events = append(events, Recording{On: true})
 	}
 	return appendContent(events, was, is)
-}
-
-// diffElsewhere returns Snapshot.Elsewhere of both views without their common entries. A participant that is moving too can
-// also be in a view's room. Its entries stay, because a client may hold each ID only once.
-func diffElsewhere(was, is Snapshot) (removed, added []Participant) {
-	known, isCommon := make(map[ParticipantID]*Participant, len(was.Elsewhere)), map[ParticipantID]bool{}
-	for i := range was.Elsewhere {
-		known[was.Elsewhere[i].ID] = &was.Elsewhere[i]
-	}
-	for _, inRoom := range [][]Participant{was.Participants, is.Participants} {
-		for i := range inRoom {
-			delete(known, inRoom[i].ID)
-		}
-	}
-	for _, p := range is.Elsewhere {
-		if o := known[p.ID]; o != nil && ParticipantChanges(*o, p) == 0 {
-			isCommon[p.ID] = true
-		} else {
-			added = append(added, p)
-		}
-	}
-	for _, p := range was.Elsewhere {
-		if !isCommon[p.ID] {
-			removed = append(removed, p)
-		}
-	}
-	return removed, added
 }
 
 // appendRemovals appends the events that empty a room.
@@ -370,7 +353,8 @@ func appendContent(events []Event, was, is Snapshot) []Event {
 	for _, d := range is.Docs {
 		events = append(events, DocChanged{Doc: d})
 	}
-	return slices.Concat(events, was.Activities.Diff(is.Activities), DiffWaiting(was.Knocking, is.Knocking))
+	events = append(events, was.Activities.Diff(is.Activities)...)
+	return append(events, DiffWaiting(was.Knocking, is.Knocking)...)
 }
 
 // DiffWaiting returns the events that turn one waiting room list into another.

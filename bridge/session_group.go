@@ -279,6 +279,7 @@ func (st *sessionState) changeGroup(ctx context.Context, g Group) error {
 // reportGroup notifies the main room of the session's new group, and then calls retakeView. If the outcome is unknown,
 // the session ends so that the client reconnects.
 func (st *sessionState) reportGroup(ctx context.Context, group GroupID) (view, main Snapshot, err error) {
+	st.out.includeMainRoom()
 	err = retryUnavailable(ctx, func() error { return st.home.Do(ctx, ReportGroup{Group: group}) })
 	switch code := CodeOf(err); {
 	case code == 0:

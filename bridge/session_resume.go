@@ -64,6 +64,7 @@ func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session,
 		_ = st.leave(ctx, ByModerator)
 		return nil, errNoMember()
 	}
+	st.resetOtherRooms()
 	at, home, err := st.retakeView(ctx)
 	st.pending = nil // the snapshot includes their effects
 	if err != nil {

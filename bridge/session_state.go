@@ -45,6 +45,9 @@ type sessionState struct {
 	delivery   delivery
 	recordable *recordFilter // nil unless the session is a recording service
 
+	otherRooms     OtherRooms
+	hidesElsewhere bool // the client has no list of the other rooms; see syncElsewhere
+
 	captionsInChat atomic.Bool           // see ChatCaptionsOn
 	signIn         atomic.Pointer[Grant] // see Session.BindSignIn
 

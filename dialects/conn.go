@@ -66,6 +66,8 @@ type Conn struct {
 	Log     *slog.Logger
 	Env     Env
 
+	otherRooms bridge.OtherRooms // see Options
+
 	transport transport
 	cork      *corkConn    // below the transport; may be nil
 	observer  ConnObserver // may be nil
@@ -107,7 +109,8 @@ func (c *Conn) Attach(s *bridge.Session) {
 	if c.observer != nil {
 		c.observer.Session(s, true)
 	}
-	c.signalWake() // events may already be pending
+	s.SelectOtherRooms(c.otherRooms) // after the observer has read the whole snapshot
+	c.signalWake()                   // events may already be pending
 }
 
 // Release detaches a session, so that it does not leave its room when the connection ends.

@@ -30,6 +30,8 @@ type Options struct {
 	Before func() bool
 	// Heartbeat is the interval of empty binary frames, by which a client can detect a dead connection. 0: none.
 	Heartbeat time.Duration
+	// OtherRooms selects when the client shows the participants of other breakout rooms.
+	OtherRooms bridge.OtherRooms
 }
 
 const frameBuffer = 1 << 10 // bytes; most frames are shorter, and longer ones bypass the buffer
@@ -72,6 +74,7 @@ func ServeRaw(ctx context.Context, nc net.Conn, env Env, o Options, f Framer, s 
 
 func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
 	c.ID = ConnID(lastConn.Add(1))
+	c.otherRooms = o.OtherRooms
 	limits := c.Env.Limits
 	if c.Env.Now != nil {
 		limits = c.Env.Now()

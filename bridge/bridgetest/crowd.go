@@ -76,9 +76,10 @@ type crowd struct {
 // actor is one client of a crowd.
 type actor struct {
 	*bridge.Session
-	view  *View
-	token bridge.ResumeToken
-	pubs  []bridge.PublicationID // the ids that it generated; no other actor knows them before they are published
+	otherRooms bridge.OtherRooms
+	view       *View
+	token      bridge.ResumeToken
+	pubs       []bridge.PublicationID // the ids that it generated; no other actor knows them before they are published
 }
 
 func newCrowd(t testing.TB, seed uint64, open func(bridge.LocalConfig) Stage) *crowd {
@@ -127,6 +128,9 @@ func (c *crowd) join(req bridge.JoinRequest) *actor {
 	c.grants[id] = req
 	c.hidden[id] = c.hidden[id] || req.Kind.Hidden()
 	h := &actor{Session: s}
+	if len(c.ids)%2 == 0 {
+		h.otherRooms = bridge.OtherRoomsIfManaging
+	}
 	c.resetView(h)
 	c.actors = append(c.actors, h)
 	return h
@@ -134,6 +138,7 @@ func (c *crowd) join(req bridge.JoinRequest) *actor {
 
 // resetView starts a view from the session's snapshot.
 func (c *crowd) resetView(h *actor) {
+	h.SelectOtherRooms(h.otherRooms)
 	h.view = NewView(h.At)
 	h.view.Publications = append(h.view.Publications, h.Published()...)
 	h.view.KeepChat = c.spec.KeepChat
@@ -309,6 +314,7 @@ func (c *crowd) check() {
 		if err != nil {
 			c.t.Fatalf("%s was removed from the room without a notification: %v", h.At.Self.ID, err)
 		}
+		fresh = h.withoutUnlisted(fresh)
 		if !fresh.Self.In.IsZero() {
 			c.checkGroup(h, fresh)
 			continue

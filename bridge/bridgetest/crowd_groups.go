@@ -32,6 +32,17 @@ func (c *crowd) pickGroup(h *actor) bridge.GroupID {
 	return bridge.GroupID{}
 }
 
+// withoutUnlisted removes the participants that an actor must not list from a snapshot of the main room.
+func (h *actor) withoutUnlisted(main bridge.Snapshot) bridge.Snapshot {
+	if h.otherRooms == bridge.OtherRoomsAlways || main.Self.Can.Has(bridge.Managing) {
+		return main
+	}
+	isElsewhere := func(p bridge.Participant) bool { return p.In != main.Self.In }
+	main.Participants = slices.DeleteFunc(main.Participants, isElsewhere)
+	main.Elsewhere = slices.DeleteFunc(main.Elsewhere, isElsewhere)
+	return main
+}
+
 // checkGroup compares the view of an actor in a breakout group with the state of the main room.
 func (c *crowd) checkGroup(h *actor, main bridge.Snapshot) {
 	c.t.Helper()

@@ -158,7 +158,7 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		return err
 	}
 	names := dialects.NewDirectory(env.Host)
-	o := dialects.Options{Subprotocols: []string{subprotocol}, Limits: connLimits()}
+	o := dialects.Options{Subprotocols: []string{subprotocol}, Limits: connLimits(), OtherRooms: bridge.OtherRoomsNever}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if !websocket.IsWebSocketUpgrade(r) {
 			w.Header().Set("Upgrade", "websocket")

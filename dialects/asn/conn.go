@@ -322,6 +322,6 @@ func (ms *membership) checkKeepAlive(ctx context.Context) error {
 // serve runs a connection.
 func (srv *server) serve(w http.ResponseWriter, r *http.Request, h *connHandler) {
 	h.server = srv
-	dialects.Serve(w, r, srv.env, dialects.Options{Limits: connLimits()}, h)
+	dialects.Serve(w, r, srv.env, dialects.Options{Limits: connLimits(), OtherRooms: bridge.OtherRoomsNever}, h)
 	h.linger(r.Context())
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"dragoman/bridge"
 	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
 )
@@ -19,7 +20,7 @@ import (
 // serveTCP serves one plain TCP connection (PROTOCOL.md 4.4).
 func (srv *server) serveTCP(ctx context.Context, c net.Conn) {
 	h := &connHandler{server: srv}
-	dialects.ServeRaw(ctx, c, srv.env, dialects.Options{Limits: connLimits()}, framer{}, h)
+	dialects.ServeRaw(ctx, c, srv.env, dialects.Options{Limits: connLimits(), OtherRooms: bridge.OtherRoomsNever}, framer{}, h)
 	h.linger(ctx)
 }
 

@@ -64,6 +64,9 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 		consent:       consentState{inRoom: at.Self.Consent},
 	}
 	ms.breakout.listed = bridge.NewRoster[bridge.ParticipantID](session, bridge.EqualValues[elsewhereLabel])
+	if !ms.breakout.shown {
+		session.SelectOtherRooms(bridge.OtherRoomsNever)
+	}
 	ms.queue.urgent = ms.urgentSessions
 	if h.frontend.mayHave(sinceChatPages) {
 		ms.history = at.Chat

@@ -284,7 +284,7 @@ func (srv *server) connectHandler(v1 bool) http.HandlerFunc {
 			}
 			return err == nil
 		}
-		dialects.Serve(w, r, srv.env, dialects.Options{Limits: limits(srv.cfg.MaxTracks), Before: before}, h)
+		dialects.Serve(w, r, srv.env, dialects.Options{Limits: limits(srv.cfg.MaxTracks), Before: before, OtherRooms: bridge.OtherRoomsNever}, h)
 		h.turn.End()
 		if h.conn == nil && h.session != nil { // the upgrade failed
 			_ = h.session.Leave(r.Context(), bridge.ByLoss)

@@ -180,7 +180,7 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 			http.Error(w, "this endpoint accepts only WebSocket connections from NkMEDIA clients", http.StatusUpgradeRequired)
 			return
 		}
-		dialects.Serve(w, r, env, dialects.Options{Limits: limits()}, newConnHandler(srv))
+		dialects.Serve(w, r, env, dialects.Options{Limits: limits(), OtherRooms: bridge.OtherRoomsNever}, newConnHandler(srv))
 	})
 	return nil
 }

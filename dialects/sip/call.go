@@ -166,6 +166,7 @@ func (c *call) answerCall(ctx context.Context) bool {
 		Grant:  bridge.Grant{Kind: bridge.GrantServer, Role: bridge.Listener},
 	})
 	if err == nil {
+		c.session.SelectOtherRooms(bridge.OtherRoomsNever)
 		err = c.checkLoad(ctx)
 	}
 	if err == nil {

@@ -130,7 +130,7 @@ func (s *server) serveWebSocket(w http.ResponseWriter, r *http.Request) {
 	x := &connHandler{server: s, key: key, keyIsTemporary: header != nil && !storesCookies(r)}
 	s.counts.sessions.Add(1)
 	defer s.counts.sessions.Add(-1)
-	dialects.Serve(w, r, s.env, dialects.Options{Limits: limits(), Silent: true, Header: header}, x)
+	dialects.Serve(w, r, s.env, dialects.Options{Limits: limits(), Silent: true, Header: header, OtherRooms: bridge.OtherRoomsNever}, x)
 	x.linger(r.Context())
 }
 

@@ -81,7 +81,7 @@ func (v *meetingView) run() {
 // connect returns the error of the join, or nil when a connection that has joined ends.
 func (v *meetingView) connect() error {
 	c, err := fetch(v.tab, func() (*driver.PageClient, error) {
-		ws, _, err := v.dialer().DialContext(v.ctx, "ws://"+siteHost+"/lobby/meeting?polls&heartbeat", http.Header{"Cookie": {v.cookie}})
+		ws, _, err := v.dialer().DialContext(v.ctx, "ws://"+siteHost+"/lobby/meeting?polls&heartbeat&ownroom", http.Header{"Cookie": {v.cookie}})
 		if err != nil {
 			return nil, err
 		}

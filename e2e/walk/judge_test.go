@@ -177,6 +177,8 @@ func placeFor(t *tab, self, m member) place {
 		return here
 	case m.room == waitingRoom && self.moderates() && t.kind.can(listingOthers):
 		return waiting
+	case t.kind == view && !self.moderates():
+		return ""
 	case m.room != waitingRoom && t.kind.can(listingOthers):
 		return elsewhere
 	}

@@ -48,8 +48,15 @@ func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("heartbeat") { // see ../page/heartbeat.js
 		o.Heartbeat = 2 * time.Second
 	}
+	if wantsOwnRoom(r) {
+		o.OtherRooms = bridge.OtherRoomsIfManaging
+	}
 	dialects.Serve(w, r, srv.Env, o, &connHandler{server: srv})
 }
+
+// wantsOwnRoom reports whether the page needs other rooms only as a moderator, and only the ID of a departed member.
+// It is false for a page of 0.9.0.
+func wantsOwnRoom(r *http.Request) bool { return r.URL.Query().Has("ownroom") }
 
 // GuestRights reports whether a guest can join a room by its name, and create one.
 func (srv *Server) GuestRights() (byName, creates bool) {

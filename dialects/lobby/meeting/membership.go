@@ -21,6 +21,7 @@ type membership struct {
 	room    bridge.Info
 	self    bridge.Participant
 	waiting bool
+	ownRoom bool                                         // see wantsOwnRoom
 	members *bridge.Roster[bridge.ParticipantID, member] // the others in the client's room
 	notices notice.Feed
 
@@ -91,6 +92,7 @@ func (ms *membership) send(kind string, data any) error { return ms.handler.send
 func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool) error {
 	ms.room, ms.self, ms.members = at.Room, at.Self, bridge.NewRoster[bridge.ParticipantID](ms.session, bridge.EqualValues[member])
 	ms.session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // releases the rest of the snapshot
+	ms.ownRoom = wantsOwnRoom(ms.handler.conn.Request)
 	ms.setGroup(at.Group.ID)
 	ms.session.ConfirmAnswers()
 	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
@@ -281,6 +283,9 @@ func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
 		return nil
 	}
 	ms.members.Delete(e.P.ID)
+	if ms.ownRoom {
+		return ms.handler.conn.Write(encodeDeparture(e.P.ID))
+	}
 	return ms.sendMember("member", memberOf(e.P), true)
 }
 

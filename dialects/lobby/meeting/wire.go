@@ -159,6 +159,12 @@ type memberDoc struct {
 	Standing standingDoc `json:"standing,omitzero"`
 }
 
+// encodeDeparture returns a member message with only ID and Gone. When a lecture moves, each page gets one for each participant.
+// Building it costs less than finding a shared encoding.
+func encodeDeparture(id bridge.ParticipantID) []byte {
+	return []byte(`{"type":"member","data":{"id":"` + id.String() + `","gone":true}}`)
+}
+
 func memberOf(p bridge.Participant) memberDoc {
 	return memberDoc{
 		ID: p.ID, Name: p.Name, Moderator: p.Role == bridge.Moderator, Listener: !p.Can.Has(bridge.PublishAudio),

@@ -42,7 +42,7 @@ export class Client extends Emitter {
   /** @type {import("./signalling.js").Self | undefined} */
   #self;
   #recorder = false;
-  /** @type {Map<string, Member>} the participants in the meeting's other rooms */
+  /** @type {Map<string, Member>} the participants in the meeting's other rooms; only a moderator receives them */
   #elsewhere = new Map();
   /** @type {Set<string>} the IDs of the waiting participants */
   #knocking = new Set();
@@ -121,7 +121,8 @@ export class Client extends Emitter {
       if (Date.now() - start > RECONNECT_TIME) return this.over("gone", text("server.gone"));
       const error = going() && await this.#connect(true);
       if (!error) continue;
-      spread = spreadRetry(this.#opened && Date.now() - this.#opened, this.#lastRemaining?.others.length ?? 0);
+      const unlistedRooms = this.#elsewhere.size ? 0 : this.room?.groups.length;
+      spread = spreadRetry(this.#opened && Date.now() - this.#opened, this.#lastRemaining?.others.length ?? 0, unlistedRooms);
       const mayRecover = error.code === "unreachable" || error.code === "missing" && ++missing < MAX_MISSING;
       if (mayRecover) continue;
       this.over("refused", error.code === "password" ? text("over.noAccess") : error.message);

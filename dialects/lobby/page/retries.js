@@ -7,10 +7,12 @@ const SPREAD_PER_MEMBER = 10, MAX_SPREAD = 10000; // ms
  * Returns the random pause in ms that is added after a failed join, so that the pages of a large meeting do not all
  * retry together. There is none while the server is unreachable, because this page may be the only one without a network.
  * @param {number} waited ms for which the server has held the join
- * @param {number} members
+ * @param {number} members those that the page knows
+ * @param {number} [unlistedRooms] the breakout rooms whose members it does not know; each counts like the user's room
  */
-export function spreadRetry(waited, members) {
-  return waited < SLOW_ATTEMPT ? 0 : Math.random() * Math.min(members * SPREAD_PER_MEMBER, MAX_SPREAD);
+export function spreadRetry(waited, members, unlistedRooms = 0) {
+  const size = Math.max(members, (members + 1) * unlistedRooms);
+  return waited < SLOW_ATTEMPT ? 0 : Math.random() * Math.min(size * SPREAD_PER_MEMBER, MAX_SPREAD);
 }
 
 /** A rename without a result. The page reconnects under its previous name, which undoes a rename that the room has applied. */

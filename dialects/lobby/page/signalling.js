@@ -60,7 +60,7 @@ export class Signalling {
 
   async open() {
     await serverTexts;
-    const socket = this.#socket = /** @type {Socket} */ (await Socket.open(socketURL("lobby/meeting?polls&heartbeat"), [], this.#frames));
+    const socket = this.#socket = /** @type {Socket} */ (await Socket.open(socketURL("lobby/meeting?polls&heartbeat&ownroom"), [], this.#frames));
     Object.assign(socket, {
       onmessage: (/** @type {{type: string, data: any}} */ m) => this.#receive(m.type, m.data),
       onclose: (/** @type {CloseEvent} */ e) => this.abandon(e.code !== 1006),

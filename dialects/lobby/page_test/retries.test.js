@@ -6,6 +6,7 @@ import { Trouble } from "../page/wire.js";
 test("only a large meeting on a slow server spreads its retries", (t) => {
   t.mock.method(Math, "random", () => 0.5);
   assert.deepEqual([[0, 500], [16000, 4], [16000, 500], [16000, 5000]].map((args) => spreadRetry(...args)), [0, 20, 2500, 5000]);
+  assert.equal(spreadRetry(16000, 19, 25), 2500, "a guest in one of 25 breakout rooms");
 });
 
 test("a rename without a result is repeated, unless a moderator has given a name", async () => {
