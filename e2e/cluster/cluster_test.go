@@ -32,6 +32,10 @@ var world struct {
 
 // Tests that mostly wait are parallel. A test runs alone if it measures media or CPU time, or calls newNetwork.
 func TestMain(m *testing.M) {
+	if server := os.Getenv(smallMeetingVariable); server != "" {
+		runSmallMeeting(server)
+		return
+	}
 	testkit.SetParallel(3)
 	os.Exit(run(m))
 }

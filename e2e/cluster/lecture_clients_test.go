@@ -54,6 +54,7 @@ type attendee struct {
 	inside, left atomic.Bool
 	confirmed    atomic.Bool // the server has handled the frames before the latest ping
 	attempts     atomic.Int64
+	received     atomic.Int64 // bytes
 }
 
 func newAttendee(number int, n *node) *attendee {
@@ -113,6 +114,7 @@ func (a *attendee) read(ctx context.Context, conn *websocket.Conn) {
 		}
 		frame.Reset()
 		if _, err := frame.ReadFrom(r); err == nil {
+			a.received.Add(int64(frame.Len()))
 			a.receive(frame.Bytes())
 		}
 	}
@@ -141,18 +143,20 @@ func findValue(frame []byte, key string) string {
 
 type viewAttendee struct {
 	*attendee
+	room    string // empty: lectureRoom
 	receipt string
-	watch   func(kind string, frame []byte) // only the host has one
+	moved   atomic.Bool
+	watch   func(kind string, frame []byte) // nil for a lecture's guest
 	pending atomic.Int64                    // requests without a result
 }
 
 func (v *viewAttendee) connect(ctx context.Context) error {
-	if err := v.dial(ctx, "/lobby/meeting?polls&heartbeat"); err != nil {
+	if err := v.dial(ctx, "/lobby/meeting?polls&heartbeat&ownroom"); err != nil {
 		return err
 	}
 	v.pending.Store(0)
 	v.request("join", document{
-		"room": lectureRoom, "name": v.name, "key": v.browserKey(), "visit": v.browserKey(), "create": v.watch != nil,
+		"room": cmp.Or(v.room, lectureRoom), "name": v.name, "key": v.browserKey(), "visit": v.browserKey(), "create": v.watch != nil,
 		"again": v.receipt != "", "receipt": v.receipt,
 	})
 	return nil
@@ -176,6 +180,8 @@ func (v *viewAttendee) receive(frame []byte) {
 	switch kind {
 	case "snapshot":
 		v.inside.Store(true)
+	case "moved":
+		v.moved.Store(true)
 	case "receipt":
 		v.receipt = findValue(frame, "data")
 	case "result":

@@ -76,7 +76,7 @@ func (r *returner) open(ctx context.Context, path string, join any, ping string,
 }
 
 func (r *returner) connectView(ctx context.Context) (*websocket.Conn, error) {
-	ws, err := r.open(ctx, "/lobby/meeting?polls&heartbeat", r.join, `{"type":"ping"}`)
+	ws, err := r.open(ctx, "/lobby/meeting?polls&heartbeat&ownroom", r.join, `{"type":"ping"}`)
 	if err != nil {
 		return nil, err
 	}
