@@ -18,6 +18,7 @@ func (r *room) remove(m *member, why Reason, err error) {
 	r.endReading(m)
 	r.leaveStay(m, why)
 	r.dropGroupObjection(m, why)
+	r.expediteDecisions(m)
 	r.attendances.store(m)
 	r.changes.unsaved = r.changes.unsaved || r.lock.on // the checkpoint lists the participants inside
 	m.out.End(err)

@@ -149,6 +149,7 @@ type pendingChanges struct {
 	unsent  bool      // the ReplicatedSettings have changed
 	unsaved bool      // the checkpoint has changed
 	mayWait bool      // the current request may share a later commit
+	urgent  bool      // overrides mayWait
 	due     time.Time // when the room must call mark; may be zero
 }
 

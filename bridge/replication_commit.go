@@ -67,6 +67,7 @@ type commitPace struct {
 	due       time.Time // when next starts; zero without one
 	refilled  time.Time // when the bucket is full again
 	encoded   int       // the number of attendances in the latest commit
+	decided   Stamp     // Decisions.Latest at the start of the latest commit
 	ofService *commit   // member.commit of all hidden members, because each API request joins as a new one
 	objection *commit   // of the latest objection to recording
 }
@@ -105,7 +106,7 @@ func (r *room) commitChanges() *commit {
 	c := pace.next
 	c.unsent = c.unsent || changes.unsent
 	c.unsaved = c.unsaved || changes.unsaved
-	if !changes.mayWait || pace.due.IsZero() {
+	if !changes.mayWait || changes.urgent || pace.due.IsZero() {
 		r.startCommit()
 	}
 	return c
@@ -125,7 +126,17 @@ func (r *room) startCommit() {
 	}
 	c.deadline = time.Now().Add(archiveWait)
 	close(c.started)
-	r.commits.next, r.commits.due = nil, time.Time{}
+	r.commits.next, r.commits.due, r.commits.decided = nil, time.Time{}, r.decided.Latest
+}
+
+// expediteDecisions ends the delay of a commit that may restrict a departing member; see removesMember.
+func (r *room) expediteDecisions(m *member) {
+	d := &m.attendance.Decided
+	latest := max(d.Role, d.Name, d.Microphone, d.Camera, d.ScreenAudio, d.ScreenVideo)
+	if r.commits.next != nil && latest > r.commits.decided {
+		r.changes.mark()
+		r.changes.urgent = true
+	}
 }
 
 // commitCommand is commitChanges for a command. It returns a function that waits for the commit, or nil.
@@ -168,8 +179,9 @@ func (p *commitPace) findPrevious(cmd Command, m *member) **commit {
 // its target has left.
 func removesMember(cmd Command) bool {
 	_, kicks := cmd.(Kick)
+	_, sendsBack := cmd.(SendToWaiting) // only the nodes of moderators know who waits
 	admit, decides := cmd.(Admit)
-	return kicks || decides && !admit.OK
+	return kicks || sendsBack || decides && !admit.OK
 }
 
 // isOwnStep reports whether a command is one that all participants may send at the same time.

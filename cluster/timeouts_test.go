@@ -198,23 +198,24 @@ func (o *overload) listOwners() (nodes []int) {
 	return nodes
 }
 
+func (o *overload) attend(node int, req bridge.JoinRequest) *attendee {
+	req.Room, req.Key = o.room, bridge.Secret(req.Name)
+	s, err := o.Nodes[node].Join(o.t.Context(), req)
+	o.must(err)
+	return &attendee{Session: s, node: node, request: req}
+}
+
 func (o *overload) fillRoom() {
 	o.must(o.Settle(time.Until(o.start)))
 	o.room = o.roomOf(o.Nodes[0])
-	join := func(node int, req bridge.JoinRequest) *attendee {
-		req.Room, req.Key = o.room, bridge.Secret(req.Name)
-		s, err := o.Nodes[node].Join(o.t.Context(), req)
-		o.must(err)
-		return &attendee{Session: s, node: node, request: req}
-	}
 	spec := &bridge.Spec{Settings: bridge.Settings{WaitingRoom: true, Default: bridge.Speaker}}
-	o.host = join(o.random.IntN(3), bridge.JoinRequest{Create: spec, Name: "Host", Grant: bridge.Grant{Kind: bridge.GrantLink, Role: bridge.Moderator}})
+	o.host = o.attend(o.random.IntN(3), bridge.JoinRequest{Create: spec, Name: "Host", Grant: bridge.Grant{Kind: bridge.GrantLink, Role: bridge.Moderator}})
 	scripts := overloadScripts
 	if o.random.IntN(4) == 0 { // more departures than the 20 that a room always stores
 		scripts = [][]string{{"admit", "enter", "leave"}}
 	}
 	for i := range 33 {
-		g := join(i%3, bridge.JoinRequest{Name: fmt.Sprint("Guest ", i), Kind: bridge.Guest})
+		g := o.attend(i%3, bridge.JoinRequest{Name: fmt.Sprint("Guest ", i), Kind: bridge.Guest})
 		g.script = scripts[o.random.IntN(len(scripts))]
 		if i < len(o.Nodes) { // keeps a copy of the room on each node
 			g.script = []string{"admit", "enter"}
