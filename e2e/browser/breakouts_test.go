@@ -135,3 +135,34 @@ func TestConsentOutlastsGroupWork(t *testing.T) {
 	mona.presses("#record", "")
 	gus.shows("#status", "The recording has ended")
 }
+
+// TestPromotionInABreakoutRoom checks that a new moderator sees the rooms that its page has not received before.
+func TestPromotionInABreakoutRoom(t *testing.T) {
+	s := install(t, node.Binary(t))
+	jane := openLink(t, &chromium, s.url, "Jane Doe", "lobby").opensHome()
+	jane.signsIn("jdoe", "open sesame")
+	jane.saves("#start", "", "waits", "nobody")
+	jane.withoutDevices().submitsForm().waitJoined()
+	address := eval[string](jane, "location.href") + "&audio=0&video=0"
+	gus := openLink(t, &chromium, address, "Gus", "lobby").submitsForm()
+	mia := openLink(t, &chromium, address, "Mia", "lobby").submitsForm()
+	jane.presses("#show-people", "")
+	jane.shows("#roster", "Gus")
+	jane.shows("#roster", "Mia")
+	jane.presses("#breakouts", "")
+	jane.presses("#breakout button", "Open rooms")
+	mia.shows("#group", "Room")
+	mia.presses("#hand", "")
+	gus.shows("#group", "Room")
+	gus.presses("#show-people", "")
+	gus.savePicture("guest")
+	jane.shows("#breakout-rooms label:has(.hand)", "Mia")
+	jane.run(visibleWith("#breakout-rooms section", "Gus") + `.querySelector("button").click()`)
+	gus.shows(".tile", "Jane")
+	jane.actsOn(gus, "moderator")
+	gus.shows("#breakout-rooms label:has(.hand)", "Mia")
+	gus.savePicture("promoted")
+	jane.shows("#roster li:last-child", "Moderator")
+	jane.actsOn(gus, "Remove moderator role")
+	gus.waitFor("!" + visibleWith("#breakout-rooms label, .banner", "Mia"))
+}
