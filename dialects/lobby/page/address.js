@@ -50,7 +50,8 @@ export function showAddress(link, state) {
 export function storeOwnName(name) {
   if (!history.state) return;
   const own = new URL(ownURL());
-  own.searchParams.set("name", name);
+  if (name) own.searchParams.set("name", name);
+  else own.searchParams.delete("name");
   history.replaceState({ ownURL: own.href }, "");
 }
 

@@ -60,6 +60,15 @@ export async function fill(params) {
   }
 }
 
+// refreshAccount follows the end of a sign-in, so that the form does not keep that account's name.
+export async function refreshAccount() {
+  const user = await showHomeLink(), name = user?.name ?? "";
+  $("name").readOnly = !!user?.attends_only;
+  if (name === nameOwner) return;
+  $("name").value = nameOwner = name;
+  storeOwnName(name);
+}
+
 function showSite(params) {
   site.title = server.title || site.title;
   Object.assign(site, { developer: isDeveloperView(params, server.development), development: server.development, dialects: server.dialects });

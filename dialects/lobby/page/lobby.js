@@ -6,7 +6,7 @@ import { Panel } from "./panel.js";
 import { Stage } from "./stage.js";
 import { expose } from "./testing.js";
 import { ask, askAccount } from "./ask.js";
-import { choice, fill, fillNewRoom, refreshEntrance, remember, site } from "./entrance.js";
+import { choice, fill, fillNewRoom, refreshAccount, refreshEntrance, remember, site } from "./entrance.js";
 import { clearChat, forget, line, say, updateChatField, whisper, wireChat } from "./chat.js";
 import { showChatRules, wireChatRules } from "./chatrules.js";
 import { comeBack } from "./returning.js";
@@ -219,6 +219,7 @@ function listen(c) {
     }, 30),
     over(x) {
       if (x.why === "banned") visit?.attendance.store({ banned: true });
+      if (x.why === "signed_out") refreshAccount();
       left(x);
     },
   };

@@ -1,0 +1,43 @@
+//go:build long && !race
+
+package browser
+
+import (
+	"testing"
+
+	"dragoman/bridge/gate/oidctest"
+	"dragoman/config"
+	"dragoman/e2e/node"
+)
+
+// TestJoiningAgainAfterASignOut follows the notice of an ended sign-in, with an account whose name is fixed.
+func TestJoiningAgainAfterASignOut(t *testing.T) {
+	issuer, err := oidctest.Start()
+	check(t, err)
+	t.Cleanup(func() { issuer.Stop() })
+	n := node.Start(t, node.Options{Config: func(c *config.Config) {
+		c.OIDC.Issuer, c.OIDC.ClientIDs, c.Lobby.ClientID = issuer.URL(), []string{oidctest.Frontend}, oidctest.Frontend
+		c.OIDC.HostClaim, c.OIDC.HostValues = "x_grp", []string{"/board"}
+		c.Rooms = []config.Room{{Name: "meeting"}}
+	}})
+	address := n.URL() + "/?view=meeting&room=meeting&audio=0&video=0"
+	gus := openLink(t, &chromium, address, "Gus", "lobby").submitsForm()
+	pupil := openLink(t, &chromium, address, "Cleo", "lobby")
+	check(t, pupil.Open(t.Context(), n.URL()+"/lobby/home/oidc/start"))
+	pupil.shows("[name=username]", "")
+	pupil.run(`((f) => { f.username.value = "ann"; f.password.value = "ann's word"; f.submit(); })(document.forms[0])`)
+	pupil.shows("#attends-only", "")
+	pupil.opensWithoutDevices(address).presses("#enter", "")
+	gus.shows(".tile", "Ann")
+
+	pupil.run(`fetch("lobby/home/api/session", { method: "DELETE" })`)
+	pupil.shows("#ended", "Your sign-in has ended")
+	pupil.savePicture("ended")
+	pupil.presses("#rejoin", "Join again")
+	pupil.shows("#name:read-write", "")
+	pupil.waitFor(`document.getElementById("name").value === ""`)
+	pupil.shows("#home", "Sign in")
+	pupil.savePicture("form")
+	pupil.submitsForm()
+	gus.shows(".tile", "Cleo")
+}
