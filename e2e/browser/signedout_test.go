@@ -23,15 +23,25 @@ func TestJoiningAgainAfterASignOut(t *testing.T) {
 	address := n.URL() + "/?view=meeting&room=meeting&audio=0&video=0"
 	gus := openLink(t, &chromium, address, "Gus", "lobby").submitsForm()
 	pupil := openLink(t, &chromium, address, "Cleo", "lobby")
-	check(t, pupil.Open(t.Context(), n.URL()+"/lobby/home/oidc/start"))
-	pupil.shows("[name=username]", "")
-	pupil.run(`((f) => { f.username.value = "ann"; f.password.value = "ann's word"; f.submit(); })(document.forms[0])`)
+	signIn := func() {
+		pupil.presses("#home", "Sign in")
+		pupil.presses("#oidc", "")
+		pupil.shows("[name=username]", "")
+		pupil.run(`((f) => { f.username.value = "ann"; f.password.value = "ann's word"; f.submit(); })(document.forms[0])`)
+	}
+	joinAndSignOut := func() {
+		pupil.presses("#entrance:not(.loading) #enter", "")
+		pupil.shows(".tile", "Ann")
+		pupil.run(`fetch("lobby/home/api/session", { method: "DELETE" })`)
+		pupil.shows("#ended", "Your sign-in has ended")
+	}
+	signIn()
 	pupil.shows("#attends-only", "")
-	pupil.opensWithoutDevices(address).presses("#enter", "")
-	gus.shows(".tile", "Ann")
-
-	pupil.run(`fetch("lobby/home/api/session", { method: "DELETE" })`)
-	pupil.shows("#ended", "Your sign-in has ended")
+	pupil.opensWithoutDevices(address)
+	joinAndSignOut()
+	pupil.waitFor(`!document.getElementById("sign-in").hidden`)
+	signIn() // returns to the meeting
+	joinAndSignOut()
 	pupil.savePicture("ended")
 	pupil.presses("#rejoin", "Join again")
 	pupil.shows("#name:read-write", "")

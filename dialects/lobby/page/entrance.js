@@ -63,6 +63,7 @@ export async function fill(params) {
 // refreshAccount follows the end of a sign-in, so that the form does not keep that account's name.
 export async function refreshAccount() {
   const user = await showHomeLink(), name = user?.name ?? "";
+  offerSignIn(!user);
   $("name").readOnly = !!user?.attends_only;
   if (name === nameOwner) return;
   $("name").value = nameOwner = name;
