@@ -179,7 +179,8 @@ func runSmallMeeting(server string) {
 			select {
 			case <-arrivals:
 			case <-time.After(stepTimeout):
-				panic("the meeting of five has not received a snapshot or a chat message")
+				fmt.Fprintln(os.Stderr, "the meeting of five has not received a snapshot or a chat message")
+				os.Exit(1)
 			}
 		}
 	}

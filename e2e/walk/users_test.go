@@ -70,7 +70,8 @@ const (
 func (w *walk) banBrowsers(target *tab) {
 	mayBeGuest := target.login == "" || target.opened == w.burst.number // the ban may hit the previous tab
 	for _, p := range w.persons {
-		if p == target.person || p.user != target.user && !(p.atSchool && target.usesSchool()) {
+		sharesBrowser := p.user == target.user || p.atSchool && target.usesSchool()
+		if p == target.person || !sharesBrowser {
 			continue
 		}
 		t := p.current
