@@ -51,14 +51,14 @@ func (c EndAdmission) apply(r *room, m *member) error {
 }
 
 // findMoveDelay returns how much longer the admission of a client lasts that reconnects to change breakout rooms. One without
-// an assignment may choose a room itself, and is then delayed only by the clients that are on their way.
+// an assignment may reconnect too, and is then delayed only by the clients that have yet to reach their rooms.
 func (c EndAdmission) findMoveDelay(r *room) time.Duration {
 	if !c.InAssignedRoom {
 		return CrowdDelay(len(r.members.order))
 	}
 	moving := 0
 	for _, o := range r.members.order {
-		if o.Away && o.In != r.breakouts.GroupOf(o.ID) {
+		if o.In != r.breakouts.GroupOf(o.ID) {
 			moving++
 		}
 	}

@@ -34,6 +34,14 @@ func TestLongerTimeAppliesOnlyToAMove(t *testing.T) {
 			}
 			return c.open(ids...)
 		}, true, true},
+		"reconnects unassigned, just before the others": {func(c *class, _ *pupil, students []*bridge.Session) string {
+			var ids []string
+			for _, s := range students {
+				ids = append(ids, s.At.Self.ID.String())
+			}
+			c.open(ids...)
+			return ""
+		}, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inClass(t, func(c *class) {
