@@ -60,8 +60,10 @@ export async function fill(params) {
   }
 }
 
-// refreshAccount follows the end of a sign-in, so that the form does not keep that account's name.
+// refreshAccount follows the end of a sign-in, so that the form does not keep that account's name. Without the account,
+// a room that was started on the front page admits only by its address.
 export async function refreshAccount() {
+  if (!followed) await follow(linked(ownURL())).catch(() => {}); // Join reports the error
   const user = await showHomeLink(), name = user?.name ?? "";
   offerSignIn(!user);
   $("name").readOnly = !!user?.attends_only;
