@@ -132,3 +132,29 @@ func TestSigningInAgainDoesNotUndoASignOut(t *testing.T) {
 		}
 	})
 }
+
+// A configured room without restrictions stores no attendances, so only a sign-in that is still valid shows the account.
+func TestReleasedPageInARoomWithoutARecord(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		must(t, w.Rooms.Create(t.Context(), bridge.Spec{ID: "r", Keep: true}))
+		room := w.openClassroom()
+		for _, c := range []struct {
+			before, after []string
+			want          string
+		}{
+			{nil, []string{"max"}, ""},
+			{[]string{"max", "expires"}, nil, ""},
+			{[]string{"max"}, nil, "max"},
+		} {
+			room.change(c.before...)
+			p := w.join()
+			p.ws.Close()
+			room.change(c.after...)
+			time.Sleep(time.Minute) // virtual time
+			p.downgradeReceipt()
+			if got := room.describe(p.reconnect()); got != c.want {
+				t.Errorf("%v, %v: the page returns as %q, want %q", c.before, c.after, got, c.want)
+			}
+		}
+	})
+}
