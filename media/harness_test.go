@@ -40,6 +40,7 @@ func (e everyEngine) Run() int {
 			fmt.Fprintf(os.Stderr, "the default media engine was %q\n", defaultEngine)
 			return code
 		}
+		media.HasSimulated = true
 	}
 	return 0
 }

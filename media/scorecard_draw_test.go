@@ -11,10 +11,10 @@ import (
 
 // The values of the scorecard's dimensions. A value that is listed twice is drawn twice as often.
 var (
-	planScreens      = []string{"none", "none", "resting", "slides", "scrolling", "film"}
+	planScreens      = []string{"none", "none", "resting", "slides", "rare-slides", "scrolling", "film"}
 	planPaths        = []string{"viewer", "viewer", "viewer", "viewer", "remb", "relay", "to-site", "from-dragoman", "from-livekit"}
-	planFlaws        = []string{"none", "none", "none", "policer", "loss", "jitter", "narrows"}
-	planDisturbances = []string{"none", "downloads", "pages", "udp", "calls", "dropout", "pause"}
+	planFlaws        = []string{"none", "none", "none", "none", "policer", "loss", "jitter", "wifi", "narrows", "detour"}
+	planDisturbances = []string{"none", "downloads", "pages", "udp", "calls", "dropout", "pause", "uplink"}
 )
 
 // The course of a meeting, in seconds from the viewer's join.
@@ -23,6 +23,12 @@ const (
 	planCalmAt      = 39
 	planEnd         = 54
 )
+
+// planDetour is added to the delay towards the receiver, as when a VPN starts.
+const planDetour = 130 * time.Millisecond
+
+// calmEvery is the number of seeds for each calm meeting.
+const calmEvery = 5
 
 // planScreenRate is the limit of a screen's encoder, in bit/s.
 const planScreenRate = 2_400_000
@@ -33,6 +39,8 @@ type meetingPlan struct {
 	cameras    int // the first one speaks
 	cameraRate float64
 	simulcast  bool
+	temporal   bool
+	calm       bool // the line carries the demand, and has no flaw and no disturbance
 	screen     string
 	path       string
 	line       simLine
@@ -59,7 +67,16 @@ func drawPlan(seed uint64) meetingPlan {
 	if r.IntN(5) < 2 {
 		p.line.rate = between(2*p.demand(), between(2*p.demand(), 100e6))
 	}
+	p.simulcast = p.simulcast || p.disturbance == "uplink"
+	p.temporal = p.simulcast && r.IntN(3) > 0
+	if seed%calmEvery == 0 {
+		p.calm, p.flaw, p.disturbance = true, "none", "none"
+		p.screen = planScreens[1+int(seed/calmEvery)%(len(planScreens)-1)]
+		p.line.rate = between(1.1*p.demand(), 2*p.demand())
+	}
 	switch p.flaw {
+	case "wifi":
+		p.line.stall, p.line.burst = time.Duration(between(100, 400))*time.Millisecond, time.Duration(between(30, 200))*time.Millisecond
 	case "policer":
 		p.line.policed = true
 	case "loss":
@@ -72,12 +89,26 @@ func drawPlan(seed uint64) meetingPlan {
 
 // demand returns the meeting's bitrate without a limit, roughly.
 func (p meetingPlan) demand() float64 {
-	screen := map[string]float64{"slides": 500e3, "scrolling": 1000e3, "film": planScreenRate}
+	screen := map[string]float64{"slides": 700e3, "rare-slides": 250e3, "scrolling": 1000e3, "film": planScreenRate}
 	return 1.06*float64(p.cameras)*p.cameraRate + screen[p.screen] + 120e3
 }
 
-// rows returns the meeting's value of each dimension.
+// rows returns the rows that include the meeting.
 func (p meetingPlan) rows() []string {
+	if p.calm {
+		return []string{"calm/" + p.screen}
+	}
+	return append(p.dimensions(), "all")
+}
+
+// dimensions returns the meeting's value of each dimension.
+func (p meetingPlan) dimensions() []string {
+	encoding := "single"
+	if p.temporal {
+		encoding = "temporal"
+	} else if p.simulcast {
+		encoding = "simulcast"
+	}
 	class := func(value, low, high float64, names ...string) string {
 		if value < low {
 			return names[0]
@@ -87,9 +118,8 @@ func (p meetingPlan) rows() []string {
 		return names[2]
 	}
 	return []string{
-		"all",
 		"cameras/" + class(float64(p.cameras), 2, 4, "1", "2-3", "4-8"),
-		"encoding/" + map[bool]string{false: "single", true: "simulcast"}[p.simulcast],
+		"encoding/" + encoding,
 		"screen/" + p.screen,
 		"path/" + p.path,
 		"rate/" + class(p.line.rate/p.demand(), 0.5, 2, "narrow", "tight", "ample"),
@@ -101,6 +131,10 @@ func (p meetingPlan) rows() []string {
 }
 
 func (p meetingPlan) String() string {
+	values := p.dimensions()
+	if p.calm {
+		values = append(values, p.rows()...)
+	}
 	return fmt.Sprintf("seed %d %v: %d x %.0f on %.0f kbit/s, queue %s, trip %s, strength %.2f",
-		p.seed, p.rows()[1:], p.cameras, p.cameraRate/1000, p.line.rate/1000, p.line.queue, p.line.roundTrip, p.strength)
+		p.seed, values, p.cameras, p.cameraRate/1000, p.line.rate/1000, p.line.queue, p.line.roundTrip, p.strength)
 }

@@ -53,7 +53,9 @@ func playMeeting(t *testing.T, plan meetingPlan, from, to int) (score meetingSco
 
 func (m *scoredMeeting) addPublishers() {
 	for i := range m.plan.cameras {
-		c := m.addCamera(browserSender(m.plan.cameraRate, m.plan.simulcast))
+		sender := browserSender(m.plan.cameraRate, m.plan.simulcast)
+		sender.temporal = m.plan.temporal
+		c := m.addCamera(sender)
 		c.talks, c.muted = i == 0, i > 1
 	}
 	if m.plan.screen != "none" {
@@ -94,10 +96,14 @@ func (m *scoredMeeting) watch(v *simViewer) {
 func (m *scoredMeeting) disturb(second int) {
 	p, l := m.plan, m.link
 	isOn := second >= planDisturbedAt && second < planCalmAt
-	l.rate, l.constant = p.line.rate, 0
+	l.rate, l.constant, l.longerRoute = p.line.rate, 0, 0
 	if isOn && p.flaw == "narrows" {
 		l.rate = max(p.line.rate/3, 300e3)
 	}
+	if isOn && p.flaw == "detour" {
+		l.longerRoute = planDetour
+	}
+	m.cameras[0].poorUplink = isOn && p.disturbance == "uplink"
 	if second == planCalmAt {
 		m.stopOtherTraffic()
 	}
@@ -148,5 +154,5 @@ func (m *scoredMeeting) logSecond(second int) {
 		shown = append(shown, slices.Max(tile.bytes[second][:])/125)
 	}
 	queue := max(m.link.free-m.engine.now(), 0) / 1e6
-	m.Logf("%2d s: queue %4d ms, encoders %4d, decoded %4d kbit/s", second, queue, sent, shown)
+	m.Logf("%2d s: queue %4d ms, encoders %4d, decoded %4d kbit/s, speaker's lag %d ms", second, queue, sent, shown, m.tiles[0].lastLag()/1e6)
 }

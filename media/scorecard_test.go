@@ -18,7 +18,7 @@ import (
 const (
 	scoreFile = "testdata/scorecard.txt"
 	// The stored scores are those of seedSets sets of seeds. Tune only with seeds below firstScoredSeed.
-	firstScoredSeed, scoredMeetings, seedSets = 100_000, 2400, 6
+	firstScoredSeed, scoredMeetings, seedSets = 100_000, 3000, 6
 )
 
 var (
@@ -35,6 +35,7 @@ type scoreCell struct{ value, spread float64 }
 type scorecard map[string][measureCount]scoreCell
 
 func TestScorecard(t *testing.T) {
+	skipRepetition(t)
 	card := summarizeScores(playSeeds(t))
 	t.Log("\n", card)
 	if *firstSeed != firstScoredSeed || *meetingCount != scoredMeetings || *onlyPlans != "" {

@@ -20,6 +20,7 @@ type simSender struct {
 	noise      float64 // relative variation of a frame's size
 	keySize    int     // in frames
 	simulcast  bool    // it adds layers with a third and a tenth of the bitrate
+	temporal   bool    // each layer has three temporal layers
 }
 
 // browserSender resembles Chromium: it needs a second to halve its bitrate, and gains 8 % a second.
@@ -37,13 +38,16 @@ type simCamera struct {
 	audio       *forward.Layer
 	encoders    []*simEncoder
 
-	screen, talks, ignoresREMB, muted bool
+	screen, talks, ignoresREMB, muted, poorUplink bool
 
 	bitrate, limit float64
 	audioSeq       uint16
 	content        *simContent // nil for a camera
 	keyCount       int
-	scratch        []byte
+	scratch        []byte // of addStamp
+	described      []byte // of addTemporalLayer
+
+	trialStart, trialEnd int64 // see retryTopLayer
 }
 
 // simEncoder produces one layer.
@@ -54,6 +58,10 @@ type simEncoder struct {
 	ts        uint32
 	nextFrame int64
 	keyWanted bool
+	stopped   bool
+	frames    int      // since the key frame
+	pid       uint16   // picture ID
+	tl0       uint8    // counts the frames of the temporal base layer
 	debt      int      // bytes by which a key frame has exceeded the bitrate
 	queue     [][]byte // the packets of the current frame
 }
@@ -112,6 +120,7 @@ func (c *simCamera) sendRTCP(packets []rtcp.Packet) {
 }
 
 func (c *simCamera) step(now int64) {
+	c.retryTopLayer(now)
 	for _, e := range c.encoders {
 		if now >= e.nextFrame && len(e.queue) == 0 {
 			e.nextFrame += int64(time.Second / simFPS)
@@ -136,6 +145,31 @@ func (c *simCamera) step(now int64) {
 	if isEvery(everyTenth*tick, now) {
 		c.pub.tick(now)
 	}
+	if isEvery(time.Second, now) {
+		c.sendReports(now)
+	}
+}
+
+func (c *simCamera) sendReports(now int64) {
+	for _, e := range c.encoders {
+		e.video.SenderReport(forward.NTPTime(c.begin.Add(time.Duration(now))), videoTimestamp(now), now)
+	}
+}
+
+func videoTimestamp(now int64) uint32 { return uint32(now / 1e6 * 90) }
+
+// retryTopLayer imitates Chromium on a poor uplink. It stops the top layer, and tries it again for a second or two every
+// 5 to 10 s. Each trial starts with key frames.
+func (c *simCamera) retryTopLayer(now int64) {
+	if c.poorUplink && now >= c.trialEnd {
+		c.trialStart = now + 5e9 + c.sim.random.Int64N(5e9)
+		c.trialEnd = c.trialStart + 700e6 + c.sim.random.Int64N(1300e6)
+	}
+	top, stopped := c.encoders[len(c.encoders)-1], c.poorUplink && now < c.trialStart
+	if top.stopped && !stopped {
+		c.requestKeyFrame(nil, nil)
+	}
+	top.stopped = stopped
 }
 
 // Payloads of VP8: the first packets of frames, and all others.
@@ -150,20 +184,50 @@ func (c *simCamera) encodeFrame(e *simEncoder, now int64) {
 		c.bitrate = min(max(c.limit, c.fall*c.bitrate), c.rise*c.bitrate)
 	}
 	size, payload := c.drawFrameSize(e), &simDeltaStart
-	if size == 0 {
+	if size == 0 || e.stopped {
 		return
 	}
+	e.frames++
 	if e.keyWanted {
-		payload = &simKeyStart
-		c.keyCount += int(e.scale)
+		payload, e.frames = &simKeyStart, 0
+	}
+	if e.keyWanted && e == c.encoders[0] {
+		c.keyCount++
 	}
 	e.keyWanted = false
+	e.pid++
+	if e.temporalLayer() == 0 {
+		e.tl0++
+	}
 	packets := size/len(payload) + 1
 	for range packets {
 		e.queue = append(e.queue, payload[:size/packets])
 		payload = &simZeros
 	}
-	e.ts = uint32(now / 1e6 * 90)
+	e.ts = videoTimestamp(now)
+}
+
+// temporalLayer returns the current frame's layer in a stream that has three.
+func (e *simEncoder) temporalLayer() byte { return [...]byte{0, 2, 1, 2}[e.frames%4] }
+
+// addTemporalLayer returns a temporary copy of a payload, with the extended descriptor (RFC 7741, 4.2).
+func (c *simCamera) addTemporalLayer(e *simEncoder, payload []byte) []byte {
+	layer := e.temporalLayer() << 6
+	if e.frames%8 == 1 || e.frames%8 == 2 {
+		layer |= 0x20 // it refers only to the base layer
+	}
+	c.described = append(c.described[:0], 0x80|payload[0], 0xe0, 0x80|byte(e.pid>>8), byte(e.pid), e.tl0, layer)
+	c.described = append(c.described, payload[1:]...)
+	return c.described
+}
+
+// isKeyStart reports whether a payload, or at least its first seven bytes, starts a key frame.
+func isKeyStart(payload []byte) bool {
+	header := 1
+	if len(payload) > 0 && payload[0]&0x80 != 0 {
+		header = 6
+	}
+	return len(payload) > header && payload[0]&0x10 != 0 && payload[header]&1 == 0
 }
 
 // drawFrameSize returns the bytes of the next frame, or 0 if the encoder skips it.
@@ -176,6 +240,9 @@ func (c *simCamera) drawFrameSize(e *simEncoder) int {
 		e.debt = (c.keySize - 1) * size
 		return size + e.debt
 	}
+	if c.temporal { // the base layer has a quarter of the frames, and 40 % of the bitrate
+		size = size * [...]int{8, 4, 4, 4}[(e.frames+1)%4] / 5
+	}
 	repaid := min(e.debt, size/3)
 	e.debt -= repaid
 	return size - repaid
@@ -185,6 +252,9 @@ func (c *simCamera) sendPackets(e *simEncoder, now int64) {
 	for range min(len(e.queue), 2) {
 		e.seq++
 		h := forward.Header{Marker: len(e.queue) == 1, Seq: e.seq, TS: e.ts, Payload: e.queue[0]}
+		if c.temporal {
+			h.Payload = c.addTemporalLayer(e, h.Payload)
+		}
 		if h.Marker {
 			h.Payload = c.addStamp(h.Payload, now)
 			c.content.finishFrame(now)

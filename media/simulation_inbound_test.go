@@ -53,9 +53,7 @@ func (s *simulation) addOrigin(link *simLink) *simOrigin {
 func (o *simOrigin) addImport(c *simCamera, track bridge.Track, from *forward.Layer) {
 	x := &simImport{origin: o, track: c.pub.tracks[track], top: from.RID}
 	x.decoder = newSimConnection(&simViewer{simLink: o.simLink}, &peer{engine: o.sim.engine})
-	spec := from.Spec
-	spec.Repair, spec.Due = true, new(forward.Due)
-	x.layer = forward.NewSource(x, new(forward.Clock)).Add(spec)
+	x.layer = newServerLayer(x, from.Spec)
 	x.stream = o.link.Add(inbound.Config{Audio: track == bridge.Audio, Budgeted: true, SendNACK: x.sendNACK, Changed: x.sendChoice})
 	o.sim.Cleanup(x.stream.Close)
 	cfg, description := forward.DownConfig{SSRC: simAudioSSRC, Sound: true, Writer: x}, inbound.Track{RoundTrip: o.roundTrip}

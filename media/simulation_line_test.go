@@ -45,7 +45,8 @@ type simLink struct {
 	arrived            int64     // when the latest packet arrives
 	glides             []float64 // a random fraction of glide for each simGlideTime
 	stallEnd, burstEnd int64
-	dropoutEnd         int64 // unlike a burst, a dropout also loses the feedback
+	longerRoute        time.Duration // added to the delay towards the client
+	dropoutEnd         int64         // unlike a burst, a dropout also loses the feedback
 
 	downloads  []*simDownload
 	acks       []simACK
@@ -84,7 +85,7 @@ func (l *simLink) sendConstant(now int64) {
 
 // propagate returns when a packet that has left the queue arrives.
 func (l *simLink) propagate(left int64) int64 {
-	arrives := left + int64(cmp.Or(l.roundTrip/2, 20*time.Millisecond))
+	arrives := left + int64(cmp.Or(l.roundTrip/2, 20*time.Millisecond)+l.longerRoute)
 	if l.jitter > 0 {
 		arrives += int64(min(math.Abs(l.sim.random.NormFloat64())/3, 1) * float64(l.jitter))
 	}

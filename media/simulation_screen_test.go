@@ -28,7 +28,11 @@ var screenTraces = sync.OnceValue(func() map[string][]int {
 			all[name] = append(all[name], size)
 		}
 	}
-	for _, limit := range []string{"300", "850", "2500"} { // a synthetic film of 850 kbit/s, with larger cuts than the recorded one
+	for _, limit := range []string{"300", "850", "2500"} {
+		// A slide every 24 s; a page that is opened and then scrolled; a film of 850 kbit/s with larger cuts than the recorded one.
+		slide := all["slides "+limit][:7*simFPS]
+		all["rare-slides "+limit] = slices.Concat(slide, slices.Repeat([]int{500}, 17*simFPS))
+		all["browsing "+limit] = slices.Concat(slide[:3*simFPS], all["scrolling "+limit])
 		all["cuts "+limit] = append([]int{70_000}, slices.Repeat([]int{6400}, 6*simFPS-1)...)
 	}
 	return all

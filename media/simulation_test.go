@@ -35,7 +35,17 @@ const (
 	simBitrate = 1_700_000
 )
 
+// HasSimulated is set when the tests are repeated on another engine, which a simulation does not use.
+var HasSimulated bool
+
+func skipRepetition(t *testing.T) {
+	if HasSimulated {
+		t.Skip("the simulation has run with the first engine")
+	}
+}
+
 func simulate(t *testing.T, run func(s *simulation)) {
+	skipRepetition(t)
 	synctest.Test(t, func(t *testing.T) { run(newSimulation(t)) })
 }
 

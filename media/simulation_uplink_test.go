@@ -86,8 +86,7 @@ func (p *simPuppet) export(c *simCamera, track bridge.Track, from *forward.Layer
 	s, spec := p.server.sim, from.Spec
 	x := &simExport{puppet: p, heard: map[uint16]bool{}}
 	x.decoder = newSimConnection(&simViewer{simLink: p.server.simLink}, &peer{engine: s.engine})
-	spec.Repair, spec.Due = true, new(forward.Due)
-	x.layer = forward.NewSource(x, new(forward.Clock)).Add(spec)
+	x.layer = newServerLayer(x, spec)
 	stream := &UplinkStream{Conn: p.conn, Codec: codec.Formats[from.Format].Name, Screen: c.screen, SSRC: from.SSRC, NumberID: simNumberID}
 	if track == bridge.Video && !p.server.noRTX {
 		stream.RepairSSRC = from.SSRC + 100
@@ -99,6 +98,24 @@ func (p *simPuppet) export(c *simCamera, track bridge.Track, from *forward.Layer
 	}
 	p.streams = append(p.streams, x)
 }
+
+// newServerLayer returns the receiving end of a stream between servers. It requests key frames only for a subscriber, so it gets one.
+func newServerLayer(up forward.Upstream, spec forward.Spec) *forward.Layer {
+	spec.Repair, spec.Due = true, new(forward.Due)
+	source, track := forward.NewSource(up, new(forward.Clock)), forward.NewTrack()
+	if spec.Codec != forward.Sound {
+		down := forward.NewDown(forward.DownConfig{Writer: discardWriter{}})
+		down.SetFormats(codec.DefaultTypes())
+		down.SetLive(true)
+		track.Add(down, 0)
+		track.Feed(source, 0)
+	}
+	return source.Add(spec)
+}
+
+type discardWriter struct{}
+
+func (discardWriter) Write(*forward.Packet) error { return nil }
 
 func (x *simExport) RequestKey(*forward.Layer)           { x.outlet.RequestKeyFrame() }
 func (*simExport) Began(*forward.Source, *forward.Layer) {}
@@ -150,8 +167,9 @@ func (c *simConnection) play(h *forward.Header, kind forward.Codec, at int64) {
 		c.hear(&forward.Packet{Body: h.Payload}, at)
 		return
 	}
-	key := len(h.Payload) > 1 && h.Payload[0] == 0x10 && h.Payload[1]&1 == 0
-	c.decode(simPacket{to: c, arrives: at, seq: h.Seq, marker: h.Marker, key: key, size: len(h.Payload), stamp: readStamp(h.Payload)})
+	c.decode(simPacket{
+		to: c, arrives: at, seq: h.Seq, ts: h.TS, marker: h.Marker, key: isKeyStart(h.Payload), size: len(h.Payload), stamp: readStamp(h.Payload),
+	})
 }
 
 // simArrivals is a queue in the order of arrival.
@@ -187,7 +205,13 @@ func (p *simPuppet) sendRTCP(packet rtcp.Packet) {
 // answerReport lets the node measure the round trip.
 func (p *simPuppet) answerReport(packets []rtcp.Packet) {
 	v := p.server
-	report := rtcp.ReceptionReport{LastSenderReport: uint32(packets[0].(*rtcp.SenderReport).NTPTime >> 16)}
+	sent := packets[0].(*rtcp.SenderReport)
+	for _, x := range p.streams {
+		if x.layer.SSRC == sent.SSRC {
+			x.decoder.readReport(sent)
+		}
+	}
+	report := rtcp.ReceptionReport{LastSenderReport: uint32(sent.NTPTime >> 16)}
 	v.down = append(v.down, simArrival{v.propagate(v.sim.engine.now()), func() {
 		p.sendRTCP(&rtcp.ReceiverReport{Reports: []rtcp.ReceptionReport{report}})
 	}})

@@ -47,6 +47,7 @@ type simPacket struct {
 	to          *simConnection
 	arrives     int64
 	seq, number uint16
+	ts          uint32
 	key, marker bool
 	isProbe     bool // padding on the RTX stream
 	slide       byte // see simSlides
@@ -140,9 +141,11 @@ type simConnection struct {
 	base     uint32 // added to the SSRCs; 0 for the first tracks of a connection
 	remb     simREMB
 
-	onFrame    func(at, stamp int64, bytes int) // may be nil
-	onAudio    func(at, stamp int64)            // likewise
+	onFrame    func(f simFrame)      // may be nil
+	onAudio    func(at, stamp int64) // likewise
 	frameBytes int
+	reportedAt int64  // the time of the last sender report for the video; 0: none
+	reportedTS uint32 // its timestamp
 
 	buffer        map[uint16]simPacket
 	nackDue       map[uint16]int64
@@ -171,7 +174,33 @@ func (v *simViewer) addToBundle(claim *sendClaim) {
 	v.connections = append(v.connections, c)
 }
 
-func (*simConnection) sendRTCP([]rtcp.Packet) {}
+// simFrame is a decoded frame.
+type simFrame struct {
+	at, stamp int64 // when it was complete, and when its publisher sent it
+	claimed   int64 // the time that its timestamp stands for; stamp before the first sender report
+	bytes     int
+}
+
+func (c *simConnection) sendRTCP(packets []rtcp.Packet) {
+	report, ok := packets[0].(*rtcp.SenderReport)
+	for _, to := range c.client.connections {
+		if ok && to.peer == c.peer && report.SSRC == to.base+simVideoSSRC {
+			to.readReport(report)
+		}
+	}
+}
+
+func (c *simConnection) readReport(r *rtcp.SenderReport) {
+	c.reportedAt, c.reportedTS = c.engine.now(), r.RTPTime
+}
+
+func (c *simConnection) describeFrame(last simPacket, now int64) simFrame {
+	f := simFrame{at: now, stamp: last.stamp, claimed: last.stamp, bytes: c.frameBytes}
+	if c.reportedAt != 0 {
+		f.claimed = c.reportedAt + int64(int32(last.ts-c.reportedTS))*1e6/90
+	}
+	return f
+}
 
 func (c *simConnection) subscribe(claim *sendClaim) {
 	for _, kind := range []webrtc.RTPCodecType{audio, video} {
@@ -226,8 +255,8 @@ func (c *simConnection) hear(p *forward.Packet, at int64) {
 
 // describeVideo numbers a packet as secure.Writer does.
 func (c *simConnection) describeVideo(p *forward.Packet) simPacket {
-	out := simPacket{to: c, seq: p.Seq, marker: p.Marker, size: p.Size(), stamp: readStamp(p.Body)}
-	payload := append(append(make([]byte, 0, 32), p.Head...), p.Body[:min(len(p.Body), 4)]...)
+	out := simPacket{to: c, seq: p.Seq, ts: p.TS, marker: p.Marker, size: p.Size(), stamp: readStamp(p.Body)}
+	payload := append(append(make([]byte, 0, 32), p.Head...), p.Body[:min(len(p.Body), 7)]...)
 	history := c.flow.history(true)
 	if number, again := c.numbers[p.Seq]; again && p.SSRC == c.base+simVideoSSRC {
 		out.number = number
@@ -245,7 +274,7 @@ func (c *simConnection) describeVideo(p *forward.Packet) simPacket {
 	default:
 		out.seq, payload = binary.BigEndian.Uint16(payload), payload[2:]
 	}
-	out.key = len(payload) > 1 && payload[0] == 0x10 && payload[1]&1 == 0
+	out.key = isKeyStart(payload)
 	if len(payload) > 2 {
 		out.slide = payload[2]
 	}
@@ -294,7 +323,7 @@ func (c *simConnection) showFrame(last simPacket, now int64) {
 		c.decodedAt = now
 	}
 	if c.onFrame != nil {
-		c.onFrame(now, last.stamp, c.frameBytes)
+		c.onFrame(c.describeFrame(last, now))
 	}
 	c.slide, c.frameBytes = last.slide, 0
 }

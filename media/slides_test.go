@@ -102,7 +102,7 @@ func (p *simSlides) encodeSlide(now int64) {
 		p.queue[0][1] = 0x10
 		copy(p.queue[0][4:], []byte{0x9d, 0x01, 0x2a, 0x80, 0x02, 0x68, 0x01})
 	}
-	p.ts = uint32(now / 1e6 * 90)
+	p.ts = videoTimestamp(now)
 }
 
 // slideResult is a viewer's experience of a presentation.
@@ -260,7 +260,7 @@ func TestCameraCatchesUpAfterSlide(t *testing.T) {
 		v := s.addViewer(simLine{rate: 2e6})
 		p.present(20*time.Second, v)
 		var lags []time.Duration
-		v.connections[2].onFrame = func(at, stamp int64, _ int) { lags = append(lags, time.Duration(at-stamp)) }
+		v.connections[2].onFrame = func(f simFrame) { lags = append(lags, time.Duration(f.at-f.stamp)) }
 		speaker.keyCount = 0
 		p.present(time.Minute, v).expectAtMost(s, slideResult{latency: 3 * time.Second, gap: 12 * time.Second})
 		slices.Sort(lags)
