@@ -3,6 +3,7 @@
 package media
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -26,6 +27,10 @@ func fieldCases() map[string]fieldCase {
 		"scrolling beside two cameras":  {"viewer", 2, 1500, 3000, usual, "scrolling", "none", 0, limits{screenLag: 0.5, speakerStill: 1, audioLost: 0.5}},
 		"scrolling beside four cameras": {"viewer", 4, 1700, 4000, usual, "scrolling", "none", 0, limits{screenLag: 0.5, speakerStill: 1}},
 		"slides beside four cameras":    {"viewer", 4, 1700, 6000, usual, "slides", "none", 0, limits{screenLag: 0.5, camerasStill: 1}},
+		"slides beside two cameras":     {"viewer", 2, 700, 3000, 2 * usual, "slides", "none", 0, limits{screenLag: 0.55, bystanderRate: 85, speakerLag: 8, heldMemory: 0.9}},
+		"slides beside simulcast":       {"viewer", 2, 700, 3000, 2 * usual, "slides", "none", 0, limits{screenLag: 0.55, viewerRate: 75, bystanderKeys: 0.5, speakerLag: 8}},
+		"scrolling on a slow line":      {"viewer", 1, 700, 1500, usual, "scrolling", "none", 0, limits{screenLag: 0.5}},
+		"simulcast on a poor uplink":    {"viewer", 1, 900, 50000, usual, "none", "uplink", 0, limits{bystanderKeys: 12, speakerStill: 6}},
 		"scrolling between nodes":       {"relay", 2, 1500, 3000, usual, "scrolling", "none", 0, limits{screenLag: 0.5}},
 		"a resting screen":              {"viewer", 3, 400, 1000, deep, "resting", "none", 0, limits{camerasStill: 10}},
 		"a film with cuts":              {"viewer", 1, 400, 700, usual, "cuts", "none", 0, limits{speakerStill: 5}},
@@ -48,7 +53,8 @@ func TestFieldCases(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			plan := meetingPlan{
 				cameras: c.cameras, cameraRate: 1000 * c.cameraRate, screen: c.screen, path: c.path, disturbance: c.disturbance, strength: c.strength,
-				line: simLine{rate: 1000 * c.rate, queue: c.queue, roundTrip: 40 * time.Millisecond},
+				simulcast: strings.Contains(name, "simulcast"),
+				line:      simLine{rate: 1000 * c.rate, queue: c.queue, roundTrip: 40 * time.Millisecond},
 			}
 			var mean meetingScore
 			for plan.seed = range uint64(seeds) {

@@ -264,7 +264,7 @@ func TestCameraCatchesUpAfterSlide(t *testing.T) {
 		speaker.keyCount = 0
 		p.present(time.Minute, v).expectAtMost(s, slideResult{latency: 3 * time.Second, gap: 12 * time.Second})
 		slices.Sort(lags)
-		if usual, most := lags[len(lags)*2/3], lags[len(lags)-1]; usual > 100*time.Millisecond || most > time.Second || speaker.keyCount > 0 {
+		if usual, most := lags[len(lags)*2/3], lags[len(lags)-1]; usual > 200*time.Millisecond || most > 500*time.Millisecond || speaker.keyCount > 0 {
 			s.Errorf("the camera is usually %s late, and at most %s; it has sent %d key frames", usual, most, speaker.keyCount)
 		}
 	})

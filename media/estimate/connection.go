@@ -199,7 +199,7 @@ func (c *Connection) measurePacket(now, left, arrived time.Duration, size int, r
 	if !received {
 		if c.delays.busy {
 			b.overflowAt = now
-			c.delays.hidden = true
+			c.delays.addLoss(now)
 		}
 		return
 	}

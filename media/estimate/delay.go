@@ -6,16 +6,17 @@ import (
 )
 
 const (
-	queueing     = 50 * time.Millisecond  // minimum extra delay that counts as a queue
-	jitterFactor = 2                      // multiple of the jitter added to that; delayed packets arrive in order, in bursts
-	lasting      = 300 * time.Millisecond // a queue that persists this long is measured
-	window       = 10 * time.Second       // window for the minimum one-way delay
-	maxDrift     = 20 * time.Millisecond  // how far that minimum rises per window while a queue hides it
-	pairFactor   = 2                      // two packets are a pair if they are sent at this multiple of the bitrate and of the estimate
-	maxPairGap   = 10 * time.Millisecond  // and at most this far apart
-	pairLifetime = 4 * time.Second        // how long the latest pair is valid
-	minPairBits  = 40_000                 // in fewer pairs, one foreign packet distorts the rate
-	pairMemory   = 0.9                    // minimum weight of recent pairs at each new one; a low bitrate has few
+	queueing     = 50 * time.Millisecond   // minimum extra delay that counts as a queue
+	jitterFactor = 2                       // multiple of the jitter added to that; delayed packets arrive in order, in bursts
+	lasting      = 300 * time.Millisecond  // a queue that persists this long is measured
+	window       = 10 * time.Second        // window for the minimum one-way delay
+	maxDrift     = 20 * time.Millisecond   // how far that minimum rises per window while a queue hides it
+	constantTime = 1500 * time.Millisecond // a delay that stays within shortQueue this long, without loss, is not a call's queue
+	pairFactor   = 2                       // two packets are a pair if they are sent at this multiple of the bitrate and of the estimate
+	maxPairGap   = 10 * time.Millisecond   // and at most this far apart
+	pairLifetime = 4 * time.Second         // how long the latest pair is valid
+	minPairBits  = 40_000                  // in fewer pairs, one foreign packet distorts the rate
+	pairMemory   = 0.9                     // minimum weight of recent pairs at each new one; a low bitrate has few
 )
 
 // delays detects queueing on the path and measures the delivery rate while it lasts.
@@ -37,6 +38,10 @@ type delays struct {
 	standing time.Duration // that of the last complete one
 	calmAt   time.Duration // the send time of the last packet without a queue
 	growth   float64       // the delay's change since then, or since the previous measurement, in seconds per second
+
+	level   time.Duration // standing at its last change by more than shortQueue; 0: not measured yet
+	levelAt time.Duration // the time of that change, or of a later loss
+	stepped bool          // the delay has risen to level between two packets
 }
 
 // add records a delivered packet. It reports whether that has completed a measurement of the delivery rate.
@@ -59,10 +64,14 @@ func (d *delays) add(now, left, arrived time.Duration, size int) bool {
 	mayHaveDrained := left-d.left > max(d.queued, lasting)
 	d.oneWay, d.left = way, left
 	d.shortest[1] = min(d.shortest[1], way)
+	before := d.queued
 	d.queued = way - min(d.shortest[0], d.shortest[1])
 	if d.queued < queueing+jitterFactor*d.jitter {
 		d.busy, d.calmAt = false, left
 		return false
+	}
+	if !d.busy {
+		d.level, d.levelAt, d.stepped = 0, now, d.queued-before > queueing
 	}
 	if !d.busy || mayHaveDrained {
 		d.busy, d.carried = true, 0
@@ -84,8 +93,31 @@ func (d *delays) add(now, left, arrived time.Duration, size int) bool {
 	}
 	d.standing = d.least
 	d.startMeasurement(arrived)
-	return true
+	d.updateLevel(now)
+	return d.busy
 }
+
+// updateLevel follows a complete measurement. A constant delay that has appeared in one step is a longer route, and becomes
+// the minimum.
+func (d *delays) updateLevel(now time.Duration) {
+	if (d.standing - d.level).Abs() > shortQueue {
+		d.stepped = d.stepped && d.level == 0
+		d.level, d.levelAt = d.standing, now
+	}
+	if !d.stepped || !d.isConstant(now) {
+		return
+	}
+	base := min(d.shortest[0], d.shortest[1]) + d.standing
+	d.shortest, d.windowAt = [2]time.Duration{base, base}, now
+	d.queued -= d.standing
+	d.busy, d.hidden = false, false
+}
+
+// isConstant reports whether the delay neither grows nor drains, so that holding video back gains nothing.
+func (d *delays) isConstant(now time.Duration) bool { return now-d.levelAt > constantTime }
+
+// addLoss records a packet that was lost in the queue.
+func (d *delays) addLoss(now time.Duration) { d.hidden, d.levelAt, d.stepped = true, now, false }
 
 // startMeasurement resets the delivery rate measurement.
 func (d *delays) startMeasurement(arrived time.Duration) {

@@ -211,7 +211,7 @@ type State struct {
 
 // State returns the current State.
 func (b *Bandwidth) State(now time.Duration) State {
-	hasQueue := b.isHeldByQueue(now) && b.queued.delays.queued > toleratedDelay
+	hasQueue := b.isHeldByQueue(now) && b.queued.delays.queued > toleratedDelay && !b.queued.delays.isConstant(now)
 	isSilent := b.Numbered(now) && now-b.reported > MinGap && !b.isLink() // servers may batch their feedback
 	isNearGap := isSilent || now-b.resumed < sampleTime
 	return State{

@@ -320,6 +320,8 @@ func (d *Down) chooseLayer(layers []*Layer, now int64) bool {
 	if l == nil {
 		d.stop()
 		d.over = d.lastOut + 1
+	} else {
+		l.wantedAt.Store(now)
 	}
 	return l != d.current
 }

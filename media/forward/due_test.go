@@ -6,7 +6,7 @@ import "testing"
 func TestDue(t *testing.T) {
 	var due Due
 	up := newSink()
-	l := NewSource(up, &Clock{}).Add(Spec{RID: "a", Codec: VP8, Format: 4, Rate: 90000, SSRC: 0xcafe, Repair: true, Due: &due})
+	l := newWatchedSource(up).Add(Spec{RID: "a", Codec: VP8, Format: 4, Rate: 90000, SSRC: 0xcafe, Repair: true, Due: &due})
 	in := func(seq uint16, payload []byte) {
 		l.Push(rtp{seq: seq, payload: payload}.header(t), Arrival{At: int64(seq) * ms})
 	}

@@ -81,8 +81,7 @@ func mergeKeyFrameRequests(t *testing.T, rid string, want int) {
 }
 
 func TestMissingPacketsAreNACKed(t *testing.T) {
-	src := NewSource(newSink(), &Clock{})
-	l := video(src, "a")
+	l := video(newWatchedSource(newSink()), "a")
 	in := func(seq uint16, now int64) {
 		l.Push(rtp{seq: seq, payload: []byte{0, 1}}.header(t), Arrival{At: now})
 	}
@@ -120,8 +119,8 @@ func TestMissingPacketsAreNACKed(t *testing.T) {
 
 func TestManyMissingPacketsNeedAKeyFrame(t *testing.T) {
 	up := newSink()
-	l := video(NewSource(up, &Clock{}), "a")
-	l.Push(rtp{seq: 1, payload: []byte{0, 1}}.header(t), Arrival{At: ms})
+	l := video(newWatchedSource(up), "a")
+	l.Push(rtp{seq: 1, payload: vp8Frame{begins: true, key: true}.payload()}.header(t), Arrival{At: ms})
 	l.Push(rtp{seq: 1000, payload: []byte{0, 1}}.header(t), Arrival{At: 2 * ms})
 	if got := l.Tick(1000*ms, nil); len(got) != 0 || up.keys["a"] != 1 {
 		t.Errorf("requested %d packets and %d key frames", len(got), up.keys["a"])

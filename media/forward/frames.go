@@ -7,9 +7,10 @@ import (
 
 // Bursts describes how unevenly a layer's packets arrive. The zero value means that this is not known.
 type Bursts struct {
-	Frame     int // size of the largest frame, in bits
-	Mean      int // bit/s over about 10 s
-	Sustained int // the bit/s to which the layer has fallen for a second of that time
+	Frame     int  // size of the largest frame, in bits
+	Mean      int  // bit/s over about 10 s, without the burst of Slide
+	Sustained int  // the bit/s to which the layer has fallen for a second of that time
+	Slide     bool // the latest burst in that time is a new slide with its refinements
 }
 
 // burstWindow is the number of bitrate measurements that Bursts covers.
@@ -62,19 +63,24 @@ func (l *Layer) measureFrame(p *packet) {
 	}
 	if !p.late {
 		l.bursts.addPacket(p)
+		l.slide.addPacket(p, &l.bursts, l.key.bytes)
+	}
+	if l.bursts.bytes > ringVideo/2*pacedSize {
+		l.ring.reserve(2*int(l.bursts.bytes)/pacedSize, p.at)
 	}
 	if p.ts == l.key.ts {
 		l.key.bytes += int(p.n)
 	}
 }
 
-// deepenRing enlarges the ring of a video that needs ringDeep. Only Push calls it, with the lock held.
-func (l *Layer) deepenRing() {
-	if l.Codec == Sound {
-		return
-	}
-	if l.needsDeepRing.Load() || l.bursts.bytes > ringVideo/2*pacedSize {
-		l.ring.grow(ringDeep)
+// reserveBacklog keeps the packets from a sequence number on in the ring, and as many before them for retransmissions.
+func (l *Layer) reserveBacklog(from uint64, now int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p := l.ring.get(from); p != nil && now-p.at > minRetention/2 {
+		l.ring.reserve(ringDeep, now)
+	} else if from != 0 && from <= l.high {
+		l.ring.reserve(2*int(min(l.high-from, ringDeep)), now)
 	}
 }
 
@@ -83,7 +89,12 @@ func (l *Layer) readBursts() Bursts {
 	if l.Bitrate() == 0 {
 		return Bursts{}
 	}
-	return Bursts{Frame: 8 * int(m.largest.Load()), Mean: int(m.mean.Load()), Sustained: int(m.sustained.Load())}
+	b := Bursts{Frame: 8 * int(m.largest.Load()), Mean: int(m.mean.Load()), Sustained: int(m.sustained.Load())}
+	b.Slide = l.Last() < l.slide.until.Load()
+	if b.Slide {
+		b.Mean = max(min(b.Mean, int(l.slide.meanBefore.Load())), b.Sustained, 1) // 0 would mean unknown
+	}
+	return b
 }
 
 // unsent describes the packets of a layer that a paced subscription has yet to send. Sizes are in bytes.
@@ -104,8 +115,7 @@ type unsent struct {
 // isSlide reports whether a frame probably shows new content, given its size and those of the previous frame and of a
 // key frame. The frames that refine a slide become smaller.
 func isSlide(size, previous, key int) bool {
-	followsRest := previous > 0 && size > 4*previous
-	return size > key*9/10 || followsRest && size > key/4
+	return size > key*9/10 || previous > 0 && endsRest(size, previous, key)
 }
 
 // findUnsent describes the packets from a sequence number on, within a limit.

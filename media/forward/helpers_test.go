@@ -122,6 +122,14 @@ func subscribed(t *Track, w Writer, now int64) *Down {
 	return d
 }
 
+// newWatchedSource returns the source of a track with one subscription.
+func newWatchedSource(up Upstream) *Source {
+	s, track := NewSource(up, &Clock{}), NewTrack()
+	track.Feed(s, 0)
+	subscribed(track, &record{}, 0)
+	return s
+}
+
 // show prints a packet that was written.
 func show(t testing.TB, b []byte, seq uint16, ts uint32) string {
 	t.Helper()

@@ -68,6 +68,7 @@ type Layer struct {
 	timing   audioTiming
 	counts   reception
 	bursts   burstMeter
+	slide    slideMeter
 	still    []packet // copy of the key frame, shared by all stills; nil: none
 
 	measured struct {
@@ -78,8 +79,9 @@ type Layer struct {
 	parts      partRates
 	switchable atomic.Bool // the stream marks the frames at which temporal layers can be added
 
-	fewKeysUntil  atomic.Int64 // see AbandonMissing
-	needsDeepRing atomic.Bool  // only Push may resize the ring
+	fewKeysUntil atomic.Int64 // see AbandonMissing
+	wantedAt     atomic.Int64 // when a subscription last chose the layer
+	stoppedAt    atomic.Int64 // the last packet before the publisher stopped the layer; see updateStop
 }
 
 // keyFrame locates the start of the last key frame.
@@ -94,7 +96,7 @@ type keyFrame struct {
 const (
 	ringVideo = 512
 	ringSound = 32
-	// ringDeep replaces ringVideo once a subscription is paced, or a frame fills half of the ring.
+	// ringDeep is the size to which a video ring can grow while a backlog or a frame fills half of it.
 	ringDeep = 4096
 	// ringLossySound replaces ringSound after a long loss, so that the retransmissions still reach a recording.
 	ringLossySound = maxMissing
@@ -108,14 +110,17 @@ const (
 
 func newLayer(s *Source, spec Spec) *Layer {
 	l := &Layer{Spec: spec, source: s}
-	size := ringSound
-	if spec.Codec != Sound {
-		size = ringVideo
-	}
-	l.ring.init(size)
+	l.ring.init(l.usualRingSize())
 	l.line = timeline{clock: s.clock, rate: int64(spec.Rate)}
 	l.downs.Store(&[]*Down{})
 	return l
+}
+
+func (l *Layer) usualRingSize() int {
+	if l.Codec == Sound {
+		return ringSound
+	}
+	return ringVideo
 }
 
 // Push forwards a received packet, or holds it in a Burst. Only the source's connection calls it, from one
@@ -154,6 +159,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 		l.counts.oversized++
 		return nil, false
 	}
+	l.ring.fit(l.usualRingSize(), l.high, a.At) // only here, because fanOut reads the ring without the lock
 	seq := l.unwrap(h.Seq)
 	if l.begun && seq+uint64(len(l.ring.slots)) <= l.high {
 		l.counts.stale++
@@ -168,7 +174,6 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 		l.counts.duplicates++
 		return nil, false
 	}
-	l.deepenRing()
 	fresh = l.recordArrival(a.At)
 	newest := !l.begun || seq > l.high
 	l.trackSequence(seq, h, a, newest)
@@ -255,7 +260,8 @@ func (l *Layer) trackSequence(seq uint64, h *Header, a Arrival, newest bool) {
 		return
 	case seq > l.high+1 && l.Repair:
 		if seq > l.high+ringSound/2 {
-			l.ring.grow(ringLossySound)
+			l.ring.reserve(ringLossySound-1, a.At)
+			l.ring.fit(l.usualRingSize(), l.high, a.At)
 		}
 		if !l.missing.add(l.high+1, seq, a.At) {
 			l.wanted.Store(true)
@@ -294,6 +300,10 @@ func (l *Layer) sendKeyRequest(now int64) {
 	if !l.wanted.Load() || last != 0 && now-last < gap || l.expectsLargeKeyFrame(last, now) {
 		return
 	}
+	if l.hasStopped(now) { // a browser would send key frames on its other layers, and resumes this one with a key frame
+		l.wanted.Store(false)
+		return
+	}
 	if l.asked.CompareAndSwap(last, max(now, 1)) {
 		l.mu.Lock()
 		l.counts.keyRequests++
@@ -314,6 +324,9 @@ func (l *Layer) Tick(now int64, nack []uint16) []uint16 {
 	l.mu.Unlock()
 	if lost > 0 && l.Codec != Sound {
 		l.wanted.Store(true)
+	}
+	if l.wanted.Load() && len(*l.downs.Load()) == 0 { // a later subscription makes its own request
+		l.wanted.Store(false)
 	}
 	l.sendKeyRequest(now)
 	if more || l.wanted.Load() {

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"math/bits"
 	"slices"
 	"sync"
 	"time"
@@ -36,14 +37,17 @@ const (
 	deepRetention = int64(time.Minute)
 )
 
-// ring keeps the last packets of a layer. A slot's memory is allocated when the
-// ring first gets there, and never freed. Video with few packets reuses that of its oldest ones instead.
+// ring keeps the last packets of a layer. A slot's memory is allocated when the ring first gets there. Video with few
+// packets reuses that of its oldest ones instead.
 type ring struct {
 	slots []packet
 	mask  uint64
 	small []byte // for audio: overlapping slots that are smallSize apart
 	slabs []*[slabSize]slot
 	pool  sync.Pool // of *slot, for packets that are copied
+
+	reserved   int   // entries; see reserve
+	reservedAt int64 // when that many were last needed
 }
 
 // slot is a payload buffer.
@@ -65,17 +69,36 @@ func (r *ring) init(size int) {
 	}
 }
 
-// grow enlarges the ring to at least size entries, and keeps its packets.
-func (r *ring) grow(size int) {
-	old := r.slots
-	if len(old) >= size {
-		return
+// reserve makes the next fit provide more than n entries, up to ringDeep.
+func (r *ring) reserve(n int, now int64) {
+	if size := min(1<<bits.Len(uint(n)), ringDeep); size >= r.reserved {
+		r.reserved, r.reservedAt = size, now
 	}
+}
+
+// fit gives the ring its reserved size, and at least usual. A reservation is halved whenever it has not been renewed for
+// minRetention. newest is the highest sequence number.
+func (r *ring) fit(usual int, newest uint64, now int64) {
+	if r.reserved > usual && now-r.reservedAt > minRetention {
+		r.reserved, r.reservedAt = r.reserved/2, now
+	}
+	if size := max(r.reserved, usual); size != len(r.slots) {
+		r.resize(size, newest)
+	}
+}
+
+// resize copies the newest packets to new memory.
+func (r *ring) resize(size int, newest uint64) {
+	old := r.slots
 	r.init(size)
 	for _, p := range old {
-		if p.held {
-			*r.slot(p.seq) = p
+		if !p.held || p.seq+uint64(size) <= newest {
+			continue
 		}
+		if p.buf != nil {
+			p.buf = r.put(p.seq, p.payload(), p.at).buf
+		}
+		*r.slot(p.seq) = p
 	}
 }
 

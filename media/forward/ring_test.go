@@ -49,3 +49,48 @@ func TestVideoRingFollowsThePacketRate(t *testing.T) {
 		}
 	}
 }
+
+func TestRingGrowsOnlyWhileItIsNeeded(t *testing.T) {
+	w := newWatching(t)
+	run := func(bps, packetsPerFrame int, d int64) (entries int) {
+		for end := w.now + d; w.now < end; {
+			w.pushFrame(packetsPerFrame, false)
+			w.pace(bps, 100*ms)
+		}
+		return len(w.layer.ring.slots)
+	}
+	if n := run(700_000, 10, 5000*ms); n != ringVideo {
+		t.Errorf("a camera that lags by a second has %d entries", n)
+	}
+	if n := run(700_000, 100, 700*ms); n <= ringVideo || n == ringDeep {
+		t.Errorf("a backlog of 700 packets has %d entries", n)
+	}
+	if n := run(5_000_000, 10, 25_000*ms); n != ringVideo {
+		t.Errorf("%d entries remain after the backlog", n)
+	}
+	if s := w.down.Stats(); s.Outrun > 0 || s.Packets != w.layer.Stats().Packets {
+		t.Errorf("%d of %d packets were sent, and %d were evicted", s.Packets, w.layer.Stats().Packets, s.Outrun)
+	}
+}
+
+func TestResizedRingKeepsItsNewestPackets(t *testing.T) {
+	for _, usual := range []int{ringSound, ringVideo} {
+		var r ring
+		r.init(usual)
+		payload := func(seq uint64) []byte { return bytes.Repeat([]byte{byte(seq)}, 1+int(seq%300)) }
+		r.reserve(2*usual, 0)
+		for newest := range uint64(3000) {
+			now := int64(newest) * 10 * ms
+			r.fit(usual, newest-min(newest, 1), now)
+			r.put(newest, payload(newest), now)
+			for seq := newest - min(newest, uint64(usual-1)); seq <= newest; seq++ {
+				if !bytes.Equal(r.get(seq).payload(), payload(seq)) {
+					t.Fatalf("packet %d has changed at packet %d", seq, newest)
+				}
+			}
+		}
+		if len(r.slots) != usual {
+			t.Errorf("%d entries remain, want %d", len(r.slots), usual)
+		}
+	}
+}

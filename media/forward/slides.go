@@ -105,7 +105,7 @@ func (d *Down) sendPaced(now int64) {
 	if l == nil {
 		return
 	}
-	l.needsDeepRing.Store(true)
+	l.reserveBacklog(d.catchUpNext, now)
 	d.scheduleTick()
 	if len(d.pace.queue) > manyRepairs {
 		d.dropOutdatedRepairs(l)

@@ -97,7 +97,7 @@ type Choice struct {
 	Base    int    // see Layer.BaseBitrate
 	Middle  int    // bitrate of the two lowest temporal layers; 0: there is no third
 	Spatial uint8  // number of spatial layers of the stream RID; 0: the choice is a whole stream
-	Last    int64  // when its last packet came; at most lastActive
+	Last    int64  // see lastUsable; at most lastActive
 	Bursts  Bursts // not known for spatial layers
 }
 
@@ -122,7 +122,7 @@ func (t *Track) Choices(all []Choice, now int64) []Choice {
 	}
 	active := lastActive(layers, now)
 	for _, l := range layers {
-		all = l.appendChoices(all, Choice{RID: l.Name(), Bitrate: l.Bitrate(), Last: min(l.Last(), active)}, len(layers) == 1)
+		all = l.appendChoices(all, Choice{RID: l.Name(), Bitrate: l.Bitrate(), Last: min(l.lastUsable(), active)}, len(layers) == 1)
 	}
 	return all
 }
@@ -229,8 +229,10 @@ func (t *Track) Tick(now int64) {
 		return
 	}
 	layers := s.Layers()
+	isExempt := t.IsScreen() || len(s.Offered()) > 0 // a screen's standstill does no harm; offered layers stop on request
 	for _, l := range layers {
 		l.measure(now)
+		l.updateStop(layers[0], isExempt)
 	}
 	if spare := t.Spare(); spare != nil {
 		for _, l := range spare.ownLayers() {

@@ -85,7 +85,7 @@ const (
 	// A higher layer must fit for minHold before the switch. That time doubles after each upgrade that did not last.
 	minHold, maxHold = time.Second, time.Minute
 	losingHold       = 30 * time.Second // in place of a shorter hold, see Budget.Losing
-	lasting          = 10               // an upgrade that lasts this multiple of the hold counts as successful
+	lasting          = 10               // an upgrade that lasts this multiple of the hold counts as successful, as does one that lasts maxHold
 	upgradeMargin    = 0.1              // the spare bandwidth required for an upgrade, as a fraction of the higher layer's bitrate
 )
 
@@ -114,6 +114,7 @@ func Allocate(now time.Duration, b Budget, subs []*Subscription) {
 	}
 	left = upgrade(subs[screens:], left, b)
 	shareStills(left, subs)
+	limitLags(b, subs)
 	sharePacing(b, line-audio, subs)
 	for _, s := range subs {
 		s.updateTarget(now, b.Losing)
@@ -278,7 +279,7 @@ func (s *Subscription) applyPlan(now time.Duration, losing bool) {
 		}
 		s.now = s.plan
 	case s.plan == s.now:
-		if kept >= lasting*s.hold {
+		if kept >= min(lasting*s.hold, maxHold) {
 			s.hold = minHold
 		}
 	case !s.waits:

@@ -13,13 +13,18 @@ const (
 	maxUnpacedTime = 0.2     // seconds that a frame may occupy the line without pacing; also the time between two allocations
 	usualSlide     = 500_000 // bits of a frame that any screen may send next
 	backlogTime    = 0.3     // seconds in which a screen's backlog should be sent
+	slideSendTime  = 3.0     // seconds that the backlog of a new slide may take before it lowers the cameras' quality
 	maxCameraLag   = 1.0     // seconds for which a camera yields; the speaker's weight shortens them
+	lipSyncLag     = 0.25    // seconds for which the speaker yields to anything but audio and a moving screen
 	queuedPart     = 0.85    // the part of the line that paced video takes while a queue drains
 	speakerPart    = 2.0 / 3 // the most of the line that the speaker keeps beside a screen
 )
 
 // Bursts describes how unevenly a layer's packets arrive, as forward.Bursts does.
-type Bursts struct{ Frame, Mean, Sustained int }
+type Bursts struct {
+	Frame, Mean, Sustained int
+	Slide                  bool
+}
 
 // pacing is the part of an allocation that concerns paced video. Rates are in bit/s.
 type pacing struct {
@@ -27,6 +32,8 @@ type pacing struct {
 	elastic bool    // it can catch up, so it is never degraded
 	most    float64 // its part of the line beside the audio and the speaker
 	drain   float64 // lowers the cameras' shares and layers, in case the backlog outlasts maxCameraLag
+	moves   bool    // it has a backlog, and not that of a slide
+	maxLag  float64 // seconds that a camera may be behind at the next allocation
 	rate    float64 // see PaceRate
 }
 
@@ -71,10 +78,26 @@ func (s *Subscription) reserveForScreen(most float64) {
 	if s.degradation == whole {
 		limit *= recoveryFactor
 	}
-	s.pacing = pacing{on: true, most: most, drain: float64(s.Backlog) / (maxCameraLag + backlogTime)}
+	s.pacing = pacing{on: true, most: most, moves: s.Backlog > 0 && !lowest.Bursts.Slide}
+	if s.pacing.moves {
+		s.pacing.drain = float64(s.Backlog) / (maxCameraLag + backlogTime)
+	} else { // a lower layer or share would outlast the slide, and cost all viewers
+		s.pacing.drain = max(float64(s.Backlog)/slideSendTime-float64(lowest.Bitrate), 0)
+	}
 	if lowest.Bursts.Frame > 0 && float64(lowest.Bursts.Sustained) <= limit {
 		s.pacing.elastic = true
 		lowest.Bitrate = min(lowest.Bitrate, int(most))
+	}
+}
+
+// limitLags sets how long each camera yields.
+func limitLags(b Budget, subs []*Subscription) {
+	isUrgent := b.Queued || slices.ContainsFunc(subs, func(s *Subscription) bool { return s.pacing.moves })
+	for _, s := range subs {
+		s.pacing.maxLag = maxCameraLag / weights[s.Priority]
+		if s.Priority == Speaker && !isUrgent {
+			s.pacing.maxLag = lipSyncLag + maxUnpacedTime
+		}
 	}
 }
 
@@ -121,9 +144,9 @@ func paceCameras(part float64, subs []*Subscription) {
 	}
 }
 
-// leastPace returns the bitrate that keeps a camera within maxCameraLag until the next allocation.
+// leastPace returns the bitrate that keeps a camera within its lag until the next allocation.
 func (s *Subscription) leastPace() float64 {
-	return weights[s.Priority] * (float64(s.Backlog) + maxUnpacedTime*s.cost(s.plan)) / maxCameraLag
+	return (float64(s.Backlog) + maxUnpacedTime*s.cost(s.plan)) / s.pacing.maxLag
 }
 
 // wantedPace returns the bitrate at which a camera catches up.

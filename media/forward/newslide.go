@@ -1,0 +1,47 @@
+package forward
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// An encoder sends a new slide as one large frame, and refines it in the next seconds. That burst ends by itself, unlike the
+// frames of a scrolled page or a film.
+
+const (
+	// slideTime is how long a slide raises the mean of a burstMeter.
+	slideTime = int64(10 * time.Second)
+	// refineFactor bounds a slide's refinements, as a multiple of its first frame. Chromium's reach 4.5.
+	refineFactor = 6
+)
+
+// slideMeter detects the burst of a slide. The layer's lock guards it.
+type slideMeter struct {
+	ts        uint32 // of the slide's first frame
+	remaining int32  // bytes that may still be refinements
+
+	// The results, which viewers read without the lock.
+	until      atomic.Int64 // the end of slideTime; 0: more than refinements has followed
+	meanBefore atomic.Int32 // bit/s
+}
+
+// endsRest reports whether a frame is much larger than the previous one, and not small beside a key frame.
+func endsRest(size, previous, key int) bool { return size > 4*previous && size > key/4 }
+
+// addPacket records the newest packet, which frames already includes. key is the size of the last key frame.
+func (s *slideMeter) addPacket(p *packet, frames *burstMeter, key int) {
+	switch {
+	case endsRest(int(frames.bytes), int(frames.previous), key):
+		if s.ts != p.ts || s.remaining <= 0 {
+			s.ts = p.ts
+			s.meanBefore.Store(frames.mean.Load())
+			s.until.Store(p.at + slideTime)
+		}
+		s.remaining = refineFactor * frames.bytes
+	case s.remaining > 0:
+		s.remaining -= int32(p.n)
+		if s.remaining <= 0 {
+			s.until.Store(0)
+		}
+	}
+}
