@@ -121,8 +121,8 @@ net-lines: build chromium ffmpeg iproute2 nftables $(PREVIOUS) ## measure legacy
 	TEST_BINARY=$(abspath $(BIN)) $(GO) test -tags long -count=1 -v -timeout 0 -run '^TestSlowLines$$' ./e2e/browser \
 	  -net.rows '$(or $(value ONLY),.)' -net.rounds $(ROUNDS) -net.against '$(abspath $(PREVIOUS))' $(FLAGS)
 
-net-livekit: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure livekit-client on poor networks, beside a LiveKit server (eight minutes for each of ROUNDS)
-	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser $(FLAGS)
+net-livekit: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure livekit-client on poor networks, beside a LiveKit server (13 minutes for each of ROUNDS; ONLY=uplink selects)
+	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser -net.rows '$(value ONLY)' $(FLAGS)
 
 net-sites: build postgresql iproute2 $(PREVIOUS) $(LIVEKIT) ## measure a cluster and federations across a poor link; needs root (ONLY=cluster selects)
 	$(GO) test -tags long -count=1 -v -timeout 0 ./e2e/sites -sites.binary $(abspath $(BIN)) -sites.rows '$(or $(value ONLY),.)' $(FLAGS)

@@ -6,11 +6,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,13 +22,14 @@ import (
 
 	lkguest "dragoman/cluster/livekit/guest"
 	"dragoman/cluster/livekit/livekittest"
+	"dragoman/e2e/browser/playback"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/media/mediatest"
 )
 
 // BenchmarkPoorNetworks implements `make net-livekit`. It runs livekit-client in Chromium behind poor networks, against a
-// node and a LiveKit server in turn, and prints a table with one figure per round. -net.against replaces LiveKit.
+// node, the binaries of -net.against and a LiveKit server in turn, and prints a table with one figure per round.
 func BenchmarkPoorNetworks(b *testing.B) {
 	browser, err := startChromium(b.Context(), chromedp.Flag("audio-buffer-size", false)) // the buffer size affects audio gaps
 	check(b, err)
@@ -37,16 +40,22 @@ func BenchmarkPoorNetworks(b *testing.B) {
 		web, udp := startDevNode(b, program)
 		labs = append(labs, &lab{TB: b, server: filepath.Base(program), browser: browser, page: page, door: liveKitEndpoint(web), udp: udp})
 	}
-	if *netBinaries == "" {
-		lk := livekittest.Start(b, livekittest.Options{})
-		labs = append(labs, &lab{TB: b, server: "LiveKit", browser: browser, page: page, door: lk.Door(), udp: lk.UDP()})
+	labs[0].server = thisBuild
+	lk := livekittest.Start(b, livekittest.Options{})
+	labs = append(labs, &lab{TB: b, server: "LiveKit", browser: browser, page: page, door: lk.Door(), udp: lk.UDP()})
+	scenarios := map[string]func(*lab){
+		"simulcast": (*lab).simulcast, "one-layer": (*lab).oneLayer, "slides": (*lab).slides, "uplink": (*lab).poorUplink, "changing": (*lab).changingLines,
 	}
+	selected := regexp.MustCompile(*netRows)
 	for round := 1; b.Loop(); round++ {
-		for _, scenario := range []func(*lab){(*lab).simulcast, (*lab).oneLayer} {
+		for _, name := range slices.Sorted(maps.Keys(scenarios)) {
 			for _, l := range labs {
-				fmt.Printf("round %d at %s\n", round, l.server)
+				if !selected.MatchString(name + "/" + l.server) {
+					continue
+				}
+				fmt.Printf("round %d of %s/%s\n", round, name, l.server)
 				l.door.Rooms = fmt.Sprint(round, "-")
-				scenario(l)
+				scenarios[name](l)
 				l.clear()
 			}
 		}
@@ -60,8 +69,16 @@ func BenchmarkPoorNetworks(b *testing.B) {
 	}
 	printRow("", func(l *lab) string { return l.server })
 	printRow("---", func(*lab) string { return "---" })
-	for i, r := range labs[0].rows {
-		printRow(r.name, func(l *lab) string { return strings.Join(l.rows[i].figures, " · ") })
+	var names []string
+	for _, l := range labs {
+		for _, r := range l.rows {
+			if !slices.Contains(names, r.name) {
+				names = append(names, r.name)
+			}
+		}
+	}
+	for _, name := range names {
+		printRow(name, func(l *lab) string { return strings.Join(l.findRow(name).figures, " · ") })
 	}
 }
 
@@ -96,7 +113,7 @@ func (l *lab) simulcast() {
 	l.note("200 ms ± 60 ms: below the high layer, s", jittery.while(func(_, s sample) bool { return s.Width < width }))
 	l.note("400 kbit/s: audio concealed, %", narrow.concealed())
 	l.note("the good viewer's freezes meanwhile", good.gain(func(s sample) float64 { return s.Freezes }))
-	l.note("and the key frames that it gets", good.gain(func(s sample) float64 { return s.Keys }))
+	l.note("and the key frames that it gets", good.keyFrames())
 	narrow.proxy.Set(mediatest.Loss{Rate: 3_000_000, Delay: 20 * ms})
 	moving.proxy.Move()
 	l.record(measureTime)
@@ -144,6 +161,7 @@ type lab struct {
 	door      lkguest.Door
 	tabs      []*Tab
 	watchers  []*watcher
+	proxies   []*mediatest.Proxy
 	rows      []labRow
 }
 
@@ -152,12 +170,17 @@ type labRow struct {
 	figures []string
 }
 
-func (l *lab) note(name string, figure float64) {
+func (l *lab) findRow(name string) *labRow {
 	i := slices.IndexFunc(l.rows, func(r labRow) bool { return r.name == name })
 	if i < 0 {
 		i, l.rows = len(l.rows), append(l.rows, labRow{name: name})
 	}
-	l.rows[i].figures = append(l.rows[i].figures, strings.TrimSuffix(fmt.Sprintf("%.1f", figure), ".0"))
+	return &l.rows[i]
+}
+
+func (l *lab) note(name string, figure float64) {
+	r := l.findRow(name)
+	r.figures = append(r.figures, strings.TrimSuffix(fmt.Sprintf("%.1f", figure), ".0"))
 }
 
 // join opens a tab, and calls a method of livekit/lab.js there.
@@ -169,7 +192,7 @@ func (l *lab) join(room, method string, argument any) *Tab {
 	check(l, err)
 	l.tabs = append(l.tabs, tab)
 	token, err := l.door.Token(room, name, lkguest.JoinOptions{})
-	check(l, err, tab.Open(ctx, l.page), tab.Wait(ctx, "window.LivekitClient"))
+	check(l, err, tab.Preload(playback.Probe), tab.Open(ctx, l.page), tab.Wait(ctx, "window.LivekitClient"))
 	script, err := os.ReadFile("livekit/lab.js")
 	check(l, err)
 	arguments, err := json.Marshal([]any{l.door.URL, token, argument})
@@ -183,15 +206,23 @@ func (l *lab) join(room, method string, argument any) *Tab {
 type device struct {
 	Width, FPS, Bitrate         int
 	Simulcast, Screen, Temporal bool
+	Slides                      int    // seconds for each page of text; 0: a moving picture
+	Port                        uint16 // of the publisher's proxy; 0: none
 }
 
 func (l *lab) publish(room string, d device) { l.join(room, "publish", d) }
 
-// watch adds a viewer, whose network is good until worsen.
-func (l *lab) watch(room string, network mediatest.Loss) *watcher {
+func (l *lab) addProxy() *mediatest.Proxy {
 	proxy, err := mediatest.NewProxy()
 	check(l, err)
 	proxy.Start(net.UDPAddrFromAddrPort(netip.MustParseAddrPort(l.udp)))
+	l.proxies = append(l.proxies, proxy)
+	return proxy
+}
+
+// watch adds a viewer, whose network is good until worsen.
+func (l *lab) watch(room string, network mediatest.Loss) *watcher {
+	proxy := l.addProxy()
 	w := &watcher{tab: l.join(room, "watch", proxy.Addr().Port()), proxy: proxy, network: network}
 	l.watchers = append(l.watchers, w)
 	return w
@@ -199,6 +230,12 @@ func (l *lab) watch(room string, network mediatest.Loss) *watcher {
 
 // worsen degrades the viewers' networks and measures.
 func (l *lab) worsen() {
+	l.degradeNetworks()
+	l.record(adaptTime)
+	l.record(measureTime)
+}
+
+func (l *lab) degradeNetworks() {
 	l.record(rampTime)
 	for _, w := range l.watchers {
 		if last := w.samples[len(w.samples)-1]; last.Frames == 0 || last.Sound == 0 {
@@ -206,8 +243,6 @@ func (l *lab) worsen() {
 		}
 		w.proxy.Set(w.network)
 	}
-	l.record(adaptTime)
-	l.record(measureTime)
 }
 
 // record waits for d and collects the viewers' samples.
@@ -224,10 +259,10 @@ func (l *lab) clear() {
 	for _, tab := range l.tabs {
 		tab.Close()
 	}
-	for _, w := range l.watchers {
-		check(l, w.proxy.Close())
+	for _, proxy := range l.proxies {
+		check(l, proxy.Close())
 	}
-	l.tabs, l.watchers = nil, nil
+	l.tabs, l.watchers, l.proxies = nil, nil, nil
 }
 
 // watcher is a viewer behind its own proxy.
@@ -238,8 +273,9 @@ type watcher struct {
 	samples []sample // four a second
 }
 
-// sample holds a browser's counters at the time At, in seconds. Sound and Concealed count audio samples.
-type sample struct{ At, Frames, Width, Freezes, Keys, Sound, Concealed float64 }
+// sample holds a browser's counters at the time At, in seconds. Sound, Concealed and Played count audio samples, and Delay
+// is the sum of their seconds in the jitter buffer.
+type sample struct{ At, Frames, Width, Freezes, Keys, CameraBytes, Sound, Concealed, Played, Delay float64 }
 
 // gain returns the total increase of a counter, which resets when a client reconnects.
 func (w *watcher) gain(counter func(sample) float64) (sum float64) {
@@ -262,6 +298,10 @@ func (w *watcher) while(so func(before, s sample) bool) (seconds float64) {
 func (w *watcher) frozen() float64 {
 	return w.while(func(before, s sample) bool { return s.Frames == before.Frames })
 }
+
+func (w *watcher) seconds() float64 { return w.samples[len(w.samples)-1].At - w.samples[0].At }
+
+func (w *watcher) keyFrames() float64 { return w.gain(func(s sample) float64 { return s.Keys }) }
 
 func (w *watcher) concealed() float64 {
 	return 100 * w.gain(func(s sample) float64 { return s.Concealed }) / w.gain(func(s sample) float64 { return s.Sound })

@@ -59,7 +59,9 @@ func startLineMeeting(t *testing.T, row lineRow, server lineServer, devices play
 	}
 	m.origin = first
 	m.callAdmin("room", "create", lineRoom, "--keep")
-	m.sender = m.addPage("Sender", row.client, first, in.addLaptop(t, reachable, devices.Noisy...))
+	sending := reachable
+	sending.emulated = row.wan == speakerUplink
+	m.sender = m.addPage("Sender", row.client, first, in.addLaptop(t, sending, devices.Noisy...))
 	if !row.pair {
 		m.bystander = m.addPage("Bystander", row.client, first, in.addLaptop(t, reachable, devices.Noisy...))
 	}
@@ -67,7 +69,7 @@ func startLineMeeting(t *testing.T, row lineRow, server lineServer, devices play
 	if row.up > 0 || row.loss > 0 {
 		camera = devices.Noisy
 	}
-	reachable.emulated = row.wan != nil
+	reachable.emulated = row.wan != nil && !sending.emulated
 	client := row.client
 	if row.wan == departure {
 		client = "ahoy"

@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	netRows     = flag.String("net.rows", "", "regular expression for the ROW/SERVER meetings of TestSlowLines; empty: one small meeting")
+	netRows     = flag.String("net.rows", "", "regular expression for the ROW/SERVER meetings; empty: one of TestSlowLines, and all of BenchmarkPoorNetworks")
 	netBinaries = flag.String("net.against", "", "absolute paths of the binaries to compare this build with, separated by spaces")
 	netRounds   = flag.Int("net.rounds", 1, "how often each row runs")
 	netSpreed   = flag.String("net.spreed", "", "absolute path of Spreed's own web client, to use instead of the lobby's")
@@ -68,6 +68,8 @@ var lineRows = []lineRow{
 	{name: "ahoy-pages", client: "ahoy", down: 6000, wan: webPages},
 	{name: "ahoy-pages-firefox", client: "ahoy", down: 6000, wan: webPages, firefox: true},
 	{name: "spreed-departure", client: "spreed", pair: true, wan: departure},
+	{name: "k3k-speaker", client: "k3k", up: 600, pair: true, wan: speakerUplink},
+	{name: "k3k-speaker-two-nodes", client: "k3k", up: 600, pair: true, secondNode: true, wan: speakerUplink},
 }
 
 // lineServer is a program under test. With the name directCalls it relays only signalling, as Spreed's own server does.
@@ -137,6 +139,8 @@ func (m *lineMeeting) measureRow() (columns string, result rowResult) {
 		return lineColumns, m.measure()
 	case scrolling:
 		return scrollColumns, m.measureScrolling()
+	case speakerUplink:
+		return speakerColumns, m.measureSpeaker()
 	case departure:
 		return departureColumns, m.measureDeparture()
 	}

@@ -41,6 +41,8 @@ var (
 	webPages     = &wanRow{roundTrip: 40 * time.Millisecond, pages: true, minKept: 80}
 	scrolling    = &wanRow{roundTrip: 40 * time.Millisecond, slides: true}
 	departure    = &wanRow{}
+	// speakerUplink puts the sender on the line, instead of the viewer.
+	speakerUplink = &wanRow{roundTrip: 60 * time.Millisecond}
 )
 
 // isNarrow reports whether the call itself exceeds the line. Other lines are wide, and disturbed for a time.

@@ -1,6 +1,7 @@
 package mediatest
 
 import (
+	"cmp"
 	"errors"
 	"math/rand/v2"
 	"net"
@@ -20,13 +21,14 @@ type Loss struct {
 	Jitter    time.Duration // maximum deviation from Delay; packets stay in order
 	Rate      int           // bandwidth to each client, in bit/s; 0: unlimited
 	Uplink    int           // bandwidth to all clients together, in bit/s, including network headers; 0: unlimited
+	SendRate  int           // bandwidth from each client, in bit/s; 0: unlimited
+	Queue     time.Duration // the longest wait at a rate limit, after which packets are dropped; default 300 ms
+	Burst     int           // mean number of packets that Up and Down lose in a row; default 1
+	StallEnd  time.Time     // no packet arrives earlier
 	// Checks is the number of initial ICE connectivity checks to each client that are dropped, to simulate a busy
 	// client.
 	Checks int
 }
-
-// maxQueueDelay is the longest queue at a rate limit. Further packets are dropped.
-const maxQueueDelay = 300 * time.Millisecond
 
 // A Proxy is an impaired UDP path to an engine, for clients that are given its address. STUN and DTLS pass
 // unimpaired, so that connections succeed.
@@ -94,7 +96,7 @@ func (p *Proxy) Close() error {
 }
 
 func (p *Proxy) serve() {
-	path := &path{p: p, part: func(l *Loss) float64 { return l.Up }, rate: func(*Loss) int { return 0 }, checks: func(*Loss) int { return 0 }}
+	path := &path{p: p, part: func(l *Loss) float64 { return l.Up }, rate: func(l *Loss) int { return l.SendRate }, checks: func(*Loss) int { return 0 }}
 	buf := make([]byte, 2048)
 	for {
 		n, from, err := p.front.ReadFromUDPAddrPort(buf)
@@ -144,6 +146,7 @@ type path struct {
 	held []held
 	link link
 	down bool // towards a client
+	lost bool // the last packet was
 
 	checks func(*Loss) int // how many checks are lost
 	asked  int             // checks so far
@@ -170,12 +173,10 @@ func (w *path) pass(b []byte, send func([]byte)) {
 		send(b)
 		return
 	}
-	delay, ok := w.link.queue(len(b), w.rate(l))
+	delay, ok := w.link.queue(len(b), w.rate(l), l)
 	if ok && w.down && l.Uplink > 0 {
 		const headers = 42 // Ethernet, IPv4 and UDP
-		w.p.mu.Lock()
-		shared, fits := w.p.uplink.queue(len(b)+headers, l.Uplink)
-		w.p.mu.Unlock()
+		shared, fits := w.p.queueShared(len(b)+headers, l)
 		delay, ok = delay+shared, fits
 	}
 	if !ok {
@@ -183,18 +184,38 @@ func (w *path) pass(b []byte, send func([]byte)) {
 		return
 	}
 	delay += l.Delay - l.Jitter + rand.N(2*l.Jitter+1)
+	delay = max(delay, time.Until(l.StallEnd))
 	switch r := rand.Float64(); {
-	case r < w.part(l):
+	case w.loses(l):
 		w.p.drops.Add(1)
 		return
-	case r < w.part(l)+l.Reordered:
+	case r < l.Reordered:
 		w.held = append(w.held, held{b: append([]byte(nil), b...), after: 1 + rand.IntN(4)})
 		return
-	case r < w.part(l)+l.Reordered+l.Doubled:
+	case r < l.Reordered+l.Doubled:
 		send(b)
 	}
 	w.send(b, delay, send)
 	w.releaseHeld(delay, send)
+}
+
+// loses draws the fate of the next packet. Bursts follow the Gilbert model.
+func (w *path) loses(l *Loss) bool {
+	chance := w.part(l)
+	if l.Burst > 1 && w.lost {
+		chance = 1 - 1/float64(l.Burst)
+	} else if l.Burst > 1 {
+		chance /= float64(l.Burst) * (1 - chance)
+	}
+	w.lost = rand.Float64() < chance
+	return w.lost
+}
+
+// queueShared passes a packet through the queue of Loss.Uplink.
+func (p *Proxy) queueShared(size int, l *Loss) (time.Duration, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.uplink.queue(size, l.Uplink, l)
 }
 
 // releaseHeld sends the reordered packets that are due after one more packet.
@@ -222,7 +243,7 @@ type link struct {
 }
 
 // queue returns how long a packet waits for those before it.
-func (w *link) queue(size, rate int) (time.Duration, bool) {
+func (w *link) queue(size, rate int, l *Loss) (time.Duration, bool) {
 	if rate <= 0 {
 		return 0, true
 	}
@@ -230,7 +251,7 @@ func (w *link) queue(size, rate int) (time.Duration, bool) {
 	if w.busy.Before(now) {
 		w.busy = now
 	}
-	if w.busy.Sub(now) > maxQueueDelay {
+	if w.busy.Sub(now) > cmp.Or(l.Queue, 300*time.Millisecond) {
 		return 0, false
 	}
 	w.busy = w.busy.Add(time.Duration(size) * 8 * time.Second / time.Duration(rate))

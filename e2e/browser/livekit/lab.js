@@ -33,6 +33,11 @@
     return canvas.captureStream().getVideoTracks()[0];
   }
 
+  function slides(seconds) {
+    window.playbackProbe.setSlidePeriod(1000 * seconds);
+    return window.playbackProbe.createSlides().getVideoTracks()[0];
+  }
+
   function tone() {
     const audio = new AudioContext(), out = new MediaStreamAudioDestinationNode(audio, { channelCount: 1 });
     const saw = new OscillatorNode(audio, { type: "sawtooth", frequency: 180 });
@@ -42,7 +47,7 @@
   }
 
   async function sample(tracks) {
-    const sum = { frames: 0, width: 0, freezes: 0, keys: 0, sound: 0, concealed: 0 };
+    const sum = { frames: 0, width: 0, freezes: 0, keys: 0, sound: 0, concealed: 0, cameraBytes: 0, delay: 0, played: 0 };
     for (const track of tracks) {
       for (const s of (await track.receiver.getStats()).values()) {
         if (s.type !== "inbound-rtp") continue;
@@ -52,20 +57,25 @@
         sum.keys += s.keyFramesDecoded ?? 0;
         sum.sound += s.totalSamplesReceived ?? 0;
         sum.concealed += s.concealedSamples ?? 0;
+        if (track.source === Track.Source.Camera) sum.cameraBytes += s.bytesReceived;
+        if (s.kind !== "audio") continue;
+        sum.delay += s.jitterBufferDelay;
+        sum.played += s.jitterBufferEmittedCount;
       }
     }
     samples.push({ ...sum, at: performance.now() / 1000 });
   }
 
   window.lab = {
-    async publish(url, token, { Width, FPS, Bitrate, Simulcast, Screen, Temporal }) {
+    async publish(url, token, { Width, FPS, Bitrate, Simulcast, Screen, Temporal, Slides, Port }) {
+      if (Port) detour(Port);
       await room.connect(url, token, { autoSubscribe: false });
       const me = room.localParticipant, encoding = { maxBitrate: Bitrate, maxFramerate: FPS };
       await me.publishTrack(tone(), { source: Track.Source.Microphone, dtx: false, forceStereo: false, audioPreset: { maxBitrate: 32000 } });
-      const { track } = await me.publishTrack(picture(Width, FPS), {
+      const { track } = await me.publishTrack(Slides ? slides(Slides) : picture(Width, FPS), {
         source: Screen ? Track.Source.ScreenShare : Track.Source.Camera, degradationPreference: "maintain-resolution",
         simulcast: Simulcast, videoEncoding: encoding, screenShareEncoding: encoding,
-        videoSimulcastLayers: [4, 2].map((n) => new VideoPreset(Width / n, Width / n * 9 / 16, Math.round(Bitrate / n ** 1.5), FPS)),
+        videoSimulcastLayers: Width < 960 ? undefined : [4, 2].map((n) => new VideoPreset(Width / n, Width / n * 9 / 16, Math.round(Bitrate / n ** 1.5), FPS)),
       });
       if (!Temporal) return;
       const parameters = track.sender.getParameters();
