@@ -20,7 +20,7 @@ type JoinRequest struct {
 	// Again resumes the existing membership with this ID, for a client that another node of the cluster has
 	// authenticated as its owner (see Local.Release). Secrets and the lock do not apply. The member's streams end,
 	// and the others are notified that it is no longer Away. The join fails with NotFound if no such participant
-	// is inside.
+	// is inside or waiting.
 	Again   bool
 	User    UserID
 	Name    string

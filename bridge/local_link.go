@@ -319,8 +319,13 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	if !req.Again {
 		return r.addMember(m, a, req)
 	}
+	return r.resumeMember(m)
+}
+
+// resumeMember gives m the state and the place of the member with its id, in the room or in the waiting room.
+func (r *room) resumeMember(m *member) error {
 	old := r.members.byID[m.ID]
-	if old == nil || !old.isInside() {
+	if old == nil || old.Kind.Hidden() {
 		return errNoMember()
 	}
 	out, since := m.out, m.since
@@ -334,9 +339,15 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 		m.endStay()
 		r.startReading(m)
 	}
-	m.returned, m.sameRoom = true, m.In == old.In
 	r.outages.noteReconnect(m)
 	r.sendTo(old, Relocated{})
+	if m.waiting {
+		r.swapMember(old, m)
+		r.announceChange(m, PresenceChanged, ParticipantID{})
+		r.resendState(m)
+		return nil
+	}
+	m.returned, m.sameRoom = true, m.In == old.In
 	r.replaceMember(old, m)
 	return nil
 }
@@ -371,16 +382,11 @@ func (s *Spec) errFull() error {
 // connection was detected. If both are inside, the others receive Changed instead of Left and Joined, and the
 // result is true. Otherwise old leaves, and the caller must add m. The caller has sent Relocated to old.
 func (r *room) replaceMember(old, m *member) bool {
-	over := Errorf(Closed, "you have joined this room on another connection")
 	if !m.isInside() || !old.isInside() || m.Dependent != old.Dependent {
-		r.remove(old, ByMove, over)
+		r.remove(old, ByMove, errReplaced())
 		return false
 	}
-	old.out.End(over)
-	r.releaseMember(old)
-	m.Joined, m.minTicket = old.Joined, r.version
-	r.members.byID[m.ID] = m
-	r.members.order[slices.Index(r.members.order, old)] = m
+	r.swapMember(old, m)
 	if m.In != old.In {
 		r.announceGroupChange(old.Participant, m.Participant, m)
 		return true
@@ -392,3 +398,14 @@ func (r *room) replaceMember(old, m *member) bool {
 	r.announceElsewhere(m, what)
 	return true
 }
+
+// swapMember ends the session of old and puts m in its place. It does not announce the change.
+func (r *room) swapMember(old, m *member) {
+	old.out.End(errReplaced())
+	r.releaseMember(old)
+	m.Joined, m.minTicket = old.Joined, r.version
+	r.members.byID[m.ID] = m
+	r.members.order[slices.Index(r.members.order, old)] = m
+}
+
+func errReplaced() error { return Errorf(Closed, "you have joined this room on another connection") }

@@ -1,6 +1,8 @@
 package cluster_test
 
 import (
+	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -58,6 +60,60 @@ func TestResumeOnAnotherNode(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A waiting client resumes on another node and keeps its place, even in a locked room. It receives its admission, also
+// one from the time in which it was away.
+func TestResumeInWaitingRoomOnAnotherNode(t *testing.T) {
+	for owner := range 3 {
+		for _, admittedEarly := range []bool{false, true} {
+			withCluster(t, 3, func(t *testing.T, c *testCluster) { resumeWaiting(t, c, c.roomOf(c.Nodes[owner]), admittedEarly) })
+		}
+	}
+}
+
+func resumeWaiting(t *testing.T, c *testCluster, room bridge.RoomID, admittedEarly bool) {
+	mo := c.join(c.Nodes[2], bridge.JoinRequest{Room: room, Name: "Mo", Grant: bridge.Grant{Role: bridge.Moderator}, Create: &bridge.Spec{}})
+	mo.must(bridge.SetWaitingRoom{On: true})
+	ann := c.join(c.Nodes[0], bridge.JoinRequest{Room: room, Name: "Ann"})
+	mo.must(bridge.Lock{On: true})
+	token, admit := ann.Detach(t.Context(), time.Minute), bridge.Admit{Target: ann.At.Self.ID, OK: true}
+	if admittedEarly {
+		mo.must(admit)
+	}
+	time.Sleep(time.Second) // in a synctest bubble
+	c.readEvents()
+	mo.events = nil
+	back, err := c.Nodes[1].Resume(t.Context(), token)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if self := back.At.Self; !back.At.Waiting || self.Away || self.ID != ann.At.Self.ID || !self.Joined.Equal(ann.At.Self.Joined) {
+		t.Errorf("resumed as %+v", back.At)
+	}
+	time.Sleep(2 * time.Minute) // in a synctest bubble; outlasts the grace period
+	c.readEvents()
+	if !admittedEarly {
+		if len(mo.events) != 1 || !isPresentKnock(mo.events[0]) {
+			t.Errorf("the moderator received %+v, want one Knocked of a connected participant", mo.events)
+		}
+		if err := back.Do(t.Context(), bridge.Enter{}); bridge.CodeOf(err) != bridge.Forbidden {
+			t.Errorf("Enter before the admission = %v, want Forbidden", err)
+		}
+		mo.must(admit)
+		time.Sleep(time.Second) // in a synctest bubble
+	}
+	if events, err := back.Drain(t.Context()); err != nil || !slices.Contains(events, bridge.Event(bridge.Admitted{})) {
+		t.Errorf("received %+v, %v, want Admitted", events, err)
+	}
+	if err := errors.Join(back.Do(t.Context(), bridge.Enter{}), back.Leave(t.Context(), bridge.ByWish)); err != nil {
+		t.Error(err)
+	}
+}
+
+func isPresentKnock(e bridge.Event) bool {
+	k, ok := e.(bridge.Knocked)
+	return ok && !k.Gone && !k.P.Away
 }
 
 // A session cannot be resumed after its node has died.

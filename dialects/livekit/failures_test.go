@@ -129,3 +129,35 @@ func TestAgentResumesWhileJoinsFail(t *testing.T) {
 		}
 	})
 }
+
+// otherNodeHost resumes a session as another node of a cluster does: without the dialect's state.
+type otherNodeHost struct{ bridge.Host }
+
+func (h otherNodeHost) Resume(ctx context.Context, token bridge.ResumeToken) (*bridge.Session, error) {
+	s, err := h.Host.Resume(ctx, token)
+	if err == nil {
+		s.Memo = nil
+	}
+	return s, err
+}
+
+func TestWaitingClientChangesNodesInLockedRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{dialecttest.New(t, dialecttest.Options{})}
+		w.Engine.Connects = true
+		w.Env.Dev, w.Env.Config = true, dialecttest.Section[dialect.Config]()
+		w.Env.Host, w.Env.Store = otherNodeHost{w.Env.Host}, &ticketStore{all: map[bridge.Secret][]byte{}}
+		w.Open(dialect.New())
+		defer w.Close()
+		mo := w.guest("Mo")
+		mo.do(bridge.SetWaitingRoom{On: true})
+		ann := w.join("ann").resumeAfter(func() { mo.do(bridge.Lock{On: true}) })
+		if got := ann.leaveStatus(); got != "STATE_MISMATCH RECONNECT" {
+			t.Fatalf("resume on another node: got %q, want STATE_MISMATCH RECONNECT", got)
+		}
+		w.join("ann")
+		if e, _ := last[bridge.Knocked](mo); e.Gone || e.P.Away {
+			t.Errorf("the client is not waiting after its full reconnect: %+v", e)
+		}
+	})
+}

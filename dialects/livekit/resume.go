@@ -67,6 +67,10 @@ func (h *connHandler) resumeSession(ctx context.Context) error {
 	h.conn.Attach(session)
 	ms, ok := session.Memo.(*membership)
 	if !ok { // the peer connections were on another node
+		if session.At.Waiting { // without an admission, only the membership lets the client's next join pass a lock
+			h.conn.Release(session)
+			session.Detach(ctx, keepTime)
+		}
 		return h.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	session.Memo = nil
