@@ -31,8 +31,9 @@ var cases = map[string]plan{
 	"limited screens outlast a failover": "cluster chair view1 k3k1 spreed1 | limit-screens | presenter k3k1 | open-groups 1 | crash 0 | reload spreed1 | limit-screens",
 	"LiveKit's token outlasts the limit": "livekit1 livekit2 | limit-screens | open-groups 0 | drain 0 | limit-screens",
 
-	"asn waits on another node":          "cluster waiting_room asn2 | reload asn2 | roam asn2 | admit-all",
-	"clients are sent back on their way": "cluster chair view1 livekit1 | roam view1, reset view1, roam livekit1, reset livekit1, wait 1s, send-back view1, send-back livekit1 | admit-all",
+	"asn waits on another node":             "cluster waiting_room asn2 | reload asn2 | roam asn2 | admit-all",
+	"clients are sent back on their way":    "cluster chair view1 livekit1 | roam view1, reset view1, roam livekit1, reset livekit1, wait 1s, send-back view1, send-back livekit1 | admit-all",
+	"a lock ends with the last participant": "host | lock | reload host",
 
 	"OpenTalk returns at the start of an outage":       "cluster waiting_room k3k1 k3k2 | reset k3k1, wait 1s, outage, roam k3k2, say host, wait 20s",
 	"OpenTalk gets a poll's live result":               "k3k1 | poll | vote host 1 | reset k3k1",

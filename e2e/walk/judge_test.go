@@ -52,14 +52,31 @@ func (w *walk) judge() []finding {
 			v.checkPage(t, m)
 		}
 	}
-	if now := w.room.settings(); now != w.burst.settings && !w.burst.configured && w.burst.number > 0 {
-		v.report(w.findTab(host), "settings changed", "had set %+v, and now has %+v", w.burst.settings, now)
-	}
+	v.checkSettings()
 	for _, l := range w.chat {
 		v.checkClearing(l)
 		v.checkLine(l)
 	}
 	return v.found
+}
+
+func (v *verdict) checkSettings() {
+	want, now := v.burst.settings, v.room.settings()
+	if v.mayHaveBeenEmpty() { // a lock ends when the last participant leaves
+		want.Locked = want.Locked && now.Locked
+	}
+	if now != want && !v.burst.configured && v.burst.number > 0 {
+		v.report(v.findTab(host), "settings changed", "had set %+v, and now has %+v", v.burst.settings, now)
+	}
+}
+
+// mayHaveBeenEmpty reports whether the host has reloaded in this burst, and no client has stayed inside on one connection.
+func (v *verdict) mayHaveBeenEmpty() bool {
+	stayed := func(p *person) bool {
+		t := p.current
+		return t.opened < v.burst.number && t.ended == "" && t.startRoom != waitingRoom && t.joins == t.startJoins
+	}
+	return v.findTab(host).opened == v.burst.number && !slices.ContainsFunc(v.persons, stayed)
 }
 
 func (v *verdict) checkPresence(t *tab) {
