@@ -178,12 +178,15 @@ func TestSaturatedNodeRequestsFewKeyFrames(t *testing.T) {
 		s.addCameras(1)
 		c := s.cameras[0]
 		c.video.Repair = true
+		s.addViewer(simLine{})
+		s.run(time.Second)
+		before := c.video.Stats().KeyRequests
 		s.engine.overload.saturated.Store(true)
 		for range 40 {
 			c.seq++
 			s.run(100 * time.Millisecond)
 		}
-		if n := c.video.Stats().KeyRequests; n != 1 {
+		if n := c.video.Stats().KeyRequests - before; n != 1 {
 			s.Errorf("%d key frames were requested", n)
 		}
 	})

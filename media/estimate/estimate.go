@@ -64,6 +64,7 @@ type Bandwidth struct {
 	deliveredAt time.Duration
 	congestedAt time.Duration // when a queue last lowered the estimate
 	overflowAt  time.Duration // when a packet was last lost in a queue
+	excusedAt   time.Duration // when a loss sample was last ignored; see isBriefOverflow
 	randomAt    time.Duration // when packets were last lost outside one
 	prober      *Connection   // carries the padding of probe
 	probe       probe
@@ -115,6 +116,7 @@ func (b *Bandwidth) applyLosses(now time.Duration) {
 	isQueueFull := b.losses.isShaped() || part > overflowLoss
 	switch {
 	case sent > 0 && b.isBriefOverflow(now):
+		b.excusedAt = now
 	case sent > 0 && isQueueFull:
 		b.markCertain(now)
 		b.decreaseBelow(now, (b.sound+sent)*(1-part))

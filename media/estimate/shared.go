@@ -173,7 +173,7 @@ func (b *Bandwidth) continueTrial(now, delay time.Duration, delivered float64) {
 	}
 	q.highest = max(q.highest, delay)
 	isWorse := delay > q.level+toleratedDelay || b.losses.part > severeLoss
-	isOverloaded := b.losses.part > overflowLoss && now-q.since > pageTime && now-b.overflowAt < lasting
+	isOverloaded := b.losses.part > overflowLoss && now-b.excusedAt > pageTime-sampleTime && now-b.overflowAt < lasting
 	switch {
 	case isOverloaded: // each decrease discards the loss sample that would confirm this
 		b.markCertain(now)
