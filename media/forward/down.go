@@ -320,7 +320,7 @@ func (d *Down) chooseLayer(layers []*Layer, now int64) bool {
 	if l == nil {
 		d.stop()
 		d.over = d.lastOut + 1
-	} else {
+	} else if l == d.current {
 		l.wantedAt.Store(now)
 	}
 	return l != d.current

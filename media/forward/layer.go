@@ -80,7 +80,7 @@ type Layer struct {
 	switchable atomic.Bool // the stream marks the frames at which temporal layers can be added
 
 	fewKeysUntil atomic.Int64 // see AbandonMissing
-	wantedAt     atomic.Int64 // when a subscription last chose the layer
+	wantedAt     atomic.Int64 // when a subscription last chose to continue with the layer
 	stoppedAt    atomic.Int64 // the last packet before the publisher stopped the layer; see updateStop
 }
 

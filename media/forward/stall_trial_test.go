@@ -143,3 +143,18 @@ func TestKeyFrameRequestEndsWithItsSubscription(t *testing.T) {
 		t.Errorf("%d key frames were requested, want a request and one repetition", n)
 	}
 }
+
+// The export to a federated server subscribes to all declared layers, and only then does dynacast resume them.
+func TestLaterSubscriptionDoesNotStartATrial(t *testing.T) {
+	c := newSimulcastCamera(t)
+	c.viewer.SetTarget("low", false)
+	c.run(300*ms, true, true)
+	c.run(5000*ms, true, false)
+	export := subscribed(c.track, &record{}, c.now)
+	export.exact = true
+	export.SetTarget("high", false)
+	c.viewer.SetTarget("high", false)
+	c.run(500*ms, true, false)
+	c.run(1200*ms, true, true)
+	c.expectLayer("after the pause", "high")
+}
