@@ -67,11 +67,18 @@ func (l *Layer) updateStop(lowest *Layer, isExempt bool) {
 	hasLasted := stoppedAt != 0 && resumedAt > stoppedAt && last-resumedAt >= trialTime
 	isLeftBehind := lowest.Last()-last > int64(stalled) && lowest.rest.until.Load() <= last
 	switch {
-	case isExempt || hasNoAlternative || hasLasted:
+	case isExempt || hasNoAlternative || hasLasted || l.hasRestedWith(lowest, stoppedAt):
 		l.stoppedAt.Store(0)
 	case stoppedAt == 0 && isLeftBehind && l.wantedAt.Load() > last:
 		l.stoppedAt.Store(last)
 	}
+}
+
+// hasRestedWith reports whether both layers have started their latest rest together, and after since. At one frame a second
+// they always do, and no trial could last.
+func (l *Layer) hasRestedWith(other *Layer, since int64) bool {
+	from := l.rest.from.Load()
+	return since != 0 && from > since && time.Duration(from-other.rest.from.Load()).Abs() < time.Duration(resumeTime)
 }
 
 // ActiveLayers returns the layers that are not stalled, lowest first.

@@ -158,3 +158,13 @@ func TestLaterSubscriptionDoesNotStartATrial(t *testing.T) {
 	c.run(1200*ms, true, true)
 	c.expectLayer("after the pause", "high")
 }
+
+func TestTrialEndsAtALowFrameRate(t *testing.T) {
+	c := newSimulcastCamera(t)
+	c.run(5000*ms, true, false)
+	for range 10 {
+		c.run(100*ms, true, true)
+		c.now += 1000 * ms
+	}
+	c.expectLayer("at one frame a second", "high")
+}
