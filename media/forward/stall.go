@@ -51,9 +51,11 @@ func lastActive(layers []*Layer, now int64) (at int64) {
 // stalledAt reports whether the layer is stalled; active is the result of lastActive.
 func (l *Layer) stalledAt(active int64) bool { return active-l.lastUsable() > int64(stalled) }
 
-// hasStopped reports whether the source's other layers continue without this one.
+// hasStopped reports whether the source's other layers continue without this one. If they rest too, only a key frame request
+// shows whether it has stopped.
 func (l *Layer) hasStopped(now int64) bool {
-	return l.Begun() && l.Idle(lastActive(l.source.ownLayers(), now)) > stalled
+	active := lastActive(l.source.ownLayers(), now)
+	return l.Begun() && l.Idle(active) > stalled && now-active <= int64(stalled)
 }
 
 // lastUsable is Last without the packets of trials that have not lasted.

@@ -168,3 +168,17 @@ func TestTrialEndsAtALowFrameRate(t *testing.T) {
 	}
 	c.expectLayer("at one frame a second", "high")
 }
+
+// An encoder may refine one layer of a screen for longer than another.
+func TestRestingScreenGetsRequestsForAllLayers(t *testing.T) {
+	c := newSimulcastCamera(t)
+	c.track.SetScreen(true)
+	c.run(2000*ms, false, true)
+	c.run(10_000*ms, false, false)
+	c.viewer.SetTarget("", true)
+	c.track.Update(c.now)
+	c.track.SendStills(c.viewer, c.now)
+	if c.up.keys["low"] != 1 {
+		t.Errorf("the key frame requests are %v, want one for a still", c.up.keys)
+	}
+}
