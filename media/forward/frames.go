@@ -63,7 +63,7 @@ func (l *Layer) measureFrame(p *packet) {
 	}
 	if !p.late {
 		l.bursts.addPacket(p)
-		l.slide.addPacket(p, &l.bursts, l.key.bytes)
+		l.slide.addPacket(p, &l.bursts, &l.key)
 	}
 	if l.bursts.bytes > ringVideo/2*pacedSize {
 		l.ring.reserve(2*int(l.bursts.bytes)/pacedSize, p.at)

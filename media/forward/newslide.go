@@ -18,6 +18,7 @@ const (
 // slideMeter detects the burst of a slide. The layer's lock guards it.
 type slideMeter struct {
 	ts        uint32 // of the slide's first frame
+	size      int32  // its bytes
 	remaining int32  // bytes that may still be refinements
 
 	// The results, which viewers read without the lock.
@@ -28,16 +29,20 @@ type slideMeter struct {
 // endsRest reports whether a frame is much larger than the previous one, and not small beside a key frame.
 func endsRest(size, previous, key int) bool { return size > 4*previous && size > key/4 }
 
-// addPacket records the newest packet, which frames already includes. key is the size of the last key frame.
-func (s *slideMeter) addPacket(p *packet, frames *burstMeter, key int) {
+// addPacket records the newest packet, which frames already includes.
+func (s *slideMeter) addPacket(p *packet, frames *burstMeter, key *keyFrame) {
+	page := key.bytes
+	if p.at < s.until.Load() { // beside the key frame of a blank screen, each refinement would be a slide
+		page = max(page, int(s.size))
+	}
 	switch {
-	case endsRest(int(frames.bytes), int(frames.previous), key):
+	case endsRest(int(frames.bytes), int(frames.previous), page):
 		if s.ts != p.ts || s.remaining <= 0 {
 			s.ts = p.ts
 			s.meanBefore.Store(frames.mean.Load())
 			s.until.Store(p.at + slideTime)
 		}
-		s.remaining = refineFactor * frames.bytes
+		s.size, s.remaining = frames.bytes, refineFactor*frames.bytes
 	case s.remaining > 0:
 		s.remaining -= int32(p.n)
 		if s.remaining <= 0 {
