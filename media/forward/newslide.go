@@ -11,6 +11,8 @@ import (
 const (
 	// slideTime is how long a slide raises the mean of a burstMeter.
 	slideTime = int64(10 * time.Second)
+	// minSlideGap is the shortest time between two slides. More frequent large frames are motion, such as steps of a mouse wheel.
+	minSlideGap = int64(1500 * time.Millisecond)
 	// refineFactor bounds a slide's refinements, as a multiple of its first frame. Chromium's reach 4.5.
 	refineFactor = 6
 )
@@ -18,6 +20,7 @@ const (
 // slideMeter detects the burst of a slide. The layer's lock guards it.
 type slideMeter struct {
 	ts        uint32 // of the slide's first frame
+	at        int64  // when that frame was detected; 0: never
 	size      int32  // its bytes
 	remaining int32  // bytes that may still be refinements
 
@@ -37,10 +40,8 @@ func (s *slideMeter) addPacket(p *packet, frames *burstMeter, key *keyFrame) {
 	}
 	switch {
 	case endsRest(int(frames.bytes), int(frames.previous), page):
-		if s.ts != p.ts || s.remaining <= 0 {
-			s.ts = p.ts
-			s.meanBefore.Store(frames.mean.Load())
-			s.until.Store(p.at + slideTime)
+		if s.ts != p.ts || s.at == 0 {
+			s.startBurst(p, frames.mean.Load(), p.ts == key.ts)
 		}
 		s.size, s.remaining = frames.bytes, refineFactor*frames.bytes
 	case s.remaining > 0:
@@ -49,4 +50,15 @@ func (s *slideMeter) addPacket(p *packet, frames *burstMeter, key *keyFrame) {
 			s.until.Store(0)
 		}
 	}
+}
+
+// startBurst records the start of a large frame. A key frame is no motion, since slow viewers request one after a slide.
+func (s *slideMeter) startBurst(p *packet, mean int32, isKey bool) {
+	if s.at != 0 && p.at-s.at < minSlideGap && !isKey {
+		s.until.Store(0)
+	} else {
+		s.meanBefore.Store(mean)
+		s.until.Store(p.at + slideTime)
+	}
+	s.ts, s.at = p.ts, p.at
 }

@@ -20,3 +20,15 @@ func TestSlideAfterABlankKeyFrame(t *testing.T) {
 	w.now += 5000 * ms
 	w.expectSlide(true, 120, 15, 12, 1, 5, 20, 20, 20)
 }
+
+func TestStepwiseScrollingIsNoSlide(t *testing.T) {
+	w := newWatching(t)
+	w.now += 5000 * ms
+	w.expectSlide(true, 40, 9, 3, 1, 1, 1, 1)
+	w.expectSlide(false, 40, 9, 3, 1, 40, 9, 3, 1)
+	w.now += 2000 * ms
+	w.expectSlide(true, 120, 15, 12)
+	w.now += 100 * ms
+	w.pushFrame(120, true)
+	w.expectSlide(true, 15, 12)
+}
