@@ -29,6 +29,7 @@ func fieldCases() map[string]fieldCase {
 		"slides beside four cameras":    {"viewer", 4, 1700, 6000, usual, "slides", "none", 0, limits{screenLag: 0.5, camerasStill: 1}},
 		"slides beside two cameras":     {"viewer", 2, 700, 3000, 2 * usual, "slides", "none", 0, limits{screenLag: 0.55, bystanderRate: 85, speakerLag: 8, heldMemory: 0.9}},
 		"slides beside simulcast":       {"viewer", 2, 700, 3000, 2 * usual, "slides", "none", 0, limits{screenLag: 0.55, viewerRate: 75, bystanderKeys: 0.5, speakerLag: 8}},
+		"slides, simulcast, federation": {"to-site", 2, 700, 4000, usual, "slides", "none", 0, limits{screenLag: 0.7, speakerLag: 8}},
 		"scrolling on a slow line":      {"viewer", 1, 700, 1500, usual, "scrolling", "none", 0, limits{screenLag: 0.5}},
 		"simulcast on a poor uplink":    {"viewer", 1, 900, 50000, usual, "none", "uplink", 0, limits{bystanderKeys: 12, speakerStill: 6}},
 		"scrolling between nodes":       {"relay", 2, 1500, 3000, usual, "scrolling", "none", 0, limits{screenLag: 0.5}},

@@ -82,12 +82,18 @@ func (t *uplinkTrack) applyBudget(pace int, now int64) {
 }
 
 // slideRate returns a stream's part of the bitrate of paced video. Each layer gets twice as much as the one below it.
+// A camera's layer also gets at least its part of the bitrate, because the lower layers do not use all of theirs.
 func (t *uplinkTrack) slideRate(s *uplinkStream, sent []*uplinkStream) int {
 	i := slices.Index(sent, s)
 	if i < 0 || len(t.streams) == 1 {
 		return t.sub.PaceRate()
 	}
-	return t.sub.PaceRate() << i / (1<<len(sent) - 1)
+	rate, total := t.sub.PaceRate()<<i/(1<<len(sent)-1), t.sub.Layers[len(sent)-1].Bitrate
+	if i == 0 || total == 0 || t.sub.Priority == layer.Screen {
+		return rate
+	}
+	part := float64(t.sub.Layers[i].Bitrate-t.sub.Layers[i-1].Bitrate) / float64(total)
+	return max(rate, int(part*float64(t.sub.PaceRate())))
 }
 
 // sendAsRequested undoes applyBudget.
