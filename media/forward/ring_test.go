@@ -94,3 +94,16 @@ func TestResizedRingKeepsItsNewestPackets(t *testing.T) {
 		}
 	}
 }
+
+// A ring that is not deep reuses the memory of packets that are older than minRetention.
+func TestRingKeepsAnOldBacklog(t *testing.T) {
+	w := newWatching(t)
+	w.pace(50_000, 100*ms)
+	w.pushFrame(200, false)
+	w.pace(50_000, 12_000*ms)
+	w.pushFrame(150, false)
+	w.pace(50_000, 10_000*ms)
+	if s := w.down.Stats(); s.Outrun > 0 || s.Packets < 120 {
+		t.Errorf("%d packets were sent, and %d were evicted", s.Packets, s.Outrun)
+	}
+}
