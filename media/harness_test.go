@@ -4,11 +4,14 @@ package media_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"dragoman/bridge"
@@ -29,9 +32,10 @@ var (
 	engines = []string{"auto"}
 	// defaultEngine is the engine of newEngine in the current run of all tests.
 	defaultEngine string
+	usesEngine    atomic.Bool // a selected test has called newEngine
 )
 
-// everyEngine runs all tests once for each of engines.
+// everyEngine runs the tests once for each of engines, and the simulations only once.
 type everyEngine struct{ m *testing.M }
 
 func (e everyEngine) Run() int {
@@ -40,9 +44,19 @@ func (e everyEngine) Run() int {
 			fmt.Fprintf(os.Stderr, "the default media engine was %q\n", defaultEngine)
 			return code
 		}
-		media.HasSimulated = true
+		if !usesEngine.Load() {
+			break
+		}
+		excludeSimulations()
 	}
 	return 0
+}
+
+func excludeSimulations() {
+	skip := flag.Lookup("test.skip").Value
+	for name := range media.Simulations.Range {
+		_ = skip.Set(strings.TrimPrefix(fmt.Sprintf("%s|^%s$", skip, name), "|")) // any string is valid
+	}
 }
 
 // forBothEngines runs a test of socket I/O, which is where the engines differ, as a parallel
@@ -71,6 +85,7 @@ func limited(t *testing.T) context.Context {
 // newEngine starts an engine on loopback.
 func newEngine(t *testing.T, change ...func(*media.Config)) *media.Engine {
 	t.Helper()
+	usesEngine.Store(true)
 	cfg := media.Default()
 	cfg.UDP, cfg.TCP, cfg.Engine = "127.0.0.1:0", "", defaultEngine
 	if os.Getenv("MEDIA_LOG") != "" {

@@ -35,7 +35,6 @@ type scoreCell struct{ value, spread float64 }
 type scorecard map[string][measureCount]scoreCell
 
 func TestScorecard(t *testing.T) {
-	skipRepetition(t)
 	card := summarizeScores(playSeeds(t))
 	t.Log("\n", card)
 	if *firstSeed != firstScoredSeed || *meetingCount != scoredMeetings || *onlyPlans != "" {

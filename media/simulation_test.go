@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,17 +37,12 @@ const (
 	simBitrate = 1_700_000
 )
 
-// HasSimulated is set when the tests are repeated on another engine, which a simulation does not use.
-var HasSimulated bool
-
-func skipRepetition(t *testing.T) {
-	if HasSimulated {
-		t.Skip("the simulation has run with the first engine")
-	}
-}
+// Simulations has the names of the tests that have called simulate as its keys. They use no engine, so TestMain does not repeat them.
+var Simulations sync.Map
 
 func simulate(t *testing.T, run func(s *simulation)) {
-	skipRepetition(t)
+	name, _, _ := strings.Cut(t.Name(), "/")
+	Simulations.Store(name, true)
 	synctest.Test(t, func(t *testing.T) { run(newSimulation(t)) })
 }
 
