@@ -40,7 +40,7 @@ REPETITIVE := BansAreBounded|RestrictionsCannotBeShed|RareMeetings|OutageWithSta
 JOBS    ?= $(shell expr $$(nproc 2>/dev/null || echo 2) + 1)
 JS_LINT := .ci/lint/node_modules/.package-lock.json
 
-.PHONY: run cluster build test test-fast test-race test-smoke test-long test-clients test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox webkit npm postgresql iproute2 nftables nginx haproxy baresip sipp kamailio espeak-ng pocketsphinx ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
+.PHONY: run cluster build test test-fast test-race test-smoke test-long test-clients test-flaky test-shaken bench net profile lint vuln docs fmt fuzz demo chromium firefox webkit npm postgresql iproute2 nftables nginx haproxy baresip sipp kamailio postfix espeak-ng pocketsphinx ffmpeg fonts gstreamer seaweedfs ffmpeg-whip mediamtx clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-14s %s\n", $$1, $$2}'
@@ -79,7 +79,7 @@ test-smoke: chromium postgresql npm $(OIDC_JS) ## run the store on PostgreSQL, t
 
 LOGS ?= bin/logs/$@
 LONG_JOBS ?= 2
-test-long: espeak-ng pocketsphinx ffmpeg fonts gstreamer chromium firefox webkit postgresql iproute2 nftables nginx haproxy baresip sipp kamailio seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(ICAL_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects; AGAIN=failed repeats)
+test-long: espeak-ng pocketsphinx ffmpeg fonts gstreamer chromium firefox webkit postgresql iproute2 nftables nginx haproxy baresip sipp kamailio postfix seaweedfs ffmpeg-whip mediamtx $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) $(AXE_JS) $(ICAL_JS) $(AGENTS_JS) $(OIDC_JS) ## run browsers, LiveKit, proxies, packages, full matrices and real media under the race detector (PKG=./e2e RUN=Loss selects; AGAIN=failed repeats)
 	@GO=$(GO) LOGS=$(LOGS) LONG_JOBS=$(LONG_JOBS) PREVIOUS=$(abspath $(PREVIOUS)) ONLY='$(value ONLY)' PKG='$(PKG)' RUN='$(value RUN)' .ci/long env $(RACE)
 
 .PHONY: release-check
@@ -234,6 +234,12 @@ sipp:
 kamailio: # unpacked, not installed: the package would start a SIP server on all interfaces
 	@[ -x /usr/sbin/kamailio ] || [ -x bin/kamailio/usr/sbin/kamailio ] || { echo "kamailio is missing: unpacking Debian's package into bin/kamailio"; \
 	  mkdir -p bin/kamailio && cd bin/kamailio && apt-get update -qq && apt-get download -qq kamailio && dpkg-deb -x kamailio_*.deb .; }
+
+postfix: # with saslauthd; unpacked, not installed: the package would replace the host's mail server
+	@dpkg -s libsasl2-modules libnsl2 libicu72 libldap-2.5-0 >/dev/null 2>&1 || $(call install,libsasl2-modules libnsl2 libicu72 libldap-2.5-0)
+	@[ -x bin/postfix/usr/sbin/saslauthd ] || { echo "Postfix is missing: unpacking Debian's packages into bin/postfix"; \
+	  mkdir -p bin/postfix && cd bin/postfix && apt-get update -qq && apt-get download -qq postfix sasl2-bin && \
+	  dpkg-deb -x postfix_*.deb . && dpkg-deb -x sasl2-bin_*.deb .; }
 
 pocketsphinx: # speech recognition for the manual's caption worker
 	@{ command -v pocketsphinx_continuous && ls /usr/share/pocketsphinx/model/en-us /usr/share/pocketsphinx/test; } >/dev/null 2>&1 || $(call install,pocketsphinx pocketsphinx-en-us pocketsphinx-testdata)

@@ -192,11 +192,23 @@ func (o *OIDC) provider(ctx context.Context) (*discovered, error) {
 	return d, nil
 }
 
-// Reach runs discovery unless its result is cached. It lets a caller check the issuer before the first client
-// connects.
+// ErrNoKeys accompanies the error of Reach if discovery has succeeded, but the issuer's keys cannot be fetched.
+var ErrNoKeys = errors.New("cannot fetch the signing keys")
+
+// Reach runs discovery unless its result is cached, and fetches the issuer's keys. It lets a caller check the issuer before
+// the first client connects.
 func (o *OIDC) Reach(ctx context.Context) error {
-	_, err := o.provider(ctx)
-	return err
+	const unknownToken = "eyJhbGciOiJSUzI1NiJ9.e30.AA" // well-formed, so that its verification fetches the keys
+	d, err := o.provider(ctx)
+	if err != nil {
+		return err
+	}
+	attempt := verifyAttempt{keySet: d.keys}
+	_, _ = attempt.VerifySignature(ctx, unknownToken) // always fails
+	if attempt.fetchErr != nil {
+		return fmt.Errorf("%w: %w", ErrNoKeys, truncateError(attempt.fetchErr))
+	}
+	return nil
 }
 
 // cachedDiscovery returns the cached discovery result or error, and whether it can be used without a new request.

@@ -7,6 +7,7 @@ package notify
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -38,7 +39,7 @@ type Config struct {
 	Password bridge.Secret
 	// Sender address of all mail, with an optional display name.
 	From string
-	// Host name to send in the EHLO command. If empty, this host's name is used.
+	// Host name to send in the EHLO command. If empty, this host's name is used, or its IP address if the name has no domain.
 	Hello string
 	// Timeout for each reply of the SMTP server. The reply to the message data gets twice as long.
 	Timeout time.Duration
@@ -122,6 +123,8 @@ type Options struct {
 	Cancellations *bridge.Quota
 	// Dial connects to the server. If it is nil, TCP is used.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Roots holds the trusted CAs. If it is nil, those of the system are used.
+	Roots *x509.CertPool
 	// Attempted is called after each attempt to send a mail; attempts count from 1. May be nil.
 	Attempted func(id string, attempt int, began time.Time, err error)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/wneessen/go-mail/smtp"
 )
@@ -32,14 +33,45 @@ func authMechanisms() []authMechanism {
 	}
 }
 
-// logIn authenticates with the strongest mechanism that the server offers.
+// sendsPassword reports whether the mechanism gives the server the password itself.
+func (w authMechanism) sendsPassword() bool { return w.name == "PLAIN" || w.name == "LOGIN" }
+
+// loginMemory holds the result of a Mailer's last login. A server may offer mechanisms that it cannot verify, as Postfix does with
+// saslauthd. Its refusal looks like that of a wrong password, and servers lock accounts after a few attempts.
+type loginMemory struct {
+	usesPassword atomic.Bool // the next login uses PLAIN or LOGIN
+	failing      atomic.Bool // the last login was refused, so the next connection makes only one attempt
+}
+
+// errOtherMechanism accompanies a refused login that is worth repeating on a new connection.
+var errOtherMechanism = errors.New("the SMTP server offers another mechanism")
+
+// logIn authenticates with the strongest mechanism that the server offers, or with the password if the server has refused that.
+// Without TLS, it never sends the password. With TLS, the server's certificate has been verified.
 func (s *smtpSession) logIn(host string) error {
-	_, known := s.Extension("AUTH")
-	state, err := s.GetTLSConnectionState()
-	for _, w := range authMechanisms() {
-		if slices.Contains(strings.Fields(known), w.name) && (w.safeWithoutTLS || err == nil) {
-			return s.Auth(w.with(s.mailer.cfg.User, string(s.mailer.cfg.Password), host, state))
+	_, offered := s.Extension("AUTH")
+	state, noTLS := s.GetTLSConnectionState()
+	usable := slices.DeleteFunc(authMechanisms(), func(w authMechanism) bool {
+		return !slices.Contains(strings.Fields(offered), w.name) || noTLS != nil && !w.safeWithoutTLS
+	})
+	if len(usable) == 0 {
+		return errors.New("cannot authenticate: the SMTP server offers no supported mechanism that protects the password on this connection")
+	}
+	m, chosen, fallback := s.mailer, usable[0], slices.IndexFunc(usable, authMechanism.sendsPassword)
+	if fallback > 0 && m.login.usesPassword.Load() {
+		chosen = usable[fallback]
+	}
+	err := s.Auth(chosen.with(m.cfg.User, string(m.cfg.Password), host, state))
+	switch {
+	case err == nil:
+		s.mechanism = chosen.name
+		m.login.failing.Store(false)
+	case fallback > 0 && !isBroken(err):
+		m.login.usesPassword.Store(!chosen.sendsPassword())
+		wasFailing := m.login.failing.Swap(true)
+		if !wasFailing {
+			return errors.Join(errOtherMechanism, err)
 		}
 	}
-	return errors.New("cannot authenticate: the SMTP server offers no supported mechanism that protects the password on this connection")
+	return err
 }

@@ -22,6 +22,7 @@ type Mailer struct {
 	log    *slog.Logger
 	mails  persist.Mails
 	holder string // this Mailer's lease id in the store
+	login  loginMemory
 
 	in            chan []persist.QueuedMail // newly queued mails
 	work          chan []persist.QueuedMail // batches for the senders
@@ -116,6 +117,11 @@ func (m *Mailer) Poll() {
 
 // Address implements persist.Addressed.
 func (m *Mailer) Address() persist.Contact { return m.cfg.Sender() }
+
+// ListQueued implements persist.Tracking.
+func (m *Mailer) ListQueued(ctx context.Context, sender persist.AccountID) (map[string][]string, error) {
+	return m.mails.ListQueued(ctx, sender)
+}
 
 // awaitResult waits for a mail's delivery result. It returns nil if ctx is done while the mail is still queued.
 func awaitResult(ctx context.Context, result <-chan error) error {

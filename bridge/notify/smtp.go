@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/textproto"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/wneessen/go-mail/smtp"
@@ -49,6 +50,8 @@ type smtpSession struct {
 	mailer *Mailer
 	conn   *timeoutConn
 	stop   func() bool
+
+	mechanism string // of the login; empty: none
 }
 
 // sendBatch sends mails on one connection. It returns how many it has handled; the rest need a new connection.
@@ -84,6 +87,14 @@ func (m *Mailer) sendBatch(letters []persist.QueuedMail) int {
 
 // connect opens a connection, negotiates TLS and authenticates.
 func (m *Mailer) connect() (*smtpSession, error) {
+	s, err := m.openSession()
+	if errors.Is(err, errOtherMechanism) { // the SMTP client ends the connection after a refused login
+		s, err = m.openSession()
+	}
+	return s, err
+}
+
+func (m *Mailer) openSession() (*smtpSession, error) {
 	host, _, err := net.SplitHostPort(m.cfg.Server)
 	if err != nil {
 		return nil, err
@@ -109,7 +120,7 @@ func (m *Mailer) connect() (*smtpSession, error) {
 }
 
 func (s *smtpSession) open(host string) (err error) {
-	cfg := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
+	cfg := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, RootCAs: s.mailer.o.Roots}
 	s.conn.resetDeadline()
 	var conn net.Conn = s.conn
 	if s.mailer.cfg.Security == TLS {
@@ -123,6 +134,7 @@ func (s *smtpSession) open(host string) (err error) {
 		if hello, err = os.Hostname(); err != nil {
 			return err
 		}
+		hello = qualifyHello(hello, s.conn.LocalAddr())
 	}
 	if err := s.Hello(hello); err != nil {
 		return err
@@ -139,6 +151,18 @@ func (s *smtpSession) open(host string) (err error) {
 		return nil
 	}
 	return s.logIn(host)
+}
+
+// qualifyHello replaces a host name without a domain by the address literal of the connection (RFC 5321, 4.1.4).
+func qualifyHello(name string, local net.Addr) string {
+	tcp, ok := local.(*net.TCPAddr)
+	switch {
+	case strings.Contains(name, ".") || !ok:
+		return name
+	case tcp.IP.To4() == nil:
+		return "[IPv6:" + tcp.IP.String() + "]"
+	}
+	return "[" + tcp.IP.String() + "]"
 }
 
 // quit ends the session. All mails have been handled by now, so the reply is ignored.
@@ -158,21 +182,9 @@ func (s *smtpSession) deliver(l persist.QueuedMail) error {
 	if err != nil {
 		return &permanentError{err}
 	}
-	from := s.mailer.from.Address
-	can, _ := s.Extension("SMTPUTF8")
-	wide := !isASCII(to.Address) || !isASCII(from)
-	if wide && !can {
-		return &permanentError{errors.New("cannot use a non-ASCII address: the SMTP server does not support SMTPUTF8")}
-	}
-	s.SkipSMTPUTF8(!wide)
-	if err := s.Mail("<" + from + ">"); err != nil {
-		if isBroken(err) {
-			return errors.Join(errEnded, err)
-		}
-		return classifyReply(err)
-	}
-	if err := s.Rcpt("<" + to.Address + ">"); err != nil {
-		return classifyReply(err)
+	wide, err := s.sendEnvelope(to.Address)
+	if err != nil {
+		return err
 	}
 	w, err := s.Data()
 	if err != nil {
@@ -184,6 +196,24 @@ func (s *smtpSession) deliver(l persist.QueuedMail) error {
 	s.conn.timeout = 2 * s.mailer.cfg.Timeout
 	defer func() { s.conn.timeout = s.mailer.cfg.Timeout }()
 	return classifyReply(w.Close())
+}
+
+// sendEnvelope sends MAIL and RCPT. wide reports whether the addresses need SMTPUTF8.
+func (s *smtpSession) sendEnvelope(to string) (wide bool, err error) {
+	from := s.mailer.from.Address
+	can, _ := s.Extension("SMTPUTF8")
+	wide = !isASCII(to) || !isASCII(from)
+	if wide && !can {
+		return wide, &permanentError{errors.New("cannot use a non-ASCII address: the SMTP server does not support SMTPUTF8")}
+	}
+	s.SkipSMTPUTF8(!wide)
+	if err := s.Mail("<" + from + ">"); err != nil {
+		if isBroken(err) {
+			return wide, errors.Join(errEnded, err)
+		}
+		return wide, classifyReply(err)
+	}
+	return wide, classifyReply(s.Rcpt("<" + to + ">"))
 }
 
 // codeClosing is the reply code of a server that closes the connection (RFC 5321, 3.8).

@@ -54,6 +54,12 @@ type Budgeted interface {
 	CheckBudget(sender AccountID, remote netip.Addr) error
 }
 
+// A Tracking Mailer reports the invitations that await delivery.
+type Tracking interface {
+	// ListQueued returns the recipients' addresses of a sender's queued mails, by Mail.Topic. It omits cancellations.
+	ListQueued(ctx context.Context, sender AccountID) (map[string][]string, error)
+}
+
 // A QueuedMail is a mail that awaits delivery.
 type QueuedMail struct {
 	ID string // random; mail clients use it to detect duplicates
@@ -73,6 +79,7 @@ type Backlog struct {
 // renews it. After the lease expires, any node may take the mail. The store measures all times, because the clocks
 // of nodes may differ.
 type Mails interface {
+	Tracking
 	// Put queues mails and leases them to holder. It returns TooMany and queues none if the queue would exceed
 	// most mails, or if one Sender would exceed a quarter of that.
 	Put(ctx context.Context, holder string, hold time.Duration, letters []QueuedMail, most int) error

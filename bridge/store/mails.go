@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -204,6 +205,29 @@ func (s mails) Has(ctx context.Context, id string) (has bool, err error) {
 		return tx.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM letters WHERE id = $1)`, id).Scan(&has)
 	})
 	return has, err
+}
+
+// ListQueued implements persist.Mails.
+func (s mails) ListQueued(ctx context.Context, sender persist.AccountID) (byTopic map[string][]string, err error) {
+	err = s.readTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
+		queued, err := collect(ctx, tx, func(r row) (m persist.Mail, err error) {
+			var text string
+			var body mailBody
+			if err = r.Scan(&m.To.Mail, &text); err == nil {
+				err = json.Unmarshal([]byte(text), &body)
+			}
+			m.Topic = body.Topic
+			return m, err
+		}, `SELECT letters.address, mails.body FROM letters JOIN mails ON mails.id = letters.mail WHERE letters.sender = $1`, idText(sender))
+		byTopic = map[string][]string{}
+		for _, m := range queued {
+			if m.Topic != "" {
+				byTopic[m.Topic] = append(byTopic[m.Topic], m.To.Mail)
+			}
+		}
+		return err
+	})
+	return byTopic, err
 }
 
 // Drop implements persist.Mails.

@@ -3,6 +3,7 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -20,13 +21,18 @@ func checkDependencies(ctx context.Context, c *checkup) []Finding {
 	var found []Finding
 	issuer := serve.PingIssuer(ctx, c.cfg)
 	switch {
+	case errors.Is(issuer, gate.ErrNoKeys): // tokens may still be verified by introspection
+		found = append(found, Finding{
+			"oidc.issuer", "warn", c.cfg.OIDC.Issuer + " is reachable, but the node " + issuer.Error(),
+			"make the jwks_uri of its discovery document reachable from this host",
+		})
 	case issuer != nil:
 		found = append(found, Finding{
 			"oidc.issuer", "fail", c.cfg.OIDC.Issuer + ": " + errorCause(issuer),
 			"the provider must serve /.well-known/openid-configuration under this URL, and report exactly this URL as its issuer",
 		})
 	case c.cfg.OIDC.Issuer != "":
-		found = append(found, Finding{"oidc.issuer", "ok", c.cfg.OIDC.Issuer + " is reachable", ""})
+		found = append(found, Finding{"oidc.issuer", "ok", c.cfg.OIDC.Issuer + " is reachable and serves its keys; client IDs, secrets and redirect URIs are not tested", ""})
 		found = append(found, checkIssuersClock(ctx, c)...)
 	case !c.cfg.Dev && c.dialectEnabled(k3k.Name):
 		found = append(found, Finding{"oidc.issuer", "warn", "not set: k3k clients can join only as guests", "set oidc.issuer and oidc.client_ids"})

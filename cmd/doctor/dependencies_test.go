@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -16,5 +17,21 @@ func TestDoctorUsesDefaultSkewForZero(t *testing.T) {
 	c.cfg.OIDC.Issuer = issuer.URL
 	if found := checkIssuersClock(t.Context(), c); len(found) > 0 {
 		t.Errorf("a skew of 5 s is reported: %v", found)
+	}
+}
+
+func TestIssuerMustServeItsKeys(t *testing.T) {
+	for status, want := range map[int]string{http.StatusOK: "oidc.issuer ok", http.StatusBadGateway: "oidc.issuer warn"} {
+		issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			if r.URL.Path == "/keys" {
+				w.WriteHeader(status)
+			}
+			fmt.Fprintf(w, `{"issuer": "http://%s", "jwks_uri": "http://%[1]s/keys", "keys": []}`, r.Host)
+		}))
+		c := &checkup{}
+		c.cfg.OIDC.Issuer, c.cfg.OIDC.ClientIDs = issuer.URL, []string{"lobby"}
+		contains(t, fmt.Sprint(checkDependencies(t.Context(), c)), want)
+		issuer.Close()
 	}
 }

@@ -49,13 +49,15 @@ type Options struct {
 	User string
 	// AdminKey is a key of the running node's admin API. It may be empty.
 	AdminKey bridge.Secret
+	// MailTo is the recipient of a test mail. If it is empty, none is sent.
+	MailTo string
 }
 
 // Run runs all checks and returns their findings in order. An error means that the configuration is invalid. Run
 // permanently gives the process the node's user and, if a systemd unit runs the node, its environment.
 func Run(ctx context.Context, o Options) ([]Finding, error) {
 	_, err := os.Stat("/run/systemd/system")
-	c := &checkup{now: time.Now(), systemd: err == nil, kernel: "/proc/sys", notifies: unitNotifies("/"), namedUser: o.User != ""}
+	c := &checkup{now: time.Now(), systemd: err == nil, kernel: "/proc/sys", notifies: unitNotifies("/"), namedUser: o.User != "", mailTo: o.MailTo}
 	c.unit = readUnit("/", o.Flags.Lookup("config").Value.String())
 	found, err := c.unit.apply(o.Flags)
 	if err != nil {
@@ -129,6 +131,7 @@ type checkup struct {
 	unit         unit                                                     // the systemd unit that runs this configuration; nil if there is none
 	namedUser    bool                                                     // the operator has named the node's user
 	adminKey     bridge.Secret                                            // empty if none was found
+	mailTo       string                                                   // see Options
 	storeNodes   []string                                                 // the running nodes that the database lists
 	storeErr     error                                                    // the result of serve.PingStore
 	failed       bool                                                     // an earlier check has failed

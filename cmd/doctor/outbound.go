@@ -10,6 +10,10 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"dragoman/cmd/serve"
+	"dragoman/dialects/livekit"
+	"dragoman/dialects/nkmedia"
 )
 
 // tryConnect opens a TCP connection, with TLS unless config is nil, and closes it without sending data.
@@ -27,8 +31,8 @@ func tryConnect(ctx context.Context, address string, config *tls.Config) error {
 	return err
 }
 
-// checkOutbound connects to a server that the node does not need to start.
-func checkOutbound(ctx context.Context, c *checkup, key, address string, useTLS bool) Finding {
+// checkOutbound connects to a server that the node does not need to start. untested names the step that would have a side effect.
+func checkOutbound(ctx context.Context, c *checkup, key, address string, useTLS bool, untested string) Finding {
 	var config *tls.Config
 	if useTLS {
 		config = &tls.Config{RootCAs: c.roots}
@@ -36,23 +40,37 @@ func checkOutbound(ctx context.Context, c *checkup, key, address string, useTLS 
 	if err := tryConnect(ctx, address, config); err != nil {
 		return Finding{key, "warn", "cannot connect to " + address + ": " + err.Error(), "start that server, open the firewall, or correct " + key}
 	}
-	return Finding{key, "ok", address + " accepts connections", ""}
+	return Finding{key, "ok", address + " accepts connections; " + untested + " is not tested", ""}
 }
 
-// checkWebhooks connects to each receiver, or to its HTTP proxy. Findings omit the path, which may be a secret.
+// checkWebhooks connects to the receivers of webhooks, and to NkMEDIA's login callback.
 func checkWebhooks(ctx context.Context, c *checkup) (found []Finding) {
 	for i, hook := range c.cfg.Webhooks {
-		u, err := url.Parse(hook.URL)
-		if err != nil {
-			continue // already reported by validation
+		found = append(found, checkURL(ctx, c, fmt.Sprintf("webhooks[%d].url", i), hook.URL)...)
+	}
+	if section, err := serve.LiveKitSection(&c.cfg); err == nil && c.dialectEnabled(livekit.Name) {
+		for i, hook := range section.Webhooks {
+			found = append(found, checkURL(ctx, c, fmt.Sprintf("dialects.livekit.webhooks[%d].url", i), hook.URL)...)
 		}
-		if proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u}); proxy != nil {
-			u = proxy
-		}
-		address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme))
-		found = append(found, checkOutbound(ctx, c, fmt.Sprintf("webhooks[%d].url", i), address, u.Scheme == "https"))
+	}
+	if section := nkmedia.DefaultConfig(); c.dialectEnabled(nkmedia.Name) && c.cfg.Section(nkmedia.Name)(&section) == nil {
+		found = append(found, checkURL(ctx, c, "dialects.nkmedia.callback", section.Callback)...)
 	}
 	return found
+}
+
+// checkURL connects to a URL's server, or to its HTTP proxy. Findings omit the path, which may be a secret.
+func checkURL(ctx context.Context, c *checkup, key, to string) []Finding {
+	u, err := url.Parse(to)
+	if err != nil || u.Host == "" {
+		return nil // not set, or already reported by validation
+	}
+	untested := "a request"
+	if proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u}); proxy != nil {
+		u, untested = proxy, "the server behind this proxy"
+	}
+	address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme))
+	return []Finding{checkOutbound(ctx, c, key, address, u.Scheme == "https", untested)}
 }
 
 // checkRegistrars resolves the domains of SIP registrars, and connects to the hosts that use TCP or TLS.
@@ -62,7 +80,7 @@ func checkRegistrars(ctx context.Context, c *checkup) (found []Finding) {
 		if _, _, err := net.SplitHostPort(r.Server); err != nil && r.Server != "" {
 			found = append(found, checkRegistrarDomain(ctx, net.DefaultResolver, key, t))
 		} else if r.Transport == "tcp" || r.Transport == "tls" {
-			found = append(found, checkOutbound(ctx, c, key, r.Server, r.Transport == "tls"))
+			found = append(found, checkOutbound(ctx, c, key, r.Server, r.Transport == "tls", "the registration"))
 		}
 	}
 	return found

@@ -10,6 +10,7 @@ import (
 
 	"dragoman/cmd/ctl"
 	"dragoman/cmd/serve"
+	"dragoman/config"
 	"dragoman/media/recorder"
 	"dragoman/media/recorder/capture"
 	"dragoman/media/recorder/capture/label"
@@ -35,12 +36,20 @@ func checkRecorder(ctx context.Context, c *checkup) []Finding {
 	if r.S3.Bucket == "" {
 		return found
 	}
+	return append(found, checkBucket(ctx, r))
+}
+
+func checkBucket(ctx context.Context, r config.Recorder) Finding {
+	const what, confirm = "recorder.s3", "the key must be allowed to put, get and delete objects; make a short recording to confirm that"
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
-	if err := recorder.CheckBucket(ctx, serve.RecorderBucket(r)); err != nil {
-		return append(found, Finding{"recorder.s3", "fail", "cannot use bucket " + r.S3.Bucket + ": " + err.Error(), "create the bucket, or correct recorder.s3"})
+	switch err := recorder.CheckBucket(ctx, serve.RecorderBucket(r), r.S3.Prefix); {
+	case errors.Is(err, recorder.ErrReadDenied):
+		return Finding{what, "warn", "bucket " + r.S3.Bucket + " denies a request for a missing object, as AWS does if the key may not list; writing is not tested", confirm}
+	case err != nil:
+		return Finding{what, "fail", "cannot use bucket " + r.S3.Bucket + ": " + err.Error(), "create the bucket, or correct recorder.s3"}
 	}
-	return append(found, Finding{"recorder.s3", "ok", "bucket " + r.S3.Bucket + " exists and accepts the credentials", ""})
+	return Finding{what, "ok", "bucket " + r.S3.Bucket + " accepts the credentials for reading; writing is not tested", confirm}
 }
 
 // checkUnshared counts the recordings that a cluster would lose with this node.

@@ -98,7 +98,7 @@ func checkRegistrarDomain(ctx context.Context, dns *net.Resolver, key string, t 
 	networks, _ := config.ParseNetworks(t.Addresses) // validated
 	for _, s := range servers {
 		if len(networks) == 0 || slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(s.Addr.Addr()) }) {
-			return Finding{key, "ok", fmt.Sprintf("%s resolves to %s (%s)", domain, s.Addr, s.Transport), ""}
+			return Finding{key, "ok", fmt.Sprintf("%s resolves to %s (%s); the registration is not tested", domain, s.Addr, s.Transport), ""}
 		}
 	}
 	return Finding{key, "warn", fmt.Sprintf("%s resolves to %s, outside the trunk's networks", domain, servers[0].Addr), "add the provider's networks to the trunk's addresses"}

@@ -10,20 +10,22 @@ import (
 )
 
 func doctorCommand() *cobra.Command {
-	var output, user, keyFile string
+	var output, user, keyFile, mailTo string
 	c := &cobra.Command{
 		Use: "doctor", Short: "Diagnose the configuration, network and dependencies of a node", Args: cobra.NoArgs,
 		Long: "Checks whether a node with this configuration works on this host, and suggests fixes. The node\n" +
 			"need not be running. It connects through http.public_url as a client would, probes every advertised\n" +
 			"media and TURN address, and contacts the database, identity provider, mail server, cluster seeds\n" +
 			"and LiveKit servers. It also checks certificates, DNS records, secret files, the disk, the clock and\n" +
-			"system limits, and whether a running node's configuration is out of date. It changes no data.\n\n" +
+			"system limits, and whether a running node's configuration is out of date. It changes no data,\n" +
+			"and sends no mail without --mail-to.\n\n" +
 			"Started as root, it runs the checks as the node's user: --user, the user of the systemd unit that\n" +
 			"runs this configuration, or the owner of data_dir. It also uses that unit's variables and flags.",
 	}
 	src := sourceFlags(c)
 	outputFlag(c, &output)
 	c.Flags().StringVar(&user, "user", "", "name or ID of the user that runs the node")
+	c.Flags().StringVar(&mailTo, "mail-to", "", "address to send a test mail to")
 	c.Flags().StringVar(&keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
 		"file with an admin key of the running node (DRAGOMAN_ADMIN_KEY_FILE); or put the key in DRAGOMAN_ADMIN_KEY")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -31,7 +33,7 @@ func doctorCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		found, err := doctor.Run(c.Context(), doctor.Options{Load: src.load, Flags: c.Flags(), User: user, AdminKey: key})
+		found, err := doctor.Run(c.Context(), doctor.Options{Load: src.load, Flags: c.Flags(), User: user, AdminKey: key, MailTo: mailTo})
 		if err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ var (
 	_ persist.Addressed = (*notify.Mailer)(nil)
 	_ persist.Staging   = (*notify.Mailer)(nil)
 	_ persist.Budgeted  = (*notify.Mailer)(nil)
+	_ persist.Tracking  = (*notify.Mailer)(nil)
 )
 
 // startMail starts the mailer, if a mail server is configured.

@@ -8,6 +8,7 @@ import (
 	"path"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/config"
@@ -313,5 +314,23 @@ func TestWithoutMailServer(t *testing.T) {
 		jane := s.signIn(s.start(func(c *config.Config) { c.Mail.Server = "" }), "jane")
 		s.contains(jane.do(200, "POST", "meetings", meetingForm("Review", "gus")).MailError, "mail.server")
 		jane.only(upcoming)
+	})
+}
+
+func TestHostSeesUnsentInvitations(t *testing.T) {
+	runSite(t, func(s *site) {
+		n := s.start(func(c *config.Config) { c.Mail.Security = "starttls" }) // which the server lacks
+		jane, joe := s.signIn(n, "jane"), s.signIn(n, "joe")
+		jane.do(200, "POST", "meetings", meetingForm("Review", "gus", "joe"))
+		if own, invited := jane.only(upcoming).Unsent, joe.only(upcoming).Unsent; own != 2 || invited != 0 {
+			s.Errorf("the host sees %d unsent invitations, and an invitee %d", own, invited)
+		}
+		s.check(n.Close())
+		jane = jane.at(s.start())
+		s.readMails(2)
+		synctest.Wait()
+		if unsent := jane.only(upcoming).Unsent; unsent != 0 {
+			s.Errorf("%d invitations are still unsent", unsent)
+		}
 	})
 }

@@ -199,6 +199,7 @@ type doc struct {
 	ID, Title, URL, Starts, Next, Error string
 	Room                                any
 	Own, Repeats                        bool
+	Unsent                              int
 	Items                               []doc
 	MailError                           string `json:"mail_error"`
 

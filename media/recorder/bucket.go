@@ -3,6 +3,7 @@ package recorder
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"io"
@@ -110,21 +111,37 @@ func (t pathTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (b *bucket) close() { b.transport.CloseIdleConnections() }
 
-// CheckBucket reports why a bucket cannot be used. It writes nothing.
-func CheckBucket(ctx context.Context, c recording.S3) error {
-	b, err := newBucket(c, "")
+// ErrReadDenied means that a bucket has accepted the credentials, but denied a request for a missing object. AWS does that
+// for a key that may get objects but not list them.
+var ErrReadDenied = errors.New("the bucket denies a request for a missing object")
+
+// CheckBucket reports why a bucket cannot be used. It requests a missing object under prefix, as an upload does first, and
+// writes nothing. The key needs no permission for the bucket itself.
+func CheckBucket(ctx context.Context, c recording.S3, prefix string) error {
+	b, err := newBucket(c, prefix)
 	if err != nil {
 		return err
 	}
 	defer b.close()
 	exists, err := b.client.BucketExists(ctx, b.name)
 	switch {
-	case err != nil:
-		return errors.New(describeS3Error(err))
-	case !exists:
+	case err == nil && !exists:
 		return errors.New("the bucket does not exist")
+	case err != nil && minio.ToErrorResponse(err).StatusCode != http.StatusForbidden:
+		return errors.New(describeS3Error(err))
 	}
-	return nil
+	// Unlike the response to HEAD, that to GET distinguishes invalid credentials from a missing permission.
+	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+"dragoman-doctor-"+rand.Text(), minio.GetObjectOptions{})
+	if err == nil {
+		return body.Close()
+	}
+	switch code := minio.ToErrorResponse(err).Code; {
+	case code == minio.NoSuchKey:
+		return nil
+	case code == minio.AccessDenied || exists:
+		return ErrReadDenied
+	}
+	return errors.New(describeS3Error(err))
 }
 
 // upload describes the copy of a recording's file to an object.

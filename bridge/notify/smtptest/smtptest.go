@@ -13,8 +13,11 @@ import (
 // Mail is a received mail: its last recipient, and its data including the header.
 type Mail struct{ To, Data string }
 
-// Unknown is an address that the server refuses.
-const Unknown = "no-such-user@example.org"
+// Addresses that the server refuses.
+const (
+	Unknown = "no-such-user@example.org" // as a recipient
+	Refused = "blocked@example.org"      // as a sender
+)
 
 // maxUnread is the number of mails that are buffered before the server blocks.
 const maxUnread = 100
@@ -53,13 +56,19 @@ type session struct {
 	to string
 }
 
-func (*session) Mail(string, *smtp.MailOptions) error { return nil }
-func (*session) Reset()                               {}
-func (*session) Logout() error                        { return nil }
+func (*session) Reset()        {}
+func (*session) Logout() error { return nil }
+
+func (*session) Mail(from string, _ *smtp.MailOptions) error {
+	if from == Refused {
+		return &smtp.SMTPError{Code: 554, EnhancedCode: smtp.EnhancedCode{5, 7, 1}, Message: "access denied"}
+	}
+	return nil
+}
 
 func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
 	if to == Unknown {
-		return &smtp.SMTPError{Code: 550, Message: "no such user"}
+		return &smtp.SMTPError{Code: 550, EnhancedCode: smtp.EnhancedCode{5, 1, 1}, Message: "no such user"}
 	}
 	s.to = to
 	return nil

@@ -25,6 +25,7 @@ type meetingDoc struct {
 	Organizer string            `json:"organizer"`
 	Invited   int               `json:"invited"`
 	CoHost    bool              `json:"co_host,omitempty"` // the user is one
+	Unsent    int               `json:"unsent,omitempty"`  // invitees whose mail from the user is still queued
 }
 
 // savedDoc is the response to a change of a room or a meeting.
@@ -55,6 +56,7 @@ func (s *Server) listMeetings(ctx context.Context, r *request) (any, error) {
 	}
 	list, next, err := s.schedule.ListUpcoming(ctx, q)
 	doc := listDoc[meetingDoc]{Next: next}
+	unsent, _ := mail.ListUnsent(ctx, s.env.Mail, r.user.account()) // the list is useful without it
 	for _, e := range list {
 		if e.IsStandingRoom() && e.Room.Creator == r.user.account() {
 			continue // listRooms has it
@@ -77,6 +79,7 @@ func (s *Server) listMeetings(ctx context.Context, r *request) (any, error) {
 		doc.Items = append(doc.Items, meetingDoc{
 			roomDoc: room, ID: e.ID, Starts: m.Starts.At.UTC(), Ends: m.Ends.At.UTC(), Zone: m.Starts.Zone, AllDay: m.AllDay,
 			Repeats: len(e.Recurrence) > 0, Repeat: repeat, Own: own, Organizer: m.Organizer.Name, Invited: m.Invited, CoHost: coHost,
+			Unsent: unsent.Count(e.Meeting),
 		})
 	}
 	return doc, err

@@ -1,6 +1,6 @@
 //go:build long && linux
 
-// Package seaweedfs runs an S3 server for the tests in the subdirectories of e2e.
+// Package seaweedfs runs an S3 server for the tests of packages two levels below the root.
 package seaweedfs
 
 import (
@@ -25,6 +25,9 @@ const (
 	Bucket    = "films"
 	AccessKey = "planted-access-key"
 	Secret    = "planted-secret"
+	// PrefixKey has the same secret, and may only read and write the objects under Prefix.
+	PrefixKey = "planted-prefix-key"
+	Prefix    = "meetings/"
 )
 
 // Start starts an S3 server on loopback, with one bucket.
@@ -35,7 +38,8 @@ func Start(t *testing.T) *minio.Client {
 		binary, _ = filepath.Abs("../../bin/seaweedfs/bin/weed") // an error shows when the program starts
 	}
 	dir := t.TempDir()
-	users := fmt.Sprintf(`{"identities":[{"name":"test","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin"]}]}`, AccessKey, Secret)
+	users := fmt.Sprintf(`{"identities":[{"name":"test","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin"]},
+		{"name":"prefix","credentials":[{"accessKey":%q,"secretKey":%[2]q}],"actions":["Read:%[4]s*","Write:%[4]s*"]}]}`, AccessKey, Secret, PrefixKey, Bucket+"/"+Prefix)
 	if err := os.WriteFile(filepath.Join(dir, "s3.json"), []byte(users), 0o600); err != nil {
 		t.Fatal(err)
 	}

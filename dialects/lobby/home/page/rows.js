@@ -10,16 +10,17 @@ import { button, confirmAction, create, icon, report } from "./ui.js";
 /** @import {Meeting, Recording, Room, User} from "./api.js" */
 
 /**
- * @param {{mark: (Node | string)[], title: string, details: (string | false)[], live: string | false, waiting?: number, download?: HTMLElement | false}} content
+ * @param {{mark: (Node | string)[], title: string, details: (string | false)[], live: string | false, waiting?: number, unsent?: number, download?: HTMLElement | false}} content
  * @param {...(HTMLElement | false)} actions
  */
-function renderRow({ mark, title, details, live, waiting, download }, ...actions) {
+function renderRow({ mark, title, details, live, waiting, unsent, download }, ...actions) {
   return create("li", {},
     create("div", { className: "mark", ariaHidden: "true" }, ...mark),
     create("div", { className: "summary" },
       create("h4", {}, title),
       create("p", { className: "hint" }, details.filter(Boolean).join(" · ")),
       download,
+      !!unsent && create("p", { className: "live waiting" }, text("row.unsent", { count: unsent })),
       live && create("p", { className: "live" }, live),
       !!waiting && create("p", { className: "live waiting" }, text("row.waiting", { count: waiting }))),
     create("div", { className: "row" }, ...actions));
@@ -82,7 +83,7 @@ export function renderMeeting(m, user) {
   const details = [when, m.repeats && text(m.repeat ? `repeat.${m.repeat}` : "row.repeats"), people, !!m.co_host && text("row.coHost")];
   const download = m.own && !!m.starts &&
     create("a", { className: "download", href: `api/meetings/${m.id}/calendar`, download: title + ".ics", ariaLabel: `${text("row.calendar")}: ${title}` }, text("row.calendar"));
-  return renderRow({ mark, title, details, live: presenceOf(m), waiting: m.waiting, download },
+  return renderRow({ mark, title, details, live: presenceOf(m), waiting: m.waiting, unsent: m.unsent, download },
     renderJoin(m, user, m.own || !!m.co_host),
     m.own && button("row.links", title, () => showLinks(m, title)),
     m.own && button("row.edit", title, () => editMeeting(m)),

@@ -1,0 +1,131 @@
+package notify_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/emersion/go-sasl"
+	"github.com/emersion/go-smtp"
+
+	"dragoman/bridge/notify"
+	"dragoman/bridge/persist"
+)
+
+// saslServer offers SCRAM, but can verify only PLAIN.
+type saslServer struct {
+	cfg   notify.Config
+	roots *x509.CertPool
+
+	mu       sync.Mutex
+	attempts []string
+	hello    string
+}
+
+func startSASLServer(t *testing.T) *saslServer {
+	certified := httptest.NewTLSServer(nil)
+	certified.Close()
+	o := &saslServer{cfg: config(), roots: x509.NewCertPool()}
+	o.roots.AddCert(certified.Certificate())
+	server := smtp.NewServer(smtp.BackendFunc(func(c *smtp.Conn) (smtp.Session, error) {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.hello = c.Hostname()
+		return saslSession{&testSession{o: &testServer{}}, o}, nil
+	}))
+	server.TLSConfig, server.AllowInsecureAuth, server.ErrorLog = &tls.Config{Certificates: certified.TLS.Certificates}, true, discard{}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() { server.Serve(l) })
+	t.Cleanup(func() {
+		l.Close()
+		server.Close()
+		serving.Wait()
+	})
+	o.cfg.Server, o.cfg.Security, o.cfg.User, o.cfg.Password = l.Addr().String(), notify.StartTLS, "bridge", "pass"
+	o.cfg.Retries = nil
+	return o
+}
+
+type saslSession struct {
+	*testSession
+	server *saslServer
+}
+
+func (saslSession) AuthMechanisms() []string {
+	return []string{"SCRAM-SHA-256", "CRAM-MD5", sasl.Plain}
+}
+
+func (c saslSession) Auth(mechanism string) (sasl.Server, error) {
+	c.server.mu.Lock()
+	defer c.server.mu.Unlock()
+	c.server.attempts = append(c.server.attempts, mechanism)
+	if mechanism != sasl.Plain {
+		return nil, smtp.ErrAuthFailed
+	}
+	return c.testSession.Auth(mechanism)
+}
+
+// post sends three mails, one after the other, and returns how many have failed.
+func (o *saslServer) post(t *testing.T) (failed int) {
+	db := openStore(t)
+	m := notify.New(o.cfg, db.Mails(), notify.Options{Roots: o.roots})
+	for range 3 {
+		if errors.Join(m.Post(t.Context(), []persist.Mail{to("a@example.org")})...) != nil {
+			failed++
+		}
+	}
+	m.Close()
+	if err := db.Close(); err != nil {
+		t.Error(err)
+	}
+	return failed
+}
+
+func TestLoginFallsBackToThePassword(t *testing.T) {
+	const scram, plain = "SCRAM-SHA-256", sasl.Plain
+	for name, c := range map[string]struct {
+		change   func(*saslServer)
+		failed   int
+		attempts []string
+	}{
+		"the right password":       {func(*saslServer) {}, 0, []string{scram, plain, plain, plain}},
+		"a wrong password":         {func(o *saslServer) { o.cfg.Password = "typo" }, 3, []string{scram, plain, scram, plain}},
+		"without TLS":              {func(o *saslServer) { o.cfg.Security = notify.Plain }, 3, []string{scram, scram, scram}},
+		"an untrusted certificate": {func(o *saslServer) { o.roots = x509.NewCertPool() }, 3, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := startSASLServer(t)
+			c.change(o)
+			failed := o.post(t)
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			if failed != c.failed || !slices.Equal(o.attempts, c.attempts) {
+				t.Errorf("%d mails have failed after the attempts %v, want %d and %v", failed, o.attempts, c.failed, c.attempts)
+			}
+		})
+	}
+}
+
+func TestGreetingIsQualified(t *testing.T) {
+	o := startSASLServer(t)
+	o.cfg.Hello, o.cfg.Timeout = "", time.Minute
+	if _, err := notify.Reach(t.Context(), o.cfg, notify.ReachOptions{Roots: o.roots}); err != nil {
+		t.Fatal(err)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !strings.Contains(o.hello, ".") {
+		t.Errorf("the greeting is %q", o.hello)
+	}
+}
