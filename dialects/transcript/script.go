@@ -325,7 +325,7 @@ func decodeStrict(data []byte, into any) error {
 	d.UseNumber()
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil {
-		return err
+		return explainJSONError(err)
 	}
 	if _, err := d.Token(); err != io.EOF {
 		return errors.New("unexpected text after the JSON value")

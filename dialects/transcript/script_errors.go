@@ -1,0 +1,29 @@
+package transcript
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+)
+
+// explainJSONError rewords an error of the decoder for the author of a line, without the names of Go's types.
+func explainJSONError(err error) error {
+	syntax, isSyntax := errors.AsType[*json.SyntaxError](err)
+	mismatch, isMismatch := errors.AsType[*json.UnmarshalTypeError](err)
+	name, isUnknown := strings.CutPrefix(err.Error(), "json: unknown field ")
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return errors.New("invalid JSON: the line ends inside a value; write each step on one line, and check that the file is complete")
+	case isSyntax:
+		return fmt.Errorf("invalid JSON at byte %d of the line: %w", syntax.Offset, err)
+	case isMismatch && mismatch.Field == "":
+		return fmt.Errorf("the line is a JSON %s, and must be an object", mismatch.Value)
+	case isMismatch:
+		return fmt.Errorf("%q cannot be a JSON %s", mismatch.Field, mismatch.Value)
+	case isUnknown:
+		return fmt.Errorf("unknown field %s", name)
+	}
+	return err
+}
