@@ -320,7 +320,9 @@ func (d *Down) chooseLayer(layers []*Layer, now int64) bool {
 	if l == nil {
 		d.stop()
 		d.over = d.lastOut + 1
-	} else if l == d.current {
+		return false
+	}
+	if l == d.current {
 		l.wantedAt.Store(now)
 	}
 	return l != d.current
