@@ -146,6 +146,7 @@ func TestUnsupportedInTranscripts(t *testing.T) {
 	contains(t, want(t, exitFailed, "unsupported", write(t, "one.jsonl", "\ufeff"+strings.ReplaceAll(oneClient, "\n", "\r\n"))), "asnDance   1")
 	contains(t, want(t, exitFailed, "unsupported", write(t, "tap.jsonl", oneClient+`{"who":"a","dir":">","text":"","note":"omitted"}`)), "lacks 1 binary frames")
 	contains(t, want(t, exitFailed, "unsupported", write(t, "cut.jsonl", oneClient[:len(oneClient)-9])), "cut off", "line 4")
+	contains(t, want(t, exitFailed, "unsupported", write(t, "typo.jsonl", strings.Replace(oneClient, ",", ",,", 1))), "line 1: header: invalid JSON")
 }
 
 func TestUnsupportedReadsHARVariants(t *testing.T) {

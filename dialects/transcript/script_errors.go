@@ -8,6 +8,15 @@ import (
 	"strings"
 )
 
+// cutOffError replaces the text of io.ErrUnexpectedEOF.
+type cutOffError struct{}
+
+func (cutOffError) Error() string {
+	return "invalid JSON: the line ends inside a value, so the file is cut off or a step has several lines"
+}
+
+func (cutOffError) Unwrap() error { return io.ErrUnexpectedEOF }
+
 // explainJSONError rewords an error of the decoder for the author of a line, without the names of Go's types.
 func explainJSONError(err error) error {
 	syntax, isSyntax := errors.AsType[*json.SyntaxError](err)
@@ -15,7 +24,7 @@ func explainJSONError(err error) error {
 	name, isUnknown := strings.CutPrefix(err.Error(), "json: unknown field ")
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("invalid JSON: the line ends inside a value; write each step on one line, and check that the file is complete")
+		return cutOffError{}
 	case isSyntax:
 		return fmt.Errorf("invalid JSON at byte %d of the line: %w", syntax.Offset, err)
 	case isMismatch && mismatch.Field == "":

@@ -34,7 +34,8 @@ type call struct {
 func Parse(text string) (*Capture, error) {
 	first, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	var header struct{ Transcript *int }
-	if json.Unmarshal([]byte(first), &header) == nil && header.Transcript != nil {
+	hasHeader := json.Unmarshal([]byte(first), &header) == nil && header.Transcript != nil
+	if hasHeader || strings.HasPrefix(first, `{"transcript"`) { // an invalid header gets the error of a transcript
 		return parseTranscript(text)
 	}
 	return parseHAR(text)

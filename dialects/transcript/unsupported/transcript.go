@@ -2,9 +2,7 @@ package unsupported
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 
@@ -15,9 +13,6 @@ import (
 // parseTranscript also accepts a file that cannot be replayed, such as that of one client among others.
 func parseTranscript(text string) (*Capture, error) {
 	script, err := transcript.Read(strings.NewReader(text))
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, fmt.Errorf("the file is cut off: %w", err)
-	}
 	if err != nil {
 		return nil, err
 	}
