@@ -20,7 +20,9 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"dragoman/bridge/notify/smtptest"
+	"dragoman/config"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit/vacant"
 )
 
 // mailbox holds the texts, with their senders, and the calendar entries that one address has received.
@@ -224,4 +226,18 @@ func TestScheduleFormKeepsItsButtonInView(t *testing.T) {
 	}
 	jane.presses("#save", "")
 	jane.shows("#problem", "zur Adresse nobody@example.org gibt es kein Konto")
+}
+
+func TestUnsentInvitationIsShown(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Mail.Server, c.Mail.From = vacant.Addr(t), "meet@example.org" }})
+	jane := openLink(t, &chromium, n.URL(), "Jane", "lobby").opensHome()
+	jane.signsIn("jane", "any")
+	jane.presses("#schedule", "")
+	for id, value := range map[string]string{"title": "Review", "starts": "2049-03-22T10:00", "invitees": "gus@example.org, ida@example.org"} {
+		jane.types(id, value)
+	}
+	jane.presses("#save", "")
+	jane.shows("#meetings", "The emails to 2 invitees have not been sent yet")
+	jane.savePicture("unsent")
 }
