@@ -69,6 +69,8 @@ type Layer struct {
 	counts   reception
 	bursts   burstMeter
 	slide    slideMeter
+	interval throughput
+	starved  int      // intervals in a row
 	still    []packet // copy of the key frame, shared by all stills; nil: none
 
 	measured struct {
@@ -82,6 +84,7 @@ type Layer struct {
 	fewKeysUntil atomic.Int64 // see AbandonMissing
 	wantedAt     atomic.Int64 // when a subscription last chose to continue with the layer
 	stoppedAt    atomic.Int64 // the last packet before the publisher stopped the layer; see updateStop
+	starvedAt    atomic.Int64 // when the layer was last found starved
 }
 
 // keyFrame locates the start of the last key frame.
@@ -187,6 +190,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	l.inspect(p, newest)
 	l.measureFrame(p)
 	l.counts.add(p, h)
+	l.interval.add(h)
 	return p, fresh
 }
 

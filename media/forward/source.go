@@ -25,6 +25,8 @@ type Source struct {
 	mu      sync.Mutex
 	layers  []*Layer // in the order of their first packets
 	offered []Offer  // lowest first
+
+	comparedAt atomic.Int64 // see markStarved
 }
 
 // Offer is a layer that is available on demand, from a source that sends only the requested layers.

@@ -61,17 +61,20 @@ func (l *Layer) hasStopped(now int64) bool {
 // lastUsable is Last without the packets of trials that have not lasted.
 func (l *Layer) lastUsable() int64 { return cmp.Or(l.stoppedAt.Load(), l.Last()) }
 
-// updateStop sets stoppedAt if the layer has stopped while it had subscribers, and clears it when a trial has lasted. A layer that
-// was paused for lack of demand had none, and one that is late after a rest of all layers has not stopped.
+// updateStop sets stoppedAt if the layer is starved or has stopped while it had subscribers, and clears it when a trial has lasted. A
+// layer that was paused for lack of demand had none, and one that is late after a rest of all layers has not stopped.
 func (l *Layer) updateStop(lowest *Layer, isExempt bool) {
 	last, resumedAt, stoppedAt := l.Last(), l.rest.until.Load(), l.stoppedAt.Load()
+	starvedAt := l.starvedAt.Load()
+	trialFrom := max(resumedAt, starvedAt)
 	hasNoAlternative := l == lowest || last-lowest.Last() > restGap
-	hasLasted := stoppedAt != 0 && resumedAt > stoppedAt && last-resumedAt >= trialTime
+	hasLasted := stoppedAt != 0 && trialFrom >= stoppedAt && last-trialFrom >= trialTime
+	isStarved := starvedAt != 0 && last-starvedAt < compareGap
 	isLeftBehind := lowest.Last()-last > int64(stalled) && lowest.rest.until.Load() <= last
 	switch {
 	case isExempt || hasNoAlternative || hasLasted || l.hasRestedWith(lowest, stoppedAt):
 		l.stoppedAt.Store(0)
-	case stoppedAt == 0 && isLeftBehind && l.wantedAt.Load() > last:
+	case stoppedAt == 0 && (isStarved || isLeftBehind && l.wantedAt.Load() > last):
 		l.stoppedAt.Store(last)
 	}
 }

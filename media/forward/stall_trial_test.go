@@ -11,6 +11,7 @@ type simulcastCamera struct {
 	answered int
 	running  [2]bool
 	seqs     [2]uint16
+	detail   [2]string // added to each frame
 }
 
 func newSimulcastCamera(t *testing.T) *simulcastCamera {
@@ -31,7 +32,7 @@ func (c *simulcastCamera) run(d int64, low, high bool) {
 			l := []*Layer{c.low, c.high}[i]
 			if on {
 				c.seqs[i]++
-				f := vp8Frame{begins: true, key: asked > c.answered || !c.running[i], body: l.RID}
+				f := vp8Frame{begins: true, key: asked > c.answered || !c.running[i], body: l.RID + c.detail[i]}
 				l.Push(rtp{seq: c.seqs[i], ts: ticks(c.now, 90000), marker: true, payload: f.payload()}.header(c), Arrival{At: c.now})
 			}
 			c.running[i] = on

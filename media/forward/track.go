@@ -230,6 +230,7 @@ func (t *Track) Tick(now int64) {
 	}
 	layers := s.Layers()
 	isExempt := t.IsScreen() || len(s.Offered()) > 0 // a screen's standstill does no harm; offered layers stop on request
+	s.markStarved(now)
 	for _, l := range layers {
 		l.measure(now)
 		l.updateStop(layers[0], isExempt)
