@@ -12,7 +12,7 @@ const (
 	starvedIntervals = 2
 )
 
-// throughput is what a layer has received in the current interval.
+// throughput counts a layer's frames and bytes in the current interval.
 type throughput struct{ frames, bytes int }
 
 func (t *throughput) add(h *Header) {
@@ -45,7 +45,10 @@ func (l *Layer) endInterval(lower throughput, now int64) (own throughput) {
 	own, l.interval = l.interval, throughput{}
 	if !own.isStarvedBeside(lower) {
 		l.starved = 0
-	} else if l.starved++; l.starved >= starvedIntervals {
+		return own
+	}
+	l.starved++
+	if l.starved >= starvedIntervals {
 		l.starvedAt.Store(now)
 	}
 	return own
