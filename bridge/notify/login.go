@@ -39,8 +39,31 @@ func (w authMechanism) sendsPassword() bool { return w.name == "PLAIN" || w.name
 // loginMemory holds the result of a Mailer's last login. A server may offer mechanisms that it cannot verify, as Postfix does with
 // saslauthd. Its refusal looks like that of a wrong password, and servers lock accounts after a few attempts.
 type loginMemory struct {
-	usesPassword atomic.Bool // the next login uses PLAIN or LOGIN
-	failing      atomic.Bool // the last login was refused, so the next connection makes only one attempt
+	usesPassword atomic.Bool   // the next login uses PLAIN or LOGIN
+	failing      atomic.Bool   // the last login was refused, so the next connection makes only one attempt
+	succeeded    atomic.Bool   // a login has succeeded
+	keepPassword atomic.Bool   // PLAIN or LOGIN has worked, so a later refusal is not caused by the mechanism
+	turn         chan struct{} // capacity 1; see awaitTurn
+}
+
+// awaitTurn serializes the logins until one has succeeded. Otherwise a concurrent connection would spend its only attempt on the
+// mechanism that the server is about to refuse.
+func (l *loginMemory) awaitTurn() (release func()) {
+	if l.succeeded.Load() {
+		return func() {}
+	}
+	l.turn <- struct{}{} // Close aborts the holder's session
+	return func() { <-l.turn }
+}
+
+func (l *loginMemory) prefersPassword() bool { return l.usesPassword.Load() || l.keepPassword.Load() }
+
+func (l *loginMemory) recordSuccess(w authMechanism) {
+	if w.sendsPassword() {
+		l.keepPassword.Store(true)
+	}
+	l.failing.Store(false)
+	l.succeeded.Store(true)
 }
 
 // errOtherMechanism accompanies a refused login that is worth repeating on a new connection.
@@ -58,15 +81,15 @@ func (s *smtpSession) logIn(host string) error {
 		return errors.New("cannot authenticate: the SMTP server offers no supported mechanism that protects the password on this connection")
 	}
 	m, chosen, fallback := s.mailer, usable[0], slices.IndexFunc(usable, authMechanism.sendsPassword)
-	if fallback > 0 && m.login.usesPassword.Load() {
+	if fallback > 0 && m.login.prefersPassword() {
 		chosen = usable[fallback]
 	}
 	err := s.Auth(chosen.with(m.cfg.User, string(m.cfg.Password), host, state))
 	switch {
 	case err == nil:
 		s.mechanism = chosen.name
-		m.login.failing.Store(false)
-	case fallback > 0 && !isBroken(err):
+		m.login.recordSuccess(chosen)
+	case fallback > 0 && !isBroken(err) && !m.login.keepPassword.Load():
 		m.login.usesPassword.Store(!chosen.sendsPassword())
 		wasFailing := m.login.failing.Swap(true)
 		if !wasFailing {

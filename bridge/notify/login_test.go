@@ -23,10 +23,12 @@ import (
 type saslServer struct {
 	cfg   notify.Config
 	roots *x509.CertPool
+	delay time.Duration // of a refusal
 
 	mu       sync.Mutex
 	attempts []string
 	hello    string
+	outage   bool // no password can be verified
 }
 
 func startSASLServer(t *testing.T) *saslServer {
@@ -67,10 +69,13 @@ func (saslSession) AuthMechanisms() []string {
 }
 
 func (c saslSession) Auth(mechanism string) (sasl.Server, error) {
+	if mechanism != sasl.Plain {
+		<-time.After(c.server.delay) // lets concurrent logins overlap
+	}
 	c.server.mu.Lock()
 	defer c.server.mu.Unlock()
 	c.server.attempts = append(c.server.attempts, mechanism)
-	if mechanism != sasl.Plain {
+	if mechanism != sasl.Plain || c.server.outage {
 		return nil, smtp.ErrAuthFailed
 	}
 	return c.testSession.Auth(mechanism)
@@ -114,6 +119,45 @@ func TestLoginFallsBackToThePassword(t *testing.T) {
 				t.Errorf("%d mails have failed after the attempts %v, want %d and %v", failed, o.attempts, c.failed, c.attempts)
 			}
 		})
+	}
+}
+
+// startMailer returns a Mailer that is closed at the end of the test.
+func (o *saslServer) startMailer(t *testing.T) *notify.Mailer {
+	db := openStore(t)
+	m := notify.New(o.cfg, db.Mails(), notify.Options{Roots: o.roots})
+	t.Cleanup(func() {
+		m.Close()
+		if err := db.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return m
+}
+
+// Each batch of a large invitation has its own connection.
+func TestConcurrentFirstLoginsFallBack(t *testing.T) {
+	o := startSASLServer(t)
+	o.cfg.Senders, o.delay = 2, 200*time.Millisecond
+	errs := o.startMailer(t).Post(t.Context(), slices.Repeat([]persist.Mail{to("a@example.org")}, 60))
+	failed := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(failed) > 0 || !slices.Equal(o.attempts, []string{"SCRAM-SHA-256", sasl.Plain, sasl.Plain}) {
+		t.Errorf("%d mails have failed after the attempts %v", len(failed), o.attempts)
+	}
+}
+
+func TestLoginKeepsThePasswordAcrossAnOutage(t *testing.T) {
+	o := startSASLServer(t)
+	m := o.startMailer(t)
+	for i, outage := range []bool{false, true, false, true, true, false} {
+		o.mu.Lock()
+		o.outage = outage
+		o.mu.Unlock()
+		if err := errors.Join(m.Post(t.Context(), []persist.Mail{to("a@example.org")})...); (err != nil) != outage {
+			t.Errorf("mail %d, outage %t: %v", i, outage, err)
+		}
 	}
 }
 

@@ -69,6 +69,7 @@ func New(cfg Config, mails persist.Mails, o Options) *Mailer {
 		in: make(chan []persist.QueuedMail), work: make(chan []persist.QueuedMail),
 		staged: make(chan struct{}, 1), again: make(chan time.Duration), waiters: map[string]chan error{},
 	}
+	m.login.turn = make(chan struct{}, 1)
 	from := cfg.Sender()
 	m.from = &mail.Address{Name: from.Name, Address: from.Mail}
 	m.ctx, m.stop = context.WithCancel(context.Background())

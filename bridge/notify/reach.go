@@ -37,6 +37,7 @@ func Reach(ctx context.Context, cfg Config, o ReachOptions) (Reached, error) {
 	cfg.Timeout = min(cfg.Timeout, reachTime)
 	from := cfg.Sender()
 	m := &Mailer{cfg: cfg, o: Options{Roots: o.Roots}, from: &mail.Address{Name: from.Name, Address: from.Mail}, sessionCtx: ctx}
+	m.login.turn = make(chan struct{}, 1)
 	s, err := m.connect()
 	if err != nil {
 		return Reached{}, err
@@ -52,7 +53,10 @@ func Reach(ctx context.Context, cfg Config, o ReachOptions) (Reached, error) {
 // tryEnvelopes returns the first refusal that does not concern only the recipient's address.
 func (s *smtpSession) tryEnvelopes(recipients ...string) error {
 	for _, to := range recipients {
-		if _, err := s.sendEnvelope(to); err != nil && !isUnknownRecipient(err) {
+		if _, err := s.sendSender(to); err != nil {
+			return fmt.Errorf("from %s: %w", s.mailer.from.Address, err)
+		}
+		if err := s.sendRecipient(to); err != nil && !isUnknownRecipient(err) {
 			return fmt.Errorf("to %s: %w", to, err)
 		}
 		if err := s.Reset(); err != nil {

@@ -87,6 +87,9 @@ func (m *Mailer) sendBatch(letters []persist.QueuedMail) int {
 
 // connect opens a connection, negotiates TLS and authenticates.
 func (m *Mailer) connect() (*smtpSession, error) {
+	if m.cfg.User != "" {
+		defer m.login.awaitTurn()()
+	}
 	s, err := m.openSession()
 	if errors.Is(err, errOtherMechanism) { // the SMTP client ends the connection after a refused login
 		s, err = m.openSession()
@@ -182,8 +185,11 @@ func (s *smtpSession) deliver(l persist.QueuedMail) error {
 	if err != nil {
 		return &permanentError{err}
 	}
-	wide, err := s.sendEnvelope(to.Address)
+	wide, err := s.sendSender(to.Address)
 	if err != nil {
+		return err
+	}
+	if err := s.sendRecipient(to.Address); err != nil {
 		return err
 	}
 	w, err := s.Data()
@@ -198,8 +204,8 @@ func (s *smtpSession) deliver(l persist.QueuedMail) error {
 	return classifyReply(w.Close())
 }
 
-// sendEnvelope sends MAIL and RCPT. wide reports whether the addresses need SMTPUTF8.
-func (s *smtpSession) sendEnvelope(to string) (wide bool, err error) {
+// sendSender sends MAIL. wide reports whether the sender's or the recipient's address needs SMTPUTF8.
+func (s *smtpSession) sendSender(to string) (wide bool, err error) {
 	from := s.mailer.from.Address
 	can, _ := s.Extension("SMTPUTF8")
 	wide = !isASCII(to) || !isASCII(from)
@@ -207,14 +213,14 @@ func (s *smtpSession) sendEnvelope(to string) (wide bool, err error) {
 		return wide, &permanentError{errors.New("cannot use a non-ASCII address: the SMTP server does not support SMTPUTF8")}
 	}
 	s.SkipSMTPUTF8(!wide)
-	if err := s.Mail("<" + from + ">"); err != nil {
-		if isBroken(err) {
-			return wide, errors.Join(errEnded, err)
-		}
-		return wide, classifyReply(err)
+	if err = s.Mail("<" + from + ">"); err != nil && isBroken(err) {
+		return wide, errors.Join(errEnded, err)
 	}
-	return wide, classifyReply(s.Rcpt("<" + to + ">"))
+	return wide, classifyReply(err)
 }
+
+// sendRecipient sends RCPT.
+func (s *smtpSession) sendRecipient(to string) error { return classifyReply(s.Rcpt("<" + to + ">")) }
 
 // codeClosing is the reply code of a server that closes the connection (RFC 5321, 3.8).
 const codeClosing = 421

@@ -21,6 +21,7 @@ func TestMailIsSentOnlyOnRequest(t *testing.T) {
 		{"meet@example.org", "", "delivery is not tested", 0},
 		{smtptest.Unknown, "", "mail.server ok", 0}, // a sender without a mailbox
 		{smtptest.Refused, "", "mail.server warn", 0},
+		{smtptest.Deleted, "", "mail.server warn", 0},
 		{"meet@example.org", smtptest.Unknown, "mail.server fail", 0},
 		{"meet@example.org", "gus@example.org", "a test mail to gus@example.org", 1},
 	} {

@@ -17,6 +17,7 @@ type Mail struct{ To, Data string }
 const (
 	Unknown = "no-such-user@example.org" // as a recipient
 	Refused = "blocked@example.org"      // as a sender
+	Deleted = "deleted@example.org"      // as a sender, with the status code of an unknown mailbox
 )
 
 // maxUnread is the number of mails that are buffered before the server blocks.
@@ -60,8 +61,11 @@ func (*session) Reset()        {}
 func (*session) Logout() error { return nil }
 
 func (*session) Mail(from string, _ *smtp.MailOptions) error {
-	if from == Refused {
+	switch from {
+	case Refused:
 		return &smtp.SMTPError{Code: 554, EnhancedCode: smtp.EnhancedCode{5, 7, 1}, Message: "access denied"}
+	case Deleted:
+		return &smtp.SMTPError{Code: 550, EnhancedCode: smtp.EnhancedCode{5, 1, 1}, Message: "no such sender"}
 	}
 	return nil
 }
