@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -207,22 +206,31 @@ func (s mails) Has(ctx context.Context, id string) (has bool, err error) {
 	return has, err
 }
 
-// ListQueued implements persist.Mails.
+// ListQueued implements persist.Mails. It reads a shared body once, because a body that lists all attendees is large.
 func (s mails) ListQueued(ctx context.Context, sender persist.AccountID) (byTopic map[string][]string, err error) {
+	type pair struct{ mail, value string }
 	err = s.readTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
-		queued, err := collect(ctx, tx, func(r row) (m persist.Mail, err error) {
-			var text string
+		addresses, err := collect(ctx, tx, func(r row) (p pair, err error) {
+			err = r.Scan(&p.mail, &p.value)
+			return p, err
+		}, `SELECT mail, address FROM letters WHERE sender = $1`, idText(sender))
+		if err != nil || len(addresses) == 0 {
+			return err
+		}
+		topics, err := collect(ctx, tx, func(r row) (p pair, err error) {
 			var body mailBody
-			if err = r.Scan(&m.To.Mail, &text); err == nil {
-				err = json.Unmarshal([]byte(text), &body)
-			}
-			m.Topic = body.Topic
-			return m, err
-		}, `SELECT letters.address, mails.body FROM letters JOIN mails ON mails.id = letters.mail WHERE letters.sender = $1`, idText(sender))
+			err = r.Scan(&p.mail, jsonScanner{&body})
+			p.value = body.Topic
+			return p, err
+		}, `SELECT id, body FROM mails WHERE id IN (SELECT mail FROM letters WHERE sender = $1)`, idText(sender))
+		topicOf := map[string]string{}
+		for _, p := range topics {
+			topicOf[p.mail] = p.value
+		}
 		byTopic = map[string][]string{}
-		for _, m := range queued {
-			if m.Topic != "" {
-				byTopic[m.Topic] = append(byTopic[m.Topic], m.To.Mail)
+		for _, p := range addresses {
+			if topic := topicOf[p.mail]; topic != "" {
+				byTopic[topic] = append(byTopic[topic], p.value)
 			}
 		}
 		return err

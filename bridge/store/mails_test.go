@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -160,6 +161,30 @@ func TestCancellationSupersedesInvitations(t *testing.T) {
 			if has := must(db.Mails().Has(t.Context(), id))(t); has != want {
 				t.Errorf("%s is queued: %v", id, has)
 			}
+		}
+	})
+}
+
+// My meetings repeats this query every few seconds, and a calendar entry that lists all attendees is large.
+func TestListQueuedReadsASharedBodyOnce(t *testing.T) {
+	const recipients, bodySize = 500, 50_000
+	forEachURL(t, func(t *testing.T, url string) {
+		m, ctx := open(t, url).Mails(), t.Context()
+		queued := append(letters("ann", 0, recipients+1), letters("bob", 0, 1)...)
+		for i := range queued {
+			queued[i].Topic, queued[i].Calendar = "review/", strings.Repeat("x", bodySize)
+		}
+		queued[0].Cancels = true
+		ok(t, m.Put(ctx, "a", time.Hour, queued, 5000))
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		byTopic, err := m.ListQueued(ctx, persist.AccountOf("ann"))
+		runtime.ReadMemStats(&after)
+		if len(byTopic) != 1 || len(byTopic["review/"]) != recipients || err != nil {
+			t.Errorf("%d topics and %d recipients, %v", len(byTopic), len(byTopic["review/"]), err)
+		}
+		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > recipients*bodySize/2 {
+			t.Errorf("the query allocated %d bytes", allocated)
 		}
 	})
 }
