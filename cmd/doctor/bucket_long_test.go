@@ -3,6 +3,7 @@
 package doctor
 
 import (
+	"strings"
 	"testing"
 
 	"dragoman/bridge"
@@ -21,7 +22,7 @@ func TestBucketOfSeaweedFS(t *testing.T) {
 		{"typo", seaweedfs.AccessKey, seaweedfs.Secret, "", "fail"},
 	} {
 		s3 := config.RecorderS3{Endpoint: endpoint, Bucket: c.bucket, AccessKey: bridge.Secret(c.key), Secret: bridge.Secret(c.secret), Prefix: c.prefix}
-		if f := checkBucket(t.Context(), config.Recorder{S3: s3}); f.Grade != c.grade {
+		if f := checkBucket(t.Context(), config.Recorder{S3: s3}); f.Grade != c.grade || f.Grade == "warn" && !strings.Contains(f.Text, "no access") {
 			t.Errorf("%+v: %+v", c, f)
 		}
 	}

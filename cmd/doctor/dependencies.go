@@ -26,6 +26,7 @@ func checkDependencies(ctx context.Context, c *checkup) []Finding {
 			"oidc.issuer", "warn", c.cfg.OIDC.Issuer + " is reachable, but the node " + issuer.Error(),
 			"make the jwks_uri of its discovery document reachable from this host",
 		})
+		found = append(found, checkIssuersClock(ctx, c)...)
 	case issuer != nil:
 		found = append(found, Finding{
 			"oidc.issuer", "fail", c.cfg.OIDC.Issuer + ": " + errorCause(issuer),

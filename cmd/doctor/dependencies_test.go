@@ -24,6 +24,7 @@ func TestIssuerMustServeItsKeys(t *testing.T) {
 	for status, want := range map[int]string{http.StatusOK: "oidc.issuer ok", http.StatusBadGateway: "oidc.issuer warn"} {
 		issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
+			w.Header().Set("Date", time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat))
 			if r.URL.Path == "/keys" {
 				w.WriteHeader(status)
 			}
@@ -31,7 +32,7 @@ func TestIssuerMustServeItsKeys(t *testing.T) {
 		}))
 		c := &checkup{}
 		c.cfg.OIDC.Issuer, c.cfg.OIDC.ClientIDs = issuer.URL, []string{"lobby"}
-		contains(t, fmt.Sprint(checkDependencies(t.Context(), c)), want)
+		contains(t, fmt.Sprint(checkDependencies(t.Context(), c)), want, "oidc.skew fail")
 		issuer.Close()
 	}
 }

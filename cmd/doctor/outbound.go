@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dragoman/cmd/serve"
+	"dragoman/dialects/asn"
 	"dragoman/dialects/livekit"
 	"dragoman/dialects/nkmedia"
 )
@@ -43,7 +44,7 @@ func checkOutbound(ctx context.Context, c *checkup, key, address string, useTLS 
 	return Finding{key, "ok", address + " accepts connections; " + untested + " is not tested", ""}
 }
 
-// checkWebhooks connects to the receivers of webhooks, and to NkMEDIA's login callback.
+// checkWebhooks connects to the receivers of webhooks, the login callbacks and the collector of traces.
 func checkWebhooks(ctx context.Context, c *checkup) (found []Finding) {
 	for i, hook := range c.cfg.Webhooks {
 		found = append(found, checkURL(ctx, c, fmt.Sprintf("webhooks[%d].url", i), hook.URL)...)
@@ -56,7 +57,10 @@ func checkWebhooks(ctx context.Context, c *checkup) (found []Finding) {
 	if section := nkmedia.DefaultConfig(); c.dialectEnabled(nkmedia.Name) && c.cfg.Section(nkmedia.Name)(&section) == nil {
 		found = append(found, checkURL(ctx, c, "dialects.nkmedia.callback", section.Callback)...)
 	}
-	return found
+	if section := asn.DefaultConfig(); c.dialectEnabled(asn.Name) && c.cfg.Section(asn.Name)(&section) == nil {
+		found = append(found, checkURL(ctx, c, "dialects.asn.callback", section.Callback)...)
+	}
+	return append(found, checkURL(ctx, c, "traces.endpoint", c.cfg.Traces.Endpoint)...)
 }
 
 // checkURL connects to a URL's server, or to its HTTP proxy. Findings omit the path, which may be a secret.
@@ -73,17 +77,32 @@ func checkURL(ctx context.Context, c *checkup, key, to string) []Finding {
 	return []Finding{checkOutbound(ctx, c, key, address, u.Scheme == "https", untested)}
 }
 
-// checkRegistrars resolves the domains of SIP registrars, and connects to the hosts that use TCP or TLS.
+// checkRegistrars resolves the names of SIP registrars, and connects to the hosts that use TCP or TLS.
 func checkRegistrars(ctx context.Context, c *checkup) (found []Finding) {
 	for i, t := range c.cfg.SIP.Trunks {
 		r, key := t.Register, fmt.Sprintf("sip.trunks[%d].register.server", i)
-		if _, _, err := net.SplitHostPort(r.Server); err != nil && r.Server != "" {
+		switch host, _, err := net.SplitHostPort(r.Server); {
+		case r.Server == "":
+		case err != nil:
 			found = append(found, checkRegistrarDomain(ctx, net.DefaultResolver, key, t))
-		} else if r.Transport == "tcp" || r.Transport == "tls" {
+		case r.Transport == "tcp" || r.Transport == "tls":
 			found = append(found, checkOutbound(ctx, c, key, r.Server, r.Transport == "tls", "the registration"))
+		default:
+			found = append(found, checkRegistrarHost(ctx, key, host))
 		}
 	}
 	return found
+}
+
+// checkRegistrarHost only resolves a registrar's name, because UDP has no connection.
+func checkRegistrarHost(ctx context.Context, key, host string) Finding {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	addresses, err := net.DefaultResolver.LookupHost(ctx, host)
+	if err != nil {
+		return Finding{key, "warn", "cannot resolve " + host + ": " + err.Error(), "correct " + key}
+	}
+	return Finding{key, "ok", host + " resolves to " + addresses[0] + "; the registration is not tested", ""}
 }
 
 // tryOwnAddress checks that a connection to an advertised address arrives at the address on which the node listens. If

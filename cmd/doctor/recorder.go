@@ -45,7 +45,8 @@ func checkBucket(ctx context.Context, r config.Recorder) Finding {
 	defer cancel()
 	switch err := recorder.CheckBucket(ctx, serve.RecorderBucket(r), r.S3.Prefix); {
 	case errors.Is(err, recorder.ErrReadDenied):
-		return Finding{what, "warn", "bucket " + r.S3.Bucket + " denies a request for a missing object, as AWS does if the key may not list; writing is not tested", confirm}
+		const causes = "the key has no access to recorder.s3.prefix, or only lacks the permission to list, which recordings do not need"
+		return Finding{what, "warn", "bucket " + r.S3.Bucket + " denies a request for a missing object: " + causes + "; writing is not tested", confirm}
 	case err != nil:
 		return Finding{what, "fail", "cannot use bucket " + r.S3.Bucket + ": " + err.Error(), "create the bucket, or correct recorder.s3"}
 	}

@@ -111,8 +111,8 @@ func (t pathTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (b *bucket) close() { b.transport.CloseIdleConnections() }
 
-// ErrReadDenied means that a bucket has accepted the credentials, but denied a request for a missing object. AWS does that
-// for a key that may get objects but not list them.
+// ErrReadDenied means that a bucket has denied a request for a missing object. The key may still store recordings: AWS
+// also does that for a key that may get objects but not list them.
 var ErrReadDenied = errors.New("the bucket denies a request for a missing object")
 
 // CheckBucket reports why a bucket cannot be used. It requests a missing object under prefix, as an upload does first, and
