@@ -28,7 +28,7 @@ func explainJSONError(err error) error {
 	case isSyntax:
 		return fmt.Errorf("invalid JSON at byte %d of the line: %w", syntax.Offset, err)
 	case isMismatch && mismatch.Field == "":
-		return fmt.Errorf("the line is a JSON %s, and must be an object", mismatch.Value)
+		return fmt.Errorf("want an object, not a JSON %s", mismatch.Value)
 	case isMismatch:
 		return fmt.Errorf("%q cannot be a JSON %s", mismatch.Field, mismatch.Value)
 	case isUnknown:
