@@ -55,6 +55,9 @@ const (
 	closeGrace        = time.Second      // time that an SMTP session gets to finish during Close
 )
 
+// keepFailed is how long a sender can see that an invitation has failed.
+const keepFailed = 7 * 24 * time.Hour
+
 // batch is the maximum number of mails per connection.
 const batch = 50
 
@@ -119,9 +122,9 @@ func (m *Mailer) Poll() {
 // Address implements persist.Addressed.
 func (m *Mailer) Address() persist.Contact { return m.cfg.Sender() }
 
-// ListQueued implements persist.Tracking.
-func (m *Mailer) ListQueued(ctx context.Context, sender persist.AccountID) (map[string][]string, error) {
-	return m.mails.ListQueued(ctx, sender)
+// ListUnsent implements persist.Tracking.
+func (m *Mailer) ListUnsent(ctx context.Context, sender persist.AccountID) ([]persist.UnsentMail, error) {
+	return m.mails.ListUnsent(ctx, sender)
 }
 
 // awaitResult waits for a mail's delivery result. It returns nil if ctx is done while the mail is still queued.
@@ -294,16 +297,23 @@ func (m *Mailer) recordResult(l persist.QueuedMail, began time.Time, err error) 
 		m.log.Warn("mail delivery failed permanently; dropping the mail", "tries", tries, "err", err)
 		err = &bridge.Error{Code: bridge.Unavailable, Msg: "the mail server did not accept the mail", Err: err}
 	}
-	m.updateStore(func(ctx context.Context) error {
-		m.counting.Lock()
-		defer m.counting.Unlock()
-		err := m.mails.Drop(ctx, l.ID)
-		if err == nil {
-			m.waiting = max(m.waiting-1, 0)
-		}
-		return err
-	})
+	m.updateStore(func(ctx context.Context) error { return m.dequeue(ctx, l.ID, err != nil) })
 	m.sendResult(l.ID, err)
+}
+
+// dequeue removes a mail that was sent, or has failed permanently, from the queue.
+func (m *Mailer) dequeue(ctx context.Context, id string, failed bool) (err error) {
+	m.counting.Lock()
+	defer m.counting.Unlock()
+	if failed {
+		err = m.mails.Fail(ctx, id, keepFailed, m.cfg.Queue)
+	} else {
+		err = m.mails.Drop(ctx, id)
+	}
+	if err == nil {
+		m.waiting = max(m.waiting-1, 0)
+	}
+	return err
 }
 
 // storeRetryInterval is the time between attempts to update the store.

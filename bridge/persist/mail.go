@@ -54,10 +54,17 @@ type Budgeted interface {
 	CheckBudget(sender AccountID, remote netip.Addr) error
 }
 
-// A Tracking Mailer reports the invitations that await delivery.
+// A Tracking Mailer reports the invitations that the mail server has not accepted.
 type Tracking interface {
-	// ListQueued returns the recipients' addresses of a sender's queued mails, by Mail.Topic. It omits cancellations.
-	ListQueued(ctx context.Context, sender AccountID) (map[string][]string, error)
+	// ListUnsent returns a sender's queued and failed mails that have a Topic. It omits cancellations.
+	ListUnsent(ctx context.Context, sender AccountID) ([]UnsentMail, error)
+}
+
+// An UnsentMail is an invitation that the mail server has not accepted.
+type UnsentMail struct {
+	Topic  string
+	To     string // the recipient's address
+	Failed bool   // no further attempt follows
 }
 
 // A QueuedMail is a mail that awaits delivery.
@@ -91,6 +98,9 @@ type Mails interface {
 	Later(ctx context.Context, id string, pause time.Duration) error
 	// Has reports whether a mail is still queued.
 	Has(ctx context.Context, id string) (bool, error)
+	// Fail removes a mail from the queue. ListUnsent reports an invitation for keep, or until another mail with its Topic is
+	// queued for the recipient. Beyond most failed invitations, Fail is like Drop.
+	Fail(ctx context.Context, id string, keep time.Duration, most int) error
 	// Drop deletes a mail from the queue.
 	Drop(ctx context.Context, id string) error
 }

@@ -55,7 +55,7 @@ func (db *DB) HeldMailLinksTo(ctx context.Context, root string) (bool, error) {
 // HasQueued reports whether HoldQueues would find a record.
 func (db *DB) HasQueued(ctx context.Context) (has bool, err error) {
 	err = db.readTx(ctx, "queue", func(ctx context.Context, tx *sql.Tx) error {
-		return tx.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM letters WHERE due < `+heldUntil+`)
+		return tx.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM letters WHERE due < `+heldUntil+` AND `+isQueued+`)
 			OR EXISTS (SELECT 1 FROM webhook_queues WHERE due < `+heldUntil+`)
 			OR EXISTS (SELECT 1 FROM webhook_instances WHERE expires < `+heldUntil+`)`).Scan(&has)
 	})
@@ -79,7 +79,7 @@ func (db *DB) HoldQueues(ctx context.Context) error { return db.writeTx(ctx, "qu
 func (db *DB) holdQueues(ctx context.Context, tx *sql.Tx) error {
 	renamed := `room || ' (restored ` + rand.Text()[:8] + `)'`
 	return execAll(ctx, tx, db.migrationLock, // several nodes may start on a copy
-		`UPDATE letters SET holder = '', due = `+heldUntil,
+		`UPDATE letters SET holder = '', due = `+heldUntil+` WHERE `+isQueued,
 		`INSERT INTO webhook_queues (receiver, room, head, tail, due, lease, tries)
 			SELECT receiver, `+renamed+`, head, tail, `+heldUntil+`, '', 0 FROM webhook_queues WHERE due < `+heldUntil,
 		`UPDATE webhook_events SET room = `+renamed+` WHERE (receiver, `+renamed+`) IN (SELECT receiver, room FROM webhook_queues)`,

@@ -73,7 +73,10 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 		if err := insert(ctx, tx, `INSERT INTO mails (id, body) VALUES `, texts); err != nil {
 			return err
 		}
-		return insert(ctx, tx, `INSERT INTO letters (id, mail, sender, name, address, written, queued, due, holder, tries) VALUES `, rows)
+		if err := insert(ctx, tx, `INSERT INTO letters (id, mail, sender, name, address, written, queued, due, holder, tries) VALUES `, rows); err != nil {
+			return err
+		}
+		return dropReplacedFailures(ctx, tx, letters, holder, now)
 	})
 }
 
@@ -104,7 +107,7 @@ func (s mails) dropSuperseded(ctx context.Context, tx *sql.Tx, letters []persist
 
 // checkQueueCapacity returns TooMany if the mails exceed the queue's limit or a sender's share.
 func checkQueueCapacity(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, most int) error {
-	all, err := count(ctx, tx, `SELECT COUNT(*) FROM letters`)
+	all, err := count(ctx, tx, `SELECT COUNT(*) FROM letters WHERE `+isQueued)
 	if err == nil && all+len(letters) > most {
 		err = bridge.Errorf(bridge.TooMany, "the mail queue is full")
 	}
@@ -117,7 +120,7 @@ func checkQueueCapacity(ctx context.Context, tx *sql.Tx, letters []persist.Queue
 	}
 	delete(more, persist.AccountID{})
 	for sender, n := range more {
-		theirs, err := count(ctx, tx, `SELECT COUNT(*) FROM letters WHERE sender = $1`, idText(sender))
+		theirs, err := count(ctx, tx, `SELECT COUNT(*) FROM letters WHERE sender = $1 AND `+isQueued, idText(sender))
 		if err == nil && theirs > 0 && theirs+n > most/senderShare {
 			err = bridge.Errorf(bridge.TooMany, "you have too many mails in the queue")
 		}
@@ -135,8 +138,11 @@ func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limi
 		if err != nil {
 			return err
 		}
+		if err := dropFailures(ctx, tx, `due <= $1`, now); err != nil {
+			return err
+		}
 		var first int64
-		err = tx.QueryRowContext(ctx, `SELECT COUNT(*), COALESCE(MIN(due), 0) FROM letters`).Scan(&all.Letters, &first)
+		err = tx.QueryRowContext(ctx, `SELECT COUNT(*), COALESCE(MIN(due), 0) FROM letters WHERE `+isQueued).Scan(&all.Letters, &first)
 		if all.Next = max(0, time.Duration(first-now)*time.Microsecond); err != nil || all.Letters == 0 || all.Next > 0 {
 			return err
 		}
@@ -149,7 +155,7 @@ func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limi
 			of = append(of, mail)
 			return l, err
 		}, `UPDATE letters SET holder = $1, due = $2 WHERE id IN (
-				SELECT id FROM letters WHERE due <= $3 ORDER BY due, id LIMIT $4`+s.forUpdate+`)
+				SELECT id FROM letters WHERE due <= $3 AND `+isQueued+` ORDER BY due, id LIMIT $4`+s.forUpdate+`)
 			RETURNING id, mail, sender, name, address, written, queued, tries`, holder, now+hold.Microseconds(), now, limit)
 		if err != nil {
 			return err
@@ -204,38 +210,6 @@ func (s mails) Has(ctx context.Context, id string) (has bool, err error) {
 		return tx.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM letters WHERE id = $1)`, id).Scan(&has)
 	})
 	return has, err
-}
-
-// ListQueued implements persist.Mails. It reads a shared body once, because a body that lists all attendees is large.
-func (s mails) ListQueued(ctx context.Context, sender persist.AccountID) (byTopic map[string][]string, err error) {
-	type pair struct{ mail, value string }
-	err = s.readTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
-		addresses, err := collect(ctx, tx, func(r row) (p pair, err error) {
-			err = r.Scan(&p.mail, &p.value)
-			return p, err
-		}, `SELECT mail, address FROM letters WHERE sender = $1`, idText(sender))
-		if err != nil || len(addresses) == 0 {
-			return err
-		}
-		topics, err := collect(ctx, tx, func(r row) (p pair, err error) {
-			var body mailBody
-			err = r.Scan(&p.mail, jsonScanner{&body})
-			p.value = body.Topic
-			return p, err
-		}, `SELECT id, body FROM mails WHERE id IN (SELECT mail FROM letters WHERE sender = $1)`, idText(sender))
-		topicOf := map[string]string{}
-		for _, p := range topics {
-			topicOf[p.mail] = p.value
-		}
-		byTopic = map[string][]string{}
-		for _, p := range addresses {
-			if topic := topicOf[p.mail]; topic != "" {
-				byTopic[topic] = append(byTopic[topic], p.value)
-			}
-		}
-		return err
-	})
-	return byTopic, err
 }
 
 // Drop implements persist.Mails.

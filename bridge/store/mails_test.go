@@ -166,7 +166,7 @@ func TestCancellationSupersedesInvitations(t *testing.T) {
 }
 
 // My meetings repeats this query every few seconds, and a calendar entry that lists all attendees is large.
-func TestListQueuedReadsASharedBodyOnce(t *testing.T) {
+func TestListUnsentReadsASharedBodyOnce(t *testing.T) {
 	const recipients, bodySize = 500, 50_000
 	forEachURL(t, func(t *testing.T, url string) {
 		m, ctx := open(t, url).Mails(), t.Context()
@@ -178,10 +178,10 @@ func TestListQueuedReadsASharedBodyOnce(t *testing.T) {
 		ok(t, m.Put(ctx, "a", time.Hour, queued, 5000))
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		byTopic, err := m.ListQueued(ctx, persist.AccountOf("ann"))
+		unsent, err := m.ListUnsent(ctx, persist.AccountOf("ann"))
 		runtime.ReadMemStats(&after)
-		if len(byTopic) != 1 || len(byTopic["review/"]) != recipients || err != nil {
-			t.Errorf("%d topics and %d recipients, %v", len(byTopic), len(byTopic["review/"]), err)
+		if len(unsent) != recipients || unsent[0].Topic != "review/" || err != nil {
+			t.Errorf("%d recipients, %v", len(unsent), err)
 		}
 		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > recipients*bodySize/2 {
 			t.Errorf("the query allocated %d bytes", allocated)

@@ -239,7 +239,7 @@ func (*DB) eraseLetters(ctx context.Context, tx *sql.Tx, p *person) (int64, erro
 			return 0, err
 		}
 	}
-	return int64(len(found)), execAll(ctx, tx, `DELETE FROM mails WHERE NOT EXISTS (SELECT 1 FROM letters WHERE mail = mails.id)`)
+	return int64(len(found)), dropUnusedBodies(ctx, tx)
 }
 
 // attendeeLine matches an ATTENDEE property with its folded lines (RFC 5545, 3.1).

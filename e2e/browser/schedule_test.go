@@ -109,6 +109,8 @@ func TestWeeklyMeeting(t *testing.T) {
 	jane.checkAccessibility("series-form")
 	jane.presses("#save", "")
 	jane.shows("#problem", "an "+smtptest.Unknown+" konnte keine E-Mail gesendet werden: Der Mailserver")
+	jane.shows("#meetings", "konnte nicht gesendet werden: "+smtptest.Unknown)
+	jane.savePicture("failed-invitation")
 	mails.receive(t, s, "jane", "gus", "ida")
 	for _, want := range []string{`"Jane Doe via`, "Einladung: Jour fixe", "wöchentlich am Montag, bis Montag, 12.04.2049"} {
 		if text := mails["gus"].texts[0]; !strings.Contains(text, want) {

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/config"
@@ -331,6 +333,29 @@ func TestHostSeesUnsentInvitations(t *testing.T) {
 		synctest.Wait()
 		if unsent := jane.only(upcoming).Unsent; unsent != 0 {
 			s.Errorf("%d invitations are still unsent", unsent)
+		}
+	})
+}
+
+func TestHostSeesFailedInvitations(t *testing.T) {
+	runSite(t, func(s *site) {
+		n := s.start(func(c *config.Config) {
+			c.Mail.Security = "starttls" // which the server lacks
+			c.Mail.Retries, c.Mail.GiveUp = []time.Duration{10 * time.Second}, time.Minute
+		})
+		jane := s.signIn(n, "jane")
+		jane.do(200, "POST", "meetings", meetingForm("Review", "gus", "ida"))
+		time.Sleep(10 * time.Minute) // virtual time
+		s.check(n.Close())
+		jane = jane.at(s.start())
+		meeting := jane.only(upcoming)
+		if meeting.Unsent != 0 || !slices.Equal(meeting.Failed, []string{"gus@example.org", "ida@example.org"}) {
+			s.Errorf("%d invitations are queued, and those to %v have failed", meeting.Unsent, meeting.Failed)
+		}
+		jane.do(200, "PUT", "meetings/"+meeting.ID, meetingForm("Final review", "gus", "ida"))
+		s.readMails(2)
+		if failed := jane.only(upcoming).Failed; len(failed) > 0 {
+			s.Errorf("after an update, the invitations to %v have still failed", failed)
 		}
 	})
 }

@@ -200,6 +200,7 @@ type doc struct {
 	Room                                any
 	Own, Repeats                        bool
 	Unsent                              int
+	Failed                              []string
 	Items                               []doc
 	MailError                           string `json:"mail_error"`
 

@@ -26,6 +26,7 @@ type meetingDoc struct {
 	Invited   int               `json:"invited"`
 	CoHost    bool              `json:"co_host,omitempty"` // the user is one
 	Unsent    int               `json:"unsent,omitempty"`  // invitees whose mail from the user is still queued
+	Failed    []string          `json:"failed,omitempty"`  // the addresses of those whose mail could not be sent
 }
 
 // savedDoc is the response to a change of a room or a meeting.
@@ -79,7 +80,7 @@ func (s *Server) listMeetings(ctx context.Context, r *request) (any, error) {
 		doc.Items = append(doc.Items, meetingDoc{
 			roomDoc: room, ID: e.ID, Starts: m.Starts.At.UTC(), Ends: m.Ends.At.UTC(), Zone: m.Starts.Zone, AllDay: m.AllDay,
 			Repeats: len(e.Recurrence) > 0, Repeat: repeat, Own: own, Organizer: m.Organizer.Name, Invited: m.Invited, CoHost: coHost,
-			Unsent: unsent.Count(e.Meeting),
+			Unsent: len(unsent.ListQueued(e.Meeting)), Failed: unsent.ListFailed(e.Meeting),
 		})
 	}
 	return doc, err

@@ -9,11 +9,13 @@ import { button, confirmAction, create, icon, report } from "./ui.js";
 
 /** @import {Meeting, Recording, Room, User} from "./api.js" */
 
+const maxShownAddresses = 20;
+
 /**
- * @param {{mark: (Node | string)[], title: string, details: (string | false)[], live: string | false, waiting?: number, unsent?: number, download?: HTMLElement | false}} content
+ * @param {{mark: (Node | string)[], title: string, details: (string | false)[], live: string | false, waiting?: number, unsent?: number, failed?: string[], download?: HTMLElement | false}} content
  * @param {...(HTMLElement | false)} actions
  */
-function renderRow({ mark, title, details, live, waiting, unsent, download }, ...actions) {
+function renderRow({ mark, title, details, live, waiting, unsent, failed, download }, ...actions) {
   return create("li", {},
     create("div", { className: "mark", ariaHidden: "true" }, ...mark),
     create("div", { className: "summary" },
@@ -21,9 +23,16 @@ function renderRow({ mark, title, details, live, waiting, unsent, download }, ..
       create("p", { className: "hint" }, details.filter(Boolean).join(" · ")),
       download,
       !!unsent && create("p", { className: "live waiting" }, text("row.unsent", { count: unsent })),
+      !!failed && create("p", { className: "live waiting" }, describeFailed(failed)),
       live && create("p", { className: "live" }, live),
       !!waiting && create("p", { className: "live waiting" }, text("row.waiting", { count: waiting }))),
     create("div", { className: "row" }, ...actions));
+}
+
+/** @param {string[]} addresses of the invitees whose mail could not be sent */
+function describeFailed(addresses) {
+  const shown = addresses.length > maxShownAddresses ? [...addresses.slice(0, maxShownAddresses), "…"] : addresses;
+  return `${text("row.failed", { count: addresses.length })}: ${shown.join(", ")}`;
 }
 
 /** @param {Room} room */
@@ -83,7 +92,7 @@ export function renderMeeting(m, user) {
   const details = [when, m.repeats && text(m.repeat ? `repeat.${m.repeat}` : "row.repeats"), people, !!m.co_host && text("row.coHost")];
   const download = m.own && !!m.starts &&
     create("a", { className: "download", href: `api/meetings/${m.id}/calendar`, download: title + ".ics", ariaLabel: `${text("row.calendar")}: ${title}` }, text("row.calendar"));
-  return renderRow({ mark, title, details, live: presenceOf(m), waiting: m.waiting, unsent: m.unsent, download },
+  return renderRow({ mark, title, details, live: presenceOf(m), waiting: m.waiting, unsent: m.unsent, failed: m.failed, download },
     renderJoin(m, user, m.own || !!m.co_host),
     m.own && button("row.links", title, () => showLinks(m, title)),
     m.own && button("row.edit", title, () => editMeeting(m)),

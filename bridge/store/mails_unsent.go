@@ -1,0 +1,100 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"dragoman/bridge/persist"
+)
+
+// failedHolder is the holder of an invitation that could not be sent. Such a row has left the queue, and expires when it is due.
+const failedHolder = `'failed'`
+
+// isQueued is the SQL condition for a row of letters that still awaits delivery.
+const isQueued = `holder <> ` + failedHolder
+
+// Fail implements persist.Mails.
+func (s mails) Fail(ctx context.Context, id string, keep time.Duration, most int) error {
+	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
+		now, err := s.nowMicros(ctx, tx)
+		if err != nil {
+			return err
+		}
+		kept, err := execCount(ctx, tx, `UPDATE letters SET holder = `+failedHolder+`, due = $1
+			WHERE id = $2 AND EXISTS (SELECT 1 FROM mails WHERE mails.id = letters.mail AND body LIKE '%"topic":"%')
+			AND (SELECT COUNT(*) FROM letters WHERE holder = `+failedHolder+`) < $3`, now+keep.Microseconds(), id, most)
+		if err != nil || kept > 0 {
+			return err
+		}
+		return s.dropLetter(ctx, tx, id)
+	})
+}
+
+// dropReplacedFailures deletes the failed invitations whose recipients get one of the mails that holder has queued at the time now.
+func dropReplacedFailures(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, holder string, now int64) error {
+	topics := map[string]bool{}
+	for _, l := range letters {
+		topics[l.Topic] = true
+	}
+	delete(topics, "")
+	for topic := range topics {
+		err := dropFailures(ctx, tx, `LOWER(address) IN (SELECT LOWER(address) FROM letters WHERE holder = $1 AND queued = $2)
+			AND EXISTS (SELECT 1 FROM mails WHERE mails.id = letters.mail AND body LIKE $3)`, holder, now, `%"topic":"`+topic+`%`)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropFailures deletes the failed invitations that meet an SQL condition, and their bodies.
+func dropFailures(ctx context.Context, tx *sql.Tx, condition string, args ...any) error {
+	dropped, err := execCount(ctx, tx, `DELETE FROM letters WHERE holder = `+failedHolder+` AND `+condition, args...)
+	if err != nil || dropped == 0 {
+		return err
+	}
+	return dropUnusedBodies(ctx, tx)
+}
+
+func dropUnusedBodies(ctx context.Context, tx *sql.Tx) error {
+	return execAll(ctx, tx, `DELETE FROM mails WHERE NOT EXISTS (SELECT 1 FROM letters WHERE mail = mails.id)`)
+}
+
+// ListUnsent implements persist.Mails. It reads a shared body once, because a body that lists all attendees is large.
+func (s mails) ListUnsent(ctx context.Context, sender persist.AccountID) (unsent []persist.UnsentMail, err error) {
+	type letter struct {
+		persist.UnsentMail
+		body string
+	}
+	err = s.readTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
+		letters, err := collect(ctx, tx, func(r row) (l letter, err error) {
+			err = r.Scan(&l.body, &l.To, &l.Failed)
+			return l, err
+		}, `SELECT mail, address, holder = `+failedHolder+` FROM letters WHERE sender = $1 ORDER BY address`, idText(sender))
+		if err != nil || len(letters) == 0 {
+			return err
+		}
+		topicOf, err := readTopics(ctx, tx, sender)
+		unsent = nil
+		for _, l := range letters {
+			if l.Topic = topicOf[l.body]; l.Topic != "" {
+				unsent = append(unsent, l.UnsentMail)
+			}
+		}
+		return err
+	})
+	return unsent, err
+}
+
+// readTopics returns the topics of a sender's mails, by the id of their body.
+func readTopics(ctx context.Context, tx *sql.Tx, sender persist.AccountID) (map[string]string, error) {
+	topicOf := map[string]string{}
+	_, err := collect(ctx, tx, func(r row) (id string, err error) {
+		var body mailBody
+		err = r.Scan(&id, jsonScanner{&body})
+		topicOf[id] = body.Topic
+		return id, err
+	}, `SELECT id, body FROM mails WHERE id IN (SELECT mail FROM letters WHERE sender = $1)`, idText(sender))
+	return topicOf, err
+}

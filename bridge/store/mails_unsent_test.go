@@ -1,0 +1,79 @@
+package store_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/bridge/persist"
+)
+
+// invitations returns n mails of ann about a topic.
+func invitations(topic string, from, n int) []persist.QueuedMail {
+	all := letters("ann", from, n)
+	for i := range all {
+		all[i].Topic = topic
+	}
+	return all
+}
+
+func wantFailed(t *testing.T, m persist.Mails, want string) {
+	t.Helper()
+	unsent, err := m.ListUnsent(t.Context(), persist.AccountOf("ann"))
+	var failed []string
+	for _, u := range unsent {
+		if u.Failed {
+			failed = append(failed, strings.TrimSuffix(u.To, "@example.org"))
+		}
+	}
+	if got := strings.Join(failed, " "); got != want || err != nil {
+		t.Errorf("the mails to %q have failed, want %q; %v", got, want, err)
+	}
+}
+
+func TestFailedInvitationsLeaveTheQueue(t *testing.T) {
+	const most = 3
+	forEachURL(t, func(t *testing.T, url string) {
+		db := open(t, url)
+		m, ctx := db.Mails(), t.Context()
+		refused := append(letters("ann", 100, 1), invitations("review/", 0, most+1)...)
+		ok(t, m.Put(ctx, "a", time.Hour, refused, 100))
+		for _, l := range refused {
+			ok(t, m.Fail(ctx, l.ID, time.Hour, most))
+		}
+		ok(t, m.Hold(ctx, "a", 0))
+		if due, all, err := m.Take(ctx, "b", time.Hour, 10); len(due) > 0 || all.Letters > 0 || err != nil {
+			t.Errorf("Take returned %d failed mails; backlog %+v, %v", len(due), all, err)
+		}
+		ok(t, db.HoldQueues(ctx))
+		if held, err := db.Held(ctx); held.Mails > 0 || err != nil {
+			t.Errorf("%d failed mails are held, %v", held.Mails, err)
+		}
+		ok(t, m.Put(ctx, "a", time.Hour, invitations("other/", 10, most), most)) // the failures take no capacity
+		wantFailed(t, m, "p0 p1 p2")
+
+		update := invitations("review/", 20, 1)
+		update[0].To.Mail = "P1@example.org"
+		ok(t, m.Put(ctx, "a", time.Hour, update, 100))
+		wantFailed(t, m, "p0 p2")
+		cancellation := invitations("review/", 30, 1)
+		cancellation[0].Cancels = true
+		ok(t, m.Put(ctx, "a", time.Hour, cancellation, 100))
+		ok(t, m.Fail(ctx, cancellation[0].ID, time.Hour, most))
+		wantFailed(t, m, "p2")
+	})
+}
+
+func TestFailedInvitationExpires(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		m, ctx := open(t, url).Mails(), t.Context()
+		refused := invitations("review/", 0, 2)
+		ok(t, m.Put(ctx, "a", time.Hour, refused, 100))
+		ok(t, m.Fail(ctx, refused[0].ID, 0, 100))
+		ok(t, m.Fail(ctx, refused[1].ID, time.Hour, 100))
+		if due, _, err := m.Take(ctx, "b", time.Hour, 10); len(due) > 0 || err != nil {
+			t.Errorf("Take returned %d failed mails, %v", len(due), err)
+		}
+		wantFailed(t, m, "p1")
+	})
+}
