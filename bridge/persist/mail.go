@@ -98,8 +98,8 @@ type Mails interface {
 	Later(ctx context.Context, id string, pause time.Duration) error
 	// Has reports whether a mail is still queued.
 	Has(ctx context.Context, id string) (bool, error)
-	// Fail removes a mail from the queue. ListUnsent reports an invitation for keep, or until another mail with its Topic is
-	// queued for the recipient. Beyond most failed invitations, Fail is like Drop.
+	// Fail removes a mail from the queue. ListUnsent reports an invitation for keep, unless a later mail with its Topic is
+	// queued for the recipient, before or afterwards. Beyond most failed invitations, Fail is like Drop.
 	Fail(ctx context.Context, id string, keep time.Duration, most int) error
 	// Drop deletes a mail from the queue.
 	Drop(ctx context.Context, id string) error

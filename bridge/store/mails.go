@@ -189,7 +189,7 @@ func (s mails) Hold(ctx context.Context, holder string, hold time.Duration) erro
 
 // Later implements persist.Mails. It releases the mail's lease.
 func (s mails) Later(ctx context.Context, id string, pause time.Duration) error {
-	return s.setDue(ctx, pause, `UPDATE letters SET due = $1, holder = '', tries = tries + 1 WHERE id = $2`, id)
+	return s.setDue(ctx, pause, `UPDATE letters SET due = $1, holder = '', tries = tries + 1 WHERE id = $2 AND `+isQueued, id)
 }
 
 // setDue runs a statement whose first parameter is the current time plus in.
@@ -207,7 +207,7 @@ func (s mails) setDue(ctx context.Context, in time.Duration, statement, arg stri
 // Has implements persist.Mails.
 func (s mails) Has(ctx context.Context, id string) (has bool, err error) {
 	err = s.readTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
-		return tx.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM letters WHERE id = $1)`, id).Scan(&has)
+		return tx.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM letters WHERE id = $1 AND `+isQueued+`)`, id).Scan(&has)
 	})
 	return has, err
 }

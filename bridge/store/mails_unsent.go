@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"time"
 
 	"dragoman/bridge/persist"
@@ -21,14 +22,40 @@ func (s mails) Fail(ctx context.Context, id string, keep time.Duration, most int
 		if err != nil {
 			return err
 		}
+		latest, err := isLatestInvitation(ctx, tx, id)
+		if err != nil {
+			return err
+		}
+		if !latest {
+			return s.dropLetter(ctx, tx, id)
+		}
 		kept, err := execCount(ctx, tx, `UPDATE letters SET holder = `+failedHolder+`, due = $1
-			WHERE id = $2 AND EXISTS (SELECT 1 FROM mails WHERE mails.id = letters.mail AND body LIKE '%"topic":"%')
-			AND (SELECT COUNT(*) FROM letters WHERE holder = `+failedHolder+`) < $3`, now+keep.Microseconds(), id, most)
+			WHERE id = $2 AND (SELECT COUNT(*) FROM letters WHERE holder = `+failedHolder+`) < $3`, now+keep.Microseconds(), id, most)
 		if err != nil || kept > 0 {
 			return err
 		}
 		return s.dropLetter(ctx, tx, id)
 	})
+}
+
+// isLatestInvitation reports whether a mail has a topic, and no later mail with that topic is stored for its recipient.
+func isLatestInvitation(ctx context.Context, tx *sql.Tx, id string) (bool, error) {
+	var (
+		address string
+		written int64
+		body    mailBody
+	)
+	err := tx.QueryRowContext(ctx, `SELECT address, written, body FROM letters JOIN mails ON mails.id = letters.mail WHERE letters.id = $1`,
+		id).Scan(&address, &written, jsonScanner{&body})
+	if errors.Is(err, sql.ErrNoRows) {
+		return false, nil
+	}
+	if err != nil || body.Topic == "" {
+		return false, err
+	}
+	later, err := count(ctx, tx, `SELECT COUNT(*) FROM letters WHERE written > $1 AND LOWER(address) = LOWER($2)
+		AND EXISTS (SELECT 1 FROM mails WHERE mails.id = letters.mail AND body LIKE $3)`, written, address, `%"topic":"`+body.Topic+`"%`)
+	return later == 0, err
 }
 
 // dropReplacedFailures deletes the failed invitations whose recipients get one of the mails that holder has queued at the time now.

@@ -77,3 +77,38 @@ func TestFailedInvitationExpires(t *testing.T) {
 		wantFailed(t, m, "p1")
 	})
 }
+
+// During an outage, an invitation reaches mail.give_up before its update does.
+func TestQueuedUpdateReplacesFailure(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		m, ctx := open(t, url).Mails(), t.Context()
+		first := invitations("review/", 0, 3)
+		later := invitations("review/", 10, 3)
+		later[0].To.Mail, later[1].Topic, later[2].Topic = "P0@example.org", "other/", "review/monday"
+		for i := range later {
+			later[i].Written = noon.Add(time.Hour)
+		}
+		ok(t, m.Put(ctx, "a", time.Hour, first, 100))
+		ok(t, m.Put(ctx, "a", time.Hour, later, 100))
+		for _, l := range first {
+			ok(t, m.Fail(ctx, l.ID, time.Hour, 100))
+		}
+		ok(t, m.Drop(ctx, later[0].ID))
+		wantFailed(t, m, "p1 p2")
+	})
+}
+
+// A node whose lease has expired must not send a mail that another node has given up.
+func TestFailedInvitationStaysOutOfTheQueue(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		m, ctx := open(t, url).Mails(), t.Context()
+		refused := invitations("review/", 0, 1)
+		ok(t, m.Put(ctx, "a", time.Hour, refused, 100))
+		ok(t, m.Fail(ctx, refused[0].ID, time.Hour, 100))
+		if queued, err := m.Has(ctx, refused[0].ID); queued || err != nil {
+			t.Errorf("Has returned %v, %v", queued, err)
+		}
+		ok(t, m.Later(ctx, refused[0].ID, 0))
+		wantFailed(t, m, "p0")
+	})
+}
