@@ -10,8 +10,8 @@ import (
 	"dragoman/cmd/serve"
 )
 
-// heldNotice follows the restore of a backup with queued records.
-const heldNotice = `the backup has queued mail or webhooks, which are held unless the node can verify that it replaces the original; ` +
+// heldNotice follows the restore of a backup with queued records. Failed invitations share their table with queued mail.
+const heldNotice = `the backup may have queued mail or webhooks, which are held unless the node can verify that it replaces the original; ` +
 	`after the start, check with "dragoman store queue show", and send them with "dragoman store queue release"`
 
 func isQueue(c store.Count) bool {
