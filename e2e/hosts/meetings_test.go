@@ -359,3 +359,23 @@ func TestHostSeesFailedInvitations(t *testing.T) {
 		}
 	})
 }
+
+func TestCorrectedAddressEndsFailure(t *testing.T) {
+	runSite(t, func(s *site) {
+		n := s.start()
+		jane, joe := s.signIn(n, "jane"), s.signIn(n, "joe")
+		form := meetingForm("Review", "no-such-user", "ida")
+		form["co_hosts"], form["repeat"] = []string{"joe@example.org"}, "weekly"
+		jane.do(200, "POST", "meetings", form)
+		s.readMails(2)
+		meeting := jane.only(upcoming)
+		if own, coHost := meeting.Failed, joe.only(upcoming).Failed; len(own) != 1 || len(coHost) != 0 {
+			s.Errorf("the host sees the failures %v, and the co-host %v", own, coHost)
+		}
+		jane.edit(200, meeting.ID, object{"invitees": []string{"gus@example.org", "ida@example.org"}})
+		s.readMails(1)
+		if failed := jane.only(upcoming).Failed; len(failed) > 0 {
+			s.Errorf("after the correction, the invitations to %v have still failed", failed)
+		}
+	})
+}
