@@ -24,7 +24,8 @@ func newStereoEncoder() (encoder, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &stereoEncoder{e: e}, errors.Join(e.SetFrameSize(frameTicks), e.SetComplexity(mixComplexity))
+	// In the hybrid mode, a stereo encoder of gopus 0.1.1 writes mono packets whose high band decodes to silence or loud noise.
+	return &stereoEncoder{e: e}, errors.Join(e.SetMode(gopus.EncoderModeCELT), e.SetFrameSize(frameTicks), e.SetComplexity(mixComplexity))
 }
 
 // stereoEncoder writes mono packets while both channels are equal, which halves the size of a meeting's audio.
