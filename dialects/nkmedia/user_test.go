@@ -174,6 +174,7 @@ func (u *user) advance(d time.Duration) {
 	u.t.Helper()
 	for ; d > 0; d -= time.Second {
 		time.Sleep(time.Second) // in a synctest bubble
+		synctest.Wait()         // the server's timers that are due now must precede the next request
 		u.request("media/conf/get_list", object{})
 	}
 }
