@@ -106,9 +106,12 @@ func (db *DB) ReleaseHeld(ctx context.Context) error {
 // DiscardHeld deletes the held records.
 func (db *DB) DiscardHeld(ctx context.Context) error {
 	return db.writeTx(ctx, "queue", func(ctx context.Context, tx *sql.Tx) error {
-		return execAll(ctx, tx,
-			`DELETE FROM mails WHERE id IN (SELECT mail FROM letters WHERE due = `+heldUntil+`)`,
+		if err := execAll(ctx, tx,
+			`DELETE FROM letters WHERE due = `+heldUntil,
 			`DELETE FROM webhook_queues WHERE due = `+heldUntil,
-			`DELETE FROM webhook_instances WHERE expires = `+heldUntil)
+			`DELETE FROM webhook_instances WHERE expires = `+heldUntil); err != nil {
+			return err
+		}
+		return dropUnusedBodies(ctx, tx)
 	})
 }

@@ -112,3 +112,18 @@ func TestFailedInvitationStaysOutOfTheQueue(t *testing.T) {
 		wantFailed(t, m, "p0")
 	})
 }
+
+func TestDiscardingHeldMailKeepsFailedInvitations(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		db, ctx := open(t, url), t.Context()
+		shared := invitations("review/", 0, 2)
+		ok(t, db.Mails().Put(ctx, "a", time.Hour, shared, 100))
+		ok(t, db.Mails().Fail(ctx, shared[0].ID, time.Hour, 100))
+		ok(t, db.HoldQueues(ctx))
+		ok(t, db.DiscardHeld(ctx))
+		wantFailed(t, db.Mails(), "p0")
+		if held := must(db.Held(ctx))(t); held.Mails != 0 {
+			t.Errorf("%d mails are still held", held.Mails)
+		}
+	})
+}
