@@ -172,6 +172,8 @@ func TestUnsupportedReadsHARVariants(t *testing.T) {
 		"": "is empty", har[:200]: "cut off in line 3", string(wide[:201]): "cut off", har + har: "after line 6", "\x1f\x8b\x08": "compressed",
 		"sesame": "invalid JSON in line 1", `{"log":"sesame"}`: "unexpected type", `{"sesame":1}`: "log.entries is missing",
 		`{"log":{"entries":[{"_webSocketMessages":[{"type":"sesame"}]}]}}`: "entry 1: a WebSocket message has an unknown type",
+
+		"{\n  \"transcript\": 1\n}\n": "line 1: header: invalid JSON: the line ends inside a value",
 	} {
 		if got := want(t, exitFailed, "unsupported", write(t, "a.har", text)); !strings.Contains(got, why) || strings.Contains(got, "sesame") {
 			t.Errorf("%q: got %q, want %q", text, got, why)

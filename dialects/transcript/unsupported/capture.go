@@ -3,6 +3,7 @@ package unsupported
 import (
 	"encoding/json"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -30,12 +31,15 @@ type call struct {
 	body                          []byte
 }
 
+// headerStart also matches a header that a formatter has spread over several lines.
+var headerStart = regexp.MustCompile(`^\s*\{\s*"transcript"`)
+
 // Parse reads a transcript or a HAR file. An error never quotes a HAR file.
 func Parse(text string) (*Capture, error) {
 	first, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	var header struct{ Transcript *int }
 	hasHeader := json.Unmarshal([]byte(first), &header) == nil && header.Transcript != nil
-	if hasHeader || strings.HasPrefix(first, `{"transcript"`) { // an invalid header gets the error of a transcript
+	if hasHeader || headerStart.MatchString(text) { // an invalid header gets the error of a transcript
 		return parseTranscript(text)
 	}
 	return parseHAR(text)
