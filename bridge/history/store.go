@@ -14,6 +14,7 @@ const MaxDuration = 24 * time.Hour
 // A Store holds the records of all nodes.
 type Store interface {
 	// Save inserts the records, or replaces those with the same ID. Room and Joined never change.
+	// After an error, some of the records may be stored.
 	Save(ctx context.Context, records []Record) error
 	// Get returns a record with its series, or bridge.NotFound.
 	Get(ctx context.Context, id bridge.UUID) (Record, error)

@@ -13,7 +13,7 @@ const (
 	writeInterval   = 5 * time.Second  // of new and ended sessions, and of retries
 	rewriteInterval = time.Minute      // of a running session, and so the part of it that a crash loses
 	writeTimeout    = 10 * time.Second // of one batch
-	batchSize       = 100              // keeps transactions short, because SQLite has one writer
+	batchSize       = 100              // records in one call of Store.Save
 )
 
 // Run watches the node and writes records until ctx ends. A failed write is repeated.

@@ -18,8 +18,25 @@ type calls struct{ *DB }
 // Calls returns the call history.
 func (db *DB) Calls() history.Store { return calls{db} }
 
+// maxSQLiteCalls is the number of records in one transaction of SQLite, for which all other writes wait. It fits into
+// the scheduler's time slice: on a busy node, each preemption extends a transaction by the length of the run queue.
+const maxSQLiteCalls = 10
+
 // Save implements history.Store. It skips the records that an erasure covers.
 func (s calls) Save(ctx context.Context, records []history.Record) error {
+	if !s.isSQLite() {
+		return s.saveAll(ctx, records)
+	}
+	for part := range slices.Chunk(records, maxSQLiteCalls) {
+		if err := s.saveAll(ctx, part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// saveAll stores records in one transaction.
+func (s calls) saveAll(ctx context.Context, records []history.Record) error {
 	return s.writeTx(ctx, "call record", func(ctx context.Context, tx *sql.Tx) error {
 		erased, err := s.awaitErasures(ctx, tx)
 		if err != nil {

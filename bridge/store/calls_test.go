@@ -161,3 +161,17 @@ func TestCallExpiry(t *testing.T) {
 		same(t, searchNames(t, db, ""), "recent|running")
 	})
 }
+
+// Other writes wait for one transaction. TestLectureMove in e2e/cluster measures that wait.
+func TestSQLiteSavesCallsInShortTransactions(t *testing.T) {
+	db := open(t, "sqlite:"+t.TempDir()+"/db")
+	records := make([]history.Record, 45)
+	for i := range records {
+		records[i] = newCall("Ann", 0)
+	}
+	before := db.CountCommits()
+	saveCalls(t, db, records...)
+	if commits, stored := db.CountCommits()-before, strings.Count(searchNames(t, db, "ann"), "Ann"); commits != 5 || stored != len(records) {
+		t.Errorf("%d transactions have stored %d records, want 5 and %d", commits, stored, len(records))
+	}
+}
