@@ -187,8 +187,12 @@ func runSmallMeeting(server string) {
 	for i := range size {
 		v := newViewAttendee(60_000+i, &node{ports: serve.Ports{HTTP: server}})
 		v.room, views = "team", append(views, v)
+		joined := sync.OnceFunc(func() { arrivals <- struct{}{} }) // on any attempt: a busy node refuses a new meeting at first
 		v.watch = func(kind string, _ []byte) {
-			if kind == "snapshot" && v.attempts.Load() == 1 || kind == "chat" {
+			switch kind {
+			case "snapshot":
+				joined()
+			case "chat":
 				arrivals <- struct{}{}
 			}
 		}
