@@ -28,6 +28,12 @@ func TestSeededRelays(t *testing.T) {
 	}
 }
 
+func TestSeededRelayRecovery(t *testing.T) {
+	for seed := range uint64(150) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { checkRecovery(t, seed) })
+	}
+}
+
 func TestGigabitRelay(t *testing.T) {
 	simulateSites(t, distantLink, func(s *simSites) {
 		for range 400 {

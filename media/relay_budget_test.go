@@ -4,6 +4,7 @@ package media
 
 import (
 	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -69,6 +70,37 @@ func TestNarrowRelay(t *testing.T) {
 		t.Run(name, func(t *testing.T) { simulateSites(t, distantLink, link.check) })
 	}
 }
+
+// checkRecovery takes the row cluster/in/single of e2e/sites through its phases.
+func checkRecovery(t *testing.T, seed uint64) {
+	const top = 700e3
+	simulateSites(t, distantLink, func(s *simSites) {
+		s.random, s.order = rand.New(rand.NewPCG(seed, 5)), rand.New(rand.NewPCG(seed, 6))
+		s.startMeeting(1, "")
+		s.startMeeting(2, "")
+		s.cameras[2].talks = false
+		for _, c := range s.cameras {
+			c.top, c.limit, c.bitrate = top, top, top
+		}
+		s.run(3 * time.Second)
+		s.narrow(0.75)
+		narrow := s.link.rate
+		s.link.rate, s.link.loss = 0, 0.02
+		s.run(20*time.Second + time.Duration(s.random.IntN(200))*simStep)
+		s.link.rate, s.link.loss = narrow, 0
+		s.run(35 * time.Second)
+		s.link.rate = 20e6
+		s.run(15 * time.Second)
+		for i, c := range s.cameras {
+			if c.bitrate < 0.85*top {
+				s.Errorf("camera %d sends only %.0f bit/s after the link has widened", i, c.bitrate)
+			}
+		}
+	})
+}
+
+// With this seed, a probe overflows the queue, which then shows two thirds of the link's capacity.
+func TestRelayRecoversFromUnderstatedCapacity(t *testing.T) { checkRecovery(t, 17) }
 
 var wideLinks = map[string]simLine{
 	"random loss": {roundTrip: 100 * time.Millisecond, loss: 0.02},

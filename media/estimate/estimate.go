@@ -143,6 +143,7 @@ func (b *Bandwidth) applyProbe(now time.Duration) {
 		b.capacity = 0
 	}
 	b.exceeded = exceeds
+	b.raiseLinkCapacity(bps)
 	if b.capacity > 0 { // one probe is less precise than a persistent queue
 		bps = min(bps, nearCapacity*b.capacity)
 	}

@@ -55,6 +55,14 @@ func (b *Bandwidth) applyProbeOverflow() {
 	b.rate = min(b.rate, max(nearCapacity*b.capacity, backoff*b.rate))
 }
 
+// raiseLinkCapacity corrects a link's capacity if a probe without loss has clearly exceeded it. An overflowing queue can
+// understate the capacity, and the estimate would then stay low for as long as the link is narrow.
+func (b *Bandwidth) raiseLinkCapacity(probed float64) {
+	if b.isLink() && b.capacity > 0 && b.probe.lost == 0 {
+		b.capacity = max(b.capacity, nearCapacity*probed)
+	}
+}
+
 // isWarmingUp reports whether the bitrate is still unknown after Resume.
 func (b *Bandwidth) isWarmingUp() bool { return b.measuredFrom > 0 && b.rate == 0 && b.acked.last == 0 }
 
