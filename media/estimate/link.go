@@ -55,10 +55,11 @@ func (b *Bandwidth) applyProbeOverflow() {
 	b.rate = min(b.rate, max(nearCapacity*b.capacity, backoff*b.rate))
 }
 
-// raiseLinkCapacity corrects a link's capacity if a probe without loss has clearly exceeded it. An overflowing queue can
+// raiseLinkCapacity corrects a link's capacity with a probe that has filled the link without loss. An overflowing queue can
 // understate the capacity, and the estimate would then stay low for as long as the link is narrow.
 func (b *Bandwidth) raiseLinkCapacity(probed float64) {
-	if b.isLink() && b.capacity > 0 && b.probe.lost == 0 {
+	hasFilledLink := b.probe.lost == 0 && b.probe.addedDelay() >= probeCalm
+	if b.isLink() && b.capacity > 0 && hasFilledLink {
 		b.capacity = max(b.capacity, nearCapacity*probed)
 	}
 }
