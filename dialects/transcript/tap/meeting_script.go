@@ -90,7 +90,9 @@ func (w *meetingWriter) writeConn(c *client, e *entry) {
 	case e.Dial != nil:
 		c.open = true
 		w.out.Dial(&c.Client, e.Dial.request())
-		if c.dark = c.startsDark(); c.dark {
+		if c.earlier != nil {
+			c.dark = c.earlier.dark // a replayed client keeps its devices
+		} else if c.dark = c.startsDark(); c.dark {
 			w.out.SwitchDevice(&c.Client, "dark")
 		}
 	case !c.open:
@@ -106,7 +108,7 @@ func (w *meetingWriter) writeConn(c *client, e *entry) {
 // startsDark reports whether the server has noticed that the client negotiated video, and at first sent none.
 func (c *client) startsDark() bool {
 	audio, video := c.firstPacket[bridge.Audio], c.firstPacket[bridge.Video]
-	return c.Dialect == "spreed" && c.Resumes == nil && (video == 0 || audio != 0 && video-audio > lateVideo)
+	return c.Dialect == "spreed" && (video == 0 || audio != 0 && video-audio > lateVideo)
 }
 
 func (w *meetingWriter) writePerson(c *client, p *personEntry) {

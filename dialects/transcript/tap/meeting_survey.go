@@ -25,10 +25,11 @@ type connKey struct {
 // client is a connection of a meeting.
 type client struct {
 	record.Client
-	name   string
-	header http.Header
-	open   bool
-	chat   [2]lkproto.ChatReader // from and to the client
+	earlier *client // the connection that this one resumes, or nil
+	name    string
+	header  http.Header
+	open    bool
+	chat    [2]lkproto.ChatReader // from and to the client
 
 	firstPacket  [2]time.Duration // by bridge.Track; 0: none
 	dark, silent bool             // the state of the replayed devices
@@ -92,7 +93,7 @@ func (s *survey) addSelf(c *client, p *personEntry, order []*client) {
 		id += dialects.CompanionPath
 	}
 	if earlier := s.members[id]; earlier != nil && slices.Index(order, earlier) < slices.Index(order, c) {
-		c.Resumes = &earlier.Client
+		c.earlier, c.Resumes = earlier, &earlier.Client
 	}
 	s.members[id], c.name = c, cmp.Or(c.name, p.Name)
 }

@@ -1,0 +1,35 @@
+package tap
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects"
+)
+
+func TestCameraStartsAfterAResume(t *testing.T) {
+	inRig(t, "spreed", nil, func(t *testing.T, r *rig) {
+		id := bridge.NewParticipantID()
+		dial, self := &dialEntry{Dialect: "spreed", URI: "/spreed/ws"}, &personEntry{ID: id.String(), Name: "Sue", Self: true}
+		script, _, err := r.transcribe("team", []entry{
+			{Conn: 1, Dial: dial},
+			{Conn: 1, Person: self},
+			{At: time.Second, Conn: 1, Closed: &dialects.Ending{}},
+			{At: 2 * time.Second, Conn: 2, Dial: dial},
+			{At: 2 * time.Second, Conn: 2, Person: self},
+			{At: 5 * time.Second, Media: &mediaEntry{Fact: arriving, Owner: id, Track: bridge.Video, On: true}},
+		}, time.Minute)
+		r.must(err)
+		var switches []string
+		for _, s := range script.Steps {
+			if s.Publish != "" {
+				switches = append(switches, s.Who+" "+s.Publish)
+			}
+		}
+		if want := []string{"Sue dark", "Sue#2 video"}; !slices.Equal(switches, want) {
+			t.Errorf("got %q, want %q", switches, want)
+		}
+	})
+}
