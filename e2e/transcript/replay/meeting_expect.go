@@ -158,7 +158,7 @@ func (t *trial) isPointless(e *trialConn, s *transcript.Step, later []*transcrip
 }
 
 // hasSenderGone reports whether a call or a chat message has lost a race with a move or a removal, which the recording
-// has right afterwards. The client's own call to that participant is then void.
+// has right afterwards, or for a call also just before. The client's own call to that participant is then void.
 func (t *trial) hasSenderGone(e *trialConn, s *transcript.Step) bool {
 	pattern, _ := resolve(s.Msg.V, t.vars).(map[string]any)
 	partner := cmp.Or(quirks.CallPartner(pattern, "Answer"), quirks.CallPartner(pattern, "Offer"))
@@ -166,7 +166,11 @@ func (t *trial) hasSenderGone(e *trialConn, s *transcript.Step) bool {
 	if from == "" || e.facts.Has("participant", from) {
 		return false
 	}
-	for i := t.at; i < len(t.script.Steps) && t.script.Steps[i].T-s.T < raceTime; i++ {
+	first := t.at
+	for partner != "" && first > 0 && s.T-t.script.Steps[first-1].T < overlapTime {
+		first--
+	}
+	for i := first; i < len(t.script.Steps) && t.script.Steps[i].T-s.T < raceTime; i++ {
 		next := &t.script.Steps[i]
 		if next.Who == s.Who && lkview.Flag(next.Msg.V, "gone") && lkview.Text(resolve(next.Msg.V, t.vars), "id") == from {
 			e.offers = slices.DeleteFunc(e.offers, func(o sentOffer) bool { return o.peer == e.calls[partner].Name })
