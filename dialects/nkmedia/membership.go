@@ -324,6 +324,11 @@ func (ms *membership) forEachSession(match func(*mediaSession) bool, f func(*med
 // onPublicationChanged ends the listeners of a stream that has gained a track, so that the client listens again to
 // all tracks.
 func (ms *membership) onPublicationChanged(ctx context.Context, pub bridge.Publication) error {
+	for _, m := range ms.handler.media {
+		if m.pub == pub.ID {
+			m.noteForcedMutes(pub)
+		}
+	}
 	has := dialects.KindsOf(pub)
 	return ms.forEachSession(func(m *mediaSession) bool { return m.kind == listen && m.pub == pub.ID && m.heard.And(has) != has }, func(m *mediaSession) error {
 		return m.end(ctx, publisherStopped)

@@ -291,12 +291,27 @@ func (m *mediaSession) status(context.Context, *request) (any, error) {
 	mute := m.mute
 	for _, p := range m.membership.session.Published() {
 		if p.ID == m.pub && m.kind != listen {
-			mute = dialects.Kinds{p.Audio >= bridge.Muted, p.Video >= bridge.Muted}
+			mute = dialects.Kinds{m.isMuted(p, bridge.Audio), m.isMuted(p, bridge.Video)}
 		}
 	}
 	return object{
 		"webrtc_ready": m.connected, "mute_audio": mute[bridge.Audio], "mute_video": mute[bridge.Video], "bitrate": m.options.number("bitrate"),
 	}, nil
+}
+
+// isMuted reports whether a track of the client's publication is muted. p may not show the client's latest update yet.
+func (m *mediaSession) isMuted(p bridge.Publication, t bridge.Track) bool {
+	if p.State(t) == bridge.Absent {
+		return false
+	}
+	return m.mute[t] || p.State(t) == bridge.ForceMuted || p.State(t) == bridge.Muted && !m.unmuted[t]
+}
+
+// noteForcedMutes ends the client's unmutes: a track stays muted when a moderator lifts its forced mute.
+func (m *mediaSession) noteForcedMutes(p bridge.Publication) {
+	for t, unmuted := range m.unmuted {
+		m.unmuted[t] = unmuted && p.State(bridge.Track(t)) != bridge.ForceMuted
+	}
 }
 
 // foreignInfo handles get_info for another user's member. It returns only the data that all participants of the

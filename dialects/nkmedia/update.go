@@ -48,6 +48,7 @@ func (m *mediaSession) setTracks(ctx context.Context, q *request, was dialects.K
 		if err := m.membership.session.Do(ctx, bridge.SetTrack{ID: m.pub, Track: bridge.Track(t), Muted: m.mute[t]}); err != nil {
 			return err
 		}
+		m.unmuted[t] = !m.mute[t]
 	}
 	return nil
 }
