@@ -225,8 +225,9 @@ type Peer interface {
 	// m-lines are negotiated and carry nothing, or the Placeholder.
 	//
 	// On a negotiated peer, Send immediately reuses m-lines that Drop has freed, without renegotiation
-	// (dialects/spreed/PROTOCOL.md 14.5). If they are not sufficient, the peer emits PeerNegotiate. Calling Send
-	// again for the same publication stops the tracks that o omits and starts those that it adds.
+	// (dialects/spreed/PROTOCOL.md 14.5). If they are not sufficient, the peer emits PeerNegotiate. During the first
+	// offer, both happen when it is answered. Calling Send again for the same publication stops the tracks that o
+	// omits and starts those that it adds.
 	Send(pub PublicationID, o SendOptions) error
 	// Drop stops receiving or sending a publication.
 	Drop(pub PublicationID) error

@@ -172,6 +172,11 @@ func (p *peer) completeNegotiation(mine, theirs sdp.Summary, weAnswer bool) {
 		}
 	}
 	p.bindReceives()
+	if !weAnswer {
+		for _, s := range p.sends {
+			p.findLines(s) // for a Send between the offer and its answer
+		}
+	}
 	p.updateMixer()
 	p.weOffered, p.mixed = !weAnswer, theirs.Mixed
 	p.mu.Unlock()

@@ -191,11 +191,19 @@ func (p *peer) setSendOptions(s *sendClaim, o bridge.SendOptions) error {
 		}
 	}
 	p.countAudio()
+	p.findLines(s)
+	return p.updateSharedLines(s, false)
+}
+
+// findLines puts a publication's unassigned tracks on idle lines, or requests a negotiation. The lock is held.
+func (p *peer) findLines(s *sendClaim) {
+	if !p.agreed || !slices.ContainsFunc(s.needs, unmet) {
+		return
+	}
 	p.reuseIdleLines(s)
-	if p.agreed && slices.ContainsFunc(s.needs, p.needsLine) {
+	if slices.ContainsFunc(s.needs, p.needsLine) {
 		p.events.enqueue(bridge.PeerNegotiate{Peer: p.cfg.ID})
 	}
-	return p.updateSharedLines(s, false)
 }
 
 // validStreamID reports whether a text is a MediaStream id (RFC 8830, 2).

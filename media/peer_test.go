@@ -84,3 +84,34 @@ func TestSendAgainDuringOffer(t *testing.T) {
 		})
 	}
 }
+
+// Spreed and NkMEDIA replace a publication without another negotiation.
+func TestSwitchDuringFirstOffer(t *testing.T) {
+	ctx, e := testContext(t), newEngine(t)
+	first := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	next := publish(ctx, t, e, synth.Config{}, bridge.PeerOptions{})
+	switchStream := func(t *testing.T, from bridge.PublicationID, offered bridge.SendOptions) (*side, *synth.Peer) {
+		t.Helper()
+		s, c := newSide(t, e, bridge.NewParticipantID(), bridge.PeerOptions{}), newPeer(t, newClient(t, synth.Config{}))
+		must(t, s.Send(from, offered))
+		offer, err := s.Offer(ctx)
+		must(t, err)
+		must(t, s.Drop(from))
+		must(t, s.Send(next.id, bridge.SendOptions{Stream: "remote"}))
+		answer, err := c.Answer(ctx, string(offer))
+		must(t, err)
+		must(t, s.Accept(ctx, bridge.SDP(answer)))
+		return s, c
+	}
+	for name, from := range map[string]bridge.PublicationID{"from no publication": {}, "from another": first.id} {
+		t.Run(name, func(t *testing.T) {
+			_, c := switchStream(t, from, bridge.SendOptions{Stream: "remote"})
+			must(t, c.WaitAudio(ctx, "remote"))
+			must(t, c.WaitVideo(ctx, "remote", 5))
+		})
+	}
+	t.Run("too few m-lines", func(t *testing.T) {
+		s, _ := switchStream(t, first.id, bridge.SendOptions{Stream: "remote", NoVideo: true})
+		s.await(ctx, "PeerNegotiate", func(e bridge.Event) bool { _, ok := e.(bridge.PeerNegotiate); return ok })
+	})
+}
