@@ -20,9 +20,12 @@ const (
 	// returns unused memory in small pieces.
 	denseFrom = full * 3 / 4
 	full      = blockSize / pageSize
-	// maxBlocksPerPass limits one pass. Collapsing a block takes half a millisecond; checking a huge page takes a
-	// few microseconds.
+	// maxBlocksPerPass limits one pass.
 	maxBlocksPerPass = 128
+	// Collapsing a block takes 0.5 to 5 ms, during which its users wait. A pause of pauseFactor times as long follows,
+	// because a series would use up a small CPU quota. Checking a huge page takes less than minPausedWork.
+	pauseFactor   = 100
+	minPausedWork = 100 * time.Microsecond
 	// minHeapBlocks is the smallest heap that is collapsed. For a smaller one the TLB suffices, and copying would
 	// cost more than it saves.
 	minHeapBlocks = 16
@@ -33,7 +36,10 @@ const (
 var errUnsupported = errors.New("transparent huge pages are unavailable")
 
 // Maintain collapses the heap into huge pages as it grows, until quit is closed.
-func Maintain(quit <-chan struct{}) { repeatPass(quit, new(pass).run) }
+func Maintain(quit <-chan struct{}) {
+	p := &pass{quit: quit, heap: heap, collapse: collapse}
+	repeatPass(quit, p.run)
+}
 
 func repeatPass(quit <-chan struct{}, run func() (int, error)) {
 	t := time.NewTicker(every)
@@ -51,11 +57,16 @@ func repeatPass(quit <-chan struct{}, run func() (int, error)) {
 }
 
 // pass walks the heap incrementally.
-type pass struct{ next uintptr }
+type pass struct {
+	quit     <-chan struct{}
+	heap     func() ([]uintptr, error)
+	collapse func(at uintptr, dense int) (bool, error)
+	next     uintptr
+}
 
 // run processes the next blocks after those of the previous run, and returns how many of them are huge pages now.
 func (p *pass) run() (large int, err error) {
-	blocks, err := heap()
+	blocks, err := p.heap()
 	if err != nil || len(blocks) < minHeapBlocks {
 		return 0, err
 	}
@@ -66,15 +77,32 @@ func (p *pass) run() (large int, err error) {
 	for i := range min(maxBlocksPerPass, len(blocks)) {
 		at := blocks[(from+i)%len(blocks)]
 		p.next = at + blockSize
-		ok, err := collapse(at, dense)
+		start := time.Now()
+		ok, err := p.collapse(at, dense)
 		if err != nil {
 			return large, err
 		}
 		if ok {
 			large++
 		}
+		if !p.pauseAfter(time.Since(start)) {
+			break
+		}
 	}
 	return large, nil
+}
+
+// pauseAfter waits in proportion to the time that a block has taken. It reports false if quit is closed first.
+func (p *pass) pauseAfter(work time.Duration) bool {
+	if work < minPausedWork {
+		return true
+	}
+	select {
+	case <-time.After(min(pauseFactor*work, every)):
+		return true
+	case <-p.quit:
+		return false
+	}
 }
 
 // dense returns how many pages of a block must be resident. Above half of the memory limit it requires all,

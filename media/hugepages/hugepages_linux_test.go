@@ -30,9 +30,11 @@ func large(t *testing.T) int {
 func TestRun(t *testing.T) {
 	const size = 32 * blockSize
 	data := bytes.Repeat([]byte("0123456789abcdef"), size/16)
-	var p pass
+	quit := make(chan struct{})
+	close(quit) // ends each run at its first pause
+	p := pass{quit: quit, heap: heap, collapse: collapse}
 	total := 0
-	for range 8 {
+	for range 2 * size / blockSize {
 		n, err := p.run()
 		if errors.Is(err, errUnsupported) {
 			if n != 0 {

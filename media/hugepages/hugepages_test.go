@@ -69,3 +69,30 @@ func TestMaintain(t *testing.T) {
 		})
 	}
 }
+
+// Twenty slow blocks in a row would stop a node with a fifth of a core for half a second.
+func TestPassUsesAHundredthOfACore(t *testing.T) {
+	const blocks = 20
+	for name, c := range map[string]struct{ work, quitAfter, want time.Duration }{
+		"collapses":       {5 * time.Millisecond, time.Hour, blocks * 505 * time.Millisecond},
+		"only checks":     {10 * time.Microsecond, time.Hour, blocks * 10 * time.Microsecond},
+		"stopped process": {time.Minute, time.Hour, blocks * (time.Minute + every)},
+		"quit in a pause": {5 * time.Millisecond, time.Second, time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			quit, start := make(chan struct{}), time.Now()
+			defer time.AfterFunc(c.quitAfter, func() { close(quit) }).Stop()
+			p := pass{
+				quit: quit,
+				heap: func() ([]uintptr, error) { return make([]uintptr, blocks), nil },
+				collapse: func(uintptr, int) (bool, error) {
+					time.Sleep(c.work) // virtual time
+					return true, nil
+				},
+			}
+			if _, err := p.run(); err != nil || time.Since(start) != c.want {
+				t.Errorf("%s: the pass took %s, want %s; error: %v", name, time.Since(start), c.want, err)
+			}
+		})
+	}
+}
