@@ -45,7 +45,7 @@ type mediaSession struct {
 	tracks        dialects.Kinds // the negotiated tracks
 	heard         dialects.Kinds // tracks that the publisher may have without ending this listener
 	mute          dialects.Kinds // the tracks that the client has muted
-	unmuted       dialects.Kinds // the tracks that it has unmuted since their last forced mute
+	unmuted       dialects.Kinds // the tracks that it has unmuted since a moderator last muted them
 	published     bool
 	attrSet       bool // its attrSession is set
 	made          bool // the conference was created for this session

@@ -211,7 +211,7 @@ var membershipRenderers = dialects.NewRenderers(
 		return t.onUnpublished(ctx, e.Pub)
 	}),
 	dialects.On(func(t *membership, ctx context.Context, e bridge.PublicationChanged) error {
-		return t.onPublicationChanged(ctx, e.Pub)
+		return t.onPublicationChanged(ctx, e)
 	}),
 	dialects.On(func(t *membership, ctx context.Context, e bridge.Entered) error { return t.onEntered(ctx, e.At) }),
 	dialects.On((*membership).onAdmitted),
@@ -323,10 +323,11 @@ func (ms *membership) forEachSession(match func(*mediaSession) bool, f func(*med
 
 // onPublicationChanged ends the listeners of a stream that has gained a track, so that the client listens again to
 // all tracks.
-func (ms *membership) onPublicationChanged(ctx context.Context, pub bridge.Publication) error {
+func (ms *membership) onPublicationChanged(ctx context.Context, e bridge.PublicationChanged) error {
+	pub := e.Pub
 	for _, m := range ms.handler.media {
 		if m.pub == pub.ID {
-			m.noteForcedMutes(pub)
+			m.endUnmutes(pub, e.By == ms.self.ID)
 		}
 	}
 	has := dialects.KindsOf(pub)

@@ -307,10 +307,13 @@ func (m *mediaSession) isMuted(p bridge.Publication, t bridge.Track) bool {
 	return m.mute[t] || p.State(t) == bridge.ForceMuted || p.State(t) == bridge.Muted && !m.unmuted[t]
 }
 
-// noteForcedMutes ends the client's unmutes: a track stays muted when a moderator lifts its forced mute.
-func (m *mediaSession) noteForcedMutes(p bridge.Publication) {
-	for t, unmuted := range m.unmuted {
-		m.unmuted[t] = unmuted && p.State(bridge.Track(t)) != bridge.ForceMuted
+// endUnmutes ends the client's unmutes of the tracks that a moderator has muted. The client's own mute may be
+// older than its unmute.
+func (m *mediaSession) endUnmutes(p bridge.Publication, isOwnChange bool) {
+	for t := range m.unmuted {
+		if state := p.State(bridge.Track(t)); state == bridge.ForceMuted || state == bridge.Muted && !isOwnChange {
+			m.unmuted[t] = false
+		}
 	}
 }
 
