@@ -33,7 +33,7 @@ func (m *lineMeeting) measureDeparture() (r departureResult) {
 	m.join(m.sender)
 	m.join(m.viewer)
 	m.addPage("Last", "k3k", m.origin, m.sender.laptop).join()
-	busy := measureHostLoad(m.t)
+	busy := m.measureHostLoad()
 	m.observe(20 * time.Second)
 	fmt.Fprintln(&m.trace, "the first participant leaves")
 	first.run("window.lobby.leave()")

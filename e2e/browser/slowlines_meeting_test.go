@@ -28,7 +28,8 @@ type lineMeeting struct {
 	router                    *namespace
 	sender, bystander, viewer *linePage
 	joined                    []*linePage
-	seconds                   int // observed so far
+	seconds                   int     // observed so far
+	hostBusy                  float64 // percent of the CPU time while the figures were measured
 	trace                     strings.Builder
 
 	// Only with a wanRow:

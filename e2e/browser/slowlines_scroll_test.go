@@ -52,7 +52,7 @@ func (m *lineMeeting) measureScrolling() (r scrollResult) {
 	m.sender.run("window.lobby.share(playbackProbe.createSlides(1))")
 	m.observe(playback.AdaptTime)
 	counters := m.line.Down.Counters()
-	busy := measureHostLoad(m.t)
+	busy := m.measureHostLoad()
 	from := time.Now()
 	to := from.Add(wanMeasureTime)
 	m.observe(wanMeasureTime)

@@ -38,7 +38,7 @@ func (m *lineMeeting) measureSpeaker() (r speakerResult) {
 	m.observe(playback.AdaptTime)
 	keyFrames := m.evaluate(m.viewer, time.Second).Video[0].KeyFramesDecoded
 	m.line.Up.Set(netline.Shape{Delay: m.wan.roundTrip / 2, Kbps: m.up, Queue: 400 * time.Millisecond, Loss: 0.03})
-	busy := measureHostLoad(m.t)
+	busy := m.measureHostLoad()
 	from := time.Now()
 	m.observe(shortageTime)
 	last := from

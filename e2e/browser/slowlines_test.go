@@ -118,9 +118,8 @@ func TestSlowLines(t *testing.T) {
 func (r lineRow) run(run *measure.Run, server lineServer, devices playback.Devices) (columns string, result rowResult) {
 	server.program = cmp.Or(run.Previous, server.program)
 	m := startLineMeeting(run.T, r, server, devices)
-	busy := measureHostLoad(run.T)
 	columns, result = m.measureRow()
-	run.Control("the host has idle CPU time", busy() < 90)
+	run.Control("the host has idle CPU time", m.hostBusy < 90)
 	if server.name == thisBuild {
 		result.checkLimits(run, r)
 	}
@@ -238,7 +237,7 @@ func (m *lineMeeting) measure() (r lineResult) {
 		m.callAdmin("recorder", "start", lineRoom)
 	}
 	m.observe(playback.AdaptTime)
-	busy := measureHostLoad(m.t)
+	busy := m.measureHostLoad()
 	m.observe(playback.MeasureTime)
 	r.viewer, r.busy = m.evaluate(m.viewer, playback.MeasureTime), busy()
 	m.saveSDP()
@@ -269,7 +268,9 @@ func (m *lineMeeting) waitForQuality(p *linePage, before playback.Result) (took 
 }
 
 // measureHostLoad returns a function that reports the percentage of the host's CPU time that was used since the call.
-func measureHostLoad(t *testing.T) func() float64 {
+// That function also sets m.hostBusy.
+func (m *lineMeeting) measureHostLoad() func() float64 {
+	t := m.t
 	read := func() (busy, idle float64) {
 		text, err := os.ReadFile("/proc/stat")
 		check(t, err)
@@ -281,6 +282,7 @@ func measureHostLoad(t *testing.T) func() float64 {
 	oldBusy, oldIdle := read()
 	return func() float64 {
 		busy, idle := read()
-		return 100 * (busy - oldBusy) / (busy - oldBusy + idle - oldIdle)
+		m.hostBusy = 100 * (busy - oldBusy) / (busy - oldBusy + idle - oldIdle)
+		return m.hostBusy
 	}
 }

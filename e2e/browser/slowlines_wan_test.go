@@ -166,7 +166,7 @@ func (m *lineMeeting) measurePeriod(baseline playback.Result) wanResult {
 	fmt.Fprintln(&m.trace, "the measurement starts")
 	keyFrames := m.evaluate(m.bystander, wanBaselineTime).Video[0].KeyFramesDecoded
 	counters := m.line.Down.Counters()
-	busy := measureHostLoad(m.t)
+	busy := m.measureHostLoad()
 	from := time.Now()
 	to := from.Add(wanMeasureTime)
 	m.observe(wanMeasureTime)
