@@ -279,6 +279,20 @@ func TestHangingStore(t *testing.T) {
 	})
 }
 
+// With SQLite, each part of a batch waits behind the other writers.
+func TestSlowStore(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.store.delay.Store(int64(120 * time.Millisecond))
+		for range 2 * batchSize {
+			w.collector.Report(bridge.CallReport{From: time.Now(), To: time.Now(), Ended: true})
+		}
+		wait(time.Minute)
+		if got := w.collector.Stats(); got.Queued != 0 || got.Written != 2*batchSize {
+			w.Errorf("%+v", got)
+		}
+	})
+}
+
 func TestTurningOnAndOff(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.off.Store(true)

@@ -18,6 +18,7 @@ import (
 // memoryStore implements Store.
 type memoryStore struct {
 	hangs   atomic.Bool
+	delay   atomic.Int64 // of each record, in ns
 	records sync.Map
 }
 
@@ -27,6 +28,9 @@ func (s *memoryStore) Save(ctx context.Context, records []Record) error {
 		return ctx.Err()
 	}
 	for _, r := range records {
+		if delay := time.Duration(s.delay.Load()); delay > 0 && !bridge.Sleep(ctx, delay) {
+			return ctx.Err()
+		}
 		s.records.Store(r.ID, r)
 	}
 	return nil

@@ -14,6 +14,7 @@ const (
 	rewriteInterval = time.Minute      // of a running session, and so the part of it that a crash loses
 	writeTimeout    = 10 * time.Second // of one batch
 	batchSize       = 100              // records in one call of Store.Save
+	retryBatchSize  = 10               // the same after a failure, because a slow store may never finish a full batch
 )
 
 // Run watches the node and writes records until ctx ends. A failed write is repeated.
@@ -46,31 +47,36 @@ func repeat(ctx context.Context, interval time.Duration, f func()) {
 
 // Flush writes the records that are due. It must not be called while Run is running.
 func (c *Collector) Flush(ctx context.Context, store Store) error {
+	size := batchSize
+	if c.lastWriteFailed {
+		size = retryBatchSize
+	}
 	for {
-		batch, running := c.nextBatch()
+		batch, running := c.nextBatch(size)
 		if len(batch) == 0 {
 			return nil
 		}
 		limited, cancel := context.WithTimeout(ctx, writeTimeout)
 		err := store.Save(limited, batch)
 		cancel()
-		if c.completeBatch(batch, running, err); err != nil || len(batch) < batchSize {
+		c.lastWriteFailed = err != nil
+		if c.completeBatch(batch, running, err); err != nil || len(batch) < size {
 			return err
 		}
 	}
 }
 
 // nextBatch returns the records of ended sessions, followed by one for each call in running.
-func (c *Collector) nextBatch() (batch []Record, running []*call) {
+func (c *Collector) nextBatch(size int) (batch []Record, running []*call) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.enabled() {
 		c.ended = nil
 		return nil, nil
 	}
-	batch = slices.Clone(c.ended[:min(len(c.ended), batchSize)])
+	batch = slices.Clone(c.ended[:min(len(c.ended), size)])
 	for _, one := range c.calls {
-		if len(batch) == batchSize {
+		if len(batch) == size {
 			break
 		}
 		if one.record.Until.Sub(one.written) >= rewriteInterval {
