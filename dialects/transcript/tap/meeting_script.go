@@ -91,7 +91,7 @@ func (w *meetingWriter) writeConn(c *client, e *entry) {
 		c.open = true
 		w.out.Dial(&c.Client, e.Dial.request())
 		if c.earlier != nil {
-			c.dark = c.earlier.dark // a replayed client keeps its devices
+			c.dark, c.silent = c.earlier.dark, c.earlier.silent // a replayed client keeps its devices
 		} else if c.dark = c.startsDark(); c.dark {
 			w.out.SwitchDevice(&c.Client, "dark")
 		}

@@ -9,17 +9,19 @@ import (
 	"dragoman/dialects"
 )
 
-func TestCameraStartsAfterAResume(t *testing.T) {
+func TestDevicesStartAfterAResume(t *testing.T) {
 	inRig(t, "spreed", nil, func(t *testing.T, r *rig) {
-		id := bridge.NewParticipantID()
+		id, pub := bridge.NewParticipantID(), bridge.NewPublicationID()
 		dial, self := &dialEntry{Dialect: "spreed", URI: "/spreed/ws"}, &personEntry{ID: id.String(), Name: "Sue", Self: true}
 		script, _, err := r.transcribe("team", []entry{
 			{Conn: 1, Dial: dial},
 			{Conn: 1, Person: self},
+			{At: time.Second, Media: &mediaEntry{Fact: silent, Owner: id, Pub: pub, On: true}},
 			{At: time.Second, Conn: 1, Closed: &dialects.Ending{}},
 			{At: 2 * time.Second, Conn: 2, Dial: dial},
 			{At: 2 * time.Second, Conn: 2, Person: self},
 			{At: 5 * time.Second, Media: &mediaEntry{Fact: arriving, Owner: id, Track: bridge.Video, On: true}},
+			{At: 9 * time.Second, Media: &mediaEntry{Fact: silent, Owner: id, Pub: pub}},
 		}, time.Minute)
 		r.must(err)
 		var switches []string
@@ -28,7 +30,7 @@ func TestCameraStartsAfterAResume(t *testing.T) {
 				switches = append(switches, s.Who+" "+s.Publish)
 			}
 		}
-		if want := []string{"Sue dark", "Sue#2 video"}; !slices.Equal(switches, want) {
+		if want := []string{"Sue dark", "Sue silence", "Sue#2 video", "Sue#2 microphone"}; !slices.Equal(switches, want) {
 			t.Errorf("got %q, want %q", switches, want)
 		}
 	})
