@@ -18,8 +18,8 @@ type calls struct{ *DB }
 // Calls returns the call history.
 func (db *DB) Calls() history.Store { return calls{db} }
 
-// maxSQLiteCalls is the number of records in one transaction of SQLite, for which all other writes wait. It fits into
-// the scheduler's time slice: on a busy node, each preemption extends a transaction by the length of the run queue.
+// maxSQLiteCalls is the number of records in one transaction of SQLite, for which all other writes wait. Such a
+// transaction fits into the scheduler's time slice. On a busy node, each preemption would extend it by the run queue.
 const maxSQLiteCalls = 10
 
 // Save implements history.Store. It skips the records that an erasure covers.

@@ -307,8 +307,8 @@ func (m *mediaSession) isMuted(p bridge.Publication, t bridge.Track) bool {
 	return m.mute[t] || p.State(t) == bridge.ForceMuted || p.State(t) == bridge.Muted && !m.unmuted[t]
 }
 
-// endUnmutes ends the client's unmutes of the tracks that a moderator has muted. The client's own mute may be
-// older than its unmute.
+// endUnmutes clears m.unmuted for the tracks that a moderator has muted. The event of the client's own mute clears
+// nothing, because it may arrive after the client has unmuted the track again.
 func (m *mediaSession) endUnmutes(p bridge.Publication, isOwnChange bool) {
 	for t := range m.unmuted {
 		if state := p.State(bridge.Track(t)); state == bridge.ForceMuted || state == bridge.Muted && !isOwnChange {

@@ -22,8 +22,8 @@ const (
 	full      = blockSize / pageSize
 	// maxBlocksPerPass limits one pass.
 	maxBlocksPerPass = 128
-	// Collapsing a block takes 0.5 to 5 ms, during which its users wait. A pause of pauseFactor times as long follows,
-	// because a series would use up a small CPU quota. Checking a huge page takes less than minPausedWork.
+	// Collapsing a block takes 0.5 to 5 ms, during which threads that access it wait. A pause of pauseFactor times as
+	// long follows, because a series would use up a small CPU quota. Checking a huge page takes less than minPausedWork.
 	pauseFactor   = 100
 	minPausedWork = 100 * time.Microsecond
 	// minHeapBlocks is the smallest heap that is collapsed. For a smaller one the TLB suffices, and copying would

@@ -157,8 +157,9 @@ func (t *trial) isPointless(e *trialConn, s *transcript.Step, later []*transcrip
 	return t.skipsTo(e, later) || t.hasSenderGone(e, s) || anyMedia && t.differsInMedia(e, s) || t.isJoinRefused(e)
 }
 
-// hasSenderGone reports whether a call or a chat message has lost a race with a move or a removal, which the recording
-// has right afterwards, or for a call also just before. The client's own call to that participant is then void.
+// hasSenderGone reports whether a call or a chat message has lost a race with a move or a removal. The recording
+// has that departure right after the step. For a call, it may also be just before. The client's own call to that
+// participant is then void.
 func (t *trial) hasSenderGone(e *trialConn, s *transcript.Step) bool {
 	pattern, _ := resolve(s.Msg.V, t.vars).(map[string]any)
 	partner := cmp.Or(quirks.CallPartner(pattern, "Answer"), quirks.CallPartner(pattern, "Offer"))
