@@ -38,8 +38,6 @@ type Collector struct {
 	node    Node
 	enabled func() bool
 
-	lastWriteFailed bool // only Flush accesses it
-
 	mu          sync.Mutex            // never held while the store is called
 	calls       map[bridge.UUID]*call // by bridge.Call.ID
 	ended       []Record              // oldest first

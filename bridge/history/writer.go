@@ -24,7 +24,11 @@ func (c *Collector) Run(ctx context.Context, store Store, log *slog.Logger) {
 	checks.Go(func() { repeat(ctx, checkInterval, c.checkNode) })
 	failing := false
 	repeat(ctx, writeInterval, func() {
-		err := c.Flush(ctx, store)
+		size := batchSize
+		if failing {
+			size = retryBatchSize
+		}
+		err := c.writeBatches(ctx, store, size)
 		if err != nil && !failing && ctx.Err() == nil {
 			log.Warn("could not write the call history; retrying", "err", err, "queue_limit", maxQueued)
 		}
@@ -47,10 +51,10 @@ func repeat(ctx context.Context, interval time.Duration, f func()) {
 
 // Flush writes the records that are due. It must not be called while Run is running.
 func (c *Collector) Flush(ctx context.Context, store Store) error {
-	size := batchSize
-	if c.lastWriteFailed {
-		size = retryBatchSize
-	}
+	return c.writeBatches(ctx, store, batchSize)
+}
+
+func (c *Collector) writeBatches(ctx context.Context, store Store, size int) error {
 	for {
 		batch, running := c.nextBatch(size)
 		if len(batch) == 0 {
@@ -59,7 +63,6 @@ func (c *Collector) Flush(ctx context.Context, store Store) error {
 		limited, cancel := context.WithTimeout(ctx, writeTimeout)
 		err := store.Save(limited, batch)
 		cancel()
-		c.lastWriteFailed = err != nil
 		if c.completeBatch(batch, running, err); err != nil || len(batch) < size {
 			return err
 		}
