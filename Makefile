@@ -7,8 +7,8 @@ BIN     := bin/dragoman
 LINT    := GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint $(GO) tool -modfile=.ci/lint/go.mod golangci-lint
 FUZZ    ?= 10s
 LIVEKIT := bin/livekit-server
-PREVIOUS := bin/dragoman-1c86682
-RELEASES := bin/dragoman-8fd3ada bin/dragoman-4e2bb01 bin/dragoman-8a28161 bin/dragoman-efcbbfb bin/dragoman-89c2338 $(PREVIOUS)
+PREVIOUS := bin/dragoman-57d64ed0
+RELEASES := bin/dragoman-8fd3ada bin/dragoman-4e2bb01 bin/dragoman-8a28161 bin/dragoman-efcbbfb bin/dragoman-89c2338 bin/dragoman-1c86682 $(PREVIOUS)
 LIVEKIT_JS := e2e/browser/livekit/node_modules/livekit-client/dist/livekit-client.umd.js
 ICAL_JS := e2e/browser/calendar/node_modules/ical.js/package.json
 AXE_JS  := e2e/browser/axe/node_modules/axe-core/axe.min.js

@@ -325,7 +325,7 @@ func TestReleasedFieldNumbers(t *testing.T) {
 		return all
 	}
 	current := fieldsOf("testdata/shapes.txt")
-	for _, field := range fieldsOf("testdata/shapes-1c86682.txt") {
+	for _, field := range fieldsOf("testdata/shapes-57d64ed0.txt") {
 		if !slices.Contains(current, field) && !strings.Contains(field, " _ ") {
 			t.Errorf("a released field has changed: %s", field)
 		}

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge/notify/smtptest"
 	"dragoman/dialects/sip/siptest"
 )
 
@@ -29,19 +30,21 @@ func installData(t *testing.T, dir string) *installation {
 	n := newInstallation(t)
 	n.check(os.CopyFS(n.vars["data"], os.DirFS(dir+"data")))
 	maps.Copy(n.vars, parseJSON[map[string]string](t, read(t, dir, "manifest.json")))
-	n.redateCheckpoints(time.Now())
+	n.redateStore(time.Now())
 	return n
 }
 
-// redateCheckpoints makes the release's node seem to have stopped at the given time, because a meeting is over after an hour.
-// It uses no code of this build, so the records keep the release's form.
-func (n *installation) redateCheckpoints(stopped time.Time) {
+// redateStore makes the release's node seem to have stopped at the given time, because a meeting is over after an hour, and a
+// failed invitation expires after a week. It uses no code of this build, so the records keep the release's form.
+func (n *installation) redateStore(stopped time.Time) {
 	key, _ := hkdf.Key(sha256.New, []byte(releaseKey), nil, "dragoman store seal", 32)
 	block, _ := aes.NewCipher(key)
 	aead, _ := cipher.NewGCMWithRandomNonce(block)
 	db, err := sql.Open("sqlite", n.expand("$data/dragoman.db"))
 	n.check(err)
 	defer db.Close()
+	_, err = db.Exec(`UPDATE letters SET written = $1, queued = $1, due = due - queued + $1 WHERE holder = 'failed'`, stopped.UnixMicro())
+	n.check(err)
 	var rows string
 	n.check(db.QueryRow(`SELECT json_group_object(hash, value) FROM tickets WHERE hash LIKE 'room %' OR hash LIKE 'kept %' OR hash LIKE 'bans %'`).Scan(&rows))
 	for hash, value := range parseJSON[map[string]string](n.T, rows) {
@@ -74,7 +77,7 @@ func redate(checkpoint []byte, to time.Time) []byte {
 }
 
 func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
-	for _, dir := range []string{data040, data050, data060, data070, data080, previousData} {
+	for _, dir := range []string{data040, data050, data060, data070, data080, data090, previousData} {
 		t.Run(path.Base(dir), func(t *testing.T) { test(t, dir) })
 	}
 }
@@ -95,11 +98,14 @@ func TestPreviousData(t *testing.T) {
 		if dir == data070 || hasClassData(dir) {
 			n.useGroupsData()
 		}
-		if dir == previousData {
+		if hasSignedInGuests(dir) {
 			n.useSignedInGuests()
 		}
 		if hasClassData(dir) {
-			n.useClassData(dir == previousData)
+			n.useClassData(hasSignedInGuests(dir))
+		}
+		if dir == previousData {
+			n.useFailedInvitation(smtptest.Unknown)
 		}
 	})
 }

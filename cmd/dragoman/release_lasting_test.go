@@ -18,16 +18,19 @@ import (
 const bannedAddress = "203.0.113.1"
 
 func TestPreviousDataAWeekLater(t *testing.T) {
-	for _, dir := range []string{data050, data060, data070, data080, previousData} {
+	for _, dir := range []string{data050, data060, data070, data080, data090, previousData} {
 		n := installData(t, dir)
-		n.redateCheckpoints(time.Now().AddDate(0, 0, -7))
+		n.redateStore(time.Now().Add(-7*24*time.Hour - time.Minute))
 		n.start(thisBuild)
 		n.useLastingData()
-		if dir == previousData {
+		if hasSignedInGuests(dir) {
 			n.useSignedInBan()
 		}
 		if hasClassData(dir) {
 			n.useClassBans()
+		}
+		if dir == previousData {
+			n.useFailedInvitation("")
 		}
 		n.stop()
 	}

@@ -18,10 +18,12 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/bcrypt"
+
+	"dragoman/bridge/notify/smtptest"
 )
 
 // make test-long builds the releases.
-const previousRelease, release030, release040 = "../../bin/dragoman-1c86682", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
+const previousRelease, release030, release040 = "../../bin/dragoman-57d64ed0", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
 
 var recordRelease = flag.Bool("record-release", false, "write the previous release's answers, and its data if that is missing")
 
@@ -83,6 +85,7 @@ func TestPreviousReleaseRollback(t *testing.T) {
 				n.useGroupsData()
 				n.useSignedInGuests()
 				n.useClassData(true)
+				n.useFailedInvitation(smtptest.Unknown)
 				if n.useLastingData(); n.Failed() {
 					n.Fatalf("failed with the binary %q", binary)
 				}
@@ -134,6 +137,7 @@ func (n *installation) writeData(binary string) {
 	n.start(binary)
 	n.scheduleMeeting()
 	n.holdSeries()
+	n.failInvitation()
 	n.removeAnnex()
 	n.recordHall()
 	n.holdMeetings()
@@ -200,6 +204,13 @@ func (n *installation) holdSeries() {
 	} {
 		n.do("dragoman room ban $seminar " + tab.received["snapshot"].get("data.self.id"))
 	}
+}
+
+// failInvitation schedules a meeting with two invitees. The mail server refuses one of them.
+func (n *installation) failInvitation() {
+	n.do(`POST /lobby/home/api/v2/meetings {"title": "Review", "zone": "Europe/Berlin", "waits": "nobody",
+		"starts": "2099-08-03T09:00:00Z", "ends": "2099-08-03T10:00:00Z", "invitees": ["gus@example.org", "` + smtptest.Unknown + `"]}`)
+	n.await(listReview, `"failed"`)
 }
 
 // holdLesson transfers Tom's meeting to Joe. Its co-host Jane bans two guests, lifts one ban, and starts a poll.

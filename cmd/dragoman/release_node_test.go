@@ -29,7 +29,8 @@ import (
 
 const (
 	// previousData holds the data and the answers of the previous release; see its README.
-	previousData = "../../e2e/testdata/1c86682/"
+	previousData = "../../e2e/testdata/57d64ed0/"
+	data090      = "../../e2e/testdata/1c86682/"
 	data080      = "../../e2e/testdata/89c2338/"
 	data070      = "../../e2e/testdata/b6385fb/"
 	data060      = "../../e2e/testdata/efcbbfb/"

@@ -30,16 +30,16 @@ const smallMeetingVariable = "TEST_SMALL_MEETING"
 // TestLectureMove moves a lecture of meeting views to groups of 20, on one node with SQLite. A meeting of five
 // chats on that node meanwhile. The limits are relative to 0.9.0, which sends every guest the lists of all rooms.
 func TestLectureMove(t *testing.T) {
-	var previous, this moveCost
-	t.Run("previous", func(t *testing.T) { previous = measureMove(t, previousRelease, "") })
+	var old, this moveCost
+	t.Run("0.9.0", func(t *testing.T) { old = measureMove(t, release090, "") })
 	t.Run("this", func(t *testing.T) { this = measureMove(t, "", *moveProfile) })
 	if this.chat.all > time.Second {
 		t.Errorf("a chat message of the other meeting took %v, want at most 1s", this.chat.all)
 	}
-	if previous.bytes == 0 || this.bytes == 0 {
+	if old.bytes == 0 || this.bytes == 0 {
 		return // a run has failed, or was not selected
 	}
-	bytes, cpu := float64(this.bytes)/float64(previous.bytes), this.cpu.Seconds()/previous.cpu.Seconds()
+	bytes, cpu := float64(this.bytes)/float64(old.bytes), this.cpu.Seconds()/old.cpu.Seconds()
 	t.Logf("this version needs %.2f of the bytes and %.2f of the CPU time", bytes, cpu)
 	if bytes > 0.5 || cpu > 2.0/3 {
 		t.Error("want at most half of the bytes, and two thirds of the CPU time")

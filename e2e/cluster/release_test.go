@@ -18,8 +18,8 @@ import (
 	"dragoman/e2e/testkit"
 )
 
-// previousRelease is built by make test-long.
-const previousRelease = "../../bin/dragoman-1c86682"
+// make test-long builds the releases.
+const previousRelease, release090 = "../../bin/dragoman-57d64ed0", "../../bin/dragoman-1c86682"
 
 // TestPreviousRelease holds a meeting on a node of the previous release and a current one, with either as the owner. The
 // room has a password, and each client uses a link that the other node has issued. The owner is then killed.
@@ -107,12 +107,12 @@ func (p *person) audioState() (state string) {
 func TestUnsupportedRelease(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
-	old := &node{t: c, name: "old", binary: "../../bin/dragoman-89c2338"}
+	old := &node{t: c, name: "old", binary: release090}
 	c.nodes = []*node{old}
 	old.start()
 	old.do(http.MethodPost, "rooms", map[string]any{"id": "board", "keep": true})
 	current := c.add("new")
-	const refusal = "old runs version 0.8.0-dev, which cannot form a cluster with this node's version 0."
+	const refusal = "old runs version 0.9.0-dev, which cannot form a cluster with this node's version 0."
 	c.until("the new node refuses the old one", func() bool { return strings.Contains(current.get("readyz"), refusal) })
 	<-time.After(15 * time.Second) // a missing link affects the old node's readiness after 10 s
 	if links := c.sumMetric("cluster_links"); links != 0 || !old.isReady() || current.isReady() {

@@ -22,7 +22,7 @@ func TestSingleSignOnWithPostgreSQL(t *testing.T) {
 func TestEmployeeLeavesDuringAnUpgrade(t *testing.T) {
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-1c86682")
+	released, err := filepath.Abs("../../bin/dragoman-57d64ed0")
 	must(t, err)
 	old.binary = released
 	hash := string(gate.Hash(staffPassword))

@@ -17,7 +17,7 @@ func TestMeetingsThroughAnUpgrade(t *testing.T) {
 	t.Cleanup(far.Close)
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-1c86682")
+	released, err := filepath.Abs("../../bin/dragoman-57d64ed0")
 	must(t, err)
 	old.binary = released
 	c.configure(`{drain: {spread: 0s}}`)

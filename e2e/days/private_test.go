@@ -302,10 +302,12 @@ func (d *callDay) finishRecording(leavers ...driver.Driver) string {
 	return file.Name()
 }
 
-// A call beside a visitor is tapped, learned and replayed, as docs/transcripts.md describes. The previous release sent no
+// A call beside a visitor is tapped, learned and replayed, as docs/transcripts.md describes. Release 0.9.0 sent no
 // notices about calls, and its transcript of a mixed meeting must still match.
 func TestTranscriptOfAManualCall(t *testing.T) {
-	previous, err := filepath.Abs("../../bin/dragoman-1c86682")
+	previous, err := filepath.Abs("../../bin/dragoman-57d64ed0")
+	must(t, err)
+	release090, err := filepath.Abs("../../bin/dragoman-1c86682")
 	must(t, err)
 	for _, c := range []struct {
 		name, recorder string
@@ -313,7 +315,8 @@ func TestTranscriptOfAManualCall(t *testing.T) {
 	}{
 		{"private", node.Binary(t), []string{"Ben"}},
 		{"joins the meeting", node.Binary(t), []string{"Ben", "Vic"}},
-		{"previous release", previous, []string{"Vic"}},
+		{"previous release", previous, []string{"Ben"}},
+		{"0.9.0", release090, []string{"Vic"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := installByGuides(t)

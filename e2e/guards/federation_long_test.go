@@ -32,7 +32,7 @@ func TestFederationThroughLiveKit(t *testing.T) {
 }
 
 func TestFederationWithPreviousRelease(t *testing.T) {
-	for _, commit := range []string{"8a28161", "efcbbfb", "89c2338", "1c86682"} {
+	for _, commit := range []string{"8a28161", "efcbbfb", "89c2338", "1c86682", "57d64ed0"} {
 		t.Run(commit, func(t *testing.T) { testFederation(t, startRelease(t, commit, "")) })
 	}
 }
