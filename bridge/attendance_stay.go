@@ -24,7 +24,8 @@ type Stay struct {
 
 	Name string `json:"name,omitempty"` // a given name that does not become Attendance.Name
 
-	CameraHeld bool `json:"camera_held,omitempty"` // for 0.9.0: TurnedOff has a camera that only a chat command turns on
+	// CameraHeld repeats that TurnedOff has a camera that only a chat command turns on. 0.10.0 still reads it.
+	CameraHeld bool `json:"camera_held,omitempty"`
 
 	// TurnedOff lists the devices that a moderator has turned off, until the client confirms that or its user turns them on.
 	TurnedOff Devices `json:"turned_off,omitempty"`
@@ -37,7 +38,7 @@ type Return struct {
 	Gap      bool   // further messages are no longer stored
 	Sent     []Said // its private messages that their recipients have not confirmed
 
-	CameraHeld bool // see Stay.CameraHeld
+	CameraHeld bool // only a node of 0.10.0 reads it; see Stay.CameraHeld
 	Withheld   bool // Missed omits messages that the client may have received before a restart
 }
 

@@ -28,9 +28,6 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	st.recordable, st.route.admitter = newRecordFilter(req), p
 	st.route.start(req, at)
 	st.captionsInChat.Store(at.CaptionsInChat)
-	if at.Return != nil && at.Return.CameraHeld { // an owner of 0.9.0 may have only this form
-		st.devices.add(cameraDevice)
-	}
 	st.route.alias = req.Alias
 	switch {
 	case req.IsCompanion():

@@ -33,7 +33,7 @@ func (c StopCamera) apply(r *room, m *member) error {
 	return nil
 }
 
-// ReportCamera repeats a ReportDevices for Stay.CameraHeld, which an owner of 0.9.0 does not derive.
+// ReportCamera has no effect. A node of 0.10.0 still sends it before a ReportDevices.
 type ReportCamera struct{ Held bool }
 
 func (ReportCamera) apply(*room, *member) error { return nil }

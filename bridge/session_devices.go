@@ -146,11 +146,7 @@ func (st *sessionState) reportDevices(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmTimeout)
 	defer cancel()
 	home, group := st.links()
-	hasCamera := (report.Add | report.Remove).Has(cameraDevice) && st.shows.isUnsignalled()
 	for _, room := range []Link{home, group} {
-		if room != nil && hasCamera {
-			_ = room.Do(ctx, ReportCamera{Held: report.Add.Has(cameraDevice)}) // for an owner of 0.9.0; retried with the report
-		}
 		if room == nil || CodeOf(room.Do(ctx, report)) != Unavailable {
 			continue
 		}

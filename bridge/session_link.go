@@ -73,7 +73,7 @@ func runInGroup(ctx context.Context, c Command, home, group Link) error {
 // concernsMeeting reports whether a command that is sent from a breakout group goes to the main room.
 func concernsMeeting(c Command) bool {
 	switch c.(type) {
-	case Enter, EndAdmission, Rename, SetAttrs, ReportCamera, ReportCaptions, Mute, SetRole, Permit, Amend, Kick, MoveTo, Transfer,
+	case Enter, EndAdmission, Rename, SetAttrs, ReportCaptions, Mute, SetRole, Permit, Amend, Kick, MoveTo, Transfer,
 		Debrief, LiftBans, LiftBan, Admit, SendToWaiting, OpenAddress, RecheckAccess,
 		Lock, SetSecrets, ChangeSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, ShareChat, SetMax, CloseRoom,
 		OpenBreakouts, AssignGroup, CloseBreakouts, MessageBreakouts, MessageWaiting, LimitScreens:

@@ -73,7 +73,7 @@ func (p *roomProxy) attach() error {
 	p.mu.Lock()
 	at := p.at
 	claims, seats := p.claims()
-	hello := link.Attach{Room: p.room, Epoch: at.Epoch, Claims: claims, Deltas: true}
+	hello := link.Attach{Room: p.room, Epoch: at.Epoch, Claims: claims}
 	if len(claims) > 0 && p.known != at.Epoch {
 		was := p.mirror.state()
 		hello.Was = &was

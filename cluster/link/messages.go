@@ -220,7 +220,7 @@ type (
 		Epoch  uint64
 		Claims []bridge.Claim
 		Was    *bridge.State
-		Deltas bool // always true; without it, an owner of 0.9.0 sends whole lists
+		_      bool // a retired wire number, which 0.10.0 still sends
 	}
 	// Attached carries the room's current state, and for each claim whether it was accepted.
 	Attached struct {

@@ -20,7 +20,7 @@ export async function requestBan(client, { id, name }) {
 export function showBans(session) {
   byId("ban-list").replaceChildren();
   byId("bans-state").textContent = "";
-  byId("lift-bans").hidden = false; // a node of the previous release cannot list bans, but lifts all
+  byId("lift-bans").hidden = false; // it also works if the list cannot be loaded
   byId("lift-bans").onclick = async () => {
     if (await confirmAction(text("ban.liftAllTitle"), text("ban.liftAllText"), text("ban.liftAll"))) lift(session, (c) => c.liftBans(), text("ban.none"));
   };
