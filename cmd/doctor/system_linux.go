@@ -3,17 +3,13 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 )
 
-const (
-	enoughFiles  = 16384
-	enoughBuffer = 2 << 20 // UDP socket buffer, in bytes
-)
+const enoughFiles = 16384
 
 // checkDisk checks the free space on the file system of the data directory.
 func checkDisk(_ context.Context, c *checkup) []Finding {
@@ -40,7 +36,7 @@ func gradeDisk(dir string, free uint64, noInodes bool) Finding {
 }
 
 // checkSystem checks system limits that matter only under load.
-func checkSystem(_ context.Context, c *checkup) []Finding {
+func checkSystem(ctx context.Context, c *checkup) []Finding {
 	var found []Finding
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err == nil {
@@ -53,21 +49,9 @@ func checkSystem(_ context.Context, c *checkup) []Finding {
 		}
 		f := Finding{"open files", "ok", fmt.Sprintf("the limit is %d", limit.Cur), ""}
 		if limit.Max < enoughFiles {
-			f.Grade, f.Advice = "warn", fmt.Sprintf("each client needs a file descriptor: raise the limit to %d (LimitNOFILE= in the unit, or ulimit -n)", enoughFiles)
+			f.Grade, f.Advice = "warn", fmt.Sprintf("each client needs a file descriptor: raise the limit to %d (LimitNOFILE= in the unit, or ulimit -n), and restart the node", enoughFiles)
 		}
 		found = append(found, f)
 	}
-	for _, key := range []string{"net.core.rmem_max", "net.core.wmem_max"} {
-		data, err := os.ReadFile(c.kernel + "/" + strings.ReplaceAll(key, ".", "/"))
-		n, bad := strconv.Atoi(strings.TrimSpace(string(data)))
-		if err != nil || bad != nil {
-			continue // not exposed in this container
-		}
-		f := Finding{"udp buffer", "ok", fmt.Sprintf("%s is %d", key, n), ""}
-		if n < enoughBuffer {
-			f.Grade, f.Advice = "warn", fmt.Sprintf("bursts of video may be lost: sysctl -w %s=%d", key, enoughBuffer)
-		}
-		found = append(found, f)
-	}
-	return found
+	return append(found, checkBuffers(ctx, c)...)
 }
