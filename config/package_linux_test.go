@@ -3,10 +3,8 @@ package config
 import (
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 )
 
@@ -34,40 +32,31 @@ func runShell(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-// TestInstallBelowPrefix runs install.sh among stand-ins, so that even a faulty script cannot change the host.
+// TestInstallBelowPrefix runs install.sh among stand-ins, so that even a faulty script cannot change the host. The
+// operator's umask must not reach the files, also not those of an earlier installation.
 func TestInstallBelowPrefix(t *testing.T) {
 	dir := t.TempDir()
+	const program = `#!/bin/sh
+[ "$1" = manual ] || exit 0
+for f in man/man1/dragoman.1 bash-completion/completions/dragoman zsh/site-functions/_dragoman fish/vendor_completions.d/dragoman.fish; do
+  mkdir -p "$2/${f%/*}" && touch "$2/$f"
+done`
 	writeFiles(t, dir, map[string]string{
 		"install.sh": deployFile(t, "install.sh"), "dragoman.service": deployFile(t, "dragoman.service"), "dragoman.sysusers": "",
 		"installed.sh": "#!/bin/sh\necho changed the host\n", "notices.sh": "#!/bin/sh\n",
-		"bin/dragoman": "#!/bin/sh\n", "bin/cp": "#!/bin/sh\n", "bin/id": "#!/bin/sh\necho 0\n",
+		"bin/dragoman": program, "bin/cp": "#!/bin/sh\ninstall -m 600 /dev/null $3/${2##*/}\n", "bin/id": "#!/bin/sh\necho 0\n",
 	})
 	t.Setenv("PATH", dir+"/bin:"+os.Getenv("PATH"))
-	if out := runShell(t, dir+"/install.sh", dir+"/bin/dragoman", dir+"/bin/dragoman", "", dir+"/prefix"); strings.Contains(out, "changed the host") {
-		t.Error(out)
-	}
-	if _, err := os.Stat(dir + "/prefix/share/doc/dragoman/THIRD-PARTY-NOTICES"); err != nil {
-		t.Error(err)
-	}
-}
-
-func TestPurge(t *testing.T) {
-	deployFile(t, "nfpm.yaml", "postremove: config/deploy/purged.sh")
-	root := t.TempDir()
-	script := strings.NewReplacer("/etc/", root+"/etc/", "/var/", root+"/var/").Replace(deployFile(t, "purged.sh"))
-	writeFiles(t, root, map[string]string{
-		"etc/dragoman/admin.key": "", "etc/dragoman/livekit.secret": "", "etc/dragoman/store.key": "", "var/lib/dragoman/dragoman.db": "",
-	})
-	for _, step := range []struct {
-		action string
-		left   int
-	}{{"upgrade", 3}, {"remove", 3}, {"0", 3}, {"purge", 1}} {
-		runShell(t, "-c", script, "postrm", step.action)
-		if left, err := os.ReadDir(root + "/etc/dragoman"); len(left) != step.left {
-			t.Errorf("after %s: %v, %v", step.action, left, err)
+	for _, before := range []string{":", "chmod 600 $(find prefix -type f)"} {
+		out := runShell(t, "-c", `cd "$0" && umask 077 && `+before+` && sh install.sh bin/dragoman bin/dragoman "" "$0/prefix"`, dir)
+		if strings.Contains(out, "changed the host") {
+			t.Error(out)
+		}
+		if private := runShell(t, "-c", `find "$0" ! -perm -o=r`, dir+"/prefix"); private != "" {
+			t.Errorf("other users cannot read\n%s", private)
 		}
 	}
-	if _, err := os.Stat(root + "/var/lib/dragoman/dragoman.db"); err != nil {
+	if _, err := os.Stat(dir + "/prefix/share/doc/dragoman/THIRD-PARTY-NOTICES"); err != nil {
 		t.Error(err)
 	}
 }
@@ -89,19 +78,6 @@ func TestNotices(t *testing.T) {
 		if !strings.Contains(out, w) {
 			t.Errorf("the notices lack %q", w)
 		}
-	}
-}
-
-func TestUnitReloadsWithoutKillProgram(t *testing.T) {
-	// A shell cannot trap a signal that it inherits as ignored, as under nohup. A handled signal is reset by exec.
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP)
-	defer signal.Stop(hangups)
-	const prefix = "\nExecReload=/bin/sh -c '"
-	_, rest, _ := strings.Cut(deployFile(t, "dragoman.service", prefix, "\nSystemCallFilter=@system-service mincore\n"), prefix)
-	command, _, _ := strings.Cut(rest, "'\n")
-	if out := runShell(t, "-c", "PATH=/nonexistent MAINPID=$$; trap 'echo reloaded' HUP; "+strings.ReplaceAll(command, "$$", "$")+"; :"); out != "reloaded\n" {
-		t.Errorf("the output is %q", out)
 	}
 }
 

@@ -2,6 +2,7 @@
 # Installs the program with its manual and samples. Arguments: the binary; a binary that runs
 # on this host; the destination root, empty for this host; the prefix.
 set -eu
+umask 022
 program=$1 here=$2 root=$3 prefix=${4%/}
 deploy=$(dirname "$0")
 
@@ -15,6 +16,10 @@ for sample in ../../LICENSE ../../README.md ../../CHANGELOG.md ../../SECURITY.md
   cp -R "$deploy/$sample" "$root$prefix/share/doc/dragoman/"
 done
 "$deploy/notices.sh" "$program" >"$root$prefix/share/doc/dragoman/THIRD-PARTY-NOTICES"
+# cp takes the modes of the clone, and a file that is replaced keeps those of an earlier installation.
+chmod -R u=rwX,go=rX "$root$prefix/share/doc/dragoman"
+chmod 644 "$root$prefix/lib/systemd/system/dragoman.service"
+(cd "$root$prefix/share" && chmod 644 man/man[15]/dragoman* bash-completion/completions/dragoman zsh/site-functions/_dragoman fish/vendor_completions.d/dragoman.fish)
 
 # Only the prefixes that systemd searches get the packages' post-install script, which changes the host.
 case "$root:$prefix:$(id -u)" in
