@@ -101,7 +101,7 @@ func checkLiveKitSample(t *testing.T, settings, dir string) {
 	}
 }
 
-// TestUnit checks that systemd's stop timeout covers the drain.
+// TestUnit checks that systemd's stop timeout covers the drain, and settings that e2e/installed runs for real.
 func TestUnit(t *testing.T) {
 	text, err := os.ReadFile("deploy/dragoman.service")
 	if err != nil {
@@ -111,6 +111,11 @@ func TestUnit(t *testing.T) {
 	for line := range strings.Lines(string(text)) {
 		if key, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok && !strings.HasPrefix(key, "#") {
 			settings[key] = value
+		}
+	}
+	for key, want := range map[string]string{"RestartPreventExitStatus": "3", "LimitCORE": "0", "SystemCallFilter": "@system-service mincore"} {
+		if settings[key] != want {
+			t.Errorf("%s=%s, want %s", key, settings[key], want)
 		}
 	}
 	minutes, err := time.ParseDuration(strings.TrimSuffix(settings["TimeoutStopSec"], "in"))

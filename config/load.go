@@ -87,6 +87,15 @@ func (l *Loaded) Warn(path, text string) {
 	l.Warnings = append(l.Warnings, Problem{Path: path, Where: l.in.where(path), Text: text})
 }
 
+// DataDirInFile returns the data_dir that the file sets, even if a flag or a variable overrides it.
+func (l *Loaded) DataDirInFile() string {
+	if l.in.doc == nil {
+		return ""
+	}
+	dir, _ := l.in.doc.values["data_dir"].(string)
+	return dir
+}
+
 // Load reads and validates a configuration. An error of type Problems lists all problems found. On error, the
 // partly loaded configuration is returned too.
 func Load(o Options) (*Loaded, error) {

@@ -16,9 +16,8 @@ import (
 // unit holds the settings of a systemd unit: the words of all assignments to each key, in order.
 type unit map[string][]string
 
-// readUnit reads dragoman.service and its drop-ins under root. It returns nil unless the unit's command line or
-// Environment= names the configuration file.
-func readUnit(root, configFile string) unit {
+// loadUnit reads dragoman.service and its drop-ins under root.
+func loadUnit(root string) unit {
 	files := map[string]string{} // by base name; a later directory overrides an earlier one
 	var service string
 	for _, dir := range []string{"lib", "usr/lib", "usr/local/lib", "run", "etc"} {
@@ -36,6 +35,12 @@ func readUnit(root, configFile string) unit {
 	for _, base := range slices.Sorted(maps.Keys(files)) {
 		u.read(files[base])
 	}
+	return u
+}
+
+// readUnit is loadUnit, but returns nil unless the unit's command line or Environment= names the configuration file.
+func readUnit(root, configFile string) unit {
+	u := loadUnit(root)
 	wanted, err := os.Stat(configFile)
 	for _, word := range slices.Concat(u["ExecStart"], u["Environment"]) {
 		name := strings.TrimPrefix(strings.TrimPrefix(word, "--config="), "DRAGOMAN_CONFIG=")
@@ -142,7 +147,7 @@ func checkSandbox(_ context.Context, c *checkup) (found []Finding) {
 		if c.unit.last("ProtectSystem") == "strict" && !isBelow(dir, writable...) {
 			found = append(found, Finding{
 				what, "fail", "ProtectSystem=strict makes " + dir + " read-only for the node",
-				"add ReadWritePaths=" + dir + " with \"systemctl edit dragoman\", or use a directory below /var/lib/dragoman",
+				"add ReadWritePaths=" + dir + " with \"systemctl edit dragoman\", or use a directory below /var/lib/dragoman; then restart the node",
 			})
 		}
 	}

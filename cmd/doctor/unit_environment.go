@@ -5,10 +5,34 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 )
+
+// Launch describes how a node is started.
+type Launch struct {
+	Args      []string // including the program
+	Variables map[string]string
+	Dir       string
+	// Incomplete means that a file with further variables could not be read.
+	Incomplete bool
+}
+
+// ReadService returns how dragoman.service under root starts the node. Without that unit, Args is empty.
+func ReadService(root string) Launch {
+	u := loadUnit(root)
+	l := Launch{Variables: map[string]string{}, Dir: u.workingDir()}
+	variables, found := u.readEnvironment()
+	for _, v := range variables {
+		name, value, _ := strings.Cut(v, "=")
+		l.Variables[name] = value
+	}
+	l.Args = expandArgs(u["ExecStart"], func(name string) string { return l.Variables[name] })
+	l.Incomplete = slices.ContainsFunc(found, func(f Finding) bool { return f.Grade == "warn" })
+	return l
+}
 
 // apply gives the process the unit's variables and working directory, and sets the flags of ExecStart= that the
 // operator has not set. The shell's DRAGOMAN_ variables are removed, because the node does not get them.
@@ -35,7 +59,7 @@ func (u unit) apply(flags *pflag.FlagSet) ([]Finding, error) {
 	given := map[string]bool{}
 	flags.Visit(func(f *pflag.Flag) { given[f.Name] = true })
 	flags.ParseErrorsAllowlist.UnknownFlags = true // "serve" has flags that the doctor lacks
-	return found, errors.Join(append(errs, flags.ParseAll(expandArgs(u["ExecStart"]), func(f *pflag.Flag, value string) error {
+	return found, errors.Join(append(errs, flags.ParseAll(expandArgs(u["ExecStart"], os.Getenv), func(f *pflag.Flag, value string) error {
 		if given[f.Name] {
 			return nil
 		}
@@ -44,12 +68,12 @@ func (u unit) apply(flags *pflag.FlagSet) ([]Finding, error) {
 }
 
 // expandArgs replaces the variables in a command line. $NAME may stand for several arguments, ${NAME} for one.
-func expandArgs(words []string) (args []string) {
+func expandArgs(words []string, lookup func(string) string) (args []string) {
 	for _, w := range words {
 		if strings.HasPrefix(w, "$") && !strings.HasPrefix(w, "${") {
-			args = append(args, splitWords(os.Getenv(w[1:]))...)
+			args = append(args, splitWords(lookup(w[1:]))...)
 		} else {
-			args = append(args, os.ExpandEnv(w))
+			args = append(args, os.Expand(w, lookup))
 		}
 	}
 	return args

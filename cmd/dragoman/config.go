@@ -28,6 +28,7 @@ func configShow() *cobra.Command {
 			"environment. Each non-default value is annotated with its origin. Secrets are redacted.",
 	}
 	src := sourceFlags(c)
+	src.opensNoStore = true
 	c.Flags().StringVarP(&output, "output", "o", "yaml", "output format: yaml or json")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		loaded, err := src.load()
@@ -50,6 +51,7 @@ func configCheck() *cobra.Command {
 		Use: "check [FILE]", Short: "Validate a configuration and report all errors", Args: cobra.MaximumNArgs(1),
 	}
 	src := sourceFlags(c)
+	src.opensNoStore = true
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			src.file = args[0]

@@ -23,6 +23,7 @@ func doctorCommand() *cobra.Command {
 			"runs this configuration, or the owner of data_dir. It also uses that unit's variables and flags.",
 	}
 	src := sourceFlags(c)
+	src.opensNoStore = true
 	outputFlag(c, &output)
 	c.Flags().StringVar(&user, "user", "", "name or ID of the user that runs the node")
 	c.Flags().StringVar(&mailTo, "mail-to", "", "address to send a test mail to")
@@ -33,7 +34,10 @@ func doctorCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		found, err := doctor.Run(c.Context(), doctor.Options{Load: src.load, Flags: c.Flags(), User: user, AdminKey: key, MailTo: mailTo})
+		if err := src.selectFile(findSite(src.root)); err != nil { // first, because the file decides whether the unit applies
+			return err
+		}
+		found, err := doctor.Run(c.Context(), doctor.Options{Load: src.read, Flags: c.Flags(), User: user, AdminKey: key, MailTo: mailTo})
 		if err != nil {
 			return err
 		}

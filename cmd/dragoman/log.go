@@ -1,11 +1,16 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"strings"
 	"sync/atomic"
+
+	"github.com/coreos/go-systemd/v22/journal"
 
 	"dragoman/bridge"
 	"dragoman/config"
@@ -20,13 +25,40 @@ type levelHandler struct {
 }
 
 func newLevelHandler(c config.Log, w io.Writer) levelHandler {
+	isJSON := c.Format == "json" || c.Format == "auto" && !isTerminal(w)
+	if isJournal, _ := journal.StderrIsJournalStream(); isJournal && w == io.Writer(os.Stderr) { // false on error
+		w = priorityWriter{w}
+	}
 	o := &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: replaceLogAttr}
 	h := levelHandler{Handler: slog.NewTextHandler(w, o), levels: &atomic.Pointer[map[string]slog.Level]{}}
-	if c.Format == "json" || c.Format == "auto" && !isTerminal(w) {
+	if isJSON {
 		h.Handler = slog.NewJSONHandler(w, o)
 	}
 	h.setLevels(c)
 	return h
+}
+
+// priorityWriter starts each record of a slog handler with its syslog priority, which the journal removes from the
+// message; see sd-daemon(3).
+type priorityWriter struct{ to io.Writer }
+
+// Write implements io.Writer. A handler writes one record at a time, in which only the time precedes the level.
+func (w priorityWriter) Write(record []byte) (int, error) {
+	_, level, _ := bytes.Cut(record, []byte(slog.LevelKey))
+	level = bytes.TrimLeft(level, `":=`)
+	priority := journal.PriInfo
+	switch {
+	case bytes.HasPrefix(level, []byte("ERROR")):
+		priority = journal.PriErr
+	case bytes.HasPrefix(level, []byte("WARN")):
+		priority = journal.PriWarning
+	case bytes.HasPrefix(level, []byte("DEBUG")):
+		priority = journal.PriDebug
+	}
+	if _, err := fmt.Fprintf(w.to, "<%d>%s", priority, record); err != nil {
+		return 0, err
+	}
+	return len(record), nil
 }
 
 // repeatedNode is a value of remote_node that replaceLogAttr has already repeated.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"strings"
 	"testing"
 
@@ -31,6 +32,21 @@ func TestLogNamesAnotherNodeUnderBothKeys(t *testing.T) {
 		log.With("remote_node", "n2").Info("link lost")
 		if strings.Count(out.String(), want) != 2 {
 			t.Errorf("want %s in each line:\n%s", want, &out)
+		}
+	}
+}
+
+func TestJournalGetsThePriorityOfEachRecord(t *testing.T) {
+	for _, format := range []string{"text", "json"} {
+		var plain, marked strings.Builder
+		log := newLog(config.Log{Level: "debug", Format: format}, io.MultiWriter(&plain, priorityWriter{&marked}))
+		log.Debug("one")
+		log.Info("level=ERROR\n<0>", "level", "ERROR")
+		log.Warn("three")
+		log.Error("four")
+		lines := strings.SplitAfter(plain.String(), "\n")
+		if want := "<7>" + lines[0] + "<6>" + lines[1] + "<4>" + lines[2] + "<3>" + lines[3]; marked.String() != want {
+			t.Errorf("got\n%swant\n%s", &marked, want)
 		}
 	}
 }

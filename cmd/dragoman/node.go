@@ -129,12 +129,16 @@ func drain(c *cobra.Command, t *adminTarget, args []string, on bool) error {
 
 func nodeReload(n *adminTarget) *cobra.Command {
 	var output string
+	var systemd bool
 	c := &cobra.Command{
 		Use: "reload", Short: "Reload a node's configuration", Args: cobra.NoArgs,
 		Long: "Reloads the configuration and the cluster key file of the node at --url, like SIGHUP. Prints which\n" +
 			"changes were applied and which need a restart, and the rooms that were added, changed and removed.\n" +
 			"An invalid configuration changes nothing.",
 		RunE: func(c *cobra.Command, _ []string) error {
+			if systemd {
+				return reloadService(c.Context(), c.PrintErrln)
+			}
 			client, err := n.client()
 			if err != nil {
 				return err
@@ -159,6 +163,7 @@ func nodeReload(n *adminTarget) *cobra.Command {
 			})
 		},
 	}
+	c.Flags().BoolVar(&systemd, "systemd", false, "for ExecReload=: reload the unit's main process, without an admin key, and print only errors")
 	outputFlag(c, &output)
 	return c
 }

@@ -7,83 +7,17 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
-	"strconv"
 	"sync"
 	"syscall"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"dragoman/cmd/serve"
 	"dragoman/config"
 	"dragoman/media"
 	"dragoman/media/recorder/capture"
 )
-
-// configSource holds the flags that select a command's configuration.
-type configSource struct {
-	file      string
-	installed string // the default of file; may be empty
-	dev       bool
-	insecure  bool
-	flags     *pflag.FlagSet
-}
-
-// sourceFlags adds the flags that select a configuration. addKeyFlags later adds one flag for each key.
-func sourceFlags(c *cobra.Command) *configSource {
-	s, without := &configSource{flags: c.Flags()}, "without one, development mode is used"
-	if c.Name() != "serve" { // a second node must not open the data of the installed one
-		s.installed, without = installedConfig, "default "+installedConfig+", unless flags or variables set keys"
-	}
-	c.Flags().StringVarP(&s.file, "config", "c", os.Getenv("DRAGOMAN_CONFIG"), "configuration file (DRAGOMAN_CONFIG); "+without)
-	c.Flags().BoolVar(&s.dev, "dev", false, "development mode: loopback only, no authentication (DRAGOMAN_DEV)")
-	c.Flags().BoolVar(&s.insecure, "insecure", false, "allow development mode on addresses other than loopback (DRAGOMAN_INSECURE)")
-	c.Flags().Bool(helpKeys, false, "list the flags that set configuration keys, and exit")
-	return s
-}
-
-// sections describes all dialects to package config.
-func sections() []config.Section { return serve.Sections() }
-
-func (s *configSource) load() (*config.Loaded, error) {
-	if installed := findInstalled(s.installed, s.flags); s.file == "" && installed != "" && !describesNode(s.flags) {
-		s.file = installed
-	}
-	o := config.Options{File: s.file, Insecure: s.insecure, Flags: s.flags, Sections: sections()}
-	switch dev, said := os.LookupEnv("DRAGOMAN_DEV"); {
-	case s.flags.Changed("dev"):
-		o.Dev = &s.dev
-	case said:
-		on, err := strconv.ParseBool(dev)
-		if err != nil {
-			return nil, config.Problems{{Where: "DRAGOMAN_DEV", Text: "is neither true nor false"}}
-		}
-		o.Dev = &on
-	}
-	if on, _ := strconv.ParseBool(os.Getenv("DRAGOMAN_INSECURE")); on && !s.flags.Changed("insecure") {
-		o.Insecure = true
-	}
-	loaded, err := config.Load(o)
-	if err == nil {
-		warnOfSpreedMode(loaded)
-		serve.WarnOfOpenedSite(loaded)
-	}
-	return loaded, err
-}
-
-// reload reads and validates the configuration again, from the same sources.
-func (s *configSource) reload(log *slog.Logger) (config.Config, error) {
-	loaded, err := s.load()
-	if err == nil {
-		err = loaded.Explain(serve.Check(loaded.Config))
-	}
-	if err != nil {
-		return config.Config{}, err
-	}
-	logWarnings(log, loaded)
-	return loaded.Config, nil
-}
 
 func serveCommand() *cobra.Command {
 	var portsFile string
@@ -100,8 +34,9 @@ func serveCommand() *cobra.Command {
 	}
 	src := sourceFlags(c)
 	c.Flags().StringVar(&portsFile, "ports-file", os.Getenv("DRAGOMAN_PORTS_FILE"), "write the bound addresses to this file as JSON (DRAGOMAN_PORTS_FILE)")
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		loaded, err := src.load()
+	c.RunE = func(c *cobra.Command, _ []string) (err error) {
+		defer func() { notifyFailure(err) }()
+		loaded, err := src.read()
 		if err != nil {
 			return err
 		}
@@ -151,6 +86,16 @@ func runServer(c *cobra.Command, server *serve.Server, cfg config.Config, portsF
 	defer tasks.Wait()
 	defer end()
 	tasks.Go(func() { systemd.runWatchdog(over, server.Alive) })
+	reload := func() error {
+		_, err := server.Reload(over)
+		if err != nil {
+			log.Error("config reload failed; keeping the previous configuration", "err", err)
+		}
+		return err
+	}
+	if l := listenForReloads(over, log); l != nil {
+		tasks.Go(func() { serveReloads(over, l, reload) })
+	}
 	tasks.Go(func() {
 		for acts := []func(){func() { systemd.stopping(server.StopTimeout()); drain() }, server.SkipDrain}; len(acts) > 0; {
 			select {
@@ -158,9 +103,7 @@ func runServer(c *cobra.Command, server *serve.Server, cfg config.Config, portsF
 				acts[0]()
 				acts = acts[1:]
 			case <-again:
-				if _, err := server.Reload(over); err != nil {
-					log.Error("config reload failed; keeping the previous configuration", "err", err)
-				}
+				_ = reload() // logged
 			case <-over.Done():
 				return
 			}

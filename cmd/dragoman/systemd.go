@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -22,6 +23,17 @@ func (s systemdNotifier) notify(state string) {
 // waiting shows in "systemctl status" why the node has not started. It does not extend the start timeout, which would
 // block "systemctl start" and the boot indefinitely; the unit restarts the node instead.
 func (s systemdNotifier) waiting(reason string) { s.notify("STATUS=" + reason) }
+
+// notifyFailure shows in "systemctl status" why the node has stopped. It does nothing if err is nil.
+func notifyFailure(err error) {
+	if err == nil {
+		return
+	}
+	const longest = 1000 // systemd ignores a message above 4 KiB
+	reason := escapeControl(strings.Join(strings.Fields(err.Error()), " "), "")
+	reason = strings.ToValidUTF8(reason[:min(len(reason), longest)], "")
+	_, _ = daemon.SdNotify(false, "STATUS="+reason) // the error also goes to the journal
+}
 
 // ready reports that the node accepts clients.
 func (s systemdNotifier) ready(at string) {

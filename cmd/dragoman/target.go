@@ -21,14 +21,14 @@ import (
 // adminTarget is the node to which a command sends its requests.
 type adminTarget struct {
 	url, keyFile, configFile string
-	installed                string // the default of configFile
+	root                     string // see findSite
 	flags                    *pflag.FlagSet
 }
 
 const adminURL = "http://127.0.0.1:9090"
 
 func nodeFlags(c *cobra.Command) *adminTarget {
-	t := &adminTarget{flags: c.PersistentFlags(), installed: installedConfig}
+	t := &adminTarget{flags: c.PersistentFlags(), root: "/"}
 	t.flags.StringVar(&t.url, "url", cmp.Or(os.Getenv("DRAGOMAN_ADMIN_URL"), adminURL), "URL of the node's admin listener (DRAGOMAN_ADMIN_URL)")
 	t.flags.StringVar(&t.keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
 		"file with the admin key (DRAGOMAN_ADMIN_KEY_FILE); or put the key in DRAGOMAN_ADMIN_KEY")
@@ -49,15 +49,23 @@ func (t *adminTarget) client() (*ctl.Client, error) {
 	return client, t.applyConfig(client)
 }
 
-// findConfig returns the node's configuration file, or "".
-func (t *adminTarget) findConfig() string {
-	return cmp.Or(t.configFile, findInstalled(t.installed, t.flags))
+// findConfig returns the node's configuration file, or "". It fails if the installed file is unreadable.
+func (t *adminTarget) findConfig() (string, error) {
+	if t.configFile != "" || namesConfig(t.flags) {
+		return t.configFile, nil
+	}
+	site := findSite(t.root)
+	if site.unreadable != nil {
+		return "", site.explainUnreadable()
+	}
+	return site.file, nil
 }
 
 // applyConfig completes a client from the node's configuration. DRAGOMAN_CONFIG never changes the URL or fails the
 // command, because scripts set it for other commands. The installed configuration replaces only the default URL.
 func (t *adminTarget) applyConfig(client *ctl.Client) error {
-	file, byFlag := t.findConfig(), t.flags.Changed("config")
+	file, _ := t.findConfig() // a user who cannot read it may have a key, or need none
+	byFlag := t.flags.Changed("config")
 	if file == "" || client.Key != "" && !byFlag {
 		return nil
 	}

@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/spf13/cobra"
 )
 
 // writeSite writes a configuration with a read-only key and the hash of the admin.key beside it.
@@ -50,40 +48,4 @@ func TestCommandsFindTheNodeByItsConfiguration(t *testing.T) {
 	contains(t, want(t, exitOK, "room", "list", "--url", listen), "board")
 	t.Setenv("DRAGOMAN_CONFIG", writeSite(t, strings.TrimPrefix(listen, "127.0.0.1"), ""))
 	contains(t, want(t, exitOK, "room", "list", "--url", listen), "board")
-}
-
-func TestInstalledConfiguration(t *testing.T) {
-	file := writeSite(t, "127.0.0.1:9191", "")
-	for _, row := range []struct {
-		command, variable, url string
-		key, loads             bool
-	}{
-		{"backup", "", "127.0.0.1:9191", true, true},
-		{"serve", "", "127.0.0.1:9191", true, false},
-		{"backup --dev", "DRAGOMAN_ADMIN_URL=127.0.0.1:9191", "127.0.0.1:9191", true, false},
-		{"backup --data-dir=other", "DRAGOMAN_ADMIN_URL=127.0.0.1:1", "127.0.0.1:1", false, false},
-		{"backup", "DRAGOMAN_DATA_DIR=other", "127.0.0.1:9191", true, false},
-		{"backup", "DRAGOMAN_CONFIG=", "127.0.0.1:9090", false, false},
-	} {
-		t.Run(row.command+" "+row.variable, func(t *testing.T) {
-			t.Setenv("DRAGOMAN_CONFIG", "") // restores it afterwards
-			os.Unsetenv("DRAGOMAN_CONFIG")
-			if name, value, ok := strings.Cut(row.variable, "="); ok {
-				t.Setenv(name, value)
-			}
-			target := nodeFlags(&cobra.Command{})
-			target.installed = file
-			if client, err := target.client(); err != nil || client.Base != "http://"+row.url || (client.Key == operatorKey) != row.key {
-				t.Errorf("client: %+v, %v", client, err)
-			}
-			c := &cobra.Command{Use: row.command}
-			src := sourceFlags(c)
-			src.installed = strings.Replace(src.installed, installedConfig, file, 1)
-			addKeyFlags(c)
-			c.ParseFlags(strings.Fields(row.command))
-			if _, err := src.load(); err != nil || (src.file == file) != row.loads {
-				t.Errorf("configuration: %q, %v", src.file, err)
-			}
-		})
-	}
 }

@@ -29,6 +29,7 @@ func tokenLiveKit() *cobra.Command {
 		Example: "  dragoman token livekit -c dragoman.yaml --room stand-up --identity ann --display-name Ann",
 	}
 	src, f := sourceFlags(c), c.Flags()
+	src.opensNoStore, src.acceptsDev = true, true
 	f.StringVar(&claims.Room, "room", "", "room that the token admits to (required)")
 	f.StringVar(&claims.Identity, "identity", "", "identity of the participant, unique in the room (required)")
 	f.StringVar(&claims.Name, "display-name", "", "display name (default: the identity)")

@@ -50,7 +50,11 @@ func userFileCommand(n *adminTarget, c *cobra.Command, change func(user string, 
 }
 
 func (t *adminTarget) findUserFiles() ([]string, error) {
-	loaded, err := config.Load(config.Options{File: t.findConfig(), Sections: sections()})
+	file, err := t.findConfig()
+	if err != nil {
+		return nil, err
+	}
+	loaded, err := config.Load(config.Options{File: file, Sections: sections()})
 	if err != nil {
 		return nil, err
 	}

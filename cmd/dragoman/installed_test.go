@@ -1,0 +1,185 @@
+package main
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+// A fakeHost is a tree of files, and the variables that every process in it has. A text that starts with -> is a symbolic link.
+type fakeHost struct {
+	files     map[string]string
+	variables string
+}
+
+const (
+	packagedUnit = "usr/lib/systemd/system/dragoman.service"
+	unitDropIn   = "etc/systemd/system/dragoman.service.d/site.conf"
+	sqliteSite   = "data_dir: /var/lib/dragoman\n"
+	postgresSite = "store: {url: 'postgres://db/site', key: the key of this test's store}\n"
+)
+
+func packagedHost(configuration string, more ...string) fakeHost {
+	h := fakeHost{files: map[string]string{
+		installedConfig: configuration, packagedUnit: "ExecStart=/usr/bin/dragoman serve --config " + installedConfig, "proc/1/cmdline": "/sbin/init\x00",
+	}}
+	for i := 0; i < len(more); i += 2 {
+		h.files[more[i]] = more[i+1]
+	}
+	return h
+}
+
+// containerHost has the image's files. Its main process runs command.
+func containerHost(file, configuration, command, variables string) fakeHost {
+	variables = "DRAGOMAN_DATA_DIR=/data " + variables
+	return fakeHost{map[string]string{
+		file: configuration, "dragoman": "",
+		"proc/1/cmdline": strings.ReplaceAll("/dragoman "+command, " ", "\x00"), "proc/1/environ": strings.ReplaceAll(variables, " ", "\x00"),
+	}, variables}
+}
+
+// enter writes the host's files, sets its variables and further ones, and returns its root.
+func (h fakeHost) enter(t *testing.T, variables string) string {
+	t.Helper()
+	root := t.TempDir()
+	for name, text := range h.files {
+		name = filepath.Join(root, name)
+		err := os.MkdirAll(filepath.Dir(name), 0o700)
+		if target, isLink := strings.CutPrefix(text, "->"); isLink {
+			err = cmp.Or(err, os.Symlink(target, name))
+		} else {
+			err = cmp.Or(err, os.WriteFile(name, []byte(text), 0o600))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, name := range []string{"CONFIG", "DATA_DIR", "STORE_URL", "STORE_URL_FILE", "STORE_KEY", "MAIL_PASSWORD_FILE"} {
+		t.Setenv("DRAGOMAN_"+name, "") // restores it afterwards, also if the command sets it
+		os.Unsetenv("DRAGOMAN_" + name)
+	}
+	for _, v := range strings.Fields(h.variables + " " + variables) {
+		name, value, _ := strings.Cut(v, "=")
+		t.Setenv(name, value)
+	}
+	return root
+}
+
+func TestCommandsUseTheSitesConfiguration(t *testing.T) {
+	const key, unitURL = " DRAGOMAN_STORE_KEY=the-key-of-this-store", "DRAGOMAN_STORE_URL=postgres://db/unit"
+	sqlite, postgres, broken := packagedHost(sqliteSite), packagedHost(sqliteSite+postgresSite), packagedHost("->missing")
+	withVariables := packagedHost(sqliteSite, unitDropIn, "Environment="+unitURL+key)
+	pod := containerHost(installedConfig, postgresSite, "serve --config "+installedConfig, "DRAGOMAN_CLUSTER_NODE=meet-0")
+	for _, row := range []struct {
+		name               string
+		host               fakeHost
+		command, variables string
+		want               string // the mode, the store's URL and data_dir, or a part of the error
+	}{
+		{"installed", postgres, "backup", "", "site postgres://db/site /var/lib/dragoman"},
+		{"another key by flag", postgres, "backup --log-level=debug", "", "site postgres://db/site /var/lib/dragoman"},
+		{"another key by variable", postgres, "backup", "DRAGOMAN_LOG_LEVEL=debug", "site postgres://db/site /var/lib/dragoman"},
+		{"development mode is off", postgres, "backup", "DRAGOMAN_DEV=false", "site postgres://db/site /var/lib/dragoman"},
+		{"development mode", broken, "backup --dev", "", "dev  "},
+		{"development mode by variable", broken, "backup", "DRAGOMAN_DEV=1", "dev  "},
+		{"no file", broken, "backup", "DRAGOMAN_CONFIG=", "dev  "},
+		{"no file by flag", broken, "backup --config=", "", "dev  "},
+		{"no site", fakeHost{}, "backup", "", "dev  "},
+		{"not yet configured", fakeHost{files: map[string]string{packagedUnit: sqlite.files[packagedUnit]}}, "check", "", "dev  "},
+		{"unreadable", broken, "backup", "", "cannot read the configuration of the installed node"},
+		{"unreadable with a key", broken, "check --data-dir=/copy", "", "cannot read the configuration of the installed node"},
+		{"unreadable for a token", broken, "livekit", "", "dev  "},
+
+		{"named directory", postgres, "restore --data-dir=/copy", "", "dev  /copy"},
+		{"named directory without root", broken, "restore --data-dir=/copy", "", "dev  /copy"},
+		{"named directory by variable", postgres, "restore", "DRAGOMAN_DATA_DIR=/data", "dev  /data"},
+		{"named abandoned directory", postgres, "restore --data-dir=/var/lib/dragoman", "", "dev  /var/lib/dragoman"},
+		{"named own directory", sqlite, "erase-user --data-dir=/var/lib/dragoman/", "", "site  /var/lib/dragoman/"},
+		{"named database", sqlite, "restore", "DRAGOMAN_STORE_URL=postgres://db/copy" + key, "dev postgres://db/copy "},
+		{"checked directory", postgres, "check --data-dir=/copy", "", "site postgres://db/site /copy"},
+
+		{"unit's variables", withVariables, "backup", "", "site postgres://db/unit /var/lib/dragoman"},
+		{"unit's variables in the shell", withVariables, "backup", unitURL, "site postgres://db/unit /var/lib/dragoman"},
+		{"unit's variables overridden", withVariables, "check", "DRAGOMAN_STORE_URL=postgres://db/new", "site postgres://db/new /var/lib/dragoman"},
+		{"named directory that the unit has abandoned", withVariables, "restore --data-dir=/var/lib/dragoman", "", "dev  /var/lib/dragoman"},
+		{
+			"unit's file and flags",
+			packagedHost(postgresSite, "srv/meet.yaml", sqliteSite, unitDropIn,
+				"WorkingDirectory=/srv\nExecStart=\nExecStart=/usr/bin/dragoman serve --ports-file /run/ports -c meet.yaml --data-dir data"),
+			"backup", "", "site  /srv/data",
+		},
+		{
+			"stopped unit's mail password", packagedHost(sqliteSite, unitDropIn, "Environment=DRAGOMAN_MAIL_PASSWORD_FILE=%d/mail"),
+			"restore", "", "site  /var/lib/dragoman",
+		},
+		{"stopped unit's database", packagedHost(sqliteSite, unitDropIn, "Environment=DRAGOMAN_STORE_URL_FILE=%d/url"), "restore", "", "store.url_file"},
+
+		{"pod", pod, "backup", "", "site postgres://db/site /data"},
+		{"pod's doctor", pod, "check", "", "site postgres://db/site /data"},
+		{"named directory in a pod", pod, "restore --data-dir=/tmp/copy", "", "dev  /tmp/copy"},
+		{"named directory by variable in a pod", pod, "restore", "DRAGOMAN_DATA_DIR=/tmp/copy", "dev  /tmp/copy"},
+		{"container with its own path", containerHost("conf/a.yaml", postgresSite, "serve --config=/conf/a.yaml", ""), "backup", "", "site postgres://db/site /data"},
+		{"container for one command", containerHost(imageConfig, "", "store restore -", unitURL+key), "restore", "", "site postgres://db/unit /data"},
+		{"container without a file", containerHost("other", "", "serve", ""), "backup", "", "dev  /data"},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			c := &cobra.Command{Use: row.command}
+			var warnings strings.Builder
+			c.SetErr(&warnings)
+			root := row.host.enter(t, row.variables)
+			src := sourceFlags(c)
+			src.root, src.opensNoStore, src.acceptsDev = root, c.Name() == "check", c.Name() == "livekit"
+			addKeyFlags(c)
+			if err := c.ParseFlags(strings.Fields(row.command)); err != nil {
+				t.Fatal(err)
+			}
+			loaded, err := src.load()
+			if err != nil {
+				contains(t, err.Error(), row.want)
+				return
+			}
+			mode := map[bool]string{false: "site", true: "dev"}[loaded.Dev]
+			if got := fmt.Sprint(mode, " ", string(loaded.Store.URL), " ", loaded.DataDir); got != row.want {
+				t.Errorf("got %q, want %q", got, row.want)
+			}
+			skipsSite := loaded.Dev && (strings.HasPrefix(row.name, "named") || c.Name() == "livekit")
+			if skipsSite != (warnings.Len() > 0) {
+				t.Errorf("the warnings are %q", &warnings)
+			}
+		})
+	}
+}
+
+func TestAdminCommandsFindTheInstalledNode(t *testing.T) {
+	site := fmt.Sprintf("admin: {listen: '127.0.0.1:9191', keys: [{name: ops, hash: %x}]}\n", sha256.Sum256([]byte(operatorKey)))
+	installed := packagedHost(site, "etc/dragoman/admin.key", operatorKey)
+	pod := containerHost(installedConfig, "admin: {listen: '127.0.0.1:9191', keys: [{name: ops, key: "+operatorKey+"}]}", "serve --config "+installedConfig, "")
+	for _, row := range []struct {
+		host           fakeHost
+		variables, url string
+		hasKey         bool
+	}{
+		{installed, "", "127.0.0.1:9191", true},
+		{installed, "DRAGOMAN_ADMIN_URL=127.0.0.1:9191", "127.0.0.1:9191", true},
+		{installed, "DRAGOMAN_ADMIN_URL=127.0.0.1:1", "127.0.0.1:1", false},
+		{installed, "DRAGOMAN_DATA_DIR=other", "127.0.0.1:9191", true},
+		{installed, "DRAGOMAN_CONFIG=", "127.0.0.1:9090", false},
+		{packagedHost("->missing"), "", "127.0.0.1:9090", false},
+		{pod, "", "127.0.0.1:9191", true},
+	} {
+		t.Run(row.variables, func(t *testing.T) {
+			root := row.host.enter(t, row.variables)
+			target := nodeFlags(&cobra.Command{})
+			target.root = root
+			if client, err := target.client(); err != nil || client.Base != "http://"+row.url || (client.Key == operatorKey) != row.hasKey {
+				t.Errorf("client: %+v, %v", client, err)
+			}
+		})
+	}
+}
