@@ -62,7 +62,7 @@ done`
 }
 
 // TestNotices uses the modules of this package. A test binary does not list its modules, so a stand-in for
-// "go version" does. TestRelease in cmd/dragoman uses the program.
+// "go version" does. TestInstall in cmd/dragoman uses the program.
 func TestNotices(t *testing.T) {
 	deployFile(t, "Dockerfile", "notices.sh /root-of-image/dragoman >/root-of-image/")
 	deps := runShell(t, "-c", `go list -deps -f '{{with .Module}}{{if not .Main}}dep {{.Path}} {{.Version}}{{end}}{{end}}' . 2>/dev/null | sort -u`)

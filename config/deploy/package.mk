@@ -15,11 +15,12 @@ RELEASE    := CGO_ENABLED=0 GOOS=linux $(GO) build -buildvcs=auto -trimpath -ldf
 # The binary to install. By default it is built first.
 BINARY     ?= bin/release/$(HERE)/dragoman
 
-.PHONY: install package image image-ffmpeg caddy pgbouncer fail2ban pebble helm promtool systemd FORCE
+.PHONY: install package image image-ffmpeg caddy pgbouncer fail2ban pebble helm promtool systemd qemu guest FORCE
 
 # The programs that the tests of the samples need. Debian has no Helm.
 export PATH := $(CURDIR)/bin/helm/bin:$(CURDIR)/bin/prometheus/usr/bin:$(PATH)
-test-long: caddy pgbouncer fail2ban pebble helm promtool systemd
+test-long: caddy pgbouncer fail2ban pebble helm promtool systemd guest
+release-check: guest
 
 caddy:
 	@command -v caddy >/dev/null 2>&1 || $(call install,caddy)
@@ -35,6 +36,24 @@ pebble:
 
 systemd:
 	@command -v systemd-analyze >/dev/null 2>&1 || $(call install,systemd)
+
+# The virtual machine of e2e/installed, and the package from which it upgrades.
+guest: qemu iproute2 bin/guest/disk $(PREVIOUS).deb
+
+qemu:
+	@command -v qemu-system-x86_64 >/dev/null 2>&1 || $(call install,qemu-system-x86)
+
+bin/guest/disk: e2e/installed/guest.sh
+	@echo "building a Debian guest, which takes some minutes"
+	@dpkg -s mmdebstrap e2fsprogs >/dev/null 2>&1 || $(call install,mmdebstrap e2fsprogs)
+	@dpkg -s debian-archive-keyring >/dev/null 2>&1 && [ -f /usr/share/keyrings/debian-archive-trixie-stable.gpg ] || $(call install,debian-archive-keyring)
+	$< $(@D)
+
+$(PREVIOUS).deb: # a clone, because the package takes its version from Git
+	rm -rf bin/_package && git clone -q --shared --no-checkout . bin/_package
+	git -C bin/_package checkout -q $(PREVIOUS:bin/dragoman-%=%)
+	$(MAKE) -C bin/_package package ARCHES=amd64 PACKAGES=bin/packages MAINTAINER='Test <test@example.org>'
+	mv bin/_package/bin/packages/*.deb $@ && rm -rf bin/_package
 
 promtool: # unpacked, not installed: Debian 12 has it in the package that starts a Prometheus server
 	@command -v promtool >/dev/null 2>&1 || { echo "promtool is missing: unpacking Debian's package into bin/prometheus"; \
