@@ -1,7 +1,10 @@
 package config
 
 import (
+	"fmt"
 	"os"
+	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,5 +71,24 @@ func TestRecordingImage(t *testing.T) {
 	l, err := Load(Options{File: file(t, "data_dir: /data\nhttp: {public_url: https://meet.example.org, trusted_proxies: [172.16.0.0/12]}"), Sections: sections()})
 	if err != nil || len(l.Unused) > 0 || !strings.HasPrefix(l.Recorder.Dir, "/data/") {
 		t.Errorf("%v, %q, %q", err, l.Unused, l.Recorder.Dir)
+	}
+}
+
+// TestComposeSecretsAreIgnored checks that the keys of the cluster sample reach neither a commit nor an image's build stage.
+func TestComposeSecretsAreIgnored(t *testing.T) {
+	var compose struct {
+		Secrets map[string]struct{ File string }
+	}
+	text, _ := os.ReadFile("deploy/compose.cluster.yaml")
+	if err := yaml.Unmarshal(text, &compose); err != nil || len(compose.Secrets) == 0 {
+		t.Fatalf("the sample has no secrets: %v", err)
+	}
+	for list, pattern := range map[string]string{"../.gitignore": "/%s/", "deploy/Dockerfile.dockerignore": "%s"} {
+		text, _ := os.ReadFile(list)
+		for _, secret := range compose.Secrets {
+			if want := fmt.Sprintf(pattern, path.Join("config/deploy", path.Dir(secret.File))); !slices.Contains(strings.Fields(string(text)), want) {
+				t.Errorf("%s does not list %s, which contains %s", list, want, secret.File)
+			}
+		}
 	}
 }
