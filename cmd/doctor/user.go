@@ -14,7 +14,7 @@ func checkUser(_ context.Context, c *checkup) []Finding {
 	switch service := c.unit.last("User"); {
 	case service != "" && service != userName() && service != strconv.Itoa(os.Geteuid()):
 		return []Finding{{what, "warn", text + ", but the service runs as " + service, "run the doctor as root and without --user"}}
-	case os.Geteuid() == 0 && !c.cfg.Dev && !c.namedUser && c.unit == nil:
+	case os.Geteuid() == 0 && !c.cfg.Dev && !c.namedUser && c.unit == nil && !readContainer(firstProcess).servesAsRoot():
 		return []Finding{{what, "warn", text + ", who can access every file", "pass --user with the user that runs the node; otherwise the advice on permissions may lock that user out"}}
 	}
 	return []Finding{{what, "ok", text, ""}}

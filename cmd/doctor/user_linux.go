@@ -16,9 +16,12 @@ import (
 )
 
 // switchUser permanently switches the process to the node's user. If name is empty, root switches to the user of
-// the systemd unit, or else to the owner of the data directory.
+// the container or of the systemd unit, or else to the owner of the data directory.
 func switchUser(name string, u unit, dataDir string) error {
 	if name == "" && os.Geteuid() == 0 {
+		if c := readContainer(firstProcess); c != nil {
+			return c.switchUser()
+		}
 		name = defaultUser(u, dataDir)
 	}
 	if name == "" {
@@ -30,6 +33,17 @@ func switchUser(name string, u unit, dataDir string) error {
 	}
 	if err != nil {
 		return fmt.Errorf("cannot run the checks as user %s: %w", name, err)
+	}
+	return nil
+}
+
+// switchUser permanently switches a process of root to the container's user.
+func (c *container) switchUser() error {
+	if c.uid == 0 {
+		return nil
+	}
+	if err := setCredentials(c.uid, c.groups, false); err != nil {
+		return fmt.Errorf("cannot run the checks as the container's user %d: %w", c.uid, err)
 	}
 	return nil
 }
@@ -55,11 +69,9 @@ func lookupAccount(name string, u unit) (uid int, groups []int, err error) {
 	if _, err := fmt.Sscanf(name, "%d:%d", &uid, &gid); err == nil {
 		return uid, []int{gid}, nil
 	}
-	account, err := user.Lookup(name)
+	account, err := lookupUser(name)
 	if err != nil {
-		if account, err = user.LookupId(name); err != nil {
-			return 0, nil, errors.New("the user does not exist")
-		}
+		return 0, nil, err
 	}
 	member, _ := account.GroupIds() // a system without a group file has only primary groups
 	for _, group := range slices.Concat([]string{cmp.Or(u.last("Group"), account.Gid)}, member, u["SupplementaryGroups"]) {
@@ -73,6 +85,20 @@ func lookupAccount(name string, u unit) (uid int, groups []int, err error) {
 	}
 	uid, err = strconv.Atoi(account.Uid)
 	return uid, groups, err
+}
+
+// lookupUser finds a user by name or ID. An ID without an account, as in the image, gets the group with the same ID.
+func lookupUser(name string) (*user.User, error) {
+	if account, err := user.Lookup(name); err == nil {
+		return account, nil
+	}
+	if _, err := strconv.ParseUint(name, 10, 32); err != nil {
+		return nil, errors.New("the user does not exist")
+	}
+	if account, err := user.LookupId(name); err == nil {
+		return account, nil
+	}
+	return &user.User{Uid: name, Gid: name}, nil
 }
 
 // setCredentials changes the user of all threads. With lowPorts, they can still bind ports below 1024.
@@ -105,7 +131,8 @@ func ownerOf(info fs.FileInfo) (uid, gid int) {
 }
 
 // FindNodeUser returns the IDs of the user that runs a node: the named one, that of the systemd unit, or the owner of
-// the data directory, of its closest ancestor or of the configuration file. The default is root.
+// the data directory, of its closest ancestor or of the configuration file. The default is root. It ignores the
+// container's user, because an operator may run a single command as root on the volume of an unprivileged node.
 func FindNodeUser(name, configFile, dataDir string) (uid, gid int, err error) {
 	u := readUnit("/", configFile)
 	name = cmp.Or(name, defaultUser(u, nearestExisting(dataDir)), defaultUser(u, configFile), "0:0")
