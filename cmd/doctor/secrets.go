@@ -3,12 +3,14 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // checkSecrets checks the permissions of the configuration file and of the files that it refers to.
@@ -34,8 +36,9 @@ func checkSecrets(_ context.Context, c *checkup) (found []Finding) {
 	return found
 }
 
-// isReplaceable reports whether a file's directory is world-writable without the sticky bit.
+// isReplaceable reports whether a file's directory is world-writable without the sticky bit. A read-only
+// mount is not, whatever its mode: Kubernetes gives the directory of a ConfigMap the mode 0777.
 func isReplaceable(name string) bool {
 	dir, err := os.Stat(filepath.Dir(name))
-	return err == nil && dir.Mode().Perm()&0o002 != 0 && dir.Mode()&fs.ModeSticky == 0
+	return err == nil && dir.Mode().Perm()&0o002 != 0 && dir.Mode()&fs.ModeSticky == 0 && !errors.Is(access(filepath.Dir(name), mayWrite), syscall.EROFS)
 }
