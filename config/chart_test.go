@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -25,21 +26,26 @@ import (
 // object holds the fields of a rendered Kubernetes object that these tests check.
 type object struct {
 	Kind     string
-	Metadata struct{ Name string }
-	Data     map[string]string
-	Spec     struct {
-		Replicas    int
-		ServiceName string `yaml:"serviceName"`
-		Policy      string `yaml:"podManagementPolicy"`
-		Selector    any
-		Template    struct {
-			Metadata struct{ Labels map[string]string }
+	Metadata struct {
+		Name        string
+		Annotations map[string]string
+	}
+	Data map[string]string
+	Spec struct {
+		Replicas        int
+		ServiceName     string `yaml:"serviceName"`
+		Policy          string `yaml:"podManagementPolicy"`
+		Selector        map[string]any
+		PublishNotReady bool `yaml:"publishNotReadyAddresses"`
+		Template        struct {
+			Metadata struct{ Labels, Annotations map[string]string }
 			Spec     struct {
 				Grace      int            `yaml:"terminationGracePeriodSeconds"`
 				Other      map[string]any `yaml:",inline"`
 				Containers []struct {
 					Image string
 					Args  []string
+					Other map[string]any `yaml:",inline"`
 					Env   []struct{ Name, Value string }
 					Ports []struct {
 						Name          string
@@ -321,5 +327,51 @@ func TestChartPassesPodFields(t *testing.T) {
 		if !has(field, "example") || !has("affinity", "podAntiAffinity") || pod.Metadata.Labels["team"] != "video" {
 			t.Errorf("%s: %+v, %v", value, pod, err)
 		}
+	}
+}
+
+// A draining pod is terminating and fails its readiness probe. Its Service must keep it only if no other pod can serve.
+func TestChartServiceDuringDrain(t *testing.T) {
+	const nativeLB, podName = "traefik.ingress.kubernetes.io/service.nativelb", "statefulset.kubernetes.io/pod-name"
+	for _, c := range []struct {
+		values   string
+		keepsPod bool
+		pod      any    // the only selected pod; the others may still drain after scaling down
+		nativeLB string // without it, Traefik drops a terminating pod
+	}{
+		{"replicas=1", true, "meet-0", "true"},
+		{"replicas=1,cluster=true", true, "meet-0", "true"},
+		{"serviceAnnotations=null", true, "meet-0", "true"}, // as after --reuse-values from chart 0.3
+		{"serviceAnnotations.team=video", true, "meet-0", "true"},
+		{"replicas=2", false, nil, ""},
+		{"replicas=3", false, nil, ""},
+	} {
+		all, err := renderChart(t, "--set", c.values)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := all["Service meet"]
+		if s.Spec.PublishNotReady != c.keepsPod || s.Spec.Selector[podName] != c.pod || s.Metadata.Annotations[nativeLB] != c.nativeLB {
+			t.Errorf("%s: publishNotReadyAddresses is %t, the selector %v, the annotations %v", c.values, s.Spec.PublishNotReady, s.Spec.Selector, s.Metadata.Annotations)
+		}
+		if selector := all["Service meet-nodes"].Spec.Selector; selector[podName] != nil {
+			t.Errorf("%s: the seeds are limited to %v", c.values, selector)
+		}
+	}
+	all, err := renderChart(t, "--set-json", fmt.Sprintf(`serviceAnnotations={%q:"false"}`, nativeLB))
+	if got := all["Service meet"].Metadata.Annotations; got[nativeLB] != "false" {
+		t.Errorf("the operator's annotation is lost: %v, %v", got, err)
+	}
+}
+
+// Kubernetes restarts the remaining pods if their template changes.
+func TestChartScalesWithoutRestart(t *testing.T) {
+	one, err1 := renderChart(t, "--set", "cluster=true,replicas=1")
+	three, err3 := renderChart(t, "--set", "cluster=true,replicas=3")
+	if err := errors.Join(err1, err3); err != nil {
+		t.Fatal(err)
+	}
+	if a, b := one["StatefulSet meet"].Spec.Template, three["StatefulSet meet"].Spec.Template; !reflect.DeepEqual(a, b) {
+		t.Errorf("the pods differ:\n%+v\n%+v", a, b)
 	}
 }

@@ -8,7 +8,8 @@ image:
 # For a private registry: [{name: SECRET}].
 imagePullSecrets: []
 
-# Several replicas form a cluster, and need a shared database (see secrets).
+# Several replicas form a cluster, and need a shared database (see secrets). With 1, the Service selects only the
+# first pod, also while that drains; so change the number here, and not with "kubectl scale".
 replicas: 1
 # true: use store.url, even with one replica. false: use SQLite. null: as installed; a new release is a cluster if
 # it has several replicas or the secrets of one. Set it with "helm template", which cannot see what is installed.
@@ -22,6 +23,9 @@ secrets: dragoman
 publicURL: https://meet.example.org
 # The networks of the ingress's requests. In an IPv6 cluster, set its pod network.
 trustedProxies: [10.0.0.0/8]
+# For that Service. With one replica, traefik.ingress.kubernetes.io/service.nativelb defaults to "true";
+# set it to "false" if Traefik cannot reach cluster IPs.
+serviceAnnotations: {}
 
 # true: the pods use the host's network. false: only media, TURN and dial-in use host ports.
 # Both need a namespace with the Pod Security level "privileged".
@@ -31,7 +35,7 @@ hostNetwork: true
 # On the host's network, plain HTTP and the admin listener with /metrics accept connections only
 # from the host, from trustedProxies and from these networks. Narrow them to the pods and hosts.
 clusterNetworks: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, "fc00::/7"]
-# On the host's network these ports must be free. MetalLB, for example, also uses 7946.
+# On the host's network these ports must be free. MetalLB, for example, also uses 7946. The pods cannot bind ports below 1024.
 ports: {http: 8080, admin: 9090, gossip: 7946, link: 7947}
 
 media:
@@ -41,7 +45,7 @@ media:
   advertise: []
 
 drain:
-  # drain.timeout and drain.spread, in seconds.
+  # drain.timeout and drain.spread, in seconds. A single replica refuses new meetings while it drains.
   timeout: 1800
   spread: 60
 
