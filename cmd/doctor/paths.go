@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 
@@ -31,9 +32,13 @@ func checkPaths(ctx context.Context, c *checkup, r *serve.DryRun) []Finding {
 	if c.cfg.Dev || slices.ContainsFunc(paths, isOnWebPort) {
 		return append(found, Finding{what, "ok", text, ""})
 	}
+	advice := `let the node terminate TLS on port 443, or share the proxy's port: see "Media on port 443" in docs/reference/network.md`
+	if os.Getenv("KUBERNETES_SERVICE_HOST") != "" { // the kubelet sets it in every pod
+		advice = `the Helm chart has no variant with media on port 443; if you have such clients, install the package on a host instead: ` +
+			`see "Kubernetes" in docs/reference/deployment.md`
+	}
 	return append(found, Finding{
-		what, "warn", text + "; none is on TCP port 443, so clients whose network allows only the web get no audio or video",
-		`let the node terminate TLS on port 443, or share the proxy's port: see "Media on port 443" in docs/reference/network.md`,
+		what, "warn", text + "; none is on TCP port 443, so clients whose network allows only the web get no audio or video", advice,
 	})
 }
 
