@@ -364,6 +364,22 @@ func TestChartServiceDuringDrain(t *testing.T) {
 	}
 }
 
+// A single node closes its rooms one by one during drain.spread, and their clients must wait for the restart.
+func TestChartSpreadsOnlyInCluster(t *testing.T) {
+	for values, want := range map[string]int{
+		"replicas=1": 0, "replicas=3": 60, "cluster=true": 60, "drain.spread=90": 90, "replicas=3,drain.spread=0": 0,
+	} {
+		all, err := renderChart(t, "--set", values)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, grace := all["ConfigMap meet"].Data["dragoman.yaml"], all["StatefulSet meet"].Spec.Template.Spec.Grace
+		if !strings.Contains(text, fmt.Sprintf("spread: %ds\n", want)) || grace <= 1800+want {
+			t.Errorf("%s: want a spread of %d s, got a grace period of %d s and\n%s", values, want, grace, text)
+		}
+	}
+}
+
 // Kubernetes restarts the remaining pods if their template changes.
 func TestChartScalesWithoutRestart(t *testing.T) {
 	one, err1 := renderChart(t, "--set", "cluster=true,replicas=1")

@@ -45,9 +45,10 @@ media:
   advertise: []
 
 drain:
-  # drain.timeout and drain.spread, in seconds. A single replica refuses new meetings while it drains.
+  # drain.timeout, in seconds. A single replica refuses new meetings while it drains.
   timeout: 1800
-  spread: 60
+  # drain.spread, in seconds. null: 60 in a cluster. Otherwise 0, because no client can rejoin until the last has left.
+  spread: null
 
 recorder:
   # Record meetings into each pod's volume, which is unreachable after scaling down. With several replicas, also set

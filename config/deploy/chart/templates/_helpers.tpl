@@ -18,6 +18,14 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 {{- end }}
 
+{{- /* drain.spread in seconds. */}}
+{{- define "dragoman.spread" -}}
+{{- if not (kindIs "invalid" .Values.drain.spread) }}{{ int .Values.drain.spread }}
+{{- else if include "dragoman.clustered" . }}60
+{{- else }}0
+{{- end }}
+{{- end }}
+
 {{- /* The node's configuration; what is in "config" goes over it. */}}
 {{- define "dragoman.config" -}}
 http:
@@ -35,7 +43,7 @@ media:
   advertise: {{ .Values.media.advertise | toJson }}
 drain:
   timeout: {{ .Values.drain.timeout }}s
-  spread: {{ .Values.drain.spread }}s
+  spread: {{ include "dragoman.spread" . }}s
 data_dir: /data
 {{- if dig "enabled" false (.Values.recorder | default dict) }}
 recorder:
