@@ -232,6 +232,13 @@ func TestCopyOfRunningStoreWarns(t *testing.T) {
 	ok(t, open(t, "sqlite:"+file).RegisterNode(t.Context(), "id", "node1"))
 	ok(t, os.WriteFile(file+".copy", must(os.ReadFile(file))(t), 0o600))
 	same(t, []bool{warns(file), warns(file + ".copy")}, []bool{false, true})
+
+	// A node crashes, and its successor stops before the lease of the first has expired.
+	file += ".crashed"
+	crashed, successor := open(t, "sqlite:"+file), open(t, "sqlite:"+file)
+	ok(t, errors.Join(crashed.RegisterNode(t.Context(), "1", "node1"), crashed.Close()))
+	ok(t, errors.Join(successor.RegisterNode(t.Context(), "2", "node1"), successor.UnregisterNode(t.Context(), "2"), successor.Close()))
+	same(t, warns(file), false)
 }
 
 func TestLeasesAndACMEFiles(t *testing.T) {

@@ -15,7 +15,7 @@ const NodeLease = 30 * time.Second
 // RegisterNode records that a node is running, so that Restore and RotateKey can refuse to break it. The node
 // repeats the call within NodeLease. The call also adapts the connection pool to the number of nodes.
 func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
-	db.nodeID.Store(id)
+	isFirst := db.nodeID.Swap(id) != id
 	err := db.writeTx(ctx, "node", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := db.nowMicros(ctx, tx)
 		if err != nil {
@@ -26,6 +26,11 @@ func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
 		}
 		if _, err := tx.ExecContext(ctx, `DELETE FROM open_nodes WHERE expires <= $1`, now); err != nil {
 			return err
+		}
+		if isFirst && db.isSQLite() { // after a clean stop, warnIfCopied would find the row of a crashed predecessor
+			if _, err := tx.ExecContext(ctx, `DELETE FROM open_nodes WHERE name = $1`, name); err != nil {
+				return err
+			}
 		}
 		_, err = tx.ExecContext(ctx, `INSERT INTO open_nodes (id, name, key_id, expires, older) VALUES ($1, $2, $3, $4, 0)
 			ON CONFLICT (id) DO UPDATE SET expires = excluded.expires`, id, name, db.crypt.keys[0].id(), now+NodeLease.Microseconds())
