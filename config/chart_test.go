@@ -340,7 +340,9 @@ func TestChartServiceDuringDrain(t *testing.T) {
 		nativeLB string // without it, Traefik drops a terminating pod
 	}{
 		{"replicas=1", true, "meet-0", "true"},
-		{"replicas=1,cluster=true", true, "meet-0", "true"},
+		{"replicas=1,cluster=true,singlePod=true", true, "meet-0", "true"},
+		{"replicas=1,cluster=true", false, nil, ""}, // an autoscaler may add pods
+		{"replicas=3,singlePod=true", false, nil, ""},
 		{"serviceAnnotations=null", true, "meet-0", "true"}, // as after --reuse-values from chart 0.3
 		{"serviceAnnotations.team=video", true, "meet-0", "true"},
 		{"replicas=2", false, nil, ""},

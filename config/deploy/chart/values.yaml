@@ -8,12 +8,14 @@ image:
 # For a private registry: [{name: SECRET}].
 imagePullSecrets: []
 
-# Several replicas form a cluster, and need a shared database (see secrets). With 1, the Service selects only the
-# first pod, also while that drains; so change the number here, and not with "kubectl scale".
+# Several replicas form a cluster, and need a shared database (see secrets).
 replicas: 1
 # true: use store.url, even with one replica. false: use SQLite. null: as installed; a new release is a cluster if
 # it has several replicas or the secrets of one. Set it with "helm template", which cannot see what is installed.
 cluster: null
+# For a cluster with one replica. true: the Service keeps that pod while it drains, as it does without a cluster, and
+# ignores any pods that an autoscaler or "kubectl scale" adds.
+singlePod: false
 
 # The name of a Secret with admin.key (from "dragoman token admin"), and for a cluster also
 # store.url, store.key and cluster.keys; see compose.cluster.yaml.
@@ -23,7 +25,7 @@ secrets: dragoman
 publicURL: https://meet.example.org
 # The networks of the ingress's requests. In an IPv6 cluster, set its pod network.
 trustedProxies: [10.0.0.0/8]
-# For that Service. With one replica, traefik.ingress.kubernetes.io/service.nativelb defaults to "true";
+# For that Service. For a single pod, traefik.ingress.kubernetes.io/service.nativelb defaults to "true";
 # set it to "false" if Traefik cannot reach cluster IPs.
 serviceAnnotations: {}
 
