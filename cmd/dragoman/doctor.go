@@ -19,8 +19,9 @@ func doctorCommand() *cobra.Command {
 			"and LiveKit servers. It also checks certificates, DNS records, secret files, the disk, the clock and\n" +
 			"system limits, and whether a running node's configuration is out of date. It changes no data,\n" +
 			"and sends no mail without --mail-to.\n\n" +
-			"Started as root, it runs the checks as the node's user: --user, the user of the systemd unit that\n" +
-			"runs this configuration, or the owner of data_dir. It also uses that unit's variables and flags.",
+			"Started as root, it runs the checks as the node's user: --user, the container's user, the user of\n" +
+			"the systemd unit that runs this configuration, or the owner of data_dir. It also uses that unit's\n" +
+			"variables and flags.",
 	}
 	src := sourceFlags(c)
 	src.opensNoStore = true
