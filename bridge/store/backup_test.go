@@ -239,6 +239,9 @@ func TestCopyOfRunningStoreWarns(t *testing.T) {
 	ok(t, errors.Join(crashed.RegisterNode(t.Context(), "1", "node1"), crashed.Close()))
 	ok(t, errors.Join(successor.RegisterNode(t.Context(), "2", "node1"), successor.UnregisterNode(t.Context(), "2"), successor.Close()))
 	same(t, warns(file), false)
+	ok(t, open(t, "sqlite:"+file).RegisterNode(t.Context(), "3", "node1"))
+	ok(t, os.WriteFile(file+".copy", must(os.ReadFile(file))(t), 0o600))
+	same(t, warns(file+".copy"), true)
 }
 
 func TestLeasesAndACMEFiles(t *testing.T) {

@@ -12,10 +12,13 @@ import (
 // NodeLease is how long a node counts as running after RegisterNode.
 const NodeLease = 30 * time.Second
 
+// lastStop names the expired lease that holds the time of a node's last clean stop.
+const lastStop = "last stop"
+
 // RegisterNode records that a node is running, so that Restore and RotateKey can refuse to break it. The node
 // repeats the call within NodeLease. The call also adapts the connection pool to the number of nodes.
 func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
-	isFirst := db.nodeID.Swap(id) != id
+	db.nodeID.Store(id)
 	err := db.writeTx(ctx, "node", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := db.nowMicros(ctx, tx)
 		if err != nil {
@@ -26,11 +29,6 @@ func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
 		}
 		if _, err := tx.ExecContext(ctx, `DELETE FROM open_nodes WHERE expires <= $1`, now); err != nil {
 			return err
-		}
-		if isFirst && db.isSQLite() { // after a clean stop, warnIfCopied would find the row of a crashed predecessor
-			if _, err := tx.ExecContext(ctx, `DELETE FROM open_nodes WHERE name = $1`, name); err != nil {
-				return err
-			}
 		}
 		_, err = tx.ExecContext(ctx, `INSERT INTO open_nodes (id, name, key_id, expires, older) VALUES ($1, $2, $3, $4, 0)
 			ON CONFLICT (id) DO UPDATE SET expires = excluded.expires`, id, name, db.crypt.keys[0].id(), now+NodeLease.Microseconds())
@@ -48,7 +46,11 @@ func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
 // UnregisterNode records that a node has stopped.
 func (db *DB) UnregisterNode(ctx context.Context, id string) error {
 	return db.writeTx(ctx, "node", func(ctx context.Context, tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, `DELETE FROM open_nodes WHERE id = $1`, id)
+		if _, err := tx.ExecContext(ctx, `DELETE FROM open_nodes WHERE id = $1`, id); err != nil || !db.isSQLite() {
+			return err
+		}
+		_, err := tx.ExecContext(ctx, `INSERT INTO leases (name, holder, expires) VALUES ($1, '', $2)
+			ON CONFLICT (name) DO UPDATE SET expires = excluded.expires`, lastStop, time.Now().UnixMicro())
 		return err
 	})
 }
@@ -74,12 +76,13 @@ func (db *DB) requireStoppedNodes(ctx context.Context, tx *sql.Tx, s schema) err
 }
 
 // warnIfCopied detects a SQLite file that was copied from a running node. A node that stops unregisters, and one
-// that crashes leaves its write-ahead log.
+// that crashes leaves its write-ahead log, until its successor stops.
 func (db *DB) warnIfCopied(ctx context.Context, tx *sql.Tx, wasEmpty bool) error {
 	if !db.withoutLog {
 		return nil
 	}
-	n, err := count(ctx, tx, `SELECT COUNT(*) FROM open_nodes`)
+	n, err := count(ctx, tx, `SELECT COUNT(*) FROM open_nodes WHERE expires - $1 > COALESCE((SELECT expires FROM leases WHERE name = $2), 0)`,
+		NodeLease.Microseconds(), lastStop)
 	if n > 0 || wasEmpty {
 		db.log.Warn(`the SQLite file was in use but has no write-ahead log; if it was copied from a running node, data is missing: use "dragoman store backup"`)
 	}
