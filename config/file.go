@@ -60,7 +60,7 @@ func parse(name string, data []byte, root reflect.Value, sections []Section) (*d
 		r.all = append(r.all, l.path)
 	}
 	if len(data) > MaxFile {
-		return nil, fmt.Errorf("%s: the file is larger than %d bytes", name, MaxFile)
+		return nil, Problems{{Where: name, Text: fmt.Sprintf("the file is larger than %d bytes", MaxFile)}}
 	}
 	text, err := textfile.Decode(data)
 	if err != nil {
@@ -77,7 +77,7 @@ func parse(name string, data []byte, root reflect.Value, sections []Section) (*d
 		return nil, explainParseError(name, text, err)
 	}
 	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%s: the file has more than one YAML document: remove the line ---", name)
+		return nil, Problems{{Where: name, Text: "the file has more than one YAML document: remove the line ---"}}
 	}
 	if top := node.Content[0]; !isNull(top) {
 		r.section(top, fieldsOf(root), "", r.doc.values)

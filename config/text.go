@@ -58,7 +58,7 @@ func explainParseError(name, text string, err error) error {
 			return Problems{{Where: fmt.Sprintf("%s:%d", name, firstLineWith(text, kind)), Text: "a value starts with a character that is YAML syntax, such as * & ! @ % > or |: " + quoteIt}}
 		}
 	}
-	return fmt.Errorf("%s: %w", name, err)
+	return Problems{{Where: name, Text: err.Error()}}
 }
 
 // quotingErrors are the parser's messages for values that need quotes.

@@ -26,17 +26,17 @@ type reloadResult struct {
 
 // reloadSocket returns the path of the socket by which "systemctl reload" gets the result of a reload, or "" if the
 // process has no RuntimeDirectory=. The directory's mode restricts access, so a reload needs no admin key.
-func reloadSocket() string {
+func reloadSocket(pid int) string {
 	dir, _, _ := strings.Cut(os.Getenv("RUNTIME_DIRECTORY"), ":")
 	if dir == "" {
 		return ""
 	}
-	return filepath.Join(dir, "dragoman-reload.sock")
+	return filepath.Join(dir, fmt.Sprintf("reload-%d.sock", pid)) // copies of the unit may share the directory
 }
 
 // listenForReloads opens the reload socket. It returns nil unless systemd has started the node.
 func listenForReloads(ctx context.Context, log *slog.Logger) net.Listener {
-	path := reloadSocket()
+	path := reloadSocket(os.Getpid())
 	if path == "" || os.Getenv("NOTIFY_SOCKET") == "" {
 		return nil
 	}
@@ -80,10 +80,10 @@ func describeReloadError(err error) string {
 // reloadService reloads the main process of the systemd unit that runs this command as its ExecReload=.
 func reloadService(ctx context.Context, warn func(...any)) error {
 	pid, err := strconv.Atoi(os.Getenv("MAINPID"))
-	if err != nil || pid <= 0 || reloadSocket() == "" {
+	if err != nil || pid <= 0 || reloadSocket(pid) == "" {
 		return usageError{errors.New("--systemd works only as ExecReload= of a unit with RuntimeDirectory=: run \"systemctl reload dragoman\"")}
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", reloadSocket())
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", reloadSocket(pid))
 	if errors.Is(err, fs.ErrNotExist) { // a node of 0.10.0 or earlier runs until the restart after an upgrade
 		warn("warning: the running node cannot report the result of the reload, so read its log")
 		node, _ := os.FindProcess(pid) // never fails on Unix

@@ -77,4 +77,9 @@ func TestServiceStatusNamesAnInvalidConfiguration(t *testing.T) {
 	systemd.SetReadDeadline(time.Now().Add(testkit.Timeout))
 	n, _ := systemd.Read(status)
 	contains(t, string(status[:n]), "STATUS=", "log.levl", "http.lisen")
+
+	// The unit would retry any other exit code.
+	for _, text := range []string{"languages: [en", "lobby: {title: 'School}", "log: {}\n---\nlog: {}"} {
+		want(t, exitConfig, "serve", "--config", write(t, "dragoman.yaml", text))
+	}
 }
