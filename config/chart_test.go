@@ -369,7 +369,7 @@ func TestChartServiceDuringDrain(t *testing.T) {
 // A single node closes its rooms one by one during drain.spread, and their clients must wait for the restart.
 func TestChartSpreadsOnlyInCluster(t *testing.T) {
 	for values, want := range map[string]int{
-		"replicas=1": 0, "replicas=3": 60, "cluster=true": 60, "drain.spread=90": 90, "replicas=3,drain.spread=0": 0,
+		"replicas=1": 0, "replicas=3": 60, "cluster=true": 60, "cluster=true,singlePod=true": 0, "drain.spread=90": 90, "replicas=3,drain.spread=0": 0,
 	} {
 		all, err := renderChart(t, "--set", values)
 		if err != nil {

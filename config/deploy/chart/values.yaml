@@ -25,7 +25,7 @@ secrets: dragoman
 publicURL: https://meet.example.org
 # The networks of the ingress's requests. In an IPv6 cluster, set its pod network.
 trustedProxies: [10.0.0.0/8]
-# For that Service. For a single pod, traefik.ingress.kubernetes.io/service.nativelb defaults to "true";
+# For the Service behind the ingress. For a single pod, traefik.ingress.kubernetes.io/service.nativelb defaults to "true";
 # set it to "false" if Traefik cannot reach cluster IPs.
 serviceAnnotations: {}
 
@@ -49,7 +49,7 @@ media:
 drain:
   # drain.timeout, in seconds. A single replica refuses new meetings while it drains.
   timeout: 1800
-  # drain.spread, in seconds. null: 60 in a cluster. Otherwise 0, because no client can rejoin until the last has left.
+  # drain.spread, in seconds. null: 60, but 0 for a single pod, whose clients cannot rejoin until the last has left.
   spread: null
 
 recorder:

@@ -18,10 +18,15 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 {{- end }}
 
+{{- /* Not empty if no other pod can take over. A cluster may have more pods than replicas, if an autoscaler adds them. */}}
+{{- define "dragoman.singlePod" -}}
+{{- if and (eq (int .Values.replicas) 1) (or .Values.singlePod (not (include "dragoman.clustered" .))) }}true{{ end }}
+{{- end }}
+
 {{- /* drain.spread in seconds. */}}
 {{- define "dragoman.spread" -}}
 {{- if not (kindIs "invalid" .Values.drain.spread) }}{{ int .Values.drain.spread }}
-{{- else if include "dragoman.clustered" . }}60
+{{- else if not (include "dragoman.singlePod" .) }}60
 {{- else }}0
 {{- end }}
 {{- end }}

@@ -24,7 +24,7 @@ spec:
         checksum/config: {{ include (print $.Template.BasePath "/config.yaml") . | sha256sum }}
     spec:
       # Meetings that are running go on for drain.timeout, and the last clients leave over drain.spread.
-      terminationGracePeriodSeconds: {{ add .Values.drain.timeout (include "dragoman.spread" .) 60 }}
+      terminationGracePeriodSeconds: {{ add .Values.drain.timeout (max 60 (include "dragoman.spread" .)) 60 }}
       securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
       {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" "serviceAccountName" }}
       {{- with index $.Values $key }}

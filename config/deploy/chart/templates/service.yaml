@@ -1,7 +1,5 @@
 {{- /* The only node admits clients to its running meetings while it drains, and no other pod can replace it. */}}
-{{- /* A cluster may have more pods than the value replicas says, if an autoscaler adds them. */}}
-{{- $mayGrow := and (include "dragoman.clustered" .) (not .Values.singlePod) }}
-{{- $single := and (eq (int .Values.replicas) 1) (not $mayGrow) }}
+{{- $single := not (empty (include "dragoman.singlePod" .)) }}
 {{- /* Traefik ignores publishNotReadyAddresses, unless it routes to the cluster IP. */}}
 {{- $annotations := $single | ternary (dict "traefik.ingress.kubernetes.io/service.nativelb" "true") dict -}}
 # For the ingress.
