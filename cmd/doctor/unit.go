@@ -3,6 +3,8 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -57,14 +59,13 @@ func readUnit(root, configFile string) unit {
 // read adds the assignments of a file, if it is readable. An empty assignment resets its key.
 func (u unit) read(name string) {
 	data, err := os.ReadFile(name)
-	if err != nil {
-		return
+	if errors.Is(err, fs.ErrPermission) {
+		u[unreadableFiles] = append(u[unreadableFiles], name)
 	}
-	specifiers := strings.NewReplacer("%%", "%", "%E", "/etc", "%S", "/var/lib", "%t", "/run", "%N", "dragoman", "%p", "dragoman", "%d", credentialsDir)
 	for line := range strings.Lines(strings.ReplaceAll(string(data), "\\\n", " ")) {
 		key, value, _ := strings.Cut(line, "=")
 		key = strings.TrimSpace(key)
-		words := splitWords(specifiers.Replace(value))
+		words := splitWords(unitSpecifier.ReplaceAllStringFunc(value, expandSpecifier))
 		if len(words) == 0 {
 			delete(u, key)
 			continue
@@ -73,13 +74,30 @@ func (u unit) read(name string) {
 	}
 }
 
+// unreadableFiles is the key under which a unit lists its own files that this user cannot read.
+const unreadableFiles = "unreadable files"
+
+// Unknown replaces the part of a value that only systemd can determine.
+const Unknown = "\x00"
+
+// expandSpecifier returns the value of a specifier such as %S; see systemd.unit(5).
+func expandSpecifier(specifier string) string {
+	host, _ := os.Hostname() // empty after an error
+	short, _, _ := strings.Cut(host, ".")
+	return cmp.Or(map[string]string{
+		"%%": "%", "%E": "/etc", "%S": "/var/lib", "%L": "/var/log", "%t": "/run", "%N": "dragoman", "%p": "dragoman", "%d": credentialsDir,
+		"%H": host, "%l": short,
+	}[specifier], Unknown)
+}
+
 // credentialsDir holds the files of LoadCredential= while the service runs.
 const credentialsDir = "/run/credentials/dragoman.service"
 
 var (
-	unitWord   = regexp.MustCompile(`(?:\\.|"(?:\\.|[^"\\])*"|'[^']*'|\S)+`)
-	unitQuoted = regexp.MustCompile(`\\.|"(?:\\.|[^"\\])*"|'[^']*'`)
-	unitEscape = regexp.MustCompile(`\\(.)`)
+	unitSpecifier = regexp.MustCompile(`%[%a-zA-Z]`)
+	unitWord      = regexp.MustCompile(`(?:\\.|"(?:\\.|[^"\\])*"|'[^']*'|\S)+`)
+	unitQuoted    = regexp.MustCompile(`\\.|"(?:\\.|[^"\\])*"|'[^']*'`)
+	unitEscape    = regexp.MustCompile(`\\(.)`)
 )
 
 // splitWords splits a value at the white space outside quotes, and removes the quotes and backslashes.

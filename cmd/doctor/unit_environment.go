@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -16,22 +16,41 @@ type Launch struct {
 	Args      []string // including the program
 	Variables map[string]string
 	Dir       string
-	// Incomplete means that a file with further variables could not be read.
-	Incomplete bool
+	// Unreadable names a file with further settings that this user cannot read; it may be empty.
+	Unreadable string
 }
 
-// ReadService returns how dragoman.service under root starts the node. Without that unit, Args is empty.
+// ReadService returns how dragoman.service under root starts the node. Without that unit, Args is empty. Values may contain Unknown.
 func ReadService(root string) Launch {
 	u := loadUnit(root)
-	l := Launch{Variables: map[string]string{}, Dir: u.workingDir()}
-	variables, found := u.readEnvironment()
+	l := Launch{Variables: map[string]string{}, Dir: u.workingDir(), Unreadable: u.last(unreadableFiles)}
+	variables, _ := u.readEnvironment()
 	for _, v := range variables {
 		name, value, _ := strings.Cut(v, "=")
-		l.Variables[name] = value
+		l.Variables[name] = u.findCredential(value)
 	}
-	l.Args = expandArgs(u["ExecStart"], func(name string) string { return l.Variables[name] })
-	l.Incomplete = slices.ContainsFunc(found, func(f Finding) bool { return f.Grade == "warn" })
+	for _, arg := range u.expandArgs(variables) {
+		l.Args = append(l.Args, u.findCredential(arg))
+	}
+	for _, entry := range u["EnvironmentFile"] {
+		name := strings.TrimPrefix(entry, "-")
+		if _, err := os.ReadFile(name); errors.Is(err, fs.ErrPermission) {
+			l.Unreadable = name
+		}
+	}
 	return l
+}
+
+// findCredential replaces the path of a LoadCredential= file by that of its source, while the service is stopped.
+func (u unit) findCredential(value string) string {
+	for _, entry := range u["LoadCredential"] {
+		name, source, _ := strings.Cut(entry, ":")
+		path := credentialsDir + "/" + name
+		if _, err := os.Stat(path); err != nil && filepath.IsAbs(source) && strings.HasSuffix(value, path) {
+			return strings.TrimSuffix(value, path) + source
+		}
+	}
+	return value
 }
 
 // apply gives the process the unit's variables and working directory, and sets the flags of ExecStart= that the
@@ -47,8 +66,14 @@ func (u unit) apply(flags *pflag.FlagSet) ([]Finding, error) {
 			errs = append(errs, os.Unsetenv(name))
 		}
 	}
+	isKnown := func(name, value string) bool {
+		if strings.Contains(value, Unknown) {
+			found = append(found, Finding{"systemd unit", "warn", "the checks lack " + name + ", whose value only systemd can determine", "set it with a flag of the doctor"})
+		}
+		return !strings.Contains(value, Unknown)
+	}
 	for _, v := range variables {
-		if name, value, ok := strings.Cut(v, "="); ok && name != "" {
+		if name, value, ok := strings.Cut(v, "="); ok && name != "" && isKnown(name, value) {
 			errs = append(errs, os.Setenv(name, value))
 		}
 	}
@@ -59,22 +84,33 @@ func (u unit) apply(flags *pflag.FlagSet) ([]Finding, error) {
 	given := map[string]bool{}
 	flags.Visit(func(f *pflag.Flag) { given[f.Name] = true })
 	flags.ParseErrorsAllowlist.UnknownFlags = true // "serve" has flags that the doctor lacks
-	return found, errors.Join(append(errs, flags.ParseAll(expandArgs(u["ExecStart"], os.Getenv), func(f *pflag.Flag, value string) error {
-		if given[f.Name] {
+	errs = append(errs, flags.ParseAll(u.expandArgs(variables), func(f *pflag.Flag, value string) error {
+		if given[f.Name] || !isKnown("--"+f.Name, value) {
 			return nil
 		}
 		return flags.Set(f.Name, value)
-	}))...)
+	}))
+	return found, errors.Join(errs...)
 }
 
-// expandArgs replaces the variables in a command line. $NAME may stand for several arguments, ${NAME} for one.
-func expandArgs(words []string, lookup func(string) string) (args []string) {
-	for _, w := range words {
+// expandArgs returns the command line with its variables replaced. $NAME may stand for several arguments or none, ${NAME} for one.
+func (u unit) expandArgs(variables []string) (args []string) {
+	values := map[string]string{"CREDENTIALS_DIRECTORY": credentialsDir, "STATE_DIRECTORY": strings.Join(u.stateDirs(), ":")}
+	for _, v := range variables {
+		name, value, _ := strings.Cut(v, "=")
+		values[name] = value
+	}
+	for _, w := range u["ExecStart"] {
 		if strings.HasPrefix(w, "$") && !strings.HasPrefix(w, "${") {
-			args = append(args, splitWords(lookup(w[1:]))...)
-		} else {
-			args = append(args, os.Expand(w, lookup))
+			args = append(args, splitWords(values[w[1:]])...)
+			continue
 		}
+		args = append(args, os.Expand(w, func(name string) string {
+			if value, isSet := values[name]; isSet {
+				return value
+			}
+			return Unknown // systemd sets further variables
+		}))
 	}
 	return args
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -46,30 +48,44 @@ func sections() []config.Section { return serve.Sections() }
 // load returns the configuration for a command other than serve. If that is the installed node's, it includes the
 // node's variables and flags.
 func (s *configSource) load() (*config.Loaded, error) {
-	site := findSite(s.root)
+	site, isNamed := findSite(s.root), s.file != ""
 	if err := s.selectFile(site); err != nil {
 		return nil, err
 	}
-	if site.isStarted && isSameFile(s.file, site.file) {
-		if site.Incomplete {
-			s.warn("warning: cannot read an EnvironmentFile= of dragoman.service, so its variables are missing: run the command as root")
-		}
-		if err := site.adoptSettings(s.flags); err != nil {
-			return nil, fmt.Errorf("cannot apply the settings of the installed node: %w", err)
-		}
+	usesNode := site.isStarted && isSameFile(s.file, site.file) && (s.opensNoStore || site.findOtherStore(s.flags) == "")
+	if !usesNode {
+		return s.read()
 	}
-	return s.read()
+	if err := s.adoptSettings(site); err != nil {
+		return nil, err
+	}
+	loaded, err := s.read()
+	if err != nil || site.Unreadable == "" {
+		return loaded, err
+	}
+	problem := "cannot read " + site.Unreadable + ", which may set keys of the installed node"
+	if !s.opensNoStore && !isNamed && !hasRunningNode(loaded.Config) {
+		return nil, errors.New(problem + ", and no node is using the store of " + s.file + ": run the command as root, or confirm that store with --config")
+	}
+	s.warn("warning:", problem)
+	return loaded, nil
 }
 
-// selectFile selects the site's file, unless the command names a file, development mode or another store.
+func hasRunningNode(cfg config.Config) bool {
+	nodes, _ := serve.PingStore(context.Background(), cfg, true) // none after an error
+	return len(nodes) > 0
+}
+
+// selectFile selects the site's file, unless the command names a file, a mode or another store.
 func (s *configSource) selectFile(site installedSite) error {
 	dev, err := s.readDev()
-	wantsDev := dev != nil && *dev
-	if err != nil || wantsDev || site.file == "" || s.file != "" || namesConfig(s.flags) {
+	isSitesMode := !s.flags.Changed("dev") && os.Getenv("DRAGOMAN_DEV") == site.Variables["DRAGOMAN_DEV"]
+	namesMode := dev != nil && (*dev || !isSitesMode) // false selects a configuration of only variables and flags
+	if err != nil || namesMode || site.file == "" || s.file != "" || namesConfig(s.flags) {
 		return err
 	}
 	if by := site.findOtherStore(s.flags); by != "" && !s.opensNoStore {
-		s.warn("not using " + site.file + ", because " + by + " names a store; to use that file too, add --config")
+		s.warn("not using " + site.file + ", because " + by + " names another store")
 		return nil
 	}
 	switch {

@@ -75,7 +75,11 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 	const key, unitURL = " DRAGOMAN_STORE_KEY=the-key-of-this-store", "DRAGOMAN_STORE_URL=postgres://db/unit"
 	sqlite, postgres, broken := packagedHost(sqliteSite), packagedHost(sqliteSite+postgresSite), packagedHost("->missing")
 	withVariables := packagedHost(sqliteSite, unitDropIn, "Environment="+unitURL+key)
-	pod := containerHost(installedConfig, postgresSite, "serve --config "+installedConfig, "DRAGOMAN_CLUSTER_NODE=meet-0")
+	withoutURL := packagedHost(sqliteSite, unitDropIn, "Environment=DRAGOMAN_STORE_URL_FILE=%d/url")
+	startedWith := func(flags string) fakeHost {
+		return packagedHost(sqliteSite, unitDropIn, "StateDirectory=meet\nExecStart=\n"+sqlite.files[packagedUnit]+" "+flags)
+	}
+	pod := containerHost(installedConfig, postgresSite, "serve --config "+installedConfig, "DRAGOMAN_CLUSTER_NODE=meet-0 DRAGOMAN_DEV=false")
 	for _, row := range []struct {
 		name               string
 		host               fakeHost
@@ -85,7 +89,7 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 		{"installed", postgres, "backup", "", "site postgres://db/site /var/lib/dragoman"},
 		{"another key by flag", postgres, "backup --log-level=debug", "", "site postgres://db/site /var/lib/dragoman"},
 		{"another key by variable", postgres, "backup", "DRAGOMAN_LOG_LEVEL=debug", "site postgres://db/site /var/lib/dragoman"},
-		{"development mode is off", postgres, "backup", "DRAGOMAN_DEV=false", "site postgres://db/site /var/lib/dragoman"},
+		{"only variables", broken, "check", "DRAGOMAN_DEV=false DRAGOMAN_DATA_DIR=/own", "site  /own"},
 		{"development mode", broken, "backup --dev", "", "dev  "},
 		{"development mode by variable", broken, "backup", "DRAGOMAN_DEV=1", "dev  "},
 		{"no file", broken, "backup", "DRAGOMAN_CONFIG=", "dev  "},
@@ -118,15 +122,28 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 			"stopped unit's mail password", packagedHost(sqliteSite, unitDropIn, "Environment=DRAGOMAN_MAIL_PASSWORD_FILE=%d/mail"),
 			"restore", "", "site  /var/lib/dragoman",
 		},
-		{"stopped unit's database", packagedHost(sqliteSite, unitDropIn, "Environment=DRAGOMAN_STORE_URL_FILE=%d/url"), "restore", "", "store.url_file"},
+		{
+			"stopped unit's certificate", packagedHost(sqliteSite, unitDropIn, "Environment=DRAGOMAN_TLS_MODE=files DRAGOMAN_TLS_CERT_FILE=%d/cert "+unitURL+key),
+			"restore", "", "site postgres://db/unit /var/lib/dragoman",
+		},
+		{"stopped unit's database", withoutURL, "restore", "", "cannot determine DRAGOMAN_STORE_URL_FILE"},
+		{"stopped unit's check", withoutURL, "check", "", "site  /var/lib/dragoman"},
+		{
+			"credential's source", packagedHost(sqliteSite, unitDropIn, "LoadCredential=url:"+write(t, "url", "postgres://db/unit")+"\n"+withoutURL.files[unitDropIn]+key),
+			"restore", "", "site postgres://db/unit /var/lib/dragoman",
+		},
+		{"systemd's variable", startedWith("--data-dir ${STATE_DIRECTORY} --http-public-url https://%H"), "restore", "", "site  /var/lib/meet"},
+		{"unknown variable", startedWith("--data-dir ${HOME}/data"), "restore", "", "cannot determine --data-dir"},
+		{"unknown specifier", startedWith("--data-dir %h/data"), "restore", "", "cannot determine --data-dir"},
+		{"directory beside the file", withVariables, "restore --data-dir=/copy --config=ROOT" + installedConfig, "", "site  /copy"},
 
 		{"pod", pod, "backup", "", "site postgres://db/site /data"},
 		{"pod's doctor", pod, "check", "", "site postgres://db/site /data"},
-		{"named directory in a pod", pod, "restore --data-dir=/tmp/copy", "", "dev  /tmp/copy"},
-		{"named directory by variable in a pod", pod, "restore", "DRAGOMAN_DATA_DIR=/tmp/copy", "dev  /tmp/copy"},
+		{"named directory in a pod", pod, "restore --data-dir=/tmp/copy", "", "site  /tmp/copy"},
+		{"named directory by variable in a pod", pod, "restore", "DRAGOMAN_DATA_DIR=/tmp/copy", "site  /tmp/copy"},
 		{"container with its own path", containerHost("conf/a.yaml", postgresSite, "serve --config=/conf/a.yaml", ""), "backup", "", "site postgres://db/site /data"},
 		{"container for one command", containerHost(imageConfig, "", "store restore -", unitURL+key), "restore", "", "site postgres://db/unit /data"},
-		{"container without a file", containerHost("other", "", "serve", ""), "backup", "", "dev  /data"},
+		{"container without a file", containerHost(imageConfig, postgresSite, "serve", ""), "backup", "", "dev  /data"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			c := &cobra.Command{Use: row.command}
@@ -136,7 +153,7 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 			src := sourceFlags(c)
 			src.root, src.opensNoStore, src.acceptsDev = root, c.Name() == "check", c.Name() == "livekit"
 			addKeyFlags(c)
-			if err := c.ParseFlags(strings.Fields(row.command)); err != nil {
+			if err := c.ParseFlags(strings.Fields(strings.ReplaceAll(row.command, "ROOT", root))); err != nil {
 				t.Fatal(err)
 			}
 			loaded, err := src.load()
@@ -148,8 +165,8 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 			if got := fmt.Sprint(mode, " ", string(loaded.Store.URL), " ", loaded.DataDir); got != row.want {
 				t.Errorf("got %q, want %q", got, row.want)
 			}
-			skipsSite := loaded.Dev && (strings.HasPrefix(row.name, "named") || c.Name() == "livekit")
-			if skipsSite != (warnings.Len() > 0) {
+			skipsFile := strings.HasPrefix(row.name, "named") && row.name != "named own directory" || c.Name() == "livekit"
+			if warns := skipsFile || strings.HasPrefix(row.name, "stopped"); warns != (warnings.Len() > 0) {
 				t.Errorf("the warnings are %q", &warnings)
 			}
 		})
@@ -172,6 +189,7 @@ func TestAdminCommandsFindTheInstalledNode(t *testing.T) {
 		{installed, "DRAGOMAN_CONFIG=", "127.0.0.1:9090", false},
 		{packagedHost("->missing"), "", "127.0.0.1:9090", false},
 		{pod, "", "127.0.0.1:9191", true},
+		{containerHost(imageConfig, pod.files[installedConfig], "serve --config "+imageConfig+" --admin-listen :9090", ""), "", "127.0.0.1:9090", false},
 	} {
 		t.Run(row.variables, func(t *testing.T) {
 			root := row.host.enter(t, row.variables)

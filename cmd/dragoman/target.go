@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -49,23 +50,19 @@ func (t *adminTarget) client() (*ctl.Client, error) {
 	return client, t.applyConfig(client)
 }
 
-// findConfig returns the node's configuration file, or "". It fails if the installed file is unreadable.
-func (t *adminTarget) findConfig() (string, error) {
-	if t.configFile != "" || namesConfig(t.flags) {
-		return t.configFile, nil
+// findConfig returns the node's configuration file, or "". A user who cannot read the installed one may have a key, or
+// need none. The image's file is not used, so that its HEALTHCHECK depends only on the default URL.
+func (t *adminTarget) findConfig() string {
+	if installed := filepath.Join(t.root, installedConfig); t.configFile == "" && !namesConfig(t.flags) && isReadable(installed) {
+		return installed
 	}
-	site := findSite(t.root)
-	if site.unreadable != nil {
-		return "", site.explainUnreadable()
-	}
-	return site.file, nil
+	return t.configFile
 }
 
 // applyConfig completes a client from the node's configuration. DRAGOMAN_CONFIG never changes the URL or fails the
 // command, because scripts set it for other commands. The installed configuration replaces only the default URL.
 func (t *adminTarget) applyConfig(client *ctl.Client) error {
-	file, _ := t.findConfig() // a user who cannot read it may have a key, or need none
-	byFlag := t.flags.Changed("config")
+	file, byFlag := t.findConfig(), t.flags.Changed("config")
 	if file == "" || client.Key != "" && !byFlag {
 		return nil
 	}

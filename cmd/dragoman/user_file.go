@@ -50,9 +50,12 @@ func userFileCommand(n *adminTarget, c *cobra.Command, change func(user string, 
 }
 
 func (t *adminTarget) findUserFiles() ([]string, error) {
-	file, err := t.findConfig()
-	if err != nil {
-		return nil, err
+	file := t.configFile
+	if site := findSite(t.root); file == "" && !namesConfig(t.flags) {
+		if site.unreadable != nil {
+			return nil, site.explainUnreadable()
+		}
+		file = site.file
 	}
 	loaded, err := config.Load(config.Options{File: file, Sections: sections()})
 	if err != nil {

@@ -163,6 +163,7 @@ func (s *site) restore() {
 	s.run("systemctl daemon-reload\n" + s.commands("operations.md", "Restore"))
 	s.run("dragoman room create after-move --keep")
 	s.run(s.commands("operations.md", "Back up"), "rooms 2")
+	s.refuse("chmod 600 "+dropIn+"; cd /; runuser -u dragoman -- dragoman store backup - >/dev/null", "run the command as root")
 	s.run("dragoman store restore --data-dir /srv/copy /var/backups/dragoman.backup; ls /srv/copy", "dragoman.db")
 }
 
