@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"dragoman/bridge"
 	"dragoman/dialects/asn/client"
@@ -90,6 +91,44 @@ type asnPeer struct {
 	*feedPeer
 	camera bool // the camera is published
 	screen bool
+
+	mu        sync.Mutex
+	described bool           // the server's SDP has been applied
+	early     []func() error // add the candidates that have arrived before
+}
+
+// AddCandidate implements client.Negotiator. The client applies the server's SDP in another goroutine, so a candidate can
+// overtake it. A browser keeps their order, and over TCP it cannot connect without the candidate.
+func (p *asnPeer) AddCandidate(text, mid string, index int) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	add := func() error { return p.feedPeer.AddCandidate(text, mid, index) }
+	if p.described {
+		return add()
+	}
+	p.early = append(p.early, add)
+	return nil
+}
+
+func (p *asnPeer) addEarlyCandidates() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, add := range p.early {
+		_ = add() // other candidates may work
+	}
+	p.described, p.early = true, nil
+}
+
+// Answer implements client.Negotiator.
+func (p *asnPeer) Answer(ctx context.Context, offer string) (string, error) {
+	defer p.addEarlyCandidates()
+	return p.feedPeer.Answer(ctx, offer)
+}
+
+// Accept implements client.Negotiator.
+func (p *asnPeer) Accept(ctx context.Context, answer string) error {
+	defer p.addEarlyCandidates()
+	return p.feedPeer.Accept(ctx, answer)
 }
 
 // Offer implements client.Negotiator. It adds the camera before the screen, in the order of the m-lines
