@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/gorilla/websocket"
@@ -76,7 +77,9 @@ func (b *bidi) read() {
 
 // logged records a console message or an uncaught error of a page.
 func (c *console) logged(sort, level, text string) {
-	if sort == "javascript" && level == "error" {
+	// Firefox reports a failed WebSocket or peer connection as a script's error.
+	isNetwork := strings.Contains(text, " ws://") || strings.Contains(text, " wss://") || strings.HasPrefix(text, "WebRTC: ICE failed")
+	if sort == "javascript" && level == "error" && !isNetwork {
 		c.throw(text)
 		return
 	}

@@ -21,6 +21,7 @@ type Browser struct {
 	console
 	open  func(ctx context.Context, c *console) (driver, error) // opens a tab
 	close func()
+	pid   int // of its first process
 }
 
 // driver controls one tab.

@@ -61,6 +61,7 @@ func startChromium(ctx context.Context, more ...chromedp.ExecAllocatorOption) (*
 		b.Close()
 		return nil, fmt.Errorf("start %s: %w", path, err)
 	}
+	b.pid = chromedp.FromContext(first).Browser.Process().Pid
 	return b, nil
 }
 

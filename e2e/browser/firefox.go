@@ -56,6 +56,7 @@ func startFirefox(ctx context.Context, more string) (*Browser, error) {
 		b.Close()
 		return nil, fmt.Errorf("start %s: %w", path, err)
 	}
+	b.pid = cmd.Process.Pid
 	url, err := b.readBiDiAddress(said)
 	if err != nil {
 		b.Close()

@@ -33,12 +33,13 @@ type Server struct {
 	Options
 	names   *dialects.Directory
 	records recordCache
+	started time.Time
 }
 
 // New returns a Server.
 func New(o Options) *Server {
 	records := recordCache{lock: make(chan struct{}, 1), reads: map[bridge.RoomID]*recordRead{}}
-	return &Server{Options: o, names: dialects.NewDirectory(o.Env.Host), records: records}
+	return &Server{Options: o, names: dialects.NewDirectory(o.Env.Host), records: records, started: time.Now()}
 }
 
 // ServeHTTP implements http.Handler.

@@ -114,7 +114,7 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 	streams := slices.DeleteFunc(slices.Clone(at.Publications), func(p bridge.Publication) bool { return !ms.isMember(p.Owner) })
 	ms.loadSubscriptions(streams)
 	err := ms.sendSnapshot(snapshotDoc{
-		Resumed: resumed, ICE: ms.iceServers(), Recorder: ms.handler.conn.Env.Recorder != nil, Self: ms.describeSelf(), Room: ms.roomDoc(),
+		Resumed: resumed, Restarted: ms.handler.restarted, ICE: ms.iceServers(), Recorder: ms.handler.conn.Env.Recorder != nil, Self: ms.describeSelf(), Room: ms.roomDoc(),
 		Members: ms.describeMembers(ctx, at.Participants), Elsewhere: convert(at.Elsewhere, memberOf), Knocking: ms.describeMembers(ctx, at.Knocking),
 		Streams: convert(append(streams, ms.session.Published()...), ms.describeStream), Chat: convert(at.Chat, chatOf), Cleared: listCleared(at),
 	})

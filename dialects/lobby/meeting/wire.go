@@ -3,6 +3,8 @@ package meeting
 import (
 	"cmp"
 	"encoding/json"
+	"hash/crc32"
+	"strconv"
 	"time"
 
 	"dragoman/bridge"
@@ -97,7 +99,8 @@ type resultDoc struct {
 }
 
 type snapshotDoc struct {
-	Resumed   bool        `json:"resumed"` // the peer connections continue
+	Resumed   bool        `json:"resumed"`             // the peer connections continue
+	Restarted bool        `json:"restarted,omitempty"` // the node has started since the page's last receipt
 	ICE       []fields    `json:"ice"`
 	Recorder  bool        `json:"recorder"`
 	Self      selfDoc     `json:"self"`
@@ -213,6 +216,8 @@ type roomDoc struct {
 	Group       bridge.GroupID `json:"group,omitzero"` // the one that the client is in
 	GroupsEnd   time.Time      `json:"groupsEnd,omitzero"`
 
+	Meeting string `json:"meeting"` // see identifyMeeting
+
 	Waits schedule.Waiting `json:"waits,omitempty"` // replaces WaitingRoom in a room that can have an address
 
 	Captions    captionStateDoc `json:"captions"`
@@ -244,12 +249,19 @@ func (ms *membership) roomDoc() roomDoc {
 		Recording: r.Recording, Consent: cmp.Or(r.Consent, bridge.ConsentNotice), Ends: r.Ends, Groups: []groupDoc{}, Group: ms.group,
 		Chat: chatRulesDoc{r.NoChat, r.KeepChat, r.HidesEarlierChat, r.ChatShared, r.NoChat && r.ChatSparesModerators}, Microphones: ms.microphonesDoc(),
 	}
+	d.Meeting = identifyMeeting(r)
 	d.Captions, d.ScreensLimited = ms.captionStateDoc(), r.ScreensLimited
 	if r.Breakouts.IsOpen() {
 		d.GroupsEnd = r.Breakouts.Ends
 		d.Groups = convert(r.Breakouts.Groups, func(g bridge.Group) groupDoc { return groupDoc{g.ID, g.Name, ms.mayVisit(g.ID)} })
 	}
 	return d
+}
+
+// identifyMeeting returns a token that changes when a meeting starts in the empty room. The page compares it after an absence.
+func identifyMeeting(r bridge.Info) string {
+	start := max(r.Created.UnixMilli(), r.PreviousEnd.UnixMilli())
+	return strconv.FormatUint(uint64(crc32.ChecksumIEEE(strconv.AppendInt(nil, start, 10))), 36)
 }
 
 type streamDoc struct {

@@ -362,6 +362,7 @@ export class Client extends Emitter {
     clearInterval(this.timer);
     this.rose.close();
     this.talk([]);
+    this.emit("disconnected", {});
     this.emit("problem", { text: WAITS, lasting: true });
     this.#comeBack();
   }

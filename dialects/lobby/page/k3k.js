@@ -345,6 +345,7 @@ export class Client extends Emitter {
       this.over(code === 1000 ? "time" : "lost", tr("over.ended"));
       return;
     }
+    this.emit("disconnected", {});
     this.emit("problem", { text: WAITS, lasting: true });
     this.emit("interrupted", {});
     this.#out();

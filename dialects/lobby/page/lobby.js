@@ -14,7 +14,9 @@ import { showAudioFault } from "./audiofault.js";
 import { Watch } from "./watch.js";
 import { Network } from "./network.js";
 import { offerPanel, show, showWays, wireTabs } from "./tabs.js";
+import { Absence } from "./absence.js";
 import { dropAutojoin, ownURL, storeOwnName } from "./address.js";
+import { mayAutojoin, storeContactOnUnload } from "./autojoin.js";
 import { appendNewBadges } from "./badges.js";
 import { Breakouts } from "./breakouts.js";
 import { Captions } from "./captions.js";
@@ -49,6 +51,7 @@ let state = "idle"; // idle, joining, joined, waiting for the server to come bac
 let visit = null; // the form's choice, from joining until leaving
 
 const params = new URL(ownURL()).searchParams;
+const autojoins = params.get("autojoin") === "1" && mayAutojoin();
 const frames = new Frames();
 const stage = new Stage({
   onchange: () => { for (const view of [gallery, roster, presence]) view.update(); },
@@ -72,6 +75,8 @@ const door = new Door(session);
 const poll = new Polls(session);
 const timer = new TimerBadge(session);
 const distantHands = new DistantHands(session);
+const absence = new Absence(session, media, frames);
+absence.onexpired = expire;
 const watch = new Watch((id, text) => stage.trouble(id, text));
 const network = new Network(() => (state === "joined" ? client : null));
 
@@ -117,6 +122,7 @@ async function join(create = false, starts = false) {
     if (visit !== mine) return; // the user has cancelled
     if (state !== "joining") return finish(e.message);
     mine.attendance?.releaseTab();
+    absence.reset();
     visit = null;
     setState("idle");
     status("");
@@ -166,9 +172,18 @@ async function informed(e, want) {
 
 function listen(c) {
   const handlers = {
-    joined: (x) => entered(c, x),
-    waiting: awaitAdmission,
+    joined(x) {
+      absence.noteJoined(x);
+      if (c === client) entered(c, x);
+    },
+    waiting() {
+      absence.noteConnected();
+      awaitAdmission();
+    },
+    disconnected: () => absence.noteLost(),
+    resumed: () => absence.noteJoined({}),
     member(x) {
+      if (x.id !== c.id) absence.noteMember(x);
       stage.change(x.id === c.id ? { id: x.id, talking: x.talking, hand: x.hand } : x);
       if (x.id === c.id && x.hand !== undefined) setPressed("hand", visit.attendance.store({ hand: !!x.hand }).hand);
     },
@@ -190,7 +205,10 @@ function listen(c) {
     slow: () => status(tr("meeting.slow")),
     notice: (x) => notice(c, x),
     audio: (x) => showAudioFault(x.fault),
-    room: showRoom,
+    room(x) {
+      absence.noteMeeting(x.meeting);
+      showRoom(x);
+    },
     can: () => showRights(c),
     muted: (x) => media.setMuted(x.kind, true, x.atLeast),
     interrupted: hideRoomState,
@@ -337,6 +355,8 @@ function left({ why, message }) {
 
 // wait stays in the meeting, alone, until the server is back.
 async function wait(mine) {
+  absence.noteLost();
+  if (visit !== mine) return;
   $("waiting").textContent = WAITS;
   setState("waiting");
   clearMeeting();
@@ -374,7 +394,17 @@ function leave() {
   c?.leave();
 }
 
+// expire leaves a meeting from which the page has been absent for too long.
+function expire(message) {
+  const c = client;
+  client = null;
+  watch.stop();
+  finish(message, "absent");
+  c?.leave();
+}
+
 function finish(message, why = "") {
+  absence.reset();
   const end = !site.developer && !$("meeting").hidden && { why, message, room: visit.roomName, recorded: consent.recorded };
   visit?.attendance?.store({ hand: false, audioOnly: false, captions: false, polls: [] });
   dropAutojoin();
@@ -439,6 +469,7 @@ function wire() {
   wireChat(session);
   wireChatRules(session);
   network.listen();
+  storeContactOnUnload(() => absence.lastContact);
 }
 
 async function start() {
@@ -458,7 +489,7 @@ async function start() {
   else show(site.developer ? "chat" : "people");
   if (invited === undefined) return;
   if (!site.developer) import("./meetingclient.js").catch(() => {}); // loads while the user types; Join reports a failure
-  if (params.get("autojoin") === "1") return $("join").hidden || join();
+  if (autojoins) return $("join").hidden || join();
   ([$("name"), $("room")].find((field) => !field.disabled && !field.value) || $("enter")).focus();
   if (invited && !site.developer) await controls.openDevices();
 }

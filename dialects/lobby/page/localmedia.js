@@ -46,6 +46,7 @@ export class LocalMedia {
   #client;
   #maxHeight;
   #work = Promise.resolve();
+  #withheld = false;
   /** @type {string | undefined} the facingMode after the camera was flipped */
   #facing;
   /** @type {WeakSet<MediaStreamTrack>} tracks that the system has muted in the background */
@@ -115,6 +116,13 @@ export class LocalMedia {
     if (this.muted.video && (can?.idleUplink || can?.releaseCamera && this.#isLive("audio"))) this.track("video")?.stop();
   }
 
+  /** @param {boolean} on mutes the tracks without changing the user's choice, while the page does not know which meeting would receive them */
+  withhold(on) {
+    if (on === this.#withheld) return;
+    this.#withheld = on;
+    for (const kind of kinds) this.applyMute(kind);
+  }
+
   /**
    * Passes the mute state to the track and the client.
    * @param {Kind} kind
@@ -122,8 +130,8 @@ export class LocalMedia {
   applyMute(kind) {
     const track = this.track(kind);
     if (!track) return;
-    track.enabled = !this.muted[kind];
-    this.#client()?.mute(kind, this.muted[kind]);
+    track.enabled = !this.muted[kind] && !this.#withheld;
+    this.#client()?.mute(kind, !track.enabled);
   }
 
   /**
@@ -291,7 +299,7 @@ export class LocalMedia {
     if (!old && this.muted[kind]) return track.stop(); // it was switched off during the permission prompt
     this.#remove(kind);
     this.problems[kind] = "";
-    track.enabled = !this.muted[kind];
+    track.enabled = !this.muted[kind] && !this.#withheld;
     track.addEventListener("ended", () => this.#enqueue(async () => {
       if (this.track(kind) === track) await this.#switchAutomatically(kind);
     }));

@@ -1,4 +1,4 @@
-// The client of the meeting view. It reconnects by itself, and keeps sending the same devices and screen.
+// The client of the meeting view. It reconnects by itself, and keeps sending the same devices and screen unless absence.js stops them.
 
 import { Downlink } from "./downlink.js";
 import { hasWebRTC, kinds } from "./localmedia.js";
@@ -15,7 +15,6 @@ import { Emitter, Trouble, randomHex } from "./wire.js";
 /** @typedef {import("./signalling.js").Member} Member */
 /** @typedef {import("./types.js").Kind} Kind */
 
-const RECONNECT_TIME = 15 * 60000; // ms
 const MAX_MISSING = 8; // attempts in which a room may be missing, because its creator reopens it after a restart without a store
 const MAX_READ = 2000; // IDs of chat messages; more than a room stores
 
@@ -109,16 +108,16 @@ export class Client extends Emitter {
   async #reconnect(ended) {
     this.#lastRemaining = this.remaining();
     this.#state = "reconnecting";
+    this.emit("disconnected", {});
     this.emit("reconnecting", {});
     this.emit("problem", { text: text("server.reconnecting"), lasting: true });
-    const mine = ++this.#reconnects, start = Date.now(), going = () => this.#state === "reconnecting" && mine === this.#reconnects;
+    const mine = ++this.#reconnects, going = () => this.#state === "reconnecting" && mine === this.#reconnects;
     for (let delay = 200, spread = 0, missing = 0; going(); delay = Math.min(delay * 1.5, 2000)) {
       if (ended || !this.connections().some(({ pc }) => pc.connectionState === "connected")) {
         this.#view.load([], this.#view.streamsOf(this.id));
         this.emit("interrupted", {});
       }
       await new Promise((resolve) => { setTimeout(resolve, spread + delay * (1 + Math.random() / 2)); });
-      if (Date.now() - start > RECONNECT_TIME) return this.over("gone", text("server.gone"));
       const error = going() && await this.#connect(true);
       if (!error) continue;
       const unlistedRooms = this.#elsewhere.size ? 0 : this.room?.groups.length;
@@ -213,7 +212,7 @@ export class Client extends Emitter {
   };
 
   /** @param {import("./signalling.js").Snapshot} snapshot */
-  #load({ resumed, ice, recorder, self, room, members, elsewhere, knocking, streams, chat, cleared = [] }) {
+  #load({ resumed, restarted, ice, recorder, self, room, members, elsewhere, knocking, streams, chat, cleared = [] }) {
     Object.assign(this, { id: self.id, room });
     this.#state = "inside";
     this.#self = self;
@@ -225,7 +224,8 @@ export class Client extends Emitter {
     for (const link of [this.#camera, this.#screen, this.#downlink]) if (!resumed || link.pc?.connectionState !== "connected") link.close();
     if (resumed && !this.#downlink.pc) this.#signalling.post("resetDownlink");
     this.#view.streams = new Map(streams.map((s) => [s.id, s])); // the listener of joined calls blocked
-    this.emit("joined", { title: room.title, locked: room.locked, recording: room.recording, remaining: secondsLeft(room) });
+    const arrival = { members: [...members, ...elsewhere], meeting: room.meeting, restarted };
+    this.emit("joined", { title: room.title, locked: room.locked, recording: room.recording, remaining: secondsLeft(room), ...arrival });
     this.#view.load(members, streams);
     this.#showState();
     for (const member of knocking) this.emit("knock", member);

@@ -3,7 +3,6 @@
 import { text as tr } from "./texts.js";
 
 const EVERY = 2000; // ms between looks whether the server answers
-const LONGEST = 15 * 60000; // ms until nobody waits any more
 
 // What refuses now and may let in a moment later.
 const passing = new Set(["unreachable", "running", "busy"]);
@@ -22,7 +21,7 @@ export async function answers() {
 // comeBack enters again as soon as that can be. say is called with what is waited for,
 // and going says whether anybody still wants to. It throws what keeps us out for good.
 export async function comeBack({ enter, say, going, every = EVERY }) {
-  for (const begun = Date.now(); going(); await pause(every)) {
+  for (; going(); await pause(every)) {
     if (!(await answers())) {
       say(tr("server.restarting"));
     } else if (going()) {
@@ -34,6 +33,5 @@ export async function comeBack({ enter, say, going, every = EVERY }) {
         say(tr("server.notYet") + " " + e.message);
       }
     }
-    if (Date.now() - begun > LONGEST) throw new Error(tr("server.gone"));
   }
 }

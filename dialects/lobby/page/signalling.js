@@ -19,8 +19,9 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
  * @typedef {{off: boolean, kept: number, hidesEarlier: boolean, shared: boolean, sparesModerators?: boolean}} ChatRules
  * @typedef {{id: string, title: string, locked: boolean, waitingRoom: boolean, hands: boolean, recording: boolean, consent: string,
  *   ends?: string, groups: {id: string, name: string, open: boolean}[], group?: string, groupsEnd?: string, chat?: ChatRules,
- *   microphones?: {own: boolean, allowed: string[]}, screensLimited?: boolean, waits?: string, captions?: import("./captions.js").CaptionState}} Room
- * @typedef {{resumed: boolean, ice: RTCIceServer[], recorder: boolean, self: Self, room: Room, members: Member[], elsewhere: Member[],
+ *   microphones?: {own: boolean, allowed: string[]}, screensLimited?: boolean, waits?: string, meeting?: string,
+ *   captions?: import("./captions.js").CaptionState}} Room
+ * @typedef {{resumed: boolean, restarted?: boolean, ice: RTCIceServer[], recorder: boolean, self: Self, room: Room, members: Member[], elsewhere: Member[],
  *   knocking: Member[], streams: Stream[], chat: ChatMessage[], cleared?: {group?: string, before: string}[]}} Snapshot
  */
 

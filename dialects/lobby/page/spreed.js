@@ -168,6 +168,7 @@ export class Client extends Emitter {
   async #reconnect() {
     clearInterval(this.heart);
     const { id } = this;
+    this.emit("disconnected", {});
     this.emit("problem", { text: WAITS, lasting: true });
     for (let wait = 200, tries = 0; tries < 12 && !this.done; tries++, wait = Math.min(wait + 500, 5000)) {
       await new Promise((r) => setTimeout(r, wait));
@@ -178,6 +179,7 @@ export class Client extends Emitter {
         await this.#hello();
         if (this.renew) this.#callAgain();
         this.renew = false;
+        this.emit("resumed", {});
         this.emit("problem", { text: "" });
         return;
       } catch (e) {

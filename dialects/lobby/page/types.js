@@ -54,6 +54,7 @@
 /**
  * The client of a dialect. A method exists if the client has the corresponding capability.
  * @typedef {object} Client
+ * @property {string} dialect
  * @property {string} id
  * @property {Partial<Record<Capability, boolean>>} can
  * @property {() => Connection[]} connections
