@@ -1,5 +1,7 @@
 // The chat's input field, which holds several lines.
 
+import { isComposing } from "./typing.js";
+
 /**
  * Makes a field as high as its text, up to its maximum height.
  * @param {HTMLTextAreaElement} field
@@ -16,8 +18,7 @@ export function fitHeight(field) {
 export function wireChatField(field) {
   field.oninput = () => fitHeight(field);
   field.onkeydown = (e) => {
-    const composing = e.isComposing || e.keyCode === 229; // Safari ends a composition before its last key
-    if (e.key !== "Enter" || e.shiftKey || composing) return;
+    if (e.key !== "Enter" || e.shiftKey || isComposing(e)) return;
     e.preventDefault();
     if (!field.readOnly) field.form?.requestSubmit();
   };

@@ -1,4 +1,4 @@
-// The buttons for the user's own media and hand, their keyboard shortcuts, and the camera preview of the join form.
+// The buttons for the user's own media and hand, and the camera preview of the join form.
 
 import { DevicePicker } from "./devicepicker.js";
 import { button, byId, inputById, isPressed, keepFocus, setPressed } from "./elements.js";
@@ -50,7 +50,6 @@ export class Controls {
     byId("try").onclick = () => this.openDevices();
     byId("share").onclick = () => session.run((c) => this.#toggleScreen(c));
     byId("hand").onclick = () => session.run((c) => c.raiseHand(!isPressed("hand")));
-    addEventListener("keydown", pressShortcut);
   }
 
   /** @param {import("./types.js").Kind} kind */
@@ -203,26 +202,4 @@ function streamOf(track) {
   const stream = streams.get(track) ?? new MediaStream([track]);
   streams.set(track, stream);
   return stream;
-}
-
-/**
- * Returns the key's Latin letter. On a layout with another script, that is the letter at the key's position on a US keyboard.
- * @param {{key: string, code: string}} e
- */
-export const shortcutOf = ({ key, code }) => (/^[ -~]*$/.test(key) ? key.toUpperCase() : code.replace("Key", ""));
-
-/**
- * Presses the button whose aria-keyshortcuts attribute names the key.
- * @param {KeyboardEvent} e
- */
-function pressShortcut(e) {
-  const typing = e.target instanceof Element && e.target.matches("input, textarea, select");
-  const hasModifier = e.ctrlKey || e.metaKey || e.altKey;
-  if (typing || e.repeat || hasModifier) return;
-  if (byId("meeting").hidden || document.querySelector("dialog[open]")) return;
-  const key = shortcutOf(e);
-  const target = [...document.querySelectorAll("button")].find((b) => b.getAttribute("aria-keyshortcuts") === key);
-  if (!target || target.hidden) return;
-  e.preventDefault();
-  target.click();
 }

@@ -39,6 +39,7 @@ import { loadLinks } from "./recordinglinks.js";
 import { showRename } from "./rename.js";
 import { Roster } from "./roster.js";
 import { hideNotices, showNotice } from "./servernotice.js";
+import { wireShortcuts } from "./shortcuts.js";
 import { text as tr, translatePage } from "./texts.js";
 import { TimerBadge } from "./timer.js";
 import { hideToast, wireToasts } from "./toasts.js";
@@ -466,6 +467,7 @@ function wire() {
   document.addEventListener("visibilitychange", () => document.hidden || refresh());
   setInterval(() => document.hidden || $("entrance").hidden || refresh(), REFRESH_INTERVAL);
   wireTabs();
+  wireShortcuts();
   wireChat(session);
   wireChatRules(session);
   network.listen();

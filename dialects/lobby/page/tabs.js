@@ -3,6 +3,7 @@
 import { $, el } from "./dom.js";
 import { keepFocus } from "./elements.js";
 import { text as tr } from "./texts.js";
+import { isEscape } from "./typing.js";
 
 const tabs = ["people", "chat", "polls", "door", "wire", "ways"];
 
@@ -73,7 +74,7 @@ export function wireTabs() {
   for (const t of tabs) $("tab-" + t).onclick = () => show(t);
   for (const t of ["people", "chat"]) $("show-" + t).onclick = () => togglePanel(t);
   $("close-side").onclick = closeSide;
-  $("side").onkeydown = (e) => { if (e.key === "Escape") closeSide(); };
+  $("side").onkeydown = (e) => { if (isEscape(e)) closeSide(); };
   document.querySelector("[role=tablist]").onkeydown = (e) => {
     const step = { ArrowRight: 1, ArrowLeft: -1 }[e.key];
     if (!step) return;

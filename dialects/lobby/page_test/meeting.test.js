@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { shortcutOf } from "../page/controls.js";
 import { formatLink } from "../page/address.js";
 import { measureClockOffset } from "../page/clock.js";
 import { chooseScreen } from "../page/gallery.js";
@@ -8,6 +7,7 @@ import { loadAddress } from "../page/invitation.js";
 import { splitLinks } from "../page/linkify.js";
 import { linked } from "../page/links.js";
 import { formatClientLink } from "../page/otherclients.js";
+import { shortcutOf } from "../page/shortcuts.js";
 import { describeChange } from "../page/presence.js";
 import { rateLoss } from "../page/quality.js";
 import { pickDialect } from "../page/rooms.js";
