@@ -1,5 +1,6 @@
 // The last moderator's choice before leaving, and the page after a meeting.
 
+import { confirmAction } from "./confirm.js";
 import { byId, create, dialogById, keepFocus } from "./elements.js";
 import { checkLinks, drawLinks } from "./recordinglinks.js";
 import { text } from "./texts.js";
@@ -15,10 +16,11 @@ const successorMenu = () => /** @type {HTMLSelectElement} */ (byId("successor"))
  * Leaves, unless the meeting would continue without a moderator. Then the user chooses between ending it and handing it over.
  * @param {import("./types.js").Session} session
  * @param {() => void} leave
+ * @param {() => void} [otherwise] replaces leave if there is nothing to choose
  */
-export async function requestLeave({ client, run }, leave) {
+export async function requestLeave({ client, run }, leave, otherwise = leave) {
   const own = client(), remaining = own?.remaining?.();
-  if (!own?.can.end || !remaining || !needsModerator(remaining)) return leave();
+  if (!own?.can.end || !remaining || !needsModerator(remaining)) return otherwise();
   byId("end-instead").onclick = () => run((c) => c.end());
   byId("hand-over").onclick = () => run(async (c) => {
     if (successorMenu().value) await c.promote(successorMenu().value, true);
@@ -31,6 +33,15 @@ export async function requestLeave({ client, run }, leave) {
   recordedElsewhere = !!await own.isRecordedElsewhere?.();
   updateLeaving(own);
 }
+
+/**
+ * Is like requestLeave, but always asks.
+ * @param {import("./types.js").Session} session
+ * @param {() => void} leave
+ */
+export const confirmLeave = (session, leave) => requestLeave(session, leave, async () => {
+  if (await confirmAction(text("leave.askTitle"), text("leave.askText"), text("control.leave"))) leave();
+});
 
 /** @param {import("./types.js").Remaining} remaining */
 const needsModerator = ({ others, waiting }) => (others.length > 0 || waiting) && !others.some((m) => m.moderator && !m.noControls);

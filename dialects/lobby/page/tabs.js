@@ -46,7 +46,7 @@ export function openPanel(tab) {
   $(tab).querySelector("#text, #poll-topic")?.focus(); // unless it is hidden
 }
 
-function closeSide() {
+export function closeSide() {
   $("side").hidden = true;
   showButtons();
   $($("chat").hidden ? "show-people" : "show-chat").focus();
