@@ -29,6 +29,7 @@ import { coalesce, isPressed, setPressed } from "./elements.js";
 import { Gallery } from "./gallery.js";
 import { showInvitation } from "./invitation.js";
 import { confirmLeave, requestLeave, showEnd, updateLeaving } from "./leaving.js";
+import { checkLength, wireLimits } from "./limits.js";
 import { LocalMedia, kinds } from "./localmedia.js";
 import { Moderation } from "./moderation.js";
 import { hideBanner, hideFailure, showBanner, showFailure, showStatus as status } from "./notices.js";
@@ -456,7 +457,7 @@ function wire() {
     join();
   };
   $("create").onclick = () => $("join").reportValidity() && join(true);
-  $("start").onclick = () => join(true, true);
+  $("start").onclick = () => checkLength($("name")) && join(true, true);
   $("leave").onclick = () => requestLeave(session, leave);
   $("cancel").onclick = leave;
   wireBack(() => confirmLeave(session, leave));
@@ -471,6 +472,7 @@ function wire() {
   setInterval(() => document.hidden || $("entrance").hidden || refresh(), REFRESH_INTERVAL);
   wireTabs();
   wireShortcuts();
+  wireLimits();
   wireChat(session);
   wireChatRules(session);
   network.listen();

@@ -2,6 +2,7 @@
 
 import { events, request } from "./api.js";
 import { createRoom, scheduleMeeting, startMeeting, toLocalValue } from "./editor.js";
+import { wireLimits } from "./limits.js";
 import { List } from "./list.js";
 import { renderMeeting, renderRecording, renderRoom } from "./rows.js";
 import { text, translatePage } from "./texts.js";
@@ -109,6 +110,7 @@ function showFailedRedirect() {
 
 translatePage();
 showFailedRedirect();
+wireLimits();
 field("from").value = today();
 byId("from").onchange = refresh;
 byId("password-form").onsubmit = handle(signIn);
