@@ -233,6 +233,9 @@ func TestTypingInARemovedField(t *testing.T) {
 		mona.receivesNoShortcut(gus)
 		gus.shows("#status-toast", "Press Escape")
 		gus.strikes("\x1bh")
+		if got := eval[stats](gus, "window.lobby.stats()").Status; got != "" {
+			t.Errorf("the notice %q stays after Escape", got)
+		}
 		mona.shows(".tile .raised", "")
 	})
 }

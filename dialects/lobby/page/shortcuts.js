@@ -4,7 +4,7 @@ import { byId } from "./elements.js";
 import { showStatus } from "./notices.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
 import { text } from "./texts.js";
-import { routeKey, wireTyping } from "./typing.js";
+import { isEscape, routeKey, wireTyping } from "./typing.js";
 
 const STORAGE = "dragoman-keyboard";
 
@@ -48,7 +48,7 @@ function setEnabled(on) {
 function pressShortcut(e) {
   if (!e.key || e.ctrlKey || e.metaKey || e.altKey || document.querySelector("dialog[open]")) return;
   const route = routeKey(e);
-  if (route === "dropped") explainDrop();
+  updateNotice(route === "dropped", isEscape(e));
   if (route !== "command" || e.repeat) return;
   const button = findButton(e);
   if (!button) return;
@@ -62,7 +62,13 @@ function findButton(e) {
   return button?.hidden ? undefined : button;
 }
 
-/** Shows the notice once for a run of keys, so that a screen reader does not repeat it. */
-function explainDrop() {
-  if (byId("status").textContent !== text("shortcuts.paused")) showStatus(text("shortcuts.paused"));
+/**
+ * Shows the notice once for a run of dropped keys, so that a screen reader does not repeat it.
+ * @param {boolean} dropped
+ * @param {boolean} resumed
+ */
+function updateNotice(dropped, resumed) {
+  const isShown = byId("status").textContent === text("shortcuts.paused");
+  if (dropped && !isShown) showStatus(text("shortcuts.paused"));
+  if (resumed && isShown) showStatus("");
 }
