@@ -93,10 +93,19 @@ func (ms *membership) sendChatMessage(e bridge.Said) error {
 	return ms.handler.write(nsChat, e.At, payload)
 }
 
+// shortenMessage marks where another dialect's message is cut.
+func shortenMessage(text string) string {
+	const mark = "…"
+	if len(text) <= longestMessage {
+		return text
+	}
+	return bridge.Truncate(text, longestMessage-len(mark)) + mark
+}
+
 // saidDoc converts a chat message to its wire form. The target of a private message is the recipient, in the
 // sender's copy as well.
 func saidDoc(e bridge.Said) chatMessage {
-	d := chatMessage{ID: e.ID, Source: e.From, Content: bridge.Truncate(e.Text, longestMessage), Scope: string(global)}
+	d := chatMessage{ID: e.ID, Source: e.From, Content: shortenMessage(e.Text), Scope: string(global)}
 	switch {
 	case !e.To.IsZero():
 		d.Scope, d.Target = string(private), e.To.String()

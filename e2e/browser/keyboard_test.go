@@ -354,16 +354,20 @@ func (g *guest) refusesLongText(id, text string, excess int) {
 func TestLongMessage(t *testing.T) {
 	inBothBrowsers(t, func(t *testing.T, in *shared) {
 		n := startWithRoom(t)
-		kim := enterAsViewer(t, n, "meeting", "Kim", "k3k")
+		kim := enterAsViewer(t, n, "meeting", "Kim", "lobby")
 		for _, dialect := range []string{"lobby", "ahoy", "k3k", "livekit", "nkmedia", "spreed"} {
 			t.Run(dialect, func(t *testing.T) {
 				gus := openIn(t, in, n, dialect, dialect, url.Values{"room": {"meeting"}, "height": {small}}).join()
 				gus.run(visibleWith("#text", "") + ` || document.getElementById("show-chat").click()`)
-				gus.refusesLongText("text", strings.Repeat("x", 5291), 1195)
+				gus.refusesLongText("text", strings.Repeat("x", 5291), 1291)
 				gus.strikes("\r")
-				gus.refusesLongText("text", strings.Repeat("語", 1367), 2)
-				gus.strikes("\r\b\b!\r")
-				want := strings.Repeat("語", 1365) + "!"
+				fitting := 4000
+				if dialect == "k3k" {
+					fitting = 1365 // its protocol has 4096 bytes
+				}
+				gus.refusesLongText("text", strings.Repeat("語", fitting+2), 2)
+				gus.strikes("\r\b\b\b!\r")
+				want := strings.Repeat("語", fitting-1) + "!"
 				kim.reads(gus, want)
 				for _, line := range eval[stats](kim, "window.lobby.stats()").Chat {
 					if line.Name == gus.name && line.Text != want {

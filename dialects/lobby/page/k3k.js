@@ -30,6 +30,8 @@ const onlyScreen = (name) => name.endsWith(" (screen)");
 const tileOf = (id, name) => (onlyScreen(name) ? id : id + "#screen");
 
 export class Client extends Emitter {
+  maxChatBytes = 4096; // the server cuts a longer message
+
   dialect = "k3k";
   can = { kick: false, lock: false, screen: true, secret: false, admit: false, whisper: true, hand: true, releaseCamera: true };
   group = null; // the breakout room to join; null: the main room

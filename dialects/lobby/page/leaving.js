@@ -99,7 +99,7 @@ export function showEnd({ why, message, room, recorded }, onreturn) {
   byId("ended-text").textContent = why === "closed" ? text("ended.thanks") : message;
   byId("ended-links").replaceChildren(...drawLinks(room));
   byId("ended-recorded").hidden = !recorded || byId("ended-links").hasChildNodes();
-  byId("rejoin").textContent = text(why === "left" || why === "signed_out" ? "ended.rejoin" : "ended.back");
+  byId("rejoin").textContent = text(["left", "signed_out", "absent"].includes(why) ? "ended.rejoin" : "ended.back");
   byId("rejoin").onclick = () => {
     byId("ended").hidden = true;
     byId("entrance").hidden = false;

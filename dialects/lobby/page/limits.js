@@ -9,11 +9,11 @@ const LIMITED = "[data-max-length], [data-max-bytes]";
 /**
  * Returns the number of characters that must be removed from the end of a text.
  * @param {string} value
- * @param {{maxLength?: string, maxBytes?: string}} limit in UTF-16 code units, as for maxlength, or in bytes of UTF-8
+ * @param {{maxLength?: string, maxBytes?: string}} limit in UTF-16 code units, as for maxlength, and in bytes of UTF-8
  */
 export function countExcess(value, { maxLength, maxBytes }) {
-  if (maxBytes) return [...value.slice(new TextEncoder().encodeInto(value, new Uint8Array(Number(maxBytes))).read)].length;
-  return [...value.slice(Number(maxLength))].length;
+  const fitting = maxBytes ? new TextEncoder().encodeInto(value, new Uint8Array(Number(maxBytes))).read : Infinity;
+  return [...value.slice(Math.min(fitting, Number(maxLength ?? Infinity)))].length;
 }
 
 /**

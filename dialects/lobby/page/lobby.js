@@ -301,6 +301,7 @@ function entered(c, x) {
   if (visit.attendance.store({ joined: true, banned: false, roomID: x.roomID }).hand) c.raiseHand?.(true).catch(() => {}); // hands may be off
   showRoom({ title: visit.title || x.title || want.room || tr("meeting.title"), locked: !!x.locked });
   $("badge").textContent = dialect.title;
+  $("text").dataset.maxBytes = c.maxChatBytes ?? "";
   stage.change({ id: c.id, name: want.name, self: true, hand: false });
   setPressed("hand", false);
   for (const view of [poll, timer]) view.show(null);
