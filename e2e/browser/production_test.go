@@ -136,6 +136,9 @@ func TestGuestInProduction(t *testing.T) {
 			gus.switchesToUSBCamera()
 			mona.seesRed(gus, true)
 			gus.run("window.plug(false)")
+			gus.shows("#device-banner", "is not connected")
+			gus.selectsDevice("video", eval[string](gus, `document.getElementById("device-video").options[0].value`))
+			gus.presses("#device-banner button", "Turn camera on")
 			mona.seesRed(gus, false)
 
 			gus.presses("#hand", "")

@@ -1,25 +1,36 @@
-// The sound for a guest who enters the waiting room, and for testing the speaker.
+// The sound for a guest who enters the waiting room, and for testing the speaker. Both use the chosen speaker.
 
 const MIN_INTERVAL = 5000; // ms
 
 let last = -Infinity;
+let speaker = "";
+
+/** @param {string} deviceId empty for the default speaker */
+export function useSpeaker(deviceId) { speaker = deviceId; }
 
 export function playChime() {
   if (performance.now() - last < MIN_INTERVAL) return;
   last = performance.now();
-  const context = new AudioContext();
-  playTones(context, context.destination, [660, 880]);
+  const tones = [660, 880], playOnDefault = () => {
+    const context = new AudioContext();
+    playTones(context, context.destination, tones);
+  };
+  if (speaker && speaker !== "default") playOnSpeaker(tones).catch(playOnDefault); // the speaker may just have been unplugged
+  else playOnDefault();
 }
 
+export const testSpeaker = () => playOnSpeaker([523, 659, 784, 1047]);
+
 /**
- * Plays tones through an audio element, as the participants are played.
- * @param {string} deviceId empty for the default speaker
+ * Plays tones through an audio element, as the participants are played. Only Chromium can choose an AudioContext's speaker.
+ * @param {number[]} frequencies in Hz
  */
-export async function testSpeaker(deviceId) {
-  const context = new AudioContext(), output = context.createMediaStreamDestination(), audio = new Audio();
+async function playOnSpeaker(frequencies) {
+  const audio = new Audio();
+  if (speaker) await audio.setSinkId?.(speaker);
+  const context = new AudioContext(), output = context.createMediaStreamDestination();
   audio.srcObject = output.stream;
-  playTones(context, output, [523, 659, 784, 1047]);
-  if (deviceId) await audio.setSinkId?.(deviceId);
+  playTones(context, output, frequencies);
   await audio.play();
 }
 

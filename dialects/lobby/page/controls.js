@@ -1,6 +1,7 @@
 // The buttons for the user's own media and hand, and the camera preview of the join form.
 
 import { DevicePicker } from "./devicepicker.js";
+import { describeProblem, describeScreenFailure } from "./deviceproblems.js";
 import { button, byId, inputById, isPressed, keepFocus, setPressed } from "./elements.js";
 import { hasWebRTC, kinds } from "./localmedia.js";
 import { MutedHint } from "./mutedhint.js";
@@ -42,7 +43,7 @@ export class Controls {
     this.#picker = new DevicePicker(media);
     this.#picker.onspeaker = (id) => stage.useSpeaker(id);
     media.onchange = () => this.showMedia();
-    media.onswitch = (name) => showStatus(text("device.switched", { name }));
+    media.onnotice = showStatus;
     for (const kind of kinds) {
       byId("mute-" + kind).onclick = () => this.#toggleDevice(kind);
       byId("with-" + kind).onchange = () => this.#applySwitch(kind);
@@ -84,6 +85,7 @@ export class Controls {
   closeDevices() {
     this.#previewing = false;
     this.#media.close();
+    hideBanner("screen");
   }
 
   /** Shows only the buttons that the dialect, the user's role and the browser offer. */
@@ -133,7 +135,7 @@ export class Controls {
       this.#stage.media(self.id, shown);
     }
     const prompts = media.prompting && kinds.some((kind) => !media.muted[kind] && !media.liveTrack(kind));
-    const problem = prompts ? text("device.prompt") : [...new Set(Object.values(media.problems))].join(" ").trim();
+    const problem = prompts ? text("device.prompt") : [...new Set(kinds.map((kind) => describeProblem(kind, media.problems[kind])))].join(" ").trim();
     this.#showProblem(hasWebRTC ? problem : text("device.noWebRTC"));
     this.#watchMicrophone();
     this.#picker.update();
@@ -150,8 +152,12 @@ export class Controls {
     if (problem === this.#problem) return;
     this.#problem = byId("device-problem").textContent = problem;
     if (!problem) return hideBanner("device");
-    showBanner("device", problem, button(text("meeting.dismiss"), () => {
-      this.#media.problems = { audio: "", video: "" };
+    const causes = kinds.map((kind) => this.#media.problems[kind]?.cause);
+    const starts = kinds.filter((_, i) => causes[i] === "ready")
+      .map((kind) => button(text(`device.start.${kind}`), () => this.#media.muted[kind] && this.#toggleDevice(kind), "primary"));
+    const choose = (causes.includes("busy") || causes.includes("unplugged")) && button(text("device.title"), () => byId("settings").click());
+    showBanner("device", problem, ...starts, choose, button(text("meeting.dismiss"), () => {
+      this.#media.problems = {};
       this.showMedia();
       hideBanner("device");
     }));
@@ -173,9 +179,11 @@ export class Controls {
 
   async #pickScreen() {
     if (!("getDisplayMedia" in navigator.mediaDevices)) return;
+    hideBanner("screen");
     const audio = this.#session.client()?.can.screenAudio && SCREEN_AUDIO;
     const screen = await navigator.mediaDevices.getDisplayMedia({ video: { frameRate: { max: 15 } }, ...audio }).catch((e) => {
-      if (e.name !== "NotAllowedError") throw e; // otherwise the user has closed the browser's dialog
+      const problem = describeScreenFailure(e);
+      if (problem && this.#session.client()) showBanner("screen", problem, button(text("meeting.dismiss"), () => hideBanner("screen")));
     });
     if (!screen) return;
     try {

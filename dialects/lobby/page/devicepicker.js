@@ -2,13 +2,14 @@
 // and of a dialog during the meeting.
 
 import { canBlur, isBlurred } from "./blur.js";
-import { testSpeaker } from "./chime.js";
+import { testSpeaker, useSpeaker } from "./chime.js";
 import { byId, create, dialogById, inputById } from "./elements.js";
 import { LevelMeter } from "./level.js";
 import { showStatus } from "./notices.js";
 import { text } from "./texts.js";
 
 const DEVICE_KINDS = /** @type {const} */ ([["audio", "audioinput"], ["video", "videoinput"], ["speaker", "audiooutput"]]);
+const PERMISSIONS = /** @type {const} */ ([["audio", "microphone"], ["video", "camera"]]);
 
 /** @param {string} kind */
 const menuOf = (kind) => /** @type {HTMLSelectElement} */ (byId("device-" + kind));
@@ -25,17 +26,22 @@ export class DevicePicker {
     this.#media = media;
     for (const [kind] of DEVICE_KINDS) menuOf(kind).onchange = () => media.choose(kind, menuOf(kind).value);
     navigator.mediaDevices?.addEventListener("devicechange", async () => media.follow(await navigator.mediaDevices.enumerateDevices()));
+    for (const [kind, name] of PERMISSIONS) {
+      navigator.permissions?.query({ name }).then((permission) => {
+        permission.onchange = () => permission.state !== "denied" && media.notePermission(kind);
+      }, () => {}); // older browsers reject these names
+    }
     const report = (/** @type {Error} */ e) => showStatus(e.message);
-    byId("test-speaker").onclick = () => testSpeaker(menuOf("speaker").value).catch(report);
+    byId("test-speaker").onclick = () => testSpeaker().catch(report);
     byId("blur").onchange = () => media.setBlur(inputById("blur").checked).catch(report);
     byId("flip").onclick = () => media.flipCamera().catch(report);
     byId("settings").onclick = () => {
-      byId("settings-devices").append(byId("devices"));
+      byId("settings-devices").append(byId("device-problem"), byId("devices"));
       dialogById("settings-dialog").showModal();
       this.update();
     };
     dialogById("settings-dialog").onclose = () => {
-      byId("join-devices").append(byId("devices"));
+      byId("join-devices").append(byId("device-problem"), byId("devices"));
       this.update();
     };
   }
@@ -46,10 +52,12 @@ export class DevicePicker {
     this.#meter.measure(microphone);
     byId("level").hidden = !microphone;
     const all = await navigator.mediaDevices?.enumerateDevices() ?? [];
+    this.#media.setDevices(all);
     for (const [kind, deviceKind] of DEVICE_KINDS) {
       const supported = kind !== "speaker" || "setSinkId" in HTMLMediaElement.prototype;
       this.#fillMenu(kind, all.filter((d) => supported && d.kind === deviceKind && d.deviceId && d.label));
     }
+    useSpeaker(menuOf("speaker").value);
     this.onspeaker(menuOf("speaker").value);
     const camera = this.#media.liveTrack("video");
     if (!camera && !this.#media.muted.video) return; // it is being replaced, and a hidden button would lose the focus
@@ -65,11 +73,15 @@ export class DevicePicker {
   #fillMenu(kind, devices) {
     const menu = menuOf(kind), entries = devices.map((d) => [d.deviceId, d.label]);
     if (kind === "speaker" && !devices.some((d) => d.deviceId === "default")) entries.unshift(["", text("device.default")]);
+    // The menu keeps an unplugged camera. Otherwise it would name another one, which the user then could not select.
+    const required = kind === "video" && devices.length > 0 && this.#media.requiredCamera;
+    if (required && !this.#media.liveTrack(kind) && !devices.some((d) => d.deviceId === required.deviceId)) {
+      entries.push([required.deviceId, text("device.absent", { name: required.label })]);
+    }
     if (JSON.stringify(entries) !== JSON.stringify([...menu.options].map((o) => [o.value, o.textContent]))) { // an open menu would close
       menu.replaceChildren(...entries.map(([value, label]) => create("option", { value }, label)));
     }
-    const track = kind === "speaker" ? undefined : this.#media.track(kind);
-    const current = track?.readyState === "live" ? track.getSettings().deviceId : this.#media.chosen[kind];
+    const current = kind === "speaker" ? this.#media.chosen.speaker : this.#media.findSelected(kind);
     menu.selectedIndex = Math.max(0, entries.findIndex(([id]) => id === current));
     byId(`device-${kind}-row`).hidden = devices.length === 0;
   }

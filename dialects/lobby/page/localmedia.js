@@ -1,10 +1,16 @@
 // The user's camera and microphone: opening, muting and replacing them, also while a client sends them.
+//
+// A device is sent only because the user has chosen it. From the join on, no camera replaces another by itself. A microphone
+// gives way to the default only if it is absent. A device that has failed stays off until the user turns it on.
 
 import { applyBlur, isBlurred } from "./blur.js";
+import { DeviceList, deviceOf } from "./devicelist.js";
+import { findCause, reviseProblem } from "./deviceproblems.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
 import { text } from "./texts.js";
 
 /** @typedef {import("./types.js").Kind} Kind */
+/** @typedef {import("./devicelist.js").Device} Device */
 
 /** @type {Kind[]} */
 export const kinds = ["audio", "video"];
@@ -14,40 +20,39 @@ export const hasWebRTC = "RTCPeerConnection" in globalThis;
 
 const STORAGE = "dragoman-devices";
 const PROMPT_DELAY = 2000; // ms after which an unanswered request counts as a permission prompt
-const SETTLE_TIME = 1000; // ms between a change of the page's visibility and its effect on the devices
+const SETTLE_TIME = 1000; // ms until the browser's devices reflect a change of the page's visibility, or an unplugged cable
 
-/**
- * @param {Kind} kind
- * @param {unknown} error of getUserMedia
- */
-function describeFailure(kind, error) {
-  if (!navigator.mediaDevices) return text("device.insecure");
-  const name = error instanceof Error ? error.name : "";
-  if (name === "NotAllowedError" || name === "SecurityError") return text(`device.blocked.${kind}`);
-  return text(name === "NotFoundError" ? `device.missing.${kind}` : `device.busy.${kind}`);
-}
+/** @param {number} duration in ms */
+const pause = (duration) => new Promise((resolve) => { setTimeout(resolve, duration); });
 
 export class LocalMedia {
   /** The tracks to send. Clients hold this object, so it is changed in place. */
   stream = new MediaStream();
   /** Whether each device is muted or not open. */
   muted = { audio: true, video: true };
-  /** The device ID that the user has chosen for audio, video and speaker; "on" for blur; and for unblurred, a camera that may lack it. */
+  /**
+   * The device ID that the user has chosen for audio, video and speaker, with its label as audioLabel or videoLabel; "on" for blur;
+   * and for unblurred, a camera that may lack it.
+   */
   chosen = loadPreferences(STORAGE);
-  /** Why a device could not be opened. */
-  problems = { audio: "", video: "" };
+  /** @type {Partial<Record<Kind, import("./deviceproblems.js").Problem>>} why a device is off although the user has turned it on */
+  problems = {};
   /** Whether the browser seems to be showing a permission prompt. */
   prompting = false;
   /** Called after every change. */
   onchange = () => {};
-  /** @type {(label: string) => void} called when a plugged or unplugged device has caused a switch */
-  onswitch = () => {};
+  /** @type {(message: string) => void} called when the page has switched a device by itself, or has failed to */
+  onnotice = () => {};
 
   #client;
   #maxHeight;
   #work = Promise.resolve();
   #withheld = false;
-  /** @type {string | undefined} the facingMode after the camera was flipped */
+  #devices = new DeviceList();
+  /** @type {Partial<Record<Kind, Device>>} the devices that were opened last, or the camera that was chosen since */
+  #used = {};
+  #joined = false; // also while the page waits for the server, without a client
+  /** @type {ConstrainDOMString | undefined} the facingMode after the camera was flipped */
   #facing;
   /** @type {WeakSet<MediaStreamTrack>} tracks that the system has muted in the background */
   #suspended = new WeakSet();
@@ -69,27 +74,63 @@ export class LocalMedia {
   /** @param {Kind} kind */
   liveTrack(kind) { return this.#isLive(kind) ? this.track(kind) : undefined; }
 
+  /** The meeting's camera, which only the user can replace. Before the join there is none, because the preview shows each change. */
+  get requiredCamera() { return this.#inMeeting && this.#used.video?.deviceId ? this.#used.video : undefined; }
+
+  get #inMeeting() { return this.#joined || !!this.#client(); }
+
+  /**
+   * Returns the ID of the device that is open, or else of the one that the page would request.
+   * @param {Kind} kind
+   */
+  findSelected(kind) {
+    const track = this.liveTrack(kind);
+    return track ? this.#devices.findOpen(kind, deviceOf(track))?.deviceId : this.#findWanted(kind);
+  }
+
+  /** @param {Kind} kind */
+  #findRequired(kind) { return kind === "video" ? this.requiredCamera : undefined; }
+
+  /** @param {Kind} kind */
+  #findWanted(kind) { return this.#findRequired(kind)?.deviceId ?? this.chosen[kind]; }
+
+  /**
+   * Returns the listed device that the page would open.
+   * @param {Kind} kind
+   */
+  #findAvailable(kind) {
+    const first = this.#devices.findDefault(kind), mayFallBack = !this.#findRequired(kind) || !first?.deviceId;
+    return this.#devices.find(kind, this.#findWanted(kind)) ?? (mayFallBack ? first : undefined);
+  }
+
   /**
    * Opens the wanted devices and closes the others, before joining. A device that fails stays muted.
    * @param {Record<Kind, boolean>} wanted
    */
   open(wanted) {
+    this.#joined = false;
     for (const kind of kinds) { // immediately, because a permission prompt may block the queue
       this.muted[kind] = !wanted[kind];
-      if (!wanted[kind] || !this.#isLive(kind)) this.#remove(kind);
+      if (!wanted[kind] || !this.#isLive(kind)) {
+        this.#remove(kind);
+        delete this.#used[kind];
+      }
       this.applyMute(kind);
     }
     this.onchange();
     return this.#enqueue(async () => {
       const isMissing = (/** @type {Kind} */ kind) => !this.muted[kind] && !this.track(kind);
       // One request shows one permission prompt. Separate requests then find out which device has failed.
-      const both = kinds.every(isMissing) ? await this.#request(kinds, true).catch(() => null) : null;
+      const both = kinds.every(isMissing) ? await this.#request(kinds, (kind) => this.#findWanted(kind)).catch(() => null) : null;
       for (const track of both?.getTracks() ?? []) await this.#install(track);
       for (const kind of kinds) if (isMissing(kind)) await this.#acquire(kind);
     });
   }
 
-  close() { return this.open({ audio: false, video: false }); }
+  close() {
+    this.open({ audio: false, video: false });
+    return this.#enqueue(async () => { this.problems = {}; });
+  }
 
   /**
    * Mutes a device immediately, or opens it if necessary and unmutes it.
@@ -106,7 +147,7 @@ export class LocalMedia {
       if (!this.muted[kind] && !this.#isLive(kind)) await this.#acquire(kind);
       this.applyMute(kind);
       this.#releaseCamera();
-      if (atLeast) await new Promise((resolve) => { setTimeout(resolve, atLeast); });
+      if (atLeast) await pause(atLeast);
     });
   }
 
@@ -128,6 +169,7 @@ export class LocalMedia {
    * @param {Kind} kind
    */
   applyMute(kind) {
+    this.#joined = this.#inMeeting;
     const track = this.track(kind);
     if (!track) return;
     track.enabled = !this.muted[kind] && !this.#withheld;
@@ -140,13 +182,29 @@ export class LocalMedia {
    * @param {string} deviceId
    */
   choose(kind, deviceId) {
-    this.chosen[kind] = deviceId;
-    if (kind === "video") this.#facing = undefined;
-    storePreferences(STORAGE, { [kind]: deviceId });
+    const device = kind === "speaker" ? undefined : this.#devices.find(kind, deviceId);
+    const choice = { [kind]: deviceId, [kind + "Label"]: device?.label };
+    Object.assign(this.chosen, choice);
+    storePreferences(STORAGE, choice);
     return this.#enqueue(async () => {
-      if (kind !== "speaker" && this.#isLive(kind)) await this.#acquire(kind);
+      if (kind === "speaker") return;
+      if (kind === "video") this.#facing = undefined;
+      this.#used[kind] = device ?? { deviceId, label: "" };
+      if (this.#isLive(kind)) await this.#acquire(kind);
+      else if (["busy", "unplugged", "cannotBlur", "ready"].includes(this.problems[kind]?.cause ?? "")) this.#offer(kind);
     });
   }
+
+  /**
+   * Ends the problem of a device that the user has allowed in the browser's settings. The device stays off.
+   * @param {Kind} kind
+   */
+  notePermission(kind) {
+    return this.#enqueue(async () => { if (this.problems[kind]?.cause === "blocked") this.#offer(kind); });
+  }
+
+  /** @param {Kind} kind */
+  #offer(kind) { this.problems[kind] = { cause: "ready", name: this.#findAvailable(kind)?.label }; }
 
   /** The side of a phone on which the open camera is: "user" or "environment". Most other cameras have none. */
   get facing() { return this.liveTrack("video")?.getSettings().facingMode; }
@@ -154,9 +212,10 @@ export class LocalMedia {
   flipCamera() {
     return this.#enqueue(async () => {
       if (!this.facing) return;
-      this.#facing = this.facing === "environment" ? "user" : "environment";
-      this.chosen.video = undefined;
+      const side = this.#facing = this.facing === "environment" ? "user" : "environment";
+      this.chosen.video = this.#used.video = undefined;
       await this.#acquire("video");
+      if (!this.#used.video) this.#facing = { exact: side }; // otherwise the next attempt could open the previous camera
     });
   }
 
@@ -181,23 +240,41 @@ export class LocalMedia {
     });
   }
 
+  /** @param {MediaDeviceInfo[]} devices */
+  setDevices(devices) {
+    this.#devices = new DeviceList(devices);
+    // A remembered camera that is present in the meeting is the meeting's camera, even before it is turned on.
+    if (this.#inMeeting) this.#used.video ??= this.#devices.find("video", this.chosen.video);
+  }
+
   /**
-   * Switches to a chosen device that has been plugged in, and away from one that has been unplugged.
+   * Reacts to a device that was plugged in or unplugged, and to a new default of the system.
    * @param {MediaDeviceInfo[]} devices
    */
   follow(devices) {
+    this.setDevices(devices);
     return this.#enqueue(async () => {
-      for (const kind of kinds.filter((k) => this.#isLive(k) || this.track(k) && !this.muted[k])) { // an unplugged track has ended
-        const ids = devices.filter((d) => d.kind === kind + "input").map((d) => d.deviceId);
-        const current = this.track(kind)?.getSettings().deviceId ?? "", chosen = this.chosen[kind];
-        if (chosen && ids.includes(chosen) ? current !== chosen : !ids.includes(current)) await this.#switchAutomatically(kind);
+      for (const kind of kinds) {
+        if (this.#isLive(kind) || this.track(kind) && !this.muted[kind]) await this.#followDevice(kind); // an unplugged track has ended
+        const problem = this.problems[kind];
+        if (problem) this.problems[kind] = reviseProblem(problem, this.#findAvailable(kind), this.#findRequired(kind));
       }
     });
   }
 
-  /** @param {Kind} kind */
-  async #switchAutomatically(kind) {
-    if (await this.#acquire(kind)) this.onswitch(this.track(kind)?.label ?? "");
+  /** @param {Kind} kind of a device that is open or turned on */
+  async #followDevice(kind) {
+    const used = this.#used[kind], current = used && this.#devices.findOpen(kind, used);
+    if (!current) return this.#acquire(kind, () => this.#reopenWanted(kind));
+    const wanted = this.#devices.find(kind, this.#findWanted(kind)) ?? this.#devices.find(kind, used.deviceId);
+    if (!wanted || wanted === current) return;
+    // A device that was merely plugged in must not silence the one that works.
+    await this.#acquire(kind, () => this.#request([kind], () => wanted.deviceId).catch(async () => {
+      const stream = await this.#request([kind], () => current.deviceId);
+      this.#used[kind] = current;
+      this.onnotice(text("device.notSwitched", { name: wanted.label, current: current.label }));
+      return stream;
+    }));
   }
 
   /**
@@ -222,9 +299,9 @@ export class LocalMedia {
 
   /**
    * @param {Kind[]} wanted
-   * @param {boolean} useChosen otherwise the browser selects the devices
+   * @param {(kind: Kind) => string | undefined} findID without an ID, the browser selects the device
    */
-  async #request(wanted, useChosen) {
+  async #request(wanted, findID) {
     const height = this.#maxHeight;
     const size = height
       ? { width: { max: height * 4 / 3 }, height: { max: height }, frameRate: { max: 15 } }
@@ -238,7 +315,7 @@ export class LocalMedia {
     }, PROMPT_DELAY);
     try {
       return await navigator.mediaDevices.getUserMedia(Object.fromEntries(wanted.map((kind) => {
-        const exact = useChosen && this.chosen[kind];
+        const exact = findID(kind);
         return [kind, { ...base[kind], deviceId: exact ? { exact } : undefined }];
       })));
     } finally {
@@ -248,26 +325,63 @@ export class LocalMedia {
   }
 
   /**
-   * Opens the chosen device or else the default one, and reports whether that has worked.
+   * Requests the chosen device. The default replaces only one that is absent, and never the meeting's camera.
    * @param {Kind} kind
    */
-  async #acquire(kind) {
+  #requestWanted(kind) {
+    const id = this.#findWanted(kind);
+    return this.#request([kind], () => id).catch((error) => {
+      if (!id || findCause(error) !== "missing" || this.#findRequired(kind)) throw error;
+      return this.#request([kind], () => undefined);
+    });
+  }
+
+  /**
+   * Requests a device again after it was lost. An unplugged one can seem busy until the browser has noticed its absence.
+   * @param {Kind} kind
+   */
+  #reopenWanted(kind) {
+    return this.#requestWanted(kind).catch(async (error) => {
+      if (findCause(error) !== "busy") throw error;
+      await pause(SETTLE_TIME);
+      return this.#requestWanted(kind);
+    });
+  }
+
+  /**
+   * Replaces a track. A device that fails is turned off.
+   * @param {Kind} kind
+   * @param {() => Promise<MediaStream>} request
+   */
+  async #acquire(kind, request = () => this.#requestWanted(kind)) {
     this.track(kind)?.stop(); // phones cannot open two cameras
     this.onchange(); // the level meters release their copies
-    let stream;
-    try {
-      stream = await this.#request([kind], true).catch((error) => {
-        if (!this.chosen[kind] || error.name === "NotAllowedError") throw error;
-        return this.#request([kind], false);
-      });
-    } catch (error) {
-      this.problems[kind] = describeFailure(kind, error);
-      if (!document.hidden || !this.track(kind)) this.muted[kind] = true; // otherwise restore tries again
-      this.applyMute(kind);
-      return false;
-    }
-    await this.#install(stream.getTracks().filter((t) => t.kind === kind)[0]);
-    return this.#isLive(kind);
+    const stream = await request().catch((error) => this.#fail(kind, error));
+    if (!stream) return;
+    const track = stream.getTracks().filter((t) => t.kind === kind)[0], before = !this.#findRequired(kind) && this.#used[kind];
+    await this.#install(track);
+    if (before && before.label !== track.label && this.#isLive(kind)) this.onnotice(text("device.switched", { name: track.label }));
+  }
+
+  /**
+   * @param {Kind} kind
+   * @param {unknown} error of getUserMedia
+   */
+  #fail(kind, error) {
+    const required = this.#findRequired(kind), available = this.#findAvailable(kind);
+    let cause = findCause(error);
+    if (cause === "missing" && required) cause = "unplugged";
+    else if (available && Object(error).name === "NotFoundError") cause = "system"; // Firefox lists a device that the system refuses
+    this.problems[kind] = { cause, name: required?.label ?? this.#findName(kind) };
+    const isSuspended = document.hidden && this.track(kind) && cause !== "missing" && cause !== "unplugged";
+    if (!isSuspended) this.muted[kind] = true; // otherwise restore tries again
+    this.applyMute(kind);
+  }
+
+  /** @param {Kind} kind of a device that could not be opened */
+  #findName(kind) {
+    if (kind === "video" && this.#facing) return ""; // the browser has selected it
+    return this.#findAvailable(kind)?.label || this.chosen[kind] && this.chosen[kind + "Label"]; // Firefox names devices only after a success
   }
 
   /**
@@ -286,7 +400,7 @@ export class LocalMedia {
       return true;
     }
     this.#refusedCamera = camera;
-    this.problems.video = text("device.cannotBlur");
+    this.problems.video = { cause: "cannotBlur" };
     this.muted.video = true;
     this.applyMute("video");
     return false;
@@ -294,14 +408,16 @@ export class LocalMedia {
 
   /** @param {MediaStreamTrack} track */
   async #install(track) {
-    if (track.kind === "video" && this.chosen.blur && !await this.#blurCamera(track)) return track.stop();
-    const kind = /** @type {Kind} */ (track.kind), old = this.track(kind), client = this.#client();
+    const kind = /** @type {Kind} */ (track.kind);
+    this.#used[kind] = deviceOf(track);
+    if (kind === "video" && this.chosen.blur && !await this.#blurCamera(track)) return track.stop();
+    const old = this.track(kind), client = this.#client();
     if (!old && this.muted[kind]) return track.stop(); // it was switched off during the permission prompt
     this.#remove(kind);
-    this.problems[kind] = "";
+    delete this.problems[kind];
     track.enabled = !this.muted[kind] && !this.#withheld;
     track.addEventListener("ended", () => this.#enqueue(async () => {
-      if (this.track(kind) === track) await this.#switchAutomatically(kind);
+      if (this.track(kind) === track) await this.#acquire(kind, () => this.#reopenWanted(kind));
     }));
     // A mute in the foreground is the user's, by the browser's own switch.
     const noteSuspension = () => document.hidden && this.#suspended.add(track);

@@ -51,11 +51,11 @@ test("a camera that cannot blur stays off until the user turns it on", async () 
     const front = media.track("video");
     await media.flipCamera();
     front.dispatchEvent(new Event("ended")); // an automatic second attempt is not the user's
-    await media.follow([]);
+    await media.follow([{ kind: "videoinput", deviceId: "rear" }]);
     assert.deepEqual([media.muted.video, media.liveTrack("video")], [true, undefined]);
-    assert.match(media.problems.video, /cannot blur/);
+    assert.equal(media.problems.video.cause, "cannotBlur");
     for (const muted of [false, true, false]) await media.setMuted("video", muted);
-    assert.deepEqual([media.facing, media.problems.video], ["environment", ""]);
+    assert.deepEqual([media.facing, media.problems.video], ["environment", undefined]);
     await media.flipCamera();
     assert.ok(media.liveTrack("video").getSettings().backgroundBlur);
   }
