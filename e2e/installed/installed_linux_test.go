@@ -20,6 +20,7 @@ const (
 	dropIn          = "/etc/systemd/system/dragoman.service.d/override.conf"
 	breakConfig     = "echo 'log: {levl: debug}' >>" + configFile + "\n"
 	repairConfig    = "sed -i /levl/d " + configFile + "\n"
+	printVersion    = "/proc/$(systemctl show dragoman --value --property MainPID)/exe --version" // of the running node
 	createRoom      = "dragoman room create stand-up --title Stand-up --keep"
 )
 
@@ -182,9 +183,9 @@ func (s *site) upgrade() {
 	s.run("rm -r /etc/dragoman /var/lib/dragoman")
 	s.write(dropIn, []byte("[Service]\nTimeoutStopSec=2s\n")) // the node must extend it for a drain
 	s.install("/srv/old")
-	s.run(createRoom+"\ndragoman node list", "0.10.0")
+	s.run(createRoom+"\n"+printVersion, "0.10.0")
 	s.switchRelease("/srv/new", "Upgrade")
-	if version := s.run("dragoman node list"); strings.Contains(version, "0.10.0") {
+	if version := s.run(printVersion); strings.Contains(version, "0.10.0") {
 		s.t.Errorf("the old release still runs:\n%s", version)
 	}
 	s.refuse(breakConfig + "systemctl reload dragoman")
@@ -193,7 +194,7 @@ func (s *site) upgrade() {
 
 func (s *site) rollBack() {
 	s.switchRelease("/srv/old", "Roll back")
-	s.run("dragoman node list", "0.10.0")
+	s.run(printVersion, "0.10.0")
 	s.run("dragoman room list", "stand-up", "after-upgrade")
 }
 
