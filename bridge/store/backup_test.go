@@ -244,6 +244,15 @@ func TestCopyOfRunningStoreWarns(t *testing.T) {
 	same(t, warns(file+".copy"), true)
 }
 
+// A second start on the same host fails on its ports, after it has registered.
+func TestFailedStartKeepsTheRunningNode(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		running, second := open(t, url), open(t, url)
+		ok(t, errors.Join(running.RegisterNode(t.Context(), "1", "node1"), second.RegisterNode(t.Context(), "2", "node1"), second.UnregisterNode(t.Context(), "2")))
+		same(t, must(second.Check(t.Context()))(t).Nodes, []string{"node1"})
+	})
+}
+
 func TestLeasesAndACMEFiles(t *testing.T) {
 	forEachDB(t, func(t *testing.T, db *store.DB) {
 		lease := func(holder string, hold time.Duration) bool { return must(db.Lease(t.Context(), "l", holder, hold))(t) }

@@ -22,17 +22,20 @@ type unit map[string][]string
 func loadUnit(root string) unit {
 	files := map[string]string{} // by base name; a later directory overrides an earlier one
 	var service string
+	u := unit{}
 	for _, dir := range []string{"lib", "usr/lib", "usr/local/lib", "run", "etc"} {
 		name := filepath.Join(root, dir, "systemd/system/dragoman.service")
 		if _, err := os.Stat(name); err == nil {
 			service = name
+		}
+		if _, err := os.ReadDir(name + ".d"); errors.Is(err, fs.ErrPermission) {
+			u[unreadableFiles] = append(u[unreadableFiles], name+".d")
 		}
 		dropIns, _ := filepath.Glob(name + ".d/*.conf") // fails only for an invalid pattern
 		for _, d := range dropIns {
 			files[filepath.Base(d)] = d
 		}
 	}
-	u := unit{}
 	u.read(service)
 	for _, base := range slices.Sorted(maps.Keys(files)) {
 		u.read(files[base])
@@ -79,6 +82,15 @@ const unreadableFiles = "unreadable files"
 
 // Unknown replaces the part of a value that only systemd can determine.
 const Unknown = "\x00"
+
+// IsUnknown reports whether only systemd or the running service can determine a value of the unit.
+func IsUnknown(value string) bool {
+	if i := strings.Index(value, credentialsDir); i >= 0 {
+		_, err := os.Stat(value[i:])
+		return err != nil
+	}
+	return strings.Contains(value, Unknown)
+}
 
 // expandSpecifier returns the value of a specifier such as %S; see systemd.unit(5).
 func expandSpecifier(specifier string) string {

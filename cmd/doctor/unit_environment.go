@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -34,7 +35,7 @@ func ReadService(root string) Launch {
 	}
 	for _, entry := range u["EnvironmentFile"] {
 		name := strings.TrimPrefix(entry, "-")
-		if _, err := os.ReadFile(name); errors.Is(err, fs.ErrPermission) {
+		if _, err := os.ReadFile(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			l.Unreadable = name
 		}
 	}
@@ -60,20 +61,20 @@ func (u unit) apply(flags *pflag.FlagSet) ([]Finding, error) {
 		return nil, nil
 	}
 	variables, found := u.readEnvironment()
+	args := u.expandArgs(variables)
+	ours := slices.DeleteFunc(slices.Clone(variables), func(v string) bool { return !strings.HasPrefix(v, "DRAGOMAN_") })
+	if slices.ContainsFunc(slices.Concat(ours, args, u["WorkingDirectory"]), IsUnknown) { // the others may be invalid without it
+		const text = "the checks lack its variables and flags, because only systemd or the running service has some of their values"
+		return []Finding{{"systemd unit", "warn", text, "if it has LoadCredential=, start the service; otherwise pass those keys as flags"}}, nil
+	}
 	errs := []error{flags.Set("config", absolute(flags.Lookup("config").Value.String()))}
 	for _, v := range os.Environ() {
 		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "DRAGOMAN_") {
 			errs = append(errs, os.Unsetenv(name))
 		}
 	}
-	isKnown := func(name, value string) bool {
-		if strings.Contains(value, Unknown) {
-			found = append(found, Finding{"systemd unit", "warn", "the checks lack " + name + ", whose value only systemd can determine", "set it with a flag of the doctor"})
-		}
-		return !strings.Contains(value, Unknown)
-	}
 	for _, v := range variables {
-		if name, value, ok := strings.Cut(v, "="); ok && name != "" && isKnown(name, value) {
+		if name, value, ok := strings.Cut(v, "="); ok && name != "" && !strings.Contains(value, Unknown) {
 			errs = append(errs, os.Setenv(name, value))
 		}
 	}
@@ -84,8 +85,8 @@ func (u unit) apply(flags *pflag.FlagSet) ([]Finding, error) {
 	given := map[string]bool{}
 	flags.Visit(func(f *pflag.Flag) { given[f.Name] = true })
 	flags.ParseErrorsAllowlist.UnknownFlags = true // "serve" has flags that the doctor lacks
-	errs = append(errs, flags.ParseAll(u.expandArgs(variables), func(f *pflag.Flag, value string) error {
-		if given[f.Name] || !isKnown("--"+f.Name, value) {
+	errs = append(errs, flags.ParseAll(args, func(f *pflag.Flag, value string) error {
+		if given[f.Name] {
 			return nil
 		}
 		return flags.Set(f.Name, value)

@@ -7,10 +7,12 @@ import (
 	"log/slog"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"dragoman/cmd/doctor"
 	"dragoman/cmd/serve"
 	"dragoman/config"
 )
@@ -48,22 +50,21 @@ func sections() []config.Section { return serve.Sections() }
 // load returns the configuration for a command other than serve. If that is the installed node's, it includes the
 // node's variables and flags.
 func (s *configSource) load() (*config.Loaded, error) {
-	site, isNamed := findSite(s.root), s.file != ""
+	site, isNamed := findSite(s.root), s.file != "" || s.flags.Changed("data-dir")
 	if err := s.selectFile(site); err != nil {
 		return nil, err
 	}
-	usesNode := site.isStarted && isSameFile(s.file, site.file) && (s.opensNoStore || site.findOtherStore(s.flags) == "")
-	if !usesNode {
-		return s.read()
-	}
-	if err := s.adoptSettings(site); err != nil {
-		return nil, err
+	isSite := site.file != "" && isSameFile(s.file, site.file) && (s.opensNoStore || site.findOtherStore(s.flags) == "")
+	if isSite && site.isStarted {
+		if err := s.adoptSettings(site); err != nil {
+			return nil, err
+		}
 	}
 	loaded, err := s.read()
-	if err != nil || site.Unreadable == "" {
+	if err != nil || !isSite || site.Unreadable == "" {
 		return loaded, err
 	}
-	problem := "cannot read " + site.Unreadable + ", which may set keys of the installed node"
+	problem := "cannot read " + strings.ReplaceAll(site.Unreadable, doctor.Unknown, "…") + ", which may set keys of the installed node"
 	if !s.opensNoStore && !isNamed && !hasRunningNode(loaded.Config) {
 		return nil, errors.New(problem + ", and no node is using the store of " + s.file + ": run the command as root, or confirm that store with --config")
 	}

@@ -39,6 +39,9 @@ func findSite(root string) installedSite {
 	flags.ParseErrorsAllowlist.UnknownFlags = true
 	flags.StringVarP(&named, "config", "c", named, "")
 	_ = flags.Parse(site.Args) // a node with an invalid command line has the default file
+	if named != "" && strings.Contains(site.resolve(named), doctor.Unknown) {
+		site.Unreadable, named = cmp.Or(site.Unreadable, named), ""
+	}
 	names := []string{named, installedConfig, imageConfig}
 	if isContainer {
 		names = names[:1] // its node runs, so it uses no other file

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,8 +49,9 @@ func (site installedSite) listSettings(flags *pflag.FlagSet) map[string]override
 }
 
 // selectSettings returns the node's variables and flags for the keys that the command does not set itself. It returns the
-// names of those apart whose values only the running service has.
-func (site installedSite) selectSettings(flags *pflag.FlagSet) (usable []override, unknown []string) {
+// names of those apart whose values only the running service has. With reportsMissing, a missing file is usable, so that it
+// makes the configuration invalid.
+func (site installedSite) selectSettings(flags *pflag.FlagSet, reportsMissing bool) (usable []override, unknown []string) {
 	settings := site.listSettings(flags)
 	flags.Visit(func(f *pflag.Flag) { delete(settings, settingKey(f.Name)) })
 	for _, v := range os.Environ() {
@@ -63,7 +65,9 @@ func (site installedSite) selectSettings(flags *pflag.FlagSet) (usable []overrid
 		if s.value != "" && (namesFile || key == "data_dir") {
 			s.value = site.resolve(s.value)
 		}
-		if strings.Contains(s.value, doctor.Unknown) || namesFile && s.value != "" && !isReadable(s.value) {
+		_, err := os.Stat(s.value)
+		isReported := reportsMissing && errors.Is(err, fs.ErrNotExist)
+		if doctor.IsUnknown(s.value) || namesFile && s.value != "" && !isReadable(s.value) && !isReported {
 			unknown = append(unknown, s.name)
 		} else {
 			usable = append(usable, s)
@@ -76,9 +80,9 @@ func (site installedSite) selectSettings(flags *pflag.FlagSet) (usable []overrid
 // adoptSettings gives this process the node's variables and flags. If some are unknown, the others may be invalid without
 // them. A command that opens the store then takes only the store's, and refuses if one of those is unknown.
 func (s *configSource) adoptSettings(site installedSite) error {
-	settings, unknown := site.selectSettings(s.flags)
+	settings, unknown := site.selectSettings(s.flags, s.opensNoStore)
 	if i := slices.IndexFunc(unknown, concernsStore); i >= 0 && !s.opensNoStore {
-		return fmt.Errorf("cannot determine %s, which the installed node is started with: run the command as root, or set that key for it", unknown[i])
+		return fmt.Errorf("cannot determine %s, which the installed node is started with: set that key for this command or, if only root can read its file, run it as root", unknown[i])
 	}
 	if len(unknown) > 0 {
 		s.warn("warning: not using all variables and flags of the installed node, because these cannot be determined:", strings.Join(unknown, ", "))

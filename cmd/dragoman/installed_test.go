@@ -76,6 +76,7 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 	sqlite, postgres, broken := packagedHost(sqliteSite), packagedHost(sqliteSite+postgresSite), packagedHost("->missing")
 	withVariables := packagedHost(sqliteSite, unitDropIn, "Environment="+unitURL+key)
 	withoutURL := packagedHost(sqliteSite, unitDropIn, "Environment=DRAGOMAN_STORE_URL_FILE=%d/url")
+	hidden := packagedHost(sqliteSite, unitDropIn, "EnvironmentFile=-%h/variables")
 	startedWith := func(flags string) fakeHost {
 		return packagedHost(sqliteSite, unitDropIn, "StateDirectory=meet\nExecStart=\n"+sqlite.files[packagedUnit]+" "+flags)
 	}
@@ -135,6 +136,11 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 		{"systemd's variable", startedWith("--data-dir ${STATE_DIRECTORY} --http-public-url https://%H"), "restore", "", "site  /var/lib/meet"},
 		{"unknown variable", startedWith("--data-dir ${HOME}/data"), "restore", "", "cannot determine --data-dir"},
 		{"unknown specifier", startedWith("--data-dir %h/data"), "restore", "", "cannot determine --data-dir"},
+		{"unit's missing file", packagedHost(sqliteSite, unitDropIn, "Environment=DRAGOMAN_MAIL_PASSWORD_FILE=/typo"), "check", "", "mail.password_file"},
+		{"hidden variables", hidden, "backup", "", "no node is using the store"},
+		{"stopped unit with hidden variables, by file", hidden, "backup --config=ROOT" + installedConfig, "", "site  /var/lib/dragoman"},
+		{"stopped unit with hidden variables, by directory", hidden, "restore --data-dir=/var/lib/dragoman", "", "site  /var/lib/dragoman"},
+		{"stopped unit with a hidden file", startedWith("--config %h/meet.yaml"), "check", "", "site  /var/lib/dragoman"},
 		{"directory beside the file", withVariables, "restore --data-dir=/copy --config=ROOT" + installedConfig, "", "site  /copy"},
 
 		{"pod", pod, "backup", "", "site postgres://db/site /data"},
