@@ -112,9 +112,18 @@ func (g *guest) receivesNothingOf(other *guest) {
 	g.Helper()
 	<-time.After(3 * time.Second) // for media that is on its way
 	for _, p := range eval[stats](g, "window.lobby.stats()").Participants {
-		if strings.HasPrefix(p.Name, other.name) && (p.Screen || p.Seen || p.AudioEnergy > 1e-6) {
+		if strings.HasPrefix(p.Name, other.name) && (p.Screen || p.AudioEnergy > 1e-6) {
 			g.Errorf("%s receives %+v", g.name, p)
 		}
+	}
+	// A dialect without a signal for a muted camera sends black frames.
+	brightness := eval[int](g, `((tile) => {
+		const g = Object.assign(document.createElement("canvas"), { width: 1, height: 1 }).getContext("2d");
+		if (tile) g.drawImage(tile.querySelector("video"), 0, 0, 1, 1);
+		return Math.max(...g.getImageData(0, 0, 1, 1).data.slice(0, 3));
+	})(`+visibleWith(".tile.seen", other.name)+`)`)
+	if brightness > 10 {
+		g.Errorf("%s sees %s with a brightness of %d", g.name, other.name, brightness)
 	}
 }
 

@@ -201,7 +201,7 @@ export class Client extends Emitter {
 
   // entered takes the result of a join.
   #entered(r) {
-    const back = r.u8sPartyID === this.id;
+    const back = r.u8sPartyID === this.id && !!this.session; // a new session can have the earlier ID, but has no media
     if (!back) {
       this.media.end();
       if (this.id) this.emit("gone", { id: this.id });
