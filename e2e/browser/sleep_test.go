@@ -249,8 +249,8 @@ func TestLecturerStaysOn(t *testing.T) {
 // TestRestoredTabWaits loads a history entry with autojoin again: at once, as a reload does, and on the next day.
 func TestRestoredTabWaits(t *testing.T) {
 	t.Parallel()
-	n := node.Start(t, node.Options{})
-	sue, anna := enterAsViewer(t, n, "board", "Sue", "lobby"), enter(t, n, "board", "Anna", "lobby")
+	n := startWithRoom(t)
+	sue, anna := enterAsViewer(t, n, "meeting", "Sue", "lobby"), enter(t, n, "meeting", "Anna", "lobby")
 	anna.reloadsPage().waitJoined()
 	sue.meets(anna)
 	check(t, anna.Preload(`((now) => { Date.now = () => now() + 14 * 3600e3; })(Date.now)`))

@@ -122,7 +122,7 @@ func (h *connHandler) refuseJoin(q joinFields, err error) error {
 // reconnect resumes the visit's session, or else joins again unless the membership has ended.
 func (h *connHandler) reconnect(ctx context.Context, q joinFields) (*bridge.Session, error) {
 	was, _ := h.server.openReceipt(q.Receipt)
-	h.restarted = !was.Issued.IsZero() && was.Issued.Before(h.server.started)
+	h.restarted = was.predates(h.server.started)
 	brief, cancel := context.WithTimeout(ctx, maxTurnWait)
 	defer cancel()
 	if err := h.conn.AwaitReturn(brief, cmp.Or(was.Named, was.Room)); err != nil {

@@ -28,6 +28,9 @@ type receipt struct {
 	SignIn *bridge.Grant        `json:"sign_in"` // zero for an anonymous guest; nil from 0.9.0 and earlier
 }
 
+// predates reports whether the receipt is known to be older than a time.
+func (r receipt) predates(t time.Time) bool { return !r.Issued.IsZero() && r.Issued.Before(t) }
+
 func (srv *Server) receiptCipher() cipher.AEAD {
 	key := sha256.Sum256(srv.Env.IDs.Key("lobby receipt"))
 	block, _ := aes.NewCipher(key[:])              // the key size is valid
