@@ -99,7 +99,7 @@ func (s *site) reload() {
 	}
 	s.run(repairConfig)
 
-	// A leaked key is replaced as in access.md: the reload comes before admin.key has the new key.
+	// A leaked key is replaced as in docs/access.md: the reload comes before admin.key has the new key.
 	var made struct{ Key, Hash string }
 	check(s.t, json.Unmarshal([]byte(s.run("dragoman token admin -o json")), &made))
 	s.run("sed -i 's/hash: .*/hash: " + made.Hash + "/' " + configFile + "\nsystemctl reload dragoman")
@@ -198,7 +198,7 @@ func (s *site) rollBack() {
 	s.run("dragoman room list", "stand-up", "after-upgrade")
 }
 
-// switchRelease follows a section of upgrade.md during a meeting, with the package in a directory.
+// switchRelease follows a section of docs/upgrade.md during a meeting, with the package in a directory.
 func (s *site) switchRelease(dir, heading string) {
 	pid, m := s.property("MainPID"), s.meet()
 	before, restart, _ := strings.Cut(s.commands("upgrade.md", heading), "systemctl restart")

@@ -38,7 +38,7 @@ func check(t *testing.T, errs ...error) {
 	}
 }
 
-// provideCertificate stands in for Let's Encrypt, as install.md describes for a private CA.
+// provideCertificate stands in for Let's Encrypt, as docs/install.md describes for a private CA.
 func (s *site) provideCertificate() {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	check(s.t, err)
@@ -86,7 +86,7 @@ func (s *site) commands(page string, headings ...string) (script string) {
 	return script
 }
 
-// install follows install.md with the package in a directory. As the guide says, a host without an SMTP server omits the mail line.
+// install follows docs/install.md with the package in a directory. As the guide says, a host without an SMTP server omits the mail line.
 func (s *site) install(dir string) {
 	s.t.Helper()
 	script := s.commands("install.md", "Install the program", "Configure and start", "Add a user")
