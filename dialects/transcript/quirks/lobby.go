@@ -95,6 +95,7 @@ func lobbyEntity(v *View, kind string) func(doc map[string]any) []any {
 
 func putLobbyRoom(v *View, doc map[string]any) []any {
 	name, _ := take(doc, "id").(string)
+	delete(doc, "meeting") // a token that depends on the time
 	return v.put(roomState, "", name, doc)
 }
 
