@@ -73,7 +73,10 @@ func lookupAccount(name string, u unit) (uid int, groups []int, err error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	member, _ := account.GroupIds() // a system without a group file has only primary groups
+	var member []string
+	if account.Username != "" {
+		member, _ = account.GroupIds() // a system without a group file has only primary groups
+	}
 	for _, group := range slices.Concat([]string{cmp.Or(u.last("Group"), account.Gid)}, member, u["SupplementaryGroups"]) {
 		if g, err := user.LookupGroup(group); err == nil {
 			group = g.Gid
