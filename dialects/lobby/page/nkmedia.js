@@ -41,6 +41,7 @@ export class Client extends Emitter {
     this.shown = new Map(); // id of a tile → is it a screen?
     this.listening = new Map(); // publisher's session id → {id, pc}
     this.own = new Set(); // ids of our sessions; we choose them, so events that overtake an answer are known
+    this.ending = new Set(); // those that we have destroyed; their event has the same code as a kick
     this.read = new Set(); // msg_id
     this.early = []; // events that came before we know who is there
     this.muted = { audio: false, video: false };
@@ -203,7 +204,10 @@ export class Client extends Emitter {
   }
 
   // destroy ends a session of ours; there is nothing to do if it has ended by itself.
-  #destroy(id) { this.calls.request("media/session/destroy", { session_id: id }).catch(() => {}); }
+  #destroy(id) {
+    if (this.own.has(id)) this.ending.add(id);
+    this.calls.request("media/session/destroy", { session_id: id }).catch(() => {});
+  }
 
   #event(e) {
     if (this.done) return;
@@ -274,7 +278,7 @@ export class Client extends Emitter {
   // ended: a session is over. That of a publisher who goes is told by its conference,
   // too; others are tried once more.
   ended(id, { code }) {
-    if (!this.own.delete(id) || id === this.replaced) return;
+    if (!this.own.delete(id) || this.ending.delete(id) || id === this.replaced) return;
     if (code === codes.stopped) this.over("kicked", tr("over.kicked"));
     else if (code === codes.destroyed) this.closing ||= setTimeout(() => this.closed(false), FAREWELL);
     else if (id === this.publishing?.id) this.#again();

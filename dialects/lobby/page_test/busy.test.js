@@ -58,3 +58,22 @@ for (const [dialect, server] of Object.entries(servers)) {
     assert.ok(frames.list.some((f) => f.dir === "out" && f.text.includes("the answer")));
   });
 }
+
+test("nkmedia stays in the meeting when it ends a subscription to a publisher who has left", async (t) => {
+  const { Client } = await import("../page/nkmedia.js");
+  const event = (subclass, type, id, body) => ({ class: "core", cmd: "event", tid: 1, data: { class: "media", subclass, type, obj_id: id, body } });
+  const late = [event("conf", "stopped_member", "team", { session_id: "b" })], destroyed = [], ends = [];
+  const sockets = serve((m) => {
+    if (m.cmd !== "destroy") return m.cmd && servers.nkmedia(m, late);
+    destroyed.push(m.data.session_id);
+    return [{ result: "ok", tid: m.tid }, event("session", "destroyed", m.data.session_id, { code: 100011 })];
+  });
+  const c = new Client({ path: "/x/", frames: new Frames(), room: "team", name: "Ann", stream: null }).on("over", (x) => ends.push(x.why));
+  t.after(() => c.leave());
+  await c.join();
+  await settled();
+  for (const doc of late) sockets[0].onmessage({ data: JSON.stringify(doc) });
+  await settled();
+  assert.equal(destroyed.length, 1);
+  assert.deepEqual(ends, []);
+});
