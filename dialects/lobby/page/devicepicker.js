@@ -24,7 +24,7 @@ export class DevicePicker {
   /** @param {import("./localmedia.js").LocalMedia} media */
   constructor(media) {
     this.#media = media;
-    for (const [kind] of DEVICE_KINDS) menuOf(kind).onchange = () => media.choose(kind, menuOf(kind).value);
+    for (const [kind] of DEVICE_KINDS) menuOf(kind).onchange = () => (kind === "speaker" ? this.#chooseSpeaker() : media.choose(kind, menuOf(kind).value));
     navigator.mediaDevices?.addEventListener("devicechange", async () => media.follow(await navigator.mediaDevices.enumerateDevices()));
     for (const [kind, name] of PERMISSIONS) {
       navigator.permissions?.query({ name }).then((permission) => {
@@ -44,6 +44,19 @@ export class DevicePicker {
       byId("join-devices").append(byId("device-problem"), byId("devices"));
       this.update();
     };
+  }
+
+  /** Tries the selected speaker first. If it fails, the audio stays on the previous one, which the menu then names again. */
+  async #chooseSpeaker() {
+    const menu = menuOf("speaker"), { value, text: name } = menu.selectedOptions[0];
+    try {
+      await new Audio().setSinkId(value);
+    } catch {
+      await this.update();
+      showStatus(text("device.notSwitched", { name, current: menu.selectedOptions[0].text }));
+      return;
+    }
+    await this.#media.choose("speaker", value);
   }
 
   /** Lists the current devices. Browsers name them only after the user has allowed one. */

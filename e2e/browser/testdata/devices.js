@@ -80,7 +80,10 @@
   };
 
   const { play } = HTMLMediaElement.prototype, { connect } = AudioNode.prototype;
-  HTMLMediaElement.prototype.setSinkId = async function (id) { this.speaker = id; };
+  HTMLMediaElement.prototype.setSinkId = async function (id) {
+    if (window.desk.busy.has(id)) throw new DOMException("The operation could not be performed and was aborted", "AbortError");
+    this.speaker = id;
+  };
   HTMLMediaElement.prototype.play = function () {
     if (this instanceof HTMLAudioElement && !this.isConnected) window.desk.played.push(this.speaker || "default");
     return play.call(this);
