@@ -211,6 +211,7 @@ func TestTypingWithADraft(t *testing.T) {
 		gus.run(`document.getElementById("hand").focus()`) // as a screen reader does
 		gus.strikes(" ")
 		mona.shows(".tile .raised", "")
+		gus.shows("#hand[aria-pressed=true]", "") // the key toggles the displayed state
 		gus.strikes("h")
 		mona.waitFor("!" + visibleWith(".tile .raised", ""))
 	})
