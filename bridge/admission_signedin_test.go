@@ -2,6 +2,7 @@ package bridge_test
 
 import (
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 )
@@ -57,6 +58,16 @@ func TestBanSparesTheNextUserOfABrowser(t *testing.T) {
 		"reloading":        {func(r *attendedRoom) { r.join(cleo).Leave(r.Context(), bridge.ByLoss) }, "inside"},
 		"with a sign-in":   {func(r *attendedRoom) { r.join(pupil("cleo", "pc")) }, "inside"},
 		"beside Max's tab": {func(r *attendedRoom) { r.join(pupil("max", "pc")); r.join(cleo) }, "inside"},
+		"before Max's tab": {func(r *attendedRoom) { r.join(cleo); r.join(pupil("max", "pc")) }, "inside"},
+		"reloading beside Max's tab": {func(r *attendedRoom) {
+			r.join(pupil("max", "pc"))
+			time.Sleep(time.Second) // virtual time
+			r.join(cleo).Leave(r.Context(), bridge.ByLoss)
+		}, "inside"},
+		"before Max signed in and stayed": {func(r *attendedRoom) {
+			r.join(cleo).Leave(r.Context(), bridge.ByLoss)
+			r.join(pupil("max", "pc"))
+		}, "banned"},
 		"after she has left": {func(r *attendedRoom) {
 			s := r.join(cleo)
 			r.do(s, bridge.EndAdmission{})

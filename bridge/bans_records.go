@@ -139,21 +139,25 @@ func (t *attendanceTable) listOtherBrowsers(a *Attendance) (keys []banKey) {
 	return keys[max(0, len(keys)-maxOtherBrowsers):]
 }
 
-// hasOtherPersonIn reports whether a browser's latest user attends the meeting, and is not removed by the ban of a member. That
-// user may be the banned person after a sign-out, whom the moderator can see and ban too.
-func (t *attendanceTable) hasOtherPersonIn(browser banKey, banned *member) (found bool) {
+// hasOtherPersonIn reports whether a person whom the ban of a member does not remove is connected in a browser, or is its latest
+// user and may return. That person may be the banned one after a sign-out, whom the moderator can see and ban too.
+func (t *attendanceTable) hasOtherPersonIn(browser banKey, banned *member) bool {
+	var isConnected, isLatest bool
+	var latest Stamp
 	t.each(func(a *Attendance, m *member) {
 		if a.Kind.Hidden() || a.identity().secretKey() != browser {
 			return
 		}
 		isOther := banned.attendance.compare(a, false) < likelyPerson && a.identity().account != banned.attendance.identity().account
-		if m == nil {
-			found = isOther && a.isAdmitted()
-		} else {
-			found = found || isOther
+		if isOther && !m.isDisconnected() {
+			isConnected = true
+		}
+		if a.Stay.Joined >= latest {
+			latest = a.Stay.Joined
+			isLatest = isOther && (m != nil || a.isAdmitted())
 		}
 	})
-	return found
+	return isConnected || isLatest
 }
 
 // recordAbsentBan stores the removal of a banned participant who had already left, as kickMember does for a member.
