@@ -20,7 +20,7 @@ type EndAdmission struct {
 	// MayReload is for clients that leave in the same way when they reload. The admission then ends after 20 s, or when
 	// the room is locked.
 	MayReload bool
-	// InAssignedRoom reports that a client with ShowsBreakouts has no assignment to follow; see findMoveDelay.
+	// InAssignedRoom reports that a client with ShowsBreakouts has no move to make; see findMoveDelay.
 	InAssignedRoom bool
 }
 
@@ -50,8 +50,8 @@ func (c EndAdmission) apply(r *room, m *member) error {
 	return nil
 }
 
-// findMoveDelay returns how much longer the admission of a client lasts that reconnects to change breakout rooms. One without
-// an assignment may reconnect too, and is then delayed only by the clients that have yet to reach their rooms.
+// findMoveDelay returns how much longer the admission of a client lasts that reconnects to change breakout rooms. One that has
+// reached its room may choose another, and is then delayed only by the clients that have yet to reach their rooms.
 func (c EndAdmission) findMoveDelay(r *room) time.Duration {
 	if !c.InAssignedRoom {
 		return CrowdDelay(len(r.members.order))

@@ -196,6 +196,7 @@ func (ms *membership) sendBreakoutChange(was *bridge.Breakouts) error {
 }
 
 func (h *connHandler) sendStarted(b *bridge.Breakouts, assignment bridge.GroupID) error {
+	h.switchBy = time.Now().Add(bridge.SelfMoveTimeout)
 	return h.send(nsBreakout, "started", breakoutStarted{groupDocs(b), stampOrNil(b.Ends), groupOrNil(assignment)})
 }
 

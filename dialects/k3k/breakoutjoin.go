@@ -94,6 +94,12 @@ func (ms *membership) isInAssignedRoom() bool {
 	return assigned == ms.handler.claims.Group && assigned == ms.handler.shownGroup()
 }
 
+// hasArrived reports whether no reconnection is due. The web client reconnects after started, also without an assignment.
+func (ms *membership) hasArrived() bool {
+	crowd := bridge.CrowdDelay(ms.members.Len() + ms.breakout.listed.Len())
+	return ms.isInAssignedRoom() && time.Since(ms.handler.switchBy) > crowd
+}
+
 // followsTicket reports whether the client files each control/joined under the room of its ticket, as the web client does.
 func (ms *membership) followsTicket() bool { return ms.breakout.shown && !ms.handler.wantsRoomInfo }
 
@@ -141,7 +147,7 @@ func (h *connHandler) changesRoomsItself(q join) bool {
 func (ms *membership) holdForSwitch(ctx context.Context, cause error) {
 	maySwitch := ms.breakout.shown && (ms.room.Breakouts.IsOpen() || !ms.handler.shownGroup().IsZero())
 	if c, ok := errors.AsType[*websocket.CloseError](cause); ok && c.Code == websocket.CloseNormalClosure {
-		ms.session.EndAdmission(ctx, bridge.EndAdmission{MayReload: maySwitch, InAssignedRoom: ms.isInAssignedRoom()}) // the protocol has no request to leave
+		ms.session.EndAdmission(ctx, bridge.EndAdmission{MayReload: maySwitch, InAssignedRoom: ms.hasArrived()}) // the protocol has no request to leave
 		if !maySwitch {
 			ms.handler.claims.Admitted, ms.handler.claims.Consent = false, bridge.ConsentUnknown
 			ms.handler.claims.Connected = time.Time{} // its next join is no reconnection

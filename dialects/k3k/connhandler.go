@@ -31,6 +31,7 @@ type connHandler struct {
 
 	joinedGroup bridge.GroupID // the last breakout room that a join_success has named; see shownGroup
 	missedGroup bridge.GroupID // the assignment before a reconnection, until the client has received it
+	switchBy    time.Time      // until when the client may reconnect because of the latest started; zero if it has got none
 
 	wait       *waitingJoin // nil unless the client is in the waiting room
 	membership *membership  // nil unless the client is in the room

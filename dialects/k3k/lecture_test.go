@@ -21,6 +21,22 @@ func TestLongerTimeAppliesOnlyToAMove(t *testing.T) {
 		"hangs up in a room":           {moveGus, false, false},
 		"hangs up in a locked lecture": {moveGus, true, false},
 		"hangs up unassigned":          {func(c *class, _ *pupil, _ []*bridge.Session) string { return c.open() }, false, false},
+		"reconnects unassigned": {func(c *class, _ *pupil, students []*bridge.Session) string {
+			c.open(students[0].At.Self.ID.String())
+			return ""
+		}, true, true},
+		"hangs up after that reconnection": {func(c *class, gus *pupil, _ []*bridge.Session) string {
+			c.open()
+			pass, err := c.w.rest("").StartInvited(c.Context(), c.at.Invite, "", gus.resumption)
+			must(c.T, err)
+			*gus = *c.join("Gus", client.LaterProtocol, pass)
+			return ""
+		}, true, false},
+		"hangs up without having reconnected": {func(c *class, _ *pupil, _ []*bridge.Session) string {
+			c.open()
+			time.Sleep(3 * time.Minute) // virtual time
+			return ""
+		}, true, false},
 		"returns to the main room": {func(c *class, gus *pupil, _ []*bridge.Session) string {
 			moveGus(c, gus, nil)
 			c.do(bridge.CloseBreakouts{})
