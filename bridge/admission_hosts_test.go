@@ -91,7 +91,14 @@ func TestRecheckAccess(t *testing.T) {
 }
 
 func TestSecretNames(t *testing.T) {
-	for name, want := range map[bridge.RoomID]bool{"kfmq-7xwd-p3ah": true, "team-sync-area": false, "team-sync-2027": false, "demo": false} {
+	for name, want := range map[bridge.RoomID]bool{
+		"kfmq-7xwd-p3ah": true, "team-sync-area": false, "team-sync-2027": false, "demo": false,
+		"0b0e7c1a-5a51-4f0e-9d55-3c1f6a2b7e90": true, "q7ezk2mwp4xt6hdy3ncvb5rajs": true, "quarterlyplanningofsupport": false,
+	} {
+		guests := bridge.Spec{ID: name, Creator: bridge.Creator{Client: true}}
+		equal(t, "declared as secret", guests.WithName(bridge.SecretName).Info().IsListedForClients(), false)
+		equal(t, "declared as listed", guests.WithName(bridge.ListedName).Info().IsListedForClients(), true)
+		equal(t, "an account's room", bridge.Info{ID: name, Realm: "account:1"}.HasSecretName(), true)
 		equal(t, string(name), bridge.Info{ID: name, Public: true}.HasSecretName(), want)
 		equal(t, "the operator's room", bridge.Info{ID: name}.HasSecretName(), false)
 	}

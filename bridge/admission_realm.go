@@ -48,6 +48,9 @@ func (r Realm) IsAdHoc() bool {
 	return r == GuestRealm || r == UnknownRealm || strings.HasPrefix(string(r), userRealmPrefix)
 }
 
+// IsAccount reports whether an account has stored the room. The server generates the names of such rooms.
+func (r Realm) IsAccount() bool { return strings.HasPrefix(string(r), "account:") }
+
 // realm returns Spec.Realm, or its substitute for a spec that 0.3.0 or earlier has stored.
 func (s Spec) realm() Realm {
 	if s.Creator.Client {

@@ -111,6 +111,10 @@ const (
 	// PrivateCalls means that the Audience of the client's camera lists the parties of a call. The room does not learn who
 	// talks in that call. The dialect removes the Audience while the room records the client.
 	PrivateCalls
+
+	// ScreenByID means that the client gets the room's ID for its screen's connection, unless the title opens the room.
+	// The Ahoy clients of 0.10.0 lack it.
+	ScreenByID
 )
 
 // Has reports whether all of want can be shown.

@@ -43,10 +43,10 @@ func (d *Directory) List(ctx context.Context) ([]bridge.Info, error) {
 	return slices.Clip(l.rooms), nil
 }
 
-// ListForClients is List without the rooms whose name is a secret.
+// ListForClients is List with only the rooms that any client may find.
 func (d *Directory) ListForClients(ctx context.Context) ([]bridge.Info, error) {
 	all, err := d.List(ctx)
-	return slices.DeleteFunc(slices.Clone(all), bridge.Info.HasSecretName), err
+	return slices.DeleteFunc(slices.Clone(all), func(r bridge.Info) bool { return !r.IsListedForClients() }), err
 }
 
 // Renew invalidates the cache. Call it after a client has created or ended a room.

@@ -9,7 +9,7 @@ import (
 	"dragoman/bridge"
 )
 
-// A nameMask hides from a read-only key the names that admit to a room and that clients cannot list. The nil mask, which
+// A nameMask hides from a read-only key some of the names that admit to a room. The nil mask, which
 // the other keys have, hides nothing.
 type nameMask struct {
 	dialect *Dialect
@@ -30,9 +30,9 @@ func (d *Dialect) newNameMask(r *http.Request) *nameMask {
 	return &nameMask{dialect: d, ctx: r.Context(), secret: map[string]bool{}}
 }
 
+// hasSecretName is narrower than bridge.Info.HasSecretName, because an operator's scripts request the other rooms by name.
 func hasSecretName(room bridge.Info) bool {
-	room.Attrs = nil // bridge.AttrSecretName also marks ordinary words, which an operator's scripts request by name
-	return room.Unlisted && !room.Invited || room.HasSecretName()
+	return room.Unlisted && !room.Invited || room.HasLobbyName()
 }
 
 // learn saves the lookups of rooms whose state is known.

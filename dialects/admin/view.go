@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -125,7 +124,7 @@ func roomOf(i bridge.Info) Room {
 		Secured: []string{}, Recording: i.Recording, Created: i.Created, PasswordGap: bridge.PasswordGap(i.Secured),
 	}
 	r.BreakoutRooms = groupNames(i.Breakouts)
-	r.ofUser = strings.HasPrefix(string(i.Realm), "account:")
+	r.ofUser = i.Realm.IsAccount()
 	for role := bridge.Listener; role <= bridge.Moderator; role++ {
 		if i.Secured[role] {
 			r.Secured = append(r.Secured, enumName(roleNames, role))

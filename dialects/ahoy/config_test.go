@@ -251,7 +251,7 @@ func TestRedirect(t *testing.T) {
 // TestJoinByNameAfterMisses checks that a conference is found by its name after many failed lookups.
 func TestJoinByNameAfterMisses(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		w.createRoom(bridge.Spec{Settings: bridge.Settings{Title: "Our room"}})
+		w.createRoom(bridge.Spec{Realm: bridge.GuestRealm, Settings: bridge.Settings{Title: "Our room"}})
 		a := w.dial()
 		for range 20 {
 			if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "nowhere"}); s != 404 {

@@ -278,7 +278,7 @@ func TestForeignRoom(t *testing.T) {
 		a := w.dial()
 		checkSubset(t, a.request("CONFERENCE_CREATE_request", object{"conferenceID": "theirs"}), object{"status": 486, "conferenceID": "theirs"})
 		checkSubset(t, a.request("CONFERENCE_JOIN_request", object{"conferenceID": "theirs", "name": "A"}), object{
-			"status": 200, "conferenceName": "Their room", "description": "about", "locked": false,
+			"status": 200, "conferenceName": "theirs", "description": "about", "locked": false,
 		})
 		if s := w.dial().status("CONFERENCE_JOIN_request", object{"conferenceID": "theirs"}); s != 486 {
 			t.Errorf("join of a full room: %d", s)

@@ -37,7 +37,8 @@ func (h *connHandler) create(ctx context.Context, m message) (result, error) {
 		return result{}, bridge.Errorf(bridge.Forbidden, "creating conferences is disabled (dialects.ahoy.create)")
 	}
 	name := q.ConferenceID
-	if strings.TrimSpace(name) == "" {
+	isGenerated := strings.TrimSpace(name) == ""
+	if isGenerated {
 		name = strings.ToLower(rand.Text()) // 128 bits; the ID appears in links
 	}
 	id, err := bridge.Normalize(name)
@@ -49,6 +50,9 @@ func (h *connHandler) create(ctx context.Context, m message) (result, error) {
 		return result{}, fmt.Errorf("create %q: %w", id, err)
 	}
 	spec := h.cfg.spec(id, q)
+	if isGenerated {
+		spec = spec.WithName(bridge.SecretName)
+	}
 	spec.Creator = bridge.Creator{User: grant.User, Remote: h.conn.Remote}
 	if err := h.conn.Env.Host.Create(ctx, spec); err != nil {
 		if bridge.CodeOf(err) == bridge.Exists {
@@ -123,7 +127,7 @@ func (h *connHandler) joinConference(ctx context.Context, m message, q joinBody)
 	if err != nil {
 		return result{}, fmt.Errorf("join %q: %w", asked, err)
 	}
-	id, err := h.findRoom(ctx, asked, q.ConferenceID)
+	id, err := h.findRoom(ctx, asked, q)
 	if err != nil {
 		return result{}, err
 	}
@@ -149,9 +153,8 @@ func (h *connHandler) startMembership(session *bridge.Session, at bridge.Snapsho
 	h.membership = newMembership(h, session, at)
 }
 
-// findRoom returns the room with the conferenceID, or else the only listed room with that name. The web client
-// passes the name to the screen sharing extension (PROTOCOL.md 4.2).
-func (h *connHandler) findRoom(ctx context.Context, id bridge.RoomID, name string) (bridge.RoomID, error) {
+// findRoom returns the room with the conferenceID as its ID, or else as its title (PROTOCOL.md 4.2).
+func (h *connHandler) findRoom(ctx context.Context, id bridge.RoomID, q joinBody) (bridge.RoomID, error) {
 	if id != "" {
 		if url := h.cfg.redirect(id, ""); url != "" {
 			return "", &redirectError{url}
@@ -161,16 +164,7 @@ func (h *connHandler) findRoom(ctx context.Context, id bridge.RoomID, name strin
 			return id, h.redirectIfMoved(err)
 		}
 	}
-	rooms, err := h.names.Find(ctx, func(r bridge.Info) bool {
-		return r.Title != "" && strings.TrimSpace(r.Title) == strings.TrimSpace(name)
-	})
-	if err == nil && len(rooms) != 1 {
-		err = bridge.Errorf(bridge.NotFound, "there is no such conference")
-	}
-	if err != nil {
-		return "", err
-	}
-	return rooms[0].ID, nil
+	return h.findByTitle(ctx, q)
 }
 
 // redirectIfMoved converts a Moved error to a redirect, if one is configured for the node.
@@ -188,7 +182,7 @@ func (h *connHandler) redirectIfMoved(err error) error {
 func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody, grant bridge.Principal) (*bridge.Session, error) {
 	req := bridge.JoinRequest{
 		Room: id, User: grant.User, Name: q.Name, Kind: bridge.Guest, Dialect: Name,
-		Shows:  bridge.ShowsMute | bridge.ShowsTalking | bridge.NoUnmuteSignal | bridge.CameraByChat | bridge.NoReconnect,
+		Shows:  bridge.ShowsMute | bridge.ShowsTalking | bridge.NoUnmuteSignal | bridge.CameraByChat | bridge.NoReconnect | bridge.ScreenByID,
 		Secret: bridge.Secret(q.Password),
 		Key:    bridge.Secret(q.AttendanceKey),
 		Grant:  bridge.Grant{Role: grant.Role, Add: grant.Add},

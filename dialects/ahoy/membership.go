@@ -51,15 +51,6 @@ func newMembership(h *connHandler, session *bridge.Session, at bridge.Snapshot) 
 	return ms
 }
 
-// conferenceName returns the name that members see. The screen sharing extension joins by this name (PROTOCOL.md
-// 4.2), so an unlisted room, which cannot be found by its title, shows its ID.
-func conferenceName(room bridge.Info) string {
-	if room.Title == "" || room.Unlisted {
-		return string(room.ID)
-	}
-	return room.Title
-}
-
 // buildJoinResponse returns the response to the join (PROTOCOL.md 4.2).
 func (ms *membership) buildJoinResponse() *joinResponse {
 	r := &joinResponse{

@@ -8,11 +8,23 @@ import (
 
 // TestConferenceName checks that the room can be joined by the name that members see.
 func TestConferenceName(t *testing.T) {
-	for want, room := range map[string]bridge.Info{
-		"id-1":     {ID: "id-1"},
-		"Our room": {ID: "id-2", Settings: bridge.Settings{Title: "Our room"}},
-		"id-3":     {ID: "id-3", Settings: bridge.Settings{Title: "Of some of us", Unlisted: true}},
+	title, speaker, moderator := bridge.Settings{Title: "Title"}, map[bridge.Role]bool{bridge.Speaker: true}, map[bridge.Role]bool{bridge.Moderator: true}
+	for _, row := range []struct {
+		want string
+		room bridge.Info
+	}{
+		{"id", bridge.Info{Realm: bridge.GuestRealm}},
+		{"Title", bridge.Info{Realm: bridge.GuestRealm, Settings: title}},
+		{"id", bridge.Info{Realm: bridge.GuestRealm, Settings: bridge.Settings{Title: "Title", Unlisted: true}}},
+		{"id", bridge.Info{Realm: bridge.OperatorRealm, Settings: title}},
+		{"id", bridge.Info{Realm: bridge.OperatorRealm, Settings: title, Secured: moderator}},
+		{"Title", bridge.Info{Realm: bridge.OperatorRealm, Settings: title, Secured: speaker}},
+		{"id", bridge.Info{Realm: bridge.OperatorRealm, Settings: bridge.Settings{Title: "Title", Default: bridge.Listener}}},
+		{"Title", bridge.Info{Realm: bridge.OperatorRealm, Settings: bridge.Settings{Title: "Title", Default: bridge.Listener}, Secured: moderator}},
+		{"id", bridge.Info{Realm: "account:1", Settings: title, Secured: speaker}},
 	} {
+		room, want := row.room, row.want
+		room.ID = "id"
 		if got := conferenceName(room); got != want {
 			t.Errorf("conferenceName(%+v) = %q, want %q", room, got, want)
 		}

@@ -102,8 +102,7 @@ func (srv *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w adm
 	case !srv.mayCreate(j.claims):
 		return w, fail(rose.ConferenceNotFound, "there is no such conference")
 	default:
-		spec := bridge.Spec{Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: srv.moderatorSecret(id)}}
-		w.create, w.moderator = new(srv.withDefaults(spec)), true
+		w.create, w.moderator = new(srv.adhocSpec(id, *j.claims)), true
 	}
 	if j.claims != nil {
 		w.moderator = w.moderator || j.claims.grantsModerator(c) || c.moderates()
@@ -113,6 +112,15 @@ func (srv *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w adm
 	}
 	w.secret = srv.secretFor(c, j, w)
 	return w, nil
+}
+
+// adhocSpec returns the spec of an unscheduled conference. The third party generates the ID that its token is bound to.
+func (srv *server) adhocSpec(id bridge.RoomID, creator Claims) bridge.Spec {
+	spec := srv.withDefaults(bridge.Spec{Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: srv.moderatorSecret(id)}})
+	if creator.Conference == id {
+		return spec.WithName(bridge.SecretName)
+	}
+	return spec
 }
 
 // grantsModerator reports whether the conference claim alone makes the bearer a moderator. A token that a user has

@@ -3,6 +3,7 @@ package asn
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -67,8 +68,16 @@ func (srv *server) storeMeetingImage(ctx context.Context, i *rose.ConferenceImag
 	if err != nil {
 		return err
 	}
-	m.Room.Spec.Attrs = map[string]string{attrImage: id}
+	setImage(m, id)
 	return nil
+}
+
+// setImage references an image in a meeting, and keeps the room's other attributes.
+func setImage(m *persist.Meeting, id string) {
+	attrs := map[string]string{}
+	maps.Copy(attrs, m.Room.Spec.Attrs)
+	attrs[attrImage] = id
+	m.Room.Spec.Attrs = attrs
 }
 
 func (srv *server) deleteMeetingImage(ctx context.Context, m persist.Meeting) {
@@ -125,7 +134,7 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 		ID: meeting, Organizer: persist.Contact{Name: d.organizer.DisplayName, Mail: deref(d.organizer.Mail)},
 		Room: persist.StoredRoom{Creator: claims.account().id(), Spec: c.server.withDefaults(bridge.Spec{
 			ID: id, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: c.server.moderatorSecret(id)},
-		})},
+		}.WithName(bridge.SecretName))},
 	}
 	if err := d.applyTo(&m, nil); err != nil {
 		return outcome{}, err
@@ -238,7 +247,7 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 		d := draftOf(*m)
 		d.applyUpdate(a)
 		if a.Image != nil {
-			m.Room.Spec.Attrs = withImage.Room.Spec.Attrs
+			setImage(m, withImage.Room.Spec.Attrs[attrImage])
 		}
 		return d.applyTo(m, x.meeting.Attendees)
 	})

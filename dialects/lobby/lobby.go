@@ -189,7 +189,7 @@ func (c Config) server(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		for _, i := range infos {
-			if !i.Invited && !i.HasSecretName() {
+			if i.IsListedForClients() {
 				out.Rooms = append(out.Rooms, string(i.ID))
 			}
 		}

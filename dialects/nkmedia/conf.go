@@ -167,7 +167,7 @@ func (h *connHandler) createRoom(ctx context.Context, room bridge.RoomID, v valu
 		ID: room, NeverJoined: idle, EmptyTimeout: idle, Creator: creator, Users: !h.server.cfg.Room.Open && !h.server.env.Dev,
 		Attrs:    c.attrs(),
 		Settings: bridge.Settings{MaxBitrate: c.bitrate, KeepChat: h.server.cfg.Room.KeepLog},
-	})
+	}.WithName(bridge.ListedName)) // get_list shows generated IDs too (PROTOCOL.md 6.3)
 	h.server.rooms.Renew()
 	return remapError(err, map[bridge.Code]int{bridge.Unavailable: noMediaServer})
 }
@@ -249,9 +249,7 @@ func (h *connHandler) listConfs(ctx context.Context, q *request) (any, error) {
 	}
 	all := make([]object, 0, len(infos))
 	for _, i := range infos {
-		if !i.Invited { // the name of a LiveKit token's room is not public
-			all = append(all, q.addConfID(string(i.ID), object{"class": confOf(i).class}))
-		}
+		all = append(all, q.addConfID(string(i.ID), object{"class": confOf(i).class}))
 	}
 	return all, nil
 }

@@ -32,7 +32,7 @@ func (c Config) isController(user string) bool {
 }
 
 // deliverForeign delivers an event of another connection's session. A client that does not control the session
-// only gets events from rooms that it may join, and never an SDP, which contains the ICE credentials.
+// only gets events from visible rooms that it may join, and never an SDP, which contains the ICE credentials.
 func (h *connHandler) deliverForeign(ctx context.Context, t busEvent) error {
 	if t.From == h.api {
 		return nil
@@ -46,7 +46,7 @@ func (h *connHandler) deliverForeign(ctx context.Context, t busEvent) error {
 // entryTime is how long the result of mayEnter is cached.
 const entryTime = 5 * time.Second
 
-// mayEnter reports whether the client is in a room, or would be admitted and has not been kicked.
+// mayEnter reports whether the client is in a room, or may see it, would be admitted and has not been kicked.
 func (h *connHandler) mayEnter(ctx context.Context, room bridge.RoomID) bool {
 	if room == "" || h.inRoom(room) || h.watches[room] != nil {
 		return room != ""
@@ -59,8 +59,25 @@ func (h *connHandler) mayEnter(ctx context.Context, room bridge.RoomID) bool {
 				return nil
 			})
 		}
-		open = !h.isBarred(ctx, room) && h.withHiddenJoin(ctx, room, func(*bridge.Session) error { return nil }) == nil
+		if !h.isBarred(ctx, room) {
+			_ = h.withHiddenJoin(ctx, room, func(x *bridge.Session) error { // a refusal leaves the room closed
+				open = h.isVisible(x.At.Room)
+				return nil
+			})
+		}
 		h.entries[room] = open
 	}
 	return open
+}
+
+// isVisible reports whether wildcards and lists of sessions include a room: any client may find it, or this one has
+// shown that it knows the ID.
+func (h *connHandler) isVisible(room bridge.Info) bool {
+	return room.IsListedForClients() || h.inRoom(room.ID) || h.watches[room.ID] != nil || h.secrets[room.ID] != ""
+}
+
+// listVisibleRooms returns the rooms for which isVisible holds, except the unlisted ones.
+func (h *connHandler) listVisibleRooms(ctx context.Context) ([]bridge.Info, error) {
+	all, err := h.server.rooms.List(ctx)
+	return slices.DeleteFunc(slices.Clone(all), func(room bridge.Info) bool { return !h.isVisible(room) }), err
 }

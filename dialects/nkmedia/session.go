@@ -333,14 +333,14 @@ func (h *connHandler) foreignInfo(ctx context.Context, q *request) (any, error) 
 	}, nil
 }
 
-// listSessions handles get_list. It returns the client's own sessions and the NkMEDIA sessions in listed
+// listSessions handles get_list. It returns the client's own sessions and the NkMEDIA sessions in visible
 // conferences.
 func (h *connHandler) listSessions(ctx context.Context, _ *request) (any, error) {
 	ids := map[string]bool{}
 	for id := range h.media {
 		ids[id] = true
 	}
-	infos, err := h.server.rooms.ListForClients(ctx)
+	infos, err := h.listVisibleRooms(ctx)
 	if err != nil {
 		return nil, err
 	}

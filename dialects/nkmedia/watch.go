@@ -119,9 +119,9 @@ func (h *connHandler) unwatchedRooms() (all []bridge.RoomID) {
 	return all
 }
 
-// watchAll watches all listed rooms.
+// watchAll watches all visible rooms.
 func (h *connHandler) watchAll(ctx context.Context, news bool) error {
-	infos, err := h.server.rooms.ListForClients(ctx)
+	infos, err := h.listVisibleRooms(ctx)
 	if err != nil {
 		return err
 	}

@@ -257,7 +257,7 @@ func (s *server) serveStats(w http.ResponseWriter, r *http.Request) {
 	if ok, _ := strconv.ParseBool(r.URL.Query().Get("details")); ok {
 		members := map[string]int{}
 		for _, room := range rooms {
-			if !room.HasSecretName() {
+			if room.IsListedForClients() {
 				members[string(room.ID)] = room.Members
 			}
 		}
