@@ -214,7 +214,7 @@ type Dialect struct {
 type Lobby struct {
 	// Serve the lobby page.
 	Enabled bool
-	// Show the list of rooms, except unlisted ones, to every visitor of the lobby page.
+	// Show the list of rooms, except unlisted ones and secret names, to every visitor of the lobby page.
 	Rooms bool
 	// Name of the site, shown in the page's header and in the browser's tab.
 	Title string
