@@ -130,6 +130,16 @@ type socket struct {
 	*client
 	ws     *websocket.Conn
 	frames chan string
+	writes sync.Mutex
+}
+
+// nkmediaRequest matches NkMEDIA's events and pings. The server closes a connection that does not respond.
+var nkmediaRequest = regexp.MustCompile(`^\{"class":"core","cmd":"\w+".*"tid":(\d+)\}$`)
+
+func (s *socket) send(message any) error {
+	s.writes.Lock()
+	defer s.writes.Unlock()
+	return s.ws.WriteJSON(message)
 }
 
 func (c *client) connect(path string, subprotocols ...string) *socket {
@@ -138,12 +148,15 @@ func (c *client) connect(path string, subprotocols ...string) *socket {
 	c.must(err)
 	resp.Body.Close()
 	c.Cleanup(func() { ws.Close() })
-	s := &socket{c, ws, make(chan string, 4096)}
+	s := &socket{client: c, ws: ws, frames: make(chan string, 4096)}
 	go func() {
 		defer close(s.frames)
 		for _, data, err := ws.ReadMessage(); err == nil; _, data, err = ws.ReadMessage() {
 			c.store(string(data))
 			s.frames <- string(data)
+			if found := nkmediaRequest.FindSubmatch(data); found != nil {
+				_ = s.send(object{"result": "ok", "tid": json.Number(found[1])}) // the next read fails too
+			}
 		}
 	}()
 	return s
@@ -152,7 +165,7 @@ func (c *client) connect(path string, subprotocols ...string) *socket {
 // call sends a message, and returns the next frame that contains a text.
 func (s *socket) call(message any, want string) string {
 	s.Helper()
-	s.must(s.ws.WriteJSON(message))
+	s.must(s.send(message))
 	for timeout := time.After(testkit.Timeout); ; {
 		select {
 		case frame, open := <-s.frames:
