@@ -107,6 +107,8 @@ type Checkpoint struct {
 	// Writer identifies the instance of the room whose state this is, because a write that has timed out may still be
 	// committed. It is zero in a combination of two instances, and from 0.9.0 and earlier.
 	Writer uint64 `json:"writer,omitempty"`
+
+	Subjects Subjects `json:"subjects,omitempty"` // with Recorded
 }
 
 // KeptCheckpointLife is how long the bans and other rules of a configured or stored room outlast its last run.
@@ -180,6 +182,9 @@ func (r *room) checkpoint() Checkpoint {
 		c.Unread = maps.Clone(unread)
 	}
 	c.Recorded = !r.deadlines.recorders.IsZero() || slices.ContainsFunc(r.recorders, (*member).isRecordingService)
+	if c.Recorded {
+		c.Subjects = r.subjects
+	}
 	if r.chat.archive.isTemporary() && len(r.chat.stored) > 0 {
 		c.ChatFrom = cmp.Or(r.chat.from, r.created)
 	}
@@ -302,7 +307,7 @@ func (r *room) restore(c Checkpoint) {
 	r.chat.from = c.findChat(r.spec)
 	r.chat.unread.byReader = maps.Clone(c.Unread)
 	if c.Recorded && time.Since(c.Saved) <= restartLife {
-		r.resumes = c.Created
+		r.resumes, r.subjects = c.Created, c.Subjects
 		r.expectRecorders(time.Now())
 		r.changes.mark()
 	} else {

@@ -153,6 +153,7 @@ func (r *room) addRecorder(m *member) {
 		r.changes.unsaved = true
 	}
 	r.updateRemoteRecording()
+	r.updateSubjects()
 	r.deadlines.recorders = time.Time{}
 	if r.recording {
 		return
@@ -174,6 +175,7 @@ func (r *room) removeRecorder(m *member) {
 			r.stopRecording(m.actorID())
 		}
 		r.updateRemoteRecording()
+		r.updateSubjects()
 	}
 }
 

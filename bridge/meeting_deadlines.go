@@ -13,7 +13,7 @@ func (d *deadlines) next(others ...time.Time) time.Time {
 			next = t
 		}
 	}
-	for _, t := range [...]time.Time{d.warn, d.empty, d.absent, d.recorders} {
+	for _, t := range [...]time.Time{d.warn, d.empty, d.absent, d.recorders, d.lock, d.microphones} {
 		sooner(t)
 	}
 	for _, t := range others {

@@ -16,6 +16,10 @@ type MeetingDecisions struct {
 	Results Decision[*PollResults] `json:"results,omitzero"`
 
 	ScreensLimited Decision[bool] `json:"screens_limited,omitzero"`
+
+	// LockedIn and DisabledIn name the dialect that has locked the room or disabled the microphones, if that can lapse.
+	LockedIn   Decision[string] `json:"locked_in,omitzero"`
+	DisabledIn Decision[string] `json:"disabled_in,omitzero"`
 }
 
 // A Decision is a value with the time at which it was set. The value is never modified in place.

@@ -46,6 +46,7 @@ func (r *room) setMicrophones(m *member, rule *MicrophoneRule) error {
 		return err
 	}
 	r.current.Microphones = decide(r, rule)
+	r.noteRestriction(&r.current.DisabledIn, m, rule != nil)
 	r.applyMeetingDecisions(m.actorID())
 	return nil
 }

@@ -378,6 +378,8 @@ type Info struct {
 
 	ChatSparesModerators bool // NoChat applies neither to moderators nor to private messages to them
 	ScreensLimited       bool // see LimitScreens
+
+	Subjects Subjects // with Recording: those of all running recordings. A node of 0.10.0 reports all participants
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -61,7 +61,8 @@ func SameSettings(a, b Info) bool {
 func sameMeeting(a, b Info) bool {
 	sameDecisions := a.Microphones.Equal(b.Microphones) && a.ScreensLimited == b.ScreensLimited && a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
 	sameAgents := slices.Equal(a.Agents, b.Agents) && a.CaptionsStopped == b.CaptionsStopped
-	return sameDecisions && sameAgents && a.PreviousEnd.Equal(b.PreviousEnd) && a.RemoteRecording == b.RemoteRecording
+	sameRecording := a.RemoteRecording == b.RemoteRecording && a.Subjects == b.Subjects
+	return sameDecisions && sameAgents && sameRecording && a.PreviousEnd.Equal(b.PreviousEnd)
 }
 
 // SamePublications reports whether two lists have the same publications in the same order and state.

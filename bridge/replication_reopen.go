@@ -18,6 +18,7 @@ func (r *room) restoreState(s State) {
 	r.setEnd(e.Ends, now)
 	r.deadlines.empty = now.Add(r.emptyGrace())
 	if s.Room.Recording {
+		r.subjects = s.Room.Subjects
 		r.expectRecorders(now)
 	}
 	r.mergeChatAndDocs(s)

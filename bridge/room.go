@@ -55,6 +55,7 @@ type room struct {
 	recorders       []*member
 	recording       bool      // the room has recorders, or expects them after a failover
 	remoteRecording bool      // see Info.RemoteRecording
+	subjects        Subjects  // see Info.Subjects
 	resumes         time.Time // see Info.Resumes
 
 	followUp   func(context.Context) // slow work that the command's caller runs after the loop has responded; may be nil
@@ -224,6 +225,8 @@ type deadlines struct {
 	recorders time.Time // the end of the wait for a recorder after a failover
 	absent    time.Time // when the meeting ends, because no participant is inside
 	armed     time.Time // the time that the loop's timer is set to
+
+	lock, microphones time.Time // see lapseRestrictions
 }
 
 // info returns the public state of the room.
@@ -235,6 +238,7 @@ func (r *room) info() Info {
 	i.Resumes, i.Microphones = r.resumes, r.current.Microphones.Value
 	i.ScreensLimited = r.current.ScreensLimited.Value
 	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.banned.hasRemote()
+	i.Subjects = r.subjects
 	i.ChatShared = r.current.ChatShared.Value
 	i.OpenAddress = r.isAddressOpen()
 	i.ChatSparesModerators = r.chatSparesModerators()

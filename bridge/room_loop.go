@@ -36,6 +36,7 @@ func (r *room) loop(stop <-chan struct{}) {
 	defer timer.Stop()
 	r.expireVacancy()
 	for !r.over {
+		r.lapseRestrictions()
 		r.commitChanges()
 		next := r.deadlines.next(r.ends, r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends,
 			r.commits.due, r.ballots.due, r.outages.due, r.chat.unread.due, r.unconfirmed.nextExpiry(), r.current.Activities().NextEnd())

@@ -108,6 +108,7 @@ func (c Lock) apply(r *room, m *member) error {
 	} else {
 		r.decided.Unlocked = r.stamp()
 	}
+	r.noteRestriction(&r.current.LockedIn, m, c.On)
 	return nil
 }
 

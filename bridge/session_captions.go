@@ -41,10 +41,7 @@ func (st *sessionState) switchCaptions(ctx context.Context, line commandLine) (N
 	switch normalizeKeyword(line.args) {
 	case "on":
 		st.setCaptionsInChat(ctx, true)
-		if err := IgnoreCode(st.startCaptions(ctx, RequestCaptions{}), NotSupported); err != nil {
-			return NewNotice("command.captions.notStarted", "reason", err), nil
-		}
-		return NewNotice("command.captions.on"), nil
+		return st.confirmCaptions(IgnoreCode(st.startCaptions(ctx, RequestCaptions{}), NotSupported)), nil
 	case "off":
 		st.setCaptionsInChat(ctx, false)
 		return NewNotice("command.captions.off"), nil
@@ -55,6 +52,33 @@ func (st *sessionState) switchCaptions(ctx context.Context, line commandLine) (N
 		return NewNotice("command.captions.stopped"), nil
 	}
 	return NewNotice("command.captions.usage"), nil
+}
+
+// confirmCaptions returns the reply to ChatCaptionsOn. err is the result of the agent's dispatch.
+func (st *sessionState) confirmCaptions(err error) Notice {
+	var private Notice
+	if st.hasPrivateCalls() {
+		private = NewNotice("command.captions.private")
+	}
+	switch {
+	case err != nil:
+		return JoinNotices(Sentences, NewNotice("command.captions.notStarted", "reason", err), private)
+	case private.IsZero():
+		return NewNotice("command.captions.on")
+	}
+	return private
+}
+
+// hasPrivateCalls reports whether the client's current or next call is private.
+func (st *sessionState) hasPrivateCalls() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for _, p := range st.ownPubs {
+		if p.pub.IsPrivateCall(st.shows) {
+			return true
+		}
+	}
+	return false
 }
 
 // addCaptionLines adds a notice after each final caption, if the client has sent ChatCaptionsOn.

@@ -219,7 +219,7 @@ func (st *sessionState) fromGroup(e Event) Event {
 func (st *sessionState) groupInfo(g *groupMembership) Info {
 	i := st.route.shownInfo(st.route.info)
 	i.Recording, i.Microphones, i.Speaker = g.info.Recording, g.info.Microphones, ParticipantID{}
-	i.Agents, i.CaptionsStopped = g.info.Agents, g.info.CaptionsStopped
+	i.Agents, i.CaptionsStopped, i.Subjects = g.info.Agents, g.info.CaptionsStopped, g.info.Subjects
 	return i
 }
 

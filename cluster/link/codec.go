@@ -43,12 +43,13 @@ type field struct {
 
 // fixedNumbers lists, from number 1, the fields of the structs whose declaration order has changed, as released nodes
 // expect them. "!" marks an inverted field, and "-" a retired number.
-// A field that is not listed has its index plus 32, or plus 64 if it is a setting.
+// A field that is not listed has its index plus 32, or plus 64 if it is a setting. Further fields of Info must be listed,
+// because their numbers would be those of its settings.
 var fixedNumbers = map[reflect.Type]string{
 	reflect.TypeFor[bridge.Spec](): "ID Title About Secrets Default Max Ends Limit WaitingRoom NoHands NoChat MaxBitrate " +
 		"NeverJoined EmptyTimeout Keep KeepChat Unlisted Home Attrs Invited Creator Users",
 	reflect.TypeFor[bridge.Info](): "ID Title About Secured Locked Members Max Ends WaitingRoom !NoHands !NoChat MaxBitrate " +
-		"Recording Created Speaker Unlisted Attrs Home Invited Users Public",
+		"Recording Created Speaker Unlisted Attrs Home Invited Users Public Subjects",
 	reflect.TypeFor[bridge.Participant](): "ID User Name Kind Role Can Dialect Shows Hand Talking Away Joined Remote Attrs " +
 		"Dependent Quality",
 	reflect.TypeFor[JoinRequest](): "Room Create ID New Again User Name Kind Dialect Shows Remote Attrs Secret - - - " +

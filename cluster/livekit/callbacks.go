@@ -48,6 +48,7 @@ func (ce *connEvents) callbacks() *lksdk.RoomCallback {
 	cb.OnTrackUnmuted = func(lksdk.TrackPublication, lksdk.Participant) { changed() }
 	cb.OnAttributesChanged = func(map[string]string, lksdk.Participant) { changed() }
 	cb.OnMetadataChanged = func(string, lksdk.Participant) { changed() }
+	cb.OnRoomMetadataChanged = func(string) { changed() }
 	cb.OnRecordingStatusChanged = func(bool) { changed() }
 	cb.OnReconnecting = func() {
 		ce.lost.CompareAndSwap(0, time.Now().UnixNano())

@@ -166,9 +166,9 @@ func (r *room) excludeRemoved(e bridge.Left) {
 func (r *room) mirrorRecording() {
 	on := false
 	for _, p := range r.peerings {
-		on = on || p.roster != nil && p.access.Recording && p.server.Export != exportNone
+		on = on || p.isRecorded()
 	}
-	if on == r.mirrors {
+	if on && !r.mirrorSubjects() || on == r.mirrors {
 		return
 	}
 	err := r.tryCommand(bridge.Record{On: on})

@@ -41,11 +41,13 @@ type room struct {
 	wants map[bridge.PublicationID]media.Demand // this node's demand for the room's media
 
 	// Owned by the actor's goroutine.
-	session   *bridge.Session
-	info      bridge.Info
-	unproven  bool   // the meeting has had a moderator who is not proven
-	mirrors   bool   // see mirrorRecording
-	link      string // see reportOutage
+	session  *bridge.Session
+	info     bridge.Info
+	unproven bool // the meeting has had a moderator who is not proven
+	mirrors  bool // see mirrorRecording
+
+	subjects  bridge.Subjects // see mirrorSubjects
+	link      string          // see reportOutage
 	overrides overrides
 	people    map[bridge.ParticipantID]bridge.Participant
 	pubs      map[bridge.PublicationID]bridge.Publication
@@ -203,7 +205,7 @@ func (r *room) joinHidden() bool {
 
 // loadSnapshot initializes the actor's state from a new session.
 func (r *room) loadSnapshot(s *bridge.Session) {
-	r.session, r.info, r.mirrors = s, s.At.Room, false
+	r.session, r.info, r.mirrors, r.subjects = s, s.At.Room, false, ""
 	r.link = ""
 	r.overrides, _ = decodeOverrides([]byte(s.At.Room.Attrs[Agreed]))
 	clear(r.people)

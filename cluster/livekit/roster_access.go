@@ -61,6 +61,7 @@ type accessReport struct {
 	Absent    []bridge.ParticipantID `json:"absent,omitempty"`    // see localMember.isAbsent
 	Refuses   bool                   `json:"refuses,omitempty"`   // the local room has refused or removed a LiveKit participant
 	Site      string                 `json:"site,omitempty"`      // see Federation.siteOf
+	Subjects  bridge.Subjects        `json:"subjects,omitempty"`  // with Recording: the local participants that it can capture
 }
 
 // setView passes the room's state to the roster. Only the room actor calls it.
@@ -111,7 +112,7 @@ func (r *roster) memberAttrs(m *remoteMember) map[string]string {
 	if m.info.isPuppet() && isDragoman(r.conn) {
 		third = m.info.attrs[attrViewers]
 	}
-	restricted := third != "" || r.conn.Metadata() == streamGuarded ||
+	restricted := third != "" || r.isRemoteGuarded() ||
 		slices.ContainsFunc(r.except, func(id bridge.ParticipantID) bool { return r.locals[id].isAbsent(time.Now()) })
 	if !restricted {
 		return attrs
@@ -205,10 +206,11 @@ func (r *roster) refusedInstallations() map[string]bool {
 
 // reportAccess sends the accessReport if it has changed, and repeats it for nodes that have missed it.
 func (r *roster) reportAccess(now time.Time) {
-	report := accessReport{Recording: r.reported.Recording && len(r.members) > 0, Site: r.reported.Site}
+	report := accessReport{Recording: r.reported.Recording && len(r.members) > 0, Site: r.reported.Site, Subjects: r.reported.Subjects}
 	if r.isConnected() {
 		report.Ready = !r.isOutside()
 		report.Open, report.Recording = report.Ready && r.isOpen(), r.conn.IsRecording()
+		report.Subjects = r.readSubjects() // after IsRecording, because the list outlasts a recording
 		if site := r.conn.ServerInfo().GetDebugInfo(); isDragoman(r.conn) && validName(site) {
 			report.Site = site
 		}

@@ -28,7 +28,7 @@ func (r *roster) handleChat(c chat, recipient bridge.ParticipantID) {
 		return
 	}
 	now := time.Now()
-	c.guarded = c.guarded || r.conn != nil && r.conn.Metadata() == streamGuarded
+	c.guarded = c.guarded || r.conn != nil && r.isRemoteGuarded()
 	if len(r.early) >= maxEarly {
 		r.deliverChat(r.early[0])
 		r.early = slices.Delete(r.early, 0, 1)

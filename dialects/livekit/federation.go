@@ -27,6 +27,10 @@ const (
 	attrNotice    = "bridge.notice"   // stream attribute: a notice from a server
 	notifiedTopic = "bridge.notified" // data topic: the puppet's participant knows of the recording and has not objected
 
+	// attrSubjects is a token attribute that requests the identities of bridge.Info.Subjects. They follow it as a JSON array,
+	// on the last line of the room's metadata.
+	attrSubjects = "bridge.subjects"
+
 	attrNoticeValue   = "bridge.notice_value"  // stream attribute: see bridge.Notice.EncodeForSite
 	attrTranscription = "bridge.transcription" // stream attribute: see bridge.AttrTranscription
 )
@@ -115,7 +119,29 @@ func (ms *membership) roomInfo() *livekit.Room {
 	if ms.knowsExtensions() && ms.room.IsGuarded() {
 		info.Metadata = attrGuarded
 	}
+	if ms.wantsSubjects() {
+		info.Metadata += "\n" + attrSubjects + ms.encodeSubjects()
+	}
 	return info
+}
+
+func (ms *membership) wantsSubjects() bool {
+	return ms.knowsExtensions() && ms.self.Attrs[attrOwn+attrSubjects] != ""
+}
+
+// encodeSubjects returns the identities that the room's recordings can capture, or "" for all.
+func (ms *membership) encodeSubjects() string {
+	if ms.room.Subjects == "" {
+		return ""
+	}
+	identities := []string{}
+	for id, m := range ms.members.All() {
+		if ms.room.Subjects.Includes(id) {
+			identities = append(identities, m.view().identity)
+		}
+	}
+	text, _ := json.Marshal(identities) // encoding strings cannot fail
+	return string(text)
 }
 
 // kickReason returns the disconnect reason for a kick. After PARTICIPANT_REMOVED, a federation also kicks the

@@ -74,7 +74,8 @@ func (ms *membership) onRoomChanged(ctx context.Context, e bridge.RoomChanged) e
 	}
 	sameGuard := !ms.knowsExtensions() || before.IsGuarded() == e.Room.IsGuarded()
 	sameInfo := before.About == e.Room.About && before.Max == e.Room.Max && before.RemoteRecording == e.Room.RemoteRecording
-	if sameGuard && sameInfo {
+	sameSubjects := !ms.wantsSubjects() || before.Subjects == e.Room.Subjects
+	if sameGuard && sameInfo && sameSubjects {
 		return nil
 	}
 	return ms.sendRoomUpdate()

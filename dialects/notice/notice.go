@@ -44,6 +44,7 @@ const (
 	Camera            // a moderator has turned off the user's camera
 	Closing           // the breakout rooms end soon
 	ForcedMute        // a forced mute of the microphone starts or ends
+	PrivateCall       // the user cannot hear the participants who are in a private call
 )
 
 // The sender of notices.
@@ -101,6 +102,7 @@ type Feed struct {
 	microphoneState
 	agentState
 	breakoutState
+	privateCallState
 }
 
 // Attach starts with a snapshot of a session that c has attached. Notices about the snapshot are shown after the
@@ -113,6 +115,7 @@ func (f *Feed) Attach(c *dialects.Conn, s *bridge.Session, at bridge.Snapshot, s
 	f.loadAgents(at.Room)
 	f.loadActivities(at)
 	f.loadBreakouts(at.Room.Breakouts)
+	f.loadPrivateCalls(at)
 }
 
 // Observe shows the notices that result from an event.
@@ -129,6 +132,7 @@ func (f *Feed) Observe(ctx context.Context, e bridge.Event) error {
 		return err
 	}
 	f.observeBreakouts(e)
+	f.observePrivateCalls(e)
 	oldName := f.self.Name
 	if err := f.observeRecording(ctx, e); err != nil {
 		return err

@@ -82,7 +82,7 @@ func (f *Feed) observeRecording(ctx context.Context, e bridge.Event) error {
 }
 
 func (f *Feed) setRoom(i bridge.Info, recording bool) {
-	f.room = bridge.Info{Settings: bridge.Settings{Consent: i.Consent}, Recording: recording, RemoteRecording: i.RemoteRecording}
+	f.room = bridge.Info{Settings: bridge.Settings{Consent: i.Consent}, Recording: recording, RemoteRecording: i.RemoteRecording, Subjects: i.Subjects}
 }
 
 // track stores whether a recording would include a participant.
@@ -157,6 +157,8 @@ func (f *Feed) ownNotice() Notice {
 	switch {
 	case !f.room.Recording:
 		return endState(Recording, "notice.recording.ended")
+	case self.Shows.Has(bridge.PrivateCalls) && !f.room.Subjects.Includes(self.ID): // otherwise the user would take a call for public
+		return startState(Recording, bridge.NewNotice("notice.recording.others"))
 	case f.room.Records(self):
 		return startState(Recording, bridge.NewNotice("notice.recording.included"))
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"dragoman/bridge"
+	"dragoman/dialects/notice"
 )
 
 // A manual call among Spreed clients is private: its media reaches only its parties (DECISIONS.md 24).
@@ -72,6 +73,8 @@ type privacy struct {
 	warned         warning
 	hinted         bool // the user knows how to join the meeting
 	isReviewDue    bool // reviewAudience is scheduled
+
+	alerter *bridge.Participant // the sender of the last alert; may be nil
 }
 
 // syncAudience applies the client's calls and the recording to its camera and its screen.
@@ -113,7 +116,19 @@ func (m *meeting) warnOfPublicCall() error {
 		return nil
 	}
 	m.privacy.warned = due
-	return m.sendCallNotice(text)
+	return m.sendAlert(text)
+}
+
+// applyNoticeToCall adds what a notice about the room means for a manual call.
+func (m *meeting) applyNoticeToCall(n notice.Notice) error {
+	switch {
+	case m.key.automatic() || n.Label.IsZero():
+	case n.Topic == notice.Recording && m.isRecorded() && m.hasPublicCall():
+		return m.sendAlert("notice.spreed.call.recording")
+	case n.Topic == notice.Agents && !m.isPublic():
+		return m.sendCallNotice("notice.spreed.call.noCaptions")
+	}
+	return nil
 }
 
 // renewHint makes reviewAudience repeat its hint if the departure of a member has taken the client out of the meeting.
@@ -153,7 +168,7 @@ func (m *meeting) reviewAudience(ctx context.Context) error {
 	if mayRejoin {
 		return nil
 	}
-	other := m.firstVirtual()
+	other := m.firstVirtualIf(func(x *member) bool { return !x.dependent }) // an agent is no meeting
 	hasMeeting := other != nil && !m.isRecorder(other)
 	if m.privacy.warned != notWarned && !m.hasPublicCall() {
 		m.privacy.warned = notWarned
@@ -182,7 +197,10 @@ func (m *meeting) confirmPrivateCall() error {
 	if m.isPublic() || !m.calls.anyConnected() && !m.hasDirectCall() {
 		return nil
 	}
-	return m.sendCallNotice("notice.spreed.call.private")
+	if err := m.sendAlert("notice.spreed.call.private"); err != nil || len(m.room.Agents) == 0 {
+		return err
+	}
+	return m.sendAlert("notice.spreed.call.noCaptions")
 }
 
 func (m *meeting) sendCallNotice(kind bridge.NoticeKind, args ...any) error {

@@ -37,6 +37,8 @@ type memberState struct {
 	rev      uint64 // see currentRev
 	camera   cameraState
 	screenOf *member // the owner, if this participant is only a screen share
+
+	dependent bool
 }
 
 func (m *member) equal(o *member) bool {
@@ -76,9 +78,11 @@ func (m *meeting) listVisible() []*member {
 func (m *meeting) countVisible() int { return m.members.Len() - len(m.screenMembers) }
 
 // firstVirtual returns the oldest visible member of another dialect, or nil.
-func (m *meeting) firstVirtual() (first *member) {
+func (m *meeting) firstVirtual() *member { return m.firstVirtualIf(func(*member) bool { return true }) }
+
+func (m *meeting) firstVirtualIf(match func(*member) bool) (first *member) {
 	for _, x := range m.members.All() {
-		if x.virtual() && x.screenOf == nil && (first == nil || x.joined < first.joined) {
+		if x.virtual() && x.screenOf == nil && match(x) && (first == nil || x.joined < first.joined) {
 			first = x
 		}
 	}
@@ -100,7 +104,7 @@ type cameraState struct {
 func (m *member) update(p bridge.Participant) {
 	m.ID, m.Name, m.Dialect, m.Attrs = p.ID, p.Name, p.Dialect, p.Attrs
 	m.Can, m.Shows, m.Talking, m.Away, m.raised = p.Can, p.Shows, p.Talking, p.Away, !p.Hand.IsZero()
-	m.joined, m.person = p.Joined.UnixNano(), personOf(p)
+	m.joined, m.person, m.dependent = p.Joined.UnixNano(), personOf(p), p.Dependent
 }
 
 func personOf(p bridge.Participant) unique.Handle[person] {

@@ -74,25 +74,46 @@ func (m *meeting) showNotice(_ context.Context, n notice.Notice) error {
 	if m.handler.cfg.Peers == peersRelay {
 		n = n.QualifySecrecy("notice.poll.secretInRoomChat")
 	}
-	return m.sendNotice(n.Value)
+	if err := m.sendNotice(n.Value); err != nil {
+		return err
+	}
+	return m.applyNoticeToCall(n)
 }
 
 // sendNotice sends a chat line from a session that joins for this one message. Clients open
 // their chat only for messages of others, and show only the names of known sessions.
 func (m *meeting) sendNotice(n bridge.Notice) error {
-	p := notice.NewSender(notice.ServerName)
+	return m.sendFromServer(notice.NewSender(notice.ServerName), "", n)
+}
+
+// alertTime is how long further alerts go to the same private chat. A new chat would cover the previous alert.
+const alertTime = 500 * time.Millisecond
+
+// sendAlert sends a notice as the private message of a new session. The page opens a chat only for its first line, so
+// a user who has closed the room's chat would miss the notice there (DECISIONS.md 26).
+func (m *meeting) sendAlert(kind bridge.NoticeKind) error {
+	if !m.handler.cfg.Notes {
+		return nil
+	}
+	if p := m.privacy.alerter; p == nil || time.Since(p.Joined) > alertTime {
+		m.privacy.alerter = new(notice.NewSender(notice.ServerName))
+	}
+	return m.sendFromServer(*m.privacy.alerter, m.handler.id, bridge.NewNotice(kind))
+}
+
+// sendFromServer lets a synthetic participant join, write to the client and leave. With an empty to, it writes to the room's chat.
+func (m *meeting) sendFromServer(p bridge.Participant, to string, n bridge.Notice) error {
 	x := &member{memberState: memberState{id: m.handler.ids.of(p)}}
 	x.update(p)
-	for _, doc := range []any{
-		wire.Joined{Type: wire.TypeJoined, ID: x.id, Ua: ua(x), Prio: wire.Prio, Status: statusOf(x)},
-		wire.Chat{Type: wire.TypeChat, Chat: &wire.Message{Message: m.handler.conn.FormatNotice(n), Time: formatTime(time.Now()), NoEcho: true}},
-		wire.Left{Type: wire.TypeLeft, ID: x.id, Status: wire.Soft},
-	} {
-		if err := m.broadcast(x, doc); err != nil {
-			return err
-		}
+	if err := m.broadcast(x, wire.Joined{Type: wire.TypeJoined, ID: x.id, Ua: ua(x), Prio: wire.Prio, Status: statusOf(x)}); err != nil {
+		return err
 	}
-	return nil
+	line := &wire.Message{Message: m.handler.conn.FormatNotice(n), Time: formatTime(time.Now()), NoEcho: true}
+	chat := wire.Chat{To: to, Type: wire.TypeChat, Chat: line}
+	if err := m.handler.write(wire.Envelope{Data: chat, From: x.id, To: to, A: m.attestationOf(x)}); err != nil {
+		return err
+	}
+	return m.broadcast(x, wire.Left{Type: wire.TypeLeft, ID: x.id, Status: wire.Soft})
 }
 
 // sendSessionEvent reports an event to a client that has requested that, regardless of Config.Notes.

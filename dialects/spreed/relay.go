@@ -51,7 +51,7 @@ func (m *meeting) noteDirectCall(ctx context.Context, r route, d wire.Descriptio
 func (m *meeting) isRecorded() bool {
 	room := m.room
 	room.Recording = m.relay.running
-	return room.Records(m.self)
+	return room.Records(m.self) && room.Subjects.Includes(m.self.ID)
 }
 
 // isRecorder reports whether x is the member that the client calls to be recorded.

@@ -20,7 +20,7 @@ var (
 	noticePart = regexp.MustCompile(`^notice\.(list|media|microphone|reason|unnamed|when|quoted|withDetail|agents\.named|federation\.duration)\b|` +
 		`^notice\.recording\.(more|possiblyOthers|unnamed|unnotified)$|^command\.(moderator|poll\.choice|poll\.result|vote\.by)`)
 	// variableNotice depends on the network, on codecs, on the site, on a clock or on a rate limit.
-	variableNotice = regexp.MustCompile(`^notice\.(agents|audio|chat\.(gap|missed|privateLost|unconfirmed)|cutOff|federation|groups\.closing|recorder|remote|restart|spreed\.reconnected|unplayable|poll\.unable)\b|` +
+	variableNotice = regexp.MustCompile(`^notice\.(agents|audio|chat\.(gap|missed|privateLost|unconfirmed)|cutOff|federation|groups\.closing|privateCall|recorder|remote|restart|spreed\.reconnected|unplayable|poll\.unable)\b|` +
 		`^notice\.(ahoy\.\w+Failed|recording\.(omitted|noneOmitted)|spreed\.(call\.|openRoom|relayed|restarting))|^command\.(captions|recording|vote\.uncertain)\b`)
 )
 

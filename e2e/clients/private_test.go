@@ -4,6 +4,7 @@ package clients
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -66,6 +67,49 @@ func TestImportedSpreed(t *testing.T) {
 	s.savePages("private again")
 }
 
+// TestSpreedAlerts checks what the pages display to the parties of a call whose chat is closed, and to a visitor.
+func TestSpreedAlerts(t *testing.T) {
+	spreed := findClients(t)[0]
+	if spreed.kind != "spreed" || *recordDir != "" {
+		t.Skip("NOT TESTED: needs Spreed, and no -record")
+	}
+	s := startImportedSite(t, spreed)
+	anna, ben, visitor := s.addPage(spreed), s.addPage(spreed), s.addPage(lobbyClient(""))
+	for _, p := range s.pages {
+		s.must(p.tab.Show(s.Context(), browser.Screen{Width: 1000, Height: 600}))
+		p.join()
+	}
+	visitor.awaitDisplayed("Not in the meeting")
+	anna.dial(ben.name)
+	ben.clickMouse("[ng-click='doAccept()']")
+	visitor.awaitDisplayed("In a private call")
+	s.expectNotices(joinNotice, 1, anna, ben) // the first line of the room's chat
+	ben.closeChat()
+
+	s.must(s.nodes[0].callAdmin(http.MethodPost, "recorder", map[string]any{"room": s.room}, nil))
+	ben.awaitDisplayed("While you are recorded")
+	ben.awaitDisplayed("Your call is being recorded")
+	s.savePages("recorded")
+	ben.closeChat()
+
+	anna.followNotice()
+	ben.awaitDisplayed(publicNotice)
+	s.savePages("in the meeting")
+}
+
+// awaitDisplayed waits until a text is on the screen and uncovered.
+func (p *page) awaitDisplayed(text string) {
+	p.site.Helper()
+	p.waitUntil(fmt.Sprintf(`probe.all(".message li, .tile-note").some((e) => e.textContent.includes(%q) && probe.findPoint(e))`, text))
+}
+
+func (p *page) closeChat() {
+	p.site.Helper()
+	p.waitUntil(`document.querySelector(".withChat")`)
+	p.clickMouse("[ng-model='layout.chat']")
+	p.waitUntil(`!document.querySelector(".withChat")`)
+}
+
 // startImportedSite runs one node in production mode, with the entry of step 1 of the migration guide.
 func startImportedSite(t *testing.T, spreed client) *site {
 	setUpNetwork(t)
@@ -84,8 +128,8 @@ func startImportedSite(t *testing.T, spreed client) *site {
 	delete(imported.Dialects[0], "listen")
 	data, err = yaml.Marshal(imported)
 	s.must(err)
-	const rest = "data_dir: %q\nhttp: {trusted_proxies: [127.0.0.1]}\nload: {cores: -1}\ndrain: {timeout: 2s}\n"
-	s.must(os.WriteFile(s.config, fmt.Appendf(data, rest, t.TempDir()), 0o600))
+	const rest = "data_dir: %q\nhttp: {trusted_proxies: [127.0.0.1]}\nload: {cores: -1}\ndrain: {timeout: 2s}\nrecorder: {dir: %q}\n"
+	s.must(os.WriteFile(s.config, fmt.Appendf(data, rest, t.TempDir(), t.TempDir()), 0o600))
 	n := s.startNode(0)
 	s.nodes = [2]*process{n, n}
 	return s

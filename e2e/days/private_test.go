@@ -188,7 +188,7 @@ func (d *callDay) rerouteByMute() {
 func (d *callDay) awaitNotice(text string) {
 	d.t.Helper()
 	for _, name := range []string{"Anna", "Ben"} {
-		must(d.t, d.parties[name].Saw(d.ctx, driver.Sight{What: driver.Said, Text: text}))
+		must(d.t, d.parties[name].Saw(d.ctx, driver.Sight{What: driver.Whispered, Text: text}))
 	}
 }
 

@@ -108,7 +108,7 @@ func (j *job) replaceHolder(ctx context.Context, seen recording.Entry) (*bridge.
 	s := j.service
 	ctx, cancel := context.WithTimeout(ctx, roomTimeout)
 	defer cancel()
-	session, err := s.joinRoom(ctx, seen.Room)
+	session, err := s.joinRoom(ctx, seen)
 	if err != nil {
 		return nil, err
 	}

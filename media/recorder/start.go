@@ -67,8 +67,13 @@ func (s *Service) describeRoom(ctx context.Context, room bridge.Info) (title str
 	return room.Title, room.Unlisted || err != nil
 }
 
-func (s *Service) joinRoom(ctx context.Context, room bridge.RoomID) (*bridge.Session, error) {
-	return s.cfg.Rooms.Join(ctx, bridge.JoinRequest{Room: room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", Grant: bridge.Grant{Role: bridge.Moderator}})
+// joinRoom joins the room of a recording, and declares the participants that it can capture.
+func (s *Service) joinRoom(ctx context.Context, e recording.Entry) (*bridge.Session, error) {
+	req := bridge.JoinRequest{Room: e.Room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", Grant: bridge.Grant{Role: bridge.Moderator}}
+	if len(e.Owners) > 0 {
+		req.Attrs = map[string]string{bridge.AttrSubjects: string(bridge.NewSubjects(e.Owners...))}
+	}
+	return s.cfg.Rooms.Join(ctx, req)
 }
 
 func leave(ctx context.Context, session *bridge.Session) {
@@ -171,7 +176,7 @@ func (j *job) announce(ctx context.Context, target *recording.S3) (*bridge.Sessi
 			return nil, err
 		}
 	}
-	session, err := j.service.joinRoom(ctx, j.entry.Room)
+	session, err := j.service.joinRoom(ctx, j.entry)
 	if err != nil {
 		return nil, err
 	}

@@ -271,18 +271,21 @@ type streamDoc struct {
 	Audio  bridge.TrackState    `json:"audio"`
 	Video  bridge.TrackState    `json:"video"`
 	Gone   bool                 `json:"gone,omitempty"`
+
+	Private bool `json:"private,omitempty"` // only those whom the owner calls receive it
 }
 
 // describeStream shows the tracks of a private call as muted. The page would wait for their frames.
 func (ms *membership) describeStream(p bridge.Publication) streamDoc {
-	if p.IsPrivateCall(ms.members.Value(p.Owner).shows) {
+	isPrivate := p.IsPrivateCall(ms.members.Value(p.Owner).shows)
+	if isPrivate {
 		for _, state := range []*bridge.TrackState{&p.Audio, &p.Video} {
 			if *state == bridge.Live {
 				*state = bridge.Muted
 			}
 		}
 	}
-	return streamDoc{ID: p.ID, Owner: p.Owner, Screen: p.Source == bridge.Screen, Audio: p.Audio, Video: p.Video}
+	return streamDoc{ID: p.ID, Owner: p.Owner, Screen: p.Source == bridge.Screen, Audio: p.Audio, Video: p.Video, Private: isPrivate}
 }
 
 type talkingDoc struct {

@@ -7,6 +7,15 @@ import { text } from "./texts.js";
 /** @typedef {import("./signalling.js").Stream} Stream */
 /** @typedef {{owner: string, stream?: string, receivers: RTCRtpReceiver[]}} Tile */
 
+/**
+ * Returns the reason why the user does not receive a Spreed user's camera, or "". Without a call, the camera has no tracks.
+ * @param {Stream | undefined} camera
+ */
+function describePrivacy(camera) {
+  if (!camera?.private) return "";
+  return camera.audio || camera.video ? text("tile.privateCall") : text("tile.notInMeeting");
+}
+
 export class RoomView {
   /** @type {Map<string, Member>} the others */
   members = new Map();
@@ -88,7 +97,8 @@ export class RoomView {
         const id = stream === camera ? owner : `${owner}#${stream?.id}`;
         const state = id === owner ? { moderator, talking, hand: hand ? Date.parse(hand) : 0 } : { screen: true, moderator: moderator && stream.screen };
         const audible = (id === owner ? own : [stream]).some((s) => s.audio === LIVE);
-        this.#emit("member", { id, name, audioMuted: listener || !audible, videoMuted: stream?.video !== LIVE, away: !!member.away, ...state });
+        const note = id === owner ? describePrivacy(camera) : "";
+        this.#emit("member", { id, name, audioMuted: listener || !audible, videoMuted: stream?.video !== LIVE, away: !!member.away, note, ...state });
         this.#setTile(id, owner, stream?.id);
         shown.add(id);
       }

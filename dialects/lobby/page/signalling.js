@@ -14,7 +14,7 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
  *   muteInferred?: boolean}} Member
  * @typedef {{kind: "account" | "invited" | "guest", as?: string, invited?: boolean}} Standing
  * @typedef {Member & {can: Record<string, boolean>, consent?: "yes" | "no"}} Self
- * @typedef {{id: string, owner: string, screen: boolean, audio: number, video: number, gone?: boolean}} Stream
+ * @typedef {{id: string, owner: string, screen: boolean, audio: number, video: number, gone?: boolean, private?: boolean}} Stream
  * @typedef {{id: string, from: string, to?: string, name: string, text: string, at: string, earlier?: boolean}} ChatMessage
  * @typedef {{off: boolean, kept: number, hidesEarlier: boolean, shared: boolean, sparesModerators?: boolean}} ChatRules
  * @typedef {{id: string, title: string, locked: boolean, waitingRoom: boolean, hands: boolean, recording: boolean, consent: string,

@@ -19,7 +19,7 @@ export class Stage {
   }
 
   // change adds a participant or changes what is known of one.
-  change({ id, name, audioMuted, videoMuted, talking, screen, self, moderator, hand, away }) {
+  change({ id, name, audioMuted, videoMuted, talking, screen, self, moderator, hand, away, note }) {
     let p = this.people.get(id);
     if (!p) {
       if (name === undefined) return;
@@ -32,6 +32,7 @@ export class Stage {
     if (hand !== undefined) p.hand = hand === true ? p.hand || Date.now() : hand || 0; // true, false or the time
     if (moderator !== undefined) p.moderator = moderator;
     if (away !== undefined) p.away = away;
+    if (note !== undefined) p.tile.querySelector(".tile-note").textContent = note;
     this.#draw(p);
   }
 
@@ -97,7 +98,7 @@ export class Stage {
     const enlarge = () => (document.fullscreenElement ? document.exitFullscreen() : tile.requestFullscreen?.())?.catch(() => {}); // the browser may forbid it
     const full = el("button", { type: "button", className: "full", hidden: !document.fullscreenEnabled, onclick: enlarge }, icon("full"));
     const tile = el("li", { className: "tile", hidden: true }, el("div", { className: "initials", ariaHidden: "true" }), video, sound, trouble, raised,
-      el("p", { className: "away-mark" }, tr("people.away")),
+      el("p", { className: "away-mark" }, tr("people.away")), el("p", { className: "tile-note" }),
       el("div", { className: "caption" }, mark, label), el("div", { className: "tile-actions" }, pin, full));
     tile.classList.toggle("self", self && !screen);
     tile.classList.toggle("screen", screen);

@@ -15,6 +15,7 @@
  * @property {number} spoke when the participant last started or stopped talking, in ms since the epoch; 0 if never
  * @property {number} hand when the hand was raised, in ms since the epoch; 0 if it is down
  * @property {boolean} [moderator] for a screen: a moderator shares it
+ * @property {string} [note] why the user does not hear the participant; may be ""
  * @property {boolean} [away] the server waits for the participant to reconnect
  * @property {HTMLElement} tile
  * @property {number} [aspect] the width of the latest frame, divided by its height

@@ -1,0 +1,240 @@
+package spreed_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/dialects/spreed/wire"
+	"dragoman/e2e/dialecttest"
+)
+
+const (
+	recordedNotice   = "While you are recorded"
+	noCaptionsNotice = "so it has no captions"
+)
+
+// expectAlert checks that the frames of the last expect have a text as a private message, and returns its sender.
+func (c *tab) expectAlert(text string) string {
+	c.w.T.Helper()
+	for line := range strings.Lines(c.seen) {
+		var frame struct {
+			From, To string
+			Data     wire.Chat
+		}
+		if strings.Contains(line, text) && json.Unmarshal([]byte(line), &frame) == nil && frame.To == c.self.ID && frame.Data.To == c.self.ID {
+			return frame.From
+		}
+	}
+	c.w.T.Fatalf("no private message has %q:\n%s", text, c.seen)
+	return ""
+}
+
+// record starts a recording of some participants, or of the room.
+func (w *world) record(room bridge.RoomID, only ...bridge.ParticipantID) *dialecttest.Guest {
+	req := bridge.JoinRequest{Room: room, Kind: bridge.Recorder, Grant: bridge.Grant{Role: bridge.Moderator}}
+	if len(only) > 0 {
+		req.Attrs = map[string]string{bridge.AttrSubjects: string(bridge.NewSubjects(only...))}
+	}
+	recorder := w.Join(req)
+	recorder.Must(bridge.Record{On: true})
+	return recorder
+}
+
+// expectHeard checks whether a newcomer to a room may receive the client's audio.
+func (c *tab) expectHeard(room bridge.RoomID, want bool) {
+	c.w.T.Helper()
+	at := c.w.Join(bridge.ServiceRequest(room, "test")).At
+	for _, p := range at.Publications {
+		if p.Owner == c.participantID() && p.Allows(at.Self.ID, bridge.Audio) == want {
+			return
+		}
+	}
+	c.w.T.Fatalf("the room hears the call: want %v, got %+v", want, at.Publications)
+}
+
+func TestRecordingOpensOnlyTheCallsOfItsSubjects(t *testing.T) {
+	withPrivateCall(t, func(t *testing.T, anna, ben *tab, _ string) {
+		w := anna.w
+		w.record("team", w.Guests["Vic"].At.Self.ID)
+		for _, c := range []*tab{anna, ben} {
+			c.expect("does not include you", "!including you", "!"+recordedNotice).expectHeard("team", false)
+		}
+
+		ofAnna := w.record("team", anna.participantID())
+		anna.expect(recordedNotice, "including you").expectHeard("team", true)
+		ben.expect("!Chat").expectHeard("team", false)
+		ofRoom := w.record("team")
+		ben.expect(recordedNotice, "including you").expectHeard("team", true)
+
+		ofRoom.Must(bridge.Record{})
+		ofAnna.Must(bridge.Record{})
+		for _, c := range []*tab{anna, ben} {
+			c.expectLater(privateNotice, "does not include you").expectHeard("team", false)
+		}
+		anna.reload().join().expect("does not include you").expectHeard("team", false)
+	})
+}
+
+func TestRecordingOfAnotherParticipantInABreakoutRoom(t *testing.T) {
+	withPrivateCall(t, func(t *testing.T, anna, ben *tab, _ string) {
+		w, vic := anna.w, anna.w.Guests["Vic"]
+		plan := bridge.GroupPlan{Group: bridge.Group{Name: "Red"}, Members: []bridge.ParticipantID{anna.participantID(), ben.participantID()}}
+		vic.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{plan}})
+		anna.expectLater("Red")
+		info, err := w.Rooms.Lookup(t.Context(), "team")
+		if err != nil {
+			t.Fatal(err)
+		}
+		group := info.Breakouts.Groups[0].Room
+		w.record(group, ben.participantID())
+		anna.expectLater("does not include you").expectHeard(group, false)
+		ben.expect("including you").expectHeard(group, true)
+	})
+}
+
+// The page opens a chat only for its first line, so each alert needs a new sender.
+func TestChangesOfPrivacyOpenTheChat(t *testing.T) {
+	withPrivateCall(t, func(t *testing.T, anna, _ *tab, visitor string) {
+		senders := map[string]bool{}
+		recorder := anna.w.record("team")
+		sender := anna.expect().expectAlert(recordedNotice)
+		if anna.expectAlert("/consent no") != sender {
+			t.Error("the second alert covers the first")
+		}
+		senders[sender] = true
+		recorder.Must(bridge.Record{})
+		senders[anna.expectLater().expectAlert(privateNotice)] = true
+		senders[anna.call(visitor).expectLater().expectAlert(publicNotice)] = true
+		anna.w.record("team")
+		senders[anna.expect().expectAlert("Your call is being recorded")] = true
+		if len(senders) != 4 {
+			t.Errorf("four alerts have the senders %v", senders)
+		}
+	})
+}
+
+const captionsOn = `"To":"","Type":"Chat","Chat":{"Message":"/captions on","NoEcho":true}`
+
+func (w *world) addCaptionAgent() {
+	w.Guests["Vic"].Must(bridge.PutDoc{Key: "dispatch", Value: []byte("1")})
+	w.Join(bridge.JoinRequest{Room: "team", Kind: bridge.Service, Grant: bridge.Grant{Dispatch: "dispatch", Captions: true}})
+}
+
+func TestPrivateCallHasNoCaptions(t *testing.T) {
+	withPrivateCall(t, func(_ *testing.T, anna, _ *tab, _ string) {
+		anna.w.addCaptionAgent()
+		anna.expect("Captions are on", noCaptionsNotice)
+		anna.send("Chat", captionsOn).expect("A private call has no captions")
+		anna.reload().join().expect("Captions are on", noCaptionsNotice)
+	})
+}
+
+func TestCallInTheMeetingHasCaptions(t *testing.T) {
+	withPrivateCall(t, func(_ *testing.T, anna, _ *tab, visitor string) {
+		anna.call(visitor).expect(publicNotice)
+		anna.w.addCaptionAgent()
+		anna.expect("Captions are on", "!no captions")
+		anna.send("Chat", captionsOn).expect("Captions appear in your chat while", "!no captions")
+		anna.hangUp(visitor).expectLater(privateNotice, noCaptionsNotice)
+	})
+}
+
+func TestVisibleAgentIsNoMeeting(t *testing.T) {
+	inEachTopology(t, manualCalls, func(_ *testing.T, w *world) {
+		anna := w.openTab(nil, nil).join().expect("Welcome")
+		w.Join(bridge.JoinRequest{Room: "team", Name: "Assistant", Dependent: true})
+		anna.expectLater("Assistant", "!"+joinNotice)
+		w.Join(bridge.JoinRequest{Room: "team", Name: "Vic"})
+		anna.expectLater(joinNotice, "!Assistant")
+	})
+}
+
+// restrict disables the microphones and locks the room.
+func restrict(g *dialecttest.Guest) {
+	g.Must(bridge.DisableMicrophones{})
+	g.Must(bridge.Lock{On: true})
+}
+
+// expectRestricted waits a minute, and checks whether the client may speak again and a new page can join.
+func (c *tab) expectRestricted(want bool) {
+	c.w.T.Helper()
+	for range 6 {
+		time.Sleep(10 * time.Second) // virtual time
+		c.send("Alive", `"Alive":1`)
+	}
+	not := map[bool]string{true: "!"}[want]
+	c.expect(not + "Microphones are enabled again")
+	c.w.openTab(nil, nil).join().expect(not + "Welcome")
+}
+
+func TestRestrictionsOfAVisitorLapse(t *testing.T) {
+	visitor := bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby", Key: "her browser"}
+	proven := visitor
+	proven.Grant.Role = bridge.Moderator
+	for _, c := range []struct {
+		name    string
+		by      bridge.JoinRequest
+		stays   *bridge.JoinRequest
+		defined bool
+		holds   bool
+	}{
+		{name: "visitor", by: visitor},
+		{name: "a client without controls stays", by: visitor, stays: &bridge.JoinRequest{Room: "team", Dialect: "livekit"}},
+		{name: "another visitor stays", by: visitor, stays: &bridge.JoinRequest{Room: "team", Dialect: "lobby"}, holds: true},
+		{name: "proven moderator", by: proven, holds: true},
+		{name: "operator", by: bridge.ServiceRequest("team", "admin"), holds: true},
+		{name: "defined room", by: visitor, defined: true, holds: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+				if c.defined {
+					if err := w.Rooms.Create(t.Context(), bridge.Spec{ID: "team", Keep: true}); err != nil {
+						t.Fatal(err)
+					}
+				}
+				anna := w.openTab(nil, nil).join().expect("Welcome")
+				if c.stays != nil {
+					w.Join(*c.stays)
+				}
+				vera := w.Join(c.by)
+				restrict(vera)
+				anna.expect("has disabled microphones")
+				_ = vera.Leave(t.Context(), bridge.ByWish)
+				anna.expectRestricted(c.holds)
+			})
+		})
+	}
+}
+
+func TestRestrictionsOutlastTheVisitorsReload(t *testing.T) {
+	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		req := bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby", Key: "her browser", Create: &bridge.Spec{Realm: bridge.GuestRealm}}
+		vera := w.Join(req) // she has also opened the room
+		anna := w.openTab(nil, nil).join().expect("Welcome")
+		restrict(vera)
+		_ = vera.Leave(t.Context(), bridge.ByLoss)
+		time.Sleep(10 * time.Second) // virtual time
+		vera = w.Join(req)
+		anna.expectRestricted(true)
+		_ = vera.Leave(t.Context(), bridge.ByWish)
+		anna.expectRestricted(false)
+	})
+}
+
+func TestDisabledMicrophonesLapseInABreakoutRoom(t *testing.T) {
+	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		anna := w.openTab(nil, nil).join().expect("Welcome")
+		vera := w.Join(bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby"})
+		plan := bridge.GroupPlan{Group: bridge.Group{Name: "Red"}, Members: []bridge.ParticipantID{anna.participantID(), vera.At.Self.ID}}
+		vera.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{plan}})
+		vera.Events()
+		anna.expect("Red")
+		vera.Must(bridge.DisableMicrophones{})
+		anna.expect("has disabled microphones")
+		_ = vera.Leave(t.Context(), bridge.ByWish)
+		anna.expectRestricted(false)
+	})
+}
