@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"dragoman/e2e/browser"
+	"dragoman/e2e/node"
 )
 
 const (
@@ -24,6 +25,8 @@ const (
 	publicNotice  = "now part of this room"
 	privateNotice = "Only the participants of your call"
 )
+
+const importedSiteKey = "admin-key-of-the-imported-site"
 
 // TestImportedSpreed holds a private call and a mixed meeting on a site whose Spreed entry is the import's.
 func TestImportedSpreed(t *testing.T) {
@@ -86,7 +89,9 @@ func TestSpreedAlerts(t *testing.T) {
 	s.expectNotices(joinNotice, 1, anna, ben) // the first line of the room's chat
 	ben.closeChat()
 
-	s.must(s.nodes[0].callAdmin(http.MethodPost, "recorder", map[string]any{"room": s.room}, nil))
+	operator := node.Operator("http://" + loopback(adminPort))
+	operator.Key = importedSiteKey
+	s.must(operator.Do(s.Context(), http.MethodPost, "/api/v1/recorder", map[string]any{"room": s.room}, nil))
 	ben.awaitDisplayed("While you are recorded")
 	ben.awaitDisplayed("Your call is being recorded")
 	s.savePages("recorded")
@@ -128,7 +133,8 @@ func startImportedSite(t *testing.T, spreed client) *site {
 	delete(imported.Dialects[0], "listen")
 	data, err = yaml.Marshal(imported)
 	s.must(err)
-	const rest = "data_dir: %q\nhttp: {trusted_proxies: [127.0.0.1]}\nload: {cores: -1}\ndrain: {timeout: 2s}\nrecorder: {dir: %q}\n"
+	const rest = "data_dir: %q\nhttp: {trusted_proxies: [127.0.0.1]}\nload: {cores: -1}\ndrain: {timeout: 2s}\n" +
+		"recorder: {dir: %q}\nadmin: {keys: [{name: test, key: " + importedSiteKey + "}]}\n"
 	s.must(os.WriteFile(s.config, fmt.Appendf(data, rest, t.TempDir(), t.TempDir()), 0o600))
 	n := s.startNode(0)
 	s.nodes = [2]*process{n, n}
