@@ -68,6 +68,10 @@ func TestBanSparesTheNextUserOfABrowser(t *testing.T) {
 			r.join(cleo).Leave(r.Context(), bridge.ByLoss)
 			r.join(pupil("max", "pc"))
 		}, "banned"},
+		"away before Max signed in and stayed": {func(r *attendedRoom) {
+			r.join(cleo).Detach(r.Context(), time.Minute)
+			r.join(pupil("max", "pc"))
+		}, "banned"},
 		"after she has left": {func(r *attendedRoom) {
 			s := r.join(cleo)
 			r.do(s, bridge.EndAdmission{})

@@ -149,7 +149,7 @@ func (t *attendanceTable) hasOtherPersonIn(browser banKey, banned *member) bool 
 			return
 		}
 		isOther := banned.attendance.compare(a, false) < likelyPerson && a.identity().account != banned.attendance.identity().account
-		if isOther && !m.isDisconnected() {
+		if isOther && !m.isDisconnected() && !m.Away {
 			isConnected = true
 		}
 		if a.Stay.Joined >= latest {

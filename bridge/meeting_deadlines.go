@@ -13,7 +13,8 @@ func (d *deadlines) next(others ...time.Time) time.Time {
 			next = t
 		}
 	}
-	for _, t := range [...]time.Time{d.warn, d.empty, d.absent, d.recorders, d.lock, d.microphones} {
+	l := &d.lapses
+	for _, t := range [...]time.Time{d.warn, d.empty, d.absent, d.recorders, l.lock, l.microphones, l.waitingRoom, l.chat, l.screens} {
 		sooner(t)
 	}
 	for _, t := range others {

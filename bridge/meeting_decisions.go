@@ -17,9 +17,12 @@ type MeetingDecisions struct {
 
 	ScreensLimited Decision[bool] `json:"screens_limited,omitzero"`
 
-	// LockedIn and DisabledIn name the dialect that has locked the room or disabled the microphones, if that can lapse.
-	LockedIn   Decision[string] `json:"locked_in,omitzero"`
-	DisabledIn Decision[string] `json:"disabled_in,omitzero"`
+	// These name the dialect in which a visitor has set a restriction that can lapse. DisabledIn is for Microphones.
+	LockedIn         Decision[string] `json:"locked_in,omitzero"`
+	DisabledIn       Decision[string] `json:"disabled_in,omitzero"`
+	WaitingRoomIn    Decision[string] `json:"waiting_room_in,omitzero"`
+	NoChatIn         Decision[string] `json:"no_chat_in,omitzero"`
+	ScreensLimitedIn Decision[string] `json:"screens_limited_in,omitzero"`
 }
 
 // A Decision is a value with the time at which it was set. The value is never modified in place.

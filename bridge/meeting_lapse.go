@@ -5,25 +5,81 @@ import (
 	"time"
 )
 
-// In a room that a client has created by name, any visitor may moderate. Clients with PrivateCalls can lift neither a
-// lock nor disabled microphones, and may keep their room open all day. A visitor's restriction therefore lapses for them.
+// In a room that a client has created by name, any visitor may moderate. Clients with PrivateCalls can lift none of a
+// moderator's restrictions, and may keep their room open all day. A visitor's restriction therefore lapses for them.
 
 // lapseTime is how long a restriction outlasts the last moderator who could lift it. It covers a reload and a reconnection.
 const lapseTime = 30 * time.Second
 
-// lapsingDialect returns the value for MeetingDecisions.LockedIn or DisabledIn after a restriction by m.
-func (r *room) lapsingDialect(m *member) string {
-	if m.Proven || m.isService() || !r.spec.realm().IsAdHoc() {
-		return ""
-	}
-	return m.Dialect
+// AttrCommonRoom marks a room of the whole site. The client that happens to open it does not own it, whatever its passwords.
+const AttrCommonRoom = "common-room"
+
+const keyNoChat = "no_chat"
+
+// A restriction is the state of a rule that can lapse.
+type restriction struct {
+	isOn     bool
+	setAt    Stamp
+	setIn    Decision[string]
+	needs    Permissions // to lift it
+	deadline *time.Time
+	lift     func(*room)
 }
 
-// noteRestriction records the dialect in which m has set or lifted a restriction. It stores nothing in other rooms.
+// lapseDeadlines holds the times at which abandoned restrictions lapse.
+type lapseDeadlines struct{ lock, microphones, waitingRoom, chat, screens time.Time }
+
+func (r *room) listRestrictions() [5]restriction {
+	d, due := &r.current, &r.deadlines.lapses
+	disabledAt := d.Microphones.At - Stamp(time.Millisecond) // carryMicrophone advances the rule's stamp by single steps
+	return [...]restriction{
+		{r.lock.on, r.decided.Locked, d.LockedIn, Managing, &due.lock, (*room).liftLock},
+		{d.Microphones.Value != nil, disabledAt, d.DisabledIn, MutingOthers, &due.microphones, (*room).liftMicrophoneRule},
+		{r.spec.WaitingRoom, r.decided.Settings[keyWaitingRoom], d.WaitingRoomIn, Managing, &due.waitingRoom, (*room).liftWaitingRoom},
+		{r.spec.NoChat, r.decided.Settings[keyNoChat], d.NoChatIn, Managing, &due.chat, (*room).liftChatSwitch},
+		{d.ScreensLimited.Value, d.ScreensLimited.At, d.ScreensLimitedIn, Managing, &due.screens, (*room).liftScreenLimit},
+	}
+}
+
+func (r *room) liftLock() {
+	r.lock.on, r.lock.rejoining = false, nil
+	r.decided.Unlocked = r.stamp()
+	r.broadcast(RoomChanged{Room: r.info()})
+}
+
+func (r *room) liftMicrophoneRule() {
+	r.current.Microphones = decide[*MicrophoneRule](r, nil)
+	r.applyMeetingDecisions(ParticipantID{})
+}
+
+func (r *room) liftWaitingRoom() {
+	r.spec.WaitingRoom = false
+	r.decided.setSetting(keyWaitingRoom, r.stamp())
+	r.broadcast(RoomChanged{Room: r.info()})
+	r.applyWaitingRoom()
+}
+
+func (r *room) liftChatSwitch() {
+	r.setChatSwitch(false, false, ParticipantID{})
+	r.decided.setSetting(keyNoChat, r.stamp())
+}
+
+func (r *room) liftScreenLimit() {
+	r.current.ScreensLimited = decide(r, false)
+	r.applyMeetingDecisions(ParticipantID{})
+}
+
+// isVisitor reports whether a moderator has that role only because every visitor gets it.
+func (r *room) isVisitor(m *member) bool {
+	hasOwner := r.spec.Secrets[Moderator] != "" && r.spec.Attrs[AttrCommonRoom] == ""
+	return r.spec.realm().IsAdHoc() && !hasOwner && !m.Proven && !m.isService()
+}
+
+// noteRestriction records the dialect in which a visitor has set a restriction. It stores nothing in other rooms.
 func (r *room) noteRestriction(d *Decision[string], m *member, on bool) {
 	dialect := ""
-	if on {
-		dialect = r.lapsingDialect(m)
+	if on && r.isVisitor(m) {
+		dialect = m.Dialect
 	}
 	if dialect != "" || d.Value != "" {
 		*d = decide(r, dialect)
@@ -31,50 +87,46 @@ func (r *room) noteRestriction(d *Decision[string], m *member, on bool) {
 	}
 }
 
+// noteRestrictingSettings is noteRestriction for the settings that a member's command has changed.
+func (r *room) noteRestrictingSettings(was Settings, m *member) {
+	if was.WaitingRoom != r.spec.WaitingRoom {
+		r.noteRestriction(&r.current.WaitingRoomIn, m, r.spec.WaitingRoom)
+	}
+	if was.NoChat != r.spec.NoChat {
+		r.noteRestriction(&r.current.NoChatIn, m, r.spec.NoChat)
+	}
+}
+
 // isAbandoned reports whether a restriction burdens a client with PrivateCalls, and no participant inside could lift it.
 // The room does not know the clients' controls, except that the dialect that has set the restriction has them.
-func (r *room) isAbandoned(setIn Decision[string], setAt Stamp, needs Permissions) bool {
-	isOutdated := setIn.At < setAt // a node of 0.10.0 has repeated the restriction
-	if setIn.Value == "" || isOutdated {
+func (r *room) isAbandoned(x restriction) bool {
+	isOutdated := x.setIn.At < x.setAt // a node of 0.10.0 has repeated the restriction
+	if !x.isOn || x.setIn.Value == "" || isOutdated {
 		return false
 	}
 	couldLift := func(m *member) bool {
-		hasControls := m.Dialect == setIn.Value || m.Proven && !m.Shows.Has(PrivateCalls)
-		return hasControls && m.holdsMeeting() && m.Can.Has(needs)
+		hasControls := m.Dialect == x.setIn.Value || m.Proven && !m.Shows.Has(PrivateCalls)
+		return hasControls && m.holdsMeeting() && m.Can.Has(x.needs)
 	}
-	isBurdened := func(m *member) bool { return m.isInside() && m.Shows.Has(PrivateCalls) }
+	isBurdened := func(m *member) bool {
+		mayHaveOwner := r.spec.Parent != "" && m.Role != Moderator // a breakout room lacks the passwords that isVisitor checks
+		return m.isInside() && m.Shows.Has(PrivateCalls) && !mayHaveOwner
+	}
 	return !slices.ContainsFunc(r.members.order, couldLift) && slices.ContainsFunc(r.members.order, isBurdened)
 }
 
 // lapseRestrictions starts, cancels and applies the deadlines of abandoned restrictions. It runs before each commit.
 func (r *room) lapseRestrictions() {
-	d := &r.current
-	isLockAbandoned := r.lock.on && r.isAbandoned(d.LockedIn, r.decided.Locked, Managing)
-	if advanceLapse(&r.deadlines.lock, isLockAbandoned) {
-		r.lock.on, r.lock.rejoining = false, nil
-		r.decided.Unlocked = r.stamp()
-		r.changes.mark()
-		r.broadcast(RoomChanged{Room: r.info()})
+	for _, x := range r.listRestrictions() {
+		switch {
+		case !r.isAbandoned(x):
+			*x.deadline = time.Time{}
+		case x.deadline.IsZero():
+			*x.deadline = time.Now().Add(lapseTime)
+		case !time.Now().Before(*x.deadline):
+			*x.deadline = time.Time{}
+			x.lift(r)
+			r.changes.mark()
+		}
 	}
-	// carryMicrophone advances the rule's stamp by single steps.
-	disabledAt := d.Microphones.At - Stamp(time.Millisecond)
-	isRuleAbandoned := d.Microphones.Value != nil && r.isAbandoned(d.DisabledIn, disabledAt, MutingOthers)
-	if advanceLapse(&r.deadlines.microphones, isRuleAbandoned) {
-		d.Microphones = decide[*MicrophoneRule](r, nil)
-		r.applyMeetingDecisions(ParticipantID{})
-	}
-}
-
-// advanceLapse updates the deadline of one restriction, and reports whether it has passed.
-func advanceLapse(deadline *time.Time, isAbandoned bool) (lapses bool) {
-	switch {
-	case !isAbandoned:
-		*deadline = time.Time{}
-	case deadline.IsZero():
-		*deadline = time.Now().Add(lapseTime)
-	case !time.Now().Before(*deadline):
-		*deadline = time.Time{}
-		return true
-	}
-	return false
 }

@@ -13,6 +13,7 @@ func (c LimitScreens) apply(r *room, m *member) error {
 		return Errorf(NotSupported, "screens can be limited only in the main room")
 	}
 	r.current.ScreensLimited = decide(r, c.On)
+	r.noteRestriction(&r.current.ScreensLimitedIn, m, c.On)
 	r.applyMeetingDecisions(m.actorID())
 	return nil
 }

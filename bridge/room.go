@@ -226,7 +226,7 @@ type deadlines struct {
 	absent    time.Time // when the meeting ends, because no participant is inside
 	armed     time.Time // the time that the loop's timer is set to
 
-	lock, microphones time.Time // see lapseRestrictions
+	lapses lapseDeadlines
 }
 
 // info returns the public state of the room.

@@ -86,6 +86,7 @@ func (r *room) serve(l request) response {
 	err := r.applyCommand(l.cmd, l.from)
 	if r.spec.Settings != settings {
 		r.stampSettings(settings)
+		r.noteRestrictingSettings(settings, l.from)
 	}
 	if err != nil {
 		r.count.refused.Add(1)

@@ -28,6 +28,7 @@ type connHandler struct {
 
 	isWebUI            bool // the client is ahoy-ui
 	wantsSessionEvents bool
+	hasPassword        bool // in the join request
 }
 
 // A handler executes a request. The response is written before any message that the request causes (PROTOCOL.md

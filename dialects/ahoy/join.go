@@ -138,6 +138,7 @@ func (h *connHandler) joinConference(ctx context.Context, m message, q joinBody)
 	h.stopJoinTimer()
 	h.isWebUI = webUITransaction.MatchString(m.transaction())
 	h.wantsSessionEvents = bool(q.SessionEvents)
+	h.hasPassword = q.Password != ""
 	if session.At.Waiting {
 		h.wait = &waitingJoin{session: session, request: m}
 		return result{later: true}, nil

@@ -57,7 +57,7 @@ func (ms *membership) buildJoinResponse() *joinResponse {
 		RemainingSeconds: secondsLeft(ms.room, time.Now()),
 		Locked:           ms.room.Locked,
 		ConferenceID:     string(ms.room.ID),
-		ConferenceName:   conferenceName(ms.room),
+		ConferenceName:   conferenceName(ms.room, ms.handler.hasPassword),
 		Description:      ms.room.About,
 		SpeakerID:        ms.me.id(),
 		MemberID:         ms.me.id(),

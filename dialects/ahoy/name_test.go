@@ -25,8 +25,11 @@ func TestConferenceName(t *testing.T) {
 	} {
 		room, want := row.room, row.want
 		room.ID = "id"
-		if got := conferenceName(room); got != want {
+		if got := conferenceName(room, true); got != want {
 			t.Errorf("conferenceName(%+v) = %q, want %q", room, got, want)
+		}
+		if room.Realm == bridge.OperatorRealm && conferenceName(room, false) != "id" {
+			t.Errorf("a listener without a password sees the title of %+v", room)
 		}
 	}
 }

@@ -23,9 +23,9 @@ func needsPasswordToSpeak(room bridge.Info) bool {
 }
 
 // conferenceName returns the name that members see. The screen sharing extension joins by this name (PROTOCOL.md
-// 4.2), so a room that its title does not open shows its ID.
-func conferenceName(room bridge.Info) string {
-	if opensByTitle(room) {
+// 4.2), with the member's password. A member for whom the title would not open the room therefore sees its ID.
+func conferenceName(room bridge.Info, hasPassword bool) string {
+	if opensByTitle(room) && (hasPassword || room.Realm.IsAdHoc()) {
 		return room.Title
 	}
 	return string(room.ID)

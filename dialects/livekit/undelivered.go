@@ -61,7 +61,7 @@ func (d *dataChannels) onStalled(_ context.Context, err error) error {
 // showNotice sends the client a chat message from the server. A federated server would forward the message and an
 // agent would respond to it, so they get none. A client shows a mute itself.
 func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
-	concernsPuppet := slices.Contains([]notice.Topic{notice.Microphones, notice.Screens, notice.Renamed, notice.Agents, notice.Activity}, n.Topic)
+	concernsPuppet := slices.Contains([]notice.Topic{notice.Microphones, notice.Screens, notice.Renamed, notice.Agents, notice.Activity, notice.PrivateCall}, n.Topic)
 	if ms.knowsExtensions() && concernsPuppet {
 		return ms.data.sendPuppetNotice(ctx, n.Value.AsRemote())
 	}

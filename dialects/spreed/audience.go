@@ -69,10 +69,11 @@ const (
 
 // privacy holds what the server has applied and reported of a client's audience.
 type privacy struct {
-	isScreenPublic bool
-	warned         warning
-	hinted         bool // the user knows how to join the meeting
-	isReviewDue    bool // reviewAudience is scheduled
+	isScreenPublic  bool
+	warned          warning
+	isPartyRecorded bool // see warnOfRecordedParty
+	hinted          bool // the user knows how to join the meeting
+	isReviewDue     bool // reviewAudience is scheduled
 
 	alerter *bridge.Participant // the sender of the last alert; may be nil
 }
@@ -96,6 +97,7 @@ func (m *meeting) syncAudience(ctx context.Context) {
 		m.screens.setPublic(ctx, isPublic)
 	}
 	_ = m.warnOfPublicCall() // the read loop detects a closed socket
+	_ = m.warnOfRecordedParty()
 	m.privacy.hinted = m.privacy.hinted || m.calls.joinsMeeting()
 	if m.privacy.warned != notWarned && !m.hasPublicCall() {
 		m.scheduleReview()
@@ -117,6 +119,21 @@ func (m *meeting) warnOfPublicCall() error {
 	}
 	m.privacy.warned = due
 	return m.sendAlert(text)
+}
+
+// warnOfRecordedParty notifies the user once that the whole room receives another party's half of a private call.
+func (m *meeting) warnOfRecordedParty() error {
+	isRecorded := func(l *peerConn) bool {
+		x := m.members.Get(l.remote.ID)
+		return l.state == stateNegotiated && x != nil && x.Attrs[attrApart] != "" && m.room.Subjects.Includes(x.ID)
+	}
+	isDue := m.relay.running && !m.handler.closed && !m.isPublic() && slices.ContainsFunc(m.calls.order, isRecorded)
+	wasWarned := m.privacy.isPartyRecorded
+	m.privacy.isPartyRecorded = isDue
+	if !isDue || wasWarned {
+		return nil
+	}
+	return m.sendAlert("notice.spreed.call.partyRecorded")
 }
 
 // applyNoticeToCall adds what a notice about the room means for a manual call.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects/spreed/wire"
@@ -55,6 +54,22 @@ func (c *tab) expectHeard(room bridge.RoomID, want bool) {
 	c.w.T.Fatalf("the room hears the call: want %v, got %+v", want, at.Publications)
 }
 
+const partyRecordedNotice = "Another person in your call is being recorded"
+
+func TestSuccessiveRecordings(t *testing.T) {
+	withPrivateCall(t, func(t *testing.T, anna, _ *tab, _ string) {
+		w := anna.w
+		ofVic, ofRoom := w.record("team", w.Guests["Vic"].At.Self.ID), w.record("team")
+		anna.expect(recordedNotice, "!"+partyRecordedNotice)
+		ofRoom.Must(bridge.Record{})
+		anna.expectLater(privateNotice, "!"+partyRecordedNotice).expectHeard("team", false)
+		ofVic.Must(bridge.Record{})
+		anna.expectLater()
+		w.record("team")
+		anna.expect(recordedNotice, "!does not include you").expectHeard("team", true)
+	})
+}
+
 func TestRecordingOpensOnlyTheCallsOfItsSubjects(t *testing.T) {
 	withPrivateCall(t, func(t *testing.T, anna, ben *tab, _ string) {
 		w := anna.w
@@ -65,9 +80,10 @@ func TestRecordingOpensOnlyTheCallsOfItsSubjects(t *testing.T) {
 
 		ofAnna := w.record("team", anna.participantID())
 		anna.expect(recordedNotice, "including you").expectHeard("team", true)
-		ben.expect("!Chat").expectHeard("team", false)
+		ben.expect("!" + recordedNotice).expectAlert(partyRecordedNotice)
+		ben.expectHeard("team", false)
 		ofRoom := w.record("team")
-		ben.expect(recordedNotice, "including you").expectHeard("team", true)
+		ben.expect(recordedNotice, "including you", "!"+partyRecordedNotice).expectHeard("team", true)
 
 		ofRoom.Must(bridge.Record{})
 		ofAnna.Must(bridge.Record{})
@@ -149,92 +165,5 @@ func TestVisibleAgentIsNoMeeting(t *testing.T) {
 		anna.expectLater("Assistant", "!"+joinNotice)
 		w.Join(bridge.JoinRequest{Room: "team", Name: "Vic"})
 		anna.expectLater(joinNotice, "!Assistant")
-	})
-}
-
-// restrict disables the microphones and locks the room.
-func restrict(g *dialecttest.Guest) {
-	g.Must(bridge.DisableMicrophones{})
-	g.Must(bridge.Lock{On: true})
-}
-
-// expectRestricted waits a minute, and checks whether the client may speak again and a new page can join.
-func (c *tab) expectRestricted(want bool) {
-	c.w.T.Helper()
-	for range 6 {
-		time.Sleep(10 * time.Second) // virtual time
-		c.send("Alive", `"Alive":1`)
-	}
-	not := map[bool]string{true: "!"}[want]
-	c.expect(not + "Microphones are enabled again")
-	c.w.openTab(nil, nil).join().expect(not + "Welcome")
-}
-
-func TestRestrictionsOfAVisitorLapse(t *testing.T) {
-	visitor := bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby", Key: "her browser"}
-	proven := visitor
-	proven.Grant.Role = bridge.Moderator
-	for _, c := range []struct {
-		name    string
-		by      bridge.JoinRequest
-		stays   *bridge.JoinRequest
-		defined bool
-		holds   bool
-	}{
-		{name: "visitor", by: visitor},
-		{name: "a client without controls stays", by: visitor, stays: &bridge.JoinRequest{Room: "team", Dialect: "livekit"}},
-		{name: "another visitor stays", by: visitor, stays: &bridge.JoinRequest{Room: "team", Dialect: "lobby"}, holds: true},
-		{name: "proven moderator", by: proven, holds: true},
-		{name: "operator", by: bridge.ServiceRequest("team", "admin"), holds: true},
-		{name: "defined room", by: visitor, defined: true, holds: true},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
-				if c.defined {
-					if err := w.Rooms.Create(t.Context(), bridge.Spec{ID: "team", Keep: true}); err != nil {
-						t.Fatal(err)
-					}
-				}
-				anna := w.openTab(nil, nil).join().expect("Welcome")
-				if c.stays != nil {
-					w.Join(*c.stays)
-				}
-				vera := w.Join(c.by)
-				restrict(vera)
-				anna.expect("has disabled microphones")
-				_ = vera.Leave(t.Context(), bridge.ByWish)
-				anna.expectRestricted(c.holds)
-			})
-		})
-	}
-}
-
-func TestRestrictionsOutlastTheVisitorsReload(t *testing.T) {
-	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
-		req := bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby", Key: "her browser", Create: &bridge.Spec{Realm: bridge.GuestRealm}}
-		vera := w.Join(req) // she has also opened the room
-		anna := w.openTab(nil, nil).join().expect("Welcome")
-		restrict(vera)
-		_ = vera.Leave(t.Context(), bridge.ByLoss)
-		time.Sleep(10 * time.Second) // virtual time
-		vera = w.Join(req)
-		anna.expectRestricted(true)
-		_ = vera.Leave(t.Context(), bridge.ByWish)
-		anna.expectRestricted(false)
-	})
-}
-
-func TestDisabledMicrophonesLapseInABreakoutRoom(t *testing.T) {
-	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
-		anna := w.openTab(nil, nil).join().expect("Welcome")
-		vera := w.Join(bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby"})
-		plan := bridge.GroupPlan{Group: bridge.Group{Name: "Red"}, Members: []bridge.ParticipantID{anna.participantID(), vera.At.Self.ID}}
-		vera.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{plan}})
-		vera.Events()
-		anna.expect("Red")
-		vera.Must(bridge.DisableMicrophones{})
-		anna.expect("has disabled microphones")
-		_ = vera.Leave(t.Context(), bridge.ByWish)
-		anna.expectRestricted(false)
 	})
 }

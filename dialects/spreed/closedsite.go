@@ -81,7 +81,10 @@ func (s *siteRules) restrictRoom(spec bridge.Spec) bridge.Spec {
 	if spec.Public() && (needsAccount || lacksCode) {
 		spec = bridge.Spec{ID: spec.ID, Creator: spec.Creator, Users: needsAccount, Secrets: pinSecrets(s.defaultSecret())}
 	}
-	if isGlobal {
+	if len(keys) > 0 {
+		markRoom(&spec, bridge.AttrCommonRoom)
+	}
+	if isGlobal || spec.Public() && looksGenerated(spec.ID) {
 		markRoom(&spec, bridge.AttrSecretName)
 	}
 	return spec

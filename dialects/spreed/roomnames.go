@@ -22,6 +22,14 @@ func (k roomKey) automatic() bool { return k.Kind == typeConference }
 // that length, because a generated name may have only small letters.
 var randomName = regexp.MustCompile(`^[a-zA-Z0-9]{11}$`)
 
+// notWord matches what no word has: a digit before a letter, or capitals after small letters in two places.
+var notWord = regexp.MustCompile(`[0-9][a-zA-Z]|[a-z][A-Z].*[a-z][A-Z]|[a-z][A-Z]{2}`)
+
+// looksGenerated reports whether a name that another dialect's client opens is one of randomName. It spares chosen names.
+func looksGenerated(id bridge.RoomID) bool {
+	return randomName.MatchString(string(id)) && notWord.MatchString(string(id))
+}
+
 // roomNamer maps the room names and types of clients to room ids.
 type roomNamer struct {
 	patterns    []pattern

@@ -4,15 +4,17 @@ package days
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/gorilla/websocket"
+
 	"dragoman/bridge"
 	"dragoman/dialects/admin"
+	"dragoman/dialects/transcript"
 	"dragoman/e2e/driver"
-	"dragoman/media/synth"
 )
 
 // startCallBeside lets Anna call Ben, and adds Vera with the meeting view on a site.
@@ -70,6 +72,7 @@ func TestRecordingBesideAPrivateCall(t *testing.T) {
 		d.awaitLine("Anna", driver.Said, othersRecorded)
 		d.recordOnly(recorder, "Anna")
 		d.expectAnnaRecorded(vera)
+		d.awaitLine("Ben", driver.Whispered, "Another person in your call is being recorded. All participants of the room can hear and see that person, but not you.")
 	}
 	t.Run("one node", func(t *testing.T) {
 		s := installByGuides(t).start()
@@ -93,16 +96,15 @@ func TestRecordingBesideAPrivateCall(t *testing.T) {
 // A node of 0.10.0 does not know whom a recording captures. If it runs the room, the parties learn that the call is
 // public. The call becomes private when a newer node takes the room over.
 func TestRecordingBesideAPrivateCallDuringAnUpgrade(t *testing.T) {
-	previous, err := filepath.Abs("../../bin/dragoman-57d64ed0")
-	must(t, err)
 	c := installByGuides(t).importedCluster("old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	old.binary = previous
+	old.binary = previousBinary(t)
 	old.start()
 	d := newCallDay(old.site, current.site)
 	d.join(old.site, "lobby", "Olaf", silence()) // the room runs on the old node
 	current.start()
 	awaitCluster(old, current)
+	current.shell("cp " + old.file("team.password") + " .")
 	d.site = current.site
 	vera := d.startCallBeside(current.site)
 	d.recordOnly(current.site, "Vera")
@@ -117,59 +119,6 @@ func TestRecordingBesideAPrivateCallDuringAnUpgrade(t *testing.T) {
 	awaitCluster(old, current)
 	d.join(old.site, "lobby", "Olga", silence())
 	d.expectUnheard("the old node is an edge")
-}
-
-// A visitor disables the microphones on Spreed's front page, locks it and leaves.
-func TestVisitorSilencesTheFrontPage(t *testing.T) {
-	for _, setup := range []string{"running", "restarted"} {
-		t.Run(setup, func(t *testing.T) {
-			s := installByGuides(t).start()
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-			defer cancel()
-			kind, _ := driver.Lookup("spreed")
-			open := func(name string) (driver.Caller, error) {
-				media := synth.Config{FewCodecs: true, FPS: 5, Bitrate: 30_000}
-				c := kind.New(driver.Options{Addr: s.http, Path: "/spreed", Name: name, Habit: driver.SpreedReturning, Media: media})
-				t.Cleanup(c.Close)
-				if err := c.Join(ctx, "lobby", bridge.Speaker); err != nil {
-					return nil, err
-				}
-				return c.(driver.Caller), c.Publish(ctx, bridge.Camera)
-			}
-			anna, err := open("Anna")
-			must(t, err)
-			ben, err := open("Ben")
-			must(t, err)
-			must(t, anna.Call(ctx, "Ben"))
-			must(t, anna.Hears(ctx, "Ben"))
-
-			visitor := s.browser("Vic", "198.51.100.7")
-			visitor.is(inside, visitor.join("lobby", ""))
-			visitor.do("noMicrophones", fields{"on": true})
-			visitor.do("lock", fields{"on": true})
-			visitor.leave()
-			if _, err := open("Cleo"); err == nil {
-				t.Fatal("the room is not locked")
-			}
-			if setup == "restarted" {
-				s.stop()
-				s.start()
-				must(t, anna.Join(ctx, "lobby", bridge.Speaker))
-				must(t, ben.Join(ctx, "lobby", bridge.Speaker))
-			}
-
-			<-time.After(35 * time.Second) // the restrictions lapse after 30 s
-			cleo, err := open("Cleo")
-			must(t, err)
-			if setup == "running" {
-				must(t, anna.Hears(ctx, "Ben"))
-			}
-			_, err = open("Dora")
-			must(t, err)
-			must(t, cleo.Call(ctx, "Dora"))
-			must(t, cleo.Hears(ctx, "Dora"))
-		})
-	}
 }
 
 // Vera reloads the meeting view, which ends her call with Anna and Ben. She and an Ahoy user learn why they hear nothing.
@@ -189,4 +138,106 @@ func TestVisitorsLearnOfAPrivateCall(t *testing.T) {
 
 	const text = "Some participants are in a private call, which you cannot hear or see. To talk with you, they must call you. You can ask them in the chat."
 	must(t, d.join(d.far, "ahoy", "Amy", silence()).Saw(d.ctx, driver.Sight{What: driver.Said, Text: text}))
+}
+
+func TestFederatedGuestLearnsOfAPrivateCall(t *testing.T) {
+	s, west := installByGuides(t), installByGuides(t)
+	west.start().createTeamRoom()
+	s.configure(`livekit: [{name: west, url: "ws://%s/livekit", key: web, secret_file: %q, rooms: [team]}]`, west.http, west.file("livekit.secret"))
+	d := newCallDay(s.start(), s)
+	d.addParty(s, "Anna")
+	d.addParty(s, "Ben")
+	d.call("Anna", "Ben")
+	vera := west.browser("Vera", "198.51.100.7")
+	vera.is(inside, vera.join("team", west.link("team")))
+	vera.sees("notice", "private call")
+}
+
+func TestRecordingBesideAPrivateCallOnOtherPaths(t *testing.T) {
+	t.Run("failover", func(t *testing.T) {
+		c := installByGuides(t).importedCluster("a", "b")
+		a, b := c.nodes[0], c.nodes[1]
+		a.start()
+		d := newCallDay(a.site, b.site)
+		d.join(a.site, "lobby", "Olaf", silence())
+		b.start()
+		awaitCluster(a, b)
+		b.shell("cp " + a.file("team.password") + " .")
+		d.site = b.site
+		d.startCallBeside(b.site)
+		d.recordOnly(b.site, "Vera")
+		d.expectUnheard("before")
+		a.crash()
+		<-time.After(25 * time.Second) // the failover
+		d.expectUnheard("after the failover")
+	})
+	for _, oldSide := range []string{"near", "west"} {
+		t.Run("federated with 0.10.0 "+oldSide, func(t *testing.T) {
+			s, west := installByGuides(t), installByGuides(t)
+			map[string]*site{"near": s, "west": west}[oldSide].binary = previousBinary(t)
+			west.start().createTeamRoom()
+			s.configure(`livekit: [{name: west, url: "ws://%s/livekit", key: web, secret_file: %q, rooms: [team]}]`, west.http, west.file("livekit.secret"))
+			d := newCallDay(s.start(), s)
+			vera := d.startCallBeside(west)
+			d.expectUnheard("before")
+			d.recordOnly(west, "Vera")
+			must(t, vera.Hears(limitTime(t, 20*time.Second), "Anna"))
+		})
+	}
+}
+
+func TestNkMEDIARecordsItself(t *testing.T) {
+	s := installByGuides(t)
+	s.addDialects(`dialects: [{name: nkmedia, user_file: ` + s.file("users") + `}]`)
+	s.shell(`echo 'of nkmedia' | dragoman user add nkmedia`)
+	s.start()
+	anna := s.mustOpenSpreed("lobby", "Anna")
+	s.mustOpenSpreed("lobby", "Ben")
+	must(t, anna.Call(limitTime(t, time.Minute), "Ben"))
+	kind, _ := driver.Lookup("lobby")
+	vera := kind.New(driver.Options{Addr: s.http, Path: "/lobby", Name: "Vera", Media: silence()})
+	t.Cleanup(vera.Close)
+	must(t, vera.Join(limitTime(t, time.Minute), "lobby", bridge.Speaker))
+	ws, _, err := websocket.DefaultDialer.Dial("ws://"+s.http+"/nkmedia/", proxyHeader("192.0.2.5"))
+	must(t, err)
+	defer ws.Close()
+	call := func(command string, data fields) fields {
+		p := strings.Split(command, "/")
+		must(t, ws.WriteJSON(fields{"class": p[0], "subclass": p[1], "cmd": p[2], "tid": 1, "data": data}))
+		for {
+			var m fields
+			must(t, ws.ReadJSON(&m))
+			if m["result"] != nil {
+				if m["result"] != "ok" {
+					t.Fatal(command, m)
+				}
+				data, _ := m["data"].(fields)
+				return data
+			}
+		}
+	}
+	call("core/user/login", fields{"user": "nkmedia", "pass": "of nkmedia"})
+	own := call("media/session/create", fields{"type": "publish", "conf_id": "lobby", "offer": fields{"sdp": transcript.Wish{Type: "offer", Audio: "sendrecv"}.Offer()}})
+	call("media/session/recorder_action", fields{"session_id": own["session_id"], "action": "start"})
+	if vera.Hears(limitTime(t, 4*time.Second), "Anna") == nil {
+		t.Error("Vera hears the private call")
+	}
+	must(t, anna.Saw(limitTime(t, time.Second), driver.Sight{What: driver.Said, Text: othersRecorded}))
+}
+
+// After a restart, a guest of the lobby is the first to return to a room with Spreed's random name, which looks like a word.
+func TestSecretNameOutlastsItsCreator(t *testing.T) {
+	s := installByGuides(t)
+	s.configure(`lobby: {rooms: true}`)
+	s.start()
+	const name = "xkqmzptwabc"
+	s.mustOpenSpreed(name, "Anna")
+	vera := s.browser("Vera", "198.51.100.7")
+	vera.is(inside, vera.joinWith(fields{"room": name, "create": true}))
+	s.stop()
+	s.start()
+	vera.is(inside, vera.joinWith(fields{"room": name, "create": true}))
+	if _, list := s.request(proxyHeader("198.51.100.1"), "GET", "/lobby/server.json", ""); strings.Contains(list, name) {
+		t.Errorf("a stranger reads %s", list)
+	}
 }

@@ -263,3 +263,17 @@ func TestNextUserOfTheCreatorsBrowser(t *testing.T) {
 		}
 	})
 }
+
+func TestPrivateCallIsExplained(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		vera := w.join()
+		anna, err := w.Rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", Name: "Anna", Shows: bridge.PrivateCalls})
+		must(t, err)
+		must(t, anna.Do(t.Context(), bridge.Publish{Publication: bridge.Publication{
+			ID: bridge.NewPublicationID(), Source: bridge.Camera, Audio: bridge.Live, Audience: &bridge.Audience{},
+		}}))
+		vera.receives("stream", `"private":true`)
+		time.Sleep(4 * time.Second) // virtual time
+		vera.receives("notice", "in a private call")
+	})
+}

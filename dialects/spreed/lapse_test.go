@@ -1,0 +1,158 @@
+package spreed_test
+
+import (
+	"testing"
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/e2e/dialecttest"
+)
+
+// restrict disables the microphones and locks the room.
+func restrict(g *dialecttest.Guest) {
+	g.Must(bridge.DisableMicrophones{})
+	g.Must(bridge.Lock{On: true})
+}
+
+func (c *tab) idleMinute() *tab {
+	for range 6 {
+		time.Sleep(10 * time.Second) // virtual time
+		c.send("Alive", `"Alive":1`)
+	}
+	return c
+}
+
+// expectRestricted waits a minute, and checks whether the client may speak again and a new page can join.
+func (c *tab) expectRestricted(want bool) {
+	c.w.T.Helper()
+	c.idleMinute()
+	not := map[bool]string{true: "!"}[want]
+	c.expect(not + "Microphones are enabled again")
+	c.w.openTab(nil, nil).join().expect(not + "Welcome")
+}
+
+func TestRestrictionsOfAVisitorLapse(t *testing.T) {
+	visitor := bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby", Key: "her browser"}
+	proven := visitor
+	proven.Grant.Role = bridge.Moderator
+	for _, c := range []struct {
+		name    string
+		by      bridge.JoinRequest
+		stays   *bridge.JoinRequest
+		defined bool
+		holds   bool
+	}{
+		{name: "visitor", by: visitor},
+		{name: "a client without controls stays", by: visitor, stays: &bridge.JoinRequest{Room: "team", Dialect: "livekit"}},
+		{name: "another visitor stays", by: visitor, stays: &bridge.JoinRequest{Room: "team", Dialect: "lobby"}, holds: true},
+		{name: "proven moderator", by: proven, holds: true},
+		{name: "operator", by: bridge.ServiceRequest("team", "admin"), holds: true},
+		{name: "defined room", by: visitor, defined: true, holds: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+				if c.defined {
+					if err := w.Rooms.Create(t.Context(), bridge.Spec{ID: "team", Keep: true}); err != nil {
+						t.Fatal(err)
+					}
+				}
+				anna := w.openTab(nil, nil).join().expect("Welcome")
+				if c.stays != nil {
+					w.Join(*c.stays)
+				}
+				vera := w.Join(c.by)
+				restrict(vera)
+				anna.expect("has disabled microphones")
+				_ = vera.Leave(t.Context(), bridge.ByWish)
+				anna.expectRestricted(c.holds)
+			})
+		})
+	}
+}
+
+func TestRestrictionsOutlastTheVisitorsReload(t *testing.T) {
+	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		req := bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby", Key: "her browser", Create: &bridge.Spec{Realm: bridge.GuestRealm}}
+		vera := w.Join(req) // she has also opened the room
+		anna := w.openTab(nil, nil).join().expect("Welcome")
+		restrict(vera)
+		_ = vera.Leave(t.Context(), bridge.ByLoss)
+		time.Sleep(10 * time.Second) // virtual time
+		vera = w.Join(req)
+		anna.expectRestricted(true)
+		_ = vera.Leave(t.Context(), bridge.ByWish)
+		anna.expectRestricted(false)
+	})
+}
+
+func TestDisabledMicrophonesLapseInABreakoutRoom(t *testing.T) {
+	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		anna := w.openTab(nil, nil).join().expect("Welcome")
+		vera := w.Join(bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby"})
+		plan := bridge.GroupPlan{Group: bridge.Group{Name: "Red"}, Members: []bridge.ParticipantID{anna.participantID(), vera.At.Self.ID}}
+		vera.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{plan}})
+		vera.Events()
+		anna.expect("Red")
+		vera.Must(bridge.DisableMicrophones{})
+		anna.expect("has disabled microphones")
+		_ = vera.Leave(t.Context(), bridge.ByWish)
+		anna.expectRestricted(false)
+	})
+}
+
+func TestOtherRestrictionsOfAVisitorLapse(t *testing.T) {
+	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		anna := w.openTab(nil, nil).join().expect("Welcome")
+		vera := w.Join(bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby"})
+		for _, c := range []bridge.Command{bridge.SetWaitingRoom{On: true}, bridge.AllowChat{}, bridge.LimitScreens{On: true}} {
+			vera.Must(c)
+		}
+		expectOn := func(want bool) {
+			t.Helper()
+			anna.idleMinute()
+			room, err := w.Rooms.Lookup(t.Context(), "team")
+			if err != nil || room.WaitingRoom != want || room.NoChat != want || room.ScreensLimited != want {
+				t.Fatalf("want all restrictions %v, got %+v, %v", want, room, err)
+			}
+		}
+		expectOn(true)
+		cleo := w.openTab(nil, nil).join().expect("!Welcome")
+		_ = vera.Leave(t.Context(), bridge.ByWish)
+		time.Sleep(20 * time.Second) // virtual time
+		cleo.send("Alive", `"Alive":1`)
+		anna.send("Alive", `"Alive":1`)
+		time.Sleep(20 * time.Second) // virtual time
+		cleo.expect("Welcome")
+		expectOn(false)
+	})
+}
+
+// A teacher's own conference has a moderator password, and one pupil uses Spreed. The teacher is offline for a minute.
+func TestRestrictionsOfAnOwnerHold(t *testing.T) {
+	for _, attrs := range []map[string]string{nil, {bridge.AttrCommonRoom: "1"}} {
+		inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+			spec := &bridge.Spec{Realm: bridge.GuestRealm, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}, Attrs: attrs}
+			teacher := w.Join(bridge.JoinRequest{Room: "team", Name: "Teacher", Dialect: "ahoy", Secret: "m", Create: spec})
+			anna := w.openTab(nil, nil).join().expect("Welcome")
+			restrict(teacher)
+			_ = teacher.Leave(t.Context(), bridge.ByLoss)
+			anna.expectRestricted(attrs == nil)
+		})
+	}
+}
+
+func TestRestrictionsOfAnOwnerHoldInABreakoutRoom(t *testing.T) {
+	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		spec := &bridge.Spec{Realm: bridge.GuestRealm, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}}
+		teacher := w.Join(bridge.JoinRequest{Room: "team", Name: "Teacher", Dialect: "lobby", Secret: "m", Create: spec})
+		anna := w.openTab(nil, nil).join().expect("Welcome")
+		plan := bridge.GroupPlan{Group: bridge.Group{Name: "Red"}, Members: []bridge.ParticipantID{anna.participantID(), teacher.At.Self.ID}}
+		teacher.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{plan}})
+		teacher.Events()
+		anna.expect("Red")
+		teacher.Must(bridge.DisableMicrophones{})
+		anna.expect("has disabled microphones")
+		_ = teacher.Leave(t.Context(), bridge.ByWish)
+		anna.idleMinute().expect("!Microphones are enabled again")
+	})
+}
