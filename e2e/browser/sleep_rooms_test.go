@@ -175,6 +175,21 @@ func (p process) awaitNodes(t *testing.T, n int) {
 	})
 }
 
+// TestLateJoinerDuringFailover crashes the node of all participants. A late joiner reaches the other node first.
+func TestLateJoinerDuringFailover(t *testing.T) {
+	t.Parallel()
+	nodes := startProcesses(t, node.Binary(t), node.Binary(t))
+	room := nodes[0].createOpenRoom(t)
+	anna := nodes[1].placeOf(room).addAbsentee(t, nodes[0].HTTP)
+	ben := nodes[0].placeOf(room).addViewer(t, "Ben")
+	ben.meets(anna.guest)
+	check(t, nodes[0].Kill())
+	nodes[1].awaitNodes(t, 1)
+	sue := anna.addViewer(t, "Sue")
+	anna.front.setTarget(nodes[1].HTTP)
+	anna.returnsSendingTo(sue)
+}
+
 // TestAbsenceInBreakoutRoom takes a page in a breakout room through an outage and through sleep.
 func TestAbsenceInBreakoutRoom(t *testing.T) {
 	t.Parallel()
@@ -198,6 +213,24 @@ func TestAbsenceInBreakoutRoom(t *testing.T) {
 	anna.returnsSilentTo(sue)
 }
 
+// TestSleepUntilAnotherMeetingsBreakouts finds the main room empty, because the next meeting is in its breakout rooms.
+func TestSleepUntilAnotherMeetingsBreakouts(t *testing.T) {
+	t.Parallel()
+	n := startProcesses(t, node.Binary(t))[0]
+	here := n.placeOf(n.createOpenRoom(t))
+	ben, anna := here.addViewer(t, "Ben"), here.addAbsentee(t, here.addr)
+	ben.meets(anna.guest)
+	var sue *guest
+	anna.sleeps(func() {
+		ben.endsMeeting()
+		sue = here.addViewer(t, "Sue")
+		here.openBreakoutRoom(t, sue)
+	})
+	anna.returns()
+	check(t, here.operator.CloseBreakouts(t.Context(), here.room))
+	anna.isSilentTo(sue)
+}
+
 // serveFederated starts a node whose room r is federated with another node, and returns that room on both.
 func serveFederated(t *testing.T) (local, remote place) {
 	peer, _ := startFederatedSite(t, node.Options{Config: acceptPeers}, bridge.Settings{})
@@ -214,7 +247,7 @@ func serveFederated(t *testing.T) (local, remote place) {
 // TestSleepInFederatedRoom has the sleeper alone on one node, and all others on the federated one.
 func TestSleepInFederatedRoom(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"same meeting", "same meeting at the peer", "next meeting at the peer"} {
+	for _, name := range []string{"same meeting", "next meeting", "same meeting at the peer", "next meeting at the peer"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			here, there := serveFederated(t)
@@ -239,4 +272,18 @@ func TestSleepInFederatedRoom(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestWaitingOvernight wakes a waiting guest on the next day. The node responds only when the page has run for a while.
+func TestWaitingOvernight(t *testing.T) {
+	t.Parallel()
+	n := startProcesses(t, node.Binary(t))[0]
+	anna := followAt(t, n.operator, n.HTTP, n.createOwnRoom(t), "Anna", false).submitsForm()
+	anna.shows("#admission", "")
+	check(t, n.Signal(syscall.SIGSTOP)) // stands in for a network that drops packets
+	defer n.Signal(syscall.SIGCONT)
+	anna.advanceClock(14*time.Hour, time.Second)
+	<-time.After(35 * time.Second) // until a ping has timed out
+	check(t, n.Signal(syscall.SIGCONT))
+	anna.shows("#problem", "more than 15 minutes")
 }
