@@ -74,9 +74,6 @@ func (c Checkpoint) overridesDefinition() bool {
 // restoreSettings applies the moderators' changes in a checkpoint to a room that was opened from its definition.
 func (r *room) restoreSettings(c Checkpoint) {
 	isSameRoom := c.Spec.realm() == r.spec.realm() && !c.Decided.Closed.covers(c.Created)
-	if c.Spec.Attrs[AttrSecretName] != "" && !c.Decided.Closed.covers(c.Created) { // another dialect's client may return first
-		r.spec = r.spec.WithName(SecretName)
-	}
 	if c.Defined != nil && isSameRoom {
 		r.spec.Settings = c.Spec.redefined(*c.Defined, r.defined)
 		r.spec.LongAbout = r.spec.LongAbout || c.Spec.LongAbout

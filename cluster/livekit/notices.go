@@ -118,6 +118,7 @@ const (
 	aboutMicrophones
 	aboutScreens
 	aboutAgents
+	aboutPrivateCall
 	noticeSubjects
 )
 
@@ -167,6 +168,9 @@ func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool) (s no
 	}
 	if agents := r.view.info.DescribeAgents(); !agents.IsZero() {
 		s[aboutAgents] = bridge.NewNotice("notice.federation.agents", "agents", agents)
+	}
+	if r.view.hasPrivateCall || !m.noticed[aboutPrivateCall].IsZero() { // later calls get no further notice
+		s[aboutPrivateCall] = bridge.NewNotice("notice.privateCall").AsRemote()
 	}
 	if m.attrs[attrEncrypted] != "" {
 		s[aboutEncryption] = bridge.NewNotice("notice.federation.encrypted")

@@ -61,6 +61,9 @@ func (p *peering) roomView() roomView {
 			v.proven[id] = true
 		}
 	}
+	for _, pub := range r.pubs {
+		v.hasPrivateCall = v.hasPrivateCall || pub.IsPrivateCall(r.people[pub.Owner].Shows) && len(pub.Audience.Audio) > 0
+	}
 	for _, o := range r.peerings {
 		v.transitRecorded = v.transitRecorded || o != p && o.server.Transit && o.server.Export != exportNone && o.access.Recording
 	}

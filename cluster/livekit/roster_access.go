@@ -29,6 +29,7 @@ type roomView struct {
 	incoming        map[string]bool                 // see incomingLinks
 	names           map[bridge.ParticipantID]string // see bridge.Participant.ViewerName
 	transitRecorded bool                            // the members are forwarded to a server that records
+	hasPrivateCall  bool
 }
 
 // needsConsent reports whether a recording outside their own server would include the members.

@@ -224,20 +224,3 @@ func TestNkMEDIARecordsItself(t *testing.T) {
 	}
 	must(t, anna.Saw(limitTime(t, time.Second), driver.Sight{What: driver.Said, Text: othersRecorded}))
 }
-
-// After a restart, a guest of the lobby is the first to return to a room with Spreed's random name, which looks like a word.
-func TestSecretNameOutlastsItsCreator(t *testing.T) {
-	s := installByGuides(t)
-	s.configure(`lobby: {rooms: true}`)
-	s.start()
-	const name = "xkqmzptwabc"
-	s.mustOpenSpreed(name, "Anna")
-	vera := s.browser("Vera", "198.51.100.7")
-	vera.is(inside, vera.joinWith(fields{"room": name, "create": true}))
-	s.stop()
-	s.start()
-	vera.is(inside, vera.joinWith(fields{"room": name, "create": true}))
-	if _, list := s.request(proxyHeader("198.51.100.1"), "GET", "/lobby/server.json", ""); strings.Contains(list, name) {
-		t.Errorf("a stranger reads %s", list)
-	}
-}
