@@ -39,6 +39,7 @@ func TestDeviceChoice(t *testing.T) {
 			{"busy-choice", `{}`, deskMeeting.checkBusyChoice},
 			{"unplugged-camera", `{"video": "paper"}`, deskMeeting.checkUnpluggedCamera},
 			{"absent-camera", `{"video": "paper"}`, deskMeeting.checkAbsentCamera},
+			{"absent-camera-without-preview", `{"video": "paper", "videoLabel": "Document camera"}`, deskMeeting.checkAbsentCameraWithoutPreview},
 			{"busy-before-join", `{"video": "paper"}`, deskMeeting.checkBusyBeforeJoin},
 			{"new-default", `{}`, deskMeeting.checkNewDefault},
 			{"chosen-headset", `{"audio": "headset"}`, deskMeeting.checkChosenHeadset},
@@ -114,6 +115,12 @@ func (m deskMeeting) checkAbsentCamera() {
 	m.gus.waitForMenu("video", "Laptop camera")
 	m.gus.selectsDevice("video", "paper")
 	m.ann.seesRed(m.gus, true)
+}
+
+func (m deskMeeting) checkAbsentCameraWithoutPreview() {
+	m.gus.run(`desk.plug("paper", false)`)
+	m.gus.join().presses("#mute-video", "")
+	m.gus.shows("#status-toast", "Now using Laptop camera")
 }
 
 func (m deskMeeting) checkBusyBeforeJoin() {

@@ -386,7 +386,7 @@ func TestLongTextInOtherFields(t *testing.T) {
 	inBothBrowsers(t, func(t *testing.T, in *shared) {
 		mona, gus := meetAtKeyboard(t, in)
 		gus.choosesFromMenu("#rename")
-		gus.refusesLongText("new-name", strings.Repeat("n", 70), 6)
+		gus.refusesLongText("new-name", strings.Repeat("n", 262), 6)
 		gus.strikes("\r")
 		mona.receivesNoShortcut(gus) // under the same name
 		gus.presses("#renaming button", "Cancel")
@@ -395,7 +395,7 @@ func TestLongTextInOtherFields(t *testing.T) {
 
 		gus.presses("#leave", "")
 		gus.presses("#rejoin", "")
-		gus.refusesLongText("name", strings.Repeat("n", 70), 6)
+		gus.refusesLongText("name", strings.Repeat("n", 262), 6)
 		gus.opensHome().signsIn("jane", "any")
 		gus.presses("#schedule", "")
 		gus.shows("#editor", "")

@@ -10,6 +10,7 @@ import { text } from "./texts.js";
 const LONGEST = 15 * 60000; // ms of absence, after which the page does not join again
 const MEETING_GAP = 20000; // ms for which a room must be empty to end its meeting, as on the server
 const ROSTER_TIME = 2000; // ms in which a dialect's client lists the participants after its join
+const LINK_TIME = 5000; // ms in which a room that has just opened lists the participants of a federated site
 const TICK = 1000; // ms
 const MAX_KNOWN = 5000; // IDs and names
 
@@ -31,7 +32,7 @@ export class Absence {
   #meeting;
   /** @type {Set<string>} the IDs and names of the participants whom the user has met */
   #known = new Set();
-  /** @type {{slept: boolean} | undefined} set from the loss of the connection until the page has decided on its devices */
+  /** @type {{slept: boolean, absence: number} | undefined} set from the loss of the connection until the page has decided on its devices */
   #loss;
 
   /**
@@ -75,7 +76,7 @@ export class Absence {
     if (!this.#timer) return;
     clearTimeout(this.#rosterTimer);
     this.#isConnected = false;
-    this.#loss ??= { slept: false };
+    this.#loss ??= { slept: false, absence: 0 };
     this.#check();
   }
 
@@ -83,12 +84,25 @@ export class Absence {
    * Decides on the devices after a join. The meeting view calls it before it sends media.
    * @param {Partial<Arrival>} arrival only the meeting view's has members
    */
-  noteJoined({ members, meeting, restarted }) {
+  noteJoined({ members, meeting, restarted, hasBreakouts }) {
     this.#check();
     if (!this.#session.client()) return; // the absence has expired
     this.noteConnected();
-    if (members) this.#decide({ members, meeting, restarted });
-    else this.#rosterTimer = window.setTimeout(() => this.#decide({ members: this.#listOthers() }), this.#loss ? ROSTER_TIME : 0);
+    if (!members) return this.#decideLater(this.#loss ? ROSTER_TIME : 0, {});
+    const mayFill = !members.length && !hasBreakouts && this.#loss?.slept && meeting !== this.#meeting;
+    if (!mayFill) return this.#decide({ members, meeting, restarted, hasBreakouts });
+    this.#withhold(true);
+    this.#meeting = undefined; // a meeting at a federated site does not end with this site's, so the participants decide
+    this.#decideLater(LINK_TIME, { meeting, restarted });
+  }
+
+  /**
+   * @param {number} delay in ms
+   * @param {Partial<Arrival>} arrival
+   */
+  #decideLater(delay, arrival) {
+    clearTimeout(this.#rosterTimer);
+    this.#rosterTimer = window.setTimeout(() => this.#decide({ ...arrival, members: this.#listOthers() }), delay);
   }
 
   /** @param {{id: string, name?: string}} member */
@@ -122,7 +136,8 @@ export class Absence {
     this.#clock.noteTick();
     this.#check();
     const connections = this.#session.client()?.connections() ?? [];
-    if (!connections.length || connections.some(({ pc }) => pc.connectionState === "connected")) this.#noteContact();
+    const isQuiet = !connections.length && this.#session.client()?.dialect !== "lobby"; // the meeting view has pings
+    if (isQuiet || connections.some(({ pc }) => pc.connectionState === "connected")) this.#noteContact();
     if (kinds.some((kind) => !this.#media.muted[kind])) hideBanner("absence");
   }
 
@@ -130,6 +145,7 @@ export class Absence {
     if (this.#isConnected || !this.#loss) return;
     this.#clock.noteTick();
     const absence = Date.now() - this.#clock.lastContact, slept = this.#loss.slept ||= this.#clock.hasSlept;
+    this.#loss.absence = Math.max(this.#loss.absence, absence);
     if (absence > LONGEST) return this.onexpired(text(slept ? "over.absent" : "server.gone"));
     // A dialect's client sends its media before it knows who is in the room.
     const sendsFirst = this.#session.client()?.dialect !== "lobby";

@@ -3,6 +3,7 @@
 const SLEEP = 20000; // ms without a tick of a one-second timer
 const GAP = 90000; // ms without contact. Browsers slow the timers of a background tab to one a minute
 const STALE_TIME = 15000; // ms after a gap, in which buffered frames arrive and a dead peer connection still seems connected
+const BRIEF = 120000; // ms of an outage that covers a failover. The server remembers the end of a meeting for as long
 
 /** Uses Date.now, which unlike performance.now runs during sleep. */
 export class ContactClock {
@@ -38,21 +39,23 @@ export class ContactClock {
  * @typedef {object} Arrival what a page finds when it has joined
  * @property {{id: string, name: string}[]} members the others
  * @property {string} [meeting] changes when a meeting starts in the empty room; missing in other dialects and from release 0.10.0
+ * @property {boolean} [hasBreakouts] breakout rooms are open, whose participants a guest does not see
  * @property {boolean} [restarted] the node has started since the page's last join
  */
 
 /**
  * Reports whether other people have begun a meeting during an absence. A room that an outage or a restart has emptied also
  * starts a new meeting on the server, but its participants return.
- * @param {{meeting?: string, known: Set<string>, wasAlone: boolean, slept: boolean}} before known has IDs and names
+ * @param {{meeting?: string, known: Set<string>, wasAlone: boolean, slept: boolean, absence: number}} before known has IDs and names
  * @param {Arrival} arrival
  */
-export function isNewMeeting({ meeting, known, wasAlone, slept }, arrival) {
-  const { members, restarted } = arrival;
-  const continues = meeting && arrival.meeting ? meeting === arrival.meeting : members.some((m) => known.has(m.id));
-  if (continues) return false;
+export function isNewMeeting({ meeting, known, wasAlone, slept, absence }, arrival) {
+  const { members, restarted, hasBreakouts } = arrival;
   const familiar = members.filter((m) => known.has(m.id) || known.has(m.name)).length; // most dialects give a returning client a new ID
+  const continues = meeting && arrival.meeting ? meeting === arrival.meeting : members.some((m) => known.has(m.id));
+  if (continues) return slept && !wasAlone && members.length > 0 && !familiar; // successive meetings can overlap
+  if (!members.length) return slept && !restarted && !!hasBreakouts;
   if (familiar === members.length) return false;
   if (slept) return !(restarted && familiar > 0);
-  return !(restarted || familiar > 0 || wasAlone);
+  return absence > BRIEF && !(restarted || familiar > 0 || wasAlone);
 }

@@ -30,6 +30,7 @@ import { Gallery } from "./gallery.js";
 import { showInvitation } from "./invitation.js";
 import { confirmLeave, requestLeave, showEnd, updateLeaving } from "./leaving.js";
 import { checkLength, wireLimits } from "./limits.js";
+import { resetTyping } from "./typing.js";
 import { LocalMedia, kinds } from "./localmedia.js";
 import { Moderation } from "./moderation.js";
 import { hideBanner, hideFailure, showBanner, showFailure, showStatus as status } from "./notices.js";
@@ -410,6 +411,7 @@ function expire(message) {
 
 function finish(message, why = "") {
   absence.reset();
+  resetTyping();
   const end = !site.developer && !$("meeting").hidden && { why, message, room: visit.roomName, recorded: consent.recorded };
   visit?.attendance?.store({ hand: false, audioOnly: false, captions: false, polls: [] });
   dropAutojoin();

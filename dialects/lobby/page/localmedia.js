@@ -358,9 +358,11 @@ export class LocalMedia {
     this.onchange(); // the level meters release their copies
     const stream = await request().catch((error) => this.#fail(kind, error));
     if (!stream) return;
-    const track = stream.getTracks().filter((t) => t.kind === kind)[0], before = !this.#findRequired(kind) && this.#used[kind];
+    const track = stream.getTracks().filter((t) => t.kind === kind)[0];
+    const remembered = this.#inMeeting && this.chosen[kind] && this.chosen[kind + "Label"]; // no preview has shown its substitute
+    const expected = !this.#findRequired(kind) && (this.#used[kind]?.label ?? remembered);
     await this.#install(track);
-    if (before && before.label !== track.label && this.#isLive(kind)) this.onnotice(text("device.switched", { name: track.label }));
+    if (expected && expected !== track.label && this.#isLive(kind)) this.onnotice(text("device.switched", { name: track.label }));
   }
 
   /**

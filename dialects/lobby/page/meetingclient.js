@@ -224,7 +224,7 @@ export class Client extends Emitter {
     for (const link of [this.#camera, this.#screen, this.#downlink]) if (!resumed || link.pc?.connectionState !== "connected") link.close();
     if (resumed && !this.#downlink.pc) this.#signalling.post("resetDownlink");
     this.#view.streams = new Map(streams.map((s) => [s.id, s])); // the listener of joined calls blocked
-    const arrival = { members: [...members, ...elsewhere], meeting: room.meeting, restarted };
+    const arrival = { members: [...members, ...elsewhere], meeting: room.meeting, restarted, hasBreakouts: room.groups.length > 0 };
     this.emit("joined", { title: room.title, locked: room.locked, recording: room.recording, remaining: secondsLeft(room), ...arrival });
     this.#view.load(members, streams);
     this.#showState();

@@ -44,6 +44,11 @@ function followClick(e) {
   field = findField(document.activeElement) ?? findField(e.target) ?? (continues ? field : null); // Safari does not focus a button
 }
 
+/** Ends the typing when the visit ends. */
+export function resetTyping() {
+  field = null;
+}
+
 /** Follows the user into and out of the fields, and gives a field the focus after its form is sent. */
 export function wireTyping() {
   addEventListener("pointerdown", () => { pointed = true; }, { capture: true });

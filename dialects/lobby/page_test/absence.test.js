@@ -48,7 +48,11 @@ test("a background tab with slow timers, or a corrected clock, is not absent", (
 test("only other people start a new meeting", () => {
   const ben = { id: "b", name: "Ben" }, returned = { id: "b2", name: "Ben" }, stranger = { id: "s", name: "Sue" };
   for (const [what, want, before, arrival] of [
-    ["the meeting has continued with others", false, { slept: true }, { meeting: "1", members: [stranger] }],
+    ["the meeting has continued with a late joiner", false, { slept: true }, { meeting: "1", members: [ben, stranger] }],
+    ["the next meeting has overlapped the sleeper's", true, { slept: true }, { meeting: "1", members: [stranger] }],
+    ["the sleeper's first guest has come", false, { slept: true, wasAlone: true }, { meeting: "1", members: [stranger] }],
+    ["strangers are in breakout rooms", true, { slept: true }, { members: [], hasBreakouts: true }],
+    ["a late joiner is first after a failover", false, { absence: 40000 }, { members: [stranger] }],
     ["strangers meet after sleep", true, { slept: true }, { members: [stranger] }],
     ["strangers meet after an outage", true, {}, { members: [stranger] }],
     ["the host meets the next guest", true, { slept: true }, { members: [returned, stranger] }],
@@ -64,7 +68,7 @@ test("only other people start a new meeting", () => {
     ["a server without the token has a known participant", false, { slept: true }, { meeting: undefined, members: [ben, stranger] }],
     ["a server without the token has strangers", true, { slept: true, meeting: undefined }, { meeting: undefined, members: [stranger] }],
   ]) {
-    const state = { meeting: "1", known: new Set(["b", "Ben"]), wasAlone: false, slept: false, ...before };
+    const state = { meeting: "1", known: new Set(["b", "Ben"]), wasAlone: false, slept: false, absence: 5 * MINUTE, ...before };
     assert.equal(isNewMeeting(state, { meeting: "2", ...arrival }), want, what);
   }
 });
