@@ -421,7 +421,7 @@ func TestKeyboardNotices(t *testing.T) {
 			r := startKeyboardRoom(t)
 			gus := openLink(t, &chromium, r.moderatorLink, "Gus", "lobby")
 			check(t, gus.Preload(`Object.defineProperty(navigator, "languages", { value: ["`+language+`"] })`))
-			gus.reloadsPage().refusesLongText("name", strings.Repeat("Gus ", 20), 16)
+			gus.reloadsPage().refusesLongText("name", strings.Repeat("Gus ", 68), 16)
 			gus.checkAccessibility("name")
 			gus.submitsForm().waitJoined()
 			gus.strikes("c")

@@ -3,7 +3,7 @@
 const SLEEP = 20000; // ms without a tick of a one-second timer
 const GAP = 90000; // ms without contact. Browsers slow the timers of a background tab to one a minute
 const STALE_TIME = 15000; // ms after a gap, in which buffered frames arrive and a dead peer connection still seems connected
-const BRIEF = 120000; // ms of an outage that covers a failover. The server remembers the end of a meeting for as long
+const BRIEF = 60000; // ms of an outage. A failover takes less, and the server needs about as long to drop the page and end its meeting
 
 /** Uses Date.now, which unlike performance.now runs during sleep. */
 export class ContactClock {
@@ -53,7 +53,7 @@ export function isNewMeeting({ meeting, known, wasAlone, slept, absence }, arriv
   const { members, restarted, hasBreakouts } = arrival;
   const familiar = members.filter((m) => known.has(m.id) || known.has(m.name)).length; // most dialects give a returning client a new ID
   const continues = meeting && arrival.meeting ? meeting === arrival.meeting : members.some((m) => known.has(m.id));
-  if (continues) return slept && !wasAlone && members.length > 0 && !familiar; // successive meetings can overlap
+  if (continues) return (slept || absence > BRIEF) && !wasAlone && members.length > 0 && !familiar; // successive meetings can overlap
   if (!members.length) return slept && !restarted && !!hasBreakouts;
   if (familiar === members.length) return false;
   if (slept) return !(restarted && familiar > 0);

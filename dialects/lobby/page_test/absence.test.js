@@ -52,6 +52,8 @@ test("only other people start a new meeting", () => {
     ["the next meeting has overlapped the sleeper's", true, { slept: true }, { meeting: "1", members: [stranger] }],
     ["the sleeper's first guest has come", false, { slept: true, wasAlone: true }, { meeting: "1", members: [stranger] }],
     ["strangers are in breakout rooms", true, { slept: true }, { members: [], hasBreakouts: true }],
+    ["strangers meet after an outage of 100 s", true, { absence: 100000 }, { members: [stranger] }],
+    ["the next meeting has overlapped during an outage", true, {}, { meeting: "1", members: [stranger] }],
     ["a late joiner is first after a failover", false, { absence: 40000 }, { members: [stranger] }],
     ["strangers meet after sleep", true, { slept: true }, { members: [stranger] }],
     ["strangers meet after an outage", true, {}, { members: [stranger] }],
