@@ -175,6 +175,7 @@ func (c SetWaitingRoom) apply(r *room, m *member) error {
 		r.setDefined(d)
 	}
 	if r.spec.WaitingRoom == c.On {
+		r.confirmRestriction(&r.current.WaitingRoomIn, m)
 		return nil
 	}
 	r.spec.WaitingRoom = c.On

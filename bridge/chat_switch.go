@@ -4,6 +4,7 @@ func (c AllowChat) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
+	r.confirmRestriction(&r.current.NoChatIn, m)
 	r.setChatSwitch(!c.On, !c.On && c.SpareModerators, m.actorID())
 	return nil
 }

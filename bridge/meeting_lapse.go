@@ -87,6 +87,13 @@ func (r *room) noteRestriction(d *Decision[string], m *member, on bool) {
 	}
 }
 
+// confirmRestriction keeps a visitor's setting from lapsing if another kind of moderator repeats it.
+func (r *room) confirmRestriction(d *Decision[string], m *member) {
+	if !r.isVisitor(m) {
+		r.noteRestriction(d, m, false)
+	}
+}
+
 // noteRestrictingSettings is noteRestriction for the settings that a member's command has changed.
 func (r *room) noteRestrictingSettings(was Settings, m *member) {
 	if was.WaitingRoom != r.spec.WaitingRoom {

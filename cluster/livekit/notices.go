@@ -150,7 +150,7 @@ func (s *noticeState) change(next noticeState) (notices []bridge.Notice) {
 }
 
 // noticesFor returns the notices that apply to a LiveKit participant.
-func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool) (s noticeState) {
+func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool, hasPrivateCall bool) (s noticeState) {
 	if !m.isInside() {
 		if s = m.noticed; m.isRefused() {
 			s[aboutAdmission] = bridge.NewNotice(noticeRefused)
@@ -169,7 +169,7 @@ func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool) (s no
 	if agents := r.view.info.DescribeAgents(); !agents.IsZero() {
 		s[aboutAgents] = bridge.NewNotice("notice.federation.agents", "agents", agents)
 	}
-	if r.view.hasPrivateCall || !m.noticed[aboutPrivateCall].IsZero() { // later calls get no further notice
+	if hasPrivateCall || !m.noticed[aboutPrivateCall].IsZero() { // later calls get no further notice
 		s[aboutPrivateCall] = bridge.NewNotice("notice.privateCall").AsRemote()
 	}
 	if m.attrs[attrEncrypted] != "" {
@@ -184,6 +184,21 @@ func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool) (s no
 		s[aboutForcedMute] = bridge.NewNotice(noticeForceMuted)
 	}
 	return s
+}
+
+// privateCallDelay lets a call that is about to join the meeting do so without a notice.
+const privateCallDelay = 3 * time.Second
+
+// trackPrivateCall reports whether the local room has had a private call for privateCallDelay.
+func (r *roster) trackPrivateCall(now time.Time) bool {
+	if !r.view.hasPrivateCall {
+		r.privateCallSince = time.Time{}
+		return false
+	}
+	if r.privateCallSince.IsZero() {
+		r.privateCallSince = now
+	}
+	return now.Sub(r.privateCallSince) >= privateCallDelay
 }
 
 // noticeBatch is a notice with all its recipients.
@@ -208,12 +223,12 @@ func addRecipient[T any](batches []noticeBatch[T], to T, notices []bridge.Notice
 func (r *roster) syncNotices(now time.Time) {
 	var remote []noticeBatch[*remoteMember]
 	var encrypted bridge.Notice
-	refusedSites := r.refusedInstallations()
+	refusedSites, hasPrivateCall := r.refusedInstallations(), r.trackPrivateCall(now)
 	for _, m := range r.members {
 		if !r.isConnected() {
 			break
 		}
-		remote = addRecipient(remote, m, m.noticed.change(r.noticesFor(m, refusedSites)))
+		remote = addRecipient(remote, m, m.noticed.change(r.noticesFor(m, refusedSites, hasPrivateCall)))
 		remote = addRecipient(remote, m, m.takeActivityNotices())
 		if !m.noticed[aboutEncryption].IsZero() {
 			encrypted = bridge.NewNotice("notice.federation.cannotDecrypt")

@@ -62,7 +62,8 @@ func (p *peering) roomView() roomView {
 		}
 	}
 	for _, pub := range r.pubs {
-		v.hasPrivateCall = v.hasPrivateCall || pub.IsPrivateCall(r.people[pub.Owner].Shows) && len(pub.Audience.Audio) > 0
+		isPrivate := pub.IsPrivateCall(r.people[pub.Owner].Shows) && len(pub.Audience.Audio) > 0
+		v.hasPrivateCall = v.hasPrivateCall || isPrivate && v.exported[pub.Owner]
 	}
 	for _, o := range r.peerings {
 		v.transitRecorded = v.transitRecorded || o != p && o.server.Transit && o.server.Export != exportNone && o.access.Recording

@@ -78,16 +78,17 @@ type roster struct {
 	early   []earlyChat
 	recent  []bridge.MessageID // see recordPublicChat
 
-	view       roomView
-	locals     map[bridge.ParticipantID]*localMember
-	except     []bridge.ParticipantID              // the local participants that are not admitted, sorted. Shared, do not modify
-	listing    map[string]*livekit.ParticipantInfo // the latest; includes hidden participants
-	unverified []unverifiedNotice
-	gap        bool // see reportGap
-	reported   accessReport
-	reportedAt time.Time
-	reachedAt  time.Time // the end of the latest outage
-	silent     bool      // the members were marked as away before the SDK had reported a loss
+	view             roomView
+	privateCallSince time.Time // zero unless view.hasPrivateCall
+	locals           map[bridge.ParticipantID]*localMember
+	except           []bridge.ParticipantID              // the local participants that are not admitted, sorted. Shared, do not modify
+	listing          map[string]*livekit.ParticipantInfo // the latest; includes hidden participants
+	unverified       []unverifiedNotice
+	gap              bool // see reportGap
+	reported         accessReport
+	reportedAt       time.Time
+	reachedAt        time.Time // the end of the latest outage
+	silent           bool      // the members were marked as away before the SDK had reported a loss
 }
 
 // receivedMessage is a nodeMessage and its sender. The source is zero for this node.

@@ -156,3 +156,19 @@ func TestRestrictionsOfAnOwnerHoldInABreakoutRoom(t *testing.T) {
 		anna.idleMinute().expect("!Microphones are enabled again")
 	})
 }
+
+func TestSettingsThatTheOperatorRepeatsHold(t *testing.T) {
+	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		anna := w.openTab(nil, nil).join().expect("Welcome")
+		for _, req := range []bridge.JoinRequest{{Room: "team", Name: "Vera", Dialect: "lobby"}, bridge.ServiceRequest("team", "admin")} {
+			moderator := w.Join(req)
+			moderator.Must(bridge.SetWaitingRoom{On: true})
+			moderator.Must(bridge.AllowChat{})
+			_ = moderator.Leave(t.Context(), bridge.ByWish)
+		}
+		anna.idleMinute()
+		if room, err := w.Rooms.Lookup(t.Context(), "team"); err != nil || !room.WaitingRoom || !room.NoChat {
+			t.Errorf("got %+v, %v", room, err)
+		}
+	})
+}

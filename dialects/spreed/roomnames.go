@@ -22,12 +22,16 @@ func (k roomKey) automatic() bool { return k.Kind == typeConference }
 // that length, because a generated name may have only small letters.
 var randomName = regexp.MustCompile(`^[a-zA-Z0-9]{11}$`)
 
-// notWord matches what no word has: a digit before a letter, or capitals after small letters in two places.
-var notWord = regexp.MustCompile(`[0-9][a-zA-Z]|[a-z][A-Z].*[a-z][A-Z]|[a-z][A-Z]{2}`)
+// Nearly all generated names, and few chosen ones, match both of these.
+var (
+	innerCapital = regexp.MustCompile(`.[A-Z]`)
+	notWord      = regexp.MustCompile(`[0-9][a-zA-Z]|[a-z][A-Z].*[a-z][A-Z]|[a-z][A-Z]{2}`)
+)
 
 // looksGenerated reports whether a name that another dialect's client opens is one of randomName. It spares chosen names.
 func looksGenerated(id bridge.RoomID) bool {
-	return randomName.MatchString(string(id)) && notWord.MatchString(string(id))
+	name := string(id)
+	return randomName.MatchString(name) && innerCapital.MatchString(name) && notWord.MatchString(name)
 }
 
 // roomNamer maps the room names and types of clients to room ids.

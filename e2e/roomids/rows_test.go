@@ -73,6 +73,7 @@ func dialectRows() []*row {
 		{name: "Spreed, global", create: spreedRoom("reception")},
 		{name: "Spreed, generated, and opened in the lobby", create: lobbyGuestRoom("xKq7mzPatwe")},
 		{name: "lobby guest, a word of that length", create: lobbyGuestRoom("Engineering"), listed: chosen},
+		{name: "lobby guest, that length with a digit", create: lobbyGuestRoom("q3marketing"), listed: chosen},
 		{name: "Spreed, generated", create: func(c *client, title string) string {
 			return spreedRoom(c.capture(`"name":\s*"(\w+)"`, c.request("POST", "/spreed/api/v1/rooms", nil)))(c, title)
 		}},
