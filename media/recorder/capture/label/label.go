@@ -8,6 +8,7 @@ import (
 	"image"
 	"image/color"
 	"image/png"
+	"reflect"
 	"slices"
 	"strings"
 	"unicode"
@@ -86,21 +87,24 @@ func (p *Painter) layOut(text string, size, width int) shaping.Line {
 		return nil
 	}
 	direction := baseDirection(runes)
-	config := shaping.WrapConfig{
-		Direction: direction, TruncateAfterLines: 1, Truncator: p.shape([]rune("…"), size, direction)[0], BreakPolicy: shaping.Always,
-	}
-	lines, _ := new(shaping.LineWrapper).WrapParagraph(config, width, runes, shaping.NewSliceIterator(p.shape(runes, size, direction)))
+	levels := resolveLevels(runes, direction)
+	ellipsis := p.shape([]rune("…"), []bidi.Level{baseLevel(direction)}, size, direction)[0]
+	config := shaping.WrapConfig{Direction: direction, TruncateAfterLines: 1, Truncator: ellipsis, BreakPolicy: shaping.Always}
+	lines, truncated := new(shaping.LineWrapper).WrapParagraph(config, width, runes, shaping.NewSliceIterator(p.shape(runes, levels, size, direction)))
 	if len(lines) == 0 {
 		return nil
 	}
-	reorderRuns(lines[0], runes)
+	if truncated > 0 { // the ellipsis has the offset of the first omitted rune, but belongs at the end of the line
+		levels[len(runes)-truncated] = baseLevel(direction)
+	}
+	reorderRuns(lines[0], levels)
 	return lines[0]
 }
 
-// shape splits a text by direction, script and font, and converts each run to glyphs.
-func (p *Painter) shape(text []rune, size int, direction di.Direction) (runs []shaping.Output) {
+// shape splits a text by embedding level, script and font, and converts each run to glyphs.
+func (p *Painter) shape(text []rune, levels []bidi.Level, size int, direction di.Direction) (runs []shaping.Output) {
 	whole := shaping.Input{Text: text, RunEnd: len(text), Direction: direction, Size: fixed.I(size)}
-	for _, script := range new(shaping.Segmenter).Split(whole, fallback{main: p.fonts.builtin}) {
+	for _, script := range splitByLevel(new(shaping.Segmenter).Split(whole, fallback{main: p.fonts.builtin}), levels) {
 		letters := slices.DeleteFunc(slices.Clone(text[script.RunStart:script.RunEnd]), func(r rune) bool {
 			return !unicode.In(r, unicode.Letter, unicode.Mark) || unicode.Is(unicode.Variation_Selector, r)
 		})
@@ -127,15 +131,47 @@ func baseDirection(text []rune) di.Direction {
 	return di.DirectionLTR
 }
 
+// baseLevel returns the embedding level of a paragraph.
+func baseLevel(direction di.Direction) bidi.Level {
+	if direction == di.DirectionRTL {
+		return 1
+	}
+	return 0
+}
+
+// resolveLevels returns the embedding level of each rune (UAX #9). It reads an unexported field, because the runs of this
+// library and of x/text merge adjacent levels of one direction, such as a number within Hebrew and the English after it.
+func resolveLevels(text []rune, direction di.Direction) []bidi.Level {
+	base := bidi.LeftToRight
+	if direction == di.DirectionRTL {
+		base = bidi.RightToLeft
+	}
+	resolved := reflect.ValueOf(new(bidi.Paragraph).Segment(text, base)).FieldByName("levels")
+	levels := make([]bidi.Level, len(text))
+	for i := range levels {
+		levels[i] = bidi.Level(resolved.Index(i).Int())
+	}
+	return levels
+}
+
+// splitByLevel splits runs wherever the embedding level changes.
+func splitByLevel(runs []shaping.Input, levels []bidi.Level) (split []shaping.Input) {
+	for _, run := range runs {
+		for i := run.RunStart + 1; i < run.RunEnd; i++ {
+			if levels[i] != levels[i-1] {
+				head := run
+				head.RunEnd, run.RunStart = i, i
+				split = append(split, head)
+			}
+		}
+		split = append(split, run)
+	}
+	return split
+}
+
 // reorderRuns puts a line into visual order (UAX #9, L2). The order of shaping.LineWrapper ignores nested levels, such
 // as a number within Hebrew within English.
-func reorderRuns(line shaping.Line, text []rune) {
-	levels, spans := make([]bidi.Level, len(text)), new(bidi.Paragraph).Segment(text, bidi.Neutral)
-	for i := range spans.NumRuns() {
-		for span := spans.Run(i); span.Start < span.End; span.Start++ {
-			levels[span.Start] = span.Level
-		}
-	}
+func reorderRuns(line shaping.Line, levels []bidi.Level) {
 	for level := slices.Max(levels); level > 0; level-- {
 		for from, to := 0, 0; from < len(line); from = to + 1 {
 			for to = from; to < len(line) && levels[line[to].Runes.Offset] >= level; {

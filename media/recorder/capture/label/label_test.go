@@ -45,17 +45,40 @@ func TestDamagedFontsAreSkipped(t *testing.T) {
 	}
 }
 
-func TestVisualOrder(t *testing.T) {
-	p := newPainter(t)
-	for text, want := range map[string]string{"אב": "בא", "ab אב": "ab בא", "אב cd": "cd בא", "אב 12 גד": "דג 12 בא", "x אב 12 גד": "x דג 12 בא"} {
-		var got []rune
-		for _, run := range p.layOut(text, 20, 1000) {
-			for _, g := range run.Glyphs {
+// drawnOrder returns the characters of a label from left to right.
+func drawnOrder(p *Painter, text string, width int) string {
+	var got []rune
+	for _, run := range p.layOut(text, 20, width) {
+		for _, g := range run.Glyphs {
+			if ellipsis, _ := run.Face.NominalGlyph('…'); g.GlyphID == ellipsis {
+				got = append(got, '…')
+			} else {
 				got = append(got, []rune(text)[g.TextIndex()])
 			}
 		}
-		if string(got) != want {
-			t.Errorf("%+q is drawn as %+q", text, string(got))
+	}
+	return string(got)
+}
+
+// The orders are those of Chromium with dir="auto". A bracket is listed as typed, although it may be drawn mirrored.
+func TestVisualOrder(t *testing.T) {
+	p := newPainter(t)
+	for text, want := range map[string]string{
+		"אב": "בא", "ab אב": "ab בא", "אב cd": "cd בא", "אב 12 גד": "דג 12 בא", "x אב 12 גד": "x דג 12 בא",
+		"Room חדר 2 Berlin": "Room 2 רדח Berlin", "Ali (غرفة 3)": "Ali (3 ةفرغ)", "x אב 12, y": "x 12 בא, y",
+	} {
+		if got := drawnOrder(p, text, 1000); got != want {
+			t.Errorf("%+q is drawn as %+q", text, got)
 		}
+	}
+}
+
+func TestEllipsisEndsTheLine(t *testing.T) {
+	p := newPainter(t)
+	if got := drawnOrder(p, "a "+strings.Repeat("א", 50), 100); !strings.HasSuffix(got, "…") {
+		t.Errorf("a left-to-right text is drawn as %+q", got)
+	}
+	if got := drawnOrder(p, "א "+strings.Repeat("a", 50), 100); !strings.HasPrefix(got, "…") {
+		t.Errorf("a right-to-left text is drawn as %+q", got)
 	}
 }
