@@ -4,6 +4,8 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"net/url"
+	"strings"
 	"time"
 
 	"dragoman/bridge/persist"
@@ -33,10 +35,20 @@ func ServeRecording(w http.ResponseWriter, r *http.Request, file recording.File,
 	defer content.Close()
 	head := w.Header()
 	head.Set("Content-Type", file.Type)
-	head.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": file.Name}))
+	head.Set("Content-Disposition", FormatAttachment(file.Name))
 	head.Set("X-Content-Type-Options", "nosniff")
 	head.Set("Cache-Control", "private, no-store")
 	http.ServeContent(deadlineWriter{w}, r, "", time.Time{}, content)
+}
+
+// FormatAttachment returns the Content-Disposition of a download (RFC 6266). Browsers decode percent escapes and encoded
+// words in the parameter filename, so a name that may contain one is also sent as filename*.
+func FormatAttachment(name string) string {
+	value := mime.FormatMediaType("attachment", map[string]string{"filename": name})
+	if strings.ContainsAny(name, "%?") && !strings.HasPrefix(value, "attachment; filename*=") {
+		value += "; filename*=utf-8''" + strings.ReplaceAll(url.QueryEscape(name), "+", "%20")
+	}
+	return value
 }
 
 // SetDownloadCookie stores a credential for the directory of the request's URL. A browser can then stream a file without

@@ -33,3 +33,16 @@ func TestDownloadHasWriteDeadline(t *testing.T) {
 		t.Errorf("sent %q with the deadline %v", w.Body, w.deadline)
 	}
 }
+
+func TestDownloadsKeepTheirNames(t *testing.T) {
+	for name, want := range map[string]string{
+		"team.ogg":          `attachment; filename=team.ogg`,
+		"50%20off.ogg":      `attachment; filename=50%20off.ogg; filename*=utf-8''50%2520off.ogg`,
+		"=?utf-8?q?a?= +.a": `attachment; filename="=?utf-8?q?a?= +.a"; filename*=utf-8''%3D%3Futf-8%3Fq%3Fa%3F%3D%20%2B.a`,
+		"é%.ogg":            `attachment; filename*=utf-8''%C3%A9%25.ogg`,
+	} {
+		if got := dialects.FormatAttachment(name); got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}

@@ -3,13 +3,13 @@ package admin
 import (
 	"context"
 	"io"
-	"mime"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // Taps record the signalling of this node's clients as transcripts.
@@ -191,7 +191,7 @@ func (d *Dialect) download(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer f.Close()
-	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	w.Header().Set("Content-Disposition", dialects.FormatAttachment(name))
 	if _, err := io.Copy(flushWriter{w}, f); err != nil {
 		d.log.Warn("download of a transcript failed", "err", err)
 		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http breaks the connection, so the client sees that the file is incomplete

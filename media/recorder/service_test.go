@@ -169,6 +169,19 @@ func TestRecordingOutlastsBreakouts(t *testing.T) {
 	}
 }
 
+func TestFileNamesKeepEveryScript(t *testing.T) {
+	long := strings.Repeat("a", maxRoomRunes-1)
+	for room, want := range map[string]string{
+		"बैठक टीम": "बैठक_टीम", "ห้องประชุม": "ห้องประชุม", "Cafe\u0301": "Cafe\u0301", "جلسه\u200cها": "جلسه\u200cها", "ג׳ון": "ג׳ון", "二〇・会": "二〇・会",
+		"a/b\\c:d.e": "a_b_c_d_e", "a\u202eb／c": "a_b_c", "\u0301❤\ufe0f": "___", long + "टीम": long, long + "bc": long + "b",
+	} {
+		r := recording.Recording{Request: recording.Request{Room: bridge.RoomID(room), Group: room}}
+		if got := intendedPath(r); got != want+"-0001-01-01T000000.mp4" {
+			t.Errorf("the file of %q is named %q, want %q", room, got, want)
+		}
+	}
+}
+
 func TestStartRefuses(t *testing.T) {
 	w := newWorld(t, bridge.Settings{})
 	s, ann := w.node("a", func(c *Config) { c.MaxActive = 1 }), w.join("Ann")
