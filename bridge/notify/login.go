@@ -3,6 +3,7 @@ package notify
 import (
 	"crypto/tls"
 	"errors"
+	"net/textproto"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -41,13 +42,14 @@ func (w authMechanism) sendsPassword() bool { return w.name == "PLAIN" || w.name
 type loginMemory struct {
 	usesPassword atomic.Bool   // the next login uses PLAIN or LOGIN
 	failing      atomic.Bool   // the last login was refused, so the next connection makes only one attempt
-	succeeded    atomic.Bool   // a login has succeeded
+	succeeded    atomic.Bool   // a login has succeeded, and none was refused since
 	keepPassword atomic.Bool   // PLAIN or LOGIN has worked, so a later refusal is not caused by the mechanism
 	turn         chan struct{} // capacity 1; see awaitTurn
+	rounds       loginRounds
 }
 
 // awaitTurn serializes the logins until one has succeeded. Otherwise a concurrent connection would spend its only attempt on the
-// mechanism that the server is about to refuse.
+// mechanism or the password that the server is about to refuse.
 func (l *loginMemory) awaitTurn() (release func()) {
 	if l.succeeded.Load() {
 		return func() {}
@@ -64,6 +66,7 @@ func (l *loginMemory) recordSuccess(w authMechanism) {
 	}
 	l.failing.Store(false)
 	l.succeeded.Store(true)
+	l.rounds.reset()
 }
 
 // errOtherMechanism accompanies a refused login that is worth repeating on a new connection.
@@ -89,6 +92,9 @@ func (s *smtpSession) logIn(host string) error {
 	case err == nil:
 		s.mechanism = chosen.name
 		m.login.recordSuccess(chosen)
+		return nil
+	case !isReply(err):
+		return err
 	case fallback > 0 && !isBroken(err) && !m.login.keepPassword.Load():
 		m.login.usesPassword.Store(!chosen.sendsPassword())
 		wasFailing := m.login.failing.Swap(true)
@@ -96,5 +102,13 @@ func (s *smtpSession) logIn(host string) error {
 			return errors.Join(errOtherMechanism, err)
 		}
 	}
+	m.login.succeeded.Store(false)
+	m.login.rounds.recordRefusal(err, m.cfg.Retries)
 	return err
+}
+
+// isReply reports whether an error is a reply of the server, as opposed to a failure of the connection.
+func isReply(err error) bool {
+	_, ok := errors.AsType[*textproto.Error](err)
+	return ok
 }

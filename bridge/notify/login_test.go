@@ -1,6 +1,7 @@
 package notify_test
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/emersion/go-sasl"
@@ -159,6 +161,50 @@ func TestLoginKeepsThePasswordAcrossAnOutage(t *testing.T) {
 			t.Errorf("mail %d, outage %t: %v", i, outage, err)
 		}
 	}
+}
+
+func TestRefusedLoginIsRepeatedOncePerRound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, cfg, db := &quirkyServer{slow: 10 * time.Millisecond, hasLogin: true}, config(), openStore(t)
+		o.refusesLogin.Store(true)
+		cfg.User, cfg.Password = "bridge", "outdated"
+		m := notify.New(cfg, db.Mails(), notify.Options{Dial: o.dial})
+		post := func(n int) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			m.Post(ctx, slices.Repeat([]persist.Mail{to("a@example.org")}, n))
+		}
+		expect := func(after time.Duration, logins, sent int) {
+			t.Helper()
+			advance(after)
+			mails, said := o.got()
+			said = slices.DeleteFunc(said, func(line string) bool { return !strings.HasPrefix(line, "AUTH") })
+			if len(said) != logins && logins >= 0 || len(mails) != sent {
+				t.Errorf("%d logins and %d mails, want %d and %d", len(said), len(mails), logins, sent)
+			}
+		}
+		post(120)
+		expect(5*time.Second, 1, 0)
+		expect(10*time.Second, 2, 0)
+		post(1) // waits for the same round
+		expect(40*time.Second, 2, 0)
+		expect(time.Minute, 3, 0)
+		expect(5*time.Minute, 4, 0)
+		o.refusesLogin.Store(false)
+		expect(31*time.Minute, -1, 121)
+
+		o.mu.Lock()
+		o.said = nil
+		o.mu.Unlock()
+		o.refusesLogin.Store(true)
+		post(30) // a success has restarted the delays
+		expect(15*time.Second, 2, 121)
+		m.Close()
+		o.tasks.Wait()
+		if err := db.Close(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestGreetingIsQualified(t *testing.T) {

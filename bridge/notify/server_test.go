@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +25,9 @@ type quirkyServer struct {
 	silent  bool          // never replies
 	refuses bool          // replies "451 later" to the first mail
 	wide    bool          // supports SMTPUTF8
+
+	hasLogin     bool // offers CRAM-MD5
+	refusesLogin atomic.Bool
 
 	mu    sync.Mutex
 	said  []string // the received commands
@@ -59,11 +63,16 @@ func (o *quirkyServer) serve(c net.Conn) {
 		o.mu.Unlock()
 		switch verb, _, _ := strings.Cut(line, " "); verb {
 		case "EHLO":
-			if o.wide {
+			switch {
+			case o.wide:
 				err = answer("250-odd\r\n250 SMTPUTF8")
-			} else {
+			case o.hasLogin:
+				err = answer("250-odd\r\n250 AUTH CRAM-MD5")
+			default:
 				err = answer("250 odd")
 			}
+		case "AUTH":
+			err = answer(map[bool]string{true: "535 invalid password", false: "235 welcome"}[o.refusesLogin.Load()])
 		case "DATA":
 			if err = answer("354 go on"); err == nil {
 				err = o.take(lines, answer)

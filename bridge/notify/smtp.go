@@ -85,10 +85,13 @@ func (m *Mailer) sendBatch(letters []persist.QueuedMail) int {
 	return len(letters)
 }
 
-// connect opens a connection, negotiates TLS and authenticates.
+// connect opens a connection, negotiates TLS and authenticates. After a refused login, it returns that error until the next round.
 func (m *Mailer) connect() (*smtpSession, error) {
 	if m.cfg.User != "" {
 		defer m.login.awaitTurn()()
+	}
+	if _, err := m.login.rounds.refusal(); err != nil {
+		return nil, err
 	}
 	s, err := m.openSession()
 	if errors.Is(err, errOtherMechanism) { // the SMTP client ends the connection after a refused login
