@@ -3,15 +3,10 @@
 package ctl
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"strings"
-	"time"
+	"sync/atomic"
 
 	"dragoman/bridge"
 	"dragoman/dialects/admin"
@@ -21,7 +16,11 @@ import (
 type Client struct {
 	Base string        // http://127.0.0.1:9090
 	Key  bridge.Secret // may be empty
-	HTTP *http.Client  // nil selects a client with a timeout of 10 s
+	HTTP *http.Client  // nil selects a client that limits only the time to connect
+	// Progress displays the wait for a slow request. It may be nil.
+	Progress Progress
+
+	sentChange atomic.Bool
 }
 
 // A Refusal is an error response from the node.
@@ -33,43 +32,29 @@ type Refusal struct {
 // Error implements error.
 func (r *Refusal) Error() string { return r.Message }
 
-// Unreachable is the error for a request that got no response.
-type Unreachable struct {
-	Base string
-	Err  error
-}
-
-// Error implements error.
-func (u *Unreachable) Error() string {
-	return fmt.Sprintf("cannot connect to a node at %s: %v", u.Base, u.Err)
-}
-
-// Unwrap returns the cause.
-func (u *Unreachable) Unwrap() error { return u.Err }
-
 // Rooms lists the rooms, except unlisted ones.
 func (c *Client) Rooms(ctx context.Context) ([]admin.Room, error) {
 	var out struct{ Rooms []admin.Room }
-	err := c.Do(ctx, http.MethodGet, "/api/v1/rooms", nil, &out)
+	err := c.getStatus(ctx, "/api/v1/rooms", &out)
 	return out.Rooms, err
 }
 
 // AllRooms is Rooms with the unlisted rooms that run.
 func (c *Client) AllRooms(ctx context.Context) ([]admin.Room, error) {
 	var out struct{ Rooms []admin.Room }
-	err := c.Do(ctx, http.MethodGet, "/api/v1/rooms?unlisted=true", nil, &out)
+	err := c.getStatus(ctx, "/api/v1/rooms?unlisted=true", &out)
 	return out.Rooms, err
 }
 
 // Room returns a room with its participants.
 func (c *Client) Room(ctx context.Context, name string) (out admin.Room, err error) {
-	return out, c.Do(ctx, http.MethodGet, roomPath(name), nil, &out)
+	return out, c.getStatus(ctx, roomPath(name), &out)
 }
 
 // Departed returns the participants who have left a room's current meeting, oldest first.
 func (c *Client) Departed(ctx context.Context, room string) ([]admin.Departed, error) {
 	var out admin.Room
-	err := c.Do(ctx, http.MethodGet, roomPath(room)+"?departed=true", nil, &out)
+	err := c.getStatus(ctx, roomPath(room)+"?departed=true", &out)
 	return out.Departed, err
 }
 
@@ -101,7 +86,7 @@ func (c *Client) Lock(ctx context.Context, room string, on bool) error {
 // Failures returns the clients that the node has recently refused or lost, the newest first.
 func (c *Client) Failures(ctx context.Context) ([]admin.FailedConnection, error) {
 	var out struct{ Failures []admin.FailedConnection }
-	err := c.Do(ctx, http.MethodGet, "/api/v1/failures", nil, &out)
+	err := c.getStatus(ctx, "/api/v1/failures", &out)
 	return out.Failures, err
 }
 
@@ -125,7 +110,7 @@ func (c *Client) Card(ctx context.Context, name string) (admin.Card, error) {
 // Nodes lists the nodes of the cluster with all their rooms. The list is empty if there is no cluster.
 func (c *Client) Nodes(ctx context.Context) ([]admin.Node, error) {
 	var out struct{ Nodes []admin.Node }
-	err := c.Do(ctx, http.MethodGet, "/api/v1/nodes?unlisted=true", nil, &out)
+	err := c.getStatus(ctx, "/api/v1/nodes?unlisted=true", &out)
 	return out.Nodes, err
 }
 
@@ -142,7 +127,7 @@ func (c *Client) Reload(ctx context.Context) (out admin.Reloaded, err error) {
 
 // Pending returns the configuration keys that have changed since the node loaded them.
 func (c *Client) Pending(ctx context.Context) (out admin.Pending, err error) {
-	return out, c.Do(ctx, http.MethodGet, "/api/v1/nodes/pending", nil, &out)
+	return out, c.getStatus(ctx, "/api/v1/nodes/pending", &out)
 }
 
 // Peerings lists the configured LiveKit servers and the rooms that are federated with them.
@@ -151,7 +136,7 @@ func (c *Client) Peerings(ctx context.Context) (servers []string, all []admin.Pe
 		Servers  []string
 		Peerings []admin.Peering
 	}
-	err = c.Do(ctx, http.MethodGet, "/api/v1/peerings", nil, &out)
+	err = c.getStatus(ctx, "/api/v1/peerings", &out)
 	return out.Servers, out.Peerings, err
 }
 
@@ -168,67 +153,7 @@ func (c *Client) Unpeer(ctx context.Context, room, server string) error {
 
 // Health requests livez, readyz or startupz. If the check fails, the error is a Refusal with the node's reason.
 func (c *Client) Health(ctx context.Context, path string) error {
-	return c.Do(ctx, http.MethodGet, "/"+path, nil, nil)
+	return c.getStatus(ctx, "/"+path, nil)
 }
 
 func roomPath(name string) string { return "/api/v1/rooms/" + url.PathEscape(name) }
-
-// maxResponse is the maximum number of bytes read from a response.
-const maxResponse = 32 << 20
-
-// Do sends an arbitrary request. path starts at the root; in and out may be nil. The error is a *Refusal, an
-// *Unreachable, or an error in encoding the request or decoding the response.
-func (c *Client) Do(ctx context.Context, method, path string, in, out any) error {
-	var body io.Reader
-	if in != nil {
-		data, err := json.Marshal(in)
-		if err != nil {
-			return err
-		}
-		body = bytes.NewReader(data)
-	}
-	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.Base, "/")+path, body)
-	if err != nil {
-		return err
-	}
-	if in != nil {
-		r.Header.Set("Content-Type", "application/json")
-	}
-	if c.Key != "" {
-		r.Header.Set("Authorization", "Bearer "+string(c.Key))
-	}
-	client := c.HTTP
-	if client == nil {
-		client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	}
-	resp, err := client.Do(r)
-	if err != nil {
-		return &Unreachable{c.Base, err}
-	}
-	defer resp.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
-	if err != nil {
-		return &Unreachable{c.Base, err}
-	}
-	if resp.StatusCode >= http.StatusBadRequest {
-		return refusal(resp.StatusCode, data)
-	}
-	if out == nil {
-		return nil
-	}
-	if err := json.Unmarshal(data, out); err != nil {
-		return fmt.Errorf("the response from %s is not from the admin API: %w", c.Base, err)
-	}
-	return nil
-}
-
-func refusal(status int, data []byte) error {
-	var f struct{ Error struct{ Message string } }
-	if json.Unmarshal(data, &f) == nil && f.Error.Message != "" {
-		return &Refusal{status, f.Error.Message}
-	}
-	if text := strings.TrimSpace(string(data)); text != "" && len(text) < 200 {
-		return &Refusal{status, text}
-	}
-	return &Refusal{status, http.StatusText(status)}
-}

@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
-	"time"
 
 	"dragoman/bridge/recording"
 	"dragoman/dialects/admin"
@@ -54,43 +52,13 @@ func (c *Client) DownloadRecording(ctx context.Context, id, name string, to io.W
 	return c.download(ctx, recordingPath(id)+"/files/"+url.PathEscape(name), to)
 }
 
-func (c *Client) download(ctx context.Context, path string, to io.Writer) error {
-	address := strings.TrimSuffix(c.Base, "/") + path
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
-	if err != nil {
-		return err
-	}
-	if c.Key != "" {
-		r.Header.Set("Authorization", "Bearer "+string(c.Key))
-	}
-	client := c.HTTP
-	if client == nil {
-		client = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, ResponseHeaderTimeout: time.Minute}}
-	}
-	resp, err := client.Do(r)
-	if err != nil {
-		return &Unreachable{c.Base, err}
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		data, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponse)) // the status suffices
-		return refusal(resp.StatusCode, data)
-	}
-	_, err = io.Copy(to, resp.Body)
-	return err
-}
-
 // UnsharedRecordings lists the recordings whose files only one node of a cluster has; "" is the client's node.
 func (c *Client) UnsharedRecordings(ctx context.Context, node string) (out admin.MediaRecordings, err error) {
 	err = c.Do(ctx, http.MethodGet, "/api/v1/recorder/unshared?node="+url.QueryEscape(node), nil, &out)
 	return out, err
 }
 
-// MoveRecording moves a recording's files to the client's node. It has no default timeout.
+// MoveRecording moves a recording's files to the client's node.
 func (c *Client) MoveRecording(ctx context.Context, id string) error {
-	patient := *c
-	if patient.HTTP == nil {
-		patient.HTTP = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	}
-	return patient.Do(ctx, http.MethodPost, recordingPath(id)+"/move", struct{}{}, nil)
+	return c.Do(ctx, http.MethodPost, recordingPath(id)+"/move", struct{}{}, nil)
 }

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"net/http"
 
 	"dragoman/dialects/admin"
 )
@@ -10,6 +9,6 @@ import (
 // Unsupported returns the requests that the node has refused as unknown or unsupported.
 func (c *Client) Unsupported(ctx context.Context) (admin.UnsupportedReport, error) {
 	var out admin.UnsupportedReport
-	err := c.Do(ctx, http.MethodGet, "/api/v1/unsupported", nil, &out)
+	err := c.getStatus(ctx, "/api/v1/unsupported", &out)
 	return out, err
 }

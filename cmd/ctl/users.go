@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"time"
 
 	"dragoman/dialects/admin"
 )
@@ -37,16 +36,9 @@ func (c *Client) User(ctx context.Context, user string) (admin.UserDetails, erro
 	return out, err
 }
 
-// transferTimeout allows for a user with thousands of meetings.
-const transferTimeout = 10 * time.Minute
-
 // TransferUser passes a user's meetings, rooms and recordings to another account.
 func (c *Client) TransferUser(ctx context.Context, q admin.UserTransfer) (admin.UserTransferred, error) {
-	patient := *c
-	if patient.HTTP == nil {
-		patient.HTTP = &http.Client{Timeout: transferTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
-	}
 	var out admin.UserTransferred
-	err := patient.Do(ctx, http.MethodPost, "/api/v1/users/transfer", q, &out)
+	err := c.Do(ctx, http.MethodPost, "/api/v1/users/transfer", q, &out)
 	return out, err
 }

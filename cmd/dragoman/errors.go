@@ -15,7 +15,13 @@ func explainError(err error) string {
 	if _, target := errors.AsType[targetError](err); target {
 		return text
 	}
-	if _, unreachable := errors.AsType[*ctl.Unreachable](err); unreachable {
+	if _, interrupted := errors.AsType[*ctl.Interrupted](err); interrupted {
+		return text + "\nthe node may have made the change, or may still make it: check the result before you repeat the command"
+	}
+	if u, unreachable := errors.AsType[*ctl.Unreachable](err); unreachable {
+		if u.Connected {
+			return text + "\nnothing was changed; check the node's log and the load of its host"
+		}
 		return text + "\nstart one with \"dragoman serve\", or set the address of its admin listener with --config, --url or DRAGOMAN_ADMIN_URL"
 	}
 	r, refused := errors.AsType[*ctl.Refusal](err)

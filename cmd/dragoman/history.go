@@ -37,7 +37,7 @@ func historyCommand() *cobra.Command {
 		var fromErr, toErr error
 		search.From, fromErr = parseHistoryTime("from", from, time.Now())
 		search.To, toErr = parseHistoryTime("to", to, time.Now())
-		if err := cmp.Or(fromErr, toErr, checkOutput(output)); err != nil {
+		if err := cmp.Or(fromErr, toErr); err != nil {
 			return err
 		}
 		if len(args) > 0 && slices.ContainsFunc([]string{"room", "name", "from", "to", "limit", "after"}, c.Flags().Changed) {
@@ -97,7 +97,7 @@ func writeHistoryPage(c *cobra.Command, output string, page admin.HistoryPage, b
 	})
 	switch {
 	case page.Next != "":
-		c.PrintErrf("more sessions match: continue with --after %s\n", page.Next)
+		c.PrintErrf("more sessions match: continue with --after %s\n", escapeControl(page.Next, ""))
 	case len(page.Records) == 0 && byName:
 		c.PrintErrln("no session matches; --name needs a whole word, or at least its first three letters")
 	}

@@ -52,7 +52,7 @@ const exitCodes = `Exit codes:
   3  invalid configuration
   4  room, participant, node or file not found
   5  access denied: the admin key is missing, invalid or read-only
-  6  cannot connect to the node or server
+  6  cannot connect to the node or server, or no response to a query; nothing was changed
 `
 
 // usageError is an error in the command line.
@@ -118,6 +118,7 @@ func newRoot() *cobra.Command {
 	addKeyFlags(root)
 	walk(root, handleHelpConfig)
 	walk(root, acceptDays)
+	walk(root, checkOutputFirst)
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
 		hideKeys(c)

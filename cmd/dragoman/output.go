@@ -37,6 +37,20 @@ func checkOutput(output string) error {
 	return usageError{fmt.Errorf("invalid --output %q: expected table or json", output)}
 }
 
+// checkOutputFirst makes a command refuse an invalid -o before it changes anything.
+func checkOutputFirst(c *cobra.Command) {
+	flag, run := c.Flags().Lookup("output"), c.RunE
+	if flag == nil || flag.DefValue != "table" || run == nil {
+		return
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if err := checkOutput(flag.Value.String()); err != nil {
+			return err
+		}
+		return run(c, args)
+	}
+}
+
 // table aligns columns.
 type table struct{ w *tabwriter.Writer }
 

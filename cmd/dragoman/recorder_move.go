@@ -38,7 +38,7 @@ func moveRecordings(c *cobra.Command, client *ctl.Client, node string) error {
 			}
 			tried[r.ID] = true
 			if err := client.MoveRecording(c.Context(), r.ID); err != nil {
-				c.PrintErrf("%s: %v\n", r.ID, err)
+				c.PrintErrf("%s: %s\n", r.ID, escapeControl(err.Error(), ""))
 			} else {
 				c.Println(r.ID)
 			}

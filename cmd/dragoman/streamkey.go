@@ -28,9 +28,6 @@ func streamKeyCreate(n *adminTarget) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := checkOutput(output); err != nil { // the key could not be shown later
-				return err
-			}
 			if in.Room = args[0]; validFor != 0 {
 				in.ValidFor = validFor.String()
 			}

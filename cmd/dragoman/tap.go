@@ -16,10 +16,7 @@ import (
 	"dragoman/cmd/ctl"
 )
 
-const (
-	tapPoll    = 250 * time.Millisecond
-	tapTimeout = 2 * time.Minute // for the nodes to merge a meeting
-)
+const tapPoll = 250 * time.Millisecond
 
 // tapper implements "dragoman tap".
 type tapper struct {
@@ -46,7 +43,7 @@ func tapCommand() *cobra.Command {
 		if t.client, err = node.client(); err != nil {
 			return err
 		}
-		t.room, t.client.HTTP = args[0], &http.Client{Timeout: tapTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+		t.room = args[0]
 		return t.run(c)
 	}
 	return c
@@ -95,7 +92,7 @@ func (t *tapper) record(c *cobra.Command) (string, error) {
 func (t *tapper) switchTap(c *cobra.Command, on bool) (file string, err error) {
 	result, err := t.client.TapMeeting(context.WithoutCancel(c.Context()), t.room, on)
 	for _, warning := range result.Warnings {
-		c.PrintErrln("warning: " + warning)
+		c.PrintErrln("warning: " + escapeControl(warning, ""))
 	}
 	return result.Meeting, err
 }

@@ -24,12 +24,13 @@ type adminTarget struct {
 	url, keyFile, configFile string
 	root                     string // see findSite
 	flags                    *pflag.FlagSet
+	command                  *cobra.Command
 }
 
 const adminURL = "http://127.0.0.1:9090"
 
 func nodeFlags(c *cobra.Command) *adminTarget {
-	t := &adminTarget{flags: c.PersistentFlags(), root: "/"}
+	t := &adminTarget{flags: c.PersistentFlags(), root: "/", command: c}
 	t.flags.StringVar(&t.url, "url", cmp.Or(os.Getenv("DRAGOMAN_ADMIN_URL"), adminURL), "URL of the node's admin listener (DRAGOMAN_ADMIN_URL)")
 	t.flags.StringVar(&t.keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
 		"file with the admin key (DRAGOMAN_ADMIN_KEY_FILE); or put the key in DRAGOMAN_ADMIN_KEY")
@@ -46,6 +47,9 @@ func (t *adminTarget) client() (*ctl.Client, error) {
 	client := &ctl.Client{Base: t.url, Key: key}
 	if !strings.Contains(t.url, "://") {
 		client.Base = "http://" + t.url
+	}
+	if stderr := t.command.ErrOrStderr(); isTerminal(stderr) {
+		client.Progress = &progressLine{terminal: stderr}
 	}
 	return client, t.applyConfig(client)
 }
