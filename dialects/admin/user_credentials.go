@@ -12,9 +12,6 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// credentialListTime bounds the listing for a user with thousands of rooms, so that the client gets its response.
-const credentialListTime = 5 * time.Second
-
 // Credentials lists the codes, links and PINs that a request has revoked or restored. Links to recordings are not
 // stored, so they cannot be listed.
 type Credentials struct {
@@ -49,8 +46,6 @@ func (s revocationScope) covers(g bridge.Grant) bool {
 }
 
 func (d *Dialect) listCredentials(ctx context.Context, s revocationScope) Credentials {
-	ctx, cancel := context.WithTimeout(ctx, credentialListTime)
-	defer cancel()
 	titles := map[bridge.RoomID]string{}
 	own, err := persist.ListAll(ctx, d.store.Rooms().List, persist.AccountOf(s.user))
 	for _, r := range own {

@@ -97,11 +97,12 @@ func (d *Dialect) restoreCredentials(ctx context.Context, q Restore) (Restored, 
 			"nothing to restore: the latest revocation is already undone; to undo that of %s too, use --earlier (API: earlier)", all.current.UTC().Format(time.RFC3339))
 	}
 	scope := revocationScope{user: user, after: all.previous(), until: all.current}
-	if scope.links, err = d.env.Schedule().Links.RestoreLinks(ctx, user, scope.until); err != nil {
-		return Restored{}, err
+	if scope.links, err = d.env.Schedule().Links.RestoreLinks(ctx, user, scope.until); err == nil {
+		err = d.env.Revocations.RestoreIssuer(ctx, bridge.AccountIssuer(user), scope.after)
 	}
-	if err := d.env.Revocations.RestoreIssuer(ctx, bridge.AccountIssuer(user), scope.after); err != nil {
-		return Restored{}, err
+	if err != nil {
+		d.log.Warn("restore of a user's codes, links and PINs failed", "user", q.User, "err", err)
+		return Restored{}, bridge.Errorf(bridge.CodeOf(err), "the restore is incomplete: %s; repeat it", bridge.MessageOf(err))
 	}
 	return Restored{User: q.User, Undone: scope.until.UTC(), Remaining: scope.after.UTC(), Credentials: d.listCredentials(ctx, scope)}, nil
 }

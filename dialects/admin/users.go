@@ -62,7 +62,8 @@ func (d *Dialect) revokeUser(w http.ResponseWriter, r *http.Request) error {
 	if err := readJSON(w, r, &in); err != nil {
 		return err
 	}
-	if err := d.resolveUser(r.Context(), &in.User); err != nil {
+	ctx := context.WithoutCancel(r.Context()) // a lost client must not leave logins or links valid
+	if err := d.resolveUser(ctx, &in.User); err != nil {
 		return err
 	}
 	undated, err := in.validate()
@@ -72,15 +73,19 @@ func (d *Dialect) revokeUser(w http.ResponseWriter, r *http.Request) error {
 	if d.cfg.Access == nil {
 		return bridge.Errorf(bridge.NotSupported, "this node cannot revoke logins")
 	}
-	ctx, user := context.WithoutCancel(r.Context()), bridge.UserID(in.User) // a lost client must not leave links valid
+	user := bridge.UserID(in.User)
 	unknown := d.isUnknownUser(ctx, user)
 	at, err := d.env.Revocations.RevokeLogins(ctx, user, undated)
-	ended := Credentials{List: []Credential{}}
-	if err == nil && !in.LoginsOnly {
-		ended, err = d.revokeCredentials(ctx, user)
-	}
 	if err != nil {
 		return err
+	}
+	ended := Credentials{List: []Credential{}}
+	if !in.LoginsOnly {
+		if ended, err = d.revokeCredentials(ctx, user); err != nil {
+			d.log.Warn("revocation of a user's codes, links and PINs failed", "user", in.User, "err", err)
+			return bridge.Errorf(bridge.CodeOf(err),
+				"the revocation is incomplete: the user's logins are revoked, but some codes, links or PINs are still valid: %s; repeat it", bridge.MessageOf(err))
+		}
 	}
 	d.log.Info("logins revoked", "user", in.User, "logins_only", in.LoginsOnly, "credentials", len(ended.List))
 	writeJSON(w, http.StatusOK, Revoked{

@@ -11,12 +11,17 @@ import (
 // VisitMeetings calls visit with each meeting that a user organizes or is invited to, until visit returns an error.
 // address is the user's trusted address, or "".
 func (l Links) VisitMeetings(ctx context.Context, user bridge.UserID, visit func(m persist.Meeting, address string) error) error {
+	return l.visitMatching(ctx, user, persist.Query{}, visit)
+}
+
+// visitMatching is VisitMeetings for the meetings that match the filters of a query.
+func (l Links) visitMatching(ctx context.Context, user bridge.UserID, q persist.Query, visit func(persist.Meeting, string) error) error {
 	id := persist.AccountOf(user)
 	who, err := l.ContactOf(ctx, persist.Attendee{Account: id})
 	if err != nil {
 		return err
 	}
-	q := persist.Query{Viewer: id, Mail: who.Mail, Limit: 100}
+	q.Viewer, q.Mail, q.Limit = id, who.Mail, 100
 	for {
 		page, err := l.env.Store.Meetings().List(ctx, q)
 		for _, e := range page.Entries {
@@ -30,9 +35,10 @@ func (l Links) VisitMeetings(ctx context.Context, user bridge.UserID, visit func
 	}
 }
 
-// changeLinks calls change with each link that was mailed to a user. It returns the grants of the changed links.
-func (l Links) changeLinks(ctx context.Context, user bridge.UserID, change func(persist.Invite) (bool, error)) (all []bridge.Grant, err error) {
-	err = l.VisitMeetings(ctx, user, func(m persist.Meeting, address string) error {
+// changeLinks calls change with each link that was mailed to a user for the meetings that match a query. It returns the
+// grants of the changed links.
+func (l Links) changeLinks(ctx context.Context, user bridge.UserID, q persist.Query, change func(persist.Invite) (bool, error)) (all []bridge.Grant, err error) {
+	err = l.visitMatching(ctx, user, q, func(m persist.Meeting, address string) error {
 		i, err := l.env.Store.Invites().Get(ctx, Code(l.env.IDs, m.Room.Spec.ID, address))
 		changed := false
 		if err == nil {
@@ -48,9 +54,9 @@ func (l Links) changeLinks(ctx context.Context, user bridge.UserID, change func(
 }
 
 // RevokeLinks revokes the links that were mailed to a user, and returns their grants. It marks the links with the time of
-// the user's revocation, for RestoreLinks.
-func (l Links) RevokeLinks(ctx context.Context, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
-	return l.changeLinks(ctx, user, func(i persist.Invite) (bool, error) {
+// the user's revocation, for RestoreLinks. Years of past meetings take long, so it starts with those that have not ended.
+func (l Links) RevokeLinks(ctx context.Context, user bridge.UserID, revoked time.Time) (all []bridge.Grant, _ error) {
+	revoke := func(i persist.Invite) (bool, error) {
 		if !i.Active {
 			return false, nil
 		}
@@ -62,13 +68,20 @@ func (l Links) RevokeLinks(ctx context.Context, user bridge.UserID, revoked time
 			return nil
 		})
 		return err == nil, err
-	})
+	}
+	for _, q := range []persist.Query{{Timeless: new(true)}, {From: time.Now()}, {}} {
+		grants, err := l.changeLinks(ctx, user, q, revoke)
+		if all = append(all, grants...); err != nil {
+			return all, err
+		}
+	}
+	return all, nil
 }
 
 // RestoreLinks undoes the call of RevokeLinks with the same time, and returns the grants that are valid again. The link
 // of a revoked organizer becomes valid when the organizer is restored too.
 func (l Links) RestoreLinks(ctx context.Context, user bridge.UserID, revoked time.Time) ([]bridge.Grant, error) {
-	return l.changeLinks(ctx, user, func(i persist.Invite) (bool, error) { return l.restoreLink(ctx, i, revoked) })
+	return l.changeLinks(ctx, user, persist.Query{}, func(i persist.Invite) (bool, error) { return l.restoreLink(ctx, i, revoked) })
 }
 
 // restoreLink activates a link that has the mark of a revocation, and reports whether the link is then valid.
