@@ -21,7 +21,8 @@ func (w escapingWriter) Write(data []byte) (int, error) {
 }
 
 // escapeControl escapes control characters, bidirectional controls and line separators, except the characters in
-// keep.
+// keep. Valid JSON stays valid and keeps its value: its strings have no raw character below U+0020, and the others get
+// the escape that JSON has too.
 func escapeControl(text, keep string) string {
 	var b strings.Builder
 	for i, r := range text {
@@ -30,7 +31,7 @@ func escapeControl(text, keep string) string {
 		switch {
 		case !control || strings.ContainsRune(keep, r):
 			b.WriteString(text[i : i+size])
-		case r < 0x100:
+		case r < 0x20:
 			fmt.Fprintf(&b, `\x%02x`, r)
 		default:
 			fmt.Fprintf(&b, `\u%04x`, r)
