@@ -16,6 +16,10 @@ import (
 // MaxFile is the maximum size of a configuration file, in bytes.
 const MaxFile = 1 << 20
 
+func tooLargeProblem(name string) Problems {
+	return Problems{{Where: name, Text: fmt.Sprintf("the file is larger than %d bytes", MaxFile)}}
+}
+
 // document is a parsed configuration file whose keys have been checked.
 type document struct {
 	name   string
@@ -60,7 +64,7 @@ func parse(name string, data []byte, root reflect.Value, sections []Section) (*d
 		r.all = append(r.all, l.path)
 	}
 	if len(data) > MaxFile {
-		return nil, Problems{{Where: name, Text: fmt.Sprintf("the file is larger than %d bytes", MaxFile)}}
+		return nil, tooLargeProblem(name)
 	}
 	text, err := textfile.Decode(data)
 	if err != nil {

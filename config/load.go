@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/pflag"
 	"github.com/spf13/viper"
+
+	"dragoman/config/textfile"
 )
 
 // Section describes a dialect to this package.
@@ -157,7 +159,10 @@ type layers struct {
 
 // open reads the file. It records errors in individual keys and continues, so that all are reported together.
 func (in *layers) open(l *Loaded, name string) error {
-	data, err := os.ReadFile(name)
+	data, err := textfile.ReadBytes(name, MaxFile)
+	if _, tooLarge := errors.AsType[*textfile.TooLargeError](err); tooLarge {
+		return tooLargeProblem(name)
+	}
 	if err != nil {
 		return fmt.Errorf("cannot read the configuration: %w", err)
 	}

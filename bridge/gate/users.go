@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"fmt"
@@ -20,7 +19,8 @@ import (
 
 // Limits of a user file.
 const (
-	maxUserFile = 16 << 20 // bytes
+	MaxUserFile = 16 << 20 // bytes
+	maxUserLine = 64 << 10 // bytes
 	maxUserName = bridge.MaxName
 )
 
@@ -99,14 +99,11 @@ func (u *Users) stat() (fileStamp, error) {
 	if err != nil {
 		return fileStamp{}, fmt.Errorf("cannot read the user file: %w", err)
 	}
-	if i.Size() > maxUserFile {
-		return fileStamp{}, fmt.Errorf("cannot read the user file: it is larger than %d bytes", maxUserFile)
-	}
 	return fileStamp{i.ModTime(), i.Size()}, nil
 }
 
 func readUsers(path string) (userTable, error) {
-	data, err := os.ReadFile(path)
+	data, err := textfile.ReadBytes(path, MaxUserFile)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the user file: %w", err)
 	}
@@ -127,9 +124,12 @@ func findLineEnd(text string) string {
 
 func parseUsers(path, text string) (userTable, error) {
 	all := userTable{}
-	lines := bufio.NewScanner(strings.NewReader(strings.ReplaceAll(text, findLineEnd(text), "\n")))
-	for n := 1; lines.Scan(); n++ {
-		line := textfile.TrimBlank(strings.ReplaceAll(lines.Text(), "\u00a0", " "))
+	n := 0
+	for line := range strings.SplitSeq(text, findLineEnd(text)) {
+		if n++; len(line) > maxUserLine {
+			return nil, fmt.Errorf("%s:%d: %w", path, n, textfile.LongLine(maxUserLine))
+		}
+		line = textfile.TrimBlank(strings.ReplaceAll(line, "\u00a0", " "))
 		if line == "" || line[0] == '#' {
 			continue
 		}
@@ -141,9 +141,6 @@ func parseUsers(path, text string) (userTable, error) {
 			return nil, fmt.Errorf("%s:%d: duplicate user %q", path, n, name)
 		}
 		all[name] = who
-	}
-	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("cannot read the user file: %w", err)
 	}
 	return all, nil
 }

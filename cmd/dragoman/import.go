@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"unicode/utf8"
 
@@ -20,10 +19,13 @@ func importCommand() *cobra.Command {
 	return c
 }
 
+// maxListFile is the size limit of each exported file, in bytes. A larger export can be split between its pages.
+const maxListFile = 256 << 20
+
 // readLists returns the items of all JSON arrays in the files.
 func readLists(files []string) (items []json.RawMessage, err error) {
 	for _, name := range files {
-		data, err := os.ReadFile(name)
+		data, err := textfile.ReadBytes(name, maxListFile)
 		if err != nil {
 			return nil, err
 		}

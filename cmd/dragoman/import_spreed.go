@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -51,17 +50,9 @@ func importSpreed() *cobra.Command {
 
 // readSpreedFile reads a server.conf, or the token file that it names.
 func readSpreedFile(name string) (string, error) {
-	f, err := os.Open(name)
+	data, err := textfile.ReadBytes(name, serverconf.MaxSize)
 	if err != nil {
 		return "", err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, serverconf.MaxSize+1))
-	if err != nil {
-		return "", err
-	}
-	if len(data) > serverconf.MaxSize {
-		return "", fmt.Errorf("%s is larger than %d MiB: check that it is the right file", name, serverconf.MaxSize>>20)
 	}
 	text, err := textfile.Decode(data)
 	if err != nil {

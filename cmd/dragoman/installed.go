@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"dragoman/cmd/doctor"
+	"dragoman/config"
+	"dragoman/config/textfile"
 )
 
 const (
@@ -52,7 +54,10 @@ func findSite(root string) installedSite {
 			continue
 		}
 		site.file, site.isStarted = file, name == named
-		_, site.unreadable = os.ReadFile(file)
+		_, site.unreadable = textfile.ReadBytes(file, config.MaxFile)
+		if _, tooLarge := errors.AsType[*textfile.TooLargeError](site.unreadable); tooLarge {
+			site.unreadable = nil // config.Load reports it
+		}
 		break
 	}
 	return site

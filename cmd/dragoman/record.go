@@ -19,6 +19,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dragoman/cluster/link"
 	"dragoman/dialects/transcript/quirks"
 	"dragoman/dialects/transcript/record"
 	"dragoman/dialects/transcript/transport"
@@ -192,7 +193,7 @@ func (r *recorder) listener(c *cobra.Command) (net.Listener, error) {
 	if err != nil || r.certificate == "" {
 		return l, err
 	}
-	pair, err := tls.LoadX509KeyPair(r.certificate, r.key)
+	pair, err := link.ReadPair(r.certificate, r.key)
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}

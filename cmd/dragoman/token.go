@@ -49,7 +49,7 @@ func tokenHash() *cobra.Command {
 
 // firstLine reads the first line from a terminal or a file.
 func firstLine(from io.Reader) (string, error) {
-	in := bufio.NewReader(io.LimitReader(from, config.MaxSecret))
+	in := bufio.NewReader(io.LimitReader(from, 2*config.MaxSecret+6)) // in UTF-16, with a byte-order mark and CRLF
 	data, err := in.ReadBytes('\n')
 	if mark := string(data[:min(2, len(data))]); err == nil && (mark == "\xff\xfe" || mark == "\xfe\xff") {
 		var rest []byte // in UTF-16, one byte of a character may look like a newline
@@ -60,7 +60,9 @@ func firstLine(from io.Reader) (string, error) {
 		return "", err
 	}
 	text, err := textfile.Decode(data)
-	text, _, _ = strings.Cut(text, "\n")
+	if text, _, _ = strings.Cut(text, "\n"); len(strings.TrimSuffix(text, "\r")) > config.MaxSecret {
+		return "", fmt.Errorf("standard input, line 1: %w", textfile.LongLine(config.MaxSecret))
+	}
 	return textfile.TrimBlank(text), err
 }
 

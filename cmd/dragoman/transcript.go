@@ -89,7 +89,7 @@ func (s *targetServer) world() (replay.World, error) {
 		}
 	}
 	if s.caFile != "" {
-		pem, err := os.ReadFile(s.caFile)
+		pem, err := textfile.ReadBytes(s.caFile, textfile.MaxSize)
 		if err != nil {
 			return nil, err
 		}
@@ -205,7 +205,7 @@ func (p *playOptions) accepted() ([]report.Accepted, error) {
 func (p *playOptions) loadKey() error {
 	key, secret := os.Getenv("LIVEKIT_API_KEY"), os.Getenv("LIVEKIT_API_SECRET")
 	if p.keyFile != "" {
-		data, err := os.ReadFile(p.keyFile)
+		data, err := textfile.ReadBytes(p.keyFile, textfile.MaxSize)
 		if err != nil {
 			return err
 		}

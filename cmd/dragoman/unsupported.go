@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -120,21 +118,12 @@ func (o unsupportedOptions) checkCoverage(n unsupported.Coverage) error {
 }
 
 func readCapture(name string) (*unsupported.Capture, error) {
-	f, err := os.Open(name)
+	data, err := textfile.ReadBytes(name, maxCaptureSize)
+	if _, tooLarge := errors.AsType[*textfile.TooLargeError](err); tooLarge {
+		return nil, fmt.Errorf("the file is larger than %d MiB: record a shorter meeting", maxCaptureSize>>20)
+	}
 	if err != nil {
 		return nil, err
-	}
-	defer f.Close()
-	tooLarge := fmt.Errorf("the file is larger than %d MiB: record a shorter meeting", maxCaptureSize>>20)
-	if info, err := f.Stat(); err == nil && info.Size() > maxCaptureSize {
-		return nil, tooLarge
-	}
-	data, err := io.ReadAll(io.LimitReader(f, maxCaptureSize+1)) // a pipe has no size
-	if err != nil {
-		return nil, err
-	}
-	if len(data) > maxCaptureSize {
-		return nil, tooLarge
 	}
 	text, err := textfile.Decode(data)
 	if strings.HasPrefix(text, "\x1f\x8b") || strings.HasPrefix(text, "PK\x03\x04") {

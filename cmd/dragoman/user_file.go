@@ -99,7 +99,7 @@ func userAdd(n *adminTarget) *cobra.Command {
 	c.Flags().StringVar(&u.Mail, "mail", "", "the address by which the user is invited")
 	return userFileCommand(n, c, func(user string, paths []string, hash bridge.Secret) error {
 		u.Login, u.Hash = strings.TrimPrefix(user, "file:"), hash
-		if err := textfile.Edit(paths[0], func(text string) (string, error) { return gate.AddUser(paths[0], text, u) }); err != nil {
+		if err := textfile.Edit(paths[0], gate.MaxUserFile, func(text string) (string, error) { return gate.AddUser(paths[0], text, u) }); err != nil {
 			return fmt.Errorf("cannot add the user: %w", err)
 		}
 		c.Printf("added file:%s to %s\n", u.Login, paths[0])
@@ -117,7 +117,7 @@ func userPassword(n *adminTarget) *cobra.Command {
 		var missing error = bridge.Errorf(bridge.NotFound, "there is no user %s in %s", user, strings.Join(paths, " or "))
 		for _, path := range paths {
 			var name string
-			err := textfile.Edit(path, func(text string) (changed string, err error) {
+			err := textfile.Edit(path, gate.MaxUserFile, func(text string) (changed string, err error) {
 				changed, name, err = gate.ReplaceHash(path, text, user, hash)
 				return changed, err
 			})

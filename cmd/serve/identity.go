@@ -14,6 +14,7 @@ import (
 
 	"dragoman/bridge/store"
 	"dragoman/config"
+	"dragoman/config/textfile"
 	"dragoman/dialects"
 )
 
@@ -125,7 +126,7 @@ func IDs(ctx context.Context, cfg config.Config) (dialects.IDs, error) {
 }
 
 func readKey(name string) ([]byte, error) {
-	key, err := os.ReadFile(name)
+	key, err := textfile.ReadBytes(name, textfile.MaxSize)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the identity key: %w", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/store"
 	"dragoman/config"
+	"dragoman/config/textfile"
 )
 
 // Maintenance is the store of a configuration, opened without a node. Nodes may be running.
@@ -111,7 +112,7 @@ func replaceIdentityFile(cfg config.Config, key []byte) error {
 		return nil
 	}
 	name := identityFile(cfg)
-	if old, err := os.ReadFile(name); err == nil && bytes.Equal(old, key) {
+	if old, err := textfile.ReadBytes(name, textfile.MaxSize); err == nil && bytes.Equal(old, key) {
 		return nil
 	}
 	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {

@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +9,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/cluster/link"
 	"dragoman/dialects"
 	"dragoman/dialects/all"
 	"dragoman/dialects/lobby"
@@ -42,7 +42,7 @@ func (e *env) hasCertificate(host string) bool {
 
 func (e *env) certificateNames() []string {
 	if e.cfg.TLS.Mode == "files" {
-		if pair, err := tls.LoadX509KeyPair(e.cfg.TLS.CertFile, e.cfg.TLS.KeyFile); err == nil {
+		if pair, err := link.ReadPair(e.cfg.TLS.CertFile, e.cfg.TLS.KeyFile); err == nil {
 			return pair.Leaf.DNSNames
 		}
 	}

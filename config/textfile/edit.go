@@ -5,23 +5,26 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"unicode/utf16"
 )
 
 // Edit changes the text of an existing file, in the file's encoding. It writes in place, so the owner, permissions, ACLs,
-// links and bind mounts stay. Concurrent calls are serialized on Linux.
-func Edit(name string, change func(text string) (string, error)) (err error) {
+// links and bind mounts stay. Concurrent calls are serialized on Linux. The file may have at most limit bytes, before
+// and after the change.
+func Edit(name string, limit int, change func(text string) (string, error)) (err error) {
 	f, err := os.OpenFile(name, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+	if info, err := f.Stat(); err == nil && !info.Mode().IsRegular() { // a pipe that is open for writing never ends
+		return fmt.Errorf("%s is not a regular file", name)
+	}
 	if err := lockFile(f); err != nil {
 		return fmt.Errorf("cannot lock %s: %w", name, err)
 	}
-	old, err := io.ReadAll(f)
+	old, err := ReadAll(f, name, limit)
 	if err != nil {
 		return err
 	}
@@ -32,7 +35,11 @@ func Edit(name string, change func(text string) (string, error)) (err error) {
 	if text, err = change(text); err != nil {
 		return err
 	}
-	return overwrite(f, old, encodeLike(old, text))
+	data := encodeLike(old, text)
+	if len(data) > limit {
+		return fmt.Errorf("%s would become larger than %s", name, formatSize(limit))
+	}
+	return overwrite(f, old, data)
 }
 
 // overwrite extends the file first, so that a full disk leaves the old content. The file is never empty meanwhile.

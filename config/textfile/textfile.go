@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"unicode"
 	"unicode/utf16"
@@ -17,9 +16,11 @@ import (
 // ErrNotText reports that a file is neither UTF-8 nor UTF-16 with a byte-order mark.
 var ErrNotText = errors.New("the file is not valid UTF-8: save it as UTF-8")
 
-// Read reads a manually edited text file; see Decode.
-func Read(name string) (string, error) {
-	data, err := os.ReadFile(name)
+// Read reads a manually edited text file of at most MaxSize bytes; see Decode.
+func Read(name string) (string, error) { return read(name, MaxSize) }
+
+func read(name string, limit int) (string, error) {
+	data, err := ReadBytes(name, limit)
 	if err != nil {
 		return "", err
 	}
@@ -33,11 +34,16 @@ func Read(name string) (string, error) {
 // MaxSecret is the largest secret that a file may hold, in bytes.
 const MaxSecret = 4096
 
+// maxSecretFile allows for UTF-16, and for white space around the secret.
+const maxSecretFile = 16 * MaxSecret
+
 // ReadSecret reads a file that holds one secret, and trims the surrounding white space. Binary content is used
 // unchanged, except that trailing line endings are removed.
 func ReadSecret(name string) (string, error) {
-	text, err := Read(name)
+	text, err := read(name, maxSecretFile)
+	_, tooLarge := errors.AsType[*TooLargeError](err)
 	switch {
+	case tooLarge: // the text is empty
 	case err == nil:
 		text = TrimBlank(text)
 	case errors.Is(err, ErrNotText):

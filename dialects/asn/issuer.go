@@ -8,7 +8,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/schedule/mail"
+	"dragoman/config/textfile"
 )
 
 // TokenIssuer describes the third party, such as UC-Connect, whose JWTs are accepted as tokens.
@@ -81,7 +81,7 @@ func newThirdParty(i TokenIssuer) (thirdParty, error) {
 	if i.KeyFile == "" {
 		return thirdParty{i, []any{[]byte(i.Secret)}, hmacAlgorithms()}, nil
 	}
-	data, err := os.ReadFile(i.KeyFile)
+	data, err := textfile.ReadBytes(i.KeyFile, textfile.MaxSize)
 	var keys []any
 	if err == nil {
 		keys, err = parsePublicKeys(bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff"))))

@@ -14,6 +14,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/catalog"
+	"dragoman/config/textfile"
 )
 
 //go:generate prompts/generate.sh ../../bridge/catalog/languages/en.json en-us prompts/en
@@ -82,6 +83,15 @@ func LoadPrompts(language *catalog.Language, dir string) (map[string][]byte, err
 	return all, nil
 }
 
+func readPrompt(files fs.FS, name string) ([]byte, error) {
+	f, err := files.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return textfile.ReadAll(f, name, textfile.MaxSize)
+}
+
 func readPrompts(files fs.FS, dir string) (map[string][]byte, error) {
 	entries, err := fs.ReadDir(files, dir)
 	if err != nil {
@@ -93,7 +103,7 @@ func readPrompts(files fs.FS, dir string) (map[string][]byte, error) {
 		if !ok {
 			continue
 		}
-		if all[name], err = fs.ReadFile(files, path.Join(dir, e.Name())); err != nil {
+		if all[name], err = readPrompt(files, path.Join(dir, e.Name())); err != nil {
 			return nil, err
 		}
 		if !bytes.HasPrefix(all[name], []byte("OggS")) || !bytes.Contains(all[name], []byte("OpusHead")) {

@@ -3,20 +3,28 @@ package transcript
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"dragoman/config/textfile"
 )
 
-// Load reads and validates a transcript file.
+// maxUTF16 is the size limit of a transcript in UTF-16, which is decoded as a whole, in bytes.
+const maxUTF16 = 256 << 20
+
+// Load reads and validates a transcript file. It reads UTF-8 line by line, so a file of another kind fails at its start.
 func Load(name string) (*Script, error) {
-	text, err := textfile.Read(name)
-	if err != nil && !errors.Is(err, textfile.ErrNotText) { // Read names the line of a file that is cut off
+	f, err := os.Open(name)
+	if err != nil {
 		return nil, err
 	}
-	s, err := Read(strings.NewReader(text))
+	defer f.Close()
+	text, err := textfile.NewReader(f, name, maxUTF16)
+	if err != nil {
+		return nil, err
+	}
+	s, err := Read(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dragoman/config/textfile"
 )
 
 // Limits that Read enforces.
@@ -197,7 +199,7 @@ var fields = map[string]string{
 // include the line number.
 func Read(r io.Reader) (*Script, error) {
 	lines := bufio.NewScanner(r)
-	lines.Buffer(nil, MaxLine)
+	lines.Buffer(nil, MaxLine+len("\r\n"))
 	s := new(Script)
 	at := 0
 	for lines.Scan() {
@@ -210,7 +212,9 @@ func Read(r io.Reader) (*Script, error) {
 			return nil, fmt.Errorf("line %d: %w", at, err)
 		}
 	}
-	if err := lines.Err(); err != nil {
+	if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) {
+		return nil, fmt.Errorf("line %d: %w", at+1, textfile.LongLine(MaxLine))
+	} else if err != nil {
 		return nil, fmt.Errorf("line %d: %w", at+1, err)
 	}
 	if s.Version == 0 {
