@@ -1,7 +1,6 @@
 package asn
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -46,12 +46,9 @@ func (srv *server) serveAvatar(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h := w.Header()
-	h.Set("Content-Type", p.Type)
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
 	h.Set("Cache-Control", "private, max-age=86400, immutable") // a new image gets a new ID
 	h.Set("ETag", strconv.Quote(p.Hash))
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(data))
+	dialects.ServePicture(w, r, p.Type, data, time.Time{})
 }
 
 // avatarID returns the image ID of a participant of another dialect. It changes with the avatar's URL.

@@ -8,12 +8,12 @@ import (
 	"encoding/json"
 	"mime"
 	"net/http"
-	"path"
 	"strconv"
 	"strings"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // picture is a session's avatar image (PROTOCOL.md 1.4). Only the session's connHandler stores it; HTTP handlers
@@ -86,7 +86,7 @@ func decodePicture(url string) (p picture, ok bool) {
 	}
 	media, _, err := mime.ParseMediaType(kind)
 	if err != nil || !strings.HasPrefix(media, "image/") || media == "image/svg+xml" {
-		return p, false // SVG could run scripts in this server's origin
+		return p, false // a browser shows SVG only with its type, which dialects.ServePicture never sends
 	}
 	data, err := base64.StdEncoding.DecodeString(body)
 	if err != nil || len(data) == 0 {
@@ -151,11 +151,9 @@ func (s *server) servePicture(w http.ResponseWriter, r *http.Request) {
 	}
 	p := parts[0]
 	h := w.Header()
-	h.Set("Content-Type", p.MIME)
-	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("ETag", strconv.Quote(p.Tag))
 	h.Set("Age", strconv.Itoa(int(max(0, time.Since(p.Made))/time.Second)))
 	h.Set("Cache-Control", "public, max-age="+strconv.Itoa(int(cacheTime/time.Second)))
 	h.Set("Expires", time.Now().Add(cacheTime).UTC().Format(http.TimeFormat))
-	http.ServeContent(w, r, path.Base(extension(p.MIME)), p.Made, bytes.NewReader(data))
+	dialects.ServePicture(w, r, p.MIME, data, p.Made)
 }
