@@ -51,3 +51,15 @@ func TestMailThroughPostfix(t *testing.T) {
 		t.Errorf("%d mails were delivered, want the test mail and the invitation", n)
 	}
 }
+
+// Before compatibility level 3.6, Postfix checks the recipient's domain before it decides whether to relay.
+func TestPostfixThatChecksTheDomainFirst(t *testing.T) {
+	// The table gives the reply of reject_unknown_recipient_domain without a DNS query.
+	p := startPostfix(t, "compatibility_level = 2",
+		"smtpd_recipient_restrictions = check_recipient_access inline:{ {example.invalid = 450 4.1.2 Domain not found} }")
+	c := &checkup{cfg: config.Default(), roots: p.roots}
+	c.cfg.Mail.Server, c.cfg.Mail.From = p.address, "meet@example.org"
+	contains(t, fmt.Sprint(checkMail(t.Context(), c)), "mail.server ok", "Domain not found", "relaying to other domains is not tested")
+	c.mailTo = "gus@example.net"
+	contains(t, fmt.Sprint(checkMail(t.Context(), c)), "mail.server fail", "Relay access denied", "set mail.user")
+}

@@ -80,8 +80,8 @@ type postfix struct {
 	passwordChecks     atomic.Int32
 }
 
-// startPostfix needs root.
-func startPostfix(t *testing.T) *postfix {
+// startPostfix needs root. The settings override those of postfixMain.
+func startPostfix(t *testing.T, settings ...string) *postfix {
 	p := &postfix{T: t, address: vacant.Addr(t), roots: x509.NewCertPool()}
 	var err error
 	p.dir, err = os.MkdirTemp("", "postfix") // the path of a socket must be short
@@ -96,7 +96,7 @@ func startPostfix(t *testing.T) *postfix {
 	p.createFolders("nobody", "mail")
 	p.createFolders("daemon", "data", "queue/private", "queue/public", "queue/incoming", "queue/active", "queue/deferred", "queue/defer", "queue/bounce")
 	fill := strings.NewReplacer("DIR", p.dir, "ROOT", p.root, "ADDRESS", p.address).Replace
-	p.write("main.cf", fill(postfixMain))
+	p.write("main.cf", fill(postfixMain+strings.Join(settings, "\n")+"\n"))
 	p.write("master.cf", fill(postfixMaster))
 	p.write("sasl/smtpd.conf", fill("pwcheck_method: saslauthd\nsaslauthd_path: DIR/socket/mux\n"))
 	p.write("server.pem", p.createCertificate())
