@@ -84,6 +84,9 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 		return err
 	}
 	worlds, err := r.worlds(c)
+	if err == nil && r.junit != "" {
+		err = prepareReport(r.junit)
+	}
 	if err != nil {
 		return err
 	}

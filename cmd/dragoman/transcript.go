@@ -7,11 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -279,19 +277,14 @@ func transcriptFiles(args []string) (files []string, err error) {
 			files = append(files, arg)
 			continue
 		}
-		before := len(files)
-		err = filepath.WalkDir(arg, func(name string, d fs.DirEntry, err error) error {
-			if err == nil && !d.IsDir() && filepath.Ext(name) == ".jsonl" {
-				files = append(files, name)
-			}
-			return err
-		})
+		found, err := findTranscripts(arg, map[string]bool{})
 		if err != nil {
 			return nil, err
 		}
-		if len(files) == before {
+		if len(found) == 0 {
 			return nil, fmt.Errorf("no transcript (*.jsonl) found in %s", arg)
 		}
+		files = append(files, found...)
 	}
 	return files, nil
 }
