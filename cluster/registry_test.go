@@ -127,6 +127,8 @@ func TestANodeWithADifferentDatabaseWithdraws(t *testing.T) {
 		}
 		if got := c.Nodes[1].RegistryFaults(); len(got) != 1 || !strings.HasPrefix(got[0], "n0 uses a different database") {
 			t.Errorf("faults = %q", got)
+		} else if !strings.Contains(got[0], "cluster.key_file") { // other seeds do not stop a node from joining a former member's address
+			t.Errorf("the advice does not separate a copy: %s", got[0])
 		}
 		if n, _ := c.Nodes[1].Gossip.View().Get(c.Nodes[0].ID()); n.State != membership.Draining {
 			t.Error("the node still accepts rooms")

@@ -96,5 +96,5 @@ func checkSharedStore(c *checkup, peers []membership.Node) []Finding {
 	if len(missing) == 0 {
 		return nil
 	}
-	return []Finding{{"store.url", "fail", "these running nodes use another database: " + strings.Join(missing, ", "), "give all nodes the same store.url"}}
+	return []Finding{{"store.url", "fail", "these running nodes use another database: " + strings.Join(missing, ", "), "give all nodes the same store.url, or give a copy its own cluster.name or cluster.key_file"}}
 }
