@@ -32,3 +32,11 @@ func (n Network) DialTCP(ctx context.Context, address string) (net.Conn, error) 
 	}
 	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }
+
+// listAddresses returns the addresses of the host's interfaces. A simulated network has none.
+func (n Network) listAddresses() ([]net.Addr, error) {
+	if n.IsSimulated() {
+		return nil, nil
+	}
+	return net.InterfaceAddrs()
+}

@@ -156,6 +156,7 @@ type Running struct {
 	Gossip *membership.Gossip
 
 	settings Settings
+	address  *addressWatch
 }
 
 // Start starts this node's gossip and links. It does not wait for other nodes.
@@ -204,7 +205,8 @@ func Start(s Settings, p Parts) (*Running, error) {
 	})
 	ids := keyIDs(keys)
 	h.keyIDs.Store(&ids)
-	return &Running{Host: h, Gossip: gossip, settings: s}, nil
+	self, _ := gossip.View().Get(gossip.Self().ID)
+	return &Running{Host: h, Gossip: gossip, settings: s, address: newAddressWatch(p.Network.listAddresses, h.log, self.Gossip, self.Link)}, nil
 }
 
 // NodeName returns the configured node name, or the first label of the host name.

@@ -13,10 +13,14 @@ import (
 type logWriter struct {
 	log      *slog.Logger
 	rejected *atomic.Uint64 // counts messages with a wrong key or cluster name
+	quiet    atomic.Bool    // see Gossip.SetQuiet
 
 	mu    sync.RWMutex
 	ended bool
 }
+
+// SetQuiet moves memberlist's warnings to the debug level, or back. It is for a fault whose cause the caller logs.
+func (g *Gossip) SetQuiet(quiet bool) { g.logWriter.quiet.Store(quiet) }
 
 // end waits for writes in progress and discards all later ones.
 func (l *logWriter) end() {
@@ -36,7 +40,7 @@ func (l *logWriter) Write(line []byte) (int, error) {
 		l.rejected.Add(1)
 	}
 	at := slog.LevelDebug
-	if level == "WARN" || level == "ERR" || level == "ERROR" {
+	if (level == "WARN" || level == "ERR" || level == "ERROR") && !l.quiet.Load() {
 		at = slog.LevelWarn
 	}
 	l.mu.RLock()

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -27,7 +29,33 @@ func checkCluster(ctx context.Context, c *checkup) []Finding {
 		}
 	}
 	seeds, nodes := checkSeeds(ctx, s)
-	return slices.Concat(found, seeds, checkDuplicateName(s, nodes, c.running), checkPeers(ctx, c, nodes))
+	return slices.Concat(found, checkLostAddress(ctx, c), seeds, checkDuplicateName(s, nodes, c.running), checkPeers(ctx, c, nodes))
+}
+
+// checkLostAddress reports a running node whose address is gone. The other checks cannot find that, because they use the
+// host's present address. The node names the loss in /readyz, also while it is ready.
+func checkLostAddress(ctx context.Context, c *checkup) []Finding {
+	if !c.running {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.admin+"/readyz", http.NoBody)
+	if err != nil {
+		return nil
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil // checkNode reports it
+	}
+	defer response.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<16))
+	_, rest, lost := strings.Cut(string(text), cluster.AddressLost)
+	if !lost {
+		return nil
+	}
+	address, _, _ := strings.Cut(rest, ";")
+	return []Finding{{"cluster address", "fail", cluster.AddressLost + address + ", so other nodes cannot reach it", cluster.AddressLostAdvice}}
 }
 
 func checkKeys(s cluster.Settings) []Finding {

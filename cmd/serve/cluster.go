@@ -33,6 +33,7 @@ func startCluster(ctx context.Context, s *Server) error {
 	s.node = node
 	s.life.onStop(node.Leave) // the rooms continue on other nodes
 	s.watchRegistry(ctx)
+	s.life.spawn(node.WatchAddress)
 	if err := startRelays(s); err != nil {
 		return err
 	}

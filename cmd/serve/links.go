@@ -3,6 +3,7 @@ package serve
 import (
 	"fmt"
 
+	"dragoman/bridge"
 	"dragoman/cluster/link"
 	"dragoman/dialects/admin"
 )
@@ -12,7 +13,10 @@ func (m *monitor) linkFaults() (all []string) {
 	if m.node == nil {
 		return nil
 	}
-	all = m.node.RegistryFaults()
+	if err := m.node.CheckAddress(); err != nil {
+		all = append(all, bridge.MessageOf(err))
+	}
+	all = append(all, m.node.RegistryFaults()...)
 	for _, f := range m.node.Faults() {
 		if f.Via == "" {
 			all = append(all, "no cluster link to "+link.NameOf(f.Node))

@@ -77,6 +77,28 @@ func TestWrongMTUIsNamed(t *testing.T) {
 	})
 }
 
+func TestLostAddressIsNamed(t *testing.T) {
+	inOwnNetwork(t, func(c *testCluster) {
+		const lost = "no longer has the node's cluster address " + between + "12"
+		n := c.nodes[2]
+		n.signal(syscall.SIGKILL)
+		n.extra = append(n.extra, "DRAGOMAN_CLUSTER_BIND=:7946", "DRAGOMAN_CLUSTER_LINK_LISTEN=:7947")
+		n.start()
+		c.waitForCluster()
+		for _, change := range [][]string{{"del", between + "12/24"}, {"add", between + "33/24"}} {
+			c.check(exec.Command(n.wrap[0], slices.Concat(n.wrap[1:], []string{"ip", "address"}, change, []string{"dev", "eth1"})...).Run())
+		}
+		<-time.After(30 * time.Second) // the node notices the partition
+		n.expectFindings("not ready for new clients", "fail cluster address", lost, "restart the node")
+		log := n.stopAndReadLog()
+		if _, later, found := strings.Cut(log, lost); !found || strings.Contains(later, "UDP probes failed") {
+			c.Errorf("the log does not name the address, or still blames the network:\n%s", log)
+		}
+		n.start()
+		c.waitForCluster()
+	})
+}
+
 func TestCutOffNodeNotifiesEveryDialect(t *testing.T) {
 	inOwnNetwork(t, func(c *testCluster) {
 		c.noMedia = true
