@@ -60,6 +60,9 @@ func TestImports(t *testing.T) {
 
 // importViolation returns why a package must not import a path, or "" if it may.
 func importViolation(from, path string) string {
+	if path == "dragoman/config/textfile" && !strings.HasPrefix(from, transcripts) { // it imports only the standard library
+		return ""
+	}
 	if pkg, ok := strings.CutPrefix(from, transcripts); ok {
 		first, _, _ := strings.Cut(path, "/")
 		listed := func(p string) bool { return p == path || strings.HasSuffix(p, "/") && strings.HasPrefix(path, p) }

@@ -10,7 +10,11 @@ import (
 )
 
 func TestLostConnectionIsNotAMissingNode(t *testing.T) {
-	node := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+			conn.Close()
+		}
+	}))
 	defer node.Close()
 	changed := want(t, exitFailed, "user", "revoke", "file:olaf", "--url="+node.URL)
 	contains(t, changed, "the result is unknown", "may still make it")

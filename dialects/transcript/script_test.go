@@ -63,7 +63,7 @@ func TestReadRefuses(t *testing.T) {
 		{head + `{"do":"http","path":"/","body":{"$cap":"x"}}`, "$cap cannot be sent"},
 		{head + `{"do":"http","path":"/","expect":{"headers":{"X":{"$no":1}}}}`, "unknown matcher $no"},
 		{head + `{"do":"http","path":"/","expect":{"code":1}}`, `unknown field "code"`},
-		{head + `{"note":"` + strings.Repeat("x", MaxLine) + `"}`, "line 2: bufio.Scanner: token too long"},
+		{head + `{"note":"` + strings.Repeat("x", MaxLine) + `"}`, "line 2: the line is too long: the limit is 32 MiB"},
 	} {
 		if _, err := Read(strings.NewReader(c.text)); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%.100s: got %v, want %s", c.text, err, c.want)

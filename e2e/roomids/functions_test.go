@@ -21,7 +21,7 @@ var listers = map[string]string{
 
 	"bridge/schedule.checkRoomLimits":       "(only counts)",
 	"bridge/schedule.countUpcoming":         "(only counts)",
-	"bridge/schedule/mailed.VisitMeetings":  "(returns nothing to a client)",
+	"bridge/schedule/mailed.visitMatching":  "(returns nothing to a client)",
 	"dialects.ListForClients":               "(its callers have columns)",
 	"dialects.load":                         "(fills the cache)",
 	"dialects/admin.findUser":               "(needs an admin key)",
