@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -60,7 +59,7 @@ func checkLobbyUsers(_ context.Context, c *checkup) []Finding {
 
 // hasOnlyComments reports whether a readable file has only blank lines and comments.
 func hasOnlyComments(name string) bool {
-	data, err := os.ReadFile(name)
+	data, err := textfile.ReadBytes(name, textfile.MaxSize)
 	if err != nil {
 		return false
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"dragoman/cmd/serve"
+	"dragoman/config/textfile"
 )
 
 // unit holds the settings of a systemd unit: the words of all assignments to each key, in order.
@@ -61,7 +62,7 @@ func readUnit(root, configFile string) unit {
 
 // read adds the assignments of a file, if it is readable. An empty assignment resets its key.
 func (u unit) read(name string) {
-	data, err := os.ReadFile(name)
+	data, err := textfile.ReadBytes(name, textfile.MaxSize)
 	if errors.Is(err, fs.ErrPermission) {
 		u[unreadableFiles] = append(u[unreadableFiles], name)
 	}

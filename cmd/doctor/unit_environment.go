@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"dragoman/config/textfile"
 )
 
 // Launch describes how a node is started.
@@ -35,7 +37,7 @@ func ReadService(root string) Launch {
 	}
 	for _, entry := range u["EnvironmentFile"] {
 		name := strings.TrimPrefix(entry, "-")
-		if _, err := os.ReadFile(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if _, err := textfile.ReadBytes(name, textfile.MaxSize); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			l.Unreadable = name
 		}
 	}
@@ -122,7 +124,7 @@ func (u unit) readEnvironment() (variables []string, found []Finding) {
 	variables = append(variables, u["Environment"]...)
 	for _, entry := range u["EnvironmentFile"] {
 		name, optional := strings.CutPrefix(entry, "-")
-		data, err := os.ReadFile(name)
+		data, err := textfile.ReadBytes(name, textfile.MaxSize)
 		switch missing := errors.Is(err, fs.ErrNotExist); {
 		case missing && !optional:
 			found = append(found, Finding{what, "fail", "EnvironmentFile=" + name + " does not exist", "create the file, or remove the line"})

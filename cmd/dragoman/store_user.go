@@ -77,11 +77,7 @@ func storeExportUser() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("export failed: %w", err)
 		}
-		out := c.OutOrStdout()
-		if escaping, ok := out.(escapingWriter); ok && !isTerminal(out) {
-			out = escaping.to // the terminal's escapes are not valid JSON
-		}
-		enc := json.NewEncoder(out)
+		enc := json.NewEncoder(c.OutOrStdout())
 		enc.SetIndent("", "  ")
 		return enc.Encode(data)
 	})
