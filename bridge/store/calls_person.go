@@ -64,19 +64,14 @@ func (p *person) exportCalls(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findCalls(ctx, tx, p)
 }
 
-func (*DB) eraseCalls(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+func (*DB) eraseCalls(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findCalls(ctx, tx, p)
-	if err != nil {
-		return 0, err
-	}
-	var erased []string
-	for _, r := range found {
-		if _, err := tx.ExecContext(ctx, `DELETE FROM call_records WHERE id = $1`, idText(r.ID)); err != nil {
-			return 0, err
-		}
+	return planSteps(found, func(ctx context.Context, tx *sql.Tx, r history.Record) (int64, error) {
 		if r.End == "" {
-			erased = append(erased, idText(callErasure(r.ID)))
+			if err := addErasures(ctx, tx, []string{idText(callErasure(r.ID))}); err != nil {
+				return 0, err
+			}
 		}
-	}
-	return int64(len(found)), addErasures(ctx, tx, erased)
+		return execCount(ctx, tx, `DELETE FROM call_records WHERE id = $1`, idText(r.ID))
+	}), err
 }

@@ -118,6 +118,7 @@ func TestErasedCallsStayErased(t *testing.T) {
 		expectText(t, exported, false, namesake.ID.String(), "René B")
 		_, counts, err := db.Erase(t.Context(), who)
 		same(t, must(counts, err)(t), store.Counts{{Table: "call_records", Records: 2}})
+		ok(t, db.Scrub(t.Context()))
 		same(t, must(db.FindNamesakes(t.Context(), who))(t), []bridge.UserID{namesake.User})
 
 		unwritten := newCall("unwritten", time.Minute)

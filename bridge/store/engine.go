@@ -69,9 +69,12 @@ func open(text string) (engine, error) {
 // readers is the number of concurrent read connections to a SQLite file.
 const readers = 4
 
+// busyTimeout is the pragma that sets how long a SQLite connection waits for another process.
+const busyTimeout = "busy_timeout(10000)"
+
 // openSQLite opens one write connection, so that writers queue for it instead of polling the file lock. A few read
 // connections see the last commit while a write is in progress (write-ahead log). With synchronous=FULL, a commit
-// returns only when it is on disk.
+// returns only when it is on disk. secure_delete leaves fewer pages for Scrub.
 func openSQLite(path string) (engine, error) {
 	if path == "" || strings.HasPrefix(path, "//") {
 		return engine{}, errors.New("a SQLite URL must name a file, like sqlite:/var/lib/dragoman/dragoman.db")
@@ -87,7 +90,7 @@ func openSQLite(path string) (engine, error) {
 	f.Close()
 	dsn := func(settings ...string) string {
 		q := url.Values{"_pragma": append([]string{
-			"busy_timeout(10000)", "journal_mode(WAL)", "synchronous(FULL)", "foreign_keys(1)",
+			busyTimeout, "journal_mode(WAL)", "synchronous(FULL)", "foreign_keys(1)", "secure_delete(1)",
 		}, settings...), "_txlock": {"deferred"}}
 		if len(settings) == 0 {
 			q.Set("_txlock", "immediate")

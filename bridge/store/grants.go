@@ -135,14 +135,11 @@ func (p *person) exportGrants(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findGrants(ctx, tx, p)
 }
 
-func (*DB) eraseGrants(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+func (*DB) eraseGrants(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findGrants(ctx, tx, p)
-	for _, g := range found {
-		if err := deleteGrant(ctx, tx, g.ID); err != nil {
-			return 0, err
-		}
-	}
-	return int64(len(found)), err
+	return planSteps(found, func(ctx context.Context, tx *sql.Tx, g bridge.Grant) (int64, error) {
+		return 1, deleteGrant(ctx, tx, g.ID)
+	}), err
 }
 
 func findStreamKeys(ctx context.Context, tx *sql.Tx, p *person) ([]persist.StreamKey, error) {
@@ -159,12 +156,9 @@ func (p *person) exportStreamKeys(ctx context.Context, tx *sql.Tx) (any, error) 
 	return all, err
 }
 
-func (*DB) eraseStreamKeys(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+func (*DB) eraseStreamKeys(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findStreamKeys(ctx, tx, p)
-	for _, k := range found {
-		if _, err := tx.ExecContext(ctx, `DELETE FROM stream_keys WHERE id = $1`, idText(k.ID)); err != nil {
-			return 0, err
-		}
-	}
-	return int64(len(found)), err
+	return planSteps(found, func(ctx context.Context, tx *sql.Tx, k persist.StreamKey) (int64, error) {
+		return execCount(ctx, tx, `DELETE FROM stream_keys WHERE id = $1`, idText(k.ID))
+	}), err
 }

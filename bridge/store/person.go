@@ -154,46 +154,56 @@ func (db *DB) Export(ctx context.Context, who Person) (data map[string]any, err 
 // erasureLife is how long Erasures reports an erasure.
 const erasureLife = 24 * time.Hour
 
-// Erase deletes a person's records in one transaction. It returns all accounts and addresses that it has covered,
-// and the number of deleted or changed records.
+// Erase deletes a person's records. It returns all accounts and addresses that it has covered, and the number of deleted
+// or changed records. The caller must then call Scrub.
+//
+// It searches each table without a lock, and changes the records in short transactions. After a failure, a second call
+// finds the remaining records.
 func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts, err error) {
-	if err := db.migrateForErasure(ctx); err != nil {
-		return covered, nil, err
-	}
-	ctx = withServerTimeouts(ctx, idleTimeouts)
-	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
-		if err := execAll(ctx, tx, db.erasureLock); err != nil {
-			return err
-		}
-		used := db.crypt.active.Load()
-		p, err := findPerson(ctx, tx, who)
-		if err != nil {
-			return err
-		}
-		covered = p.Person
-		for _, t := range tables() {
-			if t.erase == nil {
-				continue
-			}
-			n, err := t.erase(db, ctx, tx, p)
-			if err != nil {
-				return fmt.Errorf("table %s: %w", t.name, err)
-			}
-			all.add(t.name, n)
-		}
-		erased := slices.Clone(p.accounts)
-		for _, name := range p.Guests {
-			erased = append(erased, idText(guestErasure(name)))
-		}
-		if err := addErasures(ctx, tx, erased); err != nil {
-			return err
-		}
-		return db.crypt.confirmKey(ctx, tx, used)
-	})
+	p, err := db.prepareErasure(ctx, who)
 	if err != nil {
 		return covered, nil, err
 	}
-	return covered, all, db.scrub(ctx)
+	if err := db.listErasure(ctx, p); err != nil { // from here on, nodes store no records of the running sessions
+		return p.Person, nil, err
+	}
+	for _, t := range tables() {
+		if t.erase == nil {
+			continue
+		}
+		n, err := db.eraseTable(ctx, t, p)
+		if err != nil {
+			return p.Person, nil, fmt.Errorf("table %s: %w", t.name, err)
+		}
+		all.add(t.name, n)
+	}
+	return p.Person, all, db.listErasure(ctx, p) // for a room that has meanwhile loaded its chat
+}
+
+func (db *DB) eraseTable(ctx context.Context, t table, p *person) (int64, error) {
+	var steps []step
+	err := runTx(withServerTimeouts(ctx, idleTimeouts), db.read, db.snapshot, func(ctx context.Context, tx *sql.Tx) (err error) {
+		steps, err = t.erase(db, ctx, tx, p)
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	return db.runSteps(ctx, db.erasureLock, steps)
+}
+
+// listErasure adds a person to Erasures.
+func (db *DB) listErasure(ctx context.Context, p *person) error {
+	erased := slices.Clone(p.accounts)
+	for _, name := range p.Guests {
+		erased = append(erased, idText(guestErasure(name)))
+	}
+	return db.writeTx(ctx, "erasure", func(ctx context.Context, tx *sql.Tx) error {
+		if err := execAll(ctx, tx, db.erasureLock); err != nil {
+			return err
+		}
+		return addErasures(ctx, tx, erased)
+	})
 }
 
 // guestErasure returns the ID under which the erasure of a guest's name is listed. No account has this ID.
@@ -258,17 +268,20 @@ func readErasures(ctx context.Context, tx *sql.Tx) (persist.Erasures, error) {
 	return all, err
 }
 
-// eraseByAccount returns an erasure that runs a statement for each account ID.
-func eraseByAccount(statement string) func(*DB, context.Context, *sql.Tx, *person) (int64, error) {
-	return func(_ *DB, ctx context.Context, tx *sql.Tx, p *person) (total int64, err error) {
+// eraseByAccount returns an erasure that runs a query for each account ID. For each key that the query returns, it runs
+// a statement with the account ID and the key.
+func eraseByAccount(query, statement string) func(*DB, context.Context, *sql.Tx, *person) ([]step, error) {
+	return func(_ *DB, ctx context.Context, tx *sql.Tx, p *person) (steps []step, err error) {
 		for _, account := range p.accounts {
-			n, err := execCount(ctx, tx, statement, account)
+			keys, err := collect(ctx, tx, scanText, query, account)
 			if err != nil {
-				return 0, err
+				return nil, err
 			}
-			total += n
+			steps = append(steps, planSteps(keys, func(ctx context.Context, tx *sql.Tx, key string) (int64, error) {
+				return execCount(ctx, tx, statement, account, key)
+			})...)
 		}
-		return total, nil
+		return steps, nil
 	}
 }
 

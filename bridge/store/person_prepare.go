@@ -9,26 +9,26 @@ import (
 )
 
 // PrepareErasure applies the migrations as Erase does, and returns the accounts and addresses that Erase will cover.
-func (db *DB) PrepareErasure(ctx context.Context, who Person) (covered Person, err error) {
-	if err := db.migrateForErasure(ctx); err != nil {
-		return covered, err
+func (db *DB) PrepareErasure(ctx context.Context, who Person) (Person, error) {
+	p, err := db.prepareErasure(ctx, who)
+	if err != nil {
+		return Person{}, err
 	}
-	err = db.readTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) error {
-		p, err := findPerson(ctx, tx, who)
-		if err == nil {
-			covered = p.Person
-		}
-		return err
-	})
-	return covered, err
+	return p.Person, nil
 }
 
-func (db *DB) migrateForErasure(ctx context.Context) error {
+func (db *DB) prepareErasure(ctx context.Context, who Person) (p *person, err error) {
 	if len(db.newer) > 0 {
-		return errNewerSchema(db.newer)
+		return nil, errNewerSchema(db.newer)
 	}
-	_, err := migrate(withServerTimeouts(ctx, idleTimeouts), db.engine, loadMigrations())
-	return err
+	if _, err := migrate(withServerTimeouts(ctx, idleTimeouts), db.engine, loadMigrations()); err != nil {
+		return nil, err
+	}
+	err = db.readTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) (err error) {
+		p, err = findPerson(ctx, tx, who)
+		return err
+	})
+	return p, err
 }
 
 // DeactivateInvites deactivates the invites that an account has issued up to its revocation. Erase removes their issuer,

@@ -14,7 +14,8 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// This file has the export and erase functions that tables lists.
+// This file has the export and erase functions that tables lists. An erase function only reads, and returns the steps
+// that change the records.
 
 // record is an exported record.
 type record map[string]any
@@ -48,14 +49,11 @@ func (p *person) exportMessages(ctx context.Context, tx *sql.Tx) (any, error) {
 	return found, err
 }
 
-func (*DB) eraseMessages(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+func (*DB) eraseMessages(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findMessages(ctx, tx, p)
-	for _, m := range found {
-		if _, err := tx.ExecContext(ctx, `DELETE FROM messages WHERE room = $1 AND id = $2`, m.Room, m.ID); err != nil {
-			return 0, err
-		}
-	}
-	return int64(len(found)), err
+	return planSteps(found, func(ctx context.Context, tx *sql.Tx, m sentMessage) (int64, error) {
+		return execCount(ctx, tx, `DELETE FROM messages WHERE room = $1 AND id = $2`, m.Room, m.ID)
+	}), err
 }
 
 func (p *person) exportFavorites(ctx context.Context, tx *sql.Tx) (any, error) {
@@ -91,22 +89,26 @@ func (p *person) exportMeetings(ctx context.Context, tx *sql.Tx) (any, error) {
 }
 
 // eraseMeetings deletes the meetings that the person has created, and removes the person from the others.
-func (db *DB) eraseMeetings(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+func (db *DB) eraseMeetings(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findMeetings(ctx, tx, p)
-	if err != nil {
-		return 0, err
-	}
-	for _, m := range found {
-		if m.IsCreator {
+	return planSteps(found, func(ctx context.Context, tx *sql.Tx, own ownMeeting) (int64, error) {
+		m, err := meetings{db}.lock(ctx, tx, own.ID)
+		switch {
+		case err != nil: // an exception is deleted with its series
+		case p.hasAccount(m.Creator):
 			err = meetings{db}.deleteMeeting(ctx, tx, m.ID)
-		} else {
+		default:
 			err = db.removeFromMeeting(ctx, tx, m.ID, p)
 		}
-		if err != nil && !errors.Is(err, sql.ErrNoRows) { // an exception is deleted with its series
-			return 0, err
-		}
+		return 1, ignoreNoRows(err)
+	}), err
+}
+
+func ignoreNoRows(err error) error {
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
 	}
-	return int64(len(found)), nil
+	return err
 }
 
 func (db *DB) removeFromMeeting(ctx context.Context, tx *sql.Tx, id persist.MeetingID, p *person) error {
@@ -169,14 +171,11 @@ func (p *person) exportAttendance(ctx context.Context, tx *sql.Tx) (any, error) 
 	return findAttendance(ctx, tx, p)
 }
 
-func (db *DB) eraseAttendance(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+func (db *DB) eraseAttendance(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findAttendance(ctx, tx, p)
-	for _, a := range found {
-		if err := db.removeFromMeeting(ctx, tx, a.Meeting, p); err != nil {
-			return 0, err
-		}
-	}
-	return int64(len(found)), err
+	return planSteps(found, func(ctx context.Context, tx *sql.Tx, a attendance) (int64, error) {
+		return 1, ignoreNoRows(db.removeFromMeeting(ctx, tx, a.Meeting, p))
+	}), err
 }
 
 func (p *person) exportRooms(ctx context.Context, tx *sql.Tx) (any, error) {
@@ -187,14 +186,15 @@ func (p *person) exportRooms(ctx context.Context, tx *sql.Tx) (any, error) {
 	}, `SELECT `+roomColumns+` FROM rooms WHERE creator = $1 ORDER BY created, id`, p.accounts)
 }
 
-func (db *DB) eraseRooms(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+func (db *DB) eraseRooms(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := collectFor(ctx, tx, scanText, `SELECT id FROM rooms WHERE creator = $1`, p.accounts)
-	for _, id := range found {
-		if err := db.deleteRoom(ctx, tx, bridge.RoomID(id)); err != nil {
-			return 0, err
+	return planSteps(found, func(ctx context.Context, tx *sql.Tx, id string) (int64, error) {
+		creator, err := scanText(tx.QueryRowContext(ctx, `SELECT creator FROM rooms WHERE id = $1`+db.forUpdate, id))
+		if err != nil || !slices.Contains(p.accounts, creator) {
+			return 0, ignoreNoRows(err)
 		}
-	}
-	return int64(len(found)), err
+		return 1, db.deleteRoom(ctx, tx, bridge.RoomID(id))
+	}), err
 }
 
 func (p *person) exportInvites(ctx context.Context, tx *sql.Tx) (any, error) {
@@ -229,17 +229,12 @@ func (p *person) exportLetters(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findLetters(ctx, tx, p)
 }
 
-func (*DB) eraseLetters(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+func (*DB) eraseLetters(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findLetters(ctx, tx, p)
-	if err != nil {
-		return 0, err
-	}
-	for _, l := range found {
-		if _, err := tx.ExecContext(ctx, `DELETE FROM letters WHERE id = $1`, l.id); err != nil {
-			return 0, err
-		}
-	}
-	return int64(len(found)), dropUnusedBodies(ctx, tx)
+	steps := planSteps(found, func(ctx context.Context, tx *sql.Tx, l letter) (int64, error) {
+		return execCount(ctx, tx, `DELETE FROM letters WHERE id = $1`, l.id)
+	})
+	return append(steps, func(ctx context.Context, tx *sql.Tx) (int64, error) { return 0, dropUnusedBodies(ctx, tx) }), err
 }
 
 // attendeeLine matches an ATTENDEE property with its folded lines (RFC 5545, 3.1).
@@ -260,17 +255,17 @@ func (p *person) removeFromCalendar(calendar string) string {
 type queuedInvitation struct {
 	Subject string `json:"subject"`
 
-	id   string
-	body mailBody
+	id        string
+	hasPerson bool
 }
 
 func findInvitations(ctx context.Context, tx *sql.Tx, p *person) ([]queuedInvitation, error) {
 	return collectIf(ctx, tx, func(r row) (m queuedInvitation, err error) {
-		err = r.Scan(&m.id, jsonScanner{&m.body})
-		m.Subject = m.body.Subject
+		var b mailBody
+		err = r.Scan(&m.id, jsonScanner{&b})
+		m.Subject, m.hasPerson = b.Subject, p.removeFromCalendar(b.Calendar) != b.Calendar
 		return m, err
-	}, func(m queuedInvitation) bool { return p.removeFromCalendar(m.body.Calendar) != m.body.Calendar },
-		`SELECT id, body FROM mails ORDER BY id`)
+	}, func(m queuedInvitation) bool { return m.hasPerson }, `SELECT id, body FROM mails ORDER BY id`)
 }
 
 func (p *person) exportMails(ctx context.Context, tx *sql.Tx) (any, error) {
@@ -278,17 +273,18 @@ func (p *person) exportMails(ctx context.Context, tx *sql.Tx) (any, error) {
 }
 
 // eraseMails removes the person from the invitations that are queued for the other attendees.
-func (*DB) eraseMails(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+func (db *DB) eraseMails(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findInvitations(ctx, tx, p)
-	for _, m := range found {
-		m.body.Calendar = p.removeFromCalendar(m.body.Calendar)
-		text, err := encode(m.body)
+	return planSteps(found, func(ctx context.Context, tx *sql.Tx, m queuedInvitation) (int64, error) {
+		var b mailBody
+		if err := tx.QueryRowContext(ctx, `SELECT body FROM mails WHERE id = $1`+db.forUpdate, m.id).Scan(jsonScanner{&b}); err != nil {
+			return 0, ignoreNoRows(err)
+		}
+		b.Calendar = p.removeFromCalendar(b.Calendar)
+		text, err := encode(b)
 		if err != nil {
 			return 0, err
 		}
-		if _, err := tx.ExecContext(ctx, `UPDATE mails SET body = $1 WHERE id = $2`, text, m.id); err != nil {
-			return 0, err
-		}
-	}
-	return int64(len(found)), err
+		return execCount(ctx, tx, `UPDATE mails SET body = $1 WHERE id = $2`, text, m.id)
+	}), err
 }

@@ -54,6 +54,7 @@ func TestExportAndErase(t *testing.T) {
 
 		covered, _, err := db.Erase(ctx, store.Person{Mails: []string{"JANETTE@example.org"}})
 		same(t, must(covered, err)(t).Users, []bridge.UserID{"test:janette"})
+		ok(t, db.Scrub(ctx))
 		all := strings.ToLower(string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(backUp(t, db))))(t)))(t)))
 		expectText(t, all, true, "ben's meeting", "attended", "ben's phone", "ben's line", "guest's", code.String(), "come.", "ben's event", "ben's entry")
 		if path, is := strings.CutPrefix(url, "sqlite:"); is {

@@ -23,7 +23,7 @@ type Rotation struct {
 }
 
 // RotateKey encrypts the database with Config.Key, in one transaction. Running nodes that have this key switch to
-// it with their next write. Unreadable values are left unchanged.
+// it with their next write. Unreadable values are left unchanged. The caller must then call Scrub.
 func (db *DB) RotateKey(ctx context.Context, r Rotation) (n Secrets, err error) {
 	if len(db.newer) > 0 {
 		return n, errNewerSchema(db.newer)
@@ -41,10 +41,7 @@ func (db *DB) RotateKey(ctx context.Context, r Rotation) (n Secrets, err error) 
 			break
 		}
 	}
-	if err != nil {
-		return n, err
-	}
-	return n, db.scrub(ctx)
+	return n, err
 }
 
 func errNewerSchema(newer []string) error {
@@ -83,6 +80,11 @@ func (db *DB) rotateKey(ctx context.Context, tx *sql.Tx, r Rotation) (n Secrets,
 	}
 	if r.Offline {
 		ring.Pinned = truncateTime(time.Now())
+	}
+	if db.isSQLite() {
+		if _, err := tx.ExecContext(ctx, putMeta, scrubDue, ""); err != nil {
+			return n, err
+		}
 	}
 	ring.Identity = r.Identity
 	return n, writeKeys(ctx, tx, key, ring)
@@ -148,15 +150,4 @@ func (c encryptedColumn) visit(ctx context.Context, tx *sql.Tx, table string, ke
 			}
 		}
 	}
-}
-
-// scrub removes deleted and overwritten values from the files of a SQLite database.
-func (db *DB) scrub(ctx context.Context) error {
-	if !db.isSQLite() {
-		return nil
-	}
-	if _, err := db.write.ExecContext(ctx, `VACUUM; PRAGMA wal_checkpoint(TRUNCATE)`); err != nil {
-		return fmt.Errorf("the change is stored, but the old values are still in the SQLite file; run the command again: %w", err)
-	}
-	return nil
 }

@@ -52,6 +52,7 @@ type DB struct {
 	backlog              cpuBacklog
 	isUnwritable         atomic.Bool // the last health check with a write has failed
 
+	yields     bool         // pause after each write; see yieldWriteLock
 	sharesPool bool         // the pool's size follows the number of nodes
 	nodeID     atomic.Value // a string; see RegisterNode
 }
@@ -76,6 +77,7 @@ func OpenExisting(ctx context.Context, cfg Config) (*DB, error) {
 		}
 	}
 	return openWith(ctx, cfg, func(db *DB, ctx context.Context) error {
+		db.yields = db.isSQLite()
 		return runTx(ctx, db.read, db.snapshot, func(ctx context.Context, tx *sql.Tx) error {
 			had, err := readSchema(ctx, db.engine, tx)
 			if err != nil {
@@ -241,6 +243,9 @@ func (db *DB) runWrite(ctx context.Context, what string, f func(context.Context,
 		return db.wrapError(what, err)
 	}
 	defer db.queues.all.leave()
+	if db.yields {
+		defer yieldWriteLock(ctx, time.Now())
+	}
 	write := func(ctx context.Context, tx *sql.Tx) error {
 		used := db.crypt.active.Load()
 		if err := f(ctx, tx); err != nil {

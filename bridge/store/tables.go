@@ -16,7 +16,7 @@ type table struct {
 
 	// A table has either export and erase, or a reason why it needs neither.
 	export     func(*person, context.Context, *sql.Tx) (any, error)
-	erase      func(*DB, context.Context, *sql.Tx, *person) (int64, error)
+	erase      func(*DB, context.Context, *sql.Tx, *person) ([]step, error)
 	impersonal string
 }
 
@@ -27,25 +27,29 @@ type encryptedColumn struct {
 	place string
 }
 
-// tables lists all tables, in the order of erasure.
+// tables lists all tables, in the order of erasure. Accounts and rooms follow the records that are found through them, so
+// that an interrupted erasure can be repeated.
 func tables() []table {
 	return []table{
 		{name: "meta", impersonal: "keys; see writeKeys"},
 		{name: "messages", export: (*person).exportMessages, erase: (*DB).eraseMessages},
 		{name: "chats", impersonal: "a counter per room"},
-		{name: "favorites", export: (*person).exportFavorites, erase: eraseByAccount(`DELETE FROM favorites WHERE account = $1`)},
+		{name: "favorites", export: (*person).exportFavorites, erase: eraseByAccount(
+			`SELECT meeting FROM favorites WHERE account = $1`, `DELETE FROM favorites WHERE account = $1 AND meeting = $2`)},
+		{name: "stream_keys", export: (*person).exportStreamKeys, erase: (*DB).eraseStreamKeys},
+		{name: "grants", export: (*person).exportGrants, erase: (*DB).eraseGrants},
 		{name: "meetings", order: `series IS NOT NULL`, export: (*person).exportMeetings, erase: (*DB).eraseMeetings},
 		{name: "attendees", export: (*person).exportAttendance, erase: (*DB).eraseAttendance},
 		{name: "calendar", impersonal: "derived from meetings and attendees"},
 		{name: "rooms", encrypted: []encryptedColumn{{"secrets", "id", "room "}}, export: (*person).exportRooms, erase: (*DB).eraseRooms},
-		{name: "invites", export: (*person).exportInvites, erase: eraseByAccount(`UPDATE invites SET
+		{name: "invites", export: (*person).exportInvites, erase: eraseByAccount(
+			`SELECT code FROM invites WHERE creator = $1 OR updated_by = $1`, `UPDATE invites SET
 			creator = CASE WHEN creator = $1 THEN '' ELSE creator END, updated_by = CASE WHEN updated_by = $1 THEN '' ELSE updated_by END
-			WHERE creator = $1 OR updated_by = $1`)},
+			WHERE code = $2`)},
 		{name: "dial_ins", encrypted: []encryptedColumn{{"pin", "id", "dial-in "}}, impersonal: "numbers of rooms, which are deleted with a stored room"},
 		{name: "call_routes", encrypted: []encryptedColumn{{"body", "id", "call route "}}, impersonal: "the operator's trunks and rules"},
 		{name: "letters", export: (*person).exportLetters, erase: (*DB).eraseLetters},
 		{name: "mails", export: (*person).exportMails, erase: (*DB).eraseMails},
-		{name: "accounts", export: (*person).exportAccounts, erase: eraseByAccount(`DELETE FROM accounts WHERE id = $1`)},
 		{name: "tickets", encrypted: []encryptedColumn{{"value", "hash", "ticket "}}, impersonal: "sessions expire; bans and revocations must outlast an erasure"},
 		{name: "peerings", impersonal: "rooms and servers"},
 		{name: "acme_files", encrypted: []encryptedColumn{{"value", "name", "acme "}}, impersonal: "the operator's certificates"},
@@ -53,16 +57,17 @@ func tables() []table {
 		{name: "webhook_instances", impersonal: "rooms and leases"},
 		{name: "webhook_entries", impersonal: "the state of running rooms; a participant's row is deleted when it leaves"},
 		{name: "webhook_queues", impersonal: "rooms and receivers"},
-		{name: "webhook_events", export: (*person).exportWebhookEvents, erase: eraseByAccount(`DELETE FROM webhook_events WHERE accounts LIKE '%' || $1 || '%'`)},
-		{name: "recordings", export: (*person).exportRecordings, erase: eraseByAccount(`UPDATE recordings SET
+		{name: "webhook_events", export: (*person).exportWebhookEvents, erase: (*DB).eraseWebhookEvents},
+		{name: "recordings", export: (*person).exportRecordings, erase: eraseByAccount(
+			`SELECT id FROM recordings WHERE account = $1 OR owner = $1`, `UPDATE recordings SET
 			user_id = CASE WHEN account = $1 THEN '' ELSE user_id END, user_name = CASE WHEN account = $1 THEN '' ELSE user_name END,
 			account = CASE WHEN account = $1 THEN '' ELSE account END, owner = CASE WHEN owner = $1 THEN '' ELSE owner END
-			WHERE account = $1 OR owner = $1`)},
+			WHERE id = $2`)},
 		{name: "recording_notes", export: (*person).exportNotes, erase: (*DB).eraseNotes},
-		{name: "stream_keys", export: (*person).exportStreamKeys, erase: (*DB).eraseStreamKeys},
-		{name: "grants", export: (*person).exportGrants, erase: (*DB).eraseGrants},
 		{name: "call_records", export: (*person).exportCalls, erase: (*DB).eraseCalls},
 		{name: "call_terms", impersonal: "derived from call_records, and deleted with them"},
+		{name: "accounts", export: (*person).exportAccounts, erase: eraseByAccount(
+			`SELECT id FROM accounts WHERE id = $1`, `DELETE FROM accounts WHERE id = $1 AND id = $2`)},
 		{name: "erasures", impersonal: "hashes of users, guests' names and call records, for a day"},
 		{name: "cluster_members", transient: true, impersonal: "nodes"},
 		{name: "room_definitions", impersonal: "names of the operator's rooms"},

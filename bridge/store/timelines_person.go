@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"maps"
 	"slices"
 
 	"dragoman/bridge"
@@ -60,25 +61,58 @@ func (p *person) exportNotes(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findNotes(ctx, tx, p)
 }
 
-// eraseNotes keeps a speaker's turns without the name. The player would otherwise attribute them to the previous speaker.
-func (*DB) eraseNotes(ctx context.Context, tx *sql.Tx, p *person) (int64, error) {
+// eraseNotes has one step for each recording, because a participant's notes are found through each other.
+func (*DB) eraseNotes(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findNotes(ctx, tx, p)
+	byRecording := map[string][]recording.Note{}
 	for _, n := range found {
-		if _, err := tx.ExecContext(ctx, `DELETE FROM recording_notes WHERE recording = $1 AND id = $2`, n.Recording, n.ID); err != nil {
+		byRecording[n.Recording] = append(byRecording[n.Recording], n.Note)
+	}
+	return planSteps(slices.Sorted(maps.Keys(byRecording)), func(ctx context.Context, tx *sql.Tx, id string) (int64, error) {
+		return eraseNotesOf(ctx, tx, id, byRecording[id])
+	}), err
+}
+
+// eraseNotesOf erases the given notes of a recording, and those that their participants have added since.
+func eraseNotesOf(ctx context.Context, tx *sql.Tx, parent string, found []recording.Note) (total int64, err error) {
+	all, participants := map[string]recording.Note{}, map[string]bool{}
+	for _, n := range found {
+		all[n.ID], participants[idText(n.Participant)] = n, true
+	}
+	delete(participants, "")
+	for id := range participants {
+		own, err := collect(ctx, tx, scanOwnNote, `SELECT recording, body FROM recording_notes WHERE recording = $1 AND participant = $2`, parent, id)
+		if err != nil {
 			return 0, err
 		}
-		var left []recording.Note
-		if n.Kind == recording.SpeakerNote {
-			left = append(left, anonymizeNote(n.Note))
-		}
-		if !n.Participant.IsZero() {
-			left = append(left, recording.NewAccountNote(bridge.Participant{ID: n.Participant}))
-		}
-		if err := insertNotes(ctx, tx, n.Recording, left); err != nil {
-			return 0, err
+		for _, n := range own {
+			all[n.ID] = n.Note
 		}
 	}
-	return int64(len(found)), err
+	for _, n := range all {
+		deleted, err := eraseNote(ctx, tx, parent, n)
+		if err != nil {
+			return 0, err
+		}
+		total += deleted
+	}
+	return total, nil
+}
+
+// eraseNote keeps a speaker's turn without the name. The player would otherwise attribute it to the previous speaker.
+func eraseNote(ctx context.Context, tx *sql.Tx, parent string, n recording.Note) (int64, error) {
+	deleted, err := execCount(ctx, tx, `DELETE FROM recording_notes WHERE recording = $1 AND id = $2`, parent, n.ID)
+	if err != nil || deleted == 0 {
+		return 0, err
+	}
+	var left []recording.Note
+	if n.Kind == recording.SpeakerNote {
+		left = append(left, anonymizeNote(n))
+	}
+	if !n.Participant.IsZero() {
+		left = append(left, recording.NewAccountNote(bridge.Participant{ID: n.Participant}))
+	}
+	return deleted, insertNotes(ctx, tx, parent, left)
 }
 
 func anonymizeNote(n recording.Note) recording.Note {

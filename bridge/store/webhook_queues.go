@@ -188,3 +188,15 @@ func (p *person) exportWebhookEvents(ctx context.Context, tx *sql.Tx) (any, erro
 		return record{"room": room, "type": kind, "queued": queued}, err
 	}, `SELECT room, type, queued FROM webhook_events WHERE accounts LIKE '%' || $1 || '%' ORDER BY receiver, room, place`, p.accounts)
 }
+
+func (*DB) eraseWebhookEvents(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
+	keys, err := collectFor(ctx, tx, func(r row) ([]any, error) {
+		var receiver, room, id string
+		var place int64
+		err := r.Scan(&receiver, &room, &place, &id)
+		return []any{receiver, room, place, id}, err
+	}, `SELECT receiver, room, place, id FROM webhook_events WHERE accounts LIKE '%' || $1 || '%'`, p.accounts)
+	return planSteps(keys, func(ctx context.Context, tx *sql.Tx, key []any) (int64, error) {
+		return execCount(ctx, tx, `DELETE FROM webhook_events WHERE receiver = $1 AND room = $2 AND place = $3 AND id = $4`, key...)
+	}), err
+}

@@ -89,11 +89,16 @@ func storeEraseUser() *cobra.Command {
 		Long: "Deletes a person's accounts, chat messages, call history and queued mail, and the meetings and rooms that the\n" +
 			"person has created. It removes the person from all other meetings, and revokes the person's logins.\n" +
 			"The invitees of upcoming meetings get a cancellation; to keep those, first run \"dragoman user transfer\".\n" +
+			"The nodes keep running. If the command fails or is interrupted, run it again.\n" +
 			"This cannot be undone; \"dragoman store export-user\" shows the affected records.",
 		Example: "  dragoman store erase-user --config dragoman.yaml file:jdoe jane@example.org",
 	}
 	return personCommand(c, func(m *serve.Maintenance, who store.Person) error {
 		erased, err := m.ErasePerson(c.Context(), who)
+		if erased.MailError != nil { // also after a failure, because a second run does not find these meetings
+			slices.Sort(erased.NotNotified)
+			c.PrintErrf("warning: %q get no cancellation: %s\n", slices.Compact(erased.NotNotified), bridge.MessageOf(erased.MailError))
+		}
 		if err != nil {
 			return fmt.Errorf("erasure failed: %w", err)
 		}
@@ -109,10 +114,6 @@ func storeEraseUser() *cobra.Command {
 		}
 		if erased.Cancellations > 0 {
 			c.Printf("cancellations queued for a node to send: %d\n", erased.Cancellations)
-		}
-		if erased.MailError != nil {
-			slices.Sort(erased.NotNotified)
-			c.PrintErrf("warning: %q get no cancellation: %s\n", slices.Compact(erased.NotNotified), bridge.MessageOf(erased.MailError))
 		}
 		return nil
 	})

@@ -59,7 +59,7 @@ func (m *Maintenance) ErasePerson(ctx context.Context, who store.Person) (e Eras
 			return e, fmt.Errorf("the data is erased, but revoking the logins of %s failed: %w", user, err)
 		}
 	}
-	return e, nil
+	return e, m.Scrub(ctx) // last, because a second run may no longer find the accounts of an address
 }
 
 func (m *Maintenance) newScheduleEnv() mailed.Env {

@@ -59,22 +59,27 @@ func (m *Maintenance) WriteBackup(ctx context.Context, to io.Writer) (store.Coun
 
 // Rotate encrypts the store with store.key. With newIdentity it also replaces the identity key, which requires that
 // no node is running.
-func (m *Maintenance) Rotate(ctx context.Context, newIdentity bool) (store.Secrets, error) {
+func (m *Maintenance) Rotate(ctx context.Context, newIdentity bool) (n store.Secrets, err error) {
+	isUnfinished, err := m.IsScrubDue(ctx)
 	switch {
+	case err != nil:
 	case newIdentity && m.cfg.Store.Key == "":
-		return store.Secrets{}, errors.New("cannot replace the identity key, because the store's key is derived from it: set store.key first")
-	case !newIdentity && !m.UsesPreviousKey() && m.cfg.Store.PreviousKey == "":
-		return store.Secrets{}, errors.New("there is no key to rotate: set the new key as store.key, and the current one as store.previous_key")
-	case !newIdentity:
-		return m.RotateKey(ctx, store.Rotation{Identity: m.identity})
+		err = errors.New("cannot replace the identity key, because the store's key is derived from it: set store.key first")
+	case newIdentity:
+		identity := make([]byte, keySize)
+		rand.Read(identity)
+		if n, err = m.RotateKey(ctx, store.Rotation{Identity: identity, Offline: true}); err == nil {
+			err = replaceIdentityFile(m.cfg, identity)
+		}
+	case !m.UsesPreviousKey() && m.cfg.Store.PreviousKey == "" && !isUnfinished:
+		err = errors.New("there is no key to rotate: set the new key as store.key, and the current one as store.previous_key")
+	default:
+		n, err = m.RotateKey(ctx, store.Rotation{Identity: m.identity})
 	}
-	identity := make([]byte, keySize)
-	rand.Read(identity)
-	n, err := m.RotateKey(ctx, store.Rotation{Identity: identity, Offline: true})
 	if err != nil {
 		return n, err
 	}
-	return n, replaceIdentityFile(m.cfg, identity)
+	return n, m.Scrub(ctx)
 }
 
 // Restore restores a backup into the store of a configuration, and installs its identity key.
