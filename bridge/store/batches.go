@@ -13,6 +13,8 @@ const (
 	batchTime = 25 * time.Millisecond
 	// maxYield exceeds the longest interval at which SQLite polls for the write lock.
 	maxYield = 120 * time.Millisecond
+	// noLock is the lock of steps that need none.
+	noLock = `SELECT 1`
 )
 
 // yieldWriteLock pauses for as long as a transaction has taken. SQLite has no queue between processes, so consecutive

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -22,8 +23,11 @@ type Rotation struct {
 	Offline  bool   // Identity is new, so refuse while a node is running
 }
 
-// RotateKey encrypts the database with Config.Key, in one transaction. Running nodes that have this key switch to
-// it with their next write. Unreadable values are left unchanged. The caller must then call Scrub.
+// RotateKey encrypts the database with Config.Key. Running nodes that have this key switch to it with their next write.
+// Unreadable values are left unchanged. The caller must then call Scrub.
+//
+// Most values are changed in short transactions. The last one changes the rest and the database's key, so an interrupted
+// rotation still requires the previous key.
 func (db *DB) RotateKey(ctx context.Context, r Rotation) (n Secrets, err error) {
 	if len(db.newer) > 0 {
 		return n, errNewerSchema(db.newer)
@@ -31,6 +35,11 @@ func (db *DB) RotateKey(ctx context.Context, r Rotation) (n Secrets, err error) 
 	ctx = withServerTimeouts(ctx, idleTimeouts)
 	if _, err := migrate(ctx, db.engine, loadMigrations()); err != nil {
 		return n, err
+	}
+	if !r.Offline {
+		if err := db.encryptAhead(ctx); err != nil {
+			return n, err
+		}
 	}
 	for range maxAttempts {
 		err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
@@ -42,6 +51,54 @@ func (db *DB) RotateKey(ctx context.Context, r Rotation) (n Secrets, err error) 
 		}
 	}
 	return n, err
+}
+
+// requireNewKey fails if a running node lacks Config.Key.
+func (db *DB) requireNewKey(ctx context.Context, tx *sql.Tx, s schema) error {
+	behind, err := db.runningNodes(ctx, tx, s, db.crypt.keys[0].id())
+	if len(behind) > 0 {
+		return fmt.Errorf("these nodes run with another store.key: %s; restart them with the new one first", strings.Join(behind, ", "))
+	}
+	return err
+}
+
+// encryptAhead encrypts the values with Config.Key, which the nodes can decrypt before it is the database's key.
+func (db *DB) encryptAhead(ctx context.Context) error {
+	for _, t := range tables() {
+		for _, c := range t.encrypted {
+			if err := db.encryptColumnAhead(ctx, t.name, c); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (db *DB) encryptColumnAhead(ctx context.Context, table string, c encryptedColumn) error {
+	update := fmt.Sprintf(`UPDATE %s SET %s = $1 WHERE %s = $2 AND %[2]s = $3`, table, c.name, c.key)
+	for after := ""; ; {
+		var page [][2]string
+		err := runTx(ctx, db.read, db.snapshot, func(ctx context.Context, tx *sql.Tx) error {
+			s, err := readSchema(ctx, db.engine, tx)
+			if err == nil {
+				page, err = c.readPage(ctx, tx, table, after)
+			}
+			return cmp.Or(err, db.requireNewKey(ctx, tx, s))
+		})
+		if err != nil || len(page) == 0 {
+			return err
+		}
+		after = page[len(page)-1][0]
+		_, err = db.runSteps(ctx, noLock, planSteps(page, func(ctx context.Context, tx *sql.Tx, v [2]string) (int64, error) {
+			if value, index, err := decryptWith(db.crypt.keys, c.place+v[0], v[1]); err == nil && index > 0 {
+				return execCount(ctx, tx, update, db.crypt.keys[0].encrypt(c.place+v[0], value), v[0], v[1])
+			}
+			return 0, nil
+		}))
+		if err != nil {
+			return fmt.Errorf("table %s: %w", table, err)
+		}
+	}
 }
 
 func errNewerSchema(newer []string) error {
@@ -64,12 +121,8 @@ func (db *DB) rotateKey(ctx context.Context, tx *sql.Tx, r Rotation) (n Secrets,
 		return n, err
 	}
 	key := db.crypt.keys[0]
-	behind, err := db.runningNodes(ctx, tx, s, key.id())
-	if err != nil {
+	if err := db.requireNewKey(ctx, tx, s); err != nil {
 		return n, err
-	}
-	if len(behind) > 0 {
-		return n, fmt.Errorf("these nodes run with another store.key: %s; restart them with the new one first", strings.Join(behind, ", "))
 	}
 	_, ring, err := db.crypt.readKeys(ctx, tx)
 	if err != nil {
@@ -114,7 +167,7 @@ func writeKeyring(ctx context.Context, tx *sql.Tx, key dataKey, ring keyring) er
 
 func (k dataKey) derivesHash(ring keyring) bool { return slices.Equal(k.derived.Hash, ring.Hash) }
 
-// visitSecrets decrypts all encrypted values. Unless to is nil, it encrypts them again with that key.
+// visitSecrets decrypts all encrypted values. Unless to is nil, it encrypts those that have another key with that one.
 func visitSecrets(ctx context.Context, tx *sql.Tx, s schema, keys []dataKey, to *dataKey) (n Secrets, err error) {
 	for _, name := range s.tableNames() {
 		for _, c := range tableNamed(name).encrypted {
@@ -126,23 +179,28 @@ func visitSecrets(ctx context.Context, tx *sql.Tx, s schema, keys []dataKey, to 
 	return n, nil
 }
 
+// readPage returns the keys and the encrypted values of the rows that follow a key.
+func (c encryptedColumn) readPage(ctx context.Context, tx *sql.Tx, table, after string) ([][2]string, error) {
+	query := fmt.Sprintf(`SELECT %[1]s, %[2]s FROM %[3]s WHERE %[1]s > $1 AND %[2]s <> '' ORDER BY %[1]s LIMIT 1000`, c.key, c.name, table)
+	return collect(ctx, tx, func(r row) (v [2]string, err error) { return v, r.Scan(&v[0], &v[1]) }, query, after)
+}
+
 func (c encryptedColumn) visit(ctx context.Context, tx *sql.Tx, table string, keys []dataKey, to *dataKey, n *Secrets) error {
-	query := fmt.Sprintf(`SELECT %[1]s, %[2]s FROM %[3]s WHERE %[1]s > $1 AND %[2]s <> '' ORDER BY %[1]s LIMIT 200`, c.key, c.name, table)
 	update := fmt.Sprintf(`UPDATE %s SET %s = $1 WHERE %s = $2`, table, c.name, c.key)
 	for after := ""; ; {
-		page, err := collect(ctx, tx, func(r row) (v [2]string, err error) { return v, r.Scan(&v[0], &v[1]) }, query, after)
+		page, err := c.readPage(ctx, tx, table, after)
 		if err != nil || len(page) == 0 {
 			return err
 		}
 		for _, v := range page {
 			after = v[0]
-			value, _, err := decryptWith(keys, c.place+after, v[1])
+			value, index, err := decryptWith(keys, c.place+after, v[1])
 			if err != nil {
 				n.Unreadable++
 				continue
 			}
 			n.Readable++
-			if to == nil {
+			if to == nil || slices.Equal(keys[index].raw, to.raw) {
 				continue
 			}
 			if _, err := tx.ExecContext(ctx, update, to.encrypt(c.place+after, value), after); err != nil {

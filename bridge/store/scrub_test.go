@@ -155,3 +155,19 @@ func TestFailedErasureCanBeRepeated(t *testing.T) {
 		same(t, counts, store.Counts{{Table: "accounts", Records: 1}})
 	})
 }
+
+func TestInterruptedRotationRequiresThePreviousKey(t *testing.T) {
+	url := storetest.URL(t)
+	storeSecrets(t, open(t, url))
+	node, command := openAs(t, url, newKey, key), openAs(t, url, newKey, key)
+	exec(t, url, `CREATE TRIGGER fail BEFORE UPDATE ON tickets BEGIN SELECT RAISE(ABORT, 'interrupted'); END`)
+	_, err := command.RotateKey(t.Context(), store.Rotation{Identity: identity})
+	failsWith(t, err, "interrupted")
+	same(t, must(node.Check(t.Context()))(t).Secrets.Unreadable, int64(0))
+	_, err = store.Open(t.Context(), store.Config{URL: url, Key: newKey})
+	failsWith(t, err, "the key differs")
+
+	exec(t, url, `DROP TRIGGER fail`)
+	must(command.RotateKey(t.Context(), store.Rotation{Identity: identity}))(t)
+	expectSecrets(t, openAs(t, url, newKey))
+}

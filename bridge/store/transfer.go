@@ -203,17 +203,12 @@ func readRecordingTimes(ctx context.Context, tx *sql.Tx, account string, created
 // mailed links, and its erasure would include the new account.
 func (s owners) TransferIdentity(ctx context.Context, t persist.Transfer) error {
 	from, to := idText(t.From.Account()), idText(t.To.Account())
+	if err := s.passInvitations(ctx, t); err != nil {
+		return err
+	}
 	return s.writeTx(ctx, "account", func(ctx context.Context, tx *sql.Tx) error {
-		ids, err := collect(ctx, tx, scanMeetingID, `SELECT DISTINCT meeting FROM attendees WHERE account = $1 ORDER BY meeting`, from)
-		for _, id := range ids {
-			if err := s.passInvitation(ctx, tx, t, id); err != nil {
-				return err
-			}
-		}
-		if err == nil {
-			_, err = tx.ExecContext(ctx, `UPDATE favorites SET account = $2
-				WHERE account = $1 AND meeting NOT IN (SELECT meeting FROM favorites WHERE account = $2)`, from, to)
-		}
+		_, err := tx.ExecContext(ctx, `UPDATE favorites SET account = $2
+			WHERE account = $1 AND meeting NOT IN (SELECT meeting FROM favorites WHERE account = $2)`, from, to)
 		if err == nil {
 			_, err = changeAccount(ctx, tx, s.forUpdate, t.From.Account(), func(a *persist.Account) error {
 				a.Mail, a.MailVerified = "", false
@@ -225,6 +220,20 @@ func (s owners) TransferIdentity(ctx context.Context, t persist.Transfer) error 
 		}
 		return err
 	})
+}
+
+func (s owners) passInvitations(ctx context.Context, t persist.Transfer) error {
+	var ids []persist.MeetingID
+	err := s.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
+		ids, err = collect(ctx, tx, scanMeetingID, `SELECT DISTINCT meeting FROM attendees WHERE account = $1`, idText(t.From.Account()))
+		return err
+	})
+	if err == nil {
+		_, err = s.runSteps(ctx, noLock, planSteps(ids, func(ctx context.Context, tx *sql.Tx, id persist.MeetingID) (int64, error) {
+			return 1, ignoreNoRows(s.passInvitation(ctx, tx, t, id))
+		}))
+	}
+	return err
 }
 
 func (s owners) passInvitation(ctx context.Context, tx *sql.Tx, t persist.Transfer, id persist.MeetingID) error {
