@@ -79,6 +79,11 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 		return nil, errors.Join(err, db.Close())
 	}
 	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
+		if db.isSQLite() { // 32 MiB; with the default of 2 MiB, most rows evict a page of an index
+			if err := execAll(ctx, tx, `PRAGMA cache_size = -32768`); err != nil {
+				return err
+			}
+		}
 		own, err := db.sampleOwnRecords(ctx, tx)
 		if err != nil {
 			return err
@@ -144,7 +149,7 @@ func (b *Backup) load(ctx context.Context, e engine, tx *sql.Tx) (all Counts, er
 		return nil, err
 	}
 	for _, name := range b.header.Migrations.backupTables() {
-		n, err := b.loadTable(ctx, tx, name)
+		n, err := b.loadTable(ctx, e, tx, name)
 		if err != nil {
 			return nil, fmt.Errorf("table %s: %w", name, err)
 		}
@@ -162,7 +167,7 @@ func (b *Backup) load(ctx context.Context, e engine, tx *sql.Tx) (all Counts, er
 
 var columnName = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
 
-func (b *Backup) loadTable(ctx context.Context, tx *sql.Tx, name string) (n int64, err error) {
+func (b *Backup) loadTable(ctx context.Context, e engine, tx *sql.Tx, name string) (n int64, err error) {
 	var head backupTable
 	if err := b.in.Decode(&head); err != nil {
 		return 0, errDamaged(err)
@@ -171,6 +176,9 @@ func (b *Backup) loadTable(ctx context.Context, tx *sql.Tx, name string) (n int6
 		return 0, errDamaged(errors.New("invalid table header"))
 	}
 	into := `INSERT INTO ` + name + ` ("` + strings.Join(head.Columns, `", "`) + `") VALUES `
+	if e.isSQLite() {
+		return b.loadRows(ctx, tx, into, len(head.Columns))
+	}
 	var batch [][]any
 	for ; ; n++ {
 		values, err := b.readRow(len(head.Columns))
@@ -185,6 +193,28 @@ func (b *Backup) loadTable(ctx context.Context, tx *sql.Tx, name string) (n int6
 				return 0, err
 			}
 			batch = nil
+		}
+	}
+}
+
+// loadRows inserts rows with one prepared statement. SQLite has no round trips to save, and would parse each batch.
+func (b *Backup) loadRows(ctx context.Context, tx *sql.Tx, into string, columns int) (n int64, err error) {
+	statement, err := tx.PrepareContext(ctx, into+`(`+placeholders(1, columns)+`)`)
+	if err != nil {
+		return 0, err
+	}
+	defer statement.Close()
+	// A context that can be cancelled would cost a goroutine for each row. The transaction ends with ctx.
+	for ctx := context.WithoutCancel(ctx); ; n++ {
+		values, err := b.readRow(columns)
+		if err != nil {
+			return 0, errDamaged(err)
+		}
+		if values == nil {
+			return n, nil
+		}
+		if _, err := statement.ExecContext(ctx, values...); err != nil {
+			return 0, err
 		}
 	}
 }
