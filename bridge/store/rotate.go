@@ -24,10 +24,10 @@ type Rotation struct {
 }
 
 // RotateKey encrypts the database with Config.Key. Running nodes that have this key switch to it with their next write.
-// Unreadable values are left unchanged. The caller must then call Scrub.
+// Unreadable values are left unchanged. The caller must then call FinishRotation.
 //
-// Most values are changed in short transactions. The last one changes the rest and the database's key, so an interrupted
-// rotation still requires the previous key.
+// An offline rotation is one transaction. Otherwise the values change in short ones before the database's key does, so an
+// interrupted rotation almost always still requires the previous key. A second pass covers what nodes have written meanwhile.
 func (db *DB) RotateKey(ctx context.Context, r Rotation) (n Secrets, err error) {
 	if len(db.newer) > 0 {
 		return n, errNewerSchema(db.newer)
@@ -37,7 +37,7 @@ func (db *DB) RotateKey(ctx context.Context, r Rotation) (n Secrets, err error) 
 		return n, err
 	}
 	if !r.Offline {
-		if err := db.encryptAhead(ctx); err != nil {
+		if err := db.encryptInBatches(ctx); err != nil {
 			return n, err
 		}
 	}
@@ -50,7 +50,38 @@ func (db *DB) RotateKey(ctx context.Context, r Rotation) (n Secrets, err error) 
 			break
 		}
 	}
+	if err != nil || r.Offline {
+		return n, err
+	}
+	if err := db.encryptInBatches(ctx); err != nil {
+		return n, err
+	}
+	err = runTx(ctx, db.read, db.snapshot, func(ctx context.Context, tx *sql.Tx) error {
+		s, err := readSchema(ctx, db.engine, tx)
+		if err == nil {
+			n, err = visitSecrets(ctx, tx, s, db.crypt.keys, nil)
+		}
+		return err
+	})
 	return n, err
+}
+
+// rotationMark names the row of the meta table that exists from a change of the database's key until FinishRotation.
+const rotationMark = "unfinished rotation"
+
+// FinishRotation removes the values that RotateKey has replaced; see Scrub.
+func (db *DB) FinishRotation(ctx context.Context) error {
+	err := db.Scrub(ctx)
+	if err == nil {
+		_, err = db.write.ExecContext(ctx, `DELETE FROM meta WHERE name = $1`, rotationMark)
+	}
+	return err
+}
+
+// IsRotationUnfinished reports whether RotateKey and FinishRotation must be repeated, although the database has the new key.
+func (db *DB) IsRotationUnfinished(ctx context.Context) (is bool, err error) {
+	err = db.read.QueryRowContext(ctx, `SELECT COUNT(*) > 0 FROM meta WHERE name = $1`, rotationMark).Scan(&is)
+	return is, err
 }
 
 // requireNewKey fails if a running node lacks Config.Key.
@@ -62,11 +93,11 @@ func (db *DB) requireNewKey(ctx context.Context, tx *sql.Tx, s schema) error {
 	return err
 }
 
-// encryptAhead encrypts the values with Config.Key, which the nodes can decrypt before it is the database's key.
-func (db *DB) encryptAhead(ctx context.Context) error {
+// encryptInBatches encrypts the values with Config.Key, which the nodes can decrypt before it is the database's key.
+func (db *DB) encryptInBatches(ctx context.Context) error {
 	for _, t := range tables() {
 		for _, c := range t.encrypted {
-			if err := db.encryptColumnAhead(ctx, t.name, c); err != nil {
+			if err := db.encryptColumn(ctx, t.name, c); err != nil {
 				return err
 			}
 		}
@@ -74,7 +105,7 @@ func (db *DB) encryptAhead(ctx context.Context) error {
 	return nil
 }
 
-func (db *DB) encryptColumnAhead(ctx context.Context, table string, c encryptedColumn) error {
+func (db *DB) encryptColumn(ctx context.Context, table string, c encryptedColumn) error {
 	update := fmt.Sprintf(`UPDATE %s SET %s = $1 WHERE %s = $2 AND %[2]s = $3`, table, c.name, c.key)
 	for after := ""; ; {
 		var page [][2]string
@@ -128,16 +159,14 @@ func (db *DB) rotateKey(ctx context.Context, tx *sql.Tx, r Rotation) (n Secrets,
 	if err != nil {
 		return n, err
 	}
-	if n, err = visitSecrets(ctx, tx, s, db.crypt.keys, &key); err != nil {
-		return n, err
-	}
 	if r.Offline {
-		ring.Pinned = truncateTime(time.Now())
-	}
-	if db.isSQLite() {
-		if _, err := tx.ExecContext(ctx, putMeta, scrubDue, ""); err != nil {
+		if n, err = visitSecrets(ctx, tx, s, db.crypt.keys, &key); err != nil {
 			return n, err
 		}
+		ring.Pinned = truncateTime(time.Now())
+	}
+	if _, err := tx.ExecContext(ctx, putMeta, rotationMark, ""); err != nil {
+		return n, err
 	}
 	ring.Identity = r.Identity
 	return n, writeKeys(ctx, tx, key, ring)

@@ -20,8 +20,6 @@ const (
 	// maxLastPages is the number of pages that the last transaction of Scrub cleans at most.
 	maxLastPages   = 4000
 	maxScrubRounds = 5
-	// scrubDue names the row of the meta table that exists between a key rotation and the end of its Scrub.
-	scrubDue = "scrub due"
 )
 
 var (
@@ -48,16 +46,7 @@ func (db *DB) Scrub(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the change is stored, but the old values are still in the SQLite file; run the command again: %w", err)
 	}
-	if due, err := db.IsScrubDue(ctx); err != nil || !due {
-		return err
-	}
-	_, err = db.write.ExecContext(ctx, `DELETE FROM meta WHERE name = $1`, scrubDue)
-	return err
-}
-
-// IsScrubDue reports whether a key rotation still lacks its Scrub.
-func (db *DB) IsScrubDue(ctx context.Context) (due bool, err error) {
-	return due, db.read.QueryRowContext(ctx, `SELECT COUNT(*) > 0 FROM meta WHERE name = $1`, scrubDue).Scan(&due)
+	return nil
 }
 
 // cleanFile cleans pages in short transactions, until the remaining ones fit into one.

@@ -131,12 +131,12 @@ func TestScrubFailsBesideALongReader(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
 		defer cancel()
-		failsWith(t, db.Scrub(ctx), "the old values are still in the SQLite file; run the command again: another process")
-		same(t, must(db.IsScrubDue(t.Context()))(t), true)
+		failsWith(t, db.FinishRotation(ctx), "the old values are still in the SQLite file; run the command again: another process")
+		same(t, must(db.IsRotationUnfinished(t.Context()))(t), true)
 
 		time.AfterFunc(time.Second/2, func() { backup.Rollback() })
-		ok(t, db.Scrub(t.Context()))
-		same(t, must(db.IsScrubDue(t.Context()))(t), false)
+		ok(t, db.FinishRotation(t.Context()))
+		same(t, must(db.IsRotationUnfinished(t.Context()))(t), false)
 		same(t, countDeletedMarks(readFiles(t, url), 1), 0)
 	})
 }

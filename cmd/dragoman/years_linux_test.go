@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -213,7 +214,7 @@ func (s *oldSite) expectCount(want int, from string) {
 }
 
 func (s *oldSite) runHistory() {
-	s.vars["call"] = s.command("history --name "+lightUser+" -o json", "team-0").get("sessions.0.id")
+	s.vars["call"] = regexp.MustCompile(yearsPrefix[:4] + `[-0-9a-f]{32}`).FindString(s.command("history --name "+lightUser, "team-0").text)
 	s.command("history --room team-7 --from 1000d", "team-7")
 	s.command("history $call", lightUser)
 }

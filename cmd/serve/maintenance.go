@@ -60,7 +60,7 @@ func (m *Maintenance) WriteBackup(ctx context.Context, to io.Writer) (store.Coun
 // Rotate encrypts the store with store.key. With newIdentity it also replaces the identity key, which requires that
 // no node is running.
 func (m *Maintenance) Rotate(ctx context.Context, newIdentity bool) (n store.Secrets, err error) {
-	isUnfinished, err := m.IsScrubDue(ctx)
+	isUnfinished, err := m.IsRotationUnfinished(ctx)
 	switch {
 	case err != nil:
 	case newIdentity && m.cfg.Store.Key == "":
@@ -79,7 +79,7 @@ func (m *Maintenance) Rotate(ctx context.Context, newIdentity bool) (n store.Sec
 	if err != nil {
 		return n, err
 	}
-	return n, m.Scrub(ctx)
+	return n, m.FinishRotation(ctx)
 }
 
 // Restore restores a backup into the store of a configuration, and installs its identity key.
