@@ -203,7 +203,7 @@ func (b *Backup) loadRows(ctx context.Context, tx *sql.Tx, into string, columns 
 	if err != nil {
 		return 0, err
 	}
-	defer statement.Close()
+	defer statement.Close() //nolint:errcheck // each execution reports its own error
 	// A context that can be cancelled would cost a goroutine for each row. The transaction ends with ctx.
 	for ctx := context.WithoutCancel(ctx); ; n++ {
 		values, err := b.readRow(columns)

@@ -19,7 +19,7 @@ const (
 	logWait = 30 * time.Second
 	// maxLastPages is the number of pages that the last transaction of Scrub cleans at most.
 	maxLastPages   = 4000
-	maxScrubRounds = 5
+	maxScrubRounds = 10
 )
 
 var (
@@ -49,35 +49,44 @@ func (db *DB) Scrub(ctx context.Context) error {
 	return nil
 }
 
-// cleanFile cleans pages in short transactions, until the remaining ones fit into one.
+// cleanFile searches a snapshot for unclean pages, and cleans them. The log grows while the snapshot is open, so many
+// pages are cleaned without it, and the search is repeated.
 func (db *DB) cleanFile(ctx context.Context) error {
-	for range maxScrubRounds {
+	for isFirst := true; ; isFirst = false {
 		if err := db.truncateLog(ctx); err != nil {
 			return err
 		}
-		var left []uint32
-		err := runTx(ctx, db.read, nil, func(ctx context.Context, snapshot *sql.Tx) (err error) {
-			if left, err = findUncleanPages(ctx, snapshot); err == nil && len(left) <= maxLastPages {
-				left, err = db.cleanLastPages(ctx, left)
+		var many []uint32
+		err := runTx(ctx, db.read, nil, func(ctx context.Context, snapshot *sql.Tx) error {
+			unclean, err := findUncleanPages(ctx, snapshot)
+			if err != nil || isFirst && len(unclean) > maxLastPages {
+				many = unclean
+				return err
 			}
-			return err
+			return db.cleanWithLoggedPages(ctx, unclean)
 		})
-		if err != nil || len(left) == 0 {
+		if err != nil || len(many) == 0 {
 			return err
 		}
-		for len(left) > 0 {
-			start := time.Now()
-			err := runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
-				left, err = cleanPages(ctx, tx, left, batchTime)
-				return err
-			})
-			if err != nil {
-				return err
-			}
-			yieldWriteLock(ctx, start)
+		if err := db.cleanInBatches(ctx, many); err != nil {
+			return err
 		}
 	}
-	return errManyChanges
+}
+
+func (db *DB) cleanInBatches(ctx context.Context, pages []uint32) error {
+	for len(pages) > 0 {
+		start := time.Now()
+		err := runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
+			pages, err = cleanPages(ctx, tx, pages, batchTime)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		yieldWriteLock(ctx, start)
+	}
+	return nil
 }
 
 func findUncleanPages(ctx context.Context, tx *sql.Tx) (found []uint32, err error) {
@@ -97,21 +106,36 @@ func findUncleanPages(ctx context.Context, tx *sql.Tx) (found []uint32, err erro
 	return slices.Compact(found), nil
 }
 
-// cleanLastPages cleans the unclean pages of a snapshot in one transaction. A write since the snapshot may have moved
-// their content, so it includes all pages in the log, which cannot be reset while the snapshot is open. If these are
-// too many, it returns them instead.
-func (db *DB) cleanLastPages(ctx context.Context, unclean []uint32) (left []uint32, err error) {
-	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
-		written, err := listLoggedPages(ctx, tx)
-		if err != nil {
+// cleanWithLoggedPages cleans the unclean pages of an open snapshot, which prevents a reset of the log. A later write may
+// move their content, so it also cleans the pages that enter the log, until the rest fits into one transaction.
+func (db *DB) cleanWithLoggedPages(ctx context.Context, pages []uint32) error {
+	var seen []frameHeader
+	for range maxScrubRounds {
+		err := runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
+			frames, err := readFrameHeaders(ctx, tx)
+			if err != nil {
+				return err
+			}
+			for i, frame := range frames {
+				if i >= len(seen) || frame != seen[i] { // the frames of a rolled back transaction are overwritten
+					pages = append(pages, binary.BigEndian.Uint32(frame[:]))
+				}
+			}
+			slices.Sort(pages)
+			if seen, pages = frames, slices.Compact(pages); len(pages) <= maxLastPages {
+				pages, err = cleanPages(ctx, tx, pages, 10*batchTime)
+			}
+			return err
+		})
+		if err != nil || len(pages) == 0 {
 			return err
 		}
-		if left = slices.Compact(slices.Sorted(slices.Values(append(written, unclean...)))); len(left) <= maxLastPages {
-			left, err = cleanPages(ctx, tx, left, timeout)
+		if err := db.cleanInBatches(ctx, pages); err != nil {
+			return err
 		}
-		return err
-	})
-	return left, err
+		pages = nil
+	}
+	return errManyChanges
 }
 
 // cleanPages cleans pages for about the given time, and returns the remaining ones.
@@ -135,10 +159,12 @@ func cleanPages(ctx context.Context, tx *sql.Tx, pages []uint32, limit time.Dura
 	return pages, nil
 }
 
-// listLoggedPages returns the page number of each frame in the write-ahead log. SQLite has no locks on that file,
-// which closing it would release.
-func listLoggedPages(ctx context.Context, tx *sql.Tx) (pages []uint32, err error) {
-	const logHeaderSize, frameHeaderSize = 32, 24
+// A frameHeader precedes each page in the write-ahead log. It starts with the page's number, and ends with a checksum.
+type frameHeader [24]byte
+
+// readFrameHeaders reads the write-ahead log directly. SQLite has no locks on that file, which closing it would release.
+func readFrameHeaders(ctx context.Context, tx *sql.Tx) (frames []frameHeader, err error) {
+	const logHeaderSize = 32
 	var path string
 	var pageSize int64
 	if err := tx.QueryRowContext(ctx, `SELECT file, page_size FROM pragma_database_list, pragma_page_size WHERE name = 'main'`).Scan(&path, &pageSize); err != nil {
@@ -149,14 +175,14 @@ func listLoggedPages(ctx context.Context, tx *sql.Tx) (pages []uint32, err error
 		return nil, err
 	}
 	defer log.Close()
-	var number [4]byte
-	for at := int64(logHeaderSize); ; at += frameHeaderSize + pageSize {
-		if _, err := log.ReadAt(number[:], at); errors.Is(err, io.EOF) {
-			return pages, nil
+	var frame frameHeader
+	for at := int64(logHeaderSize); ; at += int64(len(frame)) + pageSize {
+		if _, err := log.ReadAt(frame[:], at); errors.Is(err, io.EOF) {
+			return frames, nil
 		} else if err != nil {
 			return nil, err
 		}
-		pages = append(pages, binary.BigEndian.Uint32(number[:]))
+		frames = append(frames, frame)
 	}
 }
 
@@ -180,7 +206,7 @@ func (db *DB) tryTruncateLog(ctx context.Context) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	defer c.Close()
+	defer c.Close()                  //nolint:errcheck // it only returns the connection to the pool
 	ctx = context.WithoutCancel(ctx) // the connection must get its timeout back
 	var busy, frames, copied int
 	if _, err = c.ExecContext(ctx, `PRAGMA busy_timeout = 50; PRAGMA wal_checkpoint(PASSIVE)`); err == nil {
