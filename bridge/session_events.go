@@ -87,6 +87,14 @@ func (st *sessionState) fromHome(e Event) Event {
 	if st.group != nil {
 		return st.fromMainRoom(e)
 	}
+	return st.hideRoute(e)
+}
+
+// hideRoute is fromHome for a client in the main room. As a part of fromHome, its large frame would add to that of trackHome,
+// and double the stack of each connection.
+//
+//go:noinline
+func (st *sessionState) hideRoute(e Event) Event {
 	switch is := e.(type) {
 	case RoomChanged:
 		if st.route.alias != nil {
