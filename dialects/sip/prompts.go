@@ -88,7 +88,7 @@ func readPrompt(files fs.FS, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // the file is only read
 	return textfile.ReadAll(f, name, textfile.MaxSize)
 }
 
