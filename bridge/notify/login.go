@@ -103,7 +103,9 @@ func (s *smtpSession) logIn(host string) error {
 		}
 	}
 	m.login.succeeded.Store(false)
-	m.login.rounds.recordRefusal(err, m.cfg.Retries)
+	if isPermanent(classifyReply(err)) { // a temporary failure says nothing about the password (RFC 4954, 6)
+		m.login.rounds.recordRefusal(err, m.cfg.Retries)
+	}
 	return err
 }
 

@@ -11,8 +11,7 @@ type loginRounds struct {
 	mu      sync.Mutex
 	refused int       // consecutive rounds
 	err     error     // of the last one
-	next    time.Time // when the mails are due again
-	opens   time.Time // slightly before next, because the database's clock decides when a mail is due
+	opens   time.Time // slightly before the mails are due again, because the database's clock decides when a mail is due
 }
 
 // recordRefusal ends a round. A concurrent login belongs to the same round.
@@ -24,22 +23,21 @@ func (r *loginRounds) recordRefusal(err error, retries []time.Duration) {
 	}
 	delay := retries[min(r.refused, len(retries)-1)]
 	r.refused++
-	r.err, r.next = err, time.Now().Add(delay)
-	r.opens = r.next.Add(-delay / 100)
+	r.err, r.opens = err, time.Now().Add(delay-delay/100)
 }
 
 func (r *loginRounds) reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.refused, r.err, r.next, r.opens = 0, nil, time.Time{}, time.Time{}
+	r.refused, r.err, r.opens = 0, nil, time.Time{}
 }
 
-// refusal returns the time until the next round and the error of the last one, or zero values if a login is allowed.
-func (r *loginRounds) refusal() (wait time.Duration, err error) {
+// refusal returns the error of the last round, or nil if a login is allowed.
+func (r *loginRounds) refusal() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !time.Now().Before(r.opens) {
-		return 0, nil
+	if time.Now().Before(r.opens) {
+		return r.err
 	}
-	return time.Until(r.next), r.err
+	return nil
 }

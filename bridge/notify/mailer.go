@@ -280,8 +280,6 @@ func (m *Mailer) recordResult(l persist.QueuedMail, began time.Time, err error) 
 		m.o.Attempted(l.ID, tries, began, err)
 	}
 	pause, again := m.cfg.retryDelay(tries, l.Age)
-	nextLogin, _ := m.login.rounds.refusal()
-	pause = max(pause, nextLogin)
 	defer m.held.Add(-1)
 	switch {
 	case err == nil:

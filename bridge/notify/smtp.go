@@ -90,7 +90,7 @@ func (m *Mailer) connect() (*smtpSession, error) {
 	if m.cfg.User != "" {
 		defer m.login.awaitTurn()()
 	}
-	if _, err := m.login.rounds.refusal(); err != nil {
+	if err := m.login.rounds.refusal(); err != nil {
 		return nil, err
 	}
 	s, err := m.openSession()
