@@ -58,12 +58,12 @@ func (db *DB) cleanFile(ctx context.Context) error {
 		}
 		var many []uint32
 		err := runTx(ctx, db.read, nil, func(ctx context.Context, snapshot *sql.Tx) error {
-			unclean, err := findUncleanPages(ctx, snapshot)
+			unclean, free, err := findUncleanPages(ctx, snapshot)
 			if err != nil || isFirst && len(unclean) > maxLastPages {
 				many = unclean
 				return err
 			}
-			return db.cleanWithLoggedPages(ctx, unclean)
+			return db.cleanWithChangedPages(ctx, unclean, &pageChanges{free: free})
 		})
 		if err != nil || len(many) == 0 {
 			return err
@@ -89,10 +89,11 @@ func (db *DB) cleanInBatches(ctx context.Context, pages []uint32) error {
 	return nil
 }
 
-func findUncleanPages(ctx context.Context, tx *sql.Tx) (found []uint32, err error) {
+// findUncleanPages also returns the freelist.
+func findUncleanPages(ctx context.Context, tx *sql.Tx) (found []uint32, free map[uint32]int, err error) {
 	f, err := openPages(ctx, tx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for number := uint32(1); number <= f.count; number++ {
 		err := f.clean(ctx, number, func(uint32, []byte) error {
@@ -100,29 +101,54 @@ func findUncleanPages(ctx context.Context, tx *sql.Tx) (found []uint32, err erro
 			return nil
 		})
 		if err != nil {
-			return nil, fmt.Errorf("page %d: %w", number, err)
+			return nil, nil, fmt.Errorf("page %d: %w", number, err)
 		}
 	}
-	return slices.Compact(found), nil
+	return slices.Compact(found), f.free, nil
 }
 
-// cleanWithLoggedPages cleans the unclean pages of an open snapshot, which prevents a reset of the log. A later write may
-// move their content, so it also cleans the pages that enter the log, until the rest fits into one transaction.
-func (db *DB) cleanWithLoggedPages(ctx context.Context, pages []uint32) error {
-	var seen []frameHeader
+// pageChanges finds the pages that other processes have written or freed.
+type pageChanges struct {
+	frames []frameHeader
+	free   map[uint32]int
+}
+
+// take returns the pages that have changed since the previous call.
+func (c *pageChanges) take(ctx context.Context, tx *sql.Tx) (pages []uint32, err error) {
+	frames, err := readFrameHeaders(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	for i, frame := range frames {
+		if i >= len(c.frames) || frame != c.frames[i] { // the frames of a rolled back transaction are overwritten
+			pages = append(pages, binary.BigEndian.Uint32(frame[:]))
+		}
+	}
+	f, err := openPages(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	for number := range f.free { // without secure_delete, freeing a page does not log it
+		if _, wasFree := c.free[number]; !wasFree {
+			pages = append(pages, number)
+		}
+	}
+	c.frames, c.free = frames, f.free
+	return pages, nil
+}
+
+// cleanWithChangedPages cleans the unclean pages of an open snapshot, which prevents a reset of the log. A later write may
+// move their content, so it also cleans the pages that change, until the rest fits into one transaction.
+func (db *DB) cleanWithChangedPages(ctx context.Context, pages []uint32, changes *pageChanges) error {
 	for range maxScrubRounds {
 		err := runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
-			frames, err := readFrameHeaders(ctx, tx)
+			changed, err := changes.take(ctx, tx)
 			if err != nil {
 				return err
 			}
-			for i, frame := range frames {
-				if i >= len(seen) || frame != seen[i] { // the frames of a rolled back transaction are overwritten
-					pages = append(pages, binary.BigEndian.Uint32(frame[:]))
-				}
-			}
+			pages = append(pages, changed...)
 			slices.Sort(pages)
-			if seen, pages = frames, slices.Compact(pages); len(pages) <= maxLastPages {
+			if pages = slices.Compact(pages); len(pages) <= maxLastPages {
 				pages, err = cleanPages(ctx, tx, pages, 10*batchTime)
 			}
 			return err
