@@ -204,6 +204,7 @@ func TestRotateKeyUnderWrites(t *testing.T) {
 
 		_, acknowledged := underWrites(t, node, func() { _, err = command.RotateKey(t.Context(), store.Rotation{Identity: identity}) })
 		ok(t, err)
+		ok(t, command.FinishRotation(t.Context()))
 		storeSecrets(t, node)
 		rotated := openAs(t, url, newKey)
 		for _, line := range acknowledged {

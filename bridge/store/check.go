@@ -22,6 +22,10 @@ type Report struct {
 // and the references between tables. It writes nothing.
 func (db *DB) Check(ctx context.Context) (r Report, err error) {
 	r = Report{Engine: db.name, PreviousKey: db.UsesPreviousKey()}
+	isUnfinished, err := db.IsRotationUnfinished(ctx)
+	if err != nil {
+		return r, err
+	}
 	err = runTx(ctx, db.read, db.snapshot, func(ctx context.Context, tx *sql.Tx) error {
 		s, err := readSchema(ctx, db.engine, tx)
 		if err != nil {
@@ -46,6 +50,9 @@ func (db *DB) Check(ctx context.Context) (r Report, err error) {
 	})
 	if n := r.Secrets.Unreadable; n > 0 {
 		r.Problems = append(r.Problems, fmt.Sprintf("%d encrypted values cannot be decrypted: they are corrupt, or need store.previous_key", n))
+	}
+	if isUnfinished {
+		r.Problems = append(r.Problems, `the key rotation is unfinished: keep store.previous_key, and run "dragoman store rotate-key" again`)
 	}
 	return r, err
 }

@@ -169,5 +169,6 @@ func TestInterruptedRotationRequiresThePreviousKey(t *testing.T) {
 
 	exec(t, url, `DROP TRIGGER fail`)
 	must(command.RotateKey(t.Context(), store.Rotation{Identity: identity}))(t)
+	ok(t, command.FinishRotation(t.Context()))
 	expectSecrets(t, openAs(t, url, newKey))
 }
