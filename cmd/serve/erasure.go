@@ -47,6 +47,10 @@ func (m *Maintenance) ErasePerson(ctx context.Context, who store.Person) (e Eras
 	}
 	env := m.newScheduleEnv()
 	for _, user := range e.Covered.Users {
+		// The user must create nothing meanwhile, and a second run may no longer find the account of an address.
+		if _, err := env.Revocations.RevokeLogins(ctx, user, admin.DefaultRefuseUndated); err != nil {
+			return e, fmt.Errorf("revoking the logins of %s failed: %w", user, err)
+		}
 		if err := m.withdrawInvitations(ctx, env, user, &e); err != nil {
 			return e, err
 		}
