@@ -22,7 +22,7 @@ import (
 	"dragoman/bridge/schedule/mailed"
 )
 
-// A Dialect is one signalling protocol.
+// A Dialect is one signalling protocol. The README lists the optional interfaces and the other duties.
 type Dialect interface {
 	// Name returns a short lower-case name. It must never change, because it appears in URLs, metrics and file
 	// names.
@@ -34,6 +34,17 @@ type Dialect interface {
 	// setting. For a request below a prefix, handlers see the path without the prefix, and Base(r) returns the
 	// prefix.
 	Mount(mux *http.ServeMux, env Env) error
+	// Policy returns the rules that the lobby, the doctor and other dialects must know. It needs only env.Config, and
+	// ignores an invalid section, which Mount reports.
+	Policy(env Env) Policy
+
+	// Requests names every request that clients can send. Tests require a guard for each.
+	Requests() []string
+	// CheckFrame checks a client's recorded frame without executing it. It assumes that all optional features are
+	// enabled, and names a request as the dialect does for Env.Unsupported.
+	CheckFrame(f Frame) Verdict
+	// CheckHTTP is CheckFrame for a call of the dialect's HTTP API. path is relative to the dialect's root.
+	CheckHTTP(method, path string, body []byte) Verdict
 }
 
 // A RawDialect is a Dialect that also accepts plain TCP connections.

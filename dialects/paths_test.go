@@ -10,7 +10,7 @@ import (
 )
 
 // pathed is a dialect whose clients use a hard-coded path.
-type pathed struct{}
+type pathed struct{ dialects.Dialect }
 
 func (pathed) Name() string           { return "pathed" }
 func (pathed) Subprotocols() []string { return nil }

@@ -5,12 +5,6 @@ import (
 	"dragoman/bridge/schedule"
 )
 
-// A PolicyDialect is a Dialect whose rules also apply on the lobby's pages, or to other dialects.
-type PolicyDialect interface {
-	// Policy does not require Mount. It ignores an invalid section, which Mount reports.
-	Policy(env Env) Policy
-}
-
 // Policy holds the limits and the guest rights that a dialect is configured with.
 type Policy struct {
 	Creates bool // its own clients can create a room by name

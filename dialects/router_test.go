@@ -14,6 +14,7 @@ import (
 
 // echo is a dialect that responds with its name, the path and the base.
 type echo struct {
+	dialects.Dialect
 	name      string
 	protocols []string
 	fail      error

@@ -7,17 +7,7 @@ import (
 	"strings"
 )
 
-// A RequestChecker is a Dialect that can check a recorded request without executing it. It assumes that all optional
-// features are enabled, and names a request as it does for Env.Unsupported.
-type RequestChecker interface {
-	Dialect
-	// CheckFrame checks a client's frame.
-	CheckFrame(f Frame) Verdict
-	// CheckHTTP checks a call of the dialect's HTTP API. path is relative to the dialect's root.
-	CheckHTTP(method, path string, body []byte) Verdict
-}
-
-// Verdict is the result of a RequestChecker. The zero value means that the data is not a request of the dialect.
+// Verdict is the result of a dialect's check. The zero value means that the data is not a request of the dialect.
 type Verdict struct {
 	Name      string // the request's type, without its arguments
 	Supported bool

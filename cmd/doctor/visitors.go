@@ -31,8 +31,7 @@ func letsVisitorsCreate(d dialects.Dialect, decodeSection func(any) error) bool 
 		err := decodeSection(&section)
 		return err == nil && section.LetsVisitorsCreate()
 	}
-	p, ok := d.(dialects.PolicyDialect)
-	return ok && p.Policy(dialects.Env{Config: decodeSection}).Guests.Create != nil
+	return d.Policy(dialects.Env{Config: decodeSection}).Guests.Create != nil
 }
 
 // DescribeRoomCreation says whether visitors can create rooms, given the names of the dialects that allow it.

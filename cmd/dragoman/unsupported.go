@@ -40,7 +40,7 @@ func unsupportedCommand() *cobra.Command {
 	c.Flags().StringVar(&o.dialect, "dialect", "", "list only this dialect, and assume it for files that do not name one")
 	c.Flags().BoolVar(&o.httpOnly, "http-only", false, "accept files without WebSocket frames")
 	c.RunE = func(c *cobra.Command, files []string) error {
-		if _, err := requestCheckers(o.dialect); err != nil {
+		if _, err := findDialects(o.dialect); err != nil {
 			return usageError{err}
 		}
 		if len(files) > 0 {
@@ -60,14 +60,14 @@ func unsupportedCommand() *cobra.Command {
 	return c
 }
 
-// requestCheckers returns the dialect with a name, or all dialects for "".
-func requestCheckers(name string) (found []dialects.RequestChecker, err error) {
+// findDialects returns the dialect with a name, or all dialects for "".
+func findDialects(name string) (found []dialects.Dialect, err error) {
 	var names []string
 	for _, entry := range all.List() {
 		d := entry.New()
 		names = append(names, d.Name())
-		if checker, ok := d.(dialects.RequestChecker); ok && (name == "" || name == d.Name()) {
-			found = append(found, checker)
+		if name == "" || name == d.Name() {
+			found = append(found, d)
 		}
 	}
 	if len(found) == 0 {
@@ -77,7 +77,7 @@ func requestCheckers(name string) (found []dialects.RequestChecker, err error) {
 }
 
 func (o unsupportedOptions) checkFiles(c *cobra.Command, files []string) error {
-	checkers, err := requestCheckers(o.dialect)
+	checkers, err := findDialects(o.dialect)
 	if err != nil {
 		return err
 	}

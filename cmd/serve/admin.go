@@ -70,7 +70,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	s.admin = adminAPI{d, mux}
 	return d.Mount(mux, dialects.Env{
 		Host: s.allRooms(), Store: s.db, Recorder: s.recorder.forDialects(), WHIP: s.whip.forDialects(), Telephone: s.cfg.SIP.Number,
-		Revocations: s.db.revoked, IDs: s.dialects.completeEnv(dialects.Env{}).IDs, Log: s.log.With("dialect", d.Name()),
+		Revocations: s.db.revoked, IDs: s.dialects.completeEnv(dialects.Env{}).IDs, Log: s.log.With("dialect", "admin"),
 		RecordingLinks: s.recorder.linksForDialects(), Mail: s.mailer, CalendarDomain: calendarDomain(&s.cfg),
 	})
 }

@@ -11,10 +11,7 @@ import (
 )
 
 func (set *dialectSet) policyOf(d dialects.Dialect) dialects.Policy {
-	if p, ok := d.(dialects.PolicyDialect); ok {
-		return p.Policy(dialects.Env{Config: set.cfg.Section(d.Name())})
-	}
-	return dialects.Policy{}
+	return d.Policy(dialects.Env{Config: set.cfg.Section(d.Name())})
 }
 
 // policies returns the policies of the enabled dialects, or of only one if that is named, by ascending rank.

@@ -135,13 +135,7 @@ func New(cfg Config) *Dialect {
 // SetKeys replaces the API keys.
 func (d *Dialect) SetKeys(keys []Key) { d.keys.Store(&keys) }
 
-// Name implements dialects.Dialect.
-func (*Dialect) Name() string { return "admin" }
-
-// Subprotocols implements dialects.Dialect.
-func (*Dialect) Subprotocols() []string { return nil }
-
-// Mount implements dialects.Dialect.
+// Mount adds the routes, as dialects.Dialect.Mount does.
 func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	d.host, d.log, d.env = env.Host, env.Log, env
 	d.store, _ = env.Store.(persist.Store) // the admin API stores the operator's rooms

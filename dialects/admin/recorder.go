@@ -150,7 +150,7 @@ func (a recorderAPI) startRecording(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	req := recording.Request{Room: room, AudioOnly: in.AudioOnly, Layout: in.Layout, Format: in.Format, Path: in.Path, Dialect: a.Name()}
+	req := recording.Request{Room: room, AudioOnly: in.AudioOnly, Layout: in.Layout, Format: in.Format, Path: in.Path, Dialect: "admin"}
 	if !in.Participant.IsZero() {
 		req.Scope, req.Participant = recording.Participant, in.Participant
 	}

@@ -141,7 +141,7 @@ func connLimits() dialects.Limits {
 	return dialects.Limits{First: joinTimeout, Join: joinTimeout}
 }
 
-// Policy implements dialects.PolicyDialect.
+// Policy implements dialects.Dialect.
 func (Dialect) Policy(env dialects.Env) dialects.Policy {
 	c := DefaultConfig()
 	_ = env.Config(&c)

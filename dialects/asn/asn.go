@@ -192,7 +192,7 @@ func (*Dialect) Name() string { return Name }
 // Subprotocols implements dialects.Dialect. The protocol has no WebSocket subprotocols.
 func (*Dialect) Subprotocols() []string { return nil }
 
-// Policy implements dialects.PolicyDialect.
+// Policy implements dialects.Dialect.
 func (*Dialect) Policy(env dialects.Env) dialects.Policy {
 	var set Config
 	_ = env.Config(&set)

@@ -12,7 +12,7 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// CheckFrame implements dialects.RequestChecker.
+// CheckFrame implements dialects.Dialect.
 func (*Dialect) CheckFrame(f dialects.Frame) dialects.Verdict {
 	encoding, _ := rose.Detect(f.Data)
 	if m, err := encoding.Decode(f.Data); err == nil && m.Invoke != nil {
@@ -30,7 +30,7 @@ func (*Dialect) CheckFrame(f dialects.Frame) dialects.Verdict {
 	return checkOperation(m.Invoke.OperationID, m.Invoke.OperationName)
 }
 
-// CheckHTTP implements dialects.RequestChecker.
+// CheckHTTP implements dialects.Dialect.
 func (d *Dialect) CheckHTTP(_, urlPath string, body []byte) dialects.Verdict {
 	routes := d.Requests()
 	dir, operation := path.Split(urlPath)

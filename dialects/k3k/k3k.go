@@ -153,7 +153,7 @@ func (Dialect) Name() string { return Name }
 // Subprotocols implements dialects.Dialect.
 func (Dialect) Subprotocols() []string { return []string{oldProtocol, newProtocol} }
 
-// Policy implements dialects.PolicyDialect.
+// Policy implements dialects.Dialect.
 func (Dialect) Policy(env dialects.Env) dialects.Policy {
 	c := DefaultConfig()
 	_ = env.Config(&c)

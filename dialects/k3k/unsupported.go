@@ -6,7 +6,7 @@ import (
 	"dragoman/dialects"
 )
 
-// CheckFrame implements dialects.RequestChecker.
+// CheckFrame implements dialects.Dialect.
 func (Dialect) CheckFrame(f dialects.Frame) dialects.Verdict {
 	e, err := decode(f.Data)
 	if err != nil {
@@ -19,7 +19,7 @@ func (Dialect) CheckFrame(f dialects.Frame) dialects.Verdict {
 
 func (f frame) requestName() string { return f.namespace + "/" + actionOf(f.payload) }
 
-// CheckHTTP implements dialects.RequestChecker.
+// CheckHTTP implements dialects.Dialect.
 func (Dialect) CheckHTTP(method, path string, _ []byte) dialects.Verdict {
 	if !strings.HasPrefix(path, "/v1/") && !strings.HasPrefix(path, internalPath+"rooms/") {
 		return dialects.Verdict{}

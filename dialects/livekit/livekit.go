@@ -170,7 +170,7 @@ type server struct {
 	forwarders   atomic.Int64 // running on this node
 }
 
-// Policy implements dialects.PolicyDialect.
+// Policy implements dialects.Dialect.
 func (*Dialect) Policy(env dialects.Env) dialects.Policy {
 	c := DefaultConfig()
 	_ = env.Config(&c)

@@ -18,7 +18,7 @@ import (
 
 const twirpPrefix = "/twirp/"
 
-// CheckFrame implements dialects.RequestChecker. It decodes only the request's type.
+// CheckFrame implements dialects.Dialect. It decodes only the request's type.
 func (*Dialect) CheckFrame(f dialects.Frame) dialects.Verdict { return checkFrame(f) }
 
 func checkFrame(f dialects.Frame) dialects.Verdict {
@@ -64,7 +64,7 @@ var unimplementedMethods = []protoreflect.Name{
 	"StartSIPSensitiveInput", "StopSIPSensitiveInput", "ListSIPSensitiveInputs",
 }
 
-// CheckHTTP implements dialects.RequestChecker. It does not check a call's arguments.
+// CheckHTTP implements dialects.Dialect. It does not check a call's arguments.
 func (*Dialect) CheckHTTP(_, path string, _ []byte) dialects.Verdict { return checkCall(path) }
 
 func checkCall(path string) dialects.Verdict {

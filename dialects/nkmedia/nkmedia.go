@@ -131,6 +131,9 @@ func (Dialect) Name() string { return Name }
 // Subprotocols implements dialects.Dialect. The protocol has none.
 func (Dialect) Subprotocols() []string { return nil }
 
+// Policy implements dialects.Dialect. The protocol has no guests.
+func (Dialect) Policy(dialects.Env) dialects.Policy { return dialects.Policy{} }
+
 // Paths implements dialects.PathDialect. It returns the path that the vendor's browser client uses.
 func (Dialect) Paths() []string { return []string{"/nkapi/ws"} }
 

@@ -2,7 +2,7 @@ package nkmedia
 
 import "dragoman/dialects"
 
-// CheckFrame implements dialects.RequestChecker.
+// CheckFrame implements dialects.Dialect.
 func (Dialect) CheckFrame(f dialects.Frame) dialects.Verdict {
 	m, err := decode(f.Data)
 	if err != nil || m.cmd == "" {
@@ -20,7 +20,7 @@ func (Dialect) CheckFrame(f dialects.Frame) dialects.Verdict {
 	return dialects.Verdict{Name: q.reportedName(), Supported: ok || q.path() == core+"/user/login"}
 }
 
-// CheckHTTP implements dialects.RequestChecker. The protocol has no HTTP API.
+// CheckHTTP implements dialects.Dialect. The protocol has no HTTP API.
 func (Dialect) CheckHTTP(string, string, []byte) dialects.Verdict { return dialects.Verdict{} }
 
 // reportedName names a request in the list of unsupported requests.

@@ -61,7 +61,7 @@ type counts struct {
 	resumed, takenOver, abandoned atomic.Int64
 }
 
-// Policy implements dialects.PolicyDialect.
+// Policy implements dialects.Dialect.
 func (Dialect) Policy(env dialects.Env) dialects.Policy {
 	c := DefaultConfig()
 	_ = env.Config(&c)

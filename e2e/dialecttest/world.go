@@ -94,9 +94,14 @@ func Section[C any](changes ...func(*C)) func(any) error {
 	}
 }
 
+// A Mounter is a dialect or the admin API.
+type Mounter interface {
+	Mount(mux *http.ServeMux, env dialects.Env) error
+}
+
 // Mount returns the routes of a dialect and POST /-/act, for a test that adds routes before it sets Local. Other
 // tests call Open.
-func (w *World) Mount(d dialects.Dialect) *http.ServeMux {
+func (w *World) Mount(d Mounter) *http.ServeMux {
 	w.T.Helper()
 	mux := http.NewServeMux()
 	if err := d.Mount(mux, w.Env); err != nil {
@@ -107,14 +112,14 @@ func (w *World) Mount(d dialects.Dialect) *http.ServeMux {
 }
 
 // Open starts to serve a dialect.
-func (w *World) Open(d dialects.Dialect) {
+func (w *World) Open(d Mounter) {
 	w.T.Helper()
 	w.Local = replay.Handler(w.Mount(d))
 }
 
 // OpenForCrowd is Open for package crowdtest. It does not check frames, which would dominate the measurement, and
 // it closes the world when the test ends. Clients dial w.Local.
-func (w *World) OpenForCrowd(d dialects.Dialect) {
+func (w *World) OpenForCrowd(d Mounter) {
 	w.T.Helper()
 	w.Env.Tap = nil
 	w.Open(d)

@@ -20,12 +20,11 @@ func TestRoutes(t *testing.T) {
 	for _, e := range all.List() {
 		d := e.New()
 		l := dialectTables[d.Name()]
-		asks, names := d.(interface{ Requests() []string })
-		if l == nil || !names {
-			t.Errorf("%s: the dialect has no Requests method or no route table", d.Name())
+		if l == nil {
+			t.Errorf("%s: the dialect has no route table", d.Name())
 			continue
 		}
-		compare(t, d.Name(), l.listedRequests(), asks.Requests())
+		compare(t, d.Name(), l.listedRequests(), d.Requests())
 	}
 }
 

@@ -34,7 +34,7 @@ func TestEveryRequest(t *testing.T) {
 	}
 	for _, e := range all.List() {
 		d := e.New()
-		for _, name := range d.(interface{ Requests() []string }).Requests() {
+		for _, name := range d.Requests() {
 			requests = append(requests, d.Name()+" "+name)
 		}
 	}

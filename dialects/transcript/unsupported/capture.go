@@ -52,8 +52,8 @@ type Coverage struct {
 }
 
 // Check adds the unsupported requests to a list. It ignores the traffic of other services.
-func (c *Capture) Check(checkers []dialects.RequestChecker, list *List) (n Coverage) {
-	checkers = slices.DeleteFunc(slices.Clone(checkers), func(d dialects.RequestChecker) bool { return c.Dialect != "" && d.Name() != c.Dialect })
+func (c *Capture) Check(checkers []dialects.Dialect, list *List) (n Coverage) {
+	checkers = slices.DeleteFunc(slices.Clone(checkers), func(d dialects.Dialect) bool { return c.Dialect != "" && d.Name() != c.Dialect })
 	if len(checkers) == 0 {
 		return n
 	}
@@ -83,7 +83,7 @@ func (l *List) addVerdict(d dialects.Dialect, v dialects.Verdict, userAgent stri
 }
 
 // detectDialect returns the dialect that supports most of the first frames, or nil.
-func (s *socket) detectDialect(checkers []dialects.RequestChecker) (best dialects.RequestChecker) {
+func (s *socket) detectDialect(checkers []dialects.Dialect) (best dialects.Dialect) {
 	const sampleSize = 100
 	most := 0
 	for _, d := range checkers {
@@ -102,7 +102,7 @@ func (s *socket) detectDialect(checkers []dialects.RequestChecker) (best dialect
 
 // checkCalls checks the HTTP requests, and returns how many belong to a dialect. Other services use paths like
 // /v1/ too, so a URL counts as a dialect's root only if at least one supported request goes there.
-func (c *Capture) checkCalls(checkers []dialects.RequestChecker, list *List) (checked int) {
+func (c *Capture) checkCalls(checkers []dialects.Dialect, list *List) (checked int) {
 	roots := map[string]bool{}
 	matches := make([][]match, len(c.calls))
 	for i, q := range c.calls {
@@ -128,7 +128,7 @@ type match struct {
 }
 
 // findMatches returns the interpretations of a request, shortest path prefix first.
-func (q call) findMatches(checkers []dialects.RequestChecker) (found []match) {
+func (q call) findMatches(checkers []dialects.Dialect) (found []match) {
 	if q.method == http.MethodOptions { // a CORS preflight
 		return nil
 	}
