@@ -16,16 +16,16 @@ const RevokedReason = "login revoked"
 
 // NewPasswordGate returns the gate for a dialect's user file or callback. With neither, it returns nil in development mode,
 // and otherwise gate.DenyAll, because any client could claim any account.
-func (e Env) NewPasswordGate(userFile string, callback gate.CallbackConfig) (bridge.Gate, error) {
+func (e Env) NewPasswordGate(a *Accounts) (bridge.Gate, error) {
 	switch {
-	case userFile != "":
-		users, err := gate.NewUsers(userFile, e.Log)
+	case a.UserFile != "":
+		users, err := gate.NewUsers(a.UserFile, e.Log)
 		if err != nil {
 			return nil, fmt.Errorf("user_file: %w", err)
 		}
 		return users, nil
-	case callback.URL != "":
-		return gate.NewCallback(callback)
+	case a.Callback.URL != "":
+		return gate.NewCallback(a.Callback)
 	case e.Dev:
 		return nil, nil
 	}

@@ -2,6 +2,7 @@ package dialects
 
 import (
 	"dragoman/bridge"
+	"dragoman/bridge/gate"
 	"dragoman/bridge/schedule"
 )
 
@@ -15,6 +16,15 @@ type Policy struct {
 	Room   bridge.Settings
 	// RestrictRoom amends the spec of a room that a client of any dialect creates. It may be nil.
 	RestrictRoom func(bridge.Spec) bridge.Spec
+	// Accounts is nil if the protocol has no password login.
+	Accounts *Accounts
+}
+
+// Accounts holds a dialect's sources of passwords, from its keys user_file and callback. Both may be unset.
+type Accounts struct {
+	UserFile string
+	Callback gate.CallbackConfig
+	Required bool // the protocol has no guests
 }
 
 // GuestPolicy holds the rights that dialects give to guests. With the zero value, only links, stored invitations

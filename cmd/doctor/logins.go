@@ -2,40 +2,42 @@ package doctor
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
 	"dragoman/cmd/serve"
 	"dragoman/config"
 	"dragoman/config/textfile"
-	"dragoman/dialects/asn"
-	"dragoman/dialects/nkmedia"
 )
 
-// checkLogins checks that NkMEDIA, which has no guest access, has a source of accounts.
-func checkLogins(_ context.Context, p *checkup) []Finding {
-	c := nkmedia.DefaultConfig()
-	if p.cfg.Dev || !p.dialectEnabled(nkmedia.Name) || p.cfg.Section(nkmedia.Name)(&c) != nil || c.UserFile != "" || c.Callback != "" {
+// listAccounts returns nothing for an invalid section, which the validation reports.
+func (c *checkup) listAccounts() []serve.DialectAccounts {
+	sources, err := serve.ListAccounts(&c.cfg)
+	if err != nil {
 		return nil
 	}
-	return []Finding{{
-		"dialects." + nkmedia.Name, "warn", "no client can log in: NkMEDIA has no guest access, and no accounts are configured",
-		"set the dialect's user_file or callback, or disable the dialect",
-	}}
+	return sources
+}
+
+// checkLogins checks that a dialect without guest access has a source of accounts.
+func checkLogins(_ context.Context, c *checkup) (found []Finding) {
+	for _, a := range c.listAccounts() {
+		if a.Required && !c.cfg.Dev && a.UserFile == "" && a.Callback.URL == "" {
+			found = append(found, Finding{
+				"dialects." + a.Dialect, "warn", "no client can log in: the dialect has no guest access, and no accounts are configured",
+				"set the dialect's user_file or callback, or disable the dialect",
+			})
+		}
+	}
+	return found
 }
 
 // checkUserFiles warns of user files without users.
 func checkUserFiles(_ context.Context, c *checkup) (found []Finding) {
-	a, n := asn.DefaultConfig(), nkmedia.DefaultConfig()
-	if c.cfg.Section(asn.Name)(&a) != nil || c.cfg.Section(nkmedia.Name)(&n) != nil {
-		return nil // already reported by validation
-	}
-	files := map[string]string{asn.Name: a.UserFile, nkmedia.Name: n.UserFile}
-	for _, dialect := range slices.Sorted(maps.Keys(files)) {
-		if name := files[dialect]; name != "" && c.dialectEnabled(dialect) && hasOnlyComments(name) {
+	for _, a := range c.listAccounts() {
+		if a.UserFile != "" && hasOnlyComments(a.UserFile) {
 			found = append(found, Finding{
-				"dialects." + dialect + ".user_file", "warn", name + " lists no users, so every password login is refused",
+				"dialects." + a.Dialect + ".user_file", "warn", a.UserFile + " lists no users, so every password login is refused",
 				`add one with "dragoman user add NAME", or remove this key if all users have single sign-on`,
 			})
 		}

@@ -12,9 +12,7 @@ import (
 	"time"
 
 	"dragoman/cmd/serve"
-	"dragoman/dialects/asn"
 	"dragoman/dialects/livekit"
-	"dragoman/dialects/nkmedia"
 )
 
 // tryConnect opens a TCP connection, with TLS unless config is nil, and closes it without sending data.
@@ -54,11 +52,8 @@ func checkWebhooks(ctx context.Context, c *checkup) (found []Finding) {
 			found = append(found, checkURL(ctx, c, fmt.Sprintf("dialects.livekit.webhooks[%d].url", i), hook.URL)...)
 		}
 	}
-	if section := nkmedia.DefaultConfig(); c.dialectEnabled(nkmedia.Name) && c.cfg.Section(nkmedia.Name)(&section) == nil {
-		found = append(found, checkURL(ctx, c, "dialects.nkmedia.callback", section.Callback)...)
-	}
-	if section := asn.DefaultConfig(); c.dialectEnabled(asn.Name) && c.cfg.Section(asn.Name)(&section) == nil {
-		found = append(found, checkURL(ctx, c, "dialects.asn.callback", section.Callback)...)
+	for _, a := range c.listAccounts() {
+		found = append(found, checkURL(ctx, c, "dialects."+a.Dialect+".callback", a.Callback.URL)...)
 	}
 	return append(found, checkURL(ctx, c, "traces.endpoint", c.cfg.Traces.Endpoint)...)
 }

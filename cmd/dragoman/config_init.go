@@ -21,12 +21,12 @@ import (
 	"dragoman/bridge/catalog"
 	"dragoman/cmd/doctor"
 	"dragoman/config"
+	"dragoman/dialects"
 	"dragoman/dialects/ahoy"
 	"dragoman/dialects/all"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/k3k"
 	"dragoman/dialects/livekit"
-	"dragoman/dialects/nkmedia"
 	"dragoman/dialects/spreed"
 )
 
@@ -259,7 +259,7 @@ func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 	files := []setupFile{{keyFile, purpose, 0o600, key + "\n"}}
 	users, logins := filepath.Join(dir, "users"), false
 	for i, d := range s.Dialects {
-		if d.Name == asn.Name || d.Name == nkmedia.Name {
+		if hasPasswordLogin(d.Name) {
 			s.Dialects[i].UserFile, logins = users, true
 		}
 		if d.APIKey != "" {
@@ -367,4 +367,9 @@ func writeNew(name string, mode os.FileMode, stdout io.Writer, write func(io.Wri
 func fileExists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
+}
+
+func hasPasswordLogin(dialect string) bool {
+	found, err := findDialects(dialect)
+	return err == nil && found[0].Policy(dialects.Env{Config: func(any) error { return nil }}).Accounts != nil
 }

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -12,7 +11,6 @@ import (
 	"dragoman/dialects"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/lobby/home"
-	"dragoman/dialects/nkmedia"
 )
 
 // newHome returns the lobby's home page. Without a source of accounts, it refuses every sign-in.
@@ -48,24 +46,20 @@ func newHome(s *Server, shared dialects.Env) (_ *home.Server, err error) {
 // openLobbyPasswords returns the gate for sign-ins, or nil, and the dialect that it is configured for. There is only one:
 // two sources could give the same user ID to different persons.
 func (set *dialectSet) openLobbyPasswords() (g bridge.Gate, dialect string, err error) {
-	a, n, l := asn.DefaultConfig(), nkmedia.DefaultConfig(), set.cfg.Lobby
-	err = errors.Join(set.decodeIfEnabled(asn.Name, &a), set.decodeIfEnabled(nkmedia.Name, &n))
+	l := set.cfg.Lobby
+	sources, err := ListAccounts(&set.cfg)
+	first := slices.IndexFunc(sources, func(a DialectAccounts) bool { return a.UserFile != "" || a.Callback.URL != "" })
 	switch {
 	case err != nil || !l.Enabled || !l.SignIn:
 	case l.UserFile != "":
 		if g, err = gate.NewUsers(l.UserFile, set.log); err != nil {
 			err = fmt.Errorf("lobby.user_file: %w", err)
 		}
-	case a.UserFile != "":
-		g, err = gate.NewUsers(a.UserFile, set.log)
-	case a.Callback != "":
-		dialect = asn.Name
-		g, err = gate.NewCallback(gate.CallbackConfig{URL: a.Callback, Secret: a.CallbackSecret, Timeout: a.CallbackTimeout})
-	case n.UserFile != "":
-		g, err = gate.NewUsers(n.UserFile, set.log)
-	case n.Callback != "":
-		dialect = nkmedia.Name
-		g, err = gate.NewCallback(gate.CallbackConfig{URL: n.Callback, Secret: n.CallbackSecret, Timeout: n.CallbackTimeout})
+	case first >= 0 && sources[first].UserFile != "":
+		g, err = gate.NewUsers(sources[first].UserFile, set.log)
+	case first >= 0:
+		dialect = sources[first].Dialect
+		g, err = gate.NewCallback(sources[first].Callback)
 	case set.cfg.Dev:
 		g = gate.AllowAll{}
 	}

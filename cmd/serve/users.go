@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"slices"
@@ -12,26 +13,43 @@ import (
 	"dragoman/bridge/schedule/mail"
 	"dragoman/bridge/store"
 	"dragoman/config"
+	"dragoman/dialects"
+	"dragoman/dialects/all"
 	"dragoman/dialects/asn"
 	"dragoman/dialects/k3k"
-	"dragoman/dialects/nkmedia"
 )
+
+// DialectAccounts is the password sources of an enabled dialect.
+type DialectAccounts struct {
+	Dialect string
+	*dialects.Accounts
+}
+
+// ListAccounts returns the enabled dialects that have password logins, ordered by name. The error reports invalid sections.
+func ListAccounts(cfg *config.Config) (found []DialectAccounts, err error) {
+	for _, d := range newDialectSet(&env{cfg: *cfg}, all.List()).enabled {
+		var invalid error
+		decode := func(section any) error {
+			invalid = cfg.Section(d.settings.Name)(section)
+			return invalid
+		}
+		if a := d.New().Policy(dialects.Env{Config: decode}).Accounts; a != nil {
+			found, err = append(found, DialectAccounts{d.settings.Name, a}), errors.Join(err, invalid)
+		}
+	}
+	slices.SortFunc(found, func(a, b DialectAccounts) int { return cmp.Compare(a.Dialect, b.Dialect) })
+	return found, err
+}
 
 // UserFiles returns the distinct user files of a configuration. The first is the one that the lobby would use.
 func UserFiles(cfg *config.Config) (paths []string, err error) {
-	a, n := asn.DefaultConfig(), nkmedia.DefaultConfig()
-	sections := map[string]any{asn.Name: &a, nkmedia.Name: &n}
-	for _, d := range cfg.Dialects {
-		if section := sections[d.Name]; section != nil && d.Enabled {
-			err = errors.Join(err, cfg.Section(d.Name)(section))
-		}
-	}
 	if l := cfg.Lobby; l.Enabled && l.SignIn && l.UserFile != "" {
 		paths = append(paths, l.UserFile)
 	}
-	for _, path := range []string{a.UserFile, n.UserFile} {
-		if path != "" && !slices.Contains(paths, path) {
-			paths = append(paths, path)
+	sources, err := ListAccounts(cfg)
+	for _, a := range sources {
+		if a.UserFile != "" && !slices.Contains(paths, a.UserFile) {
+			paths = append(paths, a.UserFile)
 		}
 	}
 	return paths, err

@@ -194,12 +194,18 @@ func (*Dialect) Subprotocols() []string { return nil }
 
 // Policy implements dialects.Dialect.
 func (*Dialect) Policy(env dialects.Env) dialects.Policy {
-	var set Config
+	c, set := DefaultConfig(), Config{}
+	_ = env.Config(&c)
 	_ = env.Config(&set)
 	return dialects.Policy{
-		Guests: dialects.GuestPolicy{ByName: guestRole}, Limits: set.Limits.ofSchedule(),
+		Guests: dialects.GuestPolicy{ByName: guestRole}, Limits: set.Limits.ofSchedule(), Accounts: c.accounts(),
 		Room: bridge.Settings{Max: set.Room.MaxMember, MaxBitrate: set.Room.MaxVideoBitrate * 1000},
 	}
+}
+
+func (c *Config) accounts() *dialects.Accounts {
+	callback := gate.CallbackConfig{URL: c.Callback, Secret: c.CallbackSecret, Timeout: c.CallbackTimeout}
+	return &dialects.Accounts{UserFile: c.UserFile, Callback: callback}
 }
 
 // Mount implements dialects.Dialect.
@@ -214,7 +220,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if env.Store == nil {
 		return errors.New("a store is required for scheduled meetings")
 	}
-	passwords, err := env.NewPasswordGate(cfg.UserFile, gate.CallbackConfig{URL: cfg.Callback, Secret: cfg.CallbackSecret, Timeout: cfg.CallbackTimeout})
+	passwords, err := env.NewPasswordGate(cfg.accounts())
 	if err != nil {
 		return err
 	}

@@ -131,8 +131,17 @@ func (Dialect) Name() string { return Name }
 // Subprotocols implements dialects.Dialect. The protocol has none.
 func (Dialect) Subprotocols() []string { return nil }
 
-// Policy implements dialects.Dialect. The protocol has no guests.
-func (Dialect) Policy(dialects.Env) dialects.Policy { return dialects.Policy{} }
+// Policy implements dialects.Dialect.
+func (Dialect) Policy(env dialects.Env) dialects.Policy {
+	c := DefaultConfig()
+	_ = env.Config(&c)
+	return dialects.Policy{Accounts: c.accounts()}
+}
+
+func (c *Config) accounts() *dialects.Accounts {
+	callback := gate.CallbackConfig{URL: c.Callback, Secret: c.CallbackSecret, Timeout: c.CallbackTimeout}
+	return &dialects.Accounts{UserFile: c.UserFile, Callback: callback, Required: true}
+}
 
 // Paths implements dialects.PathDialect. It returns the path that the vendor's browser client uses.
 func (Dialect) Paths() []string { return []string{"/nkapi/ws"} }
@@ -169,7 +178,7 @@ func (Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err := cfg.Validate(); err != nil {
 		return err
 	}
-	users, err := env.NewPasswordGate(cfg.UserFile, gate.CallbackConfig{URL: cfg.Callback, Secret: cfg.CallbackSecret, Timeout: cfg.CallbackTimeout})
+	users, err := env.NewPasswordGate(cfg.accounts())
 	if err != nil {
 		return err
 	}
