@@ -58,6 +58,17 @@ func (s *Session) Leave(ctx context.Context, why Reason) error {
 	return s.state.leave(ctx, why)
 }
 
+// Enter leaves the waiting room after Admitted. After nil, the client waits for the next event: that is Entered, unless a
+// moderator has withdrawn the admission or the session has ended. RoomFull means that the room has no place for the client.
+// After Unavailable, the client is still admitted, and should try again or reconnect.
+func (s *Session) Enter(ctx context.Context) error {
+	err := s.Do(ctx, Enter{})
+	if code := CodeOf(err); code == Forbidden || code == Closed {
+		return nil
+	}
+	return err
+}
+
 // EndAdmission sends that command, before Leave. If it fails, the admission ends as after a lost connection.
 func (s *Session) EndAdmission(ctx context.Context, c EndAdmission) {
 	if s.state.heldBy(s) {

@@ -108,14 +108,18 @@ func (st *sessionState) enforceSelf(e Event) {
 	}
 }
 
-// enterWaitingRoom stops all media of a participant that was moved to the waiting room.
+// enterWaitingRoom stops all media of a participant that was moved to the waiting room. A client whose admission was
+// withdrawn before it entered has no media, and keeps its peers.
 func (st *sessionState) enterWaitingRoom() {
 	st.mu.Lock()
+	wasWaiting := st.waiting
 	st.waiting, st.talking = true, false
 	clear(st.denied)
 	st.known.Clear()
 	st.mu.Unlock()
-	st.closePeers()
+	if !wasWaiting {
+		st.closePeers()
+	}
 }
 
 // applyPermissions updates subscriptions and track gates after a change of permissions.

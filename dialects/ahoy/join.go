@@ -261,9 +261,9 @@ func (h *connHandler) onWaitingEvent(ctx context.Context, e bridge.Event) error 
 	switch e := e.(type) {
 	case bridge.Admitted:
 		session := h.wait.session
-		err := session.Do(ctx, bridge.Enter{})
-		if err == nil || bridge.CodeOf(err) == bridge.Forbidden {
-			return nil // Entered follows, unless the moderator has withdrawn the admission
+		err := session.Enter(ctx)
+		if err == nil {
+			return nil
 		}
 		if err := h.refuseWaiting(outcomeOf(err)); err != nil {
 			return err

@@ -25,7 +25,7 @@ func (ms *membership) onAdmitted(ctx context.Context, e bridge.Admitted) error {
 	if ms.handler.disconnected {
 		return nil // loadWaiting tries again when the client returns
 	}
-	if code := bridge.CodeOf(ms.session.Do(ctx, bridge.Enter{})); code == bridge.RoomFull || code == bridge.Unavailable {
+	if ms.session.Enter(ctx) != nil {
 		ms.after(callTimeout, func(ctx context.Context) error { return ms.onAdmitted(ctx, e) })
 	}
 	return nil

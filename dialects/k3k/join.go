@@ -262,7 +262,7 @@ func (h *connHandler) enter(ctx context.Context, _ json.RawMessage) error {
 // enterRoom moves the client from the waiting room into the room. On success, the room sends an Entered event.
 func (h *connHandler) enterRoom(ctx context.Context) error {
 	h.wait.stopEntryTimer()
-	err := h.wait.session.Do(ctx, bridge.Enter{})
+	err := h.wait.session.Do(ctx, bridge.Enter{}) // unlike Session.Enter, the protocol reports a withdrawn admission
 	switch bridge.CodeOf(err) {
 	case 0:
 		return nil

@@ -119,14 +119,15 @@ func (ms *membership) moderatorMute(ctx context.Context, q moderatorMute) error 
 }
 
 func (ms *membership) mute(ctx context.Context, m *member, force bool) error {
-	one := []bridge.ParticipantID{m.info().ID}
-	if force {
-		if err := moderate.MuteOnce(ctx, ms.session, bridge.Participant{ID: m.info().ID, Dialect: m.info().Dialect, Shows: m.info().Shows}); err != nil {
+	switch target := m.info(); {
+	case target.Dialect != Name && force:
+		return moderate.Mute(ctx, ms.session, target.ID, target.Shows)
+	case target.Dialect != Name:
+		return ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{target.ID}, Track: bridge.Audio})
+	case force: // the message below replaces the room's request
+		if err := moderate.MuteOnce(ctx, ms.session, target.ID, target.Shows); err != nil {
 			return err
 		}
-	}
-	if m.info().Dialect != Name {
-		return ms.session.Do(ctx, bridge.Mute{Targets: one, Track: bridge.Audio, Enforce: force})
 	}
 	data, err := dialects.EncodeJSON(muteDoc{Issuer: ms.me.info().ID, Force: force})
 	if err != nil {

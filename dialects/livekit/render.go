@@ -171,9 +171,8 @@ func (ms *membership) onKnocked(_ context.Context, e bridge.Knocked) error {
 }
 
 func (ms *membership) onAdmitted(ctx context.Context, _ bridge.Admitted) error {
-	err := ms.session.Do(ctx, bridge.Enter{})
-	if err == nil || bridge.CodeOf(err) == bridge.Forbidden {
-		return nil // Entered follows, unless the moderator has withdrawn the admission
+	if ms.session.Enter(ctx) == nil {
+		return nil
 	}
 	return ms.handler.disconnect(livekit.DisconnectReason_JOIN_FAILURE, livekit.LeaveRequest_DISCONNECT)
 }

@@ -146,10 +146,7 @@ func isRemoteDeviceMute(ctx context.Context, p bridge.Participant, pub bridge.Pu
 // stop a camera.
 func turnOffDevice(ctx context.Context, x *bridge.Session, p bridge.Participant, track bridge.Track, force func(*bridge.Session) error) error {
 	if track == bridge.Audio {
-		if err := moderate.MuteOnce(ctx, x, p); err != nil {
-			return err
-		}
-		return x.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{p.ID}, Enforce: true})
+		return moderate.Mute(ctx, x, p.ID, p.Shows)
 	}
 	if err := x.Do(ctx, bridge.StopCamera{Target: p.ID}); err != nil {
 		return force(x)

@@ -239,7 +239,7 @@ func (ms *membership) onEvent(ctx context.Context, e bridge.Event) error {
 }
 
 func (ms *membership) onAdmitted(ctx context.Context, _ bridge.Admitted) error {
-	if err := ms.session.Do(ctx, bridge.Enter{}); err != nil {
+	if err := ms.session.Enter(ctx); err != nil {
 		return ms.end(ctx, userStop, err)
 	}
 	return nil
@@ -274,7 +274,7 @@ func (ms *membership) onEnded(ctx context.Context, e bridge.Ended) error {
 
 // onKnocked ends the sessions of a client that is sent back to the waiting room.
 func (ms *membership) onKnocked(ctx context.Context, e bridge.Knocked) error {
-	if e.P.ID != ms.session.At.Self.ID || e.Gone {
+	if e.P.ID != ms.session.At.Self.ID || e.Gone || ms.waiting {
 		return nil
 	}
 	ms.waiting = true

@@ -89,9 +89,7 @@ func (c *call) onRoomEvent(ctx context.Context, e bridge.Event) {
 	case bridge.Recording:
 		c.onRecording(ctx, e.On)
 	case bridge.Admitted:
-		if err := c.session.Do(ctx, bridge.Enter{}); bridge.CodeOf(err) != bridge.Forbidden { // Forbidden: the admission was withdrawn
-			c.refuseJoin(err)
-		}
+		c.refuseJoin(c.session.Enter(ctx))
 	case bridge.Entered:
 		c.enterRoom(ctx, e.At, promptJoined)
 	case bridge.Knocked:

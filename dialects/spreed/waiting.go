@@ -57,9 +57,9 @@ func (w *waitingJoin) onEvent(ctx context.Context, e bridge.Event) error {
 }
 
 func (w *waitingJoin) requestEntry(ctx context.Context) error {
-	err := w.session.Do(ctx, bridge.Enter{})
+	err := w.session.Enter(ctx)
 	switch bridge.CodeOf(err) {
-	case 0, bridge.Forbidden, bridge.Closed: // an event follows
+	case 0:
 		return nil
 	case bridge.Unavailable:
 		return &dialects.Hangup{} // the client reconnects with its resume token

@@ -160,7 +160,7 @@ func (s *session) drain(ctx context.Context) error {
 func (s *session) onEvent(ctx context.Context, e bridge.Event) error {
 	switch e := e.(type) {
 	case bridge.Admitted:
-		return s.room.Do(ctx, bridge.Enter{})
+		return s.room.Enter(ctx)
 	case bridge.Entered:
 		return s.role.enter(ctx, e.At)
 	case bridge.Ended:

@@ -9,13 +9,21 @@ import (
 	"dragoman/dialects"
 )
 
-// MuteOnce mutes one connection's microphone so that its user can unmute it. It skips the clients that cannot
-// signal an unmute. They need bridge.Mute.Enforce.
-func MuteOnce(ctx context.Context, s *bridge.Session, target bridge.Participant) error {
-	if target.Shows.Has(bridge.NoUnmuteSignal) {
+// Mute is a moderator's mute of a microphone. It holds in every dialect, whether or not the client obeys, and the user can
+// unmute. shows is the target's features.
+func Mute(ctx context.Context, s *bridge.Session, target bridge.ParticipantID, shows bridge.Features) error {
+	if err := MuteOnce(ctx, s, target, shows); err != nil {
+		return err
+	}
+	return s.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{target}, Track: bridge.Audio, Enforce: true})
+}
+
+// MuteOnce is the part of Mute for clients that can signal an unmute. It has no effect on the others.
+func MuteOnce(ctx context.Context, s *bridge.Session, target bridge.ParticipantID, shows bridge.Features) error {
+	if shows.Has(bridge.NoUnmuteSignal) {
 		return nil
 	}
-	return s.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{target.ID}, Track: bridge.Audio, Once: true})
+	return s.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{target}, Track: bridge.Audio, Once: true})
 }
 
 // StopRecordings stops all recordings of a session's room. The caller checks the permission.

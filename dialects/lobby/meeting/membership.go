@@ -101,7 +101,7 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 	}
 	if ms.waiting = at.Waiting; ms.waiting {
 		if resumed {
-			_ = ms.session.Do(ctx, bridge.Enter{}) // fails unless the client was admitted while it was away
+			_ = ms.session.Enter(ctx) // the client may have been admitted while it was away
 		}
 		return ms.startWaiting()
 	}
@@ -301,8 +301,8 @@ func (ms *membership) onKnocked(ctx context.Context, e bridge.Knocked) error {
 }
 
 func (ms *membership) onAdmitted(ctx context.Context, _ bridge.Admitted) error {
-	switch bridge.CodeOf(ms.session.Do(ctx, bridge.Enter{})) {
-	case 0, bridge.Forbidden, bridge.Closed: // an event follows
+	switch bridge.CodeOf(ms.session.Enter(ctx)) {
+	case 0:
 		return nil
 	case bridge.RoomFull:
 		return ms.handler.end("full")

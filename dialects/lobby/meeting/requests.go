@@ -125,14 +125,10 @@ func breakoutsCommand(q request) bridge.Command {
 
 // mute turns a participant's microphone off. The participant may turn it on again.
 func (ms *membership) mute(ctx context.Context, q request) error {
-	m := ms.members.Get(q.Target)
-	if m != nil {
-		if err := moderate.MuteOnce(ctx, ms.session, bridge.Participant{ID: q.Target, Dialect: m.dialect, Shows: m.shows}); err != nil {
-			return err
-		}
+	if m := ms.members.Get(q.Target); m != nil {
+		return moderate.Mute(ctx, ms.session, q.Target, m.shows)
 	}
-	err := ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{q.Target}, Track: bridge.Audio, Enforce: true})
-	if err != nil || m != nil {
+	if err := ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{q.Target}, Track: bridge.Audio, Enforce: true}); err != nil {
 		return err
 	}
 	return ms.muteElsewhere(ctx, q.Target)
@@ -154,7 +150,7 @@ func (ms *membership) muteElsewhere(ctx context.Context, id bridge.ParticipantID
 	if group, ok := at.Room.Breakouts.Find(all[i].In); ok {
 		room = group.Room
 	}
-	return bridge.AsService(ctx, host, room, Name, func(s *bridge.Session) error { return moderate.MuteOnce(ctx, s, all[i]) })
+	return bridge.AsService(ctx, host, room, Name, func(s *bridge.Session) error { return moderate.MuteOnce(ctx, s, id, all[i].Shows) })
 }
 
 // allowSpeaking makes a listener a speaker, exempts it from disabled microphones, and lifts a forced mute.
