@@ -37,7 +37,7 @@ type Principal struct {
 	Complete bool
 }
 
-// A Gate authenticates clients before they join a room, and rate-limits failed logins.
+// A Gate verifies a login's secret, and rate-limits failed logins. A join needs no call: the room checks its own passwords.
 type Gate interface {
 	// Admit verifies credentials. It returns TooMany while the client is rate-limited, and Unauthenticated if the
 	// credentials are invalid.

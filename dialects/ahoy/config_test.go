@@ -293,8 +293,7 @@ func TestManyAnswers(t *testing.T) {
 	})
 }
 
-// TestGate checks that the gate is consulted before the room lookup, that it is notified of wrong passwords, and
-// that its grant limits the role.
+// TestGate checks that only wrong passwords count for the login rate limit.
 func TestGate(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.createRoom(bridge.Spec{Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}})
@@ -302,22 +301,8 @@ func TestGate(t *testing.T) {
 		if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "r", "password": "x"}); s != 403 || w.Gate.Failures() != 1 {
 			t.Errorf("wrong password: got status %d and %d reported failures, want 403 and 1", s, w.Gate.Failures())
 		}
-		if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "nowhere"}); s != 404 || len(w.Gate.Asked()) != 2 || w.Gate.Failures() != 1 {
-			t.Errorf("unknown room: got status %d, gate calls %v", s, w.Gate.Asked())
+		if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "nowhere"}); s != 404 || w.Gate.Failures() != 1 {
+			t.Errorf("unknown room: got status %d and %d reported failures, want 404 and 1", s, w.Gate.Failures())
 		}
-		if c := w.Gate.Asked()[0]; c.Dialect != "ahoy" || c.Room != "r" || c.Remote.String() != "127.0.0.1" {
-			t.Errorf("wrong credentials passed to the gate: %+v", c)
-		}
-		w.Gate.Err = bridge.Errorf(bridge.TooMany, "slow down")
-		for _, kind := range []string{"CONFERENCE_JOIN_request", "CONFERENCE_CREATE_request"} {
-			checkSubset(t, a.request(kind, object{"conferenceID": "r"}), object{"status": 403, "reason": "too many attempts"})
-		}
-		w.Gate.Err = nil
-		w.Gate.Grant = bridge.Principal{Role: bridge.Listener, Name: "Known", User: "jwt:1"}
-		checkSubset(t, a.request("CONFERENCE_JOIN_request", object{"conferenceID": "r", "password": "m"}), object{"status": 200, "moderator": false, "speaker": false})
-		w.Gate.Grant = bridge.Principal{}
-		b := w.dial()
-		r := b.request("CONFERENCE_JOIN_request", object{"conferenceID": "r"})
-		checkSubset(t, r["members"].([]any)[0].(object), object{"name": "Known"})
 	})
 }

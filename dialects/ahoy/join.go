@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"math"
 	"strings"
 	"time"
@@ -45,15 +44,11 @@ func (h *connHandler) create(ctx context.Context, m message) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	grant, err := h.conn.Env.Gate.Admit(ctx, h.credentials(id))
-	if err != nil {
-		return result{}, fmt.Errorf("create %q: %w", id, err)
-	}
 	spec := h.cfg.spec(id, q)
 	if isGenerated {
 		spec = spec.WithName(bridge.SecretName)
 	}
-	spec.Creator = bridge.Creator{User: grant.User, Remote: h.conn.Remote}
+	spec.Creator = bridge.Creator{Remote: h.conn.Remote}
 	if err := h.conn.Env.Host.Create(ctx, spec); err != nil {
 		if bridge.CodeOf(err) == bridge.Exists {
 			err = &existsError{room: id, err: err}
@@ -95,10 +90,6 @@ func (c Config) spec(id bridge.RoomID, q createBody) bridge.Spec {
 	return s
 }
 
-func (h *connHandler) credentials(room bridge.RoomID) bridge.Credentials {
-	return bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Room: room}
-}
-
 // join handles CONFERENCE_JOIN_request (PROTOCOL.md 4.2).
 func (h *connHandler) join(ctx context.Context, m message) (result, error) {
 	q, err := decodeBody[joinBody](m)
@@ -123,15 +114,11 @@ func (h *connHandler) joinConference(ctx context.Context, m message, q joinBody)
 		return result{}, bridge.Errorf(bridge.NotFound, "there is no such conference")
 	}
 	asked, _ := bridge.Normalize(q.ConferenceID) // an invalid ID may still be a conference name
-	grant, err := h.conn.Env.Gate.Admit(ctx, h.credentials(asked))
-	if err != nil {
-		return result{}, fmt.Errorf("join %q: %w", asked, err)
-	}
 	id, err := h.findRoom(ctx, asked, q)
 	if err != nil {
 		return result{}, err
 	}
-	session, err := h.joinRoom(ctx, id, q, grant)
+	session, err := h.joinRoom(ctx, id, q)
 	if err != nil {
 		return result{}, err
 	}
@@ -179,23 +166,16 @@ func (h *connHandler) redirectIfMoved(err error) error {
 	return err
 }
 
-// joinRoom joins the room and reports a wrong password to the gate.
-func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody, grant bridge.Principal) (*bridge.Session, error) {
+// joinRoom joins the room, which checks the password and rate-limits wrong ones.
+func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody) (*bridge.Session, error) {
 	req := bridge.JoinRequest{
-		Room: id, User: grant.User, Name: q.Name, Kind: bridge.Guest, Dialect: Name,
+		Room: id, Name: q.Name, Kind: bridge.Guest, Dialect: Name,
 		Shows:  bridge.ShowsMute | bridge.ShowsTalking | bridge.NoUnmuteSignal | bridge.CameraByChat | bridge.NoReconnect | bridge.ScreenByID,
 		Secret: bridge.Secret(q.Password),
 		Key:    bridge.Secret(q.AttendanceKey),
-		Grant:  bridge.Grant{Role: grant.Role, Add: grant.Add},
 	}
 	if h.cfg.Notes {
 		req.Shows |= bridge.ShowsRecording | bridge.ShowsPolls
-	}
-	if grant.User != "" {
-		req.Kind = bridge.Person
-	}
-	if grant.Name != "" {
-		req.Name = grant.Name
 	}
 	req.Person = strings.TrimSuffix(req.Name, screenSuffix)
 	session, err := h.conn.Join(bridge.WithMaxWait(ctx, bridge.LongWait), req)

@@ -70,9 +70,6 @@ func (c *caller) checkJoin(ctx context.Context, a *rose.JoinConferenceArgument) 
 	if strings.TrimSpace(a.Contact.DisplayName) == "" {
 		return "", who, fail(rose.DisplayNameMissing, "the display name is empty")
 	}
-	if _, err := c.server.env.Gate.Admit(ctx, bridge.Credentials{Dialect: Name, Remote: c.handler.conn.Remote, Room: room}); err != nil {
-		return "", who, err
-	}
 	who, err = c.identifyJoiner(ctx, room, a)
 	return room, who, err
 }

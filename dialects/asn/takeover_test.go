@@ -21,7 +21,7 @@ func TestConnectionLostDuringTakeover(t *testing.T) {
 			var held chan struct{}
 			inBubble(t, func(w *world) {
 				held = make(chan struct{})
-				w.Env.Gate = slowGate{w.Gate, held}
+				w.Env.Host = slowHost{w.Env.Host, held}
 			}, func(t *testing.T, w *world) {
 				ann, elsewhere := joinArgument("Ann"), joinArgument("Ann")
 				ann.Token, ann.Publisher, elsewhere.ConferenceID = new(w.token("alice")), false, "held"
@@ -64,16 +64,16 @@ func (w *world) sendJoin(ws *websocket.Conn, id int64, a *rose.JoinConferenceArg
 	return ws
 }
 
-// slowGate blocks a join to the room "held" until now receives a value, and then refuses it.
-type slowGate struct {
-	bridge.Gate
+// slowHost blocks a join to the room "held" until now receives a value, and then refuses it.
+type slowHost struct {
+	bridge.Host
 	now <-chan struct{}
 }
 
-func (g slowGate) Admit(ctx context.Context, c bridge.Credentials) (bridge.Principal, error) {
-	if c.Room != "held" {
-		return g.Gate.Admit(ctx, c)
+func (h slowHost) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error) {
+	if id != "held" {
+		return h.Host.Lookup(ctx, id)
 	}
-	<-g.now
-	return bridge.Principal{}, bridge.Errorf(bridge.Unavailable, "refused by the test")
+	<-h.now
+	return bridge.Info{}, bridge.Errorf(bridge.Unavailable, "refused by the test")
 }

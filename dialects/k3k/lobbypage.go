@@ -28,30 +28,27 @@ func (srv *server) startByName(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	who := srv.credentials(r)
-	if who.Room, err = bridge.Normalize(q.Name); err != nil {
+	id, err := bridge.Normalize(q.Name)
+	if err != nil {
 		return reply{}, err
 	}
 	if len(q.Password) > longestTitle {
 		return reply{}, &invalidField{"password", "invalid_length", "the password is too long"}
 	}
-	if _, err := srv.env.Gate.Admit(r.ctx(), who); err != nil {
-		return reply{}, err
-	}
-	turn, err := srv.awaitReturn(r, RoomUUID(who.Room), q.Resumption)
+	turn, err := srv.awaitReturn(r, RoomUUID(id), q.Resumption)
 	if err != nil {
 		return reply{}, err
 	}
 	defer turn.End()
-	room, err := srv.env.Host.Lookup(r.ctx(), who.Room)
+	room, err := srv.env.Host.Lookup(r.ctx(), id)
 	if err != nil {
 		return reply{}, err
 	}
-	out := namedStart{Room: RoomUUID(who.Room), TURN: srv.turnServers(false)}
+	out := namedStart{Room: RoomUUID(id), TURN: srv.turnServers(false)}
 	if !room.Unlisted {
-		out.Invite = InviteUUID(who.Room)
+		out.Invite = InviteUUID(id)
 	}
-	if out.startResponse, err = srv.admitTicket(r, ticketClaims{Room: who.Room, ByName: true, Secret: q.Password}, q.startFields); err != nil {
+	if out.startResponse, err = srv.admitTicket(r, ticketClaims{Room: id, ByName: true, Secret: q.Password}, q.startFields); err != nil {
 		return reply{}, err
 	}
 	return reply{body: out}, nil

@@ -99,9 +99,6 @@ func (srv *server) byName(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if _, err := srv.env.Gate.Admit(r.ctx(), bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r.Request), Room: room}); err != nil {
-		return reply{}, err
-	}
 	if _, err = srv.env.Host.Lookup(r.ctx(), room); bridge.CodeOf(err) == bridge.NotFound && srv.cfg.Create {
 		err = srv.createNamedRoom(r, room, secured.password())
 	}

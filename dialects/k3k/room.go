@@ -325,9 +325,6 @@ func (srv *server) startGuest(r *request, code persist.InviteCode, password stri
 func (srv *server) checkInvite(r *request, code persist.InviteCode, q returnFields, ignoreExpiry bool) (persist.Invite, error) {
 	who := srv.credentials(r)
 	who.Unguessable = true
-	if _, err := srv.env.Gate.Admit(r.ctx(), who); err != nil {
-		return persist.Invite{}, err
-	}
 	i, err := srv.findInvite(r.ctx(), code)
 	if ignoreExpiry && !code.IsAddress() { // an address is expired while knocking is off
 		i.Expires = time.Time{}

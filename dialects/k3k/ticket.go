@@ -183,9 +183,6 @@ func (srv *server) redeemTicket(r *http.Request, u upgrade) (c ticketClaims, err
 		return c, &restError{http.StatusUnauthorized, "missing_ticket", "the request has no ticket"}
 	}
 	who := bridge.Credentials{Dialect: Name, Remote: dialects.Remote(r), Unguessable: true}
-	if _, err := srv.env.Gate.Admit(r.Context(), who); err != nil {
-		return c, err
-	}
 	invalid := &restError{http.StatusUnauthorized, "invalid_ticket", "the ticket is invalid or has expired"}
 	if !isToken(u.ticket) {
 		srv.env.Gate.Failed(who)

@@ -185,22 +185,12 @@ func (h *connHandler) trySecret(ctx context.Context, room bridge.RoomID, secret 
 	return err
 }
 
-// credentials returns the input for the gate. It omits the PIN, which the room checks.
-func (h *connHandler) credentials(t joinAttempt) bridge.Credentials {
-	return bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Room: t.room, User: h.user}
-}
-
 // maxJoinWait is below the 11.5 s without a message after which the page drops its socket (PROTOCOL.md 12.1).
 const maxJoinWait = 9 * time.Second
 
-// joinRoom asks the gate for admission and joins the room as a new member.
+// joinRoom joins the room as a new member.
 func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
-	grant, err := h.env.Gate.Admit(ctx, h.credentials(t))
-	if err != nil {
-		h.retryLater(err)
-		return h.refuseJoin(t, toHelloError(err, t.hasCredentials))
-	}
-	session, err := h.conn.Join(bridge.WithMaxWait(ctx, maxJoinWait), h.joinRequest(t, grant))
+	session, err := h.conn.Join(bridge.WithMaxWait(ctx, maxJoinWait), h.joinRequest(t))
 	if bridge.IsKicked(err) {
 		return h.reportMissed(t, err, "notice.spreed.kickedEarlier", bridge.Kicked{})
 	}
@@ -226,7 +216,7 @@ func (h *connHandler) joinRoom(ctx context.Context, t joinAttempt) error {
 	return m.enter(ctx, t.iid, session.At)
 }
 
-func (h *connHandler) joinRequest(t joinAttempt, g bridge.Principal) bridge.JoinRequest {
+func (h *connHandler) joinRequest(t joinAttempt) bridge.JoinRequest {
 	attrs := h.attrs()
 	if h.cfg.Peers == peersRelay {
 		attrs[attrReroutes] = "1"
@@ -235,13 +225,10 @@ func (h *connHandler) joinRequest(t joinAttempt, g bridge.Principal) bridge.Join
 	req := bridge.JoinRequest{
 		Room: t.room, ID: h.me, User: h.userID(), Name: h.name(), Kind: bridge.Guest,
 		Dialect: Name, Shows: shows, Attrs: attrs, Secret: t.secret, Key: h.key, TemporaryKey: h.keyIsTemporary,
-		Grant: bridge.Grant{Role: g.Role, Add: g.Add}, Reconnects: h.reconnects,
+		Reconnects: h.reconnects,
 	}
 	if h.cfg.Notes {
 		req.Shows |= bridge.ShowsRecording | bridge.ShowsPolls
-	}
-	if g.User != "" {
-		req.User = g.User
 	}
 	if req.User != "" {
 		req.Kind = bridge.Person

@@ -16,7 +16,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dragoman/bridge"
 	guards "dragoman/bridge/gate"
 	"dragoman/dialects"
 	"dragoman/dialects/spreed"
@@ -70,20 +69,12 @@ func TestGate(t *testing.T) {
 	refused := func(code string) string {
 		return `{"who":"cleo","dir":"<","msg":{"Data":{"Type":"Error","Code":"` + code + `","Message":{"$any":true}},"From":{"$ref":"cleo"},"Iid":"0"}}`
 	}
-	for code, want := range map[bridge.Code]string{bridge.TooMany: "invalid_credentials", bridge.Unauthenticated: "authorization_required", bridge.Banned: "invalid_credentials"} {
-		play(t, func(w *world) { w.Gate.Err = bridge.Errorf(code, "") }, dialCleo, selfCleo, helloCleo, refused(want))
-	}
 	w := play(t, nil,
 		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"create","room":"team","secret":"right"},"expect":{"status":200}}`,
 		dialCleo, selfCleo, helloCleo, refused("invalid_credentials"))
 	if w.Gate.Failures() != 1 {
 		t.Errorf("%d wrong PINs were reported to the gate, want 1", w.Gate.Failures())
 	}
-	play(t, func(w *world) { w.Gate.Grant = bridge.Principal{Role: bridge.Listener, User: "gate:x"} },
-		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"enter","who":"amy","room":"team","name":"Amy"},"expect":{"status":200}}`,
-		dialCleo, selfCleo, strings.ReplaceAll(helloCleo, `,"Credentials":{"PIN":"7"}`, ""),
-		`{"who":"cleo","do":"ignore"}`,
-		`{"do":"http","method":"POST","path":"/-/act","body":{"do":"streams","room":"team"},"expect":{"status":200,"body":{"ok":true,"got":[]}}}`)
 }
 
 // TestShutdown checks that a shutdown leaks nothing, even while a disconnected client is in its grace period.

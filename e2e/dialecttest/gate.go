@@ -2,20 +2,16 @@ package dialecttest
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"dragoman/bridge"
 )
 
-// Gate is a bridge.Gate that records its calls. The zero value admits every client.
+// Gate is a bridge.Gate that counts failed logins. The zero value admits every client.
 type Gate struct {
-	Grant  bridge.Principal                                   // returned for every client
-	Err    error                                              // if set, every client is refused
-	Decide func(bridge.Credentials) (bridge.Principal, error) // replaces Grant; may be nil
+	Decide func(bridge.Credentials) (bridge.Principal, error) // may be nil
 
 	mu       sync.Mutex
-	asked    []bridge.Credentials
 	failures int
 }
 
@@ -23,11 +19,10 @@ type Gate struct {
 func (g *Gate) Admit(_ context.Context, c bridge.Credentials) (bridge.Principal, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.asked = append(g.asked, c)
-	if g.Err == nil && g.Decide != nil {
+	if g.Decide != nil {
 		return g.Decide(c)
 	}
-	return g.Grant, g.Err
+	return bridge.Principal{}, nil
 }
 
 // Failed implements bridge.Gate.
@@ -35,13 +30,6 @@ func (g *Gate) Failed(bridge.Credentials) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.failures++
-}
-
-// Asked returns the credentials of all calls of Admit.
-func (g *Gate) Asked() []bridge.Credentials {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return slices.Clone(g.asked)
 }
 
 // Failures returns how often Failed was called.

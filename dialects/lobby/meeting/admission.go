@@ -86,22 +86,18 @@ func (srv *Server) isSameOrigin(r *http.Request) bool {
 
 // joinRoom checks the client's credentials and joins. It sets q.Room to the room of an invitation.
 func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Session, error) {
-	who := bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Unguessable: true}
 	var invite bridge.Grant
 	var err error
 	if q.Invite == "" {
 		invite.Room, err = bridge.Normalize(q.Room)
 	} else if invite, err = h.server.FindInvite(ctx, string(q.Invite)); bridge.CodeOf(err) == bridge.NotFound {
-		h.conn.Env.Gate.Failed(who)
+		h.conn.Env.Gate.Failed(bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Unguessable: true})
 	}
 	if err != nil {
 		return nil, err
 	}
-	who.Room, q.Room = invite.Room, string(invite.Room)
-	if _, err := h.conn.Env.Gate.Admit(ctx, who); err != nil {
-		return nil, err
-	}
-	req := bridge.JoinRequest{Room: who.Room, ID: q.participantID(), Name: q.Name, Kind: bridge.Guest, Dialect: Name, Shows: shows, Secret: q.Password, Key: q.Key}
+	q.Room = string(invite.Room)
+	req := bridge.JoinRequest{Room: invite.Room, ID: q.participantID(), Name: q.Name, Kind: bridge.Guest, Dialect: Name, Shows: shows, Secret: q.Password, Key: q.Key}
 	req.Knocks = true
 	if was, ok := h.server.openReceipt(q.Receipt); ok && q.Again && was.ID == req.ID && cmp.Or(was.Named, was.Room) == req.Room {
 		req.Reconnects = was.Joined
