@@ -156,7 +156,7 @@ func TestTokenRoomIsClosed(t *testing.T) {
 		if r, err := p.operator().Room(t.Context(), room); err != nil || r.PasswordStatus() != "invitation required" {
 			t.Errorf("the operator sees %q as %q: %v", room, r.PasswordStatus(), err)
 		}
-		for _, dialect := range []string{"ahoy", "asn", "k3k", "nkmedia", "spreed"} {
+		for _, dialect := range driver.Names("livekit") { // LiveKit's clients have a token
 			p.refuses(dialect, "Anna", room, "")
 		}
 	}
@@ -165,7 +165,7 @@ func TestTokenRoomIsClosed(t *testing.T) {
 func TestTokenHolderAvoidsClientRooms(t *testing.T) {
 	t.Parallel()
 	p := startProduction(t, t.TempDir())
-	for _, dialect := range []string{"ahoy", "asn", "k3k", "spreed"} {
+	for _, dialect := range driver.Names("livekit", "nkmedia") { // these two have no guests
 		p.admits(dialect, "Anna", dialect, "")
 		p.refuses("livekit", "Lena", dialect, "")
 	}
@@ -194,7 +194,7 @@ func TestMixedMeetingsWithTokens(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, dialect := range []string{"spreed", "ahoy", "k3k", "nkmedia"} { // the first one creates the room
+	for _, dialect := range append([]string{"spreed"}, driver.Names("spreed", "livekit")...) { // the first one creates the room; LiveKit has no codes
 		p.admits(dialect, "Anna", "invited", invite.Code)
 	}
 	p.admits("livekit", "Lena", "invited", "")
@@ -208,7 +208,7 @@ func TestNkMEDIAConferenceNeedsAnAccount(t *testing.T) {
 	t.Parallel()
 	p := startProduction(t, t.TempDir())
 	p.admits("nkmedia", "Anna", "team", "")
-	for _, dialect := range []string{"ahoy", "asn", "k3k", "spreed"} {
+	for _, dialect := range driver.Names("livekit", "nkmedia") { // these two have no guests
 		p.refuses(dialect, "Eve", "team", "")
 	}
 	p.admits("nkmedia", "Ben", "team", "")
@@ -236,7 +236,7 @@ func TestRestartKeepsRoomsClosed(t *testing.T) {
 	if err := p.tokenHolder("Bot", guest.JoinOptions{Grant: func(g *auth.VideoGrant) { g.Hidden = true }}).Join(t.Context(), "secret*", bridge.NoRole); err == nil {
 		t.Error("a hidden token holder replaced the room")
 	}
-	for _, dialect := range []string{"spreed", "k3k", "ahoy"} {
+	for _, dialect := range driver.Names("livekit", "nkmedia") { // these two have no guests
 		for _, room := range []string{"secret*", "by token", "locked", "hall"} {
 			p.refuses(dialect, "Eve", room, "")
 		}
@@ -265,7 +265,7 @@ func TestSubscriptionPermissionsBindAllDialects(t *testing.T) {
 	m.enter(d, "Omar")
 
 	var viewers []driver.Member
-	for _, name := range []string{"ahoy", "asn", "k3k", "nkmedia", "spreed"} {
+	for _, name := range driver.Names("livekit") { // Omar is LiveKit's viewer
 		d, _ := driver.Lookup(name)
 		viewers = append(viewers, m.enter(d, name))
 	}

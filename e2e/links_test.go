@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dragoman/dialects/admin"
+	"dragoman/e2e/driver"
 )
 
 func (p production) link(room string, q admin.LinkRequest) string {
@@ -29,7 +30,7 @@ func TestLinkKeys(t *testing.T) {
 	if err := p.operator().Lock(t.Context(), "hall", true); err != nil {
 		t.Fatal(err)
 	}
-	for _, dialect := range []string{"ahoy", "asn", "k3k", "spreed"} {
+	for _, dialect := range driver.Names("livekit", "nkmedia") { // these two have no guests
 		p.admits(dialect, dialect, "board", guest)
 		p.admits(dialect, dialect, "hall", moderator)
 		if in, locked := p.participant("board", dialect), p.participant("hall", dialect); in.Role != "speaker" || locked.Role != "moderator" {

@@ -10,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"dragoman/dialects/transcript/quirks"
+	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 )
 
@@ -72,7 +73,7 @@ func TestHostsRoom(t *testing.T) {
 	jane.saves("#start", "")
 	jane.withoutDevices().submitsForm().renames("Chair")
 	jane.rejoinsAfterReload().shows("#record", "")
-	for _, dialect := range []string{"ahoy", "asn", "k3k", "nkmedia", "spreed"} {
+	for _, dialect := range driver.Names("livekit") { // LiveKit's clients need a token
 		other := jane.opensOtherClient(dialect)
 		if dialect == "nkmedia" { // only a publisher can wait
 			other.shows("#problem", "join with your microphone or camera")

@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"dragoman/dialects/admin"
+	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 )
 
@@ -356,7 +357,7 @@ func TestLongMessage(t *testing.T) {
 	inBothBrowsers(t, func(t *testing.T, in *shared) {
 		n := startWithRoom(t)
 		kim := enterAsViewer(t, n, "meeting", "Kim", "lobby")
-		for _, dialect := range []string{"lobby", "ahoy", "k3k", "livekit", "nkmedia", "spreed"} {
+		for _, dialect := range append(driver.Names("asn"), "lobby") {
 			t.Run(dialect, func(t *testing.T) {
 				gus := openIn(t, in, n, dialect, dialect, url.Values{"room": {"meeting"}, "height": {small}}).join()
 				gus.run(visibleWith("#text", "") + ` || document.getElementById("show-chat").click()`)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dragoman/config"
+	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit/vacant"
 )
@@ -28,7 +29,7 @@ func sleepingClients(browser string) []string {
 	if browser == "firefox" {
 		return []string{"lobby"}
 	}
-	return []string{"lobby", "ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"}
+	return append([]string{"lobby"}, driver.Names()...)
 }
 
 // A sleeper is a browser with one sending page for each client.

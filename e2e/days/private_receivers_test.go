@@ -69,7 +69,7 @@ func (d *callDay) addVisitors(federated *site) {
 	add := func(name, kinds string, c driver.Driver) {
 		d.addReceiver(name, kinds, c.(driver.TrackLister).Tracks, c)
 	}
-	for _, dialect := range []string{"lobby", "ahoy", "asn", "k3k"} {
+	for _, dialect := range append(driver.Names("nkmedia", "livekit", "spreed"), "lobby") { // two follow below, and Spreed makes the call
 		add(dialect, all, d.join(d.far, dialect, dialect, silence()))
 	}
 	nk := d.join(d.far, "nkmedia", "nkmedia", silence())

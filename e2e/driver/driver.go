@@ -236,6 +236,16 @@ func Dialects() []Dialect {
 // Clients returns Dialects and then the meeting view, which has no section in the configuration.
 func Clients() []Dialect { return append(Dialects(), pageDialect()) }
 
+// Names returns the names of Dialects. A test that skips some gives its reason in a comment.
+func Names(skip ...string) (names []string) {
+	for _, d := range Dialects() {
+		if !slices.Contains(skip, d.Name) {
+			names = append(names, d.Name)
+		}
+	}
+	return names
+}
+
 // Lookup returns one of Clients by name.
 func Lookup(name string) (Dialect, bool) {
 	all := Clients()

@@ -14,21 +14,22 @@ import (
 
 // TestListsOfDialects compares all.List with the lists that cannot be derived from it. TestRoutes covers dialectTables.
 func TestListsOfDialects(t *testing.T) {
-	var names, drivers []string
+	var names []string
 	for _, e := range all.List() {
 		names = append(names, e.New().Name())
 	}
-	for _, d := range driver.Dialects() {
-		drivers = append(drivers, d.Name)
-	}
-	compare(t, "driver.Dialects", drivers, names)
+	compare(t, "driver.Dialects", driver.Names(), names)
 	compare(t, "quirks.Names", quirks.Names(), names)
 	for _, name := range names {
 		for path, want := range map[string]string{
+			"cmd/serve/admit_wait_test.go":        `"` + name + `": `,
+			"cmd/serve/load_test.go":              `"` + name + `": `,
+			"cmd/serve/meeting_test.go":           `"` + name + `": `,
 			"config/deploy/cluster.sh":            " " + strings.ToUpper(name) + "=",
 			"dialects/README.md":                  "(" + name + "/README.md)",
 			"dialects/lobby/page/" + name + ".js": "export ",
 			"docs/reference/dialects.md":          "(dialects/" + name + ".md)",
+			"e2e/guards/leave_test.go":            `"` + name + `": `,
 			"e2e/walk/meeting_test.go":            `{id: "` + name + `1"`,
 		} {
 			text, err := os.ReadFile("../../" + path)

@@ -24,10 +24,7 @@ func TestLeaveCountsAfterFailedWrite(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(n *node) {
-				table := dialectTables[name]
-				if name == lobby.Name {
-					table = &dialectTable{name: name, enter: lobbyEnter}
-				}
+				table := clientTables()[name]
 				s := n.newFixture(table, nil)
 				defer s.close()
 				table.enter(s.actor)

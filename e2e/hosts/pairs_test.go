@@ -76,7 +76,7 @@ func (p *pair) run() {
 	p.change([]string{maxMail}, func() { p.invitees = []string{gusMail, idaMail, maxMail} })
 	p.change(nil, func() { p.invitees = []string{gusMail, maxMail} })
 	code := path.Base(page.do(200, "POST", m.roomPath()+"/links", object{}).URL)
-	for _, dialect := range []string{"ahoy", "asn", "nkmedia", "spreed"} {
+	for _, dialect := range driver.Names("k3k", "livekit") { // these two take no code as a password
 		if err := p.joinIn(dialect, code); err != nil {
 			p.Errorf("%s refuses a guest: %v", dialect, err)
 		}

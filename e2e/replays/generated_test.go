@@ -50,7 +50,7 @@ func TestGeneratedMeetings(t *testing.T) {
 // TestGeneratedMutes covers each dialect, which the seeds do only by chance.
 func TestGeneratedMutes(t *testing.T) {
 	t.Parallel()
-	for _, dialect := range []string{"lobby", "ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} {
+	for _, dialect := range append(driver.Names(), "lobby") {
 		t.Run(dialect, func(t *testing.T) {
 			t.Parallel()
 			g := &generator{production: startProduction(t)}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/quirks"
 )
 
 func writtenText(t *testing.T, r *Transcriber) string {
@@ -36,7 +37,7 @@ func TestEmbeddedSecrets(t *testing.T) {
 		`{"cut":"candidate:1 1 udp 1 203.0.113.7 9 typ host`,
 		"\xff\x01eyJhbGciOiJIUzI1NiJ9.planted.signature\x00a=ice-pwd:plantedIcePassword\r\nc=IN IP4 203.0.113.7\r\n",
 	} {
-		for _, dialect := range []string{"ahoy", "asn", "k3k", "nkmedia", "spreed", "livekit", "other"} {
+		for _, dialect := range append(quirks.Names(), "other") {
 			for _, fromServer := range []bool{false, true} {
 				r := NewTranscriber(dialect, "t")
 				r.frame(1, fromServer, frame[0] == 0xff, []byte(frame))
