@@ -141,9 +141,9 @@ func (c *simCamera) step(now int64) {
 	if c.talks {
 		c.pub.talkedAt.Store(now)
 	}
-	c.tick(now)
+	c.tick(c.sim.tickAt)
 	if isEvery(everyTenth*tick, now) {
-		c.pub.tick(now)
+		c.pub.tick(c.sim.tickAt)
 	}
 	if isEvery(time.Second, now) {
 		c.sendReports(now)

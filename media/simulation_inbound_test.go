@@ -144,7 +144,7 @@ func (o *simOrigin) step(now int64) {
 	for _, x := range o.streams {
 		x.down.Tick(now)
 		if now >= o.resumeAt {
-			x.stream.RequestRepairs(x.layer.Tick(now, nil))
+			x.stream.RequestRepairs(x.layer.Tick(o.sim.tickAt, nil))
 		}
 	}
 }

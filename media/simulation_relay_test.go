@@ -162,10 +162,10 @@ func (s *simSites) step(now int64) {
 		return
 	}
 	if now >= s.resumeAt {
-		s.from.flow.tick(now)
+		s.from.flow.tick(s.tickAt)
 	}
 	for _, f := range s.to.shards {
-		f.tick(now)
+		f.tick(s.tickAt)
 	}
 	s.measured = s.measured || s.from.budget.measuring
 	s.limited = s.limited || s.from.budget.limited
@@ -177,7 +177,7 @@ func (s *simSites) step(now int64) {
 			a := Availability{Open: [2]bool{true, true}}
 			a.add(bridge.Video, c.pub.tracks[bridge.Video].Source(), now)
 			s.to.SetAvailability(c.pub.id, a)
-			fd.pub.tick(now)
+			fd.pub.tick(s.tickAt)
 		}
 	}
 }

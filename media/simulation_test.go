@@ -26,6 +26,11 @@ type simulation struct {
 
 	stepRelay func(now int64) // may be nil
 
+	// As on a node, the time of a tick is older than the last packets.
+	tickAt   int64
+	maxLate  time.Duration // less than tick
+	lateness *rand.Rand
+
 	resumeAt int64    // the end of the node's pause
 	held     []func() // the packets that wait in its socket
 }
@@ -48,7 +53,10 @@ func simulate(t *testing.T, run func(s *simulation)) {
 
 func newSimulation(t *testing.T) *simulation {
 	e := &shared{timebase: timebase{time.Now().Add(-time.Minute)}, cfg: Default()}
-	return &simulation{T: t, engine: e, random: rand.New(rand.NewPCG(1, 2)), order: rand.New(rand.NewPCG(3, 4))}
+	return &simulation{
+		T: t, engine: e, random: rand.New(rand.NewPCG(1, 2)), order: rand.New(rand.NewPCG(3, 4)),
+		maxLate: 2 * time.Millisecond, lateness: rand.New(rand.NewPCG(5, 6)),
+	}
 }
 
 // run resets the viewers' counters and advances the time.
@@ -59,6 +67,7 @@ func (s *simulation) run(d time.Duration) {
 	for range d / simStep {
 		time.Sleep(simStep) // virtual time
 		now := s.engine.now()
+		s.tickAt = now - s.lateness.Int64N(int64(s.maxLate))
 		for ; len(s.held) > 0 && now >= s.resumeAt; s.held = s.held[1:] {
 			s.held[0]()
 		}

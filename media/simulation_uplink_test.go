@@ -234,7 +234,7 @@ func (v *simServer) step(now int64) {
 				p.sendRTCP(&rtcp.TransportLayerNack{MediaSSRC: x.layer.SSRC, Nacks: rtcp.NackPairsFromSequenceNumbers(missing)})
 			}
 			if now >= v.sim.resumeAt {
-				x.outlet.tick(now)
+				x.outlet.tick(v.sim.tickAt)
 			}
 		}
 	}

@@ -108,11 +108,11 @@ func (v *simViewer) step(now int64) {
 			c.sendFeedback(now)
 		}
 		if c.base == 0 && !v.isNodePaused(now) {
-			c.flow.tick(now)
+			c.flow.tick(v.sim.tickAt)
 		}
 	}
 	if !v.isNodePaused(now) {
-		v.connections[0].flow.viewer.tick(now)
+		v.connections[0].flow.viewer.tick(v.sim.tickAt)
 	}
 }
 

@@ -2,7 +2,8 @@ package media
 
 import "time"
 
-// timebase is the engine's clock. All int64 times in this package are on this clock.
+// timebase is the engine's clock. All int64 times in this package are on this clock. Packets arrive while a tick runs, so
+// its time can be older than theirs.
 type timebase struct{ begin time.Time }
 
 // now returns the nanoseconds since the engine started.

@@ -78,7 +78,7 @@ func (h *History) findSlot(seq uint16) *atomic.Uint64 {
 func (h *History) Repeat(seq uint16, now time.Duration) {
 	slot := h.findSlot(seq)
 	if v := slot.Load(); uint16(v>>48) == seq && v&repeatedBit == 0 {
-		gap := uint64(min((now-unwrapSendTime(v, now))/gapUnit, gapMask))
+		gap := uint64(min(max(now-unwrapSendTime(v, now), 0)/gapUnit, gapMask))
 		slot.CompareAndSwap(v, v|repeatedBit|gap<<gapShift)
 	}
 }
@@ -108,8 +108,9 @@ func (h *History) take(seq uint16, now time.Duration) (p sentPacket, ok bool) {
 	return sentPacket{left: unwrapSendTime(v, now), size: int(v >> 32 & sizeMask), repeated: v&repeatedBit != 0, gap: gap}, true
 }
 
-// unwrapSendTime returns the latest time up to now whose low bits match those in a slot.
+// unwrapSendTime returns the time nearest to now whose low bits match those in a slot. It can be later than the time of a tick.
 func unwrapSendTime(slot uint64, now time.Duration) time.Duration {
-	ago := (uint64(now>>tickShift) - slot>>2) & tickMask
+	const unused = 64 - tickBits
+	ago := int64(uint64(now>>tickShift)-slot>>2) << unused >> unused
 	return now>>tickShift<<tickShift - time.Duration(ago)*tickLength
 }

@@ -45,3 +45,13 @@ func TestRetransmittedPacketIsLostUnlessItsOriginalArrived(t *testing.T) {
 		}
 	}
 }
+
+func TestRetransmissionOfALateTickMayBeTheCopy(t *testing.T) {
+	var h History
+	seq := h.Next(time.Minute, 1000)
+	h.Repeat(seq, time.Minute-ms)
+	p, ok := h.take(seq, time.Minute-ms)
+	if !ok || (p.left-time.Minute).Abs() > tickLength || !p.mayBeCopy(time.Minute+30*ms, 20*ms) {
+		t.Errorf("found: %t; %+v", ok, p)
+	}
+}

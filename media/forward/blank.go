@@ -65,7 +65,7 @@ func (d *Down) SendBlack(now int64, format int, c Codec) bool {
 // writeBlank sends the packets of one key frame. The lock is held.
 func (d *Down) writeBlank(now int64, format int, c Codec, payloads ...[]byte) {
 	if d.begun {
-		d.lastTS += max(ticks(now-d.lastAt, d.rate), 1)
+		d.lastTS += max(ticks(elapsed(d.lastAt, now), d.rate), 1)
 	}
 	d.last = shift{pid: d.last.pid + 1, tl0: d.last.tl0 + 1, key: d.last.key + 1}
 	d.lastAt, d.begun = now, true

@@ -96,6 +96,9 @@ func (t *timeline) timestampAt(now int64) uint32 {
 	return t.ts + ticks(now-at, t.rate)
 }
 
+// elapsed returns the time from since to now, or 0 if now is the older time of a tick.
+func elapsed(since, now int64) int64 { return max(now-since, 0) }
+
 // ticks converts a duration to RTP ticks, wrapping like a timestamp.
 func ticks(d, rate int64) uint32 {
 	const second = 1e9

@@ -10,5 +10,6 @@
 // handle that subscription's feedback. The lock order is Track, Down, Layer. Upstream methods are called with none
 // of them held. A Writer is called with the Track's lock held only while a new subscription catches up.
 //
-// Times are nanoseconds on the caller's monotonic clock.
+// Times are nanoseconds on the caller's monotonic clock. The time of a tick can be older than the last packet, so a duration
+// between them can be negative, and no state may depend on their order.
 package forward

@@ -393,6 +393,26 @@ func TestReceptionReport(t *testing.T) {
 	}
 }
 
+func TestReceptionReportOfALateTick(t *testing.T) {
+	l := NewSource(newSink(), &Clock{}).Add(Spec{Codec: Sound, Rate: 48000})
+	l.Push(rtp{payload: []byte{1}}.header(t), Arrival{At: 1000 * ms})
+	l.SenderReport(1<<32, 0, 1002*ms)
+	if r, _ := l.Report(1001 * ms); r.Delay != 0 {
+		t.Errorf("the delay since the sender report is %d, want 0", r.Delay)
+	}
+}
+
+func TestPlaceholderOfALateTickFollowsTheVideo(t *testing.T) {
+	c := newSimulcastCamera(t)
+	d := c.viewer
+	d.blank.frame = Black(16, 16)
+	c.track.RemoveSource(c.source, c.now)
+	last := d.lastTS
+	if d.Blank(c.now-ms, c.low.Format); d.Stats().Blanks != 1 || int32(d.out.TS-last) <= 0 {
+		t.Errorf("%d placeholders; the timestamp has advanced by %d", d.Stats().Blanks, int32(d.out.TS-last))
+	}
+}
+
 func TestBitrateIsMeasured(t *testing.T) {
 	track, src := NewTrack(), NewSource(newSink(), &Clock{})
 	track.Feed(src, 0)

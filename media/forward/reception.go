@@ -79,7 +79,7 @@ func (l *Layer) Report(now int64) (Report, bool) {
 	c.wasExpected, c.wasReceived = expected, c.received
 	if c.reportAt != 0 {
 		const second = 1e9
-		r.LastReport, r.Delay = c.lastReport, uint32((now-c.reportAt)*65536/second)
+		r.LastReport, r.Delay = c.lastReport, uint32(elapsed(c.reportAt, now)*65536/second)
 	}
 	return r, true
 }

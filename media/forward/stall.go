@@ -66,9 +66,9 @@ func (l *Layer) lastUsable() int64 { return cmp.Or(l.stoppedAt.Load(), l.Last())
 func (l *Layer) updateStop(lowest *Layer, isExempt bool) {
 	last, resumedAt, stoppedAt := l.Last(), l.rest.until.Load(), l.stoppedAt.Load()
 	starvedAt := l.starvedAt.Load()
-	trialFrom := max(resumedAt, starvedAt)
+	trialFrom := max(stoppedAt, resumedAt, starvedAt)
 	hasNoAlternative := l == lowest || last-lowest.Last() > restGap
-	hasLasted := stoppedAt != 0 && trialFrom >= stoppedAt && last-trialFrom >= trialTime
+	hasLasted := stoppedAt != 0 && last-trialFrom >= trialTime
 	isStarved := starvedAt != 0 && last-starvedAt < compareGap
 	isLeftBehind := lowest.Last()-last > int64(stalled) && lowest.rest.until.Load() <= last
 	switch {

@@ -8,6 +8,7 @@ type simulcastCamera struct {
 	*screen
 	viewer   *Down
 	now      int64
+	late     int64 // how much older a tick's time is than the last packets
 	answered int
 	running  [2]bool
 	seqs     [2]uint16
@@ -15,7 +16,7 @@ type simulcastCamera struct {
 }
 
 func newSimulcastCamera(t *testing.T) *simulcastCamera {
-	c := &simulcastCamera{screen: newScreen(t), now: 1000 * ms, seqs: [2]uint16{1, 2}}
+	c := &simulcastCamera{screen: newScreen(t), now: 1000 * ms, late: ms / 10, seqs: [2]uint16{1, 2}}
 	c.viewer = subscribed(c.track, &record{}, c.now)
 	c.run(5000*ms, true, true)
 	c.expectLayer("at the start", "high")
@@ -36,10 +37,10 @@ func (c *simulcastCamera) run(d int64, low, high bool) {
 				l.Push(rtp{seq: c.seqs[i], ts: ticks(c.now, 90000), marker: true, payload: f.payload()}.header(c), Arrival{At: c.now})
 			}
 			c.running[i] = on
-			l.Tick(c.now, nil)
+			l.Tick(c.now-c.late, nil)
 		}
 		c.answered = asked
-		c.track.Tick(c.now)
+		c.track.Tick(c.now - c.late)
 	}
 }
 

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"math/rand/v2"
 	"strings"
 	"testing"
 )
@@ -26,6 +27,23 @@ func TestStarvedLayerCountsAsStopped(t *testing.T) {
 	}
 	c.run(3500*ms, true, true)
 	c.expectLayer("after a trial that has lasted", "high")
+}
+
+func TestStarvationEndsDespiteLateTicks(t *testing.T) {
+	stuck := 0
+	for seed := range uint64(500) {
+		r, c := rand.New(rand.NewPCG(seed, 1)), newSimulcastCamera(t)
+		c.late = r.Int64N(20 * ms)
+		c.run(r.Int64N(1000*ms), true, true)
+		c.runSparse(2000*ms + r.Int64N(1200*ms))
+		c.run(6000*ms, true, true)
+		if rid, _ := c.viewer.Current(); rid != "high" || len(c.source.ActiveLayers(c.now)) != 2 {
+			stuck++
+		}
+	}
+	if stuck > 0 {
+		t.Errorf("the high layer did not return after %d starvations", stuck)
+	}
 }
 
 func TestSharpLayerMayHaveALowFrameRate(t *testing.T) {
