@@ -39,11 +39,6 @@ type opusDecoder struct {
 	channels int
 }
 
-func newOpusDecoder(rate int) (decoder, error) {
-	d, err := gopus.NewDecoder(gopus.DefaultDecoderConfig(rate, 1))
-	return opusDecoder{d, 1}, err
-}
-
 func (o opusDecoder) decode(payload []byte, pcm []float32) error {
 	n, err := o.d.Decode(payload, pcm)
 	clear(pcm[n*o.channels:])
@@ -60,6 +55,58 @@ func (o opusDecoder) conceal(next []byte, pcm []float32) error {
 }
 
 func (o opusDecoder) reset() { o.d.Reset() }
+
+// monoDecoder avoids a fault of gopus 0.1.1, whose mono decoder conceals an octave too low after a stereo packet of the
+// hybrid mode. It requests the FEC data of an empty mono packet instead, for which gopus conceals only the mid channel,
+// as libopus does. Decoding in stereo would cost more CPU time, and conceal CELT differently.
+type monoDecoder struct {
+	opusDecoder
+	last  [1]byte   // the TOC byte of the last packet
+	frame []float32 // 20 ms
+}
+
+// The fields of a TOC byte (RFC 6716, 3.1).
+const (
+	tocBandwidth = 0xf0 // in the hybrid mode; it includes the mode
+	toc20ms      = 0x08 // likewise; otherwise 10 ms
+)
+
+func newOpusDecoder(rate int) (decoder, error) {
+	d, err := gopus.NewDecoder(gopus.DefaultDecoderConfig(rate, 1))
+	return &monoDecoder{opusDecoder: opusDecoder{d, 1}, frame: make([]float32, rate*frameTicks/clockRate)}, err
+}
+
+func (m *monoDecoder) decode(payload []byte, pcm []float32) error {
+	copy(m.last[:], payload)
+	return m.opusDecoder.decode(payload, pcm)
+}
+
+func (m *monoDecoder) conceal(next []byte, pcm []float32) error {
+	if len(next) > 0 && gopus.PacketHasLBRR(next) {
+		copy(m.last[:], next)
+		return m.opusDecoder.conceal(next, pcm)
+	}
+	toc := gopus.ParseTOC(m.last[0])
+	if toc.Mode != gopus.ModeHybrid || !toc.Stereo {
+		return m.opusDecoder.conceal(nil, pcm)
+	}
+	for len(pcm) > 0 {
+		empty, frame := [1]byte{m.last[0] & tocBandwidth}, m.frame[:len(m.frame)/2]
+		if len(pcm) > len(frame) {
+			empty[0], frame = empty[0]|toc20ms, m.frame
+		}
+		if _, err := m.d.DecodeWithFEC(empty[:], frame, true); err != nil {
+			return err
+		}
+		pcm = pcm[copy(pcm, frame):]
+	}
+	return nil
+}
+
+func (m *monoDecoder) reset() {
+	m.opusDecoder.reset()
+	m.last[0] = 0
+}
 
 type opusEncoder struct{ e *gopus.Encoder }
 
