@@ -136,5 +136,6 @@ func (in *Input) restart() {
 		in.buffer.removeFirst()
 	}
 	in.releaseDecoder()
+	in.updates = updateDetector{}
 	in.transit, in.late, in.started, in.played = transitRange{}, false, false, math.MinInt64
 }

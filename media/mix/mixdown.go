@@ -19,6 +19,7 @@ const (
 type Track struct {
 	Start time.Duration // in the mix
 	// Packets yields the packets in order, with their times since Start. A packet without data stands for a lost one.
+	// Mixdown retains the packets.
 	Packets iter.Seq2[time.Duration, []byte]
 	// Level, which may be nil, returns the audio level at a time of the mix, in -dBov. While the level is unknown, the track
 	// is decoded to measure it.
@@ -76,7 +77,7 @@ func (m *mixdown) mixFrame() (packet []byte, err error) {
 		}
 		r.pcm = slices.Delete(r.pcm, 0, stereoFrame)
 	}
-	m.playing = slices.DeleteFunc(m.playing, func(r *trackReader) bool { return !r.more && len(r.pcm) == 0 })
+	m.playing = slices.DeleteFunc(m.playing, func(r *trackReader) bool { return len(r.ahead) == 0 && len(r.pcm) == 0 })
 	if !audible {
 		return opusSilence, nil
 	}
@@ -99,22 +100,26 @@ func (m *mixdown) encodeSum() (packet []byte, err error) {
 	return opusSilence, nil
 }
 
+// storedPacket is a packet of a Track.
+type storedPacket struct {
+	start   int64
+	payload []byte
+}
+
 // trackReader decodes a Track.
 type trackReader struct {
 	next func() (time.Duration, []byte, bool)
 	stop func()
 
-	// The result of next that is not decoded yet.
-	at     time.Duration
-	packet []byte
-	more   bool
+	ahead   []storedPacket // read, but not decoded yet; empty at the end of the track
+	updates updateDetector
 
 	decoders *pool[decoder]
-	decoder  decoder       // nil during silence
-	conceal  int64         // how much of a following loss may still be concealed
-	pcm      []float32     // not mixed yet
-	end      time.Duration // of pcm
-	loudness float32       // as in voice
+	decoder  decoder   // nil during silence
+	conceal  int64     // how much of a following loss may still be concealed
+	pcm      []float32 // not mixed yet
+	end      int64     // of pcm
+	loudness float32   // as in voice
 
 	level    func(time.Duration) (uint8, bool)
 	expected float32 // loudness, according to level
@@ -124,23 +129,40 @@ type trackReader struct {
 func newTrackReader(t Track, decoders *pool[decoder]) *trackReader {
 	r := &trackReader{decoders: decoders, level: t.Level}
 	r.next, r.stop = iter.Pull2(t.Packets)
-	r.at, r.packet, r.more = r.next()
+	r.readAhead(1)
 	return r
+}
+
+// readAhead extends ahead to n packets, and reports whether the track has that many.
+func (r *trackReader) readAhead(n int) bool {
+	for len(r.ahead) < n {
+		at, payload, more := r.next()
+		if !more {
+			return false
+		}
+		r.ahead = append(r.ahead, storedPacket{at.Microseconds() * millisecond / 1000, payload})
+	}
+	return true
+}
+
+// isContinued reports whether a packet with audio starts within soundLookahead after pcm.
+func (r *trackReader) isContinued() bool {
+	for i := 0; i < soundLookahead/concealmentUnit && r.readAhead(i+1) && r.ahead[i].start < r.end+soundLookahead; i++ {
+		if hasAudio(r.ahead[i].payload) {
+			return true
+		}
+	}
+	return false
 }
 
 // decodeFrame extends pcm to at least one frame, and measures that frame.
 func (r *trackReader) decodeFrame() {
 	for len(r.pcm) < stereoFrame {
-		if !r.more || r.at >= r.end+FrameDuration {
+		if len(r.ahead) == 0 || r.ahead[0].start >= r.end+frameTicks {
 			r.appendSilence(int64(stereoFrame-len(r.pcm)) / 2)
 			break
 		}
-		packet := r.packet
-		r.at, r.packet, r.more = r.next()
-		if pcm := r.appendSilence(opusDuration(packet)); r.decode(packet, pcm) != nil {
-			clear(pcm)
-			r.decoder = nil // its state is unknown, so it does not return to the pool
-		}
+		r.appendPacket()
 	}
 	if r.skipped {
 		r.loudness = 0
@@ -149,10 +171,33 @@ func (r *trackReader) decodeFrame() {
 	r.loudness = max(float32(silentLevel-levelOf(r.pcm[:stereoFrame])), r.loudness-loudnessDecay)
 }
 
+// appendPacket decodes the next packet into pcm.
+func (r *trackReader) appendPacket() {
+	packet, start := r.ahead[0].payload, r.end
+	r.ahead = slices.Delete(r.ahead, 0, 1)
+	r.readAhead(1)
+	pcm := r.appendSilence(opusDuration(packet))
+	if r.decode(packet, pcm) != nil {
+		clear(pcm)
+		r.decoder = nil // its state is unknown, so it does not return to the pool
+	}
+	if !hasAudio(packet) {
+		return
+	}
+	continued, level := r.isContinued(), uint8(0)
+	if !continued && !r.skipped { // only the last packet before a pause is compared
+		level = levelOf(pcm)
+	}
+	if r.updates.observe(start, r.end, level, continued) {
+		r.conceal = 0
+		clear(pcm)
+	}
+}
+
 // appendSilence returns the new samples.
 func (r *trackReader) appendSilence(ticks int64) []float32 {
 	r.pcm = append(r.pcm, make([]float32, 2*ticks)...)
-	r.end += time.Duration(ticks) * time.Second / clockRate
+	r.end += ticks
 	return r.pcm[int64(len(r.pcm))-2*ticks:]
 }
 
@@ -160,7 +205,7 @@ func (r *trackReader) appendSilence(ticks int64) []float32 {
 func (r *trackReader) decode(packet []byte, pcm []float32) (err error) {
 	switch {
 	case len(pcm) == 0:
-	case len(packet) > len(opusSilence) && !r.skipped:
+	case hasAudio(packet) && !r.skipped:
 		if r.decoder == nil {
 			if r.decoder, err = r.decoders.get(); err != nil {
 				return err
@@ -181,8 +226,8 @@ func (r *trackReader) decode(packet []byte, pcm []float32) (err error) {
 
 // findRedundancy returns the next packet if its FEC data would replace a loss of that many ticks, or nil.
 func (r *trackReader) findRedundancy(ticks int) []byte {
-	if len(r.packet) > len(opusSilence) && gopus.ParseTOC(r.packet[0]).FrameSize == ticks {
-		return r.packet
+	if len(r.ahead) > 0 && hasAudio(r.ahead[0].payload) && gopus.ParseTOC(r.ahead[0].payload[0]).FrameSize == ticks {
+		return r.ahead[0].payload
 	}
 	return nil
 }

@@ -33,6 +33,7 @@ type playout struct {
 	rendered  bool      // frame is complete
 	decoder   decoder   // nil while the input is not decoded
 	pooled    bool      // decoder belongs to the mixer's pool
+	updates   updateDetector
 }
 
 // prepareFrame corrects the playout time and measures the loudness of the frame that starts at now.
@@ -120,7 +121,24 @@ func (in *Input) playPacket(p *packet, decode bool) {
 	default:
 		clear(pcm)
 	}
+	if in.isUpdate(p, pcm) { // it was decoded for the decoder's state, on which the next word builds
+		in.conceal = 0
+		clear(pcm)
+	}
 	in.pcm, in.cursor = append(in.pcm, pcm[m.samples(max(in.cursor-p.start, 0)):]...), p.end
+}
+
+// isUpdate reports whether the first packet of the jitter buffer, which has been decoded into pcm, is a DTX update.
+func (in *Input) isUpdate(p *packet, pcm []float32) bool {
+	if p.codec != Opus || !hasAudio(p.payload) {
+		return false
+	}
+	level := p.level
+	if !p.hasLevel {
+		level = levelOf(pcm)
+	}
+	next := slices.IndexFunc(in.buffer.packets[1:], func(q packet) bool { return hasAudio(q.payload) })
+	return in.updates.observe(p.start, p.end, level, next >= 0 && in.buffer.packets[1+next].start < p.end+soundLookahead)
 }
 
 // fillGap appends concealment or silence for the time before the next packet. A gap in the timestamps without a gap
