@@ -107,6 +107,30 @@ func TestMixInChild(t *testing.T) {
 	}
 }
 
+func TestNoisyMixIsReplaced(t *testing.T) {
+	const hybrid, celt = "\x78 old mix", "\xf8 old mix"
+	for name, c := range map[string]struct {
+		packet     string
+		lacksFile  bool
+		isReplaced bool
+	}{"0.9.0": {hybrid, false, true}, "0.10.0": {celt, false, false}, "missing source": {hybrid, true, false}} {
+		dir := writeLevels(t, map[time.Duration]uint8{1: 30})
+		os.Remove(filepath.Join(dir, MixFile))
+		f := mediaFile{out: (&disk{dir: dir, create: createFile, counts: &counters{}}).open(MixFile), hasAudio: true}
+		f.muxer = newOggMuxer(f.out, 2, 0)
+		f.writeAudio(audioPacket{at: time.Second, length: audioFrame, data: []byte(c.packet)})
+		f.close()
+		if c.lacksFile {
+			appendEvent(dir, Event{Type: EventFile, Source: 2, File: "source-2-1.ogg", Audio: "opus"})
+		}
+		err := Mix(t.Context(), MixOptions{}, dir)
+		file, _ := os.ReadFile(filepath.Join(dir, MixFile))
+		if replaced := !bytes.Contains(file, []byte(c.packet)); err != nil || replaced != c.isReplaced || replaced && hasNoisyMix(dir) {
+			t.Errorf("%s: replaced %t, error %v", name, replaced, err)
+		}
+	}
+}
+
 func TestChildHasIdlePriority(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux lowers the priority")

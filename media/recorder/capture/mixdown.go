@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/thesyncim/gopus"
+
 	"dragoman/media/mix"
 )
 
@@ -34,8 +36,8 @@ type MixOptions struct {
 // packetFunc takes the packets of a mix, which it must not retain.
 type packetFunc = func(at time.Duration, packet []byte) error
 
-// Mix writes the MixFile of each capture that has audio and lacks that file. It needs no FFmpeg. No capture or other call
-// may be writing to the directories.
+// Mix writes the MixFile of each capture that has audio and lacks that file, or has a noisy one. It needs no FFmpeg.
+// No capture or other call may be writing to the directories.
 func Mix(ctx context.Context, opts MixOptions, dirs ...string) error {
 	m := &mixer{program: opts.Program, meter: meter{notify: opts.Progress, total: runCost, workers: 1}}
 	parts, err := findUnmixed(dirs)
@@ -58,7 +60,7 @@ func findUnmixed(dirs []string) (parts []*part, _ error) {
 		case errors.Is(err, fs.ErrNotExist) || errors.Is(err, errInvalidIndex): // Compose reports it
 		case err != nil:
 			return nil, err
-		case x.HasMix:
+		case x.HasMix && !(hasAllAudio(x) && hasNoisyMix(dir)):
 		case slices.ContainsFunc(x.Files, func(f File) bool { return f.Audio != "" }):
 			parts = append(parts, &part{Index: x, dir: dir})
 		default:
@@ -68,6 +70,32 @@ func findUnmixed(dirs []string) (parts []*part, _ error) {
 		}
 	}
 	return parts, nil
+}
+
+// hasAllAudio reports whether a capture has ended, has audio, and still has every file with audio.
+func hasAllAudio(x *Index) bool {
+	listed, present := 0, 0
+	for _, e := range x.Events {
+		if e.Type == EventFile && e.Audio != "" {
+			listed++
+		}
+	}
+	for _, f := range x.Files {
+		if f.Audio != "" {
+			present++
+		}
+	}
+	return x.Ended && present > 0 && present == listed
+}
+
+// hasNoisyMix reports whether the MixFile has packets of the hybrid mode. Only 0.9.0 and earlier releases wrote those,
+// and they can decode to loud noise.
+func hasNoisyMix(dir string) (noisy bool) {
+	_ = readAudioFile(filepath.Join(dir, MixFile), func(_ time.Duration, packet []byte) bool { // Compose reports an error
+		noisy = len(packet) > 0 && gopus.ParseTOC(packet[0]).Mode == gopus.ModeHybrid
+		return !noisy
+	})
+	return noisy
 }
 
 // mixer is one run of Mix.
