@@ -14,9 +14,14 @@ type Delivery struct {
 func (l *Layer) TakeDelivery() Delivery {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c, was := &l.counts, l.counts.taken
-	c.taken = Delivery{Packets: c.expected, Lost: max(c.missed, was.Lost), Bytes: c.bytes}
-	return Delivery{Packets: c.expected - was.Packets, Lost: c.taken.Lost - was.Lost, Bytes: c.bytes - was.Bytes}
+	return l.counts.deliverySince(&l.counts.taken)
+}
+
+// deliverySince returns the traffic since the counters had the values in mark, and updates mark.
+func (r *reception) deliverySince(mark *Delivery) Delivery {
+	was := *mark
+	*mark = Delivery{Packets: r.expected, Lost: max(r.missed, was.Lost), Bytes: r.bytes}
+	return Delivery{Packets: r.expected - was.Packets, Lost: mark.Lost - was.Lost, Bytes: r.bytes - was.Bytes}
 }
 
 // countNewest counts a packet that advances the sequence number by step.

@@ -11,7 +11,8 @@ type reception struct {
 	expected uint64 // sequence numbers that have passed
 	missed   uint64 // the part of expected whose first transmission has not arrived
 
-	wasExpected, wasReceived uint64 // at the last report
+	wasExpected, wasReceived uint64   // at the last report
+	reported                 Delivery // likewise
 
 	lastReport uint32 // middle of the NTP time stamp of the last sender report
 	reportAt   int64
@@ -51,7 +52,7 @@ func (r *reception) updateJitter(at int64, ts uint32, rate int64) {
 // Report is a reception report (RFC 3550, 6.4.1).
 type Report struct {
 	SSRC       uint32
-	Fraction   uint8 // lost since the last report, in 256ths
+	Fraction   uint8 // lost since the last report, in 256ths; for audio, before any repair
 	Lost       uint32
 	Highest    uint32
 	Jitter     uint32
@@ -73,8 +74,13 @@ func (l *Layer) Report(now int64) (Report, bool) {
 		r.Lost = uint32(min(lost, 0x7fffff))
 	}
 	due, got := expected-c.wasExpected, c.received-c.wasReceived
+	if l.Codec == Sound {
+		// An Opus encoder adds FEC for the reported loss, so that includes the packets that were restored or retransmitted.
+		d := c.deliverySince(&c.reported)
+		due, got = d.Packets, d.Packets-min(d.Lost, d.Packets)
+	}
 	if due > got {
-		r.Fraction = uint8((due - got) << 8 / due)
+		r.Fraction = uint8(min((due-got)<<8/due, 255))
 	}
 	c.wasExpected, c.wasReceived = expected, c.received
 	if c.reportAt != 0 {

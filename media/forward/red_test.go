@@ -108,6 +108,29 @@ func TestRED(t *testing.T) {
 	}
 }
 
+// The publisher's encoder adds FEC only if the reports show loss.
+func TestAudioReportCountsRestoredPacketsAsLost(t *testing.T) {
+	l, _ := sound(nothing{})
+	push := func(now int64, seqs ...uint16) {
+		for _, seq := range seqs {
+			h := rtp{seq: seq, ts: 960 * uint32(seq), payload: []byte{0x80 | 111, 960 >> 6, 0, 1, 111, 'a', 'b'}}.header(t)
+			if h.PT = 63; !l.Restore(h, Arrival{At: now}) {
+				t.Fatal("malformed")
+			}
+			l.Push(h, Arrival{At: now})
+		}
+	}
+	push(100*ms, 1, 2, 3, 6, 7, 8)
+	push(200*ms, l.Tick(120*ms, nil)...)
+	if r, _ := l.Report(300 * ms); r.Fraction != 2*256/8 || r.Lost != 0 {
+		t.Errorf("after one restored and one retransmitted packet of eight: %+v", r)
+	}
+	push(400*ms, 9, 10)
+	if r, _ := l.Report(500 * ms); r.Fraction != 0 {
+		t.Errorf("without further loss: %+v", r)
+	}
+}
+
 // Nothing is allocated for a packet, with redundancy or without.
 func TestRedundancyAllocatesNothing(t *testing.T) {
 	l, d := sound(nothing{})
