@@ -121,7 +121,7 @@ net-lines: build chromium ffmpeg iproute2 nftables $(PREVIOUS) ## measure legacy
 	TEST_BINARY=$(abspath $(BIN)) $(GO) test -tags long -count=1 -v -timeout 0 -run '^TestSlowLines$$' ./e2e/browser \
 	  -net.rows '$(or $(value ONLY),.)' -net.rounds $(ROUNDS) -net.against '$(abspath $(PREVIOUS))' $(FLAGS)
 
-net-livekit: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure livekit-client on poor networks, beside a LiveKit server (13 minutes for each of ROUNDS; ONLY=uplink selects)
+net-livekit: chromium $(LIVEKIT) $(LIVEKIT_JS) ## measure livekit-client on poor networks, beside a LiveKit server (15 minutes for each of ROUNDS; ONLY=uplink selects)
 	$(GO) test -run '^$$' -tags long -bench PoorNetworks -benchtime $(ROUNDS)x -timeout 0 ./e2e/browser -net.rows '$(value ONLY)' $(FLAGS)
 
 net-sites: build postgresql iproute2 $(PREVIOUS) $(LIVEKIT) ## measure a cluster and federations across a poor link; needs root (ONLY=cluster selects)

@@ -45,6 +45,7 @@ func BenchmarkPoorNetworks(b *testing.B) {
 	labs = append(labs, &lab{TB: b, server: "LiveKit", browser: browser, page: page, door: lk.Door(), udp: lk.UDP()})
 	scenarios := map[string]func(*lab){
 		"simulcast": (*lab).simulcast, "one-layer": (*lab).oneLayer, "slides": (*lab).slides, "uplink": (*lab).poorUplink, "changing": (*lab).changingLines,
+		"bursts": (*lab).lossyUplink,
 	}
 	selected := regexp.MustCompile(*netRows)
 	for round := 1; b.Loop(); round++ {
@@ -206,6 +207,7 @@ func (l *lab) join(room, method string, argument any) *Tab {
 type device struct {
 	Width, FPS, Bitrate         int
 	Simulcast, Screen, Temporal bool
+	Clock                       bool   // the tone's pitch shows when it was sent
 	Slides                      int    // seconds for each page of text; 0: a moving picture
 	Port                        uint16 // of the publisher's proxy; 0: none
 }

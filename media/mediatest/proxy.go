@@ -24,6 +24,7 @@ type Loss struct {
 	SendRate  int           // bandwidth from each client, in bit/s; 0: unlimited
 	Queue     time.Duration // the longest wait at a rate limit, after which packets are dropped; default 300 ms
 	Burst     int           // mean number of packets that Up and Down lose in a row; default 1
+	BurstTime time.Duration // mean time for which Up and Down lose all packets; replaces Burst
 	StallEnd  time.Time     // no packet arrives earlier
 	// Checks is the number of initial ICE connectivity checks to each client that are dropped, to simulate a busy
 	// client.
@@ -148,6 +149,8 @@ type path struct {
 	down bool // towards a client
 	lost bool // the last packet was
 
+	changesAt time.Time // when lost changes, with Loss.BurstTime
+
 	checks func(*Loss) int // how many checks are lost
 	asked  int             // checks so far
 
@@ -202,12 +205,31 @@ func (w *path) pass(b []byte, send func([]byte)) {
 // loses draws the fate of the next packet. Bursts follow the Gilbert model.
 func (w *path) loses(l *Loss) bool {
 	chance := w.part(l)
+	if l.BurstTime > 0 && chance > 0 {
+		return w.isInBurst(chance, l.BurstTime)
+	}
 	if l.Burst > 1 && w.lost {
 		chance = 1 - 1/float64(l.Burst)
 	} else if l.Burst > 1 {
 		chance /= float64(l.Burst) * (1 - chance)
 	}
 	w.lost = rand.Float64() < chance
+	return w.lost
+}
+
+// isInBurst alternates between bursts and gaps, whose lengths are exponentially distributed.
+func (w *path) isInBurst(part float64, burst time.Duration) bool {
+	now := time.Now()
+	if w.changesAt.IsZero() {
+		w.changesAt = now
+	}
+	for !now.Before(w.changesAt) {
+		mean := float64(burst)
+		if w.lost = !w.lost; !w.lost {
+			mean *= (1 - part) / part
+		}
+		w.changesAt = w.changesAt.Add(time.Duration(mean * rand.ExpFloat64()))
+	}
 	return w.lost
 }
 

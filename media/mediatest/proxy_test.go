@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -73,4 +74,25 @@ func TestProxy(t *testing.T) {
 	if p.Drops() == before {
 		t.Error("the rate limit dropped nothing")
 	}
+}
+
+func TestBurstsOfTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const packets, gap = 200_000, 4 * time.Millisecond
+		w, l := &path{part: func(l *Loss) float64 { return l.Up }}, &Loss{Up: 0.05, BurstTime: 40 * time.Millisecond}
+		lost, bursts := 0, 0
+		for range packets {
+			time.Sleep(gap) // virtual time
+			wasLost := w.lost
+			if w.loses(l) {
+				lost++
+			}
+			if w.lost && !wasLost {
+				bursts++
+			}
+		}
+		if lost < packets*3/100 || lost > packets*7/100 || lost < 8*bursts || lost > 13*bursts {
+			t.Errorf("%d of %d packets were lost, in %d bursts", lost, packets, bursts)
+		}
+	})
 }

@@ -3,7 +3,7 @@
 (() => {
   const { Room, RoomEvent, Track, VideoPreset } = window.LivekitClient;
   const room = new Room({ adaptiveStream: false, dynacast: false });
-  const samples = [];
+  const samples = [], ages = [];
 
   // detour makes a port of loopback the only way for media.
   function detour(port) {
@@ -38,12 +38,37 @@
     return window.playbackProbe.createSlides().getVideoTracks()[0];
   }
 
-  function tone() {
+  // A clock tone takes the next of its pitches every stepMillis, so that a listener can tell when it was sent. Each pitch is a bin of the FFT.
+  const clock = { stepMillis: 250, steps: 16, firstBin: 8, fftSize: 2048, sampleRate: 48000 };
+
+  function tone(isClock) {
     const audio = new AudioContext(), out = new MediaStreamAudioDestinationNode(audio, { channelCount: 1 });
     const saw = new OscillatorNode(audio, { type: "sawtooth", frequency: 180 });
     saw.connect(new GainNode(audio, { gain: 0.3 })).connect(out);
     saw.start();
+    if (isClock) {
+      setInterval(() => {
+        const step = Math.floor(Date.now() / clock.stepMillis) % clock.steps;
+        saw.frequency.value = (clock.firstBin + step) * clock.sampleRate / clock.fftSize;
+      }, 10);
+    }
     return out.stream.getAudioTracks()[0];
+  }
+
+  // measureAges records the seconds from each step of a clock tone until it is played.
+  function measureAges(track) {
+    const { stepMillis, steps, firstBin, fftSize, sampleRate } = clock;
+    const audio = new AudioContext({ sampleRate }), analyser = new AnalyserNode(audio, { fftSize, smoothingTimeConstant: 0 });
+    audio.createMediaStreamSource(new MediaStream([track])).connect(analyser);
+    const levels = new Float32Array(firstBin + steps);
+    let last = NaN;
+    setInterval(() => {
+      analyser.getFloatFrequencyData(levels);
+      const step = levels.indexOf(Math.max(...levels)) - firstBin, middle = Date.now() - 500 * fftSize / sampleRate;
+      if (step < 0) return;
+      if (step === (last + 1) % steps) ages.push((middle - step * stepMillis) % (steps * stepMillis) / 1000);
+      last = step;
+    }, 10);
   }
 
   async function sample(tracks) {
@@ -67,11 +92,11 @@
   }
 
   window.lab = {
-    async publish(url, token, { Width, FPS, Bitrate, Simulcast, Screen, Temporal, Slides, Port }) {
+    async publish(url, token, { Width, FPS, Bitrate, Simulcast, Screen, Temporal, Slides, Port, Clock }) {
       if (Port) detour(Port);
       await room.connect(url, token, { autoSubscribe: false });
       const me = room.localParticipant, encoding = { maxBitrate: Bitrate, maxFramerate: FPS };
-      await me.publishTrack(tone(), { source: Track.Source.Microphone, dtx: false, forceStereo: false, audioPreset: { maxBitrate: 32000 } });
+      await me.publishTrack(tone(Clock), { source: Track.Source.Microphone, dtx: false, forceStereo: false, audioPreset: { maxBitrate: 32000 } });
       const { track } = await me.publishTrack(Slides ? slides(Slides) : picture(Width, FPS), {
         source: Screen ? Track.Source.ScreenShare : Track.Source.Camera, degradationPreference: "maintain-resolution",
         simulcast: Simulcast, videoEncoding: encoding, screenShareEncoding: encoding,
@@ -91,5 +116,10 @@
       setInterval(() => sample(tracks), 250);
     },
     take: () => samples.splice(0),
+    measureAges() {
+      const [speaker] = room.remoteParticipants.values();
+      measureAges(speaker.getTrackPublication(Track.Source.Microphone).track.mediaStreamTrack);
+    },
+    takeAges: () => ages.splice(0),
   };
 })()
