@@ -44,6 +44,7 @@ type meetingPlan struct {
 	screen     string
 	path       string
 	line       simLine
+	maxLate    time.Duration // see simulation
 	flaw       string
 
 	disturbance string
@@ -58,6 +59,7 @@ func drawPlan(seed uint64) meetingPlan {
 		seed: seed, cameras: int(between(1, 9)), cameraRate: between(400e3, 1700e3), simulcast: r.IntN(2) == 0,
 		screen: pick(planScreens), path: pick(planPaths), flaw: pick(planFlaws), disturbance: pick(planDisturbances), strength: r.Float64(),
 	}
+	p.maxLate = tick >> (1 + seed%7) // 0.16 to 10 ms
 	p.line = simLine{
 		rate:      between(400e3, 2*p.demand()),
 		queue:     time.Duration(between(60, 1000)) * time.Millisecond,

@@ -31,8 +31,7 @@ type scoredMeeting struct {
 func playMeeting(t *testing.T, plan meetingPlan, from, to int) (score meetingScore) {
 	simulate(t, func(s *simulation) {
 		s.random = rand.New(rand.NewPCG(plan.seed, 2))
-		s.lateness = rand.New(rand.NewPCG(plan.seed, 5))
-		s.maxLate = tick >> (1 + s.lateness.IntN(7)) // 0.16 to 10 ms
+		s.lateness, s.maxLate = rand.New(rand.NewPCG(plan.seed, 5)), max(s.maxLate, plan.maxLate)
 		m := &scoredMeeting{simulation: s, plan: plan, pauseEnd: &s.resumeAt}
 		m.addPublishers()
 		s.run(3 * time.Second)

@@ -26,7 +26,8 @@ type simulation struct {
 
 	stepRelay func(now int64) // may be nil
 
-	// As on a node, the time of a tick is older than the last packets.
+	// As on a node, the time of a tick is older than the last packets. Any lateness reverses their order. More also falsifies the
+	// send times of probes and paced packets, so only the scorecard has milliseconds.
 	tickAt   int64
 	maxLate  time.Duration // less than tick
 	lateness *rand.Rand
@@ -55,7 +56,7 @@ func newSimulation(t *testing.T) *simulation {
 	e := &shared{timebase: timebase{time.Now().Add(-time.Minute)}, cfg: Default()}
 	return &simulation{
 		T: t, engine: e, random: rand.New(rand.NewPCG(1, 2)), order: rand.New(rand.NewPCG(3, 4)),
-		maxLate: 2 * time.Millisecond, lateness: rand.New(rand.NewPCG(5, 6)),
+		maxLate: 2 * time.Microsecond, lateness: rand.New(rand.NewPCG(5, 6)),
 	}
 }
 

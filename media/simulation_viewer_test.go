@@ -243,12 +243,13 @@ func (c *simConnection) Write(p *forward.Packet) error {
 	return nil
 }
 
-// hear reports an audio packet, and the two before it if it is a RED packet.
+// hear reports an audio packet, and those that it carries if it is a RED packet.
 func (c *simConnection) hear(p *forward.Packet, at int64) {
 	if c.onAudio == nil {
 		return
 	}
-	for back := range int64(1 + 2*min(len(p.Head), 1)) {
+	const blockHeader = 4
+	for back := range int64(1 + len(p.Head)/blockHeader) {
 		c.onAudio(at, readStamp(p.Body)-back*int64(tick))
 	}
 }
