@@ -60,7 +60,7 @@ func findUnmixed(dirs []string) (parts []*part, _ error) {
 		case errors.Is(err, fs.ErrNotExist) || errors.Is(err, errInvalidIndex): // Compose reports it
 		case err != nil:
 			return nil, err
-		case x.HasMix && !(hasAllAudio(x) && hasNoisyMix(dir)):
+		case x.HasMix && (!hasAllAudio(x) || !hasNoisyMix(dir)):
 		case slices.ContainsFunc(x.Files, func(f File) bool { return f.Audio != "" }):
 			parts = append(parts, &part{Index: x, dir: dir})
 		default:
