@@ -86,7 +86,7 @@ func (l *Local) arrive(ctx context.Context, a Arrival, req *JoinRequest, join fu
 	}
 	s, err := join()
 	if err == nil {
-		l.places.enter(s.state, search.claimed)
+		l.places.enter(s.state, search)
 	}
 	done(err == nil)
 	return s, err

@@ -10,6 +10,8 @@ import (
 const (
 	// returnTime is how long a place outlasts its session.
 	returnTime = 30 * time.Second
+	// newcomerTime is how long a join may take to connect to a whole meeting.
+	newcomerTime = 30 * time.Second
 	// maxEndedPlaces bounds the number of such places. The oldest ones are evicted.
 	maxEndedPlaces = 1 << 14
 )
@@ -19,6 +21,7 @@ type place struct {
 	room  RoomID
 	named RoomID    // the room that the client has joined, and may request again after a move
 	ended time.Time // zero while the session exists
+	begun time.Time // zero after a return or a move
 
 	connected bool
 	claimed   bool   // by a join that has not returned
@@ -53,8 +56,8 @@ func (req JoinRequest) evidence(p Participant) *Attendance {
 	return a
 }
 
-// enter gives a place to a session that has joined a meeting. It takes over predecessor, which may be nil.
-func (t *placeTable) enter(st *sessionState, predecessor *place) {
+// enter gives a place to a session that has joined a meeting. It takes over the place that the search has claimed.
+func (t *placeTable) enter(st *sessionState, search placeSearch) {
 	if st.kind.Hidden() || st.room.Internal() {
 		return
 	}
@@ -62,13 +65,16 @@ func (t *placeTable) enter(st *sessionState, predecessor *place) {
 	defer t.mu.Unlock()
 	t.evictEnded()
 	p := &place{room: st.room, named: st.room, connected: true}
+	if !search.returns {
+		p.begun = time.Now()
+	}
 	st.place = p
 	t.list(st, p.room)
 	if alias := st.route.alias; alias != nil {
 		p.named = alias.ID
 		t.list(st, p.named)
 	}
-	switch {
+	switch predecessor := search.claimed; {
 	case predecessor == nil:
 	case predecessor.connected:
 		p.partner, predecessor.partner = predecessor, p
@@ -110,9 +116,15 @@ func (t *placeTable) followMove(st *sessionState) {
 		if p.room != p.named {
 			t.unlist(p, p.room)
 		}
-		p.room = st.room
+		p.room, p.begun = st.room, time.Time{}
 		t.list(st, p.room)
 	})
+}
+
+// IsNewcomer reports whether the session has just joined, and has neither returned to this node nor moved since.
+func (s *Session) IsNewcomer() (is bool) {
+	s.state.local.places.update(s.state, func(p *place) { is = time.Since(p.begun) < newcomerTime })
+	return is
 }
 
 func (t *placeTable) rename(st *sessionState, name string) {
@@ -152,6 +164,7 @@ type placeSearch struct {
 	table   *placeTable
 	req     *JoinRequest
 	claimed *place // that the client takes over if its join succeeds; may be nil
+	returns bool   // false unless findStanding was called
 }
 
 // findStanding is a StandingFunc. It asks no other node, and so reports most meetings elsewhere as NewMeeting.
@@ -169,7 +182,7 @@ func (s *placeSearch) findStanding(replacesConnected bool) Standing {
 		p.claimed = true
 		s.claimed = p
 	}
-	if returns {
+	if s.returns = returns; returns {
 		return Returning
 	}
 	for p := range t.byRoom[req.Room] {

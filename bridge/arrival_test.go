@@ -186,3 +186,22 @@ func TestACallerIsJudgedByItsMeeting(t *testing.T) {
 		enter(0, s, "class")
 	})
 }
+
+func TestOnlyARecentJoinIsANewcomer(t *testing.T) {
+	onFullNode(t, func(n *fullNode) {
+		expect := func(who string, s *Session, want bool) {
+			if s.IsNewcomer() != want {
+				t.Errorf("%s is a newcomer: %t", who, !want)
+			}
+		}
+		stays, moves, leaves := n.expect(0, pupil("Ann")), n.expect(0, pupil("Ben")), n.expect(0, pupil("Carla"))
+		n.check(0, moves.Move(n.t.Context(), JoinRequest{Room: "group", Create: &Spec{}, Kind: Guest, Name: "Ben"}))
+		n.leave(leaves)
+		n.needs = Returning
+		expect("a participant who has returned", n.expect(0, pupil("Carla")), false)
+		expect("a participant who has moved", moves, false)
+		expect("a participant who has just joined", stays, true)
+		<-time.After(newcomerTime)
+		expect("a participant of a running call", stays, false)
+	})
+}

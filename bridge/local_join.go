@@ -50,7 +50,7 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 	st.holder = s
 	st.startCall()
 	if req.Again { // a resumption is no arrival
-		l.places.enter(st, nil)
+		l.places.enter(st, placeSearch{returns: true})
 	}
 	l.mu.Lock()
 	closed := l.closed

@@ -104,6 +104,9 @@ type Env struct {
 	Handshakes *Handshakes             // set by NewRouter; see Conn.QueueOffer
 	Returns    *Returns                // shared by all dialects; may be nil
 
+	// MustYield reports whether a session's offers have to leave the CPU time to running calls. It may be nil.
+	MustYield func(*bridge.Session) bool
+
 	// GuestsByName reports that an enabled dialect admits guests who have only a room's name; see GuestPolicy.ByName.
 	GuestsByName bool
 }

@@ -13,6 +13,7 @@ import (
 
 // A class of 30 with a peer connection for each person needs 900 handshakes. If they run concurrently, all finish late,
 // and their retransmissions add to the load. Offers therefore take turns while a room has many handshakes.
+// On a node without spare CPU time, a newcomer has one turn at a time, which lasts until maxBusyTurn.
 
 const (
 	// handshakesPerCore is a room's budget of concurrent handshakes on a node, for each core.
@@ -115,8 +116,8 @@ func (c *Conn) sendDueOffers(ctx context.Context) error {
 		if i := slices.IndexFunc(q.waiting, func(o Offer) bool { return o.Urgent() }); i >= 0 {
 			next, allowed = q.waiting[i], urgentHandshakes
 		}
-		room := next.Session.At.Room.ID
-		if !c.Env.Handshakes.acquire(room, len(q.running) < allowed) {
+		room, isOwed := next.Session.At.Room.ID, len(q.running) < allowed
+		if !isOwed && c.mustYield() || !c.Env.Handshakes.acquire(room, isOwed) {
 			return nil
 		}
 		c.TakeOffer(next.Key)
@@ -127,6 +128,12 @@ func (c *Conn) sendDueOffers(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// mustYield reports whether the waiting offers have to leave the CPU time to running calls.
+func (c *Conn) mustYield() bool {
+	waiting := c.offers.waiting
+	return len(waiting) > 0 && c.Env.MustYield != nil && c.Env.MustYield(waiting[0].Session)
 }
 
 func (c *Conn) startTurn(peer bridge.Peer, room bridge.RoomID) {
@@ -144,7 +151,7 @@ func (c *Conn) scheduleExpiry(t *offerTurn) {
 	due := time.Now().Add(maxTurn)
 	t.cancel = c.After(maxTurn, func(ctx context.Context) error {
 		busy := c.Env.Handshakes.recordLag(time.Since(due))
-		if busy && time.Since(t.started) < maxBusyTurn {
+		if (busy || c.mustYield()) && time.Since(t.started) < maxBusyTurn {
 			c.scheduleExpiry(t)
 			return nil
 		}
@@ -177,14 +184,14 @@ func (c *Conn) endTurn(ctx context.Context, peer bridge.PeerID) error {
 	return c.sendDueOffers(ctx)
 }
 
-// handleEvent passes an event to the handler. The end of a handshake also ends its turn.
+// handleEvent passes an event to the handler. The end of a handshake also ends its turn, unless the next offer must yield.
 func (c *Conn) handleEvent(ctx context.Context, s ConnHandler, x *bridge.Session, e bridge.Event) error {
 	switch e.(type) { //nolint:gocritic // an assertion would copy the event to the stack
 	case bridge.SessionMoved:
 		c.storeMove(ctx, x, e)
 	}
 	err := s.Event(ctx, c, x, c.translateChat(e))
-	if changed, ok := e.(bridge.PeerChanged); ok && err == nil {
+	if changed, ok := e.(bridge.PeerChanged); ok && err == nil && !c.mustYield() {
 		return c.endTurn(ctx, changed.Peer)
 	}
 	return err

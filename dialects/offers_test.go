@@ -70,3 +70,53 @@ func TestTurnsAreLongerOnABusyNode(t *testing.T) {
 		})
 	}
 }
+
+// connectedHandler ignores the events of its peers.
+type connectedHandler struct{ ConnHandler }
+
+func (connectedHandler) Event(context.Context, *Conn, *bridge.Session, bridge.Event) error {
+	return nil
+}
+
+// Each handshake takes 10 ms.
+func TestNewcomersOffersYieldToRunningCalls(t *testing.T) {
+	for name, row := range map[string]struct {
+		yieldFor, want time.Duration
+		offers         int
+		urgent         bool
+	}{
+		"spare CPU time, a move or a return": {offers: 10},
+		"a single new track":                 {offers: 1, yieldFor: time.Hour},
+		"a talker's track":                   {offers: 2, yieldFor: time.Hour, urgent: true},
+		"a lasting shortage":                 {offers: 10, yieldFor: time.Hour, want: 9 * maxBusyTurn},
+		"a brief shortage":                   {offers: 10, yieldFor: maxTurn / 2, want: maxTurn},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, start := &bridge.Session{}, time.Now()
+			env := Env{Handshakes: NewHandshakes(minHandshakes), MustYield: func(*bridge.Session) bool { return time.Since(start) < row.yieldFor }}
+			c := &Conn{Env: env, sessions: []*bridge.Session{s}, timers: newTimers()}
+			var sent []time.Duration
+			send := func(context.Context) (bridge.Peer, error) {
+				sent = append(sent, time.Since(start))
+				c.After(10*time.Millisecond, func(ctx context.Context) error {
+					return c.handleEvent(ctx, connectedHandler{}, s, bridge.PeerChanged{})
+				})
+				return idlePeer{}, nil
+			}
+			for key := range row.offers {
+				if err := c.QueueOffer(t.Context(), Offer{Key: key, Session: s, Urgent: func() bool { return row.urgent }, Send: send}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for len(sent) < row.offers {
+				<-c.timers.clock.C
+				if err := c.timers.run(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if last := sent[row.offers-1]; last != row.want {
+				t.Errorf("%s: the last offer is sent after %s, want %s", name, last, row.want)
+			}
+		})
+	}
+}

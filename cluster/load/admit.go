@@ -21,7 +21,11 @@ func (c *Controller) Refusals() Refusals {
 type request struct {
 	bridge.Arrival
 	standing bridge.Standing
+	deadline time.Time     // of all its waits
 	wake     chan struct{} // closed when a measurement ends the wait
+
+	turn    chan struct{} // closed when there is CPU time for the join
+	started bool
 
 	decided  bool
 	reserved int // participants that the request adds to the estimate
@@ -29,16 +33,27 @@ type request struct {
 }
 
 // Admit returns Unavailable if the load does not allow an arrival. Otherwise the caller must call done with the result
-// of the join. If only the estimate is too high, Admit waits for the measurement, except for a probe.
+// of the join. If only the estimate is too high, Admit waits for the measurement, except for a probe. An admitted
+// client also waits for spare CPU time. Both waits together end within Arrival.MaxWait.
 // It calls standing at most once, and only if the client cannot be admitted immediately without it.
 func (c *Controller) Admit(ctx context.Context, a bridge.Arrival, standing func() bridge.Standing) (done func(joined bool), err error) {
-	r := &request{Arrival: a}
-	if !c.admitIfFree(r) {
+	r := &request{Arrival: a, deadline: time.Now().Add(allowedWait(ctx, a))}
+	isFree := c.admitIfFree(r)
+	if !isFree {
 		r.standing = standing()
 		c.awaitDecision(ctx, r)
 	}
 	if r.err != nil {
 		return nil, r.err
+	}
+	if !c.startIfSpare(r) {
+		if isFree {
+			r.standing = standing()
+		}
+		if err := c.awaitCPU(ctx, r); err != nil {
+			c.finishJoin(r, false)
+			return nil, err
+		}
 	}
 	return func(joined bool) { c.finishJoin(r, joined) }, nil
 }
@@ -60,6 +75,7 @@ func (c *Controller) finishJoin(r *request, joined bool) {
 	c.joining.add(r.Room, -r.reserved)
 	if !joined {
 		c.recent.add(r.Room, -r.reserved)
+		c.cancelStart(r)
 	}
 }
 

@@ -107,6 +107,7 @@ type sample struct {
 type Controller struct {
 	limits      func() Limits
 	connections func() int
+	cpuTime     func() time.Duration
 
 	mu          sync.Mutex
 	samples     []sample // the last burstSamples+rateSamples, oldest first
@@ -124,12 +125,15 @@ type Controller struct {
 
 	burstAge       int  // the age of the last calm sample, at most burstSamples
 	cpu, bandwidth cost // since that sample
+
+	pace pace
 }
 
-// New returns a controller. The functions return the current limits and the number of open connections.
-func New(limits func() Limits, connections func() int) *Controller {
+// New returns a controller. The functions return the current limits, the number of open connections, and the CPU time
+// of the process.
+func New(limits func() Limits, connections func() int, cpuTime func() time.Duration) *Controller {
 	unmeasured := cost{atMost: math.Inf(1)}
-	return &Controller{limits: limits, connections: connections, cpu: unmeasured, bandwidth: unmeasured}
+	return &Controller{limits: limits, connections: connections, cpuTime: cpuTime, cpu: unmeasured, bandwidth: unmeasured}
 }
 
 // Record adds a measurement.
@@ -145,6 +149,7 @@ func (c *Controller) Record(u Usage) {
 	} else {
 		c.overloaded = 0
 	}
+	c.readCores()
 	c.recountJoiners()
 	c.measureBurst()
 	c.decideWaiters()

@@ -26,7 +26,7 @@ func withNode(t *testing.T, f func(n *node)) {
 		n := &node{t: t}
 		n.Controller = New(func() Limits {
 			return Limits{Cores: 2, Bandwidth: 100e6, Memory: 1000, Connections: 100, Busy: 0.75, Full: 0.9}
-		}, func() int { return n.open })
+		}, func() int { return n.open }, noCPUTime)
 		f(n)
 	})
 }
@@ -202,7 +202,7 @@ func TestLevelIgnoresSpikesAndJitter(t *testing.T) {
 
 func TestOneSaturatedLoopFillsTheNode(t *testing.T) {
 	for cores, want := range map[float64]Level{16: Full, -1: Open} {
-		c := New(func() Limits { return Limits{Cores: cores, Busy: 0.75, Full: 0.9} }, func() int { return 0 })
+		c := New(func() Limits { return Limits{Cores: cores, Busy: 0.75, Full: 0.9} }, func() int { return 0 }, noCPUTime)
 		for range cpuSamples {
 			c.Record(Usage{Period: time.Second, CPU: time.Second, Loop: time.Second})
 		}

@@ -90,7 +90,7 @@ func (b burst) run(t *testing.T) outcome {
 	s := &simulation{burst: b, sizes: map[bridge.RoomID]int{}, random: rand.New(rand.NewPCG(b.seed, 1))}
 	s.sessions = slices.Repeat([]bridge.LocalSession{{Room: "0"}}, b.callSize())
 	limits := Limits{Cores: b.cores, Bandwidth: b.mbit * 1e6, Busy: 0.75, Full: 0.9}
-	s.controller = New(func() Limits { return limits }, func() int { return 0 })
+	s.controller = New(func() Limits { return limits }, func() int { return 0 }, noCPUTime)
 	synctest.Test(t, func(t *testing.T) {
 		s.scheduleClients(t, lead+time.Duration(b.seed%10)*SampleInterval/10)
 		for range (lead+b.within+maxJoinDelay)/SampleInterval + 3 {

@@ -23,7 +23,7 @@ func (c *Controller) awaitDecision(ctx context.Context, r *request) {
 	}
 	select {
 	case <-r.wake:
-	case <-time.After(allowedWait(ctx, r.Arrival)):
+	case <-time.After(time.Until(r.deadline)):
 	case <-ctx.Done():
 	}
 	c.mu.Lock()

@@ -23,6 +23,9 @@ func (m *monitor) admit(ctx context.Context, a bridge.Arrival, local bridge.Stan
 	return done, err
 }
 
+// mustYield is the node's dialects.Env.MustYield.
+func (m *monitor) mustYield(s *bridge.Session) bool { return s.IsNewcomer() && m.load.IsShortOfCPU() }
+
 // findStanding adds the meetings of other nodes to a local standing. They count only for a client that has no better node.
 func (m *monitor) findStanding(ctx context.Context, a bridge.Arrival, local bridge.StandingFunc) bridge.Standing {
 	// Below this level, a connected participant's namesake can join as a latecomer, and gets a place of its own.

@@ -40,7 +40,7 @@ type monitor struct {
 func startLoad(_ context.Context, s *Server) error {
 	m := &monitor{
 		env: s.env, db: s.db, engine: s.meter, rooms: s.rooms, node: s.node, relays: s.relays, drainer: s.drainer,
-		allRooms: s.allRooms(), load: load.New(s.loadLimits, s.slots.Count),
+		allRooms: s.allRooms(), load: load.New(s.loadLimits, s.slots.Count, cpuTime),
 	}
 	s.monitor = m
 	s.rooms.SetArrivalPolicy(m.admit)

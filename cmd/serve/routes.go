@@ -119,7 +119,7 @@ func startDialects(_ context.Context, s *Server) error {
 	shared := dialects.Env{
 		Host: rooms, Gate: s.auth.gate, Store: clusterStore{s.db.fallback, s.cfg.Cluster.Name}, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
 		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recorder.forDialects(), Telephone: s.cfg.SIP.Number,
-		RecordingLinks: s.recorder.linksForDialects(), Returns: dialects.NewReturns(0), Tap: s.frames,
+		RecordingLinks: s.recorder.linksForDialects(), Returns: dialects.NewReturns(0), MustYield: s.monitor.mustYield, Tap: s.frames,
 	}
 	export(s.metrics, returnMetrics(), func() *dialects.Returns { return shared.Returns })
 	if s.engine != nil {

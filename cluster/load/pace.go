@@ -1,0 +1,164 @@
+package load
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"dragoman/bridge"
+)
+
+// Go's scheduler gives forwarding no priority over handshakes, so a burst of joins would delay the audio of running
+// calls. An admitted join therefore starts only when the node has spare CPU time.
+
+const (
+	// paceInterval is how often the CPU time is read while joins wait for it.
+	paceInterval = 20 * time.Millisecond
+	// paceWindow is the time constant of the current CPU load, and the longest time that started joins can reserve. It is
+	// the period of a CPU quota.
+	paceWindow = 100 * time.Millisecond
+)
+
+// pace is the state of the joins that wait for CPU time. The controller's lock guards it.
+type pace struct {
+	readAt  time.Time
+	cpuTime time.Duration // at readAt
+	cores   float64       // in use; a moving average
+
+	// A join's work is measured only after a round trip, so its start reserves the node for handshakeSeconds. That time
+	// passes whatever the client does.
+	reservedUntil time.Time
+
+	waiting [][]*request // by meeting; the first meeting has the next turn
+	polling bool         // a timer will call startWaiters
+}
+
+// IsShortOfCPU reports whether the node forwards media, and has had no spare CPU time during the last moment.
+func (c *Controller) IsShortOfCPU() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l := c.limits()
+	return c.hasCalls(l) && c.readCores() >= l.Full*l.Cores
+}
+
+// hasCalls reports whether there is media to protect. The lock is held.
+func (c *Controller) hasCalls(l Limits) bool { return l.Cores > 0 && c.sampleAt(0).loop > 0 }
+
+// readCores returns the number of cores in use. The lock is held.
+func (c *Controller) readCores() float64 {
+	p := &c.pace
+	if passed := time.Since(p.readAt); passed > 0 {
+		cpuTime := c.cpuTime()
+		weight := 1 - math.Exp(-float64(passed)/float64(paceWindow))
+		p.cores += weight * (float64(cpuTime-p.cpuTime)/float64(passed) - p.cores)
+		p.readAt, p.cpuTime = time.Now(), cpuTime
+	}
+	return p.cores
+}
+
+// hasSpareCPU reports whether another join can start. The lock is held.
+func (c *Controller) hasSpareCPU() bool {
+	l := c.limits()
+	return !c.hasCalls(l) || time.Until(c.pace.reservedUntil) <= max(paceWindow-l.joinTime(), 0) && c.readCores() < l.Full*l.Cores
+}
+
+// joinTime returns the time in which the node does the work of one join, or 0 if the CPU is ignored.
+func (l Limits) joinTime() time.Duration {
+	return time.Duration(fraction(handshakeSeconds, l.Cores) * float64(time.Second))
+}
+
+// startIfSpare starts a join if it need not wait. A probe and a caller's move need no handshake.
+func (c *Controller) startIfSpare(r *request) bool {
+	if r.Probe || r.Counted {
+		return true
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.pace.waiting) > 0 || !c.hasSpareCPU() {
+		return false
+	}
+	c.start(r)
+	return true
+}
+
+// awaitCPU delays an admitted join until its turn, or until the client's time is over. A return does not wait.
+func (c *Controller) awaitCPU(ctx context.Context, r *request) error {
+	if r.standing != bridge.Returning && time.Now().Before(r.deadline) {
+		select {
+		case <-c.queueForCPU(r):
+		case <-time.After(time.Until(r.deadline)):
+		case <-ctx.Done():
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !r.started {
+		c.pace.removeWaiter(r)
+		c.start(r)
+	}
+	return ctx.Err()
+}
+
+func (c *Controller) queueForCPU(r *request) (turn <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := &c.pace
+	r.turn = make(chan struct{})
+	if i := p.findMeeting(r.Room); i >= 0 {
+		p.waiting[i] = append(p.waiting[i], r)
+	} else {
+		p.waiting = append(p.waiting, []*request{r})
+	}
+	if !p.polling {
+		p.polling = true
+		time.AfterFunc(paceInterval, c.startWaiters)
+	}
+	return r.turn
+}
+
+// startWaiters gives the spare CPU time to the meetings in turn.
+func (c *Controller) startWaiters() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := &c.pace
+	for len(p.waiting) > 0 && c.hasSpareCPU() {
+		next, rest := p.waiting[0][0], p.waiting[0][1:]
+		if p.waiting = p.waiting[1:]; len(rest) > 0 {
+			p.waiting = append(p.waiting, rest)
+		}
+		c.start(next)
+		close(next.turn)
+	}
+	if p.polling = len(p.waiting) > 0; p.polling {
+		time.AfterFunc(paceInterval, c.startWaiters)
+	}
+}
+
+// start reserves the time for a join. The lock is held.
+func (c *Controller) start(r *request) {
+	r.started = true
+	each := c.limits().joinTime()
+	reserved := max(time.Until(c.pace.reservedUntil), 0) + each
+	c.pace.reservedUntil = time.Now().Add(min(reserved, max(paceWindow, each)))
+}
+
+// cancelStart frees the time of a join that has failed, and so has no handshake. The lock is held.
+func (c *Controller) cancelStart(r *request) {
+	if r.started {
+		c.pace.reservedUntil = c.pace.reservedUntil.Add(-c.limits().joinTime())
+	}
+}
+
+func (p *pace) removeWaiter(r *request) {
+	if i := p.findMeeting(r.Room); i >= 0 {
+		p.waiting[i] = slices.DeleteFunc(p.waiting[i], func(o *request) bool { return o == r })
+		if len(p.waiting[i]) == 0 {
+			p.waiting = slices.Delete(p.waiting, i, i+1)
+		}
+	}
+}
+
+func (p *pace) findMeeting(room bridge.RoomID) int {
+	return slices.IndexFunc(p.waiting, func(meeting []*request) bool { return meeting[0].Room == room })
+}
