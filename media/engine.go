@@ -84,7 +84,7 @@ func (e *Engine) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Pee
 	if err != nil {
 		return nil, err
 	}
-	if err := e.register(func() { e.peers[p] = true }); err != nil {
+	if err := e.register(func() { e.peers[p] = true }, &p.flow); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
 	if err := ctx.Err(); err != nil {
@@ -98,7 +98,7 @@ func (e *Engine) newPlainPeer(cfg bridge.PeerConfig) (bridge.Peer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := e.register(func() { e.plains[p] = true }); err != nil {
+	if err := e.register(func() { e.plains[p] = true }, &p.flow); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
 	return p, nil
@@ -108,37 +108,26 @@ func (e *Engine) removePlainPeer(p *plainPeer) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	delete(e.plains, p)
-	e.updateSnapshot()
+	e.stopTicking(&p.flow)
 	e.past.add(p.counts())
 }
 
-// updateSnapshot rebuilds the ticker's list of flows. The lock is held.
-func (e *Engine) updateSnapshot() {
-	list := make([]*flow, 0, len(e.peers)+len(e.plains)+len(e.relays)+len(e.inlets))
-	for p := range e.peers {
-		list = append(list, &p.flow)
-	}
-	for p := range e.plains {
-		list = append(list, &p.flow)
-	}
-	for r := range e.relays {
-		list = append(append(list, &r.flow), r.shards...)
-	}
-	for in := range e.inlets {
-		list = append(list, &in.flow)
-	}
+// stopTicking removes flows from the ticker's list. The lock is held.
+func (e *Engine) stopTicking(flows ...*flow) {
+	list := slices.DeleteFunc(slices.Clone(*e.snapshot.Load()), func(f *flow) bool { return slices.Contains(flows, f) })
 	e.snapshot.Store(&list)
 }
 
-// register runs add with the lock held, unless the engine is closed.
-func (e *Engine) register(add func()) error {
+// register runs add with the lock held and adds flows to the ticker's list, unless the engine is closed.
+func (e *Engine) register(add func(), flows ...*flow) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.closed {
 		return bridge.Errorf(bridge.Unavailable, "the media engine is closed")
 	}
 	add()
-	e.updateSnapshot()
+	list := append(*e.snapshot.Load(), flows...) // readers of the shorter list do not see the new elements
+	e.snapshot.Store(&list)
 	select {
 	case e.registered <- struct{}{}:
 	default:
@@ -151,7 +140,7 @@ func (e *Engine) removePeer(p *peer) {
 	defer e.mu.Unlock()
 	if e.peers[p] {
 		delete(e.peers, p)
-		e.updateSnapshot()
+		e.stopTicking(&p.flow)
 		e.past.add(p.flow.counts())
 	}
 }
@@ -165,7 +154,7 @@ func (e *Engine) NewRelay(ctx context.Context, cfg RelayConfig) (*Relay, error) 
 	if err != nil {
 		return nil, err
 	}
-	if err := e.register(func() { e.relays[r] = true }); err != nil {
+	if err := e.register(func() { e.relays[r] = true }, append([]*flow{&r.flow}, r.shards...)...); err != nil {
 		r.transport.Close()
 		return nil, err
 	}
@@ -176,7 +165,7 @@ func (e *Engine) removeRelay(r *Relay) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	delete(e.relays, r)
-	e.updateSnapshot()
+	e.stopTicking(append([]*flow{&r.flow}, r.shards...)...)
 }
 
 // NewInlet opens an inlet that feeds a publication. key is called to request a key frame of a layer, at most twice
@@ -189,7 +178,7 @@ func (e *Engine) NewInlet(id bridge.PublicationID, key func(rid string)) (*Inlet
 	if err != nil {
 		return nil, err
 	}
-	if err := e.register(func() { e.inlets[in] = true }); err != nil {
+	if err := e.register(func() { e.inlets[in] = true }, &in.flow); err != nil {
 		e.pubs.release(in.feed.pub)
 		return nil, err
 	}
@@ -201,7 +190,7 @@ func (e *Engine) removeInlet(in *Inlet) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	delete(e.inlets, in)
-	e.updateSnapshot()
+	e.stopTicking(&in.flow)
 	e.past.add(in.flow.counts())
 }
 

@@ -41,7 +41,7 @@ func NormalizeAnswer(raw, offer string) (Normalized, error) {
 
 // NormalizeAnswer is the function NormalizeAnswer with these limits.
 func (lim Limits) NormalizeAnswer(raw, offer string) (Normalized, error) {
-	ours, err := unlimited.parse(offer)
+	ours, err := parseOutline(offer)
 	if err != nil {
 		return Normalized{}, &bridge.Error{Code: bridge.Internal, Err: fmt.Errorf("parse the local offer: %w", err)}
 	}
@@ -51,7 +51,7 @@ func (lim Limits) NormalizeAnswer(raw, offer string) (Normalized, error) {
 // normalizer holds the state of one normalization.
 type normalizer struct {
 	*description
-	offer   *description // the offer being answered; nil when normalizing an offer
+	offer   *description // the outline of the offer being answered; nil when normalizing an offer
 	limits  Limits
 	form    form
 	dropped []string

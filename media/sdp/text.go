@@ -58,17 +58,16 @@ func (lim Limits) parse(text string) (*description, error) {
 	if err := lim.checkSize(text); err != nil {
 		return nil, err
 	}
-	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
-	if len(lines) > lim.lines {
-		return nil, bridge.Errorf(bridge.BadRequest, "the session description has more than %d lines", lim.lines)
-	}
-	d := &description{}
-	for i, line := range lines {
+	d, n := &description{}, 0
+	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
+		if n++; n > lim.lines {
+			return nil, bridge.Errorf(bridge.BadRequest, "the session description has more than %d lines", lim.lines)
+		}
 		line = strings.Trim(line, " \t\ufeff")
 		if line == "" {
 			continue
 		}
-		if err := d.read(line, i+1); err != nil {
+		if err := d.read(line, n); err != nil {
 			return nil, err
 		}
 		if len(d.media) > lim.media {
@@ -79,6 +78,17 @@ func (lim Limits) parse(text string) (*description, error) {
 		return nil, bridge.Errorf(bridge.BadRequest, "the session description is empty")
 	}
 	return d, nil
+}
+
+// parseOutline reads only the origin, the m-lines and the mids of a local SDP.
+func parseOutline(text string) (*description, error) {
+	var outline strings.Builder
+	for line := range strings.Lines(text) {
+		if strings.HasPrefix(line, "o=") || strings.HasPrefix(line, "m=") || strings.HasPrefix(line, "a=mid:") {
+			outline.WriteString(line)
+		}
+	}
+	return unlimited.parse(outline.String())
 }
 
 func (d *description) read(line string, n int) error {
@@ -125,7 +135,8 @@ func (d *description) addMedia(value string, n int) error {
 	if err != nil {
 		return bridge.Errorf(bridge.BadRequest, "line %d of the session description has no port", n)
 	}
-	d.media = append(d.media, &section{kind: f[0], port: int(port), proto: f[2], formats: f[3:]})
+	const usualAttrs = 24
+	d.media = append(d.media, &section{kind: f[0], port: int(port), proto: f[2], formats: f[3:], body: body{attrs: make([]attr, 0, usualAttrs)}})
 	return nil
 }
 

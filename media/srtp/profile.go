@@ -82,19 +82,19 @@ const (
 	forRTCP   = 3
 )
 
-// derive makes a session key (RFC 3711, 4.3.3; RFC 7714, 11).
-func (k Keys) derive(label byte, n int) ([]byte, error) {
-	block, err := aes.NewCipher(k.Key)
-	if err != nil {
-		return nil, ErrProfile
-	}
+// derive makes a session key of n bytes (RFC 3711, 4.3.3; RFC 7714, 11). master is the cipher of k.Key.
+func (k Keys) derive(master cipher.Block, label byte, n int) []byte {
 	const labelAt = 7
-	iv := make([]byte, aes.BlockSize)
-	copy(iv, k.Salt)
-	iv[labelAt] ^= label
-	out := make([]byte, n)
-	cipher.NewCTR(block, iv).XORKeyStream(out, out)
-	return out, nil
+	blocks := (n + aes.BlockSize - 1) / aes.BlockSize
+	out := make([]byte, blocks*aes.BlockSize)
+	for i := range blocks { // cipher.NewCTR would copy the key schedule
+		counter := out[i*aes.BlockSize:][:aes.BlockSize]
+		copy(counter, k.Salt)
+		counter[labelAt] ^= label
+		counter[aes.BlockSize-1] = byte(i)
+		master.Encrypt(counter, counter)
+	}
+	return out[:n]
 }
 
 // session is the session keys for RTP or RTCP of one direction.
@@ -106,25 +106,20 @@ type session struct {
 	tagSize int          // of RTP with AES-CM
 }
 
-// newSession derives session keys. base is 0 or forRTCP.
-func newSession(p Profile, k Keys, base byte) (s session, err error) {
+// newSessions derives the session keys of one direction.
+func newSessions(p Profile, k Keys) (rtp, rtcp session, err error) {
 	keyLen, saltLen := p.keys()
-	if keyLen == 0 || len(k.Key) != keyLen || len(k.Salt) != saltLen {
-		return s, fmt.Errorf("profile %#04x: %w", uint16(p), ErrProfile)
+	master, err := aes.NewCipher(k.Key)
+	if err != nil || len(k.Key) != keyLen || len(k.Salt) != saltLen {
+		return rtp, rtcp, fmt.Errorf("profile %#04x: %w", uint16(p), ErrProfile)
 	}
-	key, err := k.derive(base+labelKey, keyLen)
-	if err != nil {
-		return s, err
+	derive := func(base byte) (session, error) {
+		return sessionOf(p, k.derive(master, base+labelKey, keyLen), k.derive(master, base+labelSalt, saltLen), k.derive(master, base+labelAuth, macSize))
 	}
-	salt, err := k.derive(base+labelSalt, saltLen)
-	if err != nil {
-		return s, err
+	if rtp, err = derive(0); err == nil {
+		rtcp, err = derive(forRTCP)
 	}
-	auth, err := k.derive(base+labelAuth, macSize)
-	if err != nil {
-		return s, err
-	}
-	return sessionOf(p, key, salt, auth)
+	return rtp, rtcp, err
 }
 
 // sessionOf creates a session from derived keys.

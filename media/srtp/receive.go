@@ -51,11 +51,7 @@ type controlStream struct {
 // NewReceiver returns a Receiver for the remote side's keys.
 func NewReceiver(p Profile, k Keys) (*Receiver, error) {
 	r := &Receiver{profile: p, most: MaxStreams, streams: map[uint32]*receiveStream{}, controls: map[uint32]*controlStream{}}
-	rtp, err := newSession(p, k, 0)
-	if err != nil {
-		return nil, err
-	}
-	rtcp, err := newSession(p, k, forRTCP)
+	rtp, rtcp, err := newSessions(p, k)
 	if err != nil {
 		return nil, err
 	}

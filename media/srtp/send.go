@@ -22,15 +22,11 @@ type Sender struct {
 
 // NewSender returns a Sender for the local side's keys.
 func NewSender(p Profile, k Keys) (*Sender, error) {
-	s := &Sender{profile: p, streams: map[uint32]*SendStream{}}
-	var err error
-	if s.rtp, err = newSession(p, k, 0); err != nil {
-		return nil, err
-	}
-	rtcp, err := newSession(p, k, forRTCP)
+	rtp, rtcp, err := newSessions(p, k)
 	if err != nil {
 		return nil, err
 	}
+	s := &Sender{profile: p, rtp: rtp, streams: map[uint32]*SendStream{}}
 	s.rtcp.coder = newCoder(rtcp)
 	return s, nil
 }

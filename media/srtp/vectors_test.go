@@ -2,6 +2,7 @@ package srtp
 
 import (
 	"bytes"
+	"crypto/aes"
 	"encoding/hex"
 	"strings"
 	"testing"
@@ -25,6 +26,10 @@ func TestKeyDerivation(t *testing.T) {
 		Key:  unhex(t, "E1F97A0D3E018BE0D64FA32C06DE4139"),
 		Salt: unhex(t, "0EC675AD498AFEEBB6960B3AABE6"),
 	}
+	master, err := aes.NewCipher(k.Key)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, x := range []struct {
 		label byte
 		want  string
@@ -34,9 +39,8 @@ func TestKeyDerivation(t *testing.T) {
 		{labelAuth, "CEBE321F6FF7716B6FD4AB49AF256A156D38BAA4"},
 	} {
 		want := unhex(t, x.want)
-		got, err := k.derive(x.label, len(want))
-		if err != nil || !bytes.Equal(got, want) {
-			t.Errorf("label %d: %x, %v", x.label, got, err)
+		if got := k.derive(master, x.label, len(want)); !bytes.Equal(got, want) {
+			t.Errorf("label %d: %x", x.label, got)
 		}
 	}
 }
