@@ -23,6 +23,8 @@ type place struct {
 	ended time.Time // zero while the session exists
 	begun time.Time // zero after a return or a move
 
+	compared, returned bool // see IsNewcomer
+
 	connected bool
 	claimed   bool   // by a join that has not returned
 	passedOn  bool   // another session has the place, so only a proven return counts
@@ -122,9 +124,29 @@ func (t *placeTable) followMove(st *sessionState) {
 }
 
 // IsNewcomer reports whether the session has just joined, and has neither returned to this node nor moved since.
+// A join with spare capacity was not compared with the room's places, so the first call does that.
 func (s *Session) IsNewcomer() (is bool) {
-	s.state.local.places.update(s.state, func(p *place) { is = time.Since(p.begun) < newcomerTime })
+	t := &s.state.local.places
+	t.update(s.state, func(p *place) {
+		isRecent := time.Since(p.begun) < newcomerTime
+		if isRecent && !p.compared {
+			p.compared, p.returned = true, t.hasOtherPlace(p)
+		}
+		is = isRecent && !p.returned
+	})
 	return is
+}
+
+// hasOtherPlace reports whether the participant of a place has another one in its meeting.
+func (t *placeTable) hasOtherPlace(own *place) bool {
+	who := *t.byRoom[own.named][own]
+	who.Visitor.From = netip.Prefix{}
+	for p, was := range t.byRoom[own.named] {
+		if p != own && was.compare(&who, false) >= likelyPerson {
+			return true
+		}
+	}
+	return false
 }
 
 func (t *placeTable) rename(st *sessionState, name string) {

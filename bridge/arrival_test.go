@@ -197,6 +197,10 @@ func TestOnlyARecentJoinIsANewcomer(t *testing.T) {
 		stays, moves, leaves := n.expect(0, pupil("Ann")), n.expect(0, pupil("Ben")), n.expect(0, pupil("Carla"))
 		n.check(0, moves.Move(n.t.Context(), JoinRequest{Room: "group", Create: &Spec{}, Kind: Guest, Name: "Ben"}))
 		n.leave(leaves)
+		dan := pupil("Dan")
+		dan.Key = "key"
+		n.leave(n.expect(0, dan))
+		expect("a participant who has returned to a node with spare capacity", n.expect(0, dan), false)
 		n.needs = Returning
 		expect("a participant who has returned", n.expect(0, pupil("Carla")), false)
 		expect("a participant who has moved", moves, false)

@@ -24,7 +24,7 @@ func (m *monitor) admit(ctx context.Context, a bridge.Arrival, local bridge.Stan
 }
 
 // mustYield is the node's dialects.Env.MustYield.
-func (m *monitor) mustYield(s *bridge.Session) bool { return s.IsNewcomer() && m.load.IsShortOfCPU() }
+func (m *monitor) mustYield(s *bridge.Session) bool { return m.load.IsShortOfCPU() && s.IsNewcomer() }
 
 // findStanding adds the meetings of other nodes to a local standing. They count only for a client that has no better node.
 func (m *monitor) findStanding(ctx context.Context, a bridge.Arrival, local bridge.StandingFunc) bridge.Standing {
