@@ -8,8 +8,11 @@ const (
 	// soundLookahead is the time after a packet in which further audio shows that it starts a sound. An encoder
 	// continues for 200 ms after any sound.
 	soundLookahead = 100 * millisecond
+	// maxUpdate is the longest packet whose successor has reached the jitter buffer when it is played. The mixer plays
+	// all longer ones.
+	maxUpdate = 60 * millisecond
 	// An update is at most maxNoiseRise dB louder than the previous packet, and not louder than loudestNoise in -dBov.
-	// That preserves the start of a word whose next packets are lost, or are too long to have arrived.
+	// That preserves the start of a word whose next packets are lost.
 	maxNoiseRise = 10
 	loudestNoise = 30
 )

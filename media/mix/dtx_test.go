@@ -134,6 +134,21 @@ func TestSoundsAfterAPause(t *testing.T) {
 	}
 }
 
+func TestQuietSoundInLongPackets(t *testing.T) {
+	const at, frames = 230, 6
+	packets := sendPause(t, dtxSenders["no empty packet"])
+	p := packets[55]
+	p.Payload = append([]byte{p.Payload[0] | 3, frames}, slices.Repeat(p.Payload[1:], frames)...) // RFC 6716, 3.2.5
+	clear(packets[at:])
+	for i := range 2 {
+		p.Seq, p.Timestamp = 1000+uint16(i), uint32((at+i*frames)*frameTicks)
+		packets[at+i*frames] = p
+	}
+	if sound := mixLevels(t, clockRate, packets)[at:][:frames]; slices.Max(sound) > 65 {
+		t.Errorf("the first packet has the levels %v", sound)
+	}
+}
+
 // silentPackets returns the updates of a browser's silent microphone for a number of frames.
 func silentPackets(b *testing.B, frames, phase int) []Packet {
 	const firstUpdate, period = 90, 7 * 21

@@ -138,7 +138,9 @@ func (in *Input) isUpdate(p *packet, pcm []float32) bool {
 		level = levelOf(pcm)
 	}
 	next := slices.IndexFunc(in.buffer.packets[1:], func(q packet) bool { return hasAudio(q.payload) })
-	return in.updates.observe(p.start, p.end, level, next >= 0 && in.buffer.packets[1+next].start < p.end+soundLookahead)
+	continued := next >= 0 && in.buffer.packets[1+next].start < p.end+soundLookahead
+	isTooLongToTell := p.end-p.start > maxUpdate
+	return in.updates.observe(p.start, p.end, level, continued || isTooLongToTell)
 }
 
 // fillGap appends concealment or silence for the time before the next packet. A gap in the timestamps without a gap
