@@ -14,7 +14,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/config"
 	"dragoman/dialects/transcript/quirks"
-	"dragoman/e2e/driver"
+	scripted "dragoman/e2e/driver"
 	"dragoman/e2e/node"
 )
 
@@ -29,7 +29,7 @@ func TestWaitingInEveryDialect(t *testing.T) {
 	check(t, dashboard.Open(t.Context(), n.Admin()))
 	dashboard.run("window.confirm = () => true")
 	var g *guest
-	for _, dialect := range append(driver.Names("asn", "k3k"), "k3k") { // asn's page waits inside the meeting; k3k's stays for the next steps
+	for _, dialect := range append(scripted.Names("asn", "k3k"), "k3k") { // asn's page waits inside the meeting; k3k's stays for the next steps
 		g = open(t, n, "Gus "+dialect, dialect, url.Values{"room": {"office"}, "video": {"0"}})
 		waits := func() {
 			t.Helper()

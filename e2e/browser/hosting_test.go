@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"dragoman/dialects/transcript/quirks"
-	"dragoman/e2e/driver"
+	scripted "dragoman/e2e/driver"
 	"dragoman/e2e/node"
 )
 
@@ -73,7 +73,7 @@ func TestHostsRoom(t *testing.T) {
 	jane.saves("#start", "")
 	jane.withoutDevices().submitsForm().renames("Chair")
 	jane.rejoinsAfterReload().shows("#record", "")
-	for _, dialect := range driver.Names("livekit") { // LiveKit's clients need a token
+	for _, dialect := range scripted.Names("livekit") { // LiveKit's clients need a token
 		other := jane.opensOtherClient(dialect)
 		if dialect == "nkmedia" { // only a publisher can wait
 			other.shows("#problem", "join with your microphone or camera")

@@ -17,7 +17,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"dragoman/dialects/admin"
-	"dragoman/e2e/driver"
+	scripted "dragoman/e2e/driver"
 	"dragoman/e2e/node"
 )
 
@@ -357,7 +357,7 @@ func TestLongMessage(t *testing.T) {
 	inBothBrowsers(t, func(t *testing.T, in *shared) {
 		n := startWithRoom(t)
 		kim := enterAsViewer(t, n, "meeting", "Kim", "lobby")
-		for _, dialect := range append(driver.Names("asn"), "lobby") {
+		for _, dialect := range append(scripted.Names("asn"), "lobby") {
 			t.Run(dialect, func(t *testing.T) {
 				gus := openIn(t, in, n, dialect, dialect, url.Values{"room": {"meeting"}, "height": {small}}).join()
 				gus.run(visibleWith("#text", "") + ` || document.getElementById("show-chat").click()`)

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"dragoman/config"
-	"dragoman/e2e/driver"
+	scripted "dragoman/e2e/driver"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit/vacant"
 )
@@ -29,7 +29,7 @@ func sleepingClients(browser string) []string {
 	if browser == "firefox" {
 		return []string{"lobby"}
 	}
-	return append([]string{"lobby"}, driver.Names()...)
+	return append([]string{"lobby"}, scripted.Names()...)
 }
 
 // A sleeper is a browser with one sending page for each client.
