@@ -18,6 +18,12 @@ const (
 	// paceWindow is the time constant of the current CPU load, and the longest time that started joins can reserve. It is
 	// the period of a CPU quota.
 	paceWindow = 100 * time.Millisecond
+	// minJoinSeconds is the CPU time of the cheapest join, which has no media.
+	minJoinSeconds = 0.001
+	// costWindow is the time in which pace.joinSeconds is multiplied by the share of the allowed CPU time that is in use.
+	costWindow = 2 * paceWindow
+	// costMemory is the pause after which pace.joinSeconds is handshakeSeconds again.
+	costMemory = time.Second
 )
 
 // pace is the state of the joins that wait for CPU time. The controller's lock guards it.
@@ -26,9 +32,11 @@ type pace struct {
 	cpuTime time.Duration // at readAt
 	cores   float64       // in use; a moving average
 
-	// A join's work is measured only after a round trip, so its start reserves the node for handshakeSeconds. That time
-	// passes whatever the client does.
+	// A join's work is measured only after a round trip, so its start reserves the node for joinSeconds of CPU time. That
+	// time passes whatever the client does.
+	joinSeconds   float64
 	reservedUntil time.Time
+	burstStart    time.Time // the first start after a pause of costMemory
 
 	waiting [][]*request // by meeting; the first meeting has the next turn
 	polling bool         // a timer will call startWaiters
@@ -60,12 +68,24 @@ func (c *Controller) readCores() float64 {
 // hasSpareCPU reports whether another join can start. The lock is held.
 func (c *Controller) hasSpareCPU() bool {
 	l := c.limits()
-	return !c.hasCalls(l) || time.Until(c.pace.reservedUntil) <= max(paceWindow-l.joinTime(), 0) && c.readCores() < l.Full*l.Cores
+	return !c.hasCalls(l) || time.Until(c.pace.reservedUntil) <= max(paceWindow-c.joinTime(), 0) && c.readCores() < l.Full*l.Cores
 }
 
 // joinTime returns the time in which the node does the work of one join, or 0 if the CPU is ignored.
-func (l Limits) joinTime() time.Duration {
-	return time.Duration(fraction(handshakeSeconds, l.Cores) * float64(time.Second))
+// The lock is held.
+func (c *Controller) joinTime() time.Duration {
+	return time.Duration(fraction(c.pace.joinSeconds, c.limits().Cores) * float64(time.Second))
+}
+
+// adjustJoinCost lowers the reservation while joins wait and CPU time is left, and doubles it otherwise. The lock is held.
+func (c *Controller) adjustJoinCost() {
+	p, l := &c.pace, c.limits()
+	switch used := fraction(c.readCores(), l.Full*l.Cores); {
+	case used >= 1:
+		p.joinSeconds = min(2*p.joinSeconds, handshakeSeconds)
+	case time.Since(p.burstStart) > paceWindow: // the first joins have been measured
+		p.joinSeconds = max(p.joinSeconds*math.Pow(used, float64(paceInterval)/float64(costWindow)), minJoinSeconds)
+	}
 }
 
 // startIfSpare starts a join if it need not wait. A probe and a caller's move need no handshake.
@@ -122,6 +142,7 @@ func (c *Controller) startWaiters() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := &c.pace
+	c.adjustJoinCost()
 	for len(p.waiting) > 0 && c.hasSpareCPU() {
 		next, rest := p.waiting[0][0], p.waiting[0][1:]
 		if p.waiting = p.waiting[1:]; len(rest) > 0 {
@@ -138,7 +159,10 @@ func (c *Controller) startWaiters() {
 // start reserves the time for a join. The lock is held.
 func (c *Controller) start(r *request) {
 	r.started = true
-	each := c.limits().joinTime()
+	if time.Since(c.pace.reservedUntil) > costMemory {
+		c.pace.burstStart, c.pace.joinSeconds = time.Now(), handshakeSeconds
+	}
+	each := c.joinTime()
 	reserved := max(time.Until(c.pace.reservedUntil), 0) + each
 	c.pace.reservedUntil = time.Now().Add(min(reserved, max(paceWindow, each)))
 }
@@ -146,7 +170,7 @@ func (c *Controller) start(r *request) {
 // cancelStart frees the time of a join that has failed, and so has no handshake. The lock is held.
 func (c *Controller) cancelStart(r *request) {
 	if r.started {
-		c.pace.reservedUntil = c.pace.reservedUntil.Add(-c.limits().joinTime())
+		c.pace.reservedUntil = c.pace.reservedUntil.Add(-c.joinTime())
 	}
 }
 

@@ -113,6 +113,28 @@ func TestNodeWithSpareCPUTimeDelaysNoJoin(t *testing.T) {
 	})
 }
 
+// These joins need 0.4 of the core, but would need four cores if they had the usual cost.
+func TestCheapJoinsWaitOnlyForTheMeasurement(t *testing.T) {
+	withCall(t, true, func(n *callNode) {
+		waits := make([]time.Duration, 1000)
+		for i := range waits {
+			n.joins.Go(func() {
+				waits[i] = n.join(bridge.Arrival{Room: "lecture", MaxWait: bridge.LongWait}, bridge.NewMeeting, 2*time.Millisecond)
+			})
+			<-time.After(5 * time.Millisecond)
+		}
+		n.joins.Wait()
+		if first, later := slices.Max(waits), slices.Max(waits[300:]); first > 3*paceWindow || later > paceInterval {
+			t.Errorf("the first joins wait for up to %s, and later ones for %s", first, later)
+		}
+		<-time.After(2 * costMemory)
+		n.startClass(100, 30*time.Millisecond)
+		if n.joins.Wait(); n.worstBacklog > 400*time.Millisecond {
+			t.Errorf("a later class competes with the call with %s of work", n.worstBacklog)
+		}
+	})
+}
+
 func TestNodeWithoutCallsDelaysNoJoin(t *testing.T) {
 	withCall(t, false, func(n *callNode) {
 		n.saturate()
