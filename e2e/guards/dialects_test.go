@@ -30,6 +30,7 @@ func TestListsOfDialects(t *testing.T) {
 			"dialects/lobby/page/" + name + ".js": "export ",
 			"docs/reference/dialects.md":          "(dialects/" + name + ".md)",
 			"e2e/guards/leave_test.go":            `"` + name + `": `,
+			"e2e/guards/screens_test.go":          `"` + name + `": `,
 			"e2e/walk/meeting_test.go":            `{id: "` + name + `1"`,
 		} {
 			text, err := os.ReadFile("../../" + path)

@@ -86,8 +86,8 @@ func (i issuer) ByAccessToken(ctx context.Context, token bridge.Secret) (bridge.
 // ids returns the node's ID generator.
 func ids() dialects.IDs { return dialects.NewIDs([]byte("a key of this test, and no other")) }
 
-// newNode starts a node with an empty store.
-func newNode(t *testing.T) *node {
+// newNode starts a node with an empty store. edits change the environment of each dialect.
+func newNode(t *testing.T, edits ...func(*dialects.Env)) *node {
 	n := &node{t: t, media: &bridgetest.Media{Connects: true}, known: map[string]bool{}}
 	var err error
 	n.db, err = store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: "a key of this test, and no other"})
@@ -107,11 +107,15 @@ func newNode(t *testing.T) *node {
 		if l := dialectTables[d.Name()]; l != nil && l.configure != nil {
 			configure = func(into any) error { l.configure(into); return nil }
 		}
-		routes = append(routes, dialects.Route{Dialect: d, Env: dialects.Env{
+		env := dialects.Env{
 			Host: n.rooms, Gate: gate{}, Dev: true, Store: n.db, Login: issuer{},
 			IDs: ids(), Log: slog.New(slog.NewTextHandler(&n.refusals, nil)),
 			Counts: new(dialects.Counts), Config: configure, Recorder: n.recorder, WHIP: n.whip, MountCompanions: livekit.MountCompanions,
-		}})
+		}
+		for _, edit := range edits {
+			edit(&env)
+		}
+		routes = append(routes, dialects.Route{Dialect: d, Env: env})
 	}
 	router, err := dialects.NewRouter(routes, n.lobbyHandler())
 	if err != nil {

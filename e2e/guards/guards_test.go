@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 )
 
 // dialectTable lists a dialect's requests and describes how its clients behave.
@@ -72,10 +73,10 @@ func commonRoutes(l *dialectTable) []route {
 }
 
 // inBubble runs a test in parallel with others, on its own node and virtual clock.
-func inBubble(t *testing.T, f func(n *node)) {
+func inBubble(t *testing.T, f func(n *node), edits ...func(*dialects.Env)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t)
+		n := newNode(t, edits...)
 		defer n.close()
 		f(n)
 	})

@@ -11,17 +11,20 @@ import (
 	lobby "dragoman/dialects/lobby/meeting"
 )
 
+// leaveFrames holds a harmless request and the leave of each client. Without a leave, the client sends a close frame.
+var leaveFrames = map[string]struct{ request, leave string }{
+	"ahoy":     {`{"messageType":"MEDIA_SHARE_request","transactionID":"2"}`, `{"messageType":"CONFERENCE_LEAVE_request","transactionID":"3"}`},
+	"asn":      {`{"invoke":{"invokeID":2,"operationID":1}}`, `{"invoke":{"invokeID":3,"operationID":3502,"argument":{"u8sSessionToken":"$token"}}}`},
+	"k3k":      {`{"namespace":"control","payload":{"action":"unknown"}}`, ""},
+	"livekit":  {`{"ping":1}`, `{"leave":{}}`},
+	"nkmedia":  {`{"class":"core","cmd":"ping","tid":2}`, ""},
+	"spreed":   {`{"Type":"Alive","Alive":{"Type":"Alive","Alive":1}}`, `{"Type":"Leave","Leave":{}}`},
+	lobby.Name: {`{"type":"ping"}`, `{"type":"leave"}`},
+}
+
 // A client sends requests and its leave, and closes the socket before the server can respond.
 func TestLeaveCountsAfterFailedWrite(t *testing.T) {
-	for name, c := range map[string]struct{ request, leave string }{ // without a leave, the client sends a close frame
-		"ahoy":     {`{"messageType":"MEDIA_SHARE_request","transactionID":"2"}`, `{"messageType":"CONFERENCE_LEAVE_request","transactionID":"3"}`},
-		"asn":      {`{"invoke":{"invokeID":2,"operationID":1}}`, `{"invoke":{"invokeID":3,"operationID":3502,"argument":{"u8sSessionToken":"$token"}}}`},
-		"k3k":      {`{"namespace":"control","payload":{"action":"unknown"}}`, ""},
-		"livekit":  {`{"ping":1}`, `{"leave":{}}`},
-		"nkmedia":  {`{"class":"core","cmd":"ping","tid":2}`, ""},
-		"spreed":   {`{"Type":"Alive","Alive":{"Type":"Alive","Alive":1}}`, `{"Type":"Leave","Leave":{}}`},
-		lobby.Name: {`{"type":"ping"}`, `{"type":"leave"}`},
-	} {
+	for name, c := range leaveFrames {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(n *node) {
 				table := clientTables()[name]
