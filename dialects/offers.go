@@ -18,7 +18,7 @@ import (
 const (
 	// handshakesPerCore is a room's budget of concurrent handshakes on a node, for each core. A handshake needs about
 	// 2 ms of CPU time, but lasts for more than 50 ms, which ICE waits before it nominates a pair.
-	handshakesPerCore = 32
+	handshakesPerCore = 20
 	// minHandshakes lets one late joiner connect to a whole class without waiting.
 	minHandshakes = 32
 	// urgentHandshakes is how many handshakes a client may have beyond the budget for urgent offers. For others it is one.
