@@ -43,6 +43,8 @@ func withCall(t *testing.T, hasCall bool, f func(n *callNode)) {
 		f(n)
 		n.joins.Wait()
 		<-time.After(time.Second)
+		n.Controller.mu.Lock()
+		defer n.Controller.mu.Unlock()
 		if p := &n.pace; len(p.waiting) > 0 || p.polling {
 			t.Errorf("%d meetings still wait; polling: %t", len(p.waiting), p.polling)
 		}
@@ -58,6 +60,15 @@ func (n *callNode) addWork(work time.Duration) time.Duration {
 	n.at, n.used, n.backlog = time.Now(), n.used+passed/5+done, n.backlog-done+work
 	n.worstBacklog = max(n.worstBacklog, n.backlog)
 	return n.used
+}
+
+// readWorstBacklog waits for the work of the joins that have started.
+func (n *callNode) readWorstBacklog() time.Duration {
+	n.joins.Wait()
+	<-time.After(paceWindow)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.worstBacklog
 }
 
 // saturate takes all CPU time for a minute.
@@ -92,9 +103,8 @@ func TestJoinsGetTheCPUTimeThatCallsLeave(t *testing.T) {
 	const clients, work = 100, 30 * time.Millisecond
 	withCall(t, true, func(n *callNode) {
 		waits := n.startClass(clients, work)
-		n.joins.Wait()
-		if n.addWork(0); n.worstBacklog > clients*work/8 {
-			t.Errorf("the call's packets compete with %s of work", n.worstBacklog)
+		if worst := n.readWorstBacklog(); worst > clients*work/8 {
+			t.Errorf("the call's packets compete with %s of work", worst)
 		}
 		if last, needed := waits[clients-1], clients*work*5/4; last > needed*5/4 || !slices.IsSorted(waits) {
 			t.Errorf("the work takes %s, but the waits are %v", needed, waits)
@@ -129,8 +139,8 @@ func TestCheapJoinsWaitOnlyForTheMeasurement(t *testing.T) {
 		}
 		<-time.After(2 * costMemory)
 		n.startClass(100, 30*time.Millisecond)
-		if n.joins.Wait(); n.worstBacklog > 400*time.Millisecond {
-			t.Errorf("a later class competes with the call with %s of work", n.worstBacklog)
+		if worst := n.readWorstBacklog(); worst > 400*time.Millisecond {
+			t.Errorf("a later class competes with the call with %s of work", worst)
 		}
 	})
 }
@@ -221,6 +231,8 @@ func TestClientThatLeavesGivesUpItsTurn(t *testing.T) {
 		ctx, cancel := context.WithCancel(n.t.Context())
 		time.AfterFunc(time.Second, cancel)
 		err := admit(ctx, n.Controller, bridge.Arrival{Room: "class"}, bridge.NewMeeting)
+		n.Controller.mu.Lock()
+		defer n.Controller.mu.Unlock()
 		if left := fmt.Sprint(n.recent.total, n.joining.total, len(n.pace.waiting)); err == nil || left != "0 0 0" {
 			t.Errorf("%v; reserved, joining and waiting: %s", err, left)
 		}
