@@ -126,7 +126,8 @@ func parseUsers(path, text string) (userTable, error) {
 	all := userTable{}
 	n := 0
 	for line := range strings.SplitSeq(text, findLineEnd(text)) {
-		if n++; len(line) > maxUserLine {
+		n++
+		if len(line) > maxUserLine {
 			return nil, fmt.Errorf("%s:%d: %w", path, n, textfile.LongLine(maxUserLine))
 		}
 		line = textfile.TrimBlank(strings.ReplaceAll(line, "\u00a0", " "))

@@ -29,7 +29,7 @@ const (
 	neverExpires = "history: {retention: 438000h}\n"
 )
 
-// A stepCost is what a command or another step has taken.
+// A stepCost holds the time, the memory and the longest wait of one step.
 type stepCost struct {
 	name               string
 	time, wait         time.Duration // wait: of the slowest join or new room

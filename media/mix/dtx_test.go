@@ -39,10 +39,14 @@ func storePause(packets []Packet, start time.Duration) Track {
 	return Track{Start: start, Packets: func(yield func(time.Duration, []byte) bool) {
 		missing := 0
 		for i, p := range packets {
-			if missing++; p.Payload != nil {
+			missing++
+			switch {
+			case p.Payload != nil:
 				missing = 0
-			} else if p.Payload = opusSilence; missing <= 3 {
+			case missing <= 3:
 				p.Payload = opusSilence[:1]
+			default:
+				p.Payload = opusSilence
 			}
 			if !yield(time.Duration(i)*FrameDuration, p.Payload) {
 				return

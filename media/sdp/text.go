@@ -60,7 +60,8 @@ func (lim Limits) parse(text string) (*description, error) {
 	}
 	d, n := &description{}, 0
 	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
-		if n++; n > lim.lines {
+		n++
+		if n > lim.lines {
 			return nil, bridge.Errorf(bridge.BadRequest, "the session description has more than %d lines", lim.lines)
 		}
 		line = strings.Trim(line, " \t\ufeff")
