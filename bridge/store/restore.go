@@ -78,6 +78,13 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 	if err := db.requireExclusiveUse(ctx); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
+	if path, isSQLite := strings.CutPrefix(cfg.URL, "sqlite:"); isSQLite {
+		stop, err := flushSteadily(ctx, path)
+		if err != nil {
+			return nil, errors.Join(err, db.Close())
+		}
+		defer stop()
+	}
 	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
 		if db.isSQLite() { // 32 MiB; with the default of 2 MiB, most rows evict a page of an index
 			if err := execAll(ctx, tx, `PRAGMA cache_size = -32768`); err != nil {
