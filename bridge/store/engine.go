@@ -219,6 +219,11 @@ func postgresState(err error) int {
 	return postgresStates[e.Code[:min(2, len(e.Code))]]
 }
 
+func isLockTimeout(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && e.Code == "55P03" // lock_not_available
+}
+
 func (e engine) collided(err error) bool { return err != nil && e.state(err) == stateConflict }
 
 // wrapError gives a database error a bridge.Code. An error that already has one is returned unchanged.

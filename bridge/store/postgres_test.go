@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge/store"
 	"dragoman/bridge/store/pgtest"
+	"dragoman/e2e/testkit"
 )
 
 //nolint:gochecknoinits // the build tag selects the engines
@@ -72,4 +73,27 @@ func TestTryOpenNamesTheCause(t *testing.T) {
 	expectText(t, advice(url+"&role=pg_monitor"), true, "permission denied", "OWNER TO")
 	exec(t, url, `CREATE TABLE rooms (name TEXT)`) // fails unless the migration was rolled back
 	expectText(t, advice(url), true, "already exists", "another program")
+}
+
+// A node's transaction takes its tables in another order than a rotation. Neither may wait for the deadlock detection.
+func TestRotationYieldsToAWriter(t *testing.T) {
+	url := newPostgresDatabase(t)
+	ok(t, open(t, url).Close())
+	command, observer := openAs(t, url+"&deadlock_timeout=1h", newKey, key), openRaw(t, url)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+	defer cancel()
+	writer := must(openRaw(t, url+"&deadlock_timeout=1h").BeginTx(ctx, nil))(t)
+	must(writer.ExecContext(ctx, `DELETE FROM tickets`))(t)
+	rotated := make(chan error, 1)
+	go func() {
+		_, err := command.RotateKey(t.Context(), store.Rotation{Identity: identity})
+		rotated <- err
+	}()
+	for isWaiting := false; !isWaiting; {
+		ok(t, observer.QueryRowContext(ctx, `SELECT COUNT(*) > 0 FROM pg_locks WHERE relation = 'tickets'::regclass AND NOT granted`).Scan(&isWaiting))
+	}
+	must(writer.ExecContext(ctx, `DELETE FROM rooms`))(t)
+	ok(t, writer.Commit())
+	ok(t, <-rotated)
+	openAs(t, url, newKey)
 }

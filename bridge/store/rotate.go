@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dragoman/bridge"
 )
 
 // Secrets counts the encrypted values of a database.
@@ -41,15 +43,7 @@ func (db *DB) RotateKey(ctx context.Context, r Rotation) (n Secrets, err error) 
 			return n, err
 		}
 	}
-	for range maxAttempts {
-		err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
-			n, err = db.rotateKey(ctx, tx, r)
-			return err
-		})
-		if !db.collided(err) {
-			break
-		}
-	}
+	n, err = db.switchKey(ctx, r)
 	if err != nil || r.Offline {
 		return n, err
 	}
@@ -136,14 +130,41 @@ func errNewerSchema(newer []string) error {
 	return fmt.Errorf("this version does not know the data of the migrations %s: run the command with the newer version", strings.Join(newer, ", "))
 }
 
-func (db *DB) rotateKey(ctx context.Context, tx *sql.Tx, r Rotation) (n Secrets, err error) {
-	for _, t := range tables() {
-		if len(t.encrypted) > 0 && !db.isSQLite() { // with SQLite, a writer locks the whole file
-			if err := execAll(ctx, tx, `LOCK TABLE `+t.name+` IN EXCLUSIVE MODE`); err != nil {
-				return n, err
+// firstLockWait is the time for which a rotation first waits for a table, while it blocks the nodes' writes.
+const firstLockWait = 50 * time.Millisecond
+
+// switchKey changes the database's key. It yields to a transaction that holds a table, because that one may need a table
+// that is already locked, and PostgreSQL detects a deadlock only after a second. The wait doubles for distant nodes.
+func (db *DB) switchKey(ctx context.Context, r Rotation) (n Secrets, err error) {
+	for wait := firstLockWait; ; wait *= 2 {
+		err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
+			if err = db.lockEncryptedTables(ctx, tx, wait); err == nil {
+				n, err = db.rotateKey(ctx, tx, r)
 			}
+			return err
+		})
+		isContended := db.collided(err) || isLockTimeout(err)
+		if !isContended || wait > timeout || !bridge.Sleep(ctx, maxYield) {
+			return n, err
 		}
 	}
+}
+
+func (db *DB) lockEncryptedTables(ctx context.Context, tx *sql.Tx, wait time.Duration) error {
+	if db.isSQLite() { // a writer locks the whole file
+		return nil
+	}
+	var names []string
+	for _, t := range tables() {
+		if len(t.encrypted) > 0 {
+			names = append(names, t.name)
+		}
+	}
+	return execAll(ctx, tx, fmt.Sprintf(`SET LOCAL lock_timeout = %d`, wait.Milliseconds()),
+		`LOCK TABLE `+strings.Join(names, ", ")+` IN EXCLUSIVE MODE`)
+}
+
+func (db *DB) rotateKey(ctx context.Context, tx *sql.Tx, r Rotation) (n Secrets, err error) {
 	s, err := readSchema(ctx, db.engine, tx)
 	if err == nil && r.Offline {
 		err = db.requireStoppedNodes(ctx, tx, s)

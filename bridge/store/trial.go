@@ -95,7 +95,7 @@ func PostgresAdvice(err error) string {
 		return "make the user the owner of the database and its tables: ALTER DATABASE name OWNER TO user"
 	case strings.HasPrefix(code, "42"):
 		return "the database has tables of another program: create an empty database for Dragoman"
-	case code == "55P03": // lock_not_available
+	case isLockTimeout(err):
 		return "another transaction holds a lock: repeat the check when backups and migrations have finished"
 	case postgresState(err) == stateReadOnly || strings.Contains(err.Error(), "read only"): // pgx has only this text
 		return "the database is read-only: name the primary server in store.url, or turn off default_transaction_read_only"
