@@ -22,8 +22,9 @@ const (
 	minJoinSeconds = 0.001
 	// costWindow is the time in which pace.joinSeconds is multiplied by the share of the allowed CPU time that is in use.
 	costWindow = 2 * paceWindow
-	// costMemory is the pause after which pace.joinSeconds is handshakeSeconds again.
-	costMemory = time.Second
+	// costMemory is the pause after which pace.joinSeconds is handshakeSeconds again. Joins with such pauses do not need a
+	// lower reservation, and must not preserve one for the next burst.
+	costMemory = paceWindow
 )
 
 // pace is the state of the joins that wait for CPU time. The controller's lock guards it.

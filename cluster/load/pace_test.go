@@ -137,10 +137,25 @@ func TestCheapJoinsWaitOnlyForTheMeasurement(t *testing.T) {
 		if first, later := slices.Max(waits), slices.Max(waits[300:]); first > 3*paceWindow || later > paceInterval {
 			t.Errorf("the first joins wait for up to %s, and later ones for %s", first, later)
 		}
-		<-time.After(2 * costMemory)
+		<-time.After(2 * time.Second)
 		n.startClass(100, 30*time.Millisecond)
 		if worst := n.readWorstBacklog(); worst > 400*time.Millisecond {
 			t.Errorf("a later class competes with the call with %s of work", worst)
+		}
+	})
+}
+
+func TestOccasionalJoinsKeepNoLowReservation(t *testing.T) {
+	withCall(t, true, func(n *callNode) {
+		n.startClass(100, 2*time.Millisecond)
+		n.joins.Wait()
+		for range 20 {
+			n.join(bridge.Arrival{Room: "lecture"}, bridge.NewMeeting, 2*time.Millisecond)
+			<-time.After(250 * time.Millisecond)
+		}
+		n.startClass(100, 30*time.Millisecond)
+		if worst := n.readWorstBacklog(); worst > 400*time.Millisecond {
+			t.Errorf("the class competes with the call with %s of work", worst)
 		}
 	})
 }
