@@ -38,7 +38,7 @@ func asnTable() *dialectTable {
 
 // basic returns the Authorization header for an account. The test gate accepts any password.
 func basic(name string) string {
-	return "Basic " + base64.StdEncoding.EncodeToString([]byte(name+":pass"))
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(name+":"+clientPassword))
 }
 
 const asnCapabilities = `"capabilities":{"eClientCapabilities":[1,2,3],"customCapabilities":[]}`

@@ -38,7 +38,7 @@ func nkDo(path, fields string) func(*person) {
 func nkLogin(p *person) {
 	p.dial("/", nil)
 	p.vars["name"] = p.name
-	nkDo("core/user/login", `"user":"$name","pass":"s"`)(p)
+	nkDo("core/user/login", `"user":"$name","pass":"`+clientPassword+`"`)(p)
 	p.capture("api", `"session_id":"([^"]+)"`)
 }
 

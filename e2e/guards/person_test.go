@@ -42,6 +42,9 @@ func newPerson(s *fixture, name string) *person {
 	return &person{s: s, name: name, vars: map[string]string{}}
 }
 
+// clientPassword is the password of every login.
+const clientPassword = "pass"
+
 // settle is how long the server may batch its notifications.
 const settle = 400 * time.Millisecond
 
