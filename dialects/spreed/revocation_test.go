@@ -104,6 +104,21 @@ func (w *world) logInUser(user string) *userConn {
 	return c.authenticate(c.nonceFor(signedByPage(user)))
 }
 
+// Released versions have stored the ban of the account ann as "open:ann".
+func TestStoredBanAppliesToUser(t *testing.T) {
+	withUsers(t, func(t *testing.T, w *world) {
+		const hello = `{"Type":"Hello","Hello":{"Name":"team","Type":""}}`
+		if err := w.logInUser("ann").ws.WriteMessage(websocket.TextMessage, []byte(hello)); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		at, err := bridge.ReadRoom(t.Context(), w.Env.Host, "team", bridge.AccessService)
+		if err != nil || len(at.Participants) != 1 || at.Participants[0].User != "open:ann" {
+			t.Errorf("the participants are %+v: %v", at.Participants, err)
+		}
+	})
+}
+
 func TestRevokedUser(t *testing.T) {
 	withUsers(t, func(t *testing.T, w *world) {
 		proof := signedByPage("ann")
