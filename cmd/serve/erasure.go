@@ -17,6 +17,7 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
+	"dragoman/dialects/spreed"
 )
 
 // Erased is the result of an erasure.
@@ -29,8 +30,13 @@ type Erased struct {
 }
 
 // ResolvePerson adds the users that the person's addresses name unambiguously. The store alone does not know the
-// addresses of a user file.
+// addresses of a user file. It also adds the IDs under which Spreed's users join rooms.
 func (m *Maintenance) ResolvePerson(ctx context.Context, who store.Person) store.Person {
+	for _, user := range who.Users {
+		if id := spreed.ParticipantUser(user); !slices.Contains(who.Users, id) {
+			who.Users = append(slices.Clip(who.Users), id)
+		}
+	}
 	users, _ := openDirectory(&m.cfg, m.DB, slog.New(slog.DiscardHandler)) // the stored accounts suffice without a file
 	for _, address := range who.Mails {
 		if id, err := users.Resolve(ctx, address, ""); err == nil {

@@ -3,6 +3,7 @@ package serve
 import (
 	"database/sql"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -36,5 +37,15 @@ func TestRepeatedErasureRevokesTheLogins(t *testing.T) {
 	noError(t, err)
 	if _, err := m.newScheduleEnv().Revocations.Verify(ctx, login); err == nil {
 		t.Error("the erased user's login is valid")
+	}
+}
+
+func TestErasureCoversSpreedParticipant(t *testing.T) {
+	cfg := free()
+	cfg.DataDir = t.TempDir()
+	noError(t, start(t, cfg).Close())
+	who := maintain(t, cfg).ResolvePerson(t.Context(), store.Person{Users: []bridge.UserID{"file:ann", "spreed:bob"}})
+	if want := []bridge.UserID{"file:ann", "spreed:bob", "open:bob"}; !slices.Equal(who.Users, want) {
+		t.Errorf("the erasure covers %v, want %v", who.Users, want)
 	}
 }
