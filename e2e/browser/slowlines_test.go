@@ -36,6 +36,7 @@ type lineRow struct {
 	loss         int  // percent of the viewer's UDP packets, in each direction
 	narrows      bool // the line narrows during the meeting; in the end it widens, and the viewer stays
 	pair         bool // there is no bystander
+	small        bool // the cameras have playback.SmallCameraWidth
 	recorded     bool
 	screen       bool // the sender also shares a screen
 	secondNode   bool // the viewer is on another node
@@ -46,6 +47,7 @@ type lineRow struct {
 var lineRows = []lineRow{
 	{name: "spreed-3000", client: "spreed", down: 3000},
 	{name: "spreed-1000", client: "spreed", down: 1000},
+	{name: "spreed-700", client: "spreed", down: 700, small: true},
 	{name: "spreed-recorded", client: "spreed", down: 1000, pair: true, recorded: true},
 	{name: "ahoy-700", client: "ahoy", down: 700},
 	{name: "lobby-1000", client: "lobby", down: 1000},
@@ -89,15 +91,13 @@ func TestSlowLines(t *testing.T) {
 	if *netRows != "" {
 		selected = regexp.MustCompile(*netRows)
 	}
-	devices, err := playback.CreateDevices(t.TempDir())
-	check(t, err)
 	tables := map[string][]string{} // lines by their columns
 	for _, row := range slices.Repeat(lineRows, *netRounds) {
 		for _, server := range row.listServers(t) {
 			if name := row.name + "/" + server.name; selected.MatchString(name) {
 				t.Run(name, func(t *testing.T) {
 					measure.Row(t, func(run *measure.Run) {
-						columns, result := row.run(run, server, devices)
+						columns, result := row.run(run, server)
 						tables[columns] = append(tables[columns], name+run.Attempt.Suffix()+"\t"+result.String())
 					})
 				})
@@ -115,7 +115,16 @@ func TestSlowLines(t *testing.T) {
 	}
 }
 
-func (r lineRow) run(run *measure.Run, server lineServer, devices playback.Devices) (columns string, result rowResult) {
+func (r lineRow) cameraWidth() int {
+	if r.small {
+		return playback.SmallCameraWidth
+	}
+	return playback.CameraWidth
+}
+
+func (r lineRow) run(run *measure.Run, server lineServer) (columns string, result rowResult) {
+	devices, err := playback.CreateDevices(run.T.TempDir(), r.cameraWidth())
+	check(run.T, err)
 	server.program = cmp.Or(run.Previous, server.program)
 	m := startLineMeeting(run.T, r, server, devices)
 	columns, result = m.measureRow()
@@ -196,7 +205,7 @@ func (r lineResult) checkLimits(run *measure.Run, row lineRow) {
 	}
 	checkPage("viewer", r.viewer, 0)
 	if row.client == "spreed" && row.down > 0 {
-		checkPage("bystander", r.bystander, playback.CameraWidth)
+		checkPage("bystander", r.bystander, float64(row.cameraWidth()))
 	} else {
 		checkPage("bystander", r.bystander, 0)
 	}

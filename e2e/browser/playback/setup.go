@@ -8,8 +8,12 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// CameraWidth is the width of the camera of CreateDevices, in pixels.
-const CameraWidth = 640
+// The widths of cameras, in pixels. Three Spreed pages have six encoders, which two cores carry only with small cameras.
+// Chromium does not scale below 320 pixels, so a still smaller camera could not show that it has been slowed down.
+const (
+	CameraWidth      = 640
+	SmallCameraWidth = 480
+)
 
 // Devices holds Chromium's options for a camera of 15 fps, and for a microphone that never pauses.
 type Devices struct {
@@ -17,10 +21,10 @@ type Devices struct {
 	Plain []chromedp.ExecAllocatorOption // one colour, which saves CPU time where the bitrate does not matter
 }
 
-// CreateDevices writes the devices' clips to a directory.
-func CreateDevices(dir string) (Devices, error) {
+// CreateDevices writes the devices' clips to a directory, for a camera of the given width.
+func CreateDevices(dir string, width int) (Devices, error) {
 	noisy, plain, audio := filepath.Join(dir, "noisy.y4m"), filepath.Join(dir, "plain.y4m"), filepath.Join(dir, "microphone.wav")
-	format := fmt.Sprintf("size=%dx360:rate=15:duration=4,format=yuv420p", CameraWidth)
+	format := fmt.Sprintf("size=%dx%d:rate=15:duration=4,format=yuv420p", width, width*9/16)
 	out, err := exec.Command("ffmpeg", "-v", "error",
 		"-f", "lavfi", "-i", "testsrc2="+format+",noise=c0_strength=10:c0_flags=t",
 		"-f", "lavfi", "-i", "color=teal:"+format,
