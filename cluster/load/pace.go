@@ -21,6 +21,7 @@ const (
 	// minJoinSeconds is the CPU time of the cheapest join, which has no media.
 	minJoinSeconds = 0.001
 	// costWindow is the time in which pace.joinSeconds is multiplied by the share of the allowed CPU time that is in use.
+	// It is at most halved, because the work of a distant or slow client is not measured yet.
 	costWindow = 2 * paceWindow
 	// costMemory is the pause after which pace.joinSeconds is handshakeSeconds again. Joins with such pauses do not need a
 	// lower reservation, and must not preserve one for the next burst.
@@ -85,7 +86,7 @@ func (c *Controller) adjustJoinCost() {
 	case used >= 1:
 		p.joinSeconds = min(2*p.joinSeconds, handshakeSeconds)
 	case time.Since(p.burstStart) > paceWindow: // the first joins have been measured
-		p.joinSeconds = max(p.joinSeconds*math.Pow(used, float64(paceInterval)/float64(costWindow)), minJoinSeconds)
+		p.joinSeconds = max(p.joinSeconds*math.Pow(max(used, 0.5), float64(paceInterval)/float64(costWindow)), minJoinSeconds)
 	}
 }
 

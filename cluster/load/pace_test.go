@@ -19,6 +19,7 @@ type callNode struct {
 	*Controller
 	t     *testing.T
 	joins sync.WaitGroup
+	delay time.Duration // between a join's start and its work
 
 	mu           sync.Mutex
 	at           time.Time
@@ -31,7 +32,7 @@ type callNode struct {
 func withCall(t *testing.T, hasCall bool, f func(n *callNode)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		n := &callNode{t: t, at: time.Now()}
+		n := &callNode{t: t, at: time.Now(), delay: 50 * time.Millisecond}
 		limits := Limits{Cores: 1, Busy: 0.75, Full: 0.9}
 		n.Controller = New(func() Limits { return limits }, func() int { return 0 }, func() time.Duration { return n.addWork(0) })
 		u := Usage{Period: time.Second, CPU: time.Second / 5}
@@ -65,7 +66,7 @@ func (n *callNode) addWork(work time.Duration) time.Duration {
 // readWorstBacklog waits for the work of the joins that have started.
 func (n *callNode) readWorstBacklog() time.Duration {
 	n.joins.Wait()
-	<-time.After(paceWindow)
+	<-time.After(2 * n.delay)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.worstBacklog
@@ -83,7 +84,7 @@ func (n *callNode) join(a bridge.Arrival, standing bridge.Standing, work time.Du
 	if err := admit(n.t.Context(), n.Controller, a, standing); err != nil {
 		n.t.Errorf("%+v: %v", a, err)
 	}
-	time.AfterFunc(50*time.Millisecond, func() { n.addWork(work) })
+	time.AfterFunc(n.delay, func() { n.addWork(work) })
 	return time.Since(start)
 }
 
@@ -108,6 +109,16 @@ func TestJoinsGetTheCPUTimeThatCallsLeave(t *testing.T) {
 		}
 		if last, needed := waits[clients-1], clients*work*5/4; last > needed*5/4 || !slices.IsSorted(waits) {
 			t.Errorf("the work takes %s, but the waits are %v", needed, waits)
+		}
+	})
+}
+
+func TestDistantClientsArePaced(t *testing.T) {
+	withCall(t, true, func(n *callNode) {
+		n.delay = 300 * time.Millisecond
+		n.startClass(100, 30*time.Millisecond)
+		if worst := n.readWorstBacklog(); worst > 1200*time.Millisecond {
+			t.Errorf("the call's packets compete with %s of work", worst)
 		}
 	})
 }
