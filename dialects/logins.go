@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"dragoman/bridge"
@@ -13,6 +14,15 @@ import (
 
 // RevokedReason is the reason that a client is given when its login is no longer valid.
 const RevokedReason = "login revoked"
+
+// ParticipantUser returns the ID under which the user of a login joins rooms. It differs only for Spreed, whose users have
+// the prefix "open:" in stored bans, chat messages and the call history.
+func ParticipantUser(login bridge.UserID) bridge.UserID {
+	if name, ok := strings.CutPrefix(string(login), "spreed:"); ok {
+		return bridge.UserID("open:" + name)
+	}
+	return login
+}
 
 // NewPasswordGate returns the gate for a dialect's user file or callback. With neither, it returns nil in development mode,
 // and otherwise gate.DenyAll, because any client could claim any account.

@@ -17,7 +17,6 @@ import (
 	"dragoman/bridge/store"
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
-	"dragoman/dialects/spreed"
 )
 
 // Erased is the result of an erasure.
@@ -33,7 +32,7 @@ type Erased struct {
 // addresses of a user file. It also adds the IDs under which Spreed's users join rooms.
 func (m *Maintenance) ResolvePerson(ctx context.Context, who store.Person) store.Person {
 	for _, user := range who.Users {
-		if id := spreed.ParticipantUser(user); !slices.Contains(who.Users, id) {
+		if id := dialects.ParticipantUser(user); !slices.Contains(who.Users, id) {
 			who.Users = append(slices.Clip(who.Users), id)
 		}
 	}

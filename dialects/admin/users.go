@@ -10,6 +10,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
+	"dragoman/dialects"
 )
 
 // DefaultRefuseUndated is the default of Revoke.RefuseUndated.
@@ -106,7 +107,7 @@ func (d *Dialect) isUnknownUser(ctx context.Context, user bridge.UserID) bool {
 	rooms, _, err := d.listRunning(ctx, true)
 	return err == nil && !slices.ContainsFunc(rooms, func(room bridge.Info) bool {
 		at, err := bridge.ReadRoom(ctx, d.host, room.ID, bridge.AccessService)
-		return err != nil || slices.ContainsFunc(at.Present, func(p bridge.Presence) bool { return p.User == user })
+		return err != nil || slices.ContainsFunc(at.Present, func(p bridge.Presence) bool { return p.User == dialects.ParticipantUser(user) })
 	})
 }
 

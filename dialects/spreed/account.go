@@ -2,7 +2,6 @@ package spreed
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -11,15 +10,6 @@ import (
 
 // userPrefix distinguishes this dialect's user ids from those of other dialects.
 const userPrefix = "spreed:"
-
-// ParticipantUser returns the ID under which a Spreed user joins rooms, and any other ID unchanged. The two differ because
-// stored bans, chat messages and the call history name Spreed's users with the prefix "open:".
-func ParticipantUser(id bridge.UserID) bridge.UserID {
-	if name, ok := strings.CutPrefix(string(id), userPrefix); ok {
-		return bridge.UserID("open:" + name)
-	}
-	return id
-}
 
 // userID returns the ID of the user's login, or "" for an anonymous session.
 func (h *connHandler) userID() bridge.UserID {

@@ -7,6 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -223,7 +224,7 @@ func (h *connHandler) joinRequest(t joinAttempt) bridge.JoinRequest {
 	}
 	maps.DeleteFunc(attrs, func(_, v string) bool { return v == "" })
 	req := bridge.JoinRequest{
-		Room: t.room, ID: h.me, User: ParticipantUser(h.userID()), Name: h.name(), Kind: bridge.Guest,
+		Room: t.room, ID: h.me, User: dialects.ParticipantUser(h.userID()), Name: h.name(), Kind: bridge.Guest,
 		Dialect: Name, Shows: shows, Attrs: attrs, Secret: t.secret, Key: h.key, TemporaryKey: h.keyIsTemporary,
 		Reconnects: h.reconnects,
 	}

@@ -31,7 +31,7 @@ func (c idCodec) digests(p bridge.Participant) (all []string) {
 // block records a kicked participant.
 func (m *meeting) block(p bridge.Participant) {
 	traces := m.handler.ids.digests(p)
-	if user := p.Attrs[attrUser]; user != "" { // see ParticipantUser
+	if user := p.Attrs[attrUser]; user != "" { // see dialects.ParticipantUser
 		traces = append(traces, m.handler.ids.digests(bridge.Participant{User: bridge.UserID(userPrefix + user)})...)
 	}
 	m.blocked = append(m.blocked, kickedMember{p.ID, traces})
