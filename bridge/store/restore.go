@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -78,35 +79,47 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 	if err := db.requireExclusiveUse(ctx); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
+	var file *os.File
 	if path, isSQLite := strings.CutPrefix(cfg.URL, "sqlite:"); isSQLite {
-		stop, err := flushSteadily(ctx, path)
-		if err != nil {
+		if file, err = db.prepareBulkLoad(ctx, path); err != nil {
 			return nil, errors.Join(err, db.Close())
 		}
-		defer stop()
+		defer file.Close() // after db.Close, because closing any descriptor of a file releases the process's locks on it
 	}
-	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) error {
-		if db.isSQLite() { // 32 MiB; with the default of 2 MiB, most rows evict a page of an index
-			if err := execAll(ctx, tx, `PRAGMA cache_size = -32768`); err != nil {
-				return err
-			}
+	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
+		if all, err = b.replaceContent(ctx, db, tx, o); err == nil && file != nil {
+			flushInParts(file)
 		}
-		own, err := db.sampleOwnRecords(ctx, tx)
-		if err != nil {
-			return err
-		}
-		if err := db.dropTables(ctx, tx, o.Replace); err != nil {
-			return err
-		}
-		if all, err = b.load(ctx, db.engine, tx); err != nil {
-			return err
-		}
-		if err := markIfCopy(ctx, tx, b.header.Migrations, own); err != nil {
-			return err
-		}
-		return b.adoptKey(ctx, db, tx)
+		return err
 	})
 	return all, errors.Join(err, db.Close())
+}
+
+// prepareBulkLoad tunes the SQLite connection for one large transaction, and opens its file. A write-ahead log would
+// write each page twice; the next connection selects it again. With the default cache of 2 MiB instead of 32, most rows
+// would evict a page of an index.
+func (db *DB) prepareBulkLoad(ctx context.Context, path string) (*os.File, error) {
+	if _, err := db.write.ExecContext(ctx, `PRAGMA journal_mode = DELETE; PRAGMA cache_size = -32768`); err != nil {
+		return nil, err
+	}
+	return os.Open(path)
+}
+
+func (b *Backup) replaceContent(ctx context.Context, db *DB, tx *sql.Tx, o RestoreOptions) (all Counts, err error) {
+	own, err := db.sampleOwnRecords(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	if err := db.dropTables(ctx, tx, o.Replace); err != nil {
+		return nil, err
+	}
+	if all, err = b.load(ctx, db.engine, tx); err != nil {
+		return nil, err
+	}
+	if err := markIfCopy(ctx, tx, b.header.Migrations, own); err != nil {
+		return nil, err
+	}
+	return all, b.adoptKey(ctx, db, tx)
 }
 
 func (db *DB) dropTables(ctx context.Context, tx *sql.Tx, replace bool) error {
