@@ -63,7 +63,7 @@ func (b *linkBudget) limitRepairs(t linkTraffic, extra int, roundTrip time.Durat
 	b.repairs[bridge.Video].Allow(t.first[bridge.Video]/repairRatio+extra, gap)
 }
 
-// allocate divides the estimate, less reserved and the retransmissions. It returns the bandwidth that would improve a video, or 0.
+// allocate divides the estimate, less reserved and the retransmissions. It returns the bandwidth to probe for, or 0.
 func (b *linkBudget) allocate(line layer.Budget, reserved int, now int64) (wanted int) {
 	b.estimate = line.Estimate
 	reserved += min(b.repairRate, line.Estimate/repairRatio)
@@ -71,7 +71,7 @@ func (b *linkBudget) allocate(line layer.Budget, reserved int, now int64) (wante
 	layer.Allocate(time.Duration(now), line, b.subs)
 	wanted = layer.Wanted(line, b.subs)
 	b.limited = wanted > 0
-	if !b.limited {
+	if !b.limited || layer.IsDraining(line, b.subs) {
 		return 0
 	}
 	return wanted + reserved

@@ -163,7 +163,7 @@ func (b *relayBudget) updateSubscriptions(now int64) (audioRate int) {
 	return audioRate
 }
 
-// divide allocates the estimate, and returns the bandwidth that would improve a video, or 0.
+// divide allocates the estimate, and returns the bandwidth to probe for, or 0.
 func (b *relayBudget) divide(line layer.Budget, now int64) (wanted int) {
 	b.estimate = line.Estimate
 	reserved := b.sendTiles(now)

@@ -41,7 +41,7 @@ func fieldCases() map[string]fieldCase {
 		"web pages on a slow line":      {"viewer", 1, 850, 2000, usual, "none", "pages", 0.5, limits{camerasStill: 15, bystanderRate: 60}},
 		"two downloads":                 {"viewer", 1, 850, 10000, usual, "none", "downloads", 0.5, limits{bystanderRate: 80, camerasStill: 3}},
 		"a viewer's dropout":            {"viewer", 2, 700, 50000, usual, "none", "dropout", oneSecond, limits{bystanderRate: 99}},
-		"a dropout on a slow line":      {"viewer", 2, 700, 800, deep, "none", "dropout", oneSecond, limits{audioLate: 3}},
+		"a dropout on a slow line":      {"viewer", 2, 700, 800, deep, "none", "dropout", oneSecond, limits{audioLate: 1}},
 		"a federation's short dropout":  {"to-site", 2, 700, 50000, usual, "none", "dropout", halfSecond, limits{bystanderRate: 99, camerasStill: 1}},
 		"a federation's long dropout":   {"to-site", 2, 700, 50000, usual, "none", "dropout", oneSecond, limits{bystanderRate: 99, camerasStill: 16}},
 		"a pause towards LiveKit":       {"from-livekit", 2, 700, 50000, usual, "none", "pause", oneSecond, limits{camerasStill: 13}},

@@ -193,7 +193,7 @@ func (u *Uplink) divideBudget(line layer.Budget, now int64) {
 			t.applyBudget(line.Estimate/videos, now)
 		}
 	}
-	if u.limited {
+	if wanted > 0 {
 		u.startProbe(wanted, now)
 	}
 }

@@ -139,7 +139,7 @@ func (v *viewer) divideBudget(now int64) {
 	v.estimator.SetSound(audioRate)
 	wanted := layer.Wanted(budget, v.subs)
 	v.site.recordAllocation(v.subs, budget.Estimate, wanted)
-	if !overloaded {
+	if !overloaded && !layer.IsDraining(budget, v.subs) {
 		v.startProbe(wanted, now)
 	}
 }

@@ -40,6 +40,11 @@ type pacing struct {
 // PaceRate returns the bitrate at which the video is paced, in bit/s, or 0 if it is not.
 func (s *Subscription) PaceRate() int { return int(s.pacing.rate) }
 
+// IsDraining reports whether video is paced because of a queue or a gap. A probe would then add to the audio's delay.
+func IsDraining(b Budget, subs []*Subscription) bool {
+	return b.Queued && slices.ContainsFunc(subs, func(s *Subscription) bool { return s.pacing.rate > 0 })
+}
+
 // budgetScreens decides which screens are paced. line is the bandwidth beside the audio.
 func budgetScreens(b Budget, line float64, subs []*Subscription) {
 	var screens, speaker float64
