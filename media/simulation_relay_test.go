@@ -195,11 +195,7 @@ func (s *simSites) expectMeeting(v *simViewer, moving ...int) {
 	dropped := float64(s.link.dropped) / float64(s.link.packets)
 	s.Logf("%.1f %% of the audio, %.1f fps; the link carries %.0f of %.0f kbit/s and drops %.1f %%",
 		100*heard, v.frameRates(), float64(s.link.bytes)/125/v.period.Seconds(), s.link.rate/1000, 100*dropped)
-	maxDropped := 0.05
-	if s.link.queue < distantLink.queue { // about one seed in ten drops 5 to 10 %
-		maxDropped = 0.11
-	}
-	if heard < 0.98 || dropped >= maxDropped {
+	if heard < 0.98 || dropped >= 0.05 {
 		s.Error("the link is overloaded")
 	}
 	v.expectCall(moving...)

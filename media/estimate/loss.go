@@ -30,7 +30,7 @@ type past struct {
 	before  float64 // and in the one before it
 	eased   bool    // the last sample was sent well below cutFrom, without queueing
 	cutFrom float64 // highest send rate of the congested samples, in bit/s
-	drops   int     // consecutive samples that lost packets only in a queue
+	drops   int     // consecutive samples that lost packets in a queue; see isLossInQueue
 	random  bool    // it lost several outside one
 	natural float64 // rate-independent loss, as on a radio link; at most lossy
 
@@ -63,7 +63,7 @@ func (l *losses) evaluate(calm bool) (sent, part float64) {
 	}
 	sent, part = l.left.rate(l.bytes), float64(l.lost)/float64(l.counted)
 	l.drops++
-	if part <= clean || l.lostDelayed < l.lost-l.lost/8 || !l.isDelayRare() {
+	if part <= clean || !l.isLossInQueue() {
 		l.drops = 0
 	}
 	l.random = l.lost-l.lostDelayed >= max(2, l.lost/3)
@@ -74,16 +74,27 @@ func (l *losses) evaluate(calm bool) (sent, part float64) {
 	return 0, part
 }
 
-// isDelayRare reports whether random loss would hardly have hit so many delayed packets.
-func (l *losses) isDelayRare() bool {
-	return math.Pow(float64(l.delayed)/float64(l.counted), float64(l.lostDelayed)) < chance
+// isLossInQueue reports whether most lost packets were delayed ones, and random loss would hardly have hit so many of those.
+// It cannot require all: a lost packet has only the delay of its connection's previous packet, and other connections may have
+// filled the queue since then.
+func (l *losses) isLossInQueue() bool {
+	delayed, others := float64(l.lostDelayed), float64(l.lost-l.lostDelayed)
+	expected := float64(l.lost) * float64(l.delayed) / float64(l.counted)
+	if delayed < others || delayed <= expected {
+		return false
+	}
+	logChance := delayed * math.Log(expected/delayed) // the Chernoff bound of the binomial distribution
+	if others > 0 {
+		logChance += others * math.Log((float64(l.lost)-expected)/others)
+	}
+	return logChance < math.Log(chance)
 }
 
 // lastingPart returns the fraction that both of the last two samples have lost.
 func (l *past) lastingPart() float64 { return min(l.part, l.before) }
 
-// isShaped reports whether a short queue keeps dropping packets. Two samples may be due to key frames.
-func (l *past) isShaped() bool { return l.drops > 2 }
+// isShaped reports whether a short queue keeps dropping packets. Two samples may be due to key frames, except on a link.
+func (l *past) isShaped() bool { return l.drops > 2 || l.drops > 1 && l.minTime > 0 }
 
 // addSample records the fraction lost at a send rate, and reports whether it is congestion.
 func (l *past) addSample(sent, part float64, calm bool) bool {
