@@ -58,13 +58,18 @@ func PingStore(ctx context.Context, cfg config.Config, running bool) (nodes []st
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 		to := filepath.Join(dir, sqliteName)
-		if err := errors.Join(copyIfExists(to, file), copyIfExists(to+"-wal", file+"-wal")); err != nil {
+		if err := copySQLite(to, file); err != nil {
 			return nil, fmt.Errorf("cannot copy the store for the check: %w", err)
 		}
 		c.URL = "sqlite:" + to
 	}
 	nodes, err = store.TryOpen(ctx, c)
 	return nodes, withKeyAdvice(err, cfg)
+}
+
+// copySQLite copies a database with its log, or with the journal that a killed restore has left.
+func copySQLite(to, from string) error {
+	return errors.Join(copyIfExists(to, from), copyIfExists(to+"-wal", from+"-wal"), copyIfExists(to+"-journal", from+"-journal"))
 }
 
 // CountUnusedSQLite returns the SQLite file in data_dir and the number of its records, if store.url names another
@@ -78,7 +83,7 @@ func CountUnusedSQLite(ctx context.Context, cfg config.Config) (file string, rec
 		return file, 0, err
 	}
 	to := filepath.Join(dir, sqliteName)
-	if err = errors.Join(copyIfExists(to, file), copyIfExists(to+"-wal", file+"-wal")); err == nil {
+	if err = copySQLite(to, file); err == nil {
 		records, err = store.CountFile(ctx, to)
 	}
 	return file, records, errors.Join(err, os.RemoveAll(dir))
