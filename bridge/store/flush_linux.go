@@ -6,8 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// flushInParts writes a file's changes to disk, so that a following fsync has little to do. One fsync of gigabytes would
-// fill the disk's queue, and the commits of a node on that disk would wait for seconds.
+// flushInParts writes a file's changes to disk, so that a following fsync has little to do.
 func flushInParts(f *os.File) {
 	const partSize = 4 << 20
 	info, err := f.Stat()

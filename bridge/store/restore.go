@@ -87,9 +87,11 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 		defer file.Close() // after db.Close, because closing any descriptor of a file releases the process's locks on it
 	}
 	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
-		if all, err = b.replaceContent(ctx, db, tx, o); err == nil && file != nil {
-			flushInParts(file)
+		if file != nil {
+			stopFlushing := flushSteadily(ctx, file)
+			defer stopFlushing()
 		}
+		all, err = b.replaceContent(ctx, db, tx, o)
 		return err
 	})
 	return all, errors.Join(err, db.Close())

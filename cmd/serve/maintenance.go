@@ -145,7 +145,9 @@ func CheckBackup(ctx context.Context, from io.Reader) (r store.Report, created t
 		return r, created, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	c := store.Config{URL: "sqlite:" + filepath.Join(dir, sqliteName), Key: bridge.Secret(rand.Text())}
+	file := filepath.Join(dir, sqliteName)
+	defer store.EmptyFile(file)
+	c := store.Config{URL: "sqlite:" + file, Key: bridge.Secret(rand.Text())}
 	if _, err := b.Restore(ctx, c, store.RestoreOptions{}); err != nil {
 		return r, created, err
 	}
