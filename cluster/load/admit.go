@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"dragoman/bridge"
@@ -38,8 +39,11 @@ type request struct {
 // It calls standing at most once, and only if the client cannot be admitted immediately without it.
 func (c *Controller) Admit(ctx context.Context, a bridge.Arrival, standing func() bridge.Standing) (done func(joined bool), err error) {
 	r := &request{Arrival: a, deadline: time.Now().Add(allowedWait(ctx, a))}
-	isFree := c.admitIfFree(r)
-	if !isFree {
+	standing = sync.OnceValue(standing)
+	if err := c.findRefusal(a); err != nil && standing() != bridge.Returning {
+		return nil, err
+	}
+	if !c.admitIfFree(r) {
 		r.standing = standing()
 		c.awaitDecision(ctx, r)
 	}
@@ -47,9 +51,7 @@ func (c *Controller) Admit(ctx context.Context, a bridge.Arrival, standing func(
 		return nil, r.err
 	}
 	if !c.startIfSpare(r) {
-		if isFree {
-			r.standing = standing()
-		}
+		r.standing = standing()
 		if err := c.awaitCPU(ctx, r); err != nil {
 			c.finishJoin(r, false)
 			return nil, err
@@ -127,10 +129,31 @@ func (c *Controller) refuse(r *request, level Level, key string) {
 	if level == Full {
 		state, counter = "full", &c.refused.Full
 	}
+	r.decided = true
+	r.err = bridge.Errorf(bridge.Unavailable, "the server is %s (%s): try again later", state, key).WithReason("refusal.serverFull")
 	if !r.Probe {
 		*counter++
 		c.lastRefusal = time.Now()
+		c.recentRefusals[r.Room] = refusal{c.lastRefusal, r.err}
 	}
-	r.decided = true
-	r.err = bridge.Errorf(bridge.Unavailable, "the server is %s (%s): try again later", state, key).WithReason("refusal.serverFull")
+}
+
+// refusalMemory is the time in which a client requests the reason for its failed join.
+const refusalMemory = 2 * time.Second
+
+// refusal is the last refusal of a meeting's clients.
+type refusal struct {
+	at  time.Time
+	err error
+}
+
+// findRefusal returns a meeting's recent refusal for a probe. A new decision could differ, because the load and the
+// client's standing change, and the client would then have no reason for its failure.
+func (c *Controller) findRefusal(a bridge.Arrival) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if last := c.recentRefusals[a.Room]; a.Probe && time.Since(last.at) < refusalMemory {
+		return last.err
+	}
+	return nil
 }

@@ -3,6 +3,7 @@
 package load
 
 import (
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -117,6 +118,8 @@ type Controller struct {
 	refused     Refusals
 	lastRefusal time.Time
 
+	recentRefusals map[bridge.RoomID]refusal // Record deletes those older than refusalMemory
+
 	queue     []*request // bounded by the open connections; decided requests stay until the next sample
 	joining   joiners    // admitted clients whose join has not returned
 	recent    joiners    // those, and the participants that have joined within rampSamples
@@ -133,7 +136,10 @@ type Controller struct {
 // of the process.
 func New(limits func() Limits, connections func() int, cpuTime func() time.Duration) *Controller {
 	unmeasured := cost{atMost: math.Inf(1)}
-	return &Controller{limits: limits, connections: connections, cpuTime: cpuTime, cpu: unmeasured, bandwidth: unmeasured}
+	return &Controller{
+		limits: limits, connections: connections, cpuTime: cpuTime, cpu: unmeasured, bandwidth: unmeasured,
+		recentRefusals: map[bridge.RoomID]refusal{},
+	}
 }
 
 // Record adds a measurement.
@@ -149,6 +155,7 @@ func (c *Controller) Record(u Usage) {
 	} else {
 		c.overloaded = 0
 	}
+	maps.DeleteFunc(c.recentRefusals, func(_ bridge.RoomID, r refusal) bool { return time.Since(r.at) > refusalMemory })
 	c.readCores()
 	c.recountJoiners()
 	c.measureBurst()

@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -133,6 +134,27 @@ func TestProbeNeitherWaitsNorCounts(t *testing.T) {
 		if err == nil || n.Refusals() != (Refusals{Busy: 1}) {
 			n.t.Errorf("on a full node: %v, %+v", err, n.Refusals())
 		}
+	})
+}
+
+// The standing of a crashed node's client rises during its wait, when no better node is left.
+func TestProbeRepeatsItsMeetingsRefusal(t *testing.T) {
+	withNode(t, func(n *node) {
+		n.run(10, 1.6, 0)
+		refusal := admit(n.t.Context(), n.Controller, bridge.Arrival{Room: "daily"}, bridge.NewMeeting)
+		expect := func(a bridge.Arrival, standing bridge.Standing, want error) {
+			n.t.Helper()
+			if err := admit(n.t.Context(), n.Controller, a, standing); !errors.Is(err, want) || refusal == nil {
+				n.t.Errorf("after the refusal %v, %+v with standing %d gets %v", refusal, a, standing, err)
+			}
+		}
+		probe := bridge.Arrival{Room: "daily", Probe: true}
+		expect(probe, bridge.MeetingElsewhere, refusal)
+		expect(probe, bridge.Returning, nil)
+		expect(bridge.Arrival{Room: "weekly", Probe: true}, bridge.MeetingElsewhere, nil)
+		expect(bridge.Arrival{Room: "daily"}, bridge.MeetingElsewhere, nil)
+		<-time.After(refusalMemory)
+		expect(probe, bridge.MeetingElsewhere, nil)
 	})
 }
 
