@@ -5,8 +5,10 @@ package cluster
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"flag"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -15,6 +17,7 @@ import (
 
 	"dragoman/bridge"
 	k3k "dragoman/dialects/k3k/client"
+	"dragoman/e2e/testkit/measure"
 )
 
 var (
@@ -25,16 +28,20 @@ var (
 // TestMassReconnection closes the connections of all guests of a lecture, as the restart of a proxy does, on a node that
 // is short of CPU time. TEST_BINARY selects another release.
 func TestMassReconnection(t *testing.T) {
-	t.Run("view", func(t *testing.T) { reconnectAll(t, (*returner).connectView, 1.5) })
-	// A k3k return includes a departure and a token exchange.
-	t.Run("k3k", func(t *testing.T) { reconnectAll(t, (*returner).connectK3K, 1.8) })
+	t.Run("view", func(t *testing.T) {
+		measure.Row(t, func(run *measure.Run) { reconnectAll(run, (*returner).connectView, 1.5) })
+	})
+	t.Run("k3k", func(t *testing.T) { // a return includes a departure and a token exchange
+		measure.Row(t, func(run *measure.Run) { reconnectAll(run, (*returner).connectK3K, 1.8) })
+	})
 }
 
 // reconnectAll fails if the returns take more than maxRatio times as long as the joins.
-func reconnectAll(t *testing.T, connect connectFunc, maxRatio float64) {
+func reconnectAll(run *measure.Run, connect connectFunc, maxRatio float64) {
+	t := run.T
 	c := &testCluster{TB: t, dir: t.TempDir()}
 	c.keys, c.database = c.keyFile("keys"), "sqlite:"+c.dir+"/db"
-	n := &node{t: c, name: "n0", extra: []string{"GOMAXPROCS=1", "DRAGOMAN_LOAD_CORES=0"}}
+	n := &node{t: c, name: "n0", binary: run.Previous, extra: []string{"GOMAXPROCS=1", "DRAGOMAN_LOAD_CORES=0"}}
 	n.start()
 	a := &audience{node: n}
 	t.Cleanup(a.tasks.Wait)
@@ -49,22 +56,50 @@ func reconnectAll(t *testing.T, connect connectFunc, maxRatio float64) {
 
 	proxy, restartProxy := context.WithCancel(t.Context())
 	defer restartProxy()
+	readHostTime := timeHost(t.Context(), &a.tasks)
 	joins := a.measure("joins", 1+*returnsGuests, func() {
 		for i := range *returnsGuests {
 			c.within(time.Minute, "fewer than 50 are joining", func() bool { return i-int(a.entries.Load()) < 49 })
 			a.add(proxy, fmt.Sprint("Guest ", i), connect)
 		}
 	})
+	duringJoins := readHostTime()
 	<-time.After(3 * time.Second) // the node sends the last joins to all
+	readHostTime()
 	returns := a.measure("returns", 1+2**returnsGuests, restartProxy)
-	if returns.Seconds() > maxRatio*joins.Seconds() {
-		t.Errorf("the returns took %v, want at most %v times the %v of the joins", returns, maxRatio, joins)
-	}
+	run.Control("the host keeps its speed", readHostTime().Seconds() < 1.05*duringJoins.Seconds())
+	run.AtMost("time of the returns, divided by that of the joins", returns.Seconds()/joins.Seconds(), maxRatio)
 	if got := len(n.people(a.place.Room)); got != 1+*returnsGuests || a.dropped.Load() != 0 {
 		t.Errorf("%d participants are inside, and %d were dropped", got, a.dropped.Load())
 	}
 	if outages := n.metric("store_outages_total"); outages != 0 {
 		t.Errorf("the node has reported %v outages of its database", outages)
+	}
+}
+
+// timeHost repeats a small computation. read returns its median time since the previous call. A virtual machine's speed
+// can change by a quarter within seconds.
+func timeHost(ctx context.Context, tasks *sync.WaitGroup) (read func() time.Duration) {
+	var mu sync.Mutex
+	var times []time.Duration
+	document := slices.Repeat([]map[string]string{{"name": "Guest", "role": "listener"}}, 1000)
+	tasks.Go(func() {
+		for bridge.Sleep(ctx, 50*time.Millisecond) {
+			start := time.Now()
+			json.Marshal(document)
+			mu.Lock()
+			times = append(times, time.Since(start))
+			mu.Unlock()
+		}
+	})
+	return func() (median time.Duration) {
+		mu.Lock()
+		defer mu.Unlock()
+		if slices.Sort(times); len(times) > 0 {
+			median = times[len(times)/2]
+		}
+		times = nil
+		return median
 	}
 }
 
