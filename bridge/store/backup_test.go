@@ -170,6 +170,18 @@ func TestRestoreRefuses(t *testing.T) {
 }
 
 // After a rollback, backups include the tables of the newer version.
+// With a rollback journal, an interruption would leave the old records unreadable in a copy of the file alone.
+func TestReplacingRestoreKeepsTheLog(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "store.db")
+	db := must(store.Open(t.Context(), store.Config{URL: "sqlite:" + file, Key: key}))(t)
+	storeSecrets(t, db)
+	data := backUp(t, db)
+	ok(t, db.Close())
+	failsWith(t, restore(t, data[:len(data)-4], "sqlite:"+file, key, store.RestoreOptions{Replace: true}), "damaged")
+	const formatOffset, withLog = 18, 2 // sqlite.org/fileformat.html
+	same(t, must(os.ReadFile(file))(t)[formatOffset], byte(withLog))
+}
+
 func TestBackupOfNewerSchema(t *testing.T) {
 	forEachURL(t, func(t *testing.T, url string) {
 		const create = `CREATE TABLE future (a TEXT, b BOOLEAN)`

@@ -81,7 +81,7 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 	}
 	var file *os.File
 	if path, isSQLite := strings.CutPrefix(cfg.URL, "sqlite:"); isSQLite {
-		if file, err = db.prepareBulkLoad(ctx, path); err != nil {
+		if file, err = db.prepareBulkLoad(ctx, path, o); err != nil {
 			return nil, errors.Join(err, db.Close())
 		}
 		defer file.Close() // after db.Close, because closing any descriptor of a file releases the process's locks on it
@@ -97,11 +97,15 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 	return all, errors.Join(err, db.Close())
 }
 
-// prepareBulkLoad tunes the SQLite connection for one large transaction, and opens its file. A write-ahead log would
-// write each page twice; the next connection selects it again. With the default cache of 2 MiB instead of 32, most rows
-// would evict a page of an index.
-func (db *DB) prepareBulkLoad(ctx context.Context, path string) (*os.File, error) {
-	if _, err := db.write.ExecContext(ctx, `PRAGMA journal_mode = DELETE; PRAGMA cache_size = -32768`); err != nil {
+// prepareBulkLoad tunes the SQLite connection for one large transaction, and opens its file.
+func (db *DB) prepareBulkLoad(ctx context.Context, path string, o RestoreOptions) (*os.File, error) {
+	pragmas := `PRAGMA cache_size = -32768` // 32 MiB; with the default of 2 MiB, most rows evict a page of an index
+	// A write-ahead log writes each page twice, but leaves the file valid by itself after an interruption. That matters only
+	// if it has records. The next connection selects the log again.
+	if !o.Replace {
+		pragmas += `; PRAGMA journal_mode = DELETE`
+	}
+	if _, err := db.write.ExecContext(ctx, pragmas); err != nil {
 		return nil, err
 	}
 	return os.Open(path)

@@ -30,7 +30,7 @@ func checkData(_ context.Context, c *checkup) []Finding {
 		found = append(found, checkDirectory(c, "store.url", filepath.Dir(file)))
 	}
 	if file != "" {
-		found = append(found, checkOwnFiles(what, mayRead|mayWrite, "cannot write to ", file, file+"-wal", file+"-shm")...)
+		found = append(found, checkOwnFiles(what, mayRead|mayWrite, "cannot write to ", file, file+"-wal", file+"-shm", file+"-journal")...)
 	}
 	if c.cfg.DataDir != "" && !c.cfg.Cluster.Enabled() {
 		found = append(found, checkOwnFiles(what, mayRead, "cannot read ", filepath.Join(c.cfg.DataDir, "identity.key"))...)
@@ -162,7 +162,7 @@ func describeStore(file string, err error) Finding {
 	case errors.Is(err, fs.ErrPermission):
 		return Finding{what, "fail", err.Error(), "fix the permissions of this file"}
 	case strings.Contains(err.Error(), "not a database") || strings.Contains(err.Error(), "malformed"): // SQLite's texts
-		return Finding{what, "fail", file + " is corrupt: " + errorCause(err), "move it and its -wal and -shm files away, and run \"dragoman store restore\" with a backup"}
+		return Finding{what, "fail", file + " is corrupt: " + errorCause(err), "move it and its -wal, -shm and -journal files away, and run \"dragoman store restore\" with a backup"}
 	}
 	return Finding{what, "fail", errorCause(err), ""}
 }
