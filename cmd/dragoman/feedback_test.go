@@ -3,6 +3,7 @@ package main
 import (
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -149,4 +150,15 @@ func TestConfigInitWritesLanguages(t *testing.T) {
 	want(t, exitUsage, "config", "init", file, "--domain=meet.example.org", "--acme", "--languages=german")
 	want(t, exitOK, "config", "init", file, "--domain=meet.example.org", "--acme", "--languages=de,en")
 	contains(t, read(t, file), "\nlanguages: [de, en]")
+}
+
+func TestNullDeviceIsNoTerminal(t *testing.T) {
+	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer null.Close()
+	if isTerminal(null) {
+		t.Error("a backup into the null device would be refused")
+	}
 }

@@ -138,11 +138,7 @@ func isTerminal(w io.Writer) bool {
 		w = p.to
 	}
 	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
+	return ok && isInteractive(f)
 }
 
 // tuneRuntime applies the process-wide runtime settings.
