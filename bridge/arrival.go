@@ -35,6 +35,7 @@ func WithMaxWait(ctx context.Context, d time.Duration) context.Context {
 // An Arrival is a client that wants to enter a meeting through this node.
 type Arrival struct {
 	Room      RoomID        // empty for a caller who has yet to enter a PIN
+	Client    ParticipantID // zero unless the client has its ID before the join
 	MaxWait   time.Duration // for the decision; zero means DefaultMaxWait, and a negative value no wait
 	Hidden    bool          // the client is a viewer, and sends no media
 	Counted   bool          // the client has a session on this node already, as a caller who names a meeting has
@@ -93,7 +94,7 @@ func (l *Local) arrive(ctx context.Context, a Arrival, req *JoinRequest, join fu
 }
 
 func (req JoinRequest) arrival(ctx context.Context) Arrival {
-	a := Arrival{Room: req.Room, Hidden: req.Kind.Hidden(), Probe: req.Probe != nil}
+	a := Arrival{Room: req.Room, Client: req.ID, Hidden: req.Kind.Hidden(), Probe: req.Probe != nil}
 	a.Auxiliary = (req.IsAuxiliary() || req.checksCredentialsOnly()) && !req.IsViewer()
 	a.MaxWait, _ = ctx.Value(maxWaitKey{}).(time.Duration)
 	if req.awaitsPIN() {

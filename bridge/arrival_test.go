@@ -3,6 +3,7 @@ package bridge
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -207,5 +208,23 @@ func TestOnlyARecentJoinIsANewcomer(t *testing.T) {
 		expect("a participant who has just joined", stays, true)
 		<-time.After(newcomerTime)
 		expect("a participant of a running call", stays, false)
+	})
+}
+
+func TestAProbeArrivesWithItsClientsID(t *testing.T) {
+	onFullNode(t, func(n *fullNode) {
+		var clients []ParticipantID
+		n.SetArrivalPolicy(func(_ context.Context, a Arrival, _ StandingFunc) (func(bool), error) {
+			clients = append(clients, a.Client)
+			return nil, Errorf(Unavailable, "full")
+		})
+		req := pupil("Ann")
+		req.ID = nthID(1)
+		n.expect(Unavailable, req)
+		n.check(Unavailable, ProbeJoin(t.Context(), n, req))
+		n.check(Unavailable, ProbeJoin(t.Context(), n, pupil("Ben")))
+		if want := []ParticipantID{req.ID, req.ID, {}}; !slices.Equal(clients, want) {
+			t.Errorf("the policy got the clients %v, want %v", clients, want)
+		}
 	})
 }

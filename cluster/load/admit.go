@@ -36,7 +36,8 @@ type request struct {
 // Admit returns Unavailable if the load does not allow an arrival. Otherwise the caller must call done with the result
 // of the join. If only the estimate is too high, Admit waits for the measurement, except for a probe. An admitted
 // client also waits for spare CPU time. Both waits together end within Arrival.MaxWait.
-// It calls standing at most once, and only if the client cannot be admitted immediately without it.
+// The probe of a client that was just refused gets that refusal again. Admit calls standing at most once, and only if
+// the client cannot be admitted immediately without it.
 func (c *Controller) Admit(ctx context.Context, a bridge.Arrival, standing func() bridge.Standing) (done func(joined bool), err error) {
 	r := &request{Arrival: a, deadline: time.Now().Add(allowedWait(ctx, a))}
 	standing = sync.OnceValue(standing)
@@ -134,25 +135,32 @@ func (c *Controller) refuse(r *request, level Level, key string) {
 	if !r.Probe {
 		*counter++
 		c.lastRefusal = time.Now()
-		c.recentRefusals[r.Room] = refusal{c.lastRefusal, r.err}
+	}
+	if !r.Probe && !r.Client.IsZero() {
+		c.recentRefusals[refusalKey{r.Room, r.Client}] = refusal{c.lastRefusal, r.err}
 	}
 }
 
 // refusalMemory is the time in which a client requests the reason for its failed join.
 const refusalMemory = 2 * time.Second
 
-// refusal is the last refusal of a meeting's clients.
+type refusalKey struct {
+	room   bridge.RoomID
+	client bridge.ParticipantID
+}
+
+// refusal is a client's last refusal.
 type refusal struct {
 	at  time.Time
 	err error
 }
 
-// findRefusal returns a meeting's recent refusal for a probe. A new decision could differ, because the load and the
+// findRefusal returns a client's recent refusal for its probe. A new decision could differ, because the load and the
 // client's standing change, and the client would then have no reason for its failure.
 func (c *Controller) findRefusal(a bridge.Arrival) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if last := c.recentRefusals[a.Room]; a.Probe && time.Since(last.at) < refusalMemory {
+	if last := c.recentRefusals[refusalKey{a.Room, a.Client}]; a.Probe && time.Since(last.at) < refusalMemory {
 		return last.err
 	}
 	return nil

@@ -118,7 +118,7 @@ type Controller struct {
 	refused     Refusals
 	lastRefusal time.Time
 
-	recentRefusals map[bridge.RoomID]refusal // Record deletes those older than refusalMemory
+	recentRefusals map[refusalKey]refusal // Record deletes those older than refusalMemory
 
 	queue     []*request // bounded by the open connections; decided requests stay until the next sample
 	joining   joiners    // admitted clients whose join has not returned
@@ -138,7 +138,7 @@ func New(limits func() Limits, connections func() int, cpuTime func() time.Durat
 	unmeasured := cost{atMost: math.Inf(1)}
 	return &Controller{
 		limits: limits, connections: connections, cpuTime: cpuTime, cpu: unmeasured, bandwidth: unmeasured,
-		recentRefusals: map[bridge.RoomID]refusal{},
+		recentRefusals: map[refusalKey]refusal{},
 	}
 }
 
@@ -155,7 +155,7 @@ func (c *Controller) Record(u Usage) {
 	} else {
 		c.overloaded = 0
 	}
-	maps.DeleteFunc(c.recentRefusals, func(_ bridge.RoomID, r refusal) bool { return time.Since(r.at) > refusalMemory })
+	maps.DeleteFunc(c.recentRefusals, func(_ refusalKey, r refusal) bool { return time.Since(r.at) > refusalMemory })
 	c.readCores()
 	c.recountJoiners()
 	c.measureBurst()

@@ -138,23 +138,33 @@ func TestProbeNeitherWaitsNorCounts(t *testing.T) {
 }
 
 // The standing of a crashed node's client rises during its wait, when no better node is left.
-func TestProbeRepeatsItsMeetingsRefusal(t *testing.T) {
+func TestProbeRepeatsItsClientsRefusal(t *testing.T) {
 	withNode(t, func(n *node) {
 		n.run(10, 1.6, 0)
-		refusal := admit(n.t.Context(), n.Controller, bridge.Arrival{Room: "daily"}, bridge.NewMeeting)
+		ann, ben := bridge.NewParticipantID(), bridge.NewParticipantID()
+		refusal := admit(n.t.Context(), n.Controller, bridge.Arrival{Room: "daily", Client: ann}, bridge.NewMeeting)
+		if admit(n.t.Context(), n.Controller, bridge.Arrival{Room: "daily"}, bridge.NewMeeting) == nil {
+			n.t.Fatal("a client without an ID is admitted")
+		}
 		expect := func(a bridge.Arrival, standing bridge.Standing, want error) {
 			n.t.Helper()
 			if err := admit(n.t.Context(), n.Controller, a, standing); !errors.Is(err, want) || refusal == nil {
 				n.t.Errorf("after the refusal %v, %+v with standing %d gets %v", refusal, a, standing, err)
 			}
 		}
-		probe := bridge.Arrival{Room: "daily", Probe: true}
+		probe := bridge.Arrival{Room: "daily", Client: ann, Probe: true}
 		expect(probe, bridge.MeetingElsewhere, refusal)
 		expect(probe, bridge.Returning, nil)
-		expect(bridge.Arrival{Room: "weekly", Probe: true}, bridge.MeetingElsewhere, nil)
-		expect(bridge.Arrival{Room: "daily"}, bridge.MeetingElsewhere, nil)
+		expect(bridge.Arrival{Room: "weekly", Client: ann, Probe: true}, bridge.MeetingElsewhere, nil)
+		expect(bridge.Arrival{Room: "daily", Client: ben, Probe: true}, bridge.MeetingElsewhere, nil)
+		expect(bridge.Arrival{Room: "daily", Probe: true}, bridge.MeetingElsewhere, nil) // decides on a telephone call
+		expect(bridge.Arrival{Room: "daily", Client: ann}, bridge.MeetingElsewhere, nil)
 		<-time.After(refusalMemory)
 		expect(probe, bridge.MeetingElsewhere, nil)
+		n.run(1, 1.6, 0)
+		if left := len(n.recentRefusals); left > 0 {
+			n.t.Errorf("%d old refusals are stored", left)
+		}
 	})
 }
 
