@@ -426,7 +426,7 @@ func TestKeyboardNotices(t *testing.T) {
 			gus.checkAccessibility("name")
 			gus.submitsForm().waitJoined()
 			gus.strikes("c")
-			gus.refusesLongText("text", strings.Repeat("A long text. ", 400), 1104)
+			gus.refusesLongText("text", strings.Repeat("A long text. ", 400), 1200)
 			gus.checkAccessibility("chat")
 			gus.staysAfterBack()
 			gus.resize(screens["phone"])
