@@ -65,14 +65,35 @@ ip rule add to 192.0.2.2 ipproto tcp dport 444-65534 prohibit`
 		t.Fatalf("%v\n%s", err, out)
 	}
 	g := &guest{t: t}
-	g.qemu = node.Launch(t, exec.Command("qemu-system-x86_64", "-accel", "kvm", "-accel", "tcg", "-smp", "2", "-m", "2048",
-		"-nodefaults", "-display", "none", "-serial", "stdio", "-device", "virtio-rng-pci",
-		"-kernel", guestDir+"kernel", "-initrd", guestDir+"initrd", "-append", "root=/dev/vda rw console=ttyS0 quiet mitigations=off",
-		"-drive", "file="+guestDir+"disk,format=raw,if=virtio,snapshot=on",
-		"-nic", "tap,ifname=guest,script=no,downscript=no,model=virtio-net-pci"))
+	g.launch("-accel", "kvm", "-accel", "tcg")
+	// Inside some virtual machines, KVM opens but cannot run a guest. QEMU then pauses instead of emulating.
+	hasKVMFailed := func() bool { return strings.Contains(g.qemu.Log.String(), "KVM internal error") }
+	g.await("the guest listens", func() bool { return hasKVMFailed() || isGuestListening() })
+	if hasKVMFailed() {
+		t.Log("KVM failed to run the guest; emulating its processor")
+		g.qemu.Kill()
+		g.launch("-accel", "tcg")
+	}
 	g.connect()
 	t.Cleanup(func() { g.ssh.Close() })
 	return g
+}
+
+func (g *guest) launch(accelerators ...string) {
+	g.t.Helper()
+	g.qemu = node.Launch(g.t, exec.Command("qemu-system-x86_64", append(accelerators, "-smp", "2", "-m", "2048",
+		"-nodefaults", "-display", "none", "-serial", "stdio", "-device", "virtio-rng-pci",
+		"-kernel", guestDir+"kernel", "-initrd", guestDir+"initrd", "-append", "root=/dev/vda rw console=ttyS0 quiet mitigations=off",
+		"-drive", "file="+guestDir+"disk,format=raw,if=virtio,snapshot=on",
+		"-nic", "tap,ifname=guest,script=no,downscript=no,model=virtio-net-pci")...))
+}
+
+func isGuestListening() bool {
+	conn, err := net.DialTimeout("tcp", net.JoinHostPort(guestAddress, "22"), 5*time.Second)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
 }
 
 // connect waits until the guest has booted.
