@@ -204,7 +204,10 @@ func (g *guest) seesNothingOf(room, recording string) {
 func (g *guest) cleansUp(other *guest) {
 	g.Helper()
 	const firstLink = `document.querySelector("#link-list input").value`
+	g.presses("#recordings button", "Share")
+	g.presses("#links button", "Close")
 	g.presses("#meetings button", "Links: Budget review")
+	g.waitFor(`document.querySelector("#links[open] #share-life[hidden]")`)
 	g.presses("#link-list button", "Revoke: Personal link of gus@example.org")
 	link := eval[string](g, firstLink)
 	g.presses("#confirm-ok", "")

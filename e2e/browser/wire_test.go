@@ -68,6 +68,9 @@ func TestDashboardShowsTheWire(t *testing.T) {
 
 	clicks("#rooms", "Wire")
 	shows("#frames", `"password":"‹password1›"`)
+	wireButton := `[...document.querySelectorAll("#rooms button")].find((b) => b.textContent === "Wire")`
+	_, err = Eval[bool](ctx, b, fmt.Sprintf(reopenScript, "#wire", `document.getElementById("wire-close")`, wireButton))
+	must(err)
 	must(ann.Say(ctx, "good <b>morning</b>"))
 	shows("#frames", "morning")
 	must(b.Wait(ctx, "!document.querySelector('#frames b') && !document.body.innerHTML.includes('s3same')"))

@@ -66,4 +66,4 @@ export async function watch(participant) {
 }
 
 $("wire-close").onclick = () => $("wire").close();
-$("wire").onclose = () => watching.abort();
+$("wire").onclose = () => $("wire").open || watching.abort(); // the event can come after a reopening

@@ -41,6 +41,7 @@ export class DevicePicker {
       this.update();
     };
     dialogById("settings-dialog").onclose = () => {
+      if (dialogById("settings-dialog").open) return; // the event comes with the next frame, which can be after a reopening
       byId("join-devices").append(byId("device-problem"), byId("devices"));
       this.update();
     };

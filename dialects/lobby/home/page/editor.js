@@ -3,6 +3,7 @@
 import { loadAccess, readAccess, readAddresses, saveForm, showAccess } from "./access.js";
 import { parseAddresses } from "./addresslist.js";
 import { request, roomPath } from "./api.js";
+import { resetLimits } from "./limits.js";
 import { showMonthlyRules } from "./repetition.js";
 import { language, text } from "./texts.js";
 import { byId, dialog, field, handle, openDialog, report } from "./ui.js";
@@ -85,6 +86,7 @@ function showSchedule(form) {
 function openEditor(heading, action, form, save) {
   const readSchedule = showSchedule(form);
   byId("meeting-fields").hidden = form.sequence === undefined;
+  resetLimits();
   field("title").value = form.title;
   field("about").value = form.about ?? "";
   field("invitees").value = form.invitees?.join(", ") ?? "";

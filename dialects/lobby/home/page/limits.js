@@ -4,6 +4,9 @@
 import { text } from "./texts.js";
 import { byId, create, field } from "./ui.js";
 
+/** @type {(() => void)[]} */
+const resets = [];
+
 /** Checks only edited text, because another application may have stored a longer one. */
 export function wireLimits() {
   for (const { id } of byId("editor").querySelectorAll("[data-max-length]")) {
@@ -15,6 +18,11 @@ export function wireLimits() {
     };
     input.closest("label")?.after(notice);
     input.addEventListener("input", () => showExcess([...input.value.slice(Number(input.dataset.maxLength))].length));
-    byId("editor").addEventListener("close", () => showExcess(0));
+    resets.push(() => showExcess(0));
   }
+}
+
+/** Removes the notices, before the editor shows other texts. */
+export function resetLimits() {
+  for (const reset of resets) reset();
 }

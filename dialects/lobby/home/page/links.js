@@ -82,7 +82,9 @@ async function loadLinks(room) {
  */
 export async function showLinks(room, title) {
   const path = roomPath(room) + "/links";
+  byId("share-life").hidden = true; // drops a late response with a recording's link
   const [{ waits }] = await Promise.all([loadAccess(room), loadLinks(room)]);
+  byId("share-life").hidden = true; // the user may have shared a recording meanwhile
   byId("links-hint").textContent = text(addressHints[waits]);
   Object.assign(byId("more-links"), { hidden: false, open: false });
   byId("new-link").onsubmit = handle(async () => {
@@ -120,6 +122,5 @@ export async function shareRecording({ id, title }) {
   });
   lifetime.dataset.recording = id;
   byId("share-life").hidden = false;
-  dialog("links").addEventListener("close", () => { byId("share-life").hidden = true; }, { once: true });
   openDialog("links", text("recordings.share", { title }));
 }
