@@ -103,11 +103,12 @@ func (s *site) property(name string) string {
 func (s *site) awaitNewNode(oldPID string) {
 	s.t.Helper()
 	s.await("a new node is ready", func() bool {
+		isReplaced := s.property("MainPID") != oldPID // first, because the state could still be that of the old process
 		state := s.property("ActiveState")
 		if state == "failed" || state == "inactive" {
 			s.t.Fatal("systemd has given up the node")
 		}
-		return state == "active" && s.property("MainPID") != oldPID
+		return isReplaced && state == "active"
 	})
 	s.run("dragoman healthcheck --ready --timeout 1m")
 }
