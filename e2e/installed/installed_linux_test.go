@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge/store"
 	"dragoman/dialects/asn/client"
 )
 
@@ -154,6 +155,7 @@ func (s *site) startInvalid() {
 
 // restore also checks that the commands use the store that only the unit names.
 func (s *site) restore() {
+	<-time.After(store.NodeLease) // until then, the crashed nodes count as running
 	s.run(s.commands("operations.md", "Back up"), "rooms 1")
 	s.run("dragoman room create after-backup --keep")
 	s.run(s.commands("operations.md", "Restore"), "restored")
