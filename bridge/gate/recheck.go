@@ -23,6 +23,7 @@ const (
 	recheckLease   = 2 * confirmTimeout     // also covers the writes to the store
 	storeTimeout   = 3 * time.Second        // after which a request skips the check
 	leasePoll      = 100 * time.Millisecond // while another request holds the lease
+	minWatchPause  = 2 * leasePoll          // so that Watch cannot keep the lease from a waiting request
 )
 
 // Leases provides locks between nodes; see store.DB.Lease.
@@ -123,7 +124,7 @@ func (r *Rechecker) Watch(ctx context.Context, s SignIn) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(min(r.Interval, recheckRetry)):
+		case <-time.After(min(max(r.Interval, minWatchPause), recheckRetry)):
 			_ = r.Verify(ctx, s) // a refusal revokes the grant, which ends the participant's session
 		}
 	}

@@ -138,3 +138,33 @@ func TestRefreshWithClientSecret(t *testing.T) {
 		}
 	})
 }
+
+func TestWatchLeavesTheLeaseToRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := gate.Rechecker{
+			Interval: time.Nanosecond, Tickets: &flakyTickets{}, Leases: &memoryLeases{}, Revocations: runRevocations(t, &flakyTickets{}),
+			Confirm: func(_ context.Context, _ bridge.UserID, token bridge.Secret, _ gate.HostVerdict) (bridge.Secret, gate.HostVerdict, error) {
+				<-time.After(7 * time.Millisecond)
+				return token, gate.HostVerdict{}, nil
+			},
+		}
+		s := gate.NewSignIn("oidc:test/ann", time.Now(), time.Hour)
+		if err := r.Enroll(t.Context(), &s, "refresh token"); err != nil {
+			t.Fatal(err)
+		}
+		watching, stop := context.WithCancel(t.Context())
+		var watcher sync.WaitGroup
+		watcher.Go(func() { r.Watch(watching, s) })
+		defer watcher.Wait()
+		defer stop()
+		for range 100 {
+			<-time.After(13 * time.Millisecond)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			err := r.Verify(ctx, s)
+			cancel()
+			if err != nil {
+				t.Fatalf("a request did not get its turn within a second: %v", err)
+			}
+		}
+	})
+}
