@@ -36,6 +36,26 @@ const askTwice = `import("/lobby/ask.js").then(async ({ ask }) => {
 	return [await Promise.race([first, new Promise((resolve) => setTimeout(resolve, 0, "pending"))]), await second].join();
 })`
 
+// failTwice shows a failure before and after a reopening, and returns the displayed ones after each, and after the dialog has closed.
+const failTwice = `import("/lobby/notices.js").then(async ({ showFailure }) => {
+	const dialog = document.getElementById("ask");
+	const readAfter = async (action) => {
+		const closed = new Promise((resolve) => dialog.addEventListener("close", resolve));
+		dialog.close();
+		await action();
+		await closed;
+		await new Promise((resolve) => setTimeout(resolve));
+		return document.getElementById("failure")?.textContent ?? "none";
+	};
+	dialog.showModal();
+	showFailure("old");
+	return [
+		await readAfter(() => dialog.showModal()),
+		await readAfter(() => { dialog.showModal(); showFailure("new"); }),
+		await readAfter(() => {}),
+	].join();
+})`
+
 func TestReopenedDialogs(t *testing.T) {
 	inBothBrowsers(t, func(t *testing.T, in *shared) {
 		r := startKeyboardRoom(t)
@@ -48,6 +68,9 @@ func TestReopenedDialogs(t *testing.T) {
 
 		if got := eval[string](mona, askTwice); got != "first,second" {
 			t.Errorf("the prompts returned %s, want first,second", got)
+		}
+		if got := eval[string](mona, failTwice); got != "none,new,none" {
+			t.Errorf("the dialog showed the failures %s, want none,new,none", got)
 		}
 
 		mona.strikes("cagenda\r")

@@ -32,7 +32,11 @@ export function showFailure(message) {
   if (!dialog) return showStatus(message);
   const alert = create("p", { id: "failure", role: "alert" }, message);
   dialog.append(alert);
-  dialog.addEventListener("close", () => alert.remove(), { once: true });
+  // The event `close` comes with the next frame, so it can belong to an earlier opening.
+  new MutationObserver((_, observer) => {
+    observer.disconnect();
+    alert.remove();
+  }).observe(dialog, { attributeFilter: ["open"] });
   alert.scrollIntoView({ block: "nearest" });
 }
 
