@@ -22,6 +22,12 @@ const (
 	unnumberedTime = int64(300 * time.Millisecond)
 	// limitedKeyGap is the shortest time between the server's key frame requests for a track on a limited link.
 	limitedKeyGap = int64(4 * time.Second)
+	// liveKitNACKCapacity is the number of missing packets at which a LiveKit server drops the oldest from its NACK list.
+	liveKitNACKCapacity = 100
+	// largeNACK is the number of missing packets from which a key frame replaces retransmissions that exceed the budget.
+	largeNACK = 32
+	// largeLossTime covers the repetitions of a large NACK. They cause at most one key frame request.
+	largeLossTime = int64(time.Second)
 )
 
 // UplinkConn is one peer connection of an Uplink. It need not be closed.
@@ -61,8 +67,8 @@ func (c *UplinkConn) HandleRTCP(b []byte) (consumed bool) {
 	}
 	switch p := packets[0].(type) {
 	case *rtcp.TransportLayerNack:
-		if down := c.findDown(p.MediaSSRC); down != nil {
-			down.Repeat(expandNACK(p.Nacks), now, nil)
+		if s := c.findStream(p.MediaSSRC); s != nil {
+			s.handleNACK(expandNACK(p.Nacks), now)
 		}
 		return true
 	case *rtcp.ReceiverReport:
@@ -71,9 +77,9 @@ func (c *UplinkConn) HandleRTCP(b []byte) (consumed bool) {
 	return false
 }
 
-func (c *UplinkConn) findDown(ssrc uint32) *forward.Down {
+func (c *UplinkConn) findStream(ssrc uint32) *uplinkStream {
 	if i := slices.IndexFunc(c.streams, func(s *uplinkStream) bool { return s.SSRC == ssrc }); i >= 0 {
-		return c.streams[i].outlet.down
+		return c.streams[i]
 	}
 	return nil
 }
@@ -83,8 +89,8 @@ func (c *UplinkConn) handleReports(reports []rtcp.ReceptionReport, now int64) {
 		if rtt, ok := forward.RoundTrip(r.LastSenderReport, r.Delay, c.link.engine.begin.Add(time.Duration(now))); ok {
 			c.link.roundTrip = rtt
 		}
-		if down := c.findDown(r.SSRC); down != nil {
-			down.NoteReport(r.LastSequenceNumber, r.TotalLost)
+		if s := c.findStream(r.SSRC); s != nil {
+			s.outlet.down.NoteReport(r.LastSequenceNumber, r.TotalLost)
 		}
 	}
 }
@@ -127,11 +133,18 @@ type uplinkStream struct {
 	track  *uplinkTrack
 
 	counted    forward.DownStats // at the last check; guarded by the link's mu
+	loss       largeLoss         // guarded by the link's mu
 	reportedAt int64             // used only by the ticker
 
 	// Used by write.
 	startedAt int64
 	number    [2]byte
+}
+
+// largeLoss is a stream's state after a large NACK.
+type largeLoss struct {
+	until           int64
+	hasRequestedKey bool
 }
 
 // newUplinkStream creates the outlet's Down from cfg.
@@ -179,6 +192,21 @@ func (s *uplinkStream) addNumber(h *rtp.Header, size int) {
 	s.Conn.numbered.Add(1)
 	binary.BigEndian.PutUint16(s.number[:], s.Conn.history.Next(time.Duration(now), size))
 	_ = h.SetExtension(s.NumberID, s.number[:]) // the first extension never fails
+}
+
+// handleNACK retransmits packets. A LiveKit server abandons a packet after about 300 ms, and requests no key frame, so
+// its viewers would wait for 3 s. The link's lock is held.
+func (s *uplinkStream) handleNACK(seqs []uint16, now int64) {
+	isLiveKitVideo := s.Conn.connection.Batched && s.track.kind == video
+	if isLiveKitVideo && len(seqs) >= largeNACK && now >= s.loss.until {
+		s.loss = largeLoss{until: now + largeLossTime}
+	}
+	isBeyondRepair := len(seqs) >= liveKitNACKCapacity || !s.Conn.link.repairs[bridge.Video].Covers(len(seqs))
+	if isBeyondRepair && now < s.loss.until && !s.loss.hasRequestedKey {
+		s.loss.hasRequestedKey = true
+		s.outlet.RequestKeyFrame()
+	}
+	s.outlet.down.Repeat(seqs, now, nil)
 }
 
 // tick ticks the link, and sends a sender report and a pending key frame request if they are due.

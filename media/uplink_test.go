@@ -6,6 +6,10 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/pion/rtcp"
+
+	"dragoman/bridge"
 )
 
 // addExportedCameras adds cameras of 700 kbit/s. The last one speaks.
@@ -150,4 +154,49 @@ func TestLimitedUplinkSpacesKeyFrameRequests(t *testing.T) {
 			s.Errorf("%d of 12 requests were forwarded on a narrow link", n)
 		}
 	})
+}
+
+func TestUplinkSendsKeyFrameIfLiveKitCannotRepair(t *testing.T) {
+	type nack struct{ missing, budget int }
+	for name, c := range map[string]struct {
+		liveKit bool
+		nacks   []nack
+		want    uint64
+	}{
+		"small budget":     {true, []nack{{89, 13}, {76, 13}, {76, 0}, {63, 13}, {63, 0}}, 1},
+		"shrinking budget": {true, []nack{{89, 256}, {28, 13}}, 1},
+		"full list":        {true, []nack{{100, 256}}, 1},
+		"repaired":         {true, []nack{{89, 256}, {5, 13}}, 0},
+		"small loss":       {true, []nack{{20, 13}}, 0},
+		"Dragoman":         {false, []nack{{100, 13}}, 0},
+	} {
+		simulate(t, func(s *simulation) {
+			s.addExportedCameras(1, false)
+			v := s.addServer(simLine{}, c.liveKit)
+			s.run(5 * time.Second)
+			stream := v.puppets[0].streams[1].outlet.cfg.Stream
+			before := s.cameras[0].video.Stats().KeyRequests
+			for _, n := range c.nacks {
+				v.uplink.repairs[bridge.Video].Allow(n.budget, 0)
+				stream.Conn.HandleRTCP(marshalNACK(s, stream.SSRC, n.missing))
+				s.run(200 * time.Millisecond)
+			}
+			s.run(time.Second)
+			if got := s.cameras[0].video.Stats().KeyRequests - before; got != c.want {
+				s.Errorf("%s: %d key frame requests, want %d", name, got, c.want)
+			}
+		})
+	}
+}
+
+func marshalNACK(s *simulation, ssrc uint32, missing int) []byte {
+	seqs := make([]uint16, missing)
+	for i := range seqs {
+		seqs[i] = uint16(i)
+	}
+	b, err := (&rtcp.TransportLayerNack{MediaSSRC: ssrc, Nacks: rtcp.NackPairsFromSequenceNumbers(seqs)}).Marshal()
+	if err != nil {
+		s.Fatal(err)
+	}
+	return b
 }
