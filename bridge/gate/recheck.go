@@ -23,7 +23,7 @@ const (
 	recheckLease   = 2 * confirmTimeout     // also covers the writes to the store
 	storeTimeout   = 3 * time.Second        // after which a request skips the check
 	leasePoll      = 100 * time.Millisecond // while another request holds the lease
-	minWatchPause  = 2 * leasePoll          // so that Watch cannot keep the lease from a waiting request
+	minWatchPause  = 2 * leasePoll          // lets a waiting request take the lease between two checks of Watch
 )
 
 // Leases provides locks between nodes; see store.DB.Lease.

@@ -1,7 +1,7 @@
 // Dialogs that ask a question and return the answer.
 
 /**
- * Resolves each dialog's latest question. The event `close` comes with the next frame, which can be after the next question.
+ * The function that resolves each dialog's latest question. The event `close` comes with the next frame, which can be after the next question.
  * @type {Map<HTMLDialogElement, () => void>}
  */
 const resolvers = new Map();
