@@ -57,6 +57,7 @@ type simExport struct {
 	layer   *forward.Layer
 	decoder *simConnection
 	heard   map[uint16]bool // by sequence number of the sent audio
+	lastSeq uint16          // of the latest packet that was sent on the media SSRC
 }
 
 // addServer exports all cameras over a link with a round trip and a queue of 100 ms.
@@ -128,6 +129,9 @@ func (x *simExport) write(h *rtp.Header, payload []byte, _ uint8, _ bool) error 
 	} else if x.layer.Codec == forward.Sound {
 		x.heard[h.SequenceNumber] = false
 		v.audioSent++
+	}
+	if h.SSRC == x.layer.SSRC {
+		x.lastSeq = h.SequenceNumber
 	}
 	v.packets++
 	v.bytes += size

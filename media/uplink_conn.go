@@ -24,10 +24,10 @@ const (
 	limitedKeyGap = int64(4 * time.Second)
 	// liveKitNACKCapacity is the number of missing packets at which a LiveKit server drops the oldest from its NACK list.
 	liveKitNACKCapacity = 100
-	// largeNACK is the number of missing packets from which a key frame replaces retransmissions that exceed the budget.
+	// liveKitNACKTime is the time after which a LiveKit server has usually abandoned a missing packet.
+	liveKitNACKTime = int64(350 * time.Millisecond)
+	// largeNACK is the number of missing packets from which an incomplete repair causes a key frame.
 	largeNACK = 32
-	// largeLossTime covers the repetitions of a large NACK. They cause at most one key frame request.
-	largeLossTime = int64(time.Second)
 )
 
 // UplinkConn is one peer connection of an Uplink. It need not be closed.
@@ -133,18 +133,18 @@ type uplinkStream struct {
 	track  *uplinkTrack
 
 	counted    forward.DownStats // at the last check; guarded by the link's mu
-	loss       largeLoss         // guarded by the link's mu
 	reportedAt int64             // used only by the ticker
+	loss       atomic.Pointer[largeLoss]
 
 	// Used by write.
 	startedAt int64
 	number    [2]byte
 }
 
-// largeLoss is a stream's state after a large NACK.
+// largeLoss is a large NACK that is being repaired.
 type largeLoss struct {
-	until           int64
-	hasRequestedKey bool
+	seqs    []uint16
+	checkAt int64
 }
 
 // newUplinkStream creates the outlet's Down from cfg.
@@ -194,19 +194,26 @@ func (s *uplinkStream) addNumber(h *rtp.Header, size int) {
 	_ = h.SetExtension(s.NumberID, s.number[:]) // the first extension never fails
 }
 
-// handleNACK retransmits packets. A LiveKit server abandons a packet after about 300 ms, and requests no key frame, so
-// its viewers would wait for 3 s. The link's lock is held.
+// handleNACK retransmits packets, and stores a large loss for checkRepair. The link's lock is held.
 func (s *uplinkStream) handleNACK(seqs []uint16, now int64) {
+	s.outlet.down.Repeat(seqs, now, nil)
 	isLiveKitVideo := s.Conn.connection.Batched && s.track.kind == video
-	if isLiveKitVideo && len(seqs) >= largeNACK && now >= s.loss.until {
-		s.loss = largeLoss{until: now + largeLossTime}
+	if isLiveKitVideo && len(seqs) >= largeNACK {
+		s.loss.CompareAndSwap(nil, &largeLoss{seqs: seqs, checkAt: now + liveKitNACKTime})
 	}
-	isBeyondRepair := len(seqs) >= liveKitNACKCapacity || !s.Conn.link.repairs[bridge.Video].Covers(len(seqs))
-	if isBeyondRepair && now < s.loss.until && !s.loss.hasRequestedKey {
-		s.loss.hasRequestedKey = true
+}
+
+// checkRepair requests a key frame if a large loss has not been repaired. A LiveKit server does not request one, so
+// its viewers would wait for 3 s.
+func (s *uplinkStream) checkRepair(now int64) {
+	loss := s.loss.Load()
+	if loss == nil || now < loss.checkAt {
+		return
+	}
+	s.loss.Store(nil)
+	if len(loss.seqs) >= liveKitNACKCapacity || !s.outlet.down.HasRepeated(loss.seqs) {
 		s.outlet.RequestKeyFrame()
 	}
-	s.outlet.down.Repeat(seqs, now, nil)
 }
 
 // tick ticks the link, and sends a sender report and a pending key frame request if they are due.
@@ -216,6 +223,7 @@ func (s *uplinkStream) tick(now int64) {
 	if retimed || now-s.reportedAt >= int64(time.Second) {
 		s.sendReport(now)
 	}
+	s.checkRepair(now)
 	if s.outlet.key.Load() {
 		s.forwardKeyRequest(now)
 	}

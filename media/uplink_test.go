@@ -157,46 +157,51 @@ func TestLimitedUplinkSpacesKeyFrameRequests(t *testing.T) {
 }
 
 func TestUplinkSendsKeyFrameIfLiveKitCannotRepair(t *testing.T) {
-	type nack struct{ missing, budget int }
 	for name, c := range map[string]struct {
-		liveKit bool
-		nacks   []nack
-		want    uint64
+		liveKit         bool
+		missing, budget int
+		want            uint64
 	}{
-		"small budget":     {true, []nack{{89, 13}, {76, 13}, {76, 0}, {63, 13}, {63, 0}}, 1},
-		"shrinking budget": {true, []nack{{89, 256}, {28, 13}}, 1},
-		"full list":        {true, []nack{{100, 256}}, 1},
-		"repaired":         {true, []nack{{89, 256}, {5, 13}}, 0},
-		"small loss":       {true, []nack{{20, 13}}, 0},
-		"Dragoman":         {false, []nack{{100, 13}}, 0},
+		"small budget": {true, 89, 3, 1},
+		"full list":    {true, 100, 256, 1},
+		"repaired":     {true, 89, 256, 0},
+		"small loss":   {true, 20, 0, 0},
+		"Dragoman":     {false, 100, 3, 0},
 	} {
 		simulate(t, func(s *simulation) {
 			s.addExportedCameras(1, false)
 			v := s.addServer(simLine{}, c.liveKit)
-			s.run(5 * time.Second)
-			stream := v.puppets[0].streams[1].outlet.cfg.Stream
-			before := s.cameras[0].video.Stats().KeyRequests
-			for _, n := range c.nacks {
-				v.uplink.repairs[bridge.Video].Allow(n.budget, 0)
-				stream.Conn.HandleRTCP(marshalNACK(s, stream.SSRC, n.missing))
-				s.run(200 * time.Millisecond)
+			export, step := v.puppets[0].streams[1], s.onStep
+			s.onStep = func(now int64) {
+				step(now)
+				v.uplink.repairs[bridge.Video].Allow(c.budget, 0)
 			}
-			s.run(time.Second)
-			if got := s.cameras[0].video.Stats().KeyRequests - before; got != c.want {
-				s.Errorf("%s: %d key frame requests, want %d", name, got, c.want)
+			for loss := range 2 {
+				s.run(5 * time.Second)
+				before := s.cameras[0].video.Stats().KeyRequests
+				nack := export.marshalNACK(c.missing)
+				for range 5 {
+					export.puppet.conn.HandleRTCP(nack)
+					s.run(70 * time.Millisecond)
+				}
+				s.run(500 * time.Millisecond)
+				if got := s.cameras[0].video.Stats().KeyRequests - before; got != c.want {
+					s.Errorf("%s, loss %d: %d key frame requests, want %d", name, loss, got, c.want)
+				}
 			}
 		})
 	}
 }
 
-func marshalNACK(s *simulation, ssrc uint32, missing int) []byte {
+// marshalNACK requests the latest packets.
+func (x *simExport) marshalNACK(missing int) []byte {
 	seqs := make([]uint16, missing)
 	for i := range seqs {
-		seqs[i] = uint16(i)
+		seqs[i] = x.lastSeq - uint16(missing-i)
 	}
-	b, err := (&rtcp.TransportLayerNack{MediaSSRC: ssrc, Nacks: rtcp.NackPairsFromSequenceNumbers(seqs)}).Marshal()
+	b, err := (&rtcp.TransportLayerNack{MediaSSRC: x.layer.SSRC, Nacks: rtcp.NackPairsFromSequenceNumbers(seqs)}).Marshal()
 	if err != nil {
-		s.Fatal(err)
+		x.puppet.server.sim.Fatal(err)
 	}
 	return b
 }

@@ -22,11 +22,6 @@ func (b *RepairBudget) Allow(packets int, roundTrip time.Duration) {
 // AllowAll removes the limit.
 func (b *RepairBudget) AllowAll() { b.limited.Store(false) }
 
-// Covers reports whether a number of retransmissions is left.
-func (b *RepairBudget) Covers(packets int) bool {
-	return !b.limited.Load() || b.left.Load() >= int64(packets)
-}
-
 func (b *RepairBudget) allows(r *repeat, now int64) bool {
 	if b == nil || !b.limited.Load() {
 		return true

@@ -33,6 +33,20 @@ func (d *Down) Repeat(seqs []uint16, now int64, out any) int {
 	return n
 }
 
+// HasRepeated reports whether each of the packets has been retransmitted, or is queued for that.
+func (d *Down) HasRepeated(seqs []uint16) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, seq := range seqs {
+		out := d.extendOutgoing(seq)
+		isRepeated := d.repeats != nil && d.repeats[out%repeatsSize].out == out && d.repeats[out%repeatsSize].tries > 0
+		if !isRepeated && !slices.Contains(d.pace.queue, seq) {
+			return false
+		}
+	}
+	return true
+}
+
 // queueRepair adds a retransmission to the queue, unless that has limit entries.
 func (d *Down) queueRepair(seq uint16, limit int) {
 	switch {
