@@ -134,3 +134,22 @@ func TestChatRacesALostConnection(t *testing.T) {
 	}
 	s.expectScriptMatch(script)
 }
+
+// TestUpdateRacesALeave ends a client's recording with a participant's update that the server skips after the leave.
+func TestUpdateRacesALeave(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	s.startTap()
+	anna, ben := s.join("lobby", "Anna", ""), s.join("k3k", "Ben", "")
+	s.must(ben.Leave(s.ctx))
+	s.await(driver.Sight{What: driver.Left, Who: "Ben"}, anna)
+	script := s.parse(s.stopTap())
+	removal := &script.Steps[findLast(script, "Anna")]
+	state, _ := removal.Msg.V.(map[string]any)
+	if state["gone"] != true {
+		t.Fatalf("Anna's last step is %v, want the removal of Ben", state)
+	}
+	delete(state, "gone")
+	state["is"] = map[string]any{"away": true}
+	s.expectScriptMatch(script)
+}

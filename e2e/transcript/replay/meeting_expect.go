@@ -154,7 +154,7 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 
 // isPointless reports whether a step's message will not arrive any more. anyMedia accepts a state with other media.
 func (t *trial) isPointless(e *trialConn, s *transcript.Step, later []*transcript.Step, anyMedia bool) bool {
-	return t.skipsTo(e, later) || t.hasSenderGone(e, s) || anyMedia && t.differsInMedia(e, s) || t.isJoinRefused(e)
+	return t.skipsTo(e, later) || t.hasSenderGone(e, s) || t.hasSubjectLeft(e, s) || anyMedia && t.differsInMedia(e, s) || t.isJoinRefused(e)
 }
 
 // hasSenderGone reports whether a call or a chat message has lost a race with a move or a removal. The recording
