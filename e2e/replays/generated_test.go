@@ -74,6 +74,26 @@ func TestGeneratedMutes(t *testing.T) {
 	}
 }
 
+// TestMuteFollowsUndetectedUnmute needs a pause in the replay, because a mute has no effect on a silent Spreed client.
+func TestMuteFollowsUndetectedUnmute(t *testing.T) {
+	t.Parallel()
+	g := &generator{production: startProduction(t)}
+	g.createRoom(bridge.Settings{})
+	g.startTap()
+	host := &attendee{Driver: g.enter("lobby", names[0])}
+	user := &attendee{Driver: g.enter("spreed/"+driver.SpreedReturning, names[1]), name: names[1], dialect: "spreed"}
+	g.present = []*attendee{host, user}
+	g.pause(3 * time.Second)
+	g.muteAndUnmute(user)
+	text := g.stopTap()
+	g.expectText(text, true, `"notice.muted/2"`)
+	// A host who does not watch the stream has no checks of its media, which would wait for the unmute.
+	steps := slices.DeleteFunc(strings.Split(text, "\n"), func(step string) bool {
+		return strings.Contains(step, `"hears"`) || strings.Contains(step, `"sees"`)
+	})
+	startProduction(t).expectCleanMatch(strings.Join(steps, "\n"))
+}
+
 type attendee struct {
 	driver.Driver
 	name, dialect string

@@ -46,7 +46,8 @@ type meeting struct {
 	said      map[string][]chatLine      // sent so far, by text
 	chats     int                        // messages and notices received so far
 	switching map[string]float64         // by "CLIENT/on" or "CLIENT/off": the recorded time until which its audio is not checked
-	silences  map[string]silence         // by client
+	silences  map[string]audioSwitch     // by client
+	unmutes   map[string]audioSwitch     // by Spreed client
 	clocks    []*clock
 	pausing   bool            // for a clock
 	admitting bool            // the current step may admit a participant, and is not sent yet
@@ -64,7 +65,7 @@ func newMeeting(s *transcript.Script, w World) (*meeting, error) {
 	m := &meeting{
 		stage: stage, dialects: map[string]string{}, quirks: map[string]*quirks.Dialect{},
 		said: map[string][]chatLine{}, clocks: findClocks(s), switching: map[string]float64{},
-		departed: map[string]bool{}, silences: map[string]silence{}, keptAlive: time.Now(),
+		departed: map[string]bool{}, silences: map[string]audioSwitch{}, unmutes: map[string]audioSwitch{}, keptAlive: time.Now(),
 	}
 	for i := range s.Steps {
 		if step := &s.Steps[i]; step.Do == "dial" {

@@ -25,6 +25,9 @@ func (t *trial) switchMedia(ctx context.Context, s *transcript.Step) {
 	switch s.Publish {
 	case "microphone":
 		t.meeting.switching[s.Who+"/on"] = s.T + detectionTime
+		if t.meeting.dialects[s.Who] == "spreed" {
+			t.meeting.unmutes[s.Who] = audioSwitch{s, time.Now()}
+		}
 	case "silence":
 		t.meeting.noteSilence(s)
 		t.startNextSilences(ctx, s)
@@ -51,15 +54,15 @@ func (m *meeting) isSwitching(key string, s *transcript.Step) bool {
 	return s.T > 0 && s.T <= m.switching[key]
 }
 
-// A silence is a mute that a client does not signal.
-type silence struct {
+// An audioSwitch is a mute or an unmute that a client does not signal.
+type audioSwitch struct {
 	step  *transcript.Step // recorded when the server had detected it
 	start time.Time
 }
 
 func (m *meeting) noteSilence(s *transcript.Step) {
 	if m.silences[s.Who].step != s {
-		m.silences[s.Who] = silence{s, time.Now()}
+		m.silences[s.Who] = audioSwitch{s, time.Now()}
 	}
 }
 
@@ -76,6 +79,20 @@ func (t *trial) awaitSilences(ctx context.Context, s *transcript.Step) {
 			hold += milliseconds(min(s.T-quiet.step.T, mediaTime))
 		}
 		if left := hold - time.Since(quiet.start); left > 0 && quiet.step.T <= s.T {
+			t.receiveUntil(ctx, left, func() bool { return false })
+		}
+	}
+}
+
+// awaitUnmutes delays a user's request until the server can have detected the unmutes of other Spreed clients. It keeps up to
+// mediaTime of the recorded pause. A moderator's mute would have no effect on a client that still counts as silent.
+func (t *trial) awaitUnmutes(ctx context.Context, s *transcript.Step) {
+	if s.Dir != ">" || !t.isDeliberate(s) {
+		return
+	}
+	for who, unmute := range t.meeting.unmutes {
+		hold := milliseconds(min(s.T-unmute.step.T, mediaTime))
+		if left := hold - time.Since(unmute.start); left > 0 && who != s.Who {
 			t.receiveUntil(ctx, left, func() bool { return false })
 		}
 	}

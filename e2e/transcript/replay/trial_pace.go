@@ -35,6 +35,7 @@ func (t *trial) pace(ctx context.Context, s *transcript.Step) {
 	case t.meeting != nil:
 		t.awaitCalls(ctx, s)
 		t.awaitSilences(ctx, s)
+		t.awaitUnmutes(ctx, s)
 		t.followClocks(ctx, s)
 		t.paceMeeting(s)
 		return
