@@ -22,12 +22,6 @@ const (
 	unnumberedTime = int64(300 * time.Millisecond)
 	// limitedKeyGap is the shortest time between the server's key frame requests for a track on a limited link.
 	limitedKeyGap = int64(4 * time.Second)
-	// liveKitNACKCapacity is the number of missing packets at which a LiveKit server drops the oldest from its NACK list.
-	liveKitNACKCapacity = 100
-	// liveKitNACKTime is the time after which a LiveKit server has usually abandoned a missing packet.
-	liveKitNACKTime = int64(350 * time.Millisecond)
-	// largeNACK is the number of missing packets from which an incomplete repair causes a key frame.
-	largeNACK = 32
 )
 
 // UplinkConn is one peer connection of an Uplink. It need not be closed.
@@ -134,17 +128,11 @@ type uplinkStream struct {
 
 	counted    forward.DownStats // at the last check; guarded by the link's mu
 	reportedAt int64             // used only by the ticker
-	loss       atomic.Pointer[largeLoss]
+	loss       largeLoss
 
 	// Used by write.
 	startedAt int64
 	number    [2]byte
-}
-
-// largeLoss is a large NACK that is being repaired.
-type largeLoss struct {
-	seqs    []uint16
-	checkAt int64
 }
 
 // newUplinkStream creates the outlet's Down from cfg.
@@ -194,28 +182,6 @@ func (s *uplinkStream) addNumber(h *rtp.Header, size int) {
 	_ = h.SetExtension(s.NumberID, s.number[:]) // the first extension never fails
 }
 
-// handleNACK retransmits packets, and stores a large loss for checkRepair. The link's lock is held.
-func (s *uplinkStream) handleNACK(seqs []uint16, now int64) {
-	s.outlet.down.Repeat(seqs, now, nil)
-	isLiveKitVideo := s.Conn.connection.Batched && s.track.kind == video
-	if isLiveKitVideo && len(seqs) >= largeNACK {
-		s.loss.CompareAndSwap(nil, &largeLoss{seqs: seqs, checkAt: now + liveKitNACKTime})
-	}
-}
-
-// checkRepair requests a key frame if a large loss has not been repaired. A LiveKit server does not request one, so
-// its viewers would wait for 3 s.
-func (s *uplinkStream) checkRepair(now int64) {
-	loss := s.loss.Load()
-	if loss == nil || now < loss.checkAt {
-		return
-	}
-	s.loss.Store(nil)
-	if len(loss.seqs) >= liveKitNACKCapacity || !s.outlet.down.HasRepeated(loss.seqs) {
-		s.outlet.RequestKeyFrame()
-	}
-}
-
 // tick ticks the link, and sends a sender report and a pending key frame request if they are due.
 func (s *uplinkStream) tick(now int64) {
 	s.Conn.link.tick(now)
@@ -252,6 +218,7 @@ func (s *uplinkStream) forwardKeyRequest(now int64) {
 		return
 	}
 	t.keyRequestAt = now
+	s.loss.abandon()
 	o.key.Store(false)
 	o.down.WantKey(now)
 }

@@ -157,20 +157,25 @@ func TestLimitedUplinkSpacesKeyFrameRequests(t *testing.T) {
 }
 
 func TestUplinkSendsKeyFrameIfLiveKitCannotRepair(t *testing.T) {
+	const short, long = 70 * time.Millisecond, 300 * time.Millisecond
 	for name, c := range map[string]struct {
-		liveKit         bool
-		missing, budget int
-		want            uint64
+		first, missing, budget int // first is the size of an earlier NACK
+		interval               time.Duration
+		pli, dragoman          bool
+		want                   uint64
 	}{
-		"small budget": {true, 89, 3, 1},
-		"full list":    {true, 100, 256, 1},
-		"repaired":     {true, 89, 256, 0},
-		"small loss":   {true, 20, 0, 0},
-		"Dragoman":     {false, 100, 3, 0},
+		"small budget":    {missing: 89, budget: 3, interval: short, want: 1},
+		"long round trip": {missing: 89, budget: 3, interval: long, want: 1},
+		"viewer's PLI":    {missing: 89, budget: 3, interval: short, pli: true, want: 1},
+		"full list":       {missing: 100, budget: 256, interval: short, want: 1},
+		"growing loss":    {first: 40, missing: 100, budget: 256, interval: short, want: 1},
+		"repaired":        {missing: 89, budget: 256, interval: short},
+		"small loss":      {missing: 20, interval: short},
+		"Dragoman":        {missing: 100, budget: 3, interval: short, dragoman: true},
 	} {
 		simulate(t, func(s *simulation) {
 			s.addExportedCameras(1, false)
-			v := s.addServer(simLine{}, c.liveKit)
+			v := s.addServer(simLine{}, !c.dragoman)
 			export, step := v.puppets[0].streams[1], s.onStep
 			s.onStep = func(now int64) {
 				step(now)
@@ -179,14 +184,22 @@ func TestUplinkSendsKeyFrameIfLiveKitCannotRepair(t *testing.T) {
 			for loss := range 2 {
 				s.run(5 * time.Second)
 				before := s.cameras[0].video.Stats().KeyRequests
-				nack := export.marshalNACK(c.missing)
-				for range 5 {
-					export.puppet.conn.HandleRTCP(nack)
-					s.run(70 * time.Millisecond)
+				if c.first > 0 {
+					export.puppet.conn.HandleRTCP(export.marshalNACK(c.first))
 				}
-				s.run(500 * time.Millisecond)
-				if got := s.cameras[0].video.Stats().KeyRequests - before; got != c.want {
-					s.Errorf("%s, loss %d: %d key frame requests, want %d", name, loss, got, c.want)
+				nack := export.marshalNACK(c.missing)
+				for i := range 5 {
+					export.puppet.conn.HandleRTCP(nack)
+					if c.pli && i == 1 {
+						export.outlet.RequestKeyFrame()
+					}
+					s.run(c.interval)
+				}
+				s.run(200 * time.Millisecond)
+				soon := s.cameras[0].video.Stats().KeyRequests - before
+				s.run(2 * time.Second)
+				if all := s.cameras[0].video.Stats().KeyRequests - before; soon != c.want || all != c.want {
+					s.Errorf("%s, loss %d: %d key frame requests and %d later, want %d and 0", name, loss, soon, all-soon, c.want)
 				}
 			}
 		})
