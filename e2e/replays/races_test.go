@@ -3,8 +3,10 @@
 package replays
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/e2e/driver"
@@ -152,4 +154,13 @@ func TestUpdateRacesALeave(t *testing.T) {
 	delete(state, "gone")
 	state["is"] = map[string]any{"away": true}
 	s.expectScriptMatch(script)
+
+	// After a lost connection, the removal shows a server without a grace period.
+	script.Steps[findAction(script, "Ben", "close")].Abrupt = true
+	var cancel context.CancelFunc
+	s.ctx, cancel = context.WithTimeout(s.ctx, 4*time.Second)
+	defer cancel()
+	if r, _ := s.replay(script); r.Same() {
+		t.Error("the replay accepts a removal in place of a lost participant's update")
+	}
 }

@@ -23,19 +23,22 @@ func (t *trial) showsLeaver(e *trialConn, s *transcript.Step) bool {
 	})
 }
 
-// hasSubjectLeft reports whether a step expects an update of a participant who has just disconnected, and the client has
+// hasSubjectLeft reports whether a step expects an update of a participant who has just left, and the client has
 // the removal instead. The client's recording may have ended between the two.
 func (t *trial) hasSubjectLeft(e *trialConn, s *transcript.Step) bool {
 	pattern := resolve(s.Msg.V, t.vars)
 	subject := e.quirks.Frame(pattern).State
 	isRemoval := func(x *receivedFrame) bool { return x.State == subject && lkview.Flag(x.value, "gone") }
 	isUpdate := subject != "" && !lkview.Flag(pattern, "gone")
-	return isUpdate && slices.ContainsFunc(e.waiting, isRemoval) && t.hasClosedBefore(participantIn(e, pattern), s)
+	return isUpdate && slices.ContainsFunc(e.waiting, isRemoval) && slices.ContainsFunc(t.script.Steps[:t.at], func(own transcript.Step) bool {
+		leaves := own.Do == "close" && !own.Abrupt // a lost connection has a grace period
+		return leaves && s.T-own.T < mediaTime && transcript.ParticipantOf(own.Who) == participantIn(e, pattern)
+	})
 }
 
-func (t *trial) hasClosedBefore(name string, step *transcript.Step) bool {
+func (t *trial) hasClosedBefore(name string, dial *transcript.Step) bool {
 	return slices.ContainsFunc(t.script.Steps[:t.at], func(s transcript.Step) bool {
-		return s.Do == "close" && transcript.ParticipantOf(s.Who) == name && step.T-s.T < mediaTime
+		return s.Do == "close" && transcript.ParticipantOf(s.Who) == name && dial.T-s.T < mediaTime
 	})
 }
 
