@@ -3,6 +3,7 @@ package guest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -85,6 +86,7 @@ func (c *Client) read(t *webrtc.TrackRemote, pub *lksdk.RemoteTrackPublication, 
 		if packet.Unmarshal(append([]byte(nil), buf[:n]...)) != nil {
 			continue
 		}
+		clearPadding(packet)
 		frames := in.Stats().Frames
 		in.Push(packet, time.Now())
 		if now := in.Stats(); c.o.Delay != nil && now.Frames > frames {
@@ -236,5 +238,13 @@ func (c *Client) WaitQuiet(ctx context.Context, identity string, src livekit.Tra
 		case <-ctx.Done():
 			return fmt.Errorf("wait for silence of %s: %w", identity, ctx.Err())
 		}
+	}
+}
+
+// clearPadding removes the zeros that a LiveKit server sends as the payload of a padding packet. The server sends such
+// packets until a track starts, and the last one can arrive within the first frame.
+func clearPadding(p *rtp.Packet) {
+	if p.Padding && !slices.ContainsFunc(p.Payload, func(b byte) bool { return b != 0 }) {
+		p.Payload = nil
 	}
 }
