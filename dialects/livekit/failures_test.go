@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
@@ -158,6 +159,24 @@ func TestWaitingClientChangesNodesInLockedRoom(t *testing.T) {
 		w.join("ann")
 		if e, _ := last[bridge.Knocked](mo); e.Gone || e.P.Away {
 			t.Errorf("the client is not waiting after its full reconnect: %+v", e)
+		}
+	})
+}
+
+func TestRequestAfterFailedOffer(t *testing.T) {
+	inBubble(t, func(w *world) {
+		ann := w.join("ann")
+		ann.send(&livekit.SignalRequest_Offer{Offer: &livekit.SessionDescription{Type: "offer", Sdp: "invalid"}})
+		ann.do(&livekit.SignalRequest_Simulate{Simulate: &livekit.SimulateScenario{
+			Scenario: &livekit.SimulateScenario_SwitchCandidateProtocol{SwitchCandidateProtocol: livekit.CandidateProtocol_TLS},
+		}})
+		time.Sleep(time.Second) // virtual time
+		if settle(); ann.leaveStatus() != "STATE_MISMATCH RECONNECT" {
+			t.Errorf("leave: %q, want STATE_MISMATCH RECONNECT", ann.leaveStatus())
+		}
+		join := lastReceived(w.join("ann"), (*livekit.SignalResponse).GetJoin)
+		if join.GetClientConfiguration().GetForceRelay() != livekit.ClientConfigSetting_ENABLED {
+			t.Error("the request after the failed offer was lost")
 		}
 	})
 }

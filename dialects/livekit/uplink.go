@@ -76,6 +76,10 @@ const pairTime = time.Second
 // connectTime is how long a client may take to establish its transport (PROTOCOL.md 17).
 const connectTime = time.Minute
 
+// lastRequestsTime is how long requests are still handled after a failed offer. An offer also fails if the client has
+// closed its peer connection meanwhile. The request that explains this, such as a leave, follows the offer.
+const lastRequestsTime = 100 * time.Millisecond
+
 func (u *uplink) bySID(sid string) *track {
 	return u.findTrack(func(t *track) bool { return t.info.Sid == sid })
 }
@@ -103,7 +107,10 @@ func (ms *membership) onOffer(ctx context.Context, q *livekit.SessionDescription
 	answer, err := ms.up.answer(ctx, bridge.SDP(q.GetSdp()))
 	if err != nil {
 		ms.log().Info("could not answer the client's offer; asking the client to reconnect", "err", err)
-		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		ms.handler.conn.After(lastRequestsTime, func(context.Context) error {
+			return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
+		})
+		return nil
 	}
 	err = ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_Answer{Answer: &livekit.SessionDescription{
 		Type: "answer", Sdp: string(answer), Id: q.GetId(), MidToTrackId: tracksByMid(answer),
