@@ -180,3 +180,26 @@ func TestRequestAfterFailedOffer(t *testing.T) {
 		}
 	})
 }
+
+func TestNoResumeAfterFailedOffer(t *testing.T) {
+	for _, closes := range []bool{true, false} {
+		inBubble(t, func(w *world) {
+			ann := w.join("ann")
+			ann.do(addTrack("mic", livekit.TrackSource_MICROPHONE))
+			ann.do(offer("audio 0 mic"))
+			ann.send(&livekit.SignalRequest_Offer{Offer: &livekit.SessionDescription{Type: "offer", Sdp: "invalid"}})
+			time.Sleep(10 * time.Millisecond) // virtual time
+			if closes {
+				ann.ws.Close()
+				settle()
+			}
+			resumed := w.connect("ann", "/rtc?reconnect=1&sid="+ann.participantNamed("ANN").GetSid(), token(t, "ann"))
+			time.Sleep(5 * time.Second)
+			settle()
+			accepted := lastReceived(resumed, (*livekit.SignalResponse).GetReconnect) != nil
+			if accepted || resumed.leaveStatus() != "STATE_MISMATCH RECONNECT" {
+				t.Errorf("old connection closed %t: resume accepted %t, leave %q", closes, accepted, resumed.leaveStatus())
+			}
+		})
+	}
+}

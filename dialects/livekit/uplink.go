@@ -107,6 +107,7 @@ func (ms *membership) onOffer(ctx context.Context, q *livekit.SessionDescription
 	answer, err := ms.up.answer(ctx, bridge.SDP(q.GetSdp()))
 	if err != nil {
 		ms.log().Info("could not answer the client's offer; asking the client to reconnect", "err", err)
+		ms.handler.ended = true // the session cannot be resumed
 		ms.handler.conn.After(lastRequestsTime, func(context.Context) error {
 			return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 		})
