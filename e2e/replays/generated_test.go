@@ -94,6 +94,15 @@ func TestMuteFollowsUndetectedUnmute(t *testing.T) {
 	startProduction(t).expectCleanMatch(strings.Join(steps, "\n"))
 }
 
+// TestReloadDuringClock replays a page whose old connection closes between the new one's dial and its join.
+func TestReloadDuringClock(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	text, err := os.ReadFile("testdata/reload-during-grace.jsonl")
+	p.must(err)
+	p.expectCleanMatch(string(text))
+}
+
 type attendee struct {
 	driver.Driver
 	name, dialect string

@@ -150,11 +150,9 @@ func absence(script *transcript.Script, at int) (length float64) {
 
 // followClocks delays an action until it is due on the running clocks, and starts its own clock.
 func (t *trial) followClocks(ctx context.Context, s *transcript.Step) {
-	_, own := t.quirksOf(s.Who).Clock(s.Msg.V)
 	for _, c := range t.meeting.clocks {
 		wait := c.until(min(s.T, c.to))
-		outlasts := s.Abrupt || s.Resumes != "" || own >= milliseconds(c.to-s.T) // clocks must expire in the recorded order
-		if !outlasts {
+		if !t.outlasts(s, c) && !t.dialsBeforePause(s, c) {
 			wait -= clockLead
 		}
 		if wait > 0 && s.Do != "wait" {
@@ -165,6 +163,27 @@ func (t *trial) followClocks(ctx context.Context, s *transcript.Step) {
 		}
 		t.noteMissedClock(c, s)
 	}
+}
+
+// outlasts reports whether a step must keep its recorded time on a clock, because clocks must expire in the recorded order.
+func (t *trial) outlasts(s *transcript.Step, c *clock) bool {
+	_, own := t.quirksOf(s.Who).Clock(s.Msg.V)
+	return s.Abrupt || s.Resumes != "" || own >= milliseconds(c.to-s.T)
+}
+
+// dialsBeforePause reports whether the current step dials, and a step that outlasts a clock precedes the client's first
+// message. The server would close the silent connection during that pause.
+func (t *trial) dialsBeforePause(s *transcript.Step, c *clock) bool {
+	for i := t.at + 1; s.Do == "dial" && i < len(t.script.Steps) && t.script.Steps[i].T-s.T < raceTime; i++ {
+		next := &t.script.Steps[i]
+		if next.Who == s.Who && next.Dir == ">" {
+			return false
+		}
+		if isRecordedAction(next) && t.outlasts(next, c) {
+			return true
+		}
+	}
+	return false
 }
 
 func (t *trial) noteMissedClock(c *clock, s *transcript.Step) {
