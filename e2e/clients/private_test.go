@@ -197,10 +197,10 @@ func (p *page) clickMouse(selector string) {
 	p.moveMouse(fmt.Sprintf("document.querySelector(%q)", selector), true)
 }
 
-// moveMouse waits until the element of an expression is visible and uncovered, and moves the mouse there.
+// moveMouse waits until the element of an expression is visible, uncovered and at rest, and moves the mouse there.
 func (p *page) moveMouse(element string, click bool) {
 	p.site.Helper()
-	p.waitUntil("probe.point = probe.findPoint(" + element + ")")
+	p.waitUntil("probe.point = await probe.findStablePoint(" + element + ")")
 	at, err := eval[[2]float64](p, "probe.point")
 	p.site.must(err)
 	p.site.must(p.tab.MoveMouse(p.site.Context(), at[0], at[1], click))

@@ -138,6 +138,14 @@ Object.assign(probe, {
     return [x + width / 2, x + 10].map((at) => [at, y + height / 2]).find(([at, top]) => element.contains(document.elementFromPoint(at, top)));
   },
 
+  /** Returns the point of an element that has stopped moving, if any. @param {Element} element */
+  async findStablePoint(element) {
+    const before = probe.findPoint(element);
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    const point = probe.findPoint(element);
+    return String(point) === String(before) ? point : undefined;
+  },
+
   /** Fills in a field, and returns it. @param {string} selector @param {string} text */
   async type(selector, text) {
     const field = await probe.until(selector);
