@@ -16,6 +16,9 @@ import (
 const (
 	// clockLead is how much earlier than recorded a client acts while a clock is running, so that a last-second vote counts.
 	clockLead = 5 * time.Second
+	// dialLead replaces clockLead for a dial. The client's first message may follow at its recorded time, and the server
+	// closes a connection that is silent for five seconds.
+	dialLead = 3 * time.Second
 	// maxResumePause bounds the recorded pause before a client resumes. A proxy hides when the server has noticed the loss.
 	maxResumePause = 2000 // ms
 	// maxGrace is longer than any dialect keeps a participant whose connection is lost.
@@ -150,10 +153,12 @@ func absence(script *transcript.Script, at int) (length float64) {
 
 // followClocks delays an action until it is due on the running clocks, and starts its own clock.
 func (t *trial) followClocks(ctx context.Context, s *transcript.Step) {
+	_, own := t.quirksOf(s.Who).Clock(s.Msg.V)
 	for _, c := range t.meeting.clocks {
 		wait := c.until(min(s.T, c.to))
-		if !t.outlasts(s, c) && !t.dialsBeforePause(s, c) {
-			wait -= clockLead
+		outlasts := s.Abrupt || s.Resumes != "" || own >= milliseconds(c.to-s.T) // clocks must expire in the recorded order
+		if !outlasts {
+			wait -= leadOf(s)
 		}
 		if wait > 0 && s.Do != "wait" {
 			t.pause(ctx, wait)
@@ -165,25 +170,11 @@ func (t *trial) followClocks(ctx context.Context, s *transcript.Step) {
 	}
 }
 
-// outlasts reports whether a step must keep its recorded time on a clock, because clocks must expire in the recorded order.
-func (t *trial) outlasts(s *transcript.Step, c *clock) bool {
-	_, own := t.quirksOf(s.Who).Clock(s.Msg.V)
-	return s.Abrupt || s.Resumes != "" || own >= milliseconds(c.to-s.T)
-}
-
-// dialsBeforePause reports whether the current step dials, and a step that outlasts a clock precedes the client's first
-// message. The server would close the silent connection during that pause.
-func (t *trial) dialsBeforePause(s *transcript.Step, c *clock) bool {
-	for i := t.at + 1; s.Do == "dial" && i < len(t.script.Steps) && t.script.Steps[i].T-s.T < raceTime; i++ {
-		next := &t.script.Steps[i]
-		if next.Who == s.Who && next.Dir == ">" {
-			return false
-		}
-		if isRecordedAction(next) && t.outlasts(next, c) {
-			return true
-		}
+func leadOf(s *transcript.Step) time.Duration {
+	if s.Do == "dial" {
+		return dialLead
 	}
-	return false
+	return clockLead
 }
 
 func (t *trial) noteMissedClock(c *clock, s *transcript.Step) {
