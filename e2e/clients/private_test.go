@@ -86,7 +86,8 @@ func TestSpreedAlerts(t *testing.T) {
 	anna.dial(ben.name)
 	ben.clickMouse("[ng-click='doAccept()']")
 	visitor.awaitDisplayed("In a private call")
-	s.checkGroups("private call", []*page{anna, ben}) // lasts until Spreed has hidden its list of users, 1 s into the call
+	// This check lasts until Spreed has hidden its list of users, 1 s into the call.
+	s.checkGroups("private call", []*page{anna, ben})
 	s.expectNotices(joinNotice, 1, anna, ben) // the first line of the room's chat
 	ben.closeChat()
 
