@@ -36,6 +36,7 @@ type View struct {
 	lastEvent any
 	token     string            // of an asn session
 	members   map[string]string // the user of each NkMEDIA session
+	stopped   map[string]bool   // NkMEDIA sessions that have ended with their publisher
 }
 
 type subject struct{ kind, id string }
@@ -44,7 +45,7 @@ type subject struct{ kind, id string }
 func (d *Dialect) NewView() *View {
 	return &View{
 		dialect: d, states: map[subject]map[string]any{}, chats: map[string]bool{}, stored: map[string]bool{},
-		unchecked: map[string]bool{}, members: map[string]string{},
+		unchecked: map[string]bool{}, members: map[string]string{}, stopped: map[string]bool{},
 	}
 }
 

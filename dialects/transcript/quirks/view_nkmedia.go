@@ -47,6 +47,7 @@ func reduceNkMEDIA(v *View, m map[string]any) []any {
 		return nil
 	}
 	if at(body, "code") == publisherStopped {
+		v.stopped[at(m, "data", "obj_id")] = true
 		return nil
 	}
 	delete(m, "tid")
@@ -92,4 +93,11 @@ func MissesPublisher(v any) bool {
 	const invalidPublisher = "304005"
 	m, _ := v.(map[string]any)
 	return at(m, "data", "code") == invalidPublisher
+}
+
+// EndsStoppedSubscription reports whether an event announces the end of an NkMEDIA subscription that has already ended
+// with its publisher. The server then sends no second event for the client's own request.
+func (v *View) EndsStoppedSubscription(event any) bool {
+	m, _ := event.(map[string]any)
+	return at(m, "data", "type") == "destroyed" && v.stopped[at(m, "data", "obj_id")]
 }

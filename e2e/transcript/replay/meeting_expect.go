@@ -132,7 +132,11 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 	within, later := t.timeout(s, kind)+t.meeting.untilExpiry(s), t.laterStates(s)
 	found, seen := -1, -1
 	unsettled, needed := t.isUnsettled(e, s)
+	pattern := resolve(s.Msg.V, t.vars)
 	arrived := t.await(ctx, e, within, func() bool {
+		if e.facts.EndsStoppedSubscription(pattern) {
+			return true
+		}
 		if seen == e.count {
 			return t.hasMissedGhost(e, s) || t.awaitsCall(e, s)
 		}
@@ -367,11 +371,12 @@ func withoutTracks(pattern any) any {
 // same name, and a notice is not from a user.
 func (t *trial) isOfOther(s *transcript.Step, x *receivedFrame) bool {
 	pattern, _ := s.Msg.V.(map[string]any)
+	if quirks.ExpectedNotice(pattern) != "" && t.isOfUser(s.Who, x) {
+		return true
+	}
 	if lkview.Text(pattern["id"], "$cap") != "" {
 		return t.trialConns[s.Who].states[x.State] != nil || t.precedesReload(s, x)
 	}
-	if lkview.Text(resolve(pattern["id"], t.vars), "$ref") != "" { // a later state of an entity that is not captured yet
-		return t.trialConns[s.Who].states[x.State] != nil
-	}
-	return quirks.ExpectedNotice(pattern) != "" && t.isOfUser(s.Who, x)
+	isUncaptured := lkview.Text(resolve(pattern["id"], t.vars), "$ref") != "" // a later state of a new entity
+	return isUncaptured && t.trialConns[s.Who].states[x.State] != nil
 }
