@@ -180,26 +180,3 @@ func TestPublisherStopsBeforeItsSubscriber(t *testing.T) {
 	moveStep(script, findRequest(script, "Anna", `"unpublish"`), findRequest(script, "Ben", `"destroy"`))
 	s.expectScriptMatch(script)
 }
-
-// TestParticipantIsNoLabel expects a label that the server does not send. A user's name must not count as its unknown text.
-func TestParticipantIsNoLabel(t *testing.T) {
-	t.Parallel()
-	s := startSite(t, 1)
-	s.startTap()
-	ben := s.join("asn", "Ben", "")
-	s.join("lobby", "Anna", "")
-	s.await(driver.Sight{What: driver.Came, Who: "Anna"}, ben)
-	script := s.parse(s.stopTap())
-	state, _ := script.Steps[findLast(script, "Ben")].Msg.V.(map[string]any)
-	if state["state"] != "participant" {
-		t.Fatalf("Ben's last step is %v, want the state of Anna", state)
-	}
-	state["id"], state["is"] = map[string]any{"$cap": "label"}, map[string]any{"$any": true}
-	state["name"] = map[string]any{"$notice": "notice.recording.included.label"}
-	var cancel context.CancelFunc
-	s.ctx, cancel = context.WithTimeout(s.ctx, 4*time.Second)
-	defer cancel()
-	if r, _ := s.replay(script); r.Same() {
-		t.Error("the replay accepts a participant in place of a label")
-	}
-}

@@ -30,6 +30,7 @@ func nkmediaText(line map[string]any) string {
 func reduceNkMEDIA(v *View, m map[string]any) []any {
 	line := func(c map[string]any) []any { return v.chat(at(c, "msg_id"), at(c, "user_id"), nkmediaText(c), false) }
 	if m["result"] != nil {
+		delete(v.stopped, at(m, "data", "session_id")) // a client may choose the same ID for a new session
 		return slices.Concat(v.pass(m), replaceMembers(v, child(m, "data", "members")), v.history(m["data"], "msg_id", line))
 	}
 	body := child(m, "data", "body")

@@ -17,7 +17,7 @@ const (
 	// clockLead is how much earlier than recorded a client acts while a clock is running, so that a last-second vote counts.
 	clockLead = 5 * time.Second
 	// dialLead replaces clockLead for a dial. The client's first message may follow at its recorded time, and the server
-	// closes a connection that is silent for five seconds.
+	// closes a connection that is silent for five seconds. That leaves two seconds for the recorded pause.
 	dialLead = 3 * time.Second
 	// maxResumePause bounds the recorded pause before a client resumes. A proxy hides when the server has noticed the loss.
 	maxResumePause = 2000 // ms

@@ -132,9 +132,8 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 	within, later := t.timeout(s, kind)+t.meeting.untilExpiry(s), t.laterStates(s)
 	found, seen := -1, -1
 	unsettled, needed := t.isUnsettled(e, s)
-	pattern := resolve(s.Msg.V, t.vars)
 	arrived := t.await(ctx, e, within, func() bool {
-		if e.facts.EndsStoppedSubscription(pattern) {
+		if t.hasPublisherStoppedFirst(e, s) {
 			return true
 		}
 		if seen == e.count {

@@ -59,3 +59,24 @@ func TestLeaveOfNewParticipantIsNotThatOfAKnownOne(t *testing.T) {
 		}
 	}
 }
+
+func TestParticipantIsNoLabel(t *testing.T) {
+	script, err := transcript.Read(strings.NewReader(`{"transcript":1,"dialect":"meeting"}
+{"who":"Emma","do":"dial","t":1,"dialect":"asn"}
+{"who":"Emma","dir":"<","t":100,"msg":{"state":"participant","name":{"$notice":"notice.recording.included.label"},"id":{"$cap":"from1"}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	rules := quirks.ForMeeting("asn")
+	run := &trial{
+		player:     player{script: script},
+		trialConns: map[string]*trialConn{"Emma": {dialled: &script.Steps[0], facts: rules.NewView()}},
+		meeting:    &meeting{dialects: map[string]string{"Ivan": "spreed"}, quirks: map[string]*quirks.Dialect{"Emma": rules}},
+	}
+	for name, want := range map[string]bool{"Ivan": true, "A reworded label": false} {
+		frame := &receivedFrame{value: map[string]any{"state": "participant", "name": name, "id": "new"}}
+		if got := run.isOfOther(&script.Steps[1], frame); got != want {
+			t.Errorf("%s: got %t, want %t", name, got, want)
+		}
+	}
+}

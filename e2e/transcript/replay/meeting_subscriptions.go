@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"slices"
 	"strings"
 
 	"dragoman/dialects/transcript"
@@ -66,4 +67,13 @@ func (t *trial) precedesSubscription(e *trialConn, s *transcript.Step) bool {
 		}
 	}
 	return false
+}
+
+// hasPublisherStoppedFirst reports whether the current step expects the end of a subscription that the server has ended
+// with its publisher. That requires another client's action shortly before.
+func (t *trial) hasPublisherStoppedFirst(e *trialConn, s *transcript.Step) bool {
+	mayStopPublisher := func(other transcript.Step) bool {
+		return other.Who != s.Who && s.T-other.T < raceTime && (t.isTeardown(&other) || t.isDeliberate(&other))
+	}
+	return e.facts.EndsStoppedSubscription(resolve(s.Msg.V, t.vars)) && slices.ContainsFunc(t.script.Steps[:t.at], mayStopPublisher)
 }
