@@ -133,11 +133,8 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 	found, seen := -1, -1
 	unsettled, needed := t.isUnsettled(e, s)
 	arrived := t.await(ctx, e, within, func() bool {
-		if t.hasPublisherStoppedFirst(e, s) {
-			return true
-		}
 		if seen == e.count {
-			return t.hasMissedGhost(e, s) || t.awaitsCall(e, s)
+			return t.isPointlessWithoutMessage(e, s)
 		}
 		found, seen = t.findMatch(e, s, 0), e.count
 		return found >= 0 || t.isPointless(e, s, later, unsettled && !needed)
@@ -158,6 +155,11 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 // isPointless reports whether a step's message will not arrive any more. anyMedia accepts a state with other media.
 func (t *trial) isPointless(e *trialConn, s *transcript.Step, later []*transcript.Step, anyMedia bool) bool {
 	return t.skipsTo(e, later) || t.hasSenderGone(e, s) || t.hasSubjectLeft(e, s) || anyMedia && t.differsInMedia(e, s) || t.isJoinRefused(e)
+}
+
+// isPointlessWithoutMessage is isPointless for the conditions that can change while the client's view yields no message.
+func (t *trial) isPointlessWithoutMessage(e *trialConn, s *transcript.Step) bool {
+	return t.hasMissedGhost(e, s) || t.awaitsCall(e, s) || t.hasPublisherStoppedFirst(e, s)
 }
 
 // hasSenderGone reports whether a call or a chat message has lost a race with a move or a removal. The recording
