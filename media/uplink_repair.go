@@ -14,6 +14,8 @@ const (
 	// largeRepairTime is the time in which each packet of a large NACK must be retransmitted. It covers a renewal of the
 	// repair budget.
 	largeRepairTime = int64(350 * time.Millisecond)
+	// repairQueueTime is how long a retransmission may be queued on the link before a further NACK shows that it was lost.
+	repairQueueTime = 50 * time.Millisecond
 )
 
 // largeLoss is a stream's loss that a key frame may have to repair. A LiveKit server sends five NACKs for a packet, and
@@ -22,7 +24,8 @@ type largeLoss struct {
 	checkAt atomic.Int64 // 0: no check is pending
 
 	// Guarded by the link's mu.
-	missing    []uint16 // of the latest large NACK
+	missing    []uint16 // at the latest NACK for this loss
+	sentBefore int64    // packets that were sent later could not have arrived before that NACK
 	overflowed bool     // the server's list was full
 	abandoned  []uint16 // were missing at the last key frame request
 }
@@ -35,16 +38,34 @@ func (l *largeLoss) abandon() {
 	}
 }
 
-// handleNACK retransmits packets, and schedules checkRepair for a large loss. The link's lock is held.
+// handleNACK retransmits packets. The link's lock is held.
 func (s *uplinkStream) handleNACK(seqs []uint16, now int64) {
+	if isLiveKitVideo := s.Conn.connection.Batched && s.track.kind == video; isLiveKitVideo {
+		s.trackLoss(seqs, now)
+	}
 	s.outlet.down.Repeat(seqs, now, nil)
-	isLiveKitVideo := s.Conn.connection.Batched && s.track.kind == video
-	if !isLiveKitVideo || len(seqs) < largeNACK || slices.Contains(s.loss.abandoned, seqs[len(seqs)-1]) {
+}
+
+// trackLoss schedules checkRepair if a NACK starts or continues a large loss on the link. The publisher's layer handles the
+// packets that were lost before they reached this node.
+func (s *uplinkStream) trackLoss(seqs []uint16, now int64) {
+	l, down := &s.loss, s.outlet.down
+	lost := down.FindLost(seqs, now)
+	if len(lost) == 0 || slices.Contains(l.abandoned, lost[len(lost)-1]) {
 		return
 	}
-	s.loss.missing = seqs
-	s.loss.overflowed = s.loss.overflowed || len(seqs) >= liveKitNACKCapacity
-	s.loss.checkAt.CompareAndSwap(0, now+largeRepairTime)
+	continues := slices.ContainsFunc(lost, func(seq uint16) bool { return slices.Contains(l.missing, seq) })
+	if !continues && len(lost) < largeNACK {
+		return
+	}
+	l.overflowed = l.overflowed || len(lost) >= liveKitNACKCapacity
+	if continues { // a NACK lists only the packets that are due
+		lost = append(lost, down.FindLost(l.missing, l.sentBefore)...)
+		slices.Sort(lost)
+	}
+	l.missing = slices.Compact(lost)
+	l.sentBefore = now - int64(s.Conn.link.roundTrip+repairQueueTime)
+	l.checkAt.CompareAndSwap(0, now+largeRepairTime)
 }
 
 // checkRepair requests a key frame if a large loss has not been repaired in time.
@@ -55,7 +76,7 @@ func (s *uplinkStream) checkRepair(now int64) {
 	s.Conn.link.mu.Lock()
 	defer s.Conn.link.mu.Unlock()
 	s.loss.checkAt.Store(0)
-	if s.loss.overflowed || !s.outlet.down.HasRepeated(s.loss.missing) {
+	if s.loss.overflowed || len(s.outlet.down.FindLost(s.loss.missing, s.loss.sentBefore)) > 0 {
 		s.loss.abandon()
 		s.outlet.RequestKeyFrame()
 	}

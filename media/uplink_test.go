@@ -161,7 +161,7 @@ func TestUplinkSendsKeyFrameIfLiveKitCannotRepair(t *testing.T) {
 	for name, c := range map[string]struct {
 		first, missing, budget int // first is the size of an earlier NACK
 		interval               time.Duration
-		pli, dragoman          bool
+		pli, dragoman, arrive  bool // arrive: the first retransmissions end the NACKs
 		want                   uint64
 	}{
 		"small budget":    {missing: 89, budget: 3, interval: short, want: 1},
@@ -169,7 +169,8 @@ func TestUplinkSendsKeyFrameIfLiveKitCannotRepair(t *testing.T) {
 		"viewer's PLI":    {missing: 89, budget: 3, interval: short, pli: true, want: 1},
 		"full list":       {missing: 100, budget: 256, interval: short, want: 1},
 		"growing loss":    {first: 40, missing: 100, budget: 256, interval: short, want: 1},
-		"repaired":        {missing: 89, budget: 256, interval: short},
+		"full queue":      {missing: 89, budget: 256, interval: short, want: 1},
+		"repaired":        {missing: 89, budget: 256, interval: short, arrive: true},
 		"small loss":      {missing: 20, interval: short},
 		"Dragoman":        {missing: 100, budget: 3, interval: short, dragoman: true},
 	} {
@@ -189,7 +190,9 @@ func TestUplinkSendsKeyFrameIfLiveKitCannotRepair(t *testing.T) {
 				}
 				nack := export.marshalNACK(c.missing)
 				for i := range 5 {
-					export.puppet.conn.HandleRTCP(nack)
+					if i == 0 || !c.arrive {
+						export.puppet.conn.HandleRTCP(nack)
+					}
 					if c.pli && i == 1 {
 						export.outlet.RequestKeyFrame()
 					}
@@ -204,6 +207,23 @@ func TestUplinkSendsKeyFrameIfLiveKitCannotRepair(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestUplinkLeavesThePublishersLossToItsLayer(t *testing.T) {
+	simulate(t, func(s *simulation) {
+		s.addExportedCameras(1, false)
+		v := s.addServer(simLine{}, true)
+		camera, export := s.cameras[0], v.puppets[0].streams[1]
+		s.run(5 * time.Second)
+		camera.seq += liveKitNACKCapacity
+		for sent := export.lastSeq; export.lastSeq == sent; {
+			s.run(simStep)
+		}
+		export.puppet.conn.HandleRTCP(export.marshalNACK(liveKitNACKCapacity))
+		if export.outlet.stream.loss.checkAt.Load() != 0 {
+			s.Error("the link prepares a key frame request for packets that it has not sent")
+		}
+	})
 }
 
 // marshalNACK requests the latest packets.

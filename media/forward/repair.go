@@ -33,18 +33,36 @@ func (d *Down) Repeat(seqs []uint16, now int64, out any) int {
 	return n
 }
 
-// HasRepeated reports whether each of the packets has been retransmitted, or is queued for that.
-func (d *Down) HasRepeated(seqs []uint16) bool {
+// FindLost returns those packets of a NACK that were last sent before a time, and are not queued for a retransmission. It
+// omits packets that the publisher has not delivered yet.
+func (d *Down) FindLost(seqs []uint16, before int64) (lost []uint16) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, seq := range seqs {
-		out := d.extendOutgoing(seq)
-		isRepeated := d.repeats != nil && d.repeats[out%repeatsSize].out == out && d.repeats[out%repeatsSize].tries > 0
-		if !isRepeated && !slices.Contains(d.pace.queue, seq) {
-			return false
+		if at, sent := d.lastSentAt(d.extendOutgoing(seq)); sent && at < before && !slices.Contains(d.pace.queue, seq) {
+			lost = append(lost, seq)
 		}
 	}
-	return true
+	return lost
+}
+
+// lastSentAt returns the time of a packet's latest retransmission, or else of its arrival.
+func (d *Down) lastSentAt(out uint64) (at int64, sent bool) {
+	if d.repeats != nil {
+		if r := &d.repeats[out%repeatsSize]; r.out == out && r.tries > 0 {
+			return r.at, true
+		}
+	}
+	s, in := d.segmentOfOutgoing(out)
+	if s == nil {
+		return 0, false
+	}
+	s.layer.mu.Lock()
+	defer s.layer.mu.Unlock()
+	if p := s.layer.ring.get(in); p != nil {
+		return p.at, true
+	}
+	return 0, false
 }
 
 // queueRepair adds a retransmission to the queue, unless that has limit entries.
