@@ -45,6 +45,7 @@ type Outbox struct {
 	at     map[string]int // index in events by event key
 	old    []Event        // events removed by Restart
 	end    error          // why the outbox has ended; nil while it is open
+	sealed bool           // has received its last event
 	pushed uint64         // added to count in batches, because an atomic add costs more than a push
 	merges uint64
 	intake intake
@@ -80,6 +81,10 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 	if o.end != nil {
 		return false
 	}
+	if o.sealed { // another goroutine has pushed the last event, and will call End
+		return true
+	}
+	o.sealed = isLastEvent(e)
 	if o.nodeQueue != nil {
 		o.nodeQueue.push([]uint32{o.slot}, e, key, version)
 		return true

@@ -46,6 +46,19 @@ func TestOutboxMerges(t *testing.T) {
 	}
 }
 
+func TestOutboxTakesNothingAfterTheLastEvent(t *testing.T) {
+	for _, last := range []Event{Kicked{Reason: RevokedReason}, Ended{Reason: ByShutdown}, Relocated{}} {
+		o := NewOutbox(4, nil)
+		for _, e := range []Event{last, ChatCleared{}, Ended{Reason: ByMove}} {
+			if !o.Push(e) {
+				t.Errorf("%T after %T is refused as for a slow reader", e, last)
+			}
+		}
+		o.End(Errorf(Closed, "closed"))
+		expect(t, o, Closed, last)
+	}
+}
+
 func TestMergedMuteIsNotTheOwners(t *testing.T) {
 	o := NewOutbox(0, nil)
 	owner, moderator := NewParticipantID(), NewParticipantID()
