@@ -295,7 +295,7 @@ func (ms *membership) onCallerKey(ctx context.Context, e bridge.Data) error {
 func (ms *membership) onServiceMessage(ctx context.Context, e bridge.Data) error {
 	switch e.Topic {
 	case topicYield:
-		return ms.yield()
+		return ms.yield(ctx)
 	case topicUpdateSubscriptions:
 		q := &livekit.UpdateSubscriptionsRequest{}
 		if proto.Unmarshal(e.Data, q) != nil {

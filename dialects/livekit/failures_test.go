@@ -194,7 +194,7 @@ func TestNoResumeAfterFailedOffer(t *testing.T) {
 				settle()
 			}
 			resumed := w.connect("ann", "/rtc?reconnect=1&sid="+ann.participantNamed("ANN").GetSid(), token(t, "ann"))
-			time.Sleep(5 * time.Second) // virtual time
+			time.Sleep(200 * time.Millisecond) // virtual time
 			settle()
 			accepted := lastReceived(resumed, (*livekit.SignalResponse).GetReconnect) != nil
 			if accepted || resumed.leaveStatus() != "STATE_MISMATCH RECONNECT" {

@@ -44,12 +44,18 @@ func (h *connHandler) storeForResume(ctx context.Context) {
 	ms.session.Memo = ms
 	grace := h.server.env.Returns.ExtendGrace(ms.room.ID, keepTime)
 	token := ms.session.Detach(ctx, grace)
-	if token == "" || h.server.env.Store == nil {
-		return // the participant has left, or leaves after the grace period
+	if token != "" { // otherwise the participant has left
+		h.putSession(ctx, storedSession{api.ParticipantSID(ms.self), string(token)}, grace)
 	}
-	value, err := json.Marshal(storedSession{api.ParticipantSID(ms.self), string(token)})
+}
+
+func (h *connHandler) putSession(ctx context.Context, session storedSession, lifetime time.Duration) {
+	if h.server.env.Store == nil {
+		return // the participant leaves after the grace period
+	}
+	value, err := json.Marshal(session)
 	if err == nil {
-		err = h.server.env.Store.Tickets().Put(ctx, h.sessionKey(ms.room.ID), value, time.Now().Add(grace))
+		err = h.server.env.Store.Tickets().Put(ctx, h.sessionKey(h.membership.room.ID), value, time.Now().Add(lifetime))
 	}
 	if err != nil {
 		h.conn.Log.Warn("could not store the session for resumption; the client will have to rejoin", "err", err)
@@ -96,6 +102,9 @@ func (srv *server) reclaimSession(ctx context.Context, p connectParams) (*bridge
 			if err := json.Unmarshal(data, &k); err != nil || p.sid != "" && k.SID != p.sid {
 				return nil, bridge.Errorf(bridge.NotFound, "cannot resume: the stored session has a different sid")
 			}
+			if k.Token == "" {
+				return nil, bridge.Errorf(bridge.NotFound, "cannot resume: the session has ended")
+			}
 			return srv.env.Host.Resume(ctx, bridge.ResumeToken(k.Token))
 		}
 		if code := bridge.CodeOf(err); code != bridge.NotFound && code != bridge.Unavailable { // in an outage, the store still returns new tickets
@@ -114,8 +123,12 @@ func (srv *server) reclaimSession(ctx context.Context, p connectParams) (*bridge
 	}
 }
 
-// yield closes the connection in favour of a newer one of the same client.
-func (ms *membership) yield() error {
+// yield closes the connection in favour of a newer one of the same client. If the session cannot be resumed, an empty
+// record ends the newer connection's wait.
+func (ms *membership) yield(ctx context.Context) error {
+	if ms.handler.ended {
+		ms.handler.putSession(ctx, storedSession{}, yieldTime)
+	}
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure, Reason: "replaced by a newer connection"}
 }
 
