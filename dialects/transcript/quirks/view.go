@@ -36,7 +36,7 @@ type View struct {
 	lastEvent any
 	token     string            // of an asn session
 	members   map[string]string // the user of each NkMEDIA session
-	stopped   map[string]bool   // NkMEDIA sessions that have ended with their publisher
+	listeners nkmediaListeners
 }
 
 type subject struct{ kind, id string }
@@ -45,7 +45,7 @@ type subject struct{ kind, id string }
 func (d *Dialect) NewView() *View {
 	return &View{
 		dialect: d, states: map[subject]map[string]any{}, chats: map[string]bool{}, stored: map[string]bool{},
-		unchecked: map[string]bool{}, members: map[string]string{}, stopped: map[string]bool{},
+		unchecked: map[string]bool{}, members: map[string]string{}, listeners: nkmediaListeners{},
 	}
 }
 
@@ -54,6 +54,7 @@ func (v *View) Send(msg any) bool {
 	m, _ := msg.(map[string]any)
 	rules, action := &v.dialect.meeting, v.dialect.Action(msg)
 	automatic := listed(rules.automatic, action)
+	v.listeners.noteRequest(m)
 	if id := v.requestID(m); id != "" && action != "" {
 		v.unchecked[id] = automatic || listed(rules.unchecked, action) || listed(rules.polls, action)
 	}

@@ -30,7 +30,7 @@ func nkmediaText(line map[string]any) string {
 func reduceNkMEDIA(v *View, m map[string]any) []any {
 	line := func(c map[string]any) []any { return v.chat(at(c, "msg_id"), at(c, "user_id"), nkmediaText(c), false) }
 	if m["result"] != nil {
-		delete(v.stopped, at(m, "data", "session_id")) // a client may choose the same ID for a new session
+		v.listeners.noteResponse(m)
 		return slices.Concat(v.pass(m), replaceMembers(v, child(m, "data", "members")), v.history(m["data"], "msg_id", line))
 	}
 	body := child(m, "data", "body")
@@ -48,7 +48,7 @@ func reduceNkMEDIA(v *View, m map[string]any) []any {
 		return nil
 	}
 	if at(body, "code") == publisherStopped {
-		v.stopped[at(m, "data", "obj_id")] = true
+		v.listeners.noteStop(at(m, "data", "obj_id"))
 		return nil
 	}
 	delete(m, "tid")
@@ -94,11 +94,4 @@ func MissesPublisher(v any) bool {
 	const invalidPublisher = "304005"
 	m, _ := v.(map[string]any)
 	return at(m, "data", "code") == invalidPublisher
-}
-
-// EndsStoppedSubscription reports whether an event announces the end of an NkMEDIA subscription that has already ended
-// with its publisher. The server then sends no second event for the client's own request.
-func (v *View) EndsStoppedSubscription(event any) bool {
-	m, _ := event.(map[string]any)
-	return at(m, "data", "type") == "destroyed" && v.stopped[at(m, "data", "obj_id")]
 }

@@ -70,10 +70,12 @@ func (t *trial) precedesSubscription(e *trialConn, s *transcript.Step) bool {
 }
 
 // hasPublisherStoppedFirst reports whether the current step expects the end of a subscription that the server has ended
-// with its publisher. That requires another client's action shortly before.
+// with its publisher. That requires another client's action shortly before. A publisher that still exists must have acted
+// itself, as when it adds a track.
 func (t *trial) hasPublisherStoppedFirst(e *trialConn, s *transcript.Step) bool {
-	mayStopPublisher := func(other transcript.Step) bool {
-		return other.Who != s.Who && s.T-other.T < raceTime && (t.isTeardown(&other) || t.isDeliberate(&other))
-	}
-	return e.facts.EndsStoppedSubscription(resolve(s.Msg.V, t.vars)) && slices.ContainsFunc(t.script.Steps[:t.at], mayStopPublisher)
+	publisher, stopped := e.facts.EndsStoppedSubscription(resolve(s.Msg.V, t.vars))
+	return stopped && slices.ContainsFunc(t.script.Steps[:t.at], func(other transcript.Step) bool {
+		isRecentAction := other.Who != s.Who && s.T-other.T < raceTime && (t.isTeardown(&other) || t.isDeliberate(&other))
+		return isRecentAction && (publisher == "" || publisher == transcript.ParticipantOf(other.Who))
+	})
 }
