@@ -30,10 +30,17 @@ func (t *trial) hasSubjectLeft(e *trialConn, s *transcript.Step) bool {
 	subject := e.quirks.Frame(pattern).State
 	isRemoval := func(x *receivedFrame) bool { return x.State == subject && lkview.Flag(x.value, "gone") }
 	isUpdate := subject != "" && !lkview.Flag(pattern, "gone")
-	return isUpdate && slices.ContainsFunc(e.waiting, isRemoval) && slices.ContainsFunc(t.script.Steps[:t.at], func(own transcript.Step) bool {
-		leaves := own.Do == "close" && !own.Abrupt // a lost connection has a grace period
-		return leaves && s.T-own.T < mediaTime && transcript.ParticipantOf(own.Who) == participantIn(e, pattern)
-	})
+	isRecentLeave := func(own transcript.Step) bool {
+		return s.T-own.T < mediaTime && t.isFinalClose(&own) && transcript.ParticipantOf(own.Who) == participantIn(e, pattern)
+	}
+	continuesRecording := func(later transcript.Step) bool { return later.Who == s.Who && later.T-s.T > mediaTime }
+	return isUpdate && slices.ContainsFunc(e.waiting, isRemoval) && slices.ContainsFunc(t.script.Steps[:t.at], isRecentLeave) &&
+		!slices.ContainsFunc(t.script.Steps[t.at:], continuesRecording)
+}
+
+// isFinalClose reports whether a step closes a connection without a grace period. A LiveKit client must have sent a leave.
+func (t *trial) isFinalClose(s *transcript.Step) bool {
+	return s.Do == "close" && !s.Abrupt && (t.meeting.dialects[s.Who] != "livekit" || t.hasLeft(s.Who))
 }
 
 func (t *trial) hasClosedBefore(name string, dial *transcript.Step) bool {

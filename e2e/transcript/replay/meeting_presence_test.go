@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/lkview"
 	"dragoman/dialects/transcript/quirks"
 )
 
@@ -77,6 +78,40 @@ func TestParticipantIsNoLabel(t *testing.T) {
 		frame := &receivedFrame{value: map[string]any{"state": "participant", "name": name, "id": "new"}}
 		if got := run.isOfOther(&script.Steps[1], frame); got != want {
 			t.Errorf("%s: got %t, want %t", name, got, want)
+		}
+	}
+}
+
+func TestRemovalReplacesOnlyALeaversLastUpdate(t *testing.T) {
+	const later = `{"who":"Emma","do":"close","t":11000}`
+	for name, c := range map[string]struct {
+		dialect, rest   string
+		sentLeave, want bool
+	}{
+		"a close is a leave":             {dialect: "k3k", want: true},
+		"the recording has no removal":   {dialect: "k3k", rest: later},
+		"a LiveKit client has left":      {dialect: "livekit", sentLeave: true, want: true},
+		"a LiveKit client may come back": {dialect: "livekit"},
+	} {
+		script, err := transcript.Read(strings.NewReader(`{"transcript":1,"dialect":"meeting"}
+{"who":"Emma","do":"dial","t":1,"dialect":"lobby"}
+{"who":"Ivan","do":"dial","t":2,"dialect":"` + c.dialect + `"}
+{"who":"Ivan","do":"close","t":8999}
+{"who":"Emma","dir":"<","t":9000,"msg":{"state":"participant","id":"1","name":"Ivan","is":{"away":true}}}
+` + c.rest))
+		if err != nil {
+			t.Fatal(err)
+		}
+		rules, removal := quirks.ForMeeting("lobby"), map[string]any{"state": "participant", "id": "1", "name": "Ivan", "gone": true}
+		emma := &trialConn{quirks: rules, facts: rules.NewView(), waiting: []*receivedFrame{{Frame: rules.Frame(removal), value: removal}}}
+		run := &trial{
+			player:     player{script: script},
+			at:         3,
+			trialConns: map[string]*trialConn{"Ivan": {view: &lkview.View{Left: c.sentLeave}}},
+			meeting:    &meeting{dialects: map[string]string{"Ivan": c.dialect}},
+		}
+		if got := run.hasSubjectLeft(emma, &script.Steps[3]); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}
 }
