@@ -103,6 +103,23 @@ func TestReloadDuringClock(t *testing.T) {
 	p.expectCleanMatch(string(text))
 }
 
+// TestSlowReloadDuringClock is TestReloadDuringClock with 2.5 s between the dial and the join.
+func TestSlowReloadDuringClock(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	text, err := os.ReadFile("testdata/reload-during-grace.jsonl")
+	p.must(err)
+	script := p.read(string(text))
+	dial := findAction(script, "Olivia#3", "dial")
+	earlier := script.Steps[dial].T - 2500
+	for i := range script.Steps[:dial+1] {
+		script.Steps[i].T = min(script.Steps[i].T, earlier)
+	}
+	if r, result := p.replay(script); !r.Same() {
+		t.Error(result)
+	}
+}
+
 type attendee struct {
 	driver.Driver
 	name, dialect string

@@ -16,9 +16,11 @@ import (
 const (
 	// clockLead is how much earlier than recorded a client acts while a clock is running, so that a last-second vote counts.
 	clockLead = 5 * time.Second
-	// dialLead replaces clockLead for a dial. The client's first message may follow at its recorded time, and the server
-	// closes a connection that is silent for five seconds. That leaves two seconds for the recorded pause.
+	// dialLead replaces clockLead for a dial. The client's first message may follow at its recorded time, so the recorded
+	// pause before that message is subtracted. The sum must stay below firstMessageTime.
 	dialLead = 3 * time.Second
+	// firstMessageTime is how long the server keeps a silent connection.
+	firstMessageTime = 5 * time.Second
 	// maxResumePause bounds the recorded pause before a client resumes. A proxy hides when the server has noticed the loss.
 	maxResumePause = 2000 // ms
 	// maxGrace is longer than any dialect keeps a participant whose connection is lost.
@@ -158,7 +160,7 @@ func (t *trial) followClocks(ctx context.Context, s *transcript.Step) {
 		wait := c.until(min(s.T, c.to))
 		outlasts := s.Abrupt || s.Resumes != "" || own >= milliseconds(c.to-s.T) // clocks must expire in the recorded order
 		if !outlasts {
-			wait -= leadOf(s)
+			wait -= t.leadOf(s)
 		}
 		if wait > 0 && s.Do != "wait" {
 			t.pause(ctx, wait)
@@ -170,11 +172,21 @@ func (t *trial) followClocks(ctx context.Context, s *transcript.Step) {
 	}
 }
 
-func leadOf(s *transcript.Step) time.Duration {
-	if s.Do == "dial" {
-		return dialLead
+// leadOf returns how much earlier than recorded the current step may be played.
+func (t *trial) leadOf(s *transcript.Step) time.Duration {
+	if s.Do != "dial" {
+		return clockLead
 	}
-	return clockLead
+	for _, next := range t.script.Steps[t.at:] {
+		pause := milliseconds(next.T - s.T)
+		if pause > firstMessageTime {
+			break // the dialect needs no first message
+		}
+		if next.Who == s.Who && next.Dir == ">" {
+			return max(0, dialLead-pause)
+		}
+	}
+	return dialLead
 }
 
 func (t *trial) noteMissedClock(c *clock, s *transcript.Step) {
