@@ -16,11 +16,11 @@ import (
 // lecture is a room with a waiting room on the first of three nodes. Its clients are on the other two.
 type lecture struct {
 	*testCluster
-	store  *bridgetest.Checkpoints
-	crash  context.CancelFunc // ends the first node's writes
-	room   bridge.RoomID
-	host   *bridge.Session
-	guests []*bridge.Session
+	store     *bridgetest.Checkpoints
+	endWrites context.CancelFunc // of the first node
+	room      bridge.RoomID
+	host      *bridge.Session
+	guests    []*bridge.Session
 }
 
 // mortalStore loses the writes of a node from its crash on.
@@ -35,9 +35,9 @@ func (s mortalStore) Replace(_ context.Context, room bridge.RoomID, rec bridge.R
 
 func withLecture(t *testing.T, guests, hostNode int, f func(*lecture)) {
 	synctest.Test(t, func(t *testing.T) {
-		life, crash := context.WithCancel(t.Context())
-		defer crash()
-		l := &lecture{store: &bridgetest.Checkpoints{}, crash: crash, guests: make([]*bridge.Session, guests)}
+		life, endWrites := context.WithCancel(t.Context())
+		defer endWrites()
+		l := &lecture{store: &bridgetest.Checkpoints{}, endWrites: endWrites, guests: make([]*bridge.Session, guests)}
 		stores := []bridge.Checkpoints{mortalStore{l.store, life}, l.store, l.store}
 		nodes, err := clustertest.NewCluster(3, nil, func() bridge.LocalConfig {
 			own := stores[0]
@@ -61,6 +61,13 @@ func (l *lecture) check(err error) {
 	if err != nil {
 		l.t.Error(err)
 	}
+}
+
+// crash kills the first node. Its network must end before its writes, because a room responds after a failed write.
+func (l *lecture) crash() {
+	l.Nodes[0].Machine.Kill()
+	l.endWrites()
+	l.Kill(l.Nodes[0])
 }
 
 func (l *lecture) knock(i int) (err error) {
@@ -193,10 +200,7 @@ func TestBytesOfVisitsAfterAMassLoss(t *testing.T) {
 func TestOwnerStopsDuringABurst(t *testing.T) {
 	t.Parallel()
 	stops := map[string]func(*lecture){
-		"crash": func(l *lecture) {
-			l.crash()
-			l.Kill(l.Nodes[0])
-		},
+		"crash": (*lecture).crash,
 		"drain": func(l *lecture) { l.check(l.Nodes[0].Drain(l.t.Context(), true)) },
 		"reset": func(l *lecture) { l.Net.Reset() },
 	}
@@ -281,7 +285,6 @@ func TestSeriesOfKicksSurvivesACrash(t *testing.T) {
 			l.check(l.host.Do(series.Bind(l.t.Context()), bridge.Kick{Target: s.At.Self.ID}))
 		}
 		l.crash()
-		l.Kill(l.Nodes[0])
 		l.check(series.Wait())
 		for i := range 10 {
 			if err := l.knock(i); err != nil || !l.guests[i].At.Waiting {
