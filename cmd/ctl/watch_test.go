@@ -32,9 +32,10 @@ func serveInMemory(t *testing.T, livez http.HandlerFunc) *Client {
 
 func workForAnHour(w http.ResponseWriter, r *http.Request) {
 	io.Copy(io.Discard, r.Body)
-	if pause(r.Context(), time.Hour) {
-		io.WriteString(w, "{}")
+	if !pause(r.Context(), time.Hour) {
+		panic(http.ErrAbortHandler) // a return would send an empty response, which the client may still read
 	}
+	io.WriteString(w, "{}")
 }
 
 func respondWith(status int) http.HandlerFunc {
