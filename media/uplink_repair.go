@@ -58,7 +58,7 @@ func (s *uplinkStream) trackLoss(seqs []uint16, now int64) {
 	if !continues && len(lost) < largeNACK {
 		return
 	}
-	l.overflowed = l.overflowed || len(lost) >= liveKitNACKCapacity
+	l.overflowed = l.overflowed || len(seqs) >= liveKitNACKCapacity
 	if continues { // a NACK lists only the packets that are due
 		lost = append(lost, down.FindLost(l.missing, l.sentBefore)...)
 		slices.Sort(lost)
