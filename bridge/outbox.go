@@ -81,7 +81,7 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 	if o.end != nil {
 		return false
 	}
-	if o.sealed { // another goroutine has pushed the last event, and will call End
+	if o.sealed { // End follows, but other goroutines may push first
 		return true
 	}
 	o.sealed = isLastEvent(e)
@@ -205,6 +205,7 @@ func (o *Outbox) Restart() error {
 	if o.nodeQueue != nil && err == nil {
 		o.nodeQueue.add(NodeMessage{Restart: true, To: []uint32{o.slot}})
 	}
+	o.sealed = false // a lost owner may have sent a last event without ending the membership
 	o.old = append(o.old, old...)
 	return err
 }

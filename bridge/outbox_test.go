@@ -59,6 +59,16 @@ func TestOutboxTakesNothingAfterTheLastEvent(t *testing.T) {
 	}
 }
 
+func TestRestartSupersedesALastEvent(t *testing.T) {
+	o := NewOutbox(4, nil)
+	o.Push(Kicked{})
+	if err := o.Restart(); err != nil {
+		t.Fatal(err)
+	}
+	o.Push(ChatCleared{})
+	expect(t, o, 0, ChatCleared{})
+}
+
 func TestMergedMuteIsNotTheOwners(t *testing.T) {
 	o := NewOutbox(0, nil)
 	owner, moderator := NewParticipantID(), NewParticipantID()
