@@ -99,11 +99,11 @@ func (srv *server) reclaimSession(ctx context.Context, p connectParams) (*bridge
 		data, err := srv.env.Store.Tickets().Take(ctx, p.sessionKey(p.room))
 		if err == nil {
 			var k storedSession
-			if err := json.Unmarshal(data, &k); err != nil || p.sid != "" && k.SID != p.sid {
-				return nil, bridge.Errorf(bridge.NotFound, "cannot resume: the stored session has a different sid")
-			}
-			if k.Token == "" {
+			if json.Unmarshal(data, &k) != nil || k.Token == "" {
 				return nil, bridge.Errorf(bridge.NotFound, "cannot resume: the session has ended")
+			}
+			if p.sid != "" && k.SID != p.sid {
+				return nil, bridge.Errorf(bridge.NotFound, "cannot resume: the stored session has a different sid")
 			}
 			return srv.env.Host.Resume(ctx, bridge.ResumeToken(k.Token))
 		}
