@@ -33,7 +33,7 @@ func serveInMemory(t *testing.T, livez http.HandlerFunc) *Client {
 func workForAnHour(w http.ResponseWriter, r *http.Request) {
 	io.Copy(io.Discard, r.Body)
 	if !pause(r.Context(), time.Hour) {
-		panic(http.ErrAbortHandler) // a return would send an empty response, which the client may still read
+		panic(http.ErrAbortHandler) //nolint:forbidigo // a return would send an empty response, which the client may still read
 	}
 	io.WriteString(w, "{}")
 }
