@@ -7,7 +7,6 @@ package admin
 
 import (
 	"context"
-	"crypto/sha256"
 	"embed"
 	"log/slog"
 	"net/http"
@@ -97,13 +96,6 @@ type Config struct {
 	Version string
 }
 
-// Key is one key of the API.
-type Key struct {
-	Name     string
-	Hash     [sha256.Size]byte // of the key
-	ReadOnly bool
-}
-
 // JoinMethod describes how to join a room from one dialect.
 type JoinMethod struct {
 	Dialect string `json:"dialect"`
@@ -120,7 +112,7 @@ type Dialect struct {
 	store   persist.Store // may be nil
 	log     *slog.Logger
 	streams chan struct{} // semaphore for open event streams
-	keys    atomic.Pointer[[]Key]
+	keys    atomic.Pointer[[]activeKey]
 
 	env dialects.Env
 }
@@ -131,9 +123,6 @@ func New(cfg Config) *Dialect {
 	d.SetKeys(cfg.Keys)
 	return d
 }
-
-// SetKeys replaces the API keys.
-func (d *Dialect) SetKeys(keys []Key) { d.keys.Store(&keys) }
 
 // Mount adds the routes, as dialects.Dialect.Mount does.
 func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {

@@ -36,6 +36,8 @@ type node struct {
 	ready error
 	up    bool
 	log   *bytes.Buffer
+
+	dialect *Dialect
 }
 
 func start(t *testing.T, change func(*Config)) *node {
@@ -61,7 +63,8 @@ func start(t *testing.T, change func(*Config)) *node {
 	}
 	mux := http.NewServeMux()
 	env := dialects.Env{Host: n.rooms, Log: slog.New(slog.NewTextHandler(n.log, nil))}
-	if err := New(cfg).Mount(mux, env); err != nil {
+	n.dialect = New(cfg)
+	if err := n.dialect.Mount(mux, env); err != nil {
 		t.Fatal(err)
 	}
 	n.Server = httptest.NewServer(mux)

@@ -2,8 +2,7 @@ package admin
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"crypto/subtle"
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -24,7 +23,14 @@ func (d *Dialect) guard(h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		who, err := d.authorize(r, r.Method != http.MethodGet)
+		key, err := d.authorizeKey(r, r.Method != http.MethodGet)
+		if err == nil && r.Method == http.MethodGet {
+			// A stream ends with its key. A change is completed, because it may be the reload that removes the key.
+			ctx, cancel := context.WithCancel(r.Context())
+			defer cancel()
+			defer key.afterRemoval(cancel)()
+			r = r.WithContext(ctx)
+		}
 		if err == nil {
 			err = d.resolveRooms(r)
 		}
@@ -37,7 +43,7 @@ func (d *Dialect) guard(h handler) http.Handler {
 			d.noteIntervention(r)
 		}
 		if r.Method != http.MethodGet {
-			d.log.Info("admin", "who", who, "method", r.Method, "path", loggedPath(r, err), "code", int(bridge.CodeOf(err)))
+			d.log.Info("admin", "who", key.Name, "method", r.Method, "path", loggedPath(r, err), "code", int(bridge.CodeOf(err)))
 		}
 	})
 }
@@ -60,33 +66,20 @@ func loggedPath(r *http.Request, err error) string {
 // authorize returns the name of the request's key, or the reason for refusing it. If full is set, read-only keys
 // are refused.
 func (d *Dialect) authorize(r *http.Request, full bool) (who string, err error) {
+	key, err := d.authorizeKey(r, full)
+	return key.Name, err
+}
+
+func (d *Dialect) authorizeKey(r *http.Request, full bool) (activeKey, error) {
 	if r.Method != http.MethodGet && !isJSON(r) {
 		// CSRF protection: another origin can send forms and plain text without a CORS preflight, but not JSON.
-		return "", bridge.Errorf(bridge.BadRequest, "Content-Type must be application/json")
+		return activeKey{}, bridge.Errorf(bridge.BadRequest, "Content-Type must be application/json")
 	}
-	keys := *d.keys.Load()
-	if d.cfg.Open && len(keys) == 0 {
-		if !isLocalHost(r.Host) {
-			// Without keys, only the Host header protects against DNS rebinding.
-			return "", bridge.Errorf(bridge.Forbidden, "without admin.keys the API accepts requests for localhost only, not for %q", r.Host)
-		}
-		return "anybody", nil
+	key, err := d.findKey(r)
+	if err == nil && key.ReadOnly && full {
+		err = bridge.Errorf(bridge.Forbidden, "this key is read-only")
 	}
-	given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if !ok {
-		return "", bridge.Errorf(bridge.Unauthenticated, "the API needs a key: send the header Authorization: Bearer KEY")
-	}
-	sum := sha256.Sum256([]byte(strings.TrimSpace(given)))
-	for _, k := range keys {
-		if subtle.ConstantTimeCompare(sum[:], k.Hash[:]) == 0 {
-			continue
-		}
-		if k.ReadOnly && full {
-			return k.Name, bridge.Errorf(bridge.Forbidden, "this key is read-only")
-		}
-		return k.Name, nil
-	}
-	return "", bridge.Errorf(bridge.Unauthenticated, "invalid API key")
+	return key, err
 }
 
 func isJSON(r *http.Request) bool {

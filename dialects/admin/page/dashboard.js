@@ -374,6 +374,7 @@ async function main() {
       await listen();
     } catch (e) {
       if (e.status === 401) {
+        for (const dialog of document.querySelectorAll("dialog[open]")) dialog.close();
         $("login").hidden = false;
         document.body.dataset.state = "locked";
         $("refused").textContent = key ? e.message : "";
