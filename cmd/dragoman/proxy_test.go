@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"dragoman/config"
 	"dragoman/dialects/ahoy/client"
 	asn "dragoman/dialects/asn/client"
+	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/vacant"
 )
 
@@ -34,20 +36,22 @@ var fronts = map[string]front{
 		text = strings.NewReplacer(
 			"listen 443 ssl", "listen "+https+" ssl", "listen [::]:443 ssl http2;", "", "listen 80;", "listen "+http+";", "listen [::]:80;", "",
 			"/etc/letsencrypt/live/meet.example.org/fullchain.pem", cert, "/etc/letsencrypt/live/meet.example.org/privkey.pem", key,
+			"/var/log/nginx", dir,
 		).Replace(text)
-		return fmt.Sprintf("daemon off; master_process off; pid %[1]s/pid; error_log stderr crit;\nevents {}\nhttp {\naccess_log off;\n"+
+		return fmt.Sprintf("daemon off; master_process off; pid %[1]s/pid; error_log %[1]s/error.log;\nevents {}\nhttp {\naccess_log %[1]s/access.log;\n"+
 			"client_body_temp_path %[1]s/b; proxy_temp_path %[1]s/p; fastcgi_temp_path %[1]s/f; uwsgi_temp_path %[1]s/u; scgi_temp_path %[1]s/s;\n%[2]s}\n", dir, text)
 	}},
 	"caddy": {[]string{"run", "--adapter", "caddyfile", "--config", "FILE"}, func(text, https, http, _, _, dir string) string {
 		port := func(at string) string { return at[strings.LastIndex(at, ":")+1:] }
-		return fmt.Sprintf("{\n\tadmin off\n\tdefault_bind 127.0.0.1\n\thttps_port %s\n\thttp_port %s\n\tlocal_certs\n\tskip_install_trust\n\tstorage file_system %s\n}\n%s", port(https), port(http), dir, text)
+		options := fmt.Sprintf("\n{\n\tadmin off\n\tdefault_bind 127.0.0.1\n\thttps_port %s\n\thttp_port %s\n\tlocal_certs\n\tskip_install_trust\n\tstorage file_system %s\n", port(https), port(http), dir)
+		return strings.Replace(text, "\n{\n", options, 1)
 	}},
 	"haproxy": {[]string{"-db", "-f", "FILE"}, func(text, https, http, cert, key, dir string) string {
 		both := filepath.Join(dir, "both.pem")
 		a, _ := os.ReadFile(cert)
 		b, _ := os.ReadFile(key)
 		_ = os.WriteFile(both, append(a, b...), 0o600) // haproxy reports a missing file
-		return "defaults\n\ttimeout connect 5000\n\ttimeout client 50000\n\ttimeout server 50000\n" +
+		return "defaults\n\tlog stdout format raw daemon\n\tmode http\n\toption httplog\n\tretries 0\n\ttimeout connect 5000\n\ttimeout client 50000\n\ttimeout server 50000\n" +
 			strings.NewReplacer("bind :::", "# bind :::", "bind :443", "bind "+https, "bind :80", "bind "+http, "/etc/haproxy/certs/meet.example.org.pem", both).Replace(text)
 	}},
 }
@@ -56,19 +60,9 @@ var fronts = map[string]front{
 // init" writes.
 func TestProxies(t *testing.T) {
 	p := startNode(t)
-	cert, key := pair(t)
 	for _, proxy := range config.Proxies() {
 		t.Run(proxy, func(t *testing.T) {
-			dir := t.TempDir()
-			want(t, exitOK, "config", "init", filepath.Join(dir, "dragoman.yaml"), "--domain", "meet.example.org", "--proxy", proxy, "--dialect", "ahoy=uc.example.org", "--dialect=asn")
-			name, _ := config.Setup{Proxy: proxy}.ProxyFile()
-			text, err := os.ReadFile(filepath.Join(dir, name))
-			if err != nil {
-				t.Fatal(err)
-			}
-			https := vacant.Addr(t)
-			file := write(t, name, fronts[proxy].change(strings.ReplaceAll(string(text), "127.0.0.1:8080", p.HTTP), https, vacant.Addr(t), cert, key, dir))
-			runs(t, proxy, file, dir, https)
+			https, _ := startSample(t, proxy, p.HTTP, t.TempDir())
 			d := &websocket.Dialer{
 				NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 					return (&net.Dialer{}).DialContext(ctx, "tcp", https)
@@ -90,6 +84,75 @@ func TestProxies(t *testing.T) {
 	}
 }
 
+// TestProxiesLogNoCredentials sends each kind of credential through a proxy that logs as Debian's package does.
+func TestProxiesLogNoCredentials(t *testing.T) {
+	const secret = "Sup3rSecretValue"
+	paths := []string{"/livekit/rtc/validate?access_token=", "/invite/", "/spreed/ws?t=", "/asn/ws?token=", "/asn/ws?pass=", "/w/", "/"}
+	for state, upstream := range map[string]string{"running": startNode(t).HTTP, "stopped": vacant.Addr(t)} {
+		for _, proxy := range config.Proxies() {
+			t.Run(proxy+"/"+state, func(t *testing.T) {
+				dir := t.TempDir()
+				https, plain := startSample(t, proxy, upstream, dir)
+				transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{ServerName: "meet.example.org", InsecureSkipVerify: true}}
+				for _, base := range []string{"http://" + plain, "https://" + https} {
+					for _, path := range paths {
+						r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, base+path+secret, nil)
+						r.Host = "meet.example.org"
+						r.Header.Set("Referer", "https://meet.example.org/invite/"+secret)
+						resp, err := transport.RoundTrip(r)
+						if err != nil {
+							t.Fatal(err)
+						}
+						resp.Body.Close()
+					}
+				}
+				logs := awaitLoggedRequests(t, dir, map[string]map[string]int{
+					"caddy":   {"running": 0, "stopped": len(paths)}, // it logs only failures
+					"nginx":   {state: 2 * len(paths)},
+					"haproxy": {state: 2 * len(paths)},
+				}[proxy][state])
+				if strings.Contains(logs, secret) {
+					t.Errorf("the logs contain a credential:\n%s", logs)
+				}
+			})
+		}
+	}
+}
+
+// awaitLoggedRequests returns the logs in a directory once they have n requests.
+func awaitLoggedRequests(t *testing.T, dir string, n int) string {
+	t.Helper()
+	for deadline := time.Now().Add(testkit.Timeout); ; <-time.After(20 * time.Millisecond) { // polls the files
+		var logs []byte
+		for _, name := range []string{"output.log", "access.log", "error.log"} {
+			data, _ := os.ReadFile(filepath.Join(dir, name)) // only nginx has all
+			logs = append(logs, data...)
+		}
+		if strings.Count(string(logs), `"GET`) >= n {
+			return string(logs)
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the logs have fewer than %d requests:\n%s", n, logs)
+		}
+	}
+}
+
+// startSample starts a proxy with the file of "config init", and returns its addresses. Its logs are in dir.
+func startSample(t *testing.T, proxy, upstream, dir string) (https, plain string) {
+	t.Helper()
+	want(t, exitOK, "config", "init", filepath.Join(dir, "dragoman.yaml"), "--domain", "meet.example.org", "--proxy", proxy, "--dialect", "ahoy=uc.example.org", "--dialect=asn")
+	name, _ := config.Setup{Proxy: proxy}.ProxyFile()
+	text, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cert, key := pair(t)
+	https, plain = vacant.Addr(t), vacant.Addr(t)
+	file := write(t, name, fronts[proxy].change(strings.ReplaceAll(string(text), "127.0.0.1:8080", upstream), https, plain, cert, key, dir))
+	runs(t, proxy, file, dir, https)
+	return https, plain
+}
+
 // runs starts a proxy and waits until it accepts TLS connections.
 func runs(t *testing.T, program, file, dir, at string) {
 	t.Helper()
@@ -103,8 +166,12 @@ func runs(t *testing.T, program, file, dir, at string) {
 	}
 	c := exec.CommandContext(t.Context(), path, args...)
 	c.Env = append(os.Environ(), "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
-	var said strings.Builder
-	c.Stdout, c.Stderr = &said, &said
+	output, err := os.Create(filepath.Join(dir, "output.log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer output.Close()
+	c.Stdout, c.Stderr = output, output
 	if err := c.Start(); err != nil {
 		t.Fatalf("install Debian's package %s: %v", program, err)
 	}
@@ -127,7 +194,7 @@ func runs(t *testing.T, program, file, dir, at string) {
 		select {
 		case <-tick.C:
 		case <-ended:
-			t.Fatalf("%s: %s", program, &said)
+			t.Fatalf("%s: %s", program, awaitLoggedRequests(t, dir, 0))
 		}
 	}
 }

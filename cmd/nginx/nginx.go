@@ -1,4 +1,5 @@
-// Package nginx reads the configuration of the installed nginx, to find out whether its port 443 can carry media.
+// Package nginx reads the configuration of the installed nginx, to find out whether its port 443 can carry media, and
+// whether it logs Dragoman's URLs.
 package nginx
 
 import (
@@ -18,6 +19,8 @@ type Config struct {
 	Listeners []Listener
 	HasStream bool // the stream module is built in or loaded
 	Shares    bool // Dragoman's stream file is installed
+	// LogsURLs has the copies of Dragoman's site file that set no access_log, and so inherit a format with the URL.
+	LogsURLs []string
 }
 
 // Listener is a listen directive for TCP.

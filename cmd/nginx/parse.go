@@ -18,6 +18,8 @@ var (
 type file struct {
 	name, text string
 	open       bool // it is being parsed
+
+	isSample, setsLog bool // it forwards to Dragoman as the samples do; it has an access_log
 }
 
 // parser follows the includes of a dump, because only they show in which block a file's directives are.
@@ -37,6 +39,11 @@ func parseDump(dump string) *Config {
 	if len(p.files) > 0 {
 		p.parseFile(p.files[0])
 	}
+	for _, f := range p.files {
+		if f.isSample && !f.setsLog {
+			p.config.LogsURLs = append(p.config.LogsURLs, f.name)
+		}
+	}
 	return &p.config
 }
 
@@ -54,6 +61,7 @@ func (p *parser) parseFile(f *file) {
 			p.blocks, words = p.blocks[:max(len(p.blocks)-1, 0)], nil
 		case ';':
 			if len(words) > 1 {
+				f.noteDirective(words)
 				p.apply(words[0], words[1:], fmt.Sprint(f.name, ":", line))
 			}
 			words = nil
@@ -64,6 +72,11 @@ func (p *parser) parseFile(f *file) {
 			words = append(words, strings.Trim(text, `"'`))
 		}
 	}
+}
+
+func (f *file) noteDirective(words []string) {
+	f.isSample = f.isSample || words[0] == "proxy_set_header" && slices.Contains(words, "$dragoman_connection")
+	f.setsLog = f.setsLog || words[0] == "access_log"
 }
 
 func (p *parser) apply(name string, args []string, place string) {

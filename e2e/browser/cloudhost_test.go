@@ -89,7 +89,7 @@ func (s *cloudHost) start(flags ...string) *cloudHost {
 	s.t.Helper()
 	s.startServer("node.log", "9090", append([]string{s.program, "serve", "--config", s.path("dragoman.yaml")}, flags...)...)
 	certbot, both := "/etc/letsencrypt/live/"+siteDomain, s.path("site.pem")
-	paths := strings.NewReplacer(certbot+"/fullchain.pem", both, certbot+"/privkey.pem", both, "/etc/haproxy/certs/"+siteDomain+".pem", both, "DIR", s.dir)
+	paths := strings.NewReplacer(certbot+"/fullchain.pem", both, certbot+"/privkey.pem", both, "/etc/haproxy/certs/"+siteDomain+".pem", both, "DIR", s.dir, "/var/log/nginx", s.dir)
 	variant := ""
 	if found, _ := filepath.Glob(s.path("*-443.*")); found != nil {
 		variant = "-443"
@@ -105,7 +105,7 @@ func (s *cloudHost) start(flags ...string) *cloudHost {
 			uwsgi_temp_path DIR/u; scgi_temp_path DIR/s;` + s.read("nginx"+variant+".conf") + "}"
 		s.startServer("proxy.log", "443", "nginx", "-c", s.write("proxy.conf", paths.Replace(text)))
 	case "haproxy":
-		const debian = "defaults\n mode http\n timeout connect 5000\n timeout client 50000\n timeout server 50000\n"
+		const debian = "defaults\n log stdout format raw daemon\n mode http\n option httplog\n timeout connect 5000\n timeout client 50000\n timeout server 50000\n"
 		s.startServer("proxy.log", "443", "haproxy", "-db", "-f", s.write("proxy.conf", debian+paths.Replace(s.read("haproxy"+variant+".cfg"))))
 	}
 	return s

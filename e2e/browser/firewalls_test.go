@@ -182,8 +182,10 @@ func (s *cloudHost) waitForRecords(t *testing.T, room string, n int) []history.R
 }
 
 // TestSharedPortServesHTTPS checks the doctor, and the address and scheme that the node sees for each kind of client.
+// The proxy logs each request without its URL.
 func TestSharedPortServesHTTPS(t *testing.T) {
 	t.Parallel()
+	logs := map[string]string{"none": "node.log", "nginx": "access.log", "haproxy": "proxy.log"}
 	program := node.Binary(t)
 	for _, proxy := range proxies {
 		t.Run(proxy, func(t *testing.T) {
@@ -194,19 +196,25 @@ func TestSharedPortServesHTTPS(t *testing.T) {
 				s.write("nginx-443.conf", s.read("nginx-443.conf")+"server {"+advice+`server_name shop.example.org; return 200 "shop $remote_addr"; }`)
 			}
 			contains(t, s.start().run("doctor", "-c", "dragoman.yaml"), "UDP 7000, TCP 7000, TURN over UDP 3478, TCP 443, TURN over TLS 443")
-			l := in.addLaptop(t, access{ipv4: true, ipv6: true})
+			l, secret := in.addLaptop(t, access{ipv4: true, ipv6: true}), rand.Text()
+			readLog := func() string { return s.read(logs[proxy]) }
 			for server, client := range map[string]string{"203.0.113.1:443": "203.0.113.2", "[2001:db8:1::2]:443": "2001:db8:2::2"} {
 				for _, alpn := range [][]string{nil, {"http/1.1"}} {
-					path := "/dragoman/mirror?" + rand.Text()
-					contains(t, l.get(server, "https://"+siteDomain+path, alpn), fmt.Sprintf(`"remote":%q,"scheme":"https"`, client))
+					before := strings.Count(readLog(), client)
+					contains(t, l.get(server, "https://"+siteDomain+"/dragoman/mirror?"+secret, alpn), fmt.Sprintf(`"remote":%q,"scheme":"https"`, client))
+					for ctx := timeoutContext(t); proxy != "none" && strings.Count(readLog(), client) == before; <-time.After(20 * time.Millisecond) { // polls the log
+						check(t, ctx.Err())
+					}
 					if proxy == "nginx" {
 						contains(t, l.get(server, "https://shop.example.org", alpn), "shop "+client)
-						contains(t, s.read("access.log"), path)
 					}
 				}
 				if text := l.get(server, "http://"+siteDomain+"/dragoman/mirror", nil); strings.Contains(text, "scheme") {
 					t.Errorf("port 443 serves unencrypted HTTP: %s", text)
 				}
+			}
+			if text := readLog(); strings.Contains(text, secret) {
+				t.Errorf("the log contains a URL:\n%s", text)
 			}
 		})
 	}

@@ -73,7 +73,7 @@ func startNginx(t *testing.T, https, upstream string, edits ...string) {
 	sample = strings.NewReplacer(
 		"listen 443 ssl", "listen "+https+" ssl", "listen [::]:443 ssl http2;", "", "listen 80;", "listen "+vacant.Addr(t)+";", "listen [::]:80;", "",
 		"/etc/letsencrypt/live/localhost/fullchain.pem", pair.CertFile, "/etc/letsencrypt/live/localhost/privkey.pem", pair.KeyFile,
-		"127.0.0.1:8080", upstream,
+		"127.0.0.1:8080", upstream, "/var/log/nginx", dir,
 	).Replace(sample)
 	sample = strings.NewReplacer(edits...).Replace(sample)
 	file := filepath.Join(dir, "nginx.conf")

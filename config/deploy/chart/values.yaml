@@ -21,7 +21,7 @@ singlePod: false
 # store.url, store.key and cluster.keys; see compose.cluster.yaml.
 secrets: dragoman
 
-# The public URL of the ingress in front of the service on port 80.
+# The public URL of the ingress in front of the service on port 80. The ingress must not log URLs, which carry credentials.
 publicURL: https://meet.example.org
 # The networks of the ingress's requests. In an IPv6 cluster, set its pod network.
 trustedProxies: [10.0.0.0/8]
