@@ -171,8 +171,10 @@ func (d SetupDialect) write(b *strings.Builder) {
 	if d.Domain != "" {
 		fmt.Fprintf(b, "    domain: %q # part of calendar entry IDs: never change it\n", d.Domain)
 	}
-	if d.Create != nil {
-		fmt.Fprintf(b, "    create: %t # whether clients without an account can create rooms\n", *d.Create)
+	if d.Create != nil && *d.Create { // an explicit true would open a closed Spreed site that is added later
+		b.WriteString("    # create: false # keeps clients without an account from creating rooms\n")
+	} else if d.Create != nil {
+		b.WriteString("    create: false # whether clients without an account can create rooms\n")
 	}
 	if d.APIKey == "" {
 		return

@@ -107,8 +107,13 @@ type Env struct {
 	// MustYield reports whether a session's offers have to leave the CPU time to running calls. It may be nil.
 	MustYield func(*bridge.Session) bool
 
-	// GuestsByName reports that an enabled dialect admits guests who have only a room's name; see GuestPolicy.ByName.
+	// GuestsByName reports that an enabled dialect admits guests who have only a room's name, despite any Policy.ClosedBy.
 	GuestsByName bool
+
+	// FoldName is the Policy.FoldName of an enabled dialect, or nil; see ResolveName.
+	FoldName func(bridge.RoomID) bridge.RoomID
+	// FindDefined returns the operator's room that has a name in any case, or "". It may be nil.
+	FindDefined func(context.Context, bridge.RoomID) bridge.RoomID
 }
 
 // Schedule returns the service for scheduled meetings, users' rooms and invites. It requires a Store.

@@ -16,6 +16,11 @@ type Policy struct {
 	Room   bridge.Settings
 	// RestrictRoom amends the spec of a room that a client of any dialect creates. It may be nil.
 	RestrictRoom func(bridge.Spec) bridge.Spec
+	// ClosedBy returns the configuration key because of which the dialect's clients need a credential for a room, or "".
+	// The guests of other dialects then need one too, unless they may create rooms. It may be nil.
+	ClosedBy func(bridge.RoomID) string
+	// FoldName returns the one form of all spellings of a name. Unless it is nil, all dialects ignore the case of typed names.
+	FoldName func(bridge.RoomID) bridge.RoomID
 	// Accounts is nil if the protocol has no password login.
 	Accounts *Accounts
 }

@@ -33,9 +33,14 @@ type Config struct {
 	Configured  Configured // may be nil
 	// Restrictions amend the spec of a new room that a client creates, unless the room requires an invitation.
 	Restrictions []func(bridge.Spec) bridge.Spec
+	// ClosedBy returns the configuration key because of which a room's name alone does not admit a dialect's clients,
+	// or "". It may be nil.
+	ClosedBy func(dialect string, room bridge.RoomID) string
 }
 
-// Host is the bridge.Host that dialects use. It adds four rules.
+// Host is the bridge.Host that dialects use. It adds five rules.
+//
+// On a closed site, a guest needs a credential even for a room that has no password.
 //
 // The room of a cancelled meeting does not open.
 //
@@ -52,6 +57,7 @@ type Host struct {
 
 	apiKeys    atomic.Pointer[[]string]   // of this node, as issuers
 	keyHistory atomic.Pointer[keyHistory] // as last read
+	keptNames  atomic.Pointer[keptNames]
 
 	keysMu      sync.Mutex
 	unsavedKeys [][]string // the values of apiKeys that the stored history lacks
@@ -63,6 +69,7 @@ func New(c Config) *Host {
 	h := &Host{Host: c.Rooms, cfg: c, stored: c.Store}
 	h.apiKeys.Store(new([]string))
 	h.keyHistory.Store(new(keyHistory))
+	h.keptNames.Store(new(keptNames))
 	c.Revocations.Guard(c.Local)
 	c.Local.CheckGrants(h.CheckGrant)
 	c.Local.ResolveSpecs(h.specForMove)
@@ -127,6 +134,9 @@ func (h *Host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Sessio
 	req, err := h.applyLink(ctx, req)
 	if err != nil {
 		h.cfg.Local.CountRefusal(req, err)
+		return nil, err
+	}
+	if err := h.checkClosed(ctx, req); err != nil {
 		return nil, err
 	}
 	s, err := h.arrive(ctx, req)

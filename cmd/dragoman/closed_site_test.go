@@ -13,11 +13,12 @@ func TestWarningsOfOpenedSite(t *testing.T) {
 	)
 	warnedKey := regexp.MustCompile(`dialects\.\w+\.create|rooms\[\d\]\.password`)
 	for entries, want := range map[string]string{
-		codes:                                              "",
-		codes + ", {name: ahoy}, {name: k3k}":              "dialects.ahoy.create dialects.k3k.create rooms[0].password",
-		codes + ", {name: ahoy, create: false}":            "rooms[0].password",
-		codes + ", {name: ahoy, enabled: false}":           "",
-		users + "authorize_room_join: true}}, {name: asn}": "rooms[0].password",
+		codes:                                                                   "",
+		codes + ", {name: ahoy}, {name: k3k}":                                   "dialects.ahoy.create dialects.k3k.create rooms[0].password",
+		codes + ", {name: ahoy, create: false}":                                 "rooms[0].password",
+		codes + ", {name: ahoy, create: true}":                                  "dialects.ahoy.create rooms[0].password",
+		codes + ", {name: ahoy, enabled: false}":                                "",
+		users + "authorize_room_join: true}}, {name: asn}":                      "rooms[0].password",
 		users + "authorize_room_join: true, public_rooms: ^fair}}, {name: asn}": "",
 		users + "authorize_room_creation: true}}, {name: ahoy}":                 "dialects.ahoy.create",
 		"{name: spreed}, {name: ahoy}":                                          "",
@@ -36,18 +37,7 @@ func TestDoctorWarnsOfOpenedSite(t *testing.T) {
 	site := healthyConfig(t)
 	site["dialects"] = "[{name: spreed, codes: [sesame]}, {name: ahoy}]"
 	code, out, _ := dragoman("doctor", "--config", configured(t, site))
-	if code != 0 || !regexp.MustCompile(`warn +dialects.ahoy.create .*dialects.spreed.codes`).MatchString(out) {
+	if code != 0 || !regexp.MustCompile(`warn +dialects.ahoy.create .*dialects.spreed.codes`).MatchString(out) || !strings.Contains(out, "cannot create rooms\n") {
 		t.Errorf("exit code %d:\n%s", code, out)
-	}
-}
-
-func TestImportWarnsOfOpenedSite(t *testing.T) {
-	for setting, want := range map[string]int{
-		"": 0, "authorizeRoomJoin = yes": 1, "authorizeRoomCreation = yes": 1, "tokenFile = " + write(t, "tokens.txt", "sesame\n"): 1,
-	} {
-		code, _, notes := convertSpreed(t, strings.Replace(spreedConf, "authorizeRoomJoin = yes", setting, 1))
-		if code != 0 || strings.Count(notes, "create: false") != want {
-			t.Errorf("%q: exit code %d:\n%s", setting, code, notes)
-		}
 	}
 }

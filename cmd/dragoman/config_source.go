@@ -129,7 +129,7 @@ func (s *configSource) read() (*config.Loaded, error) {
 	loaded, err := config.Load(o)
 	if err == nil {
 		warnOfSpreedMode(loaded)
-		serve.WarnOfOpenedSite(loaded)
+		serve.CloseSite(loaded)
 	}
 	return loaded, err
 }

@@ -13,7 +13,7 @@ import (
 func startAccess(ctx context.Context, s *Server) error {
 	s.access = access.New(access.Config{
 		Rooms: s.allRooms(), Local: s.rooms, Store: s.db.fallback, Revocations: s.db.revoked, Configured: s.configured,
-		Restrictions: s.dialects.roomRestrictions(),
+		Restrictions: s.dialects.roomRestrictions(), ClosedBy: s.dialects.closedBy(),
 	})
 	s.life.spawn(func(ctx context.Context) {
 		for bridge.Sleep(ctx, gate.SweepInterval) {

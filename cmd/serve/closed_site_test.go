@@ -24,17 +24,23 @@ type closedSite struct {
 	code string
 }
 
+// startClosedSite starts a site that the operator has opened with "create: true" for the other dialects.
 func startClosedSite(t *testing.T, code string, settings object, others ...string) closedSite {
+	var enabled []config.Dialect
+	for _, name := range others {
+		enabled = append(enabled, config.Dialect{Name: name, Enabled: true, Settings: object{"create": true}})
+	}
+	return startClosedSiteWith(t, code, settings, enabled)
+}
+
+func startClosedSiteWith(t *testing.T, code string, settings object, others []config.Dialect) closedSite {
 	settings["ignore_room_case"], settings["global_room"], settings["type"] = true, "everyone", "Room"
 	if code != "" {
 		settings["codes"] = []any{code}
 	} else {
 		settings["users"] = object{"enabled": true, "secret": "the shared secret", "authorize_room_join": true, "public_rooms": "^(fair|lobby)$"}
 	}
-	enabled := []config.Dialect{{Name: "spreed", Enabled: true, Settings: settings}}
-	for _, name := range others {
-		enabled = append(enabled, config.Dialect{Name: name, Enabled: true})
-	}
+	enabled := append([]config.Dialect{{Name: "spreed", Enabled: true, Settings: settings}}, others...)
 	return closedSite{startWithDialects(t, enabled...), t, code}
 }
 
@@ -123,8 +129,8 @@ func TestStrangerComesFirstOnClosedSite(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onClosedSites(t, func(t *testing.T, code string) {
-				s := startClosedSite(t, code, object{}, "ahoy", "k3k")
-				for _, room := range []struct{ id, inSpreed string }{{"lobby", ""}, {"everyone", "everyone"}, {"EveryOne", "EveryOne"}} {
+				for _, room := range []struct{ id, inSpreed string }{{frontPage, ""}, {"everyone", "everyone"}, {"EveryOne", "EveryOne"}} {
+					s := startClosedSite(t, code, object{}, "ahoy", "k3k")
 					create(s, room.id)
 					anna := s.joinUser(room.inSpreed, "")
 					s.expectRefusal(room.id, "")
@@ -143,8 +149,8 @@ func TestCodeHolderComesFirstOnClosedSite(t *testing.T) {
 		s := startClosedSite(t, "sesame", object{}, "ahoy")
 		expectPageJoin(t, s.Ports().HTTP, "moderator", object{"room": "everyone", "create": true, "password": "sesame"})
 		s.joinUser("", "1234")
-		s.expectRefusal("lobby", "sesame")
-		expectPageJoin(t, s.Ports().HTTP, "moderator", object{"room": "lobby", "password": "1234"})
+		s.expectRefusal(frontPage, "sesame")
+		expectPageJoin(t, s.Ports().HTTP, "moderator", object{"room": frontPage, "password": "1234"})
 	})
 }
 
@@ -171,7 +177,7 @@ func TestGuestsRoomOnClosedSite(t *testing.T) {
 		noError(t, anna.Join(t.Context(), "Team", ""))
 		noError(t, anna.Lock(t.Context(), "1234"))
 		s.expectNotices(anna, 1)
-		noError(t, bridge.RunCommands(t.Context(), s.access, "Team", "admin", bridge.SetSecrets{}))
+		noError(t, bridge.RunCommands(t.Context(), s.access, "team", "admin", bridge.SetSecrets{}))
 		s.expectNotices(anna, 2)
 	})
 }
@@ -187,8 +193,8 @@ func TestClosedSiteWithOnlySpreed(t *testing.T) {
 
 		s.joinUser("", "")
 		var link admin.Link
-		s.expectAdmin(t, 201, "POST", "rooms/lobby/links", admin.LinkRequest{}, &link)
-		expectPageJoin(t, s.Ports().HTTP, "guest", object{"room": "lobby", "password": link.Key})
+		s.expectAdmin(t, 201, "POST", "rooms/"+frontPage+"/links", admin.LinkRequest{}, &link)
+		expectPageJoin(t, s.Ports().HTTP, "guest", object{"room": frontPage, "password": link.Key})
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 func (set *dialectSet) policyOf(d dialects.Dialect) dialects.Policy {
-	return d.Policy(dialects.Env{Config: set.cfg.Section(d.Name())})
+	return d.Policy(dialects.Env{Config: set.sections.Section(d.Name())})
 }
 
 // policies returns the policies of the enabled dialects, or of only one if that is named, by ascending rank.

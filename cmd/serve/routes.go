@@ -22,6 +22,7 @@ import (
 type dialectSet struct {
 	*env
 	enabled     []enabledDialect
+	sections    config.Config   // only Dialects is set, with the defaults of a closed site
 	lobbyCounts dialects.Counts // of the meeting view
 }
 
@@ -34,6 +35,7 @@ type enabledDialect struct {
 // newDialectSet selects the enabled dialects. If Config.Dialects is nil, all are enabled.
 func newDialectSet(e *env, entries []all.Entry) *dialectSet {
 	set := &dialectSet{env: e}
+	set.sections.Dialects, _ = applyClosedDefaults(&e.cfg)
 	for _, entry := range entries {
 		name := entry.New().Name()
 		settings := config.Dialect{Name: name, Enabled: e.cfg.Dialects == nil}
@@ -61,7 +63,12 @@ func (set *dialectSet) completeEnv(shared dialects.Env) dialects.Env {
 	shared.Now = func() dialects.Limits { return limits(set.currentConfig().Limits) }
 	shared.CalendarDomain = calendarDomain(&set.cfg)
 	shared.Catalog = set.catalog
-	shared.GuestsByName = set.guestPolicy("").ByName != nil
+	shared.GuestsByName = set.guestPolicy("").ByName != nil && set.closedBy() == nil
+	for _, p := range set.policies("") {
+		if p.FoldName != nil {
+			shared.FoldName = p.FoldName
+		}
+	}
 	shared.MountCompanions = livekit.MountCompanions
 	shared.Refusals = &gate.LogLimiter{}
 	return shared
@@ -71,7 +78,7 @@ func (set *dialectSet) completeEnv(shared dialects.Env) dialects.Env {
 func (set *dialectSet) routes(shared dialects.Env) (routes []dialects.Route) {
 	for _, d := range set.enabled {
 		e, name := set.completeEnv(shared), d.settings.Name
-		e.Outside, e.Log, e.Counts, e.Config = set.publicEndpoints(d), shared.Log.With("dialect", name), d.counts, set.cfg.Section(name)
+		e.Outside, e.Log, e.Counts, e.Config = set.publicEndpoints(d), shared.Log.With("dialect", name), d.counts, set.sections.Section(name)
 		routes = append(routes, dialects.Route{Dialect: d.New(), Hosts: d.settings.Hosts, Prefix: d.settings.RoutePrefix(), Label: d.Label, Env: e})
 	}
 	return routes
@@ -120,6 +127,7 @@ func startDialects(_ context.Context, s *Server) error {
 		Host: rooms, Gate: s.auth.gate, Store: clusterStore{s.db.fallback, s.cfg.Cluster.Name}, Login: s.db.revoked.Identity(s.auth.login), Revocations: s.db.revoked,
 		Mail: s.mailer, ICE: s.turn.iceServers, Log: s.log, Recorder: s.recorder.forDialects(), Telephone: s.cfg.SIP.Number,
 		RecordingLinks: s.recorder.linksForDialects(), Returns: dialects.NewReturns(0), MustYield: s.monitor.mustYield, Tap: s.frames,
+		FindDefined: s.access.FindDefined,
 	}
 	export(s.metrics, returnMetrics(), func() *dialects.Returns { return shared.Returns })
 	if s.engine != nil {

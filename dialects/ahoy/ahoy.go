@@ -41,7 +41,8 @@ type Config struct {
 	IndicateMute bool
 	// Report events that the protocol cannot express, such as a raised hand or a recording, as chat messages.
 	Notes bool
-	// Allow clients to create conferences. If false, they can only join existing ones.
+	// Allow clients to create conferences. If false, they can only join existing ones. The default is false if Spreed
+	// has codes or users.authorize_room_*; true then opens that site to visitors.
 	Create bool
 	// Rules that redirect a join to another server with status 302. The screen sharing extension and clients that
 	// implement only the vendor's document do not follow redirects.

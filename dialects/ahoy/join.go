@@ -33,7 +33,9 @@ func (h *connHandler) create(ctx context.Context, m message) (result, error) {
 		return result{}, err
 	}
 	if !h.cfg.Create {
-		return result{}, bridge.Errorf(bridge.Forbidden, "creating conferences is disabled (dialects.ahoy.create)")
+		const reason = "creating conferences is disabled (dialects.ahoy.create)"
+		h.conn.Env.LogRefusedJoin(h.conn.Remote, bridge.RoomID(q.ConferenceID), reason)
+		return result{}, bridge.Errorf(bridge.Forbidden, reason)
 	}
 	name := q.ConferenceID
 	isGenerated := strings.TrimSpace(name) == ""
@@ -41,6 +43,9 @@ func (h *connHandler) create(ctx context.Context, m message) (result, error) {
 		name = strings.ToLower(rand.Text()) // 128 bits; the ID appears in links
 	}
 	id, err := bridge.Normalize(name)
+	if err == nil && !isGenerated {
+		id, err = h.conn.Env.ResolveName(ctx, id)
+	}
 	if err != nil {
 		return result{}, err
 	}
@@ -147,9 +152,12 @@ func (h *connHandler) findRoom(ctx context.Context, id bridge.RoomID, q joinBody
 		if url := h.cfg.redirect(id, ""); url != "" {
 			return "", &redirectError{url}
 		}
-		_, err := h.conn.Env.Host.Lookup(ctx, id)
+		room, err := h.conn.Env.ResolveName(ctx, id)
+		if err == nil {
+			_, err = h.conn.Env.Host.Lookup(ctx, room)
+		}
 		if bridge.CodeOf(err) != bridge.NotFound {
-			return id, h.redirectIfMoved(err)
+			return room, h.redirectIfMoved(err)
 		}
 	}
 	return h.findByTitle(ctx, q)

@@ -77,7 +77,9 @@ func ahoyCard(root *url.URL, room Room) Address {
 // spreedCard returns the page URL, whose path is the room.
 func spreedCard(root *url.URL, room Room) Address {
 	u := *root
-	u.Path += string(room.ID) // slashes are kept; other special characters are escaped
+	if room.ID != spreed.FrontPageRoom {
+		u.Path += string(room.ID) // slashes are kept; other special characters are escaped
+	}
 	return Address{URL: u.String(), Code: room.requiredCode()}
 }
 

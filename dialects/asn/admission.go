@@ -33,7 +33,7 @@ func (c *caller) identifyJoiner(ctx context.Context, room bridge.RoomID, a *rose
 		return j, err
 	}
 	claims, err := c.server.readAnyToken(ctx, *token)
-	if err == nil && claims.Conference != "" && claims.Conference != room {
+	if err == nil && !claims.isValidFor(room, a.ConferenceID) {
 		err = fail(rose.TokenInvalid, "the token is for another conference")
 	}
 	if err != nil {
@@ -49,6 +49,11 @@ func (c *caller) identifyJoiner(ctx context.Context, room bridge.RoomID, a *rose
 	claims, err = c.server.verifyClaims(ctx, claims)
 	j.account, j.claims = claims.account(), &claims
 	return j, err
+}
+
+// isValidFor reports whether a token is unbound, or bound to a conference by its ID or as the client spells it.
+func (c Claims) isValidFor(room bridge.RoomID, typed string) bool {
+	return c.Conference == "" || c.Conference == room || string(c.Conference) == strings.TrimSpace(typed)
 }
 
 // isPassword reports whether u8sToken holds a password, an invitation code or a link's key, which is how a client without

@@ -119,7 +119,7 @@ func (c *caller) requestToken(ctx context.Context, a *rose.RequestAuthTokenArgum
 
 // checkTokenConference checks that the account may bind a token to the conference, and returns the room ID.
 func (c *caller) checkTokenConference(ctx context.Context, text string, who account) (bridge.RoomID, error) {
-	id, err := bridge.Normalize(text)
+	id, err := c.server.env.ParseName(ctx, text)
 	if err != nil {
 		return "", err
 	}

@@ -63,7 +63,7 @@ func (c *caller) joinConference(ctx context.Context, a *rose.JoinConferenceArgum
 
 // checkJoin validates the conference ID and the display name, and verifies the caller's identity.
 func (c *caller) checkJoin(ctx context.Context, a *rose.JoinConferenceArgument) (room bridge.RoomID, who joiner, err error) {
-	room, err = bridge.Normalize(a.ConferenceID)
+	room, err = c.server.env.ParseName(ctx, a.ConferenceID)
 	if err != nil {
 		return "", who, err
 	}
@@ -71,6 +71,9 @@ func (c *caller) checkJoin(ctx context.Context, a *rose.JoinConferenceArgument) 
 		return "", who, fail(rose.DisplayNameMissing, "the display name is empty")
 	}
 	who, err = c.identifyJoiner(ctx, room, a)
+	if who.claims != nil && who.claims.Conference != "" {
+		room = who.claims.Conference // a token's ID keeps its spelling
+	}
 	return room, who, err
 }
 

@@ -35,7 +35,7 @@ const (
 // Config is the dialect's section of the configuration.
 type Config struct {
 	// Allow k3k clients to create named rooms (POST /v1/names). If false, they can only join named rooms that
-	// already exist.
+	// already exist. The default is false if Spreed has codes or users.authorize_room_*; true then opens that site to visitors.
 	Create bool
 	// Allow only moderators to share their screen, until a moderator grants the presenter role to another
 	// participant.

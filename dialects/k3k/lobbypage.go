@@ -28,7 +28,7 @@ func (srv *server) startByName(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	id, err := bridge.Normalize(q.Name)
+	id, err := srv.env.ParseName(r.ctx(), q.Name)
 	if err != nil {
 		return reply{}, err
 	}

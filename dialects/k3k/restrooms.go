@@ -95,12 +95,14 @@ func (srv *server) byName(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	room, err := bridge.Normalize(q.Name)
+	room, err := srv.env.ParseName(r.ctx(), q.Name)
 	if err != nil {
 		return reply{}, err
 	}
 	if _, err = srv.env.Host.Lookup(r.ctx(), room); bridge.CodeOf(err) == bridge.NotFound && srv.cfg.Create {
 		err = srv.createNamedRoom(r, room, secured.password())
+	} else if bridge.CodeOf(err) == bridge.NotFound {
+		srv.env.LogRefusedJoin(dialects.Remote(r.Request), room, "there is no such room, and creating rooms is disabled (dialects.k3k.create)")
 	}
 	if err != nil {
 		return reply{}, err

@@ -52,7 +52,7 @@ func (c Config) lookUpRequest(r *http.Request) (s roomState, err error) {
 		s, err = c.lookUpInvite(r, name)
 	} else {
 		var id bridge.RoomID
-		if id, err = bridge.Normalize(r.FormValue("room")); err != nil {
+		if id, err = c.meeting.Env.ParseName(r.Context(), r.FormValue("room")); err != nil {
 			return s, err
 		}
 		name = string(id)

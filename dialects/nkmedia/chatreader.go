@@ -78,7 +78,7 @@ func (ms *membership) extendReading() {
 // events only watches, unless the client has used the message log.
 func (w *watch) wantsMessages() bool {
 	return slices.ContainsFunc(w.subs, func(sub subscription) bool {
-		_, ok := sub.matchLevel(w.chatTopic())
+		_, ok := sub.topicFor(w.chatTopic()).matchLevel(w.chatTopic())
 		return ok && sub.Obj != wildcard && (sub.Type != wildcard || w.usesLog)
 	})
 }

@@ -113,13 +113,21 @@ func confCommands() map[string]command {
 	}
 }
 
-// roomNamed returns the room ID for the conference ID in the given field.
-func roomNamed(v values, name string) (bridge.RoomID, error) {
-	room, err := bridge.Normalize(v.text(name))
+// findRoom returns the room ID for a request's conf_id.
+func (h *connHandler) findRoom(ctx context.Context, q *request) (bridge.RoomID, error) {
+	room, err := bridge.Normalize(q.values.text("conf_id"))
 	if err != nil {
-		return "", refuse(syntaxError, name)
+		return "", refuse(syntaxError, "conf_id")
 	}
-	return room, nil
+	return h.resolveName(ctx, room)
+}
+
+// resolveName is dialects.Env.ResolveName, except for an application, which generates its IDs.
+func (h *connHandler) resolveName(ctx context.Context, typed bridge.RoomID) (bridge.RoomID, error) {
+	if h.controls {
+		return typed, nil
+	}
+	return h.server.env.ResolveName(ctx, typed)
 }
 
 // createConf handles conf/create (PROTOCOL.md 6.1).
@@ -127,7 +135,7 @@ func (h *connHandler) createConf(ctx context.Context, q *request) (any, error) {
 	room := bridge.RoomID("conf-" + newID())
 	if q.values.has("conf_id") {
 		var err error
-		if room, err = roomNamed(q.values, "conf_id"); err != nil {
+		if room, err = h.findRoom(ctx, q); err != nil {
 			return nil, err
 		}
 	}
@@ -183,7 +191,7 @@ func (h *connHandler) announceConf(ctx context.Context, room bridge.RoomID, v va
 
 // destroyConf handles conf/destroy. The room's permissions apply (PROTOCOL.md 10.8).
 func (h *connHandler) destroyConf(ctx context.Context, q *request) (any, error) {
-	room, err := h.requestedRoom(q)
+	room, err := h.requestedRoom(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -215,8 +223,8 @@ func (h *connHandler) destroyConf(ctx context.Context, q *request) (any, error) 
 }
 
 // requestedRoom returns the room that a request names, and caches the room's password if the request has one.
-func (h *connHandler) requestedRoom(q *request) (bridge.RoomID, error) {
-	room, err := roomNamed(q.values, "conf_id")
+func (h *connHandler) requestedRoom(ctx context.Context, q *request) (bridge.RoomID, error) {
+	room, err := h.findRoom(ctx, q)
 	if err == nil && q.values.has("password") {
 		h.cachePassword(room, q.values.text("password"))
 	}
@@ -256,7 +264,7 @@ func (h *connHandler) listConfs(ctx context.Context, q *request) (any, error) {
 
 // confInfo handles conf/get_info, and room/info of other protocol versions (PROTOCOL.md 14).
 func (h *connHandler) confInfo(ctx context.Context, q *request) (any, error) {
-	room, err := h.requestedRoom(q)
+	room, err := h.requestedRoom(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -288,7 +296,7 @@ func (h *connHandler) confInfo(ctx context.Context, q *request) (any, error) {
 
 // confStatus handles conf/get_status. The status is empty, as in the original (PROTOCOL.md 14).
 func (h *connHandler) confStatus(ctx context.Context, q *request) (any, error) {
-	room, err := h.requestedRoom(q)
+	room, err := h.requestedRoom(ctx, q)
 	if err != nil {
 		return nil, err
 	}

@@ -71,11 +71,14 @@ func (h *connHandler) subscribe(ctx context.Context, q *request) (any, error) {
 	if most := h.server.cfg.Limits.Subscriptions; h.subs.countExplicit() >= most && h.subs.find(t) < 0 {
 		return nil, h.limitExceeded("subscriptions", most)
 	}
+	sub, err := h.newSubscription(ctx, q)
+	if err != nil {
+		return nil, err
+	}
 	isNew := h.subs.find(t) < 0
-	h.subs.add(subscription{topic: t, body: q.values.raw("body")})
-	err := h.syncEventBus(ctx)
-	if err == nil {
-		err = h.watchFor(ctx, t)
+	h.subs.add(sub)
+	if err = h.syncEventBus(ctx); err == nil {
+		err = h.watchFor(ctx, sub)
 	}
 	if isNew && t.Class == mediaClass {
 		q.after(h.repeatRecordingNotices)

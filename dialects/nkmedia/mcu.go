@@ -107,7 +107,7 @@ func (m *mediaSession) roomForType(ctx context.Context, q *request) (room bridge
 	case private:
 		return h.createPrivateRoom(ctx)
 	case q.values.has("conf_id"):
-		if room, err = h.requestedRoom(q); err != nil {
+		if room, err = h.requestedRoom(ctx, q); err != nil {
 			return "", err
 		}
 	}

@@ -104,7 +104,7 @@ func logEntry(e bridge.Said) (json.RawMessage, error) {
 
 // sendToLog handles msglog_send. The response waits until the room has numbered the message.
 func (h *connHandler) sendToLog(ctx context.Context, q *request) (any, error) {
-	room, err := h.requestedRoom(q)
+	room, err := h.requestedRoom(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -219,7 +219,7 @@ func (w *watch) onSaid(ctx context.Context, e bridge.Said) error {
 
 // messageLog handles msglog_get, which returns the room's stored messages.
 func (h *connHandler) messageLog(ctx context.Context, q *request) (any, error) {
-	room, err := h.requestedRoom(q)
+	room, err := h.requestedRoom(ctx, q)
 	if err != nil {
 		return nil, err
 	}

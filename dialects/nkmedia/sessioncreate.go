@@ -148,7 +148,7 @@ func (m *mediaSession) description(sdp bridge.SDP) *description {
 // room. A private session gets its own room.
 func (h *connHandler) roomFor(ctx context.Context, m *mediaSession, q *request) (room bridge.RoomID, made bool, err error) {
 	if q.values.has("conf_id") {
-		if room, err = h.requestedRoom(q); err != nil {
+		if room, err = h.requestedRoom(ctx, q); err != nil {
 			return "", false, err
 		}
 	}

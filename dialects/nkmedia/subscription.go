@@ -2,6 +2,7 @@ package nkmedia
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"slices"
 
@@ -24,16 +25,27 @@ type subscription struct {
 	topic
 	body json.RawMessage // may be nil
 	auto bool            // created by the server, not requested by the client
+	room bridge.RoomID   // the conference that Obj names; may be empty
 }
 
-// topicFor returns the subscription's topic for comparison with e. Conference IDs are normalized, because clients
-// may surround them with spaces.
+// topicFor returns the subscription's topic for comparison with e. Clients may spell a conference's ID differently.
 func (s subscription) topicFor(e topic) topic {
 	t := s.topic
-	if room, err := bridge.Normalize(t.Obj); err == nil && e.Class == mediaClass && e.Subclass == confClass {
-		t.Obj = string(room)
+	if s.room != "" && e.Class == mediaClass && e.Subclass == confClass {
+		t.Obj = string(s.room)
 	}
 	return t
+}
+
+// newSubscription returns the subscription that a client requests.
+func (h *connHandler) newSubscription(ctx context.Context, q *request) (s subscription, err error) {
+	s = subscription{topic: topicOf(q.values), body: q.values.raw("body")}
+	s.room, _ = bridge.Normalize(s.Obj) // other objects need no valid room name
+	namesConference := s.Class == mediaClass && slices.Contains([]string{confClass, roomClass, wildcard}, s.Subclass)
+	if s.room != "" && s.Obj != wildcard && namesConference {
+		s.room, err = h.resolveName(ctx, s.room)
+	}
+	return s, err
 }
 
 // subscriptions is the list of a connection's subscriptions, oldest first.

@@ -46,15 +46,15 @@ func (h *connHandler) wants(room string) bool {
 }
 
 // watchFor starts the watches that a new subscription needs. Existing members cause no events.
-func (h *connHandler) watchFor(ctx context.Context, t topic) error {
+func (h *connHandler) watchFor(ctx context.Context, sub subscription) error {
 	switch {
-	case t.Obj == wildcard && h.wants(wildcard):
+	case sub.Obj == wildcard && h.wants(wildcard):
 		if err := h.watchAll(ctx, false); err != nil {
 			return err
 		}
 	default:
-		room, err := bridge.Normalize(t.Obj)
-		if err != nil || !h.wants(string(room)) {
+		room := sub.room
+		if room == "" || !h.wants(string(room)) {
 			return nil
 		}
 		if most := h.server.cfg.Limits.Watches; h.watches[room] == nil && len(h.watches) >= most {
@@ -110,8 +110,8 @@ func (h *connHandler) unwatchedRooms() (all []bridge.RoomID) {
 		if sub.Obj == wildcard {
 			continue
 		}
-		room, err := bridge.Normalize(sub.Obj)
-		needsWatch := err == nil && h.watches[room] == nil && h.wants(string(room))
+		room := sub.room
+		needsWatch := room != "" && h.watches[room] == nil && h.wants(string(room))
 		if needsWatch && !slices.Contains(all, room) {
 			all = append(all, room)
 		}

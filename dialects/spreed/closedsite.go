@@ -8,8 +8,8 @@ import (
 	"dragoman/bridge"
 )
 
-// A closed site requires an access code or an account of its Spreed clients. Other dialects may still admit strangers,
-// who have neither.
+// A closed site requires an access code or an account of its Spreed clients. Other dialects admit strangers only if
+// the operator lets those create rooms.
 
 // attrCreatorHasCode marks a room whose creator has presented an access code, and so may choose its PIN.
 const attrCreatorHasCode = Name + "/creator-has-code"
@@ -25,24 +25,29 @@ func (c *Config) isClosed() bool {
 	return len(c.Codes) > 0 || c.Users.Enabled && c.Users.AuthorizeRoomJoin
 }
 
-// RestrictingKey returns a key that requires an access code or an account for creating rooms, or "".
+// RestrictingKey returns the path of a key that requires an access code or an account for creating rooms, or "".
 func (c *Config) RestrictingKey() string {
 	switch {
 	case len(c.Codes) > 0:
-		return "codes"
+		return "dialects.spreed.codes"
 	case c.isClosed():
-		return "users.authorize_room_join"
+		return "dialects.spreed.users.authorize_room_join"
 	case c.Users.Enabled && c.Users.AuthorizeRoomCreation:
-		return "users.authorize_room_creation"
+		return "dialects.spreed.users.authorize_room_creation"
 	}
 	return ""
 }
 
-// ClosesRoom reports whether Spreed clients need an access code or an account for the room of this name.
-func (c *Config) ClosesRoom(name string) bool {
-	names, _ := newRoomNamer(*c) // Validate reports the error
-	rules := siteRules{*c, names}
-	return rules.closes(roomKey{Name: name})
+// closedBy is the dialects.Policy.ClosedBy.
+func (s *siteRules) closedBy(room bridge.RoomID) string {
+	k := roomKey{Name: string(room)}
+	if room == FrontPageRoom {
+		k.Name = ""
+	}
+	if !s.closes(k) {
+		return ""
+	}
+	return s.cfg.RestrictingKey()
 }
 
 func (s *siteRules) closes(k roomKey) bool { return len(s.cfg.Codes) > 0 || s.needsAccount(k, false) }
@@ -84,7 +89,7 @@ func (s *siteRules) restrictRoom(spec bridge.Spec) bridge.Spec {
 	if len(keys) > 0 {
 		markRoom(&spec, bridge.AttrCommonRoom)
 	}
-	if isGlobal || spec.Public() && looksGenerated(spec.ID) {
+	if isGlobal || hasRandomName(spec) {
 		markRoom(&spec, bridge.AttrSecretName)
 	}
 	return spec

@@ -21,11 +21,13 @@ type Config struct {
 	Type string
 	// Room types by room name. The first match applies.
 	Types []RoomType
-	// Room that a client joins if it gives no room name. Empty: no default room.
+	// Room that a client joins if it gives no room name, as the front page does. The default has the type Room, and no
+	// name in a Spreed link leads to it; a defined room named lobby replaces it. Empty: no default room.
 	DefaultRoom string
 	// Room whose participants appear in the user list of every other room. Empty: no global room.
 	GlobalRoom string
-	// Convert room names to lower case, as spreed-webrtc does since 0.29.2, unless a room with the exact name exists.
+	// Ignore the case of room names, as spreed-webrtc does since 0.29.2. This applies to the names that visitors type in
+	// any dialect, and to types.
 	IgnoreRoomCase bool
 	// Let the web client ask for the PIN of a locked room. If false, version 0.29.6 and later only report the lock, so
 	// their users cannot enter a password or an invitation code.
@@ -134,7 +136,7 @@ const moduleContacts = "contacts"
 func DefaultConfig() Config {
 	return Config{
 		Title: "Spreed WebRTC", Version: "0.29.7",
-		Type: typeConference, DefaultRoom: "lobby", Create: true, PinPrompt: true,
+		Type: typeConference, DefaultRoom: FrontPageRoom, Create: true, PinPrompt: true,
 		Peers: peersTerminate, Grace: graceTime, Notes: true,
 		Modules: []string{"screensharing", "youtube", "presentation", moduleContacts},
 		Users:   Users{Mode: modeSecret, Header: "x-userid", Realm: "local", LoginLife: 24 * time.Hour},

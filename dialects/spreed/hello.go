@@ -28,7 +28,7 @@ func (h *connHandler) onHello(ctx context.Context, r wire.Request) error {
 	}
 	t := joinAttempt{iid: r.Iid, name: r.Hello.RoomName()}
 	var err error
-	if t.key, err = h.names.foldCase(ctx, h.env.Host, h.names.key(t.name, r.Hello.Type)); err != nil {
+	if t.key, t.room, err = h.findRoom(ctx, t.name, r.Hello.Type); err != nil {
 		h.retryLater(err)
 		return h.refuseJoin(t, toWireError(err))
 	}
@@ -49,7 +49,7 @@ func (h *connHandler) onHello(ctx context.Context, r wire.Request) error {
 	if err := h.leaveOtherRoom(ctx, t.key); err != nil {
 		return err
 	}
-	if t.room, err = h.names.roomID(t.key); err != nil {
+	if err := h.names.checkRoom(t.key, t.room); err != nil {
 		return h.rejectHello(ctx, t, toWireError(err))
 	}
 	if e := h.checkJoin(ctx, &t); e != nil {

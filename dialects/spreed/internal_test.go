@@ -214,8 +214,8 @@ func TestNaming(t *testing.T) {
 		{"handover", "", "Room:handover", "handover"},
 		{"handover", "Conference", "Conference:handover", "Conference:handover"},
 		{"team", "Room", "Room:team", "Room:team"},
-		{"", "", "Lobby:", "lobby"},
-		{"", "Conference", "Conference:", "Conference:lobby"},
+		{"", "", "Lobby:", FrontPageRoom},
+		{"", "Conference", "Conference:", "Conference:" + FrontPageRoom},
 	} {
 		key := n.key(c.name, c.kind)
 		room, err := n.roomID(key)

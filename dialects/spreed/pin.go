@@ -14,7 +14,7 @@ func (h *connHandler) onRoom(ctx context.Context, r wire.Request) error {
 	switch {
 	case r.Room == nil:
 		return h.reply(r.Iid, newError(codeBadRequest, "the request has no Room body"))
-	case h.meeting == nil || h.names.key(r.Room.Name, r.Room.Type) != roomKey{h.meeting.key.Kind, h.meeting.name}:
+	case h.meeting == nil || !h.meeting.isNamedBy(r.Room):
 		return h.reply(r.Iid, newError(codeNotInRoom, "you are not in that room"))
 	}
 	m := h.meeting

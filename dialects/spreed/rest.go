@@ -82,11 +82,7 @@ func (s *server) serveConfig(w http.ResponseWriter, r *http.Request) {
 
 // serveNewRoom returns a random room name. It does not create the room.
 func (s *server) serveNewRoom(w http.ResponseWriter, _ *http.Request) {
-	const size = 11
-	name := rand.Text()[:size]
-	if s.cfg.IgnoreRoomCase {
-		name = strings.ToLower(name)
-	}
+	name := newRoomName()
 	s.writeJSON(w, http.StatusOK, map[string]string{"name": name, "url": "/" + name})
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/dialects/spreed/wire"
 )
 
 // roomKey identifies a room as clients do: the same name with another type is a different room (PROTOCOL.md 7).
@@ -18,21 +19,12 @@ func (k roomKey) String() string { return k.Kind + ":" + k.Name }
 // automatic reports whether all participants of the room are connected automatically.
 func (k roomKey) automatic() bool { return k.Kind == typeConference }
 
-// randomName matches the names that api/v1/rooms generates, here and on the original server. It also matches words of
-// that length, because a generated name may have only small letters.
-var randomName = regexp.MustCompile(`^[a-zA-Z0-9]{11}$`)
+// FrontPageRoom is the default of Config.DefaultRoom. No name of a Spreed client leads to this room, and its default type
+// is Room, so that visitors of the front page are not connected automatically.
+const FrontPageRoom = "spreed-front-page"
 
-// Nearly all generated names, and few chosen ones, match both of these.
-var (
-	innerCapital = regexp.MustCompile(`.[A-Z]`)
-	notWord      = regexp.MustCompile(`[0-9][a-zA-Z]|[a-z][A-Z].*[a-z][A-Z]|[a-z][A-Z]{2}`)
-)
-
-// looksGenerated reports whether a name that another dialect's client opens is one of randomName. It spares chosen names.
-func looksGenerated(id bridge.RoomID) bool {
-	name := string(id)
-	return randomName.MatchString(name) && innerCapital.MatchString(name) && notWord.MatchString(name)
-}
+// lobbyRoom replaces FrontPageRoom if the operator has defined it.
+const lobbyRoom = "lobby"
 
 // roomNamer maps the room names and types of clients to room ids.
 type roomNamer struct {
@@ -50,17 +42,18 @@ type pattern struct {
 
 func newRoomNamer(c Config) (roomNamer, error) {
 	n := roomNamer{kind: c.Type, defaultRoom: c.DefaultRoom, ignoreCase: c.IgnoreRoomCase}
+	flags := ""
+	if n.ignoreCase {
+		flags = "(?i)"
+	}
 	if public := c.Users.PublicRooms; public != "" {
-		if n.ignoreCase {
-			public = "(?i)" + public
-		}
 		var err error
-		if n.public, err = regexp.Compile(public); err != nil {
+		if n.public, err = regexp.Compile(flags + public); err != nil {
 			return n, fmt.Errorf("users.public_rooms: %w", err)
 		}
 	}
 	for i, t := range c.Types {
-		match, err := regexp.Compile(t.Match)
+		match, err := regexp.Compile(flags + t.Match)
 		if err != nil {
 			return n, fmt.Errorf("types[%d].match: %w", i, err)
 		}
@@ -79,6 +72,9 @@ func (n roomNamer) defaultType(name string) string {
 			return p.kind
 		}
 	}
+	if name == "" && n.defaultRoom == FrontPageRoom {
+		return typeRoom
+	}
 	return n.kind
 }
 
@@ -90,25 +86,74 @@ func (n roomNamer) key(name, kind string) roomKey {
 	return roomKey{Kind: kind, Name: name}
 }
 
-// foldCase applies Config.IgnoreRoomCase. A room that the operator or another dialect has named with capitals stays
-// reachable by that spelling. If its lookup fails, no second room is created in lower case.
-func (n roomNamer) foldCase(ctx context.Context, host bridge.Host, k roomKey) (roomKey, error) {
-	lookUp := func(k roomKey) error {
-		id, err := n.roomID(k)
-		if err == nil {
-			_, err = host.Lookup(ctx, id)
+// findRoom returns the key and the room for the name and the type in a Hello. All spellings of a room have one key. The
+// room is empty if the name is invalid or the default room is disabled.
+func (s *server) findRoom(ctx context.Context, name, kind string) (k roomKey, id bridge.RoomID, err error) {
+	n := s.names
+	if name == "" && n.defaultRoom == FrontPageRoom {
+		if n.defaultRoom, err = s.findFrontPageRoom(ctx); err != nil {
+			return n.key(name, kind), "", err
 		}
-		return err
 	}
-	lower := roomKey{k.Kind, strings.ToLower(k.Name)}
-	if !n.ignoreCase || lower == k {
-		return k, nil
+	k = n.key(name, kind)
+	id, _ = n.roomID(k)
+	if id != "" && n.ignoreCase {
+		if id, err = s.env.ChooseSpelling(ctx, id, foldName(id)); name != "" {
+			k.Name = n.nameOf(k, id)
+		}
 	}
-	err := lookUp(k)
-	if bridge.CodeOf(err) == bridge.NotFound || err != nil && lookUp(lower) == nil {
-		return lower, nil
+	return k, id, err
+}
+
+// foldName is the dialects.Policy.FoldName. A type that roomID has added keeps its capital.
+func foldName(id bridge.RoomID) bridge.RoomID {
+	name := strings.ToLower(string(id))
+	for _, kind := range []string{typeConference, typeRoom} {
+		if rest, ok := strings.CutPrefix(name, strings.ToLower(kind)+":"); ok {
+			return bridge.RoomID(kind + ":" + rest)
+		}
 	}
-	return k, bridge.IgnoreCode(err, bridge.BadRequest) // the join reports an invalid name
+	return bridge.RoomID(name)
+}
+
+// findFrontPageRoom returns lobbyRoom if the operator has defined it, and otherwise FrontPageRoom.
+func (s *server) findFrontPageRoom(ctx context.Context) (string, error) {
+	room, err := s.env.Host.Lookup(ctx, lobbyRoom)
+	if err == nil && room.Realm == bridge.OperatorRealm {
+		return lobbyRoom, nil
+	}
+	if err = bridge.IgnoreCode(err, bridge.NotFound); err != nil {
+		_, missing := s.env.Host.Lookup(ctx, FrontPageRoom)
+		if missing == nil { // a running room stays reachable during an outage
+			err = nil
+		}
+	}
+	return FrontPageRoom, err
+}
+
+// nameOf returns a room's id without the type that roomID adds for the key.
+func (n roomNamer) nameOf(k roomKey, id bridge.RoomID) string {
+	if _, name, ok := strings.Cut(string(id), ":"); ok && k.Kind != n.defaultType(k.Name) {
+		return name
+	}
+	return string(id)
+}
+
+// checkRoom returns an error unless a client may use the room that findRoom has returned for a key.
+func (n roomNamer) checkRoom(k roomKey, id bridge.RoomID) error {
+	if id == FrontPageRoom && k.Name != "" {
+		return bridge.Errorf(bridge.BadRequest, "the room name is reserved for the front page")
+	}
+	_, err := n.roomID(k)
+	return err
+}
+
+// isNamedBy reports whether a Room document names the meeting's room, in the spelling of the client's Hello.
+func (m *meeting) isNamedBy(r *wire.Room) bool {
+	if r.Name == "" && r.Type == "" { // the default type depends on findFrontPageRoom
+		return m.name == ""
+	}
+	return m.handler.names.key(r.Name, r.Type) == roomKey{m.key.Kind, m.name}
 }
 
 // isNamed reports whether a room has a configured name, in any spelling that Config.IgnoreRoomCase accepts for it.

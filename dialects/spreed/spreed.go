@@ -68,7 +68,12 @@ func (Dialect) Policy(env dialects.Env) dialects.Policy {
 	names, _ := newRoomNamer(c)
 	rules := &siteRules{c, names}
 	p := dialects.Policy{Creates: c.Create, Rank: 1, RestrictRoom: rules.restrictRoom}
-	if !c.isClosed() {
+	if c.IgnoreRoomCase {
+		p.FoldName = foldName
+	}
+	if c.isClosed() {
+		p.ClosedBy = rules.closedBy
+	} else {
 		p.Guests = dialects.OpenToGuests(c.Create && c.RestrictingKey() == "", bridge.Spec{})
 	}
 	return p

@@ -89,7 +89,7 @@ func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Sess
 	var invite bridge.Grant
 	var err error
 	if q.Invite == "" {
-		invite.Room, err = bridge.Normalize(q.Room)
+		invite.Room, err = h.resolveRoom(ctx, q)
 	} else if invite, err = h.server.FindInvite(ctx, string(q.Invite)); bridge.CodeOf(err) == bridge.NotFound {
 		h.conn.Env.Gate.Failed(bridge.Credentials{Dialect: Name, Remote: h.conn.Remote, Unguessable: true})
 	}

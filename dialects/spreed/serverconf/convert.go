@@ -50,24 +50,10 @@ func (c *converter) convertNode() keys {
 	if file := c.path("app", "tokenFile"); file != "" {
 		dialect["codes"] = c.readCodes(file)
 	}
-	c.warnOfOtherDialects()
 	maps.Copy(dialect, c.convertPage())
 	node := keys{"data_dir": "/var/lib/dragoman", "lobby": keys{"enabled": false}, "dialects": []dialectEntry{{spreed.Name, dialect}}}
 	c.convertListener(node, dialect)
 	return node
-}
-
-// warnOfOtherDialects warns once if the old server was closed to visitors.
-func (c *converter) warnOfOtherDialects() {
-	const text = `other dialects do not apply this rule; if you enable ahoy or k3k, set "create: false" for them, and give your defined rooms a password`
-	switch users := c.boolean("users", "enabled", false); {
-	case c.text("app", "tokenFile") != "":
-		c.warn("app", "tokenFile", text)
-	case users && c.boolean("app", "authorizeRoomJoin", false):
-		c.warn("app", "authorizeRoomJoin", text)
-	case users && c.boolean("app", "authorizeRoomCreation", false):
-		c.warn("app", "authorizeRoomCreation", text)
-	}
 }
 
 func (c *converter) convertRoomCase(dialect keys) {

@@ -1,0 +1,20 @@
+package meeting
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"dragoman/bridge"
+)
+
+// resolveRoom returns the room that a join names. A page that reconnects sends the typed name again. It returns to its
+// room, even if another one has been given that exact spelling meanwhile.
+func (h *connHandler) resolveRoom(ctx context.Context, q *joinFields) (bridge.RoomID, error) {
+	if was, ok := h.server.openReceipt(q.Receipt); ok && q.Again && h.conn.Env.FoldName != nil {
+		if room := cmp.Or(was.Named, was.Room); room == h.conn.Env.FoldName(bridge.RoomID(strings.TrimSpace(q.Room))) {
+			return room, nil
+		}
+	}
+	return h.conn.Env.ParseName(ctx, q.Room)
+}
