@@ -9,12 +9,21 @@ import (
 )
 
 func (c Say) apply(r *room, m *member) error {
-	if c.Attrs[attrForwardedAnswer] != "" {
+	switch {
+	case c.Attrs[attrPollSite] != "":
+		return r.forwardVote(m, c)
+	case c.Attrs[attrForwardedAnswer] != "":
 		return r.forwardAnswer(m, c)
-	}
-	if r.interceptVote(m, c.Text) {
+	case r.interceptVote(m, c.Text):
 		return nil
+	case r.isRemoteVote(m, c.Text):
+		return r.forwardVote(m, r.chat.remotePoll.wrapVote(c.Text))
 	}
+	return c.post(r, m)
+}
+
+// post checks and delivers an ordinary message.
+func (c Say) post(r *room, m *member) error {
 	if err := r.mayChat(m, c.To); err != nil {
 		return err
 	}
@@ -199,6 +208,9 @@ func (c Send) deliver(r *room, m, to *member) error {
 		if err := r.members.chargePaced(m, len(c.Data), false, receives); err != nil {
 			return err
 		}
+	}
+	if c.Topic == topicRemotePoll {
+		r.chat.remotePoll.update(c.Data)
 	}
 	e := Data{From: m.ID, To: c.To, Topic: c.Topic, Data: slices.Clone(c.Data), Notice: c.Notice}
 	if to != nil {

@@ -48,6 +48,14 @@ func parseCommandLine(text string) commandLine {
 	return commandLine{word: normalizeKeyword(word), args: strings.TrimSpace(args)}
 }
 
+// SplitChatCommand returns the word and the arguments of a chat command other than a vote, or empty strings.
+func SplitChatCommand(text string) (word, args string) {
+	if line := parseCommandLine(text); chatCommands[line.word] != nil {
+		return line.word, line.args
+	}
+	return "", ""
+}
+
 // normalizeCommand returns the start of a message in lower case, with single spaces.
 func normalizeCommand(text string) string {
 	return strings.ToLower(strings.Join(strings.Fields(Truncate(text, 2*MaxPollText)), " "))
@@ -59,7 +67,11 @@ func normalizeKeyword(text string) string {
 
 // findChatCommand returns nil for an ordinary message.
 func (st *sessionState) findChatCommand(text string) (chatCommand, commandLine) {
-	if args, ok := st.loadVoting().findVote(text); ok {
+	voting := st.loadVoting()
+	switch args, ok := voting.findVote(text); {
+	case ok && voting.forwards():
+		return (*sessionState).forwardVote, commandLine{args: text}
+	case ok:
 		return (*sessionState).voteByChat, commandLine{args: args}
 	}
 	line := parseCommandLine(text)

@@ -8,10 +8,6 @@ import (
 
 // This file has polls for clients that have only a chat.
 
-// PublicVote ends the notice of a poll for a participant of a federated server. If that server is a Dragoman, it then passes
-// the participant's votes on as chat, so the text must not change.
-const PublicVote = " Your vote is public, because your chat passes through another server."
-
 // Notice returns the notice of the poll's start or end.
 func (p *Poll) Notice() Notice {
 	list, numbered := make([]Notice, len(p.Choices)), p.isNumbered()
@@ -108,22 +104,23 @@ func (p *Poll) voteByChat(args string, cast func(Vote) error) Notice {
 type votingState struct {
 	poll    *Poll
 	sawPoll bool
-	remote  bool // the latest poll is that of a federated server; see PublicVote
+	remote  remotePoll // a local poll takes precedence
 }
 
-func (v votingState) intercepts() bool { return v.poll.IsRunning() || v.sawPoll && !v.remote }
+// forwards reports whether votes go to a federated site.
+func (v votingState) forwards() bool { return v.remote.Running && !v.poll.IsRunning() }
 
 // findVote is parseVote for the messages that a session intercepts. After a poll, these exclude similar
 // commands, such as "/veto".
 func (v votingState) findVote(text string) (args string, ok bool) {
-	if v.poll.IsRunning() || v.intercepts() && latePattern.MatchString(normalizeCommand(text)) {
+	if v.poll.IsRunning() || v.remote.Running || v.sawPoll && latePattern.MatchString(normalizeCommand(text)) {
 		return parseVote(text)
 	}
 	return "", false
 }
 
 // ExpectsVotes reports whether IsChatCommand holds for a vote.
-func (s *Session) ExpectsVotes() bool { return s.state.loadVoting().intercepts() }
+func (s *Session) ExpectsVotes() bool { return s.state.loadVoting().sawPoll }
 
 func (st *sessionState) loadVoting() votingState {
 	st.mu.Lock()
@@ -134,8 +131,7 @@ func (st *sessionState) loadVoting() votingState {
 func (st *sessionState) setPoll(p *Poll) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	was := st.voting
-	st.voting = votingState{poll: p, sawPoll: was.sawPoll || p != nil, remote: was.remote && p.equal(was.poll)}
+	st.voting.poll, st.voting.sawPoll = p, st.voting.sawPoll || p != nil
 }
 
 func (st *sessionState) trackPolls(e Event) {
@@ -145,17 +141,14 @@ func (st *sessionState) trackPolls(e Event) {
 	case Entered:
 		st.setPoll(e.At.Activities.Poll)
 	case Data:
-		if e.Topic == TopicNotice && announcesPublicVote(e.AsNotice()) {
-			st.mu.Lock()
-			st.voting.remote = true
-			st.mu.Unlock()
+		st.mu.Lock()
+		defer st.mu.Unlock()
+		if e.Topic == topicRemotePoll {
+			st.voting.remote.update(e.Data)
+		} else if e.Topic == TopicNotice && announcesPublicVote(e.AsNotice()) { // a node of 0.11.0 sends only the notice
+			st.voting.remote.Running, st.voting.sawPoll = true, true
 		}
 	}
-}
-
-// announcesPublicVote also reads the English, because a site of 0.6.0 sends only that.
-func announcesPublicVote(n Notice) bool {
-	return n.Contains(NoticePublicVote) || n.Kind == "" && strings.HasSuffix(n.Text, PublicVote)
 }
 
 func (st *sessionState) voteByChat(ctx context.Context, line commandLine) (Notice, error) {

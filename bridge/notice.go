@@ -32,8 +32,7 @@ const (
 	Sentences NoticeKind = "notice.list.sentences"
 )
 
-// NoticePublicVote is part of a poll's notice for a participant of a federated server, which then passes that
-// participant's votes on as chat.
+// NoticePublicVote is part of a poll's notice for a participant of a federated server; see PublicVote.
 const NoticePublicVote NoticeKind = "notice.poll.public"
 
 // NewNotice returns a notice. args alternates names and values. A value is a Notice, an error (see ReasonOf), or a

@@ -24,14 +24,17 @@ const (
 	noticeLostData    bridge.NoticeKind = "notice.federation.lostData"
 )
 
-// postNotice sends a notice to a local participant. Any goroutine may call it.
-func (r *room) postNotice(to bridge.ParticipantID, n bridge.Notice) {
-	r.post(func() { r.sendNotice(n, to) })
+// postNotice sends a puppet's notice to its participant. Any goroutine may call it. A puppet receives notices only from
+// a Dragoman to which it is connected; the roster delivers those that pass a LiveKit server.
+func (r *room) postNotice(server string, to bridge.ParticipantID, n bridge.Notice) {
+	r.post(func() { r.sendNotice(bridge.PollSite{Server: server, Direct: true}, n, to) })
 }
 
-func (r *room) sendNotice(n bridge.Notice, to ...bridge.ParticipantID) {
+func (r *room) sendNotice(from bridge.PollSite, n bridge.Notice, to ...bridge.ParticipantID) {
 	for _, id := range to {
-		r.do(n.Command(id))
+		for _, c := range from.RelayNotice(n, id) {
+			r.do(c)
+		}
 	}
 }
 

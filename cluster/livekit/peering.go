@@ -102,8 +102,10 @@ func (p *peering) startRoster() {
 		server: p.server, host: f.cfg.Host, room: p.room.id, remoteRoom: p.remoteRoom, cluster: f.cfg.Cluster, count: &f.count,
 		log: p.room.log.With("livekit", p.server.Name, "theirs", p.remoteRoom),
 		who: p.observer(rosterName), site: f.cfg.Site, language: f.cfg.Language,
-		toActor:     func(topic string, n nodeMessage) { p.room.call(func() { p.handleRosterMessage(topic, n) }) },
-		notifyLocal: func(n bridge.Notice, to []bridge.ParticipantID) { p.room.call(func() { p.room.sendNotice(n, to...) }) },
+		toActor: func(topic string, n nodeMessage) { p.room.call(func() { p.handleRosterMessage(topic, n) }) },
+		notifyLocal: func(n bridge.Notice, to []bridge.ParticipantID) {
+			p.room.call(func() { p.room.sendNotice(bridge.PollSite{Server: p.server.Name}, n, to...) })
+		},
 	}
 	p.roster.onCaption = func(in dataPacket) { p.receiveCaption(in, bridge.ParticipantID{}) }
 	p.roster.who.kind = livekit.ParticipantInfo_AGENT // only agents can send captions

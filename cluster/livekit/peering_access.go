@@ -191,7 +191,7 @@ func (p *peering) connectPuppet(one *puppet, who bridge.Participant) {
 	if who.IsRemote() {
 		one.rules, one.transit = &p.transitRules, true
 	}
-	one.notify = func(n bridge.Notice) { r.postNotice(one.id, n) }
+	one.notify = func(n bridge.Notice) { r.postNotice(one.server.Name, one.id, n) }
 	one.toRoster = func(topic string, n nodeMessage) { r.call(func() { p.sendToRoster(topic, n) }) }
 	one.onCaption = func(in dataPacket) { p.receivePuppetCaption(one, in) }
 	if isLiveKitClient(who) {

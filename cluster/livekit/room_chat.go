@@ -26,7 +26,10 @@ func (r *room) forwardPublicChat(e bridge.Said) {
 	if !e.To.IsZero() || e.Group != "" || e.Text == "" {
 		return
 	}
-	for _, one := range r.senderPuppets(e.From) {
+	for p, one := range r.senderPuppets(e.From) {
+		if !e.IsForServer(p.server.Name) {
+			continue
+		}
 		one.queue(outgoing{id: e.ID.String(), text: e.Text, size: len(e.Text), at: e.At, transcription: e.Attrs[bridge.AttrTranscription] != ""})
 	}
 }

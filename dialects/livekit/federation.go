@@ -261,7 +261,7 @@ func (ms *membership) chatCommands(s *chatStream, say bridge.Say) (all []bridge.
 	}
 	for _, to := range s.to {
 		if say.ID, say.To = api.MessageID(ms.self.ID, s.id, to), to; s.notice {
-			all = append(all, s.decodeNotice(say.Text).Command(to))
+			all = append(all, bridge.SiteOfClient(ms.self).RelayNotice(s.decodeNotice(say.Text), to)...)
 		} else {
 			all = append(all, say)
 		}

@@ -32,10 +32,11 @@ func TestVotesOfFederatedParticipants(t *testing.T) {
 				m.must(realnode.Operator(at.admin).Do(m.ctx, http.MethodPost, "/api/v1/rooms", room, nil))
 			}
 			winnie, piet := m.open(sites[0], sites[1])
+			pia, walter := m.join(sites[1], "Pia"), m.join(sites[0], "Walter")
 			chair := m.startPoll(sites[0], "Lunch?")
 			const choices = ` is running. 1: "yes", 2: "no". To vote, send /vote and a number in the chat, such as /vote 2.`
 			const counted = `Your vote for "no" was counted.`
-			m.reads(piet, `On the other server: The poll "Lunch?"`+choices+bridge.PublicVote)
+			m.reads(piet, `On the other server: The poll "Lunch?"`+choices)
 			winnie.Say("/vote 1")
 			m.reads(winnie, `Your vote for "yes" was counted.`)
 			piet.Say("/vote 2")
@@ -48,9 +49,17 @@ func TestVotesOfFederatedParticipants(t *testing.T) {
 
 			// Winnie's server has had a poll of its own, and must now pass her vote on.
 			m.startPoll(sites[1], "Tea?")
-			m.reads(winnie, `On the other server: The poll "Tea?"`+choices+bridge.PublicVote)
+			m.reads(winnie, `On the other server: The poll "Tea?"`+choices)
 			winnie.Say("/vote 2")
 			m.reads(winnie, counted)
+
+			piet.Say("done")
+			winnie.Say("done too")
+			m.reads(pia, "done")
+			m.reads(walter, "done too")
+			if countChat(pia, "/vote 2")+countChat(walter, "/vote 2") > 0 {
+				t.Error("the voter's server has shown a vote to its own participants")
+			}
 		})
 	}
 }
