@@ -52,6 +52,18 @@ func TestAvatarsCrossDialects(t *testing.T) {
 		t.Errorf("Ann got %q", got.Image.ImageData)
 	}
 
+	tom, err := spreed.Dial(ctx, spreed.Config{URL: "ws://" + n.Ports().HTTP + "/spreed/ws", Name: "Tom"})
+	must(err)
+	defer tom.Close()
+	must(tom.SetPicture(ctx, "https://tracker.example/tom.png"))
+	must(tom.Join(ctx, "pictures", ""))
+	for len(list.Parties) < 3 {
+		must(ann.Call(ctx, rose.OpGetPartyList, &rose.GetPartyListArgument{SessionToken: session}, &list))
+	}
+	if list.Parties[2].ImageID != nil {
+		t.Error("a URL that a client has chosen is an avatar in another dialect")
+	}
+
 	image := &rose.ConferenceImage{ContentType: "image/gif", ImageData: []byte(ofAnn)}
 	must(ann.Call(ctx, rose.OpConfigurePublishing, &rose.ConfigurePublishingArgument{SessionToken: session, Image: image}, new(rose.ConfigurePublishingResult)))
 	url := ""

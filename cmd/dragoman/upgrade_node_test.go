@@ -75,6 +75,8 @@ func (e exchange) replay(t *testing.T, p serve.Ports) {
 }
 
 func TestUpgradeKeepsDataAndRoutes(t *testing.T) {
+	// The upgrade step for a site that keeps its avatars.
+	t.Setenv("DRAGOMAN_DIALECTS_K3K_AVATAR_PREFIX", "https://seccdn.libravatar.org/avatar/")
 	t.Setenv("DRAGOMAN_DEV", "true") // users log in without an identity provider
 	p := upgradedNode(t, "", "--sip-listen=127.0.0.1:0")
 	for line := range strings.Lines(read(t, released, "requests.jsonl")) {

@@ -61,12 +61,12 @@ type (
 	}
 	elsewhereDoc struct {
 		breakoutLeft
-		DisplayName string `json:"display_name"`
-		Role        string `json:"role"`
-		AvatarURL   string `json:"avatar_url,omitempty"`
-		Kind        string `json:"participation_kind"`
-		JoinedAt    stamp  `json:"joined_at"`
-		LeftAt      *stamp `json:"left_at"` // always null
+		DisplayName string  `json:"display_name"`
+		Role        string  `json:"role"`
+		AvatarURL   *string `json:"avatar_url,omitempty"`
+		Kind        string  `json:"participation_kind"`
+		JoinedAt    stamp   `json:"joined_at"`
+		LeftAt      *stamp  `json:"left_at"` // always null
 	}
 )
 

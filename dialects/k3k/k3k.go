@@ -46,8 +46,12 @@ type Config struct {
 	// Time after which a participant who was admitted from the waiting room enters automatically. The Mustang
 	// client never sends enter_room. OpenTalk's page is exempt. 0 disables automatic entry.
 	EnterAfter time.Duration
-	// Prefix of avatar URLs; the MD5 hash of the user's mail address is appended. Empty disables avatars.
+	// Prefix of avatar URLs; the MD5 hash of the user's mail address is appended. Every participant, including
+	// guests, then gets these hashes, and their browsers contact that service. Empty: clients show initials.
 	AvatarPrefix string
+	// Let hosts and co-hosts search all accounts by name and mail address (GET /v1/users/find). If false, they invite by
+	// mail address.
+	UserSearch bool
 	// URL of the OpenTalk web frontend, for the links in invitation mail. If empty, the links lead to Dragoman's
 	// lobby page, where invitees join as guests.
 	FrontendURL string
@@ -104,7 +108,7 @@ func (r Room) namedRoomTimeout() time.Duration {
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
-		Create: true, EnterAfter: 5 * time.Second, AvatarPrefix: "https://seccdn.libravatar.org/avatar/",
+		Create: true, EnterAfter: 5 * time.Second, UserSearch: true,
 		Room:   Room{KeepChat: 200, EmptyTimeout: emptyTimeout},
 		Limits: Limits{Rooms: 10_000, Invites: 1000, Tickets: 5000, Exceptions: 500},
 	}

@@ -127,6 +127,14 @@ func (m *member) role() string {
 	return kindGuest
 }
 
+// avatarURL returns nil if the member has no avatar. The controller never omits the field of its own users, so theirs is empty.
+func (m *member) avatarURL() *string {
+	if who := m.info(); who.Avatar != "" || who.Dialect == Name && m.kind() == kindUser {
+		return new(who.Avatar)
+	}
+	return nil
+}
+
 func (m *member) groups() []string {
 	return strings.FieldsFunc(m.info().Groups, func(r rune) bool { return r == '\n' })
 }
@@ -135,7 +143,7 @@ func (m *member) groups() []string {
 func (m *member) control() controlDoc {
 	who := m.info()
 	return controlDoc{
-		DisplayName: who.Name, Role: m.role(), AvatarURL: who.Avatar, Kind: m.kind(), HandIsUp: who.Hand != 0,
+		DisplayName: who.Name, Role: m.role(), AvatarURL: m.avatarURL(), Kind: m.kind(), HandIsUp: who.Hand != 0,
 		JoinedAt: stamp(time.Unix(0, who.Joined)), HandUpdatedAt: stamp(time.Unix(0, m.hand)), IsRoomOwner: m.isOwner(),
 	}
 }

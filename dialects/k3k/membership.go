@@ -209,7 +209,7 @@ func (ms *membership) urgentSessions() []sessionKey {
 // buildJoinSuccess returns the payload of join_success (PROTOCOL.md 7.4).
 func (ms *membership) buildJoinSuccess(at bridge.Snapshot, members []*member) joinSuccess {
 	j := joinSuccess{
-		ID: ms.me.info().ID, DisplayName: ms.me.info().Name, AvatarURL: ms.me.info().Avatar, Role: ms.me.role(),
+		ID: ms.me.info().ID, DisplayName: ms.me.info().Name, AvatarURL: ms.me.avatarURL(), Role: ms.me.role(),
 		ClosesAt: stampOrNil(ms.room.Ends), Tariff: ms.handler.server.tariffFor(ms.handler.frontend, ms.room), IsRoomOwner: ms.me.isOwner(), EventInfo: ms.meeting,
 		Chat: ms.chatState(at), Media: mediaDoc{IsPresenter: ms.me.isPresenter()},
 		Moderation: moderationDoc{RaiseHands: !ms.room.NoHands},

@@ -21,12 +21,12 @@ type person struct {
 }
 
 type controlDoc struct {
-	DisplayName string `json:"display_name"`
-	Role        string `json:"role"`
-	AvatarURL   string `json:"avatar_url,omitempty"`
-	Kind        string `json:"participation_kind"`
-	HandIsUp    bool   `json:"hand_is_up"`
-	JoinedAt    stamp  `json:"joined_at"`
+	DisplayName string  `json:"display_name"`
+	Role        string  `json:"role"`
+	AvatarURL   *string `json:"avatar_url,omitempty"`
+	Kind        string  `json:"participation_kind"`
+	HandIsUp    bool    `json:"hand_is_up"`
+	JoinedAt    stamp   `json:"joined_at"`
 	// LeftAt is null, never absent, for present participants: one client hides participants without the key.
 	LeftAt        *stamp `json:"left_at"`
 	HandUpdatedAt stamp  `json:"hand_updated_at"`
@@ -61,7 +61,7 @@ type readyDoc struct {
 type joinSuccess struct {
 	ID           bridge.ParticipantID `json:"id"`
 	DisplayName  string               `json:"display_name"`
-	AvatarURL    string               `json:"avatar_url,omitempty"`
+	AvatarURL    *string              `json:"avatar_url,omitempty"`
 	Role         string               `json:"role"`
 	ClosesAt     *stamp               `json:"closes_at,omitempty"`
 	Tariff       tariffDoc            `json:"tariff"`

@@ -62,12 +62,14 @@ func (srv *server) createInvite(r *request) (reply, error) {
 	return reply{body: doc}, err
 }
 
-// checkInviter refuses an invitee who is banned, or may not host and is no co-host. The new invite would admit that user
-// under any name.
+// checkInviter allows only the owner, and a co-host who is not banned. The new invite would admit that user under any name.
 func (srv *server) checkInviter(r *request, room bridge.RoomID) error {
 	rights, err := srv.findAccess(r.ctx(), r.me, room)
 	if err != nil || rights.Owner {
 		return err
+	}
+	if rights.Role != bridge.Moderator {
+		return errDenied
 	}
 	running, err := access.ReadBans(r.ctx(), srv.env.Host, room) // the store may not have the latest ban yet
 	if bridge.IgnoreGone(err) != nil {
@@ -75,17 +77,10 @@ func (srv *server) checkInviter(r *request, room bridge.RoomID) error {
 	}
 	isOwnBan := func(b bridge.BanRecord) bool { return b.Account == r.me.User }
 	stored, err := srv.env.Store.Checkpoints().Read(r.ctx(), room)
-	switch {
-	case err != nil:
-		return err
-	case stored.HasBanned(r.me.User), slices.ContainsFunc(running, isOwnBan):
-		return errDenied
-	case rights.Role == bridge.Moderator: // a co-host also passes the ban of a forwarded link
-		return nil
-	case stored.HasBanned(rights.Grant.Invitee):
+	if err == nil && (stored.HasBanned(r.me.User) || slices.ContainsFunc(running, isOwnBan)) {
 		return errDenied
 	}
-	return srv.checkHost(r)
+	return err
 }
 
 func (srv *server) listInvites(r *request) (reply, error) {

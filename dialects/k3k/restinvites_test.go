@@ -20,3 +20,19 @@ func TestBannedInviteeIssuesNoLinks(t *testing.T) {
 		must(s.t, s.post("ben", invites, fields{}).err)
 	})
 }
+
+func TestOnlyOwnerAndCoHostsIssueLinks(t *testing.T) {
+	for role, may := range map[string]bool{"user": false, "moderator": true} {
+		atSite(t, func(s *site) {
+			s.invite("ben", role)
+			invites := "/rooms/" + s.Room + "/invites"
+			if err := s.post("ben", invites, fields{}).err; (err == nil) != may {
+				s.t.Errorf("creating an invite as %s: %v", role, err)
+			}
+			if s.rest("ben").Do(s.t.Context(), "GET", invites, nil, nil) == nil {
+				s.t.Errorf("a %s has read the owner's invites", role)
+			}
+			s.admits(s.asUser("ben"))
+		})
+	}
+}

@@ -3,7 +3,6 @@ package k3k
 import (
 	"cmp"
 	"context"
-	"strings"
 	"unicode/utf8"
 
 	"dragoman/bridge"
@@ -161,34 +160,6 @@ func (srv *server) user(r *request) (reply, error) {
 	}
 	a, err := srv.env.Store.Accounts().Get(r.ctx(), id)
 	return reply{body: srv.public(a)}, err
-}
-
-// shortestQuery is the minimum length of a user search, in characters.
-const shortestQuery = 3
-
-// foundUsers is the maximum number of results of a user search.
-const foundUsers = 20
-
-// kindProfile is the profile of a registered user in a search result or a list of invitees.
-type kindProfile struct {
-	publicProfile
-	Kind string `json:"kind"`
-}
-
-func (srv *server) findUsers(r *request) (reply, error) {
-	text := strings.TrimSpace(r.URL.Query().Get("q"))
-	if utf8.RuneCountInString(text) < shortestQuery {
-		return reply{}, &restError{400, "query_too_short", "the query must have at least three characters"}
-	}
-	accounts, err := srv.env.Store.Accounts().Find(r.ctx(), text, foundUsers)
-	if err != nil {
-		return reply{}, err
-	}
-	all := []kindProfile{}
-	for _, a := range accounts {
-		all = append(all, kindProfile{srv.public(a), "registered"})
-	}
-	return reply{body: all}, nil
 }
 
 func (srv *server) myTariff(*request) (reply, error) {

@@ -101,13 +101,11 @@ func (h *connHandler) imageName(p picture) string {
 	return imagePrefix + h.ids.pictureID(h.me) + "/" + p.tag + extension(p.mime)
 }
 
-// avatarURL converts a buddyPicture value to a URL for other dialects.
+// avatarURL converts a buddyPicture value to a URL for other dialects. It ignores a URL that the client has chosen, which
+// would send the other participants' browsers to any host.
 func (h *connHandler) avatarURL(buddy string) string {
 	if name, ok := strings.CutPrefix(buddy, imagePrefix); ok {
 		return h.root(h.conn.Request).String() + "static/img/buddy/s46/" + name
-	}
-	if strings.HasPrefix(buddy, "https://") || strings.HasPrefix(buddy, "http://") {
-		return bridge.Truncate(buddy, 1<<10)
 	}
 	return ""
 }

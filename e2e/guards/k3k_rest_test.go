@@ -76,7 +76,7 @@ func k3kResources() []resource {
 		ask("POST /services/call_in/start", nil, `{"id":"1234567890","pin":"1234567890"}`, ""),
 		ask("GET /rooms/{room}/streaming_targets", ownerAndInvited, "", ""),
 		ask("GET /rooms/{room}/invites", ownerOnly, "", "$code"),
-		ask("POST /rooms/{room}/invites", ownerAndInvited, `{}`, "$room"),
+		ask("POST /rooms/{room}/invites", ownerOnly, `{}`, "$room"),
 		ask("GET /rooms/{room}/invites/{code}", ownerOnly, "", "$room"),
 		ask("PUT /rooms/{room}/invites/{code}", ownerOnly, `{"expiration":null}`, "$room"),
 		ask("DELETE /rooms/{room}/invites/{code}", ownerOnly, "", ""),

@@ -83,8 +83,8 @@ func TestExportHasTheChatOfASignedInGuest(t *testing.T) {
 	})
 }
 
-func TestInviteeWhoMayNotHostIssuesNoLinks(t *testing.T) {
-	for group, status := range map[string]int{"/staff": http.StatusOK, "/board": http.StatusForbidden} {
+func TestInviteeIssuesLinksOnlyAsCoHost(t *testing.T) {
+	for _, group := range []string{"/staff", "/board"} {
 		t.Run(group[1:], func(t *testing.T) {
 			runSite(t, func(s *site) {
 				issuer, useIssuer := s.startProvider()
@@ -94,7 +94,7 @@ func TestInviteeWhoMayNotHostIssuesNoLinks(t *testing.T) {
 				jane.do(200, "POST", "meetings", form)
 				m := jane.only(upcoming)
 				invites := "/k3k/v1/" + m.roomPath() + "/invites"
-				ann.do(status, "POST", invites, object{})
+				ann.do(http.StatusForbidden, "POST", invites, object{})
 				jane.do(200, "PUT", "v2/meetings/"+m.ID, withCoHosts(meetingForm("Lesson"), "ann"))
 				ann.do(200, "POST", invites, object{})
 			})
@@ -110,6 +110,9 @@ func TestInviteeWithAStoredBanIssuesNoLinks(t *testing.T) {
 				n := s.start(useIssuer)
 				page, ann, _ := s.connectAPIs(n, issuer)
 				jane, form := s.signIn(n, "jane"), meetingForm("Lesson", "ann")
+				if signsIn {
+					form = withCoHosts(meetingForm("Lesson"), "ann")
+				}
 				form["waits"] = "invitees_enter"
 				jane.do(200, "POST", "meetings", form)
 				code, m := s.readMails(1)["ann"].code, jane.only(upcoming)
