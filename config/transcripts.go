@@ -3,7 +3,7 @@ package config
 import "dragoman/bridge"
 
 // Transcripts is the capture of clients' signalling, for "dragoman replay" and the dashboard. A tap writes the
-// transcripts of a dialect or a room. Secrets are redacted; names and chat are not. The section can also be named
+// transcripts of a dialect or a room. Secrets and chat texts are redacted; names are not. The section can also be named
 // recording, in files, variables and flags.
 type Transcripts struct {
 	// Directory for transcript files. Empty: no files are written.
@@ -24,12 +24,14 @@ type Transcripts struct {
 	// Memory buffer of each tap or live view. One that overflows its buffer stops, so that clients are never
 	// delayed. Must be positive.
 	Buffer Size
-	// Enable live views of one client's signalling, including chat, in the dashboard and the admin API. Read-only
+	// Enable live views of one client's signalling in the dashboard and the admin API. Read-only
 	// keys cannot open them. Enabled in development mode.
 	Live bool
 	// Size of the recent frames buffered for each connection if live is enabled. A live view starts with these
 	// frames. 0: it shows only new frames.
 	History Size
+	// Show chat texts, including private messages, in transcripts and live views. If false, placeholders replace them.
+	VerbatimChat bool
 }
 
 func (t Transcripts) check(p *Problems) {

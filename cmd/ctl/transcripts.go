@@ -11,8 +11,13 @@ import (
 
 // TapMeeting starts or stops the tap of a room on all nodes.
 func (c *Client) TapMeeting(ctx context.Context, room string, on bool) (admin.TapResult, error) {
+	return c.Tap(ctx, admin.TapRequest{Selection: admin.Selection{Room: room}, On: on, Meeting: true})
+}
+
+// Tap starts or stops a tap.
+func (c *Client) Tap(ctx context.Context, q admin.TapRequest) (admin.TapResult, error) {
 	var out admin.TapResult
-	err := c.Do(ctx, http.MethodPost, "/api/v1/transcripts", admin.TapRequest{Selection: admin.Selection{Room: room}, On: on, Meeting: true}, &out)
+	err := c.Do(ctx, http.MethodPost, "/api/v1/transcripts", q, &out)
 	return out, err
 }
 

@@ -33,7 +33,7 @@ type recorder struct {
 	listen, out, dialect, title string
 	secretsFile                 string // file for the values of redacted secrets
 	certificate, key            string
-	httpOnly                    bool
+	httpOnly, verbatimChat      bool
 }
 
 func recordCommand() *cobra.Command {
@@ -43,7 +43,7 @@ func recordCommand() *cobra.Command {
 		Long: "Proxies clients to a server, either the old one or a Dragoman node, and writes their signalling\n" +
 			"as a transcript. Each step is written immediately, so the file is valid however the recorder exits.\n" +
 			"Rooms, names and IDs that clients choose are regenerated in each replay, the server's IDs are\n" +
-			"captured, and secrets are replaced by placeholders.\n" +
+			"captured, and secrets and chat texts are replaced by placeholders.\n" +
 			"Every participant of the meeting must connect through the recorder, or the file cannot be replayed.\n" +
 			"Review the file before you share it.",
 		Example: "  dragoman record --listen 127.0.0.1:9000 --upstream wss://old.example --dialect ahoy --out lock.jsonl\n" +
@@ -53,12 +53,13 @@ func recordCommand() *cobra.Command {
 	f.StringVar(&r.listen, "listen", "127.0.0.1:9000", "address on which to accept clients")
 	f.StringVar(&r.address, "upstream", "", "URL of the server: http, https, ws or wss; tcp or tls for asn over plain TCP")
 	f.StringVar(&r.out, "out", "", "transcript file to write; it must not exist")
-	f.StringVar(&r.dialect, "dialect", "", "the clients' dialect: "+strings.Join(quirks.Names(), ", ")+"; with any other name, secrets may remain in the file")
+	f.StringVar(&r.dialect, "dialect", "", "the clients' dialect: "+strings.Join(quirks.Names(), ", ")+"; with any other name, secrets and chat may remain in the file")
 	f.StringVar(&r.title, "title", "recorded", "title for the transcript's header")
 	f.StringVar(&r.secretsFile, "secrets", "", "save the secrets in this new file, for replay --secrets (default: discard them)")
 	f.StringVar(&r.certificate, "certificate", "", "PEM certificate, to accept clients over TLS")
 	f.StringVar(&r.key, "key", "", "PEM private key for --certificate")
 	httpOnlyFlag(c, &r.httpOnly)
+	verbatimChatFlag(c, &r.verbatimChat)
 	r.addTLSFlags(c)
 	requireFlags(c, "upstream", "out", "dialect")
 	c.RunE = func(c *cobra.Command, _ []string) error { return r.run(c) }
@@ -96,6 +97,9 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 		return err
 	}
 	rec.Decode(media.Codecs(r.dialect))
+	if r.verbatimChat {
+		rec.KeepChat()
+	}
 	if r.secretsFile != "" {
 		kept, err := createPrivateFile(r.secretsFile)
 		if err != nil {
@@ -162,7 +166,7 @@ func (r *recorder) awaitEnd(ctx context.Context, c *cobra.Command, rec *record.T
 // warnOfSecrets warns if the file may contain secrets that the recorder could not find.
 func (r *recorder) warnOfSecrets(c *cobra.Command, undecoded int) {
 	if !slices.Contains(quirks.Names(), r.dialect) {
-		c.PrintErrf("WARNING: unknown dialect %q: %s may contain passwords, tokens and client addresses. Do not share it unchecked. Known dialects: %s\n",
+		c.PrintErrf("WARNING: unknown dialect %q: %s may contain passwords, tokens, chat and client addresses. Do not share it unchecked. Known dialects: %s\n",
 			r.dialect, r.out, strings.Join(quirks.Names(), ", "))
 	}
 	if undecoded > 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/cmd/ctl"
+	"dragoman/dialects/admin"
 )
 
 const tapPoll = 250 * time.Millisecond
@@ -23,6 +24,8 @@ type tapper struct {
 	client    *ctl.Client
 	room, out string
 	idle      time.Duration
+
+	verbatimChat bool
 }
 
 func tapCommand() *cobra.Command {
@@ -31,12 +34,13 @@ func tapCommand() *cobra.Command {
 		Use: "tap ROOM", Short: "Record a room's next meeting on all nodes as one transcript", Args: cobra.ExactArgs(1),
 		Long: "Records the signalling of all clients of a room, in all dialects and on all nodes, until the last\n" +
 			"participant has left or you press Ctrl-C. Start it before the first client connects. The node needs\n" +
-			"transcripts.dir, and keeps a copy there. The file has names and chat, but no media. The server's links and\n" +
-			"the credentials that clients have used are replaced; chat may contain other secrets.",
+			"transcripts.dir, and keeps a copy there. The file has names, but no media. Placeholders replace chat texts,\n" +
+			"the server's links and the credentials that clients have used.",
 		Example: "  dragoman tap team --out team.jsonl",
 	}
 	c.Flags().StringVar(&t.out, "out", "", "file to write the transcript to")
 	c.Flags().DurationVar(&t.idle, "idle", 5*time.Second, "stop when the room has been empty this long after a meeting; 0: only at Ctrl-C")
+	verbatimChatFlag(c, &t.verbatimChat)
 	requireFlags(c, "out")
 	node := nodeFlags(c)
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
@@ -47,6 +51,10 @@ func tapCommand() *cobra.Command {
 		return t.run(c)
 	}
 	return c
+}
+
+func verbatimChatFlag(c *cobra.Command, value *bool) {
+	c.Flags().BoolVar(value, "verbatim-chat", false, "store chat texts, including private messages, instead of placeholders")
 }
 
 func (t *tapper) run(c *cobra.Command) error {
@@ -90,7 +98,8 @@ func (t *tapper) record(c *cobra.Command) (string, error) {
 }
 
 func (t *tapper) switchTap(c *cobra.Command, on bool) (file string, err error) {
-	result, err := t.client.TapMeeting(context.WithoutCancel(c.Context()), t.room, on)
+	q := admin.TapRequest{Selection: admin.Selection{Room: t.room}, On: on, Meeting: true, VerbatimChat: t.verbatimChat}
+	result, err := t.client.Tap(context.WithoutCancel(c.Context()), q)
 	for _, warning := range result.Warnings {
 		c.PrintErrln("warning: " + escapeControl(warning, ""))
 	}

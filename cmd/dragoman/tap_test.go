@@ -58,6 +58,9 @@ func TestCheckReleaseAgainstMeeting(t *testing.T) {
 	awaitLine("recording room team")
 	holdMixedMeeting(t, site, func() { awaitLine("the meeting has started") })
 	awaitLine("wrote team.jsonl")
+	if text, err := os.ReadFile("team.jsonl"); err != nil || strings.Contains(string(text), "hello from") {
+		t.Errorf("the transcript has chat texts, or cannot be read: %v", err)
+	}
 
 	contains(t, want(t, 1, "replay", "team.jsonl", "--target", site[0].URL()), `an empty room like "team"`, "--create-room")
 	want(t, 0, commands[1]...)

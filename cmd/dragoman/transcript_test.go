@@ -17,12 +17,13 @@ import (
 
 // recordSession records a client that creates a conference with a password and sends a chat message. It stops the
 // recorder with the signal end, and returns the files written.
-func recordSession(t *testing.T, upstream string, end syscall.Signal) (dir, secrets string) {
+func recordSession(t *testing.T, upstream string, end syscall.Signal, flags ...string) (dir, secrets string) {
 	t.Helper()
 	at := vacant.Addr(t)
 	dir = t.TempDir()
 	secrets = filepath.Join(t.TempDir(), "secrets")
-	c, log := program(t, "record", "--listen", at, "--upstream", upstream, "--dialect", "ahoy", "--out", filepath.Join(dir, "talk.jsonl"), "--secrets", secrets)
+	args := []string{"record", "--listen", at, "--upstream", upstream, "--dialect", "ahoy", "--out", filepath.Join(dir, "talk.jsonl"), "--secrets", secrets}
+	c, log := program(t, append(args, flags...)...)
 	wait(t, "the recorder", func() bool {
 		resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + at + "/")
 		if err == nil {
@@ -45,6 +46,13 @@ func recordSession(t *testing.T, upstream string, end syscall.Signal) (dir, secr
 	return dir, secrets
 }
 
+func TestRecordVerbatimChat(t *testing.T) {
+	dir, _ := recordSession(t, "ws://"+startNode(t).Dialects["ahoy"], syscall.SIGHUP, "--verbatim-chat")
+	if text, err := os.ReadFile(filepath.Join(dir, "talk.jsonl")); err != nil || !strings.Contains(string(text), "hello") {
+		t.Errorf("%v\n%s", err, text)
+	}
+}
+
 // A complete migration: record the old server, run learn against it, and replay against a new one.
 func TestRecordLearnReplay(t *testing.T) {
 	old, fresh := startNode(t), startNode(t)
@@ -52,7 +60,7 @@ func TestRecordLearnReplay(t *testing.T) {
 	dir, secrets := recordSession(t, from, syscall.SIGHUP)
 	file := filepath.Join(dir, "talk.jsonl")
 	text, err := os.ReadFile(file)
-	if err != nil || strings.Contains(string(text), "s3cr3t-word") || !strings.Contains(string(text), "hello") {
+	if err != nil || strings.Contains(string(text), "s3cr3t-word") || strings.Contains(string(text), "hello") || !strings.Contains(string(text), "(chat text 1)") {
 		t.Fatalf("%v\n%s", err, text)
 	}
 	if kept, err := os.ReadFile(secrets); err != nil || !strings.Contains(string(kept), "s3cr3t-word") {

@@ -17,7 +17,7 @@ const tapTopic = "tap "
 func newTaps(c config.Transcripts, log *slog.Logger) *tap.Hub {
 	return tap.New(tap.Config{
 		Dir: c.Dir, FileSize: int64(c.FileSize), TotalSize: int64(c.TotalSize),
-		Taps: c.Taps, Buffer: int(c.Buffer), History: int(c.History), Live: c.Live, Log: log,
+		Taps: c.Taps, Buffer: int(c.Buffer), History: int(c.History), Live: c.Live, VerbatimChat: c.VerbatimChat, Log: log,
 	})
 }
 

@@ -53,7 +53,7 @@ func TestRecordingByAPI(t *testing.T) {
 	if err := ann.Say(t.Context(), "good morning"); err != nil {
 		t.Fatal(err)
 	}
-	reads(view, "good morning")
+	reads(view, "(chat text 1)")
 
 	ask(403, readOnly, "POST", "transcripts", `{"dialect":"ahoy","on":false}`)
 	reads(ask(200, full, "POST", "transcripts", `{"dialect":"ahoy","on":false}`), `"recordings": []`)
@@ -64,7 +64,7 @@ func TestRecordingByAPI(t *testing.T) {
 	file := "transcripts/" + filepath.Base(files[0])
 	ask(401, "wrong", "GET", file, "")
 	ask(403, readOnly, "GET", file, "")
-	reads(ask(200, full, "GET", file, ""), "good morning")
+	reads(ask(200, full, "GET", file, ""), "(chat text 1)")
 	ask(204, full, "DELETE", file, "")
 	reads(ask(200, readOnly, "GET", "transcripts", ""), `"files": []`)
 }

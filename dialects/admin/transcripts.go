@@ -39,6 +39,8 @@ type TapRequest struct {
 	On bool `json:"on"`
 	// Meeting requests the transcript of the meeting even if one dialect's file has all of its clients.
 	Meeting bool `json:"meeting,omitempty"`
+	// VerbatimChat makes the transcript of the meeting store chat texts instead of placeholders.
+	VerbatimChat bool `json:"verbatim_chat,omitempty"`
 }
 
 // TapResult is the outcome of a TapRequest for a room.

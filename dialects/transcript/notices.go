@@ -123,6 +123,12 @@ func NoticeKind(text string) string {
 	return ""
 }
 
+// IsFixedNotice reports whether a text is one of the catalogue's that has no arguments.
+func IsFixedNotice(text string) bool {
+	text = strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(text, "* "), "["), "]")
+	return slices.ContainsFunc(wordings(), func(w wording) bool { return w.literal == len(text) && w.pattern.MatchString(text) })
+}
+
 // IsCheckedNotice reports whether a kind of notice results from the users' actions alone, so that a replay requires it.
 func IsCheckedNotice(kind string) bool { return kind != "" && !variableNotice.MatchString(kind) }
 

@@ -630,6 +630,7 @@ paths:
                 room: {type: string, description: "Without a dialect, all nodes also record the room's meeting."}
                 "on": {type: boolean}
                 meeting: {type: boolean, description: "When the tap stops, write the meeting's transcript even if one dialect's file has all clients."}
+                verbatim_chat: {type: boolean, description: "When the tap stops, store chat texts in the meeting's transcript instead of placeholders."}
       responses:
         "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Transcripts"}}}}
         default: {$ref: "#/components/responses/Error"}

@@ -21,6 +21,7 @@ func TestDashboardShowsTheWire(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) {
+		c.Transcripts.VerbatimChat = true // the chat text checks that the view escapes HTML
 		c.Transcripts.Dir, c.Rooms = dir, []config.Room{{Name: "board", Secrets: config.Secrets{Speaker: "s3same"}}}
 	}})
 	b := chromium.tab(t, "dashboard")

@@ -166,8 +166,8 @@ func TestPlantedFaults(t *testing.T) {
 	}{
 		"reworded notice":          {replacing("Ben", "is being recorded", "gets taped"), "matches"},
 		"reworded marker":          {replacing("Emma", "is being recorded", "gets taped"), "matches"},
-		"chat to the waiting room": {copying("Olivia", "not for guests", "Gus", "$0"), "Gus (lobby) chat: leak"},
-		"chat from a group":        {copying("Gus", "in the group", "Olivia", "$0"), "Olivia (lobby) chat: leak"},
+		"chat to the waiting room": {copying("Olivia", `\(chat text 1\)`, "Gus", "$0"), "Gus (lobby) chat: leak"},
+		"chat from a group":        {copying("Gus", `\(chat text 3\)`, "Olivia", "$0"), "Olivia (lobby) chat: leak"},
 		"no notice of a recording": {dropping("Ben", "is being recorded"), "Ben (ahoy) notice.recording.excluded"},
 		"no notices of a poll":     {dropping("Ben", "The poll"), "Ben (ahoy) command.poll.running"},
 		"no votes on the page":     {replacing("Gus", `"counts":\[2`, `"counts":[0`), "a result with 2 votes"},
@@ -180,14 +180,14 @@ func TestPlantedFaults(t *testing.T) {
 			return dropping("Emma", "asnPartyRemoved.*"+id)
 		}), "Emma (asn) participant"},
 		"public vote":   {copying("Ben", "was counted", "Gus", `{"type":"chat","data":{"name":"Ben","text":"/vote 1"}}`), "Gus (lobby) chat: leak"},
-		"earlier chat":  {replacing("Gus", `"chat":\[\]`, `"chat":[{"id":"1","name":"Ben","text":"not for guests"}]`), "Gus (lobby) chat: leak"},
+		"earlier chat":  {replacing("Gus", `"chat":\[\]`, `"chat":[{"id":"1","name":"Ben","text":"(chat text 1)"}]`), "Gus (lobby) chat: leak"},
 		"endless timer": {dropping("Gus", `"type":"timer".*"over":true`), "Gus (lobby) timer"},
 		"list for the waiting room": {remembering(`(.*"type":"member".*"Carla".*)`, func(member string) fault {
-			return copying("Olivia", "not for guests", "Gus", member)
+			return copying("Olivia", `\(chat text 1\)`, "Gus", member)
 		}), "Gus (lobby) participant Carla: leak"},
-		"wrong sender": {replacing("Carla", `"source":"\w{8}(.*not for guests)`, `"source":"00000000$1`), "$.chat.from"},
+		"wrong sender": {replacing("Carla", `"source":"\w{8}(.*chat text 1)`, `"source":"00000000$1`), "$.chat.from"},
 		"guest becomes moderator": {remembering(`"self":(\{[^{]*"Gus"[^}]*\}\})`, func(self string) fault {
-			return copying("Gus", "in the group", "Gus", `{"type":"self","data":`+strings.Replace(self, `"moderator":false`, `"moderator":true`, 1)+"}")
+			return copying("Gus", `\(chat text 3\)`, "Gus", `{"type":"self","data":`+strings.Replace(self, `"moderator":false`, `"moderator":true`, 1)+"}")
 		}), "Gus (lobby) participant Gus"},
 		"early counts": {replacing("Gus", `"over":false,"counts":(null|\[.*?\])`, `"over":false,"counts":[1,0]`), "Gus (lobby) poll"},
 	} {

@@ -50,7 +50,8 @@ func TestAllDialects(t *testing.T) {
 
 	text := s.stopTap()
 	s.expectText(text, false, password, moderatorPassword, link.Key, k3k.InviteUUID("team"), k3k.RoomUUID("team"), "eyJhbGci", "ice-pwd")
-	s.expectText(text, true, `"Sam/screen"`, `"hears":["Alice"`, `"publish":"silence"`, "between the two of us")
+	s.expectText(text, true, `"Sam/screen"`, `"hears":["Alice"`, `"publish":"silence"`, "(chat text 2)")
+	s.expectText(text, false, "hello from LiveKit", "between the two of us")
 	world, err := transcript.Remote(s.nodes[0].URL())
 	s.must(err)
 	needs := media.Try(s.ctx, s.parse(text), world, transcript.Options{}).Failure().Error()
@@ -77,13 +78,13 @@ func TestFailuresNameCauseAndEffect(t *testing.T) {
 	script, brief := s.parse(s.stopTap()), transcript.Duration(time.Second)
 	i := slices.IndexFunc(script.Steps, func(step transcript.Step) bool {
 		text, _ := step.Msg.MarshalJSON()
-		return step.Who == "Liv" && strings.Contains(string(text), `"psst"`)
+		return step.Who == "Liv" && strings.Contains(string(text), `"(chat text 1)"`)
 	})
 	misdirected := script.Steps[i]
 	misdirected.Who, misdirected.Within = "Paula", brief
 	script.Steps = append(slices.Delete(script.Steps, i, i+1), misdirected, transcript.Step{Who: "Kim", Do: "media", Hears: []string{"Liv"}, Within: brief})
 	_, result := s.replay(script)
-	const cause = "\n    after Kim (k3k) sent the private message \"psst\" in line "
+	const cause = "\n    after Kim (k3k) sent the private message \"(chat text 1)\" in line "
 	s.expectText(result, true, "Paula (lobby) chat"+cause, "Liv (livekit) chat: leak"+cause, "Kim (k3k) media: no media", "the audio of Liv (livekit)")
 }
 

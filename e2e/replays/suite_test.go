@@ -123,7 +123,7 @@ func TestResumedPage(t *testing.T) {
 func TestCredentialsInChat(t *testing.T) {
 	t.Parallel()
 	for _, hosted := range []bool{false, true} {
-		p := startProduction(t)
+		p := startProduction(t, "\nlobby:", "\ntranscripts: {verbatim_chat: true}\nlobby:")
 		secrets, line := []string{roomPassword}, "the password is "+roomPassword+"."
 		if hosted {
 			p.host("meetings", fields{})
@@ -142,6 +142,7 @@ func TestCredentialsInChat(t *testing.T) {
 		p.await(driver.Sight{What: driver.Said, Who: "Ben"}, olivia)
 		text := p.stopTap()
 		p.expectText(text, false, secrets...)
+		p.expectText(text, true, "again:")
 		startProduction(t).expectCleanMatch(text)
 	}
 }

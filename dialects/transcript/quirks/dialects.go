@@ -19,6 +19,7 @@ func ahoy() *Dialect {
 		},
 		roster:  ahoyRoster,
 		meeting: ahoyMeeting(),
+		hasChat: hasAhoyChat, wrapsChat: true,
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "messageType")
 			f.Kind = f.Name
@@ -113,6 +114,7 @@ func k3k() *Dialect {
 		},
 		roster:   k3kRoster,
 		meeting:  k3kMeeting(),
+		hasChat:  hasK3KChat,
 		optional: "speakers",
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "namespace") + "/" + at(m, "payload", "message")
@@ -157,6 +159,7 @@ func livekit() *Dialect {
 		},
 		roster:  livekitRoster,
 		meeting: livekitMeeting(),
+		payload: "data", // of SendData
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = strings.Join(keys(m), " ")
 			f.Kind = f.Name
@@ -192,6 +195,7 @@ func nkmedia() *Dialect {
 		account:   "user",
 		roster:    nkmediaRoster,
 		meeting:   nkmediaMeeting(),
+		hasChat:   hasNkMEDIAChat,
 		logPrefix: "jsClient_",
 		frame: func(m map[string]any, f *Frame) {
 			switch tid := at(m, "tid"); {
@@ -237,6 +241,7 @@ func spreed() *Dialect {
 		handle:  "A", // the attestation
 		roster:  spreedRoster,
 		meeting: spreedMeeting(),
+		hasChat: hasSpreedChat,
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "Data", "Type")
 			f.Kind = f.Name

@@ -31,6 +31,7 @@ func lobby() *Dialect {
 		},
 		noise:       []any{object("type", "activity"), object("type", "receipt"), object("type", "standings")},
 		omitsBinary: true,
+		hasChat:     hasLobbyChat,
 		meeting: meetingRules{
 			reduce:    reduceLobby,
 			automatic: "ping answer candidate resetDownlink dialIn",

@@ -45,6 +45,10 @@ type Dialect struct {
 	meeting   meetingRules
 	inMeeting bool // see ForMeeting
 
+	hasChat   func(path []string, parent map[string]any) bool // implements HasChat; may be nil
+	wrapsChat bool
+	payload   string // the key for IsPayload
+
 	effects
 	account, handle string // the keys for IsAccount and IsHandle
 }

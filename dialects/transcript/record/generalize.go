@@ -34,7 +34,8 @@ type generalizer struct {
 
 	accounts *cache[struct{}] // names under which clients have logged in
 
-	meeting *Meeting // nil unless the transcript is that of a meeting
+	chat    *chatTexts // nil if chat is stored verbatim
+	meeting *Meeting   // nil unless the transcript is that of a meeting
 }
 
 // variable describes the variable that replaces a value.
@@ -52,6 +53,7 @@ func newGeneralizer(dialect string) *generalizer {
 		quirks: quirks.Of(dialect), known: newCache[variable](), said: newCache[struct{}](), counts: map[string]int{}, clients: map[string]*clientState{},
 		escape: strings.NewReplacer("${", "$${"), accounts: newCache[struct{}](),
 		roster: roster{own: newCache[struct{}](), outsiders: map[string]time.Time{}}, leaving: newCache[struct{}](),
+		chat: &chatTexts{sent: newCache[string]()},
 	}
 }
 
@@ -104,6 +106,8 @@ func (g *generalizer) serverPattern(path []string, v any) any {
 			out[name] = g.serverPattern(below(path, k), v[k])
 		}
 		return out
+	case hiddenText:
+		return v.pattern
 	case string:
 		return g.serverStringPattern(path, v)
 	case json.Number:

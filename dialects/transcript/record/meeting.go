@@ -27,6 +27,8 @@ type MeetingOptions struct {
 	Credentials map[string]transcript.Credential
 	// AnyLogin means that the server accepted all logins, so that a replay does not need the recorded ones.
 	AnyLogin bool
+	// VerbatimChat stores chat texts instead of placeholders.
+	VerbatimChat bool
 	// Codecs returns the codecs of a dialect.
 	Codecs func(dialect string) map[string]transcript.Codec
 	// Before is called before each message of a client that is not chat. It may add steps. deliberate is false for the
@@ -77,6 +79,9 @@ func NewMeeting(o MeetingOptions) *Meeting {
 		quirks: map[string]*quirks.Dialect{}, codecs: map[string]map[string]transcript.Codec{}, unconnected: map[string]bool{},
 	}
 	r.d.meeting = m
+	if o.VerbatimChat {
+		r.KeepChat()
+	}
 	r.d.declare("fresh", transcript.RoomVariable, o.Room)
 	for _, kind := range []string{"room", "invite"} {
 		r.d.known.put(quirks.K3KID(kind, o.Room), variable{name: "k3k_" + kind + ":" + transcript.RoomVariable})

@@ -1,5 +1,5 @@
-// Package record builds transcripts from the traffic between clients and a server. It replaces secrets, IDs and
-// addresses, so that the result can be shared and replayed.
+// Package record builds transcripts from the traffic between clients and a server. It replaces secrets, IDs,
+// addresses and chat texts, so that the result can be shared and replayed.
 package record
 
 import (
@@ -373,7 +373,7 @@ func (r *Transcriber) recordResponseBody(g *generalizer, s *transcript.Step, ans
 		if r.usesViews() && lkview.IsCall(s.Path) {
 			v, s.Expect.Reduced = lkview.Response(s.Path, v), true
 		}
-		s.Expect.Body = transcript.Value{Set: true, V: g.serverPattern(nil, v)}
+		s.Expect.Body = transcript.Value{Set: true, V: g.serverPattern(nil, g.hideChat(v, true))}
 	case r.usesViews() && s.Expect.Status >= http.StatusBadRequest:
 		// LiveKit's clients act on the status, and the text of a refusal may quote the token.
 	case len(answer) > 0:
@@ -391,7 +391,7 @@ func (r *Transcriber) recordRequestBody(g *generalizer, s *transcript.Step, kind
 	switch {
 	case len(body) == 0:
 	case err == nil:
-		s.Body = transcript.Value{Set: true, V: g.clientTemplate(nil, v)}
+		s.Body = transcript.Value{Set: true, V: g.clientTemplate(nil, g.hideChat(v, false))}
 	case strings.HasPrefix(kind, "application/x-www-form-urlencoded") && formErr == nil:
 		fields := map[string]any{}
 		for k, v := range form {

@@ -24,7 +24,7 @@ func (g *generalizer) fillMessageStep(s *transcript.Step, server bool, v any) bo
 		if m, ok := v.(map[string]any); ok && g.quirks.Answers(m) {
 			return false
 		}
-		s.Msg = transcript.Value{Set: true, V: g.clientTemplate(nil, v)}
+		s.Msg = transcript.Value{Set: true, V: g.clientTemplate(nil, g.hideChat(v, false))}
 		return true
 	}
 	return g.fillServerStep(s, c, v)
@@ -47,7 +47,7 @@ func (g *generalizer) fillServerStep(s *transcript.Step, c *clientState, v any) 
 	g.roster.add(own, announced, g.at)
 	g.trackOwnID(c, v)
 	g.trackSilence(v)
-	made := g.serverPattern(nil, v)
+	made := g.serverPattern(nil, g.hideChat(v, true))
 	if reply := g.quirks.Reply(); reply != nil && fits(reply.To) {
 		if m, ok := made.(map[string]any); ok {
 			m[reply.Key] = transcript.MatcherOf("$any", true)

@@ -31,7 +31,7 @@ type Config struct {
 	Dir                   string
 	FileSize, TotalSize   int64
 	Taps, Buffer, History int
-	Live                  bool
+	Live, VerbatimChat    bool
 	Log                   *slog.Logger
 }
 
@@ -186,7 +186,7 @@ func (h *Hub) start(of admin.Selection) error {
 		title = "the clients in room " + of.Room
 	}
 	h.writers.Go(func() {
-		h.run(t, newWriter(title, func(dialect string) (output, error) { return h.folder.create(dialect, of.Room) }))
+		h.run(t, newWriter(title, h.cfg.VerbatimChat, func(dialect string) (output, error) { return h.folder.create(dialect, of.Room) }))
 	})
 	return nil
 }
@@ -260,7 +260,7 @@ func (h *Hub) Watch(ctx context.Context, participant string, to io.Writer) error
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { t.stop(nil) })()
-	h.run(t, newWriter("one client", func(string) (output, error) { return &live{to: to, left: h.cfg.FileSize}, nil }))
+	h.run(t, newWriter("one client", h.cfg.VerbatimChat, func(string) (output, error) { return &live{to: to, left: h.cfg.FileSize}, nil }))
 	return nil
 }
 

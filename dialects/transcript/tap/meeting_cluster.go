@@ -218,7 +218,7 @@ func (h *Hub) finishMeeting(ctx context.Context, q admin.TapRequest, others []br
 	if !isMixed(entries) && (!q.Meeting || !slices.ContainsFunc(entries, func(e entry) bool { return e.Frame != nil })) {
 		return result, nil
 	}
-	script, notes, err := h.transcribe(q.Room, entries, end)
+	script, notes, err := h.transcribe(q, entries, end)
 	if err != nil {
 		return result, err
 	}

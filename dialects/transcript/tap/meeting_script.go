@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/admin"
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/record"
 )
@@ -38,7 +39,7 @@ type meetingWriter struct {
 }
 
 // transcribe returns the transcript of a meeting, and the reasons why it is incomplete.
-func (h *Hub) transcribe(room string, entries []entry, end time.Duration) (_ *transcript.Script, notes []string, err error) {
+func (h *Hub) transcribe(q admin.TapRequest, entries []entry, end time.Duration) (_ *transcript.Script, notes []string, err error) {
 	defer func() { // the entries are untrusted input and must not crash the node
 		if recover() != nil {
 			err = errors.New("internal error while writing the transcript of a meeting")
@@ -53,7 +54,8 @@ func (h *Hub) transcribe(room string, entries []entry, end time.Duration) (_ *tr
 		current: map[string]*client{}, peers: map[bridge.PeerID]string{}, silent: map[bridge.PublicationID]bool{}, checked: map[string]string{},
 	}
 	o := w.options
-	o.Room, o.AnyLogin, o.Codecs, o.Before = room, h.site.AnyLogin, codecsOf, w.beforeAction
+	o.Room, o.AnyLogin, o.Codecs, o.Before = q.Room, h.site.AnyLogin, codecsOf, w.beforeAction
+	o.VerbatimChat = q.VerbatimChat || h.cfg.VerbatimChat
 	w.out = record.NewMeeting(o)
 	for i := range entries {
 		w.now = entries[i].At

@@ -7,13 +7,14 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/admin"
 )
 
 func TestDevicesStartAfterAResume(t *testing.T) {
 	inRig(t, "spreed", nil, func(t *testing.T, r *rig) {
 		id, pub := bridge.NewParticipantID(), bridge.NewPublicationID()
 		dial, self := &dialEntry{Dialect: "spreed", URI: "/spreed/ws"}, &personEntry{ID: id.String(), Name: "Sue", Self: true}
-		script, _, err := r.transcribe("team", []entry{
+		script, _, err := r.transcribe(admin.TapRequest{Selection: admin.Selection{Room: "team"}}, []entry{
 			{Conn: 1, Dial: dial},
 			{Conn: 1, Person: self},
 			{At: time.Second, Media: &mediaEntry{Fact: silent, Owner: id, Pub: pub, On: true}},

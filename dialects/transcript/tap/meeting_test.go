@@ -84,7 +84,7 @@ func TestMeetingHasCausalOrder(t *testing.T) {
 		say(anna, ben, "ping")
 		say(ben, anna, "pong")
 		text, _ := r.finishMeeting()
-		checkWords(t, text, `"Anna","dir":">" ping "Ben","dir":"<" ping "Ben","dir":">" pong "Anna","dir":"<" pong`, "incomplete")
+		checkWords(t, text, `"Anna","dir":">" 1) "Ben","dir":"<" 1) "Ben","dir":">" 2) "Anna","dir":"<" 2)`, "incomplete")
 		if len(other.meetings) > 0 {
 			t.Error("the other node has kept its log")
 		}
@@ -144,7 +144,7 @@ func TestVotesAreHidden(t *testing.T) {
 		sendText(c, `{"payload":{"content":"/vote salad","choice_id":77,"choice_ids":[77]},"chosen":[77],"text":"{\"chat\":\"/Vote 77\"}"}`)
 		receiveText(c, `{"payload":{"content":"Your vote for \"salad\" was counted.","results":[{"count":77}]},"counts":[77]}`)
 		sendText(c, `{"payload":{"content":"we vote tomorrow"}}`)
-		checkWords(t, r.text(), "/vote tomorrow", "salad 77")
+		checkWords(t, r.text(), "/vote (chat", "salad 77")
 	})
 }
 

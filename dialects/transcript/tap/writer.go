@@ -24,6 +24,8 @@ type writer struct {
 	create  func(dialect string) (output, error)
 	scripts map[string]*script
 	open    map[*conn]bool // connections whose dial step has been written
+
+	verbatimChat bool
 }
 
 type script struct {
@@ -32,8 +34,8 @@ type script struct {
 	out         output
 }
 
-func newWriter(title string, create func(string) (output, error)) *writer {
-	return &writer{title: title, create: create, scripts: map[string]*script{}, open: map[*conn]bool{}}
+func newWriter(title string, verbatimChat bool, create func(string) (output, error)) *writer {
+	return &writer{title: title, verbatimChat: verbatimChat, create: create, scripts: map[string]*script{}, open: map[*conn]bool{}}
 }
 
 func (w *writer) script(dialect string) (*script, error) {
@@ -49,6 +51,9 @@ func (w *writer) script(dialect string) (*script, error) {
 		return nil, errors.Join(err, out.Close())
 	}
 	r.Decode(codecsOf(dialect))
+	if w.verbatimChat {
+		r.KeepChat()
+	}
 	if _, ok := out.(*live); ok {
 		r.Verbatim()
 	}

@@ -60,7 +60,12 @@ func isEssential(d *quirks.Dialect, pattern any) bool {
 	own, announced := d.Roster(pattern)
 	changesRoster := f.State == "" && len(own)+len(announced) > 0
 	affectsCall := containsSDP(pattern) || d.HangsUp(pattern)
-	return f.IsResponse() || affectsCall || changesRoster || d.Chat(pattern) != "" || quirks.ExpectedNotice(pattern) != ""
+	return f.IsResponse() || affectsCall || changesRoster || d.Chat(pattern) != "" || containsNotice(pattern)
+}
+
+func containsNotice(pattern any) (found bool) {
+	transcript.ForEachObject(pattern, func(m map[string]any) { found = found || m["$notice"] != nil })
+	return found
 }
 
 // explainProblem returns the error for a finding. For a refusal it names the request and its likely causes.
