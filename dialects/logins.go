@@ -77,8 +77,8 @@ type watchedLogin struct {
 	end     func(context.Context) error
 }
 
-// WatchLogin calls end from the connection's goroutine when the login is revoked or its account
-// is deleted. An error from end closes the connection. The returned function cancels the watch.
+// WatchLogin calls end from the connection's goroutine when the login is revoked, its account is deleted
+// or its password is replaced. An error from end closes the connection. The returned function cancels the watch.
 func (c *Conn) WatchLogin(l gate.Login, end func(context.Context) error) (stop func()) {
 	if l.User == "" {
 		return func() {}
@@ -109,7 +109,7 @@ func (c *Conn) EndRevoked(ctx context.Context) error {
 		if !w.revoked.Swap(false) {
 			continue
 		}
-		c.Log.Info("session ended: login revoked or account deleted", "user", string(w.login.User))
+		c.Log.Info("session ended: login revoked, account deleted or password changed", "user", string(w.login.User))
 		if n := c.Env.Counts; n != nil {
 			n.Revoked.Add(1)
 		}

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -27,6 +28,8 @@ type Login struct {
 	Issued time.Time
 	// File is the user file of the dialect, or nil. A user of a user file must be listed in it.
 	File *Users
+	// Stamp is Users.Stamp at the time of the login, for a user of a user file.
+	Stamp string
 }
 
 // FileUser returns the user's name in the user file. It reports false for other account sources.
@@ -34,14 +37,10 @@ func (l Login) FileUser() (name string, ok bool) {
 	return strings.CutPrefix(string(l.User), fileUserPrefix)
 }
 
-// deleted reports whether the user came from a user file and is no longer listed.
-func (l Login) deleted() bool {
+// isOutdated reports whether the user came from a user file, and is no longer listed or has another password.
+func (l Login) isOutdated() bool {
 	name, ok := l.FileUser()
-	if !ok {
-		return false
-	}
-	_, listed := l.File.Lookup(name)
-	return !listed
+	return ok && !l.File.isCurrent(name, l.Stamp)
 }
 
 // revocation is the stored record of the latest revocation of a user, a grant or an issuer.
@@ -62,8 +61,8 @@ func (r revocation) covers(issued time.Time) bool {
 // choose the lifetime of tokens freely.
 const revocationLife = 100 * 365 * 24 * time.Hour
 
-// revocationTicket returns the ticket under which a user's revocation is stored. Its length must
-// not be 64: the k3k dialect of 0.2.0 redeems any ticket of that length that a client names.
+// revocationTicket returns the ticket under which a user's revocation is stored. Its form must not change, because stored
+// revocations would no longer be found.
 func revocationTicket(user bridge.UserID) bridge.Secret {
 	sum := sha256.Sum256([]byte(user))
 	return bridge.Secret("revocation/" + hex.EncodeToString(sum[:]))
@@ -86,7 +85,7 @@ type Revocations struct {
 	tickets func() TicketStore
 	log     *slog.Logger
 	swept   map[string]sweptGrant // by name; only Run accesses it
-	missing map[string]bool       // names of the sign-ins whose user the previous sweep did not find; only Run accesses it
+	stale   map[string]bool       // issuers of the sign-ins that the previous sweep found outdated; only Run accesses it
 
 	signInFile atomic.Pointer[Users]
 
@@ -164,16 +163,23 @@ func (r *Revocations) load(ctx context.Context, ticket bridge.Secret) (rec revoc
 	return rec, nil
 }
 
-// ErrRevoked is the cause of the error for a revoked login or grant, or a deleted account.
+// ErrRevoked is the cause of the error for a revoked login or grant, a deleted account, or a replaced password.
 var ErrRevoked = errors.New("login revoked")
 
 // Verify checks that a login is still valid. It returns the login with an unknown or future issue
-// time replaced by the current time. The error is Unauthenticated with the cause ErrRevoked, or
-// Unavailable if the store cannot be read.
+// time replaced by the current time, and with its Stamp. The error is Unauthenticated with the cause
+// ErrRevoked, or Unavailable if the store cannot be read.
 func (r *Revocations) Verify(ctx context.Context, l Login) (Login, error) {
 	now := time.Now()
-	if l.deleted() {
-		return l, &bridge.Error{Code: bridge.Unauthenticated, Msg: "the account no longer exists", Err: ErrRevoked}
+	if name, ok := l.FileUser(); ok {
+		current := l.File.Stamp(name) // before the check, so that a concurrent change ends the result
+		switch {
+		case current == "":
+			return l, &bridge.Error{Code: bridge.Unauthenticated, Msg: "the account no longer exists", Err: ErrRevoked}
+		case l.isOutdated():
+			return l, &bridge.Error{Code: bridge.Unauthenticated, Msg: "the password has changed; log in again", Err: ErrRevoked}
+		}
+		l.Stamp = cmp.Or(l.Stamp, current)
 	}
 	if r != nil && l.User != "" {
 		rec, err := r.load(ctx, revocationTicket(l.User))

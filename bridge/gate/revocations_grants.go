@@ -142,8 +142,8 @@ func (r *Revocations) CheckGrant(ctx context.Context, g bridge.Grant) error {
 	if r == nil {
 		return nil
 	}
-	if r.isHolderDeleted(g) {
-		return &bridge.Error{Code: bridge.Forbidden, Msg: "cannot join: the account no longer exists", Err: ErrRevoked}
+	if r.isOfOutdatedSignIn(g) {
+		return &bridge.Error{Code: bridge.Forbidden, Msg: "cannot join: the account no longer exists, or its password has changed", Err: ErrRevoked}
 	}
 	ctx, cancel := context.WithTimeout(ctx, grantCheckTimeout)
 	defer cancel()

@@ -24,11 +24,11 @@ type loginWatch struct {
 
 	// Only Run accesses these fields.
 	generation string // in which the login was last found valid; empty: not checked yet
-	missing    bool   // the previous sweep did not find the user in the user file
+	outdated   bool   // the previous sweep found the login outdated
 }
 
-// Watch calls notify once, from another goroutine, when the login is revoked or its user is
-// deleted from the user file. notify must not block. The watch ends with ctx or when stop is
+// Watch calls notify once, from another goroutine, when the login is revoked, or the user file no
+// longer has its user and password. notify must not block. The watch ends with ctx or when stop is
 // called.
 func (r *Revocations) Watch(ctx context.Context, l Login, notify func()) (stop func()) {
 	if r == nil || l.User == "" {
@@ -63,7 +63,7 @@ func (r *Revocations) Run(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		r.sweepDeleted()
+		r.sweepOutdated()
 		if err := r.sweepRevoked(ctx); err != nil && ctx.Err() == nil {
 			warnings.Do(func() { r.log.Warn("revocation check failed; open sessions are kept", "err", err) })
 		}
@@ -76,16 +76,16 @@ func (r *Revocations) snapshot() []*loginWatch {
 	return slices.Collect(maps.Keys(r.watches))
 }
 
-// sweepDeleted ends the watches of users who are missing from their user file in two consecutive
+// sweepOutdated ends the watches whose user and password are missing from their user file in two consecutive
 // sweeps. One is not enough: a file that is rewritten in place is empty for a moment.
-func (r *Revocations) sweepDeleted() {
+func (r *Revocations) sweepOutdated() {
 	for _, w := range r.snapshot() {
-		missing := w.login.deleted()
-		if missing && w.missing {
+		outdated := w.login.isOutdated()
+		if outdated && w.outdated {
 			r.remove(w)
 			w.notify()
 		}
-		w.missing = missing
+		w.outdated = outdated
 	}
 }
 
@@ -97,7 +97,7 @@ func (r *Revocations) sweepRevoked(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
-	r.sweepDeletedHolders(ctx, sessions)
+	r.sweepOutdatedSignIns(ctx, sessions)
 	value, err := r.tickets().Get(ctx, generationTicket)
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return nil // there has been no revocation

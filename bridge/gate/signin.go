@@ -13,6 +13,8 @@ import (
 
 const (
 	signInPrefix = "sign-in-"
+	// stampSeparator precedes the Login.Stamp in the ID of a sign-in.
+	stampSeparator = "_"
 	// loginNamePrefix and a user form the revocable name that stands for the user's logins.
 	loginNamePrefix = "login:"
 
@@ -43,11 +45,27 @@ func NewSignIn(user bridge.UserID, issued time.Time, life time.Duration) SignIn 
 	return SignIn{ID: bridge.GrantID(signInPrefix + rand.Text()), User: user, Issued: issued, Expires: issued.Add(life)}
 }
 
+// WithStamp returns a new sign-in that ends when its user's password changes; see Users.Stamp. The stamp may be empty. It
+// becomes part of the ID, so that the sign-in's grants have it too.
+func (s SignIn) WithStamp(stamp string) SignIn {
+	if stamp != "" {
+		s.ID += bridge.GrantID(stampSeparator + stamp)
+	}
+	return s
+}
+
+// stampOf returns the stamp in a sign-in's ID or in the Issuer of its grants, or "".
+func stampOf(issuer string) string {
+	id, _, _ := strings.Cut(issuer, bridge.IssuerSeparator)
+	_, stamp, _ := strings.Cut(id, stampSeparator)
+	return stamp
+}
+
 // GrantID returns the ID under which the browser attends meetings. It does not change when the user signs in again.
 func (s SignIn) GrantID() bridge.GrantID { return cmp.Or(s.First, s.ID) }
 
 // Grant returns a grant that replaces a room's passwords. It is revoked by SignOut, with the user's logins, and when the
-// user is deleted from the user file.
+// user file no longer has the user and the password.
 func (s SignIn) Grant(room bridge.RoomID, role bridge.Role) bridge.Grant {
 	return bridge.Grant{ID: s.GrantID(), Kind: bridge.GrantLink, Holder: string(s.User), Issuer: string(s.ID), Issued: s.Issued, Room: room, Role: role}
 }
@@ -60,7 +78,7 @@ func (r *Revocations) SetSignInFile(u *Users) { r.signInFile.Store(u) }
 
 // VerifySignIn returns Unauthenticated if a sign-in has ended, and Unavailable if that cannot be checked.
 func (r *Revocations) VerifySignIn(ctx context.Context, s SignIn) error {
-	if _, err := r.Verify(ctx, Login{User: s.User, Issued: s.Issued, File: r.signInFile.Load()}); err != nil {
+	if _, err := r.Verify(ctx, Login{User: s.User, Issued: s.Issued, File: r.signInFile.Load(), Stamp: stampOf(string(s.ID))}); err != nil {
 		return err
 	}
 	ended, err := r.RevokedAt(ctx, string(s.ID))
@@ -86,22 +104,31 @@ func (r *Revocations) SignOut(ctx context.Context, s SignIn) error {
 	return r.revokeGrantFor(ctx, s.ID, life)
 }
 
-// isHolderDeleted reports whether a grant derives from the sign-in of a user who has been deleted from the user file. A
+// isOfOutdatedSignIn reports whether a grant derives from a sign-in whose user and password the user file no longer has. A
 // node without that file cannot tell, but may own the room.
-func (r *Revocations) isHolderDeleted(g bridge.Grant) bool {
+func (r *Revocations) isOfOutdatedSignIn(g bridge.Grant) bool {
 	file := r.signInFile.Load()
-	return file != nil && IsOfSignIn(g) && Login{User: bridge.UserID(g.Holder), File: file}.deleted()
+	return file != nil && IsOfSignIn(g) && Login{User: bridge.UserID(g.Holder), File: file, Stamp: stampOf(g.Issuer)}.isOutdated()
 }
 
-// sweepDeletedHolders is sweepDeleted for the sessions that have the grant of a sign-in.
-func (r *Revocations) sweepDeletedHolders(ctx context.Context, sessions map[string][]bridge.LocalSession) {
-	before := r.missing
-	r.missing = map[string]bool{}
+// sweepOutdatedSignIns is sweepOutdated for the sessions that have the grant of a sign-in.
+func (r *Revocations) sweepOutdatedSignIns(ctx context.Context, sessions map[string][]bridge.LocalSession) {
+	before := r.stale
+	r.stale = map[string]bool{}
+	var ended []bridge.LocalSession
 	for name, holders := range sessions {
-		if strings.HasPrefix(name, loginNamePrefix) && r.isHolderDeleted(holders[0].Grant) {
-			if r.missing[name] = true; before[name] {
-				bridge.EndRevoked(ctx, holders)
+		if !strings.HasPrefix(name, loginNamePrefix) {
+			continue
+		}
+		for _, s := range holders {
+			if !r.isOfOutdatedSignIn(s.Grant) {
+				continue
+			}
+			r.stale[s.Grant.Issuer] = true
+			if before[s.Grant.Issuer] {
+				ended = append(ended, s)
 			}
 		}
 	}
+	bridge.EndRevoked(ctx, ended)
 }

@@ -36,6 +36,8 @@ type Users struct {
 	path string
 	log  *slog.Logger
 
+	firstStamps map[string]bool // see isCurrent
+
 	mu    sync.Mutex
 	known userTable
 	stamp fileStamp
@@ -91,6 +93,7 @@ func NewUsers(path string, log *slog.Logger) (*Users, error) {
 	}
 	u.stamp = s
 	u.known, err = readUsers(path)
+	u.firstStamps = u.known.collectStamps()
 	return u, err
 }
 

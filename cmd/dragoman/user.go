@@ -82,7 +82,7 @@ func userRevoke(n *adminTarget) *cobra.Command {
 		},
 	}
 	c.Flags().DurationVar(&undated, "refuse-undated", admin.DefaultRefuseUndated, "how long to refuse the user's credentials that have no issue time")
-	c.Flags().BoolVar(&loginsOnly, "logins-only", false, "keep the user's codes, links and PINs, as after a password change")
+	c.Flags().BoolVar(&loginsOnly, "logins-only", false, "keep the user's codes, links and PINs, as after a password change at a callback or an identity provider")
 	outputFlag(c, &output)
 	return c
 }

@@ -110,7 +110,7 @@ func userAdd(n *adminTarget) *cobra.Command {
 func userPassword(n *adminTarget) *cobra.Command {
 	c := &cobra.Command{
 		Use: "password USER", Short: "Change a password in the user file",
-		Long:    "Changes a user's password in each configured user file that lists the user.",
+		Long:    "Changes a user's password in each configured user file that lists the user. The user's tokens and\nopen sessions end.",
 		Example: "  dragoman user password jane@example.org",
 	}
 	return userFileCommand(n, c, func(user string, paths []string, hash bridge.Secret) error {
@@ -126,7 +126,7 @@ func userPassword(n *adminTarget) *cobra.Command {
 			}
 			if err == nil {
 				missing = nil
-				c.Printf("changed the password of file:%s in %s\nto end the open sessions, run: dragoman user revoke --logins-only file:%[1]s\n", name, path)
+				c.Printf("changed the password of file:%s in %s\n", name, path)
 			}
 		}
 		return missing

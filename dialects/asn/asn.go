@@ -230,6 +230,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	}
 	env.CalendarDomain = cfg.Domain
 	d.server = &server{cfg: cfg, env: env, bus: newBus(env), passwords: passwords, thirdParty: third}
+	d.server.loadFirstStamps()
 	if !env.Dev {
 		issuer := false
 		if env.Login != nil {

@@ -28,7 +28,8 @@ type account struct {
 	AuthTime int64 `json:"auth_time_ms,omitempty"` // Unix milliseconds of the login
 	Expires  int64 `json:"exp,omitempty"`          // Unix seconds at which the presented token expires; 0: no token
 
-	Host gate.HostVerdict `json:"host,omitzero"`
+	Host  gate.HostVerdict `json:"host,omitzero"`
+	Stamp string           `json:"stamp,omitempty"` // see gate.Login.Stamp
 }
 
 func (a account) known() bool { return a.User != "" }
@@ -44,17 +45,20 @@ func (a account) person() schedule.Person {
 }
 
 func (c Claims) account() account {
-	return account{User: c.User, Login: c.Login, Name: c.Name, Mail: c.Mail, AuthTime: cmp.Or(c.AuthTime, c.Issued*1000), Expires: c.Expires, Host: c.Host}
+	return account{
+		User: c.User, Login: c.Login, Name: c.Name, Mail: c.Mail, AuthTime: cmp.Or(c.AuthTime, c.Issued*1000), Expires: c.Expires,
+		Host: c.Host, Stamp: c.Stamp,
+	}
 }
 
 func (a account) claims() Claims {
-	return Claims{User: a.User, Login: a.Login, Name: a.Name, Mail: a.Mail, AuthTime: a.AuthTime, Expires: a.Expires, Host: a.Host}
+	return Claims{User: a.User, Login: a.Login, Name: a.Name, Mail: a.Mail, AuthTime: a.AuthTime, Expires: a.Expires, Host: a.Host, Stamp: a.Stamp}
 }
 
 // passwordAccount returns the account of a password login. If no verified mail address is known and the login name
 // is a mail address, the login name is used.
-func passwordAccount(g bridge.Principal, login string, at time.Time) account {
-	a := account{User: g.User, Login: login, AuthTime: at.UnixMilli()}
+func passwordAccount(g bridge.Principal, login string, at time.Time, stamp string) account {
+	a := account{User: g.User, Login: login, AuthTime: at.UnixMilli(), Stamp: stamp}
 	if g.Name != login {
 		a.Name = g.Name
 	}
@@ -87,7 +91,7 @@ func (srv *server) logIn(ctx context.Context, r *http.Request, user string, pass
 	if user == "" {
 		return account{}, bridge.Errorf(bridge.Unauthenticated, "the user name is missing")
 	}
-	at := time.Now() // before the check, so that a concurrent revocation covers this login
+	at, stamp := time.Now(), srv.userFile().Stamp(user) // before the check, so that a concurrent revocation or change ends this login
 	g, err := srv.env.CheckPassword(ctx, srv.passwords, c)
 	if err == nil && g.User == "" {
 		err = bridge.Errorf(bridge.Unauthenticated, "the user could not be verified")
@@ -95,7 +99,7 @@ func (srv *server) logIn(ctx context.Context, r *http.Request, user string, pass
 	if err != nil {
 		return account{}, err
 	}
-	return passwordAccount(g, user, at), nil
+	return passwordAccount(g, user, at, stamp), nil
 }
 
 // authenticateToken verifies the token of a login.

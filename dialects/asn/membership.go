@@ -71,8 +71,7 @@ func (srv *server) newMembership(ctx context.Context, h *connHandler, session *b
 		calls: reassembler{}, wants: map[rose.ConferenceMediaType]sendSettings{}, downs: map[string]*downlink{}, peerConns: map[bridge.PeerID]peerConn{},
 		changedBy: map[bridge.ParticipantID]bridge.ParticipantID{}, givenImages: map[bridge.ParticipantID]string{},
 	}
-	// A party from another node has no token here; the time of its join stands in for its login.
-	ms.login = srv.loginOf(account{User: session.At.Self.User, AuthTime: session.At.Self.Joined.UnixMilli()})
+	ms.login = srv.assumeLogin(session.At.Self)
 	ms.talk = &talkerList{membership: ms, pendingEnds: map[bridge.ParticipantID]func(){}}
 	if err := ms.attach(ctx); err != nil {
 		return nil, err

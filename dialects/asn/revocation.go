@@ -12,10 +12,40 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
+// stampsTimeout bounds loadFirstStamps, which delays the node's start.
+const stampsTimeout = 10 * time.Second
+
+// userFile returns nil if the accounts have another source.
+func (srv *server) userFile() *gate.Users {
+	file, _ := srv.passwords.(*gate.Users)
+	return file
+}
+
+// loadFirstStamps prepares the user file for the tokens of 0.11.0, which have no stamp.
+func (srv *server) loadFirstStamps() {
+	file := srv.userFile()
+	if file == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), stampsTimeout)
+	defer cancel()
+	if err := file.LoadFirstStamps(ctx, srv.env.Store.Tickets(), Name); err != nil {
+		srv.env.Log.Warn("could not load the state of the user file; tokens of the previous release may outlast a change of the password", "err", err)
+	}
+}
+
+// assumeLogin returns the login of a party from another node, which has no token here. That node has checked the password.
+func (srv *server) assumeLogin(p bridge.Participant) gate.Login {
+	l := srv.loginOf(account{User: p.User, AuthTime: p.Joined.UnixMilli()})
+	if name, ofFile := l.FileUser(); ofFile {
+		l.Stamp = l.File.Stamp(name)
+	}
+	return l
+}
+
 // loginOf returns the login that an account derives from.
 func (srv *server) loginOf(a account) gate.Login {
-	l := gate.Login{User: a.User}
-	l.File, _ = srv.passwords.(*gate.Users)
+	l := gate.Login{User: a.User, File: srv.userFile(), Stamp: a.Stamp}
 	if a.AuthTime != 0 {
 		l.Issued = time.UnixMilli(a.AuthTime)
 	}
@@ -51,7 +81,7 @@ func (srv *server) verifyAccount(ctx context.Context, a account) (account, error
 	}
 	if name, ofFile := l.FileUser(); ofFile {
 		if g, listed := l.File.Lookup(name); listed {
-			return passwordAccount(g, name, l.Issued), nil
+			return passwordAccount(g, name, l.Issued, l.Stamp), nil
 		}
 	}
 	return a, nil

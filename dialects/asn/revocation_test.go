@@ -89,7 +89,7 @@ func withUserFile(file string) func(*world) {
 
 func TestLostAccess(t *testing.T) {
 	hash := string(gate.Hash("pass"))
-	for _, how := range []string{"deleted", "revoked"} {
+	for _, how := range []string{"deleted", "revoked", "new password"} {
 		t.Run(how, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "users")
 			writeUsers(t, file, "alice:"+hash, "bob:"+hash)
@@ -112,10 +112,15 @@ func TestLostAccess(t *testing.T) {
 					t.Fatal("a party of a valid user was removed")
 				}
 
-				if how == "deleted" {
+				switch how {
+				case "deleted":
 					writeUsers(t, file, "bob:"+hash)
-				} else if _, err := w.Env.Revocations.Revoke(t.Context(), "file:alice", 0); err != nil {
-					t.Fatal(err)
+				case "new password": // the same text with another salt, so that the helpers can log in
+					writeUsers(t, file, "alice:"+string(gate.Hash("pass"))+" # changed", "bob:"+hash)
+				default:
+					if _, err := w.Env.Revocations.Revoke(t.Context(), "file:alice", 0); err != nil {
+						t.Fatal(err)
+					}
 				}
 				w.checkRefused(t, token, proxy.SessionID)
 				if code := closeCode(idle, 6*time.Second); code != websocket.ClosePolicyViolation {
@@ -128,7 +133,7 @@ func TestLostAccess(t *testing.T) {
 				if !w.partyExists(bob) || w.renew(bobToken) == "" {
 					t.Error("another user lost access")
 				}
-				if how == "revoked" && w.renew(w.token("alice")) == "" {
+				if how != "deleted" && w.renew(w.token("alice")) == "" {
 					t.Error("a new login after the revocation was refused")
 				}
 				first.Close()

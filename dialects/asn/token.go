@@ -31,7 +31,8 @@ type Claims struct {
 	Issued     int64         `json:"iat"` // seconds
 	Expires    int64         `json:"exp"` // seconds
 
-	Host gate.HostVerdict `json:"host,omitzero"` // of the login; renewal keeps it
+	Host  gate.HostVerdict `json:"host,omitzero"`   // of the login; renewal keeps it
+	Stamp string           `json:"stamp,omitempty"` // see gate.Login.Stamp
 }
 
 // grant returns the grant of a token that the operator or the third party has bound to a conference. Any other token is

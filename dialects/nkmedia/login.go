@@ -45,7 +45,7 @@ func (h *connHandler) login(ctx context.Context, q *request, data json.RawMessag
 	case err != nil || displayName(v.text("user")) == "" || !v.has("pass") && h.server.cfg.Callback == "":
 		return h.refuseCredentials(ctx, q)
 	}
-	at := time.Now() // before the check, so that a concurrent revocation covers this login
+	login := h.server.startLogin(v.text("user"))
 	grant, err := h.authenticate(ctx, v, extraFields(data))
 	if err != nil {
 		h.log.Info("login refused", "err", err)
@@ -63,7 +63,7 @@ func (h *connHandler) login(ctx context.Context, q *request, data json.RawMessag
 	for _, t := range own {
 		h.subs.add(subscription{topic: t, auto: true})
 	}
-	h.watchLogin(at)
+	h.watchLogin(login)
 	q.after(h.ping)
 	result := object{"session_id": h.api}
 	if servers := h.iceServers(); len(servers) > 0 {
@@ -84,10 +84,17 @@ func (h *connHandler) iceServers() (all []object) {
 	return all
 }
 
-// watchLogin closes the connection when its login is revoked or the user is deleted.
-func (h *connHandler) watchLogin(issued time.Time) {
-	file, _ := h.server.users.(*gate.Users)
-	h.conn.WatchLogin(gate.Login{User: h.grant.User, Issued: issued, File: file}, func(context.Context) error {
+// startLogin returns a login without its user. It precedes the check of the password, so that a concurrent revocation or
+// change of the password ends the login.
+func (srv *server) startLogin(name string) gate.Login {
+	file, _ := srv.users.(*gate.Users)
+	return gate.Login{Issued: time.Now(), File: file, Stamp: file.Stamp(name)}
+}
+
+// watchLogin closes the connection when its login ends.
+func (h *connHandler) watchLogin(l gate.Login) {
+	l.User = h.grant.User
+	h.conn.WatchLogin(l, func(context.Context) error {
 		return hangup(dialects.RevokedReason)
 	})
 }

@@ -50,21 +50,22 @@ func TestLostAccess(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	list("deleted", "revoked", "kept")
+	list("deleted", "revoked", "kept", "changed")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.EnableRevocations()
 		w.configure(func(c *nkmedia.Config) { c.UserFile = file })
 		defer w.open().Close()
 		closed := map[string]<-chan struct{}{}
-		for _, name := range []string{"deleted", "revoked", "kept"} {
+		for _, name := range []string{"deleted", "revoked", "kept", "changed"} {
 			closed[name] = w.logInIdle(name)
 		}
-		list("revoked", "kept")
+		list("revoked", "kept", "changed:"+string(gate.Hash("pass"))+" #")
 		w.Revoke("file:revoked")
 		closed["new login"] = w.logInIdle("revoked")
+		closed["new password"] = w.logInIdle("changed")
 		w.AwaitSweeps()
-		for name, want := range map[string]bool{"deleted": true, "revoked": true, "kept": false, "new login": false} {
+		for name, want := range map[string]bool{"deleted": true, "revoked": true, "changed": true, "kept": false, "new login": false, "new password": false} {
 			got := false
 			select {
 			case <-closed[name]:

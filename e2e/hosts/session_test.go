@@ -6,10 +6,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"dragoman/bridge/gate"
 	"dragoman/bridge/gate/oidctest"
 	"dragoman/config"
 	"dragoman/dialects/admin"
@@ -21,6 +23,13 @@ func TestSessionEnds(t *testing.T) {
 	for name, end := range map[string]func(jane client, n *node.Node){
 		"sign-out": func(jane client, _ *node.Node) { jane.do(200, "DELETE", "session", nil) },
 		"deletion": func(jane client, _ *node.Node) { jane.writeUsers("joe") },
+		"new password": func(jane client, _ *node.Node) {
+			text, err := os.ReadFile(jane.users)
+			jane.check(err)
+			changed, _, err := gate.ReplaceHash(jane.users, string(text), "jane", gate.Hash("another password"))
+			jane.check(err)
+			jane.check(os.WriteFile(jane.users, []byte(changed), 0o600))
+		},
 		"revocation": func(jane client, n *node.Node) {
 			_, err := operator(n).Revoke(jane.Context(), admin.Revoke{User: "file:jane", LoginsOnly: true})
 			jane.check(err)

@@ -29,7 +29,8 @@ type session struct {
 	// Stamp is the passwordStamp at the time of the sign-in.
 	Stamp string `json:"stamp,omitempty"`
 
-	expired bool // set by verifySession
+	expired    bool   // set by verifySession
+	loginStamp string // gate.Login.Stamp; set only during a sign-in
 }
 
 func (u *session) account() persist.AccountID { return persist.AccountOf(u.User) }

@@ -22,6 +22,8 @@ func (s *Server) signInByPassword(ctx context.Context, r *request) (any, error) 
 	}
 	form.User = gate.ResolveLogin(s.cfg.Passwords, form.User)
 	r.user.Stamp = s.passwordStamp(form.User) // before the check, so that a concurrent change ends the session
+	file, _ := s.cfg.Passwords.(*gate.Users)
+	r.user.loginStamp = file.Stamp(form.User)
 	c := bridge.Credentials{Dialect: s.cfg.PasswordDialect, Remote: dialects.Remote(r.Request), User: form.User, Secret: bridge.Secret(form.Password)}
 	issued := time.Now()
 	p, err := s.checkPassword(ctx, c)
@@ -60,7 +62,7 @@ func (s *Server) signIn(ctx context.Context, r *request, res gate.AuthResult, is
 	if err := s.cfg.Budget.Take(bridge.Creator{User: "sign-in " + res.User}); err != nil {
 		return err
 	}
-	r.user.SignIn = gate.NewSignIn(res.User, issued, s.cfg.LoginLife)
+	r.user.SignIn = gate.NewSignIn(res.User, issued, s.cfg.LoginLife).WithStamp(r.user.loginStamp)
 	r.user.Host = res.Host
 	if was, err := s.readSession(r.Request); err == nil && was.User == res.User {
 		r.user.First = was.GrantID()
