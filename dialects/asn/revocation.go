@@ -24,7 +24,7 @@ func (srv *server) userFile() *gate.Users {
 // loadFirstStamps prepares the user file for the tokens of 0.11.0, which have no stamp.
 func (srv *server) loadFirstStamps() {
 	file := srv.userFile()
-	if file == nil {
+	if file == nil || srv.env.Revocations == nil { // the check of the configuration has no database
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stampsTimeout)
