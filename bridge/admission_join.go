@@ -79,7 +79,7 @@ type JoinRequest struct {
 	Probe *JoinProbe
 	// Reconnects is set for a client that has lost its connection and joins again by itself, with the same ID. It is a
 	// verified time at which the client was connected, at the latest that of its previous join. The client continues its
-	// Stay. The join fails if a moderator has removed the participant; see IsKicked.
+	// Stay. The join fails if a moderator has removed the participant or has ended a meeting since; see IsKicked and HasMissedEnd.
 	Reconnects time.Time
 	// Alias is the room that a reconnecting client has named, if it was moved from there to Room; see Session.Move. The
 	// join fails with NotFound unless the client continues its stay in Room.

@@ -11,7 +11,7 @@ import (
 )
 
 // epochLife is how long a room's epoch outlasts its last write. A node that hangs for longer can miss a deletion.
-const epochLife = 7 * 24 * time.Hour
+const epochLife = bridge.EndLife
 
 // allClusters is the scope of the changes of a stored room.
 const allClusters = ""

@@ -1,6 +1,7 @@
 package asn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -108,7 +109,7 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 		Name: bridge.Truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
 		Shows: shows, Attrs: h.partyAttrs(text, self.ImageID),
 	}
-	req.ID = h.formerParty.id
+	req.ID = cmp.Or(h.formerParty.id, newPartyID())
 	req.Reconnects = h.formerParty.reconnects
 	h.formerParty = formerParty{}
 	if who.known() {
@@ -211,12 +212,12 @@ type formerParty struct {
 // refuseRejoin returns the error for the session token of an ended party, and prepares the connection's next join. After
 // errNoParty a client joins again by itself, so a kick needs another error.
 func (h *connHandler) refuseRejoin(ctx context.Context, id bridge.ParticipantID, room bridge.RoomID) error {
-	earliest := time.Unix(1, 0) // a session token has no time; the room knows that of the party's last join
+	earliest := time.Unix(1, 0) // the room knows the time of the party's last join
 	if bridge.WasKicked(ctx, h.server.env.Host, room, id, earliest) {
 		h.formerParty = formerParty{id: id}
 		return fail(rose.Forbidden, "a moderator has removed you from the conference")
 	}
-	h.formerParty = formerParty{id: id, reconnects: earliest}
+	h.formerParty = formerParty{id: id, reconnects: findFirstJoin(id)}
 	return errNoParty
 }
 

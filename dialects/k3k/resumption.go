@@ -206,6 +206,9 @@ func readRecord(data []byte, err error) (*resumptionRecord, error) {
 	if err == nil {
 		err = json.Unmarshal(data, r)
 	}
+	if err == nil && r.hasExpired() {
+		return new(resumptionRecord), bridge.Errorf(bridge.NotFound, "the resumption token has expired")
+	}
 	return r, err
 }
 
@@ -268,6 +271,9 @@ func (h *connHandler) releaseResumption(ctx context.Context, cause error) {
 		life = restartLife // without the token, the page would join as a new participant
 	}
 	h.server.copyResumption(r, lostCopyLife)
+	if mayReconnect := !r.HungUp && !r.Connected.IsZero(); mayReconnect {
+		r.Expires, life = time.Now().Add(life), lostRecordLife
+	}
 	if err := h.server.storeOrHold(ctx, r.Resumption, r, life); err != nil {
 		h.baseLog.Warn("could not release resumption token", "err", err)
 	}

@@ -56,6 +56,8 @@ func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnField
 	was, err := srv.findResumption(ctx, *c, q)
 	if c.Key = q.Key; was != nil {
 		c.resume(was)
+	} else if err == nil {
+		c.Connected = srv.findLostConnection(ctx, *c, q.Resumption)
 	}
 	c.Key = cmp.Or(c.Key, issuedKeyPrefix+rand.Text())
 	return was, err

@@ -65,6 +65,9 @@ type resumptionRecord struct {
 
 	Unopened  bool   `json:"unopened,omitempty"` // no connection has used the token, so the client may not have received it
 	presented string // the token in the request; see loadPresented
+
+	// Expires is set if the record outlasts its token; see findLostConnection.
+	Expires time.Time `json:"expires,omitzero"`
 }
 
 // newToken returns 64 random letters and digits.

@@ -91,5 +91,8 @@ func (srv *server) loadMissedToken(ctx context.Context, p *connectParams) (_ acc
 		return accessToken{}, false
 	}
 	token, err := srv.verifyToken(move.Token)
+	if move.At.After(token.joined) { // the token of a pending move has the join of the previous room
+		token.joined = move.At
+	}
 	return token, err == nil
 }

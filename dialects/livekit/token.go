@@ -76,6 +76,9 @@ func (srv *server) verifyToken(token string) (tok accessToken, err error) {
 	}
 	tok = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered)}
 	tok.refreshed, tok.joined = readRefreshClaims(token)
+	if tok.refreshed && registered.NotBefore != nil && time.Since(registered.NotBefore.Time) > bridge.EndLife {
+		return accessToken{}, jwt.ErrTokenExpired
+	}
 	if registered.ExpiresAt != nil {
 		tok.expires = registered.ExpiresAt.Time
 	}

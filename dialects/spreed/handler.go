@@ -55,6 +55,8 @@ type connHandler struct {
 
 	reconnects time.Time // bridge.JoinRequest.Reconnects for the Hello that a client repeats by itself; may be zero
 	dropsChat  bool      // see unblockChat
+	dated      time.Time // the issue time of a guest's resume token
+	rejoined   time.Time // see resumeClaims.rejoined
 }
 
 // pendingResume is a room membership that a reconnected client may resume.
@@ -84,7 +86,7 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	if known {
 		h.me, h.user, h.loggedIn = who.id, who.user, who.issued
 		h.returning = true
-		h.reconnects = who.issued
+		h.dated, h.rejoined, h.reconnects = who.issued, who.rejoined, who.since()
 		h.dropsChat = h.isPage()
 		h.watchLogin()
 		if err := h.takeOver(ctx); err != nil {
@@ -179,7 +181,7 @@ type requestHandler func(h *connHandler, ctx context.Context, r wire.Request) er
 func requestHandlers() map[string]requestHandler {
 	return map[string]requestHandler{
 		wire.TypeSelf:           (*connHandler).onSelf,
-		wire.TypeHello:          (*connHandler).onHello,
+		wire.TypeHello:          (*connHandler).onHelloAndRenew,
 		wire.TypeLeave:          (*connHandler).onLeave,
 		wire.TypeRoom:           (*connHandler).onRoom,
 		wire.TypeUsers:          (*connHandler).onUsers,

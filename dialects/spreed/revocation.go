@@ -38,14 +38,13 @@ func (h *connHandler) resumeClaim(ctx context.Context) (who resumeClaims, known 
 	return who, err == nil, err
 }
 
-// resumeToken returns a new resume token. A user's token is dated to the login, so that resuming
-// does not extend the login.
+// resumeToken returns a new resume token.
 func (h *connHandler) resumeToken() string {
-	issued := time.Now()
-	if h.user != "" {
-		issued = h.loggedIn
+	if h.dated.IsZero() || h.meeting != nil {
+		h.dated = time.Now()
 	}
-	return h.tokens.sealClaim(resumeClaims{id: h.me, user: h.user}, issued)
+	c := h.claims()
+	return h.tokens.sealClaim(c, c.issued)
 }
 
 // watchLogin closes the connection when the user's login is revoked.

@@ -61,8 +61,13 @@ func open(a cipher.AEAD, token string) (plain []byte, ok bool) {
 type resumeClaims struct {
 	id     bridge.ParticipantID
 	user   string
-	issued time.Time // set by openClaim
+	issued time.Time // in whole seconds; set by openClaim
+
+	rejoined time.Time // the client's latest join that has followed the end of a meeting; usually zero
 }
+
+// rejoinedMark is the additional data of a resume token that ends with resumeClaims.rejoined, in Unix nanoseconds.
+const rejoinedMark = "rejoined"
 
 // claimHead is the size of the issue time and participant id that precede the user in a resume token.
 const claimHead = 8 + 16
@@ -70,11 +75,32 @@ const claimHead = 8 + 16
 func (t tokens) sealClaim(c resumeClaims, now time.Time) string {
 	plain := binary.BigEndian.AppendUint64(nil, uint64(now.Unix()))
 	plain = append(plain, c.id.Bytes()...)
-	return seal(t.resume, append(plain, c.user...))
+	plain = append(plain, c.user...)
+	if c.rejoined.IsZero() {
+		return seal(t.resume, plain)
+	}
+	plain = binary.BigEndian.AppendUint64(plain, uint64(c.rejoined.UnixNano()))
+	return base64.RawURLEncoding.EncodeToString(t.resume.Seal(nil, nil, plain, []byte(rejoinedMark)))
+}
+
+// openRejoined decrypts a resume token that has resumeClaims.rejoined, and returns the data before that time.
+func (t tokens) openRejoined(token string) (plain []byte, rejoined time.Time, ok bool) {
+	sealed, err := base64.RawURLEncoding.Strict().DecodeString(token)
+	if err == nil {
+		plain, err = t.resume.Open(nil, nil, sealed, []byte(rejoinedMark))
+	}
+	end := len(plain) - 8
+	if err != nil || end < 0 {
+		return nil, rejoined, false
+	}
+	return plain[:end], time.Unix(0, int64(binary.BigEndian.Uint64(plain[end:]))), true
 }
 
 func (t tokens) openClaim(token string, now time.Time) (c resumeClaims, ok bool) {
 	plain, ok := open(t.resume, token)
+	if !ok {
+		plain, c.rejoined, ok = t.openRejoined(token)
+	}
 	if !ok || len(plain) < claimHead || expired(plain, now, resumeLife) {
 		return c, false
 	}

@@ -73,7 +73,10 @@ func TestSleep(t *testing.T) {
 			n.savePages("awake")
 			for _, p := range n.sleepers {
 				want := presence{Joined: true, Audio: !p.resetsDevices(), Camera: !p.resetsDevices(), Screen: p.kind == "livekit-client"}
-				if scenario == "waiting room" {
+				switch scenario {
+				case "end for all":
+					want = presence{}
+				case "waiting room":
 					want = presence{Waiting: true}
 				}
 				if got := n.observe(next, p); got != want {
