@@ -179,7 +179,6 @@ func (d SetupDialect) write(b *strings.Builder) {
 	if d.APIKey == "" {
 		return
 	}
-	b.WriteString("    own_rooms_only: true # applications and tokens reach only their own rooms, and those listed in open_rooms\n")
 	fmt.Fprintf(b, "    keys: # applications sign tokens with these; see also \"dragoman token %s\"\n      - key: %s\n", d.Name, d.APIKey)
 	if d.SecretFile != "" {
 		fmt.Fprintf(b, "        secret_file: %q\n", d.SecretFile)

@@ -61,7 +61,7 @@ func startProduction(t *testing.T, dir string, edit ...func(*config.Config)) pro
 			{Name: "asn", Enabled: true, Settings: map[string]any{"user_file": users}},
 			{Name: "nkmedia", Enabled: true, Settings: map[string]any{"user_file": users}},
 			{Name: "livekit", Enabled: true, Settings: map[string]any{
-				"keys": []any{map[string]any{"key": "key", "secret": apiSecret}}, "open_rooms": []any{"open/*"},
+				"keys": []any{map[string]any{"key": "key", "secret": apiSecret}}, "open_rooms": []any{"open/*", "hall"},
 			}},
 		}
 		for _, f := range edit {
@@ -212,7 +212,9 @@ func TestNkMEDIAConferenceNeedsAnAccount(t *testing.T) {
 		p.refuses(dialect, "Eve", "team", "")
 	}
 	p.admits("nkmedia", "Ben", "team", "")
-	p.admits("livekit", "Lena", "team", "")
+	p.refuses("livekit", "Lena", "team", "")
+	p.admits("nkmedia", "Anna", "open/team", "")
+	p.admits("livekit", "Lena", "open/team", "")
 }
 
 func TestRestartKeepsRoomsClosed(t *testing.T) {

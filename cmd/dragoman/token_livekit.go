@@ -25,7 +25,8 @@ func tokenLiveKit() *cobra.Command {
 		Use: "livekit", Short: "Generate a join token for LiveKit clients", Args: cobra.NoArgs,
 		Long: "Generates a token with which a LiveKit client joins one room. Pass the node's configuration, because\n" +
 			"the token is signed with one of dialects.livekit.keys. Without a configuration it is signed with the\n" +
-			"key of development mode. The token is not stored.",
+			"key of development mode. The token is not stored.\n\n" +
+			"A room of the operator or of a user admits the token only if dialects.livekit.open_rooms lists that room.",
 		Example: "  dragoman token livekit -c dragoman.yaml --room stand-up --identity ann --display-name Ann",
 	}
 	src, f := sourceFlags(c), c.Flags()

@@ -23,7 +23,6 @@ func withCaptionAgent(t *testing.T, f func(w *world)) {
 		w.Engine.Connects = true
 		w.Env.Store, w.Env.Config = &ticketStore{all: map[bridge.Secret][]byte{}}, dialecttest.Section(func(c *dialect.Config) {
 			c.Keys, c.Agents.Captions = []dialect.Key{{Key: "devkey", Secret: "secret"}}, "a"
-			c.OwnRoomsOnly = true
 		})
 		w.Open(d)
 		defer w.Close()

@@ -58,7 +58,7 @@ func TestCreateRoomWithEgress(t *testing.T) {
 func TestTokenWithEgress(t *testing.T) {
 	withRecorder(t, func(t *testing.T, w *world, rec *stubRecorder) {
 		w.join("ann")
-		if err := w.Env.Host.Create(t.Context(), bridge.Spec{ID: "opening"}); err != nil {
+		if err := w.Env.Host.Create(t.Context(), bridge.Spec{ID: "opening", Realm: bridge.TokenRealm}); err != nil {
 			t.Fatal(err)
 		}
 		for _, room := range []bridge.RoomID{"r", "opening", "new"} {

@@ -96,13 +96,16 @@ func (s *stubRecorder) plan(room bridge.RoomID) []byte {
 const listedWebhook = "http://app.test/hook?planted"
 
 // withRecorder is like inBubble, for a node with a recorder and outside development mode. The room r is open.
-func withRecorder(t *testing.T, f func(t *testing.T, w *world, rec *stubRecorder)) {
+func withRecorder(t *testing.T, f func(t *testing.T, w *world, rec *stubRecorder), configure ...func(*dialect.Config)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w, rec := &world{dialecttest.New(t, dialecttest.Options{})}, &stubRecorder{plans: map[bridge.RoomID][]byte{}}
 		w.Engine.Connects, w.Env.Dev, w.Env.Recorder = true, false, rec
 		w.Env.Config = dialecttest.Section(func(c *dialect.Config) {
 			c.Keys, c.OpenRooms, c.Webhooks = []dialect.Key{{Key: "devkey", Secret: "secret"}}, []string{"r"}, []dialect.Webhook{{URL: listedWebhook}}
+			for _, change := range configure {
+				change(c)
+			}
 		})
 		w.Open(dialect.New())
 		defer func() {
@@ -312,7 +315,7 @@ func TestEgressAuthorization(t *testing.T) {
 		if got := dialect.New().RenderRecordingWebhook(foreign); got != nil {
 			t.Errorf("the recording of another dialect is reported: %v", got)
 		}
-	})
+	}, func(c *dialect.Config) { c.OwnRoomsOnly = false })
 }
 
 func TestEgressListAndStop(t *testing.T) {

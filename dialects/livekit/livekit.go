@@ -46,7 +46,7 @@ type Config struct {
 	Create bool
 	// Names of rooms that token holders may share with clients that have no credential; * matches any text. In other rooms that a token or RoomService creates, clients of other dialects need an invitation code. In development mode all rooms are open.
 	OpenRooms []string
-	// Confine applications to the rooms that they have created and those in open_rooms. This applies to tokens, webhooks, all services and agents. If false, an application sees and can end every meeting.
+	// Confine applications to the rooms that they have created and those in open_rooms. This applies to tokens, webhooks, all services and agents. If false, an application sees and can end every meeting. In development mode the default is false.
 	OwnRoomsOnly bool
 	// Named room settings, which CreateRoom and tokens select with room_preset.
 	RoomPresets []RoomPreset
@@ -67,7 +67,7 @@ type Config struct {
 	// How long the server keeps refreshing a token, counted from when the application issued it. A client stays
 	// connected beyond that, but needs a new token to reconnect. This never shortens the token's own lifetime.
 	LoginLife time.Duration
-	// Receivers of LiveKit-format webhooks. Events cover the participants of all dialects, and all rooms unless own_rooms_only is set.
+	// Receivers of LiveKit-format webhooks. Events cover the participants of all dialects, in the rooms that own_rooms_only permits.
 	Webhooks []Webhook
 	// Workers of LiveKit's agents framework.
 	Agents agents.Config
@@ -84,7 +84,7 @@ type Key struct {
 // DefaultConfig returns the default settings.
 func DefaultConfig() Config {
 	return Config{
-		Create: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour,
+		Create: true, OwnRoomsOnly: true, Lossy: 500, MaxRequestElements: 30_000, MaxTrackInfoBytes: 16 << 10, LoginLife: 7 * 24 * time.Hour,
 		MaxTracks: 600, MaxDataBlobBytes: 64 << 10, MaxSIPRoutes: 1000, Agents: agents.Config{MaxDispatches: 32, MaxJobs: 1000},
 	}
 }
@@ -126,6 +126,12 @@ func (c Config) validateData() error {
 		return errors.New("max_data_blob_bytes: must be between 0 and 128 KiB")
 	}
 	return nil
+}
+
+// Shares reports whether OpenRooms has a room.
+func (c Config) Shares(room bridge.RoomID) bool {
+	open, _ := api.CompilePatterns(c.OpenRooms) // Mount reports the error
+	return api.Rooms{Open: open}.IsOpen(room)
 }
 
 // sendBuffer returns bridge.PeerOptions.SendBuffer: the bytes that the slowest client reads in four seconds. The
@@ -180,6 +186,7 @@ func (*Dialect) Policy(env dialects.Env) dialects.Policy {
 // Mount implements dialects.Dialect.
 func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	cfg := DefaultConfig()
+	cfg.OwnRoomsOnly = !env.Dev
 	if err := env.Config(&cfg); err != nil {
 		return err
 	}
@@ -202,7 +209,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	if err != nil {
 		return fmt.Errorf("open_rooms: %w", err)
 	}
-	rooms := api.Rooms{Host: env.Host, Dev: env.Dev, Open: openRooms, OwnOnly: cfg.OwnRoomsOnly}
+	rooms := api.Rooms{Host: env.Host, Dev: env.Dev, Open: openRooms, OwnOnly: cfg.OwnRoomsOnly, LogRefusal: newScopeLog(env)}
 	d.rooms = rooms
 	workers, err := agents.New(env, rooms, agents.Options{
 		Config: cfg.Agents, Create: cfg.Create, MaxRequestElements: cfg.MaxRequestElements,
@@ -218,6 +225,18 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	}
 	(&server{cfg: cfg, env: env, keys: &d.keys, rooms: rooms, agents: workers, egress: egress.New(env, rooms, cfg.hasWebhook)}).registerRoutes(newReportingMux(mux, &env))
 	return nil
+}
+
+// newScopeLog returns api.Rooms.LogRefusal. An application's response often does not show the reason.
+func newScopeLog(env dialects.Env) func(bridge.RoomID) {
+	const text = "LiveKit request refused: the room is closed to applications (dialects.livekit.own_rooms_only); to share it, list it in dialects.livekit.open_rooms"
+	return func(room bridge.RoomID) {
+		log := env.Log.Debug
+		if env.Refusals.Allow(text) {
+			log = env.Log.Info
+		}
+		log(text, "room", room)
+	}
 }
 
 // registerRoutes registers the routes of PROTOCOL.md 2.

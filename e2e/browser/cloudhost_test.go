@@ -39,8 +39,9 @@ func (in *internet) install(t *testing.T, program, proxy string) *cloudHost {
 		source = []string{"--cert-file", s.path("site.pem"), "--key-file", s.path("site.pem")}
 	}
 	s.run(append([]string{"config", "init", "dragoman.yaml", "--domain", siteDomain, "--address", fmt.Sprint("203.0.113.", link), "--data-dir", s.path("data")}, source...)...)
-	// LiveKit clients join the operator's rooms. Older releases lack the key.
-	s.write("dragoman.yaml", strings.Replace(s.read("dragoman.yaml"), "own_rooms_only: true", "own_rooms_only: false", 1))
+	// LiveKit clients join the operator's rooms. The previous release writes the key.
+	opener := strings.NewReplacer("own_rooms_only: true", "", "- name: livekit\n", "- name: livekit\n    own_rooms_only: false\n")
+	s.write("dragoman.yaml", opener.Replace(s.read("dragoman.yaml")))
 	return s
 }
 

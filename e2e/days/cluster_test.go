@@ -54,7 +54,7 @@ func installCluster(t *testing.T, names ...string) *cluster {
 func (c *cluster) install(name string) *clusterNode {
 	c.t.Helper()
 	n := &clusterNode{install(c.t), name, vacant.Addr(c.t)}
-	n.editLiveKit(func(section fields) { delete(section, "own_rooms_only") }) // a test may start 0.5.0 on its store
+	n.editLiveKit(func(section fields) { section["open_rooms"] = []string{"board"} })
 	must(c.t, os.WriteFile(n.file("cluster.keys"), []byte(c.key), 0o600))
 	must(c.t, os.WriteFile(n.file("store.key"), []byte("store "+c.key), 0o600))
 	n.configure(`{store: {url: %q, key_file: %q}, cluster: {node: %q, key_file: %q, bind: %q, link: {listen: %q}}}`,

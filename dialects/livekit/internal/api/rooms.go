@@ -30,7 +30,8 @@ type Rooms struct {
 	Dev  bool           // in development mode all rooms are open
 	Open *regexp.Regexp // nil if no room is open
 
-	OwnOnly bool // dialects.livekit.own_rooms_only
+	OwnOnly    bool                // dialects.livekit.own_rooms_only
+	LogRefusal func(bridge.RoomID) // required with OwnOnly
 }
 
 // InScope reports whether applications may see, hear of and control a room. A breakout room follows its main room.
@@ -45,6 +46,7 @@ func (r Rooms) CheckScope(ctx context.Context, room bridge.RoomID) error {
 	}
 	info, err := r.Host.Lookup(ctx, room)
 	if err == nil && !r.InScope(info) {
+		r.LogRefusal(room)
 		return bridge.Errorf(bridge.Forbidden, "the room is closed to applications (dialects.livekit.own_rooms_only): "+
 			"use another name, or ask the operator to list it in dialects.livekit.open_rooms")
 	}
@@ -82,6 +84,7 @@ func (r Rooms) WithAccessRules(s bridge.Spec) bridge.Spec {
 func (r Rooms) AsModerator(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
 	return bridge.AsService(ctx, r.Host, room, Name, func(x *bridge.Session) error {
 		if !r.InScope(x.At.Room) {
+			r.LogRefusal(room)
 			return ErrNoRoom()
 		}
 		return f(x)
