@@ -61,7 +61,7 @@ func startProduction(t *testing.T, dir string, edit ...func(*config.Config)) pro
 			{Name: "asn", Enabled: true, Settings: map[string]any{"user_file": users}},
 			{Name: "nkmedia", Enabled: true, Settings: map[string]any{"user_file": users}},
 			{Name: "livekit", Enabled: true, Settings: map[string]any{
-				"keys": []any{map[string]any{"key": "key", "secret": apiSecret}}, "open_rooms": []any{"open/*", "hall"},
+				"keys": []any{map[string]any{"key": "key", "secret": apiSecret}}, "open_rooms": []any{"open/*", "hall", "guarded"},
 			}},
 		}
 		for _, f := range edit {
