@@ -1,6 +1,7 @@
 package persist
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -25,8 +26,11 @@ func DerivedInviteCode(hash [16]byte) InviteCode {
 	return InviteCode{hash}
 }
 
-// Derived reports whether the code is a name-based UUID (version 5) instead of a random one. A stored code of that
-// kind belongs to one invitee.
+// NewPersonalCode returns a random code for which Derived is true.
+func NewPersonalCode() InviteCode { return DerivedInviteCode(bridge.NewUUID()) }
+
+// Derived reports whether the code is marked as a name-based UUID (version 5). A stored code of that kind belongs to one
+// invitee.
 func (c InviteCode) Derived() bool { return c.uuid[6]>>4 == 5 }
 
 // NewAddressCode returns a random code for which IsAddress is true.
@@ -50,6 +54,8 @@ type Invite struct {
 	Updated   time.Time
 	Expires   time.Time // zero: never
 	Active    bool      // false: revoked
+	// Invitee is set in a personal link that replaces the invitee's first one, whose code determines the same value.
+	Invitee bridge.UserID
 }
 
 // Good reports whether the invite is active and has not expired.
@@ -71,6 +77,8 @@ type Invites interface {
 	InviteReader
 	// Create stores an invite. It returns NotFound if the room is not stored.
 	Create(ctx context.Context, i Invite) error
+	// ListReplacements returns the invites of a room that have an Invitee, oldest first.
+	ListReplacements(ctx context.Context, room bridge.RoomID, invitee bridge.UserID) ([]Invite, error)
 	// Change changes Expires, Active, Updated and UpdatedBy.
 	Change(ctx context.Context, code InviteCode, change func(*Invite) error) (Invite, error)
 }
@@ -82,8 +90,8 @@ func (i Invite) Grant() bridge.Grant {
 		Room: i.Room, Issuer: i.Creator.Issuer(), Issued: i.Created, Expires: i.Expires,
 	}
 	if i.Code.Derived() {
-		g.Invitee = g.InvitedGuest()
-		g.Issued = i.Updated // an invitee who is invited again gets the same code
+		g.Invitee = cmp.Or(i.Invitee, g.InvitedGuest())
+		g.Issued = i.Updated // restoring a revoked user renews the same code
 	}
 	if i.Code.IsAddress() {
 		g.Holder, g.Waits = "meeting address", true

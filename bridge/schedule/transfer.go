@@ -11,7 +11,6 @@ import (
 	"dragoman/bridge/gate"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/mail"
-	"dragoman/bridge/schedule/mailed"
 )
 
 // A Transfer is the operator's request to pass a user's meetings, rooms and recordings to another account.
@@ -171,14 +170,11 @@ func (s *Service) adaptGrants(ctx context.Context, t Transfer, room bridge.RoomI
 	if err != nil || t.IsOnePerson() {
 		return err
 	}
-	own, err := s.env.Store.Invites().Change(ctx, mailed.Code(s.env.IDs, room, t.From.Mail), func(i *persist.Invite) error {
-		i.Active, i.Updated = false, time.Now()
-		return nil
-	})
-	if err == nil {
-		passed.Retired = append(passed.Retired, own.Grant().ID)
+	own, err := s.Links.DeactivatePersonal(ctx, room, t.From.Mail, t.To.Account())
+	for _, i := range own {
+		passed.Retired = append(passed.Retired, i.Grant().ID)
 	}
-	return bridge.IgnoreCode(err, bridge.NotFound)
+	return err
 }
 
 // exemptPreviousOwner protects the grants for an object that the previous owner has issued after a time. It deletes the

@@ -12,10 +12,11 @@ import (
 // invites implements persist.Invites.
 type invites struct{ *DB }
 
-const inviteColumns = `code, room, creator, created, updated_by, updated, expires, active`
+const inviteColumns = `code, room, creator, created, updated_by, updated, expires, active, invitee`
 
 func scanInvite(r row) (i persist.Invite, err error) {
-	err = r.Scan(idScanner{&i.Code}, &i.Room, idScanner{&i.Creator}, timeScanner{&i.Created}, idScanner{&i.UpdatedBy}, timeScanner{&i.Updated}, timeScanner{&i.Expires}, &i.Active)
+	err = r.Scan(idScanner{&i.Code}, &i.Room, idScanner{&i.Creator}, timeScanner{&i.Created}, idScanner{&i.UpdatedBy}, timeScanner{&i.Updated},
+		timeScanner{&i.Expires}, &i.Active, &i.Invitee)
 	return i, err
 }
 
@@ -26,8 +27,9 @@ func (s invites) Create(ctx context.Context, i persist.Invite) error {
 	}
 	i.Created, i.Updated = defaultDates(i.Created, i.Updated)
 	return s.writeTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, `INSERT INTO invites (`+inviteColumns+`) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
-			idText(i.Code), string(i.Room), idText(i.Creator), toMicros(i.Created), idText(i.UpdatedBy), toMicros(i.Updated), toMicros(i.Expires), i.Active)
+		_, err := tx.ExecContext(ctx, `INSERT INTO invites (`+inviteColumns+`) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)`,
+			idText(i.Code), string(i.Room), idText(i.Creator), toMicros(i.Created), idText(i.UpdatedBy), toMicros(i.Updated), toMicros(i.Expires), i.Active,
+			string(i.Invitee))
 		return err
 	})
 }
@@ -57,6 +59,16 @@ func (s invites) List(ctx context.Context, room bridge.RoomID, offset, limit int
 	return found, all, err
 }
 
+// ListReplacements implements persist.Invites.
+func (s invites) ListReplacements(ctx context.Context, room bridge.RoomID, invitee bridge.UserID) (found []persist.Invite, err error) {
+	err = s.readOnce(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
+		found, err = collect(ctx, tx, scanInvite, `SELECT `+inviteColumns+` FROM invites WHERE room = $1 AND invitee = $2
+			ORDER BY created, code`, string(room), string(invitee))
+		return err
+	})
+	return found, err
+}
+
 // Change implements persist.Invites.
 func (s invites) Change(ctx context.Context, code persist.InviteCode, change func(*persist.Invite) error) (i persist.Invite, err error) {
 	err = s.writeTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
@@ -68,7 +80,7 @@ func (s invites) Change(ctx context.Context, code persist.InviteCode, change fun
 		if err := change(&i); err != nil {
 			return callerError{err}
 		}
-		i.Code, i.Room, i.Creator, i.Created = was.Code, was.Room, was.Creator, was.Created
+		i.Code, i.Room, i.Creator, i.Created, i.Invitee = was.Code, was.Room, was.Creator, was.Created, was.Invitee
 		_, err = tx.ExecContext(ctx, `UPDATE invites SET updated_by = $1, updated = $2, expires = $3, active = $4 WHERE code = $5`,
 			idText(i.UpdatedBy), toMicros(i.Updated), toMicros(i.Expires), i.Active, idText(code))
 		return err
@@ -76,13 +88,13 @@ func (s invites) Change(ctx context.Context, code persist.InviteCode, change fun
 	return i, err
 }
 
-// PruneInvites deletes a room's invites that are deactivated, or have expired more than a week ago. Personal invites
-// remain, because the next mail would create them again; see persist.InviteCode.Derived. So does the current address.
+// PruneInvites deletes a room's invites that are deactivated, or have expired more than a week ago. An invitee's first
+// personal link remains, because the next mail would derive the same code again. So does the current address.
 func (db *DB) PruneInvites(ctx context.Context, room bridge.RoomID) error {
 	return db.writeTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) error {
 		all, err := collect(ctx, tx, scanInvite, `SELECT `+inviteColumns+` FROM invites WHERE room = $1`, string(room))
 		for _, i := range all {
-			remains := i.Code.Derived() || i.Code.IsAddress() && i.Active
+			remains := i.Code.Derived() && i.Invitee == "" || i.Code.IsAddress() && i.Active
 			if err == nil && !remains && !i.Good(time.Now().Add(-expiredGrantLife)) {
 				_, err = tx.ExecContext(ctx, `DELETE FROM invites WHERE code = $1`, idText(i.Code))
 			}

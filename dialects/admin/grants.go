@@ -70,14 +70,14 @@ func (d *Dialect) listGrants(w http.ResponseWriter, r *http.Request) error {
 // listEntries returns a room's grants, with the recipients of mailed links as their holders.
 func (d *Dialect) listEntries(ctx context.Context, room bridge.RoomID) ([]access.Entry, error) {
 	entries, err := d.cfg.Access.ListGrants(ctx, room)
-	recipients := map[bridge.GrantID]string{}
+	recipients := map[bridge.UserID]string{}
 	for _, e := range entries {
 		if e.Mail != "" {
-			recipients[persist.Invite{Code: mailed.Code(d.env.IDs, room, e.Mail)}.Grant().ID] = e.Mail
+			recipients[mailed.Invitee(d.env.IDs, room, e.Mail)] = e.Mail
 		}
 	}
 	for i, e := range entries {
-		entries[i].Holder = cmp.Or(e.Holder, recipients[e.ID])
+		entries[i].Holder = cmp.Or(e.Holder, recipients[e.Invitee])
 	}
 	return entries, err
 }

@@ -322,6 +322,14 @@ func (m rooms) Delete(_ context.Context, id bridge.RoomID) error {
 
 type invites struct{ *memory }
 
+func (m invites) ListReplacements(_ context.Context, room bridge.RoomID, invitee bridge.UserID) (found []persist.Invite, _ error) {
+	err := m.with(func() error {
+		found = slices.DeleteFunc(slices.Clone(m.codes), func(i persist.Invite) bool { return i.Room != room || i.Invitee != invitee })
+		return nil
+	})
+	return found, err
+}
+
 func (m invites) Create(_ context.Context, i persist.Invite) error {
 	return m.with(func() error {
 		m.codes = append(m.codes, i)

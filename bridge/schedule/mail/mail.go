@@ -317,37 +317,30 @@ func (s Sender) joinLink(ctx context.Context, n Notice, a persist.Attendee, addr
 	return base.JoinPath("invite", code.String()).String(), nil
 }
 
-// mailedInvite returns the code of a recipient's invite, which it creates if necessary. The code is zero if the owner
-// has revoked the invite, which only a new invitation renews, and in an update that exceeds the limit of invites.
-func (s Sender) mailedInvite(ctx context.Context, n Notice, address string) (persist.InviteCode, error) {
-	m, now, invites := n.Meeting, time.Now(), s.Env.Store.Invites()
-	code := mailed.Code(s.Env.IDs, m.Room.Spec.ID, address)
-	expires := now.AddDate(100, 0, 0) // OpenTalk's frontend offers the first invite without an expiry as the link for all guests
-	i, err := invites.Get(ctx, code)
-	switch {
-	case bridge.CodeOf(err) == bridge.NotFound:
-		if err := s.CheckInviteLimit(ctx, m.Room.Spec.ID); err != nil {
-			if n.Kind == Update && bridge.CodeOf(err) == bridge.TooMany {
-				err = nil
-			}
-			return persist.InviteCode{}, err
+// mailedInvite returns the code of a recipient's invite, which it creates if necessary. The code is zero in an update
+// that exceeds the limit of invites, or whose recipient's link has ended. Only a new invitation replaces such a link.
+func (s Sender) mailedInvite(ctx context.Context, n Notice, address string) (none persist.InviteCode, _ error) {
+	links, room := mailed.New(s.Env), n.Meeting.Room.Spec.ID
+	earlier, err := links.ListPersonal(ctx, room, address)
+	if err != nil {
+		return none, err
+	}
+	for _, i := range slices.Backward(earlier) {
+		if i.Good(time.Now()) && links.IsActive(ctx, i) {
+			return i.Code, nil
 		}
-		err = invites.Create(ctx, persist.Invite{
-			Code: code, Room: m.Room.Spec.ID, Creator: m.Creator, Created: now, UpdatedBy: m.Creator, Updated: now, Expires: expires, Active: true,
-		})
-		if bridge.CodeOf(err) == bridge.Exists {
+	}
+	if len(earlier) > 0 && n.Kind != Invitation {
+		return none, nil
+	}
+	if err := s.CheckInviteLimit(ctx, room); err != nil {
+		if n.Kind == Update && bridge.CodeOf(err) == bridge.TooMany {
 			err = nil
 		}
-	case err != nil || i.Good(now) && mailed.New(s.Env).IsActive(ctx, i):
-	case n.Kind == Invitation:
-		_, err = invites.Change(ctx, code, func(i *persist.Invite) error {
-			i.Active, i.Expires, i.Updated = true, expires, now
-			return nil
-		})
-	default:
-		return persist.InviteCode{}, nil
+		return none, err
 	}
-	return code, err
+	i, err := links.IssuePersonal(ctx, n.Meeting, address)
+	return i.Code, err
 }
 
 // dialInText returns the paragraph of a mail that explains how to dial in, or "".

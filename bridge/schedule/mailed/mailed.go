@@ -14,13 +14,13 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// Code returns the invite code in the mails to an address. It is derived from the identity key, so it is the same
-// in every mail about the room.
+// Code returns the code of the first personal link of an address. It is derived from the identity key. The links that
+// replace it have random codes; see IssuePersonal.
 func Code(ids Keys, room bridge.RoomID, address string) persist.InviteCode {
 	return persist.DerivedInviteCode([16]byte(ids.Key("mailed-invite\x00" + string(room) + "\x00" + strings.ToLower(address))))
 }
 
-// Invitee returns the bridge.Grant.Invitee of the link in the mails to an address, or "" without an address.
+// Invitee returns the bridge.Grant.Invitee of all personal links of an address, or "" without an address.
 func Invitee(ids Keys, room bridge.RoomID, address string) bridge.UserID {
 	if address == "" {
 		return ""
@@ -56,8 +56,8 @@ func (l Links) revokeStale(ctx context.Context, room bridge.RoomID, removed []pe
 	if err != nil {
 		return err
 	}
-	current, currentErr := l.deriveCodes(ctx, room, m.Attendees)
-	withdrawn, err := l.deriveCodes(ctx, room, removed)
+	current, currentErr := l.deriveInvitees(ctx, room, m.Attendees)
+	withdrawn, err := l.deriveInvitees(ctx, room, removed)
 	if err := cmp.Or(currentErr, err); err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (l Links) revokeStale(ctx context.Context, room bridge.RoomID, removed []pe
 	for _, i := range invites {
 		// The link of an earlier identity key matches no address, but may belong to any attendee.
 		unknown := i.Code.Derived() && i.Created.Before(since) && len(current) > 0
-		if current[i.Code] || unknown {
+		if current[i.Grant().Invitee] || unknown {
 			continue
 		}
 		if err := l.RevokeInvite(ctx, i.Code, m.Creator); err != nil {
@@ -75,26 +75,26 @@ func (l Links) revokeStale(ctx context.Context, room bridge.RoomID, removed []pe
 	return nil
 }
 
-// codeSet holds the personal invite codes of attendees.
-type codeSet map[persist.InviteCode]bool
+// inviteeSet holds the results of Invitee for attendees.
+type inviteeSet map[bridge.UserID]bool
 
-func (l Links) deriveCodes(ctx context.Context, room bridge.RoomID, attendees []persist.Attendee) (codeSet, error) {
-	codes := codeSet{}
+func (l Links) deriveInvitees(ctx context.Context, room bridge.RoomID, attendees []persist.Attendee) (inviteeSet, error) {
+	all := inviteeSet{}
 	for _, a := range attendees {
 		who, err := l.ContactOf(ctx, a)
 		if err != nil {
 			return nil, err
 		}
-		codes[Code(l.env.IDs, room, who.Mail)] = true
+		all[persist.Invite{Code: Code(l.env.IDs, room, who.Mail)}.Grant().Invitee] = true // unlike Invitee, never empty
 	}
-	return codes, nil
+	return all, nil
 }
 
 // findKeyStart returns the earliest time at which the current identity key is known to have been in use.
-func (l Links) findKeyStart(invites []persist.Invite, current, withdrawn codeSet) time.Time {
+func (l Links) findKeyStart(invites []persist.Invite, current, withdrawn inviteeSet) time.Time {
 	since := l.env.Store.IdentitySince()
 	for _, i := range invites {
-		if (current[i.Code] || withdrawn[i.Code]) && i.Created.Before(since) {
+		if who := i.Grant().Invitee; (current[who] || withdrawn[who]) && i.Created.Before(since) {
 			since = i.Created
 		}
 	}
@@ -108,14 +108,18 @@ func (l Links) IsActive(ctx context.Context, i persist.Invite) bool {
 
 // RevokeInvite deactivates an invite, and ends the sessions that have joined with it.
 func (l Links) RevokeInvite(ctx context.Context, code persist.InviteCode, by persist.AccountID) error {
-	i, err := l.env.Store.Invites().Change(ctx, code, func(i *persist.Invite) error {
-		i.Active, i.Updated, i.UpdatedBy = false, time.Now(), by
-		return nil
-	})
+	i, err := l.deactivate(ctx, code, by)
 	if err != nil {
 		return err
 	}
 	return l.env.Revocations.RetireGrant(ctx, i.Grant().ID)
+}
+
+func (l Links) deactivate(ctx context.Context, code persist.InviteCode, by persist.AccountID) (persist.Invite, error) {
+	return l.env.Store.Invites().Change(ctx, code, func(i *persist.Invite) error {
+		i.Active, i.Updated, i.UpdatedBy = false, time.Now(), by
+		return nil
+	})
 }
 
 // RevokeAll revokes all invites of a room.
@@ -138,8 +142,8 @@ func (l Links) IsRevoked(ctx context.Context, m persist.Meeting, a persist.Atten
 }
 
 // FindAttendee returns the attendee whose invitation or mailed link yields a grant, or nil.
-func (l Links) FindAttendee(ctx context.Context, m persist.Meeting, id bridge.GrantID) (*persist.Attendee, error) {
-	if i := slices.IndexFunc(m.Attendees, func(a persist.Attendee) bool { return a.InvitationTo(m).ID == id }); i >= 0 {
+func (l Links) FindAttendee(ctx context.Context, m persist.Meeting, g bridge.Grant) (*persist.Attendee, error) {
+	if i := slices.IndexFunc(m.Attendees, func(a persist.Attendee) bool { return a.InvitationTo(m).ID == g.ID }); i >= 0 {
 		return &m.Attendees[i], nil
 	}
 	for _, a := range m.Attendees {
@@ -147,7 +151,7 @@ func (l Links) FindAttendee(ctx context.Context, m persist.Meeting, id bridge.Gr
 		if err != nil {
 			return nil, err
 		}
-		if (persist.Invite{Code: Code(l.env.IDs, m.Room.Spec.ID, who.Mail)}).Grant().ID == id {
+		if g.Invitee != "" && g.Invitee == Invitee(l.env.IDs, m.Room.Spec.ID, who.Mail) {
 			return &a, nil
 		}
 	}

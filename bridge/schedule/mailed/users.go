@@ -39,16 +39,18 @@ func (l Links) visitMatching(ctx context.Context, user bridge.UserID, q persist.
 // grants of the changed links.
 func (l Links) changeLinks(ctx context.Context, user bridge.UserID, q persist.Query, change func(persist.Invite) (bool, error)) (all []bridge.Grant, err error) {
 	err = l.visitMatching(ctx, user, q, func(m persist.Meeting, address string) error {
-		i, err := l.env.Store.Invites().Get(ctx, Code(l.env.IDs, m.Room.Spec.ID, address))
-		changed := false
-		if err == nil {
-			changed, err = change(i)
+		links, err := l.ListPersonal(ctx, m.Room.Spec.ID, address)
+		for _, i := range links {
+			changed, err := change(i)
+			if g := i.Grant(); changed && !g.Expired() {
+				g.Holder = address
+				all = append(all, g)
+			}
+			if bridge.IgnoreCode(err, bridge.NotFound) != nil {
+				return err
+			}
 		}
-		if g := i.Grant(); changed && !g.Expired() {
-			g.Holder = address
-			all = append(all, g)
-		}
-		return bridge.IgnoreCode(err, bridge.NotFound)
+		return err
 	})
 	return all, err
 }
@@ -94,8 +96,8 @@ func (l Links) restoreLink(ctx context.Context, link persist.Invite, revoked tim
 	if err != nil {
 		return false, err
 	}
-	a, err := l.FindAttendee(ctx, m.Meeting, link.Grant().ID)
-	if err != nil || a == nil {
+	a, err := l.FindAttendee(ctx, m.Meeting, link.Grant())
+	if err != nil || a == nil || a.Invitation.Issued.After(revoked) { // the link's invitation was withdrawn meanwhile
 		return false, err
 	}
 	organizerRevoked, err := l.env.Revocations.RevokedAt(ctx, link.Creator.Issuer())

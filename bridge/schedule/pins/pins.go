@@ -135,11 +135,11 @@ func (r Registry) OfModerator(ctx context.Context, s *bridge.Session) (persist.D
 	if err != nil || s.Grant().ID == "" {
 		return n, err
 	}
-	return r.withGuestPIN(ctx, n, s.Grant().ID)
+	return r.withGuestPIN(ctx, n, s.Grant())
 }
 
 // withGuestPIN replaces the PIN of a number with that for the guests, if the grant is an invitee's.
-func (r Registry) withGuestPIN(ctx context.Context, n persist.DialIn, grant bridge.GrantID) (persist.DialIn, error) {
+func (r Registry) withGuestPIN(ctx context.Context, n persist.DialIn, grant bridge.Grant) (persist.DialIn, error) {
 	m, err := r.env.Store.Meetings().OfRoom(ctx, n.Room, persist.AccountID{})
 	if bridge.CodeOf(err) == bridge.NotFound {
 		return n, nil
