@@ -74,6 +74,9 @@ func findCode(ctx context.Context, s Store, room bridge.RoomID, code bridge.UUID
 	if _, err := s.Tickets().Get(ctx, codeTicket(room, code)); err != nil {
 		return g, err
 	}
+	if err := checkUnlisted(ctx, s, room); err != nil {
+		return g, err
+	}
 	return listCode(ctx, s, code, bridge.Grant{Room: room})
 }
 

@@ -90,6 +90,9 @@ func (h *Host) listLink(ctx context.Context, key bridge.Secret, g bridge.Grant) 
 func (h *Host) findLink(ctx context.Context, room bridge.RoomID, key bridge.Secret) (bridge.Grant, error) {
 	g, err := h.stored.Grants().Get(ctx, room, LinkID(key))
 	if bridge.CodeOf(err) == bridge.NotFound {
+		if err := checkUnlisted(ctx, h.stored, room); err != nil {
+			return g, err
+		}
 		g, err = h.listLink(ctx, key, bridge.Grant{Room: room})
 	}
 	g.Private = true // for a link without a realm

@@ -54,7 +54,7 @@ type Rooms interface {
 	UndoCreate(ctx context.Context, id bridge.RoomID) error
 	// Change changes a room's Spec, but not its id.
 	Change(ctx context.Context, id bridge.RoomID, change func(*StoredRoom) error) (StoredRoom, error)
-	// Delete removes a room with its meetings, invites and history.
+	// Delete removes a room with its meetings, invites and history, and the operator's credentials for its name.
 	Delete(ctx context.Context, id bridge.RoomID) error
 }
 

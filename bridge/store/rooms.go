@@ -233,9 +233,14 @@ func (db *DB) deleteRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) erro
 	if err := db.deleteRoomData(ctx, tx, id); err != nil {
 		return err
 	}
-	// The operator's keys must not admit to a later room of the same name. An application deletes its own.
-	if _, err := tx.ExecContext(ctx, `DELETE FROM stream_keys WHERE room = $1 AND dialect = ''`, string(id)); err != nil {
-		return err
+	// The operator's credentials must not admit to a later room of the same name. An application deletes its own.
+	for _, rows := range []string{
+		`tickets WHERE hash IN (SELECT ticket FROM grants WHERE room = $1)`, `grants WHERE room = $1`,
+		`dial_ins WHERE room = $1`, `stream_keys WHERE room = $1 AND dialect = ''`,
+	} {
+		if _, err := tx.ExecContext(ctx, `DELETE FROM `+rows, string(id)); err != nil {
+			return err
+		}
 	}
 	n, err := execCount(ctx, tx, `DELETE FROM rooms WHERE id = $1`, string(id))
 	if err == nil && n == 0 {

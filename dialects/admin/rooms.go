@@ -284,41 +284,28 @@ func (d *Dialect) isRunningAs(ctx context.Context, spec bridge.Spec) bool {
 // isKept reports whether createRoom has stored a room.
 func isKept(r persist.StoredRoom) bool { return r.Creator.IsZero() && r.Spec.Keep }
 
-// deleteStoredRoom deletes a room that createRoom has stored. It returns NotFound if the room was not stored by an operator.
-func (d *Dialect) deleteStoredRoom(ctx context.Context, id bridge.RoomID) error {
-	if d.store == nil {
-		return bridge.Errorf(bridge.NotFound, "there is no such room")
-	}
-	r, err := d.store.Rooms().Get(ctx, id)
-	if err == nil && !isKept(r) {
-		err = bridge.Errorf(bridge.NotFound, "the room was not created by an operator")
-	}
-	if err != nil {
-		return err
-	}
-	return d.store.Rooms().Delete(ctx, id)
-}
-
+// close ends a room's meeting, and deletes a kept room.
 func (d *Dialect) close(w http.ResponseWriter, r *http.Request) error {
 	id, err := roomIn(r)
 	if err != nil {
 		return err
 	}
-	forgotten := d.deleteStoredRoom(r.Context(), id)
-	if code := bridge.CodeOf(forgotten); forgotten != nil && code != bridge.NotFound && code != bridge.BadRequest {
-		return forgotten
+	endMeeting := func() error {
+		err := d.withSession(r.Context(), id, func(s *bridge.Session) error {
+			return s.Do(r.Context(), bridge.CloseRoom{Reason: bridge.ByEnd})
+		})
+		return bridge.IgnoreCode(err, bridge.Closed) // the room has already noticed its deletion
 	}
-	err = d.withSession(r.Context(), id, func(s *bridge.Session) error {
-		return s.Do(r.Context(), bridge.CloseRoom{Reason: bridge.ByEnd})
-	})
-	if bridge.CodeOf(err) == bridge.Closed { // the room has already noticed its deletion
-		err = nil
+	if d.cfg.Access != nil {
+		err = d.cfg.Access.DeleteKept(r.Context(), id, func() error { return bridge.IgnoreCode(endMeeting(), bridge.NotFound) })
 	}
-	if err != nil && (forgotten != nil || bridge.CodeOf(err) != bridge.NotFound) {
-		return err
+	if d.cfg.Access == nil || bridge.CodeOf(err) == bridge.NotFound {
+		err = endMeeting()
 	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return err
 }
 
 // Kick is the request to remove a participant from a room.
