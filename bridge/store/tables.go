@@ -64,6 +64,8 @@ func tables() []table {
 			account = CASE WHEN account = $1 THEN '' ELSE account END, owner = CASE WHEN owner = $1 THEN '' ELSE owner END
 			WHERE id = $2`)},
 		{name: "recording_notes", export: (*person).exportNotes, erase: (*DB).eraseNotes},
+		{name: "recording_links", export: (*person).exportShares, erase: eraseByAccount(
+			`SELECT DISTINCT recording FROM recording_links WHERE account = $1`, `DELETE FROM recording_links WHERE account = $1 AND recording = $2`)},
 		{name: "call_records", export: (*person).exportCalls, erase: (*DB).eraseCalls},
 		{name: "call_terms", impersonal: "derived from call_records, and deleted with them"},
 		{name: "accounts", export: (*person).exportAccounts, erase: eraseByAccount(

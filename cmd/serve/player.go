@@ -43,7 +43,7 @@ func startPlayer(_ context.Context, s *Server) (err error) {
 		Outside: s.dialects.publicEndpoints(enabledDialect{}), Log: s.log.With("part", "player"),
 	})
 	s.recorder.player, err = player.New(player.Config{
-		Env: env, Timelines: s.db.Timelines(), LinkLife: s.cfg.Recorder.LinkLife,
+		Env: env, Timelines: s.db.Timelines(), Shares: s.db.Shares(), LinkLife: s.cfg.Recorder.LinkLife,
 		LegalNotice: s.cfg.Lobby.LegalNotice, PrivacyPolicy: s.cfg.Lobby.PrivacyPolicy,
 	})
 	return err

@@ -9,6 +9,8 @@ import (
 	"crypto/cipher"
 	"encoding/base32"
 	"encoding/binary"
+	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,6 +26,7 @@ type Config struct {
 	// Env needs Host, Store, Recorder, Revocations, IDs, Outside and Log. Mail is optional.
 	Env       dialects.Env
 	Timelines recording.Timelines
+	Shares    recording.Shares
 	LinkLife  time.Duration
 	// LegalNotice and PrivacyPolicy are URLs that the page links to. Each may be empty.
 	LegalNotice, PrivacyPolicy string
@@ -45,7 +48,7 @@ func New(cfg Config) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	aead, err := cipher.NewGCMWithRandomNonce(block)
+	aead, err := cipher.NewGCM(block)
 	return &Service{cfg, cfg.Env, aead, assets.New(files, "", assets.Texts(cfg.Env.Catalog, "player."))}, err
 }
 
@@ -85,19 +88,26 @@ func (s *Service) newLink(id bridge.UUID, c claims) (recording.Link, error) {
 		return recording.Link{}, bridge.Errorf(bridge.Unavailable, "cannot create a link: the server is not listening")
 	}
 	plain, err := binary.Append(nil, binary.BigEndian, c)
+	// The nonce is a keyed hash of the content, so that a listed link has the key with which it was shared.
+	nonce := s.env.IDs.Key("recording link nonce\x00" + string(id[:]) + string(plain))[:s.aead.NonceSize()]
 	// The 60 bytes need no padding. Mail and chat programs would cut off a final "-" or "_" of base64.
-	key := bridge.Secret(base32.StdEncoding.EncodeToString(s.aead.Seal(nil, nil, plain, id[:])))
+	key := bridge.Secret(base32.StdEncoding.EncodeToString(s.aead.Seal(slices.Clone(nonce), nonce, plain, id[:])))
 	path := bridge.Secret(prefix+id.String()+"/#key=") + key
-	return recording.Link{URL: bridge.Secret(strings.TrimSuffix(root.String(), "/")) + path, Path: path, Key: key, Expires: c.grant(id).Expires}, err
+	return recording.Link{
+		URL: bridge.Secret(strings.TrimSuffix(root.String(), "/")) + path, Path: path, Key: key,
+		Issued: c.grant(id).Issued, Expires: c.grant(id).Expires, Account: c.Account,
+	}, err
 }
 
 // openKey returns the grant of a key, and whether the key was issued for the recording.
 func (s *Service) openKey(id bridge.UUID, key bridge.Secret) (bridge.Grant, bool) {
 	var c claims
 	data, err := base32.StdEncoding.DecodeString(string(key))
-	if err == nil {
-		data, err = s.aead.Open(nil, nil, data, id[:])
+	n := s.aead.NonceSize()
+	if err != nil || len(data) < n {
+		return c.grant(id), false
 	}
+	data, err = s.aead.Open(nil, data[:n], data[n:], id[:])
 	if err == nil {
 		_, err = binary.Decode(data, binary.BigEndian, &c)
 	}
@@ -152,17 +162,48 @@ func (s *Service) Issue(ctx context.Context, id bridge.UUID, by bridge.UserID, v
 	return s.newLink(id, newClaims(by, time.Now(), cmp.Or(validFor, s.cfg.LinkLife)))
 }
 
+// Share implements recording.Links.
+func (s *Service) Share(ctx context.Context, id bridge.UUID, by bridge.UserID, validFor time.Duration) (recording.Link, error) {
+	link, err := s.Issue(ctx, id, by, validFor)
+	if err != nil {
+		return link, err
+	}
+	return link, s.cfg.Shares.Add(ctx, id, recording.Share{Issued: link.Issued, Expires: link.Expires, Account: link.Account})
+}
+
+// ListShared implements recording.Links.
+func (s *Service) ListShared(ctx context.Context, id bridge.UUID) (valid []recording.Link, _ error) {
+	all, err := s.cfg.Shares.List(ctx, id)
+	for _, share := range all {
+		c := claims{Issued: share.Issued.UnixNano(), Expires: share.Expires.Unix(), Account: share.Account}
+		refusal := s.checkGrant(ctx, id, c.grant(id))
+		if errors.Is(refusal, errInvalidLink) {
+			continue
+		}
+		link, err := s.newLink(id, c)
+		if err := cmp.Or(refusal, err); err != nil {
+			return nil, err
+		}
+		valid = append(valid, link)
+	}
+	return valid, err
+}
+
 // Revoke implements recording.Links.
 func (s *Service) Revoke(ctx context.Context, id bridge.UUID, key bridge.Secret) error {
 	if _, err := s.env.Recorder.Get(ctx, id); err != nil {
 		return err
 	}
-	if key == "" {
-		return s.env.Revocations.RevokeGrant(ctx, bridge.GrantID(recordingIssuer(id)))
+	revoked, from, until := bridge.GrantID(recordingIssuer(id)), time.Unix(0, 0), time.Now()
+	if key != "" {
+		g, ok := s.openKey(id, key)
+		if !ok {
+			return bridge.Errorf(bridge.NotFound, "the recording has no such link")
+		}
+		revoked, from, until = g.ID, g.Issued, g.Issued
 	}
-	g, ok := s.openKey(id, key)
-	if !ok {
-		return bridge.Errorf(bridge.NotFound, "the recording has no such link")
+	if err := s.env.Revocations.RevokeGrant(ctx, revoked); err != nil {
+		return err
 	}
-	return s.env.Revocations.RevokeGrant(ctx, g.ID)
+	return s.cfg.Shares.Delete(ctx, id, from, until)
 }

@@ -70,7 +70,7 @@ func inWorld(t *testing.T, test func(*testing.T, *world)) {
 		}
 		w.ok(w.db.Recordings().Create(t.Context(), recording.Entry{Recording: w.rec}))
 		log := slog.New(slog.NewTextHandler(t.Output(), nil))
-		w.player, err = New(Config{LinkLife: time.Hour, Timelines: w.db.Timelines(), Env: dialects.Env{
+		w.player, err = New(Config{LinkLife: time.Hour, Timelines: w.db.Timelines(), Shares: w.db.Shares(), Env: dialects.Env{
 			Host: w.room.Local, Store: w.db, Recorder: w, Mail: w, Log: log, IDs: dialects.NewIDs([]byte("0123456789abcdef")),
 			Revocations: gate.NewRevocations(func() gate.TicketStore { return w.db.Tickets() }, log),
 			Outside:     dialects.PublicEndpoints{Public: &url.URL{Scheme: "https", Host: "meet.example.org"}},
