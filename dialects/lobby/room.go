@@ -20,7 +20,7 @@ type roomState struct {
 	Refused     bool `json:"refused,omitempty"`     // the visitor has only the address, and knocking is off
 
 	// The link that a visitor passes on is Address, or else Room, or else the visitor's own.
-	Address      string        `json:"address,omitempty"`       // an invitation code
+	Address      string        `json:"address,omitempty"`       // an invitation code; see mayLearnAddress
 	Room         bridge.RoomID `json:"room,omitempty"`          // for an account or a personal link
 	InviteesOnly bool          `json:"invitees_only,omitempty"` // that link admits no guest
 
@@ -70,7 +70,7 @@ func (c Config) lookUpInvite(r *http.Request, code string) (roomState, error) {
 	if err == nil && (isAddress || !invite.Expired()) {
 		return c.lookUpRoom(r, invite)
 	}
-	if isAddress { // the host's calendar may still have a replaced address
+	if invite.Room != "" { // a calendar may still have a replaced address or link
 		if user, _, _ := c.meeting.FindAccount(r, invite.Room); user != "" {
 			return roomState{Exists: true, LinkInvalid: true, Account: true, Room: invite.Room}, nil
 		}
@@ -109,7 +109,7 @@ func (c Config) lookUpRoom(r *http.Request, invite bridge.Grant) (roomState, err
 		return s, nil
 	}
 	state, address := c.meeting.Describe(r.Context(), info)
-	s.setAddress(info, invite, address)
+	s.setAddress(info, invite, account, address)
 	if admitted || !s.Password && !info.Users {
 		s.Title, s.Meeting = cmp.Or(info.Title, string(id)), state
 		s.WaitingRoom = mustWait(info, cmp.Or(account, invite))
@@ -135,11 +135,20 @@ func mustWait(room bridge.Info, g bridge.Grant) bool {
 	return g.Role != bridge.Moderator && (room.WaitingRoom || room.Invited && g.Waits && !room.OpenAddress)
 }
 
-func (s *roomState) setAddress(room bridge.Info, invite bridge.Grant, address persist.Invite) {
+func (s *roomState) setAddress(room bridge.Info, invite, account bridge.Grant, address persist.Invite) {
 	if s.Account || invite.Invitee != "" {
 		s.Room, s.InviteesOnly = room.ID, room.Invited
 	}
-	if address.Active {
+	if address.Active && mayLearnAddress(room, invite, account) {
 		s.Address, s.InviteesOnly = address.Code.String(), address.Grant().Expired()
 	}
+}
+
+// mayLearnAddress reports whether a visitor gets the meeting's address, which outlasts a link and an invitation. A guest
+// gets it only by having it, or if the room's name admits too. A signed-in invitee gets it while its guests must wait.
+func mayLearnAddress(room bridge.Info, invite, account bridge.Grant) bool {
+	if !room.Invited || invite.Waits || account.Role == bridge.Moderator {
+		return true
+	}
+	return account.Role != bridge.NoRole && mustWait(room, bridge.Grant{Waits: true})
 }

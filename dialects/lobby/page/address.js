@@ -1,4 +1,4 @@
-// The meeting's address. The address bar shows it, so that it can be passed on. The link that the user has followed may be a
+// The link that the user can pass on, which the address bar shows. The link that the user has followed may be a
 // moderator's or a personal one, and moves to the tab's history entry, where it survives a reload.
 
 /** @import {Link, RoomState} from "./rooms.js" */

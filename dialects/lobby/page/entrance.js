@@ -132,10 +132,11 @@ async function follow(link) {
   return !$("join").hidden;
 }
 
-// followRoom shows the room of a link, and returns its state. The meeting's address replaces a link that no longer admits.
+// followRoom shows the room of a link, and returns its state. After a sign-out, the meeting's address replaces the
+// room's name. Nothing replaces a revoked link.
 async function followRoom(link) {
   let room = await lookUpRoom(link);
-  if (history.state && !room.title && (!room.exists || room.needs_link || isInvalid(link, room))) {
+  if (history.state && !link.invite && !link.key && !room.title && (!room.exists || room.needs_link)) {
     link = linked(location.href);
     room = await lookUpRoom(link);
   }
