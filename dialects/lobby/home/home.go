@@ -131,7 +131,7 @@ func (s *Server) routes() *http.ServeMux {
 		"PUT rooms/{room}/address":         s.requireUser(s.changeAddress),
 		"GET rooms/{room}/links":           s.requireUser(s.listLinks),
 		"POST rooms/{room}/links":          s.requireUser(s.createLink),
-		"POST rooms/{room}/guest-link":     s.requireHost(s.ensureLink),
+		"PUT rooms/{room}/links/{link}":    s.requireUser(s.replaceLink),
 		"DELETE rooms/{room}/links/{link}": s.requireUser(s.revokeLink),
 
 		"GET meetings":              s.requireUser(s.listMeetings),
@@ -140,7 +140,7 @@ func (s *Server) routes() *http.ServeMux {
 		"PUT meetings/{meeting}":    s.requireUser(s.changeMeeting),
 		"DELETE meetings/{meeting}": s.requireUser(s.cancelMeeting),
 
-		// The page uses these aliases.
+		// An open page of 0.11.0 uses these aliases.
 		"POST v2/rooms":             s.requireCreator(s.createRoom),
 		"PUT v2/rooms/{room}":       s.requireUser(s.changeRoom),
 		"POST v2/meetings":          s.requireCreator(s.createMeeting),
@@ -151,10 +151,12 @@ func (s *Server) routes() *http.ServeMux {
 		"PUT meetings/{meeting}/dates/{date}":    s.requireUser(s.changeDate),
 		"DELETE meetings/{meeting}/dates/{date}": s.requireUser(s.changeDate),
 
-		"GET recordings":                      s.requireUser(s.listRecordings),
-		"DELETE recordings/{recording}":       s.requireUser(s.deleteRecording),
-		"POST recordings/{recording}/links":   s.requireUser(s.shareRecording),
-		"DELETE recordings/{recording}/links": s.requireUser(s.unshareRecording),
+		"GET recordings":                             s.requireUser(s.listRecordings),
+		"DELETE recordings/{recording}":              s.requireUser(s.deleteRecording),
+		"GET recordings/{recording}/links":           s.requireUser(s.listShares),
+		"DELETE recordings/{recording}/links/{link}": s.requireUser(s.revokeShare),
+		"POST recordings/{recording}/links":          s.requireUser(s.shareRecording),
+		"DELETE recordings/{recording}/links":        s.requireUser(s.unshareRecording),
 	} {
 		mux.HandleFunc(strings.Replace(route, " ", " "+root+"api/", 1), func(w http.ResponseWriter, r *http.Request) { s.serveAPI(w, r, e) })
 	}

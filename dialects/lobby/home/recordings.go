@@ -58,7 +58,8 @@ func (s *Server) deleteRecording(ctx context.Context, r *request) (any, error) {
 	return nil, s.env.Recorder.Delete(ctx, id)
 }
 
-// shareRecording issues a link for the parameter "days", or without it for recorder.link_life.
+// shareRecording issues a link for the parameter "days", or without it for recorder.link_life. With the parameter
+// "play", the link is for the user's own browser, and is not listed.
 func (s *Server) shareRecording(ctx context.Context, r *request) (any, error) {
 	id, err := s.findOwnRecording(ctx, r)
 	if err != nil {
@@ -68,10 +69,55 @@ func (s *Server) shareRecording(ctx context.Context, r *request) (any, error) {
 	if err != nil || days > maxLinkDays {
 		return nil, bridge.Errorf(bridge.BadRequest, "a link to a recording can be valid for 1 to %d days", maxLinkDays)
 	}
-	link, err := s.env.RecordingLinks.Issue(ctx, id, r.user.User, time.Duration(days)*day)
-	origin := s.env.Outside.Shared(r.Request)
-	origin.Path = ""
-	return linkDoc{URL: origin.String() + string(link.Path), Expires: link.Expires}, err
+	issue := s.env.RecordingLinks.Share
+	if r.URL.Query().Has("play") {
+		issue = s.env.RecordingLinks.Issue
+	}
+	link, err := issue(ctx, id, r.user.User, time.Duration(days)*day)
+	return s.describeShare(r, link), err
+}
+
+func shareID(link recording.Link) bridge.GrantID {
+	return bridge.GrantID(strconv.FormatInt(link.Issued.UnixNano(), 10))
+}
+
+// describeShare omits the URL of another user's link, which would outlast this user's role.
+func (s *Server) describeShare(r *request, link recording.Link) linkDoc {
+	doc := linkDoc{ID: shareID(link), Expires: link.Expires}
+	if link.Account == bridge.AccountUUID(r.user.User) {
+		origin := s.env.Outside.Shared(r.Request)
+		origin.Path = ""
+		doc.URL = origin.String() + string(link.Path)
+	}
+	return doc
+}
+
+func (s *Server) listShares(ctx context.Context, r *request) (any, error) {
+	id, err := s.findOwnRecording(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	var doc listDoc[linkDoc]
+	links, err := s.env.RecordingLinks.ListShared(ctx, id)
+	for _, link := range links {
+		doc.Items = append(doc.Items, s.describeShare(r, link))
+	}
+	return doc, err
+}
+
+// revokeShare succeeds also for a link that is no longer valid.
+func (s *Server) revokeShare(ctx context.Context, r *request) (any, error) {
+	id, err := s.findOwnRecording(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	links, err := s.env.RecordingLinks.ListShared(ctx, id)
+	for _, link := range links {
+		if string(shareID(link)) == r.PathValue("link") {
+			err = s.env.RecordingLinks.Revoke(ctx, id, link.Key)
+		}
+	}
+	return nil, err
 }
 
 func (s *Server) unshareRecording(ctx context.Context, r *request) (any, error) {

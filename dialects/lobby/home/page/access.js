@@ -5,7 +5,7 @@ import { request, roomPath } from "./api.js";
 import { text } from "./texts.js";
 import { create, field } from "./ui.js";
 
-/** @import {Access, Saved, Waits} from "./api.js" */
+/** @import {Access, Waits} from "./api.js" */
 
 /**
  * @param {{room: string}} of
@@ -32,15 +32,4 @@ export function showAccess({ waits, co_hosts: coHosts = [], by_id: byID }) {
 export function readAccess() {
   const waits = /** @type {Waits} */ (field("waits").value);
   return { waits, co_hosts: readAddresses("co-hosts") };
-}
-
-/**
- * Saves a room or a meeting.
- * @param {string} method
- * @param {string} path
- * @param {Access} form
- * @returns {Promise<Saved>}
- */
-export function saveForm(method, path, form) {
-  return request(method, "v2/" + path, form);
 }

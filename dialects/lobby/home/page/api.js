@@ -13,7 +13,7 @@ import { text } from "./texts.js";
  * @typedef {"daily" | "weekdays" | "weekly" | "biweekly" | "monthly" | "monthly_weekday" | "monthly_last_weekday"} Repetition
  * @typedef {{date: string, starts: string, ends: string, cancelled: boolean}} Instance date is the original start
  * @typedef {{url: string, knocking: boolean}} Address
- * @typedef {{id: string, url: string, mailed_to?: string, expires?: string}} Link
+ * @typedef {{id: string, url?: string, mailed_to?: string, expires?: string}} Link
  * @typedef {{id: string, title: string, created: string, seconds: number, state: string, finished: boolean, playable: boolean}} Recording
  */
 

@@ -1,6 +1,6 @@
 // The dialog that creates and changes rooms and meetings.
 
-import { loadAccess, readAccess, readAddresses, saveForm, showAccess } from "./access.js";
+import { loadAccess, readAccess, readAddresses, showAccess } from "./access.js";
 import { parseAddresses } from "./addresslist.js";
 import { request, roomPath } from "./api.js";
 import { resetLimits } from "./limits.js";
@@ -110,12 +110,12 @@ function openEditor(heading, action, form, save) {
  * @param {string} path
  * @returns {(form: Form) => Promise<void>}
  */
-const saveTo = (method, path) => async (form) => report("saved", await saveForm(method, path, form));
+const saveTo = (method, path) => async (form) => report("saved", await request(method, path, form));
 
 /** @param {User} user */
 export function startMeeting(user) {
   openEditor("start", "row.start", { title: text("start.title", { name: user.name }), waits: "everyone" }, async (form) => {
-    const saved = await saveForm("POST", "rooms", form);
+    const saved = await request("POST", "rooms", form);
     if (saved.unknown_co_hosts) report("saved", saved); // the warning would vanish with the page; the room is in the list
     else location.assign(meetingURL(saved, user));
   });

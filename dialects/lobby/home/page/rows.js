@@ -3,7 +3,8 @@
 import { request, roomPath } from "./api.js";
 import { showDates } from "./dates.js";
 import { editMeeting, editRoom, meetingURL } from "./editor.js";
-import { shareRecording, showLinks } from "./links.js";
+import { showLinks } from "./links.js";
+import { shareRecording } from "./share.js";
 import { formatMoment, locale, text } from "./texts.js";
 import { button, confirmAction, create, icon, report } from "./ui.js";
 
@@ -108,7 +109,7 @@ export function renderRecording(r) {
   const live = !r.finished && text(r.state === "ending" ? "recordings.ending" : "recordings.active");
   const remove = async () => report("deleted", await request("DELETE", path));
   return renderRow({ mark: [icon("record")], title: r.title, details, live },
-    r.playable && button("row.play", subject, async () => location.assign((await request("POST", path + "/links")).url), "opens"),
+    r.playable && button("row.play", subject, async () => location.assign((await request("POST", path + "/links?play")).url), "opens"),
     r.playable && button("row.share", subject, () => shareRecording(r)),
     r.finished && button("row.delete", subject, () => confirmAction("deleteRecording", subject, remove), "plain danger"));
 }

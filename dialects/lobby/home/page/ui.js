@@ -83,7 +83,7 @@ export const findHeading = () => byId(document.querySelector("dialog[open] h2")?
 
 /**
  * Runs an irreversible action after the user has confirmed it.
- * @param {"deleteRoom" | "cancelMeeting" | "deleteRecording" | "revokeLink" | "replaceAddress" | "cancelDate"} kind
+ * @param {"deleteRoom" | "cancelMeeting" | "deleteRecording" | "revokeLink" | "replaceLink" | "revokeShare" | "revokeShares" | "replaceAddress" | "cancelDate"} kind
  * @param {string} subject
  * @param {() => Promise<unknown>} action
  */
