@@ -204,10 +204,8 @@ func (g *guest) seesNothingOf(room, recording string) {
 func (g *guest) cleansUp(other *guest) {
 	g.Helper()
 	const firstLink = `document.querySelector("#link-list input").value`
-	g.presses("#recordings button", "Share")
-	g.presses("#links button", "Close")
 	g.presses("#meetings button", "Links: Budget review")
-	g.waitFor(`document.querySelector("#links[open] #share-life[hidden]")`)
+	g.shows("#links", "")
 	g.presses("#link-list button", "Revoke: Personal link of gus@example.org")
 	link := eval[string](g, firstLink)
 	g.presses("#confirm-ok", "")
@@ -222,20 +220,41 @@ func (g *guest) cleansUp(other *guest) {
 	g.presses("#confirm-ok", "")
 	g.waitFor("!" + visibleWith("#meetings li", "Budget"))
 
-	g.presses("#recordings button", "Share")
-	g.shows("#share-life", "")
-	g.types("share-days", "365")
-	g.shows("#link-list", time.Now().AddDate(0, 0, 365).Format("Jan 2, 2006"))
-	g.savePicture("share-year")
-	g.presses("#link-list button", "Revoke all links")
-	g.shows("#status", "Revoked")
-	check(g.T, other.Open(g.Context(), eval[string](g, firstLink)))
-	other.shows("body", "revoked")
+	g.sharesRecording(other)
 	g.presses("#recordings button", "Delete")
 	g.presses("#confirm-ok", "")
 	g.shows(".empty", "no recordings")
 	g.presses("#sign-out", "")
 	g.shows("#password-form", "")
+}
+
+// sharesRecording creates two links, and revokes one and then all.
+func (g *guest) sharesRecording(other *guest) {
+	g.Helper()
+	g.presses("#recordings button", "Share")
+	g.shows("#share .empty", "no shared links")
+	var links, expiries []string
+	for _, days := range []int{365, 1} {
+		g.types("share-days", fmt.Sprint(days))
+		g.presses("#new-share button", "")
+		expiries = append(expiries, time.Now().AddDate(0, 0, days).Format("Jan 2, 2006"))
+		g.shows("#share-list", expiries[len(expiries)-1])
+		links = append(links, eval[string](g, `document.querySelector("#share-list input").value`))
+	}
+	g.presses("#share button", "Close")
+	g.presses("#recordings button", "Share")
+	g.shows("#share-list li:nth-child(2):last-child", expiries[0])
+	if _, isChromium := g.driver.(*chromiumTab); isChromium {
+		g.checkAccessibility("share-list")
+	}
+	for i, button := range []string{"Revoke: Valid until " + expiries[0], "Revoke all links"} {
+		g.presses("#share button", button)
+		g.presses("#confirm-ok", "")
+		g.waitFor(fmt.Sprintf(`!document.querySelector("#confirm[open]") && document.querySelectorAll("#share-list li").length === %d`, 1-i))
+		check(g.T, other.Open(g.Context(), "about:blank"), other.Open(g.Context(), links[i]))
+		other.shows("body", "revoked")
+	}
+	g.presses("#share button", "Close")
 }
 
 // checkHomeAccessibility runs axe-core on the home page and its dialogs, in one language.

@@ -169,7 +169,8 @@ func TestWeeklyMeeting(t *testing.T) {
 	tablet.waitFor(`document.getElementById("name")?.value === "Jane Doe"`)
 	tablet.withoutDevices().submitsForm().admits()
 	gus.waitJoined()
-	gus.passesOn(address)
+	byName := strings.Split(eval[string](tablet, "history.state.ownURL"), "&")[0] // it admits only invitees who sign in
+	gus.passesOn(byName)
 	tablet.passesOn(address)
 
 	jane.saves("#meetings button", "Ändern", "waits", "invitees_wait")
@@ -187,10 +188,10 @@ func TestWeeklyMeeting(t *testing.T) {
 	jane.presses("#links [data-close]", "")
 	ida.reloadsPage()
 	ida.shows("#problem", "revoked")
-	for _, g := range []*guest{gus, tablet} { // their address bars still show the old address
+	for g, link := range map[*guest]string{gus: byName, tablet: address} { // the tablet's address bar still shows the old address
 		g.reloadsPage()
 		g.submitsForm().waitJoined()
-		g.passesOn(address)
+		g.passesOn(link)
 	}
 
 	jane.presses("#meetings button", "Absagen")

@@ -43,7 +43,7 @@ func TestAddress(t *testing.T) {
 		personal, m := s.readMails(2)["gus"].code, jane.only(upcoming)
 		byLink := guest.lookUp(personal)
 		code := jane.address("POST", m, nil)
-		s.contains(byLink, `"address":"`+code)
+		s.omits(byLink, code)
 		s.contains(guest.lookUp(code), "Review", starts, `"ahead"`, `"no_password":true`, `"waiting_room":true`)
 		s.omits(guest.do(200, "GET", fmt.Sprint("/lobby/room.json?room=", m.Room), nil).text, code, "Review", starts)
 		s.contains(jane.do(200, "GET", "meetings/"+m.ID+"/calendar", nil).text, "METHOD:PUBLISH", "UID:"+m.ID, "?invite="+code[:8])
@@ -107,7 +107,7 @@ func TestRoomWithoutAddress(t *testing.T) {
 		link := path.Base(ann.do(200, "POST", room.roomPath()+"/links", object{}).URL)
 		s.omits(ann.do(200, "GET", room.roomPath()+"/links", nil).text+ann.lookUp(link)+guest.lookUp(link), `"address"`)
 		code := ann.address("POST", room, nil)
-		s.contains(guest.lookUp(link), `"address":"`+code)
+		s.contains(ann.lookUp(link), `"address":"`+code)
 	})
 }
 

@@ -25,12 +25,12 @@ func TestHostGuards(t *testing.T) {
 			c.Admin.Keys = append(c.Admin.Keys, config.AdminKey{Name: "monitor", Key: readOnlyKey, ReadOnly: true})
 		})
 		jane := s.signIn(n, "jane")
-		room := jane.do(200, "POST", "v2/rooms", withCoHosts(object{"title": "Team"}, "cohost", "former"))
-		jane.do(200, "PUT", "v2/"+room.roomPath(), withCoHosts(object{"title": "Team"}, "cohost"))
+		room := jane.do(200, "POST", "rooms", withCoHosts(object{"title": "Team"}, "cohost", "former"))
+		jane.do(200, "PUT", room.roomPath(), withCoHosts(object{"title": "Team"}, "cohost"))
 		jane.do(200, "POST", "meetings", withCoHosts(meetingForm("Review", "invitee"), "cohost", "former"))
 		m, form := jane.only(upcoming), withCoHosts(meetingForm("Review", "invitee", "former"), "cohost")
 		form["waits"] = "nobody"
-		jane.do(200, "PUT", "v2/meetings/"+m.ID, form)
+		jane.do(200, "PUT", "meetings/"+m.ID, form)
 		code := jane.address("POST", m, nil)
 		witness := s.newClient(n).join(true, "invite", code)
 		jane.join(true, "room", m.Room)
@@ -55,8 +55,8 @@ func TestHostGuards(t *testing.T) {
 				{"GET", m.roomPath() + "/links"},
 				{"PUT", room.roomPath()},
 				{"PUT", "meetings/" + m.ID},
-				{"PUT", "v2/" + room.roomPath()},
-				{"PUT", "v2/meetings/" + m.ID},
+				{"PUT", room.roomPath()},
+				{"PUT", "meetings/" + m.ID},
 				{"DELETE", room.roomPath()},
 				{"DELETE", "meetings/" + m.ID},
 			} {
@@ -104,7 +104,7 @@ func TestCoHostOfARoom(t *testing.T) {
 		jane.do(200, "PUT", room.roomPath(), object{"title": "Crew"})
 		s.contains(jane.only("rooms").Title+joe.only("meetings").Title, "CrewCrew")
 		s.omits(jane.do(200, "GET", "meetings", nil).text, "Crew")
-		s.contains(jane.do(200, "POST", room.roomPath()+"/guest-link", nil).text, "expires")
+		s.contains(jane.do(200, "POST", room.roomPath()+"/links", object{"days": 7}).text, "expires")
 
 		save()
 		colleague.await("ended")

@@ -73,14 +73,13 @@ func TestRoomsAndLinks(t *testing.T) {
 		room := jane.do(200, "POST", "rooms", object{"title": "Team"})
 		at := room.roomPath()
 		link := jane.do(200, "POST", at+"/links", object{"days": 7})
-		s.contains(jane.do(200, "POST", at+"/guest-link", nil).URL, link.URL)
 		guest.join(false, "room", room.Room)
 		gus := guest.join(true, "invite", path.Base(link.URL))
 		gus.request(false, object{"type": "lock", "on": true})
 
 		joe.listsNothing()
 		joe.join(false, "room", room.Room)
-		for _, route := range []string{"PUT ", "DELETE ", "GET /links", "POST /links", "POST /guest-link", "DELETE /links/" + link.ID} {
+		for _, route := range []string{"PUT ", "DELETE ", "GET /links", "POST /links", "POST /address", "PUT /links/" + link.ID, "DELETE /links/" + link.ID} {
 			method, rest, _ := strings.Cut(route, " ")
 			joe.do(404, method, at+rest, object{"title": "Mine"})
 			guest.do(401, method, at+rest, object{"title": "Mine"})

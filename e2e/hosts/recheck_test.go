@@ -105,7 +105,7 @@ func TestExpiredSignInKeepsMeeting(t *testing.T) {
 		n := s.start()
 		jane, otherBrowser := s.signIn(n, "jane"), s.signIn(n, "jane")
 		room, idle := jane.do(200, "POST", "rooms", object{"title": "Team", "waiting_room": true}), jane.do(200, "POST", "rooms", object{"title": "Idle"})
-		idleLink := path.Base(jane.do(200, "POST", idle.roomPath()+"/guest-link", nil).URL)
+		idleLink := path.Base(jane.do(200, "POST", idle.roomPath()+"/links", object{}).URL)
 		jane.join(true, "room", room.Room).request(true, object{"type": "lock", "on": true})
 		jane.do(200, "POST", "session", object{"user": "jane", "password": password}) // in another tab
 
@@ -115,18 +115,18 @@ func TestExpiredSignInKeepsMeeting(t *testing.T) {
 		jane.do(401, "GET", "rooms", nil)
 		present := jane.join(true, "room", room.Room)
 		present.request(true, object{"type": "lock", "on": false})
-		link := jane.do(200, "POST", room.roomPath()+"/guest-link", nil).URL
-		s.newClient(n).join(true, "invite", path.Base(link))
-		s.contains(jane.lookUp(jane.address("POST", room, nil)), `"account":true`)
+		address := jane.address("POST", room, nil)
+		s.newClient(n).join(true, "invite", address)
+		s.contains(jane.lookUp(address), `"account":true`)
 		present.ws.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseGoingAway, "")) // a reload
 		io.Copy(io.Discard, present.ws.NetConn())
 		present = jane.join(true, "room", room.Room)
 
 		otherBrowser.join(false, "room", room.Room)
-		otherBrowser.do(401, "POST", room.roomPath()+"/guest-link", nil)
+		otherBrowser.do(401, "POST", room.roomPath()+"/address", nil)
 		jane.join(false, "room", idle.Room)
 		jane.join(true, "invite", idleLink).request(false, object{"type": "lock", "on": true}) // as a guest
-		jane.do(401, "POST", idle.roomPath()+"/guest-link", nil)
+		jane.do(401, "POST", idle.roomPath()+"/address", nil)
 
 		copied := s.newClient(n).with("Cookie", jane.cookie())
 		jane.do(200, "DELETE", "session", nil)

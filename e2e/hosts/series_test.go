@@ -102,7 +102,7 @@ func TestGuestLinkOfMeetingDoesNotExpire(t *testing.T) {
 		jane := s.signIn(s.start(), "jane")
 		at := jane.do(200, "POST", "meetings", meetingForm("Review")).roomPath()
 		s.contains(jane.do(200, "POST", at+"/links", object{"days": 7}).text, "expires")
-		if link := jane.do(200, "POST", at+"/guest-link", nil); strings.Contains(link.text, "expires") {
+		if link := jane.do(200, "POST", at+"/links", object{}); strings.Contains(link.text, "expires") {
 			s.Error(link.text)
 		}
 	})
@@ -130,7 +130,7 @@ func TestSeriesInASN(t *testing.T) {
 func TestEarlierPageKeepsAnUnknownRepetition(t *testing.T) {
 	runSite(t, func(s *site) {
 		jane := s.signIn(s.start(), "jane")
-		jane.do(200, "POST", "v2/meetings", object{
+		jane.do(200, "POST", "meetings", object{
 			"title": "Review", "starts": "2099-01-05T09:00:00Z", "ends": "2099-01-05T10:00:00Z", "repeat": "biweekly", "until": "2099-01-31",
 		})
 		id := jane.only(upcoming).ID

@@ -95,7 +95,7 @@ func TestInviteeIssuesLinksOnlyAsCoHost(t *testing.T) {
 				m := jane.only(upcoming)
 				invites := "/k3k/v1/" + m.roomPath() + "/invites"
 				ann.do(http.StatusForbidden, "POST", invites, object{})
-				jane.do(200, "PUT", "v2/meetings/"+m.ID, withCoHosts(meetingForm("Lesson"), "ann"))
+				jane.do(200, "PUT", "meetings/"+m.ID, withCoHosts(meetingForm("Lesson"), "ann"))
 				ann.do(200, "POST", invites, object{})
 			})
 		})
