@@ -40,7 +40,7 @@ func NewAddressCode() InviteCode {
 	return c
 }
 
-// IsAddress reports whether the code is that of a meeting's address (UUID version 8). Every participant learns the address,
+// IsAddress reports whether the code is that of a meeting's address (UUID version 8). Participants pass the address on,
 // so it admits only to the waiting room, unless the room has Spec.OpenAddress. It is expired while knocking is off.
 func (c InviteCode) IsAddress() bool { return c.uuid[6]>>4 == 8 }
 
