@@ -28,6 +28,7 @@ type BanDetails struct {
 	By         string `json:"by,omitempty"`
 	Anonymous  bool   `json:"anonymous,omitempty"` // only the address identifies the person after a reload
 	ForMeeting bool   `json:"for_meeting,omitempty"`
+	SetIn      string `json:"set_in,omitempty"` // the moderator's dialect, if the ban can lapse
 }
 
 // BanID identifies the ban of one person in a room.

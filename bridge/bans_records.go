@@ -107,7 +107,7 @@ func (r *room) banMember(m, t *member, forMeeting bool) (BanID, error) {
 		return "", Errorf(TooMany, "cannot ban: the room already has %d bans; lift some of them", MaxBans)
 	}
 	who := t.attendance.identity()
-	ban := Ban{At: r.stamp(), Details: BanDetails{Name: t.Name, By: m.Name, Anonymous: who.isAnonymous()}}
+	ban := Ban{At: r.stamp(), Details: BanDetails{Name: t.Name, By: m.Name, Anonymous: who.isAnonymous(), SetIn: r.findLapseDialect(m, t)}}
 	var evidence []Ban
 	for _, key := range append(who.keys(), r.attendances.listOtherBrowsers(&t.attendance)...) {
 		if who.account != "" && r.attendances.hasOtherPersonIn(key, t) {
@@ -200,16 +200,25 @@ func (c LiftBan) apply(r *room, m *member) error {
 	if err := r.checkUnban(m); err != nil {
 		return err
 	}
-	rest := r.banned.without(func(b Ban) bool { return b.id() == c.ID })
+	isTarget := func(b Ban) bool { return b.id() == c.ID }
 	isRetry := slices.Contains(r.decided.Lifted, c.ID)
-	if len(rest) == len(r.banned) && !isRetry {
+	if !slices.ContainsFunc(r.banned, isTarget) && !isRetry {
 		return Errorf(NotFound, "there is no such ban").WithReason("refusal.noBan")
 	}
-	r.decided.addLifted(c.ID)
-	r.spareUnbanned(c.ID)
-	r.setBans(rest)
-	r.releaseNearBan()
+	r.liftBans(isTarget)
 	return nil
+}
+
+// liftBans lifts the matching bans. match must treat all evidence of one ban alike.
+func (r *room) liftBans(match func(Ban) bool) {
+	for _, b := range r.banned {
+		if match(b) {
+			r.decided.addLifted(b.id())
+			r.spareUnbanned(b.id())
+		}
+	}
+	r.setBans(r.banned.without(match))
+	r.releaseNearBan()
 }
 
 // releaseNearBan admits the members who wait only because of a ban that was lifted.

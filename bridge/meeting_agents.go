@@ -39,11 +39,12 @@ const maxAnnouncedAgents = 8
 // Commands that concern the dispatched agents of one room or breakout group.
 type (
 	// RequestCaptions precedes the dispatch of the caption agent; see Session.StartCaptions. It requires Subscribing, and
-	// after StopAgents also Kicking.
+	// after StopAgents also the right to send that command.
 	RequestCaptions struct {
 		Automatic bool // a reader has moved here, which does not undo StopAgents
 	}
-	// StopAgents kicks the dispatched agents and deletes their dispatches. It requires Kicking.
+	// StopAgents kicks the dispatched agents and deletes their dispatches. It requires Kicking, except of a speaker in a room
+	// with AttrUnowned.
 	StopAgents struct{}
 )
 
@@ -51,7 +52,7 @@ func (c RequestCaptions) apply(r *room, m *member) error {
 	if err := m.checkPermission(Subscribing); err != nil || !r.current.CaptionsStopped.Value {
 		return err
 	}
-	if c.Automatic || !m.Can.Has(Kicking) {
+	if c.Automatic || r.checkSharedRight(m, Kicking) != nil {
 		return Errorf(Forbidden, "a moderator has stopped the captions, and only a moderator can start them again").WithReason("refusal.captionsStopped")
 	}
 	r.setCaptionsStopped(m, false)
@@ -59,7 +60,7 @@ func (c RequestCaptions) apply(r *room, m *member) error {
 }
 
 func (StopAgents) apply(r *room, m *member) error {
-	if err := m.checkPermission(Kicking); err != nil {
+	if err := r.checkSharedRight(m, Kicking); err != nil {
 		return err
 	}
 	for _, agent := range r.agents.members {

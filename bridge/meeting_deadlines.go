@@ -20,6 +20,9 @@ func (d *deadlines) next(others ...time.Time) time.Time {
 	for _, t := range others {
 		sooner(t)
 	}
+	for _, t := range l.bans {
+		sooner(t)
+	}
 	for _, t := range d.away {
 		sooner(t)
 	}

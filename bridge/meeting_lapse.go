@@ -11,9 +11,6 @@ import (
 // lapseTime is how long a restriction outlasts the last moderator who could lift it. It covers a reload and a reconnection.
 const lapseTime = 30 * time.Second
 
-// AttrCommonRoom marks a room of the whole site. The client that happens to open it does not own it, whatever its passwords.
-const AttrCommonRoom = "common-room"
-
 const keyNoChat = "no_chat"
 
 // A restriction is the state of a rule that can lapse.
@@ -21,23 +18,28 @@ type restriction struct {
 	isOn     bool
 	setAt    Stamp
 	setIn    Decision[string]
+	control  Features    // that lifts it
 	needs    Permissions // to lift it
 	deadline *time.Time
 	lift     func(*room)
 }
 
 // lapseDeadlines holds the times at which abandoned restrictions lapse.
-type lapseDeadlines struct{ lock, microphones, waitingRoom, chat, screens time.Time }
+type lapseDeadlines struct {
+	lock, microphones, waitingRoom, chat, screens time.Time
+
+	bans map[string]time.Time // by BanDetails.SetIn
+}
 
 func (r *room) listRestrictions() [5]restriction {
 	d, due := &r.current, &r.deadlines.lapses
 	disabledAt := d.Microphones.At - Stamp(time.Millisecond) // carryMicrophone advances the rule's stamp by single steps
 	return [...]restriction{
-		{r.lock.on, r.decided.Locked, d.LockedIn, Managing, &due.lock, (*room).liftLock},
-		{d.Microphones.Value != nil, disabledAt, d.DisabledIn, MutingOthers, &due.microphones, (*room).liftMicrophoneRule},
-		{r.spec.WaitingRoom, r.decided.Settings[keyWaitingRoom], d.WaitingRoomIn, Managing, &due.waitingRoom, (*room).liftWaitingRoom},
-		{r.spec.NoChat, r.decided.Settings[keyNoChat], d.NoChatIn, Managing, &due.chat, (*room).liftChatSwitch},
-		{d.ScreensLimited.Value, d.ScreensLimited.At, d.ScreensLimitedIn, Managing, &due.screens, (*room).liftScreenLimit},
+		{r.lock.on, r.decided.Locked, d.LockedIn, ControlsLock, Managing, &due.lock, (*room).liftLock},
+		{d.Microphones.Value != nil, disabledAt, d.DisabledIn, ControlsMicrophones, MutingOthers, &due.microphones, (*room).liftMicrophoneRule},
+		{r.spec.WaitingRoom, r.decided.Settings[keyWaitingRoom], d.WaitingRoomIn, ControlsWaitingRoom, Managing, &due.waitingRoom, (*room).liftWaitingRoom},
+		{r.spec.NoChat, r.decided.Settings[keyNoChat], d.NoChatIn, ControlsChat, Managing, &due.chat, (*room).liftChatSwitch},
+		{d.ScreensLimited.Value, d.ScreensLimited.At, d.ScreensLimitedIn, ControlsScreens, Managing, &due.screens, (*room).liftScreenLimit},
 	}
 }
 
@@ -69,11 +71,13 @@ func (r *room) liftScreenLimit() {
 	r.applyMeetingDecisions(ParticipantID{})
 }
 
-// isVisitor reports whether a moderator has that role only because every visitor gets it.
-func (r *room) isVisitor(m *member) bool {
-	hasOwner := r.spec.Secrets[Moderator] != "" && r.spec.Attrs[AttrCommonRoom] == ""
-	return r.spec.realm().IsAdHoc() && !hasOwner && !m.Proven && !m.isService()
+// isUnproven reports whether a moderator has no credential for a room that any client could have created.
+func (r *room) isUnproven(m *member) bool {
+	return r.spec.realm().IsAdHoc() && !m.Proven && !m.isService()
 }
+
+// isVisitor reports whether a moderator has that role only because every visitor gets it.
+func (r *room) isVisitor(m *member) bool { return r.isUnproven(m) && r.spec.Secrets[Moderator] == "" }
 
 // noteRestriction records the dialect in which a visitor has set a restriction. It stores nothing in other rooms.
 func (r *room) noteRestriction(d *Decision[string], m *member, on bool) {
@@ -105,25 +109,30 @@ func (r *room) noteRestrictingSettings(was Settings, m *member) {
 }
 
 // isAbandoned reports whether a restriction burdens a client with PrivateCalls, and no participant inside could lift it.
-// The room does not know the clients' controls, except that the dialect that has set the restriction has them.
 func (r *room) isAbandoned(x restriction) bool {
-	isOutdated := x.setIn.At < x.setAt // a node of 0.10.0 has repeated the restriction
+	isOutdated := x.setIn.At < x.setAt // a stored restriction may have been repeated without a record of the dialect
 	if !x.isOn || x.setIn.Value == "" || isOutdated {
 		return false
-	}
-	couldLift := func(m *member) bool {
-		hasControls := m.Dialect == x.setIn.Value || m.Proven && !m.Shows.Has(PrivateCalls)
-		return hasControls && m.holdsMeeting() && m.Can.Has(x.needs)
 	}
 	isBurdened := func(m *member) bool {
 		mayHaveOwner := r.spec.Parent != "" && m.Role != Moderator // a breakout room lacks the passwords that isVisitor checks
 		return m.isInside() && m.Shows.Has(PrivateCalls) && !mayHaveOwner
 	}
-	return !slices.ContainsFunc(r.members.order, couldLift) && slices.ContainsFunc(r.members.order, isBurdened)
+	return !r.hasModeratorFor(x.setIn.Value, x.control, x.needs) && slices.ContainsFunc(r.members.order, isBurdened)
+}
+
+// hasModeratorFor reports whether a moderator who is inside keeps a restriction from lapsing: one whose client has the
+// control, one of the dialect in which it was set, or a proven one.
+func (r *room) hasModeratorFor(setIn string, control Features, needs Permissions) bool {
+	return slices.ContainsFunc(r.members.order, func(m *member) bool {
+		counts := m.Shows.Has(control) || m.Dialect == setIn || m.Proven && !m.Shows.Has(PrivateCalls)
+		return counts && m.holdsMeeting() && m.Can.Has(needs)
+	})
 }
 
 // lapseRestrictions starts, cancels and applies the deadlines of abandoned restrictions. It runs before each commit.
 func (r *room) lapseRestrictions() {
+	r.lapseBans()
 	for _, x := range r.listRestrictions() {
 		switch {
 		case !r.isAbandoned(x):

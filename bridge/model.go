@@ -109,12 +109,21 @@ const (
 	ObeysMute           // the client follows MuteAsked without asking its user
 
 	// PrivateCalls means that the Audience of the client's camera lists the parties of a call. The room does not learn who
-	// talks in that call. The dialect removes the Audience while the room records the client.
+	// talks in that call. Recorders receive the call too, under the room's consent rule.
 	PrivateCalls
 
 	// ScreenByID means that the client gets the room's ID for its screen's connection, unless the title opens the room.
-	// The Ahoy clients of 0.10.0 lack it.
+	// Only nodes of 0.11.0 read it.
 	ScreenByID
+
+	// With these controls, a moderator's client can lift a restriction, which then does not lapse.
+
+	ControlsLock
+	ControlsWaitingRoom
+	ControlsMicrophones
+	ControlsChat
+	ControlsScreens
+	ControlsBans
 )
 
 // Has reports whether all of want can be shown.
@@ -256,6 +265,9 @@ type Publication struct {
 	AudioSerial, VideoSerial uint32
 	// ByCompanion marks a stream that the owner's companion sends; see SentBy. The room sets it.
 	ByCompanion bool
+	// Unlisted hides the publication from the other visible participants, whose clients would show an empty tile for a
+	// stream that only recorders receive. It must not change, and does not replace the Audience.
+	Unlisted bool
 }
 
 // State returns the state of one track.
@@ -379,7 +391,7 @@ type Info struct {
 	ChatSparesModerators bool // NoChat applies neither to moderators nor to private messages to them
 	ScreensLimited       bool // see LimitScreens
 
-	Subjects Subjects // with Recording: those of all running recordings. A node of 0.10.0 reports all participants
+	Subjects Subjects // with Recording: those of all running recordings.
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -178,7 +178,8 @@ type (
 	// Lock refuses new participants, except those that give the moderator secret.
 	Lock struct{ On bool }
 	// SetSecrets replaces all secrets. Without any, the room is open. If a participant sends it, a role without a secret
-	// gets that of Spec.DefinedSecrets, and overriding those requires Participant.Proven.
+	// gets that of Spec.DefinedSecrets, and overriding those requires Participant.Proven. In a room with AttrUnowned, every
+	// speaker may send it, and none may set a moderator secret.
 	SetSecrets struct {
 		Secrets     map[Role]Secret
 		IfRedefined bool // a moderator's secrets stay if the definition already has these

@@ -39,7 +39,7 @@ func sameClient(a, b Participant) bool {
 
 // SamePublication reports whether two states of a publication are equal. It ignores the ids.
 func SamePublication(a, b Publication) bool {
-	return a.SentBy() == b.SentBy() && a.Source == b.Source && sameTracks(a, b) &&
+	return a.SentBy() == b.SentBy() && a.Source == b.Source && a.Unlisted == b.Unlisted && sameTracks(a, b) &&
 		slices.Equal(a.Layers, b.Layers) && a.Audience.Equal(b.Audience) && slices.Equal(a.Except, b.Except)
 }
 

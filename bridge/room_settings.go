@@ -139,8 +139,11 @@ func (r *room) setSwitch(m *member, then func(), what *bool, on bool) error {
 }
 
 func (c SetSecrets) apply(r *room, m *member) error {
-	if err := m.checkPermission(Managing); err != nil {
+	if err := r.checkSharedRight(m, Managing); err != nil {
 		return err
+	}
+	if c.Secrets[Moderator] != "" && r.spec.isUnowned() {
+		return Errorf(Forbidden, "this room cannot have a moderator password").WithReason("refusal.forbidden")
 	}
 	secrets, err := checkSecrets(c.Secrets)
 	if err == nil && !m.isService() {

@@ -23,6 +23,7 @@ func prepareSpec(s, usual Spec) (Spec, error) {
 	if s.Secrets, err = checkSecrets(s.Secrets); err != nil {
 		return s, err
 	}
+	s.dropOwner()
 	if s.DefinedSecrets == nil {
 		s.defineSecrets()
 	}

@@ -162,7 +162,7 @@ func TestMessageToWaitingRoom(t *testing.T) {
 	for _, name := range []string{"asn", "livekit", driver.Page} {
 		d, _ := driver.Lookup(name)
 		runMeeting(t, nodes[0], name, d, d, func(m *meeting) {
-			m.more, m.room = nodes, name
+			m.more, m.room = nodes, "waiting-"+name
 			chair := m.joinAsModerator(page, "Chair").Driver.(driver.Requester)
 			m.must(chair.Request(m.ctx, "waitingRoom", map[string]any{"on": true}), "enable the waiting room")
 			patient := m.newMember(d, "Patient")

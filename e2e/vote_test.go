@@ -19,7 +19,8 @@ const (
 // vote checks that both participants vote, in a dialog or in the chat, and get the result. No other client sees a
 // vote, and a moderator on the page sees how many cannot vote.
 func vote(m *meeting) {
-	needsRoom := m.a.Dialect == "asn" // its creator is a room's only moderator, and can neither start a poll nor promote
+	// A Spreed client's room has no moderator. That of asn has only its creator, who can neither start a poll nor promote.
+	needsRoom := m.a.Dialect == "asn" || m.a.Dialect == "spreed"
 	if needsRoom {
 		m = new(*m)
 		m.room += " vote"

@@ -182,6 +182,7 @@ func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 		Secret: bridge.Secret(q.Password),
 		Key:    bridge.Secret(q.AttendanceKey),
 	}
+	req.Shows |= bridge.ControlsLock
 	if h.cfg.Notes {
 		req.Shows |= bridge.ShowsRecording | bridge.ShowsPolls
 	}

@@ -120,7 +120,10 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 		req.Kind = bridge.Person
 	}
 	if h.modern || !c.Mustang {
-		req.Shows |= bridge.ShowsPolls
+		req.Shows |= bridge.ShowsPolls | bridge.ControlsWaitingRoom | bridge.ControlsChat
+	}
+	if h.frontend.mayHave(sinceForceMute) {
+		req.Shows |= bridge.ControlsMicrophones
 	}
 	if showsBreakouts {
 		req.Shows, req.Group = req.Shows|bridge.ShowsBreakouts, h.chooseGroup(ctx)

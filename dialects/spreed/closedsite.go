@@ -81,6 +81,9 @@ func (s *siteRules) restrictRoom(spec bridge.Spec) bridge.Spec {
 	if isGlobal {
 		keys = append(keys, roomKey{Name: s.cfg.GlobalRoom})
 	}
+	if len(keys) > 0 && spec.Public() { // no moderator could undo the opener's waiting room, maximum or time limit
+		spec.Settings = bridge.Settings{}
+	}
 	needsAccount := slices.ContainsFunc(keys, func(k roomKey) bool { return s.needsAccount(k, false) })
 	lacksCode := len(keys) > 0 && len(s.cfg.Codes) > 0 && spec.Attrs[attrCreatorHasCode] == ""
 	if spec.Public() && (needsAccount || lacksCode) {

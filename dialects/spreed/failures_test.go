@@ -126,6 +126,7 @@ func TestPendingOffersAreBounded(t *testing.T) {
 
 func TestPageReadsRefusalsInTheChat(t *testing.T) {
 	inEachTopology(t, nil, func(_ *testing.T, w *world) {
+		w.createVisitorsRoom()
 		dan := w.openTab(nil, nil).join().expect("Welcome")
 		cleo := w.openTab(nil, http.Header{"User-Agent": {"Mozilla/5.0"}}).join().expect("Welcome")
 		w.Join(bridge.ServiceRequest("team", "test")).Must(bridge.Permit{Target: cleo.participantID(), Remove: bridge.Managing | bridge.PublishScreen})

@@ -236,6 +236,7 @@ func (h *connHandler) joinRequest(t joinAttempt) bridge.JoinRequest {
 	}
 	if h.cfg.Create {
 		req.Create = h.newSpec(t)
+		markRoom(req.Create, bridge.AttrUnowned)
 	}
 	return req
 }

@@ -8,6 +8,13 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
+// createVisitorsRoom creates the room as a client of another dialect does, without a password. Every visitor moderates it.
+func (w *world) createVisitorsRoom() {
+	if err := w.Rooms.Create(w.T.Context(), bridge.Spec{ID: "team", Realm: bridge.GuestRealm}); err != nil {
+		w.T.Fatal(err)
+	}
+}
+
 // restrict disables the microphones and locks the room.
 func restrict(g *dialecttest.Guest) {
 	g.Must(bridge.DisableMicrophones{})
@@ -45,6 +52,11 @@ func TestRestrictionsOfAVisitorLapse(t *testing.T) {
 		{name: "visitor", by: visitor},
 		{name: "a client without controls stays", by: visitor, stays: &bridge.JoinRequest{Room: "team", Dialect: "livekit"}},
 		{name: "another visitor stays", by: visitor, stays: &bridge.JoinRequest{Room: "team", Dialect: "lobby"}, holds: true},
+		{name: "a client with both controls stays", by: visitor, holds: true,
+			stays: &bridge.JoinRequest{Room: "team", Dialect: "other", Shows: bridge.ControlsLock | bridge.ControlsMicrophones}},
+		{name: "a client with other controls stays", by: visitor, stays: &bridge.JoinRequest{Room: "team", Dialect: "other", Shows: bridge.ControlsChat}},
+		{name: "a speaker with controls stays", by: visitor,
+			stays: &bridge.JoinRequest{Room: "team", Shows: bridge.ControlsLock | bridge.ControlsMicrophones, Grant: bridge.Grant{Role: bridge.Speaker}}},
 		{name: "proven moderator", by: proven, holds: true},
 		{name: "operator", by: bridge.ServiceRequest("team", "admin"), holds: true},
 		{name: "defined room", by: visitor, defined: true, holds: true},
@@ -55,6 +67,8 @@ func TestRestrictionsOfAVisitorLapse(t *testing.T) {
 					if err := w.Rooms.Create(t.Context(), bridge.Spec{ID: "team", Keep: true}); err != nil {
 						t.Fatal(err)
 					}
+				} else {
+					w.createVisitorsRoom()
 				}
 				anna := w.openTab(nil, nil).join().expect("Welcome")
 				if c.stays != nil {
@@ -87,6 +101,7 @@ func TestRestrictionsOutlastTheVisitorsReload(t *testing.T) {
 
 func TestDisabledMicrophonesLapseInABreakoutRoom(t *testing.T) {
 	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		w.createVisitorsRoom()
 		anna := w.openTab(nil, nil).join().expect("Welcome")
 		vera := w.Join(bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby"})
 		plan := bridge.GroupPlan{Group: bridge.Group{Name: "Red"}, Members: []bridge.ParticipantID{anna.participantID(), vera.At.Self.ID}}
@@ -102,6 +117,7 @@ func TestDisabledMicrophonesLapseInABreakoutRoom(t *testing.T) {
 
 func TestOtherRestrictionsOfAVisitorLapse(t *testing.T) {
 	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		w.createVisitorsRoom()
 		anna := w.openTab(nil, nil).join().expect("Welcome")
 		vera := w.Join(bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby"})
 		for _, c := range []bridge.Command{bridge.SetWaitingRoom{On: true}, bridge.AllowChat{}, bridge.LimitScreens{On: true}} {
@@ -129,16 +145,14 @@ func TestOtherRestrictionsOfAVisitorLapse(t *testing.T) {
 
 // A teacher's own conference has a moderator password, and one pupil uses Spreed. The teacher is offline for a minute.
 func TestRestrictionsOfAnOwnerHold(t *testing.T) {
-	for _, attrs := range []map[string]string{nil, {bridge.AttrCommonRoom: "1"}} {
-		inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
-			spec := &bridge.Spec{Realm: bridge.GuestRealm, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}, Attrs: attrs}
-			teacher := w.Join(bridge.JoinRequest{Room: "team", Name: "Teacher", Dialect: "ahoy", Secret: "m", Create: spec})
-			anna := w.openTab(nil, nil).join().expect("Welcome")
-			restrict(teacher)
-			_ = teacher.Leave(t.Context(), bridge.ByLoss)
-			anna.expectRestricted(attrs == nil)
-		})
-	}
+	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		spec := &bridge.Spec{Realm: bridge.GuestRealm, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}}
+		teacher := w.Join(bridge.JoinRequest{Room: "team", Name: "Teacher", Dialect: "ahoy", Secret: "m", Create: spec})
+		anna := w.openTab(nil, nil).join().expect("Welcome")
+		restrict(teacher)
+		_ = teacher.Leave(t.Context(), bridge.ByLoss)
+		anna.expectRestricted(true)
+	})
 }
 
 func TestRestrictionsOfAnOwnerHoldInABreakoutRoom(t *testing.T) {
@@ -159,6 +173,7 @@ func TestRestrictionsOfAnOwnerHoldInABreakoutRoom(t *testing.T) {
 
 func TestSettingsThatTheOperatorRepeatsHold(t *testing.T) {
 	inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+		w.createVisitorsRoom()
 		anna := w.openTab(nil, nil).join().expect("Welcome")
 		for _, req := range []bridge.JoinRequest{{Room: "team", Name: "Vera", Dialect: "lobby"}, bridge.ServiceRequest("team", "admin")} {
 			moderator := w.Join(req)
@@ -171,4 +186,52 @@ func TestSettingsThatTheOperatorRepeatsHold(t *testing.T) {
 			t.Errorf("got %+v, %v", room, err)
 		}
 	})
+}
+
+// Ben shares the address of the banned Anna. The room's creator has a moderator password, as in the lobby.
+func TestBanOfASpreedUserLapses(t *testing.T) {
+	creator := bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "k3k", Secret: "m"}
+	for name, c := range map[string]struct {
+		grant          bridge.Grant
+		stays          *bridge.JoinRequest
+		hasLeft, holds bool
+	}{
+		"creator":                   {},
+		"the user has left already": {hasLeft: true},
+		"moderator link":            {grant: bridge.Grant{Kind: bridge.GrantLink, Role: bridge.Moderator}, holds: true},
+		"the control stays":         {stays: &bridge.JoinRequest{Room: "team", Secret: "m", Shows: bridge.ControlsBans}, holds: true},
+		"another control stays":     {stays: &bridge.JoinRequest{Room: "team", Secret: "m", Shows: bridge.ControlsLock}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+				req := creator
+				req.Grant, req.Create = c.grant, &bridge.Spec{Realm: bridge.GuestRealm, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}}
+				vera, troll := w.Join(req), bridge.JoinRequest{Room: "team", User: "troll"}
+				anna := w.openTab(nil, nil).join().expect("Welcome")
+				if c.stays != nil {
+					w.Join(*c.stays)
+				}
+				if c.hasLeft {
+					anna.send("Leave", "").expect()
+				}
+				vera.Must(bridge.Kick{Target: anna.participantID(), Ban: true})
+				vera.Must(bridge.Kick{Target: w.Join(troll).At.Self.ID, Ban: true})
+				expectBanned := func(want bool) {
+					t.Helper()
+					not := map[bool]string{true: "!"}[want]
+					w.openTab(nil, nil).join().expect(not + "Welcome")
+					w.openTab(anna.jar, nil).join().expect(not + "Welcome")
+				}
+				anna.idleMinute()
+				expectBanned(true)
+				_ = vera.Leave(t.Context(), bridge.ByWish)
+				expectBanned(true)
+				anna.idleMinute()
+				expectBanned(c.holds)
+				if _, err := w.TryJoin(troll); bridge.CodeOf(err) != bridge.Banned {
+					t.Errorf("the ban of another dialect's user has ended: %v", err)
+				}
+			})
+		})
+	}
 }

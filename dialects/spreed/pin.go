@@ -9,7 +9,7 @@ import (
 	"dragoman/dialects/spreed/wire"
 )
 
-// onRoom changes the room's PIN (PROTOCOL.md 5.4). Any member may do so, unless the room has a moderator secret.
+// onRoom changes the room's PIN (PROTOCOL.md 5.4). Any member of a Spreed client's room may do so; other rooms need a moderator.
 func (h *connHandler) onRoom(ctx context.Context, r wire.Request) error {
 	switch {
 	case r.Room == nil:

@@ -14,7 +14,7 @@ import (
 )
 
 func previousBinary(t *testing.T) string {
-	path, err := filepath.Abs("../../bin/dragoman-57d64ed0")
+	path, err := filepath.Abs("../../bin/dragoman-f81e182b")
 	must(t, err)
 	return path
 }
@@ -44,9 +44,20 @@ func limitTime(t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
-func restrictFrontPage(at *site) {
+const visitorsRoom = "stand-up"
+
+// openByAhoy creates a room without passwords, in which every visitor moderates.
+func (s *site) openByAhoy() driver.Driver {
+	kind, _ := driver.Lookup("ahoy")
+	amy := kind.New(driver.Options{Addr: s.http, Path: "/ahoy", Name: "Amy", Media: silence()})
+	s.t.Cleanup(amy.Close)
+	must(s.t, amy.Join(limitTime(s.t, time.Minute), visitorsRoom, bridge.Speaker))
+	return amy
+}
+
+func restrictAndLeave(at *site) {
 	vic := at.browser("Vic", "198.51.100.7")
-	vic.is(inside, vic.join("lobby", ""))
+	vic.is(inside, vic.join(visitorsRoom, ""))
 	vic.do("noMicrophones", fields{"on": true})
 	vic.do("lock", fields{"on": true})
 	vic.leave()
@@ -55,39 +66,72 @@ func restrictFrontPage(at *site) {
 func expectLifted(at *site) {
 	t := at.t
 	<-time.After(40 * time.Second) // the restrictions lapse after 30 s
-	cleo, err := at.openSpreed("lobby", "Cleo", 20*time.Second)
+	cleo, err := at.openSpreed(visitorsRoom, "Cleo", 20*time.Second)
 	if err != nil {
 		t.Fatalf("still locked: %v", err)
 	}
-	at.mustOpenSpreed("lobby", "Dora")
+	at.mustOpenSpreed(visitorsRoom, "Dora")
 	must(t, cleo.Call(limitTime(t, 30*time.Second), "Dora"))
 	must(t, cleo.Hears(limitTime(t, 20*time.Second), "Dora"))
 }
 
-// A visitor disables the microphones on Spreed's front page, locks it and leaves.
-func TestVisitorSilencesTheFrontPage(t *testing.T) {
+// The room of Spreed's users stays theirs after a restart, also if a visitor returns first.
+func TestVisitorOfASpreedRoom(t *testing.T) {
+	s := installByGuides(t).start()
+	s.mustOpenSpreed("sales", "Anna")
+	for _, name := range []string{"Vic", "Vera"} {
+		visitor := s.browser(name, "198.51.100.7")
+		visitor.is(inside, visitor.joinWith(fields{"room": "sales", "create": true}))
+		for _, request := range []string{"lock", "waitingRoom", "end"} {
+			if visitor.try(request, fields{"on": true}) == "" {
+				t.Fatalf("%s may send %s", name, request)
+			}
+		}
+		s.stop()
+		s.start()
+	}
+}
+
+// A visitor locks the room and leaves. An Ahoy moderator can lift that lock, until she leaves too.
+func TestLockLastsWithAnAhoyModerator(t *testing.T) {
+	s := installByGuides(t).start()
+	amy := s.openByAhoy()
+	s.mustOpenSpreed(visitorsRoom, "Anna")
+	restrictAndLeave(s)
+	<-time.After(35 * time.Second) // the restrictions lapse after 30 s
+	if _, err := s.openSpreed(visitorsRoom, "Ben", 20*time.Second); err == nil {
+		t.Fatal("the lock has lapsed")
+	}
+	must(t, amy.Leave(t.Context()))
+	expectLifted(s)
+}
+
+// A visitor disables the microphones of Spreed's users, locks the room and leaves.
+func TestVisitorSilencesSpreedUsers(t *testing.T) {
 	for _, setup := range []string{"running", "restarted"} {
 		t.Run(setup, func(t *testing.T) {
 			s := installByGuides(t).start()
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
-			open := func(name string) (driver.Caller, error) { return s.openSpreed("lobby", name, 30*time.Second) }
+			open := func(name string) (driver.Caller, error) { return s.openSpreed(visitorsRoom, name, 30*time.Second) }
+			amy := s.openByAhoy()
 			anna, err := open("Anna")
 			must(t, err)
+			must(t, amy.Leave(ctx))
 			ben, err := open("Ben")
 			must(t, err)
 			must(t, anna.Call(ctx, "Ben"))
 			must(t, anna.Hears(ctx, "Ben"))
 
-			restrictFrontPage(s)
+			restrictAndLeave(s)
 			if _, err := open("Cleo"); err == nil {
 				t.Fatal("the room is not locked")
 			}
 			if setup == "restarted" {
 				s.stop()
 				s.start()
-				must(t, anna.Join(ctx, "lobby", bridge.Speaker))
-				must(t, ben.Join(ctx, "lobby", bridge.Speaker))
+				must(t, anna.Join(ctx, visitorsRoom, bridge.Speaker))
+				must(t, ben.Join(ctx, visitorsRoom, bridge.Speaker))
 			}
 
 			<-time.After(35 * time.Second) // the restrictions lapse after 30 s
@@ -110,22 +154,23 @@ func TestRestrictionsLapseInACluster(t *testing.T) {
 		old, current := c.nodes[0], c.nodes[1]
 		old.binary = previousBinary(t)
 		current.start()
-		first := current.mustOpenSpreed("lobby", "First")
+		first := current.openByAhoy()
 		old.start()
 		awaitCluster(old, current)
-		old.mustOpenSpreed("lobby", "Anna")
+		old.mustOpenSpreed(visitorsRoom, "Anna")
 		must(t, first.Leave(t.Context()))
-		restrictFrontPage(old.site)
+		restrictAndLeave(old.site)
 		expectLifted(old.site)
 	})
 	t.Run("failover", func(t *testing.T) {
 		c := installByGuides(t).importedCluster("a", "b")
 		a, b := c.nodes[0], c.nodes[1]
-		a.start().mustOpenSpreed("lobby", "First")
+		first := a.start().openByAhoy()
 		b.start()
 		awaitCluster(a, b)
-		b.mustOpenSpreed("lobby", "Anna")
-		restrictFrontPage(b.site)
+		b.mustOpenSpreed(visitorsRoom, "Anna")
+		must(t, first.Leave(t.Context()))
+		restrictAndLeave(b.site)
 		<-time.After(2 * time.Second) // the replication of the decisions
 		a.crash()
 		<-time.After(20 * time.Second) // the failover

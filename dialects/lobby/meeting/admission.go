@@ -15,7 +15,8 @@ import (
 
 const (
 	shows = bridge.ShowsMute | bridge.ShowsHands | bridge.ShowsTalking | bridge.ShowsPrivateChat | bridge.ShowsRecording | bridge.ShowsWaiting |
-		bridge.ShowsPolls | bridge.ConfirmsChat | bridge.KeepsHand | bridge.ShowsWaitingNotices | bridge.ObeysMute
+		bridge.ShowsPolls | bridge.ConfirmsChat | bridge.KeepsHand | bridge.ShowsWaitingNotices | bridge.ObeysMute |
+		bridge.ControlsLock | bridge.ControlsWaitingRoom | bridge.ControlsMicrophones | bridge.ControlsChat | bridge.ControlsScreens | bridge.ControlsBans
 
 	// attrCreator is the room attribute by which the guest who has created the room is recognized.
 	attrCreator = Name + "/creator"
