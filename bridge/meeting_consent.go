@@ -105,14 +105,16 @@ func (p Participant) Notified() bool {
 }
 
 // MayRecord reports whether a publication may be recorded now: the room Records its owner, and the publication is
-// neither restricted to an audience nor encrypted. A remote participant's audience only lists the admitted participants.
+// neither restricted to an audience nor encrypted. The audience of a private call does not exclude recorders, and that of
+// a remote participant only lists the admitted participants.
 //
 // The rule is enforced on recording services, which join with the kind Recorder and a role. Their session hides all
 // other publications: it has none before the room is being recorded, reports Published when a publication may be
 // recorded, and reports Unpublished when that ends. The same id can therefore be published again. Subscribe and
 // Want return NotFound for a hidden publication, and until the service has sent Record.
 func (i Info) MayRecord(owner Participant, p Publication) bool {
-	return p.Owner == owner.ID && i.Records(owner) && (p.Audience == nil || owner.IsRemote()) && !p.ID.Encrypted()
+	admitsRecorders := p.Audience == nil || owner.IsRemote() || p.IsPrivateCall(owner.Shows)
+	return p.Owner == owner.ID && i.Records(owner) && admitsRecorders && !p.ID.Encrypted()
 }
 
 // isRecordingClient reports whether a client's token declares it a recorder. The room is being recorded while such a

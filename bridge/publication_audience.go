@@ -53,7 +53,7 @@ func (d deniedTracks) restrict(w LayerWish) LayerWish {
 // applyAudience pauses or resumes the tracks of a publication on all peers that send it. A denied
 // track stays negotiated, so it resumes in every dialect without a new offer.
 func (st *sessionState) applyAudience(pub Publication) {
-	st.denyTracks(pub.ID, deniedTracks{!pub.Allows(st.self, Audio), !pub.Allows(st.self, Video)})
+	st.denyTracks(pub.ID, deniedTracks{!st.isInAudience(pub, Audio), !st.isInAudience(pub, Video)})
 	st.updateMixes(pub.Owner)
 }
 
@@ -92,6 +92,7 @@ func applyWishes(changes []wishChange) {
 
 // applyAudiences applies the audiences and stores the codecs of all publications in a snapshot.
 func (st *sessionState) applyAudiences(at Snapshot) {
+	st.recordable.loadCallers(at.Participants)
 	for _, pub := range at.Publications {
 		st.rememberCodecs(pub)
 		st.applyAudience(pub)

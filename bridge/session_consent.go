@@ -1,15 +1,20 @@
 package bridge
 
-import "slices"
+import (
+	"slices"
+	"sync"
+)
 
 // recordFilter hides the publications that may not be recorded from a recording service; see Info.MayRecord. A nil
-// filter hides nothing. Only the goroutine that drains the session uses it.
+// filter hides nothing. Only the goroutine that drains the session uses it, except for callers.
 type recordFilter struct {
 	client bool // see isRecordingClient
 	self   ParticipantID
 	room   Info
 	people map[ParticipantID]Participant
 	pubs   []filteredPublication // oldest first
+
+	callers sync.Map // has the ParticipantID of each participant with PrivateCalls
 }
 
 type filteredPublication struct {
@@ -34,12 +39,13 @@ func (f *recordFilter) filterSnapshot(at Snapshot) Snapshot {
 	if f == nil {
 		return at
 	}
-	*f = recordFilter{client: f.client, self: at.Self.ID, room: at.Room, people: map[ParticipantID]Participant{}}
+	f.self, f.room, f.people, f.pubs = at.Self.ID, at.Room, map[ParticipantID]Participant{}, nil
 	for _, p := range at.Participants {
 		f.people[p.ID] = p
 	}
 	var shown []Publication
 	for _, p := range at.Publications {
+		p = f.withoutParties(p)
 		may := f.mayRecord(p)
 		f.pubs = append(f.pubs, filteredPublication{p, may})
 		if may {
@@ -66,6 +72,10 @@ func (f *recordFilter) filterEvents(events []Event) (kept []Event) {
 		return events
 	}
 	for _, e := range events {
+		if changed, ok := e.(PublicationChanged); ok {
+			changed.Pub = f.withoutParties(changed.Pub)
+			e = changed
+		}
 		if f.apply(e) {
 			kept = append(kept, e)
 		}
@@ -92,7 +102,7 @@ func (f *recordFilter) apply(e Event) bool {
 	case Left:
 		delete(f.people, e.P.ID)
 	case Published:
-		f.update(e.Pub)
+		f.update(f.withoutParties(e.Pub))
 		return false
 	case PublicationChanged:
 		return f.update(e.Pub) && f.mayRecord(e.Pub)

@@ -9,6 +9,7 @@ import (
 // enforce applies an event to the session's peers. It reports whether the event is passed on to the dialect.
 func (st *sessionState) enforce(e Event) bool {
 	defer st.followRoom(e)
+	st.recordable.trackCallers(e)
 	switch e := e.(type) {
 	case PeerHeard:
 		st.updateOwnPub(e.Pub, func(p *ownPublication) { p.heard = e.Talking })
@@ -304,7 +305,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 	events = st.dropVoteWarnings(events)
 	events = st.addOverdueNotices(events, keep != nil)
 	events = st.addCaptionLines(events)
-	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(st.limitEvents(events))))
+	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(st.hideUnlisted(st.limitEvents(events)))))
 	if err == nil {
 		st.updateCameras()
 		st.reportDevices(ctx)
@@ -323,7 +324,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 func (st *sessionState) filterSnapshot(at Snapshot) Snapshot {
 	st.setPoll(at.Activities.Poll)
 	st.resetCommandView(at)
-	return st.recordable.filterSnapshot(st.viewers.filterSnapshot(st.withoutEncrypted(st.limitSnapshot(at))))
+	return st.recordable.filterSnapshot(st.viewers.filterSnapshot(st.withoutEncrypted(st.withoutUnlisted(st.limitSnapshot(at)))))
 }
 
 // mapSnapshot applies a filter to the snapshot in an event. Its copies of the snapshot take about 6 KiB of stack. In a

@@ -56,7 +56,7 @@ func (st *sessionState) narrowAudience(pub Publication) {
 	st.mu.Lock()
 	denied := st.denied[pub.ID]
 	for _, t := range tracks() {
-		denied[t] = denied[t] || !pub.Allows(st.self, t)
+		denied[t] = denied[t] || !st.isInAudience(pub, t)
 	}
 	st.mu.Unlock()
 	st.denyTracks(pub.ID, denied)

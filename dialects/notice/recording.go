@@ -157,7 +157,7 @@ func (f *Feed) ownNotice() Notice {
 	switch {
 	case !f.room.Recording:
 		return endState(Recording, "notice.recording.ended")
-	case self.Shows.Has(bridge.PrivateCalls) && !f.room.Subjects.Includes(self.ID): // otherwise the user would take a call for public
+	case self.Shows.Has(bridge.PrivateCalls) && !f.room.Subjects.Includes(self.ID): // otherwise the user would take a call for recorded
 		return startState(Recording, bridge.NewNotice("notice.recording.others"))
 	case f.room.Records(self):
 		return startState(Recording, bridge.NewNotice("notice.recording.included"))

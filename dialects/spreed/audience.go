@@ -8,7 +8,7 @@ import (
 	"dragoman/dialects/notice"
 )
 
-// A manual call among Spreed clients is private: its media reaches only its parties (DECISIONS.md 24).
+// A manual call among Spreed clients is private: its media reaches only its parties and recorders (DECISIONS.md 24).
 
 // joinsMeeting reports whether the client has a call with a participant of another dialect.
 func (cs *calls) joinsMeeting() bool { return cs.firstVirtualCall() != nil }
@@ -16,7 +16,7 @@ func (cs *calls) joinsMeeting() bool { return cs.firstVirtualCall() != nil }
 // firstVirtualCall returns the oldest negotiated call with a participant of another dialect, or nil.
 func (cs *calls) firstVirtualCall() *peerConn {
 	for _, l := range cs.order {
-		if l.state == stateNegotiated && l.remote.virtual() {
+		if l.state == stateNegotiated && l.remote.virtual() && !cs.meeting.isRecorder(l.remote) {
 			return l
 		}
 	}
@@ -25,7 +25,12 @@ func (cs *calls) firstVirtualCall() *peerConn {
 
 // isPublic reports whether the whole room may receive the client's media.
 func (m *meeting) isPublic() bool {
-	return m.key.automatic() || m.calls.joinsMeeting() || m.isRecorded()
+	return m.key.automatic() || m.calls.joinsMeeting()
+}
+
+// isCaptured reports whether a recording receives the client's media. A federated site's recorder gets no private call.
+func (m *meeting) isCaptured() bool {
+	return m.isRecorded() && (m.isPublic() || !m.room.RemoteRecording)
 }
 
 // audience returns the receivers of the client's camera, or nil for the whole room.
@@ -45,35 +50,38 @@ func (m *meeting) audience() *bridge.Audience {
 // isChosen reports whether the client has placed or accepted the call.
 func (l *peerConn) isChosen() bool { return l.state != stateOffered }
 
-// attrApart marks a client whose call has no audience only because it is recorded.
+// attrApart is how a node of 0.11.0 marks a client whose call has no audience only because it is recorded.
 const attrApart = "spreed/apart"
 
 // isApart reports whether a Spreed member stays outside the meeting's calls.
 func (m *member) isApart() bool { return m.camera.private || m.Attrs[attrApart] != "" }
 
-// setApart sets or removes attrApart. After a failure, the next event retries.
-func (m *meeting) setApart(ctx context.Context, value string) {
-	if m.self.Attrs[attrApart] != value {
-		_ = m.handler.ignoreRefusal(m.session.Do(ctx, bridge.SetAttrs{Attrs: map[string]string{attrApart: value}}))
-	}
-}
-
-// warning is the reason for a public call that the user has read. A higher one covers the lower ones.
-type warning uint8
+// reach names the receivers of a client's screen, other than Spreed clients.
+type reach uint8
 
 const (
-	notWarned warning = iota
-	warnedOfRecording
-	warnedOfMeeting
+	noReceivers reach = iota
+	onlyRecorders
+	wholeRoom
 )
+
+func (m *meeting) screenReach() reach {
+	switch {
+	case m.isPublic():
+		return wholeRoom
+	case m.isCaptured():
+		return onlyRecorders
+	}
+	return noReceivers
+}
 
 // privacy holds what the server has applied and reported of a client's audience.
 type privacy struct {
-	isScreenPublic  bool
-	warned          warning
-	isPartyRecorded bool // see warnOfRecordedParty
-	hinted          bool // the user knows how to join the meeting
-	isReviewDue     bool // reviewAudience is scheduled
+	screenReach    reach
+	knowsPublic    bool // the user has read that the whole room receives the call
+	knowsRecording bool // see warnOfRecording
+	hinted         bool // the user knows how to join the meeting
+	isReviewDue    bool // reviewAudience is scheduled
 
 	alerter *bridge.Participant // the sender of the last alert; may be nil
 }
@@ -83,65 +91,52 @@ func (m *meeting) syncAudience(ctx context.Context) {
 	if m.key.automatic() || m.handler.meeting != m {
 		return
 	}
-	if m.isRecorded() && len(m.calls.order) > 0 && !m.calls.joinsMeeting() {
-		m.setApart(ctx, "1")
-	} else {
-		defer m.setApart(ctx, "") // only once the camera has its audience again
-	}
-	audience := m.audience()
-	if err := m.calls.up.setAudience(ctx, audience); bridge.CodeOf(err) == bridge.Unavailable {
+	if err := m.calls.up.setAudience(ctx, m.audience()); bridge.CodeOf(err) == bridge.Unavailable {
 		m.scheduleReview()
 	}
-	if isPublic := audience == nil; isPublic != m.privacy.isScreenPublic {
-		m.privacy.isScreenPublic = isPublic
-		m.screens.setPublic(ctx, isPublic)
+	if next := m.screenReach(); next != m.privacy.screenReach {
+		m.privacy.screenReach = next
+		m.screens.restartPull(ctx)
 	}
 	_ = m.warnOfPublicCall() // the read loop detects a closed socket
-	_ = m.warnOfRecordedParty()
+	_ = m.warnOfRecording()
 	m.privacy.hinted = m.privacy.hinted || m.calls.joinsMeeting()
-	if m.privacy.warned != notWarned && !m.hasPublicCall() {
+	if m.privacy.knowsPublic && !m.hasPublicCall() {
 		m.scheduleReview()
 	}
 }
 
-func (m *meeting) hasPublicCall() bool {
-	return m.isPublic() && slices.ContainsFunc(m.calls.order, func(l *peerConn) bool { return l.state == stateNegotiated })
+func (m *meeting) hasPublicCall() bool { return m.isPublic() && m.hasNegotiatedCall() }
+
+func (m *meeting) hasNegotiatedCall() bool {
+	return slices.ContainsFunc(m.calls.order, func(l *peerConn) bool { return l.state == stateNegotiated })
 }
 
 // warnOfPublicCall notifies the user once that the whole room receives the call.
 func (m *meeting) warnOfPublicCall() error {
-	due, text := warnedOfRecording, bridge.NoticeKind("notice.spreed.call.recorded")
-	if m.calls.joinsMeeting() {
-		due, text = warnedOfMeeting, "notice.spreed.call.public"
-	}
-	if m.privacy.warned >= due || m.handler.closed || !m.hasPublicCall() {
+	if m.privacy.knowsPublic || m.handler.closed || !m.hasPublicCall() {
 		return nil
 	}
-	m.privacy.warned = due
-	return m.sendAlert(text)
+	m.privacy.knowsPublic = true
+	return m.sendAlert("notice.spreed.call.public")
 }
 
-// warnOfRecordedParty notifies the user once that the whole room receives another party's half of a private call.
-func (m *meeting) warnOfRecordedParty() error {
-	isRecorded := func(l *peerConn) bool {
-		x := m.members.Get(l.remote.ID)
-		return l.state == stateNegotiated && x != nil && x.Attrs[attrApart] != "" && m.room.Subjects.Includes(x.ID)
-	}
-	isDue := m.relay.running && !m.handler.closed && !m.isPublic() && slices.ContainsFunc(m.calls.order, isRecorded)
-	wasWarned := m.privacy.isPartyRecorded
-	m.privacy.isPartyRecorded = isDue
-	if !isDue || wasWarned {
+// warnOfRecording notifies the user once that a recording captures the call.
+func (m *meeting) warnOfRecording() error {
+	knew := m.privacy.knowsRecording
+	m.privacy.knowsRecording = m.isCaptured() && m.hasNegotiatedCall() && (knew || !m.handler.closed)
+	if knew || !m.privacy.knowsRecording {
 		return nil
 	}
-	return m.sendAlert("notice.spreed.call.partyRecorded")
+	return m.sendAlert("notice.spreed.call.recording")
 }
 
 // applyNoticeToCall adds what a notice about the room means for a manual call.
 func (m *meeting) applyNoticeToCall(n notice.Notice) error {
 	switch {
 	case m.key.automatic() || n.Label.IsZero():
-	case n.Topic == notice.Recording && m.isRecorded() && m.hasPublicCall():
-		return m.sendAlert("notice.spreed.call.recording")
+	case n.Topic == notice.Recording && m.isRecorded() && !m.isCaptured():
+		return m.sendCallNotice("notice.spreed.call.recordedElsewhere")
 	case n.Topic == notice.Agents && !m.isPublic():
 		return m.sendCallNotice("notice.spreed.call.noCaptions")
 	}
@@ -187,8 +182,8 @@ func (m *meeting) reviewAudience(ctx context.Context) error {
 	}
 	other := m.firstVirtualIf(func(x *member) bool { return !x.dependent }) // an agent is no meeting
 	hasMeeting := other != nil && !m.isRecorder(other)
-	if m.privacy.warned != notWarned && !m.hasPublicCall() {
-		m.privacy.warned = notWarned
+	if m.privacy.knowsPublic && !m.hasPublicCall() {
+		m.privacy.knowsPublic = false
 		m.held.save(ctx) // otherwise a restart would take the client for a part of the meeting
 		if err := m.confirmPrivateCall(); err != nil {
 			return err
@@ -214,7 +209,11 @@ func (m *meeting) confirmPrivateCall() error {
 	if m.isPublic() || !m.calls.anyConnected() && !m.hasDirectCall() {
 		return nil
 	}
-	if err := m.sendAlert("notice.spreed.call.private"); err != nil || len(m.room.Agents) == 0 {
+	text := bridge.NoticeKind("notice.spreed.call.private")
+	if m.isCaptured() {
+		text = "notice.spreed.call.stillRecorded"
+	}
+	if err := m.sendAlert(text); err != nil || len(m.room.Agents) == 0 {
 		return err
 	}
 	return m.sendAlert("notice.spreed.call.noCaptions")

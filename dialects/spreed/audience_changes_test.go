@@ -31,7 +31,6 @@ func (s *site) command(c bridge.Command) {
 	s.startMedia()
 }
 
-// The recording's notice has promised that the call is public only while it is recorded.
 func TestRecordedCallJoinsTheMeeting(t *testing.T) {
 	onSite(t, manualCalls, func(s *site) {
 		s.addGuest("Amy")
@@ -40,7 +39,7 @@ func TestRecordedCallJoinsTheMeeting(t *testing.T) {
 		s.must(a.Call(s.t.Context(), "Amy"))
 		s.command(bridge.Record{})
 		s.expectNotices(publicNotice, 1, a, b)
-		s.expectNotices("While you are recorded", 1, a, b)
+		s.expectNotices(recordedNotice, 1, a, b)
 	})
 }
 
@@ -114,7 +113,7 @@ func TestEachMeetingGetsAHint(t *testing.T) {
 		s.must(err)
 		s.startMedia()
 		members := []bridge.ParticipantID{s.participantOf(a), s.w.Guests["Bob"].At.Self.ID}
-		s.must(s.w.Guests["Amy"].Do(s.t.Context(), bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "Red"}, Members: members}}}))
+		s.must(s.w.Join(bridge.ServiceRequest("team", "test")).Do(s.t.Context(), bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "Red"}, Members: members}}}))
 		s.w.Guests["Bob"].Drain(s.t.Context())
 		s.startMedia()
 		s.expectNotices(joinNotice, 4, a)

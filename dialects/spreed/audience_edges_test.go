@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	recordedNotice   = "While you are recorded"
+	recordedNotice   = "Your call is being recorded"
 	noCaptionsNotice = "so it has no captions"
 )
 
@@ -54,24 +54,22 @@ func (c *tab) expectHeard(room bridge.RoomID, want bool) {
 	c.w.T.Fatalf("the room hears the call: want %v, got %+v", want, at.Publications)
 }
 
-const partyRecordedNotice = "Another person in your call is being recorded"
-
 func TestSuccessiveRecordings(t *testing.T) {
-	withPrivateCall(t, func(t *testing.T, anna, _ *tab, _ string) {
+	withPrivateCall(t, func(_ *testing.T, anna, _ *tab, _ string) {
 		w := anna.w
 		ofVic, ofRoom := w.record("team", w.Guests["Vic"].At.Self.ID), w.record("team")
-		anna.expect(recordedNotice, "!"+partyRecordedNotice)
+		anna.expect(recordedNotice)
 		ofRoom.Must(bridge.Record{})
-		anna.expectLater(privateNotice, "!"+partyRecordedNotice).expectHeard("team", false)
+		anna.expectLater("does not include you", "!"+privateNotice)
 		ofVic.Must(bridge.Record{})
 		anna.expectLater()
 		w.record("team")
-		anna.expect(recordedNotice, "!does not include you").expectHeard("team", true)
+		anna.expect(recordedNotice, "!does not include you").expectHeard("team", false)
 	})
 }
 
-func TestRecordingOpensOnlyTheCallsOfItsSubjects(t *testing.T) {
-	withPrivateCall(t, func(t *testing.T, anna, ben *tab, _ string) {
+func TestRecordingAlertsOnlyItsSubjects(t *testing.T) {
+	withPrivateCall(t, func(_ *testing.T, anna, ben *tab, _ string) {
 		w := anna.w
 		w.record("team", w.Guests["Vic"].At.Self.ID)
 		for _, c := range []*tab{anna, ben} {
@@ -79,16 +77,15 @@ func TestRecordingOpensOnlyTheCallsOfItsSubjects(t *testing.T) {
 		}
 
 		ofAnna := w.record("team", anna.participantID())
-		anna.expect(recordedNotice, "including you").expectHeard("team", true)
-		ben.expect("!" + recordedNotice).expectAlert(partyRecordedNotice)
-		ben.expectHeard("team", false)
+		anna.expect(recordedNotice, "including you").expectHeard("team", false)
+		ben.expect("!"+recordedNotice).expectHeard("team", false)
 		ofRoom := w.record("team")
-		ben.expect(recordedNotice, "including you", "!"+partyRecordedNotice).expectHeard("team", true)
+		ben.expect(recordedNotice, "including you").expectHeard("team", false)
 
 		ofRoom.Must(bridge.Record{})
 		ofAnna.Must(bridge.Record{})
 		for _, c := range []*tab{anna, ben} {
-			c.expectLater(privateNotice, "does not include you").expectHeard("team", false)
+			c.expectLater("does not include you").expectHeard("team", false)
 		}
 		anna.reload().join().expect("does not include you").expectHeard("team", false)
 	})
@@ -96,9 +93,9 @@ func TestRecordingOpensOnlyTheCallsOfItsSubjects(t *testing.T) {
 
 func TestRecordingOfAnotherParticipantInABreakoutRoom(t *testing.T) {
 	withPrivateCall(t, func(t *testing.T, anna, ben *tab, _ string) {
-		w, vic := anna.w, anna.w.Guests["Vic"]
+		w := anna.w
 		plan := bridge.GroupPlan{Group: bridge.Group{Name: "Red"}, Members: []bridge.ParticipantID{anna.participantID(), ben.participantID()}}
-		vic.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{plan}})
+		w.Join(bridge.ServiceRequest("team", "test")).Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{plan}})
 		anna.expectLater("Red")
 		info, err := w.Rooms.Lookup(t.Context(), "team")
 		if err != nil {
@@ -107,7 +104,7 @@ func TestRecordingOfAnotherParticipantInABreakoutRoom(t *testing.T) {
 		group := info.Breakouts.Groups[0].Room
 		w.record(group, ben.participantID())
 		anna.expectLater("does not include you").expectHeard(group, false)
-		ben.expect("including you").expectHeard(group, true)
+		ben.expect("including you").expectHeard(group, false)
 	})
 }
 
@@ -115,19 +112,12 @@ func TestRecordingOfAnotherParticipantInABreakoutRoom(t *testing.T) {
 func TestChangesOfPrivacyOpenTheChat(t *testing.T) {
 	withPrivateCall(t, func(t *testing.T, anna, _ *tab, visitor string) {
 		senders := map[string]bool{}
-		recorder := anna.w.record("team")
-		sender := anna.expect().expectAlert(recordedNotice)
-		if anna.expectAlert("/consent no") != sender {
-			t.Error("the second alert covers the first")
-		}
-		senders[sender] = true
-		recorder.Must(bridge.Record{})
-		senders[anna.expectLater().expectAlert(privateNotice)] = true
-		senders[anna.call(visitor).expectLater().expectAlert(publicNotice)] = true
 		anna.w.record("team")
-		senders[anna.expect().expectAlert("Your call is being recorded")] = true
-		if len(senders) != 4 {
-			t.Errorf("four alerts have the senders %v", senders)
+		senders[anna.expect("/consent no").expectAlert(recordedNotice)] = true
+		senders[anna.call(visitor).expectLater().expectAlert(publicNotice)] = true
+		senders[anna.hangUp(visitor).expectLater(privateNotice).expectAlert("The recording continues")] = true
+		if len(senders) != 3 {
+			t.Errorf("three alerts have the senders %v", senders)
 		}
 	})
 }

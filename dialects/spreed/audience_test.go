@@ -90,21 +90,6 @@ func TestCallJoinsAndLeavesTheMeeting(t *testing.T) {
 	})
 }
 
-func TestRecordingOpensACall(t *testing.T) {
-	withPrivateCall(t, func(t *testing.T, anna, ben *tab, _ string) {
-		operator := anna.w.Join(bridge.ServiceRequest("team", "test"))
-		operator.Must(bridge.Record{On: true})
-		for _, c := range []*tab{anna, ben} {
-			if c.expect("While you are recorded").w.cameraOf(c.self.ID).Audience != nil {
-				t.Error("the recording would omit the camera")
-			}
-		}
-		ben.object().expect().expectAudience(anna)
-		operator.Must(bridge.Record{})
-		anna.expectLater(privateNotice).expectAudience(ben)
-	})
-}
-
 func TestMeetingDoesNotDialIntoACall(t *testing.T) {
 	withPrivateCall(t, func(_ *testing.T, anna, ben *tab, visitor string) {
 		cleo := anna.w.openTab(nil, nil).join().expect("Welcome")

@@ -73,7 +73,7 @@ func (hc *heldCalls) restore(ctx context.Context) error {
 	defer hc.save(ctx)
 	for id := range strings.FieldsSeq(string(value)) {
 		if isVirtualID(id) {
-			hc.meeting.privacy.warned = warnedOfMeeting
+			hc.meeting.privacy.knowsPublic = true
 		}
 		if err := hc.hold(id, true); err != nil {
 			return err
@@ -203,7 +203,7 @@ func (hc *heldCalls) onHeldByPeer(ctx context.Context, x *member) error {
 // sendOffer adds a member to the page's running call.
 func (hc *heldCalls) sendOffer(ctx context.Context, x *member) error {
 	if x.virtual() && !slices.Contains(hc.peers, x.id) {
-		hc.meeting.privacy.warned = notWarned // it may be another person
+		hc.meeting.privacy.knowsPublic = false // it may be another person
 	}
 	hc.peers = slices.DeleteFunc(hc.peers, func(id string) bool { return id == x.id || x.virtual() && isVirtualID(id) })
 	cs := &hc.meeting.calls

@@ -98,7 +98,7 @@ func (m *meeting) screenNeedsRecorder() bool {
 
 // syncRecorder adds or removes the member that the client calls to be recorded.
 func (m *meeting) syncRecorder(ctx context.Context) error {
-	wanted := m.isRecorded() && (m.cameraNeedsRecorder() || m.screenNeedsRecorder())
+	wanted := m.isCaptured() && (m.cameraNeedsRecorder() || m.screenNeedsRecorder())
 	switch was := m.relay.recorder; {
 	case wanted && was == nil:
 		p := notice.NewMarker(m.handler.conn, bridge.NewNotice(recorderName))

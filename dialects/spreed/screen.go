@@ -271,15 +271,14 @@ func (sc *screens) onShareStarted(ctx context.Context, token string) {
 	sc.startPull(ctx, sc.own)
 }
 
-// setPublic starts or stops fetching the client's screen when its call joins or leaves the room's meeting.
-func (sc *screens) setPublic(ctx context.Context, isPublic bool) {
-	switch {
-	case isPublic:
-		sc.resumePull(ctx)
-	case sc.own != nil:
-		sc.stopPull(sc.own)
-		sc.unpublishIdle(ctx)
+// restartPull follows a change of the screen's receivers. The screen gets a new publication, because Unlisted cannot change.
+func (sc *screens) restartPull(ctx context.Context) {
+	if sc.own == nil {
+		return
 	}
+	sc.stopPull(sc.own)
+	sc.unpublishIdle(ctx)
+	sc.resumePull(ctx)
 }
 
 // resumePull fetches the client's screen once a member of another dialect is present.
@@ -290,10 +289,12 @@ func (sc *screens) resumePull(ctx context.Context) {
 }
 
 // startPull requests the client's screen on behalf of a member of another dialect. Without such a member, or in a
-// private call, the server does not need the screen.
+// private call without a recording, the server does not need the screen.
 func (sc *screens) startPull(ctx context.Context, p *screenPull) {
 	via := sc.meeting.firstVirtual()
-	if via == nil || !sc.meeting.isPublic() || !sc.meeting.self.Can.Has(bridge.PublishScreen) {
+	// A stopped screen keeps its publication, which may be public.
+	hasReceivers := sc.meeting.isPublic() || sc.meeting.isCaptured() && p.token != sc.stopped
+	if via == nil || !hasReceivers || !sc.meeting.self.Can.Has(bridge.PublishScreen) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, negotiationTime)
@@ -344,9 +345,11 @@ func (sc *screens) handleAnswer(ctx context.Context, m *member, d wire.Descripti
 		return nil
 	}
 	p.live = true
-	return sc.meeting.handler.reportFailure(sc.meeting.session.Do(ctx, bridge.Publish{Publication: bridge.Publication{
-		ID: p.stream, Source: bridge.Screen, Video: bridge.Live,
-	}}))
+	pub := bridge.Publication{ID: p.stream, Source: bridge.Screen, Video: bridge.Live}
+	if !sc.meeting.isPublic() { // the parties receive the screen peer to peer
+		pub.Audience, pub.Unlisted = &bridge.Audience{}, true
+	}
+	return sc.meeting.handler.reportFailure(sc.meeting.session.Do(ctx, bridge.Publish{Publication: pub}))
 }
 
 // onShareStopped closes and unpublishes the client's screen.

@@ -94,8 +94,8 @@ func TestSpreedAlerts(t *testing.T) {
 	operator := node.Operator("http://" + loopback(adminPort))
 	operator.Key = importedSiteKey
 	s.must(operator.Do(s.Context(), http.MethodPost, "/api/v1/recorder", map[string]any{"room": s.room}, nil))
-	ben.awaitDisplayed("While you are recorded")
 	ben.awaitDisplayed("Your call is being recorded")
+	s.checkGroups("recorded call", []*page{anna, ben})
 	s.savePages("recorded")
 	ben.closeChat()
 

@@ -18,16 +18,15 @@ import (
 )
 
 // startCallBeside lets Anna call Ben, and adds Vera with the meeting view on a site.
-func (d *callDay) startCallBeside(visited *site) (vera driver.Driver) {
+func (d *callDay) startCallBeside(visited *site) {
 	ctx, cancel := context.WithTimeout(d.t.Context(), 5*time.Minute)
 	d.t.Cleanup(cancel)
 	d.ctx = ctx
 	d.addParty(d.site, "Anna")
 	d.addParty(d.far, "Ben")
 	d.call("Anna", "Ben")
-	vera = d.join(visited, "lobby", "Vera", silence())
+	vera := d.join(visited, "lobby", "Vera", silence())
 	d.addReceiver("Vera", "audio", vera.(driver.TrackLister).Tracks, nil)
-	return vera
 }
 
 // recordOnly starts a site's recording of one participant.
@@ -56,69 +55,40 @@ func (d *callDay) expectUnheard(step string) {
 	}
 }
 
-func (d *callDay) expectAnnaRecorded(vera driver.Driver) {
-	d.t.Helper()
-	d.awaitLine("Anna", driver.Whispered, "While you are recorded, your call is part of this room's meeting. All participants of the room can hear and see you.")
-	must(d.t, vera.Hears(d.ctx, "Anna"))
-}
+const (
+	othersRecorded    = "Another participant is being recorded. That recording does not include you."
+	callRecorded      = "Your call is being recorded. To be left out, send /consent no in the chat."
+	recordedElsewhere = "That recording runs at another site. It includes your call only while the call is part of this room's meeting."
+)
 
-const othersRecorded = "Another participant is being recorded. That recording does not include you."
-
-// Vera is recorded, and later Anna. Only the second recording opens Anna's call.
+// Vera is recorded, and later Anna. Neither recording opens Anna's call.
 func TestRecordingBesideAPrivateCall(t *testing.T) {
-	check := func(d *callDay, recorder *site, vera driver.Driver) {
+	check := func(d *callDay, recorder *site, kind driver.What, notice string) {
+		d.startCallBeside(recorder)
 		d.recordOnly(recorder, "Vera")
 		d.expectUnheard("Vera is recorded")
 		d.awaitLine("Anna", driver.Said, othersRecorded)
 		d.recordOnly(recorder, "Anna")
-		d.expectAnnaRecorded(vera)
-		d.awaitLine("Ben", driver.Whispered, "Another person in your call is being recorded. All participants of the room can hear and see that person, but not you.")
+		d.awaitLine("Anna", kind, notice)
+		d.expectUnheard("Anna is recorded")
 	}
 	t.Run("one node", func(t *testing.T) {
 		s := installByGuides(t).start()
 		d := newCallDay(s, s)
-		check(d, s, d.startCallBeside(s))
+		check(d, s, driver.Whispered, callRecorded)
 	})
 	t.Run("two nodes", func(t *testing.T) {
 		c := installByGuides(t).importedCluster("near", "far").start()
 		d := newCallDay(c.nodes[0].site, c.nodes[1].site)
-		check(d, d.far, d.startCallBeside(d.far))
+		check(d, d.far, driver.Whispered, callRecorded)
 	})
 	t.Run("federated", func(t *testing.T) {
 		s, west := installByGuides(t), installByGuides(t)
 		west.start().createTeamRoom()
 		s.configure(`livekit: [{name: west, url: "ws://%s/livekit", key: web, secret_file: %q, rooms: [team]}]`, west.http, west.file("livekit.secret"))
 		d := newCallDay(s.start(), s)
-		check(d, west, d.startCallBeside(west))
+		check(d, west, driver.Said, recordedElsewhere)
 	})
-}
-
-// A node of 0.10.0 does not know whom a recording captures. If it runs the room, the parties learn that the call is
-// public. The call becomes private when a newer node takes the room over.
-func TestRecordingBesideAPrivateCallDuringAnUpgrade(t *testing.T) {
-	c := installByGuides(t).importedCluster("old", "new")
-	old, current := c.nodes[0], c.nodes[1]
-	old.binary = previousBinary(t)
-	old.start()
-	d := newCallDay(old.site, current.site)
-	d.join(old.site, "lobby", "Olaf", silence()) // the room runs on the old node
-	current.start()
-	awaitCluster(old, current)
-	current.shell("cp " + old.file("team.password") + " .")
-	d.site = current.site
-	vera := d.startCallBeside(current.site)
-	d.recordOnly(current.site, "Vera")
-	d.expectAnnaRecorded(vera)
-
-	old.stop()
-	d.awaitLine("Anna", driver.Whispered, "Only the participants of your call can hear and see you now.")
-	d.count(d.receivers[0])
-	d.expectUnheard("the new node runs the room")
-
-	old.start()
-	awaitCluster(old, current)
-	d.join(old.site, "lobby", "Olga", silence())
-	d.expectUnheard("the old node is an edge")
 }
 
 // Vera reloads the meeting view, which ends her call with Anna and Ben. She and an Ahoy user learn why they hear nothing.
@@ -171,19 +141,17 @@ func TestRecordingBesideAPrivateCallOnOtherPaths(t *testing.T) {
 		<-time.After(25 * time.Second) // the failover
 		d.expectUnheard("after the failover")
 	})
-	for _, oldSide := range []string{"near", "west"} {
-		t.Run("federated with 0.10.0 "+oldSide, func(t *testing.T) {
-			s, west := installByGuides(t), installByGuides(t)
-			map[string]*site{"near": s, "west": west}[oldSide].binary = previousBinary(t)
-			west.start().createTeamRoom()
-			s.configure(`livekit: [{name: west, url: "ws://%s/livekit", key: web, secret_file: %q, rooms: [team]}]`, west.http, west.file("livekit.secret"))
-			d := newCallDay(s.start(), s)
-			vera := d.startCallBeside(west)
-			d.expectUnheard("before")
-			d.recordOnly(west, "Vera")
-			must(t, vera.Hears(limitTime(t, 20*time.Second), "Anna"))
-		})
-	}
+	t.Run("federated with the previous release", func(t *testing.T) {
+		s, west := installByGuides(t), installByGuides(t)
+		west.binary = previousBinary(t)
+		west.start().createTeamRoom()
+		s.configure(`livekit: [{name: west, url: "ws://%s/livekit", key: web, secret_file: %q, rooms: [team]}]`, west.http, west.file("livekit.secret"))
+		d := newCallDay(s.start(), s)
+		d.startCallBeside(west)
+		west.run("recorder", "start", "team")
+		d.awaitLine("Anna", driver.Said, recordedElsewhere)
+		d.expectUnheard("the other site records")
+	})
 }
 
 func TestNkMEDIARecordsItself(t *testing.T) {
@@ -191,13 +159,13 @@ func TestNkMEDIARecordsItself(t *testing.T) {
 	s.addDialects(`dialects: [{name: nkmedia, user_file: ` + s.file("users") + `}]`)
 	s.shell(`echo 'of nkmedia' | dragoman user add nkmedia`)
 	s.start()
-	anna := s.mustOpenSpreed("lobby", "Anna")
-	s.mustOpenSpreed("lobby", "Ben")
+	anna := s.mustOpenSpreed("sales", "Anna")
+	s.mustOpenSpreed("sales", "Ben")
 	must(t, anna.Call(limitTime(t, time.Minute), "Ben"))
 	kind, _ := driver.Lookup("lobby")
 	vera := kind.New(driver.Options{Addr: s.http, Path: "/lobby", Name: "Vera", Media: silence()})
 	t.Cleanup(vera.Close)
-	must(t, vera.Join(limitTime(t, time.Minute), "lobby", bridge.Speaker))
+	must(t, vera.Join(limitTime(t, time.Minute), "sales", bridge.Speaker))
 	ws, _, err := websocket.DefaultDialer.Dial("ws://"+s.http+"/nkmedia/", proxyHeader("192.0.2.5"))
 	must(t, err)
 	defer ws.Close()
@@ -217,7 +185,7 @@ func TestNkMEDIARecordsItself(t *testing.T) {
 		}
 	}
 	call("core/user/login", fields{"user": "nkmedia", "pass": "of nkmedia"})
-	own := call("media/session/create", fields{"type": "publish", "conf_id": "lobby", "offer": fields{"sdp": transcript.Wish{Type: "offer", Audio: "sendrecv"}.Offer()}})
+	own := call("media/session/create", fields{"type": "publish", "conf_id": "sales", "offer": fields{"sdp": transcript.Wish{Type: "offer", Audio: "sendrecv"}.Offer()}})
 	call("media/session/recorder_action", fields{"session_id": own["session_id"], "action": "start"})
 	if vera.Hears(limitTime(t, 4*time.Second), "Anna") == nil {
 		t.Error("Vera hears the private call")

@@ -5,7 +5,6 @@ package days
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -71,6 +70,10 @@ func TestPrivateCallOnAnImportedSite(t *testing.T) {
 			d.expectPrivate("a call of three")
 			must(t, cleo.Leave(d.ctx))
 			must(t, anna.Saw(d.ctx, driver.Sight{What: driver.Left, Who: "Cleo"}))
+			d.run("recorder", "start", "team")
+			d.awaitNotice(callRecorded)
+			d.expectPrivate("during a recording")
+			d.run("recorder", "stop", "team")
 
 			must(t, anna.Call(d.ctx, "lobby"))
 			d.awaitNotice("Your call is now part of this room's meeting. All participants of the room can hear and see it.")
@@ -244,14 +247,25 @@ func (d *callDay) expectPublic() {
 
 // An application records Anna's microphone in a private call. The operator then records the room.
 func TestRecordingOfAPrivateCall(t *testing.T) {
-	s := installByGuides(t).start()
-	d := newCallDay(s, s)
+	t.Run("one node", func(t *testing.T) {
+		s := installByGuides(t).start()
+		newCallDay(s, s).recordPrivateCall()
+	})
+	t.Run("two nodes", func(t *testing.T) {
+		c := installByGuides(t).importedCluster("near", "far").start()
+		newCallDay(c.nodes[0].site, c.nodes[1].site).recordPrivateCall()
+	})
+}
+
+func (d *callDay) recordPrivateCall() {
+	t, s := d.t, d.site
 	d.red = new(capturetest.Video(t, "VP8", "red", 320, 180))
-	anna, ben := d.addParty(s, "Anna"), d.addParty(s, "Ben")
+	anna, ben := d.addParty(s, "Anna"), d.addParty(d.far, "Ben")
 	d.call("Anna", "Ben")
 	d.isRecorded.Store(true)
 
 	door := d.door()
+	door.URL = "ws://" + s.http + "/livekit" // the node that records has the files
 	list, err := lksdk.NewRoomServiceClient(door.URL, door.Key, door.Secret).ListParticipants(d.ctx, &livekit.ListParticipantsRequest{Room: "team"})
 	must(t, err)
 	tracks := list.Participants[0].Tracks
@@ -302,21 +316,16 @@ func (d *callDay) finishRecording(leavers ...driver.Driver) string {
 	return file.Name()
 }
 
-// A call beside a visitor is tapped, learned and replayed, as docs/transcripts.md describes. Release 0.9.0 sent no
-// notices about calls, and its transcript of a mixed meeting must still match.
+// A call beside a visitor is tapped, learned and replayed, as docs/transcripts.md describes.
 func TestTranscriptOfAManualCall(t *testing.T) {
-	previous, err := filepath.Abs("../../bin/dragoman-57d64ed0")
-	must(t, err)
-	release090, err := filepath.Abs("../../bin/dragoman-1c86682")
-	must(t, err)
 	for _, c := range []struct {
 		name, recorder string
 		callees        []string
 	}{
 		{"private", node.Binary(t), []string{"Ben"}},
 		{"joins the meeting", node.Binary(t), []string{"Ben", "Vic"}},
-		{"previous release", previous, []string{"Ben"}},
-		{"0.9.0", release090, []string{"Vic"}},
+		{"previous release", previousBinary(t), []string{"Ben"}},
+		{"previous release, two calls", previousBinary(t), []string{"Vic"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := installByGuides(t)
