@@ -158,14 +158,14 @@ func TestNkMEDIARecordsItself(t *testing.T) {
 	s := installByGuides(t)
 	s.addDialects(`dialects: [{name: nkmedia, user_file: ` + s.file("users") + `}]`)
 	s.shell(`echo 'of nkmedia' | dragoman user add nkmedia`)
-	s.start()
-	anna := s.mustOpenSpreed("sales", "Anna")
-	s.mustOpenSpreed("sales", "Ben")
+	s.start().openByAhoy() // only a moderator records
+	anna := s.mustOpenSpreed(visitorsRoom, "Anna")
+	s.mustOpenSpreed(visitorsRoom, "Ben")
 	must(t, anna.Call(limitTime(t, time.Minute), "Ben"))
 	kind, _ := driver.Lookup("lobby")
 	vera := kind.New(driver.Options{Addr: s.http, Path: "/lobby", Name: "Vera", Media: silence()})
 	t.Cleanup(vera.Close)
-	must(t, vera.Join(limitTime(t, time.Minute), "sales", bridge.Speaker))
+	must(t, vera.Join(limitTime(t, time.Minute), visitorsRoom, bridge.Speaker))
 	ws, _, err := websocket.DefaultDialer.Dial("ws://"+s.http+"/nkmedia/", proxyHeader("192.0.2.5"))
 	must(t, err)
 	defer ws.Close()
@@ -185,7 +185,7 @@ func TestNkMEDIARecordsItself(t *testing.T) {
 		}
 	}
 	call("core/user/login", fields{"user": "nkmedia", "pass": "of nkmedia"})
-	own := call("media/session/create", fields{"type": "publish", "conf_id": "sales", "offer": fields{"sdp": transcript.Wish{Type: "offer", Audio: "sendrecv"}.Offer()}})
+	own := call("media/session/create", fields{"type": "publish", "conf_id": visitorsRoom, "offer": fields{"sdp": transcript.Wish{Type: "offer", Audio: "sendrecv"}.Offer()}})
 	call("media/session/recorder_action", fields{"session_id": own["session_id"], "action": "start"})
 	if vera.Hears(limitTime(t, 4*time.Second), "Anna") == nil {
 		t.Error("Vera hears the private call")

@@ -325,7 +325,7 @@ func TestTranscriptOfAManualCall(t *testing.T) {
 		{"private", node.Binary(t), []string{"Ben"}},
 		{"joins the meeting", node.Binary(t), []string{"Ben", "Vic"}},
 		{"previous release", previousBinary(t), []string{"Ben"}},
-		{"previous release, two calls", previousBinary(t), []string{"Vic"}},
+		{"two calls on the previous release", previousBinary(t), []string{"Vic"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := installByGuides(t)
