@@ -7,8 +7,8 @@ BIN     := bin/dragoman
 LINT    := GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint $(GO) tool -modfile=.ci/lint/go.mod golangci-lint
 FUZZ    ?= 10s
 LIVEKIT := bin/livekit-server
-PREVIOUS := bin/dragoman-57d64ed0
-RELEASES := bin/dragoman-8fd3ada bin/dragoman-4e2bb01 bin/dragoman-8a28161 bin/dragoman-efcbbfb bin/dragoman-89c2338 bin/dragoman-1c86682 $(PREVIOUS)
+PREVIOUS := bin/dragoman-f81e182b
+RELEASES := bin/dragoman-57d64ed0 $(PREVIOUS)
 LIVEKIT_JS := e2e/browser/livekit/node_modules/livekit-client/dist/livekit-client.umd.js
 ICAL_JS := e2e/browser/calendar/node_modules/ical.js/package.json
 AXE_JS  := e2e/browser/axe/node_modules/axe-core/axe.min.js
@@ -129,8 +129,8 @@ net-sites: build postgresql iproute2 $(PREVIOUS) $(LIVEKIT) ## measure a cluster
 
 .PHONY: recovery
 ROWS ?= (tcp-reset|udp-starts)/tcp/lobby|udp-stops/udp|(guest-drop-3s|microphone-stall)/udp/lobby|guest-drop-10s/tcp/livekit
-AGAINST ?= bin/dragoman-8a28161 bin/dragoman-efcbbfb $(PREVIOUS)
-recovery: build chromium ffmpeg iproute2 nftables nginx $(AGAINST) $(LIVEKIT_JS) ## measure how calls recover from faults in Chromium, beside earlier releases; needs root (ROWS=. runs all rows)
+AGAINST ?= $(PREVIOUS)
+recovery: build chromium ffmpeg iproute2 nftables nginx $(AGAINST) $(LIVEKIT_JS) ## measure how calls recover from faults in Chromium, beside the previous release; needs root (ROWS=. runs all rows)
 	TEST_BINARY=$(abspath $(BIN)) $(GO) test -tags long -count=1 -v -timeout 0 -run '^TestRecovery$$' ./e2e/browser \
 	  -recovery.rows '$(value ROWS)' -recovery.against '$(abspath $(AGAINST))' $(FLAGS)
 

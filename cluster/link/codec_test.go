@@ -324,9 +324,8 @@ func TestReleasedFieldNumbers(t *testing.T) {
 		}
 		return all
 	}
-	reserved := []string{"link.Attach 5 Deltas bool"} // 0.10.0 only sends them
-	current := append(fieldsOf("testdata/shapes.txt"), reserved...)
-	for _, field := range fieldsOf("testdata/shapes-57d64ed0.txt") {
+	current := fieldsOf("testdata/shapes.txt")
+	for _, field := range fieldsOf("testdata/shapes-f81e182b.txt") {
 		if !slices.Contains(current, field) && !strings.Contains(field, " _ ") {
 			t.Errorf("a released field has changed: %s", field)
 		}

@@ -4,7 +4,7 @@ import "fmt"
 
 // Release numbers the releases: 0.6.0 is 6, and each later one adds 1. Only consecutive releases form a cluster.
 // Node.Version cannot decide that, because a build may have any version string.
-const Release = 11
+const Release = 12
 
 // Compatible reports whether this node links to n.
 func (n Node) Compatible() bool {

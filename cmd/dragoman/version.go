@@ -15,7 +15,7 @@ var version string
 const unknownVersion = "unknown"
 
 // nextRelease is the release that untagged builds lead to.
-const nextRelease = "0.11.0"
+const nextRelease = "0.12.0"
 
 // commitName matches the output of "git describe --always" in a repository without tags.
 var commitName = regexp.MustCompile(`^[0-9a-f]{7,40}(-dirty)?$`)

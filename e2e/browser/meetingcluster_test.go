@@ -22,7 +22,7 @@ import (
 )
 
 // previousRelease is built by make test-long.
-const previousRelease = "../../bin/dragoman-57d64ed0"
+const previousRelease = "../../bin/dragoman-f81e182b"
 
 // process is a node of a cluster, with the defaults of production.
 type process struct {

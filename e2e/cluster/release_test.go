@@ -19,7 +19,7 @@ import (
 )
 
 // make test-long builds the releases.
-const previousRelease, release090 = "../../bin/dragoman-57d64ed0", "../../bin/dragoman-1c86682"
+const previousRelease, unsupportedRelease = "../../bin/dragoman-f81e182b", "../../bin/dragoman-57d64ed0"
 
 // TestPreviousRelease holds a meeting on a node of the previous release and a current one, with either as the owner. The
 // room has a password, and each client uses a link that the other node has issued. The owner is then killed.
@@ -107,7 +107,7 @@ func (p *person) audioState() (state string) {
 func TestUnsupportedRelease(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
-	old := &node{t: c, name: "old", binary: release090}
+	old := &node{t: c, name: "old", binary: unsupportedRelease}
 	c.nodes = []*node{old}
 	old.start()
 	old.do(http.MethodPost, "rooms", map[string]any{"id": "board", "keep": true})

@@ -13,7 +13,7 @@ import (
 func TestBansDuringAnUpgrade(t *testing.T) {
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-57d64ed0")
+	released, err := filepath.Abs("../../bin/dragoman-f81e182b")
 	must(t, err)
 	old.binary = released
 	c.configure(`{drain: {spread: 0s}}`)

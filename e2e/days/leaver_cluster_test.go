@@ -22,7 +22,7 @@ func TestSingleSignOnWithPostgreSQL(t *testing.T) {
 func TestEmployeeLeavesDuringAnUpgrade(t *testing.T) {
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-57d64ed0")
+	released, err := filepath.Abs("../../bin/dragoman-f81e182b")
 	must(t, err)
 	old.binary = released
 	hash := string(gate.Hash(staffPassword))

@@ -92,7 +92,7 @@ func TestRollingChangeOfTheConfiguration(t *testing.T) {
 func TestDifferentFilesDuringAnUpgrade(t *testing.T) {
 	c := installCluster(t, "new", "old")
 	current, old := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-57d64ed0")
+	released, err := filepath.Abs("../../bin/dragoman-f81e182b")
 	must(t, err)
 	old.binary = released
 	current.configure("%s", teamRoomsWith("pw"))

@@ -16,7 +16,7 @@ func TestMeetingDuringAnUpgrade(t *testing.T) {
 	defer accounts.Close()
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-57d64ed0")
+	released, err := filepath.Abs("../../bin/dragoman-f81e182b")
 	must(t, err)
 	old.binary = released
 	c.configure(`{dialects: [{name: nkmedia, callback: %q}], drain: {spread: 0s}}`, accounts.URL)

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	previousPackage = "../../bin/dragoman-57d64ed0.deb"
+	previousPackage = "../../bin/dragoman-f81e182b.deb"
 	configFile      = "/etc/dragoman/dragoman.yaml"
 	dropIn          = "/etc/systemd/system/dragoman.service.d/override.conf"
 	breakConfig     = "echo 'log: {levl: debug}' >>" + configFile + "\n"
@@ -185,9 +185,9 @@ func (s *site) upgrade() {
 	s.run("rm -r /etc/dragoman /var/lib/dragoman")
 	s.write(dropIn, []byte("[Service]\nTimeoutStopSec=2s\n")) // the node must extend it for a drain
 	s.install("/srv/old")
-	s.run(createRoom+"\n"+printVersion, "0.10.0")
+	s.run(createRoom+"\n"+printVersion, "0.11.0")
 	s.switchRelease("/srv/new", "Upgrade")
-	if version := s.run(printVersion); strings.Contains(version, "0.10.0") {
+	if version := s.run(printVersion); strings.Contains(version, "0.11.0") {
 		s.t.Errorf("the old release still runs:\n%s", version)
 	}
 	s.refuse(breakConfig + "systemctl reload dragoman")
@@ -196,7 +196,7 @@ func (s *site) upgrade() {
 
 func (s *site) rollBack() {
 	s.switchRelease("/srv/old", "Roll back")
-	s.run(printVersion, "0.10.0")
+	s.run(printVersion, "0.11.0")
 	s.run("dragoman room list", "stand-up", "after-upgrade")
 }
 
