@@ -24,6 +24,9 @@ type answer struct {
 // volatileFields are present or absent depending on timing and load. The OpenAPI tests cover their types.
 var volatileFields = regexp.MustCompile(`\.(percent|progress|impaired_seconds|returning)\b|^\.(round_trip_ms|loss_percent)\.|^\.unreached\[|^\.peerings\[\]\.(error|since)`)
 
+// announcedBreaks are the differences from the previous release for which the changelog has an upgrade step.
+var announcedBreaks = regexp.MustCompile(`^dragoman config show -o json: \.(config\.recording|origins\.recording\.\w+) is gone$`)
+
 var metricType = regexp.MustCompile(`(?m)^# TYPE (dragoman_\w+) (\w+)$`)
 
 // addTypes adds the JSON types of a value and its parts. All elements of a list share one path.
@@ -116,18 +119,30 @@ func findTypeChanges(was, is map[string]string) (found []string) {
 func reportBreaks(t *testing.T, title string, was, is answers) {
 	t.Helper()
 	for _, found := range findBreaks(was, is) {
-		t.Errorf("%s: %s", title, found)
+		if !announcedBreaks.MatchString(found) {
+			t.Errorf("%s: %s", title, found)
+		}
 	}
 }
 
-func recordedAnswers(t *testing.T, dir string) answers {
-	return parseJSON[answers](t, read(t, dir, "answers.json"))
+func recordedAnswers(t *testing.T) answers {
+	return parseJSON[answers](t, read(t, previousData, "answers.json"))
 }
 
-// TestPreviousAnswers compares this build with the recorded answers of each release.
+// TestPreviousAnswers compares this build with the recorded answers of the previous release. On the data of earlier
+// releases, no step may be refused.
 func TestPreviousAnswers(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, dir string) {
-		reportBreaks(t, "break", recordedAnswers(t, dir), collectAnswers(t, thisBuild, dir))
+		all := collectAnswers(t, thisBuild, dir)
+		if dir == previousData {
+			reportBreaks(t, "break", recordedAnswers(t), all)
+			return
+		}
+		for step, a := range all {
+			if a.refusal != "" {
+				t.Errorf("%s: is refused: %s", step, a.refusal)
+			}
+		}
 	})
 }
 

@@ -6,7 +6,7 @@ const classLink = `"invite": "$classCode"`
 
 func hasClassData(dir string) bool { return dir == data080 || hasSignedInGuests(dir) }
 
-func hasSignedInGuests(dir string) bool { return dir == data090 || dir == previousData }
+func hasSignedInGuests(dir string) bool { return dir == data090 || hasFailedInvitation(dir) }
 
 // useClassData checks the running meeting that the data has from 0.8.0 on: limited screens, a presenter and an absent client.
 // From 0.9.0 on, the room holds a mute for that client.

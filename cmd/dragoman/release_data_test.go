@@ -77,7 +77,7 @@ func redate(checkpoint []byte, to time.Time) []byte {
 }
 
 func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
-	for _, dir := range []string{data040, data050, data060, data070, data080, data090, previousData} {
+	for _, dir := range []string{data040, data050, data060, data070, data080, data090, data0100, previousData} {
 		t.Run(path.Base(dir), func(t *testing.T) { test(t, dir) })
 	}
 }
@@ -88,26 +88,43 @@ func TestPreviousData(t *testing.T) {
 		n.do("dragoman store backup $tmp/before-upgrade.backup")
 		n.do("dragoman config check")
 		n.start(thisBuild)
-		n.useData()
-		if dir != data040 {
-			n.useLastingData()
-		}
-		if hasHostsData(dir) {
-			n.useHostsData()
-		}
-		if dir == data070 || hasClassData(dir) {
-			n.useGroupsData()
-		}
-		if hasSignedInGuests(dir) {
-			n.useSignedInGuests()
-		}
-		if hasClassData(dir) {
-			n.useClassData(hasSignedInGuests(dir))
-		}
-		if dir == previousData {
-			n.useFailedInvitation(smtptest.Unknown)
-		}
+		n.useAllData(dir)
 	})
+}
+
+// TestPreviousBackup restores the release's backup on a host that has only the recordings and the user file.
+func TestPreviousBackup(t *testing.T) {
+	n := installData(t, previousData)
+	n.check(os.Remove(n.expand("$data/dragoman.db")))
+	n.check(os.Remove(n.expand("$data/identity.key")))
+	n.do("dragoman store check " + previousData + "dragoman.backup")
+	n.do("dragoman store restore " + previousData + "dragoman.backup")
+	n.redateStore(time.Now())
+	n.start(thisBuild)
+	n.useAllData(previousData)
+}
+
+// useAllData uses everything that a release's data has.
+func (n *installation) useAllData(dir string) {
+	n.useData()
+	if dir != data040 {
+		n.useLastingData()
+	}
+	if hasHostsData(dir) {
+		n.useHostsData()
+	}
+	if dir == data070 || hasClassData(dir) {
+		n.useGroupsData()
+	}
+	if hasSignedInGuests(dir) {
+		n.useSignedInGuests()
+	}
+	if hasClassData(dir) {
+		n.useClassData(hasSignedInGuests(dir))
+	}
+	if hasFailedInvitation(dir) {
+		n.useFailedInvitation(smtptest.Unknown)
+	}
 }
 
 // useData uses the part of writeData that the data of 0.4.0 has too.

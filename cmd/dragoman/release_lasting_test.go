@@ -18,7 +18,7 @@ import (
 const bannedAddress = "203.0.113.1"
 
 func TestPreviousDataAWeekLater(t *testing.T) {
-	for _, dir := range []string{data050, data060, data070, data080, data090, previousData} {
+	for _, dir := range []string{data050, data060, data070, data080, data090, data0100, previousData} {
 		n := installData(t, dir)
 		n.redateStore(time.Now().Add(-7*24*time.Hour - time.Minute))
 		n.start(thisBuild)
@@ -29,7 +29,7 @@ func TestPreviousDataAWeekLater(t *testing.T) {
 		if hasClassData(dir) {
 			n.useClassBans()
 		}
-		if dir == previousData {
+		if hasFailedInvitation(dir) {
 			n.useFailedInvitation("")
 		}
 		n.stop()

@@ -22,8 +22,8 @@ import (
 	"dragoman/bridge/notify/smtptest"
 )
 
-// make test-long builds the releases.
-const previousRelease, release030, release040 = "../../bin/dragoman-57d64ed0", "../../bin/dragoman-8fd3ada", "../../bin/dragoman-4e2bb01"
+// make test-long builds the release.
+const previousRelease = "../../bin/dragoman-f81e182b"
 
 var recordRelease = flag.Bool("record-release", false, "write the previous release's answers, and its data if that is missing")
 
@@ -42,7 +42,7 @@ func TestPreviousReleaseAnswers(t *testing.T) {
 	if *recordRelease {
 		writeJSONFile(t, previousData+"answers.json", was)
 	}
-	reportBreaks(t, "answers.json is outdated", was, recordedAnswers(t, previousData))
+	reportBreaks(t, "answers.json is outdated", was, recordedAnswers(t))
 	reportBreaks(t, "break", was, collectAnswers(t, thisBuild, previousData))
 }
 
@@ -57,19 +57,6 @@ func TestPreviousReleaseBench(t *testing.T) {
 		return n.answers
 	}
 	reportBreaks(t, "break", bench(previousRelease), bench(os.Args[0]))
-}
-
-// TestKnownBreaksAreFound compares two releases whose differences are known.
-func TestKnownBreaksAreFound(t *testing.T) {
-	was := collectAnswers(t, release030, data040)
-	found := strings.Join(findBreaks(was, collectAnswers(t, release040, data040)), "\n")
-	t.Log("\n" + found)
-	contains(t, found, "config show -o json: .config.recording is gone", ".config.cluster.catch_up.bytes was number, is string")
-
-	remaining := strings.Join(findBreaks(was, collectAnswers(t, thisBuild, data040)), "\n") + "\n"
-	if strings.Count(remaining, "\n") != strings.Count(remaining, "was number, is string") {
-		t.Errorf("this build differs from 0.3.0 in more than the form of sizes:\n%s", remaining)
-	}
 }
 
 // TestPreviousReleaseRollback changes between the release and this build on one data directory, during meetings.
@@ -95,11 +82,11 @@ func TestPreviousReleaseRollback(t *testing.T) {
 	}
 }
 
-// At its start, release 0.4.0 deletes the data of the rooms that it had configured and now lacks.
+// A room that is missing from the configuration keeps its data through an upgrade and a rollback.
 func TestPreviousReleaseKeepsRemovedRoom(t *testing.T) {
 	n := installData(t, data040)
 	misspelt := write(t, "dragoman.yaml", strings.Replace(n.expand(releaseConfig), "hall", "hlal", 1))
-	for _, binary := range []string{thisBuild, previousRelease, release040} {
+	for _, binary := range []string{thisBuild, previousRelease} {
 		n.start(binary, "--config", misspelt)
 		n.stop()
 	}
@@ -122,6 +109,7 @@ func recordData(t *testing.T) {
 	local := maps.Clone(n.vars)
 	n.writeData(previousRelease)
 	n.check(os.CopyFS(previousData+"data", os.DirFS(n.vars["data"])))
+	n.do("dragoman store backup " + previousData + "dragoman.backup")
 	maps.DeleteFunc(n.vars, func(name, _ string) bool { return local[name] != "" || name == "http" || name == "cookie" })
 	writeJSONFile(t, previousData+"manifest.json", n.vars)
 }
@@ -208,7 +196,7 @@ func (n *installation) holdSeries() {
 
 // failInvitation schedules a meeting with two invitees. The mail server refuses one of them.
 func (n *installation) failInvitation() {
-	n.do(`POST /lobby/home/api/v2/meetings {"title": "Review", "zone": "Europe/Berlin", "waits": "nobody",
+	n.do(`POST /lobby/home/api/meetings {"title": "Review", "zone": "Europe/Berlin", "waits": "nobody",
 		"starts": "2099-08-03T09:00:00Z", "ends": "2099-08-03T10:00:00Z", "invitees": ["gus@example.org", "` + smtptest.Unknown + `"]}`)
 	n.await(listReview, `"failed"`)
 }
@@ -216,7 +204,7 @@ func (n *installation) failInvitation() {
 // holdLesson transfers Tom's meeting to Joe. Its co-host Jane bans two guests, lifts one ban, and starts a poll.
 func (n *installation) holdLesson() {
 	n.vars["cookie"] = n.do(`POST /lobby/home/api/session {"user": "tom", "password": "open sesame"}`).cookie
-	n.vars["lesson"] = n.do(`POST /lobby/home/api/v2/meetings {"title": "Lesson", "zone": "Europe/Berlin", "waits": "nobody",
+	n.vars["lesson"] = n.do(`POST /lobby/home/api/meetings {"title": "Lesson", "zone": "Europe/Berlin", "waits": "nobody",
 		"starts": "2099-06-01T09:00:00Z", "ends": "2099-06-01T10:00:00Z", "co_hosts": ["jane@example.org"]}`).get("room")
 	n.vars["lessonCode"] = path.Base(n.do("POST /lobby/home/api/rooms/$lesson/links {}").get("url"))
 	n.do("dragoman user transfer file:tom file:joe")
@@ -263,7 +251,7 @@ func (n *installation) holdWorkshop() {
 func (n *installation) holdClass() {
 	n.vars["maxCookie"] = n.do(`POST /lobby/home/api/session {"user": "max", "password": "open sesame"}`).cookie
 	n.vars["cookie"] = n.vars["janeCookie"]
-	n.vars["class"] = n.do(`POST /lobby/home/api/v2/meetings {"title": "Class", "zone": "Europe/Berlin", "waits": "nobody",
+	n.vars["class"] = n.do(`POST /lobby/home/api/meetings {"title": "Class", "zone": "Europe/Berlin", "waits": "nobody",
 		"starts": "2099-07-01T09:00:00Z", "ends": "2099-07-01T10:00:00Z", "invitees": ["joe@example.org"]}`).get("room")
 	_, n.vars["classCode"], _ = strings.Cut(n.do("POST /lobby/home/api/rooms/$class/address {}").get("url"), "invite=")
 	banned := []lobbyTab{
@@ -352,8 +340,8 @@ func (n *installation) holdMeetings() {
 	n.do("dragoman room mute hall Cleo")
 }
 
-// TestPreviousReleasesAndRevokedUsers checks the manual's statements about a rollback after "user revoke".
-func TestPreviousReleasesAndRevokedUsers(t *testing.T) {
+// TestPreviousReleaseAndRevokedUsers rolls back after "user revoke" and "user restore".
+func TestPreviousReleaseAndRevokedUsers(t *testing.T) {
 	n := installData(t, data040)
 	verify := func(binary string, valid map[string]bool) {
 		t.Helper()
@@ -370,8 +358,6 @@ func TestPreviousReleasesAndRevokedUsers(t *testing.T) {
 	ended := n.do("dragoman user revoke file:jane -o json")
 	n.do("dragoman room access $planning --revoke " + ended.get("credentials.0.id"))
 	verify(previousRelease, map[string]bool{"hostCode": false, "gusCode": false, "joeCode": false})
-	verify(release030, map[string]bool{"hostCode": true, "gusCode": false, "joeCode": false})
-	n.usePINs("roomPIN")
 	verify(thisBuild, map[string]bool{"hostCode": false})
 	n.do("dragoman user restore file:jane")
 	n.do("dragoman user restore file:joe")

@@ -5,12 +5,14 @@ package main
 // listReview lists Jane's meetings, starting with the one that has a failed invitation.
 const listReview = "GET /lobby/home/api/meetings?from=2099-08-01T00:00:00Z"
 
+func hasFailedInvitation(dir string) bool { return dir == data0100 || dir == previousData }
+
 // useFailedInvitation checks the failed invitation that the data has from 0.10.0 on. The node must not send it, also when it
 // expires. want is the invitee that My meetings names, or "" after the expiry.
 func (n *installation) useFailedInvitation(want string) {
 	n.vars["cookie"] = n.vars["janeCookie"]
 	// The node reads the queue at its start, so it would attempt the failed invitation before this one.
-	n.do(`POST /lobby/home/api/v2/meetings {"title": "Follow-up", "zone": "Europe/Berlin", "waits": "nobody",
+	n.do(`POST /lobby/home/api/meetings {"title": "Follow-up", "zone": "Europe/Berlin", "waits": "nobody",
 		"starts": "2099-09-01T09:00:00Z", "ends": "2099-09-01T10:00:00Z", "invitees": ["una@example.org"]}`)
 	for to := ""; to != "una@example.org"; {
 		select {

@@ -29,7 +29,8 @@ import (
 
 const (
 	// previousData holds the data and the answers of the previous release; see its README.
-	previousData = "../../e2e/testdata/57d64ed0/"
+	previousData = "../../e2e/testdata/f81e182b/"
+	data0100     = "../../e2e/testdata/57d64ed0/"
 	data090      = "../../e2e/testdata/1c86682/"
 	data080      = "../../e2e/testdata/89c2338/"
 	data070      = "../../e2e/testdata/b6385fb/"
@@ -53,7 +54,7 @@ mail: {server: "$smtp", security: plain, from: meet@example.org}
 sip: {listen: "127.0.0.1:0", number: "+4930100", rtp_ports: "", trunks: [{name: pbx, addresses: [127.0.0.1]}]}
 whip: {enabled: true}
 recorder: {dir: $data/recordings, ffmpeg: "", min_free: 0}
-recording: {dir: $tmp/transcripts, live: true}
+transcripts: {dir: $tmp/transcripts, live: true}
 livekit: [{name: main, url: "ws://$other", key: key, secret: $key}]
 webhooks: [{url: "http://$other", secret: $key, rooms: [demo]}]
 rooms: [{name: hall, keep_chat: 10}]
@@ -85,7 +86,6 @@ func newInstallation(t *testing.T) *installation {
 	n.vars["smtp"], n.mails = smtptest.Start(t)
 	t.Setenv("DRAGOMAN_CONFIG", write(t, "dragoman.yaml", n.expand(releaseConfig)))
 	t.Setenv("DRAGOMAN_ADMIN_KEY", releaseKey)
-	// Release 0.3.0 lacks these keys. It ignores unknown variables.
 	t.Setenv("DRAGOMAN_LOBBY_SIGN_IN", "true")
 	t.Setenv("DRAGOMAN_LOBBY_LOGIN_LIFE", "438000h")
 	t.Setenv("DRAGOMAN_HISTORY_RETENTION", "438000h")
@@ -277,7 +277,7 @@ func (tab lobbyTab) request(fields string) stepResult {
 	for {
 		_, data, err := tab.ws.ReadMessage()
 		n.check(err)
-		m := stepResult{text: string(data)}
+		m := stepResult{text: string(data)} // a heartbeat has no type
 		if tab.received[m.get("type")] = m; m.get("type") == "result" {
 			return m
 		}

@@ -96,7 +96,7 @@ func (n *installation) askAboutMeeting() {
 	n.ask(`POST /api/v1/rooms {"id": "demo", "title": "Demo", "about": "A meeting", "secrets": {"speaker": "speak", "moderator": "lead"},
 		"default_role": "listener", "max": 10, "limit": "1h", "no_hands": true, "max_bitrate": 500000, "keep": true, "keep_chat": 5, "consent": "notice"}`,
 		"dragoman room create other --keep --waiting-room --no-chat --unlisted -o json", "dragoman room show other -o json",
-		`POST /api/v1/recordings {"dialect": "ahoy", "room": "demo", "on": true}`)
+		`POST /api/v1/transcripts {"dialect": "ahoy", "room": "demo", "on": true}`)
 	n.publish("Ann", "demo", "speak")
 	n.find("demo", "Ann")
 	n.enter("Bob", "demo", "speak")
@@ -119,7 +119,7 @@ func (n *installation) askAboutMeeting() {
 	n.await("GET /api/v1/peerings", `"remote"`)
 	n.ask("GET /api/v1/peerings", "dragoman room peerings -o json", "DELETE "+demo+"/peerings/main",
 		"POST "+demo+`/kick {"participant": "$Ann", "ban": true, "reason": "a test"}`, "DELETE "+demo+"/bans",
-		"GET /api/v1/transcripts", "GET /api/v1/recordings")
+		"GET /api/v1/transcripts")
 	n.vars["file"] = n.ask(`POST /api/v1/transcripts {"dialect": "ahoy", "room": "demo", "on": false}`).get("files.0.name")
 	n.ask("GET /api/v1/transcripts/$file", "DELETE /api/v1/transcripts/$file", "DELETE "+demo, "dragoman room close other")
 }

@@ -20,19 +20,23 @@ import (
 	asn "dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
 	k3k "dragoman/dialects/k3k/client"
+	testnode "dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 )
 
 var oneShot = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
-// upgradedNode starts the program on a copy of the released build's data directory.
-func upgradedNode(t *testing.T, moreConfig string, flags ...string) serve.Ports {
+// A starter runs "serve" of this build or of a release.
+type starter func(t *testing.T, flags ...string) *testnode.Process
+
+// upgradedNode starts a program on a copy of the first release's data directory.
+func upgradedNode(t *testing.T, start starter, moreConfig string, flags ...string) serve.Ports {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(released+"data")); err != nil {
 		t.Fatal(err)
 	}
-	return serveProgram(t, append([]string{"--data-dir", dir, "-c", write(t, "c.yaml", read(t, released, "dragoman.yaml")+moreConfig)}, flags...)...).Ports
+	return start(t, append([]string{"--data-dir", dir, "-c", write(t, "c.yaml", read(t, released, "dragoman.yaml")+moreConfig)}, flags...)...).Ports
 }
 
 // exchange is a request, and the released build's response to it.
@@ -78,7 +82,7 @@ func TestUpgradeKeepsDataAndRoutes(t *testing.T) {
 	// The upgrade step for a site that keeps its avatars.
 	t.Setenv("DRAGOMAN_DIALECTS_K3K_AVATAR_PREFIX", "https://seccdn.libravatar.org/avatar/")
 	t.Setenv("DRAGOMAN_DEV", "true") // users log in without an identity provider
-	p := upgradedNode(t, "", "--sip-listen=127.0.0.1:0")
+	p := upgradedNode(t, serveProgram, "", "--sip-listen=127.0.0.1:0")
 	for line := range strings.Lines(read(t, released, "requests.jsonl")) {
 		// The release wrote the times of k3k events with a zero fraction, which the web frontend rejects.
 		line = strings.ReplaceAll(line, `.000000Z","timezone"`, `Z","timezone"`)
@@ -137,16 +141,25 @@ func scrape(t *testing.T, admin string) string {
 	return string(metrics)
 }
 
-func TestUpgradeKeepsMetrics(t *testing.T) {
+func startWithAllMetrics(t *testing.T, start starter) serve.Ports {
 	others := httptest.NewServer(http.NotFoundHandler()) // a component has metrics only if it is configured
 	t.Cleanup(others.Close)
-	p := upgradedNode(t, fmt.Sprintf(`
+	return upgradedNode(t, start, fmt.Sprintf(`
 store: {url: 'sqlite:%s/db', key: a key that all nodes share}
 cluster: {node: a, key_file: %s, bind: '127.0.0.1:0', link: {listen: '127.0.0.1:0'}}
 oidc: {issuer: 'http://%[3]s', client_ids: [x]}
 mail: {server: '%[3]s', from: a@example.org}
 livekit: [{name: main, url: 'ws://%[3]s', key: key, secret: a secret of the server}]
+webhooks: [{url: 'http://%[3]s', secret: a secret of enough characters for a webhook}]
+sip: {listen: '127.0.0.1:0', rtp_ports: '', trunks: [{name: pbx, addresses: [127.0.0.1]}]}
+whip: {enabled: true}
+recorder: {dir: '%[1]s/recordings', ffmpeg: '', min_free: 0}
+history: {retention: 24h}
 `, t.TempDir(), write(t, "keys", base64.StdEncoding.EncodeToString(make([]byte, 32))), others.Listener.Addr()), "--media-turn-udp=127.0.0.1:0")
+}
+
+func TestUpgradeKeepsMetrics(t *testing.T) {
+	p := startWithAllMetrics(t, serveProgram)
 	metrics := scrape(t, p.Admin)
 	for _, row := range releasedRows(t, "metrics.txt") {
 		if !strings.Contains(metrics, "\n"+row[0]) {

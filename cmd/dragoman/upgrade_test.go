@@ -10,8 +10,11 @@ import (
 	"testing"
 )
 
-// released holds the data and responses of the first release; see its README.
-const released = "testdata/released/"
+// Each of these folders has a README.
+const (
+	released          = "testdata/released/" // the data and responses of the first release
+	previousInterface = "testdata/previous/" // the commands, keys and metrics of the previous release
+)
 
 func read(t *testing.T, path ...string) string {
 	t.Helper()
@@ -24,7 +27,7 @@ func read(t *testing.T, path ...string) string {
 
 func releasedRows(t *testing.T, name string) (rows [][]string) {
 	t.Helper()
-	for line := range strings.Lines(read(t, released, name)) {
+	for line := range strings.Lines(read(t, previousInterface, name)) {
 		rows = append(rows, strings.Split(strings.TrimSuffix(line, "\n"), "\t"))
 	}
 	return rows
@@ -90,9 +93,10 @@ func TestUpgradeKeepsCommands(t *testing.T) {
 
 // TestUpgradeKeepsKeys checks that every released key keeps its meaning, as a file key, a flag and a variable.
 func TestUpgradeKeepsKeys(t *testing.T) {
-	want(t, exitOK, "config", "check", released+"sample.yaml")
-	was := parseJSON[any](t, read(t, released, "shown.json"))
-	t.Setenv("DRAGOMAN_CONFIG", released+"every-key.json")
+	want(t, exitOK, "config", "check", previousInterface+"sample.yaml")
+	was := parseJSON[map[string]any](t, read(t, previousInterface, "shown.json"))
+	delete(was["config"].(map[string]any), "recording") // a copy of transcripts; the changelog announces its removal
+	t.Setenv("DRAGOMAN_CONFIG", previousInterface+"every-key.json")
 	origins := func(layer string, flags ...string) map[string]string {
 		text := want(t, exitOK, append([]string{"config", "show", "-o", "json"}, flags...)...)
 		checkSuperset(t, layer, was, parseJSON[any](t, text))

@@ -1,0 +1,1167 @@
+# Dragoman configuration. Every key is listed with its default, which also applies if the key is omitted.
+# Flags (--http-listen) override environment variables (DRAGOMAN_HTTP_LISTEN), which override this file.
+
+# The shared listener. It serves the lobby page, and routes clients to dialects by host name,
+# WebSocket subprotocol and path prefix.
+http:
+  # Address and port of the shared listener. An empty host means all interfaces; port 0 means any free
+  # port.
+  listen: ":8080"
+  # URL at which clients reach the shared listener, through any reverse proxy: scheme, host and port.
+  # Empty: derived from each request.
+  public_url: ""
+  # IP addresses or networks (10.0.0.0/8) that may connect to listen. Other connections are closed
+  # without a response. Behind a reverse proxy, this is the proxy's address, not a client's. Empty: all
+  # may connect.
+  allow_from: []
+  # IP addresses or networks (10.0.0.0/8) of reverse proxies. The client address (proxy_header) and
+  # scheme (X-Forwarded-Proto) are accepted only from these. Empty: no proxy is trusted.
+  trusted_proxies: []
+  # Accept the PROXY protocol from trusted_proxies (HAProxy: send-proxy; nginx stream: proxy_protocol).
+  # Connections without a PROXY header are still accepted.
+  proxy_protocol: false
+  # Header in which the trusted proxies send the client address. The other header is ignored. auto uses
+  # X-Forwarded-For, or Forwarded if that is absent. If your proxies send Forwarded, select it
+  # explicitly, because a client could add X-Forwarded-For. One of: auto, X-Forwarded-For, Forwarded.
+  proxy_header: auto
+  # Port at which clients reach listen with ICE-TCP and TURN over TLS. Set it if a reverse proxy passes
+  # these on; trusted_proxies may send them with a PROXY header. 0: the port of HTTPS if the node
+  # terminates TLS, otherwise none. -1: none.
+  media_port: 0
+  # Address and port of the reverse proxy's HTTPS listener with the PROXY protocol. HTTP that the proxy
+  # has passed on as media is returned to it, so that its access rules apply. nginx needs this with
+  # media_port. Empty: such connections are closed, unless proxy_protocol is set.
+  return_to: ""
+  # Maximum number of connections that have not yet started a request, ICE-TCP or a TURN allocation, if
+  # listen carries media. The oldest is closed at the limit, and each after header_timeout. Must be
+  # positive.
+  max_unidentified: 4096
+  # Timeout for reading the headers of a request. Must be positive.
+  header_timeout: 10s
+  # Maximum size of the headers of a request, from 1KiB to 1MiB.
+  header_size: 64KiB
+  # Timeout for reading the body of a request. Must be positive.
+  body_timeout: 1m
+  # How long a keep-alive connection may be idle between requests. Must be positive.
+  idle_timeout: 2m
+
+# The TLS configuration of the shared listener, the dialects' own listeners and the admin listener.
+tls:
+  # Source of the TLS certificate. off: plain HTTP, for use behind a reverse proxy. files: read
+  # cert_file and key_file. acme: obtain a certificate automatically; this accepts the CA's terms. One
+  # of: off, files, acme.
+  mode: off
+  # PEM file with the certificate and its chain, for mode files. It is reloaded when it changes.
+  cert_file: ""
+  # PEM file with the certificate's private key, for mode files.
+  key_file: ""
+  # Automatic issuance and renewal of the certificate (RFC 8555), for tls.mode acme. The CA validates
+  # the node on port 443, and also on port 80 if http_listen is set.
+  acme:
+    # Host names to obtain certificates for. Empty: the host of http.public_url and the dialects' hosts.
+    # media.turn.host is added if TURN over TLS has no certificate of its own.
+    names: []
+    # Contact email address for the CA account. Empty: none.
+    mail: ""
+    # Directory URL of the ACME CA. Empty: Let's Encrypt.
+    directory: ""
+    # PEM file with the root certificates that verify the directory URL. Empty: the system's roots.
+    ca_file: ""
+    # Address and port for HTTP-01 challenges; public CAs require :80. Other requests are redirected to
+    # HTTPS. Empty: only TLS-ALPN-01 challenges are used.
+    http_listen: ""
+
+# The admin listener, which serves health checks, metrics, the admin API and the dashboard.
+admin:
+  # Address and port of the admin listener. An address other than loopback requires admin.keys. If TLS
+  # is enabled, the port accepts both HTTPS and HTTP.
+  listen: "127.0.0.1:9090"
+  # IP addresses or networks (10.0.0.0/8) that may connect to listen, where the health checks and
+  # /metrics need no key. Other connections are closed without a response. Empty: all may connect.
+  allow_from: []
+  # API keys for the admin API and the dashboard. Empty: the API refuses all requests, except in
+  # development mode, where it needs no key.
+  keys: []
+#      # Unique name of the key, shown in the log.
+#    - name: ""
+#      # The API key, at least 16 characters, as generated by "dragoman token admin". Set either key or hash.
+#      key: ""
+#      # SHA-256 of the API key in hex, as printed by "dragoman token admin". Set either key or hash.
+#      hash: ""
+#      # Restrict the key to reading. It also cannot read transcripts, live views or the call history.
+#      read_only: false
+  # Address and port at which HAProxy's agent-check reads the node's weight, without authentication.
+  # Empty: none.
+  agent_listen: ""
+
+# Configures the media engine's sockets and the addresses that clients use.
+media:
+  # The address, IP:PORT, on which all peer connections share one UDP port. Without an IP address it
+  # listens on all interfaces. Port 0 picks a free port.
+  udp: ":7000"
+  # The address for ICE-TCP (RFC 6544), in the same form as udp. Empty disables ICE-TCP.
+  tcp: ":7000"
+  # Lists the addresses sent to clients in place of the host's own, as needed behind NAT. An entry is
+  # an IP address or a host name, with :PORT if the port is mapped too; append /LOCAL_IP to map only
+  # one local address. Host names are resolved every 10 s. The entries apply to UDP and TCP. An address
+  # family without an entry keeps the host's own addresses.
+  advertise: []
+  # Leaves the connectivity checks to the clients (RFC 8445, 2.5). Use it only if all clients can reach
+  # the server directly.
+  ice_lite: false
+  # The video bitrate limit, in bit/s, for peer connections that set no limit of their own.
+  max_bitrate: 2500000
+  # The bitrate, in bit/s, that an Ahoy, NkMEDIA or Spreed client should receive at most, because these
+  # clients receive every camera. Publishers are asked for less, or a lower layer is sent; no video is
+  # paused. 0: no limit.
+  max_downlink: 10000000
+  # The number of a room's microphones that are forwarded at a time. If more are open, the loudest are
+  # chosen. Screen audio and clients that send no audio levels are always forwarded. 0: no limit.
+  max_speakers: 8
+  # Offers loopback addresses as ICE candidates too. They are always offered if udp is a loopback
+  # address.
+  loopback: false
+  # Selects the packet I/O: "auto" uses batched system calls where available (Linux); "portable" uses
+  # one call per packet.
+  engine: auto
+  # Configures the built-in TURN server (RFC 8656), for clients that can reach neither the UDP nor the
+  # TCP media port. It relays only to this node's media port.
+  turn:
+    # The listen address for TURN over UDP. Empty disables it.
+    udp: ""
+    # The listen address for TURN over TCP. Empty disables it.
+    tcp: ""
+    # The listen address for TURN over TLS. Empty disables it.
+    tls: ""
+    # The port of udp as sent to clients, if a router or proxy maps it. 0: the listener's port.
+    udp_port: 0
+    # The port of tcp as sent to clients. 0: the listener's port.
+    tcp_port: 0
+    # The port of tls as sent to clients. 0: the listener's port.
+    tls_port: 0
+    # The PEM certificate chain for TURN over TLS, needed if a reverse proxy terminates HTTPS. It is
+    # reloaded when the file changes. Empty uses the certificate of the tls section.
+    cert_file: ""
+    # The PEM private key for cert_file.
+    key_file: ""
+    # The TURN server's host name or IP address as sent to clients. Empty uses the host of load.node_url
+    # in a cluster, else of http.public_url, else the first entry of media.advertise, else the listen
+    # address. A LOCAL_IP of media.advertise is replaced by its public address.
+    host: ""
+    # The key from which TURN credentials are derived. Nodes with the same secret accept each other's
+    # credentials. Empty generates a random secret at each start.
+    secret: ""
+    # How long TURN credentials are valid.
+    life: 12h
+    # The maximum number of concurrent TURN allocations.
+    allocations: 16384
+
+# A permanent room: it exists from startup and stays when empty. Rooms that are not listed here are
+# created on demand, by the rules of each dialect.
+rooms: []
+#    # Unique name by which clients join the room.
+#  - name: ""
+#    # Display title of the room. Empty: the name.
+#    title: ""
+#    # Description shown to participants. Empty: none.
+#    about: ""
+#    # Role of participants who give no password. Empty: speaker. One of: listener, speaker, moderator.
+#    default_role: ""
+#    # Maximum number of concurrent participants. 0: 5000.
+#    max: 0
+#    # Maximum duration of a meeting, counted from the first join, such as 1h30m. 0: no limit.
+#    limit: 0s
+#    # Hold joining participants in a waiting room until a moderator admits them.
+#    waiting_room: false
+#    # Disable chat.
+#    no_chat: false
+#    # Disable hand raising.
+#    no_hands: false
+#    # Number of chat messages stored for late joiners, at most 1000. They survive a restart. 0: none.
+#    keep_chat: 0
+#    # Maximum video bitrate of each participant, in bit/s. 0: the dialect's limit, or else
+#    # media.max_bitrate.
+#    max_bitrate: 0
+#    # Hide the room from room lists.
+#    unlisted: false
+#    # LiveKit server to federate this room with: NAME or NAME/REMOTE_ROOM, where NAME is a
+#    # livekit[].name. Empty: livekit[].rooms decides.
+#    home: ""
+#    # Participants that a recording includes: with ask only those who consent, with notice all except
+#    # those who object. Empty: notice. One of: ask, notice.
+#    consent: ""
+#    # Record every meeting from the first join.
+#    auto_record: false
+#    # Password that every participant needs; it grants the speaker role. It can be combined with
+#    # secrets.moderator. A LiveKit token replaces it. Empty: only secrets applies.
+#    password: ""
+#    # Passwords, one per role. Every participant needs a password only if both speaker and listener are
+#    # set. With speaker alone, listeners need none; without speaker, joining needs none.
+#    secrets:
+#      # Password for listeners, who can only watch and chat. Empty: none.
+#      listener: ""
+#      # Password for speakers, who can also send audio and video. Empty: none.
+#      speaker: ""
+#      # Password for moderators, who can also mute, kick and lock. Empty: none.
+#      moderator: ""
+
+# How clients reach each dialect. An entry also takes the dialect's own keys, listed as
+# dialects.NAME.KEY.
+dialects:
+    # Name of the dialect that this entry configures.
+  - name: ahoy
+    # Enable the dialect. If the file has a dialects list, dialects that are not in it are disabled.
+    enabled: true
+    # Host names on the shared listener for which this dialect is served at the root path. Empty: none.
+    hosts: []
+    # Address and port of a separate listener that serves this dialect at its root path. Empty: none.
+    listen: ""
+    # Path prefix of the dialect on the shared listener, one segment. Empty: the dialect's name.
+    prefix: ""
+    # Hide members' IP addresses from other members. The vendor's server discloses them.
+    mask_ip: true
+    # Also send MEDIA_indication on mute and unmute, for clients that implement only the vendor's
+    # document. Each one causes a short media dropout for the other members.
+    indicate_mute: false
+    # Report events that the protocol cannot express, such as a raised hand or a recording, as chat
+    # messages.
+    notes: true
+    # Allow clients to create conferences. If false, they can only join existing ones.
+    create: true
+    # Rules that redirect a join to another server with status 302. The screen sharing extension and
+    # clients that implement only the vendor's document do not follow redirects.
+    redirects: []
+#        # Redirect joins of this conferenceID.
+#      - room: ""
+#        # Redirect joins of conferences that are hosted on this cluster node.
+#        node: ""
+#        # Target of the redirect: a ws:// or wss:// URL.
+#        url: ""
+    # Default settings of conferences that clients create.
+    room:
+      # Maximum number of members in a conference, if its creator sets none. 0: 5000.
+      max_member: 0
+      # Maximum duration of a conference, counted from the first join, if its creator sets none. 0: no
+      # limit.
+      time_limit: 0s
+      # Maximum video bitrate of each member, in kbit/s, if the creator sets none. 0: the client's choice,
+      # or else 500.
+      max_video_bitrate: 0
+      # Place joiners in a waiting room until a moderator who uses another dialect admits them.
+      waiting_room: false
+      # How long a new conference stays open if no member joins.
+      never_joined: 10m
+      # How long a conference stays open after its last member has left.
+      empty_timeout: 2m
+      # Number of chat messages stored for late joiners who use other dialects.
+      keep_chat: 0
+      # Hide conferences from room lists. An unlisted conference can be joined only by its ID, not by its
+      # name, which screen sharing normally uses.
+      unlisted: false
+  - name: k3k
+    enabled: true
+    hosts: []
+    listen: ""
+    prefix: ""
+    # Allow k3k clients to create named rooms (POST /v1/names). If false, they can only join named rooms
+    # that already exist.
+    create: true
+    # Allow only moderators to share their screen, until a moderator grants the presenter role to another
+    # participant.
+    grant_presenter: false
+    # Admit guests with expired invites. The original controller does so: it checks expiry only in POST
+    # invite/verify.
+    expired_invites: false
+    # Time after which a participant who was admitted from the waiting room enters automatically. The
+    # Mustang client never sends enter_room. OpenTalk's page is exempt. 0 disables automatic entry.
+    enter_after: 5s
+    # Prefix of avatar URLs; the MD5 hash of the user's mail address is appended. Empty disables avatars.
+    avatar_prefix: "https://seccdn.libravatar.org/avatar/"
+    # URL of the OpenTalk web frontend, for the links in invitation mail. If empty, the links lead to
+    # Dragoman's lobby page, where invitees join as guests.
+    frontend_url: ""
+    # Version of the OpenTalk web frontend, from 1.0 to 2.8, such as 2.8.0. Required for 2.x. If empty,
+    # the page receives the messages of all versions 1.x, and reports those that it does not know to its
+    # console and to GlitchTip.
+    frontend_version: ""
+    # Settings of the rooms that this dialect creates.
+    room:
+      # Maximum number of concurrent participants. 0: 5000.
+      max_member: 0
+      # Maximum duration of a meeting, counted from the first join. 0 means no limit.
+      time_limit: 0s
+      # Maximum video bitrate per participant, in kbit/s. 0 sets no limit for the room.
+      max_video_bitrate: 0
+      # Number of chat messages stored for late joiners, at most 1000.
+      keep_chat: 200
+      # How long an empty room keeps running, with its chat, bans and settings. With the default of 1s,
+      # named rooms keep running for two minutes; any other value applies to them, too.
+      empty_timeout: 1s
+      # Allow clients of other dialects to join with the room ID alone, without an invite.
+      open: false
+    # Limits on the data that one client can make the server store.
+    limits:
+      # Maximum number of rooms per user, including the rooms of events.
+      rooms: 10000
+      # Maximum number of invites per room.
+      invites: 1000
+      # Maximum number of tickets per minute for one user or one IP address. Each join uses one ticket. A
+      # user may also change a PIN, add an invitee or create an invite this often.
+      tickets: 5000
+      # Maximum number of changed or cancelled dates per series.
+      exceptions: 500
+  - name: spreed
+    enabled: true
+    hosts: []
+    listen: ""
+    prefix: ""
+    # Title of the web page.
+    title: "Spreed WebRTC"
+    # Server version reported to clients. It must match the version in the web client's page, or users
+    # are asked to reload.
+    version: 0.29.7
+    # Default room type: Conference (all participants are connected automatically) or Room (participants
+    # call each other manually).
+    type: Conference
+    # Room types by room name. The first match applies.
+    types: []
+#        # Regular expression to match against the room name.
+#      - match: ""
+#        # Conference or Room.
+#        type: ""
+    # Room that a client joins if it gives no room name. Empty: no default room.
+    default_room: lobby
+    # Room whose participants appear in the user list of every other room. Empty: no global room.
+    global_room: ""
+    # Convert room names to lower case, as spreed-webrtc does since 0.29.2, unless a room with the exact
+    # name exists.
+    ignore_room_case: false
+    # Let the web client ask for the PIN of a locked room. If false, version 0.29.6 and later only report
+    # the lock, so their users cannot enter a password or an invitation code.
+    pin_prompt: true
+    # Allow clients to create rooms. If false, they can join only existing rooms.
+    create: true
+    # Media route between Spreed clients: terminate (through the SFU) or relay (peer to peer; the server
+    # relays only signalling).
+    peers: terminate
+    # How long a client that lost its WebSocket stays in the room while its calls are still connected.
+    grace: 30s
+    # Report events that Spreed clients cannot display (a raised hand, a recording, a force-mute) as chat
+    # messages.
+    notes: true
+    # Web client modules to enable. The contacts module requires users.enabled. Add roomlocking for the
+    # lock button of 0.29.
+    modules: ["screensharing", "youtube", "presentation", "contacts"]
+    # URL of a plugin script for the web client.
+    plugin: ""
+    # Directory of the original web client, containing html and static. Empty: serve a placeholder page.
+    assets: ""
+    # Directory of templates that add to those in assets. Its subdirectory static is served at
+    # extra/static. Empty: none.
+    extra: ""
+    # Directory with one subdirectory per extension of the web client, each with head.html, body.html and
+    # static. Empty: none.
+    extra_d: ""
+    # Content-Security-Policy header for the original web client's page. Empty: allow the resources that
+    # the client needs from this server, allow YouTube if that module is enabled, and allow framing only
+    # by this server's pages. none: omit the header.
+    content_security_policy: ""
+    # Access codes. A client must present one before it joins a room, either on the web page or as the
+    # room's PIN. Empty: no code is required.
+    codes: []
+    # Serve statistics at api/v1/stats, without authentication.
+    stats: false
+    # User authentication.
+    users:
+      # Allow clients to authenticate as users.
+      enabled: false
+      # Authentication method: sharedsecret or httpheader (a header set by a reverse proxy). The value
+      # certificate is accepted, but no user can log in with it.
+      mode: sharedsecret
+      # Secret that the embedding web application shares with this server, for mode sharedsecret.
+      secret: ""
+      # Header that contains the user id, for mode httpheader. It is accepted only from a trusted proxy:
+      # see http.trusted_proxies.
+      header: x-userid
+      # How long after authenticating a user can resume a session, at most 30 days. Afterwards the client
+      # must authenticate again.
+      login_life: 24h
+      # Allow any client to register a new user.
+      allow_registration: false
+      # Suffix after the @ in the ids of registered users.
+      realm: local
+      # Allow only authenticated users to create rooms.
+      authorize_room_creation: false
+      # Allow only authenticated users to join rooms. In rooms created by Spreed clients, this also applies
+      # to other dialects.
+      authorize_room_join: false
+      # Regular expression for the names of rooms that guests may create and join despite
+      # authorize_room_creation and authorize_room_join. Empty: none.
+      public_rooms: ""
+    # Values of the replaced spreed-webrtc server, with which its users keep their accounts and contacts.
+    # Set all or none; "dragoman import spreed" copies them.
+    original:
+      # The serverToken of server.conf, with which browsers have encrypted their logins. It is public.
+      server_token: ""
+      # The sessionSecret of server.conf, which signs contact tokens.
+      session_secret: ""
+      # The encryptionSecret of server.conf, from which the keys of stored contacts and settings derive.
+      encryption_secret: ""
+    # Memory limits per connection.
+    limits:
+      # Maximum length of an id, a token, a room name, a user agent or an ICE candidate.
+      field_size: 4KiB
+      # Maximum total size of the offers and ICE candidates of calls that are still ringing.
+      pending_size: 4MiB
+  - name: nkmedia
+    enabled: true
+    hosts: []
+    listen: ""
+    prefix: ""
+    # Path of the user file, with one name:hash line per user (argon2id or bcrypt). If neither user_file
+    # nor callback is set, all logins are refused, except in development mode, which accepts all.
+    user_file: ""
+    # URL (http:// or https://) of a service that authenticates logins. An alternative to user_file.
+    callback: ""
+    # Bearer token sent with each request to the callback.
+    callback_secret: ""
+    # Timeout of a request to the callback, at most 4s.
+    callback_timeout: 4s
+    # User names of applications that may control other users' media sessions and connections, and
+    # observe conferences invisibly. "*" allows all users, as the vendor's server does.
+    controllers: []
+    # Interval between ping requests to a client, from 1s to 2m.
+    ping: 1m
+    # Limits per connection. An application may hold the sessions of all its users on one connection.
+    limits:
+      # Maximum number of concurrent media sessions. A meeting of 17 in which each participant receives all
+      # others needs 289.
+      sessions: 2000
+      # Maximum number of conferences created per minute.
+      conferences: 600
+      # Maximum number of event subscriptions.
+      subscriptions: 5000
+      # Maximum number of conferences from which the connection receives events at the same time.
+      watches: 2000
+      # Maximum number of searches through all rooms per minute. A search is needed when a client names a
+      # stream of another dialect that was never announced to it.
+      searches: 300
+      # Maximum total size of the ICE candidates queued for sessions in waiting rooms.
+      candidate_bytes: 1MiB
+    # Settings of the conferences that this dialect creates.
+    room:
+      # How long an empty conference is kept.
+      idle: 5m
+      # Number of messages stored in a conference's message log, at most 1000.
+      keep_log: 1000
+      # Maximum video bitrate per publisher, in bit/s, if the conference's creator sets none. 0: the
+      # session's bitrate, or else media.max_bitrate.
+      max_bitrate: 0
+      # Admit guests of other dialects, who have no account. Always on in development mode.
+      open: false
+  - name: asn
+    enabled: true
+    hosts: []
+    listen: ""
+    prefix: ""
+    # User file for password logins. Each line is name:hash (argon2id or bcrypt), optionally followed by
+    # a space and Jane Doe <jane@example.org>. Without user_file or callback, password logins are
+    # refused, except in development mode, which accepts all of them.
+    user_file: ""
+    # http:// or https:// URL of a service that verifies password logins. It may respond with {"user":
+    # "…", "name": "…", "mail": "…"}.
+    callback: ""
+    # Bearer token that is sent to the callback service.
+    callback_secret: ""
+    # Timeout of a request to the callback service.
+    callback_timeout: 5s
+    # Create an unscheduled conference when a user with a token joins it. If false, such a join is
+    # refused.
+    adhoc: true
+    # Time without a keepalive or another successful call after which a party is removed.
+    keep_alive: 30s
+    # Lifetime of the tokens that clients request.
+    token_life: 1h
+    # How long after a login its tokens can be renewed; at least token_life applies. Users of user_file
+    # have no such limit, because the file is checked each time.
+    login_life: 24h
+    # WebSocket URL that is returned to clients with a token. Empty: derived from http.public_url or from
+    # the client's request.
+    target_url: ""
+    # Prefix of meeting links; the meeting ID is appended. Empty: link to the lobby page, under
+    # http.public_url if that is set.
+    join_url: ""
+    # Domain part (after the @) of the UIDs of calendar entries. Do not change it later, or updates will
+    # not match existing entries.
+    domain: dragoman.invalid
+    # Avatar service from which the node downloads the images of k3k users for asn clients; the same
+    # value as dialects.k3k.avatar_prefix. Empty: the node downloads nothing, and these users have no
+    # image.
+    avatar_prefix: ""
+    # Server IDs (ucsid) that clients may use to locate this server, in addition to "local".
+    server_ids: []
+    # Realm of HTTP Basic authentication.
+    realm: Dragoman
+    # Origins that may log in and send HTTP calls from a browser (CORS), such as
+    # https://intranet.example.org. "*" allows all origins.
+    origins: []
+    # Listen address (host:port) for plain TCP clients. Empty disables plain TCP; port 0 selects a free
+    # port.
+    raw_listen: ""
+    # Third party whose tokens are accepted for logins and as u8sToken.
+    token_issuer:
+      # Value of the iss claim of the issuer's tokens. Empty: no third-party tokens are accepted.
+      name: ""
+      # File with the issuer's public keys: PEM keys or certificates, or a JSON Web Key Set. It is read at
+      # startup.
+      key_file: ""
+      # Shared key of at least 32 bytes for tokens that are signed with HMAC, instead of key_file.
+      secret: ""
+      # Value that the aud claim must contain. Empty: tokens must have no aud claim.
+      audience: ""
+      # Claim that identifies the user.
+      user_claim: sub
+      # Claim with the ID of the conference that the user moderates. A token without it only identifies the
+      # user.
+      conference_claim: conference
+      # Treat the email claim as verified, regardless of email_verified. The address gives access to
+      # meetings.
+      trust_mail: false
+    # Settings of the conferences that this dialect creates.
+    room:
+      # Maximum number of parties in a conference. 0: 5000.
+      max_member: 0
+      # Maximum video bitrate of each party, in kbit/s. 0: no room-specific limit.
+      max_video_bitrate: 0
+      # How long a room stays open after its last party has left.
+      empty_timeout: 1s
+    # Limits on the data that one client may send and store.
+    limits:
+      # Maximum number of values in one message, at all nesting levels. A meeting with 1000 attendees has
+      # up to 20000.
+      elements: 50000
+      # Maximum number of upcoming meetings that one user may schedule.
+      meetings: 10000
+      # Maximum size of a meeting list in JSON.
+      list_size: 32MiB
+  - name: livekit
+    enabled: true
+    hosts: []
+    listen: ""
+    prefix: ""
+    # API keys with which applications sign client tokens and call RoomService. If the list is empty in
+    # development mode, the key devkey with the secret "secret" is accepted. A reload applies changes.
+    keys: []
+#        # Name of the API key. Tokens carry it as their issuer (iss).
+#      - key: ""
+#        # Secret that signs the tokens.
+#        secret: ""
+    # Create a room when a client joins one that does not exist. If false, rooms must be created by
+    # RoomService, by other dialects or in the configuration.
+    create: true
+    # Names of rooms that token holders may share with clients that have no credential; * matches any
+    # text. In other rooms that a token or RoomService creates, clients of other dialects need an
+    # invitation code. In development mode all rooms are open.
+    open_rooms: []
+    # Confine applications to the rooms that they have created and those in open_rooms. This applies to
+    # tokens, webhooks, all services and agents. If false, an application sees and can end every meeting.
+    own_rooms_only: false
+    # Named room settings, which CreateRoom and tokens select with room_preset.
+    room_presets: []
+#        # Name of the preset.
+#      - name: ""
+#        # How long the room waits for its first participant.
+#        empty_timeout: 0s
+#        # How long the room stays open after its last participant.
+#        departure_timeout: 0s
+#        # Maximum number of participants.
+#        max_participants: 0
+#        # Metadata of the room.
+#        metadata: ""
+#        # Names of the agents to dispatch.
+#        agents: []
+    # Maximum number of lossy data packets, including those of data tracks, that one client may send per
+    # second. Further packets are dropped.
+    lossy: 500
+    # A client that reads reliable data more slowly than this, in bit/s, loses packets instead of being
+    # disconnected. This is LiveKit's datachannel_slow_threshold; 0 never drops a packet.
+    slow_data_bitrate: 0
+    # Maximum total size of one participant's data blobs, at most 128 KiB. 0 disables them.
+    max_data_blob_bytes: 64KiB
+    # Maximum number of fields and list entries in one signalling request. A larger request is refused
+    # before it is decoded.
+    max_request_elements: 30000
+    # Maximum size of the request that announces a track, with its name and layers.
+    max_track_info_bytes: 16KiB
+    # Maximum number of tracks that one client receives, at most 1500. Beyond it, video is left out
+    # before audio.
+    max_tracks: 600
+    # Maximum number of SIP trunks and dispatch rules that can be created through the API.
+    max_sip_routes: 1000
+    # How long the server keeps refreshing a token, counted from when the application issued it. A client
+    # stays connected beyond that, but needs a new token to reconnect. This never shortens the token's
+    # own lifetime.
+    login_life: 168h
+    # Receivers of LiveKit-format webhooks. Events cover the participants of all dialects, and all rooms
+    # unless own_rooms_only is set.
+    webhooks: []
+#        # URL to which events are posted: http:// or https://.
+#      - url: ""
+#        # Name of the API key that signs the events. Empty: the first entry of keys.
+#        key: ""
+#        # Maximum number of events queued for the receiver. Beyond it, events are dropped and counted,
+#        # rejected ones first. 0: 10 000.
+#        queue: 0
+#        # Age of an event after which a failed delivery is not retried; at most 168h. 0: 24h.
+#        retry_for: 0s
+    # Workers of LiveKit's agents framework.
+    agents:
+      # Names of rooms in which meetings without a LiveKit client also get the unnamed agent; * matches any
+      # text. In development mode: all rooms.
+      rooms: []
+      # Name of the agent that the meeting view's Captions button and the chat command /captions on
+      # dispatch, in any room.
+      captions: ""
+      # Show the final transcriptions of agents to clients of other dialects as chat messages.
+      transcription_chat: false
+      # Maximum number of agent dispatches in one room.
+      max_dispatches: 32
+      # Maximum number of concurrent jobs of one worker. Further jobs go to other workers.
+      max_jobs: 1000
+
+# The web page at the root of the shared listener.
+lobby:
+  # Serve the lobby page.
+  enabled: true
+  # Show the list of rooms, except unlisted ones and secret names, to every visitor of the lobby page.
+  rooms: false
+  # Name of the site, shown in the page's header and in the browser's tab.
+  title: Dragoman
+  # Path of an SVG, PNG, JPEG or WebP file of at most 1 MiB, shown beside the title. Empty: Dragoman's
+  # icon.
+  logo: ""
+  # URL of the site's legal notice, linked on the lobby, the hosts' page and the player. Empty: no link.
+  legal_notice: ""
+  # URL of the site's privacy policy, linked on the same pages. Empty: no link.
+  privacy_policy: ""
+  # Let every account sign in to create rooms, mail invitations and record its meetings. On in
+  # development mode.
+  sign_in: false
+  # User file for signing in. Empty: the user file or the callback of asn, or else of NkMEDIA.
+  user_file: ""
+  # Client ID for signing in at oidc.issuer; one of oidc.client_ids. Its redirect URI is
+  # http.public_url plus /lobby/home/oidc/callback. Empty: no sign-in with OpenID Connect.
+  client_id: ""
+  # Client secret for client_id. Empty: a public client.
+  client_secret: ""
+  # Further scopes to request for client_id, if the issuer needs one to send oidc.host_claim.
+  scopes: []
+  # Time after which a user must sign in again. Must be positive.
+  login_life: 24h
+  # Interval at which a signed-in account is checked again with the identity provider. 0: never, and no
+  # refresh token is requested.
+  recheck: 5m
+  # Number of stored rooms and meetings at which a user can create no more on the page. Must be
+  # positive.
+  max_rooms: 10000
+  # Number of a room's links at which its owner can create no more. Must be positive.
+  max_links: 1000
+
+# The log, which is written to standard error.
+log:
+  # Minimum log level. One of: debug, info, warn, error.
+  level: info
+  # Log levels for individual components, such as media=debug. Components: each dialect, admin, sip,
+  # whip, media, turn, store, mail, cluster, webhooks, recorder and traces. Empty: log.level applies to
+  # all.
+  parts: []
+  # Log format. auto selects text on a terminal and JSON otherwise. One of: auto, text, json.
+  format: auto
+
+# The graceful shutdown of a node, after SIGINT, SIGTERM or "dragoman node drain".
+drain:
+  # How long running meetings may continue after a drain starts. The remaining clients are then
+  # disconnected, in a cluster too. 0: do not wait. The service manager must wait for timeout plus
+  # spread: systemd kills the process after 90 s unless TimeoutStopSec is longer or the unit has
+  # Type=notify, Docker after 10 s (stop_grace_period), Kubernetes after 30 s
+  # (terminationGracePeriodSeconds).
+  timeout: 30m
+  # Period over which the remaining clients are disconnected, so that they do not all reconnect in the
+  # same second. 0: disconnect all immediately.
+  spread: 1m
+
+# Directory for persistent data: the SQLite database and the identity key. Empty: neither survives a
+# restart.
+data_dir: ""
+
+# Languages of notices, telephone prompts and mails about recordings, such as [de, en]. A client gets
+# the best of them by its Accept-Language header, and otherwise the first. The web pages follow the
+# browser, regardless of this key.
+languages: ["en"]
+
+# The database for persistent data: accounts, meetings, rooms and invites.
+store:
+  # Database URL: sqlite:/path/to/file or postgres://user:password@host:5432/database. Empty: a SQLite
+  # file in data_dir or, without data_dir, a temporary file that is deleted on exit.
+  url: ""
+  # Encryption key, at least 16 bytes, for room passwords and tickets in the database. It also protects
+  # clients' IDs and tokens. All nodes that share a database need the same key. Empty: derived from a
+  # key that is generated in data_dir.
+  key: ""
+  # The key that store.key replaces, needed until "dragoman store rotate-key" has run. Empty: none.
+  previous_key: ""
+  # Maximum number of this node's connections to PostgreSQL. 0: the running nodes share 80% of the
+  # lowest connection limit of the server, the database and the user, with 2 to 16 each.
+  max_connections: 0
+
+# Configures clustering. It is enabled when seeds or key_file is set.
+cluster:
+  # Name of the cluster. Nodes with a different cluster name are ignored. The name also identifies this
+  # cluster's participants on LiveKit servers.
+  name: dragoman
+  # Name of this node, unique in the cluster. Empty: the host name.
+  node: ""
+  # Address and port for gossip (UDP and TCP). Port 0 picks a free port.
+  bind: ":7946"
+  # Gossip address and port advertised to other nodes. Empty: the bind address or, if that has no host,
+  # the address from which this host reaches the seeds. Set it behind NAT.
+  advertise: ""
+  # Existing nodes to join, as host or host:port. A DNS name may resolve to several nodes.
+  seeds: []
+  # File with the gossip keys, one per line in base64. The first key encrypts. Empty: no encryption,
+  # which is allowed on loopback only.
+  key_file: ""
+  # Connections that carry room commands and events between nodes.
+  link:
+    # Address and port on which to accept links from other nodes. Port 0 picks a free port.
+    listen: ":7947"
+    # Link address and port advertised to other nodes. Empty: the listen address, with the host of
+    # cluster.advertise if listen has no host.
+    advertise: ""
+    # This node's certificate (PEM), with the node name as a DNS name. Empty: a certificate is derived
+    # from the gossip keys.
+    cert_file: ""
+    # Private key of the certificate (PEM).
+    private_key_file: ""
+    # Trusted CA certificates (PEM). Use a CA dedicated to the cluster: any holder of a certificate from
+    # it is accepted as a node.
+    ca_file: ""
+  # Chat messages that each room stores in memory, for participants who were disconnected, or whose
+  # node was hung or cut off. If they have missed more, they get a notice. This also applies to a
+  # single node.
+  catch_up:
+    # Maximum time between the oldest and the newest message. 0: 5m.
+    time: 0s
+    # Maximum size of a room's messages, at most 8MiB. Each message counts 128 bytes more than its
+    # content, and at most 8192 messages are stored. 0: 1MiB.
+    bytes: 0
+
+# Configures the media relays between the nodes of a cluster.
+relay:
+  # Local addresses to offer to other nodes for media, as networks (10.0.0.0/8) or single addresses.
+  # Empty: all addresses.
+  networks: []
+  # Maximum number of audio tracks per room to receive from other nodes. A node whose
+  # media.max_speakers is no higher sends its loudest microphones. From other nodes the most recent
+  # speakers are requested, which cuts off their first syllable. 0: no limit.
+  max_speakers: 8
+
+# Servers with which rooms can be federated. Empty: no federation.
+livekit: []
+#    # Local name of the server, used in participant IDs and in the admin API. Letters, digits, "-" and
+#    # "_".
+#  - name: ""
+#    # The server's client URL: wss://host, or ws://host on a trusted network.
+#    url: ""
+#    # The server's API URL (https://host), if it differs from url.
+#    api_url: ""
+#    # The API key.
+#    key: ""
+#    # The secret of the API key.
+#    secret: ""
+#    # Template for the name of the LiveKit room; {room} is replaced by the local room's name.
+#    room: "{room}"
+#    # Rooms to federate whenever they have participants: names, prefixes (team-*), or * for all. A room's
+#    # spec and the admin API can also federate a room.
+#    rooms: []
+#    # Rooms that are federated by the rules above even if a client has created them by name, so that any
+#    # client can enter the LiveKit room: names, prefixes (team-*), or * for all. In development mode all
+#    # rooms are open.
+#    open_rooms: []
+#    # Whether LiveKit participants appear in local rooms.
+#    import: true
+#    # Which local participants appear in LiveKit. One of: all, publishers, none.
+#    export: all
+#    # LiveKit participant kind of exported participants. With standard, other federations cannot
+#    # distinguish them from ordinary clients. One of: bridge, standard.
+#    puppet_kind: bridge
+#    # Send media directly to the server instead of through its TURN server.
+#    disable_turn: true
+#    # Maximum number of participants that this node exports to the server at a time.
+#    max_puppets: 500
+#    # Whether participants imported from other LiveKit servers are exported to this one.
+#    transit: false
+#    # Whether mutes and kicks by LiveKit moderators also apply in the local room.
+#    moderates: true
+
+# The OpenID Connect identity provider that authenticates users. In development mode without a
+# provider, every token is accepted.
+oidc:
+  # Issuer URL, exactly as it appears in the provider's tokens. Empty: OIDC login is disabled.
+  issuer: ""
+  # Short name of the issuer, used in user IDs. It must never change. Empty: the host name of issuer.
+  name: ""
+  # OAuth client IDs that are accepted as the audience of ID tokens. Required if issuer is set.
+  client_ids: []
+  # Accepted audiences of access tokens: this server's names at the issuer. Empty: any of client_ids.
+  audience: []
+  # Claims that an ID token must contain. The lobby also accepts them from UserInfo. Empty: sub in the
+  # lobby; email, given_name and family_name in the dialects.
+  required: []
+  # Treat email addresses as verified even without the email_verified claim. Enable this only if users
+  # cannot choose their address, because access to meetings is granted by address.
+  trust_mail: false
+  # Claim that decides which of the issuer's accounts may create rooms and meetings, such as groups or
+  # realm_access.roles. Empty: all may.
+  host_claim: ""
+  # Values of host_claim, of which a host needs one. Set both or neither.
+  host_values: []
+  # Client ID for introspection of access tokens (RFC 7662). Empty: no introspection, and access tokens
+  # must be JWTs.
+  introspect_id: ""
+  # Client secret for introspect_id. Set both or neither.
+  introspect_secret: ""
+  # Tolerated clock skew between the issuer and this host. 0: 1m.
+  skew: 1m
+  # Timeout for requests to the issuer. Must be positive.
+  timeout: 5s
+
+# Configures outgoing mail.
+mail:
+  # Host and port of the SMTP server. If empty, no mail is sent.
+  server: ""
+  # Encryption of the SMTP connection. starttls: require STARTTLS; tls: implicit TLS; plain: none, for
+  # a server on this host. One of: starttls, tls, plain.
+  security: starttls
+  # User name for SMTP authentication. If empty, no authentication is used.
+  user: ""
+  # Password for SMTP authentication.
+  password: ""
+  # Sender address of all mail, with an optional display name.
+  from: ""
+  # Host name to send in the EHLO command. If empty, this host's name is used, or its IP address if the
+  # name has no domain.
+  hello: ""
+  # Timeout for each reply of the SMTP server. The reply to the message data gets twice as long.
+  timeout: 5m
+  # Maximum number of queued mails. Further mails are refused, except for 10 000 cancellations.
+  queue: 5000
+  # Maximum number of concurrent SMTP connections.
+  senders: 2
+  # Delays between delivery attempts; the last one repeats until give_up. If empty, a mail is dropped
+  # after its first failure.
+  retries: ["10s", "1m", "5m", "30m", "2h"]
+  # Total time for which delivery of a mail is retried. 0: stop after the last delay in retries.
+  give_up: 120h
+
+# HTTP endpoints that receive room events. Requests are signed (Standard Webhooks), numbered per
+# room, and queued in the store until they are delivered.
+webhooks: []
+#    # URL to which events are posted: http:// or https://.
+#  - url: ""
+#    # Key for signing events, with which the receiver verifies their origin. Generate it with "dragoman
+#    # token webhook". Other texts of at least 16 characters are used as raw keys.
+#    secret: ""
+#    # Rooms whose events are posted: names or prefixes (team-*). If empty, all rooms.
+#    rooms: []
+#    # Also post the events of unlisted rooms, such as those of k3k events.
+#    unlisted: false
+#    # Maximum number of queued events. Beyond it, events are dropped and counted, rejected ones first. 0
+#    # means 10000.
+#    queue: 0
+#    # Age of an event after which a failed delivery is not retried; at most 168h. 0 means 24h.
+#    retry_for: 0s
+
+# The export of OpenTelemetry spans for joins, negotiations, relays, mails and webhooks.
+traces:
+  # URL of the collector that receives OTLP over HTTP, such as http://127.0.0.1:4318. Without a path,
+  # /v1/traces is added. Empty: tracing is off.
+  endpoint: ""
+  # Value of the Authorization header for the collector, including the scheme (Bearer, Basic). Empty:
+  # none.
+  authorization: ""
+  # Fraction of traces to record, from 0 (none) to 1 (all).
+  sample_ratio: 1
+  # Maximum number of spans queued for export, from 1 to 1000000. Further spans are dropped and counted.
+  queue: 4096
+
+# Resource limits for the node and its clients. Unless stated otherwise, 0 selects each dialect's own
+# default, which suits its clients.
+limits:
+  # Maximum size of a signalling frame from a client. 0: the dialect's default.
+  frame: 0
+  # Average signalling frames per second allowed for each client. Excess frames are delayed. 0: the
+  # dialect's default.
+  rate: 0
+  # Number of signalling frames that a client may send in a burst above rate. 0: the dialect's default.
+  burst: 0
+  # Timeout for writing a signalling frame to a client. 0: the dialect's default.
+  write: 0s
+  # Timeout for a client's first frame after it connects. 0: the dialect's default; negative: no
+  # timeout.
+  first_frame: 0s
+  # Timeout for a client to join a room after it connects. 0: the dialect's default; negative: no
+  # timeout.
+  join: 0s
+  # Maximum size of the reliable data channel messages queued for one client. Senders are paused well
+  # below this limit; a client that exceeds it is disconnected. 0: 16MiB.
+  data_buffer: 0
+  # Time in which a client whose data channel has paused senders must read 128 KiB, or be disconnected.
+  # 0: 10s.
+  data_stall: 0s
+  # Maximum number of concurrent connections on all public listeners together. Further connections get
+  # status 503. The node refuses joins before that; see load.busy. 0: no limit.
+  connections: 0
+  # Maximum number of concurrent rooms on this node. 0: 10000.
+  rooms: 10000
+  # Maximum number of empty rooms created by one user or one IP address. 0: 1000.
+  unused_rooms: 1000
+  # Maximum number of peer connections of one participant. Clients of all dialects but LiveKit need one
+  # for each camera and screen that they receive; the meeting view does not. 0: 512.
+  peer_connections: 512
+  # Number of cameras that an Ahoy, NkMEDIA or Spreed client receives as video: those of the most
+  # recent speakers. The others show a still every 5 seconds. Screens do not count. 0: no limit.
+  live_cameras: 0
+  # Maximum number of breakout rooms of one room. Each also counts towards limits.rooms while it is
+  # used. 0: 100.
+  breakout_rooms: 100
+
+# The share of this node that one account or one IP address may use. IPv6 addresses are grouped by
+# /64.
+budget:
+  # Memory of the rooms that one account or address has created: their chat, documents and past
+  # participants. The rooms of the operator and of LiveKit applications do not count. 0: no limit.
+  memory: 64MiB
+  # Recordings of one account or address that are being captured, composed or uploaded. Keep it below
+  # recorder.max_active. 0: no limit.
+  active_recordings: 32
+  # Recordings that one account may start per hour. An address may start four times as many. 0: no
+  # limit.
+  recordings_per_hour: 100
+  # Mails that one account may cause per hour, without cancellations. An address may cause four times
+  # as many. 0: no limit.
+  mails_per_hour: 3000
+  # Mails about cancelled meetings and withdrawn invitations per account and hour. It only keeps an
+  # account from sending bulk mail as cancellations. 0: no limit.
+  cancellations_per_hour: 10000
+  # Rooms, meetings and links that one account may create on the lobby's home page per hour. An address
+  # has four times as many. An account may also sign in this often. 0: no limit.
+  changes_per_hour: 500
+
+# What the node can carry, and the load at which it refuses clients. The load is the largest of four
+# fractions: of cores, of bandwidth_mbit, of runtime.gomemlimit and of limits.connections.
+load:
+  # Number of CPU cores that the node may use. 0: all that the host or container provides; negative:
+  # CPU use is ignored, and overload does not reduce video.
+  cores: 0
+  # Outgoing bandwidth for media, to clients and other nodes, in Mbit/s. 0: bandwidth is ignored.
+  bandwidth_mbit: 0
+  # Load at which the node refuses new meetings, and prefers that new clients use another node. Above
+  # 0, at most 1.
+  busy: 0.75
+  # Load at which the node also refuses late joiners. Returning participants are always admitted. From
+  # busy to 1.
+  full: 0.9
+  # URL at which clients reach this node's shared listener, bypassing the load balancer. Busy and
+  # draining nodes redirect Ahoy and asn clients to it. Empty: no client is redirected to this node.
+  node_url: ""
+
+# The rate limit for failed logins and wrong room passwords, per IP address and per room. It is
+# disabled in development mode, where all clients have the same address.
+brake:
+  # Failed attempts from one IP address within window after which the address is throttled. IPv6
+  # addresses are grouped by /64. 0: 10.
+  failures: 10
+  # Failed attempts on one room within window, from any addresses, after which a single further failure
+  # throttles an address. 0: 100.
+  room_failures: 100
+  # Period over which failed attempts are counted. 0: 1m.
+  window: 1m
+  # How long an address stays throttled after its last failed attempt. 0: 5m.
+  pause: 5m
+  # Maximum number of addresses and rooms that the rate limiter tracks. 0: 20000.
+  size: 20000
+
+# The tuning of the Go runtime.
+runtime:
+  # Soft memory limit, near which the garbage collector runs more often. It is also the capacity for
+  # the node's load. 0: GOMEMLIMIT or, without it, 90% of the memory of the container or host.
+  gomemlimit: 0
+  # Heap growth between two garbage collections, in percent. 0: use GOGC, or 50 if that is unset.
+  gogc: 0
+
+# Publishing into rooms by WHIP (RFC 9725) and playing them by WHEP.
+whip:
+  # Serve /whip/ROOM and /whep/ROOM on the shared listener, and LiveKit's /whip/v1 and Ingress service.
+  # In development mode, clients need no stream key.
+  enabled: false
+  # Maximum number of concurrent encoders and players on this node. Must be positive.
+  max_sessions: 1000
+  # Maximum number of stream keys, and maximum number of LiveKit ingresses. Must be positive.
+  max_keys: 10000
+
+# Dial-in by telephone, through SIP trunks.
+sip:
+  # Telephone number that callers dial, as shown in invitations, such as +49301234567. Empty:
+  # invitations do not mention dial-in.
+  number: ""
+  # Address and port for SIP over UDP and TCP, such as :5060. Empty: none; development mode uses
+  # 127.0.0.1:5060 if that is free.
+  listen: ""
+  # Address and port for SIP over TLS, such as :5061, with the certificate of tls.mode. Only such calls
+  # can use SRTP. Empty: none.
+  tls_listen: ""
+  # Host name or IP address in the Contact header of calls over TLS. It must lead to this node only.
+  # Empty: the name of the certificate that the trunk has called.
+  tls_name: ""
+  # IP address at which trunks reach this node, for the Contact header and the SDP. Empty: the address
+  # in listen, or else the one that media.advertise selects.
+  address: ""
+  # Range of UDP ports for RTP and RTCP. Each call uses two. Empty: any free port.
+  rtp_ports: 20000-20999
+  # Sources from which calls are accepted. Empty: none, except for trunks created through LiveKit's
+  # API, and loopback addresses in development mode.
+  trunks: []
+#      # Unique name of the trunk, shown in the log.
+#    - name: ""
+#      # IP addresses or networks (192.0.2.0/24) from which the trunk sends SIP. Empty: any, with username.
+#      addresses: []
+#      # IP addresses or networks from which the trunk sends RTP. Empty: addresses, or else the address that
+#      # sent the call.
+#      media_addresses: []
+#      # User name with which the trunk authenticates each call (digest authentication). Empty: none.
+#      username: ""
+#      # Password for username. Set both or neither.
+#      password: ""
+#      # Refuse calls without TLS and SRTP.
+#      require_srtp: false
+#      # Calling numbers that many persons use, such as that of a switchboard. Each of their calls counts as
+#      # another person for bans and forced mutes. Empty: none.
+#      shared_numbers: []
+#      # An account at a provider that sends calls only to registered devices.
+#      register:
+#        # The provider's registrar: a host and port, such as sip.example.org:5060, or a domain whose NAPTR,
+#        # SRV or address records lead into the trunk's addresses. Empty: no registration.
+#        server: ""
+#        # Transport to the registrar. Empty: as the DNS records select, or else udp. One of: udp, tcp, tls.
+#        transport: ""
+#        # Domain of the account. Empty: the host of server.
+#        domain: ""
+#        # User name of the account. Required if server is set.
+#        username: ""
+#        # Name with which the account authenticates. Empty: username.
+#        login: ""
+#        # Password of the account. Empty: none.
+#        password: ""
+  # Directory with Ogg Opus files that replace the spoken prompts of the same name. Empty: the built-in
+  # prompts in the first of languages.
+  prompts: ""
+  # Mute callers when they join. They unmute with the key 1.
+  start_muted: true
+  # Put callers' whole numbers into the attributes and room names of LiveKit dispatch rules.
+  show_numbers: false
+  # Maximum number of concurrent calls on this node. Must be positive.
+  max_calls: 200
+  # Time after which a call is ended. Must be positive.
+  max_duration: 12h
+  # Time without RTP or RTCP after which a call that is not on hold is ended. Must be positive.
+  rtp_timeout: 30s
+
+# The recording of meetings' audio and video. For transcripts of signalling, see recording.
+recorder:
+  # Directory for recordings. Nodes may share it. Empty: recording is disabled, except in development
+  # mode, which uses a temporary directory.
+  dir: ""
+  # Age at which finished recordings are deleted. At least 1h. All nodes need the same value. 0: never.
+  keep: 0s
+  # Default lifetime of a link to a recording. Must be positive.
+  link_life: 168h
+  # Time after which a recording stops. Must be positive.
+  max_duration: 12h
+  # Maximum number of recordings that this node captures concurrently. Must be positive.
+  max_active: 64
+  # Maximum number of recordings that wait for composition or upload on this node; at the limit, no
+  # recording starts. Must be positive.
+  max_queued: 256
+  # Free space in dir below which captures and compositions wait, and no recording starts. 0: no limit.
+  min_free: 512MiB
+  # Name or path of the FFmpeg program, which composes the captured files into one. Empty, or not
+  # found: the captured files are the result.
+  ffmpeg: ffmpeg
+  # Delete the captured files of a recording after they have been composed.
+  discard_tracks: false
+  # The bucket to which finished recordings are moved from recorder.dir.
+  s3:
+    # Name of the bucket. Empty: recordings stay in recorder.dir.
+    bucket: ""
+    # URL of the S3 server, which may have a path. Empty: https://s3.amazonaws.com.
+    endpoint: ""
+    # Region of the bucket. Empty: requested from the server.
+    region: ""
+    # Prefix of all object names, such as meetings/. Empty: none.
+    prefix: ""
+    # Access key ID. Required if bucket is set.
+    access_key: ""
+    # Secret access key. Required if bucket is set.
+    secret: ""
+    # Put the bucket's name in the URL's path even if the server is known to accept it in the host name.
+    path_style: false
+  # URLs of the S3 servers to which a request may upload with its own credentials, such as
+  # https://s3.amazonaws.com. Empty: such requests are refused.
+  s3_endpoints: []
+
+# The capture of clients' signalling, for "dragoman replay" and the dashboard. A tap writes the
+# transcripts of a dialect or a room. Secrets are redacted; names and chat are not. The section can
+# also be named recording, in files, variables and flags.
+transcripts:
+  # Directory for transcript files. Empty: no files are written.
+  dir: ""
+  # Dialects to tap from startup. The admin API and the dashboard can start and stop taps at run time.
+  # Empty: none.
+  dialects: []
+  # Rooms to tap from startup. Empty: none.
+  rooms: []
+  # Maximum size of one transcript file. A tap stops when one of its files reaches it. It also limits
+  # the memory in which each node holds the meeting of a tapped room. Must be positive.
+  file_size: 64MiB
+  # Maximum total size of the transcripts in dir. Taps stop when it is reached; only
+  # retention.transcripts deletes files. Must be positive.
+  total_size: 1GiB
+  # Maximum number of concurrent taps and live views. 0: none is allowed.
+  taps: 8
+  # Memory buffer of each tap or live view. One that overflows its buffer stops, so that clients are
+  # never delayed. Must be positive.
+  buffer: 8MiB
+  # Enable live views of one client's signalling, including chat, in the dashboard and the admin API.
+  # Read-only keys cannot open them. Enabled in development mode.
+  live: false
+  # Size of the recent frames buffered for each connection if live is enabled. A live view starts with
+  # these frames. 0: it shows only new frames.
+  history: 32KiB
+
+# The age at which data is deleted, such as 90d or 12h. All nodes of a cluster need the same values.
+retention:
+  # Age at which chat messages are deleted from the store and from running rooms. At least 1h. 0: never.
+  chat: 0s
+  # Time after its end, and its last change, at which a scheduled meeting is deleted with its room,
+  # invitations and chat. At least 1h. 0: never.
+  meetings: 0s
+  # Age at which complete transcripts in transcripts.dir are deleted. At least 1h. 0: never.
+  transcripts: 0s
+
+# The call history, which stores each participant's name, client and call quality. All nodes of a
+# cluster need the same value.
+history:
+  # Time for which a session's record is stored, such as 14d, which "config init" and development mode
+  # set. At least 1h. 0: the history is off, and existing records expire after the previous retention.
+  retention: 0s
