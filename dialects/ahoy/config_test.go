@@ -240,7 +240,7 @@ func TestRedirect(t *testing.T) {
 			}
 			h.create = nil
 			h.list = bridge.Errorf(bridge.Unavailable, "cut off")
-			if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "by name"}); s != 503 {
+			if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "by name", "name": "A (screen)"}); s != 503 {
 				t.Errorf("join by name with a failing room list: got %d, want 503", s)
 			}
 			h.list = nil
@@ -252,13 +252,14 @@ func TestRedirect(t *testing.T) {
 func TestJoinByNameAfterMisses(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.createRoom(bridge.Spec{Realm: bridge.GuestRealm, Settings: bridge.Settings{Title: "Our room"}})
+		w.joinClient("r", "A")
 		a := w.dial()
 		for range 20 {
-			if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "nowhere"}); s != 404 {
+			if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "nowhere", "name": "A (screen)"}); s != 404 {
 				t.Errorf("join of an unknown conference: got %d, want 404", s)
 			}
 		}
-		if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "Our room"}); s != 200 {
+		if s := a.status("CONFERENCE_JOIN_request", object{"conferenceID": "Our room", "name": "A (screen)"}); s != 200 {
 			t.Errorf("join by name: got %d, want 200", s)
 		}
 	})

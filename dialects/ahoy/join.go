@@ -146,18 +146,22 @@ func (h *connHandler) startMembership(session *bridge.Session, at bridge.Snapsho
 	h.membership = newMembership(h, session, at)
 }
 
-// findRoom returns the room with the conferenceID as its ID, or else as its title (PROTOCOL.md 4.2).
+// findRoom returns the room with the conferenceID as its ID, or for a screen as its title (PROTOCOL.md 4.2).
 func (h *connHandler) findRoom(ctx context.Context, id bridge.RoomID, q joinBody) (bridge.RoomID, error) {
 	if id != "" {
 		if url := h.cfg.redirect(id, ""); url != "" {
 			return "", &redirectError{url}
 		}
-		room, err := h.conn.Env.ResolveName(ctx, id)
+		id, err := h.conn.Env.ResolveName(ctx, id)
+		var room bridge.Info
 		if err == nil {
-			_, err = h.conn.Env.Host.Lookup(ctx, room)
+			room, err = h.conn.Env.Host.Lookup(ctx, id)
+		}
+		if err == nil && q.isScreen() {
+			return h.chooseScreenRoom(ctx, room, q)
 		}
 		if bridge.CodeOf(err) != bridge.NotFound {
-			return room, h.redirectIfMoved(err)
+			return id, h.redirectIfMoved(err)
 		}
 	}
 	return h.findByTitle(ctx, q)
@@ -181,6 +185,7 @@ func (h *connHandler) joinRoom(ctx context.Context, id bridge.RoomID, q joinBody
 		Shows:  bridge.ShowsMute | bridge.ShowsTalking | bridge.NoUnmuteSignal | bridge.CameraByChat | bridge.NoReconnect | bridge.ScreenByID,
 		Secret: bridge.Secret(q.Password),
 		Key:    bridge.Secret(q.AttendanceKey),
+		Attrs:  map[string]string{attrJoinName: cleanName(q.Name)},
 	}
 	req.Shows |= bridge.ControlsLock
 	if h.cfg.Notes {

@@ -55,7 +55,7 @@ func (s *site) scheduleByASN(subject string) string {
 func TestTitlesThroughAnUpgrade(t *testing.T) {
 	c := installCluster(t, "old", "new")
 	old, current := c.nodes[0], c.nodes[1]
-	released, err := filepath.Abs("../../bin/dragoman-57d64ed0")
+	released, err := filepath.Abs("../../bin/dragoman-f81e182b")
 	must(t, err)
 	old.binary = released
 	for _, n := range c.nodes {
@@ -86,9 +86,12 @@ func TestTitlesThroughAnUpgrade(t *testing.T) {
 
 	expectHidden := func() {
 		t.Helper()
-		for name, address := range map[string]string{"Eve": "192.0.2.1", "old (screen)": "198.51.100.1", "new (screen)": "192.0.2.1"} {
-			if got := current.callAhoy(address, "JOIN", fields{"conferenceID": "Board meeting", "name": name}); got.Status != 404 {
-				t.Errorf("%s at %s joins by the subject: %+v", name, address, got)
+		for _, try := range [][3]string{
+			{"Board meeting", "Eve", "192.0.2.1"}, {"Board meeting", "old (screen)", "192.0.2.1"}, {"Board meeting", "new (screen)", "192.0.2.1"},
+			{"Choir", "Eve", "192.0.2.1"}, {"Choir", "old (screen)", "198.51.100.1"}, {"Choir", "new (screen)", "198.51.100.1"},
+		} {
+			if got := current.callAhoy(try[2], "JOIN", fields{"conferenceID": try[0], "name": try[1]}); got.Status != 404 {
+				t.Errorf("%s at %s joins by the title: %+v", try[1], try[2], got)
 			}
 		}
 		_, list := current.request(proxyHeader("198.51.100.1"), "GET", "/lobby/server.json", "")

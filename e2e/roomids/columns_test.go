@@ -143,20 +143,25 @@ func byTitle(try func(c *client, title string)) func(*client, *socket, []*row) {
 }
 
 func ahoyColumns() []column {
-	ifTitleOpens := func(r *row) string { return r.titleOpens }
 	join := func(name, password string) func(*client, *socket, []*row) {
 		return byTitle(func(c *client, title string) { c.joinAhoy(title, name, password) })
 	}
-	return []column{
-		{name: "Ahoy's title", requests: []string{"ahoy CONFERENCE_JOIN_request"}, anonymous: true, ask: join("Eve", ""), allows: ifTitleOpens},
-		{name: "Ahoy's title with a wrong password", anonymous: true, ask: join("Eve", "a guess"), allows: ifTitleOpens},
-		{name: "Ahoy's title with the password", anonymous: true, ask: join("Eve", password), allows: func(r *row) string {
-			return r.titleOpens + when(r.asksPassword, "the client has the room's password")
-		}},
-		{name: "Ahoy's title as a member's screen", anonymous: true, allows: ifTitleOpens, ask: byTitle(func(c *client, title string) {
+	joinBesideMember := func(name, password string) func(*client, *socket, []*row) {
+		return byTitle(func(c *client, title string) {
 			c.header.Set("X-Forwarded-For", membersAddress)
-			c.joinAhoy(title, "Mia (screen)", "")
-		})},
+			c.joinAhoy(title, name, password)
+		})
+	}
+	return []column{
+		{name: "Ahoy's title", requests: []string{"ahoy CONFERENCE_JOIN_request"}, anonymous: true, ask: join("Eve", "")},
+		{name: "Ahoy's title with a wrong password", anonymous: true, ask: join("Eve", "a guess")},
+		{name: "Ahoy's title with the password", anonymous: true, ask: join("Eve", password)},
+		{name: "Ahoy's title with the name of a member's screen", anonymous: true, ask: join("Mia (screen)", password)},
+		{name: "Ahoy's title from a member's address", anonymous: true, ask: joinBesideMember("Mia", password)},
+		{name: "Ahoy's title as another screen at that address", anonymous: true, ask: joinBesideMember("Eve (screen)", password)},
+		{name: "Ahoy's title as a member's screen", anonymous: true, ask: joinBesideMember("Mia (screen)", ""), allows: func(r *row) string {
+			return r.titleOpens
+		}},
 	}
 }
 

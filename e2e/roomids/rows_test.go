@@ -22,9 +22,9 @@ type row struct {
 	title  string // default: the name
 
 	listed     string // the reason why lists show the ID
-	titleOpens string // the reason why the title alone admits an Ahoy client
+	titleOpens string // the reason why the title admits a member's Ahoy screen extension without a password
 
-	asksPassword bool // the title and the password together admit an Ahoy client
+	asksPassword bool // the title admits that extension with the password
 	refuses      bool // an account needs the password to enter
 
 	id string
@@ -34,7 +34,7 @@ type row struct {
 const (
 	chosen     = "its creator has chosen the name, and has not made the room unlisted"
 	ofNkMEDIA  = "NkMEDIA's clients find their conferences in its lists, and the room requires an account"
-	forScreens = "Ahoy's screen extension joins by the title, and the creator can set passwords"
+	forScreens = "Ahoy's screen extension joins by the title, with the address and the name of a present member"
 )
 
 func rows() []*row {

@@ -67,7 +67,9 @@ func (s *site) checkScreen(r *row, password string) {
 	if want := cmp.Or(when(r.titleOpens != "" || r.asksPassword, r.title), r.id); shown != want {
 		s.Errorf("%s: an Ahoy member sees the name %q, want %q", r.name, shown, want)
 	}
-	if got := s.newClient("").joinAhoy(shown, "Mia (screen)", password); !strings.Contains(got, `"conferenceID":"`+r.id+`"`) {
+	extension := s.newClient("")
+	extension.header.Set("X-Forwarded-For", membersAddress)
+	if got := extension.joinAhoy(shown, "Mia (screen)", password); !strings.Contains(got, `"conferenceID":"`+r.id+`"`) {
 		s.Errorf("%s: the screen extension has not joined its user's room: %s", r.name, got)
 	}
 }
