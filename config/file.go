@@ -108,12 +108,6 @@ func (r *reader) section(n *yaml.Node, fields []field, path string, into map[str
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
-		if path == "" && key.Value == sectionAlias {
-			if repeatsAliasedSection(n, value) {
-				continue
-			}
-			key.Value = aliasedSection
-		}
 		at := join(path, key.Value)
 		if _, twice := into[key.Value]; twice {
 			r.addf(key, at, "is set twice, first in line %d", r.doc.lines[at])
@@ -144,6 +138,9 @@ func (r *reader) section(n *yaml.Node, fields []field, path string, into map[str
 
 // suggest prefers a similar key in the same section, then a key of the same name in another section.
 func (r *reader) suggest(written string, fields []field) string {
+	if written == oldTranscripts && slices.Contains(namesOf(fields), "transcripts") { // "recorder" is more similar
+		return `; rename this section to "transcripts", or use "recorder" for audio and video`
+	}
 	if s := didYouMean(written, namesOf(fields)); s != "" {
 		return s
 	}

@@ -21,11 +21,6 @@ func AddFlags(to *pflag.FlagSet, sections []Section) {
 		default:
 			to.String(name, "", usage)
 		}
-		if alias := aliasOf(one.path); alias != one.path {
-			f := *to.Lookup(name)
-			f.Name, f.Hidden = FlagName(alias), true
-			to.AddFlag(&f)
-		}
 	}
 	c := Development()
 	for _, one := range leaves(reflect.ValueOf(&c).Elem(), "") {

@@ -252,12 +252,20 @@ func (in *layers) secretFile(one leaf, from origin, keep func(any)) {
 }
 
 func (in *layers) bind(path string, flag bool) {
-	in.known = append(in.known, EnvName(path), EnvName(aliasOf(path)))
+	in.known = append(in.known, EnvName(path))
 	// Both calls fail only if an argument is missing.
-	_ = in.viper.BindEnv(path, variableOf(path))
+	_ = in.viper.BindEnv(path, EnvName(path))
 	if f := in.givenFlag(path); flag && f != nil {
 		_ = in.viper.BindPFlag(path, f)
 	}
+}
+
+// givenFlag returns the flag that sets a key, or nil.
+func (in *layers) givenFlag(path string) *pflag.Flag {
+	if in.flags == nil || !in.flags.Changed(FlagName(path)) {
+		return nil
+	}
+	return in.flags.Lookup(FlagName(path))
 }
 
 // The layers, in order of increasing precedence.
@@ -278,7 +286,7 @@ func (in *layers) origin(path string) origin {
 	if f := in.givenFlag(path); f != nil {
 		return origin{byFlag, "--" + f.Name}
 	}
-	if env := variableOf(path); slices.Contains(in.known, env) && os.Getenv(env) != "" {
+	if env := EnvName(path); slices.Contains(in.known, env) && os.Getenv(env) != "" {
 		return origin{byVariable, env}
 	}
 	if in.doc != nil && in.doc.lines[path] > 0 {

@@ -25,7 +25,7 @@ func TestRelativePaths(t *testing.T) {
 admin: {keys: [{name: ops, key_file: admin.key}]}
 store: {url: "sqlite:data/store.db", key_file: store.key}
 data_dir: data
-recording: {dir: new}
+transcripts: {dir: new}
 rooms: [{name: data}]
 `)
 	dir, work := filepath.Dir(name), t.TempDir()

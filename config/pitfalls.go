@@ -151,16 +151,28 @@ func splitSecret(mapping *yaml.Node, i int, fields []field) string {
 	return ""
 }
 
+// oldTranscripts is a former name of the section transcripts.
+const oldTranscripts = "recording"
+
+// checkRenamedVariable refuses a variable of oldTranscripts. With only a warning, the node would write no transcripts.
+func (in *layers) checkRenamedVariable(path string) {
+	key, isRenamed := strings.CutPrefix(path, "transcripts.")
+	if old := EnvName(join(oldTranscripts, key)); isRenamed && os.Getenv(old) != "" {
+		in.problems = append(in.problems, Problem{Path: path, Where: old, Text: "is not read from this variable: rename it to " + EnvName(path)})
+	}
+}
+
 // checkOverrides checks the variables and flags of a key after its value is resolved.
 func (in *layers) checkOverrides(one leaf) {
+	in.checkRenamedVariable(one.path)
 	secret := field{one.path[strings.LastIndex(one.path, ".")+1:], one.value}.isSecret()
 	paths := []string{one.path}
 	if one.value.Type() == secretType {
 		paths = append(paths, one.path+"_file")
 	}
 	for _, path := range paths {
-		if value, set := os.LookupEnv(variableOf(path)); set {
-			in.checkOverride(one, secret, variableOf(path), value)
+		if value, set := os.LookupEnv(EnvName(path)); set {
+			in.checkOverride(one, secret, EnvName(path), value)
 		}
 		if from := in.origin(path); from.layer == byFlag {
 			in.checkOverride(one, secret, from.name, in.givenFlag(path).Value.String())

@@ -31,14 +31,9 @@ func (l *Loaded) WriteJSON(w io.Writer) error {
 		list[i] = m
 	}
 	all["dialects"] = list
-	all[sectionAlias] = all[aliasedSection]
-	origins := map[string]string{}
-	for path, origin := range l.Origins {
-		origins[path], origins[aliasOf(path)] = origin, origin
-	}
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
-	return enc.Encode(map[string]any{"development": l.Dev, "config": all, "origins": origins})
+	return enc.Encode(map[string]any{"development": l.Dev, "config": all, "origins": l.Origins})
 }
 
 // dialectSection returns the effective values of a dialect's own section.
