@@ -105,7 +105,7 @@ func (v *pageView) putMember(p pageMember) []Sight {
 	was := v.present[p.ID]
 	v.present[p.ID] = !p.Gone && p.Name != "" // some participants get a name only after joining
 	if p.Gone {
-		return []Sight{{What: Left, Who: p.Name}}
+		return []Sight{{What: Left, Who: v.names[p.ID]}}
 	}
 	v.names[p.ID], v.ids[p.Name] = p.Name, p.ID
 	return sightIf(v.present[p.ID] && !was, Sight{What: Came, Who: p.Name})

@@ -69,9 +69,6 @@ func (s *Server) listMeetings(ctx context.Context, r *request) (any, error) {
 		}
 		m.Room.Spec.Title = m.Title
 		repeat, _ := repetitionOf(e.Meeting)
-		if !r.knowsRepetition(repeat) {
-			repeat = once
-		}
 		room, own := s.describeRoom(ctx, m.Room.Spec), r.user.person().Owns(m)
 		coHost := !own && s.isModerator(ctx, r.user, room.Room)
 		if !own && !coHost {
@@ -92,11 +89,7 @@ func (s *Server) getMeeting(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	addresses, err := s.listAddresses(ctx, m.Attendees)
-	f := formOf(m, addresses)
-	if f.Repeat != nil && !r.knowsRepetition(*f.Repeat) {
-		f.Starts, f.Ends, f.Zone, f.Repeat, f.Until = time.Time{}, time.Time{}, "", nil, ""
-	}
-	return f, err
+	return formOf(m, addresses), err
 }
 
 func (s *Server) downloadCalendar(ctx context.Context, r *request) (any, error) {

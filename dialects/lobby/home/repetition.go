@@ -30,12 +30,6 @@ var repetitions = []repetition{daily, weekdays, weekly, biweekly, monthly, month
 
 const untilPart = ";UNTIL="
 
-// knowsRepetition reports whether the requesting page can show a rule. A page of 0.5.0 fails to list the later rules,
-// and would save such a series as a single meeting.
-func (r *request) knowsRepetition(rule repetition) bool {
-	return r.Header.Get("Dragoman-Repetitions") == "all" || slices.Contains([]repetition{once, daily, weekly, monthly}, rule)
-}
-
 // rule returns the endless rule for a first date in the meeting's zone, or "" if r does not repeat.
 func (r repetition) rule(start time.Time) string {
 	weekday, week := strings.ToUpper(start.Weekday().String()[:2]), (start.Day()+6)/7

@@ -70,9 +70,6 @@ type (
 	}
 )
 
-// showsActivities is false for a page of 0.5.0 that is still open. It gets notices, and votes in the chat.
-func (ms *membership) showsActivities() bool { return ms.handler.conn.Request.URL.Query().Has("polls") }
-
 // sendActivities follows a snapshot. A poll that has ended is sent only to a page that may have seen it run, because the
 // next guest of a room must not read the previous guest's result.
 func (ms *membership) sendActivities(ctx context.Context, a bridge.Activities) (err error) {

@@ -8,9 +8,7 @@ import (
 
 func TestOnlyModeratorsListOtherRooms(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
-		host, released := w.join(), w.join()
-		w.query = "?ownroom"
-		guest := w.join()
+		host, guest := w.join(), w.join()
 		expectNoList := func(when string) {
 			t.Helper()
 			if guest.take("elsewhere", nil) || len(guest.Elsewhere) > 0 {
@@ -24,10 +22,7 @@ func TestOnlyModeratorsListOtherRooms(t *testing.T) {
 				t.Fatal("the session was not resumed")
 			}
 		}
-		host.expect("", "openBreakouts", fields{"groups": []groupPlan{{"Red", []bridge.ParticipantID{guest.Self.ID, released.Self.ID}}}})
-		if !released.take("elsewhere", nil) {
-			t.Error("a page without ownroom has not received other rooms")
-		}
+		host.expect("", "openBreakouts", fields{"groups": []groupPlan{{"Red", []bridge.ParticipantID{guest.Self.ID}}}})
 		expectNoList("in the move")
 		resume()
 		expectNoList("in a resumption")
@@ -52,11 +47,8 @@ func TestOnlyModeratorsListOtherRooms(t *testing.T) {
 
 func TestShortDepartures(t *testing.T) {
 	inWorld(t, func(_ *testing.T, w world) {
-		released := w.join()
-		w.query = "?ownroom"
-		current, leaver := w.join(), w.join()
-		released.expect("", "kick", leaver.asTarget())
-		released.receives("member", leaver.Self.Name)
-		current.receives("member", `{"id":"`+leaver.Self.ID.String()+`","gone":true}`)
+		host, leaver := w.join(), w.join()
+		host.expect("", "kick", leaver.asTarget())
+		host.receives("member", `{"id":"`+leaver.Self.ID.String()+`","gone":true}`)
 	})
 }

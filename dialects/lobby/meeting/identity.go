@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"dragoman/bridge"
-	"dragoman/bridge/gate"
 )
 
 // A visit's identity is decided at its first join, and its receipt carries that decision. Afterwards, the browser's cookie
@@ -16,26 +15,9 @@ const (
 	endSignedOut = "signed_out"
 )
 
-// recallSignIn returns the sign-in with which the visit of a receipt has joined. It is zero for an anonymous guest.
-func (h *connHandler) recallSignIn(ctx context.Context, was receipt) bridge.Grant {
-	if was.SignIn != nil {
-		return *was.SignIn
-	}
-	if gate.IsOfSignIn(was.Grant) {
-		return bridge.Grant{Holder: was.Grant.Holder}
-	}
-	if user, recorded := h.server.readRecord(ctx, was.Room, recordLife).users[was.ID]; recorded {
-		return bridge.Grant{Holder: string(user)}
-	}
-	if wasValidAtJoin := !h.signIn.Expired() && h.signIn.Issued.Before(was.Joined); wasValidAtJoin {
-		return h.signIn
-	}
-	return bridge.Grant{}
-}
-
 // continueIdentity limits h.signIn to the account of a reconnecting visit. It returns false if the visit's sign-in has ended.
 func (h *connHandler) continueIdentity(ctx context.Context, was receipt) bool {
-	joined := h.recallSignIn(ctx, was)
+	joined := was.SignIn
 	switch {
 	case joined.Holder == "":
 		h.signIn = bridge.Grant{}

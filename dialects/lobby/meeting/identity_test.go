@@ -1,7 +1,6 @@
 package meeting
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"sync/atomic"
@@ -62,18 +61,6 @@ func (c *classroom) describe(p *page) string {
 	return "ended " + string(p.last["ended"])
 }
 
-// downgradeReceipt gives a page the receipt of 0.9.0.
-func (p *page) downgradeReceipt() {
-	var encrypted []byte
-	p.take("receipt", &encrypted)
-	was, _ := p.server.openReceipt(encrypted)
-	was.SignIn = nil
-	data, err := json.Marshal(was)
-	must(p.T, err)
-	p.last["receipt"], err = json.Marshal(p.server.receiptCipher().Seal(nil, nil, data, nil))
-	must(p.T, err)
-}
-
 func TestReconnectionKeepsTheIdentity(t *testing.T) {
 	const signedOut = `ended {"reason":"revoked","signedOut":true}`
 	for _, c := range []struct {
@@ -90,7 +77,7 @@ func TestReconnectionKeepsTheIdentity(t *testing.T) {
 		{[]string{"max"}, []string{"signs out"}, signedOut},
 		{[]string{"max"}, []string{"teacher"}, signedOut},
 	} {
-		for _, how := range []string{"resumption", "join", "join from 0.9.0"} {
+		for _, how := range []string{"resumption", "join"} {
 			t.Run(fmt.Sprint(c.before, c.after, how), func(t *testing.T) {
 				inWorld(t, func(t *testing.T, w world) {
 					room := w.openClassroom()
@@ -100,9 +87,6 @@ func TestReconnectionKeepsTheIdentity(t *testing.T) {
 					room.change(c.after...)
 					if how != "resumption" {
 						time.Sleep(time.Minute) // virtual time
-					}
-					if how == "join from 0.9.0" {
-						p.downgradeReceipt()
 					}
 					for range 2 { // the second receipt is that of a reconnection
 						back := p.reconnect()
@@ -129,32 +113,6 @@ func TestSigningInAgainDoesNotUndoASignOut(t *testing.T) {
 			time.Sleep(time.Minute) // virtual time
 			room.change("signs out", user)
 			p.reconnect().receives("ended", "signedOut")
-		}
-	})
-}
-
-// A configured room without restrictions stores no attendances, so only a sign-in that is still valid shows the account.
-func TestReleasedPageInARoomWithoutARecord(t *testing.T) {
-	inWorld(t, func(t *testing.T, w world) {
-		must(t, w.Rooms.Create(t.Context(), bridge.Spec{ID: "r", Keep: true}))
-		room := w.openClassroom()
-		for _, c := range []struct {
-			before, after []string
-			want          string
-		}{
-			{nil, []string{"max"}, ""},
-			{[]string{"max", "expires"}, nil, ""},
-			{[]string{"max"}, nil, "max"},
-		} {
-			room.change(c.before...)
-			p := w.join()
-			p.ws.Close()
-			room.change(c.after...)
-			time.Sleep(time.Minute) // virtual time
-			p.downgradeReceipt()
-			if got := room.describe(p.reconnect()); got != c.want {
-				t.Errorf("%v, %v: the page returns as %q, want %q", c.before, c.after, got, c.want)
-			}
 		}
 	})
 }

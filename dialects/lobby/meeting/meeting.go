@@ -45,19 +45,12 @@ func New(o Options) *Server {
 // ServeHTTP implements http.Handler.
 func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	limits := dialects.Limits{Read: 2 << 20, Rate: 50, Burst: 500, Ping: 10 * time.Second, Pong: 30 * time.Second}
-	o := dialects.Options{Limits: limits}
+	o := dialects.Options{Limits: limits, OtherRooms: bridge.OtherRoomsIfManaging}
 	if r.URL.Query().Has("heartbeat") { // see ../page/heartbeat.js
 		o.Heartbeat = 2 * time.Second
 	}
-	if wantsOwnRoom(r) {
-		o.OtherRooms = bridge.OtherRoomsIfManaging
-	}
 	dialects.Serve(w, r, srv.Env, o, &connHandler{server: srv})
 }
-
-// wantsOwnRoom reports whether the page needs other rooms only as a moderator, and only the ID of a departed member.
-// It is false for a page of 0.9.0.
-func wantsOwnRoom(r *http.Request) bool { return r.URL.Query().Has("ownroom") }
 
 // GuestRights reports whether a guest can join a room by its name, and create one.
 func (srv *Server) GuestRights() (byName, creates bool) {

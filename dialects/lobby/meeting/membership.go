@@ -21,7 +21,6 @@ type membership struct {
 	room    bridge.Info
 	self    bridge.Participant
 	waiting bool
-	ownRoom bool                                         // see wantsOwnRoom
 	members *bridge.Roster[bridge.ParticipantID, member] // the others in the client's room
 	notices notice.Feed
 
@@ -92,7 +91,6 @@ func (ms *membership) send(kind string, data any) error { return ms.handler.send
 func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool) error {
 	ms.room, ms.self, ms.members = at.Room, at.Self, bridge.NewRoster[bridge.ParticipantID](ms.session, bridge.EqualValues[member])
 	ms.session.At = bridge.Snapshot{Room: at.Room, Self: at.Self} // releases the rest of the snapshot
-	ms.ownRoom = wantsOwnRoom(ms.handler.conn.Request)
 	ms.setGroup(at.Group.ID)
 	ms.session.ConfirmAnswers()
 	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
@@ -173,11 +171,8 @@ func (ms *membership) iceServers() []fields {
 // showNotice sends the notices for which the page has no text of its own.
 func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 	switch n.Topic {
-	case notice.Activity, notice.Turnout, notice.Agents:
-		if ms.showsActivities() {
-			return nil
-		}
-	case notice.Recording, notice.Move, notice.ForcedMute, notice.Camera, notice.Audio, notice.Microphones, notice.Renamed:
+	case notice.Activity, notice.Turnout, notice.Agents,
+		notice.Recording, notice.Move, notice.ForcedMute, notice.Camera, notice.Audio, notice.Microphones, notice.Renamed:
 		return nil
 	}
 	return ms.send("notice", fields{"text": catalog.English().Format(n.Value), "value": n.Value})
@@ -283,10 +278,7 @@ func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
 		return nil
 	}
 	ms.members.Delete(e.P.ID)
-	if ms.ownRoom {
-		return ms.handler.conn.Write(encodeDeparture(e.P.ID))
-	}
-	return ms.sendMember("member", memberOf(e.P), true)
+	return ms.handler.conn.Write(encodeDeparture(e.P.ID))
 }
 
 func (ms *membership) onElsewhere(_ context.Context, e bridge.Elsewhere) error {

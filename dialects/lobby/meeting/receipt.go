@@ -25,7 +25,7 @@ type receipt struct {
 	Grant  bridge.Grant         `json:"grant"`
 	Named  bridge.RoomID        `json:"named,omitempty"` // the room that the page joins; it differs from Room after a move
 	Issued time.Time            `json:"issued,omitzero"`
-	SignIn *bridge.Grant        `json:"sign_in"` // zero for an anonymous guest; nil from 0.9.0 and earlier
+	SignIn bridge.Grant         `json:"sign_in"` // zero for an anonymous guest
 }
 
 // predates reports whether the receipt is known to be older than a time.
@@ -41,7 +41,7 @@ func (srv *Server) receiptCipher() cipher.AEAD {
 func (ms *membership) sendReceipt() error {
 	data, err := json.Marshal(receipt{
 		Room: ms.session.MainRoom(), ID: ms.self.ID, Joined: ms.self.Joined, Ends: ms.room.Ends, Grant: ms.session.Grant(),
-		Named: ms.room.ID, Issued: time.Now(), SignIn: &ms.handler.signIn,
+		Named: ms.room.ID, Issued: time.Now(), SignIn: ms.handler.signIn,
 	})
 	if err != nil {
 		return err

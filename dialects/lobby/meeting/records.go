@@ -1,7 +1,6 @@
 package meeting
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"time"
@@ -21,8 +20,7 @@ type recordCache struct {
 type recordRead struct {
 	started time.Time
 	done    chan struct{}
-	record  bridge.RoomRecord                      // only the fields for FindEnd; zero after a failure
-	users   map[bridge.ParticipantID]bridge.UserID // of the attendances; empty for an anonymous guest
+	record  bridge.RoomRecord // only the fields for FindEnd; zero after a failure
 }
 
 // find returns a read that has started less than maxAge ago, or else a new one, which the caller must complete.
@@ -61,12 +59,6 @@ func (srv *Server) readRecord(ctx context.Context, room bridge.RoomID, maxAge ti
 	r.record.Closed = whole.Closed
 	if c := whole.Checkpoint; c != nil {
 		r.record.Checkpoint = &bridge.Checkpoint{Decided: c.Decided}
-	}
-	if c := cmp.Or(whole.Checkpoint, whole.Kept); c != nil {
-		r.users = make(map[bridge.ParticipantID]bridge.UserID, len(c.Attendances))
-		for _, a := range c.Attendances {
-			r.users[a.Visitor.ID] = cmp.Or(a.Visitor.User, a.Visitor.GuestUser)
-		}
 	}
 	return r
 }

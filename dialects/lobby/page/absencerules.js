@@ -38,7 +38,7 @@ export class ContactClock {
 /**
  * @typedef {object} Arrival what a page finds when it has joined
  * @property {{id: string, name: string}[]} members the others
- * @property {string} [meeting] changes when a meeting starts in the empty room; missing in other dialects and from release 0.10.0
+ * @property {string} [meeting] changes when a meeting starts in the empty room; missing in other dialects
  * @property {boolean} [hasBreakouts] breakout rooms are open, whose participants a guest does not see
  * @property {boolean} [restarted] the node has started since the page's last join
  */
