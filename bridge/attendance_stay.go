@@ -24,7 +24,7 @@ type Stay struct {
 
 	Name string `json:"name,omitempty"` // a given name that does not become Attendance.Name
 
-	// CameraHeld repeats that TurnedOff has a camera that only a chat command turns on. 0.10.0 still reads it.
+	// CameraHeld counts as the camera in TurnedOff. Only releases up to 0.11.0 set it.
 	CameraHeld bool `json:"camera_held,omitempty"`
 
 	// TurnedOff lists the devices that a moderator has turned off, until the client confirms that or its user turns them on.
@@ -38,8 +38,8 @@ type Return struct {
 	Gap      bool   // further messages are no longer stored
 	Sent     []Said // its private messages that their recipients have not confirmed
 
-	CameraHeld bool // only a node of 0.10.0 reads it; see Stay.CameraHeld
-	Withheld   bool // Missed omits messages that the client may have received before a restart
+	_        bool // a retired wire number
+	Withheld bool // Missed omits messages that the client may have received before a restart
 }
 
 const reasonKicked NoticeKind = "refusal.kicked"
@@ -121,9 +121,8 @@ func (r *room) continueStay(m *member, was *Attendance) {
 		m.Name = cmp.Or(a.Name, was.Visitor.Name)
 	}
 	a.Stay.Name = was.Stay.Name
-	a.Stay.CameraHeld = was.Stay.CameraHeld
 	a.Stay.TurnedOff = was.Stay.TurnedOff
-	if a.Stay.CameraHeld { // 0.8.0 has stored only this form
+	if was.Stay.CameraHeld { // 0.8.0 has stored only this form
 		a.Stay.TurnedOff |= cameraDevice
 	}
 	m.Name = cmp.Or(a.Stay.Name, m.Name)
@@ -256,7 +255,7 @@ func (r *room) snapshotForReturn(m *member, sameRoom bool) Snapshot {
 	if m.waiting || !m.Shows.reconnects() {
 		return at
 	}
-	at.Return = &Return{SameRoom: sameRoom, CameraHeld: m.attendance.Stay.CameraHeld}
+	at.Return = &Return{SameRoom: sameRoom}
 	if m.Shows.Has(ConfirmsChat) {
 		isLost := r.takeLostChat(m) // before skipUnsureChat confirms that message
 		at.Return.Withheld = r.skipUnsureChat(m)

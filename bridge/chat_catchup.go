@@ -21,10 +21,6 @@ const (
 	maxCatchUpMessages  = burst * DefaultOutbox / 2 // a replay must fit into an outbox
 	saidOverhead        = 128                       // bytes that a message counts in addition to its content
 	maxChatMarks        = 256
-
-	// Limits of State.Recent. Nodes without State.Earlier store no more, and would deliver the excess again.
-	maxRecent      = 100
-	maxRecentBytes = 64 << 10
 )
 
 // ChatMark summarizes the public messages of one room instance that a RecentChat has seen. A node receives an
@@ -56,13 +52,7 @@ func RecentChatOf(s State) RecentChat {
 
 // CopyTo copies the messages and marks into a room's state.
 func (c *RecentChat) CopyTo(s *State) {
-	first, size := len(c.messages), 0
-	for ; first > 0 && len(c.messages)-first < maxRecent; first-- {
-		if size += c.messages[first-1].size(); size > maxRecentBytes {
-			break
-		}
-	}
-	s.Earlier, s.Recent = append([]Said(nil), c.messages[:first]...), append([]Said(nil), c.messages[first:]...)
+	s.Earlier, s.Recent = nil, append([]Said(nil), c.messages...)
 	s.Marks = slices.Clone(c.marks)
 }
 

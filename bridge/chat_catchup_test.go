@@ -23,22 +23,31 @@ func recentOf(limit CatchUpLimit, messages []Said) (c *RecentChat, s State) {
 	return c, s
 }
 
-// Messages are stored by time and bytes. State.Recent stays within what nodes of the first releases store.
+// Messages are stored by time and bytes.
 func TestRecentChatLimits(t *testing.T) {
 	for name, x := range map[string]struct {
-		limit        CatchUpLimit
-		size         int
-		all, forOlds int
+		limit     CatchUpLimit
+		size, all int
 	}{
-		"default time": {CatchUpLimit{}, 10, 301, 100},
-		"time":         {CatchUpLimit{Time: 9 * time.Second}, 10, 10, 10},
-		"bytes":        {CatchUpLimit{Bytes: 50 * (4096 + saidOverhead)}, 4096, 50, 16},
-		"count":        {CatchUpLimit{Time: 24 * time.Hour, Bytes: MaxCatchUpBytes}, 1, maxCatchUpMessages, 100},
+		"default time": {CatchUpLimit{}, 10, 301},
+		"time":         {CatchUpLimit{Time: 9 * time.Second}, 10, 10},
+		"bytes":        {CatchUpLimit{Bytes: 50 * (4096 + saidOverhead)}, 4096, 50},
+		"count":        {CatchUpLimit{Time: 24 * time.Hour, Bytes: MaxCatchUpBytes}, 1, maxCatchUpMessages},
 	} {
 		_, s := recentOf(x.limit, numbered(1, 9000, strings.Repeat("x", x.size)))
-		if len(s.Earlier)+len(s.Recent) != x.all || len(s.Recent) != x.forOlds || s.Recent[len(s.Recent)-1].Seq != 9000 {
+		if len(s.Earlier) > 0 || len(s.Recent) != x.all || s.Recent[len(s.Recent)-1].Seq != 9000 {
 			t.Errorf("%s: %d earlier and %d recent messages", name, len(s.Earlier), len(s.Recent))
 		}
+	}
+}
+
+// A node of 0.11.0 sends the older messages in State.Earlier.
+func TestRecentChatOfSplitState(t *testing.T) {
+	all := numbered(1, 5, "x")
+	var s State
+	c := RecentChatOf(State{Earlier: all[:2], Recent: all[2:]})
+	if c.CopyTo(&s); len(s.Recent) != 5 || s.Recent[0].Seq != 1 {
+		t.Errorf("got %+v", s.Recent)
 	}
 }
 

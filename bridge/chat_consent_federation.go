@@ -1,9 +1,6 @@
 package bridge
 
-import (
-	"strings"
-	"time"
-)
+import "time"
 
 // A server that imports a room's participants can record them without that room being recorded. It requests consent by a notice,
 // and expects the answers as chat. This file forwards them, without showing them to local participants.
@@ -14,14 +11,13 @@ const attrForwardedAnswer = "consent/forwarded"
 // federationDialect is the dialect of the service that exports a room.
 const federationDialect = "livekit"
 
-// requestsConsent reports whether an event is a federated server's notice of its recording. A site of 0.6.0 sends only a text.
+// requestsConsent reports whether an event is a federated server's notice of its recording.
 func requestsConsent(e Data) bool {
 	if e.Topic != TopicNotice || e.From.IsZero() {
 		return false
 	}
 	n := e.AsNotice()
-	namesCommand := n.Kind == "" && strings.Contains(n.Text, consentWord+" ")
-	return namesCommand || n.Contains("notice.federation.excluded") || n.Contains("notice.federation.included")
+	return n.Contains("notice.federation.excluded") || n.Contains("notice.federation.included")
 }
 
 // answerFederated is answerConsent for a sender whose consent another server has requested. That server confirms a change.

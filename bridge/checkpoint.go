@@ -34,14 +34,12 @@ type RoomRecord struct {
 	Retired *Checkpoint
 	// Keep is set for Replace by a room with Spec.Keep.
 	Keep bool
-	// OfUser is set for Replace by a user's stored room.
-	OfUser bool
 	// Rewrites is set for Replace by the room that has written the record of Epoch.
 	Rewrites bool
 
 	// Replace ignores these fields.
 	Kept       *Checkpoint     // the Lasting part of a configured room's checkpoint, which other rooms of its name do not replace
-	Bans       *Checkpoint     // the Lasting part of a user's stored room, whose Checkpoint an owner of 0.5.0 deletes with the meeting
+	Bans       *Checkpoint     // a copy of the bans of a user's stored room, which releases up to 0.11.0 write; it may be the only one
 	Foreign    bool            // another cluster has written Checkpoint, so it is not from a copy of this room
 	Rekeyed    Stamp           // when the passwords of the stored room last changed
 	Secrets    map[Role]Secret // those passwords
@@ -242,7 +240,7 @@ func (c Checkpoint) IsOver() bool {
 	return c.Over || c.Vacancy.hasEndedRoom() || !c.Spec.Keep && len(c.Banned) > 0 && time.Since(c.Saved) > checkpointLife
 }
 
-// LastingBans returns RoomRecord.Bans for the checkpoint of a user's stored room. It accepts and may return nil.
+// LastingBans returns the Lasting part of the checkpoint of a user's stored room, if that has bans. It accepts and may return nil.
 func (c *Checkpoint) LastingBans() *Checkpoint {
 	if c == nil || !c.Spec.Stored || c.Spec.Keep {
 		return nil

@@ -79,7 +79,7 @@ func (cp *checkpointer) writeLastState(ctx context.Context, s *lastState) error 
 		}
 		c := s.lastCheckpoint(rec, cp.epoch.Load())
 		c.Decided.Closed = max(rec.Closed, s.own.Decided.Closed)
-		next := RoomRecord{Epoch: rec.Epoch, Retired: s.retiredCheckpoint(), OfUser: s.own.Spec.Stored && !s.own.Spec.Keep}
+		next := RoomRecord{Epoch: rec.Epoch, Retired: s.retiredCheckpoint()}
 		if err := cp.replace(ctx, next, c); CodeOf(err) != Moved {
 			return err
 		}

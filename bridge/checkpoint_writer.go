@@ -169,7 +169,7 @@ func (cp *checkpointer) write(ctx context.Context) error {
 	if !pending {
 		return nil
 	}
-	err := cp.replace(ctx, RoomRecord{Epoch: cp.epoch.Load(), OfUser: c.Spec.Stored && !c.Spec.Keep}, c)
+	err := cp.replace(ctx, RoomRecord{Epoch: cp.epoch.Load()}, c)
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
 	cp.pending = cp.pending || err != nil

@@ -33,11 +33,6 @@ func (c StopCamera) apply(r *room, m *member) error {
 	return nil
 }
 
-// ReportCamera has no effect. A node of 0.10.0 still sends it before a ReportDevices.
-type ReportCamera struct{ Held bool }
-
-func (ReportCamera) apply(*room, *member) error { return nil }
-
 func (p *Publication) hasCameraVideo() bool { return p.Source == Camera && p.Video != Absent }
 
 // resumeCamera runs the chat command /camera.

@@ -36,7 +36,7 @@ func (c ReportDevices) apply(r *room, m *member) error {
 func (r *room) storeTurnedOff(m *member, all Devices) {
 	if stay := &m.attendance.Stay; stay.TurnedOff != all {
 		stay.TurnedOff = all
-		stay.CameraHeld = all.Has(cameraDevice) && m.Shows.isUnsignalled()
+		stay.CameraHeld = false
 		r.changes.markSoon() // a script that mutes a class must not wait for each write
 	}
 }

@@ -64,7 +64,7 @@ type State struct {
 	Docs         []Doc
 	Recent       []Said // the latest public messages, regardless of Spec.KeepChat; see RecentChat
 	Gone         []Departed
-	Earlier      []Said // the messages of the RecentChat that precede Recent
+	Earlier      []Said // precedes Recent; only a node of 0.11.0 sends it
 	Marks        []ChatMark
 	Refused      []Removal // in the result of ClaimMembers: the claims that a decision has ended
 

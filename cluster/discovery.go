@@ -23,8 +23,7 @@ const (
 	settleTime = time.Minute
 )
 
-// ListRegistrations returns the registrations in this node's database, including expired ones. A node of 0.3.0 or earlier
-// does not register, and is listed with its name in place of its ID, so that it is refused for its release.
+// ListRegistrations returns the registrations in this node's database, including expired ones.
 type ListRegistrations func(context.Context) ([]Registration, error)
 
 // Discovery is the membership.Directory of a node with a database. It finds the registered nodes, and keeps this node
@@ -122,7 +121,7 @@ func (list ListRegistrations) withTimeout(ctx context.Context) ([]Registration, 
 func (list ListRegistrations) find(ctx context.Context, nodes []membership.Node) (shared, listed bool, err error) {
 	entries, err := list.withTimeout(ctx)
 	for _, e := range entries {
-		if slices.ContainsFunc(nodes, func(n membership.Node) bool { return n.ID == e.Node || n.Name == string(e.Node) }) {
+		if slices.ContainsFunc(nodes, func(n membership.Node) bool { return n.ID == e.Node }) {
 			shared, listed = shared || e.Confirmed, true
 		}
 	}

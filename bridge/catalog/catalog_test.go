@@ -95,7 +95,7 @@ func TestLimitsBetweenSites(t *testing.T) {
 		t.Errorf("a large poll arrives as %q", got)
 	}
 	if !strings.HasSuffix(catalog.English().Format(n), bridge.PublicVote) {
-		t.Error("a site of 0.6.0 would withhold the votes")
+		t.Error("a site that gets only the text would withhold the votes")
 	}
 	deep := bridge.Quote("x")
 	for range 20 {

@@ -29,7 +29,7 @@ const MinKey = 16
 type keyring struct {
 	Hash     []byte `json:"hash"`     // HMAC key of lookup keys
 	Identity []byte `json:"identity"` // see DB.IdentityKey
-	// Pinned is since when all nodes use Identity. Releases up to 0.5.0 drop it when they rewrite the keyring.
+	// Pinned is since when all nodes use Identity.
 	Pinned time.Time `json:"pinned,omitzero"`
 }
 

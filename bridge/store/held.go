@@ -10,7 +10,7 @@ import (
 )
 
 // A copy of a store holds back the mail and webhooks that the original had queued. Held records are due at the time
-// heldUntil, so releases up to 0.4.0 skip them too. Held webhooks are filed under other room names, so that new events pass them.
+// heldUntil. Held webhooks are filed under other room names, so that new events pass them.
 const (
 	heldUntil      = "7258118400000000" // the year 2200
 	heldRoomPrefix = "'\x01'"           // no room's name has a control character

@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -125,27 +124,6 @@ func TestDiscardingHeldMailKeepsFailedInvitations(t *testing.T) {
 		wantFailed(t, db.Mails(), "p0")
 		if held := must(db.Held(ctx))(t); held.Mails != 0 {
 			t.Errorf("%d mails are still held", held.Mails)
-		}
-	})
-}
-
-// 0.9.0 sends every row of letters when it is due.
-func TestRollbackStepDeletesFailedInvitations(t *testing.T) {
-	_, section, _ := strings.Cut(string(must(os.ReadFile("../../CHANGELOG.md"))(t)), "### Back to 0.9.0")
-	section, _, _ = strings.Cut(section, "\n#")
-	_, step, _ := strings.Cut(section, "```sql\n")
-	step, _, _ = strings.Cut(step, "```")
-	forEachURL(t, func(t *testing.T, url string) {
-		m, ctx := open(t, url).Mails(), t.Context()
-		ok(t, m.Put(ctx, "a", 0, append(invitations("review/", 0, 2), invitations("other/", 2, 1)...), 100))
-		ok(t, m.Fail(ctx, "ann0", time.Hour, 100))
-		ok(t, m.Fail(ctx, "ann2", time.Hour, 100))
-		wantFailed(t, m, "p0 p0")
-		exec(t, url, step)
-		same(t, rowsOf(t, url, "letters"), 1)
-		same(t, rowsOf(t, url, "mails"), 1)
-		if due, _, err := m.Take(ctx, "b", time.Hour, 10); len(due) != 1 || due[0].ID != "ann1" || err != nil {
-			t.Errorf("the queue has %+v, %v", due, err)
 		}
 	})
 }

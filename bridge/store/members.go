@@ -52,8 +52,7 @@ func (db *DB) RegisterMember(ctx context.Context, cluster string, m Member, leas
 const selectMembers = `SELECT id, reaches, oldest, draining, $1 - renewed, gossip, instance = $3 OR renewed > $4
 	FROM cluster_members WHERE cluster_name = $2`
 
-// Members returns a cluster's members, including expired ones. It adds the nodes of releases up to 0.4.0 by their names,
-// because some versions do not call RegisterMember.
+// Members returns a cluster's members, including expired ones.
 func (db *DB) Members(ctx context.Context, cluster string) (all []Member, err error) {
 	err = db.readTx(ctx, "node", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := db.nowMicros(ctx, tx)
@@ -64,9 +63,7 @@ func (db *DB) Members(ctx context.Context, cluster string) (all []Member, err er
 		if err != nil {
 			return err
 		}
-		all, err = collect(ctx, tx, scanMember, selectMembers+` UNION ALL
-			SELECT name, 0, '', 0, $1 - expires + $5, '', expires - $5 > $4 FROM open_nodes WHERE older = 1`,
-			now, cluster, instance, db.opened, NodeLease.Microseconds())
+		all, err = collect(ctx, tx, scanMember, selectMembers, now, cluster, instance, db.opened)
 		return err
 	})
 	return all, err

@@ -57,6 +57,10 @@ func loadMigrations() []migration {
 // accepted, and in "migrations" only if older versions must not use the database.
 const firstAdditive = 4
 
+// safeRollback is the first migration that 0.4.0 lacks. That release must refuse the database, because it deletes the
+// data of the rooms that its configuration lacks.
+const safeRollback = 17
+
 // required reports whether versions that lack the migration must refuse the database.
 func (s migration) required() bool {
 	return s.number < firstAdditive || strings.HasPrefix(s.text, "-- incompatible:")
@@ -171,7 +175,10 @@ func (s schema) tableNames() (names []string) {
 func migrate(ctx context.Context, e engine, all []migration) (applied []string, err error) {
 	err = runTx(ctx, e.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
 		applied, err = migrateTx(ctx, e, tx, all)
-		return err
+		if err != nil {
+			return err
+		}
+		return requireMigration(ctx, tx, safeRollback)
 	})
 	return applied, err
 }

@@ -28,7 +28,7 @@ func TestRoundTrips(t *testing.T) {
 	}
 	for _, spec := range []bridge.Spec{{ID: "temporary"}, {ID: "configured", Keep: true}, {ID: "stored", Stored: true}} {
 		c := &bridge.Checkpoint{Spec: spec, Saved: time.Now(), Locked: true}
-		rec := bridge.RoomRecord{Checkpoint: c, Retired: c, Keep: spec.Keep, OfUser: spec.Stored}
+		rec := bridge.RoomRecord{Checkpoint: c, Retired: c, Keep: spec.Keep}
 		expect("write a checkpoint", 4, func() { rec.Epoch = must(db.Checkpoints().Replace(ctx, spec.ID, rec, later))(t) })
 		if !spec.Keep {
 			rec.Rewrites = true

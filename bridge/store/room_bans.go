@@ -7,7 +7,7 @@ import (
 	"dragoman/bridge"
 )
 
-// This file stores RoomRecord.Bans, the copy of the bans of a user's room that 0.5.0 neither reads nor deletes.
+// This file reads RoomRecord.Bans, the copy of the bans of a user's room that releases up to 0.11.0 write.
 
 func (db *DB) bansHash(room bridge.RoomID) string {
 	return "bans " + db.crypt.hash(bridge.Secret(room))
@@ -21,12 +21,11 @@ func (db *DB) decryptBans(from encryptedTickets, room bridge.RoomID) (*bridge.Ch
 	return &c.Checkpoint, nil
 }
 
-func (s checkpoints) updateBans(ctx context.Context, tx *sql.Tx, room bridge.RoomID, rec bridge.RoomRecord) error {
-	if !rec.OfUser {
+// deleteMergedBans deletes the copy when a room has merged it, because it would restore a ban that is lifted later.
+// A room with Keep does not merge it, and a room that rewrites its record has already deleted it.
+func (s checkpoints) deleteMergedBans(ctx context.Context, tx *sql.Tx, room bridge.RoomID, rec bridge.RoomRecord) error {
+	if rec.Keep || rec.Rewrites {
 		return nil
-	}
-	if c := rec.Checkpoint.LastingBans(); c != nil {
-		return s.put(ctx, tx, s.bansHash(room), *c, c.Saved.Add(bridge.KeptCheckpointLife))
 	}
 	return s.deleteBans(ctx, tx, room)
 }

@@ -324,7 +324,8 @@ func TestReleasedFieldNumbers(t *testing.T) {
 		}
 		return all
 	}
-	current := fieldsOf("testdata/shapes.txt")
+	retired := []string{"bridge.ReportCamera 1 Held bool", "bridge.Return 5 CameraHeld bool"} // 0.11.0 does not read them
+	current := append(fieldsOf("testdata/shapes.txt"), retired...)
 	for _, field := range fieldsOf("testdata/shapes-f81e182b.txt") {
 		if !slices.Contains(current, field) && !strings.Contains(field, " _ ") {
 			t.Errorf("a released field has changed: %s", field)

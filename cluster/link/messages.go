@@ -220,7 +220,6 @@ type (
 		Epoch  uint64
 		Claims []bridge.Claim
 		Was    *bridge.State
-		_      bool // a retired wire number, which 0.10.0 still sends
 	}
 	// Attached carries the room's current state, and for each claim whether it was accepted.
 	Attached struct {

@@ -120,7 +120,6 @@ func commands() map[string]any {
 func meetingCommands() map[string]any {
 	return map[string]any{
 		"SendCaption":     bridge.SendCaption{},
-		"ReportCamera":    bridge.ReportCamera{},
 		"ReportDevices":   bridge.ReportDevices{},
 		"ReportClearing":  bridge.ReportClearing{},
 		"ReportCaptions":  bridge.ReportCaptions{},

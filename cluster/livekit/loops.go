@@ -34,15 +34,10 @@ func (p participantInfo) isPuppet() bool {
 	return p.kind == livekit.ParticipantInfo_BRIDGE || named && !p.setsAttrs
 }
 
-// cameThrough reports whether a LiveKit participant was exported by or through an installation.
+// cameThrough reports whether a LiveKit participant was exported by or through an installation. Clusters that share a
+// store have the same site.
 func (p participantInfo) cameThrough(cluster, site string) bool {
-	if !p.isPuppet() {
-		return false
-	}
-	if sites := p.attrs[attrSites]; sites != "" {
-		return slices.Contains(strings.Split(sites, ","), site) && slices.Contains(pathOf(p.attrs), cluster) // clusters may share a store
-	}
-	return p.attrs[attrCluster] == cluster || slices.Contains(pathOf(p.attrs), cluster)
+	return p.isPuppet() && slices.Contains(strings.Split(p.attrs[attrSites], ","), site) && slices.Contains(pathOf(p.attrs), cluster)
 }
 
 // linkID identifies a room of an installation, which is the origin of its participants.

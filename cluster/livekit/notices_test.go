@@ -32,7 +32,7 @@ func TestNoticesThroughLiveKit(t *testing.T) {
 		want  bridge.NoticeKind
 	}{
 		"signed":            {gap.Notice, noticeGap},
-		"from 0.6.0":        {},
+		"without a value":   {},
 		"changed":           {value: signedValue{other.Notice.Value, gap.Notice.Signature}},
 		"of another notice": {value: other.Notice},
 	} {

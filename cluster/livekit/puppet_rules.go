@@ -104,7 +104,7 @@ func (p *puppet) answerRecording(is bridge.Participant, rules *exportRules) {
 	var err error
 	switch self := p.conn.LocalParticipant; answer {
 	case "", p.answer:
-	case notifiedTopic: // addressed to the puppet itself, so that a site of 0.3.0 or earlier delivers it to no client
+	case notifiedTopic: // addressed to the puppet itself
 		err = self.PublishDataPacket(&lksdk.UserDataPacket{Topic: notifiedTopic},
 			lksdk.WithDataPublishReliable(true), lksdk.WithDataPublishDestination([]string{self.Identity()}))
 	default:

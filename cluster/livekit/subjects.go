@@ -9,7 +9,7 @@ import (
 )
 
 // attrSubjects is a token attribute. A Dragoman then appends a line to the room's metadata: this name, and a JSON array
-// of the only identities that its recordings can capture, unless they can capture all. Sites of 0.10.0 ignore it.
+// of the only identities that its recordings can capture, unless they can capture all.
 const attrSubjects = "bridge.subjects"
 
 // splitMetadata separates the line of attrSubjects from the LiveKit room's own metadata.

@@ -18,7 +18,7 @@ const (
 	attrPath        = "bridge.path"         // the clusters that a participant has passed through, in order
 	attrOrigin      = "bridge.origin"       // with transit, the LiveKit server that the participant comes from
 	attrHand        = "bridge.hand"         // when the hand was raised, in Unix milliseconds; empty if lowered
-	attrSites       = bridge.AppAttrSites   // like attrPath, with Config.Site in place of names; sites of 0.3.0 and earlier lack it
+	attrSites       = bridge.AppAttrSites   // like attrPath, with Config.Site in place of names
 	attrLink        = bridge.AppAttrLink    // see linkID; only if the peering imports and exports all participants
 	attrAccount     = "bridge.account"      // a pseudonym of the participant's account, by which a Dragoman recognizes the person
 	attrGuest       = "bridge.guest"        // the same for a guest's address and name

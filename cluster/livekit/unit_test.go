@@ -123,18 +123,18 @@ func TestLoops(t *testing.T) {
 		want     bool
 	}{
 		{person0, "lucy", nil, true},
-		{person0, "lucy", map[string]string{attrCluster: "here", attrPath: "here"}, true},
-		{bridged, puppet, map[string]string{attrCluster: "here"}, false},
+		{person0, "lucy", map[string]string{attrCluster: "here", attrPath: "here", attrSites: "site"}, true},
+		{bridged, puppet, map[string]string{attrCluster: "here", attrPath: "here", attrSites: "site"}, false},
 		{bridged, "x", map[string]string{attrCluster: "yonder"}, true},
-		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "far,here,yonder"}, false},
-		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "heretic"}, true},
+		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "far,here,yonder", attrSites: "first,site,other"}, false},
+		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "heretic", attrSites: "site"}, true},
 		{bridged, puppet, map[string]string{attrCluster: "here", attrSites: "namesake"}, true},
 		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "here,yonder", attrSites: "site,other"}, false},
 		{bridged, "x", map[string]string{attrCluster: "yonder", attrPath: "yonder", attrSites: "site"}, true},
 		{livekit.ParticipantInfo_AGENT, "agent", nil, true},
 		{livekit.ParticipantInfo_SIP, "phone", nil, true},
 		{person0, puppet, nil, true},
-		{person0, puppet, map[string]string{attrCluster: "here"}, false}, // as servers before 1.9.9 report it
+		{person0, puppet, map[string]string{attrCluster: "here", attrPath: "here", attrSites: "site"}, false}, // as servers before 1.9.9 report it
 		{person0, "lucy", map[string]string{attrCluster: "here"}, true},
 	} {
 		if got := !(participantInfo{identity: c.identity, kind: c.kind, attrs: c.attrs}).cameThrough("here", "site"); got != c.want {

@@ -43,7 +43,7 @@ func TestEveryCommandHasALifetime(t *testing.T) {
 		// These concern only their sender.
 		"EndAdmission Enter Publish RaiseHand Rename Seen Send SetAttrs SetConsent SetTrack Subscribe Touch Typing Unsubscribe Want",
 		// Sessions send these.
-		"ConfirmChat HoldChat ReportCamera ReportCaptions ReportClearing ReportCodec ReportCongestion ReportDevices " +
+		"ConfirmChat HoldChat ReportCaptions ReportClearing ReportCodec ReportCongestion ReportDevices " +
 			"ReportGroup ReportMoveFailure ReportQuality ReportTalking ReportTraffic ReportUnplayable SyncGroup",
 		// These act once, and leave no rule.
 		"LowerHands MessageBreakouts MessageWaiting MoveTo SendCaption StopCamera Transfer Unpublish",

@@ -62,13 +62,9 @@ func (c *configuredRooms) closeIfEmpty(ctx context.Context, id bridge.RoomID) (o
 	return occupied, bridge.IgnoreGone(err)
 }
 
-// configuredTicket is the list from which version 0.4.0 finds the removed rooms, whose data it deletes when it starts.
-const configuredTicket bridge.Secret = "configured rooms"
-
 // logRemoved reports the removed rooms at start-up, because a restart has no other output.
 func (c *configuredRooms) logRemoved(ctx context.Context) {
-	_, _ = c.db.Tickets().Take(ctx, configuredTicket) // for a rollback; the next start tries again
-	all, _ := c.ListData(ctx)                         // the health check reports an unusable database
+	all, _ := c.ListData(ctx) // the health check reports an unusable database
 	for _, d := range all {
 		c.log.Info(`a room is no longer configured, and its data is kept; see "dragoman room removed"`, "room", string(d.Room), "details", d.String())
 	}

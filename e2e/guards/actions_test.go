@@ -269,7 +269,6 @@ var byServer = map[string]string{
 	"HoldChat":          "the session sends it before it changes its breakout room",
 	"ReportClearing":    "the session sends it after ClearChat in a breakout group",
 	"ReportDevices":     "the session sends it for the devices that a moderator has turned off",
-	"ReportCamera":      "only a node of 0.10.0 sends it, and it has no effect",
 	"ReportCaptions":    "the session sends it for the chat command /captions",
 	"ReportGroup":       "the session sends it when it has moved",
 	"ReportMoveFailure": "the session sends it when it cannot move",

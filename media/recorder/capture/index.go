@@ -132,7 +132,7 @@ func ReadIndex(dir string) (*Index, error) {
 	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.Millis, b.Millis) })
 	x := &Index{Start: events[0].Time, levels: map[int]levelTrack{}}
 	mix, err := os.Stat(filepath.Join(dir, MixFile))
-	x.HasMix = err == nil && !mix.IsDir()
+	x.HasMix = err == nil && !mix.IsDir() // releases up to 0.11.0 create a directory of this name until they mix
 	sources := map[int]Event{}
 	for _, e := range events {
 		if e.Type == EventLevels {

@@ -1,8 +1,6 @@
 package capture
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -29,8 +27,6 @@ func newSession(d *disk, start time.Time, clockOffset *time.Duration) (*session,
 		e.StoreTime = e.Time.Add(*clockOffset)
 	}
 	s.note(0, e)
-	// A node of 0.4.0 or earlier takes a capture without MixFile for silent. It fails at a directory, and keeps the files.
-	d.fail(MixFile, os.Mkdir(filepath.Join(d.dir, MixFile), 0o700))
 	if d.err != nil {
 		return nil, s.close(0)
 	}

@@ -84,7 +84,7 @@ func (s *Service) Save(ctx context.Context, id bridge.UUID, t *capture.Timeline,
 			add(recording.Note{Kind: recording.SpeakerNote, At: span.Start.Add(turns[0].At - span.At), Participant: turns[0].Participant, Name: turns[0].Name})
 		}
 	}
-	for i, gap := range t.Gaps { // 0.4.0 or earlier does not delete them, so their IDs differ from those of the others
+	for i, gap := range t.Gaps {
 		notes = append(notes, recording.Note{ID: "gap " + strconv.Itoa(i), Kind: recording.GapNote, At: gap.Start, Length: gap.Length, Text: gap.Track})
 	}
 	return s.write(ctx, id, change{[]recording.NoteFilter{{Kind: recording.GapNote}, {Kind: recording.SpanNote}, {Kind: recording.SpeakerNote}}, notes})
