@@ -26,14 +26,11 @@ func TestImports(t *testing.T) {
 			},
 			"transcripts depend only on the wire format, so that they can be played against any server",
 		},
-		"transcript/ber":    {[]string{"dragoman/dialects/transcript/ber"}, "it only forwards the released API"},
-		"transcript/habits": {[]string{"dragoman/dialects/transcript/quirks"}, "it only forwards the released API"},
-		"transcript/tap":    {[]string{"dragoman/dialects/transcript/tap"}, "it only forwards the released API"},
 		"transcript/report": {[]string{"dragoman/dialects/transcript", "dragoman/e2e/transcript/replay"}, "it only formats results"},
 		"transcript/media": {
 			[]string{
 				"dragoman/dialects/asn", "dragoman/dialects/transcript/lkproto", "dragoman/e2e/stage", "dragoman/e2e/transcript/replay",
-				"dragoman/e2e/transcript", "dragoman/e2e/transcript/ber",
+				"dragoman/e2e/transcript", "dragoman/dialects/transcript/ber",
 			},
 			"it only connects the released API to the stage and the admin API",
 		},

@@ -37,7 +37,7 @@ func explainError(err error) string {
 	case r.Status == http.StatusUnauthorized:
 		return "the node rejected the key from --key-file, DRAGOMAN_ADMIN_KEY or the configuration: it must be one of admin.keys in the node's configuration.\n" +
 			"If you have just changed admin.keys, the old key is valid until you send SIGHUP to the node (systemctl reload dragoman)"
-	case r.Status == http.StatusForbidden && (strings.Contains(text, "read-only") || strings.Contains(text, "only look")): // 0.2.0 and earlier send "only look"
+	case r.Status == http.StatusForbidden && strings.Contains(text, "read-only"):
 		return text + ": use a key without read_only"
 	case r.Status == http.StatusForbidden && strings.Contains(text, "localhost only"):
 		return "the node has no admin.keys and accepts only local requests: run the command on its host, with --url http://localhost:PORT"

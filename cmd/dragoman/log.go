@@ -29,7 +29,7 @@ func newLevelHandler(c config.Log, w io.Writer) levelHandler {
 	if isJournal, _ := journal.StderrIsJournalStream(); isJournal && w == io.Writer(os.Stderr) { // false on error
 		w = priorityWriter{w}
 	}
-	o := &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: replaceLogAttr}
+	o := &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: maskInternalRoom}
 	h := levelHandler{Handler: slog.NewTextHandler(w, o), levels: &atomic.Pointer[map[string]slog.Level]{}}
 	if isJSON {
 		h.Handler = slog.NewJSONHandler(w, o)
@@ -59,17 +59,6 @@ func (w priorityWriter) Write(record []byte) (int, error) {
 		return 0, err
 	}
 	return len(record), nil
-}
-
-// repeatedNode is a value of remote_node that replaceLogAttr has already repeated.
-type repeatedNode string
-
-// replaceLogAttr repeats remote_node under its other released key, peer, and masks room names.
-func replaceLogAttr(groups []string, a slog.Attr) slog.Attr {
-	if a.Key == "remote_node" && a.Value.Kind() == slog.KindString {
-		return slog.Group("", a.Key, repeatedNode(a.Value.String()), "peer", a.Value)
-	}
-	return maskInternalRoom(groups, a)
 }
 
 // maskInternalRoom keeps the secret part of an internal room's name out of the log.

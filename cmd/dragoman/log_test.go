@@ -24,18 +24,6 @@ func TestLogHidesTheNamesOfInternalRooms(t *testing.T) {
 	}
 }
 
-func TestLogNamesAnotherNodeUnderBothKeys(t *testing.T) {
-	for format, want := range map[string]string{"text": "remote_node=n2 peer=n2", "json": `"remote_node":"n2","peer":"n2"`} {
-		var out strings.Builder
-		log := newLog(config.Log{Level: "info", Format: format}, &out)
-		log.Info("node joined", "remote_node", "n2")
-		log.With("remote_node", "n2").Info("link lost")
-		if strings.Count(out.String(), want) != 2 {
-			t.Errorf("want %s in each line:\n%s", want, &out)
-		}
-	}
-}
-
 func TestJournalGetsThePriorityOfEachRecord(t *testing.T) {
 	for _, format := range []string{"text", "json"} {
 		var plain, marked strings.Builder

@@ -137,7 +137,7 @@ func nodeReload(n *adminTarget) *cobra.Command {
 			"An invalid configuration changes nothing.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			if systemd {
-				return reloadService(c.Context(), c.PrintErrln)
+				return reloadService(c.Context())
 			}
 			client, err := n.client()
 			if err != nil {

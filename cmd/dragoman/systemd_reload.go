@@ -5,14 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"dragoman/bridge"
@@ -43,7 +41,7 @@ func listenForReloads(ctx context.Context, log *slog.Logger) net.Listener {
 	_ = os.Remove(path) // RuntimeDirectoryPreserve= keeps the socket of a crashed node
 	l, err := new(net.ListenConfig).Listen(ctx, "unix", path)
 	if err != nil {
-		log.Warn("cannot open the reload socket; systemctl reload will not report errors", "err", err)
+		log.Warn("cannot open the reload socket; systemctl reload will fail, so send SIGHUP instead", "err", err)
 		return nil
 	}
 	return l
@@ -78,17 +76,12 @@ func describeReloadError(err error) string {
 }
 
 // reloadService reloads the main process of the systemd unit that runs this command as its ExecReload=.
-func reloadService(ctx context.Context, warn func(...any)) error {
+func reloadService(ctx context.Context) error {
 	pid, err := strconv.Atoi(os.Getenv("MAINPID"))
 	if err != nil || pid <= 0 || reloadSocket(pid) == "" {
 		return usageError{errors.New("--systemd works only as ExecReload= of a unit with RuntimeDirectory=: run \"systemctl reload dragoman\"")}
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", reloadSocket(pid))
-	if errors.Is(err, fs.ErrNotExist) { // a node of 0.10.0 or earlier runs until the restart after an upgrade
-		warn("warning: the running node cannot report the result of the reload, so read its log")
-		node, _ := os.FindProcess(pid) // never fails on Unix
-		return node.Signal(syscall.SIGHUP)
-	}
 	if err != nil {
 		return fmt.Errorf("cannot request the reload: %w", err)
 	}

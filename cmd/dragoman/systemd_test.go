@@ -8,11 +8,9 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strconv"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -52,17 +50,9 @@ func TestServiceReloadReportsTheResult(t *testing.T) {
 	}
 }
 
-func TestServiceReloadSignalsANodeWithoutSocket(t *testing.T) {
+func TestServiceReloadFailsWithoutSocket(t *testing.T) {
 	enterService(t)
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP)
-	defer signal.Stop(hangups)
-	contains(t, want(t, exitOK, "node", "reload", "--systemd"), "read its log")
-	select {
-	case <-hangups:
-	case <-time.After(testkit.Timeout):
-		t.Error("the node got no SIGHUP")
-	}
+	contains(t, want(t, exitFailed, "node", "reload", "--systemd"), "cannot request the reload")
 }
 
 func TestServiceStatusNamesAnInvalidConfiguration(t *testing.T) {

@@ -74,7 +74,7 @@ func userRevoke(n *adminTarget) *cobra.Command {
 				if len(r.OtherVersions) > 0 {
 					t.row("warning: these nodes run another version and may ignore the revocation: " + strings.Join(r.OtherVersions, ", "))
 				}
-				if !loginsOnly && !r.Unmatched && r.List != nil { // 0.4.0 or earlier sends no list, and cannot restore
+				if !loginsOnly && !r.Unmatched {
 					writeCredentials(t, "revoked", r.Credentials)
 					t.row("to restore the codes, links and PINs, run: dragoman user restore " + r.User)
 				}

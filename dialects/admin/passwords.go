@@ -43,11 +43,7 @@ func (p Passwords) applyToTemporary(ctx context.Context, s *bridge.Session) erro
 	if err != nil {
 		return err
 	}
-	err = s.Do(ctx, bridge.ChangeSecrets{Secrets: changed})
-	if bridge.CodeOf(err) == bridge.NotSupported {
-		return bridge.Errorf(bridge.NotSupported, "cannot change the password: the room runs on a node of an older version; wait for its upgrade")
-	}
-	return err
+	return s.Do(ctx, bridge.ChangeSecrets{Secrets: changed})
 }
 
 func (d *Dialect) changePasswords(w http.ResponseWriter, r *http.Request) error {

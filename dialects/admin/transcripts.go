@@ -64,9 +64,6 @@ type Transcripts struct {
 	TapResult                   // only in the response to a TapRequest
 }
 
-// Recordings is the released name of Transcripts.
-type Recordings = Transcripts
-
 // Tap writes the transcripts of a selection.
 type Tap struct {
 	Selection
@@ -107,14 +104,10 @@ func (d *Dialect) mountTaps(mux *http.ServeMux) {
 	if d.cfg.Taps == nil {
 		return
 	}
-	handle := func(route string, h http.Handler) {
-		mux.Handle(route, h)
-		mux.Handle(strings.Replace(route, "transcripts", "recordings", 1), h) // a released alias
-	}
-	handle("GET /api/v1/transcripts", d.guard(d.listTranscripts))
-	handle("POST /api/v1/transcripts", d.guard(d.record))
-	handle("DELETE /api/v1/transcripts/{file}", d.guard(d.removeTranscript))
-	handle("GET /api/v1/transcripts/{file}", d.guardPrivate(d.download))
+	mux.Handle("GET /api/v1/transcripts", d.guard(d.listTranscripts))
+	mux.Handle("POST /api/v1/transcripts", d.guard(d.record))
+	mux.Handle("DELETE /api/v1/transcripts/{file}", d.guard(d.removeTranscript))
+	mux.Handle("GET /api/v1/transcripts/{file}", d.guardPrivate(d.download))
 	mux.Handle("GET /api/v1/participants/{id}/wire", d.guardPrivate(d.wire))
 }
 

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -149,7 +148,7 @@ func stoppedRoomOf(i bridge.Info) Room {
 }
 
 // PasswordStatus returns "yes" if every participant needs a password, "no" if the room has none, and otherwise a
-// description of the roles that need none. It uses Secured, because the admin API of 0.2.0 and earlier does not send PasswordGap.
+// description of the roles that need none.
 func (r Room) PasswordStatus() string {
 	if r.Requires != "" {
 		return r.Requires + " required"
@@ -157,11 +156,7 @@ func (r Room) PasswordStatus() string {
 	if len(r.Secured) == 0 {
 		return "no"
 	}
-	secured := map[bridge.Role]bool{}
-	for role, name := range roleNames {
-		secured[bridge.Role(role)] = slices.Contains(r.Secured, name)
-	}
-	return cmp.Or(bridge.PasswordGap(secured), "yes")
+	return cmp.Or(r.PasswordGap, "yes")
 }
 
 func participantOf(p bridge.Participant, waiting bool) Participant {

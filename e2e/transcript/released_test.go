@@ -10,17 +10,13 @@ import (
 	"testing"
 
 	"dragoman/e2e/transcript"
-	"dragoman/e2e/transcript/ber"
-	"dragoman/e2e/transcript/habits"
 	"dragoman/e2e/transcript/media"
-	"dragoman/e2e/transcript/tap"
 )
 
 // The constants stay constants.
 const (
 	_ float64         = transcript.Version + transcript.MaxLine + transcript.MaxSteps
 	_ transcript.Kind = transcript.Changed + transcript.Absent + transcript.Additional + transcript.Reordered + transcript.Late
-	_ habits.Sort     = habits.Plain + habits.Secret + habits.Chosen + habits.Given + habits.Passing
 )
 
 // released holds the exported names of the forwarding packages. A pointer stands for its element type.
@@ -41,14 +37,8 @@ var released = map[string]any{
 	"Lesson": new(transcript.Lesson), "Local": new(transcript.Local), "Options": new(transcript.Options),
 	"Report": new(transcript.Report), "Settler": new(transcript.Settler), "Stage": new(transcript.Stage),
 	"World":   new(transcript.World),
-	"ber.New": ber.New, "ber.Codec": new(ber.Codec),
-	"habits.Plain": habits.Plain, "habits.Secret": habits.Secret, "habits.Chosen": habits.Chosen, "habits.Given": habits.Given,
-	"habits.Passing": habits.Passing, "habits.IsSecret": habits.IsSecret, "habits.Of": habits.Of,
-	"habits.Refuses": habits.Refuses, "habits.Dialect": new(habits.Dialect), "habits.Frame": new(habits.Frame),
-	"habits.Reply": new(habits.Reply), "habits.Sort": new(habits.Sort),
 	"Refused": transcript.Refused, "ExtraError": transcript.ExtraError, "HangUp": transcript.HangUp, "Duplicate": transcript.Duplicate,
 	"NoMedia": transcript.NoMedia, "media.Try": media.Try, "media.Codecs": media.Codecs, "media.LiveKitSigner": media.LiveKitSigner,
-	"tap.New": tap.New, "tap.Config": new(tap.Config), "tap.Hub": new(tap.Hub), "tap.Stats": new(tap.Stats),
 }
 
 // Every released signature, constant, field and method is unchanged. Add a line to released.txt when more is
@@ -73,7 +63,7 @@ func TestReleasedAPI(t *testing.T) {
 var qualifier = regexp.MustCompile(`\b(transcript|record|replay|transport)\.`)
 
 // renamed maps the name of a type to that of its released alias.
-var renamed = strings.NewReplacer("quirks.", "habits.", "record.Transcriber", "Recording", "admin.Transcripts", "admin.Recordings")
+var renamed = strings.NewReplacer("record.Transcriber", "Recording")
 
 // describe returns one line for a name, and one for each exported field and method of a type.
 func describe(name string, v any) (lines []string) {

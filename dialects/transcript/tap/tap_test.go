@@ -81,7 +81,7 @@ func joinRoom(c dialects.ConnObserver, room bridge.RoomID) *bridge.Session {
 func (r *rig) text() string {
 	r.t.Helper()
 	synctest.Wait()
-	all, err := r.Recordings()
+	all, err := r.Transcripts()
 	if err != nil || len(all.Files) != 1 {
 		r.t.Fatalf("%+v, %v", all, err)
 	}
@@ -175,7 +175,7 @@ func TestLimitsStopARecording(t *testing.T) {
 			sendText(c, `"`+strings.Repeat("long ", 1000)+`"`)
 			sendText(c, `"after"`)
 			checkWords(t, r.text(), "first", "long after")
-			all, _ := r.Recordings()
+			all, _ := r.Transcripts()
 			checkWords(t, all.Recordings[0].Stopped, key, "")
 			r.must(r.Record(of, true))
 			if got := r.Stats(); got != (Stats{Running: 1, Stopped: 1}) {
@@ -200,7 +200,7 @@ func TestRefusals(t *testing.T) {
 		r.must(os.WriteFile(filepath.Join(r.cfg.Dir, "identity.key"), nil, 0o600))
 		joinRoom(r.dial("/"), "../a")
 		r.text()
-		all, _ := r.Recordings()
+		all, _ := r.Transcripts()
 		name := all.Files[0].Name
 		for _, other := range []string{"identity.key", "../" + filepath.Base(r.cfg.Dir) + "/" + name} {
 			if _, err := r.Open(other); bridge.CodeOf(err) != bridge.NotFound || r.Remove(other) == nil {

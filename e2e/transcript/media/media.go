@@ -6,10 +6,10 @@ import (
 	"context"
 
 	"dragoman/dialects/asn"
+	"dragoman/dialects/transcript/ber"
 	"dragoman/dialects/transcript/lkproto"
 	"dragoman/e2e/stage"
 	"dragoman/e2e/transcript"
-	"dragoman/e2e/transcript/ber"
 	"dragoman/e2e/transcript/replay"
 )
 
