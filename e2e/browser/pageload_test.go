@@ -80,7 +80,7 @@ func visitTwice(t *testing.T, in *shared, link string) (visits [2]pageLoad) {
 	return visits
 }
 
-// TestPageLoad compares a room's link with that of 0.5.0, whose nginx sample had no HTTP/2.
+// TestPageLoad compares a room's link with that of the previous release, with and without HTTP/2.
 func TestPageLoad(t *testing.T) {
 	in := cachingChromium(t)
 	measure := func(name, upstream string, edits ...string) [2]pageLoad {
@@ -94,21 +94,21 @@ func TestPageLoad(t *testing.T) {
 		t.Logf("%s, first and second visit: %+v", name, rounds)
 		return rounds[0] // other work on the host only adds time
 	}
-	upstream, previous := serveRoom(t, node.Binary(t)), serveRoom(t, "../../bin/dragoman-8a28161")
-	for address, want := range map[string]string{upstream: "no-store", previous: "no-cache"} {
+	upstream, previous := serveRoom(t, node.Binary(t)), serveRoom(t, previousRelease)
+	for _, address := range []string{upstream, previous} {
 		resp, err := http.Head("http://" + address + "/lobby/lobby.js?v=0123456789ab")
 		check(t, err)
-		if h := resp.Header; resp.StatusCode != http.StatusOK || h.Get("Cache-Control") != want || h.Get("ETag")+h.Get("Last-Modified") != "" {
+		if h := resp.Header; resp.StatusCode != http.StatusOK || h.Get("Cache-Control") != "no-store" || h.Get("ETag")+h.Get("Last-Modified") != "" {
 			t.Errorf("the module of another build must be served, but not be reusable: %s %v", resp.Status, h)
 		}
 	}
-	measure("0.5.0 with HTTP/2", previous)
-	released := measure("0.5.0", previous, " http2;", ";")
-	withoutHTTP2, current := measure("HTTP/1.1", upstream, " http2;", ";"), measure("HTTP/2", upstream)
-	if current[0].millis > released[0].millis/2 || withoutHTTP2[0].millis > released[0].millis {
-		t.Error("the first visit must take half of the release's time, and no longer than it without HTTP/2")
-	}
-	if bytes := max(current[1].bytes, withoutHTTP2[1].bytes); bytes >= 10_000 {
-		t.Errorf("the second visit transfers %d bytes", bytes)
+	for protocol, edits := range map[string][]string{"HTTP/2": nil, "HTTP/1.1": {" http2;", ";"}} {
+		released, current := measure("previous, "+protocol, previous, edits...), measure(protocol, upstream, edits...)
+		if current[0].millis > released[0].millis*5/4 {
+			t.Errorf("%s: the first visit must take at most 1.25 times the release's time", protocol)
+		}
+		if current[1].bytes >= 10_000 {
+			t.Errorf("%s: the second visit transfers %d bytes", protocol, current[1].bytes)
+		}
 	}
 }

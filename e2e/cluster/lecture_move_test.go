@@ -28,10 +28,10 @@ var (
 const smallMeetingVariable = "TEST_SMALL_MEETING"
 
 // TestLectureMove moves a lecture of meeting views to groups of 20, on one node with SQLite. A meeting of five
-// chats on that node meanwhile. The limits are relative to 0.9.0, which sends every guest the lists of all rooms.
+// chats on that node meanwhile. The limits are relative to the previous release. CPU times vary by up to half.
 func TestLectureMove(t *testing.T) {
 	var old, this moveCost
-	t.Run("0.9.0", func(t *testing.T) { old = measureMove(t, release090, "") })
+	t.Run("previous", func(t *testing.T) { old = measureMove(t, previousRelease, "") })
 	t.Run("this", func(t *testing.T) { this = measureMove(t, "", *moveProfile) })
 	if this.chat.all > time.Second {
 		t.Errorf("a chat message of the other meeting took %v, want at most 1s", this.chat.all)
@@ -41,8 +41,8 @@ func TestLectureMove(t *testing.T) {
 	}
 	bytes, cpu := float64(this.bytes)/float64(old.bytes), this.cpu.Seconds()/old.cpu.Seconds()
 	t.Logf("this version needs %.2f of the bytes and %.2f of the CPU time", bytes, cpu)
-	if bytes > 0.5 || cpu > 2.0/3 {
-		t.Error("want at most half of the bytes, and two thirds of the CPU time")
+	if bytes > 1.1 || cpu > 1.5 {
+		t.Error("want at most 1.1 times the bytes, and 1.5 times the CPU time")
 	}
 }
 

@@ -112,7 +112,7 @@ func TestUnsupportedRelease(t *testing.T) {
 	old.start()
 	old.do(http.MethodPost, "rooms", map[string]any{"id": "board", "keep": true})
 	current := c.add("new")
-	const refusal = "old runs version 0.9.0-dev, which cannot form a cluster with this node's version 0."
+	const refusal = "old runs version 0.10.0-dev, which cannot form a cluster with this node's version 0."
 	c.until("the new node refuses the old one", func() bool { return strings.Contains(current.get("readyz"), refusal) })
 	<-time.After(15 * time.Second) // a missing link affects the old node's readiness after 10 s
 	if links := c.sumMetric("cluster_links"); links != 0 || !old.isReady() || current.isReady() {

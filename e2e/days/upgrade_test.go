@@ -40,7 +40,7 @@ func TestMeetingDuringAnUpgrade(t *testing.T) {
 	visitor := current.browser("Visitor", "192.0.2.3")
 	visitor.is(inside, visitor.join("class", link))
 	visitor.leave()
-	teacher.sees("member", `"name":"Visitor","moderator":false,"listener":false,"talking":false,"quality":0,"gone":true`)
+	teacher.sees("member", `"id":"`+visitor.id+`","gone":true`)
 
 	for _, n := range []*clusterNode{current, old} {
 		if _, body := n.request(signedIn, "GET", "/lobby/home/api/session", ""); !strings.Contains(body, `"name"`) {

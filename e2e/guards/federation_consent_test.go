@@ -34,7 +34,7 @@ func testEarlyAnswers(t *testing.T, near, far site) {
 			recorder := m.join(home, "Recorder", asRecorder)
 			asked := "This meeting is being recorded"
 			if home == near {
-				asked = omittedStart // a site of 0.7.0 sends no more
+				asked = omittedStart
 			}
 			m.readsPart(eve, asked)
 			m.readsPart(piet, asked)

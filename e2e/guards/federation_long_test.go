@@ -32,21 +32,19 @@ func TestFederationThroughLiveKit(t *testing.T) {
 }
 
 func TestFederationWithPreviousRelease(t *testing.T) {
-	for _, commit := range []string{"8a28161", "efcbbfb", "89c2338", "1c86682", "57d64ed0"} {
-		t.Run(commit, func(t *testing.T) { testFederation(t, startRelease(t, commit, "")) })
-	}
+	testFederation(t, startRelease(t, ""))
 }
 
 // The previous release connects to the current one. It passes on the captions of visible agents.
 func TestCaptionsFromPreviousRelease(t *testing.T) {
 	current := startSite(t)
-	previous := startRelease(t, "8a28161", fmt.Sprintf(`livekit: [{name: a, url: %q, key: %s, secret: %s, rooms: ["*"]}]`, current.door.URL, siteKey, siteSecret))
+	previous := startRelease(t, fmt.Sprintf(`livekit: [{name: a, url: %q, key: %s, secret: %s, rooms: ["*"]}]`, current.door.URL, siteKey, siteSecret))
 	t.Run("there", func(t *testing.T) { testCaptions(newMeeting(t), previous, current, false) })
 	t.Run("here", func(t *testing.T) { testCaptions(newMeeting(t), current, previous, false) })
 }
 
-// startRelease starts an earlier release, with further lines of configuration.
-func startRelease(t *testing.T, commit, more string) site {
+// startRelease starts the previous release, with further lines of configuration.
+func startRelease(t *testing.T, more string) site {
 	m, dir := newMeeting(t), t.TempDir()
 	file := filepath.Join(dir, "dragoman.yaml")
 	m.must(os.WriteFile(file, fmt.Appendf(nil, `
@@ -57,7 +55,7 @@ sip: {listen: "127.0.0.1:0"}
 dialects: [{name: livekit, listen: "127.0.0.1:0", keys: [{key: %s, secret: %s}]}, {name: ahoy, listen: "127.0.0.1:0"}]
 %s
 `, siteKey, siteSecret, more), 0o600))
-	cmd := exec.CommandContext(t.Context(), "../../bin/dragoman-"+commit, "serve", "--dev", "-c", file)
+	cmd := exec.CommandContext(t.Context(), "../../bin/dragoman-f81e182b", "serve", "--dev", "-c", file)
 	cmd.Env = append(os.Environ(), "TMPDIR="+dir)
 	ports := realnode.Serve(t, cmd).Ports
 	return site{
@@ -127,12 +125,12 @@ func (m meeting) listOnce(all ...*guest.Client) {
 
 func TestEarlyAnswersWithPreviousRelease(t *testing.T) {
 	t.Run("listed", func(t *testing.T) {
-		previous := startRelease(t, "efcbbfb", "")
+		previous := startRelease(t, "")
 		testEarlyAnswers(t, startSite(t, previous), previous)
 	})
 	t.Run("listing", func(t *testing.T) {
 		current := startSite(t)
 		listing := fmt.Sprintf(`livekit: [{name: a, url: %q, key: %s, secret: %s, rooms: ["*"]}]`, current.door.URL, siteKey, siteSecret)
-		testEarlyAnswers(t, startRelease(t, "efcbbfb", listing), current)
+		testEarlyAnswers(t, startRelease(t, listing), current)
 	})
 }

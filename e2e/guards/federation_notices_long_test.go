@@ -10,13 +10,13 @@ import (
 	"dragoman/cluster/livekit/livekittest"
 )
 
-// A site of 0.6.0 sends and reads only the English text.
+// Each site shows the other's notices in its own language.
 func TestNoticesWithPreviousRelease(t *testing.T) {
 	startPrevious := func(t *testing.T, far site) site {
-		return startRelease(t, "efcbbfb", fmt.Sprintf(`livekit: [{name: a, url: %q, key: %q, secret: %q, rooms: ["*"]}]`, far.door.URL, far.door.Key, far.door.Secret))
+		return startRelease(t, fmt.Sprintf(`livekit: [{name: a, url: %q, key: %q, secret: %q, rooms: ["*"]}]`, far.door.URL, far.door.Key, far.door.Secret))
 	}
 	exchange := func(t *testing.T, previous, current site) {
-		newMeeting(t).voteRemotely(previous, current, catalog.English())
+		newMeeting(t).voteRemotely(previous, current, findGerman())
 		newMeeting(t).voteRemotely(current, previous, catalog.English())
 	}
 	t.Run("previous connects", func(t *testing.T) {
@@ -24,7 +24,7 @@ func TestNoticesWithPreviousRelease(t *testing.T) {
 		exchange(t, startPrevious(t, current), current)
 	})
 	t.Run("current connects", func(t *testing.T) {
-		previous := startRelease(t, "efcbbfb", "")
+		previous := startRelease(t, "")
 		exchange(t, previous, startGermanSite(t, previous))
 	})
 	t.Run("through LiveKit", func(t *testing.T) {

@@ -98,29 +98,19 @@ func TestKill(t *testing.T) {
 	}
 }
 
-func TestUnfinishedRecordingOfPreviousRelease(t *testing.T) {
-	t.Run("0.4.0", func(t *testing.T) { finishRecordingOf(t, "../../bin/dragoman-4e2bb01", false) }) // it has not stored the consent
-	t.Run("0.5.0", func(t *testing.T) { finishRecordingOf(t, "../../bin/dragoman-8a28161", true) })
-}
-
-func finishRecordingOf(t *testing.T, binary string, continues bool) {
-	data := t.TempDir()
-	cmd := exec.Command(binary, "serve", "--dev")
-	cmd.Env = append(node.FreePortEnv(), "DRAGOMAN_DATA_DIR="+data, "DRAGOMAN_RECORDER_DIR="+filepath.Join(data, "recordings"))
-	old := node.Serve(t, cmd)
-	join(t, "ahoy", old.Ports.HTTP, "Ann", synth.Config{Real: newClips(t, "red", 1000)})
-	id := startRecording(t, node.Operator("http://"+old.Ports.Admin))
-	<-time.After(10 * time.Second)
-	old.Signal(os.Kill)
-	<-old.Exited
-
-	n := startNode(t, data, "ffmpeg")
-	join(t, "ahoy", n.Ports().HTTP, "Ann", synth.Config{Sparse: true})
-	if continues {
-		<-time.After(5 * time.Second)
-		_, err := node.Operator(n.Admin()).ControlRecording(t.Context(), id, recording.Stop)
-		check(t, err)
+// TestUnfinishedRecordingOfEarlierReleases starts on the files of nodes of 0.4.0 and 0.5.0 that were killed during a recording.
+func TestUnfinishedRecordingOfEarlierReleases(t *testing.T) {
+	for _, commit := range []string{"4e2bb01", "8a28161"} {
+		t.Run(commit, func(t *testing.T) {
+			data := t.TempDir()
+			check(t, os.CopyFS(data, os.DirFS("../testdata/"+commit+"/unfinished")))
+			operator := node.Operator(startNode(t, data, "ffmpeg").Admin())
+			all, err := operator.Recordings(t.Context(), recording.Filter{})
+			check(t, err)
+			id := all.Recordings[0].ID
+			_, _ = operator.ControlRecording(t.Context(), id, recording.Stop) // it may wait for Ann, or have ended
+			r, dir := download(t, operator, id)
+			checkSync(t, filepath.Join(dir, r.Files[0].Name), "Ann", 1000, image.Pt(20, 20), 2*time.Second)
+		})
 	}
-	r, dir := download(t, node.Operator(n.Admin()), id)
-	checkSync(t, filepath.Join(dir, r.Files[0].Name), "Ann", 1000, image.Pt(20, 20), 2*time.Second)
 }
