@@ -165,7 +165,7 @@ func TestRestoreRefuses(t *testing.T) {
 		ok(t, restore(t, data, url, key, replace))
 		_, err := open(t, url).Accounts().Get(t.Context(), ann)
 		fails(t, bridge.NotFound, err)
-		same(t, rowsOf(t, url, "migrations"), 3) // released versions can use the result
+		same(t, rowsOf(t, url, "migrations"), 4) // the previous release can use the result
 	})
 }
 
@@ -224,7 +224,7 @@ func TestRotateKeyUnderWrites(t *testing.T) {
 		}
 		expectSecrets(t, rotated)
 		same(t, rotated.IdentityKey(), identity)
-		same(t, rowsOf(t, url, "migrations"), 4) // released versions would compute other hashes
+		same(t, rowsOf(t, url, "migrations"), 5) // released versions would compute other hashes
 		fails(t, bridge.Unavailable, old.Usable(t.Context()))
 		_, err = store.Open(t.Context(), store.Config{URL: url, Key: key})
 		failsWith(t, err, "the key differs")

@@ -21,9 +21,9 @@ func (db *DB) decryptBans(from encryptedTickets, room bridge.RoomID) (*bridge.Ch
 	return &c.Checkpoint, nil
 }
 
-// deleteMergedBans deletes the copy when a room has merged it, because it would restore a ban that is lifted later.
+// updateBans deletes the copy when a room has merged it, because it would restore a ban that is lifted later.
 // A room with Keep does not merge it, and a room that rewrites its record has already deleted it.
-func (s checkpoints) deleteMergedBans(ctx context.Context, tx *sql.Tx, room bridge.RoomID, rec bridge.RoomRecord) error {
+func (s checkpoints) updateBans(ctx context.Context, tx *sql.Tx, room bridge.RoomID, rec bridge.RoomRecord) error {
 	if rec.Keep || rec.Rewrites {
 		return nil
 	}

@@ -98,8 +98,8 @@ func TestOlderVersionOnNewerSchema(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var last int64 // released versions refuse any other row in this table
-	if err := e.read.QueryRowContext(t.Context(), `SELECT MAX(number) FROM migrations`).Scan(&last); err != nil || last != 3 {
+	var last int64 // the previous release refuses an unknown row in this table
+	if err := e.read.QueryRowContext(t.Context(), `SELECT MAX(number) FROM migrations`).Scan(&last); err != nil || last != safeRollback {
 		t.Errorf("released versions need migration %d, %v", last, err)
 	}
 	if _, err := migrate(t.Context(), e, append(newer, migration{next + 1, "breaking.sql", "-- incompatible: a test\nDROP TABLE a"})); err != nil {
