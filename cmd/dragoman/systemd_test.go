@@ -52,7 +52,7 @@ func TestServiceReloadReportsTheResult(t *testing.T) {
 
 func TestServiceReloadFailsWithoutSocket(t *testing.T) {
 	enterService(t)
-	contains(t, want(t, exitFailed, "node", "reload", "--systemd"), "cannot request the reload")
+	contains(t, want(t, exitNotFound, "node", "reload", "--systemd"), "cannot request the reload")
 }
 
 func TestServiceStatusNamesAnInvalidConfiguration(t *testing.T) {

@@ -8,7 +8,9 @@ import (
 
 func TestOnlyModeratorsListOtherRooms(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
-		host, guest := w.join(), w.join()
+		host, replayed := w.join(), w.join()
+		w.query = "?ownroom"
+		guest := w.join()
 		expectNoList := func(when string) {
 			t.Helper()
 			if guest.take("elsewhere", nil) || len(guest.Elsewhere) > 0 {
@@ -22,7 +24,10 @@ func TestOnlyModeratorsListOtherRooms(t *testing.T) {
 				t.Fatal("the session was not resumed")
 			}
 		}
-		host.expect("", "openBreakouts", fields{"groups": []groupPlan{{"Red", []bridge.ParticipantID{guest.Self.ID}}}})
+		host.expect("", "openBreakouts", fields{"groups": []groupPlan{{"Red", []bridge.ParticipantID{guest.Self.ID, replayed.Self.ID}}}})
+		if !replayed.take("elsewhere", nil) {
+			t.Error("a replay has not received other rooms")
+		}
 		expectNoList("in the move")
 		resume()
 		expectNoList("in a resumption")

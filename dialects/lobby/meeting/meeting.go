@@ -45,9 +45,13 @@ func New(o Options) *Server {
 // ServeHTTP implements http.Handler.
 func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	limits := dialects.Limits{Read: 2 << 20, Rate: 50, Burst: 500, Ping: 10 * time.Second, Pong: 30 * time.Second}
-	o := dialects.Options{Limits: limits, OtherRooms: bridge.OtherRoomsIfManaging}
+	o := dialects.Options{Limits: limits}
 	if r.URL.Query().Has("heartbeat") { // see ../page/heartbeat.js
 		o.Heartbeat = 2 * time.Second
+	}
+	// A replay sends no query, because the transcripts of 0.9.0 and earlier have other rooms for every participant.
+	if r.URL.Query().Has("ownroom") {
+		o.OtherRooms = bridge.OtherRoomsIfManaging
 	}
 	dialects.Serve(w, r, srv.Env, o, &connHandler{server: srv})
 }

@@ -28,6 +28,7 @@ import (
 type world struct {
 	*dialecttest.World
 	server *Server
+	query  string // of the next WebSockets
 }
 
 func inWorld(t *testing.T, test func(t *testing.T, w world)) {
@@ -65,7 +66,7 @@ type page struct {
 
 func (w world) open(header http.Header) *page {
 	d := websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return w.Dial(ctx) }}
-	ws, _, err := d.Dial("ws://dragoman.test/", header)
+	ws, _, err := d.Dial("ws://dragoman.test/"+w.query, header)
 	must(w.T, err)
 	w.T.Cleanup(func() {
 		ws.Close()

@@ -61,7 +61,7 @@ export class Signalling {
 
   async open() {
     await serverTexts;
-    // Only a node of 0.11.0 reads polls and ownroom.
+    // Only a node of 0.11.0 reads polls.
     const socket = this.#socket = /** @type {Socket} */ (await Socket.open(socketURL("lobby/meeting?polls&heartbeat&ownroom"), [], this.#frames));
     Object.assign(socket, {
       onmessage: (/** @type {{type: string, data: any}} */ m) => this.#receive(m.type, m.data),
