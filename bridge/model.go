@@ -391,7 +391,7 @@ type Info struct {
 	ChatSparesModerators bool // NoChat applies neither to moderators nor to private messages to them
 	ScreensLimited       bool // see LimitScreens
 
-	Subjects Subjects // with Recording: those of all running recordings.
+	Subjects Subjects // with Recording: those of all running recordings
 }
 
 // Remaining returns how long the room has before its end, and false when it has

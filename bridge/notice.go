@@ -114,7 +114,7 @@ func (n Notice) EncodeForSite() string {
 	return ""
 }
 
-// DecodeSiteNotice returns the notice of a federated site. It ignores an invalid value. Sites up to 0.6.0 send none.
+// DecodeSiteNotice returns the notice of a federated site. It ignores an invalid value.
 func DecodeSiteNotice(text, value string) (n Notice) {
 	if len(value) > maxFederatedNotice || json.Unmarshal([]byte(value), &n) != nil || n.depth() > maxNoticeDepth {
 		return Verbatim(text)

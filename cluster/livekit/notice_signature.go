@@ -35,7 +35,7 @@ func signNotice(key, nonce, to, text string) string {
 	return nonce + "." + hex.EncodeToString(mac.Sum(nil)[:16])
 }
 
-// signNoticeValue binds a notice's value to its stream ID. Sites up to 0.6.0 verify that ID, so it cannot cover the value.
+// signNoticeValue binds a notice's value to its stream ID. That ID signs only the text.
 // The nonce has a dot, which that of a stream ID never has.
 func signNoticeValue(key, streamID, value string) string {
 	return signNotice(key, "value.", streamID, value)

@@ -174,7 +174,7 @@ func (ms *membership) notifyFederation(ctx context.Context, e bridge.Event) erro
 	return nil
 }
 
-// sendPuppetNotice sends a notice that the puppet's own server translates. Up to 0.6.0, that server reads only the text.
+// sendPuppetNotice sends a notice that the puppet's own server translates.
 func (d *dataChannels) sendPuppetNotice(ctx context.Context, n bridge.Notice) error {
 	attrs, _ := json.Marshal(map[string]string{attrNotice: "true", attrNoticeValue: n.EncodeForSite()}) // encoding strings cannot fail
 	return d.sendText(ctx, participantView{}, bridge.Said{
@@ -195,7 +195,7 @@ func (ms *membership) onPuppetNotified(ctx context.Context) error {
 	switch {
 	case !ms.room.Recording:
 		return nil
-	case ms.room.Consent == bridge.ConsentAsk, ms.self.Consent == bridge.ConsentNo: // a site of 0.6.0 ignores an early objection
+	case ms.room.Consent == bridge.ConsentAsk, ms.self.Consent == bridge.ConsentNo: // the statement below would replace an objection by consent
 		return ms.data.sendPuppetNotice(ctx, bridge.NewNotice("notice.federation.asksConsent"))
 	}
 	return ms.data.flow.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes}, ms.data.packetFailed)

@@ -607,7 +607,6 @@ paths:
       summary: Delete a stream key and end its sessions
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   /api/v1/transcripts:
-    description: This path and those below it are also served as /api/v1/recordings.
     get:
       operationId: listTranscripts
       summary: List the taps and the transcript files

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -249,13 +250,10 @@ func (l *laptop) get(server, url string, alpn []string) string {
 // TestUpgradedSite runs this build with the files of release 0.4.0. Without a proxy it gains port 443.
 func TestUpgradedSite(t *testing.T) {
 	program := node.Binary(t)
-	previous, err := filepath.Abs("../../bin/dragoman-4e2bb01")
-	check(t, err)
 	for _, proxy := range proxies {
 		t.Run(proxy, func(t *testing.T) {
 			in := newInternet(t)
-			s := in.install(t, previous, proxy)
-			s.program = program
+			s := in.installReleased(t, program, proxy)
 			firewall, finding := "tcp dport { 443, 3478 } accept; drop", "none is on TCP port 443"
 			if proxy == "none" {
 				firewall, finding = onlyTLS, "TURN over TLS 443"
@@ -264,6 +262,22 @@ func TestUpgradedSite(t *testing.T) {
 			s.meetOnce(t, in.addLaptop(t, access{ipv6: true}), in.addLaptop(t, access{ipv4: true, firewall: firewall}), "upgraded")
 		})
 	}
+}
+
+// installReleased is install with the files that "config init" of 0.4.0 has written.
+func (in *internet) installReleased(t *testing.T, program, proxy string) *cloudHost {
+	s := &cloudHost{newNamespace(t), program, t.TempDir(), proxy}
+	link := in.connect(s.namespace, access{ipv4: true, ipv6: true, server: true})
+	s.writeCertificate()
+	files, err := filepath.Glob("../testdata/4e2bb01/sites/" + proxy + "/*")
+	check(t, err)
+	local := strings.NewReplacer("/etc/dragoman", s.dir, "203.0.113.255", fmt.Sprint("203.0.113.", link))
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		check(t, err)
+		s.write(filepath.Base(file), local.Replace(string(text)))
+	}
+	return s
 }
 
 func (s *cloudHost) meetOnce(t *testing.T, home, away *laptop, room string) {

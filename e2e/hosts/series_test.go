@@ -23,7 +23,7 @@ func (c client) hasDates(id, want string) {
 
 func TestRepetition(t *testing.T) {
 	runSite(t, func(s *site) {
-		jane := s.signIn(s.start(), "jane").with("Dragoman-Repetitions", "all")
+		jane := s.signIn(s.start(), "jane")
 		jane.do(200, "POST", "meetings", meetingForm("Review"))
 		id := jane.only(upcoming).ID
 		for _, c := range []struct{ repeat, first, until, want string }{
@@ -97,17 +97,6 @@ func TestSingleDates(t *testing.T) {
 	})
 }
 
-func TestGuestLinkOfMeetingDoesNotExpire(t *testing.T) {
-	runSite(t, func(s *site) {
-		jane := s.signIn(s.start(), "jane")
-		at := jane.do(200, "POST", "meetings", meetingForm("Review")).roomPath()
-		s.contains(jane.do(200, "POST", at+"/links", object{"days": 7}).text, "expires")
-		if link := jane.do(200, "POST", at+"/links", object{}); strings.Contains(link.text, "expires") {
-			s.Error(link.text)
-		}
-	})
-}
-
 func TestSeriesInASN(t *testing.T) {
 	runSite(t, func(s *site) {
 		ann, _, asn := s.connectAPIs(s.startWithIssuer())
@@ -124,20 +113,5 @@ func TestSeriesInASN(t *testing.T) {
 		next.room = fmt.Sprint(ann.only(upcoming).Room)
 		asn.change(plan{}, next)
 		s.contains(ann.list(), "Renamed", first.starts())
-	})
-}
-
-func TestEarlierPageKeepsAnUnknownRepetition(t *testing.T) {
-	runSite(t, func(s *site) {
-		jane := s.signIn(s.start(), "jane")
-		jane.do(200, "POST", "meetings", object{
-			"title": "Review", "starts": "2099-01-05T09:00:00Z", "ends": "2099-01-05T10:00:00Z", "repeat": "biweekly", "until": "2099-01-31",
-		})
-		id := jane.only(upcoming).ID
-		s.contains(jane.with("Dragoman-Repetitions", "all").do(200, "GET", upcoming, nil).text, "biweekly")
-		s.omits(jane.do(200, "GET", upcoming, nil).text, "biweekly")
-		s.omits(jane.do(200, "GET", "meetings/"+id, nil).text, "starts", "repeat") // the page then hides both fields
-		jane.edit(200, id, object{"title": "Renamed"})
-		jane.hasDates(id, "01-05T09 01-19T09")
 	})
 }

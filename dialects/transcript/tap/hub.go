@@ -268,9 +268,6 @@ func errNotHere() error {
 	return bridge.Errorf(bridge.NotFound, "the participant is not connected to this node; in a cluster, use the node that the client is connected to")
 }
 
-// Recordings is the released name of Transcripts.
-func (h *Hub) Recordings() (admin.Transcripts, error) { return h.Transcripts() }
-
 // Transcripts implements admin.Taps.
 func (h *Hub) Transcripts() (admin.Transcripts, error) {
 	files, err := h.folder.list()

@@ -23,7 +23,7 @@ export const events = new EventTarget();
 /** @type {Record<number, import("./texts.js").TextKey | undefined>} */
 const failures = { 401: "error.password", 404: "error.gone", 409: "error.conflict", 503: "error.unavailable" };
 
-const headers = { "Content-Type": "application/json", "Dragoman-Repetitions": "all" }; // see knowsRepetition in repetition.go
+const headers = { "Content-Type": "application/json", "Dragoman-Repetitions": "all" }; // only a node of 0.11.0 reads the second
 
 /**
  * Sends a request and returns the response's document. It throws an error whose message is for the user.
