@@ -147,10 +147,10 @@ func TestStrangerComesFirstOnClosedSite(t *testing.T) {
 func TestCodeHolderComesFirstOnClosedSite(t *testing.T) {
 	runVirtual(t, func(t *testing.T) {
 		s := startClosedSite(t, "sesame", object{}, "ahoy")
-		expectPageJoin(t, s.Ports().HTTP, "moderator", object{"room": "everyone", "create": true, "password": "sesame"})
+		expectPageJoin(t, s.Ports().HTTP, "guest", object{"room": "everyone", "create": true, "password": "sesame"})
 		s.joinUser("", "1234")
 		s.expectRefusal(frontPage, "sesame")
-		expectPageJoin(t, s.Ports().HTTP, "moderator", object{"room": frontPage, "password": "1234"})
+		expectPageJoin(t, s.Ports().HTTP, "guest", object{"room": frontPage, "password": "1234"})
 	})
 }
 

@@ -62,20 +62,19 @@ func checkFederatedVote(s *site, dialect string) {
 func checkFrontPage(s *site, _ string) {
 	s.editDialect("spreed", `{type: null, default_room: null, ignore_room_case: null, original: null}`) // as in docs/mixed-meeting.md
 	s.start()
-	if anna, err := s.tryVisit("spreed", "Anna", "", ""); err == nil {
-		s.visit("spreed", "Vic", "", "")
-		if anna.Hears(limitTime(s.t, 8*time.Second), "Vic") == nil {
-			s.t.Error("two strangers on the front page are connected")
-		}
+	anna := s.visit("spreed", "Anna", "", "")
+	s.visit("spreed", "Vic", "", "")
+	if anna.Hears(limitTime(s.t, 8*time.Second), "Vic") == nil {
+		s.t.Error("two strangers on the front page are connected")
 	}
-	anna := s.visit("spreed", "Anna", "sales", "")
+	anna = s.visit("spreed", "Anna", "sales", "")
 	s.visit("spreed", "Ben", "sales", "")
 	must(s.t, anna.Hears(limitTime(s.t, testkit.Timeout), "Ben"))
 }
 
 func checkFrontPagesRoom(s *site, _ string) {
 	anna, ben := s.start().visit("spreed", "Anna", "lobby", ""), s.visit("spreed", "Ben", "lobby", "")
-	_, _ = s.tryVisit("spreed", "Vic", "", "") // the front page may have no room
+	s.visit("spreed", "Vic", "", "")
 	s.visit("spreed", "Cleo", "lobby", "")
 	anna.awaits(driver.Came, "Cleo", "")
 	ben.missed(driver.Came, "Vic", "")

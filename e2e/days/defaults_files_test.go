@@ -51,6 +51,7 @@ func checkAvatars(s *site, _ string) {
 }
 
 func checkTranscript(s *site, dialect string) {
+	s.editDialect("livekit", `open_rooms: [team, "replay-*"]`) // as docs/transcripts.md says
 	s.start().createTeamRoom()
 	tap := node.LaunchWithLog(s.t, s.command("tap", "team", "--out", "team.jsonl"), s.file("tap.log"))
 	tap.Await("the tap has started", func() bool { return strings.Contains(s.read("tap.log"), "recording room") })
@@ -60,9 +61,10 @@ func checkTranscript(s *site, dialect string) {
 	anna.awaits(driver.Said, "Vic", "my diagnosis")
 	anna.says("our salaries")
 	vic.awaits(driver.Said, "Anna", "our salaries")
+	tap.Await("the tap has seen the meeting", func() bool { return strings.Contains(s.read("tap.log"), "has started") })
 	must(s.t, vic.Leave(s.t.Context()))
 	must(s.t, anna.Leave(s.t.Context()))
-	<-tap.Exited
+	eventually(s.t, "the tap has written its file", func() bool { return strings.Contains(s.read("tap.log"), "wrote") })
 
 	if text := regexp.MustCompile(`.{0,80}(diagnosis|salaries).{0,20}`).FindString(s.read("team.jsonl")); text != "" {
 		s.t.Fatalf("the transcript contains chat: %s", text)

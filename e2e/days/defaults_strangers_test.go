@@ -105,7 +105,11 @@ func checkClosedSite(s *site, dialect string) {
 	s.start().refuses(dialect, "Vic", "sales", "")
 	anna := s.visit("spreed", "Anna", "sales", code)
 	s.refuses(dialect, "Vic", "sales", "")
-	s.visit(dialect, "Colleague", "sales", code)
+	if dialect == "ahoy" { // its driver would first create the conference with the code
+		s.callAhoy("192.0.2.1", "JOIN", fields{"conferenceID": "sales", "name": "Colleague", "password": code})
+	} else {
+		s.visit(dialect, "Colleague", "sales", code)
+	}
 	anna.awaits(driver.Came, "Colleague", "")
 }
 
