@@ -12,9 +12,9 @@ import (
 func TestDeleteKeptEndsUnlistedCredentialsAndIssuedGrants(t *testing.T) {
 	onNode(t, func(n node) {
 		ctx, later := n.Context(), time.Now().Add(time.Hour)
-		endMeeting := func() error {
-			n.closeRoom()
-			return nil
+		endMeeting := func() error { // the room may already have noticed its deletion
+			err := bridge.RunCommands(ctx, n.local, "r", "admin", bridge.CloseRoom{})
+			return bridge.IgnoreCode(bridge.IgnoreCode(err, bridge.Closed), bridge.NotFound)
 		}
 		n.expect(bridge.NotFound, n.host.DeleteKept(ctx, "r", endMeeting))
 		kept := persist.StoredRoom{Spec: bridge.Spec{ID: "r", Keep: true, Secrets: bridge.WithRoomPassword(nil, "pw")}}
