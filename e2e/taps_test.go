@@ -34,11 +34,11 @@ func TestTaps(t *testing.T) {
 	for _, d := range driver.Dialects() {
 		t.Run(d.Name, func(t *testing.T) {
 			room := "tapped " + d.Name
-			callAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":true}`, room))
+			callAdmin(t, n, "POST", "transcripts", fmt.Sprintf(`{"room":%q,"on":true}`, room))
 			joinSparse(t, n, d, "elsewhere "+d.Name, "Stranger")
 			anna := joinSparse(t, n, d, room, "Anna")
 			file := awaitFile(t, filepath.Join(dir, "*-"+d.Name+"-*"), "Anna") // Spreed clients send their name after joining
-			callAdmin(t, n, "POST", "recordings", fmt.Sprintf(`{"room":%q,"on":false}`, room))
+			callAdmin(t, n, "POST", "transcripts", fmt.Sprintf(`{"room":%q,"on":false}`, room))
 			if d.Name == "nkmedia" { // its clients are participants once they have media
 				if err := anna.Publish(t.Context(), bridge.Camera); err != nil {
 					t.Fatal(err)

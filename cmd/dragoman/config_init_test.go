@@ -31,7 +31,7 @@ func TestSetup(t *testing.T) {
 		}
 	}
 	written, _ := os.ReadFile(file)
-	contains(t, string(written), "name: k3k\n    create: false", "name: ahoy\n    # create: false")
+	contains(t, string(written), "name: k3k\n    create: false", "\n    # create: false")
 	proxy, err := os.ReadFile(filepath.Join(dir, "nginx.conf"))
 	if err != nil || !strings.Contains(string(proxy), "server_name meet.example.org uc.example.org controller.meet.example.org;") {
 		t.Errorf("%v\n%s", err, proxy)

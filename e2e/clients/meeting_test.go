@@ -3,6 +3,7 @@
 package clients
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/dialects/admin"
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/lkproto"
 	"dragoman/dialects/transcript/record"
@@ -167,6 +169,11 @@ func recordMeeting(t *testing.T, c client) {
 	}
 	s.recorder = r.Proxy(server)
 	s.addPage(c).join()
+	if c.dialect == "ahoy" { // the first page has created a conference with this title, and a generated ID
+		var list struct{ Rooms []admin.Room }
+		s.must(s.nodes[0].callAdmin(http.MethodGet, "rooms", nil, &list))
+		s.room = list.Rooms[slices.IndexFunc(list.Rooms, func(r admin.Room) bool { return r.Title == s.room })].ID
+	}
 	s.joinLate("join", c)
 	s.rename("rename")
 	s.must(r.Close())
