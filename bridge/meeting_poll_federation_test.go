@@ -42,14 +42,14 @@ func remotePollNotice(over bool) bridge.Notice {
 // relay delivers a site's notice to Ann, and returns the text that she reads.
 func (r *federatedRoom) relay(site bridge.PollSite, n bridge.Notice) string {
 	for _, c := range site.RelayNotice(n, r.ann.At.Self.ID) {
-		expectCode(r.T, r.near.Session.Do(r.T.Context(), c), 0)
+		expectCode(r.T, r.near.Do(r.T.Context(), c), 0)
 	}
 	return r.readNotices()
 }
 
 // readNotices returns Ann's notices. It bypasses the checks of bridgetest, which reject events from hidden participants.
 func (r *federatedRoom) readNotices() (text string) {
-	events, _ := r.ann.Session.Drain(r.T.Context())
+	events, _ := r.ann.Drain(r.T.Context())
 	for _, e := range only[bridge.Data](events) {
 		if e.Topic == bridge.TopicNotice {
 			text += catalog.English().Format(e.AsNotice())
@@ -108,7 +108,7 @@ func TestVoteReachesOnlyThePollsSite(t *testing.T) {
 // A node of 0.11.0 relays the notice without naming the site.
 func TestVoteInAPollOfAnUnknownSite(t *testing.T) {
 	r := newFederatedRoom(t)
-	expectCode(t, r.near.Session.Do(t.Context(), remotePollNotice(false).Command(r.ann.At.Self.ID)), 0)
+	expectCode(t, r.near.Do(t.Context(), remotePollNotice(false).Command(r.ann.At.Self.ID)), 0)
 	r.readNotices()
 	r.expectReaders(r.ann, "/vote 2", "near far hub other")
 }

@@ -320,7 +320,7 @@ func TestAddedDialectsLeaveTheSiteClosed(t *testing.T) {
 
 				var link admin.Link
 				s.expectAdmin(t, 201, "POST", "rooms/open/links", admin.LinkRequest{}, &link)
-				noError(t, enter(s, "open", string(link.Key)))
+				noError(t, enter(s, "open", link.Key))
 				noError(t, enter(s, "closed", "password"))
 				noError(t, joinByASN(s, "open", ""))
 				s.joinUser("fair", "") // in public_rooms, or with the code as its password

@@ -17,8 +17,14 @@ func (c *tab) setPIN(pin string) *tab {
 func expectNoModeration(t *testing.T, g *dialecttest.Guest, target bridge.ParticipantID) {
 	t.Helper()
 	for _, c := range []bridge.Command{
-		bridge.Kick{Target: target}, bridge.Kick{Target: target, Ban: true}, bridge.CloseRoom{}, bridge.Mute{Force: true}, bridge.Lock{On: true},
-		bridge.SetWaitingRoom{On: true}, bridge.DisableMicrophones{}, bridge.SetRole{Target: g.At.Self.ID, Role: bridge.Moderator},
+		bridge.Kick{Target: target},
+		bridge.Kick{Target: target, Ban: true},
+		bridge.CloseRoom{},
+		bridge.Mute{Force: true},
+		bridge.Lock{On: true},
+		bridge.SetWaitingRoom{On: true},
+		bridge.DisableMicrophones{},
+		bridge.SetRole{Target: g.At.Self.ID, Role: bridge.Moderator},
 		bridge.SetSecrets{Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "mine"}},
 	} {
 		if err := g.Do(t.Context(), c); bridge.CodeOf(err) != bridge.Forbidden {

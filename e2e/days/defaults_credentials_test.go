@@ -122,7 +122,7 @@ func checkRemovedKey(s *site, _ string) {
 	must(s.t, os.WriteFile(s.file("admin.key"), []byte(own), 0o600))
 	s.start()
 	listen := func(key string) *bufio.Scanner {
-		r, _ := http.NewRequestWithContext(limitTime(s.t, testkit.Timeout), "GET", "http://"+s.admin+"/api/v1/events", nil)
+		r, _ := http.NewRequestWithContext(limitTime(s.t, testkit.Timeout), http.MethodGet, "http://"+s.admin+"/api/v1/events", nil)
 		r.Header.Set("Authorization", "Bearer "+key)
 		resp, err := http.DefaultClient.Do(r)
 		must(s.t, err)

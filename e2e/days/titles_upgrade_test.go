@@ -87,8 +87,12 @@ func TestTitlesThroughAnUpgrade(t *testing.T) {
 	expectHidden := func() {
 		t.Helper()
 		for _, try := range [][3]string{
-			{"Board meeting", "Eve", "192.0.2.1"}, {"Board meeting", "old (screen)", "192.0.2.1"}, {"Board meeting", "new (screen)", "192.0.2.1"},
-			{"Choir", "Eve", "192.0.2.1"}, {"Choir", "old (screen)", "198.51.100.1"}, {"Choir", "new (screen)", "198.51.100.1"},
+			{"Board meeting", "Eve", "192.0.2.1"},
+			{"Board meeting", "old (screen)", "192.0.2.1"},
+			{"Board meeting", "new (screen)", "192.0.2.1"},
+			{"Choir", "Eve", "192.0.2.1"},
+			{"Choir", "old (screen)", "198.51.100.1"},
+			{"Choir", "new (screen)", "198.51.100.1"},
 		} {
 			if got := current.callAhoy(try[2], "JOIN", fields{"conferenceID": try[0], "name": try[1]}); got.Status != 404 {
 				t.Errorf("%s at %s joins by the title: %+v", try[1], try[2], got)
