@@ -10,6 +10,7 @@ import (
 	"dragoman/cmd/ctl"
 	"dragoman/cmd/serve"
 	"dragoman/config"
+	"dragoman/dialects/admin"
 	"dragoman/dialects/livekit"
 )
 
@@ -63,19 +64,25 @@ func (c *checkup) setsLiveKitKey(key string) bool {
 	})
 }
 
-// listDefinedRooms returns the sorted names of the configured rooms, and of a running node's idle rooms from "room create".
+// listDefinedRooms returns the sorted names of the configured rooms and of listKeptRooms.
 func (c *checkup) listDefinedRooms(ctx context.Context) (names []string) {
 	for _, r := range c.cfg.Rooms {
 		names = append(names, r.Name)
 	}
-	if c.running {
-		rooms, _ := (&ctl.Client{Base: c.admin, Key: c.adminKey}).Rooms(ctx) // checkPending reports a failure
-		for _, r := range rooms {
-			if r.Stopped && r.Owner.User == "" {
-				names = append(names, r.ID)
-			}
-		}
+	for _, r := range c.listKeptRooms(ctx) {
+		names = append(names, r.ID)
 	}
 	slices.Sort(names)
-	return slices.Compact(names)
+	return names
+}
+
+// listKeptRooms returns a running node's rooms from "room create --keep".
+func (c *checkup) listKeptRooms(ctx context.Context) []admin.Room {
+	if !c.running {
+		return nil
+	}
+	rooms, _ := (&ctl.Client{Base: c.admin, Key: c.adminKey}).AllRooms(ctx) // checkPending reports a failure
+	return slices.DeleteFunc(rooms, func(r admin.Room) bool {
+		return !r.Defined || slices.ContainsFunc(c.cfg.Rooms, func(configured config.Room) bool { return configured.Name == r.ID })
+	})
 }

@@ -31,7 +31,7 @@ func TestApplicationScope(t *testing.T) {
 
 func TestRoomsClosedToApplications(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		io.WriteString(w, `{"rooms": [{"id": "team", "stopped": true}, {"id": "board", "stopped": true}, {"id": "ad hoc"},
+		io.WriteString(w, `{"rooms": [{"id": "team", "defined": true}, {"id": "board", "defined": true}, {"id": "ad hoc"},
 			{"id": "of a host", "stopped": true, "owner": {"user": "file:ann"}}]}`)
 	}))
 	defer node.Close()

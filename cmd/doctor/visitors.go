@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"dragoman/cmd/serve"
 	"dragoman/dialects"
 	"dragoman/dialects/all"
 	"dragoman/dialects/spreed"
@@ -40,4 +41,17 @@ func DescribeRoomCreation(open []string) string {
 		return "visitors without an account cannot create rooms"
 	}
 	return `visitors without an account can create rooms; to prevent that, set "create: false" for ` + strings.Join(open, ", ")
+}
+
+// checkKeptRooms is the warning of serve.CloseSite for the rooms that are not in the configuration.
+func checkKeptRooms(ctx context.Context, c *checkup) (found []Finding) {
+	for _, r := range c.listKeptRooms(ctx) {
+		if r.PasswordStatus() == "yes" || r.Requires != "" {
+			continue
+		}
+		if text := serve.DescribeMissingPassword(c.cfg, r.ID); text != "" {
+			found = append(found, Finding{"room password", "warn", text, `see "dragoman room password"`})
+		}
+	}
+	return found
 }

@@ -98,21 +98,32 @@ func CloseSite(loaded *config.Loaded) {
 				fmt.Sprintf(`lets any visitor create rooms, which Spreed's users may then enter, despite %s: set "create: false" for %s`, key, name))
 		}
 	}
-	set.warnOfRoomsWithoutPassword(loaded)
+	for i, r := range loaded.Rooms {
+		if r.Spec().Info().RoleWithoutPassword() == bridge.NoRole {
+			continue
+		}
+		if text := set.describeMissingPassword(r.Name); text != "" {
+			loaded.Warn(fmt.Sprintf("rooms[%d].password", i), text)
+		}
+	}
 }
 
-func (set *dialectSet) warnOfRoomsWithoutPassword(loaded *config.Loaded) {
+// DescribeMissingPassword returns the effect of a closed site on a room without a password, or "" if there is none.
+func DescribeMissingPassword(cfg config.Config, room string) string {
+	return newDialectSet(&env{cfg: cfg}, all.List()).describeMissingPassword(room)
+}
+
+func (set *dialectSet) describeMissingPassword(room string) string {
 	closed, byName := set.findClosedRooms(), strings.Join(set.listGuestDialects(), " and ")
 	if closed == nil || byName == "" {
-		return
+		return ""
 	}
-	format := "is not set, so guests of %[3]s need a link for room %[1]q, because of %[2]s: set it if they should enter by name"
-	if set.closedBy() == nil {
-		format = `is not set, so any visitor can enter room %[1]q through %[3]s, despite %[2]s: set it, or "create: false" for ahoy and k3k`
-	}
-	for i, r := range loaded.Rooms {
-		if key := closed(bridge.RoomID(r.Name)); key != "" && r.Spec().Info().RoleWithoutPassword() != bridge.NoRole {
-			loaded.Warn(fmt.Sprintf("rooms[%d].password", i), fmt.Sprintf(format, r.Name, key, byName))
-		}
+	switch key := closed(bridge.RoomID(room)); {
+	case key == "":
+		return ""
+	case set.closedBy() == nil:
+		return fmt.Sprintf(`is not set, so any visitor can enter room %q through %s, despite %s: set it, or "create: false" for ahoy and k3k`, room, byName, key)
+	default:
+		return fmt.Sprintf("is not set, so guests of %s need a link for room %q, because of %s: set it if they should enter by name", byName, room, key)
 	}
 }

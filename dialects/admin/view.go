@@ -29,6 +29,7 @@ type Room struct {
 
 	BreakoutRooms map[string]string `json:"breakout_rooms,omitempty"` // the names of the open breakout rooms, by ID
 
+	Defined  bool              `json:"defined,omitempty"`  // the operator has configured the room, or created it with Keep
 	Stopped  bool              `json:"stopped,omitempty"`  // the room is configured or stored, and opens with the next join
 	Restored *persist.RoomData `json:"restored,omitempty"` // the data of a removed room; only in the response to POST rooms
 
@@ -123,7 +124,7 @@ func roomOf(i bridge.Info) Room {
 		Secured: []string{}, Recording: i.Recording, Created: i.Created, PasswordGap: bridge.PasswordGap(i.Secured),
 	}
 	r.BreakoutRooms = groupNames(i.Breakouts)
-	r.ofUser = i.Realm.IsAccount()
+	r.ofUser, r.Defined = i.Realm.IsAccount(), i.Keep && i.Realm == bridge.OperatorRealm
 	for role := bridge.Listener; role <= bridge.Moderator; role++ {
 		if i.Secured[role] {
 			r.Secured = append(r.Secured, enumName(roleNames, role))
