@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/dialects"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -109,7 +110,7 @@ func (c *caller) createMembership(ctx context.Context, a *rose.JoinConferenceArg
 		Name: bridge.Truncate(a.Contact.DisplayName, bridge.MaxName), Kind: bridge.Guest, Dialect: Name,
 		Shows: shows, Attrs: h.partyAttrs(text, self.ImageID),
 	}
-	req.ID = cmp.Or(h.formerParty.id, newPartyID())
+	req.ID = cmp.Or(h.formerParty.id, dialects.NewDatedID())
 	req.Reconnects = h.formerParty.reconnects
 	h.formerParty = formerParty{}
 	if who.known() {
@@ -217,7 +218,7 @@ func (h *connHandler) refuseRejoin(ctx context.Context, id bridge.ParticipantID,
 		h.formerParty = formerParty{id: id}
 		return fail(rose.Forbidden, "a moderator has removed you from the conference")
 	}
-	h.formerParty = formerParty{id: id, reconnects: findFirstJoin(id)}
+	h.formerParty = formerParty{id: id, reconnects: dialects.FindCreation(id)}
 	return errNoParty
 }
 

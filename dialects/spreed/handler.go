@@ -87,13 +87,16 @@ func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 		h.me, h.user, h.loggedIn = who.id, who.user, who.issued
 		h.returning = true
 		h.dated, h.rejoined, h.reconnects = who.issued, who.rejoined, who.since()
+		if created := dialects.FindCreation(who.id); created.After(h.reconnects) {
+			h.reconnects = created
+		}
 		h.dropsChat = h.isPage()
 		h.watchLogin()
 		if err := h.takeOver(ctx); err != nil {
 			return err
 		}
 	} else {
-		h.me = bridge.NewParticipantID()
+		h.me = dialects.NewDatedID()
 	}
 	if user := h.handshakeUser(c.Request); user != "" && h.user == "" {
 		h.user, h.loggedIn = user, time.Now()
