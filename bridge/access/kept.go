@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -29,11 +30,9 @@ func (h *Host) DeleteKept(ctx context.Context, room bridge.RoomID, endMeeting fu
 	if err != nil || !r.Creator.IsZero() || !r.Spec.Keep || h.configuredSpec(ctx, room) != nil {
 		return cmp.Or[error](err, bridge.Errorf(bridge.NotFound, "there is no such kept room"))
 	}
-	l := &grantList{host: h, room: bridge.Info{ID: room}}
-	for _, add := range []func(context.Context) error{l.addLinksAndCodes, l.addInvites, l.addInviteesAndPINs, l.addStreamKeys} {
-		if err := bridge.IgnoreCode(add(ctx), bridge.NotFound); err != nil {
-			return err
-		}
+	credentials, err := h.listCredentials(ctx, room)
+	if err != nil {
+		return err
 	}
 	err = h.stored.Atomically(ctx, func(ctx context.Context) error {
 		if err := h.stored.Rooms().Delete(ctx, room); err != nil {
@@ -46,10 +45,40 @@ func (h *Host) DeleteKept(ctx context.Context, room bridge.RoomID, endMeeting fu
 	}
 	ended := endMeeting()
 	// Join tickets, resumption tokens and each node's copy for an outage still have the grants.
-	for _, e := range l.entries {
-		if err == nil && e.Kind != bridge.GrantIngress {
+	for _, e := range credentials {
+		if err == nil {
 			err = h.cfg.Revocations.RetireGrant(context.WithoutCancel(ctx), e.ID)
 		}
 	}
 	return cmp.Or(ended, err)
+}
+
+// EndCredentials ends the operator's links, codes, PIN and stream keys for a name that has no definition any more. It
+// reports whether it has found any.
+func (h *Host) EndCredentials(ctx context.Context, room bridge.RoomID) (found bool, err error) {
+	credentials, err := h.listCredentials(ctx, room)
+	credentials = slices.DeleteFunc(credentials, func(e Entry) bool { return e.Realm.Known() != "" && e.Realm != bridge.OperatorRealm })
+	for _, e := range credentials {
+		if err == nil {
+			err = h.cfg.Revocations.RevokeGrant(ctx, e.ID)
+		}
+		if err == nil && e.remove != nil {
+			err = bridge.IgnoreCode(e.remove(ctx), bridge.NotFound)
+		}
+	}
+	if err != nil {
+		return false, err
+	}
+	return len(credentials) > 0, h.stored.Tickets().Put(ctx, deletionTicket(room), nil, time.Now().Add(linkLifetime))
+}
+
+// listCredentials returns the stored credentials of a name. It omits ingresses, which belong to their application.
+func (h *Host) listCredentials(ctx context.Context, room bridge.RoomID) ([]Entry, error) {
+	l := &grantList{host: h, room: bridge.Info{ID: room}}
+	for _, add := range []func(context.Context) error{l.addLinksAndCodes, l.addInvites, l.addInviteesAndPINs, l.addStreamKeys} {
+		if err := bridge.IgnoreCode(add(ctx), bridge.NotFound); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(l.entries, func(e Entry) bool { return e.Kind == bridge.GrantIngress }), nil
 }

@@ -33,7 +33,7 @@ func roomRemoved(n *adminTarget) *cobra.Command {
 
 func roomPurge(n *adminTarget) *cobra.Command {
 	return &cobra.Command{
-		Use: "purge ROOM", Short: "Delete the chat, bans and peerings of a removed room", Args: cobra.ExactArgs(1),
+		Use: "purge ROOM", Short: "Delete the chat, bans, peerings and credentials of a removed room", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := n.client()
 			if err != nil {

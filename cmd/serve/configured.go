@@ -21,6 +21,8 @@ type configuredRooms struct {
 	local    *bridge.Local
 	allRooms bridge.Host
 	catalog  *catalog.Catalog
+	// endCredentials is access.Host.EndCredentials, which starts later.
+	endCredentials func(context.Context, bridge.RoomID) (bool, error)
 
 	mu sync.Mutex // held while definitions are applied; guards the fields below
 	// applied has the digest of the definition that each running room has; see pendingDigest.
@@ -36,6 +38,7 @@ const seedWait = 5 * time.Second
 // exist on another node.
 func startConfiguredRooms(ctx context.Context, s *Server) error {
 	c := &configuredRooms{env: s.env, db: s.db, local: s.rooms, allRooms: s.allRooms(), catalog: newCatalog(s), applied: map[bridge.RoomID]string{}}
+	c.endCredentials = func(ctx context.Context, id bridge.RoomID) (bool, error) { return s.access.EndCredentials(ctx, id) }
 	s.configured = c
 	export(s.metrics, configuredRoomMetrics(), c.catalog.View)
 	if err := c.catalog.Refresh(ctx); err != nil {

@@ -125,7 +125,16 @@ func (c *configuredRooms) DeleteData(ctx context.Context, id bridge.RoomID) erro
 	} else if err == nil && !isClientRoom(info) {
 		return bridge.Errorf(bridge.Exists, "cannot delete the data: the room is running; close it first")
 	}
-	if d, err := c.findData(ctx, id); d == nil {
+	return c.purge(ctx, id)
+}
+
+func (c *configuredRooms) purge(ctx context.Context, id bridge.RoomID) error {
+	data, err := c.findData(ctx, id)
+	hadCredentials := false
+	if err == nil && (data != nil || c.catalog.View().Former[id]) {
+		hadCredentials, err = c.endCredentials(ctx, id)
+	}
+	if err != nil || data == nil && !hadCredentials {
 		return cmp.Or[error](err, bridge.Errorf(bridge.NotFound, "no removed room of this name has data"))
 	}
 	return c.db.DeleteRoomData(ctx, id)

@@ -61,7 +61,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/room"}]
     delete:
       operationId: purgeRoom
-      summary: Delete the data of a removed room; 409 if the room is defined or running
+      summary: Delete the data and the credentials of a removed room; 409 if the room is defined or running
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   "/api/v1/rooms/{room}/card":
     parameters: [{$ref: "#/components/parameters/room"}]
@@ -774,6 +774,7 @@ components:
       properties:
         id: {type: string}
         node: {type: string, description: "The node that runs the room, in a cluster."}
+        defined: {type: boolean, description: "The operator has configured the room, or created it with keep."}
         stopped: {type: boolean, description: "The room is configured or stored, and opens with the next join."}
         restored: {$ref: "#/components/schemas/RoomData"}
         owner: {$ref: "#/components/schemas/Owner"}

@@ -91,6 +91,21 @@ func checkDeletedRoom(s *site, dialect string) {
 	s.visit(dialect, "Vic", "board", key)
 }
 
+func checkPurgedRoom(s *site, dialect string) {
+	s.configure(`rooms: [{name: team, password: members}, {name: board, password: members}]`)
+	keys := map[string]string{"team": s.start().link("team", "--moderator"), "board": s.link("board", "--moderator")}
+	s.configure(`rooms: []`)
+	s.run("node", "reload")
+	eventually(s.t, "the room has closed and is purged", func() bool {
+		_, err := s.try("room", "purge", "team")
+		return err == nil
+	})
+	s.configure(`rooms: [{name: team, password: others}, {name: board, password: members}]`)
+	s.run("node", "reload")
+	s.refuses(dialect, "Vic", "team", keys["team"])
+	s.visit(dialect, "Vic", "board", keys["board"]) // a room that was only missing from the file for a while
+}
+
 func checkReplacedPassword(s *site, _ string) {
 	requestToken := func(header, value string) string {
 		h := proxyHeader("192.0.2.1")

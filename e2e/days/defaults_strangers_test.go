@@ -71,7 +71,12 @@ func checkBanLapses(s *site, dialect string) {
 }
 
 func checkRestrictionLasts(s *site, dialect string) {
-	s.start().visit(dialect, "Moderator", "choir", "")
+	s.start()
+	if dialect == "k3k" { // its driver is Mustang, which has no waiting room
+		s.joinRoomByK3k("Moderator", "192.0.2.2", "choir", "").sees("control", "join_success")
+	} else {
+		s.visit(dialect, "Moderator", "choir", "")
+	}
 	s.visit("spreed", "Anna", "choir", "")
 	host, guest := s.browser("Host", "192.0.2.1"), s.browser("Guest", "198.51.100.7")
 	host.is(inside, host.join("choir", ""))

@@ -48,6 +48,7 @@ func TestDefaults(t *testing.T) {
 		// An ended credential stays ended.
 		{"a revoked personal link", "lobby", checkRevokedLink},
 		{"the link of a deleted room", typesNames + " spreed", checkDeletedRoom},
+		{"the link of a purged room", "lobby", checkPurgedRoom},
 		{"a replaced password", "asn", checkReplacedPassword},
 		{"a removed admin key", "admin", checkRemovedKey},
 		{"a reconnection after the end", "livekit spreed", checkReconnection},
@@ -205,4 +206,19 @@ func (s *site) formatJSON(v any) string {
 	data, err := json.Marshal(v)
 	must(s.t, err)
 	return string(data)
+}
+
+func TestDoctorFindsKeptRoomsThatTheDefaultsClose(t *testing.T) {
+	t.Parallel()
+	s := installAllDialects(t)
+	s.editDialect("livekit", `open_rooms: null`)
+	s.editDialect("spreed", `codes: [the-sites-code]`)
+	s.start().createTeamRoom()
+	s.run("room", "create", "standup", "--keep")
+	s.visit("spreed", "Anna", "ad-hoc", "the-sites-code")
+	out, _ := s.command("doctor", "--config", s.file("dragoman.yaml")).Output() // other checks fail without the proxy
+	s.prints(string(out), "are refused in standup, team", `need a link for room "standup"`)
+	if strings.Contains(string(out), `room "team"`) || strings.Contains(string(out), "ad-hoc") {
+		t.Errorf("the doctor names other rooms:\n%s", out)
+	}
 }
