@@ -3,8 +3,7 @@ package config
 import "dragoman/bridge"
 
 // Transcripts is the capture of clients' signalling, for "dragoman replay" and the dashboard. A tap writes the
-// transcripts of a dialect or a room. Secrets and chat texts are redacted; names are not. The section can also be named
-// recording, in files, variables and flags.
+// transcripts of a dialect or a room. Secrets and chat texts are redacted; names are not.
 type Transcripts struct {
 	// Directory for transcript files. Empty: no files are written.
 	Dir string

@@ -26,7 +26,7 @@ func checkNginx(ctx context.Context, c *checkup) (found []Finding) {
 	}
 	for _, name := range installed.LogsURLs {
 		found = append(found, Finding{
-			what, "warn", name + " sets no access_log, so nginx's logs can contain tokens and invitation codes",
+			what, "warn", name + " sets no format for access_log, so nginx's logs can contain tokens and invitation codes",
 			`copy log_format, access_log and error_log from the sample, as in "Logs" in docs/reference/proxy-and-tls.md`,
 		})
 	}

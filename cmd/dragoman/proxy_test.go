@@ -119,6 +119,18 @@ func TestProxiesLogNoCredentials(t *testing.T) {
 	}
 }
 
+func TestTwoSitesOnOneNginx(t *testing.T) {
+	var text string
+	for _, domain := range []string{"meet.example.org", "test.example.org"} {
+		text += strings.ReplaceAll(config.Setup{Domain: domain}.FillSample("nginx.conf"), "live/"+domain, "live/meet.example.org")
+	}
+	cert, key := pair(t)
+	file := write(t, "nginx.conf", fronts["nginx"].change(text, vacant.Addr(t), vacant.Addr(t), cert, key, t.TempDir()))
+	if out, err := exec.CommandContext(t.Context(), "/usr/sbin/nginx", "-t", "-c", file).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+}
+
 // awaitLoggedRequests returns the logs in a directory once they have n requests.
 func awaitLoggedRequests(t *testing.T, dir string, n int) string {
 	t.Helper()

@@ -19,7 +19,7 @@ type Config struct {
 	Listeners []Listener
 	HasStream bool // the stream module is built in or loaded
 	Shares    bool // Dragoman's stream file is installed
-	// LogsURLs has the copies of Dragoman's site file that set no access_log, and so inherit a format with the URL.
+	// LogsURLs has the copies of Dragoman's site file that set no format for access_log, and so get one with the URL.
 	LogsURLs []string
 }
 

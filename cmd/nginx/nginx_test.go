@@ -39,9 +39,10 @@ func TestSiteThatLogsURLs(t *testing.T) {
 		sample := config.Setup{Domain: "meet.example.org"}.FillSample(name)
 		for site, want := range map[string]string{
 			sample: "",
-			strings.ReplaceAll(sample, "access_log", "# access_log"):                "/n/site",
-			strings.ReplaceAll(sample, "/var/log/nginx/access.log dragoman", "off"): "",
-			"server { location / { proxy_pass http://127.0.0.1:3000; } }":           "",
+			strings.ReplaceAll(sample, "access_log", "# access_log"):                        "/n/site",
+			strings.ReplaceAll(sample, "/var/log/nginx/access.log meet.example.org", "off"): "",
+			strings.ReplaceAll(sample, "access.log meet.example.org", "access.log"):         "/n/site",
+			"server { location / { proxy_pass http://127.0.0.1:3000; } }":                   "",
 		} {
 			c := parseDump("# configuration file /n/nginx.conf:\nhttp { access_log /a; include site; }\n\n# configuration file /n/site:\n" + site)
 			if got := strings.Join(c.LogsURLs, " "); got != want {

@@ -19,7 +19,7 @@ type file struct {
 	name, text string
 	open       bool // it is being parsed
 
-	isSample, setsLog bool // it forwards to Dragoman as the samples do; it has an access_log
+	isSample, setsLog bool // it forwards to Dragoman as the samples do; it has an access_log that is not "combined"
 }
 
 // parser follows the includes of a dump, because only they show in which block a file's directives are.
@@ -76,7 +76,8 @@ func (p *parser) parseFile(f *file) {
 
 func (f *file) noteDirective(words []string) {
 	f.isSample = f.isSample || words[0] == "proxy_set_header" && slices.Contains(words, "$dragoman_connection")
-	f.setsLog = f.setsLog || words[0] == "access_log"
+	hasOwnFormat := len(words) > 2 && words[2] != "combined"
+	f.setsLog = f.setsLog || words[0] == "access_log" && (words[1] == "off" || hasOwnFormat)
 }
 
 func (p *parser) apply(name string, args []string, place string) {
