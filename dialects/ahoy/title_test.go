@@ -1,6 +1,7 @@
 package ahoy_test
 
 import (
+	"net/netip"
 	"testing"
 	"testing/synctest"
 
@@ -24,7 +25,6 @@ func (w *world) expectByTitle(name, id string) {
 	u.close()
 }
 
-// e2e/roomids tries the title from other addresses.
 func TestTitleAdmitsOnlyAMembersScreen(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
 		w.createWeekly("r")
@@ -43,6 +43,16 @@ func TestTitleAdmitsOnlyAMembersScreen(t *testing.T) {
 		mia.close()
 		wait(2 * second)
 		w.expectByTitle("Mia (screen)", "")
+	})
+}
+
+func TestTitleRefusesAScreenAtAnotherAddress(t *testing.T) {
+	inBubble(t, nil, func(_ *testing.T, w *world) {
+		w.createWeekly("r")
+		w.Join(bridge.JoinRequest{Room: "r", Name: "Mia", Dialect: "ahoy", Remote: netip.MustParseAddr("198.51.100.7")})
+		w.expectByTitle("Mia (screen)", "")
+		w.joinClient("r", "Mia")
+		w.expectByTitle("Mia (screen)", "r")
 	})
 }
 
