@@ -29,6 +29,8 @@ type BanDetails struct {
 	Anonymous  bool   `json:"anonymous,omitempty"` // only the address identifies the person after a reload
 	ForMeeting bool   `json:"for_meeting,omitempty"`
 	SetIn      string `json:"set_in,omitempty"` // the moderator's dialect, if the ban can lapse
+	// KeepsPerson limits the lapse to the address, and to the time in which a client with PrivateCalls is inside.
+	KeepsPerson bool `json:"keeps_person,omitempty"`
 }
 
 // BanID identifies the ban of one person in a room.

@@ -107,7 +107,8 @@ func (r *room) banMember(m, t *member, forMeeting bool) (BanID, error) {
 		return "", Errorf(TooMany, "cannot ban: the room already has %d bans; lift some of them", MaxBans)
 	}
 	who := t.attendance.identity()
-	ban := Ban{At: r.stamp(), Details: BanDetails{Name: t.Name, By: m.Name, Anonymous: who.isAnonymous(), SetIn: r.findLapseDialect(m, t)}}
+	ban := Ban{At: r.stamp(), Details: BanDetails{Name: t.Name, By: m.Name, Anonymous: who.isAnonymous()}}
+	ban.Details.SetIn, ban.Details.KeepsPerson = r.findLapse(m, t)
 	var evidence []Ban
 	for _, key := range append(who.keys(), r.attendances.listOtherBrowsers(&t.attendance)...) {
 		if who.account != "" && r.attendances.hasOtherPersonIn(key, t) {

@@ -116,7 +116,7 @@ func (r *room) isAbandoned(x restriction) bool {
 	}
 	isBurdened := func(m *member) bool {
 		mayHaveOwner := r.spec.Parent != "" && m.Role != Moderator // a breakout room lacks the passwords that isVisitor checks
-		return m.isInside() && m.Shows.Has(PrivateCalls) && !mayHaveOwner
+		return m.isInsideWithPrivateCalls() && !mayHaveOwner
 	}
 	return !r.hasModeratorFor(x.setIn.Value, x.control, x.needs) && slices.ContainsFunc(r.members.order, isBurdened)
 }

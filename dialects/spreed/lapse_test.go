@@ -1,6 +1,7 @@
 package spreed_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -234,6 +235,41 @@ func TestBanOfASpreedUserLapses(t *testing.T) {
 				expectBanned(c.holds)
 				if _, err := w.TryJoin(troll); bridge.CodeOf(err) != bridge.Banned {
 					t.Errorf("the ban of another dialect's user has ended: %v", err)
+				}
+			})
+		})
+	}
+}
+
+// The creator bans a guest of another dialect who has the address of Spreed's users.
+func TestBanOfAnAddressLapses(t *testing.T) {
+	for name, c := range map[string]struct {
+		grant                bridge.Grant
+		hasSpreedUser, holds bool
+	}{
+		"creator":        {hasSpreedUser: true},
+		"no Spreed user": {holds: true},
+		"moderator link": {grant: bridge.Grant{Kind: bridge.GrantLink, Role: bridge.Moderator}, hasSpreedUser: true, holds: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEachTopology(t, manualCalls, func(t *testing.T, w *world) {
+				spec := &bridge.Spec{Realm: bridge.GuestRealm, Secrets: map[bridge.Role]bridge.Secret{bridge.Moderator: "m"}}
+				vera := w.Join(bridge.JoinRequest{Room: "team", Name: "Vera", Dialect: "lobby", Secret: "m", Grant: c.grant, Create: spec})
+				anna := w.openTab(nil, nil).join().expect("Welcome")
+				stays := w.Join(bridge.JoinRequest{Room: "team", Name: "Sam", Dialect: "livekit"})
+				i := slices.IndexFunc(stays.At.Participants, func(p bridge.Participant) bool { return p.ID == anna.participantID() })
+				tab := bridge.JoinRequest{Room: "team", Name: "Tab", Dialect: "lobby", Key: "the banned browser", Remote: stays.At.Participants[i].Remote}
+				if !c.hasSpreedUser {
+					anna.send("Leave", "").expect()
+				}
+				vera.Must(bridge.Kick{Target: w.Join(tab).At.Self.ID, Ban: true})
+				anna.idleMinute()
+				w.openTab(nil, nil).join().expect("!Welcome")
+				_ = vera.Leave(t.Context(), bridge.ByWish)
+				anna.idleMinute()
+				w.openTab(nil, nil).join().expect(map[bool]string{true: "!"}[c.holds] + "Welcome")
+				if _, err := w.TryJoin(tab); bridge.CodeOf(err) != bridge.Banned {
+					t.Errorf("the ban of the browser has ended: %v", err)
 				}
 			})
 		})
