@@ -114,6 +114,12 @@ type Env struct {
 	FoldName func(bridge.RoomID) bridge.RoomID
 	// FindDefined returns the operator's room that has a name in any case, or "". It may be nil.
 	FindDefined func(context.Context, bridge.RoomID) bridge.RoomID
+	// ConfiguredNames returns the Policy.RoomNames of all dialects, and those of the federation. It may be nil.
+	ConfiguredNames func() []string
+	// LooksRandom is the Policy.LooksRandom of an enabled dialect, or nil; see WithTypedName.
+	LooksRandom func(bridge.RoomID) bool
+	// IsCommonRoom is the Policy.IsCommonRoom of an enabled dialect, or nil.
+	IsCommonRoom func(bridge.RoomID) bool
 }
 
 // Schedule returns the service for scheduled meetings, users' rooms and invites. It requires a Store.

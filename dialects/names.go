@@ -2,6 +2,8 @@ package dialects
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"dragoman/bridge"
 )
@@ -25,13 +27,14 @@ func (e *Env) ResolveName(ctx context.Context, typed bridge.RoomID) (bridge.Room
 }
 
 // ChooseSpelling is ResolveName on a site that ignores case, given both forms of the name. It returns the first of these:
-// the typed name if its room belongs to the operator, a user or an application; the result of FindDefined; the folded
-// name. A visitor's room with capitals is reachable only while no room has the folded name.
+// the typed name if its room belongs to the operator or a user; the result of FindDefined; a name of ConfiguredNames; the
+// folded name if its room exists; the typed name if its room exists; the folded name. A name that matches a pattern of
+// ConfiguredNames only with its capitals keeps them, unless only the folded name's room exists.
 func (e *Env) ChooseSpelling(ctx context.Context, typed, folded bridge.RoomID) (bridge.RoomID, error) {
 	room, err := e.Host.Lookup(ctx, typed)
 	exists, failed := err == nil, bridge.IgnoreCode(err, bridge.NotFound) != nil
 	switch {
-	case typed == folded && (exists || failed), exists && !belongsToVisitor(room):
+	case typed == folded && (exists || failed), exists && takesPrecedence(room.Realm):
 		return typed, nil // the caller's next request reports a failure
 	case failed: // the room may exist, so no second one is created
 		if _, missing := e.Host.Lookup(ctx, folded); missing != nil {
@@ -42,21 +45,72 @@ func (e *Env) ChooseSpelling(ctx context.Context, typed, folded bridge.RoomID) (
 	if defined := e.findDefined(ctx, typed); defined != "" {
 		return defined, nil
 	}
-	if exists {
+	return e.chooseUndefined(ctx, typed, folded, exists), nil
+}
+
+// chooseUndefined is ChooseSpelling for a name that has no definition. exists refers to the typed name's room.
+func (e *Env) chooseUndefined(ctx context.Context, typed, folded bridge.RoomID, exists bool) bridge.RoomID {
+	needsCapitals := typed != folded && slices.ContainsFunc(e.listConfiguredNames(), func(pattern string) bool {
+		return matchesPattern(pattern, typed) && !matchesPattern(pattern, folded)
+	})
+	if exists && needsCapitals {
+		return typed
+	}
+	if exists || needsCapitals {
 		if _, err := e.Host.Lookup(ctx, folded); bridge.CodeOf(err) == bridge.NotFound {
-			return typed, nil
+			return typed
 		}
 	}
-	return folded, nil
+	return folded
 }
 
-func (e *Env) findDefined(ctx context.Context, typed bridge.RoomID) bridge.RoomID {
-	if e.FindDefined == nil {
-		return ""
+func (e *Env) findDefined(ctx context.Context, typed bridge.RoomID) (found bridge.RoomID) {
+	if e.FindDefined != nil {
+		if found = e.FindDefined(ctx, typed); found != "" {
+			return found
+		}
 	}
-	return e.FindDefined(ctx, typed)
+	for _, name := range e.listConfiguredNames() {
+		if strings.EqualFold(name, string(typed)) && (found == "" || name == string(typed)) {
+			found = bridge.RoomID(name)
+		}
+	}
+	return found
 }
 
-func belongsToVisitor(room bridge.Info) bool {
-	return room.Public && (room.Realm == bridge.GuestRealm || room.Realm == bridge.UnknownRealm)
+func (e *Env) listConfiguredNames() []string {
+	if e.ConfiguredNames == nil {
+		return nil
+	}
+	return e.ConfiguredNames()
+}
+
+// matchesPattern reports whether a name matches a pattern in which * stands for any text.
+func matchesPattern(pattern string, name bridge.RoomID) bool {
+	parts := strings.Split(pattern, "*")
+	rest, ok := strings.CutPrefix(string(name), parts[0])
+	if !ok || len(parts) == 1 {
+		return ok && rest == ""
+	}
+	for _, part := range parts[1 : len(parts)-1] {
+		if _, rest, ok = strings.Cut(rest, part); !ok {
+			return false
+		}
+	}
+	return strings.HasSuffix(rest, parts[len(parts)-1])
+}
+
+// takesPrecedence reports whether a realm is the operator's or a user's.
+func takesPrecedence(r bridge.Realm) bool {
+	isUser := r.IsAdHoc() && r != bridge.GuestRealm && r != bridge.UnknownRealm
+	return isUser || r.IsAccount() || r == bridge.OperatorRealm
+}
+
+// WithTypedName completes the spec of a room that a visitor creates. Only the typed name shows whether it is random,
+// because the room's ID has lost the capitals.
+func (e *Env) WithTypedName(spec bridge.Spec, typed string) bridge.Spec {
+	if e.LooksRandom != nil && e.LooksRandom(bridge.RoomID(strings.TrimSpace(typed))) {
+		return spec.WithName(bridge.SecretName)
+	}
+	return spec
 }

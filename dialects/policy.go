@@ -21,6 +21,12 @@ type Policy struct {
 	ClosedBy func(bridge.RoomID) string
 	// FoldName returns the one form of all spellings of a name. Unless it is nil, all dialects ignore the case of typed names.
 	FoldName func(bridge.RoomID) bridge.RoomID
+	// RoomNames holds the names of rooms in the dialect's configuration, in which * matches any text. They are not folded.
+	RoomNames []string
+	// LooksRandom reports whether the capitals that FoldName removes mark a name as generated. It may be nil.
+	LooksRandom func(bridge.RoomID) bool
+	// IsCommonRoom reports whether RestrictRoom sets bridge.AttrCommonRoom for a name. It may be nil.
+	IsCommonRoom func(bridge.RoomID) bool
 	// Accounts is nil if the protocol has no password login.
 	Accounts *Accounts
 }

@@ -37,7 +37,41 @@ func (h *Host) FindDefined(ctx context.Context, typed bridge.RoomID) (found brid
 			found = max(found, name)
 		}
 	}
+	if found == "" {
+		return h.findTemporary(ctx, typed)
+	}
 	return found
+}
+
+// spellingLife exceeds the life of a temporary room.
+const spellingLife = 365 * 24 * time.Hour
+
+func spellingTicket(room bridge.RoomID) bridge.Secret {
+	return bridge.Secret("room spelling " + strings.ToLower(string(room)))
+}
+
+// RecordSpelling makes a temporary room of the operator known to FindDefined on all nodes. No list of rooms can do that,
+// because the room may be unlisted.
+func (h *Host) RecordSpelling(ctx context.Context, room bridge.RoomID) error {
+	if string(room) == strings.ToLower(string(room)) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	return h.stored.Tickets().Put(ctx, spellingTicket(room), []byte(room), time.Now().Add(spellingLife))
+}
+
+// findTemporary returns the name that RecordSpelling has stored, as long as the operator's room exists, or "".
+func (h *Host) findTemporary(ctx context.Context, typed bridge.RoomID) bridge.RoomID {
+	name, err := h.stored.Tickets().Get(ctx, spellingTicket(typed))
+	if err != nil {
+		return ""
+	}
+	room, err := h.Lookup(ctx, bridge.RoomID(name))
+	if bridge.CodeOf(err) == bridge.NotFound || err == nil && room.Realm != bridge.OperatorRealm {
+		return ""
+	}
+	return bridge.RoomID(name) // the caller's next request reports a failure
 }
 
 // listKeptNames returns the last known names during an outage of the database.

@@ -260,7 +260,7 @@ func TestIssuedNamesKeepTheirSpelling(t *testing.T) {
 		q := lobbyJoin("Team", "")
 		frames, err := s.joinLobby(q)
 		noError(t, err)
-		noError(t, s.access.Create(t.Context(), bridge.Spec{ID: "Team", Realm: bridge.TokenRealm})) // as a token does in open_rooms
+		noError(t, s.access.Create(t.Context(), bridge.Spec{ID: "Team", Realm: bridge.UserRealm("dev:ann")}))
 		s.openSpreed("Team", "")
 		q["again"], q["receipt"] = true, frames["receipt"]
 		_, err = s.joinLobby(q)
@@ -366,7 +366,7 @@ func TestSpreedsFrontPage(t *testing.T) {
 		"imported":      {settings: object{"type": "Room", "ignore_room_case": true}, want: frontPage},
 		"types":         {settings: object{"types": []any{object{"match": "^$", "type": "Conference"}}}, want: frontPage, connects: true},
 		"default_room":  {settings: object{"default_room": "lobby"}, want: "lobby", connects: true},
-		"with capitals": {settings: object{"default_room": "Lobby", "ignore_room_case": true}, want: "lobby", connects: true},
+		"with capitals": {settings: object{"default_room": "Lobby", "ignore_room_case": true}, want: "Lobby", connects: true},
 		"defined lobby": {rooms: []config.Room{{Name: "lobby"}}, want: "lobby", connects: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -387,8 +387,8 @@ func TestSpreedsFrontPage(t *testing.T) {
 				if kind := reply.Data.Room.Type; (kind == "Conference") != c.connects {
 					t.Errorf("the front page has the type %s", kind)
 				}
-				if c.want == "lobby" {
-					s.expectMembers("lobby", 3)
+				if c.want != frontPage {
+					s.expectMembers(c.want, 3)
 					return
 				}
 				noError(t, vera.Lock(t.Context(), "1234"))

@@ -50,6 +50,27 @@ func (set *dialectSet) roomRestrictions() (all []func(bridge.Spec) bridge.Spec) 
 	return all
 }
 
+// addNameRules applies each enabled dialect's rules for room names to the environment of all.
+func (set *dialectSet) addNameRules(e *dialects.Env) {
+	var fixed []string
+	for _, p := range set.policies("") {
+		if p.FoldName != nil {
+			e.FoldName, e.LooksRandom = p.FoldName, p.LooksRandom
+		}
+		if p.IsCommonRoom != nil {
+			e.IsCommonRoom = p.IsCommonRoom
+		}
+		fixed = append(fixed, p.RoomNames...)
+	}
+	e.ConfiguredNames = func() []string {
+		names := slices.Clone(fixed)
+		for _, server := range set.currentConfig().LiveKit {
+			names = append(append(names, server.Rooms...), server.OpenRooms...)
+		}
+		return names
+	}
+}
+
 // homeLimits returns the strictest limits of the lobby and the enabled dialects. They share their accounts and rooms, so
 // the page must not be a way around a dialect's limits.
 func (set *dialectSet) homeLimits() (l schedule.Limits, room bridge.Settings) {

@@ -64,11 +64,7 @@ func (set *dialectSet) completeEnv(shared dialects.Env) dialects.Env {
 	shared.CalendarDomain = calendarDomain(&set.cfg)
 	shared.Catalog = set.catalog
 	shared.GuestsByName = set.guestPolicy("").ByName != nil && set.closedBy() == nil
-	for _, p := range set.policies("") {
-		if p.FoldName != nil {
-			shared.FoldName = p.FoldName
-		}
-	}
+	set.addNameRules(&shared)
 	shared.MountCompanions = livekit.MountCompanions
 	shared.Refusals = &gate.LogLimiter{}
 	return shared

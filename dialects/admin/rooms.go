@@ -253,7 +253,7 @@ func (d *Dialect) command(w http.ResponseWriter, r *http.Request, c bridge.Comma
 // createRoom starts a room. It first stores a room with Keep, so that the room survives a restart.
 func (d *Dialect) createRoom(ctx context.Context, spec bridge.Spec) error {
 	if !spec.Keep || d.store == nil {
-		return d.host.Create(ctx, spec)
+		return d.createTemporaryRoom(ctx, spec)
 	}
 	if _, err := d.host.Lookup(ctx, spec.ID); err == nil {
 		return bridge.Errorf(bridge.Exists, "the room already exists")
@@ -271,6 +271,16 @@ func (d *Dialect) createRoom(ctx context.Context, spec bridge.Spec) error {
 		d.log.Warn("room creation failed, and its stored entry could not be removed", "room", string(spec.ID), "err", err)
 	}
 	return err
+}
+
+func (d *Dialect) createTemporaryRoom(ctx context.Context, spec bridge.Spec) error {
+	if err := d.host.Create(ctx, spec); err != nil || d.cfg.Access == nil {
+		return err
+	}
+	if err := d.cfg.Access.RecordSpelling(ctx, spec.ID); err != nil {
+		d.log.Warn("could not store the room's spelling; only its exact name leads to it", "room", string(spec.ID), "err", err)
+	}
+	return nil
 }
 
 // isRunningAs reports whether a room is running with the title and the access rules of spec.

@@ -49,7 +49,7 @@ func (h *connHandler) create(ctx context.Context, m message) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	spec := h.cfg.spec(id, q)
+	spec := h.conn.Env.WithTypedName(h.cfg.spec(id, q), q.ConferenceID)
 	if isGenerated {
 		spec = spec.WithName(bridge.SecretName)
 	}

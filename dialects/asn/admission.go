@@ -107,7 +107,7 @@ func (srv *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w adm
 	case !srv.mayCreate(j.claims):
 		return w, fail(rose.ConferenceNotFound, "there is no such conference")
 	default:
-		w.create, w.moderator = new(srv.adhocSpec(id, *j.claims)), true
+		w.create, w.moderator = new(srv.adhocSpec(id, *j.claims)), srv.hasOwner(id)
 	}
 	if j.claims != nil {
 		w.moderator = w.moderator || j.claims.grantsModerator(c) || c.moderates()
@@ -117,6 +117,11 @@ func (srv *server) admit(ctx context.Context, id bridge.RoomID, j joiner) (w adm
 	}
 	w.secret = srv.secretFor(c, j, w)
 	return w, nil
+}
+
+// hasOwner reports whether the creator of an unscheduled conference moderates it.
+func (srv *server) hasOwner(id bridge.RoomID) bool {
+	return srv.env.IsCommonRoom == nil || !srv.env.IsCommonRoom(id)
 }
 
 // adhocSpec returns the spec of an unscheduled conference. The third party generates the ID that its token is bound to.

@@ -47,6 +47,9 @@ func (c *caller) joinConference(ctx context.Context, a *rose.JoinConferenceArgum
 	if err != nil {
 		return outcome{}, err
 	}
+	if w.create != nil {
+		*w.create = c.server.env.WithTypedName(*w.create, a.ConferenceID)
+	}
 	switch {
 	case slices.ContainsFunc(c.handler.memberships, func(t *membership) bool { return t.room.ID == room }):
 		return outcome{}, fail(rose.Conflict, "this connection already has a party in this conference")

@@ -76,7 +76,7 @@ func (srv *server) reopenNamedRoom(r *request, was *resumptionRecord) error {
 	case bridge.CodeOf(err) != bridge.NotFound || !was.Unfinished:
 		return err
 	case srv.cfg.Create && was.Last.Realm == bridge.GuestRealm:
-		return srv.createNamedRoom(r, was.Room, was.Secret)
+		return srv.createNamedRoom(r, was.Room, string(was.Room), was.Secret)
 	}
 	return bridge.Errorf(bridge.Unavailable, "the room has not been reopened yet; try again")
 }

@@ -100,7 +100,7 @@ func (srv *server) byName(r *request) (reply, error) {
 		return reply{}, err
 	}
 	if _, err = srv.env.Host.Lookup(r.ctx(), room); bridge.CodeOf(err) == bridge.NotFound && srv.cfg.Create {
-		err = srv.createNamedRoom(r, room, secured.password())
+		err = srv.createNamedRoom(r, room, q.Name, secured.password())
 	} else if bridge.CodeOf(err) == bridge.NotFound {
 		srv.env.LogRefusedJoin(dialects.Remote(r.Request), room, "there is no such room, and creating rooms is disabled (dialects.k3k.create)")
 	}
@@ -114,8 +114,8 @@ func (srv *server) byName(r *request) (reply, error) {
 }
 
 // createNamedRoom creates a guest's room, unless it exists.
-func (srv *server) createNamedRoom(r *request, room bridge.RoomID, password string) error {
-	spec := srv.cfg.Room.namedSpec()
+func (srv *server) createNamedRoom(r *request, room bridge.RoomID, typed, password string) error {
+	spec := srv.env.WithTypedName(srv.cfg.Room.namedSpec(), typed)
 	spec.ID, spec.Secrets, spec.Creator = room, passwordSecrets(password), bridge.Creator{Remote: dialects.Remote(r.Request)}
 	if err := srv.env.Host.Create(r.ctx(), spec); bridge.CodeOf(err) != bridge.Exists {
 		return err

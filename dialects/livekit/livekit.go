@@ -180,7 +180,7 @@ type server struct {
 func (*Dialect) Policy(env dialects.Env) dialects.Policy {
 	c := DefaultConfig()
 	_ = env.Config(&c)
-	return dialects.Policy{Creates: c.Create}
+	return dialects.Policy{Creates: c.Create, RoomNames: c.OpenRooms}
 }
 
 // Mount implements dialects.Dialect.

@@ -204,7 +204,9 @@ func (c Config) card(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, bridge.MessageOf(err), http.StatusBadRequest)
 		return
 	}
-	room, _ = c.meeting.Env.ResolveName(r.Context(), room) // after a failure, the card has the typed name
+	if env := c.meeting.Env; env.LooksRandom == nil || !env.LooksRandom(room) { // its capitals keep a random name out of lists
+		room, _ = env.ResolveName(r.Context(), room) // after a failure, the card has the typed name
+	}
 	methods := []JoinMethod{}
 	if c.JoinMethods != nil {
 		methods = append(methods, c.JoinMethods(r, room)...)

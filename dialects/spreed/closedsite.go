@@ -70,29 +70,34 @@ func (s *siteRules) newSpec(t joinAttempt) *bridge.Spec {
 	return spec
 }
 
-// restrictRoom is the dialects.Policy.RestrictRoom. On a closed site, the default room and the global room get the site's
-// rules, whichever client comes first. None of that client's passwords and settings remain.
-func (s *siteRules) restrictRoom(spec bridge.Spec) bridge.Spec {
-	var keys []roomKey
-	if s.names.isNamed(spec.ID, s.cfg.DefaultRoom) {
+// listCommonKeys returns the keys under which a room is the default room or the global room.
+func (s *siteRules) listCommonKeys(room bridge.RoomID) (keys []roomKey) {
+	if s.names.isNamed(room, s.cfg.DefaultRoom) {
 		keys = append(keys, roomKey{})
 	}
-	isGlobal := s.names.isNamed(spec.ID, s.cfg.GlobalRoom)
-	if isGlobal {
+	if s.names.isNamed(room, s.cfg.GlobalRoom) {
 		keys = append(keys, roomKey{Name: s.cfg.GlobalRoom})
 	}
-	if len(keys) > 0 && spec.Public() { // no moderator could undo the opener's waiting room, maximum or time limit
-		spec.Settings = bridge.Settings{}
-	}
-	needsAccount := slices.ContainsFunc(keys, func(k roomKey) bool { return s.needsAccount(k, false) })
-	lacksCode := len(keys) > 0 && len(s.cfg.Codes) > 0 && spec.Attrs[attrCreatorHasCode] == ""
-	if spec.Public() && (needsAccount || lacksCode) {
-		spec = bridge.Spec{ID: spec.ID, Creator: spec.Creator, Users: needsAccount, Secrets: pinSecrets(s.defaultSecret())}
-	}
-	if len(keys) > 0 {
+	return keys
+}
+
+// isCommonRoom is the dialects.Policy.IsCommonRoom.
+func (s *siteRules) isCommonRoom(room bridge.RoomID) bool { return len(s.listCommonKeys(room)) > 0 }
+
+// restrictRoom is the dialects.Policy.RestrictRoom. The default room and the global room get the site's rules, whichever
+// client comes first. On a closed site, none of that client's passwords remain.
+func (s *siteRules) restrictRoom(spec bridge.Spec) bridge.Spec {
+	if keys := s.listCommonKeys(spec.ID); len(keys) > 0 {
+		needsAccount := slices.ContainsFunc(keys, func(k roomKey) bool { return s.needsAccount(k, false) })
+		lacksCode := len(s.cfg.Codes) > 0 && spec.Attrs[attrCreatorHasCode] == ""
+		if needsAccount && !spec.Users || lacksCode {
+			spec = bridge.Spec{ID: spec.ID, Creator: spec.Creator, Secrets: pinSecrets(s.defaultSecret())}
+		}
+		// No moderator could undo the opener's waiting room, maximum, time limit or exclusion of guests.
+		spec.Settings, spec.Users = bridge.Settings{}, needsAccount
 		markRoom(&spec, bridge.AttrCommonRoom)
 	}
-	if isGlobal || hasRandomName(spec) {
+	if s.names.isNamed(spec.ID, s.cfg.GlobalRoom) || hasRandomName(spec) {
 		markRoom(&spec, bridge.AttrSecretName)
 	}
 	return spec

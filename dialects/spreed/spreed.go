@@ -14,6 +14,7 @@ package spreed
 
 import (
 	"net/http"
+	"strings"
 	"sync/atomic"
 
 	"dragoman/bridge"
@@ -67,9 +68,10 @@ func (Dialect) Policy(env dialects.Env) dialects.Policy {
 	_ = env.Config(&c)
 	names, _ := newRoomNamer(c)
 	rules := &siteRules{c, names}
-	p := dialects.Policy{Creates: c.Create, Rank: 1, RestrictRoom: rules.restrictRoom}
+	p := dialects.Policy{Creates: c.Create, Rank: 1, RestrictRoom: rules.restrictRoom, IsCommonRoom: rules.isCommonRoom}
 	if c.IgnoreRoomCase {
-		p.FoldName = foldName
+		p.FoldName, p.LooksRandom = foldName, looksGenerated
+		p.RoomNames = []string{strings.TrimSpace(c.DefaultRoom), strings.TrimSpace(c.GlobalRoom)}
 	}
 	if c.isClosed() {
 		p.ClosedBy = rules.closedBy

@@ -97,7 +97,7 @@ func (h *connHandler) joinRoom(ctx context.Context, q *joinFields) (*bridge.Sess
 	if err != nil {
 		return nil, err
 	}
-	q.Room = string(invite.Room)
+	q.typed, q.Room = q.Room, string(invite.Room)
 	req := bridge.JoinRequest{Room: invite.Room, ID: q.participantID(), Name: q.Name, Kind: bridge.Guest, Dialect: Name, Shows: shows, Secret: q.Password, Key: q.Key}
 	req.Knocks = true
 	if was, ok := h.server.openReceipt(q.Receipt); ok && q.Again && was.ID == req.ID && cmp.Or(was.Named, was.Room) == req.Room {
@@ -169,7 +169,7 @@ func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, q 
 	}
 	firstName := hashName(req, cmp.Or(q.FirstName, q.Name))
 	if q.Create && policy.Create != nil {
-		if err := h.createRoom(ctx, req, firstName); err != nil && bridge.CodeOf(err) != bridge.Exists {
+		if err := h.createRoom(ctx, req, q.typed, firstName); err != nil && bridge.CodeOf(err) != bridge.Exists {
 			return nil, err
 		}
 	}
@@ -191,7 +191,7 @@ func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, q 
 }
 
 // createRoom creates a room whose only moderator is the holder of the request's key.
-func (h *connHandler) createRoom(ctx context.Context, req bridge.JoinRequest, nameHash string) error {
+func (h *connHandler) createRoom(ctx context.Context, req bridge.JoinRequest, typed, nameHash string) error {
 	spec := *h.server.Policy.Create
 	spec.HidesEarlierChat = true
 	password, mark := creatorSecret(req)
@@ -200,7 +200,7 @@ func (h *connHandler) createRoom(ctx context.Context, req bridge.JoinRequest, na
 	if req.Secret != "" {
 		spec.Secrets[bridge.Speaker], spec.Secrets[bridge.Listener] = req.Secret, req.Secret
 	}
-	return h.conn.Env.Host.Create(ctx, spec)
+	return h.conn.Env.Host.Create(ctx, h.conn.Env.WithTypedName(spec, typed))
 }
 
 // creatorSecret derives the moderator password of a guest's room, and the public value of attrCreator.

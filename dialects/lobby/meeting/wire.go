@@ -54,6 +54,8 @@ type joinFields struct {
 	FirstName string `json:"firstName"` // the name before the user's first rename in this room, if there was one
 
 	Polls choiceList[bridge.MessageID] `json:"polls"` // those that the page has seen running
+
+	typed string // Room as the page has sent it; joinRoom replaces Room
 }
 
 type groupPlan struct {
