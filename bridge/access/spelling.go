@@ -50,8 +50,8 @@ func spellingTicket(room bridge.RoomID) bridge.Secret {
 	return bridge.Secret("room spelling " + strings.ToLower(string(room)))
 }
 
-// RecordSpelling makes a temporary room of the operator known to FindDefined on all nodes. No list of rooms can do that,
-// because the room may be unlisted.
+// RecordSpelling makes a temporary room of the operator known to FindDefined on all nodes, which then need not
+// list each other's rooms for a visitor.
 func (h *Host) RecordSpelling(ctx context.Context, room bridge.RoomID) error {
 	if string(room) == strings.ToLower(string(room)) {
 		return nil

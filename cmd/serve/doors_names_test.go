@@ -161,3 +161,16 @@ func TestPageReconnectsToARoomThatYields(t *testing.T) {
 		s.expectMembers("ops", 1)
 	})
 }
+
+func TestOpenerOfACommonRoomExcludesNoGuests(t *testing.T) {
+	runVirtual(t, func(t *testing.T) {
+		s := startFoldingSite(t)
+		for _, room := range []bridge.RoomID{"Main", "other"} { // as NkMEDIA does outside development mode
+			noError(t, s.access.Create(t.Context(), bridge.Spec{ID: room, Creator: bridge.Creator{User: "file:ann"}, Users: true}))
+		}
+		s.openSpreed("", "")
+		if s.dialSpreed().Join(t.Context(), "other", "") == nil {
+			t.Error("a guest has entered a conference of accounts")
+		}
+	})
+}
