@@ -17,7 +17,7 @@ func (c Say) apply(r *room, m *member) error {
 	case r.interceptVote(m, c.Text):
 		return nil
 	case r.isRemoteVote(m, c.Text):
-		return r.forwardVote(m, r.chat.remotePoll.wrapVote(c.Text))
+		return r.forwardVote(m, r.chat.remotePolls.wrapVote(c.Text))
 	}
 	return c.post(r, m)
 }
@@ -210,7 +210,7 @@ func (c Send) deliver(r *room, m, to *member) error {
 		}
 	}
 	if c.Topic == topicRemotePoll {
-		r.chat.remotePoll.update(c.Data)
+		r.chat.remotePolls = r.chat.remotePolls.update(c.Data)
 	}
 	e := Data{From: m.ID, To: c.To, Topic: c.Topic, Data: slices.Clone(c.Data), Notice: c.Notice}
 	if to != nil {

@@ -21,7 +21,7 @@ type chatLog struct {
 	archive     *archive  // persists the chat; may be nil
 	boundary    Stamp     // no new message is dated earlier; see drawBoundary
 
-	remotePoll remotePoll // its votes are not chat
+	remotePolls remotePolls // their votes are not chat
 }
 
 // missedSince returns the time from which a member lacks the messages that this instance lacks. An earlier connection has

@@ -104,16 +104,16 @@ func (p *Poll) voteByChat(args string, cast func(Vote) error) Notice {
 type votingState struct {
 	poll    *Poll
 	sawPoll bool
-	remote  remotePoll // a local poll takes precedence
+	remote  remotePolls // a local poll takes precedence
 }
 
 // forwards reports whether votes go to a federated site.
-func (v votingState) forwards() bool { return v.remote.Running && !v.poll.IsRunning() }
+func (v votingState) forwards() bool { return v.remote.isRunning() && !v.poll.IsRunning() }
 
 // findVote is parseVote for the messages that a session intercepts. After a poll, these exclude similar
 // commands, such as "/veto".
 func (v votingState) findVote(text string) (args string, ok bool) {
-	if v.poll.IsRunning() || v.remote.Running || v.sawPoll && latePattern.MatchString(normalizeCommand(text)) {
+	if v.poll.IsRunning() || v.remote.isRunning() || v.sawPoll && latePattern.MatchString(normalizeCommand(text)) {
 		return parseVote(text)
 	}
 	return "", false
@@ -144,9 +144,12 @@ func (st *sessionState) trackPolls(e Event) {
 		st.mu.Lock()
 		defer st.mu.Unlock()
 		if e.Topic == topicRemotePoll {
-			st.voting.remote.update(e.Data)
-		} else if e.Topic == TopicNotice && announcesPublicVote(e.AsNotice()) { // a node of 0.11.0 sends only the notice
-			st.voting.remote.Running, st.voting.sawPoll = true, true
+			st.voting.remote = st.voting.remote.update(e.Data)
+		} else if e.Topic == TopicNotice && announcesPublicVote(e.AsNotice()) {
+			st.voting.sawPoll = true
+			if !st.voting.remote.isRunning() { // a node of 0.11.0 sends only the notice
+				st.voting.remote = remotePolls{{}}
+			}
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // A federated site announces its poll by a notice, and expects the votes as chat. This file sends them to that site, and to
-// no participant or other site.
+// no participant or other site. The notice keeps its warning, because a server on the way may still show the votes.
 
 // PublicVote ends the notice of a poll for a participant of a federated server. A Dragoman recognizes such a poll by it, so
 // the text must not change.
@@ -24,12 +24,11 @@ const (
 type PollSite struct {
 	Server string // the name of a server to which this site connects
 	Client string // a site that connects to this one; see SiteOfClient
-	Direct bool   // no LiveKit server is in between, whose participants would read the votes
 }
 
 // SiteOfClient returns the site whose hidden connection a participant is.
 func SiteOfClient(p Participant) PollSite {
-	return PollSite{Client: p.Attrs[AttrVia] + " " + p.Attrs[AttrSites], Direct: true}
+	return PollSite{Client: p.Attrs[AttrVia] + " " + p.Attrs[AttrSites]}
 }
 
 // RelayNotice returns the commands that deliver a notice from the site to a participant.
@@ -53,29 +52,47 @@ func (e Said) IsForServer(name string) bool {
 	return json.Unmarshal([]byte(e.Attrs[attrPollSite]), &site) != nil || site == PollSite{} || site.Server == name
 }
 
-// remotePoll is the latest poll of a federated site.
+// remotePoll reports the start or end of a federated site's poll.
 type remotePoll struct {
 	Site    PollSite
 	Running bool
 }
 
-// update applies a message with topicRemotePoll. The end of another site's poll changes nothing.
-func (p *remotePoll) update(data []byte) {
+// maxRemotePolls bounds remotePolls, because a site may leave without ending its poll.
+const maxRemotePolls = 8
+
+// remotePolls lists the federated sites whose polls are running, the latest last. Copies share it, so it is not modified in place.
+type remotePolls []PollSite
+
+func (p remotePolls) isRunning() bool { return len(p) > 0 }
+
+// update returns the list after a message with topicRemotePoll. It drops the unknown site, whose poll has no end.
+func (p remotePolls) update(data []byte) remotePolls {
 	var next remotePoll
-	if json.Unmarshal(data, &next) == nil && (next.Running || next.Site == p.Site) {
-		*p = next
+	if json.Unmarshal(data, &next) != nil {
+		return p
 	}
+	p = slices.DeleteFunc(slices.Clone(p), func(s PollSite) bool { return s == next.Site || s == PollSite{} })
+	if next.Running {
+		p = append(p, next.Site)
+	}
+	return p[max(0, len(p)-maxRemotePolls):]
 }
 
-// wrapVote returns the command that forwards a vote. attrForwardedAnswer makes a room on a node of 0.11.0 withhold it too.
-func (p remotePoll) wrapVote(text string) Say {
-	site, _ := json.Marshal(p.Site) // strings and booleans always have an encoding
+// wrapVote returns the command that forwards a vote to the latest site. attrForwardedAnswer makes a room on a node of
+// 0.11.0 withhold it too. The list must not be empty.
+func (p remotePolls) wrapVote(text string) Say {
+	site, _ := json.Marshal(p[len(p)-1]) // strings always have an encoding
 	return Say{ID: NewMessageID(), Text: text, Attrs: map[string]string{attrForwardedAnswer: "true", attrPollSite: string(site)}}.Unstored()
 }
 
 // forwardVote runs a vote in the poll of a federated site, which replies to it.
 func (st *sessionState) forwardVote(ctx context.Context, line commandLine) (Notice, error) {
-	return Notice{}, sessionLink{st}.routeCommand(ctx, st.loadVoting().remote.wrapVote(line.args))
+	polls := st.loadVoting().remote
+	if !polls.isRunning() { // the poll has ended since findChatCommand
+		return NewNotice("command.vote.noPoll"), nil
+	}
+	return Notice{}, sessionLink{st}.routeCommand(ctx, polls.wrapVote(line.args))
 }
 
 // forwardVote delivers a Say with attrPollSite, even if the chat is off.
@@ -105,30 +122,5 @@ func (r *room) forwardVote(m *member, c Say) error {
 
 // isRemoteVote reports whether a message is a vote of a participant whose session has yet to learn of a site's poll.
 func (r *room) isRemoteVote(m *member, text string) bool {
-	return r.chat.remotePoll.Running && !m.IsRemote() && IsVote(text)
-}
-
-// dropVoteWarnings removes NoticePublicVote from the notices of a poll whose votes stay secret. The poll's site cannot
-// know that. A remote participant keeps the sentence, because its own server decides.
-func (st *sessionState) dropVoteWarnings(events []Event) []Event {
-	for i, e := range events {
-		if d, ok := e.(Data); ok && d.Topic == TopicNotice && st.loadVoting().remote.Site.Direct && !st.loadCommandView().remote {
-			c := d.AsNotice().withoutVoteWarning().Command(d.To)
-			d.Data, d.Notice = c.Data, c.Notice
-			events[i] = d
-		}
-	}
-	return events
-}
-
-func (n Notice) withoutVoteWarning() Notice {
-	if !announcesPublicVote(n) {
-		return n
-	}
-	if inner, ok := n.Args["notice"]; ok { // see AsRemote
-		n.Args = map[string]Notice{"notice": inner.withoutVoteWarning()}
-	}
-	n.Items = slices.DeleteFunc(slices.Clone(n.Items), func(item Notice) bool { return item.Kind == NoticePublicVote })
-	n.Text = strings.TrimSuffix(n.Text, PublicVote)
-	return n
+	return r.chat.remotePolls.isRunning() && !m.IsRemote() && IsVote(text)
 }

@@ -83,8 +83,8 @@ func TestVoteReachesOnlyThePollsSite(t *testing.T) {
 			near, hub := bridge.SiteOfClient(r.near.At.Self), bridge.PollSite{Server: "hub"}
 			r.expectReaders(r.ann, "/vote for me", all)
 
-			if text := r.relay(near, start); !strings.HasSuffix(text, "such as /vote 2.") {
-				t.Errorf("the notice of a secret vote is %q", text)
+			if text := r.relay(near, start); !strings.HasSuffix(text, bridge.PublicVote) {
+				t.Errorf("a server behind the site may show the vote, but the notice is %q", text)
 			}
 			equal(t, "a command for the dialect", r.ann.IsChatCommand("/vote 2"), true)
 			r.expectReaders(r.ann, "/vote 2", "near")
@@ -92,9 +92,7 @@ func TestVoteReachesOnlyThePollsSite(t *testing.T) {
 			r.expectReaders(r.ann, "I vote for 2", all)
 			r.expectReaders(r.Enter("Ann after a reload", bridge.Speaker), "/vote 1", "near")
 
-			if text := r.relay(hub, start); !strings.HasSuffix(text, bridge.PublicVote) {
-				t.Errorf("the notice of a vote through a LiveKit server is %q", text)
-			}
+			r.relay(hub, start)
 			r.relay(near, remotePollNotice(true))
 			r.expectReaders(r.ann, "/vote 2", "hub")
 
@@ -103,6 +101,23 @@ func TestVoteReachesOnlyThePollsSite(t *testing.T) {
 			r.expectReaders(r.ann, "/veto 2", all)
 		})
 	}
+}
+
+func TestVoteGoesToTheLatestRunningPoll(t *testing.T) {
+	r := newFederatedRoom(t)
+	near, hub := bridge.SiteOfClient(r.near.At.Self), bridge.PollSite{Server: "hub"}
+	r.relay(near, remotePollNotice(false))
+	for range 20 { // a site repeats its notice for each late joiner
+		r.relay(hub, remotePollNotice(false))
+	}
+	r.expectReaders(r.ann, "/vote 2", "hub")
+
+	r.relay(hub, remotePollNotice(true))
+	r.expectReaders(r.ann, "/vote 2", "near")
+	r.expectReaders(r.Enter("Ann after a reload", bridge.Speaker), "/vote 1", "near")
+
+	r.relay(near, remotePollNotice(true))
+	r.expectReaders(r.ann, "/vote 2", "")
 }
 
 // A node of 0.11.0 relays the notice without naming the site.

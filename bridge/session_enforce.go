@@ -302,7 +302,6 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 	}
 	events = st.repeatDecisions(events)
 	st.updateCommandView(events)
-	events = st.dropVoteWarnings(events)
 	events = st.addOverdueNotices(events, keep != nil)
 	events = st.addCaptionLines(events)
 	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(st.hideUnlisted(st.limitEvents(events)))))

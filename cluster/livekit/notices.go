@@ -24,10 +24,9 @@ const (
 	noticeLostData    bridge.NoticeKind = "notice.federation.lostData"
 )
 
-// postNotice sends a puppet's notice to its participant. Any goroutine may call it. A puppet receives notices only from
-// a Dragoman to which it is connected; the roster delivers those that pass a LiveKit server.
+// postNotice sends a puppet's notice to its participant. Any goroutine may call it.
 func (r *room) postNotice(server string, to bridge.ParticipantID, n bridge.Notice) {
-	r.post(func() { r.sendNotice(bridge.PollSite{Server: server, Direct: true}, n, to) })
+	r.post(func() { r.sendNotice(bridge.PollSite{Server: server}, n, to) })
 }
 
 func (r *room) sendNotice(from bridge.PollSite, n bridge.Notice, to ...bridge.ParticipantID) {

@@ -52,10 +52,8 @@ func (m meeting) voteRemotely(polling, voting site, l *catalog.Language) {
 	m.must(m.startPoll(voting, "Tea?").StopPoll(m.ctx, "Tea?"))
 	chair := m.startPoll(polling, "Lunch?")
 	poll := bridge.Poll{Topic: "Lunch?", Choices: []string{"yes", "no"}}
-	secret := l.Format(poll.Notice().AsRemote())
-	public := l.Format(bridge.JoinNotices(bridge.Sentences, poll.Notice(), bridge.NewNotice(bridge.NoticePublicVote)).AsRemote())
-	m.must(voter.Wait(m.ctx, secret, func() bool { return countChat(voter, secret)+countChat(voter, public) > 0 })) // depends on the route and the release
-	local.Say("/vote 3")                                                                                            // invalid, so that the result does not depend on its timing
+	m.reads(voter, l.Format(bridge.JoinNotices(bridge.Sentences, poll.Notice(), bridge.NewNotice(bridge.NoticePublicVote)).AsRemote()))
+	local.Say("/vote 3") // invalid, so that the result does not depend on its timing
 	voter.Say("/vote 2")
 	m.reads(voter, l.Text(bridge.NoticeVoteCounted, "choices", bridge.Quote("no")))
 	m.must(chair.StopPoll(m.ctx, "Lunch?"))

@@ -36,7 +36,7 @@ func TestVotesOfFederatedParticipants(t *testing.T) {
 			chair := m.startPoll(sites[0], "Lunch?")
 			const choices = ` is running. 1: "yes", 2: "no". To vote, send /vote and a number in the chat, such as /vote 2.`
 			const counted = `Your vote for "no" was counted.`
-			m.reads(piet, `On the other server: The poll "Lunch?"`+choices)
+			m.reads(piet, `On the other server: The poll "Lunch?"`+choices+bridge.PublicVote)
 			winnie.Say("/vote 1")
 			m.reads(winnie, `Your vote for "yes" was counted.`)
 			piet.Say("/vote 2")
@@ -49,7 +49,7 @@ func TestVotesOfFederatedParticipants(t *testing.T) {
 
 			// Winnie's server has had a poll of its own, and must now pass her vote on.
 			m.startPoll(sites[1], "Tea?")
-			m.reads(winnie, `On the other server: The poll "Tea?"`+choices)
+			m.reads(winnie, `On the other server: The poll "Tea?"`+choices+bridge.PublicVote)
 			winnie.Say("/vote 2")
 			m.reads(winnie, counted)
 
