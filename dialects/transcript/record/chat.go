@@ -22,8 +22,9 @@ func (r *Transcriber) KeepChat() { r.d.chat = nil }
 // chatTexts assigns placeholders to the texts that clients send. Equal texts get equal placeholders, which is all that a
 // replay needs.
 type chatTexts struct {
-	sent  *cache[string] // the replacement of each text, by hashText
-	count int
+	sent      *cache[string]   // the replacement of each text, by hashText
+	pollWords *cache[struct{}] // the words of polls' choices and notices, by hashText
+	count     int
 }
 
 // hiddenText is the pattern that replaces a server's text.
@@ -39,12 +40,15 @@ func (c *chatTexts) replace(text string) string {
 	if strings.TrimSpace(text) == "" {
 		return text
 	}
+	if c.isPlainVote(text) { // even if the same text was no vote before its poll
+		c.sent.put(hashText(text), strings.TrimSpace(text))
+	}
 	if known, ok := c.sent.get(hashText(text)); ok {
 		return known
 	}
 	var replacement string
 	switch word, args := bridge.SplitChatCommand(text); {
-	case bridge.IsVote(text) && numericVote.MatchString(text), word != "" && isCommandArgument(args):
+	case word != "" && isCommandArgument(args):
 		replacement = strings.TrimSpace(text)
 	case bridge.IsVote(text):
 		replacement = "/vote " + c.newPlaceholder(0)
@@ -67,7 +71,29 @@ func (c *chatTexts) newPlaceholder(size int) string {
 	return text
 }
 
-var numericVote = regexp.MustCompile(`^\PL{0,3}\pL{1,7}\PL{0,24}$`)
+var (
+	wordPattern = regexp.MustCompile(`\pL+`)
+	voteCommand = regexp.MustCompile(`^\PL*(vote|\pL{1,7})`) // the word may be mistyped
+)
+
+func (c *chatTexts) addPollWords(text string) {
+	for _, word := range wordPattern.FindAllString(strings.ToLower(text), -1) {
+		c.pollWords.put(hashText(word), struct{}{})
+	}
+}
+
+// isPlainVote reports whether a text is a vote that has no words other than a poll's. The server understands no other
+// vote, so a placeholder gets the same reply.
+func (c *chatTexts) isPlainVote(text string) bool {
+	if !bridge.IsVote(text) {
+		return false
+	}
+	args := voteCommand.ReplaceAllString(strings.ToLower(text), "")
+	return !slices.ContainsFunc(wordPattern.FindAllString(args, -1), func(word string) bool {
+		_, known := c.pollWords.get(hashText(word))
+		return !known && word != "and"
+	})
+}
 
 func isCommandArgument(args string) bool {
 	return slices.Contains(commandArguments(), strings.ToLower(strings.TrimRight(args, ".,:;! ")))
@@ -94,6 +120,9 @@ func (c *chatTexts) expect(text string) any {
 	kind := transcript.NoticeKind(text)
 	if kind == "" || quotesChat().MatchString(text) && !slices.Contains(quotingKinds, kind) { // the quotation may resemble a notice
 		return hiddenText{transcript.MatcherOf("$any", true)}
+	}
+	if strings.Contains(text, "/vote") { // a poll's notice, which lists the choices
+		c.addPollWords(text)
 	}
 	return hiddenText{transcript.MatcherOf("$notice", transcript.RecordedKind(kind))}
 }
@@ -154,6 +183,9 @@ func (h chatHider) hide(path []string, v any, isChat bool) any {
 }
 
 func (h chatHider) hideString(path []string, text string, isChat bool) any {
+	if slices.Contains(path, "choices") {
+		h.chat.addPollWords(text)
+	}
 	switch {
 	case isChat && h.quirks.WrapsChat(path):
 		return h.hideWrapped(text)

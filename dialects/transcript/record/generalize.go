@@ -53,7 +53,7 @@ func newGeneralizer(dialect string) *generalizer {
 		quirks: quirks.Of(dialect), known: newCache[variable](), said: newCache[struct{}](), counts: map[string]int{}, clients: map[string]*clientState{},
 		escape: strings.NewReplacer("${", "$${"), accounts: newCache[struct{}](),
 		roster: roster{own: newCache[struct{}](), outsiders: map[string]time.Time{}}, leaving: newCache[struct{}](),
-		chat: &chatTexts{sent: newCache[string]()},
+		chat: &chatTexts{sent: newCache[string](), pollWords: newCache[struct{}]()},
 	}
 }
 
