@@ -1,11 +1,11 @@
 package k3k
 
 import (
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
-	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule"
 )
@@ -50,31 +50,28 @@ func (srv *server) checkSearcher(r *request) error {
 	if srv.checkHost(r) == nil {
 		return nil
 	}
-	moderates, err := srv.moderatesMeeting(r)
-	if err != nil || moderates {
+	owns, err := srv.ownsMeeting(r)
+	if err != nil || owns {
 		return err
 	}
-	srv.env.Log.Info("user search refused: the account may not host (oidc.host_claim), and is no co-host", "account", r.me.ID)
+	srv.env.Log.Info("user search refused: the account may not host (oidc.host_claim), and owns no meeting", "account", r.me.ID)
 	return errDenied
 }
 
-// searchedMeetings is the number of meetings per kind in which moderatesMeeting looks for the user's role.
+// searchedMeetings is the number of meetings per kind in which ownsMeeting looks for one of the user's own.
 const searchedMeetings = 100
 
-// moderatesMeeting reports whether the user is the owner or a co-host of a meeting that has not ended.
-func (srv *server) moderatesMeeting(r *request) (bool, error) {
+// ownsMeeting reports whether the user owns a meeting that has not ended. A co-host cannot invite an account.
+func (srv *server) ownsMeeting(r *request) (bool, error) {
 	me := schedule.PersonOf(r.me)
 	for _, q := range []persist.Query{{From: time.Now()}, {Timeless: new(true)}} {
-		q.Viewer, q.Mail, q.Limit, q.Attendees = r.me.ID, me.Mail, searchedMeetings, 1<<20
+		q.Viewer, q.Mail, q.Limit = r.me.ID, me.Mail, searchedMeetings
 		page, err := srv.listMeetings(r.ctx(), q)
 		if err != nil {
 			return false, err
 		}
-		for _, e := range page.Entries {
-			rights, err := srv.env.Schedule().AccessOf(r.ctx(), me, e.Meeting)
-			if err != nil || rights.Role == bridge.Moderator && !e.Cancelled {
-				return err == nil, err
-			}
+		if slices.ContainsFunc(page.Entries, func(e persist.Entry) bool { return me.Owns(e.Meeting) && !e.Cancelled }) {
+			return true, nil
 		}
 	}
 	return false, nil

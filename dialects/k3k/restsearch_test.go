@@ -6,9 +6,16 @@ import (
 	"strings"
 	"testing"
 
+	"dragoman/bridge"
 	"dragoman/bridge/store"
 	"dragoman/dialects/k3k"
 )
+
+func (p *planner) readID(user bridge.Secret) string {
+	var me struct{ ID string }
+	must(p.t, p.rest(user).Do(p.t.Context(), http.MethodGet, "/users/me", nil, &me))
+	return me.ID
+}
 
 func TestSearchCanBeTurnedOff(t *testing.T) {
 	var log strings.Builder
@@ -19,6 +26,10 @@ func TestSearchCanBeTurnedOff(t *testing.T) {
 		if found, err := p.try("GET /users/find?q=ben", ""); err == nil {
 			t.Errorf("the search has found %s", found)
 		}
+		if found, err := p.try("GET /users/"+p.readID("ben"), ""); err == nil {
+			t.Errorf("an ID has revealed %s", found)
+		}
+		p.do("GET /users/"+p.readID("ann"), "")
 		event, _ := p.createSeries()
 		p.do("POST "+event+"/invites", `{"email":"ben@example.org"}`)
 	})

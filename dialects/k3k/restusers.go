@@ -153,10 +153,16 @@ func checkLength(field string, v *string, most int) error {
 	return &invalidField{field, "invalid_length", "the text is too long"}
 }
 
+// user handles GET users/{id}. An ID can be computed from an account's name, so reading another profile counts as a search.
 func (srv *server) user(r *request) (reply, error) {
 	var id persist.AccountID
 	if id.UnmarshalText([]byte(r.PathValue("user"))) != nil {
 		return reply{}, bridge.Errorf(bridge.NotFound, "there is no such user")
+	}
+	if id != r.me.ID {
+		if err := srv.checkSearcher(r); err != nil {
+			return reply{}, err
+		}
 	}
 	a, err := srv.env.Store.Accounts().Get(r.ctx(), id)
 	return reply{body: srv.public(a)}, err
