@@ -2,6 +2,9 @@ package dialects
 
 import (
 	"context"
+	"net/http"
+	"net/url"
+	"slices"
 
 	"dragoman/bridge"
 )
@@ -27,4 +30,37 @@ func avatarSources(routes []Route) map[string]AvatarSource {
 		}
 	}
 	return all
+}
+
+// AvatarRoots returns the URLs below which a dialect's avatars are, for the browser that has sent r. Only the
+// configuration determines them, never another client.
+type AvatarRoots func(r *http.Request) []string
+
+// An AvatarURLDialect is a Dialect whose participants' avatar URLs may be on another origin than the page that shows them.
+type AvatarURLDialect interface {
+	Dialect
+	// AvatarRoots returns the function that lists the locations of the dialect's avatars.
+	AvatarRoots(env Env) AvatarRoots
+}
+
+func listAvatarRoots(routes []Route) (all []AvatarRoots) {
+	for _, route := range routes {
+		if d, ok := route.Dialect.(AvatarURLDialect); ok {
+			all = append(all, d.AvatarRoots(route.Env))
+		}
+	}
+	return all
+}
+
+// ListAvatarOrigins returns the origins from which the page requested by r may load the avatars of other dialects.
+func (e Env) ListAvatarOrigins(r *http.Request) (origins []string) {
+	for _, list := range e.avatarRoots {
+		for _, root := range list(r) {
+			if u, err := url.Parse(root); err == nil && u.Scheme != "" && u.Host != "" {
+				origins = append(origins, u.Scheme+"://"+u.Host)
+			}
+		}
+	}
+	slices.Sort(origins)
+	return slices.Compact(origins)
 }

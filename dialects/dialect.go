@@ -100,6 +100,8 @@ type Env struct {
 	// Unsupported lists a request for the operator. It may be nil; see ReportUnsupported.
 	Unsupported func(name, userAgent string)
 
+	avatarRoots []AvatarRoots // set by NewRouter; see ListAvatarOrigins
+
 	Avatars    map[string]AvatarSource // by dialect name; set by NewRouter
 	Handshakes *Handshakes             // set by NewRouter; see Conn.QueueOffer
 	Returns    *Returns                // shared by all dialects; may be nil

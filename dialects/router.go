@@ -42,9 +42,10 @@ func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 		prefixes: map[string]http.Handler{}, roots: map[string]http.Handler{}, labels: map[string]http.Handler{}, fallback: fallback,
 	}
 	avatars, handshakes := avatarSources(routes), NewHandshakes(defaultHandshakeBudget())
+	avatarRoots := listAvatarRoots(routes)
 	for _, route := range routes {
 		name := route.Dialect.Name()
-		route.Env.Avatars, route.Env.Handshakes = avatars, handshakes
+		route.Env.Avatars, route.Env.avatarRoots, route.Env.Handshakes = avatars, avatarRoots, handshakes
 		mux := http.NewServeMux()
 		if err := route.Dialect.Mount(mux, route.Env); err != nil {
 			return nil, fmt.Errorf("dialect %s: %w", name, err)

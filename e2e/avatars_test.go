@@ -6,8 +6,12 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"os"
+	"strings"
 	"testing"
+	"testing/fstest"
 
+	"dragoman/config"
 	asn "dragoman/dialects/asn/client"
 	"dragoman/dialects/asn/rose"
 	spreed "dragoman/dialects/spreed/client"
@@ -84,5 +88,38 @@ func TestAvatarsCrossDialects(t *testing.T) {
 	defer resp.Body.Close()
 	if data, err := io.ReadAll(resp.Body); err != nil || string(data) != ofAnn {
 		t.Errorf("Sam got %q from %s: %v", data, url, err)
+	}
+}
+
+// TestSpreedPageLoadsOnlyTheSitesPictures checks that the URL in another client's status cannot make a browser contact its host.
+func TestSpreedPageLoadsOnlyTheSitesPictures(t *testing.T) {
+	t.Parallel()
+	assets := t.TempDir()
+	if err := os.CopyFS(assets, fstest.MapFS{
+		"static/js/main.js": {}, "html/main.html": {Data: []byte(`<%define "mainPage"%>page<%end%>`)},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	for want, others := range map[string][]config.Dialect{
+		"":                         {{Name: "k3k", Enabled: true}, {Name: "asn", Enabled: true}},
+		" https://avatars.example": {{Name: "k3k", Enabled: true, Settings: map[string]any{"avatar_prefix": "https://avatars.example/avatar/"}}},
+		" http://asn.example":      {{Name: "asn", Enabled: true, Hosts: []string{"asn.example"}}},
+	} {
+		n := node.Start(t, node.Options{Config: func(c *config.Config) {
+			c.Dialects = append(others, config.Dialect{Name: "spreed", Enabled: true, Settings: map[string]any{"assets": assets}})
+		}})
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+n.Ports().HTTP+"/spreed/team", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Host = "meet.example"
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		if got := resp.Header.Get("Content-Security-Policy"); !strings.Contains(got, "img-src 'self' data: blob:"+want+";") {
+			t.Errorf("want only%s as another source of images in %q", want, got)
+		}
 	}
 }

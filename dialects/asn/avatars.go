@@ -20,6 +20,18 @@ import (
 // avatarPath is the path of the parties' images, relative to the dialect's root.
 const avatarPath = "avatars/"
 
+var _ dialects.AvatarURLDialect = (*Dialect)(nil)
+
+// AvatarRoots implements dialects.AvatarURLDialect. The URL of a party's image follows the route of its connection.
+func (*Dialect) AvatarRoots(env dialects.Env) dialects.AvatarRoots {
+	return func(r *http.Request) (roots []string) {
+		for _, method := range env.Outside.JoinMethods(r) {
+			roots = append(roots, method.Root.String())
+		}
+		return roots
+	}
+}
+
 // partyAttrs returns the participant attributes for a party's details in JSON and its image, which may be nil.
 func (h *connHandler) partyAttrs(details string, image *string) map[string]string {
 	attrs := map[string]string{attrParty: details}

@@ -49,8 +49,8 @@ type Config struct {
 	// Prefix of avatar URLs; the MD5 hash of the user's mail address is appended. Every participant, including
 	// guests, then gets these hashes, and their browsers contact that service. Empty: clients show initials.
 	AvatarPrefix string
-	// Let hosts and co-hosts search all accounts by name and mail address (GET /v1/users/find). If false, they invite by
-	// mail address.
+	// Let hosts and the owners of meetings search all accounts by name and mail address (GET /v1/users/find), and read
+	// their profiles by ID. If false, they invite by mail address.
 	UserSearch bool
 	// URL of the OpenTalk web frontend, for the links in invitation mail. If empty, the links lead to Dragoman's
 	// lobby page, where invitees join as guests.
@@ -166,6 +166,15 @@ func (Dialect) Policy(env dialects.Env) dialects.Policy {
 	guests := dialects.OpenToGuests(c.Create, c.Room.namedSpec())
 	guests.NameCode, guests.AnyGroup = InviteUUID, true
 	return dialects.Policy{Creates: c.Create, Guests: guests, Rank: 3, Limits: set.Limits.ofSchedule(), Room: set.Room.namedSpec().Settings}
+}
+
+var _ dialects.AvatarURLDialect = Dialect{}
+
+// AvatarRoots implements dialects.AvatarURLDialect.
+func (Dialect) AvatarRoots(env dialects.Env) dialects.AvatarRoots {
+	c := DefaultConfig()
+	_ = env.Config(&c) // Mount reports the error
+	return func(*http.Request) []string { return []string{c.AvatarPrefix} }
 }
 
 // Mount implements dialects.Dialect.

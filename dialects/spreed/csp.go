@@ -2,7 +2,6 @@ package spreed
 
 import (
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 )
@@ -24,10 +23,10 @@ func setSecurityHeaders(w http.ResponseWriter, policy string) {
 	h.Set("Permissions-Policy", "camera=(self), microphone=(self), display-capture=(self)")
 }
 
-// policy returns the Content-Security-Policy of the page at root. The original client needs inline
-// styles, avatars from any host, and blobs for presentations and YouTube, which inherit this
-// policy.
-func (s *server) policy(root *url.URL) string {
+// policy returns the Content-Security-Policy of the requested page. The original client needs inline
+// styles, and blobs for presentations and YouTube, which inherit this policy. It loads any URL that another client
+// names as its picture, so images are limited to the site's own sources.
+func (s *server) policy(r *http.Request) string {
 	switch {
 	case s.cfg.ContentSecurityPolicy == noPolicy:
 		return ""
@@ -36,6 +35,12 @@ func (s *server) policy(root *url.URL) string {
 	case s.pages.static == nil:
 		return "default-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 	}
+	root, images := s.root(r), "img-src 'self' data: blob:"
+	for _, origin := range s.env.ListAvatarOrigins(r) {
+		if origin != root.Scheme+"://"+root.Host {
+			images += " " + origin
+		}
+	}
 	scripts, frames := "", ""
 	if slices.Contains(s.cfg.Modules, moduleYouTube) {
 		scripts = " 'unsafe-eval' https://www.youtube.com https://s.ytimg.com"
@@ -43,7 +48,7 @@ func (s *server) policy(root *url.URL) string {
 	}
 	return strings.Join([]string{
 		"default-src 'self'", "script-src 'self'" + scripts, "style-src 'self' 'unsafe-inline'",
-		"img-src 'self' data: blob: http: https:", "font-src 'self' data: blob:", "media-src 'self' data: blob:",
+		images, "font-src 'self' data: blob:", "media-src 'self' data: blob:",
 		"connect-src 'self' blob: ws://" + root.Host + " wss://" + root.Host, "frame-src 'self' blob:" + frames,
 		"object-src 'none'", "base-uri 'self'", "form-action 'self'", "frame-ancestors 'self'",
 	}, "; ")

@@ -112,7 +112,7 @@ func (s *server) serveRoomPage(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusMethodNotAllowed)
 		return
 	}
-	setSecurityHeaders(w, s.policy(s.root(r)))
+	setSecurityHeaders(w, s.policy(r))
 	f := s.newPageData(r)
 	f.Csp = s.cfg.ContentSecurityPolicy != "" && s.cfg.ContentSecurityPolicy != noPolicy
 	s.render(w, s.pages.page, f)
