@@ -5,6 +5,7 @@ const legacyTopic = "lk-chat-topic"; // for versions without text streams
 const lines = [];
 const elements = new Map(); // by track
 const owners = new WeakMap(); // by element
+const names = new Map(); // by identity; after a network drop, a message can arrive when its sender has left
 let room;
 
 globalThis.adapter = {
@@ -16,12 +17,13 @@ globalThis.adapter = {
       elements.set(track, document.body.appendChild(track.attach()));
       owners.set(elements.get(track), participant);
     });
+    room.on("participantDisconnected", ({ identity, name }) => names.set(identity, name));
     room.on("trackUnsubscribed", (track) => elements.get(track)?.remove());
     room.on("dataReceived", (data, sender, _, topic) => {
       if (topic === legacyTopic) lines.push(`${sender?.name}: ${JSON.parse(new TextDecoder().decode(data)).message}`);
     });
     room.registerTextStreamHandler?.("lk.chat", async (stream, { identity }) => {
-      lines.push(`${room.getParticipantByIdentity(identity)?.name}: ${await stream.readAll()}`);
+      lines.push(`${room.getParticipantByIdentity(identity)?.name ?? names.get(identity)}: ${await stream.readAll()}`);
     });
     await room.connect(`ws://${location.host}/livekit`, location.hash.slice(1));
     await room.localParticipant.setMicrophoneEnabled(true);
