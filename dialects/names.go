@@ -28,7 +28,7 @@ func (e *Env) ResolveName(ctx context.Context, typed bridge.RoomID) (bridge.Room
 
 // ChooseSpelling is ResolveName on a site that ignores case, given both forms of the name. It returns the first of these:
 // the typed name if its room belongs to the operator or a user; the result of FindDefined; a name of ConfiguredNames; the
-// folded name if its room exists; the typed name if its room exists; the folded name. A name that matches a pattern of
+// typed name if only its room exists, or if that is an application's and the older one; the folded name. A name that matches a pattern of
 // ConfiguredNames only with its capitals keeps them, unless only the folded name's room exists.
 func (e *Env) ChooseSpelling(ctx context.Context, typed, folded bridge.RoomID) (bridge.RoomID, error) {
 	room, err := e.Host.Lookup(ctx, typed)
@@ -45,21 +45,25 @@ func (e *Env) ChooseSpelling(ctx context.Context, typed, folded bridge.RoomID) (
 	if defined := e.findDefined(ctx, typed); defined != "" {
 		return defined, nil
 	}
-	return e.chooseUndefined(ctx, typed, folded, exists), nil
+	if !exists {
+		room = bridge.Info{}
+	}
+	return e.chooseUndefined(ctx, typed, folded, room), nil
 }
 
-// chooseUndefined is ChooseSpelling for a name that has no definition. exists refers to the typed name's room.
-func (e *Env) chooseUndefined(ctx context.Context, typed, folded bridge.RoomID, exists bool) bridge.RoomID {
+// chooseUndefined is ChooseSpelling for a name that has no definition. room is the typed name's, or the zero value.
+func (e *Env) chooseUndefined(ctx context.Context, typed, folded bridge.RoomID, room bridge.Info) bridge.RoomID {
+	exists := room.ID != ""
 	needsCapitals := typed != folded && slices.ContainsFunc(e.listConfiguredNames(), func(pattern string) bool {
 		return matchesPattern(pattern, typed) && !matchesPattern(pattern, folded)
 	})
-	if exists && needsCapitals {
-		return typed
+	if !exists && !needsCapitals {
+		return folded
 	}
-	if exists || needsCapitals {
-		if _, err := e.Host.Lookup(ctx, folded); bridge.CodeOf(err) == bridge.NotFound {
-			return typed
-		}
+	other, err := e.Host.Lookup(ctx, folded)
+	isOlderApplication := room.Realm == bridge.TokenRealm && room.Created.Before(other.Created)
+	if bridge.CodeOf(err) == bridge.NotFound || exists && needsCapitals || isOlderApplication {
+		return typed
 	}
 	return folded
 }

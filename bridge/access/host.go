@@ -36,6 +36,8 @@ type Config struct {
 	// ClosedBy returns the configuration key because of which a room's name alone does not admit a dialect's clients,
 	// or "". It may be nil.
 	ClosedBy func(dialect string, room bridge.RoomID) string
+	// IgnoresCase is set if the site ignores the case of typed names; see FindDefined.
+	IgnoresCase bool
 }
 
 // Host is the bridge.Host that dialects use. It adds five rules.
@@ -140,10 +142,14 @@ func (h *Host) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Sessio
 		return nil, err
 	}
 	s, err := h.arrive(ctx, req)
-	if err == nil && req.Grant.Realm == "" && s.At.Room.Realm.Known() != "" {
+	if err != nil {
+		return s, err
+	}
+	if req.Grant.Realm == "" && s.At.Room.Realm.Known() != "" {
 		_ = h.bind(ctx, req.Grant, secret, s.At.Room) // the next use tries again
 	}
-	return s, err
+	h.recordFirstJoin(ctx, s.At)
+	return s, nil
 }
 
 // bind restricts a link or a stream key without a realm to the realm of the room that it has just opened.

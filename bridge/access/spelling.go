@@ -43,17 +43,17 @@ func (h *Host) FindDefined(ctx context.Context, typed bridge.RoomID) (found brid
 	return found
 }
 
-// spellingLife exceeds the life of a temporary room.
-const spellingLife = 365 * 24 * time.Hour
+// spellingLife is as long as the store keeps a room's name for other reasons.
+const spellingLife = bridge.EndLife
 
 func spellingTicket(room bridge.RoomID) bridge.Secret {
 	return bridge.Secret("room spelling " + strings.ToLower(string(room)))
 }
 
-// RecordSpelling makes a temporary room of the operator known to FindDefined on all nodes, which then need not
-// list each other's rooms for a visitor.
+// RecordSpelling makes a temporary room of the operator or of a client known to FindDefined on all nodes, which then need
+// not list each other's rooms for a visitor.
 func (h *Host) RecordSpelling(ctx context.Context, room bridge.RoomID) error {
-	if string(room) == strings.ToLower(string(room)) {
+	if !h.cfg.IgnoresCase || string(room) == strings.ToLower(string(room)) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
@@ -61,17 +61,31 @@ func (h *Host) RecordSpelling(ctx context.Context, room bridge.RoomID) error {
 	return h.stored.Tickets().Put(ctx, spellingTicket(room), []byte(room), time.Now().Add(spellingLife))
 }
 
-// findTemporary returns the name that RecordSpelling has stored, as long as the operator's room exists, or "".
+// recordFirstJoin calls RecordSpelling for a client's room, which has capitals if a configured pattern needs them.
+func (h *Host) recordFirstJoin(ctx context.Context, at bridge.Snapshot) {
+	if at.Room.Realm.IsAdHoc() && at.Room.Parent == "" && at.Room.Members == 1 && !at.Self.Kind.Hidden() {
+		_ = h.RecordSpelling(ctx, at.Room.ID) // the exact name still leads to the room
+	}
+}
+
+// findTemporary returns the name that RecordSpelling has stored, as long as its room exists, or "". A client's room
+// yields to the room in lower case.
 func (h *Host) findTemporary(ctx context.Context, typed bridge.RoomID) bridge.RoomID {
 	name, err := h.stored.Tickets().Get(ctx, spellingTicket(typed))
 	if err != nil {
 		return ""
 	}
 	room, err := h.Lookup(ctx, bridge.RoomID(name))
-	if bridge.CodeOf(err) == bridge.NotFound || err == nil && room.Realm != bridge.OperatorRealm {
-		return ""
+	switch {
+	case bridge.CodeOf(err) == bridge.NotFound:
+	case err != nil || room.Realm == bridge.OperatorRealm:
+		return bridge.RoomID(name) // the caller's next request reports a failure
+	case room.Realm.IsAdHoc():
+		if _, err := h.Lookup(ctx, bridge.RoomID(strings.ToLower(string(name)))); bridge.CodeOf(err) == bridge.NotFound {
+			return room.ID
+		}
 	}
-	return bridge.RoomID(name) // the caller's next request reports a failure
+	return ""
 }
 
 // listKeptNames returns the last known names during an outage of the database.

@@ -2,11 +2,13 @@ package serve
 
 import (
 	"context"
+	"slices"
 
 	"dragoman/bridge"
 	"dragoman/bridge/access"
 	"dragoman/bridge/gate"
 	"dragoman/config"
+	"dragoman/dialects"
 )
 
 // startAccess applies the definitions of rooms and the stored credentials to all joins.
@@ -14,6 +16,7 @@ func startAccess(ctx context.Context, s *Server) error {
 	s.access = access.New(access.Config{
 		Rooms: s.allRooms(), Local: s.rooms, Store: s.db.fallback, Revocations: s.db.revoked, Configured: s.configured,
 		Restrictions: s.dialects.roomRestrictions(), ClosedBy: s.dialects.closedBy(),
+		IgnoresCase: slices.ContainsFunc(s.dialects.policies(""), func(p dialects.Policy) bool { return p.FoldName != nil }),
 	})
 	s.life.spawn(func(ctx context.Context) {
 		for bridge.Sleep(ctx, gate.SweepInterval) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/cluster/livekit"
@@ -50,9 +51,23 @@ func TestPatternWithCapitalsIsNoSecondDoor(t *testing.T) {
 		s.expectRooms("team-red")
 
 		s.openSpreed("Team-Blue", "1234")
-		noError(t, joinByLobby(s, "team-blue", ""))
-		s.openSpreed("Team-Blue", "1234")
-		s.expectMembers("Team-Blue", 2)
+		if joinByLobby(s, "team-blue", "") == nil {
+			t.Error("another spelling admits without the PIN")
+		}
+		s.openSpreed("Team-blue", "1234")
+		s.expectRooms("Team-Blue", "team-red")
+	})
+}
+
+func TestYoungerRoomInLowerCaseDivertsNoUser(t *testing.T) {
+	runVirtual(t, func(t *testing.T) {
+		s := startFoldingSite(t, "support-*")
+		noError(t, s.access.Create(t.Context(), bridge.Spec{ID: "support-Berlin", Realm: bridge.TokenRealm}))
+		s.openSpreed("support-Berlin", "")
+		time.Sleep(time.Second) // virtual time
+		noError(t, joinByLobby(s, "support-berlin", ""))
+		s.openSpreed("support-Berlin", "")
+		s.expectMembers("support-Berlin", 2)
 	})
 }
 

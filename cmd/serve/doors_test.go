@@ -293,10 +293,12 @@ func TestVisitorsRoomWithCapitalsYields(t *testing.T) {
 		s := startSpreedSite(t, object{"ignore_room_case": true})
 		noError(t, s.access.Create(t.Context(), bridge.Spec{ID: "Team"}))
 		s.openSpreed("Team", "")
-		s.openSpreed("team", "1234")
-		s.openSpreed("Team", "1234")
-		s.expectMembers("Team", 1)
-		s.expectMembers("team", 2)
+		s.openSpreed("team", "")
+		time.Sleep(time.Second) // virtual time
+		noError(t, s.access.Create(t.Context(), bridge.Spec{ID: "team"}))
+		s.openSpreed("Team", "")
+		s.expectMembers("Team", 2)
+		s.expectMembers("team", 1)
 	})
 }
 
