@@ -42,14 +42,14 @@ func remotePollNotice(over bool) bridge.Notice {
 // relay delivers a site's notice to Ann, and returns the text that she reads.
 func (r *federatedRoom) relay(site bridge.PollSite, n bridge.Notice) string {
 	for _, c := range site.RelayNotice(n, r.ann.At.Self.ID) {
-		expectCode(r.T, r.near.Do(r.T.Context(), c), 0)
+		expectCode(r.T, r.near.Do(r.Context(), c), 0)
 	}
 	return r.readNotices()
 }
 
 // readNotices returns Ann's notices. It bypasses the checks of bridgetest, which reject events from hidden participants.
 func (r *federatedRoom) readNotices() (text string) {
-	events, _ := r.ann.Drain(r.T.Context())
+	events, _ := r.ann.Drain(r.Context())
 	for _, e := range only[bridge.Data](events) {
 		if e.Topic == bridge.TopicNotice {
 			text += catalog.English().Format(e.AsNotice())
