@@ -244,6 +244,9 @@ func runShortMeeting(t *testing.T, d driver.Dialect, addr string, rec *record.Tr
 		if b.Shows(what) {
 			must(b.Saw(ctx, driver.Sight{What: what, Who: "Anna"}))
 		}
+		if d.Name == "asn" { // the server merges two changes that the party has yet to receive, so a replay might get neither
+			must(a.Saw(ctx, driver.Sight{What: what, Who: "Anna"}))
+		}
 	}
 	if !d.NoScreen {
 		must(a.Publish(ctx, bridge.Screen))
