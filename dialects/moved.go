@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // A client that was moved to another meeting still names its first room when it reconnects. That room may have ended, so
@@ -47,7 +48,7 @@ func (c *Conn) storeMove(ctx context.Context, s *bridge.Session, event bridge.Ev
 	defer cancel()
 	value, err := json.Marshal(storedMove{Room: s.MainRoom(), Grant: s.Grant(), Title: first.Title, Created: first.Created})
 	if err == nil {
-		err = c.Env.Store.Tickets().Put(ctx, c.move, value, time.Now().Add(moveLife))
+		err = c.Env.Store.Tickets().Put(ctx, persist.TicketSession, c.move, value, time.Now().Add(moveLife))
 	}
 	if err != nil {
 		c.Log.Warn("could not store a participant's move; its client would reconnect to the previous room", "err", err)

@@ -182,7 +182,7 @@ func TestExpiredLinkAdmitsOnlyAReturningPerson(t *testing.T) {
 func TestCredentialsStayInTheirRealm(t *testing.T) {
 	onNode(t, func(n node) {
 		ctx, old := n.Context(), persist.NewLinkKey()
-		n.must(n.db.Tickets().Put(ctx, "room link "+old+" r", []byte(`{"role":3}`), time.Now().Add(time.Hour)))
+		n.must(n.db.Tickets().Put(ctx, persist.TicketLink, "room link "+old+" r", []byte(`{"role":3}`), time.Now().Add(time.Hour)))
 		key, _ := n.moderatorLink(time.Time{})
 		id := bridge.NewUUID()
 		n.must(n.db.StreamKeys().Create(ctx, persist.StreamKey{ID: id, Hash: "h", Room: "r"}))

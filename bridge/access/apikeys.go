@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // An ingress, a trunk or a dispatch rule is valid while the API key that created it is configured, or a successor of that key. A
@@ -123,7 +124,7 @@ func (h *Host) SaveAPIKeys(ctx context.Context) error {
 	if err == nil && !slices.Equal(was, is) {
 		var data []byte
 		if data, err = is.encode(); err == nil {
-			err = h.stored.Tickets().Put(ctx, keyHistoryTicket, data, time.Now().Add(linkLifetime))
+			err = h.stored.Tickets().Put(ctx, persist.TicketHistory, keyHistoryTicket, data, time.Now().Add(linkLifetime))
 		}
 	}
 	if h.keyHistory.Store(&is); err == nil {

@@ -43,10 +43,10 @@ func (h *Host) IssueCode(ctx context.Context, room bridge.RoomID, expires time.T
 	}
 	until, err := h.reservedUntil(ctx, room)
 	if err == nil && until.Before(expires) {
-		err = h.stored.Tickets().Put(ctx, reservationTicket(room), []byte(expires.Format(time.RFC3339Nano)), expires)
+		err = h.stored.Tickets().Put(ctx, persist.TicketRoomName, reservationTicket(room), []byte(expires.Format(time.RFC3339Nano)), expires)
 	}
 	if err == nil {
-		err = h.stored.Tickets().Put(ctx, codeTicket(room, code), nil, expires)
+		err = h.stored.Tickets().Put(ctx, persist.TicketLink, codeTicket(room, code), nil, expires)
 	}
 	if err == nil {
 		_, err = listCode(ctx, h.stored, code, bridge.Grant{Room: room, Realm: info.Realm.Known(), Issued: time.Now()})

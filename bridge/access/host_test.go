@@ -99,7 +99,7 @@ func TestCancelledMeetingDoesNotOpen(t *testing.T) {
 		n.must(n.db.Meetings().Delete(ctx, m.ID))
 		n.join(bridge.NotFound, bridge.JoinRequest{})
 
-		n.must(n.db.Tickets().Put(ctx, persist.CancellationTicket(m.ID.String()), nil, time.Now().Add(time.Hour)))
+		n.must(n.db.Tickets().Put(ctx, persist.TicketSchedule, persist.CancellationTicket(m.ID.String()), nil, time.Now().Add(time.Hour)))
 		n.expect(bridge.Forbidden, n.host.Create(ctx, bridge.Spec{ID: bridge.RoomID(m.ID.String())}))
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // deletionTicket marks a name whose kept room was deleted. It ends the links and codes that persist.Grants does not list,
@@ -38,7 +39,7 @@ func (h *Host) DeleteKept(ctx context.Context, room bridge.RoomID, endMeeting fu
 		if err := h.stored.Rooms().Delete(ctx, room); err != nil {
 			return err
 		}
-		return h.stored.Tickets().Put(ctx, deletionTicket(room), nil, time.Now().Add(linkLifetime))
+		return h.stored.Tickets().Put(ctx, persist.TicketRoomName, deletionTicket(room), nil, time.Now().Add(linkLifetime))
 	})
 	if err != nil {
 		return err
@@ -69,7 +70,7 @@ func (h *Host) EndCredentials(ctx context.Context, room bridge.RoomID) (found bo
 	if err != nil {
 		return false, err
 	}
-	return len(credentials) > 0, h.stored.Tickets().Put(ctx, deletionTicket(room), nil, time.Now().Add(linkLifetime))
+	return len(credentials) > 0, h.stored.Tickets().Put(ctx, persist.TicketRoomName, deletionTicket(room), nil, time.Now().Add(linkLifetime))
 }
 
 // listCredentials returns the stored credentials of a name. It omits ingresses, which belong to their application.

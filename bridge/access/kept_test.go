@@ -20,8 +20,8 @@ func TestDeleteKeptEndsUnlistedCredentialsAndIssuedGrants(t *testing.T) {
 		kept := persist.StoredRoom{Spec: bridge.Spec{ID: "r", Keep: true, Secrets: bridge.WithRoomPassword(nil, "pw")}}
 		n.must(n.db.Rooms().Create(ctx, kept))
 		unlisted, code := persist.NewLinkKey(), bridge.NewUUID()
-		n.must(n.db.Tickets().Put(ctx, "room link "+unlisted+" r", []byte(`{"role":3}`), later))
-		n.must(n.db.Tickets().Put(ctx, bridge.Secret("room code "+code.String()+" r"), nil, later))
+		n.must(n.db.Tickets().Put(ctx, persist.TicketLink, "room link "+unlisted+" r", []byte(`{"role":3}`), later))
+		n.must(n.db.Tickets().Put(ctx, persist.TicketLink, bridge.Secret("room code "+code.String()+" r"), nil, later))
 		moderator, guest := n.moderatorLink(time.Time{})
 		grant := n.join(0, bridge.JoinRequest{Secret: guest}).Grant()
 

@@ -58,7 +58,7 @@ func (h *Host) putLink(ctx context.Context, room bridge.RoomID, v linkValue, exp
 		return "", err
 	}
 	key := persist.NewLinkKey()
-	return key, h.stored.Tickets().Put(ctx, linkTicket(room, key), data, expires)
+	return key, h.stored.Tickets().Put(ctx, persist.TicketLink, linkTicket(room, key), data, expires)
 }
 
 func (h *Host) readLink(ctx context.Context, room bridge.RoomID, key bridge.Secret) (v linkValue, err error) {

@@ -142,7 +142,7 @@ func TestRemovedAPIKeyIsListedOnlyWithItsGrants(t *testing.T) {
 func TestLinkWithoutARealmIsInvalidInAPublicRoom(t *testing.T) {
 	onNode(t, func(n node) {
 		old := persist.NewLinkKey()
-		n.must(n.db.Tickets().Put(n.Context(), "room link "+old+" r", []byte(`{"role":3}`), time.Now().Add(time.Hour)))
+		n.must(n.db.Tickets().Put(n.Context(), persist.TicketLink, "room link "+old+" r", []byte(`{"role":3}`), time.Now().Add(time.Hour)))
 		n.closeRoom()
 		n.must(n.host.Create(n.Context(), bridge.Spec{ID: "r"}))
 		n.join(bridge.Forbidden, bridge.JoinRequest{Secret: old})

@@ -58,7 +58,7 @@ func (h *Host) RecordSpelling(ctx context.Context, room bridge.RoomID) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	return h.stored.Tickets().Put(ctx, spellingTicket(room), []byte(room), time.Now().Add(spellingLife))
+	return h.stored.Tickets().Put(ctx, persist.TicketRoomName, spellingTicket(room), []byte(room), time.Now().Add(spellingLife))
 }
 
 // recordFirstJoin calls RecordSpelling for a client's room, which has capitals if a configured pattern needs them.

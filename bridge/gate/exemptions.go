@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // An Exemption protects an account's grants for one room or recording from the account's revocations, because that
@@ -41,7 +42,7 @@ func (e Exemption) Save(ctx context.Context, tickets TicketStore, issuer, object
 	if err != nil {
 		return err
 	}
-	return tickets.Put(ctx, ExemptionTicket(issuer, object), data, time.Now().Add(revocationLife))
+	return tickets.Put(ctx, persist.TicketExemption, ExemptionTicket(issuer, object), data, time.Now().Add(revocationLife))
 }
 
 func loadExemption(ctx context.Context, tickets TicketStore, issuer, object string) (e Exemption, _ error) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // maxIssueGap is the largest difference between the issue times of the tokens of one response, in seconds.
@@ -56,7 +57,7 @@ func (h HostRule) StoreLogin(ctx context.Context, p bridge.Principal, idToken br
 	if err != nil {
 		return err
 	}
-	return h.logins.Put(ctx, h.loginTicket(p.User), data, p.Expires)
+	return h.logins.Put(ctx, persist.TicketSignIn, h.loginTicket(p.User), data, p.Expires)
 }
 
 // loadLogin returns the zero value, which permits nothing, if the store has no login or fails.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 const (
@@ -87,7 +88,7 @@ func (r *Rechecker) SignOut(ctx context.Context, s SignIn) error {
 
 // DeleteCredential deletes the stored credential. A sign-in with a Key has then expired.
 func (r *Rechecker) DeleteCredential(ctx context.Context, s SignIn) error {
-	return r.Tickets.Put(ctx, bridge.Secret(recheckName(s)), nil, time.Now())
+	return r.Tickets.Put(ctx, persist.TicketSignIn, bridge.Secret(recheckName(s)), nil, time.Now())
 }
 
 // Verify is Revocations.VerifySignIn, and also checks the account if that is due. It skips the check during an outage of
@@ -215,7 +216,7 @@ func (r *Rechecker) save(ctx context.Context, s SignIn, state recheckState) erro
 	if err != nil {
 		return err
 	}
-	return r.Tickets.Put(ctx, bridge.Secret(recheckName(s)), s.newCipher().Seal(nil, nil, data, nil), s.Expires)
+	return r.Tickets.Put(ctx, persist.TicketSignIn, bridge.Secret(recheckName(s)), s.newCipher().Seal(nil, nil, data, nil), s.Expires)
 }
 
 // load returns Unauthenticated if the credential has been deleted.

@@ -15,6 +15,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
 	"dragoman/bridge/gate/oidctest"
+	"dragoman/bridge/persist"
 )
 
 type memoryLeases struct{ sync.Map }
@@ -34,11 +35,11 @@ type failingWrites struct {
 	failNext atomic.Bool
 }
 
-func (f *failingWrites) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
+func (f *failingWrites) Put(ctx context.Context, kind persist.TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error {
 	if f.failNext.Swap(false) {
 		return bridge.Errorf(bridge.Unavailable, "down")
 	}
-	return f.flakyTickets.Put(ctx, ticket, value, expires)
+	return f.flakyTickets.Put(ctx, kind, ticket, value, expires)
 }
 
 func TestRecheck(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // fileUserPrefix starts the ID of a user who is listed in a user file.
@@ -74,7 +75,7 @@ const generationTicket bridge.Secret = "revocation/generation"
 
 // TicketStore is the part of persist.Tickets in which revocations are stored.
 type TicketStore interface {
-	Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error
+	Put(ctx context.Context, kind persist.TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error
 	// Get returns NotFound for an unknown ticket.
 	Get(ctx context.Context, ticket bridge.Secret) ([]byte, error)
 }
@@ -141,11 +142,11 @@ func (r *Revocations) store(ctx context.Context, ticket bridge.Secret, cutoff fu
 		if err != nil {
 			return rec, err
 		}
-		if err := r.tickets().Put(ctx, ticket, data, now.Add(life)); err != nil {
+		if err := r.tickets().Put(ctx, persist.TicketRevocation, ticket, data, now.Add(life)); err != nil {
 			return rec, err
 		}
 	}
-	return rec, r.tickets().Put(ctx, generationTicket, []byte(rand.Text()), time.Now().Add(revocationLife))
+	return rec, r.tickets().Put(ctx, persist.TicketRevocation, generationTicket, []byte(rand.Text()), time.Now().Add(revocationLife))
 }
 
 // load returns a revocation, or the zero value if there is none.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 const (
@@ -109,11 +110,11 @@ func (r *Revocations) RestoreIssuer(ctx context.Context, issuer string, earlier 
 	if err != nil {
 		return err
 	}
-	if err := r.tickets().Put(ctx, grantTicket(issuer), data, expires); err != nil {
+	if err := r.tickets().Put(ctx, persist.TicketRevocation, grantTicket(issuer), data, expires); err != nil {
 		return err
 	}
 	r.cacheRevoked(issuer, rec)
-	return r.tickets().Put(ctx, generationTicket, []byte(rand.Text()), expires)
+	return r.tickets().Put(ctx, persist.TicketRevocation, generationTicket, []byte(rand.Text()), expires)
 }
 
 func (r *Revocations) revokeGrantFor(ctx context.Context, id bridge.GrantID, life time.Duration) error {

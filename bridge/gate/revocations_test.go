@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/bridge/persist"
 )
 
 // flakyTickets is a ticket store that can be made unavailable, and counts its reads.
@@ -22,7 +23,7 @@ type flakyTickets struct {
 	reads  atomic.Int64
 }
 
-func (f *flakyTickets) Put(_ context.Context, ticket bridge.Secret, value []byte, _ time.Time) error {
+func (f *flakyTickets) Put(_ context.Context, _ persist.TicketKind, ticket bridge.Secret, value []byte, _ time.Time) error {
 	f.values.Store(ticket, value)
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 const (
@@ -78,7 +79,7 @@ func (u *Users) LoadFirstStamps(ctx context.Context, tickets TicketStore, name s
 	}
 	parts := slices.Collect(slices.Chunk(slices.Sorted(maps.Keys(u.firstStamps)), stampsPerTicket))
 	for i, part := range slices.Backward(parts) { // the first ticket shows that the list is complete
-		if err := tickets.Put(ctx, ticket(i), []byte(strings.Join(part, "")), time.Now().Add(revocationLife)); err != nil {
+		if err := tickets.Put(ctx, persist.TicketHistory, ticket(i), []byte(strings.Join(part, "")), time.Now().Add(revocationLife)); err != nil {
 			return err
 		}
 	}

@@ -42,22 +42,3 @@ type Store interface {
 	// IdentitySince returns the time from which all personal links are known to derive from the current identity key.
 	IdentitySince() time.Time
 }
-
-// Ticket holds the arguments of Tickets.Put.
-type Ticket struct {
-	Secret  bridge.Secret
-	Value   []byte
-	Expires time.Time
-}
-
-// Tickets stores values under short-lived secrets that are valid on every node. The secrets are stored as hashes,
-// and the values are encrypted.
-type Tickets interface {
-	// Put stores a ticket's value, of at most 64 KiB, until it expires. It replaces the value and the expiry of an
-	// existing ticket.
-	Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error
-	// Get returns a ticket's value. It returns NotFound if the ticket is unknown, taken or expired.
-	Get(ctx context.Context, ticket bridge.Secret) ([]byte, error)
-	// Take atomically returns and deletes a ticket's value. Of several concurrent calls, only one succeeds.
-	Take(ctx context.Context, ticket bridge.Secret) ([]byte, error)
-}

@@ -19,7 +19,7 @@ const (
 	// A Cancelled record expires this long after the meeting's next date, and after maxRecordLife at the latest.
 	recordGrace   = 30 * 24 * time.Hour
 	maxRecordLife = 365 * 24 * time.Hour
-	// minRecordSize keeps the records out of the copy of small tickets that each node holds for an outage. In bytes.
+	// minRecordSize keeps the records out of the copy of small tickets that a node of 0.11.0 holds for an outage. In bytes.
 	minRecordSize = 320
 )
 
@@ -129,7 +129,7 @@ func (s *Service) storeCancelled(ctx context.Context, r cancelledRecords) error 
 	for name, record := range r.byName {
 		data, err := json.Marshal(record)
 		if err == nil {
-			err = s.env.Store.Tickets().Put(ctx, persist.CancellationTicket(name), fmt.Appendf(nil, "%*s", minRecordSize, data), r.expires)
+			err = s.env.Store.Tickets().Put(ctx, persist.TicketSchedule, persist.CancellationTicket(name), fmt.Appendf(nil, "%*s", minRecordSize, data), r.expires)
 		}
 		if err != nil {
 			return err

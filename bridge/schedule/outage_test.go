@@ -17,7 +17,7 @@ var errOutage = bridge.Errorf(bridge.Unavailable, "the database is unreachable")
 
 type unwritableTickets struct{ gate.TicketStore }
 
-func (unwritableTickets) Put(context.Context, bridge.Secret, []byte, time.Time) error {
+func (unwritableTickets) Put(context.Context, persist.TicketKind, bridge.Secret, []byte, time.Time) error {
 	return errOutage
 }
 

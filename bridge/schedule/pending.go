@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // This file stores the effects of a change that have failed. A repeated request finds the change in the store, so it
@@ -35,7 +36,7 @@ func (s *Service) settlePending(ctx context.Context, ticket bridge.Secret, effec
 	}
 	data, err := json.Marshal(effects)
 	if err == nil {
-		err = s.env.Store.Tickets().Put(ctx, ticket, data, time.Now().Add(pendingLife))
+		err = s.env.Store.Tickets().Put(ctx, persist.TicketSchedule, ticket, data, time.Now().Add(pendingLife))
 	}
 	return errors.Join(result, err)
 }

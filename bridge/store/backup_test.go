@@ -104,7 +104,7 @@ func underWrites(t *testing.T, db *store.DB, during func()) (before, all []strin
 // storeSecrets writes the kinds of values that need the encryption key and the hash key.
 func storeSecrets(t testing.TB, db *store.DB) {
 	t.Helper()
-	ok(t, db.Tickets().Put(t.Context(), "ticket", []byte("value"), time.Now().Add(time.Hour)))
+	ok(t, db.Tickets().Put(t.Context(), persist.TicketSession, "ticket", []byte("value"), time.Now().Add(time.Hour)))
 	must(db.Grants().Add(t.Context(), bridge.Grant{ID: "g", Room: "r"}, "ticket"))(t)
 	saveCheckpoint(t, db, bridge.Checkpoint{Spec: bridge.Spec{ID: "r"}, Locked: true}, time.Hour)
 	ok(t, db.ACMEFiles().Put(t.Context(), map[string][]byte{"a/b": []byte("private")}))

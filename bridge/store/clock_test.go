@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/store"
 )
 
@@ -20,13 +21,13 @@ func TestTicketsOfAWrongClock(t *testing.T) {
 		}
 		right := open(t, url)
 		for name, wait := range map[string]time.Duration{"slow": 0, "fast": 60 * 365 * 24 * time.Hour} {
-			ok(t, right.Tickets().Put(t.Context(), "of the right one", []byte("a"), time.Now().Add(time.Hour)))
+			ok(t, right.Tickets().Put(t.Context(), persist.TicketSession, "of the right one", []byte("a"), time.Now().Add(time.Hour)))
 			synctest.Test(t, func(t *testing.T) {
 				<-time.After(wait)
 				wrong, err := store.Open(context.Background(), store.Config{URL: url, Key: key})
 				ok(t, err)
-				ok(t, wrong.Tickets().Put(t.Context(), "of the wrong one", []byte("b"), time.Now().Add(time.Hour)))
-				ok(t, wrong.Tickets().Put(t.Context(), "over", nil, time.Now().Add(-time.Second)))
+				ok(t, wrong.Tickets().Put(t.Context(), persist.TicketSession, "of the wrong one", []byte("b"), time.Now().Add(time.Hour)))
+				ok(t, wrong.Tickets().Put(t.Context(), persist.TicketSession, "over", nil, time.Now().Add(-time.Second)))
 				if _, err := wrong.Tickets().Get(t.Context(), "of the right one"); err != nil {
 					t.Errorf("%s: the other's ticket: %v", name, err)
 				}

@@ -89,7 +89,7 @@ func TestConcurrentCreationHappensOnce(t *testing.T) {
 		nodes := []*store.DB{open(t, url), open(t, url)}
 		for round := range 5 {
 			name := fmt.Sprint("round", round)
-			ok(t, nodes[0].Tickets().Put(t.Context(), bridge.Secret(name), []byte(name), time.Now().Add(time.Hour)))
+			ok(t, nodes[0].Tickets().Put(t.Context(), persist.TicketSession, bridge.Secret(name), []byte(name), time.Now().Add(time.Hour)))
 			said := bridge.Said{ID: bridge.NewMessageID(), Text: name}
 			var taken, made atomic.Int32
 			concurrently(8, func(i int) {

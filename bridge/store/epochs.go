@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // epochLife is how long a room's epoch outlasts its last write. A node that hangs for longer can miss a deletion.
@@ -127,7 +128,7 @@ func (s checkpoints) put(ctx context.Context, tx *sql.Tx, hash string, c bridge.
 	if err != nil {
 		return err
 	}
-	return s.putTicket(ctx, tx, hash, data, expires)
+	return s.putTicket(ctx, tx, persist.TicketCheckpoint, hash, data, expires)
 }
 
 // readEpoch returns a room's record without its checkpoints and passwords, and the epoch for its next write.

@@ -16,8 +16,7 @@ const (
 	copyInterval = 10 * time.Second
 	// maxCopyAge must be less than the time for which gate.Revocations.RetireGrant stores a revocation.
 	maxCopyAge = 12 * time.Hour
-	// The names of tickets are hashed, so revocations cannot be selected. All tickets up to the encrypted size
-	// maxRevocationSize are copied instead.
+	// A ticket without a kind may be a revocation if its encrypted size is at most maxRevocationSize.
 	maxRevocationSize = 320
 	maxCopiedTickets  = 200_000
 	// generationTicket is the ticket that gate.Revocations changes after every revocation.
@@ -114,7 +113,7 @@ func (f *Fallback) installCopy(next accessCopy, started time.Time) {
 		maps.DeleteFunc(f.written, func(_ string, w timedValue) bool { return w.at.Before(started) })
 	}
 	if len(next.tickets) > maxCopiedTickets && len(f.copied.tickets) <= maxCopiedTickets {
-		f.log.Warn("too many revocations and links to copy; joins that need the database will fail during an outage", "limit", maxCopiedTickets)
+		f.log.Warn("too many revocations to copy; joins that need the database will fail during an outage", "limit", maxCopiedTickets)
 	}
 	f.copied = next
 }
@@ -135,7 +134,8 @@ func (f *Fallback) copyRevocations(ctx context.Context, tx *sql.Tx, to *accessCo
 		err = r.Scan(&hash, &value)
 		to.tickets[hash] = value
 		return none, err
-	}, `SELECT hash, value FROM tickets WHERE LENGTH(value) <= $1 LIMIT $2`, maxRevocationSize, maxCopiedTickets+1)
+	}, `SELECT hash, value FROM tickets WHERE kind IN ($1, $2) OR kind = '' AND LENGTH(value) <= $3 LIMIT $4`,
+		string(persist.TicketRevocation), string(persist.TicketExemption), maxRevocationSize, maxCopiedTickets+1)
 	return err
 }
 

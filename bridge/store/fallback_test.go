@@ -42,9 +42,9 @@ func TestFallback(t *testing.T) {
 		same(t, must(f.Meetings().OfRoom(ctx, m.Room.Spec.ID, persist.AccountID{}))(t), stored)
 		ok(t, verify("test:ann"))
 		fails(t, bridge.Unauthenticated, verify("test:eve"))
-		same(t, f.Tickets().Put(ctx, "a link", nil, time.Now().Add(time.Hour)) != nil, true)
-		ok(t, f.Tickets().Put(ctx, "a token", []byte("held"), time.Now().Add(time.Minute)))
-		same(t, f.Tickets().Put(ctx, "a token", nil, time.Now().Add(time.Hour)) != nil, true)
+		same(t, f.Tickets().Put(ctx, persist.TicketSession, "a link", nil, time.Now().Add(time.Hour)) != nil, true)
+		ok(t, f.Tickets().Put(ctx, persist.TicketSession, "a token", []byte("held"), time.Now().Add(time.Minute)))
+		same(t, f.Tickets().Put(ctx, persist.TicketSession, "a token", nil, time.Now().Add(time.Hour)) != nil, true)
 		same(t, string(must(f.Tickets().Get(ctx, "a token"))(t)), "held")
 
 		peers, peerErr = nil, io.EOF // the lost node may still store revocations
@@ -60,7 +60,7 @@ func TestCopiedTicketIsRedeemedOnce(t *testing.T) {
 		f := store.NewFallback(db, store.FallbackConfig{Down: func() bool { return false }, Peers: func() []store.Peer { return nil }})
 		all := []bridge.Secret{"unused", "used here", "used elsewhere"}
 		for _, ticket := range all {
-			ok(t, f.Tickets().Put(ctx, ticket, []byte("claims"), time.Now().Add(time.Hour)))
+			ok(t, f.Tickets().Put(ctx, persist.TicketSession, ticket, []byte("claims"), time.Now().Add(time.Hour)))
 			f.CopyTicket(ticket, []byte("claims"), time.Hour)
 		}
 		must(f.Tickets().Take(ctx, "used here"))(t)
@@ -104,7 +104,7 @@ func TestFallbackOutlastsItsNodes(t *testing.T) {
 	forEachDB(t, func(t *testing.T, db *store.DB) {
 		ctx, m, issued := t.Context(), meeting("running"), time.Now()
 		ok(t, db.Meetings().Create(ctx, m))
-		ok(t, db.Tickets().Put(ctx, "link", []byte("role"), time.Now().Add(time.Hour)))
+		ok(t, db.Tickets().Put(ctx, persist.TicketLink, "link", []byte("role"), time.Now().Add(time.Hour)))
 		link := must(db.Grants().Add(ctx, bridge.Grant{ID: "link", Room: m.Room.Spec.ID}, "link"))(t)
 		running, stopped := []store.Peer{{ID: "a"}, {ID: "b"}, {ID: "c"}}, false
 		owner, nodes := running[0], map[bridge.NodeID]*store.Fallback{}

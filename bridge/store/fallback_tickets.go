@@ -23,8 +23,8 @@ func (f *Fallback) Tickets() persist.Tickets { return fallbackTickets{f} }
 type fallbackTickets struct{ *Fallback }
 
 // Put implements persist.Tickets.
-func (f fallbackTickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
-	err := f.runQuery(ctx, func(ctx context.Context) error { return f.DB.Tickets().Put(ctx, ticket, value, expires) })
+func (f fallbackTickets) Put(ctx context.Context, kind persist.TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error {
+	err := f.runQuery(ctx, func(ctx context.Context) error { return f.DB.Tickets().Put(ctx, kind, ticket, value, expires) })
 	hash := f.crypt.hash(ticket)
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -130,11 +130,11 @@ type fallbackRevocations struct {
 }
 
 // Put implements persist.Tickets.
-func (s fallbackRevocations) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
+func (s fallbackRevocations) Put(ctx context.Context, kind persist.TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error {
 	if len(s.crypt.encrypt("ticket "+s.crypt.hash(ticket), value)) > maxRevocationSize {
 		return bridge.Errorf(bridge.Internal, "cannot store the revocation: the record is too large")
 	}
-	if err := s.tickets.Put(ctx, ticket, value, expires); err != nil {
+	if err := s.tickets.Put(ctx, kind, ticket, value, expires); err != nil {
 		return err
 	}
 	if ticket != generationTicket {

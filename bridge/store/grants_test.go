@@ -13,7 +13,7 @@ func TestGrants(t *testing.T) {
 	forEachDB(t, func(t *testing.T, db *store.DB) {
 		ctx, grants := t.Context(), db.Grants()
 		add := func(id bridge.GrantID, realm bridge.Realm, life time.Duration) bridge.Grant {
-			ok(t, db.Tickets().Put(ctx, bridge.Secret(id), nil, time.Now().Add(life)))
+			ok(t, db.Tickets().Put(ctx, persist.TicketLink, bridge.Secret(id), nil, time.Now().Add(life)))
 			return must(grants.Add(ctx, bridge.Grant{ID: id, Room: "r", Kind: bridge.GrantLink, Role: bridge.Speaker, Realm: realm}, bridge.Secret(id)))(t)
 		}
 		const day, century = 24 * time.Hour, 36500 * 24 * time.Hour

@@ -41,7 +41,7 @@ func TestRoundTrips(t *testing.T) {
 		locked := must(db.FindLocked(ctx, []bridge.RoomID{"temporary", "configured", "unknown"}))(t)
 		same(t, locked, map[bridge.RoomID]bool{"temporary": false, "configured": true, "unknown": false})
 	})
-	expect("put a ticket", 2, func() { ok(t, db.Tickets().Put(ctx, "ticket", nil, later)) })
+	expect("put a ticket", 2, func() { ok(t, db.Tickets().Put(ctx, persist.TicketSession, "ticket", nil, later)) })
 	expect("get a ticket", 1, func() { must(db.Tickets().Get(ctx, "ticket"))(t) })
 	expect("take a ticket", 3, func() { must(db.Tickets().Take(ctx, "ticket"))(t) })
 	expect("check for writes", 2, func() { ok(t, db.Usable(ctx)) })
@@ -82,7 +82,7 @@ func TestFailedQueuedStatementUndoesItsTransaction(t *testing.T) {
 	fails(t, bridge.Internal, db.Atomically(ctx, func(ctx context.Context) error {
 		ok(t, db.Agree(ctx, "room", "agreed"))
 		same(t, must(db.Agreed(ctx, "room"))(t), "agreed") // this read must not commit
-		fails(t, bridge.Internal, db.Tickets().Put(ctx, "ticket", nil, time.Now()))
+		fails(t, bridge.Internal, db.Tickets().Put(ctx, persist.TicketSession, "ticket", nil, time.Now()))
 		return nil
 	}))
 	same(t, must(db.Agreed(ctx, "room"))(t), "")

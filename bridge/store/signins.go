@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // credentialsErased is the ticket that records a completed EraseSignInCredentials.
@@ -23,7 +24,7 @@ type ticketShape struct {
 }
 
 // EraseSignInCredentials deletes the credentials that releases up to 0.4.0 have stored for the lobby's sign-ins, once per
-// database. Their names and keys are only in cookies, so they are recognized by their form: the only other binary tickets
+// database. Their names and keys are only in cookies, so they are recognized by their form: the other binary tickets without a kind
 // are the parts of asn's images, which expire together with the image's header.
 func (db *DB) EraseSignInCredentials(ctx context.Context) error {
 	if _, err := db.Tickets().Get(ctx, credentialsErased); bridge.CodeOf(err) != bridge.NotFound {
@@ -31,7 +32,7 @@ func (db *DB) EraseSignInCredentials(ctx context.Context) error {
 	}
 	return db.writeTx(ctx, "ticket", func(ctx context.Context, tx *sql.Tx) error {
 		matters := func(t ticketShape) bool { return t.binary || t.imageHeader }
-		all, err := collectIf(ctx, tx, db.scanTicketShape, matters, `SELECT hash, value, expires FROM tickets WHERE LENGTH(value) < 4096`)
+		all, err := collectIf(ctx, tx, db.scanTicketShape, matters, `SELECT hash, value, expires FROM tickets WHERE kind = '' AND LENGTH(value) < 4096`)
 		if err != nil {
 			return err
 		}
@@ -44,7 +45,7 @@ func (db *DB) EraseSignInCredentials(ctx context.Context) error {
 				return err
 			}
 		}
-		return db.putTicket(ctx, tx, db.crypt.hash(credentialsErased), nil, time.Now().AddDate(100, 0, 0))
+		return db.putTicket(ctx, tx, persist.TicketHousekeeping, db.crypt.hash(credentialsErased), nil, time.Now().AddDate(100, 0, 0))
 	})
 }
 

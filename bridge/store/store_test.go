@@ -218,7 +218,7 @@ func TestNothingSecretIsStored(t *testing.T) {
 		db := open(t, url)
 		spec := bridge.Spec{ID: "r", Secrets: map[bridge.Role]bridge.Secret{bridge.Speaker: "open sesame", bridge.Moderator: ""}}
 		ok(t, db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: spec}))
-		ok(t, db.Tickets().Put(t.Context(), "the ticket itself", []byte("what it stands for"), time.Now().Add(time.Hour)))
+		ok(t, db.Tickets().Put(t.Context(), persist.TicketSession, "the ticket itself", []byte("what it stands for"), time.Now().Add(time.Hour)))
 		dump := dump(t, url)
 		if !strings.Contains(dump, "r") || len(dump) < 100 {
 			t.Fatalf("the dump is empty: %q", dump)

@@ -353,10 +353,10 @@ func TestTickets(t *testing.T) {
 		db := open(t, url)
 		s := db.Tickets()
 		later := time.Now().Add(time.Hour)
-		ok(t, s.Put(t.Context(), "one", []byte("first"), later))
-		ok(t, s.Put(t.Context(), "one", []byte("second"), later))
-		ok(t, s.Put(t.Context(), "two", nil, later))
-		ok(t, s.Put(t.Context(), "over", []byte("x"), time.Now().Add(-time.Microsecond)))
+		ok(t, s.Put(t.Context(), persist.TicketSession, "one", []byte("first"), later))
+		ok(t, s.Put(t.Context(), persist.TicketSession, "one", []byte("second"), later))
+		ok(t, s.Put(t.Context(), persist.TicketSession, "two", nil, later))
+		ok(t, s.Put(t.Context(), persist.TicketSession, "over", []byte("x"), time.Now().Add(-time.Microsecond)))
 		for range 2 {
 			if v, err := s.Get(t.Context(), "one"); string(v) != "second" || err != nil {
 				t.Errorf("%q, %v", v, err)
@@ -374,11 +374,11 @@ func TestTickets(t *testing.T) {
 		if v, err := s.Take(t.Context(), "two"); len(v) != 0 || err != nil {
 			t.Errorf("%q, %v", v, err)
 		}
-		fails(t, bridge.BadRequest, s.Put(t.Context(), "", nil, later))
-		fails(t, bridge.BadRequest, s.Put(t.Context(), "big", make([]byte, 64<<10+1), later))
+		fails(t, bridge.BadRequest, s.Put(t.Context(), persist.TicketSession, "", nil, later))
+		fails(t, bridge.BadRequest, s.Put(t.Context(), persist.TicketSession, "big", make([]byte, 64<<10+1), later))
 
 		// The next Put deletes the expired tickets.
-		ok(t, s.Put(t.Context(), "three", nil, later))
+		ok(t, s.Put(t.Context(), persist.TicketSession, "three", nil, later))
 		var n int
 		ok(t, openRaw(t, url).QueryRowContext(t.Context(), `SELECT COUNT(*) FROM tickets`).Scan(&n))
 		if n != 1 {

@@ -16,8 +16,8 @@ type tickets struct{ *DB }
 const maxTicket = 64 << 10
 
 // Put implements persist.Tickets.
-func (s tickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
-	t := &persist.Ticket{Secret: ticket, Value: value, Expires: expires}
+func (s tickets) Put(ctx context.Context, kind persist.TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error {
+	t := &persist.Ticket{Kind: kind, Secret: ticket, Value: value, Expires: expires}
 	if err := checkTicket(t); err != nil {
 		return err
 	}
@@ -28,6 +28,9 @@ func (s tickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, ex
 }
 
 func checkTicket(t *persist.Ticket) error {
+	if t.Kind == "" {
+		return bridge.Errorf(bridge.Internal, "cannot store a ticket without a kind")
+	}
 	if t.Secret == "" || len(t.Value) > maxTicket {
 		return bridge.Errorf(bridge.BadRequest, "a ticket must not be empty, and its value must not exceed %d bytes", maxTicket)
 	}
@@ -41,7 +44,7 @@ func (db *DB) putTickets(ctx context.Context, tx *sql.Tx, all ...*persist.Ticket
 		if err := checkTicket(t); err != nil {
 			return err
 		}
-		if err := put(ctx, tx, db.crypt.hash(t.Secret), t.Value, t.Expires); err != nil {
+		if err := put(ctx, tx, t.Kind, db.crypt.hash(t.Secret), t.Value, t.Expires); err != nil {
 			return err
 		}
 		put = db.insertTicket
@@ -50,17 +53,17 @@ func (db *DB) putTickets(ctx context.Context, tx *sql.Tx, all ...*persist.Ticket
 }
 
 // putTicket encrypts and stores a value, and deletes the expired ones.
-func (db *DB) putTicket(ctx context.Context, tx *sql.Tx, hash string, value []byte, expires time.Time) error {
+func (db *DB) putTicket(ctx context.Context, tx *sql.Tx, kind persist.TicketKind, hash string, value []byte, expires time.Time) error {
 	if err := execQueued(ctx, tx, `DELETE FROM tickets WHERE expires <= `+db.nowSQL()); err != nil {
 		return err
 	}
-	return db.insertTicket(ctx, tx, hash, value, expires)
+	return db.insertTicket(ctx, tx, kind, hash, value, expires)
 }
 
-func (db *DB) insertTicket(ctx context.Context, tx *sql.Tx, hash string, value []byte, expires time.Time) error {
-	return execQueued(ctx, tx, `INSERT INTO tickets (hash, value, expires) VALUES ($1, $2, $3 + `+db.nowSQL()+`)
-		ON CONFLICT (hash) DO UPDATE SET value = excluded.value, expires = excluded.expires`,
-		hash, db.crypt.encrypt("ticket "+hash, value), time.Until(expires).Microseconds())
+func (db *DB) insertTicket(ctx context.Context, tx *sql.Tx, kind persist.TicketKind, hash string, value []byte, expires time.Time) error {
+	return execQueued(ctx, tx, `INSERT INTO tickets (hash, value, expires, kind) VALUES ($1, $2, $3 + `+db.nowSQL()+`, $4)
+		ON CONFLICT (hash) DO UPDATE SET value = excluded.value, expires = excluded.expires, kind = excluded.kind`,
+		hash, db.crypt.encrypt("ticket "+hash, value), time.Until(expires).Microseconds(), string(kind))
 }
 
 func deleteTicket(ctx context.Context, tx *sql.Tx, hash string) error {

@@ -31,7 +31,7 @@ func TestConcurrentTicketsShareAWrite(t *testing.T) {
 			synctest.Wait()
 			writers.Go(func() {
 				ctx, ticket := []context.Context{impatient, t.Context()}[i%2], bridge.Secret(fmt.Sprint(i))
-				err := db.Tickets().Put(ctx, ticket, []byte(ticket), time.Now().Add(time.Hour))
+				err := db.Tickets().Put(ctx, persist.TicketSession, ticket, []byte(ticket), time.Now().Add(time.Hour))
 				bridge.Sleep(t.Context(), time.Minute)
 				value, _ := db.Tickets().Get(t.Context(), ticket)
 				if want := ctx.Err() == nil; (err == nil) != want || (bridge.Secret(value) == ticket) != want {
@@ -48,11 +48,11 @@ func TestExchangeTicket(t *testing.T) {
 	forEachDB(t, func(t *testing.T, db *store.DB) {
 		ctx, until := t.Context(), time.Now().Add(time.Hour)
 		f := store.NewFallback(db, store.FallbackConfig{Down: func() bool { return false }, Peers: func() []store.Peer { return nil }})
-		ok(t, f.Tickets().Put(ctx, "old", []byte("claims"), until))
+		ok(t, f.Tickets().Put(ctx, persist.TicketSession, "old", []byte("claims"), until))
 		f.CopyTicket("old", []byte("claims"), time.Hour)
 		exchange := func(failure error) error {
 			return f.ExchangeTicket(ctx, "old", func(v []byte) ([]*persist.Ticket, error) {
-				return []*persist.Ticket{{Secret: "a", Expires: until}, {Secret: "b", Value: v, Expires: until}}, failure
+				return []*persist.Ticket{{Kind: persist.TicketSession, Secret: "a", Expires: until}, {Kind: persist.TicketSession, Secret: "b", Value: v, Expires: until}}, failure
 			})
 		}
 		before := db.CountCommits()

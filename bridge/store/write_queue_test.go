@@ -34,7 +34,7 @@ func TestWebhooksDoNotStarveOtherWrites(t *testing.T) {
 		for range 10 {
 			synctest.Wait()
 			start := time.Now()
-			if err := db.Tickets().Put(t.Context(), "join", []byte("x"), start.Add(time.Hour)); err != nil || time.Since(start) > time.Second {
+			if err := db.Tickets().Put(t.Context(), persist.TicketSession, "join", []byte("x"), start.Add(time.Hour)); err != nil || time.Since(start) > time.Second {
 				t.Errorf("a join's write took %v: %v", time.Since(start), err)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 const (
@@ -62,7 +63,7 @@ func (d *Dialect) supersedeRevocation(ctx context.Context, user bridge.UserID) (
 	if err != nil {
 		return time.Time{}, err
 	}
-	return all.current, d.store.Tickets().Put(ctx, all.ticket, data, time.Now().Add(supersededLife))
+	return all.current, d.store.Tickets().Put(ctx, persist.TicketHistory, all.ticket, data, time.Now().Add(supersededLife))
 }
 
 // revokeCredentials revokes the codes, links and PINs that a user has issued or received.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -81,11 +82,11 @@ func (srv *server) putImage(ctx context.Context, id string, p imageHeader, data 
 	p.Hash, p.Parts = imageHash(data), (len(data)+imagePart-1)/imagePart
 	kept := srv.env.Store.Tickets()
 	for n := range p.Parts {
-		if err := kept.Put(ctx, imageTicket(id, n+1), data[n*imagePart:min(len(data), (n+1)*imagePart)], until); err != nil {
+		if err := kept.Put(ctx, persist.TicketImage, imageTicket(id, n+1), data[n*imagePart:min(len(data), (n+1)*imagePart)], until); err != nil {
 			return err
 		}
 	}
-	return kept.Put(ctx, imageTicket(id, 0), marshal(p), until)
+	return kept.Put(ctx, persist.TicketImage, imageTicket(id, 0), marshal(p), until)
 }
 
 // imageHash returns the SHA-256 of an image in lower-case hex.
@@ -123,7 +124,7 @@ func (srv *server) extendImage(ctx context.Context, id string, until time.Time) 
 	for n := range p.Parts + 1 {
 		part, err := srv.env.Store.Tickets().Get(ctx, imageTicket(id, n))
 		if err == nil {
-			err = srv.env.Store.Tickets().Put(ctx, imageTicket(id, n), part, until)
+			err = srv.env.Store.Tickets().Put(ctx, persist.TicketImage, imageTicket(id, n), part, until)
 		}
 		if err != nil {
 			return err

@@ -30,9 +30,9 @@ type imageCountingTickets struct {
 	kept map[bridge.Secret]bool
 }
 
-func (d *imageCountingTickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
+func (d *imageCountingTickets) Put(ctx context.Context, kind persist.TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error {
 	d.record(ticket, true)
-	return d.Tickets.Put(ctx, ticket, value, expires)
+	return d.Tickets.Put(ctx, kind, ticket, value, expires)
 }
 
 func (d *imageCountingTickets) Take(ctx context.Context, ticket bridge.Secret) ([]byte, error) {

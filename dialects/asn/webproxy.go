@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -153,7 +154,7 @@ func (srv *server) refuseLogin(w http.ResponseWriter, r *http.Request, inURL boo
 func sessionTicket(session bridge.Secret) bridge.Secret { return "asn-session/" + session }
 
 func (srv *server) storeSession(ctx context.Context, session bridge.Secret, a account) error {
-	return srv.env.Store.Tickets().Put(ctx, sessionTicket(session), marshal(a), time.Now().Add(sessionLife))
+	return srv.env.Store.Tickets().Put(ctx, persist.TicketSession, sessionTicket(session), marshal(a), time.Now().Add(sessionLife))
 }
 
 // authenticateSession returns the account of a web proxy session, or Unauthenticated if the session does not

@@ -31,9 +31,9 @@ func (s *countingStore) ExchangeTicket(ctx context.Context, old bridge.Secret, r
 	return s.Fallback.ExchangeTicket(ctx, old, replace)
 }
 
-func (s countedTickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
+func (s countedTickets) Put(ctx context.Context, kind persist.TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error {
 	s.writes.Add(1)
-	return s.Tickets.Put(ctx, ticket, value, expires)
+	return s.Tickets.Put(ctx, kind, ticket, value, expires)
 }
 
 func (s countedTickets) Take(ctx context.Context, ticket bridge.Secret) ([]byte, error) {

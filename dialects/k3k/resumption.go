@@ -18,7 +18,7 @@ import (
 // A resumption token that the store lacks has not always been redeemed: it may have expired during an outage, or a standby
 // may have lost it. A redemption therefore leaves a tombstone.
 
-// tombstoneSize keeps tombstones out of the copy of small tickets that each node holds for an outage. In bytes.
+// tombstoneSize keeps tombstones out of the copy of small tickets that a node of 0.11.0 holds for an outage. In bytes.
 const tombstoneSize = 320
 
 // retryLife is how long a client can repeat a request whose response, with the next token, was lost.
@@ -161,7 +161,7 @@ func (srv *server) exchangeResumption(ctx context.Context, c ticketClaims, was *
 		add := func(token string, v any, life time.Duration) {
 			data, failed := json.Marshal(v)
 			err = errors.Join(err, failed)
-			all = append(all, &persist.Ticket{Secret: bridge.Secret(token), Value: data, Expires: time.Now().Add(life)})
+			all = append(all, &persist.Ticket{Kind: persist.TicketSession, Secret: bridge.Secret(token), Value: data, Expires: time.Now().Add(life)})
 		}
 		for _, token := range was.listTokens() {
 			add(tombstoneOf(token), newTombstone(c.Resumption), tombstoneLife)

@@ -24,11 +24,11 @@ type flakyTickets struct {
 	down atomic.Bool
 }
 
-func (f *flakyTickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
+func (f *flakyTickets) Put(ctx context.Context, kind persist.TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error {
 	if f.down.Load() && time.Until(expires) > 2*time.Minute {
 		return bridge.Errorf(bridge.Unavailable, "the database is down")
 	}
-	return f.Tickets.Put(ctx, ticket, value, expires)
+	return f.Tickets.Put(ctx, kind, ticket, value, expires)
 }
 
 func (f *flakyTickets) Get(ctx context.Context, ticket bridge.Secret) ([]byte, error) {
@@ -85,7 +85,7 @@ func TestRedeemedTokenEndsItsConnection(t *testing.T) {
 			s.contains(ann.read(), `"left"`)
 
 			s.tickets.down.Store(false)
-			must(s.t, s.tickets.Put(s.t.Context(), bridge.Secret(gus.resumption), record, time.Now().Add(time.Minute))) // a late renewal
+			must(s.t, s.tickets.Put(s.t.Context(), persist.TicketSession, bridge.Secret(gus.resumption), record, time.Now().Add(time.Minute))) // a late renewal
 			s.contains(codeOf(s.resume(gus.resumption).err), "wrong_room_password")
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/k3k"
 	"dragoman/dialects/k3k/client"
 )
@@ -113,7 +114,7 @@ func TestTokensOfOlderVersions(t *testing.T) {
 		ticket, resumption, id := strings.Repeat("A", 64), strings.Repeat("B", 64), bridge.NewParticipantID().String()
 		store := func(token string) {
 			claims := `{"room":"` + s.Room + `","id":"` + id + `","resumption":"` + resumption + `","admitted":true}`
-			must(s.t, s.Env.Store.Tickets().Put(s.t.Context(), bridge.Secret(token), []byte(claims), time.Now().Add(time.Minute)))
+			must(s.t, s.Env.Store.Tickets().Put(s.t.Context(), persist.TicketSession, bridge.Secret(token), []byte(claims), time.Now().Add(time.Minute)))
 		}
 		store(ticket)
 		s.admits(attempt{Pass: client.Pass{Ticket: ticket}}, id).drop()

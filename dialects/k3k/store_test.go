@@ -371,7 +371,7 @@ func (m invites) Change(_ context.Context, code persist.InviteCode, change func(
 
 type tickets struct{ *memory }
 
-func (m tickets) Put(_ context.Context, t bridge.Secret, value []byte, expires time.Time) error {
+func (m tickets) Put(_ context.Context, _ persist.TicketKind, t bridge.Secret, value []byte, expires time.Time) error {
 	return m.with(func() error {
 		m.secrets[t] = kept{slices.Clone(value), expires}
 		return m.broken

@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
 
@@ -130,7 +131,7 @@ func (srv *server) storeToken(ctx context.Context, token string, v any, until ti
 	if err != nil {
 		return err
 	}
-	return srv.env.Store.Tickets().Put(ctx, bridge.Secret(token), data, until)
+	return srv.env.Store.Tickets().Put(ctx, persist.TicketSession, bridge.Secret(token), data, until)
 }
 
 // protocolHeader is the header that carries the ticket and the subprotocol.

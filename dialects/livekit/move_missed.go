@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // A client that has missed room_moved reconnects with the refreshed token of its previous room. The store holds the token
@@ -48,7 +49,7 @@ func (ms *membership) switchRoom(ctx context.Context, to bridge.RoomID, joined t
 	defer cancel()
 	value, err := json.Marshal(move)
 	if err == nil {
-		err = h.server.env.Store.Tickets().Put(ctx, key, value, time.Now().Add(moveLife))
+		err = h.server.env.Store.Tickets().Put(ctx, persist.TicketSession, key, value, time.Now().Add(moveLife))
 	}
 	if err != nil {
 		ms.log().Warn("could not store a participant's move; its client would reconnect to the previous room", "err", err)

@@ -10,6 +10,7 @@ import (
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 	"dragoman/dialects/livekit/internal/api"
 )
@@ -55,7 +56,7 @@ func (h *connHandler) putSession(ctx context.Context, session storedSession, lif
 	}
 	value, err := json.Marshal(session)
 	if err == nil {
-		err = h.server.env.Store.Tickets().Put(ctx, h.sessionKey(h.membership.room.ID), value, time.Now().Add(lifetime))
+		err = h.server.env.Store.Tickets().Put(ctx, persist.TicketSession, h.sessionKey(h.membership.room.ID), value, time.Now().Add(lifetime))
 	}
 	if err != nil {
 		h.conn.Log.Warn("could not store the session for resumption; the client will have to rejoin", "err", err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects/spreed/wire"
 )
 
@@ -53,7 +54,7 @@ func (hc *heldCalls) save(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	value := strings.Join(append(ids, hc.placeholder), " ")
-	if err := h.env.Store.Tickets().Put(ctx, ticket, []byte(value), time.Now().Add(storedCallsLife)); err != nil {
+	if err := h.env.Store.Tickets().Put(ctx, persist.TicketSession, ticket, []byte(value), time.Now().Add(storedCallsLife)); err != nil {
 		h.conn.Log.Warn("could not store a client's calls; they will not survive a restart", "err", err)
 	}
 }

@@ -27,7 +27,7 @@ type ticketStore struct {
 
 func (s *ticketStore) Tickets() persist.Tickets { return s }
 
-func (s *ticketStore) Put(_ context.Context, ticket bridge.Secret, value []byte, _ time.Time) error {
+func (s *ticketStore) Put(_ context.Context, _ persist.TicketKind, ticket bridge.Secret, value []byte, _ time.Time) error {
 	s.values.Store(ticket, value)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
 // The protocol cannot stop a page's screen share. Each share has its own token, so another token proves that the user has
@@ -31,7 +32,7 @@ func (sc *screens) noteStop(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, stoppedScreenTimeout)
 		defer cancel()
 		// After a failure, the first share of a new session counts as automatic.
-		_ = store.Tickets().Put(ctx, sc.stoppedTicket(), []byte(p.token), time.Now().Add(stoppedScreenLife))
+		_ = store.Tickets().Put(ctx, persist.TicketSession, sc.stoppedTicket(), []byte(p.token), time.Now().Add(stoppedScreenLife))
 	}
 }
 

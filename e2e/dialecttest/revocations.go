@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/gate"
+	"dragoman/bridge/persist"
 )
 
 // EnableRevocations gives the world revocations that are stored in memory and enforced until the
@@ -41,7 +42,7 @@ func (*World) AwaitSweeps() {
 type memoryTickets struct{ values sync.Map }
 
 // Put implements gate.TicketStore.
-func (m *memoryTickets) Put(_ context.Context, ticket bridge.Secret, value []byte, _ time.Time) error {
+func (m *memoryTickets) Put(_ context.Context, _ persist.TicketKind, ticket bridge.Secret, value []byte, _ time.Time) error {
 	m.values.Store(ticket, value)
 	return nil
 }

@@ -51,7 +51,7 @@ func (s *Service) SetPlan(ctx context.Context, room bridge.RoomID, dialect strin
 	if err != nil {
 		return err
 	}
-	return s.cfg.Tickets.Put(ctx, s.planTicket(info), value, time.Now().Add(planLife))
+	return s.cfg.Tickets.Put(ctx, persist.TicketRecording, s.planTicket(info), value, time.Now().Add(planLife))
 }
 
 // A Planner passes a plan to its dialect; see dialects.RecordingPlanner.

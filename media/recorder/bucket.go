@@ -20,6 +20,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
 )
 
@@ -268,7 +269,7 @@ func (s *Service) storeCredentials(ctx context.Context, id bridge.UUID, b record
 	if err != nil {
 		return err
 	}
-	return s.cfg.Tickets.Put(ctx, s.ticket(id.String()), value, time.Now().Add(s.cfg.MaxDuration+credentialsLife))
+	return s.cfg.Tickets.Put(ctx, persist.TicketRecording, s.ticket(id.String()), value, time.Now().Add(s.cfg.MaxDuration+credentialsLife))
 }
 
 func (s *Service) deleteCredentials(id bridge.UUID) {

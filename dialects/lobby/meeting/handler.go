@@ -10,6 +10,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/dialects"
 )
 
@@ -238,7 +239,7 @@ func (h *connHandler) Close(ctx context.Context, c *dialects.Conn, err error) {
 	}
 	data, err := json.Marshal(visit)
 	if err == nil {
-		err = c.Env.Store.Tickets().Put(ctx, h.ticket, data, time.Now().Add(life))
+		err = c.Env.Store.Tickets().Put(ctx, persist.TicketSession, h.ticket, data, time.Now().Add(life))
 	}
 	if err != nil {
 		c.Log.Warn("could not store the session's state; a reconnecting page will join again", "err", err)

@@ -36,10 +36,10 @@ func (s *countingStore) Checkpoints() bridge.Checkpoints {
 	return countedRecords{s.Store.Checkpoints(), &s.records}
 }
 
-func (s countedTickets) Put(ctx context.Context, ticket bridge.Secret, value []byte, expires time.Time) error {
+func (s countedTickets) Put(ctx context.Context, kind persist.TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error {
 	s.count.Add(1)
 	bridge.Sleep(ctx, 20*time.Millisecond)
-	return s.Tickets.Put(ctx, ticket, value, expires)
+	return s.Tickets.Put(ctx, kind, ticket, value, expires)
 }
 
 func (s countedTickets) Take(ctx context.Context, ticket bridge.Secret) ([]byte, error) {
