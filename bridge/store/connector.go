@@ -27,6 +27,7 @@ type connector struct {
 	refusal atomic.Pointer[refusedError] // the latest
 
 	queryHeld atomic.Pointer[time.Time] // see watchFirstQuery
+	lineage   lineage
 
 	configured atomic.Pointer[login]
 	accepted   atomic.Pointer[login] // by the server, most recently
@@ -37,7 +38,7 @@ type login struct{ user, password string }
 
 func newConnector(cfg pgx.ConnConfig) *connector {
 	c := &connector{}
-	cfg.ValidateConnect = c.watchFirstQuery(cfg.ValidateConnect)
+	cfg.ValidateConnect = c.watchFirstQuery(c.lineage.observe(cfg.ValidateConnect))
 	c.configured.Store(&login{cfg.User, cfg.Password})
 	all := append([]*pgconn.FallbackConfig{{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}}, cfg.Fallbacks...)
 	for i, first := range all {
