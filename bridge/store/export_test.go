@@ -57,3 +57,6 @@ func (db *DB) RecordRead() { db.lastRead.record() }
 
 // SetSchedulerLatency simulates a lack of CPU time.
 func (db *DB) SetSchedulerLatency(d time.Duration) { db.backlog.addedLatency = d }
+
+// AssumeFailover makes a Fallback act as if its database had just failed over.
+func (f *Fallback) AssumeFailover() { f.failovers.Add(1) }

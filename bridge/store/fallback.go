@@ -38,6 +38,7 @@ type Fallback struct {
 	cfg        FallbackConfig
 	refreshing sync.Mutex // held during Refresh
 	copyUsed   atomic.Pointer[time.Time]
+	failovers  atomic.Uint64 // DB.Failovers at the last restoreRevocations
 
 	mu            sync.Mutex
 	copied        accessCopy

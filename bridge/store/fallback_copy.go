@@ -28,8 +28,13 @@ type accessCopy struct {
 	at         time.Time // when the oldest part was read; zero: there is no copy
 	peers      []Peer
 	generation string
-	tickets    map[string]string // encrypted values by hash; includes all revocations
+	tickets    map[string]copiedTicket // by hash; includes all revocations
 	records    map[recordKey]ownedRecord
+}
+
+type copiedTicket struct {
+	encrypted string
+	expires   time.Time
 }
 
 // ownedRecord is a record with the room that it belongs to.
@@ -54,8 +59,8 @@ func (c *accessCopy) find(key recordKey, crypt encrypter) (value any, known bool
 		r, known := c.records[key]
 		return r.value, known, nil
 	}
-	if encrypted, ok := c.tickets[key.ID]; ok {
-		value, err = crypt.decrypt("ticket "+key.ID, encrypted)
+	if t, ok := c.tickets[key.ID]; ok {
+		value, err = crypt.decrypt("ticket "+key.ID, t.encrypted)
 	}
 	return value, true, err
 }
@@ -74,6 +79,17 @@ func (f *Fallback) Refresh(ctx context.Context) error {
 	f.refreshing.Lock()
 	defer f.refreshing.Unlock()
 	f.expireUnstored()
+	if f.mayLackRevocations() {
+		if err := f.restoreRevocations(ctx); err != nil {
+			f.copyFromPeers(ctx)
+			return err
+		}
+	}
+	return f.copyRecords(ctx)
+}
+
+// copyRecords requires f.refreshing.
+func (f *Fallback) copyRecords(ctx context.Context) error {
 	rooms, peers := f.cfg.Rooms(), f.cfg.Peers()
 	next := f.copied // only Refresh writes it
 	whole := time.Since(next.at) >= copyInterval || !slices.Equal(peers, next.peers)
@@ -101,7 +117,9 @@ func (f *Fallback) Refresh(ctx context.Context) error {
 		f.copyFromPeers(ctx)
 		return err
 	}
-	f.installCopy(next, started)
+	if !f.mayLackRevocations() { // otherwise the next call needs the previous copy
+		f.installCopy(next, started)
+	}
 	return nil
 }
 
@@ -128,13 +146,14 @@ func (f *Fallback) copyRevocations(ctx context.Context, tx *sql.Tx, to *accessCo
 	if err != nil || generation == to.generation {
 		return err
 	}
-	to.generation, to.tickets = generation, map[string]string{}
+	to.generation, to.tickets = generation, map[string]copiedTicket{}
 	_, err = collect(ctx, tx, func(r row) (none struct{}, err error) {
-		var hash, value string
-		err = r.Scan(&hash, &value)
-		to.tickets[hash] = value
+		var hash string
+		var t copiedTicket
+		err = r.Scan(&hash, &t.encrypted, timeScanner{&t.expires})
+		to.tickets[hash] = t
 		return none, err
-	}, `SELECT hash, value FROM tickets WHERE kind IN ($1, $2) OR kind = '' AND LENGTH(value) <= $3 LIMIT $4`,
+	}, `SELECT hash, value, expires FROM tickets WHERE kind IN ($1, $2) OR kind = '' AND LENGTH(value) <= $3 LIMIT $4`,
 		string(persist.TicketRevocation), string(persist.TicketExemption), maxRevocationSize, maxCopiedTickets+1)
 	return err
 }

@@ -151,7 +151,12 @@ func (s fallbackRevocations) Get(ctx context.Context, ticket bridge.Secret) ([]b
 	if ticket == generationTicket { // all nodes poll it, and would query each other throughout an outage
 		return read(ctx)
 	}
-	return readOrFind(ctx, s.f, recordKey{kindRevocation, s.crypt.hash(ticket)}, read)
+	hash := s.crypt.hash(ticket)
+	value, err := readOrFind(ctx, s.f, recordKey{kindRevocation, hash}, read)
+	if s.f.mayLackRevocations() {
+		return s.f.preferKnownRevocation(hash, value, err)
+	}
+	return value, err
 }
 
 // GetAll returns the stored ones of at least one ticket, in one round trip. It does not use the copies, so after an error
@@ -170,6 +175,9 @@ func (s fallbackRevocations) GetAll(ctx context.Context, all []bridge.Secret) (m
 	found, err := s.readTickets(ctx, hashes...)
 	if err != nil {
 		return nil, err
+	}
+	if s.f.mayLackRevocations() {
+		return nil, bridge.Errorf(bridge.Unavailable, "the database has just failed over")
 	}
 	values := map[bridge.Secret][]byte{}
 	for hash, encrypted := range found {
