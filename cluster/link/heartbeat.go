@@ -73,6 +73,7 @@ type heartbeat struct {
 	last             time.Time     // when a message last arrived, or the session stopped being idle
 	confirmed        bool          // a heartbeat has arrived since this end last withdrew its offer
 	extended         bool          // the timeout has been extended since last
+	clock            skewWindow
 }
 
 // heartbeatLoop sends and receives heartbeats and Call messages after the handshake.
@@ -154,7 +155,7 @@ func (h *heartbeat) receive(e *Envelope) error {
 		was := h.idle()
 		h.remote, h.confirmed = b.Idle, true
 		h.resetTimeouts(b.Quiet)
-		m.compareClocks(h.live.peer, b, h.last)
+		h.compareClocks(b, h.last)
 		m.setLate(h.live, m.lateAfter(b.Quiet) <= 0)
 		if h.idle() < was {
 			return h.send()

@@ -94,7 +94,7 @@ type peer struct {
 
 	direct, detour *session      // nil while that route is down
 	downSince      time.Time     // when the peer was added, or a session last ended
-	skew           time.Duration // how far the peer's clock was ahead at its last heartbeat
+	skew           time.Duration // how far the peer's clock is ahead; see compareClocks
 	rejected       bool          // the last direct attempt ended with errUnknownMember, as a detour would
 	skewLogged     bool          // the skew warning has been logged
 	failure        error         // why the direct link last failed; may be nil
