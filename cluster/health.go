@@ -46,8 +46,10 @@ func (h *Host) checkMembers(unreachable time.Duration) error {
 	return nil
 }
 
-// CertificateExpiry returns link.Identity.Expiry of the certificate in use.
-func (h *Host) CertificateExpiry() time.Time { return h.mesh.Identity().Expiry() }
+// CertificateDeadlines returns the deadlines of the link certificate in use and its issuers.
+func (h *Host) CertificateDeadlines() link.Deadlines {
+	return link.DeadlinesOf(h.mesh.Identity().Chain()...)
+}
 
 // IsJoining reports whether this node has yet to link with the nodes that were running when it started.
 func (h *Host) IsJoining() bool { return h.registry.Load().joining != nil }

@@ -19,9 +19,9 @@ import (
 
 // Identity holds a node's certificate and the CAs that it trusts for other nodes' certificates.
 type Identity struct {
-	own    tls.Certificate
-	trust  *x509.CertPool
-	expiry time.Time
+	own   tls.Certificate
+	trust *x509.CertPool
+	chain []*x509.Certificate
 }
 
 // NameOf returns the configured name in a node's id.
@@ -50,15 +50,12 @@ func FromFiles(name, certFile, keyFile, caFile string) (*Identity, error) {
 	if err := own.Leaf.VerifyHostname(name); err != nil {
 		return nil, fmt.Errorf("the link certificate is not valid for this node's name: %w", err)
 	}
-	i.expiry = findExpiry(own, []byte(pem))
+	i.chain = findChain(own, []byte(pem))
 	return i, nil
 }
 
-// Leaf returns the node's certificate. It is nil for an identity from FromKeys.
-func (i *Identity) Leaf() *x509.Certificate { return i.own.Leaf }
-
-// Expiry returns when the node's certificate or one of its issuers expires. It is zero for an identity from FromKeys.
-func (i *Identity) Expiry() time.Time { return i.expiry }
+// Chain returns the node's certificate, followed by its issuers. It is nil for an identity from FromKeys.
+func (i *Identity) Chain() []*x509.Certificate { return i.chain }
 
 // ReadPair reads a certificate chain and its key, in any text encoding that textfile.Read accepts.
 func ReadPair(certFile, keyFile string) (tls.Certificate, error) {

@@ -12,9 +12,6 @@ import (
 	"dragoman/dialects/all"
 )
 
-// expiryWarning is how long before a certificate expires the doctor warns.
-const expiryWarning = 14 * 24 * time.Hour
-
 // checkCertificate checks the certificate as a client would.
 func checkCertificate(_ context.Context, c *checkup) []Finding {
 	const what = "certificate"
@@ -26,7 +23,7 @@ func checkCertificate(_ context.Context, c *checkup) []Finding {
 		return []Finding{{what, "fail", err.Error(), "tls.cert_file must contain the certificate and its chain, and tls.key_file the matching private key"}}
 	}
 	leaf := pair.Leaf
-	found := []Finding{checkValidity(what, leaf.NotBefore, leaf.NotAfter, c.now, "renew it; the node reloads it automatically")}
+	found := []Finding{checkValidity(what, leaf, c.now, "renew it; the node reloads it automatically")}
 	if len(pair.Certificate) == 1 && leaf.Issuer.String() != leaf.Subject.String() {
 		found = append(found, Finding{what, "warn", "has no chain: some clients will not trust it", "append the issuer's certificates to tls.cert_file"})
 	}
@@ -34,17 +31,28 @@ func checkCertificate(_ context.Context, c *checkup) []Finding {
 }
 
 // checkValidity grades a certificate's dates. renewal is the advice for one that expires.
-func checkValidity(what string, notBefore, notAfter, now time.Time, renewal string) Finding {
-	switch left := notAfter.Sub(now); {
-	case now.Before(notBefore):
-		return Finding{what, "fail", "is not valid before " + notBefore.Format(time.DateTime), "check this host's clock"}
-	case left < 0:
-		return Finding{what, "fail", "expired on " + notAfter.Format(time.DateTime), renewal}
-	case left < expiryWarning:
-		return Finding{what, "warn", fmt.Sprintf("expires in %d days", int(left.Hours()/24)), renewal}
+func checkValidity(what string, cert *x509.Certificate, now time.Time, renewal string) Finding {
+	switch {
+	case now.Before(cert.NotBefore):
+		return Finding{what, "fail", "is not valid before " + cert.NotBefore.Format(time.DateTime), "check this host's clock"}
+	case now.After(cert.NotAfter):
+		return Finding{what, "fail", "expired on " + cert.NotAfter.Format(time.DateTime), renewal}
+	case isRenewalOverdue(cert, now):
+		return Finding{what, "warn", describeExpiry(cert.NotAfter, now), renewal}
 	default:
-		return Finding{what, "ok", "is valid until " + notAfter.Format(time.DateOnly), ""}
+		return Finding{what, "ok", "is valid until " + cert.NotAfter.Format(time.DateOnly), ""}
 	}
+}
+
+func isRenewalOverdue(cert *x509.Certificate, now time.Time) bool {
+	return now.After(link.DeadlinesOf(cert).Renewal)
+}
+
+func describeExpiry(expiry, now time.Time) string {
+	if days := int(expiry.Sub(now).Hours() / 24); days > 1 {
+		return fmt.Sprintf("expires in %d days", days)
+	}
+	return "expires on " + expiry.Format(time.DateTime)
 }
 
 // checkHostNames reports the configured host names that the certificate does not cover.

@@ -59,3 +59,24 @@ func TestDoctorAndCertificate(t *testing.T) {
 		contains(t, text.String(), c.want)
 	}
 }
+
+// A certificate that is renewed with a third of its lifetime left never causes a warning, and one that is not does.
+func TestCertificateWarningMeansOverdue(t *testing.T) {
+	const day = 24 * time.Hour
+	issued := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	for lifetime, notice := range map[time.Duration]time.Duration{
+		6 * day: 36 * time.Hour, 45 * day: 270 * time.Hour, 90 * day: 14 * day, 398 * day: 14 * day, 3650 * day: 14 * day,
+	} {
+		cert := &x509.Certificate{NotBefore: issued, NotAfter: issued.Add(lifetime)}
+		for left, want := range map[time.Duration]string{
+			lifetime: "ok", lifetime / 3: "ok", notice + time.Minute: "ok", notice - time.Minute: "warn", time.Minute: "warn",
+		} {
+			now := cert.NotAfter.Add(-left)
+			for _, f := range []Finding{checkValidity("certificate", cert, now, ""), checkServedExpiry("meet.example.org", cert, now)} {
+				if f.Grade != want {
+					t.Errorf("%s of %s left: got %v, want %s", left, lifetime, f, want)
+				}
+			}
+		}
+	}
+}

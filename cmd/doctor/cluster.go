@@ -83,11 +83,15 @@ func checkLinkIdentity(s cluster.Settings, now time.Time) []Finding {
 	if err != nil {
 		return []Finding{{"cluster.link.cert_file", "fail", err.Error(), "use a certificate for the name " + name + " from the CA in cluster.link.ca_file"}}
 	}
-	what, leaf := "cluster.link.cert_file", identity.Leaf()
-	if identity.Expiry().Before(leaf.NotAfter) {
-		what = "issuer of " + what
+	const what, renewal = "cluster.link.cert_file", `renew it, and run "dragoman node reload"`
+	chain := identity.Chain()
+	found := []Finding{checkValidity(what, chain[0], now, renewal)}
+	for _, issuer := range chain[1:] {
+		if f := checkValidity("issuer of "+what, issuer, now, renewal); f.Grade != "ok" || issuer.NotAfter.Before(chain[0].NotAfter) {
+			found = append(found, f)
+		}
 	}
-	return []Finding{checkValidity(what, leaf.NotBefore, identity.Expiry(), now, `renew it, and run "dragoman node reload"`)}
+	return found
 }
 
 // checkSeeds probes each seed with the gossip key, and returns the nodes that they know. That includes this one if it runs.

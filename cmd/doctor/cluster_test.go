@@ -72,5 +72,6 @@ func TestExpiredLinkCertificate(t *testing.T) {
 	}
 	defer response.Body.Close()
 	metrics, _ := io.ReadAll(response.Body)
-	contains(t, string(metrics), fmt.Sprint("dragoman_cluster_certificate_expiry_timestamp_seconds ", float64(startOfYear(2200).Unix())))
+	contains(t, string(metrics), fmt.Sprint("dragoman_cluster_certificate_expiry_timestamp_seconds ", float64(startOfYear(2200).Unix())),
+		fmt.Sprint("dragoman_cluster_certificate_renewal_deadline_timestamp_seconds ", float64(startOfYear(2200).AddDate(0, 0, -14).Unix())))
 }

@@ -36,10 +36,9 @@ func describeRejection(host string, rejected *tls.CertificateVerificationError) 
 	return f
 }
 
-// checkServedExpiry warns of a certificate whose renewal is overdue. ACME clients renew with a third of the lifetime
-// left, which for a short-lived certificate is less than expiryWarning.
+// checkServedExpiry warns of a certificate whose renewal is overdue.
 func checkServedExpiry(host string, leaf *x509.Certificate, now time.Time) Finding {
-	if leaf.NotAfter.Sub(now) < min(expiryWarning, leaf.NotAfter.Sub(leaf.NotBefore)/4) {
+	if isRenewalOverdue(leaf, now) {
 		return Finding{servedCertificate, "warn", "the certificate of " + host + " expires on " + leaf.NotAfter.Format(time.DateTime), renewAdvice}
 	}
 	return Finding{servedCertificate, "ok", "is trusted for " + host + " until " + leaf.NotAfter.Format(time.DateOnly), ""}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"strings"
-	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/store"
@@ -45,7 +44,7 @@ func startCluster(ctx context.Context, s *Server) error {
 		return stats
 	})
 	if s.cfg.Cluster.Link.CertFile != "" {
-		export(s.metrics, []metric[time.Time]{linkCertificateMetric()}, node.CertificateExpiry)
+		export(s.metrics, linkCertificateMetrics(), node.CertificateDeadlines)
 	}
 	self, _ := node.Gossip.View().Get(node.Gossip.Self().ID)
 	s.ports.update(func(p *Ports) { p.Gossip, p.Link = self.Gossip, self.Link })

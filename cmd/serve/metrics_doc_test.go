@@ -29,7 +29,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, heldMetrics()...)
 	appendUnique(&all, retentionMetrics()...)
 	appendUnique(&all, configuredRoomMetrics()...)
-	appendUnique(&all, certificateMetric(), turnCertificateMetric(), linkCertificateMetric())
+	appendUnique(&all, slices.Concat(certificateMetrics(), turnCertificateMetrics(), linkCertificateMetrics())...)
 	appendUnique(&all, driftMetrics()...)
 	appendUnique(&all, storeLoginMetrics()...)
 	appendUnique(&all, socketMetrics()...)

@@ -4,8 +4,8 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"time"
 
+	"dragoman/cluster/link"
 	"dragoman/cmd/serve/certs"
 )
 
@@ -17,7 +17,6 @@ type clientTLS struct {
 
 // startTLS loads the certificate, or prepares ACME. ACME starts with the listeners, which answer its challenges.
 func startTLS(ctx context.Context, s *Server) error {
-	expiry := []metric[time.Time]{certificateMetric()}
 	switch c := s.cfg.TLS; {
 	case c.Mode == "off":
 		return nil
@@ -25,7 +24,7 @@ func startTLS(ctx context.Context, s *Server) error {
 		cert, err := certs.ReadFiles(c.CertFile, c.KeyFile, s.log)
 		if err == nil {
 			s.tls.config = cert.Config()
-			export(s.metrics, expiry, cert.Expiry)
+			export(s.metrics, certificateMetrics(), cert.Deadlines)
 		}
 		return err
 	case s.db == nil:
@@ -44,20 +43,34 @@ func startTLS(ctx context.Context, s *Server) error {
 	}
 	s.tls = clientTLS{a.Config(""), a}
 	s.life.onClose(a.Close)
-	export(s.metrics, expiry, a.Expiry)
+	export(s.metrics, certificateMetrics(), a.Deadlines)
 	return nil
 }
 
-func certificateMetric() metric[time.Time] {
-	return newMetric(gauge, "certificate_expiry_timestamp_seconds",
-		"Unix time at which the TLS certificate expires. With ACME, the earliest of all names, or 0 while a name has no certificate.", time.Time.Unix)
+func certificateMetrics() []metric[link.Deadlines] {
+	const acme = " With ACME, the earliest of all names, or 0 while a name has no certificate."
+	return []metric[link.Deadlines]{
+		newMetric(gauge, "certificate_expiry_timestamp_seconds", "Unix time at which the TLS certificate expires."+acme, expiryTime),
+		newMetric(gauge, "certificate_renewal_deadline_timestamp_seconds", "Unix time from which the renewal of the TLS certificate is overdue."+acme, renewalTime),
+	}
 }
 
-func turnCertificateMetric() metric[time.Time] {
-	return newMetric(gauge, "turn_certificate_expiry_timestamp_seconds", "Unix time at which the certificate in media.turn.cert_file expires.", time.Time.Unix)
+func turnCertificateMetrics() []metric[link.Deadlines] {
+	return []metric[link.Deadlines]{
+		newMetric(gauge, "turn_certificate_expiry_timestamp_seconds", "Unix time at which the certificate in media.turn.cert_file expires.", expiryTime),
+		newMetric(gauge, "turn_certificate_renewal_deadline_timestamp_seconds",
+			"Unix time from which the renewal of the certificate in media.turn.cert_file is overdue.", renewalTime),
+	}
 }
 
-func linkCertificateMetric() metric[time.Time] {
-	return newMetric(gauge, "cluster_certificate_expiry_timestamp_seconds",
-		"Unix time at which the loaded certificate of cluster.link.cert_file, or one of its issuers, expires.", time.Time.Unix)
+func linkCertificateMetrics() []metric[link.Deadlines] {
+	return []metric[link.Deadlines]{
+		newMetric(gauge, "cluster_certificate_expiry_timestamp_seconds",
+			"Unix time at which the loaded certificate of cluster.link.cert_file, or one of its issuers, expires.", expiryTime),
+		newMetric(gauge, "cluster_certificate_renewal_deadline_timestamp_seconds",
+			"Unix time from which the renewal of the loaded certificate of cluster.link.cert_file, or of one of its issuers, is overdue.", renewalTime),
+	}
 }
+
+func expiryTime(d link.Deadlines) int64  { return d.Expiry.Unix() }
+func renewalTime(d link.Deadlines) int64 { return d.Renewal.Unix() }

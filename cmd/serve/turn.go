@@ -39,7 +39,7 @@ func startTURN(_ context.Context, s *Server) error {
 			return err
 		}
 		keys = own.Config()
-		export(s.metrics, []metric[time.Time]{turnCertificateMetric()}, own.Expiry)
+		export(s.metrics, turnCertificateMetrics(), own.Deadlines)
 	} else if s.tls.acme != nil {
 		keys = s.tls.acme.Config(c.Host)
 	}

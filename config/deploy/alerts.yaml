@@ -109,25 +109,25 @@ groups:
           summary: The nodes differ in keys that they should share; the doctor names them.
           manual: docs/reference/cluster.md
       - alert: DragomanCertificateExpires # only if the node terminates TLS; a proxy's certificate needs a probe
-        expr: dragoman_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: dragoman_certificate_renewal_deadline_timestamp_seconds < time()
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The TLS certificate is missing, or expires within two weeks.
+          summary: The TLS certificate is missing, or its renewal is overdue.
           manual: docs/reference/proxy-and-tls.md
       - alert: DragomanTURNCertificateExpires
-        expr: dragoman_turn_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: dragoman_turn_certificate_renewal_deadline_timestamp_seconds < time()
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The TURN certificate expires within two weeks.
+          summary: The renewal of the TURN certificate is overdue.
           manual: docs/reference/proxy-and-tls.md
       - alert: DragomanLinkCertificateExpires
-        expr: dragoman_cluster_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: dragoman_cluster_certificate_renewal_deadline_timestamp_seconds < time()
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The certificate of the cluster links, or its CA, expires within two weeks.
+          summary: The renewal of the cluster links' certificate, or of its CA, is overdue.
           manual: docs/reference/cluster.md
       - alert: DragomanMailAbandoned
         # A few mistyped addresses among delivered mail are normal.

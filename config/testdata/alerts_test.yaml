@@ -29,10 +29,10 @@ tests:
       - {series: 'dragoman_webhooks_failed_total{instance="sick"}', values: 0+1x70}
       - {series: 'dragoman_webhooks_lost_total{instance="healthy"}', values: 5x70}
       - {series: 'dragoman_webhooks_lost_total{instance="sick"}', values: 0+1x70}
-      - {series: 'dragoman_certificate_expiry_timestamp_seconds{instance="healthy"}', values: 2000000x70}
-      - {series: 'dragoman_certificate_expiry_timestamp_seconds{instance="sick"}', values: 1000000x70}
-      - {series: 'dragoman_turn_certificate_expiry_timestamp_seconds{instance="healthy"}', values: 2000000x70}
-      - {series: 'dragoman_turn_certificate_expiry_timestamp_seconds{instance="sick"}', values: 1000000x70}
+      - {series: 'dragoman_certificate_renewal_deadline_timestamp_seconds{instance="healthy"}', values: 86400x70}
+      - {series: 'dragoman_certificate_renewal_deadline_timestamp_seconds{instance="sick"}', values: 600x70}
+      - {series: 'dragoman_turn_certificate_renewal_deadline_timestamp_seconds{instance="healthy"}', values: 86400x70}
+      - {series: 'dragoman_turn_certificate_renewal_deadline_timestamp_seconds{instance="sick"}', values: 600x70}
       - {series: 'dragoman_load_refused_joins_total{instance="healthy"}', values: 5x70}
       - {series: 'dragoman_load_refused_joins_total{instance="sick"}', values: 0+1x70}
       - {series: 'dragoman_load_refused_connections_total{instance="healthy"}', values: 5x70}
@@ -46,8 +46,8 @@ tests:
       - {series: 'dragoman_store_login_rejected{instance="sick"}', values: 1x70}
       - {series: 'dragoman_config_differing_nodes{instance="healthy"}', values: 0+0x40 1x29}
       - {series: 'dragoman_config_differing_nodes{instance="sick"}', values: 1x70}
-      - {series: 'dragoman_cluster_certificate_expiry_timestamp_seconds{instance="healthy"}', values: 2000000x70}
-      - {series: 'dragoman_cluster_certificate_expiry_timestamp_seconds{instance="sick"}', values: 1000000x70}
+      - {series: 'dragoman_cluster_certificate_renewal_deadline_timestamp_seconds{instance="healthy"}', values: 86400x70}
+      - {series: 'dragoman_cluster_certificate_renewal_deadline_timestamp_seconds{instance="sick"}', values: 600x70}
       - {series: 'dragoman_load_video_limit_bytes_per_second{instance="healthy"}', values: 0+0x66 1x3}
       - {series: 'dragoman_load_video_limit_bytes_per_second{instance="sick"}', values: 1x70}
     promql_expr_test:

@@ -23,6 +23,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/store"
+	"dragoman/cluster/link"
 	"dragoman/cmd/serve/listen"
 	"dragoman/config"
 	"dragoman/config/textfile"
@@ -149,19 +150,19 @@ func (a *ACME) load(ctx context.Context, name string) error {
 	return a.cache.RenewManagedCertificates(ctx)
 }
 
-// Expiry returns when the first name will have no valid certificate.
-func (a *ACME) Expiry() time.Time {
-	var all []time.Time
+// Deadlines returns the earliest deadlines of all names. They are the Unix epoch while a name has no certificate.
+func (a *ACME) Deadlines() link.Deadlines {
+	var all []*x509.Certificate
 	for _, name := range a.names {
-		last := time.Unix(0, 0)
+		latest := &x509.Certificate{NotBefore: time.Unix(0, 0), NotAfter: time.Unix(0, 0)}
 		for _, c := range a.cache.AllMatchingCertificates(name) {
-			if c.Leaf.NotAfter.After(last) {
-				last = c.Leaf.NotAfter
+			if c.Leaf.NotAfter.After(latest.NotAfter) {
+				latest = c.Leaf
 			}
 		}
-		all = append(all, last)
+		all = append(all, latest)
 	}
-	return slices.MinFunc(all, time.Time.Compare)
+	return link.DeadlinesOf(all...)
 }
 
 // HTTPHandler answers HTTP-01 challenges and redirects all other requests to HTTPS.

@@ -81,10 +81,10 @@ func (c *Files) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return c.pair, nil
 }
 
-// Expiry returns the end of the served certificate's validity.
-func (c *Files) Expiry() time.Time {
+// Deadlines returns the deadlines of the served certificate.
+func (c *Files) Deadlines() link.Deadlines {
 	pair, _ := c.get(nil) // never fails
-	return pair.Leaf.NotAfter
+	return link.DeadlinesOf(pair.Leaf)
 }
 
 // Config returns the TLS configuration of a listener.
