@@ -10,7 +10,7 @@ func TestCluster(t *testing.T) {
 	keys := filepath.Join(t.TempDir(), "keys")
 	const shared = "store: {url: 'postgres://u@db/d', key: 0123456789abcdef}\n"
 	for text, want := range map[string]string{
-		"": "",
+		shared: "",
 		shared + "cluster: {seeds: [node.example], key_file: " + keys + "}":                                       "",
 		shared + "cluster: {seeds: ['127.0.0.1:7946'], bind: '127.0.0.1:7946', link: {listen: '127.0.0.1:7947'}}": "",
 		shared + "cluster: {seeds: [a]}":                                             "cluster.key_file: is required",

@@ -33,8 +33,8 @@ type Config struct {
 	Lobby    Lobby
 	Log      Log
 	Drain    Drain
-	// Directory for persistent data: the SQLite database and the identity key. Empty: neither survives a
-	// restart.
+	// Directory for persistent data: the SQLite database and the identity key. Empty: store.url or
+	// store.temporary is required, except in development mode.
 	DataDir string
 	// Languages of notices, telephone prompts and mails about recordings, such as [de, en]. A client gets the best of them by its
 	// Accept-Language header, and otherwise the first. The web pages follow the browser, regardless of this key.
@@ -271,7 +271,7 @@ type Drain struct {
 // Store is the database for persistent data: accounts, meetings, rooms and invites.
 type Store struct {
 	// Database URL: sqlite:/path/to/file or postgres://user:password@host:5432/database. Empty: a SQLite file in
-	// data_dir or, without data_dir, a temporary file that is deleted on exit.
+	// data_dir.
 	URL bridge.Secret
 	// Encryption key, at least 16 bytes, for room passwords and tickets in the database. It also
 	// protects clients' IDs and tokens. All nodes that share a database need the same key. Empty: derived from a
@@ -282,6 +282,9 @@ type Store struct {
 	// Maximum number of this node's connections to PostgreSQL. 0: the running nodes share 80% of the lowest
 	// connection limit of the server, the database and the user, with 2 to 16 each.
 	MaxConnections int
+	// Start without data_dir and store.url, as development mode does. Rooms, passwords, links and bans are then lost
+	// on exit.
+	Temporary bool
 }
 
 // OIDC is the OpenID Connect identity provider that authenticates users. In development mode without a provider,

@@ -339,11 +339,11 @@ func TestDevelopmentMode(t *testing.T) {
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
-	if l, err := Load(Options{File: file(t, ""), Sections: sections()}); err != nil || l.Dev || l.Dialects[0].Listen != "" {
+	if l, err := Load(Options{File: file(t, "log: {level: info}"), Sections: sections()}); err != nil || l.Dev || l.Dialects[0].Listen != "" {
 		t.Errorf("with a file: dev %v, %v", l.Dev, err)
 	}
 	yes := true
-	if l, err := Load(Options{File: file(t, ""), Dev: &yes, Sections: sections()}); err != nil || !l.Dev {
+	if l, err := Load(Options{File: file(t, "log: {level: info}"), Dev: &yes, Sections: sections()}); err != nil || !l.Dev {
 		t.Errorf("with a file and --dev: %v, %v", l.Dev, err)
 	}
 }
@@ -370,7 +370,7 @@ func TestDevelopmentModeStaysOnLoopback(t *testing.T) {
 
 func TestSampleIsValidAndComplete(t *testing.T) {
 	var sample bytes.Buffer
-	if err := WriteSample(&sample, sections()); err != nil {
+	if err := WriteSample(&sample, sections(), ""); err != nil {
 		t.Fatal(err)
 	}
 	l, err := Load(Options{File: file(t, sample.String()), Sections: sections()})

@@ -20,6 +20,10 @@ func tooLargeProblem(name string) Problems {
 	return Problems{{Where: name, Text: fmt.Sprintf("the file is larger than %d bytes", MaxFile)}}
 }
 
+func noKeysProblem(name string) Problems {
+	return Problems{{Where: name, Text: "the file has no keys: restore its content; if variables or flags configure the node, write one key into it, such as data_dir"}}
+}
+
 // document is a parsed configuration file whose keys have been checked.
 type document struct {
 	name   string
@@ -67,6 +71,9 @@ func parse(name string, data []byte, root reflect.Value, sections []Section) (*d
 		return nil, tooLargeProblem(name)
 	}
 	text, err := textfile.Decode(data)
+	if textfile.TrimBlank(strings.ReplaceAll(text, "\x00", "")) == "" { // a crash can leave a file of NUL bytes
+		return nil, noKeysProblem(name)
+	}
 	if err != nil {
 		return nil, Problems{{Where: fmt.Sprintf("%s:%d", name, firstNonUTF8Line(text)), Text: "is not UTF-8: save it as UTF-8"}}
 	}
@@ -76,16 +83,18 @@ func parse(name string, data []byte, root reflect.Value, sections []Section) (*d
 	var node yaml.Node
 	if err := dec.Decode(&node); err != nil {
 		if errors.Is(err, io.EOF) {
-			return r.doc, nil
+			return nil, noKeysProblem(name)
 		}
 		return nil, explainParseError(name, text, err)
 	}
 	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return nil, Problems{{Where: name, Text: "the file has more than one YAML document: remove the line ---"}}
 	}
-	if top := node.Content[0]; !isNull(top) {
-		r.section(top, fieldsOf(root), "", r.doc.values)
+	top := node.Content[0]
+	if isNull(top) || top.Kind == yaml.MappingNode && len(top.Content) == 0 {
+		return nil, noKeysProblem(name)
 	}
+	r.section(top, fieldsOf(root), "", r.doc.values)
 	return r.doc, r.problems.orNil()
 }
 

@@ -104,7 +104,7 @@ func TestLiveKitValidation(t *testing.T) {
 // TestSampleOfLiveKit checks that the sample has a commented-out entry with the defaults.
 func TestSampleOfLiveKit(t *testing.T) {
 	var b bytes.Buffer
-	if err := WriteSample(&b, sections()); err != nil {
+	if err := WriteSample(&b, sections(), ""); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"livekit: []\n", "#    room: \"{room}\"\n", "#    import: true\n", "#    max_puppets: 500\n", "#    secret: \"\"\n"} {

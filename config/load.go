@@ -128,6 +128,7 @@ func Load(o Options) (*Loaded, error) {
 	l.Warnings = in.warnings
 	l.warnOfUnknownLogParts()
 	l.warnOfMailedLinks()
+	l.warnOfIgnoredTemporary()
 	if err := l.Validate(); err != nil {
 		in.problems.add("", err)
 	}

@@ -124,7 +124,7 @@ func TestRoomPasswordConflicts(t *testing.T) {
 // Generated files write unset secrets as "", and have comments after values.
 func TestGeneratedFilesHaveNoWarnings(t *testing.T) {
 	var sample, setup bytes.Buffer
-	if err := WriteSample(&sample, sections()); err != nil {
+	if err := WriteSample(&sample, sections(), ""); err != nil {
 		t.Fatal(err)
 	}
 	if err := (Setup{Domain: "meet.example.org", Proxy: "nginx"}).Write(&setup); err != nil {

@@ -53,15 +53,16 @@ func (l *Loaded) dialectSection(name string) reflect.Value {
 }
 
 // WriteSample writes a configuration file with every key, its default and its description. Lists that are empty by
-// default get a commented-out example.
-func WriteSample(w io.Writer, sections []Section) error {
+// default get a commented-out example. Only data_dir differs from its default.
+func WriteSample(w io.Writer, sections []Section, dataDir string) error {
 	docs := reference()
 	c := Default()
+	c.DataDir = dataDir
 	for _, s := range sections {
 		c.Dialects = append(c.Dialects, Dialect{Name: s.Name, Enabled: true})
 	}
 	y := &yamlWriter{above: func(path string) string { return docs[docKey(path)].text }}
-	y.out.WriteString("# Dragoman configuration. Every key is listed with its default, which also applies if the key is omitted.\n" +
+	y.out.WriteString("# Dragoman configuration. Every key but data_dir has its default, which also applies if the key is omitted.\n" +
 		"# Flags (--http-listen) override environment variables (DRAGOMAN_HTTP_LISTEN), which override this file.\n")
 	own := func(name string) reflect.Value {
 		for _, s := range sections {

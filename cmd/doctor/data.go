@@ -22,8 +22,8 @@ func checkData(_ context.Context, c *checkup) []Finding {
 	switch {
 	case c.cfg.DataDir != "":
 		found = append(found, checkDirectory(c, what, c.cfg.DataDir))
-	case !c.cfg.Dev:
-		found = append(found, Finding{what, "warn", "not set: clients' IDs and tokens become invalid at every restart", "set data_dir"})
+	case c.cfg.Store.Temporary && !c.cfg.HasPersistentStore():
+		found = append(found, Finding{"store.temporary", "warn", "rooms, passwords, links and tokens are lost at every restart", "set data_dir instead"})
 	}
 	file := serve.SQLiteFile(c.cfg)
 	if file != "" && filepath.Dir(file) != filepath.Clean(c.cfg.DataDir) { // SQLite creates its log beside the file
@@ -106,7 +106,7 @@ func nearestExisting(path string) string {
 
 // checkStore checks that the node can open its database.
 func checkStore(ctx context.Context, c *checkup) []Finding {
-	if c.cfg.DataDir == "" && c.cfg.Store.URL == "" {
+	if !c.cfg.HasPersistentStore() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)

@@ -39,11 +39,12 @@ func configInit() *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use: "init [FILE]", Short: "Write a configuration file", Args: cobra.MaximumNArgs(1),
-		Long: "Writes a configuration to FILE, or to standard output. Without flags it lists every key with its\n" +
-			"default and description. With --domain it is a short configuration for a node behind a reverse\n" +
-			"proxy or with its own certificate; the proxy's configuration, an admin key, a user file and\n" +
-			"the secret of a LiveKit API key are written next to FILE, and the ports to open are listed. On a\n" +
-			"terminal it prompts for missing values. Existing files are never overwritten.",
+		Long: "Writes a configuration to FILE, or to standard output. Without flags it sets data_dir, and lists every\n" +
+			"key with its default and description.\n\n" +
+			"With --domain it is a short configuration for a node behind a reverse proxy or with its own\n" +
+			"certificate; the proxy's configuration, an admin key, a user file and the secret of a LiveKit API\n" +
+			"key are written next to FILE, and the ports to open are listed. On a terminal it prompts for\n" +
+			"missing values. Existing files are never overwritten.",
 		Example: "  dragoman config init dragoman.yaml --domain meet.example.org --proxy nginx --dialect ahoy=uc.example.org --dialect k3k",
 	}
 	f := c.Flags()
@@ -55,7 +56,8 @@ func configInit() *cobra.Command {
 	f.StringVar(&s.KeyFile, "key-file", "", "without a proxy: PEM file with the certificate's private key")
 	f.StringArrayVar(&dialects, "dialect", nil, "dialect to enable, as NAME or NAME=HOST to give it its own host name; may be repeated; none: only the lobby (default all)")
 	f.StringVar(&s.Address, "address", "", "public IP address for media, if the host is behind NAT")
-	f.StringVar(&s.DataDir, "data-dir", "/var/lib/dragoman", "directory for persistent data")
+	f.StringVar(&s.DataDir, "data-dir", "",
+		"directory for persistent data (default DRAGOMAN_DATA_DIR; otherwise "+systemDataDir+" for root, and "+userDataDir+" next to FILE for other users)")
 	f.StringSliceVar(&s.Languages, "languages", nil, "languages of notices and telephone prompts, such as de,en; the first is the fallback (default en)")
 	f.BoolVar(&share, "share-port", false, "with --proxy nginx: carry media on port 443 even if this host's nginx does not allow it yet")
 	f.BoolVar(&ask, "ask", false, "prompt for missing values even if standard input is not a terminal")
@@ -72,11 +74,12 @@ func configInit() *cobra.Command {
 				return err
 			}
 		}
+		s.DataDir = chooseDataDir(s.DataDir, file, os.Geteuid())
 		if s.Domain == "" {
-			if slices.ContainsFunc([]string{"proxy", "acme", "acme-mail", "cert-file", "key-file", "dialect", "address", "data-dir", "languages", "share-port"}, f.Changed) {
+			if slices.ContainsFunc([]string{"proxy", "acme", "acme-mail", "cert-file", "key-file", "dialect", "address", "languages", "share-port"}, f.Changed) {
 				return usageError{errors.New("these flags require --domain")}
 			}
-			return writeNew(file, 0o640, c.OutOrStdout(), func(w io.Writer) error { return config.WriteSample(w, sections()) })
+			return writeNew(file, 0o640, c.OutOrStdout(), func(w io.Writer) error { return config.WriteSample(w, sections(), s.DataDir) })
 		}
 		_, languageErr := catalog.New(s.Languages)
 		if err := errors.Join(languageErr, checkCertificateSource(s), addDialects(&s, dialects)); err != nil {
@@ -88,6 +91,29 @@ func configInit() *cobra.Command {
 		return writeSetup(c, s, file)
 	}
 	return c
+}
+
+// Default data directories of "config init". The package's unit creates the first.
+const (
+	systemDataDir = "/var/lib/dragoman"
+	userDataDir   = "dragoman-data"
+)
+
+// chooseDataDir returns the data_dir for a new configuration file: the flag's value, or a directory that the node's
+// user can create. The path is absolute, because the node may start in another directory.
+func chooseDataDir(flag, file string, uid int) string {
+	dir := cmp.Or(flag, os.Getenv(config.EnvName("data_dir")))
+	switch {
+	case dir != "":
+	case uid == 0 || file == installedConfig:
+		dir = systemDataDir
+	default:
+		dir = filepath.Join(filepath.Dir(file), userDataDir)
+	}
+	if abs, err := filepath.Abs(dir); err == nil {
+		return abs
+	}
+	return dir
 }
 
 // prompter prompts for missing values. An empty reply selects the default shown in brackets.
@@ -292,7 +318,7 @@ func setupFiles(s config.Setup, file string) ([]setupFile, error) {
 
 // writeSetup writes the node's files, and prints the host names and ports that the operator must set up.
 func writeSetup(c *cobra.Command, s config.Setup, file string) error {
-	for _, path := range []*string{&s.CertFile, &s.KeyFile, &s.DataDir} { // the node may start in another directory
+	for _, path := range []*string{&s.CertFile, &s.KeyFile} { // the node may start in another directory
 		if abs, err := filepath.Abs(*path); err == nil && *path != "" {
 			*path = abs
 		}

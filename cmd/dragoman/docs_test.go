@@ -192,7 +192,7 @@ func TestDocsYAML(t *testing.T) {
 				t.Fatal(err)
 			}
 			var out bytes.Buffer
-			args := []string{"config", "check", file}
+			args := []string{"config", "check", file, "--store-temporary"} // most examples are parts of a file
 			if strings.Contains(example, "only in development mode") {
 				args = append(args, "--dev")
 			}

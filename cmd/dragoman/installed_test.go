@@ -148,7 +148,7 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 		{"named directory in a pod", pod, "restore --data-dir=/tmp/copy", "", "site  /tmp/copy"},
 		{"named directory by variable in a pod", pod, "restore", "DRAGOMAN_DATA_DIR=/tmp/copy", "site  /tmp/copy"},
 		{"container with its own path", containerHost("conf/a.yaml", postgresSite, "serve --config=/conf/a.yaml", ""), "backup", "", "site postgres://db/site /data"},
-		{"container for one command", containerHost(imageConfig, "", "store restore -", unitURL+key), "restore", "", "site postgres://db/unit /data"},
+		{"container for one command", containerHost(imageConfig, "data_dir: /data", "store restore -", unitURL+key), "restore", "", "site postgres://db/unit /data"},
 		{"container without a file", containerHost(imageConfig, postgresSite, "serve", ""), "backup", "", "dev  /data"},
 	} {
 		t.Run(row.name, func(t *testing.T) {

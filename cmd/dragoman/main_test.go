@@ -298,7 +298,7 @@ func TestAdminKeys(t *testing.T) {
 	}
 	contains(t, want(t, exitOK, "token", "admin", "--name", "ops"), `- name: "ops"`, "hash: ")
 	cfg := write(t, "c.yaml", "http: {listen: '127.0.0.1:0'}\nmedia: {udp: '127.0.0.1:0', tcp: '127.0.0.1:0'}\nadmin:\n  listen: 127.0.0.1:0\n  keys:\n    - {name: ops, hash: "+key.Hash+", read_only: true}\n")
-	admin := "--url=http://" + serveProgram(t, "--config", cfg).Ports.Admin
+	admin := "--url=http://" + serveProgram(t, "--config", cfg, "--store-temporary").Ports.Admin
 	contains(t, want(t, exitRefused, "room", "list", admin), "needs a key", "DRAGOMAN_ADMIN_KEY", "--key-file")
 	name := write(t, "key", key.Key+"\n")
 	want(t, exitOK, "room", "list", "--key-file", name, admin)

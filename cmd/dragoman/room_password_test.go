@@ -33,9 +33,9 @@ func TestRoomCommandsShowPasswordGaps(t *testing.T) {
 
 func TestConfigCheckWarns(t *testing.T) {
 	file := write(t, "dragoman.yaml", "rooms:\n  - name: team\n    title: Room #1\n    secrets: {speaker: sesame}\n")
-	contains(t, want(t, exitOK, "config", "check", file), ":3: rooms[0].title: ", `room "team": listeners need no password`, "see the warnings")
+	contains(t, want(t, exitOK, "config", "check", file, "--store-temporary"), ":3: rooms[0].title: ", `room "team": listeners need no password`, "see the warnings")
 	file = write(t, "dragoman.yaml", "tls: {mode: files, cert_file: "+file+", key_file: missing.pem}\n")
-	if out := want(t, exitOK, "config", "check", file); !strings.Contains(out, "tls.key_file: names a file") || strings.Contains(out, "cert_file") {
+	if out := want(t, exitOK, "config", "check", file, "--store-temporary"); !strings.Contains(out, "tls.key_file: names a file") || strings.Contains(out, "cert_file") {
 		t.Errorf("want a warning for only the missing file:\n%s", out)
 	}
 	for _, section := range []string{"livekit, keys: [{key: a, secret: !sesame }]", "asn, callback_secret: &sesame ", "spreed, users: {secret: ~}"} {

@@ -24,7 +24,8 @@ func TestSetupWritesLiveKitKey(t *testing.T) {
 	want(t, exitFailed, "token", "livekit", "-c", file, "--room=r", "--identity=ann", "--api-key=other")
 }
 
-const loopbackNode = "http: {listen: '127.0.0.1:0'}\nmedia: {udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: ['127.0.0.1']}\nadmin: {listen: '127.0.0.1:0'}\n"
+const loopbackNode = "http: {listen: '127.0.0.1:0'}\nmedia: {udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: ['127.0.0.1']}\nadmin: {listen: '127.0.0.1:0'}\n" +
+	"store: {temporary: true}\n"
 
 func TestLiveKitWithoutKeys(t *testing.T) {
 	file := write(t, "d.yaml", loopbackNode+"dialects: [{name: livekit}]\n")

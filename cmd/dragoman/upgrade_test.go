@@ -93,7 +93,7 @@ func TestUpgradeKeepsCommands(t *testing.T) {
 
 // TestUpgradeKeepsKeys checks that every released key keeps its meaning, as a file key, a flag and a variable.
 func TestUpgradeKeepsKeys(t *testing.T) {
-	want(t, exitOK, "config", "check", previousInterface+"sample.yaml")
+	want(t, exitOK, "config", "check", previousInterface+"sample.yaml", "--data-dir", t.TempDir()) // the changelog announces that a store is required
 	was := parseJSON[map[string]any](t, read(t, previousInterface, "shown.json"))
 	delete(was["config"].(map[string]any), "recording") // a copy of transcripts; the changelog announces its removal
 	t.Setenv("DRAGOMAN_CONFIG", previousInterface+"every-key.json")

@@ -12,6 +12,7 @@ func TestUserRevoke(t *testing.T) {
 http: {listen: '127.0.0.1:0'}
 media: {udp: '127.0.0.1:0', tcp: '127.0.0.1:0', advertise: [127.0.0.1]}
 admin: {listen: '127.0.0.1:0', keys: [{name: ops, key: a-key-that-may-do-everything}, {name: viewer, key: a-key-that-may-only-read-things, read_only: true}]}
+store: {temporary: true}
 `)})
 	if err != nil {
 		t.Fatal(err)

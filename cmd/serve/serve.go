@@ -204,6 +204,9 @@ func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, e
 	if _, err := s.dialects.check(s.auth); err != nil {
 		return nil, err
 	}
+	if err := cfg.RequireStore(); err != nil {
+		return nil, err
+	}
 	return s, nil
 }
 

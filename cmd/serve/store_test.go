@@ -122,7 +122,7 @@ func TestChatOutlivesTheProcess(t *testing.T) {
 func TestLoginPolicy(t *testing.T) {
 	begin := func(dev bool, issuer string) (*Server, *bytes.Buffer) {
 		cfg := free()
-		cfg.Dev = dev
+		cfg.Dev, cfg.Store.Temporary = dev, true
 		if issuer != "" {
 			cfg.OIDC.Issuer, cfg.OIDC.ClientIDs = issuer, []string{"Frontend"}
 		}

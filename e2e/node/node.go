@@ -67,6 +67,7 @@ func start(t testing.TB, o Options, with serve.Options) *Node {
 	if o.Config != nil {
 		o.Config(&cfg)
 	}
+	cfg.Store.Temporary = !cfg.HasPersistentStore()
 	with.Log = cmp.Or(o.Log, slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: o.Level})))
 	with.Version, with.Tap, with.MixProgram, with.Catalog = "test", o.Tap, o.MixProgram, o.Catalog
 	with.Read = func() (config.Config, error) { return cfg, nil }
