@@ -45,6 +45,8 @@ type Options struct {
 	// Load reads the configuration from the file in the flag "config", the other Flags and the environment.
 	Load  func() (*config.Loaded, error)
 	Flags *pflag.FlagSet
+	// IsService reports that dragoman.service runs a node with this configuration.
+	IsService bool
 	// User is the name or ID of the user that runs the node. It may be empty.
 	User string
 	// AdminKey is a key of the running node's admin API. It may be empty.
@@ -58,7 +60,9 @@ type Options struct {
 func Run(ctx context.Context, o Options) ([]Finding, error) {
 	_, err := os.Stat("/run/systemd/system")
 	c := &checkup{now: time.Now(), systemd: err == nil, kernel: "/proc/sys", notifies: unitNotifies("/"), namedUser: o.User != "", mailTo: o.MailTo}
-	c.unit = readUnit("/", o.Flags.Lookup("config").Value.String())
+	if o.IsService {
+		c.unit = loadUnit("/")
+	}
 	found, err := c.unit.apply(o.Flags)
 	if err != nil {
 		return nil, fmt.Errorf("cannot apply dragoman.service: %w", err)

@@ -69,7 +69,11 @@ func (u unit) apply(flags *pflag.FlagSet) ([]Finding, error) {
 		const text = "the checks lack its variables and flags, because only systemd or the running service has some of their values"
 		return []Finding{{"systemd unit", "warn", text, "if it has LoadCredential=, start the service; otherwise pass those keys as flags"}}, nil
 	}
-	errs := []error{flags.Set("config", absolute(flags.Lookup("config").Value.String()))}
+	file := flags.Lookup("config").Value.String()
+	if file != "" {
+		file = absolute(file)
+	}
+	errs := []error{flags.Set("config", file)}
 	for _, v := range os.Environ() {
 		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "DRAGOMAN_") {
 			errs = append(errs, os.Unsetenv(name))

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"strconv"
@@ -12,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"dragoman/cmd/doctor"
 	"dragoman/cmd/serve"
 	"dragoman/config"
 )
@@ -23,17 +21,24 @@ type configSource struct {
 	dev      bool
 	insecure bool
 	flags    *pflag.FlagSet
-	root     string       // see findSite
+	command  *cobra.Command
 	warn     func(...any) // prints a line to standard error
 	// opensNoStore makes --data-dir and store.url ordinary keys. Otherwise they select a store that is not the site's.
 	opensNoStore bool
 	// acceptsDev lets a user who cannot read the site's configuration continue in development mode, with a warning.
 	acceptsDev bool
+	// acceptsForbidden lets a user who may not read the installed file continue without it.
+	acceptsForbidden bool
+	// checksHealth leaves it to read to report an unreadable file of the container's node.
+	checksHealth bool
+	// needs selects the installed node's variables and flags that the command cannot do without, apart from those of the
+	// store. It may be nil.
+	needs func(name string) bool
 }
 
 // sourceFlags adds the flags that select a configuration. addKeyFlags later adds one flag for each key.
 func sourceFlags(c *cobra.Command) *configSource {
-	s, without := &configSource{flags: c.Flags(), root: "/", warn: c.PrintErrln}, "default: the installed node's, usually "+installedConfig
+	s, without := &configSource{flags: c.Flags(), command: c, warn: c.PrintErrln}, "default: the installed node's, usually "+installedConfig
 	if c.Name() == "serve" {
 		without = "without one, development mode is used"
 	}
@@ -50,54 +55,28 @@ func sections() []config.Section { return serve.Sections() }
 // load returns the configuration for a command other than serve. If that is the installed node's, it includes the
 // node's variables and flags.
 func (s *configSource) load() (*config.Loaded, error) {
-	site, isNamed := findSite(s.root), s.file != "" || s.flags.Changed("data-dir")
-	if err := s.selectFile(site); err != nil {
+	site, err := s.findSite()
+	if err != nil {
 		return nil, err
 	}
-	isSite := site.file != "" && isSameFile(s.file, site.file) && (s.opensNoStore || site.findOtherStore(s.flags) == "")
-	if isSite && site.isStarted {
-		if err := s.adoptSettings(site); err != nil {
-			return nil, err
-		}
+	if len(site.unknown) > 0 {
+		s.warn("warning: not using all variables and flags of the installed node, because these cannot be determined:", strings.Join(site.unknown, ", "))
 	}
 	loaded, err := s.read()
-	if err != nil || !isSite || site.Unreadable == "" {
+	if err != nil || !site.hasHiddenSettings() {
 		return loaded, err
 	}
-	problem := "cannot read " + strings.ReplaceAll(site.Unreadable, doctor.Unknown, "…") + ", which may set keys of the installed node"
-	if !s.opensNoStore && !isNamed && !hasRunningNode(loaded.Config) {
-		return nil, errors.New(problem + ", and no node is using the store of " + s.file + ": run the command as root, or confirm that store with --config")
+	if !s.opensNoStore && !site.isNamed && !hasRunningNode(loaded.Config) {
+		return nil, errors.New(site.explainHiddenSettings() + ", and no node is using the store of " + site.installed.describe() +
+			": run the command as root, or confirm that store with --config or --data-dir")
 	}
-	s.warn("warning:", problem)
+	s.warn("warning:", site.explainHiddenSettings())
 	return loaded, nil
 }
 
 func hasRunningNode(cfg config.Config) bool {
 	nodes, _ := serve.PingStore(context.Background(), cfg, true) // none after an error
 	return len(nodes) > 0
-}
-
-// selectFile selects the site's file, unless the command names a file, a mode or another store.
-func (s *configSource) selectFile(site installedSite) error {
-	dev, err := s.readDev()
-	isSitesMode := !s.flags.Changed("dev") && os.Getenv("DRAGOMAN_DEV") == site.Variables["DRAGOMAN_DEV"]
-	namesMode := dev != nil && (*dev || !isSitesMode) // false selects a configuration of only variables and flags
-	if err != nil || namesMode || site.file == "" || s.file != "" || namesConfig(s.flags) {
-		return err
-	}
-	if by := site.findOtherStore(s.flags); by != "" && !s.opensNoStore {
-		s.warn("not using " + site.file + ", because " + by + " names another store")
-		return nil
-	}
-	switch {
-	case site.unreadable == nil:
-		s.file = site.file
-	case s.acceptsDev:
-		s.warn("warning: using development mode, because the configuration of the installed node is unreadable:", site.unreadable)
-	default:
-		return fmt.Errorf("%w; for development mode, pass --dev", site.explainUnreadable())
-	}
-	return nil
 }
 
 // readDev returns the value of --dev or DRAGOMAN_DEV, or nil if neither is set.

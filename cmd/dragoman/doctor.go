@@ -24,7 +24,7 @@ func doctorCommand() *cobra.Command {
 			"variables and flags.",
 	}
 	src := sourceFlags(c)
-	src.opensNoStore = true
+	src.opensNoStore, src.needs = true, concernsAdminListener
 	outputFlag(c, &output)
 	c.Flags().StringVar(&user, "user", "", "name or ID of the user that runs the node")
 	c.Flags().StringVar(&mailTo, "mail-to", "", "address to send a test mail to")
@@ -35,10 +35,12 @@ func doctorCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := src.selectFile(findSite(src.root)); err != nil { // first, because the file decides whether the unit applies
+		site, err := src.findSite()
+		if err != nil {
 			return err
 		}
-		found, err := doctor.Run(c.Context(), doctor.Options{Load: src.read, Flags: c.Flags(), User: user, AdminKey: key, MailTo: mailTo})
+		o := doctor.Options{Load: src.read, Flags: c.Flags(), IsService: site.isService(), User: user, AdminKey: key, MailTo: mailTo}
+		found, err := doctor.Run(c.Context(), o)
 		if err != nil {
 			return err
 		}

@@ -18,6 +18,7 @@ func healthcheckCommand() *cobra.Command {
 			"only errors.",
 	}
 	t := nodeFlags(c)
+	t.checksHealth = true
 	c.Flags().BoolVar(&ready, "ready", false, "check readiness instead of liveness")
 	c.Flags().DurationVar(&timeout, "timeout", 3*time.Second, "timeout of the request")
 	c.RunE = func(c *cobra.Command, _ []string) error {

@@ -2,15 +2,18 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"dragoman/cmd/doctor"
@@ -22,45 +25,105 @@ const (
 	installedConfig = "/etc/dragoman/dragoman.yaml" // of the package and the chart
 	imageConfig     = "/etc/dragoman.yaml"
 	imageDataDir    = "/data"
+	runtimeDir      = "/run/dragoman" // exists while the packaged unit runs
 )
+
+// A host is the file system and the network in which commands look for a site. Tests put another into the command's context.
+type host struct {
+	root string
+	http *http.Client // for the admin API; nil selects the default of package ctl
+}
+
+type hostKey struct{}
+
+func hostOf(c *cobra.Command) host {
+	if h, isSet := cmp.Or(c.Root().Context(), context.Background()).Value(hostKey{}).(host); isSet {
+		return h
+	}
+	return host{root: "/"}
+}
 
 // installedSite is the node that systemd or a container runs on this host.
 type installedSite struct {
 	doctor.Launch
-	file       string // the configuration; empty if there is no such node
-	unreadable error  // the reason why file cannot be opened
-	isStarted  bool   // Launch names file
+	exists      bool
+	file        string // the configuration; empty if the node has only variables and flags
+	unreadable  error  // the reason why file cannot be opened
+	isContainer bool   // Launch is the container's main process
+	isStarted   bool   // Launch runs a node with file
 }
 
-// findSite looks for the installed node below root, which is "/" outside tests.
-func findSite(root string) installedSite {
-	launch, isContainer := findLaunch(root)
-	site := installedSite{Launch: launch}
-	named := site.Variables["DRAGOMAN_CONFIG"]
-	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	flags.ParseErrorsAllowlist.UnknownFlags = true
-	flags.StringVarP(&named, "config", "c", named, "")
-	_ = flags.Parse(site.Args) // a node with an invalid command line has the default file
-	if named != "" && strings.Contains(site.resolve(named), doctor.Unknown) {
-		site.Unreadable, named = cmp.Or(site.Unreadable, named), ""
+// readInstalledSite returns the installed node below root. Only findSite decides whether a command uses it.
+func readInstalledSite(root string) installedSite {
+	var site installedSite
+	site.Launch, site.isContainer = findLaunch(root)
+	hasVariables := len(site.Args) > 0 && len(site.listVariables()) > 0
+	serves := slices.Contains(site.Args, "serve")
+	if !serves {
+		site.Args = nil // a wrapper passes the variables on, but its arguments are its own
 	}
-	names := []string{named, installedConfig, imageConfig}
-	if isContainer {
-		names = names[:1] // its node runs, so it uses no other file
-	}
-	for _, name := range names {
-		file := filepath.Join(root, site.resolve(name))
-		if _, err := os.Lstat(file); name == "" || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-			continue
-		}
-		site.file, site.isStarted = file, name == named
-		_, site.unreadable = textfile.ReadBytes(file, config.MaxFile)
-		if _, tooLarge := errors.AsType[*textfile.TooLargeError](site.unreadable); tooLarge {
-			site.unreadable = nil // config.Load reports it
-		}
-		break
+	name := site.findConfigName()
+	file := filepath.Join(root, name)
+	switch {
+	case strings.Contains(name, doctor.Unknown):
+		site.Unreadable = cmp.Or(site.Unreadable, name)
+		site.useFile(cmp.Or(findDefaultFile(root), strings.ReplaceAll(name, doctor.Unknown, "…")))
+	case name == "" && serves:
+		site.exists, site.isStarted = true, true
+	case name == "" || site.awaitsConfig(root, name):
+		site.exists = hasVariables
+		site.useFile(findDefaultFile(root))
+	default:
+		site.isStarted = true
+		site.useFile(file)
 	}
 	return site
+}
+
+// findConfigName returns the file that the node's command line or variables name, or "".
+func (site *installedSite) findConfigName() string {
+	name := site.Variables["DRAGOMAN_CONFIG"]
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.ParseErrorsAllowlist.UnknownFlags = true
+	flags.StringVarP(&name, "config", "c", name, "")
+	_ = flags.Parse(site.Args) // the node reports an invalid command line
+	if name == "" {
+		return ""
+	}
+	return site.resolve(name)
+}
+
+// awaitsConfig reports whether the unit is that of a package which was installed, but is not configured yet.
+func (site *installedSite) awaitsConfig(root, name string) bool {
+	isRunning := site.isContainer || !isMissing(filepath.Join(root, runtimeDir))
+	return name == installedConfig && isMissing(filepath.Join(root, name)) && !isRunning && len(site.listVariables()) == 0
+}
+
+func (site *installedSite) useFile(file string) {
+	if file == "" {
+		return
+	}
+	site.exists, site.file = true, file
+	_, site.unreadable = textfile.ReadBytes(file, config.MaxFile)
+	if _, tooLarge := errors.AsType[*textfile.TooLargeError](site.unreadable); tooLarge {
+		site.unreadable = nil // config.Load reports it
+	}
+}
+
+// findDefaultFile returns the first of the usual configuration files that may exist, or "".
+func findDefaultFile(root string) string {
+	for _, name := range []string{installedConfig, imageConfig} {
+		if file := filepath.Join(root, name); !isMissing(file) {
+			return file
+		}
+	}
+	return ""
+}
+
+// isMissing is false for a name in a directory that this user may not search.
+func isMissing(name string) bool {
+	_, err := os.Lstat(name)
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
 // findLaunch returns how the container's main process was started if that is a node, and otherwise how systemd starts one.
@@ -89,7 +152,7 @@ func findLaunch(root string) (_ doctor.Launch, isContainer bool) {
 }
 
 // resolve returns a path as the node sees it.
-func (site installedSite) resolve(path string) string {
+func (site *installedSite) resolve(path string) string {
 	if filepath.IsAbs(path) {
 		return path
 	}
@@ -97,17 +160,15 @@ func (site installedSite) resolve(path string) string {
 }
 
 // explainUnreadable returns the error of a command that needs the site's configuration and cannot read it.
-func (site installedSite) explainUnreadable() error {
-	advice := "repair the file, or name another with --config"
+func (site *installedSite) explainUnreadable() error {
+	advice := "restore or repair the file, or name another with --config"
 	if errors.Is(site.unreadable, fs.ErrPermission) {
 		advice = "run the command as root, or name another file with --config"
 	}
 	return fmt.Errorf("cannot read the configuration of the installed node: %w\n%s", site.unreadable, advice)
 }
 
-// namesConfig reports whether a command names a configuration file. An empty --config or DRAGOMAN_CONFIG names none,
-// and also keeps the command from using the installed one.
-func namesConfig(flags *pflag.FlagSet) bool {
-	_, isSet := os.LookupEnv("DRAGOMAN_CONFIG")
-	return isSet || flags.Changed("config")
+// describe names the site's configuration in a message.
+func (site *installedSite) describe() string {
+	return cmp.Or(site.file, "the installed node's variables and flags")
 }

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,19 +26,25 @@ func settingKey(name string) string {
 	return strings.TrimSuffix(strings.ToLower(strings.ReplaceAll(name, "-", "_")), "_file")
 }
 
-// listSettings returns the node's variables and flags that set configuration keys, by settingKey. flags has their definitions.
-func (site installedSite) listSettings(flags *pflag.FlagSet) map[string]override {
+// listVariables returns the node's variables that set its mode or configuration keys, by settingKey.
+func (site *installedSite) listVariables() map[string]override {
 	all := map[string]override{}
 	for name, value := range site.Variables {
 		short, isOurs := strings.CutPrefix(name, "DRAGOMAN_")
-		if isOurs && value != "" && !slices.Contains(config.OtherVariables(), short) {
+		if isOurs && value != "" && (concernsMode(name) || !slices.Contains(config.OtherVariables(), short)) {
 			all[settingKey(name)] = override{name, value}
 		}
 	}
+	return all
+}
+
+// listSettings is listVariables with the node's flags. flags has their definitions.
+func (site *installedSite) listSettings(flags *pflag.FlagSet) map[string]override {
+	all := site.listVariables()
 	keys := pflag.NewFlagSet("", pflag.ContinueOnError)
 	keys.ParseErrorsAllowlist.UnknownFlags = true
 	flags.VisitAll(func(f *pflag.Flag) {
-		if _, isKey := f.Annotations[ofKey]; isKey {
+		if _, isKey := f.Annotations[ofKey]; isKey || concernsMode(f.Name) {
 			keys.AddFlag(f)
 		}
 	})
@@ -51,7 +58,7 @@ func (site installedSite) listSettings(flags *pflag.FlagSet) map[string]override
 // selectSettings returns the node's variables and flags for the keys that the command does not set itself. It returns the
 // names of those apart whose values only the running service has. With reportsMissing, a missing file is usable, so that it
 // makes the configuration invalid.
-func (site installedSite) selectSettings(flags *pflag.FlagSet, reportsMissing bool) (usable []override, unknown []string) {
+func (site *installedSite) selectSettings(flags *pflag.FlagSet, reportsMissing bool) (usable []override, unknown []string) {
 	settings := site.listSettings(flags)
 	flags.Visit(func(f *pflag.Flag) { delete(settings, settingKey(f.Name)) })
 	for _, v := range os.Environ() {
@@ -77,16 +84,18 @@ func (site installedSite) selectSettings(flags *pflag.FlagSet, reportsMissing bo
 	return usable, unknown
 }
 
-// adoptSettings gives this process the node's variables and flags. If some are unknown, the others may be invalid without
-// them. A command that opens the store then takes only the store's, and refuses if one of those is unknown.
-func (s *configSource) adoptSettings(site installedSite) error {
+// adoptSettings gives this process the node's variables and flags, and returns the names of the unknown ones. The others
+// may be invalid without those. The command then takes only the settings that it needs, and refuses if one of them is unknown.
+func (s *configSource) adoptSettings(site *installedSite) (unknown []string, err error) {
+	needs := func(name string) bool {
+		return concernsMode(name) || !s.opensNoStore && concernsStore(name) || s.needs != nil && s.needs(name)
+	}
 	settings, unknown := site.selectSettings(s.flags, s.opensNoStore)
-	if i := slices.IndexFunc(unknown, concernsStore); i >= 0 && !s.opensNoStore {
-		return fmt.Errorf("cannot determine %s, which the installed node is started with: set that key for this command or, if only root can read its file, run it as root", unknown[i])
+	if i := slices.IndexFunc(unknown, needs); i >= 0 {
+		return nil, fmt.Errorf("cannot determine %s, which the installed node is started with: set that key for this command or, if only root can read its file, run it as root", unknown[i])
 	}
 	if len(unknown) > 0 {
-		s.warn("warning: not using all variables and flags of the installed node, because these cannot be determined:", strings.Join(unknown, ", "))
-		settings = slices.DeleteFunc(settings, func(o override) bool { return s.opensNoStore || !concernsStore(o.name) })
+		settings = slices.DeleteFunc(settings, func(o override) bool { return !needs(o.name) })
 	}
 	var errs []error
 	for _, o := range settings {
@@ -96,8 +105,22 @@ func (s *configSource) adoptSettings(site installedSite) error {
 			errs = append(errs, os.Setenv(o.name, o.value))
 		}
 	}
-	return errors.Join(errs...)
+	return unknown, errors.Join(errs...)
 }
+
+// concernsMode reports whether a flag or a variable selects or widens development mode.
+func concernsMode(name string) bool {
+	key := settingKey(name)
+	return key == "dev" || key == "insecure"
+}
+
+// concernsAdminListener reports whether a flag or a variable sets admin.listen.
+func concernsAdminListener(name string) bool { return settingKey(name) == "admin_listen" }
+
+// concernsUserFiles reports whether a flag or a variable names a user file, or enables its reader.
+func concernsUserFiles(name string) bool { return userFileSetting.MatchString(settingKey(name)) }
+
+var userFileSetting = regexp.MustCompile(`^(lobby|dialects_\w+)_(user|enabled|sign_in)$`)
 
 // concernsStore reports whether a flag or a variable selects or decrypts the store.
 func concernsStore(name string) bool {
@@ -111,7 +134,7 @@ func isReadable(name string) bool {
 }
 
 // findOtherStore returns the flag or variable by which a command names another store than the site's, or "".
-func (site installedSite) findOtherStore(flags *pflag.FlagSet) string {
+func (site *installedSite) findOtherStore(flags *pflag.FlagSet) string {
 	for _, name := range []string{"--store-url-file", "DRAGOMAN_STORE_URL", "DRAGOMAN_STORE_URL_FILE", "--data-dir", "DRAGOMAN_DATA_DIR"} {
 		value := os.Getenv(name)
 		if flag, isFlag := strings.CutPrefix(name, "--"); isFlag {
@@ -129,7 +152,7 @@ func (site installedSite) findOtherStore(flags *pflag.FlagSet) string {
 }
 
 // hasStoreIn reports whether the site's store is the SQLite file in a directory.
-func (site installedSite) hasStoreIn(dir string, flags *pflag.FlagSet) bool {
+func (site *installedSite) hasStoreIn(dir string, flags *pflag.FlagSet) bool {
 	loaded, _ := config.Load(config.Options{File: site.file, Sections: sections()}) // an error in another key is reported later
 	settings := site.listSettings(flags)
 	if _, hasURL := settings["store_url"]; hasURL || loaded.Origins["store.url"] != "" {

@@ -2,7 +2,7 @@ package main
 
 import (
 	"cmp"
-	"crypto/sha256"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +13,7 @@ import (
 )
 
 // A fakeHost is a tree of files, and the variables that every process in it has. A text that starts with -> is a symbolic link.
+// ROOT stands for the tree's directory.
 type fakeHost struct {
 	files     map[string]string
 	variables string
@@ -35,6 +36,11 @@ func packagedHost(configuration string, more ...string) fakeHost {
 	return h
 }
 
+// serveWith returns the lines of a drop-in that replace the flags of the packaged unit.
+func serveWith(flags string) string {
+	return "ExecStart=\nExecStart=/usr/bin/dragoman serve " + flags + "\n"
+}
+
 // containerHost has the image's files. Its main process runs command.
 func containerHost(file, configuration, command, variables string) fakeHost {
 	variables = "DRAGOMAN_DATA_DIR=/data " + variables
@@ -54,19 +60,29 @@ func (h fakeHost) enter(t *testing.T, variables string) string {
 		if target, isLink := strings.CutPrefix(text, "->"); isLink {
 			err = cmp.Or(err, os.Symlink(target, name))
 		} else {
-			err = cmp.Or(err, os.WriteFile(name, []byte(text), 0o600))
+			err = cmp.Or(err, os.WriteFile(name, []byte(strings.ReplaceAll(text, "ROOT", root)), 0o600))
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"CONFIG", "DATA_DIR", "STORE_URL", "STORE_URL_FILE", "STORE_KEY", "MAIL_PASSWORD_FILE"} {
-		t.Setenv("DRAGOMAN_"+name, "") // restores it afterwards, also if the command sets it
-		os.Unsetenv("DRAGOMAN_" + name)
+	clearVariables := func() {
+		for _, v := range os.Environ() {
+			if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "DRAGOMAN_") {
+				os.Unsetenv(name)
+			}
+		}
 	}
+	for _, v := range os.Environ() {
+		if name, value, _ := strings.Cut(v, "="); strings.HasPrefix(name, "DRAGOMAN_") {
+			t.Setenv(name, value) // restores it afterwards
+		}
+	}
+	clearVariables()
+	t.Cleanup(clearVariables) // a command adopts the node's variables
 	for _, v := range strings.Fields(h.variables + " " + variables) {
 		name, value, _ := strings.Cut(v, "=")
-		t.Setenv(name, value)
+		t.Setenv(name, strings.ReplaceAll(value, "ROOT", root))
 	}
 	return root
 }
@@ -80,6 +96,8 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 	startedWith := func(flags string) fakeHost {
 		return packagedHost(sqliteSite, unitDropIn, "StateDirectory=meet\nExecStart=\n"+sqlite.files[packagedUnit]+" "+flags)
 	}
+	const ownVariables = "DRAGOMAN_DEV=false DRAGOMAN_DATA_DIR=/own" + key
+	withoutFile := packagedHost(postgresSite, unitDropIn, serveWith("")+"Environment="+ownVariables)
 	pod := containerHost(installedConfig, postgresSite, "serve --config "+installedConfig, "DRAGOMAN_CLUSTER_NODE=meet-0 DRAGOMAN_DEV=false")
 	for _, row := range []struct {
 		name               string
@@ -141,6 +159,15 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 		{"stopped unit with hidden variables, by file", hidden, "backup --config=ROOT" + installedConfig, "", "site  /var/lib/dragoman"},
 		{"stopped unit with hidden variables, by directory", hidden, "restore --data-dir=/var/lib/dragoman", "", "site  /var/lib/dragoman"},
 		{"stopped unit with a hidden file", startedWith("--config %h/meet.yaml"), "check", "", "site  /var/lib/dragoman"},
+		{"unit without a file", withoutFile, "backup", "", "site  /own"},
+		{"unit without a file, its variables in the shell", withoutFile, "backup", ownVariables, "site  /own"},
+		{"unit with only flags", packagedHost(postgresSite, unitDropIn, serveWith("--dev=false --data-dir /own")), "backup", "DRAGOMAN_DEV=0", "site  /own"},
+		{"unit in development mode", packagedHost(postgresSite, unitDropIn, serveWith("--data-dir /own")), "backup", "", "dev  /own"},
+		{"unit's missing configuration", packagedHost(postgresSite, unitDropIn, serveWith("-c /srv/meet.yaml")), "backup", "", "cannot read the configuration"},
+		{
+			"unit with a wrapper", packagedHost(sqliteSite, unitDropIn, "ExecStart=\nExecStart=/bin/sh -c /srv/start\nEnvironment="+unitURL+key),
+			"backup", "", "site postgres://db/unit /var/lib/dragoman",
+		},
 		{"directory beside the file", withVariables, "restore --data-dir=/copy --config=ROOT" + installedConfig, "", "site  /copy"},
 
 		{"pod", pod, "backup", "", "site postgres://db/site /data"},
@@ -156,8 +183,9 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 			var warnings strings.Builder
 			c.SetErr(&warnings)
 			root := row.host.enter(t, row.variables)
+			c.SetContext(context.WithValue(t.Context(), hostKey{}, host{root: root}))
 			src := sourceFlags(c)
-			src.root, src.opensNoStore, src.acceptsDev = root, c.Name() == "check", c.Name() == "livekit"
+			src.opensNoStore, src.acceptsDev = c.Name() == "check", c.Name() == "livekit"
 			addKeyFlags(c)
 			if err := c.ParseFlags(strings.Fields(strings.ReplaceAll(row.command, "ROOT", root))); err != nil {
 				t.Fatal(err)
@@ -174,35 +202,6 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 			skipsFile := strings.HasPrefix(row.name, "named") && row.name != "named own directory" || c.Name() == "livekit"
 			if warns := skipsFile || strings.HasPrefix(row.name, "stopped"); warns != (warnings.Len() > 0) {
 				t.Errorf("the warnings are %q", &warnings)
-			}
-		})
-	}
-}
-
-func TestAdminCommandsFindTheInstalledNode(t *testing.T) {
-	site := fmt.Sprintf("admin: {listen: '127.0.0.1:9191', keys: [{name: ops, hash: %x}]}\n", sha256.Sum256([]byte(operatorKey)))
-	installed := packagedHost(site, "etc/dragoman/admin.key", operatorKey)
-	pod := containerHost(installedConfig, "admin: {listen: '127.0.0.1:9191', keys: [{name: ops, key: "+operatorKey+"}]}", "serve --config "+installedConfig, "")
-	for _, row := range []struct {
-		host           fakeHost
-		variables, url string
-		hasKey         bool
-	}{
-		{installed, "", "127.0.0.1:9191", true},
-		{installed, "DRAGOMAN_ADMIN_URL=127.0.0.1:9191", "127.0.0.1:9191", true},
-		{installed, "DRAGOMAN_ADMIN_URL=127.0.0.1:1", "127.0.0.1:1", false},
-		{installed, "DRAGOMAN_DATA_DIR=other", "127.0.0.1:9191", true},
-		{installed, "DRAGOMAN_CONFIG=", "127.0.0.1:9090", false},
-		{packagedHost("->missing"), "", "127.0.0.1:9090", false},
-		{pod, "", "127.0.0.1:9191", true},
-		{containerHost(imageConfig, pod.files[installedConfig], "serve --config "+imageConfig+" --admin-listen :9090", ""), "", "127.0.0.1:9090", false},
-	} {
-		t.Run(row.variables, func(t *testing.T) {
-			root := row.host.enter(t, row.variables)
-			target := nodeFlags(&cobra.Command{})
-			target.root = root
-			if client, err := target.client(); err != nil || client.Base != "http://"+row.url || (client.Key == operatorKey) != row.hasKey {
-				t.Errorf("client: %+v, %v", client, err)
 			}
 		})
 	}

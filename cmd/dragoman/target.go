@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,77 +12,69 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cmd/ctl"
-	"dragoman/cmd/doctor"
-	"dragoman/config"
 	"dragoman/config/textfile"
-	"dragoman/dialects"
 )
 
 // adminTarget is the node to which a command sends its requests.
 type adminTarget struct {
 	url, keyFile, configFile string
-	root                     string // see findSite
 	flags                    *pflag.FlagSet
 	command                  *cobra.Command
+	// checksHealth accepts an invalid file in the node's container. The node keeps running after a failed reload, and
+	// could not start again if its container were replaced as unhealthy.
+	checksHealth bool
 }
 
-const adminURL = "http://127.0.0.1:9090"
-
 func nodeFlags(c *cobra.Command) *adminTarget {
-	t := &adminTarget{flags: c.PersistentFlags(), root: "/", command: c}
-	t.flags.StringVar(&t.url, "url", cmp.Or(os.Getenv("DRAGOMAN_ADMIN_URL"), adminURL), "URL of the node's admin listener (DRAGOMAN_ADMIN_URL)")
+	t := &adminTarget{flags: c.PersistentFlags(), command: c}
+	t.flags.StringVar(&t.url, "url", os.Getenv("DRAGOMAN_ADMIN_URL"), "URL of the node's admin listener (DRAGOMAN_ADMIN_URL); default: admin.listen of the configuration")
 	t.flags.StringVar(&t.keyFile, "key-file", os.Getenv("DRAGOMAN_ADMIN_KEY_FILE"),
 		"file with the admin key (DRAGOMAN_ADMIN_KEY_FILE); or put the key in DRAGOMAN_ADMIN_KEY")
 	t.flags.StringVarP(&t.configFile, "config", "c", os.Getenv("DRAGOMAN_CONFIG"),
-		"the node's configuration file, to find its admin listener and key (DRAGOMAN_CONFIG finds only the key; default "+installedConfig+")")
+		"the node's configuration file (DRAGOMAN_CONFIG); default: the installed node's, usually "+installedConfig)
 	return t
 }
 
+// newSource returns the configuration source of an admin command, which has no flags for keys itself.
+func (t *adminTarget) newSource(needs func(name string) bool) *configSource {
+	holder := &cobra.Command{}
+	src := sourceFlags(holder)
+	addKeyFlags(holder)
+	src.file, src.command, src.opensNoStore, src.needs = t.configFile, t.command, true, needs
+	src.flags.Lookup("config").Changed = t.flags.Changed("config")
+	return src
+}
+
+// client returns a client for --url, --config, DRAGOMAN_ADMIN_URL or the site that was found, in that order.
 func (t *adminTarget) client() (*ctl.Client, error) {
 	key, err := readAdminKey(t.keyFile)
 	if err != nil {
 		return nil, err
 	}
-	client := &ctl.Client{Base: t.url, Key: key}
+	client := &ctl.Client{Base: t.url, Key: key, HTTP: hostOf(t.command).http}
 	if !strings.Contains(t.url, "://") {
 		client.Base = "http://" + t.url
 	}
 	if stderr := t.command.ErrOrStderr(); isTerminal(stderr) {
 		client.Progress = &progressLine{terminal: stderr}
 	}
-	return client, t.applyConfig(client)
+	hasURL := t.hasURL()
+	if hasURL && key != "" {
+		return client, nil
+	}
+	found, err := t.findListener()
+	if err != nil && !hasURL {
+		return nil, fmt.Errorf("%w\nto reach the node without its configuration, pass --url %s", err, cmp.Or(found.url, "URL"))
+	}
+	if !hasURL || normalizeAdminURL(client.Base) == found.url { // no other server may get the site's key
+		client.Base, client.Key = found.url, cmp.Or(key, found.key)
+	}
+	return client, nil
 }
 
-// findConfig returns the node's configuration file, or "". A user who cannot read the installed one may have a key, or
-// need none. The image's file is not used, so that its HEALTHCHECK depends only on the default URL.
-func (t *adminTarget) findConfig() string {
-	if installed := filepath.Join(t.root, installedConfig); t.configFile == "" && !namesConfig(t.flags) && isReadable(installed) {
-		return installed
-	}
-	return t.configFile
-}
-
-// applyConfig completes a client from the node's configuration. DRAGOMAN_CONFIG never changes the URL or fails the
-// command, because scripts set it for other commands. The installed configuration replaces only the default URL.
-func (t *adminTarget) applyConfig(client *ctl.Client) error {
-	file, byFlag := t.findConfig(), t.flags.Changed("config")
-	if file == "" || client.Key != "" && !byFlag {
-		return nil
-	}
-	loaded, err := config.Load(config.Options{File: file, Sections: sections()})
-	key := doctor.FindAdminKey(loaded.Admin.Keys, file)
-	if err != nil && key == "" && byFlag { // with a key, an error in another section does not lock the operator out
-		return err
-	}
-	listener := "http://" + dialects.Reachable(loaded.Admin.Listen)
-	byDefault := t.configFile == "" && key != "" && os.Getenv("DRAGOMAN_ADMIN_URL") == ""
-	if (byFlag || byDefault) && !t.flags.Changed("url") {
-		client.Base = listener
-	}
-	if normalizeAdminURL(client.Base) == normalizeAdminURL(listener) { // no other server may get the key
-		client.Key = cmp.Or(client.Key, key)
-	}
-	return nil
+func (t *adminTarget) hasURL() bool {
+	namesFile := t.flags.Changed("config") && t.configFile != ""
+	return t.flags.Changed("url") || t.url != "" && !namesFile
 }
 
 func normalizeAdminURL(url string) string {

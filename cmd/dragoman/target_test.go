@@ -36,7 +36,9 @@ func TestCommandsFindTheNodeByItsConfiguration(t *testing.T) {
 	file := writeSite(t, listen, "")
 
 	contains(t, want(t, exitOK, "room", "list", "-c", file), "board")
-	contains(t, want(t, exitOK, "room", "list", "-c", writeSite(t, listen, "log: {unknown: key}")), "board")
+	invalid := writeSite(t, listen, "log: {unknown: key}")
+	contains(t, want(t, exitConfig, "room", "list", "-c", invalid), "log.unknown", "pass --url http://"+listen)
+	contains(t, want(t, exitOK, "room", "list", "-c", invalid, "--url", listen), "board")
 	contains(t, want(t, exitOK, "room", "list", "-c", file, "--url", other.URL), "elsewhere")
 	contains(t, want(t, exitNotFound, "room", "list", "-c", "missing.yaml"), "missing.yaml")
 	want(t, exitRefused, "room", "list", "-c", file, "--key-file", write(t, "key", "another-key"))

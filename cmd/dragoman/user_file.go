@@ -13,7 +13,6 @@ import (
 	"dragoman/bridge/gate"
 	"dragoman/cmd/ctl"
 	"dragoman/cmd/serve"
-	"dragoman/config"
 	"dragoman/config/textfile"
 )
 
@@ -50,14 +49,15 @@ func userFileCommand(n *adminTarget, c *cobra.Command, change func(user string, 
 }
 
 func (t *adminTarget) findUserFiles() ([]string, error) {
-	file := t.configFile
-	if site := findSite(t.root); file == "" && !namesConfig(t.flags) {
-		if site.unreadable != nil {
-			return nil, site.explainUnreadable()
-		}
-		file = site.file
+	src := t.newSource(concernsUserFiles)
+	site, err := src.findSite()
+	if err != nil {
+		return nil, err
 	}
-	loaded, err := config.Load(config.Options{File: file, Sections: sections()})
+	if site.hasHiddenSettings() && !site.isNamed {
+		return nil, errors.New(site.explainHiddenSettings() + ": run the command as root, confirm the configuration with --config, or pass --file")
+	}
+	loaded, err := src.read()
 	if err != nil {
 		return nil, err
 	}
