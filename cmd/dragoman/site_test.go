@@ -56,22 +56,24 @@ func runOn(t *testing.T, root string, args ...string) (requests []string, stdout
 
 // listAdminCommands returns a command line for each command with --url, which takes that command as far as its first request.
 func listAdminCommands(t *testing.T) (lines [][]string) {
-	meeting := filepath.Join(t.TempDir(), "meeting.jsonl")
-	flags := map[string]string{
-		"breakout open": "--count=2", "recorder link": "--valid-for=1h", "tap": "--out=" + meeting,
-		"room password": "--password-file=" + write(t, "password", "sesame"),
+	server := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(server.Close)
+	play := "--create-room --target=" + server.URL + " --livekit-key-file=" + write(t, "keys", "devkey: secret") + " " +
+		write(t, "meeting.jsonl", read(t, "../../e2e/testdata/f81e182b/meeting.jsonl"))
+	further := map[string]string{
+		"breakout open": "--count=2", "recorder link": "--valid-for=1h", "tap": "--out=" + filepath.Join(t.TempDir(), "out.jsonl"),
+		"room password": "--password-file=" + write(t, "password", "sesame"), "learn": play, "replay": play,
 	}
 	walk(newRoot(), func(c *cobra.Command) {
 		path := strings.TrimPrefix(c.CommandPath(), "dragoman ")
-		// The user file has its own test. learn and replay send requests only for a transcript of a meeting.
-		if c.Flag("url") == nil || c.HasSubCommands() || slices.Contains([]string{"user add", "user password", "learn", "replay"}, path) {
+		if c.Flag("url") == nil || c.HasSubCommands() || c.Flag("file") != nil { // see TestCommandsAgreeOnTheSite for the user file
 			return
 		}
 		var args []string
-		for c.ValidateArgs(args) != nil {
+		for further[path] != play && c.ValidateArgs(args) != nil {
 			args = append(args, "a")
 		}
-		lines = append(lines, slices.Concat(strings.Fields(path), args, strings.Fields(flags[path])))
+		lines = append(lines, slices.Concat(strings.Fields(path), args, strings.Fields(further[path])))
 	})
 	return append(lines, []string{cobra.ShellCompRequestCmd, "room", "show", ""})
 }
@@ -198,19 +200,25 @@ func listSiteCases() []siteCase {
 	}
 }
 
-// TestAdminCommandsReachOnlyTheirSite runs every admin command for every way to name a site, beside a second node.
-func TestAdminCommandsReachOnlyTheirSite(t *testing.T) {
+// TestAdminCommandsReachOnlyTheirSite samples the table, which the long tier runs completely.
+func TestAdminCommandsReachOnlyTheirSite(t *testing.T) { checkSiteTable(t, 10) }
+
+// checkSiteTable runs the admin commands for every way to name a site, beside a second node. Each way gets one of every
+// stride commands, and the first way gets all.
+func checkSiteTable(t *testing.T, stride int) {
 	commands := listAdminCommands(t)
 	if len(commands) < 50 {
 		t.Fatalf("found only %d commands", len(commands))
 	}
-	for _, row := range listSiteCases() {
+	for i, row := range listSiteCases() {
 		t.Run(row.name, func(t *testing.T) {
 			root := row.host.enter(t, row.variables)
 			environment := os.Environ()
-			for _, command := range commands {
-				row.check(t, root, command)
-				restoreEnvironment(environment)
+			for j, command := range commands {
+				if i == 0 || (i+j)%stride == 0 {
+					row.check(t, root, command)
+					restoreEnvironment(environment)
+				}
 			}
 		})
 	}
