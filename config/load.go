@@ -44,6 +44,7 @@ func sectionNames(sections []Section) []string {
 // Options selects the sources of a configuration. The process's environment is always read.
 type Options struct {
 	File     string         // empty for no file
+	Dir      string         // the node's working directory, for relative paths in File; empty for that of this process
 	Dev      *bool          // nil selects development mode if there is no file
 	Insecure bool           // see Config.Insecure
 	Flags    *pflag.FlagSet // contains the flags added by AddFlags; may be nil
@@ -117,7 +118,7 @@ func Load(o Options) (*Loaded, error) {
 	in := &layers{viper: viper.New(), flags: o.Flags, origins: l.Origins}
 	l.in = in
 	if o.File != "" {
-		if err := in.open(l, o.File); err != nil {
+		if err := in.open(l, o.File, o.Dir); err != nil {
 			return l, err
 		}
 	}
@@ -159,7 +160,7 @@ type layers struct {
 }
 
 // open reads the file. It records errors in individual keys and continues, so that all are reported together.
-func (in *layers) open(l *Loaded, name string) error {
+func (in *layers) open(l *Loaded, name, work string) error {
 	data, err := textfile.ReadBytes(name, MaxFile)
 	if _, tooLarge := errors.AsType[*textfile.TooLargeError](err); tooLarge {
 		return tooLargeProblem(name)
@@ -174,7 +175,7 @@ func (in *layers) open(l *Loaded, name string) error {
 		return err
 	}
 	in.warnings = in.doc.warnings
-	resolvePaths(in.doc.values, "", filepath.Dir(name))
+	resolvePaths(in.doc.values, "", filepath.Dir(name), work)
 	if err := in.viper.MergeConfigMap(in.doc.values); err != nil {
 		return fmt.Errorf("cannot load the configuration: %w", err)
 	}

@@ -76,6 +76,8 @@ func configCheck() *cobra.Command {
 		what := "the default configuration of development mode is"
 		if src.file != "" {
 			what = src.file + " is"
+		} else if !loaded.Dev {
+			what = "the configuration from variables and flags is"
 		}
 		verdict := "valid"
 		if len(loaded.Warnings) > 0 {

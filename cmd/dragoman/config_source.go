@@ -18,6 +18,7 @@ import (
 // configSource holds the flags that select a command's configuration.
 type configSource struct {
 	file     string
+	dir      string // see config.Options.Dir
 	dev      bool
 	insecure bool
 	flags    *pflag.FlagSet
@@ -101,7 +102,7 @@ func (s *configSource) read() (*config.Loaded, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := config.Options{File: s.file, Dev: dev, Insecure: s.insecure, Flags: s.flags, Sections: sections()}
+	o := config.Options{File: s.file, Dir: s.dir, Dev: dev, Insecure: s.insecure, Flags: s.flags, Sections: sections()}
 	if on, _ := strconv.ParseBool(os.Getenv("DRAGOMAN_INSECURE")); on && !s.flags.Changed("insecure") {
 		o.Insecure = true
 	}

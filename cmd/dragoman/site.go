@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -45,6 +46,7 @@ func (s *configSource) findSite() (site foundSite, err error) {
 		site.isInstalled, err = s.selectInstalledFile(installed)
 	}
 	if site.isInstalled {
+		s.dir = installed.findWorkingDir()
 		site.unknown, err = s.adoptSettings(installed)
 	}
 	return site, err
@@ -87,6 +89,14 @@ func (s *configSource) selectInstalledFile(site *installedSite) (bool, error) {
 		return false, site.explainUnreadable()
 	}
 	return false, fmt.Errorf("%w; for development mode, pass --dev", site.explainUnreadable())
+}
+
+// findWorkingDir returns the node's working directory, or "" if it cannot be determined.
+func (site *installedSite) findWorkingDir() string {
+	if !site.isStarted || !filepath.IsAbs(site.Dir) || strings.Contains(site.Dir, doctor.Unknown) {
+		return ""
+	}
+	return site.Dir
 }
 
 func (site *installedSite) hasFile(name string) bool {

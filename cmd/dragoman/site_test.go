@@ -256,6 +256,7 @@ func TestCommandsAgreeOnTheSite(t *testing.T) {
 		{name: "stopped unit's credential", host: withUnit("Environment=DRAGOMAN_MAIL_PASSWORD_FILE=%d/mail " + variables)},
 		{name: "unit without a file", host: withUnit(serveWith("") + "Environment=" + own)},
 		{name: "unit without a file, its variables in the shell", host: withUnit(serveWith("") + "Environment=" + own), variables: own},
+		{name: "unit's working directory", host: siteHost(strings.ReplaceAll(site, "ROOT/", ""), unitDropIn, "WorkingDirectory=ROOT")},
 		{name: "only variables", host: withUnit(""), variables: own},
 		{name: "container's flags", host: containerHost(imageConfig, other, "serve -c "+imageConfig+flags, "")},
 	} {
