@@ -24,7 +24,8 @@ const (
 	joiningInterval = 250 * time.Millisecond
 )
 
-const differentDatabase = " uses a different database; set the same store.url on all nodes, or give a copy its own cluster.name or cluster.key_file"
+const differentDatabase = " uses a different database; set the same store.url on all nodes, stop a former primary, " +
+	"or give a copy its own cluster.name or cluster.key_file"
 
 // Registration is a node's entry in the database.
 type Registration struct {

@@ -1,9 +1,12 @@
 package store
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"database/sql/driver"
 	"errors"
+	"log/slog"
 	"net/url"
 	"slices"
 	"sync"
@@ -18,8 +21,8 @@ import (
 // slowConnect is the time after which the first host of an attempt counts as unresponsive.
 const slowConnect = time.Second
 
-// connector connects to the hosts of a URL, and starts with another one after a slow attempt. pgx always starts with
-// the first, so every connection would wait for a former primary that has lost power.
+// connector connects to the hosts of a URL. It starts with the host that has last succeeded, and with another one after a slow
+// attempt. pgx always starts with the first, so every connection would wait for a former primary that has lost power.
 type connector struct {
 	orders  []pgx.ConnConfig // one for each host, which it tries first
 	turn    atomic.Uint64
@@ -27,7 +30,13 @@ type connector struct {
 	refusal atomic.Pointer[refusedError] // the latest
 
 	queryHeld atomic.Pointer[time.Time] // see watchFirstQuery
-	lineage   lineage
+
+	lineage lineage
+	file    timelineFile
+	servers atomic.Pointer[Servers] // see DB.Servers
+
+	compared  atomic.Pointer[serverState] // the server that the last comparison has chosen
+	comparing sync.Mutex                  // see compareIfRestarted
 
 	configured atomic.Pointer[login]
 	accepted   atomic.Pointer[login] // by the server, most recently
@@ -38,7 +47,7 @@ type login struct{ user, password string }
 
 func newConnector(cfg pgx.ConnConfig) *connector {
 	c := &connector{}
-	cfg.ValidateConnect = c.watchFirstQuery(c.lineage.observe(cfg.ValidateConnect))
+	cfg.ValidateConnect = c.watchFirstQuery(c.validateServer(cfg.ValidateConnect))
 	c.configured.Store(&login{cfg.User, cfg.Password})
 	all := append([]*pgconn.FallbackConfig{{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}}, cfg.Fallbacks...)
 	for i, first := range all {
@@ -50,6 +59,31 @@ func newConnector(cfg pgx.ConnConfig) *connector {
 		c.orders = append(c.orders, cfg)
 	}
 	return c
+}
+
+// useTimelineFile applies Config.TimelineFile.
+func (c *connector) useTimelineFile(cfg Config) {
+	c.file.path, c.file.writable, c.file.log = cfg.TimelineFile, cfg.isNode, cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
+	_ = c.lineage.observe(c.file.load()) // it is the first
+}
+
+// stateKey is the key of a connection's serverState in its CustomData.
+const stateKey = "server"
+
+// validateServer returns the function that accepts only a writable server on the latest timeline. byURL is the check of
+// target_session_attrs, or nil.
+func (c *connector) validateServer(byURL pgconn.ValidateConnectFunc) pgconn.ValidateConnectFunc {
+	return func(ctx context.Context, conn *pgconn.PgConn) error {
+		state, err := readServer(ctx, conn, true)
+		if byURL != nil && (err == nil || errors.Is(err, pgconn.ErrReadOnlyConnection)) {
+			err = byURL(ctx, conn)
+		}
+		if err != nil {
+			return err
+		}
+		conn.CustomData()[stateKey] = state
+		return c.lineage.observe(state.timeline)
+	}
 }
 
 // Connect implements driver.Connector. It falls back to the previous login, so that the nodes can get a new password
@@ -74,21 +108,69 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 		c.refusal.Store(&r)
 		return nil, r
 	}
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
+}
+
+func (c *connector) connectAs(ctx context.Context, l *login) (*postgresConn, error) {
+	conn, err := c.connectOnce(ctx, l)
+	if _, byAllHosts := errors.AsType[connectError](err); !byAllHosts && errors.Is(err, ErrEarlierTimeline) {
+		return c.connectOnce(ctx, l) // a later timeline has appeared meanwhile
+	}
 	return conn, err
 }
 
-func (c *connector) connectAs(ctx context.Context, l *login) (driver.Conn, error) {
+func (c *connector) connectOnce(ctx context.Context, l *login) (*postgresConn, error) {
 	turn := c.turn.Load()
-	defer time.AfterFunc(slowConnect, func() { c.turn.CompareAndSwap(turn, turn+1) }).Stop()
+	slow := time.AfterFunc(slowConnect, func() { c.turn.CompareAndSwap(turn, turn+1) })
 	cfg := c.orders[turn%uint64(len(c.orders))]
 	cfg.User, cfg.Password = l.user, l.password
-	conn, err := stdlib.GetConnector(cfg).Connect(ctx)
+	tracked := &serverConn{}
+	opened, err := stdlib.GetConnector(cfg, stdlib.OptionResetSession(tracked.checkOpen)).Connect(ctx)
+	slow.Stop()
 	if err != nil {
+		return nil, withDecisiveAttempt(err)
+	}
+	conn := opened.(*stdlib.Conn)
+	if err := c.track(ctx, tracked, conn.Conn().PgConn()); err != nil {
+		_ = conn.Close() // it is unused
 		return nil, err
 	}
 	c.accepted.Store(l)
 	c.open.Add(1)
-	return &postgresConn{Conn: conn.(*stdlib.Conn), onClose: sync.OnceFunc(func() { c.open.Add(-1) })}, nil
+	return &postgresConn{Conn: conn, onClose: sync.OnceFunc(func() {
+		c.open.Add(-1)
+		c.lineage.remove(tracked)
+	})}, nil
+}
+
+// track registers a new connection, and stores its timeline before the connection is used.
+func (c *connector) track(ctx context.Context, tracked *serverConn, conn *pgconn.PgConn) error {
+	state, _ := conn.CustomData()[stateKey].(serverState)
+	c.compareIfRestarted(ctx, state)
+	info := conn.ConnectionInfo()
+	tracked.address, tracked.socket, tracked.timeline = info.Address, conn.Conn(), state.timeline
+	if secure, ok := tracked.socket.(*tls.Conn); ok {
+		tracked.socket = secure.NetConn() // closing TLS would wait for the server
+	}
+	if err := c.lineage.add(tracked); err != nil {
+		return err
+	}
+	c.file.save(&c.lineage)
+	if host := slices.IndexFunc(c.orders, func(o pgx.ConnConfig) bool { return o.Host == info.Host && o.Port == info.Port }); host >= 0 {
+		c.turn.Store(uint64(host))
+	}
+	return nil
+}
+
+// checkOpen makes the pool discard a connection that the lineage has closed.
+func (c *serverConn) checkOpen(context.Context, *pgx.Conn) error {
+	if c.closed.Load() {
+		return driver.ErrBadConn
+	}
+	return nil
 }
 
 // Driver implements driver.Connector.

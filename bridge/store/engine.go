@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"crypto/tls"
 	"database/sql"
 	"database/sql/driver"
 	"errors"
@@ -159,11 +158,10 @@ func sqliteState(err error) int {
 	return sqliteStates[e.Code()&0xff]
 }
 
-// openPostgres creates a connection pool. It does not connect yet.
-func openPostgres(text string) (engine, error) {
+func parsePostgresURL(text string) (*pgx.ConnConfig, error) {
 	cfg, err := pgx.ParseConfig(text)
 	if err != nil {
-		return engine{}, errInvalidURL
+		return nil, errInvalidURL
 	}
 	if cfg.ConnectTimeout == 0 {
 		cfg.ConnectTimeout = 5 * time.Second
@@ -176,8 +174,17 @@ func openPostgres(text string) (engine, error) {
 	if cfg.DefaultQueryExecMode != pgx.QueryExecModeSimpleProtocol {
 		cfg.DefaultQueryExecMode = pgx.QueryExecModeExec
 	}
-	if cfg.ValidateConnect == nil { // among several hosts, select the writable one
-		cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	if strings.Contains(text, "target_session_attrs=read-write") {
+		cfg.ValidateConnect = nil // validateServer checks that without a further round trip
+	}
+	return cfg, nil
+}
+
+// openPostgres creates a connection pool. It does not connect yet.
+func openPostgres(text string) (engine, error) {
+	cfg, err := parsePostgresURL(text)
+	if err != nil {
+		return engine{}, err
 	}
 	c := newConnector(*cfg)
 	h := sql.OpenDB(c)
@@ -275,32 +282,32 @@ const LoginRejected = "the database rejected the user or password in store.url"
 
 // describeUnreachable names the cause without the host, because clients and /readyz show the text.
 func describeUnreachable(err error) string {
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	_, unresolved := errors.AsType[*net.DNSError](err)
 	_, refused := errors.AsType[*pgconn.PgError](err)
 	switch {
-	case untrusted:
+	case isUntrusted(err):
 		return "the certificate of the database is not trusted"
 	case unresolved:
 		return "cannot resolve the host name of the database"
+	case errors.Is(err, ErrEarlierTimeline):
+		return ErrEarlierTimeline.Error()
 	case errors.Is(err, pgconn.ErrReadOnlyConnection):
 		return "the database is read-only"
 	case refused || errors.Is(err, syscall.ECONNREFUSED):
 		return "the database refused the connection"
-	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET):
+	case isDisconnect(err) || errors.Is(err, net.ErrClosed):
 		return "the database closed the connection"
 	}
 	return timedOut
 }
 
-// IsTemporary reports whether a call failed because PostgreSQL is unreachable, starting, read-only or out of
-// connections. A rejected password, database name or certificate is not temporary.
+// IsTemporary reports whether a call failed because PostgreSQL is unreachable, starting, read-only, on an earlier
+// timeline or out of connections. A rejected password, database name or certificate is not temporary.
 func IsTemporary(err error) bool {
 	if _, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return slices.Contains([]int{stateUnavailable, stateReadOnly, stateNoConnections, stateConflict}, postgresState(err))
 	}
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return !untrusted && unreachable(err)
+	return !isUntrusted(err) && unreachable(err)
 }
 
 func unreachable(err error) bool {
@@ -310,9 +317,12 @@ func unreachable(err error) bool {
 	if _, ok := errors.AsType[*pgconn.ConnectError](err); ok {
 		return true
 	}
+	if _, ok := errors.AsType[connectError](err); ok {
+		return true
+	}
 	for _, e := range []error{
 		context.Canceled, context.DeadlineExceeded, driver.ErrBadConn, sql.ErrConnDone, os.ErrDeadlineExceeded,
-		io.ErrUnexpectedEOF, pgconn.ErrConnClosed, sql.ErrTxDone,
+		io.ErrUnexpectedEOF, pgconn.ErrConnClosed, sql.ErrTxDone, ErrEarlierTimeline,
 	} {
 		if errors.Is(err, e) {
 			return true

@@ -22,9 +22,6 @@ var errQueryHeld = errors.New("the server accepted the login, but did not answer
 
 // watchFirstQuery wraps the function that sends a connection's first query.
 func (c *connector) watchFirstQuery(validate pgconn.ValidateConnectFunc) pgconn.ValidateConnectFunc {
-	if validate == nil {
-		return nil
-	}
 	return func(ctx context.Context, conn *pgconn.PgConn) error {
 		slow := time.AfterFunc(slowConnect, func() { c.queryHeld.Store(new(time.Now())) })
 		err := validate(ctx, conn)

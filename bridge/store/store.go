@@ -2,7 +2,7 @@
 // migrations.
 //
 // When a method returns without an error, its change is on disk. Room passwords and ticket values are encrypted
-// with a key that is not in the database; see encrypt.go. The package starts no goroutines.
+// with a key that is not in the database; see encrypt.go. No goroutine of the package outlasts its call.
 package store
 
 import (
@@ -31,6 +31,10 @@ type Config struct {
 	Log          *slog.Logger // nil: none
 	// MaxConnections limits the connections to PostgreSQL. 0: a share of the server's limit; see RegisterNode.
 	MaxConnections int
+	// TimelineFile holds the latest timeline of a PostgreSQL database that this host has seen; empty: none. Only Open writes it.
+	TimelineFile string
+
+	isNode bool // set by Open
 }
 
 // DB is an open database. It is safe for concurrent use.
@@ -64,7 +68,10 @@ const timeout = 15 * time.Second
 
 // Open opens a database, applies migrations and verifies the key. The error contains neither the URL's password
 // nor the key.
-func Open(ctx context.Context, cfg Config) (*DB, error) { return openWith(ctx, cfg, (*DB).prepare) }
+func Open(ctx context.Context, cfg Config) (*DB, error) {
+	cfg.isNode = true
+	return openWith(ctx, cfg, (*DB).prepare)
+}
 
 // ErrNoStore reports that a database does not exist or has no tables.
 var ErrNoStore = errors.New("no node has created a store in this database")
@@ -108,6 +115,10 @@ func openWith(ctx context.Context, cfg Config, prepare func(*DB, context.Context
 	}
 	db := &DB{engine: e, crypt: seal, log: cfg.Log}
 	db.configurePool(cfg.MaxConnections)
+	if e.connector != nil {
+		e.connector.useTimelineFile(cfg)
+		e.connector.chooseHost(ctx)
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err = awaitFirstConnection(ctx, db.write); err == nil {

@@ -65,6 +65,7 @@ func MeasureRoundTrip(ctx context.Context, url string) (time.Duration, error) {
 		return 0, err
 	}
 	defer e.read.Close() //nolint:errcheck // nothing was written
+	e.connector.chooseHost(ctx)
 	conn, err := e.read.Conn(ctx)
 	if err != nil {
 		return 0, err
@@ -89,6 +90,8 @@ func PostgresAdvice(err error) string {
 		code = e.Code
 	}
 	switch {
+	case errors.Is(err, ErrEarlierTimeline):
+		return "" // the error includes advice
 	case errors.Is(err, errQueryHeld):
 		return poolerAdvice + " until the connections of all nodes fit into default_pool_size"
 	case code == "42501": // insufficient_privilege

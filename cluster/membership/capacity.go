@@ -3,6 +3,12 @@ package membership
 // MaxURL is the length of the longest Capacity.URL, in bytes.
 const MaxURL = 128
 
+// maxTimeline is the length of the longest Capacity.Timeline, in bytes.
+const maxTimeline = 43
+
+// timelineTag precedes Capacity.Timeline, which follows Node.Release. Like releaseTag, it lacks the bit capacityKnown.
+const timelineTag = 0x84
+
 // Capacity describes which new clients a node can serve.
 type Capacity struct {
 	Known   bool   // false for a node that is starting
@@ -10,6 +16,8 @@ type Capacity struct {
 	Level   uint8  // a load.Level
 	Percent uint8  // load, rounded so that it changes rarely
 	URL     string // at which clients reach this very node; may be empty
+	// Timeline is the latest timeline of the database that the node has seen, in the store's encoding; may be empty.
+	Timeline string
 }
 
 // Flags in the encoding of a Capacity.
@@ -44,6 +52,22 @@ func parseCapacity(b []byte) (_ Capacity, rest []byte) {
 		Known: true, NoStore: b[0]&capacityNoStore != 0,
 		Level: b[1], Percent: b[2], URL: string(b[4:end]),
 	}, b[end:]
+}
+
+// appendTimeline appends the tag and the length-prefixed timeline, unless that is empty or too long.
+func appendTimeline(b []byte, timeline string) []byte {
+	if timeline == "" || len(timeline) > maxTimeline {
+		return b
+	}
+	return append(append(b, timelineTag, byte(len(timeline))), timeline...)
+}
+
+func parseTimeline(b []byte) string {
+	size, rest := parseTagged(b, timelineTag)
+	if len(rest) < int(size) {
+		return ""
+	}
+	return string(rest[:size])
 }
 
 // SetCapacity sets this node's capacity. A change of Percent alone is announced within loadInterval, any other

@@ -12,8 +12,9 @@ func TestCapacityIsOptionalInTheMetadata(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.Capacity = Capacity{Known: true, NoStore: true, Level: 1, Percent: 80, URL: strings.Repeat("u", MaxURL)}
+	n.Capacity.Timeline, n.Release = strings.Repeat("t", maxTimeline), 1
 	meta, err := appendMeta(nil, n)
-	if err != nil || len(meta) > maxMeta || !strings.HasPrefix(string(meta), string(old)) {
+	if err != nil || len(meta)+len([]byte{linksTag, 1}) > maxMeta || !strings.HasPrefix(string(meta), string(old)) {
 		t.Fatalf("%d bytes, %v", len(meta), err)
 	}
 	for end := len(old); end <= len(meta); end++ {

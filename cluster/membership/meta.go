@@ -3,8 +3,8 @@ package membership
 import "dragoman/bridge"
 
 // metaVersion is the first byte of a node's metadata. It is followed by Proto, State, Load and three
-// length-prefixed strings, and optionally Links, a Capacity and Release. Later releases may append fields without changing
-// the version.
+// length-prefixed strings, and optionally Links, a Capacity, Release and the Capacity's Timeline. Later releases may append
+// fields without changing the version.
 const metaVersion = 1
 
 // linksTag precedes Node.Links, directly after the strings. Both are omitted if the count is 0.
@@ -33,7 +33,7 @@ func appendMeta(b []byte, n Node) ([]byte, error) {
 	if n.Release > 0 {
 		b = append(b, releaseTag, n.Release)
 	}
-	return b, nil
+	return appendTimeline(b, n.Capacity.Timeline), nil
 }
 
 // parseMeta decodes gossip metadata into n.
@@ -61,7 +61,8 @@ func parseMeta(b []byte, n *Node) error {
 	n.Proto, n.State, n.Load = meta.Proto, meta.State, meta.Load
 	n.Link, n.Media, n.Version = meta.Link, meta.Media, meta.Version
 	n.Capacity, b = parseCapacity(b)
-	n.Release, _ = parseTagged(b, releaseTag)
+	n.Release, b = parseTagged(b, releaseTag)
+	n.Capacity.Timeline = parseTimeline(b)
 	return nil
 }
 

@@ -125,6 +125,7 @@ func (m *monitor) checkReady() error {
 		if err := m.node.CheckLinks(); err != nil {
 			return err
 		}
+		m.applyPeerTimelines() // a node that has just joined must not serve its first clients from a former primary
 	}
 	return m.storeUnready()
 }
@@ -137,7 +138,7 @@ func (m *monitor) degraded() []string {
 	} else if m.db.IsLoginRejected() {
 		all = append(all, store.LoginRejected)
 	}
-	return all
+	return append(all, describeExtraServers(m.db.Servers())...)
 }
 
 // outageNoticeTime is the time in which all nodes notice the start or the end of a common outage, and announce it.

@@ -80,6 +80,7 @@ func (m *monitor) watchLoad(ctx context.Context) {
 		m.load.Record(u)
 		status := m.load.Status()
 		m.gossipLoad(status)
+		m.applyPeerTimelines()
 		m.updateFitness(now)
 		logLoadChange(m.log, level, status)
 		level = status.Level
@@ -160,7 +161,7 @@ func (m *monitor) gossipLoad(status load.Status) {
 	m.node.Gossip.SetLoad(uint8(min(255, int(m.rooms.Stats().Sessions)/sessionsPerLoadStep+steps)))
 	m.node.Gossip.SetCapacity(membership.Capacity{
 		Known: true, NoStore: m.db.health.state() != nil, Level: uint8(status.Level), Percent: uint8(steps * percentPerLoadStep),
-		URL: m.currentConfig().Load.NodeURL,
+		URL: m.currentConfig().Load.NodeURL, Timeline: m.db.EncodeTimeline(),
 	})
 }
 
