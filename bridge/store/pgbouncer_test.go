@@ -26,6 +26,8 @@ func TestPgBouncer(t *testing.T) {
 	url, err := postgres.server.Pool(ctx, direct, "transaction")
 	ok(t, err)
 	db := open(t, url)
+	servers := db.CompareServers(ctx)
+	same(t, servers.Used != nil && !servers.LacksTimeline(), true)
 	var all sync.WaitGroup
 	const people, times = 12, 8
 	for i := range people {

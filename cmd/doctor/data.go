@@ -115,6 +115,7 @@ func checkStore(ctx context.Context, c *checkup) []Finding {
 	found := []Finding{describeStore(serve.SQLiteFile(c.cfg), c.storeErr)}
 	isReachable := c.storeErr == nil || errors.Is(c.storeErr, store.ErrNoStore)
 	if isReachable && serve.SQLiteFile(c.cfg) == "" {
+		found = append(found, describeServers(serve.ListStoreServers(ctx, c.cfg))...)
 		found = append(found, describeRoundTrip(store.MeasureRoundTrip(ctx, string(c.cfg.Store.URL))))
 	}
 	if file, n, err := serve.CountUnusedSQLite(ctx, c.cfg); n > 0 || err != nil {

@@ -22,6 +22,7 @@ import (
 func storeCommand() *cobra.Command {
 	c := &cobra.Command{Use: "store", Short: "Back up, restore and maintain the database"}
 	c.AddCommand(storeBackup(), storeRestore(), storeCheck(), storeQueue(), storeRotateKey(), storeExportUser(), storeEraseUser())
+	c.AddCommand(storeAcceptTimeline())
 	return c
 }
 

@@ -32,6 +32,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, slices.Concat(certificateMetrics(), turnCertificateMetrics(), linkCertificateMetrics())...)
 	appendUnique(&all, driftMetrics()...)
 	appendUnique(&all, storeLoginMetrics()...)
+	appendUnique(&all, storeServerMetrics()...)
 	appendUnique(&all, socketMetrics()...)
 	appendUnique(&all, oidcMetrics()...)
 	appendUnique(&all, turnMetrics()...)

@@ -49,11 +49,13 @@ func startStore(ctx context.Context, s *Server) error {
 	}
 	s.life.spawn(func(ctx context.Context) { db.watchHealth(ctx, s.log) })
 	s.life.spawn(func(ctx context.Context) { db.watchLogin(ctx, s.log) })
+	s.life.spawn(func(ctx context.Context) { db.watchServers(ctx, s.log) })
 	db.startFallback(s)
 	s.life.spawn(db.revoked.Run)
 	export(s.metrics, storeMetrics(), db.Stats)
 	export(s.metrics, healthMetrics(), db.health.stats)
 	export(s.metrics, storeLoginMetrics(), db.IsLoginRejected)
+	export(s.metrics, storeServerMetrics(), db.Servers)
 	export(s.metrics, heldMetrics(), db.held.Load)
 	return nil
 }
@@ -116,6 +118,7 @@ func storeURL(cfg config.Config) string {
 // storeConfig returns the database and the keys of a node with the given identity key.
 func storeConfig(cfg config.Config, identity []byte) (c store.Config, err error) {
 	c = store.Config{URL: storeURL(cfg), Key: cfg.Store.Key, PreviousKeys: previousKeys(cfg), MaxConnections: cfg.Store.MaxConnections}
+	c.TimelineFile = timelineFile(cfg)
 	if c.Key == "" {
 		c.Key, err = deriveStoreKey(identity)
 	}

@@ -59,6 +59,13 @@ groups:
         annotations:
           summary: The database rejects the password in store.url, so the node may be unable to reconnect.
           manual: docs/reference/cluster.md
+      - alert: DragomanSecondDatabasePrimary
+        expr: dragoman_store_extra_primaries > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A second database server accepts writes; the node's log names it.
+          manual: docs/reference/cluster.md
       - alert: DragomanQueuesHeld
         expr: dragoman_store_held_records > 0
         for: 15m

@@ -44,6 +44,8 @@ tests:
       - {series: 'dragoman_recorder_failed_total{instance="sick"}', values: 0+1x70}
       - {series: 'dragoman_store_login_rejected{instance="healthy"}', values: 0+0x60 1x9}
       - {series: 'dragoman_store_login_rejected{instance="sick"}', values: 1x70}
+      - {series: 'dragoman_store_extra_primaries{instance="healthy"}', values: 0+0x68 1}
+      - {series: 'dragoman_store_extra_primaries{instance="sick"}', values: 1x70}
       - {series: 'dragoman_config_differing_nodes{instance="healthy"}', values: 0+0x40 1x29}
       - {series: 'dragoman_config_differing_nodes{instance="sick"}', values: 1x70}
       - {series: 'dragoman_cluster_certificate_renewal_deadline_timestamp_seconds{instance="healthy"}', values: 86400x70}
@@ -53,7 +55,7 @@ tests:
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertstate="firing"})
         eval_time: 69m
-        exp_samples: [{labels: '{instance="sick"}', value: 22}]
+        exp_samples: [{labels: '{instance="sick"}', value: 23}]
   # After two days, a node that is down and one that discovery has removed are alerts. A replaced node and another program are not.
   - interval: 5m
     input_series:
