@@ -4,6 +4,7 @@ package ctl
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"sync/atomic"
@@ -63,9 +64,20 @@ func (c *Client) Create(ctx context.Context, s admin.Spec) (out admin.Room, err 
 	return out, c.Do(ctx, http.MethodPost, "/api/v1/rooms", s, &out)
 }
 
-// Close closes a room and disconnects its participants.
+// Close ends a room's meeting, and deletes nothing.
 func (c *Client) Close(ctx context.Context, name string) error {
-	return c.Do(ctx, http.MethodDelete, roomPath(name), nil, nil)
+	err := c.Do(ctx, http.MethodPost, roomPath(name)+"/close", struct{}{}, nil)
+	// A node of 0.11.0 lacks the route. Its only other way to end a meeting deletes a kept room.
+	if r, refused := errors.AsType[*Refusal](err); refused && r.Message == "unknown API path" {
+		return errors.New("cannot close the room: the node is too old to end a meeting without deleting a kept room; " +
+			"send the command to an upgraded node, or use \"room delete\" for a room that is not kept")
+	}
+	return err
+}
+
+// Delete ends a room's meeting, and deletes a kept room. The node refuses a configured room and a user's room.
+func (c *Client) Delete(ctx context.Context, name string) error {
+	return c.Do(ctx, http.MethodDelete, roomPath(name)+"?strict=true", nil, nil)
 }
 
 // Kick removes a participant from a room.

@@ -62,7 +62,7 @@ func TestRoomNamesAreEscaped(t *testing.T) {
 		w.WriteHeader(http.StatusNoContent)
 	}))
 	defer s.Close()
-	if err := (&Client{Base: s.URL}).Close(t.Context(), "team/a b?"); err != nil || asked != "DELETE /api/v1/rooms/team%2Fa%20b%3F" {
+	if err := (&Client{Base: s.URL}).Close(t.Context(), "team/a b?"); err != nil || asked != "POST /api/v1/rooms/team%2Fa%20b%3F/close" {
 		t.Errorf("%q, %v", asked, err)
 	}
 }

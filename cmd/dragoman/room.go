@@ -24,8 +24,8 @@ func roomCommand() *cobra.Command {
 	c := &cobra.Command{Use: "room", Short: "Manage rooms through the admin API"}
 	c.Long = "Manages rooms through the admin API. ROOM is a room's name or, for an existing room, a meeting's\naddress, one of its links, or the code in those."
 	t := nodeFlags(c)
-	c.AddCommand(roomList(t), roomShow(t), roomCreate(t), roomPassword(t), roomClose(t), roomCard(t), roomRemoved(t), roomPurge(t),
-		roomAccess(t), roomInvite(t), roomLink(t), roomDialIn(t), roomAdmit(t), roomBan(t), roomBans(t), roomUnban(t),
+	c.AddCommand(roomList(t), roomShow(t), roomCreate(t), roomPassword(t), roomClose(t), roomDelete(t), roomCard(t),
+		roomRemoved(t), roomPurge(t), roomAccess(t), roomInvite(t), roomLink(t), roomDialIn(t), roomAdmit(t), roomBan(t), roomBans(t), roomUnban(t),
 		roomKick(t), roomMute(t, false), roomMute(t, true), roomLock(t, true), roomLock(t, false), roomMove(t), roomPeer(t), roomUnpeer(t), roomPeerings(t))
 	return c
 }
@@ -304,13 +304,31 @@ func readPasswordFlag(c *cobra.Command, name string) (password *string, err erro
 
 func roomClose(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
-		Use: "close ROOM", Short: "Close a room and disconnect its participants", Args: cobra.ExactArgs(1), ValidArgsFunction: t.completeRooms,
+		Use: "close ROOM", Short: "End a room's meeting and disconnect its participants", Args: cobra.ExactArgs(1), ValidArgsFunction: t.completeRooms,
+		Long: "Ends a room's meeting and disconnects its participants. A configured, kept or user's room stays, with its\n" +
+			"passwords and links, and the next join opens it again. Any other room ends with its meeting.",
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := t.client()
 			if err != nil {
 				return err
 			}
 			return client.Close(c.Context(), args[0])
+		},
+	}
+}
+
+func roomDelete(t *adminTarget) *cobra.Command {
+	return &cobra.Command{
+		Use: "delete ROOM", Short: "Delete a kept room with its credentials", Args: cobra.ExactArgs(1), ValidArgsFunction: t.completeRooms,
+		Long: "Ends the meeting of a kept room, and deletes the room with its passwords, chat, bans, links, PIN and\n" +
+			"stream keys. Its name becomes free; its recordings stay. A room that is not stored just ends.\n" +
+			"For a configured room or a user's room, the command fails and changes nothing.",
+		RunE: func(c *cobra.Command, args []string) error {
+			client, err := t.client()
+			if err != nil {
+				return err
+			}
+			return client.Delete(c.Context(), args[0])
 		},
 	}
 }

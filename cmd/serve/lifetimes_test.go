@@ -51,9 +51,9 @@ func forPasswords(k roomKind, e lifeEvent) bool {
 	return forSettings(k, e) || k == clientKind && e.holdsRoom
 }
 
-// forDefinition lasts while the room is configured or stored. "room close" deletes a kept room.
+// forDefinition lasts while the room is configured or stored. The API's DELETE deletes a kept room.
 func forDefinition(k roomKind, e lifeEvent) bool {
-	return forRoom(k, e) || k == configuredKind || k == userKind
+	return forRoom(k, e) || k == configuredKind || k == userKind || k == keptKind && !e.deletesKept
 }
 
 // forOperatorData is forDefinition in the operator's rooms, and forMeeting in the others.
@@ -69,6 +69,7 @@ type lifeEvent struct {
 	name                    string
 	happen                  func(*lifeTable)
 	endsMeeting, closesRoom bool
+	deletesKept             bool
 	holdsRoom               bool          // a waiting guest keeps the room open
 	bystander               bool          // theColleague attends
 	remoteWaiter            bool          // the clients use the owner, except for theColleague, who waits
@@ -85,6 +86,10 @@ func lifeEvents() []lifeEvent {
 		{name: "only a waiting guest", endsMeeting: true, holdsRoom: true, bystander: true, happen: table.leaveGuestWaiting},
 		{name: "time limit", endsMeeting: true, limit: 10 * time.Second, happen: func(l table) { l.pass(12 * time.Second) }},
 		{name: "room close", skips: []roomKind{userKind, clientKind}, endsMeeting: true, closesRoom: true, happen: table.closeRooms},
+		{
+			name: "DELETE", skips: []roomKind{userKind, clientKind},
+			endsMeeting: true, closesRoom: true, deletesKept: true, happen: table.deleteRooms,
+		},
 		{name: "reload", happen: table.reloadTitles},
 		{name: "crash", happen: func(l table) { l.crashFor(time.Second) }},
 		{name: "crash after the end", skips: []roomKind{keptKind, clientKind}, endsMeeting: true, happen: func(l table) {
@@ -244,6 +249,12 @@ func (l *lifeTable) leaveGuestWaiting() {
 }
 
 func (l *lifeTable) closeRooms() {
+	for _, c := range l.cells {
+		c.operate(http.MethodPost, "/close", struct{}{})
+	}
+}
+
+func (l *lifeTable) deleteRooms() {
 	for _, c := range l.cells {
 		c.operate(http.MethodDelete, "", nil)
 		if c.kind == keptKind {

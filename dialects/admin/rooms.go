@@ -294,30 +294,6 @@ func (d *Dialect) isRunningAs(ctx context.Context, spec bridge.Spec) bool {
 // isKept reports whether createRoom has stored a room.
 func isKept(r persist.StoredRoom) bool { return r.Creator.IsZero() && r.Spec.Keep }
 
-// close ends a room's meeting, and deletes a kept room.
-func (d *Dialect) close(w http.ResponseWriter, r *http.Request) error {
-	id, err := roomIn(r)
-	if err != nil {
-		return err
-	}
-	endMeeting := func() error {
-		err := d.withSession(r.Context(), id, func(s *bridge.Session) error {
-			return s.Do(r.Context(), bridge.CloseRoom{Reason: bridge.ByEnd})
-		})
-		return bridge.IgnoreCode(err, bridge.Closed) // the room has already noticed its deletion
-	}
-	if d.cfg.Access != nil {
-		err = d.cfg.Access.DeleteKept(r.Context(), id, func() error { return bridge.IgnoreCode(endMeeting(), bridge.NotFound) })
-	}
-	if d.cfg.Access == nil || bridge.CodeOf(err) == bridge.NotFound {
-		err = endMeeting()
-	}
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
-}
-
 // Kick is the request to remove a participant from a room.
 type Kick struct {
 	Participant bridge.ParticipantID `json:"participant"`

@@ -296,6 +296,8 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("DELETE /api/v1/removed-rooms/{room}", "", 409)
 	c.call("POST /api/v1/nodes/reload", `{}`, 200)
 	c.call("POST /api/v1/nodes/drain", `{"on": false}`, 204)
+	c.call("POST "+room+"/close", `{}`, 204)
+	c.call("POST /api/v1/rooms", `{"id": "demo", "keep": true}`, 201)
 	c.call("DELETE "+room, "", 204)
 
 	for _, route := range documentedRoutes(c.doc) {

@@ -205,7 +205,7 @@ func TestDeletingAKeptRoomEndsItsCredentials(t *testing.T) {
 				return s.newClient(nodes[1]).joinWithPassword(succeeds, room, link.Key)
 			}
 			inside := join(true)
-			s.check(here.Close(ctx, room))
+			s.check(here.Do(ctx, "DELETE", "/api/v1/rooms/"+room, nil, nil))
 			s.omits(inside.await("ended"), "revoked")
 			time.Sleep(time.Second) // virtual time
 			create("second password")

@@ -2,6 +2,7 @@
 
 import { showBreakouts } from "./breakouts.js";
 import { formatDuration } from "./calls.js";
+import { closeButtons } from "./closing.js";
 import { $, act, call, el, key, open, setKey, size } from "./common.js";
 import { showGrants } from "./grants.js";
 import { graph } from "./graphs.js";
@@ -236,10 +237,7 @@ function card(room) {
       el("button", { type: "button", textContent: "Lift bans", onclick: () => liftBans(room) }),
       el("button", { type: "button", textContent: "Show hidden", onclick: () => loadHidden(room) }),
       el("button", { type: "button", textContent: room.locked ? "Unlock" : "Lock", onclick: () => act("POST", inRoom(room.id, "/lock"), { on: !room.locked }) }),
-      el("button", {
-        type: "button", className: "danger", textContent: "Close",
-        onclick: () => confirm(`Close ${labelOf(room)} and disconnect all participants? A kept room is deleted, with its links.`) && act("DELETE", inRoom(room.id, "")),
-      })));
+      ...closeButtons(room)));
   const listed = people.concat(room.hidden || []);
   if (!listed.length) return el("article", {}, summary, head);
   const titles = ["Name", "Dialect", "Role", "Streams", "Loss", "Round trip", "Since", ""].map((t) => el("th", { scope: "col" }, t));
