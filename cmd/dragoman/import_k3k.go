@@ -23,8 +23,9 @@ func importK3K() *cobra.Command {
 		Use: "k3k [FILE…]", Short: "Import users, events, rooms and invites from an OpenTalk controller", Args: cobra.ArbitraryArgs,
 		Long: "Imports a whole site from the controller's PostgreSQL database, which is only read, or files with its\n" +
 			"responses to GET /v1/events, /v1/rooms and /v1/rooms/ID/invites. IDs, passwords and invite codes are\n" +
-			"preserved, so old links keep working. A repeated import updates the items. With --database, it also\n" +
-			"deletes the imported items that the controller no longer has.",
+			"preserved, so old links keep working. A repeated import applies what has changed on the controller since\n" +
+			"the last one, and lists the changes and deletions on Dragoman that it leaves alone. With --database, it\n" +
+			"also deletes the imported items that the controller no longer has.",
 		Example: "  dragoman import k3k --config dragoman.yaml --database postgres://reader@db.example.org/opentalk --dry-run\n" +
 			"  dragoman import k3k --config dragoman.yaml events.json rooms.json invites.json",
 	}
@@ -32,6 +33,7 @@ func importK3K() *cobra.Command {
 	c.Flags().StringVar(&database, "database", "", "`URL` of the controller's database; put the password in PGPASSWORD or ~/.pgpass")
 	c.Flags().StringVar(&tenant, "tenant", "", "`ID` of the tenant to import, if the database has several")
 	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "print the summary, but write nothing")
+	c.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also undo the changes, deletions and erasures of imported items on Dragoman")
 	c.RunE = func(c *cobra.Command, files []string) error {
 		if (database == "") == (len(files) == 0) || database == "" && tenant != "" {
 			return usageError{errors.New("pass either files, or --database and optionally --tenant")}
@@ -102,6 +104,9 @@ func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bo
 	for _, room := range done.Encrypted {
 		c.Printf("room %s has end-to-end encryption, which is not imported\n", escapeControl(room, ""))
 	}
+	printEach(c, "left alone: ", done.LeftAlone)
+	printEach(c, "replaced with the controller's version: ", done.Replaced)
+	printEach(c, "created; an earlier import has left no record, so check that it was not deleted on Dragoman: ", done.Uncertain)
 	c.Printf("events: %d, rooms without an event: %d, invites: %d, already present: %d\n", done.Events, done.Rooms, done.Invites, done.Present)
 	for _, line := range []struct {
 		label string
@@ -113,7 +118,7 @@ func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bo
 		{"changed dates of series", done.Exceptions},
 		{"updated", done.Updated},
 		{"deleted", done.Deleted},
-		{"events kept because Dragoman's version is newer", done.Kept},
+		{"differences left alone", len(done.LeftAlone)},
 		{"rooms that their owners get at the next login with a verified mail address", done.Pending},
 		{"recordings and other assets, not imported", site.Assets},
 	} {
@@ -123,5 +128,11 @@ func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bo
 	}
 	if dryRun {
 		c.Println("dry run: nothing was written")
+	}
+}
+
+func printEach(c *cobra.Command, prefix string, items []string) {
+	for _, item := range items {
+		c.Println(prefix + escapeControl(item, ""))
 	}
 }

@@ -62,8 +62,10 @@ func TestImportK3K(t *testing.T) {
 	contains(t, run(exitOK, export), summary, "changed dates of series: 1", "dial-in numbers: 1", "verified mail address: 2")
 	ask(fresh, 200, "POST", room+"/start_invited", `{"invite_code":"`+code+`","password":"sesame"}`) // before the owner's first login
 	contains(t, ask(fresh, 200, "GET", "events", ""), "Weekly", `"can_edit":true`)
-	ask(fresh, 204, "DELETE", room+"/sip", "") // as after an import by an older version
-	contains(t, run(exitOK, export), "already present: 5", "dial-in numbers: 1")
+	ask(fresh, 204, "DELETE", room+"/sip", "")
+	contains(t, run(exitOK, export), "left alone: dial-in number of room", "deleted on Dragoman")
+	ask(fresh, 404, "GET", room+"/sip", "")
+	contains(t, want(t, exitOK, "import", "k3k", "--data-dir", dir, "--overwrite", export), "already present: 5", "dial-in numbers: 1")
 	contains(t, ask(fresh, 200, "GET", room+"/sip", ""), ask(old, 200, "GET", room+"/sip", ""))
 	contains(t, run(exitOK, export), "already present: 5")
 
@@ -85,13 +87,19 @@ func TestImportK3K(t *testing.T) {
 	contains(t, ask(fresh, 200, "GET", event+"/instances?per_page=3", ""), "Renamed", `"password":"changed"`, "0123456789", `"20990112T090000Z","status":"ok"`)
 	ask(fresh, 404, "POST", room+"/start_invited", `{"invite_code":"`+code+`","password":"changed"}`)
 	ask(fresh, 200, "PATCH", event, `{"title":"Newer"}`)
-	contains(t, run(exitOK, export), "version is newer: 1")
+	contains(t, run(exitOK, export), "Dragoman's title", "revoked on Dragoman", "differences left alone: 2")
 	contains(t, ask(fresh, 200, "GET", event, ""), "Newer")
 	refused := run(exitFailed, write(t, "foreign.json", `[{"id":"`+strings.TrimPrefix(room, "rooms/")+`","created_by":{"email":"eve@example.org"}},
 		{"invite_code":"`+code+`","room_id":"other"}]`))
 	if contains(t, refused, "another owner", "2 of 2 items"); strings.Contains(refused, code) {
 		t.Errorf("an invite code is printed: %s", refused)
 	}
+	ask(fresh, 200, "PATCH", room, `{"password":"local"}`)
+	contains(t, run(exitOK, export), "Dragoman's password, title")
+	contains(t, ask(fresh, 200, "GET", event, ""), `"password":"local"`)
+	ask(fresh, 204, "DELETE", event, "")
+	contains(t, run(exitOK, export), "left alone: event "+strings.TrimPrefix(event, "events/")+": deleted on Dragoman")
+	ask(fresh, 404, "GET", room, "")
 
 	contains(t, run(exitFailed, write(t, "odd.json", `[1,{},{"type":"exception"},{"type":"single","invitees_truncated":true}]`)), "item 1", "not a UUID", "its series is not imported", "invitees_max")
 	contains(t, run(exitFailed, write(t, "dates.json", `[{"id":"e1","type":"single","starts_at":{"datetime":"31.01.2030 09:00"}},

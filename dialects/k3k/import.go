@@ -28,6 +28,8 @@ type Site struct {
 // ImportOptions are the options of Import.
 type ImportOptions struct {
 	DryRun bool // count, but do not write
+	// Overwrite also undoes Dragoman's changes and deletions of imported items, except revocations of invites.
+	Overwrite bool
 	// UserOf returns the user for an OpenID Connect subject. Only a site from a database needs it.
 	UserOf    func(subject string) (bridge.UserID, error)
 	TrustMail bool                  // the addresses of a database's users count as verified
@@ -41,10 +43,14 @@ type Imported struct {
 	Total   int      // items of the site
 	Present int      // items that were already stored in the same form
 	Updated int      // items that were stored in another form
-	Kept    int      // events that were changed more recently in the store than on the site
 	Deleted int      // imported items that the site no longer has
 	Pending int      // created rooms whose owner is known only by mail address
 	Skipped []string // skipped items, each with the reason
+
+	LeftAlone []string // items that keep a change or a deletion from Dragoman, each with the reason
+	Replaced  []string // items that have lost a change from Dragoman, each with the fields
+	// Uncertain lists the created items if an earlier import has left no records. That import may have had them too.
+	Uncertain []string
 
 	Unverified int      // users who get no mail
 	Encrypted  []string // IDs of the rooms that lose their end-to-end encryption
@@ -58,39 +64,49 @@ const (
 	itemCreated
 	itemUpdated
 	itemPresent
-	itemKept
 )
 
 // importer holds the state of one import.
 type importer struct {
 	*server
 	ImportOptions
-	store   persist.Store
-	tenant  string
-	result  Imported
-	done    int
-	revoked map[persist.InviteCode]bool // see collectRevoked
+	store      persist.Store
+	tenant     string
+	result     Imported
+	done       int
+	created    []string
+	adoptedAny bool // see sourceRecord.adopted
 
 	// Later items refer to these, which a dry run does not store.
 	accounts map[string]persist.Account // by the database's user ID
 	rooms    map[bridge.RoomID]persist.AccountID
 	series   map[persist.MeetingID]*series.Recurring
-	kept     map[persist.MeetingID]bool
+
+	// The items that depend on these are left alone.
+	erased        map[string]bool // the database's user IDs
+	deletedRooms  map[bridge.RoomID]bool
+	omittedEvents map[persist.MeetingID]bool
+	rescheduled   map[persist.MeetingID]bool // affects only the exceptions whose dates no longer exist
 }
 
-// Import stores the data of an OpenTalk controller with its IDs and invite codes, and updates the items that are
-// already stored. It stops if the store fails, and can then be repeated. It uses only env.Store, env.IDs,
-// env.Revocations and env.Config.
+// Import stores the data of an OpenTalk controller with its IDs and invite codes, and applies to stored items what has
+// changed on the controller since the last import. It stops if the store fails, and can then be repeated.
+// It uses only env.Store, env.IDs, env.Revocations and env.Config.
 func Import(ctx context.Context, env dialects.Env, site Site, o ImportOptions) (Imported, error) {
 	im := &importer{
 		server: &server{cfg: DefaultConfig(), env: env}, ImportOptions: o, store: env.Store.(persist.Store), tenant: site.tenant,
 		result:   Imported{Total: len(site.users) + len(site.Items)},
 		accounts: map[string]persist.Account{}, rooms: map[bridge.RoomID]persist.AccountID{},
-		series: map[persist.MeetingID]*series.Recurring{}, kept: map[persist.MeetingID]bool{}, revoked: map[persist.InviteCode]bool{},
+		series: map[persist.MeetingID]*series.Recurring{},
+		erased: map[string]bool{}, deletedRooms: map[bridge.RoomID]bool{},
+		omittedEvents: map[persist.MeetingID]bool{}, rescheduled: map[persist.MeetingID]bool{},
 	}
 	err := env.Config(&im.cfg)
 	if err == nil {
 		err = im.run(ctx, site)
+	}
+	if im.adoptedAny {
+		im.result.Uncertain = im.created
 	}
 	return im.result, err
 }
@@ -102,7 +118,7 @@ func (im *importer) run(ctx context.Context, site Site) error {
 			return err
 		}
 	}
-	if err := im.deleteRemoved(ctx, site); err != nil { // first, because deleting an event also deletes its room
+	if err := im.deleteRemoved(ctx, site); err != nil {
 		return err
 	}
 	items := im.decodeItems(site.Items)
@@ -162,7 +178,7 @@ func (im *importer) finishItem(ctx context.Context, created *int, what string, o
 
 // count adds an outcome to the result. It returns err only if the store has failed.
 func (im *importer) count(created *int, what string, outcome importOutcome, err error) error {
-	if e, ok := errors.AsType[*bridge.Error](err); ok && (e.Code == bridge.Unavailable || e.Code == bridge.Internal) {
+	if isStoreFailure(err) {
 		return fmt.Errorf("cannot import %s: %w", what, err)
 	}
 	switch {
@@ -170,14 +186,18 @@ func (im *importer) count(created *int, what string, outcome importOutcome, err 
 		im.result.Skipped = append(im.result.Skipped, what+": "+err.Error())
 	case outcome == itemCreated:
 		*created++
+		im.created = append(im.created, what)
 	case outcome == itemUpdated:
 		im.result.Updated++
 	case outcome == itemPresent:
 		im.result.Present++
-	case outcome == itemKept:
-		im.result.Kept++
 	}
 	return nil
+}
+
+func isStoreFailure(err error) bool {
+	e, ok := errors.AsType[*bridge.Error](err)
+	return ok && (e.Code == bridge.Unavailable || e.Code == bridge.Internal)
 }
 
 // write runs a change of the store, except in a dry run.

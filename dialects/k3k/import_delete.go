@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 
 	"dragoman/bridge"
@@ -21,6 +22,13 @@ func (im *importer) markImported(attrs map[string]string) map[string]string {
 	maps.Copy(marked, attrs)
 	marked[attrImported] = cmp.Or(im.tenant, attrs[attrImported], "lists")
 	return marked
+}
+
+// mergeMark is markImported for a stored item.
+func (im *importer) mergeMark(merge *itemMerge, attrs *map[string]string) {
+	marked := im.markImported(*attrs)
+	merge.changed = merge.changed || !maps.Equal(marked, *attrs)
+	*attrs = marked
 }
 
 // deleteRemoved deletes the imported rooms, events and exceptions that a database no longer has. Lists may be
@@ -46,7 +54,7 @@ func (im *importer) deleteRemoved(ctx context.Context, site Site) error {
 			if listed[string(room)] {
 				err = im.deleteRemovedEvent(ctx, room, listed)
 			} else {
-				err = im.deleteItem(func() error { return im.store.Rooms().Delete(ctx, room) })
+				err = im.deleteItem(ctx, func(ctx context.Context) error { return im.deleteImportedRoom(ctx, room) })
 			}
 			if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 				return err
@@ -79,45 +87,96 @@ func (im *importer) deleteRemovedEvent(ctx context.Context, room bridge.RoomID, 
 	case err != nil || e.Attrs[attrImported] != im.tenant:
 		return err
 	case !listed[e.ID.String()]:
-		if err := im.collectRevoked(ctx, room); err != nil {
-			return err
-		}
-		return im.deleteItem(func() error { return meetings.Delete(ctx, e.ID) })
+		return im.deleteItem(ctx, func(ctx context.Context) error { return im.deleteOnlyEvent(ctx, e.Meeting) })
 	case len(e.Recurrence) == 0:
 		return nil
 	}
 	exceptions, err := meetings.Exceptions(ctx, e.ID)
 	for _, x := range exceptions {
 		if err == nil && x.Attrs[attrImported] == im.tenant && !listed[e.ID.String()+"_"+series.InstanceID(x.Occurrence)] {
-			err = im.deleteItem(func() error { return meetings.Delete(ctx, x.ID) })
+			err = im.deleteItem(ctx, func(ctx context.Context) error {
+				return errors.Join(im.deleteRecord(ctx, "exception", x.ID), meetings.Delete(ctx, x.ID))
+			})
 		}
 	}
 	return err
 }
 
-// collectRevoked adds a room's revoked invites to im.revoked. They are deleted with its event, and then imported again.
-func (im *importer) collectRevoked(ctx context.Context, room bridge.RoomID) error {
-	all, err := persist.ListAll(ctx, im.store.Invites().List, room)
-	for _, i := range all {
-		im.revoked[i.Code] = !i.Active
+// deleteImportedRoom also deletes the records of the room's items, so that they return if the controller has them again.
+func (im *importer) deleteImportedRoom(ctx context.Context, room bridge.RoomID) error {
+	e, err := im.store.Meetings().OfRoom(ctx, room, persist.AccountID{})
+	if err == nil {
+		err = im.deleteEventRecords(ctx, e.ID)
+	}
+	if bridge.IgnoreCode(err, bridge.NotFound) != nil {
+		return err
+	}
+	invites, err := persist.ListAll(ctx, im.store.Invites().List, room)
+	for _, i := range invites {
+		if err == nil && i.Active {
+			err = im.deleteRecord(ctx, "invite", i.Code.String())
+		}
+	}
+	return errors.Join(err, im.deleteRecord(ctx, "room", room), im.deleteRecord(ctx, "dial-in", room), im.store.Rooms().Delete(ctx, room))
+}
+
+func (im *importer) deleteEventRecords(ctx context.Context, event persist.MeetingID) error {
+	exceptions, err := im.store.Meetings().Exceptions(ctx, event)
+	for _, x := range exceptions {
+		err = errors.Join(err, im.deleteRecord(ctx, "exception", x.ID))
+	}
+	return errors.Join(err, im.deleteRecord(ctx, "event", event))
+}
+
+// deleteOnlyEvent deletes an event whose room the controller still has. The store deletes a room with its last event, so the
+// room, its invites and its number are stored again.
+func (im *importer) deleteOnlyEvent(ctx context.Context, m persist.Meeting) error {
+	room := m.Room
+	room.Spec.Title = ""
+	invites, err := persist.ListAll(ctx, im.store.Invites().List, room.Spec.ID)
+	number, noNumber := im.store.DialIns().OfRoom(ctx, room.Spec.ID)
+	err = errors.Join(err, bridge.IgnoreCode(noNumber, bridge.NotFound), im.deleteEventRecords(ctx, m.ID), im.store.Meetings().Delete(ctx, m.ID))
+	if err != nil {
+		return err
+	}
+	if err := im.store.Rooms().Create(ctx, room); err != nil {
+		return bridge.IgnoreCode(err, bridge.Exists) // another event has the room
+	}
+	for _, i := range invites {
+		if err == nil && !i.Code.Derived() && i.Invitee == "" { // personal links end with the event
+			err = im.store.Invites().Create(ctx, i)
+		}
+	}
+	if err == nil && noNumber == nil {
+		_, _, err = im.store.DialIns().Put(ctx, room.Spec.ID, func(n *persist.DialIn, _ bool) error {
+			*n = number
+			return nil
+		})
 	}
 	return err
 }
 
-// deleteRemovedDialIn is called for a room that has no number on the site.
-func (im *importer) deleteRemovedDialIn(ctx context.Context, room bridge.RoomID) error {
-	if im.tenant == "" {
+// deleteRemovedDialIn is called for a room that has no number on the site. A number that Dragoman has issued stays.
+func (im *importer) deleteRemovedDialIn(ctx context.Context, room bridge.RoomID, record *sourceRecord) error {
+	if im.tenant == "" || !record.exists() && !im.Overwrite {
 		return nil
 	}
 	_, err := im.store.DialIns().OfRoom(ctx, room)
 	if err == nil {
-		err = im.deleteItem(func() error { return im.env.Schedule().PINs.Delete(ctx, room) })
+		err = im.write(func() error { return im.env.Schedule().PINs.Delete(ctx, room) })
 	}
-	return bridge.IgnoreCode(err, bridge.NotFound)
+	if err == nil {
+		im.result.Deleted++
+	}
+	if bridge.IgnoreCode(err, bridge.NotFound) != nil {
+		return err
+	}
+	return im.write(func() error { return im.deleteRecord(ctx, "dial-in", room) })
 }
 
-func (im *importer) deleteItem(remove func() error) error {
-	err := im.write(remove)
+// deleteItem runs remove in one transaction.
+func (im *importer) deleteItem(ctx context.Context, remove func(context.Context) error) error {
+	err := im.commit(ctx, remove)
 	if err == nil {
 		im.result.Deleted++
 	}

@@ -1,12 +1,10 @@
 package k3k
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -48,35 +46,110 @@ type exported struct {
 	Active bool               `json:"active"`
 }
 
+func scheduleValues(m persist.Meeting) []any {
+	return []any{m.Timeless, m.AllDay, m.Starts.At.UnixMicro(), m.Starts.Zone, m.Ends.At.UnixMicro(), m.Ends.Zone, m.Recurrence}
+}
+
+// copyAttr does not change the map that to has had.
+func copyAttr(to *persist.Meeting, from persist.Meeting, name string) {
+	to.Attrs = maps.Collect(maps.All(to.Attrs))
+	if to.Attrs[name] = from.Attrs[name]; from.Attrs[name] == "" {
+		delete(to.Attrs, name)
+	}
+}
+
+var importedEventFields = []importedField[persist.Meeting]{
+	{"title", func(m persist.Meeting) []any { return []any{m.Title} }, func(to *persist.Meeting, m persist.Meeting) {
+		to.Title, to.Room.Spec.Title = m.Title, m.Title
+	}},
+	{"description", func(m persist.Meeting) []any { return []any{m.About} }, func(to *persist.Meeting, m persist.Meeting) { to.About = m.About }},
+	{"times", scheduleValues, func(to *persist.Meeting, m persist.Meeting) {
+		to.Timeless, to.AllDay, to.Starts, to.Ends, to.Recurrence, to.LastEnds = m.Timeless, m.AllDay, m.Starts, m.Ends, m.Recurrence, m.LastEnds
+	}},
+	{"status", func(m persist.Meeting) []any { return []any{m.Adhoc, m.Cancelled} }, func(to *persist.Meeting, m persist.Meeting) {
+		to.Adhoc, to.Cancelled = m.Adhoc, m.Cancelled
+	}},
+	{"details", func(m persist.Meeting) []any { return []any{m.Attrs[attrDetails]} }, func(to *persist.Meeting, m persist.Meeting) {
+		copyAttr(to, m, attrDetails)
+	}},
+}
+
+// recordUpdated is the entry of an event's record with the time of its last edit on the controller.
+const recordUpdated = "updated"
+
+// eventImport holds the state of one event's import.
+type eventImport struct {
+	what      string
+	source    persist.Meeting
+	record    *sourceRecord
+	room      *roomImport
+	invitees  *inviteeImport
+	favorites []persist.AccountID // those that are new on the controller
+}
+
 // importEvent imports an event with its room, invitees, favorites and dial-in number.
 func (im *importer) importEvent(ctx context.Context, x *exported) (importOutcome, error) {
-	m, err := im.convertEvent(ctx, x)
+	e, err := im.prepareEvent(ctx, x)
 	if err != nil {
 		return itemIgnored, err
 	}
-	outcome, err := im.storeEvent(ctx, &m, x)
-	if err != nil {
-		return outcome, err
-	}
-	im.rooms[m.Room.Spec.ID], im.kept[m.ID] = m.Room.Creator, outcome == itemKept
-	if len(m.Recurrence) > 0 {
-		im.series[m.ID] = &series.Recurring{Meeting: m}
-	}
-	if outcome == itemKept {
-		return outcome, nil
-	}
-	for _, user := range x.FavoriteOf {
-		if a, ok := im.accounts[user]; ok && !im.DryRun {
-			if _, err := im.store.Meetings().Favor(ctx, a.ID, m.ID, true); err != nil {
-				return outcome, err
-			}
+	var outcome importOutcome
+	stored, err := im.store.Meetings().Get(ctx, e.source.ID, persist.AccountID{})
+	missing := bridge.CodeOf(err) == bridge.NotFound
+	if why := im.explainOmission(e, missing || stored.Cancelled); why != "" {
+		im.omittedEvents[e.source.ID] = true
+		if e.room.isStored {
+			im.rooms[e.room.source.Spec.ID] = e.room.source.Creator
 		}
+		return im.leaveAlone(e.what, why), nil
 	}
-	return outcome, im.importDialIn(ctx, m.Room.Spec.ID, x)
+	switch {
+	case missing:
+		outcome, err = itemCreated, im.createEvent(ctx, e, x)
+	case err != nil:
+	case stored.Room.Spec.ID != e.room.source.Spec.ID || !stored.Series.IsZero():
+		err = errors.New("another event with this ID is already stored")
+	default:
+		outcome, err = im.updateEvent(ctx, e, x, stored.Meeting)
+	}
+	if err != nil {
+		return itemIgnored, err
+	}
+	return outcome, im.finishRoom(ctx, e.room, x)
 }
 
-// convertEvent validates an event. The result has no room and no creator yet.
-func (im *importer) convertEvent(ctx context.Context, x *exported) (m persist.Meeting, err error) {
+func (im *importer) prepareEvent(ctx context.Context, x *exported) (e *eventImport, err error) {
+	e = &eventImport{what: "event " + x.ID}
+	if e.source, err = im.convertEvent(x); err != nil {
+		return nil, err
+	}
+	if e.record, err = im.loadRecord(ctx, "event", e.source.ID); err != nil {
+		return nil, err
+	}
+	e.record.is[recordUpdated] = e.source.Updated.UTC().Format(time.RFC3339Nano)
+	if e.invitees, err = im.prepareInvitees(ctx, x, e.record); err != nil {
+		return nil, err
+	}
+	e.room, err = im.prepareRoom(ctx, x, x.Room.ID, x.Room.roomFields)
+	return e, err
+}
+
+// explainOmission returns why an event is left alone with its room and its exceptions, or "".
+func (im *importer) explainOmission(e *eventImport, missing bool) string {
+	imported, _ := time.Parse(time.RFC3339Nano, e.record.was[recordUpdated])
+	switch {
+	case e.room.absence != "" || im.Overwrite:
+		return e.room.absence
+	case missing && e.record.exists():
+		return deletedLocally
+	case !e.source.Updated.IsZero() && e.source.Updated.Before(imported):
+		return "an earlier import had a newer version"
+	}
+	return ""
+}
+
+// convertEvent validates an event. The result has no room, creator and attendees yet.
+func (im *importer) convertEvent(x *exported) (m persist.Meeting, err error) {
 	switch {
 	case x.Type != "single" && x.Type != "recurring":
 		return m, fmt.Errorf("items of the type %.20q are not imported: export the list of events", x.Type)
@@ -91,133 +164,142 @@ func (im *importer) convertEvent(ctx context.Context, x *exported) (m persist.Me
 		return m, err
 	}
 	m.Sequence, m.LastEnds = x.Revision, series.LastEnd(m)
-	m.Attendees, err = im.findAttendees(ctx, x)
-	return m, err
+	return m, nil
 }
 
-// storeEvent creates or updates an event. It sets m's room and creator.
-func (im *importer) storeEvent(ctx context.Context, m *persist.Meeting, x *exported) (importOutcome, error) {
-	room, roomOutcome, err := im.convertRoom(ctx, x, x.Room.ID, x.Room.roomFields)
-	if err != nil {
-		return itemIgnored, err
-	}
-	m.Room, m.Creator, m.UpdatedBy = room, room.Creator, room.Creator
-	m.Room.Spec.Title = m.Title
-	stored, err := im.store.Meetings().Get(ctx, m.ID, persist.AccountID{})
-	switch {
-	case bridge.CodeOf(err) == bridge.NotFound:
-		return itemCreated, im.write(func() error { return im.createEventWithRoom(ctx, *m, roomOutcome) })
-	case err != nil:
-		return itemIgnored, err
-	case stored.Room.Spec.ID != room.Spec.ID || !stored.Series.IsZero():
-		return itemIgnored, errors.New("another event with this ID is already stored")
-	case stored.Attrs[attrImported] != "" && !m.Updated.IsZero() && stored.Updated.After(m.Updated):
-		return itemKept, nil
-	}
-	m.Attrs = im.markImported(stored.Attrs)
-	if x.ShowDetails != nil {
-		setShowsDetails(m, *x.ShowDetails)
-	}
-	keepInvitations(m.Attendees, x, stored.Meeting)
-	if roomOutcome == itemPresent && sameContent(stored.Meeting, *m) {
-		return itemPresent, nil
-	}
-	return itemUpdated, im.write(func() error { return im.updateEvent(ctx, *m) })
-}
-
-func (im *importer) createEventWithRoom(ctx context.Context, m persist.Meeting, room importOutcome) error {
-	if err := im.store.Meetings().Create(ctx, m); err != nil || room == itemCreated {
-		return err
-	}
-	return im.replaceRoom(ctx, m.Room)
-}
-
-func (im *importer) updateEvent(ctx context.Context, m persist.Meeting) error {
-	var was persist.Meeting
-	m, err := im.store.Meetings().Change(ctx, m.ID, func(stored *persist.Meeting) error {
-		was = *stored
-		*stored = m
-		stored.Sequence, stored.Updated = max(was.Sequence+1, m.Sequence), cmp.Or(m.Updated, was.Updated)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	return errors.Join(im.env.Schedule().Reschedule(ctx, m), im.env.Schedule().Links.Withdraw(ctx, m, was.Attendees))
-}
-
-// sameContent reports whether two versions of an event or an exception agree in all imported fields.
-func sameContent(a, b persist.Meeting) bool {
-	return a.Title == b.Title && a.About == b.About && a.Adhoc == b.Adhoc && a.Cancelled == b.Cancelled && series.SameSchedule(a, b) &&
-		slices.Equal(a.Attendees, b.Attendees) && maps.Equal(a.Attrs, b.Attrs)
-}
-
-// findSeries returns a series of this or an earlier import, with its exceptions.
-func (im *importer) findSeries(ctx context.Context, id persist.MeetingID) (*series.Recurring, error) {
-	r := im.series[id]
-	if r == nil {
-		e, err := im.store.Meetings().Get(ctx, id, persist.AccountID{})
-		if bridge.CodeOf(err) == bridge.NotFound {
-			err = errors.New("its series is not imported")
+func (im *importer) createEvent(ctx context.Context, e *eventImport, x *exported) error {
+	m := e.source
+	m.Room, m.Creator, m.UpdatedBy = e.room.source, e.room.source.Creator, e.room.source.Creator
+	m.Room.Spec.Title, m.Attendees = m.Title, e.invitees.attendees()
+	maps.Copy(e.record.is, digestFields(e.record, importedEventFields, m))
+	im.findFavorites(e, x)
+	merge := im.newMerge()
+	err := im.commit(ctx, func(ctx context.Context) error {
+		err := im.store.Meetings().Create(ctx, m)
+		if err == nil && e.room.isStored {
+			_, err = im.store.Rooms().Change(ctx, m.Room.Spec.ID, func(stored *persist.StoredRoom) error {
+				im.mergeRoom(merge, e.room, stored)
+				stored.Spec.Title = m.Title
+				return nil
+			})
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
-		r = &series.Recurring{Meeting: e.Meeting}
-	}
-	if r.Schedule != nil {
-		return r, nil
-	}
-	loaded, err := im.env.Schedule().LoadSeries(ctx, r.Meeting)
+		return im.addFavorites(ctx, e)
+	}, append(e.room.records(), e.record)...)
 	if err == nil {
-		im.series[id] = &loaded
+		im.report(e.what, merge)
+		im.noteEvent(e, m)
 	}
-	return &loaded, err
+	return err
 }
 
-func (im *importer) importException(ctx context.Context, x *exported) (importOutcome, error) {
-	if im.kept[x.Series] {
-		return itemIgnored, nil
+// updateEvent applies the controller's changes to a stored event and its room.
+func (im *importer) updateEvent(ctx context.Context, e *eventImport, x *exported, stored persist.Meeting) (importOutcome, error) {
+	im.adopt(e.record)
+	if x.ShowDetails == nil {
+		copyAttr(&e.source, stored, attrDetails)
 	}
-	r, err := im.findSeries(ctx, x.Series)
-	if err := errors.Join(err, x.check()); err != nil {
+	if e.record.adopted && e.source.Updated.After(stored.Updated) { // the controller has the later edit
+		e.record.was = digestFields(e.record, importedEventFields, stored)
+	}
+	im.findFavorites(e, x)
+	if err := im.findAddresses(ctx, e.invitees, stored.Attendees); err != nil {
 		return itemIgnored, err
 	}
-	start, err := findInstance(*r, x.Instance)
+	m := stored
+	merge := im.mergeEvent(e, &m)
+	records := append(e.room.records(), e.record)
+	var err error
+	switch {
+	case merge.changed:
+		err = im.write(func() error { return im.changeEvent(ctx, e, records) })
+	case e.record.adopted || len(e.favorites) > 0:
+		err = im.commit(ctx, func(ctx context.Context) error { return im.addFavorites(ctx, e) }, records...)
+	default:
+		err = im.saveRecords(ctx, records...)
+	}
 	if err != nil {
 		return itemIgnored, err
 	}
-	stored, exists := r.Exception(start)
-	m := r.NewException(start)
-	m.Attrs = im.markImported(map[string]string{attrImported: stored.Attrs[attrImported]})
-	change, err := instanceFields{x.Title, x.Description, x.AllDay, x.StartsAt, x.EndsAt, x.Status}.parse(r.InstanceWith(start, m))
-	r.Apply(&m, change, r.Creator)
-	switch {
-	case err != nil || exists && sameContent(stored, m):
-		return itemPresent, err
-	case exists:
-		return itemUpdated, im.write(func() error { return im.storeException(ctx, r.Meeting, m) })
-	}
-	if err := im.cfg.Limits.ofSchedule().CheckExceptions(*r); err != nil {
-		return itemIgnored, err
-	}
-	r.Exceptions = append(r.Exceptions, m)
-	slices.SortFunc(r.Exceptions, func(a, b persist.Meeting) int { return a.Occurrence.Compare(b.Occurrence) })
-	return itemCreated, im.write(func() error { return im.storeException(ctx, r.Meeting, m) })
+	im.noteEvent(e, m)
+	return im.report(e.what, merge), nil
 }
 
-// storeException creates or replaces an exception.
-func (im *importer) storeException(ctx context.Context, series, x persist.Meeting) error {
-	err := im.store.Meetings().Create(ctx, x)
-	if bridge.CodeOf(err) == bridge.Exists {
-		_, err = im.store.Meetings().Change(ctx, x.ID, func(stored *persist.Meeting) error {
-			x.Room = stored.Room
-			*stored = x
+// changeEvent merges again under the store's lock, because the owner may have changed the event meanwhile.
+func (im *importer) changeEvent(ctx context.Context, e *eventImport, records []*sourceRecord) error {
+	var m persist.Meeting
+	var invited []persist.Attendee
+	err := im.commit(ctx, func(ctx context.Context) (err error) {
+		m, err = im.store.Meetings().Change(ctx, e.source.ID, func(stored *persist.Meeting) error {
+			invited = stored.Attendees
+			im.mergeEvent(e, stored)
 			return nil
 		})
+		if err != nil {
+			return err
+		}
+		return im.addFavorites(ctx, e)
+	}, records...)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = im.env.Schedule().StoreLastEnd(ctx, series, 1)
+	return errors.Join(im.env.Schedule().Reschedule(ctx, m), im.env.Schedule().Links.Withdraw(ctx, m, invited))
+}
+
+func (im *importer) mergeEvent(e *eventImport, m *persist.Meeting) *itemMerge {
+	merge := im.newMerge()
+	im.mergeRoom(merge, e.room, &m.Room)
+	e.invitees.merge(merge, m)
+	merge.localWins = !e.source.Updated.IsZero() && m.Updated.After(e.source.Updated)
+	mergeFields(merge, e.record, importedEventFields, m, e.source)
+	im.mergeMark(merge, &m.Attrs)
+	if merge.changed {
+		m.Sequence = max(m.Sequence+1, e.source.Sequence)
 	}
-	return err
+	if e.source.Updated.After(m.Updated) {
+		m.Updated = e.source.Updated
+	}
+	return merge
+}
+
+// noteEvent prepares the import of an event's exceptions.
+func (im *importer) noteEvent(e *eventImport, m persist.Meeting) {
+	im.rescheduled[m.ID] = e.record.digest(scheduleValues(m)...) != e.record.digest(scheduleValues(e.source)...)
+	if len(m.Recurrence) > 0 {
+		im.series[m.ID] = &series.Recurring{Meeting: m}
+	}
+	if e.invitees.omitted > 0 {
+		im.leaveAlone(e.what, "an invitee was erased on Dragoman")
+	}
+}
+
+// findFavorites sets e.favorites, and adds all favorites to the record, as its only empty entries.
+func (im *importer) findFavorites(e *eventImport, x *exported) {
+	for key, value := range e.record.was {
+		if value == "" && im.tenant == "" { // lists have no favorites
+			e.record.is[key] = ""
+		}
+	}
+	for _, user := range x.FavoriteOf {
+		a, known := im.accounts[user]
+		if !known {
+			continue
+		}
+		key := e.record.digest("favorite", a.ID)
+		if _, imported := e.record.was[key]; im.Overwrite || !imported && !e.record.adopted {
+			e.favorites = append(e.favorites, a.ID)
+		}
+		e.record.is[key] = ""
+	}
+}
+
+func (im *importer) addFavorites(ctx context.Context, e *eventImport) error {
+	for _, account := range e.favorites {
+		if _, err := im.store.Meetings().Favor(ctx, account, e.source.ID, true); err != nil {
+			return err
+		}
+	}
+	return nil
 }

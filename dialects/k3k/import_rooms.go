@@ -4,46 +4,131 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 )
 
-// convertRoom returns a room as it should be stored, and the outcome of storing it.
-func (im *importer) convertRoom(ctx context.Context, x *exported, id string, f roomFields) (room persist.StoredRoom, _ importOutcome, err error) {
+var importedRoomFields = []importedField[persist.StoredRoom]{
+	{
+		"password", func(r persist.StoredRoom) []any { return []any{string(r.Spec.Secrets[bridge.Speaker])} },
+		func(to *persist.StoredRoom, r persist.StoredRoom) {
+			setPassword(to, string(r.Spec.Secrets[bridge.Speaker]))
+		},
+	},
+	{
+		"waiting room", func(r persist.StoredRoom) []any { return []any{r.Spec.WaitingRoom} },
+		func(to *persist.StoredRoom, r persist.StoredRoom) { to.Spec.WaitingRoom = r.Spec.WaitingRoom },
+	},
+}
+
+// recordOwner is the entry of a room's record with its owner on the controller.
+const recordOwner = "owner"
+
+// roomImport holds the state of one room's import.
+type roomImport struct {
+	source, stored persist.StoredRoom
+	isStored       bool
+	absence        string // why the room is not created; empty if it is stored, or will be
+	record         *sourceRecord
+	dialIn         *sourceRecord
+}
+
+// records returns the records to store with the room. That of an adopted number must not be stored later than the room's,
+// or the import after an interruption would take the number for a new one.
+func (r *roomImport) records() []*sourceRecord {
+	if r.dialIn.adopted {
+		return []*sourceRecord{r.dialIn, r.record}
+	}
+	return []*sourceRecord{r.record}
+}
+
+// prepareRoom validates a room, and looks it up. It creates the owner's placeholder for a new room.
+func (im *importer) prepareRoom(ctx context.Context, x *exported, id string, f roomFields) (r *roomImport, err error) {
 	var uuid bridge.UUID
 	if uuid.UnmarshalText([]byte(id)) != nil || uuid.IsZero() {
-		return room, itemIgnored, errors.New("the room ID is not a UUID")
+		return nil, errors.New("the room ID is not a UUID")
 	}
 	if err := f.check(); err != nil {
-		return room, itemIgnored, err
+		return nil, err
 	}
-	stored, err := im.store.Rooms().Get(ctx, bridge.RoomID(uuid.String()))
+	room := bridge.RoomID(uuid.String())
+	r = &roomImport{source: im.newRoom(persist.AccountID{}, "", f.password(), f.waits())}
+	r.source.Spec.ID, r.source.Spec.Attrs, r.source.Created = room, im.markImported(nil), x.CreatedAt
+	if r.record, err = im.loadRecord(ctx, "room", room); err != nil {
+		return nil, err
+	}
+	if r.dialIn, err = im.loadRecord(ctx, "dial-in", room); err != nil {
+		return nil, err
+	}
+	r.record.is = digestFields(r.record, importedRoomFields, r.source)
+	r.record.is[recordOwner] = r.record.digest(x.CreatedBy.ID, strings.ToLower(x.CreatedBy.Mail))
+	r.stored, err = im.store.Rooms().Get(ctx, room)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		owner, err := im.ensureOwner(ctx, x.CreatedBy)
-		room = im.newRoom(owner, "", f.password(), f.waits())
-		room.Spec.ID, room.Spec.Attrs, room.Created = bridge.RoomID(uuid.String()), im.markImported(nil), x.CreatedAt
-		if owner == persist.AccountOf(persist.PlaceholderUser(x.CreatedBy.Mail)) {
-			room.Spec.Realm = room.Realm() // credentials for the room must stay valid when its creator changes
-			im.result.Pending++
-		}
-		return room, itemCreated, err
+		err = im.prepareNewRoom(ctx, r, x)
+		im.deletedRooms[room] = r.absence != ""
+	} else if err == nil {
+		err = im.prepareStoredRoom(ctx, r, x)
 	}
-	if err == nil {
-		err = im.checkOwner(ctx, stored.Creator, x.CreatedBy)
+	return r, err
+}
+
+func (im *importer) prepareStoredRoom(ctx context.Context, r *roomImport, x *exported) error {
+	r.isStored, r.source.Creator = true, r.stored.Creator
+	im.adopt(r.record)
+	if n := dialInOf(r.source.Spec.ID, x); n.ID != "" && r.record.adopted && r.stored.Spec.Attrs[attrImported] != "" {
+		im.adopt(r.dialIn)
+		r.dialIn.is = digestFields(r.dialIn, importedDialInFields, n)
 	}
-	room = stored
-	setPassword(&room, f.password())
-	room.Spec.WaitingRoom, room.Spec.Attrs = f.waits(), im.markImported(stored.Spec.Attrs)
-	if room.Spec.WaitingRoom == stored.Spec.WaitingRoom && maps.Equal(room.Spec.Secrets, stored.Spec.Secrets) && maps.Equal(room.Spec.Attrs, stored.Spec.Attrs) {
-		return room, itemPresent, err
+	if r.record.was[recordOwner] == r.record.is[recordOwner] { // Dragoman may have transferred the room since
+		return nil
 	}
-	room.Updated = time.Now()
-	return room, itemUpdated, err
+	if err := im.checkOwner(ctx, r.stored.Creator, x.CreatedBy); err != nil {
+		return err
+	}
+	_, _, err := im.findUser(ctx, x.CreatedBy) // records the address
+	return err
+}
+
+func (im *importer) prepareNewRoom(ctx context.Context, r *roomImport, x *exported) error {
+	if im.staysDeleted(r.record) {
+		r.absence = deletedLocally
+		return nil
+	}
+	// An import by 0.11.0 has left no record, but the cancellation of a meeting is known for a while.
+	_, err := im.env.Schedule().FindCancelled(ctx, string(r.source.Spec.ID))
+	if err == nil && !im.Overwrite {
+		r.absence = deletedLocally
+		return im.saveRecords(ctx, r.record)
+	}
+	if bridge.IgnoreCode(err, bridge.NotFound) != nil {
+		return err
+	}
+	owner, err := im.ensureOwner(ctx, x.CreatedBy)
+	if err != nil || owner.IsZero() {
+		r.absence = "its owner was erased on Dragoman"
+		return err
+	}
+	spec := r.source.Spec
+	r.source = im.newRoom(owner, "", string(spec.Secrets[bridge.Speaker]), spec.WaitingRoom)
+	r.source.Spec.ID, r.source.Spec.Attrs, r.source.Created = spec.ID, spec.Attrs, x.CreatedAt
+	if owner == persist.AccountOf(persist.PlaceholderUser(x.CreatedBy.Mail)) {
+		r.source.Spec.Realm = r.source.Realm() // credentials for the room must stay valid when its creator changes
+		im.result.Pending++
+	}
+	return nil
+}
+
+// mergeRoom applies the controller's changes to a stored room.
+func (im *importer) mergeRoom(merge *itemMerge, r *roomImport, stored *persist.StoredRoom) {
+	mergeFields(merge, r.record, importedRoomFields, stored, r.source)
+	im.mergeMark(merge, &stored.Spec.Attrs)
+	if merge.changed {
+		stored.Updated = time.Now()
+	}
 }
 
 // noteEncryption adds an item's room to Imported.Encrypted if the site encrypts it.
@@ -54,117 +139,39 @@ func (im *importer) noteEncryption(x *exported) {
 	}
 }
 
-func (im *importer) importRoom(ctx context.Context, x *exported) (importOutcome, error) {
-	if _, done := im.rooms[bridge.RoomID(RoomUUID(bridge.RoomID(x.ID)))]; done { // with its event
+func (im *importer) importRoom(ctx context.Context, x *exported) (outcome importOutcome, _ error) {
+	id := bridge.RoomID(RoomUUID(bridge.RoomID(x.ID)))
+	if _, done := im.rooms[id]; done || im.deletedRooms[id] { // with its event
 		return itemIgnored, nil
 	}
-	room, outcome, err := im.convertRoom(ctx, x, x.ID, x.roomFields)
+	r, err := im.prepareRoom(ctx, x, x.ID, x.roomFields)
 	switch {
-	case err != nil || im.DryRun:
-	case outcome == itemCreated:
-		err = im.store.Rooms().Create(ctx, room)
-	case outcome == itemUpdated:
-		err = im.replaceRoom(ctx, room)
+	case err != nil:
+	case r.absence != "":
+		return im.leaveAlone("room "+x.ID, r.absence), nil
+	case r.isStored:
+		outcome, err = im.updateRoom(ctx, r)
+	default:
+		outcome, err = itemCreated, im.commit(ctx, func(ctx context.Context) error { return im.store.Rooms().Create(ctx, r.source) }, r.record)
 	}
 	if err != nil {
-		return outcome, err
-	}
-	im.rooms[room.Spec.ID] = room.Creator
-	return outcome, im.importDialIn(ctx, room.Spec.ID, x)
-}
-
-func (im *importer) replaceRoom(ctx context.Context, room persist.StoredRoom) error {
-	_, err := im.store.Rooms().Change(ctx, room.Spec.ID, func(stored *persist.StoredRoom) error {
-		*stored = room
-		return nil
-	})
-	return err
-}
-
-// importDialIn imports and counts the number of a room. It returns an error only if the store has failed.
-func (im *importer) importDialIn(ctx context.Context, room bridge.RoomID, x *exported) error {
-	n := persist.DialIn{Room: room, ID: x.Room.SIPID, PIN: bridge.Secret(x.Room.dialInFields.Password)}
-	if c := x.Room.CallIn; c != nil {
-		n.ID, n.PIN = c.ID, bridge.Secret(c.Password)
-	}
-	if n.ID == "" && n.PIN == "" {
-		return im.deleteRemovedDialIn(ctx, room)
-	}
-	outcome, err := im.storeDialIn(ctx, n, x.Room.Lobby)
-	return im.count(&im.result.DialIns, "dial-in number of room "+string(room), outcome, err)
-}
-
-func (im *importer) storeDialIn(ctx context.Context, n persist.DialIn, lobby *bool) (importOutcome, error) {
-	if !persist.IsDialInNumber(n.ID) || !persist.IsDialInNumber(string(n.PIN)) {
-		return itemIgnored, fmt.Errorf("the ID and the PIN must have %d digits each", persist.DialInDigits)
-	}
-	stored, err := im.store.DialIns().ByID(ctx, n.ID)
-	if n.Lobby = stored.Lobby; lobby != nil {
-		n.Lobby = *lobby
-	}
-	outcome := itemUpdated
-	unchanged := stored.Room == n.Room && stored.PIN == n.PIN && stored.Lobby == n.Lobby
-	switch {
-	case bridge.CodeOf(err) == bridge.NotFound:
-		outcome = itemCreated
-	case err != nil || unchanged:
 		return itemIgnored, err
-	case stored.Room != n.Room:
-		return itemIgnored, errors.New("another room has its ID")
 	}
-	return outcome, im.write(func() error { return im.replaceDialIn(ctx, n) })
+	return outcome, im.finishRoom(ctx, r, x)
 }
 
-// replaceDialIn stores a number, and revokes the PIN that it replaces. Unlike pins.Registry.Put, it needs no running node.
-func (im *importer) replaceDialIn(ctx context.Context, n persist.DialIn) error {
-	var replaced bridge.GrantID
-	_, _, err := im.store.DialIns().Put(ctx, n.Room, func(stored *persist.DialIn, created bool) error {
-		replaced = ""
-		if stored.ID != n.ID || stored.PIN != n.PIN {
-			if !created {
-				replaced = stored.Grant().ID
-			}
-			stored.Issue("", persist.AccountID{})
-		}
-		stored.ID, stored.PIN, stored.Lobby = n.ID, n.PIN, n.Lobby
-		return nil
-	})
-	if err != nil {
-		return err
+func (im *importer) updateRoom(ctx context.Context, r *roomImport) (importOutcome, error) {
+	merge := im.newMerge()
+	im.mergeRoom(merge, r, &r.stored)
+	outcome := im.report("room "+string(r.stored.Spec.ID), merge)
+	if !merge.changed {
+		return outcome, im.saveRecords(ctx, r.records()...)
 	}
-	return im.env.Revocations.RevokeGrant(ctx, replaced)
-}
-
-// importInvite never reactivates a revoked invite.
-func (im *importer) importInvite(ctx context.Context, x *exported) (importOutcome, error) {
-	owner, known := im.rooms[x.RoomID]
-	if !known {
-		room, err := im.store.Rooms().Get(ctx, x.RoomID)
-		if err != nil {
-			return itemIgnored, err
-		}
-		owner = room.Creator
-	}
-	expires := x.at().Truncate(time.Microsecond)
-	stored, err := im.store.Invites().Get(ctx, x.Code)
-	unchanged := x.Active && stored.Expires.Equal(expires)
-	switch {
-	case bridge.CodeOf(err) == bridge.NotFound:
-		i := persist.Invite{Code: x.Code, Room: x.RoomID, Creator: owner, Created: x.CreatedAt, UpdatedBy: owner, Expires: expires}
-		i.Active = x.Active && !im.revoked[x.Code]
-		return itemCreated, im.write(func() error { return im.store.Invites().Create(ctx, i) })
-	case err == nil && stored.Room != x.RoomID:
-		return itemIgnored, errors.New("its code is already stored for another room")
-	case err != nil || !stored.Active || unchanged:
-		return itemPresent, err
-	case !x.Active:
-		return itemUpdated, im.write(func() error { return im.env.Schedule().Links.RevokeInvite(ctx, x.Code, owner) })
-	}
-	return itemUpdated, im.write(func() error {
-		_, err := im.store.Invites().Change(ctx, x.Code, func(i *persist.Invite) error {
-			i.Expires = expires
+	return outcome, im.commit(ctx, func(ctx context.Context) error {
+		_, err := im.store.Rooms().Change(ctx, r.stored.Spec.ID, func(stored *persist.StoredRoom) error {
+			im.mergeRoom(im.newMerge(), r, stored)
 			return nil
 		})
 		return err
-	})
+	}, r.records()...)
 }

@@ -7,12 +7,10 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
-	"dragoman/bridge/schedule"
 	"dragoman/bridge/schedule/mail"
 )
 
@@ -44,27 +42,61 @@ func (u exportedUser) account(user bridge.UserID, verified bool) persist.Account
 	}
 }
 
-// importUser stores a user of the database. The account of a user who has logged in to Dragoman is not changed.
+// importUser stores a user of the database, unless Dragoman has erased the account.
 func (im *importer) importUser(ctx context.Context, u exportedUser) (importOutcome, error) {
 	user, err := im.UserOf(u.Subject)
 	if err != nil {
 		return itemIgnored, errors.New("oidc_sub is not a valid subject")
 	}
 	a := u.account(user, im.TrustMail)
-	im.accounts[u.ID] = a
+	record, err := im.loadRecord(ctx, "user", a.ID)
+	if err != nil {
+		return itemIgnored, err
+	}
+	address, err := im.loadAddress(ctx, u.Mail)
+	if err != nil {
+		return itemIgnored, err
+	}
+	address.is[recordAccount] = a.ID.String()
 	stored, err := im.store.Accounts().Get(ctx, a.ID)
-	verified := a.MailVerified
-	if err == nil && stored.HasLoggedIn() {
-		verified = stored.MailVerified
+	if bridge.CodeOf(err) == bridge.NotFound {
+		return im.createUser(ctx, u, a, record, address)
 	}
-	if !verified {
-		im.result.Unverified++
+	if err != nil {
+		return itemIgnored, err
 	}
-	switch {
-	case bridge.CodeOf(err) == bridge.NotFound:
-		return itemCreated, im.createAccount(ctx, a)
-	case err != nil || stored.HasLoggedIn(), stored.Name == a.Name && reflect.DeepEqual(stored.Profile, a.Profile) && maps.Equal(stored.Attrs, a.Attrs):
-		return itemPresent, err
+	outcome, err := im.updateUser(ctx, u, a, stored)
+	if err != nil {
+		return itemIgnored, err
+	}
+	return outcome, im.saveRecords(ctx, record, address)
+}
+
+func (im *importer) createUser(ctx context.Context, u exportedUser, a persist.Account, record, address *sourceRecord) (_ importOutcome, err error) {
+	erased := im.staysDeleted(record)
+	// An import of lists has recorded only the address. An address with any other account has passed to a new user.
+	if was := address.was[recordAccount]; !erased && (was == a.ID.String() || was == persist.AccountOf(persist.PlaceholderUser(u.Mail)).String()) {
+		if erased, err = im.isErased(ctx, address); err != nil {
+			return itemIgnored, err
+		}
+	}
+	if erased {
+		im.erased[u.ID] = true
+		return im.leaveAlone("user "+u.ID, "erased on Dragoman"), nil
+	}
+	im.noteUser(u, a, a.MailVerified)
+	return itemCreated, im.createAccount(ctx, a, record, address)
+}
+
+// updateUser does not change the account of a user who has logged in to Dragoman.
+func (im *importer) updateUser(ctx context.Context, u exportedUser, a, stored persist.Account) (importOutcome, error) {
+	if stored.HasLoggedIn() {
+		im.noteUser(u, a, stored.MailVerified)
+		return itemPresent, nil
+	}
+	im.noteUser(u, a, a.MailVerified)
+	if stored.Name == a.Name && reflect.DeepEqual(stored.Profile, a.Profile) && maps.Equal(stored.Attrs, a.Attrs) {
+		return itemPresent, nil
 	}
 	return itemUpdated, im.write(func() error {
 		_, err := im.store.Accounts().Change(ctx, a.ID, func(stored *persist.Account) error {
@@ -77,31 +109,39 @@ func (im *importer) importUser(ctx context.Context, u exportedUser) (importOutco
 	})
 }
 
-func (im *importer) createAccount(ctx context.Context, a persist.Account) error {
-	return im.write(func() error {
-		_, err := im.store.Accounts().LogIn(ctx, a)
-		return err
-	})
+func (im *importer) noteUser(u exportedUser, a persist.Account, verified bool) {
+	im.accounts[u.ID] = a
+	if !verified {
+		im.result.Unverified++
+	}
 }
 
-// ensureOwner returns the account that owns a new item. The REST lists name no subject, so an owner without an
-// account gets a placeholder.
+func (im *importer) createAccount(ctx context.Context, a persist.Account, records ...*sourceRecord) error {
+	return im.commit(ctx, func(ctx context.Context) error {
+		_, err := im.store.Accounts().LogIn(ctx, a)
+		return err
+	}, records...)
+}
+
+// ensureOwner returns the account that owns a new item, which is zero if Dragoman has erased it. The REST lists name no
+// subject, so an owner without an account gets a placeholder.
 func (im *importer) ensureOwner(ctx context.Context, u exportedUser) (persist.AccountID, error) {
-	if a, ok := im.accounts[u.ID]; ok {
-		return a.ID, nil
+	a, erased, err := im.findUser(ctx, u)
+	switch {
+	case err != nil || erased || !a.ID.IsZero():
+		return a.ID, err
+	case im.tenant != "":
+		return a.ID, errors.New("its owner is not imported")
+	case !mail.IsAddress(u.Mail) || strings.HasSuffix(u.Mail, noMail):
+		return a.ID, fmt.Errorf("the owner's mail address %.100q is invalid", u.Mail)
 	}
-	if im.tenant != "" {
-		return persist.AccountID{}, errors.New("its owner is not imported")
+	address, err := im.loadAddress(ctx, u.Mail)
+	if err != nil {
+		return a.ID, err
 	}
-	a, err := findVerifiedAccount(ctx, im.store.Accounts(), u.Mail)
-	if bridge.CodeOf(err) == bridge.NotFound {
-		if !mail.IsAddress(u.Mail) || strings.HasSuffix(u.Mail, noMail) {
-			return a.ID, fmt.Errorf("the owner's mail address %.100q is invalid", u.Mail)
-		}
-		a = u.account(persist.PlaceholderUser(u.Mail), true)
-		err = im.createAccount(ctx, a)
-	}
-	return a.ID, err
+	a = u.account(persist.PlaceholderUser(u.Mail), true)
+	address.is[recordAccount] = a.ID.String()
+	return a.ID, im.createAccount(ctx, a, address)
 }
 
 // checkOwner fails unless a stored item belongs to u. Otherwise one user's export could change the rooms of another.
@@ -119,40 +159,43 @@ func (im *importer) checkOwner(ctx context.Context, creator persist.AccountID, u
 	return nil
 }
 
-// findAttendees returns the invitees of an event, by account if they have one.
-func (im *importer) findAttendees(ctx context.Context, x *exported) (all []persist.Attendee, err error) {
-	for _, i := range x.Invitees {
-		a, known := im.accounts[i.Profile.ID]
-		if !known {
-			if a, err = findVerifiedAccount(ctx, im.store.Accounts(), i.Profile.Mail); err != nil && bridge.CodeOf(err) != bridge.NotFound {
-				return nil, err
-			}
-			known = err == nil && a.User != persist.PlaceholderUser(a.Mail)
-		}
-		who := persist.Attendee{Role: i.Profile.Role.stored(), Invitation: persist.NewInvitation()}
-		if known {
-			who.Account = a.ID
-		} else {
-			who.Mail = i.Profile.Mail
-		}
-		for answer, status := range statuses {
-			if status == i.Status {
-				who.Answer = answer
-			}
-		}
-		all = append(all, who)
-	}
-	return all, nil
+// recordAccount is the entry of an address's record with the ID of its account, which is a hash.
+const recordAccount = "account"
+
+func (im *importer) loadAddress(ctx context.Context, address string) (*sourceRecord, error) {
+	return im.loadRecord(ctx, "address", strings.ToLower(strings.TrimSpace(address)))
 }
 
-// keepInvitations gives the attendees of x their stored invitations, so that their sessions and personal PINs stay valid.
-func keepInvitations(attendees []persist.Attendee, x *exported, stored persist.Meeting) {
-	unmatched := slices.Clone(stored.Attendees)
-	for i, a := range attendees {
-		who := persist.Account{ID: a.Account, Profile: bridge.Profile{Mail: x.Invitees[i].Profile.Mail, MailVerified: true}}
-		if at := slices.IndexFunc(unmatched, schedule.PersonOf(who).Is); at >= 0 {
-			attendees[i].Invitation = unmatched[at].InvitationTo(stored)
-			unmatched = slices.Delete(unmatched, at, at+1)
-		}
+// findUser returns the account of an owner or an invitee, which is zero if there is none. It reports whether an earlier
+// import has found one that has been erased since.
+func (im *importer) findUser(ctx context.Context, u exportedUser) (_ persist.Account, erased bool, _ error) {
+	if a, known := im.accounts[u.ID]; known || im.erased[u.ID] || u.Mail == "" {
+		return a, im.erased[u.ID], nil
 	}
+	record, err := im.loadAddress(ctx, u.Mail)
+	if err != nil {
+		return persist.Account{}, false, err
+	}
+	a, err := findVerifiedAccount(ctx, im.store.Accounts(), u.Mail)
+	if err == nil {
+		record.is[recordAccount] = a.ID.String()
+		return a, false, im.saveRecords(ctx, record)
+	}
+	if bridge.CodeOf(err) == bridge.NotFound {
+		erased, err = im.isErased(ctx, record)
+	}
+	return persist.Account{}, erased, err
+}
+
+// isErased reports whether the account in an address's record no longer exists.
+func (im *importer) isErased(ctx context.Context, address *sourceRecord) (bool, error) {
+	if !im.staysDeleted(address) {
+		return false, nil
+	}
+	var id persist.AccountID
+	if err := id.UnmarshalText([]byte(address.was[recordAccount])); err != nil {
+		return false, err
+	}
+	_, err := im.store.Accounts().Get(ctx, id)
+	return bridge.CodeOf(err) == bridge.NotFound, bridge.IgnoreCode(err, bridge.NotFound)
 }
