@@ -43,7 +43,7 @@ func TestLinkKeys(t *testing.T) {
 
 	// A link does not apply to a room that a client creates under the same name.
 	old := p.link("board", admin.LinkRequest{Moderator: true})
-	if err := p.operator().Delete(t.Context(), "board"); err != nil {
+	if err := p.operator().Close(t.Context(), "board"); err != nil {
 		t.Fatal(err)
 	}
 	p.admits("ahoy", "Carl", "board", "his own password")

@@ -25,8 +25,9 @@ func roomCommand() *cobra.Command {
 	c.Long = "Manages rooms through the admin API. ROOM is a room's name or, for an existing room, a meeting's\naddress, one of its links, or the code in those."
 	t := nodeFlags(c)
 	c.AddCommand(roomList(t), roomShow(t), roomCreate(t), roomPassword(t), roomClose(t), roomDelete(t), roomCard(t),
-		roomRemoved(t), roomPurge(t), roomAccess(t), roomInvite(t), roomLink(t), roomDialIn(t), roomAdmit(t), roomBan(t), roomBans(t), roomUnban(t),
-		roomKick(t), roomMute(t, false), roomMute(t, true), roomLock(t, true), roomLock(t, false), roomMove(t), roomPeer(t), roomUnpeer(t), roomPeerings(t))
+		roomRemoved(t), roomPurge(t), roomAccess(t), roomInvite(t), roomLink(t), roomDialIn(t), roomAdmit(t), roomBan(t), roomBans(t),
+		roomUnban(t), roomKick(t), roomMute(t, false), roomMute(t, true), roomLock(t, true), roomLock(t, false), roomMove(t),
+		roomPeer(t), roomUnpeer(t), roomPeerings(t))
 	return c
 }
 
