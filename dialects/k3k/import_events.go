@@ -53,7 +53,8 @@ func scheduleValues(m persist.Meeting) []any {
 // copyAttr does not change the map that to has had.
 func copyAttr(to *persist.Meeting, from persist.Meeting, name string) {
 	to.Attrs = maps.Collect(maps.All(to.Attrs))
-	if to.Attrs[name] = from.Attrs[name]; from.Attrs[name] == "" {
+	to.Attrs[name] = from.Attrs[name]
+	if from.Attrs[name] == "" {
 		delete(to.Attrs, name)
 	}
 }

@@ -104,22 +104,19 @@ func (in *inviteeImport) merge(merge *itemMerge, m *persist.Meeting) {
 			continue
 		}
 		_, _, imported := in.findEntry(a.Account, cmp.Or(a.Mail, in.addresses[a.Account]))
-		if !merge.takesMember(imported, true) {
-			all = append(all, a)
-		}
+		all = append(all, a)
+		merge.mergeMember(imported, true, func() { all = all[:len(all)-1] })
 	}
 	for _, i := range unmatched {
 		_, _, imported := in.findEntry(i.Account, i.address)
-		if merge.takesMember(imported || in.record.adopted, false) {
-			all = append(all, i.Attendee)
-		}
+		merge.mergeMember(imported || in.record.adopted, false, func() { all = append(all, i.Attendee) })
 	}
 	m.Attendees = all
 }
 
-// takesMember is takes for an invitee that only one server has.
-func (m *itemMerge) takesMember(imported, stored bool) bool {
-	return m.takes("invitees", strconv.FormatBool(imported), strconv.FormatBool(stored), strconv.FormatBool(!stored))
+// mergeMember is mergeField for an invitee that only one server has.
+func (m *itemMerge) mergeMember(imported, stored bool, take func()) {
+	m.mergeField("invitees", strconv.FormatBool(imported), strconv.FormatBool(stored), strconv.FormatBool(!stored), take)
 }
 
 // mergeAttendee preserves the invitation, so that the attendee's sessions and personal PINs stay valid.
@@ -129,12 +126,8 @@ func (in *inviteeImport) mergeAttendee(merge *itemMerge, m persist.Meeting, a pe
 	if !imported {
 		role, answer = r.digest(source.Role), r.digest(source.Answer)
 	}
-	if merge.takes("invitees", role, r.digest(a.Role), r.digest(source.Role)) {
-		a.Role = source.Role
-	}
-	if merge.takes("invitees", answer, r.digest(a.Answer), r.digest(source.Answer)) {
-		a.Answer = source.Answer
-	}
+	merge.mergeField("invitees", role, r.digest(a.Role), r.digest(source.Role), func() { a.Role = source.Role })
+	merge.mergeField("invitees", answer, r.digest(a.Answer), r.digest(source.Answer), func() { a.Answer = source.Answer })
 	if a.Account.IsZero() && !source.Account.IsZero() {
 		a.Invitation = a.InvitationTo(m)
 		a.Account, a.Contact, merge.changed = source.Account, persist.Contact{}, true

@@ -125,19 +125,20 @@ type itemMerge struct {
 	kept, lost []string // the fields in which Dragoman's change stays, or is replaced
 }
 
-// takes compares a field's digests: at the last import, on Dragoman, and on the controller.
-func (m *itemMerge) takes(name, base, local, source string) bool {
+// mergeField calls take if a field gets the controller's value. It compares the field's digests: at the last import, on
+// Dragoman, and on the controller.
+func (m *itemMerge) mergeField(name, base, local, source string, take func()) {
 	switch {
 	case local == source:
-		return false
+		return
 	case !m.overwrite && (source == base || local != base && m.localWins):
 		m.kept = append(m.kept, name)
-		return false
+		return
 	case local != base:
 		m.lost = append(m.lost, name)
 	}
 	m.changed = true
-	return true
+	take()
 }
 
 // mergeFields copies the fields that have changed on the controller to a stored item, and adds all fields to the record.
@@ -149,9 +150,7 @@ func mergeFields[T any](m *itemMerge, r *sourceRecord, fields []importedField[T]
 		if !known && r.adopted {
 			base = r.is[f.name]
 		}
-		if m.takes(f.name, base, local[f.name], r.is[f.name]) {
-			f.set(stored, source)
-		}
+		m.mergeField(f.name, base, local[f.name], r.is[f.name], func() { f.set(stored, source) })
 	}
 }
 

@@ -39,7 +39,16 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     delete:
       operationId: closeRoom
-      summary: "Close a room, and delete it if it was kept"
+      summary: Delete a kept room with its credentials; in any other room, only end the meeting
+      parameters:
+        - {name: strict, in: query, schema: {type: boolean}, description: "Respond with 409 for a configured room or a user's room, and change nothing."}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/rooms/{room}/close":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: endMeeting
+      summary: End a room's meeting, and delete nothing
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {}}}}}
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   /api/v1/removed-rooms:
     get:
