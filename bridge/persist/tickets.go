@@ -23,6 +23,7 @@ const (
 	TicketCheckpoint   TicketKind = "checkpoint"   // a room's state
 	TicketSchedule     TicketKind = "schedule"     // a cancelled meeting, or an unfinished change of one
 	TicketRecording    TicketKind = "recording"    // a recording's plan, or the credentials of its bucket
+	TicketImport       TicketKind = "import"       // an item's state at its source
 	TicketHousekeeping TicketKind = "housekeeping" // marks a finished conversion of stored data
 )
 

@@ -12,14 +12,11 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 )
 
-const (
-	// sourceRecordLife must outlast any migration, because a deleted item returns without its record.
-	sourceRecordLife = 100 * 365 * 24 * time.Hour
-	// minSourceRecordSize keeps the records out of the copy of small tickets that each node holds for an outage. In bytes.
-	minSourceRecordSize = 320
-)
+// sourceRecordLife must outlast any migration, because a deleted item returns without its record.
+const sourceRecordLife = 100 * 365 * 24 * time.Hour
 
 // sourceRecord describes an item as the controller had it at the last import. It is stored as a ticket, and outlasts
 // the item's deletion or erasure on Dragoman. It therefore holds digests instead of names, addresses and passwords.
@@ -51,7 +48,7 @@ func (im *importer) saveRecords(ctx context.Context, records ...*sourceRecord) e
 		}
 		data, err := json.Marshal(r.is)
 		if err == nil {
-			err = im.store.Tickets().Put(ctx, bridge.Secret(r.name), fmt.Appendf(nil, "%*s", minSourceRecordSize, data), time.Now().Add(sourceRecordLife))
+			err = im.store.Tickets().Put(ctx, persist.TicketImport, bridge.Secret(r.name), data, time.Now().Add(sourceRecordLife))
 		}
 		if err != nil {
 			return err

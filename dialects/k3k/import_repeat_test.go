@@ -376,7 +376,7 @@ func TestImportAdoptsItemsWithoutRecords(t *testing.T) {
 
 		s.deleteRecords()
 		s.check(s.db.Meetings().Delete(s.Context(), s.id))
-		s.check(s.db.Tickets().Put(s.Context(), persist.CancellationTicket(importedRoom), []byte("{}"), time.Now().Add(time.Hour)))
+		s.check(s.db.Tickets().Put(s.Context(), persist.TicketSchedule, persist.CancellationTicket(importedRoom), []byte("{}"), time.Now().Add(time.Hour)))
 		s.repeat()
 		time.Sleep(2 * time.Hour) // virtual time
 		s.repeat()
