@@ -57,6 +57,7 @@ type DB struct {
 	isUnwritable         atomic.Bool // the last health check with a write has failed
 
 	yields     bool         // pause after each write; see yieldWriteLock
+	isOlder    bool         // see LacksMigrations
 	sharesPool bool         // the pool's size follows the number of nodes
 	nodeID     atomic.Value // a string; see RegisterNode
 }
@@ -93,13 +94,18 @@ func OpenExisting(ctx context.Context, cfg Config) (*DB, error) {
 			if len(had) == 0 {
 				return ErrNoStore
 			}
-			if _, db.newer, err = had.resolve(loadMigrations()); err != nil {
+			known := loadMigrations()
+			if _, db.newer, err = had.resolve(known); err != nil {
 				return err
 			}
+			db.isOlder = len(had)-len(db.newer) < len(known)
 			return db.crypt.loadKeys(ctx, tx)
 		})
 	})
 }
+
+// LacksMigrations reports whether OpenExisting has found the schema of an older version.
+func (db *DB) LacksMigrations() bool { return db.isOlder }
 
 func openWith(ctx context.Context, cfg Config, prepare func(*DB, context.Context) error) (*DB, error) {
 	seal, err := newEncrypter(cfg.Key, cfg.PreviousKeys...)

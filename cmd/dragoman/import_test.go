@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -139,4 +140,13 @@ func TestImportReadsEncodings(t *testing.T) {
 			t.Errorf("%q: got %v, want %q", data, err, why)
 		}
 	}
+}
+
+func TestDryRunNamesAnOlderSchema(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(released+"data")); err != nil {
+		t.Fatal(err)
+	}
+	export := write(t, "export.json", "[]")
+	contains(t, want(t, exitFailed, "import", "k3k", "--data-dir", dir, "--dry-run", export), "schema of an older version")
 }

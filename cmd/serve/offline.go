@@ -15,6 +15,8 @@ import (
 
 var errNoDatabase = errors.New("the configuration has no persistent database: pass --config, or set data_dir or store.url")
 
+var errOlderSchema = errors.New("cannot do a dry run: the store has the schema of an older version; start the node once, which migrates it")
+
 // WithStore opens only the database of a configuration, and passes use an Env for it. It works with or
 // without a running node. With dryRun, it neither creates nor migrates the database, and use must not write.
 func WithStore(ctx context.Context, cfg config.Config, dryRun bool, use func(dialects.Env) error) error {
@@ -46,6 +48,9 @@ func withExistingStore(ctx context.Context, cfg config.Config, use func(dialects
 		return err
 	}
 	m, err := OpenMaintenance(ctx, cfg)
+	if err == nil && m.LacksMigrations() {
+		return errors.Join(errOlderSchema, m.Close())
+	}
 	if err == nil {
 		return errors.Join(use(dialects.Env{Store: m.DB, IDs: dialects.NewIDs(m.identity)}), m.Close())
 	}
