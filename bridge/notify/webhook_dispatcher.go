@@ -143,6 +143,9 @@ func (d *dispatcher) sendBatch(ctx context.Context, b persist.WebhookBatch, leas
 		}
 		b.Tries = 0
 	}
+	if done > 0 {
+		d.hooks.cache.evictDelivered(b.Room, d.id, b.Events[done-1].ID)
+	}
 	// The progress is stored also during a shutdown, or the next process would repeat the events.
 	finish, cancelFinish := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancelFinish()

@@ -14,7 +14,7 @@ const (
 	instanceLease = 15 * time.Second
 	renewInterval = 2 * time.Second
 	// sweepDelay is how long a node must have reached the store before it removes expired instances. After an
-	// outage of the store, all leases have expired, and the nodes need time to renew them.
+	// outage or a failover of the store, all leases have expired, and the nodes need time to renew them.
 	sweepDelay    = 3 * renewInterval
 	pruneInterval = 10 * time.Minute
 	pruneAge      = maxRetryFor + 24*time.Hour
@@ -36,6 +36,7 @@ func (w *Webhooks) maintain(ctx context.Context) {
 		}
 	})
 	var since, last time.Time // the current period in which the store was reachable
+	var failovers uint64      // at its start
 	for bridge.Sleep(ctx, renewInterval) {
 		if err := w.renew(ctx); err != nil {
 			continue // the store's health check reports it
@@ -44,8 +45,9 @@ func (w *Webhooks) maintain(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		if time.Since(last) > sweepDelay {
-			since = time.Now()
+		w.evictExpired()
+		if n := w.opts.Failovers(); time.Since(last) > sweepDelay || n != failovers {
+			since, failovers = time.Now(), n
 		}
 		if last = time.Now(); last.Sub(since) < sweepDelay || len(rooms) == 0 {
 			continue
@@ -81,7 +83,7 @@ func (w *Webhooks) renew(ctx context.Context) error {
 // sweep removes the expired instances of a room, and reports the departure of the participants that only they had.
 func (w *Webhooks) sweep(ctx context.Context, room bridge.RoomID) {
 	running := w.opts.Running(ctx, room)
-	err := w.update(ctx, room, "", func(r *persist.ReportedRoom) error {
+	err := w.update(ctx, room, &author{}, func(r *persist.ReportedRoom) error {
 		live := slices.DeleteFunc(slices.Clone(r.Instances), func(in *persist.RoomInstance) bool { return isExpired(r, in) })
 		switch {
 		case slices.ContainsFunc(live, func(in *persist.RoomInstance) bool { return in.Version == 0 }):

@@ -180,13 +180,13 @@ var errCommitted = errors.New("the update is already stored")
 // write stores an update, and retries until ctx ends.
 func (w *roomWriter) write(ctx context.Context, u roomUpdate) bool {
 	for backoff, logged := writeInterval, false; ; backoff = min(2*backoff, maxWriteBackoff) {
-		var next roster
-		err := w.hooks.update(ctx, w.room, w.id, func(r *persist.ReportedRoom) (err error) {
-			next, err = w.applyUpdate(r, u)
+		own := &author{id: w.id}
+		err := w.hooks.update(ctx, w.room, own, func(r *persist.ReportedRoom) (err error) {
+			own.roster, err = w.applyUpdate(r, u)
 			return err
 		})
-		if err == nil && next != nil || errors.Is(err, errCommitted) {
-			w.stored, w.version = next, w.version+1
+		if err == nil && own.roster != nil || errors.Is(err, errCommitted) {
+			w.stored, w.version = own.roster, w.version+1
 			clear(w.leases)
 			return true
 		}
@@ -241,11 +241,11 @@ func (w *roomWriter) applyUpdate(r *persist.ReportedRoom, u roomUpdate) (roster,
 
 // renewInstance returns the record of this instance, and adds it if it is missing.
 func (w *roomWriter) renewInstance(r *persist.ReportedRoom) *persist.RoomInstance {
-	i := slices.IndexFunc(r.Instances, func(in *persist.RoomInstance) bool { return in.ID == w.id })
-	if i < 0 {
-		i, r.Instances = len(r.Instances), append(r.Instances, &persist.RoomInstance{ID: w.id, Started: r.Now})
+	own := findInstance(r, w.id)
+	if own == nil {
+		own = &persist.RoomInstance{ID: w.id, Started: r.Now}
+		r.Instances = append(r.Instances, own)
 	}
-	own := r.Instances[i]
 	own.Expires, own.Retired = r.Now.Add(instanceLease), false
 	return own
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -45,6 +46,8 @@ type WebhookOptions struct {
 	// Trace is called before each request and may add headers. Attempts count from 1. May be nil.
 	Trace     func(r *http.Request, e Event, attempt int) (done func(error))
 	Transport http.RoundTripper // nil: TCP
+	// Failovers is bridge.LocalConfig.Failovers. May be nil.
+	Failovers func() uint64
 }
 
 // WebhookStats holds the metrics of Webhooks.
@@ -78,6 +81,7 @@ type Webhooks struct {
 	unused  bool                          // there are no receivers
 	running map[string]*roomWriter        // by instance ID
 	latest  map[bridge.RoomID]*roomWriter // the writer that a room's next one waits for
+	cache   recordCache
 
 	maxUnstored, unstored       atomic.Int64 // changes that wait in memory
 	sent, retried, failed, lost atomic.Uint64
@@ -94,9 +98,13 @@ func NewWebhooks(o WebhookOptions) *Webhooks {
 	if o.Transport == nil {
 		o.Transport = &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: maxSenders}
 	}
+	if o.Failovers == nil {
+		o.Failovers = func() uint64 { return 0 }
+	}
 	w := &Webhooks{
 		opts: o, log: o.Log, started: make(chan struct{}), draining: make(chan struct{}),
 		running: map[string]*roomWriter{}, latest: map[bridge.RoomID]*roomWriter{},
+		cache: recordCache{rooms: map[bridge.RoomID]*cachedRecord{}},
 		client: &http.Client{
 			Timeout: requestTimeout, Transport: o.Transport,
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -131,6 +139,7 @@ func (w *Webhooks) Start(formats ...Format) bool {
 	w.tasks.Go(func() { w.prune(w.ctx) })
 	if len(w.outputs) > 0 {
 		w.tasks.Go(func() { w.maintain(w.ctx) })
+		w.tasks.Go(func() { w.watchFailovers(w.ctx) })
 	}
 	return len(w.outputs) > 0
 }
@@ -174,7 +183,7 @@ func (w *Webhooks) Stats() WebhookStats {
 // Post appends messages that are not changes of a room to the room's queues for a format. They are stored when it
 // returns. It must be called after Start.
 func (w *Webhooks) Post(ctx context.Context, format string, room bridge.RoomID, messages ...persist.WebhookMessage) error {
-	return w.update(ctx, room, "", func(r *persist.ReportedRoom) error {
+	return w.update(ctx, room, &author{}, func(r *persist.ReportedRoom) error {
 		for _, out := range w.outputs {
 			if out.Name == format {
 				out.enqueue(r, room, false, out.newEvents(r, persist.RoomChange{Room: bridge.Info{ID: room}, At: time.Now()}, messages))
@@ -196,7 +205,7 @@ func (w *Webhooks) PostOwn(ctx context.Context, room bridge.Info, messages ...pe
 	if i < 0 || len(messages) == 0 {
 		return nil
 	}
-	return w.update(ctx, room.ID, "", func(r *persist.ReportedRoom) error {
+	return w.update(ctx, room.ID, &author{}, func(r *persist.ReportedRoom) error {
 		out, ended := w.outputs[i], r.Number == 0
 		out.enqueue(r, room.ID, room.Unlisted, out.newEvents(r, persist.RoomChange{Room: room, At: time.Now()}, messages))
 		if ended { // the next room of this name counts from 1
@@ -206,8 +215,44 @@ func (w *Webhooks) PostOwn(ctx context.Context, room bridge.Info, messages ...pe
 	})
 }
 
-// update changes a room's record, and wakes the dispatchers if that has queued events.
-func (w *Webhooks) update(ctx context.Context, room bridge.RoomID, own string, change func(*persist.ReportedRoom) error) error {
+// update changes a room's record, after restoring what a failover has lost of it. change sets the author's roster.
+func (w *Webhooks) update(ctx context.Context, room bridge.RoomID, by *author, change func(*persist.ReportedRoom) error) error {
+	return w.withRecord(ctx, room, func(c *cachedRecord) error {
+		err := w.updateCached(ctx, room, c, by, change)
+		if !errors.Is(err, errRewound) {
+			return err
+		}
+		if err := w.restoreRecord(ctx, room, c); err != nil {
+			return err
+		}
+		return w.updateCached(ctx, room, c, by, change)
+	})
+}
+
+// updateCached changes a room's record and its cached state, or returns errRewound.
+func (w *Webhooks) updateCached(ctx context.Context, room bridge.RoomID, c *cachedRecord, by *author, change func(*persist.ReportedRoom) error) error {
+	var next *recordState
+	err := w.updateStored(ctx, room, by.id, func(r *persist.ReportedRoom) error {
+		if w.isRewound(c, r) {
+			return errRewound
+		}
+		if err := change(r); err != nil {
+			return err
+		}
+		next = c.state.next(r, *by)
+		if by.id != "" {
+			c.unconfirmed = next
+		}
+		return nil
+	})
+	if err == nil {
+		w.confirm(c, next)
+	}
+	return err
+}
+
+// updateStored runs one transaction, and wakes the dispatchers if that has queued events.
+func (w *Webhooks) updateStored(ctx context.Context, room bridge.RoomID, own string, change func(*persist.ReportedRoom) error) error {
 	queued := false
 	lost, err := w.opts.Store.Update(ctx, room, own, func(r *persist.ReportedRoom) error {
 		defer func() { queued = len(r.Enqueue) > 0 }()

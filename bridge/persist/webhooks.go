@@ -55,6 +55,9 @@ type Webhooks interface {
 	Prune(ctx context.Context, age time.Duration) error
 }
 
+// EndedRoomLife is how long the record of a room outlasts its instances; see ReportedRoom.Known.
+const EndedRoomLife = 10 * time.Minute
+
 // ReportedRoom is the record of a room in Webhooks.Update.
 type ReportedRoom struct {
 	Now       time.Time // the store's clock
@@ -63,6 +66,10 @@ type ReportedRoom struct {
 	Instances []*RoomInstance
 	Erased    Erasures
 	Enqueue   []WebhookEvents // set by the caller
+
+	// Updated is the time of the last transaction, and NextUpdated that of this one, which the caller may change. It is
+	// later also if the store's clock has been set back.
+	Updated, NextUpdated time.Time
 }
 
 // RoomInstance is one run of a room on one node. A room has several during a failover or a network partition.

@@ -18,9 +18,6 @@ type webhooks struct{ *DB }
 // Webhooks returns the reported rooms and the webhook queues.
 func (db *DB) Webhooks() persist.Webhooks { return webhooks{db} }
 
-// endedRoomLife is how long the record of a room outlasts its instances; see persist.ReportedRoom.Known.
-const endedRoomLife = 10 * time.Minute
-
 // Update implements persist.Webhooks.
 func (s webhooks) Update(ctx context.Context, room bridge.RoomID, own string, change func(*persist.ReportedRoom) error) (lost int, err error) {
 	err = s.writeTxAfter(ctx, s.queues.webhookEvents, "webhook", func(ctx context.Context, tx *sql.Tx) error {
@@ -32,8 +29,8 @@ func (s webhooks) Update(ctx context.Context, room bridge.RoomID, own string, ch
 		if err := change(r); err != nil {
 			return callerError{err}
 		}
-		now := toMicros(r.Now)
-		if err := execQueued(ctx, tx, `UPDATE webhook_rooms SET number = $1, updated = $2 WHERE room = $3`, int64(r.Number), now, string(room)); err != nil {
+		if err := execQueued(ctx, tx, `UPDATE webhook_rooms SET number = $1, updated = $2 WHERE room = $3`,
+			int64(r.Number), toMicros(r.NextUpdated), string(room)); err != nil {
 			return err
 		}
 		if err := writeInstances(ctx, tx, room, before, r.Instances); err != nil {
@@ -41,7 +38,7 @@ func (s webhooks) Update(ctx context.Context, room bridge.RoomID, own string, ch
 		}
 		lost = 0
 		for _, q := range r.Enqueue {
-			n, err := s.enqueueWebhooks(ctx, tx, room, q, now)
+			n, err := s.enqueueWebhooks(ctx, tx, room, q, toMicros(r.Now))
 			if err != nil {
 				return err
 			}
@@ -64,6 +61,7 @@ func (s webhooks) lockReportedRoom(ctx context.Context, tx *sql.Tx, room bridge.
 		return nil, err
 	}
 	r := &persist.ReportedRoom{Now: time.UnixMicro(now), Known: updated != 0, Number: uint64(number)}
+	r.Updated, r.NextUpdated = time.UnixMicro(updated), time.UnixMicro(max(now, updated+1))
 	if r.Erased, err = readErasures(ctx, tx); err != nil {
 		return nil, err
 	}
@@ -188,7 +186,7 @@ func (s webhooks) Prune(ctx context.Context, age time.Duration) error {
 			return err
 		}
 		_, err = tx.ExecContext(ctx, `DELETE FROM webhook_rooms WHERE updated < $1 AND room NOT IN (SELECT room FROM webhook_instances)`,
-			now-endedRoomLife.Microseconds())
+			now-persist.EndedRoomLife.Microseconds())
 		return err
 	})
 }

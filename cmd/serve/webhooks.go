@@ -14,6 +14,7 @@ import (
 func openWebhooks(_ context.Context, s *Server) error {
 	s.webhooks = notify.NewWebhooks(notify.WebhookOptions{
 		Store: s.db.Webhooks(), Log: s.log.With("part", "webhooks"), Trace: s.tracer.Webhook, Transport: s.httpTransport(),
+		Failovers: s.db.Failovers,
 		Running: func(ctx context.Context, id bridge.RoomID) bool { // false only if the cluster confirms that no node runs the room
 			_, err := s.allRooms().Lookup(ctx, id)
 			return bridge.CodeOf(err) != bridge.NotFound || s.life.closing.Load()

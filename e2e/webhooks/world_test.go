@@ -35,6 +35,9 @@ type world struct {
 	cluster  *clustertest.Cluster
 	nodes    []*node
 	logged   logBuffer
+
+	url       string // of db
+	failovers atomic.Uint64
 }
 
 type logBuffer struct {
@@ -73,12 +76,13 @@ func inWorld(t *testing.T, f func(w *world)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: "a key for tests only"})
+		url := storetest.URL(t)
+		db, err := store.Open(t.Context(), store.Config{URL: url, Key: "a key for tests only"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer db.Close()
-		w := &world{T: t, db: db, own: newReceiver(t, (*receiver).applyOwn), lk: newReceiver(t, (*receiver).applyLiveKit)}
+		w := &world{T: t, db: db, url: url, own: newReceiver(t, (*receiver).applyOwn), lk: newReceiver(t, (*receiver).applyLiveKit)}
 		defer func() {
 			for _, n := range w.nodes {
 				n.cut.Store(true)
@@ -111,7 +115,7 @@ func (w *world) newNode() (*node, bridge.LocalConfig) {
 	n.hooks = notify.NewWebhooks(notify.WebhookOptions{Store: n, Transport: n, Log: log, Running: func(ctx context.Context, id bridge.RoomID) bool {
 		_, err := n.host.Lookup(ctx, id)
 		return bridge.CodeOf(err) != bridge.NotFound
-	}})
+	}, Failovers: w.failovers.Load})
 	n.stop = sync.OnceFunc(func() {
 		if n.member == nil {
 			w.must(n.local.Close(context.Background()))
