@@ -36,6 +36,8 @@ type RoomRecord struct {
 	Keep bool
 	// Rewrites is set for Replace by the room that has written the record of Epoch.
 	Rewrites bool
+	// Lost is set for Replace by a room whose definition the store lacks, or has in an older version. It may be nil.
+	Lost *Spec
 
 	// Replace ignores these fields.
 	Kept       *Checkpoint     // the Lasting part of a configured room's checkpoint, which other rooms of its name do not replace

@@ -29,7 +29,7 @@ func (r *room) closeCheckpoints() *lastState {
 	if r.continues() {
 		changed = r.prepareLastCheckpoint()
 	}
-	if !changed && !cp.pending && !r.commits.hasUnsaved() {
+	if !changed && !cp.mayHaveLostWrites() && !cp.pending && !r.commits.hasUnsaved() {
 		return nil
 	}
 	last := &lastState{own: r.checkpoint(), continues: r.continues(), unused: r.why == Unused}
@@ -80,6 +80,10 @@ func (cp *checkpointer) writeLastState(ctx context.Context, s *lastState) error 
 		c := s.lastCheckpoint(rec, cp.epoch.Load())
 		c.Decided.Closed = max(rec.Closed, s.own.Decided.Closed)
 		next := RoomRecord{Epoch: rec.Epoch, Retired: s.retiredCheckpoint()}
+		mayBeDeleted := rec.Definition == nil && !s.continues // deleting a lost definition only closes the room
+		if cp.mayHaveLostWrites() && !mayBeDeleted {
+			next.Lost = cp.room.findLostDefinition(rec)
+		}
 		if err := cp.replace(ctx, next, c); CodeOf(err) != Moved {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 // loadRoom reads the definition, the chat and the checkpoint of a room. It updates s, and returns a function that applies
 // the rest.
 func (l *Local) loadRoom(ctx context.Context, s *Spec) (func(*room), error) {
+	failovers := l.countFailovers()
 	saved, err := l.loadRecord(ctx, *s)
 	if err != nil {
 		return nil, err
@@ -29,6 +30,9 @@ func (l *Local) loadRoom(ctx context.Context, s *Spec) (func(*room), error) {
 	}
 	past, err := loadHistory(ctx, l.cfg.History, *s, saved.Checkpoint)
 	return func(r *room) {
+		if r.checkpoints != nil {
+			r.checkpoints.checked.Store(failovers)
+		}
 		r.restoreRecord(saved)
 		r.chat.load(slices.DeleteFunc(past, r.isCleared), r.spec.KeepChat)
 	}, err

@@ -24,8 +24,13 @@ type checkpointer struct {
 	epoch atomic.Int64 // of the record that the room has last written or merged
 	stale atomic.Bool  // the record must be merged before the next write
 
+	opened    time.Time
+	failovers func() uint64
+	checked   atomic.Uint64 // failovers before the last read; 0 in a room from another node, which may not have checked
+
 	ownEpoch     int64       // of the last successful write; owned by the writer
 	unreconciled *openedCopy // owned by the goroutine once it runs; may be nil
+	lost         *Spec       // RoomRecord.Lost for the next write; owned by the writer
 
 	// Owned by the room's loop.
 	stop   context.CancelFunc // nil until the goroutine runs
@@ -44,7 +49,7 @@ func (l *Local) newCheckpointer(r *room) *checkpointer {
 	}
 	return &checkpointer{
 		store: l.cfg.Checkpoints, chat: l.cfg.History, room: r, id: rand.Uint64() | 1, keep: r.spec.Keep,
-		wake: make(chan struct{}, 1), done: make(chan struct{}),
+		wake: make(chan struct{}, 1), done: make(chan struct{}), opened: time.Now(), failovers: l.countFailovers,
 	}
 }
 
@@ -148,6 +153,7 @@ func (cp *checkpointer) sync(running context.Context) error {
 }
 
 func (cp *checkpointer) mergeStored(ctx, running context.Context) error {
+	failovers := cp.failovers()
 	rec, err := cp.store.Read(ctx, cp.room.id)
 	from := cp.unreconciled
 	var past []Said
@@ -158,7 +164,18 @@ func (cp *checkpointer) mergeStored(ctx, running context.Context) error {
 		return err
 	}
 	cp.unreconciled = nil
-	return cp.room.do(running, request{call: func(r *room) error { return r.mergeRecord(rec, from, past) }})
+	if !cp.isUnchecked() && rec.Epoch >= cp.epoch.Load() && cp.lost == nil {
+		return cp.room.do(running, request{call: func(r *room) error { return r.mergeRecord(rec, from, past) }})
+	}
+	todo, err := callRoom(running, cp.room, func(r *room) (recovery, error) { return r.recoverRecord(rec, from, past) })
+	if err != nil {
+		return err
+	}
+	cp.checked.Store(failovers)
+	if cp.lost = todo.definition; todo.awaitChat != nil {
+		todo.awaitChat(running) // see maxRecoveringRooms
+	}
+	return nil
 }
 
 func (cp *checkpointer) write(ctx context.Context) error {
@@ -169,7 +186,7 @@ func (cp *checkpointer) write(ctx context.Context) error {
 	if !pending {
 		return nil
 	}
-	err := cp.replace(ctx, RoomRecord{Epoch: cp.epoch.Load()}, c)
+	err := cp.replace(ctx, RoomRecord{Epoch: cp.epoch.Load(), Lost: cp.lost}, c)
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
 	cp.pending = cp.pending || err != nil
@@ -185,7 +202,7 @@ func (cp *checkpointer) replace(ctx context.Context, rec RoomRecord, c Checkpoin
 	epoch, err := cp.store.Replace(ctx, cp.room.id, rec, c.expiry(c.Saved))
 	if err == nil {
 		cp.epoch.Store(epoch)
-		cp.ownEpoch = epoch
+		cp.ownEpoch, cp.lost = epoch, nil
 	}
 	return err
 }
@@ -236,9 +253,9 @@ func (r *room) applyRecord(rec RoomRecord) {
 // applyStoredSecrets applies a change of a stored room's passwords whose command has not reached this copy.
 func (r *room) applyStoredSecrets(rec RoomRecord) {
 	isOutdated := rec.Rekeyed.covers(r.created) || r.spec.Stored && !r.spec.defines(rec.Secrets)
-	if isOutdated && r.decided.Secrets.advance(rec.Rekeyed) {
+	if isOutdated && rec.Rekeyed > r.spec.Revision.Secrets && r.decided.Secrets.advance(rec.Rekeyed) {
 		r.decided.Latest.advance(rec.Rekeyed)
-		r.spec.Secrets = rec.Secrets
+		r.spec.Secrets, r.spec.Revision.Secrets = rec.Secrets, rec.Rekeyed
 		r.spec.defineSecrets()
 		r.secretsVersion++
 		r.changes.mark()

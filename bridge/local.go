@@ -29,6 +29,9 @@ type LocalConfig struct {
 	// Checkpoints stores the passwords, bans, locks and forced mutes of running rooms. If it is nil, a restart
 	// loses them.
 	Checkpoints Checkpoints
+	// Failovers returns how often the database has failed over. When it rises, the rooms store again what the database has
+	// lost. It may be nil, and must not block.
+	Failovers func() uint64
 	// Invite returns the grant of a code that a client gave as its password for a room with Spec.Invited, even if it
 	// has expired. It returns NotFound for an unknown or revoked code. If it is nil, no code is valid.
 	Invite func(ctx context.Context, room RoomID, code UUID) (Grant, error)
@@ -110,6 +113,9 @@ func NewLocal(cfg LocalConfig) *Local {
 	}
 	l.LimitPeers(cfg.Peers)
 	l.LimitGroups(0)
+	if cfg.Failovers != nil {
+		l.tasks.Go(l.watchFailovers)
+	}
 	return l
 }
 

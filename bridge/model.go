@@ -329,6 +329,9 @@ type Spec struct {
 	// Owner is the AccountIssuer of the user whose stored room this is. The store sets it in RoomRecord.Definition,
 	// because a room that passes to another user keeps its Realm.
 	Owner string `json:"owner,omitempty"`
+
+	// Revision is the version of the stored definition that the room knows. The store sets it in RoomRecord.Definition.
+	Revision Revision `json:"-"`
 }
 
 // Creator identifies the client that creates a room, by user and address.

@@ -51,10 +51,12 @@ func mergeSettings(r rules, other Checkpoint) rules {
 	}
 	if other.Defined != nil && r.decided.Defined.advance(other.Decided.Defined) {
 		r.defined, r.spec.OpenAddress = *other.Defined, other.Spec.OpenAddress
+		r.spec.Revision.Row = other.Spec.Revision.Row
 	}
 	r.spec.LongAbout = r.spec.LongAbout || len(r.spec.About) > MaxAbout
 	if r.decided.Secrets.advance(other.Decided.Secrets) {
 		r.spec.Secrets, r.spec.DefinedSecrets = other.Spec.Secrets, other.Spec.DefinedSecrets
+		r.spec.Revision.Secrets = other.Spec.Revision.Secrets
 		r.secretsVersion++
 	}
 	return r

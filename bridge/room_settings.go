@@ -153,11 +153,12 @@ func (c SetSecrets) apply(r *room, m *member) error {
 		return err
 	}
 	r.spec.Secrets = secrets
-	if m.isService() {
-		r.spec.defineSecrets()
-	}
 	r.secretsVersion++
 	r.decided.Secrets = r.stamp()
+	if m.isService() {
+		r.spec.defineSecrets()
+		r.spec.Revision.Secrets = r.decided.Secrets
+	}
 	r.broadcast(RoomChanged{Room: r.info(), By: m.actorID()})
 	return nil
 }

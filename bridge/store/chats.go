@@ -38,7 +38,7 @@ func scanMessage(r row) (bridge.Said, error) {
 }
 
 // Append implements bridge.History. Until Clear, the room's largest keep applies, so that a change of the configuration
-// deletes no message.
+// deletes no message. It skips a message that an erasure covers, because rooms apply erasures with a delay.
 func (s chats) Append(ctx context.Context, room bridge.RoomID, said bridge.Said, keep int) error {
 	if room == "" || checkText(string(room)) != nil || said.ID.IsZero() {
 		return bridge.Errorf(bridge.BadRequest, "a stored message requires an id and a valid room")
@@ -67,8 +67,10 @@ func (s chats) Append(ctx context.Context, room bridge.RoomID, said bridge.Said,
 				return err
 			}
 		}
-		if err := execQueued(ctx, tx, `INSERT INTO messages (room, number, id, at, body) VALUES ($1, $2, $3, $4, $5)
-			ON CONFLICT (room, id) DO NOTHING`, string(room), number, idText(said.ID), toMicros(said.At), body); err != nil {
+		if err := execQueued(ctx, tx, `INSERT INTO messages (room, number, id, at, body)
+			SELECT CAST($1 AS TEXT), CAST($2 AS BIGINT), CAST($3 AS TEXT), CAST($4 AS BIGINT), CAST($5 AS TEXT)
+			WHERE NOT EXISTS (SELECT 1 FROM erasures WHERE account = $6 AND erasures.at > $4) ON CONFLICT (room, id) DO NOTHING`,
+			string(room), number, idText(said.ID), toMicros(said.At), body, accountText(said.User)); err != nil {
 			return err
 		}
 		return execQueued(ctx, tx, `DELETE FROM messages WHERE room = $1 AND number <=

@@ -53,7 +53,10 @@ func (s checkpoints) Read(ctx context.Context, room bridge.RoomID) (rec bridge.R
 
 // readDefinition adds the stored room of a name to its record.
 func (s checkpoints) readDefinition(ctx context.Context, tx *sql.Tx, room bridge.RoomID, found encryptedTickets, rec *bridge.RoomRecord) error {
-	stored, err := s.scanRoom(tx.QueryRowContext(ctx, `SELECT `+roomColumns+` FROM rooms WHERE id = $1`, string(room)))
+	var scan roomScan
+	var changed int64
+	err := tx.QueryRowContext(ctx, `SELECT `+roomColumns+`, COALESCE((SELECT epoch FROM room_epochs WHERE room = $1 AND scope = ''), 0)
+		FROM rooms WHERE id = $1`, string(room)).Scan(append(scan.columns(), &changed)...)
 	if errors.Is(err, sql.ErrNoRows) {
 		rec.Rekeyed = 0
 		return nil
@@ -61,6 +64,12 @@ func (s checkpoints) readDefinition(ctx context.Context, tx *sql.Tx, room bridge
 	if err != nil {
 		return err
 	}
+	stored, err := scan.room(s.crypt)
+	if err != nil {
+		return err
+	}
+	changed = max(changed, toMicros(stored.Updated))
+	stored.Spec.Revision = bridge.Revision{Row: bridge.Stamp(changed * int64(time.Microsecond)), Secrets: rec.Rekeyed}
 	stored.Spec.Realm, stored.Spec.Owner = stored.Realm(), stored.Creator.Issuer()
 	rec.Definition, rec.DefinedAt = &stored.Spec, stored.Created
 	if rec.Rekeyed != 0 {
@@ -70,14 +79,6 @@ func (s checkpoints) readDefinition(ctx context.Context, tx *sql.Tx, room bridge
 		rec.Bans, err = s.decryptBans(found, room)
 	}
 	return err
-}
-
-func (db *DB) loadSecrets(ctx context.Context, tx *sql.Tx, room bridge.RoomID) (map[bridge.Role]bridge.Secret, error) {
-	var encrypted string
-	if err := tx.QueryRowContext(ctx, `SELECT secrets FROM rooms WHERE id = $1`, string(room)).Scan(&encrypted); err != nil {
-		return nil, err
-	}
-	return db.crypt.decryptSecrets(room, encrypted)
 }
 
 // Replace implements bridge.Checkpoints. It waits for a slow database, but not for one that hangs, so that the next
@@ -92,6 +93,10 @@ func (s checkpoints) Replace(ctx context.Context, room bridge.RoomID, rec bridge
 
 func (s checkpoints) writeRecord(ctx context.Context, room bridge.RoomID, rec bridge.RoomRecord, expires time.Time) (epoch int64, err error) {
 	err = s.writeTx(ctx, "checkpoint", func(ctx context.Context, tx *sql.Tx) error {
+		lost, err := s.lockLostRoom(ctx, tx, rec.Lost)
+		if err != nil {
+			return err
+		}
 		was, next, err := s.lockEpoch(ctx, tx, room, s.scope)
 		if err != nil {
 			return err
@@ -104,23 +109,30 @@ func (s checkpoints) writeRecord(ctx context.Context, room bridge.RoomID, rec br
 		if err := s.advanceEpoch(ctx, tx, room, s.scope, was, epoch); err != nil {
 			return err
 		}
-		if rec.Retired != nil {
-			if err := s.put(ctx, tx, s.retiredHash(room), *rec.Retired, rec.Retired.RetiredExpiry()); err != nil {
-				return err
-			}
-		}
-		if err := s.updateKept(ctx, tx, room, rec); err != nil {
+		if err := s.writeLostRoom(ctx, tx, lost, epoch); err != nil {
 			return err
 		}
-		if err := s.updateBans(ctx, tx, room, rec); err != nil {
-			return err
-		}
-		if rec.Checkpoint == nil {
-			return s.deleteCheckpoint(ctx, tx, room)
-		}
-		return s.put(ctx, tx, s.checkpointHash(room), *rec.Checkpoint, expires)
+		return s.writeCheckpoints(ctx, tx, room, rec, expires)
 	})
 	return epoch, err
+}
+
+func (s checkpoints) writeCheckpoints(ctx context.Context, tx *sql.Tx, room bridge.RoomID, rec bridge.RoomRecord, expires time.Time) error {
+	if rec.Retired != nil {
+		if err := s.put(ctx, tx, s.retiredHash(room), *rec.Retired, rec.Retired.RetiredExpiry()); err != nil {
+			return err
+		}
+	}
+	if err := s.updateKept(ctx, tx, room, rec); err != nil {
+		return err
+	}
+	if err := s.updateBans(ctx, tx, room, rec); err != nil {
+		return err
+	}
+	if rec.Checkpoint == nil {
+		return s.deleteCheckpoint(ctx, tx, room)
+	}
+	return s.put(ctx, tx, s.checkpointHash(room), *rec.Checkpoint, expires)
 }
 
 func (s checkpoints) put(ctx context.Context, tx *sql.Tx, hash string, c bridge.Checkpoint, expires time.Time) error {
@@ -173,15 +185,27 @@ func (db *DB) deleteAndCloseRoom(ctx context.Context, tx *sql.Tx, room bridge.Ro
 }
 
 // stampSecrets makes the running copies of a stored room take the passwords of next, if those differ from the stored ones.
+// Any change advances the epoch, which is the definition's bridge.Revision.
 func (db *DB) stampSecrets(ctx context.Context, tx *sql.Tx, next bridge.Spec) error {
-	if was, err := db.loadSecrets(ctx, tx, next.ID); err != nil || maps.Equal(was, next.Secrets) {
+	var body, encrypted string
+	if err := tx.QueryRowContext(ctx, `SELECT spec, secrets FROM rooms WHERE id = $1`, string(next.ID)).Scan(&body, &encrypted); err != nil {
+		return err
+	}
+	secrets, err := db.crypt.decryptSecrets(next.ID, encrypted)
+	if err != nil {
+		return err
+	}
+	rekeys := !maps.Equal(secrets, next.Secrets)
+	if nextBody, err := encode(next); err != nil || nextBody == body && !rekeys {
 		return err
 	}
 	rec, epoch, err := db.lockEpoch(ctx, tx, next.ID, allClusters)
 	if err != nil {
 		return err
 	}
-	rec.Rekeyed = max(rec.Rekeyed+1, bridge.Stamp(time.Now().UnixNano()))
+	if rekeys {
+		rec.Rekeyed = max(rec.Rekeyed+1, bridge.Stamp(time.Now().UnixNano()))
+	}
 	return db.advanceEpoch(ctx, tx, next.ID, allClusters, rec, epoch)
 }
 

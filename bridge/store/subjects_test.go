@@ -55,7 +55,7 @@ func fillValue(v reflect.Value, n *int) {
 		}
 		if spec, is := v.Addr().Interface().(*bridge.Spec); is {
 			spec.Parent = ""                              // the room of a breakout group is never stored
-			spec.DefinedSecrets, spec.Stored = nil, false // derived when the room opens
+			spec.DefinedSecrets, spec.Stored, spec.Revision = nil, false, bridge.Revision{} // derived when the room opens
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))

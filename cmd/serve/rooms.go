@@ -19,7 +19,7 @@ func startRooms(_ context.Context, s *Server) error {
 		Check:        gate.Check, History: s.db.History(), Checkpoints: s.db.CheckpointsOf(s.cfg.Cluster.Name), Invite: access.CheckInvite(s.db.fallback), Observe: s.observeRoom,
 		Peers: s.cfg.Limits.PeerConnections, Rooms: s.cfg.Limits.Rooms, Unused: s.cfg.Limits.UnusedRooms, Log: slog.New(roomLog{s.log.Handler()}),
 		Memory: s.budgets.memory, CatchUp: bridge.CatchUpLimit{Time: s.cfg.Cluster.CatchUp.Time, Bytes: int(s.cfg.Cluster.CatchUp.Bytes)},
-		ReportCall: s.calls.Report,
+		ReportCall: s.calls.Report, Failovers: s.db.Failovers,
 	}
 	if s.auth.limiter != nil {
 		c.LoginLimiter = s.auth.limiter

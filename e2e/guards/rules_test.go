@@ -214,7 +214,7 @@ func permissions() []permission {
 
 // ofSpec maps each field of bridge.Spec to the rule that covers it, or to "" if it forbids nothing.
 var ofSpec = map[string]string{
-	"ID": "", "Title": "", "About": "", "LongAbout": "", "Attrs": "", "Home": "", "Keep": "", "Inherits": "", "KeepChat": "",
+	"ID": "", "Title": "", "About": "", "LongAbout": "", "Attrs": "", "Home": "", "Keep": "", "Inherits": "", "Revision": "", "KeepChat": "",
 	"Parent": "", "Creator": "", "MaxBitrate": "", "NeverJoined": "", "EmptyTimeout": "", "Ends": "", "Limit": "",
 	"AutoRecord": "", "Consent": "", // TestConsent covers the rule, which restricts recorders
 	"Realm": "", "DefinedSecrets": "", // they restrict grants and SetSecrets; bridge/admission_realm_test.go covers both
