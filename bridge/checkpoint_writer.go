@@ -172,7 +172,8 @@ func (cp *checkpointer) mergeStored(ctx, running context.Context) error {
 		return err
 	}
 	cp.checked.Store(failovers)
-	if cp.lost = todo.definition; todo.awaitChat != nil {
+	cp.lost = todo.definition
+	if todo.awaitChat != nil {
 		todo.awaitChat(running) // see maxRecoveringRooms
 	}
 	return nil

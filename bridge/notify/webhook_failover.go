@@ -89,7 +89,8 @@ func (w *Webhooks) withRecord(ctx context.Context, room bridge.RoomID, f func(*c
 	defer func() {
 		cache.mu.Lock()
 		defer cache.mu.Unlock()
-		if c.users--; c.users == 0 && len(cache.rooms) > maxCachedRecords && !c.state.isRunning() {
+		c.users--
+		if c.users == 0 && len(cache.rooms) > maxCachedRecords && !c.state.isRunning() {
 			cache.events -= len(c.undelivered)
 			delete(cache.rooms, room)
 		}

@@ -54,7 +54,7 @@ func fillValue(v reflect.Value, n *int) {
 			fillValue(v.Field(i), n)
 		}
 		if spec, is := v.Addr().Interface().(*bridge.Spec); is {
-			spec.Parent = ""                              // the room of a breakout group is never stored
+			spec.Parent = ""                                                                // the room of a breakout group is never stored
 			spec.DefinedSecrets, spec.Stored, spec.Revision = nil, false, bridge.Revision{} // derived when the room opens
 		}
 	case reflect.Slice:

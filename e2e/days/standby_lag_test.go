@@ -39,7 +39,8 @@ func (r *numberedReceiver) ServeHTTP(_ http.ResponseWriter, req *http.Request) {
 	if e.Number != r.numbers[e.Room]+1 {
 		r.t.Errorf("%s of room %s has the number %d, after %d", e.Type, e.Room, e.Number, r.numbers[e.Room])
 	}
-	if r.seen[id], r.numbers[e.Room] = true, e.Number; e.Type == "closed" {
+	r.seen[id], r.numbers[e.Room] = true, e.Number
+	if e.Type == "closed" {
 		delete(r.numbers, e.Room)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/store"
 	"dragoman/bridge/store/storetest"
 )
 
@@ -183,5 +184,26 @@ func TestNodeReturnsAfterItsRecordWasPruned(t *testing.T) {
 		n.cut.Store(false)
 		pass(5 * time.Second)
 		w.expectPresent("r", "Ann", "")
+	})
+}
+
+func TestErasedEventsAreNotQueuedAgain(t *testing.T) {
+	inWorld(t, func(w *world) {
+		n := w.start()
+		n.join("r", "Ann")
+		w.clearEvents()
+		w.own.setResponse(func(string, http.Header) int { return http.StatusBadGateway })
+		failOver := w.stopReplication()
+		n.join("r", "Jane", func(r *bridge.JoinRequest) { r.User = "file:jane" })
+		n.join("r", "Ben")
+		pass(time.Second)
+		n.cut.Store(true) // the erasure precedes the node's check
+		failOver()
+		_, _, err := w.db.Erase(w.Context(), store.Person{Users: []bridge.UserID{"file:jane"}})
+		w.must(err)
+		n.cut.Store(false)
+		w.own.setResponse(nil)
+		pass(time.Minute)
+		w.expectEvents(w.own, "gap, joined Ben")
 	})
 }
