@@ -72,6 +72,6 @@ func (*DB) eraseCalls(ctx context.Context, tx *sql.Tx, p *person) ([]step, error
 				return 0, err
 			}
 		}
-		return execCount(ctx, tx, `DELETE FROM call_records WHERE id = $1`, idText(r.ID))
+		return 1, execQueued(ctx, tx, `DELETE FROM call_records WHERE id = $1`, idText(r.ID))
 	}), err
 }

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"slices"
 	"time"
 
@@ -67,43 +66,49 @@ func scanMeetingBody(r row) (m meetingBody, err error) {
 func (db *DB) ExpireMeetings(ctx context.Context, before time.Time) (total int64, err error) {
 	for after := ""; ; {
 		var page []meetingBody
+		var steps []step
 		err := db.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
 			page, err = collect(ctx, tx, scanMeetingBody, `SELECT id, body FROM meetings
 				WHERE id > $1 AND series IS NULL AND created < $2 ORDER BY id LIMIT 200`, after, toMicros(before))
+			if err != nil {
+				return err
+			}
+			var ended []string
+			for _, m := range page {
+				if m.endedBefore(before) {
+					ended = append(ended, idText(m.id))
+				}
+			}
+			steps, err = db.planMeetingSteps(ctx, tx, ended, func(ctx context.Context, tx *sql.Tx, locked []persist.Meeting) (int64, error) {
+				return db.expireMeetings(ctx, tx, locked, before)
+			})
 			return err
 		})
 		if err != nil || len(page) == 0 {
 			return total, err
 		}
-		for _, m := range page {
-			if after = idText(m.id); !m.endedBefore(before) {
-				continue
-			}
-			switch err := db.expireMeeting(ctx, m.id, before); {
-			case err == nil:
-				total++
-			case !errors.Is(err, errNotOver) && bridge.CodeOf(err) != bridge.NotFound:
-				return total, err
-			}
+		n, err := db.runSteps(ctx, noLock, steps)
+		total += n
+		if err != nil {
+			return total, err
 		}
+		after = idText(page[len(page)-1].id)
 	}
 }
 
-var errNotOver = errors.New("the meeting is not over")
-
-// expireMeeting deletes a meeting unless it was just changed, or one of its occurrences was moved to a later time.
-func (db *DB) expireMeeting(ctx context.Context, id persist.MeetingID, before time.Time) error {
-	return db.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
-		if _, err := (meetings{db}).lock(ctx, tx, id); err != nil {
-			return err
-		}
-		all, err := collect(ctx, tx, scanMeetingBody, `SELECT id, body FROM meetings WHERE id = $1 OR series = $1`, idText(id))
-		if err != nil {
-			return err
-		}
-		if slices.ContainsFunc(all, func(m meetingBody) bool { return !m.endedBefore(before) }) {
-			return callerError{errNotOver}
-		}
-		return meetings{db}.deleteMeeting(ctx, tx, id)
+// expireMeetings deletes locked meetings, except those that were just changed, or have an occurrence that was moved to a
+// later time.
+func (db *DB) expireMeetings(ctx context.Context, tx *sql.Tx, locked []persist.Meeting, before time.Time) (int64, error) {
+	var ids []string
+	for _, m := range locked {
+		ids = append(ids, idText(m.ID))
+	}
+	parts, err := collectIn(ctx, tx, scanMeetingBody, `SELECT COALESCE(series, id), body FROM meetings WHERE id IN (%[1]s) OR series IN (%[1]s)`, ids)
+	if err != nil {
+		return 0, err
+	}
+	over := slices.DeleteFunc(locked, func(m persist.Meeting) bool {
+		return slices.ContainsFunc(parts, func(part meetingBody) bool { return part.id == m.ID && !part.endedBefore(before) })
 	})
+	return int64(len(over)), db.deleteMeetings(ctx, tx, over)
 }

@@ -95,9 +95,9 @@ func (s grants) Delete(ctx context.Context, id bridge.GrantID) error {
 }
 
 func deleteGrant(ctx context.Context, tx *sql.Tx, id bridge.GrantID) error {
-	_, err := tx.ExecContext(ctx, `DELETE FROM tickets WHERE hash IN (SELECT ticket FROM grants WHERE id = $1)`, string(id))
+	err := execQueued(ctx, tx, `DELETE FROM tickets WHERE hash IN (SELECT ticket FROM grants WHERE id = $1)`, string(id))
 	if err == nil {
-		_, err = tx.ExecContext(ctx, `DELETE FROM grants WHERE id = $1`, string(id))
+		err = execQueued(ctx, tx, `DELETE FROM grants WHERE id = $1`, string(id))
 	}
 	return err
 }
@@ -159,6 +159,6 @@ func (p *person) exportStreamKeys(ctx context.Context, tx *sql.Tx) (any, error) 
 func (*DB) eraseStreamKeys(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findStreamKeys(ctx, tx, p)
 	return planSteps(found, func(ctx context.Context, tx *sql.Tx, k persist.StreamKey) (int64, error) {
-		return execCount(ctx, tx, `DELETE FROM stream_keys WHERE id = $1`, idText(k.ID))
+		return 1, execQueued(ctx, tx, `DELETE FROM stream_keys WHERE id = $1`, idText(k.ID))
 	}), err
 }

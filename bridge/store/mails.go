@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"database/sql"
-	"errors"
 	"slices"
 	"time"
 
@@ -219,16 +218,15 @@ func (s mails) Drop(ctx context.Context, id string) error {
 
 // dropLetter also deletes the body with its last queued mail.
 func (s mails) dropLetter(ctx context.Context, tx *sql.Tx, id string) error {
-	var mail string
-	err := tx.QueryRowContext(ctx, `SELECT id FROM mails WHERE id = (SELECT mail FROM letters WHERE id = $1)`+s.forUpdate, id).Scan(&mail)
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil
+	const body = `(SELECT mail FROM letters WHERE id = $1)`
+	for _, statement := range []string{
+		`SELECT id FROM mails WHERE id = ` + body + s.forUpdate,
+		`DELETE FROM mails WHERE id = ` + body + ` AND NOT EXISTS (SELECT 1 FROM letters WHERE mail = mails.id AND id <> $1)`,
+		`DELETE FROM letters WHERE id = $1`,
+	} {
+		if err := execQueued(ctx, tx, statement, id); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		_, err = tx.ExecContext(ctx, `DELETE FROM letters WHERE id = $1`, id)
-	}
-	if err == nil {
-		_, err = tx.ExecContext(ctx, `DELETE FROM mails WHERE id = $1 AND NOT EXISTS (SELECT 1 FROM letters WHERE mail = $1)`, mail)
-	}
-	return err
+	return nil
 }

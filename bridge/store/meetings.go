@@ -241,6 +241,15 @@ func (s meetings) lock(ctx context.Context, tx *sql.Tx, id persist.MeetingID) (m
 }
 
 func (s meetings) update(ctx context.Context, tx *sql.Tx, m, was *persist.Meeting) error {
+	if err := writeMeeting(ctx, tx, m, was); err != nil {
+		return err
+	}
+	return s.updateRoom(ctx, tx, m.Room)
+}
+
+// writeMeeting updates a locked meeting without its room. It needs no round trip.
+func writeMeeting(ctx context.Context, tx *sql.Tx, m, was *persist.Meeting) error {
+	ctx = asQueued(ctx)
 	if err := checkMeeting(m); err != nil {
 		return err
 	}
@@ -249,9 +258,6 @@ func (s meetings) update(ctx context.Context, tx *sql.Tx, m, was *persist.Meetin
 		return err
 	}
 	if _, err := tx.ExecContext(ctx, `UPDATE meetings SET invited = $1, body = $2 WHERE id = $3`, m.Invited, stored, idText(m.ID)); err != nil {
-		return err
-	}
-	if err := s.updateRoom(ctx, tx, m.Room); err != nil {
 		return err
 	}
 	if !slices.Equal(m.Attendees, was.Attendees) {
@@ -271,15 +277,11 @@ func (s meetings) update(ctx context.Context, tx *sql.Tx, m, was *persist.Meetin
 // Delete implements persist.Meetings.
 func (s meetings) Delete(ctx context.Context, id persist.MeetingID) error {
 	return s.writeTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
-		return s.deleteMeetingWith(ctx, tx, id, s.deleteAndCloseRoom)
+		return s.deleteMeeting(ctx, tx, id)
 	})
 }
 
 func (s meetings) deleteMeeting(ctx context.Context, tx *sql.Tx, id persist.MeetingID) error {
-	return s.deleteMeetingWith(ctx, tx, id, s.deleteRoom)
-}
-
-func (s meetings) deleteMeetingWith(ctx context.Context, tx *sql.Tx, id persist.MeetingID, deleteRoom func(context.Context, *sql.Tx, bridge.RoomID) error) error {
 	m, err := s.lock(ctx, tx, id)
 	if err != nil {
 		return err
@@ -291,7 +293,7 @@ func (s meetings) deleteMeetingWith(ctx context.Context, tx *sql.Tx, id persist.
 	if err != nil || n > 0 {
 		return err
 	}
-	return deleteRoom(ctx, tx, m.Room.Spec.ID)
+	return s.deleteAndCloseRoom(ctx, tx, m.Room.Spec.ID)
 }
 
 // Favor implements persist.Meetings.

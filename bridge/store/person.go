@@ -158,8 +158,9 @@ const erasureLife = 24 * time.Hour
 // or changed records. The caller must then call Scrub.
 //
 // It searches each table without a lock, and changes the records in short transactions. After a failure, a second call
-// finds the remaining records.
-func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts, err error) {
+// finds the remaining records. The functions beforeAccounts run when only the accounts remain, because a second call
+// cannot find a deleted account by its address.
+func (db *DB) Erase(ctx context.Context, who Person, beforeAccounts ...func(covered Person) error) (covered Person, all Counts, err error) {
 	p, err := db.prepareErasure(ctx, who)
 	if err != nil {
 		return covered, nil, err
@@ -170,6 +171,11 @@ func (db *DB) Erase(ctx context.Context, who Person) (covered Person, all Counts
 	for _, t := range tables() {
 		if t.erase == nil {
 			continue
+		}
+		for i := 0; t.name == "accounts" && i < len(beforeAccounts); i++ {
+			if err := beforeAccounts[i](p.Person); err != nil {
+				return p.Person, nil, err
+			}
 		}
 		n, err := db.eraseTable(ctx, t, p)
 		if err != nil {
@@ -221,7 +227,7 @@ func erasureTime(erased persist.Erasures, user bridge.UserID, name string) time.
 
 func addErasures(ctx context.Context, tx *sql.Tx, ids []string) error {
 	for _, id := range ids {
-		if _, err := tx.ExecContext(ctx, `INSERT INTO erasures (account, at) VALUES ($1, $2)
+		if err := execQueued(ctx, tx, `INSERT INTO erasures (account, at) VALUES ($1, $2)
 			ON CONFLICT (account) DO UPDATE SET at = excluded.at`, id, toMicros(time.Now())); err != nil {
 			return err
 		}
@@ -278,7 +284,7 @@ func eraseByAccount(query, statement string) func(*DB, context.Context, *sql.Tx,
 				return nil, err
 			}
 			steps = append(steps, planSteps(keys, func(ctx context.Context, tx *sql.Tx, key string) (int64, error) {
-				return execCount(ctx, tx, statement, account, key)
+				return 1, execQueued(ctx, tx, statement, account, key)
 			})...)
 		}
 		return steps, nil

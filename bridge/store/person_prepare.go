@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"slices"
 	"time"
 
 	"dragoman/bridge/persist"
@@ -34,13 +35,17 @@ func (db *DB) prepareErasure(ctx context.Context, who Person) (p *person, err er
 // DeactivateInvites deactivates the invites that an account has issued up to its revocation. Erase removes their issuer,
 // which would make them valid again.
 func (db *DB) DeactivateInvites(ctx context.Context, creator persist.AccountID, revoked time.Time) error {
-	return db.writeTx(ctx, "invite", func(ctx context.Context, tx *sql.Tx) error {
-		all, err := collect(ctx, tx, scanInvite, `SELECT `+inviteColumns+` FROM invites WHERE creator = $1`, idText(creator))
-		for _, i := range all {
-			if err == nil && !i.Grant().Issued.After(revoked) {
-				err = deactivateInvite(ctx, tx, i)
-			}
-		}
+	var all []persist.Invite
+	err := db.readOnce(ctx, "invite", func(ctx context.Context, tx *sql.Tx) (err error) {
+		all, err = collect(ctx, tx, scanInvite, `SELECT `+inviteColumns+` FROM invites WHERE creator = $1 AND active`, idText(creator))
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(i persist.Invite) bool { return i.Grant().Issued.After(revoked) })
+	_, err = db.runSteps(ctx, noLock, planSteps(all, func(ctx context.Context, tx *sql.Tx, i persist.Invite) (int64, error) {
+		return 1, deactivateInvite(ctx, tx, i)
+	}))
+	return err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
-	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -52,7 +51,7 @@ func (p *person) exportMessages(ctx context.Context, tx *sql.Tx) (any, error) {
 func (*DB) eraseMessages(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findMessages(ctx, tx, p)
 	return planSteps(found, func(ctx context.Context, tx *sql.Tx, m sentMessage) (int64, error) {
-		return execCount(ctx, tx, `DELETE FROM messages WHERE room = $1 AND id = $2`, m.Room, m.ID)
+		return 1, execQueued(ctx, tx, `DELETE FROM messages WHERE room = $1 AND id = $2`, m.Room, m.ID)
 	}), err
 }
 
@@ -91,31 +90,28 @@ func (p *person) exportMeetings(ctx context.Context, tx *sql.Tx) (any, error) {
 // eraseMeetings deletes the meetings that the person has created, and removes the person from the others.
 func (db *DB) eraseMeetings(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findMeetings(ctx, tx, p)
-	return planSteps(found, func(ctx context.Context, tx *sql.Tx, own ownMeeting) (int64, error) {
-		m, err := meetings{db}.lock(ctx, tx, own.ID)
-		switch {
-		case err != nil: // an exception is deleted with its series
-		case p.hasAccount(m.Creator):
-			err = meetings{db}.deleteMeeting(ctx, tx, m.ID)
-		default:
-			err = db.removeFromMeeting(ctx, tx, m.ID, p)
-		}
-		return 1, ignoreNoRows(err)
-	}), err
-}
-
-func ignoreNoRows(err error) error {
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil
-	}
-	return err
-}
-
-func (db *DB) removeFromMeeting(ctx context.Context, tx *sql.Tx, id persist.MeetingID, p *person) error {
-	was, err := meetings{db}.lock(ctx, tx, id)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	var ids []string
+	for _, m := range found {
+		ids = append(ids, idText(m.ID))
+	}
+	return db.planMeetingSteps(ctx, tx, ids, func(ctx context.Context, tx *sql.Tx, locked []persist.Meeting) (int64, error) {
+		var own []persist.Meeting
+		for _, m := range locked {
+			if p.hasAccount(m.Creator) {
+				own = append(own, m)
+			} else if err := p.removeFromMeeting(ctx, tx, m); err != nil {
+				return 0, err
+			}
+		}
+		return int64(len(locked)), db.deleteMeetings(ctx, tx, own)
+	})
+}
+
+// removeFromMeeting removes the person from a locked meeting.
+func (p *person) removeFromMeeting(ctx context.Context, tx *sql.Tx, was persist.Meeting) (err error) {
 	m := was
 	m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return p.hasAccount(a.Account) || p.hasMail(a.Mail) })
 	m.Invited = len(m.Attendees)
@@ -130,7 +126,7 @@ func (db *DB) removeFromMeeting(ctx context.Context, tx *sql.Tx, id persist.Meet
 			return err
 		}
 	}
-	return meetings{db}.update(ctx, tx, &m, &was)
+	return writeMeeting(ctx, tx, &m, &was)
 }
 
 // attendance is a person's entry in the attendee list of a meeting.
@@ -155,27 +151,47 @@ func findAttendance(ctx context.Context, tx *sql.Tx, p *person) ([]attendance, e
 		return a, err
 	}, func(a attendance) bool { return p.hasAccount(a.account) || p.hasMail(a.Mail) },
 		`SELECT meeting, account, name, mail, answer FROM attendees ORDER BY meeting, position`)
+	return found, err
+}
+
+func listMeetingIDs(found []attendance) (ids []string) {
+	for _, a := range found {
+		ids = append(ids, idText(a.Meeting))
+	}
+	return ids
+}
+
+func (p *person) exportAttendance(ctx context.Context, tx *sql.Tx) (any, error) {
+	found, err := findAttendance(ctx, tx, p)
+	if err != nil {
+		return nil, err
+	}
+	bodies, err := collectIn(ctx, tx, scanMeetingBody, `SELECT id, body FROM meetings WHERE id IN (%s)`, listMeetingIDs(found))
+	byID := map[persist.MeetingID]body{}
+	for _, m := range bodies {
+		byID[m.id] = m.body
+	}
 	for i := range found {
-		a := &found[i]
-		m, err := scanMeetingBody(tx.QueryRowContext(ctx, `SELECT id, body FROM meetings WHERE id = $1`, idText(a.Meeting)))
-		if err != nil {
-			return nil, err
-		}
+		a, m := &found[i], byID[found[i].Meeting]
 		a.Title, a.Starts = m.Title, m.Starts
 		a.Contacts, _ = p.splitContacts(m.Attrs)
 	}
 	return found, err
 }
 
-func (p *person) exportAttendance(ctx context.Context, tx *sql.Tx) (any, error) {
-	return findAttendance(ctx, tx, p)
-}
-
 func (db *DB) eraseAttendance(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findAttendance(ctx, tx, p)
-	return planSteps(found, func(ctx context.Context, tx *sql.Tx, a attendance) (int64, error) {
-		return 1, ignoreNoRows(db.removeFromMeeting(ctx, tx, a.Meeting, p))
-	}), err
+	if err != nil {
+		return nil, err
+	}
+	return db.planMeetingSteps(ctx, tx, listMeetingIDs(found), func(ctx context.Context, tx *sql.Tx, locked []persist.Meeting) (int64, error) {
+		for _, m := range locked {
+			if err := p.removeFromMeeting(ctx, tx, m); err != nil {
+				return 0, err
+			}
+		}
+		return int64(len(locked)), nil
+	})
 }
 
 func (p *person) exportRooms(ctx context.Context, tx *sql.Tx) (any, error) {
@@ -188,12 +204,20 @@ func (p *person) exportRooms(ctx context.Context, tx *sql.Tx) (any, error) {
 
 func (db *DB) eraseRooms(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := collectFor(ctx, tx, scanText, `SELECT id FROM rooms WHERE creator = $1`, p.accounts)
-	return planSteps(found, func(ctx context.Context, tx *sql.Tx, id string) (int64, error) {
-		creator, err := scanText(tx.QueryRowContext(ctx, `SELECT creator FROM rooms WHERE id = $1`+db.forUpdate, id))
-		if err != nil || !slices.Contains(p.accounts, creator) {
-			return 0, ignoreNoRows(err)
+	return planGroups(found, func(ctx context.Context, tx *sql.Tx, ids []string) (int64, error) {
+		var own []string
+		_, err := collectIn(ctx, tx, func(r row) (id string, err error) {
+			var creator string
+			err = r.Scan(&id, &creator)
+			if slices.Contains(p.accounts, creator) {
+				own = append(own, id)
+			}
+			return id, err
+		}, `SELECT id, creator FROM rooms WHERE id IN (%s) ORDER BY id`+db.forUpdate, ids)
+		if err != nil {
+			return 0, err
 		}
-		return 1, db.deleteRoom(ctx, tx, bridge.RoomID(id))
+		return int64(len(own)), db.deleteRooms(ctx, tx, own)
 	}), err
 }
 
@@ -232,7 +256,7 @@ func (p *person) exportLetters(ctx context.Context, tx *sql.Tx) (any, error) {
 func (*DB) eraseLetters(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findLetters(ctx, tx, p)
 	steps := planSteps(found, func(ctx context.Context, tx *sql.Tx, l letter) (int64, error) {
-		return execCount(ctx, tx, `DELETE FROM letters WHERE id = $1`, l.id)
+		return 1, execQueued(ctx, tx, `DELETE FROM letters WHERE id = $1`, l.id)
 	})
 	return append(steps, func(ctx context.Context, tx *sql.Tx) (int64, error) { return 0, dropUnusedBodies(ctx, tx) }), err
 }
@@ -275,16 +299,29 @@ func (p *person) exportMails(ctx context.Context, tx *sql.Tx) (any, error) {
 // eraseMails removes the person from the invitations that are queued for the other attendees.
 func (db *DB) eraseMails(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findInvitations(ctx, tx, p)
-	return planSteps(found, func(ctx context.Context, tx *sql.Tx, m queuedInvitation) (int64, error) {
-		var b mailBody
-		if err := tx.QueryRowContext(ctx, `SELECT body FROM mails WHERE id = $1`+db.forUpdate, m.id).Scan(jsonScanner{&b}); err != nil {
-			return 0, ignoreNoRows(err)
+	var ids []string
+	for _, m := range found {
+		ids = append(ids, m.id)
+	}
+	type mail struct {
+		id string
+		mailBody
+	}
+	return planGroups(ids, func(ctx context.Context, tx *sql.Tx, ids []string) (int64, error) {
+		locked, err := collectIn(ctx, tx, func(r row) (m mail, err error) {
+			err = r.Scan(&m.id, jsonScanner{&m.mailBody})
+			return m, err
+		}, `SELECT id, body FROM mails WHERE id IN (%s) ORDER BY id`+db.forUpdate, ids)
+		for _, m := range locked {
+			m.Calendar = p.removeFromCalendar(m.Calendar)
+			text, err := encode(m.mailBody)
+			if err == nil {
+				err = execQueued(ctx, tx, `UPDATE mails SET body = $1 WHERE id = $2`, text, m.id)
+			}
+			if err != nil {
+				return 0, err
+			}
 		}
-		b.Calendar = p.removeFromCalendar(b.Calendar)
-		text, err := encode(b)
-		if err != nil {
-			return 0, err
-		}
-		return execCount(ctx, tx, `UPDATE mails SET body = $1 WHERE id = $2`, text, m.id)
+		return int64(len(locked)), err
 	}), err
 }

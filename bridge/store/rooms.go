@@ -224,27 +224,35 @@ func (s rooms) UndoCreate(ctx context.Context, id bridge.RoomID) error {
 
 // deleteRoom deletes a room and all rows that refer to it.
 func (db *DB) deleteRoom(ctx context.Context, tx *sql.Tx, id bridge.RoomID) error {
-	if err := db.deleteCheckpoint(ctx, tx, id); err != nil {
+	if err := db.deleteRoomReferences(ctx, tx, id); err != nil {
 		return err
-	}
-	if err := db.deleteBans(ctx, tx, id); err != nil {
-		return err
-	}
-	if err := db.deleteRoomData(ctx, tx, id); err != nil {
-		return err
-	}
-	// The operator's credentials must not admit to a later room of the same name. An application deletes its own.
-	for _, rows := range []string{
-		`tickets WHERE hash IN (SELECT ticket FROM grants WHERE room = $1)`, `grants WHERE room = $1`,
-		`dial_ins WHERE room = $1`, `stream_keys WHERE room = $1 AND dialect = ''`,
-	} {
-		if _, err := tx.ExecContext(ctx, `DELETE FROM `+rows, string(id)); err != nil {
-			return err
-		}
 	}
 	n, err := execCount(ctx, tx, `DELETE FROM rooms WHERE id = $1`, string(id))
 	if err == nil && n == 0 {
 		return sql.ErrNoRows
 	}
 	return err
+}
+
+// deleteRoomReferences deletes the rows that refer to a room without a foreign key. It needs no round trip.
+func (db *DB) deleteRoomReferences(ctx context.Context, tx *sql.Tx, id bridge.RoomID) error {
+	if err := db.deleteCheckpoint(ctx, tx, id); err != nil {
+		return err
+	}
+	if err := db.deleteBans(ctx, tx, id); err != nil {
+		return err
+	}
+	if err := deleteTicket(ctx, tx, db.keptHash(id)); err != nil {
+		return err
+	}
+	// The operator's credentials must not admit to a later room of the same name. An application deletes its own.
+	for _, rows := range []string{
+		`tickets WHERE hash IN (SELECT ticket FROM grants WHERE room = $1)`, `grants WHERE room = $1`,
+		`dial_ins WHERE room = $1`, `stream_keys WHERE room = $1 AND dialect = ''`, `chats WHERE room = $1`, `peerings WHERE room = $1`,
+	} {
+		if err := execQueued(ctx, tx, `DELETE FROM `+rows, string(id)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -116,7 +116,7 @@ func (db *DB) encryptColumn(ctx context.Context, table string, c encryptedColumn
 		after = page[len(page)-1][0]
 		_, err = db.runSteps(ctx, noLock, planSteps(page, func(ctx context.Context, tx *sql.Tx, v [2]string) (int64, error) {
 			if value, index, err := decryptWith(db.crypt.keys, c.place+v[0], v[1]); err == nil && index > 0 {
-				return execCount(ctx, tx, update, db.crypt.keys[0].encrypt(c.place+v[0], value), v[0], v[1])
+				return 1, execQueued(ctx, tx, update, db.crypt.keys[0].encrypt(c.place+v[0], value), v[0], v[1])
 			}
 			return 0, nil
 		}))
@@ -253,7 +253,7 @@ func (c encryptedColumn) visit(ctx context.Context, tx *sql.Tx, table string, ke
 			if to == nil || slices.Equal(keys[index].raw, to.raw) {
 				continue
 			}
-			if _, err := tx.ExecContext(ctx, update, to.encrypt(c.place+after, value), after); err != nil {
+			if err := execQueued(ctx, tx, update, to.encrypt(c.place+after, value), after); err != nil {
 				return err
 			}
 		}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"maps"
 	"slices"
+	"strings"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -19,40 +19,60 @@ import (
 type ownNote struct {
 	Recording string `json:"recording"`
 	recording.Note
+
+	account string
 }
 
+const selectOwnNotes = `SELECT recording, account, body FROM recording_notes `
+
 func scanOwnNote(r row) (n ownNote, err error) {
-	err = r.Scan(&n.Recording, jsonScanner{&n.Note})
+	err = r.Scan(&n.Recording, &n.account, jsonScanner{&n.Note})
 	return n, err
 }
 
+// noteAuthor is a participant of a recording.
+type noteAuthor struct {
+	recording   string
+	participant bridge.ParticipantID
+}
+
+func (n ownNote) author() noteAuthor { return noteAuthor{n.Recording, n.Participant} }
+
 func findNotes(ctx context.Context, tx *sql.Tx, p *person) ([]ownNote, error) {
-	all, err := collectFor(ctx, tx, scanOwnNote, `SELECT recording, body FROM recording_notes
+	all, err := collectFor(ctx, tx, scanOwnNote, selectOwnNotes+`
 		WHERE account = $1 OR (recording, participant) IN
 		(SELECT recording, participant FROM recording_notes WHERE participant <> '' AND account = $1) ORDER BY at, id`, p.accounts)
 	if err != nil || len(p.Guests) == 0 {
 		return all, err
 	}
-	named, err := collectIf(ctx, tx, scanOwnNote, func(n ownNote) bool { return p.hasGuest(n.Name) }, `SELECT recording, body FROM recording_notes n
+	named, err := collectIf(ctx, tx, scanOwnNote, func(n ownNote) bool { return p.hasGuest(n.Name) }, selectOwnNotes+`n
 		WHERE account = '' AND NOT EXISTS (SELECT 1 FROM recording_notes a
 		WHERE a.recording = n.recording AND a.id = 'account ' || n.participant AND a.account <> '') ORDER BY at, id`)
-	others, otherErr := findRenamedNotes(ctx, tx, p, named)
-	return slices.Concat(all, named, others), errors.Join(err, otherErr)
+	others, otherErr := findAuthorsNotes(ctx, tx, named, ` ORDER BY at, id`)
+	renamed := slices.DeleteFunc(others, func(n ownNote) bool { return p.hasGuest(n.Name) })
+	return slices.Concat(all, named, renamed), errors.Join(err, otherErr)
 }
 
-// findRenamedNotes returns the notes that the authors of a guest's notes have under other names.
-func findRenamedNotes(ctx context.Context, tx *sql.Tx, p *person, named []ownNote) (all []ownNote, err error) {
-	seen := map[string]bool{}
-	for _, n := range named {
-		if key := n.Recording + n.Participant.String(); !n.Participant.IsZero() && !seen[key] {
-			seen[key] = true
-			found, err := collect(ctx, tx, scanOwnNote, `SELECT recording, body FROM recording_notes
-				WHERE recording = $1 AND participant = $2 ORDER BY at, id`, n.Recording, idText(n.Participant))
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, slices.DeleteFunc(found, func(n ownNote) bool { return p.hasGuest(n.Name) })...)
+// findAuthorsNotes returns all notes of the participants who have written the given ones. suffix ends each query.
+func findAuthorsNotes(ctx context.Context, tx *sql.Tx, written []ownNote, suffix string) (all []ownNote, _ error) {
+	var authors []noteAuthor
+	seen := map[noteAuthor]bool{}
+	for _, n := range written {
+		if !n.Participant.IsZero() && !seen[n.author()] {
+			seen[n.author()], authors = true, append(authors, n.author())
 		}
+	}
+	for group := range slices.Chunk(authors, groupSize) {
+		var args arguments
+		var conditions []string
+		for _, a := range group {
+			conditions = append(conditions, `recording = `+args.add(a.recording)+` AND participant = `+args.add(idText(a.participant)))
+		}
+		found, err := collect(ctx, tx, scanOwnNote, selectOwnNotes+`WHERE (`+strings.Join(conditions, ` OR `)+`)`+suffix, args.all...)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
 	}
 	return all, nil
 }
@@ -61,58 +81,73 @@ func (p *person) exportNotes(ctx context.Context, tx *sql.Tx) (any, error) {
 	return findNotes(ctx, tx, p)
 }
 
-// eraseNotes has one step for each recording, because a participant's notes are found through each other.
-func (*DB) eraseNotes(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
+// eraseNotes erases one note of each participant last, because a second run finds the participant's other notes through it.
+func (db *DB) eraseNotes(ctx context.Context, tx *sql.Tx, p *person) ([]step, error) {
 	found, err := findNotes(ctx, tx, p)
-	byRecording := map[string][]recording.Note{}
+	var first, last []ownNote
+	seen, hasLast := map[[2]string]bool{}, map[noteAuthor]bool{}
 	for _, n := range found {
-		byRecording[n.Recording] = append(byRecording[n.Recording], n.Note)
+		key := [2]string{n.Recording, n.ID}
+		identifies := slices.Contains(p.accounts, n.account) || n.account == "" && p.hasGuest(n.Name)
+		switch {
+		case seen[key] || n.isErased():
+		case identifies && !n.Participant.IsZero() && !hasLast[n.author()]:
+			hasLast[n.author()], last = true, append(last, n)
+		default:
+			first = append(first, n)
+		}
+		seen[key] = true
 	}
-	return planSteps(slices.Sorted(maps.Keys(byRecording)), func(ctx context.Context, tx *sql.Tx, id string) (int64, error) {
-		return eraseNotesOf(ctx, tx, id, byRecording[id])
-	}), err
+	return append(planSteps(first, eraseNote), planGroups(last, db.eraseAuthors)...), err
 }
 
-// eraseNotesOf erases the given notes of a recording, and those that their participants have added since.
-func eraseNotesOf(ctx context.Context, tx *sql.Tx, parent string, found []recording.Note) (total int64, err error) {
-	all, participants := map[string]recording.Note{}, map[string]bool{}
-	for _, n := range found {
-		all[n.ID], participants[idText(n.Participant)] = n, true
+// eraseAuthors erases the remaining notes of the participants who have written the given ones, also those added since the search.
+func (db *DB) eraseAuthors(ctx context.Context, tx *sql.Tx, written []ownNote) (total int64, _ error) {
+	// The condition omits the erased turns of a speaker, which may be thousands.
+	left, err := findAuthorsNotes(ctx, tx, written, ` AND (kind <> 'speaker' OR account <> '' OR body LIKE '%"name":%')`+db.forUpdate)
+	if err != nil {
+		return 0, err
 	}
-	delete(participants, "")
-	for id := range participants {
-		own, err := collect(ctx, tx, scanOwnNote, `SELECT recording, body FROM recording_notes WHERE recording = $1 AND participant = $2`, parent, id)
+	for _, n := range slices.DeleteFunc(left, ownNote.isErased) {
+		erased, err := eraseNote(ctx, tx, n)
 		if err != nil {
 			return 0, err
 		}
-		for _, n := range own {
-			all[n.ID] = n.Note
-		}
-	}
-	for _, n := range all {
-		deleted, err := eraseNote(ctx, tx, parent, n)
-		if err != nil {
-			return 0, err
-		}
-		total += deleted
+		total += erased
 	}
 	return total, nil
 }
 
+// isErased reports whether a note is what an erasure leaves behind.
+func (n ownNote) isErased() bool {
+	return (n.Kind == recording.SpeakerNote || n.Kind == recording.AccountNote) && n.account == "" && n.Name == ""
+}
+
 // eraseNote keeps a speaker's turn without the name. The player would otherwise attribute it to the previous speaker.
-func eraseNote(ctx context.Context, tx *sql.Tx, parent string, n recording.Note) (int64, error) {
-	deleted, err := execCount(ctx, tx, `DELETE FROM recording_notes WHERE recording = $1 AND id = $2`, parent, n.ID)
-	if err != nil || deleted == 0 {
+func eraseNote(ctx context.Context, tx *sql.Tx, n ownNote) (int64, error) {
+	if err := execQueued(ctx, tx, `DELETE FROM recording_notes WHERE recording = $1 AND id = $2 AND kind <> 'speaker'`, n.Recording, n.ID); err != nil {
 		return 0, err
 	}
-	var left []recording.Note
 	if n.Kind == recording.SpeakerNote {
-		left = append(left, anonymizeNote(n))
+		body, err := encode(anonymizeNote(n.Note))
+		if err == nil {
+			err = execQueued(ctx, tx, `UPDATE recording_notes SET account = '', body = $3 WHERE recording = $1 AND id = $2`, n.Recording, n.ID, body)
+		}
+		if err != nil {
+			return 0, err
+		}
 	}
-	if !n.Participant.IsZero() {
-		left = append(left, recording.NewAccountNote(bridge.Participant{ID: n.Participant}))
+	if n.Participant.IsZero() {
+		return 1, nil
 	}
-	return deleted, insertNotes(ctx, tx, parent, left)
+	mark := recording.NewAccountNote(bridge.Participant{ID: n.Participant})
+	body, err := encode(mark)
+	if err != nil {
+		return 0, err
+	}
+	return 1, execQueued(ctx, tx, `INSERT INTO recording_notes (recording, id, kind, participant, account, at, body)
+		SELECT id, $2, $3, $4, '', CAST($5 AS BIGINT), $6 FROM recordings WHERE id = $1 AND phase <> 'deleted' ON CONFLICT (recording, id) DO NOTHING`,
+		n.Recording, mark.ID, string(mark.Kind), idText(mark.Participant), toMicros(mark.At), body)
 }
 
 func anonymizeNote(n recording.Note) recording.Note {

@@ -49,19 +49,18 @@ func (t *roomTransfer) passRoom(ctx context.Context) error {
 	return err
 }
 
-func scanMeetingID(r row) (id persist.MeetingID, err error) {
-	err = r.Scan(idScanner{&id})
-	return id, err
-}
-
 func (t *roomTransfer) passMeetings(ctx context.Context) error {
 	organizer, err := t.findOrganizer(ctx)
 	if err != nil {
 		return err
 	}
-	ids, err := collect(ctx, t.tx, scanMeetingID, `SELECT id FROM meetings WHERE room = $1 ORDER BY created, id`, string(t.room))
-	for _, id := range ids {
-		if err := t.passMeeting(ctx, id, organizer); err != nil {
+	ids, err := collect(ctx, t.tx, scanText, `SELECT id FROM meetings WHERE room = $1 ORDER BY created, id`, string(t.room))
+	if err != nil {
+		return err
+	}
+	locked, err := t.db.lockMeetings(ctx, t.tx, ids)
+	for _, m := range locked {
+		if err := t.passMeeting(ctx, m, organizer); err != nil {
 			return err
 		}
 	}
@@ -78,11 +77,10 @@ func (t *roomTransfer) findOrganizer(ctx context.Context) (persist.Contact, erro
 	return t.To.Contact, err
 }
 
-func (t *roomTransfer) passMeeting(ctx context.Context, id persist.MeetingID, organizer persist.Contact) error {
-	was, err := meetings{t.db}.lock(ctx, t.tx, id)
+func (t *roomTransfer) passMeeting(ctx context.Context, was persist.Meeting, organizer persist.Contact) error {
 	organizes := t.From.HasMail(was.Organizer.Mail) && !t.IsOnePerson()
-	if err != nil || was.Creator != t.From.Account() && !organizes {
-		return err
+	if was.Creator != t.From.Account() && !organizes {
+		return nil
 	}
 	m := was
 	m.Creator, m.UpdatedBy, m.Updated, m.Organizer = t.To.Account(), t.To.Account(), time.Now(), organizer
@@ -92,13 +90,13 @@ func (t *roomTransfer) passMeeting(ctx context.Context, id persist.MeetingID, or
 			return err
 		}
 	}
-	if _, err := t.tx.ExecContext(ctx, `UPDATE meetings SET creator = $1 WHERE id = $2`, idText(m.Creator), idText(id)); err != nil {
+	if err := execQueued(ctx, t.tx, `UPDATE meetings SET creator = $1 WHERE id = $2`, idText(m.Creator), idText(m.ID)); err != nil {
 		return err
 	}
 	if m.Series.IsZero() {
 		t.result.Changed, t.result.Meetings = true, append(t.result.Meetings, m)
 	}
-	return meetings{t.db}.update(ctx, t.tx, &m, &was)
+	return writeMeeting(ctx, t.tx, &m, &was)
 }
 
 // removePreviousOwner removes the previous owner as an invitee, a co-host and a contact.
@@ -131,7 +129,7 @@ func (t *roomTransfer) passInvites(ctx context.Context) error {
 			err = deactivateInvite(ctx, t.tx, i)
 		case i.Creator != t.From.Account():
 		case !i.Active || t.countGrant(issued):
-			_, err = t.tx.ExecContext(ctx, `UPDATE invites SET creator = $1, updated_by = $1 WHERE code = $2`, idText(t.To.Account()), idText(i.Code))
+			err = execQueued(ctx, t.tx, `UPDATE invites SET creator = $1, updated_by = $1 WHERE code = $2`, idText(t.To.Account()), idText(i.Code))
 		}
 	}
 	return err
@@ -148,8 +146,7 @@ func (t *roomTransfer) countGrant(issued time.Time) bool {
 }
 
 func deactivateInvite(ctx context.Context, tx *sql.Tx, i persist.Invite) error {
-	_, err := tx.ExecContext(ctx, `UPDATE invites SET active = $1 WHERE code = $2`, false, idText(i.Code))
-	return err
+	return execQueued(ctx, tx, `UPDATE invites SET active = $1 WHERE code = $2`, false, idText(i.Code))
 }
 
 // passPIN is passInvites for the PIN. It leaves the issue time, from which the personal PINs derive.
@@ -223,24 +220,29 @@ func (s owners) TransferIdentity(ctx context.Context, t persist.Transfer) error 
 }
 
 func (s owners) passInvitations(ctx context.Context, t persist.Transfer) error {
-	var ids []persist.MeetingID
-	err := s.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
-		ids, err = collect(ctx, tx, scanMeetingID, `SELECT DISTINCT meeting FROM attendees WHERE account = $1`, idText(t.From.Account()))
+	var steps []step
+	err := s.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
+		ids, err := collect(ctx, tx, scanText, `SELECT DISTINCT meeting FROM attendees WHERE account = $1`, idText(t.From.Account()))
+		if err != nil {
+			return err
+		}
+		steps, err = s.planMeetingSteps(ctx, tx, ids, func(ctx context.Context, tx *sql.Tx, locked []persist.Meeting) (int64, error) {
+			for _, m := range locked {
+				if err := passInvitation(ctx, tx, t, m); err != nil {
+					return 0, err
+				}
+			}
+			return int64(len(locked)), nil
+		})
 		return err
 	})
 	if err == nil {
-		_, err = s.runSteps(ctx, noLock, planSteps(ids, func(ctx context.Context, tx *sql.Tx, id persist.MeetingID) (int64, error) {
-			return 1, ignoreNoRows(s.passInvitation(ctx, tx, t, id))
-		}))
+		_, err = s.runSteps(ctx, noLock, steps)
 	}
 	return err
 }
 
-func (s owners) passInvitation(ctx context.Context, tx *sql.Tx, t persist.Transfer, id persist.MeetingID) error {
-	was, err := meetings(s).lock(ctx, tx, id)
-	if err != nil {
-		return err
-	}
+func passInvitation(ctx context.Context, tx *sql.Tx, t persist.Transfer, was persist.Meeting) error {
 	m := was
 	m.Attendees = slices.Clone(m.Attendees)
 	for i, a := range m.Attendees {
@@ -248,5 +250,5 @@ func (s owners) passInvitation(ctx context.Context, tx *sql.Tx, t persist.Transf
 			m.Attendees[i].Invitation, m.Attendees[i].Account = a.InvitationTo(m), t.To.Account()
 		}
 	}
-	return meetings(s).update(ctx, tx, &m, &was)
+	return writeMeeting(ctx, tx, &m, &was)
 }

@@ -197,6 +197,6 @@ func (*DB) eraseWebhookEvents(ctx context.Context, tx *sql.Tx, p *person) ([]ste
 		return []any{receiver, room, place, id}, err
 	}, `SELECT receiver, room, place, id FROM webhook_events WHERE accounts LIKE '%' || $1 || '%'`, p.accounts)
 	return planSteps(keys, func(ctx context.Context, tx *sql.Tx, key []any) (int64, error) {
-		return execCount(ctx, tx, `DELETE FROM webhook_events WHERE receiver = $1 AND room = $2 AND place = $3 AND id = $4`, key...)
+		return 1, execQueued(ctx, tx, `DELETE FROM webhook_events WHERE receiver = $1 AND room = $2 AND place = $3 AND id = $4`, key...)
 	}), err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/catalog"
@@ -60,15 +61,18 @@ func (m *Maintenance) ErasePerson(ctx context.Context, who store.Person) (e Eras
 			return e, err
 		}
 	}
-	if e.Covered, e.Counts, err = m.Erase(ctx, who); err != nil {
+	e.Covered, e.Counts, err = m.Erase(ctx, who, func(covered store.Person) error {
+		for _, user := range covered.Users {
+			if _, err := env.Revocations.Revoke(ctx, user, admin.DefaultRefuseUndated); err != nil {
+				return fmt.Errorf("revoking the logins of %s failed: %w", user, err)
+			}
+		}
+		return nil
+	})
+	if err != nil {
 		return e, err
 	}
-	for _, user := range e.Covered.Users {
-		if _, err := env.Revocations.Revoke(ctx, user, admin.DefaultRefuseUndated); err != nil {
-			return e, fmt.Errorf("the data is erased, but revoking the logins of %s failed: %w", user, err)
-		}
-	}
-	return e, m.Scrub(ctx) // last, because a second run may no longer find the accounts of an address
+	return e, m.Scrub(ctx)
 }
 
 func (m *Maintenance) newScheduleEnv() mailed.Env {
@@ -92,7 +96,10 @@ func (m *Maintenance) withdrawInvitations(ctx context.Context, env mailed.Env, u
 	if err != nil {
 		return err
 	}
-	for _, meeting := range slices.DeleteFunc(owned, func(room persist.Meeting) bool { return room.ID.IsZero() }) {
+	for _, meeting := range owned {
+		if meeting.ID.IsZero() || meeting.Cancelled || schedule.HasEnded(meeting, time.Now()) {
+			continue
+		}
 		var out mail.Outbox
 		err := m.Atomically(ctx, func(ctx context.Context) (err error) {
 			out, err = schedule.New(env).CancelForErasure(ctx, meeting.ID, e.Covered.Mails)
