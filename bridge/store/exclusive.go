@@ -29,8 +29,12 @@ func (db *DB) requireExclusiveUse(ctx context.Context) error {
 	if !db.isSQLite() {
 		return db.requireNoSessions(ctx)
 	}
-	// Every connection holds a shared lock on the file. The exclusive lock is held until Close.
-	_, err = db.write.ExecContext(ctx, fmt.Sprintf(`PRAGMA busy_timeout = %d; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; COMMIT`, closingTime.Milliseconds()))
+	return db.lockFile(ctx)
+}
+
+// lockFile locks a SQLite file until Close. Every other connection holds a shared lock on it.
+func (db *DB) lockFile(ctx context.Context) error {
+	_, err := db.write.ExecContext(ctx, fmt.Sprintf(`PRAGMA busy_timeout = %d; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; ROLLBACK`, closingTime.Milliseconds()))
 	if sqliteState(err) == stateUnavailable {
 		return errInUse
 	}

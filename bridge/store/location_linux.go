@@ -18,3 +18,9 @@ func identifyFile(path string) string {
 	}
 	return fmt.Sprintf("created %d.%09d", s.Btime.Sec, s.Btime.Nsec)
 }
+
+// canRenameOver reports whether a rename can replace a file. It cannot replace a file that is mounted by itself.
+func canRenameOver(path string) bool {
+	var s unix.Statx_t
+	return unix.Statx(unix.AT_FDCWD, path, 0, 0, &s) != nil || s.Attributes&unix.STATX_ATTR_MOUNT_ROOT == 0
+}

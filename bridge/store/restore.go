@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -65,51 +66,51 @@ func (b *Backup) IdentityKey() []byte { return b.header.Keyring.Identity }
 // RestoreOptions holds the parameters of Restore.
 type RestoreOptions struct {
 	Replace bool // delete the records that the database has
+	// SetOwner sets the owner of a new SQLite file; nil: none. A file that exists keeps its owner and mode.
+	SetOwner func(path string) error
+}
+
+func (o RestoreOptions) setOwner(path string) error {
+	if o.SetOwner == nil {
+		return nil
+	}
+	return o.SetOwner(path)
 }
 
 // ErrNotEmpty reports that Restore would delete records.
 var ErrNotEmpty = errors.New("the store is not empty")
 
-// Restore replaces the content of a database with the backup, in one transaction, and encrypts it with cfg.Key.
+// Restore replaces the content of a database with the backup, atomically, and encrypts it with cfg.Key.
 func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all Counts, err error) {
-	db, err := openWith(ctx, cfg, func(*DB, context.Context) error { return nil })
+	if path, isSQLite := strings.CutPrefix(cfg.URL, "sqlite:"); isSQLite && path != "" && !strings.HasPrefix(path, "//") && canRenameOver(path) {
+		path = followLinks(path)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			return nil, err
+		}
+		return b.restoreFile(ctx, cfg, path, o)
+	}
+	db, err := openWith(ctx, cfg, func(db *DB, ctx context.Context) (err error) {
+		if db.isSQLite() {
+			_, err = db.write.ExecContext(ctx, bulkCache)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
 	if err := db.requireExclusiveUse(ctx); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	var file *os.File
-	if path, isSQLite := strings.CutPrefix(cfg.URL, "sqlite:"); isSQLite {
-		if file, err = db.prepareBulkLoad(ctx, path, o); err != nil {
-			return nil, errors.Join(err, db.Close())
-		}
-		defer file.Close() // after db.Close, because closing any descriptor of a file releases the process's locks on it
-	}
-	err = runTx(ctx, db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
-		if file != nil {
-			stopFlushing := flushSteadily(ctx, file)
-			defer stopFlushing()
-		}
+	// Without timeouts, because the backup may come from a slow pipe, but with queued statements.
+	err = runTx(withServerTimeouts(ctx, ""), db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
 		all, err = b.replaceContent(ctx, db, tx, o)
 		return err
 	})
 	return all, errors.Join(err, db.Close())
 }
 
-// prepareBulkLoad tunes the SQLite connection for one large transaction, and opens its file.
-func (db *DB) prepareBulkLoad(ctx context.Context, path string, o RestoreOptions) (*os.File, error) {
-	pragmas := `PRAGMA cache_size = -32768` // 32 MiB; with the default of 2 MiB, most rows evict a page of an index
-	// A write-ahead log writes each page twice, but leaves the file valid by itself after an interruption. That matters only
-	// if it has records. The next connection selects the log again.
-	if !o.Replace {
-		pragmas += `; PRAGMA journal_mode = DELETE`
-	}
-	if _, err := db.write.ExecContext(ctx, pragmas); err != nil {
-		return nil, err
-	}
-	return os.Open(path)
-}
+// bulkCache sets SQLite's cache to 32 MiB. With the default of 2 MiB, most restored rows evict a page of an index.
+const bulkCache = `PRAGMA cache_size = -32768`
 
 func (b *Backup) replaceContent(ctx context.Context, db *DB, tx *sql.Tx, o RestoreOptions) (all Counts, err error) {
 	own, err := db.sampleOwnRecords(ctx, tx)
@@ -128,26 +129,29 @@ func (b *Backup) replaceContent(ctx context.Context, db *DB, tx *sql.Tx, o Resto
 	return all, b.adoptKey(ctx, db, tx)
 }
 
+// requireReplaceable returns the schema of a database, unless a node uses it, or it has records and replace is false.
+func (db *DB) requireReplaceable(ctx context.Context, tx *sql.Tx, replace bool) (schema, error) {
+	s, err := readSchema(ctx, db.engine, tx)
+	if err != nil {
+		return nil, err
+	}
+	if err := db.requireStoppedNodes(ctx, tx, s); err != nil || replace {
+		return s, err
+	}
+	counts, err := countRecords(ctx, tx, s)
+	if n := counts.Total(); n > 0 {
+		return nil, fmt.Errorf("%w: it has %d records", ErrNotEmpty, n)
+	}
+	return s, err
+}
+
 func (db *DB) dropTables(ctx context.Context, tx *sql.Tx, replace bool) error {
 	if err := execAll(ctx, tx, db.migrationLock); err != nil {
 		return err
 	}
-	s, err := readSchema(ctx, db.engine, tx)
-	if err != nil {
+	s, err := db.requireReplaceable(ctx, tx, replace)
+	if err != nil || len(s) == 0 {
 		return err
-	}
-	if err := db.requireStoppedNodes(ctx, tx, s); err != nil {
-		return err
-	}
-	counts, err := countRecords(ctx, tx, s)
-	if err != nil {
-		return err
-	}
-	if n := counts.Total(); n > 0 && !replace {
-		return fmt.Errorf("%w: it has %d records", ErrNotEmpty, n)
-	}
-	if len(s) == 0 {
-		return nil
 	}
 	for _, name := range slices.Backward(append(s.tableNames(), "migrations", "later_migrations")) {
 		if err := execAll(ctx, tx, `DROP TABLE IF EXISTS `+name); err != nil {
@@ -206,7 +210,7 @@ func (b *Backup) loadTable(ctx context.Context, e engine, tx *sql.Tx, name strin
 		return b.loadRows(ctx, tx, into, len(head.Columns))
 	}
 	var batch [][]any
-	for ; ; n++ {
+	for sent := b.in.InputOffset(); ; n++ {
 		values, err := b.readRow(len(head.Columns))
 		if err != nil {
 			return 0, errDamaged(err)
@@ -214,14 +218,23 @@ func (b *Backup) loadTable(ctx context.Context, e engine, tx *sql.Tx, name strin
 		if values == nil {
 			return n, insert(ctx, tx, into, batch)
 		}
-		if batch = append(batch, values); len(batch) == 25 {
-			if err := insert(ctx, tx, into, batch); err != nil {
-				return 0, err
-			}
-			batch = nil
+		batch = append(batch, values)
+		if len(batch) < 25 {
+			continue
 		}
+		insertCtx := asQueued(ctx)
+		if b.in.InputOffset()-sent > maxQueuedBytes {
+			insertCtx, sent = ctx, b.in.InputOffset()
+		}
+		if err := insert(insertCtx, tx, into, batch); err != nil {
+			return 0, err
+		}
+		batch = nil
 	}
 }
+
+// maxQueuedBytes is the size of the restored rows that are sent to PostgreSQL in one round trip.
+const maxQueuedBytes = 1 << 20
 
 // loadRows inserts rows with one prepared statement. SQLite has no round trips to save, and would parse each batch.
 func (b *Backup) loadRows(ctx context.Context, tx *sql.Tx, into string, columns int) (n int64, err error) {
@@ -277,6 +290,10 @@ func (b *Backup) adoptKey(ctx context.Context, db *DB, tx *sql.Tx) error {
 		return fmt.Errorf("cannot encrypt the backup with another key: %w", errNewerSchema(newer))
 	}
 	if _, err := visitSecrets(ctx, tx, b.header.Migrations, b.keys, &key); err != nil {
+		return err
+	}
+	// The rotation that the backup has caught is finished here: all values have the key, and no replaced one was copied.
+	if _, err := tx.ExecContext(ctx, `DELETE FROM meta WHERE name = $1`, rotationMark); err != nil {
 		return err
 	}
 	if !key.derivesHash(ring) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/staging"
 	"dragoman/cluster"
 	"dragoman/cmd/serve"
 )
@@ -83,14 +83,14 @@ func writeBinary(c *cobra.Command, name string, write func(io.Writer) error) err
 	if err := checkReplaceable(name); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-*")
+	f, err := staging.Create(name)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(write(f), f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
+	if err = write(f); err == nil {
+		err = f.Install()
 	}
-	return os.Rename(f.Name(), name)
+	return errors.Join(err, f.Discard())
 }
 
 // checkReplaceable refuses to overwrite anything but an empty file or an earlier backup.
@@ -141,7 +141,7 @@ func storeRestore() *cobra.Command {
 		Use: "restore FILE", Short: "Restore a backup into the configured store", Args: cobra.ExactArgs(1),
 		Long: "Restores a backup into the configured SQLite or PostgreSQL store, and encrypts it with the configured\n" +
 			"key, which may differ from the original. All nodes must be stopped. A failed restore changes nothing.\n" +
-			"With -, the backup is read from standard input.",
+			"If it is interrupted, run it again with --replace. With -, the backup is read from standard input.",
 		Example: "  dragoman store restore --config /etc/dragoman/dragoman.yaml /var/backups/dragoman.backup",
 	}
 	src := sourceFlags(c)
@@ -161,11 +161,11 @@ func storeRestore() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
-		setOwner, err := planOwnership(c, loaded, user)
+		setOwner, advice, err := prepareOwnership(loaded, user)
 		if err != nil {
 			return err
 		}
-		counts, err := serve.Restore(c.Context(), loaded.Config, b, replace)
+		counts, err := serve.Restore(c.Context(), loaded.Config, b, store.RestoreOptions{Replace: replace, SetOwner: setOwner})
 		if errors.Is(err, store.ErrNotEmpty) {
 			err = fmt.Errorf("%w; pass --replace to delete them", err)
 		}
@@ -176,7 +176,10 @@ func storeRestore() *cobra.Command {
 		if slices.ContainsFunc(counts, isQueue) {
 			c.PrintErrln(heldNotice)
 		}
-		return setOwner()
+		if advice != "" {
+			c.PrintErrln(advice)
+		}
+		return nil
 	}
 	return c
 }

@@ -10,47 +10,59 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"dragoman/cmd/doctor"
 	"dragoman/cmd/serve"
 	"dragoman/config"
 )
 
-// planOwnership returns a function that gives the files and directories that a restore creates to the node's user.
-func planOwnership(c *cobra.Command, loaded *config.Loaded, user string) (apply func() error, err error) {
-	paths := listNewPaths(loaded.Config)
+// prepareOwnership creates the missing directories of a store for the node's user, so that an interrupted restore leaves
+// none that the node cannot use. It returns store.RestoreOptions.SetOwner, and advice to print after the restore.
+func prepareOwnership(loaded *config.Loaded, user string) (setOwner func(string) error, advice string, _ error) {
+	files := listStoreFiles(loaded.Config)
+	paths := listNewPaths(loaded.Config, files)
 	if len(paths) == 0 || os.Geteuid() != 0 && user == "" {
-		return func() error { return nil }, nil
+		return nil, "", nil
 	}
-	dir := cmp.Or(loaded.DataDir, filepath.Dir(paths[0]))
-	uid, gid, err := doctor.FindNodeUser(user, loaded.Files()[""], dir)
-	return func() error {
-		if uid == 0 && user == "" {
-			c.PrintErrf("if the node does not run as root, run \"chown USER: %s\"\n", strings.Join(paths, " "))
-			return nil
+	uid, gid, err := doctor.FindNodeUser(user, loaded.Files()[""], cmp.Or(loaded.DataDir, filepath.Dir(paths[0])))
+	if err != nil {
+		return nil, "", err
+	}
+	if uid == 0 && user == "" {
+		return nil, fmt.Sprintf(`if the node does not run as root, run "chown USER: %s"`, strings.Join(paths, " ")), nil
+	}
+	setOwner = func(path string) error { return os.Lchown(path, uid, gid) }
+	for _, dir := range slices.Backward(paths) {
+		if slices.Contains(files, dir) {
+			continue
 		}
-		for _, path := range paths {
-			if err := os.Lchown(path, uid, gid); err != nil {
-				return fmt.Errorf("the data is restored, but the node's user may be unable to read it: %w", err)
-			}
+		if err := errors.Join(os.MkdirAll(dir, 0o700), setOwner(dir)); err != nil {
+			return nil, "", fmt.Errorf("cannot create a directory for the node's user: %w", err)
 		}
-		return nil
-	}, err
+	}
+	return setOwner, "", nil
+}
+
+// listStoreFiles returns the files that a restore writes.
+func listStoreFiles(cfg config.Config) (files []string) {
+	if file := serve.SQLiteFile(cfg); file != "" {
+		files = append(files, file)
+	}
+	if cfg.DataDir != "" && !cfg.Cluster.Enabled() {
+		files = append(files, filepath.Join(cfg.DataDir, "identity.key"))
+	}
+	return files
 }
 
 // listNewPaths returns the missing files and directories of a store, and an empty data_dir. Parents come last.
-func listNewPaths(cfg config.Config) (paths []string) {
-	files := []string{serve.SQLiteFile(cfg)}
+func listNewPaths(cfg config.Config, files []string) (paths []string) {
 	if cfg.DataDir != "" && !cfg.Cluster.Enabled() {
-		files = append(files, filepath.Join(cfg.DataDir, "identity.key"))
 		entries, err := os.ReadDir(cfg.DataDir)
 		if err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }) {
 			paths = append(paths, filepath.Clean(cfg.DataDir))
 		}
 	}
 	for _, path := range files {
-		for ; path != "" && path != filepath.Dir(path); path = filepath.Dir(path) {
+		for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 			if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 				break
 			}

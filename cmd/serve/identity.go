@@ -103,7 +103,7 @@ func (d *database) copyIdentityToFile(e *env) error {
 			return nil
 		}
 	}
-	if err := replaceIdentityFile(e.cfg, d.IdentityKey()); err != nil {
+	if err := replaceIdentityFile(e.cfg, d.IdentityKey(), inheritOwner); err != nil {
 		return fmt.Errorf("cannot write the identity key: %w", err)
 	}
 	return nil

@@ -10,11 +10,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/store"
+	"dragoman/bridge/store/staging"
 	"dragoman/config"
 	"dragoman/config/textfile"
 )
@@ -69,7 +69,7 @@ func (m *Maintenance) Rotate(ctx context.Context, newIdentity bool) (n store.Sec
 		identity := make([]byte, keySize)
 		rand.Read(identity)
 		if n, err = m.RotateKey(ctx, store.Rotation{Identity: identity, Offline: true}); err == nil {
-			err = replaceIdentityFile(m.cfg, identity)
+			err = replaceIdentityFile(m.cfg, identity, inheritOwner)
 		}
 	case !m.UsesPreviousKey() && m.cfg.Store.PreviousKey == "" && !isUnfinished:
 		err = errors.New("there is no key to rotate: set the new key as store.key, and the current one as store.previous_key")
@@ -82,8 +82,9 @@ func (m *Maintenance) Rotate(ctx context.Context, newIdentity bool) (n store.Sec
 	return n, m.FinishRotation(ctx)
 }
 
-// Restore restores a backup into the store of a configuration, and installs its identity key.
-func Restore(ctx context.Context, cfg config.Config, b *store.Backup, replace bool) (store.Counts, error) {
+// Restore restores a backup into the store of a configuration, and installs its identity key. New files belong to the owner
+// of their directory, unless o.SetOwner is set.
+func Restore(ctx context.Context, cfg config.Config, b *store.Backup, o store.RestoreOptions) (store.Counts, error) {
 	if storeURL(cfg) == "" {
 		return nil, errNoDatabase
 	}
@@ -91,47 +92,55 @@ func Restore(ctx context.Context, cfg config.Config, b *store.Backup, replace bo
 	if err != nil {
 		return nil, err
 	}
-	file, isSQLite := strings.CutPrefix(c.URL, "sqlite:")
-	_, err = os.Stat(file)
-	created := isSQLite && errors.Is(err, fs.ErrNotExist)
-	counts, err := b.Restore(ctx, c, store.RestoreOptions{Replace: replace})
-	switch {
-	case err != nil && created:
-		_ = os.Remove(file) // it may not exist
-	case created:
-		err = inheritOwner(file)
+	if o.SetOwner == nil {
+		o.SetOwner = inheritOwner
 	}
+	counts, err := b.Restore(ctx, c, o)
 	if err != nil {
 		return nil, err
 	}
-	if err := replaceIdentityFile(cfg, b.IdentityKey()); err != nil {
+	if err := replaceIdentityFile(cfg, b.IdentityKey(), o.SetOwner); err != nil {
 		return nil, fmt.Errorf("the data is restored, but writing the identity key failed; restore again with --replace: %w", err)
 	}
 	return counts, nil
 }
 
 // replaceIdentityFile installs the identity key of a single node. A different key is kept as identity.key.old,
-// because another store may depend on it.
-func replaceIdentityFile(cfg config.Config, key []byte) error {
+// because another store may depend on it. After an interruption, both files are complete.
+func replaceIdentityFile(cfg config.Config, key []byte, setOwner func(string) error) error {
 	if !hasIdentityFile(cfg) {
 		return nil
 	}
 	name := identityFile(cfg)
-	if old, err := textfile.ReadBytes(name, textfile.MaxSize); err == nil && bytes.Equal(old, key) {
-		return nil
+	old, err := textfile.ReadBytes(name, textfile.MaxSize)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) || bytes.Equal(old, key) {
+		return err
 	}
 	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
 		return err
 	}
-	if err := os.Rename(name, name+".old"); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	setAccess := func(f *staging.File) error { return setOwner(f.Name()) }
+	if info, err := os.Stat(name); err == nil {
+		setAccess = func(f *staging.File) error { return f.CopyAccess(info) }
 	}
-	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if len(old) > 0 {
+		if err := installKeyFile(name+".old", old, setAccess); err != nil {
+			return err
+		}
+	}
+	return installKeyFile(name, key, setAccess)
+}
+
+func installKeyFile(name string, key []byte, setAccess func(*staging.File) error) error {
+	f, err := staging.Create(name)
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(key)
-	return errors.Join(err, f.Sync(), f.Close(), inheritOwner(name))
+	if err = errors.Join(err, setAccess(f)); err == nil {
+		err = f.Install()
+	}
+	return errors.Join(err, f.Discard())
 }
 
 // CheckBackup restores a backup into a temporary SQLite store, and checks that.
@@ -140,12 +149,15 @@ func CheckBackup(ctx context.Context, from io.Reader) (r store.Report, created t
 	if err != nil {
 		return r, created, err
 	}
-	dir, err := makeScratchDir()
+	if err := os.MkdirAll(os.TempDir(), 0o777|os.ModeSticky); err != nil { // a scratch container image has no /tmp
+		return r, created, err
+	}
+	temporary, err := staging.Create(filepath.Join(os.TempDir(), sqliteName))
 	if err != nil {
 		return r, created, err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	file := filepath.Join(dir, sqliteName)
+	defer func() { err = errors.Join(err, temporary.Discard()) }()
+	file := temporary.Name()
 	defer store.EmptyFile(file)
 	c := store.Config{URL: "sqlite:" + file, Key: bridge.Secret(rand.Text())}
 	if _, err := b.Restore(ctx, c, store.RestoreOptions{}); err != nil {
