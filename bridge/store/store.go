@@ -115,6 +115,7 @@ func openWith(ctx context.Context, cfg Config, prepare func(*DB, context.Context
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
+	removeAbandonedRestores(cfg.URL)
 	e, err := open(cfg.URL)
 	if err != nil {
 		return nil, fmt.Errorf("store: %w", err)
@@ -128,6 +129,10 @@ func openWith(ctx context.Context, cfg Config, prepare func(*DB, context.Context
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err = awaitFirstConnection(ctx, db.write); err == nil {
+		if db.isFileReplaced(cfg.URL) {
+			_ = db.Close() // nothing was written
+			return openWith(ctx, cfg, prepare)
+		}
 		err = prepare(db, withServerTimeouts(ctx, idleTimeouts))
 	}
 	if err != nil {

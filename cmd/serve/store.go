@@ -154,7 +154,7 @@ func withKeyAdvice(err error, cfg config.Config) error {
 	case cfg.Store.Key != "":
 		return fmt.Errorf("%w: check store.key; to replace a key, set the old one as store.previous_key", err)
 	}
-	return fmt.Errorf("%w: restore the %s that belongs to it, or set store.key if it had one", err, identityFile(cfg))
+	return fmt.Errorf("%w: restore the %s that belongs to it, or set store.key if it had one; repeat an interrupted restore with --replace", err, identityFile(cfg))
 }
 
 // openStore opens the database. Without store.url it uses a SQLite file in the data directory or, failing that, in
