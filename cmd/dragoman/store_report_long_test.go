@@ -1,0 +1,9 @@
+//go:build long && !race
+
+package main
+
+import "testing"
+
+func TestPreviousReleaseRevocationsSurviveARestore(t *testing.T) {
+	checkRestoreKeepsRevocations(t, previousRelease, previousRelease, thisBuild)
+}
