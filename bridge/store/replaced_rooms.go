@@ -111,8 +111,8 @@ func (m *accessMerge) mergeCheckpoint(hash string, t *plainTicket) {
 
 // findBaseCheckpoint returns the backup's checkpoint of a room, or an empty one if the room has a definition.
 func (m *accessMerge) findBaseCheckpoint(hash string, later checkpoint) (base checkpoint, expires time.Time, ok bool) {
-	if own := m.own[hash]; own != nil && own.expires.After(m.now) && json.Unmarshal(own.value, &base) == nil {
-		if base.Spec.Keep == later.Spec.Keep && base.Spec.Stored == later.Spec.Stored {
+	if own := m.own[hash]; own != nil && own.expires.After(m.now) {
+		if err := json.Unmarshal(own.value, &base); err == nil && base.Spec.Keep == later.Spec.Keep {
 			return base, own.expires, true
 		}
 	}
@@ -122,13 +122,13 @@ func (m *accessMerge) findBaseCheckpoint(hash string, later checkpoint) (base ch
 	if defined := base.Checkpoint.Defined; defined != nil {
 		base.Spec.Settings = *defined
 	}
-	return base, expires, later.Spec.Keep || later.Spec.Stored
+	_, isStored := m.old.rooms[m.findRoomName(hash)]
+	return base, expires, later.Spec.Keep || isStored
 }
 
 // reportCheckpoint adds the result of mergeCheckpoint to the report.
 func (m *accessMerge) reportCheckpoint(hash string, bans []bridge.Ban, rekeyed bool) {
-	_, nameHash, _ := strings.Cut(hash, " ")
-	room := m.roomNames[nameHash]
+	room := m.findRoomName(hash)
 	for _, b := range bans {
 		m.reportKept(room, "ban of "+cmp.Or(b.Details.Name, string(b.User), b.From.String()))
 	}
@@ -137,16 +137,21 @@ func (m *accessMerge) reportCheckpoint(hash string, bans []bridge.Ban, rekeyed b
 	}
 }
 
+// findRoomName returns the name of the room to which a checkpoint's hash belongs, or "".
+func (m *accessMerge) findRoomName(hash string) bridge.RoomID {
+	_, nameHash, _ := strings.Cut(hash, " ")
+	return m.roomNames[nameHash]
+}
+
 // readRoomNames finds the names of the stored and configured rooms by their hashes.
 func (m *accessMerge) readRoomNames(ctx context.Context) error {
 	m.roomNames = map[string]bridge.RoomID{}
-	add := func(from row) error {
+	for name := range m.old.rooms {
+		m.roomNames[m.crypt.hash(bridge.Secret(name))] = name
+	}
+	return m.visit(ctx, "room_definitions", `SELECT DISTINCT room FROM room_definitions`, func(from row) error {
 		name, err := scanText(from)
 		m.roomNames[m.crypt.hash(bridge.Secret(name))] = bridge.RoomID(name)
 		return err
-	}
-	if err := m.visit(ctx, "rooms", `SELECT id FROM rooms`, add); err != nil {
-		return err
-	}
-	return m.visit(ctx, "room_definitions", `SELECT DISTINCT room FROM room_definitions`, add)
+	})
 }

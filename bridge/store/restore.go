@@ -22,6 +22,7 @@ type Backup struct {
 	header backupHeader
 	in     *json.Decoder
 	keys   []dataKey
+	report RestoreReport
 }
 
 func errDamaged(cause error) error {
@@ -117,6 +118,10 @@ func (b *Backup) replaceContent(ctx context.Context, db *DB, tx *sql.Tx, o Resto
 	if err != nil {
 		return nil, err
 	}
+	old, err := b.readReplaced(ctx, db, tx)
+	if err != nil {
+		return nil, err
+	}
 	if err := db.dropTables(ctx, tx, o.Replace); err != nil {
 		return nil, err
 	}
@@ -126,7 +131,10 @@ func (b *Backup) replaceContent(ctx context.Context, db *DB, tx *sql.Tx, o Resto
 	if err := markIfCopy(ctx, tx, b.header.Migrations, own); err != nil {
 		return nil, err
 	}
-	return all, b.adoptKey(ctx, db, tx)
+	if err := b.adoptKey(ctx, db, tx); err != nil {
+		return nil, err
+	}
+	return all, b.keepWithdrawals(ctx, db, tx, old)
 }
 
 // requireReplaceable returns the schema of a database, unless a node uses it, or it has records and replace is false.

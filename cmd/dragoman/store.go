@@ -141,6 +141,7 @@ func storeRestore() *cobra.Command {
 		Use: "restore FILE", Short: "Restore a backup into the configured store", Args: cobra.ExactArgs(1),
 		Long: "Restores a backup into the configured SQLite or PostgreSQL store, and encrypts it with the configured\n" +
 			"key, which may differ from the original. All nodes must be stopped. A failed restore changes nothing.\n" +
+			"Access that the replaced store has revoked stays revoked; the command lists it.\n" +
 			"If it is interrupted, run it again with --replace. With -, the backup is read from standard input.",
 		Example: "  dragoman store restore --config /etc/dragoman/dragoman.yaml /var/backups/dragoman.backup",
 	}
@@ -173,6 +174,7 @@ func storeRestore() *cobra.Command {
 			return fmt.Errorf("restore failed: %w", err)
 		}
 		c.Printf("restored the backup of %s, %s\n", b.Created().Format(time.RFC3339), describeCounts(counts))
+		writeRestoreReport(c, b.Report())
 		if slices.ContainsFunc(counts, isQueue) {
 			c.PrintErrln(heldNotice)
 		}
