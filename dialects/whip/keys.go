@@ -1,6 +1,7 @@
 package whip
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -78,12 +79,17 @@ func (m managedKeys) Change(ctx context.Context, id bridge.UUID, change func(*pe
 
 func admitsTo(k persist.StreamKey, room bridge.RoomID) bool { return !k.Disabled && k.Room == room }
 
-// Delete implements persist.StreamKeys.
+// Delete implements persist.StreamKeys. It also stores a revocation, because the nodes can restore only that if a
+// failover of the database loses the deletion.
 func (m managedKeys) Delete(ctx context.Context, id bridge.UUID) error {
-	if err := m.StreamKeys.Delete(ctx, id); err != nil {
+	k, err := m.Get(ctx, id)
+	if err == nil {
+		err = m.StreamKeys.Delete(ctx, id)
+	}
+	if err != nil {
 		return err
 	}
-	return m.service.revokeKey(ctx, id)
+	return cmp.Or(m.service.revokeKey(ctx, id), m.service.env.Revocations.RetireGrant(ctx, k.Grant().ID))
 }
 
 // revokeKey ends the sessions of a key on all nodes. A node that misses the request notices within keyCheckInterval.
