@@ -16,18 +16,6 @@ import (
 // lost too, so the revocation must not expire.
 const lostRevocationLife = 100 * 365 * 24 * time.Hour
 
-// parseRevocation returns the time up to which a ticket of gate.Revocations revokes, or false for any other value.
-func parseRevocation(value []byte) (at time.Time, ok bool) {
-	var r struct {
-		At           *time.Time `json:"at"`
-		UndatedUntil *time.Time `json:"undated_until"`
-	}
-	if json.Unmarshal(value, &r) != nil || r.At == nil || r.UndatedUntil == nil {
-		return at, false
-	}
-	return *r.At, true
-}
-
 // mayLackRevocations reports whether the database has failed over since this node's revocations were compared with it.
 func (f *Fallback) mayLackRevocations() bool { return f.Failovers() != f.failovers.Load() }
 

@@ -35,12 +35,6 @@ const (
 
 var passwordStamps = regexp.MustCompile(`^([0-9a-f]{16})+$`)
 
-// revocationRecord is the stored form of a revocation.
-type revocationRecord struct {
-	At           time.Time `json:"at"`
-	UndatedUntil time.Time `json:"undated_until"`
-}
-
 // plainTicket is a decrypted ticket. It may have expired.
 type plainTicket struct {
 	form     ticketForm
@@ -53,12 +47,12 @@ type plainTicket struct {
 func (t *plainTicket) isPermanent() bool { return time.Until(t.expires) > noExpiry }
 
 func (s snapshot) classifyTicket(hash string, t *plainTicket) ticketForm {
-	var rec revocationRecord
+	revoked, isRevocation := parseRevocation(t.value)
 	switch prefix, _, _ := strings.Cut(hash, " "); {
 	case prefix == "room", prefix == "kept", prefix == "bans":
 		return formCheckpoint
-	case bytes.HasPrefix(t.value, []byte(`{"at":`)) && bytes.Contains(t.value, []byte(`"undated_until":`)) && json.Unmarshal(t.value, &rec) == nil:
-		t.revoked = rec.At
+	case isRevocation:
+		t.revoked = revoked
 		return formRevocation
 	case !t.isPermanent(), hash == s.crypt.hash(credentialsErased):
 		return formOther
