@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"dragoman/bridge/store/pgtest"
 )
 
@@ -51,20 +49,10 @@ func (r *numberedReceiver) count() int {
 	return len(r.seen)
 }
 
-func (c *cluster) clearServerSetting(server *pgtest.Server, name string) {
-	conn, err := pgx.Connect(c.t.Context(), pgtest.At(c.database, server))
-	must(c.t, err)
-	defer conn.Close(c.t.Context())
-	for _, statement := range []string{`ALTER SYSTEM SET ` + name + ` = ''`, `SELECT pg_reload_conf()`} {
-		_, err := conn.Exec(c.t.Context(), statement)
-		must(c.t, err)
-	}
-}
-
 // The rooms are quiet after the failover, and then all nodes crash.
 func TestQuietRoomsOutlastALaggingStandby(t *testing.T) {
 	c := installCluster(t, "n1", "n2")
-	standby, err := c.postgres.Standby(t.Context())
+	standby, err := c.postgres.AsyncStandby(t.Context())
 	must(t, err)
 	t.Cleanup(func() { standby.Close() })
 	events := &numberedReceiver{t: t, seen: map[string]bool{}, numbers: map[string]int{}}
@@ -81,9 +69,8 @@ func TestQuietRoomsOutlastALaggingStandby(t *testing.T) {
 	ann.is(inside, ann.join("board", n.link("board", "--moderator")))
 	eve.is(inside, eve.join("board", "old"))
 
-	c.clearServerSetting(c.postgres, "synchronous_standby_names")
-	c.clearServerSetting(standby, "primary_conninfo")
-	<-time.After(time.Second) // the standby stops its WAL receiver
+	must(t, standby.AwaitReplay(t.Context(), c.postgres))
+	must(t, standby.StopReplication(t.Context()))
 	ann.do("ban", fields{"target": eve.id})
 	ann.do("say", fields{"text": "during the lag"})
 	withPassword("new", "room", "password", "board")
