@@ -136,17 +136,23 @@ func (c Record) apply(r *room, m *member) error {
 		return err
 	}
 	switch {
+	case c.On && r.decided.Recording.hasStopped(m):
+		return Errorf(Closed, "the recording has already ended").WithReason("refusal.recordingEnded")
 	case c.On:
+		r.stampRecordingStart()
 		r.addRecorder(m)
-	case m.isRecordingService() && len(r.recorders) == 0 && !r.resumes.IsZero(): // the recording has ended during the restart
-		r.stopRecording(ParticipantID{})
+	case m.isRecordingService() && (len(r.recorders) == 0 || r.isLastRecorder(m)): // without recorders: no successor will come
+		r.endRecording(ParticipantID{})
 	case m.Kind == Recorder || m.IsRemote() || slices.Contains(r.recorders, m):
 		r.removeRecorder(m)
-	default:
-		r.stopRecording(m.actorID())
+	case r.recording:
+		r.endRecording(m.actorID())
+		r.decided.Recording.Stopped = r.decided.Recording.Ended
 	}
 	return nil
 }
+
+func (r *room) isLastRecorder(m *member) bool { return len(r.recorders) == 1 && r.recorders[0] == m }
 
 // addRecorder adds a member to the recorders. The first one starts the recording.
 func (r *room) addRecorder(m *member) {
@@ -157,6 +163,11 @@ func (r *room) addRecorder(m *member) {
 	r.updateRemoteRecording()
 	r.updateSubjects()
 	r.deadlines.recorders = time.Time{}
+	r.startRecording(m.actorID())
+}
+
+// startRecording announces a recording, unless the room already has one.
+func (r *room) startRecording(by ParticipantID) {
 	if r.recording {
 		return
 	}
@@ -166,8 +177,8 @@ func (r *room) addRecorder(m *member) {
 			r.announceChange(o, ConsentChanged, ParticipantID{})
 		}
 	}
-	r.recording = true
-	r.broadcast(Recording{On: true, By: m.actorID()})
+	r.recording, r.decided.Recording.Lapsed = true, 0
+	r.broadcast(Recording{On: true, By: by})
 }
 
 // removeRecorder removes a member from the recorders. The last one stops the recording.
@@ -181,26 +192,29 @@ func (r *room) removeRecorder(m *member) {
 	}
 }
 
-// stopRecording removes all recorders and resets the consent of all members, but not their objections.
+// stopRecording removes all recorders and resets the consent of all members, but not their objections. It does not
+// affect another copy of the room; see endRecording.
 func (r *room) stopRecording(by ParticipantID) {
 	if !r.recording {
 		return
 	}
 	r.recorders, r.recording, r.deadlines.recorders = nil, false, time.Time{}
-	r.resumes = time.Time{}
+	r.resumes, r.decided.Recording.Lapsed = time.Time{}, r.stamp()
 	r.broadcast(Recording{By: by})
 	r.resetConsent()
 }
 
 // resetConsent withdraws every ConsentYes, which applies to one recording.
-func (r *room) resetConsent() {
+func (r *room) resetConsent() { r.resetConsentIf(func(*Attendance) bool { return true }) }
+
+func (r *room) resetConsentIf(match func(*Attendance) bool) {
 	for _, m := range r.members.order {
-		if m.Consent == ConsentYes {
+		if m.Consent == ConsentYes && match(&m.attendance) {
 			r.setConsent(m, ConsentUnknown, ParticipantID{})
 		}
 	}
 	for i := range r.attendances.absent {
-		if a := &r.attendances.absent[i]; a.Consent == ConsentYes {
+		if a := &r.attendances.absent[i]; a.Consent == ConsentYes && match(a) {
 			a.Consent = ConsentUnknown
 		}
 	}
@@ -231,10 +245,18 @@ func (r *room) dropGroupObjection(m *member, why Reason) {
 // recorderGrace is how long a room waits for another node to continue the recording of a lost one.
 const recorderGrace = 12 * time.Second
 
-// awaitSuccessor keeps the recording on if its last recorder is a service whose node is lost.
+// awaitSuccessor handles the departure of a service that is the last recorder. The recording stays on if the service's
+// node is lost, or if the service leaves with ByMove because another node may have taken its capture over. After
+// ByModerator, which only a merge causes, the other copy may have started the next recording.
 func (r *room) awaitSuccessor(m *member, why Reason) {
-	lostWithNode := why == ByLoss && m.isRecordingService() && m.nodeLost()
-	if lostWithNode && slices.Equal(r.recorders, []*member{m}) {
+	if !m.isRecordingService() || !r.isLastRecorder(m) {
+		return
+	}
+	isReplaced := (why == ByMove || why == ByModerator) && !r.decided.Recording.isOver()
+	switch {
+	case why == ByWish:
+		r.endRecording(m.actorID())
+	case isReplaced, why == ByLoss && m.nodeLost():
 		r.recorders = nil
 		r.expectRecorders(time.Now())
 	}
@@ -246,9 +268,11 @@ func (r *room) expectRecorders(now time.Time) {
 	r.recording, r.deadlines.recorders = true, now.Add(recorderGrace)
 }
 
-// resumeRecording continues a recording, unless the recording member was moved to the waiting room.
+// resumeRecording continues a recording, unless the recording member was moved to the waiting room, or is a service
+// whose node has missed the end.
 func (r *room) resumeRecording(m *member, c Claim) {
-	recordsAsModerator := c.Recording && m.Can.Has(Managing) && !m.waiting
+	missedEnd := m.isRecordingService() && !r.recording && r.decided.Recording.isOver()
+	recordsAsModerator := c.Recording && m.Can.Has(Managing) && !m.waiting && !missedEnd
 	if recordsAsModerator || r.recording && isRecordingClient(m.Kind, m.grant) {
 		r.addRecorder(m)
 	}

@@ -45,6 +45,8 @@ type Decisions struct {
 	ChatSpares Decision[bool] `json:"chat_spares,omitzero"`
 
 	GroupsCleared []GroupClearing `json:"groups_cleared,omitempty"` // one for each group, latest first
+
+	Recording RecordingDecisions `json:"recording,omitzero"`
 }
 
 // A Removal ends a membership in all copies of a room.
@@ -76,7 +78,7 @@ func (r *room) stamp() Stamp {
 
 // joinFloor returns the stamp that a new member's join time must exceed.
 func (d Decisions) joinFloor() Stamp {
-	last := max(d.Closed, d.Ended, d.Locked)
+	last := max(d.Closed, d.Ended, d.Locked, d.Recording.Stopped)
 	if n := len(d.Removals); n > 0 {
 		last.advance(d.Removals[n-1].At)
 	}

@@ -78,7 +78,7 @@ func (r *room) mergeMeeting(c Checkpoint, before Decisions) {
 		r.applyMeetingDecisions(ParticipantID{})
 	}
 	r.ballots.put(c.Ballots...)
-	applied := r.attendances.merge(c.Attendances)
+	applied := r.attendances.merge(r.mergeRecording(c))
 	for _, m := range slices.Clone(r.members.order) {
 		if m.attends() && r.members.has(m) {
 			r.applyDecisions(m, applied[m.ID])
@@ -145,6 +145,8 @@ func (d *Decisions) removalFinder(bans banList, known *attendanceTable) func(*me
 		switch k := byID[m.ID]; {
 		case k.At.covers(m.Joined):
 			return k, true
+		case d.Recording.hasStopped(m):
+			return Removal{ID: m.ID}, true
 		case d.Closed.covers(m.Joined), d.Ended.covers(m.Joined) && !m.isService():
 			return Removal{ID: m.ID, Ended: true}, true
 		}

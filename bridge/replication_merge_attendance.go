@@ -44,9 +44,7 @@ func (t *attendanceTable) adoptDecisions(a, o *Attendance, absent bool) {
 	later, same := a.Decided.advanceMutes(&o.Decided), o.isPerson(a)
 	a.Mutes = a.Mutes&^later | o.Mutes&later
 	if (o.sharesConsent(a) || o.Consent == ConsentNo) && a.Decided.Consent.advance(o.Decided.Consent) {
-		if a.Consent = o.Consent; a.Consent == ConsentYes { // it was for the other copy's recording
-			a.Consent = ConsentUnknown
-		}
+		a.Consent = o.Consent // see mergeRecording
 	}
 	if !same {
 		return

@@ -30,7 +30,7 @@ func TestAdoptDecisions(t *testing.T) {
 		"earlier unmute":            {local: muted, other: a{Decided: d{Microphone: 1}}, want: muted},
 		"objection of a namesake":   {other: objects, want: objects, namesake: true},
 		"earlier objection":         {local: consents, other: objects, want: consents},
-		"later consent":             {local: objects, other: consents, want: a{Decided: d{Consent: 3}}},
+		"later consent":             {local: objects, other: consents, want: consents},
 		"consent of a namesake":     {local: objects, other: consents, want: objects, namesake: true},
 		"admission":                 {local: sentBack(1), other: admitted, want: a{Admitted: true, Decided: d{Admitted: 2, SentBack: 1}}},
 		"admission of a namesake":   {other: admitted, namesake: true},

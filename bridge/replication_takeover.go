@@ -147,6 +147,7 @@ func (l *Local) ClaimMembers(
 func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused []Removal) {
 	taken = make([]*member, len(claims))
 	over := was != nil && !r.mergeCheckpoint(was.checkpoint())
+	claims, was = r.dropClaimedConsent(claims, was)
 	applied, findRemoval := was.appliedDecisions(), r.decided.removalFinder(r.banned, &r.attendances)
 	for i, c := range claims {
 		claimed := c.preview()
@@ -158,7 +159,7 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 			k, removed = Removal{ID: claimed.ID, Ended: true}, true
 		}
 		m := r.members.byID[claimed.ID]
-		if !removed || m != nil && !m.expected {
+		if !removed || m.isEstablished() {
 			taken[i], _ = r.claimMember(c, discardOutbox(), applied[claimed.ID]) // the returned state includes the effects of the claims
 			r.agents.track(taken[i])
 		} else if refused = append(refused, k); m != nil {
@@ -175,6 +176,7 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 	}
 	if was != nil && !over {
 		if len(claims) == 0 {
+			r.adoptRecording(*was)
 			r.reserveMembers(*was)
 		}
 		r.mergeChatAndDocs(*was) // after their authors, whose names clients look up
@@ -184,6 +186,10 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 	r.restoreLapsedLock()
 	return taken, refused
 }
+
+// isEstablished reports whether a member, which may be nil, is one that the room would have removed if a removal applied
+// to it. A recording service stays after a stop until it leaves.
+func (m *member) isEstablished() bool { return m != nil && !m.expected && !m.isRecordingService() }
 
 // preview returns enough of the claimed member to check it against removals and bans.
 func (c Claim) preview() *member {
