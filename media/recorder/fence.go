@@ -16,6 +16,15 @@ const fenceTime = 3 * diskInterval
 // store but shares the directory learns of a takeover only from this file.
 func holderPath(id bridge.UUID) string { return path.Join(capturesDir, ".holder-"+id.String()) }
 
+// hasLostFiles reports whether another process has claimed or removed the files that claimFiles has claimed.
+func (j *job) hasLostFiles() bool {
+	if !j.fenced.Load() {
+		return false
+	}
+	holder, err := j.service.dir.root.ReadFile(holderPath(j.id))
+	return errors.Is(err, fs.ErrNotExist) || err == nil && string(holder) != j.service.holder
+}
+
 // claimFiles makes this process the only writer of the recording's files. Until releaseFiles is called, the job ends with
 // errLost when another process claims them.
 func (j *job) claimFiles() {
@@ -30,18 +39,15 @@ func (j *job) claimFiles() {
 		j.releaseFiles = func() {}
 		return
 	}
-	isLost := func() bool {
-		holder, err := root.ReadFile(name)
-		return errors.Is(err, fs.ErrNotExist) || err == nil && string(holder) != j.service.holder
-	}
+	j.fenced.Store(true)
 	stop := repeat(j.ctx, diskInterval, func(context.Context) {
-		if isLost() {
+		if j.hasLostFiles() {
 			j.cancel(errLost)
 		}
 	})
 	j.releaseFiles = func() {
 		stop()
-		if !isLost() {
+		if !j.hasLostFiles() {
 			_ = root.Remove(name) // otherwise purge removes it
 		}
 	}

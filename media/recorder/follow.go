@@ -111,6 +111,7 @@ func (j *job) writeFailed(err error) ending {
 }
 
 var (
+	stopped     = ending{outcome: recording.Complete}
 	shutDown    = ending{recording.Complete, recording.ReasonShutDown, true}
 	subjectLeft = ending{outcome: recording.Complete, reason: recording.ReasonSubjectLeft}
 )
@@ -170,6 +171,9 @@ func (f *follower) drain() ending {
 				return shutDown
 			}
 			return ending{recording.Complete, recording.ReasonEnded, true}
+		}
+		if _, kicked := e.(bridge.Kicked); kicked { // a moderator has stopped the recording while this node was unreachable
+			return stopped
 		}
 		f.apply(e)
 		f.notes.Observe(e)

@@ -46,9 +46,13 @@ type job struct {
 	clockOffset  *time.Duration // see capture.Config
 	releaseFiles func()         // set by claimFiles
 
-	mu       sync.Mutex // held while the entry is stored
-	entry    recording.Entry
-	reported recording.State
+	fenced atomic.Bool // claimFiles has written the holder's file
+
+	mu        sync.Mutex // held while the entry is stored
+	entry     recording.Entry
+	reported  recording.State
+	target    *recording.S3 // Request.S3, if this process has received the request
+	conflicts int           // see recreateEntry
 }
 
 // errLost ends a job whose lease another node has taken.
@@ -86,6 +90,7 @@ func (j *job) current() recording.Entry {
 // run captures, unless session is nil, and then finishes the recording.
 func (j *job) run(session *bridge.Session) {
 	defer j.service.removeJob(j)
+	defer j.reportLoss()
 	if session == nil || j.epoch == 0 { // otherwise after the overlap; see assistCapture
 		j.claimFiles()
 		close(j.settled)
@@ -105,6 +110,12 @@ func (j *job) run(session *bridge.Session) {
 
 func (j *job) isLost() bool { return errors.Is(context.Cause(j.ctx), errLost) }
 
+func (j *job) reportLoss() {
+	if j.isLost() {
+		j.service.log.Info("recording released: another node has taken it over, or it was deleted", "recording", j.id, "room", j.current().RoomName())
+	}
+}
+
 // flush repeats a save that has failed, so that a successor knows of a pause.
 func (j *job) flush() error {
 	if !j.unsaved.Load() {
@@ -117,6 +128,10 @@ func (j *job) flush() error {
 func (j *job) save(change func(*recording.Entry)) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	return j.saveLocked(change)
+}
+
+func (j *job) saveLocked(change func(*recording.Entry)) error {
 	if j.isLost() {
 		return errLost
 	}
@@ -125,12 +140,16 @@ func (j *job) save(change func(*recording.Entry)) error {
 		j.entry.Updated = time.Now().UTC()
 	}
 	_, err := j.service.cfg.Store.Change(j.service.storeCtx, j.id, func(e *recording.Entry) error {
-		if e.Holder != j.service.holder {
+		lacksTakeover := e.Epoch < j.epoch && e.State.Running() // after a failover of the store
+		if e.Holder != j.service.holder && !lacksTakeover {
 			return errLost
 		}
 		*e = j.entry
 		return nil
 	})
+	if bridge.CodeOf(err) == bridge.NotFound && j.hasFiles(was) {
+		err = j.recreateEntry()
+	}
 	j.unsaved.Store(err != nil)
 	switch {
 	case errors.Is(err, errLost) || bridge.CodeOf(err) == bridge.NotFound:
@@ -176,7 +195,7 @@ func (j *job) control(ctx context.Context, a recording.Action) (r recording.Reco
 
 func (j *job) stopCapture(ctx context.Context) (recording.Recording, error) {
 	select {
-	case j.stop <- ending{outcome: recording.Complete}:
+	case j.stop <- stopped:
 	default:
 	}
 	select {
@@ -222,11 +241,21 @@ func (j *job) capture(session *bridge.Session) {
 	if why == shutDown && !j.isLost() && j.service.outlastsRestart(started) { // leaving would end the consent
 		_ = j.save(func(e *recording.Entry) { e.Outcome = recording.Complete })
 	} else {
-		leave(j.ctx, session)
-		_ = j.save(func(e *recording.Entry) { endCapture(e, why) })
+		j.endCapture(session, why)
 	}
 	j.last = j.current().Recording
 	close(j.ended)
+}
+
+// endCapture stores the end of the capture, and leaves the room. The entry comes first, because only its holder may end
+// the room's recording. A stop ends that without the store too.
+func (j *job) endCapture(session *bridge.Session, why ending) {
+	err := j.save(func(e *recording.Entry) { endCapture(e, why) })
+	if err == nil || why == stopped && !j.isLost() {
+		leave(j.ctx, session)
+	} else {
+		leaveFor(j.ctx, session, bridge.ByMove)
+	}
 }
 
 func endCapture(e *recording.Entry, why ending) {

@@ -34,6 +34,9 @@ func (j *job) finish() {
 	for err != nil && !errors.Is(err, errLost) && bridge.Sleep(j.service.ctx, time.Second) {
 		err = j.save(change)
 	}
+	if err == nil && !interrupted {
+		j.service.finals.add(j.current())
+	}
 	switch {
 	case err != nil:
 		f.removeIfDeleted()

@@ -90,6 +90,8 @@ type Service struct {
 	jobs    map[bridge.UUID]*job
 	notices map[roomNotice]time.Time // when they were sent
 
+	finals finalEntries
+
 	discarding  sync.Mutex // orders the deletion of a remnant and the return of its recording to this node
 	uncollected sync.Map   // the keys are the ids of the recordings that were handed over to another volume
 
@@ -308,12 +310,15 @@ func (s *Service) Delete(ctx context.Context, id bridge.UUID) error {
 		e.Deleted, e.Holder = true, ""
 		return nil
 	})
-	if err == nil && e.Lease == 0 && s.canReach(e) {
+	if err != nil {
+		return err
+	}
+	if s.finals.add(e); e.Lease == 0 && s.canReach(e) {
 		if err := s.purge(ctx, e); err != nil {
 			s.log.Warn("deleting the files of a recording failed; retrying later", "recording", id, "err", err)
 		}
 	}
-	return err
+	return nil
 }
 
 // notify counts, logs and reports a new state.

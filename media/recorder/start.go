@@ -76,10 +76,13 @@ func (s *Service) joinRoom(ctx context.Context, e recording.Entry) (*bridge.Sess
 	return s.cfg.Rooms.Join(ctx, req)
 }
 
-func leave(ctx context.Context, session *bridge.Session) {
+func leave(ctx context.Context, session *bridge.Session) { leaveFor(ctx, session, bridge.ByWish) }
+
+// leaveFor leaves a room. With ByWish, the last recorder ends the room's recording; with ByMove, the room awaits a successor.
+func leaveFor(ctx context.Context, session *bridge.Session, why bridge.Reason) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	_ = session.Leave(ctx, bridge.ByWish) // an unreachable room removes the member by itself
+	_ = session.Leave(ctx, why) // an unreachable room removes the member by itself
 }
 
 // findSubject checks that a request's subject can be recorded. Unless that is the whole room, it returns the
@@ -130,7 +133,7 @@ func (j *job) begin(ctx context.Context) (*bridge.Session, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	target := j.entry.S3
-	j.entry.S3 = nil
+	j.entry.S3, j.target = nil, target
 	if err := j.create(ctx, target); err != nil {
 		return nil, err
 	}

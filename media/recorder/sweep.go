@@ -22,22 +22,26 @@ const (
 	expiryInterval = 10 * time.Minute
 )
 
-// renewLeases also ends the jobs whose leases were lost.
 func (s *Service) renewLeases() {
 	interval := renewInterval
 	if s.cfg.Cluster == nil {
 		interval = lease / 3
 	}
 	for bridge.Sleep(s.ctx, interval) {
-		jobs := slices.DeleteFunc(s.listJobs(), func(j *job) bool { return !j.stored.Load() })
-		if len(jobs) == 0 {
-			continue
-		}
-		held, err := s.cfg.Store.Renew(s.ctx, s.holder, lease)
-		for _, j := range jobs {
-			if err == nil && j.stored.Load() && !slices.Contains(held, j.id) {
-				j.cancel(errLost)
-			}
+		s.renew()
+	}
+}
+
+// renew renews the leases. A job without one stores its entry again, or ends if another node has taken it.
+func (s *Service) renew() {
+	jobs := slices.DeleteFunc(s.listJobs(), func(j *job) bool { return !j.stored.Load() })
+	if len(jobs) == 0 {
+		return
+	}
+	held, err := s.cfg.Store.Renew(s.ctx, s.holder, lease)
+	for _, j := range jobs {
+		if err == nil && !slices.Contains(held, j.id) {
+			j.refreshEntry(time.Time{})
 		}
 	}
 }
@@ -101,12 +105,15 @@ func (s *sweeper) sweep() {
 		}
 	}
 	pending, _ := s.cfg.Store.Pending(s.ctx, s.dir.volume) // the health check reports an unusable store
+	outdated := s.restoreFinalEntries()                    // after Pending, which may already show a failover of the store
 	before := s.overdue
 	s.overdue = map[bridge.UUID]bool{}
 	for _, e := range pending {
 		s.overdue[e.ID] = e.Lease == 0
-		switch {
-		case s.findJob(e.ID) != nil:
+		switch j := s.findJob(e.ID); {
+		case j != nil:
+			j.refreshEntry(e.Updated)
+		case outdated[e.ID]:
 		case e.Deleted:
 			s.purgeOrPostpone(e)
 		case s.isAbandoned(e) || e.Lease == 0 && before[e.ID]:
