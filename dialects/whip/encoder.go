@@ -1,6 +1,7 @@
 package whip
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -19,6 +20,8 @@ type encoder struct {
 	rule    *bridge.MicrophoneRule
 	layers  []bridge.Layer
 	inside  bool // has entered the room
+
+	recorded bool // the room is being recorded
 
 	receives  bool // the peer receives the publication
 	published bool
@@ -115,10 +118,24 @@ func (enc *encoder) publish(ctx context.Context) error {
 
 // consent agrees to a running recording if the stream key says so. The room resets the consent after each one.
 func (enc *encoder) consent(ctx context.Context, recording bool) error {
-	if !recording || !enc.session.Key.Consent {
+	if enc.recorded = recording; !recording || !enc.session.Key.Consent {
 		return nil
 	}
 	return enc.session.room.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes})
+}
+
+// renewConsent consents again after a reset that no Recording event follows: the encoder has moved to another room, or
+// its node has missed the end of one recording and the start of the next.
+func (enc *encoder) renewConsent(ctx context.Context, e bridge.Event) error {
+	switch e := e.(type) {
+	case bridge.SessionMoved:
+		return enc.consent(ctx, e.At.Room.Recording)
+	case bridge.Changed:
+		if e.P.ID == enc.self.ID && e.Changes&bridge.ConsentChanged != 0 && e.P.Consent == bridge.ConsentUnknown {
+			return enc.consent(ctx, enc.recorded)
+		}
+	}
+	return nil
 }
 
 func (enc *encoder) observe(ctx context.Context, e bridge.Event) (err error) {
@@ -134,7 +151,7 @@ func (enc *encoder) observe(ctx context.Context, e bridge.Event) (err error) {
 	case bridge.PeerTrack:
 		err = enc.updateLayers(ctx, e.Layers)
 	default:
-		err = enc.followScreenLimit(ctx, e)
+		err = cmp.Or(enc.followScreenLimit(ctx, e), enc.renewConsent(ctx, e))
 	}
 	if dialects.IsServerFailure(err) { // the media continues, for example while the room changes its node
 		enc.session.log.Warn("room command failed", "err", err)

@@ -181,6 +181,24 @@ func TestTrickleAndDelete(t *testing.T) {
 	})
 }
 
+// Another copy of the room has stopped the recording and started the next one.
+func TestEncoderConsentsAfterMerge(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		w.connect("/whip/demo", w.key(persist.StreamKey{Consent: true}), "sendonly")
+		w.moderator.Must(bridge.Record{On: true})
+		synctest.Wait()
+		other, _, err := w.Rooms.Locals()[0].ClaimMembers(t.Context(), "demo", nil, nil, nil, nil)
+		check(t, err)
+		latest := other.Settings.Decided.Latest
+		other.Settings.Decided.Recording, other.Settings.Attendances = bridge.RecordingDecisions{Ended: latest + 1, Started: latest + 2}, nil
+		merged, _, err := w.Rooms.Locals()[0].ClaimMembers(t.Context(), "demo", nil, nil, &other, nil)
+		check(t, err)
+		if was, is := merged.Members[1].Participant.Consent, w.room().Participants[1].Consent; was != bridge.ConsentUnknown || is != bridge.ConsentYes {
+			t.Errorf("the consent is %v after the merge, and then %v", was, is)
+		}
+	})
+}
+
 func TestEncoder(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
 		key := w.key(persist.StreamKey{Name: "Stage", Consent: true, Expires: time.Now().Add(time.Hour)})
@@ -204,6 +222,10 @@ func TestEncoder(t *testing.T) {
 		w.moderator.Must(bridge.Record{On: true})
 		if at := w.room(); !at.Room.Records(at.Participants[1]) || len(at.Publications[0].Layers) != 2 {
 			t.Errorf("no consent or no layers: %+v", at)
+		}
+		w.moderator.Must(bridge.Record{})
+		if p := w.room().Participants[1]; p.Consent != bridge.ConsentUnknown {
+			t.Errorf("the encoder consents without a recording: %+v", p)
 		}
 		time.Sleep(time.Hour + time.Minute) // virtual time
 		if len(w.room().Participants) != 1 {
