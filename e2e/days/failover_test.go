@@ -120,7 +120,7 @@ func startFailoverDay(t *testing.T) *failoverDay {
 	t.Cleanup(func() { d.standby.Close() })
 	receiver := httptest.NewServer(d.events)
 	t.Cleanup(receiver.Close)
-	d.configure(`{store: {url: %q}, load: {cores: -1}, webhooks: [{url: %q, secret: the secret of the webhook receiver, unlisted: true}]}`,
+	d.configure(`{store: {url: %q}, load: {cores: -1}, whip: {enabled: true}, webhooks: [{url: %q, secret: the secret of the webhook receiver, unlisted: true}]}`,
 		pgtest.At(d.database, d.postgres, d.standby), receiver.URL)
 	for _, n := range d.nodes {
 		n.configure(`recorder: {dir: %q, min_free: 0}`, n.file("recordings"))
