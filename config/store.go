@@ -1,5 +1,7 @@
 package config
 
+import "strings"
+
 // HasPersistentStore reports whether the node's data survives a restart.
 func (c *Config) HasPersistentStore() bool { return c.DataDir != "" || c.Store.URL != "" }
 
@@ -13,6 +15,12 @@ func (c *Config) RequireStore() error {
 		Path: "data_dir",
 		Text: "is missing, so rooms, passwords and links would be lost on exit: set data_dir or store.url; for a throwaway node, set store.temporary to true",
 	}}
+}
+
+// lacksSQLiteFile reports whether a URL selects SQLite without a file. A relative path may have been resolved already.
+func lacksSQLiteFile(url string) bool {
+	path, isSQLite := strings.CutPrefix(url, "sqlite:")
+	return isSQLite && (path == "" || strings.HasPrefix(path, "//") || strings.Contains(path, ":memory:"))
 }
 
 func (l *Loaded) warnOfIgnoredTemporary() {

@@ -223,6 +223,8 @@ func (c *Config) checkStore(p *Problems) {
 	case c.Store.URL == "":
 	case scheme != "sqlite" && scheme != "postgres" && scheme != "postgresql":
 		p.addf("store.url", "must start with sqlite: or postgres://")
+	case lacksSQLiteFile(string(c.Store.URL)):
+		p.addf("store.url", "must name a file, such as sqlite:/var/lib/dragoman/dragoman.db; for a throwaway node, set store.temporary to true instead")
 	case scheme != "sqlite" && c.Store.Key == "" && !c.Cluster.Enabled():
 		p.addf("store.key", "is missing: all nodes that share a database need the same key (generate one with \"openssl rand -hex 32\")")
 	case c.Store.Key == "" && c.DataDir == "":
