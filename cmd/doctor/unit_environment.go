@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,7 +20,7 @@ type Launch struct {
 	Args      []string // including the program
 	Variables map[string]string
 	Dir       string
-	// Unreadable names a file with further settings that this user cannot read; it may be empty.
+	// Unreadable names a file or a script with further settings that this user cannot determine; it may be empty.
 	Unreadable string
 }
 
@@ -41,7 +42,41 @@ func ReadService(root string) Launch {
 			l.Unreadable = name
 		}
 	}
+	l.unwrapScript()
+	l.addEnvArguments()
 	return l
+}
+
+// addEnvArguments adds the variables of a command line such as env NAME=VALUE dragoman serve.
+func (l *Launch) addEnvArguments() {
+	if len(l.Args) == 0 || filepath.Base(l.Args[0]) != "env" {
+		return
+	}
+	for _, arg := range l.Args[1:] {
+		if name, value, ok := strings.Cut(arg, "="); ok && strings.HasPrefix(name, "DRAGOMAN_") {
+			l.Variables[name] = value
+		}
+	}
+}
+
+var (
+	shellName  = regexp.MustCompile(`(^|/)((a|ba|da|k|z)?sh|su|runuser)$`)
+	scriptFlag = regexp.MustCompile(`^-[a-z]*c$`)
+	// shellSyntax matches a script that is more than one command with literal arguments.
+	shellSyntax = regexp.MustCompile("[;&|<>()$`*?~\n" + Unknown + `]|DRAGOMAN_\w+=`)
+)
+
+// unwrapScript replaces a command line such as sh -c "exec dragoman serve" by the words of its script.
+func (l *Launch) unwrapScript() {
+	i := slices.IndexFunc(l.Args, scriptFlag.MatchString)
+	if i < 0 || i+1 == len(l.Args) || slices.Contains(l.Args[:i], "serve") || !slices.ContainsFunc(l.Args[:i], shellName.MatchString) {
+		return
+	}
+	script := l.Args[i+1]
+	if shellSyntax.MatchString(script) {
+		l.Unreadable = "the shell script in ExecStart="
+	}
+	l.Args = splitWords(script)
 }
 
 // findCredential replaces the path of a LoadCredential= file by that of its source, while the service is stopped.

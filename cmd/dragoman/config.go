@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -56,9 +57,16 @@ func configCheck() *cobra.Command {
 		if len(args) == 1 {
 			src.file = args[0]
 		}
-		loaded, err := src.load()
+		site, err := src.findSite()
 		if err != nil {
 			return err
+		}
+		loaded, err := src.loadSite(&site)
+		if err != nil {
+			return err
+		}
+		if src.file != "" && !site.isInstalled {
+			acceptInstalledStore(loaded, site.installed.listSettings(src.flags))
 		}
 		if err := serve.Check(loaded.Config); err != nil {
 			return loaded.Explain(err)
@@ -87,6 +95,19 @@ func configCheck() *cobra.Command {
 		return err
 	}
 	return c
+}
+
+// acceptInstalledStore lets a file without a store pass the check if the installed node's variables or flags provide one.
+// Such a file is usually about to replace the installed one.
+func acceptInstalledStore(loaded *config.Loaded, settings map[string]override) {
+	for _, key := range []string{"data_dir", "store_url", "store_temporary"} {
+		o := settings[key]
+		if isOn, _ := strconv.ParseBool(o.value); o.value == "" || key == "store_temporary" && !isOn || loaded.RequireStore() == nil {
+			continue
+		}
+		loaded.Store.Temporary = true
+		loaded.Warn("data_dir", "is missing, so the file is valid only with the installed node's "+o.name)
+	}
 }
 
 func configDocs() *cobra.Command {

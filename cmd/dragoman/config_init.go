@@ -57,7 +57,7 @@ func configInit() *cobra.Command {
 	f.StringArrayVar(&dialects, "dialect", nil, "dialect to enable, as NAME or NAME=HOST to give it its own host name; may be repeated; none: only the lobby (default all)")
 	f.StringVar(&s.Address, "address", "", "public IP address for media, if the host is behind NAT")
 	f.StringVar(&s.DataDir, "data-dir", "",
-		"directory for persistent data (default DRAGOMAN_DATA_DIR; otherwise "+systemDataDir+" for root, and "+userDataDir+" next to FILE for other users)")
+		"directory for persistent data (default DRAGOMAN_DATA_DIR or "+systemDataDir+"; without root and --domain, "+userDataDir+" next to FILE)")
 	f.StringSliceVar(&s.Languages, "languages", nil, "languages of notices and telephone prompts, such as de,en; the first is the fallback (default en)")
 	f.BoolVar(&share, "share-port", false, "with --proxy nginx: carry media on port 443 even if this host's nginx does not allow it yet")
 	f.BoolVar(&ask, "ask", false, "prompt for missing values even if standard input is not a terminal")
@@ -74,7 +74,7 @@ func configInit() *cobra.Command {
 				return err
 			}
 		}
-		s.DataDir = chooseDataDir(s.DataDir, file, os.Geteuid())
+		s.DataDir = chooseDataDir(s, file, os.Geteuid())
 		if s.Domain == "" {
 			if slices.ContainsFunc([]string{"proxy", "acme", "acme-mail", "cert-file", "key-file", "dialect", "address", "languages", "share-port"}, f.Changed) {
 				return usageError{errors.New("these flags require --domain")}
@@ -100,12 +100,13 @@ const (
 )
 
 // chooseDataDir returns the data_dir for a new configuration file: the flag's value, or a directory that the node's
-// user can create. The path is absolute, because the node may start in another directory.
-func chooseDataDir(flag, file string, uid int) string {
-	dir := cmp.Or(flag, os.Getenv(config.EnvName("data_dir")))
+// user can create. A site's file and standard output are usually installed later, for the package's user. The path is
+// absolute, because the node may start in another directory.
+func chooseDataDir(s config.Setup, file string, uid int) string {
+	dir := cmp.Or(s.DataDir, os.Getenv(config.EnvName("data_dir")))
 	switch {
 	case dir != "":
-	case uid == 0 || file == installedConfig:
+	case uid == 0 || s.Domain != "" || file == "" || file == installedConfig:
 		dir = systemDataDir
 	default:
 		dir = filepath.Join(filepath.Dir(file), userDataDir)

@@ -60,6 +60,11 @@ func (s *configSource) load() (*config.Loaded, error) {
 	if err != nil {
 		return nil, err
 	}
+	return s.loadSite(&site)
+}
+
+// loadSite is load for the result of findSite.
+func (s *configSource) loadSite(site *foundSite) (*config.Loaded, error) {
 	if len(site.unknown) > 0 {
 		s.warn("warning: not using all variables and flags of the installed node, because these cannot be determined:", strings.Join(site.unknown, ", "))
 	}

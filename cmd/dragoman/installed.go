@@ -59,10 +59,7 @@ func readInstalledSite(root string) installedSite {
 	site.Launch, site.isContainer = findLaunch(root)
 	hasVariables := len(site.Args) > 0 && len(site.listVariables()) > 0
 	serves := slices.Contains(site.Args, "serve")
-	if !serves {
-		site.Args = nil // a wrapper passes the variables on, but its arguments are its own
-	}
-	name := site.findConfigName()
+	name := site.findConfigName() // a wrapper is assumed to pass its flags on
 	file := filepath.Join(root, name)
 	switch {
 	case strings.Contains(name, doctor.Unknown):
@@ -161,9 +158,9 @@ func (site *installedSite) resolve(path string) string {
 
 // explainUnreadable returns the error of a command that needs the site's configuration and cannot read it.
 func (site *installedSite) explainUnreadable() error {
-	advice := "restore or repair the file, or name another with --config"
+	advice := "restore or repair the file, or name another with --config or DRAGOMAN_CONFIG; if the service runs a container, name the file on this host"
 	if errors.Is(site.unreadable, fs.ErrPermission) {
-		advice = "run the command as root, or name another file with --config"
+		advice = "run the command as root, or name another file with --config or DRAGOMAN_CONFIG"
 	}
 	return fmt.Errorf("cannot read the configuration of the installed node: %w\n%s", site.unreadable, advice)
 }

@@ -109,6 +109,8 @@ func TestCommandsUseTheSitesConfiguration(t *testing.T) {
 		{"another key by flag", postgres, "backup --log-level=debug", "", "site postgres://db/site /var/lib/dragoman"},
 		{"another key by variable", postgres, "backup", "DRAGOMAN_LOG_LEVEL=debug", "site postgres://db/site /var/lib/dragoman"},
 		{"only variables", broken, "check", "DRAGOMAN_DEV=false DRAGOMAN_DATA_DIR=/own", "site  /own"},
+		{"the node's own mode", postgres, "backup", "DRAGOMAN_DEV=false", "site postgres://db/site /var/lib/dragoman"},
+		{"only variables beside a database", postgres, "backup", "DRAGOMAN_DEV=false DRAGOMAN_DATA_DIR=/var/lib/dragoman", "site  /var/lib/dragoman"},
 		{"development mode", broken, "backup --dev", "", "dev  "},
 		{"development mode by variable", broken, "backup", "DRAGOMAN_DEV=1", "dev  "},
 		{"no file", broken, "backup", "DRAGOMAN_CONFIG=", "dev  "},

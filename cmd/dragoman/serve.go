@@ -86,13 +86,7 @@ func runServer(c *cobra.Command, server *serve.Server, cfg config.Config, portsF
 	defer tasks.Wait()
 	defer end()
 	tasks.Go(func() { systemd.runWatchdog(over, server.Alive) })
-	reload := func() error {
-		_, err := server.Reload(over)
-		if err != nil {
-			log.Error("config reload failed; keeping the previous configuration", "err", err)
-		}
-		return err
-	}
+	reload := func() error { return reloadAndLog(over, server, log) }
 	if l := listenForReloads(over, log); l != nil {
 		tasks.Go(func() { serveReloads(over, l, reload) })
 	}
@@ -118,6 +112,15 @@ func runServer(c *cobra.Command, server *serve.Server, cfg config.Config, portsF
 	}
 	systemd.ready(server.Ports().HTTP)
 	return server.Wait(ctx)
+}
+
+// reloadAndLog reloads the configuration, and logs a failure.
+func reloadAndLog(ctx context.Context, server *serve.Server, log *slog.Logger) error {
+	_, err := server.Reload(ctx)
+	if err != nil {
+		log.Error("config reload failed; keeping the previous configuration", "err", describeReloadError(err))
+	}
+	return err
 }
 
 // announceStart writes the ports file and, in development mode or on a terminal, the banner.

@@ -70,7 +70,14 @@ func (s *configSource) namesOtherMode(site *installedSite, dev *bool) bool {
 		return dev != nil
 	}
 	nodes, err := strconv.ParseBool(site.listSettings(s.flags)["dev"].value)
-	return os.Getenv("DRAGOMAN_DEV") != site.Variables["DRAGOMAN_DEV"] && (err != nil || nodes != *dev)
+	switch {
+	case os.Getenv("DRAGOMAN_DEV") == site.Variables["DRAGOMAN_DEV"]:
+		return false
+	case err == nil:
+		return nodes != *dev
+	}
+	// A node with a file is not in development mode. With a store of their own, the variables describe another node.
+	return *dev || site.file == "" || site.findOtherStore(s.flags) != ""
 }
 
 // selectInstalledFile sets the source's file, and reports whether the command uses the installed node's configuration.

@@ -36,6 +36,8 @@ func TestAdminCommandsWithoutRoot(t *testing.T) {
 	site := siteHost(siteFile(at))
 	withSecret := siteHost(siteFile(at)+"store: {url: 'postgres://db/site', key_file: ROOT/secret}", "secret", "the key of this test's store")
 	hidden := siteHost(siteFile(at), unitDropIn, "EnvironmentFile=ROOT/env", "env", "")
+	movedNode := fakeNode{9292, 999, "dragoman.service"}
+	moved := hidden.withNodes(movedNode, fakeNode{9191, 1000, "other.service"})
 	for forbidden, rows := range map[string][]siteCase{
 		installedConfig: {
 			{"installed file", site, "", own, defaultListener, callerKey, ""},
@@ -46,8 +48,14 @@ func TestAdminCommandsWithoutRoot(t *testing.T) {
 		"srv/meet.yaml": {{"another file", site, "", "DRAGOMAN_CONFIG=ROOT/srv/meet.yaml", "", "", "permission denied"}},
 		"secret":        {{"store's key", withSecret, "", "", at, operatorKey, ""}},
 		"env": {
-			{"unit's variables", hidden, "", "", at, "", ""},
-			{"unit's variables and --config", hidden, "--config=ROOT" + installedConfig, "", at, operatorKey, ""},
+			{"unit's variables", hidden.withNodes(serviceNode, fakeNode{9090, 1000, "other.service"}), "", "", at, operatorKey, ""},
+			{"unit's variables and --config", hidden.withNodes(serviceNode), "--config=ROOT" + installedConfig, "", at, operatorKey, ""},
+			{"unit's variables and a URL", hidden, "--url=" + at, own, at, callerKey, ""},
+			{"unverified URL", hidden, "--url=" + at, "", at, "", ""},
+			{"stopped service", hidden.withNodes(fakeNode{9191, 999, "other.service"}), "", "", "", "", "env, which may set keys"},
+			{"moved listener", moved, "", own, "", "", "listens on port 9191"},
+			{"moved listener and --config", moved, "--config=ROOT" + installedConfig, "", "", "", "pass --url"},
+			{"two nodes of one user", hidden.withNodes(movedNode, fakeNode{9191, 999, "other.service"}), "", "", "", "", "pass --url"},
 		},
 	} {
 		for _, row := range rows {

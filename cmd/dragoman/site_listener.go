@@ -6,10 +6,8 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 
 	"dragoman/bridge"
 	"dragoman/cmd/doctor"
@@ -39,11 +37,18 @@ func (t *adminTarget) findListener() (found adminListener, err error) {
 	if loaded == nil {
 		return found, err
 	}
-	url, port, _ := parseAdminListen(loaded.Admin.Listen) // selectListener reports the error
-	if t.checksHealth && err != nil && site.isListeningContainer(hostOf(t.command).root, port) {
-		return adminListener{url: url}, nil
+	root := hostOf(t.command).root
+	if t.checksHealth {
+		if url := site.findContainerListener(root, loaded.Admin.Listen); url != "" {
+			return adminListener{url: url}, nil
+		}
 	}
-	return site.selectListener(src.file, loaded, err)
+	found, err = site.selectListener(src.file, loaded, err)
+	_, port, _ := parseAdminListen(loaded.Admin.Listen) // selectListener reports the error
+	if found.url != "" && site.hasHiddenSettings() && !isServicePort(root, port) {
+		return adminListener{}, fmt.Errorf("%s, and cannot verify that dragoman.service listens on port %d", site.explainHiddenSettings(), port)
+	}
+	return found, err
 }
 
 // selectListener returns the listener of a configuration from file, which was loaded with the error invalid.
@@ -55,9 +60,7 @@ func (site *foundSite) selectListener(file string, loaded *config.Loaded, invali
 	if err != nil || file == "" { // without a file, the other errors concern variables that the command does not use
 		return found, err
 	}
-	if site.isNamed || !site.hasHiddenSettings() { // a hidden setting may move the listener
-		found.key = doctor.FindAdminKey(loaded.Admin.Keys, file)
-	}
+	found.key = doctor.FindAdminKey(loaded.Admin.Keys, file)
 	if invalid == nil || site.isIncomplete(loaded) {
 		return found, nil
 	}
@@ -72,8 +75,8 @@ func (site *foundSite) checkListenerSource() error {
 		return nil
 	case site.isOtherMode && !errors.Is(site.installed.unreadable, fs.ErrPermission):
 		return errors.New("cannot determine the node: DRAGOMAN_DEV selects another configuration than the installed node's; unset it, or set DRAGOMAN_ADMIN_LISTEN")
-	case site.hasHiddenSettings() && strings.Contains(site.installed.Unreadable, doctor.Unknown):
-		return errors.New(site.explainHiddenSettings() + ": name its configuration with --config")
+	case site.installed.exists && !site.isInstalled && !site.isOtherMode:
+		return errors.New("cannot determine the node: --config or DRAGOMAN_CONFIG is empty; name a file, or omit both for the installed node")
 	}
 	return nil
 }
@@ -112,25 +115,16 @@ func parseAdminListen(address string) (url string, port uint64, err error) {
 	return normalizeAdminURL("http://" + dialects.Reachable(address)), port, nil
 }
 
-// isListeningContainer reports whether the site is this container's node, and a process of the container listens on a
-// TCP port. In the host's network, another node may have that port.
-func (site *foundSite) isListeningContainer(root string, port uint64) bool {
+// findContainerListener returns the URL of a configured admin.listen, or else of the default one, if the site is this
+// container's node and the container has that port. The file may have changed since the node started.
+func (site *foundSite) findContainerListener(root, configured string) string {
 	if !site.isInstalled || !site.installed.isContainer {
-		return false
+		return ""
 	}
-	var sockets []string
-	for _, table := range []string{"tcp", "tcp6"} {
-		data, _ := os.ReadFile(filepath.Join(root, "proc/1/net", table)) // a host may lack IPv6
-		for line := range strings.Lines(string(data)) {
-			const local, state, inode, listening = 1, 3, 9, "0A" // see proc_net(5)
-			if f := strings.Fields(line); len(f) > inode && f[state] == listening && strings.HasSuffix(f[local], fmt.Sprintf(":%04X", port)) {
-				sockets = append(sockets, "socket:["+f[inode]+"]")
-			}
+	for _, address := range []string{configured, config.Default().Admin.Listen} {
+		if url, port, err := parseAdminListen(address); err == nil && isContainerPort(root, port) {
+			return url
 		}
 	}
-	descriptors, _ := filepath.Glob(filepath.Join(root, "proc/[0-9]*/fd/*")) // fails only for an invalid pattern
-	return slices.ContainsFunc(descriptors, func(name string) bool {
-		target, _ := os.Readlink(name) // it may have been closed
-		return slices.Contains(sockets, target)
-	})
+	return ""
 }

@@ -97,6 +97,25 @@ func (h fakeHost) without(name string) fakeHost {
 	return h
 }
 
+// A fakeNode is a process that listens on a port.
+type fakeNode struct {
+	port, uid int
+	unit      string
+}
+
+var serviceNode = fakeNode{9191, 999, "dragoman.service"}
+
+func (h fakeHost) withNodes(nodes ...fakeNode) fakeHost {
+	h.files = maps.Clone(h.files)
+	for i, n := range nodes {
+		dir := fmt.Sprintf("proc/%d/", 100+i)
+		h.files["proc/self/net/tcp"] += fmt.Sprintf("%d: 0100007F:%04X 00000000:0000 0A 00000000:00000000 00:00000000 00000000 %d 0 7%d 1\n", i, n.port, n.uid, i)
+		h.files[dir+"cmdline"], h.files[dir+"cgroup"] = "dragoman\x00serve\x00", "0::/system.slice/"+n.unit+"\n"
+		h.files[dir+"status"] = fmt.Sprintf("Name:\tdragoman\nUid:\t%d\t%[1]d\t%[1]d\t%[1]d\n", n.uid)
+	}
+	return h
+}
+
 type siteCase struct {
 	name             string
 	host             fakeHost
@@ -135,6 +154,8 @@ func listSiteCases() []siteCase {
 		h.files["etc/admin.key"] = operatorKey
 		return h
 	}
+	withCommand := func(line string) fakeHost { return withUnit("ExecStart=\nExecStart=" + line) }
+	const script = "exec dragoman serve --config " + installedConfig + " --admin-listen " + at
 	misspelt := siteHost(strings.Replace(siteFile(at), "listen", "lisen", 1))
 	return []siteCase{
 		{"installed file", site, "", "", at, operatorKey, ""},
@@ -159,6 +180,15 @@ func listSiteCases() []siteCase {
 		{"unit's file", withUnit(serveWith("--config /srv/meet.yaml")), "", "", at, operatorKey, ""},
 		{"unit's DRAGOMAN_CONFIG", withUnit(serveWith("") + "Environment=DRAGOMAN_CONFIG=/srv/meet.yaml"), "", "", at, operatorKey, ""},
 		{"unit without a file", withUnit(serveWith("") + "Environment=DRAGOMAN_DEV=false " + unitListen), "", "DRAGOMAN_DEV=false", at, "", ""},
+		{"wrapper's file", withCommand("/usr/local/bin/start-dragoman --config /srv/meet.yaml"), "", "", at, operatorKey, ""},
+		{"wrapper's flags", withCommand("/srv/start.sh -c " + installedConfig + " --admin-listen " + at), "", "", at, operatorKey, ""},
+		{"variable of env", withCommand("/usr/bin/env " + unitListen + " dragoman serve -c " + installedConfig), "", "", at, operatorKey, ""},
+		{"shell's file", withCommand(`/bin/sh -c "exec dragoman serve -c /srv/meet.yaml"`), "", "", at, operatorKey, ""},
+		{"shell's flags", withCommand(`/bin/bash -ec "` + script + `"`), "", "", at, operatorKey, ""},
+		{"shell script of the running service", withCommand(`/bin/sh -c ". /srv/env; ` + script + `"`).withNodes(serviceNode), "", "", at, operatorKey, ""},
+		{"unit's container and DRAGOMAN_CONFIG", withCommand("/usr/bin/podman run dragoman serve -c " + imageConfig), "", byVariable, at, operatorKey, ""},
+		{"the node's own mode", site, "", "DRAGOMAN_DEV=false", at, operatorKey, ""},
+		{"the node's own mode and store", site, "", "DRAGOMAN_DEV=false DRAGOMAN_DATA_DIR=/var/lib/dragoman", at, operatorKey, ""},
 		{"unit's other unknown value", withUnit("Environment=DRAGOMAN_MAIL_PASSWORD_FILE=%d/mail " + unitListen), "", "", at, operatorKey, ""},
 
 		{"image", image(siteFile(":9191"), "", ""), "", "", at, operatorKey, ""},
@@ -188,12 +218,17 @@ func listSiteCases() []siteCase {
 		{"any port", siteHost(siteFile("127.0.0.1:0")), "", "", "", "", "cannot determine the node's port"},
 		{"unit's unknown listener", withUnit("Environment=DRAGOMAN_ADMIN_LISTEN=%i"), "", "", "", "", "cannot determine DRAGOMAN_ADMIN_LISTEN"},
 		{"unit's unknown file", withUnit(serveWith("-c %h/meet.yaml")), "", "", "", "", "meet.yaml"},
-		{"another mode", site, "", "DRAGOMAN_DEV=false", "", "", "DRAGOMAN_DEV"},
+		{"shell script", withCommand(`/bin/sh -c ". /srv/env; ` + script + `"`), "", "", "", "", "the shell script in ExecStart="},
+		{"unit's container", withCommand("/usr/bin/podman run dragoman serve -c " + imageConfig), "", "", "", "", "DRAGOMAN_CONFIG"},
+		{"another mode", site, "", "DRAGOMAN_DEV=true", "", "", "DRAGOMAN_DEV"},
+		{"another node's variables", site, "", "DRAGOMAN_DEV=false DRAGOMAN_DATA_DIR=/own", "", "", "DRAGOMAN_DEV"},
+		{"empty --config", site, "--config=", "", "", "", "is empty"},
+		{"empty DRAGOMAN_CONFIG", site, "", "DRAGOMAN_CONFIG=", "", "", "is empty"},
 		{"image with a YAML error", image("admin: [", "", ""), "", "", "", "", "dragoman.yaml"},
 
 		{"no configuration", fakeHost{}, "", "", defaultListener, "", ""},
 		{"no configuration yet", siteHost("").without(installedConfig), "", "", defaultListener, "", ""},
-		{"no configuration by choice", site, "", "DRAGOMAN_CONFIG=", defaultListener, "", ""},
+		{"no configuration and an empty DRAGOMAN_CONFIG", fakeHost{}, "", "DRAGOMAN_CONFIG=", defaultListener, "", ""},
 		{"omitted listener", stale, "", "", defaultListener, operatorKey, ""},
 		{"the second node's URL", site, "--url=" + defaultListener, "", defaultListener, "", ""},
 		{"the second node's URL and a misspelt listener", misspelt, "--url=" + defaultListener, "", defaultListener, "", ""},
@@ -249,6 +284,9 @@ func TestCommandsAgreeOnTheSite(t *testing.T) {
 		{name: "installed file", host: siteHost(site)},
 		{name: "--config", host: withUnit(""), flags: "--config=ROOT/srv/meet.yaml"},
 		{name: "DRAGOMAN_CONFIG", host: withUnit(""), variables: "DRAGOMAN_CONFIG=ROOT/srv/meet.yaml"},
+		{name: "the node's own mode", host: siteHost(site), variables: "DRAGOMAN_DEV=false"},
+		{name: "wrapper's file", host: withUnit("ExecStart=\nExecStart=/srv/start --config /srv/meet.yaml")},
+		{name: "shell's flags", host: withUnit("ExecStart=\nExecStart=/bin/sh -c 'exec dragoman serve -c " + installedConfig + flags + "'")},
 		{name: "unit's file", host: withUnit(serveWith("-c /srv/meet.yaml"))},
 		{name: "unit's variables", host: withUnit("Environment=" + variables)},
 		{name: "unit's variables and --config", host: withUnit("Environment=" + variables), flags: "--config=ROOT" + installedConfig},
@@ -305,15 +343,36 @@ func TestCommandsAgreeOnTheSite(t *testing.T) {
 
 func TestHealthCheckOutlastsAnInvalidFile(t *testing.T) {
 	const sockets = "sl local_address rem_address st\n0: 0100007F:2382 00000000:0000 0A 00000000:00000000 00:00000000 00000000 65532 0 77 1\n"
-	for name, configuration := range map[string]string{"YAML error": "admin: [", "unknown key": "log: {levl: info}", "missing": "->missing"} {
+	for name, configuration := range map[string]string{"YAML error": "admin: [", "unknown key": "log: {levl: info}", "missing": "->missing", "invalid listener": "admin: {listen: x}"} {
 		for socket, address := range map[string]string{"77": defaultListener, "78": ""} { // the port is the container's, or the second node's
 			t.Run(name+" "+socket, func(t *testing.T) {
 				h := containerHost(imageConfig, configuration, "serve --config "+imageConfig, "")
-				h.files["proc/1/net/tcp"], h.files["proc/7/fd/3"] = sockets, "->socket:["+socket+"]"
+				h.files["proc/self/net/tcp"], h.files["proc/7/fd/3"] = sockets, "->socket:["+socket+"]"
 				root := h.enter(t, "")
 				siteCase{address: address, problem: "dragoman.yaml"}.check(t, root, []string{"healthcheck"})
 				siteCase{problem: "dragoman.yaml"}.check(t, root, []string{"room", "list"})
 			})
+		}
+	}
+}
+
+func TestHealthCheckOutlastsAnEditedPort(t *testing.T) {
+	for descriptor, address := range map[string]string{"socket:[70]": defaultListener, "socket:[71]": siteListener, "pipe:[70]": siteListener} {
+		t.Run(descriptor, func(t *testing.T) {
+			h := containerHost(imageConfig, siteFile(siteListener), "serve --config "+imageConfig, "").withNodes(fakeNode{port: 9090}, fakeNode{port: 9191})
+			h.files["proc/1/fd/3"] = "->" + descriptor
+			siteCase{address: address}.check(t, h.enter(t, ""), []string{"healthcheck"})
+		})
+	}
+}
+
+func TestAdviceNamesAWithheldKey(t *testing.T) {
+	for configuration, advice := range map[string]string{
+		"admin: [": "pass --url URL and --key-file FILE",
+		siteFile(siteListener) + "log: {levl: info}": "pass --url http://" + siteListener,
+	} {
+		if _, _, err := runOn(t, siteHost(configuration).enter(t, ""), "room", "list"); !strings.HasSuffix(fmt.Sprint(err), advice) {
+			t.Errorf("the error is %v, want the advice %q", err, advice)
 		}
 	}
 }

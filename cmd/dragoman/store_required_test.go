@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,6 +25,9 @@ func TestNodeRequiresStore(t *testing.T) {
 	for _, command := range []string{"config check", "doctor", "serve"} {
 		contains(t, want(t, exitConfig, append(strings.Fields(command), "--config", file)...), "data_dir", "store.url", "store.temporary")
 	}
+	for _, url := range []string{"sqlite:", "sqlite::memory:", "sqlite://dragoman.db"} {
+		contains(t, want(t, exitConfig, "config", "check", write(t, "url.yaml", "store: {url: '"+url+"'}")), "store.url: must name a file")
+	}
 	want(t, exitConfig, "config", "check", "--dev=false")
 	want(t, exitConfig, "config", "check", previousInterface+"sample.yaml")
 
@@ -32,6 +37,20 @@ func TestNodeRequiresStore(t *testing.T) {
 	t.Setenv("DRAGOMAN_DATA_DIR", t.TempDir()) // as in the image
 	want(t, exitOK, "config", "check", file)
 	want(t, exitOK, append([]string{"config", "check", "--dev=false"}, testnode.FreePortFlags()...)...)
+}
+
+func TestCandidateUsesTheUnitsStore(t *testing.T) {
+	for dropIn, result := range map[string]string{
+		"Environment=DRAGOMAN_DATA_DIR=/var/lib/dragoman":         "is valid",
+		"Environment=DRAGOMAN_STORE_URL_FILE=%d/url":              "is valid",
+		serveWith("-c " + installedConfig + " --store-temporary"): "is valid",
+		"Environment=DRAGOMAN_STORE_TEMPORARY=false":              "data_dir: is missing",
+		"": "data_dir: is missing",
+	} {
+		root := packagedHost(sqliteSite, unitDropIn, dropIn, "new.yaml", siteWithoutStore).enter(t, "")
+		_, out, err := runOn(t, root, "config", "check", root+"/new.yaml")
+		contains(t, fmt.Sprint(out, err), result)
+	}
 }
 
 // A reload keeps the rooms and the admin keys if the file is empty, or is cut off before its data_dir.
@@ -63,6 +82,10 @@ func TestReloadOfLostFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		contains(t, want(t, exitFailed, "node", "reload"), problem)
+		var log strings.Builder
+		if err := reloadAndLog(t.Context(), s, slog.New(slog.NewTextHandler(&log, nil))); err == nil || strings.Count(log.String(), problem) != 1 {
+			t.Errorf("the error is %v, and the log is %s", err, &log)
+		}
 		contains(t, want(t, exitOK, "room", "list", "-o", "json"), `"board"`)
 	}
 }
@@ -87,17 +110,18 @@ func TestChooseDataDir(t *testing.T) {
 	for _, c := range []struct {
 		flag, variable, file string
 		uid                  int
-		want                 string
+		domain, want         string
 	}{
-		{"", "", "dragoman.yaml", 0, "/var/lib/dragoman"},
-		{"", "", installedConfig, 1000, "/var/lib/dragoman"},
-		{"", "", "/home/ann/dragoman.yaml", 1000, "/home/ann/dragoman-data"},
-		{"", "", "", 1000, filepath.Join(here, "dragoman-data")},
-		{"", "/data", "", 65532, "/data"},
-		{"own", "/data", installedConfig, 0, filepath.Join(here, "own")},
+		{"", "", "dragoman.yaml", 0, "", "/var/lib/dragoman"},
+		{"", "", installedConfig, 1000, "", "/var/lib/dragoman"},
+		{"", "", "/home/ann/dragoman.yaml", 1000, "", "/home/ann/dragoman-data"},
+		{"", "", "/home/ann/dragoman.yaml", 1000, "meet.example.org", "/var/lib/dragoman"},
+		{"", "", "", 1000, "", "/var/lib/dragoman"},
+		{"", "/data", "", 65532, "", "/data"},
+		{"own", "/data", installedConfig, 0, "", filepath.Join(here, "own")},
 	} {
 		t.Setenv("DRAGOMAN_DATA_DIR", c.variable)
-		if got := chooseDataDir(c.flag, c.file, c.uid); got != c.want {
+		if got := chooseDataDir(config.Setup{DataDir: c.flag, Domain: c.domain}, c.file, c.uid); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

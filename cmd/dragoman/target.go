@@ -64,7 +64,11 @@ func (t *adminTarget) client() (*ctl.Client, error) {
 	}
 	found, err := t.findListener()
 	if err != nil && !hasURL {
-		return nil, fmt.Errorf("%w\nto reach the node without its configuration, pass --url %s", err, cmp.Or(found.url, "URL"))
+		flags := "--url " + cmp.Or(found.url, "URL")
+		if cmp.Or(key, found.key) == "" && !t.checksHealth {
+			flags += " and --key-file FILE"
+		}
+		return nil, fmt.Errorf("%w\nto reach the node without its configuration, pass %s", err, flags)
 	}
 	if !hasURL || normalizeAdminURL(client.Base) == found.url { // no other server may get the site's key
 		client.Base, client.Key = found.url, cmp.Or(key, found.key)
