@@ -9,8 +9,10 @@ import (
 	"dragoman/bridge/persist"
 )
 
+const fieldPIN = "PIN"
+
 var importedDialInFields = []importedField[persist.DialIn]{
-	{"PIN", func(n persist.DialIn) []any { return []any{n.ID, string(n.PIN)} }, func(to *persist.DialIn, n persist.DialIn) { to.ID, to.PIN = n.ID, n.PIN }},
+	{fieldPIN, func(n persist.DialIn) []any { return []any{n.ID, string(n.PIN)} }, func(to *persist.DialIn, n persist.DialIn) { to.ID, to.PIN = n.ID, n.PIN }},
 	{"lobby", func(n persist.DialIn) []any { return []any{n.Lobby} }, func(to *persist.DialIn, n persist.DialIn) { to.Lobby = n.Lobby }},
 }
 
@@ -43,10 +45,11 @@ func (im *importer) importDialIn(ctx context.Context, what string, record *sourc
 	}
 	stored, err := im.store.DialIns().OfRoom(ctx, n.Room)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		if im.staysDeleted(record) {
+		// A new PIN is a new credential. A restore deletes a number whose PIN was replaced after the backup.
+		record.is = digestFields(record, importedDialInFields, n)
+		if im.staysDeleted(record) && (record.adopted || record.was[fieldPIN] == record.is[fieldPIN]) {
 			return im.leaveAlone(what, deletedLocally), nil
 		}
-		record.is = digestFields(record, importedDialInFields, n)
 		return itemCreated, im.storeDialIn(ctx, record, n)
 	}
 	if err != nil {

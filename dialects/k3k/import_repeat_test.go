@@ -300,6 +300,18 @@ func TestImportLeavesDeletions(t *testing.T) {
 	})
 }
 
+func TestImportCreatesDeletedNumberWithNewPIN(t *testing.T) {
+	afterImport(t, func(s *importSite) {
+		s.room["sip_password"] = "3333333333"
+		s.check(s.db.DialIns().Delete(s.Context(), importedRoom))
+		s.repeat()
+		s.has(strings.Replace(fmt.Sprintf(asImported, s.tenant != ""), "1111111111", "3333333333", 1))
+
+		s.check(s.db.DialIns().Delete(s.Context(), importedRoom))
+		s.expect(s.repeat(), "dial-in number of room "+importedRoom+": deleted")
+	})
+}
+
 func TestImportAppliesDeletionsOfTheController(t *testing.T) {
 	afterImport(t, func(s *importSite) {
 		if s.tenant == "" {
