@@ -30,7 +30,7 @@ type RestoreReport struct {
 	Unread error
 	// Damaged counts the replaced store's values that could not be decrypted. They may have been revocations.
 	Damaged int
-	// Unordered is set if the replaced store is not known to be newer than the backup; see ancestry.
+	// Unordered is set if the replaced store is not known to be newer than the backup, and differs from it; see ancestry.
 	Unordered bool
 
 	Kept []Withdrawal
@@ -103,7 +103,7 @@ type replacedStore struct {
 	accounts    map[string]bool         // by ID
 	rooms       map[bridge.RoomID]roomState
 	meetings    map[string]meetingState // by ID
-	attendees   map[attendeeKey]bridge.Role
+	attendees   map[attendeeKey]attendeeState
 	invites     map[persist.InviteCode]inviteState
 	credentials map[bridge.GrantID]credential
 	recordings  map[string]LostRecording // by ID
@@ -139,6 +139,10 @@ func (r *replacedStore) read(ctx context.Context, db *DB, tx *sql.Tx, b *Backup)
 	if r.history, err = s.readHistory(ctx, b.Created()); err != nil {
 		return err
 	}
+	return cmp.Or(r.readAccess(ctx, s), recordingsErr)
+}
+
+func (r *replacedStore) readAccess(ctx context.Context, s snapshot) error {
 	for _, read := range []func(context.Context, snapshot) error{
 		r.readTickets, r.readAccounts, r.readRooms, r.readMeetings, r.readAttendees, r.readInvites, r.readCredentials,
 	} {
@@ -146,7 +150,7 @@ func (r *replacedStore) read(ctx context.Context, db *DB, tx *sql.Tx, b *Backup)
 			return err
 		}
 	}
-	return recordingsErr
+	return nil
 }
 
 func (r *replacedStore) readRecordings(ctx context.Context, s snapshot) error {
@@ -185,6 +189,8 @@ type accessMerge struct {
 	cancelled  map[bridge.RoomID]time.Time // when the replaced store has cancelled a meeting of the backup
 	organizers map[string]string           // calendar owners, by the ID of a meeting
 	roomNames  map[string]bridge.RoomID    // by hash
+
+	passwords map[bridge.RoomID]map[bridge.Role]bridge.Secret // restored ones that differ from the replaced store's
 }
 
 // keepWithdrawals changes the loaded backup, which must already have the configured key, and sets its report.

@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"fmt"
+	"maps"
+	"reflect"
 	"strings"
 	"time"
 
@@ -122,13 +124,30 @@ func (m *accessMerge) findAncestry(ctx context.Context) error {
 		}
 		m.ancestry.descends = !rolledBack
 	}
-	m.report.Unordered = !m.ancestry.descends
+	if !m.ancestry.descends {
+		isEqual, err := m.hasEqualAccess(ctx, own)
+		if err != nil {
+			return err
+		}
+		m.report.Unordered = !isEqual
+	}
 	for id, room := range m.returning {
 		if m.ancestry.hasSeen(room.created) {
 			m.report.Rooms = append(m.report.Rooms, id)
 		}
 	}
 	return nil
+}
+
+// hasEqualAccess reports whether the unchanged backup and the replaced store admit the same users, so that their order does
+// not matter. That is the case if no node has run since the backup of a stopped site.
+func (m *accessMerge) hasEqualAccess(ctx context.Context, own storeHistory) (bool, error) {
+	if !maps.Equal(own.samples, m.old.history.samples) {
+		return false, nil
+	}
+	backup := &replacedStore{report: m.old.report, ring: m.old.ring, history: m.old.history, recordings: m.old.recordings}
+	err := backup.readAccess(ctx, m.snapshot)
+	return reflect.DeepEqual(backup, m.old), err
 }
 
 // hasWritten reports whether a backup was taken from this store, or from the original of its last restore before that

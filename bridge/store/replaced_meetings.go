@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"slices"
+	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -50,8 +51,14 @@ func (m *accessMerge) findCancellations(ctx context.Context) error {
 	})
 }
 
-// attendeeKey is a hash of a meeting's ID and of an attendee's invitation or address.
+// attendeeKey is a hash of a meeting's ID and of an attendee's invitation, address or account.
 type attendeeKey [16]byte
+
+// attendeeState is the part of an attendee that a restore compares.
+type attendeeState struct {
+	role       bridge.Role
+	invitation persist.Invitation
+}
 
 // listedAttendee is an attendee with the parts of its meeting from which its grant derives.
 type listedAttendee struct {
@@ -99,12 +106,13 @@ func (s snapshot) visitAttendees(ctx context.Context, f func([]listedAttendee)) 
 }
 
 func (r *replacedStore) readAttendees(ctx context.Context, s snapshot) error {
-	r.attendees = map[attendeeKey]bridge.Role{}
+	r.attendees = map[attendeeKey]attendeeState{}
 	return s.visitAttendees(ctx, func(list []listedAttendee) {
 		for _, a := range list {
-			r.attendees[a.keyOf(string(a.grant().ID))] = a.Role
-			if a.address != "" {
-				r.attendees[a.keyOf(a.address)] = a.Role
+			for _, name := range []string{string(a.grant().ID), a.address, idText(a.Account)} {
+				if name != "" {
+					r.attendees[a.keyOf(name)] = attendeeState{a.Role, a.Invitation}
+				}
 			}
 		}
 	})
@@ -113,19 +121,40 @@ func (r *replacedStore) readAttendees(ctx context.Context, s snapshot) error {
 // findRole returns an attendee's role in the replaced store. An attendee without a stored invitation gets another grant when
 // its placeholder account is claimed.
 func (r *replacedStore) findRole(a listedAttendee) (role bridge.Role, listed bool) {
-	role, listed = r.attendees[a.keyOf(string(a.grant().ID))]
+	later, listed := r.attendees[a.keyOf(string(a.grant().ID))]
 	if !listed && a.Invitation.ID == "" && a.address != "" {
-		role, listed = r.attendees[a.keyOf(a.address)]
+		later, listed = r.attendees[a.keyOf(a.address)]
 	}
-	return role, listed
+	return later.role, listed
 }
 
-// mergeAttendee returns an attendee with its later role, and whether it stays invited.
-func (m *accessMerge) mergeAttendee(a listedAttendee) (_ listedAttendee, stays bool) {
+// findReinvitation returns the replaced store's entry for an attendee who was removed and invited again. taken holds the
+// invitations of its meeting. A user is not matched by its address, which may be unverified.
+func (m *accessMerge) findReinvitation(a listedAttendee, taken map[bridge.GrantID]bool) (later attendeeState, found bool) {
+	if _, listed := m.old.attendees[a.keyOf(string(a.grant().ID))]; listed || m.schema.index(invitationsMigration) < 0 {
+		return later, false
+	}
+	name := a.address
+	if a.user != "" && !strings.HasPrefix(a.user, string(persist.PlaceholderUser(""))) {
+		name = idText(a.Account)
+	}
+	later = m.old.attendees[a.keyOf(name)]
+	return later, later.invitation.ID != "" && !taken[later.invitation.ID]
+}
+
+// mergeAttendee returns an attendee with its later role and invitation, and whether it stays invited. It adds that
+// invitation to taken.
+func (m *accessMerge) mergeAttendee(a listedAttendee, taken map[bridge.GrantID]bool) (_ listedAttendee, stays bool) {
 	g, name := a.grant(), cmp.Or(a.address, a.user, a.Name)
 	role, listed := m.old.findRole(a)
 	_, hasMeeting := m.old.meetings[a.meeting]
-	if !listed && m.isRemoved(g, a.Invitation.Issued, !hasMeeting) {
+	later, isReinvited := m.findReinvitation(a, taken)
+	if (!listed || isReinvited) && m.isRemoved(g, a.Invitation.Issued, !hasMeeting) {
+		if isReinvited {
+			m.withdraw(string(g.ID), a.room, "earlier invitation of "+name)
+			a.Invitation, a.Role, taken[later.invitation.ID] = later.invitation, min(a.Role, later.role), true
+			return a, true
+		}
 		m.withdraw(string(g.ID), a.room, "invitee "+name)
 		return a, false
 	}
@@ -145,8 +174,12 @@ func (m *accessMerge) keepAttendees(ctx context.Context) error {
 	hasGrants := m.schema.index(invitationsMigration) >= 0
 	err := m.visitAttendees(ctx, func(list []listedAttendee) {
 		var remaining []listedAttendee
+		taken := map[bridge.GrantID]bool{}
 		for _, a := range list {
-			if a, stays := m.mergeAttendee(a); stays {
+			taken[a.Invitation.ID] = true
+		}
+		for _, a := range list {
+			if a, stays := m.mergeAttendee(a, taken); stays {
 				remaining = append(remaining, a)
 			}
 		}

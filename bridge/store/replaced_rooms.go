@@ -16,6 +16,7 @@ import (
 type roomState struct {
 	created, updated time.Time
 	keep             bool
+	defaultRole      bridge.Role
 	secrets          map[bridge.Role]bridge.Secret
 }
 
@@ -30,7 +31,7 @@ func (s snapshot) visitRooms(ctx context.Context, f func(bridge.RoomID, roomStat
 		if err != nil {
 			damaged++
 		}
-		f(r.Spec.ID, roomState{r.Created, r.Updated, r.Spec.Keep, secrets})
+		f(r.Spec.ID, roomState{r.Created, r.Updated, r.Spec.Keep, r.Spec.Default, secrets})
 		return nil
 	})
 	return damaged, err
@@ -55,23 +56,57 @@ func (m *accessMerge) findReturningRooms(ctx context.Context) error {
 	return err
 }
 
+// overlayPasswords returns the backup's passwords of a room with the later ones. Removing a password opens a room, so that
+// is undone. The exception is a moderator password that was the only way to that role, or that is now another role's.
+func overlayPasswords[S ~string | ~[]byte](own, later map[bridge.Role]S, defaultRole bridge.Role) map[bridge.Role]S {
+	all := map[bridge.Role]S{}
+	maps.Copy(all, own)
+	maps.Copy(all, later)
+	moderators := string(all[bridge.Moderator])
+	isShared := moderators == string(later[bridge.Speaker]) || moderators == string(later[bridge.Listener])
+	if len(later[bridge.Moderator]) == 0 && (isShared || defaultRole == bridge.Listener || defaultRole == bridge.Speaker) {
+		delete(all, bridge.Moderator)
+	}
+	return all
+}
+
+// mergePasswords returns the passwords of the backup's room after the restore.
+func (r roomState) mergePasswords(later roomState) map[bridge.Role]bridge.Secret {
+	own := maps.Clone(r.secrets)
+	if !later.created.Equal(r.created) { // replacing a room ends its moderators' credential
+		delete(own, bridge.Moderator)
+	}
+	return overlayPasswords(own, later.secrets, r.defaultRole)
+}
+
+// equalPasswords treats an empty password like a missing one.
+func equalPasswords[A, B ~string | ~[]byte](a map[bridge.Role]A, b map[bridge.Role]B) bool {
+	differs := func(role bridge.Role) bool { return string(a[role]) != string(b[role]) }
+	return !slices.ContainsFunc([]bridge.Role{bridge.Listener, bridge.Speaker, bridge.Moderator}, differs)
+}
+
 // keepPasswords gives each room its later passwords. Removing all passwords withdraws no access, so that is undone.
 func (m *accessMerge) keepPasswords(ctx context.Context) error {
-	changed := map[bridge.RoomID]roomState{}
+	changed := map[bridge.RoomID]map[bridge.Role]bridge.Secret{}
+	m.passwords = map[bridge.RoomID]map[bridge.Role]bridge.Secret{}
 	_, err := m.visitRooms(ctx, func(id bridge.RoomID, room roomState) {
 		later := m.old.rooms[id]
-		if len(later.secrets) == 0 || maps.Equal(later.secrets, room.secrets) {
-			return
-		}
+		name, restored := changePrefix+"passwords "+string(id), room.secrets
 		isNewer := later.created.Equal(room.created) && later.updated.After(m.created)
-		if name := changePrefix + "passwords " + string(id); isNewer || m.isLaterChange(name) {
+		if len(later.secrets) > 0 && (isNewer || m.isLaterChange(name)) {
+			restored = room.mergePasswords(later)
+		}
+		if !equalPasswords(restored, room.secrets) {
 			m.withdraw(name, id, "earlier passwords")
-			changed[id] = later
+			changed[id] = restored
+		}
+		if !equalPasswords(restored, later.secrets) {
+			m.passwords[id] = restored
 		}
 	})
 	var rows [][]any
-	for id, later := range changed {
-		encrypted, failed := m.crypt.encryptSecrets(id, later.secrets)
+	for id, secrets := range changed {
+		encrypted, failed := m.crypt.encryptSecrets(id, secrets)
 		rows, err = append(rows, []any{string(id), encrypted}), cmp.Or(err, failed)
 	}
 	if err != nil {
@@ -87,6 +122,7 @@ func (m *accessMerge) mergeCheckpoint(hash string, t *plainTicket) {
 		m.report.Damaged++
 		return
 	}
+	later.Defined = m.findRestoredDefinition(m.findRoomName(hash), later.Defined)
 	merged, expires, ok := m.findBaseCheckpoint(hash, later)
 	if !ok {
 		return
@@ -95,18 +131,44 @@ func (m *accessMerge) mergeCheckpoint(hash string, t *plainTicket) {
 	bans := slices.DeleteFunc(later.Lasting().Banned, func(b bridge.Ban) bool {
 		return !isNewer(b.At) || slices.ContainsFunc(merged.Banned, func(o bridge.Ban) bool { return o.At == b.At })
 	})
-	rekeyed := later.Decided.Secrets > merged.Decided.Secrets && isNewer(later.Decided.Secrets) && len(later.Secrets) > 0
+	rekeyed := false
+	if later.Decided.Secrets > merged.Decided.Secrets && isNewer(later.Decided.Secrets) && len(later.Secrets) > 0 {
+		rekeyed = merged.takePasswords(later)
+	}
 	if !rekeyed && len(bans) == 0 {
 		return
-	}
-	if rekeyed {
-		merged.Secrets, merged.Defined, merged.Decided.Secrets = later.Secrets, later.Defined, later.Decided.Secrets
-		merged.Checkpoint.Defined = cmp.Or(merged.Checkpoint.Defined, later.Checkpoint.Defined)
 	}
 	merged.Banned, merged.Decided.Latest = append(merged.Banned, bans...), max(merged.Decided.Latest, later.Decided.Latest)
 	value, _ := json.Marshal(merged) // it was decoded from JSON
 	m.added[hash] = &plainTicket{value: value, expires: slices.MaxFunc([]time.Time{expires, t.expires}, time.Time.Compare)}
 	m.reportCheckpoint(hash, bans, rekeyed)
+}
+
+// findRestoredDefinition returns the passwords that a definition in the replaced store has after the restore. A moderator's
+// passwords apply only to the definition that their checkpoint names.
+func (m *accessMerge) findRestoredDefinition(room bridge.RoomID, defined map[bridge.Role]string) map[bridge.Role]string {
+	restored, differs := m.passwords[room]
+	if !differs || len(defined) == 0 || !equalPasswords(defined, m.old.rooms[room].secrets) {
+		return defined
+	}
+	all := map[bridge.Role]string{bridge.Moderator: ""} // an empty map would be decoded as no definition
+	maps.Copy(all, convertSecrets[string](restored))
+	return all
+}
+
+// takePasswords overlays the passwords of a later checkpoint, and reports whether that has changed c.
+func (c *checkpoint) takePasswords(later checkpoint) bool {
+	own, isRedefined := c.Secrets, !equalPasswords(c.Defined, later.Defined)
+	if isRedefined {
+		own = later.Defined
+	}
+	secrets := overlayPasswords(own, later.Secrets, c.Spec.Default)
+	if !isRedefined && equalPasswords(secrets, c.Secrets) {
+		return false
+	}
+	c.Secrets, c.Defined, c.Decided.Secrets = secrets, later.Defined, later.Decided.Secrets
+	c.Checkpoint.Defined = cmp.Or(c.Checkpoint.Defined, later.Checkpoint.Defined)
+	return true
 }
 
 // findBaseCheckpoint returns the backup's checkpoint of a room, or an empty one if the room has a definition.

@@ -386,6 +386,7 @@ func TestRestoreUndoesDeletions(t *testing.T) {
 		s := startSite(t, url, key)
 		deleted, cancelled := s.createMeeting("ann", "bob"), s.createMeeting("ann")
 		s.createKept("replaced", "first")
+		s.setPasswords("replaced", bridge.WithRoomPassword(roleSecrets{bridge.Moderator: "chair"}, "first"), bridge.NoRole)
 		valid := s.issueKeptRights("board")
 		valid["invitee"], valid["invite"] = inviteeRight(deleted, "ann", bridge.Moderator), s.issueInvite(deleted, nil)
 		valid["invitee of cancelled"], valid["invite of cancelled"] = inviteeRight(cancelled, "ann", bridge.Moderator), s.issueInvite(cancelled, nil)
@@ -407,6 +408,7 @@ func TestRestoreUndoesDeletions(t *testing.T) {
 		s.expect(true, valid)
 		s.expect(false, withdrawn)
 		same(t, s.joins(bridge.JoinRequest{Room: "replaced", Secret: "first"}), false)
+		same(t, s.joins(bridge.JoinRequest{Room: "replaced", Secret: "chair"}), false)
 		same(t, r.Rooms, slices.Sorted(slices.Values([]bridge.RoomID{"board", deleted.Room.Spec.ID, cancelled.Room.Spec.ID})))
 	})
 }
@@ -495,5 +497,116 @@ func TestRestoreKeepsAModeratorsPassword(t *testing.T) {
 		s.restore(data)
 		same(t, s.joins(bridge.JoinRequest{Room: "board", Secret: "first"}), false)
 		same(t, s.joins(bridge.JoinRequest{Room: "board", Secret: "second"}), true)
+	})
+}
+
+func TestRestoreKeepsALaterInvitation(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		s := startSite(t, url, key)
+		m := s.createMeeting("ann")
+		change := func(f func(*persist.Meeting)) persist.Meeting {
+			must(s.schedule.ChangeAttendees(t.Context(), owner, m.ID, func(m *persist.Meeting) error { f(m); return nil }))(t)
+			return must(s.schedule.FindRoom(t.Context(), m.Room.Spec.ID))(t)
+		}
+		guest := persist.Attendee{Contact: persist.Contact{Mail: "gus@example.org"}, Role: bridge.Speaker, Invitation: persist.NewInvitation()}
+		first := change(func(m *persist.Meeting) { m.Attendees = append(m.Attendees, guest) })
+		data := s.backUp()
+		change(func(m *persist.Meeting) { m.Attendees = nil })
+		second := change(func(m *persist.Meeting) {
+			for _, a := range first.Attendees {
+				a.Role, a.Invitation = bridge.Speaker, persist.NewInvitation()
+				m.Attendees = append(m.Attendees, a)
+			}
+		})
+		for range 2 {
+			expectText(t, fmt.Sprint(s.restore(data).Kept), true, "earlier invitation of ann@example.org", "earlier invitation of gus@example.org")
+			same(t, must(s.schedule.FindRoom(t.Context(), m.Room.Spec.ID))(t).Attendees, second.Attendees)
+			s.expect(true, rights{"ann": inviteeRight(m, "ann", bridge.Speaker)})
+			for i, a := range first.Attendees {
+				same(t, s.revoked.CheckGrant(t.Context(), a.Grant(m)) == nil, false)
+				ok(t, s.revoked.CheckGrant(t.Context(), second.Attendees[i].Grant(m)))
+			}
+		}
+	})
+}
+
+type roleSecrets = map[bridge.Role]bridge.Secret
+
+func (s *accessSite) setPasswords(room bridge.RoomID, all roleSecrets, defaultRole bridge.Role) {
+	must(s.db.Rooms().Change(s.Context(), room, func(r *persist.StoredRoom) error {
+		r.Spec.Secrets, r.Spec.Default = all, defaultRole
+		return nil
+	}))(s)
+}
+
+func TestRestoreOverlaysPasswords(t *testing.T) {
+	all := func(moderator, others bridge.Secret) roleSecrets {
+		p := roleSecrets{bridge.Moderator: moderator, bridge.Speaker: others, bridge.Listener: others}
+		maps.DeleteFunc(p, func(_ bridge.Role, secret bridge.Secret) bool { return secret == "" })
+		return p
+	}
+	for name, c := range map[string]struct {
+		defaultRole bridge.Role
+		later, want roleSecrets
+	}{
+		"removed":                         {bridge.Speaker, all("chair", ""), all("chair", "first")},
+		"removed and changed":             {bridge.Speaker, all("new", ""), all("new", "first")},
+		"moderator's withdrawn":           {bridge.Speaker, all("", "first"), all("", "first")},
+		"everyone has become a moderator": {bridge.NoRole, all("", "first"), all("chair", "first")},
+		"moderator's given to everyone":   {bridge.NoRole, all("", "chair"), all("", "chair")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startSite(t, "sqlite:"+filepath.Join(t.TempDir(), "store.db"), key)
+			s.createKept("board", "first")
+			s.setPasswords("board", all("chair", "first"), c.defaultRole)
+			data := s.backUp()
+			s.setPasswords("board", c.later, c.defaultRole)
+			same(t, len(s.restore(data).Kept) == 0, maps.Equal(c.want, all("chair", "first")))
+			same(t, must(s.db.Rooms().Get(t.Context(), "board"))(t).Spec.Secrets, c.want)
+			same(t, s.joins(bridge.JoinRequest{Room: "board"}), false)
+		})
+	}
+}
+
+func TestRestoreOverlaysAModeratorsPasswords(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		s := startSite(t, url, key)
+		set := func(room bridge.RoomID, password bridge.Secret) {
+			moderator := must(s.host.Join(t.Context(), bridge.JoinRequest{Room: room, Secret: "chair"}))(t)
+			ok(t, moderator.Do(t.Context(), bridge.SetSecrets{Secrets: bridge.WithRoomPassword(nil, password)}))
+		}
+		chair := roleSecrets{bridge.Moderator: "chair"}
+		s.createKept("opened", "")
+		s.setPasswords("opened", chair, bridge.Speaker)
+		set("opened", "first")
+		s.createKept("rekeyed", "")
+		s.setPasswords("rekeyed", bridge.WithRoomPassword(chair, "first"), bridge.Speaker)
+		s.stop()
+		s.start()
+		data := s.backUp()
+		set("opened", "")
+		s.setPasswords("rekeyed", chair, bridge.Speaker)
+		set("rekeyed", "second")
+		same(t, s.restore(data).Kept, []store.Withdrawal{{Room: "rekeyed", What: "earlier passwords"}})
+		for room, want := range map[bridge.RoomID]bridge.Secret{"opened": "first", "rekeyed": "second"} {
+			for _, given := range []bridge.Secret{"", "first", "second"} {
+				same(t, s.joins(bridge.JoinRequest{Room: room, Secret: given}), given == want)
+			}
+		}
+	})
+}
+
+func TestRestoreOverEqualStore(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		s := startSite(t, url, key)
+		s.issueRights("valid")
+		s.withdraw(s.issueRights("withdrawn"))
+		s.stop()
+		db := must(store.OpenExisting(t.Context(), s.config()))(t)
+		var data bytes.Buffer
+		must(db.Backup(t.Context(), &data, db.IdentityKey()))(t)
+		ok(t, db.Close())
+		r := s.restore(data.Bytes())
+		same(t, []any{r.Unordered, len(r.Kept), r.KeptOthers}, []any{false, 0, 0})
 	})
 }
