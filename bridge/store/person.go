@@ -125,9 +125,15 @@ func collectIf[T any](ctx context.Context, tx *sql.Tx, scan func(row) (T, error)
 }
 
 // Export returns a person's records by table, for encoding as JSON. It contains no passwords or invitation codes.
+// It first migrates the store of an older version, because its queries need the current schema.
 func (db *DB) Export(ctx context.Context, who Person) (data map[string]any, err error) {
 	if len(db.newer) > 0 {
 		return nil, errNewerSchema(db.newer)
+	}
+	if db.isOlder {
+		if _, err := migrate(withServerTimeouts(ctx, idleTimeouts), db.engine, loadMigrations()); err != nil {
+			return nil, err
+		}
 	}
 	err = runTx(ctx, db.read, db.snapshot, func(ctx context.Context, tx *sql.Tx) error {
 		s, err := readSchema(ctx, db.engine, tx)
@@ -155,7 +161,7 @@ func (db *DB) Export(ctx context.Context, who Person) (data map[string]any, err 
 const erasureLife = 24 * time.Hour
 
 // Erase deletes a person's records. It returns all accounts and addresses that it has covered, and the number of deleted
-// or changed records. The caller must then call Scrub.
+// or changed records. That omits the dependent records of a deleted meeting or room. The caller must then call Scrub.
 //
 // It searches each table without a lock, and changes the records in short transactions. After a failure, a second call
 // finds the remaining records. The functions beforeAccounts run when only the accounts remain, because a second call

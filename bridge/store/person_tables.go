@@ -93,10 +93,32 @@ func (db *DB) eraseMeetings(ctx context.Context, tx *sql.Tx, p *person) ([]step,
 	if err != nil {
 		return nil, err
 	}
-	var ids []string
+	var ids, created []string
 	for _, m := range found {
 		ids = append(ids, idText(m.ID))
+		if m.IsCreator {
+			created = append(created, idText(m.ID))
+		}
 	}
+	// The exceptions of a series come first. They would otherwise be deleted with it, and be missing from the count.
+	exceptions, err := collectIn(ctx, tx, scanText, `SELECT id FROM meetings WHERE series IN (%s)`, created)
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(exceptions)
+	ids = slices.DeleteFunc(ids, func(id string) bool {
+		_, isException := slices.BinarySearch(exceptions, id)
+		return isException
+	})
+	first, err := db.planMeetingErasure(ctx, tx, p, exceptions)
+	if err != nil {
+		return nil, err
+	}
+	rest, err := db.planMeetingErasure(ctx, tx, p, ids)
+	return append(first, rest...), err
+}
+
+func (db *DB) planMeetingErasure(ctx context.Context, tx *sql.Tx, p *person, ids []string) ([]step, error) {
 	return db.planMeetingSteps(ctx, tx, ids, func(ctx context.Context, tx *sql.Tx, locked []persist.Meeting) (int64, error) {
 		var own []persist.Meeting
 		for _, m := range locked {
@@ -110,10 +132,14 @@ func (db *DB) eraseMeetings(ctx context.Context, tx *sql.Tx, p *person) ([]step,
 	})
 }
 
+func (p *person) isAttendee(a persist.Attendee) bool {
+	return p.hasAccount(a.Account) || p.hasMail(a.Mail)
+}
+
 // removeFromMeeting removes the person from a locked meeting.
 func (p *person) removeFromMeeting(ctx context.Context, tx *sql.Tx, was persist.Meeting) (err error) {
 	m := was
-	m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), func(a persist.Attendee) bool { return p.hasAccount(a.Account) || p.hasMail(a.Mail) })
+	m.Attendees = slices.DeleteFunc(slices.Clone(m.Attendees), p.isAttendee)
 	m.Invited = len(m.Attendees)
 	if p.hasMail(m.Organizer.Mail) {
 		m.Organizer = persist.Contact{}
@@ -184,13 +210,18 @@ func (db *DB) eraseAttendance(ctx context.Context, tx *sql.Tx, p *person) ([]ste
 	if err != nil {
 		return nil, err
 	}
-	return db.planMeetingSteps(ctx, tx, listMeetingIDs(found), func(ctx context.Context, tx *sql.Tx, locked []persist.Meeting) (int64, error) {
+	return db.planMeetingSteps(ctx, tx, listMeetingIDs(found), func(ctx context.Context, tx *sql.Tx, locked []persist.Meeting) (entries int64, _ error) {
 		for _, m := range locked {
+			for _, a := range m.Attendees {
+				if p.isAttendee(a) {
+					entries++
+				}
+			}
 			if err := p.removeFromMeeting(ctx, tx, m); err != nil {
 				return 0, err
 			}
 		}
-		return int64(len(locked)), nil
+		return entries, nil
 	})
 }
 

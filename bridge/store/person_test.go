@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -169,5 +170,50 @@ func TestErasureReachesAnOrganizerAndAnEditor(t *testing.T) {
 		ok(t, err)
 		same(t, must(db.Meetings().Get(ctx, organized.ID, persist.AccountID{}))(t).Organizer, persist.Contact{})
 		same(t, must(db.Meetings().Get(ctx, edited.ID, persist.AccountID{}))(t).UpdatedBy, edited.Creator)
+	})
+}
+
+func TestExportMigratesAnOlderStore(t *testing.T) {
+	text := must(os.ReadFile("testdata/released.sql"))(t)
+	forEachURL(t, func(t *testing.T, url string) {
+		if path, is := strings.CutPrefix(url, "sqlite:"); is {
+			ok(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		}
+		exec(t, url, string(text))
+		db := must(store.OpenExisting(t.Context(), store.Config{URL: url, Key: key}))(t)
+		defer db.Close()
+		data := must(db.Export(t.Context(), store.Person{Users: []bridge.UserID{"test:ann"}}))(t)
+		expectText(t, string(must(json.Marshal(data))(t)), true, "ann@example.org", "planning")
+	})
+}
+
+// The series fill several steps, so that some are in another step than their exceptions.
+func TestErasureCountsEachRecord(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		const n = 40
+		ctx, jane := t.Context(), persist.AccountOf("test:jane")
+		for range n {
+			series := meeting("series")
+			series.Creator, series.Recurrence = jane, []string{"RRULE:FREQ=WEEKLY"}
+			ok(t, db.Meetings().Create(ctx, series))
+			for week, creator := range []persist.AccountID{jane, persist.AccountOf("test:ben")} {
+				x := series
+				x.ID, x.Creator, x.Series, x.Occurrence, x.Recurrence = persist.NewMeetingID(), creator, series.ID, noon.AddDate(0, 0, 7*week), nil
+				ok(t, db.Meetings().Create(ctx, x))
+			}
+		}
+		attended := meeting("attended")
+		attended.Attendees = append(attended.Attendees, persist.Attendee{Account: jane}, persist.Attendee{Contact: persist.Contact{Mail: "jane@example.org"}})
+		ok(t, db.Meetings().Create(ctx, attended))
+		speaker := bridge.NewParticipantID()
+		ok(t, db.Timelines().Update(ctx, createRecording(t, db, recording.Request{Room: "r", By: "test:ben"}), nil, []recording.Note{
+			{ID: "named", Kind: recording.SpeakerNote, At: noon, Participant: speaker, User: "test:jane", Name: "Jane"},
+			{ID: "unchanged", Kind: recording.SpeakerNote, At: noon, Participant: speaker},
+			{ID: "caption", Kind: recording.CaptionNote, At: noon, Participant: speaker, Text: "hello"},
+		}))
+		for _, want := range []store.Counts{{{Table: "meetings", Records: 3 * n}, {Table: "attendees", Records: 2}, {Table: "recording_notes", Records: 2}}, nil} {
+			_, counts, err := db.Erase(ctx, store.Person{Users: []bridge.UserID{"test:jane"}, Mails: []string{"jane@example.org"}})
+			same(t, must(counts, err)(t), want)
+		}
 	})
 }
