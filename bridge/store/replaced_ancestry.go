@@ -72,8 +72,14 @@ func (s snapshot) readHistory(ctx context.Context, until time.Time) (h storeHist
 
 func (s snapshot) readSamples(ctx context.Context, until time.Time) (map[sample]bool, error) {
 	sources := [][3]string{
-		{"accounts", "subject", "created"}, {"rooms", "id", "created"}, {"meetings", "id", "created"}, {"invites", "code", "created"},
-		{"grants", "id", "issued"}, {"stream_keys", "id", "created"}, {"call_routes", "id", "created"}, {"call_records", "id", "joined"},
+		{"accounts", "subject", "created"},
+		{"rooms", "id", "created"},
+		{"meetings", "id", "created"},
+		{"invites", "code", "created"},
+		{"grants", "id", "issued"},
+		{"stream_keys", "id", "created"},
+		{"call_routes", "id", "created"},
+		{"call_records", "id", "joined"},
 	}
 	if s.schema.index(invitationsMigration) >= 0 {
 		sources = append(sources, [3]string{"attendees", "grant_id", "invited"}, [3]string{"dial_ins", "id", "issued"})

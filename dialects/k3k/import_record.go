@@ -82,7 +82,7 @@ func (r *sourceRecord) exists() bool { return r.was != nil }
 func (r *sourceRecord) digest(values ...any) string {
 	h := sha256.New()
 	for _, v := range append([]any{r.name}, values...) {
-		fmt.Fprintf(h, "%q", fmt.Sprint(v))
+		h.Write(fmt.Appendf(nil, "%q", fmt.Sprint(v)))
 	}
 	return base64.RawStdEncoding.EncodeToString(h.Sum(nil)[:6])
 }
