@@ -22,6 +22,8 @@ const (
 	overdueAge = registryInterval + 2*time.Second
 	// joiningInterval replaces registryInterval until the node has joined.
 	joiningInterval = 250 * time.Millisecond
+	// maxRegistered bounds registryState.registered.
+	maxRegistered = 1024
 )
 
 const differentDatabase = " uses a different database; set the same store.url on all nodes, stop a former primary, " +
@@ -68,14 +70,15 @@ func startOrder(id bridge.NodeID) string { return strings.TrimPrefix(string(id),
 
 // registryState is the result of one comparison of the registry with the membership. It is immutable once published.
 type registryState struct {
-	renewed   time.Time
-	entries   []Registration
-	sharing   nodeGroup                   // the reachable nodes among entries
-	missing   map[bridge.NodeID]time.Time // since when a registered node has been no member
-	faults    []string
-	unready   error
-	joining   error // not nil until this node has linked with the nodes that started before it
-	withdrawn bool  // this node has the wrong database or release
+	renewed    time.Time
+	entries    []Registration
+	registered []bridge.NodeID             // see HasRegistered; the latest first
+	sharing    nodeGroup                   // the reachable nodes among entries
+	missing    map[bridge.NodeID]time.Time // since when a registered node has been no member
+	faults     []string
+	unready    error
+	joining    error // not nil until this node has linked with the nodes that started before it
+	withdrawn  bool  // this node has the wrong database or release
 }
 
 func (r *registryState) has(n membership.Node) bool {
@@ -93,6 +96,35 @@ func (r *registryState) addFault(text string, unready bool) {
 
 // RegistryFaults describes the faults that WatchRegistry has found, including those that leave this node ready.
 func (h *Host) RegistryFaults() []string { return slices.Clone(h.registry.Load().faults) }
+
+// HasRegistered reports whether a node has been in this node's registry, even with an expired registration. Being a member
+// does not show that, because a node with a copy of the database can join during an outage.
+func (h *Host) HasRegistered(id bridge.NodeID) bool {
+	return slices.Contains(h.registry.Load().registered, id)
+}
+
+// mergeRegistered returns the nodes of entries, followed by the other earlier ones.
+func mergeRegistered(entries []Registration, earlier []bridge.NodeID) (all []bridge.NodeID) {
+	for _, e := range entries {
+		all = append(all, e.Node)
+	}
+	for _, id := range earlier {
+		if len(all) < maxRegistered && !slices.Contains(all[:len(entries)], id) {
+			all = append(all, id)
+		}
+	}
+	return all
+}
+
+// listRegistered returns before.registered, or else the nodes that the database lists. In a former primary, the
+// registrations of the running nodes have expired.
+func (h *Host) listRegistered(ctx context.Context, before *registryState) []bridge.NodeID {
+	if before.registered != nil || h.cfg.Discovery.list == nil {
+		return before.registered
+	}
+	entries, _ := h.cfg.Discovery.list(ctx) // the store's health check reports an outage
+	return mergeRegistered(entries, nil)
+}
 
 // WatchRegistry keeps this node registered in the database until ctx ends. It detects two faults that gossip cannot: a
 // running node that is no member, and a member with a different database. CheckLinks fails on the smaller side.
@@ -149,11 +181,12 @@ func (h *Host) compareRegistry(ctx context.Context, before *registryState, regis
 	defer cancel()
 	reached, started := groupOf(nodes), time.Now()
 	self, _ := h.cfg.Members.View().Get(h.self)
+	registered := h.listRegistered(ctx, before)
 	entries, err := register(ctx, Registration{Node: h.self, Gossip: self.Gossip, Reaches: reached.size, Oldest: reached.oldest, Draining: h.isDraining()})
 	if err != nil { // the store's health check reports the outage
 		return before.withoutDatabase(reached)
 	}
-	r := &registryState{renewed: started, entries: entries, missing: map[bridge.NodeID]time.Time{}}
+	r := &registryState{renewed: started, entries: entries, registered: mergeRegistered(entries, registered), missing: map[bridge.NodeID]time.Time{}}
 	r.sharing = groupOf(slices.DeleteFunc(slices.Clone(nodes), func(n membership.Node) bool { return !r.has(n) }))
 	for _, n := range nodes {
 		if is := unknown[n.ID]; is.Registered > 0 && !r.has(n) && time.Since(started) < requestTimeout {
@@ -223,7 +256,7 @@ func (r *registryState) withoutDatabase(reached nodeGroup) *registryState {
 	if r.withdrawn {
 		return r
 	}
-	next := &registryState{entries: r.entries, missing: r.missing}
+	next := &registryState{entries: r.entries, registered: r.registered, missing: r.missing}
 	if reached.size == 1 {
 		next.joining = r.joining
 	}

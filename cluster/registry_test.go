@@ -135,3 +135,23 @@ func TestANodeWithADifferentDatabaseWithdraws(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyNodesOfTheDatabaseHaveRegistered(t *testing.T) {
+	withCluster(t, 0, func(t *testing.T, c *testCluster) {
+		r := watchRegistry(t)
+		running := c.addWithDatabase(r)
+		c.idle(10 * time.Second)
+		r.blocked.Store(running.ID(), true)
+		running.Gossip.SetCapacity(membership.Capacity{Known: true, NoStore: true})
+		c.idle(time.Minute) // its registration expires
+		staging, started := c.addWithDatabase(r.copy(), running), c.addWithDatabase(r, running)
+		for _, phase := range []string{"with the database", "without the database"} {
+			c.idle(time.Minute)
+			if _, joined := started.Gossip.View().Get(staging.ID()); !joined || started.HasRegistered(staging.ID()) || !started.HasRegistered(running.ID()) {
+				t.Errorf("%s: staging has joined: %t, has registered: %t; the running node has registered: %t",
+					phase, joined, started.HasRegistered(staging.ID()), started.HasRegistered(running.ID()))
+			}
+			r.blocked.Store(started.ID(), true)
+		}
+	})
+}

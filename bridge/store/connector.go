@@ -31,9 +31,10 @@ type connector struct {
 
 	queryHeld atomic.Pointer[time.Time] // see watchFirstQuery
 
-	lineage lineage
-	file    timelineFile
-	servers atomic.Pointer[Servers] // see DB.Servers
+	lineage  lineage
+	file     timelineFile
+	servers  atomic.Pointer[Servers] // see DB.Servers
+	diverted atomic.Bool             // a new connection has reached an earlier timeline while others were open; see survey.findHidden
 
 	compared  atomic.Pointer[serverState] // the server that the last comparison has chosen
 	comparing sync.Mutex                  // see compareIfRestarted
@@ -103,7 +104,11 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 		}
 	}
 	open, state := int(c.open.Load()), postgresState(err)
-	if state == stateNoConnections || state == stateRejected && open > 0 {
+	isDiverted := open > 0 && errors.Is(err, ErrEarlierTimeline) // a proxy prefers the former primary
+	if isDiverted {
+		c.diverted.Store(true)
+	}
+	if state == stateNoConnections || state == stateRejected && open > 0 || isDiverted {
 		r := refusedError{err, open, time.Now()}
 		c.refusal.Store(&r)
 		return nil, r

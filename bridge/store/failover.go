@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -98,9 +99,15 @@ type lineage struct {
 
 	mu     sync.Mutex
 	latest map[int64]walTimeline // by system identifier
-	peers  []walTimeline         // of the other nodes; see SetPeerTimelines
+	peers  []peerTimeline        // of the other nodes; see SetPeerTimelines
 	used   walTimeline           // the latest of the database that the connections use
 	conns  map[*serverConn]struct{}
+}
+
+// peerTimeline is the latest timeline that another node has seen.
+type peerTimeline struct {
+	walTimeline
+	node string
 }
 
 // serverConn is an open connection of the pool.
@@ -138,8 +145,14 @@ func (l *lineage) checkLocked(t walTimeline) error {
 	if latest := l.latest[t.system]; t.precedes(latest) {
 		return timelineError{t, latest, "this host has seen"}
 	}
-	if i := slices.IndexFunc(l.peers, t.precedes); i >= 0 {
-		return timelineError{t, l.peers[i], "another node has seen"}
+	return l.checkPeersLocked(t)
+}
+
+func (l *lineage) checkPeersLocked(t walTimeline) error {
+	for _, peer := range l.peers {
+		if t.precedes(peer.walTimeline) {
+			return timelineError{t, peer.walTimeline, "node " + peer.node + " has seen"}
+		}
 	}
 	return nil
 }
@@ -205,11 +218,11 @@ func (l *lineage) current() walTimeline {
 	return l.used
 }
 
-func (l *lineage) setPeers(peers []walTimeline) {
+func (l *lineage) setPeers(peers []peerTimeline) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.peers = peers
-	l.closeLocked(func(c *serverConn) bool { return slices.ContainsFunc(peers, c.timeline.precedes) })
+	l.closeLocked(func(c *serverConn) bool { return l.checkPeersLocked(c.timeline) != nil })
 }
 
 // EncodeTimeline returns the database's latest timeline, for SetPeerTimelines on the other nodes. It has at most 43 bytes, and
@@ -221,16 +234,16 @@ func (db *DB) EncodeTimeline() string {
 	return db.connector.lineage.current().encode()
 }
 
-// SetPeerTimelines makes the node refuse the timelines that precede those of the other nodes. Each call replaces the previous
-// list, so a node that was connected to a promoted test copy has no effect after it has stopped.
-func (db *DB) SetPeerTimelines(encoded []string) {
+// SetPeerTimelines makes the node refuse the timelines that precede those of the other nodes, by name. Each call replaces
+// the previous ones, so a node that was connected to a promoted test copy has no effect after it has stopped.
+func (db *DB) SetPeerTimelines(encoded map[string]string) {
 	if db.connector == nil {
 		return
 	}
-	var peers []walTimeline
-	for _, text := range encoded {
-		if t, _ := parseTimeline(text); t.isKnown() { // a later release may use another format
-			peers = append(peers, t)
+	var peers []peerTimeline
+	for _, node := range slices.Sorted(maps.Keys(encoded)) {
+		if t, _ := parseTimeline(encoded[node]); t.isKnown() { // a later release may use another format
+			peers = append(peers, peerTimeline{t, node})
 		}
 	}
 	db.connector.lineage.setPeers(peers)

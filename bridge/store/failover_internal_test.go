@@ -35,6 +35,7 @@ type fakeServers struct {
 	file   string
 	mu     sync.Mutex
 	states map[string]fakeState
+	target string // of new connections to the host "proxy"
 }
 
 func withFakeServers(t *testing.T, test func(*testing.T, *fakeServers)) {
@@ -58,6 +59,9 @@ func (f *fakeServers) get(host string) fakeState {
 
 func (f *fakeServers) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	host, _, _ := strings.Cut(address, ":")
+	if host == "proxy" {
+		host = f.target
+	}
 	switch s := f.get(host); {
 	case s.dead:
 		<-ctx.Done()
@@ -286,6 +290,44 @@ func TestServerChangesBehindAPooler(t *testing.T) {
 	})
 }
 
+func TestProxyPrefersTheFormerPrimary(t *testing.T) {
+	withFakeServers(t, func(t *testing.T, f *fakeServers) {
+		f.set("a", primaryOn(1))
+		f.set("b", primaryOn(2))
+		f.target = "b"
+		db := f.start("proxy")
+		occupy := func() {
+			conn, err := db.write.Conn(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.AfterFunc(3*time.Second, func() { conn.Close() })
+		}
+		query := func() (host string, err error) {
+			err = awaitConnection(t.Context(), func() error { return db.read.QueryRowContext(t.Context(), `SELECT`).Scan(&host) })
+			return host, err
+		}
+		occupy()
+		f.target = "a"
+		if host, err := query(); host != "b" {
+			t.Fatal(host, err)
+		}
+		for range 3 {
+			occupy()
+			expectServers(t, db, 0, "proxy:5432 on timeline 1")
+		}
+		f.target = "b"
+		expectServers(t, db, 0, "")
+
+		f.target = "a"
+		f.set("b", fakeState{})
+		query() // it finds the open connection broken
+		if _, err := query(); !errors.Is(err, ErrEarlierTimeline) {
+			t.Fatal(err)
+		}
+	})
+}
+
 func TestEqualTimelines(t *testing.T) {
 	withFakeServers(t, func(t *testing.T, f *fakeServers) {
 		same := primaryOn(2)
@@ -305,10 +347,13 @@ func TestPeersTimelineAppliesWhileTheyRun(t *testing.T) {
 	withFakeServers(t, func(t *testing.T, f *fakeServers) {
 		f.set("a", primaryOn(1))
 		db := f.start("a,b")
-		db.SetPeerTimelines([]string{"", "8 9 0", "another format"})
+		db.SetPeerTimelines(map[string]string{"n1": "", "n2": "8 9 0", "n3": "another format"})
 		expectHost(t, db, "a")
-		db.SetPeerTimelines([]string{walTimeline{system: 7, id: 2}.encode()})
+		db.SetPeerTimelines(map[string]string{"n1": "", "n2": walTimeline{system: 7, id: 2}.encode()})
 		expectHost(t, db, "")
+		if err := db.write.PingContext(t.Context()); !strings.Contains(err.Error(), "node n2 has seen timeline 2") {
+			t.Error(err)
+		}
 		if _, err := os.Stat(f.file); err == nil || db.EncodeTimeline() != "" {
 			t.Error("the node has adopted a timeline that it has not seen")
 		}

@@ -129,9 +129,10 @@ type survey struct {
 	withTimeline bool
 	onFound      func()
 
-	tasks sync.WaitGroup
-	mu    sync.Mutex
-	found []Server
+	tasks  sync.WaitGroup
+	mu     sync.Mutex
+	found  []Server
+	hidden []Server // see findHidden
 }
 
 // compareServers queries all servers, and makes new connections try the one on the latest timeline first. It returns at most
@@ -161,6 +162,7 @@ func (c *connector) compareServers(ctx context.Context, pool *sql.DB, grace time
 	for _, extra := range result.Extra { // two promoted standbys can have the same timeline
 		c.lineage.closeAddress(extra.address)
 	}
+	result.Extra = append(result.Extra, s.hidden...) // its address also has the connections that must stay open
 	if result.Used != nil {
 		c.compared.Store(&result.Used.serverState)
 	}
@@ -191,6 +193,7 @@ func (s *survey) queryHost(ctx context.Context, host int) {
 			server.serverState, err = s.queryAddress(ctx, host, ip)
 			if err == nil { // Connect reports why no server is usable
 				s.add(server)
+				s.findHidden(ctx, server, ip)
 			}
 		})
 	}
@@ -211,8 +214,29 @@ func (s *survey) add(server Server) {
 	s.found = append(s.found, server)
 }
 
+// findHidden looks for a former primary behind the address of the open connections, which do not show where a proxy sends
+// new ones. It takes a further connection, so it runs only after a refusal, and until it finds nothing.
+func (s *survey) findHidden(ctx context.Context, server Server, ip string) {
+	if server.address != s.pooled || !s.diverted.Swap(false) {
+		return
+	}
+	state, err := s.queryNew(ctx, server.Host-1, ip)
+	if err != nil || !state.timeline.precedes(server.timeline) {
+		return
+	}
+	s.diverted.Store(true)
+	server.serverState = state
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.hidden = append(s.hidden, server)
+}
+
 func (s *survey) queryPool(ctx context.Context) (state serverState, _ error) {
-	conn, err := s.pool.Conn(ctx)
+	var conn *sql.Conn
+	err := awaitConnection(ctx, func() (err error) {
+		conn, err = s.pool.Conn(ctx)
+		return err
+	})
 	if err != nil {
 		return state, err
 	}
@@ -235,6 +259,11 @@ func (s *survey) queryAddress(ctx context.Context, host int, ip string) (serverS
 			return state, err
 		}
 	}
+	return s.queryNew(ctx, host, ip)
+}
+
+// queryNew reads a server's state on a new connection.
+func (s *survey) queryNew(ctx context.Context, host int, ip string) (serverState, error) {
 	conn, err := s.connectTo(ctx, host, ip)
 	if err != nil {
 		return serverState{}, err

@@ -83,20 +83,27 @@ func logExtraServers(log *slog.Logger, before, now store.Servers) {
 // describeExtraServers returns lines for /readyz. They name no host, because it needs no key.
 func describeExtraServers(s store.Servers) (lines []string) {
 	for _, extra := range s.Extra {
-		lines = append(lines, fmt.Sprintf("host %d of store.url is a second writable database server, which this node does not use", extra.Host))
+		state := "is a second writable database server"
+		if s.Used == nil {
+			state = "is a database server on an earlier timeline"
+		} else if s.Used.Host == extra.Host {
+			state = "also leads to a second writable database server"
+		}
+		lines = append(lines, fmt.Sprintf("host %d of store.url %s, which this node does not use", extra.Host, state))
 	}
 	return lines
 }
 
-// applyPeerTimelines protects a node that has missed a failover and reaches only the former primary.
+// applyPeerTimelines protects a node that has missed a failover and reaches only the former primary. A member that has
+// never registered in this node's database may run on a promoted copy, so its timeline does not count.
 func (m *monitor) applyPeerTimelines() {
 	if m.node == nil {
 		return
 	}
-	var timelines []string
+	timelines := map[string]string{}
 	for _, n := range m.node.Gossip.View().Nodes {
-		if n.ID != m.node.Self() {
-			timelines = append(timelines, n.Capacity.Timeline)
+		if n.ID != m.node.Self() && m.node.HasRegistered(n.ID) {
+			timelines[n.Name] = n.Capacity.Timeline
 		}
 	}
 	m.db.SetPeerTimelines(timelines)

@@ -159,3 +159,41 @@ func TestStagingCopies(t *testing.T) {
 	awaitMailTo(t, mails["restore"], "queued@example.org")
 	eventually(t, "the queued webhook arrives", w.received.Load)
 }
+
+// A staging node on a promoted copy joins while production's PostgreSQL restarts. Then production's nodes restart.
+func TestStagingJoinsDuringAnOutage(t *testing.T) {
+	c := installCluster(t, "n1", "n2").start()
+	production := c.nodes
+	promoted, err := c.postgres.AsyncStandby(t.Context())
+	must(t, err)
+	t.Cleanup(func() { promoted.Close() })
+	must(t, promoted.Promote(t.Context()))
+	staging := c.install("staging")
+	staging.configure(`store: {url: %q}`, pgtest.At(c.database, promoted))
+	staging.setSeeds(production...)
+	await := func(path, text string, nodes ...*clusterNode) {
+		t.Helper()
+		for _, n := range nodes {
+			eventually(t, n.name+" reports "+text, func() bool { return strings.Contains(n.get(path), text) })
+		}
+	}
+	must(t, c.postgres.Crash(t.Context()))
+	await("/metrics", "\ndragoman_store_usable 0\n", production...)
+	<-time.After(3 * time.Second) // the nodes announce their outage; before that, staging would stay apart
+	staging.launch()
+	await("/metrics", "\ndragoman_cluster_members 3\n", production...)
+	<-time.After(3 * time.Second) // staging announces its timeline
+	must(t, c.postgres.Restart(t.Context()))
+	await("/metrics", "\ndragoman_store_usable 1\n", production...)
+	await("/readyz", "ok\ndegraded: staging uses a different database", production...)
+
+	for _, n := range production {
+		n.stop()
+		n.launch()
+		await("/readyz", "ok\ndegraded: staging uses a different database", n)
+		n.run("room", "create", "on-"+n.name, "--keep")
+		if strings.Contains(n.log(), "earlier timeline") {
+			t.Errorf("%s has refused its database", n.name)
+		}
+	}
+}
