@@ -48,7 +48,8 @@ func (l *Local) watchFailovers() {
 	}
 }
 
-// listUncheckedRooms starts with the rooms that have written last, because a standby lacks the latest writes.
+// listUncheckedRooms starts with the rooms that have written or opened last, because a standby lacks the latest writes.
+// A new room may have no record yet. The store's epochs are times in microseconds.
 func (l *Local) listUncheckedRooms() []*room {
 	if l.countFailovers() == 0 {
 		return nil
@@ -57,7 +58,7 @@ func (l *Local) listUncheckedRooms() []*room {
 	l.mu.Lock()
 	for _, r := range l.rooms {
 		if cp := r.checkpoints; cp != nil && cp.isUnchecked() {
-			epochs[r] = cp.epoch.Load()
+			epochs[r] = max(cp.epoch.Load(), cp.opened.UnixMicro())
 		}
 	}
 	l.mu.Unlock()
