@@ -45,6 +45,7 @@ func TestOperatorHandlesAFormerPrimary(t *testing.T) {
 	<-time.After(3 * time.Second) // the nodes announce their outage; before that, the third would stay apart
 	absent.launch()               // only its peers know of the failover
 	await("/readyz", refusal, absent)
+	await("/readyz", "host 1 of store.url is a database server on an earlier timeline", first)
 	second.stop()
 	second.launch()
 	awaitLog(first, "dragoman store accept-timeline")
@@ -52,8 +53,8 @@ func TestOperatorHandlesAFormerPrimary(t *testing.T) {
 	_, err = second.try("store", "check", "-c", "dragoman.yaml")
 	second.prints(fmt.Sprint(err), refusal, "dragoman store accept-timeline")
 
-	absent.prints(absent.run("store", "accept-timeline", "-c", "dragoman.yaml"), "accepted")
-	await("/metrics", "dragoman_store_usable 1", c.nodes...)
+	absent.prints(absent.run("store", "accept-timeline", "-c", "dragoman.yaml"), "accepted", "revocations in it again")
+	await("/metrics", "\ndragoman_store_usable 1\n", c.nodes...)
 	awaitCluster(c.nodes...)
 	must(t, standby.Restart(t.Context()))
 	await("/readyz", "host 2 of store.url is a second writable database server", c.nodes...)

@@ -83,7 +83,7 @@ func TestQuietRoomsOutlastALaggingStandby(t *testing.T) {
 	must(t, c.postgres.Close())
 	must(t, standby.Promote(t.Context()))
 	for _, n := range c.nodes {
-		eventually(t, n.name+" uses the standby", func() bool { return strings.Contains(n.get("/metrics"), "dragoman_store_usable 1") })
+		eventually(t, n.name+" uses the standby", func() bool { return strings.Contains(n.get("/metrics"), "\ndragoman_store_usable 1\n") })
 	}
 	<-time.After(10 * time.Second) // no event reports that the rooms have been checked
 	if n := events.count() - before; n != 0 {

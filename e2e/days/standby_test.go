@@ -84,7 +84,7 @@ func TestFailoverToAStandby(t *testing.T) {
 	must(t, standby.Promote(t.Context()))
 	promoted := time.Now()
 	for _, n := range others {
-		eventually(t, n.name+" uses the standby", func() bool { return strings.Contains(n.get("/metrics"), "dragoman_store_usable 1") })
+		eventually(t, n.name+" uses the standby", func() bool { return strings.Contains(n.get("/metrics"), "\ndragoman_store_usable 1\n") })
 	}
 	t.Logf("the nodes use the standby %s after its promotion", time.Since(promoted))
 	owner.launch()
