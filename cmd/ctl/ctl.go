@@ -70,7 +70,8 @@ func (c *Client) Close(ctx context.Context, name string) error {
 	// A node of 0.11.0 lacks the route. Its only other way to end a meeting deletes a kept room.
 	if r, refused := errors.AsType[*Refusal](err); refused && r.Message == "unknown API path" {
 		return errors.New("cannot close the room: the node is too old to end a meeting without deleting a kept room; " +
-			"send the command to an upgraded node, or use \"room delete\" for a room that is not kept")
+			"send the command to an upgraded node, or use \"room delete\" for a room that is not kept; " +
+			"if the node is draining for its upgrade, a second signal stops it and ends all its meetings")
 	}
 	return err
 }

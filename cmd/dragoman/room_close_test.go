@@ -28,5 +28,5 @@ func TestRoomCloseNeverFallsBackToDelete(t *testing.T) {
 		io.WriteString(w, `{"error":{"code":"not_found","message":"unknown API path"}}`)
 	}))
 	defer old.Close()
-	contains(t, want(t, exitFailed, "room", "close", "board", "--url="+old.URL), "too old")
+	contains(t, want(t, exitFailed, "room", "close", "board", "--url="+old.URL), "too old", "second signal")
 }

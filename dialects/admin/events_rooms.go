@@ -70,6 +70,7 @@ func (s *stream) watchRoom(ctx context.Context, id bridge.RoomID) error {
 	s.rooms[id] = x
 	delete(s.polled, string(id))
 	is := viewOf(x.At)
+	s.dialect.markDeletable(&is)
 	x.At = bridge.Snapshot{} // release the snapshot, which holds the chat and documents
 	return s.send(streamEvent{Kind: "room", Room: string(id), Is: &is})
 }
@@ -106,6 +107,7 @@ func (s *stream) reportPolled(ctx context.Context, running []bridge.Info) error 
 	s.polled = map[string]Room{}
 	rooms, complete := s.listPolled(ctx, running)
 	for _, room := range rooms {
+		s.dialect.markDeletable(&room)
 		s.polled[room.ID] = room
 		if !reflect.DeepEqual(was[room.ID], room) {
 			if err := s.send(streamEvent{Kind: "room", Room: room.ID, Is: &room}); err != nil {

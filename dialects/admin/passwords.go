@@ -55,7 +55,7 @@ func (d *Dialect) changePasswords(w http.ResponseWriter, r *http.Request) error 
 	if err != nil {
 		return err
 	}
-	if d.cfg.IsConfigured != nil && d.cfg.IsConfigured(id) {
+	if d.isConfigured(id) {
 		return bridge.Errorf(bridge.BadRequest, "cannot change the password: the room is in the configuration; change it there, and reload")
 	}
 	if d.store != nil {

@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
+	"strconv"
 
 	"dragoman/bridge"
 )
@@ -28,8 +30,12 @@ func (d *Dialect) endMeeting(ctx context.Context, id bridge.RoomID) error {
 // outlast the request.
 func (d *Dialect) deleteRoom(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
+	strict, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("strict"), "false"))
+	if err != nil {
+		return bridge.Errorf(bridge.BadRequest, "strict must be true or false")
+	}
 	id, err := roomIn(r)
-	if err == nil && r.URL.Query().Get("strict") == "true" {
+	if err == nil && strict {
 		err = d.checkDeletable(ctx, id)
 	}
 	if err != nil {
@@ -47,17 +53,26 @@ func (d *Dialect) deleteRoom(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
+func (d *Dialect) isConfigured(id bridge.RoomID) bool {
+	return d.cfg.IsConfigured != nil && d.cfg.IsConfigured(id)
+}
+
+// markDeletable sets Room.Deletable, which depends on the configuration.
+func (d *Dialect) markDeletable(room *Room) {
+	room.Deletable = room.Defined && !d.isConfigured(bridge.RoomID(room.ID))
+}
+
 // checkDeletable returns Exists for a room that the configuration defines, or that a user has stored.
 func (d *Dialect) checkDeletable(ctx context.Context, id bridge.RoomID) error {
-	if d.cfg.IsConfigured != nil && d.cfg.IsConfigured(id) {
-		return bridge.Errorf(bridge.Exists, "cannot delete a configured room: remove it from the configuration, or close it to end its meeting")
+	if d.isConfigured(id) {
+		return bridge.Errorf(bridge.Exists, "cannot delete a configured room: remove it from the configuration, or end its meeting")
 	}
 	if d.store == nil {
 		return nil
 	}
 	stored, err := d.store.Rooms().Get(ctx, id)
 	if err == nil && !isKept(stored) {
-		return bridge.Errorf(bridge.Exists, "cannot delete a user's room: ask its owner to delete it, or close it to end its meeting")
+		return bridge.Errorf(bridge.Exists, "cannot delete a user's room: ask its owner to delete it, or end its meeting")
 	}
 	return bridge.IgnoreCode(err, bridge.NotFound)
 }

@@ -35,6 +35,8 @@ type Room struct {
 
 	Unwatched bool `json:"unwatched,omitempty"` // only in an event: the stream reports no participants of this room
 
+	Deletable bool `json:"deletable,omitempty"` // only in the event "room": the room is kept, and not configured
+
 	// Events and webhooks have no Owner, and Waiting only with Unwatched.
 	Owner      Owner `json:"owner,omitzero"`
 	Waiting    int   `json:"waiting,omitempty"`

@@ -784,6 +784,7 @@ components:
         id: {type: string}
         node: {type: string, description: "The node that runs the room, in a cluster."}
         defined: {type: boolean, description: "The operator has configured the room, or created it with keep."}
+        deletable: {type: boolean, description: "Only in the stream's event room: the room is kept, and not configured."}
         stopped: {type: boolean, description: "The room is configured or stored, and opens with the next join."}
         restored: {$ref: "#/components/schemas/RoomData"}
         owner: {$ref: "#/components/schemas/Owner"}

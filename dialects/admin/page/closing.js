@@ -5,12 +5,12 @@ import { labelOf } from "./overview.js";
 
 /**
  * Returns the buttons for a room. Each asks for confirmation.
- * @param {Parameters<typeof labelOf>[0] & {defined?: boolean}} room
+ * @param {Parameters<typeof labelOf>[0] & {deletable?: boolean}} room
  */
 export function closeButtons(room) {
   const path = "rooms/" + encodeURIComponent(room.id), label = labelOf(room);
   const close = button("End meeting", `End the meeting in ${label} and disconnect all participants?`, "POST", path + "/close");
-  if (!room.defined) return [close];
+  if (!room.deletable) return [close];
   const question = `Delete ${label} with its passwords, chat, bans, links, PIN and stream keys? A running meeting ends. This cannot be undone.`;
   return [close, button("Delete room", question, "DELETE", path + "?strict=true")];
 }
