@@ -95,6 +95,7 @@ func importProgress(c *cobra.Command) func(done, total int) {
 }
 
 func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bool) {
+	printEach(c, "created: ", done.Created) // first, because this list can be long
 	for _, why := range done.Skipped {
 		c.PrintErrln(escapeControl(why, ""))
 	}
@@ -106,7 +107,7 @@ func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bo
 	}
 	printEach(c, "left alone: ", done.LeftAlone)
 	printEach(c, "replaced with the controller's version: ", done.Replaced)
-	printEach(c, "created; an earlier import has left no record, so check that it was not deleted on Dragoman: ", done.Uncertain)
+	printEach(c, "deleted on the controller, and so on Dragoman: ", done.Deleted)
 	c.Printf("events: %d, rooms without an event: %d, invites: %d, already present: %d\n", done.Events, done.Rooms, done.Invites, done.Present)
 	for _, line := range []struct {
 		label string
@@ -117,7 +118,7 @@ func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bo
 		{"dial-in numbers", done.DialIns},
 		{"changed dates of series", done.Exceptions},
 		{"updated", done.Updated},
-		{"deleted", done.Deleted},
+		{"deleted", len(done.Deleted)},
 		{"differences left alone", len(done.LeftAlone)},
 		{"rooms that their owners get at the next login with a verified mail address", done.Pending},
 		{"recordings and other assets, not imported", site.Assets},

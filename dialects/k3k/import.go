@@ -43,14 +43,14 @@ type Imported struct {
 	Total   int      // items of the site
 	Present int      // items that were already stored in the same form
 	Updated int      // items that were stored in another form
-	Deleted int      // imported items that the site no longer has
 	Pending int      // created rooms whose owner is known only by mail address
 	Skipped []string // skipped items, each with the reason
 
 	LeftAlone []string // items that keep a change or a deletion from Dragoman, each with the reason
 	Replaced  []string // items that have lost a change from Dragoman, each with the fields
-	// Uncertain lists the created items if an earlier import has left no records. That import may have had them too.
-	Uncertain []string
+	Deleted   []string // imported items that the site no longer has
+	// Created names the created items, because an import that has left no records may have had them too.
+	Created []string
 
 	Unverified int      // users who get no mail
 	Encrypted  []string // IDs of the rooms that lose their end-to-end encryption
@@ -70,17 +70,16 @@ const (
 type importer struct {
 	*server
 	ImportOptions
-	store      persist.Store
-	tenant     string
-	result     Imported
-	done       int
-	created    []string
-	adoptedAny bool // see sourceRecord.adopted
+	store  persist.Store
+	tenant string
+	result Imported
+	done   int
 
 	// Later items refer to these, which a dry run does not store.
 	accounts map[string]persist.Account // by the database's user ID
 	rooms    map[bridge.RoomID]persist.AccountID
 	series   map[persist.MeetingID]*series.Recurring
+	edited   map[persist.MeetingID]time.Time // the last edit of each series on the controller
 
 	// The items that depend on these are left alone.
 	erased        map[string]bool // the database's user IDs
@@ -97,16 +96,13 @@ func Import(ctx context.Context, env dialects.Env, site Site, o ImportOptions) (
 		server: &server{cfg: DefaultConfig(), env: env}, ImportOptions: o, store: env.Store.(persist.Store), tenant: site.tenant,
 		result:   Imported{Total: len(site.users) + len(site.Items)},
 		accounts: map[string]persist.Account{}, rooms: map[bridge.RoomID]persist.AccountID{},
-		series: map[persist.MeetingID]*series.Recurring{},
+		series: map[persist.MeetingID]*series.Recurring{}, edited: map[persist.MeetingID]time.Time{},
 		erased: map[string]bool{}, deletedRooms: map[bridge.RoomID]bool{},
 		omittedEvents: map[persist.MeetingID]bool{}, rescheduled: map[persist.MeetingID]bool{},
 	}
 	err := env.Config(&im.cfg)
 	if err == nil {
 		err = im.run(ctx, site)
-	}
-	if im.adoptedAny {
-		im.result.Uncertain = im.created
 	}
 	return im.result, err
 }
@@ -186,7 +182,7 @@ func (im *importer) count(created *int, what string, outcome importOutcome, err 
 		im.result.Skipped = append(im.result.Skipped, what+": "+err.Error())
 	case outcome == itemCreated:
 		*created++
-		im.created = append(im.created, what)
+		im.result.Created = append(im.result.Created, what)
 	case outcome == itemUpdated:
 		im.result.Updated++
 	case outcome == itemPresent:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 
 	"dragoman/bridge"
@@ -54,7 +55,7 @@ func (im *importer) deleteRemoved(ctx context.Context, site Site) error {
 			if listed[string(room)] {
 				err = im.deleteRemovedEvent(ctx, room, listed)
 			} else {
-				err = im.deleteItem(ctx, func(ctx context.Context) error { return im.deleteImportedRoom(ctx, room) })
+				err = im.deleteRemovedRoom(ctx, room)
 			}
 			if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 				return err
@@ -87,14 +88,15 @@ func (im *importer) deleteRemovedEvent(ctx context.Context, room bridge.RoomID, 
 	case err != nil || e.Attrs[attrImported] != im.tenant:
 		return err
 	case !listed[e.ID.String()]:
-		return im.deleteItem(ctx, func(ctx context.Context) error { return im.deleteOnlyEvent(ctx, e.Meeting) })
+		return im.deleteItem(ctx, describeEvent(e.Meeting), func(ctx context.Context) error { return im.deleteOnlyEvent(ctx, e.Meeting) })
 	case len(e.Recurrence) == 0:
 		return nil
 	}
 	exceptions, err := meetings.Exceptions(ctx, e.ID)
 	for _, x := range exceptions {
-		if err == nil && x.Attrs[attrImported] == im.tenant && !listed[e.ID.String()+"_"+series.InstanceID(x.Occurrence)] {
-			err = im.deleteItem(ctx, func(ctx context.Context) error {
+		id := e.ID.String() + "_" + series.InstanceID(x.Occurrence)
+		if err == nil && x.Attrs[attrImported] == im.tenant && !listed[id] {
+			err = im.deleteItem(ctx, "exception "+id, func(ctx context.Context) error {
 				return errors.Join(im.deleteRecord(ctx, "exception", x.ID), meetings.Delete(ctx, x.ID))
 			})
 		}
@@ -156,29 +158,51 @@ func (im *importer) deleteOnlyEvent(ctx context.Context, m persist.Meeting) erro
 	return err
 }
 
-// deleteRemovedDialIn is called for a room that has no number on the site. A number that Dragoman has issued stays.
-func (im *importer) deleteRemovedDialIn(ctx context.Context, room bridge.RoomID, record *sourceRecord) error {
-	if im.tenant == "" || !record.exists() && !im.Overwrite {
+// deleteRemovedDialIn is called for a room that has no number on the site. A number that Dragoman has issued stays,
+// unless it replaces an imported one.
+func (im *importer) deleteRemovedDialIn(ctx context.Context, r *roomImport) error {
+	if im.tenant == "" {
 		return nil
 	}
-	_, err := im.store.DialIns().OfRoom(ctx, room)
-	if err == nil {
-		err = im.write(func() error { return im.env.Schedule().PINs.Delete(ctx, room) })
+	room := r.source.Spec.ID
+	what := "dial-in number of room " + string(room)
+	n, err := im.store.DialIns().OfRoom(ctx, room)
+	switch {
+	case err != nil:
+	case r.dialIn.exists() || im.Overwrite || isImportedDialIn(n):
+		if err = im.write(func() error { return im.env.Schedule().PINs.Delete(ctx, room) }); err == nil {
+			im.result.Deleted = append(im.result.Deleted, what)
+		}
+	case r.record.adopted:
+		im.leaveAlone(what, "issued on Dragoman; the controller has none")
 	}
-	if err == nil {
-		im.result.Deleted++
-	}
-	if bridge.IgnoreCode(err, bridge.NotFound) != nil {
+	if err = bridge.IgnoreCode(err, bridge.NotFound); err != nil || !r.dialIn.exists() {
 		return err
 	}
 	return im.write(func() error { return im.deleteRecord(ctx, "dial-in", room) })
 }
 
+// deleteRemovedRoom deletes a room with its event.
+func (im *importer) deleteRemovedRoom(ctx context.Context, room bridge.RoomID) error {
+	what := "room " + string(room)
+	e, err := im.store.Meetings().OfRoom(ctx, room, persist.AccountID{})
+	if err == nil {
+		what = describeEvent(e.Meeting) + " with its " + what
+	}
+	if bridge.IgnoreCode(err, bridge.NotFound) != nil {
+		return err
+	}
+	return im.deleteItem(ctx, what, func(ctx context.Context) error { return im.deleteImportedRoom(ctx, room) })
+}
+
+// describeEvent includes the title, because neither server can look up a deleted event.
+func describeEvent(m persist.Meeting) string { return fmt.Sprintf("event %s %.80q", m.ID, m.Title) }
+
 // deleteItem runs remove in one transaction.
-func (im *importer) deleteItem(ctx context.Context, remove func(context.Context) error) error {
+func (im *importer) deleteItem(ctx context.Context, what string, remove func(context.Context) error) error {
 	err := im.commit(ctx, remove)
 	if err == nil {
-		im.result.Deleted++
+		im.result.Deleted = append(im.result.Deleted, what)
 	}
 	return err
 }

@@ -29,7 +29,7 @@ func (im *importer) finishRoom(ctx context.Context, r *roomImport, x *exported) 
 	n := dialInOf(r.source.Spec.ID, x)
 	im.rooms[n.Room] = r.source.Creator
 	if n.ID == "" && n.PIN == "" {
-		return im.deleteRemovedDialIn(ctx, n.Room, r.dialIn)
+		return im.deleteRemovedDialIn(ctx, r)
 	}
 	what := "dial-in number of room " + string(n.Room)
 	outcome, err := im.importDialIn(ctx, what, r.dialIn, n, x.Room.Lobby != nil)
@@ -47,7 +47,10 @@ func (im *importer) importDialIn(ctx context.Context, what string, record *sourc
 	if bridge.CodeOf(err) == bridge.NotFound {
 		// A new PIN is a new credential. A restore deletes a number whose PIN was replaced after the backup.
 		record.is = digestFields(record, importedDialInFields, n)
-		if im.staysDeleted(record) && (record.adopted || record.was[fieldPIN] == record.is[fieldPIN]) {
+		if im.staysDeleted(record) && record.adopted {
+			return im.leaveAlone(what, "missing on Dragoman"+noRecord), nil
+		}
+		if im.staysDeleted(record) && record.was[fieldPIN] == record.is[fieldPIN] {
 			return im.leaveAlone(what, deletedLocally), nil
 		}
 		return itemCreated, im.storeDialIn(ctx, record, n)

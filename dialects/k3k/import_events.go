@@ -198,12 +198,11 @@ func (im *importer) createEvent(ctx context.Context, e *eventImport, x *exported
 
 // updateEvent applies the controller's changes to a stored event and its room.
 func (im *importer) updateEvent(ctx context.Context, e *eventImport, x *exported, stored persist.Meeting) (importOutcome, error) {
-	im.adopt(e.record)
+	if err := im.adoptEvent(ctx, e, stored); err != nil {
+		return itemIgnored, err
+	}
 	if x.ShowDetails == nil {
 		copyAttr(&e.source, stored, attrDetails)
-	}
-	if e.record.adopted && e.source.Updated.After(stored.Updated) { // the controller has the later edit
-		e.record.was = digestFields(e.record, importedEventFields, stored)
 	}
 	im.findFavorites(e, x)
 	if err := im.findAddresses(ctx, e.invitees, stored.Attendees); err != nil {
@@ -269,7 +268,7 @@ func (im *importer) mergeEvent(e *eventImport, m *persist.Meeting) *itemMerge {
 func (im *importer) noteEvent(e *eventImport, m persist.Meeting) {
 	im.rescheduled[m.ID] = e.record.digest(scheduleValues(m)...) != e.record.digest(scheduleValues(e.source)...)
 	if len(m.Recurrence) > 0 {
-		im.series[m.ID] = &series.Recurring{Meeting: m}
+		im.series[m.ID], im.edited[m.ID] = &series.Recurring{Meeting: m}, e.source.Updated
 	}
 	if e.invitees.omitted > 0 {
 		im.leaveAlone(e.what, "an invitee was erased on Dragoman")

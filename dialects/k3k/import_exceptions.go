@@ -112,7 +112,7 @@ func (im *importer) importException(ctx context.Context, x *exported) (importOut
 
 func (im *importer) updateException(ctx context.Context, what string, record *sourceRecord, stored, source persist.Meeting) (importOutcome, error) {
 	if stored.Attrs[attrImported] != "" {
-		im.adopt(record)
+		im.adoptException(record, stored)
 	} else if !record.exists() { // each server has changed the original date
 		record.was = digestFields(record, importedExceptionFields, persist.Meeting{})
 	}

@@ -18,6 +18,8 @@ type inviteeImport struct {
 	source    []sourceInvitee
 	omitted   int                          // erased users
 	addresses map[persist.AccountID]string // of the stored attendees that the controller does not list
+
+	laterMembers, laterRoles laterEdit // only for an adopted record
 }
 
 // sourceInvitee is an invitee on the controller, by account if it has one.
@@ -105,18 +107,22 @@ func (in *inviteeImport) merge(merge *itemMerge, m *persist.Meeting) {
 		}
 		_, _, imported := in.findEntry(a.Account, cmp.Or(a.Mail, in.addresses[a.Account]))
 		all = append(all, a)
-		merge.mergeMember(imported, true, func() { all = all[:len(all)-1] })
+		in.mergeMember(merge, imported, true, func() { all = all[:len(all)-1] })
 	}
 	for _, i := range unmatched {
 		_, _, imported := in.findEntry(i.Account, i.address)
-		merge.mergeMember(imported || in.record.adopted, false, func() { all = append(all, i.Attendee) })
+		in.mergeMember(merge, imported, false, func() { all = append(all, i.Attendee) })
 	}
 	m.Attendees = all
 }
 
 // mergeMember is mergeField for an invitee that only one server has.
-func (m *itemMerge) mergeMember(imported, stored bool, take func()) {
-	m.mergeField("invitees", strconv.FormatBool(imported), strconv.FormatBool(stored), strconv.FormatBool(!stored), take)
+func (in *inviteeImport) mergeMember(merge *itemMerge, imported, stored bool, take func()) {
+	if in.record.adopted {
+		merge.mergeAdopted("invitees", true, in.laterMembers.keepsLocal(!stored), take)
+		return
+	}
+	merge.mergeField("invitees", strconv.FormatBool(imported), strconv.FormatBool(stored), strconv.FormatBool(!stored), take)
 }
 
 // mergeAttendee preserves the invitation, so that the attendee's sessions and personal PINs stay valid.
@@ -126,8 +132,16 @@ func (in *inviteeImport) mergeAttendee(merge *itemMerge, m persist.Meeting, a pe
 	if !imported {
 		role, answer = r.digest(source.Role), r.digest(source.Answer)
 	}
-	merge.mergeField("invitees", role, r.digest(a.Role), r.digest(source.Role), func() { a.Role = source.Role })
-	merge.mergeField("invitees", answer, r.digest(a.Answer), r.digest(source.Answer), func() { a.Answer = source.Answer })
+	takeRole, takeAnswer := func() { a.Role = source.Role }, func() { a.Answer = source.Answer }
+	if r.adopted {
+		merge.mergeAdopted("invitees", a.Role != source.Role, in.laterRoles.keepsLocal(a.Role < source.Role), takeRole)
+		// A response is never withdrawn, and changes no timestamp.
+		keepsAnswer := source.Answer == persist.Unanswered || a.Answer != persist.Unanswered && r.keepsLocal
+		merge.mergeAdopted("invitees", a.Answer != source.Answer, keepsAnswer, takeAnswer)
+	} else {
+		merge.mergeField("invitees", role, r.digest(a.Role), r.digest(source.Role), takeRole)
+		merge.mergeField("invitees", answer, r.digest(a.Answer), r.digest(source.Answer), takeAnswer)
+	}
 	if a.Account.IsZero() && !source.Account.IsZero() {
 		a.Invitation = a.InvitationTo(m)
 		a.Account, a.Contact, merge.changed = source.Account, persist.Contact{}, true

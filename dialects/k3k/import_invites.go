@@ -36,18 +36,32 @@ func (im *importer) importInvite(ctx context.Context, x *exported) (importOutcom
 	case missing && im.staysDeleted(record):
 		return im.leaveAlone(what, deletedLocally), nil
 	case missing:
-		return itemCreated, im.commit(ctx, func(ctx context.Context) error { return im.store.Invites().Create(ctx, i) }, record)
+		return itemCreated, im.createInvite(ctx, what, record, i)
 	case err != nil:
 		return itemIgnored, err
 	case stored.Room != x.RoomID:
 		return itemIgnored, errors.New("its code is already stored for another room")
 	}
-	im.adopt(record)
+	adoptInvite(record, stored, i)
 	outcome, err := im.updateInvite(ctx, what, record, stored, i)
 	if err != nil {
 		return itemIgnored, err
 	}
 	return outcome, im.saveRecords(ctx, record)
+}
+
+// createInvite stores a code as revoked if Dragoman has had it before. The deletion of its room has removed the only
+// lasting record of whether it was active.
+func (im *importer) createInvite(ctx context.Context, what string, record *sourceRecord, i persist.Invite) error {
+	revoked, err := im.env.Revocations.RevokedAt(ctx, string(i.Grant().ID))
+	if err != nil {
+		return err
+	}
+	if i.Active && (record.exists() || !revoked.IsZero()) {
+		i.Active = false
+		im.leaveAlone(what, "revoked or deleted on Dragoman, so its code stays invalid")
+	}
+	return im.commit(ctx, func(ctx context.Context) error { return im.store.Invites().Create(ctx, i) }, record)
 }
 
 // findRoomOwner returns the owner of a room of this or an earlier import. It adds a deleted room to im.deletedRooms.

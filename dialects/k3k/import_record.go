@@ -23,9 +23,9 @@ const sourceRecordLife = 100 * 365 * 24 * time.Hour
 type sourceRecord struct {
 	name    string
 	was, is map[string]string // by field: at the last import, and now
-	// adopted is set if the item is stored, but has no record, as after an import by 0.11.0. It then counts as unchanged
-	// on the controller.
-	adopted bool
+	// adopted is set if the item is stored, but has no record, as after an import by 0.11.0. keepsLocal then selects
+	// Dragoman's version of the fields that differ.
+	adopted, keepsLocal bool
 }
 
 func sourceTicket(kind string, id any) string { return fmt.Sprint("k3k import\x00", kind, " ", id) }
@@ -88,14 +88,11 @@ func (r *sourceRecord) digest(values ...any) string {
 }
 
 // adopt marks a stored item that has no record.
-func (im *importer) adopt(r *sourceRecord) {
-	r.adopted = !r.exists()
-	im.adoptedAny = im.adoptedAny || r.adopted
-}
+func (r *sourceRecord) adopt() { r.adopted = !r.exists() }
 
 // staysDeleted reports whether an item that is not stored must not be created.
 func (im *importer) staysDeleted(r *sourceRecord) bool {
-	return (r.exists() || r.adopted) && !im.Overwrite
+	return (r.exists() || r.adopted && r.keepsLocal) && !im.Overwrite
 }
 
 // importedField is a part of an item that is compared and copied as a whole.
@@ -119,6 +116,7 @@ type itemMerge struct {
 	overwrite  bool // see ImportOptions
 	localWins  bool // for a field that has changed on both servers
 	changed    bool
+	unrecorded bool     // a difference was decided without a record
 	kept, lost []string // the fields in which Dragoman's change stays, or is replaced
 }
 
@@ -138,16 +136,31 @@ func (m *itemMerge) mergeField(name, base, local, source string, take func()) {
 	take()
 }
 
+// mergeAdopted is mergeField for an item without a record.
+func (m *itemMerge) mergeAdopted(name string, differs, keepsLocal bool, take func()) {
+	if !differs {
+		return
+	}
+	m.unrecorded = true
+	if keepsLocal && !m.overwrite {
+		m.kept = append(m.kept, name)
+		return
+	}
+	m.lost, m.changed = append(m.lost, name), true
+	take()
+}
+
 // mergeFields copies the fields that have changed on the controller to a stored item, and adds all fields to the record.
 func mergeFields[T any](m *itemMerge, r *sourceRecord, fields []importedField[T], stored *T, source T) {
 	local := digestFields(r, fields, *stored)
 	maps.Copy(r.is, digestFields(r, fields, source))
 	for _, f := range fields {
-		base, known := r.was[f.name]
-		if !known && r.adopted {
-			base = r.is[f.name]
+		take := func() { f.set(stored, source) }
+		if r.adopted {
+			m.mergeAdopted(f.name, local[f.name] != r.is[f.name], r.keepsLocal, take)
+		} else {
+			m.mergeField(f.name, r.was[f.name], local[f.name], r.is[f.name], take)
 		}
-		m.mergeField(f.name, base, local[f.name], r.is[f.name], func() { f.set(stored, source) })
 	}
 }
 
@@ -155,8 +168,12 @@ func (im *importer) newMerge() *itemMerge { return &itemMerge{overwrite: im.Over
 
 // report adds a merge to the result, and returns its outcome.
 func (im *importer) report(what string, m *itemMerge) importOutcome {
+	note := ""
+	if m.unrecorded {
+		note = noRecord
+	}
 	list := func(names []string) string {
-		return strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ")
+		return strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ") + note
 	}
 	if len(m.lost) > 0 {
 		im.result.Replaced = append(im.result.Replaced, what+": "+list(m.lost))

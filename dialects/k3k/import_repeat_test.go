@@ -212,8 +212,10 @@ const (
 // changeLocally turns asImported into asChanged.
 func (s *importSite) changeLocally() {
 	ctx := s.Context()
+	time.Sleep(time.Minute) // virtual time
 	s.changeMeeting(s.id, func(m *persist.Meeting) {
 		setPassword(&m.Room, "local")
+		m.Room.Updated = time.Now()
 		m.Title, m.Attendees[0].Answer = "Local", persist.Accepted
 		m.Attendees[1] = persist.Attendee{Contact: persist.Contact{Mail: "cora@example.org"}, Invitation: persist.NewInvitation()}
 	})
@@ -224,11 +226,12 @@ func (s *importSite) changeLocally() {
 	s.check(err)
 	_, _, err = s.db.DialIns().Put(ctx, importedRoom, func(n *persist.DialIn, _ bool) error {
 		n.PIN = "2222222222"
+		n.Issue(persist.AccountRealm(persist.AccountOf("test:ann")), persist.AccountOf("test:ann"))
 		return nil
 	})
 	s.check(err)
 	_, err = s.db.Invites().Change(ctx, s.code, func(i *persist.Invite) error {
-		i.Expires = time.Date(2050, 6, 1, 0, 0, 0, 0, time.UTC)
+		i.Expires, i.Updated = time.Date(2050, 6, 1, 0, 0, 0, 0, time.UTC), time.Now()
 		return nil
 	})
 	s.check(err)
@@ -295,8 +298,8 @@ func TestImportLeavesDeletions(t *testing.T) {
 		s.has("")
 
 		s.event, s.exception, event["title"] = event, exception, "Weekly"
-		s.expect(s.run(ImportOptions{Overwrite: true}), "")
-		s.has(fmt.Sprintf(asImported, s.tenant != ""))
+		s.expect(s.run(ImportOptions{Overwrite: true}), "its code stays invalid")
+		s.has(strings.Replace(fmt.Sprintf(asImported, s.tenant != ""), "active=true", "active=false", 1))
 	})
 }
 
@@ -332,9 +335,12 @@ func TestImportAppliesDeletionsOfTheController(t *testing.T) {
 		s.room["sip_id"], s.room["sip_password"] = "", ""
 		s.repeat()
 		s.has("password=local waiting=false active=true expires=2050")
-		_, _, err := s.db.DialIns().Put(s.Context(), importedRoom, func(*persist.DialIn, bool) error { return nil })
+		_, _, err := s.db.DialIns().Put(s.Context(), importedRoom, func(n *persist.DialIn, _ bool) error {
+			n.Issue(persist.AccountRealm(persist.AccountOf("test:ann")), persist.AccountID{})
+			return nil
+		})
 		s.check(err)
-		if done := s.repeat(); done.Deleted > 0 {
+		if done := s.repeat(); len(done.Deleted) > 0 {
 			s.Error("the import has deleted a number that Dragoman has issued")
 		}
 	})
@@ -375,16 +381,21 @@ func TestImportAdoptsItemsWithoutRecords(t *testing.T) {
 		s.changeLocally()
 		s.deleteRecords()
 		s.more = []jsonObject{{"id": "00000000-0000-4000-8000-000000000022", "created_by": profileNamed("ann")}}
-		if done := s.repeat(); len(done.Uncertain) != 1 {
-			s.Errorf("uncertain: %q", done.Uncertain)
+		if done := s.repeat(); len(done.Created) != 1 {
+			s.Errorf("created: %q", done.Created)
 		}
 		s.has(asChanged)
 
 		s.check(s.db.DialIns().Delete(s.Context(), importedRoom))
 		s.deleteRecords()
+		s.expect(s.repeat(), "missing on Dragoman"+noRecord)
+		s.has(strings.Replace(asChanged, " pin=2222222222", "", 1))
+
+		s.deleteRecords()
 		s.event["title"], s.event["updated_at"] = "Later", "2001-01-01T00:00:00Z"
 		s.repeat()
-		s.has(strings.NewReplacer("Local", "Later", " pin=2222222222", "").Replace(asChanged))
+		s.has("password=sesame waiting=false title=Later about=Agenda favorite=false ben=accepted gus=pending " +
+			"date=Review cancelled=false pin=1111111111 active=true expires=2050")
 
 		s.deleteRecords()
 		s.check(s.db.Meetings().Delete(s.Context(), s.id))

@@ -35,15 +35,20 @@ type roomImport struct {
 	absence        string // why the room is not created; empty if it is stored, or will be
 	record         *sourceRecord
 	dialIn         *sourceRecord
+	number         persist.DialIn // the stored one; read only for an adopted room
 }
 
 // records returns the records to store with the room. That of an adopted number must not be stored later than the room's,
 // or the import after an interruption would take the number for a new one.
 func (r *roomImport) records() []*sourceRecord {
-	if r.dialIn.adopted {
-		return []*sourceRecord{r.dialIn, r.record}
+	if !r.dialIn.adopted {
+		return []*sourceRecord{r.record}
 	}
-	return []*sourceRecord{r.record}
+	number := *r.dialIn
+	if !number.keepsLocal { // that import must still apply the controller's version
+		number.is = digestFields(&number, importedDialInFields, r.number)
+	}
+	return []*sourceRecord{&number, r.record}
 }
 
 // prepareRoom validates a room, and looks it up. It creates the owner's placeholder for a new room.
@@ -78,15 +83,13 @@ func (im *importer) prepareRoom(ctx context.Context, x *exported, id string, f r
 
 func (im *importer) prepareStoredRoom(ctx context.Context, r *roomImport, x *exported) error {
 	r.isStored, r.source.Creator = true, r.stored.Creator
-	im.adopt(r.record)
-	if n := dialInOf(r.source.Spec.ID, x); n.ID != "" && r.record.adopted && r.stored.Spec.Attrs[attrImported] != "" {
-		im.adopt(r.dialIn)
-		r.dialIn.is = digestFields(r.dialIn, importedDialInFields, n)
+	if err := im.adoptRoom(ctx, r, x); err != nil {
+		return err
 	}
 	if r.record.was[recordOwner] == r.record.is[recordOwner] { // Dragoman may have transferred the room since
 		return nil
 	}
-	if err := im.checkOwner(ctx, r.stored.Creator, x.CreatedBy); err != nil {
+	if err := im.checkOwner(ctx, r.stored, x.CreatedBy); err != nil {
 		return err
 	}
 	_, _, err := im.findUser(ctx, x.CreatedBy) // records the address

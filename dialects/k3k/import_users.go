@@ -144,12 +144,16 @@ func (im *importer) ensureOwner(ctx context.Context, u exportedUser) (persist.Ac
 	return a.ID, im.createAccount(ctx, a, address)
 }
 
-// checkOwner fails unless a stored item belongs to u. Otherwise one user's export could change the rooms of another.
-func (im *importer) checkOwner(ctx context.Context, creator persist.AccountID, u exportedUser) error {
-	if a, ok := im.accounts[u.ID]; ok && a.ID == creator {
+// checkOwner fails unless a stored room belongs to u, or did before a transfer. Otherwise one user's export could change
+// the rooms of another.
+func (im *importer) checkOwner(ctx context.Context, room persist.StoredRoom, u exportedUser) error {
+	if a, ok := im.accounts[u.ID]; ok && a.ID == room.Creator {
 		return nil
 	}
-	a, err := im.store.Accounts().Get(ctx, creator)
+	if was, err := im.wasFirstOwner(ctx, room, u); was || err != nil {
+		return err
+	}
+	a, err := im.store.Accounts().Get(ctx, room.Creator)
 	if err != nil && bridge.CodeOf(err) != bridge.NotFound {
 		return err
 	}
@@ -157,6 +161,16 @@ func (im *importer) checkOwner(ctx context.Context, creator persist.AccountID, u
 		return errors.New("it is already stored with another owner")
 	}
 	return nil
+}
+
+// wasFirstOwner reports whether a room was imported for u. A transfer leaves the room in the realm of its first owner.
+func (im *importer) wasFirstOwner(ctx context.Context, room persist.StoredRoom, u exportedUser) (bool, error) {
+	if room.Spec.Attrs[attrImported] == "" || room.Spec.Realm == "" {
+		return false, nil
+	}
+	a, _, err := im.findUser(ctx, u)
+	placeholder := persist.AccountOf(persist.PlaceholderUser(cmp.Or(u.Mail, a.Mail)))
+	return err == nil && (room.Spec.Realm == persist.AccountRealm(a.ID) || room.Spec.Realm == persist.AccountRealm(placeholder)), err
 }
 
 // recordAccount is the entry of an address's record with the ID of its account, which is a hash.
