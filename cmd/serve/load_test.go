@@ -178,7 +178,7 @@ func TestCPUIsMeasured(t *testing.T) {
 // withoutStore returns a copy of a server that sees a database outage of a given age. The real health check would
 // overwrite it.
 func withoutStore(s *Server, age time.Duration) *monitor {
-	db := &database{health: dbHealth{err: bridge.Errorf(bridge.Unavailable, "the database did not answer in time"), since: time.Now().Add(-age)}}
+	db := &database{DB: s.db.DB, health: dbHealth{err: bridge.Errorf(bridge.Unavailable, "the database did not answer in time"), since: time.Now().Add(-age)}}
 	m := &monitor{env: s.env, db: db, rooms: s.rooms, node: s.node, drainer: s.drainer, load: s.monitor.load}
 	m.updateFitness(db.health.since)
 	m.updateFitness(time.Now())
