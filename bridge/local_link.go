@@ -250,6 +250,7 @@ func (r *room) addMember(m *member, a admission, req JoinRequest) error {
 	r.attendances.absent = slices.DeleteFunc(r.attendances.absent, func(o Attendance) bool { return o.Visitor.ID == m.ID && !m.Kind.Hidden() })
 	r.attendances.noteJoin(m)
 	if isRecordingClient(m.Kind, m.grant) {
+		r.stampRecordingStart()
 		r.addRecorder(m)
 	}
 	return nil

@@ -145,9 +145,9 @@ func (c Record) apply(r *room, m *member) error {
 		r.endRecording(ParticipantID{})
 	case m.Kind == Recorder || m.IsRemote() || slices.Contains(r.recorders, m):
 		r.removeRecorder(m)
-	case r.recording:
+	case r.recording || r.decided.Recording.awaitsStop(time.Now()):
 		r.endRecording(m.actorID())
-		r.decided.Recording.Stopped = r.decided.Recording.Ended
+		r.decided.Recording.Stopped = r.stamp()
 	}
 	return nil
 }
@@ -259,13 +259,14 @@ func (r *room) awaitSuccessor(m *member, why Reason) {
 	case isReplaced, why == ByLoss && m.nodeLost():
 		r.recorders = nil
 		r.expectRecorders(time.Now())
+		r.recorderLeft = true
 	}
 }
 
 // expectRecorders keeps the recording on until a node has had time to claim or replace a recorder. Otherwise
 // clients would see the recording stop and start, and would be asked for consent again.
 func (r *room) expectRecorders(now time.Time) {
-	r.recording, r.deadlines.recorders = true, now.Add(recorderGrace)
+	r.recording, r.recorderLeft, r.deadlines.recorders = true, false, now.Add(recorderGrace)
 }
 
 // resumeRecording continues a recording, unless the recording member was moved to the waiting room, or is a service

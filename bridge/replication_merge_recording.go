@@ -10,11 +10,11 @@ import (
 
 // RecordingDecisions records when a room's recording has started and ended. The JSON form is the stored form.
 type RecordingDecisions struct {
-	Started Stamp `json:"started,omitempty"` // a recorder has sent Record
+	Started Stamp `json:"started,omitempty"` // a recorder was added, other than by a claim
 	Ended   Stamp `json:"ended,omitempty"`   // the consent in a copy that lacks this stamp was for an earlier recording
 	Stopped Stamp `json:"stopped,omitempty"` // by a moderator; the recording services that joined until then are over
 	// Lapsed is when this copy's recording stopped without a decision. It is not merged, and becomes Ended when the next
-	// recording starts.
+	// recording starts, or when a merge shows that no copy has continued the recording.
 	Lapsed Stamp `json:"lapsed,omitempty"`
 }
 
@@ -26,28 +26,77 @@ func (d RecordingDecisions) hasStopped(m *member) bool {
 	return m.isRecordingService() && d.Stopped.covers(m.Joined)
 }
 
-// endRecording stops the recording in all copies of the room.
-func (r *room) endRecording(by ParticipantID) {
-	if r.recording {
-		r.stopRecording(by)
-		r.decided.Recording.Ended, r.decided.Recording.Lapsed = r.stamp(), 0
-	}
+// stopDelay is how long a moderator's Record may follow the end of the recorders that the moderator has stopped.
+const stopDelay = time.Minute
+
+// awaitsStop reports whether a recording has just ended, so that a moderator's stop still applies to its successors.
+func (d RecordingDecisions) awaitsStop(now time.Time) bool {
+	return d.isOver() && d.Ended > d.Stopped && d.Ended.covers(now.Add(-stopDelay))
 }
 
-// stampRecordingStart precedes addRecorder for a command. A lapsed recording can then no longer return, and neither can
-// the consent that another copy still has for it.
-func (r *room) stampRecordingStart() {
+// outlasts reports whether the recording continues despite a later end in another copy. That copy has only ended the
+// recorders that it knew, unless a moderator has stopped them all.
+func (d RecordingDecisions) outlasts(other RecordingDecisions) bool {
+	return other.Ended > d.Ended && other.Started < d.Started && other.Stopped <= d.Stopped && !d.isOver()
+}
+
+// hasLapsedSince reports whether the recording has lapsed, and has had every recorder that another copy knows.
+func (d RecordingDecisions) hasLapsedSince(other RecordingDecisions) bool {
+	return d.Lapsed > d.Ended && d.Started >= other.Started
+}
+
+// endRecording stops the recording in all copies of the room, except those in which it outlasts the end.
+func (r *room) endRecording(by ParticipantID) {
+	if !r.recording {
+		return
+	}
+	for _, m := range r.members.order {
+		if m.Consent == ConsentYes && !m.expected && !m.nodeLost() {
+			m.attendance.Decided.Consent++ // the reset supersedes this answer in every copy, and no later one
+		}
+	}
+	r.stopRecording(by)
+	r.decided.Recording.Ended, r.decided.Recording.Lapsed = r.stamp(), 0
+}
+
+// endLapsedRecording makes a lapse final. The recording can then no longer return, and neither can the consent that
+// another copy still has for it.
+func (r *room) endLapsedRecording() {
 	d := &r.decided.Recording
 	if d.Ended.advance(d.Lapsed) {
 		r.resetConsentIf(func(a *Attendance) bool { return a.Decided.Consent < d.Lapsed })
 	}
-	d.Started = r.stamp()
+}
+
+// stampRecordingStart precedes addRecorder for a command or a join.
+func (r *room) stampRecordingStart() {
+	r.endLapsedRecording()
+	r.decided.Recording.Started = r.stamp()
+}
+
+// endAbandonedRecording ends a lapsed recording for which a copy that was handed over only awaits a successor.
+func (r *room) endAbandonedRecording(s State) {
+	isWaiting := s.Room.Recording && !slices.ContainsFunc(s.Members, func(m Member) bool { return m.Records })
+	if !isWaiting || !r.decided.Recording.hasLapsedSince(s.Settings.Decided.Recording) {
+		return
+	}
+	r.endLapsedRecording()
+	stale := s.appliedDecisions() // a claim may already have brought that copy's later answers
+	r.resetConsentIf(func(a *Attendance) bool { return a.Decided.Consent == stale[a.Visitor.ID].Consent })
 }
 
 // mergeRecording applies the end of a recording in another copy. It returns that copy's attendances, without the consent
 // to a recording that has ended in this one.
 func (r *room) mergeRecording(c Checkpoint) []Attendance {
 	d, other := &r.decided.Recording, c.Decided.Recording
+	switch {
+	case d.outlasts(other):
+		return c.Attendances
+	case other.outlasts(*d):
+		r.revertEnd(other.Ended)
+	case r.awaitsSuccessor() && other.hasLapsedSince(*d): // see endAbandonedRecording
+		other.Ended = other.Lapsed
+	}
 	if other.Ended < d.Ended {
 		return r.dropEndedConsent(c.Attendances)
 	}
@@ -68,6 +117,17 @@ func (r *room) mergeRecording(c Checkpoint) []Attendance {
 	}
 	return c.Attendances
 }
+
+// revertEnd turns this copy's end of a recording into a lapse. If no recorder of the other copy arrives, the next
+// recording resets that copy's consent.
+func (r *room) revertEnd(previous Stamp) {
+	r.decided.Recording.Ended = previous
+	if !r.recording {
+		r.decided.Recording.Lapsed = r.stamp()
+	}
+}
+
+func (r *room) awaitsSuccessor() bool { return r.recording && r.recorderLeft && len(r.recorders) == 0 }
 
 func listConsenting(all []Attendance) map[ParticipantID]bool {
 	ids := map[ParticipantID]bool{}

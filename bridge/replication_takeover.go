@@ -146,6 +146,9 @@ func (l *Local) ClaimMembers(
 // mergeCopy implements ClaimMembers, except for the outboxes. It returns the member of each claim, or nil.
 func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused []Removal) {
 	taken = make([]*member, len(claims))
+	if was != nil && len(claims) == 0 { // a handover; the mirror that comes with claims does not list the recorders
+		r.endAbandonedRecording(*was)
+	}
 	over := was != nil && !r.mergeCheckpoint(was.checkpoint())
 	claims, was = r.dropClaimedConsent(claims, was)
 	applied, findRemoval := was.appliedDecisions(), r.decided.removalFinder(r.banned, &r.attendances)

@@ -53,6 +53,7 @@ type room struct {
 	announced Activities // as the members know them
 
 	recorders       []*member
+	recorderLeft    bool      // deadlines.recorders awaits a successor, not a claim
 	recording       bool      // the room has recorders, or expects them after a failover
 	remoteRecording bool      // see Info.RemoteRecording
 	subjects        Subjects  // see Info.Subjects
