@@ -116,6 +116,9 @@ func (s *Service) restoreFinalEntries() (outdated map[bridge.UUID]bool) {
 func (s *Service) restoreFinalEntry(final recording.Entry) (restored bool, err error) {
 	stored, err := s.cfg.Store.Get(s.ctx, final.ID)
 	switch {
+	case bridge.CodeOf(err) == bridge.NotFound && final.Deleted && len(final.Files) > 0: // another node has removed them
+		s.finals.add(withoutFiles(final, nil))
+		return false, nil
 	case bridge.CodeOf(err) == bridge.NotFound && (final.Deleted || !s.hasMainFile(final)):
 		return false, nil
 	case bridge.CodeOf(err) == bridge.NotFound:
@@ -142,7 +145,7 @@ func (s *Service) restoreFinalEntry(final recording.Entry) (restored bool, err e
 func precedes(stored, final recording.Entry) bool {
 	switch {
 	case stored.Deleted:
-		return false
+		return final.Deleted && len(final.Files) == 0 && len(stored.Files) > 0
 	case final.Deleted, !stored.State.Finished():
 		return true
 	}

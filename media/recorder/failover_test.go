@@ -1,7 +1,9 @@
 package recorder
 
 import (
+	"context"
 	"slices"
+	"sync"
 	"testing"
 
 	"dragoman/bridge"
@@ -144,4 +146,74 @@ func TestReplacedJobLeavesTheRoomRecorded(t *testing.T) {
 			w.wantRoomRecorded(true)
 		})
 	}
+}
+
+// A user deletes a recording, and records again under the same path. The standby has missed both.
+func TestRestoredDeletionKeepsTheNextFile(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	a, ann := w.node("a"), w.join("Ann")
+	req := recording.Request{Format: recording.Ogg, Path: "lecture.ogg"}
+	first := w.record(a, ann, req)
+	standby := w.entry(first.ID)
+	w.ok(a.Delete(t.Context(), first.ID))
+	second := w.record(a, ann, req)
+	w.failOver(second.ID)
+	w.failOver(first.ID, standby)
+	for range 4 {
+		(&sweeper{Service: a}).sweep()
+	}
+	if r, err := a.Get(t.Context(), second.ID); err != nil || len(filesIn(a)) == 0 {
+		t.Errorf("the second recording: %v, %v; files: %v", r.State, err, filesIn(a))
+	}
+}
+
+// A client starts the next recording when it is notified of the end of the first.
+func TestStartOnEndingAsksAgain(t *testing.T) {
+	w := newWorld(t, bridge.Settings{Consent: bridge.ConsentAsk})
+	b := w.node("b")
+	a := w.node("a", func(c *Config) {
+		c.Notify = func(_ context.Context, r recording.Recording) {
+			if r.State == recording.Ending {
+				w.start(b, recording.Request{Key: "k"})
+			}
+		}
+	})
+	ann := w.join("Ann")
+	id := w.start(a, recording.Request{Key: "k"})
+	w.ok(ann.Do(t.Context(), bridge.SetConsent{Consent: bridge.ConsentYes}))
+	w.control(a, id, recording.Stop)
+	at, err := bridge.ReadRoom(t.Context(), w.rooms, room, Dialect)
+	if w.ok(err); at.Room.Records(at.Participants[0]) {
+		t.Error("the next recording includes Ann")
+	}
+}
+
+// hangingStore calls beforeEnd before it stores the end of a capture.
+type hangingStore struct {
+	recording.Store
+	beforeEnd func()
+}
+
+func (s hangingStore) Change(ctx context.Context, id bridge.UUID, f func(*recording.Entry) error) (recording.Entry, error) {
+	return s.Store.Change(ctx, id, func(e *recording.Entry) error {
+		err := f(e)
+		if e.State == recording.Ending {
+			s.beforeEnd()
+		}
+		return err
+	})
+}
+
+func TestStopDoesNotWaitForTheStore(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	hangs, release := make(chan struct{}), make(chan struct{})
+	defer close(release)
+	hang := sync.OnceFunc(func() {
+		close(hangs)
+		<-release
+	})
+	a := w.node("a", func(c *Config) { c.Store = hangingStore{c.Store, hang} })
+	a.findJob(w.start(a, recording.Request{})).stop <- stopped
+	<-hangs
+	w.wantRoomRecorded(false)
 }

@@ -140,8 +140,7 @@ func (j *job) saveLocked(change func(*recording.Entry)) error {
 		j.entry.Updated = time.Now().UTC()
 	}
 	_, err := j.service.cfg.Store.Change(j.service.storeCtx, j.id, func(e *recording.Entry) error {
-		lacksTakeover := e.Epoch < j.epoch && e.State.Running() // after a failover of the store
-		if e.Holder != j.service.holder && !lacksTakeover {
+		if !j.holds(*e) {
 			return errLost
 		}
 		*e = j.entry
@@ -247,15 +246,41 @@ func (j *job) capture(session *bridge.Session) {
 	close(j.ended)
 }
 
-// endCapture stores the end of the capture, and leaves the room. The entry comes first, because only its holder may end
-// the room's recording. A stop ends that without the store too.
+// endCapture leaves the room, and stores the end of the capture. The room comes first: the store may hang, and a
+// recording that starts after the reported end must not inherit the consent.
 func (j *job) endCapture(session *bridge.Session, why ending) {
-	err := j.save(func(e *recording.Entry) { endCapture(e, why) })
-	if err == nil || why == stopped && !j.isLost() {
+	if j.mayEndRoomRecording(why) {
 		leave(j.ctx, session)
 	} else {
 		leaveFor(j.ctx, session, bridge.ByMove)
 	}
+	_ = j.save(func(e *recording.Entry) { endCapture(e, why) })
+}
+
+// holderTimeout bounds the check for a successor at the end of a capture.
+const holderTimeout = time.Second
+
+// mayEndRoomRecording reports whether no other node has taken the capture over. If the store does not respond, only a
+// stop ends the room's recording.
+func (j *job) mayEndRoomRecording(why ending) bool {
+	if j.isLost() || j.service.cfg.Cluster == nil {
+		return !j.isLost()
+	}
+	ctx, cancel := context.WithTimeout(j.service.storeCtx, holderTimeout)
+	defer cancel()
+	e, err := j.service.cfg.Store.Get(ctx, j.id)
+	switch {
+	case err == nil:
+		return j.holds(e)
+	case bridge.CodeOf(err) == bridge.NotFound:
+		return j.hasFiles(j.current())
+	}
+	return why == stopped
+}
+
+// holds reports whether a stored entry is the job's. After a failover of the store, it may lack the job's takeover.
+func (j *job) holds(e recording.Entry) bool {
+	return e.Holder == j.service.holder || e.Epoch < j.epoch && e.State.Running()
 }
 
 func endCapture(e *recording.Entry, why ending) {

@@ -155,14 +155,25 @@ func (s *Service) purge(ctx context.Context, e recording.Entry) error {
 		return err
 	}
 	left := slices.DeleteFunc(withoutVolume(e.Remnants, s.dir.volume), func(r recording.Remnant) bool { return s.discardRemnant(ctx, e.ID, r.Volume) })
+	s.finals.add(withoutFiles(e, left))
 	if len(left) == 0 {
 		return s.cfg.Store.Remove(ctx, e.ID)
 	}
 	_, err := s.cfg.Store.Change(ctx, e.ID, func(e *recording.Entry) error {
-		e.Volume, e.Remnants, e.Files, e.Location, e.HasResult, e.Uploaded = left[0].Volume, left[1:], nil, "", false, false
+		*e = withoutFiles(*e, left)
 		return nil
 	})
 	return err
+}
+
+// withoutFiles returns a deleted entry after the removal of its files, whose path a later recording may get. The entry
+// passes to the first of the remnants that are left.
+func withoutFiles(e recording.Entry, left []recording.Remnant) recording.Entry {
+	e.Volume, e.Remnants, e.Files, e.Location, e.HasResult, e.Uploaded = "", nil, nil, "", false, false
+	if len(left) > 0 {
+		e.Volume, e.Remnants = left[0].Volume, left[1:]
+	}
+	return e
 }
 
 func (s *Service) removeFiles(ctx context.Context, e recording.Entry) error {
