@@ -77,13 +77,29 @@ func readInstalledSite(root string) installedSite {
 	return site
 }
 
+// listNodeArgs returns the command line without a wrapper's own arguments, as in docker-init -- dragoman serve or
+// taskset -c 0 dragoman serve.
+func (site *installedSite) listNodeArgs() []string {
+	args, serve := site.Args, slices.Index(site.Args, "serve")
+	if serve <= 0 {
+		return args
+	}
+	if i := slices.Index(args[:serve], "--"); i >= 0 {
+		args, serve = args[i+1:], serve-i-1
+	}
+	if serve > 0 && filepath.Base(args[0]) != "dragoman" && filepath.Base(args[serve-1]) == "dragoman" {
+		return args[serve:]
+	}
+	return args
+}
+
 // findConfigName returns the file that the node's command line or variables name, or "".
 func (site *installedSite) findConfigName() string {
 	name := site.Variables["DRAGOMAN_CONFIG"]
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	flags.ParseErrorsAllowlist.UnknownFlags = true
 	flags.StringVarP(&name, "config", "c", name, "")
-	_ = flags.Parse(site.Args) // the node reports an invalid command line
+	_ = flags.Parse(site.listNodeArgs()) // the node reports an invalid command line
 	if name == "" {
 		return ""
 	}

@@ -48,7 +48,7 @@ func (site *installedSite) listSettings(flags *pflag.FlagSet) map[string]overrid
 			keys.AddFlag(f)
 		}
 	})
-	_ = keys.ParseAll(site.Args, func(f *pflag.Flag, value string) error { // the node reports an invalid command line
+	_ = keys.ParseAll(site.listNodeArgs(), func(f *pflag.Flag, value string) error { // the node reports an invalid command line
 		all[settingKey(f.Name)] = override{"--" + f.Name, value}
 		return nil
 	})

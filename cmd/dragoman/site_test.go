@@ -156,6 +156,8 @@ func listSiteCases() []siteCase {
 	}
 	withCommand := func(line string) fakeHost { return withUnit("ExecStart=\nExecStart=" + line) }
 	const script = "exec dragoman serve --config " + installedConfig + " --admin-listen " + at
+	withInit := image(siteFile(""), " --admin-listen :9191", "")
+	withInit.files["proc/1/cmdline"] = "/sbin/docker-init\x00--\x00" + withInit.files["proc/1/cmdline"]
 	misspelt := siteHost(strings.Replace(siteFile(at), "listen", "lisen", 1))
 	return []siteCase{
 		{"installed file", site, "", "", at, operatorKey, ""},
@@ -182,6 +184,8 @@ func listSiteCases() []siteCase {
 		{"unit without a file", withUnit(serveWith("") + "Environment=DRAGOMAN_DEV=false " + unitListen), "", "DRAGOMAN_DEV=false", at, "", ""},
 		{"wrapper's file", withCommand("/usr/local/bin/start-dragoman --config /srv/meet.yaml"), "", "", at, operatorKey, ""},
 		{"wrapper's flags", withCommand("/srv/start.sh -c " + installedConfig + " --admin-listen " + at), "", "", at, operatorKey, ""},
+		{"wrapper's separator", withCommand("/usr/sbin/runuser -u dragoman -- /usr/bin/dragoman serve -c /srv/meet.yaml"), "", "", at, operatorKey, ""},
+		{"wrapper's own -c", withCommand("/usr/bin/taskset -c 0-3 dragoman serve\nEnvironment=DRAGOMAN_CONFIG=/srv/meet.yaml"), "", "", at, operatorKey, ""},
 		{"variable of env", withCommand("/usr/bin/env " + unitListen + " dragoman serve -c " + installedConfig), "", "", at, operatorKey, ""},
 		{"shell's file", withCommand(`/bin/sh -c "exec dragoman serve -c /srv/meet.yaml"`), "", "", at, operatorKey, ""},
 		{"shell's flags", withCommand(`/bin/bash -ec "` + script + `"`), "", "", at, operatorKey, ""},
@@ -193,6 +197,7 @@ func listSiteCases() []siteCase {
 
 		{"image", image(siteFile(":9191"), "", ""), "", "", at, operatorKey, ""},
 		{"image with a flag", image(siteFile(""), " --admin-listen :9191", ""), "", "", at, operatorKey, ""},
+		{"image with an init process", withInit, "", "", at, operatorKey, ""},
 		{"image with an overridden variable", image(siteFile(":9191"), "", "DRAGOMAN_CONFIG=/other"), "", "", at, operatorKey, ""},
 		{"image in development mode", containerHost("unused", "", "serve --insecure --admin-listen :9191", "DRAGOMAN_DEV=true"), "", "", at, "", ""},
 		{"pod", containerHost(installedConfig, siteFile(":9191"), "serve --config "+installedConfig, ""), "", own, at, callerKey, ""},
