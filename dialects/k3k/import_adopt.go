@@ -63,11 +63,11 @@ func (im *importer) adoptRoom(ctx context.Context, r *roomImport, x *exported) (
 	if !r.record.adopted {
 		return nil
 	}
-	if n := dialInOf(r.source.Spec.ID, x); n.ID != "" && r.stored.Spec.Attrs[attrImported] != "" {
+	r.number, err = im.store.DialIns().OfRoom(ctx, r.source.Spec.ID)
+	if n := dialInOf(r.source.Spec.ID, x); (n.ID != "" || mayBeImported(r.number)) && r.stored.Spec.Attrs[attrImported] != "" {
 		r.dialIn.adopt()
 		r.dialIn.is = digestFields(r.dialIn, importedDialInFields, n)
 	}
-	r.number, err = im.store.DialIns().OfRoom(ctx, r.source.Spec.ID)
 	r.findLaterEdits(time.Time{}, laterUnknown)
 	return bridge.IgnoreCode(err, bridge.NotFound)
 }
@@ -75,8 +75,13 @@ func (im *importer) adoptRoom(ctx context.Context, r *roomImport, x *exported) (
 // findLaterEdits sets keepsLocal in the records of a room and its number. edited is the time of the event's last edit on
 // the controller, and may be zero.
 func (r *roomImport) findLaterEdits(edited time.Time, ofEvent laterEdit) {
-	switch imported := isImportedDialIn(r.number) && !r.number.Issued.IsZero(); {
-	case imported && !r.stored.Updated.After(r.number.Issued): // an import writes the number after the room
+	// An import writes the number after the room. Another PIN than the controller's may be the operator's.
+	importedAt := r.stored.Created
+	if digestFields(r.dialIn, importedDialInFields, r.number)[fieldPIN] == r.dialIn.is[fieldPIN] {
+		importedAt = r.number.Issued
+	}
+	switch imported := mayBeImported(r.number) && !r.number.Issued.IsZero(); {
+	case imported && !r.stored.Updated.After(importedAt):
 		r.record.keepsLocal = false
 	case edited.IsZero():
 		r.record.keepsLocal = r.source.Spec.Secrets[bridge.Speaker] == "" && r.stored.Spec.Secrets[bridge.Speaker] != ""
@@ -88,12 +93,12 @@ func (r *roomImport) findLaterEdits(edited time.Time, ofEvent laterEdit) {
 	if r.number.ID == "" {
 		r.dialIn.keepsLocal = ofEvent != laterOnController
 	} else {
-		r.dialIn.keepsLocal = !isImportedDialIn(r.number) && r.number.Issued.After(edited)
+		r.dialIn.keepsLocal = !mayBeImported(r.number) && (r.number.Issued.After(edited) || ofEvent == laterOnDragoman)
 	}
 }
 
-// isImportedDialIn relies on the realm that Dragoman gives to each number that it issues.
-func isImportedDialIn(n persist.DialIn) bool { return n.ID != "" && n.Realm == "" && n.Issuer.IsZero() }
+// mayBeImported reports whether no user has issued a number. One that the operator has issued looks like an imported one.
+func mayBeImported(n persist.DialIn) bool { return n.ID != "" && n.Realm == "" && n.Issuer.IsZero() }
 
 // adoptException prepares the merge of an imported exception that has no record. An import sets Created and Updated
 // together, and an edit sets only Updated.

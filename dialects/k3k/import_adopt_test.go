@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/pins"
 )
 
 func (s *importSite) contains(got any, texts ...string) {
@@ -138,5 +139,55 @@ func TestImportNamesADeletedEvent(t *testing.T) {
 		if got := s.repeat().Deleted; !slices.Equal(got, want) {
 			s.Errorf("deleted: %q, want %q", got, want)
 		}
+	})
+}
+
+// putPIN sets the room's PIN as the APIs do. The issuer is zero for the operator.
+func (s *importSite) putPIN(issuer persist.AccountID) {
+	time.Sleep(time.Minute) // virtual time
+	_, _, err := s.env.Schedule().PINs.Put(s.Context(), pins.Change{Room: importedRoom, PIN: "4444444444", Issuer: issuer})
+	s.check(err)
+}
+
+// editEvent changes the event's password as its owner does.
+func (s *importSite) editEvent() {
+	time.Sleep(time.Minute) // virtual time
+	_, err := s.db.Meetings().Change(s.Context(), s.id, func(m *persist.Meeting) error {
+		setPassword(&m.Room, "local")
+		m.Updated, m.Room.Updated = time.Now(), time.Now()
+		return nil
+	})
+	s.check(err)
+}
+
+func TestImportKeepsTheOperatorsNumber(t *testing.T) {
+	afterImport(t, func(s *importSite) {
+		s.deleteRecords()
+		s.room["sip_id"], s.room["sip_password"] = "", ""
+		s.repeat()
+		s.putPIN(persist.AccountID{})
+		s.repeat()
+		s.contains(s.describe(), "pin=4444444444")
+	})
+}
+
+func TestImportWithoutRecordsKeepsAPasswordFromBeforeTheOperatorsPIN(t *testing.T) {
+	afterImport(t, func(s *importSite) {
+		s.deleteRecords()
+		s.editEvent()
+		s.putPIN(persist.AccountID{})
+		s.repeat()
+		s.contains(s.describe(), "password=local")
+	})
+}
+
+func TestImportWithoutRecordsKeepsThePINOfAnEventEditedLastOnDragoman(t *testing.T) {
+	afterImport(t, func(s *importSite) {
+		s.deleteRecords()
+		s.putPIN(persist.AccountOf("test:ann"))
+		s.event["updated_at"] = time.Now().Add(time.Second).UTC().Format(time.RFC3339)
+		s.editEvent()
+		s.repeat()
+		s.contains(s.describe(), "pin=4444444444")
 	})
 }

@@ -166,17 +166,18 @@ func (im *importer) deleteRemovedDialIn(ctx context.Context, r *roomImport) erro
 	}
 	room := r.source.Spec.ID
 	what := "dial-in number of room " + string(room)
-	n, err := im.store.DialIns().OfRoom(ctx, room)
+	_, err := im.store.DialIns().OfRoom(ctx, room)
+	hasRecord := r.dialIn.exists() || r.dialIn.adopted // see roomImport.records
 	switch {
 	case err != nil:
-	case r.dialIn.exists() || im.Overwrite || isImportedDialIn(n):
+	case hasRecord || im.Overwrite:
 		if err = im.write(func() error { return im.env.Schedule().PINs.Delete(ctx, room) }); err == nil {
 			im.result.Deleted = append(im.result.Deleted, what)
 		}
 	case r.record.adopted:
 		im.leaveAlone(what, "issued on Dragoman; the controller has none")
 	}
-	if err = bridge.IgnoreCode(err, bridge.NotFound); err != nil || !r.dialIn.exists() {
+	if err = bridge.IgnoreCode(err, bridge.NotFound); err != nil || !hasRecord {
 		return err
 	}
 	return im.write(func() error { return im.deleteRecord(ctx, "dial-in", room) })

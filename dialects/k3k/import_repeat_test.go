@@ -336,7 +336,7 @@ func TestImportAppliesDeletionsOfTheController(t *testing.T) {
 		s.repeat()
 		s.has("password=local waiting=false active=true expires=2050")
 		_, _, err := s.db.DialIns().Put(s.Context(), importedRoom, func(n *persist.DialIn, _ bool) error {
-			n.Issue(persist.AccountRealm(persist.AccountOf("test:ann")), persist.AccountID{})
+			n.Issue("", persist.AccountID{})
 			return nil
 		})
 		s.check(err)
