@@ -141,7 +141,8 @@ func TestPreviousReleaseDoctor(t *testing.T) {
 	current := c.add("current")
 	c.add("other", "DRAGOMAN_LANGUAGES=de,en")
 	c.waitForCluster()
-	current.expectFindings("ok node previous", "ok node other", "differs on other: languages", "differs on previous: languages")
+	const newDefaults = "dialects.k3k.avatar_prefix, dialects.livekit.own_rooms_only, dialects.spreed.default_room" // since 0.11.0
+	current.expectFindings("ok node previous", "ok node other", "differs on other: languages", "differs on previous: "+newDefaults+", languages")
 	if log := previous.stopAndReadLog(); strings.Contains(log, "cluster link lost") || strings.Contains(log, "cluster link refused") {
 		t.Error("the doctor has disturbed the links")
 	}
