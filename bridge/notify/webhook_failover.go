@@ -44,7 +44,7 @@ type recordState struct {
 
 const endedVersion = math.MaxInt64
 
-// cachedRecord is what this node has last stored for a room.
+// cachedRecord is the record that this node has last stored for a room.
 type cachedRecord struct {
 	turn chan struct{} // capacity 1; orders the node's transactions for the room
 

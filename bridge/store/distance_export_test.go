@@ -50,7 +50,8 @@ func (c *distantConn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.T
 
 func (c *distantConn) ExecContext(ctx context.Context, statement string, args []driver.NamedValue) (driver.Result, error) {
 	result, err := c.Conn.(driver.ExecerContext).ExecContext(ctx, statement, args)
-	if c.queued++; c.queues && ctx.Value(queuedKey{}) != nil && c.queued <= maxQueued {
+	c.queued++
+	if c.queues && ctx.Value(queuedKey{}) != nil && c.queued <= maxQueued {
 		return driver.ResultNoRows, err
 	}
 	c.send()

@@ -72,7 +72,7 @@ func parseTimeline(text string) (t walTimeline, err error) {
 // ErrEarlierTimeline reports that the writable server is a former primary, or an older copy of the database.
 var ErrEarlierTimeline = errors.New("the database server is on an earlier timeline")
 
-// TimelineAdvice is what an operator should do about ErrEarlierTimeline.
+// TimelineAdvice is the operator's remedy for ErrEarlierTimeline.
 const TimelineAdvice = `start the promoted server, and keep the former primary stopped until it has been rewound; ` +
 	`if you have restored an older copy on purpose, run "dragoman store accept-timeline"`
 

@@ -118,7 +118,7 @@ func (db *DB) eraseAuthors(ctx context.Context, tx *sql.Tx, written []ownNote) (
 	return total, nil
 }
 
-// isErased reports whether a note is what an erasure leaves behind.
+// isErased reports whether a note is in its erased form.
 func (n ownNote) isErased() bool {
 	return (n.Kind == recording.SpeakerNote || n.Kind == recording.AccountNote) && n.account == "" && n.Name == ""
 }

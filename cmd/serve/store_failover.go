@@ -16,7 +16,7 @@ import (
 // serverCheckInterval is the time between comparisons of the database servers.
 const serverCheckInterval = 2 * time.Second
 
-// ExtraServerAdvice is what an operator should do about a writable server that the nodes do not use.
+// ExtraServerAdvice is the operator's remedy for a writable server that the nodes do not use.
 const ExtraServerAdvice = "stop it, and keep it stopped until it has been rewound or rebuilt as a standby"
 
 // timelineFile returns the value of store.Config.TimelineFile.
