@@ -272,7 +272,8 @@ func (h *connHandler) confInfo(ctx context.Context, q *request) (any, error) {
 	err = h.withHiddenJoin(ctx, room, func(x *bridge.Session) error {
 		data = confOf(x.At.Room).created()
 		members, publishers, listeners := map[string]memberDoc{}, object{}, object{}
-		for _, m := range h.listMembers(room, listEntries(x.At)) {
+		listed := h.listMembers(room, listEntries(x.At))
+		for _, m := range listed {
 			h.cacheRoom(m.id, room)
 			members[m.id] = m.doc()
 			if m.role == publisher {
@@ -286,7 +287,7 @@ func (h *connHandler) confInfo(ctx context.Context, q *request) (any, error) {
 			q.addConfID(string(room), data)
 			data["publishers"], data["listeners"] = publishers, listeners
 		}
-		return nil
+		return h.replaceUnwatched(room, listed)
 	})
 	if err != nil {
 		return nil, err

@@ -43,7 +43,7 @@ type connHandler struct {
 	past            map[string]bool          // IDs of recently ended sessions
 	memberships     []*membership            // this client's participants in rooms
 	watches         map[bridge.RoomID]*watch
-	suspended       map[bridge.RoomID][]member            // see suspend
+	unwatched       map[bridge.RoomID][]member            // see storeUnwatched
 	secrets         map[bridge.RoomID]bridge.Secret       // room passwords that the client has sent
 	barred          map[bridge.RoomID]time.Time           // rooms that a moderator has removed the user from, with their creation times
 	missed          map[bridge.RoomID]bool                // conferences that were announced to the client but could not be watched
@@ -75,7 +75,7 @@ type eventHandler interface {
 
 func newConnHandler(srv *server) *connHandler {
 	return &connHandler{
-		server: srv, media: map[string]*mediaSession{}, watches: map[bridge.RoomID]*watch{}, suspended: map[bridge.RoomID][]member{},
+		server: srv, media: map[string]*mediaSession{}, watches: map[bridge.RoomID]*watch{}, unwatched: map[bridge.RoomID][]member{},
 		secrets: map[bridge.RoomID]bridge.Secret{}, past: map[string]bool{}, missed: map[bridge.RoomID]bool{},
 		pendingMessages: map[bridge.MessageID]*request{}, handlers: map[*bridge.Session]eventHandler{},
 		busCalls: map[uint64]*busCall{}, pending: pendingRequests{open: map[int]*pendingRequest{}, awaited: map[int]responseFunc{}},

@@ -3,6 +3,7 @@ package nkmedia
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"time"
 
@@ -70,6 +71,7 @@ func (h *connHandler) watchFor(ctx context.Context, sub subscription) error {
 
 // unwatch stops the watches that no subscription needs.
 func (h *connHandler) unwatch(ctx context.Context) {
+	maps.DeleteFunc(h.unwatched, func(room bridge.RoomID, _ []member) bool { return !h.wants(string(room)) })
 	for room, w := range h.watches {
 		if !h.wants(string(room)) {
 			w.stop()
@@ -175,7 +177,7 @@ func (w *watch) start(ctx context.Context, news bool) error {
 		}
 	}
 	w.syncReader(ctx)
-	return w.stopDeparted()
+	return w.stopDeparted(w.room, w.presentMembers)
 }
 
 // visibleMembers returns the members that represent a participant. It omits this client's own reader.
@@ -335,6 +337,9 @@ func reason(code int) object { return object{"code": code, "reason": texts[code]
 
 // onLost implements eventHandler. If the room is still subscribed to, polling for it resumes.
 func (w *watch) onLost(context.Context, error) error {
+	if w.watches[w.room] == w { // otherwise the conference has ended, and its members with it
+		w.storeUnwatched(w.room, w.knownMembers())
+	}
 	w.stop()
 	if w.wants(string(w.room)) {
 		w.schedulePoll()
