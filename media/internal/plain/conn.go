@@ -69,6 +69,7 @@ type Conn struct {
 	meter     meter
 	refused   bool                 // HandleRefused has been called since the last negotiation
 	echoes    [len(keys)]time.Time // when the tone of each key was last sent
+	byEvents  bool                 // the client sends its keys as events, so tones are ignored
 
 	ssrc      uint32
 	seq       uint16
@@ -144,6 +145,7 @@ func (c *Conn) Apply(a *Agreement) error {
 	if a.Codec != was.Codec || !a.Sends {
 		c.pending = c.pending[:0]
 	}
+	c.byEvents = c.byEvents && a.keepsEventsOf(was)
 	c.agreed, c.decrypter, c.sealer, c.encrypter, c.refused = a, decrypter, sealer, nil, false
 	if sealer != nil {
 		c.encrypter = sealer.Stream(c.ssrc)
@@ -308,6 +310,7 @@ func (c *Conn) admitPacket(h *forward.Header, b []byte, from netip.AddrPort, now
 	c.stats.LastPacket = now
 	c.meter.up.Add(bridge.PacketCounts{Packets: c.reports.reception.add(h, kind, now), Bytes: uint64(len(h.Payload))})
 	c.meter.arrived++
+	c.noteEvent(kind, h.Payload)
 	kind.audio = kind.audio && c.agreed.Receives && len(h.Payload) > 0
 	return kind, first, nil
 }

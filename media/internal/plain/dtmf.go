@@ -19,11 +19,18 @@ const (
 	longestSegment = 0xf000
 	// repeatGap is the longest time between two packets of a press (RFC 4733, 2.5.1.2), with a margin.
 	repeatGap = 60 * time.Millisecond
-	// toneLead is how long before its event a gateway may pass on the start of a tone.
+	// toneLead is how long before or after its event a gateway may pass on a tone.
 	toneLead = 300 * time.Millisecond
+	// eventTick is the longest unit of an event's duration. The first packet of a press may report all of it.
+	eventTick = time.Second / 8000
 	// echoDelay is how late a telephone may return the audio that it was sent.
 	echoDelay = time.Second
 )
+
+// endBit marks the last packets of an event, in the second byte of their payload.
+const endBit = 0x80
+
+func isKeyEvent(payload []byte) bool { return len(payload) >= 4 && int(payload[0]) < len(keys) }
 
 // press is the state of one event. All its packets have the same timestamp.
 type press struct {
@@ -46,11 +53,11 @@ type keyDetector struct {
 
 // detect returns the key if a packet is the first one seen of a press.
 func (d *keyDetector) detect(h *forward.Header, now time.Time) (key byte, ok bool) {
-	if len(h.Payload) < 4 || int(h.Payload[0]) >= len(keys) {
+	if !isKeyEvent(h.Payload) {
 		return 0, false
 	}
 	p := press{
-		timestamp: h.TS, start: h.TS, code: h.Payload[0], ended: h.Payload[1]&0x80 != 0, seen: now,
+		timestamp: h.TS, start: h.TS, code: h.Payload[0], ended: h.Payload[1]&endBit != 0, seen: now,
 		duration: binary.BigEndian.Uint16(h.Payload[2:]), seq: h.Seq,
 	}
 	for i := range d.recent {
@@ -66,7 +73,7 @@ func (d *keyDetector) detect(h *forward.Header, now time.Time) (key byte, ok boo
 	copy(d.recent[1:], d.recent[:])
 	d.recent[0] = p
 	key = keys[p.code]
-	heard := key == d.tone && now.Sub(d.toneAt) < toneLead
+	heard := key == d.tone && now.Sub(d.toneAt) < toneLead+time.Duration(p.duration)*eventTick
 	d.tone = 0
 	return key, !heard && !continued
 }
@@ -101,13 +108,27 @@ func (c *Conn) ExpectEcho(key byte, now time.Time) {
 	c.echoes[strings.IndexByte(keys, key)] = now
 }
 
-// ReceiveTone passes a key that was found in the audio to the handler, unless it is an echo or the client has sent
-// events. Only Handler.HandleAudio may call it.
+// keepsEventsOf reports whether events continue as before. Any change may be a transfer to a device that sends tones.
+func (a *Agreement) keepsEventsOf(was *Agreement) bool {
+	return a.events && a.incoming == was.incoming && a.remote == was.remote
+}
+
+// noteEvent sets byEvents. The end of a press does not count, because it may follow a negotiation. The lock is held.
+func (c *Conn) noteEvent(kind payloadKind, payload []byte) {
+	if kind.event && c.agreed.events && isKeyEvent(payload) && payload[1]&endBit == 0 {
+		c.byEvents = true
+	}
+}
+
+// ReceiveTone passes a key that was found in the audio to the handler, unless it is an echo or the client sends events.
+// Only Handler.HandleAudio may call it.
 func (c *Conn) ReceiveTone(key byte, now time.Time) {
 	c.mu.Lock()
-	sent := c.echoes[strings.IndexByte(keys, key)]
+	ignored := c.byEvents || now.Sub(c.echoes[strings.IndexByte(keys, key)]) <= echoDelay
 	c.mu.Unlock()
-	if d := &c.keys; d.recent[0].seen.IsZero() && now.Sub(sent) > echoDelay {
+	d := &c.keys
+	counted := keys[d.recent[0].code] == key && now.Sub(d.recent[0].seen) < toneLead
+	if !ignored && !counted {
 		d.tone, d.toneAt = key, now
 		c.handler.HandleKey(key)
 	}

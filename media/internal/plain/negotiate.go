@@ -87,6 +87,7 @@ type Agreement struct {
 	payloadType         uint8
 	packetTime          int
 	incoming            [128]payloadKind
+	events              bool           // the client's SDP has telephone-event
 	remote              netip.AddrPort // from the client's SDP; may be invalid
 	remoteRTCP          netip.AddrPort // likewise
 	mux                 bool           // RTCP uses the ports of RTP
@@ -229,7 +230,7 @@ func (n *Negotiator) agree(m sdp.PlainMedia) *Agreement {
 		return nil
 	}
 	a := &Agreement{
-		payloadType: m.Codecs[first].Type, packetTime: defaultPacketTime, remoteKey: key,
+		payloadType: m.Codecs[first].Type, packetTime: defaultPacketTime, remoteKey: key, events: slices.ContainsFunc(m.Codecs, isEvent),
 		remote: netip.AddrPortFrom(m.Addr, uint16(m.Port)), remoteRTCP: m.RTCP, mux: m.RTCPMux,
 	}
 	if a.Codec, _ = n.codecOf(m.Codecs[first]); a.Codec != mix.Opus {
