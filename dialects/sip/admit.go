@@ -133,7 +133,7 @@ func (s *Server) challenge(m message, stale bool) {
 // findCredentials returns a request's credentials for this server, or nil.
 func findCredentials(req *sip.Request) *digest.Credentials {
 	for _, h := range req.GetHeaders("Authorization") {
-		if c, err := digest.ParseCredentials(h.Value()); err == nil && c.Realm == realm {
+		if c, err := digest.ParseCredentials(normalizeDigest(h.Value())); err == nil && c.Realm == realm {
 			return c
 		}
 	}

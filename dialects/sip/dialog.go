@@ -100,21 +100,6 @@ func (c *call) onRequest(ctx context.Context, m message) {
 	}
 }
 
-func (c *call) onInfo(ctx context.Context, m message) {
-	switch kind, key := contentType(m.req), parseInfoKey(string(m.req.Body())); {
-	case len(m.req.Body()) == 0: // a keep-alive
-		m.respond(sip.StatusOK)
-	case kind != "application/dtmf-relay" && kind != "application/dtmf":
-		m.respond(sip.StatusUnsupportedMediaType, sip.NewHeader("Accept", "application/dtmf-relay, application/dtmf"))
-	case key == "":
-		m.respond(sip.StatusBadRequest)
-	default:
-		m.respond(sip.StatusOK)
-		c.drainEvents(ctx) // the previous key may have moved the call to a room
-		c.onKey(ctx, bridge.Secret(key), keyByINFO)
-	}
-}
-
 // onSessionRequest handles a re-INVITE or an UPDATE.
 func (c *call) onSessionRequest(ctx context.Context, m message) {
 	negotiates := m.req.IsInvite() || sdpOf(m.req) != ""
@@ -171,6 +156,9 @@ func (c *call) negotiate(ctx context.Context, m message) bool {
 		return false
 	}
 	c.setTarget(m.req.Contact())
+	if sdp != "" {
+		c.keys.onNegotiation()
+	}
 	if m.req.IsInvite() {
 		c.awaitsAnswer = offer == ""
 		c.answer.start(res)
@@ -305,6 +293,7 @@ func (c *call) acknowledge(ctx context.Context, invite sip.Message, res *sip.Res
 	if !res.IsSuccess() || c.offeredTo != c.peer {
 		return
 	}
+	c.keys.onNegotiation()
 	if c.needsOffer = false; c.peer.Accept(ctx, sdpOf(res)) != nil {
 		c.end("the response to a re-INVITE has no acceptable SDP answer")
 	}

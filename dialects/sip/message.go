@@ -2,6 +2,7 @@ package sip
 
 import (
 	"mime"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -87,25 +88,43 @@ func contentType(m sip.Message) string {
 	return kind
 }
 
-// mailboxKey identifies a dialog or a registration by its Call-ID and the local tag, which is random.
-func mailboxKey(callID, localTag string) string { return localTag + " " + callID }
+// mailboxKey identifies a dialog or a registration by its Call-ID and the local tag, which is random. Only the Call-ID is
+// case-sensitive.
+func mailboxKey(callID, localTag string) string { return strings.ToUpper(localTag) + " " + callID }
 
-// parseInfoKey returns the key in the body of an INFO request, or "". The body is "Signal=5" with further lines, or
-// only the key; some devices send the event numbers of RFC 4733.
-func parseInfoKey(body string) string {
-	key := body
-	for line := range strings.Lines(body) {
-		if name, value, ok := strings.Cut(line, "="); ok && strings.EqualFold(strings.TrimSpace(name), "signal") {
-			key = value
+// normalizeParams changes the names of header parameters to lower case, and removes the space around names and values
+// (RFC 3261, 7.3.1). sipgo compares them exactly.
+func normalizeParams(m sip.Message) {
+	normalize := func(all sip.HeaderParams) {
+		for i, p := range all {
+			all[i] = sip.HeaderKV{K: strings.ToLower(strings.TrimSpace(p.K)), V: strings.TrimSpace(p.V)}
 		}
 	}
-	switch key = strings.ToUpper(strings.TrimSpace(key)); {
-	case key == "10":
-		return "*"
-	case key == "11":
-		return "#"
-	case len(key) == 1 && strings.Contains("0123456789*#ABCD", key):
-		return key
+	if h := m.Via(); h != nil {
+		normalize(h.Params)
 	}
-	return ""
+	if h := m.From(); h != nil {
+		normalize(h.Params)
+	}
+	if h := m.To(); h != nil {
+		normalize(h.Params)
+	}
+	for _, h := range m.GetHeaders("Contact") {
+		if c, ok := h.(*sip.ContactHeader); ok {
+			normalize(c.Params)
+		}
+	}
+}
+
+// digestPart matches a quoted string, or the name of a parameter.
+var digestPart = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[\w-]+\s*=\s*`)
+
+// normalizeDigest is normalizeParams for the value of a header with a challenge or credentials.
+func normalizeDigest(value string) string {
+	return digestPart.ReplaceAllStringFunc(value, func(part string) string {
+		if part[0] == '"' {
+			return part
+		}
+		return strings.ToLower(strings.Join(strings.Fields(part), ""))
+	})
 }

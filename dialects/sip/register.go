@@ -75,7 +75,7 @@ func (r *registrar) run(ctx context.Context) {
 		}
 		r.encrypted = r.flow.transport == viaTLS
 		r.server.count.registered.Add(1)
-		r.keepAlive(ctx, max(granted/2, time.Second))
+		r.keepAlive(ctx, granted/2)
 		r.server.count.registered.Add(-1)
 	}
 	if registered {
@@ -169,17 +169,34 @@ func (r *registrar) refresh(ctx context.Context) (time.Duration, error) {
 		}
 		return 0, fmt.Errorf("the server responded with status %d", res.StatusCode)
 	}
-	granted := cmp.Or(parseSeconds(headerValue(res, "Expires")), r.expiry)
+	return min(r.grantedExpiry(res), r.expiry), nil
+}
+
+// grantedExpiry returns the lifetime of this node's binding (RFC 3261, 10.2.4). If the registrar has changed the Contact,
+// any binding may be that one, so the shortest lifetime in the response applies.
+func (r *registrar) grantedExpiry(res *sip.Response) time.Duration {
+	usual, local := cmp.Or(parseSeconds(headerValue(res, "Expires")), r.expiry), r.server.localURI(r.flow)
+	var own []time.Duration
+	shortest := usual
 	for _, h := range res.GetHeaders("Contact") {
-		if c, ok := h.(*sip.ContactHeader); ok && c.Address.HostPort() == new(r.server.localURI(r.flow)).HostPort() {
-			granted = cmp.Or(parseSeconds(c.Params.GetOr("expires", "")), granted)
+		c, ok := h.(*sip.ContactHeader)
+		if !ok {
+			continue
+		}
+		expiry := cmp.Or(parseSeconds(c.Params.GetOr("expires", "")), usual)
+		shortest = min(shortest, expiry)
+		if strings.EqualFold(c.Address.HostPort(), local.HostPort()) {
+			own = append(own, expiry)
 		}
 	}
-	return min(granted, r.expiry), nil
+	if len(own) == 0 {
+		return shortest
+	}
+	return slices.Min(own)
 }
 
 func parseSeconds(text string) time.Duration {
-	n, err := strconv.ParseUint(text, 10, 32)
+	n, err := strconv.ParseUint(strings.Trim(text, `"`), 10, 32)
 	if err != nil {
 		return 0
 	}
@@ -229,9 +246,12 @@ func (r *registrar) exchange(ctx context.Context, expiry time.Duration) (*sip.Re
 	if res.StatusCode == sip.StatusProxyAuthRequired {
 		question, answer = "Proxy-Authenticate", "Proxy-Authorization"
 	}
-	challenge, err := digest.ParseChallenge(headerValue(res, question))
+	challenge, err := digest.ParseChallenge(normalizeDigest(headerValue(res, question)))
 	if err != nil {
 		return nil, fmt.Errorf("invalid challenge: %w", err)
+	}
+	for i, qop := range challenge.QOP {
+		challenge.QOP[i] = strings.ToLower(strings.TrimSpace(qop))
 	}
 	req = r.newRegister(expiry)
 	credentials, err := digest.Digest(challenge, digest.Options{

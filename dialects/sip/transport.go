@@ -113,6 +113,7 @@ func (s *Server) deliver(ctx context.Context, f *flow, msg sip.Message, parseErr
 		s.count.junk.Add(1)
 		return
 	}
+	normalizeParams(msg)
 	msg.SetTransport(f.transport)
 	msg.SetSource(f.remote.String())
 	if m.req != nil && m.req.Via() != nil {
