@@ -254,6 +254,7 @@ func (srv *server) registerRoutes(mux dialects.Mux) {
 	}
 	mux.Handle(livekit.EgressPathPrefix, withCORS(egressHandler))
 	srv.registerWHIP(mux)
+	srv.registerUnimplemented(mux)
 }
 
 func (srv *server) registerClientRoutes(mux dialects.Mux, prefix string) {

@@ -302,5 +302,5 @@ var _ livekit.RoomService = service{}
 func mayCallServices(g *auth.ClaimGrants) bool {
 	v := g.Video
 	managesRooms := v.RoomAdmin || v.RoomCreate || v.RoomList || v.RoomRecord
-	return managesRooms || v.IngressAdmin || isSIPAdmin(g)
+	return managesRooms || v.IngressAdmin || isSIPAdmin(g) || g.SIP != nil && g.SIP.Call
 }

@@ -3,8 +3,10 @@ package livekit
 import (
 	"net/http"
 
+	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
 
+	"dragoman/dialects"
 	"dragoman/dialects/livekit/internal/api"
 )
 
@@ -17,4 +19,15 @@ func (srv *server) unimplementedHandler(reason string) http.HandlerFunc {
 		}
 		_ = twirp.WriteError(w, api.TwirpError(err)) // fails only if the caller has disconnected
 	}
+}
+
+// registerUnimplemented registers the services and methods that LiveKit's SDKs call, and for which no server is mounted.
+func (srv *server) registerUnimplemented(mux dialects.Mux) {
+	for _, service := range []string{
+		livekit.ConnectorPathPrefix, livekit.PhoneNumberServicePathPrefix, livekit.CloudAgentPathPrefix, livekit.AgentSimulationPathPrefix,
+		livekit.ReplayPathPrefix,
+	} {
+		mux.Handle(service, withCORS(srv.unimplementedHandler("only LiveKit Cloud has this service")))
+	}
+	mux.Handle(livekit.SIPPathPrefix+"CreateSIPTrunk", withCORS(srv.unimplementedHandler("CreateSIPTrunk is obsolete: use CreateSIPInboundTrunk")))
 }
