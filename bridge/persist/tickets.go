@@ -19,6 +19,7 @@ const (
 	TicketHistory      TicketKind = "history"      // earlier admin keys, password stamps and revocations
 	TicketSignIn       TicketKind = "sign-in"      // an identity provider's claims and tokens
 	TicketSession      TicketKind = "session"      // lets a client join, resume or follow a move
+	TicketTokenPart    TicketKind = "token part"   // claims that are too large for a client's token
 	TicketImage        TicketKind = "image"        // a part of an uploaded image
 	TicketCheckpoint   TicketKind = "checkpoint"   // a room's state
 	TicketSchedule     TicketKind = "schedule"     // a cancelled meeting, or an unfinished change of one
@@ -38,7 +39,8 @@ type Ticket struct {
 // Tickets stores values under short-lived secrets that are valid on every node. The secrets are stored as hashes,
 // and the values are encrypted.
 type Tickets interface {
-	// Put stores a ticket's value, of at most 64 KiB, until it expires. It replaces an existing ticket.
+	// Put stores a ticket's value, of at most 64 KiB, until it expires. It replaces an existing ticket. A TicketTokenPart
+	// may have 4 MiB.
 	Put(ctx context.Context, kind TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error
 	// Get returns a ticket's value. It returns NotFound if the ticket is unknown, taken or expired.
 	Get(ctx context.Context, ticket bridge.Secret) ([]byte, error)

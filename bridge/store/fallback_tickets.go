@@ -32,7 +32,11 @@ func (f fallbackTickets) Put(ctx context.Context, kind persist.TicketKind, ticke
 		return err // an earlier value stays valid
 	}
 	f.deleteUnstored(hash)
-	if !isOutage(err) || f.unstoredBytes >= maxUnstoredBytes {
+	limit := maxUnstoredBytes
+	if kind == persist.TicketTokenPart { // a few large parts must not exclude the other joins
+		limit /= 2
+	}
+	if !isOutage(err) || f.unstoredBytes >= limit {
 		return err
 	}
 	f.unstored[hash] = timedValue{slices.Clone(value), expires}

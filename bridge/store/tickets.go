@@ -15,6 +15,9 @@ type tickets struct{ *DB }
 // maxTicket is the maximum size of a ticket's value, in bytes.
 const maxTicket = 64 << 10
 
+// maxTokenPart replaces maxTicket for persist.TicketTokenPart. JSON may need six bytes for each of bridge.MaxMetadata.
+const maxTokenPart = 4 << 20
+
 // Put implements persist.Tickets.
 func (s tickets) Put(ctx context.Context, kind persist.TicketKind, ticket bridge.Secret, value []byte, expires time.Time) error {
 	t := &persist.Ticket{Kind: kind, Secret: ticket, Value: value, Expires: expires}
@@ -31,8 +34,12 @@ func checkTicket(t *persist.Ticket) error {
 	if t.Kind == "" {
 		return bridge.Errorf(bridge.Internal, "cannot store a ticket without a kind")
 	}
-	if t.Secret == "" || len(t.Value) > maxTicket {
-		return bridge.Errorf(bridge.BadRequest, "a ticket must not be empty, and its value must not exceed %d bytes", maxTicket)
+	limit := maxTicket
+	if t.Kind == persist.TicketTokenPart {
+		limit = maxTokenPart
+	}
+	if t.Secret == "" || len(t.Value) > limit {
+		return bridge.Errorf(bridge.BadRequest, "a ticket must not be empty, and its value must not exceed %d bytes", limit)
 	}
 	return nil
 }

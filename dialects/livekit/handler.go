@@ -125,6 +125,7 @@ func (h *connHandler) Close(ctx context.Context, _ *dialects.Conn, err error) {
 	}
 	h.membership.data.confirmChat(ctx)
 	h.membership.storePendingMove(ctx)
+	h.membership.tokenParts.secure(ctx, h.server.env.Store)
 	if !h.ended && err != dialects.ErrShutdown { //nolint:errorlint // this error is never wrapped
 		h.storeForResume(ctx)
 	}

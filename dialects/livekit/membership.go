@@ -33,6 +33,7 @@ type membership struct {
 	simulated   simulation
 	silence     siteSilence
 	renewal     func() // cancels the next token refresh; nil if none is scheduled
+	tokenParts  tokenParts
 
 	joinOffer   *livekit.SessionDescription // not answered yet; see handleJoinOffer
 	hold        *reconnectHold              // nil unless the client has just reconnected
@@ -49,7 +50,7 @@ type membership struct {
 func (ms *membership) log() *slog.Logger { return ms.handler.conn.Log }
 
 func newMembership(h *connHandler) *membership {
-	ms := &membership{handler: h, session: h.session}
+	ms := &membership{handler: h, session: h.session, tokenParts: tokenParts{}}
 	ms.up.membership, ms.down.membership, ms.data.membership = ms, ms, ms
 	ms.transcriber.membership = ms
 	ms.down.init()
@@ -113,7 +114,7 @@ func (ms *membership) sendJoin(ctx context.Context) error {
 }
 
 // signToken returns a token with the client's current room, name, metadata and grants.
-func (ms *membership) signToken() (string, error) {
+func (ms *membership) signToken(ctx context.Context) (string, error) {
 	if ms.isCompanion() {
 		return ms.handler.server.signCompanionToken(companionClaims{CompanionOptions: ms.handler.companionOptions, Ticket: *ms.handler.ticket, Refreshed: true})
 	}
@@ -124,19 +125,19 @@ func (ms *membership) signToken() (string, error) {
 	p.Hidden = grant.Hidden != ms.me.invertsHidden() // a recorder is hidden without this grant
 	grant.UpdateFromPermission(p)
 	grant.RoomAdmin = grant.RoomAdmin && ms.self.Role == bridge.Moderator
-	return ms.handler.renew(ms.me, ms.self.Joined, grant, ms.isFederation())
+	return ms.signBounded(ctx, ms.handler.currentGrants(ms.me, grant, ms.isFederation()))
 }
 
 // refreshToken sends the client a token for use in reconnects, and schedules the next refresh.
-func (ms *membership) refreshToken(context.Context) error {
-	token, err := ms.signToken()
+func (ms *membership) refreshToken(ctx context.Context) error {
+	token, err := ms.signToken(ctx)
 	if err != nil {
 		return err
 	}
 	if ms.renewal != nil {
 		ms.renewal()
 	}
-	ms.renewal = ms.handler.conn.After(refreshTime, ms.refreshToken)
+	ms.renewal = ms.handler.conn.After(ms.tokenParts.nextRefresh(), ms.refreshToken)
 	err = ms.handler.send(&livekit.SignalResponse{Message: &livekit.SignalResponse_RefreshToken{RefreshToken: token}})
 	if err == nil && ms.me.invertsHidden() {
 		return ms.handler.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)

@@ -37,7 +37,7 @@ func (ms *membership) switchRoom(ctx context.Context, to bridge.RoomID, joined t
 	key := h.moveKey()
 	h.room, h.Video.Room, h.Video.RoomAdmin = to, string(to), false
 	h.RoomConfig = nil // it describes the previous room
-	token, err := ms.signToken()
+	token, err := ms.signToken(ctx)
 	if err != nil || h.server.env.Store == nil {
 		return token, err
 	}

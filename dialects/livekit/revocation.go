@@ -87,40 +87,55 @@ func (srv *server) verifyLogin(ctx context.Context, tok accessToken) (accessToke
 	return tok, err
 }
 
-// signRefreshed signs the successor of a token. It keeps the original "iat", so that a refresh
-// neither escapes a revocation nor extends Config.LoginLife.
-func (tok accessToken) signRefreshed(grants *auth.ClaimGrants) (string, error) {
-	now := time.Now()
-	expires := now.Add(2 * refreshTime)
+// refreshedExpiry returns when a successor of the token expires, if it is signed now.
+func (tok accessToken) refreshedExpiry() time.Time {
+	expires := time.Now().Add(2 * refreshTime)
 	if !tok.expires.IsZero() && expires.After(tok.refreshUntil) {
 		expires = tok.refreshUntil
 	}
 	if tok.expires.After(expires) {
 		expires = tok.expires
 	}
+	return expires
+}
+
+// serverClaims are the claims that this server adds to the tokens that it signs.
+type serverClaims struct {
+	Refreshed bool        `json:"refreshed,omitempty"`
+	Joined    time.Time   `json:"joined,omitzero"`
+	Origin    string      `json:"origin,omitempty"`
+	Stored    storedClaim `json:"stored,omitzero"`
+}
+
+// signRefreshed signs the successor of a token. It keeps the original "iat", so that a refresh
+// neither escapes a revocation nor extends Config.LoginLife.
+func (tok accessToken) signRefreshed(grants *auth.ClaimGrants, expires time.Time) (string, error) {
+	return tok.sign(grants, serverClaims{Refreshed: true, Joined: tok.joined.UTC(), Origin: tok.origin, Stored: tok.stored}, expires)
+}
+
+// sign signs a token that has the key, the identity and the issue time of tok.
+func (tok accessToken) sign(grants *auth.ClaimGrants, own serverClaims, expires time.Time) (string, error) {
 	claims := struct {
 		jwt.RegisteredClaims
 		*auth.ClaimGrants
-		Refreshed bool      `json:"refreshed"`
-		Joined    time.Time `json:"joined,omitzero"`
+		serverClaims
 	}{jwt.RegisteredClaims{
 		Issuer: tok.key.Key, Subject: tok.Identity,
-		IssuedAt: jwt.NewNumericDate(tok.issued), NotBefore: jwt.NewNumericDate(now), ExpiresAt: jwt.NewNumericDate(expires),
-	}, grants, true, tok.joined.UTC()}
+		IssuedAt: jwt.NewNumericDate(tok.issued), NotBefore: jwt.NewNumericDate(time.Now()), ExpiresAt: jwt.NewNumericDate(expires),
+	}, grants, own}
 	return jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(tok.key.Secret))
 }
 
-// readRefreshClaims returns the claims that signRefreshed has added to a verified token.
-func readRefreshClaims(token string) (refreshed bool, joined time.Time) {
+// readServerClaims reads a verified token. The result is zero if an application has used one of the names for another type.
+func readServerClaims(token string) serverClaims {
 	var claims struct {
 		jwt.RegisteredClaims
-		Refreshed bool      `json:"refreshed"`
-		Joined    time.Time `json:"joined"`
+		serverClaims
 	}
-	if _, _, err := jwt.NewParser().ParseUnverified(token, &claims); err != nil || !claims.Refreshed {
-		return false, time.Time{}
+	if _, _, err := jwt.NewParser().ParseUnverified(token, &claims); err != nil {
+		return serverClaims{}
 	}
-	return true, claims.Joined
+	return claims.serverClaims
 }
 
 // watchLogin disconnects the client permanently when its token is revoked.

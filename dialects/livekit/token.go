@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -21,6 +22,8 @@ type accessToken struct {
 	expires   time.Time
 	refreshed bool      // this server has signed it for a reconnect
 	joined    time.Time // of the membership for which it was refreshed; may be zero
+	origin    string    // a hash of the first token of this chain of refreshes
+	stored    storedClaim
 
 	issued       time.Time // issue time of the application's token; a refresh keeps it
 	claimedIssue time.Time // the same as the token states it; may be zero or in the future
@@ -75,7 +78,11 @@ func (srv *server) verifyToken(token string) (tok accessToken, err error) {
 		return tok, err
 	}
 	tok = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered)}
-	tok.refreshed, tok.joined = readRefreshClaims(token)
+	own := readServerClaims(token)
+	tok.refreshed, tok.stored, tok.origin = own.Refreshed, own.Stored, shortHash(token)
+	if own.Refreshed {
+		tok.joined, tok.origin = own.Joined, cmp.Or(own.Origin, tok.origin)
+	}
 	if tok.refreshed && registered.NotBefore != nil && time.Since(registered.NotBefore.Time) > bridge.EndLife {
 		return accessToken{}, jwt.ErrTokenExpired
 	}
@@ -91,17 +98,16 @@ func (srv *server) verifyToken(token string) (tok accessToken, err error) {
 // refreshTime is the interval between token refreshes, and half the lifetime of a refreshed token (PROTOCOL.md 3).
 const refreshTime = 5 * time.Minute
 
-// renew signs a token with the participant's current name, metadata, attributes and grants, and the original
-// room configuration.
-func (tok accessToken) renew(m *member, joined time.Time, grant *auth.VideoGrant, federates bool) (string, error) {
-	tok.joined = joined
+// currentGrants returns the participant's current name, metadata, attributes and grants, and the original room
+// configuration.
+func (tok accessToken) currentGrants(m *member, grant *auth.VideoGrant, federates bool) *auth.ClaimGrants {
 	who := m.view()
 	attributes := who.attributes()
 	if !federates {
 		delete(attributes, attrCluster) // the client may have set this attribute itself; it must not be signed
 	}
-	return tok.signRefreshed(auth.NewAccessToken(tok.key.Key, string(tok.key.Secret)).SetIdentity(tok.Identity).SetName(who.name).SetMetadata(who.metadata).
-		SetAttributes(attributes).SetKind(tok.GetParticipantKind()).SetVideoGrant(grant).SetRoomConfig(tok.GetRoomConfiguration()).GetGrants())
+	return auth.NewAccessToken(tok.key.Key, string(tok.key.Secret)).SetIdentity(tok.Identity).SetName(who.name).SetMetadata(who.metadata).
+		SetAttributes(attributes).SetKind(tok.GetParticipantKind()).SetVideoGrant(grant).SetRoomConfig(tok.GetRoomConfiguration()).GetGrants()
 }
 
 // roleOf maps a token's grants to a room role (PROTOCOL.md 18.1).

@@ -3,8 +3,10 @@ package livekit
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 
 	"dragoman/bridge"
@@ -44,7 +46,10 @@ func (srv *server) workerHandler(w http.ResponseWriter, r *http.Request) {
 		now, _ := srv.keys.find(tok.key.Key)
 		return now == tok.key
 	}
-	srv.agents.ServeWorker(w, r, limits(0), agents.Key{Name: tok.key.Key, Secret: tok.key.Secret, Valid: valid})
+	sign := func(ctx context.Context, grants *auth.ClaimGrants, life time.Duration) (string, error) {
+		return srv.signJobToken(ctx, tok.key, grants, life)
+	}
+	srv.agents.ServeWorker(w, r, limits(0), agents.Key{Name: tok.key.Key, Sign: sign, Valid: valid})
 }
 
 // dispatchAtJoin applies the room configuration of the client's token. A failure does not affect the client.

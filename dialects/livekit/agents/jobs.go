@@ -148,7 +148,7 @@ func (w *worker) onAvailability(ctx context.Context, q *livekit.AvailabilityResp
 		w.endJob(ctx, j, livekit.JobStatus_JS_FAILED, "participant_identity is too long or reserved")
 		return nil
 	}
-	token, err := w.signJobToken(j, q)
+	token, err := w.key.Sign(ctx, w.jobGrants(j, q), jobTokenLife)
 	if err != nil {
 		return err
 	}
@@ -160,15 +160,18 @@ func (w *worker) onAvailability(ctx context.Context, q *livekit.AvailabilityResp
 	return w.send(&livekit.ServerMessage{Message: &livekit.ServerMessage_Assignment{Assignment: &livekit.JobAssignment{Job: j.Job, Token: token}}})
 }
 
-func (w *worker) signJobToken(j *job, q *livekit.AvailabilityResponse) (string, error) {
+func (w *worker) jobGrants(j *job, q *livekit.AvailabilityResponse) *auth.ClaimGrants {
 	grant := &auth.VideoGrant{RoomJoin: true, Room: j.Room.GetName()}
 	grant.UpdateFromPermission(w.permission)
 	grant.Agent, grant.Recorder = true, false
 	attributes := map[string]string{}
 	maps.Copy(attributes, q.GetParticipantAttributes())
 	attributes[attrAgentName] = w.entry.Kind.Name
-	return auth.NewAccessToken(w.key.Name, string(w.key.Secret)).SetVideoGrant(grant).SetKind(livekit.ParticipantInfo_AGENT).SetValidFor(jobTokenLife).
-		SetIdentity(q.GetParticipantIdentity()).SetName(q.GetParticipantName()).SetMetadata(q.GetParticipantMetadata()).SetAttributes(attributes).ToJWT()
+	g := &auth.ClaimGrants{
+		Identity: q.GetParticipantIdentity(), Name: q.GetParticipantName(), Metadata: q.GetParticipantMetadata(), Attributes: attributes, Video: grant,
+	}
+	g.SetParticipantKind(livekit.ParticipantInfo_AGENT)
+	return g
 }
 
 func (w *worker) onUpdateJob(ctx context.Context, q *livekit.UpdateJobStatus) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -44,9 +45,9 @@ type worker struct {
 
 // Key is the API key with which a worker has connected.
 type Key struct {
-	Name   string
-	Secret bridge.Secret
-	Valid  func() bool // false after a reload has removed or changed the key
+	Name  string
+	Sign  func(ctx context.Context, grants *auth.ClaimGrants, life time.Duration) (string, error) // signs a job's token
+	Valid func() bool                                                                             // false after a reload has removed or changed the key
 }
 
 // ServeWorker serves the worker protocol. Its frames are not recorded, because they contain tokens.
