@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"dragoman/media/estimate"
 	"dragoman/media/forward"
+	"dragoman/media/h264"
 	"dragoman/media/internal/codec"
 	"dragoman/media/internal/secure"
 	"dragoman/media/port"
@@ -69,13 +71,18 @@ func keyFrameBody() []byte {
 
 func newFanOutOn(tb testing.TB, n, loops int) *fanOut {
 	tb.Helper()
-	f, clock := &fanOut{body: keyFrameBody(), done: make(chan struct{}), now: 1}, timebase{time.Now()}
+	return newCodecFanOut(tb, codec.VP8, keyFrameBody(), n, loops)
+}
+
+func newCodecFanOut(tb testing.TB, format int, body []byte, n, loops int) *fanOut {
+	tb.Helper()
+	f, clock := &fanOut{body: body, done: make(chan struct{}), now: 1}, timebase{time.Now()}
 	var err error
 	if f.port, err = port.Open(port.Config{Addr: "127.0.0.1:0", Loops: loops, Buffer: socketBuffer, Now: clock.now}); err != nil {
 		tb.Fatal(err)
 	}
 	source, track := forward.NewSource(f, &forward.Clock{}), forward.NewTrack()
-	f.layer = source.Add(forward.Spec{Codec: forward.VP8, Format: codec.VP8, Rate: 90000, SSRC: 1, Spreader: f.port})
+	f.layer = source.Add(forward.Spec{Codec: codec.Formats[format].Codec, Format: format, Rate: 90000, SSRC: 1, Spreader: f.port})
 	track.Feed(source, 1)
 	f.downs = addViewers(tb, f.port, track, n)
 	return f
@@ -143,12 +150,25 @@ func (f *fanOut) run(tb testing.TB, job func(out *port.Batch)) {
 
 // Forwarding allocates nothing, up to and including the system call, on one core and on two.
 func TestFanOutAllocatesNothing(t *testing.T) {
-	testFanOut(t, 50)
-	testFanOut(t, 131)
+	testFanOut(t, newFanOutOn(t, 50, 2))
+	testFanOut(t, newFanOutOn(t, 131, 2))
+	testFanOut(t, newH264FanOut(t, 50, 2))
 }
 
-func testFanOut(t *testing.T, viewers int) {
-	f := newFanOutOn(t, viewers, 2)
+// newH264FanOut is newFanOutOn with an H.264 key frame and its parameter sets in each packet.
+func newH264FanOut(tb testing.TB, n, loops int) *fanOut {
+	tb.Helper()
+	format, err := codec.ByName(video, "H264")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	body := h264.Packetize([][]byte{testSPS, testPPS, slices.Concat(testIDR, make([]byte, 1060))}, 1100)[0]
+	f := newCodecFanOut(tb, format, body, n, loops)
+	f.layer.DeclareH264(codec.Formats[format].H264Spec(""))
+	return f
+}
+
+func testFanOut(t *testing.T, f *fanOut) {
 	allocations := 0.0
 	f.run(t, func(out *port.Batch) {
 		for range 600 { // until the ring is full
@@ -167,15 +187,19 @@ func testFanOut(t *testing.T, viewers int) {
 	}
 	for i, d := range f.downs {
 		if c := d.Stats(); c.Packets != uint64(f.seq) || c.Failed != 0 {
-			t.Fatalf("viewer %d of %d: %+v, want %d packets", i, viewers, c, f.seq)
+			t.Fatalf("viewer %d of %d: %+v, want %d packets", i, len(f.downs), c, f.seq)
 		}
 	}
 }
 
-func BenchmarkFanOut(b *testing.B) {
+func BenchmarkFanOut(b *testing.B) { benchmarkFanOut(b, newFanOutOn) }
+
+func BenchmarkH264FanOut(b *testing.B) { benchmarkFanOut(b, newH264FanOut) }
+
+func benchmarkFanOut(b *testing.B, create func(tb testing.TB, n, loops int) *fanOut) {
 	for _, n := range []int{1, 50, 500} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			f := newFanOutOn(b, n, 1)
+			f := create(b, n, 1)
 			f.run(b, func(out *port.Batch) {
 				for range 600 {
 					f.push(out)

@@ -27,6 +27,7 @@ type route struct {
 	rids      []string
 	declared  []uint32                 // SSRCs declared in the SDP
 	nack      [len(codec.Formats)]bool // by format: the client retransmits on NACK
+	sprop     map[int]string           // by format: the H.264 parameter sets in the publisher's SDP
 	stereo    bool                     // the client was asked for stereo
 	pli       bool
 	fir, remb bool
@@ -71,6 +72,11 @@ func makeRoutes(lines []negotiatedLine, simulcast bool) *routes {
 			in.simulcast = len(in.rids) > 0
 		}
 		in.addCodecs(l.local.Codecs, l.answer.Codecs)
+		for _, c := range l.remote.Codecs {
+			if n, ok := codec.Index(c); ok {
+				in.addSprop(n, c.Params)
+			}
+		}
 		r.mids[l.mid], r.lines[l.in] = in, in
 		for _, ssrc := range l.remote.SSRCs {
 			r.ssrcs[ssrc] = in
@@ -88,6 +94,18 @@ func makeRoutes(lines []negotiatedLine, simulcast bool) *routes {
 		}
 	}
 	return r
+}
+
+// addSprop stores the H.264 parameter sets in a format's parameters, unless the format has some already.
+func (r *route) addSprop(format int, params string) {
+	sprop := codec.Sprop(params)
+	if sprop == "" || r.sprop[format] != "" {
+		return
+	}
+	if r.sprop == nil {
+		r.sprop = map[int]string{}
+	}
+	r.sprop[format] = sprop
 }
 
 // extensionID returns the ID of a header extension, or 0 if it is missing or above 255.

@@ -122,6 +122,7 @@ func (s *sink) deliver(h *forward.Header, a forward.Arrival, size int) {
 		if s.stream == nil {
 			return
 		}
+		s.declareH264()
 	}
 	s.readAudioLevel(h, &a)
 	if s.stream.Push(h, a) && s.sound {
@@ -140,6 +141,14 @@ func (s *sink) meterAudio(payload []byte, now int64, level uint8, known bool) {
 }
 
 func (s *sink) hasLayer() bool { return s.stream != nil && !s.stream.replaced }
+
+// declareH264 passes the format parameters to the sink's layer, if that has H.264.
+func (s *sink) declareH264() {
+	if s.hasLayer() && s.stream.Codec == forward.H264 {
+		n := s.stream.Format
+		s.stream.DeclareH264(codec.Formats[n].H264Spec(s.route.sprop[n]))
+	}
+}
 
 // layer returns the sink's layer, or nil before the first packet.
 func (s *sink) layer() *forward.Layer {
@@ -193,6 +202,7 @@ func (s *sink) resolve(r *routes, h *forward.Header) bool {
 	}
 	s.routes = r
 	s.setRoute(route, rid)
+	s.declareH264()
 	return true
 }
 

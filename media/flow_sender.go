@@ -72,11 +72,7 @@ func (snd *sender) initStream(ssrc, repair uint32) {
 
 // canCarry reports whether a codec of the publication was negotiated for this sender.
 func (snd *sender) canCarry(pub *publication) bool {
-	if pub == nil {
-		return true
-	}
-	all := pub.tracks[trackOf(snd.kind)].Formats()
-	return len(all) == 0 || snd.down.HasFormat(all)
+	return pub == nil || snd.down.CanDecode(pub.tracks[trackOf(snd.kind)])
 }
 
 // attach subscribes to a track, in place of the current one.

@@ -34,7 +34,11 @@ type publication struct {
 }
 
 func newPublication(id bridge.PublicationID) *publication {
-	return &publication{id: id, tracks: [2]*forward.Track{forward.NewTrack(), forward.NewTrack()}}
+	p := &publication{id: id, tracks: [2]*forward.Track{forward.NewTrack(), forward.NewTrack()}}
+	if id.Encrypted() {
+		p.tracks[bridge.Video].SetEncrypted()
+	}
+	return p
 }
 
 // tick measures the tracks, and records speech.

@@ -65,6 +65,8 @@ type descriptor struct {
 	joins             bool  // AV1: first packet of a spatial layer that follows another
 	sync              bool  // the frame refers only to the temporal base layer
 	nested            bool  // later frames refer to no earlier frame of a higher temporal layer than this one
+
+	marks h264Marks
 }
 
 // parseDescriptor parses a VP8 payload descriptor.

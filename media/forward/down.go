@@ -84,6 +84,7 @@ type Down struct {
 	slides       slidePacer
 	loss         downLoss
 	need         downNeed
+	sets         downSets
 
 	over      uint64 // packets before this one predate a pause or a large loss, and are not retransmitted
 	repair    uint32 // RTX SSRC; 0: retransmit on the media SSRC
@@ -303,9 +304,10 @@ func (d *Down) chooseLayer(layers []*Layer, now int64) bool {
 	if !d.live {
 		return false
 	}
+	d.dropOutdatedFormat()
 	usable := make([]*Layer, 0, 8) // on the stack
 	for _, l := range layers {
-		if d.formats[l.Format] != NoFormat {
+		if d.payloadType(l) != NoFormat {
 			usable = append(usable, l)
 		}
 	}
@@ -334,7 +336,10 @@ func (d *Down) start(now int64) *Layer {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	l := d.wanted
-	if !d.live || l == nil || l == d.current || d.current == nil && d.catchUp(l, now) {
+	if !d.live || l == nil || l == d.current {
+		return nil
+	}
+	if d.current == nil && d.catchUp(l, now) && !d.sets.recovers {
 		return nil
 	}
 	return l

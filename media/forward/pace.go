@@ -1,5 +1,7 @@
 package forward
 
+import "time"
+
 // The catch-up of a new subscription and retransmissions are paced: a limited number of packets is sent
 // immediately, and as many again at each tick. Catch-up reads from the layer's ring and skips packets that have
 // been evicted. Retransmissions wait in a queue; if it is full, the client has to NACK them again.
@@ -118,7 +120,7 @@ func (d *Down) catchUp(l *Layer, now int64) bool {
 	if d.sound {
 		return false
 	}
-	from, _, ok := l.catchUpRange(now)
+	from, ok := d.findCachedStart(l, now)
 	if !ok {
 		return false
 	}
@@ -132,6 +134,37 @@ func (d *Down) catchUp(l *Layer, now int64) bool {
 	d.startSegment(l, &p)
 	d.catchUpNext = from
 	d.continueCatchUp()
+	return true
+}
+
+// findCachedStart returns the first packet of the layer's last key frame, or else of its last recovery point, if the
+// subscription can start there.
+func (d *Down) findCachedStart(l *Layer, now int64) (from uint64, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.isCached(&l.key, now):
+		return l.key.seq, true
+	case d.acceptsRecovery(l) && l.isCached(&l.h264.recovery, now):
+		return l.h264.recovery.seq, true
+	}
+	return 0, false
+}
+
+// isCached reports whether the packets since a start are complete, and neither too many nor too old. The lock is held.
+func (l *Layer) isCached(start *keyFrame, now int64) bool {
+	const (
+		atMost = 160
+		since  = int64(2 * time.Second)
+	)
+	if !start.known || !l.begun || now-start.at > since || l.high-start.seq >= atMost {
+		return false
+	}
+	for seq := start.seq; seq <= l.high; seq++ {
+		if l.ring.get(seq) == nil {
+			return false
+		}
+	}
 	return true
 }
 

@@ -27,7 +27,7 @@ func (d *Down) Pad(now int64, bytes int) (sent int) {
 	}
 	format := slices.IndexFunc(d.formats[:], func(pt uint8) bool { return pt != NoFormat })
 	if d.current != nil {
-		format = d.current.Format
+		format = d.formatFor(d.current)
 	}
 	packets := (bytes + padSize - 1) / padSize
 	switch {

@@ -90,7 +90,7 @@ func (d *Down) answerNACK(seq uint16, now int64) int {
 	if number < d.over || number > d.lastOut || d.red.covers(number) || d.credit <= 0 || !d.mayRetransmit(number, now) {
 		return 0
 	}
-	if s, in := d.segmentOfOutgoing(number); s != nil && d.resend(s, in, now) {
+	if s, in := d.segmentOfOutgoing(number); s != nil && d.resend(s, in, now) || d.resendSet(number, now) {
 		d.counts.Repeated++
 	} else if !d.resendPadding(number, now) {
 		return 0
@@ -134,26 +134,31 @@ func (d *Down) resend(s *segment, in uint64, now int64) bool {
 	if d.sound && !d.recordable && s.layer.isTooLateToPlay(&p, now) {
 		return false
 	}
+	d.retransmit(s, &p, now)
+	return true
+}
+
+// retransmit sends a packet again, as RTX if that was negotiated.
+func (d *Down) retransmit(s *segment, p *packet, now int64) {
 	before := d.counts.Bytes
 	switch pt, ok := d.repairType(s); {
 	case ok && (p.n > 0 || d.numbered):
-		d.sendRTX(s, &p, pt, now)
+		d.sendRTX(s, p, pt, now)
 		if d.lossy.Load() {
-			d.sendRTX(s, &p, pt, now)
+			d.sendRTX(s, p, pt, now)
 			d.counts.Repeated++
 		}
 	default:
-		d.send(s, &p, true)
+		d.send(s, p, true)
 	}
 	d.credit--
 	d.counts.RepeatedBytes += d.counts.Bytes - before
-	return true
 }
 
 // repairType returns the payload type that packets of a segment are retransmitted
 // with.
 func (d *Down) repairType(s *segment) (uint8, bool) {
-	at := s.layer.Format
+	at := d.formatFor(s.layer)
 	pt := d.repairs[at]
 	return pt, d.repair != 0 && pt != NoFormat && d.formats[at] == s.pt
 }

@@ -33,7 +33,7 @@ func (d *Down) pushOne(l *Layer, p *packet) (switched bool) {
 	case l != d.wanted || !d.live:
 	case d.held != 0:
 		switched = p.at-d.held > holdLimit && d.switchToHeld(p.at)
-	case !p.picture.begins || d.rejectOutdated(l, p):
+	case !d.canStartAt(l, p) || d.rejectOutdated(l, p):
 	case d.mustFinishFrame():
 		d.held = max(p.at, 1)
 	default:
@@ -120,7 +120,7 @@ func (d *Down) startSegment(l *Layer, p *packet) {
 	}
 	d.now = segment{
 		layer: l, from: p.seq, delta: int64(d.lastOut+1) - int64(p.seq),
-		ts: ts - p.ts, pt: d.formats[l.Format], limit: d.limit, unnumbered: d.omitsNumbers,
+		ts: ts - p.ts, pt: d.payloadType(l), limit: d.limit, unnumbered: d.omitsNumbers,
 	}
 	if d.begun {
 		v := &p.picture.desc
@@ -128,6 +128,7 @@ func (d *Down) startSegment(l *Layer, p *packet) {
 		d.now.shift = shift{pid: next - v.pid, tl0: d.last.tl0 + 1 - v.tl0, key: d.last.key + 1 - v.key}
 	}
 	d.current, d.lastIn, d.caught, d.catchUpNext, d.held, d.tail = l, p.seq-1, 0, 0, 0, 0
+	d.sets.restart(p)
 	d.slides.frame = pacedFrame{}
 	d.slides.lag, d.slides.askedAt = 0, 0
 }
@@ -177,13 +178,21 @@ func (d *Down) forwardPacket(l *Layer, p *packet) {
 		if (d.limit != Limit{} || d.now.limit != Limit{}) && d.dropUpperLayer(l, p) {
 			return
 		}
-		d.lastIn = p.seq
+		d.advanceTo(l, p)
 	}
 	if s.undecided(p) {
 		d.skipTo(uint64(int64(p.seq) + s.delta))
 		return
 	}
 	d.send(s, p, late)
+}
+
+// advanceTo makes p the newest packet of the current layer, after any parameter sets that it needs.
+func (d *Down) advanceTo(l *Layer, p *packet) {
+	if p.picture.desc.marks != 0 && d.needsSets(l, p) {
+		d.insertSets(l, p)
+	}
+	d.lastIn = p.seq
 }
 
 // skip omits the newest packet without leaving a sequence number gap. A late packet fills an existing gap and
@@ -249,7 +258,7 @@ func (d *Down) send(s *segment, p *packet, late bool) {
 			d.addRED(s.layer, p, out)
 		}
 	}
-	d.write(p.picture.begins && !d.sound)
+	d.write(p.picture.begins && !d.sound && p.picture.desc.marks&markSameKey == 0)
 }
 
 // sendTime returns the abs-send-time of a packet's first transmission.

@@ -187,12 +187,23 @@ func (d *Down) startPacedFrame(l *Layer, now int64) bool {
 		return false
 	}
 	s.frame = pacedFrame{end: u.end, stampAt: u.at, isKey: isKey}
-	hasBegun := d.open && u.ts+d.now.ts == d.lastTS // before the pacing did
-	if u.size > 0 && !hasBegun {
+	d.stampPacedFrame(l, &u, now)
+	return true
+}
+
+// stampPacedFrame sets the timestamp of the selected frame.
+func (d *Down) stampPacedFrame(l *Layer, u *unsent, now int64) {
+	s := &d.slides
+	// A frame may have begun before the pacing did. In H.264, it may also continue after a marker bit.
+	hasBegun := (d.open || l.Codec == H264) && u.ts+d.now.ts == d.lastTS
+	switch {
+	case u.size == 0 || hasBegun:
+	case !l.reordersFrames():
 		s.frame.stampAt = max(u.at, now+s.timeFor(u.size)-toleratedLag)
 		d.delayTimestamp(u.ts, s.frame.stampAt-u.at)
+	case s.frame.isKey && s.lag != 0: // a change between key frames would alter the order of presentation
+		d.delayTimestamp(u.ts, 0)
 	}
-	return true
 }
 
 // skipToKeyFrame omits the packets before a key frame. It reports false if the ring has lost that frame.

@@ -23,8 +23,9 @@ type Source struct {
 	isSpare atomic.Bool
 
 	mu      sync.Mutex
-	layers  []*Layer // in the order of their first packets
-	offered []Offer  // lowest first
+	layers  []*Layer     // in the order of their first packets
+	offered []Offer      // lowest first
+	ended   []endedLayer // oldest first
 
 	comparedAt atomic.Int64 // see markStarved
 }
@@ -46,6 +47,10 @@ func (s *Source) Add(spec Spec) *Layer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at := slices.IndexFunc(s.layers, func(o *Layer) bool { return o.RID == l.RID })
+	if at >= 0 {
+		s.retainSets(s.layers[at])
+	}
+	s.initH264(l)
 	if at < 0 {
 		s.layers = append(s.layers, l)
 		return l
@@ -64,6 +69,7 @@ func (s *Source) Remove(rid string, now int64) {
 		return
 	}
 	gone := s.layers[at]
+	s.retainSets(gone)
 	s.layers = slices.Delete(slices.Clone(s.layers), at, at+1)
 	s.mu.Unlock()
 	if t := s.track.Load(); t != nil {
@@ -167,6 +173,9 @@ func (s *Source) Forget() {
 	for _, l := range s.layers {
 		l.mu.Lock()
 		l.key.known = false
+		if l.h264 != nil {
+			l.h264.recovery.known = false
+		}
 		l.mu.Unlock()
 	}
 }

@@ -13,12 +13,15 @@ const (
 )
 
 // throughput counts a layer's frames and bytes in the current interval.
-type throughput struct{ frames, bytes int }
+type throughput struct {
+	frames, bytes int
+	ts            uint32 // of the latest frame; some H.264 encoders set the marker bit on each slice
+}
 
 func (t *throughput) add(h *Header) {
 	t.bytes += len(h.Payload)
-	if h.Marker && len(h.Payload) > 0 {
-		t.frames++
+	if h.Marker && len(h.Payload) > 0 && (t.frames == 0 || h.TS != t.ts) {
+		t.frames, t.ts = t.frames+1, h.TS
 	}
 }
 

@@ -93,7 +93,7 @@ func (d *Down) stillDue(bps int, now int64) bool {
 func (d *Down) takeStill(l *Layer, now int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.live || !d.paused || d.still.rate == 0 || d.current != nil || d.formats[l.Format] == NoFormat {
+	if !d.live || !d.paused || d.still.rate == 0 || d.current != nil || d.payloadType(l) == NoFormat {
 		return true
 	}
 	frame := l.shareKeyFrame(now - stillGap)
@@ -109,6 +109,7 @@ func (d *Down) takeStill(l *Layer, now int64) bool {
 	first.at = complete
 	d.still.due, d.still.endsAt = now, complete
 	d.startSegment(l, &first)
+	d.insertStillSets(l, frame, now)
 	d.still.packets, d.still.segment = frame, d.now
 	d.current, d.now = nil, segment{}
 	d.scheduleTick()
@@ -156,7 +157,7 @@ func (l *Layer) shareKeyFrame(after int64) []packet {
 // copyKeyFrame copies the frame for shareKeyFrame. The lock is held.
 func (l *Layer) copyKeyFrame() []packet {
 	layered := l.spatialLayers() > 1
-	isLast := func(p *packet) bool { return p.marker || layered && p.picture.desc.ends }
+	isLast := func(p *packet) bool { return l.endsFrame(p) || layered && p.picture.desc.ends }
 	last := l.ring.get(l.key.seq)
 	for last != nil && !isLast(last) {
 		last = l.ring.get(last.seq + 1)

@@ -12,6 +12,8 @@ type Track struct {
 	voice  trackVoice
 	need   trackNeed
 
+	encrypted bool // see SetEncrypted
+
 	spare      atomic.Pointer[Source] // see SetSpare
 	listsSpare atomic.Bool
 

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"encoding/hex"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,6 +60,33 @@ func h264Decoder(f *Format, negotiated forward.Formats) uint8 {
 	}
 	return forward.NoFormat
 }
+
+// H264Spec returns the properties of a layer in this format, which must be one of H.264.
+func (f *Format) H264Spec(sprop string) forward.H264Spec {
+	_, mode, _ := strings.Cut(f.profile, "/")
+	return forward.H264Spec{Sprop: sprop, SingleNAL: mode == "0", FormatOf: func(idc, constraints byte) (int, bool) {
+		return findH264Format(h264Profile(hex.EncodeToString([]byte{idc, constraints})), mode)
+	}}
+}
+
+// findH264Format returns the index of the simplest format whose decoder accepts a profile in a packetization mode.
+func findH264Format(profile, mode string) (int, bool) {
+	at := slices.Index(h264Order, profile)
+	if at < 0 {
+		return 0, false
+	}
+	for _, better := range h264Order[at:] {
+		for _, mode := range []string{mode, "1"} {
+			if i := slices.IndexFunc(Formats[:], func(f Format) bool { return f.hasH264Profile(better, mode) }); i >= 0 {
+				return i, true
+			}
+		}
+	}
+	return 0, false
+}
+
+// Sprop returns the H.264 parameter sets in format parameters (RFC 6184, 8.1), or "".
+func Sprop(params string) string { return strings.Clone(rawParam(params, "sprop-parameter-sets", "")) }
 
 func (f *Format) hasH264Profile(profile, mode string) bool {
 	ownProfile, ownMode, _ := strings.Cut(f.profile, "/")

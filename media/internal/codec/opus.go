@@ -10,9 +10,14 @@ import (
 
 // param returns the value of a format parameter in lower case, or missing.
 func param(params, key, missing string) string {
+	return strings.ToLower(rawParam(params, key, missing))
+}
+
+// rawParam is param for a value whose case matters.
+func rawParam(params, key, missing string) string {
 	for p := range strings.SplitSeq(params, ";") {
 		if k, v, ok := strings.Cut(strings.TrimSpace(p), "="); ok && strings.EqualFold(k, key) {
-			return strings.ToLower(strings.TrimSpace(v))
+			return strings.TrimSpace(v)
 		}
 	}
 	return missing
