@@ -161,6 +161,7 @@ func (in *Inlet) AddRepairedStream(track bridge.Track, rid, format string, reque
 	}
 	in.next++
 	to := in.feed.route(track, rid, in.next)
+	to.addSprop(n, format)
 	if request != nil {
 		to.nack[n] = true
 		in.nacks.Store(in.next, request)

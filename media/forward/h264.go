@@ -177,7 +177,7 @@ func (l *Layer) followH264(p *packet) {
 	}
 }
 
-// recordOrder detects gaps, reordered frames, and marker bits within a frame.
+// recordOrder detects the gaps in which sets may be missing.
 func (s *h264Stream) recordOrder(p *packet) {
 	if p.late {
 		return
@@ -188,11 +188,16 @@ func (s *h264Stream) recordOrder(p *packet) {
 		s.hasGap = false
 	}
 	s.hasGap, s.newest = s.hasGap || isAfterGap, p.seq
+	if p.n > 0 {
+		s.recordFraming(p, isNewFrame, isAfterGap)
+	}
+}
+
+// recordFraming detects reordered frames, and marker bits within a frame.
+func (s *h264Stream) recordFraming(p *packet, isNewFrame, isAfterGap bool) {
 	switch {
-	case p.n == 0:
-		return
 	case isNewFrame:
-		if s.last.known && !isAfterGap && s.last.hasSlice && int32(p.ts-s.last.ts) < 0 {
+		if !isAfterGap && s.last.hasSlice && int32(p.ts-s.last.ts) < 0 {
 			s.reorders.Store(true)
 		}
 		s.last = h264Packet{known: true, ts: p.ts}
@@ -277,7 +282,8 @@ func (l *Layer) storeSet(u h264.Unit, seq uint64) {
 		return
 	}
 	*latest = seq
-	if s.sets.Put(u) {
+	changed := s.sets.Put(u)
+	if changed {
 		s.payloads = nil
 	}
 	if isSPS && s.profile == [2]byte{} { // the next slice shows which SPS is active
@@ -296,9 +302,8 @@ func (l *Layer) setProfile(sps []byte) {
 	if !ok {
 		format = -1
 	}
-	if was := s.format.Swap(int32(format + 1)); was != int32(format+1) {
-		s.formatChanged = true
-	}
+	was := s.format.Swap(int32(format + 1))
+	s.formatChanged = s.formatChanged || was != int32(format+1)
 }
 
 // applyFormatChange lets the subscriptions choose again if an SPS has changed the layer's format. Only Push calls it.

@@ -40,6 +40,7 @@ type Arrival struct {
 type Layer struct {
 	Spec
 	source *Source
+	h264   *h264Stream             // nil for other codecs
 	downs  atomic.Pointer[[]*Down] // copy-on-write
 
 	asked  atomic.Int64 // when a key frame was last asked for; 0: never
@@ -146,6 +147,7 @@ func (l *Layer) Push(h *Header, a Arrival) bool {
 	if p.picture.width > 0 {
 		l.size.Store(uint64(p.picture.width)<<32 | uint64(p.picture.height))
 	}
+	l.applyFormatChange(a.At)
 	if !l.hold(p, a.Burst, a.Out) {
 		l.flushRun(a.Out)
 		l.fanOut(p.seq, 1, p.seq != l.high, a.Out)
@@ -188,6 +190,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	p.ts, p.marker, p.pad = h.TS, h.Marker, h.Padding
 	p.level, p.heard, p.late = a.Level, a.HasLevel, !newest
 	l.inspect(p, newest)
+	l.followH264(p)
 	l.measureFrame(p)
 	l.counts.add(p, h)
 	l.interval.add(h)
@@ -415,26 +418,6 @@ func average(bps *atomic.Int64, bytes uint64, passed, parts int64) {
 		rate = (rate + (parts-1)*last) / parts
 	}
 	bps.Store(rate)
-}
-
-// catchUpRange returns the packets since the last key frame, with which a new subscription can start. It fails if
-// they are incomplete, too many or too old.
-func (l *Layer) catchUpRange(now int64) (from, to uint64, ok bool) {
-	const (
-		atMost = 160
-		since  = int64(2 * time.Second)
-	)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.key.known || !l.begun || now-l.key.at > since || l.high-l.key.seq >= atMost {
-		return 0, 0, false
-	}
-	for seq := l.key.seq; seq <= l.high; seq++ {
-		if l.ring.get(seq) == nil {
-			return 0, 0, false
-		}
-	}
-	return l.key.seq, l.high, true
 }
 
 // bounds returns the newest packet and the oldest that the ring may have.
