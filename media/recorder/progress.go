@@ -11,18 +11,24 @@ import (
 	"dragoman/bridge/recording"
 )
 
-const progressInterval = time.Second
+const (
+	progressInterval = time.Second
+	// progressRefresh is the longest time between two updates of an Ending entry. Applications give up a recording whose
+	// Updated is some minutes old, and one step can take longer.
+	progressRefresh = 15 * time.Second
+)
 
 // setProgress sets the function that measures the current step.
 func (j *job) setProgress(measure func() recording.Progress) { j.progress.Store(&measure) }
 
-// storeProgress stores each notable change of the progress, until stop is called.
+// storeProgress stores the progress after each notable change and each progressRefresh, until stop is called.
 func (j *job) storeProgress() (stop func()) {
 	var stored recording.Progress
 	j.setProgress(func() (none recording.Progress) { return none })
 	return repeat(j.ctx, progressInterval, func(context.Context) {
 		p := (*j.progress.Load())()
-		if p.Step == stored.Step && math.Abs(p.Done-stored.Done) < 0.01 && (p.Remaining-stored.Remaining).Abs() <= stored.Remaining/10 {
+		isAlike := p.Step == stored.Step && math.Abs(p.Done-stored.Done) < 0.01 && (p.Remaining-stored.Remaining).Abs() <= stored.Remaining/10
+		if isAlike && (j.background || time.Since(j.current().Updated) < progressRefresh) {
 			return
 		}
 		if j.save(func(e *recording.Entry) { e.Progress = p }) == nil {
