@@ -113,8 +113,13 @@ func (p Participant) Notified() bool {
 // recorded, and reports Unpublished when that ends. The same id can therefore be published again. Subscribe and
 // Want return NotFound for a hidden publication, and until the service has sent Record.
 func (i Info) MayRecord(owner Participant, p Publication) bool {
+	return i.permitsRecording(owner, p) && !p.ID.Encrypted()
+}
+
+// permitsRecording is MayRecord without regard to encryption.
+func (i Info) permitsRecording(owner Participant, p Publication) bool {
 	admitsRecorders := p.Audience == nil || owner.IsRemote() || p.IsPrivateCall(owner.Shows)
-	return p.Owner == owner.ID && i.Records(owner) && admitsRecorders && !p.ID.Encrypted()
+	return p.Owner == owner.ID && i.Records(owner) && admitsRecorders
 }
 
 // isRecordingClient reports whether a client's token declares it a recorder. The room is being recorded while such a

@@ -24,6 +24,8 @@ const (
 	ReasonUnannounced = "the room no longer shows that it is being recorded"
 	ReasonSubjectLeft = "the recorded participant or track has left"
 	ReasonEnded       = "the meeting has ended"
+
+	ReasonMediaMissing = "some audio or video is missing" // see Recording.Losses
 )
 
 var reasonKinds = map[string]bridge.NoticeKind{
@@ -42,6 +44,8 @@ var reasonKinds = map[string]bridge.NoticeKind{
 	ReasonUnannounced: "notice.reason.unannounced",
 	ReasonSubjectLeft: "notice.reason.subjectLeft",
 	ReasonEnded:       "notice.reason.ended",
+
+	ReasonMediaMissing: "notice.reason.mediaMissing",
 }
 
 // DescribeReasons returns a recording's Reason as part of a notice. Details, such as FFmpeg's errors, stay English.

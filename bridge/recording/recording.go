@@ -229,6 +229,8 @@ type Recording struct {
 	// Files is empty until the recording has finished. The first is the main result: the file at Path or, if that
 	// could not be created, the best of the captured files.
 	Files []File `json:"files,omitempty"`
+	// Losses has at most MaxLosses items, oldest first. Only Service.Get and Service.List set their names.
+	Losses []Loss `json:"losses,omitempty"`
 }
 
 // Progress describes the work on a recording after its capture. It is zero while there is none.

@@ -63,6 +63,7 @@ type Entry struct {
 
 	EndReason string    `json:"end_reason,omitempty"` // the part of Reason that says why the capture ended
 	Warnings  []string  `json:"warnings,omitempty"`   // of the composition
+	Omitted   []Loss    `json:"omitted,omitempty"`    // the video that the composition could not read
 	Target    string    `json:"target,omitempty"`     // the result's intended path, while Path names a captured file
 	Uploaded  bool      `json:"uploaded,omitempty"`   // the operator's bucket may have captured files, even with a Volume
 	Attempts  int       `json:"attempts,omitempty"`   // how often the work was postponed
@@ -85,6 +86,9 @@ const (
 	AwaitsParts  Condition = "parts" // a Remnant that was not copied is reachable
 )
 
+// NeedsCaptured reports whether the result lacks something that another composition of the captured files could add.
+func (e Entry) NeedsCaptured() bool { return e.LacksParts() || len(e.Omitted) > 0 }
+
 // LacksParts reports whether captured files exist only in a Remnant.
 func (e Entry) LacksParts() bool {
 	return slices.ContainsFunc(e.Remnants, func(r Remnant) bool { return !r.Copied })
@@ -93,5 +97,6 @@ func (e Entry) LacksParts() bool {
 // CanRetry reports whether another attempt could improve a finished recording on which no process works.
 func (e Entry) CanRetry() bool {
 	idle := e.State.Finished() && !e.Unrepaired && (e.Holder == "" || e.Lease == 0)
-	return idle && (!e.HasResult && len(e.Files) > 0 || !e.RetryAt.IsZero() || e.LacksParts())
+	mayDecodeMore := len(e.Omitted) > 0 && !e.External // the credentials of an External recording are deleted
+	return idle && (!e.HasResult && len(e.Files) > 0 || !e.RetryAt.IsZero() || e.LacksParts() || mayDecodeMore)
 }

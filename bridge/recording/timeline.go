@@ -26,6 +26,7 @@ const (
 	SpeakerNote NoteKind = "speaker" // a change of the speaker
 	SpanNote    NoteKind = "span"    // a period without a cut; the main file is the sequence of all spans
 	GapNote     NoteKind = "gap"     // missing media; Text is "audio", "video", or empty for all
+	NameNote    NoteKind = "name"    // the name of a participant with a Loss
 	AccountNote NoteKind = "account" // a participant's account, for erasure; List omits it, and no filter matches it
 )
 

@@ -178,6 +178,9 @@ func (s recordings) List(ctx context.Context, f recording.Filter) (page []record
 		}
 		limit := clampLimit(f.Limit, recording.MaxPage, recording.MaxPage)
 		found, err = s.find(ctx, tx, fmt.Sprintf(`%s ORDER BY created DESC, id LIMIT %d OFFSET %d`, where, limit, max(0, f.Offset)), args...)
+		for i := 0; i < len(found) && err == nil; i++ {
+			err = addLossNames(ctx, tx, &found[i].Recording)
+		}
 		return err
 	})
 	for _, e := range found {

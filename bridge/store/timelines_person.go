@@ -158,7 +158,7 @@ func anonymizeNote(n recording.Note) recording.Note {
 // applyErasures returns a recording's new notes without the data of erased persons.
 func applyErasures(ctx context.Context, tx *sql.Tx, parent string, erased persist.Erasures, notes []recording.Note) (left []recording.Note, err error) {
 	accounts := map[bridge.ParticipantID]string{}
-	if slices.ContainsFunc(notes, func(n recording.Note) bool { return n.Kind == recording.SpeakerNote }) {
+	if slices.ContainsFunc(notes, func(n recording.Note) bool { return n.Kind == recording.SpeakerNote || n.Kind == recording.NameNote }) {
 		_, err = collect(ctx, tx, func(r row) (account string, err error) {
 			var id bridge.ParticipantID
 			err = r.Scan(idScanner{&id}, &account)
