@@ -44,7 +44,7 @@ func (f *finisher) store() error {
 
 // keepsCaptured reports whether the captured files are stored beside the result.
 func (f *finisher) keepsCaptured(isSplit bool) bool {
-	return f.e.LacksParts() || !f.e.External && (isSplit || !f.service.cfg.DiscardTracks && f.e.Format == recording.Auto)
+	return f.e.NeedsCaptured() || !f.e.External && (isSplit || !f.service.cfg.DiscardTracks && f.e.Format == recording.Auto)
 }
 
 func (f *finisher) storeResult(others []recording.File) error {
@@ -95,7 +95,7 @@ func (f *finisher) uploadExternal(from string) error {
 		return err
 	}
 	defer b.close()
-	if err = f.place(target, func(name string) error { return b.upload(f.ctx, f.newUpload(from, name)) }); err == nil && !f.e.LacksParts() {
+	if err = f.place(target, func(name string) error { return b.upload(f.ctx, f.newUpload(from, name)) }); err == nil && !f.e.NeedsCaptured() {
 		f.e.Volume = ""
 	}
 	return err

@@ -32,6 +32,7 @@ type finisher struct {
 	result     string          // the file, among the captured ones, that belongs at Path; empty: none
 	uncomposed bool            // there is no FFmpeg
 	uploaded   *meter
+	named      []recording.Loss // e.Losses with their names
 
 	step string // in which err has occurred
 	err  error
@@ -59,12 +60,7 @@ func (j *job) attempt(last bool) *finisher {
 	switch e := &f.e; {
 	case f.err != nil:
 	case len(e.Files) > 0:
-		if f.step, f.err = "composing", f.createResult(); f.err == nil {
-			f.step, f.err = "storing", f.saveTimeline()
-		}
-		if f.err == nil {
-			f.err = f.store()
-		}
+		f.step, f.err = "composing", f.createResult()
 	case e.LacksParts():
 		f.err = errPartMissing
 	case len(f.was.Files) > 0:
@@ -76,7 +72,21 @@ func (j *job) attempt(last bool) *finisher {
 			f.addReason(recording.ReasonEmpty)
 		}
 	}
+	if f.listLosses(); f.err == nil {
+		f.step, f.err = "storing", f.deliver()
+	}
 	return f
+}
+
+// deliver stores the timeline and the files, if there are any.
+func (f *finisher) deliver() error {
+	if err := f.saveNames(); err != nil || len(f.e.Files) == 0 {
+		return err
+	}
+	if err := f.saveTimeline(); err != nil {
+		return err
+	}
+	return f.store()
 }
 
 // canOmitMix reports whether a full disk has prevented a mix that the result does not need. Without FFmpeg, only the
@@ -203,6 +213,7 @@ func (f *finisher) createResult() error {
 // saveTimeline stores the speakers and the cuts of the main file.
 func (f *finisher) saveTimeline() error {
 	if timeline, err := capture.ReadTimeline(f.parts...); err == nil && !f.e.External { // captured files play without an index
+		timeline.AddLosses(f.e.Losses)
 		return f.service.cfg.Timelines.Save(f.ctx, f.id, timeline, !f.uncomposed && !f.isCapturedResult())
 	}
 	return nil
@@ -246,8 +257,9 @@ func (f *finisher) compose(name string) error {
 	if err != nil {
 		return cmp.Or(context.Cause(w.ctx), err)
 	}
-	if f.e.Warnings = done.Warnings[:min(len(done.Warnings), 3)]; !slices.Equal(f.e.Warnings, f.was.Warnings) {
-		_ = f.save(func(e *recording.Entry) { e.Warnings = f.e.Warnings }) // for an attempt that finds the result
+	f.e.Warnings, f.e.Omitted = done.Warnings[:min(len(done.Warnings), 3)], withoutNames(done.Omitted)
+	if len(f.e.Warnings)+len(f.was.Warnings) > 0 {
+		_ = f.save(func(e *recording.Entry) { e.Warnings, e.Omitted = f.e.Warnings, f.e.Omitted }) // for an attempt that finds the result
 	}
 	return nil
 }

@@ -59,6 +59,7 @@ type follower struct {
 	empty     *time.Timer
 	pubs      map[bridge.PublicationID]bridge.Publication // those in the capture
 	wanted    map[bridge.PublicationID]string             // the layers that were requested from the room
+	encrypted map[bridge.PublicationID]capture.Source     // see watchEncrypted
 	speakers  []bridge.ParticipantID                      // the latest ones, newest first
 	fitsTiles bool                                        // see needsOnlyTiles
 	isPaused  bool
@@ -188,6 +189,7 @@ func (f *follower) drain() ending {
 	case f.hasSubjectEnded():
 		return subjectLeft
 	}
+	f.watchEncrypted()
 	f.requestLayers()
 	return ending{}
 }
@@ -242,6 +244,7 @@ func (f *follower) apply(event bridge.Event) {
 	case bridge.Talking:
 		if e.On && !f.isPaused && f.capture != nil {
 			f.capture.SetSpeaker(e.ID)
+			f.capture.ExpectAudio(e.ID)
 			f.noteSpeaker(e.ID)
 		}
 	}
@@ -301,11 +304,17 @@ func (f *follower) pinTrack(pub bridge.Publication, track bridge.Track) bool {
 	return f.first[track].Serial(track) == pub.Serial(track)
 }
 
-func (f *follower) setPublication(pub bridge.Publication) {
-	src := capture.Source{
-		Publication: pub.ID, Participant: pub.Owner, Name: f.members[pub.Owner].Name, Kind: pub.Source,
+func (f *follower) describeSource(pub bridge.Publication) capture.Source {
+	owner := f.members[pub.Owner]
+	return capture.Source{
+		Publication: pub.ID, Participant: pub.Owner, Name: owner.Name, User: owner.User, Kind: pub.Source,
 		Audio: f.trackState(pub, bridge.Audio), Video: f.trackState(pub, bridge.Video),
+		Intermittent: owner.Kind == bridge.Phone || owner.Dependent, // an agent sends only while it speaks
 	}
+}
+
+func (f *follower) setPublication(pub bridge.Publication) {
+	src := f.describeSource(pub)
 	if src.Audio == bridge.Absent && src.Video == bridge.Absent {
 		f.removePublication(pub.ID)
 		return

@@ -176,7 +176,9 @@ func withRemnant(all []recording.Remnant, r recording.Remnant) []recording.Remna
 
 // assistCapture does the work for which the capture loop must not wait, until stop is called.
 func (j *job) assistCapture() (stop func()) {
+	earlier := j.current().Losses
 	stopOffers := repeat(j.ctx, 2*time.Second, func(ctx context.Context) {
+		j.storeLosses(ctx, earlier)
 		if j.flush() == nil && (j.suspended.Load() || j.service.cfg.Draining()) {
 			j.handOver(ctx)
 		}

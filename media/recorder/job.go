@@ -46,6 +46,9 @@ type job struct {
 	clockOffset  *time.Duration // see capture.Config
 	releaseFiles func()         // set by claimFiles
 
+	losses liveLosses
+	logged []recording.Loss // those that were found after the capture
+
 	fenced atomic.Bool // claimFiles has written the holder's file
 
 	mu        sync.Mutex // held while the entry is stored

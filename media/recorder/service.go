@@ -260,7 +260,10 @@ func (s *Service) getEntry(ctx context.Context, id bridge.UUID) (recording.Entry
 // Get implements recording.Service.
 func (s *Service) Get(ctx context.Context, id bridge.UUID) (recording.Recording, error) {
 	e, err := s.getEntry(ctx, id)
-	return e.Recording, err
+	if err != nil {
+		return e.Recording, err
+	}
+	return s.withLossNames(ctx, e.Recording)
 }
 
 // List implements recording.Service.

@@ -70,6 +70,7 @@ func (s *Service) describeRoom(ctx context.Context, room bridge.Info) (title str
 // joinRoom joins the room of a recording, and declares the participants that it can capture.
 func (s *Service) joinRoom(ctx context.Context, e recording.Entry) (*bridge.Session, error) {
 	req := bridge.JoinRequest{Room: e.Room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", Grant: bridge.Grant{Role: bridge.Moderator}}
+	req.Shows = bridge.ShowsEncrypted // only for Session.ListEncrypted; the room refuses to subscribe a recorder to them
 	if len(e.Owners) > 0 {
 		req.Attrs = map[string]string{bridge.AttrSubjects: string(bridge.NewSubjects(e.Owners...))}
 	}

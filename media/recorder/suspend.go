@@ -63,10 +63,10 @@ func (f *follower) openPart() (err error) {
 	}
 	f.capture, err = capture.Start(capture.Config{
 		Dir: f.service.dir.absolute(capturePath(f.id, part)), Media: f.service.cfg.Media, Room: f.req.Room,
-		ClockOffset: f.clockOffset,
+		ClockOffset: f.clockOffset, OnLoss: func(r capture.LossReport) { f.reportMediaLoss(f.req.RoomName(), r) },
 	})
 	if err == nil {
-		f.captureDone = f.capture.Done()
+		f.captureDone, f.encrypted = f.capture.Done(), nil
 		f.updateSources()
 		f.capture.SetSpeaker(f.room.Speaker)
 	}

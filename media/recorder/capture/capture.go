@@ -42,6 +42,8 @@ type Config struct {
 	Room  bridge.RoomID // of the publications
 	// ClockOffset is the time of the clock that all nodes share minus the local time; nil: unknown.
 	ClockOffset *time.Duration
+	// OnLoss, if set, is called in the capture's goroutine when a loss is noted. It must not block.
+	OnLoss func(LossReport)
 }
 
 // Source is a publication to capture.
@@ -54,6 +56,10 @@ type Source struct {
 	// hears it, because the mute was only inferred from silence or a stall. ForceMuted excludes all media, and Absent
 	// also releases the track.
 	Audio, Video bridge.TrackState
+
+	User         bridge.UserID // only for LossReport
+	Intermittent bool          // the audio may have no packets during silence, also from its start
+	Encrypted    bool          // nothing is captured, and the live tracks are noted as losses; it must not change
 }
 
 // Stats holds the counters of a Capture.
@@ -72,6 +78,7 @@ type counters struct {
 // outlet is the part of *media.Outlet that a capture uses.
 type outlet interface {
 	RequestKeyFrame()
+	Received() uint64
 	Fit(width, height int) (rid string)
 	Close()
 }
@@ -110,6 +117,7 @@ func start(cfg Config, subscribe func(media.OutletConfig) (outlet, error), creat
 	if err != nil {
 		return nil, err
 	}
+	s.onLoss = cfg.OnLoss
 	go c.run(s)
 	return c, nil
 }
@@ -131,7 +139,7 @@ func (c *Capture) Set(src Source) error {
 	var errs error
 	for track, state := range [...]bridge.TrackState{bridge.Audio: src.Audio, bridge.Video: src.Video} {
 		switch in := inputs[track]; {
-		case in == nil && state == bridge.Live:
+		case in == nil && state == bridge.Live && !src.Encrypted:
 			var err error
 			inputs[track], err = c.openInput(src.Publication, bridge.Track(track), now)
 			errs = errors.Join(errs, err)

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"dragoman/bridge/recording"
 	"dragoman/media/recorder/capture/label"
 )
 
@@ -57,6 +58,7 @@ type Composition struct {
 	Size     int64    // bytes
 	Warnings []string // what was left out, such as video that cannot be decoded
 	Timeline *Timeline
+	Omitted  []recording.Loss // the video that cannot be read or decoded; see also ReadLosses
 }
 
 // ErrNoFFmpeg means that the program of ComposeOptions.FFmpeg was not found.
@@ -141,7 +143,7 @@ func Compose(ctx context.Context, dir, out string, opts ComposeOptions) (Composi
 	if err != nil {
 		return Composition{}, errors.Join(err, c.deleteScratch())
 	}
-	return Composition{Duration: c.timeline.Duration(), Size: size, Warnings: c.warnings, Timeline: c.timeline}, DiscardWork(dir)
+	return Composition{Duration: c.timeline.Duration(), Size: size, Warnings: c.warnings, Timeline: c.timeline, Omitted: c.listOmissions()}, DiscardWork(dir)
 }
 
 // DiscardWork deletes the files that an unfinished composition has left in a capture's directory.

@@ -201,7 +201,7 @@ func TestComposeMeeting(t *testing.T) {
 		var warnings []string
 		switch layout {
 		case Grid:
-			warnings = []string{"(some frames cannot be decoded|part of source-5-1.webm) .* left out"} // by the version of FFmpeg
+			warnings = []string{"(some frames cannot be decoded and were left out\n)?part of source-5-1.webm .* left out"} // by the version of FFmpeg
 		case Speaker:
 			warnings = []string{"part of source-5-1.webm cannot be read and was left out"}
 			os.WriteFile(filepath.Join(dir, "source-5-1.webm"), []byte("no WebM"), 0o600)

@@ -13,6 +13,9 @@ import (
 	"time"
 )
 
+// undecodedFrames is the warning of a run that has succeeded despite errors of a decoder.
+const undecodedFrames = "some frames cannot be decoded and were left out"
+
 // inputArgs returns the arguments for a local input file.
 func inputArgs(demuxer, name string) []string {
 	return []string{"-protocol_whitelist", "file", "-f", demuxer, "-i", name}
@@ -53,7 +56,7 @@ func interpretExit(err error, messages string) (warnings, error) {
 	case mentions("error writing trailer", "error closing file"):
 		return nil, fmt.Errorf("FFmpeg failed: %s", messages)
 	case err == nil && mentions("decod"):
-		return warnings{"some frames cannot be decoded and were left out"}, nil
+		return warnings{undecodedFrames}, nil
 	case err == nil:
 		return nil, nil
 	case !started:

@@ -111,6 +111,8 @@ func (o *testOutlet) Write(p *forward.Packet) error {
 
 func (o *testOutlet) RequestKeyFrame() { o.pub.RequestKey(nil) }
 
+func (o *testOutlet) Received() uint64 { return o.track.Received() }
+
 func (*testOutlet) Fit(int, int) string { return "" }
 
 func (o *testOutlet) Close() {

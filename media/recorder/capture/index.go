@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/recording"
 )
 
 // The files with fixed names in a capture's directory.
@@ -41,6 +42,7 @@ const (
 	EventRate    = "rate"    // the frame rate of a screen: Source, Rate
 	EventLevels  = "levels"  // Source, Levels
 	EventGap     = "gap"     // Source, Track, Length, Reason
+	EventLoss    = "loss"    // see watch: Source, Participant, Name, Screen, Track, Length, Cause, Reason, Ongoing
 	EventSpeaker = "speaker" // Participant
 	EventPause   = "pause"   // a composition omits the time until EventResume
 	EventResume  = "resume"
@@ -75,6 +77,8 @@ type Event struct {
 	Length      int64                `json:"length,omitzero"`     // milliseconds
 	StoreTime   time.Time            `json:"store_time,omitzero"` // Time on the clock that all nodes share
 	Levels      []byte               `json:"levels,omitzero"`     // see levelMeter
+	Cause       recording.Cause      `json:"cause,omitzero"`
+	Ongoing     bool                 `json:"ongoing,omitzero"` // a later event with the same time, source and track replaces this one
 }
 
 func (e *Event) at() time.Duration { return time.Duration(e.Millis) * time.Millisecond }
@@ -106,9 +110,10 @@ type Index struct {
 	Failure  string  // why the capture ended early; empty if it did not
 	HasMix   bool    // MixFile exists
 	Files    []File  // of the sources, in the order of their start
-	Events   []Event // sorted by time; without EventLevels
+	Events   []Event // sorted by time; without EventLevels and EventLoss
 
 	levels map[int]levelTrack // by source
+	losses []Event
 }
 
 // File is a file with media of one publication.
@@ -135,12 +140,7 @@ func ReadIndex(dir string) (*Index, error) {
 	x.HasMix = err == nil && !mix.IsDir() // releases up to 0.11.0 create a directory of this name until they mix
 	sources := map[int]Event{}
 	for _, e := range events {
-		if e.Type == EventLevels {
-			x.levels[e.Source] = append(x.levels[e.Source], e)
-			continue
-		}
-		x.Events = append(x.Events, e)
-		if e.Type == EventSource {
+		if x.add(e); e.Type == EventSource {
 			sources[e.Source] = e
 		}
 	}
@@ -163,6 +163,17 @@ func ReadIndex(dir string) (*Index, error) {
 		}
 	}
 	return x, nil
+}
+
+func (x *Index) add(e Event) {
+	switch e.Type {
+	case EventLevels:
+		x.levels[e.Source] = append(x.levels[e.Source], e)
+	case EventLoss:
+		x.losses = append(x.losses, e)
+	default:
+		x.Events = append(x.Events, e)
+	}
 }
 
 var errInvalidIndex = fmt.Errorf("it does not start with a start event of version %d", indexVersion)

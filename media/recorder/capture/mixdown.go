@@ -13,6 +13,7 @@ import (
 
 	"github.com/thesyncim/gopus"
 
+	"dragoman/bridge/recording"
 	"dragoman/media/mix"
 )
 
@@ -174,21 +175,53 @@ func (s *audioSources) listTracks() (tracks []mix.Track) {
 	return tracks
 }
 
-// read notes a damaged file in the index.
+// read notes a damaged file in the index. The audio of an intact one has no holes.
 func (s *audioSources) read(f File, yield func(time.Duration, []byte) bool) {
 	end := maxUnended
 	if s.index.Ended {
 		end = s.index.Duration - f.Start
 	}
 	var intact time.Duration // until the first hole
+	holes, stopped := holeFinder{}, false
 	err := readAudioFile(filepath.Join(s.dir, f.Name), func(at time.Duration, packet []byte) bool {
 		if at <= intact+maxOpusPacket {
 			intact = max(intact, at)
 		}
-		return at < 0 || at >= end || yield(at, packet)
+		if at < 0 || at >= end {
+			return true
+		}
+		holes.add(at)
+		stopped = !yield(at, packet)
+		return !stopped
 	})
 	if errors.Is(err, errDamaged) {
 		err = appendEvent(s.dir, Event{Millis: (f.Start + intact).Milliseconds(), Type: EventGap, Track: "audio", Reason: errDamaged.Error()})
 	}
+	if err == nil && !stopped {
+		holes.add(s.index.findFileEnd(f.source, f.Start) - f.Start)
+		err = s.noteHoles(f, holes.found)
+	}
 	s.err = cmp.Or(s.err, err)
+}
+
+// holeFinder collects the periods of at least MinLoss between the packets of a file.
+type holeFinder struct {
+	last  time.Duration
+	found []period
+}
+
+func (h *holeFinder) add(at time.Duration) {
+	if at-h.last >= MinLoss && len(h.found) < recording.MaxLosses {
+		h.found = append(h.found, period{h.last, at})
+	}
+	h.last = max(h.last, at)
+}
+
+func (s *audioSources) noteHoles(f File, holes []period) (err error) {
+	for _, hole := range holes {
+		for _, e := range s.index.describeUnreadable(f.source, recording.TrackAudio, f.Name, period{f.Start + hole.from, f.Start + hole.to}) {
+			err = errors.Join(err, appendEvent(s.dir, e))
+		}
+	}
+	return err
 }

@@ -94,6 +94,9 @@ func (c *composer) fingerprint(p piece) (string, error) {
 func (c *composer) renderPiece(ctx context.Context, p piece) (warnings, error) {
 	output := append(c.encoderArgs(p), "-threads", c.encoderThreads(), p.partialFile())
 	found, failure := c.runPiece(ctx, p, output)
+	if failure == nil && slices.Contains(found, undecodedFrames) {
+		return c.addEmptyShots(ctx, p, found)
+	}
 	if !isRejection(failure) {
 		return found, failure
 	}
@@ -108,7 +111,7 @@ func (c *composer) renderPiece(ctx context.Context, p piece) (warnings, error) {
 			return nil, err
 		}
 		if damaged {
-			omitted.add("part of " + t.video.file + " cannot be read and was left out")
+			omitted.add(describeOmission(t.video.file))
 			p.shots[i].video = video{}
 		}
 	}
@@ -116,7 +119,30 @@ func (c *composer) renderPiece(ctx context.Context, p piece) (warnings, error) {
 		return nil, failure
 	}
 	found, err := c.runPiece(ctx, p, output)
+	if err == nil && slices.Contains(found, undecodedFrames) {
+		found, err = c.addEmptyShots(ctx, p, found)
+	}
 	return append(omitted, found...), err
+}
+
+// addEmptyShots adds a warning for each tile of an encoded piece from whose video FFmpeg decodes no frame.
+func (c *composer) addEmptyShots(ctx context.Context, p piece, found warnings) (warnings, error) {
+	for _, t := range p.shots {
+		if t.video.file == "" {
+			continue
+		}
+		shown := p.locate(t)
+		_, err := c.runFFmpeg(ctx, slices.Concat(
+			[]string{"-copyts"}, seekArgs(shown.from-t.video.start), inputArgs(demuxers[filepath.Ext(t.video.file)], filepath.Join(p.part.relative, t.video.file)),
+			[]string{"-vf", "trim=end=" + seconds(shown.to-t.video.start) + ",setpts=N/TB", "-frames:v", "1", "-abort_on", "empty_output", "-f", "null", os.DevNull},
+		))
+		if isRejection(err) {
+			found.add(describeOmission(t.video.file))
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
 }
 
 // isDamaged reports whether FFmpeg fails because of a tile's video. A temporary fault must not remove video from the

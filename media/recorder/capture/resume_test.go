@@ -99,7 +99,8 @@ func TestCompositionResumes(t *testing.T) {
 			dir := writePart(t, 0, 150)
 			var reports []Progress
 			opts := ComposeOptions{Progress: func(p Progress) error { reports = append(reports, p); return nil }}
-			opts.FFmpeg = fakeFFmpeg(t, writeOutput+`; echo >> ../calls; case $(($(wc -l < ../calls))) in 1) echo decoding >&2;; 2) `+fault+";; esac")
+			opts.FFmpeg = fakeFFmpeg(t, `case "$*" in *empty_output*) exit;; esac; `+
+				writeOutput+`; echo >> ../calls; case $(($(wc -l < ../calls))) in 1) echo decoding >&2;; 2) `+fault+";; esac")
 			out := filepath.Join(dir, "out.mp4")
 			_, err := Compose(t.Context(), dir, out, opts)
 			if err == nil || IsPermanent(err) || errors.Is(err, syscall.ENOSPC) != (name == "disk") {

@@ -15,10 +15,12 @@ type session struct {
 	count   int // of all sources so far
 	speaker bridge.ParticipantID
 	flushed time.Duration
+	start   time.Time
+	onLoss  func(LossReport) // may be nil
 }
 
 func newSession(d *disk, start time.Time, clockOffset *time.Duration) (*session, error) {
-	s := &session{disk: d, index: d.open(IndexFile)}
+	s := &session{disk: d, index: d.open(IndexFile), start: start}
 	if d.err != nil {
 		return nil, d.err
 	}
@@ -49,10 +51,13 @@ func (s *session) setSource(info Source, inputs [2]*input, now time.Duration) {
 		s.sources = append(s.sources, src)
 	}
 	src.setInputs(inputs)
+	defer src.watchTracks(now)
 	if src.info == info {
 		return
 	}
-	src.info = info
+	if src.info = info; info.Encrypted { // it gets no tile
+		return
+	}
 	s.note(now, Event{
 		Type: EventSource, Source: src.number, Publication: info.Publication, Participant: info.Participant, Name: info.Name,
 		Screen: info.Kind == bridge.Screen, Audio: stateName(info.Audio), Video: stateName(info.Video),
@@ -68,7 +73,7 @@ func (s *session) removeSource(id bridge.PublicationID, now time.Duration) {
 }
 
 func (s *session) setSpeaker(id bridge.ParticipantID, now time.Duration) {
-	if id != s.speaker && slices.ContainsFunc(s.sources, func(src *source) bool { return src.info.Participant == id }) {
+	if id != s.speaker && slices.ContainsFunc(s.sources, func(src *source) bool { return src.info.Participant == id && !src.info.Encrypted }) {
 		s.speaker = id
 		s.note(now, Event{Type: EventSpeaker, Participant: id})
 	}

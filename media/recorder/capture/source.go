@@ -56,17 +56,23 @@ type source struct {
 	files    int
 	rate     rateMeter
 	levels   levelMeter
-	hasAudio bool // the audio track has existed
+	watches  [2]watch // by bridge.Track
+	hasAudio bool     // the audio track has existed
 }
 
 func newSource(s *session, number int) *source {
 	src := &source{session: s, number: number, removed: forever}
-	src.audio = newAudioTrack(s.newGapFunc(number, "audio"))
-	noteVideoGap := s.newGapFunc(number, "video")
+	noteAudioGap, noteVideoGap := s.newGapFunc(number, "audio"), s.newGapFunc(number, "video")
+	src.audio = newAudioTrack(func(at, length time.Duration, reason error) {
+		src.audio.noteFault(reason)
+		noteAudioGap(at, length, reason)
+	})
 	src.video = newVideoTrack(func(at, length time.Duration, reason error) {
 		s.disk.counts.gaps.Add(1)
 		noteVideoGap(at, length, reason)
 	})
+	src.watches[bridge.Audio] = newWatch(src, bridge.Audio, &src.audio.receiver)
+	src.watches[bridge.Video] = newWatch(src, bridge.Video, &src.video.receiver)
 	return src
 }
 
@@ -93,6 +99,7 @@ func (s *source) setInputs(inputs [2]*input) {
 func (s *source) advance(now time.Duration) {
 	s.audio.receive(now)
 	s.video.receive(now)
+	s.watchTracks(now)
 	if s.info.Video != bridge.Live {
 		s.video.endGap(now)
 	}
@@ -105,6 +112,7 @@ func (s *source) advance(now time.Duration) {
 
 // close writes the rest of a removed source.
 func (s *source) close() {
+	s.watchTracks(s.removed)
 	s.writeUntil(s.removed)
 	s.video.endGap(s.removed)
 	s.noteRate(s.removed)

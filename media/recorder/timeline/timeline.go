@@ -90,6 +90,22 @@ func (s *Service) Save(ctx context.Context, id bridge.UUID, t *capture.Timeline,
 	return s.write(ctx, id, change{[]recording.NoteFilter{{Kind: recording.GapNote}, {Kind: recording.SpanNote}, {Kind: recording.SpeakerNote}}, notes})
 }
 
+// SaveNames stores the names of the participants with losses. The first name of each participant stays.
+func (s *Service) SaveNames(ctx context.Context, r recording.Recording, losses []capture.LossReport) error {
+	if s == nil {
+		return nil
+	}
+	var c change
+	for _, l := range losses {
+		if l.Name != "" { // At precedes any erasure during the recording
+			c.add = append(c.add, recording.Note{
+				ID: "name " + l.Participant.String(), Kind: recording.NameNote, At: r.Created, Participant: l.Participant, User: l.User, Name: l.Name,
+			})
+		}
+	}
+	return s.write(ctx, r.ID, c)
+}
+
 // change holds the arguments of recording.Timelines.Update.
 type change struct {
 	remove []recording.NoteFilter
