@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -121,10 +122,46 @@ func listRecordings(t *table, all ...admin.MediaRecording) {
 			state = "paused"
 		}
 		if r.Seconds > 0 {
-			length = time.Duration(r.Seconds * float64(time.Second)).Round(time.Second).String()
+			length = formatLength(r.Seconds)
 		}
-		t.row(r.ID, r.Room, state, formatTime(r.Created), length, strconv.Itoa(len(r.Files)), cmp.Or(strings.Trim(describeProgress(r)+"; "+r.Reason, "; "), "–"))
+		t.row(r.ID, r.Room, state, formatTime(r.Created), length, strconv.Itoa(len(r.Files)), describeReason(r))
 	}
+}
+
+// describeReason returns a recording's progress, its reason, and its longest loss.
+func describeReason(r admin.MediaRecording) string {
+	text := strings.Trim(describeProgress(r)+"; "+r.Reason, "; ")
+	if len(r.Losses) > 0 {
+		l := slices.MaxFunc(r.Losses, func(a, b admin.RecordingLoss) int { return cmp.Compare(a.Seconds, b.Seconds) })
+		text += fmt.Sprintf("; no %s of %s for %s from %s: %s", nameLostTrack(l), nameLossOwner(l), formatLength(l.Seconds), formatTime(l.Start), l.Reason)
+	}
+	if len(r.Losses) > 1 {
+		text += fmt.Sprintf(" (and %d more)", len(r.Losses)-1)
+	}
+	return cmp.Or(strings.TrimPrefix(text, "; "), "–")
+}
+
+func listLosses(t *table, losses []admin.RecordingLoss) {
+	if len(losses) > 0 {
+		t.row()
+		t.row("MISSING", "PARTICIPANT", "FROM", "LENGTH", "CAUSE")
+	}
+	for _, l := range losses {
+		t.row(nameLostTrack(l), nameLossOwner(l), formatTime(l.Start), formatLength(l.Seconds), l.Reason)
+	}
+}
+
+func nameLostTrack(l admin.RecordingLoss) string {
+	if l.Screen {
+		return "screen " + l.Track
+	}
+	return l.Track
+}
+
+func nameLossOwner(l admin.RecordingLoss) string { return cmp.Or(l.Name, l.Participant.String()) }
+
+func formatLength(seconds float64) string {
+	return time.Duration(seconds * float64(time.Second)).Round(time.Second).String()
 }
 
 // describeProgress returns the current or next work on a recording, or "" if there is none.
@@ -165,7 +202,10 @@ func recorderShow(n *adminTarget) *cobra.Command {
 				return err
 			}
 			return writeOutput(c, output, r, func(t *table) {
+				losses := r.Losses
+				r.Losses = nil // they get their own table
 				listRecordings(t, r)
+				listLosses(t, losses)
 				t.row()
 				t.row("FILE", "TYPE", "BYTES")
 				for _, f := range r.Files {

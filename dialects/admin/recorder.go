@@ -39,6 +39,7 @@ type MediaRecording struct {
 	Seconds  float64          `json:"seconds"`
 	Location string           `json:"location,omitempty"`
 	Files    []recording.File `json:"files"`
+	Losses   []RecordingLoss  `json:"losses,omitempty"`
 
 	Progress  RecordingProgress `json:"progress,omitzero"`
 	RetryAt   time.Time         `json:"retry_at,omitzero"`
@@ -64,6 +65,7 @@ func mediaRecordingOf(r recording.Recording) MediaRecording {
 		ID: r.ID.String(), Room: r.RoomName(), Title: r.Title, Scope: r.Scope, State: r.State, Paused: r.Paused, Reason: r.Reason, Node: string(r.Node),
 		Dialect: r.Dialect, By: cmp.Or(r.ByName, string(r.By)), Created: r.Created, Ended: r.Ended, Seconds: r.Duration.Round(time.Millisecond).Seconds(),
 		Location: r.Location, Files: append([]recording.File{}, r.Files...), RetryAt: r.RetryAt, Retryable: r.Retryable,
+		Losses:   describeLosses(r.Losses),
 		Progress: RecordingProgress{r.Progress.Step, int(100 * r.Progress.Done), int(math.Ceil(r.Progress.Remaining.Seconds()))},
 	}
 }

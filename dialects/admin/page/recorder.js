@@ -1,6 +1,7 @@
 // Recordings of audio and video.
 
 import { $, act, call, el, open, size } from "./common.js";
+import { formatLength, renderLosses } from "./losses.js";
 import { button, cell, show } from "./table.js";
 import { downloadFile, showSharing } from "./sharing.js";
 
@@ -15,6 +16,7 @@ import { downloadFile, showSharing } from "./sharing.js";
  * @property {{step: string, percent: number, remaining_seconds?: number}} [progress]
  * @property {string} [retry_at]
  * @property {boolean} [retryable]
+ * @property {import("./losses.js").Loss[]} [losses]
  * @property {string} created
  * @property {number} seconds
  * @property {{name: string, size: number}[]} files
@@ -37,12 +39,6 @@ const input = (id) => /** @type {HTMLInputElement} */ ($(id));
 async function change(method, path, body) {
   await act(method, "recorder" + path, body, problem);
   await recorder();
-}
-
-/** @param {number} seconds */
-function formatLength(seconds) {
-  const s = Math.round(seconds);
-  return `${Math.floor(s / 60)}:${String(s % 60).padStart(2, "0")}`;
 }
 
 /** @param {Recording} r */
@@ -73,7 +69,8 @@ function work({ progress, retry_at: retryAt }) {
 /** @param {Recording} r */
 function row(r) {
   const state = el("td", { className: "text reason" },
-    el("span", { className: "badge " + (grades[r.state] ?? "") }, r.paused ? "paused" : r.state.replace("_", " ")), " " + (r.reason ?? ""), ...work(r));
+    el("span", { className: "badge " + (grades[r.state] ?? "") }, r.paused ? "paused" : r.state.replace("_", " ")), " " + (r.reason ?? ""), ...work(r),
+    ...renderLosses(r.losses ?? []));
   const retry = r.retryable ? [button("Retry", () => change("POST", `/${r.id}/retry`, {}))] : [];
   const file = r.files.length ? `${r.files[0].name} (${size(r.files[0].size)})` : "";
   const name = Object.assign(cell(r.title || r.room, "text"), { title: r.room });

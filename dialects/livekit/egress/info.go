@@ -1,8 +1,12 @@
 package egress
 
 import (
+	"cmp"
 	"encoding/hex"
+	"fmt"
 	"net/http"
+	"strings"
+	"time"
 
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
@@ -82,12 +86,24 @@ func egressInfo(r recording.Recording) *livekit.EgressInfo {
 	} else {
 		i.Details = r.Reason
 	}
+	for _, l := range r.Losses {
+		i.Details = strings.TrimPrefix(i.Details+"; "+describeLoss(l), "; ")
+	}
 	file := &livekit.FileInfo{Filename: r.Path, StartedAt: api.UnixNano(r.Started), EndedAt: api.UnixNano(r.Ended), Duration: int64(r.Duration)}
 	if (r.State == recording.Complete || r.State == recording.LimitReached) && len(r.Files) > 0 {
 		file.Location, file.Size = r.Location, r.Files[0].Size
 	}
 	i.FileResults, i.Result = []*livekit.FileInfo{file}, &livekit.EgressInfo_File{File: file}
 	return i
+}
+
+func describeLoss(l recording.Loss) string {
+	track := l.Track
+	if l.Screen {
+		track = "screen " + track
+	}
+	return fmt.Sprintf("no %s of %s for %s from %s: %s", track, cmp.Or(l.Name, "participant "+l.Participant.String()),
+		l.Length.Round(time.Second), l.Start.UTC().Format(time.RFC3339), l.DescribeCause())
 }
 
 // RenderRecordingWebhook implements dialects.RecordingNotifier.

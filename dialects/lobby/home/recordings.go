@@ -18,6 +18,23 @@ type recordingDoc struct {
 	State    recording.State `json:"state"`
 	Finished bool            `json:"finished"`
 	Playable bool            `json:"playable"`
+	Losses   []lossDoc       `json:"losses,omitempty"`
+}
+
+type lossDoc struct {
+	Name    string          `json:"name,omitempty"`
+	Track   string          `json:"track"`
+	Screen  bool            `json:"screen,omitempty"`
+	Start   time.Time       `json:"start"`
+	Seconds float64         `json:"seconds"`
+	Cause   recording.Cause `json:"cause"`
+}
+
+func describeLosses(losses []recording.Loss) (all []lossDoc) {
+	for _, l := range losses {
+		all = append(all, lossDoc{Name: l.Name, Track: l.Track, Screen: l.Screen, Start: l.Start, Seconds: l.Length.Seconds(), Cause: l.Cause})
+	}
+	return all
 }
 
 func (s *Server) listRecordings(ctx context.Context, r *request) (any, error) {
@@ -32,7 +49,7 @@ func (s *Server) listRecordings(ctx context.Context, r *request) (any, error) {
 	for _, x := range page {
 		doc.Items = append(doc.Items, recordingDoc{
 			ID: x.ID, Title: cmp.Or(x.Title, x.RoomName()), Created: x.Created, Seconds: x.Duration.Seconds(),
-			State: x.State, Finished: x.State.Finished(), Playable: len(x.Files) > 0,
+			State: x.State, Finished: x.State.Finished(), Playable: len(x.Files) > 0, Losses: describeLosses(x.Losses),
 		})
 	}
 	return doc, err

@@ -14,7 +14,7 @@ import { text } from "./texts.js";
  * @typedef {{date: string, starts: string, ends: string, cancelled: boolean}} Instance date is the original start
  * @typedef {{url: string, knocking: boolean}} Address
  * @typedef {{id: string, url?: string, mailed_to?: string, expires?: string}} Link
- * @typedef {{id: string, title: string, created: string, seconds: number, state: string, finished: boolean, playable: boolean}} Recording
+ * @typedef {{id: string, title: string, created: string, seconds: number, state: string, finished: boolean, playable: boolean, losses?: import("./losses.js").Loss[]}} Recording
  */
 
 /** Dispatches "change" after a successful change, and "signedout" when the server has refused the session. */

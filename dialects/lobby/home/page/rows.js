@@ -4,6 +4,7 @@ import { request, roomPath } from "./api.js";
 import { showDates } from "./dates.js";
 import { editMeeting, editRoom, meetingURL } from "./editor.js";
 import { showLinks } from "./links.js";
+import { formatLength, renderLosses } from "./losses.js";
 import { shareRecording } from "./share.js";
 import { formatMoment, locale, text } from "./texts.js";
 import { button, confirmAction, create, icon, report } from "./ui.js";
@@ -13,16 +14,17 @@ import { button, confirmAction, create, icon, report } from "./ui.js";
 const maxShownAddresses = 20;
 
 /**
- * @param {{mark: (Node | string)[], title: string, details: (string | false)[], live: string | false, waiting?: number, unsent?: number, failed?: string[], download?: HTMLElement | false}} content
+ * @param {{mark: (Node | string)[], title: string, details: (string | false)[], live: string | false, waiting?: number, unsent?: number, failed?: string[], download?: HTMLElement | false, notes?: HTMLElement[]}} content
  * @param {...(HTMLElement | false)} actions
  */
-function renderRow({ mark, title, details, live, waiting, unsent, failed, download }, ...actions) {
+function renderRow({ mark, title, details, live, waiting, unsent, failed, download, notes = [] }, ...actions) {
   return create("li", {},
     create("div", { className: "mark", ariaHidden: "true" }, ...mark),
     create("div", { className: "summary" },
       create("h4", {}, title),
       create("p", { className: "hint" }, details.filter(Boolean).join(" · ")),
       download,
+      ...notes,
       !!unsent && create("p", { className: "live waiting" }, text("row.unsent", { count: unsent })),
       !!failed && create("p", { className: "live waiting" }, describeFailed(failed)),
       live && create("p", { className: "live" }, live),
@@ -104,11 +106,10 @@ export function renderMeeting(m, user) {
 /** @param {Recording} r */
 export function renderRecording(r) {
   const path = "recordings/" + r.id, when = formatMoment(r.created), subject = `${r.title}, ${when}`;
-  const length = r.seconds < 60 ? `${Math.round(r.seconds)} s` : `${Math.round(r.seconds / 60)} min`;
-  const details = [when, r.finished && (r.playable ? length : text("recordings.empty")), r.state === "failed" && text("recordings.failed")];
+  const details = [when, r.finished && (r.playable ? formatLength(r.seconds) : text("recordings.empty")), r.state === "failed" && text("recordings.failed")];
   const live = !r.finished && text(r.state === "ending" ? "recordings.ending" : "recordings.active");
   const remove = async () => report("deleted", await request("DELETE", path));
-  return renderRow({ mark: [icon("record")], title: r.title, details, live },
+  return renderRow({ mark: [icon("record")], title: r.title, details, live, notes: renderLosses(r.losses ?? []) },
     r.playable && button("row.play", subject, async () => location.assign((await request("POST", path + "/links?play")).url), "opens"),
     r.playable && button("row.share", subject, () => shareRecording(r)),
     r.finished && button("row.delete", subject, () => confirmAction("deleteRecording", subject, remove), "plain danger"));
