@@ -1452,6 +1452,22 @@ components:
             remaining_seconds: {type: integer, description: An estimate for the step.}
         retry_at: {type: string, format: date-time, description: The earliest time of the next automatic attempt.}
         retryable: {type: boolean}
+        losses:
+          type: array
+          description: The periods in which a live track has yielded no media, oldest first; at most the 50 longest.
+          items:
+            type: object
+            additionalProperties: false
+            required: [track, start, seconds, cause, reason]
+            properties:
+              participant: {type: string}
+              name: {type: string, description: "The participant's name; absent after an erasure, in webhooks and in responses to POST."}
+              track: {type: string, enum: [audio, video]}
+              screen: {type: boolean}
+              start: {type: string, format: date-time}
+              seconds: {type: number, description: "The length; while the capture runs, the length so far."}
+              cause: {type: string, enum: [no_packets, no_key_frame, packet_loss, undecodable, encrypted, overload, unreadable]}
+              reason: {type: string, description: "The cause in English, with details."}
         files:
           type: array
           description: Empty until the recording has finished. The first is the result.

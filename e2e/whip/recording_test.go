@@ -20,7 +20,7 @@ func TestRecordingReportsAnEncoderWithoutKeyFrames(t *testing.T) {
 	key := must(node.Operator(nodes[0].Admin()).CreateStreamKey(t.Context(), admin.StreamKeyRequest{Room: "demo", Name: "Stage", Consent: true}))(t)
 	start(t, "ffmpeg", "-v info -stats_period 1 -progress - -re -f lavfi -i testsrc=s=96x96:r=10 -re -f lavfi -i sine=r=48000 -c:v libx264 -pix_fmt yuv420p "+
 		"-tune zerolatency -g 10000 -threads 1 -c:a libopus -ac 2 -f whip -authorization "+key.Key+" "+key.URL).await(t, 5, "progress=continue")
-	causes, ids := []recording.Cause{recording.NoKeyFrame, ""}, []string{}
+	causes, ids := []recording.Cause{recording.NoKeyFrame, recording.NoPackets}, []string{} // a relay also waits for a key frame
 	for _, n := range nodes {
 		ids = append(ids, must(node.Operator(n.Admin()).StartRecording(t.Context(), admin.StartRecording{Room: "demo"}))(t).ID)
 	}
@@ -43,10 +43,9 @@ func TestRecordingReportsAnEncoderWithoutKeyFrames(t *testing.T) {
 		if r.State != recording.Complete || !strings.Contains(r.Reason, recording.ReasonMediaMissing) || len(r.Losses) != 1 {
 			t.Fatalf("%+v", r)
 		}
-		if l := r.Losses[0]; l.Name != "Stage" || l.Track != "video" || l.Seconds < r.Seconds-3 || causes[i] != "" && l.Cause != causes[i] {
+		if l := r.Losses[0]; l.Name != "Stage" || l.Track != "video" || l.Seconds < r.Seconds-3 || l.Cause != causes[i] {
 			t.Errorf("%+v", r)
 		}
-		t.Logf("%+v", r.Losses)
 		check(t, operator.DownloadRecording(t.Context(), id, r.Files[0].Name, io.Discard))
 	}
 }

@@ -72,7 +72,8 @@ func (j *job) attempt(last bool) *finisher {
 			f.addReason(recording.ReasonEmpty)
 		}
 	}
-	if f.listLosses(); f.err == nil {
+	f.listLosses()
+	if f.err == nil {
 		f.step, f.err = "storing", f.deliver()
 	}
 	return f

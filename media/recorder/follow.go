@@ -320,9 +320,12 @@ func (f *follower) setPublication(pub bridge.Publication) {
 		return
 	}
 	f.pubs[pub.ID], f.hadTrack = pub, true
-	if f.capture == nil {
-		return
+	if f.capture != nil {
+		f.setSource(src)
 	}
+}
+
+func (f *follower) setSource(src capture.Source) {
 	if err := f.capture.Set(src); bridge.CodeOf(err) != bridge.Closed { // captureDone reports that
 		f.failure = errors.Join(f.failure, err)
 	}

@@ -41,7 +41,8 @@ func (l *liveLosses) take() (reports []capture.LossReport, changed bool) {
 
 // reportMediaLoss implements capture.Config.OnLoss.
 func (j *job) reportMediaLoss(room string, r capture.LossReport) {
-	if j.losses.add(r); r.IsFirst {
+	j.losses.add(r)
+	if r.IsFirst {
 		j.logLoss(room, r.Loss)
 	}
 }
@@ -129,10 +130,12 @@ func (f *follower) watchEncrypted() {
 	f.encrypted = map[bridge.PublicationID]capture.Source{}
 	for _, pub := range f.session.ListEncrypted() {
 		src := f.describeSource(pub)
-		if src.Encrypted = true; gone[pub.ID] == src || f.capture.Set(src) == nil {
-			f.encrypted[pub.ID] = src
-			delete(gone, pub.ID)
+		src.Encrypted = true
+		if gone[pub.ID] != src {
+			f.setSource(src)
 		}
+		f.encrypted[pub.ID] = src
+		delete(gone, pub.ID)
 	}
 	for id := range gone {
 		f.capture.Remove(id)

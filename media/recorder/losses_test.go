@@ -85,8 +85,10 @@ func TestUnreadableVideoKeepsTheCapturedFiles(t *testing.T) {
 	audio, err := s.dir.root.ReadFile(capturePath(id, "source-1-1.ogg"))
 	w.ok(err)
 	w.ok(s.dir.root.WriteFile(capturePath(id, "source-9-1.ogg"), audio, fileMode)) // the repair deletes a file without media
+	ben := bridge.Participant{ID: bridge.NewParticipantID(), User: "file:ben"}
+	w.ok(w.db.Timelines().Update(t.Context(), id, nil, []recording.Note{recording.NewAccountNote(ben)}))
 	w.addToIndex(s, id,
-		capture.Event{Type: capture.EventSource, Source: 9, Participant: bridge.NewParticipantID(), Name: "Ben", Video: "live"},
+		capture.Event{Type: capture.EventSource, Source: 9, Participant: ben.ID, Name: "Ben", Video: "live"},
 		capture.Event{Type: capture.EventFile, Source: 9, File: "source-9-1.ogg", Video: "VP8"},
 		capture.Event{Type: capture.EventSize, Source: 9, Width: 640, Height: 360})
 	video := filepath.Join(s.dir.name, capturePath(id, "source-9-1.ogg"))
@@ -102,7 +104,7 @@ func TestUnreadableVideoKeepsTheCapturedFiles(t *testing.T) {
 	if _, err := os.Stat(video); err != nil || !r.Retryable || !r.RetryAt.IsZero() || strings.Contains(r.Reason, "Ben") || w.read(s, id, "") != "composed\n" {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	_, _, err = w.db.Erase(t.Context(), store.Person{Guests: []string{"Ben"}})
+	_, _, err = w.db.Erase(t.Context(), store.Person{Users: []bridge.UserID{ben.User}})
 	w.ok(err)
 	w.wantLoss(retry(".works"), "", recording.Unreadable)
 

@@ -120,7 +120,7 @@ func (g *graph) overlayInput(demuxer, name, filters string, x, y int) {
 // also covers the time before it.
 func (g *graph) addVideo(p piece, t shot) {
 	offset := p.from + p.duration(t.first) - t.video.start
-	g.args = append(g.args, seekArgs(offset)...)
+	g.args = append(g.args, p.seekArgs(t)...)
 	filters, scaler := fmt.Sprintf("setpts='st(0,PTS-(%s)/TB);if(N,ld(0),min(ld(0),0))',", seconds(offset+time.Second/time.Duration(2*g.rate))), "lanczos"
 	if !t.screen {
 		// Only the first frame of each time slot is scaled. Before the piece, few frames are needed, in case the camera
@@ -139,8 +139,9 @@ func (g *graph) addVideo(p piece, t shot) {
 	g.overlayInput(demuxers[filepath.Ext(t.video.file)], filepath.Join(p.part.relative, t.video.file), filters, t.box.x, t.box.y)
 }
 
-// seekArgs returns the options of an input whose video is decoded from the key frame before an offset.
-func seekArgs(offset time.Duration) []string {
+// seekArgs returns the options of an input whose video is decoded from the key frame before a shot.
+func (p *piece) seekArgs(t shot) []string {
+	offset := p.from + p.duration(t.first) - t.video.start
 	args := []string{"-an", "-reinit_filter", "0", "-max_pixels", maxPixels}
 	if offset > 0 {
 		args = append(args, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(offset))

@@ -140,7 +140,8 @@ func ReadIndex(dir string) (*Index, error) {
 	x.HasMix = err == nil && !mix.IsDir() // releases up to 0.11.0 create a directory of this name until they mix
 	sources := map[int]Event{}
 	for _, e := range events {
-		if x.add(e); e.Type == EventSource {
+		x.add(e)
+		if e.Type == EventSource {
 			sources[e.Source] = e
 		}
 	}

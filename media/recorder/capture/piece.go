@@ -131,10 +131,9 @@ func (c *composer) addEmptyShots(ctx context.Context, p piece, found warnings) (
 		if t.video.file == "" {
 			continue
 		}
-		shown := p.locate(t)
 		_, err := c.runFFmpeg(ctx, slices.Concat(
-			[]string{"-copyts"}, seekArgs(shown.from-t.video.start), inputArgs(demuxers[filepath.Ext(t.video.file)], filepath.Join(p.part.relative, t.video.file)),
-			[]string{"-vf", "trim=end=" + seconds(shown.to-t.video.start) + ",setpts=N/TB", "-frames:v", "1", "-abort_on", "empty_output", "-f", "null", os.DevNull},
+			[]string{"-copyts"}, p.seekArgs(t), inputArgs(demuxers[filepath.Ext(t.video.file)], filepath.Join(p.part.relative, t.video.file)),
+			[]string{"-vf", "trim=end=" + seconds(p.locate(t).to-t.video.start) + ",setpts=N/TB", "-frames:v", "1", "-abort_on", "empty_output", "-f", "null", os.DevNull},
 		))
 		if isRejection(err) {
 			found.add(describeOmission(t.video.file))

@@ -55,7 +55,8 @@ func (s *session) setSource(info Source, inputs [2]*input, now time.Duration) {
 	if src.info == info {
 		return
 	}
-	if src.info = info; info.Encrypted { // it gets no tile
+	src.info = info
+	if info.Encrypted { // it gets no tile
 		return
 	}
 	s.note(now, Event{

@@ -169,7 +169,8 @@ func (w *watch) advance(now time.Duration, state bridge.TrackState) {
 			w.in, w.started, w.steady = w.receiver.in, false, 0
 			w.arrivals = w.countArrivals()
 		}
-		if w.live = live; w.isDueAtStart() {
+		w.live = live
+		if w.isDueAtStart() {
 			w.expect(now)
 		}
 	}
@@ -195,7 +196,8 @@ func (w *watch) countArrivals() uint64 {
 // checkArrivals detects unusable packets. Single ones prove nothing, because they may belong to another simulcast layer.
 func (w *watch) checkArrivals(now time.Duration) {
 	before := w.arrivals
-	if w.arrivals = w.countArrivals(); w.arrivals <= before || !w.live || w.started && now-w.seenAt < maxHole {
+	w.arrivals = w.countArrivals()
+	if w.arrivals <= before || !w.live || w.started && now-w.seenAt < maxHole {
 		return
 	}
 	if now-w.runTo > unusableRun || w.runTo == 0 {
