@@ -226,8 +226,8 @@ func FuzzParseFrame(f *testing.F) {
 		if len(first) == 0 || len(second) == 0 {
 			return
 		}
-		for _, codec := range []string{codecVP8, codecVP9, codecAV1, codecH264} {
-			if _, err := new(frameParser).parse(codec, [][]byte{first, second}); err != nil && strings.Contains(err.Error(), "runtime error") {
+		for _, codec := range []string{codecVP8, codecVP9, codecAV1} {
+			if _, err := parseFrame(codec, [][]byte{first, second}); err != nil && strings.Contains(err.Error(), "runtime error") {
 				t.Error(err)
 			}
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/av1"
-	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/vp9"
 	"github.com/pion/rtp/codecs"
 	"github.com/pion/rtp/codecs/av1/obu"
@@ -26,12 +25,8 @@ const maxDimension = 8192
 
 var errNoStart = errors.New("the first packet is missing")
 
-// frameParser converts the RTP payloads of a frame to its container's form.
-type frameParser struct {
-	sps, pps []byte // the latest H.264 parameter sets
-}
-
-func (fp *frameParser) parse(codec string, payloads [][]byte) (f frame, err error) {
+// parseFrame converts the RTP payloads of a frame to its container's form. Package h264 does that for H.264.
+func parseFrame(codec string, payloads [][]byte) (f frame, err error) {
 	defer func() { // the payloads come from clients
 		if r := recover(); r != nil {
 			err = fmt.Errorf("damaged %s frame: %v", codec, r)
@@ -44,19 +39,24 @@ func (fp *frameParser) parse(codec string, payloads [][]byte) (f frame, err erro
 		f, err = parseVP9(payloads)
 	case codecAV1:
 		f, err = parseAV1(payloads)
-	case codecH264:
-		f, err = fp.parseH264(payloads)
 	default:
 		return f, fmt.Errorf("unsupported codec %s", codec)
 	}
-	if err == nil && f.key && (min(f.width, f.height) < 1 || max(f.width, f.height) > maxDimension) {
-		err = fmt.Errorf("invalid size %dx%d", f.width, f.height)
+	if err == nil && f.key {
+		err = checkSize(f.width, f.height)
 	}
 	if err != nil {
 		return frame{}, fmt.Errorf("damaged %s frame: %w", codec, err)
 	}
 	f.codec = codec
 	return f, nil
+}
+
+func checkSize(width, height int) error {
+	if min(width, height) < 1 || max(width, height) > maxDimension {
+		return fmt.Errorf("invalid size %dx%d", width, height)
+	}
+	return nil
 }
 
 // parseVP8 follows RFC 7741, and RFC 6386, 9.1.
@@ -169,62 +169,4 @@ func av1Config(h *av1.SequenceHeader) []byte {
 		}
 	}
 	return []byte{0x81, h.SeqProfile<<5 | h.SeqLevelIdx[0], flags, 0}
-}
-
-// parseH264 follows RFC 6184. Every key frame gets the parameter sets, so that the size may change within a file.
-func (fp *frameParser) parseH264(payloads [][]byte) (f frame, err error) {
-	units, err := splitH264(payloads)
-	if err != nil {
-		return f, err
-	}
-	var kept h264.AVCC
-	hasSlice := false
-	for _, unit := range units {
-		switch kind := h264.NALUType(unit[0] & 0x1f); kind {
-		case h264.NALUTypeSPS:
-			fp.sps = unit
-		case h264.NALUTypePPS:
-			fp.pps = unit
-		case h264.NALUTypeIDR, h264.NALUTypeNonIDR:
-			if !hasSlice && (len(unit) < 2 || unit[1]&0x80 == 0) { // first_mb_in_slice is not 0
-				return f, errNoStart
-			}
-			kept, hasSlice, f.key = append(kept, unit), true, kind == h264.NALUTypeIDR
-		default: // decoding needs no other unit
-		}
-	}
-	if f.key {
-		var sps h264.SPS
-		if err := sps.Unmarshal(fp.sps); err != nil || fp.pps == nil {
-			return f, errors.New("invalid or missing parameter sets")
-		}
-		f.width, f.height, f.config = sps.Width(), sps.Height(), [][]byte{fp.sps, fp.pps}
-		kept = append(h264.AVCC{fp.sps, fp.pps}, kept...)
-	}
-	if hasSlice {
-		f.data, err = kept.Marshal()
-	}
-	return f, err
-}
-
-// splitH264 returns the NAL units in the payloads. None is empty.
-func splitH264(payloads [][]byte) (units [][]byte, err error) {
-	d := codecs.H264Packet{IsAVC: true}
-	if !d.IsPartitionHead(payloads[0]) {
-		return nil, errNoStart
-	}
-	for _, payload := range payloads {
-		data, err := d.Unmarshal(payload)
-		if err != nil {
-			return nil, err
-		}
-		for len(data) > 0 {
-			end := 4 + binary.BigEndian.Uint32(data)
-			if end > 4 {
-				units = append(units, data[4:end])
-			}
-			data = data[end:]
-		}
-	}
-	return units, nil
 }

@@ -31,6 +31,7 @@ type packet struct {
 	ts               uint32
 	marker           bool
 	restart          bool // packets before this one were not queued
+	setsOnly         bool // the track is muted, and only the packet's H.264 parameter sets may be used
 	payload          []byte
 	arrived, sampled time.Duration
 	outdated         bool          // sampled rests on a sender report from before a break
@@ -74,7 +75,7 @@ func (in *input) push(p *media.TimedPacket) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	q := &in.queue
-	if in.muted {
+	if in.muted && !hasParameterSets(p) {
 		return
 	}
 	if len(q.packets) == in.limit.packets || len(q.data)+len(p.Payload) > in.limit.bytes {
@@ -89,8 +90,8 @@ func (in *input) push(p *media.TimedPacket) {
 	}
 	q.data = append(q.data, p.Payload...)
 	q.packets = append(q.packets, packet{
-		codec: p.Codec, rate: p.Rate, seq: p.Seq, ts: p.Timestamp, marker: p.Marker, restart: in.restart,
-		payload: q.data[at:], missing: in.dropped, level: level,
+		codec: p.Codec, rate: p.Rate, seq: p.Seq, ts: p.Timestamp, marker: p.Marker, restart: in.restart || in.muted,
+		setsOnly: in.muted, payload: q.data[at:], missing: in.dropped, level: level,
 		arrived: p.Arrived.Sub(in.start), sampled: p.Sampled.Sub(in.start), outdated: p.Outdated, since: in.since,
 	})
 	in.restart, in.dropped = false, 0

@@ -64,7 +64,8 @@ func (m *mp4Muxer) writeVideo(at time.Duration, f *frame) {
 		ticks = max(ticks, m.heldAt+1)
 		m.releaseHeld(min(ticks-m.heldAt, math.MaxInt32))
 	}
-	m.held, m.heldAt, m.stale = &fmp4.Sample{IsNonSyncSample: !f.key, Payload: f.data}, ticks, false
+	m.held = &fmp4.Sample{IsNonSyncSample: !f.key, Payload: f.data, PTSOffset: int32(min(toTicks(f.offset, videoRate), math.MaxInt32))}
+	m.heldAt, m.stale = ticks, false
 }
 
 func (m *mp4Muxer) releaseHeld(duration uint64) {
@@ -131,8 +132,8 @@ func fragmentEnd(data []byte) (end time.Duration) {
 		}
 		for _, s := range t.Samples {
 			ticks += uint64(s.Duration)
+			end = max(end, fromTicks(ticks+uint64(max(s.PTSOffset, 0)), rate))
 		}
-		end = max(end, fromTicks(ticks, rate))
 	}
 	return end
 }

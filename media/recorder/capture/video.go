@@ -3,6 +3,8 @@ package capture
 import (
 	"errors"
 	"time"
+
+	"dragoman/media/h264"
 )
 
 const (
@@ -12,21 +14,31 @@ const (
 	maxPacketDistance = 200 * time.Millisecond
 	// keyInterval is the longest distance between key frames, which seeking needs. Browsers send them only on request.
 	keyInterval = 20 * time.Second
+	// frameDistance is the shortest time between two frames. WebM counts milliseconds.
+	frameDistance = time.Millisecond
 	// keyRetry is the interval between requests while frames are being skipped.
 	keyRetry      = time.Second
-	maxFrameBytes = 8 << 20
+	maxFrameBytes = h264.MaxFrameSize
 )
 
 var errPacketLoss = errors.New("packet loss")
 
 // frame is a complete video frame in the form that its container stores.
 type frame struct {
-	at    time.Duration
-	codec string
-	data  []byte
-	key   bool
+	at     time.Duration // of its decoding
+	offset time.Duration // from at to its display
+	codec  string
+	data   []byte
+	key    bool
+	// Of H.264; see h264.Frame:
+	timestamp             uint32
+	reordered, incomplete bool
+	recovery              time.Duration
+	recoveryPoint         bool // it is a key frame, but no IDR frame
+	resumes               bool // it is a recovery point after skipped frames
 	// Of a key frame:
 	width, height int
+	displayWidth  int      // 0: the pixels are square
 	config        [][]byte // H.264: SPS and PPS; AV1: the codec configuration record
 }
 
@@ -34,15 +46,18 @@ type frame struct {
 type videoTrack struct {
 	receiver
 	onGap  gapFunc
-	parser frameParser
 	frames []frame // not yet written
+
+	h264   h264.Assembler
+	group  frameGroup
+	latest packet // the last one that h264 has got
 
 	first    packet // of the frame being assembled
 	payloads [][]byte
 	size     int
 
-	decodable   bool // no frame is missing since the last key frame
-	last        time.Duration
+	decodable   bool          // no frame is missing since the last key frame
+	last        time.Duration // the latest time of a frame
 	keyAt       time.Duration
 	nextRequest time.Duration
 	gap         error // why frames are being skipped; nil: not because of a fault
@@ -50,13 +65,19 @@ type videoTrack struct {
 }
 
 func newVideoTrack(onGap gapFunc) *videoTrack {
-	v := &videoTrack{onGap: onGap, last: -time.Millisecond}
+	v := &videoTrack{onGap: onGap, last: -frameDistance}
 	v.init(videoWait, v.addPacket)
+	v.h264.Emit, v.group.displayed = v.addH264, v.last
 	return v
 }
 
 func (v *videoTrack) addPacket(p packet) {
+	if p.setsOnly {
+		v.pushH264(p)
+		return
+	}
 	if p.restart || p.gap != nil {
+		v.h264.Interrupt()
 		v.interrupt(p.at-time.Duration(p.missing)*maxPacketDistance, p.gap)
 	}
 	if len(p.payload) == 0 {
@@ -65,7 +86,12 @@ func (v *videoTrack) addPacket(p packet) {
 	if len(v.payloads) > 0 && (p.ts != v.first.ts || p.codec != v.first.codec) {
 		v.endUnmarkedFrame(p.at)
 	}
+	if p.codec == codecH264 {
+		v.pushH264(p)
+		return
+	}
 	if len(v.payloads) == 0 {
+		v.endH264()
 		v.first = p
 	}
 	v.payloads, v.size = append(v.payloads, p.payload), v.size+len(p.payload)
@@ -90,9 +116,11 @@ func (v *videoTrack) endUnmarkedFrame(at time.Duration) {
 
 // interrupt skips frames until the next key frame.
 func (v *videoTrack) interrupt(at time.Duration, reason error) {
-	if v.decodable && reason != nil {
+	if v.decodable && reason != nil && v.gap == nil {
 		v.gapFrom, v.gap = max(at, v.last), reason
 	}
+	v.h264.SkipToKey()
+	v.releaseGroup()
 	v.decodable, v.payloads, v.size = false, nil, 0
 }
 
@@ -105,25 +133,37 @@ func (v *videoTrack) endGap(at time.Duration) {
 }
 
 func (v *videoTrack) addFrame() {
-	p := &v.first
-	f, err := v.parser.parse(p.codec, v.payloads)
+	f, err := parseFrame(v.first.codec, v.payloads)
 	v.payloads, v.size = v.payloads[:0], 0
-	f.at = p.at
+	f.at = v.first.at
+	v.acceptFrame(f, err, &v.first)
+}
+
+// acceptFrame queues a frame if it can be decoded and may be captured. p is a packet from the time of its arrival.
+func (v *videoTrack) acceptFrame(f frame, err error, p *packet) {
 	if err != nil || !f.key && !v.decodable || f.at < p.since-maxHistory {
-		v.interrupt(p.at, err)
+		v.interrupt(f.at, err)
 		v.requestKeyFrame(p.arrived, keyRetry)
 		return
 	}
 	if len(f.data) == 0 {
-		return // only parameter sets
-	}
-	f.at = max(f.at, v.last+time.Millisecond, p.since) // WebM counts milliseconds
-	if f.at > p.arrived+time.Second {
-		v.interrupt(p.at, errors.New("more than 1000 frames per second"))
 		return
 	}
-	v.endGap(f.at)
-	v.frames, v.last, v.decodable = append(v.frames, f), f.at, true
+	sampled := f.at
+	if !f.reordered {
+		v.releaseGroup()
+		f.at = max(f.at, v.last+frameDistance)
+	}
+	f.at = max(f.at, p.since)
+	if f.at > p.arrived+time.Second {
+		v.interrupt(sampled, errors.New("more than 1000 frames per second"))
+		return
+	}
+	if !f.incomplete {
+		v.endGap(f.at)
+	}
+	v.last, v.decodable = max(v.last, f.at), true
+	v.addToGroup(f)
 	if f.key {
 		v.keyAt, v.nextRequest = f.at, 0
 	} else if f.at-v.keyAt >= keyInterval {

@@ -1,0 +1,87 @@
+package capture
+
+import (
+	"time"
+
+	"dragoman/bridge"
+	"dragoman/media"
+	"dragoman/media/forward"
+	"dragoman/media/h264/h264test"
+)
+
+// encoder sends an h264test.Stream straight to a capture, in virtual time. Unlike package forward, it passes on every packet.
+type encoder struct {
+	*publisher
+	stream *h264test.Stream
+	write  func(*media.TimedPacket)
+	seq    uint16
+}
+
+func (*encoder) RequestKeyFrame()    {}
+func (*encoder) Fit(int, int) string { return "" }
+func (e *encoder) Received() uint64  { return uint64(e.seq) }
+func (*encoder) Close()              {}
+
+// newEncoder adds a live source. The stream's time 0 is the start of the capture.
+func (r *rig) newEncoder(s *h264test.Stream) *encoder {
+	e := &encoder{publisher: r.newPublisher("Ann", bridge.Camera), stream: s}
+	r.Capture.subscribe = func(cfg media.OutletConfig) (outlet, error) {
+		e.write = cfg.WriteTimed
+		return e, nil
+	}
+	e.set(absent, live)
+	return e
+}
+
+// sendFrames sends Frames[from:to], each at its time.
+func (e *encoder) sendFrames(from, to int) {
+	for _, f := range e.stream.Frames[from:to] {
+		e.sendPackets(f.SendAt, f.Packets)
+	}
+}
+
+func (e *encoder) sendPackets(at time.Duration, packets []h264test.Packet) {
+	time.Sleep(at - time.Since(e.r.start)) // virtual time
+	for _, p := range packets {
+		e.seq++
+		e.write(&media.TimedPacket{
+			Codec: codecH264, Rate: videoRate, Seq: e.seq, Timestamp: p.Timestamp - videoRate, Marker: p.Marker, Payload: p.Payload,
+			Arrived: time.Now(), Sampled: e.r.start.Add(rtpDuration(p.Timestamp, videoRate)),
+		})
+	}
+	time.Sleep(time.Millisecond) // virtual time; a capture that ends now includes the frame
+}
+
+// sendDamaged sends a frame without its last packet.
+func (e *encoder) sendDamaged(i int) {
+	f := e.stream.Frames[i]
+	e.sendPackets(f.SendAt, f.Packets[:len(f.Packets)-1])
+	e.seq++
+}
+
+// forwardH264 sends a stream through package forward, with a sender report each second if reports is set.
+func (p *publisher) forwardH264(s *h264test.Stream, reports bool) {
+	source := forward.NewSource(p, &p.clock)
+	layer, seq := source.Add(forward.Spec{Codec: forward.H264, Format: len(testCodecs) - 1, Rate: videoRate}), uint16(0)
+	p.tracks[bridge.Video].Feed(source, p.r.now())
+	for i, f := range s.Frames {
+		time.Sleep(f.SendAt - time.Since(p.r.start)) // virtual time
+		if reports && i%25 == 0 {
+			layer.SenderReport(uint64(time.Since(p.r.epoch).Seconds()*(1+50e-6)*(1<<32)), uint32(toTicks(f.SendAt, videoRate)), p.r.now())
+		}
+		for _, sent := range f.Packets {
+			seq++
+			p.deliver(layer, &forward.Header{Seq: seq, TS: sent.Timestamp, Marker: sent.Marker, Payload: sent.Payload}, stream{}, 0)
+		}
+	}
+	time.Sleep(time.Second) // virtual time
+}
+
+func videoGaps(x *Index) (reasons []string) {
+	for _, e := range eventsOf(x, EventGap) {
+		if e.Track == "video" {
+			reasons = append(reasons, e.Reason)
+		}
+	}
+	return reasons
+}
