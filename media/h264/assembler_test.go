@@ -305,8 +305,8 @@ func TestAssemblerNamesFaults(t *testing.T) {
 	idr, otherIDR := newSlice(q, "IDR", 0, 0), newSlice(other, "IDR", 0, 0)
 	large := append(newSlice(q, "P", 1, 1), bytes.Repeat([]byte{1}, 1<<20)...)
 	for want, payloads := range map[string][][]byte{
-		"the sender has not sent PPS 3":                       {otherIDR},
-		"the sender has not sent SPS 3":                       {other.PPS(), otherIDR},
+		"a parameter set is missing: PPS 3":                   {otherIDR},
+		"a parameter set is missing: SPS 3":                   {other.PPS(), otherIDR},
 		"invalid SPS":                                         {other.SPS()[:6], other.PPS(), otherIDR},
 		"invalid slice header":                                {{0x41}},
 		"slice data partitions are not supported":             {{0x42, 0x88}},

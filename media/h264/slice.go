@@ -98,11 +98,11 @@ func (a *Assembler) findSets(ppsID uint8) (sps *parsedSPS, pps []byte, err error
 	pps = a.sets.PPS(ppsID)
 	_, spsID, ok := NewUnit(pps).PPSID()
 	if !ok {
-		return nil, nil, fmt.Errorf("the sender has not sent PPS %d", ppsID)
+		return nil, nil, fmt.Errorf("a parameter set is missing: PPS %d", ppsID)
 	}
 	nal := a.sets.SPS(spsID)
 	if nal == nil {
-		return nil, nil, fmt.Errorf("the sender has not sent SPS %d", spsID)
+		return nil, nil, fmt.Errorf("a parameter set is missing: SPS %d", spsID)
 	}
 	if a.lastSPS == nil || !bytes.Equal(a.lastSPS.nal, nal) {
 		a.lastSPS, err = parseSPS(nal)

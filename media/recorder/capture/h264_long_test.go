@@ -35,7 +35,8 @@ func TestGeneratedH264(t *testing.T) {
 			dir := capture(t, func(r *rig) { periods = sendInterrupted(r.newEncoder(s), interruption) })
 			var want [][]int
 			for _, p := range periods {
-				want = append(want, s.Decodable(t, p.from, p.to))
+				key := p.from + slices.IndexFunc(s.Frames[p.from:], func(f h264test.Frame) bool { return f.Key }) // where a receiver starts
+				want = append(want, s.Decodable(t, key, p.to))
 			}
 			if n := len(slices.Concat(want...)); n < h264test.Length/4 {
 				t.Errorf("the judge decodes only %d frames", n)

@@ -188,7 +188,7 @@ func TestUnusableH264NamesItsCause(t *testing.T) {
 		s.Frames[5].Units = [][]byte{h264test.Sequence{ID: 7}.Slice(h264test.Slice{Type: "P"})}
 		s.Packetize(plainFraming)
 		r.newEncoder(s).sendFrames(0, 20)
-		if gaps := videoGaps(r.finish()); !slices.Equal(gaps, []string{"unusable H264 frame: the sender has not sent PPS 7"}) {
+		if gaps := videoGaps(r.finish()); !slices.Equal(gaps, []string{"unusable H264 frame: a parameter set is missing: PPS 7"}) {
 			t.Errorf("gaps %q", gaps)
 		}
 	})
