@@ -17,8 +17,8 @@ import (
 	"dragoman/media/recorder/capture/capturetest"
 )
 
-// period is the frames that a capture gets without an interruption, as indexes of Stream.Frames.
-type period struct{ from, to int }
+// frameRange is the frames that a capture gets without an interruption, as indexes of Stream.Frames.
+type frameRange struct{ from, to int }
 
 // H264_SEEDS=FIRST-LAST selects other seeds.
 func TestGeneratedH264(t *testing.T) {
@@ -31,7 +31,7 @@ func TestGeneratedH264(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s, interruption := h264test.Generate(t, uint64(seed)), []string{"none", "loss", "pause"}[seed%3]
 			t.Logf("%v; interruption: %s", s, interruption)
-			var periods []period
+			var periods []frameRange
 			dir := capture(t, func(r *rig) { periods = sendInterrupted(r.newEncoder(s), interruption) })
 			var want [][]int
 			for _, p := range periods {
@@ -53,7 +53,7 @@ func TestGeneratedH264(t *testing.T) {
 
 // sendInterrupted sends a stream, of which the capture gets the periods that it returns. The source changes its
 // participant every 27 frames, so that a composition has to seek.
-func sendInterrupted(e *encoder, interruption string) (periods []period) {
+func sendInterrupted(e *encoder, interruption string) (periods []frameRange) {
 	s, state := e.stream, live
 	send := func(from, to int) {
 		for i := from; i < to; i++ {
@@ -86,13 +86,13 @@ func sendInterrupted(e *encoder, interruption string) (periods []period) {
 	switch interruption { // without marker bits, the frame before an interruption is not known to be complete
 	case "loss":
 		e.sendDamaged(cut)
-		periods = []period{{from, cut - 1}, {cut + 1, end}}
+		periods = []frameRange{{from, cut - 1}, {cut + 1, end}}
 		send(cut+1, end)
 	case "pause":
-		periods = []period{{from, cut - 1}, {skip(cut, cut+15), end}}
+		periods = []frameRange{{from, cut - 1}, {skip(cut, cut+15), end}}
 		send(cut+15, end)
 	default:
-		periods = []period{{from, end}}
+		periods = []frameRange{{from, end}}
 		send(cut, end)
 	}
 	time.Sleep(second) // virtual time
