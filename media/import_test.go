@@ -14,7 +14,7 @@ func TestImports(t *testing.T) {
 	allowed := []string{"dragoman/bridge", "dragoman/media", "github.com/pion/", "golang.org/x/"}
 	pure := []string{"dragoman/bridge"}
 	rules := map[string][]string{
-		"forward": {"dragoman/media/h264"}, "h264": {}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {"dragoman/media/layer"}, "internal/oneway": {}, "hugepages": {"golang.org/x/sys/"},
+		"forward": {"dragoman/media/h264"}, "h264": {"github.com/bluenviron/mediacommon/"}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {"dragoman/media/layer"}, "internal/oneway": {}, "hugepages": {"golang.org/x/sys/"},
 		"recorder/capture/capturetest": {"github.com/thesyncim/gopus"},
 		"recorder/capture":             {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/", "github.com/pion/rtp", "github.com/thesyncim/gopus", "github.com/zaf/g711", "golang.org/x/sys/"},
 		"recorder/capture/label":       {"github.com/go-text/typesetting/", "golang.org/x/"},

@@ -46,6 +46,9 @@ func isRejection(err error) bool { return errors.As(err, &rejectionError{}) }
 // interpretExit evaluates the result of a run and the end of its error messages.
 func interpretExit(err error, messages string) (warnings, error) {
 	lower := strings.ToLower(messages)
+	if strings.Contains(lower, "missing reference picture") { // decoding has started at an H.264 recovery point
+		lower = strings.ReplaceAll(lower, "decode_slice_header error", "")
+	}
 	mentions := func(texts ...string) bool {
 		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(lower, text) })
 	}

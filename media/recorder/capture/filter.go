@@ -122,6 +122,9 @@ func (g *graph) addVideo(p piece, t shot) {
 	offset := p.from + p.duration(t.first) - t.video.start
 	g.args = append(g.args, p.seekArgs(t)...)
 	filters, scaler := fmt.Sprintf("setpts='st(0,PTS-(%s)/TB);if(N,ld(0),min(ld(0),0))',", seconds(offset+time.Second/time.Duration(2*g.rate))), "lanczos"
+	if skip := t.video.complete - t.video.start - frameDistance; skip > audioFrame {
+		filters = "trim=start=" + seconds(skip) + "," + filters
+	}
 	if !t.screen {
 		// Only the first frame of each time slot is scaled. Before the piece, few frames are needed, in case the camera
 		// stalls. A screen keeps all frames, because any of them may stay for minutes.
@@ -141,7 +144,7 @@ func (g *graph) addVideo(p piece, t shot) {
 
 // seekArgs returns the options of an input whose video is decoded from the key frame before a shot.
 func (p *piece) seekArgs(t shot) []string {
-	offset := p.from + p.duration(t.first) - t.video.start
+	offset := p.part.findSeekOffset(t.video, p.from+p.duration(t.first)-t.video.start)
 	args := []string{"-an", "-reinit_filter", "0", "-max_pixels", maxPixels}
 	if offset > 0 {
 		args = append(args, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(offset))

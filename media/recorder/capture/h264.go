@@ -33,16 +33,12 @@ func hasParameterSets(p *media.TimedPacket) bool {
 	if p.Codec != codecH264 {
 		return false
 	}
-	isSet := func(u h264.Unit) bool { return u.Type() == h264.TypeSPS || u.Type() == h264.TypePPS }
-	if _, _, ok := h264.Continuation(p.Payload); ok {
-		return isSet(h264.Unit{Header: p.Payload[1]})
-	}
 	for u := range h264.Units(p.Payload) {
-		if isSet(u) {
+		if u.Type() == h264.TypeSPS || u.Type() == h264.TypePPS {
 			return true
 		}
 	}
-	return false
+	return h264.IsSetFragment(p.Payload)
 }
 
 // receive reads the input, and releases the frames that wait for a successor if the sender is silent.

@@ -27,6 +27,7 @@ func TestGeneratedH264(t *testing.T) {
 		first, _ = strconv.Atoi(from)
 		last, _ = strconv.Atoi(to)
 	}
+	judged, sent := 0, 0
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s, interruption := h264test.Generate(t, uint64(seed)), []string{"none", "loss", "pause"}[seed%3]
@@ -38,9 +39,7 @@ func TestGeneratedH264(t *testing.T) {
 				key := p.from + slices.IndexFunc(s.Frames[p.from:], func(f h264test.Frame) bool { return f.Key }) // where a receiver starts
 				want = append(want, s.Decodable(t, key, p.to))
 			}
-			if n := len(slices.Concat(want...)); n < h264test.Length/4 {
-				t.Errorf("the judge decodes only %d frames", n)
-			}
+			judged, sent = judged+len(slices.Concat(want...)), sent+len(s.Frames)
 			x, _ := ReadIndex(dir)
 			if gaps := videoGaps(x); interruption == "loss" != (len(gaps) > 0) {
 				t.Errorf("gaps: %q", gaps)
@@ -48,6 +47,9 @@ func TestGeneratedH264(t *testing.T) {
 			checkCapturedH264(t, s, dir, x, slices.Concat(want...))
 			checkComposedH264(t, s, dir, want)
 		})
+	}
+	if sent > 5*h264test.Length && judged < sent/2 { // a single stream may need most of its frames to recover
+		t.Errorf("the judge decodes only %d of %d frames", judged, sent)
 	}
 }
 

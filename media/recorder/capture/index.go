@@ -38,7 +38,8 @@ const (
 	EventSource  = "source"  // added or changed: Source, Publication, Participant, Name, Screen, Audio, Video
 	EventRemove  = "remove"  // Source
 	EventFile    = "file"    // the source continues in a new file: Source, File, Audio, Video
-	EventSize    = "size"    // first frame of a file, or a new resolution: Source, Width, Height
+	EventSize    = "size"    // first frame of a file, or a new resolution: Source, Width, Height, DisplayWidth
+	EventPreroll = "preroll" // see prerollMeter: Source, File, Length
 	EventRate    = "rate"    // the frame rate of a screen: Source, Rate
 	EventLevels  = "levels"  // Source, Levels
 	EventGap     = "gap"     // Source, Track, Length, Reason
@@ -79,6 +80,8 @@ type Event struct {
 	Levels      []byte               `json:"levels,omitzero"`     // see levelMeter
 	Cause       recording.Cause      `json:"cause,omitzero"`
 	Ongoing     bool                 `json:"ongoing,omitzero"` // a later event with the same time, source and track replaces this one
+
+	DisplayWidth int `json:"display_width,omitzero"` // Width in square pixels, if it differs
 }
 
 func (e *Event) at() time.Duration { return time.Duration(e.Millis) * time.Millisecond }

@@ -26,6 +26,8 @@ type video struct {
 	file   string
 	start  time.Duration // of the file
 	aspect int           // width per 100 of height
+	// complete is the time of the first complete frame. Earlier ones only serve the recovery of H.264.
+	complete time.Duration
 }
 
 // tile is a camera, a screen, or the placeholder of a participant without video.
@@ -47,6 +49,7 @@ type scene struct {
 type sourceState struct {
 	info  Event
 	video video
+	next  video // replaces video at its first complete frame
 }
 
 // stage replays an index.
@@ -107,7 +110,7 @@ func withoutShortTurns(events []Event) (kept []Event) {
 		if e.Type == EventSpeaker {
 			short, next = next-e.at() < minTurn, e.at()
 		}
-		if !short && e.Type != EventGap && e.Type != EventRate {
+		if !short && e.Type != EventGap && e.Type != EventRate && e.Type != EventPreroll {
 			kept = append(kept, e)
 		}
 	}
@@ -128,12 +131,17 @@ func (st *stage) apply(e *Event) {
 	case EventSource:
 		s.info, st.sources[e.Source] = *e, s
 	case EventFile: // it may start just before its source
-		if s.video = (video{}); st.files[e.File] && e.Video != "" {
-			s.video = video{source: e.Source, file: e.File, start: e.at()}
+		s.next = video{source: e.Source, file: e.File, start: e.at()}
+		if !st.files[e.File] || e.Video == "" {
+			s.video, s.next = video{}, video{}
 		}
 		st.sources[e.Source] = s
 	case EventSize:
-		s.video.aspect = max(1, (100*e.Width+e.Height/2)/max(e.Height, 1))
+		if s.video.file != s.next.file {
+			s.video = s.next
+			s.video.complete = e.at()
+		}
+		s.video.aspect = max(1, (100*cmp.Or(e.DisplayWidth, e.Width)+e.Height/2)/max(e.Height, 1))
 	}
 }
 

@@ -39,8 +39,9 @@ type mediaFile struct {
 	start           time.Duration
 	audioEnd        time.Duration
 	concealed       int           // packets since the last real one
-	size, notedSize [2]int        // width and height
+	size, notedSize [3]int        // width, height and display width
 	nextNote        time.Duration // of a size
+	preroll         prerollMeter
 }
 
 // source writes the tracks of one publication to a file. It starts another file when a track appears that the file
@@ -140,6 +141,7 @@ func (s *source) writeUntil(horizon time.Duration) {
 	s.video.frames = slices.Delete(s.video.frames, 0, len(s.video.frames)-len(video))
 	if s.file != nil {
 		s.file.fillAudio(horizon)
+		s.notePreroll(horizon)
 	}
 }
 
@@ -171,7 +173,7 @@ func (f *mediaFile) writeAudio(p audioPacket) {
 }
 
 func (s *source) writeVideo(v *frame) {
-	if s.file == nil || s.file.codec != v.codec || s.file.hasAudio != s.hasAudio {
+	if s.file == nil || s.file.codec != v.codec || s.file.hasAudio != s.hasAudio || s.needsNewDecoder(v) {
 		if v.key {
 			s.openFile(v.at, v)
 		} else if s.video.keyAt < v.at {
@@ -183,15 +185,13 @@ func (s *source) writeVideo(v *frame) {
 		return
 	}
 	if v.key {
-		f.size = [2]int{v.width, v.height}
+		f.size = [3]int{v.width, v.height, v.displayWidth}
 	}
-	if f.size == [2]int{} { // the file was opened for a later key frame
+	if f.size == [3]int{} { // the file was opened for a later key frame
 		return
 	}
-	if f.size != f.notedSize && v.at >= f.nextNote {
-		f.notedSize, f.nextNote = f.size, v.at+noteInterval
-		s.session.note(v.at, Event{Type: EventSize, Source: s.number, Width: f.size[0], Height: f.size[1]})
-	}
+	s.noteSize(v)
+	s.meterFrame(v)
 	if s.info.Kind == bridge.Screen {
 		s.countFrame(v.at)
 	}
@@ -217,6 +217,7 @@ func (s *source) openFile(at time.Duration, key *frame) {
 	if s.files == maxFiles {
 		return
 	}
+	s.notePreroll(at)
 	s.closeFile()
 	s.files++
 	at = at.Truncate(audioFrame)

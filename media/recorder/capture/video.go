@@ -116,6 +116,7 @@ func (v *videoTrack) endUnmarkedFrame(at time.Duration) {
 
 // interrupt skips frames until the next key frame.
 func (v *videoTrack) interrupt(at time.Duration, reason error) {
+	v.noteFault(reason)
 	if v.decodable && reason != nil && v.gap == nil {
 		v.gapFrom, v.gap = max(at, v.last), reason
 	}

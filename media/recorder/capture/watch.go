@@ -78,7 +78,7 @@ func (s *source) watchTracks(now time.Duration) {
 		}
 	}
 	for i := range s.video.frames {
-		if f := &s.video.frames[i]; f.at > video.last && s.canStore(video, f.codec) {
+		if f := &s.video.frames[i]; f.at > video.last && !f.incomplete && s.canStore(video, f.codec) {
 			video.addMedia(f.at, now, steadyCamera)
 		}
 	}
