@@ -35,6 +35,9 @@ type flowConfig struct {
 	demand   *broadcast       // signalled when subscriptions change
 	overload *overload        // may be nil
 	relay    *Relay           // set only for a relay and its shards
+	// rateWarning is called with recvMu held. If it is nil, audio timestamps are not corrected, because another node or
+	// a transcoder has done that.
+	rateWarning func(expected, measured int)
 
 	// Set only for a client's connection.
 	client      bool

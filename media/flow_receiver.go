@@ -24,6 +24,7 @@ type receiver struct {
 	route     atomic.Pointer[route] // nil while the client does not send on this m-line
 	layers    atomic.Pointer[[]*stream]
 	announced atomic.Bool // PeerTrack was emitted for the current claim
+	encrypted atomic.Bool // the publication is end-to-end encrypted
 	fir       atomic.Uint32
 
 	spareBitrate atomic.Int64 // the limit while the source is a spare, in bit/s
@@ -57,6 +58,7 @@ func newReceiver(f *flow, kind webrtc.RTPCodecType) *receiver {
 // attach makes the receiver the source of a publication's track.
 func (in *receiver) attach(pub *publication, now int64) {
 	track := pub.tracks[trackOf(in.kind)]
+	in.encrypted.Store(pub.id.Encrypted())
 	in.mu.Lock()
 	again := in.pub == pub.id
 	if in.pub = pub.id; !again {
@@ -203,7 +205,7 @@ func (in *receiver) layer(r *route, rid string, ssrc uint32, format int, now int
 	f := &codec.Formats[format]
 	s := &stream{Layer: in.source.Add(forward.Spec{
 		RID: rid, Codec: f.Codec, Format: format, Rate: f.Rate, SSRC: ssrc, Repair: r.nack[format], Due: &in.flow.due,
-		Silence: silences[f.Name], Spreader: in.flow.spreader,
+		Silence: silences[f.Name], Retiming: in.retiming(f), Spreader: in.flow.spreader,
 	})}
 	if e := r.early; e.at != 0 && e.ssrc == ssrc {
 		s.SenderReport(e.ntp, e.ts, e.at)

@@ -53,6 +53,7 @@ type InletStream struct {
 func newInlet(e *shared, id bridge.PublicationID, key func(rid string), onClose func(*Inlet)) (*Inlet, error) {
 	in := &Inlet{engine: e, key: key, onClose: onClose, done: make(chan struct{}), streams: map[uint32]*InletStream{}}
 	e.initServerFlow(&in.flow, in)
+	in.flow.rateWarning = newRateWarning(e.log.With("publication", id))
 	var err error
 	if in.feed, err = newFeed(&in.flow, &e.pubs, id, (*publication).fed); err != nil {
 		return nil, err

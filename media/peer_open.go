@@ -31,6 +31,7 @@ func newPeer(e *shared, cfg bridge.PeerConfig, onClose func(*peer)) (*peer, erro
 	fc := flowConfig{
 		timebase: e.timebase, owner: p, ssrc: rand.Uint32(), events: p.events, demand: &e.demand, spreader: e.port, overload: &e.overload,
 		client: true, peerID: cfg.ID, detectMute: cfg.DetectMute, checkAudio: p.checkAudio, switches: cfg.Mix || cfg.SwitchVideo,
+		rateWarning: newRateWarning(p.log),
 	}
 	switch {
 	case cfg.SwitchVideo: // see sendPlaceholder

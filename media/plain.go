@@ -68,6 +68,7 @@ func newPlainPeer(e *shared, cfg bridge.PeerConfig, onClose func(*plainPeer)) (*
 		p.conn.Send(c, f.Payload, skipped)
 	})
 	p.input.transcoder.OnKey = func(key byte) { p.conn.ReceiveTone(key, time.Now()) }
+	p.input.transcoder.OnWrongRate = newRateWarning(p.log)
 	var err error
 	if p.conn, err = plain.Open(&e.ports, options, &p.input); err != nil {
 		return nil, err

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dragoman/media/internal/retime"
 )
 
 // Spec holds the fixed properties of a layer.
@@ -17,6 +19,7 @@ type Spec struct {
 	Due    *Due // marked when Tick has something to do
 
 	Silence  Silence  // of an audio codec
+	Retiming Retiming // likewise
 	Spreader Spreader // for a fan-out to many subscriptions; may be nil
 }
 
@@ -74,6 +77,8 @@ type Layer struct {
 	starved  int      // intervals in a row
 	still    []packet // copy of the key frame, shared by all stills; nil: none
 
+	corrector *retime.Corrector // nil without Spec.Retiming
+
 	measured struct {
 		at, times int64
 		bytes     uint64
@@ -117,6 +122,7 @@ func newLayer(s *Source, spec Spec) *Layer {
 	l.ring.init(l.usualRingSize())
 	l.line = timeline{clock: s.clock, rate: int64(spec.Rate)}
 	l.downs.Store(&[]*Down{})
+	l.resetCorrector()
 	return l
 }
 
@@ -172,6 +178,7 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 			return nil, false
 		}
 		l.begun = false
+		l.resetCorrector()
 		seq = l.unwrap(h.Seq)
 	}
 	l.stale = 0
@@ -181,13 +188,14 @@ func (l *Layer) accept(h *Header, a Arrival) (p *packet, fresh bool) {
 	}
 	fresh = l.recordArrival(a.At)
 	newest := !l.begun || seq > l.high
-	l.trackSequence(seq, h, a, newest)
+	ts := l.correctTimestamp(h, a.At)
+	l.trackSequence(seq, ts, a, newest)
 	if newest && l.Codec == Sound && len(h.Payload) > 0 {
-		l.timing.addPacket(h.TS, a.At, &l.line)
+		l.timing.addPacket(ts, a.At, &l.line)
 	}
 	p = l.ring.put(seq, h.Payload, a.At)
 	p.sent = SendTime(a.At)
-	p.ts, p.marker, p.pad = h.TS, h.Marker, h.Padding
+	p.ts, p.marker, p.pad = ts, h.Marker, h.Padding
 	p.level, p.heard, p.late = a.Level, a.HasLevel, !newest
 	l.inspect(p, newest)
 	l.followH264(p)
@@ -246,7 +254,7 @@ func (l *Layer) unwrap(seq uint16) uint64 {
 }
 
 // trackSequence records gaps and late packets.
-func (l *Layer) trackSequence(seq uint64, h *Header, a Arrival, newest bool) {
+func (l *Layer) trackSequence(seq uint64, ts uint32, a Arrival, newest bool) {
 	switch {
 	case !l.begun:
 		l.begun, l.missing.n = true, 0
@@ -277,8 +285,8 @@ func (l *Layer) trackSequence(seq uint64, h *Header, a Arrival, newest bool) {
 	}
 	l.counts.countNewest(seq-l.high, a.restored)
 	l.high = seq
-	l.line.packet(h.TS, a.At)
-	l.counts.updateJitter(a.At, h.TS, l.line.rate)
+	l.line.packet(ts, a.At)
+	l.counts.updateJitter(a.At, ts, l.line.rate)
 }
 
 // WantKey requests a key frame. Requests from all subscribers are limited to two a second; an early one is
@@ -347,8 +355,7 @@ func (l *Layer) SenderReport(ntp uint64, ts uint32, now int64) {
 	at := l.source.clock.observe(ntp, now)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.line.report(ts, at)
-	l.timing.addReport(l.source.clock.toLocal(at), now)
+	l.useReport(ts, at, now)
 	l.counts.lastReport, l.counts.reportAt = uint32(ntp>>16), now
 }
 

@@ -77,6 +77,9 @@ func (c Codec) duration(payload []byte) int64 {
 	return 0
 }
 
+// Length returns the duration of a payload in units of the codec's RTP timestamps, or 0 if it is invalid.
+func (c Codec) Length(payload []byte) int { return int(c.duration(payload) / c.ticksPerUnit()) }
+
 // decoder decodes one stream. Both methods fill all of pcm.
 type decoder interface {
 	decode(payload []byte, pcm []float32) error

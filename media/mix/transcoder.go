@@ -3,6 +3,8 @@ package mix
 import (
 	"slices"
 	"time"
+
+	"dragoman/media/internal/retime"
 )
 
 const (
@@ -31,13 +33,15 @@ const (
 
 // Transcoder turns a telephone's RTP into one Opus stream with audio levels, which every client can receive. G.711
 // and G.722 of any packet time are encoded into frames of 20 ms; Opus passes unchanged. Sequence numbers and timestamps
-// stay continuous when the sender changes its SSRC, codec or clock. A packet is delayed only while its predecessor
-// is missing. It is not safe for concurrent use.
+// stay continuous when the sender changes its SSRC, codec or clock, and package retime corrects their errors. A packet is
+// delayed only while its predecessor is missing. It is not safe for concurrent use.
 type Transcoder struct {
 	// Write receives each Opus packet. It must not retain the payload.
 	Write func(Packet)
 	// OnKey receives each DTMF key that is a tone in the audio. It may be nil.
 	OnKey func(key byte)
+	// OnWrongRate receives both clock rates, in Hz, when the timestamps are found to run at a wrong one. It may be nil.
+	OnWrongRate func(expected, measured int)
 	// Muted saves the work of encoding: packets carry silence, and still have the real level.
 	Muted bool
 
@@ -51,6 +55,7 @@ type Transcoder struct {
 	credit   int64
 	creditAt time.Time
 
+	timing  inputTiming
 	held    []heldPacket // by sequence number
 	tones   toneDetector
 	scale   int // the sample rate of pcm and encoder, in units of 8 kHz
@@ -70,7 +75,29 @@ func (t *Transcoder) Push(p Packet, ssrc uint32, now time.Time) bool {
 		return false
 	}
 	t.tones.onKey = t.OnKey
+	p.Timestamp = t.correctTimestamp(p, ssrc, now)
 	return t.reorder(p, ssrc, now)
+}
+
+// inputTiming is the timestamp correction of the current SSRC and codec.
+type inputTiming struct {
+	corrector *retime.Corrector
+	ssrc      uint32
+	codec     Codec
+	since     time.Time
+}
+
+func (t *Transcoder) correctTimestamp(p Packet, ssrc uint32, now time.Time) uint32 {
+	in := &t.timing
+	if in.corrector == nil || ssrc != in.ssrc || p.Codec != in.codec {
+		rate := int(clockRate / p.Codec.ticksPerUnit())
+		*in = inputTiming{ssrc: ssrc, codec: p.Codec, since: now, corrector: retime.New(rate, func(measured int) {
+			if t.OnWrongRate != nil {
+				t.OnWrongRate(rate, measured)
+			}
+		})}
+	}
+	return in.corrector.Correct(retime.Packet{Seq: p.Seq, Timestamp: p.Timestamp, Length: p.Codec.Length(p.Payload), Arrived: now.Sub(in.since)})
 }
 
 // startOf returns a packet's place on the output's timeline.
