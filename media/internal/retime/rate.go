@@ -83,7 +83,7 @@ func (m *rateMeter) evaluateRun() {
 		if r.content >= min(m.evidence, maxEvidence*m.millisecond) {
 			m.acceptWrongRate()
 		}
-	case math.Abs(r.arrival-r.stamps) < divergence/3 && divergence < r.content/2:
+	case math.Abs(r.arrival-r.stamps) < divergence/3 && r.stamps < 1.5*r.content: // more is silence suppression
 		m.scale, m.literal = 1, true
 	}
 }

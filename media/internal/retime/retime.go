@@ -124,6 +124,7 @@ func (c *Corrector) absorbError(gap float64) float64 {
 	if isError || gap < 0 && -gap < maxTolerance*c.millisecond { // audio cannot overlap, so that is never a pause
 		c.jitter += (math.Abs(gap) - c.jitter) / jitterWeight
 	}
+	hasAdvanced := gap-c.residue > -float64(c.last.Length)
 	c.residue = 0
 	switch {
 	case c.rate.literal:
@@ -133,6 +134,8 @@ func (c *Corrector) absorbError(gap float64) float64 {
 		return 0
 	case gap > 0:
 		return c.roundToGrid(gap)
+	case hasAdvanced: // but too slowly
+		return 0
 	}
 	return gap
 }

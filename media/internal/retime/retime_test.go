@@ -123,16 +123,21 @@ func TestCoarseClocks(t *testing.T) {
 	}
 }
 
-// A sender that encodes 44.1 kHz as 48 kHz has too little audio for its time. Closing the gaps would delay nothing, but
+// A sender that encodes 44.1 kHz as 48 kHz has too little audio for its time. Closing the gaps would
 // move the audio ever further from its video.
 func TestContentOffItsPaceKeepsItsTimestamps(t *testing.T) {
-	for _, step := range []float64{21.75, 18.375} {
+	for _, step := range []float64{21.75, 18.375, 5} {
 		s := start().add(5000, 20, step, step)
 		all, warnings := s.correct()
 		if expectSteps(t, all, 4800, step); warnings != nil {
 			t.Errorf("warnings %v", warnings)
 		}
 	}
+}
+
+func TestSlowTimestampsAreCorrectedFromTheStart(t *testing.T) {
+	all, _ := start().add(100, 20, 10.0/3, 20).correct()
+	expectSteps(t, all, len(all), 20)
 }
 
 func TestRateChangesWithinAStream(t *testing.T) {

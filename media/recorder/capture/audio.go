@@ -53,6 +53,7 @@ type audioTrack struct {
 	codec   string         // of the encoder's input
 	g722    *mix.G722Coder
 	pcm     []int16 // samples that do not yet fill a frame
+	pcmEnd  uint32  // the timestamp that follows them
 }
 
 func newAudioTrack(onGap gapFunc) *audioTrack {
@@ -147,9 +148,10 @@ func (a *audioTrack) transcode(p packet) (err error) {
 		}
 		a.encoder, a.codec, a.g722, a.pcm = e, p.codec, mix.NewG722Coder(), nil
 	}
-	if p.restart || p.gap != nil {
+	if p.restart || p.gap != nil && p.ts != a.pcmEnd { // telephone events leave a gap only in the sequence numbers
 		a.pcm = nil
 	}
+	a.pcmEnd = p.ts + uint32(len(p.payload))
 	p.ts -= uint32(len(a.pcm) / scale)
 	p.at -= rtpDuration(uint32(len(a.pcm)/scale), p.rate)
 	a.appendSamples(p)

@@ -41,7 +41,7 @@ func (s Sender) Compare(got, exact Result) error {
 	switch {
 	case got.Blocks < 250 || got.Unclean > exact.Unclean+blocks || !s.Pauses && !s.Losses && got.Unclean > got.Blocks/50:
 		return fmt.Errorf("%d of %d blocks are not clean; with exact timestamps, %d", got.Unclean, got.Blocks, exact.Unclean)
-	case s.Pauses && (got.Silence-exact.Silence).Abs() > slack+30*ms:
+	case s.Pauses && (got.Silence-exact.Silence).Abs() > slack+50*ms:
 		return fmt.Errorf("the pauses last %v; with exact timestamps, %v", got.Silence, exact.Silence)
 	case (got.End - exact.End).Abs() > slack+20*ms:
 		return fmt.Errorf("the tone ends at %v; with exact timestamps, at %v", got.End, exact.End)
