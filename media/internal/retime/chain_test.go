@@ -123,7 +123,8 @@ func TestMixIsClean(t *testing.T) {
 	}
 }
 
-// A subscriber gets sender reports that fit the corrected timestamps. Only matching reports show the encoder's latency.
+// A subscriber gets sender reports that fit the corrected timestamps. Only matching reports show the encoder's latency,
+// and not those of a much too slow clock.
 func TestOutgoingReportsFollowCorrectedTimestamps(t *testing.T) {
 	const latency = 200 * ms
 	for _, rate := range []float64{1, 1.0 / 6, 1.02, 2} {
@@ -138,7 +139,7 @@ func TestOutgoingReportsFollowCorrectedTimestamps(t *testing.T) {
 				c.write = func(p *forward.Packet) { last = p.TS }
 				c.send(s, packets)
 				want := time.Duration(0)
-				if reports == retimetest.MatchingReports || reports == retimetest.NominalReports && rate == 1 {
+				if reports == retimetest.MatchingReports && rate >= 1 || reports == retimetest.NominalReports && rate == 1 {
 					want = latency
 				}
 				ts, _, _, ok := c.down.Report(c.now())

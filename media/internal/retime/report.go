@@ -9,6 +9,10 @@ import (
 // distance is added.
 const maxReportError = 10
 
+// maxReportScale bounds the wrong rates whose reports count. Many senders extrapolate from their last packet at the right
+// rate, and a larger scale magnifies that error to several packets.
+const maxReportScale = 1.5
+
 // reportCheck finds out whether the sender reports of a stream with a wrong rate follow its timestamps. Many senders
 // compute them from the right rate.
 type reportCheck struct {
@@ -31,7 +35,7 @@ func (c *Corrector) CorrectReport(timestamp uint32, sent time.Duration) (correct
 		return timestamp, true
 	case !c.HasWrongRate():
 		return c.afterLast(c.gapBefore(timestamp)), true
-	case !was.known:
+	case !was.known || c.rate.scale > maxReportScale:
 		return 0, false
 	}
 	advance, elapsed := float64(int32(timestamp-was.timestamp)), c.units(sent-was.sent)

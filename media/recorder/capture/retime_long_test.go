@@ -19,6 +19,10 @@ import (
 
 var audioSeeds = flag.Uint64("audio-seeds", 16, "the number of generated audio senders")
 
+// catchUpFrames is the number of frames that a capture drops or inserts, one at a time, for the 150 ms in which a wrong
+// rate is not known yet.
+const catchUpFrames = 8
+
 // sendGenerated sends a generated stream through a layer, and a call through a transcoder before that.
 func (p *publisher) sendGenerated(s retimetest.Sender, packets []retimetest.Packet, isCall bool) {
 	spec := forward.Spec{Codec: forward.Sound, Rate: opusRate}
@@ -75,7 +79,7 @@ func TestFaultyTimestampsAreRecordedClean(t *testing.T) {
 				s.Codec = mix.PCMU
 			}
 			packets, right := s.Generate(t), s
-			if right.Rate = 1; s.HasWrongRate() && s.Reports == retimetest.NominalReports {
+			if right.Rate = 1; s.HasWrongRate() && s.Reports == retimetest.NominalReports || s.Rate <= 0.5 {
 				right.Reports = retimetest.NoReports
 			}
 			got := recordGenerated(t, s, packets, isCall)
@@ -85,6 +89,9 @@ func TestFaultyTimestampsAreRecordedClean(t *testing.T) {
 			}
 			exact[0].End = got[0].End // the captured file starts with its first packet
 			for i, name := range []string{"captured file", "final mix"} {
+				if s.HasWrongRate() {
+					got[i].Unclean -= catchUpFrames
+				}
 				if err := s.Compare(got[i], exact[i]); err != nil {
 					t.Errorf("%v, call %v, %s: %v", s, isCall, name, err)
 				}
