@@ -14,12 +14,14 @@ func TestImports(t *testing.T) {
 	allowed := []string{"dragoman/bridge", "dragoman/media", "github.com/pion/", "golang.org/x/"}
 	pure := []string{"dragoman/bridge"}
 	rules := map[string][]string{
-		"forward": {"dragoman/media/h264"}, "h264": {"github.com/bluenviron/mediacommon/"}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {"dragoman/media/layer"}, "internal/oneway": {}, "hugepages": {"golang.org/x/sys/"},
+		"forward": {"dragoman/media/h264", "dragoman/media/internal/retime"}, "h264": {"github.com/bluenviron/mediacommon/"}, "srtp": {}, "level": pure, "sdp": pure, "layer": pure, "estimate": {"dragoman/media/layer"}, "internal/oneway": {}, "hugepages": {"golang.org/x/sys/"},
 		"recorder/capture/capturetest": {"github.com/thesyncim/gopus"},
 		"recorder/capture":             {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/", "github.com/pion/rtp", "github.com/thesyncim/gopus", "github.com/zaf/g711", "golang.org/x/sys/"},
 		"recorder/capture/label":       {"github.com/go-text/typesetting/", "golang.org/x/"},
 		"internal/plain":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/internal/oneway", "dragoman/media/mix", "dragoman/media/port", "dragoman/media/sdp", "dragoman/media/srtp", "github.com/pion/rtcp"},
-		"mix":                          {"github.com/thesyncim/gopus", "github.com/zaf/g711"},
+		"internal/retime":              {},
+		"internal/retime/retimetest":   {"dragoman/media/mix", "github.com/thesyncim/gopus", "github.com/zaf/g711"},
+		"mix":                          {"dragoman/media/internal/retime", "github.com/thesyncim/gopus", "github.com/zaf/g711"},
 		"recorder":                     {"dragoman/bridge", "dragoman/media", "github.com/minio/minio-go/v7"},
 		"internal/codec":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/sdp", "github.com/pion/"},
 		"mediatest":                    {"dragoman/e2e/testkit/leaks", "dragoman/media/synth", "github.com/pion/", "go.uber.org/goleak"},

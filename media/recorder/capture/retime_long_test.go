@@ -19,9 +19,9 @@ import (
 
 var audioSeeds = flag.Uint64("audio-seeds", 16, "the number of generated audio senders")
 
-// catchUpFrames is the number of frames that a capture drops or inserts, one at a time, for the 150 ms in which a wrong
-// rate is not known yet.
-const catchUpFrames = 8
+// catchUpBlocks is the number of blocks in which a capture may drop or insert a frame, to make up for the time in which
+// a wrong rate was not known yet.
+const catchUpBlocks = 10
 
 // sendGenerated sends a generated stream through a layer, and a call through a transcoder before that.
 func (p *publisher) sendGenerated(s retimetest.Sender, packets []retimetest.Packet, isCall bool) {
@@ -90,7 +90,7 @@ func TestFaultyTimestampsAreRecordedClean(t *testing.T) {
 			exact[0].End = got[0].End // the captured file starts with its first packet
 			for i, name := range []string{"captured file", "final mix"} {
 				if s.HasWrongRate() {
-					got[i].Unclean -= catchUpFrames
+					got[i].Unclean -= catchUpBlocks
 				}
 				if err := s.Compare(got[i], exact[i]); err != nil {
 					t.Errorf("%v, call %v, %s: %v", s, isCall, name, err)
