@@ -20,6 +20,7 @@ type simSender struct {
 	noise      float64 // relative variation of a frame's size
 	keySize    int     // in frames
 	simulcast  bool    // it adds layers with a third and a tenth of the bitrate
+	lowScale   float64 // replaces those by one layer with this fraction of the bitrate
 	temporal   bool    // each layer has three temporal layers
 }
 
@@ -88,6 +89,9 @@ func (s *simulation) addCamera(sender simSender) *simCamera {
 	rids, scales := []string{""}, []float64{1}
 	if sender.simulcast {
 		rids, scales = []string{"q", "h", "f"}, []float64{0.1, 1.0 / 3, 1}
+	}
+	if sender.lowScale > 0 {
+		rids, scales = []string{"q", "h"}, []float64{sender.lowScale, 1}
 	}
 	first := now + s.random.Int64N(int64(time.Second/simFPS))
 	for i, rid := range rids {

@@ -26,6 +26,7 @@ type simLine struct {
 	stall     time.Duration // how long packets are occasionally held, as by a busy client
 	burst     time.Duration // how long all packets are occasionally lost
 	loss      float64       // fraction lost at random
+	lossRun   float64       // the mean number of those losses in a row; 0: they are independent
 
 	policed bool // the line drops what exceeds its rate and a burst of the queue's length, and delays nothing
 
@@ -46,7 +47,8 @@ type simLink struct {
 	glides             []float64 // a random fraction of glide for each simGlideTime
 	stallEnd, burstEnd int64
 	longerRoute        time.Duration // added to the delay towards the client
-	dropoutEnd         int64         // unlike a burst, a dropout also loses the feedback
+	isInLossRun        bool
+	dropoutEnd         int64 // unlike a burst, a dropout also loses the feedback
 
 	downloads  []*simDownload
 	acks       []simACK
@@ -102,7 +104,14 @@ func (l *simLink) propagate(left int64) int64 {
 }
 
 func (l *simLink) loses(now int64) bool {
-	return l.sim.random.Float64() < l.loss || now < max(l.burstEnd, l.dropoutEnd)
+	chance := l.loss
+	if l.lossRun > 0 && l.isInLossRun { // the Gilbert model
+		chance = 1 - 1/l.lossRun
+	} else if l.lossRun > 0 {
+		chance /= l.lossRun * (1 - l.loss)
+	}
+	l.isInLossRun = l.sim.random.Float64() < chance
+	return l.isInLossRun || now < max(l.burstEnd, l.dropoutEnd)
 }
 
 func (l *simLink) isEventDue() bool { return l.sim.random.Int64N(int64(simEventGap/simStep)) == 0 }

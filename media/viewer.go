@@ -38,6 +38,7 @@ type viewer struct {
 	mu      sync.Mutex // guards the fields below; taken before the mu of the peers
 	peers   []*peer
 	speaker *publication
+	red     redundancyBudget
 	probes  int                   // the connections take turns
 	lines   []*line               // scratch: the lines that carry a track
 	subs    []*layer.Subscription // scratch: their subscriptions
@@ -117,7 +118,7 @@ func (v *viewer) divideBudget(now int64) {
 	state := v.readLine(now)
 	budget := state.Budget
 	budget.Ceiling = v.ceiling()
-	audioRate := v.budgetAudio(budget.Estimate, state.Congested, now)
+	audioRate := v.budgetAudio(state, now)
 	overloaded := v.engine.overload.limitBudget(&budget, v.subs, audioRate)
 	layer.Allocate(at, budget, v.subs)
 	repairLimit := 0
@@ -139,8 +140,14 @@ func (v *viewer) divideBudget(now int64) {
 	v.estimator.SetSound(audioRate)
 	wanted := layer.Wanted(budget, v.subs)
 	v.site.recordAllocation(v.subs, budget.Estimate, wanted)
-	if !overloaded && !layer.IsDraining(budget, v.subs) {
-		v.startProbe(wanted, now)
+	switch awaited := layer.Awaited(v.subs); {
+	case overloaded || layer.IsDraining(budget, v.subs):
+	case wanted > 0:
+		v.startProbe((*estimate.Connection).Probe, wanted, now)
+	case awaited > 0:
+		v.startProbe((*estimate.Connection).Verify, awaited, now)
+	default:
+		v.probeForRedundancy(now)
 	}
 }
 
@@ -194,48 +201,21 @@ func (v *viewer) priorityOf(s *sendClaim) layer.Priority {
 	return layer.Camera
 }
 
-// budgetAudio decides on RED, adds its cost and that of the headers to the audio layers, and returns their sum in bit/s.
-// With RED, audio may take half of the estimate. On a congested line it may take a tenth, because less video prevents
-// the loss there.
-func (v *viewer) budgetAudio(bandwidth int, congested bool, now int64) (total int) {
-	payload := 0
-	for _, s := range v.subs {
-		if s.Audio && len(s.Layers) > 0 {
-			payload += s.Layers[0].Bitrate
-		}
-	}
-	limit := bandwidth / 2
-	if congested {
-		limit = bandwidth / 10
-	}
-	fits := bandwidth == 0 || forward.RedundantCost*payload <= limit
-	for _, l := range v.lines {
-		if snd := l.out; snd.sub.Audio && len(snd.sub.Layers) > 0 {
-			copies := snd.down.AllowRedundancy(fits && !snd.encrypted, now)
-			rate := &snd.sub.Layers[0].Bitrate
-			*rate = *rate*copies + min(*rate, audioHeaders)
-			total += *rate
-		}
-	}
-	return total
-}
-
-// startProbe tests the line for bps, in bit/s, if a probe is due. All locks are held.
-func (v *viewer) startProbe(bps int, now int64) {
-	if bps == 0 {
-		return
-	}
+// startProbe tests the line for bps, in bit/s, if a probe is due, and reports whether it was. All locks are held.
+func (v *viewer) startProbe(probe func(*estimate.Connection, time.Duration, int) bool, bps int, now int64) bool {
 	for i := range v.lines {
 		l := v.lines[(v.probes+i)%len(v.lines)]
 		f := l.out.flow
 		if l.kind != video || !l.out.up || !f.hasFeedback() {
 			continue
 		}
-		if f.capacity.connection.Probe(time.Duration(now), bps) {
+		started := probe(&f.capacity.connection, time.Duration(now), bps)
+		if started {
 			v.probes += i + 1
 			f.capacity.probing.Store(true)
 			f.due.Mark()
 		}
-		return
+		return started
 	}
+	return false
 }

@@ -102,7 +102,7 @@ func (c *Connection) Loss(now time.Duration, fraction uint8) {
 	sent := b.videoRate(now)
 	part := b.sum(func(o *Connection) float64 { return o.lost * o.videoRate(now) }) / max(sent, 1)
 	switch {
-	case b.losses.addSample(sent, part, true):
+	case b.losses.addSample(sent, b.sound, part, true):
 		b.markCertain(now)
 		b.decrease(now, b.sound+sent*(1-part/2))
 	case part < clean+2*b.losses.natural:
@@ -276,9 +276,27 @@ func (c *Connection) Probe(now time.Duration, bps int) bool {
 		step = probeRetryStep
 	}
 	goal := min(max(probeExcess*float64(bps), step*b.capacity), step*max(b.rate-b.sound, floor)+probeExcess*b.sound)
-	beside := c.videoRate(now)
+	c.beginProbe(now, goal)
+	return true
+}
+
+// Verify is Probe for a bitrate within the estimate, which says nothing about a line that has narrowed since it last carried that
+// much. A failure lowers the estimate.
+func (c *Connection) Verify(now time.Duration, bps int) bool {
+	b := c.line
+	b.applyProbe(now)
+	if b.rate == 0 || !b.numbered || b.isHeldByQueue(now) || !b.probe.isDue(now) || now-b.probe.from < verifyGap {
+		return false
+	}
+	c.beginProbe(now, float64(bps))
+	b.probe.verifies = true
+	return true
+}
+
+// beginProbe starts a probe that fills the line to goal, in bit/s.
+func (c *Connection) beginProbe(now time.Duration, goal float64) {
+	b, beside := c.line, c.videoRate(now)
 	other := b.sound + b.videoRate(now) - beside
 	b.prober = c
 	b.probe.begin(now, max(goal-other, beside+probeLeast), beside, other)
-	return true
 }

@@ -104,9 +104,13 @@ func (d *delays) updateLevel(now time.Duration) {
 		d.stepped = d.stepped && d.level == 0
 		d.level, d.levelAt = d.standing, now
 	}
-	if !d.stepped || !d.isConstant(now) {
-		return
+	if d.stepped && d.isConstant(now) {
+		d.adoptRoute(now)
 	}
+}
+
+// adoptRoute makes the standing delay the minimum.
+func (d *delays) adoptRoute(now time.Duration) {
 	base := min(d.shortest[0], d.shortest[1]) + d.standing
 	d.shortest, d.windowAt = [2]time.Duration{base, base}, now
 	d.queued -= d.standing
@@ -116,8 +120,13 @@ func (d *delays) updateLevel(now time.Duration) {
 // isConstant reports whether the delay neither grows nor drains, so that holding video back gains nothing.
 func (d *delays) isConstant(now time.Duration) bool { return now-d.levelAt > constantTime }
 
-// addLoss records a packet that was lost in the queue.
-func (d *delays) addLoss(now time.Duration) { d.hidden, d.levelAt, d.stepped = true, now, false }
+// addLoss records a packet that was lost while a queue is detected. A longer route may lose packets too, so a step stays one.
+func (d *delays) addLoss(now time.Duration) {
+	d.hidden = true
+	if !d.stepped {
+		d.levelAt = now
+	}
+}
 
 // startMeasurement resets the delivery rate measurement.
 func (d *delays) startMeasurement(arrived time.Duration) {

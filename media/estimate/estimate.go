@@ -1,6 +1,7 @@
 package estimate
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -109,7 +110,7 @@ func (b *Bandwidth) applyREMB(now time.Duration, remb float64, limit bool) {
 
 // applyLosses applies the loss in transport-wide feedback.
 func (b *Bandwidth) applyLosses(now time.Duration) {
-	sent, part := b.losses.evaluate(!b.queued.isQueued(now))
+	sent, part := b.losses.evaluate(b.sound, !b.queued.isQueued(now))
 	if b.losses.random {
 		b.randomAt = now
 	}
@@ -133,8 +134,12 @@ func (b *Bandwidth) applyLosses(now time.Duration) {
 
 // applyProbe applies the result of a finished probe.
 func (b *Bandwidth) applyProbe(now time.Duration) {
-	bps, good, over := b.probe.evaluate(now)
+	bps, good, over := b.probe.evaluate(now, b.losses.natural)
 	if !over {
+		return
+	}
+	if b.probe.verifies {
+		b.applyVerification(now, bps, good)
 		return
 	}
 	b.applyProbeOverflow()
@@ -153,6 +158,18 @@ func (b *Bandwidth) applyProbe(now time.Duration) {
 		b.rate, b.moved = bps, now
 	}
 }
+
+// applyVerification lowers the estimate to the result of a failed probe, but leaves room for the current video. A probe without a result
+// has overflowed the queue, or met random loss.
+func (b *Bandwidth) applyVerification(now time.Duration, bps float64, good bool) {
+	if good || b.probe.packets < probeFew {
+		return
+	}
+	b.rate = min(b.rate, max(cmp.Or(bps, b.rate/probeRetryStep), b.sound+maxUnprobedFactor*b.videoRate(now), floor))
+}
+
+// HasProbeFilledLine reports whether the last probe has built a queue.
+func (b *Bandwidth) HasProbeFilledLine() bool { return b.probe.addedDelay() >= queueing }
 
 // Padding returns how many bytes of padding are to be sent now. It is called every
 // 20 ms, and costs nothing while there is no probe.
@@ -210,6 +227,8 @@ type State struct {
 	Congested bool
 	// Lossy means that the path has high loss at any send rate, without queueing.
 	Lossy bool
+	// OnTrial means that the estimate is lowered for a few seconds, to find out whether that shortens a delay.
+	OnTrial bool
 }
 
 // State returns the current State.
@@ -229,6 +248,7 @@ func (b *Bandwidth) State(now time.Duration) State {
 		},
 		Congested: now-b.congestedAt < reportInterval && now-b.randomAt >= reportInterval,
 		Lossy:     b.losses.natural > lossy/2 && !b.queued.isQueued(b.reported),
+		OnTrial:   b.shared.state == onTrial && b.shared.isPresent(now),
 	}
 }
 

@@ -9,6 +9,8 @@ const (
 	sample     = 64                    // minimum number of packets in a loss sample
 	sampleTime = time.Second           // minimum duration of a sample, unless it has very many packets
 	eased      = 0.6                   // loss that persists at this fraction of the congested rate is not congestion
+	unchanged  = 0.6                   // loss that keeps this fraction of its height at an eased rate does not depend on the rate
+	maxNatural = 0.25                  // the highest loss that can count as rate-independent
 	severeLoss = 0.2                   // more loss than this needs no second sample
 	shortQueue = 25 * time.Millisecond // a shaper may drop packets at this delay, before a queue counts as congestion
 	chance     = 0.1                   // probability below which loss and delay are taken to be related
@@ -32,7 +34,11 @@ type past struct {
 	cutFrom float64 // highest send rate of the congested samples, in bit/s
 	drops   int     // consecutive samples that lost packets in a queue; see isLossInQueue
 	random  bool    // it lost several outside one
-	natural float64 // rate-independent loss, as on a radio link; at most lossy
+	natural float64 // rate-independent loss, as on a radio link
+
+	// A sample with high loss, and how many in a row have had similar loss at a much lower rate; see compareLoss.
+	highRate, highPart float64
+	similar            int
 
 	minTime time.Duration // of a sample with very many packets
 }
@@ -55,7 +61,7 @@ func (l *losses) add(left time.Duration, size int, received, delayed bool) {
 
 // evaluate returns the send rate in bit/s and the fraction lost if there is congestion. Otherwise sent is 0 and
 // part is the recent loss. calm means that no queue is detected.
-func (l *losses) evaluate(calm bool) (sent, part float64) {
+func (l *losses) evaluate(sound float64, calm bool) (sent, part float64) {
 	passed := l.left.last - l.left.first
 	enough := l.counted >= sample && passed >= sampleTime || l.counted >= 4*sample && passed >= l.minTime
 	if !enough {
@@ -68,7 +74,7 @@ func (l *losses) evaluate(calm bool) (sent, part float64) {
 	}
 	l.random = l.lost-l.lostDelayed >= max(2, l.lost/3)
 	*l = losses{past: l.past}
-	if l.addSample(sent, part, calm) || l.isShaped() {
+	if l.addSample(sent, sound, part, calm) || l.isShaped() {
 		return sent, part
 	}
 	return 0, part
@@ -97,7 +103,7 @@ func (l *past) lastingPart() float64 { return min(l.part, l.before) }
 func (l *past) isShaped() bool { return l.drops > 2 || l.drops > 1 && l.minTime > 0 }
 
 // addSample records the fraction lost at a send rate, and reports whether it is congestion.
-func (l *past) addSample(sent, part float64, calm bool) bool {
+func (l *past) addSample(sent, sound, part float64, calm bool) bool {
 	before := l.part
 	l.before = before
 	wasEased := l.eased
@@ -108,9 +114,30 @@ func (l *past) addSample(sent, part float64, calm bool) bool {
 	case l.eased && wasEased:
 		l.natural = max(l.natural, min(both, lossy))
 	}
+	l.compareLoss(sent + sound)
 	if part > severeLoss+l.natural || min(part, before) > lossy+l.natural {
 		l.cutFrom = max(l.cutFrom, sent)
 		return true
 	}
 	return false
+}
+
+// compareLoss recognizes rate-independent loss that exceeds lossy, or that comes with a higher delay. A bottleneck's loss would fall
+// steeply with the rate, which includes the audio.
+func (l *past) compareLoss(rate float64) {
+	switch {
+	case max(l.part, l.before) < clean:
+		l.highRate, l.highPart, l.similar = 0, 0, 0
+	case l.part <= losing:
+		l.similar = 0
+	case l.part > overflowLoss+l.natural || rate >= l.highRate || max(l.part, l.before) < unchanged*l.highPart:
+		l.highRate, l.highPart, l.similar = rate, l.part, 0
+	case rate >= nearCapacity*l.highRate*(1-l.highPart) || l.part < unchanged*l.highPart:
+		l.similar = 0
+	default:
+		l.similar++
+	}
+	if l.similar >= 2 {
+		l.natural = max(l.natural, min(l.lastingPart(), maxNatural))
+	}
 }

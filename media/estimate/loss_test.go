@@ -24,7 +24,7 @@ func TestShortQueueIsDistinguishedFromRandomLoss(t *testing.T) {
 		for n := 1; n <= 5 && got == 0; n++ {
 			l.counted, l.delayed, l.lost, l.lostDelayed = c.packets, c.delayed, c.lost, c.lostDelayed
 			l.bytes, l.left = 1000*c.packets, span{last: time.Second}
-			if sent, _ := l.evaluate(true); sent > 0 {
+			if sent, _ := l.evaluate(0, true); sent > 0 {
 				got = n
 			}
 		}

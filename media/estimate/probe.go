@@ -7,6 +7,7 @@ const (
 	probeAnswer    = time.Second           // timeout for feedback on a probe
 	probeFirst     = 2 * time.Second       // wait after a decrease or a failed probe
 	probeRarest    = 4 * time.Second       // that wait doubles up to this limit, so recovery still takes only seconds
+	verifyGap      = 2 * time.Second       // between probes that verify the estimate
 	probeExcess    = 1.2                   // probe above the requested rate, because the result is discounted
 	probeStep      = 2                     // maximum multiple of the estimate; more would harm a path without spare capacity
 	probeRetryStep = 1.5                   // replaces probeStep after failed probes, since the excess is lost
@@ -29,6 +30,7 @@ type probe struct {
 	padded      int // bytes
 	due         time.Duration
 	gap         time.Duration // wait before the next probe if this one fails
+	verifies    bool          // see Connection.Verify
 	burst       int           // replaces probeBurst if it is higher
 
 	// Feedback for the packets sent during the probe.
@@ -99,14 +101,14 @@ func (p *probe) addResult(left, arrived time.Duration, size int, received bool) 
 }
 
 // evaluate returns the measured bandwidth once the probe is over (0 if unknown), and whether the full
-// rate got through.
-func (p *probe) evaluate(now time.Duration) (bps float64, good, over bool) {
+// rate got through. natural is the fraction that the path loses at any rate.
+func (p *probe) evaluate(now time.Duration, natural float64) (bps float64, good, over bool) {
 	if p.goal == 0 || now < p.until || !p.over && now < p.until+probeAnswer {
 		return 0, false, false
 	}
 	sent, got := min(p.left.rate(p.bytes), p.goal), p.arrived.rate(p.bytes)
 	switch {
-	case p.packets-p.lost < probeFew || float64(p.lost) > probeLosses*float64(p.packets):
+	case p.packets-p.lost < probeFew || float64(p.lost) > (probeLosses+natural)*float64(p.packets):
 	case got >= probeGood*sent:
 		bps, good = probeShare*min(got, sent), true
 	default:

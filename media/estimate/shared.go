@@ -15,6 +15,7 @@ const (
 	fairPart       = 0.5                     // the fraction that video may take beside a download
 	toleratedDelay = 100 * time.Millisecond  // a shorter shared queue harms no call
 	pageTime       = 3 * time.Second         // how long a web page or TCP's slow start fills a queue
+	burstTime      = 5 * time.Second         // how long the many connections of a web page fill a slow line
 	trialTime      = 3500 * time.Millisecond // publishers need about half of it to slow down
 	contendedTime  = 30 * time.Second        // how long after congestion a shared queue is expected to come from calls
 	largeShare     = 350_000                 // a share above this, in bit/s, yields before the others, and recovers after them
@@ -45,6 +46,7 @@ type sharedQueue struct {
 
 	byCalls  bool          // calls were the likely cause at the start of the trial
 	crowded  bool          // and this call was one of many
+	isRepeat bool          // the queue was foreign before the trial
 	before   float64       // the estimate before the trial
 	level    time.Duration // the delay at its last clear change during the trial
 	highest  time.Duration // the highest delay during the trial
@@ -69,6 +71,14 @@ func (q *sharedQueue) addDelay(now, before, delay time.Duration) {
 }
 
 func (q *sharedQueue) isPresent(now time.Duration) bool { return now-q.seenAt <= drainedAfter }
+
+// patience returns how long a queue may last before a trial that is unlikely to empty it.
+func (q *sharedQueue) patience() time.Duration {
+	if q.isBurst {
+		return burstTime
+	}
+	return pageTime
+}
 
 // hasGrown is false for the constant delay of a longer route.
 func (q *sharedQueue) hasGrown(delay time.Duration) bool { return delay-q.initial > shortQueue }
@@ -143,7 +153,7 @@ func (b *Bandwidth) isTrialDue(now, delay time.Duration) bool {
 		isLosing := b.losses.lastingPart() > losing && now >= q.deadline+drainTime
 		return isLosing || delay > q.highest+2*toleratedDelay
 	case !empties:
-		return lasted >= pageTime && isRising
+		return lasted >= q.patience() && isRising
 	case b.isContended(now):
 		return lasted > lasting || b.acked.steadyRate(now) > largeShare
 	default:
@@ -154,6 +164,7 @@ func (b *Bandwidth) isTrialDue(now, delay time.Duration) bool {
 func (b *Bandwidth) startTrial(now, delay time.Duration) {
 	q := &b.shared
 	video, empties := b.planTrial(now)
+	q.isRepeat = q.state == foreign
 	q.state, q.deadline = onTrial, now+trialTime
 	q.before = b.rate
 	q.level, q.highest, q.lowest, q.growth = delay, delay, delay, 0
@@ -182,12 +193,27 @@ func (b *Bandwidth) continueTrial(now, delay time.Duration, delivered float64) {
 		q.level, q.lowest = delay, delay
 		q.deadline = max(q.deadline, now+trialTime/2)
 	case now >= q.deadline:
-		q.state = foreign
-		b.rate, b.capacity, b.congestedAt = q.before, 0, never
-		b.limitToFairPart(now)
+		b.failTrial(now)
 	case q.byCalls && isWorse:
 		q.level = delay
 		b.decreaseBelow(now, delivered)
+	}
+}
+
+// failTrial restores the estimate. Loss would have slowed a download, and a second trial would have drained a queue of calls, so a
+// delay that outlasts both is a longer route.
+func (b *Bandwidth) failTrial(now time.Duration) {
+	q := &b.shared
+	q.state = foreign
+	b.rate, b.capacity, b.congestedAt = q.before, 0, never
+	b.limitToFairPart(now)
+	if !q.isRepeat || b.losses.lastingPart() < clean {
+		return
+	}
+	for _, c := range b.connections {
+		if c.isQueued(now) && c.delays.level > 0 {
+			c.delays.adoptRoute(now)
+		}
 	}
 }
 

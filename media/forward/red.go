@@ -88,6 +88,13 @@ func (d *Down) NoteLoss(now int64) {
 	d.red.until = now + redFor
 }
 
+// WantsRedundancy reports whether RED would be on if the client had the bandwidth.
+func (d *Down) WantsRedundancy(now int64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.red.pt != NoFormat && now < d.red.until
+}
+
 // AllowRedundancy sets whether the client has the bandwidth for RED, and returns the resulting factor on the audio
 // bitrate. Loss from a time without that bandwidth does not turn RED on later.
 func (d *Down) AllowRedundancy(room bool, now int64) int {

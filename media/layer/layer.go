@@ -82,8 +82,9 @@ const (
 	// stalledAfter is how far a layer's last packet may lag behind the most recent layer's. Since this is relative, a static
 	// screen share stalls no layer.
 	stalledAfter = time.Second
-	// A higher layer must fit for minHold before the switch. That time doubles after each upgrade that did not last.
+	// A higher layer must fit for minHold before the switch. That time grows after each upgrade that did not last.
 	minHold, maxHold = time.Second, time.Minute
+	steadyHold       = 10 * time.Second // after two such upgrades
 	losingHold       = 30 * time.Second // in place of a shorter hold, see Budget.Losing
 	lasting          = 10               // an upgrade that lasts this multiple of the hold counts as successful, as does one that lasts maxHold
 	upgradeMargin    = 0.1              // the spare bandwidth required for an upgrade, as a fraction of the higher layer's bitrate
@@ -181,6 +182,20 @@ func Wanted(b Budget, subs []*Subscription) int {
 	return int(math.Round(wanted))
 }
 
+// Awaited returns the total bitrate after the upgrades that wait for their hold time, if one of them has failed before, and
+// otherwise 0.
+func Awaited(subs []*Subscription) int {
+	sum, isRetry := 0.0, false
+	for _, s := range subs {
+		sum += s.cost(s.plan)
+		isRetry = isRetry || s.waits && s.hold > minHold
+	}
+	if !isRetry {
+		return 0
+	}
+	return int(sum)
+}
+
 // raisePlans upgrades the plans one layer at a time, lowest first, up to limit and while left covers the cost plus
 // margin. It returns the remaining bandwidth.
 func raisePlans(subs []*Subscription, left float64, margin func(*Subscription, int) float64, limit func(*Subscription) int) float64 {
@@ -275,7 +290,7 @@ func (s *Subscription) applyPlan(now time.Duration, losing bool) {
 	switch {
 	case s.plan < s.now:
 		if kept < lasting*minHold {
-			s.hold = min(2*s.hold, maxHold)
+			s.hold = nextHold(s.hold)
 		}
 		s.now = s.plan
 	case s.plan == s.now:
@@ -287,4 +302,13 @@ func (s *Subscription) applyPlan(now time.Duration, losing bool) {
 	case now-s.waiting >= s.hold && (!losing || now-s.waiting >= losingHold):
 		s.now, s.raised = s.plan, now
 	}
+}
+
+// nextHold returns the hold time after a failed upgrade. One failure may be chance. After a second one, the line must prove
+// steady, because each switch costs all viewers a key frame.
+func nextHold(hold time.Duration) time.Duration {
+	if hold == minHold {
+		return 2 * hold
+	}
+	return min(max(2*hold, steadyHold), maxHold)
 }
