@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
@@ -57,7 +56,7 @@ func (l *lab) poorUplink() {
 	l.note("the speaker's uplink falls to 600 kbit/s: video frozen, %", 100*viewer.frozen()/viewer.seconds())
 	l.note("uplink: key frames", viewer.keyFrames())
 	l.note("uplink: audio concealed, %", viewer.concealed())
-	l.note("uplink: playout delay, ms", math.Round(1000*viewer.gain(func(s sample) float64 { return s.Delay })/viewer.gain(func(s sample) float64 { return s.Played })))
+	l.note("uplink: playout delay, ms", viewer.playoutDelay())
 }
 
 // lossyUplink measures a speaker whose uplink is wide, but loses packets in bursts. A listener that waits longer conceals less, so
@@ -70,15 +69,9 @@ func (l *lab) lossyUplink() {
 	listener := l.watch("bursts", mediatest.Loss{})
 	l.degradeNetworks()
 	proxy.Set(mediatest.Loss{SendRate: 5_000_000, Queue: 200 * ms, Delay: 40 * ms, Up: 0.05, BurstTime: 40 * ms})
-	_, err := Eval[any](l.Context(), listener.tab, "window.lab.measureAges()")
-	check(l, err)
+	l.startAges(listener)
 	l.record(shortageTime)
-	ages, err := Eval[[]float64](l.Context(), listener.tab, "window.lab.takeAges()")
-	check(l, err)
-	if len(ages) == 0 {
-		l.Fatal("the listener did not recognize the speaker's tone")
-	}
-	slices.Sort(ages)
+	ages := l.takeAges(listener)
 	l.note("the speaker's uplink loses 5 % in bursts: audio concealed, %", listener.concealed())
 	l.note("bursts: the audio's median age, ms", math.Round(1000*ages[len(ages)/2]))
 	l.note("bursts: its 95th percentile, ms", math.Round(1000*ages[len(ages)*95/100]))

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"net"
 	"net/netip"
 	"os"
@@ -45,7 +46,7 @@ func BenchmarkPoorNetworks(b *testing.B) {
 	labs = append(labs, &lab{TB: b, server: "LiveKit", browser: browser, page: page, door: lk.Door(), udp: lk.UDP()})
 	scenarios := map[string]func(*lab){
 		"simulcast": (*lab).simulcast, "one-layer": (*lab).oneLayer, "slides": (*lab).slides, "uplink": (*lab).poorUplink, "changing": (*lab).changingLines,
-		"bursts": (*lab).lossyUplink,
+		"bursts": (*lab).lossyUplink, "far": (*lab).longRoutes,
 	}
 	selected := regexp.MustCompile(*netRows)
 	for round := 1; b.Loop(); round++ {
@@ -122,6 +123,30 @@ func (l *lab) simulcast() {
 	l.note("the viewer's router changes its port: video frozen, s", moving.frozen())
 }
 
+// longRoutes measures the lossy viewers of simulcast without the others, and for longer, since their audio is rarely concealed.
+func (l *lab) longRoutes() {
+	speaker := newSpeaker()
+	speaker.Clock = true
+	l.publish("far", speaker)
+	percents := []float64{5, 10}
+	for _, p := range percents {
+		l.watch("far", mediatest.Loss{Up: p / 100, Down: p / 100, Delay: 150 * time.Millisecond})
+	}
+	l.degradeNetworks()
+	l.record(adaptTime)
+	for _, w := range l.watchers {
+		l.startAges(w)
+	}
+	l.record(shortageTime)
+	for i, w := range l.watchers {
+		name, ages := fmt.Sprintf("far, 300 ms with %.0f %% loss: ", percents[i]), l.takeAges(w)
+		l.noteWith(2, name+"audio concealed, %", w.concealed())
+		l.note(name+"the audio's median age, ms", math.Round(1000*ages[len(ages)/2]))
+		l.note(name+"playout delay, ms", w.playoutDelay())
+		l.note(name+"fps", w.gain(func(s sample) float64 { return s.Frames })/w.seconds())
+	}
+}
+
 // oneLayer measures rooms whose publishers do not use simulcast.
 func (l *lab) oneLayer() {
 	rooms := []struct {
@@ -179,9 +204,11 @@ func (l *lab) findRow(name string) *labRow {
 	return &l.rows[i]
 }
 
-func (l *lab) note(name string, figure float64) {
+func (l *lab) note(name string, figure float64) { l.noteWith(1, name, figure) }
+
+func (l *lab) noteWith(decimals int, name string, figure float64) {
 	r := l.findRow(name)
-	r.figures = append(r.figures, strings.TrimSuffix(fmt.Sprintf("%.1f", figure), ".0"))
+	r.figures = append(r.figures, strings.TrimSuffix(fmt.Sprintf("%.*f", decimals, figure), ".0"))
 }
 
 // join opens a tab, and calls a method of livekit/lab.js there.
@@ -307,4 +334,26 @@ func (w *watcher) keyFrames() float64 { return w.gain(func(s sample) float64 { r
 
 func (w *watcher) concealed() float64 {
 	return 100 * w.gain(func(s sample) float64 { return s.Concealed }) / w.gain(func(s sample) float64 { return s.Sound })
+}
+
+// playoutDelay returns the audio's mean time in the jitter buffer, in ms.
+func (w *watcher) playoutDelay() float64 {
+	return math.Round(1000 * w.gain(func(s sample) float64 { return s.Delay }) / w.gain(func(s sample) float64 { return s.Played }))
+}
+
+// startAges makes a viewer measure the age of a clock tone.
+func (l *lab) startAges(w *watcher) {
+	_, err := Eval[any](l.Context(), w.tab, "window.lab.measureAges()")
+	check(l, err)
+}
+
+// takeAges returns the ages since startAges, in seconds and ascending.
+func (l *lab) takeAges(w *watcher) []float64 {
+	ages, err := Eval[[]float64](l.Context(), w.tab, "window.lab.takeAges()")
+	check(l, err)
+	if len(ages) == 0 {
+		l.Fatal("the listener did not recognize the speaker's tone")
+	}
+	slices.Sort(ages)
+	return ages
 }
