@@ -118,7 +118,7 @@ func Allocate(now time.Duration, b Budget, subs []*Subscription) {
 	limitLags(b, subs)
 	sharePacing(b, line-audio, subs)
 	for _, s := range subs {
-		s.updateTarget(now, b.Losing)
+		s.updateTarget(now, b)
 	}
 }
 
@@ -263,7 +263,7 @@ func (s *Subscription) findChoices(limited bool) {
 }
 
 // updateTarget moves the target towards the plan.
-func (s *Subscription) updateTarget(now time.Duration, losing bool) {
+func (s *Subscription) updateTarget(now time.Duration, b Budget) {
 	if len(s.choice) == 0 {
 		s.target, s.waits = 0, false
 		return
@@ -274,7 +274,7 @@ func (s *Subscription) updateTarget(now time.Duration, losing bool) {
 	case !alive || s.Wish.RID != s.wished.RID || s.Wish.Stills != s.wished.Stills || now-s.since < minHold:
 		s.now = s.plan
 	default:
-		s.applyPlan(now, losing)
+		s.applyPlan(now, b)
 	}
 	if s.plan <= s.now {
 		s.waits = false
@@ -285,12 +285,12 @@ func (s *Subscription) updateTarget(now time.Duration, losing bool) {
 }
 
 // applyPlan downgrades immediately, and upgrades after the hold time.
-func (s *Subscription) applyPlan(now time.Duration, losing bool) {
+func (s *Subscription) applyPlan(now time.Duration, b Budget) {
 	kept := now - s.raised
 	switch {
 	case s.plan < s.now:
 		if kept < lasting*minHold {
-			s.hold = nextHold(s.hold)
+			s.hold = nextHold(s.hold, b.Link)
 		}
 		s.now = s.plan
 	case s.plan == s.now:
@@ -299,16 +299,17 @@ func (s *Subscription) applyPlan(now time.Duration, losing bool) {
 		}
 	case !s.waits:
 		s.waits, s.waiting = true, now
-	case now-s.waiting >= s.hold && (!losing || now-s.waiting >= losingHold):
+	case now-s.waiting >= s.hold && (!b.Losing || now-s.waiting >= losingHold):
 		s.now, s.raised = s.plan, now
 	}
 }
 
 // nextHold returns the hold time after a failed upgrade. One failure may be chance. After a second one, the line must prove
-// steady, because each switch costs all viewers a key frame.
-func nextHold(hold time.Duration) time.Duration {
-	if hold == minHold {
-		return 2 * hold
+// steady, because each switch costs all viewers a key frame. No probe would test a link during that time.
+func nextHold(hold time.Duration, isLink bool) time.Duration {
+	next := min(2*hold, maxHold)
+	if hold == minHold || isLink {
+		return next
 	}
-	return min(max(2*hold, steadyHold), maxHold)
+	return max(next, steadyHold)
 }
