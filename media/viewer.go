@@ -140,7 +140,7 @@ func (v *viewer) divideBudget(now int64) {
 	v.estimator.SetSound(audioRate)
 	wanted := layer.Wanted(budget, v.subs)
 	v.site.recordAllocation(v.subs, budget.Estimate, wanted)
-	switch awaited := layer.Awaited(v.subs); {
+	switch awaited := layer.Awaited(budget, v.subs); {
 	case overloaded || layer.IsDraining(budget, v.subs):
 	case wanted > 0:
 		v.startProbe((*estimate.Connection).Probe, wanted, now)

@@ -244,6 +244,7 @@ func (b *Bandwidth) State(now time.Duration) State {
 			Queued:      hasQueue || isNearGap,
 			Overflowing: now-min(b.congestedAt, b.overflowAt) < time.Second,
 			Losing:      b.Numbered(now) && b.losses.part > losing,
+			Shared:      now-b.shared.seenAt < contendedTime,
 			Link:        b.isLink(),
 		},
 		Congested: now-b.congestedAt < reportInterval && now-b.randomAt >= reportInterval,

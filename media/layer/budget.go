@@ -24,6 +24,9 @@ type Budget struct {
 	// Losing means that the line loses packets. Probes still succeed, but an upgrade rarely lasts, and each switch
 	// costs all viewers a key frame.
 	Losing bool
+	// Shared means that other traffic has recently filled the line. A probe then measures that traffic too, and a long hold time would
+	// leave the line to other calls.
+	Shared bool
 	// Link means that the line leads to another server. Publishers then slow down only if the lowest layers of the
 	// simulcast cameras leave too little, and speakers take higher layers from other cameras.
 	Link bool

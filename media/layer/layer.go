@@ -183,14 +183,14 @@ func Wanted(b Budget, subs []*Subscription) int {
 }
 
 // Awaited returns the total bitrate after the upgrades that wait for their hold time, if one of them has failed before, and
-// otherwise 0.
-func Awaited(subs []*Subscription) int {
+// otherwise 0. It is also 0 on a shared line.
+func Awaited(b Budget, subs []*Subscription) int {
 	sum, isRetry := 0.0, false
 	for _, s := range subs {
 		sum += s.cost(s.plan)
 		isRetry = isRetry || s.waits && s.hold > minHold
 	}
-	if !isRetry {
+	if !isRetry || b.Shared {
 		return 0
 	}
 	return int(sum)
@@ -290,7 +290,7 @@ func (s *Subscription) applyPlan(now time.Duration, b Budget) {
 	switch {
 	case s.plan < s.now:
 		if kept < lasting*minHold {
-			s.hold = nextHold(s.hold, b.Link)
+			s.hold = nextHold(s.hold, b)
 		}
 		s.now = s.plan
 	case s.plan == s.now:
@@ -305,10 +305,10 @@ func (s *Subscription) applyPlan(now time.Duration, b Budget) {
 }
 
 // nextHold returns the hold time after a failed upgrade. One failure may be chance. After a second one, the line must prove
-// steady, because each switch costs all viewers a key frame. No probe would test a link during that time.
-func nextHold(hold time.Duration, isLink bool) time.Duration {
+// steady, because each switch costs all viewers a key frame. No probe would test a link or a shared line during that time.
+func nextHold(hold time.Duration, b Budget) time.Duration {
 	next := min(2*hold, maxHold)
-	if hold == minHold || isLink {
+	if hold == minHold || b.Link || b.Shared {
 		return next
 	}
 	return max(next, steadyHold)
