@@ -31,7 +31,11 @@ func TestRFC8867(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			test.limit.spread = 3
-			simulateCase(t, simLine{rate: test.rate, roundTrip: 100 * time.Millisecond, jitter: 30 * time.Millisecond}, 1.5e6, test.limit, test.run)
+			seeds := *caseSeeds
+			if test.name == "5.8" { // its spread is near the limit, and varies much between seeds
+				seeds *= 4
+			}
+			simulateSeeds(t, seeds, simLine{rate: test.rate, roundTrip: 100 * time.Millisecond, jitter: 30 * time.Millisecond}, 1.5e6, test.limit, test.run)
 		})
 	}
 }

@@ -45,7 +45,10 @@ func (s simScore) String() string {
 // simulateCase runs a case with senders of top bit/s, with one encoding and with simulcast. The mean score of several seeds must
 // reach the use, downloads and others of limit, and stay within its remaining values.
 func simulateCase(t *testing.T, line simLine, top float64, limit simScore, run func(c *simCase)) {
-	seeds := *caseSeeds
+	simulateSeeds(t, *caseSeeds, line, top, limit, run)
+}
+
+func simulateSeeds(t *testing.T, seeds uint64, line simLine, top float64, limit simScore, run func(c *simCase)) {
 	for _, name := range []string{"single", "simulcast"} {
 		var mean simScore
 		for seed := range seeds {
