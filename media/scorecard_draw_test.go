@@ -46,6 +46,7 @@ type meetingPlan struct {
 	line       simLine
 	maxLate    time.Duration // see simulation
 	flaw       string
+	route      string // how a long, lossy route begins; see drawRoutePlan
 
 	disturbance string
 	strength    float64 // from 0 to 1
@@ -89,6 +90,18 @@ func drawPlan(seed uint64) meetingPlan {
 	return p
 }
 
+// drawRoutePlan returns a meeting on an ample line, whose route is long and loses packets.
+func drawRoutePlan(seed uint64) meetingPlan {
+	p, route := drawPlan(seed), drawRoute(seed)
+	p.calm, p.flaw, p.disturbance, p.screen = false, "none", "none", "none"
+	p.route, p.cameras = route.onset, min(p.cameras, 3)
+	p.line = simLine{
+		rate: 3 * p.demand(), queue: p.line.queue, bundles: p.line.bundles,
+		roundTrip: route.line.roundTrip, loss: route.line.loss, lossRun: route.line.lossRun, jitter: route.line.jitter, glide: route.line.glide,
+	}
+	return p
+}
+
 // demand returns the meeting's bitrate without a limit, roughly.
 func (p meetingPlan) demand() float64 {
 	screen := map[string]float64{"slides": 700e3, "rare-slides": 250e3, "scrolling": 1000e3, "film": planScreenRate}
@@ -99,6 +112,13 @@ func (p meetingPlan) demand() float64 {
 func (p meetingPlan) rows() []string {
 	if p.calm {
 		return []string{"calm/" + p.screen}
+	}
+	switch {
+	case p.route == "":
+	case p.path == "viewer" || p.path == "remb":
+		return []string{"route/" + p.route}
+	default:
+		return []string{"route/link"}
 	}
 	return append(p.dimensions(), "all")
 }
@@ -134,7 +154,7 @@ func (p meetingPlan) dimensions() []string {
 
 func (p meetingPlan) String() string {
 	values := p.dimensions()
-	if p.calm {
+	if p.calm || p.route != "" {
 		values = append(values, p.rows()...)
 	}
 	return fmt.Sprintf("seed %d %v: %d x %.0f on %.0f kbit/s, queue %s, trip %s, strength %.2f",

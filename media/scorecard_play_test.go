@@ -104,6 +104,10 @@ func (m *scoredMeeting) disturb(second int) {
 	if isOn && p.flaw == "detour" {
 		l.longerRoute = planDetour
 	}
+	if p.route != "" {
+		line := routePlan{line: p.line, onset: p.route, speakers: min(p.cameras, 2)}.lineAt(float64(second))
+		l.rate, l.roundTrip, l.loss = line.rate, line.roundTrip, line.loss
+	}
 	m.cameras[0].poorUplink = isOn && p.disturbance == "uplink"
 	if second == planCalmAt {
 		m.stopOtherTraffic()

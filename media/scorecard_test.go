@@ -19,6 +19,7 @@ const (
 	scoreFile = "testdata/scorecard.txt"
 	// The stored scores are those of seedSets sets of seeds. Tune only with seeds below firstScoredSeed.
 	firstScoredSeed, scoredMeetings, seedSets = 100_000, 3000, 6
+	meetingsPerRoute                          = 5 // see drawRoutePlan
 )
 
 var (
@@ -35,7 +36,9 @@ type scoreCell struct{ value, spread float64 }
 type scorecard map[string][measureCount]scoreCell
 
 func TestScorecard(t *testing.T) {
-	card := summarizeScores(playSeeds(t))
+	rows := playSeeds(t, drawPlan, *meetingCount)
+	maps.Copy(rows, playSeeds(t, drawRoutePlan, *meetingCount/meetingsPerRoute))
+	card := summarizeScores(rows)
 	t.Log("\n", card)
 	if *firstSeed != firstScoredSeed || *meetingCount != scoredMeetings || *onlyPlans != "" {
 		return // the stored scores are not comparable
@@ -56,11 +59,11 @@ func TestScorecard(t *testing.T) {
 }
 
 // playSeeds returns the scores of each row, by set of seeds.
-func playSeeds(t *testing.T) map[string][seedSets][]meetingScore {
+func playSeeds(t *testing.T, draw func(seed uint64) meetingPlan, count int) map[string][seedSets][]meetingScore {
 	only := regexp.MustCompile(*onlyPlans)
 	var plans []meetingPlan
-	for i := range uint64(*meetingCount) {
-		if p := drawPlan(*firstSeed + i); only.MatchString(p.String()) {
+	for i := range uint64(count) {
+		if p := draw(*firstSeed + i); only.MatchString(p.String()) {
 			plans = append(plans, p)
 		}
 	}
