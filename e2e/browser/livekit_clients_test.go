@@ -5,7 +5,6 @@ package browser
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"testing"
 
@@ -165,11 +164,6 @@ func TestLiveKitClients(t *testing.T) {
 			return slices.Contains(p.Problems, fmt.Sprintf("disconnected: %d", livekit.DisconnectReason_DUPLICATE_IDENTITY))
 		})
 		second.Leave()
-	}
-	if runtime.GOOS+"/"+runtime.GOARCH != "linux/amd64" {
-		t.Log("Node leaves early: livekit/package.json has a core that reconnects without deadlocks only for linux/amd64")
-		replace(all[2])
-		all = all[:2]
 	}
 	check(t, nodes.kill())
 	each(func(f lkClient) { // the names come from refreshed tokens

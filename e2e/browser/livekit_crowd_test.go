@@ -97,8 +97,14 @@ func TestLiveKitAmongManyCameras(t *testing.T) {
 // livekit-client has reconnected in full, as happens when a node hands its rooms over.
 func TestLiveKitTrackAfterReconnect(t *testing.T) {
 	t.Parallel()
+	for _, client := range []string{newestClient, oldClient} {
+		t.Run(client, func(t *testing.T) { checkTrackAfterReconnect(t, serveClient(t, client)) })
+	}
+}
+
+func checkTrackAfterReconnect(t *testing.T, root string) {
 	d := liveKitEndpoint(node.Start(t, node.Options{Level: slog.LevelWarn}).Ports().HTTP)
-	lara, luc := openLKClient(t, serve(t), "Lara"), dial(t, d, "luc", lkguest.JoinOptions{})
+	lara, luc := openLKClient(t, root, "Lara"), dial(t, d, "luc", lkguest.JoinOptions{})
 	lara.joinWithDefaults(d)
 	lara.run(`room.localParticipant.setMicrophoneEnabled(true).then(() => {})`)
 	lara.run(`new Promise((resolve) => { room.once("reconnected", resolve); room.engine.reconnect(); })`)

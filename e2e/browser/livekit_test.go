@@ -58,10 +58,18 @@ func (p report) find(name string) (decoded, error) {
 	return decoded{}, fmt.Errorf("no %q among %+v", name, p.Participants)
 }
 
-// serve serves the page and LiveKit's client.
+// The packages of livekit/package.json with the newest livekit-client, and with one that waits after a full reconnect.
+const newestClient, oldClient = "livekit-client", "livekit-client-old"
+
+// serve serves the page and LiveKit's newest client.
 func serve(t testing.TB) string {
 	t.Helper()
-	const client = "livekit/node_modules/livekit-client/dist/livekit-client.umd.js"
+	return serveClient(t, newestClient)
+}
+
+func serveClient(t testing.TB, npmPackage string) string {
+	t.Helper()
+	client := "livekit/node_modules/" + npmPackage + "/dist/livekit-client.umd.js"
 	if _, err := os.Stat(client); err != nil {
 		t.Fatalf("LiveKit's client is missing: npm ci --ignore-scripts in e2e/browser/livekit; \"make test-long\" does (%v)", err)
 	}

@@ -30,7 +30,7 @@ globalThis.adapter = {
     await room.localParticipant.setCameraEnabled(true);
   },
   async say(message) {
-    // 2.23.0 reports a full reconnection as complete up to 2 s early, and does not send the data of that time.
+    // Older versions report a full reconnection as complete up to 2 s early, and do not send the data of that time.
     await probe.until(() => !room.engine.attemptingReconnect);
     const me = room.localParticipant;
     if (me.sendText) return me.sendText(message, { topic: "lk.chat" });
