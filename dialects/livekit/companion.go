@@ -42,6 +42,7 @@ func MountCompanions(mux *http.ServeMux, env dialects.Env) dialects.CompanionIss
 
 // signCompanionToken returns a new token at each call, because OpenTalk connects again only when its token changes.
 func (srv *server) signCompanionToken(c companionClaims) (string, error) {
+	c.Subject = c.Ticket.Of.String() // livekit-client refuses a join response with another identity than the token's
 	c.ID, c.ExpiresAt = rand.Text(), jwt.NewNumericDate(time.Now().Add(2*refreshTime))
 	return jwt.NewWithClaims(jwt.SigningMethodHS256, c).SignedString(srv.companionKey)
 }
