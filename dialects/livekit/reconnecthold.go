@@ -2,6 +2,7 @@ package livekit
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -16,7 +17,7 @@ import (
 // connected transport, which is later than the start of that wait.
 const holdTime = 2250 * time.Millisecond
 
-// reconnectHold postpones new participants and tracks for a livekit-client that has reconnected in full. That
+// reconnectHold postpones new participants and tracks for an older livekit-client that has reconnected in full. That
 // client emits its buffered events as soon as it has published again, but keeps buffering until its wait ends.
 // Events in between, such as trackSubscribed, never reach the application (PROTOCOL.md 14).
 type reconnectHold struct {
@@ -25,9 +26,17 @@ type reconnectHold struct {
 	scheduled bool                                // the release is scheduled
 }
 
+// waitsAfterReconnect reports whether the client may have the fixed wait, which livekit-client 2.26.3 no longer has.
+// React Native may report the version of its own package.
+func (p *connectParams) waitsAfterReconnect() bool {
+	info, version := p.initialRequest.GetClientInfo(), make([]int, 3)
+	_, _ = fmt.Sscanf(info.GetVersion(), "%d.%d.%d", &version[0], &version[1], &version[2]) // an invalid version counts as old
+	return p.javaScript && (info.GetSdk() != livekit.ClientInfo_JS || slices.Compare(version, []int{2, 26, 3}) < 0)
+}
+
 // holdAfterReconnect starts the hold if the client needs it. The tracks of the join response are not held.
 func (ms *membership) holdAfterReconnect(at bridge.Snapshot) {
-	if !ms.handler.javaScript || !ms.handler.refreshed {
+	if !ms.handler.refreshed || !ms.handler.waitsAfterReconnect() {
 		return
 	}
 	ms.hold = &reconnectHold{tracks: map[string]bool{}, updates: map[string]*livekit.ParticipantInfo{}}
