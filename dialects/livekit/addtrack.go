@@ -124,6 +124,7 @@ func (u *uplink) announce(q *livekit.AddTrackRequest) error {
 	sid := api.TrackSID(bridge.Publication{ID: t.pub.id, AudioSerial: t.serial, VideoSerial: t.serial}, kind)
 	t.info = announcedInfo(q, sid, u.mimeFor(kind, requestedCodec(q)))
 	t.requested = codecName(kind, requestedCodec(q))
+	t.reserved = q.GetMuted() && u.membership.handler.javaScript
 	t.declareBackup(q)
 	u.tracks = append(u.tracks, t)
 	u.watchDemand()

@@ -2,6 +2,7 @@ package livekit_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/livekit/protocol/livekit"
 
@@ -31,4 +32,30 @@ func TestRepeatedUnmuteHidesNoMute(t *testing.T) {
 			}
 		}
 	})
+}
+
+// livekit-client announces its microphone as muted before the capture starts. It registers the track only after its
+// unmute, and ignores a mute that arrives earlier.
+func TestRefusedUnmuteOfReservedTrack(t *testing.T) {
+	for _, confirms := range []bool{false, true} {
+		inBubble(t, func(w *world) {
+			mo, ann := w.guest("Mo"), w.connect("ann", newestPath, token(w.T, "ann"))
+			mo.do(bridge.DisableMicrophones{})
+			mic := addTrack("mic", livekit.TrackSource_MICROPHONE)
+			mic.AddTrack.Muted = true
+			ann.do(mic)
+			ann.do(offer("audio 0 mic"))
+			sid := published(ann).GetSid()
+			ann.do(&livekit.SignalRequest_Mute{Mute: &livekit.MuteTrackRequest{Sid: sid}})
+			if confirms {
+				ann.do(&livekit.SignalRequest_Mute{Mute: &livekit.MuteTrackRequest{Sid: sid, Muted: true}})
+			}
+			ann.clearReceived()
+			time.Sleep(time.Second) // virtual time
+			settle()
+			if repeated := lastReceived(ann, (*livekit.SignalResponse).GetMute).GetMuted(); repeated == confirms {
+				w.T.Errorf("confirmed: %t, repeated: %t", confirms, repeated)
+			}
+		})
+	}
 }

@@ -54,6 +54,7 @@ type track struct {
 	codecInOffer   bool          // the first codec of the m-line is the one that the client sends
 	unconfirmed    bool          // track_published has not been sent yet
 	muteAsked      bool          // the client was asked to mute the track, and has sent no mute request since
+	reserved       bool          // announced as muted; livekit-client may unmute it before it has registered the track
 	echoDue        time.Time     // see echoTime
 }
 
@@ -419,7 +420,8 @@ func (ms *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) e
 	if !q.GetMuted() && !t.info.Muted && !t.muteAsked {
 		return nil
 	}
-	t.info.Muted, t.muteAsked = q.GetMuted(), false
+	reserved := t.reserved
+	t.info.Muted, t.muteAsked, t.reserved = q.GetMuted(), false, false
 	if !t.pub.live {
 		return nil
 	}
@@ -432,6 +434,9 @@ func (ms *membership) onMute(ctx context.Context, q *livekit.MuteTrackRequest) e
 		return err
 	}
 	t.info.Muted = true // clients do not act on the refusal
+	if reserved {
+		ms.up.scheduleSecondMute(t)
+	}
 	return ms.up.muteClient(t)
 }
 

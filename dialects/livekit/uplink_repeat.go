@@ -22,6 +22,11 @@ func (u *uplink) repeatMute(e bridge.MuteAsked) {
 		return
 	}
 	t.echoDue = time.Now().Add(echoTime)
+	u.scheduleSecondMute(t)
+}
+
+// scheduleSecondMute sends the mute again after registerTime, unless the client has responded.
+func (u *uplink) scheduleSecondMute(t *track) {
 	u.conn().After(registerTime, func(context.Context) error {
 		if !t.muteAsked {
 			return nil
