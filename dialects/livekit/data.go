@@ -37,6 +37,7 @@ type dataChannels struct {
 	confirmation       chatConfirmation
 	lastSequence       uint32             // sequence number of the last reliable packet received
 	announcedEncrypted bool               // see announceEncrypted
+	sentEncrypted      bool               // the client has sent an end-to-end encrypted packet
 	forwarded          []bridge.MessageID // chat messages that the client has received as original packets, oldest first
 }
 

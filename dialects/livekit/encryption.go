@@ -20,7 +20,11 @@ func isEncryptedPacket(e bridge.Data) bool {
 // announceEncrypted notifies the participants that cannot read the client's encrypted packets. It does so at the first
 // such packet for all, and again after a participant has joined.
 func (d *dataChannels) announceEncrypted(ctx context.Context, p *livekit.DataPacket) {
-	if !d.announcedEncrypted && p.GetEncryptedPacket() != nil && len(p.GetDestinationIdentities()) == 0 {
+	if p.GetEncryptedPacket() == nil {
+		return
+	}
+	d.sentEncrypted = true
+	if !d.announcedEncrypted && len(p.GetDestinationIdentities()) == 0 {
 		d.announcedEncrypted = true
 		_ = d.membership.session.Do(ctx, bridge.Send{Topic: bridge.TopicEncrypted}) // the packet fails for the same reason, which is reported
 	}
@@ -29,7 +33,7 @@ func (d *dataChannels) announceEncrypted(ctx context.Context, p *livekit.DataPac
 // warnOfEncryptedVote corrects the notice of a poll for a client whose chat the server may be unable to read.
 func (ms *membership) warnOfEncryptedVote(n notice.Notice) notice.Notice {
 	isEncrypted := func(p bridge.Publication) bool { return p.ID.Encrypted() }
-	if !ms.data.announcedEncrypted && !slices.ContainsFunc(ms.session.Published(), isEncrypted) {
+	if !ms.data.sentEncrypted && !slices.ContainsFunc(ms.session.Published(), isEncrypted) {
 		return n
 	}
 	return n.QualifySecrecy("notice.poll.publicIfEncrypted")

@@ -67,3 +67,17 @@ func TestEncryptedPacket(t *testing.T) {
 		}
 	})
 }
+
+func TestEncryptedPacketIsAnnouncedToMissedJoiner(t *testing.T) {
+	inBubble(t, func(w *world) {
+		encrypted := &livekit.DataPacket{Value: &livekit.DataPacket_EncryptedPacket{EncryptedPacket: &livekit.EncryptedPacket{}}}
+		w.guest("Mo")
+		ann := w.join("ann")
+		ann.sendPacket("_reliable", encrypted)
+		var late *guest
+		ann.resumeAfter(func() { late = w.guest("Late") }).sendPacket("_reliable", encrypted)
+		if e, _ := last[bridge.Unplayable](late); e.Why != bridge.EncryptedMessages {
+			w.T.Errorf("the notice for another dialect is %+v", e)
+		}
+	})
+}

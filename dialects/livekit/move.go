@@ -146,5 +146,4 @@ func (ms *membership) forgetRoom() {
 	if ms.hold != nil {
 		clear(ms.hold.updates)
 	}
-	ms.data.announcedEncrypted = false
 }

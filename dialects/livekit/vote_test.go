@@ -47,6 +47,7 @@ func TestPollWarnsOfEncryptedChat(t *testing.T) {
 	inBubble(t, func(w *world) {
 		mo, ann, ben := w.guest("Mo"), w.joinCurrent("ann"), w.joinCurrent("ben")
 		ann.sendPacket("_reliable", &livekit.DataPacket{Value: &livekit.DataPacket_EncryptedPacket{EncryptedPacket: &livekit.EncryptedPacket{}}})
+		w.guest("Late")
 		mo.do(lunchPoll)
 		for c, want := range map[*testClient]string{ann: "that message is public", ben: "do not see that message"} {
 			if got := strings.Join(c.chatLines(), "\n"); !strings.Contains(got, want) {
