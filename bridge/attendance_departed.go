@@ -15,7 +15,7 @@ const (
 // because snapshots share them.
 func AddDeparted(gone []Departed, p Participant, at time.Time) []Departed {
 	if checkAttrs(p.Attrs, maxGoneAttrs) != nil {
-		p.Attrs = nil
+		p.Attrs = sessionAttrs(p.Attrs)
 	}
 	p.Hand, p.Talking, p.Away = time.Time{}, false, false
 	gone = append(gone, Departed{p, at})

@@ -231,6 +231,7 @@ func (r *room) addMember(m *member, a admission, req JoinRequest) error {
 	old := r.members.byID[m.ID]
 	previous := r.attendances.copyByID(m.ID) // the next steps may delete it
 	m.returned = previous != nil && !req.Reconnects.IsZero() && previous.isPerson(&m.attendance)
+	r.orderSession(m, old)
 	m.attendance.inheritVoter(past, &r.attendances, &r.ballots)
 	r.carryMicrophone(m, past)
 	r.carryReady(m, past)

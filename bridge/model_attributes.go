@@ -22,6 +22,12 @@ const (
 	// AttrIdentity holds the identity that an application has given to a token holder, or to a dispatch rule's caller.
 	AttrIdentity = "livekit.identity"
 
+	// AttrSession holds a random value that distinguishes the sessions of one participant id.
+	AttrSession = "livekit/session"
+
+	// AttrSessionStart holds the start of that session; see Participant.SessionStart.
+	AttrSessionStart = "livekit/start"
+
 	// AttrMetadata holds an application's opaque text. It has its own size limit, MaxMetadata, and does not count towards
 	// MaxAttrs.
 	AttrMetadata = "livekit/metadata"

@@ -12,6 +12,7 @@ func TestReleasedAttributeNames(t *testing.T) {
 		"livekit/own/bridge.link":    attrExportedFrom,
 		"livekit/own/bridge.sites":   AttrSites,
 		"livekit/own/bridge.viewers": AttrViewers,
+		"livekit/session":            AttrSession,
 		"livekit/transcription":      AttrTranscription,
 	} {
 		expectSame(t, "attribute name", name, released)

@@ -5,18 +5,15 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// attrLiveKitSession is the random part of a LiveKit participant's SID, by which receivers match its events.
-const attrLiveKitSession = "livekit/session"
-
 // anonymizeErased removes erased persons' data from a change. An erasure ends their sessions, and so causes events.
 func anonymizeErased(c persist.RoomChange, erased persist.Erasures) persist.RoomChange {
 	anonymize := func(p *bridge.Participant) {
 		if !erased.Covers(*p) {
 			return
 		}
-		session := p.Attrs[attrLiveKitSession]
+		session := p.Attrs[bridge.AttrSession] // receivers match events by the SID that derives from it
 		if *p = bridge.Anonymize(*p); session != "" {
-			p.Attrs = map[string]string{attrLiveKitSession: session}
+			p.Attrs = map[string]string{bridge.AttrSession: session}
 		}
 	}
 	anonymize(&c.Participant)

@@ -2,7 +2,6 @@ package livekit
 
 import (
 	"context"
-	"crypto/rand"
 	"maps"
 	"slices"
 	"strings"
@@ -102,7 +101,8 @@ func (f *forwarder) joinRequest(to bridge.Transfer, issuer string) bridge.JoinRe
 			Role: bridge.Speaker, Without: bridge.Subscribing | dataPermissions,
 		},
 	}
-	req.Attrs[attrForwarded], req.Attrs[api.AttrSession], req.Attrs[api.AttrKind] = "1", rand.Text(), strings.ToLower(api.KindOf(p).String())
+	req.Attrs[attrForwarded], req.Attrs[api.AttrKind] = "1", strings.ToLower(api.KindOf(p).String())
+	api.StartSession(req.Attrs)
 	if identity := viewOf(p).identity; api.IsValidIdentity(identity) {
 		req.ID, req.Attrs[api.AttrIdentity] = api.ParticipantID(to.Room, identity), identity
 	}

@@ -95,7 +95,8 @@ func (ms *membership) listDeparted(at bridge.Snapshot) map[bridge.ParticipantID]
 	}
 	for _, p := range gone {
 		if ms.isVisible(p) {
-			all[p.ID] = &member{handle: unique.Make(ms.adaptView(participantView{id: p.ID, sid: api.ParticipantSID(p), identity: api.IdentityOf(p)}))}
+			who := participantView{id: p.ID, sid: api.ParticipantSID(p), identity: api.IdentityOf(p), joined: p.SessionStart()}
+			all[p.ID] = &member{handle: unique.Make(ms.adaptView(who))}
 		}
 	}
 	return all

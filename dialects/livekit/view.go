@@ -47,7 +47,7 @@ type participantView struct {
 	grants                        grants
 	hidden, forwarded, dependent  bool
 	caller                        bool          // see bridge.Participant.CallerIdentity
-	joined                        int64         // Unix time in milliseconds
+	joined                        int64         // see bridge.Participant.SessionStart
 	user                          bridge.UserID // only for setPseudonym
 	invitee                       bridge.UserID // only for setPseudonym
 	device                        string        // only for setPseudonym
@@ -94,6 +94,9 @@ func (ms *membership) updateMember(m *member, p bridge.Participant) {
 	}
 	sid, _ := ms.session.EncodeOnce(sidKey{p.ID, p.Attrs[api.AttrSession]}, func() ([]byte, error) { return []byte(api.ParticipantSID(p)), nil })
 	who := ms.adaptView(viewWithSID(p, string(sid)))
+	if api.IsNative(p) {
+		who.joined = max(who.joined, m.earliestStart(who.sid))
+	}
 	if ms.revokesMicrophone(p) {
 		who.can &^= bridge.PublishAudio
 	}
@@ -105,6 +108,18 @@ func (ms *membership) updateMember(m *member, p bridge.Participant) {
 		who.viewers = list
 	}
 	m.handle, m.restricts = unique.Make(who), m.restricts || who.only != ""
+}
+
+// earliestStart returns the lowest joined_at_ms with which the client accepts a session in place of the member's
+// (PROTOCOL.md 11). The room ensures it too, unless it has lost the previous session with its node.
+func (m *member) earliestStart(sid string) int64 {
+	switch {
+	case m.handle == unique.Handle[participantView]{}:
+		return 0
+	case m.view().sid == sid:
+		return m.view().joined
+	}
+	return m.view().joined + 1
 }
 
 // findPublication returns the zero Publication if the member is nil or has no such publication.
@@ -123,7 +138,7 @@ func viewOf(p bridge.Participant) participantView { return viewWithSID(p, api.Pa
 func viewWithSID(p bridge.Participant, sid string) participantView {
 	who := participantView{
 		id: p.ID, sid: sid, identity: api.IdentityOf(p), name: p.Name, metadata: p.Attrs[attrMetadata],
-		only: p.Attrs[attrOnly], kind: api.KindOf(p), can: p.Can, joined: p.Joined.UnixMilli(),
+		only: p.Attrs[attrOnly], kind: api.KindOf(p), can: p.Can, joined: p.SessionStart(),
 	}
 	who.grants, _ = grantsOf(p)
 	who.hidden, who.dependent = p.Kind.Hidden(), p.Dependent || p.Kind == bridge.Recorder
@@ -173,6 +188,7 @@ func (ms *membership) isVisible(p bridge.Participant) bool {
 func (ms *membership) loadSnapshot(at bridge.Snapshot) {
 	before := ms.members
 	ms.waiting = at.Waiting
+	ms.data.announcedEncrypted = false // the snapshot may have new participants
 	ms.room, ms.self, ms.members = at.Room, at.Self, bridge.NewRoster[bridge.ParticipantID](ms.session, (*member).equal)
 	pubs := map[bridge.ParticipantID][]bridge.Publication{at.Self.ID: ms.session.Published()}
 	for _, p := range at.Publications {

@@ -1,6 +1,7 @@
 package walk
 
 import (
+	"cmp"
 	"crypto/rand"
 	"net/http"
 	"slices"
@@ -157,6 +158,7 @@ func (l *liveKitApp) update(all []*livekit.ParticipantInfo) {
 			l.hand = p.Attributes[liveKitHand] != ""
 			l.publish(p.Permission)
 			l.reconcileMutes(p.Tracks)
+		case isOlderSession(p, old):
 		case p.State == livekit.ParticipantInfo_DISCONNECTED:
 			delete(l.others, p.Identity)
 			delete(l.people, p.Identity)
@@ -165,6 +167,15 @@ func (l *liveKitApp) update(all []*livekit.ParticipantInfo) {
 			l.others[p.Identity], l.people[p.Identity] = p, entry{p.Name, here, p.Attributes[liveKitHand] != "", audible, false}
 		}
 	}
+}
+
+// isOlderSession reports whether livekit-client ignores an update, because it has a later session of the identity. Of two
+// sessions with the same time, the client keeps the higher sid. Sids are random, so this function assumes the worse case.
+func isOlderSession(update, known *livekit.ParticipantInfo) bool {
+	if known == nil || update.Sid == known.Sid {
+		return false
+	}
+	return cmp.Or(cmp.Compare(update.JoinedAt, known.JoinedAt), cmp.Compare(update.JoinedAtMs, known.JoinedAtMs)) <= 0
 }
 
 func (l *liveKitApp) receivePacket(data []byte) {

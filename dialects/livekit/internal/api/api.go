@@ -24,7 +24,7 @@ func ServerInfo() *livekit.ServerInfo { return &livekit.ServerInfo{Version: "1.1
 const (
 	AttrIdentity = bridge.AttrIdentity
 	AttrKind     = "livekit.kind"
-	AttrSession  = "livekit/session"
+	AttrSession  = bridge.AttrSession
 )
 
 // MaxIdentity is the maximum size of an identity, in bytes (PROTOCOL.md 17).

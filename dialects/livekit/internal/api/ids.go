@@ -1,9 +1,11 @@
 package api
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base32"
 	"encoding/binary"
+	"strconv"
 	"time"
 
 	"github.com/google/uuid"
@@ -37,6 +39,11 @@ func RoomSID(r bridge.Info) string {
 // numbers per sid.
 func ParticipantSID(p bridge.Participant) string {
 	return DeriveSID(participantPrefix, p.ID.String(), p.Attrs[AttrSession])
+}
+
+// StartSession adds the attributes of a new session, which determine its sid and its joined_at.
+func StartSession(attrs map[string]string) {
+	attrs[AttrSession], attrs[bridge.AttrSessionStart] = rand.Text(), strconv.FormatInt(time.Now().UnixMilli(), 10)
 }
 
 // TrackSID returns the id of a publication's track.
