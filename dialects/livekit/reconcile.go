@@ -68,7 +68,7 @@ func (ms *membership) replaceView(ctx context.Context, at bridge.Snapshot) error
 			if err := ms.handler.sendTalking(m, false); err != nil {
 				return err
 			}
-			all = append(all, ms.disconnectedInfo(m, bridge.ByWish))
+			all = append(all, ms.disconnectedInfo(m, livekit.DisconnectReason_CLIENT_INITIATED))
 		}
 		all = append(all, ms.nextInfo(ms.me))
 		if err := ms.sendUpdate(append(all, ms.otherInfos()...)...); err != nil {

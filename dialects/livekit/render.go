@@ -159,7 +159,7 @@ func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
 	if err := ms.handler.sendTalking(m, false); err != nil { // otherwise clients keep it in their list of active speakers
 		return err
 	}
-	return ms.sendUpdate(ms.disconnectedInfo(m, e.Reason))
+	return ms.sendUpdate(ms.disconnectedInfo(m, leaveReason(e)))
 }
 
 // onKnocked makes a client that was sent back to the waiting room reconnect, so that it sees an empty room.

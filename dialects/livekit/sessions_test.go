@@ -166,6 +166,18 @@ func TestSessionKeepsItsTimeInBreakoutRooms(t *testing.T) {
 	})
 }
 
+func TestLeaveReasonReachesOthers(t *testing.T) {
+	inBubble(t, func(w *world) {
+		bob := w.join("bob")
+		for _, c := range [][2]string{{"AGENT_ERROR", "AGENT_ERROR"}, {"USER_REJECTED", "USER_REJECTED"}, {"PARTICIPANT_REMOVED", "CLIENT_INITIATED"}} {
+			w.join("ann").do(`{"leave":{"reason":"` + c[0] + `"}}`)
+			if got := bob.participantNamed("ANN").GetDisconnectReason().String(); got != c[1] {
+				w.T.Errorf("after a leave with %s, another client gets %s, want %s", c[0], got, c[1])
+			}
+		}
+	})
+}
+
 func TestHoldOnlyForOlderClients(t *testing.T) {
 	for client, holds := range map[string]bool{
 		"js&version=2.25.0": true, "js&version=x": true, "reactnative&version=3.0.0": true, "js&version=2.26.3": false, "js&version=3.0.0": false,

@@ -328,10 +328,10 @@ func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInf
 }
 
 // disconnectedInfo returns the ParticipantInfo of a member that has left.
-func (ms *membership) disconnectedInfo(m *member, why bridge.Reason) *livekit.ParticipantInfo {
+func (ms *membership) disconnectedInfo(m *member, why livekit.DisconnectReason) *livekit.ParticipantInfo {
 	i := ms.nextInfo(m)
 	ms.goneVersion = max(ms.goneVersion, m.version)
-	i.State, i.Tracks, i.DataTracks, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, nil, nil, disconnectReason(why)
+	i.State, i.Tracks, i.DataTracks, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, nil, nil, why
 	return i
 }
 

@@ -40,7 +40,7 @@ func (d *Dialect) RenderWebhook(c persist.RoomChange) []persist.WebhookMessage {
 			w.participantJoined(e.P)
 		}
 	case bridge.Left:
-		w.participantLeft(e.P, disconnectReason(e.Reason))
+		w.participantLeft(e.P, leaveReason(e))
 	case bridge.Published:
 		w.tracksChanged(c.Participant, bridge.Publication{}, e.Pub)
 	case bridge.PublicationChanged:
