@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"compress/gzip"
 	"context"
-	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -149,7 +148,7 @@ func (p *connectParams) readQuery(r *http.Request) error {
 	p.autoSubscribe, p.resuming, p.sid = yes("auto_subscribe", "1"), yes("reconnect", ""), r.FormValue("sid")
 	p.autoSubscribeData, p.brokenEncoder = yes("auto_subscribe_data_track", ""), findBrokenEncoder(r.FormValue("os"), r.FormValue("device_model"))
 	sdk := livekit.ClientInfo_SDK(livekit.ClientInfo_SDK_value[strings.ToUpper(r.FormValue("sdk"))])
-	p.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: sdk}}
+	p.initialRequest = &livekit.JoinRequest{ClientInfo: &livekit.ClientInfo{Sdk: sdk, Version: r.FormValue("version")}}
 	if text := r.FormValue("attributes"); text != "" {
 		var attributes map[string]string
 		raw, err := base64.URLEncoding.DecodeString(text)
@@ -221,9 +220,10 @@ func (srv *server) joinRequest(p connectParams, r *http.Request) bridge.JoinRequ
 	req := bridge.JoinRequest{
 		Room: p.room, ID: api.ParticipantID(p.room, p.roomIdentity()), User: bridge.UserID("livekit:" + p.Identity), Name: api.Truncate(p.Name, bridge.MaxName),
 		Dialect: Name, Shows: shows, Remote: dialects.Remote(r),
-		Attrs: map[string]string{api.AttrIdentity: p.roomIdentity(), api.AttrSession: rand.Text(), api.AttrKind: cmp.Or(p.Kind, "standard")},
+		Attrs: map[string]string{api.AttrIdentity: p.roomIdentity(), api.AttrKind: cmp.Or(p.Kind, "standard")},
 		Grant: p.roomGrant(p.room, !srv.rooms.IsOpen(p.room)),
 	}
+	api.StartSession(req.Attrs)
 	can, exact := splitPermission(tokenPermission(p.Video))
 	req.Grant.Without, req.Attrs[attrGrants] = grantable&^can, exact.encode()
 	req.Dependent = p.isAgent()

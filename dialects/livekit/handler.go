@@ -160,7 +160,8 @@ func (h *connHandler) disconnect(why livekit.DisconnectReason, then livekit.Leav
 	return &dialects.Hangup{Code: websocket.CloseNormalClosure}
 }
 
-func (ms *membership) onLeave(ctx context.Context, _ *livekit.LeaveRequest) error {
+func (ms *membership) onLeave(ctx context.Context, q *livekit.LeaveRequest) error {
+	ms.storeLeaveReason(ctx, q.GetReason())
 	ms.session.EndAdmission(ctx, bridge.EndAdmission{MayReload: true}) // livekit-client also leaves when its page unloads
 	return ms.handler.disconnect(livekit.DisconnectReason_CLIENT_INITIATED, livekit.LeaveRequest_DISCONNECT)
 }

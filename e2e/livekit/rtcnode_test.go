@@ -21,7 +21,7 @@ func TestRTCNodeSuite(t *testing.T) {
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "NO_COLOR=1", "LIVEKIT_URL="+door.URL, "LIVEKIT_API_KEY="+door.Key, "LIVEKIT_API_SECRET="+door.Secret)
 	out, err := cmd.CombinedOutput()
-	if err != nil || !regexp.MustCompile(`Tests +31 passed \(31\)`).Match(out) {
-		t.Fatalf("not all 31 tests passed (make test-long installs the packages): %v\n%s", err, out)
+	if err != nil || !regexp.MustCompile(`Tests +32 passed \(32\)`).Match(out) {
+		t.Fatalf("not all 32 tests passed (make test-long installs the packages): %v\n%s", err, out)
 	}
 }
