@@ -46,7 +46,7 @@ type connectParams struct {
 	remoteNode        string               // see bridge.PeerOptions.RemoteNode
 	initialRequest    *livekit.JoinRequest // the v1 join request, with the tracks to publish immediately
 	dispatch          agents.Dispatch
-	partsErr          error // why the token lacks stored parts; see requireParts
+	unread            []string // the stored parts that the token lacks; see recoverParts
 
 	ticket           *bridge.CompanionTicket // nil unless the connection is a companion
 	companionOptions dialects.CompanionOptions
@@ -75,7 +75,7 @@ func (srv *server) parseConnect(r *http.Request, v1 bool) (p connectParams, err 
 	if err = srv.followMoves(r.Context(), &p); err != nil {
 		return p, err
 	}
-	p.partsErr = srv.loadParts(r.Context(), p.accessToken)
+	p.unread = srv.loadParts(r.Context(), p.accessToken)
 	p.RoomConfig = (*auth.RoomConfiguration)(srv.applyPreset(p.RoomPreset, p.GetRoomConfiguration()))
 	if err = cmp.Or(p.restrictToPublishing(), srv.checkRevoked(r.Context(), p), srv.agents.CheckDispatches(p.GetRoomConfiguration().GetAgents()...)); err != nil {
 		return p, err
@@ -85,7 +85,7 @@ func (srv *server) parseConnect(r *http.Request, v1 bool) (p connectParams, err 
 	if err = p.readParameters(r, v1, srv.cfg.MaxRequestElements); err != nil {
 		return p, err
 	}
-	if err = srv.requireParts(r.Context(), p); err != nil {
+	if err = srv.recoverParts(r.Context(), p); err != nil {
 		return p, err
 	}
 	p.dispatch, err = srv.findDispatch(r.Context(), p)

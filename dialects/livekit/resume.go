@@ -81,7 +81,7 @@ func (h *connHandler) resumeSession(ctx context.Context) error {
 		return h.disconnect(livekit.DisconnectReason_STATE_MISMATCH, livekit.LeaveRequest_RECONNECT)
 	}
 	session.Memo = nil
-	if h.partsErr != nil { // the next refreshed token needs it
+	if len(h.unread) > 0 { // the next refreshed token needs it
 		h.RoomConfig = ms.handler.RoomConfig
 	}
 	h.membership, ms.handler, ms.session = ms, h, session

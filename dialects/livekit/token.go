@@ -79,7 +79,8 @@ func (srv *server) verifyToken(token string) (tok accessToken, err error) {
 	}
 	tok = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered)}
 	own := readServerClaims(token)
-	tok.refreshed, tok.stored, tok.origin = own.Refreshed, own.Stored, shortHash(token)
+	signed := token[:strings.LastIndexByte(token, '.')+1] // the signature has many valid spellings
+	tok.refreshed, tok.stored, tok.origin = own.Refreshed, own.Stored, shortHash(signed+string(key.Secret))
 	if own.Refreshed {
 		tok.joined, tok.origin = own.Joined, cmp.Or(own.Origin, tok.origin)
 	}

@@ -10,12 +10,14 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/livekit/protocol/auth"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects/livekit/internal/api"
 )
 
 // Browsers send the token in the URL, together with a join request that contains an offer. nginx accepts 8 KiB for both.
@@ -35,7 +37,11 @@ const (
 type storedClaim struct {
 	Slot  string   `json:"slot"`
 	Parts []string `json:"parts"`
+	SID   string   `json:"sid,omitempty"` // of the session that had these parts
 }
+
+// IsZero omits a claim without parts from the token.
+func (c storedClaim) IsZero() bool { return len(c.Parts) == 0 }
 
 func (c storedClaim) ticket(part string) bridge.Secret {
 	return bridge.Secret("livekit token " + c.Slot + " " + part)
@@ -47,14 +53,21 @@ func shortHash(text string) string {
 }
 
 // partMovers move each part of a token from one set of grants to another. The names occur in tokens, and must not change.
+// Restrictions also stay in the token, because a stored part can be lost.
 var partMovers = map[string]func(from, to *auth.ClaimGrants){
 	"name":     func(from, to *auth.ClaimGrants) { to.Name, from.Name = from.Name, "" },
 	"metadata": func(from, to *auth.ClaimGrants) { to.Metadata, from.Metadata = from.Metadata, "" },
-	"room":     func(from, to *auth.ClaimGrants) { to.RoomConfig, from.RoomConfig = from.RoomConfig, nil },
+	"room": func(from, to *auth.ClaimGrants) {
+		if c := from.RoomConfig; c != nil {
+			to.RoomConfig = c
+			from.RoomConfig = &auth.RoomConfiguration{MaxParticipants: c.MaxParticipants, EmptyTimeout: c.EmptyTimeout, DepartureTimeout: c.DepartureTimeout}
+		}
+	},
 	"attributes": func(from, to *auth.ClaimGrants) {
 		to.Attributes, from.Attributes = from.Attributes, nil
-		if cluster := to.Attributes[attrCluster]; cluster != "" { // a resume needs it, and may lack the stored parts
-			from.Attributes = map[string]string{attrCluster: cluster}
+		if to.Attributes[attrCluster] != "" { // a federation's attributes name the person and the viewers of a puppet
+			from.Attributes = maps.Clone(to.Attributes)
+			maps.DeleteFunc(from.Attributes, func(key, _ string) bool { return !strings.HasPrefix(key, "bridge.") })
 		}
 	},
 	"grants": func(from, to *auth.ClaimGrants) { // none of these restricts the client
@@ -90,14 +103,15 @@ func removeLargeParts(g *auth.ClaimGrants) (map[string][]byte, error) {
 	return removed, err
 }
 
-// loadParts adds the stored parts to a verified token. A part that the store has lost does not keep the client out.
-func (srv *server) loadParts(ctx context.Context, tok accessToken) error {
+// loadParts adds the stored parts to a verified token, and returns the names of those that it could not read. A part that
+// the store has lost does not keep the client out.
+func (srv *server) loadParts(ctx context.Context, tok accessToken) (unread []string) {
 	if srv.env.Store == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*partTimeout)
 	defer cancel()
-	for _, name := range tok.stored.Parts {
+	for i, name := range tok.stored.Parts {
 		value, err := srv.env.Store.Tickets().Get(ctx, tok.stored.ticket(name))
 		if err == nil {
 			err = json.Unmarshal(value, tok.ClaimGrants)
@@ -105,21 +119,35 @@ func (srv *server) loadParts(ctx context.Context, tok accessToken) error {
 		if bridge.CodeOf(err) == bridge.NotFound {
 			srv.env.Log.Warn("a part of a LiveKit token is missing from the store; the client connects without it", "room", tok.Video.Room, "part", name)
 		} else if err != nil {
-			return &bridge.Error{Code: bridge.Unavailable, Msg: "cannot read the stored parts of the token; try again", Err: err}
+			return tok.stored.Parts[i:]
 		}
 	}
 	return nil
 }
 
-// requireParts refuses a join whose token could not be completed. A resume does not need the parts.
-func (srv *server) requireParts(ctx context.Context, p connectParams) error {
-	if p.partsErr == nil || p.resuming {
+// isProfilePart reports whether the room has a copy of a part. A join of a running room needs no other parts.
+func isProfilePart(name string) bool { return name != "room" && name != "grants" }
+
+// recoverParts takes the unread parts from the client's previous session, or else refuses the join. A resume does not need them.
+func (srv *server) recoverParts(ctx context.Context, p connectParams) error {
+	if len(p.unread) == 0 || p.resuming {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, partTimeout)
 	defer cancel()
-	_ = srv.requestYield(ctx, p) // an old connection, if there is one, then secures the parts for the next attempt
-	return p.partsErr
+	at, err := bridge.ReadRoom(ctx, srv.env.Host, p.room, Name)
+	all := slices.Concat(api.AllParticipants(at), at.Elsewhere, at.Knocking)
+	i := slices.IndexFunc(all, func(o bridge.Participant) bool { return api.ParticipantSID(o) == p.stored.SID })
+	if err != nil || i < 0 && slices.ContainsFunc(p.unread, isProfilePart) {
+		return &bridge.Error{Code: bridge.Unavailable, Msg: "cannot read the stored parts of the token; try again", Err: err}
+	}
+	if i >= 0 {
+		who := viewOf(all[i])
+		attributes := maps.Collect(maps.All(who.attributes()))
+		maps.Copy(attributes, p.Attributes)
+		p.Name, p.Metadata, p.Attributes = cmp.Or(p.Name, who.name), cmp.Or(p.Metadata, who.metadata), attributes
+	}
+	return nil
 }
 
 // tokenPart is the latest value of a stored part.
@@ -152,9 +180,6 @@ func (all tokenParts) replace(slot string, values map[string][]byte, expires tim
 		}
 	}
 	maps.DeleteFunc(all, func(_ bridge.Secret, p *tokenPart) bool { return p.value == nil && time.Now().After(p.nextWrite) })
-	if len(values) == 0 {
-		return storedClaim{}
-	}
 	return claim
 }
 
@@ -230,6 +255,12 @@ func (ms *membership) signBounded(ctx context.Context, grants *auth.ClaimGrants)
 		expires = latest
 	}
 	tok.stored = ms.tokenParts.replace(shortHash(tok.origin+h.memberID(h.room).String()), values, expires)
+	tok.stored.SID = ms.me.view().sid
+	for _, name := range h.unread { // only the store has these parts
+		if !isProfilePart(name) && values[name] == nil && tok.stored.Slot == h.stored.Slot {
+			tok.stored.Parts = append(tok.stored.Parts, name)
+		}
+	}
 	if err := ms.tokenParts.write(ctx, store); err != nil {
 		ms.log().Warn("could not store the large parts of a refreshed token; retrying", "err", err)
 	}

@@ -187,11 +187,10 @@ func TestLargeProfileDuringAnOutage(t *testing.T) {
 		}
 		time.Sleep(3 * time.Minute) // virtual time
 		w.setProfile("new"+largeMetadata, nil)
-		if w.acceptsToken(ann.refreshedToken()) {
-			w.T.Error("a join without the metadata is accepted")
-		}
-		settle()
-		ann = ann.reconnect()
+		ann = ann.reconnect() // the room has the profile
+		ann.expectProfile("new"+largeMetadata, nil)
+		ann.do(`{"leave":{}}`)
+		ann = ann.reconnect() // the node has the profile
 		ann.expectProfile("new"+largeMetadata, nil)
 
 		s.down.Store(false)
@@ -202,6 +201,55 @@ func TestLargeProfileDuringAnOutage(t *testing.T) {
 		ann.expectProfile("new"+largeMetadata, nil)
 		if got := lastReceived(ann, (*livekit.SignalResponse).GetJoin).GetRoom().GetMetadata(); len(got) != 9000 {
 			w.T.Errorf("the room has %d bytes of metadata", len(got))
+		}
+	})
+}
+
+func TestOutageGivesNoProfileOfAnotherToken(t *testing.T) {
+	withPartStore(t, func(w *world, s *partStore) {
+		join := func(role string) *testClient {
+			return w.connect("ann", joinPath, signedToken(w, time.Hour, func(t *auth.AccessToken) { t.SetMetadata(role + largeMetadata[:9000]) }))
+		}
+		first := join("guest")
+		second := join("admin")
+		s.down.Store(true)
+		if w.acceptsToken(first.refreshedToken()) {
+			w.T.Error("a join without its own metadata is accepted")
+		}
+		second.reconnect().expectProfile("admin"+largeMetadata[:9000], nil)
+	})
+}
+
+func TestRestrictionsOutlastALostPart(t *testing.T) {
+	var refreshed string
+	kept := map[string]string{"bridge.cluster": "east", "bridge.account": "ann", bridge.AppAttrSites: "1"}
+	withPartStore(t, func(w *world, s *partStore) {
+		refreshed = w.connect("ann", joinPath, signedToken(w, time.Hour, func(t *auth.AccessToken) {
+			t.SetAttributes(kept).SetAttributes(map[string]string{"a": largeMetadata[:9000]})
+			t.SetRoomConfig(&livekit.RoomConfiguration{MaxParticipants: 2, Metadata: largeMetadata[:9000]})
+		})).refreshedToken()
+	}, func(w *world, s *partStore) {
+		clear(s.all) // as after a restore
+		ann := w.connect("ann", joinPath, refreshed)
+		ann.expectProfile("", kept)
+		if n := lastReceived(ann, (*livekit.SignalResponse).GetJoin).GetRoom().GetMaxParticipants(); n != 2 {
+			w.T.Errorf("the room admits %d participants, want 2", n)
+		}
+	})
+}
+
+func TestSpellingsOfATokenShareTheirParts(t *testing.T) {
+	withPartStore(t, func(w *world, s *partStore) {
+		const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+		text := signedToken(w, time.Hour, func(t *auth.AccessToken) { t.SetMetadata(largeMetadata[:9000]) })
+		end := len(text) - 1
+		for unusedBits := range 4 {
+			w.connect("ann", joinPath, text[:end]+string(alphabet[strings.IndexByte(alphabet, text[end])+unusedBits]))
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if len(s.all) != 1 {
+			w.T.Errorf("%d tickets", len(s.all))
 		}
 	})
 }
