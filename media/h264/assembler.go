@@ -92,11 +92,13 @@ func (a *Assembler) IsMarked() bool { return a.unit.marked && !a.earlyMarkers &&
 // Flush emits the pending frame, unless the sender's packets show that it is unfinished. If more of the frame follows
 // nevertheless, that is an error.
 func (a *Assembler) Flush() {
-	mayBeLast := a.unit.marked || a.missingMarkers || !a.hasMarkers
-	if a.IsMarked() || mayBeLast && a.fragments == nil && !a.unit.awaitsField() {
+	if a.IsMarked() || !a.awaitsMarker() && a.fragments == nil && !a.unit.awaitsField() {
 		a.endFrame()
 	}
 }
+
+// awaitsMarker reports whether the pending frame lacks the marker bit with which the sender has ended all earlier frames.
+func (a *Assembler) awaitsMarker() bool { return !a.unit.marked && a.hasMarkers && !a.missingMarkers }
 
 // Interrupt notes that packets are missing, or that the stream has ended. It emits the pending frame if IsMarked reports
 // true, and then skips to the next key frame. The parameter sets stay valid.
@@ -161,6 +163,8 @@ func (a *Assembler) addSlice(p *Packet, nal []byte) {
 		a.earlyMarkers = a.earlyMarkers || u.marked
 	case u.isSecondField(&s):
 		u.paired, u.hasFirst, a.recoveryPoint = true, false, nil
+	case s.idr && a.awaitsMarker(): // a switch to another stream has cut the pending frame, which no later one needs
+		*u = accessUnit{}
 	default:
 		a.endFrameAtSuccessor()
 	}

@@ -195,6 +195,21 @@ func TestAssemblerEmitsNoPartOfFrame(t *testing.T) {
 	}
 }
 
+// A layer switch or a publisher's reconnection cuts a frame without a gap in the sequence numbers.
+func TestAssemblerDropsCutFrame(t *testing.T) {
+	s := h264test.Synthesize(2, plainStructure)
+	s.Packetize(h264test.Framing{PayloadSize: 100, Markers: h264test.MarkFrames})
+	for sent := range s.Frames[4].Packets {
+		c := newCollector()
+		c.pushFrames(s.Frames[:4]...)
+		c.pushFrames(h264test.Frame{Number: 4, Packets: s.Frames[4].Packets[:sent]})
+		c.pushFrames(s.Frames[5:7]...)
+		if c.Flush(); c.describe() != "0K 1 2 3 5K 6" || len(c.errs) > 0 {
+			t.Errorf("after %d packets: frames %s, errors %q", sent, c.describe(), c.errs)
+		}
+	}
+}
+
 // A caller that flushes at each marker bit gets each frame with its last packet, and learns which senders do not allow that.
 func TestAssemblerWithoutLatency(t *testing.T) {
 	for markers, want := range map[h264test.Markers]string{
