@@ -66,6 +66,9 @@ func (v *videoTrack) setInput(next *input) {
 func (v *videoTrack) pushH264(p packet) {
 	v.latest = p
 	v.h264.Push(h264.Packet{Payload: p.payload, Timestamp: p.ts, Marker: p.marker, At: p.at, SetsOnly: p.setsOnly})
+	if _, _, isRest := h264.Continuation(p.payload); isRest && p.gap != nil && !p.setsOnly { // the assembler reports no frame for it
+		v.requestKeyFrame(p.arrived, keyRetry)
+	}
 }
 
 // endH264 releases the last frames of an H.264 stream.

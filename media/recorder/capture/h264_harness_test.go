@@ -17,7 +17,7 @@ type encoder struct {
 	seq    uint16
 }
 
-func (*encoder) RequestKeyFrame()    {}
+func (e *encoder) RequestKeyFrame()  { e.wantKey.Store(true) }
 func (*encoder) Fit(int, int) string { return "" }
 func (e *encoder) Received() uint64  { return uint64(e.seq) }
 func (*encoder) Close()              {}

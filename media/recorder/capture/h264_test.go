@@ -143,6 +143,23 @@ func TestLastH264FrameIsWritten(t *testing.T) {
 	}
 }
 
+// A static screen sends no further frame that would cause the request.
+func TestLostFragmentRequestsKeyFrame(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, s := newRig(t, createFile), h264test.Synthesize(1, newStructure(6, 0, -1))
+		s.Packetize(h264test.Framing{PayloadSize: 8, Markers: h264test.MarkFrames})
+		e, last := r.newEncoder(s), s.Frames[5]
+		e.sendFrames(0, 5)
+		e.sendPackets(last.SendAt, last.Packets[:len(last.Packets)-2])
+		e.seq++
+		e.sendPackets(last.SendAt, last.Packets[len(last.Packets)-1:])
+		time.Sleep(2 * videoWait) // virtual time
+		if !e.wantKey.Load() {
+			t.Error("no key frame was requested")
+		}
+	})
+}
+
 // An encoder that starts during a pause sends its only parameter sets then, in a packet that also has a slice.
 func TestSetsFromPauseAreUsed(t *testing.T) {
 	for _, size := range []int{8, 1200} {
