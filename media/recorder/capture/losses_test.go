@@ -166,6 +166,11 @@ var lossCases = map[string]struct {
 		pass(21)
 		r.ExpectAudio(p.Participant) // a late event
 	}},
+	"more than a minute of speech with pauses": {setUp: func(_ *rig, p *publisher) {
+		p.set(live, absent)
+		p.send(during(markedOpus(), func(s int) bool { return s%35 < 25 }))
+		pass(70)
+	}},
 	"DTX since before the start": {setUp: func(_ *rig, p *publisher) {
 		p.send(during(markedOpus(), outside(2, 99)))
 		pass(5)

@@ -112,7 +112,7 @@ func (p audioPacket) steadyAfter() time.Duration {
 func (w *watch) addMedia(at, now, steadyAfter time.Duration) {
 	if hole := at - w.last; w.started && hole <= maxHole {
 		w.steady += hole.Seconds() / steadyAfter.Seconds()
-	} else if w.due != forever { // not after a mute
+	} else {
 		w.steady = 0
 	}
 	w.addOutage()
