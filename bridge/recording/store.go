@@ -86,8 +86,9 @@ const (
 	AwaitsParts  Condition = "parts" // a Remnant that was not copied is reachable
 )
 
-// NeedsCaptured reports whether the result lacks something that another composition of the captured files could add.
-func (e Entry) NeedsCaptured() bool { return e.LacksParts() || len(e.Omitted) > 0 }
+// NeedsCaptured reports whether the result lacks something that another composition of the captured files could add. Omitted
+// video does not count for an External recording, whose credentials are deleted after the upload.
+func (e Entry) NeedsCaptured() bool { return e.LacksParts() || len(e.Omitted) > 0 && !e.External }
 
 // LacksParts reports whether captured files exist only in a Remnant.
 func (e Entry) LacksParts() bool {
@@ -97,6 +98,5 @@ func (e Entry) LacksParts() bool {
 // CanRetry reports whether another attempt could improve a finished recording on which no process works.
 func (e Entry) CanRetry() bool {
 	idle := e.State.Finished() && !e.Unrepaired && (e.Holder == "" || e.Lease == 0)
-	mayDecodeMore := len(e.Omitted) > 0 && !e.External // the credentials of an External recording are deleted
-	return idle && (!e.HasResult && len(e.Files) > 0 || !e.RetryAt.IsZero() || e.LacksParts() || mayDecodeMore)
+	return idle && (!e.HasResult && len(e.Files) > 0 || !e.RetryAt.IsZero() || e.NeedsCaptured())
 }

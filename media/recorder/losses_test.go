@@ -78,19 +78,40 @@ func TestLossOfRunningRecording(t *testing.T) {
 // withoutVideo is an FFmpeg that rejects captured video until the file ffmpeg.fixed exists.
 const withoutVideo = `case "$*" in *source-9-1*) [ -e "$0.fixed" ] || exit 1;; esac; ` + writeOutput
 
-func TestUnreadableVideoKeepsTheCapturedFiles(t *testing.T) {
-	w := newWorld(t, bridge.Settings{})
-	s := w.node("a", w.withTimelines, w.withFFmpeg(`[ -e "$0.works" ] || exit 1; `+withoutVideo), func(c *Config) { c.DiscardTracks = true })
-	id := w.record(s, w.join("Ann"), recording.Request{Path: "x"}).ID
+// addUnreadableVideo adds the source that withoutVideo rejects, and returns its participant.
+func (w *world) addUnreadableVideo(s *Service, id bridge.UUID) bridge.Participant {
 	audio, err := s.dir.root.ReadFile(capturePath(id, "source-1-1.ogg"))
 	w.ok(err)
 	w.ok(s.dir.root.WriteFile(capturePath(id, "source-9-1.ogg"), audio, fileMode)) // the repair deletes a file without media
 	ben := bridge.Participant{ID: bridge.NewParticipantID(), User: "file:ben"}
-	w.ok(w.db.Timelines().Update(t.Context(), id, nil, []recording.Note{recording.NewAccountNote(ben)}))
+	w.ok(w.db.Timelines().Update(w.Context(), id, nil, []recording.Note{recording.NewAccountNote(ben)}))
 	w.addToIndex(s, id,
 		capture.Event{Type: capture.EventSource, Source: 9, Participant: ben.ID, Name: "Ben", Video: "live"},
 		capture.Event{Type: capture.EventFile, Source: 9, File: "source-9-1.ogg", Video: "VP8"},
 		capture.Event{Type: capture.EventSize, Source: 9, Width: 640, Height: 360})
+	return ben
+}
+
+// Such a recording cannot be retried or downloaded, and its application cannot delete the captured files.
+func TestRequestersBucketLeavesNoUnreadableVideo(t *testing.T) {
+	w, s3 := newWorld(t, bridge.Settings{}), newFakeS3(t)
+	s := w.node("a", w.withTimelines, w.withFFmpeg(`[ -e "$0.works" ] || exit 1; `+withoutVideo), func(c *Config) { c.S3Endpoints = []string{s3.URL} })
+	id := w.record(s, w.join("Ann"), recording.Request{Path: "x", S3: s3.bucket("good")}).ID
+	w.addUnreadableVideo(s, id)
+	w.ok(os.WriteFile(s.cfg.FFmpeg+".works", nil, 0o600))
+	w.control(s, id, recording.Retry)
+	r := w.finished(s, id)
+	w.wantState(r, recording.Complete, recording.ReasonMediaMissing)
+	if r.Retryable || len(r.Files) != 1 || s3.count() != 1 || len(filesIn(s)) > 0 {
+		t.Errorf("%+v, %d objects, files %v", r, s3.count(), filesIn(s))
+	}
+}
+
+func TestUnreadableVideoKeepsTheCapturedFiles(t *testing.T) {
+	w := newWorld(t, bridge.Settings{})
+	s := w.node("a", w.withTimelines, w.withFFmpeg(`[ -e "$0.works" ] || exit 1; `+withoutVideo), func(c *Config) { c.DiscardTracks = true })
+	id := w.record(s, w.join("Ann"), recording.Request{Path: "x"}).ID
+	ben := w.addUnreadableVideo(s, id)
 	video := filepath.Join(s.dir.name, capturePath(id, "source-9-1.ogg"))
 	retry := func(marker string) recording.Recording {
 		w.ok(os.WriteFile(s.cfg.FFmpeg+marker, nil, 0o600))
@@ -104,7 +125,7 @@ func TestUnreadableVideoKeepsTheCapturedFiles(t *testing.T) {
 	if _, err := os.Stat(video); err != nil || !r.Retryable || !r.RetryAt.IsZero() || strings.Contains(r.Reason, "Ben") || w.read(s, id, "") != "composed\n" {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	_, _, err = w.db.Erase(t.Context(), store.Person{Users: []bridge.UserID{ben.User}})
+	_, _, err := w.db.Erase(t.Context(), store.Person{Users: []bridge.UserID{ben.User}})
 	w.ok(err)
 	w.wantLoss(retry(".works"), "", recording.Unreadable)
 
