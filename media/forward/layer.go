@@ -77,7 +77,8 @@ type Layer struct {
 	starved  int      // intervals in a row
 	still    []packet // copy of the key frame, shared by all stills; nil: none
 
-	corrector *retime.Corrector // nil without Spec.Retiming
+	corrector  *retime.Corrector // nil without Spec.Retiming
+	unreadable int               // the remaining packets; see audioLength
 
 	measured struct {
 		at, times int64

@@ -6,6 +6,9 @@ import (
 	"dragoman/media/internal/retime"
 )
 
+// unreadablePackets is the number of packets that are not corrected after an invalid one. A fifth of all random payloads is invalid Opus.
+const unreadablePackets = 100
+
 // Retiming configures the correction of an audio layer's timestamps; see package retime. The zero value turns it off.
 type Retiming struct {
 	// Length returns the length of a payload in timestamp units, or 0 if it is unknown.
@@ -28,11 +31,25 @@ func (l *Layer) correctTimestamp(h *Header, now int64) uint32 {
 		return h.TS
 	}
 	wasWrong := c.HasWrongRate()
-	ts := c.Correct(retime.Packet{Seq: h.Seq, Timestamp: h.TS, Length: l.Retiming.Length(h.Payload), Arrived: time.Duration(now)})
+	ts := c.Correct(retime.Packet{Seq: h.Seq, Timestamp: h.TS, Length: l.audioLength(h.Payload), Arrived: time.Duration(now)})
 	if c.HasWrongRate() != wasWrong {
 		l.discardReport(ts, now)
 	}
 	return ts
+}
+
+// audioLength returns the length of a payload, or 0 if it is unknown. An invalid payload may be encrypted although the sender has not
+// declared that, and the lengths of the next ones are then random. The lock is held.
+func (l *Layer) audioLength(payload []byte) int {
+	length := l.Retiming.Length(payload)
+	if length == 0 && len(payload) > 0 {
+		l.unreadable = unreadablePackets
+	}
+	if l.unreadable > 0 {
+		l.unreadable--
+		return 0
+	}
+	return length
 }
 
 // useReport maps the layer's timestamps by a sender report; sent is on the sender's clock. The lock is held.

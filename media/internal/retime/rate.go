@@ -31,14 +31,22 @@ type rateMeter struct {
 	millisecond float64
 	onWrong     func(measured int)
 
-	run   span
-	steps int // of run
+	run      span
+	steps    int  // of run
+	hasPause bool // likewise; see isPause
 
 	scale    float64 // content for each unit of the sender's timestamps; exactly 1 unless the rate is wrong
 	evidence float64 // the content of the longest run that has shown scale
 	// literal means that the timestamps match the arrival times and the content does not. Closing the gaps would then
 	// only move the audio away from its time.
 	literal bool
+}
+
+// isPause reports whether a step has a long gap that has also taken its time. DTX sends such steps at a constant ratio, and
+// together with the backlog of a stall they would arrive at the pace of their content.
+func (m *rateMeter) isPause(s span) bool {
+	gap := s.stamps - s.content
+	return gap >= minDivergence*m.millisecond && s.arrival-s.content > gap/2
 }
 
 // continuesRun reports whether a step has the ratio of the run, within a tolerance.
@@ -49,7 +57,7 @@ func (m *rateMeter) continuesRun(s span, tolerance float64) bool {
 
 // startRun replaces the run by a step, unless no clock rate can explain that step.
 func (m *rateMeter) startRun(s span) {
-	m.run, m.steps = s, 1
+	m.run, m.steps, m.hasPause = s, 1, m.isPause(s)
 	if s.stamps > maxSpeed*s.content {
 		m.run = span{}
 	}
@@ -63,6 +71,7 @@ func (m *rateMeter) extendRun(s span) {
 		return
 	}
 	m.run, m.steps = span{r.content + s.content, r.stamps + s.stamps, r.arrival + s.arrival}, m.steps+1
+	m.hasPause = m.hasPause || m.isPause(s)
 	if m.steps >= minSteps {
 		m.evaluateRun()
 	}
@@ -80,7 +89,7 @@ func (m *rateMeter) evaluateRun() {
 			m.scale, m.evidence = 1, r.content
 		}
 	case paceError < min(divergence/3, r.content/4):
-		if r.content >= min(m.evidence, maxEvidence*m.millisecond) {
+		if !m.hasPause && r.content >= min(m.evidence, maxEvidence*m.millisecond) {
 			m.acceptWrongRate()
 		}
 	case math.Abs(r.arrival-r.stamps) < divergence/3 && r.stamps < 1.5*r.content: // more is silence suppression

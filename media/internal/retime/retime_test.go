@@ -74,6 +74,7 @@ func TestRightTimestampsDoNotChange(t *testing.T) {
 		"a retransmission in a pause":  start().talk(9).skip(0, 1507, 1507).delay(4).talk(5),
 		"a burst after a stall":        start().talk(50).skip(0, 0, 9000).add(100, 20, 20, 0).add(16, 20, 420, 0).talk(50),
 		"pauses that drain at pace":    start().talk(200).skip(0, 0, 9000).add(20, 60, 480, 60).add(50, 20, 40, 20).talk(50),
+		"DTX after a stall":            start().talk(20).skip(0, 0, 9000).add(20, 120, 480, 0).add(20, 120, 480, 480).talk(50),
 		"a backlog from the start":     start().add(30, 60, 480, 1).talk(50),
 		"variable lengths":             start().add(3, 120, 120, 120).add(9, 10, 10, 10).add(3, 60, 60, 60).add(9, 2.5, 2.5, 2.5),
 		"a restart":                    start().talk(50).skip(0, -1e6, 0).talk(50).skip(-3000, 1e7, 2000).talk(100),
