@@ -49,7 +49,7 @@ func newPlainPeer(e *shared, cfg bridge.PeerConfig, onClose func(*plainPeer)) (*
 	options := *cfg.Plain
 	options.Address, options.Listen, options.Networks = options.Address.Unmap(), options.Listen.Unmap(), slices.Clone(options.Networks)
 	p := &plainPeer{
-		engine: e, cfg: cfg, log: e.log.With("peer", cfg.ID, "room", cfg.Room, "participant", cfg.Owner),
+		engine: e, cfg: cfg, log: e.log.With("peer", cfg.ID, "participant", cfg.Owner), // cfg.Room is not the call's meeting
 		negotiator: plain.Negotiator{Options: options, Codecs: cfg.Codecs, ID: uint64(rand.Uint32())},
 		sends:      map[bridge.PublicationID]plainSend{}, stalled: e.stalled.Load(),
 	}

@@ -305,7 +305,7 @@ func (c *call) join(ctx context.Context, req bridge.JoinRequest, named bool) err
 	c.entryTimer.Stop()
 	c.server.count.joined.Add(1)
 	c.log = c.log.With("room", req.Room, "participant", c.session.At.Self.ID)
-	c.log.Info("joined")
+	c.log.Info("joined", "peer", c.peer.ID()) // the media engine logs a call by its peer
 	return nil
 }
 

@@ -71,6 +71,11 @@ func inWorld(t *testing.T, change func(*world), f func(*world)) {
 		w.must(err)
 		defer func() {
 			w.must(w.server.Close())
+			for line := range strings.Lines(log.String()) {
+				if strings.Contains(line, "msg=joined") && !strings.Contains(line, " peer=") {
+					t.Errorf("the media engine's warnings cannot be matched with this call: %s", line)
+				}
+			}
 			for _, secret := range []string{siptest.PIN, password, number[1:]} {
 				if strings.Contains(log.String(), secret) || t.Failed() {
 					t.Fatalf("the test has failed, or the log contains %s:\n%s", secret, &log)
