@@ -46,7 +46,8 @@ type h264Stream struct {
 
 	payloads [][]byte // the sets as RTP payloads, never modified; nil: outdated
 	marked   [8]markedPacket
-	marks    int // packets marked so far
+	marks    int           // packets marked so far
+	revision atomic.Uint32 // from 1; it increases when sets change in a way that a subscription can miss
 
 	start    h264Start
 	recovery keyFrame // the latest recovery point without an SPS
@@ -120,17 +121,21 @@ func (l *Layer) DeclareH264(spec H264Spec) {
 	if spec.Sprop != "" && spec.Sprop != s.sprop {
 		s.sets.PutSprop(spec.Sprop)
 		s.sprop, s.payloads = spec.Sprop, nil
+		s.revision.Add(1)
 	}
 }
 
-// retainSets stores the sets of a layer that is removed or replaced. Its encoder may continue without repeating them. The
-// source's lock is held.
+// retainSets stores the sets of a layer that is removed or replaced. Its encoder may continue without repeating them. Sets
+// that it repeats are not stored, because they may have changed when the layer returns. The source's lock is held.
 func (s *Source) retainSets(l *Layer) {
 	if l.h264 == nil {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.h264.repeats {
+		return
+	}
 	e := endedLayer{rid: l.RID, knownSets: knownSets{sprop: l.h264.sprop}}
 	for nal := range l.h264.sets.All() {
 		e.sets.Put(h264.NewUnit(nal))
@@ -147,6 +152,7 @@ func (s *Source) initH264(l *Layer) {
 		return
 	}
 	l.h264 = &h264Stream{}
+	l.h264.revision.Store(1)
 	if at := slices.IndexFunc(s.ended, func(e endedLayer) bool { return e.rid == l.RID }); at >= 0 {
 		l.h264.knownSets = s.ended[at].knownSets
 		s.ended = slices.Delete(s.ended, at, at+1)
@@ -285,6 +291,7 @@ func (l *Layer) storeSet(u h264.Unit, seq uint64) {
 	changed := s.sets.Put(u)
 	if changed {
 		s.payloads = nil
+		l.correctMarks(seq)
 	}
 	if isSPS && s.profile == [2]byte{} { // the next slice shows which SPS is active
 		l.setProfile(u.Body)

@@ -7,7 +7,7 @@ const maxInsertions = 4
 
 // downSets is a subscription's state for the parameter sets of H.264.
 type downSets struct {
-	supplied bool        // the client has all sets of the current layer
+	supplied uint32      // the revision of the current layer's sets that the client has; 0: none
 	recovers bool        // that layer was started at a recovery point, so a key frame would be better
 	start    uint64      // the incoming packet at which that layer was started
 	inserted []insertion // oldest first
@@ -22,14 +22,14 @@ type insertion struct {
 
 // restart records that a layer starts at a packet.
 func (s *downSets) restart(p *packet) {
-	s.supplied, s.recovers, s.start = false, p.picture.desc.marks&markRecovery != 0, p.seq
+	s.supplied, s.recovers, s.start = 0, p.picture.desc.marks&markRecovery != 0, p.seq
 }
 
 // needsSets reports whether the sets must precede a packet of the current layer.
 func (d *Down) needsSets(l *Layer, p *packet) bool {
 	marks := p.picture.desc.marks
 	isDue := marks&markLacksSets != 0 || marks&markMayLackSets != 0 && p.seq == d.sets.start
-	return isDue && !d.sets.supplied && l.readsH264()
+	return isDue && l.readsH264() && d.sets.supplied != l.h264.revision.Load()
 }
 
 // insertSets sends the sets before the current layer's newest packet, and renumbers the packets from that one on.
@@ -55,17 +55,17 @@ func (d *Down) insertStillSets(l *Layer, frame []packet, now int64) {
 	d.lastTS = first.ts + d.now.ts - ticks(d.still.endsAt-now, d.rate) // as in sendStill
 }
 
-// sendSets sends payloads with the next sequence numbers, and with the times of a packet of the current segment.
-func (d *Down) sendSets(before *packet, payloads [][]byte) {
-	run := insertion{segment: d.now, payloads: payloads}
+// sendSets sends sets with the next sequence numbers, and with the times of a packet of the current segment.
+func (d *Down) sendSets(before *packet, sets markedPacket) {
+	run := insertion{segment: d.now, payloads: sets.payloads}
 	run.delta, run.ts, run.sent = int64(d.lastOut+1), before.ts+d.now.ts, d.now.sendTime(before)
 	if len(d.sets.inserted) == maxInsertions {
 		d.sets.inserted = slices.Delete(d.sets.inserted, 0, 1)
 	}
-	d.sets.inserted, d.sets.supplied = append(d.sets.inserted, run), true
+	d.sets.inserted, d.sets.supplied = append(d.sets.inserted, run), sets.revision
 	room := run.layer.ring.borrow()
 	defer run.layer.ring.pool.Put(room)
-	for i, payload := range payloads {
+	for i, payload := range run.payloads {
 		p := packet{seq: uint64(i), at: before.at, buf: room, n: uint16(copy(room[:], payload))}
 		d.send(&run.segment, &p, false)
 	}

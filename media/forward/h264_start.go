@@ -29,6 +29,7 @@ type h264Start struct {
 type markedPacket struct {
 	seq      uint64
 	payloads [][]byte
+	revision uint32 // see h264Stream
 }
 
 // findStart records a packet at which a subscription can start.
@@ -117,12 +118,35 @@ func (l *Layer) markPacket(p *packet, mark h264Marks) {
 	if s.sets.Len() == 0 {
 		return
 	}
+	p.picture.desc.marks |= mark
+	s.marked[s.marks%len(s.marked)] = s.currentSets(p.seq)
+	s.marks++
+}
+
+// currentSets returns the record of a marked packet with the current sets.
+func (s *h264Stream) currentSets(seq uint64) markedPacket {
 	if s.payloads == nil {
 		s.payloads = packetizeSets(&s.sets, s.spec.SingleNAL)
 	}
-	p.picture.desc.marks |= mark
-	s.marked[s.marks%len(s.marked)] = markedPacket{seq: p.seq, payloads: s.payloads}
-	s.marks++
+	return markedPacket{seq: seq, payloads: s.payloads, revision: s.revision.Load()}
+}
+
+// correctMarks applies a changed set to the later packets that were marked before it arrived. Subscriptions may have
+// sent the outdated set, and a decoder need not notice that, so it requests a key frame.
+func (l *Layer) correctMarks(seq uint64) {
+	s := l.h264
+	isLater := func(m markedPacket) bool { return m.seq > seq }
+	if !slices.ContainsFunc(s.marked[:], isLater) {
+		return
+	}
+	s.revision.Add(1)
+	for i, m := range s.marked {
+		if isLater(m) {
+			s.marked[i] = s.currentSets(m.seq)
+		}
+	}
+	l.wanted.Store(true)
+	l.Due.Mark()
 }
 
 // packetizeSets returns RTP payloads with the sets. Mode 0 cannot fragment a set, so it omits one that is longer than any
@@ -135,17 +159,17 @@ func packetizeSets(sets *h264.ParameterSets, singleNAL bool) [][]byte {
 	return h264.Packetize(units, setPayloadSize)
 }
 
-// setsAt returns the payloads of the sets for a marked packet. For an old packet, it returns the oldest that are known.
-func (l *Layer) setsAt(seq uint64) [][]byte {
+// setsAt returns the sets for a marked packet. For an old packet, it returns the oldest that are known.
+func (l *Layer) setsAt(seq uint64) markedPacket {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.h264
 	for i := range s.marked {
 		if m := &s.marked[i]; m.seq == seq {
-			return m.payloads
+			return *m
 		}
 	}
-	return s.marked[s.marks%len(s.marked)].payloads
+	return s.marked[s.marks%len(s.marked)]
 }
 
 // canStartAt reports whether the subscription may start or switch to a layer at a packet.

@@ -55,7 +55,7 @@ func (d *Down) WantKey(now int64) {
 	if l == nil {
 		l = d.current
 	}
-	d.sets.supplied = false // the client may have lost them
+	d.sets.supplied = 0 // the client may have lost them
 	isExplained := d.explainsKeyRequest(now)
 	d.mu.Unlock()
 	if l == nil || isExplained {
