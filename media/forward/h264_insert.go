@@ -1,13 +1,22 @@
 package forward
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
-// maxInsertions is the number of insertions that can be retransmitted.
-const maxInsertions = 4
+const (
+	// maxInsertions is the number of insertions that can be retransmitted.
+	maxInsertions = 4
+	// setsGap is the time after which the sets are inserted again. A receiver cannot NACK its first packet, and some
+	// never request a key frame.
+	setsGap = int64(3 * time.Second)
+)
 
 // downSets is a subscription's state for the parameter sets of H.264.
 type downSets struct {
 	supplied uint32      // the revision of the current layer's sets that the client has; 0: none
+	sentAt   int64       // the arrival of the packet that they preceded
 	recovers bool        // that layer was started at a recovery point, so a key frame would be better
 	start    uint64      // the incoming packet at which that layer was started
 	inserted []insertion // oldest first
@@ -29,7 +38,16 @@ func (s *downSets) restart(p *packet) {
 func (d *Down) needsSets(l *Layer, p *packet) bool {
 	marks := p.picture.desc.marks
 	isDue := marks&markLacksSets != 0 || marks&markMayLackSets != 0 && p.seq == d.sets.start
-	return isDue && l.readsH264() && d.sets.supplied != l.h264.revision.Load()
+	return l.readsH264() && (isDue && d.sets.supplied != l.h264.revision.Load() || d.sets.repeatsAt(p))
+}
+
+// repeatsAt reports whether the sets are inserted again before a packet. That must be a start, because the next node
+// takes an SPS for a key frame.
+func (s *downSets) repeatsAt(p *packet) bool {
+	const bareRecovery = markRecovery | markMayLackSets
+	marks := p.picture.desc.marks
+	isBareStart := p.picture.begins && marks&markLacksSets != 0 || s.recovers && marks&bareRecovery == bareRecovery
+	return isBareStart && p.at-s.sentAt >= setsGap
 }
 
 // insertSets sends the sets before the current layer's newest packet, and renumbers the packets from that one on.
@@ -62,7 +80,8 @@ func (d *Down) sendSets(before *packet, sets markedPacket) {
 	if len(d.sets.inserted) == maxInsertions {
 		d.sets.inserted = slices.Delete(d.sets.inserted, 0, 1)
 	}
-	d.sets.inserted, d.sets.supplied = append(d.sets.inserted, run), sets.revision
+	d.sets.inserted = append(d.sets.inserted, run)
+	d.sets.supplied, d.sets.sentAt = sets.revision, before.at
 	room := run.layer.ring.borrow()
 	defer run.layer.ring.pool.Put(room)
 	for i, payload := range run.payloads {

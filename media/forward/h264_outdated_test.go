@@ -74,3 +74,26 @@ func TestRenegotiatedSetsReachCurrentViewers(t *testing.T) {
 	e.frame(makeIDR(0))
 	v.expectSlices(2)
 }
+
+// A receiver cannot NACK its first packet, and need not request key frames.
+func TestLostSetsAreInsertedAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		stream func(*testing.T) *h264Publisher
+		start  [][]byte
+	}{
+		"IDR frames":    {newBareStream, [][]byte{makeIDR(0)}},
+		"intra refresh": {newRefreshStream, [][]byte{recoverySEI, makeSlice(0)}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := c.stream(t)
+			v := e.watch(DownConfig{Exact: true})
+			v.packets = nil
+			for range setsGap/(100*ms) + 20 {
+				e.frame(c.start...)
+			}
+			if n := bytes.Count(bytes.Join(v.packets, nil), firstSPS); n != 1 {
+				t.Errorf("the sets were inserted %d times, want 1", n)
+			}
+		})
+	}
+}
