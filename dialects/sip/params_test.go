@@ -67,7 +67,7 @@ func TestCaseOfParametersInACall(t *testing.T) {
 		w.must(err)
 		tag := p.Do(200, "INVITE", siptest.Offer("sendrecv"), "Authorization: "+changeCase.Replace(credentials.String())).To().Params.GetOr("tag", "")
 		p.Send(changeCase.Replace(strings.Replace(p.Text("BYE", ""), tag, strings.ToLower(tag), 1)))
-		if res := p.Response(); res.StatusCode != 200 {
+		if res := p.Response(); res.StatusCode != wire.StatusOK {
 			w.Errorf("the response to BYE is\n%s", res)
 		}
 	})

@@ -91,7 +91,7 @@ var lossCases = map[string]struct {
 		p.set(absent, live)
 		s := changed(p.fakeVP8(), 5, deltaVP8)
 		s.delay = func(at time.Duration) time.Duration {
-			return -time.Duration(max(0, 1-(at-10*time.Second).Abs()/s.interval))
+			return -max(0, 1-(at-10*time.Second).Abs()/s.interval)
 		}
 		p.send(s)
 	}, "Ann video 11+29 packet_loss"},

@@ -18,8 +18,9 @@ import (
 
 const (
 	ms = time.Millisecond
-	// Length is the duration of a stream, and Settled the time from which it has pauses and losses.
-	Length  = 11 * time.Second
+	// Length is the duration of a stream.
+	Length = 11 * time.Second
+	// Settled is the time from which a stream has pauses and losses.
 	Settled = 5 * time.Second
 
 	// The tone's period divides no packet length, so every cut breaks its phase. Narrowband Opus, libopus included,
