@@ -74,6 +74,7 @@ func withPartStore(t *testing.T, runs ...func(*world, *partStore)) {
 				defer w.Close()
 				run(w, s)
 			}()
+			settle() // a closing connection writes its parts again
 		}
 	})
 }
