@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"sync/atomic"
 	"time"
 
 	"dragoman/bridge"
@@ -14,12 +15,12 @@ type encoder struct {
 	*publisher
 	stream *h264test.Stream
 	write  func(*media.TimedPacket)
-	seq    uint16
+	seq    atomic.Uint64 // the capture reads it
 }
 
 func (e *encoder) RequestKeyFrame()  { e.wantKey.Store(true) }
 func (*encoder) Fit(int, int) string { return "" }
-func (e *encoder) Received() uint64  { return uint64(e.seq) }
+func (e *encoder) Received() uint64  { return e.seq.Load() }
 func (*encoder) Close()              {}
 
 // newEncoder adds a live source. The stream's time 0 is the start of the capture.
@@ -43,9 +44,8 @@ func (e *encoder) sendFrames(from, to int) {
 func (e *encoder) sendPackets(at time.Duration, packets []h264test.Packet) {
 	time.Sleep(at - time.Since(e.r.start)) // virtual time
 	for _, p := range packets {
-		e.seq++
 		e.write(&media.TimedPacket{
-			Codec: codecH264, Rate: videoRate, Seq: e.seq, Timestamp: p.Timestamp - videoRate, Marker: p.Marker, Payload: p.Payload,
+			Codec: codecH264, Rate: videoRate, Seq: uint16(e.seq.Add(1)), Timestamp: p.Timestamp - videoRate, Marker: p.Marker, Payload: p.Payload,
 			Arrived: time.Now(), Sampled: e.r.start.Add(rtpDuration(p.Timestamp, videoRate)),
 		})
 	}
@@ -56,7 +56,7 @@ func (e *encoder) sendPackets(at time.Duration, packets []h264test.Packet) {
 func (e *encoder) sendDamaged(i int) {
 	f := e.stream.Frames[i]
 	e.sendPackets(f.SendAt, f.Packets[:len(f.Packets)-1])
-	e.seq++
+	e.seq.Add(1)
 }
 
 // forwardH264 sends a stream through package forward, with a sender report each second if reports is set.

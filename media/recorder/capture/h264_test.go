@@ -151,7 +151,7 @@ func TestLostFragmentRequestsKeyFrame(t *testing.T) {
 		e, last := r.newEncoder(s), s.Frames[5]
 		e.sendFrames(0, 5)
 		e.sendPackets(last.SendAt, last.Packets[:len(last.Packets)-2])
-		e.seq++
+		e.seq.Add(1)
 		e.sendPackets(last.SendAt, last.Packets[len(last.Packets)-1:])
 		time.Sleep(2 * videoWait) // virtual time
 		if !e.wantKey.Load() {
