@@ -47,7 +47,6 @@ func TestOutletGetsTheSetsOfTheSDP(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			(&hop{in: s, buf: slices.Concat([]byte{0x80}, make([]byte, 11), testIDR)}).push(t, 3000)
 			var got [][]byte
 			out, err := newOutlet(e, OutletConfig{Publication: c.id, Track: bridge.Video, Write: func(_ *rtp.Header, b []byte, _ uint8, _ bool) error {
 				got = append(got, bytes.Clone(b))
@@ -56,6 +55,7 @@ func TestOutletGetsTheSetsOfTheSDP(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			(&hop{in: s, buf: slices.Concat([]byte{0x80}, make([]byte, 11), testIDR)}).push(t, 3000)
 			out.Close()
 			if !slices.EqualFunc(got, c.want, bytes.Equal) {
 				t.Errorf("got %x, want %x", got, c.want)
