@@ -140,7 +140,7 @@ func (a *Assembler) addUnit(p *Packet, nal []byte) {
 		a.fail(p, errPartitioned)
 	case kind == typeEndOfSequence || kind == typeEndOfStream:
 		a.endFrame()
-	case kind == TypeAUD && !a.unit.awaitsField():
+	case kind == TypeAUD && !a.unit.awaitsField() && !a.awaitsMarker(): // otherwise the next slice decides
 		a.endFrameAtSuccessor()
 	case kind == TypeSEI:
 		if _, ok := u.RecoveryPoint(); ok {

@@ -198,14 +198,17 @@ func TestAssemblerEmitsNoPartOfFrame(t *testing.T) {
 // A layer switch or a publisher's reconnection cuts a frame without a gap in the sequence numbers.
 func TestAssemblerDropsCutFrame(t *testing.T) {
 	s := h264test.Synthesize(2, plainStructure)
-	s.Packetize(h264test.Framing{PayloadSize: 100, Markers: h264test.MarkFrames})
-	for sent := range s.Frames[4].Packets {
-		c := newCollector()
-		c.pushFrames(s.Frames[:4]...)
-		c.pushFrames(h264test.Frame{Number: 4, Packets: s.Frames[4].Packets[:sent]})
-		c.pushFrames(s.Frames[5:7]...)
-		if c.Flush(); c.describe() != "0K 1 2 3 5K 6" || len(c.errs) > 0 {
-			t.Errorf("after %d packets: frames %s, errors %q", sent, c.describe(), c.errs)
+	for _, delimiter := range [][][]byte{nil, {{9, 0xf0}}} {
+		s.Frames[5].Units = append(delimiter, s.Frames[5].Units...)
+		s.Packetize(h264test.Framing{PayloadSize: 100, Markers: h264test.MarkFrames})
+		for sent := range s.Frames[4].Packets {
+			c := newCollector()
+			c.pushFrames(s.Frames[:4]...)
+			c.pushFrames(h264test.Frame{Number: 4, Packets: s.Frames[4].Packets[:sent]})
+			c.pushFrames(s.Frames[5:7]...)
+			if c.Flush(); c.describe() != "0K 1 2 3 5K 6" || len(c.errs) > 0 {
+				t.Errorf("delimiter %x, after %d packets: frames %s, errors %q", delimiter, sent, c.describe(), c.errs)
+			}
 		}
 	}
 }
