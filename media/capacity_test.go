@@ -15,7 +15,10 @@ import (
 	"dragoman/media/synth"
 )
 
-// A subscriber with high packet loss gets a lower layer.
+// heavyLoss is congestion at any bitrate. Random loss of up to 25 % is not.
+const heavyLoss = 0.5
+
+// A subscriber with heavy packet loss gets a lower layer.
 func TestCongestionLowersTheLayer(t *testing.T) {
 	ctx := testContext(t)
 	e, proxy := lossyEngine(t)
@@ -26,7 +29,7 @@ func TestCongestionLowersTheLayer(t *testing.T) {
 	clientOffers(ctx, t, up, p)
 	_, c := subscribe(ctx, t, e, id, synth.Config{NoCandidates: true}, bridge.PeerOptions{})
 	must(t, waitLayer(ctx, c, id.String(), 2))
-	proxy.Set(mediatest.Loss{Down: 0.25})
+	proxy.Set(mediatest.Loss{Down: heavyLoss})
 	for !slices.ContainsFunc(e.PeerStats(), func(s media.PeerStats) bool { return len(s.Sends) > 0 && s.Estimate > 0 }) {
 		must(t, c.WaitPackets(ctx, id.String(), "audio", 1))
 	}
@@ -111,7 +114,7 @@ func TestNoProbesWithoutTWCC(t *testing.T) {
 	ctx := testContext(t)
 	withoutTWCC := func(s string) string { return strings.ReplaceAll(s, " transport-cc", " ccm tmmbr") }
 	w := watch(ctx, t, synth.Config{NoCandidates: true, Munge: withoutTWCC})
-	w.proxy.Set(mediatest.Loss{Down: 0.3})
+	w.proxy.Set(mediatest.Loss{Down: heavyLoss})
 	must(t, waitSent(ctx, w.e, w.viewer, w.stream, "q"))
 	if s := w.e.Stats(); s.Padding != 0 {
 		t.Errorf("%d padding packets were sent, want 0", s.Padding)
