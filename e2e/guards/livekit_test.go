@@ -30,6 +30,9 @@ func livekitTable() *dialectTable {
 		"data speaker":                 "is dropped", "data metrics": "is dropped", "data transcription": "is dropped: only agents may send it",
 		"data stream_header": "is covered by stream_trailer", "data stream_chunk": "is covered by stream_trailer",
 	}
+	for _, path := range []string{"Connector/", "PhoneNumberService/", "CloudAgent/", "AgentSimulation/", "Replay/", "SIP/CreateSIPTrunk"} {
+		idle["/twirp/livekit."+path] = "is refused as unimplemented"
+	}
 	for _, packet := range []string{"sip_dtmf", "rpc_request", "rpc_ack", "rpc_response", "encrypted_packet"} {
 		idle["data "+packet] = "is handled like data user"
 	}
