@@ -395,6 +395,8 @@ type Info struct {
 	ScreensLimited       bool // see LimitScreens
 
 	Subjects Subjects // with Recording: those of all running recordings
+
+	Stream *Stream // with Recording; nil unless the room is streamed. Shared, do not modify
 }
 
 // Remaining returns how long the room has before its end, and false when it has

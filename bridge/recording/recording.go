@@ -121,6 +121,10 @@ type Request struct {
 	// S3 replaces the operator's storage for the resulting file. It is nil in a Recording.
 	S3 *S3 `json:"-"`
 
+	// Outputs makes the recording a stream; see Streamer. A stream has no file unless WithFile is set.
+	Outputs  []Output `json:"outputs,omitempty"`
+	WithFile bool     `json:"with_file,omitempty"`
+
 	// Key, if set, is unique among the room's recordings that are Starting or Active.
 	Key string `json:"key,omitempty"`
 	// Group is a label to list by, such as the room that a breakout room belongs to. Empty: Room.
@@ -275,6 +279,7 @@ type Filter struct {
 	Running    bool   // Starting or Active
 	Unfinished bool   // Starting, Active or Ending
 	WithFiles  bool   // finished, with at least one file
+	Streams    bool   // only streams
 	Offset     int
 	Limit      int // 0 or above MaxPage: MaxPage
 }
