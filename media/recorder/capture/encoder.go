@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"dragoman/media/ffmpeg"
 )
 
 // EncoderOptions tunes the encoders of a composition. Zero values select the defaults.
@@ -48,9 +50,6 @@ func (o EncoderOptions) audioArgs(format Format, channels uint8) []string {
 	}
 }
 
-// x264Tools has, for each profile, the coding tools that the preset ultrafast omits although they cost little.
-var x264Tools = map[string]string{"baseline": "deblock=0,0", "main": "deblock=0,0:cabac=1", "high": "deblock=0,0:cabac=1:8x8dct=1"}
-
 // encoderArgs returns the output options for a piece.
 func (c *composer) encoderArgs(p piece) []string {
 	o := c.opts.Encoder
@@ -73,7 +72,7 @@ func (c *composer) encoderArgs(p piece) []string {
 	}
 	// stitchable, fps and force-cfr give all pieces the same parameter sets, of which an MP4 track has one pair.
 	profile := cmp.Or(o.Profile, "high")
-	params := fmt.Sprintf("%s:subme=%d:stitchable=1:fps=%d:force-cfr=1", x264Tools[profile], subpixel, c.opts.FrameRate)
+	params := fmt.Sprintf("%s:subme=%d:stitchable=1:fps=%d:force-cfr=1", ffmpeg.X264Tools(profile), subpixel, c.opts.FrameRate)
 	return append(args, "-c:v", "libx264", "-preset", "ultrafast", "-profile:v", profile, "-x264-params", params,
 		"-video_track_timescale", strconv.Itoa(1000*c.opts.FrameRate), "-f", "mp4")
 }

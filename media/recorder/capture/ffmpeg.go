@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"dragoman/media/ffmpeg"
 )
 
 // undecodedFrames is the warning of a run that has succeeded despite errors of a decoder.
@@ -21,21 +23,16 @@ func inputArgs(demuxer, name string) []string {
 	return []string{"-protocol_whitelist", "file", "-f", demuxer, "-i", name}
 }
 
-// runFFmpeg runs FFmpeg in the working directory, without a shell. It gets only the library path from the environment,
-// which may contain secrets.
+// runFFmpeg runs FFmpeg in the working directory.
 func (c *composer) runFFmpeg(ctx context.Context, args []string) (warnings, error) {
-	common := []string{"-nostdin", "-hide_banner", "-loglevel", "error", "-y", "-filter_complex_threads", "1"}
-	cmd := exec.CommandContext(ctx, c.opts.FFmpeg, append(common, args...)...)
-	var stderr tailWriter
-	cmd.Dir, cmd.Env, cmd.Stderr, cmd.WaitDelay = c.work, []string{}, &stderr, time.Second
-	if path, ok := os.LookupEnv("LD_LIBRARY_PATH"); ok {
-		cmd.Env = append(cmd.Env, "LD_LIBRARY_PATH="+path)
-	}
-	err := runAtLowPriority(cmd)
+	cmd := ffmpeg.Command(ctx, c.opts.FFmpeg, append([]string{"-y", "-filter_complex_threads", "1"}, args...)...)
+	var stderr ffmpeg.Tail
+	cmd.Dir, cmd.Stderr = c.work, &stderr
+	err := ffmpeg.Run(cmd, ffmpeg.Idle)
 	if err != nil && ctx.Err() != nil {
 		return nil, fmt.Errorf("composition stopped: %w", context.Cause(ctx))
 	}
-	return interpretExit(err, strings.Join(strings.Fields(strings.ToValidUTF8(string(stderr), "")), " "))
+	return interpretExit(err, stderr.String())
 }
 
 // rejectionError is a failure of FFmpeg that its input may have caused.
@@ -99,14 +96,4 @@ func TryFFmpeg(ctx context.Context, program string) (_ []string, err error) {
 	}
 	done, err := Compose(ctx, dir, filepath.Join(dir, "result.mp4"), ComposeOptions{FFmpeg: program, Width: 160, Height: 160})
 	return done.Warnings, err
-}
-
-// tailWriter stores the last bytes that were written to it.
-type tailWriter []byte
-
-func (w *tailWriter) Write(b []byte) (int, error) {
-	const size = 400
-	*w = append(*w, b...)
-	*w = (*w)[max(len(*w)-size, 0):]
-	return len(b), nil
 }

@@ -12,14 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"dragoman/media/ffmpeg"
 	"dragoman/media/recorder/capture/label"
 )
 
 // demuxers maps file extensions to FFmpeg's demuxers, so that it does not guess the format from the content.
 var demuxers = map[string]string{extWebM: "matroska", extMP4: "mov"}
-
-// maxPixels bounds the memory of a decoder. It admits a 5K screen.
-const maxPixels = "16777216"
 
 // smallTile is the width below which a camera gets the faster scaler, which would be blocky when it enlarges.
 const smallTile = 480
@@ -145,7 +143,7 @@ func (g *graph) addVideo(p piece, t shot) {
 // seekArgs returns the options of an input whose video is decoded from the key frame before a shot.
 func (p *piece) seekArgs(t shot) []string {
 	offset := p.part.findSeekOffset(t.video, p.from+p.duration(t.first)-t.video.start)
-	args := []string{"-an", "-reinit_filter", "0", "-max_pixels", maxPixels}
+	args := []string{"-an", "-reinit_filter", "0", "-max_pixels", ffmpeg.MaxPixels}
 	if offset > 0 {
 		args = append(args, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(offset))
 	}

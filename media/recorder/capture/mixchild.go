@@ -11,6 +11,8 @@ import (
 	"os"
 	"os/exec"
 	"time"
+
+	"dragoman/media/ffmpeg"
 )
 
 // The mix is computed in a child process, because a goroutine can have neither a priority nor a CPU account of its own.
@@ -51,13 +53,13 @@ func ServeMix() {
 
 // mixInChild is mixCapture in a child process of the lowest priority.
 func mixInChild(ctx context.Context, program, dir string, write packetFunc) error {
-	var stderr tailWriter
+	var stderr ffmpeg.Tail
 	packets := &packetSplitter{write: write}
 	cmd := exec.CommandContext(ctx, program)
 	cmd.Args[0] = "dragoman-mix"
 	cmd.Env = append(os.Environ(), mixVariable+"="+dir, "GOMAXPROCS=1")
 	cmd.Stdout, cmd.Stderr = packets, &stderr
-	if err := runAtLowPriority(cmd); err != nil {
+	if err := ffmpeg.Run(cmd, ffmpeg.Idle); err != nil {
 		return cmp.Or(context.Cause(ctx), packets.err, fmt.Errorf("the mixing process failed: %w: %s", err, stderr))
 	}
 	return nil
