@@ -34,6 +34,11 @@ type Recorder struct {
 	// URLs of the S3 servers to which a request may upload with its own credentials, such as
 	// https://s3.amazonaws.com. Empty: such requests are refused.
 	S3Endpoints []string `yaml:"s3_endpoints"`
+	// Allow public live streams of meetings, by RTMP and HLS. Needs dir and FFmpeg.
+	Streaming bool
+	// Destinations of RTMP streams: host names, IP addresses, networks such as 10.1.0.0/16, or * for any public address.
+	// A private address must be listed as an address or a network. Empty: RTMP is refused.
+	StreamHosts []string `yaml:"stream_hosts"`
 }
 
 // RecorderS3 is the bucket to which finished recordings are moved from recorder.dir.
@@ -69,6 +74,9 @@ func (r Recorder) check(p *Problems, dev bool) {
 	p.notNegative("recorder.min_free", int64(r.MinFree))
 	for _, endpoint := range r.S3Endpoints {
 		checkS3Endpoint(p, "recorder.s3_endpoints", endpoint)
+	}
+	if r.Streaming && r.Dir == "" && !dev {
+		p.addf("recorder.streaming", "needs recorder.dir")
 	}
 	if r.S3.Endpoint != "" {
 		checkS3Endpoint(p, "recorder.s3.endpoint", r.S3.Endpoint)

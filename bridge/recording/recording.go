@@ -280,6 +280,7 @@ type Filter struct {
 	Unfinished bool   // Starting, Active or Ending
 	WithFiles  bool   // finished, with at least one file
 	Streams    bool   // only streams
+	Recorded   bool   // no streams without a file; Account implies it, except with AnyRole or Streams
 	Offset     int
 	Limit      int // 0 or above MaxPage: MaxPage
 }

@@ -95,3 +95,6 @@ type Change struct {
 
 // IsStream reports whether the request has live outputs.
 func (r Request) IsStream() bool { return len(r.Outputs) > 0 }
+
+// HasFile reports whether the request is for a file, which a stream need not have.
+func (r Request) HasFile() bool { return !r.IsStream() || r.WithFile }

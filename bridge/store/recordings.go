@@ -32,10 +32,38 @@ func recordingScanner(now int64) func(row) (recording.Entry, error) {
 	}
 }
 
+// The phases of unfinished entries. Those of streams are unknown to 0.11.0, whose sweeper would continue a stream as a
+// recording, or fail it.
+const (
+	runningPhases    = `'running', 'streaming'`
+	unfinishedPhases = runningPhases + `, 'ending', 'stream ending'`
+)
+
+// The values of the column stream.
+const (
+	noStream = iota
+	streamOnly
+	streamWithFile
+)
+
+func streamOf(r recording.Request) int {
+	switch {
+	case !r.IsStream():
+		return noStream
+	case r.WithFile:
+		return streamWithFile
+	}
+	return streamOnly
+}
+
 func phaseOf(e recording.Entry) string {
 	switch {
 	case e.Deleted:
 		return "deleted"
+	case e.IsStream() && e.State.Running():
+		return "streaming"
+	case e.IsStream() && e.State == recording.Ending:
+		return "stream ending"
 	case e.State.Running():
 		return "running"
 	case e.State == recording.Ending:
@@ -79,8 +107,8 @@ func (s recordings) update(ctx context.Context, tx *sql.Tx, e recording.Entry) e
 	}
 	claim := sql.NullString{String: string(e.Room) + "\n" + e.Key, Valid: e.Key != "" && e.State.Running()}
 	_, err = tx.ExecContext(ctx, `UPDATE recordings SET claim = $1, location = $2, phase = $3, files = $4, volume = $5, holder = $6,
-		expires = $7, updated = $8, body = $9 WHERE id = $10`, claim, sql.NullString{String: e.Location, Valid: e.Location != ""},
-		phaseOf(e), len(e.Files), e.Volume, e.Holder, now+e.Lease.Microseconds(), toMicros(e.Updated), body, idText(e.ID))
+		expires = $7, updated = $8, body = $9, stream = $10 WHERE id = $11`, claim, sql.NullString{String: e.Location, Valid: e.Location != ""},
+		phaseOf(e), len(e.Files), e.Volume, e.Holder, now+e.Lease.Microseconds(), toMicros(e.Updated), body, streamOf(e.Request), idText(e.ID))
 	if err == nil && e.Deleted {
 		return purgeNotes(ctx, tx)
 	}
@@ -153,16 +181,27 @@ func recordingsWhere(f recording.Filter) (clause string, args []any) {
 		terms = append(terms, fmt.Sprintf(recordingOfAccount, len(args)+1, hasTrustedMail, role))
 		args = append(args, accountText(f.Account))
 	}
+	return "WHERE " + strings.Join(append(terms, listKindTerms(f)...), " AND "), args
+}
+
+// listKindTerms returns the conditions of a filter that have no parameters.
+func listKindTerms(f recording.Filter) (terms []string) {
+	if f.Streams {
+		terms = append(terms, fmt.Sprintf("stream <> %d", noStream))
+	}
+	if f.Recorded || f.Account != "" && !f.AnyRole && !f.Streams {
+		terms = append(terms, fmt.Sprintf("stream <> %d", streamOnly))
+	}
 	if f.Running || f.Key != "" {
-		terms = append(terms, `phase = 'running'`)
+		terms = append(terms, `phase IN (`+runningPhases+`)`)
 	}
 	if f.Unfinished {
-		terms = append(terms, `phase IN ('running', 'ending')`)
+		terms = append(terms, `phase IN (`+unfinishedPhases+`)`)
 	}
 	if f.WithFiles {
 		terms = append(terms, `files > 0`)
 	}
-	return "WHERE " + strings.Join(terms, " AND "), args
+	return terms
 }
 
 // List implements recording.Store.
@@ -223,7 +262,7 @@ func (s recordings) Renew(ctx context.Context, holder string, lease time.Duratio
 		ids, err = collect(ctx, tx, func(r row) (id bridge.UUID, err error) {
 			err = r.Scan(idScanner{&id})
 			return id, err
-		}, `UPDATE recordings SET expires = $1 WHERE phase IN ('running', 'ending', 'unrepaired', 'uncomposed', 'postponed') AND holder = $2 RETURNING id`,
+		}, `UPDATE recordings SET expires = $1 WHERE phase IN (`+unfinishedPhases+`, 'unrepaired', 'uncomposed', 'postponed') AND holder = $2 RETURNING id`,
 			now+lease.Microseconds(), holder)
 		return err
 	})
@@ -243,7 +282,7 @@ func (s recordings) ClockOffset(ctx context.Context) (offset time.Duration, err 
 // Pending implements recording.Store. Entries without a volume match every volume.
 func (s recordings) Pending(ctx context.Context, volume string) (found []recording.Entry, err error) {
 	err = s.readTx(ctx, "recording", func(ctx context.Context, tx *sql.Tx) (err error) {
-		found, err = s.find(ctx, tx, `WHERE phase IN ('running', 'ending') OR phase IN ('unrepaired', 'deleted') AND volume IN ($1, '')
+		found, err = s.find(ctx, tx, `WHERE phase IN (`+unfinishedPhases+`) OR phase IN ('unrepaired', 'deleted') AND volume IN ($1, '')
 			ORDER BY phase = 'deleted', expires LIMIT $2`, volume, recording.MaxPage)
 		return err
 	})
