@@ -13,7 +13,7 @@ import (
 	"dragoman/config"
 	"dragoman/media/recorder"
 	"dragoman/media/recorder/capture"
-	"dragoman/media/recorder/capture/label"
+	"dragoman/media/scene/label"
 )
 
 // checkRecorder checks the directory, FFmpeg and the bucket of the recording service.

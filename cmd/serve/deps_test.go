@@ -18,7 +18,7 @@ func TestLibraryImports(t *testing.T) {
 		{"github.com/prometheus/", []string{"dragoman/cmd/serve"}, "all metric names are in cmd/serve/metrics_list.go"},
 		{"go.opentelemetry.io/", []string{"dragoman/cmd/serve/tracing"}, "spans come from wrapped ports and hooks"},
 		{"github.com/minio/", []string{"dragoman/media/recorder"}, "only recordings are stored in S3"},
-		{"github.com/go-text/", []string{"dragoman/media/recorder/capture/label"}, "only the names in recordings are drawn"},
+		{"github.com/go-text/", []string{"dragoman/media/scene/label"}, "only the names in recordings are drawn"},
 		{"github.com/emiago/", []string{"dragoman/dialects/sip", "dragoman/dialects/sip/siptest"}, "only the SIP dialect parses SIP"},
 		{"github.com/miekg/dns", []string{"dragoman/dialects/sip/locate", "dragoman/dialects/sip/siptest"}, "only NAPTR records are beyond the standard resolver"},
 		{"github.com/spf13/viper", []string{"dragoman/config"}, "only config reads configurations"},

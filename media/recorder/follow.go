@@ -11,6 +11,7 @@ import (
 	"dragoman/bridge/recording"
 	"dragoman/media/recorder/capture"
 	"dragoman/media/recorder/timeline"
+	"dragoman/media/scene"
 )
 
 const (
@@ -60,8 +61,8 @@ type follower struct {
 	pubs      map[bridge.PublicationID]bridge.Publication // those in the capture
 	wanted    map[bridge.PublicationID]string             // the layers that were requested from the room
 	encrypted map[bridge.PublicationID]capture.Source     // see watchEncrypted
-	speakers  []bridge.ParticipantID                      // the latest ones, newest first
-	fitsTiles bool                                        // see needsOnlyTiles
+	forecast  scene.Forecast
+	fitsTiles bool // see needsOnlyTiles
 	isPaused  bool
 	hadTrack  bool
 	first     [2]bridge.Publication // by bridge.Track: the first state of each requested track
@@ -245,7 +246,7 @@ func (f *follower) apply(event bridge.Event) {
 		if e.On && !f.isPaused && f.capture != nil {
 			f.capture.SetSpeaker(e.ID)
 			f.capture.ExpectAudio(e.ID)
-			f.noteSpeaker(e.ID)
+			f.forecast.NoteSpeaker(e.ID)
 		}
 	}
 }

@@ -7,42 +7,21 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
-	"dragoman/media/recorder/capture"
+	"dragoman/media/scene"
 )
-
-// largeSpeakers is the number of recent speakers whose best layer the speaker layouts get. The layout ignores
-// interjections, so it may still show an earlier speaker.
-const largeSpeakers = 3
 
 // needsOnlyTiles reports whether the cameras of a recording are needed only for a composition of the default size.
 func (s *Service) needsOnlyTiles(r recording.Request) bool {
 	return r.Scope == recording.Room && r.Encoding.Width == 0 && r.Encoding.Height == 0 && s.findFFmpeg() != ""
 }
 
-func (f *follower) noteSpeaker(id bridge.ParticipantID) {
-	others := slices.DeleteFunc(f.speakers, func(o bridge.ParticipantID) bool { return o == id })
-	f.speakers = slices.Insert(others[:min(len(others), largeSpeakers-1)], 0, id)
-}
-
 // planTiles returns the size at which the result will show the cameras, except for those of large. A zero size stands for
 // the best layer.
 func (f *follower) planTiles() (size image.Point, large []bridge.ParticipantID) {
-	shown, hasScreen := map[bridge.ParticipantID]bool{}, false
-	for _, pub := range f.pubs {
-		if pub.Source == bridge.Screen {
-			hasScreen = hasScreen || pub.Video == bridge.Live
-		} else {
-			shown[pub.Owner] = true
-		}
+	if !f.fitsTiles {
+		return image.Point{}, nil
 	}
-	switch {
-	case !f.fitsTiles:
-	case hasScreen || f.req.Layout == "" || f.req.Layout == recording.Grid:
-		return capture.CameraTile(len(shown), hasScreen), nil
-	case slices.ContainsFunc(f.speakers, func(id bridge.ParticipantID) bool { return shown[id] }):
-		return capture.CameraTile(len(shown), true), f.speakers
-	}
-	return image.Point{}, nil
+	return f.forecast.PlanTiles(scene.Layout(f.req.Layout), f.pubs)
 }
 
 // fitLayer selects the layer of a publication that is captured, and returns its RID.

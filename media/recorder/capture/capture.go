@@ -17,6 +17,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
+	"dragoman/media/scene"
 )
 
 const (
@@ -47,20 +48,7 @@ type Config struct {
 }
 
 // Source is a publication to capture.
-type Source struct {
-	Publication bridge.PublicationID
-	Participant bridge.ParticipantID
-	Name        string // the participant's display name
-	Kind        bridge.Source
-	// Audio and Video are captured while they are Live. Audio that arrives while it is Muted is captured too: the room
-	// hears it, because the mute was only inferred from silence or a stall. ForceMuted excludes all media, and Absent
-	// also releases the track.
-	Audio, Video bridge.TrackState
-
-	User         bridge.UserID // only for LossReport
-	Intermittent bool          // the audio may have no packets during silence, also from its start
-	Encrypted    bool          // nothing is captured, and the live tracks are noted as losses; it must not change
-}
+type Source = scene.Source
 
 // Stats holds the counters of a Capture.
 type Stats struct {

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"dragoman/bridge/recording"
-	"dragoman/media/recorder/capture/label"
+	"dragoman/media/ffmpeg"
+	"dragoman/media/scene"
+	"dragoman/media/scene/label"
 )
 
 // Format is the kind of file that Compose writes.
@@ -90,19 +92,20 @@ func (o ComposeOptions) Validate() error {
 	switch {
 	case !slices.Contains([]Format{MP4, WebM, AudioMP4, MP3, Ogg}, o.Format):
 		return fmt.Errorf("invalid format %q; expected mp4, webm, m4a, mp3 or ogg", o.Format)
-	case !slices.Contains([]Layout{Grid, Speaker, SingleSpeaker, Single}, o.Layout):
-		return fmt.Errorf("invalid layout %q; expected grid, speaker, single-speaker or single", o.Layout)
-	case min(o.Width, o.Height) < 160 || max(o.Width, o.Height) > 3840:
-		return fmt.Errorf("invalid size %dx%d; expected 160 to 3840 pixels", o.Width, o.Height)
-	case o.FrameRate < 1 || o.FrameRate > 60:
-		return fmt.Errorf("invalid frame rate %d; expected 1 to 60", o.FrameRate)
+	case o.Layout.Validate() != nil:
+		return o.Layout.Validate()
 	}
-	return o.Encoder.validate()
+	e := o.Encoder
+	return ffmpeg.Encoding{
+		Width: max(o.Width, 1), Height: max(o.Height, 1), FrameRate: o.FrameRate, VideoBitrate: e.VideoBitrate,
+		KeyFrameSeconds: e.KeyFrameSeconds, Profile: e.Profile, AudioBitrate: e.AudioBitrate, SampleRate: e.SampleRate,
+	}.Validate()
 }
 
 func (o *ComposeOptions) setDefaults() {
 	o.FFmpeg, o.Format, o.Layout = cmp.Or(o.FFmpeg, "ffmpeg"), cmp.Or(o.Format, MP4), cmp.Or(o.Layout, Grid)
-	o.Width, o.Height, o.FrameRate = even(cmp.Or(o.Width, defaultWidth)), even(cmp.Or(o.Height, defaultHeight)), cmp.Or(o.FrameRate, fullRate)
+	o.FrameRate = cmp.Or(o.FrameRate, fullRate)
+	o.Width, o.Height = scene.Even(cmp.Or(o.Width, scene.DefaultWidth)), scene.Even(cmp.Or(o.Height, scene.DefaultHeight))
 }
 
 // composer is one run of Compose.

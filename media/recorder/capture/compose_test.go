@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media/scene"
 )
 
 // meetingIndex has n cameras from the start, named by their numbers.
@@ -34,17 +35,17 @@ func meetingIndex(n int, duration time.Duration) (*Index, []bridge.ParticipantID
 func TestTilesFit(t *testing.T) {
 	for _, size := range []image.Point{{1280, 720}, {720, 1280}, {160, 160}, {3840, 160}, {160, 3840}} {
 		for _, layout := range []Layout{Grid, Speaker, SingleSpeaker, Single} {
-			for n := 1; n <= maxGridTiles+2; n++ {
+			for n := 1; n <= scene.MaxGridTiles+2; n++ {
 				x, _ := meetingIndex(n, time.Second)
 				tiles := newStage(x, &ComposeOptions{Layout: layout, Width: size.X, Height: size.Y}).planScenes(0, x.Duration)[0].tiles
-				if want := min(n, map[Layout]int{Grid: maxGridTiles, Speaker: maxSideTiles + 1, SingleSpeaker: 1, Single: 1}[layout]); len(tiles) != want {
+				if want := min(n, map[Layout]int{Grid: scene.MaxGridTiles, Speaker: scene.MaxSideTiles + 1, SingleSpeaker: 1, Single: 1}[layout]); len(tiles) != want {
 					t.Fatalf("%s of %d has %d tiles", layout, n, len(tiles))
 				}
 				var placed []image.Rectangle
 				for _, tile := range tiles {
-					b := tile.box.fit(tile.video.aspect)
-					r := image.Rect(b.x, b.y, b.x+b.w, b.y+b.h)
-					bad := b.w < 2 || b.h < 2 || (b.x|b.y|b.w|b.h)&1 != 0 || !r.In(image.Rectangle{Max: size})
+					b := tile.Box.Fit(tile.Video.aspect)
+					r := image.Rect(b.X, b.Y, b.X+b.W, b.Y+b.H)
+					bad := b.W < 2 || b.H < 2 || (b.X|b.Y|b.W|b.H)&1 != 0 || !r.In(image.Rectangle{Max: size})
 					for _, other := range placed {
 						bad = bad || r.Overlaps(other)
 					}
@@ -68,7 +69,7 @@ func TestScenesFollowSpeakers(t *testing.T) {
 		var got []string
 		for _, s := range newStage(x, &ComposeOptions{Layout: layout, Width: 1280, Height: 720}).planScenes(0, x.Duration) {
 			n := len(s.tiles)
-			got = append(got, fmt.Sprintf("%v:%s,%s", s.to, s.tiles[n-2].name, s.tiles[n-1].name))
+			got = append(got, fmt.Sprintf("%v:%s,%s", s.to, s.tiles[n-2].Name, s.tiles[n-1].Name))
 		}
 		want := map[Layout]string{
 			Grid: "10s:14,15 30s:14,20 1m30s:29,20 2m30s:29,20 3m0s:29,20", Speaker: "10s:5,0 30s:0,20 1m30s:0,29 2m30s:0,29 3m0s:0,29",

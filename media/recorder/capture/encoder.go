@@ -18,25 +18,6 @@ type EncoderOptions struct {
 	SampleRate      int     // Hz; default 48000
 }
 
-// sampleRates are the rates that both AAC and MP3 support.
-var sampleRates = []int{8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100, 48000}
-
-func (o EncoderOptions) validate() error {
-	switch {
-	case o.VideoBitrate != 0 && (o.VideoBitrate < 50 || o.VideoBitrate > 100_000):
-		return fmt.Errorf("invalid video bitrate %d; expected 50 to 100000 kbit/s", o.VideoBitrate)
-	case !(o.KeyFrameSeconds >= 0 && o.KeyFrameSeconds <= 600): // this form also refuses NaN
-		return fmt.Errorf("invalid key frame interval %g; expected at most 600 seconds", o.KeyFrameSeconds)
-	case !slices.Contains([]string{"", "baseline", "main", "high"}, o.Profile):
-		return fmt.Errorf("invalid H.264 profile %q; expected baseline, main or high", o.Profile)
-	case o.AudioBitrate != 0 && (o.AudioBitrate < 16 || o.AudioBitrate > 320):
-		return fmt.Errorf("invalid audio bitrate %d; expected 16 to 320 kbit/s", o.AudioBitrate)
-	case o.SampleRate != 0 && !slices.Contains(sampleRates, o.SampleRate):
-		return fmt.Errorf("invalid sample rate %d; expected one of %v", o.SampleRate, sampleRates)
-	}
-	return nil
-}
-
 func (o EncoderOptions) audioArgs(format Format, channels uint8) []string {
 	bitrate := cmp.Or(o.AudioBitrate, 32+64*int(channels))
 	args := []string{"-b:a", fmt.Sprint(bitrate, "k"), "-ar", strconv.Itoa(cmp.Or(o.SampleRate, 48000))}
@@ -56,7 +37,7 @@ func (c *composer) encoderArgs(p piece) []string {
 	keySeconds, subpixel, quantizer := 2.0, 1, "26"
 	if p.rate < c.opts.FrameRate { // key frames are most of the size of slides, and little moves
 		keySeconds, subpixel = 10, 0
-	} else if c.enlarged && !slices.ContainsFunc(p.shots, func(s shot) bool { return s.screen }) {
+	} else if c.enlarged && !slices.ContainsFunc(p.shots, func(s shot) bool { return s.Screen }) {
 		quantizer = "29" // the same quality as at the default size
 	}
 	interval := max(1, int(cmp.Or(o.KeyFrameSeconds, keySeconds)*float64(p.rate)))

@@ -13,7 +13,8 @@ import (
 	"time"
 
 	"dragoman/media/ffmpeg"
-	"dragoman/media/recorder/capture/label"
+	"dragoman/media/scene"
+	"dragoman/media/scene/label"
 )
 
 // demuxers maps file extensions to FFmpeg's demuxers, so that it does not guess the format from the content.
@@ -52,16 +53,16 @@ func (c *composer) runPiece(ctx context.Context, p piece, output []string) (warn
 		}
 		name := fmt.Sprintf("[s%d]", i)
 		g.filters.WriteString(name + ";")
-		cells[s.box] = append(cells[s.box], name)
+		cells[s.Box] = append(cells[s.Box], name)
 	}
 	stack, layout := "[canvas];[canvas]", "0_0"
 	for i, b := range p.listBoxes() {
 		fmt.Fprintf(&g.filters, "%sconcat=n=%d,settb=1/%d,setpts=N[c%d];", strings.Join(cells[b], ""), len(cells[b]), p.rate, i)
 		stack += fmt.Sprintf("[c%d]", i)
-		layout += fmt.Sprintf("|%d_%d", b.x, b.y)
+		layout += fmt.Sprintf("|%d_%d", b.X, b.Y)
 	}
-	background, _ := c.colors()
-	g.addColor(background, box{w: c.opts.Width, h: c.opts.Height}, p.rate)
+	background, _ := c.look().Colors()
+	g.addColor(background, box{W: c.opts.Width, H: c.opts.Height}, p.rate)
 	if len(cells) > 0 {
 		fmt.Fprintf(&g.filters, "%sxstack=inputs=%d:layout=%s", stack, 1+len(cells), layout)
 	}
@@ -69,22 +70,19 @@ func (c *composer) runPiece(ctx context.Context, p piece, output []string) (warn
 	return append(found, labels...), err
 }
 
-func (c *composer) colors() (background, placeholder string) {
-	if c.opts.Light {
-		return "0xffffff", "0xd9dce1"
-	}
-	return "0x111111", "0x2b2f36"
+func (c *composer) look() scene.Look {
+	return scene.Look{Width: c.opts.Width, Height: c.opts.Height, Light: c.opts.Light}
 }
 
 // addShot adds a chain with exactly the frames of a shot, in the size of its box. It returns the result of addLabel.
 func (c *composer) addShot(g *graph, p piece, s shot) (complete bool, err error) {
-	background, placeholder := c.colors()
-	s.box.x, s.box.y = 0, 0
-	if s.video.file == "" {
-		g.addColor(placeholder, s.box, p.tileRate(s.tile))
+	background, placeholder := c.look().Colors()
+	s.Box.X, s.Box.Y = 0, 0
+	if s.Video.file == "" {
+		g.addColor(placeholder, s.Box, p.tileRate(s.tile))
 	} else {
-		g.addColor(background, s.box, p.tileRate(s.tile))
-		s.box = s.box.fit(s.video.aspect)
+		g.addColor(background, s.Box, p.tileRate(s.tile))
+		s.Box = s.Box.Fit(s.Video.aspect)
 		g.addVideo(p, s)
 	}
 	complete, err = c.addLabel(g, s.tile)
@@ -94,9 +92,9 @@ func (c *composer) addShot(g *graph, p piece, s shot) (complete bool, err error)
 }
 
 // addColor starts a chain.
-func (g *graph) addColor(color string, b box, rate int) {
+func (g *graph) addColor(c color.RGBA, b box, rate int) {
 	g.rate = rate
-	fmt.Fprintf(&g.filters, "color=c=%s:s=%dx%d:r=%d,format=yuv420p", color, b.w, b.h, rate)
+	fmt.Fprintf(&g.filters, "color=c=0x%02x%02x%02x:s=%dx%d:r=%d,format=yuv420p", c.R, c.G, c.B, b.W, b.H, rate)
 }
 
 func (g *graph) setRate(rate int) {
@@ -117,13 +115,13 @@ func (g *graph) overlayInput(demuxer, name, filters string, x, y int) {
 // static screen and a gap need no special case. Half a frame is subtracted to select the nearest one. The first frame
 // also covers the time before it.
 func (g *graph) addVideo(p piece, t shot) {
-	offset := p.from + p.duration(t.first) - t.video.start
+	offset := p.from + p.duration(t.first) - t.Video.start
 	g.args = append(g.args, p.seekArgs(t)...)
 	filters, scaler := fmt.Sprintf("setpts='st(0,PTS-(%s)/TB);if(N,ld(0),min(ld(0),0))',", seconds(offset+time.Second/time.Duration(2*g.rate))), "lanczos"
-	if skip := t.video.complete - t.video.start - frameDistance; skip > audioFrame {
+	if skip := t.Video.complete - t.Video.start - frameDistance; skip > audioFrame {
 		filters = "trim=start=" + seconds(skip) + "," + filters
 	}
-	if !t.screen {
+	if !t.Screen {
 		// Only the first frame of each time slot is scaled. Before the piece, few frames are needed, in case the camera
 		// stalls. A screen keeps all frames, because any of them may stay for minutes.
 		slots := 1000
@@ -131,18 +129,18 @@ func (g *graph) addVideo(p piece, t shot) {
 			slots = g.rate
 		}
 		filters += fmt.Sprintf("select='st(0,if(lt(t,-0.5),4,%d));not(eq(ceil(t*ld(0)),ceil(prev_t*ld(0))))',", slots)
-		if scaler = "bilinear"; t.box.w < smallTile {
+		if scaler = "bilinear"; t.Box.W < smallTile {
 			scaler = "area"
 		}
-		t.box = t.box.withGap()
+		t.Box = t.Box.WithGap()
 	}
-	filters += fmt.Sprintf("scale=%d:%d:flags=%s:out_range=tv:out_color_matrix=bt601,format=yuva420p", t.box.w, t.box.h, scaler)
-	g.overlayInput(demuxers[filepath.Ext(t.video.file)], filepath.Join(p.part.relative, t.video.file), filters, t.box.x, t.box.y)
+	filters += fmt.Sprintf("scale=%d:%d:flags=%s:out_range=tv:out_color_matrix=bt601,format=yuva420p", t.Box.W, t.Box.H, scaler)
+	g.overlayInput(demuxers[filepath.Ext(t.Video.file)], filepath.Join(p.part.relative, t.Video.file), filters, t.Box.X, t.Box.Y)
 }
 
 // seekArgs returns the options of an input whose video is decoded from the key frame before a shot.
 func (p *piece) seekArgs(t shot) []string {
-	offset := p.part.findSeekOffset(t.video, p.from+p.duration(t.first)-t.video.start)
+	offset := p.part.findSeekOffset(t.Video, p.from+p.duration(t.first)-t.Video.start)
 	args := []string{"-an", "-reinit_filter", "0", "-max_pixels", ffmpeg.MaxPixels}
 	if offset > 0 {
 		args = append(args, "-noaccurate_seek", "-seek_timestamp", "1", "-ss", seconds(offset))
@@ -152,28 +150,15 @@ func (p *piece) seekArgs(t shot) []string {
 
 // addLabel draws a tile's name, and reports whether the fonts have all of its characters.
 func (c *composer) addLabel(g *graph, t tile) (complete bool, err error) {
-	b := t.box
-	style := label.Style{Size: max(10, min(b.h/9, c.opts.Height/36)), MaxWidth: b.w, Text: color.NRGBA{R: 255, G: 255, B: 255, A: 255}}
-	if t.video.file != "" {
-		style.Background.A = 140
-	} else if style.Size = max(10, min(b.h/8, c.opts.Height/18)); c.opts.Light {
-		style.Text = color.NRGBA{A: 255}
-	}
-	img, complete, err := c.drawName(t.name, style)
+	caption := scene.Caption{Box: t.Box, HasVideo: t.HasVideo(), Screen: t.Screen}
+	img, complete, err := c.drawName(t.Name, c.look().StyleLabel(caption))
 	if img == nil {
 		return complete, err
 	}
-	w, h := img.Rect.Dx(), img.Rect.Dy()
-	x, y := b.x, b.y+b.h-h
-	switch {
-	case t.video.file == "":
-		x, y = b.x+(b.w-w)/2, b.y+(b.h-h)/2
-	case t.screen && b.w > c.opts.Width/2 && y+2*h <= c.opts.Height: // below the screen, where it hides no text
-		y += h
-	}
+	at := c.look().PlaceLabel(caption, img.Rect.Size())
 	name := fmt.Sprintf("label-%d-%d.rgba", g.worker, g.inputs)
-	g.args = append(g.args, "-pixel_format", "rgba", "-video_size", fmt.Sprintf("%dx%d", w, h))
-	g.overlayInput("rawvideo", name, "format=yuva420p", even(x), even(y))
+	g.args = append(g.args, "-pixel_format", "rgba", "-video_size", fmt.Sprintf("%dx%d", img.Rect.Dx(), img.Rect.Dy()))
+	g.overlayInput("rawvideo", name, "format=yuva420p", at.X, at.Y)
 	return complete, os.WriteFile(filepath.Join(c.work, name), img.Pix, 0o600)
 }
 

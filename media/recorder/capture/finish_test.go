@@ -25,7 +25,7 @@ func TestSpeakerChangeStartsOnlyTheChangedTiles(t *testing.T) {
 		}
 		p, frames := c.pieces[0], map[box]int{}
 		for _, s := range p.shots {
-			frames[s.box] += s.end - s.first
+			frames[s.Box] += s.end - s.first
 		}
 		for b, n := range frames {
 			if n != 48*p.rate {

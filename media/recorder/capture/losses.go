@@ -161,7 +161,7 @@ func (c *composer) wouldShow(in *part, loss Event) bool {
 	}
 	for _, p := range c.pieces {
 		for _, s := range p.shots {
-			if shown := p.locate(s); p.part == in && s.participant == loss.Participant && !s.screen && shown.from < loss.end() && loss.at() < shown.to {
+			if shown := p.locate(s); p.part == in && s.Participant == loss.Participant && !s.Screen && shown.from < loss.end() && loss.at() < shown.to {
 				return true
 			}
 		}
@@ -183,10 +183,10 @@ func describeOmission(file string) string {
 func (c *composer) listOmissions() (losses []recording.Loss) {
 	for _, p := range c.pieces {
 		for _, s := range p.shots {
-			if !slices.Contains(p.warnings, describeOmission(s.video.file)) {
+			if !slices.Contains(p.warnings, describeOmission(s.Video.file)) {
 				continue
 			}
-			for _, e := range p.part.describeUnreadable(s.video.source, recording.TrackVideo, s.video.file, p.locate(s)) {
+			for _, e := range p.part.describeUnreadable(s.Video.source, recording.TrackVideo, s.Video.file, p.locate(s)) {
 				losses = append(losses, e.toLoss(p.part.Start))
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dragoman/media/recorder/capture/label"
+	"dragoman/media/scene/label"
 )
 
 // notesSuffix is added to the name of a piece for the file with its fingerprint and its warnings, one per line.
@@ -81,7 +81,7 @@ func (c *composer) fingerprint(p piece) (string, error) {
 	defer f.Close()
 	complete := make([]bool, len(p.shots))
 	for i, t := range p.shots {
-		if _, complete[i], err = c.drawName(t.name, label.Style{Size: 10, MaxWidth: 1000}); err != nil {
+		if _, complete[i], err = c.drawName(t.Name, label.Style{Size: 10, MaxWidth: 1000}); err != nil {
 			return "", err
 		}
 	}
@@ -103,7 +103,7 @@ func (c *composer) renderPiece(ctx context.Context, p piece) (warnings, error) {
 	p.shots = slices.Clone(p.shots)
 	var omitted warnings
 	for i, t := range p.shots {
-		if t.video.file == "" {
+		if t.Video.file == "" {
 			continue
 		}
 		damaged, err := c.isDamaged(ctx, p, t)
@@ -111,8 +111,8 @@ func (c *composer) renderPiece(ctx context.Context, p piece) (warnings, error) {
 			return nil, err
 		}
 		if damaged {
-			omitted.add(describeOmission(t.video.file))
-			p.shots[i].video = video{}
+			omitted.add(describeOmission(t.Video.file))
+			p.shots[i].Video = video{}
 		}
 	}
 	if len(omitted) == 0 {
@@ -128,15 +128,15 @@ func (c *composer) renderPiece(ctx context.Context, p piece) (warnings, error) {
 // addEmptyShots adds a warning for each tile of an encoded piece from whose video FFmpeg decodes no frame.
 func (c *composer) addEmptyShots(ctx context.Context, p piece, found warnings) (warnings, error) {
 	for _, t := range p.shots {
-		if t.video.file == "" {
+		if t.Video.file == "" {
 			continue
 		}
 		_, err := c.runFFmpeg(ctx, slices.Concat(
-			[]string{"-copyts"}, p.seekArgs(t), inputArgs(demuxers[filepath.Ext(t.video.file)], filepath.Join(p.part.relative, t.video.file)),
-			[]string{"-vf", "trim=end=" + seconds(p.locate(t).to-t.video.start) + ",setpts=N/TB", "-frames:v", "1", "-abort_on", "empty_output", "-f", "null", os.DevNull},
+			[]string{"-copyts"}, p.seekArgs(t), inputArgs(demuxers[filepath.Ext(t.Video.file)], filepath.Join(p.part.relative, t.Video.file)),
+			[]string{"-vf", "trim=end=" + seconds(p.locate(t).to-t.Video.start) + ",setpts=N/TB", "-frames:v", "1", "-abort_on", "empty_output", "-f", "null", os.DevNull},
 		))
 		if isRejection(err) {
-			found.add(describeOmission(t.video.file))
+			found.add(describeOmission(t.Video.file))
 		} else if err != nil {
 			return nil, err
 		}
@@ -147,7 +147,7 @@ func (c *composer) addEmptyShots(ctx context.Context, p piece, found warnings) (
 // isDamaged reports whether FFmpeg fails because of a tile's video. A temporary fault must not remove video from the
 // result, so FFmpeg has to work without the video immediately before it fails with it.
 func (c *composer) isDamaged(ctx context.Context, p piece, t shot) (bool, error) {
-	f, err := os.Open(filepath.Join(p.part.dir, t.video.file))
+	f, err := os.Open(filepath.Join(p.part.dir, t.Video.file))
 	if err != nil {
 		return false, err
 	}

@@ -47,7 +47,7 @@ func (c *composer) planPieces() (pieces []piece) {
 }
 
 // planClip aligns the scenes of a clip with the frames of the result, and joins them into pieces.
-func (c *composer) planClip(clip clip, scenes []scene) (pieces []piece) {
+func (c *composer) planClip(clip clip, scenes []sceneSpan) (pieces []piece) {
 	rate, shift := time.Duration(c.opts.FrameRate), clip.at-clip.from
 	align := func(at time.Duration) time.Duration {
 		frame := ((at+shift)*rate + time.Second - 1) / time.Second
@@ -106,8 +106,8 @@ func (p *piece) extend(next piece) bool {
 
 func (p *piece) listBoxes() (boxes []box) {
 	for _, s := range p.shots {
-		if !slices.Contains(boxes, s.box) {
-			boxes = append(boxes, s.box)
+		if !slices.Contains(boxes, s.Box) {
+			boxes = append(boxes, s.Box)
 		}
 	}
 	return boxes

@@ -25,7 +25,7 @@ const (
 func (c *composer) estimateCost(p piece) float64 {
 	cost := runCost + pixelCost*float64(c.opts.Width*c.opts.Height)*float64(p.frames)
 	for _, s := range p.shots {
-		if s.video.file != "" {
+		if s.Video.file != "" {
 			cost += decodeCost * p.duration(s.end-s.first).Seconds()
 		}
 	}

@@ -73,16 +73,16 @@ func (x *Index) highestRate(source int, from, to time.Duration) (rate int) {
 // reduceRate lowers the frame rate of a piece that shows slides, a large grid or no video, because encoding costs time per frame.
 func (p *piece) reduceRate(tiles []tile) {
 	for _, t := range tiles {
-		if t.screen {
-			p.screenRate = max(p.screenRate, p.part.highestRate(t.video.source, p.from, p.to))
+		if t.Screen {
+			p.screenRate = max(p.screenRate, p.part.highestRate(t.Video.source, p.from, p.to))
 		}
 	}
 	switch {
-	case !slices.ContainsFunc(tiles, func(t tile) bool { return !t.screen && t.video.file != "" }):
+	case !slices.ContainsFunc(tiles, func(t tile) bool { return !t.Screen && t.Video.file != "" }):
 		p.rate = max(p.screenRate, stillRate)
 	case p.screenRate != 0: // the cameras are thumbnails
 		p.rate = max(p.screenRate, reducedRate)
-	case len(tiles) >= largeGrid && tiles[0].box.w == tiles[len(tiles)-1].box.w:
+	case len(tiles) >= largeGrid && tiles[0].Box.W == tiles[len(tiles)-1].Box.W:
 		p.rate = reducedRate
 	}
 }
@@ -90,9 +90,9 @@ func (p *piece) reduceRate(tiles []tile) {
 // tileRate returns how often per second a tile is drawn.
 func (p *piece) tileRate(t tile) int {
 	switch {
-	case t.video.file == "":
+	case t.Video.file == "":
 		return 1
-	case t.screen:
+	case t.Screen:
 		return cmp.Or(p.screenRate, p.rate)
 	}
 	return p.rate

@@ -13,7 +13,7 @@ import (
 
 // shownVideo returns the video of the only tile at a time.
 func shownVideo(x *Index, at time.Duration) video {
-	return newStage(x, &ComposeOptions{Width: 160, Height: 160, Layout: Grid}).planScenes(at, at+time.Millisecond)[0].tiles[0].video
+	return newStage(x, &ComposeOptions{Width: 160, Height: 160, Layout: Grid}).planScenes(at, at+time.Millisecond)[0].tiles[0].Video
 }
 
 // Recovery points are 400 ms apart, and take 280 ms.
@@ -42,7 +42,7 @@ func TestIntraRefreshIsShownWhenComplete(t *testing.T) {
 			}
 		}
 		g := &graph{rate: 25}
-		g.addVideo(piece{from: 2100 * ms, rate: 25, part: &part{Index: x}}, shot{tile: tile{video: shownVideo(x, 2290*ms)}})
+		g.addVideo(piece{from: 2100 * ms, rate: 25, part: &part{Index: x}}, shot{tile: tile{Video: shownVideo(x, 2290*ms)}})
 		if !strings.Contains(g.filters.String(), "trim=start=0.279000,") {
 			t.Errorf("a shot that starts early shows incomplete frames: %s", &g.filters)
 		}
@@ -58,7 +58,7 @@ func TestIntraRefreshIsShownWhenComplete(t *testing.T) {
 // seekTime returns the time to which FFmpeg seeks for a piece that starts at a time.
 func seekTime(x *Index, at time.Duration) time.Duration {
 	g, v := &graph{rate: 25}, shownVideo(x, at)
-	g.addVideo(piece{from: at, rate: 25, part: &part{Index: x}}, shot{tile: tile{video: v}})
+	g.addVideo(piece{from: at, rate: 25, part: &part{Index: x}}, shot{tile: tile{Video: v}})
 	offset, _ := time.ParseDuration(g.args[slices.Index(g.args, "-ss")+1] + "s")
 	return v.start + offset
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dragoman/bridge"
+	"dragoman/media/scene"
 )
 
 const (
@@ -16,8 +16,6 @@ const (
 	cutMargin = 100 * time.Millisecond
 	// maxScene bounds the memory and the time of one run.
 	maxScene = time.Minute
-	// minTurn is how long a participant has to stay the speaker to move in the layout.
-	minTurn = 1500 * time.Millisecond
 )
 
 // video is the part of a file that a tile shows.
@@ -30,17 +28,8 @@ type video struct {
 	complete time.Duration
 }
 
-// tile is a camera, a screen, or the placeholder of a participant without video.
-type tile struct {
-	participant bridge.ParticipantID
-	name        string
-	screen      bool
-	video       video // zero: a placeholder
-	box         box
-}
-
-// scene is a period in which the layout does not change.
-type scene struct {
+// sceneSpan is a period in which the layout does not change.
+type sceneSpan struct {
 	from, to time.Duration
 	tiles    []tile
 }
@@ -54,16 +43,15 @@ type sourceState struct {
 
 // stage replays an index.
 type stage struct {
-	opts    *ComposeOptions
+	scene.Stage[video]
 	events  []Event         // not yet applied
 	files   map[string]bool // those that exist
 	sources map[int]*sourceState
-	spoke   map[bridge.ParticipantID]int64 // when each participant last became the speaker
-	places  []tile                         // the previous result of keepPlaces
 }
 
 func newStage(x *Index, opts *ComposeOptions) *stage {
-	st := &stage{opts: opts, files: map[string]bool{}, sources: map[int]*sourceState{}, spoke: map[bridge.ParticipantID]int64{}}
+	st := &stage{files: map[string]bool{}, sources: map[int]*sourceState{}}
+	st.Layout, st.Width, st.Height = opts.Layout, opts.Width, opts.Height
 	for _, f := range x.Files {
 		st.files[f.Name] = true
 	}
@@ -72,7 +60,7 @@ func newStage(x *Index, opts *ComposeOptions) *stage {
 }
 
 // planScenes divides a period into scenes. The period must follow that of the previous call.
-func (st *stage) planScenes(from, to time.Duration) (scenes []scene) {
+func (st *stage) planScenes(from, to time.Duration) (scenes []sceneSpan) {
 	for at := from; at < to; {
 		for ; len(st.events) > 0 && st.events[0].at() <= at; st.events = st.events[1:] {
 			st.apply(&st.events[0])
@@ -84,14 +72,14 @@ func (st *stage) planScenes(from, to time.Duration) (scenes []scene) {
 		if end > to-cutMargin {
 			end = to
 		}
-		scenes = appendScene(scenes, scene{from: at, to: end, tiles: st.arrange()})
+		scenes = appendScene(scenes, sceneSpan{from: at, to: end, tiles: st.Arrange(st.listTiles())})
 		at = end
 	}
 	return scenes
 }
 
 // appendScene adds a scene, or merges it with the previous one if that is equal or too short.
-func appendScene(scenes []scene, s scene) []scene {
+func appendScene(scenes []sceneSpan, s sceneSpan) []sceneSpan {
 	if n := len(scenes); n > 0 {
 		last := scenes[n-1]
 		if last.to-last.from < minScene || slices.Equal(last.tiles, s.tiles) && s.to-last.from <= maxScene {
@@ -102,13 +90,13 @@ func appendScene(scenes []scene, s scene) []scene {
 	return append(scenes, s)
 }
 
-// withoutShortTurns removes the speakers who were replaced within minTurn, and the events that change no layout.
+// withoutShortTurns removes the speakers who were replaced within scene.MinTurn, and the events that change no layout.
 func withoutShortTurns(events []Event) (kept []Event) {
 	next := forever
 	for _, e := range slices.Backward(events) {
 		short := false
 		if e.Type == EventSpeaker {
-			short, next = next-e.at() < minTurn, e.at()
+			short, next = next-e.at() < scene.MinTurn, e.at()
 		}
 		if !short && e.Type != EventGap && e.Type != EventRate && e.Type != EventPreroll {
 			kept = append(kept, e)
@@ -125,7 +113,7 @@ func (st *stage) apply(e *Event) {
 	}
 	switch e.Type {
 	case EventSpeaker:
-		st.spoke[e.Participant] = e.Millis + 1
+		st.SetSpeaker(e.Participant)
 	case EventRemove:
 		delete(st.sources, e.Source)
 	case EventSource:
@@ -145,60 +133,17 @@ func (st *stage) apply(e *Event) {
 	}
 }
 
-// tiles returns the live screens, and for each participant the live cameras or else a placeholder.
-func (st *stage) tiles() (screens, cameras []tile) {
+// listTiles returns a tile for each source.
+func (st *stage) listTiles() (tiles []tile) {
 	for _, number := range slices.Sorted(maps.Keys(st.sources)) {
 		s := st.sources[number]
-		t := tile{participant: s.info.Participant, name: s.info.Name, screen: s.info.Screen}
+		t := tile{Participant: s.info.Participant, Name: s.info.Name, Screen: s.info.Screen}
 		if s.info.Video == stateLive && s.video.file != "" && s.video.aspect > 0 {
-			t.video = s.video
+			t.Video = s.video
 		}
-		same := slices.IndexFunc(cameras, func(c tile) bool { return c.participant == t.participant })
-		switch hasVideo := t.video.file != ""; {
-		case s.info.Type == "", !hasVideo && (t.screen || same >= 0):
-		case t.screen:
-			screens = append(screens, t)
-		case same >= 0 && cameras[same].video.file == "":
-			cameras[same] = t
-		default:
-			cameras = append(cameras, t)
+		if s.info.Type != "" {
+			tiles = append(tiles, t)
 		}
 	}
-	return screens, cameras
-}
-
-// mostRelevant returns at most n tiles in their order. It prefers recent speakers, then cameras with video.
-func (st *stage) mostRelevant(tiles []tile, n int) []tile {
-	if len(tiles) <= n {
-		return tiles
-	}
-	ranked := slices.Clone(tiles)
-	slices.SortStableFunc(ranked, func(a, b tile) int {
-		return cmp.Or(cmp.Compare(st.spoke[b.participant], st.spoke[a.participant]), min(b.video.aspect, 1)-min(a.video.aspect, 1))
-	})
-	return slices.DeleteFunc(slices.Clone(tiles), func(t tile) bool { return !slices.Contains(ranked[:n], t) })
-}
-
-// keepPlaces orders tiles so that a newcomer takes the place of the tile that it replaces, and the others do not move.
-// If the number of tiles changes, all move anyway, and return to their given order.
-func (st *stage) keepPlaces(tiles []tile) []tile {
-	rest := slices.Clone(tiles)
-	if len(tiles) != len(st.places) {
-		st.places = rest
-		return tiles
-	}
-	var vacant []int
-	for place, was := range st.places {
-		i := slices.IndexFunc(rest, func(t tile) bool { return t.participant == was.participant && t.screen == was.screen })
-		if i < 0 {
-			vacant = append(vacant, place)
-			continue
-		}
-		st.places[place] = rest[i]
-		rest = slices.Delete(rest, i, i+1)
-	}
-	for i, place := range vacant {
-		st.places[place] = rest[i]
-	}
-	return slices.Clone(st.places)
+	return tiles
 }
