@@ -54,6 +54,8 @@ type Output struct {
 	URL bridge.Secret `json:"-"`
 	// HLS describes an output of the kind Segments.
 	HLS HLS `json:"hls,omitzero"`
+	// Label is the output's name in the protocol of Request.Dialect, which alone reads it. It is stored in clear.
+	Label string `json:"label,omitempty"`
 
 	// The service sets the remaining fields.
 
