@@ -11,6 +11,7 @@ import (
 type DialectStore interface {
 	Accounts() Accounts
 	DialIns() DialIns
+	StreamingTargets() StreamingTargets
 	History() bridge.History
 	Checkpoints() bridge.Checkpoints
 	Tickets() Tickets

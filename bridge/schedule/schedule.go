@@ -54,6 +54,8 @@ type Actor struct {
 	// repeating a failed request completes it.
 	SetsSecrets bool
 	SetsRoleOf  Person
+	// AlsoWrite, if set, stores the API's own data in the transaction of the change; see persist.Store.Atomically.
+	AlsoWrite func(context.Context) error
 }
 
 // Options holds the documented differences between the APIs.
@@ -103,6 +105,9 @@ func (s *Service) commit(ctx context.Context, a Actor, write func(context.Contex
 	err = s.env.Store.Atomically(ctx, func(ctx context.Context) error {
 		r.Discard() // the mails of a previous attempt
 		notices, err := write(ctx)
+		if err == nil && a.AlsoWrite != nil {
+			err = a.AlsoWrite(ctx)
+		}
 		if err != nil {
 			return err
 		}

@@ -108,6 +108,8 @@ func storeSecrets(t testing.TB, db *store.DB) {
 	must(db.Grants().Add(t.Context(), bridge.Grant{ID: "g", Room: "r"}, "ticket"))(t)
 	saveCheckpoint(t, db, bridge.Checkpoint{Spec: bridge.Spec{ID: "r"}, Locked: true}, time.Hour)
 	ok(t, db.ACMEFiles().Put(t.Context(), map[string][]byte{"a/b": []byte("private")}))
+	ok(t, bridge.IgnoreCode(db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "streamed"}}), bridge.Exists))
+	ok(t, putStreamingTargets(t, db, "streamed", newStreamingTarget("Channel")))
 }
 
 func expectSecrets(t testing.TB, db *store.DB) {
@@ -117,6 +119,7 @@ func expectSecrets(t testing.TB, db *store.DB) {
 	must(db.Grants().Get(t.Context(), "r", "g"))(t)
 	value, _, err := db.ACMEFiles().Get(t.Context(), "a/b")
 	same(t, string(must(value, err)(t)), "private")
+	same(t, string(must(db.StreamingTargets().OfRoom(t.Context(), "streamed"))(t)[0].Key), "sesame")
 	if r := must(db.Check(t.Context()))(t); len(r.Problems) > 0 || r.Secrets.Readable < 3 {
 		t.Errorf("%+v", r)
 	}

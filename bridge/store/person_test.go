@@ -35,6 +35,7 @@ func TestExportAndErase(t *testing.T) {
 			must(db.Meetings().Favor(ctx, janette, m.ID, true))(t)
 		}
 		ok(t, db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: "janette's room"}, Creator: janette}))
+		ok(t, putStreamingTargets(t, db, "janette's room", newStreamingTarget("janette's channel")))
 		code := persist.NewInviteCode()
 		ok(t, db.Invites().Create(ctx, persist.Invite{Code: code, Room: other.Room.Spec.ID, Creator: janette, UpdatedBy: janette}))
 		for user, text := range map[bridge.UserID]string{"test:janette": "janette's line", "test:ben": "ben's line", "": "a guest's line"} {
@@ -51,6 +52,7 @@ func TestExportAndErase(t *testing.T) {
 
 		exported := string(must(json.Marshal(must(db.Export(ctx, store.Person{Users: []bridge.UserID{"test:janette"}}))(t)))(t))
 		expectText(t, exported, true, "janette's meeting", "attended", "janette's phone", "janette's room", "janette's line", "for janette", "janette doe", "janette joined")
+		expectText(t, exported, true, "janette's channel")
 		expectText(t, exported, false, "ben's phone", "ben's line", "guest's", "sesame", code.String(), "a@example.org")
 
 		covered, _, err := db.Erase(ctx, store.Person{Mails: []string{"JANETTE@example.org"}})

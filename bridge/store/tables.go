@@ -41,6 +41,10 @@ func tables() []table {
 		{name: "meetings", order: `series IS NOT NULL`, export: (*person).exportMeetings, erase: (*DB).eraseMeetings},
 		{name: "attendees", export: (*person).exportAttendance, erase: (*DB).eraseAttendance},
 		{name: "calendar", impersonal: "derived from meetings and attendees"},
+		{
+			name: "streaming_targets", encrypted: []encryptedColumn{{"destination", "id", "streaming target "}},
+			export: (*person).exportStreamingTargets, erase: eraseByAccount(`SELECT id`+ownedStreamingTargets, `DELETE`+ownedStreamingTargets+` AND id = $2`),
+		},
 		{name: "rooms", encrypted: []encryptedColumn{{"secrets", "id", "room "}}, export: (*person).exportRooms, erase: (*DB).eraseRooms},
 		{name: "invites", export: (*person).exportInvites, erase: eraseByAccount(
 			`SELECT code FROM invites WHERE creator = $1 OR updated_by = $1`, `UPDATE invites SET

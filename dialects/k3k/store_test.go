@@ -21,6 +21,7 @@ type memory struct {
 	stored  []persist.StoredRoom
 	codes   []persist.Invite
 	numbers []persist.DialIn
+	targets map[bridge.RoomID][]persist.StreamingTarget
 	secrets map[bridge.Secret]kept
 	broken  error // if not nil, ticket operations return it
 }
@@ -33,6 +34,7 @@ type kept struct {
 func newMemory() *memory {
 	return &memory{
 		users: map[persist.AccountID]persist.Account{}, favored: map[string]bool{}, secrets: map[bridge.Secret]kept{},
+		targets: map[bridge.RoomID][]persist.StreamingTarget{},
 	}
 }
 
