@@ -149,6 +149,7 @@ func (r *room) sendToWaiting(t *member) {
 	}
 	r.endReading(t)
 	t.Talking, t.Hand = false, time.Time{}
+	t.dropStreamNotice()
 	away, lost := r.deadlines.away[t]
 	r.endCompanions(t, Kicked{})
 	r.releaseMember(t)

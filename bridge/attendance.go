@@ -61,6 +61,8 @@ type Attendance struct {
 	// Exclusive is set when another connection of the person is removed. Only this client then has the privileges,
 	// until the person is admitted or promoted again.
 	Exclusive bool `json:"exclusive,omitempty"`
+
+	AgreedStream StreamID `json:"agreed_stream,omitempty"` // see StreamStanding; Decided.Consent applies to it
 }
 
 func hashKey(room RoomID, key Secret) string {

@@ -165,7 +165,7 @@ func (a *Attendance) inherit(past []earlier, groups *Breakouts, verified bool) (
 		a.inheritCaptions(o)
 		a.addRestrictions(o.Attendance, verified && !same)
 		if same && a.Consent == ConsentUnknown && !a.isOtherCall(o.Attendance) {
-			a.Consent = o.Consent
+			a.Consent, a.AgreedStream = o.Consent, max(a.AgreedStream, o.AgreedStream)
 			a.Decided.Consent.advance(o.Decided.Consent)
 		}
 	}
@@ -197,6 +197,7 @@ func (t *attendanceTable) restoreRestrictions(m *member, p admission, past []ear
 	if !m.attends() || t.inGroup {
 		if old := t.members.byID[m.ID]; old != nil {
 			a.Mutes, a.Consent, m.Consent = old.attendance.Mutes, old.Consent, old.Consent
+			a.AgreedStream, m.Stream.Agreed = old.Stream.Agreed, old.Stream.Agreed
 		}
 		return GroupID{}
 	}
@@ -211,6 +212,7 @@ func (t *attendanceTable) restoreRestrictions(m *member, p admission, past []ear
 		m.Role, m.Can = m.attendedRole()
 	}
 	m.Can, m.Consent, m.Proven = m.Can&^a.Removed, a.Consent, a.Proven && m.Role == Moderator
+	m.Stream.Agreed = a.AgreedStream
 	if !m.Kind.Hidden() {
 		a.Admitted = !m.waiting
 	}
@@ -293,7 +295,7 @@ func (r *room) treatAsNewcomer(m *member) {
 	role := cmp.Or(a.Role, a.Base)
 	a.Added, a.Origin = 0, ParticipantID{}
 	r.setPermissions(m, role, m.granted()&(role.Permissions()|m.extra), ParticipantID{})
-	if m.Consent == ConsentYes {
+	if a.AgreedStream = 0; m.Consent != ConsentNo {
 		r.setConsent(m, ConsentUnknown, ParticipantID{})
 	}
 	if m.readmitted && (r.lock.on || r.needsAdmission(m)) {

@@ -172,8 +172,9 @@ func (t *attendanceTable) update(m *member, was Member, applied PersonalDecision
 		t.adoptAllDecisions(a, false)
 	}
 	if a.Decided.Consent > applied.Consent {
-		m.Consent = a.Consent
+		m.Consent, m.Stream.Agreed = a.Consent, a.AgreedStream
 	}
+	a.AgreedStream = m.Stream.Agreed
 	a.Admitted, a.Absence, a.Consent = m.isInside() || m.admitted, Absence{}, m.Consent
 	a.Proven = a.Proven || m.Proven
 	m.Proven = a.Proven && m.Role == Moderator

@@ -68,7 +68,7 @@ func (v commandView) answerConsent(answer Consent, do func(Command) error) (Noti
 	if answer == ConsentYes && v.remote && !v.recording { // it may be meant for another server's recording
 		return v.describeConsent(), nil
 	}
-	if err := do(SetConsent{answer}); err != nil {
+	if err := do(SetConsent{Consent: answer}); err != nil {
 		return Notice{}, err
 	}
 	wasRecorded := v.isRecorded()

@@ -30,7 +30,7 @@ func (v commandView) answerFederated(answer Consent, do func(Command) error) (re
 	case answer == ConsentUnknown:
 		reply = JoinNotices(Sentences, NewNotice("command.notUnderstood"), NewNotice("command.consent.unchanged"))
 	case answer == ConsentNo:
-		reply, err = NewNotice("command.consent.noPassedOn"), do(SetConsent{ConsentNo})
+		reply, err = NewNotice("command.consent.noPassedOn"), do(SetConsent{Consent: ConsentNo})
 	default: // consent to that recording is not consent to the next local one
 		reply = NewNotice("command.consent.yesPassedOn")
 	}

@@ -109,6 +109,7 @@ type Checkpoint struct {
 	Writer uint64 `json:"writer,omitempty"`
 
 	Subjects Subjects `json:"subjects,omitempty"` // with Recorded
+	Stream   *Stream  `json:"stream,omitempty"`   // with Recorded; may be nil
 }
 
 // KeptCheckpointLife is how long the bans and other rules of a configured or stored room outlast its last run.
@@ -183,7 +184,7 @@ func (r *room) checkpoint() Checkpoint {
 	}
 	c.Recorded = !r.deadlines.recorders.IsZero() || slices.ContainsFunc(r.recorders, (*member).isRecordingService)
 	if c.Recorded {
-		c.Subjects = r.subjects
+		c.Subjects, c.Stream = r.subjects, r.stream.shown
 	}
 	if r.chat.archive.isTemporary() && len(r.chat.stored) > 0 {
 		c.ChatFrom = cmp.Or(r.chat.from, r.created)
@@ -307,7 +308,7 @@ func (r *room) restore(c Checkpoint) {
 	r.chat.from = c.findChat(r.spec)
 	r.chat.unread.byReader = maps.Clone(c.Unread)
 	if c.Recorded && time.Since(c.Saved) <= restartLife {
-		r.resumes, r.subjects = c.Created, c.Subjects
+		r.resumes, r.subjects, r.stream.shown = c.Created, c.Subjects, c.Stream
 		r.expectRecorders(time.Now())
 		r.changes.mark()
 	} else {

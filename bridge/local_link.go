@@ -183,6 +183,7 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 	}
 	m.attendance = Attendance{Visitor: visitorOf(m.Participant), Key: from.Key, TemporaryKey: req.TemporaryKey, Base: a.role}
 	m.mainVersion = req.OfVersion
+	m.Stream.Enforced = m.products()&streams != 0
 	m.attendance.Voter, m.attendance.Origin = req.Voter, req.Origin
 	m.Invitee, m.Owner = req.Grant.Invitee, req.Grant.Owner
 	m.RoleCapped = req.RoleCapped || m.roleLimit() < Moderator

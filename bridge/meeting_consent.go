@@ -29,8 +29,11 @@ func ValidConsentRule(rule string) bool {
 	return rule == "" || rule == ConsentAsk || rule == ConsentNotice
 }
 
-// SetConsent gives or withdraws the sender's consent to being recorded. It requires no permission.
-type SetConsent struct{ Consent Consent }
+// SetConsent gives or withdraws the sender's consent to being recorded or streamed. It requires no permission.
+type SetConsent struct {
+	Consent Consent
+	Scope   ConsentScope
+}
 
 func (c SetConsent) apply(r *room, m *member) error {
 	if err := m.checkPermission(0); err != nil {
@@ -39,14 +42,15 @@ func (c SetConsent) apply(r *room, m *member) error {
 	if c.Consent > ConsentNo {
 		return Errorf(BadRequest, "consent must be yes, no or unknown")
 	}
-	if m.Consent == c.Consent && c.Consent == ConsentUnknown { // a repeated answer counts, because another copy of the room may differ
+	if m.Consent == c.Consent && c.Consent == ConsentUnknown && m.Stream.Agreed == 0 { // a repeated answer counts, because another copy of the room may differ
 		return nil
 	}
 	onlyWithdrawsObjection := c.Consent == ConsentUnknown && !m.In.IsZero() // see consentInMainRoom
-	if onlyWithdrawsObjection && m.Consent == ConsentYes {
+	if onlyWithdrawsObjection && m.Consent != ConsentNo {
 		return nil
 	}
-	r.applyAnswer(m, c.Consent)
+	answer, agreed := c.resolve(r.info(), m)
+	r.applyAnswer(m, answer, agreed)
 	if m.answers++; m.answers > freeAnswers {
 		r.changes.unsent, r.changes.unsaved = false, false
 		r.changes.markSoon()
@@ -55,13 +59,13 @@ func (c SetConsent) apply(r *room, m *member) error {
 }
 
 // applyAnswer sets the consent of all connections of a member's person.
-func (r *room) applyAnswer(m *member, answer Consent) {
+func (r *room) applyAnswer(m *member, answer Consent, agreed StreamID) {
 	match, at := (*Attendance).sharesConsent, r.stamp()
 	if answer == ConsentNo {
 		match = (*Attendance).objectsFor
 	}
 	r.attendances.changePerson(m, match, func(a *Attendance, o *member) {
-		switch a.Consent, a.Decided.Consent = answer, at; {
+		switch a.Consent, a.AgreedStream, a.Decided.Consent = answer, agreed, at; {
 		case o == m && !m.In.IsZero(): // only its own session gets the event; see route.setSelf
 			r.setConsent(m, answer, m.ID)
 		case o == m:
@@ -73,8 +77,9 @@ func (r *room) applyAnswer(m *member, answer Consent) {
 }
 
 func (r *room) setConsent(m *member, answer Consent, by ParticipantID) {
-	if m.attendance.Consent = answer; m.Consent != answer {
-		m.Consent = answer
+	a := &m.attendance
+	if a.Consent = answer; m.Consent != answer || m.Stream.Agreed != a.AgreedStream {
+		m.Consent, m.Stream.Agreed = answer, a.AgreedStream
 		r.announceChange(m, ConsentChanged, by)
 	}
 }
@@ -83,7 +88,7 @@ func (r *room) setConsent(m *member, answer Consent, by ParticipantID) {
 // that has not answered is included only under the rule ConsentNotice, and only if its client was notified.
 func (i Info) Records(p Participant) bool {
 	switch {
-	case !i.Recording || p.Kind.Hidden() || p.Attrs[AttrCopy] != "":
+	case !i.IsRecorded() || p.Kind.Hidden() || p.Attrs[AttrCopy] != "":
 		return false
 	case p.Consent != ConsentUnknown:
 		return p.Consent == ConsentYes
@@ -130,7 +135,7 @@ func (m *member) isRecordingService() bool { return m.Kind == Recorder && m.isSe
 
 // checkRecordable returns NotFound if m is a recording service that may not record a publication.
 func (r *room) checkRecordable(m *member, p *publication) error {
-	if !m.isRecordingService() || slices.Contains(r.recorders, m) && r.info().MayRecord(p.owner.Participant, p.Publication) {
+	if !m.isRecordingService() || slices.Contains(r.recorders, m) && r.info().mayProduce(m.products(), p.owner.Participant, p.Publication) {
 		return nil
 	}
 	return Errorf(NotFound, "the stream may not be recorded")
@@ -146,15 +151,25 @@ func (c Record) apply(r *room, m *member) error {
 	case c.On:
 		r.stampRecordingStart()
 		r.addRecorder(m)
-	case m.isRecordingService() && (len(r.recorders) == 0 || r.isLastRecorder(m)): // without recorders: no successor will come
-		r.endRecording(ParticipantID{})
+	case m.isRecordingService():
+		r.withdrawService(m)
 	case m.Kind == Recorder || m.IsRemote() || slices.Contains(r.recorders, m):
 		r.removeRecorder(m)
 	case r.recording || r.decided.Recording.awaitsStop(time.Now()):
-		r.endRecording(m.actorID())
-		r.decided.Recording.Stopped = r.stamp()
+		r.stopProduct(files, m)
 	}
 	return nil
+}
+
+// withdrawService removes a recording service from the recorders. If it is none of them, it declares that no successor will come.
+func (r *room) withdrawService(m *member) {
+	r.stopAwaiting(m.products())
+	if r.stream.awaited == 0 && (len(r.recorders) == 0 || r.isLastRecorder(m)) {
+		r.endRecording(ParticipantID{})
+		return
+	}
+	r.removeRecorder(m)
+	r.updateStream()
 }
 
 func (r *room) isLastRecorder(m *member) bool { return len(r.recorders) == 1 && r.recorders[0] == m }
@@ -167,6 +182,8 @@ func (r *room) addRecorder(m *member) {
 	}
 	r.updateRemoteRecording()
 	r.updateSubjects()
+	r.stopAwaiting(m.products())
+	r.updateStream()
 	r.deadlines.recorders = time.Time{}
 	r.startRecording(m.actorID())
 }
@@ -176,25 +193,36 @@ func (r *room) startRecording(by ParticipantID) {
 	if r.recording {
 		return
 	}
+	r.markMissedRecording()
+	r.recording, r.decided.Recording.Lapsed = true, 0
+	r.broadcast(Recording{On: true, By: by})
+}
+
+func (r *room) markMissedRecording() {
 	for _, o := range r.members.order {
 		if o.isInside() && o.MissedRecording != o.Away {
 			o.MissedRecording = o.Away
 			r.announceChange(o, ConsentChanged, ParticipantID{})
 		}
 	}
-	r.recording, r.decided.Recording.Lapsed = true, 0
-	r.broadcast(Recording{On: true, By: by})
 }
 
 // removeRecorder removes a member from the recorders. The last one stops the recording.
 func (r *room) removeRecorder(m *member) {
-	if i := slices.Index(r.recorders, m); i >= 0 {
-		if r.recorders = slices.Delete(r.recorders, i, i+1); len(r.recorders) == 0 {
-			r.stopRecording(m.actorID())
-		}
-		r.updateRemoteRecording()
-		r.updateSubjects()
+	i := slices.Index(r.recorders, m)
+	if i < 0 {
+		return
 	}
+	switch r.recorders = slices.Delete(r.recorders, i, i+1); {
+	case len(r.recorders) > 0:
+	case r.stream.awaited != 0:
+		r.recorderLeft, r.deadlines.recorders = true, r.stream.until
+	default:
+		r.stopRecording(m.actorID())
+	}
+	r.updateRemoteRecording()
+	r.updateSubjects()
+	r.updateStream()
 }
 
 // stopRecording removes all recorders and resets the consent of all members, but not their objections. It does not
@@ -206,6 +234,8 @@ func (r *room) stopRecording(by ParticipantID) {
 	r.recorders, r.recording, r.deadlines.recorders = nil, false, time.Time{}
 	r.resumes, r.decided.Recording.Lapsed = time.Time{}, r.stamp()
 	r.broadcast(Recording{By: by})
+	r.stopAwaiting(files | streams)
+	r.updateStream()
 	r.resetConsent()
 }
 
@@ -254,14 +284,19 @@ const recorderGrace = 12 * time.Second
 // node is lost, or if the service leaves with ByMove because another node may have taken its capture over. After
 // ByModerator, which only a merge causes, the other copy may have started the next recording.
 func (r *room) awaitSuccessor(m *member, why Reason) {
-	if !m.isRecordingService() || !r.isLastRecorder(m) {
+	if !m.isRecordingService() || !slices.Contains(r.recorders, m) {
 		return
 	}
 	isReplaced := (why == ByMove || why == ByModerator) && !r.decided.Recording.isOver()
+	mayContinue := isReplaced || why == ByLoss && m.nodeLost()
 	switch {
+	case !r.isLastRecorder(m) || r.stream.awaited != 0:
+		if mayContinue {
+			r.awaitProducts(m)
+		}
 	case why == ByWish:
 		r.endRecording(m.actorID())
-	case isReplaced, why == ByLoss && m.nodeLost():
+	case mayContinue:
 		r.recorders = nil
 		r.expectRecorders(time.Now())
 		r.recorderLeft = true
@@ -272,6 +307,7 @@ func (r *room) awaitSuccessor(m *member, why Reason) {
 // clients would see the recording stop and start, and would be asked for consent again.
 func (r *room) expectRecorders(now time.Time) {
 	r.recording, r.recorderLeft, r.deadlines.recorders = true, false, now.Add(recorderGrace)
+	r.stream.awaited, r.stream.until = r.stream.shown.products(), r.deadlines.recorders
 }
 
 // resumeRecording continues a recording, unless the recording member was moved to the waiting room, or is a service
@@ -290,7 +326,7 @@ func (st *sessionState) carryObjection(ctx context.Context, was Participant, is 
 	if was.Consent != ConsentNo || is.Consent == ConsentNo {
 		return
 	}
-	if retryUnavailable(ctx, func() error { return st.link.Do(ctx, SetConsent{ConsentNo}) }) == nil {
+	if retryUnavailable(ctx, func() error { return st.link.Do(ctx, SetConsent{Consent: ConsentNo}) }) == nil {
 		is.Consent = ConsentNo
 	}
 }

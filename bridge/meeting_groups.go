@@ -167,6 +167,7 @@ func (r *room) setGroup(m *member, group GroupID) {
 		return
 	}
 	m.In, m.Talking, m.Hand = group, false, time.Time{}
+	m.dropStreamNotice()
 	m.endStay()
 	r.startReading(m)
 	r.changes.markSoon()

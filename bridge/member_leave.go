@@ -100,6 +100,9 @@ func (r *room) setAway(m *member, away bool, grace time.Duration) {
 	}
 	if m.Away != away {
 		m.Away, m.MissedRecording = away, away && m.MissedRecording
+		if away && m.Stream.Notified != m.Stream.Cleared { // the notice may have been lost with the connection
+			m.dropStreamNotice()
+		}
 		r.announceChange(m, PresenceChanged, ParticipantID{})
 	}
 }

@@ -37,6 +37,7 @@ func (c SetAttrs) apply(r *room, m *member) error {
 		m.Attrs = attrs
 		r.announceChange(m, AttrsChanged, m.actorID())
 		r.updateSubjects()
+		r.updateStream()
 	}
 	return nil
 }

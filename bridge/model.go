@@ -188,6 +188,8 @@ type Participant struct {
 
 	// ScreenWithheld reports that Can lacks PublishScreen only because of LimitScreens. A breakout group does not set it.
 	ScreenWithheld bool
+
+	Stream StreamStanding // see Info.Streams
 }
 
 // Size limits of data from participants.
@@ -349,7 +351,7 @@ type Info struct {
 	Locked    bool
 	Members   int       // excluding hidden and waiting participants, including those in breakout groups
 	Ends      time.Time // zero: no end known (yet)
-	Recording bool
+	Recording bool      // or streaming; see IsRecorded and IsStreamed
 	Created   time.Time
 	Speaker   ParticipantID     // the current or last speaker; may change without an event
 	Attrs     map[string]string // shared, do not modify

@@ -213,7 +213,7 @@ type (
 	// whose presence does not keep a room open.
 	Touch struct{}
 	// Record adds the sender to the room's recorders, or removes it. The room is being recorded while it has a
-	// recorder. If the sender is no recorder and not of the kind Recorder, it removes all recorders.
+	// recorder. If the sender is no recorder and not of the kind Recorder, it removes all recorders except those with StreamOnly.
 	Record struct{ On bool }
 	// CloseRoom ends the room for all participants. Only an internal service can end a room with Spec.Keep; other
 	// senders only end its current meeting.

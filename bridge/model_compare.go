@@ -25,6 +25,16 @@ func ParticipantChanges(a, b Participant) (what ChangeMask) {
 	if a.Consent != b.Consent || a.MissedRecording != b.MissedRecording {
 		what |= ConsentChanged
 	}
+	return what | a.Stream.changes(b.Stream)
+}
+
+func (a StreamStanding) changes(b StreamStanding) (what ChangeMask) {
+	if a.Agreed != b.Agreed {
+		what |= ConsentChanged
+	}
+	if a.Notified != b.Notified || a.Cleared != b.Cleared {
+		what |= StreamChanged
+	}
 	return what
 }
 
@@ -61,7 +71,7 @@ func SameSettings(a, b Info) bool {
 func sameMeeting(a, b Info) bool {
 	sameDecisions := a.Microphones.Equal(b.Microphones) && a.ScreensLimited == b.ScreensLimited && a.Breakouts.orZero().Version == b.Breakouts.orZero().Version
 	sameAgents := slices.Equal(a.Agents, b.Agents) && a.CaptionsStopped == b.CaptionsStopped
-	sameRecording := a.RemoteRecording == b.RemoteRecording && a.Subjects == b.Subjects
+	sameRecording := a.RemoteRecording == b.RemoteRecording && a.Subjects == b.Subjects && a.Stream.Equal(b.Stream)
 	return sameDecisions && sameAgents && sameRecording && a.PreviousEnd.Equal(b.PreviousEnd)
 }
 

@@ -53,7 +53,8 @@ const (
 	HandChanged
 	AttrsChanged
 	PresenceChanged // Away, In or ForcedMutes
-	ConsentChanged  // Consent or MissedRecording
+	ConsentChanged  // Consent, MissedRecording or Stream.Agreed
+	StreamChanged   // the rest of Stream
 )
 
 type (
@@ -69,7 +70,8 @@ type (
 	// the client may reconnect. A zero time cancels the warning. The node sends it, not the room, which may
 	// continue on another node.
 	Restarting struct{ At time.Time }
-	// Recording reports that the room's first recording started or its last one stopped.
+	// Recording reports that the room's first recording or stream started, or its last one stopped. At the start, Info.Stream is
+	// already current. RoomChanged reports the changes in between; see Info.IsRecorded.
 	Recording struct {
 		On bool
 		By ParticipantID

@@ -95,7 +95,7 @@ func (o *Outbox) push(e Event, key string, version uint64) bool {
 	if mayWithdrawStream(e) {
 		o.stall.arm()
 	}
-	if i, ok := o.at[key]; ok {
+	if i, ok := o.at[key]; ok && mayMerge(o.events[i], e) {
 		o.merges++
 		o.urgent -= urgency(o.events[i])
 		e = mergeEvents(o.events[i], e)

@@ -105,6 +105,9 @@ func (s *Session) Do(ctx context.Context, c Command) error {
 	if s.state == nil || c == nil {
 		return s.Link.Do(ctx, c)
 	}
+	if err := s.checkStreamStart(c); err != nil {
+		return err
+	}
 	return s.Repeat(ctx, c, 0)
 }
 

@@ -187,7 +187,7 @@ func removesMember(cmd Command) bool {
 // isOwnStep reports whether a command is one that all participants may send at the same time.
 func isOwnStep(cmd Command, m *member) bool {
 	switch cmd.(type) {
-	case Enter, EndAdmission, SetConsent, Say, ReportDevices, ReportGroup, SyncGroup:
+	case Enter, EndAdmission, SetConsent, ConfirmStreamNotice, Say, ReportDevices, ReportGroup, SyncGroup:
 		return true
 	}
 	return m.Role < Moderator

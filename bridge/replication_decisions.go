@@ -78,7 +78,7 @@ func (r *room) stamp() Stamp {
 
 // joinFloor returns the stamp that a new member's join time must exceed.
 func (d Decisions) joinFloor() Stamp {
-	last := max(d.Closed, d.Ended, d.Locked, d.Recording.Stopped)
+	last := max(d.Closed, d.Ended, d.Locked, d.Recording.Stopped, d.Recording.FilesStopped, d.Recording.StreamsStopped)
 	if n := len(d.Removals); n > 0 {
 		last.advance(d.Removals[n-1].At)
 	}

@@ -44,7 +44,7 @@ func (t *attendanceTable) adoptDecisions(a, o *Attendance, absent bool) {
 	later, same := a.Decided.advanceMutes(&o.Decided), o.isPerson(a)
 	a.Mutes = a.Mutes&^later | o.Mutes&later
 	if (o.sharesConsent(a) || o.Consent == ConsentNo) && a.Decided.Consent.advance(o.Decided.Consent) {
-		a.Consent = o.Consent // see mergeRecording
+		a.Consent, a.AgreedStream = o.Consent, o.AgreedStream // see mergeRecording
 	}
 	if !same {
 		return

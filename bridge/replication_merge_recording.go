@@ -16,6 +16,9 @@ type RecordingDecisions struct {
 	// Lapsed is when this copy's recording stopped without a decision. It is not merged, and becomes Ended when the next
 	// recording starts, or when a merge shows that no copy has continued the recording.
 	Lapsed Stamp `json:"lapsed,omitempty"`
+	// FilesStopped and StreamsStopped are Stopped for a room in which the other product has continued.
+	FilesStopped   Stamp `json:"files_stopped,omitempty"`
+	StreamsStopped Stamp `json:"streams_stopped,omitempty"`
 }
 
 // isOver reports whether no recorder has started since the last recording has ended.
@@ -23,7 +26,17 @@ func (d RecordingDecisions) isOver() bool { return d.Ended > d.Started }
 
 // hasStopped reports whether m is a recording service that a moderator has stopped.
 func (d RecordingDecisions) hasStopped(m *member) bool {
-	return m.isRecordingService() && d.Stopped.covers(m.Joined)
+	if !m.isRecordingService() {
+		return false
+	}
+	stopped := d.Stopped
+	if m.products()&files != 0 {
+		stopped.advance(d.FilesStopped)
+	}
+	if m.products()&streams != 0 {
+		stopped.advance(d.StreamsStopped)
+	}
+	return stopped.covers(m.Joined)
 }
 
 // stopDelay is how long a moderator's Record may follow the end of the recorders that the moderator has stopped.
@@ -50,13 +63,18 @@ func (r *room) endRecording(by ParticipantID) {
 	if !r.recording {
 		return
 	}
-	for _, m := range r.members.order {
-		if m.Consent == ConsentYes && !m.expected && !m.nodeLost() {
-			m.attendance.Decided.Consent++ // the reset supersedes this answer in every copy, and no later one
-		}
-	}
+	r.supersedeConsent()
 	r.stopRecording(by)
 	r.decided.Recording.Ended, r.decided.Recording.Lapsed = r.stamp(), 0
+}
+
+// supersedeConsent makes the next resetConsent supersede the members' answers in every copy, and no later ones.
+func (r *room) supersedeConsent() {
+	for _, m := range r.members.order {
+		if m.Consent == ConsentYes && !m.expected && !m.nodeLost() {
+			m.attendance.Decided.Consent++
+		}
+	}
 }
 
 // endLapsedRecording makes a lapse final. The recording can then no longer return, and neither can the consent that
@@ -89,6 +107,8 @@ func (r *room) endAbandonedRecording(s State) {
 // to a recording that has ended in this one.
 func (r *room) mergeRecording(c Checkpoint) []Attendance {
 	d, other := &r.decided.Recording, c.Decided.Recording
+	d.FilesStopped.advance(other.FilesStopped)
+	d.StreamsStopped.advance(other.StreamsStopped)
 	switch {
 	case d.outlasts(other):
 		return c.Attendances
@@ -181,7 +201,16 @@ func (r *room) adoptRecording(s State) {
 	records := func(m Member) bool { return m.Records && !d.hasStopped(Claim{Member: m}.preview()) }
 	isCurrent := s.Room.Recording && s.Settings.Decided.Recording.Ended >= d.Ended
 	if len(r.recorders) == 0 && (isCurrent || slices.ContainsFunc(s.Members, records)) {
+		r.adoptStream(s.Room.Stream)
 		r.startRecording(ParticipantID{})
 		r.expectRecorders(time.Now())
+	}
+}
+
+// adoptStream announces the stream of a copy that was handed over, unless this copy has its own state. It may be nil.
+func (r *room) adoptStream(s *Stream) {
+	if s != nil && !r.recording {
+		r.stream.shown = s
+		r.broadcast(RoomChanged{Room: r.info()})
 	}
 }

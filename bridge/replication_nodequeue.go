@@ -142,7 +142,7 @@ func (q *NodeQueue) push(to []uint32, e Event, key string, version uint64) {
 
 // enqueue appends an event, and merges an older one with the same key and slots into it.
 func (q *NodeQueue) enqueue(p NodeMessage, key string) {
-	if was, ok := q.at[key]; ok && slices.Equal(q.queue[was].To, p.To) {
+	if was, ok := q.at[key]; ok && slices.Equal(q.queue[was].To, p.To) && mayMerge(q.queue[was].Event, p.Event) {
 		p.Event = mergeEvents(q.queue[was].Event, p.Event)
 		q.bytes -= eventSize(q.queue[was].Event)
 		q.queue[was] = NodeMessage{}

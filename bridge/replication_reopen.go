@@ -18,7 +18,7 @@ func (r *room) restoreState(s State) {
 	r.setEnd(e.Ends, now)
 	r.deadlines.empty = now.Add(r.emptyGrace())
 	if s.Room.Recording {
-		r.subjects = s.Room.Subjects
+		r.subjects, r.stream.shown = s.Room.Subjects, s.Room.Stream
 		r.expectRecorders(now)
 	}
 	r.mergeChatAndDocs(s)
@@ -130,6 +130,7 @@ func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions)
 	r.initScreenLimit(m)
 	r.restoreChatLimit(m)
 	r.restoreStay(m)
+	r.startStreamDelay(m)
 	r.lock.cancelRejoin(m.ID)
 	r.members.insertByAge(m)
 	r.outages.noteChange(m)
@@ -253,6 +254,7 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox, applied PersonalDe
 	r.initScreenLimit(m)
 	r.restoreChatLimit(m)
 	r.restoreStay(m)
+	r.startStreamDelay(m)
 	delete(r.deadlines.away, m)
 	if m.Away {
 		r.deadlines.startGrace(m, reclaimGrace)

@@ -58,6 +58,7 @@ type room struct {
 	remoteRecording bool      // see Info.RemoteRecording
 	subjects        Subjects  // see Info.Subjects
 	resumes         time.Time // see Info.Resumes
+	stream          streamState
 
 	followUp   func(context.Context) // slow work that the command's caller runs after the loop has responded; may be nil
 	over       bool                  // ended by a command or a timer
@@ -78,7 +79,8 @@ type member struct {
 	sameRoom   bool        // see Return.SameRoom
 	grant      Grant
 	attendance Attendance
-	answers    int // changes of consent
+	answers    int       // changes of consent
+	clearance  time.Time // the end of its StreamDelay
 	lastSaid   MessageID
 	since      time.Time // when the client's current connection joined
 	expected   bool      // reserved, but not yet claimed by its node
@@ -239,7 +241,7 @@ func (r *room) info() Info {
 	i.Resumes, i.Microphones = r.resumes, r.current.Microphones.Value
 	i.ScreensLimited = r.current.ScreensLimited.Value
 	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.banned.hasRemote()
-	i.Subjects = r.subjects
+	i.Subjects, i.Stream = r.subjects, r.stream.shown
 	i.ChatShared = r.current.ChatShared.Value
 	i.OpenAddress = r.isAddressOpen()
 	i.ChatSparesModerators = r.chatSparesModerators()

@@ -8,11 +8,13 @@ import (
 // recordFilter hides the publications that may not be recorded from a recording service; see Info.MayRecord. A nil
 // filter hides nothing. Only the goroutine that drains the session uses it, except for callers.
 type recordFilter struct {
-	client bool // see isRecordingClient
-	self   ParticipantID
-	room   Info
-	people map[ParticipantID]Participant
-	pubs   []filteredPublication // oldest first
+	client   bool // see isRecordingClient
+	products products
+	named    StreamID // see appendNames
+	self     ParticipantID
+	room     Info
+	people   map[ParticipantID]Participant
+	pubs     []filteredPublication // oldest first
 
 	callers sync.Map // has the ParticipantID of each participant with PrivateCalls
 }
@@ -26,12 +28,12 @@ type filteredPublication struct {
 // client.
 func newRecordFilter(req JoinRequest) *recordFilter {
 	if isRecordingClient(req.Kind, req.Grant) {
-		return &recordFilter{client: true}
+		return &recordFilter{client: true, products: files}
 	}
 	if req.Kind != Recorder || !req.isTrustedService() {
 		return nil
 	}
-	return &recordFilter{}
+	return &recordFilter{products: productsOf(req.Attrs)}
 }
 
 // filterSnapshot resets the filter to a snapshot, and returns the snapshot without the hidden publications.
@@ -52,7 +54,7 @@ func (f *recordFilter) filterSnapshot(at Snapshot) Snapshot {
 			shown = append(shown, p)
 		}
 	}
-	at.Publications = shown
+	at.Publications, at.Participants, f.named = shown, f.anonymizeAll(at.Participants), at.Room.StreamID()
 	return at
 }
 
@@ -63,7 +65,7 @@ func (f *recordFilter) mayRecord(p Publication) bool {
 	if f.client {
 		p.Audience = nil // it may list the client, and the session enforces it
 	}
-	return f.room.MayRecord(f.people[p.Owner], p)
+	return f.room.mayProduce(f.products, f.people[p.Owner], p)
 }
 
 // filterEvents removes the events of hidden publications, and adds events for those that become hidden or visible.
@@ -76,8 +78,14 @@ func (f *recordFilter) filterEvents(events []Event) (kept []Event) {
 			changed.Pub = f.withoutParties(changed.Pub)
 			e = changed
 		}
-		if f.apply(e) {
+		switch {
+		case !f.apply(e):
+		case !f.isStream():
 			kept = append(kept, e)
+		default:
+			if shown := f.forStream(e); shown != nil {
+				kept = f.appendNames(append(kept, shown))
+			}
 		}
 		switch e.(type) {
 		case RoomChanged, Recording, Joined, Changed, Published, PublicationChanged:

@@ -228,6 +228,7 @@ func (st *sessionState) groupInfo(g *groupMembership) Info {
 	i := st.route.shownInfo(st.route.info)
 	i.Recording, i.Microphones, i.Speaker = g.info.Recording, g.info.Microphones, ParticipantID{}
 	i.Agents, i.CaptionsStopped, i.Subjects = g.info.Agents, g.info.CaptionsStopped, g.info.Subjects
+	i.Stream = g.info.Stream
 	return i
 }
 

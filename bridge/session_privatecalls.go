@@ -11,7 +11,7 @@ func (st *sessionState) isInAudience(p Publication, t Track) bool {
 
 // isPrivateCall is false for a nil filter. Any goroutine may call it.
 func (f *recordFilter) isPrivateCall(p Publication) bool {
-	if f == nil || p.Audience == nil {
+	if f == nil || f.isStream() || p.Audience == nil {
 		return false
 	}
 	_, found := f.callers.Load(p.Owner)
@@ -50,7 +50,7 @@ func (f *recordFilter) addCaller(p Participant) {
 
 // withoutParties returns a publication as the recorder's dialect sees it, which may check the Audience itself.
 func (f *recordFilter) withoutParties(p Publication) Publication {
-	if p.IsPrivateCall(f.people[p.Owner].Shows) {
+	if !f.isStream() && p.IsPrivateCall(f.people[p.Owner].Shows) {
 		p.Audience = nil
 	}
 	return p

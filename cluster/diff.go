@@ -6,19 +6,30 @@ import (
 	"dragoman/bridge"
 )
 
-// diffRoom returns the events that bring a client from one state of a room to another. They are ordered so that no
-// event refers to a participant or publication that the client does not know.
-func diffRoom(was, is *mirror) (events []bridge.Event) {
+// diffInfo returns the events for the room's own state.
+func diffInfo(was, is *mirror) (events []bridge.Event) {
 	add := func(e bridge.Event) { events = append(events, e) }
+	endsStream := was.room.IsStreamed() && !is.room.Recording // without its stream, the room would seem to be recorded
+	if endsStream {
+		add(bridge.Recording{})
+	}
 	if !bridge.SameSettings(was.room, is.room) {
 		add(bridge.RoomChanged{Room: is.room})
 	}
 	if !was.room.Ends.Equal(is.room.Ends) {
 		add(bridge.Ending{At: is.room.Ends})
 	}
-	if was.room.Recording != is.room.Recording {
+	if was.room.Recording != is.room.Recording && !endsStream {
 		add(bridge.Recording{On: is.room.Recording})
 	}
+	return events
+}
+
+// diffRoom returns the events that bring a client from one state of a room to another. They are ordered so that no
+// event refers to a participant or publication that the client does not know.
+func diffRoom(was, is *mirror) []bridge.Event {
+	events := diffInfo(was, is)
+	add := func(e bridge.Event) { events = append(events, e) }
 	for _, p := range was.pubs {
 		if !slices.ContainsFunc(is.pubs, func(o bridge.Publication) bool { return o.ID == p.ID }) {
 			add(bridge.Unpublished{Pub: p, Moved: indexOf(is.inGroups, p.Owner) >= 0})

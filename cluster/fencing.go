@@ -45,7 +45,7 @@ func (es *edgeStream) mayBeOutdated(request any) bool {
 		bridge.RequestCaptions, bridge.StopAgents, bridge.ChangeSecrets, bridge.LimitScreens, bridge.StopCamera,
 		bridge.Amend, bridge.Admit, bridge.SendToWaiting, bridge.SetSecrets, bridge.SetWaitingRoom, bridge.OpenAddress, bridge.Configure,
 		bridge.DisableMicrophones, bridge.EnableMicrophones, bridge.Debrief, bridge.ShareChat, bridge.ClearChat,
-		bridge.StartPoll, bridge.Vote, bridge.StopPoll, bridge.StartTimer, bridge.StopTimer, bridge.Record,
+		bridge.StartPoll, bridge.Vote, bridge.StopPoll, bridge.StartTimer, bridge.StopTimer, bridge.Record, bridge.StopStreams,
 		bridge.AllowChat, bridge.AllowHands, bridge.SetMax, bridge.Describe, bridge.Say: // a Say can give consent
 		resumed := es.host.hangs.lastResumed(es.host.cfg.Beat)
 		return resumed.After(es.opened) && time.Since(resumed) < commandTimeout

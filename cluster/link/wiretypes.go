@@ -114,6 +114,9 @@ func commands() map[string]any {
 		"CloseRoom":        bridge.CloseRoom{},
 		"Touch":            bridge.Touch{},
 		"ReportCongestion": bridge.ReportCongestion{},
+
+		"ConfirmStreamNotice": bridge.ConfirmStreamNotice{},
+		"StopStreams":         bridge.StopStreams{},
 	}
 }
 

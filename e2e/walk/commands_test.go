@@ -59,11 +59,11 @@ var actions = []action{
 var otherCommands = map[string]string{
 	"any participant sends it": `EndAdmission Enter Publish PutDoc RaiseHand Rename RequestCaptions Say Seen Send SetAttrs SetConsent
 		SetReady SetTrack Subscribe Typing Unsubscribe Vote Want`,
-	"a session or a service sends it by itself": `ConfirmChat HoldChat RecheckAccess ReportCaptions ReportClearing ReportCodec ReportCongestion
-		ReportDevices ReportGroup ReportMoveFailure ReportQuality ReportTalking ReportTraffic ReportUnplayable SendCaption SyncGroup Touch`,
+	"a session or a service sends it by itself": `ConfirmChat ConfirmStreamNotice HoldChat RecheckAccess ReportCaptions ReportClearing ReportCodec
+		ReportCongestion ReportDevices ReportGroup ReportMoveFailure ReportQuality ReportTalking ReportTraffic ReportUnplayable SendCaption SyncGroup Touch`,
 	"it follows the room's definition": "ChangeSecrets Configure SetEnd SetMax",
 	"the site has no second meeting":   "MoveTo Transfer",
-	"the site has no recorder":         "Record",
+	"the site has no recorder":         "Record StopStreams",
 	"a configured room has no address": "OpenAddress",
 }
 
