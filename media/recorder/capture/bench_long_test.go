@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media/frames"
 	"dragoman/media/recorder/capture/capturetest"
 )
 
@@ -54,7 +55,7 @@ func benchCapture(b *testing.B, inputs string, kinds []string) string {
 		n, name := i+1, fmt.Sprintf("source-%d-1.webm", i+1)
 		os.Symlink(filepath.Join(inputs, kind+extWebM), filepath.Join(dir, name))
 		s.note(0, Event{Type: EventSource, Source: n, Participant: bridge.NewParticipantID(), Name: "Jane Doe", Screen: kind == "screen", Video: stateLive})
-		s.note(0, Event{Type: EventFile, Source: n, File: name, Video: codecVP8})
+		s.note(0, Event{Type: EventFile, Source: n, File: name, Video: frames.VP8})
 		if kind == "screen" {
 			s.note(0, Event{Type: EventSize, Source: n, Width: 1920, Height: 1080})
 			s.note(0, Event{Type: EventRate, Source: n, Rate: stillRate})

@@ -17,6 +17,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
+	"dragoman/media/frames"
 	"dragoman/media/scene"
 )
 
@@ -63,18 +64,10 @@ type counters struct {
 	dropped, gaps atomic.Uint64
 }
 
-// outlet is the part of *media.Outlet that a capture uses.
-type outlet interface {
-	RequestKeyFrame()
-	Received() uint64
-	Fit(width, height int) (rid string)
-	Close()
-}
-
 // Capture is a running capture. Its methods are safe for concurrent use, and only Close waits for the disk.
 type Capture struct {
 	room      bridge.RoomID
-	subscribe func(media.OutletConfig) (outlet, error)
+	subscribe frames.SubscribeFunc
 	start     time.Time
 	counts    counters
 	quit      chan struct{}
@@ -84,22 +77,22 @@ type Capture struct {
 	mu      sync.Mutex
 	closed  bool
 	paused  bool
-	inputs  map[bridge.PublicationID]*[2]*input // by bridge.Track
+	inputs  map[bridge.PublicationID]*[2]*frames.Input // by bridge.Track
 	changes []func(*session)
 }
 
 // Start starts a capture without sources. The caller must call Close.
 func Start(cfg Config) (*Capture, error) {
-	return start(cfg, func(c media.OutletConfig) (outlet, error) { return cfg.Media.NewOutlet(c) }, createFile)
+	return start(cfg, func(c media.OutletConfig) (frames.Outlet, error) { return cfg.Media.NewOutlet(c) }, createFile)
 }
 
-func start(cfg Config, subscribe func(media.OutletConfig) (outlet, error), create createFunc) (*Capture, error) {
+func start(cfg Config, subscribe frames.SubscribeFunc, create createFunc) (*Capture, error) {
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create the recording's directory: %w", err)
 	}
 	c := &Capture{
 		room: cfg.Room, subscribe: subscribe, start: time.Now(), quit: make(chan struct{}), done: make(chan struct{}),
-		inputs: map[bridge.PublicationID]*[2]*input{},
+		inputs: map[bridge.PublicationID]*[2]*frames.Input{},
 	}
 	s, err := newSession(&disk{dir: cfg.Dir, create: create, counts: &c.counts}, c.start, cfg.ClockOffset)
 	if err != nil {
@@ -120,7 +113,7 @@ func (c *Capture) Set(src Source) error {
 	}
 	inputs := c.inputs[src.Publication]
 	if inputs == nil {
-		inputs = new([2]*input)
+		inputs = new([2]*frames.Input)
 		c.inputs[src.Publication] = inputs
 	}
 	now := time.Since(c.start)
@@ -132,11 +125,11 @@ func (c *Capture) Set(src Source) error {
 			inputs[track], err = c.openInput(src.Publication, bridge.Track(track), now)
 			errs = errors.Join(errs, err)
 		case in != nil && state == bridge.Absent:
-			in.close()
+			in.Close()
 			inputs[track] = nil
 		case in != nil:
 			audible := state == bridge.Muted && bridge.Track(track) == bridge.Audio
-			in.setMuted(state != bridge.Live && !audible, now)
+			in.SetMuted(state != bridge.Live && !audible, now)
 		}
 	}
 	current := *inputs
@@ -144,14 +137,10 @@ func (c *Capture) Set(src Source) error {
 	return errs
 }
 
-func (c *Capture) openInput(id bridge.PublicationID, track bridge.Track, now time.Duration) (*input, error) {
-	in := newInput([...]queueSize{bridge.Audio: audioQueue, bridge.Video: videoQueue}[track], c.start, now, &c.counts)
-	out, err := c.subscribe(media.OutletConfig{Publication: id, Track: track, Room: c.room, Best: true, Passive: true, WriteTimed: in.push})
-	if err != nil {
-		return nil, fmt.Errorf("cannot subscribe to publication %s: %w", id, err)
-	}
-	in.outlet = out
-	return in, nil
+func (c *Capture) openInput(id bridge.PublicationID, track bridge.Track, now time.Duration) (*frames.Input, error) {
+	return frames.OpenInput(c.subscribe, frames.InputConfig{
+		Room: c.room, Publication: id, Track: track, Start: c.start, Since: now, Dropped: &c.counts.dropped,
+	})
 }
 
 // Fit captures the simulcast layer of a source that fills a tile; see media.Outlet.Fit.
@@ -159,7 +148,7 @@ func (c *Capture) Fit(id bridge.PublicationID, tile image.Point) (rid string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if inputs := c.inputs[id]; inputs != nil && inputs[bridge.Video] != nil {
-		return inputs[bridge.Video].outlet.Fit(tile.X, tile.Y)
+		return inputs[bridge.Video].Fit(tile.X, tile.Y)
 	}
 	return ""
 }
@@ -191,7 +180,7 @@ func (c *Capture) Remove(id bridge.PublicationID) {
 func (c *Capture) closeInputs(id bridge.PublicationID) {
 	for _, in := range c.inputs[id] {
 		if in != nil {
-			in.close()
+			in.Close()
 		}
 	}
 	delete(c.inputs, id)

@@ -2,11 +2,9 @@ package capture
 
 import (
 	"bytes"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -14,7 +12,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
-	"dragoman/media"
+	"dragoman/media/frames"
 )
 
 const live, muted, absent = bridge.Live, bridge.ForceMuted, bridge.Absent
@@ -204,36 +202,6 @@ func TestPublisherCannotFloodTheIndex(t *testing.T) {
 	})
 }
 
-func TestVP9FrameWithoutMarker(t *testing.T) {
-	v := newVideoTrack(func(_, _ time.Duration, reason error) { t.Error(reason) })
-	key := []byte{0x0c, 0x82, 0x49, 0x83, 0x42, 0x00, 0x77, 0xf0, 0x32, 0x34}
-	for i, payload := range [][]byte{key, {0x4c, 0x86, 0}, {0x4c, 0x86, 0}} {
-		v.addPacket(packet{codec: codecVP9, rate: videoRate, ts: uint32(3000 * i), marker: i != 1, payload: payload})
-	}
-	if len(v.frames) != 3 {
-		t.Errorf("%d frames", len(v.frames))
-	}
-}
-
-func FuzzParseFrame(f *testing.F) {
-	random := rand.NewChaCha8([32]byte{})
-	for n := range 50 {
-		data := make([]byte, 1+n)
-		random.Read(data)
-		f.Add(data, data[n/2:])
-	}
-	f.Fuzz(func(t *testing.T, first, second []byte) {
-		if len(first) == 0 || len(second) == 0 {
-			return
-		}
-		for _, codec := range []string{codecVP8, codecVP9, codecAV1} {
-			if _, err := parseFrame(codec, [][]byte{first, second}); err != nil && strings.Contains(err.Error(), "runtime error") {
-				t.Error(err)
-			}
-		}
-	})
-}
-
 // faultyFile calls before ahead of each write, which returns how many bytes fit.
 type faultyFile struct {
 	writeFile
@@ -312,7 +280,7 @@ func TestBlockedDisk(t *testing.T) {
 		if r.Stats().Dropped == 0 || video[len(video)-1].at < 129*time.Second {
 			t.Errorf("%+v; the video ends at %v", r.Stats(), video[len(video)-1].at)
 		}
-		if gaps := eventsOf(x, EventGap); len(gaps) != 1 || gaps[0].Reason != errQueueFull.Error() || gaps[0].Length < 5000 {
+		if gaps := eventsOf(x, EventGap); len(gaps) != 1 || gaps[0].Reason != frames.ErrQueueFull.Error() || gaps[0].Length < 5000 {
 			t.Errorf("gaps: %+v", gaps)
 		}
 	})
@@ -373,11 +341,4 @@ func TestRepair(t *testing.T) {
 			t.Errorf("files without media: %+v, %v", x, err)
 		}
 	})
-}
-
-func TestPushDoesNotAllocate(t *testing.T) {
-	in, p := newInput(videoQueue, time.Now(), 0, new(counters)), &media.TimedPacket{Payload: make([]byte, 1200)}
-	if n := testing.AllocsPerRun(10000, func() { in.push(p) }); n != 0 || in.counts.dropped.Load() == 0 {
-		t.Errorf("%v allocations; %d dropped", n, in.counts.dropped.Load())
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media/frames"
 	"dragoman/media/scene"
 )
 
@@ -26,7 +27,7 @@ func meetingIndex(n int, duration time.Duration) (*Index, []bridge.ParticipantID
 		x.Files = append(x.Files, File{Name: name})
 		x.Events = append(x.Events,
 			Event{Type: EventSource, Source: i + 1, Participant: ids[i], Name: fmt.Sprint(i), Video: stateLive},
-			Event{Type: EventFile, Source: i + 1, File: name, Video: codecVP8},
+			Event{Type: EventFile, Source: i + 1, File: name, Video: frames.VP8},
 			Event{Type: EventSize, Source: i + 1, Width: 640, Height: 480})
 	}
 	return x, ids

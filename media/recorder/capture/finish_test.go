@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"dragoman/media/frames"
 )
 
 func TestSpeakerChangeStartsOnlyTheChangedTiles(t *testing.T) {
@@ -56,11 +58,11 @@ func writeLevels(t *testing.T, levels map[time.Duration]uint8) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.setSource(Source{Audio: live}, [2]*input{}, 0)
+	s.setSource(Source{Audio: live}, [2]*frames.Input{}, 0)
 	a := s.sources[0].audio
 	for at := range time.Duration(70) {
 		if level, ok := levels[at]; ok {
-			a.addPacket(packet{codec: "opus", rate: opusRate, at: at * time.Second, arrived: at * time.Second, level: level, payload: []byte("\xf8 some noise")})
+			a.addPacket(frames.Packet{Codec: "opus", Rate: opusRate, At: at * time.Second, Arrived: at * time.Second, Level: level, Payload: []byte("\xf8 some noise")})
 		}
 	}
 	if err := s.close(70 * time.Second); err != nil {

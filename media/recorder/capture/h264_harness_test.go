@@ -7,6 +7,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/media"
 	"dragoman/media/forward"
+	"dragoman/media/frames"
 	"dragoman/media/h264/h264test"
 )
 
@@ -26,7 +27,7 @@ func (*encoder) Close()              {}
 // newEncoder adds a live source. The stream's time 0 is the start of the capture.
 func (r *rig) newEncoder(s *h264test.Stream) *encoder {
 	e := &encoder{publisher: r.newPublisher("Ann", bridge.Camera), stream: s}
-	r.Capture.subscribe = func(cfg media.OutletConfig) (outlet, error) {
+	r.Capture.subscribe = func(cfg media.OutletConfig) (frames.Outlet, error) {
 		e.write = cfg.WriteTimed
 		return e, nil
 	}
@@ -45,8 +46,8 @@ func (e *encoder) sendPackets(at time.Duration, packets []h264test.Packet) {
 	time.Sleep(at - time.Since(e.r.start)) // virtual time
 	for _, p := range packets {
 		e.write(&media.TimedPacket{
-			Codec: codecH264, Rate: videoRate, Seq: uint16(e.seq.Add(1)), Timestamp: p.Timestamp - videoRate, Marker: p.Marker, Payload: p.Payload,
-			Arrived: time.Now(), Sampled: e.r.start.Add(rtpDuration(p.Timestamp, videoRate)),
+			Codec: frames.H264, Rate: videoRate, Seq: uint16(e.seq.Add(1)), Timestamp: p.Timestamp - videoRate, Marker: p.Marker, Payload: p.Payload,
+			Arrived: time.Now(), Sampled: e.r.start.Add(frames.RTPDuration(p.Timestamp, videoRate)),
 		})
 	}
 	time.Sleep(time.Millisecond) // virtual time; a capture that ends now includes the frame

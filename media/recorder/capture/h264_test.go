@@ -14,6 +14,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 
 	"dragoman/bridge"
+	"dragoman/media/frames"
 	"dragoman/media/h264/h264test"
 )
 
@@ -38,7 +39,7 @@ func readSamples(t *testing.T, dir string, files ...File) (samples []sample) {
 			for _, s := range part.Tracks[0].Samples {
 				number, _ := strconv.Atoi(string(s.Payload[len(s.Payload)-4:]))
 				at := f.Start + fromTicks(ticks, videoRate)
-				samples = append(samples, sample{number, at, at + rtpDuration(uint32(s.PTSOffset), videoRate), !s.IsNonSyncSample, s.Payload})
+				samples = append(samples, sample{number, at, at + frames.RTPDuration(uint32(s.PTSOffset), videoRate), !s.IsNonSyncSample, s.Payload})
 				ticks += uint64(s.Duration)
 			}
 		}
@@ -71,7 +72,7 @@ func TestH264IsCapturedInFull(t *testing.T) {
 			}
 			for i, got := range samples {
 				f := s.Frames[i]
-				offset := got.displayed - rtpDuration(f.Packets[len(f.Packets)-1].Timestamp, videoRate)
+				offset := got.displayed - frames.RTPDuration(f.Packets[len(f.Packets)-1].Timestamp, videoRate)
 				isWhole := !slices.ContainsFunc(f.Slices(), func(nal []byte) bool { return !bytes.Contains(got.data, nal) })
 				if !isWhole || got.key != f.Key || offset.Abs() > time.Millisecond || got.decoded > got.displayed || i > 0 && got.decoded <= samples[i-1].decoded {
 					t.Fatalf("seed %d, %v: frame %d is decoded at %v and displayed at %v; whole: %v", seed, s, f.Number, got.decoded, got.displayed, isWhole)

@@ -18,6 +18,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/media"
 	"dragoman/media/forward"
+	"dragoman/media/frames"
 )
 
 func TestMain(m *testing.M) {
@@ -89,7 +90,7 @@ type testOutlet struct {
 	write func(*media.TimedPacket)
 }
 
-func (r *rig) subscribe(cfg media.OutletConfig) (outlet, error) {
+func (r *rig) subscribe(cfg media.OutletConfig) (frames.Outlet, error) {
 	pub := r.pubs[cfg.Publication]
 	o := &testOutlet{r: r, pub: pub, track: pub.tracks[cfg.Track], write: cfg.WriteTimed}
 	o.down = forward.NewDown(forward.DownConfig{Sound: cfg.Track == bridge.Audio, Writer: o, Recordable: true})

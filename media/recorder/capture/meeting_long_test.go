@@ -21,6 +21,7 @@ import (
 	"github.com/thesyncim/gopus"
 
 	"dragoman/bridge"
+	"dragoman/media/frames"
 	"dragoman/media/recorder/capture/capturetest"
 )
 
@@ -81,7 +82,7 @@ func (a *attendee) send(src *source, at time.Duration, microphone []audioPacket)
 		if n >= a.phase {
 			n = (n - a.phase) % len(a.camera)
 		}
-		src.video.frames = append(src.video.frames, frame{at: due, codec: codecVP8, data: a.camera[n], key: n == 0, width: 320, height: 180})
+		src.video.Frames = append(src.video.Frames, frames.Frame{At: due, Codec: frames.VP8, Data: a.camera[n], Key: n == 0, Width: 320, Height: 180})
 		a.sent++
 	}
 	src.writeUntil(at)
@@ -105,7 +106,7 @@ func synthesizeMeeting(b *testing.B, dir string, length time.Duration) {
 	join := func(a *attendee, at time.Duration) {
 		*a = attendee{camera: cameras[s.count%len(cameras)], joined: at, phase: random.IntN(cameraFrames)}
 		a.Source = Source{Publication: bridge.NewPublicationID(), Participant: bridge.NewParticipantID(), Name: fmt.Sprint("Student ", s.count+1), Audio: live, Video: live}
-		s.setSource(a.Source, [2]*input{}, at)
+		s.setSource(a.Source, [2]*frames.Input{}, at)
 	}
 	for i := range people {
 		join(&people[i], 0)
@@ -123,7 +124,7 @@ func synthesizeMeeting(b *testing.B, dir string, length time.Duration) {
 			for i := range people {
 				if p := &people[i]; p == a || p.Video == muted {
 					p.Video, p.joined, p.sent = map[bool]bridge.TrackState{true: muted, false: live}[p == a], at, 0
-					s.setSource(p.Source, [2]*input{}, at)
+					s.setSource(p.Source, [2]*frames.Input{}, at)
 				}
 			}
 		}

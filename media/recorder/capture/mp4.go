@@ -10,10 +10,12 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
+
+	"dragoman/media/frames"
 )
 
 const (
-	videoRate = 90000
+	videoRate = frames.VideoRate
 	// defaultFrameTicks is the duration of a frame that has no successor yet.
 	defaultFrameTicks = videoRate / 30
 )
@@ -29,10 +31,10 @@ type mp4Muxer struct {
 	stale  bool // held has seen a flush
 }
 
-func newMP4Muxer(out *output, key *frame, hasAudio bool) *mp4Muxer {
+func newMP4Muxer(out *output, key *frames.Frame, hasAudio bool) *mp4Muxer {
 	m := &mp4Muxer{out: out, video: fmp4.PartTrack{ID: videoTrackID}, audio: fmp4.PartTrack{ID: audioTrackID}}
 	header := fmp4.Init{Tracks: []*fmp4.InitTrack{
-		{ID: videoTrackID, TimeScale: videoRate, Codec: &codecs.H264{SPS: key.config[0], PPS: key.config[1]}},
+		{ID: videoTrackID, TimeScale: videoRate, Codec: &codecs.H264{SPS: key.Config[0], PPS: key.Config[1]}},
 	}}
 	if hasAudio {
 		header.Tracks = append(header.Tracks, &fmp4.InitTrack{ID: audioTrackID, TimeScale: opusRate, Codec: &codecs.Opus{ChannelCount: 2}})
@@ -58,13 +60,13 @@ func (m *mp4Muxer) writeAudio(at, length time.Duration, data []byte) {
 	addSample(&m.audio, toTicks(at, opusRate), &fmp4.Sample{Duration: uint32(toTicks(length, opusRate)), Payload: data})
 }
 
-func (m *mp4Muxer) writeVideo(at time.Duration, f *frame) {
+func (m *mp4Muxer) writeVideo(at time.Duration, f *frames.Frame) {
 	ticks := toTicks(at, videoRate)
 	if m.held != nil {
 		ticks = max(ticks, m.heldAt+1)
 		m.releaseHeld(min(ticks-m.heldAt, math.MaxInt32))
 	}
-	m.held = &fmp4.Sample{IsNonSyncSample: !f.key, Payload: f.data, PTSOffset: int32(min(toTicks(f.offset, videoRate), math.MaxInt32))}
+	m.held = &fmp4.Sample{IsNonSyncSample: !f.Key, Payload: f.Data, PTSOffset: int32(min(toTicks(f.Offset, videoRate), math.MaxInt32))}
 	m.heldAt, m.stale = ticks, false
 }
 

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"time"
+
+	"dragoman/media/frames"
 )
 
 // The layout of an Ogg page (RFC 3533, 6).
@@ -67,7 +69,7 @@ func (m *oggMuxer) writeAudio(at, length time.Duration, data []byte) {
 	m.granule = toTicks(at+length, opusRate)
 }
 
-func (*oggMuxer) writeVideo(time.Duration, *frame) {}
+func (*oggMuxer) writeVideo(time.Duration, *frames.Frame) {}
 
 func (m *oggMuxer) flush() {
 	if len(m.segments) == 0 {

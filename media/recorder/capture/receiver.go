@@ -3,62 +3,61 @@ package capture
 import (
 	"errors"
 	"time"
+
+	"dragoman/media/forward"
+	"dragoman/media/frames"
 )
 
-// receiver reads the packets of one track, orders them and places them on the capture's clock.
-type receiver struct {
-	in    *input // nil: none
-	order reorderer
-	clock trackClock
+const (
+	forever       = frames.Forever
+	frameDistance = frames.MinDistance
 
-	// For the track's watch:
+	// videoWait and audioWait are how long a missing packet may take to be retransmitted.
+	videoWait = 800 * time.Millisecond
+	audioWait = 400 * time.Millisecond
+	// lateWindow is how long late packets are observed before they get their place.
+	lateWindow = 2 * time.Second
+	// frameWait is the silence after which the newest H.264 frame counts as complete. With it, the frame is still within delay.
+	frameWait = 500 * time.Millisecond
+	// keyInterval is the longest distance between key frames, which seeking needs.
+	keyInterval = 20 * time.Second
+)
+
+// reception describes the packets of a track, for its watch.
+type reception struct {
 	delivered  uint64        // packets with a payload
 	fault      error         // the first since the latest media
 	outageFrom time.Duration // of packets that were lost for at least MinLoss; forever: none
 }
 
-// init sets how long a missing packet may take, and the function that gets the packets.
-func (r *receiver) init(wait time.Duration, emit func(packet)) {
-	r.order = reorderer{wait: wait, emit: r.clock.push}
-	r.outageFrom = forever
-	r.clock.emit = func(p packet) {
-		r.count(p)
-		emit(p)
-	}
-}
-
-func (r *receiver) count(p packet) {
-	if len(p.payload) > 0 {
+func (r *reception) count(p frames.Packet) {
+	if len(p.Payload) > 0 {
 		r.delivered++
 	}
-	if outage := time.Duration(p.missing) * audioFrame; outage >= MinLoss {
-		r.outageFrom = min(r.outageFrom, p.at-outage)
-		r.noteFault(p.gap)
+	if outage := time.Duration(p.Missing) * audioFrame; outage >= MinLoss {
+		r.outageFrom = min(r.outageFrom, p.At-outage)
+		r.noteFault(p.Gap)
 	}
 }
 
 // noteFault stores why the track yields no media. A nil error and late audio are no such reason.
-func (r *receiver) noteFault(err error) {
+func (r *reception) noteFault(err error) {
 	if r.fault == nil && !errors.Is(err, errTooLate) {
 		r.fault = err
 	}
 }
 
-// setInput replaces the input, after reading the rest of the previous one.
-func (r *receiver) setInput(next *input) {
-	if r.in != nil && r.in != next {
-		r.in.take(r.order.push)
-		r.order.flush()
-		r.order.started = false
-		r.clock.reset()
-	}
-	r.in = next
+// videoTrack assembles the frames of one input.
+type videoTrack struct {
+	*frames.Video
+	reception
 }
 
-func (r *receiver) receive(now time.Duration) {
-	if r.in != nil {
-		r.in.take(r.order.push)
-		r.order.expire(now)
-		r.clock.expire(now)
-	}
+func newVideoTrack(onGap frames.GapFunc) *videoTrack {
+	v := &videoTrack{reception: reception{outageFrom: forever}}
+	v.Video = frames.NewVideo(frames.VideoOptions{
+		Options:     frames.Options{Wait: videoWait, LateWindow: lateWindow, ReportWait: forward.MaxReportWait},
+		KeyInterval: keyInterval, FrameWait: frameWait, OnGap: onGap, OnFault: v.noteFault, OnPacket: v.count,
+	})
+	return v
 }

@@ -1,6 +1,10 @@
 package capture
 
-import "time"
+import (
+	"time"
+
+	"dragoman/media/frames"
+)
 
 const (
 	// minPreroll covers the frames that a decoder discards after a recovery point, because they are displayed before it.
@@ -23,33 +27,33 @@ type prerollMeter struct {
 
 // needsNewDecoder reports whether a frame has to start a file. A decoder that continues at a recovery point would mix it
 // with the frames from before the interruption, and may misjudge the order of the next ones.
-func (s *source) needsNewDecoder(v *frame) bool {
-	return v.resumes && s.file.size != [3]int{} && s.files < maxFiles-spareFiles
+func (s *source) needsNewDecoder(v *frames.Frame) bool {
+	return v.Resumes && s.file.size != [3]int{} && s.files < maxFiles-spareFiles
 }
 
 // noteSize writes an EventSize for the first complete frame of a file, and after a change.
-func (s *source) noteSize(v *frame) {
-	if f := s.file; f.size != f.notedSize && v.at >= f.nextNote && !v.incomplete {
-		f.notedSize, f.nextNote = f.size, v.at+noteInterval
-		s.session.note(v.at+v.offset, Event{Type: EventSize, Source: s.number, Width: f.size[0], Height: f.size[1], DisplayWidth: f.size[2]})
+func (s *source) noteSize(v *frames.Frame) {
+	if f := s.file; f.size != f.notedSize && v.At >= f.nextNote && !v.Incomplete {
+		f.notedSize, f.nextNote = f.size, v.At+noteInterval
+		s.session.note(v.At+v.Offset, Event{Type: EventSize, Source: s.number, Width: f.size[0], Height: f.size[1], DisplayWidth: f.size[2]})
 	}
 }
 
 // meterFrame passes a written frame to the prerollMeter.
-func (s *source) meterFrame(v *frame) {
+func (s *source) meterFrame(v *frames.Frame) {
 	m := &s.file.preroll
-	s.notePreroll(v.at)
-	if v.reordered {
+	s.notePreroll(v.At)
+	if v.Reordered {
 		return
 	}
-	m.recovering, m.from = v.recoveryPoint || v.recovery > 0, v.at+v.offset-v.recovery
-	if v.recoveryPoint {
-		m.offset = max(m.offset, v.offset)
+	m.recovering, m.from = v.RecoveryPoint || v.Recovery > 0, v.At+v.Offset-v.Recovery
+	if v.RecoveryPoint {
+		m.offset = max(m.offset, v.Offset)
 	}
-	if m.noted > longPreroll && v.recovery+m.offset < longPreroll/4 { // a stall has ended
-		s.writePreroll(v.at+v.offset, longPreroll/2)
+	if m.noted > longPreroll && v.Recovery+m.offset < longPreroll/4 { // a stall has ended
+		s.writePreroll(v.At+v.Offset, longPreroll/2)
 	}
-	s.notePreroll(v.at)
+	s.notePreroll(v.At)
 }
 
 // notePreroll makes the index's preroll suffice up to a time. Doubling bounds the number of events.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media/frames"
 	"dragoman/media/h264/h264test"
 )
 
@@ -105,7 +106,7 @@ func TestLateCaptureOfForwardedH264(t *testing.T) {
 			time.Sleep(2010 * time.Millisecond) // virtual time
 			p.set(absent, live)
 			for range 50 { // as the engine does, for the cached packets
-				r.inputs[p.Publication][bridge.Video].outlet.(*testOutlet).down.Tick(r.now())
+				r.inputs[p.Publication][bridge.Video].Outlet.(*testOutlet).down.Tick(r.now())
 				time.Sleep(20 * time.Millisecond) // virtual time
 			}
 			r.wg.Wait()
@@ -118,7 +119,7 @@ func TestLateCaptureOfForwardedH264(t *testing.T) {
 					t.Fatalf("seed %d, %v: frames %v lack %d; gaps %q", seed, s, got, f.Number, videoGaps(x))
 				}
 			}
-			if earliest := time.Duration(slices.Min(got)) * h264test.Interval; earliest < 2*time.Second-maxHistory && !s.Framing.DecodeOrder {
+			if earliest := time.Duration(slices.Min(got)) * h264test.Interval; earliest < 2*time.Second-frames.MaxHistory && !s.Framing.DecodeOrder {
 				t.Errorf("seed %d: the frame of %v was captured", seed, earliest)
 			}
 		})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media/frames"
 )
 
 // session is the state of a capture. Only the capture's goroutine uses it.
@@ -43,7 +44,7 @@ func (s *session) findSource(id bridge.PublicationID) *source {
 	return s.sources[at]
 }
 
-func (s *session) setSource(info Source, inputs [2]*input, now time.Duration) {
+func (s *session) setSource(info Source, inputs [2]*frames.Input, now time.Duration) {
 	src := s.findSource(info.Publication)
 	if src == nil {
 		s.count++
@@ -67,7 +68,7 @@ func (s *session) setSource(info Source, inputs [2]*input, now time.Duration) {
 
 func (s *session) removeSource(id bridge.PublicationID, now time.Duration) {
 	if src := s.findSource(id); src != nil {
-		src.setInputs([2]*input{})
+		src.setInputs([2]*frames.Input{})
 		src.removed = now
 		s.note(now, Event{Type: EventRemove, Source: src.number})
 	}
@@ -103,7 +104,7 @@ func (s *session) advance(now time.Duration) {
 // close writes the remaining media and completes all files.
 func (s *session) close(now time.Duration) error {
 	for _, src := range s.sources {
-		src.setInputs([2]*input{})
+		src.setInputs([2]*frames.Input{})
 		src.removed = min(src.removed, now)
 		src.close()
 	}

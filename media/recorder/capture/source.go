@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media/frames"
 )
 
 // maxFiles is the number of files of one source. It bounds a publisher that keeps changing its codec.
@@ -25,7 +26,7 @@ var (
 // muxer writes one container format. Times are relative to the start of the file, and audio is contiguous.
 type muxer interface {
 	writeAudio(at, length time.Duration, data []byte)
-	writeVideo(at time.Duration, f *frame)
+	writeVideo(at time.Duration, f *frames.Frame)
 	// flush writes buffered samples.
 	flush()
 }
@@ -72,15 +73,12 @@ func newSource(s *session, number int) *source {
 		s.disk.counts.gaps.Add(1)
 		noteVideoGap(at, length, reason)
 	})
-	src.watches[bridge.Audio] = newWatch(src, bridge.Audio, &src.audio.receiver)
-	src.watches[bridge.Video] = newWatch(src, bridge.Video, &src.video.receiver)
+	src.watches[bridge.Audio] = newWatch(src, bridge.Audio, src.audio.Receiver, &src.audio.reception)
+	src.watches[bridge.Video] = newWatch(src, bridge.Video, &src.video.Receiver, &src.video.reception)
 	return src
 }
 
-// gapFunc notes that media is missing.
-type gapFunc func(at, length time.Duration, reason error)
-
-func (s *session) newGapFunc(source int, track string) gapFunc {
+func (s *session) newGapFunc(source int, track string) frames.GapFunc {
 	var nextNote time.Duration
 	return func(at, length time.Duration, reason error) {
 		if at+length >= nextNote {
@@ -90,22 +88,22 @@ func (s *session) newGapFunc(source int, track string) gapFunc {
 	}
 }
 
-func (s *source) setInputs(inputs [2]*input) {
-	s.audio.setInput(inputs[bridge.Audio])
-	s.video.setInput(inputs[bridge.Video])
+func (s *source) setInputs(inputs [2]*frames.Input) {
+	s.audio.SetInput(inputs[bridge.Audio])
+	s.video.SetInput(inputs[bridge.Video])
 }
 
 // advance reads the queues and writes the media that is older than delay. The file waits for stalled audio, because
 // silence that it has in its place cannot be replaced.
 func (s *source) advance(now time.Duration) {
-	s.audio.receive(now)
-	s.video.receive(now)
+	s.audio.Receive(now)
+	s.video.Receive(now)
 	s.watchTracks(now)
 	if s.info.Video != bridge.Live {
-		s.video.endGap(now)
+		s.video.EndGap(now)
 	}
-	mayBeStalled := s.info.Audio == bridge.Muted && now < s.audio.end+maxLate
-	if s.info.Audio == bridge.Live || mayBeStalled || len(s.audio.clock.held) > 0 {
+	mayBeStalled := s.info.Audio == bridge.Muted && now < s.audio.end+frames.MaxLate
+	if s.info.Audio == bridge.Live || mayBeStalled || s.audio.HasUnplaced() {
 		now = s.audio.progress(now)
 	}
 	s.writeUntil(min(now-delay, s.removed))
@@ -115,7 +113,7 @@ func (s *source) advance(now time.Duration) {
 func (s *source) close() {
 	s.watchTracks(s.removed)
 	s.writeUntil(s.removed)
-	s.video.endGap(s.removed)
+	s.video.EndGap(s.removed)
 	s.noteRate(s.removed)
 	s.noteLevels()
 	s.closeFile()
@@ -124,10 +122,10 @@ func (s *source) close() {
 // writeUntil writes the audio and video before a time, interleaved.
 func (s *source) writeUntil(horizon time.Duration) {
 	s.hasAudio = s.hasAudio || s.info.Audio != bridge.Absent || len(s.audio.packets) > 0
-	audio, video := s.audio.packets, s.video.frames
+	audio, video := s.audio.packets, s.video.Frames
 	for {
-		audioDue, videoDue := len(audio) > 0 && audio[0].at < horizon, len(video) > 0 && video[0].at < horizon
-		if videoDue && (!audioDue || video[0].at <= audio[0].at) {
+		audioDue, videoDue := len(audio) > 0 && audio[0].at < horizon, len(video) > 0 && video[0].At < horizon
+		if videoDue && (!audioDue || video[0].At <= audio[0].at) {
 			s.writeVideo(&video[0])
 			video = video[1:]
 		} else if audioDue {
@@ -138,7 +136,7 @@ func (s *source) writeUntil(horizon time.Duration) {
 		}
 	}
 	s.audio.packets = slices.Delete(s.audio.packets, 0, len(s.audio.packets)-len(audio))
-	s.video.frames = slices.Delete(s.video.frames, 0, len(s.video.frames)-len(video))
+	s.video.Frames = slices.Delete(s.video.Frames, 0, len(s.video.Frames)-len(video))
 	if s.file != nil {
 		s.file.fillAudio(horizon)
 		s.notePreroll(horizon)
@@ -148,10 +146,10 @@ func (s *source) writeUntil(horizon time.Duration) {
 var errTooLate = errors.New("the audio has arrived too late")
 
 // writeAudio writes a packet. If it is the first, the upcoming video decides the file's format.
-func (s *source) writeAudio(p audioPacket, upcoming []frame) {
+func (s *source) writeAudio(p audioPacket, upcoming []frames.Frame) {
 	if s.file == nil || !s.file.hasAudio {
-		var key *frame
-		if i := slices.IndexFunc(upcoming, func(f frame) bool { return f.key }); i >= 0 {
+		var key *frames.Frame
+		if i := slices.IndexFunc(upcoming, func(f frames.Frame) bool { return f.Key }); i >= 0 {
 			key = &upcoming[i]
 		}
 		s.openFile(p.at, key)
@@ -172,20 +170,20 @@ func (f *mediaFile) writeAudio(p audioPacket) {
 	f.audioEnd, f.concealed = f.audioEnd+p.length, 0
 }
 
-func (s *source) writeVideo(v *frame) {
-	if s.file == nil || s.file.codec != v.codec || s.file.hasAudio != s.hasAudio || s.needsNewDecoder(v) {
-		if v.key {
-			s.openFile(v.at, v)
-		} else if s.video.keyAt < v.at {
-			s.video.requestKeyFrame(v.at+delay, keyRetry)
+func (s *source) writeVideo(v *frames.Frame) {
+	if s.file == nil || s.file.codec != v.Codec || s.file.hasAudio != s.hasAudio || s.needsNewDecoder(v) {
+		if v.Key {
+			s.openFile(v.At, v)
+		} else if s.video.KeyAt() < v.At {
+			s.video.RequestKeyFrame(v.At + delay)
 		}
 	}
 	f := s.file
-	if f == nil || f.codec != v.codec {
+	if f == nil || f.codec != v.Codec {
 		return
 	}
-	if v.key {
-		f.size = [3]int{v.width, v.height, v.displayWidth}
+	if v.Key {
+		f.size = [3]int{v.Width, v.Height, v.DisplayWidth}
 	}
 	if f.size == [3]int{} { // the file was opened for a later key frame
 		return
@@ -193,10 +191,10 @@ func (s *source) writeVideo(v *frame) {
 	s.noteSize(v)
 	s.meterFrame(v)
 	if s.info.Kind == bridge.Screen {
-		s.countFrame(v.at)
+		s.countFrame(v.At)
 	}
-	f.fillAudio(v.at)
-	f.muxer.writeVideo(max(v.at-f.start, 0), v)
+	f.fillAudio(v.At)
+	f.muxer.writeVideo(max(v.At-f.start, 0), v)
 }
 
 // fillAudio fills a hole that loss, DTX or a mute has left. Players ignore holes, and would run ahead of the video.
@@ -213,7 +211,7 @@ func (f *mediaFile) fillAudio(until time.Duration) {
 }
 
 // openFile starts the next file. key is its first video frame, or nil for audio only.
-func (s *source) openFile(at time.Duration, key *frame) {
+func (s *source) openFile(at time.Duration, key *frames.Frame) {
 	if s.files == maxFiles {
 		return
 	}
@@ -227,12 +225,12 @@ func (s *source) openFile(at time.Duration, key *frame) {
 	case key == nil:
 		f.out = s.session.disk.open(name + extOgg)
 		f.muxer = newOggMuxer(f.out, 2, 0)
-	case key.codec == codecH264:
+	case key.Codec == frames.H264:
 		f.out = s.session.disk.open(name + extMP4)
-		f.muxer, f.codec = newMP4Muxer(f.out, key, f.hasAudio), key.codec
+		f.muxer, f.codec = newMP4Muxer(f.out, key, f.hasAudio), key.Codec
 	default:
 		f.out = s.session.disk.open(name + extWebM)
-		f.muxer, f.codec = newWebMMuxer(f.out, key, f.hasAudio), key.codec
+		f.muxer, f.codec = newWebMMuxer(f.out, key, f.hasAudio), key.Codec
 	}
 	s.file = f
 	e := Event{Type: EventFile, Source: s.number, File: f.out.name, Video: f.codec}

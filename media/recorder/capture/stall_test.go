@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media/frames"
 )
 
 const (
@@ -196,7 +197,7 @@ func TestSlowTimestamps(t *testing.T) {
 		time.Sleep(30 * time.Second) // virtual time
 		_, video := readWebM(t, r.dir, r.finish().Files[0])
 		for _, b := range video {
-			if (b.at - b.sent()).Abs() > 2*maxStep {
+			if (b.at - b.sent()).Abs() > 2*frames.MaxStep {
 				t.Fatalf("the frame of %v is at %v", b.sent(), b.at)
 			}
 		}
@@ -233,7 +234,7 @@ func TestMissingAudioIsAGap(t *testing.T) {
 	during := func(at time.Duration) bool { return at >= stallStart && at < 2*stallStart }
 	lost, late, silent := markedOpus(), markedOpus(), markedOpus()
 	lost.delay = func(at time.Duration) time.Duration { return map[bool]time.Duration{true: -1}[during(at)] }
-	late.sendAt = stall(maxLate+delay+stallStart, 1000)
+	late.sendAt = stall(frames.MaxLate+delay+stallStart, 1000)
 	silent.frame = func(at time.Duration) []byte { return map[bool][]byte{false: lost.frame(at)}[during(at)] }
 	for name, s := range map[string]stream{"lost": lost, "too late": late, "DTX": silent} {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/media/frames"
 )
 
 const (
@@ -45,11 +46,12 @@ type LossReport struct {
 // watch finds the periods in which a live track should yield media, and does not. Media is due from a track that has
 // not started, from a steady sender, from a participant who talks, and while unusable packets arrive.
 type watch struct {
-	source   *source
-	track    bridge.Track
-	receiver *receiver
+	source    *source
+	track     bridge.Track
+	receiver  *frames.Receiver
+	reception *reception
 
-	in       *input // that the following fields describe
+	in       *frames.Input // that the following fields describe
 	live     bool
 	started  bool          // the input has yielded media
 	last     time.Duration // of the latest media
@@ -64,8 +66,8 @@ type watch struct {
 	reported       bool          // an earlier period was
 }
 
-func newWatch(s *source, track bridge.Track, r *receiver) watch {
-	return watch{source: s, track: track, receiver: r, last: -1, due: forever}
+func newWatch(s *source, track bridge.Track, r *frames.Receiver, stats *reception) watch {
+	return watch{source: s, track: track, receiver: r, reception: stats, last: -1, due: forever}
 }
 
 // watchTracks examines the media that the tracks have yielded since the previous call. It must precede writeUntil.
@@ -77,9 +79,9 @@ func (s *source) watchTracks(now time.Duration) {
 			audio.addMedia(p.at, now, p.steadyAfter())
 		}
 	}
-	for i := range s.video.frames {
-		if f := &s.video.frames[i]; f.at > video.last && !f.incomplete && s.canStore(video, f.codec) {
-			video.addMedia(f.at, now, steadyCamera)
+	for i := range s.video.Frames {
+		if f := &s.video.Frames[i]; f.At > video.last && !f.Incomplete && s.canStore(video, f.Codec) {
+			video.addMedia(f.At, now, steadyCamera)
 		}
 	}
 	audio.advance(now, s.info.Audio)
@@ -91,7 +93,7 @@ func (s *source) canStore(w *watch, codec string) bool {
 	if s.files < maxFiles || s.file != nil && (codec == "" && s.file.hasAudio || codec != "" && codec == s.file.codec) {
 		return true
 	}
-	w.receiver.noteFault(errTooManyFiles)
+	w.reception.noteFault(errTooManyFiles)
 	return false
 }
 
@@ -141,7 +143,7 @@ func (w *watch) isDueAtStart() bool {
 	case w.track == bridge.Video:
 		return true
 	default: // a microphone that has ever sent a packet may be in a pause
-		return !info.Intermittent && info.Kind != bridge.Screen && (w.in == nil || w.in.outlet.Received() == 0)
+		return !info.Intermittent && info.Kind != bridge.Screen && (w.in == nil || w.in.Received() == 0)
 	}
 }
 
@@ -154,7 +156,7 @@ func (w *watch) expect(from time.Duration) {
 
 // addOutage makes media due for the time of a long run of lost packets.
 func (w *watch) addOutage() {
-	if r := w.receiver; r.outageFrom != forever {
+	if r := w.reception; r.outageFrom != forever {
 		w.expect(r.outageFrom)
 		r.outageFrom = forever
 	}
@@ -163,10 +165,10 @@ func (w *watch) addOutage() {
 // advance follows the track's state, and notes a period that has become a loss.
 func (w *watch) advance(now time.Duration, state bridge.TrackState) {
 	live := state == bridge.Live && w.source.removed == forever
-	if replaced := w.in != w.receiver.in; replaced || live != w.live {
+	if replaced := w.in != w.receiver.Input(); replaced || live != w.live {
 		w.endPeriod(now)
 		if replaced {
-			w.in, w.started, w.steady = w.receiver.in, false, 0
+			w.in, w.started, w.steady = w.receiver.Input(), false, 0
 			w.arrivals = w.countArrivals()
 		}
 		w.live = live
@@ -176,7 +178,7 @@ func (w *watch) advance(now time.Duration, state bridge.TrackState) {
 	}
 	w.addOutage()
 	w.checkArrivals(now)
-	wait := MinLoss + maxLate // stalled media may still arrive
+	wait := MinLoss + frames.MaxLate // stalled media may still arrive
 	if w.unusable || !w.started {
 		wait = 2 * MinLoss
 	}
@@ -188,9 +190,9 @@ func (w *watch) advance(now time.Duration, state bridge.TrackState) {
 // countArrivals returns a number that changes when packets arrive. An outlet withholds video until a key frame.
 func (w *watch) countArrivals() uint64 {
 	if w.track == bridge.Video && w.in != nil {
-		return w.in.outlet.Received()
+		return w.in.Received()
 	}
-	return w.receiver.delivered
+	return w.reception.delivered
 }
 
 // checkArrivals detects unusable packets. Single ones prove nothing, because they may belong to another simulcast layer.
@@ -204,7 +206,7 @@ func (w *watch) checkArrivals(now time.Duration) {
 		w.runFrom = now
 	}
 	w.runTo = now
-	if now-w.runFrom >= unusableRun || w.track == bridge.Video && (w.receiver.fault != nil || !w.started) {
+	if now-w.runFrom >= unusableRun || w.track == bridge.Video && (w.reception.fault != nil || !w.started) {
 		w.unusable = true
 		w.expect(w.runFrom)
 	}
@@ -216,16 +218,16 @@ func (w *watch) endPeriod(at time.Duration) {
 		w.note(at, false)
 	}
 	w.due, w.runTo, w.unusable, w.notedAt = forever, 0, false, 0
-	w.receiver.fault, w.receiver.outageFrom = nil, forever
+	w.reception.fault, w.reception.outageFrom = nil, forever
 }
 
 func (w *watch) findCause() (_ recording.Cause, detail string) {
-	switch fault := w.receiver.fault; {
+	switch fault := w.reception.fault; {
 	case w.source.info.Encrypted:
 		return recording.Encrypted, ""
-	case errors.Is(fault, errQueueFull):
+	case errors.Is(fault, frames.ErrQueueFull):
 		return recording.Overload, ""
-	case errors.Is(fault, errPacketLoss):
+	case errors.Is(fault, frames.ErrPacketLoss):
 		return recording.PacketLoss, ""
 	case fault != nil:
 		text := fault.Error()

@@ -7,6 +7,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"dragoman/media/frames"
 )
 
 // The Matroska element IDs (RFC 8794, RFC 9559).
@@ -89,17 +91,17 @@ type webmMuxer struct {
 	blocks []byte
 }
 
-func newWebMMuxer(out *output, key *frame, hasAudio bool) *webmMuxer {
+func newWebMMuxer(out *output, key *frames.Frame, hasAudio bool) *webmMuxer {
 	entry := func(id uint64, codec string, parts ...[]byte) []byte {
 		return element(idTrackEntry, uintElement(idTrackNumber, id), uintElement(idTrackUID, id), uintElement(idTrackType, id),
 			element(idCodecID, []byte(codec)), slices.Concat(parts...))
 	}
 	var private []byte
-	if len(key.config) > 0 {
-		private = element(idCodecPrivate, key.config...)
+	if len(key.Config) > 0 {
+		private = element(idCodecPrivate, key.Config...)
 	}
-	tracks := entry(videoTrackID, "V_"+key.codec, private,
-		element(idVideo, uintElement(idPixelWidth, uint64(key.width)), uintElement(idPixelHeight, uint64(key.height))))
+	tracks := entry(videoTrackID, "V_"+key.Codec, private,
+		element(idVideo, uintElement(idPixelWidth, uint64(key.Width)), uintElement(idPixelHeight, uint64(key.Height))))
 	if hasAudio {
 		tracks = append(tracks, entry(audioTrackID, "A_OPUS", element(idCodecPrivate, opusHead(2, 0)),
 			uintElement(idSeekPreRoll, uint64(80*time.Millisecond)),
@@ -114,13 +116,13 @@ func (m *webmMuxer) writeAudio(at, _ time.Duration, data []byte) {
 	m.addBlock(audioTrackID, at, blockKeyFlag, data)
 }
 
-func (m *webmMuxer) writeVideo(at time.Duration, f *frame) {
+func (m *webmMuxer) writeVideo(at time.Duration, f *frames.Frame) {
 	var flags byte
-	if f.key {
+	if f.Key {
 		m.flush()
 		flags = blockKeyFlag
 	}
-	m.addBlock(videoTrackID, at, flags, f.data)
+	m.addBlock(videoTrackID, at, flags, f.Data)
 }
 
 func (m *webmMuxer) addBlock(track byte, at time.Duration, flags byte, data []byte) {

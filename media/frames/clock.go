@@ -1,19 +1,18 @@
-package capture
+package frames
 
 import (
 	"math"
 	"slices"
 	"time"
-
-	"dragoman/media/forward"
 )
 
 const (
-	forever = time.Duration(math.MaxInt64)
-	// maxLate is how long after its sampling a packet may arrive and still get its place.
-	maxLate = 15 * time.Second
-	// maxStep is the largest error that a trackClock corrects gradually.
-	maxStep = 250 * time.Millisecond
+	// Forever is later than any time.
+	Forever = time.Duration(math.MaxInt64)
+	// MaxLate is how long after its sampling a packet may arrive and still get its place.
+	MaxLate = 15 * time.Second
+	// MaxStep is the largest error that a trackClock corrects gradually.
+	MaxStep = 250 * time.Millisecond
 	// smoothing is the time constant of that correction.
 	smoothing = time.Second
 	// maxSlew bounds that correction towards later times, as a fraction of the elapsed time. Clocks drift less; more is
@@ -23,12 +22,11 @@ const (
 	maxLead = 250 * time.Millisecond
 	// maxRewind is how far a sender report may move a track back.
 	maxRewind = time.Second
-	// maxHistory is how much video from before a track was added or unmuted is captured. It covers the time from
+	// MaxHistory is how much video from before a track was added or unmuted is used. It covers the time from
 	// sampling to arrival, and excludes the cached key frame with which a subscription may start.
-	maxHistory = 200 * time.Millisecond
+	MaxHistory = 200 * time.Millisecond
 
-	// A trackClock observes late packets for lateWindow, and the first packets for firstWindow, but at most maxHeld.
-	lateWindow  = 2 * time.Second
+	// A trackClock observes the first packets for firstWindow, and holds at most maxHeld packets.
 	firstWindow = 100 * time.Millisecond
 	maxHeld     = 4096
 	// maxJitter is the change of the delay within a window up to which the delay counts as constant.
@@ -38,34 +36,36 @@ const (
 	maxSteadyLag = 4 * time.Second
 )
 
-// trackClock maps a track's RTP timestamps to the capture's clock. It follows the sender reports, so that clock
+// trackClock maps a track's RTP timestamps to the Input's clock. It follows the sender reports, so that clock
 // drift does not add up, and filters out the jitter of a track that has none.
 //
 // A packet that is late by its timestamp has two explanations. After a stall, the next packets catch up, and the
 // timestamps are right. After a jump or a standstill of the timestamps, the delay stays. Late packets are held until
 // that is known. The delay also stays on a slower route, so audio then waits for the next sender report.
 type trackClock struct {
-	emit func(p packet) // receives the packets in order, with their field at
+	emit func(p Packet) // receives the packets in order, with their field At
+
+	lateWindow, reportWait time.Duration // see Options
 
 	started bool
 	ts      uint32
 	at      time.Duration // of ts
 	lag     time.Duration // the usual time from sampling to arrival
-	held    []packet
+	held    []Packet
 }
 
 // push takes the next packet in order.
-func (c *trackClock) push(p packet) {
-	c.expire(p.arrived)
-	isPadding := len(p.payload) == 0 // its timestamp may be old
+func (c *trackClock) push(p Packet) {
+	c.expire(p.Arrived)
+	isPadding := len(p.Payload) == 0 // its timestamp may be old
 	switch {
 	case isPadding && len(c.held) == 0:
 		c.emit(p)
 	case isPadding:
 		last := c.held[len(c.held)-1]
-		p.ts, p.arrived, p.sampled, p.outdated = last.ts, last.arrived, last.sampled, last.outdated
+		p.Timestamp, p.Arrived, p.sampled, p.outdated = last.Timestamp, last.Arrived, last.sampled, last.outdated
 		c.held = append(c.held, p)
-	case !c.started || c.lateness(&p) > c.lag+maxStep:
+	case !c.started || c.lateness(&p) > c.lag+MaxStep:
 		c.held = append(c.held, p)
 	default:
 		c.release()
@@ -74,23 +74,25 @@ func (c *trackClock) push(p packet) {
 }
 
 // predict returns the time of a packet by its timestamp.
-func (c *trackClock) predict(p *packet) time.Duration { return c.at + rtpDuration(p.ts-c.ts, p.rate) }
+func (c *trackClock) predict(p *Packet) time.Duration {
+	return c.at + RTPDuration(p.Timestamp-c.ts, p.Rate)
+}
 
-func (c *trackClock) lateness(p *packet) time.Duration { return p.arrived - c.predict(p) }
+func (c *trackClock) lateness(p *Packet) time.Duration { return p.Arrived - c.predict(p) }
 
 // follow emits a packet, and corrects the clock by it; see reportedTime.
-func (c *trackClock) follow(p packet, maxLag time.Duration) {
-	p.at = c.predict(&p)
-	offset := p.reportedTime(maxLag) - p.at
+func (c *trackClock) follow(p Packet, maxLag time.Duration) {
+	p.At = c.predict(&p)
+	offset := p.reportedTime(maxLag) - p.At
 	if p.outdated {
 		offset = min(offset, 0)
 	}
-	if elapsed := (p.at - c.at).Abs(); offset.Abs() <= maxStep {
+	if elapsed := (p.At - c.at).Abs(); offset.Abs() <= MaxStep {
 		offset = min(offset*min(elapsed, smoothing)/smoothing, elapsed/maxSlew)
 	}
-	p.at += offset
-	c.ts, c.at = p.ts, p.at
-	c.lag = max(min(c.lag-offset, p.arrived-p.at), 0)
+	p.At += offset
+	c.ts, c.at = p.Timestamp, p.At
+	c.lag = max(min(c.lag-offset, p.Arrived-p.At), 0)
 	c.emit(p)
 }
 
@@ -99,16 +101,16 @@ func (c *trackClock) follow(p packet, maxLag time.Duration) {
 func (c *trackClock) isObserving(now time.Duration) bool {
 	first, last := &c.held[0], &c.held[len(c.held)-1]
 	switch {
-	case len(c.held) >= maxHeld || now-maxLate > first.arrived:
+	case len(c.held) >= maxHeld || now-MaxLate > first.Arrived:
 		return false
 	case last.outdated:
-		return now-forward.MaxReportWait < first.arrived
+		return now-c.reportWait < first.Arrived
 	case c.started:
-		return now-lateWindow < first.arrived
+		return now-c.lateWindow < first.Arrived
 	}
 	for _, p := range slices.Backward(c.held) {
-		if p.arrived <= now-firstWindow {
-			return rtpDuration(last.ts-p.ts, p.rate)-(last.arrived-p.arrived) > firstWindow/4
+		if p.Arrived <= now-firstWindow {
+			return RTPDuration(last.Timestamp-p.Timestamp, p.Rate)-(last.Arrived-p.Arrived) > firstWindow/4
 		}
 	}
 	return true
@@ -121,13 +123,13 @@ func (c *trackClock) expire(now time.Duration) {
 	}
 	first, last := &c.held[0], &c.held[len(c.held)-1]
 	if !c.started {
-		c.ts = first.ts
+		c.ts = first.Timestamp
 	}
-	least := forever
+	least := Forever
 	for i := range c.held {
 		least = min(least, c.lateness(&c.held[i]))
 	}
-	growth, maxLag := c.lateness(last)-c.lateness(first), maxLate
+	growth, maxLag := c.lateness(last)-c.lateness(first), MaxLate
 	isSteady := growth.Abs() <= maxJitter
 	if isSteady && c.started {
 		maxLag = maxSteadyLag
@@ -136,12 +138,12 @@ func (c *trackClock) expire(now time.Duration) {
 	switch {
 	case c.started && c.isBreakExplained(growth):
 		c.releaseShifted(shift)
-	case !c.started || isSteady || least > maxLate:
+	case !c.started || isSteady || least > MaxLate:
 		shift = min(shift, least)
 		c.started, c.at, c.lag = true, c.at+shift, least-shift
 	case growth > 0: // only the sender reports can tell slow timestamps from a growing delay
 		for _, p := range c.held {
-			c.follow(p, maxLate)
+			c.follow(p, MaxLate)
 		}
 		c.held = nil
 	}
@@ -154,21 +156,21 @@ func (c *trackClock) isBreakExplained(growth time.Duration) bool {
 	if c.held[len(c.held)-1].outdated {
 		return growth >= -maxJitter
 	}
-	return slices.ContainsFunc(c.held, func(p packet) bool { return p.outdated })
+	return slices.ContainsFunc(c.held, func(p Packet) bool { return p.outdated })
 }
 
 // releaseShifted emits the held packets up to shift later than their timestamps. No packet moves beyond its arrival, or
 // further than its successor, so those between two standstills get their own shift.
 func (c *trackClock) releaseShifted(shift time.Duration) {
-	c.lag = forever
+	c.lag = Forever
 	for i := range slices.Backward(c.held) {
 		p := &c.held[i]
 		shift = min(shift, c.lateness(p))
-		p.at = c.predict(p) + shift
-		c.lag = min(c.lag, p.arrived-p.at)
+		p.At = c.predict(p) + shift
+		c.lag = min(c.lag, p.Arrived-p.At)
 	}
 	for _, p := range c.held {
-		c.ts, c.at = p.ts, p.at
+		c.ts, c.at = p.Timestamp, p.At
 		c.emit(p)
 	}
 	c.held = nil
@@ -177,8 +179,8 @@ func (c *trackClock) releaseShifted(shift time.Duration) {
 // release emits the held packets at the times of their timestamps.
 func (c *trackClock) release() {
 	for _, p := range c.held {
-		p.at = c.predict(&p)
-		c.ts, c.at = p.ts, p.at
+		p.At = c.predict(&p)
+		c.ts, c.at = p.Timestamp, p.At
 		c.emit(p)
 	}
 	c.held = nil
@@ -186,19 +188,19 @@ func (c *trackClock) release() {
 
 // reset emits the held packets, and prepares for unrelated timestamps.
 func (c *trackClock) reset() {
-	c.expire(forever)
+	c.expire(Forever)
 	c.started = false
 }
 
 // reportedTime returns the time of a packet by the sender reports, or its arrival if they are outdated or implausible.
-func (p *packet) reportedTime(maxLag time.Duration) time.Duration {
-	if lag := p.arrived - p.sampled; p.outdated || lag > maxLag || lag < -maxLead {
-		return p.arrived
+func (p *Packet) reportedTime(maxLag time.Duration) time.Duration {
+	if lag := p.Arrived - p.sampled; p.outdated || lag > maxLag || lag < -maxLead {
+		return p.Arrived
 	}
 	return p.sampled
 }
 
-// rtpDuration converts a difference of RTP timestamps, which may be negative.
-func rtpDuration(ticks uint32, rate int) time.Duration {
+// RTPDuration converts a difference of RTP timestamps, which may be negative.
+func RTPDuration(ticks uint32, rate int) time.Duration {
 	return time.Duration(int32(ticks)) * time.Second / time.Duration(rate)
 }

@@ -1,4 +1,4 @@
-package capture
+package frames
 
 import (
 	"bytes"
@@ -13,24 +13,20 @@ import (
 	"dragoman/media/h264"
 )
 
-const (
-	// frameWait is the silence after which the newest H.264 frame counts as complete. With it, the frame is still within delay.
-	frameWait = 500 * time.Millisecond
-	// groupWait replaces frameWait for the frameGroup of a stream that has had B-frames, which may be seconds apart.
-	groupWait = 5 * time.Second
-)
+// groupWait replaces FrameWait for the frameGroup of a stream that has had B-frames, which may be seconds apart.
+const groupWait = 5 * time.Second
 
 // frameGroup holds a frame and the following frames that are displayed before it. Their decoding times are known only
-// when the group is complete. Until then, their field at is the time of their display.
+// when the group is complete. Until then, their field At is the time of their display.
 type frameGroup struct {
-	frames    []frame
+	frames    []Frame
 	displayed time.Duration // the latest display time of a released frame
 	reorders  bool          // a group has had several frames
 }
 
 // hasParameterSets reports whether a packet has an H.264 parameter set, or a fragment of one.
 func hasParameterSets(p *media.TimedPacket) bool {
-	if p.Codec != codecH264 {
+	if p.Codec != H264 {
 		return false
 	}
 	for u := range h264.Units(p.Payload) {
@@ -41,11 +37,11 @@ func hasParameterSets(p *media.TimedPacket) bool {
 	return h264.IsSetFragment(p.Payload)
 }
 
-// receive reads the input, and releases the frames that wait for a successor if the sender is silent.
-func (v *videoTrack) receive(now time.Duration) {
-	v.receiver.receive(now)
-	silence := now - v.latest.arrived
-	if silence < frameWait || len(v.order.held) > 0 || len(v.clock.held) > 0 {
+// Receive reads the input, and releases the frames that wait for a successor if the sender is silent.
+func (v *Video) Receive(now time.Duration) {
+	v.Receiver.Receive(now)
+	silence := now - v.latest.Arrived
+	if silence < v.options.FrameWait || len(v.order.held) > 0 || len(v.clock.held) > 0 {
 		return
 	}
 	v.h264.Flush()
@@ -54,33 +50,33 @@ func (v *videoTrack) receive(now time.Duration) {
 	}
 }
 
-// setInput replaces the input, after releasing all frames of the previous one.
-func (v *videoTrack) setInput(next *input) {
+// SetInput replaces the input, after releasing all frames of the previous one.
+func (v *Video) SetInput(next *Input) {
 	previous := v.in
-	v.receiver.setInput(next)
+	v.Receiver.SetInput(next)
 	if previous != next {
 		v.endH264()
 	}
 }
 
-func (v *videoTrack) pushH264(p packet) {
+func (v *Video) pushH264(p Packet) {
 	v.latest = p
-	v.h264.Push(h264.Packet{Payload: p.payload, Timestamp: p.ts, Marker: p.marker, At: p.at, SetsOnly: p.setsOnly})
-	if _, _, isRest := h264.Continuation(p.payload); isRest && p.gap != nil && !p.setsOnly { // the assembler reports no frame for it
-		v.requestKeyFrame(p.arrived, keyRetry)
+	v.h264.Push(h264.Packet{Payload: p.Payload, Timestamp: p.Timestamp, Marker: p.Marker, At: p.At, SetsOnly: p.setsOnly})
+	if _, _, isRest := h264.Continuation(p.Payload); isRest && p.Gap != nil && !p.setsOnly { // the assembler reports no frame for it
+		v.RequestKeyFrame(p.Arrived)
 	}
 }
 
 // endH264 releases the last frames of an H.264 stream.
-func (v *videoTrack) endH264() {
+func (v *Video) endH264() {
 	v.h264.Flush()
 	v.h264.Interrupt()
 	v.releaseGroup()
 }
 
 // addH264 takes a result of the assembler.
-func (v *videoTrack) addH264(from h264.Frame, err error) {
-	var f frame
+func (v *Video) addH264(from h264.Frame, err error) {
+	var f Frame
 	if err == nil {
 		f, err = convertH264(&from)
 	}
@@ -89,38 +85,39 @@ func (v *videoTrack) addH264(from h264.Frame, err error) {
 	} else if err != nil {
 		err = fmt.Errorf("unusable H264 frame: %w", err)
 	}
-	f.at, f.resumes = from.At, f.recoveryPoint && !v.decodable
+	f.At, f.Resumes = from.At, f.RecoveryPoint && !v.decodable
+	f.Reordered = from.Reordered && v.options.Ungrouped
 	if from.Reordered && len(v.group.frames) > 0 { // corrections of the clock must not change the order within a group
 		first := &v.group.frames[0]
-		lead := rtpDuration(first.timestamp-from.Timestamp, videoRate)
-		if f.reordered = lead > 0; f.reordered { // some senders stamp frames in the order of their decoding
-			f.at = first.at - lead
+		lead := RTPDuration(first.timestamp-from.Timestamp, VideoRate)
+		if f.Reordered = lead > 0; f.Reordered { // some senders stamp frames in the order of their decoding
+			f.At = first.At - lead
 		}
 	}
 	v.acceptFrame(f, err, &v.latest)
 }
 
 // convertH264 returns a frame in the form of MP4. Parameter sets stay in the frames, so that they may change within a file.
-func convertH264(from *h264.Frame) (f frame, err error) {
+func convertH264(from *h264.Frame) (f Frame, err error) {
 	format := &from.Format
 	if err := checkSize(format.Width, format.Height); err != nil {
 		return f, err
 	}
-	f = frame{
-		codec: codecH264, key: from.Key, recoveryPoint: from.Key && !from.IDR, timestamp: from.Timestamp,
-		incomplete: from.Incomplete, recovery: from.Recovery, width: format.Width, height: format.Height,
+	f = Frame{
+		Codec: H264, Key: from.Key, RecoveryPoint: from.Key && !from.IDR, timestamp: from.Timestamp,
+		Incomplete: from.Incomplete, Recovery: from.Recovery, Width: format.Width, Height: format.Height,
 	}
 	if format.DisplayWidth != format.Width {
-		f.displayWidth = format.DisplayWidth
+		f.DisplayWidth = format.DisplayWidth
 	}
-	if f.key {
+	if f.Key {
 		sps, err := completeSPS(format.SPS)
 		if err != nil {
-			return frame{}, err
+			return Frame{}, err
 		}
-		f.config = [][]byte{sps, format.PPS}
+		f.Config = [][]byte{sps, format.PPS}
 	}
-	f.data, err = codec.AVCC(from.Units).Marshal()
+	f.Data, err = codec.AVCC(from.Units).Marshal()
 	return f, err
 }
 
@@ -139,43 +136,47 @@ func completeSPS(sps []byte) ([]byte, error) {
 }
 
 // addToGroup queues a frame. Only H.264 reorders frames.
-func (v *videoTrack) addToGroup(f frame) {
+func (v *Video) addToGroup(f Frame) {
+	if v.options.Ungrouped {
+		v.Frames = append(v.Frames, f)
+		return
+	}
 	g := &v.group
-	g.frames, g.reorders = append(g.frames, f), g.reorders || f.reordered
+	g.frames, g.reorders = append(g.frames, f), g.reorders || f.Reordered
 	size := 0
 	for i := range g.frames {
-		size += len(g.frames[i].data)
+		size += len(g.frames[i].Data)
 	}
-	if f.codec != codecH264 || size > maxFrameBytes {
+	if f.Codec != H264 || size > maxFrameBytes {
 		v.releaseGroup()
 	}
 }
 
-// releaseGroup passes the group on for writing. Each frame is decoded as late as possible: at its display, or just before
+// releaseGroup passes the group on. Each frame is decoded as late as possible: at its display, or just before
 // its successor. A stream without B-frames thus has no offsets, and none is negative, which would make FFmpeg shift the track.
-func (v *videoTrack) releaseGroup() {
-	g, next := &v.group, forever
+func (v *Video) releaseGroup() {
+	g, next := &v.group, Forever
 	g.separateFrames()
 	for i := range slices.Backward(g.frames) {
 		f := &g.frames[i]
-		next = min(f.at, next-frameDistance)
-		f.at, f.offset = next, f.at-next
+		next = min(f.At, next-MinDistance)
+		f.At, f.Offset = next, f.At-next
 	}
-	v.frames, v.last = append(v.frames, g.frames...), max(v.last, g.displayed)
+	v.Frames, v.last = append(v.Frames, g.frames...), max(v.last, g.displayed)
 	g.frames = slices.Delete(g.frames, 0, len(g.frames))
 }
 
 // separateFrames makes the display times increase, and leaves time to decode the group after the previous one. A correction
 // of the clock may have squeezed them, and FFmpeg distrusts all display times of a track once two are out of order.
 func (g *frameGroup) separateFrames() {
-	var order []*frame
+	var order []*Frame
 	for i := range g.frames {
 		order = append(order, &g.frames[i])
 	}
-	slices.SortStableFunc(order, func(a, b *frame) int { return int(int32(a.timestamp - b.timestamp)) })
-	distance := time.Duration(len(order)) * frameDistance
+	slices.SortStableFunc(order, func(a, b *Frame) int { return int(int32(a.timestamp - b.timestamp)) })
+	distance := time.Duration(len(order)) * MinDistance
 	for _, f := range order {
-		f.at = max(f.at, g.displayed+distance)
-		g.displayed, distance = f.at, frameDistance
+		f.At = max(f.At, g.displayed+distance)
+		g.displayed, distance = f.At, MinDistance
 	}
 }
