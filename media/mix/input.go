@@ -18,6 +18,9 @@ type Packet struct {
 	Payload   []byte
 	Level     uint8 // in -dBov (RFC 6464)
 	HasLevel  bool  // an input without levels is always decoded, to measure its level
+	// Due is the Frame.Time at which the audio shall start, for a caller that orders and schedules the packets itself. It
+	// replaces the adaptive jitter buffer, and must be set for all packets of an input or for none.
+	Due time.Time
 }
 
 // Input is one RTP stream into a mixer.
@@ -65,6 +68,9 @@ func (in *Input) Write(p Packet) {
 		arrived: in.mixer.ticksAt(time.Now()), timestamp: p.Timestamp, seq: p.Seq, codec: p.Codec,
 		level: p.Level & silentLevel, hasLevel: p.HasLevel,
 	}
+	if !p.Due.IsZero() {
+		h.arrived, h.scheduled = in.mixer.ticksAt(p.Due), true
+	}
 	if !in.ring.push(h, p.Payload) {
 		in.overflow.Add(1)
 	}
@@ -99,6 +105,9 @@ func (in *Input) queuePacket(h header, payload []byte) bool {
 		return false
 	}
 	start := in.lastStart + int64(int32(h.timestamp-in.last.timestamp))*h.codec.ticksPerUnit()
+	if h.scheduled {
+		start = in.schedule(h, start)
+	}
 	p := packet{header: h, start: start, end: start + duration, payload: payload}
 	if in.needsRestart(&p) {
 		in.restart()
@@ -118,6 +127,20 @@ func (in *Input) queuePacket(h header, payload []byte) bool {
 		return false
 	}
 	return in.buffer.insert(p)
+}
+
+// schedule returns the start of a packet with a due time. The timeline of such an input is the mixer's clock. The audio
+// stays contiguous until it has drifted too far.
+func (in *Input) schedule(h header, contiguous int64) int64 {
+	limit := int64(tolerance)
+	if !in.selected || h.hasLevel && h.level >= quietLevel {
+		limit = quietTolerance
+	}
+	if drift := h.arrived - contiguous; in.transit.known && max(drift, -drift) <= limit {
+		return contiguous
+	}
+	in.mixer.stats.Adjusted++
+	return h.arrived - h.arrived%in.mixer.step
 }
 
 func (in *Input) isLate(p *packet) bool { return in.started && p.end <= max(in.cursor, in.played) }

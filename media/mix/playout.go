@@ -71,7 +71,10 @@ func (in *Input) finishFrame() {
 // moving it back opens a gap before the next packet.
 func (in *Input) adjustCursor(now int64) {
 	m := in.mixer
-	target := now - in.transit.minimum() - in.transit.buffer() + m.ticks(int64(len(in.pcm)))
+	target := now + m.ticks(int64(len(in.pcm)))
+	if !in.last.scheduled {
+		target -= in.transit.minimum() + in.transit.buffer()
+	}
 	target -= target % m.step
 	behind := target - in.cursor
 	switch {

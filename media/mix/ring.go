@@ -11,12 +11,13 @@ const (
 
 // header is the part of a packet that is not its payload.
 type header struct {
-	arrived   int64
+	arrived   int64 // or Packet.Due
 	timestamp uint32
 	seq, size uint16
 	codec     Codec
 	level     uint8
 	hasLevel  bool
+	scheduled bool // the packet has a due time
 }
 
 // ring is a lock-free packet queue with one writer and one reader.

@@ -1,0 +1,264 @@
+package source
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"image"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"dragoman/media/ffmpeg"
+	"dragoman/media/frames"
+)
+
+const (
+	// maxSilence is how long a decoder may leave frames without any output.
+	maxSilence = 3 * time.Second
+	// maxBacklog is the number of missing images from which a decoder is behind, and maxUnwritten the same in bytes of input.
+	maxBacklog   = 12
+	maxUnwritten = 16 << 20
+	// idleAfter is the time without output after which missing images count as frames that the decoder has rejected.
+	idleAfter = 500 * time.Millisecond
+)
+
+var errSilent = errors.New("FFmpeg has decoded no frame for 3 s")
+
+// decoderFormat is fixed for the life of a decoder. The size of its input may change.
+type decoderFormat struct {
+	codec  string
+	box    image.Point
+	aspect float64
+}
+
+// decoder is one FFmpeg process, with a goroutine that writes IVF to it and one that reads I420. No method waits for it.
+// The group's lock guards the methods.
+type decoder struct {
+	decoderFormat
+	size    image.Point
+	group   *Group
+	slot    *imageSlot
+	started time.Duration
+	wake    chan struct{}
+	quit    chan struct{}
+	stopped bool // written with the slot's lock held too
+
+	mu          sync.Mutex
+	unwritten   []byte
+	backlog     int           // images that are expected
+	unanswered  int           // images that were requested since the latest output
+	silentSince time.Duration // when the first of those was
+	outputAt    time.Duration // 0: no image yet
+	err         error
+}
+
+func (g *Group) startDecoder(format decoderFormat, slot *imageSlot, now time.Duration) *decoder {
+	d := &decoder{
+		decoderFormat: format, size: fitSize(format.box, format.aspect), group: g, slot: slot, started: now,
+		wake: make(chan struct{}, 1), quit: make(chan struct{}),
+	}
+	d.unwritten = appendIVFHeader(nil, format.codec, d.size)
+	g.running.Go(d.run)
+	return d
+}
+
+// makeJob returns FFmpeg's arguments. Without the limits on probing, it would wait for seconds of input. An odd timestamp
+// marks a frame that is only decoded.
+func (d *decoder) makeJob() ffmpeg.Job {
+	filters := fmt.Sprintf("select='not(mod(pts,2))',scale=%d:%d:flags=bilinear:out_range=tv:out_color_matrix=bt601,format=yuv420p", d.size.X, d.size.Y)
+	args := "-filter_threads 1 -protocol_whitelist pipe -probesize 32 -analyzeduration 1 -fpsprobesize 0 -threads 1 -flags low_delay " +
+		"-max_pixels " + ffmpeg.MaxPixels + " -copyts -f ivf -i pipe:0 -vf " + filters +
+		" -fps_mode passthrough -threads 1 -avioflags direct -f rawvideo pipe:1"
+	return ffmpeg.Job{Args: strings.Fields(args), Priority: ffmpeg.Decoder, OutputBuffer: d.size.X * d.size.Y * 3 / 2}
+}
+
+func (d *decoder) run() {
+	process, err := d.group.cfg.Start(d.makeJob())
+	if err != nil {
+		d.fail(err)
+		return
+	}
+	var pipes sync.WaitGroup
+	ended := make(chan struct{})
+	pipes.Go(func() { d.writeFrames(process, ended) })
+	pipes.Go(func() {
+		defer close(ended)
+		d.readImages(process)
+	})
+	select {
+	case <-d.quit:
+	case <-ended:
+	}
+	d.fail(cmp.Or(process.Close(), errors.New("FFmpeg has exited")))
+	pipes.Wait()
+}
+
+func (d *decoder) fail(err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.err, d.unwritten = err, nil
+}
+
+func (d *decoder) writeFrames(w io.Writer, ended <-chan struct{}) {
+	var batch []byte
+	for {
+		select {
+		case <-d.wake:
+		case <-ended:
+			return
+		}
+		d.mu.Lock()
+		batch, d.unwritten = d.unwritten, batch[:0]
+		d.mu.Unlock()
+		if _, err := w.Write(batch); err != nil {
+			return
+		}
+	}
+}
+
+func (d *decoder) readImages(r io.Reader) {
+	var spare *image.YCbCr
+	for {
+		if spare == nil || spare.Rect.Size() != d.size {
+			spare = newI420(d.size)
+		}
+		if _, err := io.ReadFull(r, spare.Y[:cap(spare.Y)]); err != nil {
+			return
+		}
+		d.mu.Lock()
+		d.backlog, d.unanswered, d.outputAt = max(d.backlog-1, 0), 0, d.group.now()
+		d.mu.Unlock()
+		spare = d.slot.swap(d, spare)
+	}
+}
+
+// newI420 returns an image whose planes follow each other within the capacity of Y.
+func newI420(size image.Point) *image.YCbCr {
+	luma := size.X * size.Y
+	data := make([]byte, luma*3/2)
+	return &image.YCbCr{
+		Y: data[:luma], Cb: data[luma : luma*5/4], Cr: data[luma*5/4:], YStride: size.X, CStride: size.X / 2,
+		SubsampleRatio: image.YCbCrSubsampleRatio420, Rect: image.Rectangle{Max: size},
+	}
+}
+
+// addFrame adds a frame to the input. A frame that is not shown is only decoded.
+func (d *decoder) addFrame(f *frames.Frame, shown bool, now time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.stopped || d.err != nil {
+		return
+	}
+	timestamp := 2*f.At.Milliseconds() + 1
+	if shown {
+		if d.unanswered == 0 {
+			d.silentSince = now
+		}
+		timestamp, d.backlog, d.unanswered = timestamp-1, d.backlog+1, d.unanswered+1
+	}
+	d.unwritten = appendIVFFrame(d.unwritten, f, timestamp)
+}
+
+// flush writes the added frames.
+func (d *decoder) flush() {
+	select {
+	case d.wake <- struct{}{}:
+	default:
+	}
+}
+
+// findFailure returns an error if the process has ended or is silent. reordering is the number of frames that it may hold.
+func (d *decoder) findFailure(now time.Duration, reordering int) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.err == nil && d.unanswered > reordering+2 && now-d.silentSince > maxSilence {
+		return errSilent
+	}
+	return d.err
+}
+
+// isBehind reports whether the decoder cannot keep up. The frames that wait for its start do not count.
+func (d *decoder) isBehind(reordering int) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.outputAt > 0 && d.backlog > maxBacklog+reordering || len(d.unwritten) > maxUnwritten
+}
+
+func (d *decoder) hasCaughtUp(now time.Duration, reordering int) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.unwritten) == 0 && (d.backlog <= reordering || now-d.outputAt > idleAfter)
+}
+
+func (d *decoder) resetBacklog() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.backlog = 0
+}
+
+// stop kills the process. The decoder delivers no image afterwards. It may be nil, or have stopped before.
+func (d *decoder) stop() {
+	if d == nil || d.stopped {
+		return
+	}
+	d.slot.mu.Lock()
+	defer d.slot.mu.Unlock()
+	d.stopped = true
+	close(d.quit)
+}
+
+// imageSlot holds the newest image of a video.
+type imageSlot struct {
+	mu    sync.Mutex
+	image Image
+}
+
+// swap stores a decoder's image, and returns one that the decoder may overwrite, or nil.
+func (s *imageSlot) swap(from *decoder, next *image.YCbCr) (spare *image.YCbCr) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if from.stopped {
+		return next
+	}
+	spare, s.image = s.image.YCbCr, Image{YCbCr: next, Serial: from.group.serial.Add(1), Decoded: time.Now()}
+	return spare
+}
+
+func (s *imageSlot) view(use func(Image)) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.image.YCbCr != nil {
+		use(s.image)
+	}
+	return s.image.YCbCr != nil
+}
+
+// ivfRate is the rate of the timestamps, in Hz: twice the milliseconds.
+const ivfRate = 2000
+
+var fourCCs = map[string]string{frames.VP8: "VP80", frames.VP9: "VP90", frames.AV1: "AV01", frames.H264: "H264"}
+
+func appendIVFHeader(b []byte, codec string, size image.Point) []byte {
+	b = append(append(b, "DKIF\x00\x00\x20\x00"...), fourCCs[codec]...)
+	for _, field := range [...]int{size.X | size.Y<<16, ivfRate, 1, 0, 0} {
+		b = binary.LittleEndian.AppendUint32(b, uint32(field))
+	}
+	return b
+}
+
+// appendIVFFrame also converts H.264 to a byte stream, by replacing the length of each NAL unit with a start code.
+func appendIVFFrame(b []byte, f *frames.Frame, timestamp int64) []byte {
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(f.Data)))
+	b = binary.LittleEndian.AppendUint64(b, uint64(timestamp))
+	at := len(b)
+	b = append(b, f.Data...)
+	for f.Codec == frames.H264 && at < len(b) {
+		size := binary.BigEndian.Uint32(b[at:])
+		binary.BigEndian.PutUint32(b[at:], 1)
+		at += 4 + int(size)
+	}
+	return b
+}
