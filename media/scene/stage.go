@@ -2,6 +2,7 @@ package scene
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -106,4 +107,11 @@ func (st *Stage[V]) keepPlaces(tiles []Tile[V]) []Tile[V] {
 		st.places[place] = rest[i]
 	}
 	return slices.Clone(st.places)
+}
+
+// Clone returns an independent copy, with which a caller can try a change.
+func (st *Stage[V]) Clone() *Stage[V] {
+	c := *st
+	c.spoke, c.places = maps.Clone(st.spoke), slices.Clone(st.places)
+	return &c
 }

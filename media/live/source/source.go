@@ -88,6 +88,7 @@ type Group struct {
 	pubs     map[bridge.PublicationID]*publication
 	siblings map[syncKey][]*publication
 	stats    Stats
+	lower    bool // see SetLowerLayers
 }
 
 // publication is a Publication with its tracks.
@@ -213,6 +214,13 @@ func (g *Group) Show(id bridge.PublicationID, box image.Point) (rid string) {
 		return ""
 	}
 	return p.video.rid
+}
+
+// SetLowerLayers makes cameras use the simulcast layer for half of their box, within a second. That saves CPU time.
+func (g *Group) SetLowerLayers(on bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.lower = on
 }
 
 // Advance lets the decoders produce the images for a presentation time. The caller composes a frame, and then passes the

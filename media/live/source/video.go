@@ -85,7 +85,11 @@ func (v *video) setBox(box image.Point) {
 }
 
 func (v *video) fitLayer(now time.Duration) {
-	v.rid, v.nextFit = v.assembler.Input().Fit(v.box.X, v.box.Y), now+fitInterval
+	box := v.box
+	if v.group.lower && v.group.pubs[v.id].Kind != bridge.Screen {
+		box = box.Div(2)
+	}
+	v.rid, v.nextFit = v.assembler.Input().Fit(box.X, box.Y), now+fitInterval
 }
 
 func (v *video) close() {

@@ -1,0 +1,112 @@
+package live
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"dragoman/media/ffmpeg"
+	"dragoman/media/live/source"
+)
+
+const (
+	aacFrame = 1024 // samples
+	// audioQueue is the number of frames of the mix, of 20 ms each, that may wait for the encoder. Further ones become silence.
+	audioQueue = 25
+	// maxSilence is the longest gap in the mix that is filled.
+	maxSilence = 10 * time.Second
+)
+
+// audioStream passes the mix through an AAC encoder.
+type audioStream struct {
+	picture *Picture
+	queue   chan pcmFrame
+	next    time.Duration // the earliest time of the next emitted frame
+}
+
+type pcmFrame struct {
+	at      time.Duration
+	samples []byte
+}
+
+func newAudioStream(p *Picture) *audioStream {
+	return &audioStream{picture: p, queue: make(chan pcmFrame, audioQueue)}
+}
+
+// push is source.Config.WriteAudio.
+func (a *audioStream) push(at time.Time, pcm []int16) {
+	f := pcmFrame{at: at.Sub(a.picture.start), samples: make([]byte, 2*len(pcm))}
+	for i, sample := range pcm {
+		binary.LittleEndian.PutUint16(f.samples[2*i:], uint16(sample))
+	}
+	select {
+	case a.queue <- f:
+	default:
+		a.picture.dropped.Add(1)
+	}
+}
+
+func (a *audioStream) describeJob() ffmpeg.Job {
+	e := a.picture.cfg.Encoding
+	return ffmpeg.Job{Priority: ffmpeg.Encoder, Args: slices.Concat(directInput, []string{
+		"-f", "s16le", "-ar", strconv.Itoa(source.SampleRate), "-ac", "1", "-i", "pipe:0",
+		"-c:a", "aac", "-aac_coder", "fast", "-b:a", fmt.Sprint(e.AudioBitrate, "k"), "-ar", strconv.Itoa(e.SampleRate),
+	}, flvOutput)}
+}
+
+// measureSamples returns the duration of samples, without an overflow after days.
+func measureSamples(n int64, rate int) time.Duration {
+	return time.Duration(n/int64(rate))*time.Second + time.Duration(n%int64(rate))*time.Second/time.Duration(rate)
+}
+
+// feed writes contiguous samples, so that their count gives the time. origin is the time of the first one.
+func (a *audioStream) feed(ctx context.Context, w io.Writer, origin *atomic.Int64) error {
+	for written := int64(0); ; {
+		var f pcmFrame
+		select {
+		case <-ctx.Done():
+			return nil
+		case f = <-a.queue:
+		}
+		if written == 0 {
+			origin.Store(int64(f.at))
+		}
+		gap := f.at - time.Duration(origin.Load()) - measureSamples(written, source.SampleRate)
+		switch length := measureSamples(int64(len(f.samples)/2), source.SampleRate); {
+		case gap > maxSilence:
+			return errInputGap
+		case gap > length/2:
+			f.samples = append(make([]byte, 2*(gap*source.SampleRate/time.Second)), f.samples...)
+		case gap < -length/2:
+			continue
+		}
+		if _, err := w.Write(f.samples); err != nil {
+			return err
+		}
+		written += int64(len(f.samples) / 2)
+	}
+}
+
+// receive omits a process's first frame, which has only the encoder's delay, and so keeps the lip sync.
+func (a *audioStream) receive(r *flvReader, origin *atomic.Int64) error {
+	rate := a.picture.cfg.Encoding.SampleRate
+	for samples := int64(-aacFrame); ; {
+		tag, err := r.next(flvAudio)
+		if err != nil {
+			return err
+		}
+		if tag[1] != flvFrame {
+			continue
+		}
+		if at := time.Duration(origin.Load()) + measureSamples(samples, rate); samples >= 0 && at >= a.next {
+			a.next = at + measureSamples(aacFrame-1, rate)
+			a.picture.emit(Frame{Time: at, AAC: tag[2:]})
+		}
+		samples += aacFrame
+	}
+}

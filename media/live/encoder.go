@@ -1,0 +1,138 @@
+package live
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dragoman/media/ffmpeg"
+)
+
+const (
+	// A picture fails at the third death of an encoder within a minute.
+	maxDeaths, deathWindow = 3, time.Minute
+	// An encoder is killed after this many checks without output, one a second. Its start may take longer on a busy host.
+	silentChecks, startChecks = 3, 10
+)
+
+// errInputGap restarts an encoder whose input has had a gap that is too long to fill. It does not count as a death.
+var errInputGap = errors.New("the input has had a gap")
+
+// stream is the video or the audio of a picture, as its encoder sees it.
+type stream interface {
+	describeJob() ffmpeg.Job
+	// feed writes the input of one process, until that fails or ctx ends. It sets origin before its first frame.
+	feed(ctx context.Context, w io.Writer, origin *atomic.Int64) error
+	// receive emits the output of one process, until that fails.
+	receive(r *flvReader, origin *atomic.Int64) error
+}
+
+// encoder keeps an FFmpeg running for a stream.
+type encoder struct {
+	picture *Picture
+	name    string
+	stream  stream
+	process ffmpeg.Process
+}
+
+func newEncoder(p *Picture, name string, s stream) *encoder {
+	return &encoder{picture: p, name: name, stream: s}
+}
+
+func launchEncoders(encoders []*encoder) error {
+	for _, e := range encoders {
+		if err := e.launch(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func closeEncoders(encoders []*encoder) {
+	for _, e := range encoders {
+		if e.process != nil {
+			e.process.Close()
+		}
+	}
+}
+
+func (e *encoder) launch() (err error) {
+	if e.process, err = e.picture.cfg.StartProcess(e.stream.describeJob()); err != nil {
+		return fmt.Errorf("cannot start the %s encoder: %w", e.name, err)
+	}
+	return nil
+}
+
+// supervise runs the launched process and its successors. It returns nil when ctx ends.
+func (e *encoder) supervise(ctx context.Context) error {
+	var deaths []time.Time
+	for {
+		err := e.runProcess(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if !errors.Is(err, errInputGap) {
+			deaths = append(slices.DeleteFunc(deaths, func(t time.Time) bool { return time.Since(t) > deathWindow }), time.Now())
+		}
+		if len(deaths) >= maxDeaths {
+			return fmt.Errorf("the %s encoder failed %d times within a minute: %w", e.name, maxDeaths, err)
+		}
+		e.picture.cfg.Log.Warn("an encoder of the live picture failed; restarting it", "room", e.picture.cfg.Room, "track", e.name, "err", err)
+		e.picture.restarts.Add(1)
+		if err := e.launch(); err != nil {
+			return err
+		}
+	}
+}
+
+// runProcess returns the reason for which the process has ended.
+func (e *encoder) runProcess(ctx context.Context) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var origin atomic.Int64
+	var pipes sync.WaitGroup
+	output := &flvReader{r: bufio.NewReaderSize(e.process, 64<<10)}
+	pipes.Go(func() { stop(e.stream.receive(output, &origin)) })
+	pipes.Go(func() {
+		if err := e.stream.feed(ctx, e.process, &origin); errors.Is(err, errInputGap) {
+			stop(err)
+		} // after a failed write, the end of the output brings the child's own reason
+	})
+	stop(watchOutput(ctx, output))
+	exit := e.process.Close()
+	pipes.Wait()
+	return cmp.Or(exit, context.Cause(ctx))
+}
+
+// watchOutput returns an error when the output has stopped. It counts ticks, so that a stall of the whole host kills nothing.
+func watchOutput(ctx context.Context, output *flvReader) error {
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	var seen uint64
+	for left := startChecks; left > 0; left-- {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+		if n := output.tags.Load(); n != seen {
+			seen, left = n, silentChecks+1
+		}
+	}
+	return errors.New("FFmpeg has stopped writing")
+}
+
+// The options that make FFmpeg read its input without probing, and write each frame immediately.
+var (
+	directInput = []string{"-protocol_whitelist", "pipe", "-probesize", "32", "-analyzeduration", "1", "-fpsprobesize", "0", "-threads", "1"}
+	flvOutput   = []string{
+		"-threads", "1", "-filter_threads", "1", "-flush_packets", "1", "-flvflags", "no_metadata+no_duration_filesize", "-f", "flv", "pipe:1",
+	}
+)
