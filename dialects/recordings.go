@@ -38,7 +38,7 @@ func ServeRecording(w http.ResponseWriter, r *http.Request, file recording.File,
 	head.Set("Content-Disposition", FormatAttachment(file.Name))
 	head.Set("X-Content-Type-Options", "nosniff")
 	head.Set("Cache-Control", "private, no-store")
-	http.ServeContent(deadlineWriter{w}, r, "", time.Time{}, content)
+	http.ServeContent(LimitWrites(w), r, "", time.Time{}, content)
 }
 
 // FormatAttachment returns the Content-Disposition of a download (RFC 6266). Browsers decode percent escapes and encoded
@@ -62,7 +62,9 @@ func SetDownloadCookie(w http.ResponseWriter, r *http.Request, name, value strin
 // downloadTimeout limits one write of a download.
 const downloadTimeout = time.Minute
 
-// deadlineWriter ends a response to a client that has stopped reading.
+// LimitWrites returns a writer that ends a response to a client that has stopped reading.
+func LimitWrites(w http.ResponseWriter) http.ResponseWriter { return deadlineWriter{w} }
+
 type deadlineWriter struct{ http.ResponseWriter }
 
 func (d deadlineWriter) Write(data []byte) (int, error) {

@@ -33,7 +33,7 @@ func openTimelines(_ context.Context, s *Server) error {
 	return nil
 }
 
-// startPlayer creates the service for links to recordings.
+// startPlayer creates the service for links to recordings and to live streams.
 func startPlayer(_ context.Context, s *Server) (err error) {
 	if s.recorder.service == nil {
 		return nil
@@ -46,7 +46,14 @@ func startPlayer(_ context.Context, s *Server) (err error) {
 		Env: env, Timelines: s.db.Timelines(), Shares: s.db.Shares(), LinkLife: s.cfg.Recorder.LinkLife,
 		LegalNotice: s.cfg.Lobby.LegalNotice, PrivacyPolicy: s.cfg.Lobby.PrivacyPolicy,
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	s.life.onStop(func(context.Context) error {
+		s.recorder.player.Close()
+		return nil
+	})
+	return nil
 }
 
 // linksForDialects returns Env.RecordingLinks, which is nil if recording is off.

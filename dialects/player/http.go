@@ -19,33 +19,35 @@ const (
 	// prefix and a recording's ID start the paths of its player.
 	prefix     = "/recordings/"
 	cookieName = "dragoman_recording"
-	policy     = "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; media-src 'self'; " +
-		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+	legalFile  = "legal.json"
+	// policy ends with media-src, which the watch page extends.
+	policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; " +
+		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; media-src 'self'"
 )
 
 //go:embed page
 var files embed.FS
 
-// Handler serves the paths below /recordings/ID/, and passes all other requests to next.
+// Handler serves the paths below /recordings/ID/ and /watch/, and passes all other requests to next.
 func (s *Service) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		rest, ok := strings.CutPrefix(r.URL.Path, prefix)
 		text, name, below := strings.Cut(rest, "/")
 		var id bridge.UUID
-		validPath := ok && below && id.UnmarshalText([]byte(text)) == nil
-		isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-		if !validPath || !isRead {
+		isRecording := ok && below && id.UnmarshalText([]byte(text)) == nil
+		watched, isWatch := strings.CutPrefix(r.URL.Path, watchPrefix)
+		var err error
+		switch isRead := r.Method == http.MethodGet || r.Method == http.MethodHead; {
+		case isRead && isRecording:
+			setPolicies(w.Header(), policy)
+			err = s.serve(w, r, id, name)
+		case isRead && isWatch:
+			setPolicies(w.Header(), policy+" blob:") // a MediaSource
+			err = s.serveWatch(w, r, watched)
+		default:
 			next.ServeHTTP(w, r)
-			return
 		}
-		head := w.Header()
-		head.Set("Content-Security-Policy", policy)
-		head.Set("Cross-Origin-Resource-Policy", "same-origin")
-		head.Set("X-Content-Type-Options", "nosniff")
-		head.Set("X-Robots-Tag", "noindex")
-		head.Set("Referrer-Policy", "no-referrer")
-		head.Set("Cache-Control", "private, no-store")
-		if err := s.serve(w, r, id, name); err != nil {
+		if err != nil {
 			statuses := map[bridge.Code]int{
 				bridge.Forbidden: http.StatusForbidden, bridge.NotFound: http.StatusNotFound, bridge.NotSupported: http.StatusNotFound,
 			}
@@ -54,10 +56,28 @@ func (s *Service) Handler(next http.Handler) http.Handler {
 	})
 }
 
+func setPolicies(head http.Header, contentPolicy string) {
+	head.Set("Content-Security-Policy", contentPolicy)
+	head.Set("Cross-Origin-Resource-Policy", "same-origin")
+	head.Set("X-Content-Type-Options", "nosniff")
+	head.Set("X-Robots-Tag", "noindex")
+	head.Set("Referrer-Policy", "no-referrer")
+	head.Set("Cache-Control", "private, no-store")
+}
+
+func writeJSON(w http.ResponseWriter, doc any) {
+	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	_ = json.NewEncoder(w).Encode(doc) // fails only if the client has disconnected
+}
+
+func (s *Service) serveLegal(w http.ResponseWriter) {
+	writeJSON(w, map[string]string{"legal_notice": s.cfg.LegalNotice, "privacy_policy": s.cfg.PrivacyPolicy})
+}
+
 func (s *Service) serve(w http.ResponseWriter, r *http.Request, id bridge.UUID, name string) error {
-	if name == "legal.json" {
-		w.Header().Set("Content-Type", "application/json; charset=utf-8")
-		return json.NewEncoder(w).Encode(map[string]string{"legal_notice": s.cfg.LegalNotice, "privacy_policy": s.cfg.PrivacyPolicy})
+	if name == legalFile {
+		s.serveLegal(w)
+		return nil
 	}
 	if name != "recording.json" && name != "captions.vtt" && name != "media" {
 		s.page.Serve(w, r, cmp.Or(name, assets.Index))
@@ -87,8 +107,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request, id bridge.UUID, 
 		w.Header().Set("Content-Type", "text/vtt; charset=utf-8")
 		w.Write(formatWebVTT(placeNotes(rec, notes)))
 	default:
-		w.Header().Set("Content-Type", "application/json; charset=utf-8")
-		_ = json.NewEncoder(w).Encode(newDocument(rec, notes, g)) // fails only if the client has disconnected
+		writeJSON(w, newDocument(rec, notes, g))
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
 // Package player shares recordings. It issues their links, serves the page that plays them, and sends a link to the
-// moderator who has started a recording. See README.md.
+// moderator who has started a recording. It also serves the watch page of live streams. See README.md.
 package player
 
 import (
@@ -38,18 +38,26 @@ type Service struct {
 	env  dialects.Env
 	aead cipher.AEAD
 	page *assets.Page
+
+	streamer  recording.Streamer // may be nil
+	watchPage *assets.Page
+	statuses  statusCache
 }
 
 var _ recording.Links = (*Service)(nil)
 
-// New returns a Service.
+// New returns a Service, which the caller must close.
 func New(cfg Config) (*Service, error) {
 	block, err := aes.NewCipher(cfg.Env.IDs.Key("recording link"))
 	if err != nil {
 		return nil, err
 	}
 	aead, err := cipher.NewGCM(block)
-	return &Service{cfg, cfg.Env, aead, assets.New(files, "", assets.Texts(cfg.Env.Catalog, "player."))}, err
+	page := assets.New(files, "", assets.Texts(cfg.Env.Catalog, "player."))
+	s := &Service{cfg: cfg, env: cfg.Env, aead: aead, page: page, watchPage: page.WithIndex("watch.html")}
+	s.streamer, _ = cfg.Env.Recorder.(recording.Streamer)
+	s.statuses.read, s.statuses.entries = s.readStatus, map[bridge.Secret]*statusEntry{}
+	return s, err
 }
 
 // claims is the content of a link's key. Issued keys depend on its binary form.
@@ -82,10 +90,19 @@ func (c claims) grant(id bridge.UUID) bridge.Grant {
 	return g
 }
 
-func (s *Service) newLink(id bridge.UUID, c claims) (recording.Link, error) {
+// findRoot returns the start of all links, without a final slash.
+func (s *Service) findRoot() (bridge.Secret, error) {
 	root := s.env.Outside.Shared(nil)
 	if root == nil {
-		return recording.Link{}, bridge.Errorf(bridge.Unavailable, "cannot create a link: the server is not listening")
+		return "", bridge.Errorf(bridge.Unavailable, "cannot create a link: the server is not listening")
+	}
+	return bridge.Secret(strings.TrimSuffix(root.String(), "/")), nil
+}
+
+func (s *Service) newLink(id bridge.UUID, c claims) (recording.Link, error) {
+	root, err := s.findRoot()
+	if err != nil {
+		return recording.Link{}, err
 	}
 	plain, err := binary.Append(nil, binary.BigEndian, c)
 	// The nonce is a keyed hash of the content, so that a listed link has the key with which it was shared.
@@ -94,7 +111,7 @@ func (s *Service) newLink(id bridge.UUID, c claims) (recording.Link, error) {
 	key := bridge.Secret(base32.StdEncoding.EncodeToString(s.aead.Seal(slices.Clone(nonce), nonce, plain, id[:])))
 	path := bridge.Secret(prefix+id.String()+"/#key=") + key
 	return recording.Link{
-		URL: bridge.Secret(strings.TrimSuffix(root.String(), "/")) + path, Path: path, Key: key,
+		URL: root + path, Path: path, Key: key,
 		Issued: c.grant(id).Issued, Expires: c.grant(id).Expires, Account: c.Account,
 	}, err
 }

@@ -24,7 +24,7 @@ const (
 // NotifyStarter reports a recording's new state to the moderator who has started it. The link is already sent at the
 // start, because a moderator without an email address cannot be reached after the meeting.
 func (s *Service) NotifyStarter(ctx context.Context, r recording.Recording) {
-	if r.Starter.IsZero() || r.State != recording.Starting && !r.State.Finished() {
+	if !r.HasFile() || r.Starter.IsZero() || r.State != recording.Starting && !r.State.Finished() {
 		return
 	}
 	link, err := s.starterLink(ctx, r)

@@ -13,6 +13,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/http"
 	"path"
 	"strconv"
@@ -69,6 +70,13 @@ func New(embedded fs.FS, prefix string, modules ...Module) *Page {
 	}
 	p.version = Hash(summary)
 	return p
+}
+
+// WithIndex returns a page that has the same files, and one of them as its document.
+func (p *Page) WithIndex(name string) *Page {
+	other := &Page{files: maps.Clone(p.files), prefix: p.prefix, version: p.version}
+	other.files[Index] = &file{source: p.files[name].source}
+	return other
 }
 
 // Hash returns a short hash of a file, for a URL or an entity tag.

@@ -1,6 +1,7 @@
 // Loads a recording with the key in the URL's fragment, waits until it is ready, and plays it.
 
 import { byID, createElement } from "./dom.js";
+import { showStatus, startPage } from "./page.js";
 import { formatDate, formatPosition, formatSize, locale, text } from "./texts.js";
 import { showTimeline } from "./timeline.js";
 
@@ -24,11 +25,6 @@ const headers = { Authorization: `Bearer ${/key=([\w-]+)/.exec(location.hash)?.[
 
 /** @type {Record<number, TextKey | undefined>} */
 const refusals = { 403: "invalid", 404: "deleted" };
-
-/** @param {string} message */
-function showStatus(message) {
-  if (byID("status").textContent !== message) byID("status").textContent = message; // a screen reader announces each change
-}
 
 /**
  * Explains a failed request, and repeats it unless the failure is final.
@@ -133,14 +129,5 @@ async function load() {
   }
 }
 
-async function showLegalLinks() {
-  const site = await (await fetch("legal.json")).json();
-  for (const name of ["legal_notice", "privacy_policy"]) if (site[name]) Object.assign(byID(name), { href: site[name], hidden: false });
-}
-
-document.documentElement.lang = locale;
-document.title = text("recording");
-for (const e of document.querySelectorAll("[data-text]")) e.textContent = text(/** @type {TextKey} */ (e.getAttribute("data-text")));
-addEventListener("hashchange", () => location.reload()); // another link to this recording
+startPage("recording");
 load();
-showLegalLinks().catch(() => {}); // load reports an unreachable server
