@@ -16,12 +16,14 @@ import (
 func TestLobbyGuards(t *testing.T) {
 	const own = "only affects the sender's peer connection"
 	const role = "TestModeratorsOnly checks the role"
+	const live = "TestGoingLiveNeedsProvenModerator checks the role"
 	l := &dialectTable{name: lobby.Name, enter: lobbyEnter, react: lobbyReact, routes: lobbyRoutes(), idle: map[string]string{
 		"join": "joins the room", "leave": "leaves the room", "ping": "keeps the connection", "unpublish": own, "candidate": own, "answer": own, "watch": own,
 		"dialIn": "only reads; TestModeratorsOnly checks the role", "liftBans": "TestModeratorsOnly checks the role",
 		"startCaptions": "see RequestCaptions in byServer", "stopAgents": role, "messageWaiting": "TestReachingPeople checks the role",
 		"assign": "TestModeratorsOnly checks the role", "visit": "TestVisitingGroups checks it",
 		"bans": role, "previewBan": role, "liftBan": role, "shareChat": role, "endSpeaking": role,
+		"liveLink": live, "revokeLive": live, "goLive": live, "liveLayout": live, "stopWatchPage": live, "stopLive": live,
 	}}
 	compare(t, l.name, l.listedRequests(), lobby.Requests())
 	common := commonRoutes(l)

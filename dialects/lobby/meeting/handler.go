@@ -41,6 +41,8 @@ type connHandler struct {
 	membership *membership   // nil before the join
 	restarted  bool          // see snapshotDoc.Restarted
 	ended      string        // see storedVisit.Ended
+
+	showsStreams bool // false for a page of 0.11.0
 }
 
 // errReconnect closes the connection so that the page joins again.

@@ -72,6 +72,9 @@ func (ms *membership) describeSelf() selfDoc {
 	d.Can["record"] = ms.self.Can.Has(bridge.Managing) && (ms.session.Proven() || ms.handler.conn.Env.Dev)
 	d.Can["bans"] = ms.checkBanAccess("list bans") == nil
 	d.Can["muteRemote"] = ms.session.Proven()
+	if _, err := ms.authorizeLive(); err == nil {
+		d.Can["live"] = true
+	}
 	if ms.nameFixed {
 		d.Can["rename"] = false
 	}

@@ -53,7 +53,7 @@ func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("ownroom") {
 		o.OtherRooms = bridge.OtherRoomsIfManaging
 	}
-	dialects.Serve(w, r, srv.Env, o, &connHandler{server: srv})
+	dialects.Serve(w, r, srv.Env, o, &connHandler{server: srv, showsStreams: r.URL.Query().Has("live")})
 }
 
 // GuestRights reports whether a guest can join a room by its name, and create one.

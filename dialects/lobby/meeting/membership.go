@@ -241,7 +241,7 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 	case e.P.ID != ms.self.ID || ms.waiting:
 		return nil
 	}
-	was := ms.self
+	was, live := ms.self, ms.describeLive()
 	if ms.self = e.P; (was.Can ^ e.P.Can).Has(bridge.Subscribing) {
 		ms.markChanged(slices.Collect(maps.Values(ms.down.streams))...)
 	}
@@ -252,7 +252,7 @@ func (ms *membership) onChanged(ctx context.Context, e bridge.Changed) error {
 	if was.Name != e.P.Name && e.By != e.P.ID && e.P.Name != ms.chosenName {
 		err = cmp.Or(err, ms.send("renamed", fields{"name": e.P.Name}))
 	}
-	if rule := ms.room.Microphones; rule.Disables(was) != rule.Disables(e.P) {
+	if rule := ms.room.Microphones; rule.Disables(was) != rule.Disables(e.P) || live != ms.describeLive() {
 		err = cmp.Or(err, ms.sendRoom())
 	}
 	return err

@@ -75,6 +75,12 @@ var handlers = map[string]func(*membership, context.Context, request) error{
 	"visit":         (*membership).visit,
 	"startCaptions": (*membership).startCaptions,
 	"record":        (*membership).record,
+	"liveLink":      (*membership).sendWatchLink,
+	"revokeLive":    (*membership).revokeWatchLink,
+	"goLive":        (*membership).goLive,
+	"liveLayout":    (*membership).setLiveLayout,
+	"stopWatchPage": (*membership).stopWatchPage,
+	"stopLive":      (*membership).stopLive,
 	"waits":         (*membership).setWaiting,
 	"dialIn":        (*membership).sendDialIn,
 }
@@ -220,17 +226,24 @@ func (ms *membership) record(ctx context.Context, q request) error {
 		return bridge.Errorf(bridge.NotSupported, "cannot record: recorder.dir is not set").WithReason("refusal.noRecorder")
 	case !ms.session.Proven() && !c.Env.Dev:
 		return bridge.ErrUnproven("use the recorder")
-	case ms.room.Recording:
+	case ms.room.IsRecorded():
 		return bridge.Errorf(bridge.Exists, "the room is already being recorded").WithReason("refusal.alreadyRecording")
 	}
 	room, err := c.Env.Host.Lookup(ctx, ms.session.Room())
 	if err == nil {
-		_, err = c.Env.Recorder.Start(ctx, recording.Request{
-			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: ms.self.EntitledUser(), ByName: ms.self.Name, Starter: ms.self.ID,
-			Client: bridge.Creator{User: ms.self.EntitledUser(), Remote: c.Remote},
-		})
+		req := ms.newRecordingRequest(room.ID)
+		req.Group, req.Key = string(room.Parent), Name
+		_, err = c.Env.Recorder.Start(ctx, req)
 	}
 	return err
+}
+
+// newRecordingRequest returns a request in the client's name.
+func (ms *membership) newRecordingRequest(room bridge.RoomID) recording.Request {
+	user := ms.self.EntitledUser()
+	return recording.Request{
+		Room: room, Dialect: Name, By: user, ByName: ms.self.Name, Starter: ms.self.ID, Client: bridge.Creator{User: user, Remote: ms.handler.conn.Remote},
+	}
 }
 
 // isRecordedElsewhere reports to a moderator whether another room of the meeting is being recorded. A session receives
@@ -243,7 +256,7 @@ func (ms *membership) isRecordedElsewhere(ctx context.Context) bool {
 	defer cancel()
 	isRecorded := func(id bridge.RoomID) bool {
 		room, err := ms.handler.conn.Env.Host.Lookup(ctx, id)
-		return err == nil && room.Recording && id != ms.session.Room()
+		return err == nil && room.IsRecorded() && id != ms.session.Room()
 	}
 	return isRecorded(ms.session.MainRoom()) || slices.ContainsFunc(ms.room.Breakouts.Groups, func(g bridge.Group) bool { return isRecorded(g.Room) })
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/recording"
 	"dragoman/bridge/schedule"
 )
 
@@ -26,6 +27,7 @@ type request struct {
 	Ban     bridge.BanID         `json:"ban"`
 	Seconds int32                `json:"seconds"`
 	Waits   schedule.Waiting     `json:"waits"`
+	Layout  recording.Layout     `json:"layout"`
 
 	Recordings bool `json:"recordings"` // the reply to a moderator's ping reports whether another room is being recorded
 
@@ -227,6 +229,8 @@ type roomDoc struct {
 	Microphones *microphonesDoc `json:"microphones,omitempty"` // nil: enabled
 
 	ScreensLimited bool `json:"screensLimited,omitempty"`
+
+	Live liveDoc `json:"live,omitzero"`
 }
 
 type chatRulesDoc struct {
@@ -248,10 +252,10 @@ func (ms *membership) roomDoc() roomDoc {
 	r := ms.room
 	d := roomDoc{
 		ID: r.ID, Title: cmp.Or(r.Title, string(r.ID)), Locked: r.Locked, WaitingRoom: r.WaitingRoom, Waits: describeWaiting(r), Hands: !r.NoHands,
-		Recording: r.Recording, Consent: cmp.Or(r.Consent, bridge.ConsentNotice), Ends: r.Ends, Groups: []groupDoc{}, Group: ms.group,
+		Recording: ms.showsAsRecorded(), Consent: cmp.Or(r.Consent, bridge.ConsentNotice), Ends: r.Ends, Groups: []groupDoc{}, Group: ms.group,
 		Chat: chatRulesDoc{r.NoChat, r.KeepChat, r.HidesEarlierChat, r.ChatShared, r.NoChat && r.ChatSparesModerators}, Microphones: ms.microphonesDoc(),
 	}
-	d.Meeting = identifyMeeting(r)
+	d.Meeting, d.Live = identifyMeeting(r), ms.describeLive()
 	d.Captions, d.ScreensLimited = ms.captionStateDoc(), r.ScreensLimited
 	if r.Breakouts.IsOpen() {
 		d.GroupsEnd = r.Breakouts.Ends

@@ -25,6 +25,8 @@ export class Consent {
   #group = ""; // the user's breakout room
   #interrupted = false; // the connection was lost during a recording
   #optIn = true; // the room records only participants who consent
+  /** @type {import("./signalling.js").Live | undefined} the public stream, to which an answer applies too */
+  #live;
   /** @type {boolean | undefined} */
   #answer;
 
@@ -47,6 +49,7 @@ export class Consent {
     this.#starting = true;
     try {
       await client.record(true);
+      if (this.#live && !this.#live.included) return; // it would also be the consent to the stream
       await client.consent(true);
       this.#answer = true;
     } finally {
@@ -59,12 +62,14 @@ export class Consent {
    * Applies the server's state. The user may have answered in another tab, or before a reload.
    * @param {string} rule the room's: "ask" or "notice"
    * @param {"yes" | "no"} [answer]
+   * @param {import("./signalling.js").Live} [live]
    */
-  update(rule, answer) {
+  update(rule, answer, live) {
     const shown = this.#describe();
+    this.#live = live;
     this.#optIn = rule === "ask";
     if (answer) this.#answer = answer === "yes";
-    else if (this.#answer) this.#answer = undefined;
+    else if (this.#answer || live?.agreed) this.#answer = undefined;
     else this.#repeatObjection();
     if (this.#running && shown !== this.#describe()) this.#notify();
   }
@@ -122,7 +127,7 @@ export class Consent {
 
   leave() {
     this.#group = "";
-    this.#answer = undefined;
+    this.#answer = this.#live = undefined;
     this.recorded = this.#interrupted = this.#running = false;
     this.show(false);
     hideRecordingFailures();
@@ -140,7 +145,7 @@ export class Consent {
 
   /** A server without a store loses the objection in a restart. */
   #repeatObjection() {
-    if (this.#answer === false && this.#running) this.#session.run((c) => c.consent(false));
+    if (this.#answer === false && (this.#running || this.#live)) this.#session.run((c) => c.consent(false));
   }
 
   /** @param {boolean} yes */
@@ -153,7 +158,15 @@ export class Consent {
     });
   }
 
-  #describe() {
+  /** @param {boolean} yes the answer to the question of livenotice.js */
+  answerStream(yes) {
+    this.#answer = yes;
+    this.#session.run((c) => c.consent(yes));
+  }
+
+  #describe() { return this.#live ? `${this.#describeRecording()} ${text("live.alsoStream")}` : this.#describeRecording(); }
+
+  #describeRecording() {
     if (this.#answer === undefined && this.#optIn) return text("recording.ask");
     return text(this.#answer === false ? "recording.excluded" : "recording.included");
   }

@@ -2,6 +2,7 @@
 
 import { createAddress } from "./account.js";
 import { findAddress, formatLink, showAddress } from "./address.js";
+import { copyText } from "./clipboard.js";
 import { byId, create, dialogById, inputById } from "./elements.js";
 import { lookUpRoom } from "./rooms.js";
 import { text } from "./texts.js";
@@ -54,15 +55,7 @@ export async function showInvitation(visit, client) {
   showWhoWaits(byId("invite-closed").hidden ? client?.room : undefined, !!room.address);
   byId("invite-result").textContent = "";
   byId("dial-in").replaceChildren();
-  byId("invite-copy").onclick = async () => {
-    try {
-      await navigator.clipboard.writeText([link.value, ...details.map((pair) => pair.join(": "))].join("\n"));
-      byId("invite-result").textContent = text("invite.copied");
-    } catch {
-      link.select();
-      byId("invite-result").textContent = text("invite.copyFailed");
-    }
-  };
+  byId("invite-copy").onclick = () => copyText([link.value, ...details.map((pair) => pair.join(": "))].join("\n"), link, byId("invite-result"));
   dialogById("invitation").showModal();
   const dialIn = await client?.dialIn?.();
   if (!dialIn) return;

@@ -56,7 +56,7 @@ export function updateLeaving(client) {
 }
 
 /** @param {import("./types.js").Remaining} remaining */
-function showChoices({ others, waiting, recording, offline }) {
+function showChoices({ others, waiting, recording, streamed, offline }) {
   const persons = offline ? [] : others.filter((m) => !m.noControls), menu = successorMenu();
   const chosen = menu.length > 1 ? menu.value : undefined;
   const options = [...persons.map((m) => [m.id, m.name || text("people.noName")]), ["", text("leave.nobody")]];
@@ -71,6 +71,7 @@ function showChoices({ others, waiting, recording, offline }) {
   byId("leaving-choice").textContent = text(offline ? "leave.offline" : persons.length ? "leave.text" : "leave.noSuccessor");
   byId("leaving-waiting").hidden = !waiting;
   byId("leaving-recording").hidden = !recording && !recordedElsewhere;
+  byId("leaving-stream").hidden = !streamed;
 }
 
 /**

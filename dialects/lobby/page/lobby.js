@@ -27,9 +27,11 @@ import { DistantHands } from "./distanthands.js";
 import { Door } from "./door.js";
 import { coalesce, isPressed, setPressed } from "./elements.js";
 import { Gallery } from "./gallery.js";
+import { GoLive } from "./golive.js";
 import { showInvitation } from "./invitation.js";
 import { confirmLeave, requestLeave, showEnd, updateLeaving } from "./leaving.js";
 import { checkLength, wireLimits } from "./limits.js";
+import { LiveNotice } from "./livenotice.js";
 import { resetTyping } from "./typing.js";
 import { LocalMedia, kinds } from "./localmedia.js";
 import { Moderation } from "./moderation.js";
@@ -75,6 +77,8 @@ controls.onmedia = () => (state === "joined" || state === "waiting") && visit?.a
 const moderation = new Moderation(session);
 const captions = new Captions(session, (on) => visit?.attendance.store({ captions: on }));
 const consent = new Consent(session);
+const liveNotice = new LiveNotice(session, (yes) => consent.answerStream(yes));
+const goLive = new GoLive(session);
 const door = new Door(session);
 const poll = new Polls(session);
 const timer = new TimerBadge(session);
@@ -274,6 +278,7 @@ function showConnected(on) {
 function hideRoomState() {
   captions.reset();
   consent.interrupt();
+  liveNotice.reset();
   breakouts.reset();
   distantHands.hide();
   for (const view of [poll, timer]) view.show(null);
@@ -325,7 +330,8 @@ function entered(c, x) {
 function showRoom(room) {
   moderation.showRoom(room);
   updateLeaving(client);
-  if (room.consent) consent.update(room.consent, room.ownConsent);
+  if (room.consent) consent.update(room.consent, room.ownConsent, room.live);
+  if (room.consent) liveNotice.update(room);
   consent.setGroup(room.group ?? "");
   if (!room.title) return;
   $("room-name").textContent = $("room-name").title = room.title;
@@ -340,7 +346,7 @@ function showRights(c) {
   showChatRules(c);
   updateChatField();
   $("other-clients").hidden = !site.dialects.length || !site.development && !c?.can.kick;
-  for (const view of [poll, timer, distantHands, door, breakouts]) view.update();
+  for (const view of [poll, timer, distantHands, door, breakouts, goLive]) view.update();
   if (c) stage.change({ id: c.id, moderator: !!c.can.kick });
   const chats = able(c).chat;
   offerPanel("chat", chats);

@@ -249,6 +249,7 @@ export class Client extends Emitter {
       waitingRoom: manage && !room.waits, breakouts: manage, end: manage, record: room.recording ? manage : record && this.#recorder, screenAudio: true, idleUplink: true,
       renameGuests: manage, manageChat: manage, microphones: mute, activities: manage, listBans: bans, waits: manage && !!room.waits,
       messageWaiting: this.#self.can.messageWaiting, limitScreens: manage, stopCamera: mute, rename: this.#self.can.rename ?? true,
+      goLive: this.#self.can.live && !room.group, stopLive: manage,
     };
     this.#adoptName(this.#self.name);
     this.emit("can", {});
@@ -350,7 +351,7 @@ export class Client extends Emitter {
     if (this.#state === "reconnecting") return this.#lastRemaining && { ...this.#lastRemaining, offline: true };
     if (this.#state !== "inside") return undefined;
     const others = [...new Map([...this.#elsewhere, ...this.#view.members]).values()].filter((m) => m.id !== this.id);
-    return { others, waiting: this.#knocking.size > 0, recording: !!this.room?.recording, offline: false };
+    return { others, waiting: this.#knocking.size > 0, recording: !!this.room?.recording, streamed: !!this.room?.live, offline: false };
   }
 
   async isRecordedElsewhere() {
@@ -441,6 +442,12 @@ export class Client extends Emitter {
   setWaitingRoom = this.#action("waitingRoom", "on");
   setWaits = this.#action("waits", "waits");
   record = this.#action("record", "on");
+  goLive = this.#action("goLive", "layout");
+  setLiveLayout = this.#action("liveLayout", "layout");
+  stopLive = this.#action("stopLive");
+  stopWatchPage = this.#action("stopWatchPage");
+  revokeLive = this.#action("revokeLive");
+  loadWatchLink = () => this.#signalling.request("liveLink");
   openBreakouts = this.#action("openBreakouts", "groups", "seconds");
   assign = this.#action("assign", "target", "group");
   broadcast = this.#action("broadcast", "text");

@@ -20,7 +20,8 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
  * @typedef {{id: string, title: string, locked: boolean, waitingRoom: boolean, hands: boolean, recording: boolean, consent: string,
  *   ends?: string, groups: {id: string, name: string, open: boolean}[], group?: string, groupsEnd?: string, chat?: ChatRules,
  *   microphones?: {own: boolean, allowed: string[]}, screensLimited?: boolean, waits?: string, meeting?: string,
- *   captions?: import("./captions.js").CaptionState}} Room
+ *   captions?: import("./captions.js").CaptionState, live?: Live}} Room
+ * @typedef {{id: string, included: boolean, agreed: boolean, asks: boolean, watch: boolean, others: boolean, remote: boolean}} Live
  * @typedef {{resumed: boolean, restarted?: boolean, ice: RTCIceServer[], recorder: boolean, self: Self, room: Room, members: Member[], elsewhere: Member[],
  *   knocking: Member[], streams: Stream[], chat: ChatMessage[], cleared?: {group?: string, before: string}[]}} Snapshot
  */
@@ -62,7 +63,7 @@ export class Signalling {
   async open() {
     await serverTexts;
     // Only a node of 0.11.0 reads polls.
-    const socket = this.#socket = /** @type {Socket} */ (await Socket.open(socketURL("lobby/meeting?polls&heartbeat&ownroom"), [], this.#frames));
+    const socket = this.#socket = /** @type {Socket} */ (await Socket.open(socketURL("lobby/meeting?polls&heartbeat&ownroom&live"), [], this.#frames));
     Object.assign(socket, {
       onmessage: (/** @type {{type: string, data: any}} */ m) => this.#receive(m.type, m.data),
       onclose: (/** @type {CloseEvent} */ e) => this.abandon(e.code !== 1006),

@@ -34,13 +34,15 @@
 
 /** @typedef {{tel: string, id: string, password: string}} DialIn */
 
+/** @typedef {{path: string, issued: string, lasting: boolean, layout?: string}} WatchLink only a running stream has a layout */
+
 /** @typedef {{id: string, name?: string, by?: string, at?: string, addressOnly: boolean, forMeeting: boolean}} Ban */
 
 /**
  * @typedef {"kick" | "lock" | "secret" | "admit" | "screen" | "chat" | "whisper" | "hand" | "muteOthers" | "promote"
  *   | "lowerHands" | "waitingRoom" | "record" | "breakouts" | "releaseCamera" | "idleUplink" | "screenAudio" | "ban" | "end" | "rename"
  *   | "renameGuests" | "manageChat" | "activities" | "microphones" | "listBans" | "waits" | "messageWaiting" | "limitScreens"
- *   | "stopCamera" | "muteInOneRequest"} Capability
+ *   | "stopCamera" | "muteInOneRequest" | "goLive" | "stopLive"} Capability
  */
 
 /**
@@ -49,6 +51,7 @@
  * @property {import("./signalling.js").Member[]} others the participants of all rooms of the meeting
  * @property {boolean} waiting the waiting room is not empty
  * @property {boolean} recording in the user's room
+ * @property {boolean} [streamed] likewise
  * @property {boolean} offline the client is reconnecting, so this is the last known state
  */
 
@@ -80,6 +83,12 @@
  * @property {() => Promise<boolean>} [isRecordedElsewhere] whether another room of the meeting is being recorded
  * @property {(on: boolean) => Promise<void>} setWaitingRoom
  * @property {(on: boolean) => Promise<void>} record
+ * @property {(layout: string) => Promise<void>} goLive
+ * @property {(layout: string) => Promise<void>} setLiveLayout
+ * @property {() => Promise<void>} stopLive ends all streams of the room
+ * @property {() => Promise<void>} stopWatchPage
+ * @property {() => Promise<WatchLink>} loadWatchLink
+ * @property {() => Promise<void>} revokeLive
  * @property {() => Promise<void>} startCaptions
  * @property {() => Promise<void>} stopAgents
  * @property {(yes: boolean) => Promise<void>} consent
