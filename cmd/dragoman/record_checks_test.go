@@ -19,10 +19,10 @@ import (
 
 // recordVisit records what visit does at the recorder's address. It returns the transcript's file, the recorder's
 // output and its error.
-func recordVisit(t *testing.T, upstream, dialect string, visit func(at string)) (file, output string, err error) {
+func recordVisit(t *testing.T, upstream, dialect string, visit func(at string), flags ...string) (file, output string, err error) {
 	t.Helper()
 	at, file := vacant.Addr(t), filepath.Join(t.TempDir(), dialect, "meeting.jsonl") // record creates the directory
-	c, log := program(t, "record", "--listen", at, "--upstream", upstream, "--dialect", dialect, "--out", file)
+	c, log := program(t, append([]string{"record", "--listen", at, "--upstream", upstream, "--dialect", dialect, "--out", file}, flags...)...)
 	wait(t, "the recorder", func() bool {
 		conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", at)
 		return err == nil && conn.Close() == nil

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/gorilla/websocket"
 	"github.com/livekit/protocol/livekit"
+	"github.com/twitchtv/twirp"
 	"google.golang.org/protobuf/proto"
 
 	"dragoman/dialects/transcript"
@@ -132,4 +134,31 @@ func TestRecordWarnsOfSecretsItCannotFind(t *testing.T) {
 	contains(t, output, `WARNING: unknown dialect "other"`, "livekit")
 	_, output = recordLiveKit(t, server.URL, "ahoy")
 	contains(t, output, "WARNING", "binary messages")
+}
+
+func TestRecordRedactsStreamKeys(t *testing.T) {
+	const url = "rtmp://live.test/app/planted-key"
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { // a LiveKit server quotes the URL
+		_ = twirp.WriteError(w, twirp.NotFoundError("stream "+url+" not found"))
+	}))
+	defer server.Close()
+	file, output, err := recordVisit(t, server.URL, "livekit", func(at string) {
+		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+		for _, egress := range []livekit.Egress{livekit.NewEgressProtobufClient("http://"+at, client), livekit.NewEgressJSONClient("http://"+at, client)} {
+			_, updated := egress.UpdateStream(t.Context(), &livekit.UpdateStreamRequest{AddOutputUrls: []string{url + "2"}, RemoveOutputUrls: []string{url}})
+			_, started := egress.StartEgress(t.Context(), &livekit.StartEgressRequest{RoomName: "salon", Outputs: []*livekit.Output{
+				{Config: &livekit.Output_Stream{Stream: &livekit.StreamOutput{Urls: []string{url}}}},
+				{Config: &livekit.Output_Segments{Segments: &livekit.SegmentedFileOutput{Output: &livekit.SegmentedFileOutput_S3{
+					S3: &livekit.S3Upload{AccessKey: "planted-access", Secret: "planted-secret"},
+				}}}},
+			}})
+			contains(t, fmt.Sprint(updated), url)
+			contains(t, fmt.Sprint(started), url)
+		}
+	}, "--http-only")
+	data, _ := os.ReadFile(file)
+	if err != nil || strings.Contains(string(data)+output, "planted") {
+		t.Errorf("%v\n%s\n%s", err, output, data)
+	}
+	contains(t, string(data), "UpdateStream", "StartEgress", "not found")
 }

@@ -128,8 +128,8 @@ func TestUnsupportedIsTheSameOnANodeAndInAHARFile(t *testing.T) {
 		t.Errorf("exit code %d\n%s%s\nthe node has:\n%s", code, fromFile, stderr, fromNode)
 	}
 
-	h.call("POST", "/livekit/twirp/livekit.Egress/UpdateLayout", "Bearer "+token, `{}`)
-	contains(t, want(t, exitOK, "unsupported", "--url", n.Admin(), "--dialect", "livekit", "-o", "json"), `"Egress/UpdateLayout"`)
+	h.call("POST", "/livekit/twirp/livekit.Egress/StartWebEgress", "Bearer "+token, `{}`)
+	contains(t, want(t, exitOK, "unsupported", "--url", n.Admin(), "--dialect", "livekit", "-o", "json"), `"Egress/StartWebEgress"`)
 }
 
 func TestUnsupportedInTranscripts(t *testing.T) {

@@ -30,6 +30,8 @@ type stubRecorder struct {
 	all     []recording.Recording
 	plans   map[bridge.RoomID][]byte
 	refusal error // of SetPlan
+
+	cannotStream error
 }
 
 func (s *stubRecorder) Start(_ context.Context, req recording.Request) (recording.Recording, error) {
@@ -225,20 +227,17 @@ func TestEgressRequests(t *testing.T) {
 		accepted := rec.last().ID
 		for _, c := range [][4]string{
 			{"StartWebEgress", file, "unimplemented", "StartWebEgress"},
-			{"UpdateLayout", file, "unimplemented", "UpdateLayout"},
-			{"UpdateStream", file, "unimplemented", "UpdateStream"},
 			{room, `"custom_base_url":"https://app.test",` + file, "unimplemented", "custom_base_url"},
-			{room, `"stream_outputs":[{}],` + file, "unimplemented", "stream_outputs"},
 			{room, `"advanced":{"video_codec":"VP8"},` + file, "unimplemented", "advanced.video_codec"},
 			{room, `"advanced":{"audio_codec":"OPUS"},` + file, "unimplemented", "advanced.audio_codec"},
 			{room, `"audio_only":true,"advanced":{"audio_bitrate":64},` + file, "unimplemented", "advanced.audio_bitrate"},
-			{room, `"segments":{}`, "unimplemented", "segments"},
 			{room, `"file_outputs":[{"gcp":{}}]`, "unimplemented", "file_outputs[0].gcp"},
 			{room, `"file":{"s3":{"bucket":"b","proxy":{}}}`, "unimplemented", "file.s3.proxy"},
 			{track, `"track_id":"$mic","websocket_url":"ws://app.test"`, "unimplemented", "websocket_url"},
 			{"StartEgress", `"template":{},"outputs":[{"images":{}}]`, "unimplemented", "outputs[0].images"},
 			{"StartEgress", `"media":{"video_track_id":"$cam","audio":{"routes":[{"participant_identity":"a"}]}},` + output, "unimplemented", "routes[0]"},
 			{"StartEgress", `"media":{"participant_video":{},"audio":{"routes":[{"track_id":"$mic"}]}},` + output, "invalid_argument", "identity"},
+			{"StartEgress", `"media":{"audio":{"routes":[{"track_id":"$mic","exclude":true}]}},` + output, "unimplemented", "routes[0].exclude"},
 			{"StartEgress", output, "invalid_argument", "template"},
 			{room, `"layout":"grid"`, "invalid_argument", "file_outputs"},
 			{room, `"file_outputs":[{},{}]`, "invalid_argument", "file_outputs"},

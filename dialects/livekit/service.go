@@ -71,9 +71,9 @@ func (s service) CreateRoom(ctx context.Context, q *livekit.CreateRoomRequest) (
 // ensureRoom creates a room unless it exists, and sets its automatic egress.
 func (s service) ensureRoom(ctx context.Context, id bridge.RoomID, c *livekit.RoomConfiguration) error {
 	plan, err := s.server.egress.ParsePlan(c.GetEgress())
-	if err != nil && s.server.env.Recorder == nil && c.GetEgress().GetRoom() == nil { // as a LiveKit server without an egress service
+	if err != nil && s.server.env.Recorder == nil && c.GetEgress().GetRoom() == nil && c.GetEgress().GetRoomEgress() == nil { // as a LiveKit server without an egress service
 		s.server.env.Log.Warn("the egress of CreateRoom was not started", "room", string(id), "err", err)
-	} else if err != nil {
+	} else if err = cmp.Or(err, plan.Authorize(ctx, id)); err != nil {
 		return err
 	}
 	err = s.server.env.Host.Create(ctx, s.server.rooms.WithAccessRules(api.RoomSpec(id, c)))

@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/dialects"
+	"dragoman/dialects/livekit/egress"
 )
 
 // accessToken is a verified LiveKit access token.
@@ -108,7 +109,8 @@ func (tok accessToken) currentGrants(m *member, grant *auth.VideoGrant, federate
 		delete(attributes, attrCluster) // the client may have set this attribute itself; it must not be signed
 	}
 	return auth.NewAccessToken(tok.key.Key, string(tok.key.Secret)).SetIdentity(tok.Identity).SetName(who.name).SetMetadata(who.metadata).
-		SetAttributes(attributes).SetKind(tok.GetParticipantKind()).SetVideoGrant(grant).SetRoomConfig(tok.GetRoomConfiguration()).GetGrants()
+		SetAttributes(attributes).SetKind(tok.GetParticipantKind()).SetVideoGrant(grant).
+		SetRoomConfig(egress.WithoutStreamKeys(tok.GetRoomConfiguration())).GetGrants()
 }
 
 // roleOf maps a token's grants to a room role (PROTOCOL.md 18.1).

@@ -23,7 +23,7 @@ func TestUnimplementedMethodsWithTheGrantsOfTheSDKs(t *testing.T) {
 		"Connector/DisconnectWhatsAppCall Connector/ConnectTwilioCall":                                      creates,
 		"PhoneNumberService/ListPhoneNumbers":                                                               sipAdmin,
 		"CloudAgent/ListAgents":                                                                             {Agent: &auth.AgentGrant{Admin: true}},
-		"Egress/StartWebEgress Egress/UpdateLayout Egress/UpdateStream":                                     {Video: &auth.VideoGrant{RoomRecord: true}},
+		"Egress/StartWebEgress":                                                                             {Video: &auth.VideoGrant{RoomRecord: true}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w, reported := &world{dialecttest.New(t, dialecttest.Options{})}, make(chan string, 10)

@@ -59,7 +59,7 @@ func reportIfUnsupported(c *dialects.Conn, f dialects.Frame) {
 
 // unimplementedMethods are the Twirp methods that refuse every call.
 var unimplementedMethods = []protoreflect.Name{
-	"StartWebEgress", "UpdateLayout", "UpdateStream", "CreateSIPParticipant", "TransferSIPParticipant",
+	"StartWebEgress", "CreateSIPParticipant", "TransferSIPParticipant",
 	"CreateSIPOutboundTrunk", "UpdateSIPOutboundTrunk", "GetSIPOutboundTrunk", "ListSIPOutboundTrunk",
 	"StartSIPSensitiveInput", "StopSIPSensitiveInput", "ListSIPSensitiveInputs",
 }

@@ -5,10 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/livekit/protocol/auth"
 	"github.com/livekit/protocol/livekit"
 	"github.com/twitchtv/twirp"
 	"google.golang.org/protobuf/proto"
@@ -27,32 +28,34 @@ type Plan struct {
 
 // ParsePlan validates the egress of a room configuration. It returns nil if that starts nothing.
 func (s *Service) ParsePlan(e *livekit.RoomEgress) (*Plan, error) {
-	var requests []egressRequest
-	if e.GetRoom() != nil {
-		requests = append(requests, e.GetRoom())
-	}
-	if e.GetParticipant() != nil {
-		requests = append(requests, participantEgress(e.GetParticipant(), "", "sample"))
-	}
-	if e.GetTracks() != nil {
-		requests = append(requests, trackEgress(e.GetTracks(), "", "sample"))
-	}
+	requests := slices.DeleteFunc([]egressRequest{
+		roomEgress(e, ""), participantEgress(e, "", "sample"), trackEgress(e, "", "sample", bridge.Video),
+	}, func(q egressRequest) bool { return q == nil })
 	if len(requests) == 0 {
 		return nil, nil
 	}
 	if s.env.Recorder == nil {
 		return nil, twirp.InvalidArgumentError("egress", "cannot be used, because "+RecordingOff)
 	}
-	if err := cmp.Or(checkEgressFields(&livekit.RoomConfiguration{Egress: e}), s.checkEgressWebhooks(e.GetRoom().GetWebhooks())); err != nil {
+	if err := cmp.Or(checkEgressFields(&livekit.RoomConfiguration{Egress: e}), checkOneFormEach(e)); err != nil {
 		return nil, err
 	}
 	encoded, err := proto.Marshal(e)
 	plan := &Plan{encoded: encoded}
 	for _, q := range requests {
 		sample, invalid := parseEgress(q)
-		plan.samples, err = append(plan.samples, sample), cmp.Or(err, invalid)
+		plan.samples, err = append(plan.samples, sample), cmp.Or(err, s.checkEgressWebhooks(q.GetWebhooks()), invalid)
 	}
 	return plan, err
+}
+
+// Authorize checks the token of a CreateRoom call. The server SDKs send only roomCreate. A participant may have that grant
+// too, and must not choose where a room is streamed. The plan may be nil.
+func (p *Plan) Authorize(ctx context.Context, room bridge.RoomID) error {
+	if p == nil || !slices.ContainsFunc(p.samples, func(s *egressSpec) bool { return s.IsStream() }) {
+		return nil
+	}
+	return api.RequireGrant(ctx, func(g *auth.ClaimGrants) bool { return !g.Video.RoomJoin || canRecordIn(room)(g) })
 }
 
 // SetPlan passes a plan, which may be nil, to the recorder.
@@ -62,8 +65,12 @@ func (s *Service) SetPlan(ctx context.Context, room bridge.RoomID, plan *Plan) e
 	}
 	var samples []recording.Request
 	for _, sample := range plan.samples {
-		sample.Room, sample.Path = room, sample.expandPath(nil)
-		samples = append(samples, sample.Request)
+		sample.Room = room
+		req := sample.expandNames(sample.Request, nil)
+		if err := s.checkOutputs(ctx, req.Outputs); err != nil {
+			return err
+		}
+		samples = append(samples, req)
 	}
 	return s.env.Recorder.SetPlan(ctx, room, api.Name, plan.encoded, samples...)
 }
@@ -127,6 +134,9 @@ func (Hooks) PlanRecordings(plan []byte, c persist.RoomChange) (all []recording.
 	}
 	room, at := string(c.Room.ID), bridge.Snapshot{Room: c.Room, Participants: []bridge.Participant{p}}
 	add := func(key string, q egressRequest) {
+		if q == nil {
+			return
+		}
 		s, err := parseEgress(q)
 		if err != nil { // ParsePlan has refused such a plan
 			return
@@ -136,21 +146,18 @@ func (Hooks) PlanRecordings(plan []byte, c persist.RoomChange) (all []recording.
 			all = append(all, req)
 		}
 	}
-	if q := e.GetRoom(); q != nil {
-		q.RoomName = room
-		add("room", q)
-	}
+	add("room", roomEgress(e, room))
 	pub := publicationOf(c.Event)
 	if pub.ID.IsZero() || p.ID.IsZero() {
 		return all
 	}
 	at.Publications = []bridge.Publication{pub}
-	if auto := e.GetParticipant(); auto != nil && pub.Source == bridge.Camera {
-		add(fmt.Sprint(p.ID, "/", p.Joined.UnixMilli()), participantEgress(auto, room, api.IdentityOf(p)))
+	if pub.Source == bridge.Camera {
+		add(fmt.Sprint(p.ID, "/", p.Joined.UnixMilli()), participantEgress(e, room, api.IdentityOf(p)))
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
-		if sid := api.TrackSID(pub, t); e.GetTracks() != nil && pub.State(t) != bridge.Absent {
-			add(sid, trackEgress(e.GetTracks(), room, sid))
+		if sid := api.TrackSID(pub, t); pub.State(t) != bridge.Absent {
+			add(sid, trackEgress(e, room, sid, t))
 		}
 	}
 	return all
@@ -165,27 +172,4 @@ func publicationOf(e bridge.Event) bridge.Publication {
 		return e.Pub
 	}
 	return bridge.Publication{}
-}
-
-func participantEgress(auto *livekit.AutoParticipantEgress, room, identity string) *livekit.ParticipantEgressRequest {
-	q := &livekit.ParticipantEgressRequest{RoomName: room, Identity: identity, FileOutputs: auto.GetFileOutputs()}
-	switch o := auto.GetOptions().(type) {
-	case *livekit.AutoParticipantEgress_Preset:
-		q.Options = &livekit.ParticipantEgressRequest_Preset{Preset: o.Preset}
-	case *livekit.AutoParticipantEgress_Advanced:
-		q.Options = &livekit.ParticipantEgressRequest_Advanced{Advanced: o.Advanced}
-	}
-	return q
-}
-
-// trackEgress returns the request for one track. The file name always contains the track's sid.
-func trackEgress(auto *livekit.AutoTrackEgress, room, sid string) *livekit.TrackEgressRequest {
-	file := &livekit.DirectFileOutput{Filepath: auto.GetFilepath()}
-	if name := file.Filepath; name != "" && !strings.HasSuffix(name, "/") && !strings.Contains(name, "{track_id}") {
-		file.Filepath = strings.TrimSuffix(name, path.Ext(name)) + "-{track_id}" + path.Ext(name)
-	}
-	if auto.GetS3() != nil {
-		file.Output = &livekit.DirectFileOutput_S3{S3: auto.GetS3()}
-	}
-	return &livekit.TrackEgressRequest{RoomName: room, TrackId: sid, Output: &livekit.TrackEgressRequest_File{File: file}}
 }

@@ -2,6 +2,8 @@ package egress
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 
 	"github.com/livekit/protocol/livekit"
 
@@ -35,32 +37,65 @@ var audioCodecs = map[recording.Format]livekit.AudioCodec{
 	recording.MP4: livekit.AudioCodec_AAC, recording.Ogg: livekit.AudioCodec_OPUS, recording.MP3: livekit.AudioCodec_AC_MP3,
 }
 
-// setEncoding must be called after the format is set. The recorder checks the ranges.
+// LiveKit's default and this server's limit for streams.
+const (
+	streamKeyFrameSeconds = 4
+	maxStreamFrameRate    = 30
+)
+
+// setEncoding must be called after the outputs are set. The recorder checks the ranges.
 func (s *egressSpec) setEncoding(q encodedRequest) error {
-	e, known := presets[q.GetPreset()]
+	preset, known := presets[q.GetPreset()]
 	if !known {
 		return api.ErrUnimplemented("preset")
 	}
-	s.Encoding = e
-	a := q.GetAdvanced()
-	if a == nil {
+	s.Encoding = preset
+	if a := q.GetAdvanced(); a != nil {
+		if err := s.checkAdvanced(a); err != nil {
+			return err
+		}
+		s.Encoding = recording.Encoding{
+			Width: cmp.Or(int(a.GetWidth()), preset.Width), Height: cmp.Or(int(a.GetHeight()), preset.Height), FrameRate: int(a.GetFramerate()),
+			VideoBitrate: int(a.GetVideoBitrate()), KeyFrameSeconds: a.GetKeyFrameInterval(), Profile: h264Profiles[a.GetVideoCodec()],
+			AudioBitrate: int(a.GetAudioBitrate()), SampleRate: int(a.GetAudioFrequency()),
+		}
+	}
+	if !s.IsStream() {
 		return nil
 	}
-	profile, known := h264Profiles[a.GetVideoCodec()]
-	switch {
+	return s.setStreamEncoding(preset)
+}
+
+func (s *egressSpec) checkAdvanced(a *livekit.EncodingOptions) error {
+	_, known := h264Profiles[a.GetVideoCodec()]
+	switch audio := a.GetAudioCodec(); {
 	case !known:
 		return api.ErrUnimplemented("advanced.video_codec other than H.264")
-	case a.GetAudioCodec() != livekit.AudioCodec_DEFAULT_AC && a.GetAudioCodec() != audioCodecs[s.Format]:
+	case s.IsStream() && audio != livekit.AudioCodec_DEFAULT_AC && audio != livekit.AudioCodec_AAC:
+		return api.ErrUnimplemented("advanced.audio_codec other than AAC in a stream or in segments")
+	case hasFile(s.Request) && audio != livekit.AudioCodec_DEFAULT_AC && audio != audioCodecs[s.Format]:
 		return api.ErrUnimplemented("advanced.audio_codec other than " + audioCodecs[s.Format].String() + " in this file type")
 	case cmp.Or(a.GetDepth(), 24) != 24:
 		return api.ErrUnimplemented("advanced.depth other than 24")
 	case s.Format == recording.Ogg && (a.GetAudioBitrate() != 0 || cmp.Or(a.GetAudioFrequency(), 48000) != 48000):
 		return api.ErrUnimplemented("advanced.audio_bitrate or audio_frequency in an OGG file")
 	}
-	s.Encoding = recording.Encoding{
-		Width: cmp.Or(int(a.GetWidth()), e.Width), Height: cmp.Or(int(a.GetHeight()), e.Height), FrameRate: int(a.GetFramerate()),
-		VideoBitrate: int(a.GetVideoBitrate()), KeyFrameSeconds: a.GetKeyFrameInterval(), Profile: profile,
-		AudioBitrate: int(a.GetAudioBitrate()), SampleRate: int(a.GetAudioFrequency()),
+	return nil
+}
+
+// setStreamEncoding fills in LiveKit's defaults, because those of the recorder differ.
+func (s *egressSpec) setStreamEncoding(preset recording.Encoding) error {
+	e := &s.Encoding
+	e.FrameRate, e.VideoBitrate = cmp.Or(e.FrameRate, preset.FrameRate), cmp.Or(e.VideoBitrate, preset.VideoBitrate)
+	if e.FrameRate > maxStreamFrameRate {
+		return api.ErrUnimplemented(fmt.Sprint("a preset or advanced.framerate above ", maxStreamFrameRate, " frames per second in a stream or in segments"))
+	}
+	e.KeyFrameSeconds = cmp.Or(e.KeyFrameSeconds, streamKeyFrameSeconds)
+	for _, o := range s.Outputs {
+		if o.Kind == recording.Segments && e.KeyFrameSeconds > 0 { // each segment starts with a key frame
+			seconds := float64(o.HLS.Seconds)
+			e.KeyFrameSeconds = seconds / math.Ceil(seconds/e.KeyFrameSeconds)
+		}
 	}
 	return nil
 }

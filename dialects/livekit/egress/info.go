@@ -41,8 +41,8 @@ var egressErrorCodes = map[recording.State]int32{
 	recording.LimitReached: http.StatusRequestEntityTooLarge,
 }
 
-// encodeEgressMeta encodes an EgressInfo with a request for recording.Request.Meta. It omits the credentials of S3,
-// the URLs of webhooks, and unknown fields, which might be credentials.
+// encodeEgressMeta encodes an EgressInfo with a request for recording.Request.Meta. It redacts stream keys, and omits
+// the credentials of S3, the URLs of webhooks, and unknown fields, which might be credentials.
 func encodeEgressMeta(info *livekit.EgressInfo) ([]byte, error) {
 	info = proto.CloneOf(info)
 	err := protorange.Range(info.ProtoReflect(), func(v protopath.Values) error {
@@ -54,6 +54,10 @@ func encodeEgressMeta(info *livekit.EgressInfo) ([]byte, error) {
 		switch m := m.Interface().(type) {
 		case *livekit.S3Upload:
 			m.AccessKey, m.Secret, m.SessionToken = "", "", ""
+		case *livekit.StreamOutput:
+			for i, url := range m.GetUrls() {
+				m.Urls[i] = redactURL(url)
+			}
 		case *livekit.WebhookConfig:
 			m.Url = ""
 		}
@@ -89,12 +93,84 @@ func egressInfo(r recording.Recording) *livekit.EgressInfo {
 	for _, l := range r.Losses {
 		i.Details = strings.TrimPrefix(i.Details+"; "+describeLoss(l), "; ")
 	}
+	for _, o := range r.Outputs { // SegmentsInfo has no field for an error
+		if o.Kind == recording.Segments && o.State == bridge.OutputFailed && r.State != recording.Failed {
+			i.Details = strings.TrimPrefix(i.Details+"; the segments have failed: "+o.Reason, "; ")
+		}
+	}
+	addResults(i, r)
+	return i
+}
+
+// addResults adds a result for each output. As on a LiveKit server, the deprecated field is set if all are of one kind.
+func addResults(i *livekit.EgressInfo, r recording.Recording) {
+	for _, o := range r.Outputs {
+		if o.Kind == recording.RTMP {
+			i.StreamResults = append(i.StreamResults, streamInfo(r, o))
+		} else if o.Kind == recording.Segments {
+			i.SegmentResults = append(i.SegmentResults, segmentsInfo(r, o))
+		}
+	}
+	if hasFile(r.Request) {
+		i.FileResults = []*livekit.FileInfo{fileInfo(r)}
+	}
+	switch len(i.FileResults) + len(i.StreamResults) + len(i.SegmentResults) {
+	case len(i.FileResults):
+		i.Result = &livekit.EgressInfo_File{File: firstOf(i.FileResults)}
+	case len(i.StreamResults):
+		i.Result = &livekit.EgressInfo_Stream{Stream: &livekit.StreamInfoList{Info: i.StreamResults}} //nolint:staticcheck // old applications read it
+	case len(i.SegmentResults):
+		i.Result = &livekit.EgressInfo_Segments{Segments: i.SegmentResults[0]}
+	}
+}
+
+func fileInfo(r recording.Recording) *livekit.FileInfo {
 	file := &livekit.FileInfo{Filename: r.Path, StartedAt: api.UnixNano(r.Started), EndedAt: api.UnixNano(r.Ended), Duration: int64(r.Duration)}
 	if (r.State == recording.Complete || r.State == recording.LimitReached) && len(r.Files) > 0 {
 		file.Location, file.Size = r.Location, r.Files[0].Size
 	}
-	i.FileResults, i.Result = []*livekit.FileInfo{file}, &livekit.EgressInfo_File{File: file}
+	return file
+}
+
+func streamInfo(r recording.Recording, o recording.Output) *livekit.StreamInfo {
+	o = settleOutput(r, o)
+	i := &livekit.StreamInfo{
+		Url: cmp.Or(o.Label, o.Address), StartedAt: api.UnixNano(o.Started), Retries: uint32(o.Retries), LastRetryAt: api.UnixNano(o.LastRetry),
+	}
+	if o.State.Running() {
+		return i
+	}
+	i.Status, i.EndedAt = livekit.StreamInfo_FINISHED, api.UnixNano(o.Ended)
+	i.StartedAt = cmp.Or(i.StartedAt, i.EndedAt)
+	i.Duration = i.EndedAt - i.StartedAt
+	if o.State == bridge.OutputFailed {
+		i.Status, i.Error = livekit.StreamInfo_FAILED, o.Reason
+	}
 	return i
+}
+
+func segmentsInfo(r recording.Recording, o recording.Output) *livekit.SegmentsInfo {
+	o = settleOutput(r, o)
+	i := &livekit.SegmentsInfo{
+		PlaylistName: o.HLS.Playlist, LivePlaylistName: o.HLS.LivePlaylist, SegmentCount: int64(o.SegmentCount), Size: o.Size,
+		StartedAt: api.UnixNano(o.Started), EndedAt: api.UnixNano(o.Ended),
+		PlaylistLocation: o.PlaylistLocation, LivePlaylistLocation: o.LivePlaylistLocation,
+	}
+	if i.StartedAt != 0 && i.EndedAt != 0 {
+		i.Duration = i.EndedAt - i.StartedAt
+	}
+	return i
+}
+
+// settleOutput ends an output that is still stored as running after its egress has finished, as after a failed start.
+func settleOutput(r recording.Recording, o recording.Output) recording.Output {
+	if r.State.Finished() && o.State.Running() {
+		o.State, o.Ended = bridge.OutputFinished, cmp.Or(r.Ended, r.Updated)
+		if r.State == recording.Failed {
+			o.State, o.Reason = bridge.OutputFailed, r.Reason
+		}
+	}
+	return o
 }
 
 func describeLoss(l recording.Loss) string {
@@ -118,7 +194,7 @@ func (Hooks) RenderRecordingWebhook(r recording.Recording) []persist.WebhookMess
 		kind = "egress_ended"
 	}
 	body, err := protojson.Marshal(&livekit.WebhookEvent{
-		Event: kind, EgressInfo: info, CreatedAt: r.Updated.Unix(), Id: api.DeriveSID("EV_", info.GetEgressId(), string(r.State)),
+		Event: kind, EgressInfo: info, CreatedAt: r.Updated.Unix(), Id: api.DeriveSID("EV_", info.GetEgressId(), describeProgress(r)),
 	})
 	if err != nil { // fails only for invalid UTF-8, which a stored recording cannot contain
 		return nil
@@ -128,6 +204,18 @@ func (Hooks) RenderRecordingWebhook(r recording.Recording) []persist.WebhookMess
 		message.Users = []bridge.UserID{bridge.UserID("livekit:" + identity)}
 	}
 	return []persist.WebhookMessage{message}
+}
+
+// describeProgress returns a text that differs between the events of an egress. An active stream has one for each change
+// of its outputs.
+func describeProgress(r recording.Recording) string {
+	parts := []string{string(r.State)}
+	if r.State == recording.Active {
+		for _, o := range r.Outputs {
+			parts = append(parts, fmt.Sprintf("%s %s %d %d", o.ID, o.State, o.Retries, api.UnixNano(o.Started)))
+		}
+	}
+	return strings.Join(parts, ",")
 }
 
 // checkEgressWebhooks accepts the additional receivers of a request if they are configured, and thus get its events

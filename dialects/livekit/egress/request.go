@@ -26,7 +26,7 @@ type egressRequest interface {
 
 // egressSpec is an egress request in one form for all methods. Its subject is not resolved yet.
 type egressSpec struct {
-	recording.Request // Path is the template
+	recording.Request // Path and the names of segments are templates
 
 	identity   string    // for the scope Participant
 	trackSIDs  [2]string // for the scope Tracks, by bridge.Track
@@ -38,7 +38,7 @@ type egressSpec struct {
 // all fields with credentials other than those that encodeEgressMeta removes.
 var unsupportedEgressFields = []protoreflect.Name{
 	"audio_quality", "video_quality", "web", "custom_base_url", "audio_mixing", "prefer_screen_share", "participant_kind", "channel",
-	"websocket_url", "stream", "stream_outputs", "segments", "segment_outputs", "images", "image_outputs",
+	"track_name", "exclude", "capture_data", "websocket_url", "destinations", "add_destinations", "images", "image_outputs",
 	"gcp", "azure", "aliOSS", "proxy", "assume_role_arn", "assume_role_external_id", "metadata", "tagging", "content_disposition",
 }
 
@@ -62,20 +62,19 @@ func parseEgress(q egressRequest) (*egressSpec, error) {
 	switch q := q.(type) {
 	case *livekit.RoomCompositeEgressRequest:
 		info.Request = &livekit.EgressInfo_RoomComposite{RoomComposite: q}
-		err = cmp.Or(s.setRoom(q), s.setEncodedFile(q.GetFileOutputs(), q.GetFile())) //nolint:staticcheck // old applications set this field
+		err = cmp.Or(s.setRoom(q), s.setOutputLists(q))
 	case *livekit.ParticipantEgressRequest:
 		info.Request = &livekit.EgressInfo_Participant{Participant: q}
-		err = cmp.Or(s.setParticipant(q.GetIdentity(), q.GetScreenShare()), s.setEncodedFile(q.GetFileOutputs(), nil))
+		err = cmp.Or(s.setParticipant(q.GetIdentity(), q.GetScreenShare()), s.setOutputLists(q))
 	case *livekit.TrackCompositeEgressRequest:
 		info.Request = &livekit.EgressInfo_TrackComposite{TrackComposite: q}
-		err = cmp.Or(s.setTracks(q.GetAudioTrackId(), q.GetVideoTrackId()),
-			s.setEncodedFile(q.GetFileOutputs(), q.GetFile())) //nolint:staticcheck // old applications set this field
+		err = cmp.Or(s.setTracks(q.GetAudioTrackId(), q.GetVideoTrackId()), s.setOutputLists(q))
 	case *livekit.TrackEgressRequest:
 		info.Request = &livekit.EgressInfo_Track{Track: q}
 		err = s.setNativeTrack(q)
 	case *livekit.StartEgressRequest:
 		info.Request = &livekit.EgressInfo_Egress{Egress: q}
-		err = cmp.Or(s.setSource(q), s.setOutput(q))
+		err = cmp.Or(s.setSource(q), s.setUnifiedOutputs(q))
 	}
 	if encoded, ok := q.(encodedRequest); ok && err == nil {
 		err = s.setEncoding(encoded)
@@ -95,17 +94,21 @@ type roomSource interface {
 	GetVideoOnly() bool
 }
 
-func (s *egressSpec) setRoom(q roomSource) error {
+func (s *egressSpec) setRoom(q roomSource) (err error) {
 	s.Scope, s.AudioOnly, s.VideoOnly = recording.Room, q.GetAudioOnly(), q.GetVideoOnly()
-	s.Layout = recording.Layout(strings.TrimSuffix(strings.TrimSuffix(q.GetLayout(), "-dark"), "-light"))
-	s.Light = strings.HasSuffix(q.GetLayout(), "-light")
-	if !slices.Contains([]recording.Layout{"", recording.Grid, recording.Speaker, recording.SingleSpeaker}, s.Layout) {
-		return twirp.InvalidArgumentError("layout", "must be grid, speaker or single-speaker, optionally with -dark or -light")
-	}
 	if s.AudioOnly && s.VideoOnly {
 		return twirp.InvalidArgumentError("video_only", "cannot be combined with audio_only")
 	}
-	return nil
+	s.Layout, s.Light, err = parseLayout(q.GetLayout())
+	return err
+}
+
+func parseLayout(name string) (layout recording.Layout, light bool, err error) {
+	layout = recording.Layout(strings.TrimSuffix(strings.TrimSuffix(name, "-dark"), "-light"))
+	if !slices.Contains([]recording.Layout{"", recording.Grid, recording.Speaker, recording.SingleSpeaker}, layout) {
+		return "", false, twirp.InvalidArgumentError("layout", "must be grid, speaker or single-speaker, optionally with -dark or -light")
+	}
+	return layout, strings.HasSuffix(name, "-light"), nil
 }
 
 func (s *egressSpec) setParticipant(identity string, screen bool) error {

@@ -85,13 +85,13 @@ func (s *Service) start(ctx context.Context, q egressRequest) (*livekit.EgressIn
 		return nil, api.TwirpError(err)
 	}
 	var req recording.Request
-	err = s.rooms.AsModerator(ctx, room, func(x *bridge.Session) (err error) {
-		if !s.rooms.AdmitsTokens(x.At.Room) {
-			return twirp.FailedPrecondition.Error("cannot start an egress: a client without a credential has created this room; see dialects.livekit.open_rooms")
-		}
-		req, err = spec.resolve(x.At, time.Now())
+	err = s.inRoom(ctx, room, func(at bridge.Snapshot) (err error) {
+		req, err = spec.resolve(at, time.Now())
 		return err
 	})
+	if err == nil {
+		err = s.checkOutputs(ctx, req.Outputs)
+	}
 	if err != nil {
 		return nil, api.TwirpError(err)
 	}
@@ -100,6 +100,16 @@ func (s *Service) start(ctx context.Context, q egressRequest) (*livekit.EgressIn
 		return nil, api.TwirpError(err)
 	}
 	return egressInfo(r), nil
+}
+
+// inRoom calls f with the state of a room, if applications may record that room.
+func (s *Service) inRoom(ctx context.Context, room bridge.RoomID, f func(bridge.Snapshot) error) error {
+	return s.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
+		if !s.rooms.AdmitsTokens(x.At.Room) {
+			return twirp.FailedPrecondition.Error("cannot start an egress: a client without a credential has created this room; see dialects.livekit.open_rooms")
+		}
+		return f(x.At)
+	})
 }
 
 // StopEgress implements livekit.Egress.
@@ -182,22 +192,8 @@ func (s *Service) ListEgress(ctx context.Context, q *livekit.ListEgressRequest) 
 
 // StartWebEgress implements livekit.Egress.
 func (*Service) StartWebEgress(ctx context.Context, _ *livekit.WebEgressRequest) (*livekit.EgressInfo, error) {
-	return nil, refuseEgressMethod(ctx, "StartWebEgress")
-}
-
-// UpdateLayout implements livekit.Egress.
-func (*Service) UpdateLayout(ctx context.Context, _ *livekit.UpdateLayoutRequest) (*livekit.EgressInfo, error) {
-	return nil, refuseEgressMethod(ctx, "UpdateLayout")
-}
-
-// UpdateStream implements livekit.Egress.
-func (*Service) UpdateStream(ctx context.Context, _ *livekit.UpdateStreamRequest) (*livekit.EgressInfo, error) {
-	return nil, refuseEgressMethod(ctx, "UpdateStream")
-}
-
-func refuseEgressMethod(ctx context.Context, name string) error {
 	if err := api.RequireGrant(ctx, canRecord); err != nil {
-		return err
+		return nil, err
 	}
-	return api.ErrUnimplemented(name)
+	return nil, api.ErrUnimplemented("StartWebEgress")
 }

@@ -150,7 +150,8 @@ func livekit() *Dialect {
 			Plain:   "addTrack.name addTrackRequests.name trackName.name",
 			Passing: "iceServers sifTrailer",
 			// join_request may contain SDP. The other keys belong to egress and ingress, whose URLs contain stream keys.
-			Secret: "join_request url urls accountKey account_key streamKey stream_key signingKey signing_key",
+			Secret: "join_request url urls accountKey account_key streamKey stream_key signingKey signing_key " +
+				"addOutputUrls add_output_urls removeOutputUrls remove_output_urls websocketUrl websocket_url",
 		}),
 		effects: effects{
 			hangUps:    "leave",
