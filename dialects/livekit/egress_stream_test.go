@@ -172,17 +172,15 @@ func TestEgressStreamEncoding(t *testing.T) {
 	withRecorder(t, func(t *testing.T, w *world, rec *stubRecorder) {
 		w.join("ann")
 		for members, want := range map[string]string{
-			`"stream":` + streamOutput:                                   "1280x720 30 3000 4",
-			`"preset":"PORTRAIT_H264_1080P_30","stream":` + streamOutput: "1080x1920 30 4500 4",
-			`"advanced":{"width":640,"height":360},"segments":{}`:        "640x360 30 3000 4",
-			`"segments":{"segment_duration":6}`:                          "1280x720 30 3000 3",
-			`"segments":{"segment_duration":1}`:                          "1280x720 30 3000 1",
-			`"advanced":{"framerate":15,"video_bitrate":900,"key_frame_interval":2,"audio_codec":"AAC"},"segments":{}`: "1280x720 15 900 2",
+			`"stream":` + streamOutput:                                   "1280x720 30 3000 4 main",
+			`"preset":"PORTRAIT_H264_1080P_30","stream":` + streamOutput: "1080x1920 30 4500 4 main",
+			`"advanced":{"width":640,"height":360},"segments":{}`:        "640x360 30 3000 4 main",
+			`"advanced":{"framerate":15,"video_bitrate":900,"key_frame_interval":2,"video_codec":"H264_HIGH"},"segments":{}`: "1280x720 15 900 2 high",
 		} {
 			if _, err := w.egress().call(roomComposite, members); err != nil {
 				t.Fatal(err)
 			}
-			if e := rec.last().Encoding; fmt.Sprintf("%dx%d %d %d %v", e.Width, e.Height, e.FrameRate, e.VideoBitrate, e.KeyFrameSeconds) != want {
+			if e := rec.last().Encoding; fmt.Sprintf("%dx%d %d %d %v %s", e.Width, e.Height, e.FrameRate, e.VideoBitrate, e.KeyFrameSeconds, e.Profile) != want {
 				t.Errorf("%s: got %+v, want %s", members, e, want)
 			}
 		}

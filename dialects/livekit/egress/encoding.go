@@ -3,7 +3,6 @@ package egress
 import (
 	"cmp"
 	"fmt"
-	"math"
 
 	"github.com/livekit/protocol/livekit"
 
@@ -37,9 +36,10 @@ var audioCodecs = map[recording.Format]livekit.AudioCodec{
 	recording.MP4: livekit.AudioCodec_AAC, recording.Ogg: livekit.AudioCodec_OPUS, recording.MP3: livekit.AudioCodec_AC_MP3,
 }
 
-// LiveKit's default and this server's limit for streams.
+// LiveKit's defaults and this server's limit for streams.
 const (
 	streamKeyFrameSeconds = 4
+	streamAudioBitrate    = 128 // kbit/s
 	maxStreamFrameRate    = 30
 )
 
@@ -73,7 +73,7 @@ func (s *egressSpec) checkAdvanced(a *livekit.EncodingOptions) error {
 		return api.ErrUnimplemented("advanced.video_codec other than H.264")
 	case s.IsStream() && audio != livekit.AudioCodec_DEFAULT_AC && audio != livekit.AudioCodec_AAC:
 		return api.ErrUnimplemented("advanced.audio_codec other than AAC in a stream or in segments")
-	case hasFile(s.Request) && audio != livekit.AudioCodec_DEFAULT_AC && audio != audioCodecs[s.Format]:
+	case s.HasFile() && audio != livekit.AudioCodec_DEFAULT_AC && audio != audioCodecs[s.Format]:
 		return api.ErrUnimplemented("advanced.audio_codec other than " + audioCodecs[s.Format].String() + " in this file type")
 	case cmp.Or(a.GetDepth(), 24) != 24:
 		return api.ErrUnimplemented("advanced.depth other than 24")
@@ -90,12 +90,7 @@ func (s *egressSpec) setStreamEncoding(preset recording.Encoding) error {
 	if e.FrameRate > maxStreamFrameRate {
 		return api.ErrUnimplemented(fmt.Sprint("a preset or advanced.framerate above ", maxStreamFrameRate, " frames per second in a stream or in segments"))
 	}
-	e.KeyFrameSeconds = cmp.Or(e.KeyFrameSeconds, streamKeyFrameSeconds)
-	for _, o := range s.Outputs {
-		if o.Kind == recording.Segments && e.KeyFrameSeconds > 0 { // each segment starts with a key frame
-			seconds := float64(o.HLS.Seconds)
-			e.KeyFrameSeconds = seconds / math.Ceil(seconds/e.KeyFrameSeconds)
-		}
-	}
+	e.KeyFrameSeconds = cmp.Or(e.KeyFrameSeconds, streamKeyFrameSeconds) // a segment requests its own key frame
+	e.Profile, e.AudioBitrate = cmp.Or(e.Profile, "main"), cmp.Or(e.AudioBitrate, streamAudioBitrate)
 	return nil
 }

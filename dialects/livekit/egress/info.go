@@ -111,7 +111,7 @@ func addResults(i *livekit.EgressInfo, r recording.Recording) {
 			i.SegmentResults = append(i.SegmentResults, segmentsInfo(r, o))
 		}
 	}
-	if hasFile(r.Request) {
+	if r.HasFile() {
 		i.FileResults = []*livekit.FileInfo{fileInfo(r)}
 	}
 	switch len(i.FileResults) + len(i.StreamResults) + len(i.SegmentResults) {

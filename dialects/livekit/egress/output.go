@@ -169,7 +169,7 @@ func (s *egressSpec) expandNames(req recording.Request, values map[string]string
 		pairs = append(pairs, placeholder, toPathElement(value))
 	}
 	expand := strings.NewReplacer(pairs...).Replace
-	if hasFile(req) && lacksName(req.Path) {
+	if req.HasFile() && lacksName(req.Path) {
 		req.Path += s.defaultName() // the recorder adds the extension
 	}
 	req.Path, req.Outputs = expand(req.Path), slices.Clone(req.Outputs)
@@ -184,8 +184,6 @@ func (s *egressSpec) defaultName() string { return s.namedAfter + "-{time}" }
 
 // lacksName reports whether a template is empty or has only a directory.
 func lacksName(template string) bool { return template == "" || strings.HasSuffix(template, "/") }
-
-func hasFile(req recording.Request) bool { return req.WithFile || !req.IsStream() }
 
 // addTrackValues adds the placeholders of a track.
 func addTrackValues(values map[string]string, at bridge.Snapshot, pub bridge.Publication, t bridge.Track) {
