@@ -221,6 +221,7 @@ postgresql: # the server's programs are not on PATH in Debian
 nginx: # Debian installs it in /usr/sbin
 	@[ -x /usr/sbin/nginx ] || command -v nginx >/dev/null 2>&1 || $(call install,nginx)
 	@[ -f /usr/lib/nginx/modules/ngx_stream_module.so ] || $(call install,libnginx-mod-stream)
+	@[ -f /usr/lib/nginx/modules/ngx_rtmp_module.so ] || $(call install,libnginx-mod-rtmp)
 
 haproxy:
 	@[ -x /usr/sbin/haproxy ] || command -v haproxy >/dev/null 2>&1 || $(call install,haproxy)
@@ -276,7 +277,7 @@ ffmpeg-whip: # an FFmpeg that publishes by WHIP, which needs version 8 or later;
 	  micromamba create -q -y -p $(CURDIR)/bin/ffmpeg --override-channels -c conda-forge ffmpeg=$(FFMPEG_WHIP); }
 
 MEDIAMTX := 1.17.1
-mediamtx: # a WHEP player; Debian has no package
+mediamtx: # a WHEP player and an RTMP server; Debian has no package
 	@command -v mediamtx >/dev/null 2>&1 || [ -x bin/mediamtx/bin/mediamtx ] || { \
 	  command -v micromamba >/dev/null 2>&1 || { \
 	    echo "mediamtx is missing: install micromamba (https://mamba.readthedocs.io), or put mediamtx $(MEDIAMTX) on the PATH"; exit 1; }; \

@@ -20,6 +20,8 @@ func TestImports(t *testing.T) {
 		"scene":                        {"dragoman/bridge", "dragoman/media/scene/label"},
 		"ffmpeg":                       {"golang.org/x/sys/"},
 		"live":                         {"dragoman/bridge", "dragoman/media", "github.com/bluenviron/mediacommon/"},
+		"live/output":                  {"dragoman/bridge", "dragoman/media/live", "github.com/bluenviron/"},
+		"live/output/outputtest":       {"dragoman/e2e/memnet", "dragoman/media/live", "github.com/bluenviron/"},
 		"scene/label":                  {"github.com/go-text/typesetting/", "golang.org/x/"},
 		"internal/plain":               {"dragoman/bridge", "dragoman/media/forward", "dragoman/media/internal/oneway", "dragoman/media/mix", "dragoman/media/port", "dragoman/media/sdp", "dragoman/media/srtp", "github.com/pion/rtcp"},
 		"internal/retime":              {},

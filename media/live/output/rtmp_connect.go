@@ -37,7 +37,7 @@ func connect(ctx context.Context, cfg RTMPConfig) (*rtmpConn, error) {
 		}
 		_ = socket.Close()
 		if ctx.Err() != nil {
-			return nil, bridge.Errorf(bridge.Unavailable, "%s did not respond within %v", d.host, connectTimeout)
+			return nil, bridge.Errorf(bridge.Unavailable, "%s did not respond within %v; check the port, and whether it needs rtmp:// or rtmps://", d.host, connectTimeout)
 		}
 		challenge, ok := errors.AsType[authChallenge](err)
 		if !ok {

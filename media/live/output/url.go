@@ -26,18 +26,6 @@ type Destination struct {
 	user, password bridge.Secret
 }
 
-// JoinURL returns the URL for a server's URL and a stream key, which streaming platforms show separately.
-func JoinURL(server string, key bridge.Secret) bridge.Secret {
-	server, name := strings.TrimRight(strings.TrimSpace(server), "/"), strings.TrimSpace(string(key))
-	switch path, _, _ := strings.Cut(name, "?"); {
-	case name == "":
-		return bridge.Secret(server)
-	case strings.Contains(path, "/") && strings.Count(server, "/") > 2:
-		return bridge.Secret(server + "//" + name)
-	}
-	return bridge.Secret(server + "/" + name)
-}
-
 // ParseURL parses rtmp[s]://[USER:PASSWORD@]HOST[:PORT]/APPLICATION[/KEY]. The key is sent as it is written, also with
 // "?", "#" or "%". The errors are BadRequest, and quote no part of the URL.
 func ParseURL(secret bridge.Secret) (Destination, error) {
