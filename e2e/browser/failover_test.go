@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -21,6 +22,9 @@ import (
 
 // asNode is the environment variable that makes the test binary run as a node, so that a test can kill it.
 const asNode = "DRAGOMAN_E2E_NODE"
+
+// streamingNode is the environment variable that gives such a node a data directory, and lets it stream.
+const streamingNode = "DRAGOMAN_E2E_STREAMING"
 
 // The API key of a federating node, for which the development secret is too short.
 const peerKey, peerSecret = "peer", "a secret of two Dragomans in a test"
@@ -44,6 +48,9 @@ func runNode() error {
 	c := config.Development()
 	c.HTTP.Listen, c.Admin.Listen, c.Media.UDP, c.Media.TCP = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
 	configureFailover(&c)
+	if dir := os.Getenv(streamingNode); dir != "" {
+		c.DataDir, c.Recorder.Dir, c.Recorder.Streaming, c.Load.Cores = dir, filepath.Join(dir, "recordings"), true, -1
+	}
 	s, err := server.New(c, server.Options{Log: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	if err != nil {
 		return err
@@ -67,18 +74,25 @@ type failover struct {
 	clients []net.Conn
 }
 
+// startNodeProcess runs runNode in a child process with additional environment variables, and returns its HTTP address.
+func startNodeProcess(t *testing.T, env ...string) (process *exec.Cmd, address string) {
+	t.Helper()
+	process = exec.CommandContext(t.Context(), os.Args[0])
+	process.Env, process.Stderr = append(append(os.Environ(), asNode+"=1"), env...), t.Output()
+	_, err := process.StdinPipe()
+	check(t, err)
+	out, err := process.StdoutPipe()
+	check(t, err, process.Start())
+	t.Cleanup(func() { process.Wait() })
+	_, err = fmt.Fscanln(out, &address)
+	check(t, err)
+	return process, address
+}
+
 func startFailover(t *testing.T) *failover {
 	t.Helper()
-	first, spare := exec.CommandContext(t.Context(), os.Args[0]), node.Start(t, node.Options{Config: configureFailover})
-	first.Env, first.Stderr = append(os.Environ(), asNode+"=1"), t.Output()
-	_, err := first.StdinPipe()
-	check(t, err)
-	out, err := first.StdoutPipe()
-	check(t, err, first.Start())
-	t.Cleanup(func() { first.Wait() })
-	var target string
-	_, err = fmt.Fscanln(out, &target)
-	check(t, err)
+	spare := node.Start(t, node.Options{Config: configureFailover})
+	first, target := startNodeProcess(t)
 	f := startBalancer(t, target)
 	f.first, f.spare = first, spare
 	return f

@@ -38,6 +38,16 @@ type site struct {
 // startSite starts a site. An unlisted room is on neither the dashboard nor the list in which k3k finds invite codes.
 func startSite(t *testing.T, unlisted bool, only ...config.Dialect) site {
 	t.Helper()
+	return startSiteWith(t, func(c *config.Config) {
+		if c.Rooms[0].Unlisted = unlisted; only != nil {
+			c.Dialects = only
+		}
+	}, func(*testing.T, string) []string { return nil })
+}
+
+// startSiteWith is startSite with changes to the node's configuration, and with edits for startNginx.
+func startSiteWith(t *testing.T, change func(*config.Config), edits func(t *testing.T, upstream string) []string) site {
+	t.Helper()
 	https := vacant.Addr(t)
 	s := site{url: "https://" + https, adminKey: rand.Text() + rand.Text(), recordings: t.TempDir()}
 	listen, adminListen, data := vacant.Addr(t), vacant.Addr(t), t.TempDir()
@@ -48,20 +58,18 @@ func startSite(t *testing.T, unlisted bool, only ...config.Dialect) site {
 		c.HTTP.PublicURL, c.HTTP.TrustedProxies = s.url, []string{"127.0.0.1"}
 		c.DataDir, c.Recorder.Dir, c.Drain.Timeout = data, s.recordings, time.Millisecond
 		c.Admin.Keys = []config.AdminKey{{Name: "test", Key: bridge.Secret(s.adminKey)}}
-		if only != nil {
-			c.Dialects = only
-		}
 		c.Lobby.PrivacyPolicy = "https://example.org/privacy"
 		c.Lobby.Title, c.SIP.Number = "City Library", "+49301234000"
 		c.Rooms = []config.Room{{
 			Name: "board", Secrets: config.Secrets{Speaker: "unknown to guests", Listener: "unknown to guests"},
-			Settings: bridge.Settings{Title: "Board meeting", WaitingRoom: true, Unlisted: unlisted, Consent: bridge.ConsentAsk, KeepChat: 10},
+			Settings: bridge.Settings{Title: "Board meeting", WaitingRoom: true, Consent: bridge.ConsentAsk, KeepChat: 10},
 		}}
+		change(c)
 	}}
 	s.Node = node.Start(t, s.options)
 	s.operator = node.Operator(s.Admin())
 	s.operator.Key = bridge.Secret(s.adminKey)
-	startNginx(t, https, s.Ports().HTTP)
+	startNginx(t, https, s.Ports().HTTP, edits(t, s.Ports().HTTP)...)
 	return s
 }
 
@@ -77,7 +85,7 @@ func startNginx(t *testing.T, https, upstream string, edits ...string) {
 	).Replace(sample)
 	sample = strings.NewReplacer(edits...).Replace(sample)
 	file := filepath.Join(dir, "nginx.conf")
-	check(t, os.WriteFile(file, fmt.Appendf(nil, `daemon off; master_process off; pid %[1]s/pid; error_log stderr crit; events {}
+	check(t, os.WriteFile(file, fmt.Appendf(nil, `daemon off; master_process off; pid %[1]s/pid; error_log stderr crit; events { worker_connections 4096; }
 		http { access_log off; client_body_temp_path %[1]s/b; proxy_temp_path %[1]s/p; fastcgi_temp_path %[1]s/f;
 		uwsgi_temp_path %[1]s/u; scgi_temp_path %[1]s/s;
 		%[2]s }`, dir, sample), 0o600))
