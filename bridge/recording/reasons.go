@@ -24,6 +24,7 @@ const (
 	ReasonUnannounced = "the room no longer shows that it is being recorded"
 	ReasonSubjectLeft = "the recorded participant or track has left"
 	ReasonEnded       = "the meeting has ended"
+	ReasonPicture     = "the server could not encode the stream"
 
 	ReasonMediaMissing = "some audio or video is missing" // see Recording.Losses
 )
@@ -44,6 +45,7 @@ var reasonKinds = map[string]bridge.NoticeKind{
 	ReasonUnannounced: "notice.reason.unannounced",
 	ReasonSubjectLeft: "notice.reason.subjectLeft",
 	ReasonEnded:       "notice.reason.ended",
+	ReasonPicture:     "notice.reason.picture",
 
 	ReasonMediaMissing: "notice.reason.mediaMissing",
 }

@@ -61,6 +61,8 @@ type Entry struct {
 	Epoch    int                    `json:"epoch,omitempty"`  // how often another process has continued the capture
 	Remnants []Remnant              `json:"remnants,omitempty"`
 
+	SegmentVolumes []string `json:"segment_volumes,omitempty"` // those that have files of a Segments output
+
 	EndReason string    `json:"end_reason,omitempty"` // the part of Reason that says why the capture ended
 	Warnings  []string  `json:"warnings,omitempty"`   // of the composition
 	Omitted   []Loss    `json:"omitted,omitempty"`    // the video that the composition could not read

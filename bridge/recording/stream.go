@@ -83,8 +83,19 @@ type HLS struct {
 	Seconds         int    `json:"seconds,omitempty"`          // of a segment; 0: 4
 	FMP4            bool   `json:"fmp4,omitempty"`             // fragmented MP4 instead of MPEG-TS
 	// S3 replaces the operator's storage. It is stored encrypted, and is nil in a Recording.
-	S3 *S3 `json:"-"`
+	S3    *S3   `json:"-"`
+	Place Place `json:"place,omitempty"` // set by the service
 }
+
+// Place is the storage of a Segments output.
+type Place string
+
+// The places.
+const (
+	InDirectory Place = "directory"
+	InBucket    Place = "bucket"     // the operator's
+	InOwnBucket Place = "own_bucket" // HLS.S3
+)
 
 // Change is a change of a running stream. Zero fields change nothing.
 type Change struct {

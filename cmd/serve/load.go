@@ -63,7 +63,7 @@ func (e *env) loadLimits() load.Limits {
 // watchLoad measures the node's usage until ctx ends, and logs each change of the level.
 func (m *monitor) watchLoad(ctx context.Context) {
 	at, cpu, sent, level := time.Now(), cpuTime(), m.bytesSent(), load.Open
-	busiestLoop := m.engine.WatchLoops()
+	busiestLoop, childCPU := m.engine.WatchLoops(), m.children.CPUTime()
 	quotaReads := rate.Sometimes{Interval: 30 * time.Second} // a running container can be resized
 	for bridge.Sleep(ctx, load.SampleInterval) {
 		quotaReads.Do(func() { m.cpuQuota.Store(readCPUQuota(os.DirFS("/"))) })
@@ -77,6 +77,9 @@ func (m *monitor) watchLoad(ctx context.Context) {
 		}
 		at, cpu, sent = now, cpuNow, sentNow
 		u.Overloaded = m.controlOverload(u)
+		// Children count towards admission, but do not reduce the video of calls: they have a lower priority, and degrade first.
+		childCPUNow := m.children.CPUTime()
+		u.CPU, childCPU = u.CPU+childCPUNow-childCPU, childCPUNow
 		m.load.Record(u)
 		status := m.load.Status()
 		m.gossipLoad(status)

@@ -42,6 +42,8 @@ func allMetrics() (all []about) {
 	appendUnique(&all, homeMetrics()...)
 	appendUnique(&all, recorderMetrics()...)
 	appendUnique(&all, timelineMetrics()...)
+	appendUnique(&all, streamMetrics()...)
+	appendUnique(&all, childMetrics()...)
 	appendUnique(&all, whipMetrics()...)
 	appendUnique(&all, sipMetrics()...)
 	appendUnique(&all, returnMetrics()...)

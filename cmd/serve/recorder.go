@@ -54,6 +54,8 @@ func startRecorder(_ context.Context, s *Server) error {
 		c.Dir = dir
 		s.life.onClose(func(context.Context) error { return os.RemoveAll(dir) })
 	}
+	c.Destinations, _ = StreamDestinations(s.cfg.Recorder) // build has checked them
+	c.Destinations.IsOwn = s.isOwnAddress
 	service, err := recorder.New(c)
 	if err != nil {
 		return fmt.Errorf("recorder.dir or recorder.s3: %w", err)
@@ -64,6 +66,10 @@ func startRecorder(_ context.Context, s *Server) error {
 		return service.Close()
 	})
 	export(s.metrics, recorderMetrics(), service.Stats)
+	if c.Streaming {
+		export(s.metrics, streamMetrics(), service.StreamStats)
+		export(s.metrics, childMetrics(), s.children.CPUTime)
+	}
 	return nil
 }
 
@@ -82,10 +88,17 @@ func recorderConfig(s *Server) recorder.Config {
 		Dir: r.Dir, Keep: r.Keep, MaxDuration: r.MaxDuration, MaxActive: r.MaxActive, MaxQueued: r.MaxQueued, MinFree: uint64(r.MinFree),
 		FFmpeg: r.FFmpeg, DiscardTracks: r.DiscardTracks, S3: RecorderBucket(r), S3Prefix: r.S3.Prefix, S3Endpoints: r.S3Endpoints,
 		MixProgram: s.mixer, Workers: s.countRecorderWorkers,
+		Streaming: r.Streaming, StartProcess: s.children.Start, AdmitPicture: s.monitor.admitsPicture, IsOverloaded: s.monitor.mustDegradePictures,
 		ActiveBudget: s.budgets.activeRecordings, StartBudget: s.budgets.recordings,
 		Rooms: s.allRooms(), Media: s.engine, Store: s.db.Recordings(), Tickets: s.db.Tickets(), Log: s.log.With("part", "recorder"),
 		TicketKey: bridge.Secret("recorder/" + hex.EncodeToString(s.key)), DiskFree: diskFree, Timelines: s.recorder.timelines,
-		Notify:   func(ctx context.Context, r recording.Recording) { announceRecording(ctx, s, r) },
+		Notify: func(ctx context.Context, r recording.Recording) {
+			if r.HasFile() {
+				announceRecording(ctx, s, r)
+			} else { // there is nothing to play or to download
+				s.mounted.reportRecording(ctx, r, s.webhooks, s.log)
+			}
+		},
 		Draining: func() bool { return s.drainer.isDraining() || !s.life.up.Load() },
 	}
 	if s.node != nil {

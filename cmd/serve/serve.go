@@ -30,6 +30,7 @@ import (
 	"dragoman/dialects/transcript/tap"
 	"dragoman/dialects/transcript/unsupported"
 	"dragoman/media"
+	"dragoman/media/ffmpeg"
 )
 
 // A service starts one component of a server. It may use the components of the services before it. It registers
@@ -115,6 +116,8 @@ type env struct {
 	slots   listen.Slots // connection limit of all client listeners
 	cores   int          // available to the process
 
+	children ffmpeg.Runner // starts the encoders and decoders of live pictures
+
 	memoryLimit atomic.Uint64 // of the runtime, in bytes; 0: none
 	cpuQuota    atomic.Int64  // of the cgroup, in thousandths of a core; 0: none
 }
@@ -172,6 +175,9 @@ func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, e
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	if _, err := StreamDestinations(cfg.Recorder); err != nil {
+		return nil, err
+	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -186,7 +192,7 @@ func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, e
 	if e.catalog = o.Catalog; e.catalog == nil {
 		e.catalog, _ = catalog.New(cfg.Languages) // Validate has checked them
 	}
-	e.network = o.Network
+	e.network, e.children.Program = o.Network, cfg.Recorder.FFmpeg
 	e.live.Store(&cfg)
 	e.cores = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // before the media engine raises GOMAXPROCS
 	s := &Server{env: e, reloader: reloader{read: o.Read, tune: o.Tune}, taps: newTaps(cfg.Transcripts, o.Log), dialects: newDialectSet(e, o.Dialects)}

@@ -39,7 +39,7 @@ func (s *Service) SetPlan(ctx context.Context, room bridge.RoomID, dialect strin
 		return bridge.Errorf(bridge.BadRequest, "the automatic recordings are described by more than %d bytes", maxPlan)
 	}
 	for _, sample := range samples {
-		if _, err := s.normalize(sample); err != nil {
+		if _, err := s.normalize(ctx, sample); err != nil {
 			return err
 		}
 	}
@@ -141,6 +141,9 @@ func (w *watch) observe(event bridge.Event) {
 		w.over = time.Now().Add(graceAfter(e.Reason))
 		return
 	case bridge.RoomChanged:
+		if w.meeting != nil && !w.room.Stream.Equal(e.Room.Stream) { // a recording or a stream may have ended beside the other
+			w.meeting.stopped = true
+		}
 		w.room = e.Room
 	case bridge.Recording:
 		if w.meeting != nil && !e.On {
@@ -304,6 +307,7 @@ func (s *Service) storeFailedStart(ctx context.Context, req recording.Request, r
 		Request: req, ID: bridge.NewUUID(), Node: s.cfg.Node, RoomCreated: roomCreated, Created: now, Updated: now, Ended: now,
 		State: recording.Failed, Reason: recording.ReasonStart + ": " + bridge.MessageOf(cause),
 	}
+	r.Outputs = endOutputs(req.Outputs[:min(len(req.Outputs), maxOutputs)], r.Reason)
 	room, err := s.cfg.Rooms.Lookup(ctx, req.Room)
 	r.Title, r.Unlisted = room.Title, room.Unlisted || err != nil
 	e := recording.Entry{Recording: r, Interrupted: retried}

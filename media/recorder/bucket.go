@@ -166,11 +166,13 @@ func (b *bucket) upload(ctx context.Context, u upload) error {
 	const slowest = 100 << 10 // bytes per second
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute+time.Duration(info.Size()/slowest)*time.Second)
 	defer cancel()
-	_, err = b.client.PutObject(ctx, b.name, b.prefix+u.to, f, info.Size(), minio.PutObjectOptions{
-		ContentType: mediaType(u.to), PartSize: partSize, NumThreads: 2, Progress: u.sent,
-		UserMetadata: map[string]string{ownerMetadata: u.id.String()}, DisableContentSha256: b.hasPath,
-	})
-	if err != nil {
+	return b.put(ctx, u.to, u.id, f, info.Size(), minio.PutObjectOptions{ContentType: mediaType(u.to), PartSize: partSize, NumThreads: 2, Progress: u.sent})
+}
+
+// put writes an object of a recording.
+func (b *bucket) put(ctx context.Context, name string, id bridge.UUID, content io.Reader, size int64, o minio.PutObjectOptions) error {
+	o.UserMetadata, o.DisableContentSha256 = map[string]string{ownerMetadata: id.String()}, b.hasPath
+	if _, err := b.client.PutObject(ctx, b.name, b.prefix+name, content, size, o); err != nil {
 		return uploadError{err}
 	}
 	return nil
@@ -190,13 +192,21 @@ func isRefusedByS3(err error) bool {
 
 // uploadNew returns fs.ErrExist if the object exists, unless it was uploaded for the same recording.
 func (b *bucket) uploadNew(ctx context.Context, u upload) error {
-	switch object, err := b.client.StatObject(ctx, b.name, b.prefix+u.to, minio.StatObjectOptions{}); {
-	case err != nil && minio.ToErrorResponse(err).StatusCode/100 != 4: // it may exist
-		return uploadError{err}
-	case err == nil && object.UserMetadata[ownerMetadata] != u.id.String() && u.to != withID(u.to, u.id):
-		return fs.ErrExist
+	if err := b.checkOwner(ctx, u.to, u.id); err != nil {
+		return err
 	}
 	return b.upload(ctx, u)
+}
+
+// checkOwner returns fs.ErrExist if an object exists that is not a recording's.
+func (b *bucket) checkOwner(ctx context.Context, name string, id bridge.UUID) error {
+	switch object, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{}); {
+	case err != nil && minio.ToErrorResponse(err).StatusCode/100 != 4: // it may exist
+		return uploadError{err}
+	case err == nil && object.UserMetadata[ownerMetadata] != id.String() && name != withID(name, id):
+		return fs.ErrExist
+	}
+	return nil
 }
 
 func (b *bucket) has(ctx context.Context, name string, size int64) bool {
@@ -258,6 +268,15 @@ type storedS3 struct {
 	Secrets [3]string
 }
 
+func revealS3(b recording.S3) storedS3 {
+	return storedS3{b, [3]string{string(b.AccessKey), string(b.Secret), string(b.SessionToken)}}
+}
+
+func (b storedS3) conceal() *recording.S3 {
+	b.AccessKey, b.Secret, b.SessionToken = bridge.Secret(b.Secrets[0]), bridge.Secret(b.Secrets[1]), bridge.Secret(b.Secrets[2])
+	return &b.S3
+}
+
 // credentialsLife is how long a requester's credentials outlast the longest capture, for a node that restarts late.
 const credentialsLife = 7 * 24 * time.Hour
 
@@ -265,7 +284,7 @@ const credentialsLife = 7 * 24 * time.Hour
 func (s *Service) ticket(name string) bridge.Secret { return s.cfg.TicketKey + bridge.Secret("/"+name) }
 
 func (s *Service) storeCredentials(ctx context.Context, id bridge.UUID, b recording.S3) error {
-	value, err := json.Marshal(storedS3{b, [3]string{string(b.AccessKey), string(b.Secret), string(b.SessionToken)}})
+	value, err := json.Marshal(revealS3(b))
 	if err != nil {
 		return err
 	}
@@ -287,6 +306,6 @@ func (s *Service) loadCredentials(ctx context.Context, id bridge.UUID) (*recordi
 	if err != nil || json.Unmarshal(value, &b) != nil {
 		return nil, errors.New("the stored credentials cannot be read")
 	}
-	b.AccessKey, b.Secret, b.SessionToken = bridge.Secret(b.Secrets[0]), bridge.Secret(b.Secrets[1]), bridge.Secret(b.Secrets[2])
-	return &b.S3, s.checkBucket(&b.S3) // the list may have changed
+	target := b.conceal()
+	return target, s.checkBucket(target) // the list may have changed
 }

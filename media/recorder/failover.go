@@ -39,6 +39,9 @@ func (j *job) refreshEntry(updated time.Time) {
 
 // hasFiles reports whether the job's recording was not deleted, given its entry before the current change.
 func (j *job) hasFiles(e recording.Entry) bool {
+	if !j.hasFile { // only a finished stream can be deleted
+		return !e.State.Finished()
+	}
 	exists, err := j.service.dir.exists(capturePath(j.id, ""))
 	return !j.hasLostFiles() && (exists || err != nil || e.State == recording.Starting)
 }
@@ -53,6 +56,9 @@ func (j *job) recreateEntry() error {
 		if err := s.storeCredentials(s.storeCtx, j.id, *j.target); err != nil {
 			return err
 		}
+	}
+	if j.stream != nil {
+		j.stream.forgetStoredSecrets()
 	}
 	err := s.cfg.Store.Create(s.storeCtx, *e)
 	if bridge.CodeOf(err) == bridge.Exists {

@@ -28,6 +28,9 @@ func (j *job) hasLostFiles() bool {
 // claimFiles makes this process the only writer of the recording's files. Until releaseFiles is called, the job ends with
 // errLost when another process claims them.
 func (j *job) claimFiles() {
+	if !j.hasFile {
+		return
+	}
 	root, name := j.service.dir.root, holderPath(j.id)
 	contested := root.Remove(name) == nil // the removal alone stops the previous holder, even on a full disk
 	err := root.WriteFile(name, []byte(j.service.holder), fileMode)

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/media/live"
 	"dragoman/media/recorder/capture"
 	"dragoman/media/recorder/timeline"
 	"dragoman/media/scene"
@@ -40,8 +42,8 @@ func graceAfter(why bridge.Reason) time.Duration {
 	return emptyGrace
 }
 
-// follower passes a room's publications to a capture. Its session reports only those that may be recorded, and
-// none before the room has announced the recording; see bridge.Info.MayRecord.
+// follower passes a room's publications to a capture, a live picture, or both. Its session reports only those that may be
+// recorded or streamed, and none before the room has announced that; see bridge.Info.MayRecord.
 type follower struct {
 	*job
 	req     recording.Request
@@ -53,6 +55,13 @@ type follower struct {
 	captureDone <-chan struct{}
 	suspensions int
 	suspendedAt time.Time
+
+	picture                                    *live.Picture // nil while no output needs it
+	pictureDone, layersChanged, outputsChanged <-chan struct{}
+
+	layerRequests chan []layerRequest // receives the successful ones; nil while none is being sent
+	sender        sync.WaitGroup
+	ending        ending // see awaitDisk
 
 	room      bridge.Info
 	members   map[bridge.ParticipantID]bridge.Participant
@@ -82,8 +91,10 @@ func follow(j *job, session *bridge.Session, e recording.Entry) ending {
 		f.empty.Reset(restartWait)
 	}
 	f.fitsTiles = j.service.needsOnlyTiles(e.Request)
-	f.notes = j.service.cfg.Timelines.Follow(e, session.At)
-	defer f.notes.Close()
+	if j.hasFile {
+		f.notes = j.service.cfg.Timelines.Follow(e, session.At)
+		defer f.notes.Close()
+	}
 	for _, p := range session.At.Participants {
 		f.apply(bridge.Joined{P: p})
 	}
@@ -93,16 +104,29 @@ func follow(j *job, session *bridge.Session, e recording.Entry) ending {
 	for _, pub := range session.At.Publications {
 		f.setPublication(pub)
 	}
-	why := f.suspend(f.openPart())
+	why := f.open()
 	if why.outcome == "" {
 		why = f.loop(e.Started.Add(j.service.cfg.MaxDuration))
 	}
+	_ = f.closePicture() // the outputs end anyway
 	err := f.closePart()
 	if err != nil && !isOutOfSpace(err) {
 		return j.writeFailed(err)
 	}
 	if j.intact = err == nil && j.epoch == 0 && f.suspensions == 0; f.suspensions > 0 && why.outcome != recording.Failed {
 		why.reason = joinReasons(why.reason, recording.ReasonDiskWasFull)
+	}
+	return why
+}
+
+// open starts the capture and the picture, as far as the request needs them.
+func (f *follower) open() (why ending) {
+	if f.hasFile {
+		why = f.suspend(f.openPart())
+	}
+	if f.stream != nil && why.outcome == "" {
+		f.outputsChanged = f.stream.changed
+		why = f.syncStream()
 	}
 	return why
 }
@@ -124,40 +148,56 @@ func (f *follower) loop(end time.Time) (why ending) {
 	check, disk := time.NewTicker(trackInterval), time.NewTicker(diskInterval)
 	defer check.Stop()
 	defer disk.Stop()
+	ctx, cancel := context.WithCancel(f.ctx)
+	defer f.sender.Wait()
+	defer cancel()
 	for why.outcome == "" {
-		if why = f.drain(); why.outcome != "" {
-			break
-		}
-		select {
-		case <-f.session.Ready():
-		case f.isPaused = <-f.pause:
-			f.notes.SetPaused(f.isPaused)
-			f.updateSources()
-			f.paused <- struct{}{}
-		case why = <-f.stop:
-		case <-disk.C:
-			why = f.checkDisk()
-		case <-check.C:
-			if f.areHiddenTracksGone() {
-				return subjectLeft
-			}
-		case <-f.empty.C:
-			return ending{recording.Complete, recording.ReasonEnded, true}
-		case <-limit.C:
-			return ending{outcome: recording.LimitReached, reason: recording.ReasonDuration}
-		case <-f.captureDone:
-			why = f.suspend(f.closePart())
-		case <-f.ctx.Done():
-			return shutDown
+		if why = f.drain(); why.outcome == "" {
+			f.requestLayers(ctx)
+			why = f.await(limit.C, check.C, disk.C)
 		}
 	}
 	return why
 }
 
-// updateSources passes the pause and all publications to the capture.
+// await waits for the next change or timer, and handles it.
+func (f *follower) await(limit, check, disk <-chan time.Time) (why ending) {
+	select {
+	case <-f.session.Ready():
+	case <-f.layersChanged:
+	case done := <-f.layerRequests:
+		f.noteLayers(done)
+	case f.isPaused = <-f.pause:
+		f.notes.SetPaused(f.isPaused)
+		f.updateSources()
+		f.paused <- struct{}{}
+	case why = <-f.stop:
+	case <-f.outputsChanged:
+		why = f.syncStream()
+	case <-f.pictureDone:
+		why = f.failPicture(cmp.Or(f.closePicture(), errPictureEnded))
+	case <-disk:
+		why = f.checkDisk()
+	case <-check:
+		if f.areHiddenTracksGone() {
+			why = subjectLeft
+		}
+	case <-f.empty.C:
+		why = ending{recording.Complete, recording.ReasonEnded, true}
+	case <-limit:
+		why = ending{outcome: recording.LimitReached, reason: recording.ReasonDuration}
+	case <-f.captureDone:
+		why = f.suspend(f.closePart())
+	case <-f.ctx.Done():
+		why = shutDown
+	}
+	return why
+}
+
+// updateSources passes the pause and all publications to the consumers.
 func (f *follower) updateSources() {
-	if f.capture != nil {
-		f.capture.SetPaused(f.isPaused)
+	for _, c := range f.listConsumers() {
+		c.SetPaused(f.isPaused)
 	}
 	for _, pub := range f.pubs {
 		f.setPublication(pub)
@@ -166,6 +206,9 @@ func (f *follower) updateSources() {
 
 // drain applies the session's events. The result has an outcome if the recording has ended.
 func (f *follower) drain() ending {
+	if f.ending.outcome != "" {
+		return f.ending
+	}
 	events, err := f.session.Drain(f.ctx)
 	for _, e := range events {
 		if ended, ok := e.(bridge.Ended); ok {
@@ -185,22 +228,24 @@ func (f *follower) drain() ending {
 		return shutDown
 	case cmp.Or(err, f.failure) != nil:
 		return ending{recording.Failed, recording.ReasonCapture + ": " + bridge.MessageOf(cmp.Or(err, f.failure)), true}
-	case !f.room.Recording && !f.isAnnounced():
+	case !f.isAnnounced():
 		return ending{recording.Failed, recording.ReasonUnannounced, true}
 	case f.hasSubjectEnded():
 		return subjectLeft
 	}
 	f.watchEncrypted()
-	f.requestLayers()
 	return ending{}
 }
 
-// isAnnounced asks the room, because the event that reports this recording may still be on its way.
+// isAnnounced asks the room in case of doubt, because the event that reports this recording may still be on its way.
 func (f *follower) isAnnounced() bool {
+	if isAnnouncedIn(f.room, f.req) {
+		return true
+	}
 	ctx, cancel := context.WithTimeout(f.ctx, roomTimeout)
 	defer cancel()
 	info, err := f.service.cfg.Rooms.Lookup(ctx, f.req.Room)
-	return err == nil && info.Recording
+	return err == nil && isAnnouncedIn(info, f.req)
 }
 
 func (f *follower) hasSubjectEnded() bool {
@@ -226,6 +271,8 @@ func (f *follower) apply(event bridge.Event) {
 	switch e := event.(type) {
 	case bridge.Recording:
 		f.room.Recording = e.On
+	case bridge.RoomChanged:
+		f.room.Stream = e.Room.Stream
 	case bridge.Joined:
 		f.members[e.P.ID] = e.P
 		f.noteAttendance(e.P, true, 0)
@@ -243,11 +290,19 @@ func (f *follower) apply(event bridge.Event) {
 	case bridge.Unpublished:
 		f.removePublication(e.Pub.ID)
 	case bridge.Talking:
-		if e.On && !f.isPaused && f.capture != nil {
-			f.capture.SetSpeaker(e.ID)
-			f.capture.ExpectAudio(e.ID)
-			f.forecast.NoteSpeaker(e.ID)
+		if e.On && !f.isPaused {
+			f.setSpeaker(e.ID)
 		}
+	}
+}
+
+func (f *follower) setSpeaker(id bridge.ParticipantID) {
+	for _, c := range f.listConsumers() {
+		c.SetSpeaker(id)
+	}
+	if f.capture != nil {
+		f.capture.ExpectAudio(id)
+		f.forecast.NoteSpeaker(id)
 	}
 }
 
@@ -321,19 +376,20 @@ func (f *follower) setPublication(pub bridge.Publication) {
 		return
 	}
 	f.pubs[pub.ID], f.hadTrack = pub, true
-	if f.capture != nil {
-		f.setSource(src)
+	for _, c := range f.listConsumers() {
+		f.setSource(c, src)
 	}
 }
 
-func (f *follower) setSource(src capture.Source) {
-	if err := f.capture.Set(src); bridge.CodeOf(err) != bridge.Closed { // captureDone reports that
+func (f *follower) setSource(c consumer, src capture.Source) {
+	if err := c.Set(src); bridge.CodeOf(err) != bridge.Closed { // the consumer's Done reports that
 		f.failure = errors.Join(f.failure, err)
 	}
 }
 
 func (f *follower) removePublication(id bridge.PublicationID) {
-	if delete(f.pubs, id); f.capture != nil {
-		f.capture.Remove(id)
+	delete(f.pubs, id)
+	for _, c := range f.listConsumers() {
+		c.Remove(id)
 	}
 }

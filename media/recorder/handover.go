@@ -46,12 +46,16 @@ func (j *job) handOver(ctx context.Context) {
 	}
 	j.stored.Store(false) // the loss of the lease must not shorten the overlap
 	rand.Shuffle(len(nodes), func(a, b int) { nodes[a], nodes[b] = nodes[b], nodes[a] })
+	offer := nodeRequest{ID: j.id, Op: opContinue, Epoch: e.Epoch}
+	if e.IsStream() {
+		offer.Op = opContinueStream
+	}
 	for _, node := range nodes {
-		volume, err := s.cfg.Cluster.Request(ctx, node, nodeRequest{ID: j.id, Op: opContinue, Epoch: e.Epoch}.encode())
+		volume, err := s.cfg.Cluster.Request(ctx, node, offer.encode())
 		if err != nil || len(volume) == 0 {
 			continue
 		}
-		if string(volume) != s.dir.volume {
+		if j.hasFile && string(volume) != s.dir.volume {
 			s.uncollected.Store(j.id, nil)
 		}
 		if j.suspended.Load() {
@@ -80,12 +84,13 @@ func (s *Service) continueCapture(ctx context.Context, seen recording.Entry) err
 	if !seen.State.Running() || !canSplit(seen.Request) || lacksOwners {
 		return errEnded
 	}
-	if s.cfg.Draining() || !s.hasSpaceFor(spaceMargin) || s.Stats().Active >= int64(s.cfg.MaxActive) {
+	if !s.canContinue(seen) {
 		return bridge.Errorf(bridge.Unavailable, "the node cannot continue the recording")
 	}
 	next := seen
 	next.Epoch++
 	j := s.newJob(next)
+	j.predecessor = seen.Node
 	if err := s.addJob(j); err != nil {
 		return err
 	}
@@ -102,6 +107,30 @@ func (s *Service) continueCapture(ctx context.Context, seen recording.Entry) err
 	return nil
 }
 
+// canContinue reports whether this node has all that a running recording needs.
+func (s *Service) canContinue(e recording.Entry) bool {
+	if s.cfg.Draining() || s.needsDisk(e.Request) && !s.hasSpaceFor(spaceMargin) || s.Stats().Active >= int64(s.cfg.MaxActive) {
+		return false
+	}
+	return !e.IsStream() || s.checkStreaming() == nil && s.hasCapacity(true)
+}
+
+// awaitPredecessor waits until the previous holder has closed a stream's outputs: a destination accepts one connection for a key, and
+// a playlist has one writer. A node that does not respond counts as dead.
+func (j *job) awaitPredecessor(ctx context.Context) {
+	s := j.service
+	holds := func() bool {
+		ctx, cancel := context.WithTimeout(ctx, holderTimeout)
+		defer cancel()
+		return slices.Contains(s.otherNodes(), j.predecessor) && s.isHeldBy(ctx, j.predecessor, j.id)
+	}
+	for end := time.Now().Add(overlap + 2*releaseTimeout); j.epoch > 0 && time.Now().Before(end) && holds(); {
+		if !bridge.Sleep(ctx, batchInterval) {
+			return
+		}
+	}
+}
+
 // replaceHolder joins the room and takes the entry. The room must still be recorded: otherwise a moderator has
 // stopped the recording, or the participants were notified of its end.
 func (j *job) replaceHolder(ctx context.Context, seen recording.Entry) (*bridge.Session, error) {
@@ -112,13 +141,16 @@ func (j *job) replaceHolder(ctx context.Context, seen recording.Entry) (*bridge.
 	if err != nil {
 		return nil, err
 	}
-	if room := session.At.Room; !room.Recording || !isSameRoom(room, seen.RoomCreated) && !s.isRestartedRoom(ctx, seen) {
+	if room := session.At.Room; !isAnnouncedIn(room, seen.Request) || !isSameRoom(room, seen.RoomCreated) && !s.isRestartedRoom(ctx, seen) {
 		leave(ctx, session)
 		return nil, errEnded
 	}
 	// The entry comes first: a node that loses the race for it would stop the room's recording when it leaves.
 	if err = j.takeEntry(ctx, seen, session.At.Room.Created); err == nil {
-		err = j.joinRecorders(session)
+		err = j.joinRecorders(session, seen.Request)
+	}
+	if err == nil && j.stream != nil {
+		err = j.inheritOutputs()
 	}
 	if err != nil {
 		leave(ctx, session)
@@ -130,18 +162,31 @@ func (j *job) replaceHolder(ctx context.Context, seen recording.Entry) (*bridge.
 
 // joinRecorders adds the session to the room's recorders, unless the recording was stopped meanwhile. It retries,
 // because the predecessor has already lost the entry.
-func (j *job) joinRecorders(session *bridge.Session) error {
+func (j *job) joinRecorders(session *bridge.Session, req recording.Request) error {
 	ctx, cancel := context.WithTimeout(j.ctx, 2*roomTimeout)
 	defer cancel()
 	for {
 		room, err := j.service.cfg.Rooms.Lookup(ctx, session.At.Room.ID)
-		if err == nil && !room.Recording {
+		if err == nil && !isAnnouncedIn(room, req) {
 			return errEnded
 		}
 		if err == nil {
 			err = session.Do(ctx, bridge.Record{On: true})
 		}
 		if bridge.CodeOf(err) != bridge.Unavailable || !bridge.Sleep(ctx, batchInterval) {
+			return err
+		}
+	}
+}
+
+// inheritOutputs reads the outputs after the entry was taken, because the predecessor may have changed them until then.
+func (j *job) inheritOutputs() error {
+	ctx, cancel := context.WithTimeout(j.ctx, 2*roomTimeout)
+	defer cancel()
+	j.stream.load(j.current())
+	j.stream.signal()
+	for {
+		if err := j.stream.loadSecrets(ctx); err == nil || !bridge.Sleep(ctx, batchInterval) {
 			return err
 		}
 	}
@@ -159,8 +204,10 @@ func (j *job) takeEntry(ctx context.Context, seen recording.Entry, roomCreated t
 			return errLost
 		}
 		e.RoomCreated, e.Outcome = roomCreated, ""
-		e.Remnants = withoutVolume(withRemnant(e.Remnants, recording.Remnant{Volume: e.Volume}), s.dir.volume)
-		e.Holder, e.Lease, e.Volume, e.Node, e.NodeName, e.Epoch = s.holder, lease, s.dir.volume, s.cfg.Node, s.cfg.NodeName, j.epoch
+		if s.addSegmentVolume(e); j.hasFile {
+			e.Remnants = withoutVolume(withRemnant(e.Remnants, recording.Remnant{Volume: e.Volume}), s.dir.volume)
+		}
+		e.Holder, e.Lease, e.Volume, e.Node, e.NodeName, e.Epoch = s.holder, lease, s.volumeFor(e.Request), s.cfg.Node, s.cfg.NodeName, j.epoch
 		return nil
 	})
 	return err

@@ -25,6 +25,10 @@ type job struct {
 	client     bridge.Creator
 	epoch      int  // see recording.Entry
 	background bool // the recording was already reported as finished
+	hasFile    bool // see recording.Request
+
+	stream      *stream       // nil unless it has outputs to run or to end
+	predecessor bridge.NodeID // from which it has taken the capture over
 
 	ctx      context.Context // ends at shutdown, or with errLost
 	cancel   context.CancelCauseFunc
@@ -56,6 +60,9 @@ type job struct {
 	reported  recording.State
 	target    *recording.S3 // Request.S3, if this process has received the request
 	conflicts int           // see recreateEntry
+
+	reportedOutputs []recording.Output // see hasOutputNews
+	retryReported   time.Time
 }
 
 // errLost ends a job whose lease another node has taken.
@@ -68,6 +75,10 @@ func (s *Service) newJob(e recording.Entry) *job {
 		stop: make(chan ending, 1), pause: make(chan bool), paused: make(chan struct{}, 1), closed: make(chan struct{}), ended: make(chan struct{}),
 	}
 	j.ctx, j.cancel = context.WithCancelCause(s.ctx)
+	j.stream, j.reportedOutputs = newStream(j, e), withoutSecrets(e.Outputs)
+	if j.hasFile = e.HasFile(); !j.hasFile {
+		j.releaseFiles = func() {}
+	}
 	if !e.State.Running() {
 		close(j.closed)
 		close(j.ended)
@@ -75,14 +86,7 @@ func (s *Service) newJob(e recording.Entry) *job {
 	return j
 }
 
-func (j *job) isCapturing() bool {
-	select {
-	case <-j.closed:
-		return false
-	default:
-		return true
-	}
-}
+func (j *job) isCapturing() bool { return !isClosed(j.closed) }
 
 func (j *job) current() recording.Entry {
 	j.mu.Lock()
@@ -100,14 +104,20 @@ func (j *job) run(session *bridge.Session) {
 	}
 	if session != nil {
 		j.capture(session)
+	} else if j.stream != nil {
+		j.stream.endOrphan(j.current())
 	}
 	if j.releaseFiles == nil { // the job has ended during the overlap
 		_ = j.save(releaseEntry) // otherwise the lease expires
 		return
 	}
 	defer j.releaseFiles()
-	if !j.isLost() && !j.current().State.Running() {
+	switch {
+	case j.isLost() || j.current().State.Running():
+	case j.hasFile:
 		j.finish()
+	default:
+		j.finishStream()
 	}
 }
 
@@ -161,14 +171,40 @@ func (j *job) saveLocked(change func(*recording.Entry)) error {
 	case err != nil:
 		j.service.log.Warn("storing the state of a recording failed", "recording", j.id, "err", err)
 	case j.reported != j.entry.State:
-		j.reported = j.entry.State
+		j.reported, j.reportedOutputs = j.entry.State, j.entry.Outputs
 		j.service.notify(j.entry)
+	case j.stream != nil && j.hasOutputNews():
+		j.reportedOutputs = j.entry.Outputs
+		j.service.cfg.Notify(j.service.storeCtx, j.entry.Recording)
+	}
+	return err
+}
+
+// saveRepeatedly is save for a final state. It retries until the service closes.
+func (j *job) saveRepeatedly(change func(*recording.Entry)) error {
+	err := j.save(change)
+	for err != nil && !errors.Is(err, errLost) && bridge.Sleep(j.service.ctx, time.Second) {
+		err = j.save(change)
 	}
 	return err
 }
 
 // control returns when the action has taken effect. It returns errMoved if another node has the recording.
-func (j *job) control(ctx context.Context, a recording.Action) (r recording.Recording, err error) {
+func (j *job) control(ctx context.Context, a recording.Action) (recording.Recording, error) {
+	return j.runControl(ctx, func() (recording.Recording, error) {
+		switch a {
+		case recording.Pause, recording.Resume:
+			return j.setPaused(ctx, a == recording.Pause)
+		case recording.Stop:
+			return j.stopCapture(ctx)
+		default:
+			return recording.Recording{}, errUnknownAction
+		}
+	})
+}
+
+// runControl calls apply while the job captures, and no other control or handover runs.
+func (j *job) runControl(ctx context.Context, apply func() (recording.Recording, error)) (r recording.Recording, err error) {
 	select {
 	case <-j.settled:
 	case <-j.closed:
@@ -179,15 +215,10 @@ func (j *job) control(ctx context.Context, a recording.Action) (r recording.Reco
 	}
 	j.controls.Lock()
 	defer j.controls.Unlock()
-	switch {
-	case !j.isCapturing():
+	if j.isCapturing() {
+		r, err = apply()
+	} else {
 		r, err = j.current().Recording, errEnded
-	case a == recording.Pause || a == recording.Resume:
-		r, err = j.setPaused(ctx, a == recording.Pause)
-	case a == recording.Stop:
-		r, err = j.stopCapture(ctx)
-	default:
-		err = errUnknownAction
 	}
 	if j.isLost() && j.current().State.Running() {
 		return recording.Recording{}, errMoved
@@ -200,6 +231,10 @@ func (j *job) stopCapture(ctx context.Context) (recording.Recording, error) {
 	case j.stop <- stopped:
 	default:
 	}
+	return j.awaitEnd(ctx)
+}
+
+func (j *job) awaitEnd(ctx context.Context) (recording.Recording, error) {
 	select {
 	case <-j.ended:
 		return j.last, nil
@@ -238,9 +273,17 @@ func (j *job) capture(session *bridge.Session) {
 	}
 	started := j.current()
 	defer j.assistCapture()()
+	if j.stream != nil {
+		j.stream.start(session)
+		defer j.stream.wait()
+	}
 	why := follow(j, session, started)
 	close(j.closed)
-	if why == shutDown && !j.isLost() && j.service.outlastsRestart(started) { // leaving would end the consent
+	outlastsProcess := why == shutDown && !j.isLost() && j.service.outlastsRestart(started)
+	if j.stream != nil {
+		j.stream.close(session, why, outlastsProcess || j.isLost())
+	}
+	if outlastsProcess { // leaving would end the consent
 		_ = j.save(func(e *recording.Entry) { e.Outcome = recording.Complete })
 	} else {
 		j.endCapture(session, why)
@@ -257,7 +300,10 @@ func (j *job) endCapture(session *bridge.Session, why ending) {
 	} else {
 		leaveFor(j.ctx, session, bridge.ByMove)
 	}
-	_ = j.save(func(e *recording.Entry) { endCapture(e, why) })
+	_ = j.save(func(e *recording.Entry) {
+		j.stream.copyTo(e)
+		endCapture(e, why)
+	})
 }
 
 // holderTimeout bounds the check for a successor at the end of a capture.

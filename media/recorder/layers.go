@@ -24,28 +24,40 @@ func (f *follower) planTiles() (size image.Point, large []bridge.ParticipantID) 
 	return f.forecast.PlanTiles(scene.Layout(f.req.Layout), f.pubs)
 }
 
-// fitLayer selects the layer of a publication that is captured, and returns its RID.
+// fitLayer selects each consumer's layer of a publication, and returns the RID of the highest one.
 func (f *follower) fitLayer(pub bridge.Publication, tile image.Point) (rid string) {
-	if f.capture != nil {
-		rid = f.capture.Fit(pub.ID, tile)
+	highest := -1
+	for _, c := range f.listConsumers() {
+		rid := c.Fit(pub.ID, tile)
+		i := slices.IndexFunc(pub.Layers, func(l bridge.Layer) bool { return l.RID == rid })
+		if i < 0 {
+			i = len(pub.Layers) - 1
+		}
+		highest = max(highest, i)
 	}
 	switch {
 	case len(pub.Layers) == 0 || f.trackState(pub, bridge.Video) == bridge.Absent:
 		return ""
-	case slices.ContainsFunc(pub.Layers, func(l bridge.Layer) bool { return l.RID == rid }):
-		return rid
+	case highest < 0:
+		highest = len(pub.Layers) - 1
 	}
-	return pub.Layers[len(pub.Layers)-1].RID
+	return pub.Layers[highest].RID
 }
 
-// requestLayers subscribes to the captured layer of each video, so that publishers with dynacast send it. It runs in every
-// pass of the loop, so it follows the layers' sizes and repeats a failed command.
-func (f *follower) requestLayers() {
-	ctx, cancel := context.WithTimeout(f.ctx, roomTimeout)
-	defer cancel()
+// layerRequest is a Want or an Unsubscribe.
+type layerRequest struct {
+	bridge.Want
+	ends bool
+}
+
+// requestLayers subscribes to the needed layer of each video, so that publishers with dynacast send it. It runs in every pass of
+// the loop, so it follows the layers' sizes and repeats a failed command. A goroutine sends the commands, because a distant room
+// must not delay the next objection.
+func (f *follower) requestLayers(ctx context.Context) {
+	var requests []layerRequest
 	for id := range f.wanted {
-		if _, ok := f.pubs[id]; !ok && f.session.Do(ctx, bridge.Unsubscribe{ID: id}) == nil {
-			delete(f.wanted, id)
+		if _, ok := f.pubs[id]; !ok {
+			requests = append(requests, layerRequest{Want: bridge.Want{ID: id}, ends: true})
 		}
 	}
 	size, large := f.planTiles()
@@ -55,8 +67,41 @@ func (f *follower) requestLayers() {
 			tile = image.Point{}
 		}
 		layer := f.fitLayer(pub, tile)
-		if old, ok := f.wanted[id]; (!ok || old != layer) && f.session.Do(ctx, bridge.Want{ID: id, Layer: layer}) == nil {
-			f.wanted[id] = layer
+		if old, ok := f.wanted[id]; !ok || old != layer {
+			requests = append(requests, layerRequest{Want: bridge.Want{ID: id, Layer: layer}})
+		}
+	}
+	if len(requests) > 0 && f.layerRequests == nil {
+		results := make(chan []layerRequest, 1)
+		f.layerRequests = results
+		f.sender.Go(func() { results <- sendLayerRequests(ctx, f.session.Link, requests) })
+	}
+}
+
+// sendLayerRequests returns the requests that have succeeded.
+func sendLayerRequests(ctx context.Context, room bridge.Link, requests []layerRequest) (done []layerRequest) {
+	ctx, cancel := context.WithTimeout(ctx, roomTimeout)
+	defer cancel()
+	for _, r := range requests {
+		var command bridge.Command = r.Want
+		if r.ends {
+			command = bridge.Unsubscribe{ID: r.ID}
+		}
+		if room.Do(ctx, command) == nil {
+			done = append(done, r)
+		}
+	}
+	if len(done) < len(requests) {
+		bridge.Sleep(ctx, rescueInterval) // the next pass repeats the others
+	}
+	return done
+}
+
+func (f *follower) noteLayers(done []layerRequest) {
+	f.layerRequests = nil
+	for _, r := range done {
+		if f.wanted[r.ID] = r.Layer; r.ends {
+			delete(f.wanted, r.ID)
 		}
 	}
 }

@@ -132,7 +132,7 @@ func (f *follower) watchEncrypted() {
 		src := f.describeSource(pub)
 		src.Encrypted = true
 		if gone[pub.ID] != src {
-			f.setSource(src)
+			f.setSource(f.capture, src)
 		}
 		f.encrypted[pub.ID] = src
 		delete(gone, pub.ID)

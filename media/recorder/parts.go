@@ -225,6 +225,9 @@ func (s *Service) serveDiscard(ctx context.Context, id bridge.UUID, result strin
 	if result != "" {
 		err = s.dir.removeResult(result)
 	}
+	if e.Deleted {
+		err = errors.Join(err, s.dir.removeJournaled(journalPath(id)))
+	}
 	return []byte(opDiscard), errors.Join(err, s.removeCaptured(id))
 }
 

@@ -24,13 +24,17 @@ type Cluster interface {
 // The values of nodeRequest.Op.
 const (
 	opContinue = "continue" // take over the capture, if it has the Epoch
+	opWatch    = "watch"    // return a chunk of the file Path of a Watch output
 	opHolds    = "holds"    // confirm that the node has a job
 	opList     = "list"     // list the captured files in Volume, for the holder with the Epoch
 	opDiscard  = "discard"  // delete them, and the result at Path, if that is set
 	opVolume   = "volume"   // return the volume, if the node is Node
+
+	// opContinueStream is opContinue for a stream. A node of 0.11.0 ignores it, but would record the stream after opContinue.
+	opContinueStream = "continue-stream"
 )
 
-// nodeRequest has an Action, an Op, a Path to read, or none: then a non-empty response confirms access to Volume.
+// nodeRequest has an Action, a Change, an Op, a Path to read, or none: then a non-empty response confirms access to Volume.
 type nodeRequest struct {
 	ID     bridge.UUID      `json:"id,omitzero"`
 	Action recording.Action `json:"action,omitempty"`
@@ -40,6 +44,7 @@ type nodeRequest struct {
 	Op     string           `json:"op,omitempty"`
 	Node   string           `json:"node,omitempty"`
 	Epoch  int              `json:"epoch,omitempty"`
+	Change *streamChange    `json:"change,omitempty"`
 }
 
 func (r nodeRequest) encode() []byte {
@@ -62,17 +67,31 @@ func (s *Service) Respond(ctx context.Context, request []byte) ([]byte, error) {
 	case err != nil:
 		return nil, bridge.Errorf(bridge.BadRequest, "invalid recorder request")
 	case r.Action != "":
-		changed, err := s.controlLocal(ctx, r.ID, r.Action)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(changed)
+		return encodeResult(s.controlLocal(ctx, r.ID, r.Action))
+	case r.Change != nil:
+		return encodeResult(s.changeLocal(ctx, r.ID, *r.Change))
+	case r.Op == opWatch:
+		return s.serveWatch(r)
 	case r.Op == opHolds && s.findJob(r.ID) != nil:
 		return []byte(opHolds), nil
-	case r.Op == opContinue:
+	case r.Op == opContinue || r.Op == opContinueStream:
 		return s.acceptHandover(ctx, r)
 	case r.Op == opVolume && s.isNamed(r.Node):
 		return []byte(s.dir.volume), nil
+	}
+	return s.serveVolume(ctx, r)
+}
+
+func encodeResult(r recording.Recording, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(r)
+}
+
+// serveVolume serves the requests for the nodes that have a volume.
+func (s *Service) serveVolume(ctx context.Context, r nodeRequest) ([]byte, error) {
+	switch {
 	case r.Volume != s.dir.volume || s.ctx.Err() != nil:
 		return nil, nil
 	case r.Op == opList:

@@ -2,6 +2,7 @@ package recorder
 
 import (
 	"cmp"
+	"context"
 	"path"
 	"slices"
 	"strings"
@@ -13,22 +14,29 @@ import (
 )
 
 // normalize validates a request, except for its subject, and fills in the defaults.
-func (s *Service) normalize(req recording.Request) (_ recording.Request, err error) {
+func (s *Service) normalize(ctx context.Context, req recording.Request) (_ recording.Request, err error) {
 	if req.Refusal != "" {
 		return req, &bridge.Error{Code: bridge.BadRequest, Msg: req.Refusal}
 	}
 	req.Scope, req.Group = cmp.Or(req.Scope, recording.Room), cmp.Or(req.Group, string(req.Room))
+	if req.WithFile = req.WithFile && req.IsStream(); !req.HasFile() {
+		req.Format, req.Path, req.S3 = recording.Auto, "", nil
+	}
 	if req.Scope == recording.Tracks && req.Audio.IsZero() != req.Video.IsZero() {
 		req.AudioOnly, req.VideoOnly = req.Video.IsZero(), req.Audio.IsZero()
 	}
 	req.AudioOnly = req.AudioOnly || req.Format == recording.Ogg || req.Format == recording.MP3
-	if req.AudioOnly && (req.Format == recording.Auto || req.Format == recording.WebM) {
+	if req.AudioOnly && req.HasFile() && (req.Format == recording.Auto || req.Format == recording.WebM) {
 		req.Format = recording.Ogg
 	}
 	if req.Path, err = cleanPath(req.Path); err != nil {
 		return req, err
 	}
-	return req, cmp.Or(checkFields(req), checkEncoding(req.Encoding), s.checkFormat(req), s.checkBucket(req.S3))
+	if err := cmp.Or(checkFields(req), checkEncoding(req.Encoding), s.checkFormat(req), s.checkBucket(req.S3)); err != nil {
+		return req, err
+	}
+	req.Outputs, err = s.normalizeStream(ctx, req)
+	return req, err
 }
 
 func checkFields(req recording.Request) error {
@@ -168,11 +176,19 @@ func isWordRune(c rune) bool {
 // extendsLetter reports whether c is a combining mark, or a joiner as in Persian and Sinhala.
 func extendsLetter(c rune) bool { return unicode.In(c, unicode.Mark, unicode.Join_Control) }
 
+func defaultName(r recording.Recording) string {
+	return toFileName(r.RoomName()) + r.Created.UTC().Format("-2006-01-02T150405")
+}
+
+func newPathError(cause error) error {
+	return &bridge.Error{Code: bridge.BadRequest, Msg: "the file's path cannot be used: " + rootCause(cause).Error(), Err: cause}
+}
+
 // intendedPath returns the name of a new recording's file.
 func intendedPath(r recording.Recording) string {
 	name := r.Path
 	if name == "" || strings.HasSuffix(name, "/") {
-		name += toFileName(r.RoomName()) + r.Created.UTC().Format("-2006-01-02T150405")
+		name += defaultName(r)
 	}
 	switch {
 	case r.Format != recording.Native:

@@ -54,7 +54,9 @@ func (j *job) resetStaleConsent(ctx context.Context, session *bridge.Session) er
 		return nil
 	}
 	pending, err := j.service.cfg.Store.Pending(ctx, j.service.dir.volume)
-	continues := func(e recording.Entry) bool { return e.Room == room.ID && e.State == recording.Active }
+	continues := func(e recording.Entry) bool {
+		return e.Room == room.ID && e.State == recording.Active && (e.HasFile() && j.hasFile || e.IsStream() && j.stream != nil)
+	}
 	if err != nil || slices.ContainsFunc(pending, continues) {
 		return err
 	}

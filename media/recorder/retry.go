@@ -30,10 +30,7 @@ func (j *job) finish() {
 	if f.conclude(); interrupted {
 		change = releaseEntry
 	}
-	err := j.save(change)
-	for err != nil && !errors.Is(err, errLost) && bridge.Sleep(j.service.ctx, time.Second) {
-		err = j.save(change)
-	}
+	err := j.saveRepeatedly(change)
 	if err == nil && !interrupted {
 		j.service.finals.add(j.current())
 	}

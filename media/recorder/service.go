@@ -18,6 +18,8 @@ import (
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
 	"dragoman/media"
+	"dragoman/media/ffmpeg"
+	"dragoman/media/live/output"
 	"dragoman/media/recorder/timeline"
 )
 
@@ -33,6 +35,15 @@ type Config struct {
 	S3                   recording.S3 // no Bucket: none
 	S3Prefix             string
 	S3Endpoints          []string
+	Streaming            bool
+	Destinations         *output.Policy // nil refuses all
+
+	// StartProcess starts the children of streams. It may be nil.
+	StartProcess ffmpeg.StartFunc
+	// AdmitPicture reports whether the node has the capacity for a stream, beside some that have just started. isRunning marks
+	// one that another process has started. It may be nil.
+	AdmitPicture func(starting int, isRunning bool) bool
+	IsOverloaded func() bool // see live.Config; may be nil
 
 	// ActiveBudget limits the unfinished recordings of a Request.Client, and StartBudget its new ones. They may be nil.
 	ActiveBudget, StartBudget *bridge.Quota
@@ -53,7 +64,7 @@ type Config struct {
 	Workers func() int
 	// Draining reports whether the node refuses new work.
 	Draining func() bool
-	// Notify is called after a recording's new state or new result has been stored.
+	// Notify is called after a recording's new state, its new result, or a new state of its outputs has been stored.
 	Notify func(context.Context, recording.Recording)
 }
 
@@ -90,7 +101,9 @@ type Service struct {
 	jobs    map[bridge.UUID]*job
 	notices map[roomNotice]time.Time // when they were sent
 
-	finals finalEntries
+	finals  finalEntries
+	watched watchedStreams
+	streams streamCounters
 
 	discarding  sync.Mutex // orders the deletion of a remnant and the return of its recording to this node
 	uncollected sync.Map   // the keys are the ids of the recordings that were handed over to another volume
@@ -108,6 +121,9 @@ func New(cfg Config) (*Service, error) {
 	s := &Service{cfg: cfg, log: cfg.Log, holder: rand.Text(), quickRetries: quickRetries, jobs: map[bridge.UUID]*job{}, notices: map[roomNotice]time.Time{}}
 	s.opened, s.restartWait = time.Now(), restartWait
 	s.queue.slots = cfg.Workers
+	if cfg.Destinations == nil {
+		s.cfg.Destinations = new(output.Policy)
+	}
 	var err error
 	if cfg.S3.Bucket != "" {
 		if s.bucket, err = newBucket(cfg.S3, cfg.S3Prefix); err != nil {
@@ -201,7 +217,7 @@ func (s *Service) addJob(j *job) error {
 		return bridge.Errorf(bridge.Exists, "the recording is already in progress").WithReason("refusal.alreadyRecording")
 	case j.isCapturing() && active >= int64(s.cfg.MaxActive):
 		return s.refuse(bridge.TooMany, "the server has reached its limit of concurrent recordings (recorder.max_active)").WithReason("refusal.recorderBusy")
-	case j.isCapturing() && queued >= int64(s.cfg.MaxQueued):
+	case j.isCapturing() && j.hasFile && queued >= int64(s.cfg.MaxQueued):
 		return s.refuse(bridge.TooMany, "too many recordings wait for composition or upload (recorder.max_queued)").WithReason("refusal.recorderBusy")
 	}
 	if err := s.cfg.ActiveBudget.Check(j.client); err != nil {
@@ -243,7 +259,12 @@ func (s *Service) refuse(code bridge.Code, message string) *bridge.Error {
 	return &bridge.Error{Code: code, Msg: message}
 }
 
+func (s *Service) refuseForSpace() error {
+	return s.refuse(bridge.Unavailable, errDiskFull.Error()).WithReason("notice.reason.diskFull")
+}
+
 var (
+	errRunning  = bridge.Errorf(bridge.Exists, "the recording is already running").WithReason("refusal.alreadyRecording")
 	errDraining = bridge.Errorf(bridge.Unavailable, "the server is shutting down: try again in a moment").WithReason("refusal.shuttingDown")
 	errUnknown  = bridge.Errorf(bridge.NotFound, "there is no such recording").WithReason("refusal.noRecording")
 	errEnded    = bridge.Errorf(bridge.Closed, "the recording has already ended").WithReason("refusal.recordingEnded")
@@ -272,12 +293,20 @@ func (s *Service) List(ctx context.Context, f recording.Filter) ([]recording.Rec
 }
 
 // Control implements recording.Service. A local recording is controlled even while the store is unreachable.
-func (s *Service) Control(ctx context.Context, id bridge.UUID, a recording.Action) (r recording.Recording, err error) {
+func (s *Service) Control(ctx context.Context, id bridge.UUID, a recording.Action) (recording.Recording, error) {
 	if a == recording.Retry {
 		return s.retry(ctx, id)
 	}
+	local := func(j *job) (recording.Recording, error) { return j.control(ctx, a) }
+	return s.reachHolder(ctx, id, local, func(e recording.Entry) (recording.Recording, error) { return s.controlHolder(ctx, e, a) })
+}
+
+// reachHolder runs an operation on a running recording: local if this node has its job, and otherwise remote.
+func (s *Service) reachHolder(ctx context.Context, id bridge.UUID, local func(*job) (recording.Recording, error),
+	remote func(recording.Entry) (recording.Recording, error),
+) (r recording.Recording, err error) {
 	if j := s.findJob(id); j != nil {
-		if r, err = j.control(ctx, a); !errors.Is(err, errMoved) {
+		if r, err = local(j); !errors.Is(err, errMoved) {
 			return r, err
 		}
 	}
@@ -291,7 +320,7 @@ func (s *Service) Control(ctx context.Context, id bridge.UUID, a recording.Actio
 		case e.Epoch == tried:
 			return r, err
 		}
-		if r, err = s.controlHolder(ctx, e, a); err == nil {
+		if r, err = remote(e); err == nil {
 			return r, nil
 		}
 		tried = e.Epoch
@@ -337,7 +366,11 @@ func (s *Service) notify(e recording.Entry) {
 		level = slog.LevelWarn
 	default:
 	}
-	s.log.Log(s.storeCtx, level, "recording "+string(r.State), "recording", r.ID, "room", r.RoomName(), "reason", r.Reason)
+	subject := "recording "
+	if r.IsStream() {
+		subject = "stream "
+	}
+	s.log.Log(s.storeCtx, level, subject+string(r.State), "recording", r.ID, "room", r.RoomName(), "reason", r.Reason)
 	s.notifyModerators(r.Room, r.RoomCreated, failureNotice(e))
 	s.cfg.Notify(s.storeCtx, r)
 }

@@ -17,14 +17,12 @@ const roomTimeout = 5 * time.Second
 
 // Start implements recording.Service.
 func (s *Service) Start(ctx context.Context, req recording.Request) (recording.Recording, error) {
-	req, err := s.normalize(req)
-	switch {
-	case err != nil:
+	req, err := s.normalize(ctx, req)
+	if err == nil {
+		err = s.checkResources(req)
+	}
+	if err != nil {
 		return recording.Recording{}, err
-	case s.cfg.Draining():
-		return recording.Recording{}, errDraining
-	case !s.hasSpaceFor(0):
-		return recording.Recording{}, s.refuse(bridge.Unavailable, errDiskFull.Error()).WithReason("notice.reason.diskFull")
 	}
 	at, err := bridge.ReadRoom(ctx, s.cfg.Rooms, req.Room, Dialect)
 	if err != nil {
@@ -39,7 +37,7 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 		Recording: recording.Recording{
 			Request: req, ID: bridge.NewUUID(), Node: s.cfg.Node, RoomCreated: at.Room.Created, State: recording.Starting, Created: now, Updated: now,
 		},
-		Holder: s.holder, Lease: lease, Volume: s.dir.volume, NodeName: s.cfg.NodeName, External: req.S3 != nil, Owners: owners,
+		Holder: s.holder, Lease: lease, Volume: s.volumeFor(req), NodeName: s.cfg.NodeName, External: req.S3 != nil, Owners: owners,
 	})
 	j.entry.Parent = at.Room.Parent
 	j.entry.Title, j.entry.Unlisted = s.describeRoom(ctx, at.Room)
@@ -58,6 +56,32 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 	return started, nil
 }
 
+// checkResources refuses a new recording for which the node lacks something at present.
+func (s *Service) checkResources(req recording.Request) error {
+	switch {
+	case s.cfg.Draining():
+		return errDraining
+	case s.needsDisk(req) && !s.hasSpaceFor(0):
+		return s.refuseForSpace()
+	case req.IsStream():
+		return s.checkCapacity()
+	}
+	return nil
+}
+
+// volumeFor returns the Volume of an entry that this node captures.
+func (s *Service) volumeFor(req recording.Request) string {
+	if !req.HasFile() {
+		return ""
+	}
+	return s.dir.volume
+}
+
+// isAnnouncedIn reports whether a room shows its participants all that a request produces.
+func isAnnouncedIn(room bridge.Info, req recording.Request) bool {
+	return (!req.HasFile() || room.IsRecorded()) && (!req.IsStream() || room.IsStreamed())
+}
+
 // describeRoom returns a recording's Title and Unlisted. A room that cannot be read counts as unlisted.
 func (s *Service) describeRoom(ctx context.Context, room bridge.Info) (title string, unlisted bool) {
 	var err error
@@ -71,8 +95,15 @@ func (s *Service) describeRoom(ctx context.Context, room bridge.Info) (title str
 func (s *Service) joinRoom(ctx context.Context, e recording.Entry) (*bridge.Session, error) {
 	req := bridge.JoinRequest{Room: e.Room, Kind: bridge.Recorder, Dialect: Dialect, Name: "Recorder", Grant: bridge.Grant{Role: bridge.Moderator}}
 	req.Shows = bridge.ShowsEncrypted // only for Session.ListEncrypted; the room refuses to subscribe a recorder to them
+	req.Attrs = map[string]string{}
 	if len(e.Owners) > 0 {
-		req.Attrs = map[string]string{bridge.AttrSubjects: string(bridge.NewSubjects(e.Owners...))}
+		req.Attrs[bridge.AttrSubjects] = string(bridge.NewSubjects(e.Owners...))
+	}
+	if e.IsStream() {
+		req.Attrs[bridge.AttrStream], req.Attrs[bridge.AttrOutputs] = bridge.StreamOnly, formatOutputs(e.Outputs)
+	}
+	if e.IsStream() && e.WithFile {
+		req.Attrs[bridge.AttrStream] = bridge.StreamWithFile
 	}
 	return s.cfg.Rooms.Join(ctx, req)
 }
@@ -141,7 +172,9 @@ func (j *job) begin(ctx context.Context) (*bridge.Session, error) {
 	session, err := j.announce(ctx, target)
 	if err != nil {
 		_ = j.service.cfg.Store.Remove(j.service.storeCtx, j.id) // otherwise a sweeper reports it as failed
-		j.cleanUp(j.entry)
+		if j.cleanUp(j.entry); j.stream != nil {
+			j.service.deleteSecrets(j.id)
+		}
 		return nil, err
 	}
 	j.stored.Store(true)
@@ -150,33 +183,65 @@ func (j *job) begin(ctx context.Context) (*bridge.Session, error) {
 }
 
 // create stores the entry under a path that no other recording has.
-func (j *job) create(ctx context.Context, target *recording.S3) error {
+func (j *job) create(ctx context.Context, target *recording.S3) (err error) {
+	for _, isTaken := range []bool{false, true} {
+		if j.hasFile {
+			err = j.nameFile(target, isTaken)
+		}
+		if err == nil && j.stream != nil {
+			err = j.nameOutputs(ctx, isTaken)
+		}
+		if err == nil {
+			err = j.service.cfg.Store.Create(ctx, j.entry)
+		}
+		if bridge.CodeOf(err) != bridge.Exists {
+			return err
+		}
+		err = nil
+	}
+	return errRunning
+}
+
+func (j *job) nameFile(target *recording.S3, isTaken bool) (err error) {
 	s, e := j.service, &j.entry
-	e.Path = intendedPath(e.Recording)
-	if target == nil && s.bucket == nil {
-		switch taken, err := s.dir.exists(e.Path); {
-		case err != nil:
-			return &bridge.Error{Code: bridge.BadRequest, Msg: "the file's path cannot be used: " + rootCause(err).Error(), Err: err}
-		case taken:
-			e.Path = withID(e.Path, e.ID)
+	if e.Path = intendedPath(e.Recording); !isTaken && target == nil && s.bucket == nil {
+		if isTaken, err = s.dir.exists(e.Path); err != nil {
+			return newPathError(err)
 		}
 	}
-	e.Location = s.locate(target, e.Path)
-	err := s.cfg.Store.Create(ctx, *e)
-	if bridge.CodeOf(err) == bridge.Exists {
+	if isTaken {
 		e.Path = withID(e.Path, e.ID)
-		e.Location = s.locate(target, e.Path)
-		err = s.cfg.Store.Create(ctx, *e)
 	}
-	if bridge.CodeOf(err) == bridge.Exists {
-		return bridge.Errorf(bridge.Exists, "the recording is already running").WithReason("refusal.alreadyRecording")
+	e.Location = s.locate(target, e.Path)
+	return nil
+}
+
+// nameOutputs names a new stream's segments, and removes the secrets from its entry. Without a file, the entry reserves the
+// playlist's location.
+func (j *job) nameOutputs(ctx context.Context, isTaken bool) (err error) {
+	e := &j.entry
+	if e.Outputs, err = j.service.nameSegments(ctx, e.Recording, j.stream.listOutputs(), isTaken); err != nil {
+		return err
 	}
-	return err
+	j.stream.load(*e)
+	j.stream.copyTo(e)
+	j.reportedOutputs = e.Outputs
+	for _, o := range e.Outputs {
+		if o.Kind == recording.Segments && !j.hasFile {
+			e.Location = o.PlaylistLocation
+		}
+	}
+	return nil
 }
 
 func (j *job) announce(ctx context.Context, target *recording.S3) (*bridge.Session, error) {
 	if target != nil {
 		if err := j.service.storeCredentials(ctx, j.id, *target); err != nil {
+			return nil, err
+		}
+	}
+	if j.stream != nil {
+		if err := j.stream.updateSecrets(ctx); err != nil {
 			return nil, err
 		}
 	}

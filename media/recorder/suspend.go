@@ -61,12 +61,13 @@ func (f *follower) openPart() (err error) {
 	if f.epoch > 0 || f.suspensions > 0 {
 		part = newPartName()
 	}
-	f.capture, err = capture.Start(capture.Config{
+	config := capture.Config{
 		Dir: f.service.dir.absolute(capturePath(f.id, part)), Media: f.service.cfg.Media, Room: f.req.Room,
 		ClockOffset: f.clockOffset, OnLoss: func(r capture.LossReport) { f.reportMediaLoss(f.req.RoomName(), r) },
-	})
-	if err == nil {
-		f.captureDone, f.encrypted = f.capture.Done(), nil
+	}
+	var c *capture.Capture
+	if f.awaitDisk(func() { c, err = capture.Start(config) }); err == nil {
+		f.capture, f.captureDone, f.encrypted = c, c.Done(), nil
 		f.updateSources()
 		f.capture.SetSpeaker(f.room.Speaker)
 	}
@@ -74,10 +75,10 @@ func (f *follower) openPart() (err error) {
 }
 
 func (f *follower) closePart() (err error) {
-	if f.capture != nil {
-		err = f.capture.Close()
+	if c := f.capture; c != nil {
+		f.capture, f.captureDone = nil, nil
+		f.awaitDisk(func() { err = c.Close() })
 	}
-	f.capture, f.captureDone = nil, nil
 	return err
 }
 
@@ -102,6 +103,7 @@ var continuesNotice = bridge.NewNotice("notice.recorder.continues")
 // checkDisk suspends or continues the capture.
 func (f *follower) checkDisk() ending {
 	switch s := f.service; {
+	case !f.hasFile:
 	case f.capture != nil && s.diskFull.Load():
 		_ = f.closePart() // the part is repaired later
 		return f.suspend(errDiskFull)

@@ -98,6 +98,7 @@ func (s *Service) rescue() {
 }
 
 func (s *sweeper) sweep() {
+	s.watched.evict()
 	if s.cfg.Keep > 0 && time.Since(s.expiredAt) >= expiryInterval {
 		if n, err := s.cfg.Store.Expire(s.ctx, time.Now().Add(-s.cfg.Keep)); err == nil {
 			s.expiredAt = time.Now()
@@ -146,6 +147,9 @@ func (s *sweeper) purgeOrPostpone(e recording.Entry) {
 
 // canReach reports whether this node has access to a recording's files.
 func (s *Service) canReach(e recording.Entry) bool {
+	if _, ok := findSegments(e.Request, recording.InBucket); ok && s.bucket == nil {
+		return false
+	}
 	return e.Volume == s.dir.volume || e.Volume == "" && (e.External || len(e.Files) == 0 || s.bucket != nil)
 }
 
@@ -153,6 +157,9 @@ func (s *Service) canReach(e recording.Entry) bool {
 func (s *Service) purge(ctx context.Context, e recording.Entry) error {
 	if err := s.removeFiles(ctx, e); err != nil {
 		return err
+	}
+	for _, volume := range e.SegmentVolumes {
+		e.Remnants = withRemnant(e.Remnants, recording.Remnant{Volume: volume})
 	}
 	left := slices.DeleteFunc(withoutVolume(e.Remnants, s.dir.volume), func(r recording.Remnant) bool { return s.discardRemnant(ctx, e.ID, r.Volume) })
 	s.finals.add(withoutFiles(e, left))
@@ -170,14 +177,14 @@ func (s *Service) purge(ctx context.Context, e recording.Entry) error {
 // passes to the first of the remnants that are left.
 func withoutFiles(e recording.Entry, left []recording.Remnant) recording.Entry {
 	e.Volume, e.Remnants, e.Files, e.Location, e.HasResult, e.Uploaded = "", nil, nil, "", false, false
-	if len(left) > 0 {
+	if e.SegmentVolumes = nil; len(left) > 0 {
 		e.Volume, e.Remnants = left[0].Volume, left[1:]
 	}
 	return e
 }
 
 func (s *Service) removeFiles(ctx context.Context, e recording.Entry) error {
-	switch err := s.removeCaptured(e.ID); {
+	switch err := cmp.Or(s.removeCaptured(e.ID), s.removeSegments(ctx, e)); {
 	case err != nil:
 		return err
 	case e.External:
@@ -203,7 +210,7 @@ func (s *Service) takeOver(seen recording.Entry) {
 
 // finishOrphan finishes the recording of a dead process, or reports its failure if the files are unavailable.
 func (s *Service) finishOrphan(seen recording.Entry) (recording.Recording, error) {
-	local := seen.Volume == s.dir.volume
+	local := seen.Volume == s.volumeFor(seen.Request)
 	e, err := s.cfg.Store.Change(s.ctx, seen.ID, func(e *recording.Entry) error {
 		if e.Holder != seen.Holder || e.State != seen.State || e.Deleted || e.Holder != s.holder && e.Lease > seen.Lease {
 			return errMoved
@@ -218,6 +225,7 @@ func (s *Service) finishOrphan(seen recording.Entry) (recording.Recording, error
 		e.Holder, e.Lease, e.NodeName, e.Updated = s.holder, lease, s.cfg.NodeName, time.Now().UTC()
 		if !local {
 			e.State, e.Holder, e.Lease, e.NodeName, e.Unrepaired = recording.Failed, "", 0, seen.NodeName, true
+			e.Outputs = endOutputs(e.Outputs, recording.ReasonNodeFailed)
 			e.Reason, e.Progress = joinReasons(e.Reason, recording.ReasonUnavailable), recording.Progress{}
 		}
 		return nil
@@ -230,6 +238,8 @@ func (s *Service) finishOrphan(seen recording.Entry) (recording.Recording, error
 	}
 	if local {
 		s.startFinishing(e)
+	} else if e.IsStream() {
+		s.deleteSecrets(e.ID)
 	}
 	return e.Recording, nil
 }
@@ -241,7 +251,12 @@ func (s *Service) keepCapturing(e recording.Entry) bool {
 		err := s.continueCapture(s.ctx, e)
 		return err == nil || !errors.Is(err, errEnded) && s.awaitsRoom(e)
 	}
-	response, err := s.cfg.Cluster.Request(s.ctx, e.Node, nodeRequest{ID: e.ID, Op: opHolds}.encode())
+	return s.isHeldBy(s.ctx, e.Node, e.ID)
+}
+
+// isHeldBy reports whether another node confirms that it has a job for a recording.
+func (s *Service) isHeldBy(ctx context.Context, node bridge.NodeID, id bridge.UUID) bool {
+	response, err := s.cfg.Cluster.Request(ctx, node, nodeRequest{ID: id, Op: opHolds}.encode())
 	return err == nil && string(response) == opHolds
 }
 

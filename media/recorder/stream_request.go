@@ -1,0 +1,226 @@
+package recorder
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"dragoman/bridge"
+	"dragoman/bridge/recording"
+	"dragoman/media/live/output"
+)
+
+var _ recording.Streamer = (*Service)(nil)
+
+const (
+	maxOutputID       = 64      // bytes
+	maxLabel          = 1 << 10 // bytes
+	maxSegmentSeconds = 60
+	// maxOutputs bounds the outputs that a stream lists. The oldest ended RTMP outputs are dropped.
+	maxOutputs = 32
+	// pictureRamp is how long the node's load may lack the cost of a new picture.
+	pictureRamp = 10 * time.Second
+)
+
+var (
+	errOutputKind   = bridge.Errorf(bridge.BadRequest, "the kind of an output must be rtmp, segments or watch")
+	errDestinations = bridge.Errorf(bridge.TooMany, "a stream can have at most %d destinations", recording.MaxDestinations)
+)
+
+// CanStream implements recording.Streamer.
+func (s *Service) CanStream(kind recording.OutputKind) error {
+	switch err := s.checkStreaming(); {
+	case err != nil:
+		return err
+	case kind == recording.RTMP && s.cfg.Destinations.IsEmpty():
+		return bridge.Errorf(bridge.NotSupported, "the operator has allowed no RTMP destination (recorder.stream_hosts)").WithReason("refusal.noStreamHosts")
+	case kind != recording.RTMP && kind != recording.Segments && kind != recording.Watch:
+		return errOutputKind
+	}
+	return nil
+}
+
+func (s *Service) checkStreaming() error {
+	switch {
+	case !s.cfg.Streaming:
+		return bridge.Errorf(bridge.NotSupported, "streaming is not enabled on this server (recorder.streaming)").WithReason("refusal.streamingOff")
+	case s.findFFmpeg() == "":
+		return bridge.Errorf(bridge.NotSupported, "streaming needs FFmpeg, which the server does not have (recorder.ffmpeg)").WithReason("refusal.streamNeedsFFmpeg")
+	}
+	return nil
+}
+
+// checkCapacity refuses a new picture for which the node is too busy.
+func (s *Service) checkCapacity() error {
+	if !s.hasCapacity(false) {
+		return s.refuse(bridge.Unavailable, "the server is too busy to start a stream: try again later").WithReason("refusal.streamBusy")
+	}
+	return nil
+}
+
+// hasCapacity calls Config.AdmitPicture.
+func (s *Service) hasCapacity(isRunning bool) bool {
+	starting := 0
+	for _, j := range s.listJobs() {
+		if j.stream != nil && j.isCapturing() && time.Since(j.stream.opened) < pictureRamp {
+			starting++
+		}
+	}
+	return s.cfg.AdmitPicture == nil || s.cfg.AdmitPicture(starting, isRunning)
+}
+
+// CheckOutput implements recording.Streamer.
+func (s *Service) CheckOutput(ctx context.Context, o recording.Output) error {
+	_, err := s.normalizeOutput(ctx, o)
+	return err
+}
+
+// normalizeStream is normalize for the parts of a request that only a stream has.
+func (s *Service) normalizeStream(ctx context.Context, req recording.Request) (_ []recording.Output, err error) {
+	if !req.IsStream() {
+		return nil, nil
+	}
+	if err := cmp.Or(s.checkStreaming(), pictureConfig(req).Validate()); err != nil {
+		return nil, err
+	}
+	return s.selectNewOutputs(ctx, nil, req.Outputs, false)
+}
+
+// selectNewOutputs validates the outputs that a stream is to get, and omits those that are already running.
+func (s *Service) selectNewOutputs(ctx context.Context, present, requested []recording.Output, joins bool) (added []recording.Output, err error) {
+	if len(requested) > maxOutputs {
+		return nil, errDestinations
+	}
+	for _, raw := range requested {
+		o, err := s.normalizeOutput(ctx, raw)
+		if err != nil {
+			return nil, err
+		}
+		switch isRunning, err := findDuplicate(slices.Concat(present, added), o, joins); {
+		case err != nil:
+			return nil, err
+		case !isRunning:
+			o.ID = cmp.Or(o.ID, bridge.NewUUID().String())
+			added = append(added, o)
+		}
+	}
+	isNoDestination := func(o recording.Output) bool { return o.Kind != recording.RTMP || !o.State.Running() }
+	if len(slices.DeleteFunc(slices.Concat(present, added), isNoDestination)) > recording.MaxDestinations {
+		return nil, errDestinations
+	}
+	return added, nil
+}
+
+// findDuplicate reports whether an output is already running. joins accepts any running output with its ID.
+func findDuplicate(present []recording.Output, o recording.Output, joins bool) (isRunning bool, err error) {
+	for _, p := range present {
+		hasID, isSame := p.ID == o.ID, p.Kind == o.Kind && (o.Kind == recording.Watch || isSameDestination(p.URL, o.URL))
+		switch running := p.State.Running(); {
+		case running && (hasID && joins && p.Kind == o.Kind || isSame && (hasID || o.ID == "")):
+			return true, nil
+		case p.Kind == recording.Segments && (o.Kind == recording.Segments || hasID): // its files are deleted with the stream
+			return false, bridge.Errorf(bridge.BadRequest, "a stream can have only one segment output, which cannot be replaced")
+		case running && (hasID || isSame):
+			return false, bridge.Errorf(bridge.Exists, "the stream already has an output with this ID or URL")
+		}
+	}
+	return false, nil
+}
+
+func isSameDestination(a, b bridge.Secret) bool {
+	first, firstErr := output.ParseURL(a)
+	second, secondErr := output.ParseURL(b)
+	return firstErr == nil && secondErr == nil && first == second
+}
+
+// normalizeOutput validates an output, and returns it with only the fields that apply to its kind.
+func (s *Service) normalizeOutput(ctx context.Context, raw recording.Output) (o recording.Output, err error) {
+	if err := cmp.Or(s.checkStreaming(), checkOutputID(raw)); err != nil {
+		return o, err
+	}
+	o = recording.Output{ID: raw.ID, Kind: raw.Kind, Label: raw.Label, State: bridge.OutputStarting}
+	switch o.Kind {
+	case recording.RTMP:
+		destination, err := output.ParseURL(raw.URL)
+		if err != nil {
+			return o, err
+		}
+		o.URL, o.Address = raw.URL, destination.Address()
+		return o, s.cfg.Destinations.Check(ctx, destination)
+	case recording.Segments:
+		o.HLS, err = s.normalizeHLS(raw.HLS)
+		return o, err
+	case recording.Watch:
+		o.ID = recording.WatchOutputID
+		return o, nil
+	}
+	return o, errOutputKind
+}
+
+func checkOutputID(o recording.Output) error {
+	switch {
+	case len(o.ID) > maxOutputID || !utf8.ValidString(o.ID) || strings.ContainsFunc(o.ID, unicode.IsControl):
+		return bridge.Errorf(bridge.BadRequest, "the ID of an output must have at most %d bytes, and no control characters", maxOutputID)
+	case o.ID == recording.WatchOutputID && o.Kind != recording.Watch:
+		return bridge.Errorf(bridge.BadRequest, "the ID %q is reserved for the watch page", o.ID)
+	case len(o.Label) > maxLabel:
+		return bridge.Errorf(bridge.BadRequest, "the label of an output is longer than %d bytes", maxLabel)
+	}
+	return nil
+}
+
+func (s *Service) normalizeHLS(h recording.HLS) (_ recording.HLS, err error) {
+	h.Place = ""
+	for _, name := range []*string{&h.Prefix, &h.Playlist, &h.LivePlaylist} {
+		if *name, err = cleanPath(*name); err != nil {
+			return h, err
+		}
+	}
+	switch named := completeNames(h, "unnamed"); {
+	case h.Seconds < 0 || h.Seconds > maxSegmentSeconds:
+		return h, bridge.Errorf(bridge.BadRequest, "the duration of a segment must be between 1 and %d seconds", maxSegmentSeconds)
+	case named.LivePlaylist == named.Playlist:
+		return h, bridge.Errorf(bridge.BadRequest, "the playlist and the live playlist must have different names")
+	}
+	return h, s.checkBucket(h.S3)
+}
+
+// withoutSecrets returns outputs in the form of a Recording.
+func withoutSecrets(outputs []recording.Output) []recording.Output {
+	outputs = slices.Clone(outputs)
+	for i := range outputs {
+		outputs[i].URL, outputs[i].HLS.S3 = "", nil
+	}
+	return outputs
+}
+
+// endOutputs returns outputs of which none is running. They have failed if there is a reason.
+func endOutputs(outputs []recording.Output, failure string) []recording.Output {
+	outputs = withoutSecrets(outputs)
+	for i, o := range outputs {
+		outputs[i] = endOutput(o, failure)
+	}
+	return outputs
+}
+
+func endOutput(o recording.Output, failure string) recording.Output {
+	if o.State.Running() {
+		if o.State, o.Reason, o.Ended = bridge.OutputFinished, failure, time.Now().UTC(); failure != "" {
+			o.State = bridge.OutputFailed
+		}
+	}
+	return o
+}
+
+func isOutputRunning(o recording.Output) bool { return o.State.Running() }
+
+// needsDisk reports whether a request writes to recorder.dir.
+func (s *Service) needsDisk(r recording.Request) bool {
+	return r.HasFile() || slices.ContainsFunc(r.Outputs, func(o recording.Output) bool {
+		return o.Kind == recording.Segments && o.State.Running() && s.choosePlace(o.HLS) == recording.InDirectory
+	})
+}
