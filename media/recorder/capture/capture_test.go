@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/frames"
+	"dragoman/media/frames/framestest"
 )
 
 const live, muted, absent = bridge.Live, bridge.ForceMuted, bridge.Absent
@@ -21,11 +22,11 @@ func TestCaptureFollowsSenderReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		p := r.publish("Ann", bridge.Camera, live, live)
-		v, a := p.fakeVP8(), fakeOpus()
-		v.latency, v.drift, v.delay = 300*time.Millisecond, 2e-3, retransmitted(0.05)
-		a.drift, a.delay = -2e-3, retransmitted(0.05)
-		p.send(v)
-		p.send(a)
+		v, a := p.FakeVP8(), framestest.FakeOpus()
+		v.Latency, v.Drift, v.Delay = 300*time.Millisecond, 2e-3, framestest.Retransmitted(0.05)
+		a.Drift, a.Delay = -2e-3, framestest.Retransmitted(0.05)
+		p.Send(v)
+		p.Send(a)
 		time.Sleep(time.Minute) // virtual time
 		x := r.finish()
 		if len(x.Files) != 1 || x.Files[0].Name != "source-1-1.webm" || x.Duration != time.Minute || r.Stats().Gaps != 0 {
@@ -59,14 +60,14 @@ func TestLossSkipsToKeyFrame(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		p := r.publish("Ann", bridge.Camera, absent, live)
-		v := p.fakeVP8()
-		v.delay = func(at time.Duration) time.Duration {
+		v := p.FakeVP8()
+		v.Delay = func(at time.Duration) time.Duration {
 			if at == 2*time.Second {
 				return -1
 			}
 			return 0
 		}
-		p.send(v)
+		p.Send(v)
 		time.Sleep(5 * time.Second) // virtual time
 		x := r.finish()
 		_, video := readWebM(t, r.dir, x.Files[0])
@@ -85,8 +86,8 @@ func TestNothingFromBeforeSetOrDuringMute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		p := r.newPublisher("Ann", bridge.Camera)
-		p.send(p.fakeVP8())
-		p.send(fakeOpus())
+		p.Send(p.FakeVP8())
+		p.Send(framestest.FakeOpus())
 		for _, state := range []bridge.TrackState{live, muted, live} {
 			time.Sleep(1010 * time.Millisecond / 2) // virtual time
 			p.set(state, state)
@@ -120,13 +121,13 @@ func TestNewTrackStartsNewFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		ann, ben := r.publish("Ann", bridge.Camera, live, muted), r.publish("Ben", bridge.Camera, absent, live)
-		ann.send(fakeOpus())
-		ben.send(ben.fakeVP8())
+		ann.Send(framestest.FakeOpus())
+		ben.Send(ben.FakeVP8())
 		time.Sleep(3 * time.Second) // virtual time
 		ann.set(live, live)
-		ann.send(ann.fakeVP8())
+		ann.Send(ann.FakeVP8())
 		ben.set(live, live)
-		ben.send(fakeOpus())
+		ben.Send(framestest.FakeOpus())
 		time.Sleep(3 * time.Second) // virtual time
 		var got []string
 		for _, f := range r.finish().Files {
@@ -144,9 +145,9 @@ func TestAudioCodecs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		for _, codec := range []string{"PCMU", "G722"} {
-			r.publish(codec, bridge.Camera, live, absent).send(stream{
-				codec: codec, interval: 30 * time.Millisecond,
-				frame: func(time.Duration) []byte { return bytes.Repeat([]byte{0x20, 0x20, 0x20, 0xa0, 0xa0, 0xa0}, 40) },
+			r.publish(codec, bridge.Camera, live, absent).Send(stream{
+				Codec: codec, Interval: 30 * time.Millisecond,
+				Frame: func(time.Duration) []byte { return bytes.Repeat([]byte{0x20, 0x20, 0x20, 0xa0, 0xa0, 0xa0}, 40) },
 			})
 		}
 		time.Sleep(time.Second) // virtual time
@@ -166,17 +167,17 @@ func TestDamagedPackets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		p := r.publish("Ann", bridge.Camera, live, live)
-		v, a := p.fakeVP8(), fakeOpus()
-		good := v.frame
-		v.frame = func(at time.Duration) []byte {
+		v, a := p.FakeVP8(), framestest.FakeOpus()
+		good := v.Frame
+		v.Frame = func(at time.Duration) []byte {
 			if at == time.Second {
 				return []byte{0, 1, 2}
 			}
 			return good(at)
 		}
-		a.frame = func(time.Duration) []byte { return []byte{0xfb, 0xff} }
-		p.send(v)
-		p.send(a)
+		a.Frame = func(time.Duration) []byte { return []byte{0xfb, 0xff} }
+		p.Send(v)
+		p.Send(a)
 		time.Sleep(3 * time.Second) // virtual time
 		x := r.finish()
 		gaps := eventsOf(x, EventGap)
@@ -192,7 +193,7 @@ func TestDamagedPackets(t *testing.T) {
 func TestPublisherCannotFloodTheIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
-		r.publish("Ann", bridge.Camera, absent, live).send(stream{codec: "VP8", interval: 5 * time.Millisecond, frame: func(at time.Duration) []byte {
+		r.publish("Ann", bridge.Camera, absent, live).Send(stream{Codec: "VP8", Interval: 5 * time.Millisecond, Frame: func(at time.Duration) []byte {
 			return []byte{0, 0, 0, 0x9d, 0x01, 0x2a, byte(at / (5 * time.Millisecond) % 3), 0, 180, 0} // a width of 0 is invalid
 		}})
 		time.Sleep(5 * time.Second) // virtual time
@@ -232,12 +233,12 @@ func TestFullDisk(t *testing.T) {
 			return n
 		}))
 		p := r.publish("Ann", bridge.Camera, live, live)
-		p.send(p.fakeVP8())
+		p.Send(p.FakeVP8())
 		<-r.Done()
 		if err := r.Close(); err == nil || err.Error() != "cannot write source-1-1.webm: the disk is full: no space left on device" {
 			t.Errorf("Close: %v", err)
 		}
-		if err := r.Set(p.Source); bridge.CodeOf(err) != bridge.Closed || p.tracks[bridge.Video].Receivers() != 0 {
+		if err := r.Set(p.Source); bridge.CodeOf(err) != bridge.Closed || p.Tracks[bridge.Video].Receivers() != 0 {
 			t.Errorf("Set: %v", err)
 		}
 		x, err := Repair(r.dir)
@@ -260,7 +261,7 @@ func TestBlockedDisk(t *testing.T) {
 			return n
 		}))
 		p := r.publish("Ann", bridge.Camera, live, live)
-		p.send(p.fakeVP8())
+		p.Send(p.FakeVP8())
 		time.Sleep(3 * time.Second) // virtual time
 		block.Store(true)
 		time.Sleep(5 * time.Second) // virtual time
@@ -289,7 +290,7 @@ func TestBlockedDisk(t *testing.T) {
 // fakeH264 has valid parameter sets and slices that cannot be decoded.
 func fakeH264() stream {
 	sps := []byte{0x67, 0x42, 0xc0, 0x28, 0xd9, 0x00, 0x78, 0x02, 0x27, 0xe5, 0x84, 0, 0, 3, 0, 4, 0, 0, 3, 0, 0xf0, 0x3c, 0x60, 0xc9, 0x20}
-	return stream{codec: "H264", interval: 40 * time.Millisecond, frame: func(time.Duration) []byte {
+	return stream{Codec: "H264", Interval: 40 * time.Millisecond, Frame: func(time.Duration) []byte {
 		return bytes.Join([][]byte{nil, sps, {0x68, 0xce, 0x3c, 0x80}, append([]byte{0x65}, bytes.Repeat([]byte{0x88}, 2000)...)}, []byte{0, 0, 0, 1})
 	}}
 }
@@ -299,9 +300,9 @@ func TestRepair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		ann, ben := r.publish("Ann", bridge.Camera, live, live), r.publish("Ben", bridge.Camera, live, live)
-		ann.send(ann.fakeVP8())
-		ben.send(fakeH264())
-		r.publish("Cem", bridge.Camera, live, absent).send(fakeOpus())
+		ann.Send(ann.FakeVP8())
+		ben.Send(fakeH264())
+		r.publish("Cem", bridge.Camera, live, absent).Send(framestest.FakeOpus())
 		r.SetSpeaker(ann.Participant)
 		const crash = 9950 * time.Millisecond
 		time.Sleep(crash) // virtual time

@@ -28,24 +28,24 @@ func TestChangelogScriptMixesCapturedFiles(t *testing.T) {
 	audio := []capturetest.Clip{capturetest.Audio(t, 500), capturetest.Audio(t, 1200), capturetest.Audio(t, 2500)}
 	vp8, h264 := capturetest.Video(t, "VP8", "blue", 160, 90), capturetest.Video(t, "H264", "red", 160, 90)
 	dir := capture(t, func(r *rig) {
-		r.publish("Dan", bridge.Camera, bridge.Absent, live).send(clipStream("VP8", vp8))
+		r.publish("Dan", bridge.Camera, bridge.Absent, live).Send(clipStream("VP8", vp8))
 		time.Sleep(1100 * time.Millisecond) // virtual time
 		pausing := clipStream("opus", audio[0])
-		pausing.frame = func(at time.Duration) []byte {
+		pausing.Frame = func(at time.Duration) []byte {
 			if at > 4*second && at < 8*second {
 				return []byte{0x78} // DTX
 			}
 			return audio[0].At(at)
 		}
-		r.publish("Ann", bridge.Camera, live, bridge.Absent).send(pausing)
+		r.publish("Ann", bridge.Camera, live, bridge.Absent).Send(pausing)
 		time.Sleep(3 * second) // virtual time
 		ben := r.publish("Ben", bridge.Camera, live, live)
-		ben.send(clipStream("VP8", vp8))
-		ben.send(clipStream("opus", audio[1]))
+		ben.Send(clipStream("VP8", vp8))
+		ben.Send(clipStream("opus", audio[1]))
 		time.Sleep(2200 * time.Millisecond) // virtual time
 		cem := r.publish("Cem", bridge.Camera, live, live)
-		cem.send(clipStream("H264", h264))
-		cem.send(clipStream("opus", audio[2]))
+		cem.Send(clipStream("H264", h264))
+		cem.Send(clipStream("opus", audio[2]))
 		time.Sleep(2 * second) // virtual time
 		ben.set(muted, live)
 		time.Sleep(2 * second) // virtual time

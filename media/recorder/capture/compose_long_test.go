@@ -15,13 +15,14 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/media/frames/framestest"
 	"dragoman/media/recorder/capture/capturetest"
 )
 
 const second = time.Second
 
 func clipStream(codec string, clip capturetest.Clip) stream {
-	return stream{codec: codec, interval: clip.Interval, frame: clip.At}
+	return stream{Codec: codec, Interval: clip.Interval, Frame: clip.At}
 }
 
 // capture runs a meeting in virtual time and returns its directory. RECORD_KEEP names a directory for a copy.
@@ -74,16 +75,16 @@ func TestTenMinutesStayInSync(t *testing.T) {
 	dir := capture(t, func(r *rig) {
 		p := r.publish("Ann", bridge.Camera, live, live)
 		v, a := clipStream("VP8", video), clipStream("opus", audio)
-		v.latency, v.drift, v.delay = 220*time.Millisecond, 300e-6, retransmitted(0.05)
-		a.latency, a.drift, a.delay = 20*time.Millisecond, -300e-6, retransmitted(0.05)
-		a.frame = func(at time.Duration) []byte {
+		v.Latency, v.Drift, v.Delay = 220*time.Millisecond, 300e-6, framestest.Retransmitted(0.05)
+		a.Latency, a.Drift, a.Delay = 20*time.Millisecond, -300e-6, framestest.Retransmitted(0.05)
+		a.Frame = func(at time.Duration) []byte {
 			if at > 10*second && at < length-12*second {
 				return []byte{0x78} // DTX
 			}
 			return audio.At(at)
 		}
-		p.send(v)
-		p.send(a)
+		p.Send(v)
+		p.Send(a)
 		time.Sleep(time.Minute) // virtual time
 		before := liveHeap()
 		time.Sleep(4 * time.Minute) // virtual time
@@ -112,8 +113,8 @@ func TestCodecs(t *testing.T) {
 			}
 			dir := capture(t, func(r *rig) {
 				p := r.publish("Ann", bridge.Camera, live, live)
-				p.send(clipStream("opus", audio))
-				p.send(stream{codec: codec, interval: capturetest.VideoInterval, frame: func(at time.Duration) []byte {
+				p.Send(clipStream("opus", audio))
+				p.Send(stream{Codec: codec, Interval: capturetest.VideoInterval, Frame: func(at time.Duration) []byte {
 					if at >= 8*second && at < 12*second {
 						return nil
 					}
@@ -156,11 +157,11 @@ func TestComposeMeeting(t *testing.T) {
 	dir := capture(t, func(r *rig) {
 		join := func(name, color string, kind bridge.Source) *publisher {
 			p := r.publish(name, kind, live, live)
-			p.send(clipStream("VP8", clips[color]))
+			p.Send(clipStream("VP8", clips[color]))
 			return p
 		}
 		ann, ben := join("Ann", "red", bridge.Camera), join("x':textfile=../index.jsonl,%{pts}\n$(id) \\", "green", bridge.Camera)
-		ann.send(clipStream("opus", audio))
+		ann.Send(clipStream("opus", audio))
 		time.Sleep(2 * second) // virtual time
 		r.SetSpeaker(ben.Participant)
 		cem := join("Cem Çelik with a name that is much longer than the tile is wide", "blue", bridge.Camera)
@@ -172,7 +173,7 @@ func TestComposeMeeting(t *testing.T) {
 		time.Sleep(2 * second) // virtual time
 		r.Remove(cem.Publication)
 		bad := r.publish("Damaged", bridge.Camera, absent, live)
-		bad.send(stream{codec: "VP8", interval: capturetest.VideoInterval, frame: func(time.Duration) []byte {
+		bad.Send(stream{Codec: "VP8", Interval: capturetest.VideoInterval, Frame: func(time.Duration) []byte {
 			return []byte{0xf0, 0xff, 0xff, 0x9d, 0x01, 0x2a, 64, 1, 180, 0, 1, 2, 3} // the first partition exceeds the frame
 		}})
 		time.Sleep(2 * second) // virtual time
@@ -228,9 +229,9 @@ func TestShotsStayInSync(t *testing.T) {
 	red, blue, audio := capturetest.Video(t, "VP8", "red", 160, 90), capturetest.Video(t, "VP8", "blue", 160, 90), capturetest.Audio(t, 1000)
 	dir := capture(t, func(r *rig) {
 		ann, ben := r.publish("Ann", bridge.Camera, live, live), r.publish("Ben", bridge.Camera, absent, live)
-		ann.send(clipStream("opus", audio))
-		ann.send(clipStream("VP8", red))
-		ben.send(clipStream("VP8", blue))
+		ann.Send(clipStream("opus", audio))
+		ann.Send(clipStream("VP8", red))
+		ben.Send(clipStream("VP8", blue))
 		for _, p := range []*publisher{ann, ben, ann, ben} {
 			r.SetSpeaker(p.Participant)
 			time.Sleep(2130 * time.Millisecond) // virtual time

@@ -15,6 +15,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/frames"
+	"dragoman/media/frames/framestest"
 	"dragoman/media/scene"
 )
 
@@ -86,7 +87,7 @@ func placeholderCapture(t *testing.T, name string) string {
 	dir := filepath.Join(t.TempDir(), "capture")
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
-		r.publish(name, bridge.Camera, live, muted).send(fakeOpus())
+		r.publish(name, bridge.Camera, live, muted).Send(framestest.FakeOpus())
 		time.Sleep(time.Second) // virtual time
 		r.finish()
 		os.CopyFS(dir, os.DirFS(r.dir))

@@ -30,8 +30,8 @@ func TestCostOfTenParticipants(t *testing.T) {
 		r := newRig(t, createFile)
 		for i := range 10 {
 			p := r.publish(fmt.Sprint(i), bridge.Camera, live, live)
-			p.send(p.fakeVP8())
-			p.send(clipStream("opus", audio))
+			p.Send(p.FakeVP8())
+			p.Send(clipStream("opus", audio))
 		}
 		time.Sleep(45 * time.Second) // virtual time; until all buffers have their final size
 		synctest.Wait()              // the files are flushed at this instant

@@ -6,7 +6,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media"
-	"dragoman/media/forward"
 	"dragoman/media/frames"
 	"dragoman/media/h264/h264test"
 )
@@ -19,7 +18,7 @@ type encoder struct {
 	seq    atomic.Uint64 // the capture reads it
 }
 
-func (e *encoder) RequestKeyFrame()  { e.wantKey.Store(true) }
+func (e *encoder) RequestKeyFrame()  { e.WantKey.Store(true) }
 func (*encoder) Fit(int, int) string { return "" }
 func (e *encoder) Received() uint64  { return e.seq.Load() }
 func (*encoder) Close()              {}
@@ -58,24 +57,6 @@ func (e *encoder) sendDamaged(i int) {
 	f := e.stream.Frames[i]
 	e.sendPackets(f.SendAt, f.Packets[:len(f.Packets)-1])
 	e.seq.Add(1)
-}
-
-// forwardH264 sends a stream through package forward, with a sender report each second if reports is set.
-func (p *publisher) forwardH264(s *h264test.Stream, reports bool) {
-	source := forward.NewSource(p, &p.clock)
-	layer, seq := source.Add(forward.Spec{Codec: forward.H264, Format: len(testCodecs) - 1, Rate: videoRate}), uint16(0)
-	p.tracks[bridge.Video].Feed(source, p.r.now())
-	for i, f := range s.Frames {
-		time.Sleep(f.SendAt - time.Since(p.r.start)) // virtual time
-		if reports && i%25 == 0 {
-			layer.SenderReport(uint64(time.Since(p.r.epoch).Seconds()*(1+50e-6)*(1<<32)), uint32(toTicks(f.SendAt, videoRate)), p.r.now())
-		}
-		for _, sent := range f.Packets {
-			seq++
-			p.deliver(layer, &forward.Header{Seq: seq, TS: sent.Timestamp, Marker: sent.Marker, Payload: sent.Payload}, stream{}, 0)
-		}
-	}
-	time.Sleep(time.Second) // virtual time
 }
 
 func videoGaps(x *Index) (reasons []string) {

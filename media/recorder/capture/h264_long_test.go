@@ -152,8 +152,8 @@ func TestBFramesStayInSync(t *testing.T) {
 	s.Packetize(plainFraming)
 	dir := capture(t, func(r *rig) {
 		p := r.publish("Ann", bridge.Camera, live, live)
-		p.send(clipStream("opus", audio))
-		p.forwardH264(s, true)
+		p.Send(clipStream("opus", audio))
+		p.SendH264(s, true)
 	})
 	x, _ := ReadIndex(dir)
 	file := filepath.Join(dir, x.Files[0].Name)
@@ -178,7 +178,7 @@ func TestAnamorphicCircleStaysRound(t *testing.T) {
 	const graph = "color=s=512x288:d=0.04,geq=lum='if(lt(hypot(X-256,Y-144),100),235,100)':cb=128:cr=128,scale=360:288,setsar=64/45"
 	key := capturetest.FFmpeg(t, "-filter_complex", graph, "-pix_fmt", "yuv420p", "-c:v", "libx264", "-f", "h264", "-")
 	dir := capture(t, func(r *rig) {
-		r.publish("Ann", bridge.Camera, absent, live).send(clipStream("H264", capturetest.Clip{Interval: second / 5, Frames: [][]byte{key}}))
+		r.publish("Ann", bridge.Camera, absent, live).Send(clipStream("H264", capturetest.Clip{Interval: second / 5, Frames: [][]byte{key}}))
 		time.Sleep(second) // virtual time
 	})
 	img := capturetest.Frame(t, compose(t, dir, ComposeOptions{Format: MP4, Layout: Grid, Width: 512, Height: 288}), second/2, 512, 288)

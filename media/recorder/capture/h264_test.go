@@ -89,7 +89,7 @@ func TestForwardedBFramesKeepTheirTimes(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r, s := newRig(t, createFile), h264test.Synthesize(1, newStructure(300, bFrames, 0))
 				s.Packetize(plainFraming)
-				r.publish("Ann", bridge.Camera, absent, live).forwardH264(s, reports)
+				r.publish("Ann", bridge.Camera, absent, live).SendH264(s, reports)
 				samples, tolerance := readSamples(t, r.dir, r.finish().Files...), 5*time.Millisecond
 				if !reports {
 					tolerance += 2 * s.Frames[0].SendAt
@@ -155,7 +155,7 @@ func TestLostFragmentRequestsKeyFrame(t *testing.T) {
 		e.seq.Add(1)
 		e.sendPackets(last.SendAt, last.Packets[len(last.Packets)-1:])
 		time.Sleep(2 * videoWait) // virtual time
-		if !e.wantKey.Load() {
+		if !e.WantKey.Load() {
 			t.Error("no key frame was requested")
 		}
 	})

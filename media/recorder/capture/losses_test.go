@@ -12,14 +12,15 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/media/frames/framestest"
 )
 
 func pass(seconds int) { time.Sleep(time.Duration(seconds) * time.Second) } // virtual time
 
 // during restricts a stream to the seconds for which sends is true. Its sequence numbers have no gaps.
 func during(s stream, sends func(second int) bool) stream {
-	frame := s.frame
-	s.frame = func(at time.Duration) []byte {
+	frame := s.Frame
+	s.Frame = func(at time.Duration) []byte {
 		if !sends(int(at / time.Second)) {
 			return nil
 		}
@@ -32,8 +33,8 @@ func outside(from, to int) func(int) bool { return func(s int) bool { return s <
 
 // changed replaces the frames of a stream from a second on.
 func changed(s stream, from int, data []byte) stream {
-	frame := s.frame
-	s.frame = func(at time.Duration) []byte {
+	frame := s.Frame
+	s.Frame = func(at time.Duration) []byte {
 		if at >= time.Duration(from)*time.Second {
 			return data
 		}
@@ -76,48 +77,48 @@ var lossCases = map[string]struct {
 }{
 	"no key frame": {func(_ *rig, p *publisher) {
 		p.set(absent, live)
-		p.send(changed(p.fakeVP8(), 0, deltaVP8))
+		p.Send(changed(p.FakeVP8(), 0, deltaVP8))
 	}, "Ann video 0+40 no_key_frame"},
 	"no parameter sets": {func(_ *rig, p *publisher) {
 		p.set(absent, live)
-		p.send(changed(fakeH264(), 0, []byte{0, 0, 0, 1, 0x65, 0x88, 0x88, 0x88}))
+		p.Send(changed(fakeH264(), 0, []byte{0, 0, 0, 1, 0x65, 0x88, 0x88, 0x88}))
 	}, "Ann video 0+40 undecodable .*parameter set.*"},
 	"damaged frames later": {func(_ *rig, p *publisher) {
 		p.set(absent, live)
-		p.send(changed(p.fakeVP8(), 10, damagedVP8))
+		p.Send(changed(p.FakeVP8(), 10, damagedVP8))
 	}, "Ann video 10+30 undecodable damaged VP8 frame.*"},
 	"a screen without a key frame after a loss": {func(_ *rig, p *publisher) {
 		p.Kind = bridge.Screen
 		p.set(absent, live)
-		s := changed(p.fakeVP8(), 5, deltaVP8)
-		s.delay = func(at time.Duration) time.Duration {
-			return -max(0, 1-(at-10*time.Second).Abs()/s.interval)
+		s := changed(p.FakeVP8(), 5, deltaVP8)
+		s.Delay = func(at time.Duration) time.Duration {
+			return -max(0, 1-(at-10*time.Second).Abs()/s.Interval)
 		}
-		p.send(s)
+		p.Send(s)
 	}, "Ann video 11+29 packet_loss"},
 	"no packets":             {func(_ *rig, p *publisher) { p.set(live, live) }, "Ann audio 0+40 no_packets; Ann video 0+40 no_packets"},
 	"a screen without image": {func(_ *rig, p *publisher) { p.Kind = bridge.Screen; p.set(live, live) }, "Ann video 0+40 no_packets"},
 	"a camera stops": {func(_ *rig, p *publisher) {
 		p.set(absent, live)
-		p.send(during(p.fakeVP8(), outside(10, 18)))
+		p.Send(during(p.FakeVP8(), outside(10, 18)))
 	}, "Ann video 10+8 no_packets"},
 	"a microphone that sends silence stops": {func(_ *rig, p *publisher) {
 		p.set(live, absent)
-		p.send(during(fakeOpus(), outside(10, 99)))
+		p.Send(during(framestest.FakeOpus(), outside(10, 99)))
 	}, "Ann audio 10+30 no_packets"},
 	"an outage of audio": {func(_ *rig, p *publisher) {
 		p.set(live, absent)
 		s := markedOpus()
-		s.delay = func(at time.Duration) time.Duration { return -max(0, 1-(at-20*time.Second).Abs()/(5*time.Second)) }
-		p.send(s)
+		s.Delay = func(at time.Duration) time.Duration { return -max(0, 1-(at-20*time.Second).Abs()/(5*time.Second)) }
+		p.Send(s)
 	}, "Ann audio 15+10 packet_loss"},
 	"damaged audio": {func(_ *rig, p *publisher) {
 		p.set(live, absent)
-		p.send(changed(fakeOpus(), 0, []byte{0x7b, 0}))
+		p.Send(changed(framestest.FakeOpus(), 0, []byte{0x7b, 0}))
 	}, "Ann audio 0+40 undecodable damaged Opus packet"},
 	"audio with an invalid frame length": {func(_ *rig, p *publisher) {
 		p.set(live, absent)
-		p.send(changed(fakeOpus(), 0, []byte{0x72, 200, 1, 2}))
+		p.Send(changed(framestest.FakeOpus(), 0, []byte{0x72, 200, 1, 2}))
 	}, "Ann audio 0+40 undecodable.*"},
 	"a caller talks without packets": {func(r *rig, p *publisher) {
 		p.Intermittent = true
@@ -135,15 +136,15 @@ var lossCases = map[string]struct {
 
 	"ordinary": {setUp: func(_ *rig, p *publisher) {
 		p.set(live, live)
-		s := p.fakeVP8()
-		s.delay = retransmitted(0.05)
-		p.send(s)
-		p.send(fakeOpus())
+		s := p.FakeVP8()
+		s.Delay = framestest.Retransmitted(0.05)
+		p.Send(s)
+		p.Send(framestest.FakeOpus())
 	}},
 	"muted": {setUp: func(_ *rig, p *publisher) {
 		p.set(live, live)
-		p.send(during(p.fakeVP8(), outside(10, 30)))
-		p.send(during(fakeOpus(), outside(10, 30)))
+		p.Send(during(p.FakeVP8(), outside(10, 30)))
+		p.Send(during(framestest.FakeOpus(), outside(10, 30)))
 		pass(10)
 		p.set(bridge.Muted, bridge.Muted)
 		pass(20)
@@ -156,59 +157,59 @@ var lossCases = map[string]struct {
 	}},
 	"DTX with updates": {setUp: func(_ *rig, p *publisher) {
 		p.set(live, absent)
-		s := fakeOpus()
-		s.interval = 400 * time.Millisecond
-		p.send(s)
+		s := framestest.FakeOpus()
+		s.Interval = 400 * time.Millisecond
+		p.Send(s)
 	}},
 	"DTX without updates": {setUp: func(r *rig, p *publisher) {
 		p.set(live, absent)
-		p.send(during(markedOpus(), outside(20, 50)))
+		p.Send(during(markedOpus(), outside(20, 50)))
 		pass(21)
 		r.ExpectAudio(p.Participant) // a late event
 	}},
 	"more than a minute of speech with pauses": {setUp: func(_ *rig, p *publisher) {
 		p.set(live, absent)
-		p.send(during(markedOpus(), func(s int) bool { return s%35 < 25 }))
+		p.Send(during(markedOpus(), func(s int) bool { return s%35 < 25 }))
 		pass(70)
 	}},
 	"DTX since before the start": {setUp: func(_ *rig, p *publisher) {
-		p.send(during(markedOpus(), outside(2, 99)))
+		p.Send(during(markedOpus(), outside(2, 99)))
 		pass(5)
 		p.set(live, absent)
 	}},
 	"a silent telephone": {setUp: func(_ *rig, p *publisher) {
 		p.Intermittent = true
 		p.set(live, absent)
-		p.send(during(fakeOpus(), func(s int) bool { return s >= 10 && s < 20 }))
+		p.Send(during(framestest.FakeOpus(), func(s int) bool { return s >= 10 && s < 20 }))
 	}},
 	"a static screen": {setUp: func(_ *rig, p *publisher) {
 		p.Kind = bridge.Screen
 		p.set(live, live)
-		p.send(during(p.fakeVP8(), func(s int) bool { return s < 5 || s == 30 }))
+		p.Send(during(p.FakeVP8(), func(s int) bool { return s < 5 || s == 30 }))
 	}},
 	"a screen with one frame": {setUp: func(_ *rig, p *publisher) {
 		p.Kind = bridge.Screen
 		p.set(absent, live)
-		s := p.fakeVP8()
-		s.interval = time.Minute
-		p.send(s)
+		s := p.FakeVP8()
+		s.Interval = time.Minute
+		p.Send(s)
 	}},
 	"slides as a camera": {setUp: func(_ *rig, p *publisher) {
 		p.set(absent, live)
-		s := p.fakeVP8()
-		s.interval = 15 * time.Second
-		p.send(s)
+		s := p.FakeVP8()
+		s.Interval = 15 * time.Second
+		p.Send(s)
 	}},
 	"a stall": {setUp: func(_ *rig, p *publisher) {
 		p.set(live, live)
-		for _, s := range []stream{p.fakeVP8(), fakeOpus()} {
-			s.sendAt = func(at time.Duration) time.Duration {
+		for _, s := range []stream{p.FakeVP8(), framestest.FakeOpus()} {
+			s.SendAt = func(at time.Duration) time.Duration {
 				if at < 10*time.Second {
 					return at
 				}
 				return max(at, 22*time.Second+(at-10*time.Second)/10)
 			}
-			p.send(s)
+			p.Send(s)
 		}
 	}},
 }
@@ -290,7 +291,7 @@ func TestCameraOutsideTheLayoutIsNoLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		ann := r.publish("Ann", bridge.Camera, absent, live)
-		ann.send(ann.fakeVP8())
+		ann.Send(ann.FakeVP8())
 		r.publish("Ben", bridge.Camera, absent, live)
 		r.SetSpeaker(ann.Participant)
 		pass(10)
@@ -304,7 +305,7 @@ func TestUnreadableFilesAreLosses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		for _, name := range []string{"Ann", "Ben", "Cem"} {
-			r.publish(name, bridge.Camera, live, absent).send(fakeOpus())
+			r.publish(name, bridge.Camera, live, absent).Send(framestest.FakeOpus())
 		}
 		pass(10)
 		r.finish()

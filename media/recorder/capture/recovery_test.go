@@ -9,6 +9,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/frames"
+	"dragoman/media/frames/framestest"
 	"dragoman/media/h264/h264test"
 )
 
@@ -102,14 +103,14 @@ func TestLateCaptureOfForwardedH264(t *testing.T) {
 			bFrames, recovery := seed%4, seed%3-1
 			r, s := newRig(t, createFile), h264test.Synthesize(uint64(seed), newStructure(150, bFrames, recovery))
 			p := r.newPublisher("Ann", bridge.Camera)
-			r.wg.Go(func() { p.forwardH264(s, true) })
+			r.net.Go(func() { p.SendH264(s, true) })
 			time.Sleep(2010 * time.Millisecond) // virtual time
 			p.set(absent, live)
 			for range 50 { // as the engine does, for the cached packets
-				r.inputs[p.Publication][bridge.Video].Outlet.(*testOutlet).down.Tick(r.now())
+				r.inputs[p.Publication][bridge.Video].Outlet.(*framestest.Outlet).Down.Tick(r.net.Now())
 				time.Sleep(20 * time.Millisecond) // virtual time
 			}
-			r.wg.Wait()
+			r.net.Wait()
 			x := r.finish()
 			got := listNumbers(readSamples(t, r.dir, x.Files...))
 			first := 51 + slices.IndexFunc(s.Frames[51:], func(f h264test.Frame) bool { return f.Key })

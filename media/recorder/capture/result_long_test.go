@@ -28,8 +28,8 @@ func cameraPart(t *testing.T, color string) string {
 	video, audio := capturetest.Video(t, "VP8", color, 160, 90), capturetest.Audio(t, 1000)
 	return capture(t, func(r *rig) {
 		p := r.publish("Ann", bridge.Camera, live, live)
-		p.send(clipStream("VP8", video))
-		p.send(clipStream("opus", audio))
+		p.Send(clipStream("VP8", video))
+		p.Send(clipStream("opus", audio))
 		time.Sleep(1900 * time.Millisecond) // virtual time
 		p.set(muted, muted)
 		r.SetPaused(true)
@@ -78,7 +78,7 @@ func TestStereoStaysStereo(t *testing.T) {
 		pcm[2*i] = float32(0.3 * math.Sin(2*math.Pi*float64(i)/48))
 	}
 	dir := capture(t, func(r *rig) {
-		r.publish("Ann", bridge.Camera, live, absent).send(stream{codec: "opus", interval: audioFrame, frame: func(time.Duration) []byte {
+		r.publish("Ann", bridge.Camera, live, absent).Send(stream{Codec: "opus", Interval: audioFrame, Frame: func(time.Duration) []byte {
 			packet, _ := e.EncodeFloat32(pcm)
 			return packet
 		}})
@@ -109,9 +109,9 @@ func TestScreenStaysReadable(t *testing.T) {
 			first = cmp.Or(first, r.publish(name, bridge.Camera, muted, live))
 		}
 		time.Sleep(2 * second) // virtual time
-		first.send(clipStream("VP8", video))
+		first.Send(clipStream("VP8", video))
 		screen := r.publish("田中 太郎", bridge.Screen, absent, live)
-		screen.send(stream{codec: "VP8", interval: second, frame: func(time.Duration) []byte { return slide }})
+		screen.Send(stream{Codec: "VP8", Interval: second, Frame: func(time.Duration) []byte { return slide }})
 		time.Sleep(2 * second) // virtual time
 		r.Remove(screen.Publication)
 		time.Sleep(second) // virtual time

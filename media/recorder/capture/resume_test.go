@@ -156,18 +156,18 @@ func TestFrameRateFollowsTheScreen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		screen := r.publish("Ann", bridge.Screen, absent, live)
-		s := screen.fakeVP8()
-		frame := s.frame
-		s.frame = func(at time.Duration) []byte {
+		s := screen.FakeVP8()
+		frame := s.Frame
+		s.Frame = func(at time.Duration) []byte {
 			if at < 130*time.Second && at%time.Second != 0 {
 				return nil
 			}
 			return frame(at)
 		}
-		screen.send(s)
+		screen.Send(s)
 		time.Sleep(50 * time.Second) // virtual time
 		camera := r.publish("Ann", bridge.Camera, absent, live)
-		camera.send(camera.fakeVP8())
+		camera.Send(camera.FakeVP8())
 		time.Sleep(83 * time.Second) // virtual time
 		r.finish()
 		for requested, want := range map[int][]int{0: {5, 15, 30}, 30: {30, 30, 30}} {

@@ -12,6 +12,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/forward"
+	"dragoman/media/frames/framestest"
 	"dragoman/media/internal/retime/retimetest"
 	"dragoman/media/mix"
 	"dragoman/media/recorder/capture/capturetest"
@@ -27,14 +28,14 @@ const catchUpBlocks = 10
 func (p *publisher) sendGenerated(s retimetest.Sender, packets []retimetest.Packet, isCall bool) {
 	spec := forward.Spec{Codec: forward.Sound, Rate: opusRate}
 	if !isCall {
-		spec.Format, spec.Rate = map[mix.Codec]int{mix.PCMU: 1, mix.G722: 2}[s.Codec], s.ClockRate() // see testCodecs
+		spec.Format, spec.Rate = framestest.FindFormat(map[mix.Codec]string{mix.Opus: "opus", mix.PCMU: "PCMU", mix.G722: "G722"}[s.Codec]), s.ClockRate()
 		spec.Retiming.Length = s.Codec.Length
 	}
-	source := forward.NewSource(p, &p.clock)
+	source := forward.NewSource(p, &p.Clock)
 	layer := source.Add(spec)
-	p.tracks[bridge.Audio].Feed(source, p.r.now())
+	p.Tracks[bridge.Audio].Feed(source, p.r.net.Now())
 	transcoder := mix.Transcoder{Write: func(q mix.Packet) {
-		layer.Push(&forward.Header{Seq: q.Seq, TS: q.Timestamp, Payload: q.Payload}, forward.Arrival{At: p.r.now()})
+		layer.Push(&forward.Header{Seq: q.Seq, TS: q.Timestamp, Payload: q.Payload}, forward.Arrival{At: p.r.net.Now()})
 	}}
 	start, nextReport := time.Now(), time.Duration(0)
 	for _, q := range packets {
@@ -44,7 +45,7 @@ func (p *publisher) sendGenerated(s retimetest.Sender, packets []retimetest.Pack
 			continue
 		}
 		if transcoder.Write(q.Packet); s.Reports != retimetest.NoReports && q.Arrives >= nextReport {
-			layer.SenderReport(forward.NTPTime(time.Now()), s.ReportAt(q.Arrives), p.r.now())
+			layer.SenderReport(forward.NTPTime(time.Now()), s.ReportAt(q.Arrives), p.r.net.Now())
 			nextReport += time.Second
 		}
 	}

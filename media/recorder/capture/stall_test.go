@@ -20,7 +20,7 @@ const (
 
 // markedOpus is packets that end with their time.
 func markedOpus() stream {
-	return stream{codec: "opus", interval: audioFrame, frame: func(at time.Duration) []byte { return binary.BigEndian.AppendUint64([]byte{0x78}, uint64(at)) }}
+	return stream{Codec: "opus", Interval: audioFrame, Frame: func(at time.Duration) []byte { return binary.BigEndian.AppendUint64([]byte{0x78}, uint64(at)) }}
 }
 
 // stall holds the packets from stallStart on, and then sends them at a multiple of their rate.
@@ -69,12 +69,12 @@ func TestStallLosesNothing(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					r := newRig(t, createFile)
 					p := r.publish("Ann", bridge.Camera, live, live)
-					for _, s := range []stream{p.fakeVP8(), markedOpus()} {
-						s.sendAt, s.noReports = stall(length, speed), !reports
+					for _, s := range []stream{p.FakeVP8(), markedOpus()} {
+						s.SendAt, s.NoReports = stall(length, speed), !reports
 						if i == 4 {
-							s.reportGap = browserReportGap
+							s.ReportGap = browserReportGap
 						}
-						p.send(s)
+						p.Send(s)
 					}
 					time.Sleep(2*stallStart + 2*length) // virtual time
 					x := r.finish()
@@ -96,16 +96,16 @@ func TestInferredAndRealMute(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r, s := newRig(t, createFile), markedOpus()
 			if !gated {
-				s.sendAt = stall(3900*time.Millisecond, 1000)
+				s.SendAt = stall(3900*time.Millisecond, 1000)
 			}
 			p := r.publish("Ann", bridge.Camera, live, absent)
-			p.send(s)
+			p.Send(s)
 			time.Sleep(4010 * time.Millisecond) // virtual time
 			p.set(bridge.Muted, absent)
-			p.tracks[bridge.Audio].Gate(!gated, r.now())
+			p.Tracks[bridge.Audio].Gate(!gated, r.net.Now())
 			time.Sleep(3 * time.Second) // virtual time
 			p.set(live, absent)
-			p.tracks[bridge.Audio].Gate(true, r.now())
+			p.Tracks[bridge.Audio].Gate(true, r.net.Now())
 			time.Sleep(5 * time.Second) // virtual time
 			x := r.finish()
 			found := readMarked(t, r.dir, x)
@@ -123,9 +123,9 @@ func TestTimestampJumps(t *testing.T) {
 			t.Run(fmt.Sprint(jump, reports), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					r, s := newRig(t, createFile), markedOpus()
-					s.noReports = !reports
-					s.jump = func(at time.Duration) time.Duration { return jump * min(at/(3500*time.Millisecond), 1) }
-					r.publish("Ann", bridge.Camera, live, absent).send(s)
+					s.NoReports = !reports
+					s.Jump = func(at time.Duration) time.Duration { return jump * min(at/(3500*time.Millisecond), 1) }
+					r.publish("Ann", bridge.Camera, live, absent).Send(s)
 					time.Sleep(8 * time.Second) // virtual time
 					wantInPlace(t, readMarked(t, r.dir, r.finish()), audioFrame, 8*time.Second)
 				})
@@ -153,8 +153,8 @@ func TestStalledMicrophone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r, mic := newRig(t, createFile), markedOpus()
-				mic.reportGap, mic.suspends = c.reportGap, c.suspends
-				mic.jump = func(at time.Duration) (sum time.Duration) {
+				mic.ReportGap, mic.Suspends = c.reportGap, c.suspends
+				mic.Jump = func(at time.Duration) (sum time.Duration) {
 					for _, start := range c.starts {
 						if at >= start+c.length {
 							sum -= c.length
@@ -162,15 +162,15 @@ func TestStalledMicrophone(t *testing.T) {
 					}
 					return sum
 				}
-				mic.frame = func(at time.Duration) []byte {
-					if mic.jump(at) != mic.jump(at+c.length) {
+				mic.Frame = func(at time.Duration) []byte {
+					if mic.Jump(at) != mic.Jump(at+c.length) {
 						return nil
 					}
-					return markedOpus().frame(at)
+					return markedOpus().Frame(at)
 				}
-				r.publish("Ann", bridge.Camera, live, absent).send(mic)
+				r.publish("Ann", bridge.Camera, live, absent).Send(mic)
 				time.Sleep(c.end) // virtual time
-				wantInPlace(t, readMarked(t, r.dir, r.finish()), audioFrame, c.end+mic.jump(c.end))
+				wantInPlace(t, readMarked(t, r.dir, r.finish()), audioFrame, c.end+mic.Jump(c.end))
 			})
 		})
 	}
@@ -179,8 +179,8 @@ func TestStalledMicrophone(t *testing.T) {
 func TestSlowerRouteMovesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, s := newRig(t, createFile), markedOpus()
-		s.sendAt, s.reportGap = stall(time.Second, 1), browserReportGap
-		r.publish("Ann", bridge.Camera, live, absent).send(s)
+		s.SendAt, s.ReportGap = stall(time.Second, 1), browserReportGap
+		r.publish("Ann", bridge.Camera, live, absent).Send(s)
 		time.Sleep(20 * time.Second) // virtual time
 		wantInPlace(t, readMarked(t, r.dir, r.finish()), audioFrame, 19*time.Second)
 	})
@@ -191,9 +191,9 @@ func TestSlowTimestamps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		p := r.publish("Ann", bridge.Camera, absent, live)
-		s := p.fakeVP8()
-		s.drift = -1.0 / 6
-		p.send(s)
+		s := p.FakeVP8()
+		s.Drift = -1.0 / 6
+		p.Send(s)
 		time.Sleep(30 * time.Second) // virtual time
 		_, video := readWebM(t, r.dir, r.finish().Files[0])
 		for _, b := range video {
@@ -210,9 +210,9 @@ func TestLatePacketsFromExcludedTime(t *testing.T) {
 			t.Run(fmt.Sprint(name, " ", reports), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					r, s := newRig(t, createFile), markedOpus()
-					s.sendAt, s.noReports = stall(3*time.Second, 2), !reports
+					s.SendAt, s.NoReports = stall(3*time.Second, 2), !reports
 					p := r.publish("Ann", bridge.Camera, live, absent)
-					p.send(s)
+					p.Send(s)
 					for _, state := range []bridge.TrackState{before, live, live, live} {
 						time.Sleep(2500 * time.Millisecond) // virtual time
 						p.set(state, absent)
@@ -233,14 +233,14 @@ func TestLatePacketsFromExcludedTime(t *testing.T) {
 func TestMissingAudioIsAGap(t *testing.T) {
 	during := func(at time.Duration) bool { return at >= stallStart && at < 2*stallStart }
 	lost, late, silent := markedOpus(), markedOpus(), markedOpus()
-	lost.delay = func(at time.Duration) time.Duration { return map[bool]time.Duration{true: -1}[during(at)] }
-	late.sendAt = stall(frames.MaxLate+delay+stallStart, 1000)
-	silent.frame = func(at time.Duration) []byte { return map[bool][]byte{false: lost.frame(at)}[during(at)] }
+	lost.Delay = func(at time.Duration) time.Duration { return map[bool]time.Duration{true: -1}[during(at)] }
+	late.SendAt = stall(frames.MaxLate+delay+stallStart, 1000)
+	silent.Frame = func(at time.Duration) []byte { return map[bool][]byte{false: lost.Frame(at)}[during(at)] }
 	for name, s := range map[string]stream{"lost": lost, "too late": late, "DTX": silent} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t, createFile)
-				r.publish("Ann", bridge.Camera, live, absent).send(s)
+				r.publish("Ann", bridge.Camera, live, absent).Send(s)
 				time.Sleep(30 * time.Second) // virtual time
 				wantInPlace(t, readMarked(t, r.dir, r.finish()), audioFrame, 27*time.Second)
 				l, _ := ReadTimeline(r.dir)
@@ -263,10 +263,10 @@ func TestAudioIsReadFromEachContainer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, createFile)
 		ann, ben := r.publish("Ann", bridge.Camera, live, live), r.publish("Ben", bridge.Camera, live, live)
-		ann.send(ann.fakeVP8())
-		ben.send(fakeH264())
+		ann.Send(ann.FakeVP8())
+		ben.Send(fakeH264())
 		for _, p := range []*publisher{ann, ben, r.publish("Cem", bridge.Camera, live, absent)} {
-			p.send(markedOpus())
+			p.Send(markedOpus())
 		}
 		time.Sleep(3 * time.Second) // virtual time
 		x := r.finish()
