@@ -123,7 +123,7 @@ func parseVP9(payloads [][]byte) (f Frame, err error) {
 		for _, size := range sizes {
 			f.Data = binary.LittleEndian.AppendUint32(f.Data, size)
 		}
-		f.Data = append(f.Data, marker)
+		f.Data, f.Layers = append(f.Data, marker), sizes
 	}
 	return f, nil
 }

@@ -29,6 +29,8 @@ type Frame struct {
 	Codec  string
 	Data   []byte
 	Key    bool
+	// Layers has the sizes of the spatial layers with which a VP9 superframe starts, or is nil.
+	Layers []uint32
 	// Of H.264; see h264.Frame:
 	timestamp             uint32
 	Reordered, Incomplete bool

@@ -132,7 +132,7 @@ func (in *Input) queuePacket(h header, payload []byte) bool {
 // schedule returns the start of a packet with a due time. The timeline of such an input is the mixer's clock. The audio
 // stays contiguous until it has drifted too far.
 func (in *Input) schedule(h header, contiguous int64) int64 {
-	limit := int64(tolerance)
+	limit := int64(frameTicks)
 	if !in.selected || h.hasLevel && h.level >= quietLevel {
 		limit = quietTolerance
 	}

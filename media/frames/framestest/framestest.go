@@ -171,11 +171,11 @@ func (p *Publisher) Send(s Stream) (stop func()) {
 	p.r.Go(func() {
 		for n := time.Duration(0); !stopped.Load() && !p.r.quit.Load(); n++ {
 			at := begin + time.Duration(float64(n*s.Interval)/(1+s.Drift))
-			time.Sleep(at + s.Latency - time.Since(p.r.start)) // virtual time
+			time.Sleep(at + s.Latency - time.Since(p.r.start)) //nolint:forbidigo // virtual time
 			ts := ts0 + uint32(int64((n*s.Interval).Seconds()*float64(c.rate)+0.5))
 			ntp := uint64((p.r.start.Sub(p.r.Epoch) + at + s.Latency).Seconds() * (1 + 50e-6) * (1 << 32))
 			if s.SendAt != nil {
-				time.Sleep(s.SendAt(at) - time.Since(p.r.start)) // virtual time
+				time.Sleep(s.SendAt(at) - time.Since(p.r.start)) //nolint:forbidigo // virtual time
 			}
 			if s.Jump != nil {
 				ts += uint32(int64(s.Jump(at).Seconds() * float64(c.rate)))
@@ -213,7 +213,7 @@ func (p *Publisher) Deliver(layer *forward.Layer, h *forward.Header, s Stream, a
 		push()
 	} else if delay > 0 {
 		p.r.Go(func() {
-			time.Sleep(delay) // virtual time
+			time.Sleep(delay) //nolint:forbidigo // virtual time
 			push()
 		})
 	}
@@ -253,7 +253,7 @@ func (p *Publisher) SendH264(s *h264test.Stream, reports bool) {
 	layer, seq := source.Add(forward.Spec{Codec: forward.H264, Format: FindFormat("H264"), Rate: frames.VideoRate}), uint16(0)
 	p.Tracks[bridge.Video].Feed(source, p.r.Now())
 	for i, f := range s.Frames {
-		time.Sleep(f.SendAt - time.Since(p.r.start)) // virtual time
+		time.Sleep(f.SendAt - time.Since(p.r.start)) //nolint:forbidigo // virtual time
 		if reports && i%25 == 0 {
 			layer.SenderReport(uint64(time.Since(p.r.Epoch).Seconds()*(1+50e-6)*(1<<32)), uint32(f.SendAt*frames.VideoRate/time.Second), p.r.Now())
 		}
@@ -262,5 +262,5 @@ func (p *Publisher) SendH264(s *h264test.Stream, reports bool) {
 			p.Deliver(layer, &forward.Header{Seq: seq, TS: sent.Timestamp, Marker: sent.Marker, Payload: sent.Payload}, Stream{}, 0)
 		}
 	}
-	time.Sleep(time.Second) // virtual time; the consumer gets the last frames
+	time.Sleep(time.Second) //nolint:forbidigo // virtual time; the consumer gets the last frames
 }

@@ -68,9 +68,13 @@ func (g *Group) startDecoder(format decoderFormat, slot *imageSlot, now time.Dur
 // makeJob returns FFmpeg's arguments. Without the limits on probing, it would wait for seconds of input. An odd timestamp
 // marks a frame that is only decoded.
 func (d *decoder) makeJob() ffmpeg.Job {
+	input := "-f ivf -i pipe:0"
 	filters := fmt.Sprintf("select='not(mod(pts,2))',scale=%d:%d:flags=bilinear:out_range=tv:out_color_matrix=bt601,format=yuv420p", d.size.X, d.size.Y)
+	if d.codec == frames.VP9 { // its spatial layers have different sizes, each of which would rebuild the filters
+		input = "-reinit_filter 0 " + input
+	}
 	args := "-filter_threads 1 -protocol_whitelist pipe -probesize 32 -analyzeduration 1 -fpsprobesize 0 -threads 1 -flags low_delay " +
-		"-max_pixels " + ffmpeg.MaxPixels + " -copyts -f ivf -i pipe:0 -vf " + filters +
+		"-max_pixels " + ffmpeg.MaxPixels + " -copyts " + input + " -vf " + filters +
 		" -fps_mode passthrough -threads 1 -avioflags direct -f rawvideo pipe:1"
 	return ffmpeg.Job{Args: strings.Fields(args), Priority: ffmpeg.Decoder, OutputBuffer: d.size.X * d.size.Y * 3 / 2}
 }
@@ -159,7 +163,15 @@ func (d *decoder) addFrame(f *frames.Frame, shown bool, now time.Duration) {
 		}
 		timestamp, d.backlog, d.unanswered = timestamp-1, d.backlog+1, d.unanswered+1
 	}
-	d.unwritten = appendIVFFrame(d.unwritten, f, timestamp)
+	data := f.Data
+	for i, size := range f.Layers { // FFmpeg would show each layer of a superframe
+		if i == len(f.Layers)-1 {
+			data = data[:size]
+			break
+		}
+		d.unwritten, data = appendIVFFrame(d.unwritten, f.Codec, data[:size], timestamp|1), data[size:]
+	}
+	d.unwritten = appendIVFFrame(d.unwritten, f.Codec, data, timestamp)
 }
 
 // flush writes the added frames.
@@ -250,12 +262,12 @@ func appendIVFHeader(b []byte, codec string, size image.Point) []byte {
 }
 
 // appendIVFFrame also converts H.264 to a byte stream, by replacing the length of each NAL unit with a start code.
-func appendIVFFrame(b []byte, f *frames.Frame, timestamp int64) []byte {
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(f.Data)))
+func appendIVFFrame(b []byte, codec string, data []byte, timestamp int64) []byte {
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(data)))
 	b = binary.LittleEndian.AppendUint64(b, uint64(timestamp))
 	at := len(b)
-	b = append(b, f.Data...)
-	for f.Codec == frames.H264 && at < len(b) {
+	b = append(b, data...)
+	for codec == frames.H264 && at < len(b) {
 		size := binary.BigEndian.Uint32(b[at:])
 		binary.BigEndian.PutUint32(b[at:], 1)
 		at += 4 + int(size)
