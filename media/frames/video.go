@@ -24,11 +24,12 @@ var ErrPacketLoss = errors.New("packet loss")
 
 // Frame is a complete video frame in the form that WebM or MP4 stores.
 type Frame struct {
-	At     time.Duration // of its decoding
-	Offset time.Duration // from At to its display
-	Codec  string
-	Data   []byte
-	Key    bool
+	At      time.Duration // of its decoding
+	Offset  time.Duration // from At to its display
+	Arrived time.Duration // without the wait for earlier packets
+	Codec   string
+	Data    []byte
+	Key     bool
 	// Layers has the sizes of the spatial layers with which a VP9 superframe starts, or is nil.
 	Layers []uint32
 	// Of H.264; see h264.Frame:
@@ -179,6 +180,7 @@ func (v *Video) acceptFrame(f Frame, err error, p *Packet) {
 		return
 	}
 	sampled := f.At
+	f.Arrived = p.Arrived
 	if !f.Reordered {
 		v.releaseGroup()
 		f.At = max(f.At, v.last+MinDistance)

@@ -248,6 +248,7 @@ func FakeOpus() Stream {
 }
 
 // SendH264 sends a stream, whose time 0 is the start of the Network, with a sender report each second if reports is set.
+// Packets without a payload are lost.
 func (p *Publisher) SendH264(s *h264test.Stream, reports bool) {
 	source := forward.NewSource(p, &p.Clock)
 	layer, seq := source.Add(forward.Spec{Codec: forward.H264, Format: FindFormat("H264"), Rate: frames.VideoRate}), uint16(0)
@@ -258,7 +259,9 @@ func (p *Publisher) SendH264(s *h264test.Stream, reports bool) {
 			layer.SenderReport(uint64(time.Since(p.r.Epoch).Seconds()*(1+50e-6)*(1<<32)), uint32(f.SendAt*frames.VideoRate/time.Second), p.r.Now())
 		}
 		for _, sent := range f.Packets {
-			seq++
+			if seq++; sent.Payload == nil {
+				continue
+			}
 			p.Deliver(layer, &forward.Header{Seq: seq, TS: sent.Timestamp, Marker: sent.Marker, Payload: sent.Payload}, Stream{}, 0)
 		}
 	}

@@ -61,6 +61,7 @@ func (g *Group) startDecoder(format decoderFormat, slot *imageSlot, now time.Dur
 		wake: make(chan struct{}, 1), quit: make(chan struct{}),
 	}
 	d.unwritten = appendIVFHeader(nil, format.codec, d.size)
+	d.flush()
 	g.running.Go(d.run)
 	return d
 }
@@ -186,7 +187,8 @@ func (d *decoder) flush() {
 func (d *decoder) findFailure(now time.Duration, reordering int) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.err == nil && d.unanswered > reordering+2 && now-d.silentSince > maxSilence {
+	owesOutput := d.unanswered > reordering+2 || d.backlog > reordering && len(d.unwritten) > 0
+	if d.err == nil && owesOutput && now-max(d.silentSince, d.outputAt) > maxSilence {
 		return errSilent
 	}
 	return d.err

@@ -231,8 +231,9 @@ func (g *Group) Advance(next time.Time) {
 	now := g.now()
 	for _, p := range g.pubs {
 		if p.video != nil {
+			p.video.latency = g.findLatency(p)
 			p.video.receive(now)
-			p.video.feed(next.Sub(g.start)-g.findLatency(p), now)
+			p.video.feed(next.Sub(g.start), now)
 		}
 	}
 }

@@ -22,6 +22,14 @@ func TestLipSync(t *testing.T) {
 		"an hour with drift and loss": {length: time.Hour, change: func(a, v *stream) {
 			lossy(a, v)
 			a.Drift, v.Drift, v.Latency = 300e-6, -300e-6, 120*time.Millisecond
+			frame := a.Frame // only the beeps are sent, because resampling an hour takes seconds
+			a.Frame = func(at time.Duration) []byte {
+				return map[bool][]byte{true: frame(at)}[(at+100*time.Millisecond)%beepPeriod < 200*time.Millisecond]
+			}
+		}},
+		"lost audio": {change: func(a, _ *stream) {
+			repair := framestest.Retransmitted(0.05)
+			a.Delay = func(at time.Duration) time.Duration { return -repair(at) }
 		}},
 		"slow audio clock": {change: func(a, v *stream) { a.Drift, v.Drift = -3e-3, 3e-3 }},
 		"no sender reports": {change: func(a, v *stream) {
@@ -50,6 +58,7 @@ func TestLipSync(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t, nil)
 				camera := r.newPublisher()

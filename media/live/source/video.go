@@ -37,6 +37,7 @@ type video struct {
 	id        bridge.PublicationID
 	assembler *frames.Video
 	lag       lagMeter
+	latency   time.Duration
 	newest    imageSlot
 
 	box     image.Point
@@ -47,7 +48,7 @@ type video struct {
 	queuedBytes int
 	recent      []time.Duration // the times of the latest frames, in that order
 	reordering  int             // the most frames that have preceded a frame and are displayed after it
-	undisplayed []time.Duration // the times of frames that a decoder has got before their time
+	undisplayed []time.Duration // the due times of frames that a decoder has got early
 
 	aspect    float64  // of the latest key frame
 	current   *decoder // has got the latest frame; may be nil
@@ -59,6 +60,7 @@ type video struct {
 
 type queuedFrame struct {
 	frames.Frame
+	due     time.Duration // for presentation; as for audio, a later change of the latency does not move it
 	decoder *decoder
 }
 
@@ -181,8 +183,8 @@ func (v *video) queueFrame(f *frames.Frame, now time.Duration) {
 		v.skip()
 		return
 	}
-	v.measureFrame(f, now)
-	v.queue, v.queuedBytes = append(v.queue, queuedFrame{*f, v.target}), v.queuedBytes+len(f.Data)
+	v.measureFrame(f)
+	v.queue, v.queuedBytes = append(v.queue, queuedFrame{*f, f.At + v.latency, v.target}), v.queuedBytes+len(f.Data)
 }
 
 // chooseDecoder sets the target for a key frame. A decoder that continued at a recovery point would mix it with earlier frames.
@@ -220,13 +222,13 @@ func fitSize(box image.Point, aspect float64) image.Point {
 }
 
 // measureFrame updates the reordering and the lag. With B-frames, the last frames of a group determine the lag.
-func (v *video) measureFrame(f *frames.Frame, now time.Duration) {
-	if f.Reordered {
-		v.reordering = max(v.reordering, countAfter(v.recent, f.At))
+func (v *video) measureFrame(f *frames.Frame) {
+	if f.Reordered { // some senders stamp frames in the order of their decoding
+		v.reordering = max(v.reordering, 1, countAfter(v.recent, f.At))
 	}
 	v.recent = append(slices.Delete(v.recent, 0, max(len(v.recent)+1-maxReordering, 0)), f.At)
 	if f.Reordered || v.reordering == 0 {
-		v.lag.observe(now, now-f.At+time.Duration(v.reordering)*usualInterval)
+		v.lag.observe(f.Arrived, f.Arrived-f.At+time.Duration(v.reordering)*usualInterval)
 	}
 }
 
@@ -239,7 +241,7 @@ func countAfter(times []time.Duration, t time.Duration) (n int) {
 	return n
 }
 
-// feed passes on the frames that a decoder needs to display the last frame until a time of sampling. Of those, only that
+// feed passes on the frames that a decoder needs to display the last frame until a presentation time. Of those, only that
 // frame is scaled and copied.
 func (v *video) feed(until, now time.Duration) {
 	due := v.queue[:v.countDue(until+frameLead)]
@@ -262,7 +264,7 @@ func (v *video) feed(until, now time.Duration) {
 // countDue returns how many queued frames are due. A decoder outputs a frame only after as many later ones as it may reorder.
 func (v *video) countDue(until time.Duration) (n int) {
 	for i := range v.queue {
-		if v.queue[i].At <= until {
+		if v.queue[i].due <= until {
 			n = i + 1
 		}
 	}
@@ -270,7 +272,7 @@ func (v *video) countDue(until time.Duration) (n int) {
 		if i >= n && countAfter(v.undisplayed, until) >= v.reordering {
 			break
 		}
-		v.undisplayed, n = append(v.undisplayed, v.queue[i].At), max(n, i+1)
+		v.undisplayed, n = append(v.undisplayed, v.queue[i].due), max(n, i+1)
 	}
 	v.undisplayed = slices.DeleteFunc(v.undisplayed, func(t time.Duration) bool { return t <= until })
 	return n

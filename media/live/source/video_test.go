@@ -252,7 +252,7 @@ func TestStaticScreenKeepsItsDecoder(t *testing.T) {
 func TestBFramesAreFedAhead(t *testing.T) {
 	v := &video{reordering: 2}
 	for _, n := range []time.Duration{0, 4, 2, 1, 3, 8, 6, 5, 7, 12, 10, 9, 11} {
-		v.queue = append(v.queue, queuedFrame{Frame: frames.Frame{At: n * tick}})
+		v.queue = append(v.queue, queuedFrame{due: n * tick})
 	}
 	var counts []int
 	for n := range time.Duration(9) {

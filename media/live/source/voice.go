@@ -8,6 +8,11 @@ import (
 	"dragoman/media/mix"
 )
 
+const (
+	silentLevel = 127 // in -dBov
+	silentSize  = 3   // of an Opus packet of silence, in bytes
+)
+
 // audioCodecs maps the names of media.TimedPacket to the mixer's codecs.
 var audioCodecs = map[string]mix.Codec{"opus": mix.Opus, "PCMU": mix.PCMU, "PCMA": mix.PCMA, "G722": mix.G722}
 
@@ -77,8 +82,10 @@ func (v *voice) schedule(p frames.Packet) {
 		return
 	}
 	v.lag.observe(p.Arrived, p.Arrived-p.At)
+	// Some senders mark all audio as silent. The mixer then measures the level.
+	hasLevel := p.Level != 0 && (p.Level != silentLevel || len(p.Payload) <= silentSize)
 	v.input.Write(mix.Packet{
-		Codec: codec, Seq: p.Seq, Timestamp: p.Timestamp, Payload: p.Payload, Level: p.Level, HasLevel: p.Level != 0,
+		Codec: codec, Seq: p.Seq, Timestamp: p.Timestamp, Payload: p.Payload, Level: p.Level, HasLevel: hasLevel,
 		Due: v.group.start.Add(p.At + v.latency),
 	})
 }
