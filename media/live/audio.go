@@ -52,11 +52,12 @@ func (a *audioStream) push(at time.Time, pcm []int16) {
 }
 
 func (a *audioStream) describeJob() ffmpeg.Job {
-	e := a.picture.cfg.Encoding
-	return ffmpeg.Job{Priority: ffmpeg.Encoder, Args: slices.Concat(directInput, []string{
-		"-f", "s16le", "-ar", strconv.Itoa(source.SampleRate), "-ac", "1", "-i", "pipe:0",
-		"-c:a", "aac", "-aac_coder", "fast", "-b:a", fmt.Sprint(e.AudioBitrate, "k"), "-ar", strconv.Itoa(e.SampleRate),
-	}, flvOutput)}
+	input := []string{"-f", "s16le", "-ar", strconv.Itoa(source.SampleRate), "-ac", "1", "-i", "pipe:0"}
+	return ffmpeg.Job{Priority: ffmpeg.Encoder, Args: slices.Concat(directInput, input, aacArgs(a.picture.cfg.Encoding), flvOutput)}
+}
+
+func aacArgs(e ffmpeg.Encoding) []string {
+	return []string{"-c:a", "aac", "-aac_coder", "fast", "-b:a", fmt.Sprint(e.AudioBitrate, "k"), "-ar", strconv.Itoa(e.SampleRate)}
 }
 
 // measureSamples returns the duration of samples, without an overflow after days.

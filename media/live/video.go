@@ -59,14 +59,19 @@ func (v *videoStream) takeCanvas() (c *canvas) {
 // way to force one while it runs.
 func (v *videoStream) describeJob() ffmpeg.Job {
 	e := v.picture.cfg.Encoding
-	rate := fmt.Sprint(e.VideoBitrate, "k")
-	params := fmt.Sprintf("%s:subme=1:keyint=infinite:fps=%d:force-cfr=1:colormatrix=bt470bg", ffmpeg.X264Tools(e.Profile), e.FrameRate)
 	return ffmpeg.Job{Priority: ffmpeg.Encoder, InputBuffer: e.Width * e.Height * 3 / 2, Args: slices.Concat(directInput, []string{
 		"-f", "ivf", "-i", "pipe:0", "-fps_mode", "passthrough", "-enc_time_base", "1/1000",
 		"-forced-idr", "1", "-force_key_frames", "expr:mod(round(t*1000),2)",
+	}, x264Args(e), flvOutput)}
+}
+
+func x264Args(e ffmpeg.Encoding) []string {
+	rate := fmt.Sprint(e.VideoBitrate, "k")
+	params := fmt.Sprintf("%s:subme=1:keyint=infinite:fps=%d:force-cfr=1:colormatrix=bt470bg", ffmpeg.X264Tools(e.Profile), e.FrameRate)
+	return []string{
 		"-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-profile:v", e.Profile, "-x264-params", params,
 		"-crf", "23", "-maxrate", rate, "-bufsize", rate,
-	}, flvOutput)}
+	}
 }
 
 // feed writes IVF with raw frames and timestamps in milliseconds. origin is the number of the first frame.

@@ -22,14 +22,10 @@ const benchLength = 20 * time.Second
 
 // benchInputs encodes a camera of 720p30 with a swaying subject and sensor noise, 1080p slides at 5 fps, and audio.
 func benchInputs(b *testing.B, dir string) {
-	const (
-		vp8     = "-pix_fmt yuv420p -c:v libvpx -threads 1 -deadline realtime -cpu-used -8 -g 600 -b:v 1500k"
-		texture = "mandelbrot=r=30:s=%s:start_scale=%g,trim=end_frame=1,format=yuv420p,gblur=1.5,eq=0.6:0:0.4,loop=-1:1,setpts=N/30/TB"
-	)
+	const vp8 = "-pix_fmt yuv420p -c:v libvpx -threads 1 -deadline realtime -cpu-used -8 -g 600 -b:v 1500k"
 	slide := strings.Repeat(strings.Repeat("Slide %{eif\\:t/10\\:d} has 13 px text. Il1 O0 rn m 3.1415 (a+b) = quick brown fox. ", 3)+"\n\n", 30)
 	for name, args := range map[string][2]string{
-		"camera.webm": {fmt.Sprintf(texture+"[a];"+texture+",rotate=0.06*sin(2*t),crop=480:560[b];", "1280x720", 0.01, "560x640", 0.3) +
-			"[a][b]overlay=400+30*sin(t):160,noise=alls=4:allf=t", vp8},
+		"camera.webm": {capturetest.CameraGraph, vp8},
 		"screen.webm": {"color=white:s=1920x1080:r=5,drawtext=fontsize=13:x=40:y=40+7*floor(t/10):text='" + slide + "'", vp8},
 		MixFile:       {"anoisesrc=c=pink:a=0.2,tremolo=3:1", "-c:a libopus -b:a 48k"},
 	} {

@@ -26,6 +26,13 @@ const (
 	signalLength = 200 * time.Millisecond
 )
 
+// CameraGraph is a filter graph for a camera of 720p30 with a swaying subject and sensor noise.
+const CameraGraph = "mandelbrot=r=30:s=1280x720:start_scale=0.01" + texture + "[a];" +
+	"mandelbrot=r=30:s=560x640:start_scale=0.3" + texture + ",rotate=0.06*sin(2*t),crop=480:560[b];" +
+	"[a][b]overlay=400+30*sin(t):160,noise=alls=4:allf=t"
+
+const texture = ",trim=end_frame=1,format=yuv420p,gblur=1.5,eq=0.6:0:0.4,loop=-1:1,setpts=N/30/TB"
+
 // Clip is a sequence of encoded frames.
 type Clip struct {
 	Interval time.Duration
