@@ -26,7 +26,7 @@ const (
 type audioStream struct {
 	picture *Picture
 	queue   chan pcmFrame
-	next    time.Duration // the earliest time of the next emitted frame
+	next    time.Duration // the end of the latest emitted frame
 }
 
 type pcmFrame struct {
@@ -75,7 +75,7 @@ func (a *audioStream) feed(ctx context.Context, w io.Writer, origin *atomic.Int6
 		case f = <-a.queue:
 		}
 		if written == 0 {
-			origin.Store(int64(f.at))
+			origin.Store(int64(a.chooseOrigin(f.at)))
 		}
 		gap := f.at - time.Duration(origin.Load()) - measureSamples(written, source.SampleRate)
 		switch length := measureSamples(int64(len(f.samples)/2), source.SampleRate); {
@@ -93,6 +93,15 @@ func (a *audioStream) feed(ctx context.Context, w io.Writer, origin *atomic.Int6
 	}
 }
 
+// chooseOrigin lets a successor continue at the end of its predecessor's output. Some players ignore a hole in the audio,
+// and would then lose the lip sync.
+func (a *audioStream) chooseOrigin(first time.Duration) time.Duration {
+	if a.next > 0 && first-a.next <= maxSilence {
+		return a.next
+	}
+	return max(first, 0)
+}
+
 // receive omits a process's first frame, which has only the encoder's delay, and so keeps the lip sync.
 func (a *audioStream) receive(r *flvReader, origin *atomic.Int64) error {
 	rate := a.picture.cfg.Encoding.SampleRate
@@ -104,9 +113,9 @@ func (a *audioStream) receive(r *flvReader, origin *atomic.Int64) error {
 		if tag[1] != flvFrame {
 			continue
 		}
-		if at := time.Duration(origin.Load()) + measureSamples(samples, rate); samples >= 0 && at >= a.next {
-			a.next = at + measureSamples(aacFrame-1, rate)
-			a.picture.emit(Frame{Time: at, AAC: tag[2:]})
+		if start := time.Duration(origin.Load()); samples >= 0 {
+			a.next = start + measureSamples(samples+aacFrame, rate)
+			a.picture.emit(Frame{Time: start + measureSamples(samples, rate), AAC: tag[2:]})
 		}
 		samples += aacFrame
 	}

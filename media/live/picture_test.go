@@ -196,7 +196,7 @@ func TestAudioKeepsItsTime(t *testing.T) {
 		r.ffmpeg.Kill(livetest.AudioEncoder)
 		r.wait(length)
 		send(10)
-		if at := r.out.audio()[len(before)].Time; at != 521*time.Millisecond || len(r.out.video()) > 0 || r.Format() != (Format{SampleRate: 48000}) {
+		if at := r.out.audio()[len(before)].Time; at != before[0].Time+measureSamples(22*aacFrame, 48000) || len(r.out.video()) > 0 || r.Format() != (Format{SampleRate: 48000}) {
 			t.Errorf("the audio continues at %v; %+v", at, r.Format())
 		}
 		for range maxDeaths { // the host was suspended
