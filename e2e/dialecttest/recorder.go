@@ -59,10 +59,15 @@ func (r *Recorder) find(id bridge.UUID) (int, error) {
 
 // Start implements recording.Service.
 func (r *Recorder) Start(ctx context.Context, req recording.Request) (recording.Recording, error) {
+	return r.start(ctx, req, nil)
+}
+
+// start joins the room with attributes.
+func (r *Recorder) start(ctx context.Context, req recording.Request, attrs map[string]string) (recording.Recording, error) {
 	if _, n, _ := r.List(ctx, recording.Filter{Room: req.Room, Key: req.Key}); n > 0 && req.Key != "" {
 		return recording.Recording{}, bridge.Errorf(bridge.Exists, "the recording already runs")
 	}
-	s, err := r.Host.Join(ctx, bridge.JoinRequest{Room: req.Room, Kind: bridge.Recorder, Grant: bridge.Grant{Role: bridge.Moderator}})
+	s, err := r.Host.Join(ctx, bridge.JoinRequest{Room: req.Room, Kind: bridge.Recorder, Grant: bridge.Grant{Role: bridge.Moderator}, Attrs: attrs})
 	if err != nil {
 		return recording.Recording{}, err
 	}
@@ -119,7 +124,7 @@ func (r *Recorder) List(_ context.Context, f recording.Filter) ([]recording.Reco
 	defer r.mu.Unlock()
 	found := slices.DeleteFunc(slices.Clone(r.all), func(x recording.Recording) bool {
 		named := cmp.Or(f.Room, x.Room) == x.Room && cmp.Or(f.Group, x.Group) == x.Group &&
-			cmp.Or(f.Key, x.Key) == x.Key && cmp.Or(f.Dialect, x.Dialect) == x.Dialect
+			cmp.Or(f.Key, x.Key) == x.Key && cmp.Or(f.Dialect, x.Dialect) == x.Dialect && (!f.Streams || x.IsStream())
 		if x.State.Running() {
 			return !named || f.WithFiles
 		}
