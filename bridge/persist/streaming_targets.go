@@ -2,7 +2,6 @@ package persist
 
 import (
 	"context"
-	"strings"
 
 	"dragoman/bridge"
 )
@@ -17,11 +16,6 @@ type StreamingTarget struct {
 	PublicURL string // where the stream can be watched
 	// Endpoint and Key are stored encrypted. An endpoint may contain a password.
 	Endpoint, Key bridge.Secret
-}
-
-// URL returns the destination with its key.
-func (t StreamingTarget) URL() bridge.Secret {
-	return bridge.Secret(strings.TrimRight(string(t.Endpoint), "/")) + "/" + t.Key
 }
 
 // StreamingTargets stores the streaming targets of rooms.

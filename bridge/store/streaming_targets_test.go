@@ -31,7 +31,7 @@ func TestStreamingTargets(t *testing.T) {
 		fails(t, bridge.BadRequest, putStreamingTargets(t, db, "board", append(all, all...)...))
 		fails(t, bridge.BadRequest, putStreamingTargets(t, db, "board", newStreamingTarget("\x00")))
 		same(t, must(db.StreamingTargets().OfRoom(ctx, "board"))(t), all)
-		same(t, string(must(db.StreamingTargets().OfRoom(ctx, "board"))(t)[0].URL()), "rtmp://ingest.example.org/live/sesame")
+		same(t, string(must(db.StreamingTargets().OfRoom(ctx, "board"))(t)[0].Key), "sesame")
 		expectText(t, dump(t, url), false, "sesame", "ingest.example.org")
 
 		ok(t, db.Rooms().Delete(ctx, "board"))

@@ -11,9 +11,11 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/time/rate"
 
+	"dragoman/bridge"
 	"dragoman/cmd/serve"
 	"dragoman/dialects"
 	"dragoman/dialects/k3k"
+	"dragoman/media/live/output"
 )
 
 func importK3K() *cobra.Command {
@@ -52,6 +54,7 @@ func importK3K() *cobra.Command {
 			return err
 		}
 		o.TrustMail, o.Progress = loaded.OIDC.TrustMail, importProgress(c)
+		o.CheckDestination = checkDestinationWith(loaded.Recorder.StreamHosts)
 		return serve.WithStore(c.Context(), loaded.Config, o.DryRun, func(env dialects.Env) error {
 			env.Config = loaded.Section("k3k")
 			done, err := k3k.Import(c.Context(), env, site, o)
@@ -84,6 +87,21 @@ func readOpenTalk(ctx context.Context, url, tenant string) (k3k.Site, error) {
 	return site, nil
 }
 
+// checkDestinationWith returns a function that checks a stream URL against recorder.stream_hosts.
+func checkDestinationWith(hosts []string) func(context.Context, bridge.Secret) error {
+	return func(ctx context.Context, url bridge.Secret) error {
+		policy, err := output.ParsePolicy(hosts)
+		if err != nil {
+			return err
+		}
+		destination, err := output.ParseURL(url)
+		if err != nil {
+			return err
+		}
+		return policy.Check(ctx, destination)
+	}
+}
+
 // importProgress returns a function that prints the progress of a long import.
 func importProgress(c *cobra.Command) func(done, total int) {
 	sometimes := rate.Sometimes{Interval: 2 * time.Second}
@@ -105,6 +123,7 @@ func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bo
 	for _, room := range done.Encrypted {
 		c.Printf("room %s has end-to-end encryption, which is not imported\n", escapeControl(room, ""))
 	}
+	printEach(c, "streaming targets cannot start yet: ", done.RefusedHosts)
 	printEach(c, "left alone: ", done.LeftAlone)
 	printEach(c, "replaced with the controller's version: ", done.Replaced)
 	printEach(c, "deleted on the controller, and so on Dragoman: ", done.Deleted)
@@ -116,6 +135,7 @@ func printImported(c *cobra.Command, done k3k.Imported, site k3k.Site, dryRun bo
 		{"users", done.Users},
 		{"users who get no mail until a login verifies their address (see oidc.trust_mail)", done.Unverified},
 		{"dial-in numbers", done.DialIns},
+		{"streaming targets", done.Targets},
 		{"changed dates of series", done.Exceptions},
 		{"updated", done.Updated},
 		{"deleted", len(done.Deleted)},

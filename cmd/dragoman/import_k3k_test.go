@@ -67,6 +67,18 @@ func TestImportK3KDatabase(t *testing.T) {
 		contains(t, run(exitOK, "--tenant=main"), "already present: 8")
 	}
 
+	change(`CREATE TABLE room_streaming_targets (id, room_id, name, kind, streaming_endpoint, streaming_key, public_url) AS VALUES
+		(id(51), id(21), 'Channel', 'custom', 'rtmp://live.example.org/app', 'first-key', 'https://live.example.org/'),
+		(id(52), id(21), 'Mirror', 'custom', 'rtmp://live.example.org/app', 'second-key', 'https://live.example.org/'),
+		(id(53), id(24), 'Other tenant', 'custom', 'rtmp://other.example.org/app', 'third-key', 'https://other.example.org/')`)
+	out := run(exitOK, "--tenant=main")
+	contains(t, out, "streaming targets: 2", "rtmp://live.example.org: ", "recorder.stream_hosts")
+	if out += run(exitOK, "--tenant=main"); strings.Contains(out, "-key") || strings.Count(out, "streaming targets: ") != 1 {
+		t.Errorf("want no key, and no target created twice:\n%s", out)
+	}
+	change(`DELETE FROM room_streaming_targets WHERE id = id(52)`)
+	contains(t, run(exitOK, "--tenant=main"), "deleted: 1", "streaming target 00000000-0000-4000-8000-000000000052")
+
 	node := testnode.Start(t, testnode.Options{Config: func(c *config.Config) { c.DataDir = dir }})
 	request := func(user string, status int, method, path string) string {
 		t.Helper()
@@ -107,6 +119,7 @@ func TestImportK3KDatabase(t *testing.T) {
 	// A revoked invite stays revoked when its room outlives the event. An active one would be updated by the last import.
 	change(`UPDATE invites SET active = true; DELETE FROM events`)
 	contains(t, run(exitOK, "--tenant=main"), "deleted: 1")
+	contains(t, request("ann", 200, "GET", "rooms/#21/streaming_targets"), "first-key")
 	change(`UPDATE invites SET active = false`)
 	contains(t, run(exitOK, "--tenant=main"), "already present: 5")
 }

@@ -40,23 +40,35 @@ func (ms *membership) setConsent(ctx context.Context, q consentCommand) error {
 
 // answerConsent applies the user's answer. It stores the answer even if the room is unreachable, as the page does.
 func (ms *membership) answerConsent(ctx context.Context, answer bridge.Consent) error {
-	err := ms.sendConsent(ctx, answer)
-	ms.handler.storeConsent(ctx, answer)
+	err := ms.sendConsent(ctx, answer, ms.dialogScope())
+	ms.handler.storeConsent(ctx, answer, false)
 	ms.scheduleConsent(consentRetry)
 	return ms.reportRecordingFailure("notice.k3k.answerFailed", err)
 }
 
 // noteChatAnswer stores an answer that the session has executed as a chat command, and has confirmed if it was accepted.
 func (ms *membership) noteChatAnswer(ctx context.Context, answer bridge.Consent, accepted bool) {
-	if accepted {
-		ms.consent.inRoom, ms.consent.byChat = answer, ms.notices.IsRecording()
+	onlyForStream := answer == bridge.ConsentYes && ms.isStreamed() && !ms.isRecorded()
+	if onlyForStream && ms.handler.claims.Consent != bridge.ConsentYes {
+		answer = bridge.ConsentUnknown
 	}
-	ms.handler.storeConsent(ctx, answer)
+	if accepted {
+		ms.consent.inRoom, ms.consent.byChat = answer, ms.targets.on
+	}
+	ms.handler.storeConsent(ctx, answer, true)
 	ms.scheduleConsent(consentRetry)
 }
 
-func (ms *membership) sendConsent(ctx context.Context, answer bridge.Consent) error {
-	err := ms.session.Do(ctx, bridge.SetConsent{Consent: answer})
+// dialogScope returns the scope of an answer in the client's dialog. A page that asks once does not ask again for a stream.
+func (ms *membership) dialogScope() bridge.ConsentScope {
+	if ms.asksOnce() {
+		return bridge.ForRecordingsAndStreams
+	}
+	return bridge.ForAnnounced
+}
+
+func (ms *membership) sendConsent(ctx context.Context, answer bridge.Consent, scope bridge.ConsentScope) error {
+	err := ms.session.Do(ctx, bridge.SetConsent{Consent: answer, Scope: scope})
 	if err == nil {
 		ms.consent.inRoom = answer
 	}
@@ -64,11 +76,11 @@ func (ms *membership) sendConsent(ctx context.Context, answer bridge.Consent) er
 }
 
 // storeConsent writes the answer to the resumption token immediately, because the node may crash.
-func (h *connHandler) storeConsent(ctx context.Context, answer bridge.Consent) {
-	if h.claims.Consent == answer || !h.frontend.mayHave(sinceStreams) {
+func (h *connHandler) storeConsent(ctx context.Context, answer bridge.Consent, byChat bool) {
+	if h.claims.Consent == answer && (byChat || !h.claims.ConsentByChat) || !h.frontend.mayHave(sinceStreams) {
 		return
 	}
-	h.claims.Consent = answer
+	h.claims.Consent, h.claims.ConsentByChat = answer, byChat
 	if !h.isRedeemed(ctx) {
 		h.storeResumption(ctx)
 	}
@@ -79,7 +91,7 @@ func (ms *membership) onOwnConsent(ctx context.Context, answer bridge.Consent, b
 	ms.consent.inRoom = answer
 	contradicts := answer != bridge.ConsentUnknown && answer != ms.handler.claims.Consent
 	if contradicts && by != ms.me.info().ID {
-		ms.handler.storeConsent(ctx, bridge.ConsentUnknown)
+		ms.handler.storeConsent(ctx, bridge.ConsentUnknown, false)
 	}
 }
 
@@ -109,7 +121,8 @@ func (ms *membership) roomLacksConsent() bool {
 	case bridge.ConsentNo:
 		return ms.consent.inRoom != bridge.ConsentNo
 	case bridge.ConsentYes:
-		return ms.consent.inRoom == bridge.ConsentUnknown && ms.notices.IsRecording() && ms.asksOnce()
+		applies := ms.isRecorded() || ms.isStreamed() && !ms.handler.claims.ConsentByChat
+		return ms.consent.inRoom == bridge.ConsentUnknown && applies && ms.asksOnce()
 	}
 	return false
 }
@@ -128,13 +141,16 @@ func (ms *membership) repeatConsent(ctx context.Context) error {
 	if ms.handler.membership != ms || !ms.roomLacksConsent() {
 		return nil
 	}
-	answer := ms.handler.claims.Consent
-	if err := ms.sendConsent(ctx, answer); err != nil {
+	answer, scope := ms.handler.claims.Consent, ms.dialogScope()
+	if ms.handler.claims.ConsentByChat {
+		scope = bridge.ForRecordings
+	}
+	if err := ms.sendConsent(ctx, answer, scope); err != nil {
 		ms.log().Debug("could not repeat the answer to a recording; retrying", "err", err)
 		ms.scheduleConsent(consentRetry)
 		return nil
 	}
-	if answer == bridge.ConsentNo {
+	if answer == bridge.ConsentNo || !ms.isRecorded() { // the notice of a stream states whether the user appears
 		return nil
 	}
 	return ms.sendNotice(bridge.NewNotice("notice.recording.consentRepeated"))
@@ -143,7 +159,7 @@ func (ms *membership) repeatConsent(ctx context.Context) error {
 // remindOfConsent notifies a user who may be returning from group work that the earlier consent applies. Only the web
 // frontend needs this; other clients get the notice of the recording.
 func (ms *membership) remindOfConsent(at bridge.Snapshot) {
-	returns := at.Room.Breakouts != nil && at.Room.Recording && at.Self.Consent == bridge.ConsentYes
+	returns := at.Room.Breakouts != nil && at.Room.IsRecorded() && at.Self.Consent == bridge.ConsentYes
 	isWebFrontend := ms.queue.unpaced
 	if !returns || !isWebFrontend {
 		return

@@ -16,7 +16,11 @@ type (
 	meetingDetails struct {
 		Invite  persist.InviteCode `json:"invite_code_id,omitzero"`
 		CallIn  *callIn            `json:"call_in,omitempty"`
-		Streams [0]string          `json:"streaming_links"`
+		Streams []streamingLink    `json:"streaming_links"`
+	}
+	streamingLink struct {
+		Name string `json:"name"`
+		URL  string `json:"url"`
 	}
 	roomDetails struct {
 		ID       bridge.RoomID `json:"id"`
@@ -41,7 +45,7 @@ func setShowsDetails(m *persist.Meeting, on bool) {
 
 // addDetails adds the meeting's details to join_success. Only the owner gets the room's credentials, because they would
 // outlast the invitation of any other participant.
-func (h *connHandler) addDetails(ctx context.Context, j *joinSuccess) error {
+func (h *connHandler) addDetails(ctx context.Context, j *joinSuccess, links []streamingLink) error {
 	if j.EventInfo == nil || !j.EventInfo.showsDetails || !h.frontend.mayHave(sinceDetails) {
 		return nil
 	}
@@ -55,7 +59,7 @@ func (h *connHandler) addDetails(ctx context.Context, j *joinSuccess) error {
 		return err
 	}
 	j.RoomInfo = &roomDetails{ID: id, Owner: ownerName{owner.First, owner.Last, owner.DisplayName}}
-	j.EventInfo.Room, j.EventInfo.Details = id, &meetingDetails{}
+	j.EventInfo.Room, j.EventInfo.Details = id, &meetingDetails{Streams: links}
 	if !h.claims.Owner {
 		return nil
 	}

@@ -21,8 +21,9 @@ type Site struct {
 	// MayBeLiveKit is set for the schemas of sites that may have a frontend 2.x.
 	MayBeLiveKit bool
 
-	tenant string // ID of the tenant whose complete data this is; empty for lists
-	users  []exportedUser
+	tenant  string // ID of the tenant whose complete data this is; empty for lists
+	users   []exportedUser
+	targets map[bridge.RoomID][]targetFields
 }
 
 // ImportOptions are the options of Import.
@@ -34,11 +35,13 @@ type ImportOptions struct {
 	UserOf    func(subject string) (bridge.UserID, error)
 	TrustMail bool                  // the addresses of a database's users count as verified
 	Progress  func(done, total int) // called after each item; may be nil
+	// CheckDestination returns an error for a stream URL that the operator does not allow. It may be nil.
+	CheckDestination func(ctx context.Context, url bridge.Secret) error
 }
 
 // Imported is the result of Import.
 type Imported struct {
-	Users, Events, Rooms, Invites, Exceptions, DialIns int // created items
+	Users, Events, Rooms, Invites, Exceptions, DialIns, Targets int // created items
 
 	Total   int      // items of the site
 	Present int      // items that were already stored in the same form
@@ -54,6 +57,8 @@ type Imported struct {
 
 	Unverified int      // users who get no mail
 	Encrypted  []string // IDs of the rooms that lose their end-to-end encryption
+	// RefusedHosts lists the servers of streaming targets to which no stream can start yet, each with the reason.
+	RefusedHosts []string
 }
 
 // importOutcome is the effect of importing one item.
@@ -75,6 +80,9 @@ type importer struct {
 	result Imported
 	done   int
 
+	targets      map[bridge.RoomID][]targetFields // of a database
+	checkedHosts map[string]bool
+
 	// Later items refer to these, which a dry run does not store.
 	accounts map[string]persist.Account // by the database's user ID
 	rooms    map[bridge.RoomID]persist.AccountID
@@ -94,6 +102,7 @@ type importer struct {
 func Import(ctx context.Context, env dialects.Env, site Site, o ImportOptions) (Imported, error) {
 	im := &importer{
 		server: &server{cfg: DefaultConfig(), env: env}, ImportOptions: o, store: env.Store.(persist.Store), tenant: site.tenant,
+		targets: site.targets, checkedHosts: map[string]bool{},
 		result:   Imported{Total: len(site.users) + len(site.Items)},
 		accounts: map[string]persist.Account{}, rooms: map[bridge.RoomID]persist.AccountID{},
 		series: map[persist.MeetingID]*series.Recurring{}, edited: map[persist.MeetingID]time.Time{},

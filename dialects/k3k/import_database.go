@@ -45,6 +45,9 @@ func ReadDatabase(ctx context.Context, db *sql.DB, tenant string) (site Site, er
 		}
 		site.Items = append(site.Items, items...)
 	}
+	if site.targets, err = readTargets(ctx, tx, site.tenant); err != nil {
+		return site, err
+	}
 	err = tx.QueryRowContext(ctx, `SELECT count(*) FROM assets WHERE tenant_id = $1`, site.tenant).Scan(&site.Assets)
 	return site, err
 }

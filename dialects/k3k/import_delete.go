@@ -119,7 +119,10 @@ func (im *importer) deleteImportedRoom(ctx context.Context, room bridge.RoomID) 
 			err = im.deleteRecord(ctx, "invite", i.Code.String())
 		}
 	}
-	return errors.Join(err, im.deleteRecord(ctx, "room", room), im.deleteRecord(ctx, "dial-in", room), im.store.Rooms().Delete(ctx, room))
+	for _, kind := range []string{"room", "dial-in", recordTargets} {
+		err = errors.Join(err, im.deleteRecord(ctx, kind, room))
+	}
+	return errors.Join(err, im.store.Rooms().Delete(ctx, room))
 }
 
 func (im *importer) deleteEventRecords(ctx context.Context, event persist.MeetingID) error {
@@ -131,19 +134,21 @@ func (im *importer) deleteEventRecords(ctx context.Context, event persist.Meetin
 }
 
 // deleteOnlyEvent deletes an event whose room the controller still has. The store deletes a room with its last event, so the
-// room, its invites and its number are stored again.
+// room, its invites, its streaming targets and its number are stored again.
 func (im *importer) deleteOnlyEvent(ctx context.Context, m persist.Meeting) error {
 	room := m.Room
 	room.Spec.Title = ""
 	invites, err := persist.ListAll(ctx, im.store.Invites().List, room.Spec.ID)
 	number, noNumber := im.store.DialIns().OfRoom(ctx, room.Spec.ID)
-	err = errors.Join(err, bridge.IgnoreCode(noNumber, bridge.NotFound), im.deleteEventRecords(ctx, m.ID), im.store.Meetings().Delete(ctx, m.ID))
+	targets, noTargets := im.store.StreamingTargets().OfRoom(ctx, room.Spec.ID)
+	err = errors.Join(err, noTargets, bridge.IgnoreCode(noNumber, bridge.NotFound), im.deleteEventRecords(ctx, m.ID), im.store.Meetings().Delete(ctx, m.ID))
 	if err != nil {
 		return err
 	}
 	if err := im.store.Rooms().Create(ctx, room); err != nil {
 		return bridge.IgnoreCode(err, bridge.Exists) // another event has the room
 	}
+	err = im.storeTargets(ctx, room.Spec.ID, targets)
 	for _, i := range invites {
 		if err == nil && !i.Code.Derived() && i.Invitee == "" { // personal links end with the event
 			err = im.store.Invites().Create(ctx, i)

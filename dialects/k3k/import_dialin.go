@@ -24,10 +24,14 @@ func dialInOf(room bridge.RoomID, x *exported) persist.DialIn {
 	return n
 }
 
-// finishRoom imports and counts the number of an imported room. It returns an error only if the store has failed.
+// finishRoom imports and counts the streaming targets and the number of an imported room. It returns an error only if the
+// store has failed.
 func (im *importer) finishRoom(ctx context.Context, r *roomImport, x *exported) error {
 	n := dialInOf(r.source.Spec.ID, x)
 	im.rooms[n.Room] = r.source.Creator
+	if err := im.importTargets(ctx, n.Room, x); err != nil {
+		return err
+	}
 	if n.ID == "" && n.PIN == "" {
 		return im.deleteRemovedDialIn(ctx, r)
 	}

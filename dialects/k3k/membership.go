@@ -35,6 +35,7 @@ type membership struct {
 	handsReset    *issuedBy // the moderator who is lowering hands, perhaps also the client's; may be nil
 	breakout      breakoutView
 	consent       consentState
+	targets       targetsView
 	noticeSender  bridge.ParticipantID // zero until the first notice
 	history       []bridge.Said        // the chat before the join, if the client loads it in pages
 
@@ -93,6 +94,7 @@ func newMembership(ctx context.Context, h *connHandler, session *bridge.Session,
 	for _, d := range at.Docs {
 		ms.loadDoc(d)
 	}
+	ms.loadTargets(ctx, at)
 	session.ConfirmAnswers()
 	ms.notices.Attach(h.conn, session, at, ms.showNotice)
 	ms.scheduleConsent(0)
@@ -122,7 +124,7 @@ func (ms *membership) sendJoinSuccess(ctx context.Context, at bridge.Snapshot) e
 	if err := ms.addLiveKitState(ctx, &j); err != nil {
 		return err
 	}
-	if err := ms.handler.addDetails(ctx, &j); err != nil {
+	if err := ms.handler.addDetails(ctx, &j, ms.targets.links()); err != nil {
 		ms.log().Warn("could not load the meeting's details", "err", err) // they are only displayed
 	}
 	payload, err := ms.encodeJoinSuccess(j)

@@ -2,7 +2,6 @@ package k3k
 
 import (
 	"context"
-	"slices"
 	"strconv"
 
 	"dragoman/bridge"
@@ -16,9 +15,10 @@ const nsRecording = "recording"
 // recordingActions maps the actions of the recording namespace to their handlers (PROTOCOL.md 11.2).
 var recordingActions = map[string]handler{
 	"start":        decoded((*membership).start),
-	"stop":         decoded((*membership).stopRecording),
+	"stop":         decoded((*membership).stop),
 	"set_consent":  decoded((*membership).setConsent),
 	"start_stream": decoded((*membership).startStream),
+	"pause_stream": decoded((*membership).pauseStream),
 	"stop_stream":  decoded((*membership).stopStream),
 }
 
@@ -33,19 +33,7 @@ type (
 	recordingState struct {
 		State string `json:"state,omitempty"`
 		*recordingRef
-		Targets map[persist.MeetingID]streamTarget `json:"targets,omitempty"`
-	}
-	streamTarget struct {
-		Name   string `json:"name"`
-		Kind   string `json:"streaming_kind"`
-		Status string `json:"status"`
-	}
-	streamUpdate struct {
-		ID     persist.MeetingID `json:"target_id"`
-		Status string            `json:"status"`
-	}
-	streamCommand struct {
-		IDs []persist.MeetingID `json:"target_ids"`
+		Targets map[bridge.UUID]streamTarget `json:"targets,omitempty"`
 	}
 	consentDoc struct {
 		Consents bool `json:"consents_recording"`
@@ -53,7 +41,6 @@ type (
 )
 
 func (c recordingRef) complete() bool   { return c.ID != persist.MeetingID{} }
-func (c streamCommand) complete() bool  { return c.IDs != nil }
 func (c consentCommand) complete() bool { return c.Consent != nil }
 
 // recordingID returns the id under which clients know the room's recordings. The protocol has one recording at a
@@ -64,13 +51,13 @@ func (ms *membership) recordingID() recordingRef {
 
 // recordingState returns the value of join_success.recording. The outer pointer is nil if the module is off.
 func (ms *membership) recordingState() **recordingState {
-	state, on := &recordingState{}, ms.notices.IsRecording()
+	state, on := &recordingState{}, ms.targets.on
 	if on {
 		state.State, state.recordingRef = "recording", new(ms.recordingID())
 	}
 	switch {
 	case ms.handler.frontend.mayHave(sinceStreams): // also without a recorder: the page ignores updates of an unknown target
-		state.Targets = map[persist.MeetingID]streamTarget{recordingTarget(): {"Recording", nsRecording, streamStatus(on)}}
+		state.Targets = ms.targetDocs()
 	case !ms.hasModule(nsRecording):
 		return nil
 	case !on:
@@ -79,33 +66,9 @@ func (ms *membership) recordingState() **recordingState {
 	return &state
 }
 
-// recordingTarget returns the ID of the only streaming target, which stands for the recordings of any room.
-func recordingTarget() persist.MeetingID { return persist.MeetingIDOfURL("dragoman:recording") }
-
-func streamStatus(on bool) string {
-	if on {
-		return "active"
-	}
-	return "inactive"
-}
-
 // start handles the action of frontends before 1.15.
 func (ms *membership) start(ctx context.Context, _ noFields) error {
 	return ms.startRecording(ctx, true)
-}
-
-func (ms *membership) startStream(ctx context.Context, q streamCommand) error {
-	if !slices.Contains(q.IDs, recordingTarget()) {
-		return refuse("invalid_recording_id")
-	}
-	return ms.startRecording(ctx, false)
-}
-
-func (ms *membership) stopStream(ctx context.Context, q streamCommand) error {
-	if !slices.Contains(q.IDs, recordingTarget()) {
-		return refuse("invalid_recording_id")
-	}
-	return ms.stopRecording(ctx, ms.recordingID())
 }
 
 // consent returns the member's "recording" object, or nil if the participant has not answered.
@@ -118,24 +81,17 @@ func (m *member) consent() *consentDoc {
 
 // startRecording starts the recorder. The client receives started when the recorder is in the room.
 func (ms *membership) startRecording(ctx context.Context, asksEachTime bool) error {
-	me := ms.me.info()
 	switch {
-	case !me.Can.Has(bridge.Managing):
+	case !ms.me.info().Can.Has(bridge.Managing):
 		return refuse(insufficient)
-	case ms.notices.IsRecording():
+	case ms.isRecorded():
 		return refuse("already_recording")
-	case !ms.session.Proven() && !ms.handler.server.env.Dev:
+	case !ms.isProven():
 		return ms.reportRecordingFailure("notice.k3k.recordingNotStarted", bridge.ErrUnproven("use the recorder"))
 	}
-	room, err := ms.handler.server.env.Host.Lookup(ctx, ms.session.Room()) // after a move, this is not the room that the client sees
+	req, err := ms.prepareRequest(ctx, asksEachTime)
 	if err == nil {
-		err = ms.shareConsentStyle(ctx, asksEachTime)
-	}
-	if err == nil {
-		_, err = ms.handler.server.env.Recorder.Start(ctx, recording.Request{
-			Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: me.User, ByName: me.Name, Starter: me.ID,
-			Client: bridge.Creator{User: me.User, Remote: ms.handler.conn.Remote},
-		})
+		_, err = ms.handler.server.env.Recorder.Start(ctx, req)
 	}
 	if bridge.CodeOf(err) == bridge.Exists {
 		return refuse("already_recording")
@@ -143,12 +99,38 @@ func (ms *membership) startRecording(ctx context.Context, asksEachTime bool) err
 	return ms.reportRecordingFailure("notice.k3k.recordingNotStarted", err)
 }
 
-// stopRecording handles stop. It stops all recordings of the room.
+// prepareRequest returns the request for a recording or a stream that the client starts, and shares its consent style.
+func (ms *membership) prepareRequest(ctx context.Context, asksEachTime bool) (recording.Request, error) {
+	room, err := ms.handler.server.env.Host.Lookup(ctx, ms.session.Room()) // after a move, this is not the room that the client sees
+	if err == nil {
+		err = ms.shareConsentStyle(ctx, asksEachTime)
+	}
+	me := ms.me.info()
+	return recording.Request{
+		Room: room.ID, Group: string(room.Parent), Key: Name, Dialect: Name, By: me.User, ByName: me.Name, Starter: me.ID,
+		Client: bridge.Creator{User: me.User, Remote: ms.handler.conn.Remote},
+	}, err
+}
+
+// stop handles the action of the clients that know no targets. They display a stream as a recording, so their stop ends
+// the streams of a room that is not recorded.
+func (ms *membership) stop(ctx context.Context, q recordingRef) error {
+	if ms.isStreamed() && !ms.isRecorded() && q == ms.recordingID() {
+		all := streamCommand{IDs: []bridge.UUID{otherStreamsTarget()}}
+		for _, t := range ms.targets.stored {
+			all.IDs = append(all.IDs, t.id)
+		}
+		return ms.stopStream(ctx, all)
+	}
+	return ms.stopRecording(ctx, q)
+}
+
+// stopRecording stops all recordings of the room. Streams without a file continue.
 func (ms *membership) stopRecording(ctx context.Context, q recordingRef) error {
 	switch {
 	case !ms.me.info().Can.Has(bridge.Managing):
 		return refuse(insufficient)
-	case !ms.notices.IsRecording() || q != ms.recordingID():
+	case !ms.isRecorded() || q != ms.recordingID():
 		return refuse("invalid_recording_id")
 	}
 	return ms.reportRecordingFailure("notice.k3k.recordingNotStopped", moderate.StopRecordings(ctx, ms.handler.conn, ms.session))
@@ -165,7 +147,8 @@ func (ms *membership) reportRecordingFailure(kind bridge.NoticeKind, err error) 
 }
 
 func (ms *membership) onRecording(_ context.Context, e bridge.Recording) error {
-	err := ms.handler.sendSince(sinceStreams, nsRecording, "stream_updated", streamUpdate{recordingTarget(), streamStatus(e.On)})
+	ms.targets.on = e.On
+	err := ms.syncTargets()
 	if err != nil || !ms.handler.frontend.mayLack(sinceStreams) {
 		return err
 	}

@@ -3,6 +3,7 @@ package k3k
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -118,7 +119,7 @@ func (ms *membership) onRoomChanged(_ context.Context, e bridge.RoomChanged) err
 			return err
 		}
 	}
-	if err := ms.sendRoomInfo(); err != nil {
+	if err := errors.Join(ms.sendRoomInfo(), ms.syncTargets()); err != nil {
 		return err
 	}
 	return ms.sendBreakoutChange(was.Breakouts)

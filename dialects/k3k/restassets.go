@@ -27,7 +27,8 @@ type assetDoc struct {
 // rooms, newest first.
 func (srv *server) listAssets(r *request) (reply, error) {
 	if srv.env.Recorder == nil {
-		return srv.listNone(r)
+		_, err := srv.loadRoom(r, true)
+		return reply{body: []struct{}{}}, err
 	}
 	room, err := srv.loadRoomData(r, true)
 	if err != nil {

@@ -41,6 +41,7 @@ type eventDoc struct {
 	Favorite     bool              `json:"is_favorite"`
 	CanEdit      bool              `json:"can_edit"`
 	ShowDetails  bool              `json:"show_meeting_details,omitempty"`
+	Targets      []targetDoc       `json:"streaming_targets,omitempty"` // the dashboard takes even an empty list for a livestream
 }
 
 type eventRoom struct {
@@ -149,6 +150,8 @@ type eventFields struct {
 	Recurrence  *[]string  `json:"recurrence_pattern"`
 	Adhoc       *bool      `json:"is_adhoc"`
 	ShowDetails *bool      `json:"show_meeting_details"`
+
+	Targets *[]targetFields `json:"streaming_targets"` // they belong to the room; see prepareTargets
 }
 
 // Bounds of events (PROTOCOL.md 4.4).
@@ -310,12 +313,15 @@ func (srv *server) createEvent(r *request) (reply, error) {
 	if err := q.applyChecked(&m); err != nil {
 		return reply{}, err
 	}
-	saved, err := srv.env.Schedule().Create(r.ctx(), srv.actor(r), m)
+	actor := srv.actor(r)
+	if actor.AlsoWrite, err = srv.prepareTargets(r, m.Room, q.Targets); err != nil {
+		return reply{}, err
+	}
+	saved, err := srv.env.Schedule().Create(r.ctx(), actor, m)
 	if err != nil {
 		return reply{}, err
 	}
-	doc, err := srv.eventDoc(r, persist.Entry{Meeting: saved.Meeting, Involved: true, Answer: persist.Accepted}, mostInvitees)
-	return reply{body: doc}, err
+	return srv.replyWithEvent(r, persist.Entry{Meeting: saved.Meeting, Involved: true, Answer: persist.Accepted}, mostInvitees)
 }
 
 // mostInvitees is the number of invitees that are listed if the client sets no limit.
@@ -341,8 +347,7 @@ func (srv *server) getEvent(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	doc, err := srv.eventDoc(r, e, most)
-	return reply{body: doc}, err
+	return srv.replyWithEvent(r, e, most)
 }
 
 func (srv *server) changeEvent(r *request) (reply, error) {
@@ -365,19 +370,22 @@ func (srv *server) changeEvent(r *request) (reply, error) {
 	}
 	actor := srv.actor(r)
 	actor.SetsSecrets = q.Password.set
+	if actor.AlsoWrite, err = srv.prepareTargets(r, e.Room, q.Targets); err != nil {
+		return reply{}, err
+	}
 	saved, err := srv.env.Schedule().Change(r.ctx(), actor, e.ID, q.apply)
 	if err != nil {
 		return reply{}, err
 	}
 	e.Meeting = saved.Meeting
-	doc, err := srv.eventDoc(r, e, mostInvitees)
-	return reply{body: doc}, err
+	return srv.replyWithEvent(r, e, mostInvitees)
 }
 
 // empty reports whether no field is present.
 func (f eventFields) empty() bool {
 	return !f.Password.set && f.WaitingRoom == nil && f.Title == nil && f.Description == nil && f.Timeless == nil &&
-		f.AllDay == nil && f.StartsAt == nil && f.EndsAt == nil && f.Recurrence == nil && f.Adhoc == nil && f.ShowDetails == nil
+		f.AllDay == nil && f.StartsAt == nil && f.EndsAt == nil && f.Recurrence == nil && f.Adhoc == nil && f.ShowDetails == nil &&
+		f.Targets == nil
 }
 
 // deleteEvent also deletes the data of a meeting that asn has cancelled.

@@ -68,10 +68,3 @@ func (srv *server) roomEvent(r *request) (reply, error) {
 	}
 	return reply{body: event}, err
 }
-
-// listNone handles a request for a list that is always empty, such as a room's streaming targets. The web client hides
-// an empty list.
-func (srv *server) listNone(r *request) (reply, error) {
-	_, err := srv.loadRoom(r, true)
-	return reply{body: []struct{}{}}, err
-}

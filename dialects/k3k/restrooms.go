@@ -147,19 +147,25 @@ func (srv *server) roomDoc(r *request, room persist.StoredRoom) (roomDoc, error)
 // loadRoom returns the stored room in the request's path. The user must be its creator or, if guest is set, an
 // invitee.
 func (srv *server) loadRoom(r *request, guest bool) (persist.StoredRoom, error) {
+	room, _, err := srv.loadRoomAccess(r, guest)
+	return room, err
+}
+
+// loadRoomAccess is loadRoom that also reports whether the user owns the room.
+func (srv *server) loadRoomAccess(r *request, guest bool) (_ persist.StoredRoom, isOwner bool, _ error) {
 	at, err := srv.findRoom(r.ctx(), r.PathValue("room"))
 	if err != nil {
-		return persist.StoredRoom{}, err
+		return persist.StoredRoom{}, false, err
 	}
 	if at.stored == nil {
-		return persist.StoredRoom{}, errDenied // a room that is not stored has no owner
+		return persist.StoredRoom{}, false, errDenied // a room that is not stored has no owner
 	}
 	access, err := srv.findAccess(r.ctx(), r.me, at.id)
 	allowed := access.Owner || guest && access.Role != bridge.NoRole
 	if err == nil && !allowed {
 		err = errDenied
 	}
-	return *at.stored, err
+	return *at.stored, access.Owner, err
 }
 
 // loadRoomData is loadRoom that also gives the creator the room of a cancelled meeting, whose data is still stored.

@@ -66,7 +66,7 @@ func (srv *server) recognize(ctx context.Context, c *ticketClaims, q returnField
 // resume copies the state that survives a resumption.
 func (c *ticketClaims) resume(was *resumptionRecord) {
 	c.ID, c.Key, c.Seen, c.Last = was.ID, cmp.Or(c.Key, was.Key), was.Seen, was.Last
-	c.Consent, c.Connected, c.Dismissal = was.Consent, was.Connected, was.Dismissal
+	c.Consent, c.ConsentByChat, c.Connected, c.Dismissal = was.Consent, was.ConsentByChat, was.Connected, was.Dismissal
 	if was.HungUp && !was.Connected.IsZero() { // its user may be joining the next meeting
 		c.Connected = time.Now()
 	}

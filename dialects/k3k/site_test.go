@@ -52,7 +52,7 @@ func atWrappedSite(t *testing.T, wrap func(bridge.Host) bridge.Host, f func(s *s
 			return livekit.MountCompanions(mux, env)
 		}
 		s.access = access.New(access.Config{Rooms: p.Rooms, Local: p.Rooms.Locals()[0], Store: db, Revocations: p.Env.Revocations})
-		p.Env.Host, p.Env.Recorder = wrap(s.access), &dialecttest.Recorder{Host: s.access}
+		p.Env.Host, p.Env.Recorder = wrap(s.access), &dialecttest.Streamer{Recorder: &dialecttest.Recorder{Host: s.access}}
 		p.Env.Gate = gate.NewLoginLimiter(gate.AllowAll{}, gate.LoginLimiterConfig{Failures: 20})
 	}, func(p *planner) {
 		place, err := p.rest("ann").Meet(p.t.Context(), "Board", "")

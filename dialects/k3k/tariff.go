@@ -41,5 +41,8 @@ func (srv *server) tariffFor(f frontend, room bridge.Info) tariffDoc {
 	if srv.env.Recorder != nil {
 		enable(nsRecording, "record")
 	}
+	if _, err := srv.streamer(); err == nil { // frontends 1.x read this feature too
+		t.Modules[nsRecording] = moduleFeature{append(t.Modules[nsRecording].Features, "stream")}
+	}
 	return t
 }

@@ -52,6 +52,8 @@ type ticketClaims struct {
 	Admitted bool           `json:"admitted,omitempty"` // admitted from the waiting room
 	Seen     readMarks      `json:"seen,omitzero"`
 	Consent  bridge.Consent `json:"consent,omitempty"` // the answer that the page has stored
+	// ConsentByChat marks an answer by a chat command. The page then still asks before a stream.
+	ConsentByChat bool `json:"consent_by_chat,omitempty"`
 
 	Connected time.Time       `json:"connected,omitzero"`  // the first connection; see bridge.JoinRequest.Reconnects
 	Dismissal json.RawMessage `json:"dismissal,omitempty"` // the message about a removal, until the client has received it

@@ -1,9 +1,12 @@
 package guards
 
 import (
+	"context"
+	"net/http"
 	"strings"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
 	"dragoman/e2e/dialecttest"
 )
 
@@ -24,6 +27,13 @@ func k3kCreate(p *person) {
 	p.capture("code", `"invite_code":"([^"]+)"`)
 	p.vars["asset"] = p.s.node.recorder.Add(bridge.RoomID(p.vars["room"])).String()
 	p.vars["foreign"] = p.s.node.recorder.Add("another room").String()
+	target := persist.StreamingTarget{ID: bridge.NewUUID(), Name: "Channel", PublicURL: "https://example.org", Endpoint: "rtmp://example.org/app", Key: "stream-key"}
+	p.vars["target"] = target.ID.String()
+	// A request that needs the target fails if this does.
+	_, _ = p.s.node.db.StreamingTargets().Change(context.Background(), bridge.RoomID(p.vars["room"]),
+		func([]persist.StreamingTarget) ([]persist.StreamingTarget, error) {
+			return []persist.StreamingTarget{target}, nil
+		})
 }
 
 func k3kResources() []resource {
@@ -34,7 +44,7 @@ func k3kResources() []resource {
 				login = "Bearer " + p.name
 			}
 			method, path, _ := strings.Cut(request, " ")
-			for _, name := range []string{"room", "event", "code", "user", "asset"} {
+			for _, name := range []string{"room", "event", "code", "user", "asset", "target"} {
 				path = strings.ReplaceAll(path, "{"+name+"}", "$"+name)
 			}
 			path = strings.ReplaceAll(path, "{instance}", "20990112T090000Z")
@@ -74,7 +84,16 @@ func k3kResources() []resource {
 		ask("PUT /rooms/{room}/sip", ownerOnly, `{"lobby":true}`, "sip_id"),
 		ask("DELETE /rooms/{room}/sip", ownerOnly, "", ""),
 		ask("POST /services/call_in/start", nil, `{"id":"1234567890","pin":"1234567890"}`, ""),
-		ask("GET /rooms/{room}/streaming_targets", ownerAndInvited, "", ""),
+		ask("GET /rooms/{room}/streaming_targets", ownerAndInvited, "", "$target"),
+		ask("GET /rooms/{room}/streaming_targets  ?keys", ownerOnly, "", "stream-key"),
+		{request: "POST /rooms/{room}/streaming_targets", may: ownerOnly, do: func(p *person) bool { // validation follows authorization
+			return p.request("POST /v1/rooms/$room/streaming_targets", "Bearer "+p.name, `{}`) == http.StatusUnprocessableEntity
+		}},
+		ask("GET /rooms/{room}/streaming_targets/{target}", ownerAndInvited, "", "$target"),
+		ask("GET /rooms/{room}/streaming_targets/{target}  ?key", ownerOnly, "", "stream-key"),
+		ask("PATCH /rooms/{room}/streaming_targets/{target}", ownerOnly, `{"name":"x"}`, "$target"),
+		ask("DELETE /rooms/{room}/streaming_targets/{target}", ownerOnly, "", ""),
+		ask("GET /events/{event}  ?keys", ownerOnly, "", "stream-key"),
 		ask("GET /rooms/{room}/invites", ownerOnly, "", "$code"),
 		ask("POST /rooms/{room}/invites", ownerOnly, `{}`, "$room"),
 		ask("GET /rooms/{room}/invites/{code}", ownerOnly, "", "$room"),

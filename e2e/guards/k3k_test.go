@@ -175,6 +175,7 @@ func k3kTalk() []route {
 			},
 		},
 		{request: "recording/start_stream", does: []*action{records}, do: k3kDo("recording", "start_stream", k3kRecordingTarget)},
+		{request: "recording/pause_stream", do: k3kDo("recording", "pause_stream", k3kRecordingTarget)},
 		{
 			request: "recording/stop_stream", does: []*action{stopsRecording}, do: k3kDo("recording", "stop_stream", k3kRecordingTarget),
 			prepare: func(p *person) { p.s.startRecording("") },

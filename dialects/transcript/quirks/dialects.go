@@ -102,7 +102,8 @@ func k3k() *Dialect {
 				"sip_id breakout_room",
 			Passing: "avatar_url public_url tariff hand_updated_at joined_at uris ttl speakers",
 			Plain:   "oidc.name tariff.name",
-			Secret:  "id_token access_token refresh_token username email sip_password invite_code invite_code_id attendance_key",
+			Secret:  "id_token access_token refresh_token username email sip_password invite_code invite_code_id attendance_key " +
+				"streaming_key streaming_endpoint",
 		}),
 		effects: effects{
 			hangUps: "control/left control/room_deleted control/time_limit_quota_elapsed moderation/kicked moderation/banned " +

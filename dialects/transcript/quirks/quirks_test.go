@@ -36,6 +36,8 @@ func TestMember(t *testing.T) {
 		{"k3k", "resumption", Secret},
 		{"k3k", "attendance_key", Secret},
 		{"k3k", "ticket", Secret},
+		{"k3k", "streaming_targets streaming_key", Secret},
+		{"k3k", "streaming_endpoint", Secret},
 		{"k3k", "payload id", Given},
 		{"k3k", "display_name", Chosen},
 		{"k3k", "payload content", Plain},
