@@ -16,6 +16,9 @@ import (
 // groupWait replaces FrameWait for the frameGroup of a stream that has had B-frames, which may be seconds apart.
 const groupWait = 5 * time.Second
 
+// MaxReordering is the size of H.264's largest buffer of decoded frames.
+const MaxReordering = 16
+
 // frameGroup holds a frame and the following frames that are displayed before it. Their decoding times are known only
 // when the group is complete. Until then, their field At is the time of their display.
 type frameGroup struct {
@@ -111,11 +114,15 @@ func convertH264(from *h264.Frame) (f Frame, err error) {
 		f.DisplayWidth = format.DisplayWidth
 	}
 	if f.Key {
-		sps, err := completeSPS(format.SPS)
+		var parsed codec.SPS
+		sps, err := completeSPS(format.SPS, &parsed)
 		if err != nil {
 			return Frame{}, err
 		}
 		f.Config = [][]byte{sps, format.PPS}
+		if vui := parsed.VUI; vui != nil && vui.BitstreamRestriction != nil {
+			f.Reordering = int(min(vui.BitstreamRestriction.MaxNumReorderFrames, MaxReordering))
+		}
 	}
 	f.Data, err = codec.AVCC(from.Units).Marshal()
 	return f, err
@@ -123,13 +130,14 @@ func convertH264(from *h264.Frame) (f Frame, err error) {
 
 // completeSPS returns an SPS for the file's header, whose writer refuses a truncated VUI. Bits of 1 are valid for all of its
 // fields. Decoders use the original, which is in each key frame.
-func completeSPS(sps []byte) ([]byte, error) {
+func completeSPS(sps []byte, parsed *codec.SPS) ([]byte, error) {
 	const maxVUISize = 64
-	if new(codec.SPS).Unmarshal(sps) == nil {
+	if parsed.Unmarshal(sps) == nil {
 		return sps, nil
 	}
 	sps = slices.Concat(sps, bytes.Repeat([]byte{0xff}, maxVUISize))
-	if err := new(codec.SPS).Unmarshal(sps); err != nil {
+	*parsed = codec.SPS{}
+	if err := parsed.Unmarshal(sps); err != nil {
 		return nil, fmt.Errorf("invalid SPS: %w", err)
 	}
 	return sps, nil

@@ -40,6 +40,7 @@ type Frame struct {
 	Resumes               bool // it is a recovery point after skipped frames
 	// Of a key frame:
 	Width, Height int
+	Reordering    int      // H.264: max_num_reorder_frames, if the SPS has it
 	DisplayWidth  int      // 0: the pixels are square
 	Config        [][]byte // H.264: SPS and PPS; AV1: the codec configuration record
 }

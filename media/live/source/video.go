@@ -25,8 +25,6 @@ const (
 	// maxQueued and maxQueuedBytes bound the frames that wait for their time.
 	maxQueued      = 512
 	maxQueuedBytes = 16 << 20
-	// maxReordering is the size of H.264's largest buffer of decoded frames.
-	maxReordering = 16
 	// usualInterval stands for the time between frames where an estimate suffices.
 	usualInterval = 40 * time.Millisecond
 )
@@ -47,7 +45,8 @@ type video struct {
 	queue       []queuedFrame // in the order of decoding
 	queuedBytes int
 	recent      []time.Duration // the times of the latest frames, in that order
-	reordering  int             // the most frames that have preceded a frame and are displayed after it
+	reordering  int             // the frames that the decoder holds back, by the SPS or as observed
+	hasBFrames  bool
 	undisplayed []time.Duration // the due times of frames that a decoder has got early
 
 	aspect    float64  // of the latest key frame
@@ -203,7 +202,8 @@ func (v *video) chooseDecoder(key *frames.Frame, now time.Duration) {
 		v.target = nil
 	default:
 		v.target = v.group.startDecoder(decoderFormat{key.Codec, v.box, v.aspect}, &v.newest, now)
-		v.skipping, v.nextStart, v.recent, v.reordering = false, now+startInterval, v.recent[:0], 0
+		v.skipping, v.nextStart = false, now+startInterval
+		v.recent, v.reordering, v.hasBFrames = v.recent[:0], 0, false
 	}
 	if previous != v.current && !slices.ContainsFunc(v.queue, func(f queuedFrame) bool { return f.decoder == previous }) {
 		previous.stop()
@@ -223,11 +223,12 @@ func fitSize(box image.Point, aspect float64) image.Point {
 
 // measureFrame updates the reordering and the lag. With B-frames, the last frames of a group determine the lag.
 func (v *video) measureFrame(f *frames.Frame) {
+	v.reordering, v.hasBFrames = max(v.reordering, f.Reordering), v.hasBFrames || f.Reordered
 	if f.Reordered { // some senders stamp frames in the order of their decoding
 		v.reordering = max(v.reordering, 1, countAfter(v.recent, f.At))
 	}
-	v.recent = append(slices.Delete(v.recent, 0, max(len(v.recent)+1-maxReordering, 0)), f.At)
-	if f.Reordered || v.reordering == 0 {
+	v.recent = append(slices.Delete(v.recent, 0, max(len(v.recent)+1-frames.MaxReordering, 0)), f.At)
+	if f.Reordered || !v.hasBFrames {
 		v.lag.observe(f.Arrived, f.Arrived-f.At+time.Duration(v.reordering)*usualInterval)
 	}
 }
