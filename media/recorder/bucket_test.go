@@ -2,6 +2,7 @@ package recorder
 
 import (
 	"bytes"
+	"encoding/xml"
 	"fmt"
 	"io"
 	"net/http"
@@ -34,6 +35,13 @@ func newFakeS3(t *testing.T) *fakeS3 {
 			data, _ := io.ReadAll(httputil.NewChunkedReader(r.Body))
 			s.objects.Store(r.URL.Path, data)
 			s.owners.Store(r.URL.Path, r.Header.Get("X-Amz-Meta-Recording"))
+		case r.Method == http.MethodPost:
+			var batch struct{ Object []struct{ Key string } }
+			_ = xml.NewDecoder(r.Body).Decode(&batch)
+			for _, o := range batch.Object {
+				s.objects.Delete(r.URL.Path + o.Key)
+			}
+			fmt.Fprint(w, "<DeleteResult/>")
 		case r.Method == http.MethodDelete:
 			s.objects.Delete(r.URL.Path)
 			w.WriteHeader(http.StatusNoContent)

@@ -30,7 +30,11 @@ func (f *follower) fitLayer(pub bridge.Publication, tile image.Point) (rid strin
 	for _, c := range f.listConsumers() {
 		rid := c.Fit(pub.ID, tile)
 		i := slices.IndexFunc(pub.Layers, func(l bridge.Layer) bool { return l.RID == rid })
-		if i < 0 {
+		switch {
+		case i >= 0:
+		case c == consumer(f.picture) && !f.showsVideo(pub.ID):
+			i = 0
+		default:
 			i = len(pub.Layers) - 1
 		}
 		highest = max(highest, i)

@@ -33,6 +33,12 @@ func (f *follower) listConsumers() (all []consumer) {
 	return all
 }
 
+// showsVideo reports whether the picture decodes a publication's video.
+func (f *follower) showsVideo(id bridge.PublicationID) bool {
+	_, needed := f.picture.Layer(id)
+	return needed
+}
+
 func layoutOf(r recording.Request) scene.Layout {
 	if r.Scope != recording.Room {
 		return scene.Single
