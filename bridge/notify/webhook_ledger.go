@@ -138,8 +138,8 @@ func (l *ledger) reportRoom(is bridge.Info) {
 	if !bridge.SameSettings(was, is) || !was.Ends.Equal(is.Ends) {
 		l.add(persist.RoomChange{Event: bridge.RoomChanged{Room: l.room}})
 	}
-	if was.Recording != is.Recording {
-		l.add(persist.RoomChange{Event: bridge.Recording{On: is.Recording}})
+	if was.IsRecorded() != is.IsRecorded() {
+		l.add(persist.RoomChange{Event: bridge.Recording{On: is.IsRecorded()}})
 	}
 }
 

@@ -35,11 +35,14 @@ func (c *Client) Recording(ctx context.Context, id string) (out admin.MediaRecor
 
 // Recordings returns a page of recordings. It uses only Room, Running, Offset and Limit of the filter.
 func (c *Client) Recordings(ctx context.Context, f recording.Filter) (out admin.MediaRecordings, err error) {
-	query := url.Values{
-		"room": {string(f.Room)}, "running": {strconv.FormatBool(f.Running)}, "offset": {strconv.Itoa(f.Offset)}, "limit": {strconv.Itoa(f.Limit)},
-	}
-	err = c.Do(ctx, http.MethodGet, recorderPath+"?"+query.Encode(), nil, &out)
+	err = c.Do(ctx, http.MethodGet, recorderPath+"?"+encodeFilter(f), nil, &out)
 	return out, err
+}
+
+func encodeFilter(f recording.Filter) string {
+	return url.Values{
+		"room": {string(f.Room)}, "running": {strconv.FormatBool(f.Running)}, "offset": {strconv.Itoa(f.Offset)}, "limit": {strconv.Itoa(f.Limit)},
+	}.Encode()
 }
 
 // DeleteRecording deletes a finished recording and its files.

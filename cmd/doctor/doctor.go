@@ -35,8 +35,8 @@ func checks() []func(context.Context, *checkup) []Finding {
 	return []func(context.Context, *checkup) []Finding{
 		checkUser, checkNode, checkPending, checkReadable, checkPorts, checkAddresses, checkCertificate, checkClients, checkSecrets, checkSandbox,
 		checkProxy, checkClock, checkSystem, checkStop, checkData, checkTranscriptDir, checkDisk, checkStore, checkHeld, checkUserFiles,
-		checkDependencies, checkCluster, checkLiveKit, checkLogins, checkLiveKitKeys, checkMeetings, checkMail, checkRecorder, checkSIP,
-		checkSIPAddress, checkRegistrars, checkWebhooks, checkApplicationScope, checkLobbyUsers, checkRoomCreation, checkKeptRooms,
+		checkDependencies, checkCluster, checkLiveKit, checkLogins, checkLiveKitKeys, checkMeetings, checkMail, checkRecorder, checkStreaming,
+		checkSIP, checkSIPAddress, checkRegistrars, checkWebhooks, checkApplicationScope, checkLobbyUsers, checkRoomCreation, checkKeptRooms,
 	}
 }
 

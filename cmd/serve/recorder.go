@@ -88,7 +88,7 @@ func recorderConfig(s *Server) recorder.Config {
 		Dir: r.Dir, Keep: r.Keep, MaxDuration: r.MaxDuration, MaxActive: r.MaxActive, MaxQueued: r.MaxQueued, MinFree: uint64(r.MinFree),
 		FFmpeg: r.FFmpeg, DiscardTracks: r.DiscardTracks, S3: RecorderBucket(r), S3Prefix: r.S3.Prefix, S3Endpoints: r.S3Endpoints,
 		MixProgram: s.mixer, Workers: s.countRecorderWorkers,
-		Streaming: r.Streaming, StartProcess: s.children.Start, AdmitPicture: s.monitor.admitsPicture, IsOverloaded: s.monitor.mustDegradePictures,
+		Streaming: r.Streaming, StartProcess: s.spawn, AdmitPicture: s.monitor.admitsPicture, IsOverloaded: s.monitor.mustDegradePictures,
 		ActiveBudget: s.budgets.activeRecordings, StartBudget: s.budgets.recordings,
 		Rooms: s.allRooms(), Media: s.engine, Store: s.db.Recordings(), Tickets: s.db.Tickets(), Log: s.log.With("part", "recorder"),
 		TicketKey: bridge.Secret("recorder/" + hex.EncodeToString(s.key)), DiskFree: diskFree, Timelines: s.recorder.timelines,

@@ -89,6 +89,8 @@ type Options struct {
 	Waiting func(reason string)
 	// MixProgram mixes the audio of recordings; see capture.MixOptions.Program.
 	MixProgram string
+	// StartProcess, which may be nil, replaces FFmpeg for live pictures; see package livetest.
+	StartProcess ffmpeg.StartFunc
 	// Catalog, which may be nil, replaces the built-in languages and the key languages.
 	Catalog *catalog.Catalog
 	// Network carries the TCP listeners, the cluster, mail, webhooks and OIDC. A simulated one has no SIP over UDP.
@@ -130,6 +132,7 @@ type Server struct {
 	shutdown func() error
 	waiting  func(reason string) // see Options.Waiting
 	mixer    string              // see Options.MixProgram
+	spawn    ffmpeg.StartFunc    // see Options.StartProcess
 	frames   dialects.Tap        // see Options.Tap
 
 	// New builds these components, which open nothing.
@@ -197,7 +200,9 @@ func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, e
 	e.cores = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // before the media engine raises GOMAXPROCS
 	s := &Server{env: e, reloader: reloader{read: o.Read, tune: o.Tune}, taps: newTaps(cfg.Transcripts, o.Log), dialects: newDialectSet(e, o.Dialects)}
 	s.waiting = o.Waiting
-	s.mixer = o.MixProgram
+	if s.mixer, s.spawn = o.MixProgram, o.StartProcess; s.spawn == nil {
+		s.spawn = e.children.Start
+	}
 	s.media = o.Media
 	s.frames = o.Tap
 	s.shutdown = sync.OnceValue(func() error {

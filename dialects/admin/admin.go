@@ -183,6 +183,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	d.mountRemovedRooms(mux)
 	d.mountRecorder(mux, env.Recorder)
 	d.mountSharing(mux, env.Recorder)
+	d.mountLive(mux, env.Recorder)
 	d.mountBreakouts(mux)
 	d.mountStreamKeys(mux, env.WHIP)
 	d.mountDialIn(mux)

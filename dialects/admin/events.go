@@ -134,7 +134,7 @@ func (s *stream) drain(ctx context.Context) error {
 	for id, x := range s.rooms {
 		events, lost := x.Drain(ctx)
 		for _, e := range events {
-			for _, t := range render(e) {
+			for _, t := range renderInRoom(&x.At.Room, e) {
 				t.Room = string(id)
 				if err := s.send(t); err != nil {
 					return err
@@ -168,6 +168,23 @@ func (s *stream) write(text string) error {
 		return err
 	}
 	return s.ctl.Flush()
+}
+
+// renderInRoom is render for a session's events, whose bridge.Recording also covers streams. It tracks both in room.
+func renderInRoom(room *bridge.Info, e bridge.Event) (events []streamEvent) {
+	wasRecorded := room.IsRecorded()
+	switch e := e.(type) {
+	case bridge.RoomChanged:
+		room.Stream, events = e.Room.Stream, render(e)
+	case bridge.Recording:
+		room.Recording = e.On
+	default:
+		return render(e)
+	}
+	if room.IsRecorded() != wasRecorded {
+		events = append(events, render(bridge.Recording{On: !wasRecorded})...)
+	}
+	return events
 }
 
 // render converts a room event to stream events. Most room events have none.

@@ -71,7 +71,8 @@ func (s *stream) watchRoom(ctx context.Context, id bridge.RoomID) error {
 	delete(s.polled, string(id))
 	is := viewOf(x.At)
 	s.dialect.markDeletable(&is)
-	x.At = bridge.Snapshot{} // release the snapshot, which holds the chat and documents
+	// Release the snapshot, which holds the chat and documents, except the fields of renderInRoom.
+	x.At = bridge.Snapshot{Room: bridge.Info{Recording: x.At.Room.Recording, Stream: x.At.Room.Stream}}
 	return s.send(streamEvent{Kind: "room", Room: string(id), Is: &is})
 }
 

@@ -107,15 +107,24 @@ func (a recorderAPI) withID(h func(http.ResponseWriter, *http.Request, bridge.UU
 	})
 }
 
-func (a recorderAPI) listRecordings(w http.ResponseWriter, r *http.Request) error {
+func parseRecordingFilter(r *http.Request) (recording.Filter, error) {
 	query := r.URL.Query()
 	f := recording.Filter{Room: bridge.RoomID(query.Get("room")), Running: query.Get("running") == "true"}
 	for name, to := range map[string]*int{"offset": &f.Offset, "limit": &f.Limit} {
 		var err error
 		if *to, err = strconv.Atoi(cmp.Or(query.Get(name), "0")); err != nil || *to < 0 {
-			return bridge.Errorf(bridge.BadRequest, "%s must be a number that is not negative", name)
+			return f, bridge.Errorf(bridge.BadRequest, "%s must be a number that is not negative", name)
 		}
 	}
+	return f, nil
+}
+
+func (a recorderAPI) listRecordings(w http.ResponseWriter, r *http.Request) error {
+	f, err := parseRecordingFilter(r)
+	if err != nil {
+		return err
+	}
+	f.Recorded = true
 	out, err := a.findRecordings(r, f)
 	if err == nil {
 		writeJSON(w, http.StatusOK, out)

@@ -106,7 +106,7 @@ func (d *Dialect) showUser(w http.ResponseWriter, r *http.Request) error {
 	if err := d.addOwned(ctx, &out); err != nil {
 		return err
 	}
-	if out.Recordings, err = (recorderAPI{d, d.env.Recorder}).findRecordings(r, recording.Filter{Account: u.ID, AnyRole: true}); err != nil {
+	if out.Recordings, err = (recorderAPI{d, d.env.Recorder}).findRecordings(r, recording.Filter{Account: u.ID, AnyRole: true, Recorded: true}); err != nil {
 		return err
 	}
 	writeJSON(w, http.StatusOK, out)

@@ -21,6 +21,7 @@ type Room struct {
 	Hands        bool          `json:"hands"`                  // the opposite of NoHands
 	Chat         bool          `json:"chat"`                   // the opposite of NoChat
 	Recording    bool          `json:"recording"`
+	Streaming    bool          `json:"streaming"`
 	Created      time.Time     `json:"created"`
 	Ends         *time.Time    `json:"ends"` // null if the room has no end time
 	Participants []Participant `json:"participants,omitempty"`
@@ -123,7 +124,7 @@ func enumName[T ~uint8](names []string, v T) string {
 func roomOf(i bridge.Info) Room {
 	r := Room{
 		ID: string(i.ID), Settings: settingsOf(i.Settings), Members: i.Members, Locked: i.Locked, Hands: !i.NoHands, Chat: !i.NoChat,
-		Secured: []string{}, Recording: i.Recording, Created: i.Created, PasswordGap: bridge.PasswordGap(i.Secured),
+		Secured: []string{}, Recording: i.IsRecorded(), Streaming: i.Stream != nil, Created: i.Created, PasswordGap: bridge.PasswordGap(i.Secured),
 	}
 	r.BreakoutRooms = groupNames(i.Breakouts)
 	r.ofUser, r.Defined = i.Realm.IsAccount(), i.Keep && i.Realm == bridge.OperatorRealm

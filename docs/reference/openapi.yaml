@@ -464,7 +464,7 @@ paths:
   /api/v1/recorder:
     get:
       operationId: listMediaRecordings
-      summary: "List recordings of audio and video, newest first"
+      summary: "List recordings of audio and video, newest first; a live stream is listed only if it has a file"
       parameters:
         - {name: room, in: query, description: Only this room., schema: {type: string}}
         - {name: running, in: query, description: Only recordings that are starting or active., schema: {type: boolean}}
@@ -591,6 +591,68 @@ paths:
       operationId: revokeRecordingLink
       summary: Revoke one link to a recording
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  /api/v1/live:
+    get:
+      operationId: listLiveStreams
+      summary: "List the public streams by RTMP and HLS, newest first"
+      parameters:
+        - {name: room, in: query, description: Only this room., schema: {type: string}}
+        - {name: running, in: query, description: Only streams that are starting or active., schema: {type: boolean}}
+        - {name: offset, in: query, schema: {type: integer, minimum: 0}}
+        - {name: limit, in: query, description: "At most 1000, which is the default.", schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/LiveStreams"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: startLiveStream
+      summary: "Start a room's shared stream, or add outputs to it; 403 for a host that recorder.stream_hosts does not allow"
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/StartLiveStream"}}}}
+      responses:
+        "201": {description: Accepted; the outputs connect afterwards., content: {application/json: {schema: {$ref: "#/components/schemas/LiveStream"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/live/{id}":
+    parameters: [{$ref: "#/components/parameters/liveStream"}]
+    get:
+      operationId: getLiveStream
+      summary: Show a stream and its outputs
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/LiveStream"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteLiveStream
+      summary: Delete a finished stream and its HLS files; 400 if it is also a recording
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
+  "/api/v1/live/{id}/change":
+    parameters: [{$ref: "#/components/parameters/liveStream"}]
+    post:
+      operationId: changeLiveStream
+      summary: "Change a stream's outputs and layout, completely or not at all; 410 if it has ended"
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/LiveStreamChange"}}}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/LiveStream"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/live/{id}/stop":
+    parameters: [{$ref: "#/components/parameters/liveStream"}]
+    post:
+      operationId: stopLiveStream
+      summary: Stop a stream and its recording; 410 if it has ended
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/LiveStream"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  "/api/v1/rooms/{room}/watch-link":
+    parameters: [{$ref: "#/components/parameters/room"}]
+    post:
+      operationId: getWatchLink
+      summary: "Return the link to a room's watch page, which is the same until it is revoked"
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/WatchLink"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: revokeWatchLink
+      summary: Revoke the link; the next one is different
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   /api/v1/stream-keys:
     get:
@@ -725,6 +787,7 @@ components:
     room: {name: room, in: path, required: true, description: "The room's name, or a meeting's address, link or code; percent-encoded.", schema: {type: string}}
     unlisted: {name: unlisted, in: query, description: "Include the unlisted rooms that run, such as users' meetings.", schema: {type: boolean, default: false}}
     server: {name: server, in: path, required: true, description: The name of a configured LiveKit server., schema: {type: string}}
+    liveStream: {name: id, in: path, required: true, description: The id of a live stream., schema: {type: string}}
     recording: {name: id, in: path, required: true, description: A recording id., schema: {type: string}}
     file: {name: file, in: path, required: true, description: A name from the list of recordings., schema: {type: string}}
     id: {name: id, in: path, required: true, description: A participant id., schema: {type: string}}
@@ -806,6 +869,7 @@ components:
         hands: {type: boolean}
         chat: {type: boolean}
         recording: {type: boolean}
+        streaming: {type: boolean, description: The room has a public live stream.}
         max_bitrate: {type: integer}
         unlisted: {type: boolean}
         default_role: {type: string, enum: [listener, speaker, moderator]}
@@ -1423,6 +1487,80 @@ components:
         enabled: {type: boolean, description: This node can record.}
         total: {type: integer, description: The number of recordings on all pages.}
         recordings: {type: array, items: {$ref: "#/components/schemas/MediaRecording"}}
+    StartLiveStream:
+      type: object
+      additionalProperties: false
+      required: [room]
+      properties:
+        room: {type: string}
+        urls: {type: array, items: {type: string}, description: "RTMP or RTMPS URLs with their stream keys; at most five run."}
+        watch: {type: boolean, description: Stream to the room's watch page.}
+        hls: {type: string, description: "Write HLS with this playlist, relative to recorder.dir or the bucket."}
+        layout: {type: string, enum: [grid, speaker, single-speaker]}
+        record: {type: boolean, description: Also record to a file; 409 if the stream already runs without one.}
+    LiveStreamChange:
+      type: object
+      additionalProperties: false
+      properties:
+        urls: {type: array, items: {type: string}, description: "RTMP or RTMPS URLs with their stream keys; at most five run."}
+        watch: {type: boolean, description: Stream to the room's watch page.}
+        hls: {type: string, description: "Write HLS with this playlist, relative to recorder.dir or the bucket."}
+        layout: {type: string, enum: [grid, speaker, single-speaker]}
+        remove: {type: array, items: {type: string}, description: The ids of outputs. A stream without a file ends with its last output.}
+        pause: {type: array, items: {type: string}, description: The ids of RTMP outputs.}
+        resume: {type: array, items: {type: string}, description: The ids of RTMP outputs.}
+    LiveStreams:
+      type: object
+      additionalProperties: false
+      required: [kinds, total, streams]
+      properties:
+        kinds: {type: array, items: {type: string, enum: [watch, rtmp, segments]}, description: The outputs that this node can start.}
+        reason: {type: string, description: Why a kind is missing.}
+        total: {type: integer, description: The number of streams on all pages.}
+        streams: {type: array, items: {$ref: "#/components/schemas/LiveStream"}}
+    LiveStream:
+      type: object
+      additionalProperties: false
+      required: [id, room, state, created, layout, shared, recorded, outputs]
+      properties:
+        id: {type: string}
+        room: {type: string}
+        title: {type: string, description: The room's title at the start.}
+        state: {type: string, enum: [starting, active, ending, complete, failed, aborted, limit_reached]}
+        paused: {type: boolean}
+        reason: {type: string, description: Why it has ended or failed.}
+        node: {type: string, description: "The node that produces it, in a cluster."}
+        dialect: {type: string, description: The dialect that started it.}
+        by: {type: string, description: The user that started it.}
+        created: {type: string, format: date-time}
+        ended: {type: string, format: date-time}
+        layout: {type: string, enum: [grid, speaker, single-speaker]}
+        shared: {type: boolean, description: "It is the stream of the operator and the moderators, not that of a LiveKit application."}
+        recorded: {type: boolean, description: "It is also a recording, with the same id."}
+        outputs: {type: array, items: {$ref: "#/components/schemas/LiveOutput"}}
+    LiveOutput:
+      type: object
+      additionalProperties: false
+      required: [id, kind, state, retries]
+      properties:
+        id: {type: string}
+        kind: {type: string, enum: [watch, rtmp, segments]}
+        address: {type: string, description: "The playlist's location, or the URL without its secrets. A read-only key gets only the URL's host."}
+        state: {type: string, enum: [starting, active, paused, finished, failed]}
+        reason: {type: string, description: Why it has failed or is retrying.}
+        retries: {type: integer}
+        started: {type: string, format: date-time}
+        ended: {type: string, format: date-time}
+        segments: {type: integer}
+    WatchLink:
+      type: object
+      additionalProperties: false
+      required: [url, playlist, issued, lasting]
+      properties:
+        url: {type: string}
+        playlist: {type: string, description: The URL for HLS players.}
+        issued: {type: string, format: date-time}
+        lasting: {type: boolean, description: "The link also plays later meetings, because the room is configured or stored."}
     MediaRecording:
       type: object
       additionalProperties: false

@@ -98,6 +98,8 @@ func TestOpenAPIFields(t *testing.T) {
 		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
 		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
 		"StartRecording": admin.StartRecording{}, "MediaRecordings": admin.MediaRecordings{}, "MediaRecording": admin.MediaRecording{},
+		"StartLiveStream": admin.StartLiveStream{}, "LiveStreamChange": admin.LiveStreamChange{}, "LiveStreams": admin.LiveStreams{},
+		"LiveStream": admin.LiveStream{}, "LiveOutput": admin.LiveOutput{}, "WatchLink": admin.WatchLink{},
 		"HistoryPage": admin.HistoryPage{}, "CallMeeting": history.Meeting{}, "CallParticipant": history.Participant{},
 		"CallRecord": history.Record{}, "CallSeries": history.Series{}, "CallSample": history.Sample{},
 		"Transcripts": admin.Transcripts{}, "Tap": admin.Tap{}, "TranscriptFile": admin.TranscriptFile{},
@@ -230,8 +232,21 @@ func callRecorder(c *apiClient) {
 	}
 }
 
+func callLive(c *apiClient) {
+	const one = "/api/v1/live/{id}"
+	c.call("GET "+one, "", 404) // a plain recording
+	c.params["id"] = decode[admin.LiveStream](c.t, c.call("POST /api/v1/live", `{"room": "demo", "watch": true}`, 201)).ID
+	c.call("POST "+one+"/change", `{"hls": "demo.m3u8", "layout": "speaker"}`, 200)
+	c.call("GET /api/v1/live", "", 200)
+	c.call("GET "+one, "", 200)
+	c.call("POST /api/v1/rooms/{room}/watch-link", `{}`, 200)
+	c.call("DELETE /api/v1/rooms/{room}/watch-link", "", 204)
+	c.call("DELETE "+one, "", 400)
+	c.call("POST "+one+"/stop", `{}`, 200)
+}
+
 func TestOpenAPIResponses(t *testing.T) {
-	n := node.Cluster(t, 1, func(c *config.Config) { c.Transcripts.Dir = t.TempDir() })[0]
+	n := node.Cluster(t, 1, node.FakeStreams, func(c *config.Config) { c.Transcripts.Dir = t.TempDir() })[0]
 	c := &apiClient{t: t, doc: loadOpenAPI(t), base: n.Admin(), params: map[string]string{"room": "demo", "server": "main", "kind": "heap"}}
 	const room = "/api/v1/rooms/{room}"
 
@@ -280,6 +295,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("GET /api/v1/transcripts/{file}", "", 200)
 	c.call("DELETE /api/v1/transcripts/{file}", "", 204)
 	callRecorder(c)
+	callLive(c)
 	c.call("GET /api/v1/history", "", 200)
 	c.call("GET /api/v1/history/{id}", "", 404)
 	c.params["id"] = decode[admin.StreamKey](t, c.call("POST /api/v1/stream-keys", `{"room": "demo", "valid_for": "1h"}`, 201)).ID

@@ -16,6 +16,7 @@ import (
 
 	"dragoman/config"
 	realnode "dragoman/e2e/node"
+	"dragoman/e2e/testkit/vacant"
 )
 
 // operatorSite is a node in production mode, whose users are signed in.
@@ -55,6 +56,7 @@ func TestOperatorRoutes(t *testing.T) {
 	}
 	os.WriteFile(file, lines, 0o600)
 	n := realnode.Start(t, realnode.Options{Config: func(c *config.Config) {
+		realnode.FakeStreams(c)
 		c.Dev, c.Dialects, c.Lobby.SignIn, c.Lobby.UserFile, c.WHIP.Enabled = false, []config.Dialect{{Name: "ahoy", Enabled: true}}, true, file, true
 		c.Admin.Keys = []config.AdminKey{{Name: "ops", Key: full}, {Name: "monitor", Key: readOnly, ReadOnly: true}}
 		c.Recorder.Dir, c.Recorder.MinFree, c.Transcripts.Dir = t.TempDir(), 0, t.TempDir()
@@ -86,6 +88,8 @@ func TestOperatorRoutes(t *testing.T) {
 	guest.WriteJSON(map[string]any{"type": "join", "room": randomName, "create": true, "name": "Gus", "key": rand.Text(), "visit": rand.Text()})
 	guest.ReadMessage()
 	recording := findID(s.call(full, "POST", api+"recorder", `{"room": "`+secretName+`"}`))
+	destination := "rtmp://" + vacant.Addr(t)
+	stream := findID(s.call(full, "POST", api+"live", `{"room": "`+secretName+`", "hls": "`+secretName+`.m3u8", "urls": ["`+destination+`/app/a-stream-key"]}`))
 
 	for _, row := range []struct{ method, path, body, toFull, toReadOnly string }{
 		{"GET", "rooms", "", randomName, `"name_hidden"`},
@@ -96,6 +100,10 @@ func TestOperatorRoutes(t *testing.T) {
 		{"GET", "stream-keys", "", secretName, "hidden-"},
 		{"GET", "recorder", "", secretName, "hidden-"},
 		{"GET", "recorder/" + recording, "", secretName, "hidden-"},
+		{"GET", "live", "", secretName + ".m3u8", "hidden-"},
+		{"GET", "live/" + stream, "", "/app/{a-s...key}", destination + `"`},
+		{"POST", "live/" + stream + "/change", `{"layout": "speaker"}`, `"speaker"`, "forbidden"},
+		{"POST", "rooms/" + secretName + "/watch-link", "{}", `"playlist"`, "forbidden"},
 		{"GET", "rooms/" + code, "", "file:owner", "file:owner"},
 		{"POST", "rooms/" + code + "/links", "{}", room, "forbidden"},
 		{"GET", "users", "", "file:invitee", "forbidden"},

@@ -26,6 +26,7 @@ import (
 	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/admin"
+	"dragoman/media/live/livetest"
 )
 
 // Options configures Start.
@@ -70,6 +71,9 @@ func start(t testing.TB, o Options, with serve.Options) *Node {
 	cfg.Store.Temporary = !cfg.HasPersistentStore()
 	with.Log = cmp.Or(o.Log, slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: o.Level})))
 	with.Version, with.Tap, with.MixProgram, with.Catalog = "test", o.Tap, o.MixProgram, o.Catalog
+	if cfg.Recorder.FFmpeg == fakeFFmpeg {
+		with.StartProcess = livetest.Start
+	}
 	with.Read = func() (config.Config, error) { return cfg, nil }
 	s, err := serve.New(cfg, with)
 	if err != nil {

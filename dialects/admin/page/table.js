@@ -47,7 +47,7 @@ export function show(id, titles, rows, empty = "") {
   const box = byId(id), head = titles.map((t) => el("th", { scope: "col" }, t));
   const next = rows.length ? el("article", { tabIndex: 0 }, grid(head, rows)) : el("p", { className: "hint" }, empty);
   if (next.isEqualNode(box.firstChild)) return;
-  const controls = () => /** @type {HTMLElement[]} */ ([...box.querySelectorAll("article, button, a")]);
+  const controls = () => /** @type {HTMLElement[]} */ ([...box.querySelectorAll("article, button, a, select")]);
   const focused = controls().findIndex((c) => c === document.activeElement), top = box.firstElementChild?.scrollTop;
   box.replaceChildren(next);
   next.scrollTop = top;

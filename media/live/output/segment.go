@@ -49,7 +49,7 @@ func (s *segmenter) push(f live.Frame) (r pushResult) {
 		if isEntry(s.format, f) {
 			r.complete = s.cut(f.Time)
 			isOpen = true
-		} else if !s.hasRequested {
+		} else if !s.hasRequested && f.Time >= s.boundary {
 			s.hasRequested, r.needsKey = true, true
 		}
 	}
