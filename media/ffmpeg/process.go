@@ -71,9 +71,12 @@ func (r *Runner) Start(job Job) (Process, error) {
 		})
 		if state := cmd.ProcessState; state != nil {
 			r.removeChild(state)
+			if state.Success() || ctx.Err() != nil && !state.Exited() {
+				return
+			}
 		}
-		if err != nil && (ctx.Err() == nil || cmd.ProcessState != nil && cmd.ProcessState.Exited()) {
-			p.err = fmt.Errorf("FFmpeg failed: %w: %s", err, &stderr)
+		if p.err = fmt.Errorf("FFmpeg failed: %w", err); len(stderr) > 0 {
+			p.err = fmt.Errorf("%w: %s", p.err, &stderr)
 		}
 	}()
 	select {
@@ -112,9 +115,9 @@ func (p *process) Read(b []byte) (int, error) {
 
 func (p *process) Close() error {
 	p.kill()
+	<-p.done // before the pipes are closed, at which the child would fail by itself
 	p.in.Close()
 	p.out.Close()
-	<-p.done
 	return p.err
 }
 

@@ -51,6 +51,12 @@ func (a *audioStream) push(at time.Time, pcm []int16) {
 	}
 }
 
+func (a *audioStream) discardQueue() {
+	for len(a.queue) > 0 {
+		<-a.queue
+	}
+}
+
 func (a *audioStream) describeJob() ffmpeg.Job {
 	input := []string{"-f", "s16le", "-ar", strconv.Itoa(source.SampleRate), "-ac", "1", "-i", "pipe:0"}
 	return ffmpeg.Job{Priority: ffmpeg.Encoder, Args: slices.Concat(directInput, input, aacArgs(a.picture.cfg.Encoding), flvOutput)}

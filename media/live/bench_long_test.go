@@ -90,7 +90,7 @@ func (m meeting) playCamera(keyWanted *atomic.Bool) func(time.Duration) []byte {
 type usage struct{ cores, megabytes float64 }
 
 // measure returns the usage by the name of the program. That of this process has the name "own".
-func measure(length time.Duration) map[string]usage {
+func measure(b *testing.B, length time.Duration) map[string]usage {
 	debug.FreeOSMemory()
 	pause(settle)
 	pids, before := append(listDescendants(os.Getpid()), os.Getpid()), map[int]int{}
@@ -102,6 +102,9 @@ func measure(length time.Duration) map[string]usage {
 	all, elapsed := map[string]usage{}, time.Since(start)
 	for _, pid := range pids {
 		name, command := "browser", readProcessFile(pid, "cmdline")
+		if command == "" {
+			b.Logf("process %d has ended during the measurement", pid)
+		}
 		for argument, program := range map[string]string{"libx264": "encoder", "s16le": "aac", "rawvideo": "decoders", "-test.bench": "own"} {
 			if strings.Contains(command, "\x00"+argument) {
 				name = program
@@ -155,7 +158,7 @@ func benchmarkPicture(b *testing.B, m meeting, program string) usage {
 		p.addTrack("VP8", 0, m.camera.Interval, m.playCamera(&p.keyWanted))
 		publishers = append(publishers, p)
 	}
-	idle := measure(window / 3)["own"]
+	idle := measure(b, window / 3)["own"]
 	var out frameLog
 	picture, err := Start(Config{Media: engine, FFmpeg: program, Sink: func(f Frame) { out.add(Frame{NALUs: slices.Clone(f.NALUs[:0])}) }})
 	check(b, err)
@@ -165,7 +168,7 @@ func benchmarkPicture(b *testing.B, m meeting, program string) usage {
 	}
 	pause(settle)
 	from, before := time.Now(), picture.Stats()
-	parts := measure(window)
+	parts := measure(b, window)
 	parts["own"] = usage{parts["own"].cores - idle.cores, parts["own"].megabytes - idle.megabytes}
 	s := picture.Stats()
 	if s.Children != m.cameras+2 || s.Degradation != None || s.Sources != before.Sources {
@@ -178,9 +181,10 @@ func benchmarkPicture(b *testing.B, m meeting, program string) usage {
 const gridPage = `<!doctype html><body style="margin:0;background:#111;color:#fff;font:20px sans-serif;overflow:hidden;cursor:none">
 <script type="module">
 const n = %d, columns = Math.ceil(Math.sqrt(n)), pc = new RTCPeerConnection(), videos = [];
+const w = Math.floor(1280 / columns), h = 720 / columns;
 for (let i = 0; i < n; i++) {
 	const tile = document.body.appendChild(document.createElement("div"));
-	tile.style = "float:left;position:relative;width:" + Math.floor(1280 / columns) + "px;height:" + 720 / columns + "px";
+	tile.style = "position:absolute;width:" + w + "px;height:" + h + "px;left:" + (i %% columns) * w + "px;top:" + Math.floor(i / columns) * h + "px";
 	tile.innerHTML = "<video autoplay style='width:100%%;height:100%%'></video><span style='position:absolute;left:0;bottom:0;background:#0008'>Participant " + i;
 	tile.firstChild.srcObject = new MediaStream(["audio", "video"].map((kind) => pc.addTransceiver(kind, { direction: "recvonly" }).receiver.track));
 	videos.push(tile.firstChild);
@@ -286,7 +290,7 @@ func benchmarkChromium(b *testing.B, m meeting, program string) usage {
 	}()
 	pause(settle)
 	from, before, shownBefore := time.Now(), len(out.video()), shown.Load()
-	parts := measure(window)
+	parts := measure(b, window)
 	delete(parts, "own")
 	total := report(b, parts, len(out.video())-before, out.findLongestGap(from))
 	b.ReportMetric(float64(shown.Load()-shownBefore)/time.Since(from).Seconds(), "camera-frames/s")

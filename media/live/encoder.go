@@ -28,6 +28,8 @@ var errInputGap = errors.New("the input has had a gap")
 // stream is the video or the audio of a picture, as its encoder sees it.
 type stream interface {
 	describeJob() ffmpeg.Job
+	// discardQueue drops the input that has waited for a failed process. It may show a participant who has withdrawn since.
+	discardQueue()
 	// feed writes the input of one process, until that fails or ctx ends. It sets origin before its first frame.
 	feed(ctx context.Context, w io.Writer, origin *atomic.Int64) error
 	// receive emits the output of one process, until that fails.
@@ -86,6 +88,7 @@ func (e *encoder) supervise(ctx context.Context) error {
 		}
 		e.picture.cfg.Log.Warn("an encoder of the live picture failed; restarting it", "room", e.picture.cfg.Room, "track", e.name, "err", err)
 		e.picture.restarts.Add(1)
+		e.stream.discardQueue()
 		if err := e.launch(); err != nil {
 			return err
 		}
@@ -101,9 +104,10 @@ func (e *encoder) runProcess(ctx context.Context) error {
 	output := &flvReader{r: bufio.NewReaderSize(e.process, 64<<10)}
 	pipes.Go(func() { stop(e.stream.receive(output, &origin)) })
 	pipes.Go(func() {
+		// A failed write stops nothing, because the end of the output follows with the child's own reason.
 		if err := e.stream.feed(ctx, e.process, &origin); errors.Is(err, errInputGap) {
 			stop(err)
-		} // after a failed write, the end of the output brings the child's own reason
+		}
 	})
 	stop(watchOutput(ctx, output))
 	exit := e.process.Close()

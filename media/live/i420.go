@@ -121,6 +121,7 @@ type translucent struct{ sample, below uint16 }
 func newOverlay(img *image.NRGBA) *overlay {
 	o := &overlay{size: img.Rect.Size()}
 	for i, step := range [3]int{1, 2, 2} {
+		o.planes[i] = make([]translucent, 0, o.size.X*o.size.Y/(step*step))
 		for y := 0; y < o.size.Y; y += step {
 			for x := 0; x < o.size.X; x += step {
 				n, sample, opacity := step*step, 0, 0

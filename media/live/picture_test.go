@@ -174,6 +174,21 @@ func TestVideoEncoderRestarts(t *testing.T) {
 	})
 }
 
+func TestRestartSendsNoFrameFromBeforeARemoval(t *testing.T) {
+	runRig(t, videoOnly, func(r *rig) {
+		ann := r.join(bridge.Camera, 100)
+		r.wait(time.Second)
+		r.ffmpeg.Hang(livetest.VideoEncoder)
+		r.wait(time.Second)
+		r.Remove(ann.Publication)
+		before := len(r.out.video())
+		r.wait(5 * time.Second)
+		if f := r.out.video()[before]; f.Time < 2*time.Second || !f.Key {
+			t.Errorf("the video continues with %+v", f)
+		}
+	})
+}
+
 func TestAudioKeepsItsTime(t *testing.T) {
 	runRig(t, Config{AudioOnly: true}, func(r *rig) {
 		const length = 20 * time.Millisecond

@@ -55,8 +55,13 @@ func (v *videoStream) takeCanvas() (c *canvas) {
 	return c
 }
 
-// describeJob returns an encoder that makes a key frame for each odd timestamp, and for no other after the first. FFmpeg has no other
-// way to force one while it runs.
+func (v *videoStream) discardQueue() {
+	for len(v.queue) > 0 {
+		v.free <- <-v.queue
+	}
+}
+
+// describeJob returns an encoder whose key frames are the first frame and those with odd timestamps.
 func (v *videoStream) describeJob() ffmpeg.Job {
 	e := v.picture.cfg.Encoding
 	return ffmpeg.Job{Priority: ffmpeg.Encoder, InputBuffer: e.Width * e.Height * 3 / 2, Args: slices.Concat(directInput, []string{
@@ -70,7 +75,7 @@ func x264Args(e ffmpeg.Encoding) []string {
 	params := fmt.Sprintf("%s:subme=1:keyint=infinite:fps=%d:force-cfr=1:colormatrix=bt470bg", ffmpeg.X264Tools(e.Profile), e.FrameRate)
 	return []string{
 		"-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-profile:v", e.Profile, "-x264-params", params,
-		"-crf", "23", "-maxrate", rate, "-bufsize", rate,
+		"-crf", "25", "-maxrate", rate, "-bufsize", rate,
 	}
 }
 

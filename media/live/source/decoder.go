@@ -18,6 +18,8 @@ import (
 const (
 	// maxSilence is how long a decoder may leave frames without any output.
 	maxSilence = 3 * time.Second
+	// maxStart replaces it before the first image. On a busy host, a restart would only repeat the slow start.
+	maxStart = 10 * time.Second
 	// maxBacklog is the number of missing images from which a decoder is behind, and maxUnwritten the same in bytes of input.
 	maxBacklog   = 12
 	maxUnwritten = 16 << 20
@@ -188,7 +190,7 @@ func (d *decoder) findFailure(now time.Duration, reordering int) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	owesOutput := d.unanswered > reordering+2 || d.backlog > reordering && len(d.unwritten) > 0
-	if d.err == nil && owesOutput && now-max(d.silentSince, d.outputAt) > maxSilence {
+	if d.err == nil && owesOutput && now-max(d.silentSince, d.outputAt) > maxSilence && (d.outputAt > 0 || now-d.started > maxStart) {
 		return errSilent
 	}
 	return d.err
