@@ -158,7 +158,7 @@ func benchmarkPicture(b *testing.B, m meeting, program string) usage {
 		p.addTrack("VP8", 0, m.camera.Interval, m.playCamera(&p.keyWanted))
 		publishers = append(publishers, p)
 	}
-	idle := measure(b, window / 3)["own"]
+	idle := measure(b, window/3)["own"]
 	var out frameLog
 	picture, err := Start(Config{Media: engine, FFmpeg: program, Sink: func(f Frame) { out.add(Frame{NALUs: slices.Clone(f.NALUs[:0])}) }})
 	check(b, err)

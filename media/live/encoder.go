@@ -60,7 +60,7 @@ func launchEncoders(encoders []*encoder) error {
 func closeEncoders(encoders []*encoder) {
 	for _, e := range encoders {
 		if e.process != nil {
-			e.process.Close()
+			_ = e.process.Close() // the caller reports why the start has failed
 		}
 	}
 }

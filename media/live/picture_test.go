@@ -277,8 +277,12 @@ func TestGovernorBacksOff(t *testing.T) {
 
 func TestInvalidConfig(t *testing.T) {
 	for _, c := range []Config{
-		{Layout: "mosaic"}, {AudioOnly: true, VideoOnly: true}, {Encoding: ffmpeg.Encoding{Width: 1}}, {Encoding: ffmpeg.Encoding{FrameRate: -1}},
-		{Encoding: ffmpeg.Encoding{Profile: "-y"}}, {Encoding: ffmpeg.Encoding{KeyFrameSeconds: 60}},
+		{Layout: "mosaic"},
+		{AudioOnly: true, VideoOnly: true},
+		{Encoding: ffmpeg.Encoding{Width: 1}},
+		{Encoding: ffmpeg.Encoding{FrameRate: -1}},
+		{Encoding: ffmpeg.Encoding{Profile: "-y"}},
+		{Encoding: ffmpeg.Encoding{KeyFrameSeconds: 60}},
 	} {
 		if _, err := Start(c); bridge.CodeOf(err) != bridge.BadRequest {
 			t.Errorf("%+v: %v", c, err)

@@ -26,10 +26,16 @@ func (l Layout) Validate() error {
 }
 
 // The default size of a video, in pixels.
-const DefaultWidth, DefaultHeight = 1280, 720
+const (
+	DefaultWidth  = 1280
+	DefaultHeight = 720
+)
 
 // The limits of the tiles in a grid, and beside a screen or a speaker.
-const MaxGridTiles, MaxSideTiles = 16, 5
+const (
+	MaxGridTiles = 16
+	MaxSideTiles = 5
+)
 
 const (
 	tileGap      = 4   // pixels

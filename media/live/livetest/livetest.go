@@ -166,7 +166,7 @@ func (p *process) end(err error) {
 	p.ending.Do(func() {
 		p.err = err
 		close(p.ended)
-		p.sink.Close()
+		_ = p.sink.Close() // it cannot fail
 	})
 }
 
