@@ -3,10 +3,12 @@ package bridge
 // commandView is the state on which the replies to chat commands depend, as the sender's client knows it.
 type commandView struct {
 	recording  bool
-	rule       string // see Settings.Consent
+	stream     *Stream // see Info.Stream
+	rule       string  // see Settings.Consent
 	groupsOpen bool
 
 	consent           Consent
+	standing          StreamStanding
 	shows             Features
 	remote            bool
 	moderates, proven bool
@@ -16,10 +18,12 @@ type commandView struct {
 }
 
 // setRoom leaves recording unchanged, because a merged RoomChanged may be newer than the next Recording event.
-func (v *commandView) setRoom(i Info) { v.rule, v.groupsOpen = i.Consent, i.Breakouts.IsOpen() }
+func (v *commandView) setRoom(i Info) {
+	v.rule, v.groupsOpen, v.stream = i.Consent, i.Breakouts.IsOpen(), i.Stream
+}
 
 func (v *commandView) setSelf(p Participant) {
-	v.consent, v.shows, v.remote = p.Consent, p.Shows, p.IsRemote()
+	v.consent, v.standing, v.shows, v.remote = p.Consent, p.Stream, p.Shows, p.IsRemote()
 	v.moderates, v.proven = p.Can.Has(Managing) && !p.Kind.Hidden(), p.Proven
 }
 

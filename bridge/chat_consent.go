@@ -51,7 +51,7 @@ func (st *sessionState) answerConsent(ctx context.Context, line commandLine) (No
 		if set, ok := c.(SetConsent); ok && err == nil {
 			st.mu.Lock()
 			defer st.mu.Unlock()
-			st.commands.consent = set.Consent // the next command may precede the event
+			st.commands.applyAnswer(set) // the next command may precede the event
 		}
 		return err
 	})
@@ -71,27 +71,47 @@ func (v commandView) answerConsent(answer Consent, do func(Command) error) (Noti
 	if err := do(SetConsent{Consent: answer}); err != nil {
 		return Notice{}, err
 	}
-	wasRecorded := v.isRecorded()
-	v.consent = answer
-	if v.isRecorded() != wasRecorded && !v.confirmsAnswers {
+	was := v
+	v.applyAnswer(SetConsent{Consent: answer})
+	if changed := v.isRecorded() != was.isRecorded() || v.isStreamed() != was.isStreamed(); changed && !v.confirmsAnswers {
 		return Notice{}, nil
 	}
 	return v.describeConsent(), nil
 }
 
-func (v commandView) isRecorded() bool {
-	room := Info{Settings: Settings{Consent: v.rule}, Recording: v.recording}
-	return room.Records(Participant{Consent: v.consent, Shows: v.shows})
+func (v *commandView) applyAnswer(c SetConsent) {
+	v.consent, v.standing.Agreed = c.resolve(v.room(), v.self())
 }
 
-// describeConsent states whether the sender is recorded, and how to change that.
+func (v commandView) room() Info {
+	return Info{Settings: Settings{Consent: v.rule}, Recording: v.recording, Stream: v.stream}
+}
+
+func (v commandView) self() Participant {
+	return Participant{Consent: v.consent, Shows: v.shows, Stream: v.standing}
+}
+
+func (v commandView) isRecorded() bool { return v.room().Records(v.self()) }
+
+func (v commandView) isStreamed() bool { return v.room().WillStream(v.self()) }
+
+// DescribeStream returns the notice that tells a participant of a streamed room whether it is included.
+func DescribeStream(included bool) Notice {
+	if included {
+		return NewNotice("notice.stream.included")
+	}
+	return NewNotice("notice.stream.excluded")
+}
+
+// describeConsent states whether the sender is recorded and streamed, and how to change that.
 func (v commandView) describeConsent() Notice {
 	var n Notice
 	switch {
 	case v.isRecorded():
 		n = NewNotice("notice.recording.included")
-	case v.recording:
+	case v.room().IsRecorded():
 		n = NewNotice("notice.recording.excluded")
+	case v.recording:
 	case v.remote:
 		n = NewNotice("command.consent.askedLater")
 	case v.consent == ConsentNo:
@@ -100,6 +120,9 @@ func (v commandView) describeConsent() Notice {
 		n = NewNotice("command.consent.agreed")
 	default:
 		n = NewNotice("command.consent.undecided")
+	}
+	if v.room().IsStreamed() {
+		n = JoinNotices(Sentences, n, DescribeStream(v.isStreamed()))
 	}
 	if v.remote {
 		return n.AsRemote()

@@ -1,6 +1,9 @@
 package bridge
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A server that imports a room's participants can record them without that room being recorded. It requests consent by a notice,
 // and expects the answers as chat. This file forwards them, without showing them to local participants.
@@ -11,13 +14,15 @@ const attrForwardedAnswer = "consent/forwarded"
 // federationDialect is the dialect of the service that exports a room.
 const federationDialect = "livekit"
 
-// requestsConsent reports whether an event is a federated server's notice of its recording.
+// requestsConsent reports whether an event is a federated server's notice of its recording or stream.
 func requestsConsent(e Data) bool {
 	if e.Topic != TopicNotice || e.From.IsZero() {
 		return false
 	}
 	n := e.AsNotice()
-	return n.Contains("notice.federation.excluded") || n.Contains("notice.federation.included")
+	return slices.ContainsFunc([]NoticeKind{
+		"notice.federation.excluded", "notice.federation.included", "notice.federation.streamExcluded", "notice.federation.streamIncluded",
+	}, n.Contains)
 }
 
 // answerFederated is answerConsent for a sender whose consent another server has requested. That server confirms a change.

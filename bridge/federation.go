@@ -44,8 +44,9 @@ func (r *room) dropSuperseded(m *member) {
 
 // updateRemoteRecording sets Info.RemoteRecording after a change of the recorders.
 func (r *room) updateRemoteRecording() {
-	remote := !slices.ContainsFunc(r.recorders, func(m *member) bool { return m.Kind != Service || !m.IsRemote() })
-	if len(r.recorders) > 0 && remote != r.remoteRecording {
+	writers := r.listFileRecorders()
+	remote := !slices.ContainsFunc(writers, func(m *member) bool { return m.Kind != Service || !m.IsRemote() })
+	if len(writers) > 0 && remote != r.remoteRecording {
 		r.remoteRecording = remote
 		r.broadcast(RoomChanged{Room: r.info()})
 	}

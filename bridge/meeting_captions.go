@@ -207,7 +207,7 @@ func (r *room) mayHear(m *member, v voice) bool {
 
 func (r *room) mayReceiveAudio(m *member, owner Participant, p Publication) bool {
 	if m.isRecordingService() {
-		return p.Audio != ForceMuted && r.info().MayRecord(owner, p)
+		return p.Audio != ForceMuted && r.info().mayProduce(m.products()|files, owner, p)
 	}
 	return p.Audio != ForceMuted && p.Allows(m.ID, Audio)
 }

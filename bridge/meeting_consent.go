@@ -49,7 +49,7 @@ func (c SetConsent) apply(r *room, m *member) error {
 	if onlyWithdrawsObjection && m.Consent != ConsentNo {
 		return nil
 	}
-	answer, agreed := c.resolve(r.info(), m)
+	answer, agreed := c.resolve(r.info(), m.Participant)
 	r.applyAnswer(m, answer, agreed)
 	if m.answers++; m.answers > freeAnswers {
 		r.changes.unsent, r.changes.unsaved = false, false

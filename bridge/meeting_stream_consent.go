@@ -32,7 +32,7 @@ type ConfirmStreamNotice struct{ Stream StreamID }
 func (c ConfirmStreamNotice) apply(r *room, m *member) error {
 	isPresent := m.isInside() && m.In.IsZero() && !m.Away
 	if id := r.info().StreamID(); id != 0 && id == c.Stream && id != m.Stream.Notified && isPresent {
-		m.Stream.Notified = id
+		m.Stream.Notified, m.omitted = id, Notice{}
 		r.startStreamDelay(m)
 		r.announceStanding(m)
 	}
@@ -86,12 +86,12 @@ func (i Info) AgreesToStream(p Participant) bool {
 }
 
 // WillStream reports whether the room's stream includes a participant once StreamDelay has passed since its notice. A
-// participant that has not agreed is included only under the rule ConsentNotice, and only if its client can object.
+// participant that has not agreed is included only under the rule ConsentNotice, and only if its client shows the notice and can object.
 func (i Info) WillStream(p Participant) bool {
 	if !i.IsStreamed() || p.Kind.Hidden() || p.Attrs[AttrCopy] != "" || p.Consent == ConsentNo {
 		return false
 	}
-	return i.AgreesToStream(p) || i.Consent != ConsentAsk && p.Shows.Has(ShowsRecording)
+	return i.AgreesToStream(p) || i.Consent != ConsentAsk && p.Shows&(ShowsRecording|NoObjection) == ShowsRecording
 }
 
 // Streams reports whether the room's stream may include a participant now.
@@ -122,10 +122,12 @@ const (
 	ForRecordings
 	// ForRecordingsAndStreams includes the streams that start later, for a client whose question names both.
 	ForRecordingsAndStreams
+	// ForStream is the stream of which the participant has been notified, without any recording.
+	ForStream
 )
 
 // resolve returns a member's consent to recordings and to streams after an answer.
-func (c SetConsent) resolve(room Info, m *member) (Consent, StreamID) {
+func (c SetConsent) resolve(room Info, m Participant) (Consent, StreamID) {
 	agreed := m.Stream.Agreed
 	if agreed == everyStream && m.Consent != ConsentYes {
 		agreed = 0
@@ -135,12 +137,13 @@ func (c SetConsent) resolve(room Info, m *member) (Consent, StreamID) {
 		return c.Consent, 0
 	case c.Scope == ForRecordingsAndStreams:
 		return ConsentYes, everyStream
-	case c.Scope == ForRecordings || !room.IsStreamed():
+	case c.Scope == ForRecordings:
 		return ConsentYes, agreed
-	case m.Stream.Notified == room.Stream.ID && agreed != everyStream:
+	case room.IsStreamed() && m.Stream.Notified == room.Stream.ID && agreed != everyStream:
 		agreed = room.Stream.ID
 	}
-	if room.IsRecorded() || m.Consent == ConsentYes {
+	isPureStream := room.IsStreamed() && !room.IsRecorded()
+	if c.Scope != ForStream && !isPureStream || m.Consent == ConsentYes {
 		return ConsentYes, agreed
 	}
 	return ConsentUnknown, agreed

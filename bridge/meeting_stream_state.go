@@ -23,6 +23,7 @@ type streamState struct {
 	until   time.Time // the end of that wait
 
 	clearance time.Time // when the next member's StreamDelay ends
+	report    time.Time // of the next reportOmitted
 }
 
 // productsOf returns what a service with the given attributes produces.
@@ -53,6 +54,10 @@ func (s *Stream) products() products {
 		return streams
 	}
 	return files | streams
+}
+
+func (r *room) listFileRecorders() []*member {
+	return slices.DeleteFunc(slices.Clone(r.recorders), func(m *member) bool { return m.products()&files == 0 })
 }
 
 // findProducts returns the products of the recorders for which skip is false.
@@ -93,6 +98,11 @@ func (r *room) deriveStream() *Stream {
 // the end, so that no session takes a stream for a recording.
 func (r *room) updateStream() {
 	next := r.deriveStream()
+	if next == nil {
+		r.stream.report = time.Time{}
+	} else if r.stream.report.IsZero() {
+		r.stream.report = time.Now().Add(omittedInterval)
+	}
 	if next.Equal(r.stream.shown) {
 		return
 	}
@@ -144,6 +154,9 @@ func (r *room) expireStream(now time.Time, past func(time.Time) bool) {
 	if past(r.stream.clearance) {
 		r.clearMembers(now)
 	}
+	if past(r.stream.report) {
+		r.reportOmitted(now)
+	}
 }
 
 // StopStreams removes the services that stream the room, also if they write a file. Other recordings continue. It requires Managing.
@@ -153,7 +166,11 @@ func (StopStreams) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	if r.stream.shown != nil {
+	switch s := r.stream.shown; {
+	case s == nil:
+	case s.Remote:
+		return Errorf(Forbidden, "the stream runs on another server").WithReason("refusal.remoteStream")
+	default:
 		r.stopProduct(streams, m)
 	}
 	return nil
@@ -164,7 +181,11 @@ func (r *room) stopProduct(p products, by *member) {
 	d := &r.decided.Recording
 	isStopped := func(m *member) bool { return m.products()&p != 0 }
 	if r.stream.shown == nil || r.findProducts(isStopped)|r.stream.awaited&^p == 0 {
-		r.endRecording(by.actorID())
+		var actor ParticipantID
+		if r.info().IsRecorded() { // dialects report the actor as having stopped a recording
+			actor = by.actorID()
+		}
+		r.endRecording(actor)
 		d.Stopped = r.stamp()
 		return
 	}

@@ -36,7 +36,8 @@ func (s Subjects) Includes(id ParticipantID) bool {
 // a successor may follow, and because a merged RoomChanged may overtake the end of the recording.
 func (r *room) updateSubjects() {
 	var all Subjects
-	for _, m := range r.recorders {
+	writers := r.listFileRecorders()
+	for _, m := range writers {
 		own := Subjects(m.Attrs[AttrSubjects])
 		if own == "" || !m.isService() {
 			all = ""
@@ -44,7 +45,7 @@ func (r *room) updateSubjects() {
 		}
 		all += own
 	}
-	if len(r.recorders) > 0 && all != r.subjects {
+	if len(writers) > 0 && all != r.subjects {
 		r.subjects = all
 		r.changes.unsaved = true
 		r.broadcast(RoomChanged{Room: r.info()})

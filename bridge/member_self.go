@@ -36,6 +36,7 @@ func (c SetAttrs) apply(r *room, m *member) error {
 	if !maps.Equal(attrs, m.Attrs) {
 		m.Attrs = attrs
 		r.announceChange(m, AttrsChanged, m.actorID())
+		r.updateRemoteRecording()
 		r.updateSubjects()
 		r.updateStream()
 	}

@@ -124,6 +124,8 @@ const (
 	ControlsChat
 	ControlsScreens
 	ControlsBans
+
+	NoObjection // the client may have no means to object, so it is streamed only after a yes
 )
 
 // Has reports whether all of want can be shown.

@@ -81,6 +81,7 @@ type member struct {
 	attendance Attendance
 	answers    int       // changes of consent
 	clearance  time.Time // the end of its StreamDelay
+	omitted    Notice    // the names that reportOmitted has sent last
 	lastSaid   MessageID
 	since      time.Time // when the client's current connection joined
 	expected   bool      // reserved, but not yet claimed by its node

@@ -40,7 +40,7 @@ func (r *room) loop(stop <-chan struct{}) {
 		r.commitChanges()
 		next := r.deadlines.next(r.ends, r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends,
 			r.commits.due, r.ballots.due, r.outages.due, r.chat.unread.due, r.unconfirmed.nextExpiry(), r.current.Activities().NextEnd(),
-			r.stream.until, r.stream.clearance)
+			r.stream.until, r.stream.clearance, r.stream.report)
 		if next != r.deadlines.armed {
 			r.deadlines.armed = next
 			timer.Reset(time.Until(next))

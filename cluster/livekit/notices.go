@@ -115,6 +115,7 @@ func (r *roster) sendNoticeStream(conn *lksdk.Room, s noticeStream, deadline tim
 const (
 	aboutAdmission = iota
 	aboutRecording
+	aboutStream
 	aboutEncryption
 	aboutForcedMute
 	aboutMicrophones
@@ -131,6 +132,7 @@ type noticeState [noticeSubjects]bridge.Notice
 var endingNotices = noticeState{
 	aboutAdmission:   bridge.NewNotice("notice.federation.admitted"),
 	aboutRecording:   bridge.NewNotice("notice.federation.recordingEnded"),
+	aboutStream:      bridge.NewNotice("notice.federation.streamEnded"),
 	aboutMicrophones: bridge.NewNotice("notice.microphones.enabled").AsRemote(),
 	aboutScreens:     bridge.NewNotice("notice.screens.allowed").AsRemote(),
 	aboutAgents:      bridge.NewNotice("notice.agents.gone").AsRemote(),
@@ -168,6 +170,7 @@ func (r *roster) noticesFor(m *remoteMember, refusedSites map[string]bool, hasPr
 			s[aboutRecording] = bridge.NewNotice("notice.federation.included")
 		}
 	}
+	s[aboutStream] = r.streamNotice(m)
 	if agents := r.view.info.DescribeAgents(); !agents.IsZero() {
 		s[aboutAgents] = bridge.NewNotice("notice.federation.agents", "agents", agents)
 	}
@@ -230,7 +233,9 @@ func (r *roster) syncNotices(now time.Time) {
 		if !r.isConnected() {
 			break
 		}
+		r.renewStreamNotice(m)
 		remote = addRecipient(remote, m, m.noticed.change(r.noticesFor(m, refusedSites, hasPrivateCall)))
+		r.confirmStreamNotice(m)
 		remote = addRecipient(remote, m, m.takeActivityNotices())
 		if !m.noticed[aboutEncryption].IsZero() {
 			encrypted = bridge.NewNotice("notice.federation.cannotDecrypt")

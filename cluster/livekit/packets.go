@@ -46,7 +46,7 @@ func crosses(p *livekit.DataPacket) bool {
 		return false
 	}
 	topic := p.GetUser().GetTopic()
-	return topic != oldChatTopic && topic != notifiedTopic && p.GetStreamHeader().GetTopic() != chatTopic
+	return topic != oldChatTopic && topic != notifiedTopic && topic != streamedTopic && p.GetStreamHeader().GetTopic() != chatTopic
 }
 
 // readdress replaces the sender, and clears the fields that only the previous server can interpret.

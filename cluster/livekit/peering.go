@@ -123,7 +123,7 @@ func (p *peering) observer(name string) identity {
 	cfg := p.room.federation.cfg
 	return identity{
 		id: observerIdentity(cfg.Cluster, cfg.Node, p.room.id, name), name: "Server", grant: observerGrant(p.remoteRoom),
-		attrs: map[string]string{attrCluster: cfg.Cluster, attrSites: cfg.Site, attrSubjects: "1"},
+		attrs: map[string]string{attrCluster: cfg.Cluster, attrSites: cfg.Site, attrSubjects: "1", attrStream: "1"},
 	}
 }
 

@@ -17,7 +17,7 @@ const errNotOpen = "the room is not federated, because a client has created it b
 type exportRules struct {
 	accessReport
 	readers, subscribers []string    // without Open, the identities that get messages and media
-	recording            bridge.Info // only the fields that Records reads
+	recording            bridge.Info // only the fields that Records and WillStream read
 	viewers              string      // the value of attrViewers
 	guarded              bool        // see bridge.Info.IsGuarded
 }
@@ -66,9 +66,15 @@ func (p *peering) roomView() roomView {
 		v.hasPrivateCall = v.hasPrivateCall || isPrivate && v.exported[pub.Owner]
 	}
 	for _, o := range r.peerings {
-		v.transitRecorded = v.transitRecorded || o != p && o.server.Transit && o.server.Export != exportNone && o.access.Recording
+		if o != p && o.server.Transit && o.server.Export != exportNone {
+			v.addTransit(o.access)
+		}
 	}
 	return v
+}
+
+func (v *roomView) addTransit(to accessReport) {
+	v.transitRecorded, v.transitStreamed = v.transitRecorded || to.Recording, v.transitStreamed || to.Stream != 0
 }
 
 // applyAccess stores the roster's report.
@@ -116,7 +122,7 @@ func (p *peering) updateRules() {
 func (p *peering) storeRules(into *atomic.Pointer[exportRules], refused []bridge.ParticipantID) {
 	info := p.room.info
 	next := &exportRules{accessReport: p.access, guarded: info.IsGuarded(), recording: bridge.Info{
-		Settings: bridge.Settings{Consent: info.Consent}, Recording: info.Recording,
+		Settings: bridge.Settings{Consent: info.Consent}, Recording: info.Recording, Stream: info.Stream,
 	}}
 	if !p.server.Import { // there is no roster
 		next.accessReport = accessReport{Ready: true, Open: true}
@@ -165,14 +171,15 @@ func (r *room) excludeRemoved(e bridge.Left) {
 	}
 }
 
-// mirrorRecording makes the actor one of the room's recorders while a LiveKit room is being recorded, so that all
-// dialects announce that recording and collect the answers.
+// mirrorRecording makes the actor one of the room's recorders while a LiveKit room is being recorded or streamed, so that all
+// dialects announce that and collect the answers.
 func (r *room) mirrorRecording() {
-	on := false
+	var recorded, streamed bool
 	for _, p := range r.peerings {
-		on = on || p.isRecorded()
+		recorded, streamed = recorded || p.isRecorded(), streamed || p.isStreamed()
 	}
-	if on && !r.mirrorSubjects() || on == r.mirrors {
+	on := recorded || streamed
+	if recorded && !r.mirrorSubjects() || on && !r.mirrorStream(recorded, streamed) || on == r.mirrors {
 		return
 	}
 	err := r.tryCommand(bridge.Record{On: on})

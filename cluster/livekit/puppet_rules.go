@@ -33,6 +33,7 @@ type appliedRules struct {
 	admitted, reported bool   // see checkAdmission
 	withholds          bool   // see applyRules
 	answer             string // the last answer to a Dragoman's recording
+	streamAnswer       string // see answerStream
 }
 
 func (p *puppet) reportAdmission(admitted bool) {
@@ -62,9 +63,11 @@ func (p *puppet) applyRules(is bridge.Participant, pubs []bridge.Publication) []
 		p.notify(bridge.NewNotice("notice.federation.withheld"))
 	}
 	if p.withholds = withholds; withholds || !p.admitted || slices.Contains(rules.Absent, p.id) {
+		p.streamAnswer = "" // a waiting room drops the confirmation
 		return nil
 	}
 	p.answerRecording(is, rules)
+	p.answerStream(is, rules)
 	return pubs
 }
 
@@ -93,9 +96,10 @@ func (p *puppet) restrictSubscribers(rules *exportRules) {
 func (p *puppet) answerRecording(is bridge.Participant, rules *exportRules) {
 	var answer string
 	switch _, lost := p.feed.lostAt(); {
-	case lost || !p.conn.IsRecording() || !isDragoman(p.conn):
-	case is.Consent == bridge.ConsentNo:
+	case lost || !isDragoman(p.conn):
+	case is.Consent == bridge.ConsentNo && (p.conn.IsRecording() || rules.Stream != 0 || p.streamAnswer != ""):
 		answer = bridge.ChatConsentNo
+	case !p.conn.IsRecording():
 	case is.Consent == bridge.ConsentYes:
 		answer = bridge.ChatConsentYes
 	case rules.recording.Records(is):

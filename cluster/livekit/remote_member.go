@@ -21,16 +21,17 @@ const (
 
 // remoteMember is a LiveKit participant's membership in the local room. The roster's goroutine owns it.
 type remoteMember struct {
-	info    participantInfo
-	id      bridge.ParticipantID
-	session *bridge.Session // nil while not joined
-	can     bridge.Permissions
-	waiting bool // in the waiting room
-	refused bool // the local room has refused or removed it
-	consent bridge.Consent
-	noticed noticeState
-	away    bool
-	talking bool
+	info     participantInfo
+	id       bridge.ParticipantID
+	session  *bridge.Session // nil while not joined
+	can      bridge.Permissions
+	waiting  bool // in the waiting room
+	refused  bool // the local room has refused or removed it
+	consent  bridge.Consent
+	standing bridge.StreamStanding
+	noticed  noticeState
+	away     bool
+	talking  bool
 
 	microphones    *bridge.MicrophoneRule // of the local room
 	screensLimited bool                   // likewise
@@ -113,7 +114,7 @@ func (r *roster) join(m *remoteMember, now time.Time) {
 	m.session, m.can, m.waiting = session, self.Can, session.At.Waiting
 	m.name, m.attrs, m.hand, m.away, m.talking, m.removed = name, attrs, false, false, false, ""
 	m.refused, m.consent, m.microphones = false, self.Consent, session.At.Room.Microphones
-	m.activities = session.At.Activities
+	m.activities, m.standing = session.At.Activities, self.Stream
 	m.screensLimited, m.screenWithheld = session.At.Room.ScreensLimited, self.ScreenWithheld
 	clear(m.sent)
 	r.seated.Add(1)
@@ -333,7 +334,7 @@ func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 		signal(r.feed.changed)
 	case bridge.Entered:
 		m.activities, m.screensLimited, m.screenWithheld = e.At.Activities, e.At.Room.ScreensLimited, e.At.Self.ScreenWithheld
-		m.waiting, m.can, m.microphones = false, e.At.Self.Can, e.At.Room.Microphones
+		m.waiting, m.can, m.microphones, m.standing = false, e.At.Self.Can, e.At.Room.Microphones, e.At.Self.Stream
 		clear(m.cut)
 		signal(r.feed.changed)
 	case bridge.Knocked:
@@ -346,7 +347,10 @@ func (r *roster) handleModeration(m *remoteMember, e bridge.Event) {
 
 // handleChanged handles a change to a member's role or hand in the local room.
 func (r *roster) handleChanged(m *remoteMember, e bridge.Changed) {
-	m.consent = e.P.Consent
+	if m.consent != e.P.Consent || m.standing != e.P.Stream {
+		signal(r.feed.changed)
+	}
+	m.consent, m.standing = e.P.Consent, e.P.Stream
 	if e.Changes&bridge.NameChanged != 0 && e.By != m.id {
 		r.notifyRemote(bridge.NewNotice("notice.renamed.byModerator", "name", bridge.Quote(e.P.Name)).AsRemote(), m)
 	}

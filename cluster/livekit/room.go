@@ -47,6 +47,7 @@ type room struct {
 	mirrors  bool // see mirrorRecording
 
 	subjects  bridge.Subjects // see mirrorSubjects
+	streams   string          // see mirrorStream
 	link      string          // see reportOutage
 	overrides overrides
 	people    map[bridge.ParticipantID]bridge.Participant
@@ -206,7 +207,7 @@ func (r *room) joinHidden() bool {
 // loadSnapshot initializes the actor's state from a new session.
 func (r *room) loadSnapshot(s *bridge.Session) {
 	r.session, r.info, r.mirrors, r.subjects = s, s.At.Room, false, ""
-	r.link = ""
+	r.link, r.streams = "", ""
 	r.overrides, _ = decodeOverrides([]byte(s.At.Room.Attrs[Agreed]))
 	clear(r.people)
 	clear(r.pubs)

@@ -29,12 +29,13 @@ type roomView struct {
 	incoming        map[string]bool                 // see incomingLinks
 	names           map[bridge.ParticipantID]string // see bridge.Participant.ViewerName
 	transitRecorded bool                            // the members are forwarded to a server that records
+	transitStreamed bool                            // or that streams
 	hasPrivateCall  bool
 }
 
 // needsConsent reports whether a recording outside their own server would include the members.
 func (v roomView) needsConsent() bool {
-	return v.info.Recording && (!v.info.RemoteRecording || v.transitRecorded)
+	return v.info.IsRecorded() && (!v.info.RemoteRecording || v.transitRecorded)
 }
 
 // localMember is the standing of a local participant in the LiveKit room.
@@ -63,6 +64,7 @@ type accessReport struct {
 	Refuses   bool                   `json:"refuses,omitempty"`   // the local room has refused or removed a LiveKit participant
 	Site      string                 `json:"site,omitempty"`      // see Federation.siteOf
 	Subjects  bridge.Subjects        `json:"subjects,omitempty"`  // with Recording: the local participants that it can capture
+	Stream    bridge.StreamID        `json:"stream,omitempty"`    // of a Dragoman's room that is public
 }
 
 // setView passes the room's state to the roster. Only the room actor calls it.
@@ -208,7 +210,11 @@ func (r *roster) refusedInstallations() map[string]bool {
 // reportAccess sends the accessReport if it has changed, and repeats it for nodes that have missed it.
 func (r *roster) reportAccess(now time.Time) {
 	report := accessReport{Recording: r.reported.Recording && len(r.members) > 0, Site: r.reported.Site, Subjects: r.reported.Subjects}
+	if len(r.members) > 0 {
+		report.Stream = r.reported.Stream
+	}
 	if r.isConnected() {
+		_, _, report.Stream = r.splitMetadata()
 		report.Ready = !r.isOutside()
 		report.Open, report.Recording = report.Ready && r.isOpen(), r.conn.IsRecording()
 		report.Subjects = r.readSubjects() // after IsRecording, because the list outlasts a recording

@@ -99,12 +99,17 @@ func (r *roster) applyForeignAnswer(m *remoteMember, text string) bool {
 	answer, isCommand := m.session.ChatConsent(text)
 	fromDragoman := m.info.isPuppet() || r.conn != nil && isDragoman(r.conn)
 	passedOn := fromDragoman && (text == bridge.ChatConsentYes || text == bridge.ChatConsentNo)
-	recordsElsewhere := r.view.info.Recording && !r.view.needsConsent()
+	isAsked := r.view.needsConsent() || r.view.stream() != 0
+	recordsElsewhere := r.view.info.Recording && !isAsked
 	if !isCommand || !passedOn && !recordsElsewhere {
 		return false
 	}
-	if answer == bridge.ConsentNo || answer == bridge.ConsentYes && r.view.needsConsent() {
-		r.do(m, bridge.SetConsent{Consent: answer})
+	if answer == bridge.ConsentNo || answer == bridge.ConsentYes && isAsked {
+		scope := bridge.ForAnnounced
+		if !r.view.needsConsent() {
+			scope = bridge.ForStream
+		}
+		r.do(m, bridge.SetConsent{Consent: answer, Scope: scope})
 	}
 	return true
 }

@@ -12,24 +12,25 @@ import (
 // of the only identities that its recordings can capture, unless they can capture all.
 const attrSubjects = "bridge.subjects"
 
-// splitMetadata separates the line of attrSubjects from the LiveKit room's own metadata.
-func (r *roster) splitMetadata() (own, subjects string) {
+// splitMetadata separates the lines of attrStream and attrSubjects from the LiveKit room's own metadata.
+func (r *roster) splitMetadata() (own, subjects string, stream bridge.StreamID) {
 	all, mark := r.conn.Metadata(), "\n"+attrSubjects
 	if i := strings.LastIndex(all, mark); i >= 0 && isDragoman(r.conn) {
-		return all[:i], all[i+len(mark):]
+		own, stream = cutStream(all[:i])
+		return own, all[i+len(mark):], stream
 	}
-	return all, ""
+	return all, "", 0
 }
 
 // isRemoteGuarded reports bridge.Info.IsGuarded of a Dragoman's room.
 func (r *roster) isRemoteGuarded() bool {
-	own, _ := r.splitMetadata()
+	own, _, _ := r.splitMetadata()
 	return own == streamGuarded
 }
 
 // readSubjects returns the local participants whose puppets the LiveKit room's recordings can capture.
 func (r *roster) readSubjects() bridge.Subjects {
-	_, list := r.splitMetadata()
+	_, list, _ := r.splitMetadata()
 	var identities []string
 	if json.Unmarshal([]byte(list), &identities) != nil {
 		return ""

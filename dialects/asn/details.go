@@ -35,7 +35,14 @@ func marshalDetails(p rose.ConferenceParty) (string, error) {
 
 // updateOwnDetails is updateDetails for a request of the party itself.
 func (ms *membership) updateOwnDetails(ctx context.Context, next rose.ConferenceParty) error {
-	if ms.nameFixed {
+	name := next.Contact.DisplayName
+	_, isAnswer := ms.session.ChatConsent(name)
+	if isAnswer { // the protocol has no chat, and no other way to answer the notice of a recording or a stream
+		if err := ms.session.Do(ctx, bridge.Say{ID: bridge.NewMessageID(), Text: name}); err != nil {
+			return err
+		}
+	}
+	if ms.nameFixed || isAnswer {
 		next.Contact.DisplayName = ms.self.Contact.DisplayName
 	}
 	return ms.updateDetails(ctx, next)

@@ -15,7 +15,7 @@ import (
 
 // shows lists the participant states that asn clients can display.
 const shows = bridge.ShowsMute | bridge.ShowsTalking | bridge.ShowsHands | bridge.ShowsWaiting | bridge.ShowsRecording | bridge.KeepsHand |
-	bridge.ShowsWaitingNotices
+	bridge.ShowsWaitingNotices | bridge.NoObjection
 
 // maxMemberships is the maximum number of parties on one connection. A user's client has one party; a gateway to
 // many conferences should open one connection per conference.

@@ -121,6 +121,8 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	}
 	if h.modern || !c.Mustang {
 		req.Shows |= bridge.ShowsPolls | bridge.ControlsWaitingRoom | bridge.ControlsChat
+	} else {
+		req.Shows |= bridge.NoObjection
 	}
 	if h.frontend.mayHave(sinceForceMute) {
 		req.Shows |= bridge.ControlsMicrophones

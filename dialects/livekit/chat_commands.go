@@ -53,10 +53,10 @@ func (d *dataChannels) releaseHeader(ctx context.Context, s *chatStream) error {
 // convertCommand returns the room's command for a chat command. It runs once, whatever its destinations are: they may
 // be several, or the sender of notices, which is in no room.
 func (ms *membership) convertCommand(s *chatStream, say bridge.Say) bridge.Command {
-	isPassedOn := say.Text == bridge.ChatConsentYes || say.Text == bridge.ChatConsentNo
-	if isPassedOn && ms.isFederation() && ms.room.Recording { // the puppet's own server has confirmed the answer
+	isPassedOn := say.Text == bridge.ChatConsentYes && ms.room.IsRecorded() || say.Text == bridge.ChatConsentNo && ms.room.Recording
+	if isPassedOn && ms.isFederation() { // the puppet's own server has confirmed the answer
 		answer, _ := ms.session.ChatConsent(say.Text)
-		return bridge.SetConsent{Consent: answer}
+		return bridge.SetConsent{Consent: answer, Scope: bridge.ForRecordings}
 	}
 	if isPublic := s.public || len(s.to) == 1 && s.to[0].IsZero(); !isPublic {
 		say.To = ms.self.ID

@@ -135,6 +135,8 @@ func (d *dataChannels) handleServerChat(ctx context.Context, p *livekit.DataPack
 		return true, d.beginStream(ctx, p, to)
 	case p.GetUser().GetTopic() == notifiedTopic && ms.isFederation():
 		return true, ms.onPuppetNotified(ctx)
+	case p.GetUser().GetTopic() == streamedTopic && ms.isFederation():
+		return true, ms.onPuppetStreamed(ctx, p.GetUser().GetPayload())
 	case ms.session.IsChatCommand(legacyText(p)):
 		key, isNew := chatKey(p)
 		if !isNew && p.GetUser() != nil { // the duplicate of a stream

@@ -113,12 +113,13 @@ func (ms *membership) roomInfo() *livekit.Room {
 	info := api.RoomInfo(ms.room)
 	ms.counts.recount(ms.members)
 	info.NumParticipants, info.NumPublishers = ms.counts.participants, ms.counts.publishers
-	if ms.room.RemoteRecording && ms.isFederation() {
-		info.ActiveRecording = false
+	if ms.isFederation() { // it would announce a stream as a recording; see describeStream
+		info.ActiveRecording = ms.room.IsRecorded() && !ms.room.RemoteRecording
 	}
 	if ms.knowsExtensions() && ms.room.IsGuarded() {
 		info.Metadata = attrGuarded
 	}
+	info.Metadata += ms.describeStream(ms.room)
 	if ms.wantsSubjects() {
 		info.Metadata += "\n" + attrSubjects + ms.encodeSubjects()
 	}
@@ -193,12 +194,12 @@ func (s *chatStream) decodeNotice(text string) bridge.Notice {
 // onPuppetNotified applies the room's consent rule to a remote participant that has not answered.
 func (ms *membership) onPuppetNotified(ctx context.Context) error {
 	switch {
-	case !ms.room.Recording:
+	case !ms.room.IsRecorded():
 		return nil
 	case ms.room.Consent == bridge.ConsentAsk, ms.self.Consent == bridge.ConsentNo: // the statement below would replace an objection by consent
 		return ms.data.sendPuppetNotice(ctx, bridge.NewNotice("notice.federation.asksConsent"))
 	}
-	return ms.data.flow.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes}, ms.data.packetFailed)
+	return ms.data.flow.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes, Scope: bridge.ForRecordings}, ms.data.packetFailed)
 }
 
 // hasExtension reports whether a federation has set an attribute of a stream.

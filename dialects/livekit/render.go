@@ -75,7 +75,8 @@ func (ms *membership) onRoomChanged(ctx context.Context, e bridge.RoomChanged) e
 	sameGuard := !ms.knowsExtensions() || before.IsGuarded() == e.Room.IsGuarded()
 	sameInfo := before.About == e.Room.About && before.Max == e.Room.Max && before.RemoteRecording == e.Room.RemoteRecording
 	sameSubjects := !ms.wantsSubjects() || before.Subjects == e.Room.Subjects
-	if sameGuard && sameInfo && sameSubjects {
+	sameStream := !ms.isFederation() || before.IsRecorded() == e.Room.IsRecorded() && ms.describeStream(before) == ms.describeStream(e.Room)
+	if sameGuard && sameInfo && sameSubjects && sameStream {
 		return nil
 	}
 	return ms.sendRoomUpdate()

@@ -33,7 +33,9 @@ type membership struct {
 	notices         notice.Feed
 	recordingNotice notice.Notice // the latest one
 	earlyNotices    []earlyNotice
-	notified        bool // the client has confirmed recordingNotice
+	notified        bool            // the client has confirmed recordingNotice
+	streamNotice    notice.Notice   // the latest one
+	knownStream     bridge.StreamID // the client has confirmed its notice
 
 	following followState
 }
@@ -81,7 +83,7 @@ func (h *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 		t.feed = &dialects.RoomFeed{}
 		t.feed.Load(x.At)
 	}
-	t.notices.SendsAudio = t.sendsAudio
+	t.notices.SendsAudio, t.notices.AwaitsReceipt = t.sendsAudio, true
 	t.notices.Attach(h.conn, x, x.At, t.showNotice)
 	dropSnapshot(x)
 	t.following = followState{room: x.Room(), open: x.At.Room.Breakouts.IsOpen()}

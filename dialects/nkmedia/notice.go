@@ -46,13 +46,15 @@ func (ms *membership) showNotice(ctx context.Context, n notice.Notice) error {
 	switch {
 	case n.Topic == notice.Recording:
 		onResponse = ms.trackRecordingNotice(ctx, n)
+	case n.Topic == notice.Stream:
+		onResponse = ms.trackStreamNotice(ctx, n)
 	case n.Topic == notice.Chat, n.Topic == notice.Screens, n.Topic == notice.Move && ms.ownMove:
 		return nil
 	case n.Topic == notice.Move && w != nil && w.wantsMessages():
 		return w.sendNotice(n.Value, nil)
 	}
 	inChat := n.Topic != notice.Restart && ms.handler.membershipIn(ms.room) == ms
-	if inChat && n.Topic != notice.Recording { // see repeatRecordingNotices
+	if inChat && n.Topic != notice.Recording && n.Topic != notice.Stream { // see repeatRecordingNotices
 		ms.storeEarlyNotice(n.Value)
 	}
 	err := ms.sendNotice(ctx, n.Value, onResponse)
@@ -77,6 +79,31 @@ func (ms *membership) trackRecordingNotice(ctx context.Context, n notice.Notice)
 		for _, o := range h.memberships {
 			if response.ok && o.session.Room() == room && !o.recordingNotice.Label.IsZero() {
 				o.setNotified(ctx, true)
+			}
+		}
+		return nil
+	}
+}
+
+// trackStreamNotice is trackRecordingNotice for a public stream.
+func (ms *membership) trackStreamNotice(ctx context.Context, n notice.Notice) responseFunc {
+	h, id := ms.handler, ms.notices.StreamID()
+	if ms.streamNotice = n; id == 0 {
+		ms.knownStream = 0
+		return nil
+	}
+	confirm := func(ctx context.Context, o *membership) {
+		o.knownStream = id
+		_ = o.notices.ReportReceipt(ctx, id) // it retries by itself
+	}
+	isHere := func(o *membership) bool { return o.session.Room() == ms.session.Room() && o.notices.StreamID() == id }
+	if slices.ContainsFunc(h.memberships, func(o *membership) bool { return isHere(o) && o.knownStream == id }) {
+		confirm(ctx, ms)
+	}
+	return func(ctx context.Context, response frame) error {
+		for _, o := range h.memberships {
+			if response.ok && isHere(o) {
+				confirm(ctx, o)
 			}
 		}
 		return nil
@@ -109,6 +136,11 @@ func (h *connHandler) repeatRecordingNotices(ctx context.Context) error {
 	for _, ms := range h.memberships {
 		if !ms.notified && !ms.recordingNotice.Label.IsZero() {
 			if err := ms.showNotice(ctx, ms.recordingNotice); err != nil {
+				return err
+			}
+		}
+		if ms.knownStream != ms.notices.StreamID() && !ms.streamNotice.Label.IsZero() {
+			if err := ms.showNotice(ctx, ms.streamNotice); err != nil {
 				return err
 			}
 		}

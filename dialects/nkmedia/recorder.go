@@ -138,7 +138,7 @@ func (h *connHandler) startRecording(ctx context.Context, q *request, of recorde
 		return nil, remapError(err, map[bridge.Code]int{bridge.NotFound: sessionNotFound, bridge.Exists: invalidOperation})
 	}
 	if of.own { // a publisher that records itself consents, unless the request was refused
-		if err := of.in.session.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes}); err != nil {
+		if err := of.in.session.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes, Scope: bridge.ForRecordings}); err != nil {
 			return nil, err
 		}
 	}

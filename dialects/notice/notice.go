@@ -45,6 +45,7 @@ const (
 	Closing           // the breakout rooms end soon
 	ForcedMute        // a forced mute of the microphone starts or ends
 	PrivateCall       // the user cannot hear the participants who are in a private call
+	Stream            // the room is public, with or without the user
 )
 
 // The sender of notices.
@@ -89,6 +90,8 @@ func (m *Markers) Replace(c *dialects.Conn, n Notice) (left, joined *bridge.Part
 type Feed struct {
 	// SendsAudio, which may be nil, is false while the user has turned the microphone off, and so needs no instruction.
 	SendsAudio func() bool
+	// AwaitsReceipt keeps the user out of a stream until the dialect calls ReportReceipt. Otherwise showing the notice suffices.
+	AwaitsReceipt bool
 
 	conn    *dialects.Conn
 	session *bridge.Session
@@ -98,6 +101,7 @@ type Feed struct {
 	waiting bool
 	activityState
 	recordingState
+	streamState
 	moderationState
 	microphoneState
 	agentState
@@ -110,6 +114,7 @@ type Feed struct {
 func (f *Feed) Attach(c *dialects.Conn, s *bridge.Session, at bridge.Snapshot, show func(context.Context, Notice) error) {
 	f.conn, f.session, f.show, f.self, f.waiting = c, s, show, at.Self, at.Waiting
 	f.loadRecording(at)
+	f.loadStream()
 	f.loadMicrophone(at)
 	f.loadModeration(at)
 	f.loadAgents(at.Room)

@@ -42,16 +42,19 @@ func (f *Feed) loadRecording(at bridge.Snapshot) {
 	for _, p := range at.Participants {
 		f.track(p)
 	}
-	if f.room.Recording && f.label != "" {
+	if f.room.IsRecorded() && f.label != "" {
 		f.label = "?" // the client may have lost the notice with its connection
 	}
-	if f.room.Recording || f.label != "" {
+	if f.room.IsRecorded() || f.label != "" {
 		f.after(0, f.updateRecording)
 	}
 }
 
-// IsRecording reports whether the room is being recorded, according to the observed events.
+// IsRecording reports whether the room is being recorded or streamed, according to the observed events.
 func (f *Feed) IsRecording() bool { return f.room.Recording }
+
+// IsRecorded is IsRecording without the streams that write no file.
+func (f *Feed) IsRecorded() bool { return f.room.IsRecorded() }
 
 func (f *Feed) observeRecording(ctx context.Context, e bridge.Event) error {
 	switch e := e.(type) {
@@ -61,10 +64,13 @@ func (f *Feed) observeRecording(ctx context.Context, e bridge.Event) error {
 		}
 		f.room.Recording, f.stopping, f.reported = e.On, !e.On && e.By.IsZero(), bridge.Notice{}
 		if f.stopping { // if a move is the cause, SessionMoved follows in the same batch of events
-			f.after(0, func(ctx context.Context) error { f.stopping = false; return f.updateRecording(ctx) })
+			f.after(0, func(ctx context.Context) error { f.stopping = false; return f.updateNotices(ctx) })
 		}
 	case bridge.SessionMoved:
-		return f.reportUnrecordedRoom(ctx, e.At)
+		if err := f.reportUnrecordedRoom(ctx, e.At); err != nil {
+			return err
+		}
+		return f.reportUnstreamedRoom(ctx)
 	case bridge.RoomChanged:
 		f.setRoom(e.Room, f.room.Recording)
 	case bridge.Joined:
@@ -78,17 +84,29 @@ func (f *Feed) observeRecording(ctx context.Context, e bridge.Event) error {
 	default:
 		return nil
 	}
-	return f.updateRecording(ctx)
+	return f.updateNotices(ctx)
+}
+
+func (f *Feed) updateNotices(ctx context.Context) error {
+	if err := f.updateRecording(ctx); err != nil {
+		return err
+	}
+	return f.updateStream(ctx)
 }
 
 func (f *Feed) setRoom(i bridge.Info, recording bool) {
-	f.room = bridge.Info{Settings: bridge.Settings{Consent: i.Consent}, Recording: recording, RemoteRecording: i.RemoteRecording, Subjects: i.Subjects}
+	f.room = bridge.Info{
+		Settings: bridge.Settings{Consent: i.Consent}, Recording: recording, RemoteRecording: i.RemoteRecording, Subjects: i.Subjects, Stream: i.Stream,
+	}
+	if !f.room.IsRecorded() {
+		f.reported = bridge.Notice{}
+	}
 }
 
 // track stores whether a recording would include a participant.
 func (f *Feed) track(p bridge.Participant) {
 	room := f.room
-	room.Recording = true
+	room.Recording, room.Stream = true, nil
 	_, known := f.omitted[p.ID]
 	switch {
 	case p.ID == f.self.ID:
@@ -126,7 +144,7 @@ func (f *Feed) updateRecording(ctx context.Context) error {
 	if f.stopping || f.waiting || f.self.Kind.Hidden() {
 		return nil
 	}
-	if f.room.Recording && f.self.Can.Has(bridge.Managing) && !f.scheduled {
+	if f.room.IsRecorded() && f.self.Can.Has(bridge.Managing) && !f.scheduled {
 		f.scheduled = true
 		f.after(omittedDelay, f.reportOmitted)
 	}
@@ -140,7 +158,7 @@ func (f *Feed) updateRecording(ctx context.Context) error {
 
 // reportUnrecordedRoom ends the notice of a recording that continues in the room that the user has left.
 func (f *Feed) reportUnrecordedRoom(ctx context.Context, at bridge.Snapshot) error {
-	if f.room.Recording || f.label == "" || f.waiting {
+	if f.room.IsRecorded() || f.label == "" || f.waiting {
 		return nil
 	}
 	f.label = ""
@@ -155,7 +173,7 @@ func (f *Feed) ownNotice() Notice {
 	self := f.self
 	self.Attrs = nil // a user who reads the notice does not have bridge.AttrUnnotified
 	switch {
-	case !f.room.Recording:
+	case !f.room.IsRecorded():
 		return endState(Recording, "notice.recording.ended")
 	case self.Shows.Has(bridge.PrivateCalls) && !f.room.Subjects.Includes(self.ID): // otherwise the user would take a call for recorded
 		return startState(Recording, bridge.NewNotice("notice.recording.others"))
@@ -168,7 +186,7 @@ func (f *Feed) ownNotice() Notice {
 // reportOmitted notifies a moderator of the participants that are not recorded, if the list has changed.
 func (f *Feed) reportOmitted(ctx context.Context) error {
 	f.scheduled = false
-	recordsHere := f.room.Recording && !f.room.RemoteRecording
+	recordsHere := f.room.IsRecorded() && !f.room.RemoteRecording
 	moderates := !f.waiting && f.self.Can.Has(bridge.Managing)
 	if !recordsHere || !moderates {
 		return nil

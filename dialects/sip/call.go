@@ -209,7 +209,7 @@ func (c *call) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.peer, c.noticeQueued = peer, false
+	c.peer, c.noticeQueued, c.public.queued = peer, false, false
 	return nil
 }
 
@@ -234,7 +234,7 @@ func (c *call) onEvent(ctx context.Context, e bridge.Event) {
 	case bridge.Restarting:
 		c.announceRestart(!e.At.IsZero())
 	case bridge.PeerPlayed:
-		c.onPlayed(e.Name)
+		c.onPlayed(ctx, e.Name)
 	case bridge.PeerChanged:
 		if e.State == bridge.PeerFailed {
 			c.end(endedByRTP)

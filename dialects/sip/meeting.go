@@ -16,8 +16,9 @@ type meeting struct {
 	pub          bridge.PublicationID
 	audio        bridge.TrackState // of pub
 	feed         dialects.RoomFeed
-	consentRule  string
-	recording    bool
+	room         bridge.Info // only the fields about recording and streaming
+	recording    bool        // the caller knows of a recording
+	public       publicStream
 	hasAgent     bool        // the caller knows that a dispatched agent listens
 	noticeQueued bool        // the notice of a recording has not been played to its end
 	closingTimer *time.Timer // fires a minute before the breakout rooms end
@@ -36,7 +37,8 @@ func (c *call) onMoved(ctx context.Context, e bridge.SessionMoved) {
 
 // enterRoom replaces the call's view of its room.
 func (c *call) enterRoom(ctx context.Context, at bridge.Snapshot, greeting string) {
-	c.self, c.waiting, c.consentRule, c.recording = at.Self, at.Waiting, at.Room.Consent, at.Room.Recording
+	c.self, c.waiting, c.recording, c.public = at.Self, at.Waiting, at.Room.IsRecorded(), publicStream{}
+	c.room = bridge.Info{Settings: bridge.Settings{Consent: at.Room.Consent}, Recording: at.Room.Recording, Stream: at.Room.Stream}
 	c.feed.Detach()
 	if c.restarting {
 		defer c.play(promptRestart) // the keys of the PIN or the greeting may have cut it off
@@ -54,6 +56,7 @@ func (c *call) enterRoom(ctx context.Context, at bridge.Snapshot, greeting strin
 	if c.interrupt(); c.recording {
 		c.playRecordingNotice(ctx)
 	}
+	c.announceChanges(ctx)
 	c.hasAgent = false
 	c.announceAgents(at.Room)
 	first := c.pub.IsZero()
@@ -82,12 +85,17 @@ func (c *call) onRoomEvent(ctx context.Context, e bridge.Event) {
 		c.followOwnAudio(e.Pub.ID, bridge.Absent)
 	case bridge.Changed:
 		c.onChanged(ctx, e.P)
+		c.announceChanges(ctx)
+	case bridge.RoomChanged:
+		c.room.Stream = e.Room.Stream
+		c.announceChanges(ctx)
 	case bridge.MuteAsked:
 		if e.Track == bridge.Audio && c.audio == bridge.Live {
 			c.setMuted(ctx, true)
 		}
 	case bridge.Recording:
-		c.onRecording(ctx, e.On)
+		c.room.Recording = e.On
+		c.announceChanges(ctx)
 	case bridge.Admitted:
 		c.refuseJoin(c.session.Enter(ctx))
 	case bridge.Entered:
@@ -114,7 +122,7 @@ func (c *call) scheduleClosingPrompt(b *bridge.Breakouts) {
 
 // returnToWaitingRoom replaces the peer, which the session has closed.
 func (c *call) returnToWaitingRoom(ctx context.Context) {
-	c.waiting = true
+	c.waiting, c.public = true, publicStream{}
 	c.closingTimer.Stop()
 	c.feed.Detach()
 	if slices.Contains(c.session.Peers(), c.peer) {
@@ -265,14 +273,20 @@ func (c *call) toggleHand(ctx context.Context) {
 	}
 }
 
-// setConsent answers the notice of a recording. Without a recording the keys have no function.
+// setConsent answers the notice of a recording or a stream. Without one the keys have no function.
 func (c *call) setConsent(ctx context.Context, answer bridge.Consent, confirmation string) {
 	switch {
-	case !c.recording:
+	case !c.room.Recording:
 	case c.session.Do(ctx, bridge.SetConsent{Consent: answer}) != nil:
 		c.interrupt(promptNotAllowed)
 	default:
-		c.noticeQueued = false // the confirmation says the same
-		c.interrupt(confirmation)
+		duringRecordingNotice := c.noticeQueued
+		c.noticeQueued, c.public.queued = false, false // the confirmations say the same
+		if c.interrupt(); c.recording {
+			c.play(confirmation)
+		}
+		if c.room.IsStreamed() {
+			c.repeatStreamNotice(answer, duringRecordingNotice)
+		}
 	}
 }

@@ -45,6 +45,9 @@ const (
 	promptRecording    = "recording"
 	promptRecordingAsk = "recording-ask"
 	promptRecordingOff = "recording-off"
+	promptStream       = "stream"
+	promptStreamAsk    = "stream-ask"
+	promptStreamOff    = "stream-off"
 	promptConsentYes   = "consent-yes"
 	promptConsentNo    = "consent-no"
 	promptAgent        = "agent"
@@ -122,9 +125,9 @@ func (c *call) play(names ...string) {
 	}
 }
 
-// interrupt replaces the queued prompts. The notice of a recording is never cut off.
+// interrupt replaces the queued prompts. The notice of a recording or a stream is never cut off.
 func (c *call) interrupt(names ...string) {
-	if !c.noticeQueued {
+	if !c.noticeQueued && !c.public.queued {
 		_ = c.peer.StopPrompts() // fails only if the peer is closed
 	}
 	c.play(names...)
@@ -134,8 +137,12 @@ func (c *call) interrupt(names ...string) {
 // notified counts as objecting, until it consents.
 func (c *call) playRecordingNotice(ctx context.Context) {
 	c.noticeQueued = false // an earlier notice may be followed by the announcement of that recording's end
+	if c.public.queued {
+		c.public.queued = false
+		defer c.playStreamNotice()
+	}
 	name := promptRecording
-	if c.consentRule == bridge.ConsentAsk && c.self.Consent != bridge.ConsentYes {
+	if c.room.Consent == bridge.ConsentAsk && c.self.Consent != bridge.ConsentYes {
 		name = promptRecordingAsk
 	}
 	c.interrupt()
@@ -172,10 +179,12 @@ func (c *call) announceRestart(on bool) {
 	}
 }
 
-func (c *call) onPlayed(name string) {
+func (c *call) onPlayed(ctx context.Context, name string) {
 	switch name {
 	case promptRecording, promptRecordingAsk:
 		c.noticeQueued = false
+	case promptStream, promptStreamAsk:
+		c.onStreamNoticePlayed(ctx)
 	case promptGoodbye:
 		c.end(c.refusal)
 	}

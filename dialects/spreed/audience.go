@@ -137,6 +137,8 @@ func (m *meeting) applyNoticeToCall(n notice.Notice) error {
 	case m.key.automatic() || n.Label.IsZero():
 	case n.Topic == notice.Recording && m.isRecorded() && !m.isCaptured():
 		return m.sendCallNotice("notice.spreed.call.recordedElsewhere")
+	case n.Topic == notice.Stream && m.recordedRoom().WillStream(m.self):
+		return m.sendCallNotice("notice.spreed.call.notStreamed")
 	case n.Topic == notice.Agents && !m.isPublic():
 		return m.sendCallNotice("notice.spreed.call.noCaptions")
 	}

@@ -21,7 +21,7 @@ const recorderName bridge.NoticeKind = "notice.spreed.recorder"
 
 // relayRecording is a meeting's state for recording media that would bypass the server.
 type relayRecording struct {
-	running  bool                // the room is being recorded
+	running  bool                // the room is being recorded or streamed
 	rerouted bool                // manual calls go through the server
 	recorder *bridge.Participant // a member that only this client sees; nil if there is none
 }
@@ -47,12 +47,20 @@ func (m *meeting) noteDirectCall(ctx context.Context, r route, d wire.Descriptio
 	}
 }
 
-// isRecorded reports whether a running recording includes the client.
-func (m *meeting) isRecorded() bool {
+// recordedRoom returns the room with the state of the last Recording event.
+func (m *meeting) recordedRoom() bridge.Info {
 	room := m.room
 	room.Recording = m.relay.running
-	return room.Records(m.self) && room.Subjects.Includes(m.self.ID)
+	return room
 }
+
+// isRecorded reports whether a running recording includes the client.
+func (m *meeting) isRecorded() bool {
+	return m.recordedRoom().Records(m.self) && m.room.Subjects.Includes(m.self.ID)
+}
+
+// isStreamed reports whether a public stream includes the client's media, or is about to.
+func (m *meeting) isStreamed() bool { return m.isPublic() && m.recordedRoom().WillStream(m.self) }
 
 // isRecorder reports whether x is the member that the client calls to be recorded.
 func (m *meeting) isRecorder(x *member) bool {
@@ -68,10 +76,10 @@ func (m *meeting) syncRelay(ctx context.Context) error {
 		return nil
 	case m.handler.cfg.Peers != peersRelay || m.key.automatic():
 		return m.syncRecorder(ctx)
-	case m.relay.running && !m.relay.rerouted:
+	case m.recordedRoom().IsRecorded() && !m.relay.rerouted: // a stream gets no private call
 		return m.rerouteCalls()
 	}
-	m.relay.rerouted = m.relay.running
+	m.relay.rerouted = m.recordedRoom().IsRecorded()
 	return m.syncRecorder(ctx)
 }
 
@@ -98,10 +106,14 @@ func (m *meeting) screenNeedsRecorder() bool {
 
 // syncRecorder adds or removes the member that the client calls to be recorded.
 func (m *meeting) syncRecorder(ctx context.Context) error {
-	wanted := m.isCaptured() && (m.cameraNeedsRecorder() || m.screenNeedsRecorder())
+	wanted := (m.isCaptured() || m.isStreamed()) && (m.cameraNeedsRecorder() || m.screenNeedsRecorder())
 	switch was := m.relay.recorder; {
 	case wanted && was == nil:
-		p := notice.NewMarker(m.handler.conn, bridge.NewNotice(recorderName))
+		name := recorderName
+		if !m.isCaptured() {
+			name = "notice.spreed.stream"
+		}
+		p := notice.NewMarker(m.handler.conn, bridge.NewNotice(name))
 		m.relay.recorder = &p
 		return m.announceMember(ctx, m.addMember(p, false))
 	case !wanted && was != nil:

@@ -21,7 +21,8 @@ type encoder struct {
 	layers  []bridge.Layer
 	inside  bool // has entered the room
 
-	recorded bool // the room is being recorded
+	recorded bool           // the room is being recorded or streamed
+	public   *bridge.Stream // see bridge.Info.Stream
 
 	receives  bool // the peer receives the publication
 	published bool
@@ -53,7 +54,7 @@ func (enc *encoder) enter(ctx context.Context, at bridge.Snapshot) error {
 			return err
 		}
 	}
-	return enc.consent(ctx, at.Room.Recording)
+	return cmp.Or(enc.consent(ctx, at.Room.Recording), enc.confirmStream(ctx))
 }
 
 func (enc *encoder) setSnapshot(at bridge.Snapshot) {
@@ -62,7 +63,7 @@ func (enc *encoder) setSnapshot(at bridge.Snapshot) {
 }
 
 func (enc *encoder) setRoom(room bridge.Info) {
-	enc.rule = room.Microphones
+	enc.rule, enc.public = room.Microphones, room.Stream
 	enc.limited = room.ScreensLimited && enc.session.Source == bridge.Screen
 }
 
@@ -116,12 +117,25 @@ func (enc *encoder) publish(ctx context.Context) error {
 	}})
 }
 
-// consent agrees to a running recording if the stream key says so. The room resets the consent after each one.
+// consent agrees to a running recording or public stream if the stream key says so. The room resets the consent after each one.
 func (enc *encoder) consent(ctx context.Context, recording bool) error {
 	if enc.recorded = recording; !recording || !enc.session.Key.Consent {
 		return nil
 	}
-	return enc.session.room.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes})
+	return enc.session.room.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes, Scope: bridge.ForRecordingsAndStreams})
+}
+
+// confirmStream lets an encoder into a public stream if a recording could include it. No encoder can show a notice.
+func (enc *encoder) confirmStream(ctx context.Context) error {
+	needsNoNotice := enc.session.Key.Consent || enc.self.Shows.Has(bridge.ShowsRecording)
+	if !needsNoNotice || !enc.inside || !enc.recorded || enc.public == nil || enc.self.Stream.Notified == enc.public.ID {
+		return nil
+	}
+	err := enc.session.room.Do(ctx, bridge.ConfirmStreamNotice{Stream: enc.public.ID})
+	if err == nil {
+		enc.self.Stream.Notified = enc.public.ID
+	}
+	return err
 }
 
 // renewConsent consents again after a reset that no Recording event follows: the encoder has moved to another room, or
@@ -153,7 +167,7 @@ func (enc *encoder) observe(ctx context.Context, e bridge.Event) (err error) {
 	default:
 		err = cmp.Or(enc.followScreenLimit(ctx, e), enc.renewConsent(ctx, e))
 	}
-	if dialects.IsServerFailure(err) { // the media continues, for example while the room changes its node
+	if err = cmp.Or(err, enc.confirmStream(ctx)); dialects.IsServerFailure(err) { // the media continues, for example while the room changes its node
 		enc.session.log.Warn("room command failed", "err", err)
 	}
 	return nil
