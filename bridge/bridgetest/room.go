@@ -10,7 +10,8 @@ import (
 )
 
 // AllFeatures are those of a scripted member, which has no connection that confirms chat.
-const AllFeatures = ^(bridge.ConfirmsChat | bridge.AppendsChat | bridge.ChatOnChannel | bridge.LeavesToReconnect | bridge.ObeysMute | bridge.PrivateCalls)
+const AllFeatures = ^(bridge.ConfirmsChat | bridge.AppendsChat | bridge.ChatOnChannel | bridge.LeavesToReconnect | bridge.ObeysMute | bridge.PrivateCalls |
+	bridge.NoObjection)
 
 // eventTimeout is how long a test waits for an expected event. In a synctest bubble it expires as soon as all
 // goroutines are blocked.

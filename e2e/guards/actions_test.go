@@ -275,4 +275,7 @@ var byServer = map[string]string{
 	"SyncGroup":         "the session sends it to its breakout group",
 	"EndAdmission":      "it only gives up the sender's admission",
 	"Touch":             "it keeps an empty room open for hidden participants",
+
+	"ConfirmStreamNotice": "a dialect sends it for a notice that it has shown; see TestStreamConsent",
+	"StopStreams":         "it needs a stream; see TestModeratorStopsRecordingOrStream in package bridge",
 }
