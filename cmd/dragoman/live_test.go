@@ -105,6 +105,18 @@ func TestLiveCommands(t *testing.T) {
 	contains(t, runLive(t, exitFailed, "layout", s.ID, "grid"), "ended")
 }
 
+func TestLiveWithFiles(t *testing.T) {
+	startStreamingNode(t)
+	contains(t, runLive(t, exitOK, "start", "demo", "--hls", "talks/first.m3u8", "--record"), "segments active")
+	s := showLiveStream(t, "demo")
+	if _, err := os.Stat(s.Outputs[0].Address); err != nil || !s.Recorded {
+		t.Errorf("%+v: %v", s, err)
+	}
+	contains(t, want(t, exitOK, "recorder", "list"), s.ID)
+	runLive(t, exitOK, "stop", s.ID)
+	contains(t, runLive(t, exitFailed, "delete", s.ID), "also a recording")
+}
+
 func TestLiveRefusals(t *testing.T) {
 	t.Setenv("DRAGOMAN_ADMIN_URL", startNode(t).Admin)
 	want(t, exitOK, "room", "create", "demo")

@@ -36,9 +36,9 @@ func TestDashboardStreams(t *testing.T) {
 	operator.shows("#stream-link a", "http")
 	goLive(server + "planted-refused")
 	operator.shows("#stream-list", "check the stream key")
-	operator.shows("#rooms", "live")
+	operator.shows("#rooms", "public stream")
 	operator.waitFor(`!document.body.innerHTML.includes("planted") && !document.getElementById("stream-url").value`)
-	operator.run(`document.getElementById("stream-title").scrollIntoView()`)
+	operator.run(`document.querySelector("main").prepend(document.getElementById("stream-title").parentNode)`) // into the screenshots
 	operator.checkAccessibility("streams")
 
 	operator.run(`window.revoked = document.getElementById("stream-link-url").innerText`)

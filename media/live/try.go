@@ -36,7 +36,7 @@ func tryEncoders(ctx context.Context, program string) error {
 	if err != nil {
 		return err
 	}
-	defer p.Close() //nolint:errcheck // a failure is reported through Done
+	defer func() { _ = p.Close() }() // a failure is returned below //nolint:errcheck // a failure is reported through Done
 	for _, emitted := range []chan struct{}{video, audio} {
 		select {
 		case <-emitted:

@@ -225,7 +225,7 @@ async function loadHidden(room) {
 
 function card(room) {
   const people = room.participants || [];
-  const flags = [homes.get(room.id) && "on " + homes.get(room.id), room.locked && "locked", room.requires ? room.requires + " required" : room.secured.length && !room.password_gap && "password", room.waiting_room && "waiting room", room.breakout_rooms && "breakout rooms", room.recording && "recording", room.streaming && "live"].filter(Boolean);
+  const flags = [homes.get(room.id) && "on " + homes.get(room.id), room.locked && "locked", room.requires ? room.requires + " required" : room.secured.length && !room.password_gap && "password", room.waiting_room && "waiting room", room.breakout_rooms && "breakout rooms", room.recording && "recording", room.streaming && "public stream"].filter(Boolean);
   const badges = flags.map((f) => el("span", { className: "badge" }, f));
   if (room.password_gap) badges.push(el("span", { className: "badge bad" }, room.password_gap));
   const expanded = isExpanded(room, rooms.size), summary = buildSummary(room, badges, expanded, draw);

@@ -86,7 +86,7 @@ func TestInvalidPolicy(t *testing.T) {
 func TestEveryDialIsChecked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDestination(t)
-		var addresses = make(chan string, 1)
+		addresses := make(chan string, 1)
 		addresses <- "10.0.0.1 203.0.113.7"
 		d.policy.Lookup = func(ctx context.Context, host string) ([]netip.Addr, error) {
 			select {
