@@ -10,6 +10,10 @@ import (
 	"time"
 )
 
+// reuseMemory stops glibc from returning each raw frame to the kernel, after which the next one faults its pages in again.
+// That costs FFmpeg 5.1 up to a tenth of an encoder's CPU time.
+const reuseMemory = "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=67108864:glibc.malloc.arena_max=1"
+
 // Job describes a child that reads its standard input and writes its standard output.
 type Job struct {
 	Args     []string
@@ -63,6 +67,7 @@ func (r *Runner) Start(job Job) (Process, error) {
 	var stderr Tail
 	cmd, started := Command(ctx, r.Program, job.Args...), make(chan struct{})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = childIn, childOut, &stderr
+	cmd.Env = append(cmd.Env, reuseMemory)
 	go func() {
 		defer close(p.done)
 		err := run(cmd, job.Priority, func() {
