@@ -48,6 +48,7 @@ type eventRoom struct {
 	ID          bridge.RoomID `json:"id"`
 	Password    *string       `json:"password,omitempty"`
 	WaitingRoom bool          `json:"waiting_room"`
+	Encrypted   *bool         `json:"e2e_encryption,omitempty"` // without it, the form of frontend 2.8 silently refuses to save
 	dialInFields
 }
 
@@ -97,10 +98,13 @@ func (srv *server) eventDoc(r *request, e persist.Entry, most int) (eventDoc, er
 	}
 	doc := eventDoc{
 		ID: e.ID, CreatedBy: creator, CreatedAt: stamp(e.Created), UpdatedBy: updater, UpdatedAt: stamp(e.Updated),
-		Title: e.Title, Description: e.About, Room: eventRoom{room.Spec.ID, password(room), room.Spec.WaitingRoom, dialIn},
+		Title: e.Title, Description: e.About, Room: eventRoom{room.Spec.ID, password(room), room.Spec.WaitingRoom, nil, dialIn},
 		Truncated: most == 0 || max(e.Invited, len(e.Attendees)) > most, Invitees: []invitee{},
 		Timeless: e.Timeless, Recurrence: e.Recurrence, Adhoc: e.Adhoc, Type: "single",
 		InviteStatus: statuses[e.Answer], Favorite: e.Favorite, CanEdit: schedule.PersonOf(r.me).Owns(e.Meeting), ShowDetails: e.Attrs[attrDetails] != "",
+	}
+	if srv.cfg.frontend().mayHave(sinceLiveKit) {
+		doc.Room.Encrypted = new(false)
 	}
 	if len(e.Recurrence) > 0 {
 		doc.Type = "recurring"

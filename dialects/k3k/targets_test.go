@@ -144,6 +144,10 @@ func TestStreamingTargetsOfAnEvent(t *testing.T) {
 	})
 }
 
+func TestEventHasTheFieldsThatTheEditFormRequires(t *testing.T) {
+	atSite(t, func(s *site) { s.contains(s.do("GET /events/"+s.Event, ""), `"e2e_encryption":false`) }, version("2.8"))
+}
+
 func TestLivestream(t *testing.T) {
 	atStudio(t, func(s studio) {
 		a := s.addTarget("a")
