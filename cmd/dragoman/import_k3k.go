@@ -13,6 +13,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cmd/serve"
+	"dragoman/config"
 	"dragoman/dialects"
 	"dragoman/dialects/k3k"
 	"dragoman/media/live/output"
@@ -54,7 +55,7 @@ func importK3K() *cobra.Command {
 			return err
 		}
 		o.TrustMail, o.Progress = loaded.OIDC.TrustMail, importProgress(c)
-		o.CheckDestination = checkDestinationWith(loaded.Recorder.StreamHosts)
+		o.CheckDestination = checkDestinationWith(loaded.Recorder)
 		return serve.WithStore(c.Context(), loaded.Config, o.DryRun, func(env dialects.Env) error {
 			env.Config = loaded.Section("k3k")
 			done, err := k3k.Import(c.Context(), env, site, o)
@@ -88,9 +89,9 @@ func readOpenTalk(ctx context.Context, url, tenant string) (k3k.Site, error) {
 }
 
 // checkDestinationWith returns a function that checks a stream URL against recorder.stream_hosts.
-func checkDestinationWith(hosts []string) func(context.Context, bridge.Secret) error {
+func checkDestinationWith(r config.Recorder) func(context.Context, bridge.Secret) error {
 	return func(ctx context.Context, url bridge.Secret) error {
-		policy, err := output.ParsePolicy(hosts)
+		policy, err := serve.StreamDestinations(r)
 		if err != nil {
 			return err
 		}

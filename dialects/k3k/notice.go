@@ -19,7 +19,7 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 		return ms.showRecordingNotice(n)
 	case ms.handler.omitsNotice(n.Topic):
 		return nil
-	case (n.Topic == notice.Microphones || n.Topic == notice.Agents) && ms.handler.isWebFrontend(): // a marker would take a tile
+	case slices.Contains([]notice.Topic{notice.Microphones, notice.Agents, notice.Stream}, n.Topic) && ms.handler.isWebFrontend(): // a marker would take a tile
 		return ms.sendNotice(n.Value)
 	case n.Lasting:
 		return ms.replaceMarker(n)
