@@ -86,7 +86,7 @@ test-long: espeak-ng pocketsphinx ffmpeg fonts gstreamer chromium firefox webkit
 release-check: chromium ffmpeg postgresql iproute2 nftables nginx systemd $(RELEASES) $(LIVEKIT) $(LIVEKIT_JS) ## run the tests that decide on a release, and print one table; needs root (ONLY=days selects)
 	@GO=$(GO) LOGS=$(LOGS) PREVIOUS=$(abspath $(PREVIOUS)) ONLY='$(value ONLY)' .ci/release-check
 
-test-clients: build chromium ffmpeg postgresql iproute2 $(OIDC_JS) ## hold a meeting of the vendors' web clients in the directory CLIENTS; needs root
+test-clients: build chromium ffmpeg nginx postgresql iproute2 $(OIDC_JS) ## hold a meeting of the vendors' web clients in the directory CLIENTS; needs root
 	$(GO) test -tags clients -count=1 -v -timeout 60m ./e2e/clients -clients '$(if $(CLIENTS),$(shell realpath -m '$(CLIENTS)'))' $(FLAGS)
 
 TIMES ?= 10

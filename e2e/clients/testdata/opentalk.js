@@ -19,10 +19,12 @@ const chatField = "[name=message]";
 // An early frontend 2.x may undo a click on a device that precedes its media connection.
 let isMediaConnecting = false;
 let lastSocketAt = 0;
+let signalling;
 globalThis.WebSocket = class extends WebSocket {
   constructor(url, protocols) {
     super(url, protocols);
     lastSocketAt = Date.now();
+    if (String(url).endsWith("/signaling")) signalling = this;
     this.addEventListener("message", ({ data }) => {
       if (typeof data !== "string" && isMediaConnecting) setTimeout(() => (isMediaConnecting = false), 500);
       else if (data.includes?.("microphone_restriction_state")) isMediaConnecting = true;
@@ -72,6 +74,22 @@ globalThis.adapter = {
   click: (selector) => probe.click(selector),
   /** @param {string} selector */
   waitFor: (selector) => probe.until(selector),
+  /** @param {string} selector */
+  waitForNone: (selector) => probe.until(() => !document.querySelector(selector)),
+  /** Sends a message for which the page has no button. @param {string} message */
+  signal: (message) => signalling.send(message),
+  /** Fills in an event's streaming target, except for its endpoint. @param {string} key */
+  async draftLivestream(key) {
+    await probe.click("[name='streaming.enabled']");
+    const fields = { kind: "custom", name: "Council", publicUrl: "https://video.example.org/council", streamingKey: key };
+    for (const [name, value] of Object.entries(fields)) await probe.type(`[name='streaming.streamingTarget.${name}']`, value);
+  },
+  /** @param {string} url */
+  async saveEndpoint(url) {
+    await probe.type("[name='streaming.streamingTarget.streamingEndpoint']", url);
+    await probe.click("form button[type=submit]");
+  },
+  logOut: () => localStorage.clear(),
   /** After a change of room, frontend 2.8 may replace its media connection several times, which turns the devices off. */
   awaitLastSocket: () => probe.until(() => Date.now() - lastSocketAt > 2000),
   /** Returns from a breakout room. While media connects, a dialog has a button with the same label, which hangs up. */
