@@ -19,12 +19,13 @@ import (
 
 const (
 	maxURLFile = 32 << 10
-	// outputStartTimeout covers the start of the picture, and an RTMP connection or the first segment.
-	outputStartTimeout = 30 * time.Second
 
 	liveOutputsHelp = "An RTMP URL has its stream key at the end, as in rtmp://live.example.org/app/KEY. It is never an argument, which other\n" +
 		"users and the shell's history would see. The command waits until the new outputs are active, and fails if one does not start."
 )
+
+// outputStartTimeout covers the start of the picture, and an RTMP connection or the first segment. Tests raise it.
+var outputStartTimeout = 30 * time.Second
 
 // liveOutputFlags holds the flags that name new outputs.
 type liveOutputFlags struct {

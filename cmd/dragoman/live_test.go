@@ -12,11 +12,13 @@ import (
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	testnode "dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 	"dragoman/media/live/output/outputtest"
 )
 
 // startStreamingNode starts a node with the room demo. The test fails if the node logs a stream key.
 func startStreamingNode(t *testing.T) {
+	outputStartTimeout = testkit.Timeout
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
