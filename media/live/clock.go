@@ -100,7 +100,7 @@ func (c *clock) adapt(at time.Duration) {
 	if step == before {
 		return
 	}
-	c.cfg.Log.Info("the live picture adapts to the available CPU time", "room", c.cfg.Room, "degradation", step.String())
+	c.cfg.Log.Info("the live picture adapts to the available CPU time", "degradation", step.String())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.director.setDegradation(step)

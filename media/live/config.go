@@ -19,7 +19,7 @@ type Config struct {
 	Media  source.Media
 	Room   bridge.RoomID // of the publications
 	FFmpeg string        // the program's path
-	Log    *slog.Logger  // nil: none
+	Log    *slog.Logger  // it should name the room; nil: none
 
 	Layout scene.Layout // default Grid
 	Light  bool         // a light background instead of a dark one

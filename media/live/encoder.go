@@ -86,7 +86,7 @@ func (e *encoder) supervise(ctx context.Context) error {
 		if len(deaths) >= maxDeaths {
 			return fmt.Errorf("the %s encoder failed %d times within a minute: %w", e.name, maxDeaths, err)
 		}
-		e.picture.cfg.Log.Warn("an encoder of the live picture failed; restarting it", "room", e.picture.cfg.Room, "track", e.name, "err", err)
+		e.picture.cfg.Log.Warn("an encoder of the live picture failed; restarting it", "track", e.name, "err", err)
 		e.picture.restarts.Add(1)
 		e.stream.discardQueue()
 		if err := e.launch(); err != nil {
