@@ -49,7 +49,7 @@ type egressStage struct {
 	events []*protocol.WebhookEvent
 }
 
-func newEgressStage(t *testing.T) *egressStage {
+func newEgressStage(t *testing.T, otherWebhooks ...string) *egressStage {
 	t.Helper()
 	s := &egressStage{s3: seaweedfs.Start(t), unreachable: "http://" + vacant.Addr(t)}
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -64,10 +64,11 @@ func newEgressStage(t *testing.T) *egressStage {
 		}
 	}))
 	t.Cleanup(receiver.Close)
+	webhooks := strings.Join(append(otherWebhooks, receiver.URL), `"}, {url: "`)
 	s.testCluster = startTestCluster(t, 2, fmt.Sprintf(`
-recorder: {dir: %q, s3_endpoints: [%q, %q]}
-dialects: [{name: ahoy}, {name: asn}, {name: k3k}, {name: nkmedia}, {name: spreed}, {name: livekit, keys: [{key: peer, secret: %q}], webhooks: [{url: %q}]}]
-`, t.TempDir(), s.s3.EndpointURL(), s.unreachable, peerSecret, receiver.URL))
+recorder: {dir: %q, s3_endpoints: [%q, %q], streaming: true, stream_hosts: [127.0.0.1/32]}
+dialects: [{name: ahoy}, {name: asn}, {name: k3k}, {name: nkmedia}, {name: spreed}, {name: livekit, keys: [{key: peer, secret: %q}], webhooks: [{url: "%s"}]}]
+`, t.TempDir(), s.s3.EndpointURL(), s.unreachable, peerSecret, webhooks))
 	s.egress, s.rooms = lksdk.NewEgressClient(s.url(1), "peer", peerSecret), lksdk.NewRoomServiceClient(s.url(1), "peer", peerSecret)
 	s.encodeMedia()
 	return s
@@ -230,9 +231,14 @@ func TestEgress(t *testing.T) {
 	s.recordEachType()
 	s.recordAutomatically()
 	s.killRecordingNode()
+	s.checkLogs()
+}
+
+// checkLogs stops the nodes.
+func (s *egressStage) checkLogs() {
 	for _, n := range s.nodes {
 		if n.Kill(); strings.Contains(n.Log.String(), "planted") {
-			t.Errorf("%s has logged a credential", n.name)
+			s.Errorf("%s has logged a credential", n.name)
 		}
 	}
 }
