@@ -291,7 +291,7 @@ func TestEgressStreamWebhooks(t *testing.T) {
 			return e.GetEgressInfo()
 		}
 		render("egress_started ACTIVE")
-		r.State = recording.Active
+		r.State, r.Started = recording.Active, start
 		render("egress_updated ACTIVE")
 		rtmp.State, rtmp.Started, hls.State, hls.Started = bridge.OutputActive, start, bridge.OutputActive, start
 		render("egress_updated ACTIVE")

@@ -153,7 +153,7 @@ func segmentsInfo(r recording.Recording, o recording.Output) *livekit.SegmentsIn
 	o = settleOutput(r, o)
 	i := &livekit.SegmentsInfo{
 		PlaylistName: o.HLS.Playlist, LivePlaylistName: o.HLS.LivePlaylist, SegmentCount: int64(o.SegmentCount), Size: o.Size,
-		StartedAt: api.UnixNano(o.Started), EndedAt: api.UnixNano(o.Ended),
+		StartedAt: api.UnixNano(r.Started), EndedAt: api.UnixNano(o.Ended), // o.Started is the end of the first segment
 		PlaylistLocation: o.PlaylistLocation, LivePlaylistLocation: o.LivePlaylistLocation,
 	}
 	if i.StartedAt != 0 && i.EndedAt != 0 {
