@@ -66,6 +66,7 @@ func newEgressStage(t *testing.T, otherWebhooks ...string) *egressStage {
 	t.Cleanup(receiver.Close)
 	webhooks := strings.Join(append(otherWebhooks, receiver.URL), `"}, {url: "`)
 	s.testCluster = startTestCluster(t, 2, fmt.Sprintf(`
+load: {cores: -1} # other tests must not make the node refuse a stream
 recorder: {dir: %q, s3_endpoints: [%q, %q], streaming: true, stream_hosts: [127.0.0.1/32]}
 dialects: [{name: ahoy}, {name: asn}, {name: k3k}, {name: nkmedia}, {name: spreed}, {name: livekit, keys: [{key: peer, secret: %q}], webhooks: [{url: "%s"}]}]
 `, t.TempDir(), s.s3.EndpointURL(), s.unreachable, peerSecret, webhooks))

@@ -56,8 +56,8 @@ func destinationOf(url string) bridge.Secret {
 }
 
 // redactURL returns LiveKit's form of a URL, in which at most the first and last three bytes of the key remain:
-// rtmp://host/app/{abc...xyz}. Unlike LiveKit, it also removes a user and a password, and treats a query with slashes
-// and the only segment of a path as keys.
+// rtmp://host/app/{abc...xyz}. It also hides the secrets of the other forms that the recorder accepts: a user and a
+// password, a query, the only segment of a path, a key before a trailing slash, and a key with slashes after "//".
 func redactURL(url string) string {
 	url, live := strings.CutSuffix(url, liveOption)
 	scheme, rest, _ := strings.Cut(url, "://")
@@ -65,7 +65,11 @@ func redactURL(url string) string {
 	if !strings.EqualFold(scheme, "rtmp") && !strings.EqualFold(scheme, "rtmps") || strings.ContainsAny(authority, "?#") {
 		return "{...}"
 	}
-	key := strings.LastIndexByte(location[:strings.IndexAny(location+"?", "?#")], '/') + 1
+	app, _, hasDoubleSlash := strings.Cut(location[:strings.IndexAny(location+"?", "?#")], "//")
+	key := strings.LastIndexByte(strings.TrimRight(app, "/ \t\r\n"), '/') + 1
+	if hasDoubleSlash && strings.Trim(location[len(app):], "/ \t\r\n") != "" {
+		key = len(app) + 1
+	}
 	host := authority[strings.LastIndexByte(authority, '@')+1:]
 	url = strings.ToValidUTF8(scheme+"://"+host+"/"+location[:key]+utils.RedactIdentifier(location[key:]), "")
 	if live {

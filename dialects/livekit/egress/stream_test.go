@@ -22,6 +22,7 @@ func TestRedactURLAgreesWithLiveKit(t *testing.T) {
 func TestRedactURLHidesMoreThanLiveKit(t *testing.T) {
 	for _, url := range []string{
 		"rtmp://ann:planted@a.test/app/key", "rtmp://a.test/planted", "rtmp://a.test/app?token=planted/key", "rtmp://a.test/app#planted/key",
+		"rtmp://a.test/app//planted/key", "rtmp://a.test/app/planted/", "rtmp://a.test/app/planted/ ", "rtmp://a.test/app/planted//", "rtmp://a.test//planted",
 		"rtmp://a.test?planted", "planted", "planted://a.test/app/key", "rtmp://a.test/app/ää planted ää",
 	} {
 		if got := redactURL(url); strings.Contains(got, "planted") || !utf8.ValidString(got) {
