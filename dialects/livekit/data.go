@@ -72,14 +72,17 @@ func isReliable(e bridge.Event) bool {
 	return false
 }
 
-func (ms *membership) onPeerChannel(_ context.Context, e bridge.PeerChannel) error {
+func (ms *membership) onPeerChannel(ctx context.Context, e bridge.PeerChannel) error {
 	isDownlink := ms.down.peer != nil && e.Peer == ms.down.peer.ID()
 	if !isDownlink || e.Label != reliable || !e.Open {
 		return nil
 	}
 	ms.data.open = true
 	ms.data.queue.Open(ms.down.peer, reliable, false)
-	return nil
+	if ms.isFederation() {
+		return nil
+	}
+	return ms.notices.StopAwaitingReceipt(ctx)
 }
 
 func (ms *membership) onPeerMessage(ctx context.Context, e bridge.PeerMessage) error {

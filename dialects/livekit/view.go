@@ -216,7 +216,7 @@ func (ms *membership) loadSnapshot(at bridge.Snapshot) {
 		ms.session.ConfirmAnswers()
 	}
 	if !ms.isCompanion() {
-		ms.notices.AwaitsReceipt = ms.isFederation()
+		ms.notices.AwaitsReceipt = ms.isFederation() || !ms.data.open && !at.Self.Dependent // an agent gets no notices
 		ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
 	}
 	ms.session.At = bridge.Snapshot{} // each member would otherwise retain a copy of the whole room

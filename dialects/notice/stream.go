@@ -75,6 +75,14 @@ func (f *Feed) ReportReceipt(ctx context.Context, id bridge.StreamID) error {
 	return f.confirmStream(ctx)
 }
 
+// StopAwaitingReceipt ends AwaitsReceipt when the channel that carries the notices has opened.
+func (f *Feed) StopAwaitingReceipt(ctx context.Context) error {
+	if f.AwaitsReceipt = false; !f.self.Shows.Has(bridge.ShowsRecording) {
+		return nil
+	}
+	return f.ReportReceipt(ctx, f.noticed)
+}
+
 // confirmStream sends the confirmation that the room lacks. The room also drops it when it loses the participant's node.
 func (f *Feed) confirmStream(ctx context.Context) error {
 	id := f.room.StreamID()

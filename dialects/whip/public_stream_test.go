@@ -1,6 +1,7 @@
 package whip_test
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -11,20 +12,22 @@ import (
 
 func TestEncoderIsStreamedIfItsKeyConsents(t *testing.T) {
 	for consents, want := range map[bool]string{true: "early late ", false: ""} {
-		inWorld(t, func(t *testing.T, w world) {
-			w.connect("/whip/demo", w.key(persist.StreamKey{Name: "early", Consent: consents}), "sendonly")
-			w.Join(bridgetest.StreamRequest("demo", bridge.StreamOnly)).Must(bridge.Record{On: true})
-			w.connect("/whip/demo", w.key(persist.StreamKey{Name: "late", Consent: consents}), "sendonly")
-			time.Sleep(2 * bridge.StreamDelay) // virtual time
-			at, names := w.room(), ""
-			for _, p := range at.Participants {
-				if at.Room.Streams(p) {
-					names += p.Name + " "
+		t.Run(strconv.FormatBool(consents), func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w world) {
+				w.connect("/whip/demo", w.key(persist.StreamKey{Name: "early", Consent: consents}), "sendonly")
+				w.Join(bridgetest.StreamRequest("demo", bridge.StreamOnly)).Must(bridge.Record{On: true})
+				w.connect("/whip/demo", w.key(persist.StreamKey{Name: "late", Consent: consents}), "sendonly")
+				time.Sleep(2 * bridge.StreamDelay) // virtual time
+				at, names := w.room(), ""
+				for _, p := range at.Participants {
+					if at.Room.Streams(p) {
+						names += p.Name + " "
+					}
 				}
-			}
-			if names != want {
-				t.Errorf("the stream has %q", names)
-			}
+				if names != want {
+					t.Errorf("the stream has %q", names)
+				}
+			})
 		})
 	}
 }
