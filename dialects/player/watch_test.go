@@ -59,7 +59,7 @@ func inStudio(t *testing.T, test func(*testing.T, *studio)) {
 
 func (s *studio) open(spec bridge.Spec) {
 	time.Sleep(time.Second) // virtual time
-	s.ok(s.room.Local.Create(s.t.Context(), spec))
+	s.ok(s.room.Create(s.t.Context(), spec))
 }
 
 func (s *studio) close(room bridge.RoomID) {

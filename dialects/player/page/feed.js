@@ -11,6 +11,7 @@ const PLAYLIST_TIMEOUT = 4000, SEGMENT_TIMEOUT = 12000; // ms
 // A lag is the distance from the live edge, in seconds. It must cover a segment of 2 s, and the time for which a
 // proxy caches the playlist. The meeting is about another second ahead.
 const START_LAG = 3.5, TARGET_LAG = 4.5, HURRY_LAG = 5, MAX_LAG = 6;
+const SEEK_REST = 5; // seconds; a device that seeks slowly is late again afterwards, and would never play
 const HURRY_RATE = 1.08;
 const START_SEGMENTS = 2, MAX_PENDING_SEGMENTS = 3, EDGE_SAMPLES = 8;
 const BACK_BUFFER = 20; // seconds
@@ -54,6 +55,7 @@ export class SourceFeed {
   #last;
   /** @type {number[]} for recent segments, the media time of the end minus the time of the arrival */
   #arrivals = [];
+  #seekedAt = 0;
 
   /**
    * @param {HTMLVideoElement} video
@@ -145,10 +147,12 @@ export class SourceFeed {
     if (!this.#last || !buffered.length) return;
     const end = bufferedEnd(video), start = buffered.start(buffered.length - 1), edge = Math.max(...this.#arrivals) + now();
     const lag = edge - currentTime, target = Math.max(start, Math.min(edge - TARGET_LAG, end - 2));
+    if (video.seeking) this.#seekedAt = now();
     const isBeforeGap = currentTime < start && video.readyState < 3 && !video.seeking;
-    if (isBeforeGap || lag > MAX_LAG && target > currentTime + 1 || currentTime > end + 1) video.currentTime = target;
+    const isLate = lag > MAX_LAG && target > currentTime + 1 && now() - this.#seekedAt > SEEK_REST;
+    if (isBeforeGap || isLate || currentTime > end + 1) [video.currentTime, this.#seekedAt] = [target, now()];
     const limit = video.playbackRate > 1 ? TARGET_LAG : HURRY_LAG;
-    const rate = lag > limit && lag <= MAX_LAG && end - currentTime > 1.5 ? HURRY_RATE : 1;
+    const rate = lag > limit && end - currentTime > 1.5 ? HURRY_RATE : 1;
     if (video.playbackRate !== rate) video.playbackRate = rate;
   }
 }

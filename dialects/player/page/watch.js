@@ -111,7 +111,7 @@ async function followStream(feed) {
 function stop(feed) {
   hasSource = false;
   feed.stop();
-  if (document.fullscreenElement) document.exitFullscreen().catch(() => {}); // the message is outside the video
+  if ("fullscreenElement" in document && document.fullscreenElement) document.exitFullscreen?.().catch(() => {}); // the message is outside the video
   draw();
 }
 
