@@ -174,6 +174,10 @@ func (ms *membership) showNotice(_ context.Context, n notice.Notice) error {
 	case notice.Activity, notice.Turnout, notice.Agents,
 		notice.Recording, notice.Move, notice.ForcedMute, notice.Camera, notice.Audio, notice.Microphones, notice.Renamed:
 		return nil
+	case notice.Stream: // the room's message has preceded it
+		if ms.handler.showsStreams {
+			return nil
+		}
 	}
 	return ms.send("notice", fields{"text": catalog.English().Format(n.Value), "value": n.Value})
 }
