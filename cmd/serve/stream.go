@@ -66,6 +66,7 @@ func streamMetrics() []metric[recorder.StreamStats] {
 	return []metric[r]{
 		newMetric(gauge, "stream_active", "Streams that this node produces.", func(s r) int64 { return s.Streams }),
 		newMetric(gauge, "stream_outputs", "Running outputs of those streams.", func(s r) int64 { return s.Outputs }),
+		newMetric(counter, "stream_refused_total", "Streams refused because the node was busy.", func(s r) uint64 { return s.Refused }),
 		newMetric(counter, "stream_outputs_failed_total", "Outputs that ended in the state failed.", func(s r) uint64 { return s.FailedOutputs }),
 		newMetric(counter, "stream_output_retries_total", "Attempts to reconnect an output, or to store its files again.", func(s r) uint64 { return s.Retries }),
 		newMetric(counter, "stream_output_bytes_total", "Bytes that outputs have sent, or stored as segments.", func(s r) uint64 { return s.SentBytes }),

@@ -112,7 +112,7 @@ func (s *Service) canContinue(e recording.Entry) bool {
 	if s.cfg.Draining() || s.needsDisk(e.Request) && !s.hasSpaceFor(spaceMargin) || s.Stats().Active >= int64(s.cfg.MaxActive) {
 		return false
 	}
-	return !e.IsStream() || s.checkStreaming() == nil && s.hasCapacity(true)
+	return !e.IsStream() || s.checkStreaming() == nil
 }
 
 // awaitPredecessor waits until the previous holder has closed a stream's outputs: a destination accepts one connection for a key, and

@@ -70,7 +70,7 @@ func (f *follower) syncStream() ending {
 func (f *follower) openPicture() error {
 	s, c := f.service, pictureConfig(f.req)
 	c.Media, c.FFmpeg, c.StartProcess, c.Overloaded = s.cfg.Media, s.findFFmpeg(), s.cfg.StartProcess, s.cfg.IsOverloaded
-	c.Sink, c.Log = f.stream.write, f.stream.log
+	c.Sink, c.Log = f.stream.write, s.log.With("recording", f.id)
 	picture, err := live.Start(c)
 	if err != nil {
 		return err

@@ -220,6 +220,9 @@ func (s *Service) addJob(j *job) error {
 	case j.isCapturing() && j.hasFile && queued >= int64(s.cfg.MaxQueued):
 		return s.refuse(bridge.TooMany, "too many recordings wait for composition or upload (recorder.max_queued)").WithReason("refusal.recorderBusy")
 	}
+	if err := s.admitStream(j); err != nil {
+		return err
+	}
 	if err := s.cfg.ActiveBudget.Check(j.client); err != nil {
 		return err
 	}
@@ -362,8 +365,9 @@ func (s *Service) notify(e recording.Entry) {
 	case recording.LimitReached:
 		s.limited.Add(1)
 	case recording.Failed:
-		s.failed.Add(1)
-		level = slog.LevelWarn
+		if level = slog.LevelWarn; r.HasFile() { // a refused stream key is no fault of the recorder
+			s.failed.Add(1)
+		}
 	default:
 	}
 	subject := "recording "

@@ -63,8 +63,6 @@ func (s *Service) checkResources(req recording.Request) error {
 		return errDraining
 	case s.needsDisk(req) && !s.hasSpaceFor(0):
 		return s.refuseForSpace()
-	case req.IsStream():
-		return s.checkCapacity()
 	}
 	return nil
 }

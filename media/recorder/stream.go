@@ -1,6 +1,7 @@
 package recorder
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -21,6 +22,7 @@ type stream struct {
 	service *Service
 	log     *slog.Logger
 	opened  time.Time // on this node
+	claim   string    // unique among the running streams
 	// These fields are from the entry, whose mutex the follower must not wait for.
 	req                  recording.Request
 	created, roomCreated time.Time
@@ -46,6 +48,8 @@ type stream struct {
 	counted   live.Stats // the part of the picture's counters that the metrics include
 	isClosed  bool
 	handsOver bool
+	// disconnecting counts the RTMP feeds that are closing. New feeds wait, because one may have the same key.
+	disconnecting int
 }
 
 // newStream returns nil for an entry that has no outputs to run or to end.
@@ -57,6 +61,7 @@ func newStream(j *job, e recording.Entry) *stream {
 		job: j, service: j.service, log: j.service.log.With("recording", e.ID, "room", e.RoomName()), opened: time.Now(), released: make(chan struct{}),
 		changed: make(chan struct{}, 1), unsaved: make(chan struct{}, 1), unannounced: make(chan struct{}, 1), stopTasks: func() {},
 	}
+	st.claim = string(e.Room) + "\n" + cmp.Or(e.Key, e.ID.String())
 	st.load(e)
 	return st
 }
@@ -136,7 +141,7 @@ func (st *stream) updateFeeds() {
 	var sinks []output.Output
 	picture := st.picture.Load()
 	for _, f := range st.feeds {
-		if f.sink == nil && f.isOpen() && picture != nil && isClosed(st.released) {
+		if f.sink == nil && f.isOpen() && picture != nil && st.disconnecting == 0 && isClosed(st.released) {
 			st.startFeed(f, picture.Format())
 			st.signal()
 		}

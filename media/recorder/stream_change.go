@@ -135,7 +135,7 @@ func (st *stream) change(ctx context.Context, c streamChange) error {
 	}
 	added, err := st.prepareOutputs(ctx, remaining, c)
 	if err == nil && wasIdle && len(added) > 0 {
-		err = st.service.checkCapacity()
+		err = st.checkCapacity()
 	}
 	if err != nil {
 		return err

@@ -118,6 +118,10 @@ func (st *stream) stopFeed(f *feed, timeout time.Duration, stop func(context.Con
 		close(f.closed)
 		return f.closed
 	}
+	isRTMP := f.initial.Kind == recording.RTMP
+	if isRTMP {
+		st.disconnecting++
+	}
 	st.closing.Go(func() {
 		ctx, cancel := context.WithTimeout(st.service.storeCtx, timeout)
 		defer cancel()
@@ -128,7 +132,9 @@ func (st *stream) stopFeed(f *feed, timeout time.Duration, stop func(context.Con
 		if status := sink.Status(); status.State == bridge.OutputFailed {
 			st.reportFailure(f.describe(), status.Cause)
 		}
-		st.countFeed(f)
+		if st.countFeed(f); isRTMP {
+			st.disconnecting--
+		}
 		f.initial, f.sink = conclude(f.describe()), nil
 		st.mu.Unlock()
 		close(f.closed)

@@ -27,6 +27,7 @@ const (
 )
 
 var (
+	errBusy         = bridge.Errorf(bridge.Unavailable, "the server is too busy to start a stream: try again later").WithReason("refusal.streamBusy")
 	errOutputKind   = bridge.Errorf(bridge.BadRequest, "the kind of an output must be rtmp, segments or watch")
 	errDestinations = bridge.Errorf(bridge.TooMany, "a stream can have at most %d destinations", recording.MaxDestinations)
 )
@@ -54,23 +55,38 @@ func (s *Service) checkStreaming() error {
 	return nil
 }
 
-// checkCapacity refuses a new picture for which the node is too busy.
-func (s *Service) checkCapacity() error {
-	if !s.hasCapacity(false) {
-		return s.refuse(bridge.Unavailable, "the server is too busy to start a stream: try again later").WithReason("refusal.streamBusy")
-	}
-	return nil
-}
-
-// hasCapacity calls Config.AdmitPicture.
-func (s *Service) hasCapacity(isRunning bool) bool {
-	starting := 0
-	for _, j := range s.listJobs() {
-		if j.stream != nil && j.isCapturing() && time.Since(j.stream.opened) < pictureRamp {
-			starting++
+// hasCapacityFor reports whether the node can afford a stream's picture. Concurrent requests with one key count once, because
+// only one of them starts. It needs s.mu.
+func (s *Service) hasCapacityFor(st *stream, isRunning bool) bool {
+	starting := map[string]bool{}
+	for _, j := range s.jobs {
+		if o := j.stream; o != nil && o.claim != st.claim && j.isCapturing() && time.Since(o.opened) < pictureRamp {
+			starting[o.claim] = true
 		}
 	}
-	return s.cfg.AdmitPicture == nil || s.cfg.AdmitPicture(starting, isRunning)
+	return s.cfg.AdmitPicture == nil || s.cfg.AdmitPicture(len(starting), isRunning)
+}
+
+// admitStream refuses the job of a stream for which the node is too busy. It needs s.mu.
+func (s *Service) admitStream(j *job) error {
+	if j.stream == nil || !j.isCapturing() || s.hasCapacityFor(j.stream, j.epoch > 0) {
+		return nil
+	}
+	if j.epoch == 0 {
+		s.streams.refused.Add(1)
+	}
+	return errBusy
+}
+
+// checkCapacity refuses another picture of a stream whose outputs had all ended.
+func (st *stream) checkCapacity() error {
+	s := st.service
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.hasCapacityFor(st, false) {
+		return errBusy
+	}
+	return nil
 }
 
 // CheckOutput implements recording.Streamer.

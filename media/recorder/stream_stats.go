@@ -5,6 +5,7 @@ import "sync/atomic"
 // StreamStats holds the metrics of a Service's streams.
 type StreamStats struct {
 	Streams, Outputs                    int64
+	Refused                             uint64
 	FailedOutputs, Retries              uint64
 	SentBytes                           uint64
 	DroppedByOutputs, DroppedByPictures uint64
@@ -13,7 +14,8 @@ type StreamStats struct {
 
 // streamCounters is the concurrent form of the counters in StreamStats.
 type streamCounters struct {
-	failedOutputs, retries, sentBytes   atomic.Uint64
+	refused, failedOutputs              atomic.Uint64
+	retries, sentBytes                  atomic.Uint64
 	droppedByOutputs, droppedByPictures atomic.Uint64
 	encoderRestarts, decoderRestarts    atomic.Uint64
 }
@@ -27,6 +29,7 @@ func (s *Service) StreamStats() (stats StreamStats) {
 		}
 	}
 	c := &s.streams
+	stats.Refused = c.refused.Load()
 	stats.FailedOutputs, stats.Retries, stats.SentBytes = c.failedOutputs.Load(), c.retries.Load(), c.sentBytes.Load()
 	stats.DroppedByOutputs, stats.DroppedByPictures = c.droppedByOutputs.Load(), c.droppedByPictures.Load()
 	stats.EncoderRestarts, stats.DecoderRestarts = c.encoderRestarts.Load(), c.decoderRestarts.Load()

@@ -136,6 +136,8 @@ func TestChangeStreamFromAnotherNode(t *testing.T) {
 	w.await("the key of the removed output is deleted", func() bool { return !strings.Contains(w.storedKeys(a, id), "two"+keySuffix) })
 	w.change(b, id, recording.Change{Add: []recording.Output{rtmpTo("two")}, Remove: []string{"one"}})
 	w.awaitVideo("two", 2)
+	w.change(b, id, recording.Change{Add: []recording.Output{rtmpTo("two")}, Remove: []string{"two"}}) // the key is still in use
+	w.awaitVideo("two", 3)
 	if r = w.change(b, id, recording.Change{Remove: []string{"two"}}); r.State != recording.Ending {
 		t.Errorf("after the last output: %+v", r)
 	}
@@ -146,7 +148,8 @@ func TestChangeStreamFromAnotherNode(t *testing.T) {
 
 func TestJoinStreamStartsOneStream(t *testing.T) {
 	w := newStudio(t)
-	nodes := []*Service{w.streamer("a"), w.streamer("b")}
+	admitOne := func(c *Config) { c.AdmitPicture = func(starting int, _ bool) bool { return starting == 0 } }
+	nodes := []*Service{w.streamer("a", admitOne), w.streamer("b", admitOne)}
 	var all sync.WaitGroup
 	for i := range 8 {
 		all.Go(func() {
@@ -165,6 +168,56 @@ func TestJoinStreamStartsOneStream(t *testing.T) {
 	r, err := nodes[1].JoinStream(t.Context(), streamOf(rtmpTo("0")))
 	if all.Wait(); err != nil || r.ID == streams[0].ID {
 		t.Errorf("%+v, %v", r, err)
+	}
+}
+
+func TestNewStreamsCountTowardsTheLoad(t *testing.T) {
+	w := newStudio(t)
+	var counted []int
+	s := w.streamer("a", func(c *Config) {
+		c.AdmitPicture = func(starting int, _ bool) bool {
+			counted = append(counted, starting)
+			return len(counted) == 1
+		}
+	})
+	first := time.Now()
+	w.goLive(s, streamOf(rtmpTo("one")))
+	_, err := s.Start(t.Context(), streamOf(rtmpTo("two")))
+	if w.wantCode(bridge.Unavailable, err); s.StreamStats().Refused != 1 || counted[1] != 1 && time.Since(first) < pictureRamp {
+		t.Errorf("counted %v, %+v", counted, s.StreamStats())
+	}
+	w.start(s, recording.Request{})
+}
+
+func TestStreamOfParticipantPausesAndEndsWithIt(t *testing.T) {
+	t.Parallel()
+	for _, scope := range []recording.Scope{recording.Participant, recording.Tracks} {
+		t.Run(string(scope), func(t *testing.T) {
+			w := newStudio(t)
+			s, ann, ben, req := w.streamer("a"), w.join("Ann"), w.join("Ben"), streamOf(rtmpTo("one"))
+			req.Scope, req.Participant, req.Audio = scope, ann.At.Self.ID, ann.pub
+			id := w.goLive(s, req)
+			for _, p := range []*speaker{ben, ann} {
+				w.ok(p.Do(t.Context(), bridge.Publish{Publication: bridge.Publication{ID: p.pub, Audio: bridge.Live, Video: bridge.Live}}))
+			}
+			w.admit(ben, ann)
+			_, err := s.ChangeStream(t.Context(), id, recording.Change{Layout: recording.Grid})
+			w.wantCode(bridge.BadRequest, err)
+			if picture := s.findJob(id).stream.picture.Load(); scope == recording.Participant {
+				w.await("only Ann is shown", func() bool {
+					_, hasAnn := picture.Layer(ann.pub)
+					_, hasBen := picture.Layer(ben.pub)
+					return hasAnn && !hasBen
+				})
+				w.control(s, id, recording.Pause)
+				w.await("the pause shows no tile", func() bool { return picture.Stats().Tiles == 0 })
+				w.awaitVideo("one", 1)
+			} else if picture.Format().Video {
+				t.Error("the stream of an audio track has video")
+			}
+			w.ok(ann.Leave(t.Context(), bridge.ByWish))
+			w.wantState(w.finished(s, id), recording.Complete, recording.ReasonSubjectLeft)
+		})
 	}
 }
 
