@@ -26,7 +26,7 @@ func (*encoder) Close()              {}
 // newEncoder adds a live source. The stream's time 0 is the start of the capture.
 func (r *rig) newEncoder(s *h264test.Stream) *encoder {
 	e := &encoder{publisher: r.newPublisher("Ann", bridge.Camera), stream: s}
-	r.Capture.subscribe = func(cfg media.OutletConfig) (frames.Outlet, error) {
+	r.subscribe = func(cfg media.OutletConfig) (frames.Outlet, error) {
 		e.write = cfg.WriteTimed
 		return e, nil
 	}
