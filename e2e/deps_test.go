@@ -74,6 +74,7 @@ func TestImports(t *testing.T) {
 			[]string{
 				"dragoman/bridge", "dragoman/bridge/catalog", "dragoman/cmd/ctl", "dragoman/cmd/serve", "dragoman/config", "dragoman/dialects/admin", "dragoman/e2e/testkit",
 				"dragoman/bridge/bridgetest", "dragoman/bridge/store/storetest", "dragoman/cluster", "dragoman/cluster/clustertest", "dragoman/dialects",
+				"dragoman/media/live/livetest", // only for FakeStreams, because the gate has no FFmpeg
 			},
 			"a test node is the real server with its real configuration",
 		},
