@@ -27,8 +27,6 @@ const (
 	roomComposite       = "StartRoomCompositeEgress"
 )
 
-var _ recording.Streamer = (*stubRecorder)(nil)
-
 func (s *stubRecorder) CanStream(recording.OutputKind) error { return s.cannotStream }
 
 func (*stubRecorder) CheckOutput(_ context.Context, o recording.Output) error {
@@ -39,14 +37,6 @@ func (*stubRecorder) CheckOutput(_ context.Context, o recording.Output) error {
 		return bridge.Errorf(bridge.Forbidden, "the host is not listed")
 	}
 	return bridge.Errorf(bridge.BadRequest, "invalid URL")
-}
-
-func (*stubRecorder) JoinStream(context.Context, recording.Request) (recording.Recording, error) {
-	panic("an egress must not join the room's shared stream")
-}
-
-func (*stubRecorder) ReadWatchFile(context.Context, bridge.UUID, string) ([]byte, error) {
-	panic("an egress has no watch page")
 }
 
 func (s *stubRecorder) ChangeStream(_ context.Context, id bridge.UUID, c recording.Change) (recording.Recording, error) {

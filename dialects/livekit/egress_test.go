@@ -26,6 +26,7 @@ import (
 // stubRecorder stores requests and plans, and captures nothing. Its pages have two entries.
 type stubRecorder struct {
 	recording.Service
+	recording.Streamer
 	mu      sync.Mutex
 	all     []recording.Recording
 	plans   map[bridge.RoomID][]byte

@@ -105,10 +105,12 @@ func egressInfo(r recording.Recording) *livekit.EgressInfo {
 // addResults adds a result for each output. As on a LiveKit server, the deprecated field is set if all are of one kind.
 func addResults(i *livekit.EgressInfo, r recording.Recording) {
 	for _, o := range r.Outputs {
-		if o.Kind == recording.RTMP {
+		switch o.Kind {
+		case recording.RTMP:
 			i.StreamResults = append(i.StreamResults, streamInfo(r, o))
-		} else if o.Kind == recording.Segments {
+		case recording.Segments:
 			i.SegmentResults = append(i.SegmentResults, segmentsInfo(r, o))
+		case recording.Watch: // an operator may have added it
 		}
 	}
 	if r.HasFile() {
@@ -118,7 +120,7 @@ func addResults(i *livekit.EgressInfo, r recording.Recording) {
 	case len(i.FileResults):
 		i.Result = &livekit.EgressInfo_File{File: firstOf(i.FileResults)}
 	case len(i.StreamResults):
-		i.Result = &livekit.EgressInfo_Stream{Stream: &livekit.StreamInfoList{Info: i.StreamResults}} //nolint:staticcheck // old applications read it
+		i.Result = &livekit.EgressInfo_Stream{Stream: &livekit.StreamInfoList{Info: i.StreamResults}}
 	case len(i.SegmentResults):
 		i.Result = &livekit.EgressInfo_Segments{Segments: i.SegmentResults[0]}
 	}
