@@ -48,8 +48,6 @@ type stream struct {
 	counted   live.Stats // the part of the picture's counters that the metrics include
 	isClosed  bool
 	handsOver bool
-	// disconnecting counts the RTMP feeds that are closing. New feeds wait, because one may have the same key.
-	disconnecting int
 }
 
 // newStream returns nil for an entry that has no outputs to run or to end.
@@ -141,7 +139,7 @@ func (st *stream) updateFeeds() {
 	var sinks []output.Output
 	picture := st.picture.Load()
 	for _, f := range st.feeds {
-		if f.sink == nil && f.isOpen() && picture != nil && st.disconnecting == 0 && isClosed(st.released) {
+		if f.sink == nil && f.isOpen() && picture != nil && isClosed(st.released) {
 			st.startFeed(f, picture.Format())
 			st.signal()
 		}
@@ -294,7 +292,7 @@ func (st *stream) close(session *bridge.Session, why ending, handsOver bool) {
 		failure = why.reason
 	}
 	st.stopTasks()
-	var closing []<-chan struct{}
+	var closing []closure
 	st.mu.Lock()
 	st.isClosed, st.handsOver = true, handsOver
 	for _, f := range st.feeds {

@@ -209,7 +209,7 @@ func (st *stream) prepareOutputs(ctx context.Context, remaining []recording.Outp
 }
 
 // replaceFeeds applies a valid change, and returns the results of closeFeed. New secrets are stored first, for a successor.
-func (st *stream) replaceFeeds(ctx context.Context, added []recording.Output, removed []string, layout recording.Layout) (closing []<-chan struct{}, err error) {
+func (st *stream) replaceFeeds(ctx context.Context, added []recording.Output, removed []string, layout recording.Layout) (closing []closure, err error) {
 	if len(selectSecrets(added)) > 0 { // other changes work without the store
 		st.secrets.Lock()
 		defer st.secrets.Unlock()
@@ -226,7 +226,11 @@ func (st *stream) replaceFeeds(ctx context.Context, added []recording.Output, re
 		closing = append(closing, st.closeFeed(st.findFeed(id), ""))
 	}
 	for _, o := range added {
-		st.feeds = append(slices.DeleteFunc(st.feeds, func(f *feed) bool { return f.initial.ID == o.ID }), &feed{initial: o})
+		next := &feed{initial: o}
+		if slices.ContainsFunc(st.feeds, func(f *feed) bool { return f.mayOccupy(o.URL) }) {
+			next.generation = 1 // so that it retries its first connection
+		}
+		st.feeds = append(slices.DeleteFunc(st.feeds, func(f *feed) bool { return f.initial.ID == o.ID }), next)
 		if len(st.feeds) > maxOutputs {
 			oldest := slices.IndexFunc(st.feeds, func(f *feed) bool { return f.initial.Kind == recording.RTMP && !f.isOpen() })
 			st.feeds = slices.Delete(st.feeds, oldest, oldest+1)

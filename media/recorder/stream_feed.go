@@ -16,8 +16,10 @@ const (
 	flushTimeout = 30 * time.Second
 	// releaseTimeout replaces flushTimeout if a successor waits.
 	releaseTimeout = 3 * time.Second
-	// closeWait is how long a control waits for outputs to close.
+	// closeWait is how long a control waits for the storage of segments. Other outputs close within a second.
 	closeWait = 1500 * time.Millisecond
+	// keyLinger is how long a destination may take to notice the end of a connection.
+	keyLinger = 10 * time.Second
 )
 
 // feed is an output of a stream on this node. The stream's mutex guards it.
@@ -33,6 +35,12 @@ type feed struct {
 }
 
 func (f *feed) isOpen() bool { return f.closed == nil && f.describe().State.Running() }
+
+// mayOccupy reports whether a destination may still hold the feed's connection, and so refuse another one.
+func (f *feed) mayOccupy(url bridge.Secret) bool {
+	o := f.describe()
+	return isSameDestination(o.URL, url) && !o.Started.IsZero() && (o.State.Running() || time.Since(o.Ended) < keyLinger)
+}
 
 func (f *feed) describe() recording.Output {
 	o := f.initial
@@ -85,9 +93,9 @@ func (st *stream) createSink(f *feed, options output.Options) error {
 	return nil
 }
 
-// closeFeed ends a feed in the background, and returns a channel that is closed afterwards. The feed has failed if there is a
+// closeFeed ends a feed in the background. The feed has failed if there is a
 // reason. It needs st.mu.
-func (st *stream) closeFeed(f *feed, failure string) <-chan struct{} {
+func (st *stream) closeFeed(f *feed, failure string) closure {
 	if f.sink == nil && f.isOpen() && f.initial.Kind == recording.Segments && f.generation > 0 {
 		st.startFeed(f, live.Format{}) // to end the predecessor's playlist
 	}
@@ -100,27 +108,25 @@ func (st *stream) closeFeed(f *feed, failure string) <-chan struct{} {
 }
 
 // handOverFeed is closeFeed for a feed that a successor continues.
-func (st *stream) handOverFeed(f *feed) <-chan struct{} {
+func (st *stream) handOverFeed(f *feed) closure {
 	return st.stopFeed(f, releaseTimeout, func(ctx context.Context, sink output.Output) { sink.HandOver(ctx) }, func(o recording.Output) recording.Output { return o })
 }
 
 // stopFeed calls stop for the feed's sink, and then replaces the sink with its concluded state.
-func (st *stream) stopFeed(f *feed, timeout time.Duration, stop func(context.Context, output.Output), conclude func(recording.Output) recording.Output) <-chan struct{} {
+func (st *stream) stopFeed(f *feed, timeout time.Duration, stop func(context.Context, output.Output), conclude func(recording.Output) recording.Output) closure {
+	isSlow := f.initial.Kind == recording.Segments
 	if f.closed != nil {
-		return f.closed
+		return closure{f.closed, isSlow}
 	}
 	f.closed = make(chan struct{})
+	result := closure{f.closed, isSlow}
 	sink := f.sink
 	if sink == nil {
 		if f.initial.State.Running() {
 			f.initial = conclude(f.initial)
 		}
 		close(f.closed)
-		return f.closed
-	}
-	isRTMP := f.initial.Kind == recording.RTMP
-	if isRTMP {
-		st.disconnecting++
+		return result
 	}
 	st.closing.Go(func() {
 		ctx, cancel := context.WithTimeout(st.service.storeCtx, timeout)
@@ -132,26 +138,33 @@ func (st *stream) stopFeed(f *feed, timeout time.Duration, stop func(context.Con
 		if status := sink.Status(); status.State == bridge.OutputFailed {
 			st.reportFailure(f.describe(), status.Cause)
 		}
-		if st.countFeed(f); isRTMP {
-			st.disconnecting--
-		}
+		st.countFeed(f)
 		f.initial, f.sink = conclude(f.describe()), nil
 		st.mu.Unlock()
 		close(f.closed)
 		st.signal()
 	})
-	return f.closed
+	return result
 }
 
-// awaitFeeds waits until feeds have closed, but at most closeWait.
-func awaitFeeds(closing []<-chan struct{}) {
-	timeout := time.NewTimer(closeWait)
-	defer timeout.Stop()
-	for _, closed := range closing {
+// closure is the end of a feed.
+type closure struct {
+	done   <-chan struct{}
+	isSlow bool // it may wait for a storage
+}
+
+// awaitFeeds waits until feeds have closed, but for the slow ones at most closeWait.
+func awaitFeeds(closing []closure) {
+	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	defer cancel()
+	for _, c := range closing {
+		var timeout <-chan struct{}
+		if c.isSlow {
+			timeout = ctx.Done()
+		}
 		select {
-		case <-closed:
-		case <-timeout.C:
-			return
+		case <-c.done:
+		case <-timeout:
 		}
 	}
 }

@@ -3,9 +3,11 @@ package recorder
 import (
 	"context"
 	"encoding/json"
+	"net"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
@@ -27,6 +29,13 @@ func TestStreamIsHandedOver(t *testing.T) {
 				if storage == "shared" {
 					c.Dir = a.dir.name
 				}
+				begin := time.Now()
+				c.Destinations.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+					if a.findJob(id) != nil && time.Since(begin) < overlap+2*releaseTimeout {
+						t.Error("the successor connects before its predecessor has closed")
+					}
+					return w.rtmp.Dial(ctx, network, address)
+				}
 			})
 			a.HandOver(t.Context())
 			w.await("the drain ends", a.IsIdle)
@@ -34,8 +43,8 @@ func TestStreamIsHandedOver(t *testing.T) {
 			w.awaitPlaylist(viewer, id, "#EXT-X-DISCONTINUITY\n")
 			w.awaitPlaylist(a, id, "#EXT-X-DISCONTINUITY\n")
 			w.await("the successor stores segments", func() bool { return strings.Contains(w.readFile(b, "show/all.m3u8"), "all_r1_") })
-			if o := w.output(id, "one"); o.Retries > 0 || len(w.published("paused")) != 1 || w.output(id, "paused").State != bridge.OutputPaused {
-				t.Errorf("%+v", w.entry(id).Outputs) // the server refuses a key that is in use
+			if len(w.published("paused")) != 1 || w.output(id, "paused").State != bridge.OutputPaused {
+				t.Errorf("%+v", w.entry(id).Outputs)
 			}
 			w.control(a, id, recording.Stop)
 			w.wantState(w.finished(b, id), recording.Complete, "")
