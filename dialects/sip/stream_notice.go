@@ -22,10 +22,10 @@ func (c *call) announceChanges(ctx context.Context) {
 	if c.room.IsRecorded() != c.recording {
 		c.onRecording(ctx, c.room.IsRecorded())
 	}
-	switch id := c.room.StreamID(); {
-	case id == c.public.announced:
+	switch id := c.room.StreamID(); id {
+	case c.public.announced:
 		c.confirmStream(ctx)
-	case id == 0:
+	case 0:
 		c.public = publicStream{}
 		c.play(promptStreamOff)
 	default:
