@@ -87,10 +87,10 @@ func (ms *membership) startTargets(ctx context.Context, ids []bridge.UUID) error
 	var paused []bridge.UUID
 	var outputs []recording.Output
 	for _, t := range targets {
-		switch state := ms.findOutput(t.ID).State; {
-		case state == bridge.OutputPaused:
+		switch ms.findOutput(t.ID).State {
+		case bridge.OutputPaused:
 			paused = append(paused, t.ID)
-		case state == bridge.OutputActive:
+		case bridge.OutputActive:
 		default:
 			if refused := streamer.CheckOutput(ctx, outputOf(t)); refused == nil {
 				outputs = append(outputs, outputOf(t))
