@@ -68,6 +68,27 @@ const hearsTone = `(() => {
 	return loudest > -60 && Math.abs(levels.indexOf(loudest) * analyser.context.sampleRate / analyser.fftSize - 440) < 30;
 })()`
 
+// decodesTone is like hearsTone, but needs no AudioContext that runs. It decodes the latest segment once more.
+const decodesTone = `(async () => {
+	const playlist = performance.getEntriesByType("resource").find((r) => r.name.endsWith(".m3u8")).name, text = await (await fetch(playlist)).text();
+	const parts = await Promise.all([/[\w-]+\.mp4/g, /[\w-]+\.m4s/g].map(async (p) => (await fetch(new URL(text.match(p).at(-1), playlist))).blob()));
+	const audio = await new OfflineAudioContext(1, 1, 48000).decodeAudioData(await new Blob(parts).arrayBuffer());
+	const samples = audio.getChannelData(0).slice(-24000), periods = samples.filter((x, i) => x >= 0.02 && samples[i - 1] < 0.02).length;
+	return media.mozHasAudio && !media.muted && Math.abs(2 * periods - 440) < 30;
+})().catch(() => false)`
+
+// playsTone waits for the audio of clockDevices. Firefox's analyser finds none on a host without an audio device.
+func (g *guest) playsTone() {
+	g.Helper()
+	if _, isChromium := g.driver.(*chromiumTab); isChromium {
+		g.waitFor(hearsTone)
+		return
+	}
+	for ctx := timeoutContext(g.T); !eval[bool](g, decodesTone); <-time.After(time.Second) { // polls
+		check(g.T, ctx.Err())
+	}
+}
+
 // watchCache returns the edits for startNginx that nginx-watch.conf describes.
 func watchCache(t *testing.T, upstream string) []string {
 	t.Helper()
@@ -165,7 +186,7 @@ func TestWatchPage(t *testing.T) {
 	first.clicks("#resume", "Turn sound on")
 	for _, g := range viewers {
 		g.catchesUp()
-		g.waitFor(hearsTone)
+		g.playsTone()
 		g.waitFor(`performance.getEntriesByType("resource").every((r) => r.name.startsWith(location.origin + "/watch/"))`)
 	}
 	measureDelays(t, viewers...)
@@ -191,7 +212,7 @@ func TestWatchPage(t *testing.T) {
 	node.Start(t, s.options)
 	for _, g := range viewers {
 		g.catchesUp()
-		g.waitFor(hearsTone)
+		g.playsTone()
 	}
 	mona.choosesFromMenu("#go-live")
 	mona.presses("#live-stop", "")
