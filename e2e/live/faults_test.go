@@ -25,7 +25,7 @@ import (
 func TestStreamContinues(t *testing.T) {
 	s, nginx, mediamtx := newSite(t, "local"), outputtest.StartNginx(t), outputtest.StartMediamtx(t)
 	front := s.start("n0", "")
-	front.join("k3k", ann)
+	front.join("ahoy", ann)
 	first, second := s.start("n1", "", streaming...), s.start("n2", "", streaming...)
 	key := "abc-" + secret + "-xyz"
 	id := first.startStream(&livekit.SegmentedFileOutput{FilenamePrefix: "show/part", PlaylistName: "show/all.m3u8", SegmentDuration: 2}, nginx.URL(key), mediamtx.URL(key))

@@ -141,14 +141,10 @@ func (w *watch) observe(event bridge.Event) {
 		w.over = time.Now().Add(graceAfter(e.Reason))
 		return
 	case bridge.RoomChanged:
-		if w.meeting != nil && !w.room.Stream.Equal(e.Room.Stream) { // a recording or a stream may have ended beside the other
-			w.meeting.stopped = true
-		}
+		w.noteStop(!w.room.Stream.Equal(e.Room.Stream)) // a recording or a stream may have ended beside the other
 		w.room = e.Room
 	case bridge.Recording:
-		if w.meeting != nil && !e.On {
-			w.meeting.stopped = true
-		}
+		w.noteStop(!e.On)
 	case bridge.Ended:
 		clear(w.people)
 	case bridge.Published, bridge.PublicationChanged:
@@ -160,6 +156,12 @@ func (w *watch) observe(event bridge.Event) {
 	}
 	if w.due = len(w.people) > 0 && (w.room.AutoRecord || !w.unneeded); w.due && !w.working {
 		w.startWork()
+	}
+}
+
+func (w *watch) noteStop(hasStopped bool) {
+	if w.meeting != nil && hasStopped {
+		w.meeting.stopped = true
 	}
 }
 

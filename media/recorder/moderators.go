@@ -18,15 +18,19 @@ type roomNotice struct {
 	notice string // encoded
 }
 
+// isCutOff reports whether a capture has just ended against its users' wish.
+func isCutOff(e recording.Entry) bool {
+	return e.State == recording.Ending && (e.Outcome != recording.Complete || e.EndReason == shutDown.reason)
+}
+
 // failureNotice returns the notice for moderators about an entry's new state. It is zero if nothing has gone wrong.
 func failureNotice(e recording.Entry) bridge.Notice {
-	isCutOff := e.State == recording.Ending && (e.Outcome != recording.Complete || e.EndReason == shutDown.reason)
 	switch {
-	case isCutOff && e.IsStream(), !e.HasFile() && e.State == recording.Failed && e.Started.IsZero():
+	case isCutOff(e) && e.IsStream(), !e.HasFile() && e.State == recording.Failed && e.Started.IsZero():
 		return streamFailedNotice(e.Reason)
 	case !e.HasFile(): // its failed outputs were reported
 		return bridge.Notice{}
-	case isCutOff:
+	case isCutOff(e):
 		return bridge.NewNotice("notice.recorder.stopped", "reason", recording.DescribeReasons(e.Reason))
 	case e.State == recording.Aborted && e.Scope == recording.Room: // a plan can start one for each track
 		return bridge.NewNotice("notice.recorder.notSaved", "reason", recording.DescribeReasons(recording.ReasonEmpty))

@@ -218,7 +218,7 @@ func onSignal(ctx context.Context, signal <-chan struct{}, f func() error) {
 	for {
 		select {
 		case <-signal:
-			for f() != nil && bridge.Sleep(ctx, time.Second) { //nolint:revive // the condition does the work
+			for f() != nil && bridge.Sleep(ctx, time.Second) {
 			}
 		case <-ctx.Done():
 			return

@@ -134,7 +134,7 @@ func (s *Service) selectNewOutputs(ctx context.Context, present, requested []rec
 // findDuplicate reports whether an output is already running. joins accepts any running output with its ID.
 func findDuplicate(present []recording.Output, o recording.Output, joins bool) (isRunning bool, err error) {
 	for _, p := range present {
-		hasID, isSame := p.ID == o.ID, p.Kind == o.Kind && (o.Kind == recording.Watch || isSameDestination(p.URL, o.URL))
+		hasID, isSame := p.ID == o.ID, hasSameTarget(p, o)
 		switch running := p.State.Running(); {
 		case running && (hasID && joins && p.Kind == o.Kind || isSame && (hasID || o.ID == "")):
 			return true, nil
@@ -145,6 +145,10 @@ func findDuplicate(present []recording.Output, o recording.Output, joins bool) (
 		}
 	}
 	return false, nil
+}
+
+func hasSameTarget(a, b recording.Output) bool {
+	return a.Kind == b.Kind && (a.Kind == recording.Watch || isSameDestination(a.URL, b.URL))
 }
 
 func isSameDestination(a, b bridge.Secret) bool {

@@ -310,7 +310,7 @@ type stalledStore struct {
 }
 
 func (s stalledStore) Change(ctx context.Context, id bridge.UUID, f func(*recording.Entry) error) (recording.Entry, error) {
-	for s.stalled.Load() && bridge.Sleep(ctx, time.Millisecond) { //nolint:revive // the condition waits
+	for s.stalled.Load() && bridge.Sleep(ctx, time.Millisecond) {
 	}
 	return s.Store.Change(ctx, id, f)
 }
