@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
@@ -162,7 +163,9 @@ func (g *guest) sleeps(d time.Duration) {
 	_, err := chromedp.Call(ctx, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{State: "frozen"})
 	<-time.After(d) // the time of the fault
 	_, woken := chromedp.Call(ctx, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{State: "active"})
-	check(g.T, err, woken)
+	// A tab that was frozen stays hidden, and Chromium decodes no video for it.
+	_, shown := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
+	check(g.T, err, woken, shown)
 }
 
 // TestWatchPage plays a stream behind a caching nginx, from before its start until after its end.
@@ -186,7 +189,6 @@ func TestWatchPage(t *testing.T) {
 	first.clicks("#resume", "Turn sound on")
 	for _, g := range viewers {
 		g.catchesUp()
-		g.playsTone()
 		g.waitFor(`performance.getEntriesByType("resource").every((r) => r.name.startsWith(location.origin + "/watch/"))`)
 	}
 	measureDelays(t, viewers...)
@@ -212,7 +214,7 @@ func TestWatchPage(t *testing.T) {
 	node.Start(t, s.options)
 	for _, g := range viewers {
 		g.catchesUp()
-		g.playsTone()
+		g.playsTone() // not before the measurement: the analyser's AudioContext would drive the video's clock
 	}
 	mona.choosesFromMenu("#go-live")
 	mona.presses("#live-stop", "")

@@ -17,6 +17,7 @@ const video = /** @type {HTMLVideoElement} */ (byID("media"));
 let state = "connecting";
 let isOffline = false; // the last request for the status has failed
 let hasSource = false; // since the stream has started
+let wasPlaying = false; // when the tab was last hidden
 let movedAt = 0; // when the video last advanced
 /** @type {"" | "play" | "unmute"} the action that the browser's autoplay rules leave to the user */
 let blocked = "";
@@ -135,6 +136,11 @@ video.ontimeupdate = () => {
 video.onplay = video.onvolumechange = () => {
   if (blocked === "play" ? !video.paused : !video.muted) blocked = "";
 };
+// A browser pauses the video of a tab that it freezes, and does not resume it.
+document.addEventListener("visibilitychange", () => {
+  if (document.hidden) wasPlaying = !video.paused;
+  else if (wasPlaying && video.paused && hasSource) play();
+});
 byID("resume").onclick = () => {
   video.muted = false;
   video.play().catch(() => {}); // a new source has replaced this one, and plays by itself
