@@ -19,7 +19,8 @@ type Packet struct {
 	Level     uint8 // in -dBov (RFC 6464)
 	HasLevel  bool  // an input without levels is always decoded, to measure its level
 	// Due is the Frame.Time at which the audio shall start, for a caller that orders and schedules the packets itself. It
-	// replaces the adaptive jitter buffer, and must be set for all packets of an input or for none.
+	// replaces the adaptive jitter buffer, and must be set for all packets of an input or for none. A packet replaces
+	// those that were written before it and are not due earlier.
 	Due time.Time
 }
 
@@ -122,6 +123,9 @@ func (in *Input) queuePacket(h header, payload []byte) bool {
 		return false
 	}
 	in.late = false
+	if h.scheduled { // two schedules that overlap would be played in alternation
+		in.buffer.removeFrom(start)
+	}
 	if len(in.buffer.packets) == maxQueued {
 		stats.Overflow++
 		return false

@@ -55,6 +55,13 @@ func (b *jitterBuffer) removeFirst() {
 	b.packets = slices.Delete(b.packets, 0, 1)
 }
 
+// removeFrom removes the packets that start at or after a time.
+func (b *jitterBuffer) removeFrom(start int64) {
+	for n := len(b.packets) - 1; n >= 0 && b.packets[n].start >= start; n-- {
+		b.spare, b.packets = append(b.spare, b.packets[n].payload), b.packets[:n]
+	}
+}
+
 // transitRange tracks the recent minimum and maximum of the transit time: the mixer's clock minus the input's
 // timeline. The minimum follows clock drift, and the difference is the jitter.
 type transitRange struct {

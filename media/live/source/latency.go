@@ -34,8 +34,13 @@ func (g *Group) findLatency(of *publication) time.Duration {
 			lag = max(lag, p.video.lag.steady)
 		}
 	}
+	return min(g.coverLag(lag), g.cfg.Latency+maxExtraLatency)
+}
+
+// coverLag returns the latency that a track with a steady lag needs.
+func (g *Group) coverLag(lag time.Duration) time.Duration {
 	usual := g.cfg.Latency * 3 / 10
-	return g.cfg.Latency + min(max(lag-usual, 0), maxExtraLatency)
+	return g.cfg.Latency + max(lag-usual, 0)
 }
 
 // lagMeter measures the constant part of the time from the sampling of a track to its arrival, such as an encoder's lookahead.

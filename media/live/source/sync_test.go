@@ -14,12 +14,16 @@ const maxSyncError = 80 * time.Millisecond
 func TestLipSync(t *testing.T) {
 	type stream = framestest.Stream
 	lossy := func(a, v *stream) { a.Delay, v.Delay = framestest.Retransmitted(0.05), framestest.Retransmitted(0.05) }
+	usual, long := 2*time.Minute, time.Hour
+	if testing.Short() {
+		usual, long = 30*time.Second, 3*time.Minute // the drift still exceeds maxSyncError
+	}
 	for name, c := range map[string]struct {
 		length   time.Duration
 		separate bool // audio and video are two publications with their own connections
 		change   func(a, v *stream)
 	}{
-		"an hour with drift and loss": {length: time.Hour, change: func(a, v *stream) {
+		"a long time with drift and loss": {length: long, change: func(a, v *stream) {
 			lossy(a, v)
 			a.Drift, v.Drift, v.Latency = 300e-6, -300e-6, 120*time.Millisecond
 			frame := a.Frame // only the beeps are sent, because resampling an hour takes seconds
@@ -74,7 +78,7 @@ func TestLipSync(t *testing.T) {
 				c.change(&a, &v)
 				microphone.Send(a)
 				camera.Send(v)
-				measureSync(r, camera, cmp.Or(c.length, 2*time.Minute))
+				measureSync(r, camera, cmp.Or(c.length, usual))
 			})
 		})
 	}

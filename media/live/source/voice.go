@@ -59,7 +59,7 @@ func (g *Group) receiveAudio() {
 	now := g.now()
 	for _, p := range g.pubs {
 		if p.voice != nil {
-			p.voice.latency = g.findLatency(p)
+			p.voice.latency = max(g.findLatency(p), g.coverLag(p.voice.lag.steady)) // the mixer drops late audio
 			p.voice.receiver.Receive(now)
 		}
 	}

@@ -122,3 +122,40 @@ func TestExcludedSpeakersTakeNoVoice(t *testing.T) {
 		})
 	})
 }
+
+// The room hears such a sender, although it is too late for lip sync.
+func TestVerySlowAudioIsHeard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, s := newRig(t, nil), steadyTone("PCMU")
+		s.Latency = defaultLatency + maxExtraLatency + 500*time.Millisecond
+		r.newPublisher().set(live, absent).Send(s)
+		r.run(s.Latency+4*time.Second, nil)
+		if beeps, until := r.heard(); len(beeps) != 1 || r.now()-until > tick {
+			t.Errorf("heard at %v until %v", beeps, until)
+		}
+	})
+}
+
+// The latency falls when a slow camera stops. The audio that waits must not alternate with the newer audio.
+func TestShorterLatencySkipsAudio(t *testing.T) {
+	for extra := time.Duration(0); extra < 20*time.Millisecond; extra += 7 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			const stop = 6 * time.Second
+			r := newRig(t, nil)
+			p := r.newPublisher().set(live, live)
+			r.Show(p.ID, testBox)
+			a, v, silence := steadyTone("PCMU"), p.FakeVP8(), makeTone("PCMU", 0)
+			tone := a.Frame(0)
+			a.Frame = func(at time.Duration) []byte { return map[bool][]byte{true: tone, false: silence}[at < stop-3*tick] }
+			v.Latency = 2*time.Second + extra
+			p.Send(a)
+			p.Send(v)
+			r.run(stop, nil)
+			p.set(live, bridge.Muted)
+			r.run(4*time.Second, nil)
+			if _, until := r.heard(); until < stop || until > stop+defaultLatency+tick {
+				t.Errorf("the older audio is heard until %v", until)
+			}
+		})
+	}
+}
