@@ -165,7 +165,7 @@ func (a *Attendance) inherit(past []earlier, groups *Breakouts, verified bool) (
 		a.inheritCaptions(o)
 		a.addRestrictions(o.Attendance, verified && !same)
 		if same && a.Consent == ConsentUnknown && !a.isOtherCall(o.Attendance) {
-			a.Consent, a.AgreedStream = o.Consent, max(a.AgreedStream, o.AgreedStream)
+			a.Consent, a.AgreedStream = o.Consent, laterAnswer(a.AgreedStream, o.AgreedStream)
 			a.Decided.Consent.advance(o.Decided.Consent)
 		}
 	}
@@ -295,7 +295,7 @@ func (r *room) treatAsNewcomer(m *member) {
 	role := cmp.Or(a.Role, a.Base)
 	a.Added, a.Origin = 0, ParticipantID{}
 	r.setPermissions(m, role, m.granted()&(role.Permissions()|m.extra), ParticipantID{})
-	if a.AgreedStream = 0; m.Consent != ConsentNo {
+	if a.AgreedStream = min(a.AgreedStream, 0); m.Consent != ConsentNo {
 		r.setConsent(m, ConsentUnknown, ParticipantID{})
 	}
 	if m.readmitted && (r.lock.on || r.needsAdmission(m)) {

@@ -19,7 +19,7 @@ const everyStream StreamID = 1
 type StreamStanding struct {
 	Notified StreamID // see ConfirmStreamNotice
 	Cleared  StreamID // StreamDelay has passed since then
-	Agreed   StreamID
+	Agreed   StreamID // negated: the participant has objected to that stream, and has since consented only to a recording
 
 	// Enforced marks a service whose room knows AttrStream. A room on a node of 0.11.0 does not.
 	Enforced bool
@@ -85,10 +85,23 @@ func (i Info) AgreesToStream(p Participant) bool {
 	return i.IsStreamed() && p.Consent != ConsentNo && (agreed == i.Stream.ID || agreed == everyStream && p.Consent == ConsentYes)
 }
 
+// objectsToStream requires a streamed room.
+func (i Info) objectsToStream(p Participant) bool {
+	return p.Consent == ConsentNo || p.Stream.Agreed == -i.Stream.ID
+}
+
+// laterAnswer returns the value of StreamStanding.Agreed that concerns the later stream, or b.
+func laterAnswer(a, b StreamID) StreamID {
+	if max(a, -a) > max(b, -b) {
+		return a
+	}
+	return b
+}
+
 // WillStream reports whether the room's stream includes a participant once StreamDelay has passed since its notice. A
 // participant that has not agreed is included only under the rule ConsentNotice, and only if its client shows the notice and can object.
 func (i Info) WillStream(p Participant) bool {
-	if !i.IsStreamed() || p.Kind.Hidden() || p.Attrs[AttrCopy] != "" || p.Consent == ConsentNo {
+	if !i.IsStreamed() || p.Kind.Hidden() || p.Attrs[AttrCopy] != "" || i.objectsToStream(p) {
 		return false
 	}
 	return i.AgreesToStream(p) || i.Consent != ConsentAsk && p.Shows&(ShowsRecording|NoObjection) == ShowsRecording
@@ -126,6 +139,13 @@ const (
 	ForStream
 )
 
+// keepsStreamObjection reports whether an answer withdraws an objection without being meant for the running stream. See also
+// consentInMainRoom.
+func (c SetConsent) keepsStreamObjection(room Info, m Participant) bool {
+	ignoresStream := c.Consent == ConsentUnknown || c.Consent == ConsentYes && c.Scope == ForRecordings
+	return ignoresStream && m.Consent == ConsentNo && room.IsStreamed()
+}
+
 // resolve returns a member's consent to recordings and to streams after an answer.
 func (c SetConsent) resolve(room Info, m Participant) (Consent, StreamID) {
 	agreed := m.Stream.Agreed
@@ -133,6 +153,8 @@ func (c SetConsent) resolve(room Info, m Participant) (Consent, StreamID) {
 		agreed = 0
 	}
 	switch {
+	case c.keepsStreamObjection(room, m):
+		return c.Consent, -room.Stream.ID
 	case c.Consent != ConsentYes:
 		return c.Consent, 0
 	case c.Scope == ForRecordingsAndStreams:

@@ -75,8 +75,10 @@ func describeOmitted(room Info, omitted []*member, reader *member) Notice {
 
 func explainOmission(room Info, m *member) NoticeKind {
 	switch {
-	case m.Consent == ConsentNo:
+	case room.objectsToStream(m.Participant):
 		return "notice.stream.objected"
+	case m.grant.Kind == GrantStreamKey:
+		return "notice.stream.encoder"
 	case m.Stream.Notified != room.Stream.ID:
 		return "notice.recording.unnotified"
 	case m.Shows.Has(NoObjection):

@@ -147,6 +147,45 @@ func TestConsentToStreamAndToRecordingAreSeparate(t *testing.T) {
 	})
 }
 
+func TestConsentToARecordingKeepsTheObjectionToTheStream(t *testing.T) {
+	for name, consent := range map[string]func(*scene){
+		"in the same room": func(c *scene) {
+			c.ann.Does(bridge.SetConsent{Consent: bridge.ConsentYes, Scope: bridge.ForRecordings})
+		},
+		"in a breakout room": func(c *scene) {
+			c.mo.Does(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "a"}, Members: []bridge.ParticipantID{id(c.ann)}}}})
+			passTime(bridge.SelfMoveTimeout)
+			c.ann.Unread()
+			c.ann.Does(consentYes, consentYes)
+			c.mo.Does(bridge.CloseBreakouts{})
+			c.ann.Unread()
+			passTime(bridge.SelfMoveTimeout)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inStreamScene(t, "", func(t *testing.T, c *scene) {
+				req := bridge.JoinRequest{Name: "Amy", User: "amy", Shows: bridge.ShowsRecording, Grant: bridge.Grant{Role: bridge.Speaker}}
+				c.ann = c.Join(req)
+				c.cam = c.ann.Shares(bridge.Camera)
+				rec, stream := startRecorder(c.Room), startStream(c.Room, bridge.StreamOnly)
+				readNotice(c.ann)
+				c.ann.Does(consentNo)
+				consent(c)
+				readNotice(c.ann)
+				expectRecorded(t, "the recording", rec, c.cam, true)
+				expectRecorded(t, "the stream", stream, c.cam, false)
+				c.ann.Leaves()
+				c.ann = c.Join(req)
+				c.cam = c.ann.Shares(bridge.Camera)
+				readNotice(c.ann)
+				expectRecorded(t, "after a new join", stream, c.cam, false)
+				c.ann.Does(consentYes)
+				expectRecorded(t, "a yes after the notice", stream, c.cam, true)
+			})
+		})
+	}
+}
+
 func TestOneAnswerForRecordingsAndStreams(t *testing.T) {
 	inStreamScene(t, bridge.ConsentAsk, func(t *testing.T, c *scene) {
 		rec := startRecorder(c.Room)
@@ -299,12 +338,15 @@ func TestModeratorsLearnWhoIsLeftOutOfTheStream(t *testing.T) {
 			return texts
 		}
 		app := c.Join(bridge.JoinRequest{Name: "Max", Shows: bridge.ShowsRecording | bridge.NoObjection})
+		encoder := c.Join(bridge.JoinRequest{Name: "Stage", Grant: bridge.Grant{Kind: bridge.GrantStreamKey, Role: bridge.Speaker}})
 		startStream(c.Room, bridge.StreamOnly)
 		readNotice(c.mo, c.ann, app)
 		c.ann.Does(consentNo)
 		passTime(time.Minute)
 		equal(t, "the list", readNotices(c.mo),
-			"Left out of the public stream: Ann (has objected), Bob (could not be notified), Max (has an app that cannot object).")
+			"Left out of the public stream: Ann (has objected), Bob (could not be notified), Max (has an app that cannot object), "+
+				"Stage (an encoder; the operator must create its key with --stream-consent).")
+		encoder.Leaves()
 		equal(t, "a speaker's list", readNotices(c.ann), "")
 		c.ann.Does(consentYes)
 		app.Does(consentYes)

@@ -27,6 +27,8 @@ type StreamKey struct {
 	Disabled bool          `json:"disabled,omitempty"` // the key admits no client
 	Meta     []byte        `json:"meta,omitempty"`     // only Dialect interprets it
 
+	StreamConsent bool `json:"stream_consent,omitempty"` // the publisher has agreed to appear in public streams
+
 	Realm  bridge.Realm `json:"realm,omitempty"`  // empty until the room has existed; see Bind
 	Issuer string       `json:"issuer,omitempty"` // the API key that has created or last updated an ingress
 	Issued time.Time    `json:"issued,omitzero"`  // when it did so

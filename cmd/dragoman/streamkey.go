@@ -45,7 +45,8 @@ func streamKeyCreate(n *adminTarget) *cobra.Command {
 	c.Flags().StringVar(&in.Name, "name", "", "participant name that the meeting sees (default Stream, or Viewer with --play)")
 	c.Flags().BoolVar(&in.Play, "play", false, "create a key for playing (WHEP) instead of publishing (WHIP)")
 	c.Flags().BoolVar(&in.Screen, "screen", false, "publish the stream as a shared screen instead of a camera")
-	c.Flags().BoolVar(&in.Consent, "consent", false, "include the stream in recordings and public streams; its publisher has agreed")
+	c.Flags().BoolVar(&in.Consent, "consent", false, "include the stream in recordings; its publisher has agreed")
+	c.Flags().BoolVar(&in.StreamConsent, "stream-consent", false, "include the stream when the meeting is streamed to the public; its publisher has agreed")
 	c.Flags().DurationVar(&validFor, "valid-for", 0, "time until the key expires (default unlimited)")
 	outputFlag(c, &output)
 	return c

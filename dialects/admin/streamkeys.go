@@ -20,6 +20,8 @@ type StreamKeyRequest struct {
 	Screen   bool   `json:"screen,omitempty"`    // the stream is a shared screen, not a camera
 	Consent  bool   `json:"consent,omitempty"`   // the publisher agrees to being recorded
 	ValidFor string `json:"valid_for,omitempty"` // a duration; empty: unlimited
+
+	StreamConsent bool `json:"stream_consent,omitempty"` // the publisher agrees to appear in public streams
 }
 
 // StreamKey is the bearer token of a WHIP encoder or a WHEP player.
@@ -34,6 +36,8 @@ type StreamKey struct {
 	Expires time.Time `json:"expires,omitzero"`
 	URL     string    `json:"url,omitempty"`
 	Key     string    `json:"key,omitempty"` // only in the response to its creation
+
+	StreamConsent bool `json:"stream_consent,omitempty"`
 }
 
 // StreamKeys is a page of stream keys, oldest first.
@@ -67,7 +71,7 @@ func (d *Dialect) mountStreamKeys(mux *http.ServeMux, service dialects.WHIP) {
 func (a streamKeyAPI) view(k persist.StreamKey) StreamKey {
 	v := StreamKey{
 		ID: k.ID.String(), Room: string(k.Room), Name: k.Name, Play: k.Play, Screen: k.Source == bridge.Screen, Consent: k.Consent,
-		Created: k.Created, Expires: k.Expires,
+		StreamConsent: k.StreamConsent, Created: k.Created, Expires: k.Expires,
 	}
 	if a.cfg.StreamURL != nil {
 		v.URL = a.cfg.StreamURL(k.Room, k.Play)
@@ -78,7 +82,7 @@ func (a streamKeyAPI) view(k persist.StreamKey) StreamKey {
 // newKey validates the request and returns its key, without a hash.
 func (in StreamKeyRequest) newKey() (k persist.StreamKey, err error) {
 	k = persist.StreamKey{
-		ID: bridge.NewUUID(), Name: strings.TrimSpace(in.Name), Play: in.Play, Consent: in.Consent,
+		ID: bridge.NewUUID(), Name: strings.TrimSpace(in.Name), Play: in.Play, Consent: in.Consent, StreamConsent: in.StreamConsent,
 		Created: time.Now().UTC().Truncate(time.Microsecond),
 	}
 	if in.Screen {
@@ -96,8 +100,8 @@ func (in StreamKeyRequest) newKey() (k persist.StreamKey, err error) {
 		return k, err
 	case k.Room.Internal():
 		return k, bridge.Errorf(bridge.BadRequest, "a room name must not contain *")
-	case in.Play && (in.Screen || in.Consent):
-		return k, bridge.Errorf(bridge.BadRequest, "screen and consent apply only to a key for publishing")
+	case in.Play && (in.Screen || in.Consent || in.StreamConsent):
+		return k, bridge.Errorf(bridge.BadRequest, "screen, consent and stream_consent apply only to a key for publishing")
 	}
 	return k, bridge.JoinRequest{Room: k.Room, Name: k.Name}.Check()
 }

@@ -72,6 +72,9 @@ func (ms *membership) configureSelf(ctx context.Context, a *rose.ConfigurePublis
 	if err := ms.checkOwnSettings(next, a.Media); err != nil {
 		return err
 	}
+	if err := ms.answerByName(ctx, a.Contact); err != nil {
+		return err
+	}
 	if a.Image != nil {
 		id, err := ms.server.storePartyImage(ctx, *a.Image)
 		if err != nil {

@@ -35,17 +35,22 @@ func marshalDetails(p rose.ConferenceParty) (string, error) {
 
 // updateOwnDetails is updateDetails for a request of the party itself.
 func (ms *membership) updateOwnDetails(ctx context.Context, next rose.ConferenceParty) error {
-	name := next.Contact.DisplayName
-	_, isAnswer := ms.session.ChatConsent(name)
-	if isAnswer { // the protocol has no chat, and no other way to answer the notice of a recording or a stream
-		if err := ms.session.Do(ctx, bridge.Say{ID: bridge.NewMessageID(), Text: name}); err != nil {
-			return err
-		}
-	}
-	if ms.nameFixed || isAnswer {
+	if _, isAnswer := ms.session.ChatConsent(next.Contact.DisplayName); ms.nameFixed || isAnswer {
 		next.Contact.DisplayName = ms.self.Contact.DisplayName
 	}
 	return ms.updateDetails(ctx, next)
+}
+
+// answerByName runs a new display name that is the command /consent, because the protocol has no chat. The name of a join or a
+// rejoin is no answer: a client may have stored it, and would then agree to a recording or stream that its user has never seen.
+func (ms *membership) answerByName(ctx context.Context, contact *rose.ConferenceContact) error {
+	if contact == nil {
+		return nil
+	}
+	if _, isAnswer := ms.session.ChatConsent(contact.DisplayName); !isAnswer {
+		return nil
+	}
+	return ms.session.Do(ctx, bridge.Say{ID: bridge.NewMessageID(), Text: contact.DisplayName})
 }
 
 // updateDetails changes the party's contact, capabilities, properties and image.

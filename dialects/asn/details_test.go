@@ -106,3 +106,27 @@ func TestModeratorConfiguresAnotherDialect(t *testing.T) {
 		}
 	})
 }
+
+func TestAnswerByName(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, w *world) {
+		gus := w.joinClient("Gus", new(w.token("alice")))
+		expect := func(after string, want bridge.Consent) {
+			t.Helper()
+			if p := w.Join(bridge.JoinRequest{Room: "c-1"}).At.Participants[0]; p.Name != "Gus" || p.Consent != want {
+				t.Errorf("after %s: name %q, consent %v", after, p.Name, p.Consent)
+			}
+		}
+		for _, step := range []struct {
+			name string
+			want bridge.Consent
+		}{{bridge.ChatConsentYes, bridge.ConsentYes}, {bridge.ChatConsentNo, bridge.ConsentNo}} {
+			a := &rose.ConfigurePublishingArgument{SessionToken: gus.me.SessionToken, Contact: &rose.ConferenceContact{DisplayName: step.name}}
+			gus.call(rose.OpConfigurePublishing, a, new(rose.ConfigurePublishingResult))
+			expect(step.name, step.want)
+		}
+		again := joinArgument(bridge.ChatConsentYes)
+		again.SessionToken = new(gus.me.SessionToken)
+		gus.call(rose.OpJoinConference, again, &gus.me)
+		expect("a rejoin with a stored name", bridge.ConsentNo)
+	})
+}

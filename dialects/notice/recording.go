@@ -180,7 +180,11 @@ func (f *Feed) ownNotice() Notice {
 	case f.room.Records(self):
 		return startState(Recording, bridge.NewNotice("notice.recording.included"))
 	}
-	return startState(Recording, bridge.NewNotice("notice.recording.excluded"))
+	n := startState(Recording, bridge.NewNotice("notice.recording.excluded"))
+	if f.room.IsStreamed() && !f.room.WillStream(self) {
+		n.Value = bridge.JoinNotices(bridge.Sentences, n.Value, bridge.NewNotice("notice.stream.sameAnswer"))
+	}
+	return n
 }
 
 // reportOmitted notifies a moderator of the participants that are not recorded, if the list has changed.

@@ -275,18 +275,21 @@ func (c *call) toggleHand(ctx context.Context) {
 
 // setConsent answers the notice of a recording or a stream. Without one the keys have no function.
 func (c *call) setConsent(ctx context.Context, answer bridge.Consent, confirmation string) {
+	command := bridge.SetConsent{Consent: answer}
+	if c.noticeQueued { // a yes during the notice of a recording is not meant for the stream
+		command.Scope = bridge.ForRecordings
+	}
 	switch {
 	case !c.room.Recording:
-	case c.session.Do(ctx, bridge.SetConsent{Consent: answer}) != nil:
+	case c.session.Do(ctx, command) != nil:
 		c.interrupt(promptNotAllowed)
 	default:
-		duringRecordingNotice := c.noticeQueued
 		c.noticeQueued, c.public.queued = false, false // the confirmations say the same
 		if c.interrupt(); c.recording {
 			c.play(confirmation)
 		}
 		if c.room.IsStreamed() {
-			c.repeatStreamNotice(answer, duringRecordingNotice)
+			c.repeatStreamNotice(command)
 		}
 	}
 }

@@ -137,7 +137,8 @@ func (c *call) interrupt(names ...string) {
 // notified counts as objecting, until it consents.
 func (c *call) playRecordingNotice(ctx context.Context) {
 	c.noticeQueued = false // an earlier notice may be followed by the announcement of that recording's end
-	if c.public.queued {
+	// A caller who is not streamed must know that the key 3 also answers that question.
+	if c.public.queued || c.public.announced != 0 && c.room.IsStreamed() && !c.room.WillStream(c.self) {
 		c.public.queued = false
 		defer c.playStreamNotice()
 	}

@@ -71,12 +71,11 @@ func (c *call) confirmStream(ctx context.Context) {
 	}
 }
 
-// repeatStreamNotice confirms an answer. A yes during the notice of a recording is not meant for the stream.
-func (c *call) repeatStreamNotice(answer bridge.Consent, duringRecordingNotice bool) {
-	knowsStream := c.public.heard != 0 || !duringRecordingNotice
-	c.public.agrees = answer == bridge.ConsentYes && knowsStream
-	if c.self.Consent = answer; answer == bridge.ConsentNo {
-		c.self.Stream.Agreed = 0
+// repeatStreamNotice confirms an answer.
+func (c *call) repeatStreamNotice(answer bridge.SetConsent) {
+	c.public.agrees = answer.Consent == bridge.ConsentYes && answer.Scope != bridge.ForRecordings
+	if answer.Consent == bridge.ConsentNo {
+		c.self.Consent = bridge.ConsentNo // the event follows later
 	}
 	c.playStreamNotice()
 	c.public.agrees = c.public.agrees && c.public.heard == 0 // otherwise the room already has the answer

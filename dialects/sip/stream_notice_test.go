@@ -64,6 +64,26 @@ func TestCallerAgreesOnlyToAStreamThatItKnows(t *testing.T) {
 	})
 }
 
+func TestCallerWhoAgreesToALaterRecordingStaysOutOfTheStream(t *testing.T) {
+	inWorld(t, nil, func(w *world) {
+		w.startStream()
+		w.join()
+		w.hears("stream", "joined", "muted", "help")
+		w.press("4")
+		w.hears("stream-ask")
+		w.do(bridge.Record{On: true})
+		w.hears("recording", "stream-ask")
+		w.do(bridge.Record{})
+		w.hears("recording-off")
+		w.do(bridge.Record{On: true})
+		w.press("3")
+		w.hears("consent-yes", "stream-ask")
+		w.expectStreamed(time.Minute, false)
+		w.press("3")
+		w.expectStreamed(0, true)
+	})
+}
+
 func TestCallerWithoutNoticeIsNotStreamed(t *testing.T) {
 	inWorld(t, nil, func(w *world) {
 		w.startStream()

@@ -117,25 +117,36 @@ func (enc *encoder) publish(ctx context.Context) error {
 	}})
 }
 
-// consent agrees to a running recording or public stream if the stream key says so. The room resets the consent after each one.
+// consent agrees to a running recording if the stream key says so. The room resets the consent after each one.
 func (enc *encoder) consent(ctx context.Context, recording bool) error {
 	if enc.recorded = recording; !recording || !enc.session.Key.Consent {
 		return nil
 	}
-	return enc.session.room.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes, Scope: bridge.ForRecordingsAndStreams})
+	return enc.session.room.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes, Scope: bridge.ForRecordings})
 }
 
-// confirmStream lets an encoder into a public stream if a recording could include it. No encoder can show a notice.
+// confirmStream lets an encoder into a public stream if its key says so, or if the application of an ingress receives the notice
+// in its place. No encoder can show a notice.
 func (enc *encoder) confirmStream(ctx context.Context) error {
-	needsNoNotice := enc.session.Key.Consent || enc.self.Shows.Has(bridge.ShowsRecording)
-	if !needsNoNotice || !enc.inside || !enc.recorded || enc.public == nil || enc.self.Stream.Notified == enc.public.ID {
+	agrees, standing := enc.session.Key.StreamConsent, &enc.self.Stream
+	needsNoNotice := agrees || enc.self.Shows.Has(bridge.ShowsRecording)
+	if !needsNoNotice || !enc.inside || !enc.recorded || enc.public == nil {
 		return nil
 	}
-	err := enc.session.room.Do(ctx, bridge.ConfirmStreamNotice{Stream: enc.public.ID})
-	if err == nil {
-		enc.self.Stream.Notified = enc.public.ID
+	id := enc.public.ID
+	if standing.Notified != id {
+		if err := enc.session.room.Do(ctx, bridge.ConfirmStreamNotice{Stream: id}); err != nil {
+			return err
+		}
+		standing.Notified = id
 	}
-	return err
+	if agrees && standing.Agreed != id {
+		if err := enc.session.room.Do(ctx, bridge.SetConsent{Consent: bridge.ConsentYes, Scope: bridge.ForStream}); err != nil {
+			return err
+		}
+		standing.Agreed = id
+	}
+	return nil
 }
 
 // renewConsent consents again after a reset that no Recording event follows: the encoder has moved to another room, or

@@ -1,7 +1,6 @@
 package whip_test
 
 import (
-	"strconv"
 	"testing"
 	"time"
 
@@ -10,22 +9,29 @@ import (
 	"dragoman/bridge/persist"
 )
 
-func TestEncoderIsStreamedIfItsKeyConsents(t *testing.T) {
-	for consents, want := range map[bool]string{true: "early late ", false: ""} {
-		t.Run(strconv.FormatBool(consents), func(t *testing.T) {
+func TestEncoderConsentsToStreamsAndRecordingsSeparately(t *testing.T) {
+	for name, key := range map[string]persist.StreamKey{
+		"neither": {}, "recordings": {Consent: true}, "streams": {StreamConsent: true}, "both": {Consent: true, StreamConsent: true},
+	} {
+		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w world) {
-				w.connect("/whip/demo", w.key(persist.StreamKey{Name: "early", Consent: consents}), "sendonly")
-				w.Join(bridgetest.StreamRequest("demo", bridge.StreamOnly)).Must(bridge.Record{On: true})
-				w.connect("/whip/demo", w.key(persist.StreamKey{Name: "late", Consent: consents}), "sendonly")
-				time.Sleep(2 * bridge.StreamDelay) // virtual time
-				at, names := w.room(), ""
-				for _, p := range at.Participants {
-					if at.Room.Streams(p) {
-						names += p.Name + " "
+				key.Name = "encoder"
+				w.connect("/whip/demo", w.key(key), "sendonly")
+				for _, kind := range []string{bridge.StreamOnly, bridge.StreamWithFile} {
+					stream := w.Join(bridgetest.StreamRequest("demo", kind))
+					stream.Must(bridge.Record{On: true})
+					if kind == bridge.StreamOnly {
+						w.connect("/whip/demo", w.key(key), "sendonly") // it joins a running stream
 					}
-				}
-				if names != want {
-					t.Errorf("the stream has %q", names)
+					time.Sleep(2 * bridge.StreamDelay) // virtual time
+					at := w.room()
+					for _, p := range at.Participants {
+						streamed, recorded := at.Room.Streams(p), at.Room.Records(p)
+						if p.Name == key.Name && (streamed != key.StreamConsent || recorded != (key.Consent && kind == bridge.StreamWithFile)) {
+							t.Errorf("stream %q: streamed = %v, recorded = %v", kind, streamed, recorded)
+						}
+					}
+					stream.Must(bridge.Record{})
 				}
 			})
 		})

@@ -1115,6 +1115,7 @@ components:
         play: {type: boolean, description: For WHEP instead of WHIP.}
         screen: {type: boolean, description: The stream is a shared screen.}
         consent: {type: boolean, description: The publisher agrees to being recorded.}
+        stream_consent: {type: boolean, description: The publisher agrees to appear in public streams.}
         valid_for: {type: string, description: A duration. Default unlimited.}
     StreamKey:
       type: object
@@ -1127,6 +1128,7 @@ components:
         play: {type: boolean}
         screen: {type: boolean}
         consent: {type: boolean}
+        stream_consent: {type: boolean}
         created: {type: string, format: date-time}
         expires: {type: string, format: date-time}
         url: {type: string, description: The endpoint to which the client posts.}

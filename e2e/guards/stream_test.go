@@ -103,3 +103,15 @@ func TestRecordingDuringStreamHasItsOwnNotices(t *testing.T) {
 		s.expectNotice("The public stream has ended", false)
 	})
 }
+
+func TestRequestForARecordingNamesTheStream(t *testing.T) {
+	inBubble(t, func(n *node) {
+		table := dialectTables["ahoy"]
+		s := n.newFixture(table, func(s *bridge.Spec) { s.Consent = bridge.ConsentAsk })
+		defer s.close()
+		table.enter(s.actor)
+		defer s.stopStream(s.startStream())
+		s.startRecording("")
+		s.expectNotice("That answer also includes you in the public stream", true)
+	})
+}
