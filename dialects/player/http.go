@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"path"
 	"strings"
 	"time"
 
@@ -36,6 +37,7 @@ func (s *Service) Handler(next http.Handler) http.Handler {
 		var id bridge.UUID
 		isRecording := ok && below && id.UnmarshalText([]byte(text)) == nil
 		watched, isWatch := strings.CutPrefix(r.URL.Path, watchPrefix)
+		isWatch = isWatch && (watched == "" || path.Ext(watched) != "") // the name of a Spreed room may start with "watch/"
 		var err error
 		switch isRead := r.Method == http.MethodGet || r.Method == http.MethodHead; {
 		case isRead && isRecording:

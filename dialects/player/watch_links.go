@@ -58,15 +58,12 @@ func (s *Service) sharedPath(key bridge.Secret) bridge.Secret {
 // watchedRoom distinguishes a room from the earlier and later rooms of its name. The JSON form is the stored form.
 type watchedRoom struct {
 	ID      bridge.RoomID `json:"room"`
-	Owner   string        `json:"owner"` // a realm, or the account of a stored room
 	Since   int64         `json:"since"` // Unix time in microseconds; 0 for a configured room
 	Lasting bool          `json:"lasting"`
 }
 
-// issuer returns the name under which the room's links are revoked.
-func (r watchedRoom) issuer() string {
-	return fmt.Sprintf("watch:%q/%q/%d", r.ID, r.Owner, r.Since)
-}
+// issuer returns the name under which the room's links are revoked. It omits Since, which can change during a stream.
+func (r watchedRoom) issuer() string { return fmt.Sprintf("watch:%q", r.ID) }
 
 // identifyRoom returns the room that has a name now, and its public title.
 func (s *Service) identifyRoom(ctx context.Context, id bridge.RoomID) (_ watchedRoom, title string, _ error) {
@@ -81,13 +78,13 @@ func (s *Service) identifyRoom(ctx context.Context, id bridge.RoomID) (_ watched
 	if !info.Realm.IsAdHoc() {
 		stored, err := s.env.Store.(persist.Store).Rooms().Get(ctx, id) //nolint:forcetypeassert // see dialects.Env.Store
 		if err == nil {
-			return watchedRoom{id, stored.Creator.String(), stored.Created.UnixMicro(), true}, publicTitle(id, cmp.Or(info.Title, stored.Spec.Title)), nil
+			return watchedRoom{id, stored.Created.UnixMicro(), true}, publicTitle(id, cmp.Or(info.Title, stored.Spec.Title)), nil
 		}
 		if !isRunning || bridge.CodeOf(err) != bridge.NotFound {
 			return watchedRoom{}, "", err
 		}
 	}
-	room := watchedRoom{ID: id, Owner: string(info.Realm), Lasting: info.Keep && info.Realm == bridge.OperatorRealm}
+	room := watchedRoom{ID: id, Lasting: info.Keep && info.Realm == bridge.OperatorRealm}
 	if !room.Lasting {
 		room.Since = cmp.Or(info.Resumes, info.Created).UnixMicro()
 	}
@@ -159,7 +156,7 @@ func (s *Service) GetWatchLink(ctx context.Context, id bridge.RoomID) (recording
 	if err != nil {
 		return recording.WatchLink{}, err
 	}
-	key := s.deriveToken(keyUse, room.issuer()+revoked.UTC().Format(time.RFC3339Nano))
+	key := s.deriveToken(keyUse, fmt.Sprintf("%s/%d/%s", room.issuer(), room.Since, revoked.UTC().Format(time.RFC3339Nano)))
 	shared, path := s.sharedPath(key), watchPrefix+"#"+key
 	issued, err := s.renewWatchLink(ctx, shared, watchLink{watchedRoom: room, Revoked: revoked})
 	if err != nil {

@@ -185,6 +185,40 @@ func TestWatchLinkOpensNoOtherRoomOfItsName(t *testing.T) {
 	})
 }
 
+func TestWatchLinkOutlastsTransferOfRoom(t *testing.T) {
+	inStudio(t, func(t *testing.T, s *studio) {
+		transfer := persist.Transfer{From: persist.Party{User: "test:ann"}, To: persist.Party{User: "test:ben"}}
+		s.ok(s.db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "talk"}, Creator: transfer.From.Account(), Created: time.Now()}))
+		_, path := s.follow("talk")
+		moved, err := s.db.Owners().TransferRoom(t.Context(), transfer, "talk")
+		if s.ok(err); !moved.Changed {
+			t.Fatal("the room was not transferred")
+		}
+		s.expectState(path, stateLive, s.start("talk"))
+	})
+}
+
+func TestRevocationEndsLinkThatRoomHasReplaced(t *testing.T) {
+	inStudio(t, func(t *testing.T, s *studio) {
+		s.open(bridge.Spec{ID: "talk"})
+		_, path := s.follow("talk")
+		s.expectState(path, stateLive, s.start("talk"))
+		s.ok(s.db.Rooms().Create(t.Context(), persist.StoredRoom{Spec: bridge.Spec{ID: "talk"}, Created: time.Now()}))
+		s.ok(s.nodes[0].RevokeWatchLink(t.Context(), "talk"))
+		s.expectState(path, stateRevoked, noStream)
+	})
+}
+
+func TestWatchPageLeavesRoomNamesToDialects(t *testing.T) {
+	inStudio(t, func(t *testing.T, s *studio) {
+		for _, name := range []string{"party", "party/monday"} { // Spreed's rooms watch/party and watch/party/monday
+			if got := s.request(name, ""); got.Code != http.StatusNotFound || got.Header().Get("Content-Security-Policy") != "" {
+				t.Errorf("the player has served %s: %d", name, got.Code)
+			}
+		}
+	})
+}
+
 func TestWatchRefusals(t *testing.T) {
 	inStudio(t, func(t *testing.T, s *studio) {
 		link, path := s.follow(s.room.ID)
