@@ -35,8 +35,6 @@ func (ms *membership) runOnTargets(q streamCommand, failure bridge.NoticeKind, o
 	case len(streams) == 0:
 	case !ms.me.info().Can.Has(bridge.Managing):
 		return refuse(insufficient)
-	case !ms.isProven():
-		err = ms.reportRecordingFailure(failure, bridge.ErrUnproven("control a stream"))
 	default:
 		err = ms.reportRecordingFailure(failure, onStreams(streams))
 	}
@@ -76,6 +74,9 @@ func (ms *membership) stopStream(ctx context.Context, q streamCommand) error {
 // startTargets resumes the paused targets, and starts the others. A refused target does not prevent the rest, because
 // the page always names all.
 func (ms *membership) startTargets(ctx context.Context, ids []bridge.UUID) error {
+	if !ms.isProven() {
+		return bridge.ErrUnproven("stream the meeting")
+	}
 	streamer, err := ms.handler.server.streamer()
 	if err != nil {
 		return err

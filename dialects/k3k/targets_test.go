@@ -214,12 +214,13 @@ func TestStreamAndBreakoutRooms(t *testing.T) {
 	}, version("2.8"))
 }
 
-func TestStreamNeedsAProvenModerator(t *testing.T) {
+func TestOnlyStoppingAStreamNeedsNoProvenModerator(t *testing.T) {
 	atStudio(t, func(s studio) {
 		s.Room = "lecture"
 		must(s.t, s.post("", "/names", fields{"name": s.Room}).err)
 		creator := s.admits(s.byName(s.Room, ""), `"role":"moderator"`)
 		s.goLive()
-		s.contains(creator.control("stop", otherStreams), "could not be stopped", "!"+update(otherStreams, "inactive"))
+		s.contains(creator.control("start", otherStreams), "is not enough")
+		s.contains(creator.control("stop", otherStreams), update(otherStreams, "inactive"), "!could not")
 	}, version("2.8"))
 }
