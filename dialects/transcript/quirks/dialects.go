@@ -102,7 +102,7 @@ func k3k() *Dialect {
 				"sip_id breakout_room",
 			Passing: "avatar_url public_url tariff hand_updated_at joined_at uris ttl speakers",
 			Plain:   "oidc.name tariff.name",
-			Secret:  "id_token access_token refresh_token username email sip_password invite_code invite_code_id attendance_key " +
+			Secret: "id_token access_token refresh_token username email sip_password invite_code invite_code_id attendance_key " +
 				"streaming_key streaming_endpoint",
 		}),
 		effects: effects{

@@ -18,7 +18,7 @@ func lobby() *Dialect {
 			Chosen:  "room name firstName",
 			Given:   "target stream peer owner group ban assignments activity",
 			Passing: "ice recorder talking quality number remaining captions standing",
-			Secret:  "invite key visit receipt path", // the path of a watch link has its key
+			Secret:  "invite key visit receipt path",
 			Plain:   "id", // a request's number; the IDs of entities look random
 		}),
 		effects: effects{hangUps: "ended", action: "type", teardowns: "leave unpublish kick ban end stopStream limitScreens allowScreen"},
