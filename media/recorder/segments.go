@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path"
 	"slices"
@@ -25,8 +27,8 @@ func isPlaylist(name string) bool { return path.Ext(name) == playlistExtension }
 // segmentStorage is the storage of one stream's Segments output. It never replaces a file of another recording.
 type segmentStorage interface {
 	output.Storage
-	// isTaken reports whether a file exists.
-	isTaken(ctx context.Context, name string) (bool, error)
+	// isTaken reports whether one of the names belongs to another file or stream.
+	isTaken(ctx context.Context, names []string) (bool, error)
 	close()
 }
 
@@ -132,12 +134,7 @@ func (s *Service) areNamesTaken(ctx context.Context, id bridge.UUID, h recording
 	if h.FMP4 {
 		first = h.Prefix + "_init.mp4"
 	}
-	for _, name := range slices.DeleteFunc([]string{h.Playlist, h.LivePlaylist, first}, func(name string) bool { return name == "" }) {
-		if taken, err := storage.isTaken(ctx, name); taken || err != nil {
-			return taken, err
-		}
-	}
-	return false, nil
+	return storage.isTaken(ctx, slices.DeleteFunc([]string{h.Playlist, h.LivePlaylist, first}, func(name string) bool { return name == "" }))
 }
 
 // findSegments returns a stream's Segments output if it is in a place.
@@ -169,18 +166,29 @@ func (s *Service) removeSegments(ctx context.Context, e recording.Entry) error {
 
 // journalPath returns the file that lists the files which a stream has created in the directory. Each line has a size, or -1 for a
 // playlist, and a name. A playlist cannot serve that purpose: it lags behind the segments, and does not name its owner.
-func journalPath(id bridge.UUID) string { return path.Join(capturesDir, ".segments-"+id.String()) }
+func journalPath(id bridge.UUID) string { return journalPrefix + id.String() }
+
+const (
+	journalPrefix = capturesDir + "/.segments-"
+	// journalHead covers the lines of a stream's header, first segment and playlists, in bytes.
+	journalHead = 8 * maxPath
+)
 
 type journalLine struct {
 	size int64
 	name string
 }
 
-func (d *directory) readJournal(journal string) (lines []journalLine, err error) {
-	data, err := d.root.ReadFile(journal)
+// readJournal returns the lines within the first limit bytes.
+func (d *directory) readJournal(journal string, limit int64) (lines []journalLine, err error) {
+	f, err := d.root.Open(journal)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
+	} else if err != nil {
+		return nil, err
 	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, limit))
 	for line := range strings.Lines(string(data)) {
 		line, isComplete := strings.CutSuffix(line, "\n")
 		number, name, _ := strings.Cut(line, " ")
@@ -192,9 +200,9 @@ func (d *directory) readJournal(journal string) (lines []journalLine, err error)
 }
 
 func (d *directory) removeJournaled(journal string) error {
-	lines, err := d.readJournal(journal)
+	lines, err := d.readJournal(journal, math.MaxInt64)
 	for i := 0; i < len(lines) && err == nil; i++ {
-		// An application may have moved a segment away, and a later stream may have its name.
+		// An application may have replaced a segment.
 		if info, missing := d.root.Lstat(lines[i].name); missing == nil && (lines[i].size < 0 || lines[i].size == info.Size()) {
 			err = d.removeResult(lines[i].name)
 		}
@@ -215,19 +223,27 @@ type segmentDirectory struct {
 
 func (d *segmentDirectory) close() {}
 
-func (d *segmentDirectory) isTaken(_ context.Context, name string) (bool, error) {
-	taken, err := d.dir.exists(name)
-	if err != nil {
-		return false, newPathError(err)
+// isTaken also reads the journals: a stream keeps the names of files that were moved away, because its deletion removes them.
+func (d *segmentDirectory) isTaken(_ context.Context, names []string) (bool, error) {
+	for _, name := range names {
+		if taken, err := d.dir.exists(name); err != nil {
+			return false, newPathError(err)
+		} else if taken {
+			return true, nil
+		}
 	}
-	return taken, nil
+	journals, _ := fs.Glob(d.dir.root.FS(), journalPrefix+"*-????????????") // the pattern is valid, and omits temporary files
+	return slices.ContainsFunc(journals, func(journal string) bool {
+		lines, _ := d.dir.readJournal(journal, journalHead) // an unreadable journal deletes nothing
+		return slices.ContainsFunc(lines, func(l journalLine) bool { return slices.Contains(names, l.name) })
+	}), nil
 }
 
 func (d *segmentDirectory) ownsPlaylist(name string) (bool, error) {
 	if !isPlaylist(name) || slices.Contains(d.playlists, name) {
 		return isPlaylist(name), nil
 	}
-	lines, err := d.dir.readJournal(d.journal)
+	lines, err := d.dir.readJournal(d.journal, math.MaxInt64)
 	if !slices.Contains(lines, journalLine{-1, name}) {
 		return false, err
 	}

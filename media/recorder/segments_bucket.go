@@ -38,10 +38,10 @@ func (b *segmentBucket) close() {
 }
 
 // isTaken does not fail, because an outage of the bucket may pass before the first segment. Put checks again.
-func (b *segmentBucket) isTaken(ctx context.Context, name string) (bool, error) {
+func (b *segmentBucket) isTaken(ctx context.Context, names []string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, nameCheckTimeout)
 	defer cancel()
-	return !b.isExternal && errors.Is(b.bucket.checkOwner(ctx, name, b.id), fs.ErrExist), nil
+	return !b.isExternal && slices.ContainsFunc(names, func(name string) bool { return errors.Is(b.bucket.checkOwner(ctx, name, b.id), fs.ErrExist) }), nil
 }
 
 // Put implements output.Storage.

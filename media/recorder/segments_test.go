@@ -95,3 +95,25 @@ func TestRefusedBucketFailsTheStream(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+func TestDeletionSparesLaterStreamWithTheSameNames(t *testing.T) {
+	w := newStudio(t)
+	s := w.streamer("a")
+	run := func(playlist string) recording.Recording {
+		o := segmentsAt(playlist)
+		o.HLS.Prefix, o.HLS.LivePlaylist, o.HLS.FMP4 = "show/part", "show/live.m3u8", true
+		id := w.goLive(s, streamOf(o))
+		w.control(s, id, recording.Stop)
+		return w.finished(s, id)
+	}
+	first := run("show/monday.m3u8")
+	w.ok(s.dir.root.RemoveAll("show")) // an application has archived the files
+	run("show/tuesday.m3u8")
+	before := filesIn(s)
+	if w.ok(s.Delete(t.Context(), first.ID)); len(filesIn(s)) != len(before)-1 { // its journal
+		t.Errorf("the deletion has left %v of %v", filesIn(s), before)
+	}
+	if h := run("show/monday.m3u8").Outputs[0].HLS; h.Prefix != "show/part" {
+		t.Errorf("the deleted stream still has its names: %+v", h)
+	}
+}
