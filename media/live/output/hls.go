@@ -15,6 +15,8 @@ const (
 	maxBacklog = time.Minute
 	// timelineStart is the timestamp of Options.Epoch. Audio and the PCR may precede the first video frame.
 	timelineStart = 10 * time.Second
+	// abandonTimeout is how long a failed output tries to end its playlists.
+	abandonTimeout = 2 * time.Second
 )
 
 // publisher makes the files of an HLS output available. One goroutine calls it.
@@ -55,6 +57,9 @@ func (h *hls) start(m muxer, p publisher) {
 	go func() {
 		defer close(h.done)
 		if err := h.run(ctx, m, p); err != nil {
+			ctx, cancel := context.WithTimeout(ctx, abandonTimeout)
+			defer cancel()
+			_ = p.conclude(ctx, true) // otherwise players wait for more segments
 			h.fail(bridge.MessageOf(err), err)
 		}
 	}()

@@ -179,6 +179,21 @@ func TestStorageFailures(t *testing.T) {
 	})
 }
 
+func TestFailedOutputEndsItsPlaylist(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStorage()
+		s.files["taken_00002.ts"] = []byte("foreign")
+		out := startSegments(t, s, recording.HLS{Prefix: "taken", Playlist: "all.m3u8", LivePlaylist: "live.m3u8"}, output.Options{})
+		play(out, 0, 13)
+		checkStatus(t, out, bridge.OutputFailed, "exists")
+		for _, name := range []string{"all.m3u8", "live.m3u8"} {
+			if !bytes.HasSuffix(s.files[name], []byte("taken_00001.ts\n#EXT-X-ENDLIST\n")) {
+				t.Errorf("players wait for more segments of %s:\n%s", name, s.files[name])
+			}
+		}
+	})
+}
+
 func TestSlowStorageDropsSegments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStorage()
