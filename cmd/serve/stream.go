@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -20,7 +19,7 @@ const pictureCores = 0.5
 func StreamDestinations(r config.Recorder) (*output.Policy, error) {
 	policy, err := output.ParsePolicy(r.StreamHosts)
 	if err != nil {
-		return nil, fmt.Errorf("recorder.stream_hosts: %w", err)
+		return nil, config.Problems{{Path: "recorder.stream_hosts", Text: err.Error()}}
 	}
 	return policy, nil
 }

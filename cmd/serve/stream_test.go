@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -33,7 +34,8 @@ func TestBusyNodeStartsNoPicture(t *testing.T) {
 func TestInvalidStreamHostIsNotQuoted(t *testing.T) {
 	c := config.Development()
 	c.Recorder.StreamHosts = []string{"live.example.org", "rtmp://live.example.org/app/key"}
-	if err := Check(c); err == nil || !strings.Contains(err.Error(), "recorder.stream_hosts: entry 2") || strings.Contains(err.Error(), "app/key") {
+	err := Check(c) // systemd restarts a node after any error but Problems
+	if _, ok := errors.AsType[config.Problems](err); !ok || !strings.Contains(err.Error(), "recorder.stream_hosts: entry 2") || strings.Contains(err.Error(), "app/key") {
 		t.Error(err)
 	}
 }
