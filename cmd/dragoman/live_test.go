@@ -4,11 +4,15 @@ import (
 	"bytes"
 	"encoding/json"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"dragoman/bridge/notify"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	testnode "dragoman/e2e/node"
@@ -17,7 +21,7 @@ import (
 )
 
 // startStreamingNode starts a node with the room demo. The test fails if the node logs a stream key.
-func startStreamingNode(t *testing.T) {
+func startStreamingNode(t *testing.T, hooks ...notify.Webhook) {
 	outputStartTimeout = testkit.Timeout
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
@@ -31,7 +35,7 @@ func startStreamingNode(t *testing.T) {
 	})
 	n := testnode.Start(t, testnode.Options{Log: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), Config: func(c *config.Config) {
 		testnode.FakeStreams(c)
-		c.Recorder.MinFree = 0
+		c.Recorder.MinFree, c.Webhooks = 0, hooks
 	}})
 	t.Setenv("DRAGOMAN_ADMIN_URL", n.Admin())
 	want(t, exitOK, "room", "create", "demo")
@@ -117,6 +121,33 @@ func TestLiveWithFiles(t *testing.T) {
 	contains(t, want(t, exitOK, "recorder", "list"), s.ID)
 	runLive(t, exitOK, "stop", s.ID)
 	contains(t, runLive(t, exitFailed, "delete", s.ID), "also a recording")
+}
+
+// A room's webhooks arrive in order, so that of the first stream would precede that of the second.
+func TestOnlyStreamWithFileSendsRecordingWebhook(t *testing.T) {
+	ids := make(chan string, 2)
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var data admin.MediaRecording
+		if e := (notify.Event{Data: &data}); json.NewDecoder(r.Body).Decode(&e) == nil && strings.HasPrefix(e.Type, "recording_") {
+			ids <- data.ID
+		}
+	}))
+	t.Cleanup(receiver.Close)
+	startStreamingNode(t, notify.Webhook{URL: receiver.URL, Secret: notify.NewSecret()})
+	var last string
+	for _, record := range []string{"--record=false", "--record"} {
+		runLive(t, exitOK, "start", "demo", "--watch", record)
+		last = showLiveStream(t, "demo").ID
+		runLive(t, exitOK, "stop", last)
+	}
+	select {
+	case id := <-ids:
+		if id != last {
+			t.Error("the stream without a file has sent a recording's webhook")
+		}
+	case <-time.After(testkit.Timeout):
+		t.Error("the stream with a file has sent no webhook")
+	}
 }
 
 func TestLiveRefusals(t *testing.T) {
