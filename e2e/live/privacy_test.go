@@ -20,15 +20,16 @@ import (
 	"dragoman/media/live/output/outputtest"
 )
 
-// Ann is on the node that streams, Ben and Dora are on another one, and Cem is on a federated site. Eve and Fay have a private call.
+// Ann is on the node that streams, and Ben and Dora are on another one. Cem is on a federated site, and must agree.
+// Eve and Fay have a private call.
 func TestWhoIsSeenAndHeard(t *testing.T) {
 	remote := newSite(t, "remote").start("r0", "")
 	s, nginx := newSite(t, "local"), outputtest.StartNginx(t)
 	s.config = fmt.Sprintf(`livekit: [{name: peer, url: "ws://%s/livekit", key: devkey, secret: secret}]`, remote.Ports.HTTP)
 	near, far := s.start("n0", "", streaming...), s.start("n1", "")
 	near.join("ahoy", ann)
-	objector := far.join("livekit", ben)
-	remote.join("ahoy", cem)
+	objector := far.join("nkmedia", ben)
+	federated := remote.join("ahoy", cem)
 	s.check(near.operator().Peer(t.Context(), room, "peer", room))
 	caller, callee := far.join("spreed", eve).(driver.Caller), near.join("spreed", fay)
 	s.do(func(ctx context.Context) error {
@@ -40,6 +41,8 @@ func TestWhoIsSeenAndHeard(t *testing.T) {
 	key := "abc-" + secret + "-xyz"
 	id := near.startStream(nil, nginx.URL(key))
 	far.join(driver.Page, dora)
+	s.awaitAudience(nginx.URL(key), "Ann Ben Dora")
+	s.do(func(ctx context.Context) error { return federated.Say(ctx, "", bridge.ChatConsentYes) })
 	s.awaitAudience(nginx.URL(key), "Ann Ben Cem Dora")
 
 	recorded, err := far.operator().StartRecording(t.Context(), admin.StartRecording{Room: room, Format: recording.Ogg})
@@ -74,12 +77,13 @@ func TestWhoIsSeenAndHeard(t *testing.T) {
 // download waits for a recording, and returns the path of its result.
 func (p *process) download(id string) string {
 	s := p.site
+	var r admin.MediaRecording
 	s.await("the recording is complete", func() bool {
-		r, _ := p.operator().Recording(s.Context(), id)
+		r, _ = p.operator().Recording(s.Context(), id)
 		return r.State == recording.Complete
 	})
 	f, err := os.Create(filepath.Join(s.TempDir(), "result"))
 	s.check(err)
-	s.check(p.operator().DownloadRecording(s.Context(), id, "", f), f.Close())
+	s.check(p.operator().DownloadRecording(s.Context(), id, r.Files[0].Name, f), f.Close())
 	return f.Name()
 }

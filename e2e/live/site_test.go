@@ -122,7 +122,7 @@ drain: {timeout: 20s, spread: 1s}
 recorder: {dir: %[1]s/recordings, min_free: 0}
 store: {url: %[2]q, key: a key that all nodes share}
 webhooks: [{url: %[3]q, secret: a secret for the webhooks}]
-dialects: [{name: ahoy}, {name: spreed, type: Room}, {name: livekit, webhooks: [{url: %[3]q}]}]
+dialects: [{name: ahoy}, {name: nkmedia}, {name: spreed, type: Room}, {name: livekit, webhooks: [{url: %[3]q}]}]
 cluster: {name: %[4]s, node: %[5]s, key_file: %[1]s/keys, bind: "127.0.0.1:0", link: {listen: "127.0.0.1:0"}}
 %[6]s
 `, s.dir, s.store, s.receiver.URL, s.name, name, s.config), 0o600))
