@@ -178,7 +178,7 @@ lint: $(JS_LINT) ## lint Go and JavaScript, and type-check JavaScript
 
 # Not part of CI: the result changes with the database at vuln.go.dev, not only with the code.
 vuln: ## report known vulnerabilities in reachable code; needs network access (VULNDB=URL selects a mirror)
-	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 $(if $(VULNDB),-db $(VULNDB)) ./...
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 $(if $(VULNDB),-db $(VULNDB)) ./...
 
 docs: ## regenerate the configuration, command and metric references
 	$(GO) test ./config -run TestReferenceIsCurrent -update

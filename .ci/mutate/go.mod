@@ -1,6 +1,6 @@
 module dragoman/mutate
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/go-gremlins/gremlins/cmd/gremlins
 

@@ -1,6 +1,6 @@
 # An image with the program alone: docker build -f config/deploy/Dockerfile -t dragoman .
 # With FFmpeg and fonts, to compose recordings: add --target ffmpeg, and tag it dragoman:latest-ffmpeg.
-ARG GO_IMAGE=golang:1.26
+ARG GO_IMAGE=golang:1.27
 ARG DEBIAN_IMAGE=debian:12-slim
 
 FROM $GO_IMAGE AS build
