@@ -4,7 +4,11 @@
 // module. Linters without types cannot do this, because they do not know which interface a method belongs to.
 
 import { createRequire } from "node:module";
-import ts from "typescript";
+import { NodeFlags, isIdentifier, isPropertyAccessExpression } from "typescript/ast";
+import { DiagnosticCategory } from "typescript/sync";
+
+/** @import { Identifier, Node } from "typescript/ast" */
+/** @import { Checker, Diagnostic, Program, Type } from "typescript/sync" */
 
 const OLDEST = 16;
 
@@ -22,25 +26,25 @@ function isMissing(feature) {
 
 /**
  * Returns MDN's names for a type and its base types.
- * @param {ts.Type} type
+ * @param {Type} type
  * @returns {string[]}
  */
 function listInterfaces(type) {
-  if (type.isUnionOrIntersection()) return type.types.flatMap(listInterfaces);
+  if (type.isUnionType() || type.isIntersectionType()) return type.getTypes().flatMap(listInterfaces);
   const name = type.getSymbol()?.name.replace(/^Readonly|Constructor$/, "").replace(/^\w+Iterator$/, "Iterator") ?? "";
   return [name, ...(type.getBaseTypes() ?? []).flatMap(listInterfaces)];
 }
 
 /**
  * Returns the entries of MDN's data that a name may refer to.
- * @param {ts.Identifier} node
- * @param {ts.TypeChecker} checker
+ * @param {Identifier} node
+ * @param {Checker} checker
  */
 function findFeatures(node, checker) {
   const { parent, text } = node;
   /** @param {string} owner */
   const memberOf = (owner) => Object(interfaces.get(owner))[text];
-  if (!ts.isPropertyAccessExpression(parent) || parent.name !== node) return [interfaces.get(text), memberOf("Window")];
+  if (!isPropertyAccessExpression(parent) || parent.name !== node) return [interfaces.get(text), memberOf("Window")];
   const type = checker.getApparentType(checker.getTypeAtLocation(parent.expression).getNonNullableType());
   const staticMember = Object(interfaces.get(parent.expression.getText()))[text + "_static"];
   const owners = listInterfaces(type).filter((name) => !isMissing(interfaces.get(name))); // an instance proves that its interface exists
@@ -48,22 +52,31 @@ function findFeatures(node, checker) {
 }
 
 /**
- * @param {ts.Program} program
- * @param {ts.SourceFile} file
+ * @param {Program} program
+ * @param {string} fileName
  */
-export function checkSafari(program, file) {
-  const checker = program.getTypeChecker();
-  /** @type {ts.Diagnostic[]} */
-  const errors = [];
-  /** @param {ts.Node} node */
-  function visit(node) {
-    ts.forEachChild(node, visit);
-    if (!ts.isIdentifier(node) || file.text.startsWith("?.", node.end) || file.text.includes(`"${node.text}" in `)) return;
-    const isBuiltIn = checker.getSymbolAtLocation(node)?.declarations?.some((d) => d.getSourceFile().isDeclarationFile);
-    if (!isBuiltIn || !findFeatures(node, checker).some(isMissing)) return;
-    const messageText = `Safari ${OLDEST} lacks ${node.text}: test for it with ?. or "${node.text}" in`;
-    errors.push({ file, start: node.getStart(), length: node.getWidth(), messageText, category: ts.DiagnosticCategory.Error, code: 0 });
-  }
+export function checkSafari(program, fileName) {
+  const { checker } = program.getProject();
+  const file = program.getSourceFile(fileName);
+  if (!file) throw new Error(`cannot check ${fileName}: the compiler has not loaded it`);
+
+  /** @type {Identifier[]} */
+  const names = [];
+  /** @param {Node} node */
+  const visit = (node) => {
+    node.forEachChild(visit);
+    if (!isIdentifier(node) || node.flags & NodeFlags.JSDoc) return; // the tree includes the types of JSDoc comments
+    if (!file.text.startsWith("?.", node.end) && !file.text.includes(`"${node.text}" in `)) names.push(node);
+  };
   visit(file);
-  return errors;
+
+  const symbols = checker.getSymbolAtLocation(names); // one request to the compiler for the whole file
+  return names.flatMap(/** @returns {Diagnostic[]} */ (node, i) => {
+    const isBuiltIn = symbols[i]?.declarations.some((d) => /\.d\.[cm]?ts$/.test(d.path));
+    if (!isBuiltIn || !findFeatures(node, checker).some(isMissing)) return [];
+    const text = `Safari ${OLDEST} lacks ${node.text}: test for it with ?. or "${node.text}" in`;
+    const pos = node.getStart();
+    const startPosition = file.getLineAndCharacterOfPosition(pos);
+    return [{ fileName: file.fileName, pos, end: node.end, startPosition, text, category: DiagnosticCategory.Error, code: 0 }];
+  });
 }

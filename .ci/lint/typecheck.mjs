@@ -4,12 +4,14 @@
 // imports.
 
 import { fileURLToPath } from "node:url";
-import ts from "typescript";
+import { API, formatDiagnostics } from "typescript/sync";
 
 import { exempt, foreign, tests } from "./files.mjs";
 import { checkSafari } from "./safari.mjs";
 
-const config = ts.parseJsonConfigFileContent(
+using api = new API(); // runs the compiler as a child process
+
+const config = api.parseJsonConfigFileContent(
   {
     compilerOptions: {
       allowJs: true,
@@ -19,35 +21,26 @@ const config = ts.parseJsonConfigFileContent(
       target: "es2023",
       module: "preserve",
       moduleDetection: "force",
-      lib: ["es2023", "dom", "dom.iterable", "dom.asynciterable"],
+      lib: ["es2023", "dom"],
       types: ["node"],
       typeRoots: [fileURLToPath(new URL("node_modules/@types", import.meta.url))],
     },
     include: ["**/*", ".ci/**/*"], // a wildcard does not match a name that starts with a dot
     exclude: [...foreign, ...tests, ...exempt].map((pattern) => pattern.replace(/\*\*$/, "**/*")),
   },
-  ts.sys,
-  process.cwd(),
+  { configDirectory: process.cwd() },
 );
 
-const program = ts.createProgram(config.fileNames, config.options);
+const program = api.createProgram(config.fileNames, config.options);
 const errors = [
   ...config.errors,
-  ...program.getOptionsDiagnostics(),
+  ...program.getProgramDiagnostics(),
   ...program.getGlobalDiagnostics(),
-  ...config.fileNames.flatMap((name) => {
-    const file = program.getSourceFile(name);
-    const unsupported = file && name.includes("/page/") ? checkSafari(program, file) : [];
-    return [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file), ...unsupported];
-  }),
+  ...program.getSyntacticDiagnostics(config.fileNames),
+  ...program.getSemanticDiagnostics(config.fileNames),
+  ...config.fileNames.filter((name) => name.includes("/page/")).flatMap((name) => checkSafari(program, name)),
 ];
 
-process.stdout.write(
-  ts.formatDiagnostics(errors, {
-    getCanonicalFileName: (name) => name,
-    getCurrentDirectory: () => process.cwd(),
-    getNewLine: () => "\n",
-  }),
-);
+process.stdout.write(formatDiagnostics(errors, program));
 console.log(`type-checked ${config.fileNames.length} JavaScript files: ${errors.length} errors`);
 process.exitCode = errors.length > 0 ? 1 : 0;

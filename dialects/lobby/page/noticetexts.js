@@ -47,5 +47,5 @@ function describeRestart({ args }) {
 export function translateNotice(notice) {
   const value = notice.value ?? {};
   const message = value.kind === "notice.restart" ? describeRestart(value) : formatNotice(value) ?? notice.text;
-  return { message, ...effects[/** @type {keyof effects} */ (value.kind)] };
+  return { message, ...effects[/** @type {keyof typeof effects} */ (value.kind)] };
 }

@@ -95,7 +95,7 @@ async function followStatus(base) {
   }
 }
 
-/** @param {NonNullable<ReturnType<createFeed>>} feed */
+/** @param {NonNullable<ReturnType<typeof createFeed>>} feed */
 async function followStream(feed) {
   while (!isFinal()) {
     if (state === "live" || isAdvancing()) { // the last seconds play after the end
