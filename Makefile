@@ -1,5 +1,6 @@
 # Every target works on a fresh Debian host with Go and make. A target installs the
-# other programs that it needs, and reports that. Only test-long also needs micromamba.
+# other programs that it needs, and reports that. The targets that run JavaScript also need
+# Node.js 26, and test-long needs micromamba.
 
 GO      ?= go
 BIN     := bin/dragoman
@@ -212,8 +213,11 @@ firefox:
 webkit: # WebKitGTK has no headless mode
 	@dpkg -s webkit2gtk-driver xvfb xauth >/dev/null 2>&1 || $(call install,webkit2gtk-driver xvfb xauth)
 
-npm:
-	@command -v npm >/dev/null 2>&1 || $(call install,npm)
+NODE_MAJOR := 26
+npm: # not installed: Debian's Node.js is too old
+	@found=$$(node --version 2>/dev/null); major=$${found%%.*}; [ "$${major#v}" -ge $(NODE_MAJOR) ] 2>/dev/null || { \
+	  echo "Node.js $(NODE_MAJOR) or later is required, but the PATH has $${found:-none}: install it from https://nodejs.org"; exit 1; }
+	@command -v npm >/dev/null 2>&1 || { echo "npm is missing: install Node.js $(NODE_MAJOR) with npm from https://nodejs.org"; exit 1; }
 
 postgresql: # the server's programs are not on PATH in Debian
 	@ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || command -v initdb >/dev/null 2>&1 || $(call install,postgresql)
@@ -297,4 +301,4 @@ install = { echo "$(1) is missing: installing Debian's package"; \
 include config/deploy/package.mk
 
 clean: ## remove build outputs
-	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules e2e/browser/axe/node_modules e2e/browser/calendar/node_modules e2e/agents/worker/node_modules
+	rm -rf bin .ci/lint/node_modules e2e/browser/livekit/node_modules e2e/browser/axe/node_modules e2e/browser/calendar/node_modules e2e/agents/worker/node_modules e2e/hosts/provider/node_modules

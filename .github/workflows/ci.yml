@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 90 # allows for empty caches
     # The Makefile installs Debian's Chromium and PostgreSQL, which needs root. The image has make and a C compiler.
     container:
-      image: node:20.20.2-bookworm
+      image: node:26.15.1-bookworm
       options: --init --shm-size 1g
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2

@@ -12,7 +12,7 @@ import (
 func TestScripts(t *testing.T) {
 	node, err := exec.LookPath("node")
 	if err != nil {
-		t.Fatal("node is required for the page's tests: apt-get install nodejs")
+		t.Fatal("the page's tests need Node.js 26: install it from https://nodejs.org")
 	}
 	tests, err := filepath.Glob("page_test/*.test.js")
 	if err != nil || len(tests) == 0 {
