@@ -1,8 +1,10 @@
 package ffmpeg
 
 import (
+	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -25,12 +27,28 @@ func lowerPriority(pid int, priority Priority) {
 	}
 	idle := unix.SchedAttr{Policy: unix.SCHED_IDLE, Nice: int32(Idle)}
 	_ = unix.SchedSetAttr(pid, &idle, 0)
-	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+	for _, id := range listThreads(pid) {
+		_ = unix.SchedSetAttr(id, &idle, 0)
+	}
+}
+
+func listThreads(pid int) (ids []int) {
+	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid)) // it fails if the process has ended
 	for _, thread := range threads {
 		if id, err := strconv.Atoi(thread.Name()); err == nil {
-			_ = unix.SchedSetAttr(id, &idle, 0)
+			ids = append(ids, id)
 		}
 	}
+	return ids
+}
+
+// isBusy reports whether a thread has the state R or D; see proc_pid_stat(5). A thread that a cgroup throttles has R.
+func isBusy(pid int) bool {
+	return slices.ContainsFunc(listThreads(pid), func(id int) bool {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/stat", pid, id)) // it fails if the thread has ended
+		_, state, _ := bytes.CutLast(stat, []byte(") "))
+		return len(state) > 0 && (state[0] == 'R' || state[0] == 'D')
+	})
 }
 
 // resizePipe enlarges a pipe to at most the default of fs.pipe-max-size. A refusal only costs speed.

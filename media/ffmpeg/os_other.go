@@ -15,3 +15,5 @@ func lowerPriority(int, Priority) {}
 func resizePipe(*os.File, int) {}
 
 func readCPUTime(int) time.Duration { return 0 }
+
+func isBusy(int) bool { return false }

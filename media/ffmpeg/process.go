@@ -29,6 +29,8 @@ type Process interface {
 	// Close kills the child if it still runs, waits for it, and interrupts Read and Write. The error has the child's exit
 	// status and its last messages, and is nil if Close has killed it. Close is idempotent and safe for concurrent use.
 	Close() error
+	// Activity may be called concurrently with the other methods. Its result is undefined after the child's exit.
+	Activity() Activity
 }
 
 // StartFunc starts a child. Runner.Start is one; tests use fakes.
@@ -45,6 +47,7 @@ type Runner struct {
 
 type process struct {
 	in, out *os.File
+	pid     int
 	kill    context.CancelFunc
 	done    chan struct{}
 	err     error // valid after done is closed
@@ -91,6 +94,7 @@ func (r *Runner) Start(job Job) (Process, error) {
 			return nil, p.Close()
 		}
 	}
+	p.pid = cmd.Process.Pid
 	return p, nil
 }
 
@@ -116,6 +120,10 @@ func (p *process) Read(b []byte) (int, error) {
 		}
 	}
 	return n, err
+}
+
+func (p *process) Activity() Activity {
+	return Activity{CPUTime: readCPUTime(p.pid), Busy: isBusy(p.pid)}
 }
 
 func (p *process) Close() error {

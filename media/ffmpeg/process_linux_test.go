@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -54,5 +55,25 @@ func TestFailedChild(t *testing.T) {
 	}
 	if _, err := (&Runner{Program: filepath.Join(t.TempDir(), "missing")}).Start(Job{}); err == nil || !strings.Contains(err.Error(), "no such file") {
 		t.Errorf("a missing program: %v", err)
+	}
+}
+
+func TestActivity(t *testing.T) {
+	_, p := startScript(t, `read word; echo; while :; do :; done`)
+	waitUntilIdle := func() {
+		for p.Activity().Busy {
+			<-time.After(time.Millisecond) // polling
+		}
+	}
+	waitUntilIdle()
+	before := p.Activity()
+	io.WriteString(p, "\n")
+	p.Read(make([]byte, 1))
+	if a := p.Activity(); !a.Busy {
+		t.Errorf("a child in a loop has %+v", a)
+	}
+	unix.Kill(p.(*process).pid, unix.SIGSTOP)
+	if waitUntilIdle(); p.Activity().CPUTime <= before.CPUTime {
+		t.Errorf("the CPU time has stayed at %v", before.CPUTime)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,7 +19,7 @@ const (
 	aacFrame = 1024 // samples
 	// audioQueue is the number of frames of the mix, of 20 ms each, that may wait for the encoder. Further ones become silence.
 	audioQueue = 25
-	// maxSilence is the longest gap in the mix that is filled.
+	// maxSilence is the longest gap in the mix that is filled. The timestamps jump over a longer one.
 	maxSilence = 10 * time.Second
 )
 
@@ -27,6 +28,15 @@ type audioStream struct {
 	picture *Picture
 	queue   chan pcmFrame
 	next    time.Duration // the end of the latest emitted frame
+
+	mu    sync.Mutex
+	jumps []jump // in the input that the encoder has not yet answered, which its pipe bounds
+}
+
+// jump is a gap that was not filled.
+type jump struct {
+	at     time.Duration // in the process's input
+	length time.Duration
 }
 
 type pcmFrame struct {
@@ -55,6 +65,7 @@ func (a *audioStream) discardQueue() {
 	for len(a.queue) > 0 {
 		<-a.queue
 	}
+	a.jumps = nil
 }
 
 func (a *audioStream) describeJob() ffmpeg.Job {
@@ -73,6 +84,7 @@ func measureSamples(n int64, rate int) time.Duration {
 
 // feed writes contiguous samples, so that their count gives the time. origin is the time of the first one.
 func (a *audioStream) feed(ctx context.Context, w io.Writer, origin *atomic.Int64) error {
+	var skipped time.Duration
 	for written := int64(0); ; {
 		var f pcmFrame
 		select {
@@ -83,10 +95,12 @@ func (a *audioStream) feed(ctx context.Context, w io.Writer, origin *atomic.Int6
 		if written == 0 {
 			origin.Store(int64(a.chooseOrigin(f.at)))
 		}
-		gap := f.at - time.Duration(origin.Load()) - measureSamples(written, source.SampleRate)
+		position := measureSamples(written, source.SampleRate)
+		gap := f.at - time.Duration(origin.Load()) - skipped - position
 		switch length := measureSamples(int64(len(f.samples)/2), source.SampleRate); {
 		case gap > maxSilence:
-			return errInputGap
+			skipped += gap
+			a.addJump(jump{position, gap})
 		case gap > length/2:
 			f.samples = append(make([]byte, 2*(gap*source.SampleRate/time.Second)), f.samples...)
 		case gap < -length/2:
@@ -97,6 +111,22 @@ func (a *audioStream) feed(ctx context.Context, w io.Writer, origin *atomic.Int6
 		}
 		written += int64(len(f.samples) / 2)
 	}
+}
+
+func (a *audioStream) addJump(j jump) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.jumps = append(a.jumps, j)
+}
+
+// takeJumps removes the jumps up to a position in the input, and returns their length.
+func (a *audioStream) takeJumps(until time.Duration) (length time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for len(a.jumps) > 0 && a.jumps[0].at <= until {
+		length, a.jumps = length+a.jumps[0].length, a.jumps[1:]
+	}
+	return length
 }
 
 // chooseOrigin lets a successor continue at the end of its predecessor's output. Some players ignore a hole in the audio,
@@ -111,6 +141,7 @@ func (a *audioStream) chooseOrigin(first time.Duration) time.Duration {
 // receive omits a process's first frame, which has only the encoder's delay, and so keeps the lip sync.
 func (a *audioStream) receive(r *flvReader, origin *atomic.Int64) error {
 	rate := a.picture.cfg.Encoding.SampleRate
+	var skipped time.Duration
 	for samples := int64(-aacFrame); ; {
 		tag, err := r.next(flvAudio)
 		if err != nil {
@@ -119,10 +150,17 @@ func (a *audioStream) receive(r *flvReader, origin *atomic.Int64) error {
 		if tag[1] != flvFrame {
 			continue
 		}
-		if start := time.Duration(origin.Load()); samples >= 0 {
-			a.next = start + measureSamples(samples+aacFrame, rate)
-			a.picture.emit(Frame{Time: start + measureSamples(samples, rate), AAC: tag[2:]})
+		position := measureSamples(samples, rate)
+		if samples += aacFrame; position < 0 {
+			continue
 		}
-		samples += aacFrame
+		skipped += a.takeJumps(position)
+		start := time.Duration(origin.Load()) + skipped
+		a.next = start + measureSamples(samples, rate)
+		if at := start + position; time.Since(a.picture.start)-at <= maxSilence {
+			a.picture.emit(Frame{Time: at, AAC: tag[2:]})
+		} else { // it would land in a much later segment
+			a.picture.dropped.Add(1)
+		}
 	}
 }

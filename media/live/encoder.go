@@ -15,15 +15,8 @@ import (
 	"dragoman/media/ffmpeg"
 )
 
-const (
-	// A picture fails at the third death of an encoder within a minute.
-	maxDeaths, deathWindow = 3, time.Minute
-	// An encoder is killed after this many checks without output, one a second. Its start may take longer on a busy host.
-	silentChecks, startChecks = 3, 10
-)
-
-// errInputGap restarts an encoder whose input has had a gap that is too long to fill. It does not count as a death.
-var errInputGap = errors.New("the input has had a gap")
+// A picture fails at the third death of an encoder within a minute.
+const maxDeaths, deathWindow = 3, time.Minute
 
 // stream is the video or the audio of a picture, as its encoder sees it.
 type stream interface {
@@ -80,9 +73,7 @@ func (e *encoder) supervise(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if !errors.Is(err, errInputGap) {
-			deaths = append(slices.DeleteFunc(deaths, func(t time.Time) bool { return time.Since(t) > deathWindow }), time.Now())
-		}
+		deaths = append(slices.DeleteFunc(deaths, func(t time.Time) bool { return time.Since(t) > deathWindow }), time.Now())
 		if len(deaths) >= maxDeaths {
 			return fmt.Errorf("the %s encoder failed %d times within a minute: %w", e.name, maxDeaths, err)
 		}
@@ -103,34 +94,29 @@ func (e *encoder) runProcess(ctx context.Context) error {
 	var pipes sync.WaitGroup
 	output := &flvReader{r: bufio.NewReaderSize(e.process, 64<<10)}
 	pipes.Go(func() { stop(e.stream.receive(output, &origin)) })
-	pipes.Go(func() {
-		// A failed write stops nothing, because the end of the output follows with the child's own reason.
-		if err := e.stream.feed(ctx, e.process, &origin); errors.Is(err, errInputGap) {
-			stop(err)
-		}
-	})
-	stop(watchOutput(ctx, output))
+	// A failed write stops nothing, because the end of the output follows with the child's own reason.
+	pipes.Go(func() { _ = e.stream.feed(ctx, e.process, &origin) })
+	stop(e.watchOutput(ctx, output))
 	exit := e.process.Close()
 	pipes.Wait()
 	return cmp.Or(exit, context.Cause(ctx))
 }
 
-// watchOutput returns an error when the output has stopped. It counts ticks, so that a stall of the whole host kills nothing.
-func watchOutput(ctx context.Context, output *flvReader) error {
-	ticker := time.NewTicker(time.Second)
+// watchOutput returns an error when the process hangs.
+func (e *encoder) watchOutput(ctx context.Context, output *flvReader) error {
+	ticker := time.NewTicker(ffmpeg.CheckInterval)
 	defer ticker.Stop()
-	var seen uint64
-	for left := startChecks; left > 0; left-- {
+	var meter ffmpeg.SilenceMeter
+	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C:
 		}
-		if n := output.tags.Load(); n != seen {
-			seen, left = n, silentChecks+1
+		if tags := output.tags.Load(); ffmpeg.IsHang(meter.Measure(e.process, tags), tags > 0) {
+			return errors.New("FFmpeg has stopped writing")
 		}
 	}
-	return errors.New("FFmpeg has stopped writing")
 }
 
 // The options that make FFmpeg read its input without probing, and write each frame immediately.

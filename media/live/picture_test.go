@@ -174,6 +174,34 @@ func TestVideoEncoderRestarts(t *testing.T) {
 	})
 }
 
+func TestStarvedEncodersAreNotRestarted(t *testing.T) {
+	runRig(t, Config{}, func(r *rig) {
+		const length = 20 * time.Millisecond
+		run := func(d time.Duration) {
+			for range d / length {
+				r.writeAudio(time.Now(), make([]int16, 960))
+				r.wait(length)
+			}
+		}
+		run(time.Second)
+		end := r.ffmpeg.Starve()
+		run(40 * time.Second)
+		before := len(r.out.audio())
+		end()
+		run(time.Second)
+		if s := r.Stats(); s.Restarts != 0 || s.Degradation != FewerFrames {
+			t.Errorf("%+v", s)
+		}
+		now, audio := time.Since(r.start), r.out.audio()
+		if at := audio[len(audio)-1].Time; now-r.out.lastTime() > 2*tick || (now-at).Abs() > 2*tick {
+			t.Errorf("at %v, the video is at %v and the audio at %v", now, r.out.lastTime(), at)
+		}
+		if at := audio[before].Time; at < 41*time.Second {
+			t.Errorf("the audio continues with a frame from %v", at)
+		}
+	})
+}
+
 func TestRestartSendsNoFrameFromBeforeARemoval(t *testing.T) {
 	runRig(t, videoOnly, func(r *rig) {
 		ann := r.join(bridge.Camera, 100)
@@ -192,9 +220,10 @@ func TestRestartSendsNoFrameFromBeforeARemoval(t *testing.T) {
 func TestAudioKeepsItsTime(t *testing.T) {
 	runRig(t, Config{AudioOnly: true}, func(r *rig) {
 		const length = 20 * time.Millisecond
+		var suspended time.Duration
 		send := func(frames int) {
 			for range frames {
-				r.writeAudio(time.Now(), slices.Repeat([]int16{0x0101}, 960))
+				r.writeAudio(time.Now().Add(suspended), slices.Repeat([]int16{0x0101}, 960))
 				r.wait(length)
 			}
 		}
@@ -214,13 +243,13 @@ func TestAudioKeepsItsTime(t *testing.T) {
 		if at := r.out.audio()[len(before)].Time; at != before[0].Time+measureSamples(22*aacFrame, 48000) || len(r.out.video()) > 0 || r.Format() != (Format{SampleRate: 48000}) {
 			t.Errorf("the audio continues at %v; %+v", at, r.Format())
 		}
-		for range maxDeaths { // the host was suspended
-			r.writeAudio(time.Now().Add(time.Hour), make([]int16, 960))
-			r.wait(length)
+		for range maxDeaths {
+			suspended += time.Hour
 			send(10)
 		}
-		if err := r.Close(); err != nil || len(r.pcm) > 1<<20 {
-			t.Errorf("%d bytes, %v", len(r.pcm), err)
+		audio := r.out.audio()
+		if lag := time.Since(r.start) + suspended - audio[len(audio)-1].Time; lag.Abs() > 4*length || r.Stats().Restarts != 1 || len(r.pcm) > 1<<20 {
+			t.Errorf("after suspensions of the host: a lag of %v, %d bytes, %+v", lag, len(r.pcm), r.Stats())
 		}
 	})
 }

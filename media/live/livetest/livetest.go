@@ -40,6 +40,7 @@ type FFmpeg struct {
 
 	mu      sync.Mutex
 	running []*process
+	starved chan struct{} // closed at the end of the starvation; nil: none
 }
 
 // Start is an ffmpeg.StartFunc for a test that needs no control over the processes.
@@ -85,6 +86,25 @@ func (f *FFmpeg) Hang(kind Kind) {
 	}
 }
 
+// Starve makes all processes, also later ones, wait for a CPU until end is called.
+func (f *FFmpeg) Starve() (end func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.starved = make(chan struct{})
+	return func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		close(f.starved)
+		f.starved = nil
+	}
+}
+
+func (f *FFmpeg) findStarvation() <-chan struct{} {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.starved
+}
+
 type process struct {
 	parent          *FFmpeg
 	kind            Kind
@@ -100,8 +120,18 @@ type process struct {
 
 func (p *process) Read(b []byte) (int, error) { return p.output.Read(b) }
 
+func (p *process) Activity() ffmpeg.Activity {
+	return ffmpeg.Activity{Busy: p.parent.findStarvation() != nil}
+}
+
 // Write expects a video encoder's IVF header and each of its frames in one call.
 func (p *process) Write(b []byte) (int, error) {
+	if starved := p.parent.findStarvation(); starved != nil {
+		select {
+		case <-starved:
+		case <-p.ended:
+		}
+	}
 	select {
 	case <-p.hung:
 		<-p.ended

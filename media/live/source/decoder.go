@@ -16,18 +16,17 @@ import (
 )
 
 const (
-	// maxSilence is how long a decoder may leave frames without any output.
-	maxSilence = 3 * time.Second
-	// maxStart replaces it before the first image. On a busy host, a restart would only repeat the slow start.
-	maxStart = 10 * time.Second
 	// maxBacklog is the number of missing images from which a decoder is behind, and maxUnwritten the same in bytes of input.
 	maxBacklog   = 12
 	maxUnwritten = 16 << 20
-	// idleAfter is the time without output after which missing images count as frames that the decoder has rejected.
+	// maxStartBacklog replaces maxBacklog until catchUpTime after the first image, for the frames that have waited for the start.
+	maxStartBacklog = 250
+	catchUpTime     = time.Second
+	// idleAfter is the silence after which missing images count as frames that the decoder has rejected.
 	idleAfter = 500 * time.Millisecond
 )
 
-var errSilent = errors.New("FFmpeg has decoded no frame for 3 s")
+var errSilent = errors.New("FFmpeg has stopped decoding")
 
 // decoderFormat is fixed for the life of a decoder. The size of its input may change.
 type decoderFormat struct {
@@ -48,13 +47,17 @@ type decoder struct {
 	quit    chan struct{}
 	stopped bool // written with the slot's lock held too
 
-	mu          sync.Mutex
-	unwritten   []byte
-	backlog     int           // images that are expected
-	unanswered  int           // images that were requested since the latest output
-	silentSince time.Duration // when the first of those was
-	outputAt    time.Duration // 0: no image yet
-	err         error
+	mu              sync.Mutex
+	unwritten       []byte // whole frames
+	unwrittenImages int
+	isWriting       bool
+	backlog         int           // images that are expected
+	unanswered      int           // images that were requested since the latest output
+	progress        uint64        // counts the images, and the first request after each
+	silence         time.Duration // since progress has changed; see ffmpeg.SilenceMeter
+	silenceAtWrite  time.Duration // the part of silence from before the present write
+	firstOutput     time.Duration // 0: no image yet
+	err             error
 }
 
 func (g *Group) startDecoder(format decoderFormat, slot *imageSlot, now time.Duration) *decoder {
@@ -62,8 +65,6 @@ func (g *Group) startDecoder(format decoderFormat, slot *imageSlot, now time.Dur
 		decoderFormat: format, size: fitSize(format.box, format.aspect), group: g, slot: slot, started: now,
 		wake: make(chan struct{}, 1), quit: make(chan struct{}),
 	}
-	d.unwritten = appendIVFHeader(nil, format.codec, d.size)
-	d.flush()
 	g.running.Go(d.run)
 	return d
 }
@@ -95,13 +96,38 @@ func (d *decoder) run() {
 		defer close(ended)
 		d.readImages(process)
 	})
-	select {
-	case <-d.quit:
-	case <-ended:
-	}
+	d.measureSilence(process, ended)
 	d.fail(cmp.Or(process.Close(), errors.New("FFmpeg has exited")))
 	pipes.Wait()
 }
+
+// measureSilence runs until the decoder is stopped or its output has ended.
+func (d *decoder) measureSilence(process ffmpeg.Process, ended <-chan struct{}) {
+	ticker := time.NewTicker(ffmpeg.CheckInterval)
+	defer ticker.Stop()
+	var meter ffmpeg.SilenceMeter
+	for {
+		select {
+		case <-d.quit:
+			return
+		case <-ended:
+			return
+		case <-ticker.C:
+		}
+		d.mu.Lock()
+		progress := d.progress
+		d.mu.Unlock()
+		silence := meter.Measure(process, progress) // it reads files, for which the picture's clock must not wait
+		d.mu.Lock()
+		if progress == d.progress {
+			d.silence = silence
+		}
+		d.mu.Unlock()
+	}
+}
+
+// noteProgress needs d.mu.
+func (d *decoder) noteProgress() { d.progress, d.silence, d.silenceAtWrite = d.progress+1, 0, 0 }
 
 func (d *decoder) fail(err error) {
 	d.mu.Lock()
@@ -110,20 +136,35 @@ func (d *decoder) fail(err error) {
 }
 
 func (d *decoder) writeFrames(w io.Writer, ended <-chan struct{}) {
-	var batch []byte
-	for {
-		select {
-		case <-d.wake:
-		case <-ended:
-			return
-		}
-		d.mu.Lock()
-		batch, d.unwritten = d.unwritten, batch[:0]
-		d.mu.Unlock()
+	for batch := appendIVFHeader(nil, d.codec, d.size); ; {
 		if _, err := w.Write(batch); err != nil {
 			return
 		}
+		for batch = d.takeUnwritten(batch); len(batch) == 0; batch = d.takeUnwritten(batch) {
+			select {
+			case <-d.wake:
+			case <-ended:
+				return
+			}
+		}
 	}
+}
+
+// takeUnwritten exchanges the written batch for the next one.
+func (d *decoder) takeUnwritten(written []byte) (batch []byte) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	batch, d.unwritten, d.unwrittenImages = d.unwritten, written[:0], 0
+	d.isWriting, d.silenceAtWrite = len(batch) > 0, d.silence
+	return batch
+}
+
+// discardUnwritten saves a decoder that is behind the work for frames that are already late. A key frame must follow.
+func (d *decoder) discardUnwritten() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.backlog = max(d.backlog-d.unwrittenImages, 0)
+	d.unwritten, d.unwrittenImages, d.unanswered = nil, 0, min(d.unanswered, d.backlog)
 }
 
 func (d *decoder) readImages(r io.Reader) {
@@ -136,7 +177,8 @@ func (d *decoder) readImages(r io.Reader) {
 			return
 		}
 		d.mu.Lock()
-		d.backlog, d.unanswered, d.outputAt = max(d.backlog-1, 0), 0, d.group.now()
+		d.backlog, d.unanswered, d.firstOutput = max(d.backlog-1, 0), 0, cmp.Or(d.firstOutput, d.group.now())
+		d.noteProgress()
 		d.mu.Unlock()
 		spare = d.slot.swap(d, spare)
 	}
@@ -153,7 +195,7 @@ func newI420(size image.Point) *image.YCbCr {
 }
 
 // addFrame adds a frame to the input. A frame that is not shown is only decoded.
-func (d *decoder) addFrame(f *frames.Frame, shown bool, now time.Duration) {
+func (d *decoder) addFrame(f *frames.Frame, shown bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.stopped || d.err != nil {
@@ -162,9 +204,9 @@ func (d *decoder) addFrame(f *frames.Frame, shown bool, now time.Duration) {
 	timestamp := 2*f.At.Milliseconds() + 1
 	if shown {
 		if d.unanswered == 0 {
-			d.silentSince = now
+			d.noteProgress()
 		}
-		timestamp, d.backlog, d.unanswered = timestamp-1, d.backlog+1, d.unanswered+1
+		timestamp, d.backlog, d.unanswered, d.unwrittenImages = timestamp-1, d.backlog+1, d.unanswered+1, d.unwrittenImages+1
 	}
 	data := f.Data
 	for i, size := range f.Layers { // FFmpeg would show each layer of a superframe
@@ -185,28 +227,34 @@ func (d *decoder) flush() {
 	}
 }
 
-// findFailure returns an error if the process has ended or is silent. reordering is the number of frames that it may hold.
-func (d *decoder) findFailure(now time.Duration, reordering int) error {
+// findFailure returns an error if the process has ended or hangs. reordering is the number of frames that it may hold.
+func (d *decoder) findFailure(reordering int) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	owesOutput := d.unanswered > reordering+2 || d.backlog > reordering && len(d.unwritten) > 0
-	if d.err == nil && owesOutput && now-max(d.silentSince, d.outputAt) > maxSilence && (d.outputAt > 0 || now-d.started > maxStart) {
+	hasWritten := d.firstOutput > 0
+	withholdsOutput := d.unanswered > reordering+2 && ffmpeg.IsHang(d.silence, hasWritten)
+	refusesInput := d.isWriting && ffmpeg.IsHang(d.silence-d.silenceAtWrite, hasWritten)
+	if d.err == nil && (withholdsOutput || refusesInput) {
 		return errSilent
 	}
 	return d.err
 }
 
-// isBehind reports whether the decoder cannot keep up. The frames that wait for its start do not count.
-func (d *decoder) isBehind(reordering int) bool {
+// isBehind reports whether the decoder cannot keep up.
+func (d *decoder) isBehind(now time.Duration, reordering int) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.outputAt > 0 && d.backlog > maxBacklog+reordering || len(d.unwritten) > maxUnwritten
+	limit := maxBacklog
+	if d.firstOutput == 0 || now-d.firstOutput < catchUpTime {
+		limit = maxStartBacklog
+	}
+	return d.backlog > limit+reordering || len(d.unwritten) > maxUnwritten
 }
 
-func (d *decoder) hasCaughtUp(now time.Duration, reordering int) bool {
+func (d *decoder) hasCaughtUp(reordering int) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.unwritten) == 0 && (d.backlog <= reordering || now-d.outputAt > idleAfter)
+	return !d.isWriting && len(d.unwritten) == 0 && (d.backlog <= reordering || d.silence >= idleAfter)
 }
 
 func (d *decoder) resetBacklog() {

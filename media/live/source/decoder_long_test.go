@@ -124,3 +124,31 @@ func playGenerated(t *testing.T, runner *ffmpeg.Runner, s *h264test.Stream) {
 		t.Errorf("shown: %v\ndue: %v\n%+v", numbers, due, r.Stats())
 	}
 }
+
+// A static screen may send nothing after its key frame, so FFmpeg must not wait for more input.
+func TestSingleFrameIsDecoded(t *testing.T) {
+	for _, codec := range []string{"VP8", "VP9", "AV1", "H264"} {
+		t.Run(codec, func(t *testing.T) {
+			clip := capturetest.Video(t, codec, "red", 90, 160)
+			forEachFFmpeg(t, func(t *testing.T, runner *ffmpeg.Runner) {
+				r := newRig(t, runner.Start)
+				p := r.newPublisher().set(absent, live)
+				r.Show(p.ID, image.Pt(128, 128))
+				p.Send(framestest.Stream{Codec: codec, Interval: tick, Frame: func(at time.Duration) []byte {
+					if at >= tick {
+						return nil
+					}
+					return clip.At(0)
+				}})
+				var size image.Point
+				for size.X == 0 && r.now() < 10*time.Second {
+					r.run(tick, nil)
+					size, _, _ = p.look()
+				}
+				if size != image.Pt(72, 128) || r.Stats() != (Stats{}) {
+					t.Errorf("an image of %v; %+v", size, r.Stats())
+				}
+			})
+		})
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -116,10 +117,23 @@ func (p *publisher) set(audio, video bridge.TrackState) *publisher {
 
 // showCamera starts a fake camera in a box.
 func (r *rig) showCamera() *publisher {
-	p := r.newPublisher().set(absent, live)
-	r.Show(p.ID, testBox)
-	p.Send(p.FakeVP8())
+	p, _ := r.showCountedCamera()
 	return p
+}
+
+// showCountedCamera also returns the number of its key frames.
+func (r *rig) showCountedCamera() (*publisher, *atomic.Int64) {
+	p, keys := r.newPublisher().set(absent, live), new(atomic.Int64)
+	r.Show(p.ID, testBox)
+	s := p.FakeVP8()
+	frame := s.Frame
+	s.Frame = func(at time.Duration) []byte {
+		data := frame(at)
+		keys.Add(int64(1 - data[0]))
+		return data
+	}
+	p.Send(s)
+	return p, keys
 }
 
 // look returns the size of the publisher's image, and the time that FakeVP8 has written into it.
@@ -176,10 +190,11 @@ type fakeDecoder struct {
 	stop   func()
 	closed chan struct{}
 
-	mu   sync.Mutex
-	cost time.Duration // of a frame
-	fed  [][]byte
-	kept int // images
+	mu      sync.Mutex
+	cost    time.Duration // of a frame
+	fed     [][]byte
+	kept    int           // images
+	starved chan struct{} // closed when it gets a CPU again; nil: it has one
 }
 
 func (r *rig) startFake(ffmpeg.Job) (ffmpeg.Process, error) {
@@ -216,7 +231,7 @@ func (d *fakeDecoder) decode(in io.Reader, out io.Writer) {
 		io.ReadFull(in, frame)
 		copy(img, frame[max(len(frame)-8, 0):])
 		d.mu.Lock()
-		cost := max(d.cost, time.Millisecond)
+		cost, starved := max(d.cost, time.Millisecond), d.starved
 		if len(d.fed) < 1000 {
 			d.fed = append(d.fed, frame)
 		}
@@ -224,6 +239,12 @@ func (d *fakeDecoder) decode(in io.Reader, out io.Writer) {
 			d.kept++
 		}
 		d.mu.Unlock()
+		if starved != nil {
+			select {
+			case <-starved:
+			case <-d.closed:
+			}
+		}
 		select {
 		case <-time.After(cost): // virtual time
 		case <-d.closed:
@@ -238,6 +259,25 @@ func (d *fakeDecoder) setCost(cost time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.cost = cost
+}
+
+// starve makes the decoder wait for a CPU, from its next frame until some time has passed.
+func (d *fakeDecoder) starve(length time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.starved = make(chan struct{})
+	time.AfterFunc(length, func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		close(d.starved)
+		d.starved = nil
+	})
+}
+
+func (d *fakeDecoder) Activity() ffmpeg.Activity {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return ffmpeg.Activity{Busy: d.starved != nil}
 }
 
 func (d *fakeDecoder) input() (fed [][]byte, kept int) {

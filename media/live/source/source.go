@@ -233,7 +233,7 @@ func (g *Group) Advance(next time.Time) {
 		if p.video != nil {
 			p.video.latency = g.findLatency(p)
 			p.video.receive(now)
-			p.video.feed(next.Sub(g.start), now)
+			p.video.feed(next.Sub(g.start))
 		}
 	}
 }

@@ -119,12 +119,17 @@ func (v *video) receive(now time.Duration) {
 // wantsKeyFrame reports whether a key frame would be used. The assembler requests the first one, and those after a loss.
 func (v *video) wantsKeyFrame(now time.Duration) bool {
 	switch {
-	case v.aspect == 0:
+	case v.aspect == 0 || v.awaitsDecoder():
 		return false
 	case v.target == nil || !v.fits(v.target):
 		return now >= v.nextStart
 	}
-	return v.skipping && v.target.hasCaughtUp(now, v.reordering)
+	return v.skipping
+}
+
+// awaitsDecoder reports whether the target is still behind. A successor would be no faster.
+func (v *video) awaitsDecoder() bool {
+	return v.skipping && v.target != nil && !v.target.hasCaughtUp(v.reordering)
 }
 
 // checkDecoders stops decoders that have failed, and skips frames for one that is behind. A restart would only add to its load.
@@ -133,10 +138,9 @@ func (v *video) checkDecoders(now time.Duration) {
 		if d == nil || d.stopped {
 			continue
 		}
-		if err := d.findFailure(now, v.reordering); err != nil {
+		if err := d.findFailure(v.reordering); err != nil {
 			v.handleFailure(d, err, now)
-		} else if d == v.target && !v.skipping && d.isBehind(v.reordering) {
-			v.group.stats.Skips++
+		} else if d == v.target && !v.skipping && d.isBehind(now, v.reordering) {
 			v.skip()
 		}
 	}
@@ -156,7 +160,9 @@ func (v *video) handleFailure(d *decoder, err error, now time.Duration) {
 
 // skip discards frames until a key frame.
 func (v *video) skip() {
+	v.group.stats.Skips++
 	v.dropQueue()
+	v.target.discardUnwritten()
 	v.skipping = true
 }
 
@@ -178,7 +184,6 @@ func (v *video) queueFrame(f *frames.Frame, now time.Duration) {
 		return
 	}
 	if len(v.queue) == maxQueued || v.queuedBytes+len(f.Data) > maxQueuedBytes {
-		v.group.stats.Skips++
 		v.skip()
 		return
 	}
@@ -189,11 +194,14 @@ func (v *video) queueFrame(f *frames.Frame, now time.Duration) {
 // chooseDecoder sets the target for a key frame. A decoder that continued at a recovery point would mix it with earlier frames.
 func (v *video) chooseDecoder(key *frames.Frame, now time.Duration) {
 	v.aspect = float64(cmp.Or(key.DisplayWidth, key.Width)) / float64(key.Height)
+	if v.awaitsDecoder() {
+		return
+	}
 	previous := v.target
 	usable := previous != nil && previous.codec == key.Codec && !key.Resumes && (!v.skipping || !key.RecoveryPoint)
 	switch {
 	case usable && (v.fits(previous) || now < v.nextStart):
-		if v.skipping && previous.hasCaughtUp(now, v.reordering) {
+		if v.skipping {
 			v.skipping = false
 			previous.resetBacklog()
 		}
@@ -244,7 +252,7 @@ func countAfter(times []time.Duration, t time.Duration) (n int) {
 
 // feed passes on the frames that a decoder needs to display the last frame until a presentation time. Of those, only that
 // frame is scaled and copied.
-func (v *video) feed(until, now time.Duration) {
+func (v *video) feed(until time.Duration) {
 	due := v.queue[:v.countDue(until+frameLead)]
 	for i := range due {
 		f := &due[i]
@@ -253,7 +261,7 @@ func (v *video) feed(until, now time.Duration) {
 			v.current = f.decoder
 		}
 		isLast := i == len(due)-1
-		f.decoder.addFrame(&f.Frame, !f.Incomplete && (isLast || v.reordering > 0), now)
+		f.decoder.addFrame(&f.Frame, !f.Incomplete && (isLast || v.reordering > 0))
 		v.queuedBytes -= len(f.Data)
 	}
 	if len(due) > 0 {

@@ -139,7 +139,7 @@ func TestSurplusFramesAreOnlyDecoded(t *testing.T) {
 
 func TestOnlyTopSpatialLayerIsShown(t *testing.T) {
 	d := &decoder{}
-	d.addFrame(&frames.Frame{Codec: frames.VP9, Data: []byte("lowupper+index"), Layers: []uint32{3, 5}, At: time.Millisecond}, true, 0)
+	d.addFrame(&frames.Frame{Codec: frames.VP9, Data: []byte("lowupper+index"), Layers: []uint32{3, 5}, At: time.Millisecond}, true)
 	if want := appendIVFFrame(appendIVFFrame(nil, frames.VP9, []byte("low"), 3), frames.VP9, []byte("upper"), 2); !bytes.Equal(d.unwritten, want) {
 		t.Errorf("got %q", d.unwritten)
 	}
@@ -169,7 +169,7 @@ func TestFailedDecoderIsRestarted(t *testing.T) {
 		recovery time.Duration
 	}{
 		"dead":   {func(d *fakeDecoder) { d.stop() }, time.Second},
-		"silent": {func(d *fakeDecoder) { d.setCost(time.Hour) }, maxSilence + 2*time.Second},
+		"silent": {func(d *fakeDecoder) { d.setCost(time.Hour) }, 5 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -228,6 +228,75 @@ func TestSlowDecoderSkipsToKeyFrames(t *testing.T) {
 		r.wantDecoders(1, 1)
 		if r.Stats().Skips == 0 {
 			t.Error("no skip was counted")
+		}
+	})
+}
+
+// A starved decoder is not restarted, causes no key frames while it waits, and does not present its backlog afterwards.
+func TestStarvedDecoder(t *testing.T) {
+	const starvation = 30 * time.Second
+	for name, atStart := range map[string]bool{"at its start": true, "later": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t, nil)
+				r.setPrepare(func(d *fakeDecoder) error {
+					if d.setCost(tick / 2); atStart {
+						d.starve(starvation)
+					}
+					return nil
+				})
+				p, keys := r.showCountedCamera()
+				r.run(3*time.Second, nil)
+				if !atStart {
+					r.wantDecoders(1, 1)[0].starve(starvation - 3*time.Second)
+				}
+				before := keys.Load()
+				r.run(starvation, nil)
+				r.run(time.Second, p.wantCurrent)
+				if fed, _ := r.wantDecoders(1, 1)[0].input(); keys.Load()-before != 1 || len(fed) > 200 {
+					t.Errorf("%d key frames were requested, and %d frames decoded", keys.Load()-before, len(fed))
+				}
+			})
+		})
+	}
+}
+
+// The picture's own degradation changes the boxes.
+func TestStarvedDecoderGetsNoSuccessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, nil)
+		p, keys := r.showCountedCamera()
+		r.run(3*time.Second, nil)
+		r.wantDecoders(1, 1)[0].starve(10 * time.Second)
+		r.run(2*time.Second, nil)
+		before := keys.Load()
+		r.Show(p.ID, testBox.Mul(2))
+		r.run(4*time.Second, nil)
+		p.WantKey.Store(true) // for another subscriber
+		r.run(3*time.Second, nil)
+		r.wantDecoders(1, 1)
+		r.run(3*time.Second, nil)
+		r.run(time.Second, p.wantCurrent)
+		if r.wantDecoders(2, 1); keys.Load()-before != 2 {
+			t.Errorf("%d key frames", keys.Load()-before)
+		}
+	})
+}
+
+// Some encoders send no key frame on request, so a needless skip would freeze them for seconds.
+func TestDecoderCatchesUpAfterSlowStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, nil)
+		r.setPrepare(func(d *fakeDecoder) error {
+			d.setCost(tick / 5)
+			d.starve(2 * time.Second)
+			return nil
+		})
+		p, keys := r.showCountedCamera()
+		r.run(3*time.Second, nil)
+		r.run(2*time.Second, p.wantCurrent)
+		if r.Stats() != (Stats{}) || keys.Load() > 2 {
+			t.Errorf("%d key frames; %+v", keys.Load(), r.Stats())
 		}
 	})
 }
