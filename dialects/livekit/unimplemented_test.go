@@ -12,7 +12,7 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// The grants are those that livekit-server-sdk 2.20.2 and the Go SDK send.
+// The grants are those that livekit-server-sdk 2.21.0 and the Go SDK send.
 func TestUnimplementedMethodsWithTheGrantsOfTheSDKs(t *testing.T) {
 	sipAdmin, creates := auth.ClaimGrants{SIP: &auth.SIPGrant{Admin: true}}, auth.ClaimGrants{Video: &auth.VideoGrant{RoomCreate: true}}
 	for calls, grants := range map[string]auth.ClaimGrants{
@@ -21,6 +21,9 @@ func TestUnimplementedMethodsWithTheGrantsOfTheSDKs(t *testing.T) {
 		"SIP/CreateSIPTrunk SIP/CreateSIPOutboundTrunk SIP/UpdateSIPOutboundTrunk SIP/ListSIPOutboundTrunk": sipAdmin,
 		"Connector/DialWhatsAppCall Connector/AcceptWhatsAppCall Connector/ConnectWhatsAppCall":             creates,
 		"Connector/DisconnectWhatsAppCall Connector/ConnectTwilioCall":                                      creates,
+		"SIP/StartSIPSensitiveInput SIP/StopSIPSensitiveInput SIP/ListSIPSensitiveInputs":                   {SIP: &auth.SIPGrant{Call: true}},
+		"Connector/StartConnectorSensitiveInput Connector/StopConnectorSensitiveInput":                      creates,
+		"Connector/ListConnectorSensitiveInputs":                                                            creates,
 		"PhoneNumberService/ListPhoneNumbers":                                                               sipAdmin,
 		"CloudAgent/ListAgents":                                                                             {Agent: &auth.AgentGrant{Admin: true}},
 		"Egress/StartWebEgress":                                                                             {Video: &auth.VideoGrant{RoomRecord: true}},

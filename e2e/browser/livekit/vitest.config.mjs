@@ -2,7 +2,6 @@
 // package's native library can corrupt its heap when many rooms connect concurrently.
 export default {
   root: "node_modules/@livekit/rtc-node",
-  esbuild: { tsconfigRaw: "{}" },
   test: {
     include: ["src/tests/e2e*.test.ts"],
     exclude: [],
