@@ -30,6 +30,7 @@ type Frame struct {
 	Codec   string
 	Data    []byte
 	Key     bool
+	Early   bool // it was sampled up to MaxHistory before Packet.Since
 	// Layers has the sizes of the spatial layers with which a VP9 superframe starts, or is nil.
 	Layers []uint32
 	// Of H.264; see h264.Frame:
@@ -181,7 +182,7 @@ func (v *Video) acceptFrame(f Frame, err error, p *Packet) {
 		return
 	}
 	sampled := f.At
-	f.Arrived = p.Arrived
+	f.Arrived, f.Early = p.Arrived, sampled < p.Since
 	if !f.Reordered {
 		v.releaseGroup()
 		f.At = max(f.At, v.last+MinDistance)

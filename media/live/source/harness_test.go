@@ -123,17 +123,21 @@ func (r *rig) showCamera() *publisher {
 
 // showCountedCamera also returns the number of its key frames.
 func (r *rig) showCountedCamera() (*publisher, *atomic.Int64) {
-	p, keys := r.newPublisher().set(absent, live), new(atomic.Int64)
+	p := r.newPublisher().set(absent, live)
 	r.Show(p.ID, testBox)
-	s := p.FakeVP8()
-	frame := s.Frame
+	s, keys := countKeyFrames(p.FakeVP8())
+	p.Send(s)
+	return p, keys
+}
+
+func countKeyFrames(s framestest.Stream) (framestest.Stream, *atomic.Int64) {
+	frame, keys := s.Frame, new(atomic.Int64)
 	s.Frame = func(at time.Duration) []byte {
 		data := frame(at)
 		keys.Add(int64(1 - data[0]))
 		return data
 	}
-	p.Send(s)
-	return p, keys
+	return s, keys
 }
 
 // look returns the size of the publisher's image, and the time that FakeVP8 has written into it.

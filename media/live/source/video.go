@@ -49,10 +49,11 @@ type video struct {
 	hasBFrames  bool
 	undisplayed []time.Duration // the due times of frames that a decoder has got early
 
-	aspect    float64  // of the latest key frame
-	current   *decoder // has got the latest frame; may be nil
-	target    *decoder // gets the frames that arrive; nil: none
-	skipping  bool     // target needs a key frame
+	aspect    float64       // of the latest key frame
+	current   *decoder      // has got the latest frame; may be nil
+	target    *decoder      // gets the frames that arrive; nil: none
+	skipping  bool          // target needs a key frame
+	earlyAt   time.Duration // the arrival of the latest frame, if that is Early; 0: it is not
 	nextStart time.Duration
 	backoff   time.Duration
 }
@@ -124,7 +125,7 @@ func (v *video) wantsKeyFrame(now time.Duration) bool {
 	case v.target == nil || !v.fits(v.target):
 		return now >= v.nextStart
 	}
-	return v.skipping
+	return v.skipping || v.earlyAt > 0 && now-v.earlyAt > frames.MaxHistory // a static screen sends no further frame
 }
 
 // awaitsDecoder reports whether the target is still behind. A successor would be no faster.
@@ -186,6 +187,9 @@ func (v *video) queueFrame(f *frames.Frame, now time.Duration) {
 	if len(v.queue) == maxQueued || v.queuedBytes+len(f.Data) > maxQueuedBytes {
 		v.skip()
 		return
+	}
+	if v.earlyAt = 0; f.Early {
+		v.earlyAt = now
 	}
 	v.measureFrame(f)
 	v.queue, v.queuedBytes = append(v.queue, queuedFrame{*f, f.At + v.latency, v.target}), v.queuedBytes+len(f.Data)
@@ -261,7 +265,7 @@ func (v *video) feed(until time.Duration) {
 			v.current = f.decoder
 		}
 		isLast := i == len(due)-1
-		f.decoder.addFrame(&f.Frame, !f.Incomplete && (isLast || v.reordering > 0))
+		f.decoder.addFrame(&f.Frame, !f.Incomplete && !f.Early && (isLast || v.reordering > 0))
 		v.queuedBytes -= len(f.Data)
 	}
 	if len(due) > 0 {

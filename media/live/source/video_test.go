@@ -33,21 +33,43 @@ func TestOnlyShownVideoIsDecoded(t *testing.T) {
 	})
 }
 
-func TestCachedKeyFrameIsNotDecoded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, nil)
-		p := r.newPublisher()
-		p.Send(p.FakeVP8())
-		r.run(time.Second, nil)
-		consent := r.now()
-		r.Show(p.set(absent, live).ID, testBox)
-		r.run(3*time.Second, func(time.Duration) {
-			if _, sampled, ok := p.look(); ok && sampled < consent {
-				t.Fatalf("an image from %v", sampled)
-			}
+func TestCachedVideoIsNotShown(t *testing.T) {
+	for name, c := range map[string]struct {
+		age      time.Duration // of the cached key frame at the consent
+		isStatic bool          // it sends only key frames, on request
+		keys     int64
+	}{
+		"old":           {time.Second, false, 2},
+		"recent":        {3 * tick, false, 1},
+		"static screen": {3 * tick, true, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t, nil)
+				p := r.newPublisher()
+				s, keys := countKeyFrames(p.FakeVP8())
+				frame := s.Frame
+				s.Frame = func(at time.Duration) []byte {
+					if data := frame(at); data[0] == 0 || !c.isStatic {
+						return data
+					}
+					return nil
+				}
+				p.Send(s)
+				r.run(c.age, nil)
+				consent := r.now()
+				r.Show(p.set(absent, live).ID, testBox)
+				r.run(3*time.Second, func(time.Duration) {
+					if _, sampled, ok := p.look(); ok && sampled < consent {
+						t.Fatalf("an image from %v, before the consent at %v", sampled, consent)
+					}
+				})
+				if _, _, ok := p.look(); !ok || keys.Load() != c.keys {
+					t.Errorf("%d key frames; has an image: %v", keys.Load(), ok)
+				}
+			})
 		})
-		r.run(tick, p.wantCurrent)
-	})
+	}
 }
 
 func TestNewBoxStartsSuccessorWithoutGap(t *testing.T) {
