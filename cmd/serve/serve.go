@@ -118,7 +118,7 @@ type env struct {
 	slots   listen.Slots // connection limit of all client listeners
 	cores   int          // available to the process
 
-	children ffmpeg.Runner // starts the encoders and decoders of live pictures
+	children interface{ CPUTime() time.Duration } // the encoders and decoders of live pictures
 
 	memoryLimit atomic.Uint64 // of the runtime, in bytes; 0: none
 	cpuQuota    atomic.Int64  // of the cgroup, in thousandths of a core; 0: none
@@ -195,13 +195,14 @@ func build(cfg config.Config, o Options, identity func(config.Config) ([]byte, e
 	if e.catalog = o.Catalog; e.catalog == nil {
 		e.catalog, _ = catalog.New(cfg.Languages) // Validate has checked them
 	}
-	e.network, e.children.Program = o.Network, cfg.Recorder.FFmpeg
+	runner := &ffmpeg.Runner{Program: cfg.Recorder.FFmpeg}
+	e.network, e.children = o.Network, runner
 	e.live.Store(&cfg)
 	e.cores = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // before the media engine raises GOMAXPROCS
 	s := &Server{env: e, reloader: reloader{read: o.Read, tune: o.Tune}, taps: newTaps(cfg.Transcripts, o.Log), dialects: newDialectSet(e, o.Dialects)}
 	s.waiting = o.Waiting
 	if s.mixer, s.spawn = o.MixProgram, o.StartProcess; s.spawn == nil {
-		s.spawn = e.children.Start
+		s.spawn = runner.Start
 	}
 	s.media = o.Media
 	s.frames = o.Tap

@@ -3,7 +3,9 @@ package serve
 import (
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"dragoman/cluster/load"
 	"dragoman/config"
@@ -28,6 +30,27 @@ func TestBusyNodeStartsNoPicture(t *testing.T) {
 		if hasRoomForPicture(c.status, limits, c.starting, false) != c.starts || hasRoomForPicture(c.status, limits, c.starting, true) != c.continues {
 			t.Errorf("%+v", c)
 		}
+	}
+}
+
+// busyChildren use more CPU time between two readings than the node's own process could.
+type busyChildren struct{ readings atomic.Int64 }
+
+func (c *busyChildren) CPUTime() time.Duration {
+	return time.Duration(c.readings.Add(1)) * 1000 * time.Hour
+}
+
+func TestChildrenCountAsLoad(t *testing.T) {
+	c := free()
+	c.Load.Cores = 1000
+	s, err := New(withStore(t, c), Options{})
+	noError(t, err)
+	s.children = new(busyChildren)
+	noError(t, s.Start(t.Context()))
+	defer func() { noError(t, s.Close()) }()
+	wait(t, "the load", func() bool { return s.monitor.load.Status().CPU >= 1 })
+	if s.monitor.admitsPicture(0, false) || !s.monitor.mustDegradePictures() {
+		t.Error("the node starts another picture, or does not degrade the running ones")
 	}
 }
 
