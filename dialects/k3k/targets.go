@@ -199,8 +199,8 @@ func (ms *membership) showOutput(t *targetView, o bridge.StreamOutput) error {
 	switch {
 	case o.State == bridge.OutputStarting:
 		return nil
-	case o.State == bridge.OutputFailed && ms.me.info().Can.Has(bridge.Managing):
-		return ms.reportTargetFailure(t, bridge.Errorf(bridge.Unavailable, "%s", o.Reason))
+	case o.State == bridge.OutputFailed && ms.me.info().Can.Has(bridge.Managing): // the recorder sends the chat line
+		return ms.sendTargetError(t, o.Reason)
 	case o.State == bridge.OutputActive || o.State == bridge.OutputPaused:
 		t.awaited = false
 	case wasRunning:
@@ -218,9 +218,13 @@ func (ms *membership) showOutput(t *targetView, o bridge.StreamOutput) error {
 
 // reportTargetFailure sends the status error, and a chat line, because the page does not display the reason.
 func (ms *membership) reportTargetFailure(t *targetView, reason error) error {
-	t.status, t.awaited = targetError, false
-	err := ms.sendTargetUpdate(streamUpdate{t.id, targetError, &streamFailure{"stream_failed", bridge.MessageOf(reason)}})
+	err := ms.sendTargetError(t, bridge.MessageOf(reason))
 	return errors.Join(err, ms.sendNotice(bridge.NewNotice("notice.k3k.streamFailed", "name", t.link.Name, "reason", reason)))
+}
+
+func (ms *membership) sendTargetError(t *targetView, reason string) error {
+	t.status, t.awaited = targetError, false
+	return ms.sendTargetUpdate(streamUpdate{t.id, targetError, &streamFailure{"stream_failed", reason}})
 }
 
 func (ms *membership) sendTargetUpdate(u streamUpdate) error {

@@ -186,7 +186,8 @@ func TestLivestreamFailures(t *testing.T) {
 		s.setOutput(a, bridge.OutputActive, "")
 		s.contains(gus.read(), update(a, "active"))
 		s.setOutput(a, bridge.OutputFailed, "the server has closed the connection")
-		s.contains(ann.read(), update(a, "error")+`,"reason":{"code":"stream_failed","message":"the server has closed`, "!"+update(a, "inactive"))
+		s.contains(ann.read(), update(a, "error")+`,"reason":{"code":"stream_failed","message":"the server has closed`, "!"+update(a, "inactive"),
+			"!has failed") // a real recorder notifies the moderators
 		s.contains(gus.read(), update(a, "inactive"), "!error", "!closed the connection")
 
 		ann.control("start", a)

@@ -112,7 +112,7 @@ func (m streamedMeeting) pauseAndResume() {
 func (m streamedMeeting) failToStart() {
 	m.receiver.Stop()
 	m.chooseFromMenu("Start livestream")
-	m.owner.call("shows", "The stream to Council has failed")
+	m.owner.call("shows", "A live stream has failed")
 	m.savePages("failure")
 	m.receiver.Start()
 }
