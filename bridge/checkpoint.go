@@ -110,6 +110,8 @@ type Checkpoint struct {
 
 	Subjects Subjects `json:"subjects,omitempty"` // with Recorded
 	Stream   *Stream  `json:"stream,omitempty"`   // with Recorded; may be nil
+
+	FirstCreated time.Time `json:"first_created,omitzero"` // with Recorded; see Info.FirstCreated
 }
 
 // KeptCheckpointLife is how long the bans and other rules of a configured or stored room outlast its last run.
@@ -184,7 +186,7 @@ func (r *room) checkpoint() Checkpoint {
 	}
 	c.Recorded = !r.deadlines.recorders.IsZero() || slices.ContainsFunc(r.recorders, (*member).isRecordingService)
 	if c.Recorded {
-		c.Subjects, c.Stream = r.subjects, r.stream.shown
+		c.Subjects, c.Stream, c.FirstCreated = r.subjects, r.stream.shown, r.firstCreated
 	}
 	if r.chat.archive.isTemporary() && len(r.chat.stored) > 0 {
 		c.ChatFrom = cmp.Or(r.chat.from, r.created)
@@ -309,6 +311,7 @@ func (r *room) restore(c Checkpoint) {
 	r.chat.unread.byReader = maps.Clone(c.Unread)
 	if c.Recorded && time.Since(c.Saved) <= restartLife {
 		r.resumes, r.subjects, r.stream.shown = c.Created, c.Subjects, c.Stream
+		r.firstCreated, r.awaitsResumption = cmp.Or(c.FirstCreated, c.Created), true
 		r.expectRecorders(time.Now())
 		r.changes.mark()
 	} else {

@@ -185,6 +185,7 @@ func (r *room) addRecorder(m *member) {
 	r.stopAwaiting(m.products())
 	r.updateStream()
 	r.deadlines.recorders = time.Time{}
+	r.awaitsResumption = r.awaitsResumption && !m.isRecordingService()
 	r.startRecording(m.actorID())
 }
 
@@ -233,6 +234,9 @@ func (r *room) stopRecording(by ParticipantID) {
 	}
 	r.recorders, r.recording, r.deadlines.recorders = nil, false, time.Time{}
 	r.resumes, r.decided.Recording.Lapsed = time.Time{}, r.stamp()
+	if r.awaitsResumption { // this may be another meeting under the same name
+		r.firstCreated, r.awaitsResumption = time.Time{}, false
+	}
 	r.broadcast(Recording{By: by})
 	r.stopAwaiting(files | streams)
 	r.updateStream()

@@ -390,3 +390,33 @@ func TestStreamSurvivesARestart(t *testing.T) {
 		equal(r.T, "an objection", join("bob").At.Self.Consent, bridge.ConsentNo)
 	})
 }
+
+func TestRoomKeepsItsFirstCreationOverRestartsOfItsStream(t *testing.T) {
+	inAttendedRoom(t, "crash", func(r *attendedRoom) {
+		first := r.host.At.Room.Created
+		expectFirst := func(when string, want time.Time) {
+			room, err := r.rooms.Lookup(r.Context(), "room")
+			expectCode(r.T, err, 0)
+			equal(r.T, when, room.FirstCreated.UnixMicro(), want.UnixMicro())
+		}
+		var stream *bridge.Session
+		joinStream := func() {
+			stream = r.join(bridgetest.StreamRequest("room", bridge.StreamOnly))
+			r.do(stream, bridge.Record{On: true})
+			passTime(2 * time.Second)
+		}
+		joinStream()
+		for range 2 {
+			r.restart()
+			expectFirst("after a restart", first)
+			joinStream()
+		}
+		r.do(stream, bridge.Record{})
+		expectFirst("after the stream's end", first)
+
+		joinStream()
+		r.restart()
+		passTime(time.Minute)
+		expectFirst("after a restart that has ended the stream", time.Time{})
+	})
+}

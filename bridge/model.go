@@ -401,6 +401,10 @@ type Info struct {
 	Subjects Subjects // with Recording: those of all running recordings
 
 	Stream *Stream // with Recording; nil unless the room is streamed. Shared, do not modify
+
+	// FirstCreated is Created of the room from before all restarts that a recording or a stream has outlasted, or zero. Unlike
+	// Resumes, it stays after their end. Only Lookup has the current value.
+	FirstCreated time.Time
 }
 
 // Remaining returns how long the room has before its end, and false when it has

@@ -13,7 +13,7 @@ func (r *room) restoreState(s State) {
 	r.decode(e.checkpoint())
 	r.created, r.firstJoin, r.breakouts = e.Created, e.Joined, s.Room.Breakouts
 	r.defined = *cmp.Or(e.Defined, &r.spec.Settings)
-	r.gone, r.priorEnd = s.Gone, s.Room.PreviousEnd
+	r.gone, r.priorEnd, r.firstCreated = s.Gone, s.Room.PreviousEnd, s.Room.FirstCreated
 	now := time.Now()
 	r.setEnd(e.Ends, now)
 	r.deadlines.empty = now.Add(r.emptyGrace())

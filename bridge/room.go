@@ -52,13 +52,15 @@ type room struct {
 
 	announced Activities // as the members know them
 
-	recorders       []*member
-	recorderLeft    bool      // deadlines.recorders awaits a successor, not a claim
-	recording       bool      // the room has recorders, or expects them after a failover
-	remoteRecording bool      // see Info.RemoteRecording
-	subjects        Subjects  // see Info.Subjects
-	resumes         time.Time // see Info.Resumes
-	stream          streamState
+	recorders        []*member
+	recorderLeft     bool      // deadlines.recorders awaits a successor, not a claim
+	recording        bool      // the room has recorders, or expects them after a failover
+	remoteRecording  bool      // see Info.RemoteRecording
+	subjects         Subjects  // see Info.Subjects
+	resumes          time.Time // see Info.Resumes
+	firstCreated     time.Time // see Info.FirstCreated
+	awaitsResumption bool      // no recording service has joined since the restart
+	stream           streamState
 
 	followUp   func(context.Context) // slow work that the command's caller runs after the loop has responded; may be nil
 	over       bool                  // ended by a command or a timer
@@ -239,7 +241,7 @@ func (r *room) info() Info {
 	i.ID, i.Locked, i.Members, i.Ends = r.id, r.lock.on, r.members.inside, r.ends
 	i.Recording, i.Created, i.Speaker, i.PreviousEnd = r.recording, r.created, r.speaker, r.priorEnd
 	i.Agents, i.CaptionsStopped = r.agents.announced, r.current.CaptionsStopped.Value
-	i.Resumes, i.Microphones = r.resumes, r.current.Microphones.Value
+	i.Resumes, i.FirstCreated, i.Microphones = r.resumes, r.firstCreated, r.current.Microphones.Value
 	i.ScreensLimited = r.current.ScreensLimited.Value
 	i.Breakouts, i.RemoteRecording, i.RemoteBans = r.breakouts, r.remoteRecording, r.banned.hasRemote()
 	i.Subjects, i.Stream = r.subjects, r.stream.shown

@@ -49,7 +49,7 @@ var fixedNumbers = map[reflect.Type]string{
 	reflect.TypeFor[bridge.Spec](): "ID Title About Secrets Default Max Ends Limit WaitingRoom NoHands NoChat MaxBitrate " +
 		"NeverJoined EmptyTimeout Keep KeepChat Unlisted Home Attrs Invited Creator Users",
 	reflect.TypeFor[bridge.Info](): "ID Title About Secured Locked Members Max Ends WaitingRoom !NoHands !NoChat MaxBitrate " +
-		"Recording Created Speaker Unlisted Attrs Home Invited Users Public Subjects",
+		"Recording Created Speaker Unlisted Attrs Home Invited Users Public Subjects FirstCreated",
 	reflect.TypeFor[bridge.Participant](): "ID User Name Kind Role Can Dialect Shows Hand Talking Away Joined Remote Attrs " +
 		"Dependent Quality",
 	reflect.TypeFor[JoinRequest](): "Room Create ID New Again User Name Kind Dialect Shows Remote Attrs Secret - - - " +

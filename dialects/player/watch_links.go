@@ -86,7 +86,7 @@ func (s *Service) identifyRoom(ctx context.Context, id bridge.RoomID) (_ watched
 	}
 	room := watchedRoom{ID: id, Lasting: info.Keep && info.Realm == bridge.OperatorRealm}
 	if !room.Lasting {
-		room.Since = cmp.Or(info.Resumes, info.Created).UnixMicro()
+		room.Since = cmp.Or(info.FirstCreated, info.Created).UnixMicro()
 	}
 	return room, publicTitle(id, info.Title), nil
 }

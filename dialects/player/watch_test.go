@@ -301,3 +301,26 @@ func TestWatchingOutlastsOutageOfStore(t *testing.T) {
 		s.expectState(path, stateLive, stream)
 	})
 }
+
+// restartedHost reports its rooms as after a restart that their stream has outlasted.
+type restartedHost struct{ bridge.Host }
+
+func (h restartedHost) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error) {
+	info, err := h.Host.Lookup(ctx, id)
+	info.FirstCreated, info.Created = info.Created, info.Created.Add(time.Second)
+	return info, err
+}
+
+func TestWatchLinkOutlastsStreamThatHasOutlastedRestart(t *testing.T) {
+	inStudio(t, func(t *testing.T, s *studio) {
+		s.open(bridge.Spec{ID: "talk"})
+		_, path := s.follow("talk")
+		for _, node := range s.nodes {
+			node.env.Host = restartedHost{node.env.Host}
+		}
+		s.expectState(path, stateLive, s.start("talk"))
+		if _, again := s.follow("talk"); again != path {
+			t.Error("the room has another link")
+		}
+	})
+}
