@@ -98,10 +98,15 @@ func laterAnswer(a, b StreamID) StreamID {
 	return b
 }
 
+// PreventsObjection reports whether the disabled chat leaves a participant no means to object. A moderator can enable the chat.
+func (i Info) PreventsObjection(p Participant) bool {
+	return i.NoChat && p.Shows.Has(ObjectsInChat) && !p.Can.Has(Managing)
+}
+
 // WillStream reports whether the room's stream includes a participant once StreamDelay has passed since its notice. A
 // participant that has not agreed is included only under the rule ConsentNotice, and only if its client shows the notice and can object.
 func (i Info) WillStream(p Participant) bool {
-	if !i.IsStreamed() || p.Kind.Hidden() || p.Attrs[AttrCopy] != "" || i.objectsToStream(p) {
+	if !i.IsStreamed() || p.Kind.Hidden() || p.Attrs[AttrCopy] != "" || i.objectsToStream(p) || i.PreventsObjection(p) {
 		return false
 	}
 	return i.AgreesToStream(p) || i.Consent != ConsentAsk && p.Shows&(ShowsRecording|NoObjection) == ShowsRecording
@@ -218,7 +223,8 @@ func (f *recordFilter) forStream(e Event) Event {
 	return e
 }
 
-// appendNames appends the events that restore the names after the start of a stream, which may follow the service's join.
+// appendNames appends the events that restore the names after the start of a stream, which may follow the service's join,
+// and after a change of the settings that decide who is streamed.
 func (f *recordFilter) appendNames(events []Event) []Event {
 	if id := f.room.StreamID(); id != f.named && f.products == streams {
 		f.named = id

@@ -81,6 +81,8 @@ func explainOmission(room Info, m *member) NoticeKind {
 		return "notice.stream.encoder"
 	case m.Stream.Notified != room.Stream.ID:
 		return "notice.recording.unnotified"
+	case room.PreventsObjection(m.Participant):
+		return "notice.stream.chatOff"
 	case m.Shows.Has(NoObjection):
 		return "notice.stream.cannotObject"
 	}

@@ -420,3 +420,24 @@ func TestRoomKeepsItsFirstCreationOverRestartsOfItsStream(t *testing.T) {
 		expectFirst("after a restart that has ended the stream", time.Time{})
 	})
 }
+
+func TestStreamGetsVideoAndNameWhenTheChatAllowsAnObjection(t *testing.T) {
+	inStreamScene(t, "", func(t *testing.T, c *scene) {
+		page := c.Join(bridge.JoinRequest{Name: "Max", Shows: bridge.ShowsRecording | bridge.ObjectsInChat, Grant: bridge.Grant{Role: bridge.Speaker}})
+		cam := publishCamera(page, bridge.Publication{})
+		c.mo.Does(bridge.AllowChat{})
+		stream := startStream(c.Room, bridge.StreamOnly)
+		readNotice(page, c.ann)
+		expectRecorded(t, "a client that needs no chat", stream, c.cam, true)
+		expectRecorded(t, "without a chat", stream, cam, false)
+		c.mo.Does(bridge.AllowChat{On: true})
+		isNamed := func(e bridge.Event) bool {
+			changed, ok := e.(bridge.Changed)
+			return ok && changed.P.Name == "Max"
+		}
+		equal(t, "the name", slices.ContainsFunc(stream.Unread(), isNamed), true)
+		expectRecorded(t, "with a chat", stream, cam, true)
+		c.mo.Does(bridge.AllowChat{})
+		expectRecorded(t, "without a chat again", stream, cam, false)
+	})
+}

@@ -125,7 +125,8 @@ const (
 	ControlsScreens
 	ControlsBans
 
-	NoObjection // the client may have no means to object, so it is streamed only after a yes
+	NoObjection   // the client may have no means to object, so it is streamed only after a yes
+	ObjectsInChat // the user can object only in the chat, whose input the client hides under NoChat
 )
 
 // Has reports whether all of want can be shown.

@@ -100,6 +100,9 @@ func (f *recordFilter) apply(e Event) bool {
 	switch e := e.(type) {
 	case RoomChanged:
 		e.Room.Recording = f.room.Recording // a merged RoomChanged may be newer than the next Recording event
+		if e.Room.Consent != f.room.Consent || e.Room.NoChat != f.room.NoChat {
+			f.named = 0
+		}
 		f.room = e.Room
 	case Recording:
 		f.room.Recording = e.On

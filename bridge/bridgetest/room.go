@@ -11,7 +11,7 @@ import (
 
 // AllFeatures are those of a scripted member, which has no connection that confirms chat.
 const AllFeatures = ^(bridge.ConfirmsChat | bridge.AppendsChat | bridge.ChatOnChannel | bridge.LeavesToReconnect | bridge.ObeysMute | bridge.PrivateCalls |
-	bridge.NoObjection)
+	bridge.NoObjection | bridge.ObjectsInChat)
 
 // eventTimeout is how long a test waits for an expected event. In a synctest bubble it expires as soon as all
 // goroutines are blocked.

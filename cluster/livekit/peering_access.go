@@ -122,7 +122,7 @@ func (p *peering) updateRules() {
 func (p *peering) storeRules(into *atomic.Pointer[exportRules], refused []bridge.ParticipantID) {
 	info := p.room.info
 	next := &exportRules{accessReport: p.access, guarded: info.IsGuarded(), recording: bridge.Info{
-		Settings: bridge.Settings{Consent: info.Consent}, Recording: info.Recording, Stream: info.Stream,
+		Settings: bridge.Settings{Consent: info.Consent, NoChat: info.NoChat}, Recording: info.Recording, Stream: info.Stream,
 	}}
 	if !p.server.Import { // there is no roster
 		next.accessReport = accessReport{Ready: true, Open: true}

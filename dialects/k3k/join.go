@@ -119,11 +119,7 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 	if c.User != "" {
 		req.Kind = bridge.Person
 	}
-	if h.modern || !c.Mustang {
-		req.Shows |= bridge.ShowsPolls | bridge.ControlsWaitingRoom | bridge.ControlsChat
-	} else {
-		req.Shows |= bridge.NoObjection
-	}
+	req.Shows |= h.clientFeatures()
 	if h.frontend.mayHave(sinceForceMute) {
 		req.Shows |= bridge.ControlsMicrophones
 	}
@@ -143,6 +139,18 @@ func (h *connHandler) joinRoom(ctx context.Context, name string, showsBreakouts 
 		return h.joinWithoutScreen(ctx, req)
 	}
 	return h.conn.Join(ctx, req)
+}
+
+// clientFeatures returns the features in which Mustang, OpenTalk's page and the other clients differ.
+func (h *connHandler) clientFeatures() bridge.Features {
+	const controls = bridge.ShowsPolls | bridge.ControlsWaitingRoom | bridge.ControlsChat
+	switch {
+	case h.claims.Mustang && !h.modern:
+		return bridge.NoObjection
+	case h.wantsRoomInfo || h.claims.Caller != bridge.NoRole:
+		return controls
+	}
+	return controls | bridge.ObjectsInChat // the page does not ask again after a yes
 }
 
 // maxJoinWait is below the 10 s for which the lobby's client waits for a join, and OpenTalk's page for an echo.

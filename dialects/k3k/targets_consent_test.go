@@ -67,6 +67,27 @@ func TestConsentToAStream(t *testing.T) {
 	}, version("2.8"))
 }
 
+func TestDisabledChatLeavesOutPagesThatCannotObject(t *testing.T) {
+	atStudio(t, func(s studio) {
+		ann, gus := s.admits(s.asUser("ann")), s.admits(s.asGuest(s.Invite, fields{}))
+		s.goLive()
+		for _, c := range []*tab{ann, gus} {
+			c.act("recording", "set_consent", fields{"consent": true})
+		}
+		ann.act("chat", "disable_chat", fields{})
+		s.contains(gus.read(), "without you, because you cannot object")
+		if s.isStreamed(gus) || !s.isStreamed(ann) {
+			s.t.Error("only the moderator may be streamed, who can enable the chat")
+		}
+		time.Sleep(time.Minute) // virtual time
+		s.contains(ann.read(), "cannot object while the chat is disabled")
+		ann.act("chat", "enable_chat", fields{})
+		if s.contains(gus.read(), "/consent no"); !s.isStreamed(gus) {
+			s.t.Error("the guest's answer does not apply again")
+		}
+	}, version("2.8"))
+}
+
 func TestStreamForAFrontendWithoutTargets(t *testing.T) {
 	atStudio(t, func(s studio) {
 		s.addTarget("a")

@@ -96,7 +96,8 @@ func (f *Feed) updateNotices(ctx context.Context) error {
 
 func (f *Feed) setRoom(i bridge.Info, recording bool) {
 	f.room = bridge.Info{
-		Settings: bridge.Settings{Consent: i.Consent}, Recording: recording, RemoteRecording: i.RemoteRecording, Subjects: i.Subjects, Stream: i.Stream,
+		Settings:  bridge.Settings{Consent: i.Consent, NoChat: i.NoChat},
+		Recording: recording, RemoteRecording: i.RemoteRecording, Subjects: i.Subjects, Stream: i.Stream,
 	}
 	if !f.room.IsRecorded() {
 		f.reported = bridge.Notice{}

@@ -60,6 +60,8 @@ func (f *Feed) streamNotice() Notice {
 	switch {
 	case !f.room.IsStreamed():
 		return endState(Stream, "notice.stream.ended")
+	case f.room.PreventsObjection(f.self):
+		return startState(Stream, bridge.NewNotice("notice.stream.noChat"))
 	case f.self.Shows.Has(bridge.NoObjection) && !f.room.WillStream(f.self):
 		return startState(Stream, bridge.NewNotice("notice.stream.unable"))
 	}

@@ -114,7 +114,7 @@ func (w *World) verbs() map[string]Verb {
 func (w *World) join(_ context.Context, a Act) (any, error) {
 	req := bridge.JoinRequest{
 		Room: a.Room, Name: a.Who, Dialect: a.Dialect, Secret: a.Secret, Attrs: a.Attrs,
-		Shows: ^(bridge.NoUnmuteSignal | bridge.NoObjection), Create: &bridge.Spec{},
+		Shows: ^(bridge.NoUnmuteSignal | bridge.NoObjection | bridge.ObjectsInChat), Create: &bridge.Spec{},
 		Grant: bridge.Grant{Role: Roles[a.Role]},
 	}
 	if s := a.Spec; s != nil {
