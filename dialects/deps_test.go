@@ -77,6 +77,9 @@ func importViolation(from, path string) string {
 	if from == "dragoman/dialects/sip" && path == "sync" { // it has its own listeners, which share a connection limit
 		return ""
 	}
+	if from == "dragoman/dialects/player" && path == "sync" { // it serves no room, and all viewers' requests share one cache
+		return ""
+	}
 	for _, f := range forbidden {
 		if path == f.prefix || strings.HasSuffix(f.prefix, "/") && strings.HasPrefix(path, f.prefix) ||
 			strings.HasPrefix(f.prefix, "dragoman/") && strings.HasPrefix(path, f.prefix+"/") {

@@ -43,12 +43,12 @@ func TestEveryCommandHasALifetime(t *testing.T) {
 		// These concern only their sender.
 		"EndAdmission Enter Publish RaiseHand Rename Seen Send SetAttrs SetConsent SetTrack Subscribe Touch Typing Unsubscribe Want",
 		// Sessions send these.
-		"ConfirmChat HoldChat ReportCaptions ReportClearing ReportCodec ReportCongestion ReportDevices " +
+		"ConfirmChat ConfirmStreamNotice HoldChat ReportCaptions ReportClearing ReportCodec ReportCongestion ReportDevices " +
 			"ReportGroup ReportMoveFailure ReportQuality ReportTalking ReportTraffic ReportUnplayable SyncGroup",
 		// These act once, and leave no rule.
 		"LowerHands MessageBreakouts MessageWaiting MoveTo SendCaption StopCamera Transfer Unpublish",
-		// A recording lasts as long as its recorder's session, and closing is a column.
-		"Record CloseRoom",
+		// A recording or a stream lasts as long as its recorder's session, and closing is a column.
+		"Record StopStreams CloseRoom",
 		// This one announces a change that the store already has.
 		"RecheckAccess",
 		// This one completes its secrets, and applies SetSecrets.

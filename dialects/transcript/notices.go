@@ -21,7 +21,7 @@ var (
 		`^notice\.recording\.(more|possiblyOthers|unnamed|unnotified)$|^command\.(moderator|poll\.choice|poll\.result|vote\.by)`)
 	// variableNotice depends on the network, on codecs, on the site, on a clock or on a rate limit.
 	variableNotice = regexp.MustCompile(`^notice\.(agents|audio|chat\.(gap|missed|privateLost|unconfirmed)|cutOff|federation|groups\.closing|privateCall|recorder|remote|restart|spreed\.reconnected|unplayable|poll\.unable)\b|` +
-		`^notice\.(ahoy\.\w+Failed|recording\.(omitted|noneOmitted)|spreed\.(call\.|openRoom|relayed|restarting))|^command\.(captions|recording|vote\.uncertain)\b`)
+		`^notice\.(ahoy\.\w+Failed|(recording|stream)\.(omitted|noneOmitted)|spreed\.(call\.|openRoom|relayed|restarting))|^command\.(captions|recording|vote\.uncertain)\b`)
 )
 
 // laterSentences removes the sentences that were appended to notices after 0.7.0. The transcript of a single connection
