@@ -2,11 +2,11 @@ package bridge
 
 import (
 	"crypto/rand"
-	"encoding/hex"
 	"log/slog"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+	stduuid "uuid"
 )
 
 // UUID is 16 bytes that print as a UUID (RFC 9562). The id types embed it, so
@@ -17,20 +17,7 @@ type UUID [16]byte
 type uuid = UUID
 
 // String returns the 36-character form, in lower case.
-func (u UUID) String() string {
-	var b [36]byte
-	at := 0
-	for i, n := range [...]int{4, 2, 2, 2, 6} {
-		if i > 0 {
-			b[at] = '-'
-			at++
-		}
-		from := [...]int{0, 4, 6, 8, 10}[i]
-		hex.Encode(b[at:], u[from:from+n])
-		at += 2 * n
-	}
-	return string(b[:])
-}
+func (u UUID) String() string { return stduuid.UUID(u).String() }
 
 // IsZero reports whether the id was never set.
 func (u UUID) IsZero() bool { return u == UUID{} }
@@ -47,15 +34,11 @@ func (u UUID) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
 // UnmarshalText implements encoding.TextUnmarshaler. It takes the 36-character
 // form only, in either case.
 func (u *UUID) UnmarshalText(text []byte) error {
-	s := string(text)
-	if len(s) != 36 || s[8] != '-' || s[13] != '-' || s[18] != '-' || s[23] != '-' {
+	parsed, err := stduuid.Parse(string(text))
+	if err != nil || len(text) != 36 {
 		return Errorf(BadRequest, "invalid id: expected a UUID")
 	}
-	raw, err := hex.DecodeString(s[0:8] + s[9:13] + s[14:18] + s[19:23] + s[24:])
-	if err != nil {
-		return Errorf(BadRequest, "invalid id: expected a UUID")
-	}
-	copy(u[:], raw)
+	*u = UUID(parsed)
 	return nil
 }
 
@@ -72,12 +55,7 @@ func (u *UUID) UnmarshalBinary(b []byte) error {
 }
 
 // NewUUID returns a random UUID (version 4).
-func NewUUID() (u UUID) {
-	rand.Read(u[:])         // never fails since Go 1.24
-	u[6] = u[6]&0x0f | 0x40 // version 4
-	u[8] = u[8]&0x3f | 0x80 // variant of RFC 9562
-	return u
-}
+func NewUUID() UUID { return UUID(stduuid.NewV4()) }
 
 // ParticipantID identifies one membership in one room, for as long as that membership lasts.
 type ParticipantID struct{ uuid }

@@ -1,6 +1,9 @@
 package bridge
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // maxOwnPubs is the maximum number of publications that the peers of one session may receive.
 const maxOwnPubs = 2 * MaxPublications
@@ -109,12 +112,7 @@ func (st *sessionState) mayReceive(pc *peerConn, pub PublicationID, src Source) 
 
 // hasPeer reports whether the peer is open. The caller holds the mutex.
 func (st *sessionState) hasPeer(pc *peerConn) bool {
-	for _, o := range st.peers {
-		if o == pc {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(st.peers, pc)
 }
 
 // addReceived records that a peer receives a publication.

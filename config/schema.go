@@ -47,8 +47,8 @@ func configurable(t reflect.Type) bool {
 	case reflect.Slice:
 		return configurable(t.Elem())
 	case reflect.Struct:
-		for i := range t.NumField() {
-			if t.Field(i).IsExported() && configurable(t.Field(i).Type) {
+		for field := range t.Fields() {
+			if field.IsExported() && configurable(field.Type) {
 				return true
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -118,13 +119,12 @@ func oldAhoy() *standIn {
 				from.room, from.name = text(m, "conferenceID"), text(m, "name")
 				members := []object{}
 				s.others(from, func(c *standInClient) { members = append(members, member(c)) })
-				for k, v := range (object{
+				// planted
+				maps.Copy(answer, (object{
 					"conferenceID": from.room, "conferenceName": from.room, "description": "", "remainingSeconds": -1, "locked": false,
 					"speakerID": from.id, "memberID": from.id, "moderator": true, "speaker": true, "webrtc": true, "members": members,
-					"motto": "be kind", // planted
-				}) {
-					answer[k] = v
-				}
+					"motto": "be kind",
+				}))
 				defer from.send(object{"messageType": "WELCOME_indication"}) // planted
 				defer s.others(from, func(c *standInClient) {
 					c.send(object{"messageType": "CONFERENCE_JOIN_indication", "member": member(from)})

@@ -49,8 +49,8 @@ func (m *memoryWalk) visit(v reflect.Value) {
 		}
 	case reflect.Struct:
 		if strings.HasSuffix(v.Type().PkgPath(), "/forward") {
-			for i := range v.NumField() {
-				m.visit(v.Field(i))
+			for _, field := range v.Fields() {
+				m.visit(field)
 			}
 		}
 	default:

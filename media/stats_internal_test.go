@@ -24,8 +24,8 @@ func TestNoCounterIsLost(t *testing.T) {
 
 // sum adds up all counters.
 func sum(v reflect.Value) (n uint64) {
-	for i := range v.NumField() {
-		switch f := v.Field(i); f.Kind() {
+	for _, field := range v.Fields() {
+		switch f := field; f.Kind() {
 		case reflect.Struct:
 			n += sum(f)
 		case reflect.Uint64:

@@ -66,7 +66,8 @@ type world struct {
 
 const turnPort = 3478
 
-func (w *world) Load() float64                                   { return float64(w.load.Load()) / 100 }
+func (w *world) Load() float64 { return float64(w.load.Load()) / 100 }
+
 func (w *world) SocketDrops() uint64                             { return w.drops.Load() * uint64(time.Now().Unix()) }
 func (*world) IsTURN(a netip.AddrPort) bool                      { return a.Port() == turnPort }
 func (*world) MeasureImport(bridge.PublicationID) (int, float64) { return 500_000, 0.1 }

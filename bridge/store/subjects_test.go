@@ -50,8 +50,8 @@ func fillValue(v reflect.Value, n *int) {
 	case reflect.Uint8:
 		v.SetUint(uint64(*n%3) + 1)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			fillValue(v.Field(i), n)
+		for _, field := range v.Fields() {
+			fillValue(field, n)
 		}
 		if spec, is := v.Addr().Interface().(*bridge.Spec); is {
 			spec.Parent = ""                                                                // the room of a breakout group is never stored

@@ -118,8 +118,8 @@ func TestChatReader(t *testing.T) {
 	}
 
 	l.takes("ann", &livekit.DataPacket{Value: &livekit.DataPacket_ChatMessage{ChatMessage: &livekit.ChatMessage{Id: "5", Message: "old"}}})
-	l.takes("ann", &livekit.DataPacket{Value: &livekit.DataPacket_User{User: &livekit.UserPacket{Topic: proto.String(oldChatTopic), Payload: []byte(`{"id":"6","message":"older"}`)}}})
-	l.takes("ann", &livekit.DataPacket{Value: &livekit.DataPacket_User{User: &livekit.UserPacket{Topic: proto.String("other"), Payload: []byte(`{"id":"7","message":"none"}`)}}})
+	l.takes("ann", &livekit.DataPacket{Value: &livekit.DataPacket_User{User: &livekit.UserPacket{Topic: new(oldChatTopic), Payload: []byte(`{"id":"6","message":"older"}`)}}})
+	l.takes("ann", &livekit.DataPacket{Value: &livekit.DataPacket_User{User: &livekit.UserPacket{Topic: new("other"), Payload: []byte(`{"id":"7","message":"none"}`)}}})
 	l.takes("ann", &livekit.DataPacket{Value: &livekit.DataPacket_ChatMessage{}})
 	l.takes("ann", &livekit.DataPacket{})
 	l.expect("other ways", 0, "ann 5: old", "ann 6: older")

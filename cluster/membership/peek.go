@@ -71,7 +71,8 @@ func (p *peeker) DialTimeout(addr string, timeout time.Duration) (net.Conn, erro
 
 func (*peeker) NotifyAlive(*memberlist.Node) error                  { return errors.ErrUnsupported }
 func (*peeker) FinalAdvertiseAddr(string, int) (net.IP, int, error) { return net.IPv6loopback, 0, nil }
-func (*peeker) WriteTo([]byte, string) (time.Time, error)           { return time.Time{}, errors.ErrUnsupported }
-func (*peeker) PacketCh() <-chan *memberlist.Packet                 { return nil }
-func (*peeker) StreamCh() <-chan net.Conn                           { return nil }
-func (*peeker) Shutdown() error                                     { return nil }
+
+func (*peeker) WriteTo([]byte, string) (time.Time, error) { return time.Time{}, errors.ErrUnsupported }
+func (*peeker) PacketCh() <-chan *memberlist.Packet       { return nil }
+func (*peeker) StreamCh() <-chan net.Conn                 { return nil }
+func (*peeker) Shutdown() error                           { return nil }

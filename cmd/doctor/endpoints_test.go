@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"math/big"
 	"net"
 	"net/http"
@@ -76,9 +77,7 @@ func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			ws.Close()
 		}
 	default:
-		for name, values := range s.header {
-			w.Header()[name] = values
-		}
+		maps.Copy(w.Header(), s.header)
 		_ = json.NewEncoder(w).Encode(seen)
 	}
 }

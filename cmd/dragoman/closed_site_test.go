@@ -13,12 +13,12 @@ func TestWarningsOfOpenedSite(t *testing.T) {
 	)
 	warnedKey := regexp.MustCompile(`dialects\.\w+\.create|rooms\[\d\]\.password`)
 	for entries, want := range map[string]string{
-		codes:                                                                   "",
-		codes + ", {name: ahoy}, {name: k3k}":                                   "dialects.ahoy.create dialects.k3k.create rooms[0].password",
-		codes + ", {name: ahoy, create: false}":                                 "rooms[0].password",
-		codes + ", {name: ahoy, create: true}":                                  "dialects.ahoy.create rooms[0].password",
-		codes + ", {name: ahoy, enabled: false}":                                "",
-		users + "authorize_room_join: true}}, {name: asn}":                      "rooms[0].password",
+		codes:                                              "",
+		codes + ", {name: ahoy}, {name: k3k}":              "dialects.ahoy.create dialects.k3k.create rooms[0].password",
+		codes + ", {name: ahoy, create: false}":            "rooms[0].password",
+		codes + ", {name: ahoy, create: true}":             "dialects.ahoy.create rooms[0].password",
+		codes + ", {name: ahoy, enabled: false}":           "",
+		users + "authorize_room_join: true}}, {name: asn}": "rooms[0].password",
 		users + "authorize_room_join: true, public_rooms: ^fair}}, {name: asn}": "",
 		users + "authorize_room_creation: true}}, {name: ahoy}":                 "dialects.ahoy.create",
 		"{name: spreed}, {name: ahoy}":                                          "",

@@ -80,7 +80,7 @@ func (h fakeHost) enter(t *testing.T, variables string) string {
 	}
 	clearVariables()
 	t.Cleanup(clearVariables) // a command adopts the node's variables
-	for _, v := range strings.Fields(h.variables + " " + variables) {
+	for v := range strings.FieldsSeq(h.variables + " " + variables) {
 		name, value, _ := strings.Cut(v, "=")
 		t.Setenv(name, strings.ReplaceAll(value, "ROOT", root))
 	}

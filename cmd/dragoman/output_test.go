@@ -56,8 +56,8 @@ func fillStrings(v reflect.Value, text string, depth int) {
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		fillStrings(v.Index(0), text, depth-1)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			fillStrings(v.Field(i), text, depth-1)
+		for _, field := range v.Fields() {
+			fillStrings(field, text, depth-1)
 		}
 	default:
 	}

@@ -183,7 +183,7 @@ func multiplyRows(n *installation, url string) {
 	for i := 1; i < yearsCopies; i++ {
 		prefixes = append(prefixes, fmt.Sprintf(`SELECT '%s%d' AS prefix`, yearsPrefix[:7], i))
 	}
-	for _, table := range strings.Fields("rooms meetings attendees calendar invites chats messages recordings call_records call_terms") {
+	for table := range strings.FieldsSeq("rooms meetings attendees calendar invites chats messages recordings call_records call_terms") {
 		rows, err := db.Query(`SELECT * FROM ` + table + ` WHERE 1 = 0`)
 		n.check(err)
 		columns, err := rows.ColumnTypes()

@@ -308,7 +308,7 @@ func (s *oldSite) isSQLite() bool { return strings.HasPrefix(s.url, "sqlite:") }
 func (s *oldSite) expectErased(text string) {
 	s.Helper()
 	if !s.isSQLite() {
-		for _, table := range strings.Fields("accounts rooms meetings attendees calendar messages recordings call_records") {
+		for table := range strings.FieldsSeq("accounts rooms meetings attendees calendar messages recordings call_records") {
 			s.expectCount(0, fmt.Sprintf(`%s AS r WHERE r::text LIKE '%%%s%%'`, table, text))
 		}
 		return

@@ -172,8 +172,8 @@ func describeJSONError(err error) string {
 	if e, ok := errors.AsType[*bridge.Error](err); ok {
 		return e.Msg
 	}
-	if strings.HasPrefix(err.Error(), "json: unknown field ") {
-		return "unknown field " + strings.TrimPrefix(err.Error(), "json: unknown field ")
+	if after, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
+		return "unknown field " + after
 	}
 	return "the request body is not a JSON document of the expected form"
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"testing"
 	"testing/synctest"
@@ -100,9 +101,7 @@ func (u *testClient) request(kind string, m object) object {
 	u.calls++
 	id := fmt.Sprint("call-", u.calls)
 	all := object{"messageType": kind, "transactionID": id}
-	for k, v := range m {
-		all[k] = v
-	}
+	maps.Copy(all, m)
 	u.send(all)
 	r := u.next()
 	if r["transactionID"] != id {
@@ -141,9 +140,7 @@ func (u *testClient) expect(kind string, want object) object {
 	u.t.Helper()
 	m := u.next()
 	all := object{"messageType": kind}
-	for k, v := range want {
-		all[k] = v
-	}
+	maps.Copy(all, want)
 	checkSubset(u.t, m, all)
 	return m
 }

@@ -89,7 +89,7 @@ func TestAdvice(t *testing.T) {
 		if n := strings.Count(out.String(), "level=WARN"); n != len(strings.Fields(c.want)) {
 			t.Errorf("unexpected number of warnings (%d): %s", n, &out)
 		}
-		for _, key := range strings.Fields(c.want) {
+		for key := range strings.FieldsSeq(c.want) {
 			if !strings.Contains(out.String(), "key="+key) {
 				t.Errorf("no warning about %s: %s", key, &out)
 			}

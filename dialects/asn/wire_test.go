@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"strings"
@@ -48,9 +49,7 @@ func (w *world) post(path string, header http.Header, body []byte) (int, http.He
 	if err != nil {
 		w.T.Fatal(err)
 	}
-	for k, v := range header {
-		req.Header[k] = v
-	}
+	maps.Copy(req.Header, header)
 	resp, err := h.Do(req)
 	if err != nil {
 		w.T.Fatal(err)

@@ -103,9 +103,10 @@ func (c unpublish) complete() bool          { return c.Sort != "" }
 func (c moderatorMute) complete() bool      { return c.Targets != nil && c.Force != nil }
 func (c presenters) complete() bool         { return c.IDs != nil }
 func (c sendMessageCommand) complete() bool { return c.Content != nil && c.Scope.complete(c.Target) }
-func (c lastSeenCommand) complete() bool    { return c.Timestamp != nil && c.Scope.complete(c.Target) }
-func (c debrief) complete() bool            { return c.Scope != "" }
-func (c rename) complete() bool             { return !c.Target.IsZero() && c.Name != nil }
+
+func (c lastSeenCommand) complete() bool { return c.Timestamp != nil && c.Scope.complete(c.Target) }
+func (c debrief) complete() bool         { return c.Scope != "" }
+func (c rename) complete() bool          { return !c.Target.IsZero() && c.Name != nil }
 
 // at returns the time up to which the client has read.
 func (c lastSeenCommand) at() time.Time { return time.Time(*c.Timestamp) }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"mime"
 	"net/http"
 	"time"
@@ -227,9 +228,7 @@ func (srv *server) handle(r route) http.Handler {
 			srv.writeError(w, q, err)
 			return
 		}
-		for k, v := range a.header {
-			w.Header()[k] = v
-		}
+		maps.Copy(w.Header(), a.header)
 		if a.serve != nil {
 			a.serve(w, q)
 			return

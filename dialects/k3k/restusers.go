@@ -3,6 +3,7 @@ package k3k
 import (
 	"cmp"
 	"context"
+	"maps"
 	"unicode/utf8"
 
 	"dragoman/bridge"
@@ -126,9 +127,7 @@ func (srv *server) changeMe(r *request) (reply, error) {
 			a.Name = bridge.SingleLine(*q.DisplayName)
 		}
 		attrs := map[string]string{}
-		for k, v := range a.Attrs {
-			attrs[k] = v
-		}
+		maps.Copy(attrs, a.Attrs)
 		for k, v := range map[string]*string{
 			attrTitle: q.Title, attrLanguage: q.Language, attrDashboard: q.Dashboard, attrConference: q.Conference,
 		} {

@@ -107,7 +107,7 @@ func (t *track) qualityUpdate(n int) *livekit.SubscribedQualityUpdate {
 	if t.backup.wanted {
 		codecs = append(codecs, t.backup.subscribedCodec())
 	}
-	return &livekit.SubscribedQualityUpdate{TrackSid: t.info.Sid, SubscribedQualities: all, SubscribedCodecs: codecs}
+	return &livekit.SubscribedQualityUpdate{TrackSid: t.info.Sid, SubscribedQualities: all, SubscribedCodecs: codecs} //nolint:staticcheck // old clients read it
 }
 
 // onQuality sends a participant's connection quality.

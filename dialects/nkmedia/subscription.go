@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 
 	"dragoman/bridge"
@@ -151,9 +152,7 @@ func merge(body, add json.RawMessage) json.RawMessage {
 	if json.Unmarshal(body, &own) != nil || json.Unmarshal(add, &more) != nil || own == nil || more == nil {
 		return body
 	}
-	for k, v := range own {
-		more[k] = v
-	}
+	maps.Copy(more, own)
 	both, err := dialects.EncodeJSON(more)
 	if err != nil {
 		return body // unreachable: both bodies were valid JSON

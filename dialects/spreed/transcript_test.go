@@ -160,7 +160,7 @@ func member[T any](v any, name string) T {
 // allMessages lists the messages of the protocol.
 func allMessages() (all []string) {
 	add := func(prefix string, what string) {
-		for _, w := range strings.Fields(what) {
+		for w := range strings.FieldsSeq(what) {
 			all = append(all, prefix+" "+w)
 		}
 	}

@@ -258,7 +258,7 @@ func (s *Step) check(line []byte) error {
 		return err
 	}
 	must, may, _ := strings.Cut(allowed, "|")
-	for _, k := range strings.Fields(must) {
+	for k := range strings.FieldsSeq(must) {
 		switch string(keys[k]) {
 		case "", "null", `""`, `"0s"`:
 			return fmt.Errorf("%s step requires %q", StepKind(s), k)

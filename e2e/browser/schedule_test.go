@@ -169,7 +169,7 @@ func TestWeeklyMeeting(t *testing.T) {
 	tablet.waitFor(`document.getElementById("name")?.value === "Jane Doe"`)
 	tablet.withoutDevices().submitsForm().admits()
 	gus.waitJoined()
-	byName := strings.Split(eval[string](tablet, "history.state.ownURL"), "&")[0] // it admits only invitees who sign in
+	byName, _, _ := strings.Cut(eval[string](tablet, "history.state.ownURL"), "&") // it admits only invitees who sign in
 	gus.passesOn(byName)
 	tablet.passesOn(address)
 

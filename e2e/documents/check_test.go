@@ -155,7 +155,7 @@ func (c *checker) document(name string, d document) {
 		return
 	}
 	for _, m := range spans.FindAllStringIndex(d.text, -1) {
-		for _, file := range strings.Fields(d.text[m[0]+1 : m[1]-1]) {
+		for file := range strings.FieldsSeq(d.text[m[0]+1 : m[1]-1]) {
 			if inCode.MatchString(file) && !path.IsAbs(file) { // else it is of a URL
 				c.file(name, line(m[0]), file)
 			}
@@ -191,7 +191,7 @@ func (c *checker) comments(name string) error {
 	for _, group := range parsed.Comments {
 		text := said(group)
 		line := func(int) int { return files.Position(group.Pos()).Line }
-		for _, word := range strings.Fields(text) {
+		for word := range strings.FieldsSeq(text) {
 			if !strings.Contains(word, ".go") && !strings.Contains(word, ".md") {
 				continue // expressions are slow, and comments are many
 			}

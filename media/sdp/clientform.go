@@ -62,7 +62,7 @@ func (n Normalized) ToClientForm(answer string) string {
 // group writes a group with the client's mids.
 func (f form) group(value string, names map[string]string) string {
 	var words []string
-	for _, word := range strings.Fields(value) {
+	for word := range strings.FieldsSeq(value) {
 		if slices.Contains(f.extra, word) {
 			continue
 		}

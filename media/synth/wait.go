@@ -110,12 +110,7 @@ func (p *Peer) WaitSilence(ctx context.Context, stream string, d time.Duration) 
 // WaitState waits until the connection is in one of the states.
 func (p *Peer) WaitState(ctx context.Context, states ...webrtc.PeerConnectionState) error {
 	return p.wait(ctx, fmt.Sprint(states), func() bool {
-		for _, s := range states {
-			if p.state == s {
-				return true
-			}
-		}
-		return false
+		return slices.Contains(states, p.state)
 	})
 }
 

@@ -1,6 +1,7 @@
 package listen
 
 import (
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -39,9 +40,7 @@ func TestProxies(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := httptest.NewRequest(http.MethodGet, "/", nil)
 			r.RemoteAddr = c.peer
-			for name, values := range c.header {
-				r.Header[name] = values
-			}
+			maps.Copy(r.Header, c.header)
 			r.Header.Set("X-Real-Ip", "9.9.9.9")
 			withProxyHeaders(trusted, "auto", http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				if got := dialects.Remote(r).String(); got != c.client {

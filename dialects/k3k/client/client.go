@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/gorilla/websocket"
 
@@ -195,9 +196,7 @@ func dial(ctx context.Context, cfg Config, p Pass) (*Client, error) {
 // Act sends a command.
 func (c *Client) Act(ctx context.Context, namespace, action string, fields map[string]any) error {
 	p := map[string]any{"action": action}
-	for k, v := range fields {
-		p[k] = v
-	}
+	maps.Copy(p, fields)
 	return c.loop.Do(ctx, func() { c.write(map[string]any{"namespace": namespace, "payload": p}) })
 }
 

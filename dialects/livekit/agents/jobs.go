@@ -79,7 +79,7 @@ func (w *worker) newJob(r *jobRoom, o jobOffer) *job {
 	now := time.Now().UnixNano()
 	return &job{offer: o, room: r, Job: &livekit.Job{
 		Id: newAgentID("AJ_"), DispatchId: o.Dispatch, Type: o.Kind.Type, Room: api.RoomInfo(r.at.Room), AgentName: o.Kind.Name,
-		Deployment: o.Kind.Deployment, Namespace: o.Kind.Namespace, // old workers read it
+		Deployment: o.Kind.Deployment, Namespace: o.Kind.Namespace, //nolint:staticcheck // old workers read it
 		State: &livekit.JobState{Status: livekit.JobStatus_JS_RUNNING, WorkerId: w.id(), StartedAt: now, UpdatedAt: now},
 	}}
 }
@@ -216,7 +216,7 @@ func (w *worker) storeJob(ctx context.Context, j *job) {
 	}
 	stored := &livekit.Job{
 		Id: j.Id, DispatchId: j.DispatchId, Type: j.Type, AgentName: j.AgentName, Deployment: j.Deployment, State: j.State,
-		Namespace: j.offer.Kind.Namespace,
+		Namespace: j.offer.Kind.Namespace, //nolint:staticcheck // old workers have a namespace
 		Room:      &livekit.Room{Sid: j.Room.GetSid(), Name: j.Room.GetName()},
 	}
 	if p := j.Participant; p != nil {

@@ -118,11 +118,11 @@ func addResults(i *livekit.EgressInfo, r recording.Recording) {
 	}
 	switch len(i.FileResults) + len(i.StreamResults) + len(i.SegmentResults) {
 	case len(i.FileResults):
-		i.Result = &livekit.EgressInfo_File{File: firstOf(i.FileResults)}
+		i.Result = &livekit.EgressInfo_File{File: firstOf(i.FileResults)} //nolint:staticcheck // old applications read it
 	case len(i.StreamResults):
-		i.Result = &livekit.EgressInfo_Stream{Stream: &livekit.StreamInfoList{Info: i.StreamResults}}
+		i.Result = &livekit.EgressInfo_Stream{Stream: &livekit.StreamInfoList{Info: i.StreamResults}} //nolint:staticcheck // old applications read it
 	case len(i.SegmentResults):
-		i.Result = &livekit.EgressInfo_Segments{Segments: i.SegmentResults[0]}
+		i.Result = &livekit.EgressInfo_Segments{Segments: i.SegmentResults[0]} //nolint:staticcheck // old applications read it
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -237,9 +238,7 @@ func (c *Client) Publish(ctx context.Context, more map[string]any) (id string, e
 		return "", err
 	}
 	data := c.withConf(object{"type": "publish", "offer": object{"sdp": offer}})
-	for k, v := range more {
-		data[k] = v
-	}
+	maps.Copy(data, more)
 	s, err := c.create(ctx, data)
 	if err != nil {
 		_ = n.Close() // the first error is more useful

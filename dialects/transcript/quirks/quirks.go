@@ -292,7 +292,7 @@ func at(m map[string]any, path ...string) string {
 func indexByKey(lists map[Sort]string) map[string]Sort {
 	all := map[string]Sort{}
 	for s, list := range lists {
-		for _, k := range strings.Fields(list) {
+		for k := range strings.FieldsSeq(list) {
 			all[k] = s
 		}
 	}

@@ -99,12 +99,12 @@ func (r *rig) text() string {
 func checkWords(t *testing.T, text, present, absent string) {
 	t.Helper()
 	rest, ok := text, false
-	for _, w := range strings.Fields(present) {
+	for w := range strings.FieldsSeq(present) {
 		if _, rest, ok = strings.Cut(rest, w); !ok {
 			t.Fatalf("%s is missing or out of order in\n%s", w, text)
 		}
 	}
-	for _, w := range strings.Fields(absent) {
+	for w := range strings.FieldsSeq(absent) {
 		if strings.Contains(text, w) {
 			t.Errorf("%s is in\n%s", w, text)
 		}
