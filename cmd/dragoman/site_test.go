@@ -63,6 +63,7 @@ func listAdminCommands(t *testing.T) (lines [][]string) {
 	further := map[string]string{
 		"breakout open": "--count=2", "recorder link": "--valid-for=1h", "tap": "--out=" + filepath.Join(t.TempDir(), "out.jsonl"),
 		"room password": "--password-file=" + write(t, "password", "sesame"), "learn": play, "replay": play,
+		"live start": "--watch", "live add": "--watch",
 	}
 	walk(newRoot(), func(c *cobra.Command) {
 		path := strings.TrimPrefix(c.CommandPath(), "dragoman ")

@@ -122,6 +122,7 @@ func (d Door) Dial(ctx context.Context, room, identity string, o JoinOptions) (*
 		options = append(options, lksdk.WithSinglePeerConnection())
 	}
 	if err := c.Room.JoinWithContextAndToken(ctx, d.URL, token, options...); err != nil {
+		sdkhook.Disconnect(c.Room) // the room has a goroutine from its creation on
 		return nil, err
 	}
 	for _, p := range c.Room.GetRemoteParticipants() {
