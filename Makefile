@@ -28,8 +28,10 @@ UNCHECKED := modernc.org/sqlite/lib modernc.org/libc modernc.org/memory golang.o
   $(addprefix github.com/thesyncim/gopus/internal/,celt silk opusmath rangecoding) \
   github.com/go-text/typesetting/font/opentype/... github.com/spf13/pflag
 RACE_FLAGS := -race $(foreach p,$(UNCHECKED),'-gcflags=$(p)=-race=false')
+# Without instrumentation, Go's size-specialized allocators would bypass the detector, which then reports reused memory as a race.
+RACE_ENV := CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc
 # By default, every process with the race detector sleeps for a second when it exits.
-RACE    := CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test $(RACE_FLAGS)
+RACE    := $(RACE_ENV) GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test $(RACE_FLAGS)
 # These packages hold meetings with real media or processes, so the product's timeouts run on the host's clock.
 # The gate runs them last, one at a time. Their tests must import e2e/testkit, which waits for the lock.
 REALTIME := media cluster/relay cluster/livekit e2e/stage e2e/whip e2e/replays e2e/guards e2e cmd/dragoman e2e/days
@@ -72,7 +74,7 @@ test-race: ## run the tests without real-time deadlines under the race detector;
 
 .PHONY: test-compile
 test-compile: ## compile the tests that neither lint nor the other steps of .ci/run cover; needs a C compiler
-	@GO=$(GO) GOGC=400 .ci/compile env CGO_ENABLED=1 $(GO) list $(RACE_FLAGS)
+	@GO=$(GO) GOGC=400 .ci/compile env $(RACE_ENV) $(GO) list $(RACE_FLAGS)
 
 test-smoke: chromium postgresql npm $(OIDC_JS) ## run the store on PostgreSQL, the lobby's scripts, single sign-on, and one meeting in Chromium
 	$(GO) test -tags smoke -count=1 -p 1 -skip '/^sqlite$$' ./bridge/store ./dialects/lobby ./e2e/browser

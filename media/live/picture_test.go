@@ -264,7 +264,10 @@ func TestDegradation(t *testing.T) {
 			t.Helper()
 			before := r.Stats().Frames
 			r.wait(2 * time.Second)
-			if s := r.Stats(); s.Degradation != step || s.Tiles != tiles || s.Frames-before != rate || r.sources.lower != (step > None) {
+			s := r.Stats()
+			r.sources.mu.Lock()
+			defer r.sources.mu.Unlock()
+			if s.Degradation != step || s.Tiles != tiles || s.Frames-before != rate || r.sources.lower != (step > None) {
 				t.Errorf("%+v and %d frames, want %v", s, s.Frames-before, step)
 			}
 		}
