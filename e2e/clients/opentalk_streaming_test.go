@@ -51,6 +51,7 @@ func TestOpenTalkStreaming(t *testing.T) {
 	}
 	m.startAndConsent()
 	m.pauseAndResume()
+	m.disableChat()
 	m.chooseFromMenu("Stop livestream")
 	m.guest.call("notifies", "The stream has ended")
 	m.await("stopped", m.isReceiverIdle)
@@ -107,6 +108,16 @@ func (m streamedMeeting) pauseAndResume() {
 	m.owner.call("signal", fmt.Sprintf(command, "start_stream", targets[0].ID))
 	m.guest.call("waitFor", "[aria-label='Livestream active']")
 	m.awaitPicture("resumed", m.owner, m.guest)
+}
+
+// disableChat removes the guest's only means to object, so the stream must omit the guest.
+func (m streamedMeeting) disableChat() {
+	m.chooseFromMenu("Disable chat")
+	m.guest.call("shows", "you cannot object while the chat is disabled")
+	m.owner.call("shows", m.guest.name+" (cannot object while the chat is disabled)")
+	m.awaitPicture("chat disabled", m.owner)
+	m.chooseFromMenu("Enable chat")
+	m.awaitPicture("chat enabled", m.owner, m.guest)
 }
 
 func (m streamedMeeting) failToStart() {
