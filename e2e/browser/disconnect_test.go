@@ -3,11 +3,17 @@
 package browser
 
 import (
+	"bufio"
 	"fmt"
+	"io"
+	"net"
+	"net/http"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 
+	"github.com/gobwas/ws"
 	"github.com/gorilla/websocket"
 	"github.com/livekit/protocol/livekit"
 	"google.golang.org/protobuf/proto"
@@ -16,9 +22,12 @@ import (
 	"dragoman/e2e/node"
 )
 
-// Each of 100 calls of rtc-node's disconnect is reported as CLIENT_INITIATED, while the node's threads are busy.
+// Each leave of rtc-node's disconnect is reported as CLIENT_INITIATED, while the node's threads are busy. The client resets a
+// few connections before its leave is sent, so a proxy counts the leaves.
 func TestCleanDisconnects(t *testing.T) {
-	door, client := liveKitEndpoint(node.Start(t, node.Options{}).Ports().HTTP), inNode(t, "Nora")
+	addr := node.Start(t, node.Options{}).Ports().HTTP
+	proxy, countLeaves := startLeaveProxy(t, addr)
+	door, client := liveKitEndpoint(addr), inNode(t, "Nora")
 	var done atomic.Bool
 	defer done.Store(true)
 	for range runtime.GOMAXPROCS(0) {
@@ -39,7 +48,7 @@ func TestCleanDisconnects(t *testing.T) {
 		check(t, err)
 		var visits string
 		for i := range 10 {
-			visits += fmt.Sprintf("window.client.visit(%q, %q),", door.URL, token(fmt.Sprint("visitor", round, i)))
+			visits += fmt.Sprintf("window.client.visit(%q, %q),", liveKitEndpoint(proxy).URL, token(fmt.Sprint("visitor", round, i)))
 		}
 		client.run("Promise.all([" + visits + "])")
 		for left := 0; left < 10; {
@@ -55,7 +64,49 @@ func TestCleanDisconnects(t *testing.T) {
 		}
 		check(t, witness.Close())
 	}
-	if reasons[livekit.DisconnectReason_CLIENT_INITIATED] != 100 {
-		t.Errorf("the reasons are %v", reasons)
+	if sent := countLeaves(); reasons[livekit.DisconnectReason_CLIENT_INITIATED] != sent || sent < 50 {
+		t.Errorf("the reasons for %d leaves are %v", sent, reasons)
+	}
+}
+
+// startLeaveProxy starts a TCP proxy that passes on all bytes of a client, and then resets the connection to the server.
+// countLeaves stops it, and waits for its connections.
+func startLeaveProxy(t *testing.T, server string) (addr string, countLeaves func() int) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	t.Cleanup(func() { l.Close() })
+	var leaves atomic.Int64
+	var running sync.WaitGroup
+	forward := func(client net.Conn) {
+		defer client.Close()
+		up, err := net.Dial("tcp", server)
+		if err != nil {
+			return
+		}
+		defer up.Close()
+		up.(*net.TCPConn).SetLinger(0)
+		go io.Copy(client, up)
+		sent := bufio.NewReader(io.TeeReader(client, up))
+		http.ReadRequest(sent)
+		for {
+			frame, err := ws.ReadFrame(sent)
+			if err != nil {
+				return
+			}
+			var m livekit.SignalRequest
+			if frame.Header.OpCode == ws.OpBinary && proto.Unmarshal(ws.UnmaskFrame(frame).Payload, &m) == nil && m.GetLeave() != nil {
+				leaves.Add(1)
+			}
+		}
+	}
+	running.Go(func() {
+		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
+			running.Go(func() { forward(client) })
+		}
+	})
+	return l.Addr().String(), func() int {
+		l.Close()
+		running.Wait()
+		return int(leaves.Load())
 	}
 }
