@@ -89,7 +89,7 @@ func startLeaveProxy(t *testing.T, server string) (addr string, countLeaves func
 		sent := bufio.NewReader(io.TeeReader(client, up))
 		http.ReadRequest(sent)
 		for {
-			frame, err := ws.ReadFrame(sent)
+			frame, err := ws.ReadFrame(sent) //nolint:staticcheck // it trusts the length of a frame, and the client belongs to the test
 			if err != nil {
 				return
 			}
