@@ -157,10 +157,18 @@ func TestExtraFramesFailReplay(t *testing.T) {
 			t.Fatal(err)
 		}
 		transcripttest.SetTimeout(script)
+		// An asn client closes its login connection early. If a recording ends soon after a close, the replay excuses the hang-ups
+		// of all connections that were open then.
+		afterLogin := false
 		for i := range script.Steps {
-			if s := &script.Steps[i]; s.Dir != "<" && s.Do != "media" {
+			s := &script.Steps[i]
+			if s.Dir != "<" && s.Do != "media" {
 				s.Within = 0 // invalid in a file
 			}
+			if afterLogin {
+				s.T += 2000 // ms
+			}
+			afterLogin = afterLogin || script.Dialect == "asn" && s.Do == "close"
 		}
 		if err := replaceTranscript(m.file, script); err != nil {
 			t.Fatal(err)
