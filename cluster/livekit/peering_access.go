@@ -50,12 +50,12 @@ func (p *peering) roomView() roomView {
 	r := p.room
 	v := roomView{
 		info: r.info, links: p.otherLinks(), incoming: p.incomingLinks(), names: map[bridge.ParticipantID]string{},
-		guarded:  r.mayRefuse(),
+		guarded: r.mayRefuse(), sessions: map[bridge.ParticipantID]int64{},
 		exported: map[bridge.ParticipantID]bool{}, proven: map[bridge.ParticipantID]bool{{}: !r.unproven},
 	}
 	for id, who := range r.people {
 		if exported := p.exports(who); exported || !who.IsRemote() {
-			v.exported[id], v.names[id] = exported, who.ViewerName()
+			v.exported[id], v.names[id], v.sessions[id] = exported, who.ViewerName(), who.SessionStart()
 		}
 		if who.Proven {
 			v.proven[id] = true

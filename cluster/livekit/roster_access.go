@@ -28,6 +28,7 @@ type roomView struct {
 	links           map[string]bool                 // see otherLinks
 	incoming        map[string]bool                 // see incomingLinks
 	names           map[bridge.ParticipantID]string // see bridge.Participant.ViewerName
+	sessions        map[bridge.ParticipantID]int64  // see bridge.Participant.SessionStart
 	transitRecorded bool                            // the members are forwarded to a server that records
 	transitStreamed bool                            // or that streams
 	hasPrivateCall  bool
@@ -46,6 +47,7 @@ type localMember struct {
 	rejected  bool      // the same for notices; an outdated listing of a removed puppet does not reset it
 	confirmed time.Time // when its puppet reported its admission, which LiveKit announces up to 3 s later
 	since     time.Time // when it joined, or was last admitted
+	session   int64     // the one that has got noticed
 	noticed   noticeState
 }
 
@@ -88,6 +90,9 @@ func (r *roster) syncLocals(listed map[bridge.ParticipantID]bool, now time.Time)
 	r.except = nil
 	for id, exported := range r.view.exported {
 		l := r.localMember(id, now)
+		if session := r.view.sessions[id]; session != l.session { // a new session gets the notices again
+			l.session, l.noticed = session, noticeState{}
+		}
 		subscribes, isListed := listed[id]
 		if isListed {
 			l.confirmed, l.refused = time.Time{}, !subscribes

@@ -91,6 +91,7 @@ func testLocked(m meeting, home, other site) {
 	winnie, piet := m.open(home, other)
 	m.request(home, http.MethodPost, "/lock", admin.Lock{On: true}, nil)
 	m.expectExcluded(winnie, piet, m.join(other, "Eve"))
+	m.reads(m.join(other, "Eve"), refusedNotice) // as after a reload: the room never sees Eve absent
 }
 
 func testBanned(m meeting, home, other site) {
