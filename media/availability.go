@@ -30,8 +30,8 @@ func (e *Engine) Availability(id bridge.PublicationID) (a Availability) {
 			a.FromClient = true
 			a.Talking = a.Talking || in.talking()
 		case *Inlet:
-			a.FromInlet, a.FromClient = true, a.FromClient || owner.mirrors.Load()
-			a.Talking = a.Talking || owner.mirrors.Load() && in.talking()
+			a.FromInlet, a.FromClient = true, a.FromClient || owner.origin.Load()
+			a.Talking = a.Talking || owner.origin.Load() && in.talking()
 			a.Open[t] = a.Open[t] && owner.open(t)
 		default:
 			continue

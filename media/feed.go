@@ -6,8 +6,8 @@ import (
 	"dragoman/media/internal/codec"
 )
 
-// fromClient reports whether a client of this node feeds a source. A mirror counts as one, because other nodes can get
-// its packets only from here.
+// fromClient reports whether a client of this node feeds a source. An inlet with SetOrigin counts as one, because
+// other nodes can get its packets only from here.
 func fromClient(s *forward.Source) bool {
 	if s == nil {
 		return false
@@ -17,7 +17,7 @@ func fromClient(s *forward.Source) bool {
 		return false
 	}
 	inlet, isInlet := in.flow.owner.(*Inlet)
-	return in.flow.client || isInlet && inlet.mirrors.Load()
+	return in.flow.client || isInlet && inlet.origin.Load()
 }
 
 // fromClient reports whether a client of this node feeds the publication.

@@ -25,7 +25,7 @@ type Inlet struct {
 	done    chan struct{} // closed after Close
 	key     func(rid string)
 	feed    *feed
-	mirrors atomic.Bool   // it belongs to Engine.Mirror
+	origin  atomic.Bool   // see SetOrigin
 	shut    atomic.Uint64 // packets dropped at a closed gate
 	nacks   sync.Map      // the callbacks of AddRepairedStream, by SSRC
 
@@ -91,6 +91,12 @@ func (in *Inlet) sendRTCP(packets []rtcp.Packet) {
 // The rest of flowOwner is empty: an inlet has no network and sends no media.
 func (*Inlet) checkTimeout(int64) {}
 func (*Inlet) tickTracks(int64)   {}
+
+// SetOrigin declares that the media originates on this node. Like a client's, it then is not part of Engine.Demands.
+func (in *Inlet) SetOrigin() { in.origin.Store(true) }
+
+// WantedLayers returns the RIDs of the video that subscribers want. An empty one stands for the best layer.
+func (in *Inlet) WantedLayers() []string { return in.feed.pub.tracks[bridge.Video].Targets() }
 
 // SetAvailability sets the available layers, lowest first, and the gate states. Packets written to a closed gate
 // are dropped. Both gates start closed.

@@ -48,7 +48,7 @@ func (e *Engine) Mirror(room bridge.RoomID, from, to bridge.PublicationID) (stop
 		closeTracks()
 		return nil, err
 	}
-	in.mirrors.Store(true)
+	in.SetOrigin()
 	in.SetAvailability(Availability{Open: [2]bool{true, true}})
 	var copies sync.WaitGroup
 	for t, m := range tracks {

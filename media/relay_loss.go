@@ -68,7 +68,7 @@ func (f *flow) updateRelayLoss() {
 	var c bridge.PacketCounts
 	if inlet, ok := f.owner.(*Inlet); !ok {
 		c = f.relayLoss.takeCounts(f.replayed.Load() + f.stale.Load())
-	} else if !inlet.mirrors.Load() {
+	} else if !inlet.origin.Load() {
 		c = f.takeReceived()
 	}
 	f.relayLoss.latest.Store(math.Float64bits(c.Loss()))

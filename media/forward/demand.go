@@ -18,6 +18,20 @@ func (d *Down) demanded() string {
 	return ""
 }
 
+// Targets returns the distinct layers that SetTarget has selected for the track's subscriptions, except for paused ones.
+func (t *Track) Targets() (rids []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, d := range t.downs {
+		d.mu.Lock()
+		if !d.paused && !slices.Contains(rids, d.target) {
+			rids = append(rids, d.target)
+		}
+		d.mu.Unlock()
+	}
+	return rids
+}
+
 // Demand returns the distinct layers that the track's viewers request.
 func (t *Track) Demand() (rids []string) {
 	t.mu.Lock()

@@ -139,7 +139,8 @@ func (a *audioStream) chooseOrigin(first time.Duration) time.Duration {
 }
 
 // receive omits a process's first frame, which has only the encoder's delay, and so keeps the lip sync.
-func (a *audioStream) receive(r *flvReader, origin *atomic.Int64) error {
+func (a *audioStream) receive(output io.Reader, origin *atomic.Int64) error {
+	r := flvReader{r: output}
 	rate := a.picture.cfg.Encoding.SampleRate
 	var skipped time.Duration
 	for samples := int64(-aacFrame); ; {

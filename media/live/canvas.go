@@ -3,6 +3,7 @@ package live
 import (
 	"image"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"dragoman/media/live/source"
@@ -15,9 +16,8 @@ const stallTimeout = 5 * time.Second
 // canvas is a raw frame. It knows its content, so that composing the next frame on it draws only what has changed.
 type canvas struct {
 	i420
-	packet []byte // an IVF frame header, followed by the pixels
-	frame  int64
-	key    bool
+	pixels []byte
+	users  atomic.Int32 // the encoders that have yet to read it
 
 	look                    scene.Look
 	background, placeholder yuv
@@ -34,8 +34,8 @@ type cell struct {
 }
 
 func newCanvas(look scene.Look) *canvas {
-	c := &canvas{look: look, packet: make([]byte, ivfFrameHeader+look.Width*look.Height*3/2)}
-	c.i420 = wrapI420(c.packet[ivfFrameHeader:], look.Width, look.Height)
+	c := &canvas{look: look, pixels: make([]byte, look.Width*look.Height*3/2)}
+	c.i420 = wrapI420(c.pixels, look.Width, look.Height)
 	background, placeholder := look.Colors()
 	c.background, c.placeholder = toYUV(background.R, background.G, background.B), toYUV(placeholder.R, placeholder.G, placeholder.B)
 	c.fill(c.Rect, c.background)

@@ -32,7 +32,7 @@ func TestReusedCanvasEqualsNewOne(t *testing.T) {
 				synctest.Wait()
 				fresh := newCanvas(look)
 				fresh.compose(d.tiles, group, names)
-				if reused.compose(d.tiles, group, names); !bytes.Equal(reused.packet, fresh.packet) {
+				if reused.compose(d.tiles, group, names); !bytes.Equal(reused.pixels, fresh.pixels) {
 					t.Fatalf("size %v, step %d: the canvases differ", size, step)
 				}
 			}

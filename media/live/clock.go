@@ -2,8 +2,11 @@ package live
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
+
+	"dragoman/media/scene"
 )
 
 // minKeyDistance limits the key frames that RequestKeyFrame causes.
@@ -28,12 +31,12 @@ type clock struct {
 	names    *labeler
 	governor governor
 	keyEvery time.Duration
-	lastKey  time.Duration
+	canvases []*canvas // the most recent one last
 }
 
 func (p *Picture) runClock(ctx context.Context) {
 	c := &clock{
-		Picture: p, rate: p.video.rate, names: newLabeler(p.cfg.Log),
+		Picture: p, rate: frameRate(p.cfg.Encoding.FrameRate), names: newLabeler(p.cfg.Log),
 		keyEvery: max(time.Duration(p.cfg.Encoding.KeyFrameSeconds*float64(time.Second)), time.Millisecond),
 	}
 	var labeling sync.WaitGroup
@@ -67,14 +70,7 @@ func (c *clock) tick(frame int64) (next int64) {
 	defer c.mu.Unlock()
 	c.director.update(time.Now())
 	c.governor.frames++
-	if canvas := c.video.takeCanvas(); canvas != nil {
-		canvas.compose(c.director.tiles, c.group, c.names)
-		canvas.frame, canvas.key = frame, c.needsKeyFrame(at)
-		c.video.queue <- canvas
-	} else if c.video.isRunning.Load() {
-		c.dropped.Add(1)
-		c.governor.late++
-	}
+	c.distribute(frame)
 	if next = frame + 1; c.director.degradation >= FewerFrames && c.rate >= minReducibleRate {
 		next += next % 2
 	}
@@ -82,15 +78,53 @@ func (c *clock) tick(frame int64) (next int64) {
 	return next
 }
 
+// distribute composes a frame once, and passes it to each encoder that can take it. The lock is held.
+func (c *clock) distribute(frame int64) {
+	var composed *canvas
+	isLate := false
+	for _, v := range c.videos {
+		v.needsKey = v.needsKey || c.director.withdrawn
+		switch {
+		case frame < v.next:
+		case v.pending.Load() == maxCanvases:
+			isLate = isLate || v.isRunning.Load()
+		default:
+			if composed == nil {
+				composed = c.takeCanvas()
+				composed.compose(c.director.tiles, c.group, c.names)
+			}
+			v.enqueue(queuedCanvas{composed, frame, c.needsKeyFrame(v, c.rate.time(frame))})
+		}
+	}
+	c.director.withdrawn = false
+	if isLate {
+		c.dropped.Add(1)
+		c.governor.late++
+	}
+}
+
+// takeCanvas prefers the most recent free canvas, which needs the fewest changes.
+func (c *clock) takeCanvas() *canvas {
+	for i, free := range slices.Backward(c.canvases) {
+		if free.users.Load() == 0 {
+			c.canvases = append(slices.Delete(c.canvases, i, i+1), free)
+			return free
+		}
+	}
+	fresh := newCanvas(scene.Look{Width: c.cfg.Encoding.Width, Height: c.cfg.Encoding.Height, Light: c.cfg.Light})
+	c.canvases = append(c.canvases, fresh)
+	return fresh
+}
+
 // needsKeyFrame decides the type of a frame. Requested key frames do not shift the regular ones, so that HLS segments
 // keep their length. The lock is held.
-func (c *clock) needsKeyFrame(at time.Duration) bool {
-	isRegular := at/c.keyEvery > c.lastKey/c.keyEvery
-	if !isRegular && !c.director.withdrawn && (at-c.lastKey < minKeyDistance || !c.keyRequested.Load()) {
+func (c *clock) needsKeyFrame(v *videoStream, at time.Duration) bool {
+	isRegular := !c.cfg.Interactive && at/c.keyEvery > v.lastKey/c.keyEvery
+	if !isRegular && !v.needsKey && (at-v.lastKey < minKeyDistance || !v.keyRequested.Load()) {
 		return false
 	}
-	c.keyRequested.Store(false)
-	c.lastKey, c.director.withdrawn = at, false
+	v.keyRequested.Store(false)
+	v.lastKey, v.needsKey = at, false
 	return true
 }
 

@@ -11,6 +11,9 @@ import (
 	"dragoman/media/scene"
 )
 
+// LoadRamp is how long a node's load may lack the cost of a new picture.
+const LoadRamp = 10 * time.Second
+
 // maxKeyFrameSeconds bounds the length of an HLS segment, and a new viewer's wait.
 const maxKeyFrameSeconds = 30
 
@@ -27,6 +30,9 @@ type Config struct {
 	// 96 kbit/s at 48 kHz.
 	Encoding             ffmpeg.Encoding
 	AudioOnly, VideoOnly bool
+	// Interactive is for viewers who take part in the meeting. It implies VideoOnly, and presents each frame on its arrival.
+	// Only Renditions encode the picture, and they have no regular key frames.
+	Interactive bool
 
 	// Sink receives the frames, one at a time, from before Start returns until Done is closed. It must not block, and may
 	// call only RequestKeyFrame.
@@ -55,6 +61,7 @@ func (c Config) Validate() error {
 
 func (c *Config) setDefaults() {
 	c.Layout, c.Log = cmp.Or(c.Layout, scene.Grid), cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	c.VideoOnly = c.VideoOnly || c.Interactive
 	e := &c.Encoding
 	e.Width, e.Height = cmp.Or(e.Width, scene.DefaultWidth), cmp.Or(e.Height, scene.DefaultHeight)
 	e.FrameRate, e.VideoBitrate, e.KeyFrameSeconds = cmp.Or(e.FrameRate, 25), cmp.Or(e.VideoBitrate, 2500), cmp.Or(e.KeyFrameSeconds, 2)

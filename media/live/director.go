@@ -49,7 +49,7 @@ type director struct {
 	isStale   bool // tiles and decoded must be computed again
 	tiles     []tile
 	decoded   []*member
-	withdrawn bool // something visible has been taken out since the last key frame
+	withdrawn bool // something visible has been taken out since the last frame
 }
 
 func newDirector(cfg Config, videos videoSources) director {

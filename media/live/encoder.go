@@ -26,7 +26,7 @@ type stream interface {
 	// feed writes the input of one process, until that fails or ctx ends. It sets origin before its first frame.
 	feed(ctx context.Context, w io.Writer, origin *atomic.Int64) error
 	// receive emits the output of one process, until that fails.
-	receive(r *flvReader, origin *atomic.Int64) error
+	receive(output io.Reader, origin *atomic.Int64) error
 }
 
 // encoder keeps an FFmpeg running for a stream.
@@ -92,8 +92,8 @@ func (e *encoder) runProcess(ctx context.Context) error {
 	defer stop(nil)
 	var origin atomic.Int64
 	var pipes sync.WaitGroup
-	output := &flvReader{r: bufio.NewReaderSize(e.process, 64<<10)}
-	pipes.Go(func() { stop(e.stream.receive(output, &origin)) })
+	output := &countingReader{Reader: e.process}
+	pipes.Go(func() { stop(e.stream.receive(bufio.NewReaderSize(output, 64<<10), &origin)) })
 	// A failed write stops nothing, because the end of the output follows with the child's own reason.
 	pipes.Go(func() { _ = e.stream.feed(ctx, e.process, &origin) })
 	stop(e.watchOutput(ctx, output))
@@ -102,8 +102,20 @@ func (e *encoder) runProcess(ctx context.Context) error {
 	return cmp.Or(exit, context.Cause(ctx))
 }
 
+// countingReader counts the bytes of an encoder's output.
+type countingReader struct {
+	io.Reader
+	bytes atomic.Uint64
+}
+
+func (r *countingReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	r.bytes.Add(uint64(n))
+	return n, err
+}
+
 // watchOutput returns an error when the process hangs.
-func (e *encoder) watchOutput(ctx context.Context, output *flvReader) error {
+func (e *encoder) watchOutput(ctx context.Context, output *countingReader) error {
 	ticker := time.NewTicker(ffmpeg.CheckInterval)
 	defer ticker.Stop()
 	var meter ffmpeg.SilenceMeter
@@ -113,7 +125,7 @@ func (e *encoder) watchOutput(ctx context.Context, output *flvReader) error {
 			return nil
 		case <-ticker.C:
 		}
-		if tags := output.tags.Load(); ffmpeg.IsHang(meter.Measure(e.process, tags), tags > 0) {
+		if n := output.bytes.Load(); ffmpeg.IsHang(meter.Measure(e.process, n), n > 0) {
 			return errors.New("FFmpeg has stopped writing")
 		}
 	}
@@ -125,4 +137,5 @@ var (
 	flvOutput   = []string{
 		"-threads", "1", "-filter_threads", "1", "-flush_packets", "1", "-flvflags", "no_metadata+no_duration_filesize", "-f", "flv", "pipe:1",
 	}
+	ivfOutput = []string{"-threads", "1", "-filter_threads", "1", "-flush_packets", "1", "-f", "ivf", "pipe:1"}
 )

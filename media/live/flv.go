@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
 	"time"
 )
 
@@ -18,7 +17,6 @@ const (
 // flvReader reads the output of an encoder. FLV is the simplest of FFmpeg's formats that delimits frames without delay.
 type flvReader struct {
 	r       io.Reader
-	tags    atomic.Uint64
 	started bool
 	millis  uint32
 	elapsed time.Duration // millis, which FFmpeg wraps after 24 days, unwrapped
@@ -49,7 +47,6 @@ func (f *flvReader) next(kind byte) ([]byte, error) {
 			millis := uint32(h[11])<<24 | uint32(h[8])<<16 | uint32(h[9])<<8 | uint32(h[10])
 			f.elapsed += time.Duration((millis-f.millis)&(1<<31-1)) * time.Millisecond
 			f.millis = millis
-			f.tags.Add(1)
 			return body, nil
 		}
 	}

@@ -10,8 +10,10 @@ type Frame struct {
 	Time time.Duration
 	// NALUs is an H.264 access unit, without start codes. That of a key frame starts with the SPS and the PPS.
 	NALUs [][]byte
-	Key   bool
-	// AAC is a raw AAC-LC frame of 1024 samples, if NALUs is nil.
+	// VP8 replaces NALUs in a Rendition with that codec.
+	VP8 []byte
+	Key bool
+	// AAC is a raw AAC-LC frame of 1024 samples, if the frame has no video.
 	AAC []byte
 }
 

@@ -30,19 +30,21 @@ type Picture struct {
 	start  time.Time
 	runner *ffmpeg.Runner
 	group  sourceGroup
-	video  *videoStream // nil: none
+	video  *videoStream // of Config.Sink; nil: none
 	audio  *audioStream // nil: none
+	ctx    context.Context
 	stop   context.CancelCauseFunc
 	done   chan struct{}
 	err    error // valid after done is closed
 
 	frames, dropped, restarts atomic.Uint64
-	keyRequested              atomic.Bool
+	renditions                sync.WaitGroup
 	emitting                  sync.Mutex // serializes the calls of Config.Sink
 
 	mu       sync.Mutex // held while a frame is composed
 	closed   bool
 	director director
+	videos   []*videoStream // video and the renditions
 }
 
 // Start starts a picture without sources. It emits frames as soon as its encoders run. The caller must call Close.
@@ -60,11 +62,12 @@ func start(cfg Config, newGroup func(source.Config) (sourceGroup, error)) (*Pict
 	if cfg.StartProcess == nil {
 		p.cfg.StartProcess = p.runner.Start
 	}
-	sources := source.Config{Media: cfg.Media, Room: cfg.Room, Start: p.cfg.StartProcess, Log: cfg.Log}
+	sources := source.Config{Media: cfg.Media, Room: cfg.Room, Start: p.cfg.StartProcess, Log: cfg.Log, Immediate: cfg.Interactive}
 	var encoders []*encoder
-	if !cfg.AudioOnly {
-		p.video = newVideoStream(p)
-		encoders = append(encoders, newEncoder(p, "video", p.video))
+	if !cfg.AudioOnly && !cfg.Interactive {
+		e := cfg.Encoding
+		p.video = newVideoStream(p, RenditionConfig{Codec: H264, Width: e.Width, Height: e.Height, Bitrate: e.VideoBitrate, Sink: p.emit})
+		encoders, p.videos = append(encoders, newEncoder(p, "video", p.video)), []*videoStream{p.video}
 	}
 	if !cfg.VideoOnly {
 		p.audio = newAudioStream(p)
@@ -79,9 +82,8 @@ func start(cfg Config, newGroup func(source.Config) (sourceGroup, error)) (*Pict
 		return nil, err
 	}
 	p.director = newDirector(p.cfg, p.group)
-	ctx, stop := context.WithCancelCause(context.Background())
-	p.stop = stop
-	go p.run(ctx, encoders)
+	p.ctx, p.stop = context.WithCancelCause(context.Background())
+	go p.run(p.ctx, encoders)
 	return p, nil
 }
 
@@ -92,13 +94,14 @@ func (p *Picture) run(ctx context.Context, encoders []*encoder) {
 	for _, e := range encoders {
 		running.Go(func() { p.stop(e.supervise(ctx)) })
 	}
-	if p.video != nil {
+	if !p.cfg.AudioOnly {
 		running.Go(func() { p.runClock(ctx) })
 	}
 	running.Wait()
 	p.mu.Lock()
 	p.closed = true
 	p.mu.Unlock()
+	p.renditions.Wait()
 	p.group.Close()
 	if err := context.Cause(ctx); !errors.Is(err, context.Canceled) {
 		p.err = err
@@ -117,13 +120,15 @@ func (p *Picture) Set(src scene.Source) error {
 	defer p.mu.Unlock()
 	switch {
 	case p.closed:
-		return bridge.Errorf(bridge.Closed, "the live picture has ended")
+		return errEnded()
 	case src.Encrypted:
 		return nil
 	}
 	p.director.setSource(src)
 	return p.subscribe(src)
 }
+
+func errEnded() error { return bridge.Errorf(bridge.Closed, "the live picture has ended") }
 
 // subscribe passes a source to the group. The lock is held.
 func (p *Picture) subscribe(src scene.Source) error {
@@ -203,12 +208,28 @@ func (p *Picture) Layer(id bridge.PublicationID) (rid string, needed bool) {
 	return "", false
 }
 
+// HasAllImages reports whether each video that the picture decodes has delivered an image.
+func (p *Picture) HasAllImages() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.director.isStale && !slices.ContainsFunc(p.director.decoded, func(m *member) bool {
+		return !p.group.View(m.Publication, func(source.Image) {})
+	})
+}
+
 // LayersChanged receives a value when a result of Fit or Layer has changed.
 func (p *Picture) LayersChanged() <-chan struct{} { return p.director.layersChanged }
 
 // RequestKeyFrame makes the next frame a key frame. A request within half a second after a key frame is deferred.
 // It takes no lock.
-func (p *Picture) RequestKeyFrame() { p.keyRequested.Store(true) }
+func (p *Picture) RequestKeyFrame() {
+	if p.video != nil {
+		p.video.keyRequested.Store(true)
+	}
+}
+
+// Started returns the time from which Frame.Time counts.
+func (p *Picture) Started() time.Time { return p.start }
 
 // Format returns the format of the frames.
 func (p *Picture) Format() Format { return p.cfg.Format() }

@@ -13,61 +13,91 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 
 	"dragoman/media/ffmpeg"
-	"dragoman/media/scene"
 )
 
 const (
-	// maxCanvases is the number of raw frames that may wait for the encoder. The clock drops further ones.
-	maxCanvases    = 3
-	ivfFrameHeader = 12 // bytes
+	// maxCanvases is the number of raw frames that may wait for an encoder. The clock drops further ones.
+	maxCanvases = 3
+	// These sizes are in bytes.
+	ivfHeader, ivfFrameHeader = 32, 12
+	maxFrameSize              = 1 << 24
 )
 
-// videoStream passes canvases through an H.264 encoder.
+// videoStream passes canvases through a video encoder.
 type videoStream struct {
-	picture   *Picture
-	rate      frameRate
-	queue     chan *canvas // composed
-	free      chan *canvas // written
-	isRunning atomic.Bool  // the present process has delivered a frame
+	picture      *Picture
+	cfg          RenditionConfig
+	rate         frameRate
+	queue        chan queuedCanvas
+	pending      atomic.Int32 // canvases that are queued or being written
+	isRunning    atomic.Bool  // the present process has delivered a frame
+	keyRequested atomic.Bool
 
-	// Only the clock uses these.
-	spare    []*canvas
-	canvases int
+	// The picture's lock guards these.
+	lastKey  time.Duration
+	needsKey bool  // regardless of minKeyDistance
+	next     int64 // the number of the earliest frame that the stream takes
 }
 
-func newVideoStream(p *Picture) *videoStream {
-	return &videoStream{
-		picture: p, rate: frameRate(p.cfg.Encoding.FrameRate), queue: make(chan *canvas, maxCanvases), free: make(chan *canvas, maxCanvases),
-	}
+type queuedCanvas struct {
+	*canvas
+	frame int64
+	key   bool
 }
 
-// takeCanvas returns nil if all canvases wait for the encoder. It prefers the most recent one, which needs the fewest changes.
-func (v *videoStream) takeCanvas() (c *canvas) {
-	for len(v.free) > 0 {
-		v.spare = append(v.spare, <-v.free)
-	}
-	if n := len(v.spare); n > 0 {
-		c, v.spare = v.spare[n-1], v.spare[:n-1]
-	} else if cfg := &v.picture.cfg; v.canvases < maxCanvases {
-		c = newCanvas(scene.Look{Width: cfg.Encoding.Width, Height: cfg.Encoding.Height, Light: cfg.Light})
-		v.canvases++
-	}
-	return c
+func newVideoStream(p *Picture, cfg RenditionConfig) *videoStream {
+	return &videoStream{picture: p, cfg: cfg, rate: frameRate(p.cfg.Encoding.FrameRate), queue: make(chan queuedCanvas, maxCanvases)}
+}
+
+// enqueue needs the picture's lock, and a free place in the queue.
+func (v *videoStream) enqueue(c queuedCanvas) {
+	c.users.Add(1)
+	v.pending.Add(1)
+	v.next = c.frame + int64(max(v.cfg.FrameStep, 1))
+	v.queue <- c
+}
+
+func (v *videoStream) release(c queuedCanvas) {
+	c.users.Add(-1)
+	v.pending.Add(-1)
 }
 
 func (v *videoStream) discardQueue() {
 	for len(v.queue) > 0 {
-		v.free <- <-v.queue
+		v.release(<-v.queue)
 	}
 }
 
 // describeJob returns an encoder whose key frames are the first frame and those with odd timestamps.
 func (v *videoStream) describeJob() ffmpeg.Job {
-	e := v.picture.cfg.Encoding
-	return ffmpeg.Job{Priority: ffmpeg.Encoder, InputBuffer: e.Width * e.Height * 3 / 2, Args: slices.Concat(directInput, []string{
-		"-f", "ivf", "-i", "pipe:0", "-fps_mode", "passthrough", "-enc_time_base", "1/1000",
-		"-forced-idr", "1", "-force_key_frames", "expr:mod(round(t*1000),2)",
-	}, x264Args(e), flvOutput)}
+	canvas := v.picture.cfg.Encoding
+	args := slices.Concat(directInput, []string{
+		"-f", "ivf", "-i", "pipe:0", "-fps_mode", "passthrough", "-enc_time_base", "1/1000", "-force_key_frames", "expr:mod(round(t*1000),2)",
+	})
+	if v.cfg.Width != canvas.Width || v.cfg.Height != canvas.Height {
+		args = append(args, "-vf", fmt.Sprintf("scale=%d:%d:flags=area", v.cfg.Width, v.cfg.Height))
+	}
+	e := canvas
+	e.VideoBitrate, e.FrameRate = v.cfg.Bitrate, max(canvas.FrameRate/max(v.cfg.FrameStep, 1), 1)
+	switch {
+	case v.cfg.Codec == VP8:
+		args = slices.Concat(args, vp8Args(e), ivfOutput)
+	case v.picture.cfg.Interactive:
+		args = slices.Concat(args, x264Args(e), []string{"-bufsize", formatShortBuffer(e)}, flvOutput)
+	default:
+		args = slices.Concat(args, x264Args(e), flvOutput)
+	}
+	return ffmpeg.Job{Priority: ffmpeg.Encoder, InputBuffer: canvas.Width * canvas.Height * 3 / 2, Args: args}
+}
+
+// formatShortBuffer returns a buffer size with which no frame takes more than 0.3 s on a line of the encoding's bitrate.
+func formatShortBuffer(e ffmpeg.Encoding) string { return fmt.Sprint(e.VideoBitrate*3/10, "k") }
+
+func vp8Args(e ffmpeg.Encoding) []string {
+	return []string{
+		"-c:v", "libvpx", "-deadline", "realtime", "-cpu-used", "-12", "-lag-in-frames", "0", "-g", "1000000", "-static-thresh", "1",
+		"-b:v", fmt.Sprint(e.VideoBitrate, "k"), "-bufsize", formatShortBuffer(e), "-qmin", "10", "-qmax", "60", "-max-intra-rate", "600",
+	}
 }
 
 func x264Args(e ffmpeg.Encoding) []string {
@@ -75,7 +105,7 @@ func x264Args(e ffmpeg.Encoding) []string {
 	params := fmt.Sprintf("%s:subme=1:keyint=infinite:fps=%d:force-cfr=1:colormatrix=bt470bg", ffmpeg.X264Tools(e.Profile), e.FrameRate)
 	return []string{
 		"-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-profile:v", e.Profile, "-x264-params", params,
-		"-crf", "25", "-maxrate", rate, "-bufsize", rate,
+		"-forced-idr", "1", "-crf", "25", "-maxrate", rate, "-bufsize", rate,
 	}
 }
 
@@ -88,7 +118,7 @@ func (v *videoStream) feed(ctx context.Context, w io.Writer, origin *atomic.Int6
 	}
 	_, err := w.Write(header)
 	for first := true; err == nil; first = false {
-		var c *canvas
+		var c queuedCanvas
 		select {
 		case <-ctx.Done():
 			return nil
@@ -101,16 +131,21 @@ func (v *videoStream) feed(ctx context.Context, w io.Writer, origin *atomic.Int6
 		if c.key && !first {
 			millis++
 		}
-		binary.LittleEndian.PutUint32(c.packet, uint32(len(c.packet)-ivfFrameHeader))
-		binary.LittleEndian.PutUint64(c.packet[4:], uint64(millis))
-		_, err = w.Write(c.packet)
-		v.free <- c
+		header = binary.LittleEndian.AppendUint32(header[:0], uint32(len(c.pixels)))
+		if _, err = w.Write(binary.LittleEndian.AppendUint64(header, uint64(millis))); err == nil {
+			_, err = w.Write(c.pixels)
+		}
+		v.release(c)
 	}
 	return err
 }
 
-func (v *videoStream) receive(r *flvReader, origin *atomic.Int64) error {
+func (v *videoStream) receive(output io.Reader, origin *atomic.Int64) error {
 	defer v.isRunning.Store(false)
+	if v.cfg.Codec == VP8 {
+		return v.receiveVP8(output, origin)
+	}
+	r := flvReader{r: output}
 	var sets [][]byte
 	for {
 		tag, err := r.next(flvVideo)
@@ -119,7 +154,7 @@ func (v *videoStream) receive(r *flvReader, origin *atomic.Int64) error {
 		case tag[1] == flvConfig:
 			sets, err = parseParameterSets(tag[5:])
 		case tag[1] == flvFrame:
-			err = v.emitFrame(v.rate.time(origin.Load()+v.rate.nearest(r.elapsed)), tag[5:], sets)
+			err = v.emitH264(v.rate.time(origin.Load()+v.rate.nearest(r.elapsed)), tag[5:], sets)
 		}
 		if err != nil {
 			return err
@@ -127,7 +162,33 @@ func (v *videoStream) receive(r *flvReader, origin *atomic.Int64) error {
 	}
 }
 
-func (v *videoStream) emitFrame(at time.Duration, sample []byte, sets [][]byte) error {
+// receiveVP8 reads IVF with timestamps in milliseconds.
+func (v *videoStream) receiveVP8(r io.Reader, origin *atomic.Int64) error {
+	var h [ivfHeader]byte
+	_, err := io.ReadFull(r, h[:])
+	for err == nil {
+		if _, err = io.ReadFull(r, h[:ivfFrameHeader]); err != nil {
+			break
+		}
+		size, elapsed := binary.LittleEndian.Uint32(h[:]), time.Duration(binary.LittleEndian.Uint64(h[4:]))*time.Millisecond
+		if size == 0 || size > maxFrameSize {
+			return fmt.Errorf("invalid frame size %d from FFmpeg", size)
+		}
+		data := make([]byte, size)
+		if _, err = io.ReadFull(r, data); err == nil {
+			v.emit(Frame{Time: v.rate.time(origin.Load() + v.rate.nearest(elapsed)), VP8: data, Key: data[0]&1 == 0})
+		}
+	}
+	return fmt.Errorf("cannot read FFmpeg's output: %w", err)
+}
+
+func (v *videoStream) emit(f Frame) {
+	v.isRunning.Store(true)
+	v.picture.frames.Add(1)
+	v.cfg.Sink(f)
+}
+
+func (v *videoStream) emitH264(at time.Duration, sample []byte, sets [][]byte) error {
 	var units h264.AVCC
 	if err := units.Unmarshal(sample); err != nil {
 		return fmt.Errorf("invalid frame from FFmpeg: %w", err)
@@ -139,9 +200,7 @@ func (v *videoStream) emitFrame(at time.Duration, sample []byte, sets [][]byte) 
 	if f.Key {
 		f.NALUs = slices.Concat(sets, f.NALUs)
 	}
-	v.isRunning.Store(true)
-	v.picture.frames.Add(1)
-	v.picture.emit(f)
+	v.emit(f)
 	return nil
 }
 

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/media/frames"
 	"dragoman/media/live"
 	"dragoman/media/recorder/capture"
 	"dragoman/media/recorder/timeline"
@@ -59,8 +59,7 @@ type follower struct {
 	picture                                    *live.Picture // nil while no output needs it
 	pictureDone, layersChanged, outputsChanged <-chan struct{}
 
-	layerRequests chan []layerRequest // receives the successful ones; nil while none is being sent
-	sender        sync.WaitGroup
+	subscriptions frames.Subscriptions
 	ending        ending // see awaitDisk
 
 	room      bridge.Info
@@ -68,7 +67,6 @@ type follower struct {
 	people    attendance
 	empty     *time.Timer
 	pubs      map[bridge.PublicationID]bridge.Publication // those in the capture
-	wanted    map[bridge.PublicationID]string             // the layers that were requested from the room
 	encrypted map[bridge.PublicationID]capture.Source     // see watchEncrypted
 	forecast  scene.Forecast
 	fitsTiles bool // see needsOnlyTiles
@@ -84,7 +82,7 @@ func follow(j *job, session *bridge.Session, e recording.Entry) ending {
 		job: j, req: e.Request, session: session, owners: e.Owners, room: session.At.Room, isPaused: e.Paused,
 		empty:   time.NewTimer(max(emptyGrace, firstJoinTimeout-time.Since(e.Started))),
 		members: map[bridge.ParticipantID]bridge.Participant{}, people: attendance{},
-		pubs: map[bridge.PublicationID]bridge.Publication{}, wanted: map[bridge.PublicationID]string{},
+		pubs: map[bridge.PublicationID]bridge.Publication{},
 	}
 	defer f.empty.Stop()
 	if !f.room.Resumes.IsZero() {
@@ -149,7 +147,7 @@ func (f *follower) loop(end time.Time) (why ending) {
 	defer check.Stop()
 	defer disk.Stop()
 	ctx, cancel := context.WithCancel(f.ctx)
-	defer f.sender.Wait()
+	defer f.subscriptions.Wait()
 	defer cancel()
 	for why.outcome == "" {
 		if why = f.drain(); why.outcome == "" {
@@ -165,8 +163,7 @@ func (f *follower) await(limit, check, disk <-chan time.Time) (why ending) {
 	select {
 	case <-f.session.Ready():
 	case <-f.layersChanged:
-	case done := <-f.layerRequests:
-		f.noteLayers(done)
+	case <-f.subscriptions.Sent():
 	case f.isPaused = <-f.pause:
 		f.notes.SetPaused(f.isPaused)
 		f.updateSources()

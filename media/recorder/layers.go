@@ -48,64 +48,16 @@ func (f *follower) fitLayer(pub bridge.Publication, tile image.Point) (rid strin
 	return pub.Layers[highest].RID
 }
 
-// layerRequest is a Want or an Unsubscribe.
-type layerRequest struct {
-	bridge.Want
-	ends bool
-}
-
-// requestLayers subscribes to the needed layer of each video, so that publishers with dynacast send it. It runs in every pass of
-// the loop, so it follows the layers' sizes and repeats a failed command. A goroutine sends the commands, because a distant room
-// must not delay the next objection.
+// requestLayers subscribes to the needed layer of each video. It runs in every pass of the loop, so it follows the layers' sizes.
 func (f *follower) requestLayers(ctx context.Context) {
-	var requests []layerRequest
-	for id := range f.wanted {
-		if _, ok := f.pubs[id]; !ok {
-			requests = append(requests, layerRequest{Want: bridge.Want{ID: id}, ends: true})
-		}
-	}
 	size, large := f.planTiles()
+	layers := make(map[bridge.PublicationID]string, len(f.pubs))
 	for id, pub := range f.pubs {
 		tile := size
 		if pub.Source == bridge.Screen || slices.Contains(large, pub.Owner) {
 			tile = image.Point{}
 		}
-		layer := f.fitLayer(pub, tile)
-		if old, ok := f.wanted[id]; !ok || old != layer {
-			requests = append(requests, layerRequest{Want: bridge.Want{ID: id, Layer: layer}})
-		}
+		layers[id] = f.fitLayer(pub, tile)
 	}
-	if len(requests) > 0 && f.layerRequests == nil {
-		results := make(chan []layerRequest, 1)
-		f.layerRequests = results
-		f.sender.Go(func() { results <- sendLayerRequests(ctx, f.session.Link, requests) })
-	}
-}
-
-// sendLayerRequests returns the requests that have succeeded.
-func sendLayerRequests(ctx context.Context, room bridge.Link, requests []layerRequest) (done []layerRequest) {
-	ctx, cancel := context.WithTimeout(ctx, roomTimeout)
-	defer cancel()
-	for _, r := range requests {
-		var command bridge.Command = r.Want
-		if r.ends {
-			command = bridge.Unsubscribe{ID: r.ID}
-		}
-		if room.Do(ctx, command) == nil {
-			done = append(done, r)
-		}
-	}
-	if len(done) < len(requests) {
-		bridge.Sleep(ctx, rescueInterval) // the next pass repeats the others
-	}
-	return done
-}
-
-func (f *follower) noteLayers(done []layerRequest) {
-	f.layerRequests = nil
-	for _, r := range done {
-		if f.wanted[r.ID] = r.Layer; r.ends {
-			delete(f.wanted, r.ID)
-		}
-	}
+	f.subscriptions.Update(ctx, f.session.Link, layers)
 }

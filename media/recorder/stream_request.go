@@ -11,6 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/recording"
+	"dragoman/media/live"
 	"dragoman/media/live/output"
 )
 
@@ -22,8 +23,6 @@ const (
 	maxSegmentSeconds = 60
 	// maxOutputs bounds the outputs that a stream lists. The oldest ended RTMP outputs are dropped.
 	maxOutputs = 32
-	// pictureRamp is how long the node's load may lack the cost of a new picture.
-	pictureRamp = 10 * time.Second
 )
 
 var (
@@ -60,7 +59,7 @@ func (s *Service) checkStreaming() error {
 func (s *Service) hasCapacityFor(st *stream, isRunning bool) bool {
 	starting := map[string]bool{}
 	for _, j := range s.jobs {
-		if o := j.stream; o != nil && o.claim != st.claim && j.isCapturing() && time.Since(o.opened) < pictureRamp {
+		if o := j.stream; o != nil && o.claim != st.claim && j.isCapturing() && time.Since(o.opened) < live.LoadRamp {
 			starting[o.claim] = true
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/recording"
+	"dragoman/media/live"
 	"dragoman/media/live/livetest"
 	"dragoman/media/live/output/outputtest"
 )
@@ -183,7 +184,7 @@ func TestNewStreamsCountTowardsTheLoad(t *testing.T) {
 	first := time.Now()
 	w.goLive(s, streamOf(rtmpTo("one")))
 	_, err := s.Start(t.Context(), streamOf(rtmpTo("two")))
-	if w.wantCode(bridge.Unavailable, err); s.StreamStats().Refused != 1 || counted[1] != 1 && time.Since(first) < pictureRamp {
+	if w.wantCode(bridge.Unavailable, err); s.StreamStats().Refused != 1 || counted[1] != 1 && time.Since(first) < live.LoadRamp {
 		t.Errorf("counted %v, %+v", counted, s.StreamStats())
 	}
 	w.start(s, recording.Request{})

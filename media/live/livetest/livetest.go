@@ -51,8 +51,8 @@ func (f *FFmpeg) Start(job ffmpeg.Job) (ffmpeg.Process, error) {
 	p := &process{parent: f, kind: Decoder, ended: make(chan struct{}), hung: make(chan struct{})}
 	p.output, p.sink = io.Pipe()
 	switch {
-	case slices.Contains(job.Args, "libx264"):
-		p.kind = VideoEncoder
+	case slices.Contains(job.Args, "libx264"), slices.Contains(job.Args, "libvpx"):
+		p.kind, p.isVP8 = VideoEncoder, slices.Contains(job.Args, "libvpx")
 	case slices.Contains(job.Args, "aac"):
 		p.kind = AudioEncoder
 		p.rate, _ = strconv.Atoi(job.Args[slices.Index(job.Args, "-b:a")+3])
@@ -114,7 +114,9 @@ type process struct {
 	ending, hanging sync.Once
 	err             error
 
+	isVP8                 bool
 	size                  image.Point
+	millis                uint32 // of the next frame
 	rate, samples, frames int
 }
 
@@ -124,7 +126,7 @@ func (p *process) Activity() ffmpeg.Activity {
 	return ffmpeg.Activity{Busy: p.parent.findStarvation() != nil}
 }
 
-// Write expects a video encoder's IVF header and each of its frames in one call.
+// Write expects a video encoder's IVF header, each frame header and each frame in a call of its own.
 func (p *process) Write(b []byte) (int, error) {
 	if starved := p.parent.findStarvation(); starved != nil {
 		select {
@@ -143,7 +145,9 @@ func (p *process) Write(b []byte) (int, error) {
 	var out []byte
 	switch p.kind {
 	case VideoEncoder:
-		out = p.encodeVideo(b)
+		if out = p.encodeVideo(b); out == nil {
+			return len(b), nil
+		}
 	case AudioEncoder:
 		out = p.encodeAudio(b)
 	case Decoder:
@@ -161,22 +165,45 @@ func appendTag(out []byte, kind byte, millis uint32, body []byte) []byte {
 }
 
 func (p *process) encodeVideo(b []byte) []byte {
-	if p.size.X == 0 {
+	const frameHeader = 12
+	switch {
+	case p.size.X == 0:
 		p.size = image.Pt(int(binary.LittleEndian.Uint16(b[12:])), int(binary.LittleEndian.Uint16(b[14:])))
+		if p.isVP8 {
+			return bytes.Replace(b, []byte("I420"), []byte("VP80"), 1)
+		}
 		start := []byte{0x17, 0, 0, 0, 0, 1, 0x42, 0xc0, 0x1f, 0xff, 0xe1, 0, byte(len(SPS))}
 		return appendTag([]byte(flvHeader), 9, 0, slices.Concat(start, SPS, []byte{1, 0, byte(len(PPS))}, PPS))
+	case len(b) == frameHeader:
+		p.millis = binary.LittleEndian.Uint32(b[4:])
+		return nil
 	}
-	if pixels, luma := b[12:], p.size.X*p.size.Y; p.parent.OnImage != nil {
+	if luma := p.size.X * p.size.Y; p.parent.OnImage != nil {
 		p.parent.OnImage(&image.YCbCr{
-			Y: pixels[:luma], Cb: pixels[luma : luma*5/4], Cr: pixels[luma*5/4:], YStride: p.size.X, CStride: p.size.X / 2,
+			Y: b[:luma], Cb: b[luma : luma*5/4], Cr: b[luma*5/4:], YStride: p.size.X, CStride: p.size.X / 2,
 			SubsampleRatio: image.YCbCrSubsampleRatio420, Rect: image.Rectangle{Max: p.size},
 		})
 	}
-	millis, body := binary.LittleEndian.Uint32(b[4:]), []byte{0x27, 1, 0, 0, 0, 0, 0, 0, 16, 0x41, 0x9a}
-	if p.frames++; p.frames == 1 || millis%2 == 1 {
+	p.frames++
+	isKey := p.frames == 1 || p.millis%2 == 1
+	if p.isVP8 {
+		return p.encodeVP8(isKey)
+	}
+	body := []byte{0x27, 1, 0, 0, 0, 0, 0, 0, 16, 0x41, 0x9a}
+	if isKey {
 		body[0], body[9], body[10] = 0x17, 0x65, 0x88
 	}
-	return appendTag(nil, 9, millis, append(body, bytes.Repeat([]byte{0x84}, 14)...))
+	return appendTag(nil, 9, p.millis, append(body, bytes.Repeat([]byte{0x84}, 14)...))
+}
+
+// encodeVP8 returns an IVF frame with the header of a VP8 frame (RFC 6386, 9.1), and no valid data.
+func (p *process) encodeVP8(isKey bool) []byte {
+	frame := binary.LittleEndian.AppendUint32([]byte{0x11, 0, 0, 0x9d, 0x01, 0x2a}, uint32(p.size.X|p.size.Y<<16))
+	frame = append(frame, make([]byte, 14)...)
+	if isKey {
+		frame[0] = 0x10
+	}
+	return append(binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(nil, uint32(len(frame))), uint64(p.millis)), frame...)
 }
 
 func (p *process) encodeAudio(pcm []byte) (out []byte) {

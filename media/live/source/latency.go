@@ -25,6 +25,9 @@ func (g *Group) makeOptions(wait time.Duration) frames.Options {
 // findLatency returns the time from sampling to presentation for a publication. It is the same for all tracks of one
 // participant and kind, and leaves the slowest of them most of Config.Latency for retransmissions. The lock is held.
 func (g *Group) findLatency(of *publication) time.Duration {
+	if g.cfg.Immediate {
+		return 0
+	}
 	var lag time.Duration
 	for _, p := range g.siblings[of.key()] {
 		if p.voice != nil {

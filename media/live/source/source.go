@@ -39,6 +39,8 @@ type Config struct {
 	// Latency is the time from the sampling of media to its presentation, without the network's shortest delay. It is the
 	// time for retransmissions. The default is 500 ms.
 	Latency time.Duration
+	// Immediate presents video on its arrival, for a group without a mix. A retransmission still has the time Latency.
+	Immediate bool
 	// WriteAudio receives each 20 ms of the mix, also silence, 20 ms after the presentation time of its first sample.
 	// Frames are missing after a stall of the process. It must not block, retain pcm, or call the Group. Nil: no mix.
 	WriteAudio func(at time.Time, pcm []int16)
