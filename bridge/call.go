@@ -188,5 +188,6 @@ func (pc *peerConn) closeMeasured() error {
 	pc.state.mu.Lock()
 	pc.state.call.next.Add(t)
 	pc.state.mu.Unlock()
+	defer pc.closePicture()
 	return pc.Peer.Close()
 }

@@ -83,6 +83,7 @@ type Local struct {
 
 	captionAgent  atomic.Pointer[func(context.Context, RoomID) error] // see SetCaptionAgent
 	arrivalPolicy atomic.Pointer[ArrivalPolicy]
+	pictures      atomic.Pointer[Pictures]
 
 	mu       sync.Mutex // held only for short lookups and updates
 	closed   bool

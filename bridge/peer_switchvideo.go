@@ -11,6 +11,7 @@ type videoSwitch struct {
 	codec      string          // PeerOptions.VideoCodec
 	shown      PublicationID
 	speaker    ParticipantID // the latest speaker who had a camera to show
+	picture    PublicationID // replaces the candidates; see Session.ShowPicture
 }
 
 // videoState is the part of a publication that the choice of the video depends on.
@@ -95,9 +96,9 @@ func (st *sessionState) switchVideos() {
 	}
 }
 
-// chooseVideo returns the newest shared screen, or else a camera: that of the speaker, the one that is shown, or the
-// first. A speaker is replaced only after falling silent, so an interjection does not switch. The caller holds the
-// mutex.
+// chooseVideo returns the room picture, the newest shared screen, or else a camera: that of the speaker, the one that is
+// shown, or the first. A speaker is replaced only after falling silent, so an interjection does not switch. The caller
+// holds the mutex.
 func (st *sessionState) chooseVideo(pc *peerConn) PublicationID {
 	v := pc.video
 	var screen, first, shown PublicationID
@@ -123,7 +124,7 @@ func (st *sessionState) chooseVideo(pc *peerConn) PublicationID {
 	if i := slices.IndexFunc(st.speakers, hasCamera); i >= 0 && !stillSpeaks {
 		v.speaker = st.speakers[i]
 	}
-	return cmp.Or(screen, cameras[v.speaker], shown, first)
+	return cmp.Or(v.picture, screen, cameras[v.speaker], shown, first)
 }
 
 // filterByCodec returns the live candidates that are known to have the peer's only codec, so that other video does not

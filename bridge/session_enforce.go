@@ -22,6 +22,7 @@ func (st *sessionState) enforce(e Event) bool {
 		return false
 	case PeerUndecodable:
 		st.onUndecodable(e)
+		st.rejectPictureCodec(e.Pub)
 		return false
 	case PeerAudio:
 		st.trackAudioFaults(e.Peer, e)
@@ -307,6 +308,7 @@ func (st *sessionState) drain(ctx context.Context, keep func(Event) bool) ([]Eve
 	events = st.recordable.filterEvents(st.viewers.filterEvents(st.hideEncrypted(st.hideUnlisted(st.limitEvents(events)))))
 	if err == nil {
 		st.updateCameras()
+		st.updatePictures()
 		st.reportDevices(ctx)
 		st.reportHeard(ctx)
 		return st.appendAudioFaults(events), nil

@@ -72,6 +72,7 @@ type sessionState struct {
 	audio    audioMonitor
 	call     callMeter
 	peers    []*peerConn
+	pictures []*pictureLine      // copied on write
 	opening  map[PeerID]struct{} // peers that are being created
 	ownPubs  map[PublicationID]*ownPublication
 	subs     map[PublicationID]int                    // number of peers that send each publication

@@ -25,8 +25,8 @@ type Recorder struct {
 	MaxQueued int
 	// Free space in dir below which captures and compositions wait, and no recording starts. 0: no limit.
 	MinFree Size
-	// Name or path of the FFmpeg program, which composes the captured files into one. Empty, or not found: the
-	// captured files are the result.
+	// Name or path of the FFmpeg program, which composes recordings, streams and room pictures. Empty, or not
+	// found: the captured files are the result of a recording.
 	FFmpeg string `yaml:"ffmpeg"`
 	// Delete the captured files of a recording after they have been composed.
 	DiscardTracks bool

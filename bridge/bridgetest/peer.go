@@ -130,6 +130,9 @@ func (p *Peer) Drop(pub bridge.PublicationID) error {
 		p.table.drop(pub)
 		delete(p.wishes, pub)
 		p.mix.sends = slices.DeleteFunc(p.mix.sends, func(o bridge.PublicationID) bool { return o == pub })
+		if p.mix.shown == pub {
+			p.mix.shown = bridge.PublicationID{}
+		}
 		return nil
 	})
 }

@@ -44,6 +44,7 @@ func allMetrics() (all []about) {
 	appendUnique(&all, timelineMetrics()...)
 	appendUnique(&all, streamMetrics()...)
 	appendUnique(&all, childMetrics()...)
+	appendUnique(&all, pictureMetrics()...)
 	appendUnique(&all, whipMetrics()...)
 	appendUnique(&all, sipMetrics()...)
 	appendUnique(&all, returnMetrics()...)

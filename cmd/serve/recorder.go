@@ -68,7 +68,6 @@ func startRecorder(_ context.Context, s *Server) error {
 	export(s.metrics, recorderMetrics(), service.Stats)
 	if c.Streaming {
 		export(s.metrics, streamMetrics(), service.StreamStats)
-		export(s.metrics, childMetrics(), s.children.CPUTime)
 	}
 	return nil
 }

@@ -64,6 +64,7 @@ func services() []service {
 		startRetention,
 		openTimelines,
 		startRecorder,
+		startPictures,
 		startPlayer,
 		startDialects,
 		startTaps, // stops before any client is disconnected, because a shutdown cannot be replayed
