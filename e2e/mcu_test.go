@@ -11,13 +11,14 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge/sdpscan"
+	"dragoman/config"
 	"dragoman/e2e/node"
 	"dragoman/e2e/testkit"
 	"dragoman/media/synth"
 )
 
-// TestMCU checks that two NkMEDIA mcu sessions exchange video, each on its one peer connection. The first client
-// sends the offer, and the second one gets it.
+// TestMCU checks that two NkMEDIA mcu sessions get each other's audio and the room picture, each on its one peer
+// connection. The first client sends the offer, and the second one gets it.
 func TestMCU(t *testing.T) {
 	t.Parallel()
 	type object = map[string]any
@@ -31,7 +32,10 @@ func TestMCU(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n := node.Start(t, node.Options{})
+	n := node.Start(t, node.Options{Config: func(c *config.Config) {
+		node.FakeStreams(c)
+		c.Load.Cores = -1 // the other tests of this process would count as load
+	}})
 	streams := map[*synth.Peer]string{}
 	for _, user := range []string{"ann", "bob"} {
 		ws, response, err := websocket.DefaultDialer.DialContext(ctx, "ws://"+n.Ports().HTTP+"/nkmedia/", nil)
@@ -76,5 +80,8 @@ func TestMCU(t *testing.T) {
 	}
 	for peer, stream := range streams {
 		require(peer.WaitPackets(ctx, stream, "video", 3), peer.WaitPackets(ctx, stream, "audio", 3))
+		for peer.Stats()[stream+"/video"].Foreign == 0 { // the frames of the cameras are synthetic
+			require(peer.WaitPackets(ctx, stream, "video", 1))
+		}
 	}
 }

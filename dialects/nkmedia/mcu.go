@@ -92,10 +92,11 @@ func (m *mediaSession) setMixedType(ctx context.Context, q *request) (any, error
 	delete(m.options, "conf_id")
 	q.after(func(ctx context.Context) error { return m.emit(ctx, "type", m.typeEventBody()) })
 	if isPrivate(m.kind) {
+		m.showLayout()
 		return nil, nil
 	}
 	m.options["conf_id"] = string(room)
-	return q.addConfID(string(room), object{}), nil
+	return m.startLayout(ctx, q, q.addConfID(string(room), object{})), nil
 }
 
 // roomForType returns the room that a set_type request selects for a mixed session.
@@ -156,21 +157,4 @@ func (ms *membership) loadOwnMove(ctx context.Context) error {
 		ms.session.At.Room, ms.conf = info, confOf(info)
 	}
 	return nil
-}
-
-// confAction handles session/conf_action. The only layout is 1x1, because the session receives one video.
-func (m *mediaSession) confAction(_ context.Context, q *request) (any, error) {
-	switch action := cmp.Or(q.values.text("action"), "get_actions"); {
-	case m.kind != mcu:
-		return nil, refuse(noConference)
-	case action == "get_actions":
-		return object{"actions": []string{"layout", "get_actions"}}, nil
-	case action != "layout":
-		return nil, refuse(invalidAction, action)
-	case q.values.text("layout") == "":
-		return nil, refuse(missingField, "layout")
-	case q.values.text("layout") != "1x1": // released versions accept any layout
-		return object{"layout": "1x1", "changed": false}, nil
-	}
-	return nil, nil
 }

@@ -28,6 +28,7 @@ type membership struct {
 	cancelReadTimer func() // cancels the timer that ends reads; may be nil
 
 	feed    *dialects.RoomFeed // for a mixed session, which shares its membership with no other; otherwise nil
+	layout  string             // the value of docLayout
 	ownMove bool               // the events of a move by set_type are being handled
 
 	notices         notice.Feed
@@ -81,7 +82,7 @@ func (h *connHandler) joinVisible(ctx context.Context, room bridge.RoomID, attrs
 	t.session, t.waiting, t.conf, t.self = x, x.At.Waiting, confOf(x.At.Room), x.At.Self
 	if mixed {
 		t.feed = &dialects.RoomFeed{}
-		t.feed.Load(x.At)
+		t.loadFeed(x.At)
 	}
 	t.notices.SendsAudio, t.notices.AwaitsReceipt = t.sendsAudio, true
 	t.notices.Attach(h.conn, x, x.At, t.showNotice)
@@ -219,6 +220,7 @@ var membershipRenderers = dialects.NewRenderers(
 	dialects.On((*membership).onAdmitted),
 	dialects.On((*membership).onKnocked),
 	dialects.On((*membership).onChanged),
+	dialects.On((*membership).onDocChanged),
 	dialects.On((*membership).onKicked),
 	dialects.On((*membership).onEnded),
 	dialects.On((*membership).onSessionMoved),
@@ -364,7 +366,7 @@ func (ms *membership) stopListening(ctx context.Context) error {
 func (ms *membership) onEntered(ctx context.Context, at bridge.Snapshot) error {
 	ms.waiting, ms.conf, ms.self = false, confOf(at.Room), at.Self
 	if ms.feed != nil {
-		ms.feed.Load(at)
+		ms.loadFeed(at)
 	}
 	ms.notices.Attach(ms.handler.conn, ms.session, at, ms.showNotice)
 	return ms.forEachSession(func(m *mediaSession) bool { return m.begin != nil }, func(m *mediaSession) error {

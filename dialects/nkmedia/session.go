@@ -34,7 +34,7 @@ func sessionCommands() map[string]command {
 		"media/session/set_type": {with(
 			field{name: "type", must: true, kind: isWord, words: sessionTypes},
 			field{name: "publisher_id", also: "publisher", max: maxID},
-			field{name: "conf_id", max: maxID}, field{name: "password", max: maxID},
+			field{name: "conf_id", max: maxID}, field{name: "password", max: maxID}, field{name: "layout", max: maxID},
 		), onSession((*mediaSession).setType)},
 		"media/session/update":     {with(earlyUpdateFields()...), orForeign((*mediaSession).earlyUpdate, (*connHandler).earlyUpdateForeign)},
 		"media/session/get_status": {with(), onSession((*mediaSession).status)},
@@ -43,7 +43,9 @@ func sessionCommands() map[string]command {
 			orForeign((*mediaSession).recorderAction, (*connHandler).recorderActionForeign),
 		},
 		"media/session/conf_action": {
-			with(field{name: "action", max: maxID}, field{name: "layout", max: maxID}), onSession((*mediaSession).confAction),
+			with(field{name: "action", max: maxID}, field{name: "layout", max: maxID},
+				field{name: "data", kind: isObject, sub: []field{{name: "layout", max: maxID}}}),
+			onSession((*mediaSession).confAction),
 		},
 		"media/session/get_info": {with(), orForeign((*mediaSession).info, (*connHandler).foreignInfo)},
 		"media/session/get_list": {nil, (*connHandler).listSessions},

@@ -53,6 +53,7 @@ func createFields() []field {
 		{name: "wait_timeout", kind: isNumber, min: 1},
 		{name: "ready_timeout", kind: isNumber, min: 1},
 		{name: "password", max: maxID},
+		{name: "layout", max: maxID},
 	}, flag("wait_reply", "create_conf", "mute_audio", "mute_video", "mute_data", "subscribe",
 		"no_offer_trickle_ice", "no_answer_trickle_ice"), confOptions("conf_"))
 }
@@ -221,6 +222,9 @@ func (m *mediaSession) start(ctx context.Context, q *request) (any, error) {
 	data := object{"session_id": m.id}
 	if !isPrivate(m.kind) {
 		q.addConfID(string(m.membership.room), data)
+	}
+	if m.kind == mcu {
+		m.startLayout(ctx, q, data)
 	}
 	if m.answer != nil {
 		data["answer"] = m.answer

@@ -65,7 +65,7 @@ func (p *process) join(dialect string, who person) driver.Driver {
 // findSeen returns the names of those who have a tile in any frame of a file.
 func (s *site) findSeen(file string) string {
 	const width, height = 64, 36
-	pixels := capturetest.FFmpeg(s, "-i", file, "-an", "-s", "64x36", "-pix_fmt", "rgba", "-f", "rawvideo", "-")
+	pixels := capturetest.FFmpeg(s, "-i", file, "-an", "-fps_mode", "passthrough", "-enc_time_base", "1/1000000", "-s", "64x36", "-pix_fmt", "rgba", "-f", "rawvideo", "-")
 	seen := map[string]bool{}
 	for frame := range slices.Chunk(pixels, 4*width*height) {
 		img, areas := &image.RGBA{Pix: frame, Stride: 4 * width, Rect: image.Rect(0, 0, width, height)}, map[string]int{}
