@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -23,6 +24,7 @@ import (
 	"github.com/pion/webrtc/v4"
 	"github.com/pion/webrtc/v4/pkg/media"
 	"github.com/pion/webrtc/v4/pkg/media/oggwriter"
+	"golang.org/x/time/rate"
 
 	"dragoman/media/recorder/capture/capturetest"
 )
@@ -59,6 +61,7 @@ type receivedFrame struct {
 type mcuOptions struct {
 	name, layout string
 	clips        *clips
+	downlink     int // bit/s; 0: no limit
 	onlyH264     bool
 	discards     bool // it only counts packets after the first frame
 }
@@ -89,6 +92,13 @@ func (c *mcuClient) openPeer(o mcuOptions) {
 	settings.SetIncludeLoopbackCandidate(true)
 	settings.SetInterfaceFilter(func(name string) bool { return name == "lo" })
 	settings.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
+	if o.downlink > 0 {
+		conn, err := net.ListenPacket("udp4", "127.0.0.1:0")
+		s.check(err)
+		mux := webrtc.NewICEUDPMux(nil, policedConn{conn, rate.NewLimiter(rate.Limit(o.downlink/8), o.downlink/32)})
+		s.Cleanup(func() { s.check(mux.Close()) })
+		settings.SetICEUDPMux(mux)
+	}
 	formats := &webrtc.MediaEngine{}
 	opus := webrtc.RTPCodecCapability{MimeType: webrtc.MimeTypeOpus, ClockRate: 48000, Channels: 2}
 	video := webrtc.RTPCodecCapability{MimeType: webrtc.MimeTypeVP8, ClockRate: 90000}
@@ -119,6 +129,20 @@ func (c *mcuClient) openPeer(o mcuOptions) {
 		_, err = c.pc.AddTrack(track)
 		s.check(err)
 		sending.Go(func() { c.send(s.Context(), track, clip) })
+	}
+}
+
+// policedConn drops the packets that exceed a rate in bytes.
+type policedConn struct {
+	net.PacketConn
+	limit *rate.Limiter
+}
+
+func (c policedConn) ReadFrom(b []byte) (int, net.Addr, error) {
+	for {
+		if n, from, err := c.PacketConn.ReadFrom(b); err != nil || c.limit.AllowN(time.Now(), n) {
+			return n, from, err
+		}
 	}
 }
 
@@ -219,6 +243,21 @@ func (c *mcuClient) awaitFirstFrame() (delay time.Duration) {
 		return delay > 0
 	})
 	return delay
+}
+
+// observe returns the width of the latest VP8 key frame, and the number of frames in the last ten seconds.
+func (c *mcuClient) observe() (width, frames int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, f := range c.frames {
+		if f.key && len(f.data) > 8 && string(f.data[3:6]) == "\x9d\x01\x2a" {
+			width = int(binary.LittleEndian.Uint16(f.data[6:]))
+		}
+		if time.Since(f.at) < 10*time.Second {
+			frames++
+		}
+	}
+	return width, frames
 }
 
 // excerpt is a part of the received media. The times in its files are those of the arrival, from start on.

@@ -4,7 +4,6 @@ package live
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"image"
 	"net/http"
@@ -121,6 +120,28 @@ func TestRoomPictureOutlastsTheOwner(t *testing.T) {
 	viewer.awaitMeeting("Ann Cem", "Cem")
 }
 
+func TestRoomPictureOnWeakLines(t *testing.T) {
+	s := newSite(t, "local")
+	n := s.start("n0", "")
+	for _, who := range []person{ann, ben, cem, dora} {
+		n.joinMCU(mcuOptions{name: who.name, clips: s.makeClips(who, 640, 360), discards: true})
+	}
+	widths := map[*mcuClient]int{}
+	for downlink, width := range map[int]int{0: 1280, 900_000: 640, 250_000: 320} {
+		widths[n.joinMCU(mcuOptions{name: fmt.Sprint(downlink), downlink: downlink})] = width
+	}
+	s.await("each viewer has the layer for its line", func() (isRight bool) {
+		<-time.After(5 * time.Second) // the estimates take seconds
+		isRight = true
+		for c, want := range widths {
+			width, frames := c.observe()
+			t.Logf("at %s bit/s: a width of %d, and %d frames in 10 s", c.id, width, frames)
+			isRight = isRight && width == want && frames >= min(want/3, 220)
+		}
+		return isRight
+	})
+}
+
 // TestRoomPictureSpeed logs the figures of docs/reference/performance.md. It needs an idle host.
 func TestRoomPictureSpeed(t *testing.T) {
 	s := newSite(t, "local")
@@ -138,17 +159,15 @@ func TestRoomPictureSpeed(t *testing.T) {
 		latencies = append(latencies, e.start.Add(at).Sub(viewer.flashes[i]).Round(time.Millisecond))
 		viewer.mu.Unlock()
 	}
-	var widths []uint16
 	for i := range 20 {
 		c := n.joinMCU(mcuOptions{name: fmt.Sprint("late", i), discards: true})
 		firstFrames = append(firstFrames, c.awaitFirstFrame().Round(time.Millisecond))
 		c.leave()
-		widths = append(widths, binary.LittleEndian.Uint16(c.frames[0].data[6:]))
 		<-time.After(time.Duration(i%5) * 300 * time.Millisecond) // varies the age of the latest key frame
 	}
 	slices.Sort(latencies)
 	slices.Sort(firstFrames)
-	t.Logf("from the camera to the viewer: %v\nfrom the request to the first frame: %v\nits width: %v", latencies, firstFrames, widths)
+	t.Logf("from the camera to the viewer: %v\nfrom the request to the first frame: %v", latencies, firstFrames)
 	if len(latencies) < 5 || latencies[len(latencies)/2] > 200*time.Millisecond || firstFrames[len(firstFrames)/2] > 300*time.Millisecond {
 		t.Error("a median exceeds its limit")
 	}
