@@ -84,6 +84,10 @@ type JoinRequest struct {
 	// Alias is the room that a reconnecting client has named, if it was moved from there to Room; see Session.Move. The
 	// join fails with NotFound unless the client continues its stay in Room.
 	Alias *Info
+	// ListedAs makes the client a player, which only receives. All players with this id are one participant, whose name
+	// ends with their number. The waiting room, the maximum, audiences and moderators act on that participant. The id is
+	// trusted like ID, and all requests with it must have the same User and Grant.
+	ListedAs ParticipantID
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

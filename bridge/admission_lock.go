@@ -18,7 +18,7 @@ type roomLock struct {
 
 // check returns RoomLocked unless a joining member has a moderator's credential or was inside.
 func (l *roomLock) check(m *member, a admission, past []earlier, known *attendanceTable, lockedAt Stamp) error {
-	exempt := a.moderatorSecret || a.trusted || m.isRelay(a) || m.isDispatched()
+	exempt := a.moderatorSecret || a.trusted || m.isRelay(a) || m.isDispatched() || m.isEntry() // see addPlayer
 	if !l.on || exempt {
 		return nil
 	}
@@ -28,8 +28,10 @@ func (l *roomLock) check(m *member, a admission, past []earlier, known *attendan
 	if replaces || slices.ContainsFunc(past, wasInside) || len(l.findRejoining(m, known)) > 0 {
 		return nil
 	}
-	return Errorf(RoomLocked, "the room is locked").WithReason("refusal.locked")
+	return errLocked()
 }
+
+func errLocked() error { return Errorf(RoomLocked, "the room is locked").WithReason("refusal.locked") }
 
 // opensLockFor reports whether an earlier attendance lets a joining member pass the lock.
 func (o earlier) opensLockFor(m *member, a admission, lockedAt Stamp) bool {
@@ -81,7 +83,7 @@ func (l *roomLock) findRejoining(m *member, attendances *attendanceTable) (own [
 // noteRejoined updates the participants who may pass the lock after a member has joined.
 func (r *room) noteRejoined(m *member) {
 	r.changes.unsaved = r.changes.unsaved || r.lock.on && m.isInside()
-	if own := r.lock.findRejoining(m, &r.attendances); len(own) > 0 && !m.Kind.Hidden() {
+	if own := r.lock.findRejoining(m, &r.attendances); len(own) > 0 && !m.Kind.Hidden() && !m.isEntry() {
 		r.lock.cancelRejoin(own...)
 		r.changes.mark()
 	}

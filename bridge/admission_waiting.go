@@ -13,6 +13,9 @@ func (r *room) needsAdmission(m *member) bool {
 	return r.spec.WaitingRoom || r.spec.Invited && m.grant.Waits && !r.isAddressOpen()
 }
 
+// knocks reports whether a member is on the moderators' list of waiting participants.
+func (m *member) knocks() bool { return m.waiting && !m.admitted && !m.isPlayer() }
+
 // isSentBack reports whether a moderator has sent the person to the waiting room, and has not admitted it since.
 func (a *Attendance) isSentBack() bool { return a.Decided.SentBack > a.Decided.Admitted }
 
@@ -189,8 +192,7 @@ func (c SetWaitingRoom) apply(r *room, m *member) error {
 // applyWaitingRoom runs after the waiting room was switched on or off, or the address was opened.
 func (r *room) applyWaitingRoom() {
 	for _, o := range slices.Clone(r.members.order) {
-		knocks := o.waiting && !o.admitted
-		if knocks && !r.needsAdmission(o) && !o.attendance.mayBeBanned() {
+		if o.knocks() && !r.needsAdmission(o) && !o.attendance.mayBeBanned() {
 			r.admitWaiting(o)
 		}
 	}

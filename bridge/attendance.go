@@ -87,9 +87,9 @@ func (a *Attendance) dropPrivileges(at Stamp) {
 	}
 }
 
-// attends reports whether a member is a person's connection, and not a service or an observer.
+// attends reports whether a member is a person's connection, and not a service, an observer or a player.
 func (m *member) attends() bool {
-	return !m.Kind.Hidden() || m.grant.ReplacesPassword() && m.User != ""
+	return !m.Kind.Hidden() || m.grant.ReplacesPassword() && m.User != "" && !m.isPlayer()
 }
 
 func (m *member) setGrant(g Grant) {

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -51,6 +52,7 @@ type callMeter struct {
 	latest Traffic
 	unsent []Command // see queueTraffic
 	hungUp bool      // see Session.NoteHangup
+	player bool      // the call is measured, but has no quality score and no reports
 }
 
 // SetClient sets the client's user agent or SDK, for the call history.
@@ -90,8 +92,9 @@ func (st *sessionState) startCall() {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	self, req := &st.route.self, &st.route.req
+	st.call.player = self.isPlayer()
 	st.call.next = CallReport{From: time.Now(), Call: Call{
-		ID: NewUUID(), Room: st.room, Participant: st.self, User: self.User, Kind: st.kind, Name: self.Name,
+		ID: NewUUID(), Room: st.room, Participant: cmp.Or(self.ListedAs, st.self), User: self.User, Kind: st.kind, Name: self.Name,
 		Dialect: st.dialect, Client: st.call.next.Client, Device: hashKey("call\x00"+st.room, req.Key),
 	}}
 	if len(st.peers) > 0 || !st.kind.Hidden() && st.local.cfg.ReportCall != nil {
@@ -144,7 +147,10 @@ func (st *sessionState) measureCall(last bool, why Reason) {
 	if r.Reason = why; why == ByLoss && st.call.hungUp {
 		r.Reason = ByWish
 	}
-	st.call.latest = r.Traffic
+	if st.call.latest = r.Traffic; st.call.player {
+		st.mu.Unlock()
+		return
+	}
 	changed := !last && !st.kind.Hidden() && st.quality.update(r.Traffic, st.audio.faults)
 	changed = changed || st.audio.isPending()
 	st.mu.Unlock()

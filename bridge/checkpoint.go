@@ -199,7 +199,7 @@ func (r *room) checkpoint() Checkpoint {
 		return c
 	}
 	for _, m := range r.members.order {
-		if m.isInside() && !m.attendance.hasLeft() {
+		if m.keepsPlace() {
 			c.Rejoining = append(c.Rejoining, visitorOf(m.Participant))
 		}
 	}

@@ -43,9 +43,9 @@ func (p Publication) SentBy() ParticipantID {
 
 func (m *member) isCompanion() bool { return !m.parent.IsZero() }
 
-// addToGauge updates Stats.Participants, in which a companion counts as its parent.
+// addToGauge updates Stats.Participants, in which a companion counts as its parent, and a player as its entry.
 func (r *room) addToGauge(m *member, n int64) {
-	if !m.isCompanion() {
+	if !m.isCompanion() && !m.isPlayer() {
 		r.count.participants.Add(n)
 	}
 }
@@ -122,11 +122,19 @@ func (r *room) syncCompanions(parent *member) {
 	}
 }
 
-// applyCommand applies a member's command. A companion subscribes for itself, and publishes as its parent.
+// applyCommand applies a member's command.
 func (r *room) applyCommand(c Command, m *member) error {
-	if !m.isCompanion() {
-		return c.apply(r, m)
+	switch {
+	case m.isPlayer():
+		return r.applyPlayerCommand(c, m)
+	case m.isCompanion():
+		return r.applyCompanionCommand(c, m)
 	}
+	return c.apply(r, m)
+}
+
+// applyCompanionCommand lets a companion subscribe for itself, and publish as its parent.
+func (r *room) applyCompanionCommand(c Command, m *member) error {
 	parent, publishes := r.members.byID[m.parent], m.ID == m.parent.companionID()
 	switch is := c.(type) {
 	case Subscribe, Unsubscribe, Want, ReportDevices:

@@ -11,7 +11,7 @@ func (p Participant) ViewerName() string {
 	if p.Dialect == "livekit" {
 		return p.Attrs[AttrIdentity]
 	}
-	return cmp.Or(p.CallerIdentity(), "~"+p.ID.String())
+	return cmp.Or(p.CallerIdentity(), "~"+p.listedID().String())
 }
 
 // CallerPrefix starts every CallerIdentity.
@@ -68,7 +68,7 @@ func (f *viewerFilter) isHidden(id ParticipantID) bool {
 
 // filterSnapshot resets the filter to a snapshot, and returns the snapshot without the hidden participants.
 func (f *viewerFilter) filterSnapshot(at Snapshot) Snapshot {
-	if at.Self.Kind.Hidden() || at.Self.IsRemote() {
+	if at.Self.isUnseen() || at.Self.IsRemote() {
 		return at
 	}
 	*f = viewerFilter{name: at.Self.ViewerName(), self: at.Self.ID, proven: at.Self.Proven, remote: map[ParticipantID]*remoteView{}}

@@ -25,6 +25,9 @@ func (l *Local) JoinAt(ctx context.Context, p Admitter, req JoinRequest) (*Sessi
 		return nil, err
 	}
 	st := newSessionState(l, link, req.Room, at, out)
+	if at.Self.isPlayer() { // the node treats it like any visible client
+		st.kind, st.mediaKind = req.Kind, req.Kind
+	}
 	st.recordable, st.route.admitter = newRecordFilter(req), p
 	st.route.start(req, at)
 	st.captionsInChat.Store(at.CaptionsInChat)

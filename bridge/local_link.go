@@ -26,7 +26,7 @@ func (l localLink) Do(ctx context.Context, c Command) error {
 // loop never blocks for long.
 func (l localLink) Leave(ctx context.Context, why Reason) error {
 	return l.post(ctx, func(r *room) error {
-		if why == ByModerator { // a revocation; the grant can be issued again with the same id
+		if why == ByModerator && !l.member.isPlayer() { // a revocation; the grant can be issued again with the same id
 			r.attendances.dropPrivileges(l.member, r.stamp())
 			r.changes.mayWait = false
 		}
@@ -167,6 +167,7 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 
 			Dependent: req.Dependent,
 			In:        req.Group,
+			ListedAs:  req.ListedAs,
 		},
 		out:     out,
 		maxRole: from.Most,
@@ -319,16 +320,19 @@ func (r *room) addOrResume(m *member, a admission, req JoinRequest) error {
 	if err := cmp.Or(r.checkReconnect(req), r.checkMissedEnd(req)); err != nil {
 		return err
 	}
-	if !req.Again {
-		return r.addMember(m, a, req)
+	switch {
+	case m.isPlayer():
+		return r.addPlayer(m, a, req)
+	case req.Again:
+		return r.resumeMember(m)
 	}
-	return r.resumeMember(m)
+	return r.addMember(m, a, req)
 }
 
 // resumeMember gives m the state and the place of the member with its id, in the room or in the waiting room.
 func (r *room) resumeMember(m *member) error {
 	old := r.members.byID[m.ID]
-	if old == nil || old.Kind.Hidden() {
+	if old == nil || old.Kind.Hidden() || old.isEntry() {
 		return errNoMember()
 	}
 	out, since := m.out, m.since
@@ -358,7 +362,7 @@ func (r *room) resumeMember(m *member) error {
 // checkJoin returns an error if a new member may not join. If fresh is set, the member must not replace an
 // existing one. A member that replaces old does not count twice towards the maximum.
 func (r *room) checkJoin(m, old *member, fresh bool) error {
-	if fresh && old != nil {
+	if old != nil && (fresh || old.isEntry() || old.isPlayer()) {
 		return Errorf(Exists, "a participant with that id is already in the room")
 	}
 	if m.isOvertakenBy(old) {

@@ -104,7 +104,7 @@ func (r *room) replaceMeeting(now time.Time) {
 	if !r.firstJoin.IsZero() {
 		r.decided.Replaced = stampOf(now)
 		for _, m := range r.members.order {
-			if m.waiting {
+			if m.waiting && !m.isPlayer() {
 				r.resetAttendance(m)
 			}
 		}

@@ -236,12 +236,12 @@ func (r *room) placeInGroup(m *member, last GroupID) {
 	}
 }
 
-// followedID returns the participant whose assignment applies to p. It is zero for a hidden participant.
+// followedID returns the participant whose assignment applies to p. It is zero for a hidden participant other than a player.
 func followedID(p Participant) ParticipantID {
-	if p.Kind.Hidden() {
+	if p.isUnseen() {
 		return ParticipantID{}
 	}
-	return p.ID
+	return p.listedID()
 }
 
 func (c SyncGroup) apply(r *room, m *member) error {

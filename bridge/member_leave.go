@@ -7,8 +7,7 @@ import (
 
 // remove removes a member, ends its session with err and notifies the others.
 func (r *room) remove(m *member, why Reason, err error) {
-	mayRejoin := m.isInside() && m.isDisplaced(why) && !m.attendance.hasLeft()
-	if r.lock.on && mayRejoin {
+	if r.lock.on && m.keepsPlace() && m.isDisplaced(why) {
 		r.lock.allowRejoin(time.Now(), visitorOf(m.Participant))
 		r.changes.mark()
 	}
@@ -35,6 +34,7 @@ func (r *room) remove(m *member, why Reason, err error) {
 	r.members.order = slices.DeleteFunc(r.members.order, func(o *member) bool { return o == m })
 	r.addToGauge(m, -1)
 	r.announceDeparture(m, m.waiting, why)
+	r.removeWithEntry(m, why, err)
 }
 
 // isDisplaced reports whether a member leaves because its node has stopped or is lost.
@@ -47,7 +47,7 @@ func (r *room) removeHidden(match func(*member) bool) {
 	var gone []*member
 	for _, o := range r.members.order {
 		belongsToClient := o.maxRole == NoRole
-		if o.Kind.Hidden() && belongsToClient && match(o) {
+		if o.isUnseen() && belongsToClient && match(o) {
 			gone = append(gone, o)
 		}
 	}
@@ -128,7 +128,7 @@ func (m *member) reconnects(o *member) bool {
 // dropStaleMember removes the membership that a new member had on a lost node. A client can rejoin before that
 // membership expires, and would then be in the room twice.
 func (r *room) dropStaleMember(m *member) {
-	if m.Kind.Hidden() {
+	if m.Kind.Hidden() || m.isEntry() {
 		return
 	}
 	i := slices.IndexFunc(r.members.order, func(o *member) bool { return o != m && m.reconnects(o) && o.nodeLost() })

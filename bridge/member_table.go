@@ -88,4 +88,4 @@ func (t *memberTable) uniqueJoinTime(at time.Time, floor Stamp) time.Time {
 }
 
 // isService reports whether a member is an internal service; see JoinRequest.isTrustedService.
-func (m *member) isService() bool { return m.Kind.Hidden() && m.maxRole != NoRole }
+func (m *member) isService() bool { return m.isUnseen() && m.maxRole != NoRole }

@@ -193,6 +193,11 @@ type Participant struct {
 	ScreenWithheld bool
 
 	Stream StreamStanding // see Info.Streams
+
+	// ListedAs is the entry that stands for this hidden player; see JoinRequest.ListedAs.
+	ListedAs ParticipantID
+	// Players is the number of players for which this entry stands, as Name shows it. It is 0 for any other participant.
+	Players int
 }
 
 // Size limits of data from participants.

@@ -92,6 +92,9 @@ func applyWishes(changes []wishChange) {
 
 // applyAudiences applies the audiences and stores the codecs of all publications in a snapshot.
 func (st *sessionState) applyAudiences(at Snapshot) {
+	st.mu.Lock()
+	st.listedAs = at.Self.ListedAs
+	st.mu.Unlock()
 	st.recordable.loadCallers(at.Participants)
 	for _, pub := range at.Publications {
 		st.rememberCodecs(pub)

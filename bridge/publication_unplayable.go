@@ -61,7 +61,7 @@ func (c ReportUnplayable) event(p *publication) Unplayable {
 // notifyPublisher sends the report of m to the owner of p, unless the owner has received it for m's dialect.
 func (c ReportUnplayable) notifyPublisher(r *room, m *member, p *publication) {
 	key := unplayableKey{c, m.Dialect}
-	if m == p.owner || m.Kind.Hidden() || p.noticed[key] {
+	if m == p.owner || m.isUnseen() || p.noticed[key] {
 		return
 	}
 	if p.noticed == nil {

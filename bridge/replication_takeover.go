@@ -152,15 +152,15 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 	over := was != nil && !r.mergeCheckpoint(was.checkpoint())
 	claims, was = r.dropClaimedConsent(claims, was)
 	applied, findRemoval := was.appliedDecisions(), r.decided.removalFinder(r.banned, &r.attendances)
+	if over {
+		findRemoval = func(m *member) (Removal, bool) { return Removal{ID: m.ID, Ended: true}, true }
+	}
 	for i, c := range claims {
 		claimed := c.preview()
-		if claimed.isCompanion() {
+		if claimed.isCompanion() || claimed.isPlayer() {
 			continue
 		}
 		k, removed := findRemoval(claimed)
-		if over {
-			k, removed = Removal{ID: claimed.ID, Ended: true}, true
-		}
 		m := r.members.byID[claimed.ID]
 		if !removed || m.isEstablished() {
 			taken[i], _ = r.claimMember(c, discardOutbox(), applied[claimed.ID]) // the returned state includes the effects of the claims
@@ -170,12 +170,9 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 		}
 	}
 	r.claimCompanions(claims, taken)
+	refused = append(refused, r.claimPlayers(claims, taken, applied, findRemoval)...)
 	for i, m := range taken {
-		if m != nil {
-			r.resubscribe(m, claims[i].Subscriptions)
-			m.confirmPublic(claims[i].Confirmed)
-			r.restoreLeaving(m, claims[i])
-		}
+		r.completeClaim(m, claims[i])
 	}
 	if was != nil && !over {
 		if len(claims) == 0 {
@@ -188,6 +185,15 @@ func (r *room) mergeCopy(claims []Claim, was *State) (taken []*member, refused [
 	r.attendances.applyDepartures(nil) // a claim may have created the attendance of a guest who knocks again
 	r.restoreLapsedLock()
 	return taken, refused
+}
+
+// completeClaim restores the state that depends on the other claims. m is nil for a claim that was not taken.
+func (r *room) completeClaim(m *member, c Claim) {
+	if m != nil {
+		r.resubscribe(m, c.Subscriptions)
+		m.confirmPublic(c.Confirmed)
+		r.restoreLeaving(m, c)
+	}
 }
 
 // isEstablished reports whether a member, which may be nil, is one that the room would have removed if a removal applied

@@ -33,6 +33,7 @@ type room struct {
 	deadlines   deadlines
 	changes     pendingChanges
 	commits     commitPace
+	playerCount playerCount
 	checkpoints *checkpointer // nil: the room has no checkpoints
 
 	pubs       map[PublicationID]*publication
@@ -91,6 +92,7 @@ type member struct {
 	parent     ParticipantID // zero unless this member is a companion
 	score      int           // connection quality; -1: unknown
 	kick       Kicked        // the event that it received when it was kicked
+	moveFailed time.Time     // of an entry: when the failed move of a player was last reported
 
 	// minTicket is the lowest valid CompanionTicket.Version. A claim resets it, because versions differ between copies of a room.
 	minTicket uint64
@@ -254,13 +256,13 @@ func (r *room) info() Info {
 // isHiddenClient reports whether a member is a hidden client, as opposed to a service of this
 // server or a companion. A service has a role limit and no user.
 func (m *member) isHiddenClient() bool {
-	return m.Kind.Hidden() && !m.isCompanion() && (m.maxRole == NoRole || m.User != "")
+	return m.isUnseen() && !m.isCompanion() && (m.maxRole == NoRole || m.User != "")
 }
 
 // seesHidden reports whether a member is a moderating service of this server. No client sees
 // hidden participants, whatever its role.
 func (m *member) seesHidden() bool {
-	return m.Kind.Hidden() && !m.isHiddenClient() && m.Can.Has(Kicking)
+	return m.isUnseen() && !m.isHiddenClient() && m.Can.Has(Kicking)
 }
 
 // snapshot returns the room state that m may see.

@@ -36,7 +36,9 @@ func (r *room) broadcastIf(e Event, match func(*member) bool) {
 // sendTo sends an event to one member, even if it is waiting.
 func (r *room) sendTo(m *member, e Event) {
 	r.version++
-	if !m.out.push(e, e.key(), r.version) {
+	if m.isEntry() {
+		r.passToPlayers(m, e)
+	} else if !m.out.push(e, e.key(), r.version) {
 		r.slow = append(r.slow, m)
 	}
 }
@@ -48,7 +50,7 @@ func (r *room) announceChange(m *member, what ChangeMask, by ParticipantID) {
 	switch {
 	case m.waiting:
 		r.sendTo(m, e)
-		if !m.admitted {
+		if m.knocks() {
 			r.announceWaiting(m, false)
 		}
 	case m.Kind.Hidden():
@@ -60,6 +62,9 @@ func (r *room) announceChange(m *member, what ChangeMask, by ParticipantID) {
 		r.broadcast(e)
 	}
 	r.announceElsewhere(m, what)
+	if m.isEntry() {
+		r.syncPlayers(m)
+	}
 }
 
 // announceElsewhere sends the new state of a participant in a breakout group to the other rooms of the meeting.
@@ -103,7 +108,7 @@ func (r *room) syncWaitingList(m *member, had Permissions) {
 		return
 	}
 	for _, o := range slices.Clone(r.members.order) {
-		if o.waiting && !o.admitted {
+		if o.knocks() {
 			r.sendTo(m, Knocked{P: o.Participant, Gone: !can})
 		}
 	}

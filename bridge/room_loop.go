@@ -40,7 +40,7 @@ func (r *room) loop(stop <-chan struct{}) {
 		r.commitChanges()
 		next := r.deadlines.next(r.ends, r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends,
 			r.commits.due, r.ballots.due, r.outages.due, r.chat.unread.due, r.unconfirmed.nextExpiry(), r.current.Activities().NextEnd(),
-			r.stream.until, r.stream.clearance, r.stream.report)
+			r.stream.until, r.stream.clearance, r.stream.report, r.playerCount.due)
 		if next != r.deadlines.armed {
 			r.deadlines.armed = next
 			timer.Reset(time.Until(next))
@@ -145,6 +145,9 @@ func (r *room) expire(now time.Time) {
 	}
 	if past(r.breakouts.orZero().Ends) {
 		r.closeBreakouts(true)
+	}
+	if past(r.playerCount.due) {
+		r.announcePlayerCounts()
 	}
 	r.expireStream(now, past)
 	r.advanceActivities(past)

@@ -83,7 +83,7 @@ func (st *sessionState) enforceSelf(e Event) {
 	case Changed:
 		if e.P.ID == st.self {
 			st.mu.Lock()
-			st.call.next.Name = e.P.Name
+			st.call.next.Name, st.listedAs = e.P.Name, e.P.ListedAs
 			st.mu.Unlock()
 			st.local.places.rename(st, e.P.Name)
 			st.applyPermissions(e.P.Can)

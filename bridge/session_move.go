@@ -158,7 +158,7 @@ func (r *route) transferRequest(c Transfer) JoinRequest {
 func (st *sessionState) completeMove(req JoinRequest) JoinRequest {
 	self := &st.route.self
 	req.ID = cmp.Or(req.ID, self.ID)
-	req.Kind, req.Dialect = self.Kind, self.Dialect
+	req.Kind, req.Dialect, req.ListedAs = st.kind, self.Dialect, self.ListedAs
 	req.Shows, req.Remote = self.Shows, self.Remote
 	req.Wake, req.Parent = nil, ""
 	return req

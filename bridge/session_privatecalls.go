@@ -1,12 +1,15 @@
 package bridge
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // A recorder is the only participant that receives a private call without being in its Audience.
 
 // isInAudience reports whether the session may receive a track. For a recorder, the recordFilter also applies the consent.
 func (st *sessionState) isInAudience(p Publication, t Track) bool {
-	return p.Allows(st.self, t) || st.recordable.isPrivateCall(p)
+	return p.Allows(cmp.Or(st.listedAs, st.self), t) || st.recordable.isPrivateCall(p)
 }
 
 // isPrivateCall is false for a nil filter. Any goroutine may call it.

@@ -28,7 +28,8 @@ type sessionState struct {
 	mediaOwner ParticipantID // the first value of self, by which the engine knows the client
 	mediaKind  Kind          // the kind of mediaOwner
 	companion  ParticipantID // the member's id if it is a companion; self is then its parent
-	kind       Kind
+	listedAs   ParticipantID // Participant.ListedAs in the current room; changed with the mutex held
+	kind       Kind          // of a player: that of its entry
 	dialect    string
 	shows      Features
 	maxBitrate int      // the room's video limit in bit/s; 0: no limit

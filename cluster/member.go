@@ -218,6 +218,9 @@ func (mb *member) claim() bridge.Claim {
 		Publications: mb.proxy.mirror.published(mb.self.ID),
 	}
 	c.Member.Participant, c.Member.Waiting, c.Member.Admitted = mb.self, mb.waiting, mb.admitted
+	if !mb.self.ListedAs.IsZero() { // the owner may have to create the player's entry again
+		c.Member.Participant.Kind = mb.req.Kind
+	}
 	for _, id := range slices.SortedFunc(maps.Keys(mb.subscriptions), func(a, b bridge.PublicationID) int {
 		return strings.Compare(a.String(), b.String())
 	}) {

@@ -14,6 +14,8 @@ import (
 type RoomFeed struct {
 	// Only restricts the feed to the participants with this name or ID. Set it before Load.
 	Only string
+	// Except is a participant that the feed leaves out; it may be zero. Set it before Load.
+	Except bridge.ParticipantID
 
 	peer    bridge.Peer
 	options bridge.SendOptions
@@ -51,7 +53,7 @@ func (f *RoomFeed) Attach(peer bridge.Peer, o bridge.SendOptions) error {
 func (f *RoomFeed) Detach() {
 	f.allowed = false
 	_ = f.sync() // the session may have dropped the streams, or closed the peer
-	*f = RoomFeed{Only: f.Only}
+	*f = RoomFeed{Only: f.Only, Except: f.Except}
 }
 
 // Observe applies a room event.
@@ -103,7 +105,7 @@ func (f *RoomFeed) match(p bridge.Participant) bool {
 }
 
 func (f *RoomFeed) wants(owner bridge.ParticipantID) bool {
-	return f.allowed && owner != f.self && (f.Only == "" || f.named[owner])
+	return f.allowed && owner != f.self && owner != f.Except && (f.Only == "" || f.named[owner])
 }
 
 func (f *RoomFeed) sync() (err error) {

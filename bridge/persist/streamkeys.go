@@ -29,10 +29,15 @@ type StreamKey struct {
 
 	StreamConsent bool `json:"stream_consent,omitempty"` // the publisher has agreed to appear in public streams
 
+	PairedWith bridge.UUID `json:"paired_with,omitzero"` // with Play: the key of the encoder that its players do not receive
+
 	Realm  bridge.Realm `json:"realm,omitempty"`  // empty until the room has existed; see Bind
 	Issuer string       `json:"issuer,omitempty"` // the API key that has created or last updated an ingress
 	Issued time.Time    `json:"issued,omitzero"`  // when it did so
 }
+
+// IsPaired reports whether the key's players share a hall with an encoder.
+func (k StreamKey) IsPaired() bool { return !k.PairedWith.IsZero() }
 
 // Grant returns the grant that the key yields, without the permissions that an encoder or a player cannot use.
 func (k StreamKey) Grant() bridge.Grant {

@@ -71,7 +71,7 @@ func (p *peering) reconcile(runs bool, sits map[bridge.ParticipantID]bool) {
 	}
 	p.syncRoster(runs)
 	p.updateRules()
-	p.syncPuppets(sits)
+	p.syncPuppets(runs, sits)
 	for to := range p.early {
 		p.deliverEarlyPackets(to)
 	}
@@ -138,11 +138,12 @@ func (p *peering) endRoster(moved bool) {
 	p.roster = nil
 }
 
-// syncPuppets gives each exported participant of this node a puppet, and closes the other puppets.
-func (p *peering) syncPuppets(sits map[bridge.ParticipantID]bool) {
+// syncPuppets gives each exported participant of this node a puppet, and closes the other puppets. The players of
+// an entry may be on several nodes, so the node that runs the room exports it.
+func (p *peering) syncPuppets(runs bool, sits map[bridge.ParticipantID]bool) {
 	want := map[bridge.ParticipantID]bool{}
 	for id, who := range p.room.people {
-		want[id] = sits[id] && p.exports(who)
+		want[id] = (sits[id] || runs && who.Players > 0) && p.exports(who)
 	}
 	p.wanted = 0
 	for id, ok := range want {
@@ -178,8 +179,11 @@ func (p *peering) exports(who bridge.Participant) bool {
 func (p *peering) updatePuppet(who bridge.Participant) {
 	one := p.puppets[who.ID]
 	if one != nil {
-		if _, halted := one.ready(); !halted.IsZero() && p.room.federation.joinedSince(p.room.id, who.ID, halted) {
-			p.removePuppet(who.ID) // the client has rejoined on this node
+		_, halted := one.ready()
+		// After a partition, the puppet of the room's other copy may have displaced that of an entry, which never rejoins.
+		isDisplacedEntry := who.Players > 0 && !one.wasRemoved.Load() && time.Since(halted) > refusedTime
+		if !halted.IsZero() && (isDisplacedEntry || p.room.federation.joinedSince(p.room.id, who.ID, halted)) {
+			p.removePuppet(who.ID) // the participant is on this node again
 			one = nil
 		}
 	}

@@ -64,6 +64,8 @@ type Participant struct {
 	NearBan bool      `json:"near_ban,omitempty"`
 	Streams []Stream  `json:"streams"`
 	Group   string    `json:"group,omitempty"` // ID of the breakout room that it is in; its streams are not listed then
+
+	Players int `json:"players,omitempty"` // the number of WHEP players for which this participant stands
 }
 
 // Departed is a participant who has left the current meeting.
@@ -167,7 +169,7 @@ func participantOf(p bridge.Participant, waiting bool) Participant {
 	out := Participant{
 		ID: p.ID.String(), Name: p.Name, Dialect: p.Dialect, Role: enumName(roleNames, p.Role), Kind: enumName(kindNames, p.Kind),
 		User: string(p.User), Joined: p.Joined, Hand: !p.Hand.IsZero(), Talking: p.Talking, Away: p.Away, Waiting: waiting,
-		NearBan: p.NearBan, Streams: []Stream{},
+		NearBan: p.NearBan, Players: p.Players, Streams: []Stream{},
 	}
 	if p.Kind == bridge.Federated {
 		out.From = p.Attrs["livekit.server"]

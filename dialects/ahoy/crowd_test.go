@@ -20,6 +20,9 @@ func BenchmarkCrowd(b *testing.B) {
 // TestBurst checks that a burst of joins, publications, mutes and leaves disconnects no client.
 func TestBurst(t *testing.T) { crowdtest.Burst(t, crowdClients) }
 
+// TestPlayers checks that an audience costs a client as little signalling as a few players.
+func TestPlayers(t *testing.T) { crowdtest.Players(t, crowdClients) }
+
 // TestGrowth checks that clients in a large room do not each hold a full copy of every participant.
 func TestGrowth(t *testing.T) { crowdtest.Growth(t, crowdClients) }
 

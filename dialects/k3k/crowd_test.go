@@ -20,6 +20,9 @@ func BenchmarkCrowd(b *testing.B) {
 // TestBurst checks that no client is disconnected when many join, publish, mute and leave concurrently.
 func TestBurst(t *testing.T) { crowdtest.Burst(t, clients) }
 
+// TestPlayers checks that an audience costs a client as little signalling as a few players.
+func TestPlayers(t *testing.T) { crowdtest.Players(t, clients) }
+
 // TestGrowth checks that connections in a large room do not each store a copy of every participant.
 func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
 

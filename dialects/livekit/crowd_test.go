@@ -24,6 +24,9 @@ func BenchmarkCrowd(b *testing.B) { crowdtest.Run(b, clients) }
 // TestBurst checks that no client is disconnected when many join, share, mute and leave concurrently.
 func TestBurst(t *testing.T) { crowdtest.Burst(t, clients) }
 
+// TestPlayers checks that an audience costs a client as little signalling as a few players.
+func TestPlayers(t *testing.T) { crowdtest.Players(t, clients) }
+
 // TestGrowth checks that clients in a large room do not each store a full copy of every participant.
 func TestGrowth(t *testing.T) { crowdtest.Growth(t, clients) }
 

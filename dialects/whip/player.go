@@ -14,6 +14,14 @@ type player struct {
 	feed    dialects.RoomFeed
 }
 
+func newPlayer(s *session, offered dialects.Kinds) *player {
+	p := &player{session: s, tracks: offered, feed: dialects.RoomFeed{Only: s.Only}}
+	if s.Key.IsPaired() {
+		p.feed.Except = s.service.participantOf(s.Key.PairedWith)
+	}
+	return p
+}
+
 func (p *player) peerOptions() bridge.PeerOptions {
 	return bridge.PeerOptions{
 		Mix: p.tracks[bridge.Audio], ForwardSingle: true,

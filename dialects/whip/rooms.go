@@ -62,17 +62,25 @@ func (s *Service) admit(r *http.Request, prefix string) (d dialects.WHIPSession,
 	if s.env.Dev {
 		d.Join.Create = &bridge.Spec{Creator: bridge.Creator{Remote: d.Join.Remote}}
 		if !s.hasKey(r) {
-			return asGuest(d, query)
+			return s.asGuest(d, query)
 		}
 	}
 	d.Key, err = s.VerifyKey(r, dialects.StreamKey(r), func(k persist.StreamKey) bool { return k.Dialect == "" && k.Room == room && k.Play == d.Play })
 	d.Source, d.Join.Name = d.Key.Source, cmp.Or(d.Key.Name, d.Join.Name)
 	d.Join.User, d.Join.Grant = bridge.UserID(Name+":"+d.Key.ID.String()), d.Key.Grant()
-	if !d.Play { // encoders reconnect without a DELETE, so the new session replaces the old one
-		sealed := s.env.IDs.Seal(d.Key.ID, Name, "participant")
-		d.Join.ID, _ = bridge.ParticipantIDFrom(sealed[len(d.Key.ID):])
+	if d.Play {
+		d.Join.ListedAs = s.participantOf(d.Key.ID)
+	} else { // encoders reconnect without a DELETE, so the new session replaces the old one
+		d.Join.ID = s.participantOf(d.Key.ID)
 	}
 	return d, err
+}
+
+// participantOf returns the ID under which a room lists the encoder or the players of a key. It is the same on all nodes.
+func (s *Service) participantOf(key bridge.UUID) bridge.ParticipantID {
+	sealed := s.env.IDs.Seal(key, Name, "participant")
+	id, _ := bridge.ParticipantIDFrom(sealed[len(key):])
+	return id
 }
 
 // roomName returns the room in a request's path. A trailing slash is part of it only if the slash is escaped, or the
@@ -123,8 +131,11 @@ func joinRequest(room bridge.RoomID, play bool) bridge.JoinRequest {
 }
 
 // asGuest completes a session without a stream key, for development mode. The room's passwords apply to it.
-func asGuest(d dialects.WHIPSession, query url.Values) (dialects.WHIPSession, error) {
+func (s *Service) asGuest(d dialects.WHIPSession, query url.Values) (dialects.WHIPSession, error) {
 	d.Join.Kind, d.Join.Name = bridge.Guest, cmp.Or(query.Get("name"), d.Join.Name)
+	if d.Play { // the user gives no rights, but lets a ban refuse all of these players
+		d.Join.ListedAs, d.Join.User, d.Join.AsGuest = s.participantOf(bridge.UUID{}), Name+":guests", true
+	}
 	switch query.Get("source") {
 	case "", "camera":
 	case "screen":

@@ -78,7 +78,7 @@ func (s *session) start(ctx context.Context, userAgent string) (response, error)
 	}
 	s.role = &encoder{session: s, id: bridge.NewPublicationID(), tracks: offered}
 	if s.Play {
-		s.role = &player{session: s, tracks: offered, feed: dialects.RoomFeed{Only: s.Only}}
+		s.role = newPlayer(s, offered)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,15 +27,25 @@ type world struct {
 	*dialecttest.World
 	service   *whip.Service
 	moderator *dialecttest.Guest
+	reports   *atomic.Int64 // of the service's sessions, for the call history
 }
 
-func inWorld(t *testing.T, f func(*testing.T, world)) {
+func inWorld(t *testing.T, f func(*testing.T, world)) { inWorldWith(t, func(*whip.Options) {}, f) }
+
+func inWorldWith(t *testing.T, change func(*whip.Options), f func(*testing.T, world)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: dialecttest.Key})
 		check(t, err)
-		w := world{World: dialecttest.New(t, dialecttest.Options{})}
-		w.service = whip.New(whip.Options{Env: w.Env, Keys: db.StreamKeys(), MaxSessions: 2, MaxKeys: 3})
+		w := world{reports: new(atomic.Int64)}
+		w.World = dialecttest.New(t, dialecttest.Options{Rooms: bridge.LocalConfig{ReportCall: func(r bridge.CallReport) {
+			if r.Dialect == whip.Name {
+				w.reports.Add(1)
+			}
+		}}})
+		o := whip.Options{Env: w.Env, Keys: db.StreamKeys(), MaxSessions: 2, MaxKeys: 3}
+		change(&o)
+		w.service = whip.New(o)
 		defer func() {
 			w.service.Close()
 			check(t, w.Rooms.Close(t.Context()))
@@ -267,9 +278,9 @@ func TestPlayerOfOneParticipant(t *testing.T) {
 			}
 		}
 		expect(camera)
-		w.moderator.Must(bridge.Permit{Target: player.Config.Owner, Remove: bridge.Subscribing})
+		w.moderator.Must(bridge.Permit{Target: w.entry(), Remove: bridge.Subscribing})
 		expect()
-		w.moderator.Must(bridge.Permit{Target: player.Config.Owner, Add: bridge.Subscribing})
+		w.moderator.Must(bridge.Permit{Target: w.entry(), Add: bridge.Subscribing})
 		expect(camera)
 		ann.Must(bridge.Rename{Name: "Bea"})
 		expect()
@@ -290,7 +301,7 @@ func TestPlayerGetsNoRestrictedTracks(t *testing.T) {
 		w.moderator.Must(bridge.Publish{Publication: pub})
 		player := w.connect("/whep/demo", w.key(persist.StreamKey{Play: true}), "recvonly")
 		expectFeed(t, "outside the audience", player)
-		only := []bridge.ParticipantID{player.Config.Owner}
+		only := []bridge.ParticipantID{w.entry()}
 		pub.Audience = &bridge.Audience{Audio: only, Video: only}
 		w.moderator.Must(bridge.Publish{Publication: pub})
 		expectFeed(t, "in the audience", player, pub.ID)
@@ -306,14 +317,14 @@ func TestSessionsFollowMoves(t *testing.T) {
 		encoder := w.connect("/whip/demo", w.key(persist.StreamKey{}), "sendonly")
 		player := w.connect("/whep/demo", w.key(persist.StreamKey{Play: true}), "recvonly")
 		stream := encoder.Receives()[0]
-		members := []bridge.ParticipantID{encoder.Config.Owner, player.Config.Owner}
+		members := []bridge.ParticipantID{encoder.Config.Owner, w.entry()}
 		w.moderator.Must(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Group: bridge.Group{Name: "Red"}, Members: members}}})
 		expectFeed(t, "in a group", player, stream)
 		w.moderator.Must(bridge.CloseBreakouts{})
 		expectFeed(t, "back in the main room", player, main, stream)
 
 		other := w.Join(bridge.JoinRequest{Room: "other", Create: &bridge.Spec{}, Name: "Ann"}).Share(bridge.Camera, bridge.Live, bridge.Live)
-		w.moderator.Must(bridge.Transfer{Target: player.Config.Owner, Room: "other"})
+		w.moderator.Must(bridge.Transfer{Target: w.entry(), Room: "other"})
 		expectFeed(t, "in another room", player, other)
 	})
 }

@@ -1,8 +1,8 @@
 // Package whip serves WHIP (RFC 9725), with which an encoder publishes into a room, and WHEP, with which a player
 // receives a room. Both use one HTTP request for the SDP offer and answer, and never renegotiate.
 //
-// The Service is not a dialects.Dialect, because it has no connections and LiveKit's dialect shares it. Each session is
-// a participant with one peer connection, and runs in one goroutine.
+// The Service is not a dialects.Dialect, because it has no connections and LiveKit's dialect shares it. Each session has
+// one peer connection, and runs in one goroutine. An encoder is a participant, and so are all players of one key together.
 package whip
 
 import (

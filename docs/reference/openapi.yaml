@@ -920,6 +920,7 @@ components:
         near_ban: {type: boolean, description: It waits because it has the network or browser of a banned participant.}
         streams: {type: array, items: {$ref: "#/components/schemas/Stream"}}
         group: {type: string, description: The id of the breakout room that the participant is in. Its streams are not listed then.}
+        players: {type: integer, description: The number of WHEP players for which this participant stands. Its name ends with that number.}
     Stream:
       type: object
       additionalProperties: false
@@ -1116,6 +1117,7 @@ components:
         screen: {type: boolean, description: The stream is a shared screen.}
         consent: {type: boolean, description: The publisher agrees to being recorded.}
         stream_consent: {type: boolean, description: The publisher agrees to appear in public streams.}
+        paired_with: {type: string, description: With play. The id of an encoder's key for the same room. The players get neither its audio nor its video.}
         valid_for: {type: string, description: A duration. Default unlimited.}
     StreamKey:
       type: object
@@ -1129,6 +1131,7 @@ components:
         screen: {type: boolean}
         consent: {type: boolean}
         stream_consent: {type: boolean}
+        paired_with: {type: string}
         created: {type: string, format: date-time}
         expires: {type: string, format: date-time}
         url: {type: string, description: The endpoint to which the client posts.}

@@ -149,7 +149,7 @@ func TestWHEPPage(t *testing.T) {
 
 	room, err := operator.Room(t.Context(), "meeting")
 	check(t, err)
-	if !slices.ContainsFunc(room.Participants, func(p admin.Participant) bool { return p.Name == "Foyer" && p.Role == "listener" }) {
+	if !slices.ContainsFunc(room.Participants, func(p admin.Participant) bool { return p.Name == "Foyer (1)" && p.Role == "listener" }) {
 		t.Errorf("the player is not a visible listener: %+v", room.Participants)
 	}
 }

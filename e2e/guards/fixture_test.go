@@ -234,7 +234,7 @@ func (s *fixture) snapshot() bridge.Snapshot {
 func (s *fixture) findByName(name string) (bridge.Participant, bool) {
 	at := s.snapshot()
 	for _, p := range append(at.Participants, at.Knocking...) {
-		if strings.EqualFold(p.Name, name) {
+		if strings.EqualFold(strings.TrimSuffix(p.Name, fmt.Sprintf(" (%d)", p.Players)), name) {
 			return p, true
 		}
 	}
