@@ -44,6 +44,7 @@ func streamKeyCreate(n *adminTarget) *cobra.Command {
 	}
 	c.Flags().StringVar(&in.Name, "name", "", "participant name that the meeting sees (default Stream, or Viewer with --play)")
 	c.Flags().BoolVar(&in.Play, "play", false, "create a key for playing (WHEP) instead of publishing (WHIP)")
+	c.Flags().StringVar(&in.PairedWith, "paired-with", "", "with --play: `ID` of the key of an encoder in the same hall; the players get neither its audio nor its video")
 	c.Flags().BoolVar(&in.Screen, "screen", false, "publish the stream as a shared screen instead of a camera")
 	c.Flags().BoolVar(&in.Consent, "consent", false, "include the stream in recordings; its publisher has agreed")
 	c.Flags().BoolVar(&in.StreamConsent, "stream-consent", false, "include the stream when the meeting is streamed to the public; its publisher has agreed")
@@ -69,9 +70,12 @@ func streamKeyList(n *adminTarget) *cobra.Command {
 				t.row("ID", "ROOM", "NAME", "USE", "EXPIRES")
 				for _, k := range keys {
 					use, expires := "camera", "never"
-					if k.Play {
+					switch {
+					case k.PairedWith != "":
+						use = "play, paired with " + k.PairedWith
+					case k.Play:
 						use = "play"
-					} else if k.Screen {
+					case k.Screen:
 						use = "screen"
 					}
 					if !k.Expires.IsZero() {

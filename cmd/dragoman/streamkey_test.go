@@ -20,3 +20,19 @@ func TestStreamKeyCommands(t *testing.T) {
 	want(t, exitOK, "stream-key", "delete", id)
 	want(t, exitNotFound, "stream-key", "delete", id)
 }
+
+func TestPairedStreamKey(t *testing.T) {
+	t.Setenv("DRAGOMAN_ADMIN_URL", startNode(t).Admin)
+	fields := strings.Fields(want(t, exitOK, "stream-key", "create", "hall"))
+	encoder, secret := fields[1], fields[len(fields)-1]
+	projector := strings.Fields(want(t, exitOK, "stream-key", "create", "hall", "--play", "--paired-with", encoder))[1]
+	contains(t, want(t, exitOK, "stream-key", "list"), "play, paired with "+encoder)
+
+	contains(t, want(t, exitFailed, "stream-key", "create", "hall", "--paired-with", encoder), "only a key for playing")
+	contains(t, want(t, exitFailed, "stream-key", "create", "other", "--play", "--paired-with", encoder), "no key for publishing")
+	contains(t, want(t, exitFailed, "stream-key", "create", "hall", "--play", "--paired-with", projector), "no key for publishing")
+	refusal := want(t, exitFailed, "stream-key", "create", "hall", "--play", "--paired-with", secret)
+	if contains(t, refusal, "give the ID"); strings.Contains(refusal, secret) {
+		t.Errorf("the error has the encoder's secret: %s", refusal)
+	}
+}

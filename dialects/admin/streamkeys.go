@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"crypto/rand"
 	"net/http"
 	"strconv"
@@ -22,6 +23,8 @@ type StreamKeyRequest struct {
 	ValidFor string `json:"valid_for,omitempty"` // a duration; empty: unlimited
 
 	StreamConsent bool `json:"stream_consent,omitempty"` // the publisher agrees to appear in public streams
+
+	PairedWith string `json:"paired_with,omitempty"` // with Play: the ID of the encoder's key whose stream the players do not get
 }
 
 // StreamKey is the bearer token of a WHIP encoder or a WHEP player.
@@ -37,7 +40,8 @@ type StreamKey struct {
 	URL     string    `json:"url,omitempty"`
 	Key     string    `json:"key,omitempty"` // only in the response to its creation
 
-	StreamConsent bool `json:"stream_consent,omitempty"`
+	StreamConsent bool   `json:"stream_consent,omitempty"`
+	PairedWith    string `json:"paired_with,omitempty"`
 }
 
 // StreamKeys is a page of stream keys, oldest first.
@@ -73,6 +77,9 @@ func (a streamKeyAPI) view(k persist.StreamKey) StreamKey {
 		ID: k.ID.String(), Room: string(k.Room), Name: k.Name, Play: k.Play, Screen: k.Source == bridge.Screen, Consent: k.Consent,
 		StreamConsent: k.StreamConsent, Created: k.Created, Expires: k.Expires,
 	}
+	if k.IsPaired() {
+		v.PairedWith = k.PairedWith.String()
+	}
 	if a.cfg.StreamURL != nil {
 		v.URL = a.cfg.StreamURL(k.Room, k.Play)
 	}
@@ -106,6 +113,24 @@ func (in StreamKeyRequest) newKey() (k persist.StreamKey, err error) {
 	return k, bridge.JoinRequest{Room: k.Room, Name: k.Name}.Check()
 }
 
+// findEncoderKey returns the ID of the key with which a new key can be paired.
+func (a streamKeyAPI) findEncoderKey(ctx context.Context, k persist.StreamKey, given string) (id bridge.UUID, err error) {
+	if !k.Play {
+		return id, bridge.Errorf(bridge.BadRequest, "only a key for playing can be paired with an encoder's key")
+	}
+	if id.UnmarshalText([]byte(given)) != nil { // the value may be the encoder's secret, so the error omits it
+		return id, bridge.Errorf(bridge.BadRequest, "cannot pair the key: give the ID of the encoder's key, as the list of stream keys shows it")
+	}
+	encoder, err := a.keys.Get(ctx, id)
+	switch {
+	case err != nil && bridge.CodeOf(err) != bridge.NotFound:
+		return id, err
+	case err != nil || encoder.Dialect != "" || encoder.Play || encoder.Room != k.Room:
+		return id, bridge.Errorf(bridge.BadRequest, "cannot pair the key: the room has no key for publishing with the ID %s", id)
+	}
+	return id, nil
+}
+
 func (a streamKeyAPI) createKey(w http.ResponseWriter, r *http.Request) error {
 	var in StreamKeyRequest
 	if err := readJSON(w, r, &in); err != nil {
@@ -117,6 +142,9 @@ func (a streamKeyAPI) createKey(w http.ResponseWriter, r *http.Request) error {
 	}
 	in.Room = room
 	k, err := in.newKey()
+	if err == nil && in.PairedWith != "" {
+		k.PairedWith, err = a.findEncoderKey(r.Context(), k, in.PairedWith)
+	}
 	if err != nil {
 		return err
 	}
