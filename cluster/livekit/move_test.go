@@ -130,3 +130,29 @@ func TestMove(t *testing.T) {
 		})
 	}
 }
+
+// The players of an entry are on two nodes, and LiveKit has one participant for them, also after the room has moved.
+func TestPlayersHaveOnePuppet(t *testing.T) {
+	t.Parallel()
+	server := livekittest.Share(t)
+	nodes := newCluster(t, 3, settings(server, "there"))
+	ctx, room, entry := within(t), roomOn(t, nodes[0]), bridge.NewParticipantID()
+	lucy := server.Join(t, string(room), "lucy", livekittest.JoinOptions{Name: "Lucy"})
+	plays := func(q *bridge.JoinRequest) { q.ListedAs = entry }
+	first, second := nodes[1].join(room, "Foyer", plays), nodes[2].join(room, "Foyer", plays)
+	id, err := lucy.WaitNamed(ctx, "Foyer (2)")
+	if must(t, err); id != "here/"+entry.String() {
+		t.Errorf("the players are %q", id)
+	}
+	second.waitNamed("Lucy")
+	if n := nodes[1].site.Stats().Puppets + nodes[2].site.Stats().Puppets; n > 0 {
+		t.Errorf("the players' nodes have %d puppets", n)
+	}
+
+	must(t, nodes[0].Drain(ctx, true))
+	first.leave()
+	_, err = lucy.WaitNamed(ctx, "Foyer (1)")
+	must(t, err)
+	second.leave()
+	must(t, livekittest.WaitPeople(ctx, lucy))
+}
