@@ -54,7 +54,7 @@ func New(cfg Config) (*Engine, error) {
 	if e.log == nil {
 		e.log = slog.New(slog.DiscardHandler)
 	}
-	e.mixers = mixers{log: e.log, newOutlet: e.NewOutlet, all: map[mixerKey]*roomMixer{}}
+	e.mixers = mixers{log: e.log, newOutlet: e.NewOutlet, spread: e.spreadMix, all: map[mixerKey]*roomMixer{}}
 	e.hasReception = e.findReception
 	e.snapshot.Store(&[]*flow{})
 	e.outlets.Store(&[]*Outlet{})

@@ -9,12 +9,14 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/mix"
+	"dragoman/media/port"
 )
 
 // mixers holds the node's audio mixers: one for each mixerKey that has a listener.
 type mixers struct {
 	log       *slog.Logger
 	newOutlet func(OutletConfig) (*Outlet, error)
+	spread    func(listeners int, step func(out any) bool) // see mix.Config
 
 	mu  sync.Mutex // guards all and the roomMixers; taken after a peer's lock
 	all map[mixerKey]*roomMixer
@@ -41,11 +43,19 @@ type mixInput struct {
 	listeners int
 }
 
+// listenersPerCore is the least number of listeners for which a mixer wakes another core.
+const listenersPerCore = 128
+
+// spreadMix implements mix.Config.Spread. The packets are sent in batches, and by idle workers of the port too.
+func (e *Engine) spreadMix(listeners int, step func(out any) bool) {
+	e.port.Together(func(out *port.Batch) { e.port.Spread(out, listeners/listenersPerCore-1, step) })
+}
+
 // acquire returns a mixer and counts a listener. The lock is held.
 func (ms *mixers) acquire(key mixerKey) (*roomMixer, error) {
 	r := ms.all[key]
 	if r == nil {
-		m, err := mix.New(mix.Config{Rate: key.rate})
+		m, err := mix.New(mix.Config{Rate: key.rate, Spread: ms.spread})
 		if err != nil {
 			return nil, err
 		}
@@ -110,7 +120,7 @@ type mixListener struct {
 	prompts *mix.Player // may be nil
 	// of is the participant whose tracks are mixed, so that they compete only with each other. Zero: the whole room.
 	of bridge.ParticipantID
-	// write receives each frame in the mixer's goroutine. skipped is the number of frames since the previous one.
+	// write receives each frame; see mix.ListenerConfig. skipped is the number of frames since the previous one.
 	write func(c mix.Codec, f mix.Frame, skipped int64)
 
 	heard    map[bridge.PublicationID]bool // true: the current mixer counts this listener for the input

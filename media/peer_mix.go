@@ -15,6 +15,8 @@ const (
 	maxMixed = 4096
 	// mixLatency is the usual age of the audio in a frame: the jitter buffer and the frame itself.
 	mixLatency = 80 * time.Millisecond
+	// mixReportInterval is how often a mix is dated. A report for each frame would cost each listener two more cache misses.
+	mixReportInterval = int64(time.Second)
 )
 
 // mixFormats names the formats in which a mix can be sent, by mix.Codec and in order of preference.
@@ -147,6 +149,8 @@ type mixSource struct {
 	layer  *forward.Layer
 	codec  mix.Codec
 	header forward.Header
+
+	reportDue int64 // when the next frame gets a sender report
 }
 
 func newMixSource(clock *timebase, t *forward.Track) *mixSource {
@@ -161,13 +165,17 @@ func (s *mixSource) write(c mix.Codec, f mix.Frame, skipped int64) {
 		n := formatsNamed(mixFormats[c])[0]
 		format := &codec.Formats[n]
 		s.layer, s.codec = s.source.Add(forward.Spec{Codec: format.Codec, Format: n, Rate: format.Rate, Due: &forward.Due{}}), c
+		s.reportDue = 0
 	}
 	ticks := func(d time.Duration) uint32 { return uint32(d.Milliseconds() * int64(s.layer.Rate) / 1000) }
 	h, now := &s.header, s.clock.now()
 	h.Seq, h.TS, h.Payload = h.Seq+1, h.TS+ticks(time.Duration(skipped+1)*mix.FrameDuration), f.Payload
-	// The report dates the audio back to its arrival at the mixer, so that the client delays the video to match.
-	s.layer.SenderReport(forward.NTPTime(s.clock.begin.Add(time.Duration(now))), h.TS+ticks(mixLatency), now)
-	s.layer.Push(h, forward.Arrival{At: now, Level: f.Level, HasLevel: true})
+	if now >= s.reportDue {
+		// The report dates the audio back to its arrival at the mixer, so that the client delays the video to match.
+		s.layer.SenderReport(forward.NTPTime(s.clock.begin.Add(time.Duration(now))), h.TS+ticks(mixLatency), now)
+		s.reportDue = now + mixReportInterval
+	}
+	s.layer.Push(h, forward.Arrival{At: now, Level: f.Level, HasLevel: true, Out: f.Out})
 }
 
 // RequestKey implements forward.Upstream. Audio has no key frames.

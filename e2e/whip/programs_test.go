@@ -25,16 +25,21 @@ type program struct {
 	lines *bufio.Scanner
 }
 
-// start runs a program from bin or else the PATH, until the test ends.
+// findProgram returns the path of a program in bin, or else its name for a search of the PATH.
+func findProgram(name string) string {
+	if local, err := exec.LookPath(filepath.Join("../../bin", name, "bin", name)); err == nil {
+		return local
+	}
+	return name
+}
+
+// start runs a program until the test ends.
 func start(t *testing.T, name, args string) program {
 	t.Helper()
-	if local, err := exec.LookPath(filepath.Join("../../bin", name, "bin", name)); err == nil {
-		name = local
-	}
 	r, w, err := os.Pipe()
 	check(t, err)
 	defer w.Close()
-	cmd := exec.CommandContext(t.Context(), name, strings.Fields(args)...)
+	cmd := exec.CommandContext(t.Context(), findProgram(name), strings.Fields(args)...)
 	cmd.Stdout, cmd.Stderr = w, w
 	check(t, cmd.Start())
 	t.Cleanup(func() { _, _ = cmd.Wait(), r.Close() })

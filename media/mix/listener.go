@@ -17,6 +17,7 @@ type Frame struct {
 	PCM     []int16 // at the mixer's rate
 	Level   uint8   // in -dBov (RFC 6464)
 	Tone    byte    // the DTMF key that the inputs resemble, or 0
+	Out     any     // see Config.Spread; may be nil
 }
 
 // ListenerConfig configures a Listener.
@@ -27,8 +28,8 @@ type ListenerConfig struct {
 	All bool
 	// Prompts adds recorded audio that only this listener hears. It may be nil.
 	Prompts *Player
-	// Write receives each frame in the mixer's goroutine. It must not block or call a method of this package,
-	// except Input.Write.
+	// Write receives each frame, in the mixer's goroutine or one of Config.Spread. It must not block or call a method of
+	// this package, except Input.Write.
 	Write func(Frame)
 }
 
@@ -39,9 +40,11 @@ type Listener struct {
 
 	// The mixer's lock guards the fields below.
 	exceptions map[*Input]struct{} // inputs for which cfg.All is reversed
-	group      int                 // index into the mixer's groups, for the current frame
-	encoder    *sharedEncoder      // of the previous frame
-	g722       *G722Coder          // not shared, because the decoder's state must equal the encoder's
+	voices     uint32              // as in group; cached while isCurrent is set
+	isCurrent  bool
+	group      int            // index into the mixer's groups, for the current frame
+	encoder    *sharedEncoder // of the previous frame
+	g722       *G722Coder     // not shared, because the decoder's state must equal the encoder's
 }
 
 // AddListener adds a listener. It receives every frame from now on.
@@ -67,6 +70,7 @@ func (m *Mixer) AddListener(cfg ListenerConfig) (*Listener, error) {
 func (l *Listener) SetAudible(in *Input, on bool) {
 	l.mixer.mu.Lock()
 	defer l.mixer.mu.Unlock()
+	l.isCurrent = false
 	if l.mixer.stale = true; on == l.cfg.All || in.removed {
 		delete(l.exceptions, in)
 		return
@@ -80,6 +84,15 @@ func (l *Listener) Close() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.listeners, m.stale = slices.DeleteFunc(m.listeners, func(o *Listener) bool { return o == l }), true
+}
+
+func (l *Listener) selectVoices(voices []*Input) {
+	l.voices, l.isCurrent = 0, true
+	for i, in := range voices {
+		if l.hears(in) {
+			l.voices |= 1 << i
+		}
+	}
 }
 
 func (l *Listener) hears(in *Input) bool {

@@ -35,6 +35,10 @@ type Config struct {
 	Rate    int // sample rate in Hz: 8000, 16000 or 48000 (default)
 	Bitrate int // of Opus output in bit/s; default 16000 at 8 kHz and otherwise 32000
 	Voices  int // how many of the loudest inputs are mixed; default 4
+
+	// Spread lets several cores serve many listeners that get the same frame. It calls step until that reports false, from
+	// any number of goroutines, and returns when all calls have. Each passes its own value for Frame.Out. It may be nil.
+	Spread func(listeners int, step func(out any) bool)
 }
 
 // Stats holds the counters of a mixer.
@@ -69,7 +73,9 @@ type Mixer struct {
 	listeners []*Listener
 	voices    []*Input // the inputs that are mixed
 	stale     bool     // Input.wanted has to be recomputed
+	grouped   []*Input // the voices to which Listener.voices refers
 	groups    []group
+	delivery  delivery
 	decoders  pool[decoder]
 	encoders  pool[encoder]
 	busy      []*sharedEncoder // used for the previous frame
@@ -107,7 +113,7 @@ func newMixer(cfg Config) (*Mixer, error) {
 		cfg: cfg, step: int64(step), size: frameTicks / step, start: time.Now(),
 		stop: make(chan struct{}), done: make(chan struct{}), scratch: make([]float32, maxPacketTicks/step),
 	}
-	m.out = newOutput(m.size)
+	m.out, m.delivery.step = newOutput(m.size), m.delivery.writeNext
 	m.decoders.create = func() (decoder, error) { return newOpusDecoder(cfg.Rate) }
 	m.encoders.create = func() (encoder, error) { return newOpusEncoder(cfg.Rate, cfg.Bitrate, mixComplexity) }
 	return m, nil

@@ -46,29 +46,20 @@ func (m *Mixer) deliverFrame() {
 	m.groupListeners()
 	m.assignEncoders()
 	for i := range m.groups {
-		g := &m.groups[i]
-		f := m.mixGroup(g)
-		for _, l := range m.listeners {
-			if l.group == i {
-				l.encoder = g.encoder
-				if l.g722 != nil {
-					f.Payload = l.g722.Encode(m.out.payload[:0], f.PCM)
-				}
-				l.cfg.Write(f)
-			}
-		}
+		m.deliverGroup(i, m.mixGroup(&m.groups[i]))
 	}
 }
 
 func (m *Mixer) groupListeners() {
 	m.groups = m.groups[:0]
+	sameVoices := slices.Equal(m.grouped, m.voices)
+	clear(m.grouped)
+	m.grouped = append(m.grouped[:0], m.voices...)
 	for _, l := range m.listeners {
-		g := group{codec: l.cfg.Codec}
-		for i, in := range m.voices {
-			if l.hears(in) {
-				g.voices |= 1 << i
-			}
+		if !sameVoices || !l.isCurrent {
+			l.selectVoices(m.voices)
 		}
+		g := group{codec: l.cfg.Codec, voices: l.voices}
 		if p := l.cfg.Prompts; p != nil && p.playing() {
 			g.prompts = p
 		}
