@@ -139,11 +139,13 @@ func (r *room) ensureEntry(m *member, a admission, req JoinRequest) (*member, er
 		return entry, r.addMember(entry, a, req)
 	case req.Probe != nil:
 		return nil, errProbePassed
-	case entry.expected:
-		r.confirmEntry(entry, Member{Most: m.maxRole, Extra: m.extra, Grant: m.grant}, m.since)
+	case entry.admitted:
+		if err := (Enter{}).apply(r, entry); err != nil {
+			return nil, err
+		}
 	}
-	if entry.admitted {
-		return entry, Enter{}.apply(r, entry)
+	if entry.expected {
+		r.confirmEntry(entry, Member{Most: m.maxRole, Extra: m.extra, Grant: m.grant}, m.since)
 	}
 	return entry, nil
 }
