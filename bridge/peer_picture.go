@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 )
@@ -13,6 +14,9 @@ const (
 	GridLayout    Layout = "grid"
 	SpeakerLayout Layout = "speaker"
 )
+
+// PictureCodecs returns the codecs of room pictures, the preferred one first.
+func PictureCodecs() []string { return []string{"VP8", "H264"} }
 
 // Pictures composes the room pictures of a node. Package media/live/mcu implements it.
 type Pictures interface {
@@ -31,8 +35,8 @@ type PictureRequest struct {
 type PictureChoice struct {
 	Room   RoomID
 	Layout Layout
-	Codec  string // "VP8" or "H264"
-	Viewer ParticipantID
+	Codec  string // one of PictureCodecs
+	Viewer ParticipantID // as the room lists it
 }
 
 // PictureViewer is one peer's subscription to a room picture. Its methods must not be called concurrently.
@@ -108,7 +112,7 @@ func (st *sessionState) findPicture(id PeerID) *pictureLine {
 	if i < 0 {
 		return nil
 	}
-	p := &pictureLine{peer: st.peers[i], codecs: []string{"VP8", "H264"}}
+	p := &pictureLine{peer: st.peers[i], codecs: PictureCodecs()}
 	if only := p.peer.video.codec; only != "" {
 		p.codecs = slices.DeleteFunc(p.codecs, func(name string) bool { return name != only })
 	} else if slices.Contains(st.codecs, "H264") { // the codec of the switched video, which some players keep
@@ -171,7 +175,7 @@ func (p *pictureLine) choose() PictureChoice {
 	if p.closed || p.layout == "" || len(p.codecs) == 0 || st.waiting || !st.can.Has(Subscribing) {
 		return PictureChoice{}
 	}
-	return PictureChoice{Room: room, Layout: p.layout, Codec: p.codecs[0], Viewer: st.self}
+	return PictureChoice{Room: room, Layout: p.layout, Codec: p.codecs[0], Viewer: cmp.Or(st.listedAs, st.self)}
 }
 
 // update runs in the session's goroutine. The lock is held.

@@ -34,6 +34,8 @@ type WHIPSession struct {
 	Only  string // for a player: the name or ID of the participant to play; empty for all
 	Codec string // for a player: the only video codec, as in bridge.CodecNames; empty for any
 
+	Layout bridge.Layout // for a player: of the room picture; empty for the switched video
+
 	Source               bridge.Source // of the published stream
 	AudioName, VideoName string        // see bridge.Publication
 }

@@ -2,7 +2,6 @@ package nkmedia_test
 
 import (
 	"reflect"
-	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -11,37 +10,10 @@ import (
 	"dragoman/dialects/transcript"
 )
 
-// pictures gives every viewer one fixed publication for each layout.
-type pictures struct {
-	ids map[bridge.Layout]bridge.PublicationID
-
-	mu  sync.Mutex
-	err error
-}
-
-type pictureViewer struct {
-	id  bridge.PublicationID
-	err error
-}
-
-func (p *pictures) Watch(req bridge.PictureRequest) bridge.PictureViewer {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.err != nil {
-		return pictureViewer{err: p.err}
-	}
-	return pictureViewer{id: p.ids[req.Layout]}
-}
-
-func (v pictureViewer) Sync(send func(bridge.PublicationID)) { send(v.id) }
-func (v pictureViewer) Err() error                           { return v.err }
-func (pictureViewer) Close()                                 {}
-
 func TestLayouts(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, w *world) {
-		grid, speaker := bridge.NewPublicationID(), bridge.NewPublicationID()
-		composed := &pictures{ids: map[bridge.Layout]bridge.PublicationID{bridge.GridLayout: grid, bridge.SpeakerLayout: speaker}}
-		w.Rooms.Locals()[0].SetPictures(composed)
+		composed := bridgetest.NewPictures(w.Rooms.Locals()...)
+		grid, speaker := composed.Grid, composed.Speaker
 		camera := w.Join(bridge.JoinRequest{Room: "r", Name: "Mo", Create: &bridge.Spec{}}).Share(bridge.Camera, bridge.Live, bridge.Live)
 		var peers []*bridgetest.Peer
 		join := func(name, layout string) (*user, object) {
@@ -99,9 +71,7 @@ func TestLayouts(t *testing.T) {
 		ann.expectCode(0, "media/session/set_type", object{"session_id": "ann", "type": "mcu", "conf_id": "r", "layout": "overlaps"})
 		expect("back in the conference", speaker)
 
-		composed.mu.Lock()
-		composed.err = bridge.Errorf(bridge.Unavailable, "busy")
-		composed.mu.Unlock()
+		composed.IsBusy.Store(true)
 		change(object{"layout": "2x2"}, object{"layout": "1x1", "changed": false})
 		if _, data := join("dora", "2x2"); data["layout"] != "1x1" || data["changed"] != false {
 			t.Errorf("on a busy node, the response is %v", data)

@@ -43,6 +43,10 @@ func (p *player) checkAnswer(answered dialects.Kinds) error {
 
 func (p *player) enter(_ context.Context, at bridge.Snapshot) error {
 	p.feed.Load(at)
+	// The picture has everyone, so it would undo a choice of participants.
+	if s := p.session; s.Layout != "" && p.tracks[bridge.Video] && s.Only == "" && !s.Key.IsPaired() {
+		_ = s.room.ShowPicture(s.peer, s.Layout) // the node logs the reason, and the player has the switched video meanwhile
+	}
 	return p.feed.Attach(p.session.peer, bridge.SendOptions{NoAudio: !p.tracks[bridge.Audio], NoVideo: !p.tracks[bridge.Video]})
 }
 

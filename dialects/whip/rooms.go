@@ -105,6 +105,13 @@ func parseFeed(d *dialects.WHIPSession, query url.Values) error {
 	if d.Codec = strings.ToUpper(query.Get("codec")); d.Play && d.Codec != "" && !slices.Contains(names, d.Codec) {
 		return bridge.Errorf(bridge.BadRequest, "the codec parameter must be one of %s", strings.Join(names, ", "))
 	}
+	switch d.Layout = bridge.Layout(query.Get("layout")); {
+	case !d.Play || d.Layout == "":
+	case d.Layout != bridge.GridLayout && d.Layout != bridge.SpeakerLayout:
+		return bridge.Errorf(bridge.BadRequest, "the layout parameter must be grid or speaker")
+	case d.Codec != "" && !slices.Contains(bridge.PictureCodecs(), d.Codec):
+		return bridge.Errorf(bridge.BadRequest, "with the layout parameter, the codec must be %s", strings.Join(bridge.PictureCodecs(), " or "))
+	}
 	return nil
 }
 
