@@ -35,7 +35,7 @@ type PictureRequest struct {
 type PictureChoice struct {
 	Room   RoomID
 	Layout Layout
-	Codec  string // one of PictureCodecs
+	Codec  string        // one of PictureCodecs
 	Viewer ParticipantID // as the room lists it
 }
 

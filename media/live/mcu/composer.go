@@ -41,8 +41,8 @@ type composer struct {
 	subscriptions frames.Subscriptions
 	shown         map[bridge.PublicationID]shownSource
 	outputs       map[string]*output // by codec
-	heldUntil     time.Time // see restrictedHold; zero: not held
-	startsUntil   time.Time // see startHold; zero: the picture has started
+	heldUntil     time.Time          // see restrictedHold; zero: not held
+	startsUntil   time.Time          // see startHold; zero: the picture has started
 }
 
 type shownSource struct {
