@@ -54,7 +54,9 @@ func TestPlayerOnlyReceives(t *testing.T) {
 		r.do(r.host, bridge.SetRole{Target: req.ListedAs, Role: bridge.Moderator})
 		player := r.join(req)
 		for _, c := range []bridge.Command{
-			bridge.Rename{Name: "Host"}, bridge.Kick{Target: r.host.At.Self.ID}, bridge.Say{ID: bridge.NewMessageID(), Text: "hello"},
+			bridge.Rename{Name: "Host"},
+			bridge.Kick{Target: r.host.At.Self.ID},
+			bridge.Say{ID: bridge.NewMessageID(), Text: "hello"},
 			bridge.Publish{Publication: bridge.Publication{ID: bridge.NewPublicationID(), Audio: bridge.Live}},
 		} {
 			expectCode(r.T, player.Do(r.Context(), c), bridge.Forbidden)
