@@ -45,18 +45,21 @@ func TestAudience(t *testing.T) {
 		url := "http://" + p.Ports.HTTP
 		connectTalker(t, url+"/whip/demo?name=Ann", 300)
 		connectTalker(t, url+"/whip/demo?name=Ben", 470)
-		ours = measureAudience(t, p, url+"/whep/demo")
+		if ours = measureAudience(t, p, url+"/whep/demo"); ours.lost > 0 || ours.slowest < packetsPerSecond-1 {
+			t.Error("audio is missing")
+		}
 	})
 	t.Run("mediamtx", func(t *testing.T) {
 		p, url := serveMediamtx(t)
 		connectTalker(t, url+"/demo/whip", 300)
 		theirs = measureAudience(t, p, url+"/demo/whep")
 	})
-	if ours.lost > 0 || ours.slowest < packetsPerSecond-1 {
-		t.Errorf("audio is missing: %+v", ours)
+	if ours.perPacket == 0 || theirs.perPacket == 0 { // -run has selected one server
+		return
 	}
-	if theirs.perPacket > 0 && ours.perPacket > theirs.perPacket/2 {
-		t.Errorf("a packet takes %v of CPU time, which is more than half of mediamtx's %v", ours.perPacket, theirs.perPacket)
+	ratio := float64(ours.perPacket) / float64(theirs.perPacket)
+	if t.Logf("a packet takes %.2f times the CPU time of mediamtx", ratio); ratio > 1 {
+		t.Error("mediamtx needs less CPU time")
 	}
 }
 
