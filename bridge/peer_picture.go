@@ -4,7 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"time"
 )
+
+// pictureWait is how long a peer's reports of undecodable video wait for the picture that would make them false.
+const pictureWait = 5 * time.Second
 
 // Layout is the arrangement of a room picture, which shows the videos of a room as one. The zero value stands for no picture.
 type Layout string
@@ -35,7 +39,7 @@ type PictureRequest struct {
 type PictureChoice struct {
 	Room   RoomID
 	Layout Layout
-	Codec  string // one of PictureCodecs
+	Codec  string        // one of PictureCodecs
 	Viewer ParticipantID // as the room lists it
 }
 
@@ -75,6 +79,9 @@ type pictureLine struct {
 	choice PictureChoice
 	viewer PictureViewer // nil: none
 	sent   PublicationID
+
+	expectedUntil time.Time         // see pictureWait
+	deferred      []PeerUndecodable // about the switched video
 }
 
 // ShowPicture replaces the video of a peer with PeerOptions.SwitchVideo by a room picture, or returns to that video for the
@@ -137,15 +144,43 @@ func (st *sessionState) updatePictures() {
 	}
 }
 
-// rejectPictureCodec makes a peer that cannot decode its picture try the next codec. It ignores other publications.
-func (st *sessionState) rejectPictureCodec(pub PublicationID) {
+// interceptUndecodable reports whether a room picture takes over an event. A peer that cannot decode its picture tries the
+// next codec. A report about its switched video waits, because the picture shows that video in another codec.
+func (st *sessionState) interceptUndecodable(e PeerUndecodable) (intercepted bool) {
+	if e.Track != Video || e.Backup || e.Pub.IsZero() || st.withholds(e.Pub) {
+		return false
+	}
 	for _, p := range st.listPictures() {
 		p.mu.Lock()
-		if p.sent == pub && !pub.IsZero() {
-			p.codecs = slices.DeleteFunc(p.codecs, func(name string) bool { return name == p.choice.Codec })
+		switch {
+		case p.sent == e.Pub:
+			p.codecs, intercepted = slices.DeleteFunc(p.codecs, func(name string) bool { return name == p.choice.Codec }), true
+		case !p.sent.IsZero() || p.isExpected():
+			p.deferred, intercepted = append(p.deferred, e), true
+			time.AfterFunc(time.Until(p.expectedUntil), st.wake)
 		}
 		p.mu.Unlock()
 	}
+	return intercepted
+}
+
+// isExpected reports whether the picture is probably about to arrive. The lock is held.
+func (p *pictureLine) isExpected() bool {
+	return p.viewer != nil && time.Now().Before(p.expectedUntil) && p.viewer.Err() == nil
+}
+
+// settleReports discards the deferred reports if the picture has arrived, and repeats them if it does not come. The engine
+// reports a video again when the peer returns to it. The lock is held.
+func (p *pictureLine) settleReports() {
+	if len(p.deferred) == 0 || p.sent.IsZero() && p.isExpected() {
+		return
+	}
+	if p.sent.IsZero() {
+		for _, e := range p.deferred {
+			p.peer.state.out.Push(e)
+		}
+	}
+	p.deferred = nil
 }
 
 // closePicture follows the end of the engine's peer. Any goroutine may call it.
@@ -187,6 +222,7 @@ func (p *pictureLine) update() {
 		previous := p.viewer
 		if p.choice, p.viewer = choice, nil; choice != (PictureChoice{}) {
 			p.viewer = (*pictures).Watch(PictureRequest{PictureChoice: choice, Wake: st.wake})
+			p.expectedUntil = time.Now().Add(pictureWait)
 		}
 		if previous != nil { // last, so that a change of the codec does not restart the picture
 			previous.Close()
@@ -195,6 +231,7 @@ func (p *pictureLine) update() {
 	if p.viewer != nil {
 		p.viewer.Sync(p.send)
 	}
+	p.settleReports()
 	if p.sent != was {
 		st.switchVideos()
 	}

@@ -21,8 +21,9 @@ func (st *sessionState) enforce(e Event) bool {
 		st.updateOwnPub(e.Pub, func(f *ownPublication) { f.codecs[e.Track] = e.Codec })
 		return false
 	case PeerUndecodable:
-		st.onUndecodable(e)
-		st.rejectPictureCodec(e.Pub)
+		if !st.interceptUndecodable(e) {
+			st.onUndecodable(e)
+		}
 		return false
 	case PeerAudio:
 		st.trackAudioFaults(e.Peer, e)
