@@ -33,6 +33,9 @@ type PictureRequest struct {
 	PictureChoice
 	// Wake is called, from any goroutine, when the viewer must call Sync.
 	Wake func()
+	// Revoke is called when the room has stopped all of the viewer's subscriptions, and its peer has the picture. It must
+	// neither block nor call the viewer.
+	Revoke func()
 }
 
 // PictureChoice is the comparable part of a PictureRequest.
@@ -216,12 +219,12 @@ func (p *pictureLine) choose() PictureChoice {
 // update runs in the session's goroutine. The lock is held.
 func (p *pictureLine) update() {
 	st := p.peer.state
-	was := p.sent
+	was, chosen := p.sent, p.choice
 	if choice, pictures := p.choose(), st.local.pictures.Load(); choice != p.choice && pictures != nil {
 		p.drop()
 		previous := p.viewer
 		if p.choice, p.viewer = choice, nil; choice != (PictureChoice{}) {
-			p.viewer = (*pictures).Watch(PictureRequest{PictureChoice: choice, Wake: st.wake})
+			p.viewer = (*pictures).Watch(PictureRequest{PictureChoice: choice, Wake: st.wake, Revoke: func() { p.revoke(choice) }})
 			p.expectedUntil = time.Now().Add(pictureWait)
 		}
 		if previous != nil { // last, so that a change of the codec does not restart the picture
@@ -232,7 +235,7 @@ func (p *pictureLine) update() {
 		p.viewer.Sync(p.send)
 	}
 	p.settleReports()
-	if p.sent != was {
+	if p.sent != was || p.choice != chosen {
 		st.switchVideos()
 	}
 }
@@ -277,4 +280,18 @@ func (p *pictureLine) pause() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.leave()
+}
+
+// revoke ends a picture that the session has not dropped after stallTime. Any goroutine may call it.
+func (p *pictureLine) revoke(choice PictureChoice) {
+	time.AfterFunc(stallTime, func() {
+		p.mu.Lock()
+		isStalled := p.choice == choice && !p.sent.IsZero()
+		if isStalled {
+			p.leave()
+		}
+		if p.mu.Unlock(); isStalled {
+			p.peer.state.wake()
+		}
+	})
 }

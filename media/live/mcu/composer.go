@@ -41,8 +41,8 @@ type composer struct {
 	subscriptions frames.Subscriptions
 	shown         map[bridge.PublicationID]shownSource
 	outputs       map[string]*output // by codec
-	heldUntil     time.Time // see restrictedHold; zero: not held
-	startsUntil   time.Time // see startHold; zero: the picture has started
+	heldUntil     time.Time          // see restrictedHold; zero: not held
+	startsUntil   time.Time          // see startHold; zero: the picture has started
 }
 
 type shownSource struct {
@@ -153,6 +153,7 @@ func (c *composer) update(ctx context.Context) error {
 		selected = c.selectContent(viewers)
 		rest := selected.eligible // in the order of viewers
 		for _, v := range viewers {
+			v.setMaySubscribe(c.members[v.Viewer].Can.Has(bridge.Subscribing))
 			if len(rest) > 0 && rest[0] == v {
 				codecs[v.Codec], rest = true, rest[1:]
 			} else {

@@ -375,3 +375,22 @@ func TestFailingEncoder(t *testing.T) {
 		t.Error("a failed picture reports no error")
 	}
 }
+
+// The picture shows later publishers too, so it ends for a viewer whose session does not apply the room's decision.
+func TestStalledViewerLosesThePicture(t *testing.T) {
+	w := newWorld(t)
+	boss, stays := w.room.Enter("Ann", bridge.Moderator), w.watch("Ben", bridge.GridLayout)
+	waits, forbidden := w.watch("Cem", bridge.GridLayout), w.watch("Dora", bridge.GridLayout)
+	for _, v := range w.viewers {
+		w.awaitPicture(v)
+	}
+	waits.isStalled, forbidden.isStalled = true, true
+	boss.Does(bridge.SendToWaiting{Target: waits.At.Self.ID}, bridge.Permit{Target: forbidden.At.Self.ID, Remove: bridge.Subscribing})
+	w.awaitNoPicture(waits)
+	w.awaitNoPicture(forbidden)
+
+	boss.Does(bridge.Permit{Target: forbidden.At.Self.ID, Add: bridge.Subscribing})
+	if forbidden.isStalled = false; w.awaitPicture(forbidden) != w.picture(stays) {
+		t.Error("the viewers have different pictures")
+	}
+}

@@ -97,9 +97,18 @@ type viewer struct {
 	picture *picture
 
 	// The service's lock guards these.
-	offered  bridge.PublicationID
-	hasNews  bool
-	receives bool // from an offer until the peer has dropped the picture
+	offered      bridge.PublicationID
+	hasNews      bool
+	receives     bool // from an offer until the peer has dropped the picture
+	maySubscribe bool // false outside the room
+}
+
+// setMaySubscribe needs the lock.
+func (v *viewer) setMaySubscribe(may bool) {
+	if v.maySubscribe && !may && v.receives {
+		v.Revoke()
+	}
+	v.maySubscribe = may
 }
 
 // offer needs the lock.
