@@ -19,9 +19,11 @@ type RenditionConfig struct {
 	FrameStep     int // 2 encodes every second frame; 0: all
 	// Sink receives the frames, one at a time, until Close returns. It may call only RequestKeyFrame.
 	Sink func(Frame)
+	// OnFailure is called, at most once, if the process keeps failing. The rendition then ends. It must not block.
+	OnFailure func(error)
 }
 
-// A Rendition is one encoding of a picture's video, with its own process. If that keeps failing, the picture ends.
+// A Rendition is one encoding of a picture's video, with its own process.
 type Rendition struct {
 	stream *videoStream
 	stop   context.CancelFunc
@@ -46,7 +48,7 @@ func (p *Picture) AddRendition(cfg RenditionConfig) (*Rendition, error) {
 			err = e.supervise(ctx)
 		}
 		if err != nil {
-			p.stop(err)
+			cfg.OnFailure(err)
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()

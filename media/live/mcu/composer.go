@@ -40,9 +40,16 @@ type composer struct {
 	live          *live.Picture
 	subscriptions frames.Subscriptions
 	shown         map[bridge.PublicationID]shownSource
-	outputs       map[string]*output // by codec
-	heldUntil     time.Time          // see restrictedHold; zero: not held
-	startsUntil   time.Time          // see startHold; zero: the picture has started
+	outputs       map[string]*output      // by codec
+	failures      map[string]codecFailure // by codec
+	heldUntil     time.Time               // see restrictedHold; zero: not held
+	startsUntil   time.Time               // see startHold; zero: the picture has started
+}
+
+// codecFailure suspends the output of a codec whose encoder keeps failing.
+type codecFailure struct {
+	err   error
+	until time.Time
 }
 
 type shownSource struct {
@@ -53,7 +60,7 @@ type shownSource struct {
 // compose runs the picture until it fails or ctx ends. It returns the reason.
 func (p *picture) compose(ctx context.Context) (err error) {
 	cfg := &p.service.cfg
-	c := &composer{picture: p, shown: map[bridge.PublicationID]shownSource{}, outputs: map[string]*output{}}
+	c := &composer{picture: p, outputs: map[string]*output{}, failures: map[string]codecFailure{}}
 	defer c.close(ctx)
 	defer func() { p.withdraw(err) }()
 	if err := c.joinRoom(ctx); err != nil {
@@ -88,7 +95,7 @@ func (c *composer) joinRoom(ctx context.Context) (err error) {
 
 func (c *composer) close(ctx context.Context) {
 	if c.live != nil {
-		_ = c.live.Close() // loop has returned any error
+		_ = c.live.Close() // only its renditions can fail
 	}
 	for _, o := range c.outputs {
 		o.close()
@@ -116,8 +123,6 @@ func (c *composer) loop(ctx context.Context) error {
 		case <-c.changed:
 		case <-c.live.LayersChanged():
 		case <-c.subscriptions.Sent():
-		case <-c.live.Done():
-			return fmt.Errorf("%w: %w", errFFmpeg, c.live.Close())
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -126,10 +131,16 @@ func (c *composer) loop(ctx context.Context) error {
 	return err
 }
 
-// tick starts and stops layers, and ends the holds.
+// tick starts and stops layers, and ends the holds and the suspensions.
 func (c *composer) tick(now time.Time) {
 	for _, o := range c.outputs {
 		o.syncLayers()
+	}
+	for codec, f := range c.failures {
+		if now.After(f.until) {
+			delete(c.failures, codec)
+			c.signal()
+		}
 	}
 	if !c.heldUntil.IsZero() && now.After(c.heldUntil) {
 		c.heldUntil = time.Time{}
@@ -147,20 +158,16 @@ func (c *composer) update(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.suspendFailedCodecs()
 	var selected content
-	codecs := map[string]bool{}
+	var codecs map[string]bool
 	c.updateViewers(func(viewers []*viewer) {
 		selected = c.selectContent(viewers)
-		rest := selected.eligible // in the order of viewers
-		for _, v := range viewers {
-			v.setMaySubscribe(c.members[v.Viewer].Can.Has(bridge.Subscribing))
-			if len(rest) > 0 && rest[0] == v {
-				codecs[v.Codec], rest = true, rest[1:]
-			} else {
-				v.offer(bridge.PublicationID{})
-			}
-		}
+		codecs, err = c.selectCodecs(viewers, selected.eligible)
 	})
+	if err != nil {
+		return err
+	}
 	c.show(selected.pubs)
 	if !speaker.IsZero() {
 		c.live.SetSpeaker(speaker)
@@ -170,13 +177,50 @@ func (c *composer) update(ctx context.Context) error {
 	}
 	c.updateViewers(func([]*viewer) {
 		for _, v := range selected.eligible {
-			if o := c.outputs[v.Codec]; o.isReady.Load() && c.heldUntil.IsZero() && c.startsUntil.IsZero() {
+			if o := c.outputs[v.Codec]; o != nil && o.isReady.Load() && c.heldUntil.IsZero() && c.startsUntil.IsZero() {
 				v.offer(o.id)
 			}
 		}
 	})
 	c.requestLayers(ctx, selected.pubs)
 	return nil
+}
+
+// suspendFailedCodecs records the failures of the outputs, which syncOutputs then closes.
+func (c *composer) suspendFailedCodecs() {
+	for codec, o := range c.outputs {
+		err := o.failure.Load()
+		if err == nil {
+			continue
+		}
+		c.failures[codec] = codecFailure{fmt.Errorf("%w: %w", errFFmpeg, *err), time.Now().Add(failureInterval)}
+		if len(c.outputs) > 1 { // otherwise the picture ends, and logs the reason
+			c.log.Warn("cannot encode the room picture; the viewers with this codec get the switched video", "codec", codec, "err", *err)
+		}
+	}
+}
+
+// selectCodecs returns the working codecs of the eligible viewers, which are in the order of viewers, and takes the picture
+// from all other viewers. It fails if no eligible viewer's codec works. The lock is held.
+func (c *composer) selectCodecs(viewers, eligible []*viewer) (codecs map[string]bool, err error) {
+	codecs = map[string]bool{}
+	for _, v := range viewers {
+		v.setMaySubscribe(c.members[v.Viewer].Can.Has(bridge.Subscribing))
+		v.codecErr = c.failures[v.Codec].err
+		isEligible := len(eligible) > 0 && eligible[0] == v
+		if isEligible {
+			eligible, err = eligible[1:], v.codecErr
+		}
+		if isEligible && v.codecErr == nil {
+			codecs[v.Codec] = true
+		} else {
+			v.offer(bridge.PublicationID{})
+		}
+	}
+	if len(codecs) == 0 {
+		return nil, err
+	}
+	return codecs, nil
 }
 
 // readEvents returns the participant who was the last to start talking, if there is one.
@@ -229,7 +273,7 @@ func (c *composer) show(pubs []bridge.Publication) {
 		if src == previous[pub.ID].Source {
 			continue
 		}
-		if err := c.live.Set(src); err != nil && bridge.CodeOf(err) != bridge.Closed { // Done reports the latter
+		if err := c.live.Set(src); err != nil {
 			c.log.Warn("cannot show a publication in the room picture", "publication", pub.ID, "err", err)
 		}
 	}

@@ -394,3 +394,25 @@ func TestStalledViewerLosesThePicture(t *testing.T) {
 		t.Error("the viewers have different pictures")
 	}
 }
+
+// Some builds of FFmpeg lack libx264.
+func TestFailingCodecSparesTheOther(t *testing.T) {
+	w := newWorld(t, func(c *Config) {
+		start := c.StartProcess
+		c.StartProcess = func(job ffmpeg.Job) (ffmpeg.Process, error) {
+			if slices.Contains(job.Args, "libx264") {
+				return nil, errors.New("unknown encoder")
+			}
+			return start(job)
+		}
+	})
+	usual := w.watch("Ann", bridge.GridLayout)
+	grid := w.awaitPicture(usual)
+	pinned := w.connect(w.room.Enter("Ben", bridge.Speaker), bridge.PeerOptions{VideoCodec: "H264"})
+	w.until("the encoder has failed", func() bool { return pinned.ShowPicture(pinned.peer, bridge.GridLayout) != nil })
+	if w.check(usual.ShowPicture(usual.peer, bridge.GridLayout)); w.picture(usual) != grid {
+		t.Error("the viewer with VP8 has lost the picture")
+	}
+	usual.Leaves()
+	w.until("the picture has stopped", func() bool { return w.service.Stats().Pictures == 0 })
+}

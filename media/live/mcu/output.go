@@ -41,13 +41,14 @@ func (f layerFormat) size() (width, height int) {
 
 // output is the publication that carries a picture in one codec. It exists only in this node's engine.
 type output struct {
-	id      bridge.PublicationID
-	codec   string
-	live    *live.Picture
-	inlet   *media.Inlet
-	onReady func()
-	isReady atomic.Bool // an encoder has emitted a frame
-	layers  [len(layerFormats)]atomic.Pointer[layer]
+	id       bridge.PublicationID
+	codec    string
+	live     *live.Picture
+	inlet    *media.Inlet
+	onChange func() // of isReady or failure
+	failure  atomic.Pointer[error]
+	isReady  atomic.Bool // an encoder has emitted a frame
+	layers   [len(layerFormats)]atomic.Pointer[layer]
 }
 
 // layer packetizes a rendition.
@@ -64,7 +65,7 @@ type layer struct {
 }
 
 func openOutput(c *composer, codec string) (o *output, err error) {
-	o = &output{id: bridge.NewPublicationID(), codec: codec, live: c.live, onReady: c.signal}
+	o = &output{id: bridge.NewPublicationID(), codec: codec, live: c.live, onChange: c.signal}
 	if o.inlet, err = c.service.cfg.Media.NewInlet(o.id, o.requestKeyFrame); err != nil {
 		return nil, err
 	}
@@ -120,8 +121,12 @@ func (o *output) startLayer(i int) {
 		Sink: func(frame live.Frame) {
 			l.write(frame, o.live.Started())
 			if !o.isReady.Swap(true) {
-				o.onReady()
+				o.onChange()
 			}
+		},
+		OnFailure: func(err error) {
+			o.failure.Store(&err)
+			o.onChange()
 		},
 	})
 	if err != nil {

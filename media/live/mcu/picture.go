@@ -1,6 +1,7 @@
 package mcu
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -70,6 +71,7 @@ func (p *picture) withdraw(reason error) {
 	p.updateViewers(func(viewers []*viewer) {
 		p.err = reason
 		for _, v := range viewers {
+			v.codecErr = nil
 			v.offer(bridge.PublicationID{})
 		}
 	})
@@ -98,6 +100,7 @@ type viewer struct {
 
 	// The service's lock guards these.
 	offered      bridge.PublicationID
+	codecErr     error // why the running picture lacks the viewer's codec
 	hasNews      bool
 	receives     bool // from an offer until the peer has dropped the picture
 	maySubscribe bool // false outside the room
@@ -137,7 +140,7 @@ func (v *viewer) Sync(send func(bridge.PublicationID)) {
 func (v *viewer) Err() error {
 	v.picture.service.mu.Lock()
 	defer v.picture.service.mu.Unlock()
-	return v.picture.err
+	return cmp.Or(v.picture.err, v.codecErr)
 }
 
 // Close implements bridge.PictureViewer.
