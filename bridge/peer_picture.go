@@ -4,7 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"time"
 )
+
+// pictureWait is how long a peer's reports of undecodable video wait for the picture that would make them false.
+const pictureWait = 5 * time.Second
 
 // Layout is the arrangement of a room picture, which shows the videos of a room as one. The zero value stands for no picture.
 type Layout string
@@ -29,6 +33,9 @@ type PictureRequest struct {
 	PictureChoice
 	// Wake is called, from any goroutine, when the viewer must call Sync.
 	Wake func()
+	// Revoke is called when the room has stopped all of the viewer's subscriptions, and its peer has the picture. It must
+	// neither block nor call the viewer.
+	Revoke func()
 }
 
 // PictureChoice is the comparable part of a PictureRequest.
@@ -75,6 +82,9 @@ type pictureLine struct {
 	choice PictureChoice
 	viewer PictureViewer // nil: none
 	sent   PublicationID
+
+	expectedUntil time.Time         // see pictureWait
+	deferred      []PeerUndecodable // about the switched video
 }
 
 // ShowPicture replaces the video of a peer with PeerOptions.SwitchVideo by a room picture, or returns to that video for the
@@ -137,15 +147,43 @@ func (st *sessionState) updatePictures() {
 	}
 }
 
-// rejectPictureCodec makes a peer that cannot decode its picture try the next codec. It ignores other publications.
-func (st *sessionState) rejectPictureCodec(pub PublicationID) {
+// interceptUndecodable reports whether a room picture takes over an event. A peer that cannot decode its picture tries the
+// next codec. A report about its switched video waits, because the picture shows that video in another codec.
+func (st *sessionState) interceptUndecodable(e PeerUndecodable) (intercepted bool) {
+	if e.Track != Video || e.Backup || e.Pub.IsZero() || st.withholds(e.Pub) {
+		return false
+	}
 	for _, p := range st.listPictures() {
 		p.mu.Lock()
-		if p.sent == pub && !pub.IsZero() {
-			p.codecs = slices.DeleteFunc(p.codecs, func(name string) bool { return name == p.choice.Codec })
+		switch {
+		case p.sent == e.Pub:
+			p.codecs, intercepted = slices.DeleteFunc(p.codecs, func(name string) bool { return name == p.choice.Codec }), true
+		case !p.sent.IsZero() || p.isExpected():
+			p.deferred, intercepted = append(p.deferred, e), true
+			time.AfterFunc(time.Until(p.expectedUntil), st.wake)
 		}
 		p.mu.Unlock()
 	}
+	return intercepted
+}
+
+// isExpected reports whether the picture is probably about to arrive. The lock is held.
+func (p *pictureLine) isExpected() bool {
+	return p.viewer != nil && time.Now().Before(p.expectedUntil) && p.viewer.Err() == nil
+}
+
+// settleReports discards the deferred reports if the picture has arrived, and repeats them if it does not come. The engine
+// reports a video again when the peer returns to it. The lock is held.
+func (p *pictureLine) settleReports() {
+	if len(p.deferred) == 0 || p.sent.IsZero() && p.isExpected() {
+		return
+	}
+	if p.sent.IsZero() {
+		for _, e := range p.deferred {
+			p.peer.state.out.Push(e)
+		}
+	}
+	p.deferred = nil
 }
 
 // closePicture follows the end of the engine's peer. Any goroutine may call it.
@@ -181,12 +219,13 @@ func (p *pictureLine) choose() PictureChoice {
 // update runs in the session's goroutine. The lock is held.
 func (p *pictureLine) update() {
 	st := p.peer.state
-	was := p.sent
+	was, chosen := p.sent, p.choice
 	if choice, pictures := p.choose(), st.local.pictures.Load(); choice != p.choice && pictures != nil {
 		p.drop()
 		previous := p.viewer
 		if p.choice, p.viewer = choice, nil; choice != (PictureChoice{}) {
-			p.viewer = (*pictures).Watch(PictureRequest{PictureChoice: choice, Wake: st.wake})
+			p.viewer = (*pictures).Watch(PictureRequest{PictureChoice: choice, Wake: st.wake, Revoke: func() { p.revoke(choice) }})
+			p.expectedUntil = time.Now().Add(pictureWait)
 		}
 		if previous != nil { // last, so that a change of the codec does not restart the picture
 			previous.Close()
@@ -195,7 +234,8 @@ func (p *pictureLine) update() {
 	if p.viewer != nil {
 		p.viewer.Sync(p.send)
 	}
-	if p.sent != was {
+	p.settleReports()
+	if p.sent != was || p.choice != chosen {
 		st.switchVideos()
 	}
 }
@@ -240,4 +280,18 @@ func (p *pictureLine) pause() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.leave()
+}
+
+// revoke ends a picture that the session has not dropped after stallTime. Any goroutine may call it.
+func (p *pictureLine) revoke(choice PictureChoice) {
+	time.AfterFunc(stallTime, func() {
+		p.mu.Lock()
+		isStalled := p.choice == choice && !p.sent.IsZero()
+		if isStalled {
+			p.leave()
+		}
+		if p.mu.Unlock(); isStalled {
+			p.peer.state.wake()
+		}
+	})
 }

@@ -375,3 +375,44 @@ func TestFailingEncoder(t *testing.T) {
 		t.Error("a failed picture reports no error")
 	}
 }
+
+// The picture shows later publishers too, so it ends for a viewer whose session does not apply the room's decision.
+func TestStalledViewerLosesThePicture(t *testing.T) {
+	w := newWorld(t)
+	boss, stays := w.room.Enter("Ann", bridge.Moderator), w.watch("Ben", bridge.GridLayout)
+	waits, forbidden := w.watch("Cem", bridge.GridLayout), w.watch("Dora", bridge.GridLayout)
+	for _, v := range w.viewers {
+		w.awaitPicture(v)
+	}
+	waits.isStalled, forbidden.isStalled = true, true
+	boss.Does(bridge.SendToWaiting{Target: waits.At.Self.ID}, bridge.Permit{Target: forbidden.At.Self.ID, Remove: bridge.Subscribing})
+	w.awaitNoPicture(waits)
+	w.awaitNoPicture(forbidden)
+
+	boss.Does(bridge.Permit{Target: forbidden.At.Self.ID, Add: bridge.Subscribing})
+	if forbidden.isStalled = false; w.awaitPicture(forbidden) != w.picture(stays) {
+		t.Error("the viewers have different pictures")
+	}
+}
+
+// Some builds of FFmpeg lack libx264.
+func TestFailingCodecSparesTheOther(t *testing.T) {
+	w := newWorld(t, func(c *Config) {
+		start := c.StartProcess
+		c.StartProcess = func(job ffmpeg.Job) (ffmpeg.Process, error) {
+			if slices.Contains(job.Args, "libx264") {
+				return nil, errors.New("unknown encoder")
+			}
+			return start(job)
+		}
+	})
+	usual := w.watch("Ann", bridge.GridLayout)
+	grid := w.awaitPicture(usual)
+	pinned := w.connect(w.room.Enter("Ben", bridge.Speaker), bridge.PeerOptions{VideoCodec: "H264"})
+	w.until("the encoder has failed", func() bool { return pinned.ShowPicture(pinned.peer, bridge.GridLayout) != nil })
+	if w.check(usual.ShowPicture(usual.peer, bridge.GridLayout)); w.picture(usual) != grid {
+		t.Error("the viewer with VP8 has lost the picture")
+	}
+	usual.Leaves()
+	w.until("the picture has stopped", func() bool { return w.service.Stats().Pictures == 0 })
+}
