@@ -275,11 +275,13 @@ func (p *pictureLine) leave() {
 	p.choice, p.viewer = PictureChoice{}, nil
 }
 
-// pause ends the picture until the next update. Any goroutine may call it.
-func (p *pictureLine) pause() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.leave()
+// pausePictures ends the pictures until the next update. Any goroutine may call it.
+func (st *sessionState) pausePictures() {
+	for _, p := range st.listPictures() {
+		p.mu.Lock()
+		p.leave()
+		p.mu.Unlock()
+	}
 }
 
 // revoke ends a picture that the session has not dropped after stallTime. Any goroutine may call it.

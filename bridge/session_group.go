@@ -261,6 +261,7 @@ func (st *sessionState) changeGroup(ctx context.Context, g Group) error {
 		return err
 	}
 	st.acceptRetained()
+	st.pausePictures()
 	st.pauseSubscriptions()
 	if old := st.setGroup(next); old != nil {
 		_ = old.link.Leave(ctx, ByMove) // fails only if the membership has ended

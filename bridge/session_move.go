@@ -188,6 +188,7 @@ func (st *sessionState) move(ctx context.Context, req JoinRequest) error {
 		_ = link.Leave(ctx, ByMove)
 		return err
 	}
+	st.pausePictures()
 	st.pauseSubscriptions()
 	st.endCall(ByMove)
 	st.replaceHome(ctx, req, link, out, at)
@@ -266,9 +267,6 @@ func (r *route) start(req JoinRequest, at Snapshot) {
 
 // pauseSubscriptions stops all media to the client. A stream resumes if the next room has it too.
 func (st *sessionState) pauseSubscriptions() {
-	for _, p := range st.listPictures() {
-		p.pause()
-	}
 	st.mu.Lock()
 	pubs := slices.Collect(maps.Keys(st.subs))
 	for pub := range st.known.All() { // a mix needs no subscription

@@ -39,6 +39,7 @@ func (g *stallGuard) pauseEndedStreams() {
 	}
 	st.mu.Unlock()
 	if over || current.Over() {
+		time.AfterFunc(0, st.pausePictures) // a pictureLine's lock is taken before outMu, which another check may hold
 		st.pauseSubscriptions()
 	}
 	for _, e := range current.listWithdrawals() {

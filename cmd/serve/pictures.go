@@ -3,8 +3,12 @@ package serve
 import (
 	"context"
 
+	"dragoman/cluster/load"
 	"dragoman/media/live/mcu"
 )
+
+// picturesPerCore bounds the memory of room pictures. One without cameras needs 50 MB, but little CPU time.
+const picturesPerCore = 3
 
 // startPictures lets the node compose room pictures.
 func startPictures(_ context.Context, s *Server) error {
@@ -13,8 +17,10 @@ func startPictures(_ context.Context, s *Server) error {
 	}
 	pictures := mcu.New(mcu.Config{
 		Rooms: s.allRooms(), Media: s.engine, FFmpeg: s.cfg.Recorder.FFmpeg, StartProcess: s.spawn, Log: s.log.With("part", "picture"),
-		// Any participant can start a picture, so its own cost must not make the node refuse new meetings.
-		Admit: func(starting int) bool { return s.monitor.admitsPicture(starting+1, false) }, Overloaded: s.monitor.mustDegradePictures,
+		Admit: func(running, starting int) bool {
+			return hasRoomForRoomPicture(s.monitor.load.Status(), s.loadLimits(), running, starting)
+		},
+		Overloaded: s.monitor.mustDegradePictures,
 	})
 	s.rooms.SetPictures(pictures)
 	s.life.onStop(func(context.Context) error {
@@ -24,6 +30,13 @@ func startPictures(_ context.Context, s *Server) error {
 	export(s.metrics, pictureMetrics(), pictures.Stats)
 	export(s.metrics, childMetrics(), s.children.CPUTime)
 	return nil
+}
+
+// hasRoomForRoomPicture includes the new picture's own cost. Any participant can start one, and that must not make the node
+// refuse meetings or streams.
+func hasRoomForRoomPicture(status load.Status, limits load.Limits, running, starting int) bool {
+	isBelowLimit := limits.Cores <= 0 || float64(running) < picturesPerCore*limits.Cores
+	return isBelowLimit && hasRoomForPicture(status, limits, starting+1, false)
 }
 
 func pictureMetrics() []metric[mcu.Stats] {

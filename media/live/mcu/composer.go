@@ -21,8 +21,8 @@ const (
 	// layerInterval is how often the encoders follow the layers that the viewers' lines need.
 	layerInterval = 100 * time.Millisecond
 	// restrictedHold is how long no viewer is added after a restricted video has left the picture. A new viewer starts at the
-	// cached key frame, which may show that video until the next one is encoded.
-	restrictedHold = time.Second
+	// cached key frame, which may be 2 s old.
+	restrictedHold = 2500 * time.Millisecond
 	// startHold is how long the viewers of a new picture keep their switched video at most, while its tiles lack images.
 	startHold = 1500 * time.Millisecond
 )

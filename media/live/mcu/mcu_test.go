@@ -51,7 +51,7 @@ func newWorld(t *testing.T, edit ...func(*Config)) *world {
 	w.check(err)
 	cfg := Config{
 		Rooms: w.room.Local, Media: w.engine, FFmpeg: os.Args[0], StartProcess: w.ffmpeg.Start, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-		Admit: func(int) bool { return !w.isBusy.Load() },
+		Admit: func(_, _ int) bool { return !w.isBusy.Load() },
 	}
 	for _, f := range edit {
 		f(&cfg)
@@ -351,6 +351,17 @@ func TestBusyNode(t *testing.T) {
 	}
 	w.isBusy.Store(false)
 	w.awaitPicture(v)
+}
+
+// The picture that a change of the layout replaces does not count against its successor, but another room's does.
+func TestAdmissionCountsOtherRooms(t *testing.T) {
+	w := newWorld(t, func(c *Config) { c.Admit = func(running, starting int) bool { return running+starting == 0 } })
+	v := w.watch("Ann", bridge.GridLayout)
+	w.check(v.ShowPicture(v.peer, bridge.SpeakerLayout))
+	other := w.connect(w.room.Join(bridge.JoinRequest{Room: "other", Create: &bridge.Spec{}, Name: "Ben"}), bridge.PeerOptions{})
+	if err := other.ShowPicture(other.peer, bridge.GridLayout); bridge.CodeOf(err) != bridge.Unavailable {
+		t.Errorf("in another room, the error is %v", err)
+	}
 }
 
 func TestFailingEncoder(t *testing.T) {

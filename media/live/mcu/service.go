@@ -22,8 +22,9 @@ type Config struct {
 	Media        *media.Engine
 	FFmpeg       string // the program's name or path; empty: none
 	StartProcess ffmpeg.StartFunc
-	// Admit reports whether the node has the capacity for a picture, beside some that have just started. It must not block.
-	Admit      func(starting int) bool
+	// Admit reports whether the node has the capacity for a picture, beside the running ones of other rooms. starting counts
+	// those of them that the load may lack. It must not block.
+	Admit      func(running, starting int) bool
 	Overloaded func() bool // see live.Config; may be nil
 	Log        *slog.Logger
 }
@@ -89,9 +90,12 @@ func (s *Service) startPicture(key pictureKey) *picture {
 
 // admit decides whether a picture may start, and stores the result in it. It needs the lock.
 func (s *Service) admit(p *picture) error {
-	starting := 0
+	running, starting := 0, 0
 	for _, o := range s.pictures {
-		if o.err == nil && time.Since(o.admitted) < live.LoadRamp {
+		if o.err != nil || o.room == p.room { // the room's other layout is often about to end
+			continue
+		}
+		if running++; time.Since(o.admitted) < live.LoadRamp {
 			starting++
 		}
 	}
@@ -100,7 +104,7 @@ func (s *Service) admit(p *picture) error {
 		p.err = bridge.Errorf(bridge.Unavailable, "the server is shutting down")
 	case missing != nil:
 		p.err = bridge.Errorf(bridge.NotSupported, "FFmpeg was not found; install it, or set recorder.ffmpeg")
-	case !s.cfg.Admit(starting):
+	case !s.cfg.Admit(running, starting):
 		s.refused.Add(1)
 		p.err = bridge.Errorf(bridge.Unavailable, "the node is too busy")
 	default:
