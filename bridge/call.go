@@ -52,7 +52,7 @@ type callMeter struct {
 	latest Traffic
 	unsent []Command // see queueTraffic
 	hungUp bool      // see Session.NoteHangup
-	player bool      // the call is measured, but has no quality score and no reports
+	player bool      // the call has no quality score, and its reports pass through playerCalls
 }
 
 // SetClient sets the client's user agent or SDK, for the call history.
@@ -100,7 +100,12 @@ func (st *sessionState) startCall() {
 	if len(st.peers) > 0 || !st.kind.Hidden() && st.local.cfg.ReportCall != nil {
 		st.startMeasuring()
 	}
+	if st.call.player && st.local.reportsCalls(st.room) {
+		st.local.playerCalls.addPlayer(st.call.next.Call, st.self)
+	}
 }
+
+func (l *Local) reportsCalls(room RoomID) bool { return l.cfg.ReportCall != nil && !room.Internal() }
 
 // startMeasuring starts the timer unless it runs. The caller holds the mutex.
 func (st *sessionState) startMeasuring() {
@@ -147,18 +152,20 @@ func (st *sessionState) measureCall(last bool, why Reason) {
 	if r.Reason = why; why == ByLoss && st.call.hungUp {
 		r.Reason = ByWish
 	}
-	if st.call.latest = r.Traffic; st.call.player {
-		st.mu.Unlock()
-		return
-	}
-	changed := !last && !st.kind.Hidden() && st.quality.update(r.Traffic, st.audio.faults)
+	st.call.latest = r.Traffic
+	player := st.call.player
+	changed := !last && !player && !st.kind.Hidden() && st.quality.update(r.Traffic, st.audio.faults)
 	changed = changed || st.audio.isPending()
 	st.mu.Unlock()
 	if changed {
 		st.wake()
 	}
-	if report := st.local.cfg.ReportCall; report != nil && !r.Room.Internal() {
-		report(r)
+	switch l := st.local; {
+	case !l.reportsCalls(r.Room):
+	case player:
+		l.playerCalls.forwardReport(r, l.cfg.ReportCall)
+	default:
+		l.cfg.ReportCall(r)
 	}
 }
 

@@ -39,7 +39,7 @@ type LocalConfig struct {
 	// nil. It must neither block nor call the Local.
 	Observe func(Snapshot) Observer
 	// ReportCall receives a report for each client's session every MeasureInterval, and when the session leaves its room.
-	// Internal rooms are left out. It may be nil, and must neither block nor call the Local.
+	// The players of an entry share one call. Internal rooms are left out. It may be nil, and must neither block nor call the Local.
 	ReportCall func(CallReport)
 	// LoginLimiter is consulted before a room checks a client's secret. If it is nil, attempts are not
 	// rate-limited.
@@ -73,6 +73,8 @@ type Local struct {
 	shares roomShares
 	moves  moveTurns
 	places placeTable
+
+	playerCalls playerCalls
 
 	maxPeers    atomic.Int64 // per session
 	maxCameras  atomic.Int64 // per session; 0: no limit
@@ -111,6 +113,8 @@ func NewLocal(cfg LocalConfig) *Local {
 		sessions: map[*sessionState]struct{}{},
 		shares:   roomShares{byRoom: map[RoomID]*roomShare{}},
 		away:     map[ResumeToken]*sessionState{},
+
+		playerCalls: playerCalls{all: map[playerCallKey]*playerCall{}},
 	}
 	l.LimitPeers(cfg.Peers)
 	l.LimitGroups(0)

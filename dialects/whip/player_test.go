@@ -145,8 +145,8 @@ func TestPlayersAreOneParticipant(t *testing.T) {
 			a.dropFirst()
 		}
 		a.expectEvents("left Hall (19)")
-		if gone := a.room().Gone; len(gone) != 1 || a.reports.Load() > 0 {
-			t.Errorf("%d departed participants and %d reports for the history", len(gone), a.reports.Load())
+		if gone := a.room().Gone; len(gone) != 1 || a.endedCalls.Load() != 1 {
+			t.Errorf("%d departed participants and %d calls for the history", len(gone), a.endedCalls.Load())
 		}
 	})
 }

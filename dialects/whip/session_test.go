@@ -27,7 +27,8 @@ type world struct {
 	*dialecttest.World
 	service   *whip.Service
 	moderator *dialecttest.Guest
-	reports   *atomic.Int64 // of the service's sessions, for the call history
+
+	endedCalls *atomic.Int64 // of the service's sessions, for the call history
 }
 
 func inWorld(t *testing.T, f func(*testing.T, world)) { inWorldWith(t, func(*whip.Options) {}, f) }
@@ -37,10 +38,10 @@ func inWorldWith(t *testing.T, change func(*whip.Options), f func(*testing.T, wo
 	synctest.Test(t, func(t *testing.T) {
 		db, err := store.Open(t.Context(), store.Config{URL: storetest.URL(t), Key: dialecttest.Key})
 		check(t, err)
-		w := world{reports: new(atomic.Int64)}
+		w := world{endedCalls: new(atomic.Int64)}
 		w.World = dialecttest.New(t, dialecttest.Options{Rooms: bridge.LocalConfig{ReportCall: func(r bridge.CallReport) {
-			if r.Dialect == whip.Name {
-				w.reports.Add(1)
+			if r.Dialect == whip.Name && r.Ended {
+				w.endedCalls.Add(1)
 			}
 		}}})
 		o := whip.Options{Env: w.Env, Keys: db.StreamKeys(), MaxSessions: 2, MaxKeys: 3}

@@ -13,7 +13,7 @@ import (
 	"dragoman/e2e/node"
 )
 
-// A reload turns the history on while an encoder and a player are connected. Only the encoder has a record.
+// A reload turns the history on while an encoder and a player are connected.
 func TestHistoryAfterAReload(t *testing.T) {
 	t.Parallel()
 	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.History.Retention = 0 }})
@@ -24,13 +24,13 @@ func TestHistoryAfterAReload(t *testing.T) {
 	n.Reconfigure(t, func(c *config.Config) { c.History.Retention = 24 * time.Hour })
 	operator, ctx := node.Operator(n.Admin()), timeout(t)
 	var records []history.Record
-	for ; len(records) == 0; <-time.After(100 * time.Millisecond) {
+	for ; len(records) < 2; <-time.After(100 * time.Millisecond) {
 		records = must(operator.SearchHistory(ctx, admin.HistorySearch{}))(t).Records
 	}
 	for _, p := range must(operator.HistoryMeeting(ctx, records[0].ID.String()))(t).Participants {
 		r := p.Records[0]
 		s := r.Series.Samples[0]
-		if r.Joined.Before(before) || r.Client == "" || r.Transport != history.TransportUDP || s.RoundTrip == 0 || s.UpKbps == 0 || s.DownKbps > 0 || p.Name != "Stream" {
+		if r.Joined.Before(before) || r.Client == "" || r.Transport != history.TransportUDP || s.RoundTrip == 0 || (s.UpKbps > 0) != (p.Name == "Stream") || (s.DownKbps > 0) != (p.Name == "Viewer") {
 			t.Errorf("%+v", r)
 		}
 	}
