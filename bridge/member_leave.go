@@ -11,6 +11,9 @@ func (r *room) remove(m *member, why Reason, err error) {
 		r.lock.allowRejoin(time.Now(), visitorOf(m.Participant))
 		r.changes.mark()
 	}
+	if why == ByModerator && m.isEntry() { // its players must not return in place of disconnected ones
+		r.lock.rejoining = slices.DeleteFunc(r.lock.rejoining, m.sharesEntry)
+	}
 	if why == ByLoss && m.nodeLost() && !m.Kind.Hidden() {
 		r.noteSplit()
 	}

@@ -94,22 +94,20 @@ func (t *memberTable) listPlayers(entry *member) (all []*member) {
 // the maximum to the entry.
 func (r *room) addPlayer(m *member, a admission, req JoinRequest) error {
 	old := r.members.byID[m.ID] // of a repeated request
-	place := slices.IndexFunc(r.lock.rejoining, func(v Visitor) bool { return v.mayReturnAs(visitorOf(m.Participant)) })
 	switch {
 	case old != nil && old.ListedAs != m.ListedAs:
 		return Errorf(Exists, "a participant with that id is already in the room")
 	case m.grant.Expired():
 		return errExpired()
-	case r.lock.on && old == nil && place < 0:
+	case r.lock.on && old == nil && !slices.ContainsFunc(r.lock.rejoining, m.sharesEntry):
 		return errLocked()
 	}
 	entry, err := r.ensureEntry(m, a, req)
 	if err != nil {
 		return err
 	}
-	if old == nil && place >= 0 {
-		r.lock.rejoining = slices.Delete(r.lock.rejoining, place, place+1)
-		r.changes.mark()
+	if old == nil {
+		r.takePlace(m)
 	}
 	m.Kind, m.waiting = Service, entry.waiting
 	m.Name, m.Can = withoutCount(entry.Name), entry.Can&Subscribing
@@ -125,6 +123,17 @@ func (r *room) addPlayer(m *member, a admission, req JoinRequest) error {
 	}
 	r.updateEntry(entry)
 	return nil
+}
+
+// sharesEntry reports whether a visitor has the user of a player or an entry.
+func (m *member) sharesEntry(v Visitor) bool { return m.User != "" && v.user() == m.User }
+
+// takePlace uses up one of the places with which the players of an entry pass the lock, if there is one.
+func (r *room) takePlace(player *member) {
+	if i := slices.IndexFunc(r.lock.rejoining, player.sharesEntry); i >= 0 {
+		r.lock.rejoining = slices.Delete(r.lock.rejoining, i, i+1)
+		r.changes.mark()
+	}
 }
 
 // ensureEntry returns the entry of a joining player. That entry is either inside or has not been admitted.

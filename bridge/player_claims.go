@@ -1,9 +1,31 @@
 package bridge
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // This file restores players in a takeover. No node claims an entry: the claim of any of its players confirms the reserved
 // entry, or creates it again.
+
+// reservePlaces lets the players of a reserved entry pass the lock. Each claim takes one place, and the others remain for
+// the players of the lost node. An edge's copy of the room has only the number of players.
+func (r *room) reservePlaces(entry *member, members []Member) {
+	if !r.lock.on || !entry.isEntry() || entry.waiting || entry.User == "" {
+		return
+	}
+	listed := 0
+	for _, m := range members {
+		if m.Participant.ListedAs == entry.ID {
+			listed++
+		}
+	}
+	for range cmp.Or(listed, entry.Players) {
+		place := visitorOf(entry.Participant)
+		place.ID = NewParticipantID()
+		r.lock.allowRejoin(time.Now(), place)
+	}
+}
 
 // claimPlayers is claimMember for the players among the claims, and sets their elements of taken. It returns the claims that
 // a decision about their entry has ended.
@@ -65,7 +87,9 @@ func (r *room) claimPlayer(c Claim, entry *member) *member {
 	m.Kind, m.Away = Service, false
 	m.attendance = Attendance{Visitor: visitorOf(m.Participant), Base: m.Role}
 	m.setGrant(was.Grant)
-	r.lock.cancelRejoin(m.ID)
+	if !m.waiting {
+		r.takePlace(m)
+	}
 	r.members.insertByAge(m)
 	r.syncPlayer(m, entry)
 	r.updateEntry(entry)

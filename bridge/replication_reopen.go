@@ -230,6 +230,7 @@ func (r *room) reserveMembers(s State) {
 		}
 		r.countMember(m)
 		r.reserveCompanion(m, sends)
+		r.reservePlaces(m, s.Members)
 		r.republish(m, sends)
 		r.deadlines.startGrace(m, expectGrace)
 		r.applyDecisions(m, applied[id])

@@ -27,13 +27,17 @@ func withPlayers(t *testing.T, f func(*testing.T, *playerScene)) {
 	})
 }
 
+func (s *playerScene) request() bridge.JoinRequest {
+	return bridge.JoinRequest{
+		Room: s.room, Name: "Foyer", User: "key", ListedAs: s.entry,
+		Grant: bridge.Grant{ID: "key", Kind: bridge.GrantStreamKey, Role: bridge.Listener},
+	}
+}
+
 // add joins a player through each of the numbered nodes.
 func (s *playerScene) add(nodes ...int) (players []*testClient) {
 	for _, i := range nodes {
-		players = append(players, s.join(s.Nodes[i], bridge.JoinRequest{
-			Room: s.room, Name: "Foyer", User: "key", ListedAs: s.entry,
-			Grant: bridge.Grant{ID: "key", Kind: bridge.GrantStreamKey, Role: bridge.Listener},
-		}))
+		players = append(players, s.join(s.Nodes[i], s.request()))
 	}
 	s.idle(5 * time.Second)
 	return players
@@ -193,4 +197,66 @@ func TestPlayersBehindAPartition(t *testing.T) {
 			}
 		})
 	}
+}
+
+// expectLockPassedBy checks how many further players pass the room's lock.
+func (s *playerScene) expectLockPassedBy(places int) {
+	s.t.Helper()
+	for range places {
+		s.add(1)
+	}
+	_, err := s.Nodes[1].Join(s.t.Context(), s.request())
+	if bridge.CodeOf(err) != bridge.RoomLocked {
+		s.t.Errorf("after %d players, another one gets %v", places, err)
+	}
+}
+
+func TestPlayersOfALostNodePassTheLock(t *testing.T) {
+	for name, tt := range map[string]struct {
+		players      []int
+		lost, places int
+	}{
+		"owner with all players":  {[]int{0, 0, 0}, 0, 3},
+		"owner with some players": {[]int{0, 1, 0, 2}, 0, 2},
+		"owner without players":   {[]int{1, 2}, 0, 0},
+		"edge":                    {[]int{2, 1, 2}, 2, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withPlayers(t, func(_ *testing.T, s *playerScene) {
+				s.add(tt.players...)
+				s.mo.must(bridge.Lock{On: true})
+				s.idle(time.Second)
+				s.kill(s.Nodes[tt.lost])
+				s.expectLockPassedBy(tt.places)
+			})
+		})
+	}
+}
+
+func TestHandoverDoesNotOpenTheLockForPlayers(t *testing.T) {
+	withPlayers(t, func(t *testing.T, s *playerScene) {
+		players := s.add(1, 1, 2)
+		s.mo.must(bridge.Lock{On: true})
+		s.idle(time.Second)
+		if err := players[0].Leave(t.Context(), bridge.ByWish); err != nil { // the entry's number is now outdated
+			t.Fatal(err)
+		}
+		s.people = slices.DeleteFunc(s.people, func(d *testClient) bool { return d == players[0] })
+		if err := s.Nodes[0].Drain(t.Context(), true); err != nil {
+			t.Fatal(err)
+		}
+		s.idle(time.Minute)
+		s.expectLockPassedBy(0)
+	})
+}
+
+func TestKickedPlayersDoNotPassTheLock(t *testing.T) {
+	withPlayers(t, func(_ *testing.T, s *playerScene) {
+		s.add(1, 2)
+		s.mo.must(bridge.Lock{On: true})
+		s.idle(time.Second)
+		s.kill(s.Nodes[2])
+		s.mo.must(bridge.Kick{Target: s.entry})
+		s.expectLockPassedBy(0)
+	})
 }
