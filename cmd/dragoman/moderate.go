@@ -183,11 +183,12 @@ func withParticipants(ctx context.Context, t *adminTarget, room string, named []
 	return do(client, ids)
 }
 
-// findParticipant finds a participant by ID or display name. An ambiguous name is an error.
+// findParticipant finds a participant by ID or display name. The name of players may lack their number, which keeps
+// changing. An ambiguous name is an error.
 func findParticipant(r admin.Room, who string) (id bridge.ParticipantID, err error) {
 	var found []string
 	for _, p := range slices.Concat(r.Participants, r.Hidden) {
-		if p.ID == who || p.Name == who {
+		if p.ID == who || p.Name == who || p.Players > 0 && p.Name == fmt.Sprintf("%s (%d)", who, p.Players) {
 			found = append(found, p.ID)
 		}
 	}

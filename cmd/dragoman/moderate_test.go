@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"dragoman/bridge"
+	"dragoman/dialects/admin"
 	"dragoman/dialects/ahoy/client"
 )
 
@@ -58,5 +60,18 @@ func TestBanAfterKick(t *testing.T) {
 	contains(t, want(t, exitOK, "room", "bans", "board"), "Eve")
 	if join() == nil {
 		t.Error("the banned guest has joined")
+	}
+}
+
+func TestPlayersAreFoundWithoutTheirNumber(t *testing.T) {
+	entry := bridge.NewParticipantID()
+	r := admin.Room{Participants: []admin.Participant{
+		{ID: entry.String(), Name: "Foyer (300)", Players: 300},
+		{ID: bridge.NewParticipantID().String(), Name: "Ann (0)"},
+	}}
+	for who, found := range map[string]bool{"Foyer": true, "Foyer (300)": true, "Foy": false, "Ann": false} {
+		if id, err := findParticipant(r, who); (err == nil) != found || found && id != entry {
+			t.Errorf("%q: %v, %v", who, id, err)
+		}
 	}
 }
