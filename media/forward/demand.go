@@ -43,3 +43,17 @@ func (t *Track) Demand() (rids []string) {
 	}
 	return rids
 }
+
+// limitToOffer omits the layers above a target that is offered, but has yet to start. It keeps the lowest one.
+func limitToOffer(layers []*Layer, target string) []*Layer {
+	if target == "" || len(layers) < 2 || slices.ContainsFunc(layers, func(l *Layer) bool { return l.Name() == target }) {
+		return layers
+	}
+	offered := layers[0].source.Offered()
+	rank := func(rid string) int { return slices.IndexFunc(offered, func(o Offer) bool { return o.RID == rid }) }
+	limit := rank(target)
+	if above := slices.IndexFunc(layers, func(l *Layer) bool { return rank(l.Name()) > limit }); limit >= 0 && above >= 0 {
+		return layers[:max(above, 1)]
+	}
+	return layers
+}

@@ -361,7 +361,7 @@ func (d *Down) pickLayer(layers []*Layer, now int64) *Layer {
 	}
 	var best *Layer
 	reached, active := false, lastActive(layers, now)
-	for _, l := range layers {
+	for _, l := range limitToOffer(layers, d.target) {
 		if !l.stalledAt(active) {
 			best = l
 		}

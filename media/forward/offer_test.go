@@ -82,3 +82,23 @@ func TestChoices(t *testing.T) {
 		t.Errorf("choices are %v", all)
 	}
 }
+
+// While an offered layer starts, its subscriber does not get a higher one, which its line may not carry.
+func TestOfferedTargetLimitsTheFallback(t *testing.T) {
+	track, src := NewTrack(), NewSource(newSink(), &Clock{})
+	track.Feed(src, 0)
+	src.Offer([]Offer{{RID: "q"}, {RID: "h"}, {RID: "f"}})
+	low, high := video(src, "q"), video(src, "f")
+	frame(t, low, 1, true, ms)
+	var out record
+	d := subscribed(track, &out, ms)
+	d.SetTarget("h", false)
+	frame(t, high, 1, true, 2*ms)
+	if rid, _ := d.Current(); rid != "q" {
+		t.Errorf("layer %q before the target has started", rid)
+	}
+	frame(t, video(src, "h"), 1, true, 3*ms)
+	if rid, _ := d.Current(); rid != "h" {
+		t.Errorf("layer %q after the target has started", rid)
+	}
+}
