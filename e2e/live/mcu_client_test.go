@@ -46,6 +46,7 @@ type mcuClient struct {
 	mu      sync.Mutex
 	ssrc    uint32
 	codec   string
+	width   int // of the latest VP8 key frame
 	frames  []receivedFrame
 	audio   []*rtp.Packet
 	flashes []time.Time // when the camera has sent one
@@ -93,9 +94,10 @@ func (c *mcuClient) openPeer(o mcuOptions) {
 	settings.SetInterfaceFilter(func(name string) bool { return name == "lo" })
 	settings.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
 	if o.downlink > 0 {
-		conn, err := net.ListenPacket("udp4", "127.0.0.1:0")
+		conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		s.check(err)
-		mux := webrtc.NewICEUDPMux(nil, policedConn{conn, rate.NewLimiter(rate.Limit(o.downlink/8), o.downlink/32)})
+		s.check(conn.SetReadBuffer(32 << 10))
+		mux := webrtc.NewICEUDPMux(nil, shapedConn{conn, rate.NewLimiter(rate.Limit(o.downlink/8), 3000)})
 		s.Cleanup(func() { s.check(mux.Close()) })
 		settings.SetICEUDPMux(mux)
 	}
@@ -132,18 +134,18 @@ func (c *mcuClient) openPeer(o mcuOptions) {
 	}
 }
 
-// policedConn drops the packets that exceed a rate in bytes.
-type policedConn struct {
+// shapedConn reads at a rate in bytes. The socket's buffer is the line's queue.
+type shapedConn struct {
 	net.PacketConn
 	limit *rate.Limiter
 }
 
-func (c policedConn) ReadFrom(b []byte) (int, net.Addr, error) {
-	for {
-		if n, from, err := c.PacketConn.ReadFrom(b); err != nil || c.limit.AllowN(time.Now(), n) {
-			return n, from, err
-		}
+func (c shapedConn) ReadFrom(b []byte) (int, net.Addr, error) {
+	n, from, err := c.PacketConn.ReadFrom(b)
+	if err == nil {
+		err = c.limit.WaitN(context.Background(), n)
 	}
+	return n, from, err
 }
 
 func (c *mcuClient) leave() {
@@ -223,6 +225,9 @@ func (c *mcuClient) receive(track *webrtc.TrackRemote, discards bool) {
 		if track.Kind() == webrtc.RTPCodecTypeAudio {
 			c.audio = append(c.audio, packet)
 		} else if part, err := depacketizer.Unmarshal(packet.Payload); err == nil && (!discards || len(c.frames) == 0) {
+			if vp8, ok := depacketizer.(*codecs.VP8Packet); ok && vp8.S == 1 && len(part) >= 8 && part[0]&1 == 0 {
+				c.width = int(binary.LittleEndian.Uint16(part[6:]))
+			}
 			if frame = append(frame, part...); packet.Marker {
 				key := codec == "VP80" && frame[0]&1 == 0 || codec == "H264" && bytes.Contains(frame, []byte{0, 0, 1, 0x67})
 				c.ssrc, c.codec, c.frames, frame = packet.SSRC, codec, append(c.frames, receivedFrame{time.Now(), frame, key}), nil
@@ -250,14 +255,11 @@ func (c *mcuClient) observe() (width, frames int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, f := range c.frames {
-		if f.key && len(f.data) > 8 && string(f.data[3:6]) == "\x9d\x01\x2a" {
-			width = int(binary.LittleEndian.Uint16(f.data[6:]))
-		}
 		if time.Since(f.at) < 10*time.Second {
 			frames++
 		}
 	}
-	return width, frames
+	return c.width, frames
 }
 
 // excerpt is a part of the received media. The times in its files are those of the arrival, from start on.
