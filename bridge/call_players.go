@@ -47,7 +47,8 @@ func (p *playerCalls) forwardReport(r CallReport, report func(CallReport)) {
 	}
 	isMeasured := c.measured == r.ID
 	if r.Ended {
-		if c.players--; isMeasured {
+		c.players--
+		if isMeasured {
 			c.measured = UUID{}
 		}
 	}

@@ -47,6 +47,7 @@ func (pc *peerConn) receiveBackup(id PublicationID, src Source, mids []string) (
 // onUndecodable requests the backup codec of a track that the client cannot play, or else reports the track.
 func (st *sessionState) onUndecodable(e PeerUndecodable) {
 	switch {
+	case st.interceptUndecodable(e):
 	case st.withholds(e.Pub):
 		if st.reportUnplayable(ReportUnplayable{ID: e.Pub, Track: e.Track, Why: EncryptedTrack}) {
 			st.markEncryptedReported(e.Track)

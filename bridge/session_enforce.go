@@ -21,9 +21,7 @@ func (st *sessionState) enforce(e Event) bool {
 		st.updateOwnPub(e.Pub, func(f *ownPublication) { f.codecs[e.Track] = e.Codec })
 		return false
 	case PeerUndecodable:
-		if !st.interceptUndecodable(e) {
-			st.onUndecodable(e)
-		}
+		st.onUndecodable(e)
 		return false
 	case PeerAudio:
 		st.trackAudioFaults(e.Peer, e)

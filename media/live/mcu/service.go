@@ -95,7 +95,8 @@ func (s *Service) admit(p *picture) error {
 		if o.err != nil || o.room == p.room { // the room's other layout is often about to end
 			continue
 		}
-		if running++; time.Since(o.admitted) < live.LoadRamp {
+		running++
+		if time.Since(o.admitted) < live.LoadRamp {
 			starting++
 		}
 	}
