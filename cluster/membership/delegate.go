@@ -28,6 +28,7 @@ func (d delegate) NotifyUpdate(m *memberlist.Node) {
 	n := nodeOf(m)
 	d.g.mu.Lock()
 	d.g.members[n.ID] = n
+	d.g.noteContact(n)
 	d.g.mu.Unlock()
 	signal(d.g.notice)
 }

@@ -97,6 +97,9 @@ type Gossip struct {
 	left    []bridge.NodeID        // nodes that left gracefully since the last rejoin round
 	closed  bool
 
+	contacts map[bridge.NodeID]contact
+	lost     []Lost
+
 	draining, withdrawn bool // the causes of the state Draining
 }
 
@@ -201,7 +204,7 @@ func (g *Gossip) Leave(ctx context.Context) error {
 	if closed {
 		return nil
 	}
-	g.updateSelf(func(n *Node) { g.draining, n.State = true, Draining })
+	g.updateSelf(func(n *Node) { g.draining, n.State, n.Leaving = true, Draining, true })
 	_ = g.broadcastMeta(wait) // a node that misses the update tries to rejoin this one for a while
 	err := g.list.Leave(wait)
 	return cmp.Or(g.Close(), err)
@@ -275,6 +278,7 @@ func (g *Gossip) refreshView() {
 		return
 	}
 	g.logChange(old, nodes)
+	g.updateLost(old, nodes)
 	g.view.Store(&View{Version: old.Version + 1, Nodes: nodes, replaced: make(chan struct{})})
 	close(old.replaced)
 }

@@ -13,9 +13,16 @@ const linksTag = 0x80
 // releaseTag precedes Node.Release. It lacks the bit capacityKnown, so no release mistakes it for a Capacity.
 const releaseTag = 0x82
 
+// stateLeaving replaces Draining while Node.Leaving is set. Every release reads an unknown state as Draining.
+const stateLeaving = 0x80
+
 // appendMeta appends a node's gossip metadata to b.
 func appendMeta(b []byte, n Node) ([]byte, error) {
-	b = append(b, metaVersion, n.Proto, byte(n.State), n.Load)
+	state := byte(n.State)
+	if n.Leaving {
+		state = stateLeaving
+	}
+	b = append(b, metaVersion, n.Proto, state, n.Load)
 	for _, t := range []struct {
 		text string
 		most int
@@ -45,7 +52,7 @@ func parseMeta(b []byte, n *Node) error {
 	if b[0] != metaVersion {
 		return bridge.Errorf(bridge.NotSupported, "unsupported gossip metadata version %d", b[0])
 	}
-	meta := Node{Proto: b[1], State: State(b[2]), Load: b[3]}
+	meta := Node{Proto: b[1], State: State(b[2]), Leaving: b[2] == stateLeaving, Load: b[3]}
 	if meta.State > Draining {
 		meta.State = Draining // an unknown state from a newer release; draining is the safe assumption
 	}
@@ -58,7 +65,7 @@ func parseMeta(b []byte, n *Node) error {
 		b = b[1+b[0]:]
 	}
 	n.Links, b = parseTagged(b, linksTag)
-	n.Proto, n.State, n.Load = meta.Proto, meta.State, meta.Load
+	n.Proto, n.State, n.Leaving, n.Load = meta.Proto, meta.State, meta.Leaving, meta.Load
 	n.Link, n.Media, n.Version = meta.Link, meta.Media, meta.Version
 	n.Capacity, b = parseCapacity(b)
 	n.Release, b = parseTagged(b, releaseTag)

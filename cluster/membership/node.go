@@ -53,6 +53,7 @@ type Node struct {
 	Proto   uint8         // see Proto; 0 if the metadata cannot be parsed
 	Release uint8         // see Release; 0 from 0.5.0 and earlier
 	State   State
+	Leaving bool  // the node is stopping, so its departure is no failure
 	Load    uint8 // load class, from 0 (idle) to 255 (full)
 	Links   uint8 // number of other nodes that the node reaches, at most 255
 

@@ -60,6 +60,7 @@ func prepareGossip(cfg GossipConfig) (*Gossip, error) {
 		cfg: cfg, id: bridge.NodeID(cfg.Node + "-" + bootID()),
 		rejoinNow: make(chan struct{}, 1), updating: make(chan struct{}, 1),
 		notice: make(chan struct{}, 1), announceNow: make(chan struct{}, 1), members: map[bridge.NodeID]Node{},
+		contacts: map[bridge.NodeID]contact{},
 	}
 	g.log = cfg.Log.With("node", string(g.id))
 	g.logWriter = &logWriter{log: g.log, rejected: &g.rejected}
@@ -81,7 +82,7 @@ func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	mc.GossipInterval, mc.PushPullInterval = gossipInterval, pushPullInterval
 	mc.GossipToTheDeadTime, mc.TCPTimeout = gossipToTheDead, dialTimeout
 	mc.EnableCompression = false // messages are small, and encryption already costs CPU
-	mc.Delegate, mc.Events = delegate{g}, delegate{g}
+	mc.Delegate, mc.Events, mc.Ping = delegate{g}, delegate{g}, delegate{g}
 	mc.Logger = log.New(g.logWriter, "", 0)
 	if len(g.cfg.Keys) > 0 {
 		ring, err := memberlist.NewKeyring(rawKeys(g.cfg.Keys), g.cfg.Keys[0])

@@ -35,7 +35,8 @@ func startAdmin(_ context.Context, s *Server) error {
 		Metrics: metricsHandler(s.env), Drain: s.drainer.drainNode, Reload: s.Reload, Peerings: s.federation,
 		Degraded: s.monitor.degraded, Load: s.monitor.loadReport, Pending: s.findPending, MovedID: livekit.MovedID,
 		Failures: s.taps.Failures, Unsupported: s.unsupported.Report, Taps: s.taps, Access: s.access,
-		Removed: s.configured, IsConfigured: s.configured.isConfigured, LobbyURL: s.dialects.lobbyURL, Running: s.listRunning,
+		Removed: s.configured, IsConfigured: s.configured.isConfigured, LobbyURL: s.dialects.lobbyURL,
+		RoomsConfig: s.configureRoomList(), ClientsConfig: s.configureClientReport(),
 		LobbyOnly:  s.cfg.Lobby.Enabled && len(s.dialects.enabled) == 0,
 		Traffic:    func() []admin.Traffic { return traffic(s.meter) },
 		Unreached:  func() []string { return unreachedParticipants(s.meter) },
@@ -63,7 +64,9 @@ func startAdmin(_ context.Context, s *Server) error {
 	if s.mailer != nil {
 		c.MailLinks = s.dialects.findMailLinks
 	}
+	c.NodeName, _ = s.cfg.Cluster.NodeName() // a single node works without a host name
 	if s.node != nil {
+		c.Cluster = adminLinks{s.node}
 		c.Nodes = func(ctx context.Context) []admin.Node { return listNodes(ctx, s.node) }
 	}
 	d, mux := admin.New(c), http.NewServeMux()

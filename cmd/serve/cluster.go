@@ -88,6 +88,9 @@ func (s *Server) report(ctx context.Context, topic string) ([]byte, error) {
 	if request, ok := strings.CutPrefix(topic, fallbackTopic); ok {
 		return s.db.fallback.Respond([]byte(request))
 	}
+	if request, ok := strings.CutPrefix(topic, adminTopic); ok {
+		return s.admin.Respond(ctx, request)
+	}
 	if topic == driftTopic {
 		return json.Marshal(s.drift.digests.Load())
 	}

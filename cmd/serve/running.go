@@ -5,7 +5,12 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster"
+	"dragoman/dialects/admin"
 )
+
+func (s *Server) configureRoomList() admin.RoomsConfig {
+	return admin.RoomsConfig{Running: s.listRunning}
+}
 
 // listRunning implements admin.Config.Running.
 func (s *Server) listRunning(ctx context.Context) (map[string][]bridge.Info, error) {

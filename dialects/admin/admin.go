@@ -25,6 +25,13 @@ import (
 
 // Config holds the dependencies of the dialect.
 type Config struct {
+	ClientsConfig
+	RoomsConfig
+
+	// NodeName is the name of this node.
+	NodeName string
+	// Cluster reaches the other nodes. It is nil without a cluster.
+	Cluster Cluster
 	// Keys are the API keys. Without keys the API refuses all requests, unless Open is set.
 	Keys []Key
 	// Open allows requests without a key if Keys is empty. It is for development mode on loopback.
@@ -84,8 +91,6 @@ type Config struct {
 	Users *directory.Directory
 	// MailLinks returns the links for the mails about a meeting. It is nil without a mail server.
 	MailLinks func(persist.Meeting) mail.Links
-	// Running returns all running rooms, including the unlisted ones, by the names of their nodes. It may be nil.
-	Running func(context.Context) (map[string][]bridge.Info, error)
 	// Peerings is the federation with LiveKit. It may be nil.
 	Peerings Peerings
 	// MovedID returns bridge.Transfer.ID for a participant that is moved to a room. It may be nil.
@@ -114,12 +119,15 @@ type Dialect struct {
 	streams chan struct{} // semaphore for open event streams
 	keys    atomic.Pointer[[]activeKey]
 
+	topics map[string]topicHandler // see newTopic
+	rooms  roomsState
+
 	env dialects.Env
 }
 
 // New returns the dialect.
 func New(cfg Config) *Dialect {
-	d := &Dialect{cfg: cfg, streams: make(chan struct{}, MaxStreams)}
+	d := &Dialect{cfg: cfg, streams: make(chan struct{}, MaxStreams), topics: map[string]topicHandler{}}
 	d.SetKeys(cfg.Keys)
 	return d
 }
@@ -188,6 +196,8 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	d.mountStreamKeys(mux, env.WHIP)
 	d.mountDialIn(mux)
 	d.mountUsers(mux)
+	d.mountClients(mux)
+	d.mountRooms(mux)
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, _ *http.Request) {
 		writeError(w, bridge.Errorf(bridge.NotFound, "unknown API path"))
 	})

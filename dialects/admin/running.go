@@ -15,6 +15,12 @@ import (
 // lookupTimeout limits the wait for stored details. Running rooms must be manageable also during an outage.
 const lookupTimeout = time.Second
 
+// RoomsConfig is the part of Config that lists rooms.
+type RoomsConfig struct {
+	// Running returns all running rooms, including the unlisted ones, by the names of their nodes. It may be nil.
+	Running func(context.Context) (map[string][]bridge.Info, error)
+}
+
 // Owner is the user who owns a stored room.
 type Owner struct {
 	User bridge.UserID `json:"user,omitempty"`
@@ -78,3 +84,7 @@ func (d *Dialect) addOwner(ctx context.Context, room *Room) error {
 	room.Owner = Owner{User: a.User, Name: cmp.Or(a.Name, m.Organizer.Name), Mail: cmp.Or(a.Mail, m.Organizer.Mail)}
 	return err
 }
+
+type roomsState struct{}
+
+func (d *Dialect) mountRooms(*http.ServeMux) {}

@@ -43,6 +43,8 @@ type Room struct {
 	Waiting    int   `json:"waiting,omitempty"`
 	NameHidden bool  `json:"name_hidden,omitempty"` // ID is a substitute; see nameMask
 
+	Placement // only in the response to GET rooms/{room}
+
 	ofUser bool // an account has stored the room
 }
 
@@ -66,6 +68,8 @@ type Participant struct {
 	Group   string    `json:"group,omitempty"` // ID of the breakout room that it is in; its streams are not listed then
 
 	Players int `json:"players,omitempty"` // the number of WHEP players for which this participant stands
+
+	Connection // only in the response to GET rooms/{room}
 }
 
 // Departed is a participant who has left the current meeting.

@@ -1,0 +1,93 @@
+package membership
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"dragoman/bridge"
+)
+
+// Limits of the list of lost nodes.
+const (
+	LostRetention = 7 * 24 * time.Hour
+	maxLost       = 256
+)
+
+// reportsLeaving is the first Release that announces Node.Leaving. An earlier one is draining when it leaves.
+const reportsLeaving = 12
+
+// Lost is a former member that has vanished without leaving the cluster.
+type Lost struct {
+	Node
+	LastContact time.Time
+}
+
+// Lost returns the lost nodes, oldest first. A node is listed until one of its name joins, ForgetLost is called, or
+// LostRetention has passed.
+func (g *Gossip) Lost() []Lost {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.lost = slices.DeleteFunc(g.lost, func(l Lost) bool { return time.Since(l.LastContact) > LostRetention })
+	return slices.Clone(g.lost)
+}
+
+// ForgetLost removes a node from the lost ones, and reports whether it was among them.
+func (g *Gossip) ForgetLost(nameOrID string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	before := len(g.lost)
+	g.lost = slices.DeleteFunc(g.lost, func(l Lost) bool { return l.Name == nameOrID || string(l.ID) == nameOrID })
+	return len(g.lost) < before
+}
+
+// LastContact returns when a member joined or last acknowledged a probe of this node.
+func (g *Gossip) LastContact(id bridge.NodeID) time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.contacts[id].at
+}
+
+// contact is the latest sign of life of a node in the view.
+type contact struct {
+	at     time.Time
+	leaves bool // the node has announced its departure
+}
+
+func (delegate) AckPayload() []byte { return nil }
+
+func (d delegate) NotifyPingComplete(m *memberlist.Node, _ time.Duration, _ []byte) {
+	d.g.mu.Lock()
+	defer d.g.mu.Unlock()
+	if n, member := d.g.members[bridge.NodeID(m.Name)]; member {
+		d.g.noteContact(n)
+	}
+}
+
+// noteContact must be called with g.mu held.
+func (g *Gossip) noteContact(n Node) {
+	g.contacts[n.ID] = contact{at: time.Now(), leaves: n.Leaving || n.Release < reportsLeaving && n.State == Draining}
+}
+
+// updateLost compares a view with the nodes of the next one.
+func (g *Gossip) updateLost(old *View, nodes []Node) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	next := &View{Nodes: nodes}
+	for _, n := range old.Nodes {
+		if _, stays := next.Get(n.ID); !stays && !g.contacts[n.ID].leaves && n.Proto != 0 {
+			g.lost = slices.DeleteFunc(g.lost, func(l Lost) bool { return l.Name == n.Name })
+			g.lost = append(g.lost, Lost{n, g.contacts[n.ID].at})
+		}
+	}
+	for id := range g.contacts {
+		_, member := g.members[id]
+		if _, stays := next.Get(id); !stays && !member {
+			delete(g.contacts, id)
+		}
+	}
+	g.lost = slices.DeleteFunc(g.lost[max(0, len(g.lost)-maxLost):], func(l Lost) bool {
+		return slices.ContainsFunc(nodes, func(n Node) bool { return n.Name == l.Name })
+	})
+}
