@@ -1,6 +1,7 @@
 // Tables whose layout does not depend on the length of names.
 
 import { el } from "./common.js";
+import { update } from "./update.js";
 
 const maxUnclipped = 16; // characters
 
@@ -38,18 +39,28 @@ export function grid(head, rows) {
 }
 
 /**
- * Draws a table if it has changed, and preserves the focus and the scroll position.
+ * Draws a table, or updates it in place. A row that can change needs a key; see `update`.
  * @param {string} id of the container
  * @param {string[]} titles
  * @param {HTMLTableRowElement[]} rows
  */
 export function show(id, titles, rows, empty = "") {
-  const box = byId(id), head = titles.map((t) => el("th", { scope: "col" }, t));
-  const next = rows.length ? el("article", { tabIndex: 0 }, grid(head, rows)) : el("p", { className: "hint" }, empty);
-  if (next.isEqualNode(box.firstChild)) return;
-  const controls = () => /** @type {HTMLElement[]} */ ([...box.querySelectorAll("article, button, a, select")]);
-  const focused = controls().findIndex((c) => c === document.activeElement), top = box.firstElementChild?.scrollTop;
-  box.replaceChildren(next);
-  next.scrollTop = top;
-  controls()[focused]?.focus({ preventScroll: true });
+  const isNumber = (/** @type {number} */ column) => rows[0]?.cells[column]?.classList.contains("number");
+  const head = titles.map((title, column) => el("th", { scope: "col", className: isNumber(column) ? "number" : "" }, title));
+  update(id, rows.length ? el("article", { tabIndex: 0 }, grid(head, rows)) : el("p", { className: "hint" }, empty));
 }
+
+/**
+ * Returns a row that keeps its element, and so the focus, while its key is in the table.
+ * @param {string} key
+ * @param {...(HTMLElement | null)} cells
+ * @returns {HTMLTableRowElement}
+ */
+export function keyedRow(key, ...cells) {
+  const tr = el("tr", {}, ...cells);
+  tr.dataset.key = key;
+  return tr;
+}
+
+/** @param {string} text */
+export const badge = (text, grade = "", title = text) => el("span", { className: "badge " + grade, title }, text);
