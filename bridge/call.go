@@ -2,6 +2,7 @@ package bridge
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -26,6 +27,9 @@ type Call struct {
 	Dialect     string
 	Client      string // see Session.SetClient
 	Device      string // a hash of the room and JoinRequest.Key; may be empty
+
+	HasClient bool       // a client has joined, and not the server on behalf of a remote participant or a program
+	Address   netip.Addr // JoinRequest.Remote
 }
 
 // A CallReport describes one period of a call; see LocalConfig.ReportCall.
@@ -33,6 +37,7 @@ type CallReport struct {
 	Call
 	Traffic
 	From, To time.Time
+	Arrived  bool // this is the first report of a session that does not continue an earlier one
 	Resumes  int
 	Imported []PublicationID // the streams of a Federated participant, which has no peers
 	Ended    bool            // this is the call's last report
@@ -47,20 +52,21 @@ type callMeter struct {
 	reporting sync.Mutex // keeps the reports in order; taken before the mutex of sessionState
 
 	// The mutex of sessionState guards the other fields.
-	timer  *time.Timer // nil until the session is measured
-	next   CallReport  // with the traffic of the peers that were closed in this period
-	latest Traffic
-	unsent []Command // see queueTraffic
-	hungUp bool      // see Session.NoteHangup
-	player bool      // the call has no quality score, and its reports pass through playerCalls
+	timer   *time.Timer // nil until the session is measured
+	next    CallReport  // with the traffic of the peers that were closed in this period
+	latest  Traffic
+	unsent  []Command // see queueTraffic
+	arrived bool      // a report had Arrived, or the session continues an earlier one
+	hungUp  bool      // see Session.NoteHangup
+	player  bool      // the call has no quality score, and its reports pass through playerCalls
 }
 
-// SetClient sets the client's user agent or SDK, for the call history.
+// SetClient sets the client's user agent or SDK, for the call history and the counts of clients.
 func (s *Session) SetClient(client string) {
 	client = strings.Clone(strings.ToValidUTF8(client[:min(len(client), maxClient)], ""))
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
-	s.state.call.next.Client = client
+	s.state.call.next.Client, s.state.call.next.HasClient = client, true
 }
 
 // NoteHangup records that the client has closed its connection in an orderly way. Unless the session is resumed, its call
@@ -96,13 +102,21 @@ func (st *sessionState) startCall() {
 	st.call.next = CallReport{From: time.Now(), Call: Call{
 		ID: NewUUID(), Room: st.room, Participant: cmp.Or(self.ListedAs, st.self), User: self.User, Kind: st.kind, Name: self.Name,
 		Dialect: st.dialect, Client: st.call.next.Client, Device: hashKey("call\x00"+st.room, req.Key),
+		HasClient: st.call.next.HasClient, Address: req.Remote,
 	}}
+	st.call.arrived = st.call.arrived || req.continuesSession()
 	if len(st.peers) > 0 || !st.kind.Hidden() && st.local.cfg.ReportCall != nil {
 		st.startMeasuring()
 	}
 	if st.call.player && st.local.reportsCalls(st.room) {
 		st.local.playerCalls.addPlayer(st.call.next.Call, st.self)
 	}
+}
+
+// continuesSession reports whether the join is a reconnect, a move to a breakout group, or a second connection for a screen.
+func (req *JoinRequest) continuesSession() bool {
+	isScreen := req.Kind != Phone && req.Person != "" && req.Person != req.Name
+	return req.Again || !req.Reconnects.IsZero() || req.Group != GroupID{} || isScreen
 }
 
 func (l *Local) reportsCalls(room RoomID) bool { return l.cfg.ReportCall != nil && !room.Internal() }
@@ -180,6 +194,9 @@ func (st *sessionState) takeReport(last bool) (r CallReport, peers []*peerConn, 
 	st.updateAudioFaults(0)
 	r = m.next
 	r.To = time.Now()
+	if !m.arrived && !st.kind.Hidden() && !r.Room.Internal() { // a telephone call starts in an internal room
+		r.Arrived, m.arrived = true, true
+	}
 	m.next = CallReport{Call: r.Call, From: r.To, Ended: last}
 	if last {
 		m.timer.Stop()

@@ -21,6 +21,7 @@ type playerCall struct {
 	id       UUID
 	first    ParticipantID // replaces the entry's id, with which the calls of other nodes would count as reconnects
 	players  int
+	arrived  bool // a report had Arrived
 	measured UUID // the Call.ID of the player whose reports are passed on; zero until another one takes over
 	until    time.Time
 }
@@ -59,6 +60,7 @@ func (p *playerCalls) forwardReport(r CallReport, report func(CallReport)) {
 	default:
 		return
 	}
+	r.Arrived, c.arrived = !c.arrived, true
 	r.ID, r.Participant, c.until = c.id, c.first, r.To
 	if r.Ended = c.players == 0; r.Ended {
 		delete(p.all, key)

@@ -77,6 +77,7 @@ type Conn struct {
 	unread    []*bridge.Session // scratch copy of sessions for dispatchEvents
 	joined    bool              // a session has been attached
 	gotFrame  bool              // a frame has been received
+	isTest    atomic.Bool       // the client has sent TestPreamble
 	broken    error             // of the first write to a client that has gone; see deferFailure
 	ended     bool              // the main loop has returned
 	timers    timers
@@ -99,7 +100,7 @@ func (c *Conn) Wake() chan struct{} { return c.wake }
 
 // Attach delivers a session's events to this connection's handler. The session must have been joined with Wake.
 func (c *Conn) Attach(s *bridge.Session) {
-	s.SetClient(c.Client)
+	s.SetClient(c.describeClient())
 	c.joined = true
 	c.creditDecisions(len(s.At.Knocking))
 	if s.At.Self.Role >= bridge.Moderator {

@@ -20,6 +20,7 @@ import (
 	"dragoman/bridge/recording"
 	"dragoman/bridge/schedule"
 	"dragoman/bridge/schedule/mailed"
+	"dragoman/bridge/usage"
 )
 
 // A Dialect is one signalling protocol. The README lists the optional interfaces and the other duties.
@@ -99,6 +100,9 @@ type Env struct {
 
 	// Unsupported lists a request for the operator. It may be nil; see ReportUnsupported.
 	Unsupported func(name, userAgent string)
+
+	// CountUse counts for the report of the clients in use. It sets Use.Dialect, and may be nil.
+	CountUse func(usage.Use)
 
 	avatarRoots []AvatarRoots // set by NewRouter; see ListAvatarOrigins
 

@@ -50,7 +50,7 @@ func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 		if err := route.Dialect.Mount(mux, route.Env); err != nil {
 			return nil, fmt.Errorf("dialect %s: %w", name, err)
 		}
-		handler := withObserver(route, mux)
+		handler := withUsage(route, withObserver(route, mux))
 		root := withPages(route.Dialect, withBase("/", handler), fallback)
 		if err := claim(r.roots, name, root, "name"); err != nil {
 			return nil, err

@@ -69,7 +69,9 @@ func Serve(w http.ResponseWriter, r *http.Request, env Env, o Options, s ConnHan
 // connection has ended and all its sessions have left.
 func ServeRaw(ctx context.Context, nc net.Conn, env Env, o Options, f Framer, s ConnHandler) {
 	remote := Remote(&http.Request{RemoteAddr: nc.RemoteAddr().String()})
-	serve(ctx, &Conn{Remote: remote, Env: env, transport: stream{nc, f, bufio.NewReaderSize(nc, frameBuffer)}}, o, s)
+	c := &Conn{Remote: remote, Env: env}
+	c.transport = stream{nc, &markedFramer{Framer: f, isTest: &c.isTest}, bufio.NewReaderSize(nc, frameBuffer)}
+	serve(ctx, c, o, s)
 }
 
 func serve(ctx context.Context, c *Conn, o Options, s ConnHandler) {
@@ -142,7 +144,7 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 		var err error
 		select {
 		case f := <-frames:
-			c.gotFrame = true
+			c.noteFrame()
 			err = c.handleSeries(ctx, s, f, frames)
 		case idle <- struct{}{}:
 		case <-c.wake:
@@ -158,6 +160,7 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 			c.confirmChat(ctx)
 			c.signalWake() // further messages may need a ping
 		case <-ping.C:
+			c.countUse()
 			err = c.markChatAndPing()
 		case <-ctx.Done():
 			return causeOfEnd(ctx)

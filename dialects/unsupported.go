@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"dragoman/bridge/usage"
 )
 
 // Verdict is the result of a dialect's check. The zero value means that the data is not a request of the dialect.
@@ -19,18 +21,33 @@ func (v Verdict) Unsupported() bool { return v.Name != "" && !v.Supported }
 // ReportUnsupported lists an unknown or unsupported request for the operator. r is nil on a raw TCP connection.
 // An empty name is ignored.
 func (e *Env) ReportUnsupported(r *http.Request, name string) {
-	if e.Unsupported == nil || name == "" {
-		return
-	}
-	userAgent := ""
+	u := usage.Use{Request: name}
 	if r != nil {
-		userAgent = r.UserAgent()
+		u.UserAgent, u.Remote = r.UserAgent(), Remote(r)
 	}
-	e.Unsupported(name, userAgent)
+	e.reportUnsupported(u.UserAgent, u)
 }
 
-// ReportUnsupported calls Env.ReportUnsupported for a frame of this connection.
-func (c *Conn) ReportUnsupported(name string) { c.Env.ReportUnsupported(c.Request, name) }
+// ReportUnsupported is Env.ReportUnsupported for a frame of this connection.
+func (c *Conn) ReportUnsupported(name string) {
+	userAgent := ""
+	if c.Request != nil {
+		userAgent = c.Request.UserAgent()
+	}
+	c.Env.reportUnsupported(userAgent, usage.Use{Request: name, UserAgent: c.describeClient(), Remote: c.Remote})
+}
+
+func (e *Env) reportUnsupported(userAgent string, u usage.Use) {
+	if u.Request == "" {
+		return
+	}
+	if e.Unsupported != nil {
+		e.Unsupported(u.Request, userAgent)
+	}
+	if u.Kind = usage.Unsupported; e.CountUse != nil {
+		e.CountUse(u)
+	}
+}
 
 // pathWord matches a path segment that consists of words, unlike an ID or a token.
 var pathWord = regexp.MustCompile(`^[a-z]{1,16}([_.-][a-z]{1,16}|\.?[A-Z]{1,4}[a-z]{2,16}){0,8}$|^([A-Z]{1,4}[a-z]{2,16}){1,8}$`)

@@ -43,6 +43,10 @@ func (s *memoryStore) Get(_ context.Context, id bridge.UUID) (Record, error) {
 	return Record{}, bridge.Errorf(bridge.NotFound, "no such record")
 }
 
+func (*memoryStore) Titles(context.Context, []bridge.RoomID) (map[bridge.RoomID]string, error) {
+	return map[bridge.RoomID]string{}, nil
+}
+
 func (s *memoryStore) Search(_ context.Context, q Query) (found []Record, _ error) {
 	for _, v := range s.records.Range {
 		if r := v.(Record); r.Room == q.Room && !r.Until.Before(q.From) && !r.Joined.After(q.To) {

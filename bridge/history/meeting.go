@@ -24,6 +24,7 @@ const (
 // identifies it.
 type Meeting struct {
 	Room         bridge.RoomID `json:"room"`
+	RoomTitle    string        `json:"room_title,omitempty"` // see Store.Titles
 	Started      time.Time     `json:"started"`
 	Until        time.Time     `json:"until"`
 	Running      bool          `json:"running"`
@@ -71,8 +72,9 @@ func ReadMeeting(ctx context.Context, s Store, record bridge.UUID, now time.Time
 		found = append(found[:min(len(found), MaxRecords-1)], first)
 	}
 	m := Assemble(found, now)
-	m.Truncated = !complete
-	return m, nil
+	titles, err := s.Titles(ctx, []bridge.RoomID{m.Room})
+	m.Truncated, m.RoomTitle = !complete, titles[m.Room]
+	return m, err
 }
 
 // widen extends the query's period to meetingGap around the records, and reports whether it has grown.

@@ -15,7 +15,8 @@ import (
 // reload or on another node, starts another one; Assemble combines them.
 type Record struct {
 	ID          bridge.UUID          `json:"id"`
-	Room        bridge.RoomID        `json:"room"` // the main room, also while the participant is in a breakout group
+	Room        bridge.RoomID        `json:"room"`                 // the main room, also while the participant is in a breakout group
+	RoomTitle   string               `json:"room_title,omitempty"` // is not stored; see Store.Titles
 	Participant bridge.ParticipantID `json:"participant"`
 	User        bridge.UserID        `json:"user,omitempty"`
 	// Device is equal for the joins of one client to one room. It is a hash, and may be empty.

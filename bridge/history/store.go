@@ -20,7 +20,16 @@ type Store interface {
 	Get(ctx context.Context, id bridge.UUID) (Record, error)
 	// Search returns the matching records in descending order of Joined and ID.
 	Search(ctx context.Context, q Query) ([]Record, error)
+	// Titles returns the titles of those rooms that have a scheduled meeting.
+	Titles(ctx context.Context, rooms []bridge.RoomID) (map[bridge.RoomID]string, error)
 }
+
+const (
+	// NoVersion is the Query.Version that selects the clients without a version.
+	NoVersion = "-"
+	// MaxTitledRooms is the number of rooms, among the newest meetings, that Query.Title selects at least.
+	MaxTitledRooms = 1000
+)
 
 // A Query selects records. A zero field matches all records.
 type Query struct {
@@ -28,6 +37,10 @@ type Query struct {
 	Name string    // the start of a word of the name, ignoring case and accents; at least 3 bytes or a whole word
 	From time.Time // Until is not before it
 	To   time.Time // Joined is not after it
+
+	Title           string // a part of the title of the room's scheduled meeting, ignoring case
+	Dialect         string
+	Client, Version string // as usage.Identify derives them from Record.Client
 
 	After      Cursor // the last record of the previous page
 	Limit      int    // must be positive; at most MaxRecords+1

@@ -10,6 +10,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/history"
+	"dragoman/bridge/usage"
 )
 
 // calls implements history.Store.
@@ -97,10 +98,12 @@ func saveCall(ctx context.Context, tx *sql.Tx, r history.Record, indexed map[str
 	if err != nil {
 		return err
 	}
-	if err := execQueued(ctx, tx, `INSERT INTO call_records (id, room, joined, seen, account, words, body, series)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (id) DO UPDATE SET
-		seen = excluded.seen, account = excluded.account, words = excluded.words, body = excluded.body, series = excluded.series`,
-		id, room, toMicros(r.Joined), toMicros(r.Until), accountText(r.User), words, body, series); err != nil {
+	client := usage.Identify(r.Client)
+	if err := execQueued(ctx, tx, `INSERT INTO call_records (id, room, joined, seen, account, words, body, series, dialect, client, version)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) ON CONFLICT (id) DO UPDATE SET
+		seen = excluded.seen, account = excluded.account, words = excluded.words, body = excluded.body, series = excluded.series,
+		client = excluded.client, version = excluded.version`,
+		id, room, toMicros(r.Joined), toMicros(r.Until), accountText(r.User), words, body, series, r.Dialect, client.Name, client.Version); err != nil {
 		return err
 	}
 	terms := callTerms(words, r.Joined, r.Until)

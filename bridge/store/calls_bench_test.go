@@ -24,13 +24,15 @@ func openWithCalls(b *testing.B, e engine, n int) *store.DB {
 		records[i] = history.Record{
 			ID: bridge.UUID{byte(i >> 8), byte(i), 1}, Room: bridge.RoomID(fmt.Sprint("room", i%30)), Name: fmt.Sprintf("n%02d", i%40),
 			Joined: at.Add(time.Duration(i%2) * time.Second), Until: at.Add(5 * time.Minute),
+			Dialect: []string{"livekit", "spreed"}[i%2], Client: fmt.Sprintf("app/%d", i%100),
 		}
 	}
 	for batch := range slices.Chunk(records, 500) {
 		saveCalls(b, db, batch...)
 	}
 	copies := fmt.Sprintf(`WITH RECURSIVE copies (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM copies WHERE n < %d) `, n/originals-1)
-	exec(b, url, copies+`INSERT INTO call_records SELECT id || n, room, joined + n, seen, account, words, body, series FROM call_records CROSS JOIN copies`)
+	exec(b, url, copies+`INSERT INTO call_records SELECT id || n, room, joined + n, seen, account, words, body, series, dialect, client, version
+		FROM call_records CROSS JOIN copies`)
 	exec(b, url, copies+`INSERT INTO call_terms SELECT term, room, joined + n, id || n FROM call_terms CROSS JOIN copies`)
 	if e.name == "postgres" {
 		exec(b, url, `ANALYZE`) // as autovacuum does
@@ -57,6 +59,9 @@ func BenchmarkCallSearch(b *testing.B) {
 				{"time", history.Query{From: day, To: day.Add(time.Hour)}, page},
 				{"instant", history.Query{From: day.Add(30 * time.Second), To: day.Add(30 * time.Second)}, page},
 				{"combined", history.Query{Room: "room7", Name: "n07", From: day, To: day.AddDate(0, 0, 2)}, page},
+				{"dialect", history.Query{Dialect: "spreed"}, page},
+				{"version", history.Query{Dialect: "spreed", Client: "app", Version: "7"}, page},
+				{"no dialect", history.Query{Dialect: "ahoy"}, 0},
 				{"no room", history.Query{Room: "other"}, 0},
 				{"no name", history.Query{Name: "n07x"}, 0},
 				{"no time", history.Query{From: night, To: night.Add(time.Hour)}, 0},

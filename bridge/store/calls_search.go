@@ -14,6 +14,7 @@ import (
 type callScan struct {
 	history.Query
 	term        int64 // 0: all records
+	titled      []any // the hashes of the rooms that match Title
 	first, last int64 // the range of the column joined, inclusive
 }
 
@@ -30,22 +31,52 @@ func (s calls) Search(ctx context.Context, q history.Query) (found []history.Rec
 	if q.Name != "" {
 		scan.term = nameTerm(normalizeName(q.Name))
 	}
+	if checkText(q.Dialect, q.Client, q.Version) != nil {
+		return nil, nil
+	}
 	err = s.readTx(ctx, "call record", func(ctx context.Context, tx *sql.Tx) (err error) {
-		// PostgreSQL underestimates the rows of a period's term, and would read and sort all of them.
-		if !s.isSQLite() {
+		if q.Title != "" {
+			if scan.titled, err = findTitledRooms(ctx, tx, q.Title); err != nil || len(scan.titled) == 0 {
+				return err
+			}
+		} else if !s.isSQLite() { // PostgreSQL underestimates the rows of a period's term, and would read and sort all of them
 			if err := execAll(ctx, tx, `SET LOCAL enable_sort = off`); err != nil {
 				return err
 			}
 		}
-		if found, err = scan.read(ctx, tx); err != nil || q.From.IsZero() || len(found) == q.Limit {
-			return err
-		}
-		scan.Limit -= len(found)
-		earlier, err := scan.readEarlier(ctx, tx)
-		found = append(found, earlier...)
+		found, err = scan.readPage(ctx, tx)
 		return err
 	})
 	return found, err
+}
+
+func (s callScan) readPage(ctx context.Context, tx *sql.Tx) ([]history.Record, error) {
+	found, err := s.read(ctx, tx)
+	if err != nil || s.From.IsZero() || len(found) == s.Limit {
+		return found, err
+	}
+	s.Limit -= len(found)
+	earlier, err := s.readEarlier(ctx, tx)
+	return append(found, earlier...), err
+}
+
+// filterClient returns the conditions for the dialect, the client and the version.
+func (s callScan) filterClient(bind func(any) string) (where []string) {
+	// An expression prevents the use of a column's index where another index is more selective.
+	dialect, client := `r.dialect`, `r.client`
+	if s.Room != "" || s.Title != "" || s.term != 0 {
+		dialect, client = `r.dialect || ''`, `r.client || ''`
+	} else if s.Client != "" {
+		dialect = `r.dialect || ''`
+	}
+	for _, f := range [][2]string{{dialect, s.Dialect}, {client, s.Client}, {`r.version`, s.Version}} {
+		if f[1] == history.NoVersion && f[0] == `r.version` {
+			where = append(where, `r.version = ''`)
+		} else if f[1] != "" {
+			where = append(where, f[0]+` = `+bind(f[1]))
+		}
+	}
+	return where
 }
 
 // readEarlier returns the sessions that were already running at From.
@@ -77,6 +108,10 @@ func (s callScan) read(ctx context.Context, tx *sql.Tx) ([]history.Record, error
 	if s.Room != "" {
 		where = append(where, i+`.room = `+bind(hashTerm(string(s.Room))))
 	}
+	if len(s.titled) > 0 {
+		where, args = append(where, i+`.room IN (`+placeholders(len(args)+1, len(s.titled))+`)`), append(args, s.titled...)
+	}
+	where = append(where, s.filterClient(bind)...)
 	if s.first < toMicros(s.From) {
 		where = append(where, `r.seen >= `+bind(toMicros(s.From)))
 	}

@@ -31,7 +31,7 @@ type encryptedColumn struct {
 // that an interrupted erasure can be repeated.
 func tables() []table {
 	return []table{
-		{name: "meta", impersonal: "keys; see writeKeys"},
+		{name: "meta", impersonal: "keys, settings and times; see writeKeys"},
 		{name: "messages", export: (*person).exportMessages, erase: (*DB).eraseMessages},
 		{name: "chats", impersonal: "a counter per room"},
 		{name: "favorites", export: (*person).exportFavorites, erase: eraseByAccount(
@@ -72,6 +72,7 @@ func tables() []table {
 			`SELECT DISTINCT recording FROM recording_links WHERE account = $1`, `DELETE FROM recording_links WHERE account = $1 AND recording = $2`)},
 		{name: "call_records", export: (*person).exportCalls, erase: (*DB).eraseCalls},
 		{name: "call_terms", impersonal: "derived from call_records, and deleted with them"},
+		{name: "client_counts", impersonal: "counts by dialect, client program and day"},
 		{name: "accounts", export: (*person).exportAccounts, erase: eraseByAccount(
 			`SELECT id FROM accounts WHERE id = $1`, `DELETE FROM accounts WHERE id = $1 AND id = $2`)},
 		{name: "erasures", impersonal: "hashes of users, guests' names and call records, for a day"},

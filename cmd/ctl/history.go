@@ -15,6 +15,11 @@ import (
 // SearchHistory returns a page of the call history.
 func (c *Client) SearchHistory(ctx context.Context, s admin.HistorySearch) (out admin.HistoryPage, err error) {
 	query := url.Values{"room": {s.Room}, "name": {s.Name}, "after": {s.After}, "limit": {strconv.Itoa(cmp.Or(s.Limit, admin.DefaultHistoryLimit))}}
+	for key, text := range map[string]string{"title": s.Title, "dialect": s.Dialect, "client": s.Client, "version": s.Version} {
+		if text != "" {
+			query.Set(key, text)
+		}
+	}
 	for key, t := range map[string]time.Time{"from": s.From, "to": s.To} {
 		if !t.IsZero() {
 			query.Set(key, t.UTC().Format(time.RFC3339Nano))

@@ -5,7 +5,7 @@ import "github.com/spf13/cobra"
 // addCommands adds the top-level commands. The help groups them by the tasks of the manual's guides.
 func addCommands(root *cobra.Command) {
 	addGroup(root, "install", "Install and run a node:", configCommand(), demoCommand(), doctorCommand(), serveCommand())
-	addGroup(root, "replace", "Replace an old server:", importCommand(), unsupportedCommand())
+	addGroup(root, "replace", "Replace an old server:", clientsCommand(), importCommand(), unsupportedCommand())
 	addGroup(root, "meetings", "Hold, record and stream meetings:", breakoutCommand(), liveCommand(), recorderCommand(), roomCommand(), streamKeyCommand())
 	addGroup(root, "sign-in", "Manage sign-in and keys:", tokenCommand(), userCommand())
 	addGroup(root, "operation", "Operate a node or a cluster:",

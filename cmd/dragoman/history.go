@@ -22,12 +22,17 @@ func historyCommand() *cobra.Command {
 		Use: "history [ID]", Short: "Search the call history, or explain a meeting's quality", Args: cobra.MaximumNArgs(1),
 		Long: "Without an ID, lists the matching sessions, newest first. With a session's ID, shows its meeting: a timeline\n" +
 			"for each participant, and the likely cause of bad quality. Times are local.",
-		Example:           "  dragoman history --name jane --from 2d\n  dragoman history --room standup --from 2026-03-02 --to 2026-03-02",
+		Example: "  dragoman history --name jane --from 2d\n  dragoman history --room standup --from 2026-03-02 --to 2026-03-02\n" +
+			"  dragoman history --dialect spreed --client Firefox --client-version 115",
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	node := nodeFlags(c)
 	outputFlag(c, &output)
-	c.Flags().StringVar(&search.Room, "room", "", "only this room")
+	c.Flags().StringVar(&search.Room, "room", "", "only this room; if there is none of this name, like --title")
+	c.Flags().StringVar(&search.Title, "title", "", "a part of the title of a scheduled meeting")
+	c.Flags().StringVar(&search.Dialect, "dialect", "", "only this dialect")
+	c.Flags().StringVar(&search.Client, "client", "", `only this client, as "dragoman clients" names it`)
+	c.Flags().StringVar(&search.Version, "client-version", "", `only this version, as "dragoman clients" shows it`)
 	c.Flags().StringVar(&search.Name, "name", "", "a word of the participant's name, or at least its first three letters")
 	c.Flags().StringVar(&from, "from", "", "start of the period: "+historyTimeForms)
 	c.Flags().StringVar(&to, "to", "", "end of the period, like --from; a date includes its whole day")
@@ -40,7 +45,7 @@ func historyCommand() *cobra.Command {
 		if err := cmp.Or(fromErr, toErr); err != nil {
 			return err
 		}
-		if len(args) > 0 && slices.ContainsFunc([]string{"room", "name", "from", "to", "limit", "after"}, c.Flags().Changed) {
+		if len(args) > 0 && slices.ContainsFunc([]string{"room", "title", "dialect", "client", "client-version", "name", "from", "to", "limit", "after"}, c.Flags().Changed) {
 			return usageError{errors.New("give either an ID or the flags of a search")}
 		}
 		client, err := node.client()
@@ -92,7 +97,7 @@ func writeHistoryPage(c *cobra.Command, output string, page admin.HistoryPage, b
 		t.row("ID", "JOINED", "DURATION", "ROOM", "NAME", "END", "CAUSE", "IMPAIRED")
 		for _, r := range page.Records {
 			t.row(r.ID.String(), r.Joined.Local().Format(time.DateTime), r.Until.Sub(r.Joined).Round(time.Second).String(),
-				shortenCell(string(r.Room)), shortenCell(r.Name), cmp.Or(string(r.End), "running"), string(r.Cause), formatImpaired(r))
+				shortenCell(cmp.Or(r.RoomTitle, string(r.Room))), shortenCell(r.Name), cmp.Or(string(r.End), "running"), string(r.Cause), formatImpaired(r))
 		}
 	})
 	switch {

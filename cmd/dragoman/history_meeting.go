@@ -30,7 +30,7 @@ func writeHistoryMeeting(t *table, m history.Meeting) {
 	if m.Running {
 		until = "now"
 	}
-	t.row(fmt.Sprintf("Meeting in %s from %s until %s", m.Room, m.Started.Local().Format(time.DateTime+" MST"), until))
+	t.row(fmt.Sprintf("Meeting in %s from %s until %s", cmp.Or(m.RoomTitle, string(m.Room)), m.Started.Local().Format(time.DateTime+" MST"), until))
 	if m.Truncated {
 		t.row(fmt.Sprintf("This is only a part of the meeting, with at most %d sessions.", history.MaxRecords))
 	}

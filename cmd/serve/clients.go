@@ -1,5 +1,86 @@
 package serve
 
-import "dragoman/dialects/admin"
+import (
+	"context"
+	"slices"
+	"time"
 
-func (s *Server) configureClientReport() admin.ClientsConfig { return admin.ClientsConfig{} }
+	"dragoman/bridge"
+	"dragoman/bridge/history"
+	"dragoman/bridge/usage"
+	"dragoman/cluster/membership"
+	"dragoman/dialects/admin"
+	"dragoman/dialects/lobby/meeting"
+	"dragoman/dialects/sip"
+	"dragoman/dialects/whip"
+)
+
+const (
+	// clientFlushTime is how long a shutdown waits for the last counts of clients.
+	clientFlushTime = 2 * time.Second
+	// firstCountingRelease is the first membership.Release that counts clients.
+	firstCountingRelease = 12
+)
+
+// callObservers receives the reports of the node's sessions.
+type callObservers struct {
+	*history.Collector
+	clients *usage.Counter
+}
+
+// Report implements bridge.LocalConfig.ReportCall.
+func (o callObservers) Report(r bridge.CallReport) {
+	o.clients.CountCall(&r)
+	o.Collector.Report(r)
+}
+
+// openClientCounts creates the counter of the clients in use.
+func openClientCounts(_ context.Context, s *Server) error {
+	s.calls.clients = usage.NewCounter(usage.Config{Store: s.db.ClientCounts(), Dialects: s.listCountedDialects(), HasOlderPeer: s.hasUncountedPeer})
+	return nil
+}
+
+// runClientCounts starts writing the counts. It needs the cluster.
+func runClientCounts(_ context.Context, s *Server) error {
+	s.life.spawn(func(ctx context.Context) { s.calls.clients.Run(ctx, s.log) })
+	s.life.onClose(func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, clientFlushTime)
+		defer cancel()
+		if err := s.calls.clients.Flush(ctx); err != nil {
+			s.log.Warn("could not write the counts of clients at shutdown", "err", err)
+		}
+		return nil
+	})
+	return nil
+}
+
+func (s *Server) listCountedDialects() (names []string) {
+	for _, d := range s.dialects.enabled {
+		names = append(names, d.settings.Name)
+	}
+	for name, enabled := range map[string]bool{meeting.Name: s.cfg.Lobby.Enabled, sip.Name: s.cfg.SIP.Enabled(), whip.Name: s.cfg.WHIP.Enabled} {
+		if enabled {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (s *Server) hasUncountedPeer() bool {
+	return s.node != nil && slices.ContainsFunc(s.node.Gossip.View().Nodes, func(n membership.Node) bool {
+		return n.Proto != 0 && n.Release < firstCountingRelease // a doctor's probe has no protocol version
+	})
+}
+
+// countUseOf returns Env.CountUse for a dialect.
+func (s *Server) countUseOf(dialect string) func(usage.Use) {
+	return func(u usage.Use) {
+		u.Dialect = dialect
+		s.calls.clients.Count(u)
+	}
+}
+
+func (s *Server) configureClientReport() admin.ClientsConfig {
+	return admin.ClientsConfig{ClientCounts: s.db.ClientCounts(), FlushClientCounts: s.calls.clients.Flush, CountedDialects: s.listCountedDialects()}
+}

@@ -15,7 +15,7 @@ const historyFlushTime = 3 * time.Second
 // openHistory creates the collector of the call history, to which the sessions report.
 func openHistory(_ context.Context, s *Server) error {
 	name, _ := s.cfg.Cluster.NodeName() // records are useful without a host name, too
-	s.calls = history.NewCollector(bridge.NodeID(name), historyNode{s.meter, s}, func() bool { return s.currentConfig().History.Retention > 0 })
+	s.calls.Collector = history.NewCollector(bridge.NodeID(name), historyNode{s.meter, s}, func() bool { return s.currentConfig().History.Retention > 0 })
 	export(s.metrics, historyMetrics(), s.calls.Stats)
 	return nil
 }

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -87,7 +88,7 @@ func (r *retention) run(ctx context.Context) {
 	r.logFailure(ctx, err)
 }
 
-// expireCalls deletes old records of the call history. A backlog is spread over consecutive runs.
+// expireCalls deletes old records of the call history, and indexes those of older versions. A backlog is spread over consecutive runs.
 func (r *retention) expireCalls(ctx context.Context) {
 	cfg := r.s.currentConfig().History
 	if cfg == r.history && time.Now().Before(r.callsDue) {
@@ -95,7 +96,8 @@ func (r *retention) expireCalls(ctx context.Context) {
 	}
 	n, err := r.s.db.ExpireCalls(ctx, cfg.Retention)
 	r.calls.Add(n)
-	if n < store.MaxExpiredCalls {
+	indexed, indexErr := r.s.db.IndexCalls(ctx)
+	if err = cmp.Or(err, indexErr); n < store.MaxExpiredCalls && indexed < store.MaxIndexedCalls {
 		r.history, r.callsDue = cfg, time.Now().Add(expiryInterval)
 	}
 	r.logFailure(ctx, err)

@@ -135,6 +135,7 @@ func startDialects(_ context.Context, s *Server) error {
 	for i, r := range routes {
 		routes[i].Env.Observer = s.taps.Observer(r.Dialect.Name())
 		routes[i].Env.Unsupported = func(name, userAgent string) { s.unsupported.Add(r.Dialect.Name(), name, userAgent, time.Now()) }
+		routes[i].Env.CountUse = s.countUseOf(r.Dialect.Name())
 		routes[i].Env.Redirect = func() string {
 			if node := s.monitor.redirectURL(); node != "" {
 				return node + r.Prefix

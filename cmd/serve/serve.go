@@ -16,7 +16,6 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/access"
 	"dragoman/bridge/catalog"
-	"dragoman/bridge/history"
 	"dragoman/bridge/notify"
 	"dragoman/bridge/persist"
 	"dragoman/cluster"
@@ -52,6 +51,7 @@ func services() []service {
 		openWebhooks,
 		openRecorder,
 		openHistory,
+		openClientCounts,
 		startRooms,
 		startCluster,
 		startDriftCheck,
@@ -59,6 +59,7 @@ func services() []service {
 		startDrainer, // stops before the federation, whose exported participants must leave first
 		startLoad,
 		runHistory,
+		runClientCounts,
 		startConfiguredRooms,
 		startAccess,
 		startRetention,
@@ -154,7 +155,7 @@ type Server struct {
 	budgets    budgets
 	mailer     persist.Mailer // nil if no mail server is configured
 	webhooks   *notify.Webhooks
-	calls      *history.Collector
+	calls      callObservers
 	rooms      *bridge.Local
 	node       *cluster.Running // nil without a cluster
 	relays     *relay.Relays    // nil without a cluster or an engine

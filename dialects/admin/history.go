@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -19,10 +20,12 @@ const DefaultHistoryLimit = 50
 
 // HistorySearch holds the parameters of GET /api/v1/history; see history.Query.
 type HistorySearch struct {
-	Room, Name string
-	From, To   time.Time
-	Limit      int
-	After      string // HistoryPage.Next
+	Room, Name               string
+	Title                    string
+	Dialect, Client, Version string
+	From, To                 time.Time
+	Limit                    int
+	After                    string // HistoryPage.Next
 }
 
 // HistoryPage is the response to GET /api/v1/history.
@@ -58,7 +61,7 @@ func (d *Dialect) searchHistory(w http.ResponseWriter, r *http.Request) error {
 	}
 	limit := cmp.Or(q.Limit, DefaultHistoryLimit)
 	q.Limit = limit + 1
-	found, err := s.Search(r.Context(), q)
+	found, err := searchRoomOrTitle(r.Context(), s, q)
 	if err != nil {
 		return err
 	}
@@ -67,12 +70,34 @@ func (d *Dialect) searchHistory(w http.ResponseWriter, r *http.Request) error {
 		found = found[:limit]
 		page.Next = fmt.Sprintf("%d_%s", found[limit-1].Joined.UnixMicro(), found[limit-1].ID)
 	}
+	var rooms []bridge.RoomID
 	for _, record := range found {
+		rooms = append(rooms, record.Room)
+	}
+	titles, err := s.Titles(r.Context(), rooms)
+	if err != nil {
+		return err
+	}
+	for _, record := range found {
+		record.RoomTitle = titles[record.Room]
 		record.Settle(time.Now())
 		page.Records = append(page.Records, record)
 	}
 	writeJSON(w, http.StatusOK, page)
 	return nil
+}
+
+// searchRoomOrTitle takes the query's room as a title if the history has no room of that name.
+func searchRoomOrTitle(ctx context.Context, s history.Store, q history.Query) ([]history.Record, error) {
+	found, err := s.Search(ctx, q)
+	if err != nil || len(found) > 0 || q.Room == "" || q.Title != "" {
+		return found, err
+	}
+	if named, err := s.Search(ctx, history.Query{Room: q.Room, Limit: 1}); err != nil || len(named) > 0 {
+		return nil, err
+	}
+	q.Room, q.Title = "", string(q.Room)
+	return s.Search(ctx, q)
 }
 
 func parseHistoryQuery(raw string) (q history.Query, err error) {
@@ -95,13 +120,15 @@ func parseHistoryQuery(raw string) (q history.Query, err error) {
 
 func setHistoryParameter(q *history.Query, key, value string) (expected string, ok bool) {
 	const timeFormat = "a time like 2026-03-01T14:00:00Z; write + as %2B"
+	texts := map[string]*string{"name": &q.Name, "title": &q.Title, "dialect": &q.Dialect, "client": &q.Client, "version": &q.Version}
+	if text := texts[key]; text != nil {
+		*text = strings.TrimSpace(value)
+		return fmt.Sprintf("at most %d bytes", bridge.MaxName), len(value) <= bridge.MaxName
+	}
 	switch key {
 	case "room":
 		q.Room = bridge.RoomID(value)
 		return "", true
-	case "name":
-		q.Name = strings.TrimSpace(value)
-		return fmt.Sprintf("at most %d bytes", bridge.MaxName), len(value) <= bridge.MaxName
 	case "from":
 		return timeFormat, q.From.UnmarshalText([]byte(value)) == nil
 	case "to":
@@ -116,7 +143,7 @@ func setHistoryParameter(q *history.Query, key, value string) (expected string, 
 		q.After.Joined = time.UnixMicro(micros)
 		return `the value of "next" in the previous page`, err == nil && q.After.ID.UnmarshalText([]byte(id)) == nil
 	}
-	return "room, name, from, to, limit or after", false
+	return "room, name, title, dialect, client, version, from, to, limit or after", false
 }
 
 func (d *Dialect) showHistoryMeeting(w http.ResponseWriter, r *http.Request) error {

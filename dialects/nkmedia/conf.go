@@ -164,8 +164,11 @@ func (h *connHandler) createRoom(ctx context.Context, room bridge.RoomID, v valu
 		return h.limitExceeded("conferences", most)
 	}
 	c := h.conference(v, prefix)
-	if c.backend == freeSWITCH && c.class != mcu || codecNames[c.audio] == "" {
-		return refuse(notImplemented)
+	if c.backend == freeSWITCH && c.class != mcu {
+		return refuseOption("backend " + freeSWITCH + " and class " + c.class)
+	}
+	if codecNames[c.audio] == "" {
+		return refuseOption(prefix + "audio_codec " + c.audio)
 	}
 	idle, creator := h.server.cfg.Room.Idle, bridge.Creator{User: h.grant.User, Remote: h.conn.Remote}
 	if h.controls {

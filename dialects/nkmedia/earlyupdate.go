@@ -61,7 +61,7 @@ func (m *mediaSession) updateRecording(ctx context.Context, q *request) error {
 	case !q.values.has("record") || on == m.records:
 		return nil
 	case m.handler.server.env.Recorder == nil:
-		return refuse(notImplemented)
+		return refuseOption("record while recording is off")
 	case on:
 		q.values["action"] = "start"
 	default:

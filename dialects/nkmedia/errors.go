@@ -90,6 +90,8 @@ var texts = map[int]string{
 type fault struct {
 	Code int    `json:"code"`
 	Text string `json:"error"`
+
+	option string // the field and value that are not implemented; see refuseOption
 }
 
 // Error implements error.
@@ -97,7 +99,7 @@ func (f *fault) Error() string { return strconv.Itoa(f.Code) + " " + f.Text }
 
 // refuse returns the fault for a code. The strings in of fill the variable part of its text.
 func refuse(code int, of ...string) *fault {
-	return &fault{code, strings.Replace(texts[code], "~", strings.Join(of, "."), 1)}
+	return &fault{Code: code, Text: strings.Replace(texts[code], "~", strings.Join(of, "."), 1)}
 }
 
 // wireCodes maps the bridge's error codes to the protocol's. A command may choose a more specific one.

@@ -52,7 +52,7 @@ func (q *request) respond(ctx context.Context, data any, err error) error {
 		err = q.from(ctx, data, f)
 	case f != nil:
 		if f.isUnsupported() {
-			q.handler.conn.ReportUnsupported(q.reportedName())
+			q.handler.conn.ReportUnsupported(q.reportedName(f))
 		}
 		err = q.handler.write(response{"error", f, q.tid})
 	default:

@@ -142,7 +142,7 @@ func (m *mediaSession) setAnswer(ctx context.Context, q *request) (any, error) {
 	case m.peer == nil:
 		return nil, refuse(offerNotSet)
 	case v.text("sdp_type") == rtp:
-		return nil, refuse(notImplemented)
+		return nil, refuseOption("sdp_type " + rtp)
 	case v.text("sdp") == "":
 		return nil, refuse(missingSDP)
 	}

@@ -121,8 +121,12 @@ func (h *connHandler) newMediaSession(q *request) (*mediaSession, error) {
 func checkCreate(v values) error {
 	kind, offer := v.text("type"), v.in("offer")
 	switch {
-	case slices.Contains(unimplementedTypes, kind), v.text("backend") == freeSWITCH && !isMixed(v), v.text("sdp_type") == rtp, offer.text("sdp_type") == rtp:
-		return refuse(notImplemented)
+	case slices.Contains(unimplementedTypes, kind):
+		return refuseOption("type " + kind)
+	case v.text("backend") == freeSWITCH && !isMixed(v):
+		return refuseOption("backend " + freeSWITCH + " and type " + kind)
+	case v.text("sdp_type") == rtp, offer.text("sdp_type") == rtp:
+		return refuseOption("sdp_type " + rtp)
 	case v.has("session_id") && v.text("session_id") == "":
 		return refuse(syntaxError, "session_id")
 	case kind == listen && v.text("publisher_id") == "":

@@ -61,7 +61,7 @@ func (h *connHandler) updateForeign(ctx context.Context, q *request) (any, error
 		return nil, err
 	}
 	if q.values.has("bitrate") {
-		return nil, refuse(notImplemented)
+		return nil, refuseOption("bitrate of another member")
 	}
 	var all []bridge.Command
 	for track, name := range []string{"mute_audio", "mute_video"} {
@@ -84,7 +84,7 @@ func (m *mediaSession) setType(ctx context.Context, q *request) (any, error) {
 	case m.kind == listen && kind == listen:
 		return m.switchPublisher(ctx, q)
 	}
-	return nil, refuse(notImplemented)
+	return nil, refuseOption("a change from " + m.kind + " to " + q.values.text("type"))
 }
 
 // switchPublisher switches a listener to another publisher of the same conference.

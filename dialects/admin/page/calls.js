@@ -6,9 +6,9 @@ import { el } from "./common.js";
  * @typedef {"up_kbps" | "down_kbps" | "up_loss_percent" | "down_loss_percent" | "relay_loss_percent" | "round_trip_ms" | "paused_video" | "load_percent"} Measure
  * @typedef {Record<Measure, number> & {cause?: string}} Sample
  * @typedef {{name: string, user?: string, joined: string, until: string, end?: string, reconnects: number, cause: string, impaired_seconds?: Record<string, number>}} Attendance
- * @typedef {Attendance & {id: string, room: string, dialect: string, client?: string, node: string, transport: string, impaired_percent?: number, series?: {step_seconds: number, samples: Sample[] | null}}} Session
+ * @typedef {Attendance & {id: string, room: string, room_title?: string, dialect: string, client?: string, node: string, transport: string, impaired_percent?: number, series?: {step_seconds: number, samples: Sample[] | null}}} Session
  * @typedef {Attendance & {records: Session[]}} Participant
- * @typedef {{room: string, started: string, until: string, running: boolean, truncated?: boolean, participants: Participant[]}} Meeting
+ * @typedef {{room: string, room_title?: string, started: string, until: string, running: boolean, truncated?: boolean, participants: Participant[]}} Meeting
  */
 
 /** @type {Record<string, string>} */

@@ -1,4 +1,4 @@
-// The search of the call history, and the choice of the view. The URL's fragment holds all state:
+// The search of the call history. The URL's fragment holds all state:
 // #history?QUERY is a search with the API's parameters, and #history/ID is the meeting of a record.
 
 import { causeBadge, durationOf, endOf, formatDuration, impairedShareOf, label, nameOf } from "./calls.js";
@@ -9,7 +9,11 @@ import { byId, cell, clip, show } from "./table.js";
 /** @import {Session} from "./calls.js" */
 
 const day = 86400; // seconds
-const fields = ["room", "name", "from", "to"].map((name) => byId("history-" + name));
+const clientFields = { dialect: ["Dialect", "such as spreed"], client: ["Client", "such as Firefox"], version: ["Version", "such as 115"] };
+byId("history-to").parentElement?.after(...Object.entries(clientFields).map(([name, [title, placeholder]]) =>
+  el("label", {}, title + " ", el("input", { id: "history-" + name, name, maxLength: 256, placeholder }))));
+byId("history-room").placeholder = "exact name, or a meeting's title";
+const fields = ["room", "name", "from", "to", ...Object.keys(clientFields)].map((name) => byId("history-" + name));
 let loading = new AbortController();
 
 /**
@@ -36,7 +40,7 @@ function fillForm(query) {
  */
 function showResults({ records, next, retention_seconds: retention }, query) {
   show("history-list", ["Joined", "Room", "Name", "Duration", "Dialect", "Transport", "End", "Likely cause"], records.map((r) => el("tr", {},
-    cell(new Date(r.joined).toLocaleString(), "state"), cell(r.room), cell(el("a", { href: "#history/" + r.id }, clip(nameOf(r)))),
+    cell(new Date(r.joined).toLocaleString(), "state"), cell(r.room_title ?? r.room), cell(el("a", { href: "#history/" + r.id }, clip(nameOf(r)))),
     cell(durationOf(r), "state"), ...[r.dialect, label(r.transport), endOf(r)].map((text) => cell(text)),
     cell(el("div", {}, causeBadge(r), el("div", {}, impairedShareOf(r))), "state"))));
   const kept = retention >= 2 * day ? `${Math.floor(retention / day)} days` : formatDuration(1000 * retention);
@@ -59,8 +63,7 @@ async function showView() {
   const [matched, record, search] = /^#history(?:\/([\w-]+))?(\?.*)?/.exec(location.hash) ?? [];
   loading.abort();
   const { signal } = loading = new AbortController(), query = new URLSearchParams(search);
-  document.body.dataset.view = matched ? "history" : "live";
-  for (const view of ["live", "history"]) byId("nav-" + view).ariaCurrent = view === document.body.dataset.view ? "page" : null;
+  if (!open()) for (const id of ["history-list", "meeting-title", "meeting-summary", "meeting-people"]) byId(id).replaceChildren();
   if (!matched || !open()) return;
   for (const id of ["meeting", "history-off", "history-older"]) byId(id).hidden = true;
   for (const id of ["history-list", "history-problem"]) byId(id).replaceChildren();
@@ -90,6 +93,6 @@ byId("history-search").onsubmit = (e) => {
 byId("meeting-refresh").onclick = showView;
 addEventListener("hashchange", showView);
 // A reconnect sets the same state again, and must not reset the form.
-new MutationObserver(([change]) => change.oldValue !== "open" && showView())
+new MutationObserver(([change]) => change.oldValue !== document.body.dataset.state && showView())
   .observe(document.body, { attributeFilter: ["data-state"], attributeOldValue: true });
 showView();

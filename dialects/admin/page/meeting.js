@@ -54,7 +54,7 @@ export function showMeeting(m, record) {
   const rank = (/** @type {Participant} */ p) => isSelected(p) ? 0 : isImpaired(p) ? 1 : 2;
   const impaired = m.participants.filter(isImpaired), causes = [...new Set(impaired.map((p) => label(p.cause)))];
   const interrupted = m.participants.filter((p) => p.reconnects || p.end === "connection_lost" || p.end === "unknown").length;
-  byId("meeting-title").replaceChildren(clip(`Meeting in ${m.room}`));
+  byId("meeting-title").replaceChildren(clip(`Meeting in ${m.room_title ?? m.room}`));
   byId("meeting-summary").replaceChildren(
     `${new Date(m.started).toLocaleString()}, ${formatDuration(Date.parse(m.until) - Date.parse(m.started))}${m.running ? " so far" : ""}. `,
     el("b", { className: impaired.length ? "bad" : "" },

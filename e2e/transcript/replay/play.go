@@ -19,6 +19,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"dragoman/dialects"
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/transport"
 )
@@ -225,6 +226,7 @@ func (p *player) target(s *transcript.Step, scheme string) (*url.URL, http.Heade
 	if s.Host != "" {
 		header.Set("Host", s.Host)
 	}
+	dialects.MarkAsTest(header)
 	return u, header, nil
 }
 
@@ -453,7 +455,7 @@ func (p *player) dialTCP(ctx context.Context, s *transcript.Step) error {
 	case !transport.IsTCP(w):
 		return failf("dial: this client uses plain TCP; specify the server's TCP port as tcp://HOST:PORT")
 	}
-	c, err := transport.ConnectTCP(ctx, w, p.Framer)
+	c, err := transport.ConnectTCP(ctx, w, &markingFramer{Framer: p.Framer})
 	if err != nil {
 		return failf("dial: %v", err)
 	}
