@@ -103,3 +103,30 @@ func (h *Host) SurveyReports(ctx context.Context, topic string) []Surveyed[[]byt
 		return reported.Data, err
 	})
 }
+
+// SurveyLinks is Inspect as a Survey. It starts with this node.
+func (h *Host) SurveyLinks(ctx context.Context) []Surveyed[link.Inspected] {
+	inspect := func(ctx context.Context, n membership.Node) (link.Inspected, error) {
+		answer, err := h.request(ctx, n.ID, link.Inspect{})
+		inspected, _ := answer.(link.Inspected)
+		return inspected, err
+	}
+	own := Surveyed[link.Inspected]{Node: h.cfg.Members.Self()}
+	listed, _ := h.cfg.Members.View().Get(h.self)
+	own.Gossip = listed.Gossip
+	own.Response, _ = inspect(ctx, own.Node) // a local inspection cannot fail
+	return append([]Surveyed[link.Inspected]{own}, Survey(ctx, h, inspect)...)
+}
+
+// OwnerOf returns the name of the node that runs a room in which this node has a session, or "".
+func (h *Host) OwnerOf(room bridge.RoomID) string {
+	h.mu.Lock()
+	p := h.rooms[room]
+	h.mu.Unlock()
+	if p == nil {
+		return ""
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return link.NameOf(p.at.Owner)
+}

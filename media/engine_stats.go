@@ -66,16 +66,24 @@ func (e *Engine) Stats() Stats {
 
 // PeerStats returns the statistics of every peer.
 func (e *Engine) PeerStats() []PeerStats {
+	return e.SummarizePeers(func(bridge.RoomID) bool { return true })
+}
+
+// SummarizePeers is PeerStats with Receives and Sends only for the peers of some rooms. Those are most of its cost.
+func (e *Engine) SummarizePeers(withStreams func(bridge.RoomID) bool) []PeerStats {
+	type measured interface {
+		stats(withStreams func(bridge.RoomID) bool) PeerStats
+	}
 	var all []PeerStats
 	for _, f := range *e.snapshot.Load() {
-		if p, ok := f.owner.(interface{ stats() PeerStats }); ok {
-			all = append(all, p.stats())
+		if p, ok := f.owner.(measured); ok {
+			all = append(all, p.stats(withStreams))
 		}
 	}
 	return all
 }
 
-func (p *peer) stats() PeerStats {
+func (p *peer) stats(withStreams func(bridge.RoomID) bool) PeerStats {
 	f := &p.flow
 	rate := f.viewer.readLine(f.now()).Estimate
 	p.mu.Lock()
@@ -84,6 +92,9 @@ func (p *peer) stats() PeerStats {
 		ID: p.cfg.ID, Room: p.cfg.Room, Owner: p.cfg.Owner, State: p.state, Unreached: p.stuck, Estimate: rate,
 		PacketsIn: f.packetsIn.Load(), BytesIn: f.bytesIn.Load(), Path: p.flow.link.Transport(),
 		RoundTrip: time.Duration(f.roundTrip.Load()),
+	}
+	if !withStreams(s.Room) {
+		return s
 	}
 	for _, l := range p.lines {
 		if l.in != nil {

@@ -125,13 +125,16 @@ func (p *plainPeer) counts() Stats {
 	return s
 }
 
-func (p *plainPeer) stats() PeerStats {
+func (p *plainPeer) stats(withStreams func(bridge.RoomID) bool) PeerStats {
 	c := p.counts()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := PeerStats{ID: p.ID(), Room: p.cfg.Room, Owner: p.cfg.Owner, State: p.state, PacketsIn: c.PacketsIn, BytesIn: c.BytesIn}
 	if p.state == bridge.PeerConnected {
 		s.Path = "udp"
+	}
+	if !withStreams(s.Room) {
+		return s
 	}
 	in := StreamStats{Publication: p.input.receiver.claimed()}
 	for _, l := range *p.input.receiver.layers.Load() {

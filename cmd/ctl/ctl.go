@@ -96,13 +96,6 @@ func (c *Client) Lock(ctx context.Context, room string, on bool) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/lock", admin.Lock{On: on}, nil)
 }
 
-// Failures returns the clients that the node has recently refused or lost, the newest first.
-func (c *Client) Failures(ctx context.Context) ([]admin.FailedConnection, error) {
-	var out struct{ Failures []admin.FailedConnection }
-	err := c.getStatus(ctx, "/api/v1/failures", &out)
-	return out.Failures, err
-}
-
 // ChangePasswords changes the passwords of a room that Create has created.
 func (c *Client) ChangePasswords(ctx context.Context, room string, p admin.Passwords) error {
 	return c.Do(ctx, http.MethodPost, roomPath(room)+"/passwords", p, nil)
@@ -118,19 +111,6 @@ func (c *Client) Card(ctx context.Context, name string) (admin.Card, error) {
 	var out admin.Card
 	err := c.Do(ctx, http.MethodGet, roomPath(name)+"/card", nil, &out)
 	return out, err
-}
-
-// Nodes lists the nodes of the cluster with all their rooms. The list is empty if there is no cluster.
-func (c *Client) Nodes(ctx context.Context) ([]admin.Node, error) {
-	var out struct{ Nodes []admin.Node }
-	err := c.getStatus(ctx, "/api/v1/nodes?unlisted=true", &out)
-	return out.Nodes, err
-}
-
-// Drain starts the drain of a node, or cancels it if on is false. An empty name means the node at c.Base. Drain
-// does not wait for the drain to finish.
-func (c *Client) Drain(ctx context.Context, node string, on bool) error {
-	return c.Do(ctx, http.MethodPost, "/api/v1/nodes/drain", admin.Drain{Node: node, On: on}, nil)
 }
 
 // Reload makes the node reload its configuration.

@@ -34,10 +34,16 @@ func TestCommandsDoNotShareHelp(t *testing.T) {
 
 func TestNodeListWithoutCluster(t *testing.T) {
 	url := "--url=" + startNode(t).Admin
-	contains(t, want(t, exitOK, "node", "list", url), "not part of a cluster")
-	if got := want(t, exitOK, "node", "list", "-o", "json", url); got != "[]\n" {
-		t.Errorf("got %q, want an empty list", got)
+	table := want(t, exitOK, "node", "list", url)
+	contains(t, table, "CLIENTS", " up ", "0 kbit/s")
+	if strings.Contains(table, "LINK") {
+		t.Errorf("a single node has the columns of a cluster:\n%s", table)
 	}
+	name := strings.Fields(strings.Split(table, "\n")[1])[0]
+	contains(t, want(t, exitOK, "node", "drain", name, "--wait", url), name+" has no clients")
+	contains(t, want(t, exitOK, "node", "list", "-o", "json", url), `"state": "draining"`, `"clients": 0`, `"drain_ends"`)
+	want(t, exitNotFound, "node", "forget", name, url)
+	want(t, exitUsage, "node", "drain", "--wait", "--undrain", url)
 }
 
 func TestUserRevokeMatchesParticipant(t *testing.T) {

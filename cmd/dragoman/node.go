@@ -2,6 +2,8 @@ package main
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,14 +16,14 @@ import (
 func nodeCommand() *cobra.Command {
 	c := &cobra.Command{Use: "node", Short: "Manage nodes through the admin API"}
 	t := nodeFlags(c)
-	c.AddCommand(nodeList(t), nodeFailures(t), nodeDrain(t), nodeUndrain(t), nodeReload(t))
+	c.AddCommand(nodeList(t), nodeFailures(t), nodeDrain(t), nodeUndrain(t), nodeForget(t), nodeReload(t))
 	return c
 }
 
 func nodeList(n *adminTarget) *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "list", Short: "List the nodes of the cluster", Args: cobra.NoArgs,
+		Use: "list", Short: "List the nodes with their clients, load and traffic", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			client, err := n.client()
 			if err != nil {
@@ -31,28 +33,66 @@ func nodeList(n *adminTarget) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return writeOutput(c, output, nodes, func(t *table) {
-				if len(nodes) == 0 {
-					t.row("this node is not part of a cluster")
-					return
-				}
-				t.row("NODE", "STATE", "ROOMS", "LOAD", "LINK", "VERSION", "KEYS", "BROKEN LINKS")
-				for _, one := range nodes {
-					state := one.State
-					if one.Level != "" && one.Level != "open" {
-						state += ", " + one.Level
-					}
-					if !one.Answers {
-						state += ", unreachable"
-					}
-					t.row(one.Name, state, strconv.Itoa(len(one.Rooms)), strconv.Itoa(one.Load), one.Link, one.Version,
-						cmp.Or(strings.Join(one.Keys, ","), "-"), formatBrokenLinks(one.BrokenLinks))
-				}
-			})
+			warnOfUnanswered(c, listUnansweredNodes(nodes))
+			return writeOutput(c, output, nodes, func(t *table) { writeNodes(t, nodes) })
 		},
 	}
 	outputFlag(c, &output)
 	return c
+}
+
+func listUnansweredNodes(nodes []admin.Node) (all []admin.Unanswered) {
+	for _, n := range nodes {
+		if n.Unanswered != "" {
+			all = append(all, admin.Unanswered{Node: n.Name, Reason: n.Unanswered, Version: n.Version, LastContact: n.LastContact})
+		}
+	}
+	return all
+}
+
+// writeNodes omits the cluster's columns for a single node.
+func writeNodes(t *table, nodes []admin.Node) {
+	titles := []string{"NODE", "STATE", "ROOMS", "CLIENTS", "LOAD", "IN", "OUT", "VERSION", "RELAY IN", "RELAY OUT", "LINK", "KEYS", "BROKEN LINKS"}
+	if !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Link != "" }) {
+		titles = titles[:slices.Index(titles, "RELAY IN")]
+	}
+	t.row(titles...)
+	for _, n := range nodes {
+		rooms, clients, load, in, out, relayIn, relayOut := "-", "-", "-", "-", "-", "-", "-"
+		if n.Answers {
+			rooms = strconv.Itoa(len(n.Rooms))
+		}
+		if u := n.Usage; u != nil {
+			clients, load = strconv.Itoa(u.Clients), strconv.Itoa(u.LoadPercent)+"%"
+			in, out, relayIn, relayOut = formatBitrate(u.BitrateIn), formatBitrate(u.BitrateOut), formatBitrate(u.RelayBitrateIn), formatBitrate(u.RelayBitrateOut)
+		} else if n.Answers && n.Level != "" {
+			load = strconv.Itoa(n.Percent) + "%"
+		}
+		cells := []string{
+			n.Name, describeNodeState(n), rooms, clients, load, in, out, n.Version, relayIn, relayOut, n.Link,
+			cmp.Or(strings.Join(n.Keys, ","), "-"), formatBrokenLinks(n.BrokenLinks),
+		}
+		t.row(cells[:len(titles)]...)
+	}
+}
+
+func describeNodeState(n admin.Node) string {
+	switch {
+	case n.State == admin.NodeLost:
+		return "lost since " + n.LastContact.Local().Format(time.DateTime)
+	case !n.Answers:
+		return n.State + ", unreachable"
+	case n.Level != "" && n.Level != "open":
+		return n.State + ", " + n.Level
+	}
+	return n.State
+}
+
+func formatBitrate(bitsPerSecond int64) string {
+	if bitsPerSecond < 1e6 {
+		return fmt.Sprintf("%.0f kbit/s", float64(bitsPerSecond)/1e3)
+	}
+	return fmt.Sprintf("%.1f Mbit/s", float64(bitsPerSecond)/1e6)
 }
 
 func formatBrokenLinks(links []admin.BrokenLink) string {
@@ -70,20 +110,21 @@ func formatBrokenLinks(links []admin.BrokenLink) string {
 func nodeFailures(n *adminTarget) *cobra.Command {
 	var output string
 	c := &cobra.Command{
-		Use: "failures", Short: "List the last 50 clients that a node refused or lost", Args: cobra.NoArgs,
+		Use: "failures", Short: "List the last 50 clients that each node refused or lost", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			client, err := n.client()
 			if err != nil {
 				return err
 			}
-			failures, err := client.Failures(c.Context())
+			list, err := client.FailureList(c.Context())
 			if err != nil {
 				return err
 			}
-			return writeOutput(c, output, failures, func(t *table) {
-				t.row("TIME", "DIALECT", "ADDRESS", "NAME", "ROOM", "REASON")
-				for _, f := range failures {
-					t.row(f.At.Local().Format(time.DateTime), f.Dialect, f.Remote, shortenCell(f.Name), shortenCell(f.Room), f.Reason)
+			warnOfUnanswered(c, list.Unanswered)
+			return writeOutput(c, output, list.Failures, func(t *table) {
+				t.row("TIME", "NODE", "DIALECT", "ADDRESS", "NAME", "ROOM", "REASON")
+				for _, f := range list.Failures {
+					t.row(f.At.Local().Format(time.DateTime), cmp.Or(f.Node, "-"), f.Dialect, f.Remote, shortenCell(f.Name), shortenCell(f.Room), f.Reason)
 				}
 			})
 		},
@@ -92,39 +133,18 @@ func nodeFailures(n *adminTarget) *cobra.Command {
 	return c
 }
 
-func nodeDrain(t *adminTarget) *cobra.Command {
-	var undo bool
-	c := &cobra.Command{
-		Use: "drain [NODE]", Short: "Drain a node for maintenance", Args: cobra.MaximumNArgs(1), ValidArgsFunction: t.completeNodes,
-		Long: "Drains NODE, by default the node at --url. No new meetings start on it. In a cluster it accepts\n" +
-			"no new clients, and its rooms move to other nodes. After drain.timeout its remaining clients are\n" +
-			"disconnected, spread over drain.spread, and must reconnect. The process keeps running.",
-		RunE: func(c *cobra.Command, args []string) error { return drain(c, t, args, !undo) },
-	}
-	c.Flags().BoolVar(&undo, "undrain", false, "cancel the drain")
-	return c
-}
-
-func nodeUndrain(t *adminTarget) *cobra.Command {
+func nodeForget(t *adminTarget) *cobra.Command {
 	return &cobra.Command{
-		Use: "undrain [NODE]", Short: "Cancel the drain of a node", Args: cobra.MaximumNArgs(1), ValidArgsFunction: t.completeNodes,
-		RunE: func(c *cobra.Command, args []string) error { return drain(c, t, args, false) },
+		Use: "forget NODE", Short: "Remove a lost node from the list of nodes", Args: cobra.ExactArgs(1), ValidArgsFunction: t.completeNodes,
+		Long: "Removes a node that has failed and will not return. Otherwise all views name it for seven days.",
+		RunE: func(c *cobra.Command, args []string) error {
+			client, err := t.client()
+			if err != nil {
+				return err
+			}
+			return client.ForgetNode(c.Context(), args[0])
+		},
 	}
-}
-
-func drain(c *cobra.Command, t *adminTarget, args []string, on bool) error {
-	client, err := t.client()
-	if err != nil {
-		return err
-	}
-	name := ""
-	if len(args) > 0 {
-		name = args[0]
-	}
-	if err = client.Drain(c.Context(), name, on); err == nil && on {
-		warnOfUnsharedRecordings(c, client, name)
-	}
-	return err
 }
 
 func nodeReload(n *adminTarget) *cobra.Command {

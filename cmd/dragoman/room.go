@@ -2,11 +2,9 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/bridge"
-	"dragoman/cmd/ctl"
 	"dragoman/config"
 	"dragoman/config/textfile"
 	"dragoman/dialects/admin"
@@ -62,119 +59,6 @@ func members(r admin.Room) string {
 		return fmt.Sprintf("%d of %d", r.Members, r.Max)
 	}
 	return strconv.Itoa(r.Members)
-}
-
-func roomShow(n *adminTarget) *cobra.Command {
-	var output string
-	var departed bool
-	c := &cobra.Command{
-		Use: "show ROOM", Short: "Show a room and its participants", Args: cobra.ExactArgs(1), ValidArgsFunction: n.completeRooms,
-		Long: "Shows a room and its participants. ROOM is its name, its address, or its title in \"room list\".",
-		RunE: func(c *cobra.Command, args []string) error {
-			client, err := n.client()
-			if err != nil {
-				return err
-			}
-			r, err := findRoom(c.Context(), client, args[0])
-			if err == nil && departed && !r.NameHidden {
-				r.Departed, err = client.Departed(c.Context(), r.ID)
-			}
-			if err != nil {
-				return err
-			}
-			return writeOutput(c, output, r, func(t *table) { writeRoom(t, r) })
-		},
-	}
-	c.Flags().BoolVar(&departed, "departed", false, "also list the participants who have left the current meeting")
-	outputFlag(c, &output)
-	return c
-}
-
-// findRoom also accepts a title. The commands that change a room do not, because any host can choose any title.
-func findRoom(ctx context.Context, client *ctl.Client, text string) (admin.Room, error) {
-	r, err := client.Room(ctx, text)
-	if exitCode(err) != exitNotFound {
-		return r, err
-	}
-	rooms, _ := client.AllRooms(ctx) // the first error remains
-	rooms = slices.DeleteFunc(rooms, func(r admin.Room) bool { return r.ID != text && !strings.EqualFold(r.Title, text) })
-	switch {
-	case len(rooms) == 0 || text == "":
-		return r, err
-	case len(rooms) > 1:
-		return r, fmt.Errorf("%w; %d rooms have that title, and \"dragoman room list\" shows their names", err, len(rooms))
-	case rooms[0].NameHidden:
-		return rooms[0], nil
-	}
-	return client.Room(ctx, rooms[0].ID)
-}
-
-func writeRoom(t *table, r admin.Room) {
-	t.row("room", r.ID)
-	if r.Title != "" && r.Title != r.ID {
-		t.row("title", r.Title)
-	}
-	if o := r.Owner; o != (admin.Owner{}) {
-		t.row("owner", strings.Join(strings.Fields(o.Name+" "+o.Mail+" "+string(o.User)), " "))
-	}
-	t.row("members", members(r))
-	if r.WaitingRoom {
-		t.row("admission", "through the waiting room")
-	}
-	if r.Waiting > 0 {
-		t.row("waiting", strconv.Itoa(r.Waiting))
-	}
-	t.row("locked", yesNo(r.Locked))
-	t.row("password", r.PasswordStatus())
-	if len(r.Secured) > 0 {
-		t.row("passwords", strings.Join(r.Secured, ", "))
-	}
-	if r.Ends != nil {
-		t.row("ends", r.Ends.Local().Format(time.DateTime))
-	}
-	if r.Stopped {
-		t.row("running", "no; the next join opens it")
-	}
-	if r.Restored != nil {
-		t.row("restored", r.Restored.String())
-	}
-	if len(r.Participants)+len(r.Hidden) > 0 {
-		writeRoomMembers(t, r)
-	}
-	if len(r.Departed) > 0 {
-		t.row()
-		t.row("DEPARTED", "DIALECT", "LEFT", "ID")
-	}
-	for _, d := range r.Departed {
-		t.row(d.Name, d.Dialect, d.Left.Local().Format(time.DateTime), d.ID)
-	}
-}
-
-func writeRoomMembers(t *table, r admin.Room) {
-	t.row()
-	t.row("NAME", "DIALECT", "ROLE", "STREAMS", "ID")
-	for i, p := range slices.Concat(r.Participants, r.Hidden) {
-		var streams []string
-		for _, s := range p.Streams {
-			streams = append(streams, fmt.Sprintf("%s (audio %s, video %s)", s.Source, s.Audio, s.Video))
-		}
-		name := p.Name
-		if i >= len(r.Participants) {
-			name = cmp.Or(name, p.User) + " (hidden)"
-		}
-		if p.Group != "" {
-			name += " (in " + cmp.Or(r.BreakoutRooms[p.Group], "a closed breakout room") + ")"
-		}
-		if p.NearBan {
-			name += " (waiting; may be banned)"
-		} else if p.Waiting {
-			name += " (waiting)"
-		}
-		if p.Kind == "federated" {
-			name += strings.TrimSuffix(" (federated from "+p.From, " from ") + ")"
-		}
-		t.row(name, p.Dialect, p.Role, strings.Join(streams, ", "), p.ID)
-	}
 }
 
 func roomCreate(n *adminTarget) *cobra.Command {

@@ -30,7 +30,7 @@ func unsupportedCommand() *cobra.Command {
 	var o unsupportedOptions
 	c := &cobra.Command{
 		Use: "unsupported [FILE…]", Short: "List the clients' requests that Dragoman does not support", Args: cobra.ArbitraryArgs,
-		Long: "Without files, lists the requests that a node has refused as unknown or unsupported since it started.\n" +
+		Long: "Without files, lists the requests that the nodes have refused as unknown or unsupported since they started.\n" +
 			"With transcripts or HAR files, checks their requests without connecting to a server, and exits with 1\n" +
 			"if a request is unsupported or a file has no signalling.",
 		Example: "  dragoman unsupported\n  dragoman unsupported meeting.har meeting.jsonl",
@@ -54,6 +54,7 @@ func unsupportedCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		warnOfUnanswered(c, report.Unanswered)
 		report.Requests = slices.DeleteFunc(report.Requests, func(r admin.UnsupportedRequest) bool { return o.dialect != "" && r.Dialect != o.dialect })
 		return o.writeReport(c, report)
 	}
@@ -137,7 +138,7 @@ func readCapture(name string) (*unsupported.Capture, error) {
 
 func (o unsupportedOptions) writeReport(c *cobra.Command, report admin.UnsupportedReport) error {
 	if report.Evicted > 0 {
-		c.PrintErrf("the list is limited to %d entries per dialect; older requests that are not shown: %d\n", unsupported.MaxEntries, report.Evicted)
+		c.PrintErrf("the list is limited to %d entries per dialect and node; older requests that are not shown: %d\n", unsupported.MaxEntries, report.Evicted)
 	}
 	return writeOutput(c, o.output, report, func(t *table) {
 		t.row("DIALECT", "REQUEST", "COUNT", "USER AGENT")

@@ -38,9 +38,9 @@ func startAdmin(_ context.Context, s *Server) error {
 		Removed: s.configured, IsConfigured: s.configured.isConfigured, LobbyURL: s.dialects.lobbyURL,
 		RoomsConfig: s.configureRoomList(), ClientsConfig: s.configureClientReport(),
 		LobbyOnly:  s.cfg.Lobby.Enabled && len(s.dialects.enabled) == 0,
-		Traffic:    func() []admin.Traffic { return traffic(s.meter) },
-		Unreached:  func() []string { return unreachedParticipants(s.meter) },
-		RoundTrips: func() map[string]float64 { return roundTrips(s.meter) },
+		Traffic:    func() []admin.Traffic { return traffic(s.meter.PeerStats()) },
+		Unreached:  func() []string { return unreachedParticipants(s.meter.PeerStats()) },
+		RoundTrips: func() map[string]float64 { return roundTrips(s.meter.PeerStats()) },
 		History:    func() (history.Store, time.Duration) { return s.db.Calls(), s.currentConfig().History.Retention },
 		Loss:       func() map[string]admin.Loss { return packetLoss(s.rooms) },
 		StreamURL: func(room bridge.RoomID, play bool) string {
@@ -64,11 +64,7 @@ func startAdmin(_ context.Context, s *Server) error {
 	if s.mailer != nil {
 		c.MailLinks = s.dialects.findMailLinks
 	}
-	c.NodeName, _ = s.cfg.Cluster.NodeName() // a single node works without a host name
-	if s.node != nil {
-		c.Cluster = adminLinks{s.node}
-		c.Nodes = func(ctx context.Context) []admin.Node { return listNodes(ctx, s.node) }
-	}
+	s.addNodeViews(&c)
 	d, mux := admin.New(c), http.NewServeMux()
 	s.admin = adminAPI{d, mux}
 	return d.Mount(mux, dialects.Env{

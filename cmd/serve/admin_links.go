@@ -28,6 +28,8 @@ func (l adminLinks) Request(ctx context.Context, node bridge.NodeID, request str
 	return l.node.ReportOf(ctx, node, adminTopic+request)
 }
 
+func (l adminLinks) OwnerOf(room bridge.RoomID) string { return l.node.OwnerOf(room) }
+
 var absenceNames = []string{cluster.NotResponding: admin.NodeNotResponding, cluster.NodeLost: admin.NodeLost, cluster.NodeTooOld: admin.NodeTooOld}
 
 // listUnanswered returns the nodes that are absent from a survey.

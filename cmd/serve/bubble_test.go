@@ -18,6 +18,7 @@ import (
 type bubble struct {
 	network *clustertest.Network
 	clients *clustertest.Host
+	hosts   sync.Map // the latest *clustertest.Host of each node name
 }
 
 // bubbles holds the *bubble of each *testing.T that runs in virtual time.
@@ -27,7 +28,7 @@ var bubbles sync.Map
 func runVirtual(t *testing.T, test func(*testing.T)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := clustertest.New(1)
-		bubbles.Store(t, &bubble{network, network.Host()})
+		bubbles.Store(t, &bubble{network: network, clients: network.Host()})
 		t.Cleanup(func() {
 			bubbles.Delete(t)
 			time.Sleep(5 * time.Minute) // virtual time, for the last timeouts

@@ -8,11 +8,9 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/store"
 	"dragoman/cluster"
-	"dragoman/cluster/load"
 	"dragoman/cluster/membership"
 	"dragoman/cluster/relay"
 	"dragoman/cmd/serve/listen"
-	"dragoman/dialects/admin"
 )
 
 // startCluster joins the configured cluster, if any, and starts the media relay between nodes.
@@ -132,32 +130,6 @@ func (s *Server) allRooms() bridge.Host {
 		return s.node
 	}
 	return s.rooms
-}
-
-// listNodes returns the cluster's nodes and their rooms for the admin API.
-func listNodes(ctx context.Context, n *cluster.Running) []admin.Node {
-	where, self := n.RoomsByNode(ctx), n.Gossip.Self()
-	inspected := n.Inspect(ctx)
-	var out []admin.Node
-	for _, at := range n.Gossip.View().Nodes {
-		if at.ID == self.ID {
-			at.State, at.Load, at.Capacity = self.State, self.Load, self.Capacity // fresher than the gossip view
-		}
-		rooms, answers := where[at.ID]
-		one := admin.Node{
-			ID: string(at.ID), Name: at.Name, State: at.State.String(), Version: at.Version, Load: int(at.Load),
-			Gossip: at.Gossip, Link: at.Link, Self: at.ID == self.ID, Answers: answers, Rooms: []string{},
-			Keys: inspected[at.ID].Keys, BrokenLinks: brokenLinks(inspected[at.ID].Faults),
-		}
-		if at.Capacity.Known {
-			one.Level, one.Percent = load.Level(at.Capacity.Level).String(), int(at.Capacity.Percent)
-		}
-		for _, r := range rooms {
-			one.Rooms = append(one.Rooms, string(r.ID))
-		}
-		out = append(out, one)
-	}
-	return out
 }
 
 // clusterStats holds this node's cluster statistics.

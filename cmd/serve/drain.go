@@ -22,8 +22,9 @@ type drainer struct {
 	recorder *recorder.Service // set during start-up; nil if recording is off
 
 	draining  atomic.Bool
-	finalCtx  context.Context // context of the drain before shutdown
-	skipFinal func()          // cancels finalCtx
+	ends      atomic.Pointer[time.Time] // when the drain disconnects the clients; nil without a drain
+	finalCtx  context.Context           // context of the drain before shutdown
+	skipFinal func()                    // cancels finalCtx
 
 	mu           sync.Mutex
 	cancelDrain  func() // cancels an operator's drain; nil if there is none
@@ -83,6 +84,9 @@ func (d *drainer) drainNode(ctx context.Context, node string, on bool) error {
 	case node == "" || n != nil && slices.Contains([]string{n.Gossip.Self().Name, string(n.Gossip.Self().ID)}, node):
 		d.set(on)
 		return nil
+	case n == nil && node == d.nodeName():
+		d.set(on)
+		return nil
 	case n == nil:
 		return bridge.Errorf(bridge.NotFound, "cannot drain another node: this node is not part of a cluster")
 	}
@@ -93,6 +97,10 @@ func (d *drainer) drainNode(ctx context.Context, node string, on bool) error {
 // and before the response is sent.
 func (d *drainer) setDraining(on bool) {
 	d.draining.Store(on)
+	d.ends.Store(nil)
+	if on {
+		d.ends.Store(new(time.Now().Add(d.currentConfig().Drain.Timeout)))
+	}
 	if d.node != nil {
 		d.node.SetDraining(on)
 	}

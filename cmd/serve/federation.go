@@ -165,10 +165,13 @@ func (fed *federator) All(ctx context.Context) []admin.Peering {
 	if fed.node == nil {
 		return all
 	}
-	for id, data := range fed.node.Reports(ctx, peeringsTopic) {
+	for _, report := range fed.node.SurveyReports(ctx, peeringsTopic) {
+		if report.Absence != 0 {
+			continue
+		}
 		var theirs []admin.Peering
-		if err := json.Unmarshal(data, &theirs); err != nil {
-			fed.log.Warn("could not decode the peerings reported by another node", "remote_node", string(id), "err", err)
+		if err := json.Unmarshal(report.Response, &theirs); err != nil {
+			fed.log.Warn("could not decode the peerings reported by another node", "remote_node", string(report.ID), "err", err)
 			continue
 		}
 		all = append(all, theirs...)

@@ -31,6 +31,8 @@ type monitor struct {
 	drainer  *drainer
 	load     *load.Controller
 
+	bitrates bitrateMeter
+
 	unfit      atomic.Bool // see updateFitness
 	worseSince time.Time   // since when only other nodes have had the database; only updateFitness accesses it
 	overloaded bool        // as last logged; only controlOverload accesses it
@@ -83,6 +85,7 @@ func (m *monitor) watchLoad(ctx context.Context) {
 		m.load.Record(u)
 		status := m.load.Status()
 		m.gossipLoad(status)
+		m.measureBitrates(idleBitratePeriod)
 		m.applyPeerTimelines()
 		m.updateFitness(now)
 		logLoadChange(m.log, level, status)
@@ -160,12 +163,18 @@ func (m *monitor) gossipLoad(status load.Status) {
 	if m.node == nil {
 		return
 	}
-	steps := percent(status.Load) / percentPerLoadStep
-	m.node.Gossip.SetLoad(uint8(min(255, int(m.rooms.Stats().Sessions)/sessionsPerLoadStep+steps)))
-	m.node.Gossip.SetCapacity(membership.Capacity{
-		Known: true, NoStore: m.db.health.state() != nil, Level: uint8(status.Level), Percent: uint8(steps * percentPerLoadStep),
-		URL: m.currentConfig().Load.NodeURL, Timeline: m.db.EncodeTimeline(),
-	})
+	capacity := capacityOf(status)
+	capacity.NoStore, capacity.URL, capacity.Timeline = m.db.health.state() != nil, m.currentConfig().Load.NodeURL, m.db.EncodeTimeline()
+	m.node.Gossip.SetLoad(m.loadClass(status))
+	m.node.Gossip.SetCapacity(capacity)
+}
+
+func (m *monitor) loadClass(status load.Status) uint8 {
+	return uint8(min(255, int(m.rooms.Stats().Sessions)/sessionsPerLoadStep+percent(status.Load)/percentPerLoadStep))
+}
+
+func capacityOf(status load.Status) membership.Capacity {
+	return membership.Capacity{Known: true, Level: uint8(status.Level), Percent: uint8(percent(status.Load) / percentPerLoadStep * percentPerLoadStep)}
 }
 
 // loadStats holds the values of loadMetrics.

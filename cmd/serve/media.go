@@ -15,6 +15,7 @@ import (
 type mediaMeter interface {
 	loadMeter
 	PeerStats() []media.PeerStats
+	SummarizePeers(withStreams func(bridge.RoomID) bool) []media.PeerStats
 	SocketDrops() uint64
 	MeasureImport(bridge.PublicationID) (bitrate int, loss float64)
 }
@@ -55,9 +56,9 @@ func openMedia(s *Server, cfg media.Config) error {
 }
 
 // traffic returns the receive statistics of each publication on this node.
-func traffic(engine mediaMeter) []admin.Traffic {
+func traffic(peers []media.PeerStats) []admin.Traffic {
 	var all []admin.Traffic
-	for _, p := range engine.PeerStats() {
+	for _, p := range peers {
 		for _, in := range p.Receives {
 			if in.Publication.IsZero() {
 				continue
@@ -78,8 +79,8 @@ var tracks = map[bridge.Track]string{bridge.Audio: "audio", bridge.Video: "video
 
 // unreachedParticipants returns the IDs of the participants whose media connection to this node could not be
 // established.
-func unreachedParticipants(engine mediaMeter) (ids []string) {
-	for _, p := range engine.PeerStats() {
+func unreachedParticipants(peers []media.PeerStats) (ids []string) {
+	for _, p := range peers {
 		if p.Unreached && !slices.Contains(ids, p.Owner.String()) {
 			ids = append(ids, p.Owner.String())
 		}
@@ -88,9 +89,9 @@ func unreachedParticipants(engine mediaMeter) (ids []string) {
 }
 
 // roundTrips returns the round-trip time of each participant's slowest peer, in milliseconds.
-func roundTrips(engine mediaMeter) map[string]float64 {
+func roundTrips(peers []media.PeerStats) map[string]float64 {
 	all := map[string]float64{}
-	for _, p := range engine.PeerStats() {
+	for _, p := range peers {
 		if id := p.Owner.String(); p.RoundTrip > 0 && p.State == bridge.PeerConnected {
 			all[id] = max(all[id], float64(p.RoundTrip)/float64(time.Millisecond))
 		}

@@ -78,6 +78,7 @@ func startWith(t *testing.T, c config.Config, o Options) *Server {
 		time.Sleep(time.Millisecond) // virtual time; a cluster ranks its nodes by their start
 		host := b.network.Host()
 		t.Cleanup(host.Kill)
+		b.hosts.Store(c.Cluster.Node, host)
 		o.Network, o.Media = host.Sockets(), &bridgetest.Media{}
 	}
 	s, err := New(c, o)

@@ -38,12 +38,13 @@ func checkWithoutEngine(c *config.Config) error {
 // idleMeter is the mediaMeter of a server without an engine.
 type idleMeter struct{}
 
-func (idleMeter) Stats() media.Stats                                { return media.Stats{} }
-func (idleMeter) PeerStats() []media.PeerStats                      { return nil }
-func (idleMeter) SocketDrops() uint64                               { return 0 }
-func (idleMeter) MeasureImport(bridge.PublicationID) (int, float64) { return 0, 0 }
-func (idleMeter) ControlOverload(bool, float64) bool                { return false }
-func (idleMeter) VideoLimit() int                                   { return 0 }
+func (idleMeter) Stats() media.Stats                                        { return media.Stats{} }
+func (idleMeter) PeerStats() []media.PeerStats                              { return nil }
+func (idleMeter) SummarizePeers(func(bridge.RoomID) bool) []media.PeerStats { return nil }
+func (idleMeter) SocketDrops() uint64                                       { return 0 }
+func (idleMeter) MeasureImport(bridge.PublicationID) (int, float64)         { return 0, 0 }
+func (idleMeter) ControlOverload(bool, float64) bool                        { return false }
+func (idleMeter) VideoLimit() int                                           { return 0 }
 
 func (idleMeter) WatchLoops() func(time.Duration) time.Duration {
 	return func(time.Duration) time.Duration { return 0 }

@@ -72,8 +72,14 @@ type Config struct {
 	History func() (history.Store, time.Duration)
 	// Taps records signalling. If it is nil, the transcript routes do not exist.
 	Taps Taps
-	// Nodes lists the nodes of the cluster. It is nil without a cluster.
+	// Nodes lists the nodes of the cluster, or this one, without their rooms and usage. It may be nil.
 	Nodes func(ctx context.Context) []Node
+	// Usage returns this node's usage. It may be nil.
+	Usage func() Usage
+	// LostNodes holds the nodes that this node has seen fail. It is nil without a cluster.
+	LostNodes LostNodes
+	// RoomShare returns this node's part in some rooms. It may be nil.
+	RoomShare func([]bridge.RoomID) RoomShare
 	// Drain starts or cancels the drain of a node; "" means this node. It returns NotFound for an unknown node. It
 	// may be nil.
 	Drain func(ctx context.Context, node string, on bool) error
@@ -121,6 +127,7 @@ type Dialect struct {
 
 	topics map[string]topicHandler // see newTopic
 	rooms  roomsState
+	views  views
 
 	env dialects.Env
 }
@@ -135,6 +142,7 @@ func New(cfg Config) *Dialect {
 // Mount adds the routes, as dialects.Dialect.Mount does.
 func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	d.host, d.log, d.env = env.Host, env.Log, env
+	d.views = newViews(d)
 	d.store, _ = env.Store.(persist.Store) // the admin API stores the operator's rooms
 	mux.HandleFunc("GET /livez", d.livez)
 	mux.HandleFunc("GET /readyz", d.readyz)
@@ -150,7 +158,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"GET /api/v1/rooms/{room}":                      d.show,
 		"GET /api/v1/rooms/{room}/card":                 d.card,
 		"GET /api/v1/events":                            d.events,
-		"GET /api/v1/version":                           d.version,
+		"GET /api/v1/version":                           d.describeNode,
 		"GET /api/v1/traffic":                           d.traffic,
 		"GET /api/v1/failures":                          d.failures,
 		"GET /api/v1/history":                           d.searchHistory,
@@ -158,6 +166,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"GET /api/v1/unsupported":                       d.listUnsupported,
 		"GET /api/v1/profiles/{kind}":                   d.profile,
 		"GET /api/v1/nodes":                             d.nodes,
+		"DELETE /api/v1/nodes/{node}":                   d.forgetNode,
 		"POST /api/v1/nodes/drain":                      d.drain,
 		"POST /api/v1/nodes/reload":                     d.reload,
 		"GET /api/v1/nodes/pending":                     d.pending,

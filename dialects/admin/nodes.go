@@ -1,9 +1,12 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	"dragoman/bridge"
 )
@@ -12,7 +15,7 @@ import (
 type Node struct {
 	ID      string   `json:"id"`
 	Name    string   `json:"name"`
-	State   string   `json:"state"` // up, draining
+	State   string   `json:"state"` // up, draining, lost
 	Version string   `json:"version"`
 	Load    int      `json:"load"`              // from 0 (idle) to 255
 	Level   string   `json:"level,omitempty"`   // open, busy, full; empty if the node does not report it
@@ -20,10 +23,14 @@ type Node struct {
 	Gossip  string   `json:"gossip"`
 	Link    string   `json:"link"`
 	Self    bool     `json:"self"`    // this is the node that responded
-	Answers bool     `json:"answers"` // false if the node is a member but unreachable
+	Answers bool     `json:"answers"` // false if the node is unreachable or lost
 	Rooms   []string `json:"rooms"`   // rooms that the node owns; unlisted ones only on request
 
+	Unanswered  string    `json:"unanswered,omitempty"`  // why Usage is missing; see Unanswered.Reason
+	LastContact time.Time `json:"last_contact,omitzero"` // with a node that does not respond
+
 	// These are empty if the node is unreachable.
+	Usage       *Usage       `json:"usage,omitempty"`
 	Keys        []string     `json:"keys,omitempty"` // IDs of the cluster keys; the first one encrypts
 	BrokenLinks []BrokenLink `json:"broken_links,omitempty"`
 }
@@ -34,50 +41,150 @@ type BrokenLink struct {
 	Via  string `json:"via,omitempty"` // the node that forwards the link; empty if the member is unreachable
 }
 
-// nodes lists the nodes of the cluster. Without a cluster the list is empty.
+// Usage is what a node serves now. The bitrates are those of media payload, in bit/s.
+type Usage struct {
+	Clients         int       `json:"clients"` // in meetings; see bridge.Local.Clients
+	LoadPercent     int       `json:"load_percent"`
+	BitrateIn       int64     `json:"bitrate_in"`
+	BitrateOut      int64     `json:"bitrate_out"`
+	RelayBitrateIn  int64     `json:"relay_bitrate_in"`
+	RelayBitrateOut int64     `json:"relay_bitrate_out"`
+	RoundTrip       float64   `json:"round_trip_ms"` // the median of the clients
+	WorstLoss       Loss      `json:"worst_loss_percent"`
+	DrainEnds       time.Time `json:"drain_ends,omitzero"` // when the node disconnects its remaining clients
+}
+
+// LostNodes holds the nodes that have vanished without leaving the cluster.
+type LostNodes interface {
+	Lost() []Node
+	// Forget removes the node with a name or ID, and reports whether it was listed.
+	Forget(node string) bool
+}
+
+// nodeReport is a node's part of the node list. A node that has started late does not know all lost nodes.
+type nodeReport struct {
+	Usage *Usage `json:"usage"`
+	Lost  []Node `json:"lost"`
+}
+
+func (d *Dialect) reportUsage(context.Context, struct{}) (report nodeReport, _ error) {
+	if d.cfg.Usage != nil {
+		report.Usage = new(d.cfg.Usage())
+	}
+	if d.cfg.LostNodes != nil {
+		report.Lost = d.cfg.LostNodes.Lost()
+	}
+	return report, nil
+}
+
+// nodes lists the nodes of the cluster, or the single node.
 func (d *Dialect) nodes(w http.ResponseWriter, r *http.Request) error {
 	unlisted, err := wantsUnlisted(r)
 	if err != nil {
 		return err
 	}
-	all := []Node{}
-	if d.cfg.Nodes != nil {
-		all = append(all, d.cfg.Nodes(r.Context())...)
+	withRooms, err := readSwitch(r, "rooms", true)
+	if err != nil {
+		return err
 	}
-	mask := d.newNameMask(r)
-	if unlisted && len(all) > 0 {
-		rooms, where, err := d.listRunning(r.Context(), true)
-		if err != nil {
-			return err
-		}
-		mask.learn(rooms...)
-		for _, room := range rooms {
-			if i := slices.IndexFunc(all, func(n Node) bool { return n.Answers && n.Name == where[string(room.ID)] }); i >= 0 && room.Unlisted {
-				all[i].Rooms = append(all[i].Rooms, string(room.ID))
-			}
-		}
+	listed := make(chan []Node)
+	go func() { listed <- d.listNodes(r.Context()) }() // concurrently, so that a frozen node delays the response once
+	var rooms map[string][]string
+	if withRooms {
+		rooms, err = d.listRoomsByNode(r, unlisted)
 	}
-	for _, n := range all {
-		for i, room := range n.Rooms {
-			n.Rooms[i] = mask.apply(room)
+	all := <-listed
+	if err != nil {
+		return err
+	}
+	for i, n := range all {
+		all[i].Rooms = []string{}
+		if n.Answers {
+			all[i].Rooms = append(all[i].Rooms, rooms[n.Name]...)
 		}
 	}
 	writeJSON(w, http.StatusOK, map[string]any{"nodes": all})
 	return nil
 }
 
-// roomOwners maps each room to the name of the node that owns it.
-func (d *Dialect) roomOwners(ctx context.Context) map[string]string {
+// listNodes returns the nodes with their usage, sorted by name.
+func (d *Dialect) listNodes(ctx context.Context) []Node {
 	if d.cfg.Nodes == nil {
-		return nil
+		return []Node{}
 	}
-	out := map[string]string{}
-	for _, n := range d.cfg.Nodes(ctx) {
-		for _, room := range n.Rooms {
-			out[room] = n.Name
+	members := make(chan []Node)
+	go func() { members <- d.cfg.Nodes(ctx) }()
+	reports, missing := d.views.usage.survey(ctx, struct{}{})
+	all := <-members
+	for _, report := range reports {
+		all = applyNodeReport(all, report)
+	}
+	for _, m := range missing {
+		for i, n := range all {
+			if n.Name == m.Node && n.Usage == nil {
+				all[i].Unanswered = cmp.Or(n.Unanswered, m.Reason)
+			}
 		}
 	}
-	return out
+	slices.SortStableFunc(all, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+func applyNodeReport(all []Node, report NodeResponse[nodeReport]) []Node {
+	i := slices.IndexFunc(all, func(n Node) bool { return n.ID == string(report.ID) || n.Self && report.ID == "" })
+	if usage := report.Data.Usage; i >= 0 && usage != nil {
+		all[i].Usage = usage
+		if !usage.DrainEnds.IsZero() { // gossip may not have spread that yet
+			all[i].State = "draining"
+		}
+	}
+	for _, lost := range report.Data.Lost {
+		if !slices.ContainsFunc(all, func(n Node) bool { return n.Name == lost.Name }) {
+			all = append(all, lost)
+		}
+	}
+	return all
+}
+
+// listRoomsByNode returns the names of the running rooms, as the request's key may see them.
+func (d *Dialect) listRoomsByNode(r *http.Request, unlisted bool) (map[string][]string, error) {
+	rooms, where, err := d.listRunning(r.Context(), true)
+	mask, byNode := d.newNameMask(r), map[string][]string{}
+	mask.learn(rooms...)
+	for _, room := range rooms {
+		if unlisted || !room.Unlisted {
+			node := cmp.Or(where[string(room.ID)], d.cfg.NodeName)
+			byNode[node] = append(byNode[node], mask.apply(string(room.ID)))
+		}
+	}
+	return byNode, err
+}
+
+// roomOwners maps each room to the name of the node that owns it.
+func (d *Dialect) roomOwners(ctx context.Context) map[string]string {
+	_, where, _ := d.listRunning(ctx, true) // without a cluster, no room has a node
+	return where
+}
+
+func (d *Dialect) forgetLocally(_ context.Context, node string) (bool, error) {
+	return d.cfg.LostNodes != nil && d.cfg.LostNodes.Forget(node), nil
+}
+
+// forgetNode removes a lost node from the lists of all nodes.
+func (d *Dialect) forgetNode(w http.ResponseWriter, r *http.Request) error {
+	node := r.PathValue("node")
+	results, _ := d.views.forget.survey(r.Context(), node)
+	if !slices.ContainsFunc(results, func(r NodeResponse[bool]) bool { return r.Data }) {
+		return bridge.Errorf(bridge.NotFound, "no lost node is named %.100q; a node that stops leaves the list by itself", node)
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// describeNode responds with the version and name of this node, and the permission of the request's key.
+func (d *Dialect) describeNode(w http.ResponseWriter, r *http.Request) error {
+	writeJSON(w, http.StatusOK, map[string]any{"version": d.cfg.Version, "node": d.cfg.NodeName, "read_only": d.isReadOnly(r)})
+	return nil
 }
 
 // Drain is the request to start a drain, or to cancel it if On is false. An empty Node means the node that
@@ -99,59 +206,5 @@ func (d *Dialect) drain(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
-	return nil
-}
-
-// Reloaded lists the keys that changed in a configuration reload.
-type Reloaded struct {
-	Taken   []string `json:"taken"`   // applied now
-	Restart []string `json:"restart"` // need a restart
-
-	Rooms []RoomChange `json:"rooms"`
-}
-
-func (d *Dialect) reload(w http.ResponseWriter, r *http.Request) error {
-	if d.cfg.Reload == nil {
-		return bridge.Errorf(bridge.NotSupported, "this node cannot reload its configuration")
-	}
-	out, err := d.cfg.Reload(r.Context())
-	if err != nil {
-		return err
-	}
-	writeJSON(w, http.StatusOK, out)
-	return nil
-}
-
-// Pending lists the keys whose configured values differ from those in effect. It contains no values.
-type Pending struct {
-	Invalid bool     `json:"invalid"` // the configuration cannot be loaded
-	Reload  []string `json:"reload"`  // a reload applies these
-	Restart []string `json:"restart"` // need a restart
-
-	DifferingRooms []DifferingRoom `json:"differing_rooms,omitempty"`
-	UnknownNodes   []string        `json:"unknown_nodes,omitempty"` // their version does not publish its configured rooms
-
-	DifferingNodes  []DifferingNode `json:"differing_nodes,omitempty"`
-	UncomparedNodes []string        `json:"uncompared_nodes,omitempty"` // they have not responded
-}
-
-// DifferingNode lists the keys that all nodes should share, but in which another node differs from this one.
-type DifferingNode struct {
-	Node string   `json:"node"`
-	Keys []string `json:"keys"`
-}
-
-// DifferingRoom is a configured room on which the running nodes disagree.
-type DifferingRoom struct {
-	Room   bridge.RoomID `json:"room"`
-	Nodes  []string      `json:"nodes"`  // their definition applies
-	Others []string      `json:"others"` // they have another definition, or none
-}
-
-func (d *Dialect) pending(w http.ResponseWriter, r *http.Request) error {
-	if d.cfg.Pending == nil {
-		return bridge.Errorf(bridge.NotSupported, "this node cannot read its configuration again")
-	}
-	writeJSON(w, http.StatusOK, d.cfg.Pending(r.Context()))
 	return nil
 }

@@ -16,8 +16,9 @@ func TestNodes(t *testing.T) {
 	}
 	var drained []asked
 	n := start(t, func(c *Config) {
+		c.NodeName = "a"
 		c.Nodes = func(context.Context) []Node {
-			return []Node{{ID: "a-1", Name: "a", State: "up", Self: true, Answers: true, Rooms: []string{"demo"}}}
+			return []Node{{ID: "a-1", Name: "a", State: "up", Self: true, Answers: true}}
 		}
 		c.Drain = func(_ context.Context, node string, on bool) error {
 			if node == "b" {
@@ -27,19 +28,15 @@ func TestNodes(t *testing.T) {
 			return nil
 		}
 	})
-	var out struct{ Nodes []Node }
-	n.want(200, "GET", "/api/v1/nodes", "", &out)
-	if len(out.Nodes) != 1 || out.Nodes[0].Rooms[0] != "demo" || !out.Nodes[0].Self {
-		t.Errorf("%+v", out)
-	}
 	n.want(201, "POST", "/api/v1/rooms", `{"id":"demo"}`, nil)
-	var room Room
-	n.want(200, "GET", "/api/v1/rooms/demo", "", &room)
-	var list struct{ Rooms []Room }
-	n.want(200, "GET", "/api/v1/rooms", "", &list)
-	if room.Node != "a" || len(list.Rooms) != 1 || list.Rooms[0].Node != "a" {
-		t.Errorf("%+v, %+v", room, list)
+	for query, rooms := range map[string][]string{"": {"demo"}, "?rooms=false": {}} {
+		var out struct{ Nodes []Node }
+		n.want(200, "GET", "/api/v1/nodes"+query, "", &out)
+		if len(out.Nodes) != 1 || !slices.Equal(out.Nodes[0].Rooms, rooms) || !out.Nodes[0].Self {
+			t.Errorf("%q: %+v", query, out)
+		}
 	}
+	n.want(400, "GET", "/api/v1/nodes?rooms=some", "", nil)
 	n.want(204, "POST", "/api/v1/nodes/drain", `{"on":true}`, nil)
 	n.want(204, "POST", "/api/v1/nodes/drain", `{"node":"a","on":false}`, nil)
 	n.want(404, "POST", "/api/v1/nodes/drain", `{"node":"b","on":true}`, nil)

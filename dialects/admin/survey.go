@@ -1,8 +1,11 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,6 +18,8 @@ type Cluster interface {
 	Survey(ctx context.Context, request string) ([]NodeResponse[[]byte], []Unanswered)
 	// Request sends a request to one node.
 	Request(ctx context.Context, node bridge.NodeID, request string) ([]byte, error)
+	// OwnerOf returns the name of the node that runs a room in which this node has a session.
+	OwnerOf(bridge.RoomID) string
 }
 
 // NodeResponse is one node's response to a survey.
@@ -64,6 +69,27 @@ type topic[Q, A any] struct {
 	respond func(context.Context, Q) (A, error)
 }
 
+// views holds the topics of the views that cover the cluster.
+type views struct {
+	usage       topic[struct{}, nodeReport]
+	forget      topic[string, bool]
+	media       topic[struct{}, Media]
+	roomShare   topic[[]bridge.RoomID, RoomShare]
+	failures    topic[struct{}, []FailedConnection]
+	unsupported topic[struct{}, UnsupportedReport]
+}
+
+func newViews(d *Dialect) views {
+	return views{
+		usage:       newTopic(d, "usage", d.reportUsage),
+		forget:      newTopic(d, "forget", d.forgetLocally),
+		media:       newTopic(d, "media", d.reportMedia),
+		roomShare:   newTopic(d, "room-share", d.reportRoomShare),
+		failures:    newTopic(d, "failures", d.reportFailures),
+		unsupported: newTopic(d, "unsupported", d.reportUnsupported),
+	}
+}
+
 // newTopic registers the handler of a topic. It may only be called while Mount runs.
 func newTopic[Q, A any](d *Dialect, name string, respond func(context.Context, Q) (A, error)) topic[Q, A] {
 	d.topics[name] = func(ctx context.Context, request string) (any, error) {
@@ -93,6 +119,29 @@ func (d *Dialect) Respond(ctx context.Context, request string) ([]byte, error) {
 func (t topic[Q, A]) encode(q Q) string {
 	data, _ := json.Marshal(q) // the requests contain only strings and numbers
 	return t.name + " " + string(data)
+}
+
+// surveyAsRequested is survey, unless the parameter "local" restricts a request to this node.
+func (t topic[Q, A]) surveyAsRequested(r *http.Request, q Q) ([]NodeResponse[A], []Unanswered, error) {
+	local, err := readSwitch(r, "local", false)
+	if err != nil {
+		return nil, nil, err
+	}
+	if local {
+		own, err := t.respond(r.Context(), q)
+		return []NodeResponse[A]{{Name: t.dialect.cfg.NodeName, Data: own}}, nil, err
+	}
+	all, missing := t.survey(r.Context(), q)
+	return all, missing, nil
+}
+
+// readSwitch returns a boolean parameter of a request's query.
+func readSwitch(r *http.Request, name string, byDefault bool) (bool, error) {
+	on, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get(name), strconv.FormatBool(byDefault)))
+	if err != nil {
+		return false, bridge.Errorf(bridge.BadRequest, "%s must be true or false", name)
+	}
+	return on, nil
 }
 
 // survey returns the responses of all nodes, starting with this one's, and names the nodes that have given none.

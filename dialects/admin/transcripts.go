@@ -77,29 +77,6 @@ type TranscriptFile struct {
 	Bytes int64  `json:"bytes"`
 }
 
-// FailedConnection is a client connection that was refused or lost.
-type FailedConnection struct {
-	At      time.Time `json:"at"`
-	Dialect string    `json:"dialect"`
-	Remote  string    `json:"remote"`
-	Name    string    `json:"name,omitempty"`
-	Room    string    `json:"room,omitempty"`
-	Reason  string    `json:"reason"`
-}
-
-func (d *Dialect) failures(w http.ResponseWriter, r *http.Request) error {
-	all := []FailedConnection{}
-	if d.cfg.Failures != nil {
-		all = append(all, d.cfg.Failures()...)
-	}
-	mask := d.newNameMask(r)
-	for i, f := range all {
-		all[i].Room = mask.apply(f.Room)
-	}
-	writeJSON(w, http.StatusOK, map[string]any{"failures": all})
-	return nil
-}
-
 func (d *Dialect) mountTaps(mux *http.ServeMux) {
 	if d.cfg.Taps == nil {
 		return

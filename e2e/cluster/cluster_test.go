@@ -208,7 +208,7 @@ func (n *node) do(method, path string, in any) {
 func (n *node) list() []admin.Node {
 	var out struct{ Nodes []admin.Node }
 	_ = n.call(http.MethodGet, "nodes", nil, &out) // an error gives an empty list
-	return out.Nodes
+	return slices.DeleteFunc(out.Nodes, func(o admin.Node) bool { return o.State == admin.NodeLost })
 }
 
 // people returns the sorted names of a room's participants, as a node reports them.

@@ -91,7 +91,7 @@ func (c *testCluster) start(name string) {
 func (c *testCluster) list(n *process) []admin.Node {
 	var out struct{ Nodes []admin.Node }
 	_ = node.Operator(n.root()).Do(c.ctx, http.MethodGet, "/api/v1/nodes", nil, &out) // an error gives an empty list
-	return out.Nodes
+	return slices.DeleteFunc(out.Nodes, func(o admin.Node) bool { return o.State == admin.NodeLost })
 }
 
 // owner returns the node that runs a room and holds its roster, as reported by the node of.

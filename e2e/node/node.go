@@ -158,6 +158,7 @@ func (n *Node) waitForCluster(t testing.TB, size int) {
 	for deadline := time.Now().Add(time.Minute); ; <-tick.C {
 		var seen struct{ Nodes []admin.Node }
 		err := operator.Do(t.Context(), http.MethodGet, "/api/v1/nodes", nil, &seen)
+		seen.Nodes = slices.DeleteFunc(seen.Nodes, func(o admin.Node) bool { return o.State == admin.NodeLost })
 		if err == nil && len(seen.Nodes) == size && !slices.ContainsFunc(seen.Nodes, func(o admin.Node) bool { return !o.Answers }) {
 			return
 		}
