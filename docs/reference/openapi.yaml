@@ -19,6 +19,7 @@ paths:
                 required: [rooms]
                 properties:
                   rooms: {type: array, items: {$ref: "#/components/schemas/Room"}}
+                  unanswered: {$ref: "#/components/schemas/Unanswered"}
         default: {$ref: "#/components/responses/Error"}
     post:
       operationId: createRoom
@@ -284,6 +285,7 @@ paths:
                 properties:
                   servers: {type: array, items: {type: string}}
                   peerings: {type: array, items: {$ref: "#/components/schemas/Peering"}}
+                  unanswered: {$ref: "#/components/schemas/Unanswered"}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/users:
     get:
@@ -328,8 +330,10 @@ paths:
   /api/v1/nodes:
     get:
       operationId: listNodes
-      summary: List the nodes; empty without a cluster
-      parameters: [{$ref: "#/components/parameters/unlisted"}]
+      summary: "List the nodes of the cluster, including lost ones, or the single node"
+      parameters:
+        - {$ref: "#/components/parameters/unlisted"}
+        - {name: rooms, in: query, description: "With false, each node's rooms are left empty.", schema: {type: boolean, default: true}}
       responses:
         "200":
           description: OK.
@@ -342,6 +346,12 @@ paths:
                 properties:
                   nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
         default: {$ref: "#/components/responses/Error"}
+  "/api/v1/nodes/{node}":
+    parameters: [{name: node, in: path, required: true, description: "A node's name or id.", schema: {type: string}}]
+    delete:
+      operationId: forgetNode
+      summary: Remove a lost node from the list; 404 for any other node
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Error"}}
   /api/v1/nodes/drain:
     post:
       operationId: drain
@@ -366,7 +376,8 @@ paths:
   /api/v1/traffic:
     get:
       operationId: getTraffic
-      summary: Show this node's media counters
+      summary: Show the media counters of all nodes
+      parameters: [{$ref: "#/components/parameters/local"}]
       responses:
         "200":
           description: OK.
@@ -382,20 +393,15 @@ paths:
                   round_trip_ms: {type: object, description: By participant id., additionalProperties: {type: number}}
                   loss_percent:
                     type: object
-                    description: Packet loss in five seconds, before retransmission, by participant id.
-                    additionalProperties:
-                      type: object
-                      additionalProperties: false
-                      required: [up, down, relay]
-                      properties:
-                        up: {type: number, description: From the participant to this node.}
-                        down: {type: number, description: From this node to the participant.}
-                        relay: {type: number, description: From other nodes or servers to this node.}
+                    description: By participant id.
+                    additionalProperties: {$ref: "#/components/schemas/Loss"}
+                  unanswered: {$ref: "#/components/schemas/Unanswered"}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/failures:
     get:
       operationId: listFailures
-      summary: List the last 50 clients that this node refused or lost
+      summary: List the last 50 clients that each node refused or lost, newest first
+      parameters: [{$ref: "#/components/parameters/local"}]
       responses:
         "200":
           description: OK.
@@ -407,6 +413,7 @@ paths:
                 required: [failures]
                 properties:
                   failures: {type: array, items: {$ref: "#/components/schemas/FailedConnection"}}
+                  unanswered: {$ref: "#/components/schemas/Unanswered"}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/profiles/{kind}:
     get:
@@ -444,7 +451,8 @@ paths:
   /api/v1/unsupported:
     get:
       operationId: listUnsupported
-      summary: List the requests that this node refused as unknown or unsupported
+      summary: List the requests that the nodes refused as unknown or unsupported
+      parameters: [{$ref: "#/components/parameters/local"}]
       responses:
         "200":
           description: OK.
@@ -457,9 +465,10 @@ paths:
                 properties:
                   requests:
                     type: array
-                    description: Most frequent first; at most 200 per dialect.
+                    description: Most frequent first; at most 200 per dialect and node.
                     items: {$ref: "#/components/schemas/UnsupportedRequest"}
                   evicted: {type: integer, description: Requests whose entries were evicted from the full list.}
+                  unanswered: {$ref: "#/components/schemas/Unanswered"}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/recorder:
     get:
@@ -735,13 +744,17 @@ paths:
   /api/v1/version:
     get:
       operationId: getVersion
-      summary: Show the node's version
+      summary: "Show the node's version and name, and whether the key is read-only"
       responses:
         "200":
           description: OK.
           content:
             application/json:
-              schema: {type: object, additionalProperties: false, required: [version], properties: {version: {type: string}}}
+              schema:
+                type: object
+                additionalProperties: false
+                required: [version, node, read_only]
+                properties: {version: {type: string}, node: {type: string}, read_only: {type: boolean}}
         default: {$ref: "#/components/responses/Error"}
   /livez:
     get:
@@ -786,6 +799,7 @@ components:
   parameters:
     room: {name: room, in: path, required: true, description: "The room's name, or a meeting's address, link or code; percent-encoded.", schema: {type: string}}
     unlisted: {name: unlisted, in: query, description: "Include the unlisted rooms that run, such as users' meetings.", schema: {type: boolean, default: false}}
+    local: {name: local, in: query, description: Only the node that responds., schema: {type: boolean, default: false}}
     server: {name: server, in: path, required: true, description: The name of a configured LiveKit server., schema: {type: string}}
     liveStream: {name: id, in: path, required: true, description: The id of a live stream., schema: {type: string}}
     recording: {name: id, in: path, required: true, description: A recording id., schema: {type: string}}
@@ -899,6 +913,49 @@ components:
             required: [id, name, dialect, left]
             properties: {id: {type: string}, name: {type: string}, dialect: {type: string}, left: {type: string, format: date-time}}
         breakout_rooms: {type: object, additionalProperties: {type: string}, description: "The names of the open breakout rooms, by id."}
+        nodes:
+          type: array
+          description: The nodes that carry the room and its breakout rooms. This and the next three only when a single room is requested.
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, owner, clients]
+            properties: {name: {type: string}, owner: {type: boolean}, clients: {type: integer}}
+        relays:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [from, to, tracks, bytes]
+            properties:
+              from: {type: string}
+              to: {type: string}
+              tracks: {type: integer, description: The layers of a video count as one.}
+              bytes: {type: integer, description: "Of the current layers. Poll twice to compute a rate."}
+        traffic: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
+        unanswered: {$ref: "#/components/schemas/Unanswered"}
+    Unanswered:
+      type: array
+      description: The nodes whose data the response lacks. Absent if all have responded.
+      items:
+        type: object
+        additionalProperties: false
+        required: [node, reason]
+        properties:
+          node: {type: string}
+          reason: {$ref: "#/components/schemas/Absence"}
+          version: {type: string}
+          last_contact: {type: string, format: date-time}
+    Absence: {type: string, enum: [not_responding, lost, old_version]}
+    Loss:
+      type: object
+      description: "Packet loss in five seconds, before retransmission, in percent."
+      additionalProperties: false
+      required: [up, down, relay]
+      properties:
+        up: {type: number, description: From the participant to its node.}
+        down: {type: number, description: From that node to the participant.}
+        relay: {type: number, description: From other nodes or servers to that node.}
     Participant:
       type: object
       additionalProperties: false
@@ -921,6 +978,10 @@ components:
         streams: {type: array, items: {$ref: "#/components/schemas/Stream"}}
         group: {type: string, description: The id of the breakout room that the participant is in. Its streams are not listed then.}
         players: {type: integer, description: The number of WHEP players for which this participant stands. Its name ends with that number.}
+        node: {type: string, description: The node of its media. This and the next three only when a single room is requested.}
+        loss_percent: {$ref: "#/components/schemas/Loss"}
+        round_trip_ms: {type: number}
+        unreached: {type: boolean, description: Its media did not connect.}
     Stream:
       type: object
       additionalProperties: false
@@ -1177,7 +1238,7 @@ components:
       properties:
         id: {type: string}
         name: {type: string}
-        state: {type: string, description: "\"up\" or \"draining\"."}
+        state: {type: string, description: "\"up\", \"draining\" or \"lost\"."}
         version: {type: string}
         load: {type: integer, description: From 0 (idle) to 255.}
         level: {type: string, description: "\"open\", \"busy\" or \"full\". Absent if the node does not report it."}
@@ -1186,6 +1247,23 @@ components:
         link: {type: string}
         self: {type: boolean}
         answers: {type: boolean, description: Whether the node is reachable.}
+        unanswered: {$ref: "#/components/schemas/Absence"}
+        last_contact: {type: string, format: date-time, description: With a node that is unreachable or lost.}
+        usage:
+          type: object
+          description: "Absent with unanswered. The bitrates are in bit/s, over 2 to 7 s, without the transport's headers."
+          additionalProperties: false
+          required: [clients, load_percent, bitrate_in, bitrate_out, relay_bitrate_in, relay_bitrate_out, round_trip_ms, worst_loss_percent]
+          properties:
+            clients: {type: integer, description: "Clients in meetings, including waiting and hidden ones, and WHEP players."}
+            load_percent: {type: integer}
+            bitrate_in: {type: integer}
+            bitrate_out: {type: integer}
+            relay_bitrate_in: {type: integer, description: From other nodes.}
+            relay_bitrate_out: {type: integer}
+            round_trip_ms: {type: number, description: The median of its clients.}
+            worst_loss_percent: {$ref: "#/components/schemas/Loss"}
+            drain_ends: {type: string, format: date-time, description: When the drain starts to disconnect the remaining clients.}
         rooms: {type: array, items: {type: string}, description: The listed rooms that it runs.}
         keys: {type: array, items: {type: string}, description: IDs of its cluster keys. The first one encrypts.}
         broken_links:
@@ -1467,6 +1545,7 @@ components:
       additionalProperties: false
       required: [at, dialect, remote, reason]
       properties:
+        node: {type: string}
         at: {type: string, format: date-time}
         dialect: {type: string}
         remote: {type: string}

@@ -308,6 +308,8 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("POST /api/v1/users/revoke", `{"user": "file:ann"}`, 200)
 	c.call("POST /api/v1/users/restore", `{"user": "file:ann"}`, 200)
 	c.call("GET /api/v1/nodes/pending", "", 200)
+	c.params["node"] = "unknown"
+	c.call("DELETE /api/v1/nodes/{node}", "", 404)
 	c.call("GET /api/v1/removed-rooms", "", 200)
 	c.call("DELETE /api/v1/removed-rooms/{room}", "", 409)
 	c.call("POST /api/v1/nodes/reload", `{}`, 200)
