@@ -1,7 +1,12 @@
 // The dialog for a room's breakout rooms.
 
-import { act, call, el } from "./common.js";
-import { grid } from "./table.js";
+import { act, actionMenu, onPress, onSubmit } from "./actions.js";
+import { get, roomPath } from "./api.js";
+import { el } from "./common.js";
+import { poll } from "./poll.js";
+import { labelOf } from "./site.js";
+import { cell, grid, keyedRow } from "./table.js";
+import { setVisible, update } from "./update.js";
 
 /**
  * @typedef {{id: string, name: string, dialect: string, group?: string}} Participant
@@ -13,20 +18,17 @@ const part = (/** @type {string} */ name) => /** @type {HTMLElement} */ (documen
 const field = (/** @type {string} */ name) => Number(/** @type {HTMLInputElement} */ (part(name)).value);
 const dialog = /** @type {HTMLDialogElement} */ (part("dialog"));
 
-let path = ""; // of the displayed room's breakout rooms, in the API
-let displayed = ""; // the table's content; an unchanged table is not replaced, so that an open menu stays open
+let room = "";
+const refresh = poll("breakout-problem", () => dialog.open, async (signal) => draw(await get(roomPath(room, "/breakouts"), signal)), 1000);
 
 /**
  * Sends a request and displays its result.
+ * @param {string} what
  * @param {string} method
  * @param {string} suffix
  * @param {object} [body]
  */
-async function change(method, suffix, body) {
-  await act(method, path + suffix, body, "breakout-problem");
-  displayed = "";
-  await refresh();
-}
+const change = (what, method, suffix, body) => act(what, method, roomPath(room, "/breakouts" + suffix), body).then(refresh);
 
 /**
  * @param {Breakouts} state
@@ -36,68 +38,43 @@ function participantRow(state, p) {
   const assigned = state.groups.find((g) => g.assigned.includes(p.id))?.id ?? "";
   const choices = [{ id: "", name: "Main room" }, ...state.groups];
   const name = p.name || "(no name)";
-  const select = el("select", {
-    ariaLabel: `Room of ${name}`, disabled: !state.groups.length,
-    onchange: () => change("POST", "/assign", { participant: p.id, group: select.value }),
-  }, ...choices.map((g) => el("option", { value: g.id, selected: g.id === assigned }, g.name)));
+  const select = actionMenu(`Room of ${name}`, choices.map((g) => new Option(g.name, g.id, false, g.id === assigned)),
+    (group) => change(`Assign ${name}`, "POST", "/assign", { participant: p.id, group }));
+  select.toggleAttribute("data-off", !state.groups.length);
   const present = choices.find((g) => g.id === (p.group ?? ""))?.name ?? "a closed room";
-  return el("tr", {}, ...[name, p.dialect, present, select].map((content) => el("td", { className: "text" }, content)));
+  return keyedRow(p.id, ...[name, p.dialect, present, select].map((content) => cell(content, "text")));
 }
 
 /** @param {Breakouts} state */
 function draw(state) {
   const people = [...state.main, ...state.groups.flatMap((g) => g.participants), ...state.returning ?? []]
-    .map(({ id, name, dialect, group }) => ({ id, name, dialect, group }))
     .sort((a, b) => a.name.localeCompare(b.name) || a.id.localeCompare(b.id));
-  const content = JSON.stringify([people, state.groups.map((g) => [g.id, g.assigned])]);
-  if (content === displayed) return;
-  displayed = content;
   const until = state.ends ? ` until ${new Date(state.ends).toLocaleTimeString()}` : "";
-  part("state").textContent = state.groups.length ? `${state.groups.length} open${until}` : "none open";
-  part("close").hidden = part("message").hidden = !state.groups.length;
+  update("breakout-state", state.groups.length ? `${state.groups.length} open${until}` : "none open");
+  for (const id of ["breakout-close", "breakout-message"]) setVisible(id, state.groups.length > 0);
   const titles = ["Name", "Dialect", "Now in", "Assigned to"].map((t) => el("th", { scope: "col" }, t));
-  const focused = [...part("people").querySelectorAll("select")].findIndex((s) => s === document.activeElement);
-  part("people").replaceChildren(grid(titles, people.map((p) => participantRow(state, p))));
-  part("people").querySelectorAll("select")[focused]?.focus();
-}
-
-async function refresh() {
-  const requested = path;
-  if (!dialog.open || document.hidden) return;
-  try {
-    const state = await (await call("GET", requested)).json();
-    if (requested === path) draw(state);
-  } catch (e) {
-    part("problem").textContent = /** @type {Error} */ (e).message;
-  }
+  update("breakout-people", grid(titles, people.map((p) => participantRow(state, p))));
 }
 
 /**
  * Opens the dialog.
- * @param {string} room
+ * @param {string} id of the room
  */
-export function showBreakouts(room) {
-  path = `rooms/${encodeURIComponent(room)}/breakouts`;
-  displayed = "";
-  part("title").textContent = `Breakout rooms of ${room}`;
-  for (const name of ["state", "problem", "sent", "people"]) part(name).replaceChildren();
+export function showBreakouts(id) {
+  room = id;
+  part("title").textContent = `Breakout rooms of ${labelOf(room)}`;
+  for (const name of ["state", "sent", "people"]) part(name).replaceChildren();
   dialog.showModal();
-  refresh();
+  refresh.restart();
 }
 
-part("open").onsubmit = (e) => {
-  e.preventDefault();
-  change("POST", "", { count: field("count"), duration: field("minutes") ? `${field("minutes")}m` : undefined });
-};
-part("message").onsubmit = async (e) => {
-  e.preventDefault();
+onSubmit("breakout-open", () => change("Open the breakout rooms", "POST", "", { count: field("count"), duration: field("minutes") ? `${field("minutes")}m` : undefined }));
+onSubmit("breakout-message", async () => {
   const text = /** @type {HTMLInputElement} */ (part("text"));
-  await act("POST", path + "/message", { text: text.value }, "breakout-problem");
-  if (part("problem").textContent) return;
+  if (!await act("Send the message", "POST", roomPath(room, "/breakouts/message"), { text: text.value })) return;
   text.value = "";
   part("sent").textContent = "Sent.";
-};
+});
+onPress("breakout-close", () => change("Close the breakout rooms", "DELETE", ""));
 part("text").oninput = () => part("sent").replaceChildren();
-part("close").onclick = () => change("DELETE", "");
 part("done").onclick = () => dialog.close();
-setInterval(refresh, 1000);

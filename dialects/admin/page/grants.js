@@ -1,8 +1,14 @@
 // The dialog that lists who can enter a room, and creates links.
 
+import { act, actionButton, onSubmit } from "./actions.js";
+import { get, roomPath } from "./api.js";
 import { showBans } from "./bans.js";
-import { act, call, el } from "./common.js";
-import { button, byId, cell, clip, show } from "./table.js";
+import { el } from "./common.js";
+import { connection } from "./connection.js";
+import { poll } from "./poll.js";
+import { labelOf } from "./site.js";
+import { button, byId, cell, clip, keyedRow, show } from "./table.js";
+import { update } from "./update.js";
 
 /**
  * @typedef {object} Grant
@@ -20,7 +26,8 @@ import { button, byId, cell, clip, show } from "./table.js";
 const dialog = /** @type {HTMLDialogElement} */ (document.getElementById("grants-dialog"));
 const titles = ["Grant", "Holder", "Role", "Expires", "State", "Present", ""];
 const maxNames = 5;
-let path = "";
+let room = "";
+const refresh = poll("grants-problem", () => dialog.open, load, 3000);
 
 /** @type {Record<string, string>} */
 const kinds = { api_key: "API key", pin: "PIN", name: "room name" };
@@ -47,18 +54,11 @@ async function copyLink(url) {
   }
 }
 
-/** @param {Event} e */
-async function createLink(e) {
-  e.preventDefault();
-  const requested = path, body = { moderator: byId("link-role").value === "moderator", valid_for: byId("link-life").value };
-  byId("grants-problem").textContent = "";
-  try {
-    const link = await (await call("POST", requested + "/links", body)).json();
-    urls.set(link.id, link.url);
-    if (requested === path) showLink(link.url);
-  } catch (error) {
-    byId("grants-problem").textContent = /** @type {Error} */ (error).message;
-  }
+async function createLink() {
+  const requested = room, body = { moderator: byId("link-role").value === "moderator", valid_for: byId("link-life").value };
+  const link = await act("Create a link", "POST", roomPath(room, "/links"), body);
+  if (link) urls.set(link.id, link.url);
+  if (link && requested === room) showLink(link.url);
   await refresh();
 }
 
@@ -66,8 +66,8 @@ async function createLink(e) {
 async function revoke(g) {
   const scope = ["api_key", "token", "call_rule"].includes(g.kind) ? " in all rooms" : "";
   if (!confirm(`Revoke ${g.id}? Its participants are disconnected${scope}.`)) return;
-  await act("DELETE", `${path}/grants/${encodeURIComponent(g.id ?? "")}`, undefined, "grants-problem");
-  if (!byId("grants-problem").textContent && urls.get(g.id) === byId("link-url").value) showLink("");
+  const revoked = await act(`Revoke ${g.id}`, "DELETE", roomPath(room, "/grants/" + encodeURIComponent(g.id ?? "")));
+  if (revoked && urls.get(g.id) === byId("link-url").value) showLink("");
   await refresh();
 }
 
@@ -77,52 +77,46 @@ function row(g) {
   const more = g.sessions.length > maxNames ? ` and ${g.sessions.length - maxNames} more` : "";
   const details = [g.id, g.issuer && `from ${g.issuer}`].filter(Boolean).map((text) => el("p", { className: "hint" }, clip(text ?? "")));
   const url = g.state === "valid" && urls.get(g.id);
-  return el("tr", {}, el("td", { className: "text" }, kinds[g.kind] ?? g.kind.replace("_", " "), ...details),
+  return keyedRow(g.id ?? `${g.kind} ${g.role} ${g.holder}`, el("td", { className: "text" }, kinds[g.kind] ?? g.kind.replace("_", " "), ...details),
     cell(g.holder ?? "–", "text"), cell(g.role ?? "–", "state"), cell(g.expires ? new Date(g.expires).toLocaleString() : "–", ""),
     el("td", { className: "state" }, el("span", { className: "badge " + (g.state === "valid" ? "good" : "bad") }, g.state.replace("_", " "))),
     cell(names + more || "–", "text"),
-    el("td", { className: "actions" }, url ? button("Copy", () => copyLink(url)) : null, g.revocable ? button("Revoke", () => revoke(g), "danger") : null));
+    el("td", { className: "actions" }, url ? button("Copy", () => copyLink(url)) : null, g.revocable ? actionButton("Revoke", () => revoke(g), { danger: true }) : null));
 }
 
-async function refresh() {
-  if (!dialog.open || document.hidden) return;
-  const requested = path;
-  try {
-    /** @type {{grants: Grant[]}} */
-    const { grants } = await (await call("GET", requested + "/grants")).json();
-    if (requested !== path) return;
-    byId("grants-state").textContent = grants.length ? "" : "There are no grants.";
-    show("grants-list", titles, grants.map(row));
-    const { bans } = await call("GET", requested + "/bans").then((r) => r.json(), (e) => {
-      if (e.status !== 404) throw e;
-      return { bans: [] }; // a name can have grants without a room
-    });
-    if (requested === path) showBans(bans, path, refresh);
-  } catch (e) {
-    byId("grants-state").textContent = /** @type {Error} */ (e).message;
-  }
+/** @param {AbortSignal} signal */
+async function load(signal) {
+  /** @type {{grants: Grant[], room_title?: string}} */
+  const { grants, room_title: title } = await get(roomPath(room, "/grants"), signal);
+  update("grants-title", `Access to ${labelOf(room, title)}`);
+  update("grants-state", grants.length ? "" : "There are no grants.");
+  show("grants-list", titles, grants.map(row));
+  const { bans } = await get(roomPath(room, "/bans"), signal).catch((e) => {
+    if (e.status !== 404) throw e;
+    return { bans: [] }; // a name can have grants without a room
+  });
+  showBans(bans, room, refresh);
 }
 
 /**
  * Opens the dialog for a room, which need not be running.
- * @param {string} room
+ * @param {string} id
  */
-export function showGrants(room) {
-  path = `rooms/${encodeURIComponent(room)}`;
+export function showGrants(id) {
+  room = id;
   showLink("");
-  byId("grants-title").textContent = `Access to ${room}`;
-  byId("grants-problem").textContent = byId("grants-state").textContent = "";
-  show("grants-list", titles, []);
-  showBans([], path, refresh);
+  byId("grants-title").textContent = `Access to ${labelOf(room)}`;
+  for (const part of ["grants-state", "grants-list", "bans-list"]) byId(part).replaceChildren();
+  byId("bans-list").hidden = true;
   dialog.showModal();
-  refresh();
+  refresh.restart();
 }
 
-byId("link-create").onsubmit = createLink;
+onSubmit("link-create", createLink);
+onSubmit("grants-find", () => showGrants(byId("grants-room").value));
 byId("link-copy").onclick = () => copyLink(byId("link-url").value);
 byId("grants-done").onclick = () => dialog.close();
-byId("grants-find").onsubmit = (e) => {
-  e.preventDefault();
-  showGrants(byId("grants-room").value);
-};
-setInterval(refresh, 3000);
+connection.addEventListener("locked", () => {
+  urls.clear();
+  showLink("");
+});

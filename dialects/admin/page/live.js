@@ -1,7 +1,13 @@
 // Live streams, and the links to their watch pages.
 
-import { act, call, el, open } from "./common.js";
-import { button, byId, cell, show } from "./table.js";
+import { act, actionButton, actionMenu, onPress, onSubmit, showProblem } from "./actions.js";
+import { get, roomPath } from "./api.js";
+import { el } from "./common.js";
+import { connection } from "./connection.js";
+import { inView, poll } from "./poll.js";
+import { labelOf } from "./site.js";
+import { byId, cell, keyedRow, show } from "./table.js";
+import { setVisible, update } from "./update.js";
 
 /**
  * @typedef {object} Output
@@ -17,6 +23,7 @@ import { button, byId, cell, show } from "./table.js";
  * @property {string} id
  * @property {string} room
  * @property {string} [title]
+ * @property {string} [room_title]
  * @property {string} state
  * @property {boolean} [paused]
  * @property {string} [reason]
@@ -27,7 +34,7 @@ import { button, byId, cell, show } from "./table.js";
  */
 
 const pageSize = 10;
-const problem = "stream-problem";
+const refresh = poll("stream-problem", inView("media"), load);
 
 /** @type {Record<string, string>} */
 const grades = { active: "good", failed: "bad", retrying: "bad", limit_reached: "bad" };
@@ -40,15 +47,16 @@ const isRunning = ({ state }) => ["starting", "active", "paused"].includes(state
 /** @param {string} state */
 const badge = (state) => el("span", { className: "badge " + (grades[state] ?? "") }, state.replace("_", " "));
 
+/** @param {Stream} s */
+const nameOf = (s) => s.room_title || s.title || s.room;
+
 /**
+ * @param {string} what
  * @param {string} method
  * @param {string} path
  * @param {object} [body]
  */
-async function change(method, path, body) {
-  await act(method, "live" + path, body, problem);
-  await refreshStreams();
-}
+const change = (what, method, path, body) => act(what, method, "live" + path, body).finally(refresh);
 
 /**
  * @param {Stream} s
@@ -56,7 +64,7 @@ async function change(method, path, body) {
  */
 function renderOutput(s, o) {
   const name = o.address || kindNames[o.kind] || o.kind;
-  const remove = button("Remove", () => confirm(`Stop streaming to ${name}?`) && change("POST", `/${s.id}/change`, { remove: [o.id] }));
+  const remove = actionButton("Remove", () => confirm(`Stop streaming to ${name}?`) && change(`Stop streaming to ${name}`, "POST", `/${s.id}/change`, { remove: [o.id] }));
   const canRemove = isRunning(s) && isRunning(o) && s.outputs.filter(isRunning).length > 1;
   remove.setAttribute("aria-label", "Remove " + name);
   const line = el("div", { className: "output" }, badge(isRunning(o) && o.reason ? "retrying" : o.state), el("span", {}, name), canRemove ? remove : null,
@@ -67,89 +75,69 @@ function renderOutput(s, o) {
 
 /** @param {Stream} s */
 function renderActions(s) {
-  const name = s.title || s.room;
-  if (isRunning(s)) return [button("Stop", () => confirm(`Stop the stream of ${name}?`) && change("POST", `/${s.id}/stop`, {}), "danger")];
+  const stop = `Stop the stream of ${nameOf(s)}`, remove = `Delete this stream of ${nameOf(s)}`;
+  if (isRunning(s)) return [actionButton("Stop", () => confirm(stop + "?") && change(stop, "POST", `/${s.id}/stop`, {}), { danger: true })];
   if (s.state === "ending" || s.recorded) return [];
-  return [button("Delete", () => confirm(`Delete this stream of ${name}, with its HLS files?`) && change("DELETE", "/" + s.id), "danger")];
+  return [actionButton("Delete", () => confirm(remove + ", with its HLS files?") && change(remove, "DELETE", "/" + s.id), { danger: true })];
 }
 
 /** @param {Stream} s */
 function renderLayout(s) {
   if (!isRunning(s)) return cell(s.layout, "state");
-  const select = /** @type {HTMLSelectElement} */ (el("select", { onchange: () => change("POST", `/${s.id}/change`, { layout: select.value }) },
-    ...["grid", "speaker", "single-speaker"].map((layout) => new Option(layout, layout, layout === s.layout, layout === s.layout))));
-  select.setAttribute("aria-label", "Layout");
-  return cell(select, "state");
+  const options = ["grid", "speaker", "single-speaker"].map((layout) => new Option(layout, layout, layout === s.layout, layout === s.layout));
+  return cell(actionMenu("Layout", options, (layout) => change("Change the layout", "POST", `/${s.id}/change`, { layout })), "state");
 }
 
 /** @param {Stream} s */
 function renderRow(s) {
   const reason = s.outputs.some((o) => o.reason === s.reason) ? "" : s.reason ?? "";
-  const tr = el("tr", {}, Object.assign(cell(s.title || s.room, "text"), { title: s.room }), cell(new Date(s.created).toLocaleString(), "state"),
+  return keyedRow(s.id, Object.assign(cell(nameOf(s), "text"), { title: s.room }), cell(new Date(s.created).toLocaleString(), "state"),
     el("td", { className: reason ? "text reason" : "state" }, badge(s.paused ? "paused" : s.state), " " + reason), renderLayout(s),
     el("td", { className: "text" }, ...s.outputs.map((o) => renderOutput(s, o))), el("td", { className: "actions" }, ...renderActions(s)));
-  tr.dataset.id = s.id; // show replaces only rows that differ
-  return tr;
 }
 
-/** Refreshes the list: all running streams, and the newest of the others. */
-async function refreshStreams() {
-  if (document.hidden || !open()) return;
+/**
+ * Loads all running streams, and the newest of the others.
+ * @param {AbortSignal} signal
+ */
+async function load(signal) {
   /** @type {{kinds: string[], reason?: string, total: number, streams: Stream[]}} */
-  let all;
-  try {
-    all = await (await call("GET", `live?limit=${pageSize}`)).json();
-    if (all.total > pageSize) {
-      /** @type {Stream[]} */
-      const running = (await (await call("GET", "live?running=true")).json()).streams;
-      all.streams.push(...running.filter((r) => !all.streams.some((s) => s.id === r.id)));
-    }
-  } catch {
-    return; // the header reports a lost connection
+  const all = await get(`live?limit=${pageSize}`, signal);
+  if (all.total > pageSize) {
+    /** @type {Stream[]} */
+    const running = (await get("live?running=true", signal)).streams;
+    all.streams.push(...running.filter((r) => !all.streams.some((s) => s.id === r.id)));
   }
-  byId("stream-off").textContent = all.reason ? all.reason[0].toUpperCase() + all.reason.slice(1) + "." : "";
-  byId("stream-off").hidden = !all.reason;
-  byId("stream-start").hidden = !all.kinds.length;
+  update("stream-off", all.reason && all.reason[0].toUpperCase() + all.reason.slice(1) + ".");
+  setVisible("stream-off", Boolean(all.reason));
+  setVisible("stream-start", all.kinds.length > 0);
+  setVisible("stream-more", all.total > all.streams.length);
   byId("stream-url").disabled = !all.kinds.includes("rtmp");
-  byId("stream-more").hidden = all.total <= all.streams.length;
   show("stream-list", ["Room", "Started", "State", "Layout", "Outputs", ""], all.streams.map(renderRow));
 }
 
-let linkPath = ""; // of the displayed link, in the API
+let linkRoom = ""; // of the displayed link
 
 /** @param {string} room */
 async function showLink(room) {
-  const path = `rooms/${encodeURIComponent(room)}/watch-link`;
-  byId("stream-link").hidden = true;
-  byId(problem).textContent = "";
-  try {
-    const { url } = await (await call("POST", path, {})).json();
-    linkPath = path;
-    byId("stream-link-room").textContent = room;
-    byId("stream-link-url").replaceChildren(el("a", { href: url, target: "_blank" }, url));
-    byId("stream-link").hidden = false;
-  } catch (error) {
-    byId(problem).textContent = /** @type {Error} */ (error).message;
-  }
+  const link = await act(`Get the watch link of ${labelOf(room)}`, "POST", roomPath(room, "/watch-link"), {});
+  setVisible("stream-link", Boolean(link));
+  if (!link) return;
+  linkRoom = room;
+  update("stream-link-room", labelOf(room));
+  update("stream-link-url", el("a", { href: link.url, target: "_blank" }, link.url));
 }
 
-byId("stream-start").onsubmit = async (e) => {
-  e.preventDefault();
+onSubmit("stream-start", async () => {
   const room = byId("stream-room").value, url = byId("stream-url").value, watch = byId("stream-watch").checked;
-  if (!url && !watch) {
-    byId(problem).textContent = "Select the watch page, or enter an RTMP URL.";
-    return;
-  }
-  await change("POST", "", { room, watch, urls: url ? [url] : [] });
-  if (byId(problem).textContent) return;
-  byId("stream-url").value = "";
+  if (!url && !watch) return showProblem("Select the watch page, or enter an RTMP URL.");
+  if (!await change(`Stream ${labelOf(room)}`, "POST", "", { room, watch, urls: url ? [url] : [] })) return;
+  if (byId("stream-url").value === url) byId("stream-url").value = "";
   if (watch) await showLink(room);
-};
-byId("stream-show-link").onclick = () => byId("stream-room").reportValidity() && showLink(byId("stream-room").value);
-byId("stream-revoke").onclick = async () => {
+});
+onPress("stream-show-link", () => byId("stream-room").reportValidity() && showLink(byId("stream-room").value));
+onPress("stream-revoke", async () => {
   if (!confirm("Revoke this link? Its viewers need the new one.")) return;
-  await act("DELETE", linkPath, undefined, problem);
-  if (!byId(problem).textContent) await showLink(byId("stream-link-room").textContent ?? "");
-};
-new MutationObserver(refreshStreams).observe(document.body, { attributeFilter: ["data-state"] });
-setInterval(refreshStreams, 2000);
+  if (await act("Revoke the watch link", "DELETE", roomPath(linkRoom, "/watch-link"))) await showLink(linkRoom);
+});
+connection.addEventListener("locked", () => { byId("stream-link").hidden = true; });

@@ -1,15 +1,21 @@
 // Recordings of audio and video.
 
-import { $, act, call, el, open, size } from "./common.js";
+import { act, actionButton, onSubmit } from "./actions.js";
+import { get } from "./api.js";
+import { el, size } from "./common.js";
 import { formatLength, renderLosses } from "./losses.js";
-import { button, cell, show } from "./table.js";
+import { inView, poll } from "./poll.js";
 import { downloadFile, showSharing } from "./sharing.js";
+import { labelOf } from "./site.js";
+import { byId, cell, keyedRow, show } from "./table.js";
+import { setVisible } from "./update.js";
 
 /**
  * @typedef {object} Recording
  * @property {string} id
  * @property {string} room
  * @property {string} [title]
+ * @property {string} [room_title]
  * @property {string} state
  * @property {boolean} [paused]
  * @property {string} [reason]
@@ -23,32 +29,30 @@ import { downloadFile, showSharing } from "./sharing.js";
  */
 
 const pageSize = 50;
-const problem = "recorder-problem";
+const refresh = poll("recorder-problem", inView("media"), load);
 
 /** @type {Record<string, string>} */
 const grades = { active: "good", failed: "bad", limit_reached: "bad" };
 
-/** @param {string} id */
-const input = (id) => /** @type {HTMLInputElement} */ ($(id));
+/** @param {Recording} r */
+const nameOf = (r) => r.room_title || r.title || r.room;
 
 /**
+ * @param {string} what
  * @param {string} method
  * @param {string} path
  * @param {object} [body]
  */
-async function change(method, path, body) {
-  await act(method, "recorder" + path, body, problem);
-  await recorder();
-}
+const change = (what, method, path, body) => act(what, method, "recorder" + path, body).then(refresh);
 
 /** @param {Recording} r */
 function actions(r) {
-  if (r.state === "starting" || r.state === "active") return [button("Stop", () => change("POST", `/${r.id}/stop`, {}))];
+  const what = `the recording of ${nameOf(r)}`;
+  if (r.state === "starting" || r.state === "active") return [actionButton("Stop", () => change(`Stop ${what}`, "POST", `/${r.id}/stop`, {}))];
   if (r.state === "ending") return [];
-  const remove = button("Delete", () => confirm(`Delete this recording of ${r.title || r.room}?`) && change("DELETE", "/" + r.id), "danger");
+  const remove = actionButton("Delete", () => confirm(`Delete this recording of ${nameOf(r)}?`) && change(`Delete ${what}`, "DELETE", "/" + r.id), { danger: true });
   if (!r.files.length) return [remove];
-  const { name } = r.files[0];
-  return [button("Download", () => downloadFile(r.id, name, problem)), button("Share", () => showSharing(r)), remove];
+  return [actionButton("Download", () => downloadFile(r.id, r.files[0].name)), actionButton("Share", () => showSharing(r.id, nameOf(r))), remove];
 }
 
 /**
@@ -71,33 +75,24 @@ function row(r) {
   const state = el("td", { className: "text reason" },
     el("span", { className: "badge " + (grades[r.state] ?? "") }, r.paused ? "paused" : r.state.replace("_", " ")), " " + (r.reason ?? ""), ...work(r),
     ...renderLosses(r.losses ?? []));
-  const retry = r.retryable ? [button("Retry", () => change("POST", `/${r.id}/retry`, {}))] : [];
+  const retry = r.retryable ? [actionButton("Retry", () => change(`Retry the recording of ${nameOf(r)}`, "POST", `/${r.id}/retry`, {}))] : [];
   const file = r.files.length ? `${r.files[0].name} (${size(r.files[0].size)})` : "";
-  const name = Object.assign(cell(r.title || r.room, "text"), { title: r.room });
-  const tr = el("tr", {}, name, cell(new Date(r.created).toLocaleString(), "state"), state,
+  const name = Object.assign(cell(nameOf(r), "text"), { title: r.room });
+  return keyedRow(r.id, name, cell(new Date(r.created).toLocaleString(), "state"), state,
     cell(r.seconds ? formatLength(r.seconds) : "", "state"), cell(file, "text"), el("td", { className: "actions" }, ...retry, ...actions(r)));
-  tr.dataset.id = r.id; // show replaces only rows that differ
-  return tr;
 }
 
-/** Refreshes the list of recordings. */
-export async function recorder() {
-  if (document.hidden || !open()) return;
+/** @param {AbortSignal} signal */
+async function load(signal) {
   /** @type {{enabled: boolean, total: number, recordings: Recording[]}} */
-  let all;
-  try {
-    all = await (await call("GET", `recorder?limit=${pageSize}`)).json();
-  } catch {
-    return; // the header reports a lost connection
-  }
-  input("recorder-off").hidden = all.enabled;
-  input("recorder-start").hidden = !all.enabled;
-  input("recorder-more").hidden = all.total <= pageSize;
+  const all = await get(`recorder?limit=${pageSize}`, signal);
+  setVisible("recorder-off", !all.enabled);
+  setVisible("recorder-start", all.enabled);
+  setVisible("recorder-more", all.total > pageSize);
   show("recorder-list", ["Room", "Started", "State", "Length", "File", ""], all.recordings.map(row));
 }
 
-input("recorder-start").onsubmit = (e) => {
-  e.preventDefault();
-  const content = input("recorder-content").value;
-  change("POST", "", { room: input("recorder-room").value, ...content === "audio" ? { audio_only: true } : { layout: content } });
-};
+onSubmit("recorder-start", () => {
+  const room = byId("recorder-room").value, content = byId("recorder-content").value;
+  return change(`Record ${labelOf(room)}`, "POST", "", { room, unless_running: true, ...content === "audio" ? { audio_only: true } : { layout: content } });
+});

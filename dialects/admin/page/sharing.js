@@ -1,6 +1,7 @@
 // Downloads of recordings, and the dialog for their links.
 
-import { act, call, el } from "./common.js";
+import { act, onPress, onSubmit } from "./actions.js";
+import { el } from "./common.js";
 
 const part = (/** @type {string} */ name) => /** @type {HTMLInputElement} */ (document.getElementById("share-" + name));
 const dialog = /** @type {HTMLDialogElement} */ (document.getElementById("share-dialog"));
@@ -10,12 +11,10 @@ let path = ""; // of the displayed recording's links, in the API
  * Lets the browser stream a file of a recording to the disk.
  * @param {string} id
  * @param {string} name
- * @param {string} problem the ID of the element that shows an error
  */
-export async function downloadFile(id, name, problem) {
+export async function downloadFile(id, name) {
   const file = `recorder/${id}/files/${encodeURIComponent(name)}/download`;
-  await act("POST", file, {}, problem);
-  if (!document.getElementById(problem)?.textContent) el("a", { href: "api/v1/" + file, download: name }).click();
+  if (await act(`Start the download of ${name}`, "POST", file, {})) el("a", { href: "api/v1/" + file, download: name }).click();
 }
 
 /**
@@ -24,34 +23,27 @@ export async function downloadFile(id, name, problem) {
  */
 function showResult(state, url) {
   part("state").textContent = state;
-  part("problem").textContent = "";
   part("link").replaceChildren(url ? el("a", { href: url, target: "_blank" }, url) : "");
 }
 
 /**
  * Opens the dialog.
- * @param {{id: string, room: string, title?: string}} recording
+ * @param {string} id of the recording
+ * @param {string} title of its room
  */
-export function showSharing({ id, room, title }) {
+export function showSharing(id, title) {
   path = `recorder/${id}/links`;
-  part("title").textContent = `Share the recording of ${title || room}`;
+  part("title").textContent = `Share the recording of ${title}`;
   showResult("");
   dialog.showModal();
 }
 
-part("create").onsubmit = async (e) => {
-  e.preventDefault();
+onSubmit("share-create", async () => {
   const requested = path, days = Number(part("days").value);
-  try {
-    const link = await (await call("POST", requested, days ? { valid_for: `${24 * days}h` } : {})).json();
-    if (requested === path) showResult(`valid until ${new Date(link.expires).toLocaleString()}`, link.url);
-  } catch (error) {
-    part("problem").textContent = /** @type {Error} */ (error).message;
-  }
-};
-part("revoke").onclick = async () => {
-  if (!confirm("Revoke all links to this recording?")) return;
-  await act("DELETE", path, undefined, "share-problem");
-  if (!part("problem").textContent) showResult("all links are revoked");
-};
+  const link = await act("Create a link", "POST", requested, days ? { valid_for: `${24 * days}h` } : {});
+  if (link && requested === path) showResult(`valid until ${new Date(link.expires).toLocaleString()}`, link.url);
+});
+onPress("share-revoke", async () => {
+  if (confirm("Revoke all links to this recording?") && await act("Revoke all links", "DELETE", path)) showResult("all links are revoked");
+});
 part("done").onclick = () => dialog.close();

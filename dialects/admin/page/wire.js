@@ -1,6 +1,7 @@
 // The live view of one client: the steps of its transcript, as they come.
 
-import { $, call, el } from "./common.js";
+import { send } from "./api.js";
+import { $, el } from "./common.js";
 
 const most = 500; // lines on the page
 let watching = null; // the AbortController of the request
@@ -50,7 +51,7 @@ export async function watch(participant) {
   state("connecting…", "");
   $("wire").showModal();
   try {
-    const r = await call("GET", `participants/${encodeURIComponent(participant.id)}/wire`, undefined, signal);
+    const r = await send("GET", `participants/${encodeURIComponent(participant.id)}/wire`, undefined, signal);
     state("live", "good");
     const reader = r.body.pipeThrough(new TextDecoderStream()).getReader();
     const names = new Map();
