@@ -120,6 +120,14 @@ func TestAccessibility(t *testing.T) {
 	dashboard.shows("#login", "admin key")
 	dashboard.types("key", s.adminKey)
 	dashboard.presses("#login button", "Open")
-	dashboard.shows("#rooms tr", "Gus")
+	dashboard.shows("#rooms tr", "1 waiting")
 	dashboard.checkAccessibility("dashboard")
+	dashboard.opensRoom("board")
+	dashboard.shows("#participants tr", "Gus")
+	dashboard.checkAccessibility("dashboard-room")
+	for view, text := range map[string]string{"nodes": "this node", "media": "Recordings", "diagnostics": "None since"} {
+		dashboard.visits(view)
+		dashboard.shows("main", text)
+		dashboard.checkAccessibility("dashboard-" + view)
+	}
 }

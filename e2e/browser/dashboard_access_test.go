@@ -43,9 +43,9 @@ func TestDashboardRevokesALink(t *testing.T) {
 	check(err)
 	defer mo.Close()
 
-	const button = "[...document.querySelectorAll('#rooms button')].find(b => b.innerText === 'Access and links')"
+	const button = "[...document.querySelectorAll('#room-actions button')].find(b => b.innerText === 'Access and links')"
 	const row = "[...document.querySelectorAll('#grants-list tr')].find(r => r.innerText.includes('<b>Mo</b>'))"
-	check(b.Open(ctx, api.Base))
+	check(b.Open(ctx, api.Base+"/#room/board"))
 	check(b.Wait(ctx, "!!"+button+" && !"+button+".click()"))
 	check(b.Wait(ctx, "!!"+row))
 	for name, screen := range screens {

@@ -17,8 +17,8 @@ func TestDashboardMessagesBreakouts(t *testing.T) {
 	ann := d.New(scripted.Options{Addr: n.Ports().HTTP, Path: "/ahoy", Name: "Ann"})
 	t.Cleanup(ann.Close)
 	operator := &guest{T: t, Tab: chromium.tab(t, "dashboard"), name: "the operator"}
-	check(t, ann.Join(timeoutContext(t), "class", bridge.NoRole), operator.Open(t.Context(), n.Admin()))
-	operator.presses("#rooms button", "Breakout rooms")
+	check(t, ann.Join(timeoutContext(t), "class", bridge.NoRole), operator.Open(t.Context(), n.Admin()+"/#room/class"))
+	operator.presses("#room-actions button", "Breakout rooms")
 	operator.presses("#breakout-open button", "Open")
 	operator.types("breakout-text", "Two minutes left")
 	operator.presses("#breakout-message button", "Send")

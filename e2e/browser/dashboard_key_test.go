@@ -35,15 +35,15 @@ func TestDashboardLocksWhenItsKeyIsRemoved(t *testing.T) {
 	signIn := func(key string) {
 		check(t, operator.Wait(timeoutContext(t), fmt.Sprintf(
 			`!document.querySelector("#login").hidden && (document.querySelector("#key").value = %q, document.querySelector("#login").requestSubmit(), true)`, key)))
-		operator.shows("#rooms", "board")
+		operator.opensRoom("board")
 	}
 	signIn(removed)
-	operator.presses("#rooms button", "Access and links")
+	operator.presses("#room-actions button", "Access and links")
 	check(t, operator.Wait(timeoutContext(t), `!!document.querySelector("dialog[open]")`))
 
 	setKey(other)
 	process.Signal(syscall.SIGHUP)
 	operator.shows("#refused", "invalid API key")
-	check(t, operator.Wait(timeoutContext(t), `!document.querySelector("dialog[open]") && !document.body.innerText.includes("board\n")`))
+	check(t, operator.Wait(timeoutContext(t), `!document.querySelector("dialog[open]") && !document.body.querySelector("main").textContent.match(/\bboard/)`))
 	signIn(other)
 }

@@ -23,6 +23,9 @@ func TestDashboardStreams(t *testing.T) {
 	operator := &guest{T: t, Tab: chromium.tab(t, "dashboard"), name: "the operator"}
 	check(t, operator.Open(t.Context(), n.Admin()))
 	operator.run("window.confirm = () => true")
+	operator.opensRoom("townhall")
+	operator.presses("#room-actions button", "Stream")
+	operator.waitFor(`document.getElementById("stream-room").value === "townhall"`)
 	goLive := func(url string) {
 		operator.types("stream-room", "townhall")
 		operator.types("stream-url", url)
@@ -30,13 +33,15 @@ func TestDashboardStreams(t *testing.T) {
 	}
 
 	goLive("https://example.org/planted")
-	operator.shows("#stream-problem", "must start with rtmp://")
+	operator.shows("#problem", "must start with rtmp://")
 	goLive(server + "planted-accepted")
 	operator.shows("#stream-list .output", "{pla...ted}")
 	operator.shows("#stream-link a", "http")
 	goLive(server + "planted-refused")
 	operator.shows("#stream-list", "check the stream key")
+	operator.visits("rooms")
 	operator.shows("#rooms", "public stream")
+	operator.visits("media")
 	operator.waitFor(`!document.body.innerHTML.includes("planted") && !document.getElementById("stream-url").value`)
 	operator.run(`document.querySelector("main").prepend(document.getElementById("stream-title").parentNode)`) // into the screenshots
 	operator.checkAccessibility("streams")

@@ -45,14 +45,26 @@ func TestDashboardWithThirtyMeetings(t *testing.T) {
 	}
 	op := openDashboard(t, n.Admin())
 	op.waitFor(`document.getElementById("totals").textContent.startsWith("Rooms30Participants81Waiting9")`)
-	op.shows("#rooms article:first-child", "Nora Lindqvist")
-	op.shows("#rooms article:first-child", "1 waiting")
-	op.waitFor(`document.querySelector("#rooms article:nth-child(10)").getBoundingClientRect().bottom < innerHeight`)
+	op.shows("#rooms tr:first-child", "Nora Lindqvist")
+	op.shows("#rooms tr:first-child", "1 waiting")
+	op.waitFor(`document.querySelector("#rooms tr:nth-child(10)").getBoundingClientRect().bottom < innerHeight`)
 	op.checkTables("meetings")
-	op.presses("#rooms button", "Board 1")
-	op.presses("#rooms button", "Admit")
-	op.shows("#rooms article:first-child", "2 inside")
+	op.opensRoom("Board 1")
+	op.presses("#participants button", "Admit")
+	op.shows("#room-facts", "2 inside")
 	op.checkTables("meeting")
+	op.presses("#room-actions button", "Access")
+	op.shows("#grants-title", "Access to Board 1")
+	op.shows("#log", "joined Board 1")
+
+	op.visits("rooms")
+	for search, rooms := range map[string]int{"jörg": 7, "guest": 30, "stand-up okafor": 2, "no such text": 0} {
+		op.types("rooms-search", search)
+		op.waitFor(fmt.Sprintf(`document.querySelectorAll("#rooms tbody tr").length === %d`, rooms))
+	}
+	op.types("rooms-search", "")
+	op.types("rooms-sort", "By owner")
+	op.shows("#rooms tr:first-child", "Ben Okafor")
 }
 
 func TestDashboardWithManyPermanentRooms(t *testing.T) {
@@ -62,18 +74,22 @@ func TestDashboardWithManyPermanentRooms(t *testing.T) {
 		}
 	})
 	op := openDashboard(t, nodes[0].Admin())
-	op.shows("#omitted", "470 empty rooms are not shown")
+	op.shows("#rooms-pager", "1–50 of 520")
 	for _, n := range nodes {
 		joinScripted(t, n, websocket.DefaultDialer, "Gus", "room", "course-0519")
 	}
 	holdScriptedMeeting(t, nodes[1], "Nora", "Seminar", 1, true)
 	op.waitFor(`document.getElementById("totals").textContent.startsWith("Rooms521Participants3Waiting1")`)
-	op.presses("#rooms article:nth-child(2) button", "Seminar")
-	op.presses("#rooms button", "Admit")
-	op.shows("#rooms article:nth-child(2)", "2 inside")
+	op.presses("#rooms tr:nth-child(2) a", "Seminar")
+	op.presses("#participants button", "Admit")
+	op.shows("#room-facts", "2 inside")
 	if pictures() {
 		op.save("occupied")
 	}
-	op.presses("#show-omitted", "")
-	op.shows("#rooms article:nth-child(521)", "course-0518")
+	op.visits("rooms")
+	for first := 51; first < 521; first += 50 {
+		op.presses("#rooms-pager button", "Next")
+		op.shows("#rooms-pager", fmt.Sprint(first, "–"))
+	}
+	op.shows("#rooms tr:last-child", "course-0518")
 }

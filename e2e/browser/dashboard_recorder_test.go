@@ -22,6 +22,7 @@ func TestDashboardRecords(t *testing.T) {
 	defer cancel()
 	n := node.Start(t, node.Options{})
 	page := chromium.tab(t, "dashboard")
+	operator := &guest{T: t, Tab: page, name: "the operator"}
 	waitFor := func(text string) {
 		t.Helper()
 		check(t, page.Wait(ctx, fmt.Sprintf("document.querySelector('#recorder-list').parentNode.innerText.includes(%q)", text)))
@@ -33,19 +34,20 @@ func TestDashboardRecords(t *testing.T) {
 	}
 	click := func(label string) {
 		t.Helper()
-		waitFor(label)
-		run(fmt.Sprintf("[...document.querySelector('#recorder-list').parentNode.querySelectorAll('button')].findLast(b => b.textContent === %q).click()", label))
+		operator.presses("section:has(#recorder-list) button", label)
 	}
-	check(t, page.Open(ctx, n.Admin()))
+	check(t, page.Open(ctx, n.Admin()+"/#media"))
 	waitFor("Start recording")
 	run("document.querySelector('#recorder-content').value = 'audio'") // composing video is slow on a busy host
 	run("window.confirm = () => true, document.querySelector('#recorder-room').value = 'demo'")
 	click("Start recording")
-	waitFor("no such room")
+	operator.shows("#problem", "no such room")
 
 	anna := enter(t, n, "demo", "Anna", "livekit")
 	click("Start recording")
 	waitFor("active")
+	click("Start recording")
+	operator.shows("#problem", "already")
 	anna.meets(enter(t, n, "demo", "Ben", "livekit"))
 	click("Stop")
 	waitFor(".ogg")
@@ -60,7 +62,6 @@ func TestDashboardRecords(t *testing.T) {
 	click("Download")
 	check(t, page.Wait(ctx, "window.downloaded?.type === 'audio/ogg' && window.downloaded.size > 1000 && href.endsWith('/download')"))
 	click("Share")
-	operator := &guest{T: t, Tab: page, name: "the operator"}
 	operator.presses("#share-create button", "Create a link")
 	operator.shows("#share-link a", "/#key=")
 	operator.checkAccessibility("share")
@@ -85,7 +86,7 @@ func TestDashboardRetriesRecording(t *testing.T) {
 	check(t, err)
 	anna.meets(enter(t, n, "demo", "Ben", "livekit"))
 	operator := &guest{T: t, Tab: chromium.tab(t, "dashboard"), name: "the operator"}
-	check(t, operator.Open(t.Context(), n.Admin()))
+	check(t, operator.Open(t.Context(), n.Admin()+"/#media"))
 	operator.presses("#recorder-list button", "Stop")
 	operator.shows("#recorder-list", "no FFmpeg")
 	check(t, os.Chmod(ffmpeg, 0o700))

@@ -25,6 +25,21 @@ func openDashboard(t *testing.T, link string) *guest {
 	return g
 }
 
+// visits follows a link of the dashboard's navigation.
+func (g *guest) visits(view string) {
+	g.Helper()
+	g.presses("#nav-"+view, "")
+	g.waitFor(fmt.Sprintf("document.body.dataset.view === %q", view))
+}
+
+// opensRoom opens a room's page from the dashboard's list.
+func (g *guest) opensRoom(title string) {
+	g.Helper()
+	g.visits("rooms")
+	g.presses("#rooms td.name a", title)
+	g.shows("#room-title", title)
+}
+
 // checkTables checks that no row is tall and that nothing must be scrolled sideways, and then runs axe-core.
 func (g *guest) checkTables(what string) {
 	g.Helper()
@@ -54,8 +69,9 @@ func TestDashboardCreatesRoomAndLink(t *testing.T) {
 	op.shows("#problem", "exists")
 	op.types("new-room", "audit")
 	op.presses("#create button", "")
-	op.shows("#rooms article:first-child", "audit")
-	op.presses("#rooms button", "Access")
+	op.shows("#rooms tr:first-child", "audit")
+	op.opensRoom("audit")
+	op.presses("#room-actions button", "Access")
 	op.presses("#link-create button", "")
 	op.run(`navigator.clipboard.writeText = async (text) => { window.copied = text; }`)
 	op.presses("#grants-list button", "Copy")
@@ -66,10 +82,10 @@ func TestDashboardCreatesRoomAndLink(t *testing.T) {
 	gus := openLink(t, &chromium, withSmallVideo(eval[string](op, "window.copied")), "Gus", "lobby").withoutDevices().submitsForm()
 	gus.waitJoined()
 	op.shows("#grants-list", "Gus")
-	op.shows("#rooms", "Gus")
+	op.shows("#participants", "Gus")
 	op.checkTables("link")
 	op.presses("#grants-list button", "Revoke")
-	op.waitFor("!" + visibleWith("#rooms, #grants-list", "Gus") + " && !" + visibleWith("#link-url", ""))
+	op.waitFor("!" + visibleWith("#participants, #grants-list", "Gus") + " && !" + visibleWith("#link-url", ""))
 }
 
 func TestDashboardWithLongNames(t *testing.T) {
@@ -85,19 +101,26 @@ func TestDashboardWithLongNames(t *testing.T) {
 		g.submitsForm().stopDrawing()
 	}
 	op := openDashboard(t, n.Admin())
+	op.shows("#rooms", "Quarterly review")
+	op.checkTables("rooms")
+	op.visits("diagnostics")
 	op.types("record-room", room)
 	op.presses("#record button", "")
 	op.shows("#recordings", "www")
+	op.checkTables("diagnostics")
+	op.visits("media")
 	op.shows("#recorder-list", "Quarterly review")
-	op.shows("#rooms", "<b>Maria</b>")
-	op.shows("#rooms", "kbit/s")
+	op.checkTables("media")
+	op.opensRoom("Quarterly review")
+	op.shows("#participants", "<b>Maria</b>")
+	op.shows("#participants", "kbit/s")
 	op.run("scrollTo(0, 0)")
 	op.checkTables("live")
-	op.presses("#rooms button", "Access")
+	op.presses("#room-actions button", "Access")
 	op.shows("#grants-list", "WWW")
 	op.checkTables("access")
 	op.presses("#grants-done", "")
-	op.presses("#rooms button", "Breakout rooms")
+	op.presses("#room-actions button", "Breakout rooms")
 	op.shows("#breakout-people", "WWW")
 	op.checkTables("breakouts")
 }

@@ -109,22 +109,24 @@ func TestDashboardOfAFederation(t *testing.T) {
 	shows := func(text string) string {
 		return fmt.Sprintf("document.querySelector('#federation').innerText.includes(%q)", text)
 	}
-	if err := b.Open(ctx, page.URL); err != nil {
+	if err := b.Open(ctx, page.URL+"/#room/demo"); err != nil {
 		t.Fatal(err)
 	}
 	does("window.confirm = () => true")
-	waits(shows("connection refused"))
+	waits("[...document.querySelectorAll('#participants tr')].find(r => r.innerText.includes('Lena')).innerText.includes('from main')")
+	operator := &guest{T: t, Tab: b, name: "the operator"}
+	operator.visits("media")
+	operator.shows("#federation", "connection refused")
 	waits(shows("3 h 0 min"))
-	waits("[...document.querySelectorAll('#rooms tr')].find(r => r.innerText.includes('Lena')).innerText.includes('from main')")
 	does("document.querySelector('#peer-room').value = 'demo'")
 	does("document.querySelector('#peer-theirs').value = 'stage'")
-	does("document.querySelector('#peer button').click()")
+	operator.presses("#peer button", "")
 	waits(shows("stage"))
 	waits(shows("kbit/s"))
 	waits("document.querySelector('#log').innerText.includes('demo and stage on main: up')")
 	does(`document.querySelector('#peer-room').value = "nobody's"`)
-	does("document.querySelector('#peer button').click()")
-	waits(shows("there is no such room"))
+	operator.presses("#peer button", "")
+	operator.shows("#problem", "there is no such room")
 	for name, screen := range screens {
 		if err := b.Show(ctx, screen); err != nil {
 			t.Fatal(err)
@@ -136,15 +138,17 @@ func TestDashboardOfAFederation(t *testing.T) {
 		}
 		waits("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
 	}
-	does("[...document.querySelectorAll('#rooms tr')].find(r => r.innerText.includes('Lena')).querySelector('button.danger').click()")
-	waits("!document.querySelector('#rooms').innerText.includes('Lena')")
+	operator.opensRoom("demo")
+	operator.presses("#participants tr:first-child button", "Kick")
+	waits("!document.querySelector('#participants').innerText.includes('Lena')")
 	if _, err := lena.Drain(ctx); bridge.CodeOf(err) == 0 {
 		t.Error("the kicked participant's session is still open")
 	}
-	does("[...document.querySelectorAll('#peerings tr')].find(r => r.innerText.includes('stage')).querySelector('button').click()")
+	operator.visits("media")
+	operator.presses("#peerings tr[data-key*=demo] button", "Unpeer")
 	waits("!" + shows("stage"))
 	waits("document.querySelector('#log').innerText.includes('are no longer federated')")
-	(&guest{T: t, Tab: b}).checkTables("long-names")
+	operator.checkTables("long-names")
 }
 
 func join(ctx context.Context, t *testing.T, rooms *bridge.Local, req bridge.JoinRequest) *bridge.Session {

@@ -28,35 +28,37 @@ func TestWaitingInEveryDialect(t *testing.T) {
 	dashboard := &guest{T: t, Tab: chromium.tab(t, "dashboard"), name: "the operator"}
 	check(t, dashboard.Open(t.Context(), n.Admin()))
 	dashboard.run("window.confirm = () => true")
+	dashboard.opensRoom("office")
 	var g *guest
 	for _, dialect := range append(scripted.Names("asn", "k3k"), "k3k") { // asn's page waits inside the meeting; k3k's stays for the next steps
 		g = open(t, n, "Gus "+dialect, dialect, url.Values{"room": {"office"}, "video": {"0"}})
 		waits := func() {
 			t.Helper()
 			g.submitsForm().shows("#admission", "waiting room")
-			dashboard.shows("#rooms tr", "waits")
+			dashboard.shows("#participants tr", "waits")
 		}
-		gone := func() { dashboard.waitFor(`!document.querySelector("#rooms tbody tr")`) }
+		gone := func() { dashboard.waitFor(`!document.querySelector("#participants tbody tr")`) }
 		waits()
 		g.presses("#cancel", "")
 		gone()
 		waits()
-		dashboard.presses("#rooms button", "Kick")
+		dashboard.presses("#participants button", "Kick")
 		g.shows("#problem", "did not admit you")
 		gone()
 		waits()
-		dashboard.presses("#rooms button", "Admit")
+		dashboard.presses("#participants button", "Admit")
 		g.waitJoined()
 		if dialect != "k3k" {
 			g.presses("#leave", "")
 			gone()
 		}
 	}
-	dashboard.presses("#rooms button", "Ban")
+	dashboard.presses("#participants button", "Ban")
 	g.shows("#problem", "has banned you")
+	dashboard.shows("#log", "left office: banned")
 	g.submitsForm().shows("#problem", "You have been banned")
-	dashboard.presses("#rooms button", "Lift bans")
-	dashboard.shows("#log", "are lifted")
+	dashboard.presses("#room-actions button", "Lift bans")
+	dashboard.shows("#log", "Lift the bans in office: done")
 	g.submitsForm().shows("#admission", "waiting room")
 }
 

@@ -41,16 +41,21 @@ func await(t *testing.T, what string, met func() bool) {
 }
 
 // startProcesses starts a cluster with a node of each binary.
-func startProcesses(t *testing.T, binaries ...string) (all []process) {
+func startProcesses(t *testing.T, binaries ...string) []process {
+	return startProcessesWith(t, "sqlite:"+t.TempDir()+"/db", "drain: {timeout: 1s, spread: 1s}", binaries...)
+}
+
+// startProcessesWith is startProcesses with a database and lines of configuration.
+func startProcessesWith(t *testing.T, store, settings string, binaries ...string) (all []process) {
 	dir := t.TempDir()
 	check(t, os.WriteFile(filepath.Join(dir, "keys"), base64.StdEncoding.AppendEncode(nil, []byte(peerSecret[:32])), 0o600))
 	key := rand.Text() + rand.Text()
-	check(t, os.WriteFile(dir+"/config.yaml", []byte("drain: {timeout: 1s, spread: 1s}\nadmin: {keys: [{name: test, key: "+key+"}]}\n"), 0o600))
+	check(t, os.WriteFile(dir+"/config.yaml", []byte(settings+"\nadmin: {keys: [{name: test, key: "+key+"}]}\n"), 0o600))
 	for i, binary := range binaries {
 		cmd := exec.Command(binary, "serve", "--config="+dir+"/config.yaml")
 		cmd.Env = []string{
 			fmt.Sprint("DRAGOMAN_CLUSTER_NODE=n", i), "DRAGOMAN_CLUSTER_KEY_FILE=" + dir + "/keys", "DRAGOMAN_STORE_KEY=" + peerSecret,
-			"DRAGOMAN_STORE_URL=sqlite:" + dir + "/db",
+			"DRAGOMAN_STORE_URL=" + store,
 		}
 		for _, key := range []string{"HTTP_LISTEN", "ADMIN_LISTEN", "MEDIA_UDP", "MEDIA_TCP", "CLUSTER_BIND", "CLUSTER_LINK_LISTEN"} {
 			cmd.Env = append(cmd.Env, "DRAGOMAN_"+key+"=127.0.0.1:0")

@@ -86,7 +86,7 @@ func TestDashboardOfBreakoutRooms(t *testing.T) {
 	}
 	_, err := node.Operator(n.Admin()).Create(t.Context(), admin.Spec{ID: "office"})
 	b := chromium.tab(t, "dashboard")
-	check(t, err, b.Open(timeoutContext(t), n.Admin()))
+	check(t, err, b.Open(timeoutContext(t), n.Admin()+"/#room/class"))
 	until := func(condition string) {
 		t.Helper()
 		if err := b.Wait(timeoutContext(t), condition); err != nil {
@@ -101,9 +101,9 @@ func TestDashboardOfBreakoutRooms(t *testing.T) {
 	press("Breakout rooms")
 	until("(document.querySelector('#breakout-minutes').value = '15', true)")
 	press("Open and distribute")
-	until(rooms + ".includes('Room 1') && " + rooms + ".includes('Room 2') && document.querySelector('#rooms').textContent.includes('Room 2')")
+	until(rooms + ".includes('Room 1') && " + rooms + ".includes('Room 2') && document.querySelector('#room').textContent.includes('Room 2')")
 	until("document.querySelector('#breakout-people').textContent.includes('<b>Cem</b>')")
-	until("((s) => (s.value = '', s.onchange(), true))(document.querySelector('#breakout-people select'))")
+	until("((s) => (s.value = '', s.dispatchEvent(new Event('change')), true))(document.querySelector('#breakout-people select'))")
 	until(rooms + "[0] === 'Main room'")
 	for name, screen := range screens {
 		check(t, b.Show(timeoutContext(t), screen))
@@ -113,9 +113,10 @@ func TestDashboardOfBreakoutRooms(t *testing.T) {
 		until("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
 	}
 	press("Close all")
-	until(rooms + ".filter((r) => r === 'Main room').length === 4 && !document.querySelector('#rooms').textContent.includes('breakout rooms')")
+	until(rooms + ".filter((r) => r === 'Main room').length === 4 && !document.querySelector('#room').textContent.includes('breakout rooms')")
 	press("Done")
 	until("(window.prompt = () => 'office', true)")
 	press("Move")
-	until("document.querySelectorAll('#rooms article:last-child tbody tr').length === 1")
+	(&guest{T: t, Tab: b}).opensRoom("office")
+	until("document.querySelectorAll('#participants tbody tr').length === 1")
 }

@@ -29,6 +29,21 @@ func (t *Tab) MoveMouse(ctx context.Context, x, y float64, click bool) error {
 	return err
 }
 
+// SetMouseButton presses or releases the left button at a point of the viewport, for the nth click in a row. It
+// requires Chromium.
+func (t *Tab) SetMouseButton(ctx context.Context, x, y float64, down bool, nth int) error {
+	c, ok := t.driver.(*chromiumTab)
+	if !ok {
+		return errors.New("pressing a mouse button requires Chromium")
+	}
+	event := chromedp.MouseEvent("mouseReleased", x, y, chromedp.ButtonLeft, chromedp.ClickCount(nth))
+	if down {
+		event = chromedp.MouseEvent("mousePressed", x, y, chromedp.ButtonLeft, chromedp.ClickCount(nth))
+	}
+	_, err := run(ctx, c, event)
+	return err
+}
+
 // Show makes a Chromium tab emulate a screen.
 func (t *Tab) Show(ctx context.Context, s Screen) error {
 	c, ok := t.driver.(*chromiumTab)

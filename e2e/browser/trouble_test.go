@@ -63,11 +63,11 @@ func TestNoMedia(t *testing.T) {
 		all[0].save("trouble")
 	}
 	b := chromium.tab(t, "dashboard")
-	if err := b.Open(t.Context(), n.Admin()); err != nil {
+	if err := b.Open(t.Context(), n.Admin()+"/#room/silence"); err != nil {
 		t.Fatal(err)
 	}
 	for _, g := range all {
-		marked := fmt.Sprintf("[...document.querySelectorAll('#rooms tr')].find((r) => r.innerText.includes(%q)).querySelector('.bad')?.textContent === 'no media'", g.name)
+		marked := fmt.Sprintf("[...document.querySelectorAll('#participants tr')].find((r) => r.innerText.includes(%q)).querySelector('.bad')?.textContent === 'no media'", g.name)
 		if err := b.Wait(t.Context(), marked); err != nil {
 			t.Fatal(err)
 		}

@@ -41,10 +41,10 @@ func (g *guest) shows(selector, text string) {
 	g.waitFor(visibleWith(selector, text))
 }
 
-// presses waits for a button with a label, focuses it and clicks it.
+// presses waits for a button with a label, focuses it and clicks it. An action of the dashboard must be available.
 func (g *guest) presses(selector, label string) {
 	g.Helper()
-	g.waitFor(`((b) => b && (b.focus(), b.click(), true))(` + visibleWith(selector, label) + `)`)
+	g.waitFor(`((b) => b && !b.matches("[data-action]:is([aria-busy], :disabled)") && (b.focus(), b.click(), true))(` + visibleWith(selector, label) + `)`)
 }
 
 // types sets the value of a field or a menu.

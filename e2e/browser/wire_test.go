@@ -39,7 +39,7 @@ func TestDashboardShowsTheWire(t *testing.T) {
 	}
 	clicks := func(part, label string) {
 		t.Helper()
-		must(b.Wait(ctx, fmt.Sprintf("[...document.querySelectorAll(%q)].some((b) => b.checkVisibility() && b.textContent === %q && !b.click())", part+" button", label)))
+		must(b.Wait(ctx, fmt.Sprintf("[...document.querySelectorAll(%q)].some((b) => b.checkVisibility() && !b.disabled && b.textContent === %q && !b.click())", part+" button", label)))
 	}
 	fits := func(what, part string) {
 		t.Helper()
@@ -51,7 +51,7 @@ func TestDashboardShowsTheWire(t *testing.T) {
 			}
 		}
 	}
-	must(b.Open(ctx, n.Admin()))
+	must(b.Open(ctx, n.Admin()+"/#diagnostics"))
 	must(b.Wait(ctx, "(document.querySelector('#record-room').value = 'board', true)"))
 	clicks("#record", "Record")
 	shows("#recordings", "board")
@@ -67,9 +67,11 @@ func TestDashboardShowsTheWire(t *testing.T) {
 	shows("#files", "ahoy-board")
 	fits("page", "html")
 
-	clicks("#rooms", "Wire")
+	operator := &guest{T: t, Tab: b, name: "the operator"}
+	operator.opensRoom("board")
+	clicks("#participants", "Wire")
 	shows("#frames", `"password":"‹password1›"`)
-	wireButton := `[...document.querySelectorAll("#rooms button")].find((b) => b.textContent === "Wire")`
+	wireButton := `[...document.querySelectorAll("#participants button")].find((b) => b.textContent === "Wire")`
 	_, err = Eval[bool](ctx, b, fmt.Sprintf(reopenScript, "#wire", `document.getElementById("wire-close")`, wireButton))
 	must(err)
 	must(ann.Say(ctx, "good <b>morning</b>"))
@@ -78,6 +80,7 @@ func TestDashboardShowsTheWire(t *testing.T) {
 	fits("wire", "#frames")
 	clicks("#wire", "Close")
 
+	operator.visits("diagnostics")
 	clicks("#recordings", "Stop")
 	must(b.Wait(ctx, "!document.querySelector('#recordings table')"))
 	shows("#files", "Download")

@@ -39,7 +39,8 @@ function prepareStream({ id }) {
 export function buildRoomActions(room, refresh) {
   if (room.name_hidden) return [];
   const { id, locked } = room, label = labelOf(id, room.title);
-  const change = (/** @type {string} */ what, /** @type {string} */ method, /** @type {string} */ rest, /** @type {object=} */ body) =>
+  /** @type {(what: string, method: string, rest: string, body?: object) => Promise<unknown>} */
+  const change = (what, method, rest, body) =>
     act(`${what} ${label}`, method, roomPath(id, rest), body).then(refresh);
   const lock = locked ? "Unlock" : "Lock";
   const questions = {

@@ -61,7 +61,7 @@ function removePasswords(remove) {
 function drawPasswords({ secured, password_gap: gap }) {
   const buildRow = (/** @type {string} */ title, /** @type {string[]} */ set) => keyedRow(title, cell(title), cell(set.length ? "set" : "none"),
     el("td", { className: "actions" }, set.length ? actionButton("Remove", () => removePasswords(set), { danger: true }) : null));
-  update("passwords-gap", gap && `Not every participant needs a password: ${gap}.`);
+  update("passwords-gap", gap && `In this room, ${gap}.`);
   show("passwords-list", ["Role", "Password", ""], [
     ...roles.map((role) => buildRow(role, secured.filter((r) => r === role))), ...secured.length > 1 ? [buildRow("all of these", secured)] : [],
   ]);
