@@ -73,6 +73,7 @@ type Local struct {
 	shares roomShares
 	moves  moveTurns
 	places placeTable
+	index  *roomIndex
 
 	playerCalls playerCalls
 
@@ -108,7 +109,7 @@ func NewLocal(cfg LocalConfig) *Local {
 	cfg.Unused = cmp.Or(cfg.Unused, defaultUnused)
 	ctx, stop := context.WithCancel(context.Background())
 	l := &Local{
-		cfg: cfg, ctx: ctx, stop: stop, started: time.Now(),
+		cfg: cfg, ctx: ctx, stop: stop, started: time.Now(), index: newRoomIndex(),
 		rooms:    map[RoomID]*room{},
 		sessions: map[*sessionState]struct{}{},
 		shares:   roomShares{byRoom: map[RoomID]*roomShare{}},
@@ -215,10 +216,12 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	r.chargeMemory()
 	l.startObserver(r)
 	l.rooms[s.ID] = r
+	l.index.markOutdated(s.ID)
 	l.count.rooms.Add(1)
 	r.log.Info("room opened")
 	l.tasks.Go(func() {
 		r.loop(l.ctx.Done())
+		l.index.remove(s.ID)
 		r.memory.Add(r.creator, -r.charged)
 		if r.chat.archive != nil {
 			r.chat.archive.stop(!r.continues() && r.chat.count > 0)
@@ -279,11 +282,7 @@ func errNoRoom() error { return Errorf(NotFound, "there is no such room").WithRe
 
 // Lookup returns the public state of a room, or NotFound.
 func (l *Local) Lookup(ctx context.Context, id RoomID) (Info, error) {
-	return callRoomByID(ctx, l, id, func(r *room) (Info, error) {
-		info := r.info()
-		info.Waiting, info.Census = r.members.waiting, takeCensus(r.members.order)
-		return info, nil
-	})
+	return callRoomByID(ctx, l, id, func(r *room) (Info, error) { return r.lookUp(), nil })
 }
 
 // List returns all rooms except unlisted ones, sorted by id.

@@ -40,9 +40,11 @@ type room struct {
 	pubOrder   []*publication // oldest first
 	endedAudio []Publication  // oldest first; see findVoice
 
-	observer Observer  // may be nil
-	version  uint64    // incremented for each event
-	slow     []*member // their outboxes have overflowed
+	indexed   *roomIndex // nil while the room's entry is marked as outdated
+	indexedAt uint64     // version at the last update of that entry
+	observer  Observer   // may be nil
+	version   uint64     // incremented for each event
+	slow      []*member  // their outboxes have overflowed
 
 	creator  Creator // see Spec.chargedTo; never changes
 	memory   *Quota  // see LocalConfig.Memory

@@ -38,6 +38,9 @@ func (r *room) loop(stop <-chan struct{}) {
 	for !r.over {
 		r.lapseRestrictions()
 		r.commitChanges()
+		if r.version != r.indexedAt { // a restriction may have lapsed
+			r.outdateIndex()
+		}
 		next := r.deadlines.next(r.ends, r.lock.rejoinEnds, r.attendances.nextExpiry, r.changes.due, r.breakouts.orZero().Ends,
 			r.commits.due, r.ballots.due, r.outages.due, r.chat.unread.due, r.unconfirmed.nextExpiry(), r.current.Activities().NextEnd(),
 			r.stream.until, r.stream.clearance, r.stream.report, r.playerCount.due)
@@ -47,10 +50,12 @@ func (r *room) loop(stop <-chan struct{}) {
 		}
 		select {
 		case l := <-r.requests:
+			r.outdateIndex()
 			a := r.serve(l)
 			r.noteUsage() // before responding, because the caller may create its next room immediately
 			l.done <- a
 		case <-timer.C:
+			r.outdateIndex()
 			r.deadlines.armed = time.Time{}
 			r.expire(time.Now())
 			r.announceAgents()

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"reflect"
-	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -157,25 +156,6 @@ func (h *Host) answerLookUp(ctx context.Context, _ bridge.NodeID, q link.LookUp)
 			return nil, interrupted(ctx.Err())
 		}
 	}
-}
-
-func (h *Host) answerList(ctx context.Context, _ bridge.NodeID, q link.ListRooms) (any, error) {
-	list, err := ListLocal(ctx, h.local)
-	if err != nil {
-		return nil, err
-	}
-	list = slices.DeleteFunc(list, func(r bridge.Info) bool { return r.ID <= q.After || r.Unlisted && !q.Unlisted })
-	size := 0
-	for i, r := range list {
-		if q.MaxBytes > 0 && size >= q.MaxBytes {
-			return link.Listed{Rooms: list[:i], More: true}, nil
-		}
-		size += len(r.ID) + len(r.Title) + len(r.About)
-		for key, value := range r.Attrs {
-			size += len(key) + len(value)
-		}
-	}
-	return link.Listed{Rooms: list}, nil
 }
 
 func (h *Host) answerDrain(_ context.Context, from bridge.NodeID, q link.Drain) (any, error) {

@@ -6,28 +6,55 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/cluster/link"
+	"dragoman/cluster/membership"
 )
 
-// ListLocal returns all rooms of a node, including the unlisted ones, sorted by ID.
-func ListLocal(ctx context.Context, local *bridge.Local) (rooms []bridge.Info, _ error) {
-	for _, id := range slices.Sorted(slices.Values(local.Rooms())) {
-		info, err := local.Lookup(ctx, id)
-		if err == nil {
-			rooms = append(rooms, info)
-		} else if bridge.CodeOf(err) != bridge.NotFound {
-			return nil, err
-		}
-	}
-	return rooms, nil
+// SurveyRooms is a Survey of bridge.Local.ListChanges. since has the version that the caller knows of each node. A node
+// of 0.11.0 always responds with all its rooms.
+func (h *Host) SurveyRooms(ctx context.Context, since map[bridge.NodeID]uint64) []Surveyed[bridge.RoomChanges] {
+	return Survey(ctx, h, func(ctx context.Context, n membership.Node) (bridge.RoomChanges, error) {
+		return h.requestChanges(ctx, n.ID, since[n.ID])
+	})
 }
 
-// ListRunning is RoomsByNode with the unlisted rooms, by the names of the nodes.
-func (h *Host) ListRunning(ctx context.Context) map[string][]bridge.Info {
-	nodes, q := h.usableNodes(false), link.ListRooms{MaxBytes: listPageBytes, Unlisted: true}
-	pages := requestAll[link.Listed](ctx, h, nodes, q)
-	where := map[string][]bridge.Info{}
-	for _, n := range nodes {
-		where[n.Name] = append(where[n.Name], h.completeList(ctx, n.ID, q, pages[n.ID])...)
+// requestChanges returns the version of the first page, so the next request repeats what has changed between the pages.
+func (h *Host) requestChanges(ctx context.Context, node bridge.NodeID, since uint64) (c bridge.RoomChanges, _ error) {
+	q := link.ListRooms{MaxBytes: listPageBytes, Unlisted: true, Since: since}
+	for {
+		answer, err := h.request(ctx, node, q)
+		if err != nil {
+			return bridge.RoomChanges{}, err
+		}
+		page, _ := answer.(link.Listed)
+		if q.After == "" {
+			c = bridge.RoomChanges{Version: page.Version, Partial: page.Partial, Rooms: page.Rooms, Ended: page.Ended}
+		} else {
+			c.Rooms = append(c.Rooms, page.Rooms...)
+		}
+		if !page.More || len(page.Rooms) == 0 {
+			return c, nil
+		}
+		q.After = page.Rooms[len(page.Rooms)-1].ID
 	}
-	return where
+}
+
+func (h *Host) answerList(ctx context.Context, _ bridge.NodeID, q link.ListRooms) (any, error) {
+	c, err := h.local.ListChanges(ctx, q.Since)
+	if err != nil {
+		return nil, err
+	}
+	list := slices.DeleteFunc(c.Rooms, func(r bridge.Info) bool { return r.ID <= q.After || r.Unlisted && !q.Unlisted })
+	page := link.Listed{Rooms: list, Version: c.Version, Partial: c.Partial, Ended: c.Ended}
+	size := 0
+	for i, r := range list {
+		if q.MaxBytes > 0 && size >= q.MaxBytes {
+			page.Rooms, page.More = list[:i], true
+			break
+		}
+		size += len(r.ID) + len(r.Title) + len(r.About)
+		for key, value := range r.Attrs {
+			size += len(key) + len(value)
+		}
+	}
+	return page, nil
 }

@@ -92,12 +92,18 @@ type (
 		After    bridge.RoomID // only rooms with a greater ID
 		MaxBytes int           // approximate size of the response; 0: no limit
 		Unlisted bool          // include the unlisted rooms
+		Since    uint64        // only the changes since this Version; 0: all rooms. 0.11.0 ignores it
 	}
 	// Listed is the response to ListRooms.
 	Listed struct {
 		Rooms []bridge.Info // sorted by ID
 		More  bool          // further rooms exceed MaxBytes
 		_     bool          // a retired wire number
+
+		// See bridge.RoomChanges.
+		Version uint64
+		Partial bool
+		Ended   []bridge.RoomID
 	}
 	// Drain asks a node to start or cancel a drain. The response has no body.
 	Drain struct{ On bool }

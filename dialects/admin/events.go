@@ -1,25 +1,26 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/roomlist"
 )
 
 // Limits of event streams.
 const (
 	MaxStreams = 20  // concurrent event streams
-	MaxWatched = 500 // rooms that one stream watches; it polls the others
+	MaxWatched = 500 // rooms that one stream watches; it reports the others from the room list
 
-	pollInterval = time.Second      // how often a stream checks for new rooms
+	pollInterval = time.Second      // between the ticks, the checks of peerings, and the attempts to join a room
 	keepalive    = 15 * time.Second // so that proxies do not close an idle stream
 	writeTimeout = 10 * time.Second // for one write
+	flushSize    = 32 << 10         // bytes of events that start a write
 )
 
 // streamEvent is one event of an event stream.
@@ -33,13 +34,16 @@ type streamEvent struct {
 	ID          string       `json:"id,omitempty"`
 	On          *bool        `json:"on,omitempty"`
 	Reason      string       `json:"reason,omitempty"`
+	Banned      bool         `json:"banned,omitempty"`
+	Unanswered  []Unanswered `json:"unanswered,omitempty"`
 }
 
 // events streams room activity as server-sent events. For each existing or new room it sends "room" with all
 // participants, then the changes, and finally "closed". It also reports state changes of this node's peerings.
-// ?room= restricts the stream to one room, and ?unlisted=true adds the unlisted rooms. Chat is never included.
+// ?room= restricts the stream to one room, and ?unlisted=true adds the unlisted rooms. With ?overview=true it first sends
+// all rooms without their participants, then watches only the occupied ones, and sends "tick". Chat is never included.
 func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
-	unlisted, err := wantsUnlisted(r)
+	s, err := d.newStream(w, r)
 	if err != nil {
 		return err
 	}
@@ -49,19 +53,8 @@ func (d *Dialect) events(w http.ResponseWriter, r *http.Request) error {
 	default:
 		return bridge.Errorf(bridge.TooMany, "too many event streams: the limit is %d", MaxStreams)
 	}
-	s := newStream(d, w)
-	if only := r.URL.Query().Get("room"); only != "" {
-		id, err := bridge.Normalize(only)
-		if err != nil {
-			return err
-		}
-		s.only = id
-	} else {
-		s.unlisted, s.mask = unlisted, d.newNameMask(r)
-	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no")
-	defer func() { s.leaveRooms(r.Context(), slices.Collect(maps.Keys(s.rooms))) }()
 	if err := s.run(r.Context()); err != nil {
 		if !s.started {
 			return err
@@ -76,79 +69,115 @@ type stream struct {
 	dialect *Dialect
 	w       http.ResponseWriter
 	ctl     *http.ResponseController
-	started bool          // the response has been started
-	only    bridge.RoomID // empty for all rooms
-	wake    chan struct{}
-	rooms   map[bridge.RoomID]*bridge.Session
+	out     []byte // the events since the last flush
+	started bool   // the response has been started
+	ready   bool   // "ready" has been sent
 
+	only     bridge.RoomID // empty for all rooms
 	unlisted bool
+	overview bool
 	mask     *nameMask
 
-	polled   map[string]Room        // the rooms that are not watched, as last reported
+	feed *roomlist.Subscription // nil with only
+	listState
+
+	wake    chan struct{}
+	watched map[bridge.RoomID]*watch
+	joining roomSet
+	tasks   int // goroutines whose result has not been handled
+	results chan joinResult
+
 	peerings map[peeringKey]Peering // as last reported
 }
 
-func newStream(d *Dialect, w http.ResponseWriter) *stream {
-	return &stream{dialect: d, w: w, ctl: http.NewResponseController(w), wake: make(chan struct{}, 1), rooms: map[bridge.RoomID]*bridge.Session{}}
+func (d *Dialect) newStream(w http.ResponseWriter, r *http.Request) (s *stream, err error) {
+	s = &stream{
+		dialect: d, w: w, ctl: http.NewResponseController(w), listState: newListState(), wake: make(chan struct{}, 1),
+		watched: map[bridge.RoomID]*watch{}, joining: roomSet{}, results: make(chan joinResult, MaxWatched),
+	}
+	if s.unlisted, err = wantsUnlisted(r); err != nil {
+		return nil, err
+	}
+	if s.overview, err = readFlag(r, "overview"); err != nil {
+		return nil, err
+	}
+	if only := r.URL.Query().Get("room"); only != "" {
+		s.only, err = bridge.Normalize(only)
+	} else {
+		s.mask = d.newNameMask(r)
+	}
+	return s, err
 }
 
 func (s *stream) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer s.leaveAll(ctx)
+	defer cancel()
 	look, alive := time.NewTicker(pollInterval), time.NewTicker(keepalive)
 	defer look.Stop()
 	defer alive.Stop()
-	if err := s.poll(ctx); err != nil {
-		return err
+	var changed <-chan struct{}
+	if s.only == "" {
+		s.feed = s.dialect.rooms.feed.Subscribe(ctx)
+		defer s.feed.Close()
+		changed = s.feed.Changed
 	}
-	if err := s.write("event: ready\ndata: {}\n\n"); err != nil {
-		return err
-	}
-	for {
-		var err error
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-look.C:
-			err = s.poll(ctx)
-		case <-alive.C:
-			err = s.write(": still here\n\n")
-		case <-s.wake:
-			err = s.drain(ctx)
+	for err := s.poll(ctx); ; {
+		if err == nil && len(s.results) == 0 { // joins finish in bursts
+			err = s.flush()
 		}
 		if err != nil {
 			return err
 		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+			err = s.poll(ctx)
+		case <-look.C:
+			err = cmp.Or(s.poll(ctx), s.sendTick())
+		case <-alive.C:
+			s.out = append(s.out, ": still here\n\n"...)
+		case r := <-s.results:
+			err = s.finishJoin(r)
+		case <-s.wake:
+			err = s.drain(ctx)
+		}
 	}
 }
 
-// poll joins new rooms and reports changed peerings.
-func (s *stream) poll(ctx context.Context) error {
-	if err := s.pollRooms(ctx); err != nil {
+// poll applies the changes of the room list, repeats failed joins, and reports changed peerings.
+func (s *stream) poll(ctx context.Context) (err error) {
+	s.mask.expireLookups()
+	if s.only == "" {
+		update, ok := s.feed.Take()
+		if !ok {
+			return nil
+		}
+		err = s.applyUpdate(ctx, update)
+	} else if len(s.watched)+len(s.joining) == 0 {
+		err = s.watchRooms(ctx, []bridge.RoomID{s.only})
+	}
+	if err != nil {
 		return err
 	}
-	return s.reportPeerings()
+	return s.sendReady()
 }
 
-// drain emits the pending events of all rooms. If a session has ended, because its room closed or the consumer was
-// too slow, the next poll tries to join again.
-func (s *stream) drain(ctx context.Context) error {
-	for id, x := range s.rooms {
-		events, lost := x.Drain(ctx)
-		for _, e := range events {
-			for _, t := range renderInRoom(&x.At.Room, e) {
-				t.Room = string(id)
-				if err := s.send(t); err != nil {
-					return err
-				}
-			}
-		}
-		if lost != nil {
-			delete(s.rooms, id)
-			if err := s.send(streamEvent{Kind: "closed", Room: string(id), Reason: bridge.MessageOf(lost)}); err != nil {
-				return err
-			}
-		}
+// sendReady reports changed peerings, and then sends "ready" unless the stream has sent it.
+func (s *stream) sendReady() error {
+	if err := s.reportPeerings(); err != nil || s.ready {
+		return err
 	}
-	return nil
+	s.ready = true
+	return cmp.Or(s.send(streamEvent{Kind: "ready"}), s.flush())
+}
+
+func (s *stream) sendTick() error {
+	if !s.overview {
+		return nil
+	}
+	return s.send(streamEvent{Kind: "tick", Unanswered: unansweredOf(s.absent)})
 }
 
 func (s *stream) send(t streamEvent) error {
@@ -156,26 +185,37 @@ func (s *stream) send(t streamEvent) error {
 	if err != nil {
 		return err
 	}
-	return s.write(fmt.Sprintf("event: %s\ndata: %s\n\n", t.Kind, data))
+	s.out = fmt.Appendf(s.out, "event: %s\ndata: %s\n\n", t.Kind, data)
+	if len(s.out) < flushSize {
+		return nil
+	}
+	return s.flush()
 }
 
-func (s *stream) write(text string) error {
+func (s *stream) flush() error {
+	if len(s.out) == 0 {
+		return nil
+	}
 	if err := s.ctl.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}
 	s.started = true
-	if _, err := s.w.Write([]byte(text)); err != nil {
+	_, err := s.w.Write(s.out)
+	s.out = s.out[:0]
+	if err != nil {
 		return err
 	}
 	return s.ctl.Flush()
 }
 
-// renderInRoom is render for a session's events, whose bridge.Recording also covers streams. It tracks both in room.
+// renderInRoom is render for a session's events, whose bridge.Recording also covers streams. It tracks the changes in room.
 func renderInRoom(room *bridge.Info, e bridge.Event) (events []streamEvent) {
 	wasRecorded := room.IsRecorded()
 	switch e := e.(type) {
 	case bridge.RoomChanged:
-		room.Stream, events = e.Room.Stream, render(e)
+		recording := room.Recording // its own event follows
+		*room, events = e.Room, render(e)
+		room.Recording = recording
 	case bridge.Recording:
 		room.Recording = e.On
 	default:

@@ -1,131 +1,228 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"slices"
+	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/roomlist"
 )
 
-// This file chooses the rooms that an event stream watches. The stream reports all others from the room list.
+// This file applies the changes of the shared room list to an event stream. No step visits the rooms that have not changed.
 
-func isOccupied(room bridge.Info) bool { return room.Members+room.Waiting+room.Census.Hidden > 0 }
+type roomSet = map[bridge.RoomID]struct{}
 
-// pollRooms reports the rooms that have appeared, and the changes of those that the stream does not watch.
-func (s *stream) pollRooms(ctx context.Context) error {
-	if s.only != "" {
-		return s.watchRoom(ctx, s.only)
+// listState is a stream's copy of the room list.
+type listState struct {
+	listed map[bridge.RoomID]*roomlist.Room
+	shown  map[bridge.RoomID]*roomlist.Room // the rooms that are not watched, as last reported
+	absent []roomlist.Absent
+
+	// lost has the time at which a room's session has ended. A list from before then may still have the room.
+	lost map[bridge.RoomID]time.Time
+
+	wanted roomSet // occupied, and not watched
+	spare  roomSet // empty, and not watched; an overview has none
+	idle   roomSet // empty, and watched
+}
+
+func newListState() listState {
+	return listState{
+		listed: map[bridge.RoomID]*roomlist.Room{}, shown: map[bridge.RoomID]*roomlist.Room{}, lost: map[bridge.RoomID]time.Time{},
+		wanted: roomSet{}, spare: roomSet{}, idle: roomSet{},
 	}
-	running, _, err := s.dialect.listRunning(ctx, s.unlisted)
+}
+
+func isOccupied(room *bridge.Info) bool { return room.Members+room.Waiting+room.Census.Hidden > 0 }
+
+// applyUpdate reports the rooms that have appeared, and the changes of those that the stream does not watch.
+func (s *stream) applyUpdate(ctx context.Context, u roomlist.Update) error {
+	s.absent = u.Absent
+	changed := s.storeUpdate(u)
+	if s.overview { // an overview does not wait for joins
+		if err := cmp.Or(s.reportListed(changed), s.sendReady()); err != nil {
+			return err
+		}
+		changed = nil
+	}
+	replaced, err := s.leaveIdleRooms(ctx)
+	if err == nil {
+		err = s.watchRooms(ctx, s.chooseRooms())
+	}
 	if err != nil {
 		return err
 	}
-	s.mask.retain(func(name string) bool { return s.rooms[bridge.RoomID(name)] != nil || s.polled[name].Unwatched })
-	s.mask.learn(running...)
-	if err := s.watchOccupiedFirst(ctx, running); err != nil {
-		return err
-	}
-	return s.reportPolled(ctx, running)
+	return s.reportListed(append(changed, replaced...))
 }
 
-// watchOccupiedFirst joins rooms up to MaxWatched. At that limit, an occupied room replaces an empty one.
-func (s *stream) watchOccupiedFirst(ctx context.Context, running []bridge.Info) error {
-	var occupied, empty, replaceable []bridge.RoomID
-	for _, room := range running {
-		switch watched := s.rooms[room.ID] != nil; {
-		case !watched && isOccupied(room):
-			occupied = append(occupied, room.ID)
-		case !watched:
-			empty = append(empty, room.ID)
-		case !isOccupied(room):
-			replaceable = append(replaceable, room.ID)
+// storeUpdate returns the rooms to report, sorted by ID.
+func (s *stream) storeUpdate(u roomlist.Update) (changed []bridge.RoomID) {
+	for id, room := range u.Rooms {
+		if room == nil || room.Unlisted && !s.unlisted {
+			delete(s.listed, id)
+		} else {
+			s.listed[id] = room
+		}
+		changed = append(changed, id)
+	}
+	for id, at := range s.lost {
+		if room := s.listed[id]; room == nil || room.Stopped || u.Started.After(at) {
+			delete(s.lost, id)
+			changed = append(changed, id)
 		}
 	}
-	if excess := min(len(s.rooms)+len(occupied)-MaxWatched, len(replaceable)); excess > 0 {
-		if err := s.drain(ctx); err != nil { // the last departures from those rooms
-			return err
-		}
-		s.leaveRooms(ctx, replaceable[:excess])
+	slices.Sort(changed)
+	for _, id := range changed {
+		s.classifyRoom(id)
 	}
-	for _, id := range slices.Concat(occupied, empty) {
-		if err := s.watchRoom(ctx, id); err != nil {
+	return changed
+}
+
+// classifyRoom puts a room into wanted, spare or idle, or into none of them.
+func (s *stream) classifyRoom(id bridge.RoomID) {
+	delete(s.wanted, id)
+	delete(s.spare, id)
+	delete(s.idle, id)
+	_, joining := s.joining[id]
+	_, lost := s.lost[id]
+	switch room := s.listed[id]; {
+	case room == nil || room.Stopped || joining || lost:
+	case s.watched[id] != nil:
+		if !isOccupied(room.Info) {
+			s.idle[id] = struct{}{}
+		}
+	case isOccupied(room.Info):
+		s.wanted[id] = struct{}{}
+	case !s.overview:
+		s.spare[id] = struct{}{}
+	}
+}
+
+func (s *stream) countFreePlaces() int { return MaxWatched - len(s.watched) - len(s.joining) }
+
+// leaveIdleRooms leaves empty rooms, if the stream cannot watch the occupied ones otherwise. It returns those rooms.
+func (s *stream) leaveIdleRooms(ctx context.Context) ([]bridge.RoomID, error) {
+	if len(s.idle) == 0 {
+		return nil, nil
+	}
+	excess := len(s.pickRooms(s.wanted, MaxWatched)) - s.countFreePlaces()
+	if excess <= 0 {
+		return nil, nil
+	}
+	if err := s.drain(ctx); err != nil { // the last departures from those rooms
+		return nil, err
+	}
+	replaced := s.pickRooms(s.idle, excess)
+	for _, id := range replaced {
+		s.forceReport(id)
+		s.leaveRoom(ctx, id)
+		s.classifyRoom(id)
+	}
+	return replaced, nil
+}
+
+// chooseRooms returns the rooms to join, occupied ones first.
+func (s *stream) chooseRooms() []bridge.RoomID {
+	free := s.countFreePlaces()
+	occupied := s.pickRooms(s.wanted, free)
+	return append(occupied, s.pickRooms(s.spare, free-len(occupied))...)
+}
+
+// pickRooms returns up to limit rooms, sorted by ID. It skips those of a node that does not respond.
+func (s *stream) pickRooms(from roomSet, limit int) (ids []bridge.RoomID) {
+	if len(from) == 0 || limit <= 0 {
+		return nil
+	}
+	for id := range from {
+		node := s.listed[id].Node
+		if !slices.ContainsFunc(s.absent, func(a roomlist.Absent) bool { return a.Node == node && a.Reason == NodeNotResponding }) {
+			ids = append(ids, id)
+		}
+		if len(ids) == limit {
+			break
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// forceReport makes reportUnwatched send an event for a room that the stream has watched.
+func (s *stream) forceReport(id bridge.RoomID) { s.shown[id] = &roomlist.Room{Info: &bridge.Info{}} }
+
+func (s *stream) reportListed(ids []bridge.RoomID) error {
+	for _, id := range ids {
+		var err error
+		if w := s.watched[id]; w != nil {
+			err = s.reportDetails(id, w)
+		} else if _, lost := s.lost[id]; !lost {
+			err = s.reportUnwatched(id)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// watchRoom joins a room if it can, and then sends "room". It fails only if the stream does.
-func (s *stream) watchRoom(ctx context.Context, id bridge.RoomID) error {
-	if s.rooms[id] != nil || len(s.rooms) >= MaxWatched {
+// reportUnwatched sends "room" for a new or changed room, and "closed" when it no longer exists.
+func (s *stream) reportUnwatched(id bridge.RoomID) error {
+	room, was := s.listed[id], s.shown[id]
+	switch {
+	case room == was:
+		return nil
+	case room == nil:
+		return s.sendClosed(id, "the room no longer exists")
+	}
+	s.shown[id] = room
+	is := s.renderListed(room)
+	if was != nil && reflect.DeepEqual(is, s.renderListed(was)) {
 		return nil
 	}
-	req := bridge.ServiceRequest(id, "admin")
-	req.Wake = s.wake
-	x, err := s.dialect.host.Join(ctx, req)
-	if err != nil {
-		return nil //nolint:nilerr // the room has just ended, or does not exist yet; the next poll tries again
-	}
-	s.rooms[id] = x
-	delete(s.polled, string(id))
-	is := viewOf(x.At)
-	s.dialect.markDeletable(&is)
-	// Release the snapshot, which holds the chat and documents, except the fields of renderInRoom.
-	x.At = bridge.Snapshot{Room: bridge.Info{Recording: x.At.Room.Recording, Stream: x.At.Room.Stream}}
+	s.mask.learn(*room.Info)
 	return s.send(streamEvent{Kind: "room", Room: string(id), Is: &is})
 }
 
-func (s *stream) leaveRooms(ctx context.Context, ids []bridge.RoomID) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
-	defer cancel()
-	for _, id := range ids {
-		x := s.rooms[id]
-		if x == nil {
-			continue
-		}
-		delete(s.rooms, id)
-		if err := x.Leave(ctx, bridge.ByWish); err != nil {
-			s.dialect.log.Warn("admin event stream could not leave a room", "room", string(id), "err", err)
-		}
+func (s *stream) sendClosed(id bridge.RoomID, reason string) error {
+	delete(s.shown, id)
+	defer s.mask.forget(id)
+	return s.send(streamEvent{Kind: "closed", Room: string(id), Reason: reason})
+}
+
+func (s *stream) renderListed(room *roomlist.Room) Room {
+	is := listedRoomOf(room)
+	is.Unwatched = s.overview || !room.Stopped
+	s.addDetails(&is, room)
+	return is
+}
+
+// addDetails adds what only an overview has. room may be nil.
+func (s *stream) addDetails(is *Room, room *roomlist.Room) {
+	if !s.overview || room == nil {
+		return
+	}
+	is.addDetails(room)
+	is.setConfigured(room.Configured)
+	if !room.Stopped {
+		is.Node = cmp.Or(is.Node, s.dialect.cfg.NodeName)
 	}
 }
 
-// listPolled returns the rooms that the stream does not watch, including the configured and kept ones that do not run.
-func (s *stream) listPolled(ctx context.Context, running []bridge.Info) (rooms []Room, complete bool) {
-	rooms, complete = s.dialect.listStopped(ctx, running)
-	for _, info := range running {
-		room := roomOf(info)
-		room.Unwatched, room.Waiting = true, info.Waiting
-		rooms = append(rooms, room)
+// reportDetails sends "changed" for the changes of a watched room that its session does not report.
+func (s *stream) reportDetails(id bridge.RoomID, w *watch) error {
+	room, was := s.listed[id], w.listed
+	if !s.overview || room == nil || room.Stopped {
+		return nil
 	}
-	return slices.DeleteFunc(rooms, func(r Room) bool { return s.rooms[bridge.RoomID(r.ID)] != nil }), complete
-}
-
-// reportPolled sends "room" for each new or changed room of listPolled, and "closed" when it no longer exists.
-func (s *stream) reportPolled(ctx context.Context, running []bridge.Info) error {
-	was := s.polled
-	s.polled = map[string]Room{}
-	rooms, complete := s.listPolled(ctx, running)
-	for _, room := range rooms {
-		s.dialect.markDeletable(&room)
-		s.polled[room.ID] = room
-		if !reflect.DeepEqual(was[room.ID], room) {
-			if err := s.send(streamEvent{Kind: "room", Room: room.ID, Is: &room}); err != nil {
-				return err
-			}
-		}
+	w.listed = room
+	if was != nil && room.Node == was.Node && room.Owner == was.Owner && room.Configured == was.Configured {
+		return nil
 	}
-	for id, room := range was {
-		switch {
-		case s.polled[id].ID != "":
-		case room.Stopped && !complete:
-			s.polled[id] = room
-		default:
-			if err := s.send(streamEvent{Kind: "closed", Room: id, Reason: "the room no longer exists"}); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	info := w.session.At.Room
+	info.Members, info.Ends = room.Members, room.Ends
+	is := roomOf(info)
+	s.addDetails(&is, room)
+	return s.send(streamEvent{Kind: "changed", Room: string(id), Is: &is})
 }

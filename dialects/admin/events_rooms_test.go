@@ -2,39 +2,84 @@ package admin
 
 import (
 	"bufio"
+	"context"
+	"crypto/sha256"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dragoman/bridge"
 	"dragoman/dialects"
 )
 
+type deadlineRecorder struct{ *httptest.ResponseRecorder }
+
+func (deadlineRecorder) SetWriteDeadline(time.Time) error { return nil }
+
 // largeSite has two more permanent rooms than its event stream can watch.
 type largeSite struct {
 	node
+	query  string // of the stream, which the first poll opens
+	key    string
 	stream *stream
 	out    deadlineRecorder
+	tasks  sync.WaitGroup
+	ctx    context.Context
 }
 
 func courseName(i int) string { return fmt.Sprintf("course-%04d", i) }
 
 func onLargeSite(t *testing.T, test func(*largeSite)) {
-	synctest.Test(t, func(t *testing.T) {
-		s := &largeSite{node: node{t: t, rooms: bridge.NewLocal(bridge.LocalConfig{})}, out: deadlineRecorder{httptest.NewRecorder()}}
-		defer s.rooms.Close(t.Context())
-		d := New(Config{Local: s.rooms, Keys: []Key{{Name: "ops"}}})
-		s.must(d.Mount(http.NewServeMux(), dialects.Env{Host: s.rooms, Log: slog.New(slog.DiscardHandler)}))
-		s.stream = newStream(d, s.out)
+	onSite(t, func(s *largeSite) {
 		for i := range MaxWatched + 2 {
-			s.must(s.rooms.Create(t.Context(), bridge.Spec{ID: bridge.RoomID(courseName(i)), Keep: true}))
+			s.must(s.rooms.Create(s.t.Context(), bridge.Spec{ID: bridge.RoomID(courseName(i)), Keep: true}))
 		}
 		test(s)
 	})
+}
+
+func onSite(t *testing.T, test func(*largeSite)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &largeSite{node: node{t: t, rooms: bridge.NewLocal(bridge.LocalConfig{})}, key: full, out: deadlineRecorder{httptest.NewRecorder()}}
+		defer s.rooms.Close(t.Context())
+		s.dialect = New(Config{NodeName: "n1", Local: s.rooms, Keys: []Key{
+			{Name: "ops", Hash: sha256.Sum256([]byte(full))}, {Name: "eyes", Hash: sha256.Sum256([]byte(readOnlyKey)), ReadOnly: true},
+		}})
+		ctx, cancel := context.WithCancel(t.Context())
+		defer s.tasks.Wait()
+		defer cancel()
+		s.ctx, s.dialect.host = ctx, s.rooms
+		test(s)
+	})
+}
+
+func (s *largeSite) open() {
+	s.must(s.dialect.Mount(http.NewServeMux(), dialects.Env{Host: s.dialect.host, Log: slog.New(slog.DiscardHandler)}))
+	r := httptest.NewRequestWithContext(s.ctx, http.MethodGet, "/api/v1/events?"+s.query, nil)
+	r.Header.Set("Authorization", "Bearer "+s.key)
+	var err error
+	s.stream, err = s.dialect.newStream(s.out, r)
+	s.must(err)
+	s.tasks.Go(func() { _ = s.stream.run(s.ctx) })
+}
+
+// read returns the events of the next period.
+func (s *largeSite) read(period time.Duration) string {
+	if s.stream == nil {
+		s.open()
+	}
+	time.Sleep(period) // virtual time
+	synctest.Wait()
+	defer s.out.Body.Reset()
+	return s.out.Body.String()
 }
 
 func (s *largeSite) must(err error) {
@@ -44,16 +89,14 @@ func (s *largeSite) must(err error) {
 	}
 }
 
-// poll returns the events of one poll, and checks their number.
+// poll returns the events of one second, and checks their number without "ready".
 func (s *largeSite) poll(want int) *reader {
 	s.t.Helper()
-	synctest.Wait()
-	s.out.Body.Reset()
-	s.must(s.stream.pollRooms(s.t.Context()))
-	if got := strings.Count(s.out.Body.String(), "event: "); got != want || len(s.stream.rooms) != MaxWatched {
-		s.t.Fatalf("got %d events, want %d; %d rooms are watched", got, want, len(s.stream.rooms))
+	text := s.read(time.Second)
+	if got := strings.Count(text, "event: ") - strings.Count(text, "event: ready"); got != want || len(s.stream.watched) != MaxWatched {
+		s.t.Fatalf("got %d events, want %d; %d rooms are watched", got, want, len(s.stream.watched))
 	}
-	return &reader{s.t, bufio.NewScanner(s.out.Body)}
+	return &reader{s.t, bufio.NewScanner(strings.NewReader(text))}
 }
 
 func TestStreamWatchesOccupiedRoomsFirst(t *testing.T) {
@@ -62,8 +105,9 @@ func TestStreamWatchesOccupiedRoomsFirst(t *testing.T) {
 		if e := s.poll(MaxWatched + 2).until("room"); len(e.Is.Participants) != 1 {
 			s.t.Errorf("the first room is %+v", e.Is)
 		}
-		s.must(bridge.RunCommands(s.t.Context(), s.rooms, bridge.RoomID(courseName(MaxWatched)), "test", bridge.SetWaitingRoom{On: true}))
-		s.join(courseName(MaxWatched), "Ben")
+		unwatched := slices.Collect(maps.Keys(s.stream.spare))[0]
+		s.must(bridge.RunCommands(s.t.Context(), s.rooms, unwatched, "test", bridge.SetWaitingRoom{On: true}))
+		s.join(string(unwatched), "Ben")
 		events := s.poll(2)
 		if e := events.until("room"); len(e.Is.Participants) != 1 || !e.Is.Participants[0].Waiting {
 			s.t.Errorf("the room with a waiting guest is %+v", e.Is)

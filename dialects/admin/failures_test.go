@@ -1,18 +1,13 @@
 package admin
 
 import (
-	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/iotest"
-
-	"dragoman/bridge"
-	"dragoman/dialects"
 )
 
 // unreadableTaps has recordings whose files fail after their first line.
@@ -39,21 +34,11 @@ func TestTruncatedDownloadFails(t *testing.T) {
 	}
 }
 
-type unreachableHost struct{ bridge.Host }
-
-func (unreachableHost) List(context.Context) ([]bridge.Info, error) {
-	return nil, bridge.Errorf(bridge.Unavailable, "the rooms cannot be reached")
-}
-
 func TestEventStreamThatCannotStartFails(t *testing.T) {
-	mux := http.NewServeMux()
-	if err := New(Config{Open: true}).Mount(mux, dialects.Env{Host: unreachableHost{}, Log: slog.New(slog.DiscardHandler)}); err != nil {
-		t.Fatal(err)
-	}
-	w := httptest.NewRecorder()
-	mux.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/api/v1/events", nil))
-	if w.Code != http.StatusServiceUnavailable {
-		t.Errorf("status %d, want 503", w.Code)
+	n, w := start(t, func(c *Config) { c.Keys, c.Open = nil, true }), httptest.NewRecorder() // it has no write deadline
+	n.Config.Handler.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/api/v1/events", nil))
+	if w.Code != http.StatusInternalServerError {
+		t.Errorf("status %d, want 500", w.Code)
 	}
 }
 

@@ -14,7 +14,8 @@ import (
 type nameMask struct {
 	dialect *Dialect
 	ctx     context.Context // of the request
-	secret  map[string]bool // by room name
+	secret  map[string]bool // by room name; see learn
+	looked  map[string]bool // the same for the results of lookups
 	failed  bool            // a lookup has failed, so all further names are hidden
 }
 
@@ -27,7 +28,7 @@ func (d *Dialect) newNameMask(r *http.Request) *nameMask {
 	if !d.isReadOnly(r) {
 		return nil
 	}
-	return &nameMask{dialect: d, ctx: r.Context(), secret: map[string]bool{}}
+	return &nameMask{dialect: d, ctx: r.Context(), secret: map[string]bool{}, looked: map[string]bool{}}
 }
 
 // hasSecretName is narrower than bridge.Info.HasSecretName, because an operator's scripts request the other rooms by name.
@@ -45,16 +46,18 @@ func (m *nameMask) learn(rooms ...bridge.Info) {
 	}
 }
 
-// retain deletes the cached results, except those of the rooms that an event stream follows.
-func (m *nameMask) retain(isFollowed func(name string) bool) {
-	if m == nil {
-		return
+// forget undoes learn for a room that has ended.
+func (m *nameMask) forget(id bridge.RoomID) {
+	if m != nil {
+		delete(m.secret, string(id))
 	}
-	m.failed = false
-	for name := range m.secret {
-		if !isFollowed(name) {
-			delete(m.secret, name)
-		}
+}
+
+// expireLookups makes an event stream look up again the rooms that it does not follow.
+func (m *nameMask) expireLookups() {
+	if m != nil {
+		m.failed = false
+		clear(m.looked)
 	}
 }
 
@@ -63,6 +66,9 @@ func (m *nameMask) hides(name string) bool {
 		return false
 	}
 	secret, known := m.secret[name]
+	if !known {
+		secret, known = m.looked[name]
+	}
 	if known || m.failed {
 		return secret || !known
 	}
@@ -70,8 +76,8 @@ func (m *nameMask) hides(name string) bool {
 	defer cancel()
 	room, err := m.dialect.lookUpAnywhere(ctx, bridge.RoomID(name))
 	m.failed = bridge.IgnoreCode(err, bridge.NotFound) != nil
-	m.secret[name] = m.failed || hasSecretName(room)
-	return m.secret[name]
+	m.looked[name] = m.failed || hasSecretName(room)
+	return m.looked[name]
 }
 
 // apply returns a room's name, or a substitute that is the same on all nodes.

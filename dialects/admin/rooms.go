@@ -13,47 +13,6 @@ import (
 	"dragoman/bridge/persist"
 )
 
-func (d *Dialect) list(w http.ResponseWriter, r *http.Request) error {
-	unlisted, err := wantsUnlisted(r)
-	if err != nil {
-		return err
-	}
-	infos, where, err := d.listRunning(r.Context(), unlisted)
-	if err != nil {
-		return err
-	}
-	if where == nil {
-		where = d.roomOwners(r.Context())
-	}
-	rooms := make([]Room, len(infos))
-	for i, info := range infos {
-		rooms[i] = roomOf(info)
-		rooms[i].Node, rooms[i].Waiting = where[rooms[i].ID], info.Waiting
-	}
-	d.addOwners(r.Context(), rooms)
-	mask := d.newNameMask(r)
-	mask.learn(infos...)
-	for i, room := range rooms {
-		rooms[i] = mask.applyToRoom(room)
-	}
-	stopped, _ := d.listStopped(r.Context(), infos)
-	rooms = append(rooms, stopped...)
-	slices.SortFunc(rooms, func(a, b Room) int { return cmp.Compare(a.ID, b.ID) })
-	writeJSON(w, http.StatusOK, map[string]any{"rooms": rooms})
-	return nil
-}
-
-func (d *Dialect) listStopped(ctx context.Context, running []bridge.Info) (rooms []Room, complete bool) {
-	if d.cfg.Access == nil {
-		return nil, true
-	}
-	infos, complete := d.cfg.Access.ListStopped(ctx, running)
-	for _, info := range infos {
-		rooms = append(rooms, stoppedRoomOf(info))
-	}
-	return rooms, complete
-}
-
 func roomIn(r *http.Request) (bridge.RoomID, error) { return bridge.Normalize(r.PathValue("room")) }
 
 func (d *Dialect) version(w http.ResponseWriter, _ *http.Request) error {

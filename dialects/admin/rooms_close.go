@@ -1,10 +1,8 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"net/http"
-	"strconv"
 
 	"dragoman/bridge"
 )
@@ -30,9 +28,9 @@ func (d *Dialect) endMeeting(ctx context.Context, id bridge.RoomID) error {
 // outlast the request.
 func (d *Dialect) deleteRoom(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
-	strict, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("strict"), "false"))
+	strict, err := readFlag(r, "strict")
 	if err != nil {
-		return bridge.Errorf(bridge.BadRequest, "strict must be true or false")
+		return err
 	}
 	id, err := roomIn(r)
 	if err == nil && strict {
@@ -57,10 +55,12 @@ func (d *Dialect) isConfigured(id bridge.RoomID) bool {
 	return d.cfg.IsConfigured != nil && d.cfg.IsConfigured(id)
 }
 
-// markDeletable sets Room.Deletable, which depends on the configuration.
+// markDeletable sets Room.Configured and Room.Deletable, which depend on the configuration.
 func (d *Dialect) markDeletable(room *Room) {
-	room.Deletable = room.Defined && !d.isConfigured(bridge.RoomID(room.ID))
+	room.setConfigured(d.isConfigured(bridge.RoomID(room.ID)))
 }
+
+func (r *Room) setConfigured(on bool) { r.Configured, r.Deletable = on, r.Defined && !on }
 
 // checkDeletable returns Exists for a room that the configuration defines, or that a user has stored.
 func (d *Dialect) checkDeletable(ctx context.Context, id bridge.RoomID) error {

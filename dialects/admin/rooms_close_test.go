@@ -3,6 +3,7 @@ package admin
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 
 	"dragoman/bridge"
@@ -10,11 +11,20 @@ import (
 
 func TestStreamMarksOnlyKeptRoomsAsDeletable(t *testing.T) {
 	onLargeSite(t, func(s *largeSite) {
-		// The stream watches the first of these rooms, and polls the last.
+		// The stream watches the occupied rooms, but not the last two.
+		for i := range MaxWatched {
+			s.join(courseName(i), "Ann")
+		}
 		isConfigured := func(id bridge.RoomID) bool {
 			return string(id) == courseName(0) || string(id) == courseName(MaxWatched+1)
 		}
-		s.stream.dialect.cfg.IsConfigured = isConfigured
+		s.dialect.cfg.IsConfigured = isConfigured
+		s.dialect.cfg.ConfiguredRooms = func() (uint64, func() []bridge.Info) {
+			return 1, func() []bridge.Info {
+				all, _ := s.rooms.List(s.ctx)
+				return slices.DeleteFunc(all, func(room bridge.Info) bool { return !isConfigured(room.ID) })
+			}
+		}
 		events := s.poll(MaxWatched + 2)
 		for range MaxWatched + 2 {
 			if room := events.until("room").Is; room.Deletable == isConfigured(bridge.RoomID(room.ID)) {

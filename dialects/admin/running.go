@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/bridge/persist"
+	"dragoman/bridge/roomlist"
 )
 
 // lookupTimeout limits the wait for stored details. Running rooms must be manageable also during an outage.
@@ -17,8 +19,16 @@ const lookupTimeout = time.Second
 
 // RoomsConfig is the part of Config that lists rooms.
 type RoomsConfig struct {
-	// Running returns all running rooms, including the unlisted ones, by the names of their nodes. It may be nil.
-	Running func(context.Context) (map[string][]bridge.Info, error)
+	// SurveyRooms is roomlist.Config.Survey. If it is nil, the lists have only the listed rooms of the dialect's host.
+	SurveyRooms func(ctx context.Context, since map[bridge.NodeID]uint64) ([]roomlist.NodeRooms, []roomlist.Absent)
+	// ConfiguredRooms is roomlist.Config.Configured. It may be nil.
+	ConfiguredRooms func() (revision uint64, list func() []bridge.Info)
+}
+
+// RoomList is the response to GET rooms.
+type RoomList struct {
+	Rooms      []Room       `json:"rooms"`
+	Unanswered []Unanswered `json:"unanswered,omitempty"`
 }
 
 // Owner is the user who owns a stored room.
@@ -28,14 +38,36 @@ type Owner struct {
 	Mail string        `json:"mail,omitempty"`
 }
 
-// wantsUnlisted returns the parameter "unlisted".
-func wantsUnlisted(r *http.Request) (bool, error) {
-	on, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("unlisted"), "false"))
+type roomsState struct {
+	sources roomlist.Config
+	feed    *roomlist.Feed // shared by the event streams
+}
+
+func (d *Dialect) mountRooms(*http.ServeMux) {
+	sources := roomlist.Config{Survey: d.cfg.SurveyRooms, Configured: d.cfg.ConfiguredRooms, Include: isMeeting}
+	sources.Store, _ = d.store.(roomlist.Store)
+	if sources.Survey == nil {
+		sources.Survey = d.surveyHost
+	}
+	d.rooms = roomsState{sources: sources, feed: roomlist.NewFeed(sources)}
+}
+
+func (d *Dialect) surveyHost(ctx context.Context, _ map[bridge.NodeID]uint64) ([]roomlist.NodeRooms, []roomlist.Absent) {
+	rooms, err := d.host.List(ctx)
+	return []roomlist.NodeRooms{{Silent: err != nil, RoomChanges: bridge.RoomChanges{Rooms: rooms}}}, nil
+}
+
+// readFlag returns a boolean parameter of the query, which is false by default.
+func readFlag(r *http.Request, name string) (bool, error) {
+	on, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get(name), "false"))
 	if err != nil {
-		return false, bridge.Errorf(bridge.BadRequest, "unlisted must be true or false")
+		return false, bridge.Errorf(bridge.BadRequest, "%s must be true or false", name)
 	}
 	return on, nil
 }
+
+// wantsUnlisted returns the parameter "unlisted".
+func wantsUnlisted(r *http.Request) (bool, error) { return readFlag(r, "unlisted") }
 
 // isMeeting is false for breakout rooms, whose participants count in the main room, and for the server's own rooms.
 func isMeeting(room bridge.Info) bool {
@@ -43,48 +75,90 @@ func isMeeting(room bridge.Info) bool {
 	return !room.Unlisted || room.Parent == "" && !isOwn
 }
 
-// listRunning returns the running rooms, sorted by ID. With unlisted, it also returns the names of their nodes.
-func (d *Dialect) listRunning(ctx context.Context, unlisted bool) (rooms []bridge.Info, nodes map[string]string, err error) {
-	if !unlisted || d.cfg.Running == nil {
-		rooms, err = d.host.List(ctx)
-		return rooms, nil, err
+func (s *roomsState) selectSources(unlisted bool) roomlist.Config {
+	sources := s.sources
+	if !unlisted {
+		sources.Include = func(room bridge.Info) bool { return !room.Unlisted }
 	}
-	byNode, err := d.cfg.Running(ctx)
-	nodes = map[string]string{}
-	for node, infos := range byNode {
-		for _, info := range infos {
-			if _, seen := nodes[string(info.ID)]; !seen && isMeeting(info) {
-				nodes[string(info.ID)] = node
-				rooms = append(rooms, info)
-			}
-		}
-	}
-	slices.SortFunc(rooms, func(a, b bridge.Info) int { return cmp.Compare(a.ID, b.ID) })
-	return rooms, nodes, err
+	return sources
 }
 
-// addOwners adds the owner and the meeting's title to the rooms of users. It stops at the first failure of the database.
-func (d *Dialect) addOwners(ctx context.Context, rooms []Room) {
-	for i := range rooms {
-		if rooms[i].ofUser && bridge.IgnoreCode(d.addOwner(ctx, &rooms[i]), bridge.NotFound) != nil {
-			return
-		}
-	}
-}
-
-func (d *Dialect) addOwner(ctx context.Context, room *Room) error {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	m, err := d.env.Schedule().FindRoom(ctx, bridge.RoomID(room.ID))
+func (d *Dialect) list(w http.ResponseWriter, r *http.Request) error {
+	unlisted, err := wantsUnlisted(r)
 	if err != nil {
 		return err
 	}
-	a, err := d.store.Accounts().Get(ctx, m.Room.Creator)
-	room.Title = cmp.Or(room.Title, m.Title)
-	room.Owner = Owner{User: a.User, Name: cmp.Or(a.Name, m.Organizer.Name), Mail: cmp.Or(a.Mail, m.Organizer.Mail)}
-	return err
+	listed, absent := roomlist.Read(r.Context(), d.rooms.selectSources(unlisted))
+	out, mask := RoomList{Rooms: make([]Room, len(listed)), Unanswered: unansweredOf(absent)}, d.newNameMask(r)
+	for i, entry := range listed {
+		room := listedRoomOf(entry)
+		room.addDetails(entry)
+		mask.learn(*entry.Info)
+		out.Rooms[i] = mask.applyToRoom(room)
+	}
+	if mask != nil { // the position of a substitute must not reveal the name
+		sortRooms(out.Rooms)
+	}
+	writeJSON(w, http.StatusOK, out)
+	return nil
 }
 
-type roomsState struct{}
+func sortRooms(rooms []Room) {
+	slices.SortFunc(rooms, func(a, b Room) int { return cmp.Compare(a.ID, b.ID) })
+}
 
-func (d *Dialect) mountRooms(*http.ServeMux) {}
+func unansweredOf(absent []roomlist.Absent) (all []Unanswered) {
+	for _, a := range absent {
+		all = append(all, Unanswered(a))
+	}
+	return all
+}
+
+// listRunning returns the running rooms, sorted by ID, and the names of their nodes.
+func (d *Dialect) listRunning(ctx context.Context, unlisted bool) (rooms []bridge.Info, nodes map[string]string, err error) {
+	sources := d.rooms.selectSources(unlisted)
+	sources.Store, sources.Configured = nil, nil
+	listed, _ := roomlist.Read(ctx, sources)
+	rooms, nodes = make([]bridge.Info, len(listed)), make(map[string]string, len(listed))
+	for i, entry := range listed {
+		rooms[i], nodes[string(entry.ID)] = *entry.Info, entry.Node
+	}
+	return rooms, nodes, ctx.Err()
+}
+
+// listedRoomOf returns an entry of the room list without the details that only some responses have.
+func listedRoomOf(entry *roomlist.Room) Room {
+	room := roomOf(*entry.Info)
+	room.Stopped, room.Waiting = entry.Stopped, entry.Waiting
+	room.setConfigured(entry.Configured)
+	return room
+}
+
+// addDetails adds the node, the owner and the meeting's title.
+func (r *Room) addDetails(entry *roomlist.Room) {
+	r.Node = entry.Node
+	r.setOwner(entry.Owner)
+}
+
+func (r *Room) setOwner(o persist.RoomOwner) {
+	r.Title, r.Owner = cmp.Or(r.Title, o.Title), Owner{User: o.User, Name: o.Name, Mail: o.Mail}
+}
+
+// addOwners adds the owner and the meeting's title to the rooms of users, unless the database fails.
+func (d *Dialect) addOwners(ctx context.Context, rooms []Room) {
+	var ids []bridge.RoomID
+	for _, room := range rooms {
+		if room.ofUser {
+			ids = append(ids, bridge.RoomID(room.ID))
+		}
+	}
+	if len(ids) == 0 || d.rooms.sources.Store == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	owners, _ := d.rooms.sources.Store.FindRoomOwners(ctx, ids) // the health check reports an unusable database
+	for i, room := range rooms {
+		rooms[i].setOwner(owners[bridge.RoomID(room.ID)])
+	}
+}

@@ -36,9 +36,11 @@ type Room struct {
 
 	Unwatched bool `json:"unwatched,omitempty"` // only in an event: the stream reports no participants of this room
 
-	Deletable bool `json:"deletable,omitempty"` // only in the event "room": the room is kept, and not configured
+	// Webhooks have neither of these.
+	Configured bool `json:"configured,omitempty"` // the room is in the configuration of a node
+	Deletable  bool `json:"deletable,omitempty"`  // the room is kept, and not configured
 
-	// Events and webhooks have no Owner, and Waiting only with Unwatched.
+	// Webhooks have no Owner. Events have it only in an overview, and Waiting only with Unwatched.
 	Owner      Owner `json:"owner,omitzero"`
 	Waiting    int   `json:"waiting,omitempty"`
 	NameHidden bool  `json:"name_hidden,omitempty"` // ID is a substitute; see nameMask

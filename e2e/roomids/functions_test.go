@@ -25,7 +25,7 @@ var listers = map[string]string{
 	"dialects.ListForClients":               "(its callers have columns)",
 	"dialects.load":                         "(fills the cache)",
 	"dialects/admin.findUser":               "(needs an admin key)",
-	"dialects/admin.listRunning":            "(needs an admin key)",
+	"dialects/admin.surveyHost":             "(needs an admin key)",
 	"dialects/k3k.findNamedRoom":            "(needs a code that is derived from the ID)",
 	"dialects/lobby/meeting.FindInvite":     "(needs a code that is derived from the ID)",
 	"dialects/livekit/agents.scanMeetings":  "(serves workers, which have an API key)",
