@@ -194,9 +194,7 @@ func (st *sessionState) takeReport(last bool) (r CallReport, peers []*peerConn, 
 	st.updateAudioFaults(0)
 	r = m.next
 	r.To = time.Now()
-	if !m.arrived && !st.kind.Hidden() && !r.Room.Internal() { // a telephone call starts in an internal room
-		r.Arrived, m.arrived = true, true
-	}
+	r.Arrived = st.takeArrival()
 	m.next = CallReport{Call: r.Call, From: r.To, Ended: last}
 	if last {
 		m.timer.Stop()
@@ -210,6 +208,28 @@ func (st *sessionState) takeReport(last bool) (r CallReport, peers []*peerConn, 
 		}
 	}
 	return r, slices.Clone(st.peers), true
+}
+
+// takeArrival returns CallReport.Arrived. The caller holds the mutex.
+func (st *sessionState) takeArrival() bool {
+	if st.call.arrived || st.kind.Hidden() || st.call.next.Room.Internal() { // a telephone call starts in an internal room
+		return false
+	}
+	st.call.arrived = true
+	return true
+}
+
+// TakeArrivals returns a report without measurements for each client whose first report is still due, which then lacks Arrived.
+func (l *Local) TakeArrivals() (all []CallReport) {
+	for _, s := range l.SessionsWithHidden() {
+		st := s.state
+		st.mu.Lock()
+		if st.call.next.HasClient && !st.call.next.Room.Internal() && !st.call.arrived && !st.isCompanion() {
+			all = append(all, CallReport{Call: st.call.next.Call, Arrived: !st.call.player && st.takeArrival()})
+		}
+		st.mu.Unlock()
+	}
+	return all
 }
 
 // closeMeasured closes the engine's peer, and adds its last traffic to the current period.

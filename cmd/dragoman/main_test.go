@@ -350,6 +350,7 @@ func TestRecordAndReplay(t *testing.T) {
 	contains(t, log.String(), "steps in "+out)
 	fresh := startNode(t)
 	contains(t, want(t, exitOK, "replay", out, "--target", "ws://"+fresh.Dialects["ahoy"]), "matches")
+	contains(t, strings.Join(strings.Fields(want(t, exitOK, "clients", "--url", "http://"+fresh.Admin)), " "), "ahoy unused since")
 	contains(t, want(t, exitFailed, "replay", out, "--target", "ws://"+fresh.Dialects["spreed"]), "differs", "1 of 1 transcripts differ")
 }
 

@@ -78,6 +78,7 @@ func TestRecordPlainTCP(t *testing.T) {
 	target := "tcp://" + fresh.Ports().Raw["asn"]
 	contains(t, want(t, exitOK, "replay", dir, "--target", target), "matches")
 	contains(t, want(t, exitOK, "learn", file, "--target", fresh.URL(), "--tcp-target", target, "--runs", "1"), "0 steps dropped")
+	contains(t, reportClients(t, fresh), "asn unused since")
 	contains(t, want(t, exitFailed, "replay", file, "--target", fresh.URL()), "tcp://HOST:PORT")
 	text, _ := os.ReadFile(file)
 	changed := write(t, "changed.jsonl", strings.ReplaceAll(string(text), `"resultValue":0`, `"resultValue":7`))

@@ -81,6 +81,14 @@ func (s *Server) countUseOf(dialect string) func(usage.Use) {
 	}
 }
 
+// flushClientCounts writes the counts, including the sessions that have just started.
+func (s *Server) flushClientCounts(ctx context.Context) error {
+	for _, r := range s.rooms.TakeArrivals() {
+		s.calls.clients.CountCall(&r)
+	}
+	return s.calls.clients.Flush(ctx)
+}
+
 func (s *Server) configureClientReport() admin.ClientsConfig {
-	return admin.ClientsConfig{ClientCounts: s.db.ClientCounts(), FlushClientCounts: s.calls.clients.Flush, CountedDialects: s.listCountedDialects()}
+	return admin.ClientsConfig{ClientCounts: s.db.ClientCounts(), FlushClientCounts: s.flushClientCounts, CountedDialects: s.listCountedDialects()}
 }

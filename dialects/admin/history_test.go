@@ -27,6 +27,7 @@ func TestHistoryRefusals(t *testing.T) {
 		{on, "?limit=501", full, 400, "1 to 500"},
 		{on, "?after=1_x", full, 400, "previous page"},
 		{on, "?user=ann", full, 400, "room, name"},
+		{on, "?client=" + strings.Repeat("c", 999), full, 400, "at most"},
 		{on, "?name=100%", full, 400, "percent-encode"},
 		{on, "?from=2026-03-01T14:00:00+01:00", full, 400, "%2B"},
 		{on, "?from=2026-03-02T00:00:00Z&to=2026-03-01T00:00:00Z", full, 400, "is before"},

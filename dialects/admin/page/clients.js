@@ -16,6 +16,7 @@ import { byId, cell, grid } from "./table.js";
 const periods = [7, 30, 90, 366]; // days
 const defaultPeriod = "30";
 const firstRows = 8;
+const timeout = 60000; // ms; a year of a large site can take seconds
 const day = 86400000; // ms
 const shortObservation = 7; // days
 
@@ -127,7 +128,7 @@ async function load() {
   period.value = days;
   state.textContent = "Loading…";
   try {
-    showReport(await (await call("GET", "clients?" + new URLSearchParams({ days }), undefined, signal)).json());
+    showReport(await (await call("GET", "clients?" + new URLSearchParams({ days }), undefined, signal, timeout)).json());
   } catch (e) {
     if (signal.aborted) return;
     state.textContent = "";

@@ -1,0 +1,118 @@
+package serve_test
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"dragoman/bridge"
+	"dragoman/config"
+	"dragoman/dialects/admin"
+	"dragoman/e2e/node"
+)
+
+// joinAs joins a room as a dialect does for its client.
+func (n *virtualNode) joinAs(userAgent string, req bridge.JoinRequest) *virtualClient {
+	req.Create, req.Dialect = &bridge.Spec{}, "whip"
+	c, err := n.join(req)
+	n.site.must(err)
+	if userAgent != "" {
+		c.SetClient(userAgent)
+	}
+	return c
+}
+
+func (n *virtualNode) reportDialect(dialect string, days int) (admin.DialectUse, []admin.Unanswered) {
+	report, err := n.Operator().Clients(n.site.Context(), days, dialect)
+	n.site.must(err)
+	return report.Dialects[0], report.Unanswered
+}
+
+func TestOnlyArrivalsOfClientsAreSessions(t *testing.T) {
+	runVirtualSite(t, false, func(v *virtualSite) {
+		n := v.startNode()
+		ann := n.joinAs("app/1", bridge.JoinRequest{Room: "a", Name: "Ann", Person: "Ann"})
+		n.joinAs("app/1", bridge.JoinRequest{Room: "a", Name: "Ann's screen", Person: "Ann"})
+		n.joinAs("app/1", bridge.JoinRequest{Room: "a", Name: "Ben", ID: bridge.NewParticipantID(), Reconnects: time.Now()})
+		n.joinAs("app/1", bridge.JoinRequest{Room: "a", Kind: bridge.Service})
+		n.joinAs("", bridge.JoinRequest{Room: "a", Name: "Remote", Kind: bridge.Federated})
+		caller := n.joinAs("app/1", bridge.JoinRequest{Room: "*entry", Kind: bridge.Phone})
+		check := func(when string, want int64) {
+			if use, _ := n.reportDialect("whip", 1); use.Sessions != want || len(use.Clients) != 1 {
+				t.Errorf("%s: %+v, want %d sessions", when, use, want)
+			}
+		}
+		check("immediately", 1)
+		v.pass(time.Minute)
+		check("after a minute", 1)
+		for _, c := range []*virtualClient{ann, caller} {
+			v.must(c.Move(t.Context(), bridge.JoinRequest{Room: "b", Create: &bridge.Spec{}, Name: "Moved", Dialect: "whip"}))
+			c.gone = true // the view does not follow a move
+			defer c.Leave(t.Context(), bridge.ByWish)
+		}
+		time.Sleep(time.Minute) // virtual time
+		check("after the moves", 2)
+	})
+}
+
+func TestCountsOutlastAnOutageAndARestart(t *testing.T) {
+	runVirtualSite(t, false, func(v *virtualSite) {
+		n := v.startNode()
+		before, _ := n.reportDialect("whip", 1)
+		repair := v.interruptStore()
+		n.joinAs("app/1", bridge.JoinRequest{Room: "a", Name: "Ann"}).leave()
+		v.pass(2 * time.Minute)
+		if report, err := n.Operator().Clients(t.Context(), 1, ""); err == nil {
+			t.Errorf("a report without the store: %+v", report)
+		}
+		repair()
+		v.shutDown(n)
+		after, _ := v.startNode().reportDialect("whip", 1)
+		if before.Status != admin.DialectUnused || after.Status != admin.DialectUsed || after.Sessions != 1 || !after.CountedSince.Equal(before.CountedSince) {
+			t.Errorf("before: %+v\nafter: %+v", before, after)
+		}
+	})
+}
+
+func TestClientReportCoversTheCluster(t *testing.T) {
+	runVirtualSite(t, true, func(v *virtualSite) {
+		first, second := v.startNode(), v.startNode()
+		second.joinAs("app/1", bridge.JoinRequest{Room: "a", Name: "Ann"})
+		if use, missing := first.reportDialect("whip", 1); use.Sessions != 1 || missing != nil {
+			t.Errorf("%+v, without %v", use, missing)
+		}
+		v.crash(second)
+		if use, missing := first.reportDialect("sip", 1); use.Status != admin.DialectUnknown || len(missing) != 1 {
+			t.Errorf("after a crash: %+v, without %v", use, missing)
+		}
+	})
+}
+
+// A connection that was opened yesterday is a use today, also outside a room.
+func TestOpenConnectionIsAUseOnEachDay(t *testing.T) {
+	runVirtualSite(t, false, func(v *virtualSite) {
+		time.Sleep(time.Until(time.Now().Truncate(24 * time.Hour).Add(24*time.Hour - time.Minute))) // virtual time
+		started := v.Start(v.T, node.Options{Config: func(c *config.Config) { c.Store = v.cfg.Store }})
+		n := &virtualNode{started, started.Internals(), v}
+		v.nodes = append(v.nodes, n)
+		n.joinAs("encoder/1", bridge.JoinRequest{Room: "a", Name: "Stream"})
+		ws, _, err := (&websocket.Dialer{NetDialContext: v.Outside.DialContext}).Dial("ws://"+n.Ports().HTTP+"/spreed/ws", http.Header{"User-Agent": {"page/1"}})
+		v.must(err)
+		defer ws.Close()
+		v.must(ws.WriteMessage(websocket.TextMessage, []byte(`{"Type":"Self"}`)))
+		go func() {
+			for _, _, err := ws.ReadMessage(); err == nil; _, _, err = ws.ReadMessage() {
+			}
+		}()
+		v.pass(3 * time.Minute)
+		for dialect, sessions := range map[string]int64{"spreed": 0, "whip": 1} {
+			use, _ := n.reportDialect(dialect, 2)
+			if time.Since(use.LastUse) > 30*time.Second || !slices.Equal(use.UsedPerDay, []bool{true, true}) || !slices.Equal(use.SessionsPerDay, []int64{sessions, 0}) {
+				t.Errorf("%+v", use)
+			}
+		}
+	})
+}
