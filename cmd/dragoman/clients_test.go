@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -147,7 +148,8 @@ func TestTwoOldServersOnOneNode(t *testing.T) {
 	_, text, _ = strings.Cut(text, "```yaml\n")
 	text, _, _ = strings.Cut(text, "```")
 	text = regexp.MustCompile(`(?m)^ +assets:.*\n`).ReplaceAllString(text, "")
-	ports := serveProgram(t, append(testnode.FreePortFlags(), "--config", write(t, "dragoman.yaml", text))...).Ports
+	flags := slices.DeleteFunc(testnode.FreePortFlags(), func(flag string) bool { return strings.HasPrefix(flag, "--dialects") })
+	ports := serveProgram(t, append(flags, "--dev", "--config", write(t, "dragoman.yaml", text))...).Ports
 	for host, frame := range map[string]string{"talk.example.org/ws": `{"Type":"Self"}`, "video.example.org/": `{"class":"core","cmd":"ping","tid":1}`} {
 		d := websocket.Dialer{NetDial: func(network, _ string) (net.Conn, error) { return net.Dial(network, ports.HTTP) }}
 		ws, _, err := d.Dial("ws://"+host, nil)

@@ -42,16 +42,16 @@ func TestOnlyArrivalsOfClientsAreSessions(t *testing.T) {
 		caller := n.joinAs("app/1", bridge.JoinRequest{Room: "*entry", Kind: bridge.Phone})
 		check := func(when string, want int64) {
 			if use, _ := n.reportDialect("whip", 1); use.Sessions != want || len(use.Clients) != 1 {
-				t.Errorf("%s: %+v, want %d sessions", when, use, want)
+				v.Errorf("%s: %+v, want %d sessions", when, use, want)
 			}
 		}
 		check("immediately", 1)
 		v.pass(time.Minute)
 		check("after a minute", 1)
 		for _, c := range []*virtualClient{ann, caller} {
-			v.must(c.Move(t.Context(), bridge.JoinRequest{Room: "b", Create: &bridge.Spec{}, Name: "Moved", Dialect: "whip"}))
+			v.must(c.Move(v.Context(), bridge.JoinRequest{Room: "b", Create: &bridge.Spec{}, Name: "Moved", Dialect: "whip"}))
 			c.gone = true // the view does not follow a move
-			defer c.Leave(t.Context(), bridge.ByWish)
+			defer c.Leave(v.Context(), bridge.ByWish)
 		}
 		time.Sleep(time.Minute) // virtual time
 		check("after the moves", 2)
@@ -62,31 +62,32 @@ func TestCountsOutlastAnOutageAndARestart(t *testing.T) {
 	runVirtualSite(t, false, func(v *virtualSite) {
 		n := v.startNode()
 		before, _ := n.reportDialect("whip", 1)
-		repair := v.interruptStore()
 		n.joinAs("app/1", bridge.JoinRequest{Room: "a", Name: "Ann"}).leave()
+		repair := v.interruptStore()
 		v.pass(2 * time.Minute)
-		if report, err := n.Operator().Clients(t.Context(), 1, ""); err == nil {
-			t.Errorf("a report without the store: %+v", report)
+		if report, err := n.Operator().Clients(v.Context(), 1, ""); err == nil {
+			v.Errorf("a report without the store: %+v", report)
 		}
 		repair()
 		v.shutDown(n)
 		after, _ := v.startNode().reportDialect("whip", 1)
 		if before.Status != admin.DialectUnused || after.Status != admin.DialectUsed || after.Sessions != 1 || !after.CountedSince.Equal(before.CountedSince) {
-			t.Errorf("before: %+v\nafter: %+v", before, after)
+			v.Errorf("before: %+v\nafter: %+v", before, after)
 		}
 	})
 }
 
 func TestClientReportCoversTheCluster(t *testing.T) {
 	runVirtualSite(t, true, func(v *virtualSite) {
-		first, second := v.startNode(), v.startNode()
-		second.joinAs("app/1", bridge.JoinRequest{Room: "a", Name: "Ann"})
-		if use, missing := first.reportDialect("whip", 1); use.Sessions != 1 || missing != nil {
-			t.Errorf("%+v, without %v", use, missing)
+		first, second, third := v.startNode(), v.startNode(), v.startNode()
+		v.crash(third)
+		if use, missing := first.reportDialect("whip", 1); use.Status != admin.DialectUnknown || len(missing) != 1 {
+			v.Errorf("after a crash: %+v, without %v", use, missing)
 		}
-		v.crash(second)
-		if use, missing := first.reportDialect("sip", 1); use.Status != admin.DialectUnknown || len(missing) != 1 {
-			t.Errorf("after a crash: %+v, without %v", use, missing)
+		v.pass(time.Minute)
+		second.joinAs("app/1", bridge.JoinRequest{Room: "a", Name: "Ann"})
+		if use, _ := first.reportDialect("whip", 1); use.Status != admin.DialectUsed || use.Sessions != 1 {
+			v.Errorf("after a join on another node: %+v", use)
 		}
 	})
 }
@@ -111,7 +112,7 @@ func TestOpenConnectionIsAUseOnEachDay(t *testing.T) {
 		for dialect, sessions := range map[string]int64{"spreed": 0, "whip": 1} {
 			use, _ := n.reportDialect(dialect, 2)
 			if time.Since(use.LastUse) > 30*time.Second || !slices.Equal(use.UsedPerDay, []bool{true, true}) || !slices.Equal(use.SessionsPerDay, []int64{sessions, 0}) {
-				t.Errorf("%+v", use)
+				v.Errorf("%+v", use)
 			}
 		}
 	})

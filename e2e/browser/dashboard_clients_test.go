@@ -74,7 +74,7 @@ func TestDashboardReportsClients(t *testing.T) {
 	}})
 	op := openDashboard(t, n.Admin())
 	op.presses("nav a", "Clients")
-	op.shows("#clients-state", "In use: k3k, lobby, spreed.")
+	op.shows("#clients-state", "Used in this period: k3k, lobby, spreed.")
 	op.shows("#clients-of-ahoy", "(45 days)")
 	op.shows("#clients-of-spreed li", "POST /api/v1/pipelines/*")
 	op.waitFor(`document.querySelectorAll("#clients-of-spreed figure .day").length === 30`)
@@ -101,9 +101,9 @@ func TestDashboardReportsClients(t *testing.T) {
 
 // The lobby's own clients of the dialects would keep a dialect in use that no real client needs.
 func TestLobbyTestClientsAreNotCounted(t *testing.T) {
-	n := node.Start(t, node.Options{})
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Rooms = []config.Room{{Name: "team"}} }})
 	for _, dialect := range []string{"ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed", "lobby"} {
-		open(t, n, "Ann", dialect, url.Values{"room": {"room-" + dialect}, "audio": {"0"}, "video": {"0"}}).join().stopDrawing()
+		open(t, n, "Ann", dialect, url.Values{"room": {"team"}, "audio": {"0"}, "video": {"0"}}).join().stopDrawing()
 	}
 	report, err := n.Operator().Clients(t.Context(), 1, "")
 	check(t, err)

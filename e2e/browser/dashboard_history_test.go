@@ -41,10 +41,10 @@ func TestDashboardExplainsABadCall(t *testing.T) {
 	ben := open(t, n, "Ben Okafor", "lobby", url.Values{"room": {"standup"}, "audio": {"0"}, "video": {"0"}})
 	ben.useLossyDownlink(n)
 	ben.join().stopDrawing()
-	op := openDashboard(t, n.Admin())
-	op.shows("#rooms tr:last-child .loss .bad", "down")
+	op := openDashboard(t, n.Admin()+"/#room/standup")
+	op.shows("#participants tr:last-child .loss .bad", "down")
 	impaired := time.After(20 * time.Second) // a shorter period has no likely cause
-	op.shows("#rooms tr:first-child .loss", "up 0.0 %")
+	op.shows("#participants tr:first-child .loss", "up 0.0 %")
 	<-impaired
 	op.checkTables("live")
 

@@ -50,7 +50,7 @@ function drawLastUse(time) {
 
 /** @param {Dialect} d */
 function drawStatus(d) {
-  const [text, grade] = { used: ["in use", "used"], unused: ["unused", "good"], unknown: ["unknown", "bad"] }[d.status];
+  const [text, grade] = { used: ["used", "used"], unused: ["unused", "good"], unknown: ["unknown", "bad"] }[d.status];
   return el("span", { className: "badge " + grade }, d.enabled || d.status === "unknown" ? text : text + ", now off");
 }
 
@@ -74,7 +74,7 @@ function describeUse(d) {
 function drawClient(report, d, c) {
   const name = `${c.client} ${c.version}`.trim();
   const query = new URLSearchParams({ dialect: d.dialect, client: c.client, version: c.version || "-" });
-  const hasSessions = report.history && c.last_use && c.client !== "(other)";
+  const hasSessions = report.history && (c.sessions || c.last_use && !c.api_calls) && c.client !== "(other)";
   const requests = (c.unsupported_requests ?? []).map((r) => el("li", {}, el("code", {}, r.name), ` × ${formatNumber(r.count)}`));
   return el("tr", {},
     cell(hasSessions ? el("a", { href: "#history?" + query, title: "Show its sessions" }, name) : name, "state"),
@@ -111,7 +111,7 @@ function showReport(report) {
   problem.textContent = describeUnanswered(report.unanswered);
   const names = (/** @type {string} */ status) => report.dialects.filter((d) => d.enabled && d.status === status).map((d) => d.dialect).join(", ");
   state.replaceChildren(
-    ...Object.entries({ used: "In use", unused: "Unused", unknown: "Unknown" }).filter(([status]) => names(status))
+    ...Object.entries({ used: "Used in this period", unused: "Unused", unknown: "Unknown" }).filter(([status]) => names(status))
       .map(([status, title]) => el("span", { className: "clients-answer" }, el("b", {}, title + ": "), names(status) + ". ")),
     el("span", {}, "Days are in UTC. Replays do not count." + (report.history ? " Select a client to list its sessions." : "")));
   list.replaceChildren(...report.dialects.map((d) => el("article", { id: "clients-of-" + d.dialect },

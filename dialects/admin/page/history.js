@@ -12,7 +12,7 @@ const day = 86400; // seconds
 const clientFields = { dialect: ["Dialect", "such as spreed"], client: ["Client", "such as Firefox"], version: ["Version", "such as 115"] };
 byId("history-to").parentElement?.after(...Object.entries(clientFields).map(([name, [title, placeholder]]) =>
   el("label", {}, title + " ", el("input", { id: "history-" + name, name, maxLength: 256, placeholder }))));
-byId("history-room").placeholder = "exact name, or a meeting's title";
+byId("history-room").placeholder = "exact name, or title";
 const fields = ["room", "name", "from", "to", ...Object.keys(clientFields)].map((name) => byId("history-" + name));
 let loading = new AbortController();
 
