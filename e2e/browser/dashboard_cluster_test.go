@@ -63,7 +63,7 @@ func TestDashboardOfACluster(t *testing.T) {
 	op.shows("#participants tr:last-child .loss", "up ")
 	op.shows("#participants tr:last-child .streams", "kbit/s")
 	op.shows("#placement li", "n0: 1 client, owns the room")
-	op.shows("#placement li", "n2 to n1: ")
+	op.shows("#placement li", "n1 to n2: 1 track")
 	op.shows("#placement li", "kbit/s")
 	op.checkTables("room")
 
