@@ -13,9 +13,9 @@ import (
 	"dragoman/e2e/node"
 )
 
-// allActionsDisabled is true if the dashboard shows actions, and none is available.
+// allActionsDisabled is true if the dashboard shows buttons that change something, and none is available.
 const allActionsDisabled = `((all) => all.length && all.every((b) => b.ariaDisabled === "true" && (b.disabled || b === document.activeElement)))(
-	[...document.querySelectorAll("[data-action]")].filter((b) => b.checkVisibility()))`
+	[...document.querySelectorAll("[data-action='']")].filter((b) => b.checkVisibility()))`
 
 func (g *guest) signsInAsOperator(key string) {
 	g.Helper()
@@ -74,13 +74,18 @@ func TestDashboardOfACluster(t *testing.T) {
 	op.checkTables("draining")
 
 	check(t, victim.Signal(syscall.SIGSTOP))
+	op.opensRoom(room)
+	op.showsWithin(3*time.Second, "#room-unanswered", "Node n2")
+	op.savePicture("frozen-room")
+	op.visits("rooms")
+	op.shows("#rooms-unanswered", "Node n2")
+	op.savePicture("frozen-rooms")
+	op.visits("nodes")
 	op.shows(nodeRow("n2"), "last contact")
 	op.shows("#nodes-unanswered", "Node n2")
-	op.savePicture("frozen")
-	for view, notice := range map[string]string{"rooms": "#rooms-unanswered", "diagnostics": "#failures-unanswered"} {
-		op.visits(view)
-		op.showsWithin(3*time.Second, notice, "Node n2")
-	}
+	op.savePicture("frozen-nodes")
+	op.visits("diagnostics")
+	op.showsWithin(3*time.Second, "#failures-unanswered", "Node n2")
 	op.shows("#unsupported-unanswered", "Node n2")
 
 	check(t, victim.Kill())

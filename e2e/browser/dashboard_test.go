@@ -139,7 +139,7 @@ func TestDashboardOfAFederation(t *testing.T) {
 		waits("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
 	}
 	operator.opensRoom("demo")
-	operator.presses("#participants tr:first-child button", "Kick")
+	operator.waitFor("((b) => b && !b.click())(" + participantButton("Lena", "Kick") + ")")
 	waits("!document.querySelector('#participants').innerText.includes('Lena')")
 	if _, err := lena.Drain(ctx); bridge.CodeOf(err) == 0 {
 		t.Error("the kicked participant's session is still open")

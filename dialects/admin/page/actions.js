@@ -85,13 +85,13 @@ export async function runOnce(control, handle) {
  * Returns a button that changes something. A button whose text alternates needs a key.
  * @param {string} text
  * @param {() => unknown} handle
- * @param {{danger?: boolean, key?: string, title?: string, off?: boolean}} options
+ * @param {{danger?: boolean, key?: string, title?: string, off?: boolean, reads?: boolean}} options with reads, a read-only key suffices
  * @returns {HTMLButtonElement}
  */
-export function actionButton(text, handle, { danger, key = text, title, off } = {}) {
+export function actionButton(text, handle, { danger, key = text, title, off, reads } = {}) {
   const onclick = (/** @type {Event} */ e) => runOnce(/** @type {Element} */ (e.currentTarget), handle);
   const control = el("button", { type: "button", className: danger ? "danger" : "", onclick }, text);
-  Object.assign(control.dataset, { action: "", key }, off && { off: "" });
+  Object.assign(control.dataset, { action: reads ? "read" : "", key }, off && { off: "" });
   if (title) control.title = title;
   return control;
 }

@@ -1,7 +1,7 @@
 // Requests to the admin API, and the key that they carry.
 
 const storageName = "dragoman-admin-key";
-const requestTimeout = 10000; // ms
+const requestTimeout = 10000, maxTimerDelay = 200, resumeTime = 1000; // ms
 
 /** @typedef {Error & {status?: number}} Failure status is absent if no response has arrived */
 
@@ -63,9 +63,15 @@ export async function send(method, path, body, signal) {
 export async function call(method, path, body, signal, timeout = requestTimeout) {
   const request = new AbortController(), abort = () => request.abort();
   let reason = "the connection to the node failed";
-  const timer = setTimeout(() => {
+  const deadline = performance.now() + timeout;
+  const expire = () => {
     reason = `the node did not respond within ${timeout / 1000} s`;
     abort();
+  };
+  // A late timer shows that confirm() or the browser has paused the page, which may not have read the response yet.
+  let timer = setTimeout(() => {
+    if (performance.now() > deadline + maxTimerDelay) timer = setTimeout(expire, resumeTime);
+    else expire();
   }, timeout);
   running.add(request);
   signal?.addEventListener("abort", abort);

@@ -1,10 +1,13 @@
 // Disables the controls that change something, which have data-action, while they cannot work.
 
 /**
- * Reports whether the key is read-only, or the control's data is stale.
+ * Reports whether the control's data is stale, or the key is read-only. A control with data-action="read" needs no full key.
  * @param {Element} control
  */
-export const isBlocked = (control) => control.closest("[data-stale], [data-read-only], [data-off]") !== null;
+export function isBlocked(control) {
+  if (control.closest("[data-stale], [data-off]")) return true;
+  return control.getAttribute("data-action") !== "read" && document.body.hasAttribute("data-read-only");
+}
 
 /** @param {ParentNode} root */
 export function syncControls(root = document) {

@@ -6,7 +6,7 @@ import { showBreakouts } from "./breakouts.js";
 import { showGrants } from "./grants.js";
 import { showPasswords, showSettings } from "./room-settings.js";
 import { labelOf } from "./site.js";
-import { button, byId } from "./table.js";
+import { byId } from "./table.js";
 
 /** @import {Room} from "./site.js" */
 
@@ -51,8 +51,8 @@ export function buildRoomActions(room, refresh) {
   return [
     actionButton("Settings", () => showSettings(room)),
     actionButton("Passwords", () => showPasswords(room)),
-    button("Access and links", () => showGrants(id)),
-    button("Breakout rooms", () => showBreakouts(id)),
+    actionButton("Access and links", () => showGrants(id), { reads: true }),
+    actionButton("Breakout rooms", () => showBreakouts(id), { reads: true }),
     actionButton(room.recording ? "Stop recording" : "Record", () => toggleRecording(room), { key: "record" }),
     actionButton("Stream", () => prepareStream(room)),
     actionButton(lock, () => change(lock, "POST", "/lock", { on: !locked }), { key: "lock" }),

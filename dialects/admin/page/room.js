@@ -64,7 +64,7 @@ function listParticipants(room) {
     const { node, loss_percent, round_trip_ms, unreached } = byParticipant.get(p.id) ?? p;
     return { ...p, node, loss_percent, round_trip_ms, unreached };
   });
-  visible.sort((a, b) => Date.parse(a.joined) - Date.parse(b.joined) || a.id.localeCompare(b.id));
+  visible.sort((a, b) => Date.parse(a.joined) - Date.parse(b.joined));
   return [...visible, ...(details?.hidden ?? []).map((p) => ({ ...p, hidden: true }))];
 }
 

@@ -168,7 +168,8 @@ const roomHandlers = {
     const gone = findParticipant(room, e.id);
     if (!gone || e.reason === "waited" && !gone.waiting) return;
     room.participants = room.participants.filter((p) => p !== gone);
-    note(`${nameOf(gone)} left ${labelOf(room.id)}: ${e.banned ? "banned" : e.reason}`);
+    if (e.reason === "waited") note(`${nameOf(gone)} no longer waits for ${labelOf(room.id)}`);
+    else note(`${nameOf(gone)} left ${labelOf(room.id)}: ${e.banned ? "banned" : e.reason}`);
   },
   stream({ stream }, room) {
     const owner = findParticipant(room, stream.owner);
