@@ -23,6 +23,7 @@ import { Breakouts } from "./breakouts.js";
 import { Captions } from "./captions.js";
 import { Consent } from "./consent.js";
 import { Controls } from "./controls.js";
+import { explainDenial } from "./denial.js";
 import { DistantHands } from "./distanthands.js";
 import { Door } from "./door.js";
 import { coalesce, isPressed, setPressed } from "./elements.js";
@@ -156,11 +157,8 @@ async function enter(mine, learn) {
       if (client === c) client = null; // what it still says is nobody's business
       c.leave();
       if (e.code === "banned") mine.attendance.store({ banned: true });
-      // Spreed reports a locked room as a wrong password, too.
-      if (e.code === "password" && mine.want.key && c.dialect !== "spreed") throw new Error(tr("entrance.linkInvalid"));
-      if (e.code === "password" && mine.room.no_password && c.dialect === "lobby") {
-        throw new Error(tr(mine.room.link_invalid ? "entrance.linkInvalid" : "entrance.needsLink"));
-      }
+      const denial = e.code === "password" && await explainDenial(c.dialect, mine.link, mine.room);
+      if (denial) throw new Error(denial);
       if (visit !== mine || !(await learn(e, mine.want))) throw e;
     }
   }
