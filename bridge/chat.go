@@ -78,7 +78,7 @@ func (c Say) deliver(r *room, m, to *member) error {
 		most := r.spec.KeepChat
 		r.changes.unsaved = r.changes.unsaved || len(r.chat.stored) == 0 && r.chat.archive.isTemporary() // for Checkpoint.ChatFrom
 		r.chat.store(said, most)
-		r.updateHistory(said.size(), func(ctx context.Context, h History) error { return h.Append(ctx, r.chat.archive.name, said, most) })
+		r.updateHistory(said.size(), r.chat.archive.appending(said, most))
 	} else {
 		r.holdUntilConfirmed(&said, receives)
 	}
@@ -171,7 +171,7 @@ func (r *room) clearChat(by ParticipantID) {
 	r.chat.stored, r.chat.bytes = nil, 0
 	r.chat.recent.Clear()
 	r.unconfirmed.deleteIf(func(s Said) bool { return s.Number != 0 })
-	r.updateHistory(0, r.chat.archive.clear)
+	r.updateHistory(0, r.chat.archive.clearing())
 	r.broadcast(ChatCleared{By: by})
 	r.announceActivities() // deletes the polls' results
 }

@@ -22,7 +22,7 @@ const (
 // change is dropped.
 type archive struct {
 	history History
-	name    RoomID // in history
+	name    RoomID // in history; owned by the room's loop, so a change has a copy
 	log     *slog.Logger
 	count   *counters
 	wake    chan struct{} // capacity 1
@@ -96,12 +96,28 @@ func (a *archive) isTemporary() bool {
 	return a != nil && strings.HasPrefix(string(a.name), MeetingChat)
 }
 
-func (a *archive) clear(ctx context.Context, h History) error { return h.Clear(ctx, a.name) }
+// clearing returns the change that deletes all messages. a may be nil.
+func (a *archive) clearing() func(context.Context, History) error {
+	if a == nil {
+		return nil
+	}
+	name := a.name
+	return func(ctx context.Context, h History) error { return h.Clear(ctx, name) }
+}
+
+// appending returns the change that stores a message. a may be nil.
+func (a *archive) appending(said Said, most int) func(context.Context, History) error {
+	if a == nil {
+		return nil
+	}
+	name := a.name
+	return func(ctx context.Context, h History) error { return h.Append(ctx, name, said, most) }
+}
 
 // stop signals that no further changes will be queued. If discard is set, a temporary chat is deleted.
 func (a *archive) stop(discard bool) {
 	if discard && a.isTemporary() {
-		a.enqueue(0, a.clear)
+		a.enqueue(0, a.clearing())
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -148,6 +148,8 @@ func (s Spec) withLaterChanges(own Spec, commanded Stamp) Spec {
 	isOlder := s.Revision.Row < own.Revision.Row
 	if isOlder {
 		s.Settings, s.OpenAddress, s.Invited, s.Users = own.Settings, own.OpenAddress, own.Invited, own.Users
+	} else if s.Revision.Row < commanded && own.Keep { // see Configure.Only
+		s.Settings, _ = s.Reconfigured(own.Settings)
 	} else if s.Revision.Row < commanded { // changes of other fields do not reach a running room
 		s.Title, s.WaitingRoom, s.OpenAddress = own.Title, own.WaitingRoom, own.OpenAddress
 	}
@@ -163,19 +165,19 @@ func (r *room) recoverChat() func(context.Context) {
 	if a == nil || len(r.chat.stored) == 0 && cleared == 0 {
 		return nil
 	}
-	own := slices.Clone(r.chat.stored)
+	name, own := a.name, slices.Clone(r.chat.stored)
 	if from := cmp.Or(r.chat.from, r.created); a.isTemporary() && r.spec.Inherits { // inherited messages have another name
 		own = slices.DeleteFunc(own, func(s Said) bool { return s.At.Before(from) })
 	}
 	return a.enqueue(0, func(ctx context.Context, h History) error {
-		past, err := h.Last(ctx, a.name, MaxKeepChat)
+		past, err := h.Last(ctx, name, MaxKeepChat)
 		if err == nil && slices.ContainsFunc(past, func(s Said) bool { return stampOf(s.At) < cleared }) {
-			past, err = nil, a.clear(ctx, h)
+			past, err = nil, h.Clear(ctx, name)
 		}
 		known := idsOf(past)
 		for _, s := range own {
 			if err == nil && !known[s.ID] {
-				err = h.Append(ctx, a.name, s, most)
+				err = h.Append(ctx, name, s, most)
 			}
 		}
 		return err

@@ -18,7 +18,6 @@ type checkpointer struct {
 	chat  History // may be nil
 	room  *room
 	id    uint64        // see Checkpoint.Writer
-	keep  bool          // Spec.Keep
 	wake  chan struct{} // capacity 1
 	done  chan struct{}
 	epoch atomic.Int64 // of the record that the room has last written or merged
@@ -48,7 +47,7 @@ func (l *Local) newCheckpointer(r *room) *checkpointer {
 		return nil
 	}
 	return &checkpointer{
-		store: l.cfg.Checkpoints, chat: l.cfg.History, room: r, id: rand.Uint64() | 1, keep: r.spec.Keep,
+		store: l.cfg.Checkpoints, chat: l.cfg.History, room: r, id: rand.Uint64() | 1,
 		wake: make(chan struct{}, 1), done: make(chan struct{}), opened: time.Now(), failovers: l.countFailovers,
 	}
 }
@@ -195,7 +194,7 @@ func (cp *checkpointer) write(ctx context.Context) error {
 }
 
 func (cp *checkpointer) replace(ctx context.Context, rec RoomRecord, c Checkpoint) error {
-	rec.Closed, rec.Keep = c.Decided.Closed, cp.keep
+	rec.Closed, rec.Keep = c.Decided.Closed, c.Spec.Keep
 	rec.Rewrites = rec.Epoch != 0 && rec.Epoch == cp.ownEpoch
 	if c.Saved = time.Now(); c.restricts() {
 		rec.Checkpoint = &c

@@ -242,6 +242,7 @@ func (r *room) addMember(m *member, a admission, req JoinRequest) error {
 		r.sendTo(old, Relocated{}) // first, so that its session does not follow the assignment of m
 	}
 	r.placeInGroup(m, r.attendances.restoreRestrictions(m, a, past, r.breakouts))
+	m.MutedTracks = m.attendance.Mutes
 	r.initScreenLimit(m)
 	r.startStay(m, previous, req.Reconnects)
 	r.noteRejoined(m)

@@ -32,6 +32,7 @@ type (
 		P      Participant
 		Gone   bool
 		Kicked bool // with Gone: a moderator or a revocation has removed the participant
+		Banned bool // with Kicked
 	}
 	// ChangedElsewhere reports that a participant in another room of the meeting has a new name, role or hand.
 	ChangedElsewhere struct{ P Participant }

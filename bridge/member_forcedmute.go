@@ -2,6 +2,12 @@ package bridge
 
 func muteBit(src Source, t Track) uint8 { return 1 << (2*uint8(src) + uint8(t)) }
 
+// AdminService is the dialect name of the admin API's service.
+const AdminService = "admin"
+
+// IsForceMuted reports whether a moderator has force-muted a participant's microphone or camera; see MutedTracks.
+func (p Participant) IsForceMuted(t Track) bool { return p.MutedTracks&muteBit(Camera, t) != 0 }
+
 // isForceMuted reports whether a moderator has force-muted a track. A muted microphone also mutes screen audio, which
 // could carry the same voice.
 func (r *room) isForceMuted(m *member, src Source, t Track) bool {
@@ -29,8 +35,11 @@ func (r *room) forceMute(t *member, src Source, track Track, on bool, by Partici
 
 // applyMutes updates a member's streams to the forced mutes of its attendance and of the meeting.
 func (r *room) applyMutes(m *member, by ParticipantID) {
+	shown := m.MutedTracks
 	if m.exportMutes() {
 		r.announceChange(m, PresenceChanged, ParticipantID{})
+	} else if m.MutedTracks != shown && m.isInside() && m.In.IsZero() {
+		r.broadcastIf(Changed{P: m.Participant, Changes: PresenceChanged}, func(o *member) bool { return o.Dialect == AdminService && o.seesHidden() })
 	}
 	for _, p := range r.pubOrder {
 		if p.owner != m {
@@ -50,6 +59,7 @@ func (r *room) applyMutes(m *member, by ParticipantID) {
 // exportMutes copies the forced mutes to Participant.ForcedMutes, and reports whether that has changed.
 func (m *member) exportMutes() bool {
 	was := m.ForcedMutes
+	m.MutedTracks = m.attendance.Mutes
 	m.ForcedMutes, m.Voter, m.Origin = m.attendance.Mutes, m.attendance.Voter, m.attendance.Origin
 	if m.In.IsZero() {
 		m.Participant = withoutGroup(m.Participant)

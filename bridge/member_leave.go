@@ -88,7 +88,7 @@ func (r *room) announceDeparture(m *member, waited bool, why Reason) {
 			r.speaker = ParticipantID{}
 		}
 		r.gone = AddDeparted(r.gone, m.Participant, time.Now())
-		r.announceLeft(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason})
+		r.announceLeft(m, Left{P: m.Participant, Reason: why, By: m.kick.By, Text: m.kick.Reason, Banned: m.kick.Banned})
 	}
 	r.checkEmpty(m, waited, why, time.Now())
 }

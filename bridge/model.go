@@ -198,6 +198,10 @@ type Participant struct {
 	ListedAs ParticipantID
 	// Players is the number of players for which this entry stands, as Name shows it. It is 0 for any other participant.
 	Players int
+
+	// MutedTracks has the forced mutes of a participant, also without a stream; see IsForceMuted. Only AdminService gets an
+	// event for a change.
+	MutedTracks uint8
 }
 
 // Size limits of data from participants.

@@ -186,7 +186,15 @@ type (
 	}
 	// Configure replaces the settings, except those that cannot change in a running room; see Settings. From a
 	// service they are the room's new definition, and replace only the keys in which the previous one differs.
-	Configure struct{ Settings Settings }
+	Configure struct {
+		Settings Settings
+		// Only limits a service's change to these keys, and also replaces the moderators' changes of them. 0.11.0 ignores it,
+		// and the following fields.
+		Only []string
+		// Keep gives the operator's temporary room Spec.Keep. The caller has stored it with Settings and Secrets.
+		Keep    bool
+		Secrets map[Role]Secret
+	}
 	// Describe changes the title and the description. A nil field stays unchanged.
 	Describe struct {
 		Title, About *string

@@ -93,6 +93,7 @@ type (
 		Reason Reason
 		By     ParticipantID // the moderator, for ByModerator
 		Text   string        // the moderator's reason
+		Banned bool          // with ByModerator
 	}
 	// Knocked notifies participants with Admitting that a participant has entered or left the waiting room, or has
 	// changed while waiting. A session that receives Knocked for itself was moved to the waiting room, and

@@ -127,6 +127,7 @@ func (r *room) restoreMember(was Member, out *Outbox, applied PersonalDecisions)
 	}
 	m.Talking = false // the session that detects speech reports it again
 	r.attendances.reattach(m, was, applied, r.decided.Latest)
+	m.MutedTracks = m.attendance.Mutes
 	r.initScreenLimit(m)
 	r.restoreChatLimit(m)
 	r.restoreStay(m)
@@ -252,6 +253,7 @@ func (r *room) claimReserved(m *member, c Claim, out *Outbox, applied PersonalDe
 	m.Joined, m.Talking = old.Joined, false
 	m.maxRole, m.extra, m.admitted, m.lastSaid = c.Member.Most, c.Member.Extra, c.Member.Admitted, c.LastSaid
 	r.attendances.update(m, c.Member, applied, r.decided.Latest)
+	m.MutedTracks = m.attendance.Mutes
 	r.initScreenLimit(m)
 	r.restoreChatLimit(m)
 	r.restoreStay(m)

@@ -97,7 +97,7 @@ func (r *room) announceLeft(m *member, e Left) {
 		return
 	}
 	r.notifyObserver(e)
-	r.broadcastExcept(m, Elsewhere{P: m.Participant, Gone: true, Kicked: e.Reason == ByModerator})
+	r.broadcastExcept(m, Elsewhere{P: m.Participant, Gone: true, Kicked: e.Reason == ByModerator, Banned: e.Banned})
 }
 
 // syncWaitingList sends or withdraws the list of waiting participants when a member gains or loses Admitting. The

@@ -26,6 +26,9 @@ func (r *rules) planDefinition(next Settings) (defined, running Settings) {
 }
 
 func (c Configure) apply(r *room, m *member) error {
+	if len(c.Only) > 0 || c.Keep {
+		return r.amendDefinition(m, c)
+	}
 	if !m.isService() {
 		return r.configure(m, c.Settings, false)
 	}

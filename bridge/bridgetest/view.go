@@ -314,6 +314,7 @@ func (v *View) checkKnown(ids ...bridge.ParticipantID) error {
 func (v *View) Diff(fresh bridge.Snapshot) error {
 	var wrong []error
 	compare := func(what string, have, want any) {
+		have, want = withoutMutedTracks(have), withoutMutedTracks(want)
 		if !reflect.DeepEqual(have, want) && (!isEmpty(have) || !isEmpty(want)) {
 			wrong = append(wrong, fmt.Errorf("%s: the events give\n%+v\nbut the snapshot has\n%+v", what, have, want))
 		}
@@ -367,4 +368,20 @@ func (v *View) mayOwn(id bridge.PublicationID) bool {
 		return p.Owner == v.Self.ID
 	}
 	return v.Self.Kind == bridge.Recorder
+}
+
+// withoutMutedTracks clears a field of participants whose changes reach no client.
+func withoutMutedTracks(v any) any {
+	switch v := v.(type) {
+	case bridge.Participant:
+		v.MutedTracks = 0
+		return v
+	case []bridge.Participant:
+		v = slices.Clone(v)
+		for i := range v {
+			v[i].MutedTracks = 0
+		}
+		return v
+	}
+	return v
 }

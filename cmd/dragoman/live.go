@@ -160,7 +160,7 @@ func listLiveStreams(t *table, all ...admin.LiveStream) {
 		if s.Paused {
 			state = "paused"
 		}
-		t.row(s.ID, s.Room, state, formatTime(s.Created), string(s.Layout), strings.Join(outputs, ", "), cmp.Or(s.Reason, "–"))
+		t.row(s.ID, describeRoomName(s.Room, cmp.Or(s.RoomTitle, s.Title)), state, formatTime(s.Created), string(s.Layout), strings.Join(outputs, ", "), cmp.Or(s.Reason, "–"))
 	}
 }
 

@@ -124,8 +124,16 @@ func listRecordings(t *table, all ...admin.MediaRecording) {
 		if r.Seconds > 0 {
 			length = formatLength(r.Seconds)
 		}
-		t.row(r.ID, r.Room, state, formatTime(r.Created), length, strconv.Itoa(len(r.Files)), describeReason(r))
+		t.row(r.ID, describeRoomName(r.Room, cmp.Or(r.RoomTitle, r.Title)), state, formatTime(r.Created), length, strconv.Itoa(len(r.Files)), describeReason(r))
 	}
+}
+
+// describeRoomName adds the title to the name of a scheduled meeting's room, which is a UUID.
+func describeRoomName(room, title string) string {
+	if title == "" || new(bridge.UUID).UnmarshalText([]byte(room)) != nil {
+		return room
+	}
+	return room + " (" + title + ")"
 }
 
 // describeReason returns a recording's progress, its reason, and its longest loss.

@@ -55,9 +55,22 @@ func (d *Dialect) resolveRoom(r *http.Request, text string) (string, error) {
 	return "", cmp.Or[error](bridge.IgnoreCode(err, bridge.NotFound), bridge.Errorf(bridge.NotFound, "no meeting has this address"))
 }
 
+// takeRoomFromQuery replaces the room "-" with the parameter "room", for names that a path cannot carry, such as "..".
+func takeRoomFromQuery(r *http.Request) {
+	query := r.URL.Query()
+	if r.PathValue("room") != "-" || !query.Has("room") {
+		return
+	}
+	r.SetPathValue("room", query.Get("room"))
+	r.URL.Path = strings.Replace(r.URL.Path, "/-", "/"+query.Get("room"), 1)
+	query.Del("room")
+	r.URL.RawQuery = query.Encode()
+}
+
 // resolveRooms applies resolveRoom to the room in a request's path and query. It also changes the path, which is logged
 // and must not contain a code or a key.
 func (d *Dialect) resolveRooms(r *http.Request) error {
+	takeRoomFromQuery(r)
 	given := r.PathValue("room")
 	room, err := d.resolveRoom(r, given)
 	if err != nil {

@@ -243,7 +243,7 @@ func render(e bridge.Event) []streamEvent {
 		}
 		return []streamEvent{participantEvent("joined", e.P, true)}
 	case bridge.Left:
-		return []streamEvent{{Kind: "left", ID: e.P.ID.String(), Reason: enumName(reasonNames, e.Reason)}}
+		return []streamEvent{{Kind: "left", ID: e.P.ID.String(), Reason: enumName(reasonNames, e.Reason), Banned: e.Banned}}
 	case bridge.Elsewhere:
 		return []streamEvent{elsewhereEvent(e)}
 	case bridge.Published:
@@ -263,7 +263,7 @@ func render(e bridge.Event) []streamEvent {
 // elsewhereEvent reports that a participant has entered or left a breakout room.
 func elsewhereEvent(e bridge.Elsewhere) streamEvent {
 	if e.Gone {
-		return streamEvent{Kind: "left", ID: e.P.ID.String(), Reason: "left breakout room"}
+		return streamEvent{Kind: "left", ID: e.P.ID.String(), Reason: "left breakout room", Banned: e.Banned}
 	}
 	return participantEvent("joined", e.P, false)
 }

@@ -39,7 +39,7 @@ func (s *stream) watchRooms(ctx context.Context, ids []bridge.RoomID) error {
 		s.classifyRoom(id)
 		s.tasks++
 		go func() {
-			req := bridge.ServiceRequest(id, "admin")
+			req := bridge.ServiceRequest(id, bridge.AdminService)
 			req.Wake = s.wake
 			session, _ := s.dialect.host.Join(ctx, req) // the room has just ended, or does not exist yet; the next poll tries again
 			s.results <- joinResult{id, session}

@@ -15,7 +15,8 @@ import (
 
 // Grants lists who can enter a room.
 type Grants struct {
-	Grants []Grant `json:"grants"`
+	RoomTitle string  `json:"room_title,omitempty"` // of the room or its meeting
+	Grants    []Grant `json:"grants"`
 }
 
 // Grant is one reason why clients can enter a room. It contains no secret.
@@ -59,7 +60,7 @@ func (d *Dialect) listGrants(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	out := Grants{Grants: []Grant{}}
+	out := Grants{RoomTitle: d.findRoomTitle(r.Context(), room), Grants: []Grant{}}
 	for _, e := range entries {
 		out.Grants = append(out.Grants, grantOf(e))
 	}

@@ -36,21 +36,22 @@ type LiveStreamChange struct {
 
 // LiveStream is a public stream of a room.
 type LiveStream struct {
-	ID       string           `json:"id"`
-	Room     string           `json:"room"`
-	Title    string           `json:"title,omitempty"` // of the room
-	State    recording.State  `json:"state"`
-	Paused   bool             `json:"paused,omitempty"`
-	Reason   string           `json:"reason,omitempty"`
-	Node     string           `json:"node,omitempty"`
-	Dialect  string           `json:"dialect,omitempty"`
-	By       string           `json:"by,omitempty"`
-	Created  time.Time        `json:"created"`
-	Ended    time.Time        `json:"ended,omitzero"`
-	Layout   recording.Layout `json:"layout"`
-	Shared   bool             `json:"shared"`   // see recording.SharedStream
-	Recorded bool             `json:"recorded"` // it is also a recording, with the same ID
-	Outputs  []LiveOutput     `json:"outputs"`
+	ID        string           `json:"id"`
+	Room      string           `json:"room"`
+	Title     string           `json:"title,omitempty"`      // of the room
+	RoomTitle string           `json:"room_title,omitempty"` // Title, or else that of the room's meeting
+	State     recording.State  `json:"state"`
+	Paused    bool             `json:"paused,omitempty"`
+	Reason    string           `json:"reason,omitempty"`
+	Node      string           `json:"node,omitempty"`
+	Dialect   string           `json:"dialect,omitempty"`
+	By        string           `json:"by,omitempty"`
+	Created   time.Time        `json:"created"`
+	Ended     time.Time        `json:"ended,omitzero"`
+	Layout    recording.Layout `json:"layout"`
+	Shared    bool             `json:"shared"`   // see recording.SharedStream
+	Recorded  bool             `json:"recorded"` // it is also a recording, with the same ID
+	Outputs   []LiveOutput     `json:"outputs"`
 }
 
 // LiveOutput is a destination of a live stream.
@@ -123,7 +124,7 @@ func (m *nameMask) applyToLiveStream(s LiveStream) LiveStream {
 		o.Reason = strings.ReplaceAll(o.Reason, s.Room, alias)
 	}
 	if isHidden {
-		s.Room, s.Title, s.Reason = alias, "", strings.ReplaceAll(s.Reason, s.Room, alias)
+		s.Room, s.Title, s.RoomTitle, s.Reason = alias, "", "", strings.ReplaceAll(s.Reason, s.Room, alias)
 	}
 	return s
 }
@@ -197,9 +198,9 @@ func (a liveAPI) listStreams(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	mask := a.newNameMask(r)
+	mask, titles := a.newNameMask(r), a.findTitles(r.Context(), page...)
 	for _, one := range page {
-		out.Streams = append(out.Streams, mask.applyToLiveStream(describeLiveStream(one)))
+		out.Streams = append(out.Streams, mask.applyToLiveStream(titles.describeLiveStream(one)))
 	}
 	out.Total = total
 	writeJSON(w, http.StatusOK, out)
@@ -231,13 +232,13 @@ func (a liveAPI) startStream(w http.ResponseWriter, r *http.Request) error {
 		started, err = a.streamer.ChangeStream(r.Context(), started.ID, recording.Change{Layout: in.Layout})
 	}
 	if err == nil {
-		writeJSON(w, http.StatusCreated, describeLiveStream(started))
+		writeJSON(w, http.StatusCreated, a.describeLiveStream(r.Context(), started))
 	}
 	return err
 }
 
 func (a liveAPI) showStream(w http.ResponseWriter, r *http.Request, s recording.Recording) error {
-	writeJSON(w, http.StatusOK, a.newNameMask(r).applyToLiveStream(describeLiveStream(s)))
+	writeJSON(w, http.StatusOK, a.newNameMask(r).applyToLiveStream(a.describeLiveStream(r.Context(), s)))
 	return nil
 }
 
@@ -252,7 +253,7 @@ func (a liveAPI) changeStream(w http.ResponseWriter, r *http.Request, s recordin
 	change := recording.Change{Add: in.toOutputs(), Remove: in.Remove, Pause: in.Pause, Resume: in.Resume, Layout: in.Layout}
 	changed, err := a.streamer.ChangeStream(r.Context(), s.ID, change)
 	if err == nil {
-		writeJSON(w, http.StatusOK, describeLiveStream(changed))
+		writeJSON(w, http.StatusOK, a.describeLiveStream(r.Context(), changed))
 	}
 	return err
 }
@@ -260,7 +261,7 @@ func (a liveAPI) changeStream(w http.ResponseWriter, r *http.Request, s recordin
 func (a liveAPI) stopStream(w http.ResponseWriter, r *http.Request, s recording.Recording) error {
 	stopped, err := a.service.Control(r.Context(), s.ID, recording.Stop)
 	if err == nil {
-		writeJSON(w, http.StatusOK, describeLiveStream(stopped))
+		writeJSON(w, http.StatusOK, a.describeLiveStream(r.Context(), stopped))
 	}
 	return err
 }

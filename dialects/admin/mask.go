@@ -113,7 +113,7 @@ func (m *nameMask) applyToRecording(r MediaRecording) MediaRecording {
 		return r
 	}
 	alias := m.apply(r.Room)
-	r.Room, r.Title, r.Location, r.Reason = alias, "", "", strings.ReplaceAll(r.Reason, r.Room, alias)
+	r.Room, r.Title, r.RoomTitle, r.Location, r.Reason = alias, "", "", "", strings.ReplaceAll(r.Reason, r.Room, alias)
 	for i := range r.Files {
 		r.Files[i].Name = alias
 	}

@@ -14,15 +14,29 @@ import (
 type Passwords struct {
 	Password *string           `json:"password,omitempty"`
 	Secrets  map[string]string `json:"secrets,omitempty"`
+	Remove   []string          `json:"remove,omitempty"` // the roles that no longer have a password
 }
 
-// secrets returns the passwords that the request names.
+// secrets returns the passwords that the request names. A removed one is empty.
 func (p Passwords) secrets(defaultRole bridge.Role) (map[bridge.Role]bridge.Secret, error) {
 	changed, err := Spec{Password: p.Password, Secrets: p.Secrets}.secrets(defaultRole)
-	if err == nil && len(changed) == 0 {
-		err = bridge.Errorf(bridge.BadRequest, "the request has no password")
+	if err != nil {
+		return nil, err
 	}
-	return changed, err
+	for _, name := range p.Remove {
+		role, err := roleNamed(name)
+		if err != nil || role == bridge.NoRole {
+			return nil, bridge.Errorf(bridge.BadRequest, "the elements of remove must be listener, speaker or moderator")
+		}
+		if changed[role] != "" {
+			return nil, bridge.Errorf(bridge.BadRequest, "the request both sets and removes the %s password", name)
+		}
+		changed[role] = ""
+	}
+	if len(changed) == 0 {
+		return nil, bridge.Errorf(bridge.BadRequest, "the request has no password")
+	}
+	return changed, nil
 }
 
 func (p Passwords) applyToStored(room *persist.StoredRoom) error {

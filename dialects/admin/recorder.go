@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"net/http"
 	"strconv"
@@ -20,26 +21,29 @@ type StartRecording struct {
 	Layout      recording.Layout     `json:"layout,omitempty"`
 	Format      recording.Format     `json:"format,omitempty"`
 	Path        string               `json:"path,omitempty"`
+
+	UnlessRunning bool `json:"unless_running,omitempty"` // fail if the room is being recorded
 }
 
 // MediaRecording is a recording of audio and video.
 type MediaRecording struct {
-	ID       string           `json:"id"`
-	Room     string           `json:"room"`
-	Title    string           `json:"title,omitempty"` // of the room
-	Scope    recording.Scope  `json:"scope"`
-	State    recording.State  `json:"state"`
-	Paused   bool             `json:"paused,omitempty"`
-	Reason   string           `json:"reason,omitempty"`
-	Node     string           `json:"node,omitempty"`
-	Dialect  string           `json:"dialect,omitempty"` // empty: started by the room's setting
-	By       string           `json:"by,omitempty"`
-	Created  time.Time        `json:"created"`
-	Ended    time.Time        `json:"ended,omitzero"`
-	Seconds  float64          `json:"seconds"`
-	Location string           `json:"location,omitempty"`
-	Files    []recording.File `json:"files"`
-	Losses   []RecordingLoss  `json:"losses,omitempty"`
+	ID        string           `json:"id"`
+	Room      string           `json:"room"`
+	Title     string           `json:"title,omitempty"`      // of the room
+	RoomTitle string           `json:"room_title,omitempty"` // Title, or else that of the room's meeting; not in webhooks
+	Scope     recording.Scope  `json:"scope"`
+	State     recording.State  `json:"state"`
+	Paused    bool             `json:"paused,omitempty"`
+	Reason    string           `json:"reason,omitempty"`
+	Node      string           `json:"node,omitempty"`
+	Dialect   string           `json:"dialect,omitempty"` // empty: started by the room's setting
+	By        string           `json:"by,omitempty"`
+	Created   time.Time        `json:"created"`
+	Ended     time.Time        `json:"ended,omitzero"`
+	Seconds   float64          `json:"seconds"`
+	Location  string           `json:"location,omitempty"`
+	Files     []recording.File `json:"files"`
+	Losses    []RecordingLoss  `json:"losses,omitempty"`
 
 	Progress  RecordingProgress `json:"progress,omitzero"`
 	RetryAt   time.Time         `json:"retry_at,omitzero"`
@@ -142,9 +146,9 @@ func (a recorderAPI) findRecordings(r *http.Request, f recording.Filter) (MediaR
 
 func (a recorderAPI) describePage(r *http.Request, page []recording.Recording, total int) MediaRecordings {
 	out := MediaRecordings{Enabled: a.service != nil, Total: total, Recordings: []MediaRecording{}}
-	mask := a.newNameMask(r)
+	mask, titles := a.newNameMask(r), a.findTitles(r.Context(), page...)
 	for _, one := range page {
-		out.Recordings = append(out.Recordings, mask.applyToRecording(mediaRecordingOf(one)))
+		out.Recordings = append(out.Recordings, mask.applyToRecording(titles.describeRecording(one)))
 	}
 	return out
 }
@@ -165,17 +169,34 @@ func (a recorderAPI) startRecording(w http.ResponseWriter, r *http.Request) erro
 	if !in.Participant.IsZero() {
 		req.Scope, req.Participant = recording.Participant, in.Participant
 	}
-	started, err := a.service.Start(r.Context(), req)
+	start := a.service.Start
+	if in.UnlessRunning {
+		start = a.startUnlessRunning
+	}
+	started, err := start(r.Context(), req)
 	if err == nil {
-		writeJSON(w, http.StatusCreated, mediaRecordingOf(started))
+		writeJSON(w, http.StatusCreated, a.describeRecording(r.Context(), started))
 	}
 	return err
+}
+
+// startUnlessRunning returns Exists if the room is being recorded. The key also excludes a concurrent request.
+func (a recorderAPI) startUnlessRunning(ctx context.Context, req recording.Request) (started recording.Recording, _ error) {
+	_, running, err := a.service.List(ctx, recording.Filter{Room: req.Room, Running: true, Recorded: true, Limit: 1})
+	if err == nil && running == 0 {
+		req.Key = "admin"
+		started, err = a.service.Start(ctx, req)
+	}
+	if running > 0 || bridge.CodeOf(err) == bridge.Exists {
+		err = bridge.Errorf(bridge.Exists, "the room is already being recorded")
+	}
+	return started, err
 }
 
 func (a recorderAPI) showRecording(w http.ResponseWriter, r *http.Request, id bridge.UUID) error {
 	found, err := a.service.Get(r.Context(), id)
 	if err == nil {
-		writeJSON(w, http.StatusOK, a.newNameMask(r).applyToRecording(mediaRecordingOf(found)))
+		writeJSON(w, http.StatusOK, a.newNameMask(r).applyToRecording(a.describeRecording(r.Context(), found)))
 	}
 	return err
 }
@@ -184,7 +205,7 @@ func (a recorderAPI) control(action recording.Action) http.Handler {
 	return a.withID(func(w http.ResponseWriter, r *http.Request, id bridge.UUID) error {
 		changed, err := a.service.Control(r.Context(), id, action)
 		if err == nil {
-			writeJSON(w, http.StatusOK, mediaRecordingOf(changed))
+			writeJSON(w, http.StatusOK, a.describeRecording(r.Context(), changed))
 		}
 		return err
 	})

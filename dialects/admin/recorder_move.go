@@ -34,7 +34,7 @@ func (a recorderAPI) moveRecording(w http.ResponseWriter, r *http.Request, id br
 	moved, err := mover.MoveHere(r.Context(), id)
 	_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout))
 	if err == nil {
-		writeJSON(w, http.StatusOK, mediaRecordingOf(moved))
+		writeJSON(w, http.StatusOK, a.describeRecording(r.Context(), moved))
 	}
 	return err
 }

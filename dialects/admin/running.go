@@ -43,7 +43,8 @@ type roomsState struct {
 	feed    *roomlist.Feed // shared by the event streams
 }
 
-func (d *Dialect) mountRooms(*http.ServeMux) {
+func (d *Dialect) mountRooms(mux *http.ServeMux) {
+	mux.Handle("PATCH /api/v1/rooms/{room}", d.guard(d.changeRoom))
 	sources := roomlist.Config{Survey: d.cfg.SurveyRooms, Configured: d.cfg.ConfiguredRooms, Include: isMeeting}
 	sources.Store, _ = d.store.(roomlist.Store)
 	if sources.Survey == nil {
@@ -152,12 +153,7 @@ func (d *Dialect) addOwners(ctx context.Context, rooms []Room) {
 			ids = append(ids, bridge.RoomID(room.ID))
 		}
 	}
-	if len(ids) == 0 || d.rooms.sources.Store == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	owners, _ := d.rooms.sources.Store.FindRoomOwners(ctx, ids) // the health check reports an unusable database
+	owners := d.findOwners(ctx, ids)
 	for i, room := range rooms {
 		rooms[i].setOwner(owners[bridge.RoomID(room.ID)])
 	}

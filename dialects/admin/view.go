@@ -69,6 +69,8 @@ type Participant struct {
 	Streams []Stream  `json:"streams"`
 	Group   string    `json:"group,omitempty"` // ID of the breakout room that it is in; its streams are not listed then
 
+	ForceMuted []string `json:"force_muted,omitempty"` // "audio" and "video" of the camera, also without a stream
+
 	Players int `json:"players,omitempty"` // the number of WHEP players for which this participant stands
 
 	Connection // only in the response to GET rooms/{room}
@@ -176,6 +178,11 @@ func participantOf(p bridge.Participant, waiting bool) Participant {
 		ID: p.ID.String(), Name: p.Name, Dialect: p.Dialect, Role: enumName(roleNames, p.Role), Kind: enumName(kindNames, p.Kind),
 		User: string(p.User), Joined: p.Joined, Hand: !p.Hand.IsZero(), Talking: p.Talking, Away: p.Away, Waiting: waiting,
 		NearBan: p.NearBan, Players: p.Players, Streams: []Stream{},
+	}
+	for track, name := range trackNames {
+		if p.IsForceMuted(bridge.Track(track)) {
+			out.ForceMuted = append(out.ForceMuted, name)
+		}
 	}
 	if p.Kind == bridge.Federated {
 		out.From = p.Attrs["livekit.server"]
