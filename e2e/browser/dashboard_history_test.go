@@ -22,8 +22,8 @@ import (
 
 func (g *guest) reloadsDashboard() {
 	g.Helper()
-	g.run(`(window.stale = true, setTimeout(() => location.reload(), 100))`)
-	g.waitFor(`!window.stale && document.body?.dataset.state === "open"`)
+	g.run(`(window.beforeReload = true, setTimeout(() => location.reload(), 100))`)
+	g.waitFor(`!window.beforeReload && document.body?.dataset.state === "open"`)
 }
 
 // findsCalls waits until the search has a number of results.
