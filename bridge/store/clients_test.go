@@ -107,6 +107,27 @@ func checkCallsByClient(t *testing.T, db *store.DB) {
 	}
 }
 
+func TestCallsByTitle(t *testing.T) {
+	forEachDB(t, func(t *testing.T, db *store.DB) {
+		var rooms []bridge.RoomID
+		for _, title := range []string{"Weekly R&D", "Weekly Übung", "会议"} {
+			m, r := meeting(title), newCall("Ann", 0)
+			r.Room, rooms = m.Room.Spec.ID, append(rooms, m.Room.Spec.ID)
+			ok(t, db.Meetings().Create(t.Context(), m))
+			saveCalls(t, db, r)
+		}
+		for title, want := range map[string]int{"WEEKLY": 2, "y r&d": 1, "übung": 1, "会": 1, "%": 0, "title": 0, "\x00": 0} {
+			q := history.Query{Title: title, Name: "ann", From: time.Now().Add(-time.Hour)}
+			if found := must(db.Calls().Search(t.Context(), q))(t); len(found) != want {
+				t.Errorf("%q finds %d records, want %d", title, len(found), want)
+			}
+		}
+		if titles := must(db.Calls().Titles(t.Context(), append(rooms, "hall")))(t); len(titles) != 3 || titles[rooms[0]] != "Weekly R&D" {
+			t.Errorf("the titles are %v", titles)
+		}
+	})
+}
+
 // BenchmarkClientReport summarizes one dialect that has had a number of rows on each day of a year.
 func BenchmarkClientReport(b *testing.B) {
 	today := usage.DayOf(time.Now())

@@ -95,6 +95,7 @@ func listJSONCases(t *testing.T, text string) []jsonCase {
 	return []jsonCase{
 		{command: "breakout list", args: room, response: admin.Breakouts{}},
 		{command: "breakout open", args: []string{"demo", "--count=2"}, response: admin.Breakouts{}},
+		{command: "clients", response: admin.ClientReport{}},
 		{command: "history", response: admin.HistoryPage{}},
 		{command: "history", args: room, response: history.Meeting{}},
 		{command: "live add", args: []string{"demo", "--watch"}, response: admin.LiveStream{}},
