@@ -57,15 +57,22 @@ func (l *Local) SessionsWithMedia() []LocalSession {
 }
 
 // SessionsWithHidden is like Sessions, but includes hidden clients and services. Participant ids are not unique in
-// this list: a client's session on a bus can have the id of its session in a meeting.
+// this list: a client's session on a bus can have the id of its session in a meeting. It omits those of AdminService,
+// which have neither a client nor a grant, because periodic checks would copy the thousands that event streams can have.
 func (l *Local) SessionsWithHidden() []LocalSession {
 	l.mu.Lock()
-	list := make([]LocalSession, 0, len(l.sessions))
+	var listed []*sessionState
+	for s := range l.sessions {
+		if s.kind != Service || s.dialect != AdminService {
+			listed = append(listed, s)
+		}
+	}
+	list := make([]LocalSession, 0, len(listed))
 	detached := make(map[*sessionState]bool, len(l.away))
 	for _, s := range l.away {
 		detached[s] = true
 	}
-	for s := range l.sessions {
+	for _, s := range listed {
 		list = append(list, LocalSession{
 			Room: s.room, Self: s.self, Kind: s.kind, Dialect: s.dialect, Shows: s.shows,
 			Grant: s.route.req.Grant, User: s.route.req.User, Detached: detached[s], Companion: s.isCompanion(), state: s,

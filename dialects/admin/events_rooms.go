@@ -131,22 +131,25 @@ func (s *stream) chooseRooms() []bridge.RoomID {
 	return append(occupied, s.pickRooms(s.spare, free-len(occupied))...)
 }
 
-// pickRooms returns up to limit rooms, sorted by ID. It skips those of a node that does not respond.
+// pickRooms returns the first rooms by ID, so that all streams choose the same ones and share their links to other nodes.
+// It skips the rooms of a node that does not respond.
 func (s *stream) pickRooms(from roomSet, limit int) (ids []bridge.RoomID) {
 	if len(from) == 0 || limit <= 0 {
 		return nil
 	}
 	for id := range from {
-		node := s.listed[id].Node
-		if !slices.ContainsFunc(s.absent, func(a roomlist.Absent) bool { return a.Node == node && a.Reason == NodeNotResponding }) {
-			ids = append(ids, id)
+		if len(ids) == limit && id > ids[limit-1] || s.isSilent(s.listed[id].Node) {
+			continue
 		}
-		if len(ids) == limit {
-			break
-		}
+		i, _ := slices.BinarySearch(ids, id)
+		ids = slices.Insert(ids, i, id)
+		ids = ids[:min(len(ids), limit)]
 	}
-	slices.Sort(ids)
 	return ids
+}
+
+func (s *stream) isSilent(node string) bool {
+	return slices.ContainsFunc(s.absent, func(a roomlist.Absent) bool { return a.Node == node && a.Reason == NodeNotResponding })
 }
 
 // forceReport makes reportUnwatched send an event for a room that the stream has watched.

@@ -6,10 +6,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -105,7 +103,7 @@ func TestStreamWatchesOccupiedRoomsFirst(t *testing.T) {
 		if e := s.poll(MaxWatched + 2).until("room"); len(e.Is.Participants) != 1 {
 			s.t.Errorf("the first room is %+v", e.Is)
 		}
-		unwatched := slices.Collect(maps.Keys(s.stream.spare))[0]
+		unwatched := bridge.RoomID(courseName(MaxWatched)) // a stream chooses the first empty rooms
 		s.must(bridge.RunCommands(s.t.Context(), s.rooms, unwatched, "test", bridge.SetWaitingRoom{On: true}))
 		s.join(string(unwatched), "Ben")
 		events := s.poll(2)
