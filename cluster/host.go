@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"reflect"
@@ -46,7 +47,9 @@ type Config struct {
 	// Report returns this node's status on a topic for another node; see Host.Reports. It returns NotSupported for
 	// an unknown topic. If it is nil, no topic is supported.
 	Report func(ctx context.Context, topic string) ([]byte, error)
-	Log    *slog.Logger // default: none
+	// StreamReport is Report for output that continues until ctx ends; see Host.StreamReport. It may be nil.
+	StreamReport func(ctx context.Context, topic string, to io.Writer) error
+	Log          *slog.Logger // default: none
 }
 
 // Stats holds the counters of a Host.

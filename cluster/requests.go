@@ -21,6 +21,10 @@ func (h *Host) Serve(ctx context.Context, first *link.Envelope, s *link.Stream) 
 		h.serveEdge(ctx, a, s)
 		return
 	}
+	if q, ok := first.Body.(link.Report); ok && q.Stream {
+		h.serveReportStream(ctx, q.Topic, s)
+		return
+	}
 	if relays := h.relays.Load(); relays != nil && isRelay(first.Body) {
 		(*relays).Serve(ctx, first, s)
 		return

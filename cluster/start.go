@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -139,12 +140,13 @@ func isLoopback(addr string) bool {
 
 // Parts holds the components of this process that Start needs.
 type Parts struct {
-	Local   *bridge.Local
-	Media   string // advertised host:port of the media relays; may be empty
-	Version string
-	Asked   func(drain bool) // see Config.Asked
-	Report  func(ctx context.Context, topic string) ([]byte, error)
-	Log     *slog.Logger
+	Local        *bridge.Local
+	Media        string // advertised host:port of the media relays; may be empty
+	Version      string
+	Asked        func(drain bool) // see Config.Asked
+	Report       func(ctx context.Context, topic string) ([]byte, error)
+	StreamReport func(ctx context.Context, topic string, to io.Writer) error
+	Log          *slog.Logger
 
 	Discovery *Discovery // may be nil; see Config.Discovery
 	Network   Network
@@ -201,7 +203,7 @@ func Start(s Settings, p Parts) (*Running, error) {
 	}
 	h := New(Config{
 		Local: p.Local, Members: gossip, Discovery: p.Discovery, Listener: l, Dial: p.Network.DialTCP, Identity: identity,
-		Asked: p.Asked, Report: p.Report, Log: p.Log,
+		Asked: p.Asked, Report: p.Report, StreamReport: p.StreamReport, Log: p.Log,
 	})
 	ids := keyIDs(keys)
 	h.keyIDs.Store(&ids)

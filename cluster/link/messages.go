@@ -109,7 +109,11 @@ type (
 	Drain struct{ On bool }
 	// Report asks a node for its status on a topic, so that an operator can inspect all nodes from one. The
 	// response is Reported.
-	Report struct{ Topic string }
+	Report struct {
+		Topic string
+		// Stream requests any number of Reported messages. An envelope without a body ends them.
+		Stream bool
+	}
 	// Reported is the response to Report. The topic defines the format of Data.
 	Reported struct{ Data []byte }
 	// Inspect asks a node for the state of its links and keys. The response is Inspected.

@@ -125,12 +125,13 @@ func (c *Client) Pending(ctx context.Context) (out admin.Pending, err error) {
 
 // Peerings lists the configured LiveKit servers and the rooms that are federated with them.
 func (c *Client) Peerings(ctx context.Context) (servers []string, all []admin.Peering, err error) {
-	var out struct {
-		Servers  []string
-		Peerings []admin.Peering
-	}
-	err = c.getStatus(ctx, "/api/v1/peerings", &out)
-	return out.Servers, out.Peerings, err
+	list, err := c.PeeringList(ctx)
+	return list.Servers, list.Peerings, err
+}
+
+// PeeringList is Peerings with the nodes that have not responded.
+func (c *Client) PeeringList(ctx context.Context) (out admin.PeeringList, err error) {
+	return out, c.getStatus(ctx, "/api/v1/peerings", &out)
 }
 
 // Peer federates a room with the room theirs on a LiveKit server. If theirs is empty, livekit[].room determines

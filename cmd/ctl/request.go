@@ -129,7 +129,7 @@ func (c *Client) send(ctx context.Context, method, path string, in any) (*http.R
 			c.sentChange.Store(true)
 		}
 	}})
-	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.Base, "/")+path, body)
+	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.Base, "/")+moveRoomToQuery(path), body)
 	if err != nil {
 		return nil, err
 	}

@@ -29,10 +29,12 @@ func roomPeerings(n *adminTarget) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, all, err := client.Peerings(c.Context())
+			list, err := client.PeeringList(c.Context())
 			if err != nil {
 				return err
 			}
+			warnOfUnanswered(c, list.Unanswered)
+			all := list.Peerings
 			if len(args) > 0 {
 				all = slices.DeleteFunc(all, func(p admin.Peering) bool { return p.Room != args[0] })
 			}

@@ -21,7 +21,7 @@ func roomCommand() *cobra.Command {
 	c := &cobra.Command{Use: "room", Short: "Manage rooms through the admin API"}
 	c.Long = "Manages rooms through the admin API. ROOM is a room's name or, for an existing room, a meeting's\naddress, one of its links, or the code in those."
 	t := nodeFlags(c)
-	c.AddCommand(roomList(t), roomShow(t), roomCreate(t), roomPassword(t), roomClose(t), roomDelete(t), roomCard(t),
+	c.AddCommand(roomList(t), roomShow(t), roomCreate(t), roomSet(t), roomPassword(t), roomClose(t), roomDelete(t), roomCard(t),
 		roomRemoved(t), roomPurge(t), roomAccess(t), roomInvite(t), roomLink(t), roomDialIn(t), roomAdmit(t), roomBan(t), roomBans(t),
 		roomUnban(t), roomKick(t), roomMute(t, false), roomMute(t, true), roomLock(t, true), roomLock(t, false), roomMove(t),
 		roomPeer(t), roomUnpeer(t), roomPeerings(t))
@@ -37,10 +37,12 @@ func roomList(n *adminTarget) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rooms, err := client.AllRooms(c.Context())
+			list, err := client.ListRooms(c.Context())
 			if err != nil {
 				return err
 			}
+			rooms := list.Rooms
+			warnOfUnanswered(c, list.Unanswered)
 			return writeOutput(c, output, rooms, func(t *table) {
 				t.row("ROOM", "MEMBERS", "LOCKED", "PASSWORD", "SINCE", "WAITING", "OWNER", "TITLE")
 				for _, r := range rooms {

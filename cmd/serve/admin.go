@@ -34,7 +34,7 @@ func startAdmin(_ context.Context, s *Server) error {
 		Keys: keys, Open: s.cfg.Dev, Version: s.version, Local: s.rooms, Ready: s.monitor.checkReady, Started: s.life.up.Load,
 		Metrics: metricsHandler(s.env), Drain: s.drainer.drainNode, Reload: s.Reload, Peerings: s.federation,
 		Degraded: s.monitor.degraded, Load: s.monitor.loadReport, Pending: s.findPending, MovedID: livekit.MovedID,
-		Failures: s.taps.Failures, Unsupported: s.unsupported.Report, Taps: s.taps, Access: s.access,
+		Failures: s.taps.Failures, Unsupported: s.unsupported.Report, Taps: s.taps, HasClient: s.taps.HasClient, Access: s.access,
 		Removed: s.configured, IsConfigured: s.configured.isConfigured, LobbyURL: s.dialects.lobbyURL,
 		RoomsConfig: s.configureRoomList(), ClientsConfig: s.configureClientReport(),
 		LobbyOnly:  s.cfg.Lobby.Enabled && len(s.dialects.enabled) == 0,

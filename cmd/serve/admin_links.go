@@ -2,6 +2,8 @@ package serve
 
 import (
 	"context"
+	"io"
+	"strings"
 
 	"dragoman/bridge"
 	"dragoman/cluster"
@@ -26,6 +28,18 @@ func (l adminLinks) Survey(ctx context.Context, request string) (all []admin.Nod
 
 func (l adminLinks) Request(ctx context.Context, node bridge.NodeID, request string) ([]byte, error) {
 	return l.node.ReportOf(ctx, node, adminTopic+request)
+}
+
+func (l adminLinks) Stream(ctx context.Context, node bridge.NodeID, request string, to io.Writer) error {
+	return l.node.StreamReport(ctx, node, adminTopic+request, to)
+}
+
+// streamReport implements cluster.Config.StreamReport.
+func (s *Server) streamReport(ctx context.Context, topic string, to io.Writer) error {
+	if !s.life.waitForStart() {
+		return bridge.Errorf(bridge.Unavailable, "the node failed to start")
+	}
+	return s.admin.RespondWithStream(ctx, strings.TrimPrefix(topic, adminTopic), to)
 }
 
 func (l adminLinks) OwnerOf(room bridge.RoomID) string { return l.node.OwnerOf(room) }

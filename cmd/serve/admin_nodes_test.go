@@ -1,7 +1,9 @@
 package serve
 
 import (
+	"bufio"
 	"fmt"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -118,7 +120,7 @@ func TestPlayersCountAsClients(t *testing.T) {
 
 // TestViewsNameAFrozenNode requests each view just after a node has frozen, when no other node knows that yet.
 func TestViewsNameAFrozenNode(t *testing.T) {
-	for _, path := range []string{"nodes", "failures", "unsupported", "traffic", "rooms/own", "rooms/frozen"} {
+	for _, path := range []string{"nodes", "rooms", "peerings", "clients", "failures", "unsupported", "traffic", "rooms/own", "rooms/frozen"} {
 		t.Run(path, func(t *testing.T) {
 			runVirtual(t, func(t *testing.T) {
 				nodes := newCluster(t, "n0", "n1", "n2")
@@ -178,6 +180,48 @@ func TestLostNodeStaysUntilForgotten(t *testing.T) {
 		}
 		if all := nodes[1].nodesByName(t); len(all) != 3 {
 			t.Errorf("%+v", all)
+		}
+	})
+}
+
+func TestWireOfAnotherNode(t *testing.T) {
+	runVirtual(t, func(t *testing.T) {
+		nodes := newClusterWith(t, func(c *config.Config) { c.Transcripts.Live = true }, "n0", "n1")
+		for i, at := range nodes { // only one of two nodes dials the link
+			other, room := nodes[1-i], fmt.Sprint("room", i)
+			ann := join(t, ahoy(at), room, "Ann")
+			url := "http://" + other.Ports().Admin + "/api/v1/participants/" + other.showRoom(t, room).Participants[0].ID + "/wire"
+			open := func() (*http.Response, *bufio.Scanner) {
+				response, err := httpOf(t).Get(url)
+				if err != nil || response.StatusCode != 200 {
+					t.Fatal(response, err)
+				}
+				return response, bufio.NewScanner(response.Body)
+			}
+			response, lines := open()
+			time.Sleep(time.Hour) // virtual time; a quiet view has no timeout
+			if err := ann.Say(t.Context(), "hello"); err != nil {
+				t.Fatal(err)
+			}
+			for !strings.Contains(lines.Text(), "CHAT") {
+				if !lines.Scan() {
+					t.Fatal("the view has ended before the chat message")
+				}
+			}
+			response.Body.Close()
+			wait(t, "closing the view stops the tap", func() bool { return at.taps.Stats().Running == 0 })
+
+			response, lines = open()
+			ann.Close()
+			for lines.Scan() {
+				if strings.Contains(lines.Text(), `"error"`) {
+					t.Error(lines.Text())
+				}
+			}
+			response.Body.Close()
+			if status, text := get(t, url); status != 404 || !strings.Contains(text, "not connected to any node") {
+				t.Errorf("%d %s", status, text)
+			}
 		}
 	})
 }

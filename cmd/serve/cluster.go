@@ -21,7 +21,7 @@ func startCluster(ctx context.Context, s *Server) error {
 	// This is the only dependency cycle: the drainer and the federation need the cluster, and the cluster calls them
 	// for other nodes. Those calls (s.Drain, s.report and isLiveKitStream) therefore wait for the end of the start-up.
 	node, err := cluster.Start(s.cfg.Cluster, cluster.Parts{
-		Local: s.rooms, Version: s.version, Asked: s.Drain, Report: s.report, Log: s.log.With("part", "cluster"),
+		Local: s.rooms, Version: s.version, Asked: s.Drain, Report: s.report, StreamReport: s.streamReport, Log: s.log.With("part", "cluster"),
 		Discovery: cluster.NewDiscovery(s.listMembers), Network: s.network,
 	})
 	if err != nil {

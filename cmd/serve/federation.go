@@ -160,12 +160,13 @@ func (fed *federator) Servers() (names []string) {
 }
 
 // All implements admin.Peerings.
-func (fed *federator) All(ctx context.Context) []admin.Peering {
+func (fed *federator) All(ctx context.Context) ([]admin.Peering, []admin.Unanswered) {
 	all := fed.Local()
 	if fed.node == nil {
-		return all
+		return all, nil
 	}
-	for _, report := range fed.node.SurveyReports(ctx, peeringsTopic) {
+	reports := fed.node.SurveyReports(ctx, peeringsTopic)
+	for _, report := range reports {
 		if report.Absence != 0 {
 			continue
 		}
@@ -176,7 +177,7 @@ func (fed *federator) All(ctx context.Context) []admin.Peering {
 		}
 		all = append(all, theirs...)
 	}
-	return all
+	return all, listUnanswered(reports)
 }
 
 // peeringsTopic is the report topic under which nodes exchange []admin.Peering as JSON.

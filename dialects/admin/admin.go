@@ -72,6 +72,8 @@ type Config struct {
 	History func() (history.Store, time.Duration)
 	// Taps records signalling. If it is nil, the transcript routes do not exist.
 	Taps Taps
+	// HasClient reports whether Taps can watch a participant on this node. It may be nil.
+	HasClient func(participant string) bool
 	// Nodes lists the nodes of the cluster, or this one, without their rooms and usage. It may be nil.
 	Nodes func(ctx context.Context) []Node
 	// Usage returns this node's usage. It may be nil.
@@ -158,7 +160,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 		"GET /api/v1/rooms/{room}":                      d.show,
 		"GET /api/v1/rooms/{room}/card":                 d.card,
 		"GET /api/v1/events":                            d.events,
-		"GET /api/v1/version":                           d.describeNode,
+		"GET /api/v1/version":                           d.version,
 		"GET /api/v1/traffic":                           d.traffic,
 		"GET /api/v1/failures":                          d.failures,
 		"GET /api/v1/history":                           d.searchHistory,

@@ -160,12 +160,6 @@ func (d *Dialect) listRoomsByNode(r *http.Request, unlisted bool) (map[string][]
 	return byNode, err
 }
 
-// roomOwners maps each room to the name of the node that owns it.
-func (d *Dialect) roomOwners(ctx context.Context) map[string]string {
-	_, where, _ := d.listRunning(ctx, true) // without a cluster, no room has a node
-	return where
-}
-
 func (d *Dialect) forgetLocally(_ context.Context, node string) (bool, error) {
 	return d.cfg.LostNodes != nil && d.cfg.LostNodes.Forget(node), nil
 }
@@ -181,8 +175,8 @@ func (d *Dialect) forgetNode(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// describeNode responds with the version and name of this node, and the permission of the request's key.
-func (d *Dialect) describeNode(w http.ResponseWriter, r *http.Request) error {
+// version responds with the version and name of this node, and the permission of the request's key.
+func (d *Dialect) version(w http.ResponseWriter, r *http.Request) error {
 	writeJSON(w, http.StatusOK, map[string]any{"version": d.cfg.Version, "node": d.cfg.NodeName, "read_only": d.isReadOnly(r)})
 	return nil
 }

@@ -17,8 +17,8 @@ type Peerings interface {
 	Servers() []string
 	// Local returns this node's peerings.
 	Local() []Peering
-	// All returns the peerings of all reachable nodes of the cluster.
-	All(ctx context.Context) []Peering
+	// All returns the peerings of all nodes of the cluster, and names the nodes that have not responded.
+	All(ctx context.Context) ([]Peering, []Unanswered)
 	// Peer federates a local room with the room theirs on a server. If theirs is empty, livekit[].room determines
 	// the name. It returns NotFound for an unknown room or server.
 	Peer(ctx context.Context, room bridge.RoomID, server, theirs string) error
@@ -62,18 +62,26 @@ func sortPeerings(all []Peering) []Peering {
 	return all
 }
 
+// PeeringList is the response to GET /api/v1/peerings.
+type PeeringList struct {
+	Servers    []string     `json:"servers"`
+	Peerings   []Peering    `json:"peerings"`
+	Unanswered []Unanswered `json:"unanswered,omitempty"`
+}
+
 // peerings lists the LiveKit servers and peerings. Without federation both lists are empty.
 func (d *Dialect) peerings(w http.ResponseWriter, r *http.Request) error {
-	servers, all := []string{}, []Peering{}
+	list := PeeringList{Servers: []string{}, Peerings: []Peering{}}
 	if d.cfg.Peerings != nil {
-		servers = append(servers, d.cfg.Peerings.Servers()...)
-		all = append(all, d.cfg.Peerings.All(r.Context())...)
+		all, missing := d.cfg.Peerings.All(r.Context())
+		list = PeeringList{append(list.Servers, d.cfg.Peerings.Servers()...), append(list.Peerings, all...), missing}
 	}
 	mask := d.newNameMask(r)
-	for i, p := range all {
-		all[i] = mask.applyToPeering(p)
+	for i, p := range list.Peerings {
+		list.Peerings[i] = mask.applyToPeering(p)
 	}
-	writeJSON(w, http.StatusOK, map[string]any{"servers": servers, "peerings": sortPeerings(all)})
+	sortPeerings(list.Peerings)
+	writeJSON(w, http.StatusOK, list)
 	return nil
 }
 

@@ -21,7 +21,7 @@ type federation struct {
 
 func (*federation) Servers() []string { return []string{"main", "other"} }
 
-func (f *federation) All(context.Context) []Peering { return f.Local() }
+func (f *federation) All(context.Context) ([]Peering, []Unanswered) { return f.Local(), nil }
 
 func (f *federation) Local() []Peering {
 	f.mu.Lock()

@@ -15,11 +15,6 @@ import (
 
 func roomIn(r *http.Request) (bridge.RoomID, error) { return bridge.Normalize(r.PathValue("room")) }
 
-func (d *Dialect) version(w http.ResponseWriter, _ *http.Request) error {
-	writeJSON(w, http.StatusOK, map[string]string{"version": d.cfg.Version})
-	return nil
-}
-
 // Settings is bridge.Settings in the API's form: text fields hide those that the store encodes as numbers.
 type Settings struct {
 	bridge.Settings

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -18,6 +19,8 @@ type Cluster interface {
 	Survey(ctx context.Context, request string) ([]NodeResponse[[]byte], []Unanswered)
 	// Request sends a request to one node.
 	Request(ctx context.Context, node bridge.NodeID, request string) ([]byte, error)
+	// Stream sends a request to one node, and copies the output of its Dialect.RespondWithStream.
+	Stream(ctx context.Context, node bridge.NodeID, request string, to io.Writer) error
 	// OwnerOf returns the name of the node that runs a room in which this node has a session.
 	OwnerOf(bridge.RoomID) string
 }
@@ -73,6 +76,7 @@ type topic[Q, A any] struct {
 type views struct {
 	usage       topic[struct{}, nodeReport]
 	forget      topic[string, bool]
+	hasClient   topic[string, bool]
 	media       topic[struct{}, Media]
 	roomShare   topic[[]bridge.RoomID, RoomShare]
 	failures    topic[struct{}, []FailedConnection]
@@ -83,6 +87,7 @@ func newViews(d *Dialect) views {
 	return views{
 		usage:       newTopic(d, "usage", d.reportUsage),
 		forget:      newTopic(d, "forget", d.forgetLocally),
+		hasClient:   newTopic(d, "has-client", d.hasClient),
 		media:       newTopic(d, "media", d.reportMedia),
 		roomShare:   newTopic(d, "room-share", d.reportRoomShare),
 		failures:    newTopic(d, "failures", d.reportFailures),

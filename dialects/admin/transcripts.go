@@ -139,7 +139,10 @@ func (d *Dialect) record(w http.ResponseWriter, r *http.Request) error {
 func (d *Dialect) noteIntervention(r *http.Request) {
 	_, route, _ := strings.Cut(r.Pattern, "/rooms/{room}/")
 	action, _, _ := strings.Cut(route, "/")
-	acts := r.Method != http.MethodGet && slices.Contains([]string{"kick", "mute", "lock", "move", "admit", "breakouts", "passwords", "grants"}, action)
+	if r.Method == http.MethodPatch && strings.HasSuffix(r.Pattern, "/rooms/{room}") {
+		action = "settings"
+	}
+	acts := r.Method != http.MethodGet && slices.Contains([]string{"kick", "mute", "lock", "move", "admit", "breakouts", "passwords", "settings", "grants"}, action)
 	if meetings, ok := d.cfg.Taps.(MeetingTaps); ok && acts {
 		meetings.NoteIntervention(bridge.RoomID(r.PathValue("room")), action)
 	}
@@ -164,22 +167,21 @@ func (d *Dialect) download(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer f.Close()
 	w.Header().Set("Content-Disposition", dialects.FormatAttachment(name))
-	if _, err := io.Copy(flushWriter{w}, f); err != nil {
+	if _, err := io.Copy(&flushWriter{w: w}, f); err != nil {
 		d.log.Warn("download of a transcript failed", "err", err)
 		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http breaks the connection, so the client sees that the file is incomplete
 	}
 	return nil
 }
 
-func (d *Dialect) wire(w http.ResponseWriter, r *http.Request) error {
-	w.Header().Set("X-Accel-Buffering", "no")
-	return d.cfg.Taps.Watch(r.Context(), r.PathValue("id"), flushWriter{w})
+// flushWriter flushes each write, with a timeout for stalled clients.
+type flushWriter struct {
+	w       http.ResponseWriter
+	started bool
 }
 
-// flushWriter flushes each write, with a timeout for stalled clients.
-type flushWriter struct{ w http.ResponseWriter }
-
-func (f flushWriter) Write(data []byte) (int, error) {
+func (f *flushWriter) Write(data []byte) (int, error) {
+	f.started = true
 	ctl := http.NewResponseController(f.w)
 	if err := ctl.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return 0, err

@@ -156,7 +156,7 @@ func (d *Dialect) otherVersions(ctx context.Context) []string {
 		return names
 	}
 	for _, n := range d.cfg.Nodes(ctx) {
-		if !n.Self && n.Version != d.cfg.Version {
+		if !n.Self && n.State != NodeLost && n.Version != d.cfg.Version {
 			names = append(names, n.Name)
 		}
 	}

@@ -30,6 +30,13 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   "/api/v1/rooms/{room}":
     parameters: [{$ref: "#/components/parameters/room"}]
+    patch:
+      operationId: changeRoom
+      summary: "Change a room's settings, or keep it; 409 for a configured or a user's room, and for a setting that cannot change now"
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RoomPatch"}}}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/Room"}}}}
+        default: {$ref: "#/components/responses/Error"}
     get:
       operationId: getRoom
       summary: Show a room with its participants
@@ -431,7 +438,11 @@ paths:
       operationId: searchHistory
       summary: "Search the call history, newest first; needs a key without read_only; 501 if the history is off"
       parameters:
-        - {name: room, in: query, description: Only this room., schema: {type: string}}
+        - {name: room, in: query, description: "Only this room. If the history has none of this name, it acts like title.", schema: {type: string}}
+        - {name: title, in: query, description: "A part of the title of a scheduled meeting, ignoring case.", schema: {type: string}}
+        - {name: dialect, in: query, schema: {type: string}}
+        - {name: client, in: query, description: As in the report of the clients in use., schema: {type: string}}
+        - {name: version, in: query, description: "As in the report of the clients in use; - selects clients without a version.", schema: {type: string}}
         - {name: name, in: query, description: "A word of the name or at least its first three letters, ignoring case and accents.", schema: {type: string}}
         - {name: from, in: query, description: Only sessions that had not ended before this time., schema: {type: string, format: date-time}}
         - {name: to, in: query, description: Only sessions that had started by this time., schema: {type: string, format: date-time}}
@@ -447,6 +458,16 @@ paths:
       summary: Show a meeting with its timelines and causes; needs a key without read_only
       responses:
         "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/CallMeeting"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/clients:
+    get:
+      operationId: reportClients
+      summary: Report which dialects, clients and versions are in use on all nodes
+      parameters:
+        - {name: days, in: query, description: "The period, including today.", schema: {type: integer, minimum: 1, maximum: 366, default: 30}}
+        - {name: dialect, in: query, description: Only this dialect; 404 if it has never been counted., schema: {type: string}}
+      responses:
+        "200": {description: OK., content: {application/json: {schema: {$ref: "#/components/schemas/ClientReport"}}}}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/unsupported:
     get:
@@ -737,7 +758,10 @@ paths:
     get:
       operationId: streamEvents
       summary: Stream room events as server-sent events
-      parameters: [{$ref: "#/components/parameters/unlisted"}, {name: room, in: query, description: Only this room., schema: {type: string}}]
+      parameters:
+        - {$ref: "#/components/parameters/unlisted"}
+        - {name: room, in: query, description: Only this room., schema: {type: string}}
+        - {name: overview, in: query, description: "Send all rooms first, watch only the occupied ones, and send tick.", schema: {type: boolean, default: false}}
       responses:
         "200": {description: OK., content: {text/event-stream: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -797,7 +821,7 @@ paths:
 components:
   securitySchemes: {adminKey: {type: http, scheme: bearer}}
   parameters:
-    room: {name: room, in: path, required: true, description: "The room's name, or a meeting's address, link or code; percent-encoded.", schema: {type: string}}
+    room: {name: room, in: path, required: true, description: "The room's name, or a meeting's address, link or code; percent-encoded. With the query room=NAME, - stands for NAME.", schema: {type: string}}
     unlisted: {name: unlisted, in: query, description: "Include the unlisted rooms that run, such as users' meetings.", schema: {type: boolean, default: false}}
     local: {name: local, in: query, description: Only the node that responds., schema: {type: boolean, default: false}}
     server: {name: server, in: path, required: true, description: The name of a configured LiveKit server., schema: {type: string}}
@@ -853,6 +877,26 @@ components:
         home: {type: string, description: "LiveKit server to federate with: NAME or NAME/REMOTE_ROOM."}
         consent: {type: string, enum: [ask, notice], description: "Record only participants who consent, or all who do not object. Default notice."}
         auto_record: {type: boolean, description: Record every meeting from the first join.}
+    RoomPatch:
+      type: object
+      description: The settings to change; see Spec. Those from default_role on cannot change while the room runs.
+      additionalProperties: false
+      properties:
+        keep: {type: boolean, description: Store a temporary room. False is refused for a kept room.}
+        title: {type: string}
+        about: {type: string}
+        max: {type: integer}
+        waiting_room: {type: boolean}
+        no_hands: {type: boolean}
+        no_chat: {type: boolean}
+        auto_record: {type: boolean}
+        default_role: {type: string, enum: [listener, speaker, moderator]}
+        limit: {type: string}
+        keep_chat: {type: integer}
+        max_bitrate: {type: integer}
+        unlisted: {type: boolean}
+        home: {type: string}
+        consent: {type: string, enum: [ask, notice]}
     Room:
       type: object
       additionalProperties: false
@@ -861,7 +905,8 @@ components:
         id: {type: string}
         node: {type: string, description: "The node that runs the room, in a cluster."}
         defined: {type: boolean, description: "The operator has configured the room, or created it with keep."}
-        deletable: {type: boolean, description: "Only in the stream's event room: the room is kept, and not configured."}
+        deletable: {type: boolean, description: "The room is kept, and not configured."}
+        configured: {type: boolean, description: The room is in the configuration of a node.}
         stopped: {type: boolean, description: "The room is configured or stored, and opens with the next join."}
         restored: {$ref: "#/components/schemas/RoomData"}
         owner: {$ref: "#/components/schemas/Owner"}
@@ -961,6 +1006,7 @@ components:
       additionalProperties: false
       required: [id, name, dialect, role, kind, user, remote, joined, hand, talking, away, waiting, streams]
       properties:
+        force_muted: {type: array, items: {type: string, enum: [audio, video]}, description: "The force-muted tracks of the camera, also without a stream."}
         id: {type: string}
         name: {type: string}
         dialect: {type: string}
@@ -1041,6 +1087,7 @@ components:
       additionalProperties: false
       required: [grants]
       properties:
+        room_title: {type: string, description: The title of the room or its meeting.}
         grants: {type: array, items: {$ref: "#/components/schemas/Grant"}}
     Grant:
       type: object
@@ -1098,6 +1145,7 @@ components:
       type: object
       additionalProperties: false
       properties:
+        remove: {type: array, items: {type: string, enum: [listener, speaker, moderator]}, description: The roles that no longer have a password.}
         password: {type: string, description: A password that all participants need. It admits speakers.}
         secrets:
           type: object
@@ -1557,6 +1605,7 @@ components:
       additionalProperties: false
       required: [room]
       properties:
+        unless_running: {type: boolean, description: Fail with 409 if the room is being recorded.}
         room: {type: string}
         participant: {type: string, description: "The id of the only participant to record, with camera and microphone."}
         audio_only: {type: boolean}
@@ -1607,6 +1656,7 @@ components:
       additionalProperties: false
       required: [id, room, state, created, layout, shared, recorded, outputs]
       properties:
+        room_title: {type: string, description: The title of the room or its meeting.}
         id: {type: string}
         room: {type: string}
         title: {type: string, description: The room's title at the start.}
@@ -1650,6 +1700,7 @@ components:
       additionalProperties: false
       required: [id, room, scope, state, created, seconds, files]
       properties:
+        room_title: {type: string, description: The title of the room or its meeting.}
         id: {type: string}
         room: {type: string}
         title: {type: string, description: The room's title at the start.}
@@ -1725,6 +1776,48 @@ components:
       properties:
         name: {type: string}
         bytes: {type: integer}
+    ClientReport:
+      type: object
+      additionalProperties: false
+      required: [days, dialects, history]
+      properties:
+        days: {type: array, description: "The dates of the period in UTC, oldest first.", items: {type: string, format: date}}
+        dialects: {type: array, items: {$ref: "#/components/schemas/DialectUse"}}
+        history: {type: boolean, description: The request's key can search the call history.}
+        unanswered: {$ref: "#/components/schemas/Unanswered"}
+    DialectUse:
+      type: object
+      additionalProperties: false
+      required: [dialect, enabled, status, sessions, api_calls, unsupported, sessions_per_day, used_per_day, clients]
+      properties:
+        dialect: {type: string}
+        enabled: {type: boolean, description: On any node that has responded.}
+        status: {type: string, enum: [used, unused, unknown], description: "unknown: no use is stored, but the counts of a node are missing."}
+        counted_since: {type: string, format: date-time, description: Since when all nodes have counted the dialect.}
+        unused_since: {type: string, format: date-time, description: "With unused: the later of last_use and counted_since."}
+        last_use: {type: string, format: date-time, description: It may be before the period.}
+        sessions: {type: integer}
+        api_calls: {type: integer}
+        unsupported: {type: integer}
+        sessions_per_day: {type: array, items: {type: integer}}
+        used_per_day: {type: array, description: Also by API calls and open connections., items: {type: boolean}}
+        clients: {type: array, description: "Most sessions first; at most 1000, and (other).", items: {$ref: "#/components/schemas/ClientUse"}}
+    ClientUse:
+      type: object
+      additionalProperties: false
+      required: [client, version, sessions, api_calls, unsupported, sessions_per_day]
+      properties:
+        client: {type: string}
+        version: {type: string, description: "The major version of a browser, otherwise major.minor; may be empty."}
+        last_use: {type: string, format: date-time}
+        sessions: {type: integer}
+        api_calls: {type: integer}
+        unsupported: {type: integer}
+        sessions_per_day: {type: array, items: {type: integer}}
+        unsupported_requests:
+          type: array
+          description: The 20 most frequent ones.
+          items: {type: object, additionalProperties: false, required: [name, count], properties: {name: {type: string}, count: {type: integer}}}
     HistoryPage:
       type: object
       additionalProperties: false
@@ -1739,6 +1832,7 @@ components:
       additionalProperties: false
       required: [room, started, until, running, participants]
       properties:
+        room_title: {type: string, description: The title of the room's scheduled meeting.}
         room: {type: string}
         started: {type: string, format: date-time}
         until: {type: string, format: date-time}
@@ -1766,6 +1860,7 @@ components:
       additionalProperties: false
       required: [id, room, participant, name, dialect, node, joined, until, transport, reconnects, cause]
       properties:
+        room_title: {type: string, description: The title of the room's scheduled meeting.}
         id: {type: string}
         room: {type: string, description: "The main room, also in a breakout group."}
         participant: {type: string}

@@ -22,6 +22,7 @@ import (
 	"dragoman/bridge/directory"
 	"dragoman/bridge/history"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/usage"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	ahoy "dragoman/dialects/ahoy/client"
@@ -94,6 +95,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"Owner": admin.Owner{}, "Users": admin.Users{}, "User": directory.User{}, "UserDetails": admin.UserDetails{}, "OwnedRoom": admin.OwnedRoom{},
 		"UserTransfer": admin.UserTransfer{}, "UserTransferred": admin.UserTransferred{},
 
+		"ClientReport": admin.ClientReport{}, "DialectUse": admin.DialectUse{}, "ClientUse": usage.ClientSummary{}, "Loss": admin.Loss{},
 		"Node": admin.Node{}, "Drain": admin.Drain{}, "RoomData": persist.RoomData{},
 		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
 		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
@@ -276,6 +278,8 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("GET "+room+"/grants", "", 200)
 	c.call("DELETE "+room+"/grants/{grant}", "", 204)
 	c.call("POST "+room+"/passwords", `{"secrets": {"moderator": "new"}}`, 204)
+	c.call("POST "+room+"/passwords", `{"remove": ["moderator"]}`, 204)
+	c.call("PATCH "+room, `{"title": "Changed", "max": 20}`, 200)
 	c.call("POST "+room+"/lock", `{"on": true}`, 204)
 	c.call("POST "+room+"/mute", `{"track": "audio", "force": true}`, 204)
 	c.call("POST "+room+"/move", `{`+participant+`, "room": "other"}`, 204)
@@ -296,6 +300,7 @@ func TestOpenAPIResponses(t *testing.T) {
 	c.call("DELETE /api/v1/transcripts/{file}", "", 204)
 	callRecorder(c)
 	callLive(c)
+	c.call("GET /api/v1/clients", "", 200)
 	c.call("GET /api/v1/history", "", 200)
 	c.call("GET /api/v1/history/{id}", "", 404)
 	c.params["id"] = decode[admin.StreamKey](t, c.call("POST /api/v1/stream-keys", `{"room": "demo", "valid_for": "1h"}`, 201)).ID

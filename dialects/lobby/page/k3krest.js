@@ -2,7 +2,7 @@
 // a ticket for its signalling.
 
 import { text as tr } from "./texts.js";
-import { Trouble } from "./wire.js";
+import { Trouble, markAsTest } from "./wire.js";
 
 const PATIENCE = 10000; // ms until an answer is given up
 
@@ -37,7 +37,7 @@ export class Rest {
     if (bearer) headers.Authorization = scheme + " " + bearer;
     let response, answer;
     try {
-      response = await fetch(this.path + "v1/" + what, {
+      response = await fetch(markAsTest(this.path + "v1/" + what), {
         method, headers, body: text || undefined, signal: AbortSignal.timeout(PATIENCE), cache: "no-store",
       });
       answer = await response.text();

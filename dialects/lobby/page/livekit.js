@@ -2,7 +2,7 @@
 // offers and sends, one on which the server does, and chat as text streams on their data channels.
 
 import { text as tr } from "./texts.js";
-import { Emitter, Trouble, randomHex, socketURL } from "./wire.js";
+import { Emitter, Trouble, markAsTest, randomHex, socketURL } from "./wire.js";
 import { CAMERA, DataPacket, MICROPHONE, SCREEN, SCREEN_AUDIO, SignalRequest, SignalResponse, decode, encode } from "./lkproto.js";
 import { refusal, token } from "./lktoken.js";
 
@@ -44,7 +44,7 @@ export class Client extends Emitter {
   async join() {
     const jwt = await token(this), url = socketURL(this.path + "rtc?protocol=17&auto_subscribe=1");
     await new Promise((resolve, reject) => {
-      const ws = this.ws = new WebSocket(`${url}&access_token=${jwt}`);
+      const ws = this.ws = new WebSocket(markAsTest(`${url}&access_token=${jwt}`));
       ws.binaryType = "arraybuffer";
       ws.onopen = () => this.frames.add("note", "ws", "open " + url);
       ws.onclose = () => this.#later(() => (this.id ? this.over(...LOST) : refusal(this.path, jwt).then(reject, reject)));

@@ -52,7 +52,7 @@ export class Socket {
       const via = "ws " + ++sockets;
       let ws;
       try {
-        ws = new WebSocket(url, protocols);
+        ws = new WebSocket(url.includes("/lobby/meeting?") ? url : markAsTest(url), protocols);
       } catch (e) {
         reject(new Trouble("unreachable", `The address ${url} cannot be opened: ${e.message}`));
         return;
@@ -122,6 +122,9 @@ export class Emitter {
     for (const f of this.#on.get(event) || []) f(detail);
   }
 }
+
+// markAsTest keeps a request of this page's dialect clients out of the report of the clients in use. The node removes the mark.
+export const markAsTest = (url) => url + (url.includes("?") ? "&" : "?") + "dragoman-test";
 
 // socketURL turns a path on this server into a WebSocket address.
 export function socketURL(path) {

@@ -264,8 +264,15 @@ func (h *Hub) Watch(ctx context.Context, participant string, to io.Writer) error
 	return nil
 }
 
+// HasClient reports whether Watch would find a participant.
+func (h *Hub) HasClient(participant string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.participants[participant] != nil
+}
+
 func errNotHere() error {
-	return bridge.Errorf(bridge.NotFound, "the participant is not connected to this node; in a cluster, use the node that the client is connected to")
+	return bridge.Errorf(bridge.NotFound, "the participant is not connected")
 }
 
 // Transcripts implements admin.Taps.
