@@ -122,7 +122,7 @@ func TestAccessibility(t *testing.T) {
 	dashboard.presses("#login button", "Open")
 	dashboard.shows("#rooms tr", "1 waiting")
 	dashboard.checkAccessibility("dashboard")
-	dashboard.opensRoom("board")
+	dashboard.opensRoom("Board meeting")
 	dashboard.shows("#participants tr", "Gus")
 	dashboard.checkAccessibility("dashboard-room")
 	for view, text := range map[string]string{"nodes": "this node", "media": "Recordings", "diagnostics": "None since"} {

@@ -20,6 +20,8 @@ func TestDashboardEndsAndDeletesAKeptRoom(t *testing.T) {
 	op.shows("#rooms .badge", "kept")
 	op.opensRoom("board")
 	op.shows("#room-actions", "Delete room")
+	joinWithAhoy(t, n, "board", "Ann")
+	op.shows("#placement", "1 client")
 	op.checkTables("kept")
 
 	op.presses("#room-actions button", "End meeting")

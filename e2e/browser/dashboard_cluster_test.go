@@ -66,6 +66,8 @@ func TestDashboardOfACluster(t *testing.T) {
 	op.shows("#placement li", "n1 to n2: 1 track")
 	op.shows("#placement li", "kbit/s")
 	op.checkTables("room")
+	op.run(`document.getElementById("placement").scrollIntoView()`)
+	op.checkAccessibility("relays")
 
 	op.visits("nodes")
 	op.presses(nodeRow("n2")+" button", "Drain")
@@ -76,6 +78,7 @@ func TestDashboardOfACluster(t *testing.T) {
 	check(t, victim.Signal(syscall.SIGSTOP))
 	op.opensRoom(room)
 	op.showsWithin(3*time.Second, "#room-unanswered", "Node n2")
+	op.waitFor("!" + visibleWith("#placement li", "n2: 0 clients"))
 	op.savePicture("frozen-room")
 	op.visits("rooms")
 	op.shows("#rooms-unanswered", "Node n2")
@@ -131,6 +134,21 @@ func TestDashboardOfAFailingNode(t *testing.T) {
 	check(t, p.Kill())
 	op.showsWithin(5*time.Second, "#stale", "Last contact")
 	op.waitFor(allActionsDisabled)
+}
+
+func TestDashboardOfARoomWithAFrozenOwner(t *testing.T) {
+	binary := node.Binary(t)
+	nodes := startProcesses(t, binary, binary, binary)
+	room := nodes[1].createOwnRoom(t)
+	op := nodes[0].openDashboard(t)
+	op.opensRoom(room)
+	op.shows("#placement", "n1")
+	check(t, nodes[1].Signal(syscall.SIGSTOP))
+	op.showsWithin(5*time.Second, "#room .notice", "n1")
+	op.waitFor(allActionsDisabled + `&& document.getElementById("state").textContent === "live"`)
+	op.savePicture("frozen-owner")
+	check(t, nodes[1].Signal(syscall.SIGCONT))
+	op.waitFor("!" + visibleWith(".notice, [data-stale]", ""))
 }
 
 func TestDashboardWithThePreviousRelease(t *testing.T) {

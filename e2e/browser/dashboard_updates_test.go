@@ -119,6 +119,13 @@ func TestDashboardChangesARoom(t *testing.T) {
 	op.shows("#room-facts", "recording")
 	op.presses("#room-actions button", "Stop recording")
 	op.waitFor("!" + visibleWith("#room-facts", "recording"))
+	op.presses("#room-actions button", "End meeting")
+	op.shows("#room-facts", "not running")
+	op.presses("#room-actions button", "Settings")
+	op.waitFor(`document.getElementById("settings-keep").disabled && !document.querySelector("#settings [name=limit]").disabled`)
+	op.run(`document.querySelector("#settings [name=limit]").value = "90m"`)
+	op.presses("#settings button", "Save")
+	op.waitFor(`!document.querySelector("dialog[open]")`)
 	op.presses("#room-actions button", "Delete room")
 	op.shows("#room-facts", "does not exist")
 }

@@ -129,7 +129,7 @@ function buildRow(node, all) {
   const rooms = [...site.rooms.values()].filter((room) => !room.stopped && (room.node === node.name || !node.gossip && node.self)).length;
   const alone = !all.some((other) => other !== node && other.state === "up" && isReachable(other));
   return keyedRow(node.name, el("td", { className: "name" }, clip(node.name), node.self ? badge("this node") : null), buildState(node),
-    cell(u && String(u.clients), "number"), cell(node.state === "lost" ? "" : String(rooms), "number"), cell(u && `${Math.round(u.load_percent)} %`, "number"),
+    cell(u && String(u.clients), "number"), cell(node.state === "lost" || !site.loaded ? "" : String(rooms), "number"), cell(u && `${Math.round(u.load_percent)} %`, "number"),
     u ? buildTraffic(u.bitrate_in, u.bitrate_out) : unknown(), u ? buildTraffic(u.relay_bitrate_in, u.relay_bitrate_out) : unknown(),
     cell(node.version), el("td", { className: "actions" }, buildAction(node, alone)));
 }

@@ -3,7 +3,7 @@
 import { el } from "./common.js";
 
 /**
- * @typedef {{name: string, owner: boolean, clients: number}} RoomNode
+ * @typedef {{name: string, owner: boolean, clients: number, silent?: boolean}} RoomNode
  * @typedef {{from: string, to: string, tracks: number, bytes: number}} Relay
  * @typedef {{x: number, y: number}} Point
  */
@@ -31,6 +31,9 @@ export const relayCounters = (relays) => relays.map((relay) => [relayKey(relay),
  */
 const count = (n, noun) => `${n} ${noun}${n === 1 ? "" : "s"}`;
 
+/** @param {RoomNode} node */
+const describeClients = ({ clients, silent }) => silent ? "no report" : count(clients, "client");
+
 /**
  * @param {string} tag
  * @param {Record<string, string | number>} attributes
@@ -56,10 +59,11 @@ function layOut(n) {
  * @param {RoomNode} node
  * @param {Point} at
  */
-function drawNode({ name, owner, clients }, { x, y }) {
+function drawNode(node, { x, y }) {
+  const { name, owner, silent } = node;
   const short = name.length > maxName ? `${name.slice(0, 4)}…${name.slice(5 - maxName)}` : name;
-  return svg("g", { class: owner ? "node owner" : "node", transform: `translate(${x} ${y})` }, svg("title", {}, name), svg("circle", { r: radius }),
-    svg("text", { class: "name", y: owner ? -9 : -2 }, short), svg("text", { y: owner ? 8 : 15 }, count(clients, "client")), svg("text", { y: 24 }, owner ? "owner" : ""));
+  return svg("g", { class: `node${owner ? " owner" : ""}${silent ? " silent" : ""}`, transform: `translate(${x} ${y})` }, svg("title", {}, name), svg("circle", { r: radius }),
+    svg("text", { class: "name", y: owner ? -9 : -2 }, short), svg("text", { y: owner ? 8 : 15 }, describeClients(node)), svg("text", { y: 24 }, owner ? "owner" : ""));
 }
 
 /**
@@ -93,15 +97,16 @@ function drawNodes(nodes, relays, describe) {
 
 /**
  * Returns the heading, the drawing and its text equivalent.
- * @param {{nodes?: RoomNode[], relays?: Relay[], unanswered?: unknown[]}} room
+ * @param {{nodes?: RoomNode[], relays?: Relay[], unanswered?: {node: string}[]}} room
  * @param {import("./rates.js").Meter} meter
  */
-export function buildPlacement({ nodes = [], relays = [], unanswered = [] }, meter) {
+export function buildPlacement({ nodes: listed = [], relays = [], unanswered = [] }, meter) {
+  const nodes = listed.map((node) => ({ ...node, silent: unanswered.some((u) => u.node === node.name) }));
   if (!nodes.length) return [];
   const describe = (/** @type {Relay} */ relay) => [count(relay.tracks, "track"), meter.formatBitrate(relayKey(relay))].filter(Boolean).join(", ");
   const quiet = unanswered.length ? "The nodes that report relay no media." : "No media crosses between nodes.";
   return [el("h3", {}, "Nodes and relays"), el("article", {}, drawNodes(nodes, relays, describe), el("div", {},
     el("p", {}, relays.length ? "A track crosses once to each node that has a subscriber. All other media stays on its node." : quiet),
-    el("ul", {}, ...nodes.map((n) => el("li", {}, `${n.name}: ${count(n.clients, "client")}${n.owner ? ", owns the room" : ""}`)),
+    el("ul", {}, ...nodes.map((n) => el("li", {}, `${n.name}: ${describeClients(n)}${n.owner ? ", owns the room" : ""}`)),
       ...relays.map((relay) => el("li", {}, `${relay.from} to ${relay.to}: ${describe(relay)}`)))))];
 }

@@ -10,6 +10,7 @@ import { update } from "./update.js";
 /** @import {Room} from "./site.js" */
 
 const roles = ["listener", "speaker", "moderator"];
+const fixedWhileRunning = ["limit", "default_role", "max_bitrate", "keep_chat", "consent", "unlisted"];
 const settingsDialog = /** @type {HTMLDialogElement} */ (document.getElementById("settings-dialog"));
 const passwordsDialog = /** @type {HTMLDialogElement} */ (document.getElementById("passwords-dialog"));
 const fields = /** @type {HTMLInputElement[]} */ ([...byId("settings").querySelectorAll("[name]")]);
@@ -39,7 +40,10 @@ export function showSettings(room) {
   for (const field of fields) {
     if (field.type === "checkbox") field.checked = Boolean(values[field.name]);
     else field.value = String(values[field.name] || "");
+    field.disabled = field.name === "keep" ? field.checked : !room.stopped && fixedWhileRunning.includes(field.name);
   }
+  update("settings-hint", room.stopped ? "" : "The disabled settings change only in a kept room that does not run: select End meeting first.",
+    room.defined && " A kept room stays kept until you delete it.");
   initial = fields.map(readField);
   update("settings-title", `Settings of ${labelOf(id, room.title)}`);
   settingsDialog.showModal();

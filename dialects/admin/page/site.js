@@ -144,7 +144,7 @@ const siteHandlers = {
     const was = site.rooms.get(e.room);
     site.rooms.set(e.room, { ...e.is, participants: e.is.participants ?? [] });
     unconfirmed?.delete(e.room);
-    if (!unconfirmed && !e.is.stopped && (!was || was.stopped)) note(`${labelOf(e.room)} is open`);
+    if (!unconfirmed && Boolean(was && !was.stopped) !== !e.is.stopped) note(`${labelOf(e.room)} is ${e.is.stopped ? "closed" : "open"}`);
   },
   peering({ room, peering: p }) { note(`${labelOf(room)} and ${p.theirs} on ${p.server}: ${p.state}${p.error ? ": " + p.error : ""}`); },
   unpeered({ room, peering: p }) { note(`${labelOf(room)} and ${p.theirs} on ${p.server} are no longer federated`); },
