@@ -66,8 +66,11 @@ func TestDashboardOfACluster(t *testing.T) {
 	op.shows("#placement li", "n1 to n2: 1 track")
 	op.shows("#placement li", "kbit/s")
 	op.checkTables("room")
-	op.run(`document.getElementById("placement").scrollIntoView()`)
-	op.checkAccessibility("relays")
+	for _, screen := range []string{"phone-dark", "wide"} {
+		op.resize(screens[screen])
+		op.run(`document.getElementById("placement").scrollIntoView()`)
+		op.savePicture("relays-" + screen)
+	}
 
 	op.visits("nodes")
 	op.presses(nodeRow("n2")+" button", "Drain")
@@ -145,7 +148,7 @@ func TestDashboardOfARoomWithAFrozenOwner(t *testing.T) {
 	op.shows("#placement", "n1")
 	check(t, nodes[1].Signal(syscall.SIGSTOP))
 	op.showsWithin(5*time.Second, "#room .notice", "n1")
-	op.waitFor(allActionsDisabled + `&& document.getElementById("state").textContent === "live"`)
+	op.waitFor(`!document.querySelector("#room-actions button:enabled") && document.getElementById("state").textContent === "live"`)
 	op.savePicture("frozen-owner")
 	check(t, nodes[1].Signal(syscall.SIGCONT))
 	op.waitFor("!" + visibleWith(".notice, [data-stale]", ""))

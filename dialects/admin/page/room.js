@@ -94,7 +94,8 @@ function draw() {
   if (!room) {
     if (!byId("room-title").textContent) update("room-title", clip(name));
     update("room-facts", missing ? "This room does not exist, or its meeting has ended." : "Loading…");
-    for (const id of ["room-actions", "room-unanswered", "participants", "placement"]) update(id);
+    update("room-unanswered", describeUnanswered(site.unanswered.filter((u) => isSilent(u.node)))); // the room may be on one of them
+    for (const id of ["room-actions", "participants", "placement"]) update(id);
     return;
   }
   const unanswered = isSilent(room.node) ? site.unanswered : details?.unanswered;
