@@ -24,6 +24,7 @@ func TestImports(t *testing.T) {
 		core + "/history":         {[]string{core}, "it measures sessions through the room model and declares its store, so it depends on neither media nor a database"},
 		core + "/persist":         {[]string{core}, "dialects import it, so it declares stored data and depends on no database"},
 		core + "/recording":       {[]string{core}, "dialects import it, so it declares the recording service and depends on no media"},
+		core + "/roomlist":        {[]string{core, core + "/persist"}, "the admin API imports it, so it declares its sources and depends on neither the cluster nor a database"},
 		core + "/schedule":        {[]string{core, core + "/gate", core + "/persist", core + "/schedule", core + "/catalog", "github.com/teambition/rrule-go"}, "dialects import it and its subpackages, so they depend on no dialect, database or mail server"},
 		core + "/sdpscan":         {nil, "dialects import it, so it must not depend on Pion or media"},
 		core + "/transcription":   {[]string{core, "github.com/livekit/protocol/livekit"}, "the LiveKit dialect and the federation import it, so it knows only the packets"},

@@ -357,6 +357,7 @@ func isEmpty(list any) bool {
 func byID(people []bridge.Participant) map[bridge.ParticipantID]bridge.Participant {
 	m := map[bridge.ParticipantID]bridge.Participant{}
 	for _, p := range people {
+		p.MutedTracks = 0 // see withoutMutedTracks
 		m[p.ID] = p
 	}
 	return m

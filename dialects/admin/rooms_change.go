@@ -190,9 +190,17 @@ func (d *Dialect) changeStopped(ctx context.Context, id bridge.RoomID, p roomPat
 	}
 	info, err := d.host.Lookup(ctx, id)
 	if bridge.CodeOf(err) == bridge.NotFound {
-		return stoppedRoomOf(stored.Info()), nil
+		return d.describeStopped(ctx, stored)
 	}
 	return roomOf(info), cmp.Or(err, p.checkRunning(info))
+}
+
+func (d *Dialect) describeStopped(ctx context.Context, stored persist.StoredRoom) (Room, error) {
+	if d.cfg.Access == nil {
+		return stoppedRoomOf(stored.Info()), nil
+	}
+	info, err := d.cfg.Access.LookUpStopped(ctx, stored.Spec.ID) // it also reads the lock
+	return stoppedRoomOf(info), err
 }
 
 // keepRoom stores a temporary room with its current settings and passwords. Its meeting continues.
