@@ -64,8 +64,8 @@ func sortPeerings(all []Peering) []Peering {
 
 // PeeringList is the response to GET /api/v1/peerings.
 type PeeringList struct {
-	Servers    []string     `json:"servers"`
 	Peerings   []Peering    `json:"peerings"`
+	Servers    []string     `json:"servers"`
 	Unanswered []Unanswered `json:"unanswered,omitempty"`
 }
 
@@ -74,7 +74,7 @@ func (d *Dialect) peerings(w http.ResponseWriter, r *http.Request) error {
 	list := PeeringList{Servers: []string{}, Peerings: []Peering{}}
 	if d.cfg.Peerings != nil {
 		all, missing := d.cfg.Peerings.All(r.Context())
-		list = PeeringList{append(list.Servers, d.cfg.Peerings.Servers()...), append(list.Peerings, all...), missing}
+		list = PeeringList{append(list.Peerings, all...), append(list.Servers, d.cfg.Peerings.Servers()...), missing}
 	}
 	mask := d.newNameMask(r)
 	for i, p := range list.Peerings {

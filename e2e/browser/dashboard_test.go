@@ -30,7 +30,9 @@ type federation struct {
 
 func (*federation) Servers() []string { return []string{"main", "backup"} }
 
-func (f *federation) All(context.Context) []admin.Peering { return f.Local() }
+func (f *federation) All(context.Context) ([]admin.Peering, []admin.Unanswered) {
+	return f.Local(), nil
+}
 
 func (f *federation) Local() []admin.Peering {
 	f.mu.Lock()
