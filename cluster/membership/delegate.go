@@ -12,7 +12,6 @@ import (
 type delegate struct{ g *Gossip }
 
 func (d delegate) NodeMeta(int) []byte           { return *d.g.meta.Load() }
-func (delegate) NotifyMsg([]byte)                {}
 func (delegate) GetBroadcasts(_, _ int) [][]byte { return nil }
 func (delegate) LocalState(bool) []byte          { return nil }
 func (delegate) MergeRemoteState([]byte, bool)   {}

@@ -205,6 +205,7 @@ func (g *Gossip) Leave(ctx context.Context) error {
 		return nil
 	}
 	g.updateSelf(func(n *Node) { g.draining, n.State, n.Leaving = true, Draining, true })
+	g.sendLeavingNotice()
 	_ = g.broadcastMeta(wait) // a node that misses the update tries to rejoin this one for a while
 	err := g.list.Leave(wait)
 	return cmp.Or(g.Close(), err)

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -17,6 +18,9 @@ const (
 
 // reportsLeaving is the first Release that announces Node.Leaving. An earlier one is draining when it leaves.
 const reportsLeaving = 12
+
+// leavingNotice starts a message that continues with the ID of a stopping node. 0.11.0 ignores it.
+const leavingNotice = "leaving "
 
 // Lost is a former member that has vanished without leaving the cluster.
 type Lost struct {
@@ -67,7 +71,36 @@ func (d delegate) NotifyPingComplete(m *memberlist.Node, _ time.Duration, _ []by
 
 // noteContact must be called with g.mu held.
 func (g *Gossip) noteContact(n Node) {
-	g.contacts[n.ID] = contact{at: time.Now(), leaves: n.Leaving || n.Release < reportsLeaving && n.State == Draining}
+	leaves := g.contacts[n.ID].leaves || n.Leaving
+	if n.Release < reportsLeaving {
+		leaves = n.State == Draining
+	}
+	g.contacts[n.ID] = contact{at: time.Now(), leaves: leaves}
+}
+
+// sendLeavingNotice notifies each member directly. Gossip alone does not suffice: it picks its recipients at random,
+// and stops spreading Node.Leaving when the departure follows.
+func (g *Gossip) sendLeavingNotice() {
+	for _, n := range g.View().Nodes {
+		if n.ID != g.id {
+			to := memberlist.Address{Addr: n.Gossip, Name: string(n.ID)}
+			_ = g.list.SendToAddress(to, []byte(leavingNotice+g.id)) // gossip is the second path
+		}
+	}
+}
+
+func (d delegate) NotifyMsg(message []byte) {
+	sender, ok := strings.CutPrefix(string(message), leavingNotice)
+	if !ok {
+		return
+	}
+	id := bridge.NodeID(sender)
+	d.g.mu.Lock()
+	defer d.g.mu.Unlock()
+	if _, known := d.g.contacts[id]; known {
+		d.g.contacts[id] = contact{at: time.Now(), leaves: true}
+	}
+	d.g.lost = slices.DeleteFunc(d.g.lost, func(l Lost) bool { return l.ID == id }) // the departure may have arrived first
 }
 
 // updateLost compares a view with the nodes of the next one.

@@ -1,6 +1,7 @@
 package membership_test
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,6 +41,33 @@ func TestLostNodes(t *testing.T) {
 					t.Errorf("lost after the restart: %+v", lost)
 				}
 			})
+		})
+	}
+}
+
+// Gossip picks its recipients at random, so in a large cluster some node usually misses a change of metadata.
+func TestScaleDownLosesNoNode(t *testing.T) {
+	for range 5 {
+		synctest.Test(t, func(t *testing.T) {
+			const before, after = 20, 5
+			s := newSwarm(t, before)
+			defer s.close()
+			s.await(time.Minute, before, s.nodes...)
+			time.Sleep(3 * time.Second) // virtual time; the joins are no longer gossiped
+			var stopping sync.WaitGroup
+			for i := after; i < before; i++ {
+				stopping.Go(func() {
+					_ = s.nodes[i].Leave(t.Context()) // it times out if no recipient remains
+					s.hosts[i].Kill()
+				})
+			}
+			stopping.Wait()
+			s.await(time.Minute, after, s.nodes[:after]...)
+			for _, g := range s.nodes[:after] {
+				if lost := g.Lost(); len(lost) > 0 {
+					t.Errorf("%s reports %s as lost", g.Self().Name, lost[0].Name)
+				}
+			}
 		})
 	}
 }
