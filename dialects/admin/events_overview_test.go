@@ -134,3 +134,20 @@ func TestReadOnlyOverviewHidesSecretNames(t *testing.T) {
 		}
 	})
 }
+
+// slowHost delays each join.
+type slowHost struct{ bridge.Host }
+
+func (h slowHost) Join(ctx context.Context, req bridge.JoinRequest) (*bridge.Session, error) {
+	bridge.Sleep(ctx, 3*time.Second)
+	return h.Host.Join(ctx, req)
+}
+
+func TestStreamOfOneRoomIsReadyAfterASlowJoin(t *testing.T) {
+	onSite(t, func(s *largeSite) {
+		s.query, s.dialect.host = "room=a", slowHost{s.rooms}
+		s.must(s.rooms.Create(s.ctx, bridge.Spec{ID: "a"}))
+		s.join("a", "Ann")
+		s.expect(4*time.Second, `room a on "" with 1`, "ready")
+	})
+}

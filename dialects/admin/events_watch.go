@@ -16,6 +16,8 @@ const (
 	joinPatience = time.Second
 	// shortJoinPatience applies while a node does not respond, because the list has already waited for it.
 	shortJoinPatience = 100 * time.Millisecond
+	// longJoinPatience applies to the stream of one room, which has no list to report it from. It exceeds a join's timeout.
+	longJoinPatience = 15 * time.Second
 )
 
 // watch is a room that a stream has joined as a hidden participant.
@@ -57,6 +59,8 @@ func (s *stream) awaitJoins(ids []bridge.RoomID) (err error) {
 	patience := joinPatience
 	if slices.ContainsFunc(s.absent, func(a roomlist.Absent) bool { return a.Reason == NodeNotResponding }) {
 		patience = shortJoinPatience
+	} else if s.only != "" && !s.ready {
+		patience = longJoinPatience
 	}
 	position := make(map[bridge.RoomID]int, len(ids))
 	for i, id := range ids {
