@@ -221,7 +221,7 @@ func (l *Local) openRoom(s Spec, before func(*room)) (*room, error) {
 	r.log.Info("room opened")
 	l.tasks.Go(func() {
 		r.loop(l.ctx.Done())
-		l.index.remove(s.ID)
+		l.index.remove(s.ID, r.handedOver)
 		r.memory.Add(r.creator, -r.charged)
 		if r.chat.archive != nil {
 			r.chat.archive.stop(!r.continues() && r.chat.count > 0)

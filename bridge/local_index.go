@@ -17,6 +17,7 @@ type RoomChanges struct {
 	Partial bool     // the rooms that are in neither list are unchanged; otherwise Rooms has all rooms
 	Rooms   []Info   // sorted by ID; without Speaker
 	Ended   []RoomID // with Partial
+	Moved   []RoomID // those of Ended that were handed over to another node, sorted
 }
 
 // roomIndex has the last known Info of each room. A room's loop only marks its entry as outdated, and a reader
@@ -26,7 +27,12 @@ type roomIndex struct {
 	outdated map[RoomID]struct{}
 	rooms    map[RoomID]*Info
 	version  uint64
-	log      []RoomID // the rooms of the latest versions, oldest first
+	log      []indexChange // of the latest versions, oldest first
+}
+
+type indexChange struct {
+	room  RoomID
+	moved bool // the room was handed over
 }
 
 func newRoomIndex() *roomIndex {
@@ -40,13 +46,13 @@ func (x *roomIndex) markOutdated(id RoomID) {
 }
 
 // remove runs before the room's name is free again.
-func (x *roomIndex) remove(id RoomID) {
+func (x *roomIndex) remove(id RoomID, moved bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	delete(x.outdated, id)
 	if x.rooms[id] != nil {
 		delete(x.rooms, id)
-		x.addVersion(id)
+		x.addVersion(indexChange{id, moved})
 	}
 }
 
@@ -56,15 +62,15 @@ func (x *roomIndex) put(info Info) {
 	delete(x.outdated, info.ID)
 	if !reflect.DeepEqual(x.rooms[info.ID], &info) {
 		x.rooms[info.ID] = &info
-		x.addVersion(info.ID)
+		x.addVersion(indexChange{room: info.ID})
 	}
 }
 
-func (x *roomIndex) addVersion(id RoomID) {
+func (x *roomIndex) addVersion(c indexChange) {
 	if len(x.log) == maxIndexLog {
 		x.log = slices.Delete(x.log, 0, maxIndexLog/2)
 	}
-	x.log = append(x.log, id)
+	x.log = append(x.log, c)
 	x.version++
 }
 
@@ -79,8 +85,11 @@ func (x *roomIndex) changesSince(version uint64) RoomChanges {
 	defer x.mu.Unlock()
 	c := RoomChanges{Version: x.version, Partial: version > 0 && x.version-version <= uint64(len(x.log))}
 	var ids []RoomID
+	moved := map[RoomID]bool{}
 	if c.Partial {
-		ids = slices.Clone(x.log[len(x.log)-int(x.version-version):])
+		for _, change := range x.log[len(x.log)-int(x.version-version):] {
+			ids, moved[change.room] = append(ids, change.room), change.moved
+		}
 	} else {
 		ids = slices.Collect(maps.Keys(x.rooms))
 	}
@@ -90,8 +99,10 @@ func (x *roomIndex) changesSince(version uint64) RoomChanges {
 	for _, id := range ids {
 		if info := x.rooms[id]; info != nil {
 			c.Rooms = append(c.Rooms, *info)
-		} else {
-			c.Ended = append(c.Ended, id)
+			continue
+		}
+		if c.Ended = append(c.Ended, id); moved[id] {
+			c.Moved = append(c.Moved, id)
 		}
 	}
 	return c

@@ -27,7 +27,7 @@ func (h *Host) requestChanges(ctx context.Context, node bridge.NodeID, since uin
 		}
 		page, _ := answer.(link.Listed)
 		if q.After == "" {
-			c = bridge.RoomChanges{Version: page.Version, Partial: page.Partial, Rooms: page.Rooms, Ended: page.Ended}
+			c = bridge.RoomChanges{Version: page.Version, Partial: page.Partial, Rooms: page.Rooms, Ended: page.Ended, Moved: page.Moved}
 		} else {
 			c.Rooms = append(c.Rooms, page.Rooms...)
 		}
@@ -44,7 +44,7 @@ func (h *Host) answerList(ctx context.Context, _ bridge.NodeID, q link.ListRooms
 		return nil, err
 	}
 	list := slices.DeleteFunc(c.Rooms, func(r bridge.Info) bool { return r.ID <= q.After || r.Unlisted && !q.Unlisted })
-	page := link.Listed{Rooms: list, Version: c.Version, Partial: c.Partial, Ended: c.Ended}
+	page := link.Listed{Rooms: list, Version: c.Version, Partial: c.Partial, Ended: c.Ended, Moved: c.Moved}
 	size := 0
 	for i, r := range list {
 		if q.MaxBytes > 0 && size >= q.MaxBytes {

@@ -52,6 +52,10 @@ type Room struct {
 	Owner      persist.RoomOwner // of a user's room that runs
 }
 
+// handoverTime is how long a room that was handed over stays listed, until its new node reports it. A survey may find it
+// on neither node.
+const handoverTime = 2 * time.Second
+
 type idSet = map[bridge.RoomID]struct{}
 
 type node struct {
@@ -60,6 +64,7 @@ type node struct {
 	version uint64
 	silent  bool
 	rooms   map[bridge.RoomID]*bridge.Info
+	moved   map[bridge.RoomID]time.Time // those of rooms that were handed over, and when that was reported
 }
 
 // list is owned by one goroutine.
@@ -143,7 +148,7 @@ func (l *list) surveyNodes(ctx context.Context) {
 	for _, r := range responses {
 		n := known[r.ID]
 		if n == nil {
-			n = &node{id: r.ID, name: r.Name, rooms: map[bridge.RoomID]*bridge.Info{}}
+			n = &node{id: r.ID, name: r.Name, rooms: map[bridge.RoomID]*bridge.Info{}, moved: map[bridge.RoomID]time.Time{}}
 		}
 		delete(known, r.ID)
 		l.nodes = append(l.nodes, n)
@@ -154,6 +159,7 @@ func (l *list) surveyNodes(ctx context.Context) {
 	for _, gone := range known {
 		l.applyChanges(gone, bridge.RoomChanges{})
 	}
+	l.dropMoved()
 	l.dropTakenOver()
 }
 
@@ -161,22 +167,40 @@ func (l *list) applyChanges(n *node, c bridge.RoomChanges) {
 	n.version = c.Version
 	was := n.rooms
 	if !c.Partial {
-		n.rooms = make(map[bridge.RoomID]*bridge.Info, len(c.Rooms))
+		n.rooms, n.moved = make(map[bridge.RoomID]*bridge.Info, len(c.Rooms)), map[bridge.RoomID]time.Time{}
 		c.Ended = slices.Collect(maps.Keys(was))
 	}
 	for _, id := range c.Ended {
-		if was[id] != nil {
+		delete(n.moved, id)
+		if _, moved := slices.BinarySearch(c.Moved, id); moved && was[id] != nil {
+			n.moved[id] = time.Now()
+		} else if was[id] != nil {
 			delete(n.rooms, id)
 			l.touched[id] = struct{}{}
 		}
 	}
 	for _, info := range c.Rooms { // a copy, so that one entry does not retain the whole response
+		delete(n.moved, info.ID)
 		if l.cfg.Include(info) {
 			info.Speaker = bridge.ParticipantID{} // a node of 0.11.0 reports it
 			n.rooms[info.ID], l.touched[info.ID] = &info, struct{}{}
 		} else if n.rooms[info.ID] != nil {
 			delete(n.rooms, info.ID)
 			l.touched[info.ID] = struct{}{}
+		}
+	}
+}
+
+// dropMoved deletes the rooms that were handed over from their former nodes, when they have arrived or are overdue.
+func (l *list) dropMoved() {
+	for _, n := range l.nodes {
+		for id, at := range n.moved {
+			arrived := slices.ContainsFunc(l.nodes, func(o *node) bool { return o.rooms[id] != nil && o.moved[id].IsZero() })
+			if arrived || time.Since(at) >= handoverTime {
+				delete(n.rooms, id)
+				delete(n.moved, id)
+				l.touched[id] = struct{}{}
+			}
 		}
 	}
 }

@@ -196,3 +196,27 @@ func TestRoomsOfASilentNodeStay(t *testing.T) {
 		s.expect(sub, "y ended")
 	})
 }
+
+func TestRoomStaysDuringAHandover(t *testing.T) {
+	onSite(t, func(s *site, feed *Feed) {
+		s.kept["kept"] = "one"
+		for _, id := range []bridge.RoomID{"closed", "kept", "refused", "returns", "temporary"} {
+			s.create(bridge.Spec{ID: id, Keep: id == "kept"})
+		}
+		sub := feed.Subscribe(t.Context())
+		defer sub.Close()
+		await(sub, 0)
+		s.run("closed", bridge.CloseRoom{})
+		for _, id := range []bridge.RoomID{"kept", "refused", "returns", "temporary"} {
+			if _, err := s.local.HandOver(t.Context(), id); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s.expect(sub, "closed ended")
+		s.others = []NodeRooms{{ID: "b", Name: "b", Rooms: []bridge.Info{{ID: "kept"}, {ID: "temporary"}}}}
+		s.create(bridge.Spec{ID: "returns"})
+		s.expect(sub, "kept on b", "returns on a", "temporary on b")
+		s.expect(sub, "refused ended")
+		s.expect(sub)
+	})
+}

@@ -104,6 +104,7 @@ type (
 		Version uint64
 		Partial bool
 		Ended   []bridge.RoomID
+		Moved   []bridge.RoomID
 	}
 	// Drain asks a node to start or cancel a drain. The response has no body.
 	Drain struct{ On bool }
