@@ -197,7 +197,7 @@ func TestDrainOrder(t *testing.T) {
 			}
 			sessions[x] = dialect
 		}
-		ends := n.drainer.sessionClosers()
+		ends := n.drainer.listClosers(t.Context(), false)
 		for _, end := range ends[:len(ends)-4] {
 			end()
 		}

@@ -137,13 +137,10 @@ func (d *drainer) runDrain(ctx context.Context, final bool) {
 	if d.recorder != nil { // captures that no node has accepted, compositions, uploads and copies
 		waitUntil(ctx, end, d.recorder.IsIdle)
 	}
-	if d.rooms.CountParticipants() == 0 && (final || d.node == nil) {
+	if d.rooms.CountParticipants() == 0 && final {
 		return
 	}
-	ends := d.roomClosers(ctx, final)
-	if d.node != nil {
-		ends = d.sessionClosers()
-	}
+	ends := d.listClosers(ctx, final)
 	begin := time.Now()
 	for i, end := range ends {
 		at := begin.Add(d.currentConfig().Drain.Spread * time.Duration(i) / time.Duration(len(ends)))
@@ -230,11 +227,22 @@ func waitUntil(ctx context.Context, at time.Time, done func() bool) bool {
 	return ctx.Err() == nil
 }
 
+// listClosers returns the steps that disconnect the remaining clients.
+func (d *drainer) listClosers(ctx context.Context, final bool) []func() {
+	switch {
+	case d.node != nil:
+		return d.sessionClosers(d.rooms.SessionsWithHidden())
+	case d.rooms.CountParticipants() == 0: // the hidden users of applications remain
+		return d.sessionClosers(d.rooms.Clients())
+	}
+	return d.roomClosers(ctx, final)
+}
+
 // roomClosers returns one function per occupied room, listed or not, that closes the room. A final drain also
 // closes the empty listed rooms.
 func (d *drainer) roomClosers(ctx context.Context, final bool) (ends []func()) {
 	rooms := map[bridge.RoomID]bool{}
-	for _, x := range d.rooms.Sessions() {
+	for _, x := range slices.Concat(d.rooms.Sessions(), d.rooms.Clients()) {
 		rooms[x.Room] = true
 	}
 	if final {
@@ -249,9 +257,8 @@ func (d *drainer) roomClosers(ctx context.Context, final bool) (ends []func()) {
 	return ends
 }
 
-// sessionClosers returns one function per local session that disconnects it.
-func (d *drainer) sessionClosers() (ends []func()) {
-	sessions := d.rooms.SessionsWithHidden()
+// sessionClosers returns one function per session that disconnects it.
+func (d *drainer) sessionClosers(sessions []bridge.LocalSession) (ends []func()) {
 	slices.SortStableFunc(sessions, func(a, b bridge.LocalSession) int { return drainRank(a) - drainRank(b) })
 	for _, x := range sessions {
 		end := func() {
@@ -305,7 +312,7 @@ func (d *drainer) stop(context.Context) error {
 		return nil
 	}
 	var all sync.WaitGroup
-	for _, end := range d.sessionClosers() {
+	for _, end := range d.sessionClosers(d.rooms.SessionsWithHidden()) {
 		all.Go(end)
 	}
 	all.Wait()
