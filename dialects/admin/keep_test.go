@@ -44,3 +44,25 @@ func TestKeptRoomIsOpenedWhileItIsCreated(t *testing.T) {
 		}
 	}
 }
+
+// oldOwner never reports a room as kept, like a node of 0.11.0 that has ignored Configure.Keep.
+type oldOwner struct{ bridge.Host }
+
+func (h oldOwner) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error) {
+	info, err := h.Host.Lookup(ctx, id)
+	info.Keep = false
+	return info, err
+}
+
+func TestRefusedKeepChangesNoSetting(t *testing.T) {
+	rooms := bridge.NewLocal(bridge.LocalConfig{})
+	defer rooms.Close(t.Context())
+	d := &Dialect{host: oldOwner{rooms}, store: racingStore{rooms: racingRooms{stored: func(bridge.Spec) error { return nil }}}}
+	if err := rooms.Create(t.Context(), bridge.Spec{ID: "board", Title: "before"}); err != nil {
+		t.Fatal(err)
+	}
+	_, err := d.applyPatch(t.Context(), "board", roomPatch{values: bridge.Settings{Title: "after"}, keys: []string{"title"}, keep: new(true)})
+	if info, _ := rooms.Lookup(t.Context(), "board"); bridge.CodeOf(err) != bridge.NotSupported || info.Title != "before" {
+		t.Errorf("got %v, and the title %q", err, info.Title)
+	}
+}

@@ -129,7 +129,10 @@ func (d *Dialect) applyPatch(ctx context.Context, id bridge.RoomID, p roomPatch)
 	case info.Keep:
 		err = d.changeKept(ctx, id, p)
 	case p.keep != nil && *p.keep:
-		err = d.keepRoom(ctx, info, p)
+		// In two steps, because a node of 0.11.0 would take the settings and ignore Configure.Keep.
+		if err = d.keepRoom(ctx, info); err == nil && len(p.keys) > 0 {
+			err = d.changeKept(ctx, id, p)
+		}
 	default:
 		err = d.amendRunning(ctx, id, p, info.Settings)
 	}
@@ -204,14 +207,14 @@ func (d *Dialect) describeStopped(ctx context.Context, stored persist.StoredRoom
 }
 
 // keepRoom stores a temporary room with its current settings and passwords. Its meeting continues.
-func (d *Dialect) keepRoom(ctx context.Context, info bridge.Info, p roomPatch) error {
+func (d *Dialect) keepRoom(ctx context.Context, info bridge.Info) error {
 	switch {
 	case d.store == nil:
 		return bridge.Errorf(bridge.NotSupported, "cannot keep the room: the node has no database")
 	case info.Realm != bridge.OperatorRealm:
 		return bridge.Errorf(bridge.Exists, "cannot keep the room: a client or an application has created it; close it, and create it with keep")
 	}
-	spec := bridge.Spec{ID: info.ID, Settings: p.applyTo(info.Settings), Keep: true, Attrs: info.Attrs}
+	spec := bridge.Spec{ID: info.ID, Settings: info.Settings, Keep: true, Attrs: info.Attrs}
 	if len(info.Secured) > 0 {
 		c, err := d.store.Checkpoints().Load(ctx, info.ID) // no event or lookup has the passwords
 		if err != nil {
@@ -223,7 +226,7 @@ func (d *Dialect) keepRoom(ctx context.Context, info bridge.Info, p roomPatch) e
 	if err != nil {
 		return err
 	}
-	err = d.startKeeping(ctx, spec, p.keys)
+	err = d.startKeeping(ctx, spec)
 	if created && err != nil && bridge.CodeOf(err) != bridge.Unavailable { // after a timeout, the room may depend on its entry
 		if err := d.store.Rooms().UndoCreate(ctx, spec.ID); err != nil {
 			d.log.Warn("the room could not be kept, and its stored entry could not be removed", "room", string(spec.ID), "err", err)
@@ -248,8 +251,8 @@ func (d *Dialect) storeKept(ctx context.Context, spec bridge.Spec) (created bool
 	return false, err
 }
 
-func (d *Dialect) startKeeping(ctx context.Context, spec bridge.Spec, keys []string) error {
-	err := bridge.RunCommands(ctx, d.host, spec.ID, "admin", bridge.Configure{Settings: spec.Settings, Only: keys, Keep: true, Secrets: spec.Secrets})
+func (d *Dialect) startKeeping(ctx context.Context, spec bridge.Spec) error {
+	err := bridge.RunCommands(ctx, d.host, spec.ID, "admin", bridge.Configure{Settings: spec.Settings, Keep: true, Secrets: spec.Secrets})
 	if err != nil {
 		return err
 	}
