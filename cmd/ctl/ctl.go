@@ -33,6 +33,19 @@ type Refusal struct {
 // Error implements error.
 func (r *Refusal) Error() string { return r.Message }
 
+func isUnknownPath(err error) bool {
+	r, refused := errors.AsType[*Refusal](err)
+	return refused && r.Message == "unknown API path"
+}
+
+// explainOldNode replaces the refusal of a request that 0.11.0 lacks, which would read as a missing room or node.
+func explainOldNode(err error) error {
+	if isUnknownPath(err) {
+		return errors.New("the node is too old for this command: send it to an upgraded node")
+	}
+	return err
+}
+
 // Rooms lists the rooms, except unlisted ones.
 func (c *Client) Rooms(ctx context.Context) ([]admin.Room, error) {
 	var out struct{ Rooms []admin.Room }
@@ -68,7 +81,7 @@ func (c *Client) Create(ctx context.Context, s admin.Spec) (out admin.Room, err 
 func (c *Client) Close(ctx context.Context, name string) error {
 	err := c.Do(ctx, http.MethodPost, roomPath(name)+"/close", struct{}{}, nil)
 	// A node of 0.11.0 lacks the route. Its only other way to end a meeting deletes a kept room.
-	if r, refused := errors.AsType[*Refusal](err); refused && r.Message == "unknown API path" {
+	if isUnknownPath(err) {
 		return errors.New("cannot close the room: the node is too old to end a meeting without deleting a kept room; " +
 			"send the command to an upgraded node, or use \"room delete\" for a room that is not kept; " +
 			"if the node is draining for its upgrade, a second signal stops it and ends all its meetings")

@@ -32,7 +32,7 @@ func (c *Client) Drain(ctx context.Context, node string, on bool) error {
 
 // ForgetNode removes a lost node from the list of nodes.
 func (c *Client) ForgetNode(ctx context.Context, node string) error {
-	return c.Do(ctx, http.MethodDelete, "/api/v1/nodes/"+url.PathEscape(node), nil, nil)
+	return explainOldNode(c.Do(ctx, http.MethodDelete, "/api/v1/nodes/"+url.PathEscape(node), nil, nil))
 }
 
 // Failures returns the clients that the nodes have recently refused or lost, the newest first.

@@ -16,7 +16,7 @@ func (c *Client) ListRooms(ctx context.Context) (out admin.RoomList, err error) 
 
 // ChangeRoom changes the settings that the map names by their keys in the admin API, and "keep".
 func (c *Client) ChangeRoom(ctx context.Context, name string, settings map[string]any) (out admin.Room, err error) {
-	return out, c.Do(ctx, http.MethodPatch, roomPath(name), settings, &out)
+	return out, explainOldNode(c.Do(ctx, http.MethodPatch, roomPath(name), settings, &out))
 }
 
 // moveRoomToQuery applies the admin API's form for a room whose name cannot be a segment of a path.

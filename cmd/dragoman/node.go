@@ -52,6 +52,10 @@ func listUnansweredNodes(nodes []admin.Node) (all []admin.Unanswered) {
 
 // writeNodes omits the cluster's columns for a single node.
 func writeNodes(t *table, nodes []admin.Node) {
+	if len(nodes) == 0 { // a single node of 0.11.0
+		t.row("this node is not part of a cluster")
+		return
+	}
 	titles := []string{"NODE", "STATE", "ROOMS", "CLIENTS", "LOAD", "IN", "OUT", "VERSION", "RELAY IN", "RELAY OUT", "LINK", "KEYS", "BROKEN LINKS"}
 	if !slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Link != "" }) {
 		titles = titles[:slices.Index(titles, "RELAY IN")]

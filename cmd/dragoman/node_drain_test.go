@@ -2,6 +2,9 @@ package main
 
 import (
 	"bytes"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -62,4 +65,19 @@ func TestDrainWatcher(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNewCommandsExplainAnOldNode(t *testing.T) {
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/api/v1/nodes" {
+			io.WriteString(w, `{"nodes":[]}`)
+			return
+		}
+		w.WriteHeader(http.StatusNotFound)
+		io.WriteString(w, `{"error":{"code":"not_found","message":"unknown API path"}}`)
+	}))
+	defer old.Close()
+	contains(t, want(t, exitFailed, "room", "set", "board", "--max=3", "--url="+old.URL), "too old")
+	contains(t, want(t, exitFailed, "node", "forget", "node2", "--url="+old.URL), "too old")
+	contains(t, want(t, 0, "node", "list", "--url="+old.URL), "not part of a cluster")
 }
