@@ -97,14 +97,15 @@ func (x *roomIndex) changesSince(version uint64) RoomChanges {
 	return c
 }
 
-// lookUp returns the public state with the counts that no event announces.
+// lookUp returns the public state with the counts that no event announces. It must be all that a request does.
 func (r *room) lookUp() Info {
+	r.onlyRead = true
 	info := r.info()
 	info.Waiting, info.Census = r.members.waiting, takeCensus(r.members.order)
 	return info
 }
 
-// outdateIndex runs in the loop before each step, since any step may change the room's Info.
+// outdateIndex runs in the loop for each step except a lookup, since any of them may change the room's Info.
 func (r *room) outdateIndex() {
 	if r.indexed != nil {
 		r.indexed.markOutdated(r.id)

@@ -42,6 +42,7 @@ type room struct {
 
 	indexed   *roomIndex // nil while the room's entry is marked as outdated
 	indexedAt uint64     // version at the last update of that entry
+	onlyRead  bool       // the current request is a lookup, which leaves that entry valid
 	observer  Observer   // may be nil
 	version   uint64     // incremented for each event
 	slow      []*member  // their outboxes have overflowed

@@ -50,8 +50,11 @@ func (r *room) loop(stop <-chan struct{}) {
 		}
 		select {
 		case l := <-r.requests:
-			r.outdateIndex()
+			r.onlyRead = false
 			a := r.serve(l)
+			if !r.onlyRead {
+				r.outdateIndex()
+			}
 			r.noteUsage() // before responding, because the caller may create its next room immediately
 			l.done <- a
 		case <-timer.C:

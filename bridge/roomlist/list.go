@@ -147,7 +147,8 @@ func (l *list) surveyNodes(ctx context.Context) {
 		}
 		delete(known, r.ID)
 		l.nodes = append(l.nodes, n)
-		if n.silent = r.Silent; !r.Silent {
+		n.silent = r.Silent
+		if !n.silent {
 			l.applyChanges(n, r.RoomChanges)
 		}
 	}

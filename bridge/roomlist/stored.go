@@ -112,7 +112,8 @@ func (l *list) scan(ctx context.Context) error {
 	}
 	missing := maps.Clone(s.kept)
 	for _, id := range ids {
-		if delete(missing, id); s.kept[id] == nil && l.findNode(id) == nil {
+		delete(missing, id)
+		if s.kept[id] == nil && l.findNode(id) == nil {
 			s.unread[id] = struct{}{}
 		}
 	}
@@ -180,7 +181,8 @@ func (l *list) readStopped(ctx context.Context, ids []bridge.RoomID) error {
 	}
 	for _, id := range ids {
 		delete(s.kept, id)
-		if delete(s.locked, id); locked[id] {
+		delete(s.locked, id)
+		if locked[id] {
 			s.locked[id] = struct{}{}
 		}
 	}

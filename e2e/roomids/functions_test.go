@@ -47,6 +47,7 @@ var creators = map[string]string{
 	"dialects/spreed.newSpec":                "Spreed, chosen",
 	"dialects/spreed.restrictRoom":           "Spreed, global",
 
+	"dialects/admin.keepRoom":            "(stores a running room of the admin API)",
 	"dialects/admin.Beat":                "(an unlisted room without clients)",
 	"dialects/lobby/meeting.setWaiting":  "(changes a room)",
 	"dialects/nkmedia.createPrivateRoom": "(an unlisted room of one session)",
