@@ -65,9 +65,9 @@ func (e *Engine) Stats() Stats {
 }
 
 // PeerStats returns the statistics of every peer.
-func (e *Engine) PeerStats() []PeerStats {
-	return e.SummarizePeers(func(bridge.RoomID) bool { return true })
-}
+func (e *Engine) PeerStats() []PeerStats { return e.SummarizePeers(anyRoom) }
+
+func anyRoom(bridge.RoomID) bool { return true }
 
 // SummarizePeers is PeerStats with Receives and Sends only for the peers of some rooms. Those are most of its cost.
 func (e *Engine) SummarizePeers(withStreams func(bridge.RoomID) bool) []PeerStats {

@@ -36,7 +36,7 @@ func TestClientWithoutMediaIsLogged(t *testing.T) {
 	for _, now := range []int64{unreachedAfter, unreachedAfter + 2, unreachedAfter + 3} {
 		for _, p := range peers {
 			p.checkTimeout(now)
-			if s := p.stats(); s.Unreached != (now > unreachedAfter) {
+			if s := p.stats(anyRoom); s.Unreached != (now > unreachedAfter) {
 				t.Errorf("after %d ns, Unreached is %v", now, s.Unreached)
 			}
 		}

@@ -34,7 +34,7 @@ func TestMicrophoneFollowsItsPeer(t *testing.T) {
 	p, id := newIdlePeers(t, Default(), 1)[0], bridge.NewPublicationID()
 	mustSucceed(t, p.Receive(id, bridge.Camera))
 	p.ChangeRoom("group")
-	if room := p.engine.pubs.microphoneOf(id); room != "group" || p.stats().Room != "group" {
+	if room := p.engine.pubs.microphoneOf(id); room != "group" || p.stats(anyRoom).Room != "group" {
 		t.Errorf("the microphone competes in %q", room)
 	}
 }
