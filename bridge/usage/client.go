@@ -30,10 +30,23 @@ const (
 
 // browsers has the products that identify a browser. Most also name the later ones, for compatibility.
 var browsers = []struct{ product, name string }{
-	{"Edg", "Edge"}, {"EdgA", "Edge"}, {"EdgiOS", "Edge"}, {"Edge", "Edge"}, {"OPR", "Opera"}, {"Vivaldi", "Vivaldi"},
-	{"SamsungBrowser", "Samsung-Internet"}, {"YaBrowser", "Yandex"}, {"Electron", "Electron"},
-	{"Firefox", "Firefox"}, {"FxiOS", "Firefox-iOS"}, {"CriOS", "Chrome-iOS"}, {"HeadlessChrome", "HeadlessChrome"},
-	{"Chromium", "Chromium"}, {"Chrome", "Chrome"}, {"Version", "Safari"}, {"AppleWebKit", "WebKit"},
+	{"Edg", "Edge"},
+	{"EdgA", "Edge"},
+	{"EdgiOS", "Edge"},
+	{"Edge", "Edge"},
+	{"OPR", "Opera"},
+	{"Vivaldi", "Vivaldi"},
+	{"SamsungBrowser", "Samsung-Internet"},
+	{"YaBrowser", "Yandex"},
+	{"Electron", "Electron"},
+	{"Firefox", "Firefox"},
+	{"FxiOS", "Firefox-iOS"},
+	{"CriOS", "Chrome-iOS"},
+	{"HeadlessChrome", "HeadlessChrome"},
+	{"Chromium", "Chromium"},
+	{"Chrome", "Chrome"},
+	{"Version", "Safari"},
+	{"AppleWebKit", "WebKit"},
 }
 
 // monitors has the names of health checks, in lower case.

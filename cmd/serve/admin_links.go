@@ -26,10 +26,6 @@ func (l adminLinks) Survey(ctx context.Context, request string) (all []admin.Nod
 	return all, listUnanswered(surveyed)
 }
 
-func (l adminLinks) Request(ctx context.Context, node bridge.NodeID, request string) ([]byte, error) {
-	return l.node.ReportOf(ctx, node, adminTopic+request)
-}
-
 func (l adminLinks) Stream(ctx context.Context, node bridge.NodeID, request string, to io.Writer) error {
 	return l.node.StreamReport(ctx, node, adminTopic+request, to)
 }

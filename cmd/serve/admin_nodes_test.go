@@ -193,7 +193,7 @@ func TestWireOfAnotherNode(t *testing.T) {
 			url := "http://" + other.Ports().Admin + "/api/v1/participants/" + other.showRoom(t, room).Participants[0].ID + "/wire"
 			open := func() (*http.Response, *bufio.Scanner) {
 				response, err := httpOf(t).Get(url)
-				if err != nil || response.StatusCode != 200 {
+				if err != nil || response.StatusCode != http.StatusOK {
 					t.Fatal(response, err)
 				}
 				return response, bufio.NewScanner(response.Body)

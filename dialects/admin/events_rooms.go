@@ -173,10 +173,10 @@ func (s *stream) reportListed(ids []bridge.RoomID) error {
 // reportUnwatched sends "room" for a new or changed room, and "closed" when it no longer exists.
 func (s *stream) reportUnwatched(id bridge.RoomID) error {
 	room, was := s.listed[id], s.shown[id]
-	switch {
-	case room == was:
+	switch room {
+	case was:
 		return nil
-	case room == nil:
+	case nil:
 		return s.sendClosed(id, "the room no longer exists")
 	}
 	s.shown[id] = room

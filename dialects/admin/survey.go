@@ -17,8 +17,6 @@ import (
 type Cluster interface {
 	// Survey sends a request to all other nodes. It returns within two seconds.
 	Survey(ctx context.Context, request string) ([]NodeResponse[[]byte], []Unanswered)
-	// Request sends a request to one node.
-	Request(ctx context.Context, node bridge.NodeID, request string) ([]byte, error)
 	// Stream sends a request to one node, and copies the output of its Dialect.RespondWithStream.
 	Stream(ctx context.Context, node bridge.NodeID, request string, to io.Writer) error
 	// OwnerOf returns the name of the node that runs a room in which this node has a session.
@@ -172,16 +170,4 @@ func (t topic[Q, A]) survey(ctx context.Context, q Q) (all []NodeResponse[A], mi
 		add(response, err)
 	}
 	return all, missing
-}
-
-// request returns the response of one node of a survey.
-func (t topic[Q, A]) request(ctx context.Context, node bridge.NodeID, q Q) (response A, _ error) {
-	if node == "" {
-		return t.respond(ctx, q)
-	}
-	data, err := t.dialect.cfg.Cluster.Request(ctx, node, t.encode(q))
-	if err == nil {
-		err = json.Unmarshal(data, &response)
-	}
-	return response, err
 }
