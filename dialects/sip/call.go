@@ -170,9 +170,11 @@ func (c *call) answerCall(ctx context.Context) bool {
 		err = c.checkLoad(ctx)
 	}
 	if err == nil {
+		userAgent := ""
 		if h := m.req.GetHeader("User-Agent"); h != nil {
-			c.session.SetClient(h.Value())
+			userAgent = h.Value()
 		}
+		c.session.SetClient(userAgent) // also an empty one, or the call would not be counted
 		err = c.connect(ctx)
 	}
 	if err != nil {

@@ -36,6 +36,7 @@ type world struct {
 	spec     bridge.Spec
 	store    siptest.Store
 	draining bool
+	report   func(bridge.CallReport)
 
 	server   *sip.Server
 	rooms    *bridge.Local
@@ -58,7 +59,7 @@ func inWorld(t *testing.T, change func(*world), f func(*world)) {
 		if change != nil {
 			change(w)
 		}
-		w.rooms = bridge.NewLocal(bridge.LocalConfig{Media: &w.engine})
+		w.rooms = bridge.NewLocal(bridge.LocalConfig{Media: &w.engine, ReportCall: w.report})
 		defer w.rooms.Close(t.Context())
 		var err error
 		w.mo, err = w.rooms.Join(t.Context(), bridge.JoinRequest{Room: "r", Create: &w.spec, Grant: bridge.Grant{Kind: bridge.GrantToken, Role: bridge.Moderator}})
