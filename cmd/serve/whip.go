@@ -19,6 +19,7 @@ func openWHIP(s *Server, shared dialects.Env) {
 	}
 	o := whip.Options{Env: s.dialects.completeEnv(shared), Keys: s.db.StreamKeys(), MaxSessions: c.MaxSessions, MaxKeys: c.MaxKeys}
 	o.Env.Log = s.log.With("dialect", whip.Name)
+	o.Env.CountUse = s.countUseOf(whip.Name)
 	if s.node != nil {
 		o.Node, o.Cluster = s.node.Self(), reportLinks{s.node, whipTopic}
 	}

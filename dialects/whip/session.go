@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"dragoman/bridge"
+	"dragoman/bridge/usage"
 	"dragoman/dialects"
 )
 
@@ -93,7 +94,7 @@ func (s *session) start(ctx context.Context, userAgent string) (response, error)
 	s.log.Info("session started", "remote", s.Join.Remote)
 	res := response{Status: http.StatusCreated, Type: typeSDP, ETag: s.etag, Body: string(answer)}
 	go func() {
-		err := s.run(s.ctx)
+		err := s.run(s.ctx, userAgent)
 		s.log.Info("session ended", "err", err)
 		s.end(err)
 	}()
@@ -124,7 +125,8 @@ func (s *session) connect(ctx context.Context, userAgent string) (answer bridge.
 }
 
 // run handles events and requests until the session ends, and returns the reason.
-func (s *session) run(ctx context.Context) (err error) {
+func (s *session) run(ctx context.Context, userAgent string) (err error) {
+	s.countUse(userAgent)
 	if s.Login.User != "" {
 		defer s.service.env.Revocations.Watch(ctx, s.Login, func() { s.cancel(endReason(bridge.ByModerator)) })()
 	}
@@ -137,6 +139,7 @@ func (s *session) run(ctx context.Context) (err error) {
 		case call := <-s.calls:
 			call(ctx)
 		case <-keyCheck.C:
+			s.countUse(userAgent)
 			err = s.checkKey(ctx)
 		case <-ctx.Done():
 		}
@@ -145,6 +148,13 @@ func (s *session) run(ctx context.Context) (err error) {
 		}
 	}
 	return err
+}
+
+// countUse records that the session of another dialect needs this service. The call's reports name only that dialect.
+func (s *session) countUse(userAgent string) {
+	if count := s.service.env.CountUse; count != nil && s.Join.Dialect != Name {
+		count(usage.Use{UserAgent: userAgent, Remote: s.Join.Remote})
+	}
 }
 
 func (s *session) drain(ctx context.Context) error {
