@@ -4,7 +4,12 @@ package browser
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -179,4 +184,35 @@ func TestDashboardWithFiveThousandRooms(t *testing.T) {
 			t.Errorf("the list of rooms has requested %s", path)
 		}
 	}
+}
+
+// TestDashboardWithoutItsEventStream drains a node through a proxy that buffers the stream, and then refuses it.
+func TestDashboardWithoutItsEventStream(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Rooms = []config.Room{{Name: "budget"}} }})
+	const buffered, refused, passed = 0, 1, 2
+	var stream atomic.Int64
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch mode := stream.Load(); {
+		case r.URL.Path != "/api/v1/events" || mode == passed:
+			httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.Ports().Admin}).ServeHTTP(w, r)
+		case mode == buffered:
+			<-r.Context().Done()
+		case mode == refused:
+			http.Error(w, `{"error": {"message": "too many event streams"}}`, http.StatusTooManyRequests)
+		}
+	}))
+	t.Cleanup(proxy.Close)
+	op := openDashboard(t, proxy.URL+"/#nodes")
+	op.shows("#stale", "proxy")
+	op.presses("#nodes button", "Drain")
+	op.shows("#result", "done")
+	op.savePicture("buffered")
+	stream.Store(refused)
+	op.shows("#stale", "too many")
+	op.presses("#nodes button", "Undrain")
+	op.shows("#health", "ready")
+	stream.Store(passed)
+	op.opensRoom("budget")
+	op.waitFor(`document.getElementById("state").textContent === "live" && !document.getElementById("stale").textContent`)
 }

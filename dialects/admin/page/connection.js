@@ -26,6 +26,7 @@ export const connection = new EventTarget();
 let session = new AbortController(); // ends with the key
 let attempt = new AbortController();
 let ready = false; // the current stream has sent all rooms
+let awaitsStream = false; // the node has responded to this attempt, but its stream has sent nothing
 let lastContact = 0; // the time of day
 let lastData = 0, lastCheck = 0, judgeFrom = 0; // by the monotonic clock
 
@@ -47,6 +48,19 @@ function showStale(reason) {
   setText("stale", `${reason}${age} Retrying…`);
   setText("state", lastContact ? "stale" : "not connected", "bad");
   setText("health", "");
+}
+
+/**
+ * Leaves the views that poll usable, because the node responds to requests.
+ * @param {string} reason
+ */
+function showMissingStream(reason) {
+  setText("stale", `The list of rooms and the events are missing: ${reason}. Retrying…`);
+  if (byId("state").textContent === "no events") return;
+  clearSite();
+  markStale(document.body, false);
+  setText("state", "no events", "bad");
+  connection.dispatchEvent(new Event("live"));
 }
 
 function showLive() {
@@ -113,6 +127,7 @@ async function readEvents(signal) {
   for (let rest = ""; ;) {
     const { value, done } = await reader.read();
     if (done || signal.aborted) return;
+    awaitsStream = false;
     lastData = performance.now();
     lastContact = Date.now();
     const blocks = (rest + value).split("\n\n");
@@ -125,11 +140,12 @@ async function readEvents(signal) {
 /** @returns {Promise<Failure | undefined>} */
 async function connectOnce() {
   const own = attempt = new AbortController();
-  ready = false;
+  ready = awaitsStream = false;
   lastData = performance.now();
   try {
     const about = await (await call("GET", "version", undefined, own.signal, versionTimeout)).json();
     lastData = performance.now();
+    awaitsStream = true;
     unlock(about);
     await readEvents(own.signal);
     return undefined;
@@ -138,6 +154,13 @@ async function connectOnce() {
   } finally {
     own.abort();
   }
+}
+
+/** @param {Failure | undefined} failure of an attempt */
+function showFailure(failure) {
+  if (awaitsStream && failure?.name === "AbortError") return; // checkSilence has reported it
+  if (awaitsStream && failure?.status === 429) showMissingStream(failure.message);
+  else showStale(failure?.status ? `Cannot connect to the node: ${failure.message}.` : "The node does not respond.");
 }
 
 /** Stays connected until the key is refused or removed. */
@@ -150,7 +173,7 @@ export async function connect() {
     if (signal.aborted) return;
     if (failure?.status === 401) return lock(hasKey() ? failure.message : "");
     if (ready) delay = 250;
-    showStale(failure?.status ? `Cannot connect to the node: ${failure.message}.` : "The node does not respond.");
+    showFailure(failure);
     await new Promise((resolve) => setTimeout(resolve, delay));
   }
 }
@@ -159,8 +182,9 @@ function checkSilence() {
   const now = performance.now(), wasPaused = now - lastCheck > suspendedAfter;
   lastCheck = now;
   if (wasPaused) judgeFrom = now + resumeTime;
-  if (now < judgeFrom || attempt.signal.aborted) return;
-  if (now - lastData > maxSilence) showStale("The node does not respond.");
+  if (now < judgeFrom || attempt.signal.aborted || now - lastData <= maxSilence) return;
+  if (awaitsStream) showMissingStream("the node responds, but its event stream does not arrive, as behind a proxy that buffers responses");
+  else showStale("The node does not respond.");
   if (now - lastData > abandonAfter) attempt.abort();
 }
 

@@ -204,4 +204,5 @@ export function startSnapshot() {
 
 export function clearSite() {
   Object.assign(site, { rooms: new Map(), unanswered: [], loaded: false });
+  for (const listener of listeners) listener("cleared");
 }
