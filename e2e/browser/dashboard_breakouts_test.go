@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/config"
 	scripted "dragoman/e2e/driver"
 	"dragoman/e2e/node"
 )
@@ -26,4 +27,19 @@ func TestDashboardMessagesBreakouts(t *testing.T) {
 	_, err := ann.(scripted.Reader).Read(timeoutContext(t), "A moderator to all rooms: Two minutes left")
 	check(t, err)
 	operator.checkAccessibility("breakouts")
+}
+
+func TestDashboardMutesInABreakoutRoom(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Rooms = []config.Room{{Name: "class"}} }})
+	joinWithAhoy(t, n, "class", "Ann")
+	op := openDashboard(t, n.Admin()+"/#room/class")
+	op.presses("#room-actions button", "Breakout rooms")
+	op.presses("#breakout-open button", "Open")
+	op.presses("#breakout-done", "")
+	op.shows("#participants .badge", "Room 1")
+	op.presses("#participants button", "Mute")
+	op.shows("#participants .badge", "audio force-muted")
+	op.presses("#participants button", "Unmute")
+	op.waitFor("!" + visibleWith("#participants .badge", "force-muted"))
 }

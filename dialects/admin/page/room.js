@@ -61,8 +61,8 @@ async function load(signal) {
 function listParticipants(room) {
   const polled = details?.participants ?? [], byParticipant = new Map(polled.map((p) => [p.id, p]));
   const visible = room.unwatched ? polled : room.participants.map((p) => {
-    const { node, loss_percent, round_trip_ms, unreached } = byParticipant.get(p.id) ?? p;
-    return { ...p, node, loss_percent, round_trip_ms, unreached };
+    const { node, loss_percent, round_trip_ms, unreached, force_muted } = byParticipant.get(p.id) ?? p;
+    return { ...p, node, loss_percent, round_trip_ms, unreached, ...p.group && { force_muted } }; // no event reports a mute in a breakout room
   });
   visible.sort((a, b) => Date.parse(a.joined) - Date.parse(b.joined));
   return [...visible, ...(details?.hidden ?? []).map((p) => ({ ...p, hidden: true }))];
