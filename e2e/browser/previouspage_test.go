@@ -8,6 +8,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"dragoman/e2e/node"
@@ -57,5 +58,21 @@ func TestPagesOfTwoReleases(t *testing.T) {
 			host.shows("#no-chat[aria-pressed=true]", "")
 			host.waitFor(`!document.getElementById("text").readOnly`)
 		})
+	}
+}
+
+// A page imports a dialect's client when its user joins. After an upgrade, that client must link to the page's old modules.
+func TestPreviousPageLoadsTheCurrentClients(t *testing.T) {
+	var target atomic.Pointer[url.URL]
+	target.Store(&url.URL{Scheme: "http", Host: serveRoom(t, previousRelease)})
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target.Load()) }})
+	t.Cleanup(proxy.Close)
+	g := openLink(t, &chromium, proxy.URL+"/?view=meeting&audio=0&video=0", "Gus", "lobby")
+	g.waitFor(`document.querySelector("#entrance:not(.loading)")`)
+	target.Store(&url.URL{Scheme: "http", Host: node.Start(t, node.Options{}).Ports().HTTP})
+	for _, dialect := range []string{"ahoy", "asn", "k3k", "livekit", "nkmedia", "spreed"} {
+		if failure := eval[string](g, `import("/lobby/`+dialect+`.js" + new URL(document.querySelector("script[src]").src).search).then(() => "", String)`); failure != "" {
+			t.Errorf("%s: %s", dialect, failure)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import { linked } from "./links.js";
 import { findObstacle, showMeetingState } from "./meetingstate.js";
 import { loadPreferences, storePreferences } from "./preferences.js";
 import { lookUpRoom, pickDialect } from "./rooms.js";
+import { setTestMode } from "./testmark.js";
 import { text as tr } from "./texts.js";
 
 const STORAGE = "dragoman-lobby";
@@ -75,6 +76,7 @@ export async function refreshAccount() {
 function showSite(params) {
   site.title = server.title || site.title;
   Object.assign(site, { developer: isDeveloperView(params, server.development), development: server.development, dialects: server.dialects });
+  setTestMode(site.developer);
   if (site.development && !site.developer) {
     const url = new URL(location.href);
     url.searchParams.set("view", "meeting");

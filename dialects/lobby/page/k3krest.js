@@ -1,8 +1,9 @@
 // The REST half of the k3k dialect: how somebody who knows the name of a room gets
 // a ticket for its signalling.
 
+import { markAsTest } from "./testmark.js";
 import { text as tr } from "./texts.js";
-import { Trouble, markAsTest } from "./wire.js";
+import { Trouble } from "./wire.js";
 
 const PATIENCE = 10000; // ms until an answer is given up
 

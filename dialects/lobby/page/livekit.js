@@ -1,8 +1,9 @@
 // A small LiveKit client: protobuf over one WebSocket at /rtc, one RTCPeerConnection on which it
 // offers and sends, one on which the server does, and chat as text streams on their data channels.
 
+import { markAsTest } from "./testmark.js";
 import { text as tr } from "./texts.js";
-import { Emitter, Trouble, markAsTest, randomHex, socketURL } from "./wire.js";
+import { Emitter, Trouble, randomHex, socketURL } from "./wire.js";
 import { CAMERA, DataPacket, MICROPHONE, SCREEN, SCREEN_AUDIO, SignalRequest, SignalResponse, decode, encode } from "./lkproto.js";
 import { refusal, token } from "./lktoken.js";
 

@@ -1,5 +1,6 @@
 // Sockets with a log of every frame, and the peer connections' share of it.
 
+import { markAsTest } from "./testmark.js";
 import { text as tr } from "./texts.js";
 
 // Frames keeps what went over the wire, newest last, for the panel and for tests.
@@ -122,9 +123,6 @@ export class Emitter {
     for (const f of this.#on.get(event) || []) f(detail);
   }
 }
-
-// markAsTest keeps a request of this page's dialect clients out of the report of the clients in use. The node removes the mark.
-export const markAsTest = (url) => url + (url.includes("?") ? "&" : "?") + "dragoman-test";
 
 // socketURL turns a path on this server into a WebSocket address.
 export function socketURL(path) {
