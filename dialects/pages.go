@@ -3,6 +3,8 @@ package dialects
 import (
 	"net/http"
 	"strings"
+
+	"dragoman/bridge/usage"
 )
 
 // A PageDialect is a Dialect that serves its own pages at any path. On the host names and listeners of other
@@ -42,13 +44,16 @@ func withPages(d Dialect, root, fallback http.Handler) http.Handler {
 const invitations = "/invite/"
 
 // withLinks redirects invitation links below a dialect's prefix to the lobby at the root of the same listener.
-func withLinks(d Dialect, below, fallback http.Handler) http.Handler {
+func withLinks(route Route, below, fallback http.Handler) http.Handler {
 	lobby, ok := fallback.(Lobby)
-	if _, own := d.(PageDialect); own || !ok {
+	if _, own := route.Dialect.(PageDialect); own || !ok {
 		return below
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, invitations) && lobby.Welcomes(r) {
+			if route.Env.CountUse != nil { // the link needs the prefix
+				route.Env.CountUse(usage.Use{Kind: usage.ViaLobby, UserAgent: r.UserAgent(), Remote: Remote(r)})
+			}
 			http.Redirect(w, r, r.URL.EscapedPath(), http.StatusFound)
 			return
 		}

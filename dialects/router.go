@@ -72,7 +72,7 @@ func NewRouter(routes []Route, fallback http.Handler) (*Router, error) {
 		if strings.Contains(prefix, "/") {
 			return nil, fmt.Errorf("dialect %s: prefix %q: must be one path segment", name, route.Prefix)
 		}
-		below := withBase("/"+prefix+"/", http.StripPrefix("/"+prefix, withLinks(route.Dialect, handler, fallback)))
+		below := withBase("/"+prefix+"/", http.StripPrefix("/"+prefix, withLinks(route, handler, fallback)))
 		if err := claim(r.prefixes, prefix, below, "prefix"); err != nil {
 			return nil, err
 		}

@@ -17,6 +17,7 @@ const (
 	Other   = "(other)"   // the sum of the rows beyond a limit
 	Unknown = "(unknown)" // the client has sent no user agent, or one without a product
 	Test    = "(test)"    // the user agent contains TestMark
+	Lobby   = "(lobby)"   // see ViaLobby
 )
 
 // TestMark is the product that Dragoman's own test clients append to their user agent. They are not counted.

@@ -61,6 +61,8 @@ func (c *Counter) Count(u Use) {
 	r := Row{Day: DayOf(now), Dialect: u.Dialect, Key: Key{Client: client}, Counts: Counts{LastUse: now.Truncate(time.Second).UTC()}}
 	switch u.Kind {
 	case Active:
+	case ViaLobby:
+		r.Client = Client{Name: Lobby}
 	case Session:
 		r.Sessions = 1
 	case APICall:
@@ -78,7 +80,7 @@ func (c *Counter) Count(u Use) {
 
 // CountCall counts the report of a client's call, which a session sends every few seconds.
 func (c *Counter) CountCall(r *bridge.CallReport) {
-	if !r.HasClient {
+	if !r.HasClient || r.Kind == bridge.Federated { // the federation names the remote server as the client
 		return
 	}
 	u := Use{Dialect: r.Dialect, UserAgent: r.Client, Remote: r.Address}

@@ -31,6 +31,7 @@ const (
 	Session                 // a participant has joined
 	APICall                 // a call of the dialect's HTTP API
 	Unsupported             // an unknown or unsupported request; it is no use of the dialect, because scanners send them too
+	ViaLobby                // a participant of the lobby's meeting view has needed the dialect's address or guest rights
 )
 
 // A Use is one observation of a client.

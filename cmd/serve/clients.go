@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"dragoman/bridge/history"
 	"dragoman/bridge/usage"
 	"dragoman/cluster/membership"
+	"dragoman/dialects"
 	"dragoman/dialects/admin"
 	"dragoman/dialects/lobby/meeting"
 	"dragoman/dialects/sip"
@@ -79,6 +81,39 @@ func (s *Server) countUseOf(dialect string) func(usage.Use) {
 		u.Dialect = dialect
 		s.calls.clients.Count(u)
 	}
+}
+
+// countLobbyJoins returns meeting.Options.OnJoin. A join uses the dialect at whose own address the lobby is served, which
+// may be empty, or else the dialects from which guestPolicy has taken the needed rights.
+func (set *dialectSet) countLobbyJoins(clients *usage.Counter, addressOf string) func(*http.Request, dialects.GuestPolicy) {
+	byName := set.findGuestDialect(func(g dialects.GuestPolicy) bool { return g.ByName != nil })
+	byCode := set.findGuestDialect(func(g dialects.GuestPolicy) bool { return g.NameCode != nil })
+	creates := set.findGuestDialect(func(g dialects.GuestPolicy) bool { return g.Create != nil })
+	return func(r *http.Request, needed dialects.GuestPolicy) {
+		count := func(dialect string, isNeeded bool) {
+			if isNeeded {
+				clients.Count(usage.Use{Kind: usage.ViaLobby, Dialect: dialect, UserAgent: r.UserAgent(), Remote: dialects.Remote(r)})
+			}
+		}
+		if addressOf != "" {
+			count(addressOf, true)
+			return
+		}
+		count(byName, needed.ByName != nil)
+		count(byCode, needed.NameCode != nil)
+		count(creates, needed.Create != nil)
+	}
+}
+
+// findGuestDialect returns the enabled dialect of the highest rank that gives guests a right, or "".
+func (set *dialectSet) findGuestDialect(gives func(dialects.GuestPolicy) bool) (name string) {
+	rank := 0
+	for _, d := range set.enabled {
+		if p := set.policyOf(d.New()); gives(p.Guests) && (name == "" || p.Rank >= rank) {
+			name, rank = d.settings.Name, p.Rank
+		}
+	}
+	return name
 }
 
 // flushClientCounts writes the counts, including the sessions that have just started.

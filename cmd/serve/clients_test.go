@@ -1,6 +1,7 @@
 package serve_test
 
 import (
+	"crypto/rand"
 	"net/http"
 	"slices"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"dragoman/bridge"
+	"dragoman/bridge/usage"
 	"dragoman/config"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/node"
@@ -38,7 +40,7 @@ func TestOnlyArrivalsOfClientsAreSessions(t *testing.T) {
 		n.joinAs("app/1", bridge.JoinRequest{Room: "a", Name: "Ann's screen", Person: "Ann"})
 		n.joinAs("app/1", bridge.JoinRequest{Room: "a", Name: "Ben", ID: bridge.NewParticipantID(), Reconnects: time.Now()})
 		n.joinAs("app/1", bridge.JoinRequest{Room: "a", Kind: bridge.Service})
-		n.joinAs("", bridge.JoinRequest{Room: "a", Name: "Remote", Kind: bridge.Federated})
+		n.joinAs("federated server main", bridge.JoinRequest{Room: "a", Name: "Remote", Kind: bridge.Federated})
 		caller := n.joinAs("app/1", bridge.JoinRequest{Room: "*entry", Kind: bridge.Phone})
 		check := func(when string, want int64) {
 			if use, _ := n.reportDialect("whip", 1); use.Sessions != want || len(use.Clients) != 1 {
@@ -114,6 +116,59 @@ func TestOpenConnectionIsAUseOnEachDay(t *testing.T) {
 			if time.Since(use.LastUse) > 30*time.Second || !slices.Equal(use.UsedPerDay, []bool{true, true}) || !slices.Equal(use.SessionsPerDay, []int64{sessions, 0}) {
 				v.Errorf("%+v", use)
 			}
+		}
+	})
+}
+
+// Without these dialects, the lobby would refuse the guest, or be unreachable at the guest's address.
+func TestLobbyGuestUsesTheDialectsThatAdmitIt(t *testing.T) {
+	for _, test := range []struct {
+		host, userAgent string
+		want            []string
+	}{
+		{"meet.example.org", "page/1", []string{"ahoy"}},
+		{"asn.example.org", "page/1", []string{"asn"}},
+		{"meet.example.org", usage.TestMark, nil},
+	} {
+		runVirtualSite(t, false, func(v *virtualSite) {
+			started := v.Start(v.T, node.Options{Config: func(c *config.Config) {
+				c.Store, c.Rooms = v.cfg.Store, []config.Room{{Name: "team"}}
+				c.Dialects = []config.Dialect{{Name: "ahoy", Enabled: true}, {Name: "asn", Enabled: true, Hosts: []string{"asn.example.org"}}}
+			}})
+			n := &virtualNode{started, started.Internals(), v}
+			v.nodes = append(v.nodes, n)
+			header := http.Header{"Host": {test.host}, "User-Agent": {test.userAgent}}
+			ws, _, err := (&websocket.Dialer{NetDialContext: v.Outside.DialContext}).Dial("ws://"+n.Ports().HTTP+"/lobby/meeting", header)
+			v.must(err)
+			defer ws.Close()
+			v.must(ws.WriteJSON(map[string]string{"type": "join", "room": "team", "name": "Gus", "key": rand.Text(), "visit": rand.Text()}))
+			_, _, err = ws.ReadMessage()
+			v.must(err)
+			var used []string
+			for _, dialect := range []string{"ahoy", "asn"} {
+				if use, _ := n.reportDialect(dialect, 1); use.Status == admin.DialectUsed && use.Clients[0].Name == usage.Lobby {
+					used = append(used, dialect)
+				}
+			}
+			if !slices.Equal(used, test.want) {
+				v.Errorf("%+v: the used dialects are %v", test, used)
+			}
+		})
+	}
+}
+
+func TestInvitationBelowAPrefixUsesItsDialect(t *testing.T) {
+	runVirtualSite(t, false, func(v *virtualSite) {
+		started := v.Start(v.T, node.Options{Config: func(c *config.Config) { c.Store = v.cfg.Store }})
+		n := &virtualNode{started, started.Internals(), v}
+		v.nodes = append(v.nodes, n)
+		r, err := http.NewRequestWithContext(v.Context(), http.MethodGet, n.URL()+"/k3k/invite/"+bridge.NewUUID().String(), nil)
+		v.must(err)
+		response, err := (&http.Transport{DialContext: v.Outside.DialContext, DisableKeepAlives: true}).RoundTrip(r)
+		v.must(err)
+		defer response.Body.Close()
+		if use, _ := n.reportDialect("k3k", 1); use.Status != admin.DialectUsed {
+			v.Errorf("after the response %s: %+v", response.Status, use)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"dragoman/bridge/usage"
 	"dragoman/dialects"
 	"dragoman/dialects/lobby/home"
 	"dragoman/dialects/lobby/meeting"
@@ -8,13 +9,13 @@ import (
 )
 
 // meetingServers returns lobby.Config.Meeting.
-func (set *dialectSet) meetingServers(shared dialects.Env, hosts *home.Server, taps *tap.Hub) func(dialect string) *meeting.Server {
+func (set *dialectSet) meetingServers(shared dialects.Env, hosts *home.Server, taps *tap.Hub, clients *usage.Counter) func(dialect string) *meeting.Server {
 	env := set.completeEnv(shared)
 	env.Outside, env.Log, env.Counts = set.publicEndpoints(enabledDialect{}), shared.Log.With("dialect", meeting.Name), &set.lobbyCounts
 	env.Observer = taps.Observer(meeting.Name)
 	return func(dialect string) *meeting.Server {
 		return meeting.New(meeting.Options{
-			Env: env, Policy: set.guestPolicy(dialect), OnRefusal: taps.Failed,
+			Env: env, Policy: set.guestPolicy(dialect), OnRefusal: taps.Failed, OnJoin: set.countLobbyJoins(clients, dialect),
 			Account: hosts.Identify, SignIn: hosts.FindSignIn, FixedName: hosts.FindFixedName,
 		})
 	}

@@ -147,7 +147,7 @@ func startDialects(_ context.Context, s *Server) error {
 	if err != nil {
 		return err
 	}
-	page, err := s.dialects.lobbyHandler(s.access, s.dialects.meetingServers(shared, hosts, s.taps))
+	page, err := s.dialects.lobbyHandler(s.access, s.dialects.meetingServers(shared, hosts, s.taps, s.calls.clients))
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -108,7 +109,21 @@ func TestLobbyTestClientsAreNotCounted(t *testing.T) {
 	report, err := n.Operator().Clients(t.Context(), 1, "")
 	check(t, err)
 	for _, d := range report.Dialects {
-		if isLobby := d.Dialect == "lobby"; isLobby != (d.Sessions == 1) || isLobby != (len(d.Clients) > 0) {
+		clients := slices.DeleteFunc(d.Clients, func(c usage.ClientSummary) bool { return c.Name == usage.Lobby })
+		if isLobby := d.Dialect == "lobby"; isLobby != (d.Sessions == 1) || isLobby != (len(clients) > 0) {
+			t.Errorf("%+v", d)
+		}
+	}
+}
+
+// A visitor of the meeting view gets a dialect's client if the link names one, or if that dialect must check a credential.
+func TestLobbyVisitorsWithADialectsClientAreCounted(t *testing.T) {
+	n := node.Start(t, node.Options{Config: func(c *config.Config) { c.Rooms = []config.Room{{Name: "team"}} }})
+	for _, dialect := range []string{"k3k", "livekit", "spreed"} {
+		open(t, n, "Ann of "+dialect, dialect, url.Values{"view": {"meeting"}, "room": {"team"}, "audio": {"0"}, "video": {"0"}}).join().stopDrawing()
+		report, err := n.Operator().Clients(t.Context(), 1, dialect)
+		check(t, err)
+		if d := report.Dialects[0]; d.Sessions != 1 {
 			t.Errorf("%+v", d)
 		}
 	}

@@ -74,7 +74,7 @@ function describeUse(d) {
 function drawClient(report, d, c) {
   const name = `${c.client} ${c.version}`.trim();
   const query = new URLSearchParams({ dialect: d.dialect, client: c.client, version: c.version || "-" });
-  const hasSessions = report.history && (c.sessions || c.last_use && !c.api_calls) && c.client !== "(other)";
+  const hasSessions = report.history && (c.sessions || c.last_use && !c.api_calls) && !["(other)", "(lobby)"].includes(c.client);
   const requests = (c.unsupported_requests ?? []).map((r) => el("li", {}, el("code", {}, r.name), ` × ${formatNumber(r.count)}`));
   return el("tr", {},
     cell(hasSessions ? el("a", { href: "#history?" + query, title: "Show its sessions" }, name) : name, "state"),

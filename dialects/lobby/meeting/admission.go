@@ -11,6 +11,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/dialects"
 )
 
 const (
@@ -168,7 +169,12 @@ func (h *connHandler) joinByName(ctx context.Context, req bridge.JoinRequest, q 
 			WithReason("refusal.needsInvitation")
 	}
 	firstName := hashName(req, cmp.Or(q.FirstName, q.Name))
+	h.needed = dialects.GuestPolicy{ByName: policy.ByName}
+	if q.Invite != "" {
+		h.needed.NameCode = policy.NameCode
+	}
 	if q.Create && policy.Create != nil {
+		h.needed.Create = policy.Create
 		if err := h.createRoom(ctx, req, q.typed, firstName); err != nil && bridge.CodeOf(err) != bridge.Exists {
 			return nil, err
 		}

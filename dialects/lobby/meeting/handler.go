@@ -42,7 +42,8 @@ type connHandler struct {
 	restarted  bool          // see snapshotDoc.Restarted
 	ended      string        // see storedVisit.Ended
 
-	showsStreams bool // false for a page of 0.11.0
+	showsStreams bool                 // false for a page of 0.11.0
+	needed       dialects.GuestPolicy // see Options.OnJoin
 }
 
 // errReconnect closes the connection so that the page joins again.
@@ -98,6 +99,9 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 	}
 	h.conn.Log = h.conn.Log.With("room", session.At.Room.ID, "participant", session.At.Self.ID)
 	h.conn.Log.Info("joined")
+	if h.server.OnJoin != nil {
+		h.server.OnJoin(h.conn.Request, h.needed)
+	}
 	h.bindSignIn(session)
 	ms, resumed := session.Memo.(*membership)
 	if !resumed {

@@ -26,6 +26,8 @@ type Options struct {
 	FixedName func(r *http.Request) string
 	// OnRefusal reports a refused join to the operator. It may be nil.
 	OnRefusal func(dialect string, remote netip.Addr, name string, room bridge.RoomID, reason string)
+	// OnJoin reports a successful join, with the parts of Policy that it has needed. It may be nil.
+	OnJoin func(r *http.Request, needed dialects.GuestPolicy)
 }
 
 // Server serves the page's WebSocket.
