@@ -224,7 +224,11 @@ func (h *Host) RoomsByNode(ctx context.Context) map[bridge.NodeID][]bridge.Info 
 	where := map[bridge.NodeID][]bridge.Info{}
 	q := link.ListRooms{MaxBytes: listPageBytes}
 	for id, listed := range requestAll[link.Listed](ctx, h, h.usableNodes(false), q) {
-		where[id] = h.completeList(ctx, id, q, listed)
+		rooms, err := h.completeList(ctx, id, q, listed)
+		if err != nil {
+			h.log.Warn("the room list of a cluster node is incomplete", "remote_node", string(id), "err", err)
+		}
+		where[id] = rooms
 	}
 	return where
 }
@@ -234,7 +238,7 @@ func (h *Host) RoomsByNode(ctx context.Context) map[bridge.NodeID][]bridge.Info 
 const listPageBytes = 4 << 20
 
 // completeList returns the rooms of a node's first page and of the pages that follow it.
-func (h *Host) completeList(ctx context.Context, node bridge.NodeID, q link.ListRooms, page link.Listed) []bridge.Info {
+func (h *Host) completeList(ctx context.Context, node bridge.NodeID, q link.ListRooms, page link.Listed) ([]bridge.Info, error) {
 	rooms := page.Rooms
 	for page.More && len(page.Rooms) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -242,12 +246,12 @@ func (h *Host) completeList(ctx context.Context, node bridge.NodeID, q link.List
 		answer, err := h.request(ctx, node, q)
 		cancel()
 		if err != nil {
-			h.log.Warn("the room list of a cluster node is incomplete", "remote_node", string(node), "err", err)
+			return rooms, err
 		}
 		page, _ = answer.(link.Listed)
 		rooms = append(rooms, page.Rooms...)
 	}
-	return rooms
+	return rooms, nil
 }
 
 // Reports returns the result of Config.Report for a topic from each other node that responds.

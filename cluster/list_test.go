@@ -28,5 +28,8 @@ func TestRoomListLargerThanOneMessage(t *testing.T) {
 		if err != nil || len(list) != rooms || list[rooms-1].About != about {
 			t.Errorf("listed %d of %d rooms: %v", len(list), rooms, err)
 		}
+		if all := c.Nodes[1].SurveyRooms(t.Context(), nil); all[0].Absence != 0 || len(all[0].Response.Rooms) != rooms {
+			t.Errorf("surveyed %d of %d rooms", len(all[0].Response.Rooms), rooms)
+		}
 	})
 }

@@ -12,31 +12,23 @@ import (
 // SurveyRooms is a Survey of bridge.Local.ListChanges. since has the version that the caller knows of each node. A node
 // of 0.11.0 always responds with all its rooms.
 func (h *Host) SurveyRooms(ctx context.Context, since map[bridge.NodeID]uint64) []Surveyed[bridge.RoomChanges] {
-	return Survey(ctx, h, func(ctx context.Context, n membership.Node) (bridge.RoomChanges, error) {
-		return h.requestChanges(ctx, n.ID, since[n.ID])
-	})
-}
-
-// requestChanges returns the version of the first page, so the next request repeats what has changed between the pages.
-func (h *Host) requestChanges(ctx context.Context, node bridge.NodeID, since uint64) (c bridge.RoomChanges, _ error) {
-	q := link.ListRooms{MaxBytes: listPageBytes, Unlisted: true, Since: since}
-	for {
-		answer, err := h.request(ctx, node, q)
+	return Survey(ctx, h, func(surveying context.Context, n membership.Node) (bridge.RoomChanges, error) {
+		q := link.ListRooms{MaxBytes: firstPageBytes, Unlisted: true, Since: since[n.ID]}
+		answer, err := h.request(surveying, n.ID, q)
 		if err != nil {
 			return bridge.RoomChanges{}, err
 		}
-		page, _ := answer.(link.Listed)
-		if q.After == "" {
-			c = bridge.RoomChanges{Version: page.Version, Partial: page.Partial, Rooms: page.Rooms, Ended: page.Ended, Moved: page.Moved}
-		} else {
-			c.Rooms = append(c.Rooms, page.Rooms...)
-		}
-		if !page.More || len(page.Rooms) == 0 {
-			return c, nil
-		}
-		q.After = page.Rooms[len(page.Rooms)-1].ID
-	}
+		first, _ := answer.(link.Listed)
+		q.MaxBytes = listPageBytes
+		rooms, err := h.completeList(ctx, n.ID, q, first)
+		// With the version of the first page, the next request repeats what has changed between the pages.
+		return bridge.RoomChanges{Version: first.Version, Partial: first.Partial, Rooms: rooms, Ended: first.Ended, Moved: first.Moved}, err
+	})
 }
+
+// firstPageBytes is the size of the page that shows whether a node responds. SurveyTimeout does not apply to the other
+// pages, because rooms with large metadata take longer on a slow link.
+const firstPageBytes = 128 << 10
 
 func (h *Host) answerList(ctx context.Context, _ bridge.NodeID, q link.ListRooms) (any, error) {
 	c, err := h.local.ListChanges(ctx, q.Since)

@@ -13,5 +13,5 @@ import (
 func (c *Client) Clients(ctx context.Context, days int, dialect string) (out admin.ClientReport, err error) {
 	query := url.Values{"days": {strconv.Itoa(days)}, "dialect": {dialect}}
 	err = c.Do(ctx, http.MethodGet, "/api/v1/clients?"+query.Encode(), nil, &out)
-	return out, err
+	return out, explainOldNode(err)
 }

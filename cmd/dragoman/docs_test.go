@@ -218,7 +218,8 @@ func TestDocsCommands(t *testing.T) {
 				continue
 			}
 			for _, arg := range args {
-				if name, isFlag := strings.CutPrefix(arg, "--"); isFlag && c.Flag(name) == nil {
+				flag, _, _ := strings.Cut(arg, "=")
+				if name, isFlag := strings.CutPrefix(flag, "--"); isFlag && c.Flag(name) == nil {
 					t.Errorf("%s: %q has no flag %s", path, c.CommandPath(), arg)
 				}
 			}

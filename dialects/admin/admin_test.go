@@ -523,7 +523,7 @@ func TestPage(t *testing.T) {
 func TestImports(t *testing.T) {
 	allowed := []string{
 		"dialects/internal/assets", "bridge/directory", "bridge/schedule/mail",
-		"bridge", "bridge/access", "bridge/gate", "bridge/history", "bridge/persist", "bridge/recording", "bridge/roomlist", "dialects", "bridge/schedule/mailed", "bridge/schedule/pins", "bridge/schedule",
+		"bridge", "bridge/access", "bridge/gate", "bridge/history", "bridge/persist", "bridge/recording", "bridge/roomlist", "bridge/usage", "dialects", "bridge/schedule/mailed", "bridge/schedule/pins", "bridge/schedule",
 	}
 	for _, path := range testkit.Imports(t, "dialects/admin")["dragoman/dialects/admin"] {
 		foreign := strings.Contains(path, ".") || strings.HasPrefix(path, "dragoman/")

@@ -96,7 +96,8 @@ func TestOpenAPIFields(t *testing.T) {
 		"UserTransfer": admin.UserTransfer{}, "UserTransferred": admin.UserTransferred{},
 
 		"ClientReport": admin.ClientReport{}, "DialectUse": admin.DialectUse{}, "ClientUse": usage.ClientSummary{}, "Loss": admin.Loss{},
-		"Node": admin.Node{}, "Drain": admin.Drain{}, "RoomData": persist.RoomData{},
+		"Unanswered": admin.Unanswered{},
+		"Node":       admin.Node{}, "Drain": admin.Drain{}, "RoomData": persist.RoomData{},
 		"Load": admin.Load{}, "Reloaded": admin.Reloaded{}, "Pending": admin.Pending{}, "Peer": admin.Peer{}, "Peering": admin.Peering{},
 		"Traffic": admin.Traffic{}, "LayerTraffic": admin.LayerTraffic{}, "FailedConnection": admin.FailedConnection{},
 		"StartRecording": admin.StartRecording{}, "MediaRecordings": admin.MediaRecordings{}, "MediaRecording": admin.MediaRecording{},
@@ -107,8 +108,11 @@ func TestOpenAPIFields(t *testing.T) {
 		"Transcripts": admin.Transcripts{}, "Tap": admin.Tap{}, "TranscriptFile": admin.TranscriptFile{},
 	}
 	for name, schema := range loadOpenAPI(t).Components.Schemas {
-		if name == "Error" { // unexported; TestOpenAPIResponses covers it
+		if slices.Contains([]string{"Error", "RoomPatch", "Absence"}, name) { // no exported struct; TestOpenAPIResponses covers them
 			continue
+		}
+		if schema.Value.Items != nil {
+			schema = schema.Value.Items
 		}
 		if types[name] == nil {
 			t.Errorf("schema %s has no Go type in this test", name)
