@@ -111,6 +111,7 @@ func listJSONCases(t *testing.T, text string) []jsonCase {
 		{command: "room bans", args: room, response: admin.Bans{}},
 		{command: "room card", args: room, response: admin.Card{}},
 		{command: "room create", args: room, response: admin.Room{}},
+		{command: "room set", args: []string{"demo", "--title=Board"}, response: admin.Room{}},
 		{command: "room dial-in", args: room, response: admin.DialIn{}},
 		{command: "room list", response: struct{ Rooms []admin.Room }{}},
 		{command: "room peerings", response: struct{ Peerings []admin.Peering }{}},

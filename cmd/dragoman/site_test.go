@@ -62,7 +62,7 @@ func listAdminCommands(t *testing.T) (lines [][]string) {
 		write(t, "meeting.jsonl", read(t, "../../e2e/testdata/f81e182b/meeting.jsonl"))
 	further := map[string]string{
 		"breakout open": "--count=2", "recorder link": "--valid-for=1h", "tap": "--out=" + filepath.Join(t.TempDir(), "out.jsonl"),
-		"room password": "--password-file=" + write(t, "password", "sesame"), "learn": play, "replay": play,
+		"room set": "--title=Board", "room password": "--password-file=" + write(t, "password", "sesame"), "learn": play, "replay": play,
 		"live start": "--watch", "live add": "--watch",
 	}
 	walk(newRoot(), func(c *cobra.Command) {

@@ -137,10 +137,7 @@ func TestMeetingViewInCluster(t *testing.T) {
 
 			front.setTarget(nodes[2].HTTP)
 			check(t, nodes[0].Signal(c.stop))
-			await(t, "the owner has left", func() bool {
-				left, _ := nodes[1].operator.Nodes(t.Context())
-				return len(left) == 2
-			})
+			nodes[1].awaitNodes(t, 2)
 			continues()
 			mona.savePicture("failover")
 

@@ -171,7 +171,7 @@ func TestSleepInCluster(t *testing.T) {
 func (p process) awaitNodes(t *testing.T, n int) {
 	await(t, fmt.Sprint("the cluster has ", n, " nodes"), func() bool {
 		nodes, _ := p.operator.Nodes(t.Context())
-		return len(nodes) == n
+		return len(slices.DeleteFunc(nodes, func(o admin.Node) bool { return o.State == admin.NodeLost })) == n
 	})
 }
 
