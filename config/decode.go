@@ -37,7 +37,7 @@ func fillStruct(to reflect.Value, from map[string]any, path string, p *Problems)
 	for _, key := range slices.Sorted(maps.Keys(from)) {
 		at := join(path, key)
 		if f, isFile := findField(fields, key); f == nil {
-			p.addf(at, "unknown key%s", didYouMean(key, namesOf(fields)))
+			p.addf(at, "unknown key%s", textfile.DidYouMean(key, namesOf(fields)))
 		} else if isFile {
 			p.add(at, assignSecretFile(f.value, fmt.Sprint(from[key])))
 		} else {

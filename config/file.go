@@ -150,7 +150,7 @@ func (r *reader) suggest(written string, fields []field) string {
 	if written == oldTranscripts && slices.Contains(namesOf(fields), "transcripts") { // "recorder" is more similar
 		return `; rename this section to "transcripts", or use "recorder" for audio and video`
 	}
-	if s := didYouMean(written, namesOf(fields)); s != "" {
+	if s := textfile.DidYouMean(written, namesOf(fields)); s != "" {
 		return s
 	}
 	for _, path := range r.all {
@@ -227,7 +227,7 @@ func (r *reader) dialects(n *yaml.Node, path string) map[string]any {
 			r.addf(c, fmt.Sprintf("%s[%d]", path, i), "has no name: start the entry with name:")
 			continue
 		case at < 0:
-			r.addf(c, "", "unknown dialect %q%s", name, didYouMean(name, sectionNames(r.sections)))
+			r.addf(c, "", "unknown dialect %q%s", name, textfile.DidYouMean(name, sectionNames(r.sections)))
 			continue
 		case out[name] != nil:
 			r.addf(c, join(path, name), "is listed twice")

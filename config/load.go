@@ -328,7 +328,7 @@ func OtherVariables() []string {
 }
 
 // Suggest returns the valid variable that is most similar to an unknown one, or "".
-func (l *Loaded) Suggest(unused string) string { return nearestName(unused, l.in.known) }
+func (l *Loaded) Suggest(unused string) string { return textfile.NearestName(unused, l.in.known) }
 
 func (in *layers) unused() []string {
 	var out []string

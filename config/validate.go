@@ -18,6 +18,7 @@ import (
 	"dragoman/bridge/gate"
 	"dragoman/bridge/store"
 	"dragoman/cluster/livekit"
+	"dragoman/config/textfile"
 )
 
 // redacted is printed in place of secrets. It is rejected as input.
@@ -268,7 +269,7 @@ func (c *Config) checkLiveKit(p *Problems) {
 		case r.Home == "":
 		case !names[server]:
 			known := slices.Sorted(maps.Keys(names))
-			p.addf(path, "%q is not the name of a server in livekit%s", server, didYouMean(server, known))
+			p.addf(path, "%q is not the name of a server in livekit%s", server, textfile.DidYouMean(server, known))
 		case named && theirs == "":
 			p.addf(path, "has no room name after the /: add one, or remove the / to use livekit[].room")
 		}
@@ -474,7 +475,7 @@ func (p *Problems) oneOf(path, s string, allowed ...string) {
 		return
 	}
 	shown := slices.DeleteFunc(slices.Clone(allowed), func(s string) bool { return s == "" })
-	p.addf(path, "%q is not one of %s%s", s, strings.Join(shown, ", "), didYouMean(s, shown))
+	p.addf(path, "%q is not one of %s%s", s, strings.Join(shown, ", "), textfile.DidYouMean(s, shown))
 }
 
 func (p *Problems) notNegative(path string, n int64) {

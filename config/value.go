@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dragoman/bridge"
+	"dragoman/config/textfile"
 )
 
 // Size is a number of bytes, such as 64KiB.
@@ -81,7 +82,7 @@ func assignRole(to reflect.Value, name string) error {
 		to.SetUint(uint64(i))
 		return nil
 	}
-	return fmt.Errorf("%q is not one of %s%s", name, strings.Join(names[1:], ", "), didYouMean(name, names[1:]))
+	return fmt.Errorf("%q is not one of %s%s", name, strings.Join(names[1:], ", "), textfile.DidYouMean(name, names[1:]))
 }
 
 func assignString(to reflect.Value, from any) error {

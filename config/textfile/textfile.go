@@ -1,5 +1,5 @@
-// Package textfile reads files that people edit manually, in the encodings that their editors save. It imports only
-// the standard library, so every folder may use it.
+// Package textfile reads files that people edit manually, in the encodings that their editors save, and suggests
+// corrections of misspelt names. It imports only the standard library, so every folder may use it.
 package textfile
 
 import (
