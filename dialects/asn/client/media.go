@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 
 	"dragoman/dialects/asn/rose"
 )
@@ -213,6 +214,9 @@ func (c *Client) extend(ctx context.Context, s subscriptionKey, l *peerConn) {
 
 // newPeerConn creates the client's side of a peer connection.
 func (c *Client) newPeerConn(ctx context.Context, id string, u Use) (*peerConn, error) {
+	if c.cfg.Peers == nil {
+		return nil, errors.New("the client has no media")
+	}
 	n, err := c.cfg.Peers(ctx, u)
 	if err != nil {
 		return nil, err

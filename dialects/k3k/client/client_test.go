@@ -327,3 +327,13 @@ func TestRefused(t *testing.T) {
 		}
 	})
 }
+
+func TestPublishWithoutPeersFails(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		ann := w.guest(w.meet(""), "Ann", func(c *client.Config) { c.Peers = nil })
+		defer ann.Close()
+		if err := ann.Publish(t.Context(), "video", client.State{}); err == nil {
+			t.Error("a client without media has published")
+		}
+	})
+}

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 )
 
 // onFrame handles a frame from the server.
@@ -125,6 +126,9 @@ func (c *Client) expect(ctx context.Context, w *waiter, action string, fields ma
 
 // openPeer creates the client's side of a peer connection.
 func (c *Client) openPeer(ctx context.Context, s Session, publish bool) (Negotiator, error) {
+	if c.cfg.Peers == nil {
+		return nil, errors.New("the client has no media")
+	}
 	n, err := c.cfg.Peers(ctx, s, publish)
 	if err != nil {
 		return nil, err
