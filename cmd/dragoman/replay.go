@@ -145,6 +145,9 @@ func (r *replayer) prepare(c *cobra.Command, name string, values map[string]stri
 	if err != nil {
 		return nil, o, err
 	}
+	if err := script.CheckClients(); err != nil {
+		return script, o, fmt.Errorf("%s: %w", name, err)
+	}
 	if o, err = r.options(c, &r.targetServer, script, values); err != nil {
 		return script, o, fmt.Errorf("%s: %w", name, err)
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dragoman/config/textfile"
 )
 
 // checkPattern rejects unknown matchers and invalid matcher arguments.
@@ -45,7 +47,7 @@ func checkMatcher(p map[string]any) error {
 		}
 		known, ok := all[k]
 		if !ok {
-			return fmt.Errorf("unknown matcher %s (valid matchers: %s)", k, strings.Join(matcherNames(), " "))
+			return fmt.Errorf("unknown matcher %s (valid matchers: %s)%s", k, strings.Join(matcherNames(), " "), textfile.DidYouMean(k, matcherNames()))
 		}
 		if err := known.check(arg); err != nil {
 			return fmt.Errorf("%s: %w", k, err)

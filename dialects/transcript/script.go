@@ -251,7 +251,7 @@ func (s *Script) add(at int, line []byte) error {
 func (s *Step) check(line []byte) error {
 	allowed, ok := fields[StepKind(s)]
 	if !ok {
-		return fmt.Errorf("unknown step: do %q, dir %q", s.Do, s.Dir)
+		return fmt.Errorf("unknown step: do %q, dir %q%s", s.Do, s.Dir, suggestStep(s.Do))
 	}
 	var keys map[string]json.RawMessage
 	if err := json.Unmarshal(line, &keys); err != nil {
@@ -267,7 +267,7 @@ func (s *Step) check(line []byte) error {
 	}
 	for k := range keys {
 		if k != "t" && k != "note" && !slices.Contains(strings.Fields(may), k) {
-			return fmt.Errorf("%s step does not allow %q", StepKind(s), k)
+			return fmt.Errorf("%s step does not allow %q%s", StepKind(s), k, textfile.DidYouMean(k, strings.Fields(may)))
 		}
 	}
 	if StepKind(s) == "send" || StepKind(s) == "hear" {
@@ -329,7 +329,7 @@ func decodeStrict(data []byte, into any) error {
 	d.UseNumber()
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil {
-		return explainJSONError(err)
+		return explainJSONError(err, into)
 	}
 	if _, err := d.Token(); err != io.EOF {
 		return errors.New("unexpected text after the JSON value")

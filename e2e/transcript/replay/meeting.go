@@ -184,6 +184,7 @@ func (t *trial) meetingStep(ctx context.Context, s *transcript.Step) bool {
 	t.awaitLastStreams(ctx, e, s)
 	switch {
 	case e.replaced && (isMediaCheck(s) || s.Do == "closed"):
+		t.markOptional(s)
 	case isMediaCheck(s):
 		t.expectFlows(ctx, e, s)
 	case s.Do == "media" && e.view == nil: // peer connections outlive their WebSocket
@@ -211,7 +212,11 @@ func (t *trial) prepareRequest(ctx context.Context, e *trialConn, s *transcript.
 	}
 	t.noteSent(e, s)
 	e.encoding = s.Encoding
-	return t.yieldCall(ctx, e, s) || t.answersNobody(e, s)
+	isPointless := t.yieldCall(ctx, e, s) || t.answersNobody(e, s)
+	if isPointless {
+		t.markOptional(s)
+	}
+	return isPointless
 }
 
 func (t *trial) noteSent(e *trialConn, s *transcript.Step) {

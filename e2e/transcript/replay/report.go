@@ -65,9 +65,12 @@ func (f *Finding) Counts() bool { return !f.Minor && f.Accepted == "" }
 type Report struct {
 	Script   *transcript.Script
 	Findings []Finding
-	// Untried lists the lines of steps that were skipped because of an earlier difference: their connection was
-	// closed, or an ID that they need was never received.
+	// Untried lists the lines of steps that were skipped because their connection was closed, or an ID that
+	// they need was never received. The first is a finding, unless an earlier difference explains it.
 	Untried []int
+	// Optional lists the lines of steps that the timing of this run has made pointless, such as a request that the
+	// server's close has overtaken. They are no differences.
+	Optional []int
 	// Unset lists the secrets that had no value. Their names were sent instead.
 	Unset []string
 	// Hints names likely causes of the findings, such as a generated name in a refused request.

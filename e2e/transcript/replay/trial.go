@@ -77,7 +77,7 @@ type trial struct {
 	tornDown      float64           // recorded time of the last step that closed peer connections
 	teardownStart time.Time         // when the last series of such steps started
 	secrets       map[string]string // variable names, by value
-	undefined     *Finding          // the first step that was skipped because of an undefined variable
+	untried       *Finding          // the first step that could not be played; reported unless another difference explains it
 
 	roster roster
 	flows  flowWatch
@@ -144,7 +144,7 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 }
 
 func (t *trial) prepare(ctx context.Context) error {
-	if err := t.checkVariables(); err != nil {
+	if err := cmp.Or(t.script.CheckClients(), t.checkVariables()); err != nil {
 		return err
 	}
 	t.dropOutdatedNotices()
@@ -182,8 +182,8 @@ func (t *trial) finishTrial(ctx context.Context) {
 	}
 	t.reportMedia()
 	t.reportExtraParticipants()
-	if r := t.report; r.Same() && t.undefined != nil {
-		r.Findings = append(r.Findings, *t.undefined)
+	if r := t.report; r.Same() && t.untried != nil {
+		r.Findings = append(r.Findings, *t.untried)
 	}
 }
 
@@ -235,10 +235,7 @@ func (t *trial) step(ctx context.Context, s *transcript.Step) error {
 	default:
 		e := t.trialConns[s.Who]
 		if e == nil || !e.canPlay(s) {
-			if e != nil {
-				e.hungUp = !e.c.Over && t.meeting == nil // in a meeting, a kick overtakes the client's last requests
-			}
-			t.report.Untried = append(t.report.Untried, s.Line)
+			t.skipWithoutConnection(e, s)
 			return nil
 		}
 		t.connStep(ctx, e, s)
@@ -303,8 +300,7 @@ func (t *trial) recordResult(s *transcript.Step, err error) {
 		return
 	}
 	if errors.Is(err, transcript.ErrUndefined) {
-		t.undefined = cmp.Or(t.undefined, &Finding{Kind: transcript.Absent, Line: s.Line, Who: s.Who, Frame: stepTitle(s), Got: err.Error()})
-		t.report.Untried = append(t.report.Untried, s.Line)
+		t.markUntried(s, err.Error())
 		return
 	}
 	f := Finding{Kind: transcript.Changed, Frame: stepTitle(s), Got: err.Error()}
@@ -379,7 +375,7 @@ func (t *trial) forwardFrames(e *trialConn) {
 }
 
 // isEmpty reports whether the report has no findings and no skipped steps yet.
-func (r *Report) isEmpty() bool { return len(r.Findings) == 0 && len(r.Untried) == 0 }
+func (r *Report) isEmpty() bool { return len(r.Findings) == 0 && len(r.Untried)+len(r.Optional) == 0 }
 
 // unreachable reports whether a dial failed without any HTTP response.
 func unreachable(err error) bool { return strings.Contains(err.Error(), "status 0") }

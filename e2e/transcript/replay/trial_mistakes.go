@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"dragoman/config/textfile"
 	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/quirks"
 )
@@ -32,14 +33,22 @@ func findVariables(pattern *regexp.Regexp, s transcript.Step) (names []string) {
 // binds such a variable, so a file that uses it again may be correct, and gets only a hint.
 func (t *trial) checkVariables() error {
 	defined, uses := listVariables(t.script.Steps)
+	bound := maps.Clone(defined)
+	bound[spreedRoomVariable] = ""
 	for _, s := range t.script.Steps {
 		for _, name := range findVariables(variableUse, s) {
 			_, err := defined.Get(name)
+			_, unbound := bound.Get(name)
+			plain := name[strings.LastIndex(name, ":")+1:]
+			if s.Dir != ">" {
+				bound[plain] = ""
+			}
 			if err == nil || s.T != 0 {
 				continue
 			}
-			text := fmt.Sprintf("%v: no step captures or declares it; the file defines %q", err, slices.Sorted(maps.Keys(defined)))
-			if s.Dir == "<" && uses[name] == 1 {
+			names := slices.Sorted(maps.Keys(defined))
+			text := fmt.Sprintf("%v: no step captures or declares it; the file defines %q%s", err, names, textfile.DidYouMean(plain, names))
+			if s.Dir == "<" && uses[name] == 1 || s.Dir == ">" && unbound != nil {
 				return fmt.Errorf("line %d: %s", s.Line, text)
 			}
 			t.report.addHint(text)

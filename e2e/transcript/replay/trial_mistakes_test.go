@@ -24,15 +24,22 @@ func TestReportsNameMistakes(t *testing.T) {
 		server      http.Handler
 		steps, want string
 	}{
-		"reference":        {twice, dial + capture + typo, `line 4: undefined variable "rom": no step captures or declares it; the file defines ["room"]`},
-		"placeholder":      {twice, dial + capture + `{"who":"a","dir":"<","msg":{"id":"${rom}"}}`, `line 4: undefined variable "rom"`},
-		"request":          {twice, dial + `{"who":"a","dir":">","msg":"${path:rom}"}` + "\n" + `{"who":"a","do":"closed"}`, `[undefined variable "rom"`},
-		"implicit capture": {twice, dial + typo + typo, "true <nil>"},
-		"named group":      {twice, dial + `{"who":"a","dir":"<","msg":{"id":{"$re":"(?P<rom>.)"}},"note":"${x}"}` + "\n" + typo, "true <nil> []"},
-		"escape":           {scriptedServer(`"${x}"`), dial + `{"who":"a","dir":"<","msg":"$${x}"}`, "true <nil> []"},
-		"lobby's page":     {status(200), dial, "the prefix /nkmedia"},
-		"unknown route":    {status(404), `{"who":"a","do":"http","path":"/v1","expect":{"status":200}}`, "the prefix /nkmedia"},
-		"refusal":          {status(403), dial, "false <nil> []"},
+		"reference":                     {twice, dial + capture + typo, `line 4: undefined variable "rom": no step captures or declares it; the file defines ["room"]`},
+		"placeholder":                   {twice, dial + capture + `{"who":"a","dir":"<","msg":{"id":"${rom}"}}`, `line 4: undefined variable "rom"`},
+		"request":                       {twice, dial + `{"who":"a","dir":">","msg":"${path:rom}"}` + "\n" + `{"who":"a","do":"closed"}`, `line 3: undefined variable "rom"`},
+		"nearest variable":              {twice, dial + capture + typo, `did you mean "room"?`},
+		"unknown client":                {twice, dial + `{"who":"A","dir":"<","msg":1}`, `line 3: unknown client "A": no earlier dial step has that name (clients: a); did you mean "a"?`},
+		"before its dial":               {twice, `{"who":"a","dir":">","msg":1}` + "\n" + dial, `line 2: unknown client "a"`},
+		"unknown sender":                {twice, dial + `{"who":"a","do":"media","silent":["b"]}`, `line 3: unknown client "b"`},
+		"after a refusal":               {status(403), `{"who":"a","do":"dial","path":"/","expect":{"status":403}}` + "\n" + capture, "false <nil> []"},
+		"after a close":                 {scriptedServer(), dial + `{"who":"a","do":"close"}` + "\n" + capture, "false <nil> []"},
+		"in flight at a recorded close": {scriptedServer(), dial + `{"who":"a","do":"close","t":1}` + "\n" + `{"who":"a","dir":"<","msg":1,"t":2}`, "true <nil> [] [4]"},
+		"implicit capture":              {twice, dial + typo + typo, "true <nil>"},
+		"named group":                   {twice, dial + `{"who":"a","dir":"<","msg":{"id":{"$re":"(?P<rom>.)"}},"note":"${x}"}` + "\n" + typo, "true <nil> []"},
+		"escape":                        {scriptedServer(`"${x}"`), dial + `{"who":"a","dir":"<","msg":"$${x}"}`, "true <nil> []"},
+		"lobby's page":                  {status(200), dial, "the prefix /nkmedia"},
+		"unknown route":                 {status(404), `{"who":"a","do":"http","path":"/v1","expect":{"status":200}}`, "the prefix /nkmedia"},
+		"refusal":                       {status(403), dial, "false <nil> []"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, err := transcript.Read(strings.NewReader(`{"transcript":1,"dialect":"nkmedia","title":"t","needs":[]}` + "\n" + c.steps))
@@ -42,7 +49,7 @@ func TestReportsNameMistakes(t *testing.T) {
 			w := Handler(c.server)
 			defer w.Close()
 			r := Try(t.Context(), s, w, Options{})
-			if got := fmt.Sprint(r.Same(), r.Err, r.Hints); !strings.Contains(got, c.want) {
+			if got := fmt.Sprint(r.Same(), r.Err, r.Hints, r.Optional); !strings.Contains(got, c.want) {
 				t.Errorf("%s: got %s, want %s", name, got, c.want)
 			}
 		})

@@ -11,7 +11,7 @@ import (
 // transcript that both share is not reported, unless it is a refusal or missing media: two servers that
 // do not hold the meeting prove nothing.
 func Compare(old, new *replay.Report) *replay.Report {
-	out := &replay.Report{Script: new.Script, Err: new.Err, Untried: new.Untried, Unset: new.Unset, Hints: new.Hints, Took: old.Took + new.Took}
+	out := &replay.Report{Script: new.Script, Err: new.Err, Untried: new.Untried, Optional: new.Optional, Unset: new.Unset, Hints: new.Hints, Took: old.Took + new.Took}
 	if out.Err == nil && old.Err != nil {
 		out.Err = fmt.Errorf("reference server: %w", old.Err)
 	}

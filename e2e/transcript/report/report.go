@@ -30,6 +30,7 @@ type result struct {
 	Error    string           `json:"error,omitempty"`
 	Findings []replay.Finding `json:"findings"`
 	Untried  []int            `json:"untried,omitempty"`
+	Optional []int            `json:"optional,omitempty"`
 	Unset    []string         `json:"unset,omitempty"`
 }
 
@@ -39,7 +40,7 @@ func JSON(w io.Writer, all []Result) error {
 	for i, r := range all {
 		out[i] = result{
 			Name: r.Name, Dialect: r.Script.Dialect, Title: r.Script.Title, Same: r.Same(), Seconds: r.Took.Seconds(),
-			Findings: r.Findings, Untried: r.Untried, Unset: r.Unset,
+			Findings: r.Findings, Untried: r.Untried, Optional: r.Optional, Unset: r.Unset,
 		}
 		if r.Err != nil {
 			out[i].Error = r.Err.Error()

@@ -75,6 +75,9 @@ func (t Text) findings(b *strings.Builder, r *replay.Report) {
 	if n := len(r.Untried); n > 0 && len(listed) > 0 {
 		fmt.Fprintf(b, "  %d steps skipped because of earlier differences, starting at line %d\n", n, r.Untried[0])
 	}
+	if n := len(r.Optional); n > 0 {
+		fmt.Fprintf(b, "  optional steps that this run did not need: %d, starting at line %d\n", n, r.Optional[0])
+	}
 	if r.Same() {
 		return
 	}
