@@ -19,7 +19,7 @@ import (
 func TestEncoderOfAnotherDialectUsesWHIP(t *testing.T) {
 	var uses atomic.Int64
 	inWorldWith(t, func(o *whip.Options) { o.Env.CountUse = func(usage.Use) { uses.Add(1) } }, func(t *testing.T, w world) {
-		r, res := httptest.NewRequest("POST", "/w", strings.NewReader(offer("sendonly"))), httptest.NewRecorder()
+		r, res := httptest.NewRequest(http.MethodPost, "/w", strings.NewReader(offer("sendonly"))), httptest.NewRecorder()
 		r.Header.Set("Content-Type", "application/sdp")
 		w.service.Endpoint(func(*http.Request) (dialects.WHIPSession, error) {
 			return dialects.WHIPSession{Join: bridge.JoinRequest{Room: "demo", Name: "Ingress", Dialect: "livekit"}}, nil

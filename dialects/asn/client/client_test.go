@@ -291,7 +291,6 @@ func TestPublishWithoutPeersFails(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		ann, err := client.Join(t.Context(), w.config(rose.JSON, nil), client.Ticket{Conference: "c", Name: "Ann", Token: w.token("ann")})
 		must(t, err)
-		defer ann.Close()
 		if err := ann.Publish(t.Context(), client.Media{Audio: true}); err == nil {
 			t.Error("a client without media has published")
 		}
