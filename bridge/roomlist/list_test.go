@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,8 @@ import (
 
 // site is a node "a" and a store, which count the rooms that they return.
 type site struct {
+	mu sync.Mutex // held by the test, except in await
+
 	t       *testing.T
 	local   *bridge.Local
 	others  []NodeRooms
@@ -33,11 +36,15 @@ func onSite(t *testing.T, test func(*site, *Feed)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{t: t, local: bridge.NewLocal(bridge.LocalConfig{Log: slog.New(slog.DiscardHandler)}), kept: map[bridge.RoomID]string{}, epochs: map[bridge.RoomID]int64{}}
 		defer s.local.Close(t.Context())
+		s.mu.Lock()
+		defer s.mu.Unlock()
 		test(s, NewFeed(Config{Survey: s.survey, Include: func(bridge.Info) bool { return true }, Store: s}))
 	})
 }
 
 func (s *site) survey(ctx context.Context, since map[bridge.NodeID]uint64) ([]NodeRooms, []Absent) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	c, _ := s.local.ListChanges(ctx, since["a"])
 	s.surveys++
 	s.listed += len(c.Rooms) + len(c.Ended)
@@ -45,14 +52,20 @@ func (s *site) survey(ctx context.Context, since map[bridge.NodeID]uint64) ([]No
 }
 
 func (s *site) ListOperatorRooms(context.Context) ([]bridge.RoomID, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.kept)), s.outage
 }
 
 func (s *site) ListRoomEpochs(context.Context, time.Duration) (map[bridge.RoomID]int64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return maps.Clone(s.epochs), s.outage
 }
 
 func (s *site) FindKeptRooms(_ context.Context, ids []bridge.RoomID) (found []persist.StoredRoom, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.queries, s.read = s.queries+1, s.read+len(ids)
 	for _, id := range ids {
 		if title, ok := s.kept[id]; ok {
@@ -63,10 +76,14 @@ func (s *site) FindKeptRooms(_ context.Context, ids []bridge.RoomID) (found []pe
 }
 
 func (s *site) FindLocked(context.Context, []bridge.RoomID) (map[bridge.RoomID]bool, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return nil, s.outage
 }
 
 func (s *site) FindRoomOwners(_ context.Context, ids []bridge.RoomID) (map[bridge.RoomID]persist.RoomOwner, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.queries, s.read = s.queries+1, s.read+len(ids)
 	owners := map[bridge.RoomID]persist.RoomOwner{}
 	for _, id := range ids {
@@ -87,7 +104,9 @@ func (s *site) run(id bridge.RoomID, c bridge.Command) {
 	}
 }
 
-func await(sub *Subscription, period time.Duration) map[bridge.RoomID]*Room {
+func (s *site) await(sub *Subscription, period time.Duration) map[bridge.RoomID]*Room {
+	s.mu.Unlock()
+	defer s.mu.Lock()
 	time.Sleep(period) // virtual time
 	synctest.Wait()
 	update, _ := sub.Take()
@@ -98,7 +117,7 @@ func await(sub *Subscription, period time.Duration) map[bridge.RoomID]*Room {
 func (s *site) expect(sub *Subscription, want ...string) {
 	s.t.Helper()
 	var got []string
-	for id, room := range await(sub, Interval) {
+	for id, room := range s.await(sub, Interval) {
 		switch {
 		case room == nil:
 			got = append(got, fmt.Sprint(id, " ended"))
@@ -124,7 +143,7 @@ func TestWorkDependsOnlyOnTheChanges(t *testing.T) {
 		for range 10 {
 			sub := feed.Subscribe(t.Context())
 			defer sub.Close()
-			if all := await(sub, 0); len(all) != 2*rooms || all["users-0"].Owner.Title != "meeting" {
+			if all := s.await(sub, 0); len(all) != 2*rooms || all["users-0"].Owner.Title != "meeting" {
 				t.Fatalf("the first update has %d rooms, and %+v", len(all), all["users-0"])
 			}
 			subs = append(subs, sub)
@@ -133,7 +152,7 @@ func TestWorkDependsOnlyOnTheChanges(t *testing.T) {
 			t.Errorf("ten first updates took %d queries, and listed %d rooms", s.queries, s.listed)
 		}
 		s.surveys, s.listed, s.read = 0, 0, 0
-		await(subs[0], 9*Interval)
+		s.await(subs[0], 9*Interval)
 		s.run("users-7", bridge.Lock{On: true})
 		s.run("users-8", bridge.LowerHands{}) // changes nothing
 		s.expect(subs[9], "users-7 on a")
@@ -151,7 +170,7 @@ func TestFeedRunsOnlyWithSubscriptions(t *testing.T) {
 			s.expect(sub, "x on a")
 			sub.Close()
 			s.surveys = 0
-			if await(sub, time.Minute); s.surveys != 0 {
+			if s.await(sub, time.Minute); s.surveys != 0 {
 				t.Errorf("%d surveys without a subscription", s.surveys)
 			}
 		}
@@ -205,7 +224,7 @@ func TestRoomStaysDuringAHandover(t *testing.T) {
 		}
 		sub := feed.Subscribe(t.Context())
 		defer sub.Close()
-		await(sub, 0)
+		s.await(sub, 0)
 		s.run("closed", bridge.CloseRoom{})
 		for _, id := range []bridge.RoomID{"kept", "refused", "returns", "temporary"} {
 			if _, err := s.local.HandOver(t.Context(), id); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -64,15 +65,16 @@ func TestOverviewSendsAllRoomsBeforeItJoinsTheOccupied(t *testing.T) {
 
 func TestOverviewReportsTheNewNodeOfAWatchedRoom(t *testing.T) {
 	onSite(t, func(s *largeSite) {
-		name := "n1"
+		var name atomic.Pointer[string]
+		name.Store(new("n1"))
 		s.query = overviewQuery
 		s.dialect.cfg.SurveyRooms = func(ctx context.Context, since map[bridge.NodeID]uint64) ([]roomlist.NodeRooms, []roomlist.Absent) {
-			return []roomlist.NodeRooms{s.surveyLocal(ctx, since, name)}, nil
+			return []roomlist.NodeRooms{s.surveyLocal(ctx, since, *name.Load())}, nil
 		}
 		s.must(s.rooms.Create(s.ctx, bridge.Spec{ID: "a"}))
 		s.join("a", "Ann")
 		s.expect(0, `room a on "n1" with 0`, "ready", `room a on "n1" with 1`)
-		name = "n2"
+		name.Store(new("n2"))
 		s.expect(2*time.Second, `changed a on "n2" with 0`)
 	})
 }

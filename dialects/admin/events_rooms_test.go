@@ -18,9 +18,27 @@ import (
 	"dragoman/dialects"
 )
 
-type deadlineRecorder struct{ *httptest.ResponseRecorder }
+// deadlineRecorder is the response of a stream that runs in another goroutine.
+type deadlineRecorder struct {
+	*httptest.ResponseRecorder
+	mu sync.Mutex
+}
 
-func (deadlineRecorder) SetWriteDeadline(time.Time) error { return nil }
+func (*deadlineRecorder) SetWriteDeadline(time.Time) error { return nil }
+
+func (r *deadlineRecorder) Write(data []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.ResponseRecorder.Write(data)
+}
+
+// take returns what has been written since the last call.
+func (r *deadlineRecorder) take() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	defer r.Body.Reset()
+	return r.Body.String()
+}
 
 // largeSite has two more permanent rooms than its event stream can watch.
 type largeSite struct {
@@ -28,7 +46,7 @@ type largeSite struct {
 	query  string // of the stream, which the first poll opens
 	key    string
 	stream *stream
-	out    deadlineRecorder
+	out    *deadlineRecorder
 	tasks  sync.WaitGroup
 	ctx    context.Context
 }
@@ -46,7 +64,7 @@ func onLargeSite(t *testing.T, test func(*largeSite)) {
 
 func onSite(t *testing.T, test func(*largeSite)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &largeSite{node: node{t: t, rooms: bridge.NewLocal(bridge.LocalConfig{})}, key: full, out: deadlineRecorder{httptest.NewRecorder()}}
+		s := &largeSite{node: node{t: t, rooms: bridge.NewLocal(bridge.LocalConfig{})}, key: full, out: &deadlineRecorder{ResponseRecorder: httptest.NewRecorder()}}
 		defer s.rooms.Close(t.Context())
 		s.dialect = New(Config{NodeName: "n1", Local: s.rooms, Keys: []Key{
 			{Name: "ops", Hash: sha256.Sum256([]byte(full))}, {Name: "eyes", Hash: sha256.Sum256([]byte(readOnlyKey)), ReadOnly: true},
@@ -76,8 +94,7 @@ func (s *largeSite) read(period time.Duration) string {
 	}
 	time.Sleep(period) // virtual time
 	synctest.Wait()
-	defer s.out.Body.Reset()
-	return s.out.Body.String()
+	return s.out.take()
 }
 
 func (s *largeSite) must(err error) {
