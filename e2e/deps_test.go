@@ -22,7 +22,7 @@ func TestImports(t *testing.T) {
 		"transcript/replay": {
 			[]string{
 				"dragoman/dialects", "dragoman/dialects/transcript", "dragoman/dialects/transcript/quirks", "dragoman/dialects/transcript/transport",
-				"dragoman/dialects/transcript/lkview", "dragoman/e2e/memnet", "github.com/gorilla/websocket",
+				"dragoman/dialects/transcript/lkview", "dragoman/e2e/memnet", "dragoman/config/textfile", "github.com/gorilla/websocket",
 			},
 			"transcripts depend only on the wire format, so that they can be played against any server",
 		},
