@@ -11,7 +11,7 @@ import (
 	"dragoman/bridge/usage"
 )
 
-// TestPreamble is what a test client sends first on plain TCP, which has no user agent for usage.TestMark. Servers skip
+// TestPreamble holds the first bytes of a test client on plain TCP, which has no user agent for usage.TestMark. Servers skip
 // white space between frames.
 const TestPreamble = "\t\r\n\t \t\r\n"
 

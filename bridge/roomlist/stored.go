@@ -29,7 +29,7 @@ const (
 	scanInterval = time.Minute
 )
 
-// storedRooms is what the list has read from the store.
+// storedRooms caches the list's results from the store.
 type storedRooms struct {
 	kept   map[bridge.RoomID]*bridge.Info // of rooms that do not run
 	locked idSet                          // of rooms that do not run

@@ -35,13 +35,7 @@ func (c *Client) ForgetNode(ctx context.Context, node string) error {
 	return explainOldNode(c.Do(ctx, http.MethodDelete, "/api/v1/nodes/"+url.PathEscape(node), nil, nil))
 }
 
-// Failures returns the clients that the nodes have recently refused or lost, the newest first.
-func (c *Client) Failures(ctx context.Context) ([]admin.FailedConnection, error) {
-	list, err := c.FailureList(ctx)
-	return list.Failures, err
-}
-
-// FailureList is Failures with the nodes that have not responded.
+// FailureList returns the clients that the nodes have recently refused or lost, the newest first.
 func (c *Client) FailureList(ctx context.Context) (out admin.FailureList, err error) {
 	return out, c.getStatus(ctx, "/api/v1/failures", &out)
 }

@@ -3,6 +3,7 @@ package serve
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -222,6 +223,25 @@ func TestWireOfAnotherNode(t *testing.T) {
 			if status, text := get(t, url); status != 404 || !strings.Contains(text, "not connected to any node") {
 				t.Errorf("%d %s", status, text)
 			}
+		}
+	})
+}
+
+func TestRequestsThatANodesFailureInterruptsFail(t *testing.T) {
+	runVirtual(t, func(t *testing.T) {
+		nodes := newClusterWith(t, func(c *config.Config) { c.Transcripts.Live = true }, "n0", "n1")
+		join(t, ahoy(nodes[1]), "demo", "Ann")
+		wire, err := httpOf(t).Get("http://" + nodes[0].Ports().Admin + "/api/v1/participants/" + nodes[0].showRoom(t, "demo").Participants[0].ID + "/wire")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer wire.Body.Close()
+		freeze(t, nodes[1])
+		if status := nodes[0].adminRequest(t, "DELETE", "nodes/other", nil, nil); status != http.StatusServiceUnavailable {
+			t.Errorf("forgetting a node while another is silent: status %d, want 503", status)
+		}
+		if _, err := io.ReadAll(wire.Body); err == nil {
+			t.Error("the view of the frames has ended as if the client had left")
 		}
 	})
 }

@@ -41,7 +41,7 @@ type BrokenLink struct {
 	Via  string `json:"via,omitempty"` // the node that forwards the link; empty if the member is unreachable
 }
 
-// Usage is what a node serves now. The bitrates are those of media payload, in bit/s.
+// Usage holds a node's current clients, load and traffic. The bitrates are those of media payload, in bit/s.
 type Usage struct {
 	Clients         int       `json:"clients"` // in meetings; see bridge.Local.Clients
 	LoadPercent     int       `json:"load_percent"`
@@ -167,7 +167,10 @@ func (d *Dialect) forgetLocally(_ context.Context, node string) (bool, error) {
 // forgetNode removes a lost node from the lists of all nodes.
 func (d *Dialect) forgetNode(w http.ResponseWriter, r *http.Request) error {
 	node := r.PathValue("node")
-	results, _ := d.views.forget.survey(r.Context(), node)
+	results, missing := d.views.forget.survey(r.Context(), node)
+	if i := slices.IndexFunc(missing, func(u Unanswered) bool { return u.Reason == NodeNotResponding }); i >= 0 {
+		return bridge.Errorf(bridge.Unavailable, "cannot forget the node everywhere: %v; try again in a few seconds", missing[i])
+	}
 	if !slices.ContainsFunc(results, func(r NodeResponse[bool]) bool { return r.Data }) {
 		return bridge.Errorf(bridge.NotFound, "no lost node is named %.100q; a node that stops leaves the list by itself", node)
 	}

@@ -27,8 +27,8 @@ func (d *Dialect) wire(w http.ResponseWriter, r *http.Request) error {
 		return errNoClient(missing)
 	}
 	err = d.cfg.Cluster.Stream(r.Context(), nodes[i].ID, wireRequest+id, to)
-	if to.started { // an error's JSON would be read as a frame
-		return nil
+	if err != nil && to.started {
+		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http breaks the connection, so the view does not seem to end with the client
 	}
 	return err
 }
