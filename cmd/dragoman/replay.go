@@ -28,9 +28,12 @@ type replayer struct {
 	old, secrets, junit, output string
 	set                         []string
 	strict, pace, fresh         bool
+	failFast                    bool
+	page                        pageOption
 	timeout                     time.Duration
 	jobs                        int
 	logins                      replay.Logins
+	accepts                     *report.Accepts
 }
 
 func replayCommand() *cobra.Command {
@@ -58,6 +61,8 @@ func replayCommand() *cobra.Command {
 	f.BoolVar(&r.pace, "pace", false, "wait out all recorded pauses")
 	f.IntVar(&r.jobs, "jobs", 1, "number of transcripts to replay concurrently")
 	f.StringVar(&r.junit, "junit", "", "write the results to this file as JUnit XML")
+	f.BoolVar(&r.failFast, "fail-fast", false, "stop each transcript at its first difference")
+	r.page.addFlag(c)
 	r.addTLSFlags(c)
 	r.tcpFlag(c)
 	r.addPlayFlags(c)
@@ -83,11 +88,12 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	r.accepts = report.NewAccepts(accepted)
 	worlds, err := r.worlds(c)
 	if err == nil && r.junit != "" {
 		err = prepareReport(r.junit)
 	}
-	if err != nil {
+	if err = cmp.Or(err, r.page.prepare()); err != nil {
 		return err
 	}
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
@@ -108,7 +114,7 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 		mu.Lock()
 		defer mu.Unlock()
 		results[i] = report.Result{Name: files[i], Report: played}
-		report.Accept(accepted, played)
+		r.accepts.Mark(played)
 		if failed = errors.Join(failed, err); err == nil && r.output != "json" {
 			failed = errors.Join(failed, text.Write(unescaped(c.OutOrStdout()), results[i]))
 		}
@@ -130,6 +136,9 @@ func (r *replayer) playFile(ctx context.Context, c *cobra.Command, name string, 
 		return &replay.Report{Script: cmp.Or(script, unread), Err: unplayedError{err}}, err
 	}
 	options.Progress = given.Progress
+	if r.old == "" { // a comparison has other differences than each replay
+		options.Accept = r.accepts.For(script)
+	}
 	return r.playScript(ctx, script, worlds, options), nil
 }
 
@@ -151,7 +160,7 @@ func (r *replayer) prepare(c *cobra.Command, name string, values map[string]stri
 	if o, err = r.options(c, &r.targetServer, script, values); err != nil {
 		return script, o, fmt.Errorf("%s: %w", name, err)
 	}
-	o.Strict, o.Pace, o.Logins = r.strict, r.pace, &r.logins
+	o.Strict, o.Pace, o.FailFast, o.Logins = r.strict, r.pace, r.failFast, &r.logins
 	return script, o, nil
 }
 
@@ -170,6 +179,9 @@ func (r *replayer) finish(c *cobra.Command, results []report.Result) error {
 		if err := errors.Join(report.JUnit(f, results), f.Close()); err != nil {
 			return err
 		}
+	}
+	if err := r.page.write(c, results); err != nil {
+		return err
 	}
 	failed := 0
 	for _, res := range results {

@@ -46,7 +46,7 @@ func Learn(ctx context.Context, s *transcript.Script, runs int, play func(contex
 	if err != nil {
 		return nil, err
 	}
-	l, options := &learner{Lesson: Lesson{Script: s}}, Options{keep: true, failFast: true}
+	l, options := &learner{Lesson: Lesson{Script: s}}, Options{keep: true, stopAtRefusal: true}
 	l.relaxOptional()
 	var last error // the latest difference
 	for same, stuck := 0, 0; same < runs; {
@@ -66,7 +66,7 @@ func Learn(ctx context.Context, s *transcript.Script, runs int, play func(contex
 		case changed:
 			same, stuck = 0, 0
 		case r.stopped: // by an accepted finding
-			options.failFast = false
+			options.stopAtRefusal = false
 		case !r.Same():
 			same, stuck = 0, stuck+1
 		default:

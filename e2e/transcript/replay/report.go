@@ -44,6 +44,11 @@ type Finding struct {
 	// In a meeting, Dialect is that of Who, and Cause is the action that should have had, or had, the effect.
 	Dialect string `json:"dialect,omitempty"`
 	Cause   string `json:"cause,omitempty"`
+	// Arrived holds whole frames, as JSON if possible and without secrets: the one that differs or is unexpected, or those
+	// that the client received instead of a missing one.
+	Arrived []string `json:"arrived,omitempty"`
+	// Follows is set if the difference is probably a result of an earlier one.
+	Follows bool `json:"follows,omitempty"`
 
 	about, text string // the participant or the chat message concerned, for finding the cause
 
@@ -78,13 +83,15 @@ type Report struct {
 	// Err is the reason why the script was not played to the end, such as an unreachable server or a timeout.
 	Err  error
 	Took time.Duration
+	// Timings holds the times that the server took for the clients.
+	Timings Timings
 
 	vars  transcript.Vars
 	heard map[int][]any // received messages by step line; nil unless Options.keep is set
 
 	heardAt   map[int]time.Time  // when the messages in heard were consumed
 	generated []*transcript.Step // the "fresh" steps whose value was generated
-	stopped   bool               // Options.failFast has ended the run
+	stopped   bool               // Options.stopAtRefusal has ended the run
 
 	neededType string // the Spreed room type with which WithRoomType starts again
 }
@@ -101,15 +108,23 @@ func (r *Report) Same() bool {
 	return r.Err == nil && !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Counts() })
 }
 
+// First returns the first difference that fails the transcript, or nil.
+func (r *Report) First() *Finding {
+	for i := range r.Findings {
+		if f := &r.Findings[i]; f.Counts() {
+			return f
+		}
+	}
+	return nil
+}
+
 // Failure returns the first difference in the form that Play uses, or nil.
 func (r *Report) Failure() error {
 	if r.Err != nil {
 		return r.Err
 	}
-	for i := range r.Findings {
-		if f := &r.Findings[i]; f.Counts() {
-			return r.failureOf(f)
-		}
+	if f := r.First(); f != nil {
+		return r.failureOf(f)
 	}
 	return nil
 }

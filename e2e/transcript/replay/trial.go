@@ -33,6 +33,10 @@ type Options struct {
 	// Pace keeps all recorded pauses. By default a pause is kept only if the server refused the request that
 	// followed it, or while a clock of a meeting is running.
 	Pace bool
+	// FailFast stops the replay at the first difference that is neither minor nor accepted.
+	FailFast bool
+	// Accept returns the reason why a difference is intended, or ""; may be nil. See Finding.Accepted.
+	Accept func(f *Finding) (reason string)
 	// Codecs holds the encodings of binary messages, by name.
 	Codecs map[string]transcript.Codec
 	// Framer delimits the messages on plain TCP connections; nil if the dialect has no TCP transport.
@@ -50,8 +54,8 @@ type Options struct {
 	// Logins is shared by the replays of a suite, so that they try a wrong password only once; may be nil.
 	Logins *Logins
 
-	keep     bool // store received messages for Learn
-	failFast bool // stop at the first refusal or failed peer connection
+	keep          bool // store received messages for Learn
+	stopAtRefusal bool // stop at the first refusal or failed peer connection
 
 	mayRestart bool   // stop if the room needs another type; see WithRoomType
 	roomType   string // the type that Spreed clients ask for; empty: the server's
@@ -81,6 +85,7 @@ type trial struct {
 
 	roster roster
 	flows  flowWatch
+	timing timing
 
 	noticeSenders map[string]bool // by transcript.KeyOf their IDs; nil unless the script had outdated notices
 
@@ -111,6 +116,7 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 	}
 	defer func() {
 		t.slow.Stop()
+		t.finishTiming()
 		close(t.quit)
 		t.closeAll()
 		for _, cleanup := range slices.Backward(t.cleanups) {
@@ -160,7 +166,7 @@ func (t *trial) stopsEarly() bool {
 		t.report.Untried = append(t.report.Untried, linesOf(t.script.Steps[t.at+1:])...)
 		return true
 	}
-	return t.report.neededType != "" || t.failFast && (t.report.stopped || t.mediaDown)
+	return t.report.neededType != "" || t.stopAtRefusal && (t.report.stopped || t.mediaDown)
 }
 
 func linesOf(steps []transcript.Step) (lines []int) {
@@ -213,9 +219,11 @@ func (t *trial) declare(s *transcript.Step) {
 
 // step plays one step. An error aborts the trial.
 func (t *trial) step(ctx context.Context, s *transcript.Step) error {
+	t.keepPace(ctx, s)
 	t.startStep()
 	t.pace(ctx, s)
 	t.takeTurns(ctx, s)
+	t.timeStep(s)
 	if t.meetingStep(ctx, s) {
 		return ctx.Err()
 	}

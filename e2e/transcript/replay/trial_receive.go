@@ -81,6 +81,7 @@ func (t *trial) deliver(ctx context.Context, e *trialConn, x *receivedFrame) {
 
 // queueFrame stores a frame until a step consumes it.
 func (t *trial) queueFrame(e *trialConn, x *receivedFrame) {
+	t.timeFrame(e, x)
 	t.updateRoster(e, x)
 	if e.c.ignored || t.matchOverdue(e, x) {
 		return

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
+	"sync"
 
 	"dragoman/dialects/transcript"
 	"dragoman/e2e/transcript/replay"
@@ -43,34 +45,57 @@ func ReadAccepted(r io.Reader) ([]Accepted, error) {
 	}
 }
 
-// Accept marks the findings that match an accepted difference. A finding with several differing fields is accepted
-// only if all of them are.
+// Accepts applies accepted differences to concurrent replays.
+type Accepts struct {
+	mu  sync.Mutex
+	all []Accepted
+}
+
+// NewAccepts returns the Accepts of a list. It marks the entries that match a finding; see Unused.
+func NewAccepts(all []Accepted) *Accepts { return &Accepts{all: all} }
+
+// For returns the value of replay.Options.Accept for a script.
+func (a *Accepts) For(s *transcript.Script) func(*replay.Finding) string {
+	return func(f *replay.Finding) string {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		return acceptFinding(a.all, s.Dialect, f)
+	}
+}
+
+// Mark is Accept for the list.
+func (a *Accepts) Mark(r *replay.Report) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	Accept(a.all, r)
+}
+
+// Accept marks the findings that match an accepted difference.
 func Accept(all []Accepted, r *replay.Report) {
 	for i := range r.Findings {
-		f := &r.Findings[i]
-		if !f.Counts() {
-			continue
+		if f := &r.Findings[i]; f.Counts() {
+			f.Accepted = acceptFinding(all, r.Script.Dialect, f)
 		}
-		if len(f.Differences) == 0 {
-			f.Accepted = acceptedReason(all, r.Script.Dialect, f, f.Kind, "")
-			continue
-		}
-		var why []string
-		for _, d := range f.Differences {
-			if d.Kind == transcript.Additional {
-				continue
-			}
-			w := acceptedReason(all, r.Script.Dialect, f, d.Kind, d.Path)
-			if w == "" {
-				why = nil
-				break
-			}
-			if len(why) == 0 || why[len(why)-1] != w {
-				why = append(why, w)
-			}
-		}
-		f.Accepted = strings.Join(why, "; ")
 	}
+}
+
+// acceptFinding returns the reason why a finding is accepted, or "". One with several differing fields is accepted only
+// if all of them are.
+func acceptFinding(all []Accepted, dialect string, f *replay.Finding) string {
+	if len(f.Differences) == 0 {
+		return acceptedReason(all, dialect, f, f.Kind, "")
+	}
+	var why []string
+	for _, d := range f.Differences {
+		if d.Kind == transcript.Additional {
+			continue
+		}
+		why = append(why, acceptedReason(all, dialect, f, d.Kind, d.Path))
+	}
+	if slices.Contains(why, "") {
+		return ""
+	}
+	return strings.Join(slices.Compact(why), "; ")
 }
 
 func acceptedReason(all []Accepted, dialect string, f *replay.Finding, kind transcript.Kind, at string) string {
