@@ -36,6 +36,8 @@ type Config struct {
 	// Sparse sends a third of the audio packets, eight small frames a second unless FPS is set,
 	// and half of the feedback. It is for tests that are not about media quality.
 	Sparse bool
+	// Idle sends no audio or video. The peers still negotiate their tracks, and receive.
+	Idle bool
 	// NACKGap is the interval between NACKs; 0 uses the feedback interval.
 	NACKGap time.Duration
 	// FewCodecs supports only Opus and VP8. Pion's cost per SDP is quadratic in the number of codecs.
@@ -182,7 +184,9 @@ func NewClient(cfg Config) *Client {
 	} else {
 		c.camera = []*layer{c.layer(camera, "", 0, 640, cfg.Bitrate)}
 	}
-	c.wg.Go(c.record)
+	if !cfg.Idle {
+		c.wg.Go(c.record)
+	}
 	return c
 }
 

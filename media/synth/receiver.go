@@ -36,10 +36,11 @@ type Stats struct {
 	FirstFrame  time.Time // when the first decodable frame was complete
 	MaxDelay    time.Duration
 
-	Wrong        int   // audio packets whose payload or timestamp differs from the one sent
-	Redundant    int   // RED audio packets (RFC 2198)
-	Loud, Silent int   // audio packets, by level
-	Level        uint8 // of the last audio packet, -dBov (RFC 6464); 127: silence or not known
+	Source       uint32 // of the first synthetic audio packet; Last has that of video
+	Wrong        int    // audio packets whose payload or timestamp differs from the one sent
+	Redundant    int    // RED audio packets (RFC 2198)
+	Loud, Silent int    // audio packets, by level
+	Level        uint8  // of the last audio packet, -dBov (RFC 6464); 127: silence or not known
 }
 
 // lossTimeout is how long a missing packet is waited for. It exceeds the retransmission time at any tested
@@ -57,7 +58,6 @@ type Receiver struct {
 
 	spoken bool
 	begin  uint32 // timestamp that the microphone's first packet had
-	source uint32 // which microphone it is
 
 	started bool
 	next    uint64 // the lowest extended sequence number that is missing
@@ -133,9 +133,9 @@ func (r *Receiver) checkAudio(p *rtp.Packet, now time.Time) {
 	}
 	begin := p.Timestamp - n*960
 	if !r.spoken {
-		r.spoken, r.begin, r.source = true, begin, source
+		r.spoken, r.begin, r.stats.Source = true, begin, source
 	}
-	if begin != r.begin || source != r.source {
+	if begin != r.begin || source != r.stats.Source {
 		r.stats.Wrong++
 		return
 	}
