@@ -27,7 +27,7 @@ type session struct {
 	tracks  map[string]func() error // stops a published track, by its ID
 	changes []func() error          // changes to the publisher that wait for the next offer
 	offers  int
-	pending bool // the last offer has not been answered
+	pending string // the last offer, until it is answered
 }
 
 // connection is a peer connection that is created on first use.
@@ -47,7 +47,9 @@ type candidate struct {
 func (s *Stage) NewSession(who string, p lkview.Params) replay.Session {
 	c := s.client(who)
 	// A LiveKit server considers a video layer with a low frame rate stopped.
-	devices := synth.NewClient(synth.Config{Sparse: true, FPS: 15, FewCodecs: true, AllInterfaces: true, Firewalled: true, OnAudio: c.inbound.noteAudio})
+	devices := synth.NewClient(synth.Config{
+		Sparse: true, FPS: 15, FewCodecs: true, AllInterfaces: true, Firewalled: true, OnAudio: c.inbound.noteAudio, Idle: s.isIdle,
+	})
 	n := &session{stage: s, who: who, devices: devices, single: p.Single, tracks: map[string]func() error{}}
 	c.session = n
 	s.mu.Lock()
@@ -125,7 +127,7 @@ func (s *session) Packets(stream string) (n int) {
 
 // negotiate changes the publisher and returns an offer. While an offer is unanswered, it only queues the change.
 func (s *session) negotiate(ctx context.Context, changes ...func() error) (_ []any, err error) {
-	if s.changes = append(s.changes, changes...); s.pending || len(s.changes) == 0 {
+	if s.changes = append(s.changes, changes...); s.pending != "" || len(s.changes) == 0 {
 		return nil, nil
 	}
 	if s.publisher.peer == nil {
@@ -143,15 +145,17 @@ func (s *session) negotiate(ctx context.Context, changes ...func() error) (_ []a
 		return nil, err
 	}
 	s.offers++
-	s.pending = true
+	s.pending = sdp
+	s.stage.stopwatch.noteOffer(s.who, s.publisher.peer)
 	return description("offer", sdp, int64(s.offers)), nil
 }
 
 func (s *session) accept(ctx context.Context, sdp string) ([]any, error) {
-	if !s.pending {
+	if s.pending == "" {
 		return nil, errors.New("received an SDP answer, but no offer is pending")
 	}
-	s.pending = false
+	s.stage.stopwatch.noteAnswer(s.publisher.peer, s.devices, s.pending, sdp)
+	s.pending = ""
 	if err := s.publisher.peer.Accept(ctx, sdp); err != nil {
 		return nil, fmt.Errorf("cannot apply the server's SDP answer: %w", err)
 	}
@@ -169,11 +173,13 @@ func (s *session) answer(ctx context.Context, offer any) (_ []any, err error) {
 			return nil, err
 		}
 	}
+	s.stage.stopwatch.noteOffer(s.who, s.subscriber.peer)
 	sdp, err := s.subscriber.peer.Answer(ctx, lkview.Text(offer, "sdp"))
 	if err != nil {
 		return nil, fmt.Errorf("cannot answer the server's SDP offer: %w", err)
 	}
 	s.subscriber.described = true
+	s.stage.stopwatch.noteAnswer(s.subscriber.peer, s.devices, sdp, lkview.Text(offer, "sdp"))
 	s.stage.watch(link{who: s.who, name: "subscriber", peer: s.subscriber.peer, optional: true}) // "receives" steps check it
 	return description("answer", sdp, lkview.Number(offer, "id")), s.subscriber.addCandidates()
 }

@@ -30,6 +30,9 @@ type Stage struct {
 	unsettled map[*synth.Peer]bool
 	sessions  []*session
 	links     []link
+
+	stopwatch stopwatch
+	isIdle    bool // see WithoutDevices
 }
 
 // mediaClient holds the devices and peer connections of one client of a script.
@@ -51,7 +54,17 @@ type mediaClient struct {
 
 // New adds media to a world.
 func New(w replay.World) *Stage {
-	return &Stage{World: w, clients: map[string]*mediaClient{}, unsettled: map[*synth.Peer]bool{}}
+	return &Stage{
+		World: w, clients: map[string]*mediaClient{}, unsettled: map[*synth.Peer]bool{},
+		stopwatch: stopwatch{peers: map[*synth.Peer]*negotiation{}, sending: map[uint32]time.Time{}},
+	}
+}
+
+// WithoutDevices is New for a script from replay.WithoutMedia. Its peer connections send no audio or video.
+func WithoutDevices(w replay.World) *Stage {
+	s := New(w)
+	s.isIdle = true
+	return s
 }
 
 // Close closes all peer connections and devices.
@@ -77,8 +90,9 @@ func (s *Stage) client(who string) *mediaClient {
 		in := &inbound{audio: map[uint32]time.Time{}}
 		c = &mediaClient{
 			inbound: in,
-			devices: synth.NewClient(synth.Config{Sparse: true, AllInterfaces: true, Firewalled: true, OnAudio: in.noteAudio}), offers: map[*synth.Peer]string{},
-			peers: map[string]*synth.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, sends: map[*synth.Peer]bool{},
+			devices: synth.NewClient(synth.Config{Sparse: true, AllInterfaces: true, Firewalled: true, OnAudio: in.noteAudio, Idle: s.isIdle, FewCodecs: s.isIdle}),
+			offers:  map[*synth.Peer]string{},
+			peers:   map[string]*synth.Peer{}, answers: map[string]bool{}, screens: map[string]bool{}, sends: map[*synth.Peer]bool{},
 			unconnected: map[*synth.Peer]bool{},
 		}
 		s.clients[who] = c
@@ -119,12 +133,14 @@ func (s *Stage) createSDP(ctx context.Context, who string, p *synth.Peer, w tran
 	c := s.client(who)
 	c.unconnected[p] = w.Unconnected
 	if w.Type == "answer" {
+		s.stopwatch.noteOffer(who, p)
 		text, err = p.Answer(ctx, c.filterRemoteSDP(p, transcript.Unescape(offer)))
 		c.answers[text] = true
 		s.negotiated(who, p, text, transcript.Unescape(offer))
 	} else {
 		text, err = p.Offer(ctx)
 		c.last, c.offers[p] = p, text
+		s.stopwatch.noteOffer(who, p)
 	}
 	if w.Escaped {
 		text = transcript.Escape(text)
@@ -148,6 +164,7 @@ func (s *Stage) negotiated(who string, p *synth.Peer, local, remote string) {
 	if c.unconnected[p] {
 		return
 	}
+	s.stopwatch.noteAnswer(p, c.devices, local, remote)
 	tryCandidates(p, c.candidates...)
 	for name, peer := range c.peers {
 		if peer == p {

@@ -18,7 +18,8 @@ type conn struct {
 	answers []string // SDP answers received but not yet passed to the Stage
 	ignored bool
 
-	encoding string // of the dial step
+	encoding string    // of the dial step
+	sentAt   time.Time // of the last frame
 }
 
 // next waits for a frame. It returns false when the connection is closed.
@@ -52,6 +53,7 @@ func (c *conn) send(kind int, data []byte) error {
 	if err := c.Socket.SetWriteDeadline(time.Now().Add(transport.WriteTimeout)); err != nil {
 		return err
 	}
+	c.sentAt = time.Now()
 	err := c.Socket.WriteMessage(kind, data)
 	if errors.Is(err, context.DeadlineExceeded) || transport.IsTimeout(err) {
 		return failf("send timed out: the server did not read the frame within %s", transport.WriteTimeout)

@@ -185,7 +185,7 @@ type roomForm struct {
 
 func (t *trial) fillRoomForm() (roomForm, error) {
 	now := time.Now().UTC().Truncate(time.Second)
-	form := roomForm{Starts: now, Ends: now.Add(time.Hour + ClockTime(t.script))}
+	form := roomForm{Starts: now, Ends: now.Add(time.Hour + max(ClockTime(t.script), PacedTime(t.script)))}
 	if t.script.Room.OpenAddress {
 		form.Waits = "nobody"
 	}

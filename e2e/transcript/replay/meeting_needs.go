@@ -136,6 +136,17 @@ func (t *trial) prepareMeeting(ctx context.Context) (err error) {
 	if err := t.signInUsers(ctx); err != nil || !createsRoom(t.script, t.Options) {
 		return err
 	}
+	return t.prepareRoom(ctx)
+}
+
+// prepareRoom creates the meeting's room with its credentials.
+func (t *trial) prepareRoom(interruptible context.Context) error {
+	if err := interruptible.Err(); err != nil {
+		return err
+	}
+	// The server may execute an interrupted request, and the room would then remain.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(interruptible), deleteTimeout)
+	defer cancel()
 	if t.script.Room.Hosted != "" {
 		if err := t.createHostedRoom(ctx); err != nil {
 			return fmt.Errorf("cannot create the host's %s: %w", t.script.Room.Hosted, err)

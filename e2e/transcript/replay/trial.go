@@ -30,7 +30,7 @@ type Options struct {
 	Values map[string]string
 	// Strict also counts harmless extra frames and fields, and changes in the order of unrelated frames, as differences.
 	Strict bool
-	// Pace keeps all recorded pauses. By default a pause is kept only if the server refused the request that
+	// Pace plays each action at its recorded time. By default a pause is kept only if the server refused the request that
 	// followed it, or while a clock of a meeting is running.
 	Pace bool
 	// FailFast stops the replay at the first difference that is neither minor nor accepted.
@@ -224,6 +224,7 @@ func (t *trial) step(ctx context.Context, s *transcript.Step) error {
 	t.pace(ctx, s)
 	t.takeTurns(ctx, s)
 	t.timeStep(s)
+	defer t.timeAction(s)
 	if t.meetingStep(ctx, s) {
 		return ctx.Err()
 	}
@@ -233,7 +234,7 @@ func (t *trial) step(ctx context.Context, s *transcript.Step) error {
 	case "token":
 		return t.declareToken(s)
 	case "wait":
-		if s.T == 0 || t.Pace || t.pauseMatters() {
+		if s.T == 0 || t.pauseMatters() {
 			t.receiveUntil(ctx, time.Duration(s.For), func() bool { return false })
 		}
 	case "dial":

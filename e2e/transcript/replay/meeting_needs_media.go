@@ -1,0 +1,139 @@
+package replay
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/lkview"
+	"dragoman/dialects/transcript/quirks"
+)
+
+var (
+	// mediaMessage matches the names of requests, events, states and fields that need tracks.
+	mediaMessage = regexp.MustCompile(`(?i)media|publi|track|mute|subscri|screen|^stream$|^watch$|^Bye$`)
+	capturing    = regexp.MustCompile(`"\$cap":"([^"]+)"`)
+	referring    = regexp.MustCompile(`"\$ref":"([^"]+)"|\$\{([^}]+)}`)
+)
+
+// WithoutMedia returns a copy of a meeting whose clients neither publish nor subscribe, and the lines that it omits. The
+// remaining steps accept any media in a participant's state. It returns another script unchanged, unless that has media.
+//
+// A LiveKit client keeps its data channel, and an NkMEDIA client its publishing session, because the server admits neither
+// without a peer connection.
+func WithoutMedia(script *transcript.Script) (reduced *transcript.Script, omitted []int, err error) {
+	if script.Dialect != transcript.Meeting {
+		hasMedia := func(s transcript.Step) bool { return s.Do == "media" || s.T > 0 && containsSDP(s.Msg.V) }
+		if slices.ContainsFunc(script.Steps, hasMedia) {
+			return nil, nil, errors.New("this transcript of one dialect cannot be played without its media: record the meeting with dragoman tap")
+		}
+		return script, nil, nil
+	}
+	f := mediaFilter{dialects: map[string]string{}, rules: map[string]*quirks.Dialect{}, lost: map[string]bool{}, unsaid: map[string]bool{}}
+	reduced = &transcript.Script{Header: script.Header}
+	for _, s := range script.Steps {
+		whole := transcript.Stringify(s)
+		if subjectOf(s.Msg.V) != "" {
+			s.Msg.V = withAnyMedia(s.Msg.V)
+		}
+		kept := transcript.Stringify(s)
+		if f.omits(&s, kept) {
+			omitted, kept = append(omitted, s.Line), ""
+		} else {
+			reduced.Steps = append(reduced.Steps, s)
+		}
+		for _, capture := range capturing.FindAllStringSubmatch(whole, -1) {
+			f.lost[capture[1]] = !strings.Contains(kept, capture[0])
+		}
+	}
+	return reduced, omitted, nil
+}
+
+// mediaFilter finds the steps of a meeting that depend on media. It must see them in order.
+type mediaFilter struct {
+	dialects map[string]string          // by client
+	rules    map[string]*quirks.Dialect // by client
+	lost     map[string]bool            // the variables that only omitted steps capture
+	unsaid   map[string]bool            // the texts of omitted chat messages
+	requests []*transcript.Step         // the latest omitted ones
+	acted    float64                    // the recorded time of a user's last omitted action
+}
+
+// omits reports whether a step depends on media. text is the step as JSON.
+func (f *mediaFilter) omits(s *transcript.Step, text string) bool {
+	rules := f.rules[s.Who]
+	switch {
+	case s.Do == "dial":
+		f.dialects[s.Who], f.rules[s.Who] = s.Dialect, quirks.ForMeeting(s.Dialect)
+	case s.Do == "media":
+		if s.Publish != "" {
+			f.acted = s.T
+		}
+		return true
+	case rules == nil || !s.Msg.Set:
+	case s.Dir == ">":
+		omit := f.usesLostVariable(text) || f.isMediaRequest(s)
+		said, _ := rules.Says(s.Msg.V)
+		f.unsaid[said] = omit && said != ""
+		if omit {
+			f.requests = append(f.requests[max(0, len(f.requests)-lookahead):], s)
+		}
+		if omit && !rules.IsRoutine(s.Msg.V) {
+			f.acted = s.T
+		}
+		return omit
+	case s.Dir == "<":
+		return f.usesLostVariable(text) || f.isMediaResult(s)
+	}
+	return false
+}
+
+func (f *mediaFilter) usesLostVariable(text string) bool {
+	return slices.ContainsFunc(referring.FindAllStringSubmatch(text, -1), func(m []string) bool { return f.lost[m[1]+m[2]] })
+}
+
+func (f *mediaFilter) isMediaRequest(s *transcript.Step) bool {
+	rules := f.rules[s.Who]
+	switch f.dialects[s.Who] {
+	case "nkmedia":
+		return lkview.Text(objectAt(s.Msg.V, "data"), "type") == "listen"
+	case "livekit":
+		return rules.IsRoutine(s.Msg.V) || mediaMessage.MatchString(rules.Action(s.Msg.V))
+	}
+	return s.Channel != "" || containsSDP(s.Msg.V) || mediaMessage.MatchString(rules.Action(s.Msg.V))
+}
+
+func (f *mediaFilter) isMediaResult(s *transcript.Step) bool {
+	rules := f.rules[s.Who]
+	switch frame := rules.Frame(s.Msg.V); {
+	case frame.IsResponse():
+		return slices.ContainsFunc(f.requests, func(r *transcript.Step) bool { return r.Who == s.Who && hasRequestID(r.Msg.V, frame) })
+	case quirks.ExpectedNotice(s.Msg.V) != "":
+		return f.acted > 0 && s.T-f.acted < raceTime
+	case frame.State != "":
+		return mediaMessage.MatchString(frame.Kind) || strings.HasSuffix(lkview.Text(s.Msg.V, "name"), screenSuffix)
+	case frame.Name == "chat":
+		return f.unsaid[rules.Chat(s.Msg.V)]
+	default:
+		return containsSDP(s.Msg.V) || mediaMessage.MatchString(frame.Name)
+	}
+}
+
+// withAnyMedia returns a copy of a state's pattern that accepts any value in the fields about media.
+func withAnyMedia(pattern any) any {
+	object, ok := pattern.(map[string]any)
+	if !ok {
+		return pattern
+	}
+	out := make(map[string]any, len(object))
+	for key, member := range object {
+		if mediaPath.MatchString(key) || mediaMessage.MatchString(key) {
+			out[key] = transcript.MatcherOf("$maybe", transcript.MatcherOf("$any", true))
+		} else {
+			out[key] = withAnyMedia(member)
+		}
+	}
+	return out
+}
