@@ -34,6 +34,13 @@ func TestImports(t *testing.T) {
 			},
 			"it only connects the released API to the stage and the admin API",
 		},
+		"transcript/load": {
+			[]string{
+				"dragoman/dialects/asn", "dragoman/dialects/transcript", "dragoman/dialects/transcript/*", "dragoman/e2e/stage",
+				"dragoman/e2e/transcript/media", "dragoman/e2e/transcript/replay",
+			},
+			"it only runs replays, and reaches the server over the network",
+		},
 		"transcript/transcripttest": {
 			[]string{"dragoman/e2e/testkit", "dragoman/dialects/transcript", "dragoman/e2e/transcript/replay"},
 			"it only connects transcripts to the testing package",

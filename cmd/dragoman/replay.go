@@ -30,6 +30,7 @@ type replayer struct {
 	strict, pace, fresh         bool
 	failFast                    bool
 	page                        pageOption
+	loadRun                     loadOptions
 	timeout                     time.Duration
 	jobs                        int
 	logins                      replay.Logins
@@ -44,25 +45,29 @@ func replayCommand() *cobra.Command {
 			"frame that is missing, changed, reordered or late. Media that does not arrive is a failure, and so are\n" +
 			"extra errors, hang-ups and duplicates. Other extra frames are only listed.\n" +
 			"For a directory, all *.jsonl files in it are replayed. Pauses in hand-written transcripts are\n" +
-			"waited out in real time.",
+			"waited out in real time.\n" +
+			"With --copies, one transcript is a load test: each copy is a meeting in a room of its own, at the recorded\n" +
+			"pace. The report groups the failures, and has percentiles of the clients' waiting times.",
 		Example: "  dragoman replay dialects/ahoy/testdata/lock.jsonl --target ws://127.0.0.1:8082\n" +
 			"  dragoman replay recorded/ --target wss://new.example --accept known.jsonl --junit replay.xml\n" +
 			"  dragoman replay team.jsonl --target https://node1.example --target https://node2.example --create-room\n" +
+			"  dragoman replay team.jsonl --target https://test.example --create-room --copies 100 --ramp 20s --no-media\n" +
 			"  dragoman replay recorded/ --compare wss://old.example --target wss://new.example",
 	}
 	f := c.Flags()
 	r.targetFlag(c, "URL of the server: http, https, ws or wss, with an optional path prefix; tcp or tls for asn over plain TCP")
 	f.StringVar(&r.old, "compare", "", "URL of a second server, usually the old one; report only differences between the two")
-	f.DurationVar(&r.timeout, "timeout", defaultReplayTimeout, "timeout for one transcript, in addition to its polls, timers and other clocks")
+	f.DurationVar(&r.timeout, "timeout", defaultReplayTimeout, "timeout for one transcript, in addition to its polls, timers and other clocks, or to its recorded length")
 	f.StringVar(&r.secrets, "secrets", "", "file with the values of secrets, as written by record --secrets")
 	f.StringArrayVar(&r.set, "set", nil, "set a transcript variable, such as room1=team, or a password as account:NAME=PASSWORD; may be repeated")
 	f.BoolVar(&r.strict, "strict", false, "treat all extra frames from the server as differences")
 	f.BoolVar(&r.fresh, "fresh", false, "generate new rooms and names for hand-written transcripts too, so that they can run concurrently")
-	f.BoolVar(&r.pace, "pace", false, "wait out all recorded pauses")
+	f.BoolVar(&r.pace, "pace", false, "play each action at its recorded time")
 	f.IntVar(&r.jobs, "jobs", 1, "number of transcripts to replay concurrently")
 	f.StringVar(&r.junit, "junit", "", "write the results to this file as JUnit XML")
 	f.BoolVar(&r.failFast, "fail-fast", false, "stop each transcript at its first difference")
 	r.page.addFlag(c)
+	r.loadRun.addFlags(c)
 	r.addTLSFlags(c)
 	r.tcpFlag(c)
 	r.addPlayFlags(c)
@@ -77,7 +82,7 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 		return usageError{fmt.Errorf("invalid --output %q: expected table or json", r.output)}
 	}
 	files, err := transcriptFiles(args)
-	if err != nil {
+	if err = cmp.Or(err, r.loadRun.check(c, files)); err != nil {
 		return err
 	}
 	values, err := readVariables(r.secrets, r.set)
@@ -98,6 +103,22 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 	}
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	if r.loadRun.copies > 0 {
+		context.AfterFunc(ctx, stop) // a second signal ends the program without waiting for the rooms' deletion
+		err = r.playCopies(ctx, c, files[0], worlds[0], values)
+	} else {
+		err = r.playFiles(ctx, c, files, worlds, values)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	for _, a := range report.Unused(accepted) {
+		c.PrintErrf("unused entry in --accept: %s %s %s (%s)\n", a.Kind, a.Frame, a.Path, a.Reason)
+	}
+	return err
+}
+
+func (r *replayer) playFiles(ctx context.Context, c *cobra.Command, files []string, worlds []replay.World, values map[string]string) error {
 	text := textFormat(c)
 	if r.old != "" {
 		text.Sides = [2]string{"old", "new"}
@@ -122,9 +143,6 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	for _, a := range report.Unused(accepted) {
-		c.PrintErrf("unused entry in --accept: %s %s %s (%s)\n", a.Kind, a.Frame, a.Path, a.Reason)
-	}
 	return errors.Join(failed, r.finish(c, results))
 }
 
@@ -132,8 +150,7 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 func (r *replayer) playFile(ctx context.Context, c *cobra.Command, name string, worlds []replay.World, given replay.Options) (*replay.Report, error) {
 	script, options, err := r.prepare(c, name, given.Values)
 	if err != nil {
-		unread := &transcript.Script{Header: transcript.Header{Dialect: "unknown"}}
-		return &replay.Report{Script: cmp.Or(script, unread), Err: unplayedError{err}}, err
+		return unplayedReport(script, err), err
 	}
 	options.Progress = given.Progress
 	if r.old == "" { // a comparison has other differences than each replay
@@ -144,6 +161,12 @@ func (r *replayer) playFile(ctx context.Context, c *cobra.Command, name string, 
 
 // unplayedError is the error of a file that is invalid, or lacks one of its needs.
 type unplayedError struct{ error }
+
+// unplayedReport returns the report of a file that was not played. script is nil if it was not read.
+func unplayedReport(script *transcript.Script, err error) *replay.Report {
+	unread := &transcript.Script{Header: transcript.Header{Dialect: "unknown"}}
+	return &replay.Report{Script: cmp.Or(script, unread), Err: unplayedError{err}}
+}
 
 // prepare loads a transcript, and returns the options for it.
 func (r *replayer) prepare(c *cobra.Command, name string, values map[string]string) (script *transcript.Script, o replay.Options, err error) {
@@ -171,16 +194,7 @@ func (r *replayer) finish(c *cobra.Command, results []report.Result) error {
 			return err
 		}
 	}
-	if r.junit != "" {
-		f, err := os.Create(r.junit)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(report.JUnit(f, results), f.Close()); err != nil {
-			return err
-		}
-	}
-	if err := r.page.write(c, results); err != nil {
+	if err := r.writeFiles(c, results); err != nil {
 		return err
 	}
 	failed := 0
@@ -193,6 +207,20 @@ func (r *replayer) finish(c *cobra.Command, results []report.Result) error {
 		return fmt.Errorf("%d of %d transcripts differ", failed, len(results))
 	}
 	return nil
+}
+
+// writeFiles writes the files of --junit and --html.
+func (r *replayer) writeFiles(c *cobra.Command, results []report.Result) error {
+	if r.junit != "" {
+		f, err := os.Create(r.junit)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(report.JUnit(f, results), f.Close()); err != nil {
+			return err
+		}
+	}
+	return r.page.write(c, results)
 }
 
 // worlds returns the target and, with --compare, the second server.
@@ -236,7 +264,11 @@ func (r *replayer) playScript(ctx context.Context, s *transcript.Script, worlds 
 
 // playTranscript replays one transcript, with real media.
 func playTranscript(ctx context.Context, s *transcript.Script, w replay.World, limit time.Duration, o replay.Options) *replay.Report {
-	ctx, cancel := context.WithTimeout(ctx, limit+replay.ClockTime(s))
+	length := replay.ClockTime(s)
+	if o.Pace {
+		length = max(length, replay.PacedTime(s))
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit+length)
 	defer cancel()
 	o.Framer = framer(s.Dialect)
 	return media.Try(ctx, s, w, o)

@@ -60,6 +60,10 @@ func (s *targetServer) reachNodes(c *cobra.Command, script *transcript.Script) (
 	if script.Dialect != transcript.Meeting {
 		return nil, nil
 	}
+	return s.reachAllNodes(c)
+}
+
+func (s *targetServer) reachAllNodes(c *cobra.Command) ([]replay.World, error) {
 	for i, w := range s.nodes {
 		if err := (&targetServer{address: s.targets[i]}).checkReachable(c, w); err != nil {
 			return nil, err
