@@ -26,6 +26,10 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
+func TestPlantedFaults(t *testing.T) {
+	transcripttest.Faults(t, "testdata", 40, func(t *testing.T) replay.World { return newWorld(t).open() })
+}
+
 // fromClients and fromServer list all message types of PROTOCOL.md, with their sections.
 var (
 	fromClients = map[string]string{

@@ -52,6 +52,14 @@ var settings = map[string]transcriptSetup{
 	}},
 }
 
+func TestPlantedFaults(t *testing.T) {
+	transcripttest.Faults(t, "testdata", 40, func(t *testing.T) replay.World {
+		w := newWorld(t)
+		settings["testdata"].set(w)
+		return w.open()
+	})
+}
+
 // TestTranscripts plays all transcripts in both encodings.
 func TestTranscripts(t *testing.T) {
 	for dir, s := range settings {

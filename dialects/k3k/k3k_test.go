@@ -40,6 +40,14 @@ var settings = map[string]func(*world){
 	"testdata/broken": func(w *world) { w.store.broken = bridge.Errorf(bridge.Internal, "the disk is full") },
 }
 
+func TestPlantedFaults(t *testing.T) {
+	transcripttest.Faults(t, "testdata", 40, func(t *testing.T) replay.World {
+		w := newWorld(t)
+		settings["testdata"](w)
+		return w.open()
+	})
+}
+
 func TestTranscripts(t *testing.T) {
 	for name, rooms := range clustertest.Topologies() {
 		t.Run(name, func(t *testing.T) {

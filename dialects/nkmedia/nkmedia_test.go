@@ -33,6 +33,14 @@ var settings = map[string]func(*world){
 	},
 }
 
+func TestPlantedFaults(t *testing.T) {
+	transcripttest.Faults(t, "testdata", 40, func(t *testing.T) replay.World {
+		w := newWorld(t)
+		settings["testdata"](w)
+		return w.open()
+	})
+}
+
 func TestTranscripts(t *testing.T) {
 	for dir, set := range settings {
 		transcripttest.Dir(t, dir, func(t *testing.T) replay.World {

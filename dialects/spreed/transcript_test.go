@@ -18,12 +18,15 @@ import (
 // TestTranscripts plays every transcript. The prefix of a file's name selects its configuration.
 func TestTranscripts(t *testing.T) {
 	for name, rooms := range clustertest.Topologies() {
-		t.Run(name, func(t *testing.T) { playAll(t, rooms) })
+		t.Run(name, func(t *testing.T) { transcripttest.Dir(t, "testdata", configuredWorld(rooms)) })
 	}
 }
 
-func playAll(t *testing.T, rooms dialecttest.Topology) {
-	transcripttest.Dir(t, "testdata", func(t *testing.T) replay.World {
+func TestPlantedFaults(t *testing.T) { transcripttest.Faults(t, "testdata", 40, configuredWorld(nil)) }
+
+// configuredWorld returns a function that opens a world with the settings that the name of its subtest selects.
+func configuredWorld(rooms dialecttest.Topology) func(*testing.T) replay.World {
+	return func(t *testing.T) replay.World {
 		w := newWorldOn(t, rooms)
 		name := t.Name()
 		name = name[strings.LastIndex(name, "/")+1:]
@@ -35,7 +38,7 @@ func playAll(t *testing.T, rooms dialecttest.Topology) {
 			}
 		}
 		return w.open()
-	})
+	}
 }
 
 // settings maps transcript name prefixes to the configuration that those transcripts need.

@@ -9,8 +9,7 @@ import (
 	"dragoman/config/textfile"
 )
 
-// CheckClients returns an error if a step names a client that has not connected, so that a replay could not check it.
-// Read accepts such a file, so that the commands that only read it still can.
+// CheckClients returns an error if a step names a client that has not connected.
 func (s *Script) CheckClients() error {
 	senders, dialled := map[string]bool{}, map[string]bool{}
 	for i := range s.Steps {

@@ -30,6 +30,7 @@ type site struct {
 	nodes                   []*node.Node
 	operator                *ctl.Client
 	room                    string
+	failFast                bool
 	joins                   int
 	values                  map[string]string // for replays
 	proxy                   string            // if set, the target of replays
@@ -147,10 +148,10 @@ func (s *site) replay(script *transcript.Script) (*transcript.Report, string) {
 		worlds = append(worlds, w)
 	}
 	o := transcript.Options{Nodes: worlds[1:], Admin: media.Admin(s.nodes[0].Admin(), s.adminKey), Sign: media.LiveKitSigner("devkey", s.liveKitSecret)}
-	o.Values = s.values
+	o.Values, o.FailFast = s.values, s.failFast
 	r := media.Try(s.ctx, script, worlds[0], o)
 	var text strings.Builder
-	s.must(report.Text{}.Write(&text, report.Result{Name: s.room, Report: r}))
+	s.must(report.Text{Unfolded: true}.Write(&text, report.Result{Name: s.room, Report: r}))
 	return r, text.String()
 }
 

@@ -19,6 +19,8 @@ type Failure struct {
 
 	refused bool // the server responded with an HTTP error instead of success
 	status  int  // of that response
+
+	received []*receivedFrame // the response, for Finding.Arrived
 }
 
 // Error returns a multi-line description.

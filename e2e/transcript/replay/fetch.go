@@ -55,6 +55,7 @@ func (p *player) fetch(req *http.Request, s *transcript.Step) error {
 			Frames:      []string{transcript.Shorten(string(data))},
 			refused:     refusesRequest(want, resp.StatusCode, body),
 			status:      resp.StatusCode,
+			received:    []*receivedFrame{{Message: transport.Message{Type: websocket.TextMessage, Data: data}, value: body, bad: err}},
 		}
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 // checkRun returns the first signs that the recorded meeting did not take place in a run. Learning from such a run
 // would remove the expectation of success.
 func checkRun(r *Report) (err error) {
-	for _, problem := range []Problem{Refused, NoMedia, ExtraError, HangUp, ExtraParticipant, Leak, Promotion} {
+	for _, problem := range []Problem{Refused, NoMedia, ExtraError, HangUp, ExtraParticipant, Leak, Promotion, Waiting} {
 		if i := slices.IndexFunc(r.Findings, func(f Finding) bool {
 			partial := f.gap != nil && f.gap.Partial
 			return f.Problem == problem && f.Counts() && !partial

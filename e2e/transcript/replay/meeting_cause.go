@@ -18,6 +18,7 @@ func (t *trial) explain(s *transcript.Step, f *Finding) {
 	if f.Dialect = t.meeting.dialects[s.Who]; f.Counts() {
 		f.Cause = t.findCause(s, f)
 		t.explainSettings(s, f)
+		f.setting = lkview.Text(s.Msg.V, "state") == "room"
 	}
 	e := t.trialConns[s.Who]
 	t.refusedJoin = f.Problem == Refused && (e == nil || len(e.states) == 0)
@@ -26,7 +27,7 @@ func (t *trial) explain(s *transcript.Step, f *Finding) {
 	}
 }
 
-// findCause describes the step that has most likely caused a message or media at a client, or returns "".
+// findCause describes the step that has most likely caused a message or media at a client, or returns "". It completes f.about.
 func (t *trial) findCause(s *transcript.Step, f *Finding) string {
 	e := t.trialConns[s.Who]
 	if e == nil || s.Dir == ">" || s.Do == "dial" {
@@ -34,6 +35,7 @@ func (t *trial) findCause(s *transcript.Step, f *Finding) string {
 	}
 	effect := resolve(s.Msg.V, t.vars)
 	text, about := cmp.Or(f.text, e.quirks.Chat(effect)), cmp.Or(transcript.ParticipantOf(f.about), participantIn(e, effect))
+	f.about = about
 	matches := func(step *transcript.Step) bool { return t.isDeliberate(step) && t.concerns(step, about) }
 	switch {
 	case text != "":

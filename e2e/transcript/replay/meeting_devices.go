@@ -19,8 +19,10 @@ func (t *trial) switchMedia(ctx context.Context, s *transcript.Step) {
 	if s.Hangs != "" && t.meeting.dialects[s.Who] == "nkmedia" { // its server reports that, if DTLS has connected
 		t.awaitHandshakes(ctx, s.Who, s.Hangs)
 	}
-	if err := t.media(ctx, s); s.Hangs == "" { // a call that has lost a race has no peer connection
+	if err := t.media(ctx, s); s.Hangs == "" || s.T == 0 {
 		t.recordResult(s, err)
+	} else if err != nil { // a call that has lost a race has no peer connection
+		t.markOptional(s)
 	}
 	switch s.Publish {
 	case "microphone":

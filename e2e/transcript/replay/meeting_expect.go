@@ -29,6 +29,8 @@ const overlapTime = 100 // ms
 func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step) {
 	pattern := resolve(s.Msg.V, t.vars)
 	switch want, partner := e.quirks.Frame(pattern), quirks.CallPartner(pattern, "Answer"); {
+	case s.T == 0:
+		t.expectWritten(ctx, e, s, want)
 	case e.c.ignored || e.left && !want.IsResponse() && t.findMatch(e, s, 0) < 0: // the event has crossed the client's leave
 	case e.view != nil && quirks.AsksToReconnect(pattern) && t.findMatch(e, s, 0) < 0:
 		leave := map[string]any{"leave": map[string]any{}} // the others see the same
@@ -47,6 +49,35 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 	}
 }
 
+// expectWritten is expectFact for a manually written step, which no race of the recording excuses.
+func (t *trial) expectWritten(ctx context.Context, e *trialConn, s *transcript.Step, want quirks.Frame) {
+	within := t.timeout(s, want.Kind)
+	t.await(ctx, e, within, func() bool { return t.findMatch(e, s, 0) >= 0 || t.hasState(e, s, want.State) })
+	found := t.findMatch(e, s, 0)
+	if t.checked = found < 0 && t.hasState(e, s, want.State); !t.checked {
+		t.consumeOrReport(e, s, found, want.State, within)
+	}
+}
+
+// hasState reports whether the latest state of a subject is the one that a step expects.
+func (t *trial) hasState(e *trialConn, s *transcript.Step, subject string) bool {
+	isNewer := func(x *receivedFrame) bool { return x.State == subject }
+	current := e.states[subject]
+	return current != nil && !slices.ContainsFunc(e.waiting, isNewer) && !hasMajorDiff(t.compare(s, current))
+}
+
+// consumeOrReport consumes the message at the index found. If that is -1, it reports the closest message, or a missing one.
+func (t *trial) consumeOrReport(e *trialConn, s *transcript.Step, found int, subject string, waited time.Duration) {
+	if found < 0 {
+		found = t.findDiffering(e, s, subject)
+	}
+	if found < 0 {
+		t.reportMissing(e, s, waited)
+	} else {
+		t.consumeFact(e, s, found)
+	}
+}
+
 // expectEvent is expectFact for a state, a chat message or another event.
 func (t *trial) expectEvent(ctx context.Context, e *trialConn, s *transcript.Step, want quirks.Frame) {
 	switch {
@@ -59,6 +90,8 @@ func (t *trial) expectEvent(ctx context.Context, e *trialConn, s *transcript.Ste
 		t.acceptIfSent(ctx, e, s, shortTimeout)
 	case t.precedesSubscription(e, s):
 		t.acceptIfSent(ctx, e, s, milliseconds(detectionTime))
+	default:
+		t.checked = !hasMajorDiff(t.compare(s, e.states[want.State]))
 	}
 }
 
@@ -132,22 +165,20 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 	within, later := t.timeout(s, kind)+t.meeting.untilExpiry(s), t.laterStates(s)
 	found, seen := -1, -1
 	unsettled, needed := t.isUnsettled(e, s)
-	arrived := t.await(ctx, e, within, func() bool {
+	holds := func() bool {
 		if seen == e.count {
 			return t.isPointlessWithoutMessage(e, s)
 		}
 		found, seen = t.findMatch(e, s, 0), e.count
 		return found >= 0 || t.isPointless(e, s, later, unsettled && !needed)
-	})
+	}
+	arrived := t.awaitState(ctx, e, s, within, holds)
 	tolerated := e.replaced || found < 0 && (unsettled || t.precedesCall(e, s)) && t.differsInMedia(e, s)
 	unmatched := found < 0 && !tolerated
 	if unmatched && (!arrived || t.isJoinRefused(e)) {
 		t.missingKinds[kind] = true
-		if found = t.findDiffering(e, s, want.State); found < 0 {
-			t.reportMissing(e, s, within)
-		}
-	}
-	if found >= 0 {
+		t.consumeOrReport(e, s, -1, want.State, within)
+	} else if found >= 0 {
 		t.consumeFact(e, s, found)
 	}
 }
@@ -193,7 +224,7 @@ func (t *trial) consumeFact(e *trialConn, s *transcript.Step, i int) {
 	x := e.waiting[i]
 	t.consumeFrame(e, s, i)
 	if x.State != "" {
-		e.states[x.State] = x
+		e.states[x.State], e.joinedAt = x, cmp.Or(e.joinedAt, s.T)
 		if e.quirks.HangsUp(x.value) {
 			t.meeting.departed[lkview.Text(x.value, "name")] = true
 		}

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -42,6 +43,7 @@ func (t *trial) checkChat(e *trialConn, x *receivedFrame) bool {
 	text := e.quirks.Chat(x.value)
 	if text == "" {
 		t.checkState(e, x)
+		t.checkWaiting(e, x)
 		return false
 	}
 	t.meeting.chats++
@@ -97,9 +99,15 @@ func (t *trial) checkNotice(e *trialConn, x *receivedFrame, kind string) bool {
 }
 
 func (t *trial) reportLeak(e *trialConn, x *receivedFrame) {
+	text := e.quirks.Chat(x.value)
 	t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{
-		Kind: transcript.Additional, Problem: Leak, Frame: x.name(), Got: x.String(), text: e.quirks.Chat(x.value),
+		Kind: transcript.Additional, Problem: Leak, Frame: x.name(), Got: x.String(), text: text, frames: []*receivedFrame{x},
 	})
+	for _, l := range t.meeting.said[text] {
+		if s := &t.script.Steps[l.step]; s.T == 0 {
+			t.report.addHint(fmt.Sprintf("%s was not in the room of the sender of line %d; if %[1]s may read that message, add a step that expects it", e.who, s.Line))
+		}
+	}
 }
 
 // checkState reports a participant that a waiting client gets to see, and the counts of a poll that has no live results.
@@ -166,7 +174,7 @@ func (t *trial) mayHaveRaced(l chatLine, name, text string) bool {
 	steps, sent := t.script.Steps, &t.script.Steps[l.step]
 	pair := encounter{names: [2]string{l.sender, name}}
 	delivered := sent.Channel == "" // no ping confirms that the server has read a data channel
-	for i := 0; i < len(steps) && steps[i].T-sent.T < raceTime; i++ {
+	for i, at := 0, t.recordedTime(l.step); i < len(steps) && (i <= l.step || steps[i].T-at < raceTime); i++ {
 		if i > l.step && delivered && t.mayAdmit(&steps[i], name) {
 			break
 		}
@@ -176,6 +184,14 @@ func (t *trial) mayHaveRaced(l chatLine, name, text string) bool {
 		}
 	}
 	return false
+}
+
+// recordedTime returns the time of a step, or for a manually added one that of the latest recorded step before it.
+func (t *trial) recordedTime(index int) float64 {
+	for index > 0 && t.script.Steps[index].T == 0 {
+		index--
+	}
+	return t.script.Steps[index].T
 }
 
 // An encounter tracks whether either of two participants has the other in its list. Some dialects list only senders of media.

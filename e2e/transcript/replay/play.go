@@ -70,7 +70,7 @@ func Play(ctx context.Context, s *transcript.Script, w World) error {
 	}
 	p := newPlayer(s, w)
 	defer p.closeAll()
-	if err := p.checkNeeds(); err != nil {
+	if err := cmp.Or(s.Check(), p.checkNeeds()); err != nil {
 		return err
 	}
 	table := stepFuncs()

@@ -65,7 +65,7 @@ func TestPlayFails(t *testing.T) {
 		"refused":             {`{"who":"a","do":"dial","path":"/closed"}`, "status 403"},
 		"not refused":         {`{"who":"a","do":"dial","path":"/ws","expect":{"status":403}}`, "want status 403, got 101"},
 		"subprotocol":         {`{"who":"a","do":"dial","path":"/ws","subprotocols":["other"]}`, `unexpected subprotocol ""`},
-		"not dialled":         {`{"who":"a","dir":">","msg":1}`, "has no open connection"},
+		"not dialled":         {`{"who":"a","dir":">","msg":1}`, `line 2: unknown client "a"`},
 		"dialled twice":       {dial + dial, "is already connected"},
 		"no such ref":         {dial + `{"who":"a","dir":">","msg":{"$ref":"x"}}`, `undefined variable "x"`},
 		"no such ref in text": {dial + `{"who":"a","dir":">","text":"${x}"}`, `undefined variable "x"`},
@@ -74,7 +74,7 @@ func TestPlayFails(t *testing.T) {
 		"not text":            {dial + `{"who":"a","dir":">","binary":"AA=="}` + "\n" + `{"who":"a","dir":"<","msg":{"$any":true}}`, "want a text frame with JSON\n    got  binary 00"},
 		"not binary":          {dial + `{"who":"a","dir":">","msg":{"do":"offer"}}` + "\n" + `{"who":"a","dir":"<","binary":"AA=="}`, "want a frame of the other type"},
 		"http":                {`{"do":"http","path":"/nowhere","expect":{"status":200,"text":"x"}}`, "GET /nowhere: unexpected response: 404 Not Found"},
-		"media":               {`{"who":"a","do":"media","publish":"camera"}`, "media steps are unavailable"},
+		"media":               {`{"who":"a","do":"dial","path":"/ws"}` + "\n" + `{"who":"a","do":"media","publish":"camera"}`, "media steps are unavailable"},
 		"nodes":               {`{"do":"node","heal":true}`, "node steps are unavailable"},
 		"any order":           {dial + `{"who":"a","dir":">","msg":{"do":"both"}}` + "\n" + `{"who":"a","dir":"<","any_order":[{"n":"a","$rest":true},{"n":"c","$rest":true}]}`, "${1}\n    want {\"$rest\":true,\"n\":\"c\"}"},
 	} {

@@ -23,6 +23,8 @@ const (
 	ExtraParticipant Problem = "extra participant" // one who is not in the script joins, and stays
 	Leak             Problem = "leak"              // a client receives chat, a list or votes that it must not see, or muted audio
 	Promotion        Problem = "promotion"         // a participant becomes a moderator
+	Waiting          Problem = "waiting room"      // a client waits for an admission that the script does not have
+	Unplayed         Problem = "not played"        // a step could not be played
 )
 
 // Finding is one difference between a server's behaviour and a script.
@@ -51,6 +53,9 @@ type Finding struct {
 	Follows bool `json:"follows,omitempty"`
 
 	about, text string // the participant or the chat message concerned, for finding the cause
+	setting     bool   // the state of the room differs, which affects all clients
+
+	frames []*receivedFrame // the source of Arrived
 
 	gap *Gap // the missing packets of a connected peer connection
 }
@@ -71,7 +76,7 @@ type Report struct {
 	Script   *transcript.Script
 	Findings []Finding
 	// Untried lists the lines of steps that were skipped because their connection was closed, or an ID that
-	// they need was never received. The first is a finding, unless an earlier difference explains it.
+	// they need was never received, or the replay has stopped. The first is a finding, unless the replay fails anyway.
 	Untried []int
 	// Optional lists the lines of steps that the timing of this run has made pointless, such as a request that the
 	// server's close has overtaken. They are no differences.
@@ -91,7 +96,9 @@ type Report struct {
 
 	heardAt   map[int]time.Time  // when the messages in heard were consumed
 	generated []*transcript.Step // the "fresh" steps whose value was generated
-	stopped   bool               // Options.stopAtRefusal has ended the run
+	stopped   bool               // a refusal has ended the run
+
+	untriedReason string // of the first line in Untried
 
 	neededType string // the Spreed room type with which WithRoomType starts again
 }

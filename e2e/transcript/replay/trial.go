@@ -81,7 +81,10 @@ type trial struct {
 	tornDown      float64           // recorded time of the last step that closed peer connections
 	teardownStart time.Time         // when the last series of such steps started
 	secrets       map[string]string // variable names, by value
-	untried       *Finding          // the first step that could not be played; reported unless another difference explains it
+	checked       bool              // the current step has been compared, or counted as untried or optional
+
+	halted bool               // the remaining steps are not played
+	cancel context.CancelFunc // ends the waits of the current step
 
 	roster roster
 	flows  flowWatch
@@ -122,58 +125,62 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 		for _, cleanup := range slices.Backward(t.cleanups) {
 			cleanup(context.WithoutCancel(ctx))
 		}
+		t.finishReport()
 		t.report.Took = time.Since(begin)
 	}()
-	t.report.Err = t.prepare(ctx)
-	if t.report.Err != nil {
-		return t.report
+	if t.report.Err = t.prepare(ctx); t.report.Err == nil {
+		t.report.Err = t.playSteps(ctx)
 	}
+	return t.report
+}
+
+// playSteps returns an error if the trial was aborted.
+func (t *trial) playSteps(parent context.Context) error {
+	var ctx context.Context
+	ctx, t.cancel = context.WithCancel(parent)
+	defer t.cancel()
 	entries := findMissingEntries(t.script.Steps)
 	for t.at = range t.script.Steps {
-		if err := t.stepAfter(ctx, entries[t.at]); err != nil {
-			t.report.Err = err
-			return t.report
+		err := t.stepAfter(ctx, entries[t.at])
+		switch {
+		case t.halted:
+			t.markRemaining()
+			return parent.Err()
+		case err != nil:
+			t.markRemaining()
+			return err
 		}
 		if t.report.stopped = t.stopsEarly(); t.report.stopped {
+			t.markRemaining()
 			for _, e := range t.trialConns {
 				if e.hungUp {
 					t.reportClose(e)
 				}
 			}
 			t.reportMedia()
-			return t.report
+			return nil
 		}
 	}
 	t.finishTrial(ctx)
-	t.report.Err = ctx.Err()
-	return t.report
+	return parent.Err()
 }
 
 func (t *trial) prepare(ctx context.Context) error {
-	if err := cmp.Or(t.script.CheckClients(), t.checkVariables()); err != nil {
+	if err := t.script.Check(); err != nil {
 		return err
 	}
 	t.dropOutdatedNotices()
 	if err := t.prepareMeeting(ctx); err != nil {
 		return err
 	}
+	t.markDropped()
 	return t.checkNeeds()
 }
 
 // stopsEarly reports whether the remaining steps are pointless. In a meeting, each of them would miss a refused client.
 func (t *trial) stopsEarly() bool {
-	if t.meeting != nil && t.report.stopped && t.refusedJoin {
-		t.report.Untried = append(t.report.Untried, linesOf(t.script.Steps[t.at+1:])...)
-		return true
-	}
-	return t.report.neededType != "" || t.stopAtRefusal && (t.report.stopped || t.mediaDown)
-}
-
-func linesOf(steps []transcript.Step) (lines []int) {
-	for i := range steps {
-		lines = append(lines, steps[i].Line)
-	}
-	return lines
+	lacksClient := t.meeting != nil && t.report.stopped && t.refusedJoin
+	return lacksClient || t.report.neededType != "" || t.stopAtRefusal && (t.report.stopped || t.mediaDown)
 }
 
 // finishTrial reports the differences that no step has found.
@@ -188,9 +195,6 @@ func (t *trial) finishTrial(ctx context.Context) {
 	}
 	t.reportMedia()
 	t.reportExtraParticipants()
-	if r := t.report; r.Same() && t.untried != nil {
-		r.Findings = append(r.Findings, *t.untried)
-	}
 }
 
 // declare sets a variable to its value from the options, or to a generated one.
@@ -224,6 +228,9 @@ func (t *trial) step(ctx context.Context, s *transcript.Step) error {
 	t.pace(ctx, s)
 	t.takeTurns(ctx, s)
 	t.timeStep(s)
+	t.noteRequest(s)
+	t.checked = s.Dir != "<"
+	defer t.markIfUnchecked(ctx, s)
 	if t.meetingStep(ctx, s) {
 		return ctx.Err()
 	}
@@ -285,23 +292,6 @@ func (t *trial) connStep(ctx context.Context, e *trialConn, s *transcript.Step) 
 	}
 }
 
-// addFinding adds a finding for a step to the report.
-func (t *trial) addFinding(s *transcript.Step, f Finding) {
-	f.Line, f.Who = s.Line, s.Who
-	if f.Kind == transcript.Additional && !f.Counts() && t.Strict {
-		f.Minor = false
-	}
-	if t.meeting != nil {
-		t.explain(s, &f)
-	}
-	t.redact(&f)
-	if f.Problem == Refused {
-		t.report.stopped = true
-		t.report.addHints(&f)
-	}
-	t.report.Findings = append(t.report.Findings, f)
-}
-
 // recordResult converts the error of a step that the player executed into a finding.
 func (t *trial) recordResult(s *transcript.Step, err error) {
 	if err == nil {
@@ -322,6 +312,7 @@ func (t *trial) recordResult(s *transcript.Step, err error) {
 			f.Problem, f.Minor = Refused, false
 			f.Got = strings.Join(append([]string{f.Got}, failure.Frames...), " ")
 		}
+		f.frames = failure.received
 	}
 	t.addFinding(s, f)
 }

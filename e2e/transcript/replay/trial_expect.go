@@ -34,6 +34,7 @@ func (t *trial) expectKind(ctx context.Context, e *trialConn, s *transcript.Step
 		}
 		if t.isSuperseded(e, s) {
 			t.addFinding(s, Finding{Kind: transcript.Absent, Frame: t.expectedName(s), Want: transcript.Show(stepPattern(s)), Got: "superseded by a later state update", Minor: true})
+			t.markOptional(s)
 			return
 		}
 		if seen != len(e.waiting) || near < 0 {
@@ -62,7 +63,7 @@ func (t *trial) reportMissing(e *trialConn, s *transcript.Step, within time.Dura
 	t.checkConnections(s, time.Since(t.stepStart))
 	f := Finding{Kind: transcript.Absent, Frame: t.expectedName(s), Want: transcript.Show(stepPattern(s))}
 	if i := t.findRefusal(e); i >= 0 && !quirks.Refuses(s.Msg.V) { // not every dialect's errors name their request
-		f.Problem, f.Got, e.refused = Refused, e.waiting[i].String(), true
+		f.Problem, f.Got, f.frames, e.refused = Refused, e.waiting[i].String(), []*receivedFrame{e.waiting[i]}, true
 		e.waiting = slices.Delete(e.waiting, i, i+1)
 		t.addFinding(s, f)
 		return
@@ -72,8 +73,11 @@ func (t *trial) reportMissing(e *trialConn, s *transcript.Step, within time.Dura
 		code, reason := e.c.CloseCode()
 		f.Got = fmt.Sprintf("the connection was closed, code %d %q", code, reason)
 	}
-	e.overdue = append(e.overdue, overdueStep{s, len(t.report.Findings), time.Now()})
-	t.addFinding(s, f)
+	f.frames = t.findUnexplained(e)
+	if i := len(t.report.Findings); t.addFinding(s, f) {
+		e.overdue = append(e.overdue, overdueStep{s, i, time.Now()})
+		t.noteMiss(e, &t.report.Findings[i])
+	}
 }
 
 // isSuperseded reports whether the server skipped the state update that a step expects, and a later update has
@@ -83,9 +87,12 @@ func (t *trial) isSuperseded(e *trialConn, s *transcript.Step) bool {
 	if state == "" || len(e.waiting) == 0 {
 		return false
 	}
-	return slices.ContainsFunc(t.upcomingFrames(e), func(later *transcript.Step) bool {
+	arrived := slices.ContainsFunc(t.upcomingFrames(e), func(later *transcript.Step) bool {
 		return later.Msg.Set && e.quirks.Frame(resolve(later.Msg.V, t.vars)).State == state && t.findMatch(e, later, 0) >= 0
 	})
+	// Only a recording tolerates another intermediate state in place of the expected one.
+	differs := func(x *receivedFrame) bool { return x.State == state && !t.expectedLater(e, x) }
+	return arrived && (s.T > 0 || !slices.ContainsFunc(e.waiting, differs))
 }
 
 // expectedName returns the name of the frame that a step expects.
@@ -103,16 +110,18 @@ func (t *trial) consumeFrame(e *trialConn, s *transcript.Step, i int) {
 		diffs = ignoreUploadChoice(s, transcript.MatchAndBind(stepPattern(s), v, t.vars, x.At))
 		t.report.storeReceived(s, v)
 	}
-	x.line = s.Line
+	x.line, t.checked = s.Line, true
+	e.consumed = max(e.consumed, x.n)
 	t.noteExpected(e, x)
 	e.refused = isRefusal(s, x, diffs)
+	frames := []*receivedFrame{x}
 	switch kind, minor := classifyDiffs(diffs); {
 	case e.refused && minor:
-		t.addFinding(s, Finding{Kind: transcript.Changed, Problem: Refused, Frame: x.name(), Got: x.String()})
+		t.addFinding(s, Finding{Kind: transcript.Changed, Problem: Refused, Frame: x.name(), Got: x.String(), frames: frames})
 	case e.refused:
-		t.addFinding(s, Finding{Kind: kind, Problem: Refused, Frame: x.name(), Got: x.String(), Differences: diffs})
+		t.addFinding(s, Finding{Kind: kind, Problem: Refused, Frame: x.name(), Got: x.String(), Differences: diffs, frames: frames})
 	case len(diffs) > 0:
-		t.addFinding(s, Finding{Kind: kind, Frame: x.name(), Differences: diffs, Minor: minor})
+		t.addFinding(s, Finding{Kind: kind, Frame: x.name(), Differences: diffs, Minor: minor, frames: frames})
 	}
 	if !s.Free && t.meeting == nil {
 		t.checkOrder(e, s, x)
@@ -129,6 +138,7 @@ func (t *trial) checkOrder(e *trialConn, s *transcript.Step, x *receivedFrame) {
 	if before != nil && before.n > x.n {
 		t.addFinding(s, Finding{
 			Kind: transcript.Reordered, Frame: x.name(), Minor: minor, Want: fmt.Sprintf("after %s of line %d", before.name(), before.line), Got: "before it",
+			frames: []*receivedFrame{x},
 		})
 	}
 	if l := e.lines[x.Line]; l == nil || l.n < x.n {
@@ -139,20 +149,35 @@ func (t *trial) checkOrder(e *trialConn, s *transcript.Step, x *receivedFrame) {
 	}
 }
 
-// expectNothing reports any frame or close during the step's duration.
+// expectNothing reports any frame or close during the step's duration. It also covers the frames that the latest request
+// has caused while other clients played their steps.
 func (t *trial) expectNothing(ctx context.Context, e *trialConn, s *transcript.Step) {
-	before := e.count
+	during := e.count
+	isUnwanted := func(x *receivedFrame) bool {
+		isEarly := x.n > e.beforeRequest && x.n > e.consumed && !t.expectedLater(e, x)
+		return !x.idle && (x.n > during || isEarly)
+	}
 	t.receiveUntil(ctx, orDefault(s.For, defaultQuietTime), func() bool { return e.over })
 	if e.over {
 		code, reason := e.c.CloseCode()
 		t.addFinding(s, Finding{Kind: transcript.Changed, Frame: "close", Want: "nothing", Got: fmt.Sprintf("the server closes, code %d %q", code, reason)})
 	}
 	e.waiting = slices.DeleteFunc(e.waiting, func(x *receivedFrame) bool {
-		if x.n > before {
-			t.addFinding(s, Finding{Kind: transcript.Additional, Frame: x.name(), Want: "nothing", Got: x.String()})
+		unwanted := isUnwanted(x)
+		if unwanted {
+			t.addFinding(s, Finding{Kind: transcript.Additional, Frame: x.name(), Want: "nothing", Got: x.String(), frames: []*receivedFrame{x}})
 		}
-		return x.n > before
+		return unwanted
 	})
+}
+
+// noteRequest stores which frames have preceded a client's action.
+func (t *trial) noteRequest(s *transcript.Step) {
+	if s.Dir == ">" || s.Do == "http" || s.Do == "dial" || s.Do == "close" {
+		for _, e := range t.trialConns {
+			e.beforeRequest = e.count
+		}
+	}
 }
 
 // closed waits for the server to close the connection.

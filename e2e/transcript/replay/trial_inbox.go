@@ -21,6 +21,8 @@ type trialConn struct {
 	quirks         *quirks.Dialect
 	over           bool // reading has ended
 	count          int
+	beforeRequest  int              // the value of count at the latest action of any client
+	consumed       int              // the highest position that a step has consumed
 	waiting        []*receivedFrame // received but not yet consumed by a step
 	last           *receivedFrame   // the latest frame that a step has consumed
 	lines          map[string]*receivedFrame
@@ -51,9 +53,11 @@ type trialConn struct {
 	yielded    map[string]bool             // the calls whose answer no step has expected yet; true if yieldCall has answered
 	received   map[string]int              // how often each chat text has arrived
 	streams    k3kStreams
-	encoding   string // of the last message sent
-	left       bool   // that message was a request to leave
-	waitsSince int    // index of the step at which the client has entered the waiting room; 0 if it does not wait
+	encoding   string  // of the last message sent
+	left       bool    // that message was a request to leave
+	joinedAt   float64 // the recorded time of the client's first state
+	missed     bool    // an expectation has timed out
+	waitsSince int     // index of the step at which the client has entered the waiting room; 0 if it does not wait
 }
 
 // canPlay reports whether the connection is open, or the step also applies after the server has closed it.

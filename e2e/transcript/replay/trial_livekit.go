@@ -137,10 +137,23 @@ func (t *trial) viewStep(ctx context.Context, e *trialConn, s *transcript.Step) 
 		return errors.New("another connection has resumed the client's session")
 	case s.Receives != "":
 		t.flows.tracks = append(t.flows.tracks, s)
+		defer t.markIfSilent(e, s)
 		return t.expectMedia(ctx, e, s)
 	}
 	offers, err := e.session.Publish(ctx, s.Track, s.Publish)
 	return errors.Join(err, t.sendAll(e, offers))
+}
+
+// markIfSilent counts a "receives" step whose track the server has never sent, because it is muted, paused or unknown.
+func (t *trial) markIfSilent(e *trialConn, s *transcript.Step) {
+	sid, err := t.vars.Expand(s.Receives)
+	switch {
+	case err != nil || e.view.Expects(sid) || e.session.Packets(e.view.Stream(sid)) > 0:
+	case s.T == 0:
+		t.markUntried(s, "the step was not played, because the server does not offer the track to the client")
+	default:
+		t.markOptional(s)
+	}
 }
 
 // expectMedia waits for new packets of a track, unless the track has meanwhile been muted, paused or unpublished.
@@ -171,14 +184,15 @@ func (t *trial) expectMedia(ctx context.Context, e *trialConn, s *transcript.Ste
 func (t *trial) expectState(ctx context.Context, e *trialConn, s *transcript.Step, want string) {
 	within := t.timeout(s, want)
 	isAbout := func(x *receivedFrame) bool { return x.State == want }
-	found, skipped := -1, false
+	found, skipped, holds := -1, false, false
 	t.receiveUntil(ctx, within, func() bool {
 		found = t.findMatch(e, s, 0)
-		current := e.states[want]
-		skipped = found < 0 && (t.isSuperseded(e, s) || current != nil && !slices.ContainsFunc(e.waiting, isAbout) && !hasMajorDiff(t.compare(s, current)))
+		holds = found < 0 && t.hasState(e, s, want)
+		skipped = holds || found < 0 && t.isSuperseded(e, s)
 		return found >= 0 || skipped || e.over
 	})
 	if skipped {
+		t.checked = holds
 		return
 	}
 	if found < 0 {

@@ -24,7 +24,7 @@ func TestReportsNameMistakes(t *testing.T) {
 		server      http.Handler
 		steps, want string
 	}{
-		"reference":                     {twice, dial + capture + typo, `line 4: undefined variable "rom": no step captures or declares it; the file defines ["room"]`},
+		"reference":                     {twice, dial + capture + typo, `line 4: undefined variable "rom": no step captures or declares it`},
 		"placeholder":                   {twice, dial + capture + `{"who":"a","dir":"<","msg":{"id":"${rom}"}}`, `line 4: undefined variable "rom"`},
 		"request":                       {twice, dial + `{"who":"a","dir":">","msg":"${path:rom}"}` + "\n" + `{"who":"a","do":"closed"}`, `line 3: undefined variable "rom"`},
 		"nearest variable":              {twice, dial + capture + typo, `did you mean "room"?`},
@@ -34,7 +34,12 @@ func TestReportsNameMistakes(t *testing.T) {
 		"after a refusal":               {status(403), `{"who":"a","do":"dial","path":"/","expect":{"status":403}}` + "\n" + capture, "false <nil> []"},
 		"after a close":                 {scriptedServer(), dial + `{"who":"a","do":"close"}` + "\n" + capture, "false <nil> []"},
 		"in flight at a recorded close": {scriptedServer(), dial + `{"who":"a","do":"close","t":1}` + "\n" + `{"who":"a","dir":"<","msg":1,"t":2}`, "true <nil> [] [4]"},
-		"implicit capture":              {twice, dial + typo + typo, "true <nil>"},
+		"repeated typo":                 {twice, dial + typo + typo, `line 3: undefined variable "rom"`},
+		"typo in a recording":           {twice, dial + capture + `{"who":"a","dir":"<","t":1,"msg":{"id":{"$ref":"rom"}}}`, `line 4: undefined variable "rom"`},
+		"capture that learn removed":    {scriptedServer(`{"id":"7"}`), dial + `{"who":"a","dir":"<","t":1,"msg":{"id":{"$ref":"id3"}}}`, "true <nil>"},
+		"header of a dial":              {twice, `{"who":"a","do":"dial","path":"/","expect":{"status":101,"headers":{"X":"y"}}}`, `line 2: the "expect" of a dial step has only "status"`},
+		"empty media step":              {twice, dial + `{"who":"a","do":"media"}`, "line 3: a media step needs one of"},
+		"channel":                       {twice, dial + `{"who":"a","dir":">","msg":1,"channel":"p"}`, `line 3: "channel" is only valid`},
 		"named group":                   {twice, dial + `{"who":"a","dir":"<","msg":{"id":{"$re":"(?P<rom>.)"}},"note":"${x}"}` + "\n" + typo, "true <nil> []"},
 		"escape":                        {scriptedServer(`"${x}"`), dial + `{"who":"a","dir":"<","msg":"$${x}"}`, "true <nil> []"},
 		"lobby's page":                  {status(200), dial, "the prefix /nkmedia"},

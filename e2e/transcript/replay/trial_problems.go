@@ -1,11 +1,8 @@
 package replay
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"dragoman/dialects/transcript"
@@ -132,21 +129,8 @@ func (t *trial) timeout(s *transcript.Step, kind string) time.Duration {
 	if t.mediaDown || likelyMissing {
 		return min(within, shortTimeout)
 	}
+	if e := t.trialConns[s.Who]; e != nil && e.missed {
+		return min(within, timeoutAfterMiss)
+	}
 	return within
-}
-
-// redact replaces the supplied secrets in a finding, because a server's error may quote the request.
-func (t *trial) redact(f *Finding) {
-	const shortest = 4 // shorter values occur by chance
-	var pairs []string
-	for _, value := range slices.SortedFunc(maps.Keys(t.secrets), func(a, b string) int { return cmp.Compare(len(b), len(a)) }) {
-		if name := "${" + t.secrets[value] + "}"; len(value) >= shortest {
-			pairs = append(pairs, value, name, strings.Trim(transcript.Show(value), `"`), name)
-		}
-	}
-	replace := strings.NewReplacer(pairs...).Replace
-	f.Want, f.Got, f.Cause = replace(f.Want), replace(f.Got), replace(f.Cause)
-	for i, d := range f.Differences {
-		f.Differences[i].Want, f.Differences[i].Got = replace(d.Want), replace(d.Got)
-	}
 }

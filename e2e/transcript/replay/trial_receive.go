@@ -144,7 +144,7 @@ func (t *trial) reportUnexpected(e *trialConn, x *receivedFrame) {
 	problem := t.problemOf(e, x)
 	t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{
 		Kind: transcript.Additional, Problem: problem, Frame: x.name(), Got: x.String(), Minor: problem == "",
-		text: cmp.Or(t.leakedText(e, x), e.quirks.Chat(x.value)), about: lkview.Text(x.value, "name"),
+		text: cmp.Or(t.leakedText(e, x), e.quirks.Chat(x.value)), about: lkview.Text(x.value, "name"), frames: []*receivedFrame{x},
 	})
 }
 

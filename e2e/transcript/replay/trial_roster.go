@@ -52,7 +52,7 @@ func (t *trial) updateRoster(e *trialConn, x *receivedFrame) {
 func (t *trial) reportExtraParticipants() {
 	for _, a := range t.roster.announced {
 		t.addFinding(&transcript.Step{Who: a.who, Line: a.line}, Finding{
-			Kind: transcript.Additional, Problem: ExtraParticipant, Frame: a.frame.name(), Got: a.frame.String(),
+			Kind: transcript.Additional, Problem: ExtraParticipant, Frame: a.frame.name(), Got: a.frame.String(), frames: []*receivedFrame{a.frame},
 		})
 	}
 }

@@ -2,9 +2,13 @@ package replay
 
 import (
 	"cmp"
+	"context"
+	"slices"
 
 	"dragoman/dialects/transcript"
 )
+
+// Each step is checked, optional or untried. A replay with an untried step fails.
 
 // skipWithoutConnection accounts for a step whose client has no open connection. e is nil if it has never had one.
 func (t *trial) skipWithoutConnection(e *trialConn, s *transcript.Step) {
@@ -23,13 +27,70 @@ func (t *trial) skipWithoutConnection(e *trialConn, s *transcript.Step) {
 	t.markOptional(s)
 }
 
-// markUntried notes a step that could not be played. The replay then fails.
+// markUntried notes a step that could not be played.
 func (t *trial) markUntried(s *transcript.Step, reason string) {
-	t.untried = cmp.Or(t.untried, &Finding{Kind: transcript.Absent, Line: s.Line, Who: s.Who, Frame: stepTitle(s), Got: reason})
+	t.checked = true
+	t.report.untriedReason = cmp.Or(t.report.untriedReason, reason)
 	t.report.Untried = append(t.report.Untried, s.Line)
 }
 
 // markOptional notes a step that the timing of this run has made pointless.
 func (t *trial) markOptional(s *transcript.Step) {
+	t.checked = true
 	t.report.Optional = append(t.report.Optional, s.Line)
 }
+
+// markIfUnchecked counts an expectation that has ended without a frame and without a finding.
+func (t *trial) markIfUnchecked(ctx context.Context, s *transcript.Step) {
+	switch {
+	case t.checked:
+	case ctx.Err() != nil:
+		t.markUntried(s, reasonStopped)
+	default:
+		t.markOptional(s)
+	}
+}
+
+const reasonStopped = "the step was not played, because the replay has stopped"
+
+// markRemaining notes the steps after the current one.
+func (t *trial) markRemaining() {
+	for i := t.at + 1; i < len(t.script.Steps); i++ {
+		t.markUntried(&t.script.Steps[i], reasonStopped)
+	}
+}
+
+// markDropped counts the steps that the preparation has removed, because only an earlier release met them.
+func (t *trial) markDropped() {
+	if len(t.script.Steps) == len(t.report.Script.Steps) {
+		return
+	}
+	kept := map[int]bool{}
+	for i := range t.script.Steps {
+		kept[t.script.Steps[i].Line] = true
+	}
+	for i := range t.report.Script.Steps {
+		if s := &t.report.Script.Steps[i]; !kept[s.Line] {
+			t.markOptional(s)
+		}
+	}
+}
+
+// reportUntried adds a finding for the first untried step, unless the replay fails anyway.
+func (r *Report) reportUntried() {
+	if len(r.Untried) == 0 || !r.Same() || slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Problem == Unplayed }) {
+		return
+	}
+	f := Finding{
+		Kind: transcript.Absent, Problem: Unplayed, Line: r.Untried[0], Frame: unplayedFrame,
+		Got: cmp.Or(r.untriedReason, "the step was not played, because of an earlier difference"),
+	}
+	if s := stepAt(r.Script, f.Line); s != nil {
+		f.Who = s.Who
+	}
+	r.Findings = append(r.Findings, f)
+}
+
+// unplayedFrame is the Finding.Frame of an untried step. It differs from every message type, so that the acceptance of a
+// missing frame does not cover the steps that depend on it.
+const unplayedFrame = "step"

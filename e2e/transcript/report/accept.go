@@ -72,11 +72,7 @@ func (a *Accepts) Mark(r *replay.Report) {
 
 // Accept marks the findings that match an accepted difference.
 func Accept(all []Accepted, r *replay.Report) {
-	for i := range r.Findings {
-		if f := &r.Findings[i]; f.Counts() {
-			f.Accepted = acceptFinding(all, r.Script.Dialect, f)
-		}
-	}
+	r.AcceptFindings(func(f *replay.Finding) string { return acceptFinding(all, r.Script.Dialect, f) })
 }
 
 // acceptFinding returns the reason why a finding is accepted, or "". One with several differing fields is accepted only

@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"slices"
 
 	"dragoman/dialects/transcript"
 	"dragoman/e2e/transcript/replay"
@@ -46,11 +47,12 @@ func Compare(old, new *replay.Report) *replay.Report {
 		}
 		out.Findings = append(out.Findings, f)
 	}
+	out.AcceptFindings(nil)
 	return out
 }
 
 func preventsMeeting(f *replay.Finding) bool {
-	return f.Counts() && (f.Problem == replay.Refused || f.Problem == replay.NoMedia)
+	return f.Counts() && slices.Contains([]replay.Problem{replay.Refused, replay.NoMedia, replay.Waiting, replay.Unplayed}, f.Problem)
 }
 
 // differingFields returns the fields in which the new server differs from the old one.

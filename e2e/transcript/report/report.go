@@ -98,7 +98,7 @@ func JUnit(w io.Writer, all []Result) error {
 		s := &out.Suites[i]
 		c := tcase{Class: r.Script.Dialect, Name: r.Name, Seconds: seconds(r.Took)}
 		var text strings.Builder
-		Text{}.findings(&text, r.Report)
+		Text{Unfolded: true}.findings(&text, r.Report)
 		switch {
 		case r.Err != nil:
 			c.Error = &failure{Message: r.Err.Error(), Type: "error", Text: text.String()}

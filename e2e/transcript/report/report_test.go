@@ -35,8 +35,8 @@ func TestText(t *testing.T) {
 		}
 	}
 	for _, want := range []string{
-		"matches  same.jsonl (1s)\n", "differs  differs.jsonl (0s): 1 changed, 1 missing; minor: 1 additional\n", "  line 4  a JOIN_response\n",
-		"      transcript  200\n      server      403\n", "nothing within 15s", "2 steps skipped because of earlier differences, starting at line 9", "--set NAME=VALUE): password1",
+		"matches  same.jsonl (1s)\n", "differs  differs.jsonl (0s): 1 changed, 1 missing; minor: 1 additional\n", "  line 4  a JOIN_response  (first difference)\n",
+		"      transcript  200\n      server      403\n", "nothing within 15s", "steps that were not played: 2, starting at line 9", "--set NAME=VALUE): password1",
 		"replay aborted: no more time",
 	} {
 		if !strings.Contains(plain.String(), want) {
@@ -45,6 +45,26 @@ func TestText(t *testing.T) {
 	}
 	if want := "$.status  200  |  \x1b[31m403\x1b[0m\n"; !strings.Contains(wide.String(), want) {
 		t.Errorf("no %q in\n%s", want, wide.String())
+	}
+}
+
+func TestTextFoldsFollowers(t *testing.T) {
+	r := found()[1]
+	r.Findings[1].Arrived = []string{`{"messageType":"WAIT_indication"}`}
+	for line := range 9 {
+		r.Findings = append(r.Findings, replay.Finding{Kind: transcript.Absent, Line: 20 + line, Who: "b", Frame: "X", Want: "the details", Follows: true})
+	}
+	var folded, junit strings.Builder
+	if err := errors.Join((Text{}).Write(&folded, r), JUnit(&junit, []Result{r})); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`instead     {"messageType":"WAIT_indication"}`, "probably follow from these: 9", "    line 20  b X\n", "    and 4 more"} {
+		if !strings.Contains(folded.String(), want) {
+			t.Errorf("no %q in\n%s", want, folded.String())
+		}
+	}
+	if strings.Contains(folded.String(), "the details") || strings.Count(junit.String(), "the details") != 9 {
+		t.Errorf("only JUnit has the details of all differences:\n%s\n%s", folded.String(), junit.String())
 	}
 }
 
@@ -74,6 +94,11 @@ func TestAccept(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := found()[1]
+	if Accept(all, r.Report); r.Same() || r.First().Problem != replay.Unplayed || r.First().Line != 9 {
+		t.Errorf("the accepted differences hide the steps that were not played: %+v", r.Findings)
+	}
+	r = found()[1]
+	r.Untried = nil
 	Accept(all, r.Report)
 	if !r.Same() || r.Findings[0].Accepted != "it is locked; nobody reads it" {
 		t.Errorf("%+v", r.Findings)
@@ -96,6 +121,10 @@ func TestAccept(t *testing.T) {
 // Compare reports only the differences between the two servers.
 func TestCompare(t *testing.T) {
 	old, new := found()[1].Report, found()[1].Report
+	if r := Compare(old, new); r.Same() || r.First().Problem != replay.Unplayed {
+		t.Errorf("steps that neither server has played pass: %+v", r.Findings)
+	}
+	old.Untried, new.Untried = nil, nil
 	if r := Compare(old, new); len(r.Findings) != 0 || !r.Same() {
 		t.Errorf("identical servers differ: %+v", r.Findings)
 	}

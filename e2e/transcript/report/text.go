@@ -20,7 +20,12 @@ type Text struct {
 	Clean func(string) string
 	// Sides labels the two sides of a difference. The default is "transcript" and "server".
 	Sides [2]string
+	// Unfolded prints the details of the differences that follow from an earlier one too.
+	Unfolded bool
 }
+
+// maxInstead bounds the frames that are printed in place of a missing one.
+const maxInstead = 3
 
 // colours holds the ANSI colour code of each kind.
 var colours = map[transcript.Kind]string{
@@ -68,12 +73,19 @@ func listFindings(r *replay.Report) []replay.Finding {
 }
 
 func (t Text) findings(b *strings.Builder, r *replay.Report) {
+	var folded []replay.Finding
 	listed := listFindings(r)
-	for i := range listed {
-		t.finding(b, &listed[i])
+	first := slices.IndexFunc(listed, func(f replay.Finding) bool { return f.Counts() })
+	for i, f := range listed {
+		if f.Follows && !t.Unfolded {
+			folded = append(folded, f)
+		} else {
+			t.finding(b, &f, i == first && len(listed) > 1)
+		}
 	}
-	if n := len(r.Untried); n > 0 && len(listed) > 0 {
-		fmt.Fprintf(b, "  %d steps skipped because of earlier differences, starting at line %d\n", n, r.Untried[0])
+	t.followers(b, folded)
+	if n := len(r.Untried); n > 0 {
+		fmt.Fprintf(b, "  steps that were not played: %d, starting at line %d\n", n, r.Untried[0])
 	}
 	if n := len(r.Optional); n > 0 {
 		fmt.Fprintf(b, "  optional steps that this run did not need: %d, starting at line %d\n", n, r.Optional[0])
@@ -89,14 +101,36 @@ func (t Text) findings(b *strings.Builder, r *replay.Report) {
 	}
 }
 
-func (t Text) finding(b *strings.Builder, f *replay.Finding) {
+// followers lists the first few of the differences that follow from others.
+func (t Text) followers(b *strings.Builder, all []replay.Finding) {
+	const listed = 5
+	if len(all) > 0 {
+		fmt.Fprintf(b, "  differences that probably follow from these: %d\n", len(all))
+	}
+	for i := range all[:min(listed, len(all))] {
+		fmt.Fprintf(b, "    %s\n", t.title(&all[i]))
+	}
+	if len(all) > listed {
+		fmt.Fprintf(b, "    and %d more; --html and --output json have all\n", len(all)-listed)
+	}
+}
+
+func (t Text) title(f *replay.Finding) string {
 	where := fmt.Sprintf("line %d", f.Line)
 	if f.Line == 0 {
 		where = "at the end"
 	}
-	fmt.Fprintf(b, "  %s  %s %s", where, t.clean(f.Client()), t.clean(f.Frame))
+	title := fmt.Sprintf("%s  %s %s", where, t.clean(f.Client()), t.clean(f.Frame))
 	if f.Problem != "" {
-		b.WriteString(": " + string(f.Problem))
+		title += ": " + string(f.Problem)
+	}
+	return title
+}
+
+func (t Text) finding(b *strings.Builder, f *replay.Finding, isFirst bool) {
+	b.WriteString("  " + t.title(f))
+	if isFirst {
+		b.WriteString("  " + t.paint("1", "(first difference)"))
 	}
 	if f.Accepted != "" {
 		fmt.Fprintf(b, "  (accepted: %s)", t.clean(f.Accepted))
@@ -107,6 +141,11 @@ func (t Text) finding(b *strings.Builder, f *replay.Finding) {
 	}
 	if len(f.Differences) == 0 || f.Problem == replay.Refused {
 		t.line(b, f.Kind, f.Counts(), "", f.Want, f.Got)
+	}
+	if f.Kind == transcript.Absent && f.Problem == "" && len(f.Differences) == 0 {
+		for _, frame := range f.Arrived[:min(maxInstead, len(f.Arrived))] {
+			fmt.Fprintf(b, "      instead     %s\n", t.clean(transcript.Shorten(frame)))
+		}
 	}
 	for _, d := range f.Differences {
 		kind := d.Kind

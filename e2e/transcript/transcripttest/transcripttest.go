@@ -20,24 +20,31 @@ import (
 func Dir(t *testing.T, dir string, newWorld func(t *testing.T) replay.World) {
 	t.Helper()
 	for _, name := range files(t, dir) {
-		t.Run(filepath.Base(name), func(t *testing.T) {
+		inWorld(t, name, newWorld, func(t *testing.T, w replay.World) {
 			s, err := transcript.Load(name)
-			if err != nil {
-				t.Fatal(err)
+			if err == nil {
+				err = replay.Play(context.Background(), s, w)
 			}
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t)
-				if err := replay.Play(context.Background(), s, w); err != nil {
-					t.Errorf("%s: %v", name, err)
-				}
-				if c, ok := w.(io.Closer); ok {
-					if err := c.Close(); err != nil {
-						t.Errorf("close the world: %v", err)
-					}
-				}
-			})
+			if err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
 		})
 	}
+}
+
+// inWorld calls play in a subtest that is named after a file, in a bubble with a new world.
+func inWorld(t *testing.T, file string, newWorld func(*testing.T) replay.World, play func(*testing.T, replay.World)) {
+	t.Run(filepath.Base(file), func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			play(t, w)
+			if c, ok := w.(io.Closer); ok {
+				if err := c.Close(); err != nil {
+					t.Errorf("close the world: %v", err)
+				}
+			}
+		})
+	})
 }
 
 // SetTimeout sets testkit.Timeout on each step that has no "within". It is for scripts that are played in real

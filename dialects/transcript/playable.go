@@ -1,0 +1,96 @@
+package transcript
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dragoman/config/textfile"
+)
+
+// Check returns an error if a replay could not check a step: it has an unknown client or variable, or a field without
+// effect. Read accepts such a file, so that the commands that only read it still can.
+func (s *Script) Check() error {
+	if err := cmp.Or(s.CheckClients(), s.checkVariables()); err != nil {
+		return err
+	}
+	for i := range s.Steps {
+		if err := s.Steps[i].checkEffect(s.Dialect == Meeting); err != nil {
+			return fmt.Errorf("line %d: %w", s.Steps[i].Line, err)
+		}
+	}
+	return nil
+}
+
+// checkEffect finds the fields that a replay would not play.
+func (s *Step) checkEffect(inMeeting bool) error {
+	switch {
+	case s.Do == "media":
+		return s.checkMedia(inMeeting)
+	case s.Do == "dial" && s.Expect != nil && (len(s.Expect.Headers) > 0 || s.Expect.Body.Set || s.Expect.Text.Set):
+		return errors.New(`the "expect" of a dial step has only "status"; use an http step to check a response`)
+	case s.Channel != "" && !inMeeting:
+		return errors.New(`"channel" is only valid in the transcript of a meeting`)
+	}
+	return nil
+}
+
+func (s *Step) checkMedia(inMeeting bool) error {
+	acts, checks := s.Publish != "" || s.Hangs != "", len(s.Hears)+len(s.Sees)+len(s.Silent) > 0
+	switch {
+	case !acts && !checks && s.Receives == "":
+		return errors.New("a media step needs one of publish, hears, sees, silent, hangs_up and receives")
+	case inMeeting && acts && checks, s.Receives != "" && (acts || checks):
+		return errors.New("this media step has more than one purpose; split it")
+	}
+	return nil
+}
+
+// These patterns search the JSON text of a step. Each match has at most one group that is not empty.
+var (
+	variableDefinition = regexp.MustCompile(`"\$cap":"([^"]+)"|\(\?P?(?:<|\\u003c)(\w+)`)
+	variableUse        = regexp.MustCompile(`"\$ref":"([^"]+)"|\$\$\{|\$\{([^}"]+)\}`)
+	// numberedVariable matches the names that a recorder gives to captured values if it does not know their owner.
+	numberedVariable = regexp.MustCompile(`^[a-z]+\d+$`)
+)
+
+func findVariables(pattern *regexp.Regexp, step string) (names []string) {
+	for _, groups := range pattern.FindAllStringSubmatch(step, -1) {
+		if name := strings.Join(groups[1:], ""); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// checkVariables finds the variables that a step uses and that no step defines. Recording and learning may have removed
+// the capture of a numbered variable. The next recorded expectation then binds it.
+func (s *Script) checkVariables() error {
+	defined, texts := Vars{"server": "", "spreed_room": ""}, make([]string, len(s.Steps))
+	for i, step := range s.Steps {
+		step.Note = ""
+		texts[i] = Stringify(step)
+		for _, name := range append(findVariables(variableDefinition, texts[i]), step.As) {
+			defined[name] = ""
+		}
+	}
+	delete(defined, "")
+	for i := range s.Steps {
+		step := &s.Steps[i]
+		for _, name := range findVariables(variableUse, texts[i]) {
+			_, err := defined.Get(name)
+			if err != nil && step.T != 0 && (step.Dir == "<" || step.Expect != nil) && numberedVariable.MatchString(name) {
+				defined[name] = ""
+			} else if err != nil {
+				known := slices.Sorted(maps.Keys(defined))
+				nearest := textfile.DidYouMean(name[strings.LastIndex(name, ":")+1:], known)
+				return fmt.Errorf("line %d: %w: no step captures or declares it%s", step.Line, err, nearest)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package replay
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/quirks"
+)
+
+// A client that is not where the recording has it would make each later step wait for its timeout.
+
+// timeoutAfterMiss replaces the timeout of a client that has already missed a message.
+const timeoutAfterMiss = 3 * time.Second
+
+// showsWaiting reports whether a message, or a pattern, tells its client that it is in the waiting room.
+func showsWaiting(d *quirks.Dialect, msg any) bool {
+	const label = "notice.waiting.label"
+	return d.Frame(msg).StartsWaiting() || markerKind(msg) == label || quirks.ExpectedNotice(msg) == label
+}
+
+// checkWaiting stops the replay if a client has to wait, but did not in the recording. No step would admit it.
+func (t *trial) checkWaiting(e *trialConn, x *receivedFrame) {
+	if !showsWaiting(e.quirks, x.value) {
+		return
+	}
+	name := transcript.ParticipantOf(e.who)
+	waited := slices.ContainsFunc(t.script.Steps, func(s transcript.Step) bool {
+		return s.Dir == "<" && transcript.ParticipantOf(s.Who) == name && showsWaiting(e.quirks, s.Msg.V)
+	})
+	rest := t.script.Steps[min(t.at, len(t.script.Steps)):]
+	next := slices.IndexFunc(rest, func(s transcript.Step) bool { return s.Who == e.who && s.Dir == "<" })
+	if waited || next < 0 || e.joinedAt > 0 && rest[next].T-e.joinedAt > raceTime {
+		return
+	}
+	s := &rest[next]
+	t.addFinding(s, Finding{
+		Kind: transcript.Changed, Problem: Waiting, Frame: t.expectedName(s), Want: transcript.Show(stepPattern(s)), Got: x.String(),
+		frames: []*receivedFrame{x},
+	})
+	t.halt()
+}
+
+// noteMiss shortens the later waits of a meeting's client that has missed a message. If the client has had no
+// state at all, it has not joined, and the replay stops.
+func (t *trial) noteMiss(e *trialConn, f *Finding) {
+	if t.meeting == nil || t.keep || !t.fails(f) {
+		return
+	}
+	e.missed = true
+	isState := func(x *receivedFrame) bool { return x.State != "" }
+	if len(e.states) == 0 && !slices.ContainsFunc(e.waiting, isState) && e.dialled.Resumes == "" {
+		t.halt()
+	}
+}
+
+// awaitState is await for the message of a step. The server sends the first states of a client in response to its join, so
+// one that differs in more than its media will hardly be corrected. The wait is then short, unless the step sets its own.
+func (t *trial) awaitState(ctx context.Context, e *trialConn, s *transcript.Step, within time.Duration, holds func() bool) bool {
+	subject := e.quirks.Frame(resolve(s.Msg.V, t.vars)).State
+	isFirst := subject != "" && e.states[subject] == nil && (e.joinedAt == 0 || s.T-e.joinedAt < overlapTime)
+	if !isFirst || s.Within != 0 || t.meeting.untilExpiry(s) > 0 {
+		return t.await(ctx, e, within, holds)
+	}
+	held := false
+	differs := func() bool {
+		return slices.ContainsFunc(e.waiting, func(x *receivedFrame) bool { return x.State == subject }) && !t.differsInMedia(e, s)
+	}
+	if !t.await(ctx, e, within, func() bool { held = holds(); return held || differs() }) || held {
+		return held
+	}
+	t.flush(ctx, e)
+	return t.await(ctx, e, shortTimeout, holds)
+}
