@@ -217,6 +217,8 @@ type Recording struct {
 	// Title and Unlisted are those of the room, or of a breakout room's main room.
 	Title    string `json:"title,omitempty"`
 	Unlisted bool   `json:"unlisted,omitempty"`
+	// NoWebhooks is set for a room with bridge.AttrNoWebhooks.
+	NoWebhooks bool `json:"no_webhooks,omitempty"`
 
 	Progress  Progress  `json:"progress,omitzero"`
 	RetryAt   time.Time `json:"retry_at,omitzero"` // the earliest time of the next attempt; zero: none is planned

@@ -157,12 +157,13 @@ type playOptions struct {
 	sign     func(claims map[string]any) (string, error) // nil without an API key
 
 	createRoom bool
+	webhooks   bool
 	node       *adminTarget
 }
 
 // options returns the options for a script, or an error that lists the needs of a meeting which the flags do not meet.
 func (p *playOptions) options(c *cobra.Command, s *targetServer, script *transcript.Script, values map[string]string) (o replay.Options, err error) {
-	o = replay.Options{Values: values, TCP: s.tcp, Sign: p.sign}
+	o = replay.Options{Values: values, TCP: s.tcp, Sign: p.sign, Webhooks: p.webhooks}
 	if p.createRoom {
 		if o.Admin, err = p.node.client(); err != nil {
 			return o, err
@@ -178,6 +179,7 @@ func (p *playOptions) options(c *cobra.Command, s *targetServer, script *transcr
 func (p *playOptions) addPlayFlags(c *cobra.Command) {
 	httpOnlyFlag(c, &p.httpOnly)
 	c.Flags().BoolVar(&p.createRoom, "create-room", false, "create a temporary room for a meeting, with its settings, passwords and links, through the admin API at --url or as its host")
+	c.Flags().BoolVar(&p.webhooks, "webhooks", false, "let the node send webhooks for the room that --create-room creates through the admin API")
 	p.node = nodeFlags(c)
 	c.Flags().StringVar(&p.accept, "accept", "", "file of accepted differences, one JSON object each, with dialect, frame, path, kind and a required reason")
 	c.Flags().StringVar(&p.keyFile, "livekit-key-file", "", "file with the line \"KEY: SECRET\", to sign LiveKit tokens (default: $LIVEKIT_API_KEY and $LIVEKIT_API_SECRET)")

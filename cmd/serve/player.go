@@ -74,8 +74,10 @@ func (r *recorderService) withPlayer(next http.Handler) http.Handler {
 
 // announceRecording reports a recording's new state to all webhooks, and to the moderator who has started it.
 func announceRecording(ctx context.Context, s *Server, r recording.Recording) {
-	s.mounted.reportRecording(ctx, r, s.webhooks, s.log)
-	if room := bridge.RoomID(r.RoomName()); !room.Internal() {
+	if !r.NoWebhooks {
+		s.mounted.reportRecording(ctx, r, s.webhooks, s.log)
+	}
+	if room := bridge.RoomID(r.RoomName()); !room.Internal() && !r.NoWebhooks {
 		if err := s.webhooks.PostOwn(ctx, bridge.Info{ID: room, Settings: bridge.Settings{Unlisted: r.Unlisted}}, admin.RenderRecordingWebhook(r)...); err != nil {
 			s.log.Warn("queuing the webhook of a recording failed", "recording", r.ID, "err", err)
 		}

@@ -60,5 +60,8 @@ func (s *Server) observeRoom(at bridge.Snapshot) bridge.Observer {
 	if id := at.Room.ID; at.Room.Unlisted && (id.Internal() || strings.HasPrefix(string(id), admin.Heartbeat)) {
 		return nil
 	}
+	if !at.Room.HasWebhooks() {
+		return s.recorder.observeRoom(at, nil)
+	}
 	return s.recorder.observeRoom(at, s.webhooks.Observe(at))
 }

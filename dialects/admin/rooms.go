@@ -107,7 +107,7 @@ func (d *Dialect) create(w http.ResponseWriter, r *http.Request) error {
 	if err == nil {
 		err = d.checkHome(spec.Home)
 	}
-	if err != nil {
+	if err = cmp.Or(err, applyNoWebhooks(r, &spec)); err != nil {
 		return err
 	}
 	var data *persist.RoomData
@@ -127,6 +127,18 @@ func (d *Dialect) create(w http.ResponseWriter, r *http.Request) error {
 	room.Restored = data
 	writeJSON(w, http.StatusCreated, room)
 	return nil
+}
+
+// applyNoWebhooks applies the parameter "no_webhooks". It is not in the body, where a node of 0.11.0 would refuse it.
+func applyNoWebhooks(r *http.Request, spec *bridge.Spec) error {
+	on, err := readFlag(r, "no_webhooks")
+	if on {
+		spec.Attrs = map[string]string{bridge.AttrNoWebhooks: "1"}
+	}
+	if on && spec.Keep {
+		return bridge.Errorf(bridge.BadRequest, "no_webhooks is only for temporary rooms: omit it or keep")
+	}
+	return err
 }
 
 // command sends one command to the request's room and responds with 204.

@@ -213,6 +213,8 @@ func (d *Dialect) keepRoom(ctx context.Context, info bridge.Info) error {
 		return bridge.Errorf(bridge.NotSupported, "cannot keep the room: the node has no database")
 	case info.Realm != bridge.OperatorRealm:
 		return bridge.Errorf(bridge.Exists, "cannot keep the room: a client or an application has created it; close it, and create it with keep")
+	case !info.HasWebhooks():
+		return bridge.Errorf(bridge.Exists, "cannot keep the room: it was created with no_webhooks; close it, and create it with keep")
 	}
 	spec := bridge.Spec{ID: info.ID, Settings: info.Settings, Keep: true, Attrs: info.Attrs}
 	if len(info.Secured) > 0 {

@@ -23,6 +23,8 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     post:
       operationId: createRoom
+      parameters:
+        - {name: no_webhooks, in: query, description: "Send no webhooks for this temporary room, its breakout rooms and its recordings.", schema: {type: boolean, default: false}}
       summary: Create a room; 409 if the name is taken
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Spec"}}}}
       responses:

@@ -311,7 +311,7 @@ func (s *Service) storeFailedStart(ctx context.Context, req recording.Request, r
 	}
 	r.Outputs = endOutputs(req.Outputs[:min(len(req.Outputs), maxOutputs)], r.Reason)
 	room, err := s.cfg.Rooms.Lookup(ctx, req.Room)
-	r.Title, r.Unlisted = room.Title, room.Unlisted || err != nil
+	r.Title, r.Unlisted, r.NoWebhooks = room.Title, room.Unlisted || err != nil, !room.HasWebhooks()
 	e := recording.Entry{Recording: r, Interrupted: retried}
 	if err = s.cfg.Store.Create(ctx, e); err == nil {
 		s.notify(e)

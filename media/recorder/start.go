@@ -39,7 +39,7 @@ func (s *Service) Start(ctx context.Context, req recording.Request) (recording.R
 		},
 		Holder: s.holder, Lease: lease, Volume: s.volumeFor(req), NodeName: s.cfg.NodeName, External: req.S3 != nil, Owners: owners,
 	})
-	j.entry.Parent = at.Room.Parent
+	j.entry.Parent, j.entry.NoWebhooks = at.Room.Parent, !at.Room.HasWebhooks()
 	j.entry.Title, j.entry.Unlisted = s.describeRoom(ctx, at.Room)
 	if err := s.addJob(j); err != nil {
 		return recording.Recording{}, err

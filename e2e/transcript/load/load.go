@@ -117,7 +117,7 @@ func (r *run) prepare(s *transcript.Script) (err error) {
 	if r.script, err = makeIndependent(s, r.Copies, r.Replay.Values); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.CheckClients(), replay.CheckNeeds(s, r.Replay)); err != nil {
+	if err := cmp.Or(s.Check(), replay.CheckNeeds(s, r.Replay)); err != nil {
 		return err
 	}
 	if r.NoMedia {
@@ -168,15 +168,6 @@ func (r *run) playCopy(ctx context.Context, i int) {
 	o, first := r.Replay, i%len(r.targets)
 	if o.Nodes = nil; r.script.Dialect == transcript.Meeting {
 		o.Nodes = slices.Concat(r.targets[first+1:], r.targets[:first])
-	}
-	o.Accept = func(f *replay.Finding) string {
-		switch {
-		case ctx.Err() != nil:
-			return "the run was interrupted"
-		case r.Replay.Accept != nil:
-			return r.Replay.Accept(f)
-		}
-		return ""
 	}
 	played := r.try(limited, r.targets[first], o)
 	r.tally.add(played, ctx.Err() != nil && played.Err != nil)

@@ -75,10 +75,10 @@ var varying = regexp.MustCompile(`replay-\w+|\w*\d\w*`)
 
 func (t *tally) addFailure(r *replay.Report) {
 	f, key := describeFailure(r)
-	if limit := explain(hostLimits(), f.Text); limit != "" && !slices.Contains(t.exhausts, limit) {
+	if limit := explain(hostLimits, f.Text); limit != "" && !slices.Contains(t.exhausts, limit) {
 		t.exhausts = append(t.exhausts, limit)
 	}
-	if limit := cmp.Or(explain(hostLimits(), f.Text), explain(serverLimits(), f.Text)); limit != "" {
+	if limit := cmp.Or(explain(hostLimits, f.Text), explain(serverLimits, f.Text)); limit != "" {
 		f.Hints, key = append([]string{limit}, f.Hints...), key+limit
 	}
 	if _, known := t.groups[key]; !known && len(t.groups) >= maxGroups {

@@ -171,7 +171,7 @@ func (t *trial) createRoom(ctx context.Context) error {
 	if spec["title"] == t.script.Room.Name { // the steps have the variable in its place
 		spec["title"] = name
 	}
-	if err := t.Admin.Do(ctx, http.MethodPost, "/api/v1/rooms", spec, nil); err != nil {
+	if err := t.Admin.Do(ctx, http.MethodPost, fmt.Sprint("/api/v1/rooms?no_webhooks=", !t.Webhooks), spec, nil); err != nil {
 		return err
 	}
 	t.Values[transcript.RoomVariable], t.meeting.temporary = name, true

@@ -21,8 +21,8 @@ var (
 // WithoutMedia returns a copy of a meeting whose clients neither publish nor subscribe, and the lines that it omits. The
 // remaining steps accept any media in a participant's state. It returns another script unchanged, unless that has media.
 //
-// A LiveKit client keeps its data channel, and an NkMEDIA client its publishing session, because the server admits neither
-// without a peer connection.
+// Some peer connections remain, because the membership depends on them: LiveKit's data channel, NkMEDIA's publishing
+// session, and the calls of a Spreed client that loses its connection.
 func WithoutMedia(script *transcript.Script) (reduced *transcript.Script, omitted []int, err error) {
 	if script.Dialect != transcript.Meeting {
 		hasMedia := func(s transcript.Step) bool { return s.Do == "media" || s.T > 0 && containsSDP(s.Msg.V) }
@@ -31,7 +31,7 @@ func WithoutMedia(script *transcript.Script) (reduced *transcript.Script, omitte
 		}
 		return script, nil, nil
 	}
-	f := mediaFilter{dialects: map[string]string{}, rules: map[string]*quirks.Dialect{}, lost: map[string]bool{}, unsaid: map[string]bool{}}
+	f := newMediaFilter(script)
 	reduced = &transcript.Script{Header: script.Header}
 	for _, s := range script.Steps {
 		whole := transcript.Stringify(s)
@@ -57,37 +57,64 @@ type mediaFilter struct {
 	rules    map[string]*quirks.Dialect // by client
 	lost     map[string]bool            // the variables that only omitted steps capture
 	unsaid   map[string]bool            // the texts of omitted chat messages
+	calling  map[string]bool            // the Spreed participants whose calls remain
 	requests []*transcript.Step         // the latest omitted ones
 	acted    float64                    // the recorded time of a user's last omitted action
 }
 
+func newMediaFilter(script *transcript.Script) *mediaFilter {
+	f := &mediaFilter{
+		dialects: map[string]string{}, rules: map[string]*quirks.Dialect{}, lost: map[string]bool{}, unsaid: map[string]bool{}, calling: map[string]bool{},
+	}
+	for _, s := range script.Steps {
+		if s.Do == "dial" {
+			f.dialects[s.Who], f.rules[s.Who] = s.Dialect, quirks.ForMeeting(s.Dialect)
+		}
+		if f.dialects[s.Who] == "spreed" && (s.Abrupt || s.Resumes != "") {
+			f.calling[transcript.ParticipantOf(s.Who)] = true
+		}
+	}
+	return f
+}
+
+// keepsCall reports whether a step starts or ends a call that remains.
+func (f *mediaFilter) keepsCall(s *transcript.Step) bool {
+	isCall := s.Hangs != "" || containsSDP(s.Msg.V) || f.rules[s.Who].Action(s.Msg.V) == "Bye"
+	return isCall && f.calling[transcript.ParticipantOf(s.Who)]
+}
+
 // omits reports whether a step depends on media. text is the step as JSON.
 func (f *mediaFilter) omits(s *transcript.Step, text string) bool {
-	rules := f.rules[s.Who]
 	switch {
-	case s.Do == "dial":
-		f.dialects[s.Who], f.rules[s.Who] = s.Dialect, quirks.ForMeeting(s.Dialect)
+	case f.rules[s.Who] == nil:
+	case f.keepsCall(s):
+		return f.usesLostVariable(text)
 	case s.Do == "media":
 		if s.Publish != "" {
 			f.acted = s.T
 		}
 		return true
-	case rules == nil || !s.Msg.Set:
+	case !s.Msg.Set:
 	case s.Dir == ">":
-		omit := f.usesLostVariable(text) || f.isMediaRequest(s)
-		said, _ := rules.Says(s.Msg.V)
-		f.unsaid[said] = omit && said != ""
-		if omit {
-			f.requests = append(f.requests[max(0, len(f.requests)-lookahead):], s)
-		}
-		if omit && !rules.IsRoutine(s.Msg.V) {
-			f.acted = s.T
-		}
-		return omit
+		return f.omitsRequest(s, text)
 	case s.Dir == "<":
 		return f.usesLostVariable(text) || f.isMediaResult(s)
 	}
 	return false
+}
+
+func (f *mediaFilter) omitsRequest(s *transcript.Step, text string) bool {
+	rules := f.rules[s.Who]
+	omit := f.usesLostVariable(text) || f.isMediaRequest(s)
+	said, _ := rules.Says(s.Msg.V)
+	f.unsaid[said] = omit && said != ""
+	if omit {
+		f.requests = append(f.requests[max(0, len(f.requests)-lookahead):], s)
+	}
+	if omit && !rules.IsRoutine(s.Msg.V) {
+		f.acted = s.T
+	}
+	return omit
 }
 
 func (f *mediaFilter) usesLostVariable(text string) bool {

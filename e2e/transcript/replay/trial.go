@@ -225,6 +225,7 @@ func (t *trial) declare(s *transcript.Step) {
 
 // step plays one step. An error aborts the trial.
 func (t *trial) step(ctx context.Context, s *transcript.Step) error {
+	defer t.dropInterrupted(ctx, len(t.report.Findings))
 	t.keepPace(ctx, s)
 	t.startStep()
 	t.pace(ctx, s)

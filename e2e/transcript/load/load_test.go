@@ -1,0 +1,327 @@
+package load_test
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dragoman/bridge/notify"
+	"dragoman/config"
+	"dragoman/e2e/node"
+	"dragoman/e2e/transcript"
+	"dragoman/e2e/transcript/load"
+	"dragoman/e2e/transcript/transcripttest"
+)
+
+type object = map[string]any
+
+// site is a cluster in virtual time.
+type site struct {
+	*testing.T
+	network *node.Virtual
+	nodes   []*node.Node
+	targets []*target
+}
+
+func inSite(t *testing.T, size int, edit func(*site, *config.Config), test func(s *site)) {
+	t.Helper()
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{T: t, network: node.NewVirtual(t)}
+		configure := func(c *config.Config) {
+			if edit != nil {
+				edit(s, c)
+			}
+		}
+		if size == 1 {
+			s.nodes = append(s.nodes, s.network.Start(t, node.Options{Config: configure}))
+		} else {
+			s.nodes = s.network.Cluster(t, size, configure)
+		}
+		for _, n := range s.nodes {
+			base, _ := url.Parse(n.URL())
+			s.targets = append(s.targets, &target{network: s.network, base: base})
+		}
+		test(s)
+	})
+}
+
+// target is a node behind a line that delays the client's data.
+type target struct {
+	network *node.Virtual
+	base    *url.URL
+	delay   time.Duration
+	err     error
+	dials   atomic.Int32
+}
+
+func (w *target) Base() *url.URL { return w.base }
+
+func (w *target) Dial(ctx context.Context) (net.Conn, error) {
+	if w.dials.Add(1); w.err != nil {
+		return nil, w.err
+	}
+	c, err := w.network.Outside.DialContext(ctx, "tcp", w.base.Host)
+	if err != nil || w.delay == 0 {
+		return c, err
+	}
+	return transcripttest.Delay(c, w.delay), nil
+}
+
+func (s *site) run(ctx context.Context, script *transcript.Script, o load.Options) *load.Report {
+	s.Helper()
+	var targets []transcript.World
+	for _, w := range s.targets {
+		targets = append(targets, w)
+	}
+	o.Replay.Admin = s.nodes[0].Operator()
+	r, err := load.Run(ctx, script, targets, o)
+	if err != nil {
+		s.Fatal(err)
+	}
+	return r
+}
+
+func (s *site) expectMatch(script *transcript.Script, o load.Options) *load.Report {
+	s.Helper()
+	r := s.run(s.Context(), script, o)
+	if r.Failure() != nil {
+		s.Fatal(r)
+	}
+	return r
+}
+
+func (s *site) expectNoRooms() {
+	s.Helper()
+	var list struct{ Rooms []struct{ ID string } }
+	if err := s.nodes[0].Operator().Do(s.Context(), http.MethodGet, "/api/v1/rooms", nil, &list); err != nil || len(list.Rooms) > 0 {
+		s.Errorf("rooms %v, error %v", list.Rooms, err)
+	}
+}
+
+func read(t *testing.T, text string) *transcript.Script {
+	t.Helper()
+	s, err := transcript.Read(strings.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// tapped returns a meeting with media. edits are pairs of old and new text.
+func tapped(t *testing.T, name string, edits ...string) *transcript.Script {
+	t.Helper()
+	text, err := os.ReadFile("../../replays/testdata/" + name + ".jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return read(t, strings.NewReplacer(edits...).Replace(string(text)))
+}
+
+// mutesLength is the recorded length of mutes.jsonl, which has the meeting view, a k3k client and a Spreed client.
+const mutesLength = 18817 * time.Millisecond
+
+func TestCopiesOverACluster(t *testing.T) {
+	inSite(t, 2, nil, func(s *site) {
+		var progress []load.Counts
+		r := s.expectMatch(tapped(s.T, "mutes"), load.Options{
+			Copies: 4, Ramp: 30 * time.Second, NoMedia: true, Progress: func(c load.Counts) { progress = append(progress, c) },
+		})
+		if over := time.Duration(r.Took) - 30*time.Second - mutesLength; over < 0 || over > time.Second || r.Peak != 2 || r.Behind.Max > 0 {
+			s.Errorf("the run is not at the recorded pace:\n%s", r)
+		}
+		if want := (load.Counts{Copies: 4, Running: 1, Unstarted: 3}); progress[0] != want {
+			s.Errorf("progress %+v", progress)
+		}
+		if a, b := s.targets[0].dials.Load(), s.targets[1].dials.Load(); a == 0 || a != b {
+			s.Errorf("%d and %d connections to the targets", a, b)
+		}
+		if !slices.Contains(r.Unchecked, 21) || !strings.Contains(r.String(), "steps were not checked") {
+			s.Errorf("unchecked lines %v in\n%s", r.Unchecked, r)
+		}
+		s.expectNoRooms()
+	})
+}
+
+// In virtual time the server takes no time, so each measure is a number of round trips.
+func TestTimesBehindASlowLine(t *testing.T) {
+	inSite(t, 1, nil, func(s *site) {
+		const trip = 150 * time.Millisecond
+		s.targets[0].delay = trip
+		r := s.expectMatch(tapped(s.T, "mutes"), load.Options{Copies: 2, NoMedia: true})
+		for _, m := range r.Timings {
+			want := load.Duration(trip)
+			if m.Measure == load.Join { // the handshake and the request
+				want *= 2
+			}
+			if m.Min != want || m.Max != want || m.P90 != want || m.Measure == load.Join && m.Count != 2 {
+				s.Errorf("%+v, want %s", m, want)
+			}
+		}
+		if len(r.Timings) != 6 || r.Behind.P50 < load.Duration(trip) || r.Generator.Lag.Max > 0 {
+			s.Error(r)
+		}
+		if text, err := json.Marshal(r); err != nil || !strings.Contains(string(text), `{"measure":"join","dialect":"k3k","count":2,"min_ms":300.000,`) {
+			s.Errorf("%s, %v", text, err)
+		}
+	})
+}
+
+const handwritten = `{"transcript":1,"dialect":"ahoy","title":"t","needs":[]}
+{"who":"a","do":"dial","path":"/","subprotocols":["conference-protocol"]}
+{"who":"a","dir":">","msg":{"messageType":"CONFERENCE_CREATE_request","conferenceID":"team","transactionID":"1"}}
+{"who":"a","dir":"<","msg":{"messageType":"CONFERENCE_CREATE_response","transactionID":"1","status":200,"$rest":true}}
+{"who":"a","dir":">","msg":{"messageType":"CONFERENCE_JOIN_request","conferenceID":"team","name":"A","transactionID":"2"}}
+{"who":"a","dir":"<","msg":{"messageType":"CONFERENCE_JOIN_response","transactionID":"2","status":200,"$rest":true}}
+{"who":"a","do":"nothing","for":"5s"}`
+
+func TestHandwrittenCopiesDoNotMeet(t *testing.T) {
+	inSite(t, 2, nil, func(s *site) {
+		for _, w := range s.targets {
+			w.base.Path = "/ahoy"
+		}
+		r := s.expectMatch(read(s.T, handwritten), load.Options{Copies: 6, Ramp: time.Second})
+		if a, b := s.targets[0].dials.Load(), s.targets[1].dials.Load(); a != 3 || b != 3 || len(r.Timings) != 2 {
+			s.Errorf("%d and %d connections to the targets\n%s", a, b, r)
+		}
+	})
+}
+
+func TestFailuresAreGrouped(t *testing.T) {
+	inSite(t, 1, func(_ *site, c *config.Config) { c.Limits.Rooms = 3 }, func(s *site) {
+		r := s.run(s.Context(), tapped(s.T, "mutes", `"Type":"Conference"`, `"Type":"Conference","Extra":1`), load.Options{Copies: 5, NoMedia: true})
+		if len(r.Failures) != 2 || r.Failure() == nil {
+			s.Fatal(r)
+		}
+		differs, refused := r.Failures[0], r.Failures[1]
+		if differs.Count != 3 || differs.Line != 29 || refused.Count != 2 || !strings.Contains(strings.Join(refused.Hints, ""), "limits.rooms") {
+			s.Error(r)
+		}
+		s.expectNoRooms()
+	})
+}
+
+func TestLimitsOfOneAddress(t *testing.T) {
+	limit := func(_ *site, c *config.Config) {
+		c.Dialects = []config.Dialect{{Name: "spreed", Enabled: true}, {Name: "k3k", Enabled: true, Settings: object{"limits": object{"tickets": 2}}}}
+	}
+	inSite(t, 1, limit, func(s *site) {
+		r := s.run(s.Context(), tapped(s.T, "mutes"), load.Options{Copies: 4, NoMedia: true})
+		if r.Failed != 2 || !strings.Contains(r.String(), "all copies have one address") {
+			s.Error(r)
+		}
+	})
+}
+
+func TestGeneratorWithoutPorts(t *testing.T) {
+	inSite(t, 1, nil, func(s *site) {
+		s.targets[0].err = &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.EADDRNOTAVAIL)}
+		if r := s.run(s.Context(), read(s.T, handwritten), load.Options{Copies: 2}); !strings.Contains(r.String(), "was the limit: it ran out of local ports") {
+			s.Error(r)
+		}
+	})
+}
+
+func TestInterruption(t *testing.T) {
+	inSite(t, 1, nil, func(s *site) {
+		s.targets[0].delay = 100 * time.Millisecond
+		ctx, cancel := context.WithCancel(s.Context())
+		time.AfterFunc(25*time.Second+150*time.Millisecond, cancel) // the third copy waits for a response
+		r := s.run(ctx, tapped(s.T, "mutes"), load.Options{Copies: 5, Ramp: 50 * time.Second, NoMedia: true})
+		if want := (load.Counts{Copies: 5, Matched: 1, Interrupted: 2, Unstarted: 2}); r.Counts != want || r.Failure() == nil || len(r.Timings) == 0 {
+			s.Error(r)
+		}
+		s.expectNoRooms()
+	})
+}
+
+func TestTimeoutAllowsForTheLength(t *testing.T) {
+	inSite(t, 1, nil, func(s *site) {
+		s.expectMatch(tapped(s.T, "mutes"), load.Options{Copies: 1, Timeout: time.Second, NoMedia: true})
+	})
+}
+
+func TestRefusals(t *testing.T) {
+	meeting, targets := tapped(t, "early-move"), []transcript.World{&target{}}
+	for want, c := range map[string]struct {
+		script *transcript.Script
+		load.Options
+	}{
+		"invalid number of copies":  {meeting, load.Options{}},
+		"negative":                  {meeting, load.Options{Copies: 1, Ramp: -1}},
+		"cannot be strict":          {meeting, load.Options{Copies: 1, NoMedia: true, Replay: transcript.Options{Strict: true}}},
+		`share the variable "room"`: {meeting, load.Options{Copies: 2, Replay: transcript.Options{Values: map[string]string{"room": "team"}}}},
+		"would share a room":        {tapped(t, "early-move", `"do":"fresh"`, `"do":"let"`), load.Options{Copies: 2}},
+		"the meeting needs":         {tapped(t, "mutes"), load.Options{Copies: 2}},
+		"without its media":         {tapped(t, "mutes-k3k"), load.Options{Copies: 2, NoMedia: true}},
+	} {
+		if _, err := load.Run(t.Context(), c.script, targets, c.Options); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+const withBreakouts = `{"transcript":1,"dialect":"meeting","title":"t","needs":["media"],"room":{"name":"team","settings":{"default_role":"moderator"}}}
+{"do":"fresh","t":1,"as":"room","like":"replay-x"}
+{"who":"Ann","do":"dial","t":1,"path":"/lobby/meeting","dialect":"lobby"}
+{"who":"Ann","dir":">","t":2,"msg":{"type":"join","id":1,"create":true,"key":"0123456789abcdef0123456789abcdef","name":"Ann","room":"${room}"}}
+{"who":"Ann","dir":"<","t":3,"msg":{"state":"participant","id":{"$cap":"ann"},"name":"Ann","$rest":true}}
+{"who":"Ann","dir":">","t":1000,"msg":{"type":"openBreakouts","id":2,"groups":[{"name":"One","assignments":["${ann}"]}]}}
+{"who":"Ann","dir":"<","t":1001,"msg":{"type":"result","data":{"id":2}}}
+{"who":"Ann","do":"ignore"}
+{"who":"Ann","do":"close","t":20000}`
+
+func TestWebhooksOfTemporaryRooms(t *testing.T) {
+	var mu sync.Mutex
+	var received []string
+	var receiver string
+	withReceivers := func(s *site, c *config.Config) {
+		if receiver == "" {
+			l := s.network.Listen(s)
+			server := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				mu.Lock()
+				defer mu.Unlock()
+				received = append(received, r.URL.Path+" "+string(body))
+			})}
+			go func() { _ = server.Serve(l) }()
+			s.Cleanup(func() { _ = server.Close() })
+			receiver = "http://" + l.Addr().String()
+		}
+		c.Webhooks = []notify.Webhook{{URL: receiver + "/own", Secret: "a secret of enough characters", Unlisted: true}}
+		settings := object{"open_rooms": []any{"replay-*"}, "webhooks": []any{object{"url": receiver + "/livekit"}}}
+		c.Dialects = []config.Dialect{{Name: "livekit", Enabled: true, Settings: settings}}
+	}
+	inSite(t, 2, withReceivers, func(s *site) {
+		play := func(text string, webhooks bool) string {
+			s.expectMatch(read(s.T, text), load.Options{Copies: 4, NoMedia: true, Replay: transcript.Options{Webhooks: webhooks}})
+			time.Sleep(10 * time.Minute) // virtual time
+			mu.Lock()
+			defer mu.Unlock()
+			defer func() { received = nil }()
+			return strings.Join(received, "\n")
+		}
+		if got := play(withBreakouts, false); got != "" {
+			s.Errorf("by default, the receivers got\n%s", got)
+		}
+		if got := play(withBreakouts, true); !strings.Contains(got, "/own ") || !strings.Contains(got, "/livekit ") || !strings.Contains(got, `"One"`) {
+			s.Errorf("with Webhooks, the receivers got\n%s", got)
+		}
+		ofGuest := strings.Replace(withBreakouts, `,"room":{"name":"team","settings":{"default_role":"moderator"}}`, "", 1)
+		if got := play(ofGuest, false); !strings.Contains(got, `/own {"room":"replay-x-`) {
+			s.Errorf("for a guest's room, the receivers got\n%s", got)
+		}
+	})
+}
