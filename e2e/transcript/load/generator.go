@@ -20,7 +20,7 @@ const (
 // Generator describes the load on the process that has played the copies. Its measurements do not wait for the server, so
 // a slow server does not change them. A server in the same process counts as part of the generator.
 type Generator struct {
-	Cores     int      `json:"cores"`      // GOMAXPROCS
+	Cores     int      `json:"cores"`      // that the process may use
 	PeakCores float64  `json:"peak_cores"` // the CPU use in the busiest second; 0 on Windows
 	CPU       Duration `json:"cpu_ms"`
 	// Lag is the time by which the process's timers were late.
@@ -33,7 +33,7 @@ type Generator struct {
 
 // watchGenerator measures the process until ctx ends.
 func watchGenerator(ctx context.Context) Generator {
-	g := Generator{Cores: runtime.GOMAXPROCS(0)}
+	g := Generator{Cores: min(runtime.GOMAXPROCS(0), runtime.NumCPU())}
 	var lag histogram
 	before := cpuTime()
 	sampled, used := time.Now(), before

@@ -23,11 +23,11 @@ const oneAddress = "all copies have one address and the same accounts, so they s
 
 // serverLimits lists the specific limits first, because some dialects have one error for all.
 var serverLimits = []limit{
-	{regexp.MustCompile(`\((budget\.\w+|limits\.unused_rooms)\)`), oneAddress + "$1; raise it on the target"},
+	{regexp.MustCompile(`\((budget\.\w+|limits\.unused_rooms|dialects\.k3k\.limits\.tickets)\)`), oneAddress + "$1; raise it on the target"},
 	{regexp.MustCompile(`\(((?:dialects\.\w+\.)?limits\.\w+)\)`), "the server has reached $1"},
 	{
 		regexp.MustCompile(`(?i)too.many.(attempts|requests)|status 429`),
-		oneAddress + "rate limits: for logins (brake), which wrong passwords trigger, and dialects.k3k.limits.tickets",
+		oneAddress + "rate limits; check the passwords, and the keys brake and budget",
 	},
 	{
 		regexp.MustCompile(`(?i)server is (full|busy)|service.unavailable|\b(status|got) 503\b`),

@@ -127,6 +127,7 @@ func tapped(t *testing.T, name string, edits ...string) *transcript.Script {
 	if err != nil {
 		t.Fatal(err)
 	}
+	edits = append(edits, `"recording":null,`, "") // a virtual node has no recorder
 	return read(t, strings.NewReplacer(edits...).Replace(string(text)))
 }
 
@@ -139,7 +140,7 @@ func TestCopiesOverACluster(t *testing.T) {
 		r := s.expectMatch(tapped(s.T, "mutes"), load.Options{
 			Copies: 4, Ramp: 30 * time.Second, NoMedia: true, Progress: func(c load.Counts) { progress = append(progress, c) },
 		})
-		if over := time.Duration(r.Took) - 30*time.Second - mutesLength; over < 0 || over > time.Second || r.Peak != 2 || r.Behind.Max > 0 {
+		if over := time.Duration(r.Took) - 30*time.Second - mutesLength; over < 0 || over > time.Second || r.Peak != 2 || r.Behind.Max > load.Duration(time.Second) {
 			s.Errorf("the run is not at the recorded pace:\n%s", r)
 		}
 		if want := (load.Counts{Copies: 4, Running: 1, Unstarted: 3}); progress[0] != want {
@@ -148,17 +149,17 @@ func TestCopiesOverACluster(t *testing.T) {
 		if a, b := s.targets[0].dials.Load(), s.targets[1].dials.Load(); a == 0 || a != b {
 			s.Errorf("%d and %d connections to the targets", a, b)
 		}
-		if !slices.Contains(r.Unchecked, 21) || !strings.Contains(r.String(), "steps were not checked") {
+		if !slices.Contains(r.Unchecked, 22) || !strings.Contains(r.String(), "steps were not checked") {
 			s.Errorf("unchecked lines %v in\n%s", r.Unchecked, r)
 		}
 		s.expectNoRooms()
 	})
 }
 
-// In virtual time the server takes no time, so each measure is a number of round trips.
+// In virtual time the server takes almost no time, so each measure is a number of round trips.
 func TestTimesBehindASlowLine(t *testing.T) {
 	inSite(t, 1, nil, func(s *site) {
-		const trip = 150 * time.Millisecond
+		const trip, serverTime = 150 * time.Millisecond, 5 * time.Millisecond
 		s.targets[0].delay = trip
 		r := s.expectMatch(tapped(s.T, "mutes"), load.Options{Copies: 2, NoMedia: true})
 		for _, m := range r.Timings {
@@ -166,14 +167,14 @@ func TestTimesBehindASlowLine(t *testing.T) {
 			if m.Measure == load.Join { // the handshake and the request
 				want *= 2
 			}
-			if m.Min != want || m.Max != want || m.P90 != want || m.Measure == load.Join && m.Count != 2 {
+			if m.Min < want || m.Max > want+load.Duration(serverTime) || m.Measure == load.Join && m.Count != 2 {
 				s.Errorf("%+v, want %s", m, want)
 			}
 		}
 		if len(r.Timings) != 6 || r.Behind.P50 < load.Duration(trip) || r.Generator.Lag.Max > 0 {
 			s.Error(r)
 		}
-		if text, err := json.Marshal(r); err != nil || !strings.Contains(string(text), `{"measure":"join","dialect":"k3k","count":2,"min_ms":300.000,`) {
+		if text, err := json.Marshal(r); err != nil || !strings.Contains(string(text), `{"measure":"join","dialect":"k3k","count":2,"min_ms":30`) {
 			s.Errorf("%s, %v", text, err)
 		}
 	})
@@ -276,7 +277,7 @@ func TestRefusals(t *testing.T) {
 const withBreakouts = `{"transcript":1,"dialect":"meeting","title":"t","needs":["media"],"room":{"name":"team","settings":{"default_role":"moderator"}}}
 {"do":"fresh","t":1,"as":"room","like":"replay-x"}
 {"who":"Ann","do":"dial","t":1,"path":"/lobby/meeting","dialect":"lobby"}
-{"who":"Ann","dir":">","t":2,"msg":{"type":"join","id":1,"create":true,"key":"0123456789abcdef0123456789abcdef","name":"Ann","room":"${room}"}}
+{"who":"Ann","dir":">","t":2,"msg":{"type":"join","id":1,"create":true,"key":"0123456789abcdef0123456789abcdef","visit":"1123456789abcdef0123456789abcdef","name":"Ann","room":"${room}"}}
 {"who":"Ann","dir":"<","t":3,"msg":{"state":"participant","id":{"$cap":"ann"},"name":"Ann","$rest":true}}
 {"who":"Ann","dir":">","t":1000,"msg":{"type":"openBreakouts","id":2,"groups":[{"name":"One","assignments":["${ann}"]}]}}
 {"who":"Ann","dir":"<","t":1001,"msg":{"type":"result","data":{"id":2}}}
@@ -302,7 +303,7 @@ func TestWebhooksOfTemporaryRooms(t *testing.T) {
 		}
 		c.Webhooks = []notify.Webhook{{URL: receiver + "/own", Secret: "a secret of enough characters", Unlisted: true}}
 		settings := object{"open_rooms": []any{"replay-*"}, "webhooks": []any{object{"url": receiver + "/livekit"}}}
-		c.Dialects = []config.Dialect{{Name: "livekit", Enabled: true, Settings: settings}}
+		c.Dialects = []config.Dialect{{Name: "spreed", Enabled: true}, {Name: "livekit", Enabled: true, Settings: settings}}
 	}
 	inSite(t, 2, withReceivers, func(s *site) {
 		play := func(text string, webhooks bool) string {

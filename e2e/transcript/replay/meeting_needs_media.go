@@ -66,11 +66,11 @@ func newMediaFilter(script *transcript.Script) *mediaFilter {
 	f := &mediaFilter{
 		dialects: map[string]string{}, rules: map[string]*quirks.Dialect{}, lost: map[string]bool{}, unsaid: map[string]bool{}, calling: map[string]bool{},
 	}
-	for _, s := range script.Steps {
+	for i, s := range script.Steps {
 		if s.Do == "dial" {
 			f.dialects[s.Who], f.rules[s.Who] = s.Dialect, quirks.ForMeeting(s.Dialect)
 		}
-		if f.dialects[s.Who] == "spreed" && (s.Abrupt || s.Resumes != "") {
+		if f.dialects[s.Who] == "spreed" && (s.Resumes != "" || s.Abrupt && absence(script, i) > mediaTime) {
 			f.calling[transcript.ParticipantOf(s.Who)] = true
 		}
 	}

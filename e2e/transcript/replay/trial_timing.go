@@ -107,7 +107,7 @@ func (t *trial) findResponseStep(e *trialConn, request *transcript.Step) (next *
 		case s.Dir != "<":
 			isAlone = isAlone && s.Dir == "" && (s.Do == "ignore" || s.As != "")
 		case s.Who != request.Who || !s.Msg.Set:
-		case hasRequestID(sent, e.quirks.Frame(resolve(s.Msg.V, t.vars))):
+		case hasRequestID(sent, e.quirks.Frame(resolve(s.Msg.V, t.vars))), confirmsTrack(request, s):
 			return s
 		case isAlone && next == nil && s.T-request.T < mediaTime && respondsWithoutID(t.dialectOf(e), request, s):
 			next = s
@@ -124,6 +124,12 @@ func hasRequestID(request any, f quirks.Frame) (found bool) {
 		}
 	})
 	return found && f.IsResponse()
+}
+
+// confirmsTrack reports whether a step expects the response to a LiveKit client's addTrack.
+func confirmsTrack(request, s *transcript.Step) bool {
+	added := objectAt(request.Msg.V, "addTrack")["cid"]
+	return added != nil && transcript.Stringify(added) == transcript.Stringify(objectAt(s.Msg.V, "trackPublished")["cid"])
 }
 
 // respondsWithoutID reports whether a message can be the response to a request, in the dialects that have no request IDs.
