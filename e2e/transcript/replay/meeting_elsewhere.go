@@ -2,6 +2,8 @@ package replay
 
 import (
 	"context"
+	"maps"
+	"net/http"
 	"slices"
 	"time"
 
@@ -34,10 +36,33 @@ func (t *trial) checkWaiting(e *trialConn, x *receivedFrame) {
 	if waited || next < 0 || e.joinedAt > 0 && rest[next].T-e.joinedAt > raceTime {
 		return
 	}
-	s := &rest[next]
+	t.reportWaiting(&rest[next], x.String(), x)
+}
+
+// checkAdmission is checkWaiting for the dialects that send a waiting client nothing. If the response to a join is slow, it
+// asks the admin API.
+func (t *trial) checkAdmission(ctx context.Context, e *trialConn, s *transcript.Step) {
+	hasNotJoined := func(c *trialConn) bool { return len(c.states) == 0 && !c.over }
+	mayAdmit := func(o transcript.Step) bool { return o.Dir == ">" && t.quirksOf(o.Who).MayAdmit(o.Msg.V) }
+	if !t.meeting.temporary || !hasNotJoined(e) || showsWaiting(e.quirks, s.Msg.V) || slices.ContainsFunc(t.script.Steps[:t.at], mayAdmit) {
+		return
+	}
+	if t.await(ctx, e, shortTimeout, func() bool { return len(e.waiting) > 0 }) {
+		return
+	}
+	var room struct{ Waiting int }
+	if t.Admin.Do(ctx, http.MethodGet, "/api/v1/rooms/"+t.Values[transcript.RoomVariable], nil, &room) != nil {
+		return // the step's own timeout applies
+	}
+	outside := slices.DeleteFunc(slices.Collect(maps.Values(t.trialConns)), func(c *trialConn) bool { return !hasNotJoined(c) })
+	if room.Waiting > 0 && room.Waiting >= len(outside) {
+		t.reportWaiting(s, "nothing; the admin API lists the client in the waiting room")
+	}
+}
+
+func (t *trial) reportWaiting(s *transcript.Step, got string, frames ...*receivedFrame) {
 	t.addFinding(s, Finding{
-		Kind: transcript.Changed, Problem: Waiting, Frame: t.expectedName(s), Want: transcript.Show(stepPattern(s)), Got: x.String(),
-		frames: []*receivedFrame{x},
+		Kind: transcript.Changed, Problem: Waiting, Frame: t.expectedName(s), Want: transcript.Show(stepPattern(s)), Got: got, frames: frames,
 	})
 	t.halt()
 }

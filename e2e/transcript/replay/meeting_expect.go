@@ -43,6 +43,7 @@ func (t *trial) expectFact(ctx context.Context, e *trialConn, s *transcript.Step
 		e.ignorePatterns = append(e.ignorePatterns, s.Msg.V)
 		e.waiting = slices.DeleteFunc(e.waiting, func(x *receivedFrame) bool { return x.Kind == want.Kind })
 	case want.IsResponse():
+		t.checkAdmission(ctx, e, s)
 		t.expectKind(ctx, e, s, want.Kind)
 	default:
 		t.expectEvent(ctx, e, s, want)

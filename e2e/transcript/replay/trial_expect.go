@@ -3,6 +3,7 @@ package replay
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -74,9 +75,24 @@ func (t *trial) reportMissing(e *trialConn, s *transcript.Step, within time.Dura
 		f.Got = fmt.Sprintf("the connection was closed, code %d %q", code, reason)
 	}
 	f.frames = t.findUnexplained(e)
+	t.reportRefusalsOfOthers(e)
 	if i := len(t.report.Findings); t.addFinding(s, f) {
 		e.overdue = append(e.overdue, overdueStep{s, i, time.Now()})
 		t.noteMiss(e, &t.report.Findings[i])
+	}
+}
+
+// reportRefusalsOfOthers reports the errors that other clients have received, because they explain a frame that e lacks.
+func (t *trial) reportRefusalsOfOthers(e *trialConn) {
+	for _, who := range slices.Sorted(maps.Keys(t.trialConns)) {
+		other := t.trialConns[who]
+		i, request := t.findRefusal(other), requestBefore(t.script, &Finding{Who: who, Line: t.line()})
+		if other == e || i < 0 || request == nil || other.waiting[i].n <= other.beforeRequest {
+			continue
+		}
+		x := other.waiting[i]
+		other.waiting = slices.Delete(other.waiting, i, i+1)
+		t.addFinding(request, Finding{Kind: transcript.Additional, Problem: ExtraError, Frame: x.name(), Got: x.String(), frames: []*receivedFrame{x}})
 	}
 }
 
