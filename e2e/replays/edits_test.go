@@ -34,7 +34,7 @@ func TestChangedSetting(t *testing.T) {
 	for _, d := range driver.Clients() {
 		t.Run(d.Name, func(t *testing.T) {
 			s := startSite(t, 1)
-			s.createRoom()
+			s.createRoom(s.room)
 			s.startTap()
 			first := s.join(d.Name, "Anna", "")
 			s.join("lobby", "Ben", "")
@@ -117,7 +117,7 @@ func TestEditedMeetings(t *testing.T) {
 	}
 }
 
-func (s *site) createRoom() {
-	_, err := s.operator.Create(s.ctx, admin.Spec{ID: s.room, Keep: true})
+func (s *site) createRoom(name string) {
+	_, err := s.operator.Create(s.ctx, admin.Spec{ID: name, Keep: true})
 	s.must(err)
 }

@@ -119,6 +119,11 @@ func TestNamedSettings(t *testing.T) {
 		t.Run(hint, func(t *testing.T) {
 			t.Parallel()
 			s, plain := startSite(t, 1, withEntry("spreed", c.prefix, c.entry)), startSite(t, 1)
+			if c.entry["codes"] != nil { // on such a site, a guest cannot create a room
+				s.createRoom(s.room)
+				s.createRoom("named")
+				plain.createRoom("named")
+			}
 			s.startTap()
 			paula := s.join("lobby", "Paula", "")
 			s.visitPage(s.nodes[0].URL()+c.prefix, c.entry)

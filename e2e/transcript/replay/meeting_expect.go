@@ -186,7 +186,7 @@ func (t *trial) awaitFact(ctx context.Context, e *trialConn, s *transcript.Step,
 
 // isPointless reports whether a step's message will not arrive any more. anyMedia accepts a state with other media.
 func (t *trial) isPointless(e *trialConn, s *transcript.Step, later []*transcript.Step, anyMedia bool) bool {
-	return t.skipsTo(e, later) || t.hasSenderGone(e, s) || t.hasSubjectLeft(e, s) || anyMedia && t.differsInMedia(e, s) || t.isJoinRefused(e)
+	return t.skipsTo(e, s, later) || t.hasSenderGone(e, s) || t.hasSubjectLeft(e, s) || anyMedia && t.differsInMedia(e, s) || t.isJoinRefused(e)
 }
 
 // isPointlessWithoutMessage is isPointless for the conditions that can change while the client's view yields no message.
@@ -267,11 +267,23 @@ func (t *trial) isExplainedDeparture(e *trialConn, x *receivedFrame) bool {
 	return returns || e.states[x.State] == nil || t.meeting.departed[strings.TrimSuffix(lkview.Text(x.value, "name"), screenSuffix)]
 }
 
-// skipsTo reports whether one of the later states has arrived. It captures that state's IDs, which the next steps may send.
-func (t *trial) skipsTo(e *trialConn, later []*transcript.Step) bool {
-	for _, s := range later {
-		if i := t.findMatch(e, s, 0); i >= 0 {
-			transcript.MatchAndBind(s.Msg.V, e.waiting[i].value, t.vars, e.waiting[i].At)
+// skipsTo reports whether one of the later states has arrived in place of a step's. It captures that state's IDs, which the
+// next steps may send. Only media can be ahead of a user's action that has not been played yet.
+func (t *trial) skipsTo(e *trialConn, s *transcript.Step, later []*transcript.Step) bool {
+	for _, next := range later {
+		i := t.findMatch(e, next, 0)
+		if i >= 0 && (!t.awaitsAction(s, next) || isMediaOnly(t.compare(s, e.waiting[i]))) {
+			transcript.MatchAndBind(next.Msg.V, e.waiting[i].value, t.vars, e.waiting[i].At)
+			return true
+		}
+	}
+	return false
+}
+
+// awaitsAction reports whether a user acts between the current step and a later one that does not follow immediately.
+func (t *trial) awaitsAction(current, later *transcript.Step) bool {
+	for i := t.at; later.T-current.T >= mediaTime && &t.script.Steps[i] != later; i++ {
+		if t.isDeliberate(&t.script.Steps[i]) {
 			return true
 		}
 	}
@@ -372,14 +384,17 @@ func (t *trial) awaitsCall(e *trialConn, s *transcript.Step) bool {
 
 var mediaPath = regexp.MustCompile(`(?i)audio|video|media|tracks|publi|webrtc|eClientCapabilities`)
 
+func isMediaOnly(diffs []transcript.Difference) bool {
+	return !slices.ContainsFunc(diffs, func(d transcript.Difference) bool {
+		return d.Kind != transcript.Additional && !mediaPath.MatchString(d.Path)
+	})
+}
+
 // differsInMedia reports whether the client has a step's state except for its media. It captures that state's IDs.
 func (t *trial) differsInMedia(e *trialConn, s *transcript.Step) bool {
-	isOther := func(d transcript.Difference) bool {
-		return d.Kind != transcript.Additional && !mediaPath.MatchString(d.Path)
-	}
 	current := e.states[e.quirks.Frame(resolve(s.Msg.V, t.vars)).State]
 	for _, x := range append(slices.Clip(e.waiting), current) {
-		if x != nil && !slices.ContainsFunc(t.compare(s, x), isOther) {
+		if x != nil && isMediaOnly(t.compare(s, x)) {
 			transcript.MatchAndBind(withoutTracks(s.Msg.V), x.value, t.vars, x.At)
 			return true
 		}

@@ -15,7 +15,7 @@ import (
 func found() []Result {
 	script := &transcript.Script{Header: transcript.Header{Dialect: "ahoy", Title: "t"}}
 	return []Result{
-		{"same.jsonl", &replay.Report{Script: script, Took: time.Second}},
+		{"same.jsonl", &replay.Report{Script: script, Took: time.Second, Optional: []int{7}}},
 		{"differs.jsonl", &replay.Report{Script: script, Unset: []string{"password1"}, Untried: []int{9, 12}, Findings: []replay.Finding{
 			{Kind: transcript.Changed, Line: 4, Who: "a", Frame: "JOIN_response", Differences: []transcript.Difference{
 				{Path: "$.status", Want: "200", Got: "403", Kind: transcript.Changed}, {Path: "$.reason", Want: `"OK"`, Got: "nothing", Kind: transcript.Absent},
@@ -35,7 +35,7 @@ func TestText(t *testing.T) {
 		}
 	}
 	for _, want := range []string{
-		"matches  same.jsonl (1s)\n", "differs  differs.jsonl (0s): 1 changed, 1 missing; minor: 1 additional\n", "  line 4  a JOIN_response  (first difference)\n",
+		"matches  same.jsonl (1s); optional steps skipped: 1\n", "differs  differs.jsonl (0s): 1 changed, 1 missing; minor: 1 additional\n", "  first difference: line 4  a JOIN_response\n",
 		"      transcript  200\n      server      403\n", "nothing within 15s", "steps that were not played: 2, starting at line 9", "--set NAME=VALUE): password1",
 		"replay aborted: no more time",
 	} {

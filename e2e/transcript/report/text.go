@@ -57,6 +57,9 @@ func (t Text) Write(w io.Writer, r Result) error {
 	if text := summary(listFindings(r.Report)); text != "" {
 		b.WriteString(": " + text)
 	}
+	if n := len(r.Optional); n > 0 {
+		fmt.Fprintf(&b, "; optional steps skipped: %d", n)
+	}
 	b.WriteString("\n")
 	if r.Err != nil {
 		fmt.Fprintf(&b, "  replay aborted: %s\n", t.clean(r.Err.Error()))
@@ -77,18 +80,18 @@ func (t Text) findings(b *strings.Builder, r *replay.Report) {
 	listed := listFindings(r)
 	first := slices.IndexFunc(listed, func(f replay.Finding) bool { return f.Counts() })
 	for i, f := range listed {
-		if f.Follows && !t.Unfolded {
+		switch {
+		case f.Follows && !t.Unfolded:
 			folded = append(folded, f)
-		} else {
-			t.finding(b, &f, i == first && len(listed) > 1)
+		case i == first && len(listed) > 1:
+			t.finding(b, &f, t.paint("1", "first difference: "))
+		default:
+			t.finding(b, &f, "")
 		}
 	}
 	t.followers(b, folded)
 	if n := len(r.Untried); n > 0 {
 		fmt.Fprintf(b, "  steps that were not played: %d, starting at line %d\n", n, r.Untried[0])
-	}
-	if n := len(r.Optional); n > 0 {
-		fmt.Fprintf(b, "  optional steps that this run did not need: %d, starting at line %d\n", n, r.Optional[0])
 	}
 	if r.Same() {
 		return
@@ -127,11 +130,8 @@ func (t Text) title(f *replay.Finding) string {
 	return title
 }
 
-func (t Text) finding(b *strings.Builder, f *replay.Finding, isFirst bool) {
-	b.WriteString("  " + t.title(f))
-	if isFirst {
-		b.WriteString("  " + t.paint("1", "(first difference)"))
-	}
+func (t Text) finding(b *strings.Builder, f *replay.Finding, label string) {
+	b.WriteString("  " + label + t.title(f))
 	if f.Accepted != "" {
 		fmt.Fprintf(b, "  (accepted: %s)", t.clean(f.Accepted))
 	}
