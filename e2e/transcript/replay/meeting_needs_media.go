@@ -14,6 +14,7 @@ import (
 var (
 	// mediaMessage matches the names of requests, events, states and fields that need tracks.
 	mediaMessage = regexp.MustCompile(`(?i)media|publi|track|mute|subscri|screen|^stream$|^watch$|^Bye$`)
+	mediaNotice  = regexp.MustCompile(`(?i)mute|microphone|screen|camera|audio|video|call`)
 	capturing    = regexp.MustCompile(`"\$cap":"([^"]+)"`)
 	referring    = regexp.MustCompile(`"\$ref":"([^"]+)"|\$\{([^}]+)}`)
 )
@@ -138,7 +139,7 @@ func (f *mediaFilter) isMediaResult(s *transcript.Step) bool {
 	case frame.IsResponse():
 		return slices.ContainsFunc(f.requests, func(r *transcript.Step) bool { return r.Who == s.Who && hasRequestID(r.Msg.V, frame) })
 	case quirks.ExpectedNotice(s.Msg.V) != "":
-		return f.acted > 0 && s.T-f.acted < raceTime
+		return f.acted > 0 && s.T-f.acted < raceTime && mediaNotice.MatchString(quirks.ExpectedNotice(s.Msg.V))
 	case frame.State != "":
 		return mediaMessage.MatchString(frame.Kind) || strings.HasSuffix(lkview.Text(s.Msg.V, "name"), screenSuffix)
 	case frame.Name == "chat":

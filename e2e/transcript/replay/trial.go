@@ -143,7 +143,9 @@ func (t *trial) playSteps(parent context.Context) error {
 	defer t.cancel()
 	entries := findMissingEntries(t.script.Steps)
 	for t.at = range t.script.Steps {
+		found := len(t.report.Findings)
 		err := t.stepAfter(ctx, entries[t.at])
+		t.dropInterrupted(parent, found)
 		switch {
 		case t.halted:
 			t.markRemaining()
@@ -225,7 +227,6 @@ func (t *trial) declare(s *transcript.Step) {
 
 // step plays one step. An error aborts the trial.
 func (t *trial) step(ctx context.Context, s *transcript.Step) error {
-	defer t.dropInterrupted(ctx, len(t.report.Findings))
 	t.keepPace(ctx, s)
 	t.startStep()
 	t.pace(ctx, s)
