@@ -59,13 +59,15 @@ type mediaFilter struct {
 	lost     map[string]bool            // the variables that only omitted steps capture
 	unsaid   map[string]bool            // the texts of omitted chat messages
 	calling  map[string]bool            // the Spreed participants whose calls remain
+	states   map[string]string          // the last pattern, by client and subject
 	requests []*transcript.Step         // the latest omitted ones
 	acted    float64                    // the recorded time of a user's last omitted action
 }
 
 func newMediaFilter(script *transcript.Script) *mediaFilter {
 	f := &mediaFilter{
-		dialects: map[string]string{}, rules: map[string]*quirks.Dialect{}, lost: map[string]bool{}, unsaid: map[string]bool{}, calling: map[string]bool{},
+		dialects: map[string]string{}, rules: map[string]*quirks.Dialect{}, lost: map[string]bool{}, unsaid: map[string]bool{},
+		states: map[string]string{}, calling: map[string]bool{},
 	}
 	for i, s := range script.Steps {
 		if s.Do == "dial" {
@@ -141,7 +143,7 @@ func (f *mediaFilter) isMediaResult(s *transcript.Step) bool {
 	case quirks.ExpectedNotice(s.Msg.V) != "":
 		return f.acted > 0 && s.T-f.acted < raceTime && mediaNotice.MatchString(quirks.ExpectedNotice(s.Msg.V))
 	case frame.State != "":
-		return mediaMessage.MatchString(frame.Kind) || strings.HasSuffix(lkview.Text(s.Msg.V, "name"), screenSuffix)
+		return f.repeatsState(s) || mediaMessage.MatchString(frame.Kind) || strings.HasSuffix(lkview.Text(s.Msg.V, "name"), screenSuffix)
 	case frame.Name == "chat":
 		return f.unsaid[rules.Chat(s.Msg.V)]
 	default:
@@ -149,7 +151,15 @@ func (f *mediaFilter) isMediaResult(s *transcript.Step) bool {
 	}
 }
 
-// withAnyMedia returns a copy of a state's pattern that accepts any value in the fields about media.
+// repeatsState reports whether a state without its media equals the client's previous one.
+func (f *mediaFilter) repeatsState(s *transcript.Step) bool {
+	key, state := s.Who+" "+subjectOf(s.Msg.V), strings.ReplaceAll(transcript.Stringify(s.Msg.V), `"$cap"`, `"$ref"`)
+	previous := f.states[key]
+	f.states[key] = state
+	return state == previous
+}
+
+// withAnyMedia returns a copy of a state's pattern without the fields about media.
 func withAnyMedia(pattern any) any {
 	object, ok := pattern.(map[string]any)
 	if !ok {
@@ -158,7 +168,7 @@ func withAnyMedia(pattern any) any {
 	out := make(map[string]any, len(object))
 	for key, member := range object {
 		if mediaPath.MatchString(key) || mediaMessage.MatchString(key) {
-			out[key] = transcript.MatcherOf("$maybe", transcript.MatcherOf("$any", true))
+			out["$rest"] = true
 		} else {
 			out[key] = withAnyMedia(member)
 		}
