@@ -27,6 +27,13 @@ func TestImports(t *testing.T) {
 			"transcripts depend only on the wire format, so that they can be played against any server",
 		},
 		"transcript/report": {[]string{"dragoman/dialects/transcript", "dragoman/e2e/transcript/replay"}, "it only formats results"},
+		"transcript/listing": {
+			[]string{
+				"dragoman/dialects/transcript", "dragoman/dialects/transcript/quirks", "dragoman/dialects/transcript/lkview",
+				"dragoman/e2e/transcript/replay", "dragoman/config/textfile",
+			},
+			"it only formats transcripts and results",
+		},
 		"transcript/media": {
 			[]string{
 				"dragoman/dialects/asn", "dragoman/dialects/transcript/lkproto", "dragoman/e2e/stage", "dragoman/e2e/transcript/replay",

@@ -11,7 +11,7 @@ func addCommands(root *cobra.Command) {
 	addGroup(root, "operation", "Operate a node or a cluster:",
 		benchCommand(), healthcheckCommand(), historyCommand(), nodeCommand(), storeCommand())
 	addGroup(root, "transcripts", "Capture and replay signalling transcripts (no audio or video):",
-		learnCommand(), recordCommand(), replayCommand(), tapCommand())
+		learnCommand(), recordCommand(), replayCommand(), tapCommand(), transcriptCommand())
 	addGroup(root, "help", "Get help:", versionCommand())
 	root.SetHelpCommandGroupID("help")
 	root.SetCompletionCommandGroupID("help")
