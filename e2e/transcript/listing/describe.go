@@ -60,7 +60,7 @@ func statusOf(s *transcript.Step) int {
 }
 
 func (l *Listing) describeHTTP(s *transcript.Step) string {
-	path, status := shorten(l.expand(s.Path)), statusOf(s)
+	path, status := shorten(l.names.expand(s.Path)), statusOf(s)
 	switch {
 	case s.Do == "http":
 		return when(s.Who == "", "a client ") + "requested " + cmp.Or(s.Method, http.MethodGet) + " " + path + when(status != 0, fmt.Sprint(": status ", status))
@@ -94,7 +94,7 @@ func (l *Listing) describeMedia(c *conn, e *entry) {
 		add("saw", strings.ReplaceAll(joinNames(s.Sees), transcript.ScreenSuffix, "'s screen"))
 	}
 	add("did not hear", joinNames(s.Silent))
-	add("received packets of", when(s.Receives != "", l.expand(s.Receives)))
+	add("received packets of", when(s.Receives != "", l.names.expand(s.Receives)))
 	e.text = cmp.Or(strings.Join(parts, "; "), "checked its media")
 	if e.role == check {
 		all := fmt.Sprint(s.Hears, s.Sees, s.Silent, s.Receives)
@@ -131,9 +131,9 @@ func (l *Listing) describeControl(c *conn, s *transcript.Step) (text string, rou
 		if !s.Msg.Set {
 			return "ignores all further frames", true
 		}
-		return "ignores " + summarize(c.quirks, c.quirks.Frame(s.Msg.V).Name, l.resolve(s.Msg.V)), true
+		return "ignores " + summarize(c.quirks, c.quirks.Frame(s.Msg.V).Name, l.names.resolve(s.Msg.V)), true
 	case "answer":
-		return "responds automatically to " + summarize(c.quirks, c.quirks.Frame(s.To.V).Name, l.resolve(s.To.V)), true
+		return "responds automatically to " + summarize(c.quirks, c.quirks.Frame(s.To.V).Name, l.names.resolve(s.To.V)), true
 	case "fresh":
 		return fmt.Sprintf("variable %s is a new value like %s", s.As, quote(s.Like)), true
 	case "let":
@@ -157,12 +157,12 @@ func (l *Listing) describeRequest(c *conn, s *transcript.Step) (text string, rou
 	if !s.Msg.Set {
 		return "sent " + l.describeRaw(s) + suffix, false
 	}
-	msg := l.resolve(s.Msg.V)
+	msg := l.names.resolve(s.Msg.V)
 	if said, private := c.quirks.Says(msg); said != "" {
 		return "sent " + describeChat(said, private) + when(private, l.findRecipient(s.Msg.V)) + suffix, false
 	}
 	m, _ := msg.(map[string]any)
-	routine = !c.view.Send(msg) || c.quirks.IsRoutine(msg) || c.quirks.Answers(m)
+	routine = !c.view.Send(l.values.resolve(s.Msg.V)) || c.quirks.IsRoutine(msg) || c.quirks.Answers(m)
 	return "sent " + summarize(c.quirks, cmp.Or(c.quirks.Action(msg), c.quirks.Frame(msg).Name), msg) + suffix, routine
 }
 
@@ -190,7 +190,7 @@ func (l *Listing) findRecipient(request any) string {
 
 func (l *Listing) describeRaw(s *transcript.Step) string {
 	if s.Text.Set {
-		return "the text " + formatValue(l.resolve(s.Text.V))
+		return "the text " + formatValue(l.names.resolve(s.Text.V))
 	}
 	return fmt.Sprintf("a binary frame of %d bytes", len(s.Binary))
 }

@@ -20,13 +20,13 @@ func (l *Listing) describeEvent(c *conn, s *transcript.Step) (text string, routi
 	}
 	names := make([]string, len(patterns))
 	for i, p := range patterns {
-		names[i] = cmp.Or(shorten(c.quirks.Frame(l.resolve(p)).Name), "a frame")
+		names[i] = cmp.Or(shorten(c.quirks.Frame(l.names.resolve(p)).Name), "a frame")
 	}
 	return "received " + joinNames(names) + " in any order", false
 }
 
 func (l *Listing) describeMessage(c *conn, pattern any) (text string, routine bool) {
-	msg := l.resolve(pattern)
+	msg := l.names.resolve(pattern)
 	frame := c.quirks.Frame(msg)
 	if m, _ := pattern.(map[string]any); l.isMeeting() {
 		if text, routine = describeFact(c, variableOf(m["id"]), msg); text != "" {
@@ -41,18 +41,18 @@ func (l *Listing) describeMessage(c *conn, pattern any) (text string, routine bo
 	if !l.isRecorded || l.isMeeting() || !slices.Contains(quirks.Names(), l.script.Dialect) {
 		return text, routine
 	}
-	facts, passes := describeFacts(c, msg)
+	facts, passes := l.describeFacts(c, pattern)
 	if len(facts) > 0 {
 		return strings.Join(facts[:min(len(facts), maxNames)], "; ") + when(len(facts) > maxNames, " …"), false
 	}
-	return text, routine || !passes && !c.quirks.HangsUp(l.resolve(pattern))
+	return text, routine || !passes && !c.quirks.HangsUp(msg)
 }
 
-// describeFacts describes a frame of a single dialect as the transcript of a meeting would have it. It modifies msg.
+// describeFacts describes a frame of a single dialect as the transcript of a meeting would have it.
 // passes reports whether such a transcript would have the frame itself.
-func describeFacts(c *conn, msg any) (texts []string, passes bool) {
-	for _, fact := range c.view.Receive(msg) {
-		text, routine := describeFact(c, lkview.Text(fact, "id"), fact)
+func (l *Listing) describeFacts(c *conn, pattern any) (texts []string, passes bool) {
+	for _, fact := range c.view.Receive(l.values.resolve(pattern)) { // the view must tell one participant's IDs apart
+		text, routine := describeFact(c, lkview.Text(fact, "id"), l.names.resolve(fact))
 		if text != "" && !routine {
 			texts = append(texts, text)
 		}
@@ -93,9 +93,9 @@ func describeState(c *conn, id string, m map[string]any) (text string, routine b
 		if kind == participantState {
 			return "saw " + subject + " leave", false
 		}
-		return "saw the removal of " + subject, isPart(kind)
+		return "no longer saw " + subject, isPart(kind)
 	}
-	fields := flatten(c.quirks, m["is"])
+	fields := slices.DeleteFunc(flatten(c.quirks, m["is"]), field.isEnvelope)
 	c.states[key] = fields
 	if !isKnown {
 		return describeEntity(c, kind, subject, m, fields)
@@ -109,7 +109,9 @@ func describeEntity(c *conn, kind, subject string, m map[string]any, fields []fi
 	if kind == participantState {
 		return "saw " + subject + when(quirks.Moderates(m), " as a moderator"), c.client != nil && subject == c.client.name
 	}
-	details := formatFields(slices.DeleteFunc(slices.Clone(fields), func(f field) bool { return f.isEmpty || f.value == "false" || f.key == "id" || f.path == "" }))
+	details := formatFields(slices.DeleteFunc(slices.Clone(fields), func(f field) bool {
+		return f.isEmpty || f.value == "false" || f.key == "id" || f.key == "name" || f.path == ""
+	}))
 	return "saw " + subject + when(details != "", ": "+details), isPart(kind) || kind == "room"
 }
 
@@ -122,6 +124,10 @@ func nameEntity(kind, name string) string {
 		return cmp.Or(name, "a participant")
 	case name == "" || kind == "room":
 		return "the " + kind
+	case kind == "knock":
+		return name + " in the waiting room"
+	case kind == "elsewhere":
+		return name + " in another room"
 	case strings.HasSuffix(name, "'s "+kind):
 		return name
 	}

@@ -21,7 +21,8 @@ type Listing struct {
 	clients    []*client // in the order of their first steps
 	conns      map[string]*conn
 	dialects   map[string]*quirks.Dialect
-	names      map[string]string // the value or the description of a variable, if the file reveals one
+	values     variableTable // of the declared variables
+	names      variableTable // the values, and the names for IDs
 	entries    []entry
 }
 
@@ -64,7 +65,7 @@ const (
 // New describes a transcript that was read from a file.
 func New(file string, script *transcript.Script) *Listing {
 	l := &Listing{
-		file: file, script: script, conns: map[string]*conn{}, dialects: map[string]*quirks.Dialect{}, names: map[string]string{},
+		file: file, script: script, conns: map[string]*conn{}, dialects: map[string]*quirks.Dialect{}, values: variableTable{},
 		isRecorded: slices.ContainsFunc(script.Steps, func(s transcript.Step) bool { return s.T != 0 }),
 	}
 	l.findClients()

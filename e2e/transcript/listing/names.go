@@ -3,7 +3,6 @@ package listing
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,7 +15,8 @@ const participantState = "participant"
 
 // An idIndex collects what the frames reveal about the variables that hold IDs.
 type idIndex struct {
-	clients map[string]*client // the client to which the server has assigned the ID; nil if there are several
+	clients map[string]*client // the first client to which the server has assigned the ID
+	own     map[*client]string // the first ID of a client, which an earlier client has too if this one resumes
 	names   map[string]string  // the first name of a participant
 	parts   map[string]part
 }
@@ -28,19 +28,23 @@ type part struct{ owner, kind string }
 func (l *Listing) findNames() {
 	for i := range l.script.Steps {
 		if s := &l.script.Steps[i]; s.Like != "" {
-			l.names[s.As] = s.Like
+			l.values[s.As] = s.Like
 		}
 	}
-	ids := idIndex{map[string]*client{}, map[string]string{}, map[string]part{}}
+	ids := idIndex{map[string]*client{}, map[*client]string{}, map[string]string{}, map[string]part{}}
 	for i := range l.script.Steps {
 		s := &l.script.Steps[i]
 		for _, pattern := range expectedMessages(s) {
-			ids.addFrame(l.conns[s.Who], l.resolve(pattern), l.isMeeting())
+			ids.addFrame(l.conns[s.Who], l.values.resolve(pattern), l.isMeeting())
 		}
 	}
 	if l.isRecorded && !l.isMeeting() {
 		l.nameClients(ids)
 	}
+	if !l.isRecorded {
+		ids.dropReused()
+	}
+	l.names = maps.Clone(l.values)
 	ids.storeNames(l.names)
 	for _, c := range l.conns {
 		c.reset()
@@ -60,11 +64,7 @@ func expectedMessages(s *transcript.Step) (all []any) {
 func (ids idIndex) addFrame(c *conn, msg any, isMeeting bool) {
 	own, _ := c.quirks.Roster(msg)
 	for _, id := range own {
-		if earlier, ok := ids.clients[id]; !ok {
-			ids.clients[id] = c.client
-		} else if earlier != c.client {
-			ids.clients[id] = nil
-		}
+		ids.clients[id], ids.own[c.client] = cmp.Or(ids.clients[id], c.client), cmp.Or(ids.own[c.client], id)
 	}
 	states := []any{msg}
 	if !isMeeting {
@@ -97,7 +97,17 @@ func (ids idIndex) addState(state any) {
 	})
 }
 
-func (ids idIndex) storeNames(names map[string]string) {
+// dropReused removes the variables that hold the IDs of several clients in turn, as in some handwritten files.
+func (ids idIndex) dropReused() {
+	for c, id := range ids.own {
+		if ids.clients[id] != c {
+			delete(ids.clients, id)
+			delete(ids.names, id)
+		}
+	}
+}
+
+func (ids idIndex) storeNames(names variableTable) {
 	nameOf := func(id string) string {
 		if c := ids.clients[id]; c != nil {
 			return c.name
@@ -120,84 +130,12 @@ func (ids idIndex) storeNames(names map[string]string) {
 // nameClients replaces the letters that a recording gives its clients with their display names. As in a meeting, a
 // name that several clients have gets a number.
 func (l *Listing) nameClients(ids idIndex) {
-	chosen, uses := map[*client]string{}, map[string]int{}
-	for _, id := range slices.Sorted(maps.Keys(ids.clients)) {
-		name := cmp.Or(ids.names[id], id) // a LiveKit identity is a name
-		if c := ids.clients[id]; c != nil && chosen[c] == "" && !strings.Contains(name, "${") {
-			chosen[c] = name
-		}
-	}
+	uses := map[string]int{}
 	for _, c := range l.clients {
-		if name := chosen[c]; name != "" && l.conns[name] == nil {
+		name := cmp.Or(ids.names[ids.own[c]], ids.own[c]) // a LiveKit identity is a name
+		if l.conns[name] == nil && !strings.Contains(name, "${") {
 			uses[name]++
 			c.name = name + when(uses[name] > 1, "#"+strconv.Itoa(uses[name]))
 		}
 	}
-}
-
-// placeholder matches ${x}, and the escape for a literal ${.
-var placeholder = regexp.MustCompile(`\$\$\{|\$\{[^}]*\}`)
-
-// expand replaces the variables of a string that have names. An encoding is not applied.
-func (l *Listing) expand(text string) string {
-	if !strings.Contains(text, "${") {
-		return text
-	}
-	return placeholder.ReplaceAllStringFunc(text, func(p string) string {
-		if p == "$${" {
-			return "${"
-		}
-		return l.lookUp(p[2 : len(p)-1])
-	})
-}
-
-// lookUp returns the name for a variable, or else its placeholder.
-func (l *Listing) lookUp(variable string) string {
-	encoding, inner, _ := strings.Cut(variable, ":")
-	name, ok := l.names[variable]
-	if !ok && (encoding == "path" || encoding == "k3k_room") {
-		name, ok = l.names[inner]
-	}
-	if !ok {
-		return "${" + variable + "}"
-	}
-	return name
-}
-
-// resolve returns a copy of a pattern in which variables are strings.
-func (l *Listing) resolve(pattern any) any {
-	switch v := pattern.(type) {
-	case string:
-		return l.expand(v)
-	case []any:
-		out := make([]any, len(v))
-		for i := range v {
-			out[i] = l.resolve(v[i])
-		}
-		return out
-	case map[string]any:
-		return l.resolveObject(v)
-	}
-	return pattern
-}
-
-func (l *Listing) resolveObject(m map[string]any) any {
-	if variable := variableOf(m); variable != "" && m["$sdp"] == nil {
-		return l.lookUp(variable)
-	}
-	if inner, ok := m["$unordered"]; ok {
-		return l.resolve(inner)
-	}
-	out := make(map[string]any, len(m))
-	for key, v := range m {
-		if key != "$rest" {
-			out[l.expand(key)] = l.resolve(v)
-		}
-	}
-	return out
-}
-
-// variableOf returns the variable that a matcher captures or refers to. For another value it returns the value's text.
-func variableOf(pattern any) string {
-	return cmp.Or(lkview.Text(pattern, "$ref"), lkview.Text(pattern, "$cap"), transcript.KeyOf(pattern))
 }
