@@ -107,7 +107,7 @@ func describeState(c *conn, id string, m map[string]any) (text string, routine b
 // describeEntity describes the first message about an entity.
 func describeEntity(c *conn, kind, subject string, m map[string]any, fields []field) (text string, routine bool) {
 	if kind == participantState {
-		return "saw " + subject + when(quirks.Moderates(m), " as a moderator"), c.client != nil && subject == c.client.name
+		return "saw " + subject + when(quirks.Moderates(m), " as a moderator"), c.client != nil && subject == transcript.ParticipantOf(c.client.name)
 	}
 	details := formatFields(slices.DeleteFunc(slices.Clone(fields), func(f field) bool {
 		return f.isEmpty || f.value == "false" || f.key == "id" || f.key == "name" || f.path == ""

@@ -15,9 +15,9 @@ const participantState = "participant"
 
 // An idIndex collects what the frames reveal about the variables that hold IDs.
 type idIndex struct {
-	clients map[string]*client // the first client to which the server has assigned the ID
-	own     map[*client]string // the first ID of a client, which an earlier client has too if this one resumes
-	names   map[string]string  // the first name of a participant
+	clients map[string]*client   // the first client to which the server has assigned the ID
+	own     map[*client][]string // a client that resumes has the ID of an earlier one
+	names   map[string]string    // the first name of a participant
 	parts   map[string]part
 }
 
@@ -31,7 +31,7 @@ func (l *Listing) findNames() {
 			l.values[s.As] = s.Like
 		}
 	}
-	ids := idIndex{map[string]*client{}, map[*client]string{}, map[string]string{}, map[string]part{}}
+	ids := idIndex{map[string]*client{}, map[*client][]string{}, map[string]string{}, map[string]part{}}
 	for i := range l.script.Steps {
 		s := &l.script.Steps[i]
 		for _, pattern := range expectedMessages(s) {
@@ -64,7 +64,7 @@ func expectedMessages(s *transcript.Step) (all []any) {
 func (ids idIndex) addFrame(c *conn, msg any, isMeeting bool) {
 	own, _ := c.quirks.Roster(msg)
 	for _, id := range own {
-		ids.clients[id], ids.own[c.client] = cmp.Or(ids.clients[id], c.client), cmp.Or(ids.own[c.client], id)
+		ids.clients[id], ids.own[c.client] = cmp.Or(ids.clients[id], c.client), append(ids.own[c.client], id)
 	}
 	states := []any{msg}
 	if !isMeeting {
@@ -99,10 +99,12 @@ func (ids idIndex) addState(state any) {
 
 // dropReused removes the variables that hold the IDs of several clients in turn, as in some handwritten files.
 func (ids idIndex) dropReused() {
-	for c, id := range ids.own {
-		if ids.clients[id] != c {
-			delete(ids.clients, id)
-			delete(ids.names, id)
+	for c, own := range ids.own {
+		for _, id := range own {
+			if ids.clients[id] != c {
+				delete(ids.clients, id)
+				delete(ids.names, id)
+			}
 		}
 	}
 }
@@ -132,10 +134,13 @@ func (ids idIndex) storeNames(names variableTable) {
 func (l *Listing) nameClients(ids idIndex) {
 	uses := map[string]int{}
 	for _, c := range l.clients {
-		name := cmp.Or(ids.names[ids.own[c]], ids.own[c]) // a LiveKit identity is a name
-		if l.conns[name] == nil && !strings.Contains(name, "${") {
-			uses[name]++
-			c.name = name + when(uses[name] > 1, "#"+strconv.Itoa(uses[name]))
+		for _, id := range ids.own[c] {
+			name := cmp.Or(ids.names[id], id) // a LiveKit identity is a name
+			if l.conns[name] == nil && !strings.Contains(name, "${") {
+				uses[name]++
+				c.name = name + when(uses[name] > 1, "#"+strconv.Itoa(uses[name]))
+				break
+			}
 		}
 	}
 }

@@ -177,6 +177,9 @@ func (l *Listing) addFindings(d *diagram, r Replay, o Options) {
 
 // isAboutStep reports whether a finding is the failure of a step, and did not only occur while the step was played.
 func isAboutStep(f *replay.Finding, s *transcript.Step) bool {
+	if f.Problem == replay.Unplayed {
+		return true
+	}
 	if f.Who != s.Who || (f.Frame == "media") != (s.Do == "media") {
 		return false
 	}
@@ -190,16 +193,23 @@ func (l *Listing) newFinding(f *replay.Finding, isFirst bool, o Options) finding
 	}
 	out := finding{
 		Class: classify(f, isFirst), Cause: o.Clean(f.Cause), Accepted: o.Clean(f.Accepted), IsMissing: f.Kind == transcript.Absent && len(f.Differences) == 0,
-		Title: o.Clean(when(who != "", who+": ") + cmp.Or(shorten(f.Frame), "a frame") + " is " + string(f.Kind) + when(f.Problem != "", " ("+string(f.Problem)+")")),
+		Title: o.Clean(when(who != "", who+": ") + cmp.Or(shorten(f.Frame), "a frame") + " (" + cmp.Or(string(f.Problem), string(f.Kind)) + ")"),
 	}
 	// The page shows a missing frame itself.
 	repeatsStep := out.IsMissing && f.Got == ""
 	if len(f.Differences) == 0 && !repeatsStep && f.Want+f.Got != "" {
 		out.Differences = []transcript.Difference{{Want: o.Clean(f.Want), Got: o.Clean(f.Got)}}
 	}
+	var additional []transcript.Difference // these rarely cause a failure, so they come last
 	for _, d := range f.Differences {
-		out.Differences = append(out.Differences, transcript.Difference{Path: o.Clean(d.Path), Want: o.Clean(d.Want), Got: o.Clean(d.Got), Kind: d.Kind})
+		d.Path, d.Want, d.Got = o.Clean(d.Path), o.Clean(d.Want), o.Clean(d.Got)
+		if d.Kind == transcript.Additional {
+			additional = append(additional, d)
+		} else {
+			out.Differences = append(out.Differences, d)
+		}
 	}
+	out.Differences = append(out.Differences, additional...)
 	for _, frame := range f.Arrived {
 		out.Arrived = append(out.Arrived, o.Clean(reorderFrame(frame)))
 	}

@@ -3,7 +3,7 @@
 import { badge, element, link } from "./dom.js";
 import { renderFrame } from "./frame.js";
 
-/** @import { Finding, Transcript } from "./main.js" */
+/** @import { Difference, Finding, Transcript } from "./main.js" */
 
 /** The number of differences in one list. The diagram marks all. */
 const maxListed = 500;
@@ -88,13 +88,12 @@ function renderFinding(t, f, frame) {
   if (f.cause) e.append(element("p", "", "After ", ...linkLines(t, f.cause), "."));
   if (note) e.append(element("p", "soft", note));
   if (f.differences) e.append(renderDifferences(f.differences, t.data.compared ? ["Old server", "New server"] : ["Expected", "Arrived"]));
-  const paths = (f.differences ?? []).map((d) => d.path).filter((path) => path !== "");
   const isExpected = t.data.rows[f.row].role === "event" || f.arrived;
   const expected = element("div", "pane expected", element("h3", "", isExpected ? "Expected" : "Step"));
-  expected.append(frame ? renderFrame(frame, paths, t.data.names) : element("p", "soft", "No step expects this."));
+  expected.append(frame ? renderFrame(frame, f.differences ?? [], t.data.names) : element("p", "soft", "No step expects this."));
   const server = t.data.compared ? ` from the ${f.isOld ? "old" : "new"} server` : "";
   const arrived = element("div", "pane arrived", element("h3", "", `Arrived${server}${f.isMissing && f.arrived ? " instead" : ""}`));
-  arrived.append(...(f.arrived?.map((text) => renderFrame(text, paths, {})) ?? [element("p", "soft", "No frame arrived in its place.")]));
+  arrived.append(...(f.arrived?.map((text) => renderFrame(text, f.differences ?? [], {})) ?? [element("p", "soft", "No frame arrived in its place.")]));
   if (f.arrived || (frame && f.isMissing && !f.differences)) {
     e.append(element("div", "pair", expected, arrived));
   } else if (frame) {
@@ -104,12 +103,12 @@ function renderFinding(t, f, frame) {
 }
 
 /**
- * @param {NonNullable<Finding["differences"]>} differences
+ * @param {Difference[]} differences
  * @param {string[]} sides
  */
 function renderDifferences(differences, sides) {
   const first = differences.some((d) => d.path) ? 0 : 1;
-  /** @type {(tag: string, cells: string[]) => HTMLElement} */
-  const tableRow = (tag, cells) => element("tr", "", ...cells.slice(first).map((text) => element(tag, "", text)));
-  return element("table", "", tableRow("th", ["Field", ...sides]), ...differences.map((d) => tableRow("td", [d.path, d.want, d.got])));
+  /** @type {(tag: string, cells: string[], kind?: string) => HTMLElement} */
+  const tableRow = (tag, cells, kind = "") => element("tr", kind, ...cells.slice(first).map((text) => element(tag, "", text)));
+  return element("table", "", tableRow("th", ["Field", ...sides]), ...differences.map((d) => tableRow("td", [d.path, d.want, d.got], d.kind)));
 }

@@ -3,6 +3,8 @@
 
 import { element } from "./dom.js";
 
+/** @import { Difference } from "./main.js" */
+
 /** Matches a matcher without nested objects, a string, an empty object or list, punctuation, or any other value. */
 const tokens = /\{"\$(?:cap|ref|any|absent)":(?:"[^"\\]*"|true)\}|"(?:[^"\\]|\\.)*"?|\{\}|\[\]|[{}[\],:]|[^{}[\],:"]+/g;
 
@@ -50,12 +52,13 @@ function splitFrame(json) {
 const isWithin = (path, parent) => path.startsWith(parent) && /^$|^[.[{]/.test(path.slice(parent.length));
 
 /**
+ * Returns the difference that marks a line.
  * @param {FrameLine} line
- * @param {string[]} paths
+ * @param {Difference[]} differences
  */
-function differs(line, paths) {
+function findDifference(line, differences) {
   const isValue = !/[{[]$|^[}\]]/.test(line.text);
-  return paths.some((path) => isWithin(line.path, path) || (isValue && isWithin(path, line.path)));
+  return differences.find(({ path }) => path && (isWithin(line.path, path) || (isValue && isWithin(path, line.path))));
 }
 
 /**
@@ -71,13 +74,14 @@ function namesIn(text, names) {
 /**
  * Returns a frame with its differing fields marked, and the names of its variables.
  * @param {string} text
- * @param {string[]} paths
+ * @param {Difference[]} differences
  * @param {Record<string, string>} names
  */
-export function renderFrame(text, paths, names) {
+export function renderFrame(text, differences, names) {
   const pre = element("pre", "");
   for (const line of text.startsWith("{") || text.startsWith("[") ? splitFrame(text) : [{ text, depth: 0, path: "" }]) {
-    const e = element(differs(line, paths) ? "mark" : "span", "", line.text);
+    const difference = findDifference(line, differences);
+    const e = element(difference ? "mark" : "span", difference?.kind ?? "", line.text);
     const name = namesIn(line.text, names);
     if (name) e.append(" ", element("i", "", name));
     e.style.setProperty("--depth", String(Math.min(line.depth, maxDepth)));

@@ -6,6 +6,7 @@ import { Diagram } from "./diagram.js";
 import { badge, byId, element, inputById, link } from "./dom.js";
 
 /** @typedef {{name: string, title: string, verdict: string, summary: string}} FileItem verdict is "" without a replay. */
+/** @typedef {{path: string, want: string, got: string, kind?: string}} Difference path is "" for a whole step. */
 /** @typedef {{name: string, detail: string}} Lane */
 /**
  * @typedef {object} Row
@@ -25,7 +26,7 @@ import { badge, byId, element, inputById, link } from "./dom.js";
  * @property {string} title
  * @property {string} cause
  * @property {string} accepted The reason.
- * @property {{path: string, want: string, got: string}[]} [differences]
+ * @property {Difference[]} [differences]
  * @property {string[]} [arrived]
  * @property {boolean} isMissing
  * @property {boolean} isOld
