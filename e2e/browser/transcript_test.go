@@ -37,8 +37,17 @@ func openTranscriptPage(t *testing.T, files map[string]string, args ...string) *
 	if out, _ := command.CombinedOutput(); !bytes.Contains(out, []byte("wrote page.html")) { // a replay that differs exits with 1
 		t.Fatalf("%q wrote no page:\n%s", args, out)
 	}
-	g := openLink(t, &chromium, "file://"+filepath.Join(dir, "page.html"), "reader", "transcript")
+	g := &guest{T: t, Tab: chromium.tab(t, "reader"), name: "reader", dialect: "transcript"}
+	t.Cleanup(func() {
+		if t.Failed() {
+			g.save("end")
+		}
+		for _, text := range g.Thrown() {
+			t.Errorf("the page has an error: %s", text)
+		}
+	})
 	g.resize(screens["wide"])
+	check(t, g.Open(t.Context(), "file://"+filepath.Join(dir, "page.html")))
 	return g
 }
 
@@ -100,7 +109,6 @@ func TestLargeTranscriptPage(t *testing.T) {
 			b.WriteString(line + "\n")
 		}
 		g := openTranscriptPage(t, map[string]string{"a.jsonl": b.String()}, "transcript", "show", "a.jsonl")
-		check(t, g.Open(t.Context(), eval[string](g, "location.href")+"?again"))
 		drawn := eval[float64](g, `new Promise((done) => requestAnimationFrame(() => setTimeout(() => done(performance.now()))))`)
 		t.Logf("%d steps of %d clients: drawn after %.0f ms", steps, clients, drawn)
 		g.types("line", fmt.Sprint(steps+1))

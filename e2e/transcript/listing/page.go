@@ -85,7 +85,7 @@ func (l *Listing) newDiagram(o Options) *diagram {
 		}
 	}
 	for variable, name := range l.names {
-		d.Names[variable] = o.Clean(shorten(name))
+		d.Names[o.Clean(variable)] = o.Clean(shorten(name))
 	}
 	return d
 }
