@@ -14,7 +14,7 @@ import (
 
 // describe returns the entry of the next step.
 func (l *Listing) describe(s *transcript.Step) entry {
-	c := l.conns[s.Who]
+	c := l.connOf(s)
 	e := entry{step: s, client: c.client}
 	switch transcript.StepKind(s) {
 	case "send":

@@ -4,6 +4,7 @@
 package listing
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -84,7 +85,7 @@ func (l *Listing) findClients() {
 	l.conns[""] = l.newConn(nil, l.script.Dialect)
 	for i := range l.script.Steps {
 		s := &l.script.Steps[i]
-		if known := l.conns[s.Who]; known != nil && s.Dialect == "" {
+		if l.conns[s.Who] != nil {
 			continue
 		}
 		id, dialect := s.Who, l.script.Dialect
@@ -113,6 +114,14 @@ func (l *Listing) newConn(c *client, dialect string) *conn {
 	created := &conn{client: c, dialect: dialect, quirks: l.dialects[dialect]}
 	created.reset()
 	return created
+}
+
+// connOf returns the connection of the next step. A dial step starts a new one under the same name.
+func (l *Listing) connOf(s *transcript.Step) *conn {
+	if c := l.conns[s.Who]; s.Do == "dial" {
+		l.conns[s.Who] = l.newConn(c.client, cmp.Or(s.Dialect, c.dialect))
+	}
+	return l.conns[s.Who]
 }
 
 // reset returns to the start of the transcript.

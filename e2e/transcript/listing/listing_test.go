@@ -123,6 +123,13 @@ func TestMergedEffectsKeepEachClientsOrder(t *testing.T) {
 	wantInOrder(t, textOf(t, l, plain), ` A received the chat message "1"`, `A and B received the chat message "2"`, ` B received the chat message "1"`, "is incomplete", "# a caller")
 }
 
+func TestDialStartsANewConnection(t *testing.T) {
+	l := New("f", read(t, `{"transcript":1,"dialect":"meeting"}`,
+		`{"who":"A","do":"dial","dialect":"lobby"}`, `{"who":"A","dir":">","msg":{"type":"leave"}}`,
+		`{"who":"A","do":"dial","dialect":"spreed"}`, `{"who":"A","dir":">","msg":{"Type":"Hello"}}`))
+	wantInOrder(t, textOf(t, l, plain), "A sent leave\n", "A sent Hello\n")
+}
+
 func TestFramesStartWithTheirType(t *testing.T) {
 	o := plain
 	o.All, o.Frames = true, true

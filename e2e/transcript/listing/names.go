@@ -34,8 +34,9 @@ func (l *Listing) findNames() {
 	ids := idIndex{map[string]*client{}, map[*client][]string{}, map[string]string{}, map[string]part{}}
 	for i := range l.script.Steps {
 		s := &l.script.Steps[i]
+		c := l.connOf(s)
 		for _, pattern := range expectedMessages(s) {
-			ids.addFrame(l.conns[s.Who], l.values.resolve(pattern), l.isMeeting())
+			ids.addFrame(c, l.values.resolve(pattern), l.isMeeting())
 		}
 	}
 	if l.isRecorded && !l.isMeeting() {
