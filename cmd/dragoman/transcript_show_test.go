@@ -28,6 +28,8 @@ func TestTranscriptShow(t *testing.T) {
 	contains(t, want(t, exitOK, "transcript", "show", meetingOfRealClients), "Anna sent kick: target=Carla", "--all lists them")
 	contains(t, want(t, exitOK, "transcript", "show", meetingOfRealClients, "--client", "Ben", "--all", "--frames"), "clients: Ben (spreed)\n", `{"Type":"Offer"`)
 	contains(t, want(t, exitUsage, "transcript", "show", meetingOfRealClients, "--client", "ben"), `unknown client "ben"`, "did you mean")
+	typo := write(t, "typo.jsonl", `{"transcript":1,"dialect":"ahoy"}`+"\n"+`{"who":"b","do":"close"}`)
+	contains(t, want(t, exitOK, "transcript", "show", typo), "b disconnected", `cannot be replayed: line 2: unknown client "b"`)
 	want(t, exitNotFound, "transcript", "show", "missing.jsonl")
 
 	page := write(t, "old.html", "an earlier page")

@@ -195,10 +195,8 @@ func (l *Listing) newFinding(f *replay.Finding, isFirst bool, o Options) finding
 		Class: classify(f, isFirst), Cause: o.Clean(f.Cause), Accepted: o.Clean(f.Accepted), IsMissing: f.Kind == transcript.Absent && len(f.Differences) == 0,
 		Title: o.Clean(when(who != "", who+": ") + cmp.Or(shorten(f.Frame), "a frame") + " (" + cmp.Or(string(f.Problem), string(f.Kind)) + ")"),
 	}
-	// The page shows a missing frame itself.
-	repeatsStep := out.IsMissing && f.Got == ""
-	if len(f.Differences) == 0 && !repeatsStep && f.Want+f.Got != "" {
-		out.Differences = []transcript.Difference{{Want: o.Clean(f.Want), Got: o.Clean(f.Got)}}
+	if len(f.Differences) == 0 && f.Want+f.Got != "" {
+		out.Differences = []transcript.Difference{{Want: o.Clean(referToFrame(f.Want, out.IsMissing)), Got: o.Clean(referToFrame(f.Got, len(f.Arrived) > 0))}}
 	}
 	var additional []transcript.Difference // these rarely cause a failure, so they come last
 	for _, d := range f.Differences {
@@ -214,6 +212,14 @@ func (l *Listing) newFinding(f *replay.Finding, isFirst bool, o Options) finding
 		out.Arrived = append(out.Arrived, o.Clean(reorderFrame(frame)))
 	}
 	return out
+}
+
+// referToFrame replaces the JSON of a frame that the page shows in full.
+func referToFrame(text string, isShown bool) string {
+	if isShown && strings.HasPrefix(text, "{") {
+		return "the frame below"
+	}
+	return text
 }
 
 func classify(f *replay.Finding, isFirst bool) string {

@@ -92,9 +92,9 @@ function renderFinding(t, f, frame) {
   const expected = element("div", "pane expected", element("h3", "", isExpected ? "Expected" : "Step"));
   expected.append(frame ? renderFrame(frame, f.differences ?? [], t.data.names) : element("p", "soft", "No step expects this."));
   const server = t.data.compared ? ` from the ${f.isOld ? "old" : "new"} server` : "";
-  const arrived = element("div", "pane arrived", element("h3", "", `Arrived${server}${f.isMissing && f.arrived ? " instead" : ""}`));
-  arrived.append(...(f.arrived?.map((text) => renderFrame(text, f.differences ?? [], {})) ?? [element("p", "soft", "No frame arrived in its place.")]));
-  if (f.arrived || (frame && f.isMissing && !f.differences)) {
+  const arrived = element("div", "pane arrived", element("h3", "", `Arrived${server}${f.isMissing ? " instead" : ""}`));
+  if (f.arrived) {
+    arrived.append(...f.arrived.map((text) => renderFrame(text, f.differences ?? [], {})));
     e.append(element("div", "pair", expected, arrived));
   } else if (frame) {
     e.append(expected);
