@@ -32,8 +32,9 @@ var transcriptImports = map[string][]string{
 	"/ber":         {"dragoman/dialects/asn/rose"},
 	"/lkproto":     {"github.com/livekit/protocol/livekit", "google.golang.org/protobuf/", "github.com/golang-jwt/jwt/v5"},
 	"/lkview":      {"dragoman/bridge/sdpscan"},
+	"/naming":      {transcripts, transcripts + "/quirks", transcripts + "/lkview"},
 	"/transport":   {"dragoman/dialects", transcripts, "github.com/gorilla/websocket"},
-	"/record":      {"dragoman/bridge", "dragoman/bridge/catalog", "dragoman/dialects", transcripts, transcripts + "/quirks", transcripts + "/lkview", transcripts + "/transport", "github.com/gorilla/websocket"},
+	"/record":      {"dragoman/bridge", "dragoman/bridge/catalog", "dragoman/dialects", transcripts, transcripts + "/quirks", transcripts + "/lkview", transcripts + "/naming", transcripts + "/transport", "github.com/gorilla/websocket"},
 	"/unsupported": {"dragoman/dialects", "dragoman/dialects/admin", transcripts, "github.com/gorilla/websocket"},
 	"/tap": {
 		"dragoman/bridge", "dragoman/dialects", "dragoman/dialects/admin", transcripts, transcripts + "/ber", transcripts + "/lkproto",

@@ -23,6 +23,7 @@ func TestImports(t *testing.T) {
 			[]string{
 				"dragoman/dialects", "dragoman/dialects/transcript", "dragoman/dialects/transcript/quirks", "dragoman/dialects/transcript/transport",
 				"dragoman/dialects/transcript/lkview", "dragoman/e2e/memnet", "dragoman/config/textfile", "github.com/gorilla/websocket",
+				"dragoman/dialects/transcript/naming",
 			},
 			"transcripts depend only on the wire format, so that they can be played against any server",
 		},

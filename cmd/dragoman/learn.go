@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -97,35 +98,50 @@ func (l *learner) run(c *cobra.Command, args []string) error {
 		if err != nil {
 			return errors.Join(errors.New(name+" was not changed"), err)
 		}
-		if err := saveLesson(name, script, lesson.Script); err != nil {
+		if err := saveLesson(c, name, lesson, script.Learned == 0); err != nil {
 			return err
-		}
-		c.Printf("%s: after %d runs, %d IDs, %d varying values, %d unordered frames, %d steps dropped\n",
-			name, lesson.Runs, lesson.IDs, lesson.Free, lesson.Orders, lesson.Unsure)
-		for _, note := range lesson.Notes {
-			c.Println("  " + escapeControl(note, ""))
 		}
 	}
 	return nil
 }
 
-// saveLesson replaces a transcript file. It keeps a copy of one that has not been learned before.
-func saveLesson(name string, before, after *transcript.Script) error {
-	if before.Learned == 0 {
-		if err := replaceTranscript(name+".orig", before); err != nil {
+// saveLesson replaces a transcript file, and lists the changes. It keeps a copy of a file that has not been learned before.
+func saveLesson(c *cobra.Command, name string, lesson *replay.Lesson, isOriginal bool) error {
+	if isOriginal {
+		if err := replaceFile(name+".orig", func(w io.Writer) error { return copyFileTo(w, name) }); err != nil {
 			return err
 		}
 	}
-	return replaceTranscript(name, after)
+	if err := replaceFile(name, lesson.Script.Write); err != nil {
+		return err
+	}
+	c.Printf("%s: after %d runs, %d IDs, %d varying values, %d unordered frames, %d steps dropped\n",
+		name, lesson.Runs, lesson.IDs, lesson.Free, lesson.Orders, lesson.Unsure)
+	for _, note := range lesson.Notes {
+		c.Println("  " + escapeControl(note, ""))
+	}
+	if isOriginal {
+		c.Printf("kept the original as %s.orig\n", name)
+	}
+	return nil
 }
 
-// replaceTranscript replaces a transcript file atomically.
-func replaceTranscript(name string, s *transcript.Script) error {
-	f, err := os.CreateTemp(filepath.Dir(name), ".learn-*")
+func copyFileTo(w io.Writer, name string) error {
+	f, err := os.Open(name)
 	if err != nil {
 		return err
 	}
-	err = errors.Join(s.Write(f), f.Sync(), f.Close())
+	_, err = io.Copy(w, f)
+	return errors.Join(err, f.Close())
+}
+
+// replaceFile replaces a file atomically. Only the user can read the new one.
+func replaceFile(name string, write func(io.Writer) error) error {
+	f, err := os.CreateTemp(filepath.Dir(name), ".transcript-*")
+	if err != nil {
+		return err
+	}
+	err = errors.Join(write(f), f.Sync(), f.Close())
 	if err == nil {
 		err = os.Rename(f.Name(), name)
 	}

@@ -170,11 +170,11 @@ func TestExtraFramesFailReplay(t *testing.T) {
 			}
 			afterLogin = afterLogin || script.Dialect == "asn" && s.Do == "close"
 		}
-		if err := replaceTranscript(m.file, script); err != nil {
+		if err := replaceFile(m.file, script.Write); err != nil {
 			t.Fatal(err)
 		}
 		recorded := fileText(t, m.file)
-		m.run(t, exitOK, "learn", m.server, "--runs", "1")
+		contains(t, m.run(t, exitOK, "learn", m.server, "--runs", "1"), "kept the original as "+m.file+".orig")
 		if fileText(t, m.file+".orig") != recorded {
 			t.Error("learn did not keep the recording")
 		}

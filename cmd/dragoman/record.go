@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dragoman/cluster/link"
+	"dragoman/dialects/transcript"
 	"dragoman/dialects/transcript/quirks"
 	"dragoman/dialects/transcript/record"
 	"dragoman/dialects/transcript/transport"
@@ -118,7 +119,21 @@ func (r *recorder) run(c *cobra.Command) (err error) {
 	if n := troubles(); n > 0 {
 		err = errors.Join(err, fmt.Errorf("%d connections to the server failed: those requests are missing from %s", n, r.out))
 	}
-	return errors.Join(err, r.checkReplayable(c, rec))
+	err = errors.Join(err, r.checkReplayable(c, rec))
+	if failed := r.nameVariables(rec); failed != nil {
+		c.PrintErrln(escapeControl("warning: could not name the variables after the participants: "+failed.Error(), ""))
+	}
+	return err
+}
+
+// nameVariables rewrites the finished transcript. A participant's name may arrive long after its IDs were written.
+func (r *recorder) nameVariables(rec *record.Transcriber) error {
+	script, err := transcript.Load(r.out)
+	if err != nil {
+		return err
+	}
+	rec.NameVariables(script)
+	return replaceFile(r.out, script.Write)
 }
 
 // checkReplayable reports why a finished transcript cannot be replayed. A transcript with outsiders is no error,

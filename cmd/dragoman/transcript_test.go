@@ -66,7 +66,13 @@ func TestRecordLearnReplay(t *testing.T) {
 	if kept, err := os.ReadFile(secrets); err != nil || !strings.Contains(string(kept), "s3cr3t-word") {
 		t.Errorf("%v, %s", err, kept)
 	}
-	contains(t, want(t, exitOK, "learn", dir, "--target", from, "--runs", "1", "--secrets", secrets), "talk.jsonl: after")
+	contains(t, string(text), `"as":"ann"`, `"memberID":{"$cap":"ann_id"}`, `"msg":{"messageType":`)
+	for range 2 {
+		contains(t, want(t, exitOK, "learn", dir, "--target", from, "--runs", "1", "--secrets", secrets), "talk.jsonl: after")
+	}
+	if fileText(t, file+".orig") != string(text) {
+		t.Error("the second learn has changed the original")
+	}
 	junit := filepath.Join(t.TempDir(), "junit.xml")
 	contains(t, want(t, exitOK, "replay", dir, "--target", to, "--secrets", secrets, "--junit", junit, "--jobs", "4"), "matches", "talk.jsonl")
 	if xml, err := os.ReadFile(junit); err != nil || !strings.Contains(string(xml), `<testsuites tests="1" failures="0"`) {

@@ -1,6 +1,7 @@
 package transcript
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,7 +21,7 @@ func (s *Script) Freshen() (*Script, error) {
 	f := &freshener{quirks: quirks.Of(s.Dialect), names: map[string]string{}}
 	steps := out.Steps
 	out.Steps = nil
-	for i := range steps {
+	for i, original := range s.Steps {
 		s := &steps[i]
 		sent := StepKind(s) == "send" || StepKind(s) == "http"
 		s.Msg.V = f.value(nil, s.Msg.V, sent)
@@ -32,7 +33,7 @@ func (s *Script) Freshen() (*Script, error) {
 			s.Expect.Body.V = f.value(nil, s.Expect.Body.V, false)
 		}
 		for _, one := range append(f.before, *s) {
-			one.Line = s.Line
+			one.Line, one.T = cmp.Or(original.Line, s.Line), s.T
 			out.Steps = append(out.Steps, one)
 		}
 		f.before = nil

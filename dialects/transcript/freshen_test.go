@@ -39,3 +39,15 @@ func TestFreshen(t *testing.T) {
 		t.Errorf("an id like %s is %s", id, got)
 	}
 }
+
+func TestFreshenKeepsTimesAndLines(t *testing.T) {
+	made, err := readSteps(t, "", `{"who":"a","dir":">","t":1500,"msg":{"name":"Ann"}}`).Freshen()
+	if err != nil || len(made.Steps) != 2 {
+		t.Fatal(made, err)
+	}
+	for _, s := range made.Steps {
+		if s.T != 1500 || s.Line != 3 {
+			t.Errorf("the %s step has t %v and line %d", StepKind(&s), s.T, s.Line)
+		}
+	}
+}

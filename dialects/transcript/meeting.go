@@ -2,6 +2,8 @@ package transcript
 
 import (
 	"encoding/json"
+	"fmt"
+	"maps"
 	"strings"
 )
 
@@ -52,6 +54,39 @@ type Credential struct {
 	UsedBy   string `json:"used_by"`           // for the reader
 	Account  string `json:"account,omitempty"` // the name of a login
 	Owner    bool   `json:"owner,omitempty"`   // the account owns the room
+}
+
+// ParticipantStem and a number form the second name of each variable in Script.ParticipantVariables.
+const ParticipantStem = "participant"
+
+// ParticipantVariables returns the variables that hold the names of a tapped meeting's participants, in the order of
+// their first connections. They precede the first action.
+func (s *Script) ParticipantVariables() (names []string) {
+	for i := 0; s.Dialect == Meeting && i < len(s.Steps) && s.Steps[i].As != ""; i++ {
+		step := &s.Steps[i]
+		if step.Do == "let" && step.T != 0 && (!IsNumbered(step.As) || StemOf(step.As) == ParticipantStem) {
+			names = append(names, step.As)
+		}
+	}
+	return names
+}
+
+// ResolveAliases returns a copy of the values that a user has set, in which participant1, participant2 and so on also
+// set the variables that are named after those participants.
+func (s *Script) ResolveAliases(values map[string]string) map[string]string {
+	resolved := map[string]string{}
+	for i, name := range s.ParticipantVariables() {
+		if value, ok := values[fmt.Sprint(ParticipantStem, i+1)]; ok && !IsNumbered(name) {
+			resolved[name] = value
+		}
+	}
+	maps.Copy(resolved, values)
+	return resolved
+}
+
+// ClientName returns the name of a participant's first connection, which must not contain the separators # and /.
+func ClientName(participant string) string {
+	return strings.NewReplacer("#", "", "/", "").Replace(participant)
 }
 
 // ParticipantOf returns the name of the participant whose connection is who: "Anna" for "Anna#2".

@@ -132,8 +132,8 @@ func (v *Value) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// MarshalJSON implements json.Marshaler.
-func (v Value) MarshalJSON() ([]byte, error) { return EncodeJSON(v.V) }
+// MarshalJSON implements json.Marshaler. The members that say what a message is come first.
+func (v Value) MarshalJSON() ([]byte, error) { return encodeOrdered(v.V) }
 
 // Duration is a time.Duration that is written like "1m30s".
 type Duration time.Duration

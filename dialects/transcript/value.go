@@ -87,6 +87,9 @@ func (v Vars) Expand(s string) (string, error) {
 // ErrUndefined is wrapped by the error for a variable that has no value.
 var ErrUndefined = errors.New("undefined variable")
 
+// Encodings lists the prefixes that Get accepts.
+func Encodings() []string { return []string{"base64", "k3k_invite", "k3k_room", "path"} }
+
 // Get returns a variable's value. A prefix selects an encoding: "path:room" escapes it as a path segment, and
 // "base64:user:password" encodes both values joined by a colon, as logins do.
 func (v Vars) Get(name string) (any, error) {

@@ -32,7 +32,8 @@ type generalizer struct {
 	roster  roster
 	leaving *cache[struct{}] // sids of the LiveKit participants that are leaving
 
-	accounts *cache[struct{}] // names under which clients have logged in
+	accounts    *cache[struct{}] // names under which clients have logged in
+	credentials []string         // the latest secrets that a participant's name might contain
 
 	chat    *chatTexts // nil if chat is stored verbatim
 	meeting *Meeting   // nil unless the transcript is that of a meeting

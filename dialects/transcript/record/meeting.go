@@ -88,7 +88,7 @@ func NewMeeting(o MeetingOptions) *Meeting {
 	}
 	for _, name := range o.Names {
 		if _, known := r.d.known.get(transcript.KeyOf(name)); !known && name != "" {
-			r.d.declare("let", r.d.newVarName("participant"), name)
+			r.d.declare("let", r.d.newVarName(transcript.ParticipantStem), name)
 		}
 	}
 	return m
@@ -318,7 +318,7 @@ func (m *Meeting) within(msg any) transcript.Duration {
 	if lost := m.feed.at.Sub(m.closed[lkview.Text(msg, "name")]); lkview.Flag(msg, "gone") && lost < resumeTime {
 		delay = max(delay, lost)
 	}
-	if delay < pause {
+	if delay < longDelay {
 		return 0
 	}
 	return transcript.Duration(delay.Round(time.Second) + frameTimeout)
@@ -345,5 +345,6 @@ func (m *Meeting) Script() *transcript.Script {
 		m.applyUnconnected(&s.Steps[i])
 	}
 	m.hideSecrets(s)
+	m.r.NameVariables(s)
 	return s
 }

@@ -45,9 +45,6 @@ func (m *Meeting) noteSecret(key, value string) {
 // addressCode matches a UUID of version 8; see persist.InviteCode.IsAddress.
 var addressCode = regexp.MustCompile(`^\w{8}-\w{4}-8`)
 
-// credentialName excludes the variables of a site's other cookies and headers, whose values may be ordinary words.
-var credentialName = regexp.MustCompile(`pass|pin|secret|invit|token`)
-
 // userText matches the keys of the texts that users type.
 var userText = regexp.MustCompile(`^(text|textMessage|content|Message|chat|topic|choices)$|` + roomText.String())
 
@@ -64,8 +61,7 @@ type secretHider struct {
 func (m *Meeting) hideSecrets(s *transcript.Script) {
 	alternatives := []string{`\$\{[^}]*\}`, `^/(vote|consent|broadcast|captions)\b`} // these stay
 	for _, value := range slices.SortedFunc(maps.Keys(m.secrets), func(a, b string) int { return len(b) - len(a) }) {
-		isCredential := transcript.LooksRandom(value) || credentialName.MatchString(m.secrets[value])
-		if isCredential && len(value) >= minSecretLen && utf8.ValidString(value) {
+		if transcript.IsCredential(m.secrets[value], value) && len(value) >= minSecretLen && utf8.ValidString(value) {
 			alternatives = append(alternatives, wholeWord(value))
 		}
 	}

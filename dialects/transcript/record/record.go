@@ -23,7 +23,8 @@ import (
 
 const (
 	maxRecorded   = 64 << 20               // bytes that a transcript holds in memory
-	pause         = 5 * time.Second        // gaps of this length are kept
+	minPause      = time.Second            // a gap of this length before an action becomes a wait step
+	longDelay     = 5 * time.Second        // a gap of this length before a server's frame extends its timeout
 	groupCloseGap = 100 * time.Millisecond // maximum gap between clients that disconnect as a group
 )
 
@@ -165,9 +166,9 @@ func (r *Transcriber) Parts() int {
 // add writes a step, preceded by the declarations it needs. fill, if not nil, completes the step, or returns false
 // to drop it.
 func (r *Transcriber) add(server bool, s transcript.Step, fill func(g *generalizer, s *transcript.Step) bool) {
-	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	now := r.now() // under the lock, so that "t" never decreases
 	if r.ended || r.err != nil {
 		return
 	}
@@ -179,11 +180,11 @@ func (r *Transcriber) add(server bool, s transcript.Step, fill func(g *generaliz
 		hideVotesBelow(s.Msg.V, server)
 	}
 	r.trackGroupClose(server, s.Do == "close", now)
-	if gap := now.Sub(r.last); gap >= pause && !r.last.IsZero() {
-		if server {
+	if gap := now.Sub(r.last); !r.last.IsZero() {
+		if server && gap >= longDelay {
 			s.Within = max(s.Within, transcript.Duration(2*gap.Round(time.Second)))
-		} else {
-			r.d.before = append([]transcript.Step{{Do: "wait", For: transcript.Duration(gap.Round(time.Second))}}, r.d.before...)
+		} else if !server && gap >= minPause {
+			r.d.before = append([]transcript.Step{{Do: "wait", For: transcript.Duration(gap.Round(minPause / 10))}}, r.d.before...)
 		}
 	}
 	r.last, r.signalling = now, r.signalling || transcript.IsSignalling(r.dialect, &s)

@@ -3,6 +3,7 @@ package record
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -59,13 +60,13 @@ func TestGeneralize(t *testing.T) {
 		want := `{"transcript":1,"dialect":"x","title":"t","needs":[]}
 {"who":"a","do":"dial","path":"/"}
 {"do":"secret","as":"password1"}
-{"who":"a","dir":">","msg":{"at":123456789,"do":"join","name":"Eve","password":"${password1}","tid":"client-0123456789"}}
+{"who":"a","dir":">","msg":{"do":"join","at":123456789,"name":"Eve","password":"${password1}","tid":"client-0123456789"}}
 {"who":"a","dir":"<","msg":{"Sid":{"$cap":"sid1"},"at":123456789,"candidate":{"$re":"(?s)(a=)?candidate:.*"},"echo":{"$ref":"password1"},"id":{"$cap":"id1"},` +
 			`"ip":{"$any":true},"list":[{"$ref":"id1"},"OK",3,null],"ms":{"$time":"1m"},"now":{"$time":"1m"},"once":{"$cap":"once1"},` +
-			`"sdp":{"$cap":"offer1","$sdp":{"application":"sendrecv","audio":"sendrecv","type":"offer","video":"sendonly"}},` +
+			`"sdp":{"$cap":"offer1","$sdp":{"type":"offer","application":"sendrecv","audio":"sendrecv","video":"sendonly"}},` +
 			`"tid":"client-0123456789","token":{"$cap":"token1"},"uuid":{"$cap":"uuid1"}}}
 {"do":"wait","for":"7s"}
-{"who":"a","dir":">","msg":{"path":"/x/${id1}/y","resume":{"$ref":"token1"},"sdp":{"$sdp":{"application":"yes","audio":"sendrecv","name":"peer1","type":"offer","video":"sendonly"}},"text":"$${x}","to":{"$ref":"id1"}}}
+{"who":"a","dir":">","msg":{"path":"/x/${id1}/y","resume":{"$ref":"token1"},"sdp":{"$sdp":{"type":"offer","application":"yes","audio":"sendrecv","name":"peer1","video":"sendonly"}},"text":"$${x}","to":{"$ref":"id1"}}}
 {"who":"a","dir":"<","msg":"no object","within":"12s"}
 `
 		if got := strip(b.String()); got != want {
@@ -110,8 +111,25 @@ func TestGroupCloseAtEndIsOmitted(t *testing.T) {
 		for _, s := range r.Script().Steps[6:] {
 			last = append(last, s.Who+" "+transcript.StepKind(&s))
 		}
-		if got := strings.Join(last, ", "); got != "a close, b hear" {
+		if got := strings.Join(last, ", "); got != " wait, a close, b hear" {
 			t.Errorf("ends with %s", got)
+		}
+	})
+}
+
+func TestPausesAreKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewTranscriber("x", "t")
+		for _, pause := range []time.Duration{0, 900, 1240, 27000} {
+			advanceTime(pause * time.Millisecond)
+			r.Frame(1, dialects.In, []byte("1"))
+		}
+		var got []string
+		for _, s := range r.Script().Steps[2:] {
+			got = append(got, fmt.Sprint(s.T, " ", time.Duration(s.For)))
+		}
+		if want := "900 0s, 2140 1.2s, 2140 0s, 29140 27s, 29140 0s"; strings.Join(got, ", ") != want {
+			t.Errorf("got %q, want %s", got, want)
 		}
 	})
 }

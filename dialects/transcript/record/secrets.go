@@ -15,6 +15,9 @@ const (
 	maxOdd       = 256 // maximum number of secrets with non-ID characters that are searched for inside strings
 	minSecretLen = 4   // minimum length of a secret that is searched for inside a string
 	minIDLen     = 8   // minimum length of such an ID
+
+	maxCredentials = 4096 // maximum number of secrets that are searched for in participants' names
+	maxNameLen     = 256  // maximum length of such a secret
 )
 
 // declareSecret creates a variable for a secret and returns its placeholder.
@@ -36,6 +39,9 @@ func (g *generalizer) declareSecret(path []string, s string) string {
 			pairs = append(pairs, o.text, "${"+o.name+"}")
 		}
 		g.escape = strings.NewReplacer(append(pairs, "${", "$${")...)
+	}
+	if transcript.IsCredential(name, s) && len(s) <= maxNameLen {
+		g.credentials = append(g.credentials[max(0, len(g.credentials)+1-maxCredentials):], s)
 	}
 	g.before = append(g.before, g.secretStep(name, key, s))
 	if g.reveal != nil {

@@ -79,7 +79,7 @@ func newSurvey(entries []entry) *survey {
 	}
 	count := map[string]int{}
 	for _, c := range order {
-		name := cmp.Or(strings.NewReplacer("#", "", "/", "").Replace(c.name), c.Dialect)
+		name := cmp.Or(transcript.ClientName(c.name), c.Dialect)
 		count[name]++
 		c.Who = strings.TrimSuffix(fmt.Sprintf("%s#%d", name, count[name]), "#1")
 		s.options.Names = append(s.options.Names, c.name)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"math"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -87,6 +88,38 @@ func TestMeetingHasCausalOrder(t *testing.T) {
 		checkWords(t, text, `"Anna","dir":">" 1) "Ben","dir":"<" 1) "Ben","dir":">" 2) "Anna","dir":"<" 2)`, "incomplete")
 		if len(other.meetings) > 0 {
 			t.Error("the other node has kept its log")
+		}
+	})
+}
+
+func TestMeetingKeepsTimesAndNames(t *testing.T) {
+	inRig(t, "lobby", nil, func(t *testing.T, r *rig) {
+		other := r.addNode("lobby")
+		r.tapMeeting(true)
+		anna, _ := r.enter("Anna")
+		ben, _ := other.enter("Ben")
+		receiveText(anna, `{"type":"member","data":{"id":"0123456789abcdef","name":"Ben"}}`)
+		for _, c := range []dialects.ConnObserver{anna, ben, anna} {
+			time.Sleep(2 * time.Second) // virtual time
+			sendText(c, `{"type":"hand"}`)
+		}
+		text, _ := r.finishMeeting()
+		checkWords(t, text, `"as":"ben" {"state":"participant","id":{"$cap":"ben_lobby_id"},"name":{"$ref":"ben"}`, "participant1")
+		s, err := transcript.Read(strings.NewReader(text))
+		r.must(err)
+		var waits, sends float64
+		for _, step := range s.Steps {
+			switch {
+			case step.Do == "wait" && step.For == transcript.Duration(2*time.Second):
+				waits++
+			case step.Dir == ">":
+				if sends++; math.Abs(step.T-2000*sends) > 20 { // the link's delay
+					t.Errorf("request %v has t %v", sends, step.T)
+				}
+			}
+		}
+		if waits != 3 || sends != 3 {
+			t.Errorf("want three pauses and requests:\n%s", text)
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dragoman/dialects/transcript"
+	"dragoman/dialects/transcript/naming"
 	"dragoman/dialects/transcript/quirks"
 )
 
@@ -28,6 +29,8 @@ type Lesson struct {
 type learner struct {
 	Lesson
 	reports []*Report // the runs since an ID was last captured
+
+	credentials []string // the values of the script's secrets
 }
 
 // maxRunsFactor limits Learn to this multiple of the requested number of stable runs, plus one.
@@ -40,7 +43,7 @@ const maxRunsFactor = 6
 //
 // Learn fails if a run has a refusal, an unexpected error, a hang-up or no media, if an essential frame is missing, and
 // if all runs differ from the script in the same way. It passes over findings that play marks as accepted. It never
-// changes s.
+// changes s. The result defines each variable that it uses, and names the captured ones after their participants.
 func Learn(ctx context.Context, s *transcript.Script, runs int, play func(context.Context, *transcript.Script, Options) *Report) (*Lesson, error) {
 	s, err := cloneWithLines(s)
 	if err != nil {
@@ -60,10 +63,11 @@ func Learn(ctx context.Context, s *transcript.Script, runs int, play func(contex
 		l.Runs++
 		changed, err := l.applyReport(r)
 		last = cmp.Or(r.Failure(), last)
-		switch {
+		restored, undefined := l.restoreCaptures()
+		switch err = cmp.Or(err, undefined); {
 		case err != nil:
 			return nil, err
-		case changed:
+		case changed, restored:
 			same, stuck = 0, 0
 		case r.stopped: // by an accepted finding
 			options.stopAtRefusal = false
@@ -74,6 +78,7 @@ func Learn(ctx context.Context, s *transcript.Script, runs int, play func(contex
 		}
 	}
 	l.Script.Learned = l.Runs
+	naming.Captures(l.Script, l.credentials)
 	if l.Script, err = transcript.Clone(l.Script); err != nil {
 		return nil, err
 	}
@@ -131,6 +136,7 @@ func (l *learner) applyReport(r *Report) (changed bool, err error) {
 	if r.Err != nil {
 		return false, r.Err
 	}
+	l.credentials = findCredentials(r)
 	for i := range r.Findings {
 		if f := &r.Findings[i]; f.Problem == Refused {
 			delete(r.heard, f.Line)
@@ -139,7 +145,7 @@ func (l *learner) applyReport(r *Report) (changed bool, err error) {
 	if ids := l.findIDs(l.changedValues(r)); len(ids) > 0 {
 		for _, p := range ids {
 			l.IDs++
-			l.captureID(p, fmt.Sprint("learned", l.IDs))
+			l.captureID(p, l.newVariable())
 		}
 		l.reports = nil
 		return true, nil // the other differences may result from sending the recorded IDs

@@ -94,12 +94,14 @@ func explainProblem(r *Report, f *Finding) error {
 
 // addHints adds a hint for each generated name in the request that a refusal responds to.
 func (r *Report) addHints(refusal *Finding) {
-	text := transcript.Stringify(requestBefore(r.Script, refusal))
+	used := map[string]bool{}
+	if request := requestBefore(r.Script, refusal); request != nil {
+		request.ForEachVariable(func(name string, _ transcript.Role) { used[name] = true })
+	}
 	for _, s := range r.generated {
-		used := strings.Contains(text, s.As+"}") || strings.Contains(text, s.As+":") || strings.Contains(text, `"$ref":"`+s.As+`"`)
 		hint := fmt.Sprintf("%q was replaced by a generated name; if it must exist on the server, pass --set %q to learn and replay", s.Like, s.As+"="+s.Like)
 		isName := r.Script.Dialect != transcript.Meeting || s.As == transcript.RoomVariable
-		if used && isName {
+		if used[s.As] && isName {
 			r.addHint(hint)
 		}
 	}

@@ -1,0 +1,41 @@
+package record
+
+import (
+	"strings"
+	"testing"
+
+	"dragoman/dialects"
+	"dragoman/dialects/transcript"
+)
+
+func recordNamed(dialect string, sent, received []string) string {
+	r := NewTranscriber(dialect, "t")
+	for _, frame := range sent {
+		r.Frame(1, dialects.In, []byte(frame))
+	}
+	for _, frame := range received {
+		r.Frame(1, dialects.Out, []byte(frame))
+	}
+	s := r.Script()
+	r.NameVariables(s)
+	return transcript.Stringify(s.Steps)
+}
+
+func TestPasswordIsNoPartOfAName(t *testing.T) {
+	for password, want := range map[string]string{"sesame": `"$cap":"guest_id"`, "other": `"$cap":"ann_sesame_id"`} {
+		got := recordNamed("ahoy", []string{`{"messageType":"CONFERENCE_JOIN_request","name":"Ann Sesame","password":"` + password + `"}`},
+			[]string{`{"messageType":"CONFERENCE_JOIN_response","memberID":"7"}`})
+		if !strings.Contains(got, want) {
+			t.Errorf("want %s in %s", want, got)
+		}
+	}
+}
+
+// An object with a random key is not checked, even if the recorder has already captured one of its members.
+func TestOmittedCaptureIsRestored(t *testing.T) {
+	const id = `"id":"0123456789abcdef"`
+	got := recordNamed("x", nil, []string{`{"map":{` + id + `,"z123456789abcdef":1}}`, `{` + id + `}`})
+	if !strings.Contains(got, `{"map":{"$any":true}}`) || !strings.Contains(got, `{"id":{"$cap":"id1"}}`) {
+		t.Errorf("got %s", got)
+	}
+}
