@@ -229,9 +229,14 @@ func TestDocsCommands(t *testing.T) {
 
 // TestDocsTranscript replays the example of the transcript format against a node without rooms.
 func TestDocsTranscript(t *testing.T) {
-	example := submatches("(?s)```json\n(.*?)```", read(t, docsDir, "reference/transcripts.md"))[0]
+	example := submatches("(?s)```json\n(.*?)```", read(t, docsDir, "reference/transcript-format.md"))[0]
 	target := testnode.Start(t, testnode.Options{}).URL() + "/ahoy"
 	contains(t, want(t, exitOK, "replay", write(t, "join.jsonl", example), "--target", target, "--timeout", testkit.Timeout.String()), "matches")
+
+	page := read(t, docsDir, "reference/transcript-format.md")
+	changed := write(t, "changed.jsonl", strings.Replace(example, `"OK"`, `"Joined"`, 1))
+	accepted := write(t, "accepted.jsonl", submatches("`(\\{\"frame\".*)`", page)[0])
+	contains(t, want(t, exitOK, "replay", changed, "--target", target, "--accept", accepted), "accepted: no client reads it", "$.reason")
 }
 
 // TestDocsKeysAndMetrics checks the configuration keys and metrics in code spans.
