@@ -51,7 +51,7 @@ func (s *transcriptShower) run(c *cobra.Command, name string) error {
 	if isSameFile(name, s.page.name) {
 		return usageError{errors.New("--html names the transcript itself: choose another file")}
 	}
-	if err := script.CheckClients(); err != nil {
+	if err := script.Check(); err != nil {
 		c.PrintErrln(escapeControl(fmt.Sprintf("warning: %s cannot be replayed: %v", name, err), ""))
 	}
 	l := listing.New(name, script)

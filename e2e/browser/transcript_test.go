@@ -155,10 +155,10 @@ func TestScreenshotsOfReplay(t *testing.T) {
 	}
 }
 
-// reduceColours keeps the most frequent colours of a PNG image, which shrinks an image of text to a third.
+// reduceColours keeps the most frequent colours of a PNG image, which roughly halves an image of text.
 func reduceColours(t *testing.T, picture []byte) []byte {
 	t.Helper()
-	const colours = 128
+	const colours = 256
 	full, err := png.Decode(bytes.NewReader(picture))
 	check(t, err)
 	counts, bounds := map[color.Color]int{}, full.Bounds()

@@ -29,7 +29,8 @@ func (l *Listing) describeMessage(c *conn, pattern any) (text string, routine bo
 	msg := l.names.resolve(pattern)
 	frame := c.quirks.Frame(msg)
 	if m, _ := pattern.(map[string]any); l.isMeeting() {
-		if text, routine = describeFact(c, variableOf(m["id"]), msg); text != "" {
+		text, routine = describeFact(c, variableOf(m["id"]), msg)
+		if text != "" {
 			return text, routine
 		}
 	}

@@ -3,6 +3,7 @@ package listing
 import (
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -157,4 +158,17 @@ func FuzzListing(f *testing.F) {
 			t.Error(err)
 		}
 	})
+}
+
+func BenchmarkWritePage(b *testing.B) {
+	script, err := transcript.Load("../../replays/testdata/real-clients.jsonl")
+	if err != nil {
+		b.Fatal(err)
+	}
+	script.Steps = slices.Repeat(script.Steps, 20_000/len(script.Steps)+1)
+	for b.Loop() {
+		if err := New("f", script).WritePage(io.Discard, plain); err != nil {
+			b.Fatal(err)
+		}
+	}
 }
