@@ -119,19 +119,24 @@ func TestNamedSettings(t *testing.T) {
 		t.Run(hint, func(t *testing.T) {
 			t.Parallel()
 			s, plain := startSite(t, 1, withEntry("spreed", c.prefix, c.entry)), startSite(t, 1)
-			if c.entry["codes"] != nil { // on such a site, a guest cannot create a room
+			var link admin.Link
+			if c.entry["codes"] != nil { // on such a site, the guests of other dialects need a link
 				s.createRoom(s.room)
-				s.createRoom("named")
-				plain.createRoom("named")
+				var err error
+				link, err = s.operator.Link(s.ctx, s.room, admin.LinkRequest{})
+				s.must(err)
 			}
 			s.startTap()
-			paula := s.join("lobby", "Paula", "")
+			paula := s.join("lobby", "Paula", link.Key)
 			s.visitPage(s.nodes[0].URL()+c.prefix, c.entry)
 			s.await(driver.Sight{What: driver.Came, Who: "Sam"}, paula)
 			text := s.stopTap()
 			s.expectText(text, false, "sesame", loginSecret)
 			script := s.read(text)
 			s.values = map[string]string{"room": "named", "a1": "sesame", "useridcombo1": loginCombo, "secret1": loginSecret}
+			if link.Key != "" {
+				delete(s.values, "room") // a temporary room has the link
+			}
 			if r, result := s.replay(script); !r.Same() {
 				t.Error(result, text)
 			}
