@@ -63,7 +63,8 @@ func (e *orderedEncoder) encode(v any) (err error) {
 		}
 		e.WriteByte(']')
 	default:
-		if err = e.scalars.Encode(v); err == nil {
+		err = e.scalars.Encode(v)
+		if err == nil {
 			e.Truncate(e.Len() - len("\n"))
 		}
 	}

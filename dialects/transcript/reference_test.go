@@ -70,7 +70,8 @@ func TestReferenceHasAllValues(t *testing.T) {
 	source := readText(t, "value.go")
 	checkMentions(t, "Generated values", readSection(t, "Generated values"), findAll(`case "(\$\w+)"`, source)...)
 	encodings := findAll(`"(\w+)"`, strings.Join(findAll(`case ("\w.*):`, source), ""))
-	if slices.Sort(encodings); !slices.Equal(encodings, Encodings()) {
+	slices.Sort(encodings)
+	if !slices.Equal(encodings, Encodings()) {
 		t.Errorf("Get accepts %v, but Encodings returns %v", encodings, Encodings())
 	}
 	for _, name := range encodings {

@@ -68,7 +68,8 @@ func TestRenamingIsOneToOne(t *testing.T) {
 		before := counts(s)
 		Variables(s, nil)
 		named := listVariables(s)
-		if Captures(s, nil); !slices.Equal(counts(s), before) || !slices.Equal(listVariables(s), named) {
+		Captures(s, nil)
+		if !slices.Equal(counts(s), before) || !slices.Equal(listVariables(s), named) {
 			t.Errorf("%s has the variables %v", file, listVariables(s))
 		}
 	}

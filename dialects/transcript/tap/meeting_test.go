@@ -113,7 +113,8 @@ func TestMeetingKeepsTimesAndNames(t *testing.T) {
 			case step.Do == "wait" && step.For == transcript.Duration(2*time.Second):
 				waits++
 			case step.Dir == ">":
-				if sends++; math.Abs(step.T-2000*sends) > 20 { // the link's delay
+				sends++
+				if math.Abs(step.T-2000*sends) > 20 { // the link's delay
 					t.Errorf("request %v has t %v", sends, step.T)
 				}
 			}

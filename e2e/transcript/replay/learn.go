@@ -64,9 +64,9 @@ func Learn(ctx context.Context, s *transcript.Script, runs int, play func(contex
 		changed, err := l.applyReport(r)
 		last = cmp.Or(r.Failure(), last)
 		restored, undefined := l.restoreCaptures()
-		switch err = cmp.Or(err, undefined); {
-		case err != nil:
-			return nil, err
+		switch {
+		case err != nil, undefined != nil:
+			return nil, cmp.Or(err, undefined)
 		case changed, restored:
 			same, stuck = 0, 0
 		case r.stopped: // by an accepted finding
