@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	"dragoman/config/textfile"
 )
@@ -50,46 +48,21 @@ func (s *Step) checkMedia(inMeeting bool) error {
 	return nil
 }
 
-// These patterns search the JSON text of a step. Each match has at most one group that is not empty.
-var (
-	variableDefinition = regexp.MustCompile(`"\$cap":"([^"]+)"|\(\?P?(?:<|\\u003c)(\w+)`)
-	variableUse        = regexp.MustCompile(`"\$ref":"([^"]+)"|\$\$\{|\$\{([^}"]+)\}`)
-	// numberedVariable matches the names that a recorder gives to captured values if it does not know their owner.
-	numberedVariable = regexp.MustCompile(`^[a-z]+\d+$`)
-)
-
-func findVariables(pattern *regexp.Regexp, step string) (names []string) {
-	for _, groups := range pattern.FindAllStringSubmatch(step, -1) {
-		if name := strings.Join(groups[1:], ""); name != "" {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // checkVariables finds the variables that a step uses and that no step defines. Recording and learning may have removed
 // the capture of a numbered variable. The next recorded expectation then binds it.
 func (s *Script) checkVariables() error {
-	defined, texts := Vars{"server": "", "spreed_room": ""}, make([]string, len(s.Steps))
-	for i, step := range s.Steps {
-		step.Note = ""
-		texts[i] = Stringify(step)
-		for _, name := range append(findVariables(variableDefinition, texts[i]), step.As) {
-			defined[name] = ""
-		}
+	defined := definitions{}
+	for i := range s.Steps {
+		defined.count(&s.Steps[i], 1)
 	}
-	delete(defined, "")
 	for i := range s.Steps {
 		step := &s.Steps[i]
-		for _, name := range findVariables(variableUse, texts[i]) {
-			_, err := defined.Get(name)
-			if err != nil && step.T != 0 && (step.Dir == "<" || step.Expect != nil) && numberedVariable.MatchString(name) {
-				defined[name] = ""
-			} else if err != nil {
-				known := slices.Sorted(maps.Keys(defined))
-				nearest := textfile.DidYouMean(name[strings.LastIndex(name, ":")+1:], known)
-				return fmt.Errorf("line %d: %w: no step captures or declares it%s", step.Line, err, nearest)
+		for name := defined.findMissing(step); name != ""; name = defined.findMissing(step) {
+			if step.T == 0 || step.Dir != "<" && step.Expect == nil || !IsNumbered(name) {
+				nearest := textfile.DidYouMean(name, append(slices.Sorted(maps.Keys(defined)), "server"))
+				return fmt.Errorf("line %d: %w %q: no step captures or declares it%s", step.Line, ErrUndefined, name, nearest)
 			}
+			defined[name]++
 		}
 	}
 	return nil

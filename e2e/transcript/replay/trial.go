@@ -111,6 +111,7 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 		dueMedia: map[string]int{}, secrets: map[string]string{}, ranking: newRanking(s),
 		roster: roster{known: map[string]bool{}}, flows: flowWatch{excused: map[string]time.Time{}},
 	}
+	o.Values = s.ResolveAliases(o.Values)
 	t.Options, t.slow = o, time.NewTimer(firstProgress)
 	t.report.vars = t.vars
 	if o.keep {
