@@ -345,7 +345,8 @@ func TestNoMedia(t *testing.T) {
 		}
 		short, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		if _, err := a.Wait(short, client.OfType("never")); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := a.Wait(short, client.OfType("never")); !errors.Is(err, context.DeadlineExceeded) ||
+			!strings.HasPrefix(err.Error(), "client_test.go:") || !strings.Contains(err.Error(), "CONFERENCE_JOIN_response") {
 			t.Errorf("wait with a deadline: %v", err)
 		}
 		if _, err := a.Member(short, "nobody", nil); !errors.Is(err, context.DeadlineExceeded) {

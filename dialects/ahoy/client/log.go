@@ -33,7 +33,8 @@ func (c *Client) logEvent(e Event) {
 }
 
 // Wait returns the first event of the log that matches, and waits if there is none yet. It returns
-// ErrClosed if the connection ends without one.
+// ErrClosed if the connection ends without one. If ctx ends, the error wraps ctx.Err(), names match and the calling
+// line, and lists the types of the last messages.
 func (c *Client) Wait(ctx context.Context, match func(Event) bool) (Event, error) {
 	return c.log.Wait(ctx, match)
 }

@@ -105,7 +105,7 @@ func (m Member) with(audio, video trackDoc) Member {
 func start(cfg Config, ws *websocket.Conn) *Client {
 	c := &Client{cfg: cfg, members: map[string]Member{}, pending: map[string]chan reply{}, receivers: map[string]*peerSlot{}}
 	c.loop = clientloop.New(context.Background(), clientloop.Config{Frame: c.handleFrame, Ended: c.onEnded, Cleanup: c.closePeers})
-	c.log = clientloop.NewLog[Event](c.loop, maxLog)
+	c.log = clientloop.NewLog(c.loop, maxLog, func(e Event) (kind, who string) { return e.Type, e.Member.Name })
 	c.loop.Start(ws)
 	return c
 }

@@ -59,7 +59,7 @@ func TestEnd(t *testing.T) {
 			Ended:   func(code int) { log.Add(fmt.Sprint(code)) },
 			Cleanup: func() { log.Add(fmt.Sprint(taskEnded)) },
 		})
-		log = clientloop.NewLog[string](l, 4)
+		log = clientloop.NewLog(l, 4, func(e string) (kind, who string) { return e, "" })
 		l.Start(dial(t))
 		l.Do(t.Context(), func() { l.Go(func(ctx context.Context) { <-ctx.Done(); taskEnded = true }) })
 		wait := func(text string, want error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/gorilla/websocket"
 
@@ -38,7 +39,7 @@ type waiter struct {
 func start(cfg Config, ws *websocket.Conn) *Client {
 	c := &Client{cfg: cfg, people: map[string]*Person{}, flags: map[Session]State{}, tiles: map[Session]func(){}, links: map[Session]Negotiator{}}
 	c.loop = clientloop.New(context.Background(), clientloop.Config{Frame: c.onFrame, Ended: c.ended, Cleanup: c.closePeers})
-	c.log = clientloop.NewLog[Message](c.loop, maxLog)
+	c.log = clientloop.NewLog(c.loop, maxLog, Message.describe)
 	c.loop.Start(ws)
 	return c
 }
@@ -87,6 +88,11 @@ func (c *Client) command(action string, fields map[string]any) {
 // maxLog is the number of messages that the log retains.
 const maxLog = 4096
 
+// describe returns the type of a message, such as "control joined" or "media error invalid_sdp_offer".
+func (m Message) describe() (kind, who string) {
+	return strings.TrimSpace(m.Namespace + " " + m.Name + " " + m.Error), ""
+}
+
 // dispatch logs a message and delivers it to the waiters.
 func (c *Client) dispatch(m Message) {
 	c.log.Add(m)
@@ -108,7 +114,8 @@ func (c *Client) dispatch(m Message) {
 }
 
 // Wait returns the first message of the log that matches, and waits if there is none yet. It returns
-// ErrClosed if the connection ends without one.
+// ErrClosed if the connection ends without one. If ctx ends, the error wraps ctx.Err(), names match and the calling
+// line, and lists the types of the last messages.
 func (c *Client) Wait(ctx context.Context, match func(Message) bool) (Message, error) {
 	return c.log.Wait(ctx, match)
 }

@@ -65,7 +65,7 @@ func start(cfg Config, t Ticket, ws *websocket.Conn) *Client {
 		c.last = webTID
 	}
 	c.loop = clientloop.New(context.Background(), clientloop.Config{Frame: c.onFrame, Ended: c.ended, Cleanup: c.closePeers})
-	c.log = clientloop.NewLog[Event](c.loop, maxLog)
+	c.log = clientloop.NewLog(c.loop, maxLog, func(e Event) (kind, who string) { return e.Type, e.Member.User })
 	c.loop.Start(ws)
 	return c
 }
@@ -155,7 +155,8 @@ func (c *Client) logEvent(e Event) {
 }
 
 // Wait returns the first event of the log that matches, and waits if there is none yet. It returns
-// ErrClosed if the connection ends without one.
+// ErrClosed if the connection ends without one. If ctx ends, the error wraps ctx.Err(), names match and the calling
+// line, and lists the types of the last messages.
 func (c *Client) Wait(ctx context.Context, match func(Event) bool) (Event, error) {
 	return c.log.Wait(ctx, match)
 }

@@ -110,7 +110,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 		Lost:    func(err error) { c.record(Entry{Kind: "closed", Text: err.Error()}) }, // calls continue until Reconnect
 		Cleanup: c.closePeers,
 	})
-	c.log = clientloop.NewLog[Entry](c.loop, keptEntries)
+	c.log = clientloop.NewLog(c.loop, keptEntries, func(e Entry) (kind, who string) { return e.Kind, e.Name })
 	seen := make(chan struct{})
 	c.selfSeen, c.heard = seen, time.Now()
 	c.loop.Start(ws)

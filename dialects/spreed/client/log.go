@@ -55,7 +55,8 @@ func (c *Client) Log(ctx context.Context) ([]Entry, error) {
 }
 
 // Wait returns the first entry for which wanted is true, and waits for one if necessary. wanted must not call the
-// client's methods.
+// client's methods. If ctx ends, the error wraps ctx.Err(), names match and the calling
+// line, and lists the types of the last messages.
 func (c *Client) Wait(ctx context.Context, wanted func(Entry) bool) (Entry, error) {
 	if c.loop.Context().Err() != nil {
 		return Entry{}, ErrClosed
