@@ -3,8 +3,10 @@ package driver
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/gorilla/websocket"
 
@@ -85,10 +87,24 @@ func (b *base[C]) withID(ctx context.Context, name string, f func(c *C, id strin
 	return b.with(func(c *C) error {
 		id, err := b.protocol.id(ctx, c, name)
 		if err != nil {
-			return err
+			return b.withLastSights(ctx, c, err)
 		}
 		return f(c, id)
 	})
+}
+
+// withLastSights adds the client's last events to the error of a wait. It returns nil for nil.
+func (b *base[C]) withLastSights(ctx context.Context, c *C, err error) error {
+	if err == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	got, unread := b.protocol.history(c).sights(ctx)
+	if unread != nil {
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, describeLast(got))
 }
 
 func (b *base[C]) unable() error {
@@ -117,20 +133,21 @@ func (b *base[C]) Deaf(ctx context.Context, name string) error {
 	return b.withID(ctx, name, func(_ *C, id string) error { return b.feeds.deaf(ctx, id) })
 }
 
-func (b *base[C]) Sees(ctx context.Context, name string, src bridge.Source) (synth.Frame, error) {
-	at := feed{src: src}
-	err := b.with(func(c *C) (err error) {
-		if src == bridge.Screen {
-			at, err = b.protocol.screen(ctx, c, name)
-		} else {
-			at.who, err = b.protocol.id(ctx, c, name)
-		}
-		return err
-	})
+func (b *base[C]) Sees(ctx context.Context, name string, src bridge.Source) (f synth.Frame, err error) {
+	c, err := b.joined()
 	if err != nil {
-		return synth.Frame{}, err
+		return f, err
 	}
-	return b.feeds.sees(ctx, at.who, at.src)
+	at := feed{src: src}
+	if src == bridge.Screen {
+		at, err = b.protocol.screen(ctx, c, name)
+	} else {
+		at.who, err = b.protocol.id(ctx, c, name)
+	}
+	if err == nil {
+		f, err = b.feeds.sees(ctx, at.who, at.src)
+	}
+	return f, b.withLastSights(ctx, c, err)
 }
 
 func (b *base[C]) Received(ctx context.Context, name string) (audio, video synth.Stats, err error) {
@@ -141,8 +158,10 @@ func (b *base[C]) Received(ctx context.Context, name string) (audio, video synth
 	return audio, video, err
 }
 
-func (b *base[C]) Saw(ctx context.Context, want Sight) error {
-	return b.with(func(c *C) error { return saw(ctx, b.protocol.history(c), want) })
+func (b *base[C]) Saw(ctx context.Context, want Sight) error { return b.SawTimes(ctx, want, 1) }
+
+func (b *base[C]) SawTimes(ctx context.Context, want Sight, n int) error {
+	return b.with(func(c *C) error { return saw(ctx, b.protocol.history(c), want, n) })
 }
 
 func (b *base[C]) Times(ctx context.Context, want Sight) (int, error) {

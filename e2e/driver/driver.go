@@ -100,6 +100,8 @@ type Senses interface {
 	Received(ctx context.Context, name string) (audio, video synth.Stats, err error)
 	// Saw waits until the client has received a matching event. Earlier events count.
 	Saw(ctx context.Context, s Sight) error
+	// SawTimes is Saw for at least n matching events.
+	SawTimes(ctx context.Context, s Sight, n int) error
 	// Times returns the number of matching events that the client has received.
 	Times(ctx context.Context, s Sight) (int, error)
 	// Source returns the ID that is embedded in this client's camera and screen frames.
@@ -113,20 +115,20 @@ type What string
 
 // The kinds of Sight.
 const (
-	Came        What = "came"         // Who joined, or was already in the room
-	Left        What = "left"         // Who left
-	Said        What = "said"         // Who sent Text to the room
-	Whispered   What = "whispered"    // Who sent Text privately to this client
-	Captioned   What = "captioned"    // the client has shown Text as a final caption of Who
-	Muted       What = "muted"        // Who muted the microphone, or was muted
-	Unmuted     What = "unmuted"      // Who unmuted the microphone
-	Talks       What = "talks"        // Who started talking
-	ScreenOn    What = "screen on"    // Who started sharing a screen
-	ScreenOff   What = "screen off"   // Who stopped sharing a screen
-	Locked      What = "locked"       // the room was locked
-	ThrownOut   What = "kicked"       // this client was kicked
-	Gone        What = "gone"         // the connection to the server closed
-	Renegotiate What = "renegotiated" // the media of Who was negotiated or renegotiated
+	Came        What = "joined"         // Who joined, or was already in the room
+	Left        What = "left"           // Who left
+	Said        What = "said"           // Who sent Text to the room
+	Whispered   What = "said privately" // Who sent Text privately to this client
+	Captioned   What = "captioned"      // the client has shown Text as a final caption of Who
+	Muted       What = "muted"          // Who muted the microphone, or was muted
+	Unmuted     What = "unmuted"        // Who unmuted the microphone
+	Talks       What = "talked"         // Who started talking
+	ScreenOn    What = "screen started" // Who started sharing a screen
+	ScreenOff   What = "screen stopped" // Who stopped sharing a screen
+	Locked      What = "locked"         // the room was locked
+	ThrownOut   What = "kicked"         // this client was kicked
+	Gone        What = "disconnected"   // the connection to the server closed
+	Renegotiate What = "renegotiated"   // the media of Who was negotiated or renegotiated
 )
 
 // Sight is a room event that a client received, in the same form for all dialects. Who is a participant's name. In
@@ -136,11 +138,13 @@ type Sight struct {
 	Who, Text string
 }
 
+const anyParticipant = "any participant"
+
 // String returns the sight in words.
 func (s Sight) String() string {
 	out := s.Who
 	if out == "" {
-		out = "any participant"
+		out = anyParticipant
 	}
 	out += " " + string(s.What)
 	if s.Text != "" {
@@ -173,6 +177,8 @@ type Options struct {
 	Secrets map[bridge.Role]string
 	// Invite is an invitation code for the meeting view or k3k, and Cookie is the meeting view's Cookie header; both optional.
 	Invite, Cookie string
+	// APIKey and APISecret sign the tokens of a LiveKit client; empty: those of development mode.
+	APIKey, APISecret string
 	// Habit selects one of Dialect.Habits by name; empty: the default client.
 	Habit string
 	// Dial opens signalling connections to Addr; nil means plain TCP.

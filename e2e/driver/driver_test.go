@@ -96,13 +96,13 @@ func TestSaw(t *testing.T) {
 		}}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := saw(ctx, s, Sight{What: Said, Text: "hi"}); err != nil || time.Since(s.begin) != 3*time.Second {
+		if err := saw(ctx, s, Sight{What: Said, Text: "hi"}, 1); err != nil || time.Since(s.begin) != 3*time.Second {
 			t.Errorf("after %s: %v", time.Since(s.begin), err)
 		}
 		if n, err := times(ctx, s, Sight{What: Left}); n != 1 || err != nil {
 			t.Errorf("%d, %v", n, err)
 		}
-		err := saw(ctx, s, Sight{What: Muted, Who: "Ben"})
+		err := saw(ctx, s, Sight{What: Muted, Who: "Ben"}, 1)
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "Ben muted") || !strings.Contains(err.Error(), "Carla left") {
 			t.Errorf("got %v", err)
 		}

@@ -1,8 +1,11 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 )
 
 // history is the log of a dialect's client, as sights.
@@ -13,18 +16,18 @@ type history interface {
 	more(ctx context.Context, n int) error
 }
 
-// saw waits until the history contains a matching sight.
-func saw(ctx context.Context, s history, want Sight) error {
+// saw waits until the history contains n matching sights.
+func saw(ctx context.Context, s history, want Sight, n int) error {
 	for {
 		got, err := s.sights(ctx)
 		if err != nil {
 			return err
 		}
-		if count(got, want) > 0 {
+		if count(got, want) >= n {
 			return nil
 		}
 		if err := s.more(ctx, len(got)); err != nil {
-			return fmt.Errorf("wait for %s: %w; received so far: %v", want, err, lastSights(got))
+			return fmt.Errorf("wait for %s: %w; %s", want, err, describeLast(got))
 		}
 	}
 }
@@ -45,12 +48,13 @@ func count(got [][]Sight, want Sight) (n int) {
 	return n
 }
 
-// lastSights returns the last sights, for an error.
-func lastSights(got [][]Sight) (all []Sight) {
-	for _, entry := range got {
-		all = append(all, entry...)
+// describeLast lists the last sights, for an error.
+func describeLast(got [][]Sight) string {
+	var all []string
+	for _, s := range slices.Concat(got...) {
+		all = append(all, strings.TrimPrefix(s.String(), anyParticipant+" "))
 	}
-	return all[max(0, len(all)-20):]
+	return "last events: " + cmp.Or(strings.Join(all[max(0, len(all)-20):], ", "), "none")
 }
 
 // eventLog is the log of a scripted client, with entries of type E.
@@ -79,7 +83,10 @@ func waitBeyond[E any](ctx context.Context, log eventLog[E], n int) error {
 		seen++
 		return seen > n
 	})
-	return err
+	if err != nil {
+		return cmp.Or(ctx.Err(), err) // the callers describe what they wait for
+	}
+	return nil
 }
 
 // awaitID calls find with a client's log, and again whenever that grows, until it returns an id.

@@ -145,11 +145,13 @@ func isAboutMedia(s Sight) bool {
 	return slices.Contains([]What{Muted, Unmuted, Talks, ScreenOn, ScreenOff}, s.What)
 }
 
-func (t *openTalk) Saw(ctx context.Context, s Sight) error {
+func (t *openTalk) Saw(ctx context.Context, s Sight) error { return t.SawTimes(ctx, s, 1) }
+
+func (t *openTalk) SawTimes(ctx context.Context, s Sight, n int) error {
 	if !isAboutMedia(s) {
-		return t.k3k.Saw(ctx, s)
+		return t.k3k.SawTimes(ctx, s, n)
 	}
-	return t.media.with(ctx, func(ctx context.Context, g *Guest) error { return g.Saw(ctx, s) })
+	return t.media.with(ctx, func(ctx context.Context, g *Guest) error { return g.SawTimes(ctx, s, n) })
 }
 
 func (t *openTalk) Times(ctx context.Context, s Sight) (n int, err error) {

@@ -17,6 +17,7 @@ type pageSnapshot struct {
 
 type pageMember struct {
 	ID, Name      string
+	Hand          string // the time at which it was raised; empty if it is down
 	Talking, Gone bool
 }
 
@@ -34,6 +35,7 @@ type pageView struct {
 	names   map[string]string // by participant ID, including those who have left
 	ids     map[string]string // the latest participant of each name
 	present map[string]bool
+	hands   map[string]bool // by name
 	streams map[string]pageStream
 	locked  bool
 }
@@ -76,7 +78,9 @@ func sightIf(condition bool, s Sight) []Sight {
 }
 
 func readPageLog(log []PageMessage) (*pageView, [][]Sight) {
-	v := &pageView{names: map[string]string{}, ids: map[string]string{}, present: map[string]bool{}, streams: map[string]pageStream{}}
+	v := &pageView{
+		names: map[string]string{}, ids: map[string]string{}, present: map[string]bool{}, hands: map[string]bool{}, streams: map[string]pageStream{},
+	}
 	all := make([][]Sight, len(log))
 	for i, m := range log {
 		if translate := pageSights[m.Type]; translate != nil {
@@ -107,7 +111,7 @@ func (v *pageView) putMember(p pageMember) []Sight {
 	if p.Gone {
 		return []Sight{{What: Left, Who: v.names[p.ID]}}
 	}
-	v.names[p.ID], v.ids[p.Name] = p.Name, p.ID
+	v.names[p.ID], v.ids[p.Name], v.hands[p.Name] = p.Name, p.ID, p.Hand != ""
 	return sightIf(v.present[p.ID] && !was, Sight{What: Came, Who: p.Name})
 }
 

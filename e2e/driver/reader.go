@@ -38,7 +38,7 @@ func (b *base[C]) Read(ctx context.Context, prefix string) (string, error) {
 			}
 		}
 		if err := log.more(ctx, len(got)); err != nil {
-			return "", fmt.Errorf("wait for %q: %w; received so far: %v", prefix, err, lastSights(got))
+			return "", fmt.Errorf("wait for %q: %w; %s", prefix, err, describeLast(got))
 		}
 	}
 }
