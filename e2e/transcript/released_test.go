@@ -1,14 +1,11 @@
 package transcript_test
 
 import (
-	"fmt"
-	"os"
-	"reflect"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
+	"dragoman/e2e/testkit/api"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/media"
 )
@@ -44,19 +41,12 @@ var released = map[string]any{
 // Every released signature, constant, field and method is unchanged. Add a line to released.txt when more is
 // released; never change one.
 func TestReleasedAPI(t *testing.T) {
-	var have []string
-	for name, v := range released {
-		have = append(have, describe(name, v)...)
+	have := api.Describe(released)
+	for i, line := range have {
+		name, rest, _ := strings.Cut(line, ": ")
+		have[i] = name + ": " + qualifier.ReplaceAllString(renamed.Replace(rest), "")
 	}
-	want, err := os.ReadFile("testdata/released.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(want)) {
-		if line = strings.TrimSpace(line); !slices.Contains(have, line) {
-			t.Errorf("released, but missing or changed: %s", line)
-		}
-	}
+	api.Check(t, "testdata/released.txt", have)
 }
 
 // qualifier matches the package of a type that is released through an alias.
@@ -64,35 +54,3 @@ var qualifier = regexp.MustCompile(`\b(transcript|record|replay|transport)\.`)
 
 // renamed maps the name of a type to that of its released alias.
 var renamed = strings.NewReplacer("record.Transcriber", "Recording")
-
-// describe returns one line for a name, and one for each exported field and method of a type.
-func describe(name string, v any) (lines []string) {
-	add := func(format string, args ...any) {
-		lines = append(lines, name+strings.TrimSpace(qualifier.ReplaceAllString(renamed.Replace(fmt.Sprintf(format, args...)), "")))
-	}
-	switch pointer := reflect.TypeOf(v); pointer.Kind() {
-	case reflect.Func:
-		add(": %T", v)
-	case reflect.Pointer:
-		typ := pointer.Elem()
-		add(": %s", typ.Kind())
-		if typ.Kind() == reflect.Interface {
-			add(": %d methods", typ.NumMethod()) // another method would break implementations
-		}
-		for _, receiver := range []reflect.Type{typ, pointer} {
-			for m := range receiver.Methods() {
-				add(".%s: %s", m.Name, m.Type)
-			}
-		}
-		if typ.Kind() == reflect.Struct {
-			for f := range typ.Fields() {
-				if f.IsExported() {
-					add(".%s: %s %s", f.Name, f.Type, f.Tag)
-				}
-			}
-		}
-	default:
-		add(": %T = %v", v, v)
-	}
-	return lines
-}
