@@ -5,7 +5,9 @@
 GO      ?= go
 BIN     := bin/dragoman
 # A shared lint cache would keep the paths of other checkouts, to which the exclusions do not apply.
-LINT    := GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint $(GO) tool -modfile=.ci/lint/go.mod golangci-lint
+LINT_CACHE := GOLANGCI_LINT_CACHE=$(CURDIR)/bin/lint
+LINTER  := -modfile=.ci/lint/go.mod golangci-lint
+LINT    := $(LINT_CACHE) $(GO) tool $(LINTER)
 FUZZ    ?= 10s
 LIVEKIT := bin/livekit-server
 PREVIOUS := bin/dragoman-f81e182b
@@ -34,7 +36,7 @@ RACE_ENV := CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc
 RACE    := $(RACE_ENV) GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test $(RACE_FLAGS)
 # These packages hold meetings with real media or processes, so the product's timeouts run on the host's clock.
 # The gate runs them last, one at a time. Their tests must import e2e/testkit, which waits for the lock.
-REALTIME := media cluster/relay cluster/livekit e2e/stage e2e/whip e2e/replays e2e/guards e2e cmd/dragoman e2e/days
+REALTIME := media cluster/relay cluster/livekit e2e/stage e2e/dragomantest e2e/whip e2e/replays e2e/guards e2e cmd/dragoman e2e/days
 # These packages start no goroutines in the gate, so the race detector has nothing to check.
 SEQUENTIAL := config e2e/documents dialects/asn/rose/gen media/forward media/layer media/sdp media/srtp
 # These tests only repeat, many times over, steps that other tests take under the race detector.
@@ -75,6 +77,17 @@ test-race: ## run the tests without real-time deadlines under the race detector;
 .PHONY: test-compile
 test-compile: ## compile the tests that neither lint nor the other steps of .ci/run cover; needs a C compiler
 	@GO=$(GO) GOGC=400 .ci/compile env $(RACE_ENV) $(GO) list $(RACE_FLAGS)
+
+# A workspace replaces the example's "go mod tidy". It has the versions of go.mod, and shares the build cache with the other
+# targets; a module that is only replaced would be compiled again.
+EXAMPLE := GOWORK=$(CURDIR)/bin/example.work
+bin/example.work:
+	@mkdir -p bin && rm -f $@ $@.sum
+	$(EXAMPLE) $(GO) work init $(CURDIR) $(CURDIR)/e2e/example
+
+.PHONY: test-example bin/example.work
+test-example: bin/example.work ## run the example suite, a module that imports this one
+	$(EXAMPLE) GOGC=400 $(GO) test -C e2e/example $(TOOLS) -vet=off ./...
 
 test-smoke: chromium postgresql npm $(OIDC_JS) ## run the store on PostgreSQL, the lobby's scripts, single sign-on, and one meeting in Chromium
 	$(GO) test -tags smoke -count=1 -p 1 -skip '/^sqlite$$' ./bridge/store ./dialects/lobby ./e2e/browser
@@ -174,8 +187,9 @@ $(JS_LINT): .ci/lint/package-lock.json | npm
 	npm ci --prefix .ci/lint --ignore-scripts --no-audit --no-fund --loglevel=error
 	@touch $@
 
-lint: $(JS_LINT) ## lint Go and JavaScript, and type-check JavaScript
+lint: $(JS_LINT) bin/example.work ## lint Go and JavaScript, and type-check JavaScript
 	$(LINT) run ./...
+	linter=$$($(GO) tool -n $(LINTER)) && $(EXAMPLE) $(LINT_CACHE) "$$linter" run ./e2e/example/... # a workspace refuses -modfile
 	.ci/lint/node_modules/.bin/eslint --config .ci/lint/eslint.config.mjs --max-warnings 0 .
 	node .ci/lint/typecheck.mjs
 

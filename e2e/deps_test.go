@@ -45,9 +45,17 @@ func TestImports(t *testing.T) {
 			[]string{"dragoman/e2e/testkit", "dragoman/dialects/transcript", "dragoman/e2e/transcript/replay"},
 			"it only connects transcripts to the testing package",
 		},
+		"dragomantest": {
+			[]string{
+				"dragoman/bridge", "dragoman/cmd/serve", "dragoman/config", "dragoman/config/textfile", "dragoman/dialects/asn", "dragoman/dialects/livekit",
+				"dragoman/e2e/driver", "dragoman/e2e/node", "dragoman/e2e/transcript", "dragoman/e2e/transcript/*", "dragoman/media/synth",
+			},
+			"it only connects nodes, drivers and replays to the tests of other modules",
+		},
 		"memnet":         {nil, "the replay and the cluster's tests use it"},
 		"netline":        {[]string{"golang.org/x/sys/unix"}, "it only carries frames"},
 		"testkit":        {nil, "the tests of every folder use it"},
+		"testkit/api":    {nil, "it only inspects types"},
 		"testkit/leaks":  {[]string{"dragoman/e2e/testkit", "go.uber.org/goleak"}, "it only inspects goroutines"},
 		"testkit/vacant": {nil, "it only probes ports"},
 		"dialecttest": {

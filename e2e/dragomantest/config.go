@@ -1,0 +1,73 @@
+package dragomantest
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"dragoman/cmd/serve"
+	"dragoman/config"
+)
+
+const freePort = "127.0.0.1:0"
+
+// loadConfig returns the configuration of a test node.
+func loadConfig(t testing.TB, o Options) (config.Config, error) {
+	cfg, err := readConfig(t, o)
+	if err != nil {
+		return cfg, err
+	}
+	isolateNetwork(&cfg)
+	cfg.DataDir, cfg.Store, cfg.Recorder.S3 = "", config.Store{Temporary: true}, config.Development().Recorder.S3
+	for _, dir := range []*string{&cfg.Recorder.Dir, &cfg.Transcripts.Dir} {
+		if *dir != "" {
+			*dir = t.TempDir()
+		}
+	}
+	return cfg, nil
+}
+
+func readConfig(t testing.TB, o Options) (config.Config, error) {
+	switch {
+	case o.Config != "" && o.ConfigFile != "":
+		return config.Config{}, errors.New("both Config and ConfigFile are set: remove one of them")
+	case o.Config != "":
+		o.ConfigFile = filepath.Join(t.TempDir(), "dragoman.yaml")
+		if err := os.WriteFile(o.ConfigFile, []byte(o.Config), 0o600); err != nil {
+			return config.Config{}, err
+		}
+	case o.ConfigFile == "": // config.Load would read the environment
+		cfg := config.Development()
+		for _, s := range serve.Sections() {
+			cfg.Dialects = append(cfg.Dialects, config.Dialect{Name: s.Name, Enabled: true, Settings: map[string]any{}})
+		}
+		return cfg, nil
+	}
+	// Insecure accepts the file's public listeners, which isolateNetwork replaces.
+	loaded, err := config.Load(config.Options{File: o.ConfigFile, Dev: new(true), Insecure: true, Sections: serve.Sections()})
+	if err != nil {
+		return config.Config{}, err
+	}
+	serve.CloseSite(loaded)
+	return loaded.Config, nil
+}
+
+// isolateNetwork leaves only listeners on free ports of loopback. Without Insecure, the node refuses to start with any
+// other listener that is not on loopback.
+func isolateNetwork(c *config.Config) {
+	dev := config.Development()
+	c.Insecure = false
+	c.HTTP.Listen, c.HTTP.PublicURL, c.HTTP.AllowFrom = freePort, "", nil
+	c.HTTP.TrustedProxies, c.HTTP.ProxyProtocol, c.HTTP.MediaPort, c.HTTP.ReturnTo = nil, false, 0, ""
+	c.Admin = config.Admin{Listen: freePort}
+	c.Media.UDP, c.Media.TCP, c.Media.Advertise, c.Media.TURN = freePort, freePort, nil, dev.Media.TURN
+	c.TLS, c.SIP, c.Cluster, c.Load.NodeURL = dev.TLS, dev.SIP, dev.Cluster, ""
+	for i := range c.Dialects {
+		d := &c.Dialects[i]
+		d.Listen = ""
+		if d.Name == string(ASN) {
+			d.Settings["raw_listen"] = freePort // for transcripts with plain TCP clients
+		}
+	}
+}
