@@ -82,7 +82,7 @@ test-compile: ## compile the tests that neither lint nor the other steps of .ci/
 # targets; a module that is only replaced would be compiled again.
 EXAMPLE := GOWORK=$(CURDIR)/bin/example.work
 bin/example.work:
-	@mkdir -p bin && rm -f $@ $@.sum
+	@mkdir -p bin && rm -f $@
 	$(EXAMPLE) $(GO) work init $(CURDIR) $(CURDIR)/e2e/example
 
 .PHONY: test-example bin/example.work
