@@ -114,7 +114,7 @@ func TestFailuresExplainThemselves(t *testing.T) {
 			room.Join(t, dt.User{Name: "Ben", Protocol: dt.K3K})
 			ann.WaitForVideo(t, "Ben")
 			ann.WaitFor(t, dt.Event{Kind: dt.Joined, Name: "Ben"})
-			dt.SetTimeout(ann, 100 * time.Millisecond) // these waits never succeed
+			dt.SetTimeout(ann, 100*time.Millisecond) // these waits never succeed
 			who := "Ann (" + string(p) + "): "
 			expectFatal(t, func(t testing.TB) { ann.WaitFor(t, dt.Event{Kind: dt.Left, Name: "Bob"}) }, who, "Bob left", "last events", "Ben")
 			expectFatal(t, func(t testing.TB) { ann.WaitForAudio(t, "Bob") }, who+"expect audio from Bob", "Ben")
