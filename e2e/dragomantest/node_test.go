@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/crypto/bcrypt"
+
 	dt "dragoman/e2e/dragomantest"
 	"dragoman/e2e/transcript"
 	"dragoman/e2e/transcript/replay"
@@ -43,6 +45,20 @@ dialects:
 	}
 }
 
+func TestLogin(t *testing.T) {
+	t.Parallel()
+	hash, err := bcrypt.GenerateFromPassword([]byte("open sesame"), bcrypt.MinCost)
+	if err != nil {
+		t.Fatal(err)
+	}
+	users := writeFile(t, "Ann:"+string(hash)+"\n")
+	node := start(t, "dialects: [{name: asn, user_file: "+users+"}, {name: nkmedia, user_file: "+users+"}]")
+	node.CreateRoom(t, nil).JoinRefused(t, dt.User{Name: "Ann", Protocol: dt.NkMedia})
+	for _, p := range []dt.Protocol{dt.ASN, dt.NkMedia} {
+		node.Room(string(p)).Join(t, dt.User{Name: "Ann", Protocol: p, LoginPassword: "open sesame"})
+	}
+}
+
 func writeFile(t testing.TB, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "file.jsonl")
@@ -74,6 +90,15 @@ func TestReplay(t *testing.T) {
 
 	header, _, _ := strings.Cut(creation, "\n")
 	expectFatal(t, func(t testing.TB) { play(t, header, dt.ReplayOptions{}) }, "no steps")
+}
+
+func TestReplayOverTCP(t *testing.T) {
+	t.Parallel()
+	start(t, "").Replay(t, writeFile(t, `{"transcript":1,"dialect":"asn","title":"an unknown operation","needs":[]}
+{"who":"a","do":"dial","transport":"tcp"}
+{"who":"a","dir":">","msg":{"invoke":{"invokeID":1,"operationID":99999,"argument":{}}}}
+{"who":"a","dir":"<","msg":{"reject":{"$any":true}}}
+`), dt.ReplayOptions{})
 }
 
 func TestLoad(t *testing.T) {

@@ -48,6 +48,9 @@ type User struct {
 	Moderator bool
 	// Password is one of the room's passwords; may be empty. A LiveKit client has a token instead.
 	Password string
+	// LoginPassword is the password of the account Name. If the configuration has accounts, a NkMEDIA client needs it, and
+	// so does an asn client that creates its room. The other clients are guests.
+	LoginPassword string
 	// ReceiveOnly sends no audio and no video. A NkMEDIA client is then in the room only while it receives media.
 	ReceiveOnly bool
 }
@@ -141,7 +144,7 @@ func (r *Room) newClient(t testing.TB, u User) *Client {
 	}
 	o := driver.Options{
 		Addr: r.node.node.Ports().HTTP, Path: prefix, Name: u.Name, Media: synth.Config{Sparse: true, FewCodecs: true},
-		APIKey: r.node.key.Key, APISecret: string(r.node.key.Secret),
+		LoginPassword: u.LoginPassword, APIKey: r.node.key.Key, APISecret: string(r.node.key.Secret),
 	}
 	if u.Password != "" {
 		o.Secrets = map[bridge.Role]string{roleOf(u): u.Password}

@@ -53,7 +53,7 @@ func (a *asn) Join(ctx context.Context, room string, role bridge.Role) error {
 	t := client.Ticket{Conference: room, Name: a.o.Name, Password: bridge.Secret(a.o.Secrets[role])}
 	c, err := client.Join(ctx, cfg, t)
 	if r, ok := errors.AsType[*client.Refusal](err); ok && r.Number == int64(rose.ConferenceNotFound) {
-		if t.Token, err = client.Token(ctx, a.httpClient(), a.url("http", ""), a.o.Name, "of "+a.o.Name, ""); err == nil {
+		if t.Token, err = client.Token(ctx, a.httpClient(), a.url("http", ""), a.o.Name, a.loginPassword(), ""); err == nil {
 			c, err = client.Join(ctx, cfg, t)
 		}
 	}

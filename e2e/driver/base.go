@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,6 +50,8 @@ func newBase[C any](o Options, p protocol[C]) *base[C] {
 
 // url returns the address of one of the dialect's paths.
 func (b *base[C]) url(scheme, path string) string { return scheme + "://" + b.o.Addr + b.o.Path + path }
+
+func (b *base[C]) loginPassword() string { return cmp.Or(b.o.LoginPassword, "of "+b.o.Name) }
 
 func (b *base[C]) dialer() *websocket.Dialer { return &websocket.Dialer{NetDialContext: b.o.Dial} }
 

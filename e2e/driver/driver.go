@@ -177,6 +177,8 @@ type Options struct {
 	Secrets map[bridge.Role]string
 	// Invite is an invitation code for the meeting view or k3k, and Cookie is the meeting view's Cookie header; both optional.
 	Invite, Cookie string
+	// LoginPassword is the password of the account Name in NkMEDIA and asn; empty: one that only development mode accepts.
+	LoginPassword string
 	// APIKey and APISecret sign the tokens of a LiveKit client; empty: those of development mode.
 	APIKey, APISecret string
 	// Habit selects one of Dialect.Habits by name; empty: the default client.

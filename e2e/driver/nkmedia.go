@@ -46,7 +46,7 @@ func (n *nkmedia) Join(ctx context.Context, room string, as bridge.Role) error {
 		Dialer: n.dialer(),
 		Peers:  n.peer, Web: n.o.Habit == "web",
 	}, client.Ticket{
-		Conf: room, User: n.o.Name, Pass: "of " + n.o.Name,
+		Conf: room, User: n.o.Name, Pass: n.loginPassword(),
 		Password: n.o.Secrets[as], Create: len(n.o.Secrets) == 0,
 	})
 	if err != nil {
