@@ -23,10 +23,18 @@ func TestImports(t *testing.T) {
 			[]string{
 				"dragoman/dialects", "dragoman/dialects/transcript", "dragoman/dialects/transcript/quirks", "dragoman/dialects/transcript/transport",
 				"dragoman/dialects/transcript/lkview", "dragoman/e2e/memnet", "dragoman/config/textfile", "github.com/gorilla/websocket",
+				"dragoman/dialects/transcript/naming",
 			},
 			"transcripts depend only on the wire format, so that they can be played against any server",
 		},
 		"transcript/report": {[]string{"dragoman/dialects/transcript", "dragoman/e2e/transcript/replay"}, "it only formats results"},
+		"transcript/listing": {
+			[]string{
+				"dragoman/dialects/transcript", "dragoman/dialects/transcript/quirks", "dragoman/dialects/transcript/lkview",
+				"dragoman/e2e/transcript/replay", "dragoman/config/textfile",
+			},
+			"it only formats transcripts and results",
+		},
 		"transcript/media": {
 			[]string{
 				"dragoman/dialects/asn", "dragoman/dialects/transcript/lkproto", "dragoman/e2e/stage", "dragoman/e2e/transcript/replay",
@@ -45,9 +53,17 @@ func TestImports(t *testing.T) {
 			[]string{"dragoman/e2e/testkit", "dragoman/dialects/transcript", "dragoman/e2e/transcript/replay"},
 			"it only connects transcripts to the testing package",
 		},
+		"dragomantest": {
+			[]string{
+				"dragoman/bridge", "dragoman/cmd/serve", "dragoman/config", "dragoman/config/textfile", "dragoman/dialects/asn", "dragoman/dialects/livekit",
+				"dragoman/e2e/driver", "dragoman/e2e/node", "dragoman/e2e/transcript", "dragoman/e2e/transcript/*", "dragoman/media/synth",
+			},
+			"it only connects nodes, drivers and replays to the tests of other modules",
+		},
 		"memnet":         {nil, "the replay and the cluster's tests use it"},
 		"netline":        {[]string{"golang.org/x/sys/unix"}, "it only carries frames"},
 		"testkit":        {nil, "the tests of every folder use it"},
+		"testkit/api":    {nil, "it only inspects types"},
 		"testkit/leaks":  {[]string{"dragoman/e2e/testkit", "go.uber.org/goleak"}, "it only inspects goroutines"},
 		"testkit/vacant": {nil, "it only probes ports"},
 		"dialecttest": {
