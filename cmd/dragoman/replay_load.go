@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"dragoman/cmd/ctl"
 	"dragoman/e2e/transcript/load"
 	"dragoman/e2e/transcript/replay"
 	"dragoman/e2e/transcript/report"
@@ -86,11 +89,25 @@ func (r *replayer) runLoad(ctx context.Context, c *cobra.Command, name string, l
 		return nil, err
 	}
 	each.Accept = r.accepts.For(script)
-	stop := context.AfterFunc(ctx, func() { printProgress(c, name, "interrupted; stopping the copies and deleting their rooms") })
+	if admin, ok := each.Admin.(*ctl.Client); ok {
+		admin.Progress = nil // it would show the wait of each copy
+	}
+	var mu sync.Mutex
+	show := func(text string) {
+		mu.Lock()
+		defer mu.Unlock()
+		printProgress(c, name, text)
+	}
+	each.Progress = func(text string) {
+		if strings.HasPrefix(text, "cannot ") { // a cleanup has failed; the other lines are about single steps
+			show(text)
+		}
+	}
+	stop := context.AfterFunc(ctx, func() { show("interrupted; stopping the copies and deleting their rooms") })
 	defer stop()
 	result, err := load.Run(ctx, script, append(slices.Clone(nodes), last), load.Options{
 		Copies: r.loadRun.copies, Ramp: r.loadRun.ramp, NoMedia: r.loadRun.noMedia, Timeout: r.timeout, Replay: each,
-		Progress: func(n load.Counts) { printProgress(c, name, n.String()) },
+		Progress: func(n load.Counts) { show(n.String()) },
 	})
 	if err != nil {
 		return nil, usageError{fmt.Errorf("%s: %w", name, err)}

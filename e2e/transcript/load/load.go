@@ -127,7 +127,7 @@ func (r *run) prepare(s *transcript.Script) (err error) {
 	}
 	r.Timeout = cmp.Or(r.Timeout, defaultTimeout) + replay.PacedTime(r.script)
 	o := &r.Replay
-	o.Pace, o.Logins = true, cmp.Or(o.Logins, &replay.Logins{})
+	o.Pace, o.Checked, o.Logins = true, true, cmp.Or(o.Logins, &replay.Logins{})
 	if o.Framer == nil && (s.Dialect == "asn" || s.Dialect == transcript.Meeting) {
 		o.Framer = asn.Framer()
 	}

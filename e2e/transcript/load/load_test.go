@@ -254,6 +254,17 @@ func TestTimeoutAllowsForTheLength(t *testing.T) {
 	})
 }
 
+// The server removes an asn party after 30 seconds without a request.
+func TestKeepAlivesDuringPauses(t *testing.T) {
+	const meeting = `{"transcript":1,"dialect":"meeting","title":"t","needs":["media"],"room":{"name":"team","settings":{}}}
+{"do":"fresh","t":1,"as":"room","like":"team"}
+{"who":"Ann","do":"dial","t":1,"path":"/asn/ws","dialect":"asn"}
+{"who":"Ann","dir":">","t":2,"msg":{"invoke":{"invokeID":1,"operationID":3501,"operationName":"asnJoinConference","argument":{"u8sConferenceID":"${room}","contact":{"u8sDisplayName":"Ann"}}}}}
+{"who":"Ann","dir":"<","t":3,"msg":{"result":{"invokeID":1,"$rest":true}}}
+{"who":"Ann","do":"nothing","t":70000}`
+	inSite(t, 1, nil, func(s *site) { s.expectMatch(read(s.T, meeting), load.Options{Copies: 1, NoMedia: true}) })
+}
+
 func TestRefusals(t *testing.T) {
 	meeting, targets := tapped(t, "early-move"), []transcript.World{&target{}}
 	for want, c := range map[string]struct {
@@ -282,7 +293,7 @@ const withBreakouts = `{"transcript":1,"dialect":"meeting","title":"t","needs":[
 {"who":"Ann","dir":">","t":1000,"msg":{"type":"openBreakouts","id":2,"groups":[{"name":"One","assignments":["${ann}"]}]}}
 {"who":"Ann","dir":"<","t":1001,"msg":{"type":"result","data":{"id":2}}}
 {"who":"Ann","do":"ignore"}
-{"who":"Ann","do":"close","t":20000}`
+{"who":"Ann","do":"close","t":8000}`
 
 func TestWebhooksOfTemporaryRooms(t *testing.T) {
 	var mu sync.Mutex
@@ -307,8 +318,8 @@ func TestWebhooksOfTemporaryRooms(t *testing.T) {
 	}
 	inSite(t, 2, withReceivers, func(s *site) {
 		play := func(text string, webhooks bool) string {
-			s.expectMatch(read(s.T, text), load.Options{Copies: 4, NoMedia: true, Replay: transcript.Options{Webhooks: webhooks}})
-			time.Sleep(10 * time.Minute) // virtual time
+			s.expectMatch(read(s.T, text), load.Options{Copies: 3, NoMedia: true, Replay: transcript.Options{Webhooks: webhooks}})
+			time.Sleep(10 * time.Second) // virtual time
 			mu.Lock()
 			defer mu.Unlock()
 			defer func() { received = nil }()

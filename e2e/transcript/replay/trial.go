@@ -53,6 +53,8 @@ type Options struct {
 	Admin Admin
 	// Webhooks lets the server report the room that Admin creates to its webhook receivers.
 	Webhooks bool
+	// Checked skips Script.Check, for a caller that has called it and plays the script many times.
+	Checked bool
 	// Logins is shared by the replays of a suite, so that they try a wrong password only once; may be nil.
 	Logins *Logins
 
@@ -171,8 +173,10 @@ func (t *trial) playSteps(parent context.Context) error {
 }
 
 func (t *trial) prepare(ctx context.Context) error {
-	if err := t.script.Check(); err != nil {
-		return err
+	if !t.Checked {
+		if err := t.script.Check(); err != nil {
+			return err
+		}
 	}
 	t.dropOutdatedNotices()
 	if err := t.prepareMeeting(ctx); err != nil {
