@@ -110,7 +110,7 @@ func (r *replayer) run(c *cobra.Command, args []string) error {
 		err = r.playFiles(ctx, c, files, worlds, values)
 	}
 	if ctx.Err() != nil {
-		return ctx.Err()
+		return cmp.Or(err, ctx.Err())
 	}
 	for _, a := range report.Unused(accepted) {
 		c.PrintErrf("unused entry in --accept: %s %s %s (%s)\n", a.Kind, a.Frame, a.Path, a.Reason)

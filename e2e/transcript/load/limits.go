@@ -12,7 +12,7 @@ const outOfFiles = "it ran out of file descriptors; raise ulimit -n"
 
 // hostLimits are those of the load generator.
 var hostLimits = []limit{
-	{regexp.MustCompile(`socket: too many open files`), outOfFiles},
+	{regexp.MustCompile(`too many open files`), outOfFiles},
 	{
 		regexp.MustCompile(`(cannot|can't) assign requested address|bind: address already in use`),
 		"it ran out of local ports; widen net.ipv4.ip_local_port_range, or add targets",

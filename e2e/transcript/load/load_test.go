@@ -259,7 +259,7 @@ func TestKeepAlivesDuringPauses(t *testing.T) {
 	const meeting = `{"transcript":1,"dialect":"meeting","title":"t","needs":["media"],"room":{"name":"team","settings":{}}}
 {"do":"fresh","t":1,"as":"room","like":"team"}
 {"who":"Ann","do":"dial","t":1,"path":"/asn/ws","dialect":"asn"}
-{"who":"Ann","dir":">","t":2,"msg":{"invoke":{"invokeID":1,"operationID":3501,"operationName":"asnJoinConference","argument":{"u8sConferenceID":"${room}","contact":{"u8sDisplayName":"Ann"}}}}}
+{"who":"Ann","dir":">","t":2,"msg":{"invoke":{"invokeID":1,"operationID":3501,"operationName":"asnJoinConference","argument":{"bPublisher":true,"capabilities":{"eClientCapabilities":[1]},"u8sConferenceID":"${room}","contact":{"u8sDisplayName":"Ann"}}}}}
 {"who":"Ann","dir":"<","t":3,"msg":{"result":{"invokeID":1,"$rest":true}}}
 {"who":"Ann","do":"nothing","t":70000}`
 	inSite(t, 1, nil, func(s *site) { s.expectMatch(read(s.T, meeting), load.Options{Copies: 1, NoMedia: true}) })

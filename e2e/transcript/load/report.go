@@ -65,6 +65,8 @@ type Report struct {
 	// Steps is the number of steps in the transcript. Unchecked lists the lines of those that Options.NoMedia has omitted.
 	Steps     int   `json:"steps"`
 	Unchecked []int `json:"unchecked_lines"`
+	// Optional counts the steps of all matching copies that their timing has made pointless.
+	Optional int `json:"optional_steps"`
 	// Failures groups the failed copies by their first difference, largest group first.
 	Failures []Failure `json:"failures"`
 	// Timings is sorted by measure and dialect. It includes the copies that have failed.
@@ -122,6 +124,9 @@ func (r *Report) String() string {
 	fmt.Fprintf(&b, "%s (%s, at most %d at a time)\n", r.Counts, time.Duration(r.Took).Round(100*time.Millisecond), r.Peak)
 	if len(r.Unchecked) > 0 {
 		fmt.Fprintf(&b, "without media: %d of %d steps were not checked, nor were the participants' media states\n", len(r.Unchecked), r.Steps)
+	}
+	if r.Optional > 0 {
+		fmt.Fprintf(&b, "optional steps skipped: %d in all matching copies\n", r.Optional)
 	}
 	for _, f := range r.Failures {
 		fmt.Fprintf(&b, "\n%d × %s\n", f.Count, strings.ReplaceAll(f.Text, "\n", "\n    "))

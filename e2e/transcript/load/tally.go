@@ -62,6 +62,7 @@ func (t *tally) add(r *replay.Report, interrupted bool) {
 	case r.Same():
 		t.sum.Matched++
 		t.sum.Match = r
+		t.sum.Optional += len(r.Optional)
 	case interrupted && r.First() == nil:
 		t.sum.Interrupted++
 	default:
@@ -94,14 +95,17 @@ func (t *tally) addFailure(r *replay.Report) {
 func describeFailure(r *replay.Report) (f Failure, key string) {
 	f = Failure{Hints: r.Hints, Example: r}
 	first := r.First()
+	aborted, isOfStep := errors.AsType[*replay.Failure](r.Err)
 	switch {
 	case first != nil:
 		failure, _ := errors.AsType[*replay.Failure]((&replay.Report{Script: r.Script, Findings: []replay.Finding{*first}}).Failure())
-		f.Line, f.Text = first.Line, strings.TrimSpace(fmt.Sprintf("line %d %s", first.Line, first.Client()))+": "+failure.What
+		f.Line, f.Text = first.Line, strings.TrimSpace(fmt.Sprintf("line %d %s", first.Line, first.Client()))+": "+strings.TrimSpace(failure.What)
 		for _, d := range first.Differences {
 			f.Text += fmt.Sprintf("\n%s: want %s, got %s", d.Path, d.Want, d.Got)
 		}
 		return f, fmt.Sprint(first.Line, first.Who, first.Kind, first.Problem)
+	case isOfStep:
+		f.Text = aborted.What
 	case errors.Is(r.Err, context.DeadlineExceeded):
 		f.Text = "timed out: " + r.Err.Error()
 	default:
