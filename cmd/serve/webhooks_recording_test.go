@@ -25,7 +25,7 @@ func TestRecordingWithoutWebhooks(t *testing.T) {
 	c := free()
 	c.Webhooks = []notify.Webhook{{URL: hooks.URL, Secret: notify.NewSecret()}}
 	s := start(t, c)
-	r := recording.Recording{Request: recording.Request{Room: "team"}, ID: bridge.NewUUID(), State: recording.Ready, NoWebhooks: true}
+	r := recording.Recording{Request: recording.Request{Room: "team"}, ID: bridge.NewUUID(), State: recording.Complete, NoWebhooks: true}
 	announceRecording(t.Context(), s, r)
 	r.State, r.NoWebhooks = recording.Failed, false
 	announceRecording(t.Context(), s, r)

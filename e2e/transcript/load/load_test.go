@@ -258,6 +258,7 @@ func TestKeepAlivesDuringPauses(t *testing.T) {
 {"who":"Ann","do":"dial","t":1,"path":"/asn/ws","dialect":"asn"}
 {"who":"Ann","dir":">","t":2,"msg":{"invoke":{"invokeID":1,"operationID":3501,"operationName":"asnJoinConference","argument":{"bPublisher":true,"capabilities":{"eClientCapabilities":[1],"customCapabilities":[]},"u8sConferenceID":"${room}","contact":{"u8sDisplayName":"Ann"}}}}}
 {"who":"Ann","dir":"<","t":3,"msg":{"result":{"invokeID":1,"$rest":true}}}
+{"who":"Ann","dir":"<","t":3,"msg":{"state":"participant","id":{"$cap":"ann"},"name":"Ann","$rest":true}}
 {"who":"Ann","do":"nothing","t":70000}`
 	inSite(t, 1, nil, func(s *site) { s.expectMatch(read(s.T, meeting), load.Options{Copies: 1, NoMedia: true}) })
 }

@@ -14,7 +14,7 @@ import (
 var (
 	// mediaMessage matches the names of requests, events, states and fields that need tracks.
 	mediaMessage = regexp.MustCompile(`(?i)media|publi|track|mute|subscri|screen|^stream$|^watch$|^Bye$`)
-	mediaNotice  = regexp.MustCompile(`(?i)mute|microphone|screen|camera|audio|video|call`)
+	mediaNotice  = regexp.MustCompile(`(?i)mute|microphone|screen|camera|audio|video|call|spreed`)
 	capturing    = regexp.MustCompile(`"\$cap":"([^"]+)"`)
 	referring    = regexp.MustCompile(`"\$ref":"([^"]+)"|\$\{([^}]+)}`)
 )
