@@ -203,8 +203,8 @@ docs: ## regenerate the configuration, command and metric references
 	$(GO) test ./cmd/dragoman -run TestDocsAreCurrent -update-docs
 
 .PHONY: screenshots
-screenshots: chromium ## renew the images of docs/meetings.md in Chromium
-	$(GO) test -tags long -count=1 -run '^TestScreenshots$$' ./e2e/browser -update-screenshots
+screenshots: chromium ## renew docs/images in Chromium
+	$(GO) test -tags long -count=1 -run '^TestScreenshots' ./e2e/browser -update-screenshots
 
 fmt: ## format
 	$(LINT) fmt ./...

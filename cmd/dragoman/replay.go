@@ -177,7 +177,7 @@ func (r *replayer) prepare(c *cobra.Command, name string, values map[string]stri
 	if err != nil {
 		return nil, o, err
 	}
-	if err := script.CheckClients(); err != nil {
+	if err := script.Check(); err != nil {
 		return script, o, fmt.Errorf("%s: %w", name, err)
 	}
 	if o, err = r.options(c, &r.targetServer, script, values); err != nil {
@@ -230,6 +230,9 @@ func (r *replayer) worlds(c *cobra.Command) ([]replay.World, error) {
 	}
 	if r.old != "" && r.createRoom {
 		return nil, usageError{errors.New("--create-room cannot be combined with --compare: create the room on both servers, and pass --set room=NAME")}
+	}
+	if r.old != "" && r.failFast {
+		return nil, usageError{errors.New("--fail-fast cannot be combined with --compare, because both servers must play the whole transcript")}
 	}
 	var all []replay.World
 	for _, address := range []string{r.address, r.old} {

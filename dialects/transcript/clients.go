@@ -9,8 +9,8 @@ import (
 	"dragoman/config/textfile"
 )
 
-// CheckClients returns an error if a step names a client that has not connected.
-func (s *Script) CheckClients() error {
+// checkClients returns an error if a step names a client that has not connected.
+func (s *Script) checkClients() error {
 	senders, dialled := map[string]bool{}, map[string]bool{}
 	for i := range s.Steps {
 		if step := &s.Steps[i]; step.Do == "dial" {

@@ -13,7 +13,7 @@ import (
 // Check returns an error if a replay could not check a step: it has an unknown client or variable, or a field without
 // effect. Read accepts such a file, so that the commands that only read it still can.
 func (s *Script) Check() error {
-	if err := cmp.Or(s.CheckClients(), s.checkVariables()); err != nil {
+	if err := cmp.Or(s.checkClients(), s.checkVariables()); err != nil {
 		return err
 	}
 	for i := range s.Steps {

@@ -89,7 +89,7 @@ func (n *Node) preparePlay(file string, values map[string]string, acceptFile str
 		}
 	}
 	p.world, err = transcript.Remote(n.URL() + n.missingPrefix(p.script))
-	return p, cmp.Or(err, p.script.CheckClients(), replay.CheckNeeds(p.script, p.options))
+	return p, cmp.Or(err, p.script.Check(), replay.CheckNeeds(p.script, p.options))
 }
 
 // missingPrefix returns the dialect's prefix if the script was recorded at a listener that serves the dialect at its root.

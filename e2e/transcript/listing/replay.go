@@ -10,6 +10,7 @@ import (
 
 	"dragoman/dialects/transcript"
 	"dragoman/e2e/transcript/replay"
+	"dragoman/e2e/transcript/report"
 )
 
 // A Replay is the outcome of one file.
@@ -32,9 +33,6 @@ const (
 )
 
 var markOrder = []string{markFirst, markDiffers, markFollows, markAccepted, markMinor, markUntried, markOptional, ""}
-
-// onlyOld is the Got of a finding that report.Compare has taken from the old server.
-const onlyOld = "matches the transcript"
 
 // A finding is a replay.Finding as the page needs it.
 type finding struct {
@@ -148,7 +146,7 @@ func (l *Listing) addFindings(d *diagram, r Replay, o Options) {
 	for i := range r.Report.Findings {
 		f := &r.Report.Findings[i]
 		d.Findings = append(d.Findings, l.newFinding(f, f == first, o))
-		d.Findings[i].IsOld = r.Compared && f.Got == onlyOld
+		d.Findings[i].IsOld = r.Compared && f.Got == report.OnlyOld
 		if at, ok := d.findRow(f.Line); ok && isAboutStep(f, d.Rows[at].step) {
 			own[at] = append(own[at], i)
 		} else {

@@ -8,6 +8,9 @@ import (
 	"dragoman/e2e/transcript/replay"
 )
 
+// OnlyOld is the Got of a finding that only the old server has.
+const OnlyOld = "matches the transcript"
+
 // Compare returns the differences between two servers that played the same transcript. A deviation from the
 // transcript that both share is not reported, unless it is a refusal or missing media: two servers that
 // do not hold the meeting prove nothing.
@@ -40,7 +43,7 @@ func Compare(old, new *replay.Report) *replay.Report {
 		if _, ok := after[findingKey(&f, "")]; ok {
 			continue
 		}
-		f.Want, f.Got = f.Got, "matches the transcript"
+		f.Want, f.Got = f.Got, OnlyOld
 		for j := range f.Differences {
 			d := &f.Differences[j]
 			d.Want, d.Got = d.Got, d.Want
