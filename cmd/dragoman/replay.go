@@ -152,7 +152,7 @@ func (r *replayer) playFile(ctx context.Context, c *cobra.Command, name string, 
 	if err != nil {
 		return unplayedReport(script, err), err
 	}
-	options.Progress = given.Progress
+	options.Progress, options.Compared = given.Progress, r.old != ""
 	if r.old == "" { // a comparison has other differences than each replay
 		options.Accept = r.accepts.For(script)
 	}

@@ -16,9 +16,14 @@ func (s *Script) Check() error {
 	if err := cmp.Or(s.checkClients(), s.checkVariables()); err != nil {
 		return err
 	}
+	encodings := map[string]string{} // of each client's latest dial step
 	for i := range s.Steps {
-		if err := s.Steps[i].checkEffect(s.Dialect == Meeting); err != nil {
-			return fmt.Errorf("line %d: %w", s.Steps[i].Line, err)
+		step := &s.Steps[i]
+		if step.Do == "dial" {
+			encodings[step.Who] = step.Encoding
+		}
+		if err := cmp.Or(step.checkEffect(s.Dialect == Meeting), step.checkReceives(encodings[step.Who])); err != nil {
+			return fmt.Errorf("line %d: %w", step.Line, err)
 		}
 	}
 	return nil
@@ -44,6 +49,13 @@ func (s *Step) checkMedia(inMeeting bool) error {
 		return errors.New("a media step needs one of publish, hears, sees, silent, hangs_up and receives")
 	case inMeeting && acts && checks, s.Receives != "" && (acts || checks):
 		return errors.New("this media step has more than one purpose; split it")
+	}
+	return nil
+}
+
+func (s *Step) checkReceives(encoding string) error {
+	if s.Receives != "" && encoding == "" {
+		return errors.New(`"receives" needs a client that has dialled with "encoding":"livekit"; use "hears" or "sees"`)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@
 package replays
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/dialects/admin"
 	"dragoman/e2e/driver"
 	"dragoman/e2e/transcript"
@@ -120,4 +122,33 @@ func TestEditedMeetings(t *testing.T) {
 func (s *site) createRoom(name string) {
 	_, err := s.operator.Create(s.ctx, admin.Spec{ID: name, Keep: true})
 	s.must(err)
+}
+
+// TestSlowJoinBesideWaitingGuest replays a meeting whose guest waits, as recorded, while a moderator's join is slow.
+func TestSlowJoinBesideWaitingGuest(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	_, err := s.operator.Create(s.ctx, admin.Spec{ID: s.room, Keep: true, Settings: admin.Settings{Settings: bridge.Settings{WaitingRoom: true}}, Secrets: map[string]string{"moderator": "sesame"}})
+	s.must(err)
+	s.startTap()
+	d, _ := driver.Lookup("livekit")
+	addr, path := s.nodes[0].Place("livekit")
+	guest := d.New(driver.Options{Addr: addr, Path: path, Name: "Gus"})
+	s.Cleanup(guest.Close)
+	knock, cancel := context.WithTimeout(s.ctx, 2*time.Second)
+	defer cancel()
+	_ = guest.Join(knock, s.room, bridge.NoRole) // nobody admits the guest
+	d, _ = driver.Lookup("ahoy")
+	addr, path = s.nodes[0].Place("ahoy")
+	ben := d.New(driver.Options{Addr: addr, Path: path, Name: "Ben", Secrets: map[bridge.Role]string{bridge.Moderator: "sesame"}})
+	s.Cleanup(ben.Close)
+	s.must(ben.Join(s.ctx, s.room, bridge.Moderator))
+	text := s.stopTap()
+	s.plant(func(_ *faultProxy, _, frame string) string {
+		if strings.Contains(frame, "CONFERENCE_JOIN_response") {
+			<-time.After(2 * time.Second)
+		}
+		return frame
+	})
+	s.expectMatch(text)
 }

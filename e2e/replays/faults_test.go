@@ -55,7 +55,7 @@ var anyName = regexp.MustCompile(`"(` + strings.Join(names, "|") + `)"`)
 
 func (p *faultProxy) relay(w http.ResponseWriter, r *http.Request, host string, f fault) {
 	dialer := websocket.Dialer{Subprotocols: websocket.Subprotocols(r)}
-	server, _, err := dialer.Dial("ws://"+host+r.URL.RequestURI(), http.Header{"Cookie": r.Header["Cookie"]})
+	server, _, err := dialer.Dial("ws://"+host+r.URL.RequestURI(), http.Header{"Cookie": r.Header["Cookie"], "Authorization": r.Header["Authorization"]})
 	if err != nil {
 		return
 	}

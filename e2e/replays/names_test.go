@@ -5,6 +5,9 @@ package replays
 import (
 	"strings"
 	"testing"
+
+	"dragoman/bridge"
+	"dragoman/dialects/admin"
 )
 
 func TestParticipantNumberSetsNamedVariable(t *testing.T) {
@@ -17,4 +20,20 @@ func TestParticipantNumberSetsNamedVariable(t *testing.T) {
 	s.expectText(text, true, expected, `{"$cap":"paula_lobby_id"}`)
 	s.values = map[string]string{"participant1": "Zoe"}
 	s.expectMatch(strings.Replace(text, expected, `"name":"Zoe","is"`, 1))
+}
+
+func TestSecretInDisplayName(t *testing.T) {
+	t.Parallel()
+	const secret = "k7Qp2Xv9Lm4Rt8Zw3Bn6"
+	s := startSite(t, 1)
+	_, err := s.operator.Create(s.ctx, admin.Spec{ID: s.room, Keep: true, Password: new(secret)})
+	s.must(err)
+	s.startTap()
+	paula := s.join("lobby", "Paula "+secret, secret)
+	s.join("ahoy", "Ben", secret)
+	s.awaitVideo("Ben", bridge.Camera, paula)
+	text := s.stopTap()
+	s.expectText(text, false, secret)
+	s.expectText(text, true, `"who":"Paula ****"`)
+	s.expectMatch(text)
 }

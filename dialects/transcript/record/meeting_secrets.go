@@ -2,6 +2,7 @@ package record
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -81,6 +82,37 @@ func (m *Meeting) hideSecrets(s *transcript.Script) {
 		others = append(others, step)
 	}
 	s.Steps = append(declarations, others...)
+	h.maskClients(s)
+}
+
+// maskClients masks the secrets in the names of clients, as in the variables that hold their participants' names.
+func (h secretHider) maskClients(s *transcript.Script) {
+	renamed, count := map[string]string{}, map[string]int{}
+	for i := range s.Steps {
+		if step := &s.Steps[i]; step.Do == "dial" {
+			name := h.mask("", transcript.ParticipantOf(step.Who))
+			count[name]++
+			if name != transcript.ParticipantOf(step.Who) {
+				renamed[step.Who] = strings.TrimSuffix(fmt.Sprintf("%s#%d", name, count[name]), "#1")
+			}
+		}
+	}
+	rename := func(who string) string {
+		client := strings.TrimSuffix(who, transcript.ScreenSuffix)
+		return cmp.Or(renamed[client], client) + who[len(client):]
+	}
+	for i := range s.Steps {
+		step := &s.Steps[i]
+		step.Who, step.Resumes = rename(step.Who), rename(step.Resumes)
+		for _, names := range [][]string{step.Hears, step.Sees, step.Silent} {
+			for j := range names {
+				names[j] = rename(names[j])
+			}
+		}
+	}
+	for i := range s.Credentials {
+		s.Credentials[i].UsedBy = h.mask("", s.Credentials[i].UsedBy)
+	}
 }
 
 var wordEdge = regexp.MustCompile(`^\b|\b$`)

@@ -42,22 +42,56 @@ func (t *trial) checkWaiting(e *trialConn, x *receivedFrame) {
 // checkAdmission is checkWaiting for the dialects that send a waiting client nothing. If the response to a join is slow, it
 // asks the admin API.
 func (t *trial) checkAdmission(ctx context.Context, e *trialConn, s *transcript.Step) {
-	hasNotJoined := func(c *trialConn) bool { return len(c.states) == 0 && !c.over }
-	mayAdmit := func(o transcript.Step) bool { return o.Dir == ">" && t.quirksOf(o.Who).MayAdmit(o.Msg.V) }
-	if !t.meeting.temporary || !hasNotJoined(e) || showsWaiting(e.quirks, s.Msg.V) || slices.ContainsFunc(t.script.Steps[:t.at], mayAdmit) {
+	dialect := e.dialled.Dialect
+	isOutside := func(c *trialConn) bool { return c.dialled.Dialect == dialect && len(c.states) == 0 && !c.over }
+	isSilent := slices.Contains([]string{"ahoy", "nkmedia", "spreed"}, dialect)
+	if !t.meeting.temporary || !isSilent || !isOutside(e) || !t.joinsNow(e) {
 		return
 	}
 	if t.await(ctx, e, shortTimeout, func() bool { return len(e.waiting) > 0 }) {
 		return
 	}
-	var room struct{ Waiting int }
-	if t.Admin.Do(ctx, http.MethodGet, "/api/v1/rooms/"+t.Values[transcript.RoomVariable], nil, &room) != nil {
-		return // the step's own timeout applies
-	}
-	outside := slices.DeleteFunc(slices.Collect(maps.Values(t.trialConns)), func(c *trialConn) bool { return !hasNotJoined(c) })
-	if room.Waiting > 0 && room.Waiting >= len(outside) {
+	outside := slices.DeleteFunc(slices.Collect(maps.Values(t.trialConns)), func(c *trialConn) bool { return !isOutside(c) })
+	if t.countWaiting(ctx, dialect) >= len(outside) && isOutside(e) {
 		t.reportWaiting(s, "nothing; the admin API lists the client in the waiting room")
 	}
+}
+
+// joinsNow reports whether, in the recording, a client's own ID or a state followed its latest request without a user's action.
+func (t *trial) joinsNow(e *trialConn) bool {
+	steps, first := t.script.Steps, t.at
+	for first > 0 && (steps[first].Who != e.who || !isRequest(&steps[first])) {
+		first--
+	}
+	for i := first + 1; i < len(steps) && steps[i].T-steps[first].T < raceTime; i++ {
+		s := &steps[i]
+		switch own, _ := e.quirks.Roster(s.Msg.V); {
+		case s.Who == e.who && s.Dir == "<" && (own != nil || subjectOf(s.Msg.V) != ""):
+			return true
+		case t.isDeliberate(s), t.textOf(s) != "":
+			return false
+		}
+	}
+	return false
+}
+
+// countWaiting returns the number of a dialect's clients in the waiting room, or 0 if the admin API does not respond.
+func (t *trial) countWaiting(ctx context.Context, dialect string) (n int) {
+	var room struct {
+		Participants []struct {
+			Dialect string
+			Waiting bool
+		}
+	}
+	if t.Admin.Do(ctx, http.MethodGet, "/api/v1/rooms/"+t.Values[transcript.RoomVariable], nil, &room) != nil {
+		return 0
+	}
+	for _, p := range room.Participants {
+		if p.Waiting && p.Dialect == dialect {
+			n++
+		}
+	}
+	return n
 }
 
 func (t *trial) reportWaiting(s *transcript.Step, got string, frames ...*receivedFrame) {
@@ -67,15 +101,15 @@ func (t *trial) reportWaiting(s *transcript.Step, got string, frames ...*receive
 	t.halt()
 }
 
-// noteMiss shortens the later waits of a meeting's client that has missed a message. If the client has had no
-// state at all, it has not joined, and the replay stops.
+// noteMiss shortens the later waits of a meeting's client that has missed a message. If the client should have
+// joined, but has had no state at all, the replay stops.
 func (t *trial) noteMiss(e *trialConn, f *Finding) {
 	if t.meeting == nil || t.keep || !t.fails(f) {
 		return
 	}
 	e.missed = true
 	isState := func(x *receivedFrame) bool { return x.State != "" }
-	if len(e.states) == 0 && !slices.ContainsFunc(e.waiting, isState) && e.dialled.Resumes == "" {
+	if len(e.states) == 0 && !slices.ContainsFunc(e.waiting, isState) && e.dialled.Resumes == "" && t.joinsNow(e) {
 		t.halt()
 	}
 }

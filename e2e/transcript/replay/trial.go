@@ -37,6 +37,9 @@ type Options struct {
 	FailFast bool
 	// Accept returns the reason why a difference is intended, or ""; may be nil. See Finding.Accepted.
 	Accept func(f *Finding) (reason string)
+	// Compared is set if the report will be compared with another server's, which may share its differences. A difference
+	// then neither shortens the later waits nor stops the replay, even with FailFast.
+	Compared bool
 	// Codecs holds the encodings of binary messages, by name.
 	Codecs map[string]transcript.Codec
 	// Framer delimits the messages on plain TCP connections; nil if the dialect has no TCP transport.
@@ -120,7 +123,10 @@ func Try(ctx context.Context, s *transcript.Script, w World, o Options) *Report 
 	t.report.vars = t.vars
 	if o.keep {
 		t.report.heard, t.report.heardAt = map[int][]any{}, map[int]time.Time{}
-		t.fetched = t.report.storeReceived
+	}
+	t.fetched = func(s *transcript.Step, body any) {
+		t.report.storeReceived(s, body)
+		t.noteIssued(s.Who, body)
 	}
 	defer func() {
 		t.slow.Stop()
@@ -238,7 +244,7 @@ func (t *trial) step(ctx context.Context, s *transcript.Step) error {
 	t.takeTurns(ctx, s)
 	t.timeStep(s)
 	defer t.timeAction(s)
-	t.noteRequest(s)
+	t.noteRequest(ctx, s)
 	t.checked = s.Dir != "<"
 	defer t.markIfUnchecked(ctx, s)
 	if t.meetingStep(ctx, s) {

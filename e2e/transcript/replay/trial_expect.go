@@ -123,7 +123,11 @@ func (t *trial) consumeFrame(e *trialConn, s *transcript.Step, i int) {
 	e.waiting = slices.Delete(e.waiting, i, i+1)
 	diffs := t.compare(s, x)
 	if v, ok := x.payloadFor(s); ok && s.Binary == nil {
+		defined := len(t.vars)
 		diffs = ignoreUploadChoice(s, transcript.MatchAndBind(stepPattern(s), v, t.vars, x.At))
+		if len(t.vars) > defined {
+			t.noteIssued(e.who, v)
+		}
 		t.report.storeReceived(s, v)
 	}
 	x.line, t.checked = s.Line, true
@@ -188,12 +192,35 @@ func (t *trial) expectNothing(ctx context.Context, e *trialConn, s *transcript.S
 }
 
 // noteRequest stores which frames have preceded a client's action.
-func (t *trial) noteRequest(s *transcript.Step) {
-	if s.Dir == ">" || s.Do == "http" || s.Do == "dial" || s.Do == "close" {
-		for _, e := range t.trialConns {
-			e.beforeRequest = e.count
-		}
+func (t *trial) noteRequest(ctx context.Context, s *transcript.Step) {
+	if !isRequest(s) {
+		return
 	}
+	if t.precedesNothing() { // the frames of earlier requests may be in flight
+		for _, e := range t.trialConns {
+			if !e.c.ignored { // a stalled client reads no pong
+				t.flush(ctx, e)
+			}
+		}
+		t.receiveUntil(ctx, settleTime, func() bool { return false })
+	}
+	for _, e := range t.trialConns {
+		e.beforeRequest = e.count
+	}
+}
+
+// settleTime is the time that a server gets to send the events of a request that it has read.
+const settleTime = 100 * time.Millisecond
+
+func isRequest(s *transcript.Step) bool {
+	return s.Dir == ">" || s.Do == "http" || s.Do == "dial" || s.Do == "close"
+}
+
+// precedesNothing reports whether a "nothing" step covers the frames that follow the current request.
+func (t *trial) precedesNothing() bool {
+	rest := t.script.Steps[t.at+1:]
+	i := slices.IndexFunc(rest, func(s transcript.Step) bool { return isRequest(&s) || s.Do == "nothing" })
+	return i >= 0 && rest[i].Do == "nothing"
 }
 
 // closed waits for the server to close the connection.

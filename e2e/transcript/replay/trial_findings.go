@@ -34,8 +34,10 @@ func (t *trial) addFinding(s *transcript.Step, f Finding) bool {
 	return true
 }
 
-// fails reports whether a finding counts, also after Options.Accept.
-func (t *trial) fails(f *Finding) bool { return f.Counts() && (t.Accept == nil || t.Accept(f) == "") }
+// fails reports whether a finding is known to fail the transcript.
+func (t *trial) fails(f *Finding) bool {
+	return !t.Compared && f.Counts() && (t.Accept == nil || t.Accept(f) == "")
+}
 
 // halt ends the trial without further findings.
 func (t *trial) halt() {

@@ -2,6 +2,8 @@ package replay
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -94,4 +96,82 @@ func TestNothingCoversTheLatestRequest(t *testing.T) {
 	if r := tryAhoy(t, `{"who":"a","do":"ignore","msg":`+private+"}\n"+request+nothing, Options{}, "?", private); !r.Same() {
 		t.Error("an ignored frame fails:", r.Failure())
 	}
+}
+
+// The event of an earlier request may still be in flight when the next request is due.
+func TestNothingOmitsEarlierRequests(t *testing.T) {
+	const steps = `{"who":"a","dir":">","msg":1}
+		{"who":"a","dir":"<","msg":{"messageType":"A_response"}}
+		{"who":"a","dir":">","msg":2}
+		{"do":"wait","for":"1s"}
+		{"who":"a","do":"nothing"}`
+	if r := tryAhoy(t, steps, Options{}, "?", `{"messageType":"A_response"}`, "+20ms", `{"messageType":"A_indication"}`, "?"); !r.Same() {
+		t.Error(r.Failure())
+	}
+}
+
+// Callers accept or compare differences after the replay, so those must not turn an optional step into an untried one.
+func TestDifferenceLeavesStepsOptional(t *testing.T) {
+	const steps = `{"who":"a","dir":"<","msg":{"messageType":"A_indication","n":1},"t":1}
+		{"who":"a","do":"close","t":2}
+		{"who":"a","dir":"<","msg":{"messageType":"B_indication"},"t":3}`
+	r := tryAhoy(t, steps, Options{}, `{"messageType":"A_indication","n":0}`)
+	if r.AcceptFindings(func(f *Finding) string { return map[string]string{"A_indication": "known"}[f.Frame] }); !r.Same() || len(r.Optional) != 1 {
+		t.Error(describeFindings(r), r.Optional)
+	}
+}
+
+func TestComparedReplayDoesNotStop(t *testing.T) {
+	r := tryAhoy(t, threeFrames, Options{FailFast: true, Compared: true}, `{"messageType":"A_indication","n":0,"id":"7"}`)
+	if len(r.Untried) > 0 {
+		t.Error(describeFindings(r))
+	}
+}
+
+func TestFindingsHaveNoSecrets(t *testing.T) {
+	const (
+		secret  = "hush0123456789hush0123456789"
+		capture = `{"who":"a","dir":"<","msg":{"messageType":"A_indication","token":{"$cap":"v"}}}` + "\n"
+		issued  = `{"messageType":"A_indication","token":"` + secret + `"}`
+	)
+	padding := strings.Repeat("x", 285)
+	for name, c := range map[string]struct {
+		steps string
+		says  []string
+	}{
+		"long token":  {`{"who":"a","dir":"<","msg":{"messageType":"A_indication","token":1}}`, []string{strings.Replace(issued, secret, secret+padding, 1)}},
+		"cut text":    {`{"do":"secret","as":"password1"}` + "\n" + `{"who":"a","dir":"<","msg":{"messageType":"A_indication","x":1}}`, []string{`{"messageType":"A_indication","x":"` + padding + secret + `"}`}},
+		"cut JWT":     {`{"who":"a","dir":"<","msg":{"messageType":"A_indication","x":1}}`, []string{`{"messageType":"A_indication","x":"eyJhbGciOiJIUzI1NiJ9.hush` + padding + `.sig"}`}},
+		"captured":    {capture + `{"who":"a","dir":"<","msg":{"messageType":"B_indication","token":{"$ref":"v"}}}`, []string{issued, `{"messageType":"B_indication","token":"other"}`}},
+		"quoted":      {capture, []string{issued, `{"messageType":"B_indication","reason":"bad ` + secret + `"}`}},
+		"nested JSON": {`{"who":"a","dir":"<","msg":{"messageType":"A_indication","x":1}}`, []string{`{"messageType":"A_indication","x":"{\"token\":\"` + secret + `\"}"}`}},
+	} {
+		r := tryAhoy(t, c.steps, Options{Values: map[string]string{"password1": secret}}, c.says...)
+		if all := fmt.Sprint(r.Findings); len(r.Findings) == 0 || strings.Contains(all, "hush") {
+			t.Errorf("%s: %.400s", name, all)
+		}
+	}
+}
+
+func TestHTTPFindingsHaveNoSecrets(t *testing.T) {
+	const steps = `{"transcript":1,"dialect":"k3k","title":"t","needs":[]}
+		{"do":"http","path":"/","expect":{"body":{"ticket":{"$cap":"v"}}}}
+		{"do":"http","path":"/empty","query":{"t":"${v}"},"expect":{"status":201,"headers":{"Set-Cookie":"other"}}}`
+	s, err := transcript.Read(strings.NewReader(steps))
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		w := Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Set-Cookie", "session=hush-cookie; Path=/")
+			if r.URL.Path == "/" {
+				_, _ = io.WriteString(w, `{"ticket":"hush-ticket"}`)
+			}
+		}))
+		defer w.Close()
+		r := Try(t.Context(), s, w, Options{})
+		if all := fmt.Sprint(r.Findings); !strings.Contains(all, "Path=/") || strings.Contains(all, "hush") {
+			t.Error(all)
+		}
+	})
 }

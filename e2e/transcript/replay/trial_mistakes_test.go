@@ -39,6 +39,7 @@ func TestReportsNameMistakes(t *testing.T) {
 		"capture that learn removed":    {scriptedServer(`{"id":"7"}`), dial + `{"who":"a","dir":"<","t":1,"msg":{"id":{"$ref":"id3"}}}`, "true <nil>"},
 		"header of a dial":              {twice, `{"who":"a","do":"dial","path":"/","expect":{"status":101,"headers":{"X":"y"}}}`, `line 2: the "expect" of a dial step has only "status"`},
 		"empty media step":              {twice, dial + `{"who":"a","do":"media"}`, "line 3: a media step needs one of"},
+		"receives without LiveKit":      {twice, dial + `{"who":"a","do":"media","receives":"x"}`, `line 3: "receives" needs`},
 		"channel":                       {twice, dial + `{"who":"a","dir":">","msg":1,"channel":"p"}`, `line 3: "channel" is only valid`},
 		"named group":                   {twice, dial + `{"who":"a","dir":"<","msg":{"id":{"$re":"(?P<rom>.)"}},"note":"${x}"}` + "\n" + typo, "true <nil> []"},
 		"escape":                        {scriptedServer(`"${x}"`), dial + `{"who":"a","dir":"<","msg":"$${x}"}`, "true <nil> []"},

@@ -129,7 +129,7 @@ func (t *trial) timeout(s *transcript.Step, kind string) time.Duration {
 	if t.mediaDown || likelyMissing {
 		return min(within, shortTimeout)
 	}
-	if e := t.trialConns[s.Who]; e != nil && e.missed {
+	if e := t.trialConns[s.Who]; e != nil && e.missed && s.Within == 0 {
 		return min(within, timeoutAfterMiss)
 	}
 	return within

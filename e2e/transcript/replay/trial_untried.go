@@ -20,7 +20,8 @@ func (t *trial) skipWithoutConnection(e *trialConn, s *transcript.Step) {
 	// A recording has the frames that were in flight at a close. The server's close is checked by itself, and may
 	// overtake a step that expects nothing.
 	isRecorded, isOvertaken := s.T != 0, !e.c.Over && s.Do != "nothing" && s.Do != "media"
-	if !t.report.Same() || !isRecorded && !isOvertaken {
+	isCutOff := !e.c.Over && slices.ContainsFunc(e.overdue, func(o overdueStep) bool { return t.fails(&t.report.Findings[o.finding]) })
+	if isCutOff || !isRecorded && !isOvertaken {
 		t.markUntried(s, "the step was not played, because the client's connection is closed")
 		return
 	}

@@ -107,6 +107,9 @@ func JUnit(w io.Writer, all []Result) error {
 			c.Failure = &failure{Message: summary(r.Findings), Type: "differs", Text: text.String()}
 			s.Failures++
 		default:
+			if n := len(r.Optional); n > 0 {
+				fmt.Fprintf(&text, "  "+optionalCount+"\n", n)
+			}
 			c.Out = text.String()
 		}
 		s.Tests++

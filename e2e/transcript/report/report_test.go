@@ -147,3 +147,10 @@ func TestCompareKeepsSharedFailures(t *testing.T) {
 		}
 	}
 }
+
+func TestJUnitCountsOptionalSteps(t *testing.T) {
+	var b strings.Builder
+	if err := JUnit(&b, found()); err != nil || !strings.Contains(b.String(), "optional steps skipped: 1") {
+		t.Error(err, b.String())
+	}
+}

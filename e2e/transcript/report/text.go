@@ -24,6 +24,8 @@ type Text struct {
 	Unfolded bool
 }
 
+const optionalCount = "optional steps skipped: %d"
+
 // maxInstead bounds the frames that are printed in place of a missing one.
 const maxInstead = 3
 
@@ -58,7 +60,7 @@ func (t Text) Write(w io.Writer, r Result) error {
 		b.WriteString(": " + text)
 	}
 	if n := len(r.Optional); n > 0 {
-		fmt.Fprintf(&b, "; optional steps skipped: %d", n)
+		fmt.Fprintf(&b, "; "+optionalCount, n)
 	}
 	b.WriteString("\n")
 	if r.Err != nil {
