@@ -1,7 +1,9 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"dragoman/dialects/transcript"
@@ -50,8 +52,14 @@ func Compare(old, new *replay.Report) *replay.Report {
 		}
 		out.Findings = append(out.Findings, f)
 	}
+	slices.SortStableFunc(out.Findings, compareLines)
 	out.AcceptFindings(nil)
 	return out
+}
+
+// compareLines orders findings by line. Those without one are at the end.
+func compareLines(a, b replay.Finding) int {
+	return cmp.Compare(cmp.Or(a.Line, math.MaxInt), cmp.Or(b.Line, math.MaxInt))
 }
 
 func preventsMeeting(f *replay.Finding) bool {

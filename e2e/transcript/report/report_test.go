@@ -154,3 +154,12 @@ func TestJUnitCountsOptionalSteps(t *testing.T) {
 		t.Error(err, b.String())
 	}
 }
+
+func TestCompareMarksEarliestDifference(t *testing.T) {
+	script := found()[0].Script
+	old := &replay.Report{Script: script, Findings: []replay.Finding{{Kind: transcript.Changed, Line: 4, Frame: "A"}}}
+	new := &replay.Report{Script: script, Findings: []replay.Finding{{Kind: transcript.Changed, Line: 9, Frame: "B"}, {Kind: transcript.Additional, Frame: "C"}}}
+	if r := Compare(old, new); r.First().Line != 4 || r.Findings[2].Line != 0 {
+		t.Errorf("%+v", r.Findings)
+	}
+}
