@@ -2,6 +2,8 @@ package dragomantest
 
 import (
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
@@ -19,6 +21,9 @@ func loadConfig(t testing.TB, o Options) (config.Config, error) {
 		return cfg, err
 	}
 	isolateNetwork(&cfg)
+	if !o.ContactServices {
+		isolateServices(t, &cfg)
+	}
 	cfg.DataDir, cfg.Store, cfg.Recorder.S3 = "", config.Store{Temporary: true}, config.Development().Recorder.S3
 	for _, dir := range []*string{&cfg.Recorder.Dir, &cfg.Transcripts.Dir} {
 		if *dir != "" {
@@ -70,4 +75,30 @@ func isolateNetwork(c *config.Config) {
 			d.Settings["raw_listen"] = freePort // for transcripts with plain TCP clients
 		}
 	}
+}
+
+// isolateServices keeps the node from contacting the servers that its configuration names. It replaces a login service by
+// one that refuses everyone, because a node in development mode that has none accepts everyone.
+func isolateServices(t testing.TB, c *config.Config) {
+	dev := config.Development()
+	c.Webhooks, c.Mail, c.Traces, c.LiveKit = nil, dev.Mail, dev.Traces, nil
+	for i := range c.Rooms {
+		c.Rooms[i].Home = ""
+	}
+	if c.OIDC.Issuer != "" {
+		c.OIDC.Issuer = startRefusingService(t)
+	}
+	for _, d := range c.Dialects {
+		delete(d.Settings, "webhooks")
+		if callback, _ := d.Settings["callback"].(string); callback != "" {
+			d.Settings["callback"] = startRefusingService(t)
+		}
+	}
+}
+
+// startRefusingService returns the URL of a server that refuses all requests until the test ends.
+func startRefusingService(t testing.TB) string {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	t.Cleanup(s.Close)
+	return s.URL
 }

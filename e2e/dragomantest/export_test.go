@@ -2,7 +2,14 @@
 
 package dragomantest
 
-import "time"
+import (
+	"time"
+
+	"dragoman/config"
+)
+
+// ConfigOf returns the configuration with which a node runs.
+func ConfigOf(n *Node) config.Config { return n.config }
 
 // SetTimeout changes the timeout of one client, which must be idle.
 func SetTimeout(c *Client, d time.Duration) {

@@ -22,9 +22,11 @@ type Options struct {
 	// With either, the process's DRAGOMAN_ variables also apply.
 	//
 	// The node runs in development mode. It ignores the keys for listeners, public addresses, TLS, TURN, SIP, admin
-	// keys, storage and the cluster, so that it cannot disturb the site that uses the file. It does contact the
-	// file's webhooks, login services, mail server, trace collector and LiveKit servers.
+	// keys, storage and the cluster, so that it cannot disturb the site that uses the file.
 	ConfigFile, Config string
+	// ContactServices lets the node contact the configuration's webhooks, mail server, trace collector, LiveKit servers
+	// and login services. Without it, the node sends them nothing, and refuses the logins that need a service.
+	ContactServices bool
 	// Timeout limits each action and each wait of the node's clients. The default is 30 s.
 	Timeout time.Duration
 	// Log receives the node's log. By default, warnings and errors go to the test's output.
