@@ -117,9 +117,13 @@ func (r *replayer) runLoad(ctx context.Context, c *cobra.Command, name string, l
 
 // exampleResults returns the results for --junit and --html: one copy of each outcome.
 func exampleResults(name string, r *load.Report) (results []report.Result) {
+	var omitted string
+	if r.NoMedia {
+		omitted = fmt.Sprintf("; without media, %d of %d steps not checked", len(r.Unchecked), r.Steps)
+	}
 	add := func(count int, example *replay.Report) {
 		if count > 0 {
-			results = append(results, report.Result{Name: fmt.Sprintf("%s (%d of %d copies)", name, count, r.Copies), Report: example})
+			results = append(results, report.Result{Name: fmt.Sprintf("%s (%d of %d copies%s)", name, count, r.Copies, omitted), Report: example})
 		}
 	}
 	for _, f := range r.Failures {

@@ -45,3 +45,16 @@ func TestReplayCopies(t *testing.T) {
 		contains(t, want(t, exitUsage, append([]string{"replay", file, "--target", target}, flags...)...), text)
 	}
 }
+
+// Every form of the report says what a match has left out.
+func TestReplayCopiesReportOmissions(t *testing.T) {
+	file, target := write(t, "a.jsonl", strings.Replace(createsConference, `"status":200`, `"status":201`, 1)), "ws://"+startNode(t).Dialects["ahoy"]
+	accept := write(t, "accept.jsonl", `{"dialect":"ahoy","frame":"CONFERENCE_CREATE_response","kind":"changed","reason":"known"}`)
+	junit, page := filepath.Join(t.TempDir(), "load.xml"), filepath.Join(t.TempDir(), "load.html")
+	out := want(t, exitOK, "replay", file, "--target", target, "--copies", "2", "--no-media", "--accept", accept, "--junit", junit, "--html", page)
+	contains(t, out, "2 of 2 copies match", "without media: 0 of 3 steps", "accepted differences: 2")
+	for _, name := range []string{junit, page} {
+		text, _ := os.ReadFile(name)
+		contains(t, string(text), "without media, 0 of 3 steps not checked")
+	}
+}

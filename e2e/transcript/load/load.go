@@ -84,7 +84,8 @@ func Run(ctx context.Context, script *transcript.Script, targets []replay.World,
 	stop()
 	watchers.Wait()
 	report := r.tally.report(generator)
-	report.Took, report.Steps, report.Unchecked = Duration(time.Since(start)), len(script.Steps), r.unchecked
+	report.Took, report.Steps, report.Unchecked = Duration(time.Since(start)), len(script.Steps), append([]int{}, r.unchecked...)
+	report.NoMedia = o.NoMedia
 	return report, nil
 }
 

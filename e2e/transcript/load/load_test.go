@@ -211,6 +211,16 @@ func TestFailuresAreGrouped(t *testing.T) {
 	})
 }
 
+// Permissions do not depend on tracks.
+func TestPermissionsAreCheckedWithoutMedia(t *testing.T) {
+	inSite(t, 1, nil, func(s *site) {
+		r := s.run(s.Context(), tapped(s.T, "mutes", `"muteRemote":true`, `"muteRemote":false`), load.Options{Copies: 1, NoMedia: true})
+		if r.Failed != 1 || !strings.Contains(r.String(), "can.muteRemote") {
+			s.Error(r)
+		}
+	})
+}
+
 func TestLimitsOfOneAddress(t *testing.T) {
 	limit := func(_ *site, c *config.Config) {
 		c.Dialects = []config.Dialect{{Name: "spreed", Enabled: true}, {Name: "k3k", Enabled: true, Settings: object{"limits": object{"tickets": 2}}}}

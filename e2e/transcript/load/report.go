@@ -65,6 +65,10 @@ type Report struct {
 	// Steps is the number of steps in the transcript. Unchecked lists the lines of those that Options.NoMedia has omitted.
 	Steps     int   `json:"steps"`
 	Unchecked []int `json:"unchecked_lines"`
+	// NoMedia is that of the options. The media in participants' states was then not checked, even if Unchecked is empty.
+	NoMedia bool `json:"no_media"`
+	// Accepted counts the accepted differences of all matching copies.
+	Accepted int `json:"accepted_differences"`
 	// Optional counts the steps of all matching copies that their timing has made pointless.
 	Optional int `json:"optional_steps"`
 	// Failures groups the failed copies by their first difference, largest group first.
@@ -122,8 +126,11 @@ func (r *Report) Failure() error {
 func (r *Report) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s (%s, at most %d at a time)\n", r.Counts, time.Duration(r.Took).Round(100*time.Millisecond), r.Peak)
-	if len(r.Unchecked) > 0 {
+	if r.NoMedia {
 		fmt.Fprintf(&b, "without media: %d of %d steps were not checked, nor were the participants' media states\n", len(r.Unchecked), r.Steps)
+	}
+	if r.Accepted > 0 {
+		fmt.Fprintf(&b, "accepted differences: %d in all matching copies\n", r.Accepted)
 	}
 	if r.Optional > 0 {
 		fmt.Fprintf(&b, "optional steps skipped: %d in all matching copies\n", r.Optional)

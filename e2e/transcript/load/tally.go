@@ -63,6 +63,11 @@ func (t *tally) add(r *replay.Report, interrupted bool) {
 		t.sum.Matched++
 		t.sum.Match = r
 		t.sum.Optional += len(r.Optional)
+		for i := range r.Findings {
+			if r.Findings[i].Accepted != "" {
+				t.sum.Accepted++
+			}
+		}
 	case interrupted && r.First() == nil:
 		t.sum.Interrupted++
 	default:

@@ -15,12 +15,14 @@ var (
 	// mediaMessage matches the names of requests, events, states and fields that need tracks.
 	mediaMessage = regexp.MustCompile(`(?i)media|publi|track|mute|subscri|screen|^stream$|^watch$|^Bye$`)
 	mediaNotice  = regexp.MustCompile(`(?i)mute|microphone|screen|camera|audio|video|call|spreed`)
+	restricting  = regexp.MustCompile(`(?i)mute|screen`) // the omitted requests that can change permissions
 	capturing    = regexp.MustCompile(`"\$cap":"([^"]+)"`)
 	referring    = regexp.MustCompile(`"\$ref":"([^"]+)"|\$\{([^}]+)}`)
 )
 
 // WithoutMedia returns a copy of a meeting whose clients neither publish nor subscribe, and the lines that it omits. The
-// remaining steps accept any media in a participant's state. It returns another script unchanged, unless that has media.
+// remaining steps accept any media in a participant's state. They check the permissions for media until the first omitted
+// mute. It returns another script unchanged, unless that has media.
 //
 // Some peer connections remain, because the membership depends on them: LiveKit's data channel, NkMEDIA's publishing
 // session, and the calls of a Spreed client that loses its connection.
@@ -37,7 +39,7 @@ func WithoutMedia(script *transcript.Script) (reduced *transcript.Script, omitte
 	for _, s := range script.Steps {
 		whole := transcript.Stringify(s)
 		if subjectOf(s.Msg.V) != "" {
-			s.Msg.V = withAnyMedia(s.Msg.V)
+			s.Msg.V = withAnyMedia(s.Msg.V, !f.hasOmittedMute)
 		}
 		kept := transcript.Stringify(s)
 		if f.omits(&s, kept) {
@@ -62,6 +64,8 @@ type mediaFilter struct {
 	states   map[string]string          // the last pattern, by client and subject
 	requests []*transcript.Step         // the latest omitted ones
 	acted    float64                    // the recorded time of a user's last omitted action
+
+	hasOmittedMute bool // the permissions may now differ from the recorded ones
 }
 
 func newMediaFilter(script *transcript.Script) *mediaFilter {
@@ -113,6 +117,7 @@ func (f *mediaFilter) omitsRequest(s *transcript.Step, text string) bool {
 	f.unsaid[said] = omit && said != ""
 	if omit {
 		f.requests = append(f.requests[max(0, len(f.requests)-lookahead):], s)
+		f.hasOmittedMute = f.hasOmittedMute || restricting.MatchString(rules.Action(s.Msg.V))
 	}
 	if omit && !rules.IsRoutine(s.Msg.V) {
 		f.acted = s.T
@@ -153,24 +158,27 @@ func (f *mediaFilter) isMediaResult(s *transcript.Step) bool {
 
 // repeatsState reports whether a state without its media equals the client's previous one.
 func (f *mediaFilter) repeatsState(s *transcript.Step) bool {
-	key, state := s.Who+" "+subjectOf(s.Msg.V), strings.ReplaceAll(transcript.Stringify(s.Msg.V), `"$cap"`, `"$ref"`)
+	key, state := s.Who+" "+subjectOf(s.Msg.V), strings.ReplaceAll(transcript.Stringify(withAnyMedia(s.Msg.V, false)), `"$cap"`, `"$ref"`)
 	previous := f.states[key]
 	f.states[key] = state
 	return state == previous
 }
 
 // withAnyMedia returns a copy of a state's pattern without the fields about media.
-func withAnyMedia(pattern any) any {
+func withAnyMedia(pattern any, keepPermissions bool) any {
 	object, ok := pattern.(map[string]any)
 	if !ok {
 		return pattern
 	}
 	out := make(map[string]any, len(object))
 	for key, member := range object {
-		if mediaPath.MatchString(key) || mediaMessage.MatchString(key) {
+		switch {
+		case keepPermissions && (key == "can" || key == "permission"):
+			out[key] = member
+		case mediaPath.MatchString(key) || mediaMessage.MatchString(key):
 			out["$rest"] = true
-		} else {
-			out[key] = withAnyMedia(member)
+		default:
+			out[key] = withAnyMedia(member, keepPermissions)
 		}
 	}
 	return out
