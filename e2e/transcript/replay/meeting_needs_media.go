@@ -61,6 +61,8 @@ type mediaFilter struct {
 	lost     map[string]bool            // the variables that only omitted steps capture
 	unsaid   map[string]bool            // the texts of omitted chat messages
 	calling  map[string]bool            // the Spreed participants whose calls remain
+	users    map[string]string          // the login of an NkMEDIA client, as JSON
+	sessions map[string]bool            // by such a login: true if a session remains, false if all so far are omitted
 	states   map[string]string          // the last pattern, by client and subject
 	requests []*transcript.Step         // the latest omitted ones
 	acted    float64                    // the recorded time of a user's last omitted action
@@ -71,7 +73,7 @@ type mediaFilter struct {
 func newMediaFilter(script *transcript.Script) *mediaFilter {
 	f := &mediaFilter{
 		dialects: map[string]string{}, rules: map[string]*quirks.Dialect{}, lost: map[string]bool{}, unsaid: map[string]bool{},
-		states: map[string]string{}, calling: map[string]bool{},
+		states: map[string]string{}, calling: map[string]bool{}, users: map[string]string{}, sessions: map[string]bool{},
 	}
 	for i, s := range script.Steps {
 		if s.Do == "dial" {
@@ -105,7 +107,7 @@ func (f *mediaFilter) omits(s *transcript.Step, text string) bool {
 	case s.Dir == ">":
 		return f.omitsRequest(s, text)
 	case s.Dir == "<":
-		return f.usesLostVariable(text) || f.isMediaResult(s)
+		return f.usesLostVariable(text) || f.isMediaResult(s) || f.needsOmittedSession(s)
 	}
 	return false
 }
@@ -113,6 +115,9 @@ func (f *mediaFilter) omits(s *transcript.Step, text string) bool {
 func (f *mediaFilter) omitsRequest(s *transcript.Step, text string) bool {
 	rules := f.rules[s.Who]
 	omit := f.usesLostVariable(text) || f.isMediaRequest(s)
+	if f.dialects[s.Who] == "nkmedia" {
+		f.trackSessions(s, omit)
+	}
 	said, _ := rules.Says(s.Msg.V)
 	f.unsaid[said] = omit && said != ""
 	if omit {
@@ -123,6 +128,24 @@ func (f *mediaFilter) omitsRequest(s *transcript.Step, text string) bool {
 		f.acted = s.T
 	}
 	return omit
+}
+
+// trackSessions follows the requests of an NkMEDIA client.
+func (f *mediaFilter) trackSessions(s *transcript.Step, isOmitted bool) {
+	switch lkview.Text(s.Msg.V, "subclass") + "/" + lkview.Text(s.Msg.V, "cmd") {
+	case "user/login":
+		f.users[s.Who] = transcript.Stringify(objectAt(s.Msg.V, "data")["user"])
+	case "session/create":
+		f.sessions[f.users[s.Who]] = f.sessions[f.users[s.Who]] || !isOmitted
+	}
+}
+
+// needsOmittedSession reports whether an NkMEDIA client expects the state of an NkMEDIA user who so far only listens.
+// That protocol announces a user with the first session.
+func (f *mediaFilter) needsOmittedSession(s *transcript.Step) bool {
+	state, _ := s.Msg.V.(map[string]any)
+	remains, hasSession := f.sessions[transcript.Stringify(state["id"])]
+	return f.dialects[s.Who] == "nkmedia" && hasSession && !remains
 }
 
 func (f *mediaFilter) usesLostVariable(text string) bool {
