@@ -31,7 +31,7 @@ func TestImports(t *testing.T) {
 		"transcript/listing": {
 			[]string{
 				"dragoman/dialects/transcript", "dragoman/dialects/transcript/quirks", "dragoman/dialects/transcript/lkview",
-				"dragoman/e2e/transcript/replay", "dragoman/config/textfile",
+				"dragoman/e2e/transcript/replay", "dragoman/e2e/transcript/report", "dragoman/config/textfile",
 			},
 			"it only formats transcripts and results",
 		},
