@@ -15,12 +15,14 @@ var (
 	// mediaMessage matches the names of requests, events, states and fields that need tracks.
 	mediaMessage = regexp.MustCompile(`(?i)media|publi|track|mute|subscri|screen|^stream$|^watch$|^Bye$`)
 	mediaNotice  = regexp.MustCompile(`(?i)mute|microphone|screen|camera|audio|video|call|spreed`)
+	restricting  = regexp.MustCompile(`(?i)mute|screen`) // the omitted requests that can change permissions
 	capturing    = regexp.MustCompile(`"\$cap":"([^"]+)"`)
 	referring    = regexp.MustCompile(`"\$ref":"([^"]+)"|\$\{([^}]+)}`)
 )
 
 // WithoutMedia returns a copy of a meeting whose clients neither publish nor subscribe, and the lines that it omits. The
-// remaining steps accept any media in a participant's state. It returns another script unchanged, unless that has media.
+// remaining steps accept any media in a participant's state. They check the permissions for media until the first omitted
+// mute. It returns another script unchanged, unless that has media.
 //
 // Some peer connections remain, because the membership depends on them: LiveKit's data channel, NkMEDIA's publishing
 // session, and the calls of a Spreed client that loses its connection.
@@ -37,7 +39,7 @@ func WithoutMedia(script *transcript.Script) (reduced *transcript.Script, omitte
 	for _, s := range script.Steps {
 		whole := transcript.Stringify(s)
 		if subjectOf(s.Msg.V) != "" {
-			s.Msg.V = withAnyMedia(s.Msg.V)
+			s.Msg.V = withAnyMedia(s.Msg.V, !f.hasOmittedMute)
 		}
 		kept := transcript.Stringify(s)
 		if f.omits(&s, kept) {
@@ -59,15 +61,19 @@ type mediaFilter struct {
 	lost     map[string]bool            // the variables that only omitted steps capture
 	unsaid   map[string]bool            // the texts of omitted chat messages
 	calling  map[string]bool            // the Spreed participants whose calls remain
+	users    map[string]string          // the login of an NkMEDIA client, as JSON
+	sessions map[string]bool            // by such a login: true if a session remains, false if all so far are omitted
 	states   map[string]string          // the last pattern, by client and subject
 	requests []*transcript.Step         // the latest omitted ones
 	acted    float64                    // the recorded time of a user's last omitted action
+
+	hasOmittedMute bool // the permissions may now differ from the recorded ones
 }
 
 func newMediaFilter(script *transcript.Script) *mediaFilter {
 	f := &mediaFilter{
 		dialects: map[string]string{}, rules: map[string]*quirks.Dialect{}, lost: map[string]bool{}, unsaid: map[string]bool{},
-		states: map[string]string{}, calling: map[string]bool{},
+		states: map[string]string{}, calling: map[string]bool{}, users: map[string]string{}, sessions: map[string]bool{},
 	}
 	for i, s := range script.Steps {
 		if s.Do == "dial" {
@@ -101,7 +107,7 @@ func (f *mediaFilter) omits(s *transcript.Step, text string) bool {
 	case s.Dir == ">":
 		return f.omitsRequest(s, text)
 	case s.Dir == "<":
-		return f.usesLostVariable(text) || f.isMediaResult(s)
+		return f.usesLostVariable(text) || f.isMediaResult(s) || f.needsOmittedSession(s)
 	}
 	return false
 }
@@ -109,15 +115,37 @@ func (f *mediaFilter) omits(s *transcript.Step, text string) bool {
 func (f *mediaFilter) omitsRequest(s *transcript.Step, text string) bool {
 	rules := f.rules[s.Who]
 	omit := f.usesLostVariable(text) || f.isMediaRequest(s)
+	if f.dialects[s.Who] == "nkmedia" {
+		f.trackSessions(s, omit)
+	}
 	said, _ := rules.Says(s.Msg.V)
 	f.unsaid[said] = omit && said != ""
 	if omit {
 		f.requests = append(f.requests[max(0, len(f.requests)-lookahead):], s)
+		f.hasOmittedMute = f.hasOmittedMute || restricting.MatchString(rules.Action(s.Msg.V))
 	}
 	if omit && !rules.IsRoutine(s.Msg.V) {
 		f.acted = s.T
 	}
 	return omit
+}
+
+// trackSessions follows the requests of an NkMEDIA client.
+func (f *mediaFilter) trackSessions(s *transcript.Step, isOmitted bool) {
+	switch lkview.Text(s.Msg.V, "subclass") + "/" + lkview.Text(s.Msg.V, "cmd") {
+	case "user/login":
+		f.users[s.Who] = transcript.Stringify(objectAt(s.Msg.V, "data")["user"])
+	case "session/create":
+		f.sessions[f.users[s.Who]] = f.sessions[f.users[s.Who]] || !isOmitted
+	}
+}
+
+// needsOmittedSession reports whether an NkMEDIA client expects the state of an NkMEDIA user who so far only listens.
+// That protocol announces a user with the first session.
+func (f *mediaFilter) needsOmittedSession(s *transcript.Step) bool {
+	state, _ := s.Msg.V.(map[string]any)
+	remains, hasSession := f.sessions[transcript.Stringify(state["id"])]
+	return f.dialects[s.Who] == "nkmedia" && hasSession && !remains
 }
 
 func (f *mediaFilter) usesLostVariable(text string) bool {
@@ -153,24 +181,27 @@ func (f *mediaFilter) isMediaResult(s *transcript.Step) bool {
 
 // repeatsState reports whether a state without its media equals the client's previous one.
 func (f *mediaFilter) repeatsState(s *transcript.Step) bool {
-	key, state := s.Who+" "+subjectOf(s.Msg.V), strings.ReplaceAll(transcript.Stringify(s.Msg.V), `"$cap"`, `"$ref"`)
+	key, state := s.Who+" "+subjectOf(s.Msg.V), strings.ReplaceAll(transcript.Stringify(withAnyMedia(s.Msg.V, false)), `"$cap"`, `"$ref"`)
 	previous := f.states[key]
 	f.states[key] = state
 	return state == previous
 }
 
 // withAnyMedia returns a copy of a state's pattern without the fields about media.
-func withAnyMedia(pattern any) any {
+func withAnyMedia(pattern any, keepPermissions bool) any {
 	object, ok := pattern.(map[string]any)
 	if !ok {
 		return pattern
 	}
 	out := make(map[string]any, len(object))
 	for key, member := range object {
-		if mediaPath.MatchString(key) || mediaMessage.MatchString(key) {
+		switch {
+		case keepPermissions && (key == "can" || key == "permission"):
+			out[key] = member
+		case mediaPath.MatchString(key) || mediaMessage.MatchString(key):
 			out["$rest"] = true
-		} else {
-			out[key] = withAnyMedia(member)
+		default:
+			out[key] = withAnyMedia(member, keepPermissions)
 		}
 	}
 	return out
