@@ -183,8 +183,11 @@ func (r *run) try(ctx context.Context, w replay.World, o replay.Options) *replay
 	}
 	return replay.WithRoomType(o, func(o replay.Options) *replay.Report {
 		clients := stage.WithoutDevices(w)
-		defer clients.Close()
-		return replay.Try(ctx, r.script, clients, o)
+		report := replay.Try(ctx, r.script, clients, o)
+		if err := clients.Close(); report.Err == nil {
+			report.Err = err
+		}
+		return report
 	})
 }
 

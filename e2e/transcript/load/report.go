@@ -143,9 +143,9 @@ func (r *Report) String() string {
 	}
 	if len(r.Timings) > 0 {
 		table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(table, "\nMEASURE\tDIALECT\tCOUNT\tP50\tP90\tP99\tMAX")
+		_, _ = fmt.Fprintln(table, "\nMEASURE\tDIALECT\tCOUNT\tP50\tP90\tP99\tMAX")
 		for _, t := range r.Timings {
-			fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", t.Measure, t.Dialect, t.Count, t.P50, t.P90, t.P99, t.Max)
+			_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", t.Measure, t.Dialect, t.Count, t.P50, t.P90, t.P99, t.Max)
 		}
 		_ = table.Flush() // a Builder does not fail
 	}

@@ -105,7 +105,7 @@ func (t *trial) findResponseStep(e *trialConn, request *transcript.Step) (next *
 		case s.T-request.T > transientTime:
 			return next
 		case s.Dir != "<":
-			isAlone = isAlone && s.Dir == "" && (s.Do == "ignore" || s.As != "")
+			isAlone = isAlone && isDeclaration(s)
 		case s.Who != request.Who || !s.Msg.Set:
 		case hasRequestID(sent, e.quirks.Frame(resolve(s.Msg.V, t.vars))), confirmsTrack(request, s):
 			return s
@@ -115,6 +115,9 @@ func (t *trial) findResponseStep(e *trialConn, request *transcript.Step) (next *
 	}
 	return next
 }
+
+// isDeclaration reports whether a step has no effect on the server.
+func isDeclaration(s *transcript.Step) bool { return s.Do == "ignore" || s.As != "" }
 
 // hasRequestID reports whether a frame is a response with the ID of a request.
 func hasRequestID(request any, f quirks.Frame) (found bool) {
