@@ -19,7 +19,7 @@ func (s *Service) LoadSeries(ctx context.Context, m persist.Meeting) (series.Rec
 	return series.Load(ctx, s.env.Store.Meetings(), m)
 }
 
-// Next returns the earliest instance of a series that ends after a time and is not cancelled, or else m.
+// Next returns series.Recurring.Next for a series, and m for another meeting.
 func (s *Service) Next(ctx context.Context, m persist.Meeting, after time.Time) (persist.Meeting, error) {
 	r, err := s.LoadSeries(ctx, m)
 	if err != nil {
@@ -112,31 +112,47 @@ func (s *Service) StoreLastEnd(ctx context.Context, m persist.Meeting, revisions
 	return r, err
 }
 
-// carryExceptions copies the changes of single dates to a rescheduled series' instances on the same days.
+// carryExceptions copies the changes of single dates to a rescheduled series' instances on the same days. A date that
+// was at the series' time follows the series.
 func (s *Service) carryExceptions(ctx context.Context, was, m persist.Meeting) error {
 	r, err := s.LoadSeries(ctx, m)
 	if err != nil || len(r.Exceptions) == 0 {
 		return bridge.IgnoreCode(err, bridge.NotFound)
 	}
-	oldZone, oldErr := series.Zone(was.Starts.Zone)
-	zone, err := series.Zone(m.Starts.Zone)
-	if err := cmp.Or(oldErr, err); err != nil {
+	old := series.Recurring{Meeting: was}
+	if old.Schedule, err = series.OfStored(was); err != nil {
 		return err
 	}
-	hour, minute, second := m.Starts.At.In(zone).Clock()
 	for _, x := range r.Exceptions {
-		year, month, day := x.Occurrence.In(oldZone).Date()
-		start := time.Date(year, month, day, hour, minute, second, 0, zone)
-		if r.Schedule.Has(x.Occurrence) || !r.Schedule.Has(start) {
+		start, kept := old.FindSuccessor(x.Occurrence, r.Schedule)
+		if !kept {
 			continue
 		}
-		x.ID, x.Occurrence = r.NewException(start).ID, start.UTC()
-		r.Apply(&x, series.Change{}, m.UpdatedBy)
-		if err := s.env.Store.Meetings().Create(ctx, x); err != nil && bridge.CodeOf(err) != bridge.Exists {
+		if err := s.carryException(ctx, r, x, start, old.IsMovedBack(x)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// carryException stores x for the instance of r with the given original start.
+func (s *Service) carryException(ctx context.Context, r series.Recurring, x persist.Meeting, start time.Time, resetsTimes bool) (err error) {
+	adapt := func(x *persist.Meeting) error {
+		if resetsTimes {
+			series.ResetTimes(x)
+		}
+		r.Apply(x, series.Change{}, r.UpdatedBy)
+		return nil
+	}
+	if !start.Equal(x.Occurrence) {
+		x.ID, x.Occurrence = r.NewException(start).ID, start.UTC()
+		_ = adapt(&x) // it never fails
+		return bridge.IgnoreCode(s.env.Store.Meetings().Create(ctx, x), bridge.Exists)
+	}
+	if resetsTimes {
+		_, err = s.env.Store.Meetings().Change(ctx, x.ID, adapt)
+	}
+	return err
 }
 
 // Reschedule deletes the exceptions of the instances that a changed meeting no longer has, and stores the end of a

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/series"
 )
 
 // Upcoming is a meeting in a list that is sorted by the next date.
@@ -20,9 +21,14 @@ func (u Upcoming) position() persist.Cursor {
 	return c
 }
 
+func (u Upcoming) isListed(q persist.Query) bool {
+	owns := Person{Account: q.Viewer, Mail: q.Mail}.Owns(u.Meeting)
+	return !series.IsFinished(u.Next, q.From) || owns && u.Next.Ends.At.After(q.From)
+}
+
 // ListUpcoming returns a page of meetings, sorted by their next date after q.From, and the cursor of the next page.
 // q.Limit must be positive. The store sorts by the first date, so each call reads all meetings that start before its
-// page ends.
+// page ends. A series whose remaining dates are cancelled is listed only for its owner, who can restore them.
 func (s *Service) ListUpcoming(ctx context.Context, q persist.Query) (list []Upcoming, next string, err error) {
 	after, err := persist.ParseCursor(q.After)
 	if err != nil {
@@ -40,7 +46,7 @@ func (s *Service) ListUpcoming(ctx context.Context, q persist.Query) (list []Upc
 			if u.Next, err = s.Next(ctx, e.Meeting, q.From); err != nil {
 				return nil, "", err
 			}
-			if q.After == "" || u.position().Compare(after) > 0 {
+			if u.isListed(q) && (q.After == "" || u.position().Compare(after) > 0) {
 				list = append(list, u)
 			}
 		}

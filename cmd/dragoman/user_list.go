@@ -120,6 +120,8 @@ func describeOwned(meetings, rooms, recordings int) string {
 func describeDate(m admin.OwnedRoom) string {
 	date := m.Starts.Local().Format(time.DateTime)
 	switch {
+	case m.Starts.IsZero() && m.Ended:
+		return "(no further dates)"
 	case m.Starts.IsZero():
 		return "-"
 	case m.Ended:

@@ -32,7 +32,7 @@ type UserDetails struct {
 type OwnedRoom struct {
 	Room    bridge.RoomID `json:"room"`
 	Title   string        `json:"title"`
-	Starts  time.Time     `json:"starts,omitzero"` // of the next date, if there is one
+	Starts  time.Time     `json:"starts,omitzero"` // of the next date, or else of the last one unless it is cancelled
 	Repeats bool          `json:"repeats,omitempty"`
 	Ended   bool          `json:"ended,omitempty"`
 	Invited int           `json:"invited"`
@@ -125,10 +125,14 @@ func (d *Dialect) addOwned(ctx context.Context, u *UserDetails) error {
 			if err != nil {
 				return err
 			}
-			u.Meetings = append(u.Meetings, OwnedRoom{
-				Room: m.Room.Spec.ID, Title: m.Title, Starts: next.Starts.At, Repeats: len(m.Recurrence) > 0,
-				Ended: schedule.HasEnded(m, time.Now()), Invited: m.Invited,
-			})
+			listed := OwnedRoom{
+				Room: m.Room.Spec.ID, Title: m.Title, Repeats: len(m.Recurrence) > 0,
+				Ended: schedule.HasEnded(m, time.Now()) || next.Cancelled, Invited: m.Invited,
+			}
+			if !next.Cancelled {
+				listed.Starts = next.Starts.At
+			}
+			u.Meetings = append(u.Meetings, listed)
 		}
 	}
 	return err

@@ -14,12 +14,17 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// wireMeeting converts a meeting to its wire form (PROTOCOL.md 8.1, 8.3). A series has its next date after a time.
-func (c *caller) wireMeeting(ctx context.Context, m persist.Meeting, after time.Time) (*rose.Meeting, error) {
-	next, err := c.server.env.Schedule().Next(ctx, m, after)
+// wireMeeting converts a meeting to its wire form (PROTOCOL.md 8.1, 8.3). A series has its next date.
+func (c *caller) wireMeeting(ctx context.Context, m persist.Meeting) (*rose.Meeting, error) {
+	next, err := c.server.env.Schedule().Next(ctx, m, time.Now())
 	if err != nil {
 		return nil, err
 	}
+	return c.wireMeetingAt(ctx, m, next)
+}
+
+// wireMeetingAt is wireMeeting for a result of schedule.Service.Next.
+func (c *caller) wireMeetingAt(ctx context.Context, m, next persist.Meeting) (_ *rose.Meeting, err error) {
 	if m.Attendees, err = c.server.withContacts(ctx, m.Attendees); err != nil {
 		return nil, err
 	}
@@ -50,7 +55,7 @@ func (c *caller) wireMeeting(ctx context.Context, m persist.Meeting, after time.
 		out.State = rose.MeetingCancelled
 	case info.Members > 0:
 		out.State = rose.MeetingRunning
-	case schedule.HasEnded(m, time.Now()):
+	case next.Cancelled, schedule.HasEnded(m, time.Now()):
 		out.State = rose.MeetingEnded
 	}
 	return out, nil
@@ -152,7 +157,7 @@ func (c *caller) schedule(ctx context.Context, a *rose.ScheduleMeetingArgument) 
 	if err != nil {
 		return outcome{}, err
 	}
-	wire, err := c.wireMeeting(ctx, m, time.Now())
+	wire, err := c.wireMeeting(ctx, m)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -259,7 +264,7 @@ func (c *caller) update(ctx context.Context, a *rose.UpdateMeetingArgument) (out
 	if err != nil {
 		return outcome{}, err
 	}
-	wire, err := c.wireMeeting(ctx, saved.Meeting, time.Now())
+	wire, err := c.wireMeeting(ctx, saved.Meeting)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -312,11 +317,11 @@ func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument
 			return outcome{}, err
 		}
 		for _, e := range page.Entries {
-			m, err := c.wireMeeting(ctx, e.Meeting, q.From)
+			m, err := c.wireListed(ctx, e.Meeting, q)
 			if err != nil {
 				return outcome{}, err
 			}
-			if !q.To.IsZero() && !m.Start.Before(q.To) { // a series without a date in the period
+			if m == nil {
 				continue
 			}
 			if size += len(rose.JSON.Marshal(m)); size > limit {

@@ -7,6 +7,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/series"
 	"dragoman/dialects/asn/rose"
 )
 
@@ -28,4 +29,13 @@ func (srv *server) resolveSeriesTimes(ctx context.Context, m persist.Meeting, a 
 		a.Start, a.End = nil, nil
 	}
 	return nil
+}
+
+// wireListed returns a meeting at its first date in the period of a query, or nil for a series without such a date.
+func (c *caller) wireListed(ctx context.Context, m persist.Meeting, q persist.Query) (*rose.Meeting, error) {
+	next, err := c.server.env.Schedule().Next(ctx, m, q.From)
+	if err != nil || series.IsFinished(next, q.From) || !q.To.IsZero() && !next.Starts.At.Before(q.To) {
+		return nil, err
+	}
+	return c.wireMeetingAt(ctx, m, next)
 }

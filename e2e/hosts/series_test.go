@@ -115,3 +115,93 @@ func TestSeriesInASN(t *testing.T) {
 		s.contains(ann.list(), "Renamed", first.starts())
 	})
 }
+
+// dayAt returns a full hour in UTC, some days from now.
+func dayAt(days, hour int) string {
+	return time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, days).Add(time.Duration(hour) * time.Hour).Format(time.RFC3339)
+}
+
+// scheduleWeekly creates a series at 09:00 UTC that invites joe. Its first and its last day count from today.
+func (c client) scheduleWeekly(first, last int) (id string) {
+	c.Helper()
+	c.do(200, "POST", "meetings", object{
+		"title": "Review", "starts": dayAt(first, 9), "ends": dayAt(first, 10), "zone": "UTC", "repeat": "weekly",
+		"until": dayAt(last, 0)[:len(time.DateOnly)], "invitees": []string{"joe@example.org"},
+	})
+	return c.only("meetings?from=" + dayAt(0, 0)).ID
+}
+
+// expectFinishedMails reads all mails that have arrived, and checks that the last one to each recipient names no date.
+func (s *site) expectFinishedMails(recipients ...string) {
+	s.Helper()
+	time.Sleep(time.Minute) // virtual time
+	last := map[string]string{}
+	for len(s.mails) > 0 {
+		m := <-s.mails
+		last[m.To] = m.Data
+	}
+	for _, name := range recipients {
+		if text := last[name+"@example.org"]; !strings.Contains(text, "This series has no further dates.") || strings.Contains(text, "Start: ") {
+			s.Errorf("the last mail to %s is:\n%s", name, text)
+		}
+	}
+}
+
+func TestSeriesWithoutFurtherDates(t *testing.T) {
+	for name, first := range map[string]int{"running": -53, "all dates cancelled": 3} {
+		t.Run(name, func(t *testing.T) {
+			runSite(t, func(s *site) {
+				n, issuer := s.startWithIssuer()
+				ann, k3k, asn := s.connectAPIs(n, issuer)
+				joe, list := s.signIn(n, "joe"), "meetings?from="+dayAt(0, 0)
+				id := ann.scheduleWeekly(first, 3)
+				last := "meetings/" + id + "/dates/" + dayAt(3, 9)
+				ann.do(200, "DELETE", last, nil)
+				s.contains(ann.do(200, "GET", list, nil).text, `"finished":true`, dayAt(3, 9))
+				if got := joe.do(200, "GET", list, nil); len(got.Items) > 0 {
+					s.Errorf("the invitee's list has %s", got.text)
+				}
+				s.contains(asn.list(), `"meetings":[]`)
+				s.contains(k3k.do(200, "GET", events+"/"+id+"/instances", nil).text, `"status":"cancelled"`)
+				ann.edit(200, id, object{"invitees": []string{"joe@example.org", "gus@example.org"}})
+				s.expectFinishedMails("gus")
+
+				ann.do(200, "PUT", last, object{"starts": dayAt(3, 9), "ends": dayAt(3, 10)})
+				s.contains(joe.only(list).Starts, dayAt(3, 9))
+				s.contains(asn.list(), dayAt(3, 9)[:len(time.DateOnly)])
+			})
+		})
+	}
+}
+
+func TestSeriesEndedInThePast(t *testing.T) {
+	runSite(t, func(s *site) {
+		jane := s.signIn(s.start(), "jane")
+		id := jane.scheduleWeekly(-53, 30)
+		jane.edit(200, id, object{"until": dayAt(-2, 0)[:len(time.DateOnly)]})
+		s.expectFinishedMails("jane", "joe")
+		if got := jane.do(200, "GET", "meetings?from="+dayAt(0, 0), nil); len(got.Items) > 0 {
+			s.Errorf("the list has %s", got.text)
+		}
+		s.contains(jane.only("meetings?from="+dayAt(-5, 0)).Starts, dayAt(-4, 9))
+	})
+}
+
+func TestDateMovedBackFollowsItsSeries(t *testing.T) {
+	for name, hours := range map[string][2]int{"later": {11, 12}, "longer": {9, 11}} {
+		t.Run(name, func(t *testing.T) {
+			runSite(t, func(s *site) {
+				jane := s.signIn(s.start(), "jane")
+				id := jane.scheduleWeekly(3, 17)
+				dates := "meetings/" + id + "/dates"
+				for _, move := range [][2]int{{10, 14}, {10, 9}, {17, 14}} {
+					day, hour := move[0], move[1]
+					jane.do(200, "PUT", dates+"/"+dayAt(day, 9), object{"starts": dayAt(day, hour), "ends": dayAt(day, hour+1)})
+				}
+				jane.edit(200, id, object{"starts": dayAt(3, hours[0]), "ends": dayAt(3, hours[1])})
+				s.contains(jane.do(200, "GET", dates, nil).text,
+					fmt.Sprintf(`"starts":%q,"ends":%q`, dayAt(10, hours[0]), dayAt(10, hours[1])), fmt.Sprintf(`"starts":%q`, dayAt(17, 14)))
+			})
+		})
+	}
+}

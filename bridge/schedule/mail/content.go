@@ -35,7 +35,9 @@ func mailText(n Notice, organizer persist.Contact, link, dialIn string) string {
 	if !n.restored.At.IsZero() {
 		lines = append(lines, l.Text("mail.restored", "time", l.formatMoment(n.restored)), "")
 	}
-	if date := cmp.Or(n.Next, &m); !m.Timeless {
+	if n.Next != nil && series.IsFinished(*n.Next, time.Now()) {
+		lines = append(lines, l.Text("mail.finished"))
+	} else if date := cmp.Or(n.Next, &m); !m.Timeless {
 		lines = append(lines, l.Text("mail.start", "time", l.formatMoment(date.Starts)), l.Text("mail.end", "time", l.formatMoment(date.Ends)))
 	}
 	if len(m.Recurrence) > 0 {

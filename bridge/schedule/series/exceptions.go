@@ -136,9 +136,10 @@ func (r Recurring) IsBeyond(start, to time.Time) bool {
 	return !to.IsZero() && !start.Before(to) && (n == 0 || start.After(r.Exceptions[n-1].Occurrence))
 }
 
-// Next returns the earliest instance that ends after a time and is not cancelled, or else the series itself.
+// Next returns the earliest instance that ends after a time and is not cancelled. A finished series has none, and
+// returns its last instance; see IsFinished.
 func (r Recurring) Next(after time.Time) persist.Meeting {
-	m := r.Meeting
+	var m persist.Meeting
 	var earliest time.Time
 	for start := range r.Schedule.startsFrom(r.pastBefore(after)) {
 		if r.IsBeyond(start, earliest) {
@@ -150,7 +151,25 @@ func (r Recurring) Next(after time.Time) persist.Meeting {
 			m, earliest = next, next.Starts.At
 		}
 	}
+	if earliest.IsZero() {
+		return r.findLast()
+	}
 	return m
+}
+
+// findLast returns the instance that ends last, even if it is cancelled.
+func (r Recurring) findLast() (last persist.Meeting) {
+	for start := range r.Schedule.Starts() {
+		if m := r.Instance(start); !m.Ends.At.Before(last.Ends.At) {
+			last = m
+		}
+	}
+	return last
+}
+
+// IsFinished reports whether a result of Next is the last instance of a series that has no date after a time.
+func IsFinished(next persist.Meeting, after time.Time) bool {
+	return !next.Series.IsZero() && (next.Cancelled || !next.Ends.At.After(after))
 }
 
 // pastBefore returns an original start before which all instances have ended at the given time.

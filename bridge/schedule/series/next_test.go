@@ -30,8 +30,7 @@ func TestNextAgreesWithStarts(t *testing.T) {
 		for day := -20; day < 420; day += 5 {
 			after, want := r.Starts.At.AddDate(0, 0, day), r.Starts.At
 			for start := range r.Schedule.Starts() {
-				if r.Schedule.EndOf(start).After(after) {
-					want = start
+				if want = start; r.Schedule.EndOf(start).After(after) {
 					break
 				}
 			}

@@ -21,6 +21,7 @@ type meetingDoc struct {
 	AllDay    bool              `json:"all_day"`
 	Repeats   bool              `json:"repeats"`
 	Repeat    repetition        `json:"repeat,omitempty"`
+	Finished  bool              `json:"finished,omitempty"` // all remaining dates are cancelled; the times are those of the last one
 	Own       bool              `json:"own"`
 	Organizer string            `json:"organizer"`
 	Invited   int               `json:"invited"`
@@ -76,7 +77,8 @@ func (s *Server) listMeetings(ctx context.Context, r *request) (any, error) {
 		}
 		doc.Items = append(doc.Items, meetingDoc{
 			roomDoc: room, ID: e.ID, Starts: m.Starts.At.UTC(), Ends: m.Ends.At.UTC(), Zone: m.Starts.Zone, AllDay: m.AllDay,
-			Repeats: len(e.Recurrence) > 0, Repeat: repeat, Own: own, Organizer: m.Organizer.Name, Invited: m.Invited, CoHost: coHost,
+			Repeats: len(e.Recurrence) > 0, Repeat: repeat, Finished: m.Cancelled,
+			Own: own, Organizer: m.Organizer.Name, Invited: m.Invited, CoHost: coHost,
 			Unsent: len(unsent.ListQueued(e.Meeting)), Failed: unsent.ListFailed(e.Meeting),
 		})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/series"
 )
 
 // overtime is how long after its end a date of a series stays the current one, if its meeting still runs.
@@ -45,7 +46,7 @@ func (srv *Server) Describe(ctx context.Context, room bridge.Info) (s State, add
 		return s, address
 	}
 	s = State{Skipped: srv.findSkipped(ctx, m, next)}
-	exhausted := len(next.Recurrence) > 0 // the series has no further date
+	exhausted := series.IsFinished(next, after)
 	if !exhausted {
 		s.Starts, s.Ends, s.AllDay, s.Zone = next.Starts.At, next.Ends.At, next.AllDay, next.Starts.Zone
 	}
@@ -78,7 +79,7 @@ func (srv *Server) findSkipped(ctx context.Context, m, next persist.Meeting) tim
 	whole, _ := srv.Env.Schedule().LoadSeries(ctx, m) // a single meeting has no exceptions
 	for _, x := range whole.Exceptions {
 		date := whole.Instance(x.Occurrence)
-		isEarlier := next.Series.IsZero() || date.Starts.At.Before(next.Starts.At)
+		isEarlier := next.Cancelled || date.Starts.At.Before(next.Starts.At)
 		if date.Cancelled && isEarlier && date.Ends.At.After(time.Now()) {
 			return date.Starts.At
 		}

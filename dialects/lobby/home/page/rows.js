@@ -74,6 +74,7 @@ export function renderRoom(room, user) {
  * @param {Meeting} m
  */
 function describeTimes(m) {
+  if (m.finished) return { mark: ["–"], when: text("row.finished") };
   if (!m.starts) return { mark: [icon("people")], when: text("row.timeless") };
   const starts = new Date(m.starts), ends = Math.max(+starts, Date.parse(m.ends) - Number(m.all_day));
   /** @param {Intl.DateTimeFormatOptions} options */
@@ -93,10 +94,10 @@ export function renderMeeting(m, user) {
   const people = m.own ? m.invited > 0 && text("row.invited", { count: m.invited }) : m.organizer && text("row.organizer", { name: m.organizer });
   const cancel = async () => report("cancelled", await request("DELETE", "meetings/" + m.id));
   const details = [when, m.repeats && text(m.repeat ? `repeat.${m.repeat}` : "row.repeats"), people, !!m.co_host && text("row.coHost")];
-  const download = m.own && !!m.starts &&
+  const download = m.own && !!m.starts && !m.finished &&
     create("a", { className: "download", href: `api/meetings/${m.id}/calendar`, download: title + ".ics", ariaLabel: `${text("row.calendar")}: ${title}` }, text("row.calendar"));
   return renderRow({ mark, title, details, live: presenceOf(m), waiting: m.waiting, unsent: m.unsent, failed: m.failed, download },
-    renderJoin(m, user, m.own || !!m.co_host),
+    (!m.finished || m.present > 0) && renderJoin(m, user, m.own || !!m.co_host),
     m.own && button("row.links", title, () => showLinks(m, title)),
     m.own && button("row.edit", title, () => editMeeting(m)),
     m.own && m.repeats && !m.all_day && button("row.dates", title, () => showDates(m, title)),
