@@ -83,9 +83,10 @@ func (h HostRule) Check(user bridge.UserID, v HostVerdict) error {
 	case !h.appliesTo(user), v.Rule == h.id && v.Allowed:
 		return nil
 	case h.Excludes(v):
-		return bridge.Errorf(bridge.Forbidden, "your account can join meetings, but cannot create them")
+		return bridge.Errorf(bridge.Forbidden, "your account can join meetings, but cannot create them").WithReason("refusal.attendsOnly")
 	}
-	return bridge.Errorf(bridge.Forbidden, "could not check whether your account may create meetings: sign out, and sign in again")
+	return bridge.Errorf(bridge.Forbidden, "could not check whether your account may create meetings: sign out, and sign in again").
+		WithReason("refusal.hostUnchecked")
 }
 
 // EvaluateIDToken returns the verdict for an ID token that the caller has verified.

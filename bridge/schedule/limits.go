@@ -38,19 +38,19 @@ type Limits struct {
 func (l Limit) isReached(n int) bool { return l.Max > 0 && n >= l.Max }
 
 // check returns TooMany if n has reached a limit. The message has a verb for n.
-func (l Limits) check(limit Limit, n int, message string) error {
+func (l Limits) check(limit Limit, n int, reason bridge.NoticeKind, message string) error {
 	if !limit.isReached(n) {
 		return nil
 	}
 	if l.Refused != nil {
 		l.Refused.Add(1)
 	}
-	return bridge.Errorf(bridge.TooMany, message+" (%s)", n, limit.Key)
+	return bridge.Errorf(bridge.TooMany, message+" (%s)", n, limit.Key).WithReason(reason, "limit", n)
 }
 
 // CheckExceptions returns TooMany if a series cannot have another exception.
 func (l Limits) CheckExceptions(r series.Recurring) error {
-	return l.check(l.Exceptions, len(r.Exceptions), "exception limit reached: %d dates of the series are changed; start a new series")
+	return l.check(l.Exceptions, len(r.Exceptions), "refusal.exceptionLimit", "exception limit reached: %d dates of the series are changed; start a new series")
 }
 
 func (s *Service) checkRoomLimits(ctx context.Context, a Actor) error {
@@ -60,7 +60,7 @@ func (s *Service) checkRoomLimits(ctx context.Context, a Actor) error {
 	}
 	_, n, err := s.env.Store.Rooms().List(ctx, a.Account, 0, 1)
 	if err == nil {
-		err = l.check(l.Rooms, n, "room limit reached: you have %d rooms and meetings; delete some")
+		err = l.check(l.Rooms, n, "refusal.meetingLimit", "room limit reached: you have %d rooms and meetings; delete some")
 	}
 	if err != nil || !l.Upcoming.isReached(n) { // each meeting has a room, and rooms are cheaper to count
 		return err
@@ -69,12 +69,12 @@ func (s *Service) checkRoomLimits(ctx context.Context, a Actor) error {
 		return err
 	}
 	if l.ListUnscheduled == nil || l.Upcoming.isReached(n) {
-		return l.check(l.Upcoming, n, "you have %d upcoming meetings: cancel some")
+		return l.check(l.Upcoming, n, "refusal.meetingLimit", "you have %d upcoming meetings: cancel some")
 	}
 	if last, err := l.ListUnscheduled(ctx, a.Account, l.Upcoming.Max-n-1, 1); len(last) == 0 { // the room that would fill the limit
 		return err
 	}
-	return l.check(l.Upcoming, l.Upcoming.Max, "meeting limit reached: you have %d rooms and upcoming meetings; delete some")
+	return l.check(l.Upcoming, l.Upcoming.Max, "refusal.meetingLimit", "meeting limit reached: you have %d rooms and upcoming meetings; delete some")
 }
 
 // countUpcoming counts the meetings that an account has created and that have not ended, up to limit.
@@ -102,7 +102,7 @@ func (s *Service) checkInviteLimit(ctx context.Context, l Limits, room bridge.Ro
 		message = "link limit reached: the room has %d links; revoke some"
 	}
 	n, err := s.countInvites(ctx, l, room)
-	return cmp.Or(err, l.check(l.Invites, n, message))
+	return cmp.Or(err, l.check(l.Invites, n, "refusal.linkLimit", message))
 }
 
 // countInvites counts a room's invites. At the limit, it prunes them first, and excludes the address.

@@ -60,7 +60,8 @@ func (s *Service) planReplacement(ctx context.Context, m persist.Meeting, link p
 		return n, "", cmp.Or[error](err, bridge.Errorf(bridge.NotFound, "the link belongs to no invitee"))
 	}
 	if revoked, err := s.Links.IsRevoked(ctx, m, *invitee); revoked || err != nil {
-		return n, "", cmp.Or[error](err, bridge.Errorf(bridge.Forbidden, "cannot replace the link: the operator has revoked the invitee's account"))
+		return n, "", cmp.Or[error](err, bridge.Errorf(bridge.Forbidden, "cannot replace the link: the operator has revoked the invitee's account").
+			WithReason("refusal.inviteeRevoked"))
 	}
 	who, err := s.Links.ContactOf(ctx, *invitee)
 	return mail.Notice{Kind: mail.Update, Meeting: m, To: []persist.Attendee{*invitee}}, who.Mail, err

@@ -30,7 +30,8 @@ func (s shares) Add(ctx context.Context, id bridge.UUID, share recording.Share) 
 			return err
 		}
 		if n >= recording.MaxShares {
-			return callerError{bridge.Errorf(bridge.TooMany, "link limit reached: the recording has %d links; revoke some", n)}
+			return callerError{bridge.Errorf(bridge.TooMany, "link limit reached: the recording has %d links; revoke some", n).
+				WithReason("refusal.linkLimit", "limit", n)}
 		}
 		_, err = tx.ExecContext(ctx, `INSERT INTO recording_links (recording, issued, expires, account) VALUES ($1, $2, $3, $4)`,
 			parent, share.Issued.UnixNano(), toMicros(share.Expires), idText(share.Account))

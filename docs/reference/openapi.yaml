@@ -1453,9 +1453,9 @@ components:
       properties:
         room: {type: string}
         title: {type: string}
-        starts: {type: string, format: date-time, description: "The next date, or else the first."}
+        starts: {type: string, format: date-time, description: "The next date, or else the last one unless it is cancelled."}
         repeats: {type: boolean}
-        ended: {type: boolean}
+        ended: {type: boolean, description: Also true for a series whose remaining dates are cancelled.}
         invited: {type: integer}
     UserTransfer:
       type: object

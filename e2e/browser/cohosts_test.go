@@ -72,7 +72,7 @@ func TestHostIsIll(t *testing.T) {
 	check(t, jane.Open(t.Context(), s.url+"/lobby/home/"))
 	jane.saves("#rooms button", "Edit: Meeting with Jane Doe", "co-hosts", "mona@example.org", "waits", "nobody")
 	jane.shows("#rooms", "join directly")
-	jane.saves("#meetings button", "Edit", "co-hosts", "")
+	jane.saves("#meetings button", "Edit", "co-hosts", "", "invitees", "gus@example.org, mona@example.org")
 	mona.waitFor("!" + visibleWith("#record, #moderation, #roster [data-kind]", ""))
 	check(t, mona.Open(t.Context(), s.url+"/lobby/home/"))
 	mona.shows("#timeless", "You are a co-host")

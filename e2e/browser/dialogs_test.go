@@ -85,8 +85,10 @@ func TestReopenedDialogs(t *testing.T) {
 		mona.presses("#schedule", "")
 		mona.shows("#editor", "")
 		mona.refusesLongText("about", strings.Repeat("a", 4100), 4)
-		isValid := eval[bool](mona, `(document.querySelector("#editor [data-close]").click(), document.getElementById("schedule").click(),
-			!!document.querySelector("#editor[open] #about:valid"))`)
+		mona.presses("#editor-back", "")
+		mona.presses("#confirm[open] #confirm-ok", "")
+		mona.waitFor(`!document.querySelector("dialog[open]")`)
+		isValid := eval[bool](mona, `(document.getElementById("schedule").click(), !!document.querySelector("#editor[open] #about:valid"))`)
 		if !isValid {
 			t.Error("the reopened editor still refuses the text that it has discarded")
 		}

@@ -402,7 +402,9 @@ func TestLongTextInOtherFields(t *testing.T) {
 		gus.shows("#editor", "")
 		gus.refusesLongText("title", strings.Repeat("t", 260), 5)
 		gus.refusesLongText("about", strings.Repeat("a", 4100), 4)
-		gus.presses("#editor [data-close]", "")
+		gus.presses("#editor-back", "")
+		gus.presses("#confirm[open] #confirm-ok", "")
+		gus.waitFor(`!document.querySelector("dialog[open]")`)
 		gus.saves("#schedule", "", "title", "Board")
 	})
 }

@@ -48,12 +48,12 @@ func (c client) listsNothing() {
 }
 
 // edit loads the form of a meeting, and saves it with changes.
-func (c client) edit(status int, id string, changes object) {
+func (c client) edit(status int, id string, changes object) doc {
 	c.Helper()
 	var form object
 	c.check(json.Unmarshal([]byte(c.do(200, "GET", "meetings/"+id, nil).text), &form))
 	maps.Copy(form, changes)
-	c.do(status, "PUT", "meetings/"+id, form)
+	return c.do(status, "PUT", "meetings/"+id, form)
 }
 
 // expectMail checks that Gus gets a mail about the same calendar entry as an earlier one.

@@ -1,11 +1,16 @@
 package hosts
 
 import (
+	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
 
+	"dragoman/bridge"
+	"dragoman/bridge/catalog"
+	"dragoman/bridge/persist"
 	"dragoman/config"
 )
 
@@ -204,4 +209,74 @@ func TestDateMovedBackFollowsItsSeries(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestEditReportsDiscardedDates(t *testing.T) {
+	runSite(t, func(s *site) {
+		n := s.start()
+		jane := s.signIn(n, "jane")
+		id := jane.scheduleWeekly(3, 40)
+		date := func(day int) string { return "meetings/" + id + "/dates/" + dayAt(day, 9) }
+		times := func(day, hour int) object { return object{"starts": dayAt(day, hour), "ends": dayAt(day, hour+1)} }
+		jane.do(200, "DELETE", date(3), nil)
+		jane.do(200, "PUT", date(10), times(11, 14))
+		jane.do(200, "DELETE", date(17), nil)
+		jane.do(200, "PUT", date(17), times(17, 9))
+		jane.do(200, "PUT", date(24), times(24, 14))
+		jane.do(200, "PUT", date(24), times(24, 9))
+		jane.do(200, "DELETE", date(31), nil)
+		jane.do(200, "DELETE", date(38), nil)
+		time.Sleep(4 * 24 * time.Hour) // virtual time; the first date passes
+		jane = s.signIn(n, "jane")
+		expectDiscarded := func(change object, days ...int) {
+			s.Helper()
+			change["keeps_dates"] = true
+			before := jane.do(200, "GET", "meetings/"+id, nil).text
+			text := jane.edit(409, id, change).text
+			if strings.Count(text, `"date":`) != len(days) || jane.do(200, "GET", "meetings/"+id, nil).text != before {
+				s.Errorf("%v: got %s, want an unchanged meeting and the days %v", change, text, days)
+			}
+			for _, day := range days {
+				s.contains(text, fmt.Sprintf(`"date":%q`, dayAt(day, 9)))
+			}
+		}
+		expectDiscarded(times(0, 9), 6, 27, 34)
+		expectDiscarded(object{"repeat": "biweekly"}, 6) // day 34 is after the new last date
+		expectDiscarded(object{"until": dayAt(2, 0)[:len(time.DateOnly)]}, 6)
+
+		later := times(-1, 11)
+		later["keeps_dates"] = true
+		jane.edit(200, id, later)
+		jane.edit(200, id, object{"keeps_dates": true, "until": dayAt(20, 0)[:len(time.DateOnly)]})
+		jane.edit(200, id, times(0, 9))
+	})
+}
+
+// TestRefusalsAreTranslatable checks the reason of each refusal that the page's forms can cause.
+func TestRefusalsAreTranslatable(t *testing.T) {
+	runSite(t, func(s *site) {
+		jane := s.signIn(s.start(), "jane")
+		crowd := make([]string, persist.MaxAttendees+1)
+		for i := range crowd {
+			crowd[i] = fmt.Sprintf("u%d@example.org", i)
+		}
+		german, err := catalog.New([]string{"de"})
+		s.check(err)
+		for kind, change := range map[string]object{
+			"titleLength": {"title": strings.Repeat("ä", 1000)}, "aboutLength": {"about": strings.Repeat("€", 20_000)},
+			"mailAddress": {"invitees": []string{"a..b@example.org"}}, "inviteeLimit": {"invitees": crowd},
+			"period": {"starts": dayAt(-30, 9), "ends": dayAt(-30, 10), "repeat": "weekly", "until": dayAt(-2, 0)[:len(time.DateOnly)]},
+			"year":   {"starts": "0999-01-01T00:00:00Z"}, "zone": {"repeat": "daily", "zone": "Nowhere"},
+			"lastDay": {"repeat": "daily", "until": "2020-01-01"}, "invalid": {"waits": "sometimes"},
+			"noDate": {"starts": "2099-03-28T09:00:00Z", "ends": "2099-03-28T10:00:00Z", "repeat": "weekdays", "until": "2099-03-29"},
+		} {
+			form := meetingForm("Review")
+			maps.Copy(form, change)
+			var got struct{ Reason bridge.Notice }
+			s.check(json.Unmarshal([]byte(jane.do(400, "POST", "meetings", form).text), &got))
+			if text := german.Default().Format(got.Reason); string(got.Reason.Kind) != "refusal."+kind || text == got.Reason.Text {
+				s.Errorf("%s: the reason is %+v, in German %q", kind, got.Reason, text)
+			}
+		}
+	})
 }

@@ -14,7 +14,7 @@ import (
 const mailTimeout = 3 * time.Second
 
 // ErrNoServer is the Outbox.MailError of a node without a mail server.
-var ErrNoServer error = bridge.Errorf(bridge.Unavailable, "no mail server is configured (mail.server)")
+var ErrNoServer error = bridge.Errorf(bridge.Unavailable, "no mail server is configured (mail.server)").WithReason("refusal.noMailServer")
 
 // An Outbox holds the mails about one change, and their failures.
 type Outbox struct {

@@ -10,7 +10,7 @@ import (
 // The reasons for which a recipient is skipped.
 var (
 	errUnverified = bridge.Errorf(bridge.Forbidden, "the account's mail address is not verified (oidc.trust_mail)")
-	errNoAddress  = bridge.Errorf(bridge.NotFound, "a recipient has no mail address")
+	errNoAddress  = bridge.Errorf(bridge.NotFound, "a recipient has no mail address").WithReason("refusal.noMailAddress")
 )
 
 // logSkipped logs that a recipient gets no mail. It returns the unverified address, if there is one, and the reason.

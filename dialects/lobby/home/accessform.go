@@ -44,7 +44,8 @@ func (s *Server) getAccess(ctx context.Context, r *request) (any, error) {
 func checkAddresses(all []string) error {
 	for _, address := range all {
 		if !mail.IsAddress(address) {
-			return bridge.Errorf(bridge.BadRequest, "%.80q is not a mail address", address)
+			return bridge.Errorf(bridge.BadRequest, "%.80q is not a mail address", address).
+				WithReason("refusal.mailAddress", "address", bridge.Truncate(address, 80))
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"dragoman/bridge"
 	"dragoman/bridge/persist"
 	"dragoman/bridge/schedule/series"
 )
@@ -15,6 +16,44 @@ type dateDoc struct {
 	Starts    time.Time `json:"starts"`
 	Ends      time.Time `json:"ends"`
 	Cancelled bool      `json:"cancelled"`
+}
+
+func describeDate(m persist.Meeting) dateDoc {
+	return dateDoc{m.Occurrence.UTC(), m.Starts.At.UTC(), m.Ends.At.UTC(), m.Cancelled}
+}
+
+// discardError is the refusal of a form with KeepsDates.
+type discardError struct{ dates []dateDoc }
+
+func (discardError) Error() string { return "the change would discard cancelled or moved dates" }
+
+func (e discardError) Unwrap() error {
+	return bridge.Errorf(bridge.Exists, "cannot save: %s", e.Error())
+}
+
+// checkDiscardedDates applies meetingForm.KeepsDates. It expands the series, so it runs before the store's lock is taken.
+// A concurrent change of a date raises the sequence, and saving then fails.
+func (s *Server) checkDiscardedDates(ctx context.Context, was persist.Meeting, form meetingForm, addresses []string) error {
+	if !form.KeepsDates || form.Sequence != was.Sequence {
+		return nil
+	}
+	whole, err := s.schedule.LoadSeries(ctx, was)
+	if err != nil || len(whole.Exceptions) == 0 {
+		return bridge.IgnoreCode(err, bridge.NotFound)
+	}
+	changed := was
+	if err := form.applyTo(&changed, addresses); err != nil {
+		return err
+	}
+	discarded, err := whole.ListDiscarded(changed, time.Now())
+	if len(discarded) == 0 {
+		return err
+	}
+	var refusal discardError
+	for _, m := range discarded {
+		refusal.dates = append(refusal.dates, describeDate(m))
+	}
+	return refusal
 }
 
 func (s *Server) loadOwnSeries(ctx context.Context, r *request) (series.Recurring, error) {
@@ -42,7 +81,7 @@ func (s *Server) listDates(ctx context.Context, r *request) (any, error) {
 			doc.Next = doc.Items[pageSize-1].Date.Format(time.RFC3339)
 			break
 		}
-		doc.Items = append(doc.Items, dateDoc{start.UTC(), m.Starts.At.UTC(), m.Ends.At.UTC(), m.Cancelled})
+		doc.Items = append(doc.Items, describeDate(m))
 	}
 	return doc, nil
 }

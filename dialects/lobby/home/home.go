@@ -106,7 +106,7 @@ func (s *Server) Handler(next http.Handler) http.Handler {
 
 func (s *Server) routes() *http.ServeMux {
 	mux := http.NewServeMux()
-	page := assets.New(files, "", assets.Texts(s.env.Catalog, "home."))
+	page := assets.New(files, "", assets.Texts(s.env.Catalog, "home."), assets.ServerTexts(s.env.Catalog))
 	serveFile := func(w http.ResponseWriter, r *http.Request) {
 		page.Serve(w, r, cmp.Or(r.PathValue("file"), assets.Index))
 	}
@@ -206,7 +206,7 @@ func (s *Server) serveAPI(w http.ResponseWriter, r *http.Request, e endpoint) {
 			s.env.Log.Warn("home page request failed", "route", r.Pattern, "err", err)
 		}
 		w.WriteHeader(status)
-		body = map[string]string{"error": bridge.MessageOf(err)}
+		body = describeError(err)
 	}
 	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }

@@ -23,11 +23,13 @@ type linkDoc struct {
 	ID       bridge.GrantID `json:"id,omitempty"`
 	URL      string         `json:"url,omitempty"`
 	MailedTo string         `json:"mailed_to,omitempty"`
+	Created  time.Time      `json:"created,omitzero"`
 	Expires  time.Time      `json:"expires,omitzero"`
 }
 
 func (s *Server) describeLink(r *request, i persist.Invite) linkDoc {
-	return linkDoc{ID: i.Grant().ID, URL: s.env.Outside.Shared(r.Request).JoinPath("invite", i.Code.String()).String(), Expires: i.Expires}
+	link := s.env.Outside.Shared(r.Request).JoinPath("invite", i.Code.String())
+	return linkDoc{ID: i.Grant().ID, URL: link.String(), Created: i.Created, Expires: i.Expires}
 }
 
 // loadLinks returns the room in the request's path, with its invites, newest first.

@@ -27,6 +27,8 @@ type meetingForm struct {
 	Until    string      `json:"until,omitempty"`    // the last day of a series, in Zone; empty: none
 	Invitees []string    `json:"invitees,omitempty"` // mail addresses
 	Sequence int         `json:"sequence"`           // of the version that the user has edited
+	// KeepsDates refuses a change that would discard cancelled or moved dates, so that the page can ask first.
+	KeepsDates bool `json:"keeps_dates,omitempty"`
 }
 
 // hasPlainTimes reports whether the page can edit the times of a meeting. Only k3k creates other meetings.
@@ -51,7 +53,7 @@ func formOf(m persist.Meeting, addresses []string) meetingForm {
 // applyTo validates the form and changes a meeting; see listAddresses.
 func (f meetingForm) applyTo(m *persist.Meeting, addresses []string) error {
 	if len(f.About) > bridge.MaxAbout {
-		return bridge.Errorf(bridge.BadRequest, "the description must have at most %d bytes", bridge.MaxAbout)
+		return bridge.Errorf(bridge.BadRequest, "the description must have at most %d bytes", bridge.MaxAbout).WithReason("refusal.aboutLength")
 	}
 	err := cmp.Or(f.roomForm.applyTo(&m.Room), f.setTimes(m), f.setAttendees(m, addresses))
 	m.Title, m.About, m.Room.Spec.About = m.Room.Spec.Title, f.About, f.About
@@ -75,7 +77,8 @@ func (f meetingForm) setTimes(m *persist.Meeting) error {
 	case f.Starts.IsZero() && (!plain || len(m.Recurrence) > 0):
 		return nil
 	case !plain:
-		return bridge.Errorf(bridge.BadRequest, "cannot change the times of this meeting: use the application that has scheduled it")
+		return bridge.Errorf(bridge.BadRequest, "cannot change the times of this meeting: use the application that has scheduled it").
+			WithReason("refusal.fixedTimes")
 	case f.Starts.IsZero() || !f.Starts.Equal(was.Starts) || !f.Ends.Equal(was.Ends):
 	case *f.Repeat == *was.Repeat && f.Until == was.Until:
 		return nil
@@ -91,7 +94,7 @@ func (f meetingForm) replaceTimes(m *persist.Meeting) error {
 	}
 	zone, err := series.Zone(f.Zone)
 	if err != nil && *f.Repeat != once {
-		return bridge.Errorf(bridge.BadRequest, "cannot repeat the meeting: %v", err)
+		return bridge.Errorf(bridge.BadRequest, "cannot repeat the meeting: %v", err).WithReason("refusal.zone", "zone", bridge.Truncate(f.Zone, 64))
 	}
 	if err != nil {
 		zone, f.Zone = time.UTC, "" // the zone is the browser's, and only formats the times in mails
@@ -107,7 +110,8 @@ func (f meetingForm) replaceTimes(m *persist.Meeting) error {
 func checkPeriod(starts, ends time.Time, upcoming bool) error {
 	switch {
 	case starts.Year() < firstYear || ends.Year() > lastYear:
-		return bridge.Errorf(bridge.BadRequest, "the year must be between %d and %d", firstYear, lastYear)
+		return bridge.Errorf(bridge.BadRequest, "the year must be between %d and %d", firstYear, lastYear).
+			WithReason("refusal.year", "first", firstYear, "last", lastYear)
 	case !ends.After(starts), upcoming && ends.Before(time.Now()):
 		return errPeriod()
 	}
@@ -115,7 +119,7 @@ func checkPeriod(starts, ends time.Time, upcoming bool) error {
 }
 
 func errPeriod() error {
-	return bridge.Errorf(bridge.BadRequest, "the meeting must end after its start, and in the future")
+	return bridge.Errorf(bridge.BadRequest, "the meeting must end after its start, and in the future").WithReason("refusal.period")
 }
 
 // setAttendees preserves the attendees that remain, and those that the form cannot show.
@@ -140,7 +144,8 @@ func (f meetingForm) setAttendees(m *persist.Meeting, addresses []string) error 
 		}
 	}
 	if m.Attendees = all; len(all) > persist.MaxAttendees {
-		return bridge.Errorf(bridge.BadRequest, "a meeting can have at most %d invitees", persist.MaxAttendees)
+		return bridge.Errorf(bridge.BadRequest, "a meeting can have at most %d invitees", persist.MaxAttendees).
+			WithReason("refusal.inviteeLimit", "limit", persist.MaxAttendees)
 	}
 	return nil
 }

@@ -34,8 +34,9 @@ type meetingDoc struct {
 type savedDoc struct {
 	Room bridge.RoomID `json:"room"`
 	// MailError is the reason why at least one invitee was not notified. The change stands.
-	MailError   string   `json:"mail_error,omitempty"`
-	NotNotified []string `json:"not_notified,omitempty"`
+	MailError   string        `json:"mail_error,omitempty"`
+	MailReason  bridge.Notice `json:"mail_reason,omitzero"`
+	NotNotified []string      `json:"not_notified,omitempty"`
 
 	UnknownCoHosts []string `json:"unknown_co_hosts,omitempty"` // see listUnknownCoHosts
 }
@@ -44,7 +45,7 @@ type savedDoc struct {
 func describeSaved(r schedule.Result, err error) (savedDoc, error) {
 	doc := savedDoc{Room: r.Meeting.Room.Spec.ID, NotNotified: r.NotNotified}
 	if r.MailError != nil {
-		doc.MailError = bridge.MessageOf(r.MailError)
+		doc.MailError, doc.MailReason = bridge.MessageOf(r.MailError), reasonOf(r.MailError, "refusal.mailFailed")
 	}
 	return doc, err
 }
@@ -157,6 +158,9 @@ func (s *Server) changeMeeting(ctx context.Context, r *request) (any, error) {
 func (s *Server) saveMeeting(ctx context.Context, r *request, was persist.Meeting, form meetingForm) (any, error) {
 	addresses, err := s.listAddresses(ctx, was.Attendees)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.checkDiscardedDates(ctx, was, form, addresses); err != nil {
 		return nil, err
 	}
 	saved, err := s.schedule.Change(ctx, s.actor(r), was.ID, func(m *persist.Meeting) error {

@@ -52,7 +52,7 @@ func (r repetition) rule(start time.Time) string {
 func moveToFirstDate(m *persist.Meeting) error {
 	dates, err := series.Parse(*m)
 	if err != nil {
-		return bridge.Errorf(bridge.BadRequest, "cannot repeat the meeting: %v", err)
+		return bridge.Errorf(bridge.BadRequest, "cannot repeat the meeting: %v", err).WithReason("refusal.noDate")
 	}
 	if first := (series.Recurring{Schedule: dates}).Next(time.Time{}); first.Starts.At.After(m.Starts.At) {
 		m.Starts.At, m.Ends.At = first.Starts.At.UTC(), first.Ends.At.UTC()
@@ -73,7 +73,7 @@ func (r repetition) patterns(start time.Time, lastDay string) ([]string, error) 
 	}
 	until, err := time.ParseInLocation(time.DateTime, lastDay+" 23:59:59", start.Location())
 	if err != nil || until.Before(start) || until.Year() > lastYear {
-		return nil, bridge.Errorf(bridge.BadRequest, "the last day of the series must be a date on or after its first day")
+		return nil, bridge.Errorf(bridge.BadRequest, "the last day of the series must be a date on or after its first day").WithReason("refusal.lastDay")
 	}
 	return []string{rule + untilPart + series.InstanceID(until)}, nil
 }

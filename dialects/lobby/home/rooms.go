@@ -34,7 +34,7 @@ type roomDoc struct {
 func (f roomForm) applyTo(room *persist.StoredRoom) error {
 	title := strings.TrimSpace(bridge.SingleLine(f.Title))
 	if title == "" || len(title) > bridge.MaxTitle {
-		return bridge.Errorf(bridge.BadRequest, "the title must have 1 to %d bytes", bridge.MaxTitle)
+		return bridge.Errorf(bridge.BadRequest, "the title must have 1 to %d bytes", bridge.MaxTitle).WithReason("refusal.titleLength")
 	}
 	if err := checkAddresses(f.CoHosts); err != nil {
 		return err

@@ -216,10 +216,11 @@ func (s *Server) FindFixedName(r *http.Request) string {
 
 // userDoc describes the user, and the features that the node offers to users.
 type userDoc struct {
-	Name        string `json:"name"`
-	SendsMail   bool   `json:"sends_mail"`
-	Recordings  bool   `json:"recordings"`
-	AttendsOnly bool   `json:"attends_only,omitempty"`
+	Account     persist.AccountID `json:"account"`
+	Name        string            `json:"name"`
+	SendsMail   bool              `json:"sends_mail"`
+	Recordings  bool              `json:"recordings"`
+	AttendsOnly bool              `json:"attends_only,omitempty"`
 }
 
 func (s *Server) getSession(ctx context.Context, r *request) (any, error) {
@@ -234,7 +235,7 @@ func (s *Server) getSession(ctx context.Context, r *request) (any, error) {
 	}
 	s.erasePassword(ctx, r, u)
 	verdict, _ := s.cfg.Recheck.LoadHostVerdict(ctx, u.SignIn) // requireCreator reports a failure
-	doc.User = &userDoc{u.Name, s.env.Mail != nil, s.env.Recorder != nil, s.cfg.Recheck.Hosts.Excludes(verdict)}
+	doc.User = &userDoc{u.account(), u.Name, s.env.Mail != nil, s.env.Recorder != nil, s.cfg.Recheck.Hosts.Excludes(verdict)}
 	if doc.User.AttendsOnly {
 		doc.User.Name = cmp.Or(u.FixedName, u.Name)
 	}

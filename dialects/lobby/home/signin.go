@@ -31,7 +31,7 @@ func (s *Server) signInByPassword(ctx context.Context, r *request) (any, error) 
 		return nil, err
 	}
 	if p.Role != bridge.NoRole && p.Role != bridge.Moderator {
-		return nil, bridge.Errorf(bridge.Forbidden, "cannot sign in: your account may not moderate meetings")
+		return nil, bridge.Errorf(bridge.Forbidden, "cannot sign in: your account may not moderate meetings").WithReason("refusal.noHostAccount")
 	}
 	r.user.setProfile(p, c.User)
 	return nil, s.signIn(ctx, r, gate.AuthResult{Principal: p}, issued)

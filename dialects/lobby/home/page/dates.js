@@ -11,6 +11,7 @@ import { button, byId, confirmAction, create, describeMailError, dialog, handle,
 const format = new Intl.DateTimeFormat(locale, { weekday: "short", day: "numeric", month: "short", year: "numeric", hour: "numeric", minute: "2-digit" });
 
 let path = ""; // of the dates that the dialog shows
+let zone = ""; // of their series
 const list = new List("date-list", () => path + "?", renderDate, (a, b) => Date.parse(a.starts) - Date.parse(b.starts));
 
 /**
@@ -27,7 +28,7 @@ async function changeDate(method, { date }, times) {
 
 /** @param {Instance} instance */
 function moveDate(instance) {
-  const readTimes = showTimes(instance, "move-");
+  const readTimes = showTimes(instance, zone, "move-");
   byId("move-form").onsubmit = handle(async () => {
     await changeDate("PUT", instance, readTimes());
     dialog("move").close();
@@ -56,8 +57,9 @@ function renderDate(instance) {
  * @param {Meeting} meeting
  * @param {string} title
  */
-export async function showDates({ id }, title) {
-  path = `meetings/${id}/dates`;
+export async function showDates(meeting, title) {
+  path = `meetings/${meeting.id}/dates`;
+  zone = meeting.zone || "UTC";
   list.clear();
   await list.load();
   openDialog("dates", text("dates.title", { title }));

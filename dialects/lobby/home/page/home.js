@@ -1,7 +1,8 @@
 // Signs the user in and out, and keeps the lists current.
 
 import { events, request } from "./api.js";
-import { createRoom, scheduleMeeting, startMeeting, toLocalValue } from "./editor.js";
+import { deleteDraft } from "./draft.js";
+import { createRoom, resumeEditing, scheduleMeeting, startMeeting, toLocalValue } from "./editor.js";
 import { wireLimits } from "./limits.js";
 import { List } from "./list.js";
 import { renderMeeting, renderRecording, renderRoom } from "./rows.js";
@@ -52,6 +53,7 @@ function showUser(current) {
   byId("recordings-card").hidden = !user.recordings;
   byId("invitees-hint").textContent = text(user.sends_mail ? "form.mailHint" : "form.noMailHint");
   byId(user === nobody ? "user" : "headline").focus();
+  if (user !== nobody) resumeEditing(user);
 }
 
 /** Also detects that another tab has signed in or out. */
@@ -88,6 +90,7 @@ async function signIn() {
 
 async function signOut() {
   await request("DELETE", "session");
+  deleteDraft();
   showUser(nobody);
 }
 
@@ -115,7 +118,7 @@ field("from").value = today();
 byId("from").onchange = refresh;
 byId("password-form").onsubmit = handle(signIn);
 byId("sign-out").onclick = handle(signOut);
-byId("start").onclick = handle(() => startMeeting(user));
+byId("start").onclick = handle(startMeeting);
 byId("schedule").onclick = handle(scheduleMeeting);
 byId("new-room").onclick = handle(createRoom);
 for (const e of document.querySelectorAll("[data-close]")) e.addEventListener("click", () => e.closest("dialog")?.close());

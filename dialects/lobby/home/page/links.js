@@ -12,8 +12,14 @@ const addressHints = /** @type {const} */ ({
 });
 
 /** @param {Link} link */
-export function describeLink({ mailed_to: address, expires }) {
+export function describeLink({ mailed_to: address, url, created, expires }) {
   if (address) return text("links.personal", { address });
+  const validity = describeValidity(expires);
+  return url && created ? text("links.identified", { validity, time: formatMoment(created), end: url.slice(-4) }) : validity;
+}
+
+/** @param {string} [expires] */
+function describeValidity(expires) {
   if (!expires) return text("links.permanent");
   return text(Date.parse(expires) < Date.now() ? "links.expired" : "links.until", { time: formatMoment(expires) });
 }

@@ -1,5 +1,6 @@
 // Elements, error reporting and the confirmation dialog.
 
+import { formatNotice } from "../../../internal/assets/page/catalog.js";
 import { text } from "./texts.js";
 
 /** @param {string} id */
@@ -83,11 +84,13 @@ export const findHeading = () => byId(document.querySelector("dialog[open] h2")?
 
 /**
  * Runs an irreversible action after the user has confirmed it.
- * @param {"deleteRoom" | "cancelMeeting" | "deleteRecording" | "revokeLink" | "replaceLink" | "revokeShare" | "revokeShares" | "replaceAddress" | "cancelDate"} kind
+ * @param {"deleteRoom" | "cancelMeeting" | "deleteRecording" | "revokeLink" | "replaceLink" | "revokeShare" | "revokeShares" | "replaceAddress" | "cancelDate" | "discardInput" | "discardDates"} kind
  * @param {string} subject
  * @param {() => Promise<unknown>} action
+ * @param {string[]} [items] the affected things
  */
-export function confirmAction(kind, subject, action) {
+export function confirmAction(kind, subject, action, items = []) {
+  byId("confirm-items").replaceChildren(...items.map((item) => create("li", {}, item)));
   byId("confirm-text").textContent = text(`${kind}.effect`);
   byId("confirm-ok").textContent = text(kind);
   byId("confirm-form").onsubmit = handle(async () => {
@@ -107,7 +110,7 @@ const mailFailures = {
 /** @param {import("./api.js").Saved | null} saved */
 export function describeMailError(saved) {
   const { mail_error: cause, not_notified: addresses = [] } = saved ?? {};
-  const reason = cause && mailFailures[cause] ? text(mailFailures[cause]) : cause;
+  const reason = cause && mailFailures[cause] ? text(mailFailures[cause]) : formatNotice(saved?.mail_reason) ?? cause;
   return reason ? text(addresses.length ? "error.mailTo" : "error.mail", { reason, addresses: addresses.join(", ") }) : "";
 }
 
