@@ -213,21 +213,18 @@ func TestDateMovedBackFollowsItsSeries(t *testing.T) {
 
 func TestEditReportsDiscardedDates(t *testing.T) {
 	runSite(t, func(s *site) {
-		n := s.start()
-		jane := s.signIn(n, "jane")
-		id := jane.scheduleWeekly(3, 40)
+		jane := s.signIn(s.start(), "jane")
+		id := jane.scheduleWeekly(-1, 36)
 		date := func(day int) string { return "meetings/" + id + "/dates/" + dayAt(day, 9) }
 		times := func(day, hour int) object { return object{"starts": dayAt(day, hour), "ends": dayAt(day, hour+1)} }
-		jane.do(200, "DELETE", date(3), nil)
-		jane.do(200, "PUT", date(10), times(11, 14))
-		jane.do(200, "DELETE", date(17), nil)
-		jane.do(200, "PUT", date(17), times(17, 9))
-		jane.do(200, "PUT", date(24), times(24, 14))
-		jane.do(200, "PUT", date(24), times(24, 9))
-		jane.do(200, "DELETE", date(31), nil)
-		jane.do(200, "DELETE", date(38), nil)
-		time.Sleep(4 * 24 * time.Hour) // virtual time; the first date passes
-		jane = s.signIn(n, "jane")
+		jane.do(200, "DELETE", date(-1), nil) // in the past
+		jane.do(200, "PUT", date(6), times(7, 14))
+		jane.do(200, "DELETE", date(13), nil)
+		jane.do(200, "PUT", date(13), times(13, 9))
+		jane.do(200, "PUT", date(20), times(20, 14))
+		jane.do(200, "PUT", date(20), times(20, 9))
+		jane.do(200, "DELETE", date(27), nil)
+		jane.do(200, "DELETE", date(34), nil)
 		expectDiscarded := func(change object, days ...int) {
 			s.Helper()
 			change["keeps_dates"] = true
