@@ -260,7 +260,7 @@ func TestRefusalsAreTranslatable(t *testing.T) {
 		german, err := catalog.New([]string{"de"})
 		s.check(err)
 		for kind, change := range map[string]object{
-			"titleLength": {"title": strings.Repeat("ä", 1000)}, "aboutLength": {"about": strings.Repeat("€", 20_000)},
+			"titleLength": {"title": strings.Repeat("t", bridge.MaxTitle+1)}, "aboutLength": {"about": strings.Repeat("a", bridge.MaxAbout+1)},
 			"mailAddress": {"invitees": []string{"a..b@example.org"}}, "inviteeLimit": {"invitees": crowd},
 			"period": {"starts": dayAt(-30, 9), "ends": dayAt(-30, 10), "repeat": "weekly", "until": dayAt(-2, 0)[:len(time.DateOnly)]},
 			"year":   {"starts": "0999-01-01T00:00:00Z"}, "zone": {"repeat": "daily", "zone": "Nowhere"},
