@@ -132,7 +132,7 @@ func TestEditorKeepsItsInput(t *testing.T) {
 	}
 	jane.presses("#confirm [data-close]", "")
 
-	jane.run(`window.left = true; history.back()`)
+	jane.run(`(window.left = true, history.back())`)
 	jane.waitFor(`!window.left && !!document.getElementById("entrance")`)
 	jane.opensHome().hasValue("title", "Review")
 	jane.shows("#editor", "Your unsaved input was restored.")

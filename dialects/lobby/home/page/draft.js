@@ -43,10 +43,26 @@ export function findDraft(account) {
 /** Closes the editor, after a confirmation if it has unsaved input. */
 function leaveEditor() {
   if (!current) return dialog("editor").close();
-  if (!dialog("editor").open) dialog("editor").showModal();
   confirmAction("discardInput", text("discardInput.title"), async () => {
     deleteDraft();
     dialog("editor").close();
+  });
+}
+
+let closesConfirmation = false; // true while the browser handles that Escape
+
+/**
+ * Without a new click or key, a browser closes a dialog regardless of preventDefault, and one Escape closes both the
+ * confirmation and the editor.
+ * @param {Event} event
+ */
+function handleEscape(event) {
+  if (!current) return;
+  const asks = !closesConfirmation;
+  event.preventDefault();
+  setTimeout(() => {
+    if (!dialog("editor").open) dialog("editor").showModal();
+    if (asks) leaveEditor();
   });
 }
 
@@ -66,9 +82,9 @@ export function trackDraft(draft, values) {
   update();
   byId("editor-form").oninput = byId("editor-form").onchange = () => dialog("editor").open && update(); // closing can end an edit
   byId("editor-back").onclick = leaveEditor;
-  dialog("editor").oncancel = (event) => {
-    event.preventDefault();
-    if (event.cancelable) leaveEditor();
-    else setTimeout(leaveEditor); // browsers close a dialog at a repeated Escape
+  dialog("editor").oncancel = handleEscape;
+  dialog("confirm").oncancel = () => {
+    closesConfirmation = true;
+    setTimeout(() => { closesConfirmation = false; });
   };
 }
