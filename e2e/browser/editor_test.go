@@ -130,7 +130,7 @@ func TestEditorKeepsItsInput(t *testing.T) {
 		jane.strikes("\x1b")
 		jane.shows("#confirm", "Close without saving?")
 	}
-	jane.presses("#confirm [data-close]", "")
+	jane.presses("#confirm [data-close]", "Keep editing")
 
 	jane.run(`(window.left = true, history.back())`)
 	jane.waitFor(`!window.left && !!document.getElementById("entrance")`)

@@ -192,6 +192,25 @@ func TestSeriesEndedInThePast(t *testing.T) {
 	})
 }
 
+func TestOperatorSeesAFinishedSeries(t *testing.T) {
+	runSite(t, func(s *site) {
+		n := s.start()
+		jane := s.signIn(n, "jane")
+		expectEnded := func(starts string) {
+			s.Helper()
+			u, err := operator(n).User(s.Context(), "file:jane")
+			if s.check(err); !u.Meetings[0].Ended || u.Meetings[0].Starts.UTC().Format(time.RFC3339) != starts {
+				s.Errorf("got %+v, want an ended series at %s", u.Meetings, starts)
+			}
+		}
+		id := jane.scheduleWeekly(-53, 3)
+		jane.do(200, "DELETE", "meetings/"+id+"/dates/"+dayAt(3, 9), nil)
+		expectEnded(time.Time{}.Format(time.RFC3339))
+		jane.edit(200, id, object{"until": dayAt(-2, 0)[:len(time.DateOnly)]})
+		expectEnded(dayAt(-4, 9))
+	})
+}
+
 func TestDateMovedBackFollowsItsSeries(t *testing.T) {
 	for name, hours := range map[string][2]int{"later": {11, 12}, "longer": {9, 11}} {
 		t.Run(name, func(t *testing.T) {

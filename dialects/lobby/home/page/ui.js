@@ -92,6 +92,7 @@ export const findHeading = () => byId(document.querySelector("dialog[open] h2")?
 export function confirmAction(kind, subject, action, items = []) {
   byId("confirm-items").replaceChildren(...items.map((item) => create("li", {}, item)));
   byId("confirm-text").textContent = text(`${kind}.effect`);
+  byId("confirm-back").textContent = text(kind === "discardInput" ? "discardInput.keep" : "back"); // Back has opened that question
   byId("confirm-ok").textContent = text(kind);
   byId("confirm-form").onsubmit = handle(async () => {
     await action();
