@@ -1,11 +1,16 @@
 package hosts
 
 import (
+	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
 
+	"dragoman/bridge"
+	"dragoman/bridge/catalog"
+	"dragoman/bridge/persist"
 	"dragoman/config"
 )
 
@@ -113,5 +118,181 @@ func TestSeriesInASN(t *testing.T) {
 		next.room = fmt.Sprint(ann.only(upcoming).Room)
 		asn.change(plan{}, next)
 		s.contains(ann.list(), "Renamed", first.starts())
+	})
+}
+
+// dayAt returns a full hour in UTC, some days from now.
+func dayAt(days, hour int) string {
+	return time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, days).Add(time.Duration(hour) * time.Hour).Format(time.RFC3339)
+}
+
+// scheduleWeekly creates a series at 09:00 UTC that invites joe. Its first and its last day count from today.
+func (c client) scheduleWeekly(first, last int) (id string) {
+	c.Helper()
+	c.do(200, "POST", "meetings", object{
+		"title": "Review", "starts": dayAt(first, 9), "ends": dayAt(first, 10), "zone": "UTC", "repeat": "weekly",
+		"until": dayAt(last, 0)[:len(time.DateOnly)], "invitees": []string{"joe@example.org"},
+	})
+	return c.only("meetings?from=" + dayAt(0, 0)).ID
+}
+
+// expectFinishedMails reads all mails that have arrived, and checks that the last one to each recipient names no date.
+func (s *site) expectFinishedMails(recipients ...string) {
+	s.Helper()
+	time.Sleep(time.Minute) // virtual time
+	last := map[string]string{}
+	for len(s.mails) > 0 {
+		m := <-s.mails
+		last[m.To] = m.Data
+	}
+	for _, name := range recipients {
+		if text := last[name+"@example.org"]; !strings.Contains(text, "This series has no further dates.") || strings.Contains(text, "Start: ") {
+			s.Errorf("the last mail to %s is:\n%s", name, text)
+		}
+	}
+}
+
+func TestSeriesWithoutFurtherDates(t *testing.T) {
+	for name, first := range map[string]int{"running": -53, "all dates cancelled": 3} {
+		t.Run(name, func(t *testing.T) {
+			runSite(t, func(s *site) {
+				n, issuer := s.startWithIssuer()
+				ann, k3k, asn := s.connectAPIs(n, issuer)
+				joe, list := s.signIn(n, "joe"), "meetings?from="+dayAt(0, 0)
+				id := ann.scheduleWeekly(first, 3)
+				last := "meetings/" + id + "/dates/" + dayAt(3, 9)
+				ann.do(200, "DELETE", last, nil)
+				s.contains(ann.do(200, "GET", list, nil).text, `"finished":true`, dayAt(3, 9))
+				if got := joe.do(200, "GET", list, nil); len(got.Items) > 0 {
+					s.Errorf("the invitee's list has %s", got.text)
+				}
+				s.contains(asn.list(), `"meetings":[]`)
+				s.contains(k3k.do(200, "GET", events+"/"+id+"/instances", nil).text, `"status":"cancelled"`)
+				ann.edit(200, id, object{"invitees": []string{"joe@example.org", "gus@example.org"}})
+				s.expectFinishedMails("gus")
+
+				ann.do(200, "PUT", last, object{"starts": dayAt(3, 9), "ends": dayAt(3, 10)})
+				s.contains(joe.only(list).Starts, dayAt(3, 9))
+				s.contains(asn.list(), dayAt(3, 9)[:len(time.DateOnly)])
+			})
+		})
+	}
+}
+
+func TestSeriesEndedInThePast(t *testing.T) {
+	runSite(t, func(s *site) {
+		jane := s.signIn(s.start(), "jane")
+		id := jane.scheduleWeekly(-53, 30)
+		jane.edit(200, id, object{"until": dayAt(-2, 0)[:len(time.DateOnly)]})
+		s.expectFinishedMails("jane", "joe")
+		if got := jane.do(200, "GET", "meetings?from="+dayAt(0, 0), nil); len(got.Items) > 0 {
+			s.Errorf("the list has %s", got.text)
+		}
+		s.contains(jane.only("meetings?from="+dayAt(-5, 0)).Starts, dayAt(-4, 9))
+	})
+}
+
+func TestOperatorSeesAFinishedSeries(t *testing.T) {
+	runSite(t, func(s *site) {
+		n := s.start()
+		jane := s.signIn(n, "jane")
+		expectEnded := func(starts string) {
+			s.Helper()
+			u, err := operator(n).User(s.Context(), "file:jane")
+			if s.check(err); !u.Meetings[0].Ended || u.Meetings[0].Starts.UTC().Format(time.RFC3339) != starts {
+				s.Errorf("got %+v, want an ended series at %s", u.Meetings, starts)
+			}
+		}
+		id := jane.scheduleWeekly(-53, 3)
+		jane.do(200, "DELETE", "meetings/"+id+"/dates/"+dayAt(3, 9), nil)
+		expectEnded(time.Time{}.Format(time.RFC3339))
+		jane.edit(200, id, object{"until": dayAt(-2, 0)[:len(time.DateOnly)]})
+		expectEnded(dayAt(-4, 9))
+	})
+}
+
+func TestDateMovedBackFollowsItsSeries(t *testing.T) {
+	for name, hours := range map[string][2]int{"later": {11, 12}, "longer": {9, 11}} {
+		t.Run(name, func(t *testing.T) {
+			runSite(t, func(s *site) {
+				jane := s.signIn(s.start(), "jane")
+				id := jane.scheduleWeekly(3, 17)
+				dates := "meetings/" + id + "/dates"
+				for _, move := range [][2]int{{10, 14}, {10, 9}, {17, 14}} {
+					day, hour := move[0], move[1]
+					jane.do(200, "PUT", dates+"/"+dayAt(day, 9), object{"starts": dayAt(day, hour), "ends": dayAt(day, hour+1)})
+				}
+				jane.edit(200, id, object{"starts": dayAt(3, hours[0]), "ends": dayAt(3, hours[1])})
+				s.contains(jane.do(200, "GET", dates, nil).text,
+					fmt.Sprintf(`"starts":%q,"ends":%q`, dayAt(10, hours[0]), dayAt(10, hours[1])), fmt.Sprintf(`"starts":%q`, dayAt(17, 14)))
+			})
+		})
+	}
+}
+
+func TestEditReportsDiscardedDates(t *testing.T) {
+	runSite(t, func(s *site) {
+		jane := s.signIn(s.start(), "jane")
+		id := jane.scheduleWeekly(-1, 36)
+		date := func(day int) string { return "meetings/" + id + "/dates/" + dayAt(day, 9) }
+		times := func(day, hour int) object { return object{"starts": dayAt(day, hour), "ends": dayAt(day, hour+1)} }
+		jane.do(200, "DELETE", date(-1), nil) // in the past
+		jane.do(200, "PUT", date(6), times(7, 14))
+		jane.do(200, "DELETE", date(13), nil)
+		jane.do(200, "PUT", date(13), times(13, 9))
+		jane.do(200, "PUT", date(20), times(20, 14))
+		jane.do(200, "PUT", date(20), times(20, 9))
+		jane.do(200, "DELETE", date(27), nil)
+		jane.do(200, "DELETE", date(34), nil)
+		expectDiscarded := func(change object, days ...int) {
+			s.Helper()
+			change["keeps_dates"] = true
+			before := jane.do(200, "GET", "meetings/"+id, nil).text
+			text := jane.edit(409, id, change).text
+			if strings.Count(text, `"date":`) != len(days) || jane.do(200, "GET", "meetings/"+id, nil).text != before {
+				s.Errorf("%v: got %s, want an unchanged meeting and the days %v", change, text, days)
+			}
+			for _, day := range days {
+				s.contains(text, fmt.Sprintf(`"date":%q`, dayAt(day, 9)))
+			}
+		}
+		expectDiscarded(times(0, 9), 6, 27, 34)
+		expectDiscarded(object{"repeat": "biweekly"}, 6) // day 34 is after the new last date
+		expectDiscarded(object{"until": dayAt(2, 0)[:len(time.DateOnly)]}, 6)
+
+		later := times(-1, 11)
+		later["keeps_dates"] = true
+		jane.edit(200, id, later)
+		jane.edit(200, id, object{"keeps_dates": true, "until": dayAt(20, 0)[:len(time.DateOnly)]})
+		jane.edit(200, id, times(0, 9))
+	})
+}
+
+// TestRefusalsAreTranslatable checks the reason of each refusal that the page's forms can cause.
+func TestRefusalsAreTranslatable(t *testing.T) {
+	runSite(t, func(s *site) {
+		jane := s.signIn(s.start(), "jane")
+		crowd := make([]string, persist.MaxAttendees+1)
+		for i := range crowd {
+			crowd[i] = fmt.Sprintf("u%d@example.org", i)
+		}
+		german, err := catalog.New([]string{"de"})
+		s.check(err)
+		for kind, change := range map[string]object{
+			"titleLength": {"title": strings.Repeat("t", bridge.MaxTitle+1)}, "aboutLength": {"about": strings.Repeat("a", bridge.MaxAbout+1)},
+			"mailAddress": {"invitees": []string{"a..b@example.org"}}, "inviteeLimit": {"invitees": crowd},
+			"period": {"starts": dayAt(-30, 9), "ends": dayAt(-30, 10), "repeat": "weekly", "until": dayAt(-2, 0)[:len(time.DateOnly)]},
+			"year":   {"starts": "0999-01-01T00:00:00Z"}, "zone": {"repeat": "daily", "zone": "Nowhere"},
+			"lastDay": {"repeat": "daily", "until": "2020-01-01"}, "invalid": {"waits": "sometimes"},
+			"noDate": {"starts": "2099-03-28T09:00:00Z", "ends": "2099-03-28T10:00:00Z", "repeat": "weekdays", "until": "2099-03-29"},
+		} {
+			form := meetingForm("Review")
+			maps.Copy(form, change)
+			var got struct{ Reason bridge.Notice }
+			s.check(json.Unmarshal([]byte(jane.do(400, "POST", "meetings", form).text), &got))
+			if text := german.Default().Format(got.Reason); string(got.Reason.Kind) != "refusal."+kind || text == got.Reason.Text {
+				s.Errorf("%s: the reason is %+v, in German %q", kind, got.Reason, text)
+			}
+		}
 	})
 }
