@@ -127,6 +127,11 @@ func (m *Mailer) ListUnsent(ctx context.Context, sender persist.AccountID) ([]pe
 	return m.mails.ListUnsent(ctx, sender)
 }
 
+// ListUninvited implements persist.Tracking.
+func (m *Mailer) ListUninvited(ctx context.Context, topic string) ([]string, error) {
+	return m.mails.ListUninvited(ctx, topic)
+}
+
 // awaitResult waits for a mail's delivery result. It returns nil if ctx is done while the mail is still queued.
 func awaitResult(ctx context.Context, result <-chan error) error {
 	select {
@@ -251,20 +256,25 @@ func (m *Mailer) runSender() {
 			for len(letters) > 0 && m.ctx.Err() == nil {
 				letters = letters[m.sendBatch(letters):]
 			}
+			m.Poll() // the mails that have waited for these are due
 		case <-m.ctx.Done():
 			return
 		}
 	}
 }
 
-// skipIfDeleted reports whether a leased mail has left the queue, as a cancelled invitation does. In doubt it is sent.
-func (m *Mailer) skipIfDeleted(l persist.QueuedMail) bool {
-	if queued, err := m.mails.Has(m.ctx, l.ID); queued || err != nil {
-		return false
+// prepareSend reports whether a leased mail may be sent now. Otherwise it is outdated, or waits for an earlier mail.
+func (m *Mailer) prepareSend(l persist.QueuedMail) (ready bool) {
+	m.updateStore(func(ctx context.Context) error {
+		ok, err := m.mails.PrepareSend(ctx, l.ID)
+		ready = ok && err == nil
+		return err
+	})
+	if !ready && m.sessionCtx.Err() == nil {
+		m.held.Add(-1)
+		m.sendResult(l.ID, nil)
 	}
-	m.held.Add(-1)
-	m.sendResult(l.ID, nil)
-	return true
+	return ready
 }
 
 // recordResult records the result of a delivery attempt, before the next mail is sent.
@@ -319,8 +329,8 @@ func (m *Mailer) dequeue(ctx context.Context, id string, failed bool) (err error
 // storeRetryInterval is the time between attempts to update the store.
 const storeRetryInterval = 5 * time.Second
 
-// updateStore records a mail's result in the store, and retries until that succeeds. The sender waits, because the
-// mail would otherwise be sent again.
+// updateStore records a mail's state in the store, and retries until that succeeds. The sender waits, because the
+// mail would otherwise be sent again, or out of order.
 func (m *Mailer) updateStore(update func(context.Context) error) {
 	for {
 		err := update(m.sessionCtx)

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"dragoman/bridge"
@@ -40,10 +39,6 @@ func (m *Mailer) Stage(ctx context.Context, mails []persist.Mail) persist.Staged
 	for i, one := range mails {
 		if _, s.errs[i] = parseRecipient(one.To.Mail); s.errs[i] != nil {
 			m.refused.Add(1)
-		}
-		invitesAgain := func(other persist.Mail) bool { return !other.Cancels && strings.EqualFold(other.To.Mail, one.To.Mail) }
-		if one.Cancels && slices.ContainsFunc(mails, invitesAgain) {
-			one.Topic = ""
 		}
 		one.To.Name = oneLine(one.To.Name) // not every database can store control characters
 		s.letters = append(s.letters, persist.QueuedMail{ID: rand.Text(), Mail: one, Written: time.Now()})

@@ -69,7 +69,7 @@ func (m *Mailer) sendBatch(letters []persist.QueuedMail) int {
 		if m.ctx.Err() != nil {
 			break
 		}
-		if m.skipIfDeleted(l) {
+		if !m.prepareSend(l) {
 			continue
 		}
 		err := s.deliver(l)

@@ -16,16 +16,19 @@ type Mail struct {
 	Method   string     // the calendar's method (RFC 5546): "REQUEST", "CANCEL"
 	Sender   AccountID  // the account that caused the mail, for its share of the queue; zero: the server
 	Remote   netip.Addr // the address of Sender's client, for its budget; not stored
-	Cancels  bool       // withdraws an invitation, and is accepted even if other mail is refused; not stored
-	// Topic names the meeting or date of an invitation. A mail that Cancels deletes the recipient's queued invitations whose
-	// Topic starts with its own. It may be empty.
-	Topic string
+	Cancels  bool       // withdraws an invitation, and is accepted even if other mail is refused
+	// Topic is "MEETING/" or "MEETING/DATE", or empty. A recipient gets the mails about a meeting in order. A mail supersedes
+	// the recipient's queued mails whose Topic starts with its own, which are then not sent.
+	Topic     string
+	Preserves []string // the topics that the mail does not supersede; not stored
+	Update    bool     // the mail presumes an earlier invitation
 }
 
 // A Mailer delivers mail to an SMTP server.
 type Mailer interface {
 	// Post queues mails and returns when all are delivered or dropped, or when ctx is done. Mails that are still
-	// queued are retried in the background. It returns one error per mail: nil if the mail was delivered or is
+	// queued are retried in the background. It does not wait for a mail that follows a queued one; see Mail.Topic.
+	// It returns one error per mail: nil if the mail was delivered or is
 	// queued, BadRequest for an invalid address, TooMany if the queue is full or the sender's budget is used, and
 	// Unavailable if the server did not accept it. The mails count against the budget of the first one's sender.
 	Post(ctx context.Context, mails []Mail) []error
@@ -58,6 +61,8 @@ type Budgeted interface {
 type Tracking interface {
 	// ListUnsent returns a sender's queued and failed mails that have a Topic. It omits cancellations.
 	ListUnsent(ctx context.Context, sender AccountID) ([]UnsentMail, error)
+	// ListUninvited returns the recipients of the queued and failed invitations with a Topic. It omits updates.
+	ListUninvited(ctx context.Context, topic string) ([]string, error)
 }
 
 // An UnsentMail is an invitation that the mail server has not accepted.
@@ -96,8 +101,9 @@ type Mails interface {
 	Hold(ctx context.Context, holder string, hold time.Duration) error
 	// Later records a failed attempt and schedules the mail's retry after pause.
 	Later(ctx context.Context, id string, pause time.Duration) error
-	// Has reports whether a mail is still queued.
-	Has(ctx context.Context, id string) (bool, error)
+	// PrepareSend reports whether the holder may send a mail now. Otherwise it ends the lease: the mail has left the queue,
+	// or it waits for an earlier one and becomes due after that.
+	PrepareSend(ctx context.Context, id string) (bool, error)
 	// Fail removes a mail from the queue. ListUnsent reports an invitation for keep, unless a later mail with its Topic is
 	// queued for the recipient, before or afterwards. Beyond most failed invitations, Fail is like Drop.
 	Fail(ctx context.Context, id string, keep time.Duration, most int) error

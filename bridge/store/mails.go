@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"database/sql"
-	"slices"
 	"time"
 
 	"dragoman/bridge"
@@ -24,14 +23,17 @@ type mailBody struct {
 	Text     string  `json:"text,omitempty"`
 	Calendar string  `json:"calendar,omitempty"`
 	Method   string  `json:"method,omitempty"`
-	Topic    string  `json:"topic,omitempty"` // empty in a cancellation, which nothing supersedes
+	Topic    string  `json:"topic,omitempty"`   // empty in a cancellation, which is not reported as unsent
+	Cancels  string  `json:"cancels,omitempty"` // the topic of a cancellation
+	Update   bool    `json:"update,omitempty"`
 }
 
 func bodyOfMail(m persist.Mail) mailBody {
+	b := mailBody{ReplyTo: contact(m.ReplyTo), Subject: m.Subject, Text: m.Text, Calendar: m.Calendar, Method: m.Method, Topic: m.Topic, Update: m.Update}
 	if m.Cancels {
-		m.Topic = ""
+		b.Topic, b.Cancels = "", m.Topic
 	}
-	return mailBody{ReplyTo: contact(m.ReplyTo), Subject: m.Subject, Text: m.Text, Calendar: m.Calendar, Method: m.Method, Topic: m.Topic}
+	return b
 }
 
 // senderShare limits one sender to 1/senderShare of the queue.
@@ -44,7 +46,8 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 		if err != nil {
 			return err
 		}
-		if err := s.dropSuperseded(ctx, tx, letters); err != nil {
+		written, err := s.supersede(ctx, tx, letters, now)
+		if err != nil {
 			return err
 		}
 		if err := checkQueueCapacity(ctx, tx, letters, most); err != nil {
@@ -52,7 +55,7 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 		}
 		bodies := map[mailBody]string{}
 		var texts, rows [][]any
-		for _, l := range letters {
+		for i, l := range letters {
 			if err := checkText(l.ID, l.To.Name, l.To.Mail); err != nil {
 				return err
 			}
@@ -67,7 +70,7 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 				bodies[body] = id
 				texts = append(texts, []any{id, encoded})
 			}
-			rows = append(rows, []any{l.ID, id, idText(l.Sender), l.To.Name, l.To.Mail, toMicros(l.Written), now, now + hold.Microseconds(), holder, l.Tries})
+			rows = append(rows, []any{l.ID, id, idText(l.Sender), l.To.Name, l.To.Mail, written[i], now, now + hold.Microseconds(), holder, l.Tries})
 		}
 		if err := insert(ctx, tx, `INSERT INTO mails (id, body) VALUES `, texts); err != nil {
 			return err
@@ -77,31 +80,6 @@ func (s mails) Put(ctx context.Context, holder string, hold time.Duration, lette
 		}
 		return dropReplacedFailures(ctx, tx, letters, holder, now)
 	})
-}
-
-// dropSuperseded deletes the queued invitations that the given mails cancel, also leased and held ones.
-func (s mails) dropSuperseded(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail) error {
-	recipients := map[string][]string{} // by topic
-	for _, l := range letters {
-		if l.Cancels && l.Topic != "" {
-			recipients[l.Topic] = append(recipients[l.Topic], mailKey(l.To.Mail))
-		}
-	}
-	for topic, addresses := range recipients {
-		queued, err := collect(ctx, tx, func(r row) (l persist.QueuedMail, err error) {
-			err = r.Scan(&l.ID, &l.To.Mail)
-			return l, err
-		}, `SELECT id, address FROM letters WHERE mail IN (SELECT id FROM mails WHERE body LIKE $1) ORDER BY mail`, `%"topic":"`+topic+`%`)
-		for _, l := range queued {
-			if err == nil && slices.Contains(addresses, mailKey(l.To.Mail)) {
-				err = s.dropLetter(ctx, tx, l.ID)
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // checkQueueCapacity returns TooMany if the mails exceed the queue's limit or a sender's share.
@@ -137,7 +115,7 @@ func (s mails) Take(ctx context.Context, holder string, hold time.Duration, limi
 		if err != nil {
 			return err
 		}
-		if err := dropFailures(ctx, tx, `due <= $1`, now); err != nil {
+		if err := dropLetters(ctx, tx, `NOT (`+isQueued+`) AND due <= $1`, now); err != nil {
 			return err
 		}
 		var first int64
@@ -183,32 +161,29 @@ func readMails(ctx context.Context, tx *sql.Tx, letters []persist.QueuedMail, of
 
 // Hold implements persist.Mails.
 func (s mails) Hold(ctx context.Context, holder string, hold time.Duration) error {
-	return s.setDue(ctx, hold, `UPDATE letters SET due = $1 WHERE holder = $2`, holder)
+	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
+		return s.setDue(ctx, tx, hold, `UPDATE letters SET due = $1 WHERE holder IN ($2, `+outdatedPrefix+` || $2)`, holder)
+	})
 }
 
 // Later implements persist.Mails. It releases the mail's lease.
 func (s mails) Later(ctx context.Context, id string, pause time.Duration) error {
-	return s.setDue(ctx, pause, `UPDATE letters SET due = $1, holder = '', tries = tries + 1 WHERE id = $2 AND `+isQueued, id)
+	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
+		if err := s.setDue(ctx, tx, pause, `UPDATE letters SET due = $1, holder = '', tries = tries + 1 WHERE id = $2 AND `+isQueued, id); err != nil {
+			return err
+		}
+		return s.dropIfOutdated(ctx, tx, id)
+	})
 }
 
 // setDue runs a statement whose first parameter is the current time plus in.
-func (s mails) setDue(ctx context.Context, in time.Duration, statement, arg string) error {
-	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
-		now, err := s.nowMicros(ctx, tx)
-		if err != nil {
-			return err
-		}
-		_, err = tx.ExecContext(ctx, statement, now+in.Microseconds(), arg)
+func (s mails) setDue(ctx context.Context, tx *sql.Tx, in time.Duration, statement, arg string) error {
+	now, err := s.nowMicros(ctx, tx)
+	if err != nil {
 		return err
-	})
-}
-
-// Has implements persist.Mails.
-func (s mails) Has(ctx context.Context, id string) (has bool, err error) {
-	err = s.readTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
-		return tx.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM letters WHERE id = $1 AND `+isQueued+`)`, id).Scan(&has)
-	})
-	return has, err
+	}
+	_, err = tx.ExecContext(ctx, statement, now+in.Microseconds(), arg)
+	return err
 }
 
 // Drop implements persist.Mails.
@@ -218,9 +193,11 @@ func (s mails) Drop(ctx context.Context, id string) error {
 
 // dropLetter also deletes the body with its last queued mail.
 func (s mails) dropLetter(ctx context.Context, tx *sql.Tx, id string) error {
+	if err := s.wakeSuccessors(ctx, tx, id); err != nil {
+		return err
+	}
 	const body = `(SELECT mail FROM letters WHERE id = $1)`
 	for _, statement := range []string{
-		`SELECT id FROM mails WHERE id = ` + body + s.forUpdate,
 		`DELETE FROM mails WHERE id = ` + body + ` AND NOT EXISTS (SELECT 1 FROM letters WHERE mail = mails.id AND id <> $1)`,
 		`DELETE FROM letters WHERE id = $1`,
 	} {

@@ -158,7 +158,7 @@ func TestCancellationSupersedesInvitations(t *testing.T) {
 		put("cancelled date", "ben@example.org", "a/1/", true)
 		put("cancelled series", "Ann@example.org", "a/", true)
 		for id, want := range map[string]bool{"series": false, "date": false, "other meeting": true, "other guest": true, "cancelled series": true} {
-			if has := must(db.Mails().Has(t.Context(), id))(t); has != want {
+			if has := must(db.Mails().PrepareSend(t.Context(), id))(t); has != want {
 				t.Errorf("%s is queued: %v", id, has)
 			}
 		}

@@ -13,13 +13,16 @@ import (
 const failedHolder = `'failed'`
 
 // isQueued is the SQL condition for a row of letters that still awaits delivery.
-const isQueued = `holder <> ` + failedHolder
+const isQueued = `holder <> ` + failedHolder + ` AND NOT ` + isOutdated
 
 // Fail implements persist.Mails.
 func (s mails) Fail(ctx context.Context, id string, keep time.Duration, most int) error {
 	return s.writeTx(ctx, "mail", func(ctx context.Context, tx *sql.Tx) error {
 		now, err := s.nowMicros(ctx, tx)
 		if err != nil {
+			return err
+		}
+		if err := s.wakeSuccessors(ctx, tx, id); err != nil {
 			return err
 		}
 		latest, err := isLatestInvitation(ctx, tx, id)
@@ -30,7 +33,7 @@ func (s mails) Fail(ctx context.Context, id string, keep time.Duration, most int
 			return s.dropLetter(ctx, tx, id)
 		}
 		kept, err := execCount(ctx, tx, `UPDATE letters SET holder = `+failedHolder+`, due = $1
-			WHERE id = $2 AND (SELECT COUNT(*) FROM letters WHERE holder = `+failedHolder+`) < $3`, now+keep.Microseconds(), id, most)
+			WHERE id = $2 AND NOT `+isOutdated+` AND (SELECT COUNT(*) FROM letters WHERE holder = `+failedHolder+`) < $3`, now+keep.Microseconds(), id, most)
 		if err != nil || kept > 0 {
 			return err
 		}
@@ -66,7 +69,7 @@ func dropReplacedFailures(ctx context.Context, tx *sql.Tx, letters []persist.Que
 	}
 	delete(topics, "")
 	for topic := range topics {
-		err := dropFailures(ctx, tx, `LOWER(address) IN (SELECT LOWER(address) FROM letters WHERE holder = $1 AND queued = $2)
+		err := dropLetters(ctx, tx, `holder = `+failedHolder+` AND LOWER(address) IN (SELECT LOWER(address) FROM letters WHERE holder = $1 AND queued = $2)
 			AND EXISTS (SELECT 1 FROM mails WHERE mails.id = letters.mail AND body LIKE $3)`, holder, now, `%"topic":"`+topic+`%`)
 		if err != nil {
 			return err
@@ -75,9 +78,9 @@ func dropReplacedFailures(ctx context.Context, tx *sql.Tx, letters []persist.Que
 	return nil
 }
 
-// dropFailures deletes the failed invitations that meet an SQL condition, and their bodies.
-func dropFailures(ctx context.Context, tx *sql.Tx, condition string, args ...any) error {
-	dropped, err := execCount(ctx, tx, `DELETE FROM letters WHERE holder = `+failedHolder+` AND `+condition, args...)
+// dropLetters deletes the mails that meet an SQL condition, and their bodies.
+func dropLetters(ctx context.Context, tx *sql.Tx, condition string, args ...any) error {
+	dropped, err := execCount(ctx, tx, `DELETE FROM letters WHERE `+condition, args...)
 	if err != nil || dropped == 0 {
 		return err
 	}
@@ -98,7 +101,7 @@ func (s mails) ListUnsent(ctx context.Context, sender persist.AccountID) (unsent
 		letters, err := collect(ctx, tx, func(r row) (l letter, err error) {
 			err = r.Scan(&l.body, &l.To, &l.Failed)
 			return l, err
-		}, `SELECT mail, address, holder = `+failedHolder+` FROM letters WHERE sender = $1 ORDER BY address`, idText(sender))
+		}, `SELECT mail, address, holder = `+failedHolder+` FROM letters WHERE sender = $1 AND NOT `+isOutdated+` ORDER BY address`, idText(sender))
 		if err != nil || len(letters) == 0 {
 			return err
 		}

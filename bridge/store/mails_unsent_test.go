@@ -105,8 +105,8 @@ func TestFailedInvitationStaysOutOfTheQueue(t *testing.T) {
 		refused := invitations("review/", 0, 1)
 		ok(t, m.Put(ctx, "a", time.Hour, refused, 100))
 		ok(t, m.Fail(ctx, refused[0].ID, time.Hour, 100))
-		if queued, err := m.Has(ctx, refused[0].ID); queued || err != nil {
-			t.Errorf("Has returned %v, %v", queued, err)
+		if queued, err := m.PrepareSend(ctx, refused[0].ID); queued || err != nil {
+			t.Errorf("PrepareSend returned %v, %v", queued, err)
 		}
 		ok(t, m.Later(ctx, refused[0].ID, 0))
 		wantFailed(t, m, "p0")

@@ -39,12 +39,13 @@ type Notice struct {
 	// Next is the date of a series that the text names. If it is nil, Build reads it from the store.
 	Next *persist.Meeting
 	// ToOrganizer is set if the notice changes the organizer's own calendar.
-	ToOrganizer bool
-	language    language
-	repetition  string // in words
-	toCoHost    bool
-	restored    persist.Moment // the start of a date that is no longer cancelled
-	noReplies   bool           // the organizer's entry has no attendees, so a calendar cannot apply their replies
+	ToOrganizer   bool
+	language      language
+	repetition    string // in words
+	toCoHost      bool
+	restored      persist.Moment // the start of a date that is no longer cancelled
+	restoredTopic string         // of that date
+	noReplies     bool           // the organizer's entry has no attendees, so a calendar cannot apply their replies
 	// dropped is the previous version of an event that has become time-independent. Its calendar entry is cancelled.
 	dropped *persist.Meeting
 }
@@ -77,7 +78,7 @@ func OfChange(was, m persist.Meeting) Notice {
 // OfRestored returns the notice of an instance that is no longer cancelled. It contains the whole series, because a
 // calendar has excluded the date from its rule, and an update of the instance does not undo that.
 func OfRestored(whole, instance persist.Meeting) Notice {
-	return Notice{Kind: Update, Meeting: whole, To: whole.Attendees, ToOrganizer: true, restored: instance.Starts}
+	return Notice{Kind: Update, Meeting: whole, To: whole.Attendees, ToOrganizer: true, restored: instance.Starts, restoredTopic: topicOf(instance)}
 }
 
 // Links holds the addresses to which the mails of an API lead.
@@ -135,6 +136,7 @@ func (s Sender) Build(ctx context.Context, m persist.Meeting, notices []Notice) 
 			s.addOrganizerCopy(ctx, &out, n)
 		}
 	}
+	out.dropFalseRemovals()
 	return out
 }
 
@@ -180,13 +182,18 @@ type draft struct {
 	// listed is empty unless the meeting lists all attendees. Otherwise a mail names only the organizer and its recipient.
 	listed    []ical.Person
 	calendars map[string]string // with listed, by join link
+	backlog   backlog
+	isFirst   bool // the recipients are new, whichever Kind the subject shows
 }
 
 func (s Sender) newDraft(ctx context.Context, n Notice) (d draft, err error) {
 	if s.Env.Mail == nil {
 		return d, ErrNoServer
 	}
-	d = draft{Notice: n, calendars: map[string]string{}}
+	d = draft{Notice: n, calendars: map[string]string{}, isFirst: n.Kind == Invitation}
+	if d.backlog, err = s.loadBacklog(ctx, n); err != nil {
+		return d, err
+	}
 	if d.organizer, err = s.organizerOf(ctx, n.Meeting); err != nil {
 		return d, err
 	}
@@ -241,10 +248,13 @@ func (s Sender) buildMail(ctx context.Context, d *draft, a persist.Attendee, to 
 }
 
 func (s Sender) newMail(d *draft, to ical.Person, link, dialIn string) persist.Mail {
-	n := d.Notice
+	n := d.noticeFor(to.Mail)
 	mail := persist.Mail{
 		To: persist.Contact{Name: to.Name, Mail: to.Mail}, ReplyTo: d.organizer, Subject: n.subject(), Text: mailText(n, d.organizer, link, dialIn),
 		Sender: s.Account, Remote: s.Remote, Cancels: !n.invites(), Topic: topicOf(n.Meeting),
+	}
+	if n.Kind == Update && !d.isFirst {
+		mail.Update, mail.Preserves = true, d.backlog.preserved
 	}
 	if d.entry != nil {
 		mail.Calendar, mail.Method = d.formatCalendar(to, link, dialIn), d.entry.Method

@@ -27,12 +27,13 @@ func (s Sender) addOrganizerCopy(ctx context.Context, out *Outbox, n Notice) {
 	}
 	entry, entryErr := s.calendarEntry(ctx, n, persist.Contact{Name: to.Name})
 	link, linkErr := s.organizerLink(ctx, n)
-	if err := cmp.Or(err, entryErr, linkErr); err != nil {
+	unsent, unsentErr := s.loadBacklog(ctx, n)
+	if err := cmp.Or(err, entryErr, linkErr, unsentErr); err != nil {
 		out.addFailure(to.Mail, err)
 		return
 	}
 	chair := ical.Person{Name: to.Name, Mail: to.Mail, Chair: true, Accepted: true}
-	out.Mails = append(out.Mails, s.newMail(&draft{Notice: n, organizer: to, entry: entry}, chair, link, ""))
+	out.Mails = append(out.Mails, s.newMail(&draft{Notice: n, organizer: to, entry: entry, backlog: unsent}, chair, link, ""))
 }
 
 // keepOrganizer replaces the removal of the organizer from the attendees with an update of the organizer's own entry.
