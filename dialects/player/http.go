@@ -89,15 +89,10 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request, id bridge.UUID, 
 	if err != nil {
 		return err
 	}
-	if name == "media" {
-		content, file, err := s.env.Recorder.Open(r.Context(), id, "")
-		if err == nil {
-			w.Header().Set("ETag", fmt.Sprintf(`"%x"`, file.Size)) // a retry can replace the file between two range requests
-			dialects.ServeRecording(w, r, file, content)
-		}
-		return err
-	}
 	rec, err := s.env.Recorder.Get(r.Context(), id)
+	if err == nil && name == "media" {
+		return s.serveMedia(w, r, rec)
+	}
 	var notes []recording.Note
 	if err == nil && hasFile(rec) { // a link does not follow a running meeting
 		notes, err = s.cfg.Timelines.List(r.Context(), id)
@@ -111,6 +106,17 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request, id bridge.UUID, 
 	default:
 		writeJSON(w, newDocument(rec, notes, g))
 	}
+	return nil
+}
+
+func (s *Service) serveMedia(w http.ResponseWriter, r *http.Request, rec recording.Recording) error {
+	content, file, err := s.env.Recorder.Open(r.Context(), rec.ID, "")
+	if err != nil {
+		return err
+	}
+	file.Name = rec.DownloadName(file)
+	w.Header().Set("ETag", fmt.Sprintf(`"%x"`, file.Size)) // a retry can replace the file between two range requests
+	dialects.ServeRecording(w, r, file, content)
 	return nil
 }
 
@@ -156,7 +162,8 @@ func newDocument(r recording.Recording, notes []recording.Note, g bridge.Grant) 
 		d.Progress = r.Progress.Done
 	}
 	if hasFile(r) {
-		d.File = &r.Files[0]
+		d.File = new(r.Files[0])
+		d.File.Name = r.DownloadName(r.Files[0])
 	}
 	return d
 }

@@ -257,3 +257,22 @@ func TestMailLanguage(t *testing.T) {
 		}
 	})
 }
+
+func TestDownloadOfAMeetingHasItsTitle(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		key, id := "Bearer "+string(w.issue("", 0)), bridge.NewUUID().String()
+		for _, c := range []struct{ room, title, file, want string }{
+			{id, "Board: Q1/Q2", id + "-2027-01-04T090000.mp4", "Board__Q1_Q2-2027-01-04T090000.mp4"},
+			{id, "", id + ".mp4", id + ".mp4"},
+			{id, "Board", "requested.mp4", "requested.mp4"},
+			{"lecture", "Board", "lecture-1.mp4", "lecture-1.mp4"},
+		} {
+			w.rec.Room, w.rec.Title, w.rec.Files[0].Name = bridge.RoomID(c.room), c.title, c.file
+			header := w.fetch("media", "Authorization", key).Header().Get("Content-Disposition")
+			doc := w.fetch("recording.json", "Authorization", key).Body.String() // the page names the captions after it
+			if header != "attachment; filename="+c.want || !strings.Contains(doc, `"name":"`+c.want) {
+				t.Errorf("want %s; the header is %s, and the document %s", c.want, header, doc)
+			}
+		}
+	})
+}

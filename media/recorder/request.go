@@ -150,34 +150,8 @@ func withID(name string, id bridge.UUID) string {
 	return strings.TrimSuffix(strings.TrimSuffix(name, extension), "-"+id.String()) + "-" + id.String() + extension
 }
 
-// maxRoomRunes limits the room's part of a file name.
-const maxRoomRunes = 40
-
-// toFileName keeps the words of a room's name, in any script, and replaces each other character by an underscore.
-func toFileName(room string) string {
-	name := []rune(room)
-	for i, c := range name {
-		if !isWordRune(c) && (!extendsLetter(c) || i == 0 || name[i-1] == '_') {
-			name[i] = '_'
-		}
-	}
-	end := min(len(name), maxRoomRunes)
-	for end > 1 && end < len(name) && extendsLetter(name[end]) { // a letter without its marks is another letter
-		end--
-	}
-	return string(name[:end])
-}
-
-// isWordRune includes the punctuation that a script uses within words, such as the Hebrew geresh and the Tibetan tsheg.
-func isWordRune(c rune) bool {
-	return unicode.In(c, unicode.Letter, unicode.Number) || strings.ContainsRune("-·・", c) || unicode.IsPunct(c) && !unicode.Is(unicode.Common, c)
-}
-
-// extendsLetter reports whether c is a combining mark, or a joiner as in Persian and Sinhala.
-func extendsLetter(c rune) bool { return unicode.In(c, unicode.Mark, unicode.Join_Control) }
-
 func defaultName(r recording.Recording) string {
-	return toFileName(r.RoomName()) + r.Created.UTC().Format("-2006-01-02T150405")
+	return recording.ToFileName(r.RoomName()) + r.Created.UTC().Format("-2006-01-02T150405")
 }
 
 func newPathError(cause error) error {

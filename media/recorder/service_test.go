@@ -170,7 +170,7 @@ func TestRecordingOutlastsBreakouts(t *testing.T) {
 }
 
 func TestFileNamesKeepEveryScript(t *testing.T) {
-	long := strings.Repeat("a", maxRoomRunes-1)
+	long := strings.Repeat("a", recording.MaxNameRunes-1)
 	for room, want := range map[string]string{
 		"बैठक टीम": "बैठक_टीम", "ห้องประชุม": "ห้องประชุม", "Cafe\u0301": "Cafe\u0301", "جلسه\u200cها": "جلسه\u200cها", "ג׳ון": "ג׳ון", "二〇・会": "二〇・会",
 		"a/b\\c:d.e": "a_b_c_d_e", "a\u202eb／c": "a_b_c", "\u0301❤\ufe0f": "___", long + "टीम": long, long + "bc": long + "b",
