@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dragoman/bridge/persist"
+	"dragoman/bridge/schedule/mail"
 )
 
 // expiryOf returns the expiry of an address. It is never zero, because OpenTalk's frontend offers the first invite without
@@ -72,8 +73,11 @@ func (s *Service) SetKnocking(ctx context.Context, a Actor, m persist.Meeting, o
 	return s.SetExpiry(ctx, a, i, expiryOf(on))
 }
 
-// ReplaceAddress revokes the address, which disconnects its guests, and creates another.
-func (s *Service) ReplaceAddress(ctx context.Context, a Actor, m persist.Meeting, knocking bool) (persist.Invite, error) {
+// ReplaceAddress revokes the address, which disconnects its guests, and creates another. The organizer's calendar entry has
+// the address, so the organizer gets an update.
+func (s *Service) ReplaceAddress(ctx context.Context, a Actor, m persist.Meeting, knocking bool) (address persist.Invite, _ Result, _ error) {
+	ctx, cancel := detach(ctx)
+	defer cancel()
 	earlier, err := s.prepareAddress(ctx, a, m)
 	for _, i := range earlier {
 		if err == nil && s.Links.IsActive(ctx, i) {
@@ -81,7 +85,37 @@ func (s *Service) ReplaceAddress(ctx context.Context, a Actor, m persist.Meeting
 		}
 	}
 	if err != nil {
-		return persist.Invite{}, err
+		return address, Result{}, err
 	}
-	return s.addAddress(ctx, a, m.Room, knocking)
+	a.Silent = a.Silent || m.ID.IsZero() || m.IsStandingRoom() || !s.mailsLinks(a, m) || isOrganizerInvited(m)
+	r, err := s.commit(ctx, a, func(ctx context.Context) (_ []mail.Notice, err error) {
+		m := m // a retry of the transaction needs the original
+		if !a.Silent {
+			m, err = s.raiseSequence(ctx, m.ID)
+		}
+		if err == nil {
+			address, err = s.addAddress(ctx, a, m.Room, knocking)
+		}
+		return []mail.Notice{{Kind: mail.Update, Meeting: m, ToOrganizer: true}}, err
+	})
+	r, err = a.sendMail(ctx, r, err)
+	return address, r, err
+}
+
+// mailsLinks reports whether a replaced link of a meeting is mailed.
+func (s *Service) mailsLinks(a Actor, m persist.Meeting) bool {
+	return a.Links.Page != nil && s.env.Mail != nil && !HasEnded(m, time.Now())
+}
+
+// isOrganizerInvited reports whether the organizer has an invitee's calendar entry, with a personal link instead of the address.
+func isOrganizerInvited(m persist.Meeting) bool {
+	return slices.ContainsFunc(m.Attendees, Person{m.Creator, m.Organizer.Mail}.Is)
+}
+
+// raiseSequence locks a meeting and gives it a new revision, without which a calendar may ignore an update.
+func (s *Service) raiseSequence(ctx context.Context, id persist.MeetingID) (persist.Meeting, error) {
+	return s.env.Store.Meetings().Change(ctx, id, func(m *persist.Meeting) error {
+		m.Sequence++
+		return nil
+	})
 }

@@ -80,7 +80,7 @@ func TestReplacedAddressStaysRevoked(t *testing.T) {
 		s.expect("the first address is open", s.findAddress(m.Room).Good(time.Now()), true)
 		_, err = s.EnsureAddress(s.ctx, schedule.Actor{}, m)
 		hasCode(s.t, bridge.Forbidden, err)
-		next, err := s.ReplaceAddress(s.ctx, s.ann, m, true)
+		next, _, err := s.ReplaceAddress(s.ctx, s.ann, m, true)
 		hasCode(s.t, 0, err)
 		s.expect("address", s.findAddress(m.Room).Code, next.Code)
 		s.expect("the link is active", s.Links.IsActive(s.ctx, link), true)

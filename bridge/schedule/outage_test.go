@@ -29,12 +29,12 @@ func TestNextAddressCompletesAFailedReplacement(t *testing.T) {
 			m := s.create(0)
 			old, failing := s.findAddress(m.Room), s.env
 			failing.Revocations = gate.NewRevocations(func() gate.TicketStore { return unwritableTickets{s.db.Tickets()} }, s.env.Log)
-			_, err := schedule.New(failing).ReplaceAddress(s.ctx, s.ann, m, true)
+			_, _, err := schedule.New(failing).ReplaceAddress(s.ctx, s.ann, m, true)
 			hasCode(s.t, bridge.Unavailable, err)
 			if reloads {
 				_, err = s.EnsureAddress(s.ctx, s.ann, m)
 			} else {
-				_, err = s.ReplaceAddress(s.ctx, s.ann, m, true)
+				_, _, err = s.ReplaceAddress(s.ctx, s.ann, m, true)
 			}
 			hasCode(s.t, 0, err)
 			hasCode(s.t, bridge.Forbidden, s.env.Revocations.CheckGrant(s.ctx, old.Grant()))

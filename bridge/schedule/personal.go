@@ -3,7 +3,6 @@ package schedule
 import (
 	"cmp"
 	"context"
-	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
@@ -15,7 +14,7 @@ import (
 func (s *Service) ReplacePersonalLink(ctx context.Context, a Actor, m persist.Meeting, link persist.Invite) (Result, error) {
 	ctx, cancel := detach(ctx)
 	defer cancel()
-	a.Silent = a.Silent || a.Links.Page == nil || s.env.Mail == nil || HasEnded(m, time.Now())
+	a.Silent = a.Silent || !s.mailsLinks(a, m)
 	update, _, err := s.planReplacement(ctx, m, link)
 	if err := cmp.Or(a.checkOwner(m), err, s.checkMailBudget(a, update)); err != nil {
 		return Result{}, err
@@ -26,7 +25,7 @@ func (s *Service) ReplacePersonalLink(ctx context.Context, a Actor, m persist.Me
 	var earlier []persist.Invite
 	r, err := s.commit(ctx, a, func(ctx context.Context) ([]mail.Notice, error) {
 		// This locks the meeting against another replacement, and against the invitee's removal.
-		m, err := s.env.Store.Meetings().Change(ctx, m.ID, func(*persist.Meeting) error { return nil })
+		m, err := s.raiseSequence(ctx, m.ID)
 		if err != nil {
 			return nil, err
 		}

@@ -24,17 +24,22 @@ func NewRoom(owner persist.AccountID, settings bridge.Settings) persist.StoredRo
 
 // CreateRoom stores a room without a meeting.
 func (s *Service) CreateRoom(ctx context.Context, a Actor, room persist.StoredRoom, dialIn bool) error {
-	err := s.checkRoomLimits(ctx, a)
-	if err == nil {
-		err = s.env.Store.Rooms().Create(ctx, room)
-	}
-	if err == nil && a.AddsAddress {
-		_, err = s.addAddress(ctx, a, room, true)
-	}
-	if err != nil || !dialIn {
+	if err := s.checkRoomLimits(ctx, a); err != nil {
 		return err
 	}
-	return s.addDialIn(ctx, room)
+	return s.env.Store.Atomically(ctx, func(ctx context.Context) error {
+		err := s.env.Store.Rooms().Create(ctx, room)
+		if err == nil && a.AddsAddress {
+			_, err = s.addAddress(ctx, a, room, true)
+		}
+		if err == nil && dialIn {
+			err = s.addDialIn(ctx, room)
+		}
+		if err == nil && a.AlsoWrite != nil {
+			err = a.AlsoWrite(ctx)
+		}
+		return err
+	})
 }
 
 func (s *Service) addDialIn(ctx context.Context, room persist.StoredRoom) error {

@@ -149,3 +149,28 @@ func TestEditorKeepsItsInput(t *testing.T) {
 	signsInAgain("joe")
 	jane.waitFor(isClosed + ` && !sessionStorage.getItem("dragoman-draft")`)
 }
+
+func TestSavingAfterALostResponse(t *testing.T) {
+	jane := openHomeFrom(t, node.Start(t, node.Options{}), "Europe/Berlin", "en-US")
+	schedule := func() {
+		jane.presses("#schedule", "")
+		jane.fillsIn("title", "Review", "starts", "2049-03-22T10:00")
+		jane.presses("#save", "")
+	}
+	expectMeetings := func(n int) {
+		jane.waitFor(`!document.querySelector("#editor[open]")`)
+		if got := eval[int](jane, `fetch("api/meetings?from=2049-01-01T00:00:00Z").then((r) => r.json()).then((list) => list.items.length)`); got != n {
+			t.Errorf("%d meetings, want %d", got, n)
+		}
+	}
+	jane.shows("#schedule", "")
+	jane.run(`const send = fetch; window.fetch = (url, o) => o?.method === "POST" ? send(url, o).then(() => Promise.reject(new Error("lost"))) : send(url, o)`)
+	schedule()
+	jane.shows("#editor [role=alert]", "unavailable")
+	jane.reloadsPage()
+	jane.hasValue("title", "Review")
+	jane.presses("#save", "")
+	expectMeetings(1)
+	schedule()
+	expectMeetings(2)
+}

@@ -185,6 +185,8 @@ func TestWeeklyMeeting(t *testing.T) {
 	jane.presses("#confirm-ok", "")
 	jane.waitFor(`!document.querySelector("#confirm[open]")`)
 	address = eval[string](jane, `document.querySelector("#address input").value`)
+	mails.receive(t, s, "jane")
+	expectDates(t, mails["jane"].entries, dates...)
 	jane.presses("#links [data-close]", "")
 	ida.reloadsPage()
 	ida.shows("#problem", "revoked")

@@ -36,10 +36,15 @@ func (s *Server) changeAddress(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	change := s.schedule.SetKnocking
-	if form.Replace {
-		change = s.schedule.ReplaceAddress
+	if !form.Replace {
+		i, err := s.schedule.SetKnocking(ctx, s.actor(r), m, form.Knocking)
+		return s.describeAddress(r, i), err
 	}
-	i, err := change(ctx, s.actor(r), m, form.Knocking)
-	return s.describeAddress(r, i), err
+	i, saved, err := s.schedule.ReplaceAddress(ctx, s.actor(r), m, form.Knocking)
+	doc := struct {
+		*addressDoc
+		savedDoc
+	}{addressDoc: s.describeAddress(r, i)}
+	doc.savedDoc, err = describeSaved(saved, err)
+	return doc, err
 }

@@ -168,6 +168,8 @@ type request struct {
 	*http.Request
 	w    http.ResponseWriter
 	user session // set by requireUser
+	// alsoWrite is schedule.Actor.AlsoWrite for the request's change. It is set by createOnce.
+	alsoWrite func(context.Context) error
 }
 
 // An endpoint returns the JSON body of its response, or a calendarFile.
@@ -241,6 +243,6 @@ func (r *request) client() bridge.Creator {
 func (s *Server) actor(r *request) schedule.Actor {
 	return schedule.Actor{
 		Person: r.user.person(), Client: r.client(), Options: schedule.Options{Limits: s.cfg.Limits, AddsAddress: true},
-		Links: mail.Links{Page: s.env.Outside.MailedPage(r.Request)},
+		Links: mail.Links{Page: s.env.Outside.MailedPage(r.Request)}, AlsoWrite: r.alsoWrite,
 	}
 }

@@ -126,8 +126,15 @@ func (s *Server) createMeeting(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&form); err != nil {
 		return nil, err
 	}
-	m := persist.Meeting{ID: persist.NewMeetingID(), Room: s.newRoom(r), Organizer: r.user.contact()}
-	return s.storeMeeting(ctx, r, m, form)
+	return s.createOnce(ctx, r, form.RequestID, func(room persist.StoredRoom) (any, error) {
+		return s.storeMeeting(ctx, r, persist.Meeting{ID: persist.NewMeetingID(), Room: room, Organizer: r.user.contact()}, form)
+	}, func(was persist.Meeting, sequence int) (any, error) {
+		if !isScheduled(was) {
+			return nil, errNotFound("meeting")
+		}
+		form.Sequence = sequence
+		return s.saveMeeting(ctx, r, was, form)
+	})
 }
 
 // storeMeeting creates a meeting from a form.

@@ -19,6 +19,8 @@ type roomForm struct {
 	Title       string `json:"title"`
 	WaitingRoom bool   `json:"waiting_room"`
 	Language    string `json:"language,omitempty"` // of the page, for the mails; empty: unchanged
+	// RequestID is the same in each attempt to save the form of a new room or meeting. It may be empty.
+	RequestID string `json:"request_id,omitempty"`
 	accessForm
 }
 
@@ -75,7 +77,18 @@ func (s *Server) createRoom(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&form); err != nil {
 		return nil, err
 	}
-	room := s.newRoom(r)
+	return s.createOnce(ctx, r, form.RequestID, func(room persist.StoredRoom) (any, error) {
+		return s.storeRoom(ctx, r, room, form)
+	}, func(was persist.Meeting, _ int) (any, error) {
+		if isScheduled(was) {
+			return nil, errNotFound("room")
+		}
+		return s.saveRoom(ctx, r, was, form)
+	})
+}
+
+// storeRoom creates a room from a form.
+func (s *Server) storeRoom(ctx context.Context, r *request, room persist.StoredRoom, form roomForm) (any, error) {
 	if err := form.applyTo(&room); err != nil {
 		return nil, err
 	}
@@ -110,6 +123,11 @@ func (s *Server) changeRoom(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	return s.saveRoom(ctx, r, was, form)
+}
+
+// saveRoom applies a form to a result of loadUnscheduledRoom.
+func (s *Server) saveRoom(ctx context.Context, r *request, was persist.Meeting, form roomForm) (_ any, err error) {
 	if err := form.applyTo(new(was.Room)); err != nil { // validates the form before anything is stored
 		return nil, err
 	}

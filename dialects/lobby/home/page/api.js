@@ -7,7 +7,7 @@ import { text } from "./texts.js";
  * @typedef {{account?: string, name: string, sends_mail: boolean, recordings: boolean, attends_only?: boolean}} User
  * @typedef {{room: string, title: string, waiting_room: boolean, open_address?: boolean, present: number, waiting?: number}} Room
  * @typedef {Room & {id: string, starts?: string, ends: string, zone?: string, all_day: boolean, repeats: boolean, repeat?: Repetition, finished?: boolean, own: boolean, co_host?: boolean, organizer: string, invited: number, unsent?: number, failed?: string[]}} Meeting
- * @typedef {Access & {title: string, about?: string, starts?: string, ends?: string, zone?: string, invitees?: string[], sequence?: number, repeat?: string, until?: string, language?: string, keeps_dates?: boolean}} Form
+ * @typedef {Access & {title: string, about?: string, starts?: string, ends?: string, zone?: string, invitees?: string[], sequence?: number, repeat?: string, until?: string, language?: string, keeps_dates?: boolean, request_id?: string}} Form
  * @typedef {"everyone" | "uninvited" | "nobody" | "invitees_wait" | "invitees_enter"} Waits
  * @typedef {{waits: Waits, co_hosts?: string[], by_id?: boolean}} Access
  * @typedef {{room: string, mail_error?: string, mail_reason?: import("../../../internal/assets/page/catalog.js").Notice, not_notified?: string[], unknown_co_hosts?: string[]}} Saved

@@ -51,7 +51,7 @@ function leaveEditor() {
 }
 
 /**
- * Stores each change of the editor's fields, which must show the unchanged form.
+ * Stores each change of the editor's fields, which must show the unchanged form. It returns a function that stores the draft again.
  * @param {Omit<Draft, "values">} draft
  * @param {Draft["values"]} [values] earlier input, which replaces that of the fields
  */
@@ -71,4 +71,5 @@ export function trackDraft(draft, values) {
     if (event.cancelable) leaveEditor();
     else setTimeout(leaveEditor); // browsers close a dialog at a repeated Escape
   };
+  return update;
 }

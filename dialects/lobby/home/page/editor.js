@@ -167,12 +167,17 @@ function openEditor(editor, values) {
   showInviteeCount();
   showAccess(form);
   byId("save").textContent = text(action);
-  trackDraft({ account: signedIn.account, editor }, values);
+  const updateDraft = trackDraft({ account: signedIn.account, editor }, values);
   byId("editor-restored").hidden = !values;
-  byId("editor-form").onsubmit = handle(() => saveOrAsk(editor, {
-    ...form, ...readSchedule(), title: field("title").value, about: field("about").value, ...readAccess(),
-    invitees: readAddresses("invitees"), language,
-  }));
+  byId("editor-form").onsubmit = handle(() => {
+    // The server creates one room for each ID. Only the first attempt chooses it, because a duplicated tab copies the draft.
+    if (editor.method === "POST") form.request_id ??= crypto.getRandomValues(new Uint32Array(4)).join("-");
+    updateDraft();
+    return saveOrAsk(editor, {
+      ...form, ...readSchedule(), title: field("title").value, about: field("about").value, ...readAccess(),
+      invitees: readAddresses("invitees"), language,
+    });
+  });
   openDialog("editor", text(heading));
   if (!values) field("title").select();
 }

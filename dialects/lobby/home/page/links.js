@@ -51,10 +51,10 @@ export function renderLink(result, url, label, ...actions) {
  */
 function showAddress(room, address) {
   const label = text("address.label"), path = roomPath(room) + "/address";
-  const show = (/** @type {Address} */ changed) => {
+  const show = (/** @type {Address & import("./api.js").Saved} */ changed) => {
     showAddress(room, changed);
     byId("links-title").focus();
-    byId("links-result").textContent = text("saved");
+    byId("links-result").textContent = describeMailError(changed) || text("saved");
   };
   if (!address) {
     const add = handle(async () => show(await request("POST", path)));
