@@ -55,13 +55,16 @@ type site struct {
 // runSite runs a test in virtual time.
 func runSite(t *testing.T, test func(*site)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		v := node.NewVirtual(t)
-		s := &site{T: t, virtual: v, dial: v.Outside.DialContext}
-		s.smtp, s.mails = smtptest.Serve(t, v.Listen(t))
-		s.createFiles()
-		test(s)
-	})
+	synctest.Test(t, func(t *testing.T) { test(newVirtualSite(t)) })
+}
+
+// newVirtualSite must be called at the start of a bubble.
+func newVirtualSite(t *testing.T) *site {
+	v := node.NewVirtual(t)
+	s := &site{T: t, virtual: v, dial: v.Outside.DialContext}
+	s.smtp, s.mails = smtptest.Serve(t, v.Listen(t))
+	s.createFiles()
+	return s
 }
 
 // newSite uses real sockets, which the recorder, login callbacks, LiveKit's SDK and other processes need.

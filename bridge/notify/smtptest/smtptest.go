@@ -35,7 +35,12 @@ func Start(t testing.TB) (addr string, got <-chan Mail) {
 
 // Serve is Start on a given listener.
 func Serve(t testing.TB, l net.Listener) (addr string, got <-chan Mail) {
-	o := backend{make(chan Mail, maxUnread)}
+	return ServeDeferring(t, l, func(string) bool { return false })
+}
+
+// ServeDeferring is Serve for a server that replies 451 to a recipient if defers returns true. Sessions call it concurrently.
+func ServeDeferring(t testing.TB, l net.Listener, defers func(to string) bool) (addr string, got <-chan Mail) {
+	o := backend{make(chan Mail, maxUnread), defers}
 	s := smtp.NewServer(o)
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()
@@ -47,7 +52,10 @@ func Serve(t testing.TB, l net.Listener) (addr string, got <-chan Mail) {
 	return l.Addr().String(), o.got
 }
 
-type backend struct{ got chan Mail }
+type backend struct {
+	got    chan Mail
+	defers func(to string) bool
+}
 
 func (o backend) NewSession(*smtp.Conn) (smtp.Session, error) { return &session{backend: o}, nil }
 
@@ -73,6 +81,9 @@ func (*session) Mail(from string, _ *smtp.MailOptions) error {
 func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
 	if to == Unknown {
 		return &smtp.SMTPError{Code: 550, EnhancedCode: smtp.EnhancedCode{5, 1, 1}, Message: "no such user"}
+	}
+	if s.defers(to) {
+		return &smtp.SMTPError{Code: 451, EnhancedCode: smtp.EnhancedCode{4, 7, 1}, Message: "try again later"}
 	}
 	s.to = to
 	return nil
