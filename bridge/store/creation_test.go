@@ -33,7 +33,7 @@ func TestOneOfConcurrentCreationsIsRecorded(t *testing.T) {
 				})
 			}
 			requests.Wait()
-			same(t, recorded.Load(), 1)
+			same(t, recorded.Load(), int32(1))
 		}
 	})
 }
