@@ -164,7 +164,8 @@ func TestSavingAfterALostResponse(t *testing.T) {
 		}
 	}
 	jane.shows("#schedule", "")
-	jane.run(`const send = fetch; window.fetch = (url, o) => o?.method === "POST" ? send(url, o).then(() => Promise.reject(new Error("lost"))) : send(url, o)`)
+	jane.run(`void (window.fetch = ((send) => (url, options) =>
+		options?.method === "POST" ? send(url, options).then(() => Promise.reject(new Error("lost"))) : send(url, options))(fetch))`)
 	schedule()
 	jane.shows("#editor [role=alert]", "unavailable")
 	jane.reloadsPage()
