@@ -67,7 +67,7 @@ function handleEscape(event) {
 }
 
 /**
- * Stores each change of the editor's fields, which must show the unchanged form.
+ * Stores each change of the editor's fields, which must show the unchanged form. It returns a function that stores the draft again.
  * @param {Omit<Draft, "values">} draft
  * @param {Draft["values"]} [values] earlier input, which replaces that of the fields
  */
@@ -87,4 +87,5 @@ export function trackDraft(draft, values) {
     closesConfirmation = true;
     setTimeout(() => { closesConfirmation = false; });
   };
+  return update;
 }
