@@ -227,7 +227,12 @@ func (ms *membership) onRecording(_ context.Context, e bridge.Recording) error {
 func (ms *membership) onSessionMoved(_ context.Context, e bridge.SessionMoved) error {
 	ms.setGroup(e.At.Group.ID)
 	ms.self.Joined = e.At.Self.Joined
-	return cmp.Or(ms.sendReceipt(), ms.sendRoom(), ms.send("moved", fields{"title": e.Title}))
+	moved := movedDoc{Title: e.Title}
+	if isSameMeeting := e.Title == ""; isSameMeeting {
+		moved.Chat, moved.Cleared = convert(e.At.Chat, chatOf), listCleared(e.At)
+	}
+	ms.results.sent = nil // the page has filed the new room's results under the previous room
+	return cmp.Or(ms.sendReceipt(), ms.sendRoom(), ms.send("moved", moved))
 }
 
 func (ms *membership) onJoined(ctx context.Context, e bridge.Joined) error {

@@ -118,6 +118,13 @@ type snapshotDoc struct {
 	Cleared []clearedDoc `json:"cleared,omitempty"`
 }
 
+// movedDoc reports a move. Within a meeting, it has the chat of the new room, as a snapshot does.
+type movedDoc struct {
+	Title   string       `json:"title"` // see bridge.SessionMoved
+	Chat    []chatDoc    `json:"chat,omitempty"`
+	Cleared []clearedDoc `json:"cleared,omitempty"`
+}
+
 // clearedDoc names the messages that a moderator has deleted, and that a page may still show after an outage.
 type clearedDoc struct {
 	Group  bridge.GroupID `json:"group,omitzero"`

@@ -19,6 +19,8 @@ const MAX_KNOWN = 5000; // IDs and names
 export class Absence {
   /** @type {(message: string) => void} called when the page must leave instead of joining again */
   onexpired = () => {};
+  /** Called when the page has returned to a meeting of other people. */
+  onnewmeeting = () => {};
 
   #session;
   #media;
@@ -173,6 +175,7 @@ export class Absence {
     const before = this.#loss && { ...this.#loss, meeting: this.#meeting, known: this.#known, wasAlone: this.#wasAlone };
     if (before && this.#hasAttended && isNewMeeting(before, arrival)) {
       this.#turnOff();
+      this.onnewmeeting();
       this.#known.clear();
       this.#media.withhold(false); // the screen stays black until the client has stopped it
     } else {

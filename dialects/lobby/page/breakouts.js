@@ -54,7 +54,8 @@ export class Breakouts {
     byId("broadcast").onsubmit = (e) => {
       e.preventDefault();
       session.run(async (c) => {
-        await c.broadcast?.(inputById("broadcast-text").value);
+        const message = inputById("broadcast-text").value.trim();
+        if (message) await c.broadcast?.(message);
         inputById("broadcast-text").value = "";
       });
     };

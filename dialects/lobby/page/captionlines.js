@@ -27,6 +27,12 @@ export class CaptionLines {
     return i;
   }
 
+  /** @returns {Caption[]} oldest first */
+  list() { return this.#captions; }
+
+  /** @param {Caption[]} captions of an earlier page; no new caption replaces them */
+  restore(captions) { this.#captions = captions.map((c) => ({ ...c, at: 0 })); }
+
   clear() { this.#captions = []; }
 }
 

@@ -69,6 +69,11 @@ export class Captions {
     this.setOn(false);
   }
 
+  save() { return this.#view.save(); }
+
+  /** @param {import("./captionlines.js").Caption[]} captions */
+  restore(captions) { this.#view.restore(captions); }
+
   /** Deletes the text, which the next user of the page must not see. */
   leave() { this.#view.clear(); }
 

@@ -7,6 +7,9 @@ import { text } from "./texts.js";
 const TICK = 250; // ms
 const FULL_WIDTH = 17; // in line heights, about 40 letters; a shorter line is read sooner
 
+/** @param {import("./captionlines.js").Caption} caption */
+const renderCaption = (caption) => create("p", { dir: "auto" }, create("bdi", {}, caption.name || text("people.noName")), " ", caption.text);
+
 export class CaptionView {
   #lines = new CaptionLines();
   #box = byId("caption-text");
@@ -32,7 +35,7 @@ export class CaptionView {
 
   /** @param {import("./captionlines.js").Caption} caption */
   add(caption) {
-    const row = create("p", { dir: "auto" }, create("bdi", {}, caption.name || text("people.noName")), " ", caption.text);
+    const row = renderCaption(caption);
     this.#detectScrolling();
     this.#changed = Date.now();
     const before = this.#list.offsetHeight, replaced = this.#list.children[this.#lines.add(caption, this.#changed)];
@@ -53,6 +56,15 @@ export class CaptionView {
     byId("caption-state").textContent = state;
     if (on) this.#scroll();
     else this.#setFollowing(true);
+  }
+
+  save() { return this.#lines.list(); }
+
+  /** @param {import("./captionlines.js").Caption[]} captions */
+  restore(captions) {
+    this.#lines.restore(captions);
+    this.#list.replaceChildren(...captions.map(renderCaption));
+    this.#setFollowing(true);
   }
 
   clear() {

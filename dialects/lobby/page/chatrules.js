@@ -43,6 +43,13 @@ export function showChatRules(client) {
   });
 }
 
+/** @param {import("./types.js").Client["room"]} room */
+function describeAudience(room) {
+  const group = room?.groups?.find(({ id }) => id === room.group);
+  if (group) return text("chat.toRoom", { room: group.name });
+  return text(room?.groups?.length ? "chat.toMainRoom" : "chat.toAll");
+}
+
 /**
  * Disables the input field if the server would refuse the message, and then offers the moderators who would get one.
  * @param {import("./types.js").Client | null} client
@@ -53,8 +60,9 @@ export function showChatField(client, recipient, whisper) {
   const allowed = client?.mayWriteTo?.(recipient?.id) ?? true, list = byId("chat-moderators");
   const offered = allowed ? [] : client?.listModerators?.().filter((m) => client.mayWriteTo?.(m.id)).slice(0, MAX_MODERATORS) ?? [];
   const content = JSON.stringify([allowed, offered.map((m) => [m.id, m.name])]);
-  inputById("text").placeholder = !allowed ? text("chat.disabled") : recipient ? text("chat.toOne", recipient) : text("chat.toAll");
-  byId("end-private").textContent = text(client?.mayWriteTo?.() === false ? "dialog.cancel" : "chat.endPrivate");
+  const endPrivate = client?.room?.groups?.length ? "chat.endPrivateHere" : "chat.endPrivate";
+  inputById("text").placeholder = !allowed ? text("chat.disabled") : recipient ? text("chat.toOne", recipient) : describeAudience(client?.room);
+  byId("end-private").textContent = text(client?.mayWriteTo?.() === false ? "dialog.cancel" : endPrivate);
   if (list.dataset.content === content) return;
   list.dataset.content = content;
   inputById("text").readOnly = inputById("send").disabled = !allowed; // without the focus, further typing would press shortcuts

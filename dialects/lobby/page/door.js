@@ -175,6 +175,7 @@ function removeDeparted() {
 
 /** @param {import("./types.js").Client} client */
 async function sendMessage(client) {
+  if (!inputById("waiting-text").value.trim()) return;
   await client.messageWaiting(inputById("waiting-text").value);
   inputById("waiting-text").select(); // it can be sent again to later guests
   showStatus(text("door.sent"));

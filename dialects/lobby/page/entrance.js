@@ -22,6 +22,9 @@ let requested = ""; // the dialect that the page's URL names
 
 export const site = { title: "Dragoman", developer: false, development: false, dialects: [] };
 
+// accountName returns the signed-in user's name, or "".
+export const accountName = () => nameOwner;
+
 // In the developer view, tabs with different names are different persons.
 const attendanceOf = (link) => new Attendance(link, site.developer ? $("name").value.trim() : "");
 
@@ -161,11 +164,20 @@ function showRoom(link, room) {
   $("headline").textContent = room.title || (obstacle ? tr("entrance.headline") : link.room) || tr("entrance.invited");
   $("what").textContent = obstacle || tr(waits ? "entrance.readyToWait" : "entrance.ready");
   showMeetingState(room.meeting);
+  showBan();
   offerSignIn(!room.account && (room.needs_link || !!room.meeting && room.meeting.state !== "cancelled"));
 }
 
+// showBan leaves Join available, because only the server knows whether the ban has ended.
+function showBan() {
+  $("banned").hidden = !followed || !attendanceOf(followed).state.banned;
+}
+
 // refreshEntrance updates a stored meeting's state and address. After a failure the last state stays, and Join reports the error.
-export const refreshEntrance = () => !$("schedule").hidden && followRoom(followed).catch(() => {});
+export async function refreshEntrance() {
+  showBan();
+  if (!$("schedule").hidden) await followRoom(followed).catch(() => {});
+}
 
 function askForCode() {
   $("have-code").hidden = $("have-password").open = true;

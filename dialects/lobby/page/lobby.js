@@ -6,8 +6,8 @@ import { Panel } from "./panel.js";
 import { Stage } from "./stage.js";
 import { expose } from "./testing.js";
 import { ask, askAccount } from "./ask.js";
-import { choice, fill, fillNewRoom, refreshAccount, refreshEntrance, remember, site } from "./entrance.js";
-import { clearChat, forget, line, say, updateChatField, whisper, wireChat } from "./chat.js";
+import { accountName, choice, fill, fillNewRoom, refreshAccount, refreshEntrance, remember, site } from "./entrance.js";
+import { chatState, clearChat, forget, forgetPrivateChat, line, say, updateChatField, whisper, wireChat } from "./chat.js";
 import { showChatRules, wireChatRules } from "./chatrules.js";
 import { comeBack } from "./returning.js";
 import { showAudioFault } from "./audiofault.js";
@@ -46,6 +46,7 @@ import { showRename } from "./rename.js";
 import { Roster } from "./roster.js";
 import { hideNotices, showNotice } from "./servernotice.js";
 import { wireShortcuts } from "./shortcuts.js";
+import { TabState } from "./tabstate.js";
 import { text as tr, translatePage } from "./texts.js";
 import { TimerBadge } from "./timer.js";
 import { hideToast, wireToasts } from "./toasts.js";
@@ -86,6 +87,8 @@ const timer = new TimerBadge(session);
 const distantHands = new DistantHands(session);
 const absence = new Absence(session, media, frames);
 absence.onexpired = expire;
+absence.onnewmeeting = forgetPrivateChat;
+const tabState = new TabState({ chat: chatState, poll, captions }, identifyAttendance);
 const watch = new Watch((id, text) => stage.trouble(id, text));
 const network = new Network(() => (state === "joined" ? client : null));
 
@@ -95,6 +98,13 @@ async function run(action) {
   try {
     if (client) await action(client);
   } catch (e) { showFailure(e.message); }
+}
+
+// identifyAttendance returns a token for the user and the meeting. Only the meeting view can tell two meetings apart.
+function identifyAttendance() {
+  const room = state === "joined" && client?.room;
+  if (!room?.meeting) return "";
+  return JSON.stringify([room.id, room.meeting, visit.attendance.state.key, accountName(), client.findMember(client.id).name]);
 }
 
 function setState(s) {
@@ -157,6 +167,7 @@ async function enter(mine, learn) {
       if (client === c) client = null; // what it still says is nobody's business
       c.leave();
       if (e.code === "banned") mine.attendance.store({ banned: true });
+      if (e.code === "banned" || e.code === "refused") tabState.clear();
       const denial = e.code === "password" && await explainDenial(c.dialect, mine.link, mine.room);
       if (denial) throw new Error(denial);
       if (visit !== mine || !(await learn(e, mine.want))) throw e;
@@ -206,7 +217,10 @@ function listen(c) {
       gallery.repeatRequest(x.id);
     },
     chat: line,
-    chatCleared: clearChat,
+    chatCleared(x) {
+      clearChat(x);
+      poll.clearResults(x);
+    },
     caption: (x) => captions.add(x),
     problem: (x) => status(x.text, x.lasting),
     slow: () => status(tr("meeting.slow")),
@@ -232,7 +246,6 @@ function listen(c) {
       poll.show(x);
     },
     pollResults: (x) => poll.addResults(x),
-    resultsCleared: () => poll.clearResults(),
     pollStatus: (x) => poll.showStatus(x),
     timer: (x) => timer.show(x),
     whereabouts: coalesce(() => {
@@ -299,6 +312,7 @@ function entered(c, x) {
   if (state !== "joined") stage.clear();
   if (!again) forget();
   setState("joined");
+  if (!again) tabState.restore();
   visit.roomName ??= want.room || c.room?.id || x.roomID;
   captions.setOn(!!visit.attendance.state.captions);
   gallery.setAudioOnly(!!visit.attendance.state.audioOnly);
@@ -429,6 +443,9 @@ function finish(message, why = "") {
   moderation.leave();
   poll.leave();
   captions.leave();
+  forget();
+  tabState.clear();
+  for (const id of ["broadcast", "tell-waiting"]) $(id).reset();
   hideToast();
   setState("idle");
   document.title = site.title;

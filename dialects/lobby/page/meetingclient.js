@@ -151,7 +151,10 @@ export class Client extends Emitter {
       this.#showState();
     },
     ending: (room) => this.emit("problem", { text: room.ends ? text("meeting.closes", { minutes: Math.ceil(secondsLeft(room) / 60) }) : "" }),
-    moved: ({ title }) => this.emit("problem", { text: this.room?.group ? "" : title ? text("breakout.inside", { name: title }) : text("breakout.back") }),
+    moved: ({ title, chat = [], cleared = [] }) => {
+      this.#loadChat(chat, cleared, true);
+      this.emit("problem", { text: this.room?.group ? "" : title ? text("breakout.inside", { name: title }) : text("breakout.back") });
+    },
     self: (self) => {
       if (self.moderator && !this.#self?.moderator) this.emit("problem", { text: text("moderated.promoted") });
       this.#self = self;
@@ -187,7 +190,6 @@ export class Client extends Emitter {
     caption: (caption) => this.emit("caption", caption),
     chatCleared: () => {
       this.emit("chatCleared", { group: this.room?.group });
-      this.emit("resultsCleared", {});
       this.emit("problem", { text: text("chat.cleared") });
     },
     renamed: ({ name }) => this.emit("problem", { text: text("moderated.renamed", { name }) }),
@@ -229,9 +231,7 @@ export class Client extends Emitter {
     this.#view.load(members, streams);
     this.#showState();
     for (const member of knocking) this.emit("knock", member);
-    for (const range of cleared) this.emit("chatCleared", range);
-    if (cleared.some(({ group }) => group === room.group)) this.emit("resultsCleared", {}); // the later results follow
-    for (const message of chat) this.#showChat({ ...message, earlier: true });
+    this.#loadChat(chat, cleared, false);
     if (this.#missed.size) this.emit("problem", { text: [...this.#missed].join(" ") });
     this.#missed.clear();
     this.#pendingName.repeat(self.name);
@@ -272,12 +272,22 @@ export class Client extends Emitter {
     this.emit("renamed", { name, firstName });
   }
 
-  /** @param {import("./signalling.js").ChatMessage} message */
+  /**
+   * @param {import("./signalling.js").ChatMessage[]} chat the stored messages of the user's room
+   * @param {{group?: string, before: string}[]} cleared
+   * @param {boolean} missed the user comes from another room of the meeting
+   */
+  #loadChat(chat, cleared, missed) {
+    for (const range of cleared) this.emit("chatCleared", range);
+    for (const message of chat) this.#showChat({ ...message, earlier: true, missed });
+  }
+
+  /** @param {import("./signalling.js").ChatMessage & {missed?: boolean}} message */
   #showChat({ id, to, ...message }) {
     if (this.#read.has(id)) return;
     if (this.#read.add(id).size > MAX_READ) this.#read.delete(this.#read.values().next().value ?? "");
     const recipient = this.#view.members.get(to ?? "")?.name ?? text("people.somebody");
-    this.emit("chat", { ...message, earlier: !!message.earlier, group: this.room?.group, own: message.from === this.id, private: !!to, to: recipient });
+    this.emit("chat", { ...message, id, earlier: !!message.earlier, group: this.room?.group, own: message.from === this.id, private: !!to, to: recipient });
   }
 
   /**

@@ -47,6 +47,7 @@ export class Moderation {
       byId("moderation").hidden = !Object.values(offered).some(Boolean) && !can.breakouts;
     });
     byId("lock-label").textContent = text(can.secret ? "moderate.pin" : "moderate.lock");
+    labelRoomControls(!!this.#session.client()?.room?.groups?.length);
     setPressed("no-microphones", !!this.#session.client()?.room?.microphones);
     setPressed("limit-screens", !!this.#session.client()?.room?.screensLimited);
     inputById("waits").value = this.#session.client()?.room?.waits ?? "";
@@ -59,6 +60,16 @@ export class Moderation {
     setPressed("lock", locked);
     byId("locked").hidden = !locked;
   }
+}
+
+/** @param {boolean} hasBreakouts these controls then reach only the user's room */
+function labelRoomControls(hasBreakouts) {
+  const labels = {
+    "mute-all": text(hasBreakouts ? "moderate.muteAllHere" : "moderate.muteAll"),
+    "no-microphones": text(hasBreakouts ? "microphones.disableHere" : "microphones.disable"),
+    "lower-hands": text(hasBreakouts ? "moderate.lowerHandsHere" : "moderate.lowerHands"),
+  };
+  for (const [id, label] of Object.entries(labels)) byId(id).querySelector("span")?.replaceChildren(label);
 }
 
 /**

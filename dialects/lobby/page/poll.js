@@ -28,8 +28,9 @@ export class Polls {
   #poll = null;
   /** @type {PollStatus} of the poll whose choices are drawn; it outlasts a reconnection */
   #status = { id: "", voted: false, voters: 0, unable: 0 };
-  /** @type {number[]} the choices that the server has confirmed */
-  #chosen = [];
+  /** @type {Map<string, number[]>} the choices that the server has confirmed, by poll. It reveals them to no client */
+  #votes = new Map();
+  #isStarting = false;
   #voting = Promise.resolve(); // each press builds on the result of the previous one
 
   /** @param {import("./types.js").Session} session */
@@ -39,7 +40,9 @@ export class Polls {
     byId("new-poll-choices").oninput = validateChoices;
     byId("new-poll-form").onsubmit = (e) => {
       e.preventDefault();
-      session.run(startPoll);
+      if (this.#isStarting) return;
+      this.#isStarting = true;
+      session.run(startPoll).finally(() => { this.#isStarting = false; });
     };
     byId("stop-poll").onclick = () => session.run((c) => c.stopPoll(this.#status.id));
     byId("show-poll").onclick = byId("poll-result").onclick = () => openPanel("polls");
@@ -70,16 +73,28 @@ export class Polls {
     this.update();
   }
 
-  clearResults() {
-    this.#results.clear(this.#group);
-    if (!this.#poll) hideToast("poll");
+  /** @param {{group?: string, before?: string}} cleared the server then sends the remaining results of the user's room */
+  clearResults({ group = "", before }) {
+    this.#results.clear(group, before);
+    if (!this.#poll && group === this.#group) hideToast("poll");
+    this.update();
+  }
+
+  save() { return { votes: [...this.#votes], results: this.#results.list() }; }
+
+  /** @param {ReturnType<Polls["save"]>} saved */
+  restore({ votes, results }) {
+    this.#votes = new Map(votes);
+    for (const poll of results) this.#results.add([poll], poll.group);
     this.update();
   }
 
   /** Deletes the user's choice and the results, which the next user of the page must not see. */
   leave() {
     this.#status.id = "";
+    this.#votes.clear();
     this.#results.clear();
+    resetForm();
     byId("poll-choices").replaceChildren();
     this.show(null);
   }
@@ -98,12 +113,13 @@ export class Polls {
     if (poll) drawPoll(poll, this.#status, this.#chosen);
   }
 
+  get #chosen() { return this.#votes.get(this.#status.id) ?? []; }
+
   get #group() { return this.#session.client()?.room?.group ?? ""; }
 
   /** @param {Poll} poll */
   #start(poll) {
-    this.#status = { id: poll.id, voted: false, voters: 0, unable: 0 };
-    this.#chosen = [];
+    this.#status = { id: poll.id, voted: !!this.#votes.get(poll.id)?.length, voters: 0, unable: 0 };
     const rows = poll.choices.map((choice, i) => create("button", {
       type: "button", onclick: () => { this.#voting = this.#voting.then(() => this.#session.run((c) => this.#vote(c, poll, i))); },
     }, ...renderChoice(choice)));
@@ -113,6 +129,7 @@ export class Polls {
     byId("poll-list").scrollTop = 0;
     const vote = button(text("poll.vote"), () => openPanel("polls"), "primary");
     hideToast("poll");
+    if (this.#status.voted) return;
     showToast("poll", [text("poll.new", { topic: poll.topic })], { symbol: "poll", rank: QUESTION, panel: "polls", actions: [vote] });
     announce(text("poll.started", { topic: poll.topic }));
   }
@@ -120,6 +137,7 @@ export class Polls {
   /** @param {Poll} poll */
   #finish(poll) {
     this.#status.id = "";
+    this.#votes.delete(poll.id);
     this.#results.add([poll], this.#group); // the server's list may arrive later, and an empty panel would close
     notify("poll", text("poll.ended"), { symbol: "poll", panel: "polls", actions: [button(text("poll.showResult"), () => openPanel("polls"))] });
     announce(poll.choices.map((choice, i) => `${choice}: ${poll.counts[i]}`).join(", "));
@@ -134,10 +152,15 @@ export class Polls {
     const kept = multiple ? this.#chosen : [], chosen = kept.includes(choice) ? kept.filter((i) => i !== choice) : [...kept, choice];
     await client.vote(id, chosen);
     if (id !== this.#status.id) return;
-    this.#chosen = chosen;
+    this.#votes.set(id, chosen);
     this.showStatus({ ...this.#status, voted: chosen.length > 0 });
     if (chosen.length > 0) announce(text("poll.voted"));
   }
+}
+
+function resetForm() {
+  /** @type {HTMLFormElement} */ (byId("new-poll-form")).reset();
+  inputById("new-poll-choices").setCustomValidity("");
 }
 
 function validateChoices() {
@@ -150,7 +173,7 @@ async function startPoll(client) {
   const field = (/** @type {string} */ name) => inputById("new-poll-" + name);
   await client.startPoll(field("topic").value.trim(), readChoices(), 60 * field("minutes").valueAsNumber, field("live").checked, field("multiple").checked);
   dialogById("new-poll").close();
-  field("topic").value = "";
+  resetForm();
   openPanel("polls");
 }
 

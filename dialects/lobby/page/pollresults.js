@@ -41,9 +41,15 @@ export class PollResults {
     byId("poll-results").replaceChildren(...this.#polls.map(renderResult));
   }
 
-  /** @param {string} [group] without one, the results of all rooms are deleted */
-  clear(group) {
-    this.#polls = group === undefined ? [] : this.#polls.filter((p) => p.group !== group);
+  /** @returns {(Poll & {group: string})[]} */
+  list() { return this.#polls; }
+
+  /**
+   * @param {string} [group] without one, the results of all rooms are deleted
+   * @param {string} [before] spares the polls that have started since that time
+   */
+  clear(group, before = "") {
+    this.#polls = group === undefined ? [] : this.#polls.filter((p) => p.group !== group || p.at.getTime() >= Date.parse(before));
     byId("poll-results").replaceChildren(...this.#polls.map(renderResult));
   }
 }

@@ -44,6 +44,7 @@ export class Watch {
 
   stop() {
     clearInterval(this.timer);
+    for (const [id, t] of this.tiles) this.#say(id, t, ""); // a tile outlasts a reconnection
     this.tiles.clear();
   }
 

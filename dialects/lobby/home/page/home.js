@@ -87,6 +87,7 @@ async function signIn() {
 }
 
 async function signOut() {
+  window.sessionStorage?.removeItem("dragoman-tab-state"); // see the lobby's tabstate.js
   await request("DELETE", "session");
   showUser(nobody);
 }
