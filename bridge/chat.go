@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -24,13 +25,13 @@ func (c Say) apply(r *room, m *member) error {
 
 // post checks and delivers an ordinary message.
 func (c Say) post(r *room, m *member) error {
-	if err := r.mayChat(m, c.To); err != nil {
+	to, err := c.resolveRecipient(r, m)
+	if to != nil {
+		c.To = to.ID
+	}
+	if err := cmp.Or(r.mayChat(m, c.To), c.check()); err != nil {
 		return err
 	}
-	if err := c.check(); err != nil {
-		return err
-	}
-	to, err := r.members.findRecipient(c.To)
 	switch {
 	case err != nil:
 		return err
@@ -50,6 +51,7 @@ func (c Say) deliver(r *room, m, to *member) error {
 		ID: c.ID, From: m.ID, User: m.User, Name: m.Name, To: c.To, Group: c.Group,
 		Text: c.Text, Attrs: maps.Clone(c.Attrs), At: r.nextMessageTime(),
 	}
+	c.addPersons(&said, m, to)
 	public := to == nil && c.Group == ""
 	receives := func(o *member) bool {
 		if to != nil {

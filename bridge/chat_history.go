@@ -61,7 +61,7 @@ func loadHistory(ctx context.Context, h History, s Spec, c *Checkpoint) (past []
 
 // size returns the approximate size of a message in bytes.
 func (s Said) size() int {
-	n := len(s.Text) + len(s.Name)
+	n := len(s.Text) + len(s.Name) + len(s.ToName)
 	for k, v := range s.Attrs {
 		n += len(k) + len(v)
 	}

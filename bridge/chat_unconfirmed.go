@@ -32,7 +32,7 @@ type unconfirmedChat struct {
 func (r *room) holdUntilConfirmed(said *Said, receives func(*member) bool) {
 	var to []ParticipantID
 	for _, o := range r.members.order {
-		confirms := o.Shows.Has(ConfirmsChat) && o.isInside() && o.In.IsZero()
+		confirms := o.Shows.Has(ConfirmsChat) && o.isInside() && (o.In.IsZero() || said.isToPerson())
 		if confirms && o.ID != said.From && receives(o) {
 			to = append(to, o.ID)
 		}

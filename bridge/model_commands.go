@@ -134,6 +134,9 @@ type (
 		// Except lists participants that do not receive a message to the room; see Publication.Except. Such a message is
 		// not stored, because they would read it after joining again.
 		Except []ParticipantID
+		// ToPerson means that To is a Participant.Person. The main room then delivers the message. If the sender or the
+		// recipient is in a breakout group, both must have the same dialect.
+		ToPerson bool
 	}
 	// Typing sends a typing indicator to one participant or the room. It requires Chatting, or ChattingPrivately
 	// with To.

@@ -173,6 +173,9 @@ type (
 		Origin, Seq uint64
 		// Tracked marks an UnconfirmedMessage, which its recipients confirm by its ID.
 		Tracked bool
+		// FromPerson and ToName are set only with Say.ToPerson, because a client may not know those in other rooms.
+		FromPerson ParticipantID
+		ToName     string
 	}
 	// ChatGap reports that the session has missed public messages that are no longer stored, because its node was
 	// separated from other nodes of the room.

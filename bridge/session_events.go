@@ -175,6 +175,10 @@ func (st *sessionState) fromMainRoom(e Event) Event {
 		if (is.Topic == TopicNotice || is.Topic == TopicAccess) && is.From.IsZero() { // see MessageBreakouts and RecheckAccess
 			return e
 		}
+	case Said:
+		if is.isToPerson() {
+			return e
+		}
 	case Kicked, Ended, Relocated, Ending, Restarting, Knocked, MuteAsked, Invited, MoveFailed, Unplayable:
 		return e
 	}

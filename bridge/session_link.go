@@ -72,7 +72,9 @@ func runInGroup(ctx context.Context, c Command, home, group Link) error {
 
 // concernsMeeting reports whether a command that is sent from a breakout group goes to the main room.
 func concernsMeeting(c Command) bool {
-	switch c.(type) {
+	switch c := c.(type) {
+	case Say:
+		return c.ToPerson
 	case Enter, EndAdmission, Rename, SetAttrs, ReportCaptions, Mute, SetRole, Permit, Amend, Kick, MoveTo, Transfer,
 		Debrief, LiftBans, LiftBan, Admit, SendToWaiting, OpenAddress, RecheckAccess,
 		Lock, SetSecrets, ChangeSecrets, Configure, Describe, SetEnd, SetWaitingRoom, AllowHands, AllowChat, ShareChat, SetMax, CloseRoom,

@@ -18,7 +18,7 @@ import (
 // commands holds the requests that are one command each. The room checks the permissions.
 var commands = map[string]func(q request) bridge.Command{
 	"say": func(q request) bridge.Command {
-		return bridge.Say{ID: bridge.NewMessageID(), To: q.Target, Text: q.Text}
+		return bridge.Say{ID: bridge.NewMessageID(), To: q.Target, ToPerson: q.ToPerson, Text: q.Text}
 	},
 	"hand":           func(q request) bridge.Command { return bridge.RaiseHand{Up: q.On} },
 	"consent":        consentCommand,

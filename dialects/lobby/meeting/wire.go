@@ -29,6 +29,7 @@ type request struct {
 	Waits   schedule.Waiting     `json:"waits"`
 	Layout  recording.Layout     `json:"layout"`
 
+	ToPerson   bool `json:"toPerson"`   // see bridge.Say
 	Recordings bool `json:"recordings"` // the reply to a moderator's ping reports whether another room is being recorded
 
 	Stream    bridge.PublicationID `json:"stream"`
@@ -320,10 +321,13 @@ type chatDoc struct {
 	At   time.Time            `json:"at"`
 
 	Earlier bool `json:"earlier,omitempty"` // in an event: the message was withheld until now
+
+	Person bridge.ParticipantID `json:"person,omitzero"` // see bridge.Said.FromPerson
+	ToName string               `json:"toName,omitempty"`
 }
 
 func chatOf(e bridge.Said) chatDoc {
-	return chatDoc{ID: e.ID, From: e.From, To: e.To, Name: e.Name, Text: e.Text, At: e.At}
+	return chatDoc{ID: e.ID, From: e.From, To: e.To, Name: e.Name, Text: e.Text, At: e.At, Person: e.FromPerson, ToName: e.ToName}
 }
 
 // convert maps a list. The result is never nil, so it is encoded as an array.
