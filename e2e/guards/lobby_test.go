@@ -84,6 +84,7 @@ func lobbyRoutes() []route {
 		row("resetDownlink", "", "", receives),
 		row("say", "", text, says),
 		row("say", "  privately", text+winnie, whispers),
+		row("say", "  to a person", text+winnie+`,"toPerson":true`, whispers),
 		row("hand", "", on, raisesHand),
 		row("rename", "", `,"name":"`+actorText+`"`, renames),
 		renameGuest,

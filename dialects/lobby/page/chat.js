@@ -5,7 +5,8 @@ import { showChatField } from "./chatrules.js";
 import { $, el } from "./dom.js";
 import { checkLength } from "./limits.js";
 import { splitLinks } from "./linkify.js";
-import { announce, showStatus } from "./notices.js";
+import { announce } from "./notices.js";
+import { explainAbsence, findRecipient, personOf, referTo } from "./people.js";
 import { openPanel } from "./tabs.js";
 import { formatTime, text as tr } from "./texts.js";
 import { CHATTER } from "./toastqueue.js";
@@ -15,14 +16,14 @@ const KEPT = 500; // messages
 const REPEAT_TIME = 3000; // ms after a join, in which the server repeats the notices that still apply
 
 // In the order of the lines. sent is the server's time, and time is the displayed one; both are in ms since the epoch.
-export const chat = []; // {id, from, name, text, own, direct, to, group, sent, time}
+export const chat = []; // {id, from, person, name, text, own, direct, to, group, sent, time}
 
 let session = null;
-let recipient = null; // of private messages: {id, name}
+let recipient = null; // of private messages: a PersonRef
 let drafts = new Map(); // the unsent texts that are not in the field, by the recipient's key
 let restoredAt = 0; // in ms since the epoch
 
-const keyOf = (person) => person?.id ?? "";
+const keyOf = (person) => (person ? personOf(person) : "");
 
 // forget deletes all messages and drafts.
 export function forget() {
@@ -71,14 +72,19 @@ function switchDraft(next) {
 }
 
 function address(person) {
-  switchDraft(person);
-  recipient = person && { id: person.id, name: person.name };
+  const next = person && referTo(session, person);
+  switchDraft(next);
+  recipient = next;
   $("private").hidden = !person;
   updateChatField();
-  $("recipient").textContent = person ? tr("chat.toOne", recipient) : "";
 }
 
-export const updateChatField = () => showChatField(session.client(), recipient, whisper);
+export function updateChatField() {
+  const found = recipient && findRecipient(session, recipient);
+  if (found) recipient = { ...recipient, name: found.name };
+  $("recipient").textContent = recipient ? tr("chat.toOne", recipient) : "";
+  showChatField(session.client(), found ?? recipient, whisper);
+}
 
 // whisper sends the next messages to one participant.
 export function whisper(person) {
@@ -91,15 +97,23 @@ export async function say(text) {
   const to = recipient;
   let sent = false;
   if (!text.trim() || session.client()?.can.chat === false) return false;
-  if (to && !session.people.has(to.id)) {
-    showStatus(tr("chat.recipientLeft", to));
-    return false;
-  }
   await session.run(async (c) => {
-    await c.say(text.trim(), to?.id);
+    await (to ? sayPrivately(c, text.trim(), to) : c.say(text.trim()));
     sent = true;
   });
   return sent;
+}
+
+// sayPrivately leaves the search for a person outside the user's room to the server.
+async function sayPrivately(client, text, to) {
+  const found = findRecipient(session, to);
+  try {
+    if (found) return await client.say(text, found.id);
+    if (client.sayToPerson) return await client.sayToPerson(text, personOf(to));
+  } catch (e) {
+    if (e.code !== "not found") throw e;
+  }
+  throw new Error(tr("chat.notSent", { reason: explainAbsence(session, to) }));
 }
 
 export function wireChat(meeting) {
@@ -148,7 +162,7 @@ function showUnread(count) {
 const describeAuthor = ({ name, own, direct, to }) => (direct ? tr(own ? "chat.privateTo" : "chat.privateFrom", { name: own ? to : name }) : own ? tr("chat.you") : name);
 
 function insertMessage(m, index) {
-  const reply = m.direct && !m.own ? el("button", { type: "button", className: "link", onclick: () => whisper({ id: m.from, name: m.name }) }, tr("chat.reply")) : null;
+  const reply = m.direct && !m.own ? el("button", { type: "button", className: "link", onclick: () => whisper({ id: m.from, person: m.person, name: m.name }) }, tr("chat.reply")) : null;
   const box = $("lines");
   chat.splice(index, 0, m);
   chat.splice(0, chat.length - KEPT);
@@ -166,9 +180,9 @@ function isShown({ id, from, text }) {
 
 // line shows a message. An earlier one is inserted by its time on the server, and is not announced. It counts as unread
 // if the user has missed it in another room.
-export function line({ id, from, name, text, own, private: direct, to, group, at, earlier = !!at, missed }) {
+export function line({ id, from, person, name, text, own, private: direct, to, group, at, earlier = !!at, missed }) {
   const sent = at ? new Date(at).getTime() : undefined, next = earlier ? chat.findIndex((m) => m.sent > sent) : -1;
-  const message = { id, from, name, text, own: !!own, direct, to, group, sent, time: sent ?? Date.now() };
+  const message = { id, from, person, name, text, own: !!own, direct, to, group, sent, time: sent ?? Date.now() };
   if (isShown(message)) return;
   const box = $("lines"), follows = own || box.scrollHeight - box.scrollTop - box.clientHeight < 60;
   insertMessage(message, next < 0 ? chat.length : next);

@@ -38,6 +38,7 @@ import { LocalMedia, kinds } from "./localmedia.js";
 import { Moderation } from "./moderation.js";
 import { hideBanner, hideFailure, showBanner, showFailure, showStatus as status } from "./notices.js";
 import { showOtherClients } from "./otherclients.js";
+import { personOf } from "./people.js";
 import { Playback } from "./playback.js";
 import { Polls } from "./poll.js";
 import { Presence } from "./presence.js";
@@ -104,7 +105,7 @@ async function run(action) {
 function identifyAttendance() {
   const room = state === "joined" && client?.room;
   if (!room?.meeting) return "";
-  return JSON.stringify([room.id, room.meeting, visit.attendance.state.key, accountName(), client.findMember(client.id).name]);
+  return JSON.stringify([room.id, room.meeting, accountName(), personOf(client.findMember(client.id))]);
 }
 
 function setState(s) {

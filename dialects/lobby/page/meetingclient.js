@@ -283,11 +283,12 @@ export class Client extends Emitter {
   }
 
   /** @param {import("./signalling.js").ChatMessage & {missed?: boolean}} message */
-  #showChat({ id, to, ...message }) {
+  #showChat({ id, to, toName, ...message }) {
     if (this.#read.has(id)) return;
     if (this.#read.add(id).size > MAX_READ) this.#read.delete(this.#read.values().next().value ?? "");
-    const recipient = this.#view.members.get(to ?? "")?.name ?? text("people.somebody");
-    this.emit("chat", { ...message, id, earlier: !!message.earlier, group: this.room?.group, own: message.from === this.id, private: !!to, to: recipient });
+    const recipient = toName ?? this.#view.members.get(to ?? "")?.name ?? text("people.somebody");
+    const person = message.person ?? this.#view.members.get(message.from)?.person;
+    this.emit("chat", { ...message, id, person, earlier: !!message.earlier, group: this.room?.group, own: message.from === this.id, private: !!to, to: recipient });
   }
 
   /**
@@ -345,7 +346,8 @@ export class Client extends Emitter {
   mayWriteTo(id) {
     const recipient = this.#view.members.get(id ?? ""), chat = this.room?.chat;
     const permitted = id ? !!this.can.whisper && !recipient?.noPrivateChat : this.#self?.can.chat !== false;
-    const spared = chat?.sparesModerators && (this.#self?.moderator || recipient?.moderator);
+    const mayBeModerator = recipient ? recipient.moderator : !!id; // the server decides for a person in another room
+    const spared = chat?.sparesModerators && (this.#self?.moderator || mayBeModerator);
     return permitted && (!chat?.off || !!spared);
   }
 
@@ -416,6 +418,7 @@ export class Client extends Emitter {
   }
 
   say = this.#action("say", "text", "target");
+  sayToPerson = (/** @type {string} */ message, /** @type {string} */ person) => this.#signalling.request("say", { text: message, target: person, toPerson: true });
   raiseHand = this.#action("hand", "on");
   rename = (/** @type {string} */ name) => this.#pendingName.request(name, this.#credentials.name);
   consent = this.#action("consent", "on");

@@ -15,7 +15,8 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
  * @typedef {{kind: "account" | "invited" | "guest", as?: string, invited?: boolean}} Standing
  * @typedef {Member & {can: Record<string, boolean>, consent?: "yes" | "no"}} Self
  * @typedef {{id: string, owner: string, screen: boolean, audio: number, video: number, gone?: boolean, private?: boolean}} Stream
- * @typedef {{id: string, from: string, to?: string, name: string, text: string, at: string, earlier?: boolean}} ChatMessage
+ * @typedef {{id: string, from: string, to?: string, name: string, text: string, at: string, earlier?: boolean, person?: string,
+ *   toName?: string}} ChatMessage
  * @typedef {{off: boolean, kept: number, hidesEarlier: boolean, shared: boolean, sparesModerators?: boolean}} ChatRules
  * @typedef {{id: string, title: string, locked: boolean, waitingRoom: boolean, hands: boolean, recording: boolean, consent: string,
  *   ends?: string, groups: {id: string, name: string, open: boolean}[], group?: string, groupsEnd?: string, chat?: ChatRules,

@@ -33,6 +33,16 @@ test("within ten seconds a tile says why nothing comes", () => {
   assert.match(tiles.ann, /are not arriving/);
 });
 
+test("a reconnection removes the text from a tile that stays", () => {
+  const pc = { connectionState: "failed", remoteDescription: { sdp } }, client = { id: "me", connections: () => [{ id: "me", pc }] };
+  let shown = "";
+  const w = new Watch((_, text) => { shown = text; });
+  w.look(client, 0);
+  assert.match(shown, /cannot see or hear you/);
+  w.stop();
+  assert.equal(shown, "");
+});
+
 test("a next try is no news", () => {
   const failed = { connectionState: "failed", remoteDescription: null };
   let list = [{ id: "me", pc: failed }, { id: "ann", pc: failed }];
