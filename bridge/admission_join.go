@@ -88,6 +88,8 @@ type JoinRequest struct {
 	// ends with their number. The waiting room, the maximum, audiences and moderators act on that participant. The id is
 	// trusted like ID, and all requests with it must have the same User and Grant.
 	ListedAs ParticipantID
+	// PersonID passes Participant.PersonID from the main room to a breakout group.
+	PersonID ParticipantID
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

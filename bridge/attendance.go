@@ -63,6 +63,8 @@ type Attendance struct {
 	Exclusive bool `json:"exclusive,omitempty"`
 
 	AgreedStream StreamID `json:"agreed_stream,omitempty"` // see StreamStanding; Decided.Consent applies to it
+
+	PersonID ParticipantID `json:"person_id,omitzero"` // see Participant.PersonID
 }
 
 func hashKey(room RoomID, key Secret) string {

@@ -175,6 +175,7 @@ func (t *attendanceTable) update(m *member, was Member, applied PersonalDecision
 		m.Consent, m.Stream.Agreed = a.Consent, a.AgreedStream
 	}
 	a.AgreedStream = m.Stream.Agreed
+	m.setPersonID(cmp.Or(m.PersonID, a.PersonID))
 	a.Admitted, a.Absence, a.Consent = m.isInside() || m.admitted, Absence{}, m.Consent
 	a.Proven = a.Proven || m.Proven
 	m.Proven = a.Proven && m.Role == Moderator

@@ -186,6 +186,7 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 	m.mainVersion = req.OfVersion
 	m.Stream.Enforced = m.products()&streams != 0
 	m.attendance.Voter, m.attendance.Origin = req.Voter, req.Origin
+	m.setPersonID(req.PersonID)
 	m.Invitee, m.Owner = req.Grant.Invitee, req.Grant.Owner
 	m.RoleCapped = req.RoleCapped || m.roleLimit() < Moderator
 	if !req.TemporaryKey {
@@ -234,6 +235,7 @@ func (r *room) addMember(m *member, a admission, req JoinRequest) error {
 	previous := r.attendances.copyByID(m.ID) // the next steps may delete it
 	m.returned = previous != nil && !req.Reconnects.IsZero() && previous.isPerson(&m.attendance)
 	r.orderSession(m, old)
+	m.inheritPersonID(past)
 	m.attendance.inheritVoter(past, &r.attendances, &r.ballots)
 	r.carryMicrophone(m, past)
 	r.carryReady(m, past)

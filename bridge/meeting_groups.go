@@ -251,6 +251,7 @@ func (c SyncGroup) apply(r *room, m *member) error {
 	}
 	before := m.Participant
 	m.Name, m.Attrs = c.Self.Name, maps.Clone(c.Self.Attrs)
+	m.setPersonID(c.Self.PersonID)
 	if a := &m.attendance; a.Voter != c.Self.Voter || a.Origin != c.Self.Origin { // a participant in the main room has neither
 		a.Voter, a.Origin = c.Self.Voter, c.Self.Origin
 		r.recognizeInGroup(m)

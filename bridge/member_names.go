@@ -20,6 +20,9 @@ func (c Rename) apply(r *room, m *member) error {
 	if a.Name != "" && !a.hasName(name) {
 		a.Name, a.Decided.Name = "", r.stamp()
 	}
+	if first && a.Visitor.Name != "" && !a.hasName(name) { // the client may have the ID of the browser's previous user
+		m.setPersonID(NewParticipantID())
+	}
 	r.setName(m, cmp.Or(a.Name, name), m.actorID())
 	r.recognizeByName(m, name, first)
 	return nil

@@ -202,6 +202,10 @@ type Participant struct {
 	// MutedTracks has the forced mutes of a participant, also without a stream; see IsForceMuted. Only AdminService gets an
 	// event for a change.
 	MutedTracks uint8
+
+	// PersonID connects a participant to the earlier connections of its person in this meeting. It is zero if that would
+	// be ID; see Person. It is no credential, and all participants may see it.
+	PersonID ParticipantID
 }
 
 // Size limits of data from participants.

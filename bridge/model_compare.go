@@ -44,7 +44,7 @@ func sameRole(a, b Participant) bool {
 }
 
 func sameClient(a, b Participant) bool {
-	return a.Dialect == b.Dialect && a.Shows == b.Shows && a.User == b.User && a.AsGuest == b.AsGuest && a.Remote == b.Remote
+	return a.Dialect == b.Dialect && a.Shows == b.Shows && a.User == b.User && a.AsGuest == b.AsGuest && a.Remote == b.Remote && a.PersonID == b.PersonID
 }
 
 // SamePublication reports whether two states of a publication are equal. It ignores the ids.

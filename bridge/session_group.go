@@ -232,7 +232,7 @@ func (st *sessionState) joinGroup(ctx context.Context, g Group, reconnects time.
 	link, at, err := st.route.admitter.AddMember(ctx, JoinRequest{
 		Room: g.Room, Create: &spec, Parent: st.room, ID: self.ID, User: self.User, Name: self.Name, Kind: st.kind, RoleCapped: self.RoleCapped,
 		Dialect: self.Dialect, Shows: self.Shows, Remote: self.Remote, Attrs: self.Attrs, Dependent: self.Dependent, AsGuest: self.AsGuest,
-		Voter: self.Voter, Origin: self.Origin, Reconnects: reconnects, OfVersion: st.route.version, ListedAs: self.ListedAs,
+		Voter: self.Voter, Origin: self.Origin, Reconnects: reconnects, OfVersion: st.route.version, ListedAs: self.ListedAs, PersonID: self.PersonID,
 		Grant: Grant{Kind: GrantServer, Role: self.Role, Add: self.Can, Without: ^self.Can, Invitee: self.Invitee, Owner: self.Owner},
 	}, out)
 	if err != nil {

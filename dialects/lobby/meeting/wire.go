@@ -164,6 +164,8 @@ type memberDoc struct {
 	MuteInferred  bool `json:"muteInferred,omitempty"` // its microphone also appears muted during an outage
 
 	Standing standingDoc `json:"standing,omitzero"`
+
+	Person bridge.ParticipantID `json:"person,omitzero"` // see bridge.Participant.PersonID
 }
 
 // encodeDeparture returns a member message with only ID and Gone. When a lecture moves, each page gets one for each participant.
@@ -179,7 +181,7 @@ func memberOf(p bridge.Participant) memberDoc {
 		NoControls: p.Kind != bridge.Person && p.Kind != bridge.Guest || p.Dialect == "whip", Guest: isGuest(p),
 		Owner: p.Owner, Capped: p.RoleCapped || p.Kind == bridge.Phone, Remote: p.IsRemote(),
 		NoPrivateChat: !p.Shows.Has(bridge.ShowsPrivateChat), NoScreen: !p.Can.Has(bridge.PublishScreen),
-		MuteInferred: p.Shows.Has(bridge.NoUnmuteSignal),
+		MuteInferred: p.Shows.Has(bridge.NoUnmuteSignal), Person: p.PersonID,
 	}
 }
 

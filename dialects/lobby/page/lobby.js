@@ -191,7 +191,7 @@ function listen(c) {
     resumed: () => absence.noteJoined({}),
     member(x) {
       if (x.id !== c.id) absence.noteMember(x);
-      stage.change(x.id === c.id ? { id: x.id, talking: x.talking, hand: x.hand } : x);
+      stage.change(x.id === c.id ? { id: x.id, person: x.person, talking: x.talking, hand: x.hand } : x);
       if (x.id === c.id && x.hand !== undefined) setPressed("hand", visit.attendance.store({ hand: !!x.hand }).hand);
     },
     renamed(x) {

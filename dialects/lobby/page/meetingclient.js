@@ -43,8 +43,8 @@ export class Client extends Emitter {
   #recorder = false;
   /** @type {Map<string, Member>} the participants in the meeting's other rooms; only a moderator receives them */
   #elsewhere = new Map();
-  /** @type {Set<string>} the IDs of the waiting participants */
-  #knocking = new Set();
+  /** @type {Map<string, Member>} the waiting participants */
+  #knocking = new Map();
   /** @type {import("./types.js").Remaining | undefined} the state when the connection was lost */
   #lastRemaining;
   /** @type {Set<string>} */
@@ -180,7 +180,7 @@ export class Client extends Emitter {
     },
     knock: (member) => {
       if (member.gone) this.#knocking.delete(member.id);
-      else this.#knocking.add(member.id);
+      else this.#knocking.set(member.id, member);
       this.emit("knock", member);
     },
     chat: (message) => this.#showChat(message),
@@ -220,7 +220,7 @@ export class Client extends Emitter {
     this.#breakouts = "";
     this.#signalling.iceServers = ice;
     this.#elsewhere = new Map(elsewhere.map((m) => [m.id, m]));
-    this.#knocking = new Set(knocking.map((m) => m.id));
+    this.#knocking = new Map(knocking.map((m) => [m.id, m]));
     for (const link of [this.#camera, this.#screen, this.#downlink]) if (!resumed || link.pc?.connectionState !== "connected") link.close();
     if (resumed && !this.#downlink.pc) this.#signalling.post("resetDownlink");
     this.#view.streams = new Map(streams.map((s) => [s.id, s])); // the listener of joined calls blocked
@@ -253,7 +253,7 @@ export class Client extends Emitter {
     };
     this.#adoptName(this.#self.name);
     this.emit("can", {});
-    this.emit("member", { id: this.id, hand: raised ? Date.parse(raised) : 0 });
+    this.emit("member", { id: this.id, person: this.#self.person ?? this.id, hand: raised ? Date.parse(raised) : 0 });
     this.emit("room", { ...room, ownConsent: consent });
     const rooms = room.groups.map(({ id, name, open }) => ({ id, name, closed: !open && !manage }));
     const breakouts = rooms.length ? { rooms, current: room.group ?? null, expires: room.groupsEnd ?? null } : null;
@@ -362,6 +362,12 @@ export class Client extends Emitter {
   scores() { return new Map(this.#present().map((m) => [m.id, m.quality])); }
 
   handsElsewhere() { return [...this.#elsewhere.values()].filter((m) => m.hand && m.group !== this.room?.group); }
+
+  listOutside() {
+    const list = (/** @type {Map<string, Member>} */ members, /** @type {"elsewhere" | "waiting"} */ place) => (
+      [...members.values()].filter((m) => !this.findMember(m.id)).map(({ id, name, person, away }) => ({ id, name, person, away, place })));
+    return [...list(this.#elsewhere, "elsewhere"), ...list(this.#knocking, "waiting")];
+  }
 
   whereabouts() {
     const here = this.#present().map((m) => ({ ...m, group: this.room?.group }));

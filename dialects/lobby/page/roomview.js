@@ -95,7 +95,7 @@ export class RoomView {
       const { moderator, talking, listener, hand } = member, name = member.name || text("people.noName");
       for (const stream of [camera, ...others]) {
         const id = stream === camera ? owner : `${owner}#${stream?.id}`;
-        const state = id === owner ? { moderator, talking, hand: hand ? Date.parse(hand) : 0 } : { screen: true, moderator: moderator && stream.screen };
+        const state = id === owner ? { person: member.person ?? id, moderator, talking, hand: hand ? Date.parse(hand) : 0 } : { screen: true, moderator: moderator && stream.screen };
         const audible = (id === owner ? own : [stream]).some((s) => s.audio === LIVE);
         const note = id === owner ? describePrivacy(camera) : "";
         this.#emit("member", { id, name, audioMuted: listener || !audible, videoMuted: stream?.video !== LIVE, away: !!member.away, note, ...state });

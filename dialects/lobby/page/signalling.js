@@ -11,7 +11,7 @@ export const ABSENT = 0, LIVE = 1, MUTED = 2, FORCE_MUTED = 3; // the states of 
  * @typedef {{id: string, name: string, moderator: boolean, listener: boolean, talking: boolean, quality: number, hand?: string,
  *   group?: string, nearBan?: boolean, noControls?: boolean, guest?: boolean, gone?: boolean, owner?: boolean, capped?: boolean,
  *   remote?: boolean, away?: boolean, standing?: Standing, noPrivateChat?: boolean, noNotices?: boolean, noScreen?: boolean,
- *   muteInferred?: boolean}} Member
+ *   muteInferred?: boolean, person?: string}} Member
  * @typedef {{kind: "account" | "invited" | "guest", as?: string, invited?: boolean}} Standing
  * @typedef {Member & {can: Record<string, boolean>, consent?: "yes" | "no"}} Self
  * @typedef {{id: string, owner: string, screen: boolean, audio: number, video: number, gone?: boolean, private?: boolean}} Stream

@@ -19,7 +19,7 @@ export class Stage {
   }
 
   // change adds a participant or changes what is known of one.
-  change({ id, name, audioMuted, videoMuted, talking, screen, self, moderator, hand, away, note }) {
+  change({ id, name, audioMuted, videoMuted, talking, screen, self, moderator, hand, away, note, person }) {
     let p = this.people.get(id);
     if (!p) {
       if (name === undefined) return;
@@ -31,6 +31,7 @@ export class Stage {
     if (talking !== undefined && talking !== p.talking) Object.assign(p, { talking, spoke: Date.now() });
     if (hand !== undefined) p.hand = hand === true ? p.hand || Date.now() : hand || 0; // true, false or the time
     if (moderator !== undefined) p.moderator = moderator;
+    if (person !== undefined) p.person = person;
     if (away !== undefined) p.away = away;
     if (note !== undefined) p.tile.querySelector(".tile-note").textContent = note;
     this.#draw(p);

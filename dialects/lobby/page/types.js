@@ -6,6 +6,7 @@
  * A participant or a shared screen, with its tile.
  * @typedef {object} Person
  * @property {string} id
+ * @property {string} [person] see personOf in people.js
  * @property {string} name
  * @property {boolean} self
  * @property {boolean} screen
@@ -133,6 +134,7 @@
  * @property {(stream: string) => Promise<void>} stopStream
  * @property {() => Map<string, number>} [scores] the server's rating of each participant's connection, from 1 to 5; 0 is unknown
  * @property {() => {id: string, name: string, room: string | null, hand: boolean}[]} [whereabouts] the participants of all rooms of the meeting
+ * @property {() => import("./people.js").Whereabouts[]} [listOutside] the participants in the other rooms and in the waiting room
  * @property {(id: string, room: string | null) => Promise<void>} assign
  * @property {(message: string) => Promise<void>} [broadcast] to all breakout rooms
  */
