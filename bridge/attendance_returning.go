@@ -268,6 +268,7 @@ func (r *room) inheritByName(m *member) {
 	group, sentBack := a.inherit(past, r.breakouts, m.Proven), r.findSentBack(past)
 	a.inheritVoter(past, &r.attendances, &r.ballots)
 	r.carryReady(m, past)
+	r.attendances.noteSuccessor(m, past)
 	r.attendances.takeOverAbsent(m, past)
 	r.applyGivenName(m)
 	r.restoreCaptions(m)

@@ -44,7 +44,12 @@ type Return struct {
 
 const reasonKicked NoticeKind = "refusal.kicked"
 
-// IsKicked reports whether a join with JoinRequest.Reconnects has failed because a moderator has removed the participant.
+func errKicked() error {
+	return Errorf(Forbidden, "a moderator has removed you from the room").WithReason(reasonKicked)
+}
+
+// IsKicked reports whether a join has failed because a moderator has removed the participant; see JoinRequest.Reconnects
+// and Kick.Follow.
 func IsKicked(err error) bool { return ReasonOf(err).Kind == reasonKicked }
 
 // WasKicked reports whether a join with this ID and JoinRequest.Reconnects would fail with IsKicked. It returns false if
@@ -82,7 +87,7 @@ func (r *room) checkReconnect(req JoinRequest) error {
 		joined = cmp.Or(a.Stay.Joined, joined)
 	}
 	if slices.ContainsFunc(r.decided.Removals, func(k Removal) bool { return k.ID == req.ID && k.At >= joined }) {
-		return Errorf(Forbidden, "a moderator has removed you from the room").WithReason(reasonKicked)
+		return errKicked()
 	}
 	if req.Alias != nil && (a == nil || !a.isAdmitted()) {
 		return errNoMember()
@@ -121,7 +126,7 @@ func (r *room) continueStay(m *member, was *Attendance) {
 		m.Name = cmp.Or(a.Name, was.Visitor.Name)
 	}
 	a.Stay.Name = was.Stay.Name
-	a.Stay.TurnedOff = was.Stay.TurnedOff
+	a.Stay.TurnedOff |= was.Stay.TurnedOff
 	if was.Stay.CameraHeld { // 0.8.0 has stored only this form
 		a.Stay.TurnedOff |= cameraDevice
 	}

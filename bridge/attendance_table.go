@@ -18,6 +18,9 @@ type attendanceTable struct {
 	peak       peakSize
 
 	unclaimed map[ParticipantID]bool // see noteUnclaimed
+
+	successions []succession   // at most maxGone, oldest first
+	missed      []missedAction // of the last missedActionTime
 }
 
 // each calls f for the attendances of absent participants and then for those of members, each oldest first. The

@@ -161,10 +161,10 @@ func (t *attendanceTable) hasOtherPersonIn(browser banKey, banned *member) bool 
 	return isConnected || isLatest
 }
 
-// recordAbsentBan stores the removal of a banned participant who had already left, as kickMember does for a member.
-func (r *room) recordAbsentBan(t *member, ban BanID) {
+// recordAbsentKick stores the removal of a participant who had already left, as kickMember does for a member.
+func (r *room) recordAbsentKick(t *member, banned bool, ban BanID) {
 	r.attendances.dropPrivileges(t, r.stamp())
-	r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp(), Banned: true, Ban: ban})
+	r.decided.addRemovals(Removal{ID: t.ID, At: r.stamp(), Banned: banned, Ban: ban})
 }
 
 func (r *room) setBans(next banList) {

@@ -231,6 +231,9 @@ func (r *room) addMember(m *member, a admission, req JoinRequest) error {
 	if req.Probe != nil {
 		return errProbePassed
 	}
+	if err := r.attendances.continuePerson(m, past, req); err != nil {
+		return err
+	}
 	old := r.members.byID[m.ID]
 	previous := r.attendances.copyByID(m.ID) // the next steps may delete it
 	m.returned = previous != nil && !req.Reconnects.IsZero() && previous.isPerson(&m.attendance)

@@ -84,12 +84,15 @@ type (
 	OpenBreakouts struct {
 		Groups   []GroupPlan
 		Duration time.Duration // until the groups close; 0: no limit
+		// Follow is like Kick.Follow. An absent member enters its group when it returns.
+		Follow bool
 	}
 	// AssignGroup moves a participant, who may be the sender, to a group or to the main room immediately. It returns
 	// NotSupported if the participant cannot be moved.
 	AssignGroup struct {
 		Target ParticipantID
 		Group  GroupID
+		Follow bool // see OpenBreakouts
 	}
 	// CloseBreakouts closes the groups and recalls their participants. It returns NotFound if none are open.
 	CloseBreakouts struct{}
@@ -120,21 +123,29 @@ func (c OpenBreakouts) apply(r *room, m *member) error {
 	if c.Duration > 0 {
 		next.Ends = time.Now().Add(c.Duration)
 	}
+	c.assignMembers(r, next.Assigned)
+	r.startRound(next, m.actorID())
+	return nil
+}
+
+// assignMembers fills in the groups' members. A participant's own assignment overrides that of its predecessor.
+func (c OpenBreakouts) assignMembers(r *room, assigned map[ParticipantID]GroupID) {
 	for _, plan := range c.Groups {
 		for _, id := range plan.Members {
 			t := r.members.byID[id]
+			if t == nil && c.Follow {
+				t = r.attendances.findPerson(r.attendances.follow(id))
+			}
 			if t == nil || t.Kind.Hidden() || t.grant.Captions {
 				continue
 			}
 			if err := t.checkMovable(); err != nil {
 				r.reportMoveFailure(t, err)
-			} else {
-				next.Assigned[id] = plan.ID
+			} else if t.ID == id || assigned[t.ID].IsZero() {
+				assigned[t.ID] = plan.ID
 			}
 		}
 	}
-	r.startRound(next, m.actorID())
-	return nil
 }
 
 func (c OpenBreakouts) check(r *room) error {
@@ -163,7 +174,11 @@ func (c AssignGroup) apply(r *room, m *member) error {
 	if err := m.checkPermission(Managing); err != nil {
 		return err
 	}
-	t, err := r.members.find(c.Target)
+	find := r.members.find
+	if c.Follow {
+		find = r.attendances.findFollowed
+	}
+	t, err := find(c.Target)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,8 @@ func (c Mute) check() error {
 		return Errorf(BadRequest, "there is no such track")
 	case c.Source == Screen && !changesForcedMute && !mutesOnePublication:
 		return Errorf(BadRequest, "a screen share can only be force-muted")
+	case c.Follow && changesForcedMute:
+		return Errorf(BadRequest, "a forced mute needs a present participant")
 	}
 	return nil
 }
@@ -21,6 +23,17 @@ func (c Mute) apply(r *room, m *member) error {
 	if err := cmp.Or(m.checkPermission(MutingOthers), c.check()); err != nil {
 		return err
 	}
+	if !c.Follow || len(c.Targets) == 0 {
+		return c.applyToTargets(r, m)
+	}
+	present, err := c.followTargets(&r.attendances)
+	if c.Targets = present; len(present) == 0 {
+		return err
+	}
+	return c.applyToTargets(r, m)
+}
+
+func (c Mute) applyToTargets(r *room, m *member) error {
 	targets, err := r.members.findAll(c.Targets, func(t *member) bool { return t != m && t.Role < Moderator && m.isSameRoom(t) })
 	if err != nil {
 		return err
@@ -110,27 +123,45 @@ func (c Kick) apply(r *room, m *member) error {
 			return err
 		}
 	}
-	if !r.members.has(t) {
-		r.recordAbsentBan(t, ban)
+	isAbsent := !r.members.has(t)
+	if isAbsent {
+		r.recordAbsentKick(t, c.Ban, ban)
 	}
-	for _, o := range slices.Clone(r.members.order) {
-		spared := o == m || c.Ban && r.protectsOwner(m, o) // the owner may share a browser with the banned guest
-		isTarget := o == t || !spared && c.alsoRemoves(o, t)
-		if r.members.has(o) && isTarget {
-			r.kickMember(m, o, Kicked{Banned: c.Ban, Reason: c.Reason}, ban)
-		}
+	if c.Follow && !c.Ban && (isAbsent || t.Away) {
+		r.attendances.addMissed(t, missedAction{kick: true})
 	}
+	c.removeConnections(r, m, t, ban)
 	r.stopKickedAgent(m, t)
 	r.removeHidden(func(o *member) bool { return o.observesFor(t) })
 	return nil
 }
 
-// findTarget returns the member to remove or, for a ban, a stand-in for a participant who has left. It may return nil.
-func (c Kick) findTarget(r *room) *member {
-	if t := r.members.byID[c.Target]; t != nil || !c.Ban {
-		return t
+// removeConnections removes t, and the other members to which its kick applies.
+func (c Kick) removeConnections(r *room, m, t *member, ban BanID) {
+	successor := t.ID
+	if c.Follow {
+		successor = r.attendances.follow(t.ID)
 	}
-	return r.attendances.recall(c.Target)
+	for _, o := range slices.Clone(r.members.order) {
+		spared := o == m || c.Ban && r.protectsOwner(m, o) // the owner may share a browser with the banned guest
+		isTarget := o == t || !spared && (o.ID == successor || c.alsoRemoves(o, t))
+		if r.members.has(o) && isTarget {
+			r.kickMember(m, o, Kicked{Banned: c.Ban, Reason: c.Reason}, ban)
+		}
+	}
+}
+
+// findTarget returns the member to remove, or a stand-in for a participant who has left. It may return nil.
+func (c Kick) findTarget(r *room) *member {
+	switch known := &r.attendances; {
+	case c.Ban && c.Follow:
+		return known.findBanEvidence(c.Target)
+	case c.Ban:
+		return known.findPerson(c.Target)
+	case c.Follow:
+		return known.findPerson(known.follow(c.Target))
+	}
+	return r.members.byID[c.Target]
 }
 
 // kickMember removes t on behalf of m. It completes the notice that t receives.

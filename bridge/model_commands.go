@@ -75,6 +75,9 @@ type (
 		Once bool
 		// Publication limits Once to one stream, which may be a screen.
 		Publication PublicationID
+		// Follow is like Kick.Follow, for a mute without Force and Off. An absent person returns with the track turned off,
+		// if its client has Stay.TurnedOff.
+		Follow bool
 	}
 	// SetRole changes a participant's role. It requires Managing.
 	SetRole struct {
@@ -102,6 +105,9 @@ type (
 		Reason string
 		// Temporary ends the ban with the meeting, unless the room has Spec.Keep.
 		Temporary bool
+		// Follow aims at the person if the connection Target has ended: at the connection that the room has recognized as
+		// a possible successor, or else at the person's next join within 2 minutes, which fails with IsKicked.
+		Follow bool
 	}
 	// LiftBans lifts all bans of the room. It requires Kicking and, unless the realm IsAdHoc, Participant.Proven.
 	LiftBans struct{}

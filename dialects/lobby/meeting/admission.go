@@ -152,7 +152,7 @@ func (h *connHandler) joinByAccount(ctx context.Context, req bridge.JoinRequest)
 			bySecret := req
 			bySecret.Grant.Kind, bySecret.Grant.Role = bridge.GrantInvitation, bridge.NoRole
 			s, err := h.conn.Join(ctx, bySecret)
-			if err == nil || bridge.ReasonOf(err).Kind == "refusal.serverFull" { // a second join would wait again
+			if err == nil || bridge.ReasonOf(err).Kind == "refusal.serverFull" || bridge.IsKicked(err) { // a second join would wait again, or undo the kick
 				return s, err
 			}
 		}

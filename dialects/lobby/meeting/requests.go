@@ -24,8 +24,8 @@ var commands = map[string]func(q request) bridge.Command{
 	"consent":        consentCommand,
 	"admit":          func(q request) bridge.Command { return bridge.Admit{Target: q.Target, OK: true} },
 	"messageWaiting": func(q request) bridge.Command { return bridge.MessageWaiting{Text: q.Text} },
-	"kick":           func(q request) bridge.Command { return bridge.Kick{Target: q.Target} },
-	"ban":            func(q request) bridge.Command { return bridge.Kick{Target: q.Target, Ban: true} },
+	"kick":           func(q request) bridge.Command { return bridge.Kick{Target: q.Target, Follow: true} },
+	"ban":            func(q request) bridge.Command { return bridge.Kick{Target: q.Target, Ban: true, Follow: true} },
 	"promote":        func(q request) bridge.Command { return bridge.SetRole{Target: q.Target, Role: bridge.Moderator} },
 	"demote":         func(q request) bridge.Command { return bridge.SetRole{Target: q.Target, Role: bridge.Speaker} },
 	"stopStream":     func(q request) bridge.Command { return bridge.Unpublish{ID: q.Stream} },
@@ -48,7 +48,7 @@ var commands = map[string]func(q request) bridge.Command{
 	"shareChat":      func(q request) bridge.Command { return bridge.ShareChat{On: q.On} },
 	"stopAgents":     func(request) bridge.Command { return bridge.StopAgents{} },
 	"openBreakouts":  breakoutsCommand,
-	"assign":         func(q request) bridge.Command { return bridge.AssignGroup{Target: q.Target, Group: q.Group} },
+	"assign":         assignCommand,
 	"broadcast":      func(q request) bridge.Command { return bridge.MessageBreakouts{Text: q.Text} },
 	"closeBreakouts": func(request) bridge.Command { return bridge.CloseBreakouts{} },
 	"end":            func(request) bridge.Command { return bridge.CloseRoom{Reason: bridge.ByEnd} },
@@ -124,9 +124,14 @@ func presenterCommand(q request) bridge.Command {
 }
 
 func breakoutsCommand(q request) bridge.Command {
-	return bridge.OpenBreakouts{Duration: time.Duration(q.Seconds) * time.Second, Groups: convert(q.Groups, func(g groupPlan) bridge.GroupPlan {
+	groups := convert(q.Groups, func(g groupPlan) bridge.GroupPlan {
 		return bridge.GroupPlan{Group: bridge.Group{Name: g.Name}, Members: g.Members}
-	})}
+	})
+	return bridge.OpenBreakouts{Duration: time.Duration(q.Seconds) * time.Second, Groups: groups, Follow: true}
+}
+
+func assignCommand(q request) bridge.Command {
+	return bridge.AssignGroup{Target: q.Target, Group: q.Group, Follow: true}
 }
 
 // mute turns a participant's microphone off. The participant may turn it on again.
@@ -134,7 +139,7 @@ func (ms *membership) mute(ctx context.Context, q request) error {
 	if m := ms.members.Get(q.Target); m != nil {
 		return moderate.Mute(ctx, ms.session, q.Target, m.shows)
 	}
-	if err := ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{q.Target}, Track: bridge.Audio, Enforce: true}); err != nil {
+	if err := ms.session.Do(ctx, bridge.Mute{Targets: []bridge.ParticipantID{q.Target}, Track: bridge.Audio, Enforce: true, Follow: true}); err != nil {
 		return err
 	}
 	return ms.muteElsewhere(ctx, q.Target)
@@ -186,15 +191,35 @@ func (ms *membership) rename(ctx context.Context, q request) error {
 
 // renameGuest changes the name of another participant, unless an account provides it.
 func (ms *membership) renameGuest(ctx context.Context, q request) error {
-	switch m := ms.members.Get(q.Target); {
-	case m == nil:
-		return errNoParticipant()
-	case !m.guest:
+	switch guest, err := ms.isGuestInMeeting(ctx, q.Target); {
+	case err != nil:
+		return err
+	case !guest:
 		return bridge.Errorf(bridge.Forbidden, "only guests and callers can be renamed").WithReason("refusal.renameAccount")
 	case strings.TrimSpace(q.Name) == "":
 		return bridge.Errorf(bridge.BadRequest, "the name is empty").WithReason("refusal.nameLength")
 	}
 	return ms.session.Do(ctx, bridge.Amend{Target: q.Target, Name: q.Name})
+}
+
+// isGuestInMeeting applies isGuest to another participant, whom a moderator may also name in another room.
+func (ms *membership) isGuestInMeeting(ctx context.Context, id bridge.ParticipantID) (bool, error) {
+	if m := ms.members.Get(id); m != nil {
+		return m.guest, nil
+	}
+	if !ms.self.Can.Has(bridge.Managing) || !ms.room.Breakouts.IsOpen() || id == ms.self.ID {
+		return false, errNoParticipant()
+	}
+	at, err := bridge.ReadRoom(ctx, ms.handler.conn.Env.Host, ms.session.MainRoom(), bridge.AccessService)
+	if err != nil {
+		return false, err
+	}
+	for _, p := range slices.Concat(at.Participants, at.Elsewhere) {
+		if p.ID == id {
+			return isGuest(p), nil
+		}
+	}
+	return false, errNoParticipant()
 }
 
 func errNoParticipant() error {

@@ -2,18 +2,20 @@
 
 import { confirmAction } from "./confirm.js";
 import { button, byId, create, dialogById, keepFocus } from "./elements.js";
+import { findTarget } from "./people.js";
 import { formatDate, text } from "./texts.js";
 
-/** @import {Ban, Client, Person, Session} from "./types.js" */
+/** @import {Ban, Client, Session} from "./types.js" */
 
 /**
- * @param {Client} client
- * @param {Person} person
+ * @param {Session} session
+ * @param {import("./people.js").PersonRef} person
  */
-export async function requestBan(client, { id, name }) {
-  const ban = await client.previewBan(id);
+export async function requestBan(session, person) {
+  const ban = await session.client()?.previewBan(findTarget(session, person));
   const effects = ban ? [text(ban.forMeeting ? "ban.forMeeting" : "ban.lasting"), text(ban.addressOnly ? "ban.addressOnly" : "ban.others")] : [];
-  if (await confirmAction(text("moderate.banTitle", { name }), effects.join(" "), text("moderate.ban"))) await client.ban(id);
+  const confirmed = await confirmAction(text("moderate.banTitle", { name: person.name }), effects.join(" "), text("moderate.ban"));
+  if (confirmed) await session.client()?.ban(findTarget(session, person));
 }
 
 /** @param {Session} session */

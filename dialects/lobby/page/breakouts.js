@@ -1,8 +1,10 @@
 // Breakout rooms: the dialog that opens them, their list under People, and the notices of a move.
 
+import { BreakoutPlan } from "./breakoutplan.js";
 import { Clock, measureClockOffset } from "./clock.js";
 import { button, byId, coalesce, create, dialogById, inputById, keepFocus, labelledIcon } from "./elements.js";
 import { hideBanner, notify, showBanner, showStatus } from "./notices.js";
+import { findTarget, referTo } from "./people.js";
 import { openPanel } from "./tabs.js";
 import { formatTime, text } from "./texts.js";
 import { hideToast } from "./toasts.js";
@@ -34,6 +36,8 @@ function drawHands(people) {
 export class Breakouts {
   /** Redraws the list of rooms soon. */
   update = coalesce(() => this.#drawRooms(), 100);
+  /** Applies a change of the participants to the open dialog soon. */
+  updatePlan = coalesce(() => dialogById("breakout").open && this.#plan.update(), 100);
 
   #session;
   #drawn = ""; // the content of the list, without the hands
@@ -41,15 +45,15 @@ export class Breakouts {
   #state = null;
   #timer = 0;
   #clock = new Clock(byId("group-clock"));
-  /** @type {Map<string, HTMLSelectElement>} the planned room of each participant */
-  #plan = new Map();
+  #plan;
 
   /** @param {import("./types.js").Session} session */
   constructor(session) {
     this.#session = session;
+    this.#plan = new BreakoutPlan(session);
     byId("breakouts").onclick = () => this.#showDialog();
     byId("group").onclick = showList;
-    byId("breakout-count").oninput = () => this.#distribute();
+    byId("breakout-count").oninput = () => this.#plan.setRooms(this.#roomNames());
     byId("breakout-form").onsubmit = () => this.#open();
     byId("broadcast").onsubmit = (e) => {
       e.preventDefault();
@@ -106,13 +110,13 @@ export class Breakouts {
 
   /**
    * Returns the menu that moves a participant of the user's room, or "" if the user cannot do that.
-   * @param {string} id
+   * @param {import("./people.js").PersonRef} ref
    */
-  createMover(id) {
+  createMover(ref) {
     const client = this.#session.client();
     if (!this.#state || !client?.can.breakouts || !client.whereabouts) return "";
-    if (client.findMember?.(id)?.remote) return ""; // the server cannot move such a participant
-    return create("label", {}, create("span", {}, text("breakout.move")), this.#createSelect(id, this.#state.current));
+    if (client.findMember?.(ref.id)?.remote) return ""; // the server cannot move such a participant
+    return create("label", {}, create("span", {}, text("breakout.move")), this.#createSelect(ref, this.#state.current));
   }
 
   /** @param {string | null} id */
@@ -126,7 +130,7 @@ export class Breakouts {
 
   #showDialog() {
     if (this.#state) return showList();
-    this.#distribute();
+    this.#plan.start(this.#roomNames());
     dialogById("breakout").showModal();
   }
 
@@ -159,21 +163,21 @@ export class Breakouts {
     const visit = !closed && Object.assign(button(text(id ? "breakout.visit" : "breakout.return", { name }), () => this.#visit(id)), { id: "visit-" + id });
     return create("section", {}, create("div", { className: "heading" }, create("h3", {}, name), visit), ...people.map((p) => (
       create("label", {}, create("bdi", {}, p.name || text("people.noName")), p.hand && labelledIcon("hand", text("people.hand")),
-        Object.assign(this.#createSelect(p.id, id), { id: "assign-" + p.id })))));
+        Object.assign(this.#createSelect(p, id), { id: "assign-" + p.id })))));
   }
 
   /**
-   * @param {string} id of a participant
+   * @param {{id: string, name: string}} person a PersonRef, or a participant in a list that is redrawn after each change
    * @param {string | null} room
    */
-  #createSelect(id, room) {
+  #createSelect(person, room) {
     const rooms = this.#listRooms(), select = create("select", {}, ...rooms.map((r) => create("option", { selected: r.id === room }, r.name)));
-    select.disabled = !!this.#session.client()?.findMember?.(id)?.remote;
+    select.disabled = !!this.#session.client()?.findMember?.(person.id)?.remote;
     select.onchange = () => {
       const target = rooms[select.selectedIndex].id;
       select.selectedIndex = rooms.findIndex((r) => r.id === room); // until the participant has moved
       select.closest("dialog")?.close();
-      this.#session.run((c) => c.assign(id, target));
+      this.#session.run((c) => c.assign(findTarget(this.#session, referTo(this.#session, person)), target));
     };
     return select;
   }
@@ -183,22 +187,8 @@ export class Breakouts {
     return Array.from({ length: count.validity.valid ? count.valueAsNumber : 0 }, (_, i) => text("breakout.room", { number: i + 1 }));
   }
 
-  /** Proposes groups of equal size. The user stays in the main room. */
-  #distribute() {
-    const names = this.#roomNames(), others = [...this.#session.people.values()].filter((p) => !p.self && !p.screen);
-    if (names.length === 0) return;
-    this.#plan.clear();
-    byId("breakout-plan").replaceChildren(...others.map((p, i) => {
-      const select = create("select", {}, ...[text("breakout.main"), ...names].map((name) => create("option", {}, name)));
-      select.selectedIndex = 1 + i % names.length;
-      this.#plan.set(p.id, select);
-      return create("label", {}, create("span", {}, p.name), select);
-    }));
-  }
-
   #open() {
-    const present = [...this.#plan].filter(([id]) => this.#session.people.has(id));
-    const rooms = this.#roomNames().map((name, i) => ({ name, assignments: present.filter(([, s]) => s.selectedIndex === i + 1).map(([id]) => id) }));
+    const rooms = this.#plan.listRooms();
     this.#session.run((c) => c.openBreakouts(rooms, 60 * inputById("breakout-minutes").valueAsNumber));
   }
 }

@@ -2,9 +2,10 @@
 
 import { button } from "./elements.js";
 import { hideBanner, showBanner } from "./notices.js";
+import { findTarget, referTo } from "./people.js";
 import { text } from "./texts.js";
 
-/** @typedef {{id: string, name?: string}} Target */
+/** @typedef {{id: string, name?: string, person?: string}} Target */
 
 const MAX_PENDING = 500; // requests. They share a write to the store, but the user's next request waits behind them.
 const MAX_NAMES = 5; // more participants are only counted
@@ -68,9 +69,10 @@ export class ActionForAll {
     const { missed, reason } = await requestForEach(added, (id) => this.#request(client, id));
     for (const { id } of added) pending.delete(id);
     if (missed.length === 0 || pending !== this.#pending) return;
+    const refs = missed.map((target) => referTo(this.#session, target)), retry = () => this.run(refs.map((ref) => ({ ...ref, id: findTarget(this.#session, ref) })));
     const message = text("moderate.unconfirmed", { action: text(`moderate.${this.#name}`), names: listNames(missed) });
     showBanner(this.#name, `${message} ${reason}`,
-      button(text("moderate.retry"), () => this.run(missed), "primary"), button(text("meeting.dismiss"), () => hideBanner(this.#name)));
+      button(text("moderate.retry"), retry, "primary"), button(text("meeting.dismiss"), () => hideBanner(this.#name)));
   }
 
   /** Ends the reports, because the user has left the meeting. */

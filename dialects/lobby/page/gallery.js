@@ -2,6 +2,7 @@
 
 import { byId, coalesce, keepFocus, setPressed } from "./elements.js";
 import { gridCapacity, placeAroundMain, placeGrid, placePair, promoteToFirstPage, stripOf, substreamFor } from "./layout.js";
+import { findPerson, isSamePerson, referTo } from "./people.js";
 import { text } from "./texts.js";
 
 /** @typedef {import("./types.js").Person} Person */
@@ -37,12 +38,14 @@ export const chooseScreen = (screens) => screens.findLast((p) => p.moderator && 
 export class Gallery {
   /** Whether layers follow the size of the tiles, and video pauses in a background tab. */
   adaptive = true;
-  /** @type {string | null} */
-  pinned = null;
   /** Arranges the tiles soon. */
   update = coalesce(() => this.#arrange(), 30);
 
   #session;
+  /** @type {import("./people.js").PersonRef | null} */
+  #pinned = null;
+  /** @type {string | undefined} the ID of the pinned person's tile */
+  #pinnedTile;
   #page = 0;
   #speakerView = false;
   #audioOnly = false;
@@ -74,9 +77,14 @@ export class Gallery {
     this.update();
   }
 
-  /** @param {string} id */
-  togglePin(id) {
-    this.pinned = this.pinned === id ? null : id;
+  /** @param {{id: string}} tile */
+  isPinned({ id }) { return id === this.#pinnedTile; }
+
+  /** @param {{id: string, person?: string}} target a tile or a PersonRef */
+  togglePin(target) {
+    const ref = referTo(this.#session, target), tile = findPerson(this.#session, ref);
+    const wasPinned = this.#pinned && (tile ? this.isPinned(tile) : isSamePerson(this.#pinned, ref));
+    this.#pinned = wasPinned ? null : ref;
     this.#page = 0;
     this.#arrange();
   }
@@ -99,7 +107,7 @@ export class Gallery {
 
   #toggleView() {
     this.#speakerView = !this.#main;
-    this.pinned = null;
+    this.#pinned = null;
     this.#page = 0;
     this.#dismissed = new WeakSet(this.#speakerView ? [] : this.#order.filter((p) => p.screen));
     this.#arrange();
@@ -107,7 +115,7 @@ export class Gallery {
 
   #chooseMain() {
     const others = this.#order.filter((p) => !p.self);
-    const chosen = this.#order.find((p) => p.id === this.pinned) ?? chooseScreen(others.filter((p) => p.screen && !this.#dismissed.has(p)));
+    const chosen = this.#order.find((p) => this.isPinned(p)) ?? chooseScreen(others.filter((p) => p.screen && !this.#dismissed.has(p)));
     if (chosen || !this.#speakerView) return chosen;
     if (this.#main?.talking && others.includes(this.#main)) return this.#main;
     return others.find((p) => p.talking) ?? others.toSorted((a, b) => b.spoke - a.spoke)[0] ?? this.#order[0];
@@ -116,6 +124,7 @@ export class Gallery {
   #arrange() {
     const { people } = this.#session, known = new Set(this.#order);
     this.#order = [...this.#order.filter((p) => people.get(p.id) === p), ...[...people.values()].filter((p) => !known.has(p))];
+    this.#pinnedTile = this.#pinned ? findPerson(this.#session, this.#pinned)?.id : undefined;
     const box = { width: byId("tiles").clientWidth, height: byId("tiles").clientHeight };
     if (box.width === 0) return; // the meeting is not displayed
     const main = this.#main = this.#chooseMain();
@@ -161,7 +170,7 @@ export class Gallery {
     if (rect && !p.tile.isConnected) byId("tiles").append(p.tile); // see EAGER_TILES in stage.js
     p.tile.hidden = !rect && full !== p.tile;
     p.tile.classList.toggle("main", p === this.#main);
-    p.pin.setAttribute("aria-pressed", String(p.id === this.pinned));
+    p.pin.setAttribute("aria-pressed", String(this.isPinned(p)));
     for (const [name, value] of Object.entries(rect ?? {})) p.tile.style.setProperty(name, value + "px");
     if (p.self) return;
     const visible = !this.#audioOnly && (full ? full === p.tile : !!rect);

@@ -2,6 +2,7 @@
 
 import { confirmAction } from "./confirm.js";
 import { byId, create, dialogById, keepFocus } from "./elements.js";
+import { chooseConnection, personOf, requireTarget } from "./people.js";
 import { checkLinks, drawLinks } from "./recordinglinks.js";
 import { text } from "./texts.js";
 
@@ -9,6 +10,8 @@ const CHECK_INTERVAL = 3000; // ms between requests for the result of a recordin
 
 let checkTimer = 0;
 let recordedElsewhere = false; // when the question was opened
+/** @type {import("./people.js").PersonRef | undefined} the selected participant, who stays in the menu during a reload */
+let successor;
 
 const successorMenu = () => /** @type {HTMLSelectElement} */ (byId("successor"));
 
@@ -18,15 +21,16 @@ const successorMenu = () => /** @type {HTMLSelectElement} */ (byId("successor"))
  * @param {() => void} leave
  * @param {() => void} [otherwise] replaces leave if there is nothing to choose
  */
-export async function requestLeave({ client, run }, leave, otherwise = leave) {
-  const own = client(), remaining = own?.remaining?.();
+export async function requestLeave(session, leave, otherwise = leave) {
+  const { client, run } = session, own = client(), remaining = own?.remaining?.();
   if (!own?.can.end || !remaining || !needsModerator(remaining)) return otherwise();
   byId("end-instead").onclick = () => run((c) => c.end());
   byId("hand-over").onclick = () => run(async (c) => {
-    if (successorMenu().value) await c.promote(successorMenu().value, true);
+    if (successor && !byId("successor-row").hidden) await c.promote(requireTarget(session, successor, { anyRoom: true }), true);
     leave();
   });
   successorMenu().replaceChildren();
+  successor = undefined;
   recordedElsewhere = false;
   showChoices(remaining);
   dialogById("leaving").showModal();
@@ -55,20 +59,39 @@ export function updateLeaving(client) {
   if (remaining) keepFocus(() => showChoices(remaining), () => byId("stay"));
 }
 
-/** @param {import("./types.js").Remaining} remaining */
-function showChoices({ others, waiting, recording, streamed, offline }) {
-  const persons = offline ? [] : others.filter((m) => !m.noControls), menu = successorMenu();
-  const chosen = menu.length > 1 ? menu.value : undefined;
-  const options = [...persons.map((m) => [m.id, m.name || text("people.noName")]), ["", text("leave.nobody")]];
+/**
+ * Lists the candidates. The selection never passes to another person by itself.
+ * @param {import("./people.js").Whereabouts[]} present
+ */
+function showSuccessors(present) {
+  const menu = successorMenu(), choseNobody = menu.length > 1 && !menu.value;
+  const current = successor && chooseConnection(present, successor), absent = successor && !current ? [successor] : [];
+  const chosen = choseNobody ? "" : (current ?? successor)?.id;
+  const options = [
+    ...present.map((m) => [m.id, m.name || text("people.noName")]),
+    ...absent.map((m) => [m.id, text("people.absent", { name: m.name || text("people.noName") })]),
+    ["", text("leave.nobody")],
+  ];
   if (JSON.stringify(options) !== JSON.stringify([...menu.options].map((o) => [o.value, o.textContent]))) { // an open menu would close
     menu.replaceChildren(...options.map(([value, label]) => create("option", { value, selected: value === chosen }, label)));
   }
-  const showAction = () => { byId("hand-over").textContent = text(menu.value ? "leave.handOver" : "control.leave"); };
-  menu.onchange = showAction;
-  showAction();
-  byId("successor-row").hidden = persons.length === 0;
+  const readChoice = () => {
+    const m = [...present, ...absent].find(({ id }) => id === menu.value);
+    successor = m && { id: m.id, name: m.name, person: personOf(m) };
+    byId("hand-over").textContent = text(m ? "leave.handOver" : "control.leave");
+  };
+  menu.onchange = readChoice;
+  readChoice();
+}
+
+/** @param {import("./types.js").Remaining} remaining */
+function showChoices({ others, waiting, recording, streamed, offline }) {
+  if (offline) byId("hand-over").textContent = text("control.leave");
+  else showSuccessors(others.filter((m) => !m.noControls));
+  const hasCandidates = !offline && successorMenu().length > 1;
+  byId("successor-row").hidden = !hasCandidates;
   byId("end-instead").hidden = offline;
-  byId("leaving-choice").textContent = text(offline ? "leave.offline" : persons.length ? "leave.text" : "leave.noSuccessor");
+  byId("leaving-choice").textContent = text(offline ? "leave.offline" : hasCandidates ? "leave.text" : "leave.noSuccessor");
   byId("leaving-waiting").hidden = !waiting;
   byId("leaving-recording").hidden = !recording && !recordedElsewhere;
   byId("leaving-stream").hidden = !streamed;

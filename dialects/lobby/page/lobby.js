@@ -61,8 +61,11 @@ const params = new URL(ownURL()).searchParams;
 const autojoins = params.get("autojoin") === "1" && mayAutojoin();
 const frames = new Frames();
 const stage = new Stage({
-  onchange: () => { for (const view of [gallery, roster, presence]) view.update(); },
-  onpin: (id) => gallery.togglePin(id),
+  onchange() {
+    for (const view of [gallery, roster, presence]) view.update();
+    breakouts.updatePlan();
+  },
+  onpin: (id) => gallery.togglePin({ id }),
   play: (p) => playback.play(p),
 });
 const session = { client: () => client, people: stage.people, run };

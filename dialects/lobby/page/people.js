@@ -55,7 +55,7 @@ export function referTo(session, { id, name = "", person, siblings }) {
  * @param {Whereabouts[]} candidates
  * @param {PersonRef} ref
  */
-function chooseConnection(candidates, ref) {
+export function chooseConnection(candidates, ref) {
   const own = candidates.filter((c) => personOf(c) === personOf(ref) || !ref.person && c.id === ref.id).reverse();
   const connected = own.filter((c) => !c.away), best = connected.length > 0 ? connected : own;
   return best.find((c) => c.id === ref.id) ?? best[0];

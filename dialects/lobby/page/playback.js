@@ -2,13 +2,14 @@
 
 import { button, create } from "./elements.js";
 import { hideBanner, showBanner } from "./notices.js";
+import { personOf } from "./people.js";
 import { text } from "./texts.js";
 
 /** @typedef {import("./types.js").Person} Person */
 
 export class Playback {
   #people;
-  /** @type {Map<string, number>} from 0 to 1, by participant; tiles are replaced when the client reconnects */
+  /** @type {Map<string, number>} from 0 to 1, by personOf; tiles are replaced when a client reconnects or reloads */
   #volumes = new Map();
   #blocked = false;
   #probe = create("audio", { volume: 0.5 }); // iOS keeps the volume at 1
@@ -52,10 +53,10 @@ export class Playback {
 
   /**
    * Returns a slider for a participant and its screens. If the browser ignores the volume, the slider only switches the audio off.
-   * @param {string} id
+   * @param {Person} person
    */
-  createSlider(id) {
-    const step = this.#probe.volume === 1 ? "100" : "5";
+  createSlider(person) {
+    const id = personOf(person), step = this.#probe.volume === 1 ? "100" : "5";
     const slider = create("input", { id: "volume", type: "range", step, value: String(100 * (this.#volumes.get(id) ?? 1)) });
     slider.oninput = () => {
       this.#volumes.set(id, slider.valueAsNumber / 100);
@@ -66,7 +67,7 @@ export class Playback {
 
   /** @param {Person} p */
   #applyVolume({ id, sound }) {
-    const volume = this.#volumes.get(id.split("#")[0]) ?? 1;
+    const [owner] = id.split("#"), volume = this.#volumes.get(personOf(this.#people.get(owner) ?? { id: owner })) ?? 1;
     sound.volume = volume;
     sound.muted = volume === 0;
   }

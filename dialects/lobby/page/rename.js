@@ -1,6 +1,7 @@
 // The dialog in which the user changes the own name, or a moderator that of a guest.
 
 import { byId, dialogById, inputById } from "./elements.js";
+import { requireTarget } from "./people.js";
 import { storePreferences } from "./preferences.js";
 import { text } from "./texts.js";
 
@@ -14,10 +15,11 @@ export function showRename({ client, people, run }) {
 
 /**
  * @param {import("./types.js").Session} session
- * @param {import("./types.js").Person} guest
+ * @param {import("./people.js").PersonRef} guest
  */
-export function showRenameGuest({ run }, guest) {
-  askName(text("rename.guestTitle", { name: guest.name }), guest.name, (name) => run((c) => c.renameGuest(guest.id, name)));
+export function showRenameGuest(session, guest) {
+  askName(text("rename.guestTitle", { name: guest.name }), guest.name, (name) => (
+    session.run((c) => c.renameGuest(requireTarget(session, guest, { anyRoom: true }), name))));
 }
 
 /**

@@ -3,15 +3,18 @@
 import { requestBan } from "./bans.js";
 import { icon } from "./dom.js";
 import { button, byId, coalesce, create, dialogById, keepFocus, labelledIcon, markIfLong, setChildren } from "./elements.js";
+import { findTarget, referTo, requireTarget } from "./people.js";
 import { QualityMeter } from "./quality.js";
 import { showRename, showRenameGuest } from "./rename.js";
 import { renderStanding } from "./standing.js";
 import { text } from "./texts.js";
 
 /** @typedef {import("./types.js").Person} Person */
+/** @typedef {import("./people.js").PersonRef} PersonRef */
 /** @typedef {[offered: boolean | undefined, label: import("./texts.js").TextKey, act: () => unknown, className?: string]} Action */
 
 const QUALITY_INTERVAL = 4000; // ms
+const ANY_ROOM = { anyRoom: true };
 
 /**
  * Sorts the user first, then raised hands in the order of raising, then by name.
@@ -44,7 +47,7 @@ export class Roster {
    * @param {import("./types.js").Session} session
    * @param {import("./gallery.js").Gallery} gallery
    * @param {import("./playback.js").Playback} playback
-   * @param {(p: Person) => void} whisper starts a private message
+   * @param {(p: PersonRef) => void} whisper starts a private message
    * @param {import("./breakouts.js").Breakouts} breakouts
    */
   constructor(session, gallery, playback, whisper, breakouts) {
@@ -131,60 +134,73 @@ export class Roster {
   }
 
   /**
+   * Returns an action for a connected person. It looks up the connection when it runs, because the menu may be open for long.
+   * @param {PersonRef} ref
+   * @param {(client: import("./types.js").Client, id: string) => unknown} request
+   * @param {{anyRoom?: boolean}} [options] see requireTarget
+   */
+  #aim(ref, request, options) { return () => this.#session.run((c) => request(c, requireTarget(this.#session, ref, options))); }
+
+  /**
    * @param {Person} p
+   * @param {PersonRef} ref
    * @returns {Action[]}
    */
-  #listGuestActions(p) {
+  #listGuestActions(p, ref) {
     const client = this.#session.client();
     if (!client || p.self) return [];
     const isExempt = !p.moderator && client.room?.microphones?.allowed.includes(p.id);
     return [
-      [client.can.promote && client.isSilenced?.(p.id), "moderate.allowSpeaking", () => this.#session.run((c) => c.allowSpeaking(p.id))],
-      [client.can.microphones && isExempt, "microphones.disableOne", () => this.#session.run((c) => c.endSpeaking(p.id))],
-      [client.can.renameGuests && client.isGuest(p.id), "rename.guest", () => showRenameGuest(this.#session, p)],
+      [client.can.promote && client.isSilenced?.(p.id), "moderate.allowSpeaking", this.#aim(ref, (c, id) => c.allowSpeaking(id))],
+      [client.can.microphones && isExempt, "microphones.disableOne", this.#aim(ref, (c, id) => c.endSpeaking(id))],
+      [client.can.renameGuests && client.isGuest(p.id), "rename.guest", () => showRenameGuest(this.#session, ref)],
     ];
   }
 
   /**
    * @param {Person} p
+   * @param {PersonRef} ref
    * @returns {Action[]}
    */
-  #listVideoActions(p) {
-    const { client, run } = this.#session, can = this.#findRights(p), member = client()?.findMember?.(p.id);
-    const screens = client()?.screensOf?.(p.id) ?? [], isLimited = client()?.room?.screensLimited;
+  #listVideoActions(p, ref) {
+    const client = this.#session.client(), can = this.#findRights(p), member = client?.findMember?.(p.id);
+    const isSharing = !!client?.screensOf?.(p.id).length, isLimited = client?.room?.screensLimited;
     const needsPermission = member?.noScreen && (isLimited || !member.noControls);
     const isExempt = isLimited && !p.moderator && !member?.noScreen;
     return [
-      [can.stopCamera && !p.dark && !member?.noControls, "moderate.stopCamera", () => run((c) => c.stopCamera(p.id))],
-      [can.muteOthers && screens.length > 0, "moderate.stopScreen", () => run((c) => Promise.all(screens.map((id) => c.stopStream(id))))],
-      [can.limitScreens && needsPermission, "screens.allow", () => run((c) => c.allowScreen(p.id, true))],
-      [can.limitScreens && isExempt, "screens.disallow", () => run((c) => c.allowScreen(p.id, false))],
+      [can.stopCamera && !p.dark && !member?.noControls, "moderate.stopCamera", this.#aim(ref, (c, id) => c.stopCamera(id))],
+      [can.muteOthers && isSharing, "moderate.stopScreen", this.#aim(ref, (c, id) => Promise.all(c.screensOf?.(id).map((s) => c.stopStream(s)) ?? []))],
+      [can.limitScreens && needsPermission, "screens.allow", this.#aim(ref, (c, id) => c.allowScreen(id, true), ANY_ROOM)],
+      [can.limitScreens && isExempt, "screens.disallow", this.#aim(ref, (c, id) => c.allowScreen(id, false), ANY_ROOM)],
     ];
   }
 
-  /** @param {Person} p */
+  /**
+   * The buttons stay as they are while the menu is open, so that none moves under the pointer.
+   * @param {Person} p
+   */
   #showActions(p) {
-    const { client, run } = this.#session, can = this.#findRights(p), dialog = dialogById("person");
+    const session = this.#session, { client, run } = session, can = this.#findRights(p), dialog = dialogById("person"), ref = referTo(session, p);
     /** @type {Action[]} */
     const actions = [
-      [true, this.#gallery.pinned === p.id ? "people.unpin" : "people.pin", () => this.#gallery.togglePin(p.id)],
-      [p.self && client()?.can.rename, "rename.title", () => showRename(this.#session)],
-      [can.lowerHands && p.hand > 0 && !!client()?.lowerHand, "moderate.lowerHand", () => run((c) => c.lowerHand?.(p.id))],
-      [can.whisper, "people.whisper", () => this.#whisper(p)],
-      [can.muteOthers && !p.muted, "moderate.mute", () => run((c) => c.muteOthers([p.id]))],
-      ...this.#listVideoActions(p),
-      ...this.#listGuestActions(p),
-      [can.promote && !p.moderator, "moderate.promote", () => run((c) => c.promote(p.id, true))],
-      [can.promote && p.moderator, "moderate.demote", () => run((c) => c.promote(p.id, false))],
-      [can.kick, "moderate.kick", () => run((c) => c.kick(p.id)), "danger"],
-      [can.ban, "moderate.ban", () => run((c) => requestBan(c, p)), "danger"],
+      [true, this.#gallery.isPinned(p) ? "people.unpin" : "people.pin", () => this.#gallery.togglePin(ref)],
+      [p.self && client()?.can.rename, "rename.title", () => showRename(session)],
+      [can.lowerHands && p.hand > 0 && !!client()?.lowerHand, "moderate.lowerHand", this.#aim(ref, (c, id) => c.lowerHand?.(id))],
+      [can.whisper, "people.whisper", () => this.#whisper(ref)],
+      [can.muteOthers && !p.muted, "moderate.mute", () => run((c) => c.muteOthers([findTarget(session, ref)]))],
+      ...this.#listVideoActions(p, ref),
+      ...this.#listGuestActions(p, ref),
+      [can.promote && !p.moderator, "moderate.promote", this.#aim(ref, (c, id) => c.promote(id, true), ANY_ROOM)],
+      [can.promote && p.moderator, "moderate.demote", this.#aim(ref, (c, id) => c.promote(id, false), ANY_ROOM)],
+      [can.kick, "moderate.kick", () => run((c) => c.kick(findTarget(session, ref))), "danger"],
+      [can.ban, "moderate.ban", () => run(() => requestBan(session, ref)), "danger"],
     ];
     byId("person-title").textContent = p.name;
     byId("person-actions").replaceChildren(...actions.filter(([offered]) => offered).map(([, key, act, className]) => button(text(key), () => {
       dialog.close();
       act();
     }, className)));
-    if (!p.self) byId("person-actions").prepend(this.#playback.createSlider(p.id), this.#breakouts.createMover(p.id));
+    if (!p.self) byId("person-actions").prepend(this.#playback.createSlider(p), this.#breakouts.createMover(ref));
     dialog.showModal();
   }
 }
