@@ -29,6 +29,9 @@ type message struct {
 
 	Origin, Seq uint64 `json:"-"`
 	Tracked     bool   `json:"-"`
+
+	FromPerson bridge.ParticipantID `json:"-"`
+	ToName     string               `json:"-"`
 }
 
 func scanMessage(r row) (bridge.Said, error) {
