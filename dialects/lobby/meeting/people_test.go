@@ -17,7 +17,9 @@ func (p *page) unload() {
 }
 
 // sameBrowser returns the credentials of a new page in the browser of p.
-func (p *page) sameBrowser(name string) fields { return fields{"key": p.credentials["key"], "name": name} }
+func (p *page) sameBrowser(name string) fields {
+	return fields{"key": p.credentials["key"], "name": name}
+}
 
 func (p *page) reload(name string) *page {
 	p.unload()

@@ -16,7 +16,7 @@ func lobby() *Dialect {
 	return &Dialect{
 		members: indexByKey(map[Sort]string{
 			Chosen:  "room name firstName",
-			Given:   "target stream peer owner group ban assignments activity",
+			Given:   "target person stream peer owner group ban assignments activity",
 			Passing: "ice recorder talking quality number remaining captions standing",
 			Secret:  "invite key visit receipt path",
 			Plain:   "id", // a request's number; the IDs of entities look random
