@@ -21,7 +21,7 @@ func (p *page) sameBrowser(name string) fields {
 	return fields{"key": p.credentials["key"], "name": name}
 }
 
-func (p *page) reload(name string) *page {
+func (p *page) reloadAs(name string) *page {
 	p.unload()
 	return p.join(p.sameBrowser(name))
 }
@@ -46,20 +46,20 @@ func TestPersonOutlastsConnections(t *testing.T) {
 				t.Errorf("%s, the host sees %+v and Ann is %+v; want the person %v", when, seen, ann.Self.memberDoc, want)
 			}
 		}
-		ann = ann.reload("Ann").reload("ann")
+		ann = ann.reloadAs("Ann").reloadAs("ann")
 		expectAnn("member", "after two reloads")
 		ann.ws.Close()
 		time.Sleep(2 * resumeTime) // virtual time
 		ann = ann.reconnect()
 		expectAnn("member", "after a reconnection")
 		host.expect("", "renameGuest", fields{"target": ann.Self.ID, "name": "Ann B."})
-		ann = ann.reload("Ann B.")
+		ann = ann.reloadAs("Ann B.")
 		expectAnn("member", "after a rename")
 		host.expect("", "openBreakouts", fields{"groups": []groupPlan{{"Red", []bridge.ParticipantID{ann.Self.ID}}}})
 		expectAnn("elsewhere", "after a move")
 		host.take("room", &host.Room)
 		host.expect("", "visit", fields{"group": host.Room.Groups[0].ID})
-		ann = ann.reload("Ann B.")
+		ann = ann.reloadAs("Ann B.")
 		expectAnn("member", "after a reload in a breakout room")
 	})
 }
@@ -98,7 +98,7 @@ func TestAnotherNameDoesNotRevealAnAccount(t *testing.T) {
 		if otherDevice.Self.person() != first.Self.ID {
 			t.Errorf("on another device, the account is %+v", otherDevice.Self.memberDoc)
 		}
-		if alias := otherDevice.reload("Anonymous"); !alias.Self.Person.IsZero() {
+		if alias := otherDevice.reloadAs("Anonymous"); !alias.Self.Person.IsZero() {
 			t.Errorf("under another name, the account is %+v", alias.Self.memberDoc)
 		}
 	})
@@ -110,9 +110,9 @@ func TestRemovalFollowsAReload(t *testing.T) {
 			t.Run(kind+" of "+name, func(t *testing.T) {
 				inWorld(t, func(t *testing.T, w world) {
 					host, ann, namesake := w.join(), w.join(fields{"name": "Ann"}), w.join(fields{"name": "Ann"})
-					ann = ann.reload("Ann") // the target is not the first connection
+					ann = ann.reloadAs("Ann") // the target is not the first connection
 					target := ann.asTarget()
-					ann = ann.reload("Ann").reload(name)
+					ann = ann.reloadAs("Ann").reloadAs(name)
 					host.expect("", kind, target)
 					ann.receives("ended", map[string]string{"kick": "kicked", "ban": "banned"}[kind])
 					if namesake.take("ended", nil) {
@@ -165,7 +165,7 @@ func TestRemovalOfADuplicateSparesThePerson(t *testing.T) {
 		ann := w.join(duplicate.sameBrowser("Ann"))
 		duplicate.unload()
 		host.expect("", "kick", duplicate.asTarget())
-		if ann.take("ended", nil) || ann.reload("Ann").Self.ID.IsZero() {
+		if ann.take("ended", nil) || ann.reloadAs("Ann").Self.ID.IsZero() {
 			t.Error("the removal has reached the other tab")
 		}
 	})
@@ -175,7 +175,7 @@ func TestMuteFollowsAReload(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
 		host, ann := w.join(), w.join(fields{"name": "Ann"})
 		target := ann.asTarget()
-		ann = ann.reload("Not Ann")
+		ann = ann.reloadAs("Not Ann")
 		ann.publish(false)
 		host.expect("", "mute", target)
 		ann.receives("muted", "audio")
@@ -184,7 +184,7 @@ func TestMuteFollowsAReload(t *testing.T) {
 		host.expect("", "mute", ann.asTarget())
 		ann = w.join(ann.sameBrowser("Not Ann"))
 		ann.receives("muted", "audio")
-		if ann.reload("Not Ann").take("muted", nil) {
+		if ann.reloadAs("Not Ann").take("muted", nil) {
 			t.Error("the mute was applied twice")
 		}
 	})
@@ -194,7 +194,7 @@ func TestAssignmentFollowsAReload(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
 		host, ann, ben := w.join(), w.join(fields{"name": "Ann"}), w.join(fields{"name": "Ben"})
 		plan := []groupPlan{{"Red", []bridge.ParticipantID{ann.Self.ID, ben.Self.ID}}, {Name: "Blue"}}
-		ann = ann.reload("Ann")
+		ann = ann.reloadAs("Ann")
 		ben.unload()
 		host.expect("", "openBreakouts", fields{"groups": plan})
 		ann.take("room", &ann.Room)
