@@ -14,7 +14,7 @@ import (
 )
 
 // peopleScene is a meeting in which the host acts on guests who reload and move. Between two steps, all are in the main
-// room, and the guests send only audio. The room compares names without case, so two guests are namesakes.
+// room, and the guests send only audio. The room compares names without case, so Ann and ann are namesakes.
 type peopleScene struct {
 	*testing.T
 	node   *node.Node
@@ -24,14 +24,14 @@ type peopleScene struct {
 	split  bool // breakout rooms are open
 }
 
-func startPeopleScene(t *testing.T) *peopleScene {
+func startPeopleScene(t *testing.T, names ...string) *peopleScene {
 	t.Helper()
 	s := &peopleScene{T: t, node: node.Start(t, node.Options{Config: func(c *config.Config) { c.Rooms = []config.Room{{Name: "meeting"}} }})}
 	link, err := node.Operator(s.node.Admin()).Link(t.Context(), "meeting", admin.LinkRequest{Moderator: true})
 	check(t, err)
 	address := withSmallVideo(s.node.URL() + "/?view=meeting&room=meeting")
 	s.mona = openLink(t, &chromium, address+"&audio=0&video=0#key="+link.Key, "Mona", "lobby").submitsForm()
-	for _, name := range []string{"Ann", "ann", "Ben"} {
+	for _, name := range names {
 		g := openLink(t, &chromium, address, name, "lobby")
 		g.waitFor(`document.getElementById("preview").videoWidth > 0`)
 		g.presses("#with-video", "")
@@ -378,24 +378,37 @@ func (s *peopleScene) checkBystanders(target *guest) {
 
 // TestActionsFollowAPerson combines each action with each interruption.
 func TestActionsFollowAPerson(t *testing.T) {
+	s := startPeopleScene(t, "Ann", "ann")
+	defer s.reportTo(t)
 	for _, a := range hostActions {
-		t.Run(a.name, func(t *testing.T) {
-			s := startPeopleScene(t)
+		passed := t.Run(a.name, func(t *testing.T) {
+			s.reportTo(t)
 			for _, i := range interruptions {
 				if !a.ownsRooms || !i.moves {
 					s.play(a, i, s.guests[0])
 				}
 			}
 		})
+		if !passed {
+			return // the next action needs the state between two steps
+		}
+	}
+}
+
+func (s *peopleScene) reportTo(t *testing.T) {
+	t.Helper()
+	s.T, s.mona.T = t, t
+	for _, g := range s.guests {
+		g.T = t
 	}
 }
 
 // TestPeopleWalk plays random combinations in one meeting, so that each starts from the state that the others have left.
 func TestPeopleWalk(t *testing.T) {
-	const steps = 25
+	const steps = 20
 	for _, seed := range []uint64{1, 2} {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			s, random := startPeopleScene(t), rand.New(rand.NewPCG(seed, 0))
+			s, random := startPeopleScene(t, "Ann", "ann", "Ben"), rand.New(rand.NewPCG(seed, 0))
 			for s.steps < steps {
 				a, i := hostActions[random.IntN(len(hostActions))], interruptions[random.IntN(len(interruptions))]
 				if !a.ownsRooms || !i.moves {
@@ -408,7 +421,7 @@ func TestPeopleWalk(t *testing.T) {
 
 // TestDialogsWithAnAbsentGuest checks the two dialogs that list participants, while one of them is reloading.
 func TestDialogsWithAnAbsentGuest(t *testing.T) {
-	s := startPeopleScene(t)
+	s := startPeopleScene(t, "Ann", "ann", "Ben")
 	ben, mona := s.guests[2], s.mona
 	s.gather()
 	mona.presses("#breakouts", "")

@@ -116,7 +116,7 @@ func (h *connHandler) join(ctx context.Context, q joinFields) (err error) {
 }
 
 func (h *connHandler) refuseJoin(q joinFields, err error) error {
-	if bridge.IsKicked(err) { // the store was unavailable for findEnd
+	if bridge.IsKicked(err) && q.Again { // the store was unavailable for findEnd
 		return h.end(describeEnd(bridge.Kicked{}))
 	}
 	h.conn.Env.LogRefusedJoin(h.conn.Remote, bridge.RoomID(q.Room), bridge.MessageOf(err))
