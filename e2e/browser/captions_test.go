@@ -55,4 +55,5 @@ func TestCaptions(t *testing.T) {
 	gus.shows("#captions p", "Yes, thank you.")
 	jane.shows("#captions p", "Yes, thank you.")
 	jane.checkAccessibility("captions")
+	gus.rejoinsAfterReload().shows("#captions p", "Yes, thank you.")
 }

@@ -125,6 +125,15 @@ func TestPrivateChatEndsWithTheVisit(t *testing.T) {
 			jane.actsOn(ann, "Remove from the meeting")
 			jane.run(visibleWith("#confirm-ok", "") + "?.click()")
 		},
+		"kick during a reload": func(jane, ann *guest) {
+			jane.opensPanel("people")
+			jane.presses("#roster button", "Actions for Ann")
+			ann.reloadsPage()
+			jane.waitFor(`!document.querySelector(".tile:not(.self)")`)
+			jane.presses("#person button", "Remove from the meeting")
+			jane.run(visibleWith("#confirm-ok", "") + "?.click()")
+			jane.run(`window.lobby.say("the server has handled the kick before this message")`)
+		},
 		"next user": func(_, ann *guest) { ann.reloadsPage().name = "Ben" },
 		"end during a reload": func(jane, ann *guest) {
 			ann.reloadsPage()
@@ -151,6 +160,15 @@ func TestPrivateChatEndsWithTheVisit(t *testing.T) {
 			ann.hasNoTraceOf("secret")
 		})
 	}
+}
+
+func TestSignOutDeletesPrivateChat(t *testing.T) {
+	jane, ann := startsWithAnn(t)
+	jane.addresses(ann)
+	jane.writes("secret")
+	jane.types("text", "secret draft")
+	jane.signsOutInAnotherTab()
+	jane.hasNoTraceOf("secret")
 }
 
 // TestChatAroundBreakoutRooms also checks that the controls name the room that they reach.
@@ -183,6 +201,13 @@ func TestChatAroundBreakoutRooms(t *testing.T) {
 	ann.submitsForm().hasChat("Our notes")
 	jane.shows(".tile", "Ann")
 	jane.opensOneRoom(ann)
+	jane.types("broadcast-text", "Five minutes left")
+	jane.presses("#broadcast button", "")
+	ann.opensPanel("chat")
+	ann.shows(".line", "Five minutes left")
+	ann.reloadsIntoChat()
+	ann.writes("Done")
+	ann.waitFor(`document.getElementById("lines").textContent.split("Five minutes left").length === 2`)
 	jane.savePictures("rooms")
 }
 
