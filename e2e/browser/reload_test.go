@@ -133,6 +133,7 @@ func TestPrivateChatEndsWithTheVisit(t *testing.T) {
 			jane.presses("#person button", "Remove from the meeting")
 			jane.run(visibleWith("#confirm-ok", "") + "?.click()")
 			jane.run(`window.lobby.say("the server has handled the kick before this message")`)
+			ann.submitsForm().shows("#problem:not(:empty)", "")
 		},
 		"next user": func(_, ann *guest) { ann.reloadsPage().name = "Ben" },
 		"end during a reload": func(jane, ann *guest) {
