@@ -53,8 +53,15 @@ type interruption struct {
 var interruptions = []interruption{
 	{name: "reload", run: (*peopleScene).reload},
 	{name: "reconnection", run: func(_ *peopleScene, g *guest) {
-		g.run(`(window.cut = sockets.at(-1), cut.close(4000))`)
-		g.waitFor(`sockets.at(-1) !== cut && lobby.frames().findLast((f) => /"(join|snapshot)"/.test(f.text)).text.includes("snapshot")`)
+		g.run(`new Promise((resolve) => {
+			window.WebSocket = class extends WebSocket {
+				constructor(...a) {
+					super(...a);
+					this.addEventListener("message", (e) => String(e.data).includes('"type":"snapshot"') && resolve());
+				}
+			};
+			sockets.findLast((s) => s.readyState === WebSocket.OPEN).close(4000);
+		})`)
 	}},
 	{name: "move", moves: true, run: (*peopleScene).move},
 	{name: "move and reload", moves: true, run: func(s *peopleScene, g *guest) {
