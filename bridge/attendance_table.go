@@ -18,6 +18,9 @@ type attendanceTable struct {
 	peak       peakSize
 
 	unclaimed map[ParticipantID]bool // see noteUnclaimed
+
+	successions []succession   // at most maxGone, oldest first
+	missed      []missedAction // of the last missedActionTime
 }
 
 // each calls f for the attendances of absent participants and then for those of members, each oldest first. The
@@ -175,6 +178,7 @@ func (t *attendanceTable) update(m *member, was Member, applied PersonalDecision
 		m.Consent, m.Stream.Agreed = a.Consent, a.AgreedStream
 	}
 	a.AgreedStream = m.Stream.Agreed
+	m.setPersonID(cmp.Or(m.PersonID, a.PersonID))
 	a.Admitted, a.Absence, a.Consent = m.isInside() || m.admitted, Absence{}, m.Consent
 	a.Proven = a.Proven || m.Proven
 	m.Proven = a.Proven && m.Role == Moderator

@@ -29,6 +29,7 @@ type request struct {
 	Waits   schedule.Waiting     `json:"waits"`
 	Layout  recording.Layout     `json:"layout"`
 
+	ToPerson   bool `json:"toPerson"`   // see bridge.Say
 	Recordings bool `json:"recordings"` // the reply to a moderator's ping reports whether another room is being recorded
 
 	Stream    bridge.PublicationID `json:"stream"`
@@ -118,6 +119,13 @@ type snapshotDoc struct {
 	Cleared []clearedDoc `json:"cleared,omitempty"`
 }
 
+// movedDoc reports a move. Within a meeting, it has the chat of the new room, as a snapshot does.
+type movedDoc struct {
+	Title   string       `json:"title"` // see bridge.SessionMoved
+	Chat    []chatDoc    `json:"chat,omitempty"`
+	Cleared []clearedDoc `json:"cleared,omitempty"`
+}
+
 // clearedDoc names the messages that a moderator has deleted, and that a page may still show after an outage.
 type clearedDoc struct {
 	Group  bridge.GroupID `json:"group,omitzero"`
@@ -164,6 +172,8 @@ type memberDoc struct {
 	MuteInferred  bool `json:"muteInferred,omitempty"` // its microphone also appears muted during an outage
 
 	Standing standingDoc `json:"standing,omitzero"`
+
+	Person bridge.ParticipantID `json:"person,omitzero"` // see bridge.Participant.PersonID
 }
 
 // encodeDeparture returns a member message with only ID and Gone. When a lecture moves, each page gets one for each participant.
@@ -179,7 +189,7 @@ func memberOf(p bridge.Participant) memberDoc {
 		NoControls: p.Kind != bridge.Person && p.Kind != bridge.Guest || p.Dialect == "whip", Guest: isGuest(p),
 		Owner: p.Owner, Capped: p.RoleCapped || p.Kind == bridge.Phone, Remote: p.IsRemote(),
 		NoPrivateChat: !p.Shows.Has(bridge.ShowsPrivateChat), NoScreen: !p.Can.Has(bridge.PublishScreen),
-		MuteInferred: p.Shows.Has(bridge.NoUnmuteSignal),
+		MuteInferred: p.Shows.Has(bridge.NoUnmuteSignal), Person: p.PersonID,
 	}
 }
 
@@ -313,10 +323,13 @@ type chatDoc struct {
 	At   time.Time            `json:"at"`
 
 	Earlier bool `json:"earlier,omitempty"` // in an event: the message was withheld until now
+
+	Person bridge.ParticipantID `json:"person,omitzero"` // see bridge.Said.FromPerson
+	ToName string               `json:"toName,omitempty"`
 }
 
 func chatOf(e bridge.Said) chatDoc {
-	return chatDoc{ID: e.ID, From: e.From, To: e.To, Name: e.Name, Text: e.Text, At: e.At}
+	return chatDoc{ID: e.ID, From: e.From, To: e.To, Name: e.Name, Text: e.Text, At: e.At, Person: e.FromPerson, ToName: e.ToName}
 }
 
 // convert maps a list. The result is never nil, so it is encoded as an array.

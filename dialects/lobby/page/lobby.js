@@ -6,8 +6,8 @@ import { Panel } from "./panel.js";
 import { Stage } from "./stage.js";
 import { expose } from "./testing.js";
 import { ask, askAccount } from "./ask.js";
-import { choice, fill, fillNewRoom, refreshAccount, refreshEntrance, remember, site } from "./entrance.js";
-import { clearChat, forget, line, say, updateChatField, whisper, wireChat } from "./chat.js";
+import { accountName, choice, fill, fillNewRoom, refreshAccount, refreshEntrance, remember, site } from "./entrance.js";
+import { chatState, clearChat, forget, forgetPrivateChat, line, say, updateChatField, whisper, wireChat } from "./chat.js";
 import { showChatRules, wireChatRules } from "./chatrules.js";
 import { comeBack } from "./returning.js";
 import { showAudioFault } from "./audiofault.js";
@@ -38,6 +38,7 @@ import { LocalMedia, kinds } from "./localmedia.js";
 import { Moderation } from "./moderation.js";
 import { hideBanner, hideFailure, showBanner, showFailure, showStatus as status } from "./notices.js";
 import { showOtherClients } from "./otherclients.js";
+import { personOf } from "./people.js";
 import { Playback } from "./playback.js";
 import { Polls } from "./poll.js";
 import { Presence } from "./presence.js";
@@ -46,6 +47,7 @@ import { showRename } from "./rename.js";
 import { Roster } from "./roster.js";
 import { hideNotices, showNotice } from "./servernotice.js";
 import { wireShortcuts } from "./shortcuts.js";
+import { TabState } from "./tabstate.js";
 import { text as tr, translatePage } from "./texts.js";
 import { TimerBadge } from "./timer.js";
 import { hideToast, wireToasts } from "./toasts.js";
@@ -61,8 +63,11 @@ const params = new URL(ownURL()).searchParams;
 const autojoins = params.get("autojoin") === "1" && mayAutojoin();
 const frames = new Frames();
 const stage = new Stage({
-  onchange: () => { for (const view of [gallery, roster, presence]) view.update(); },
-  onpin: (id) => gallery.togglePin(id),
+  onchange() {
+    for (const view of [gallery, roster, presence]) view.update();
+    breakouts.updatePlan();
+  },
+  onpin: (id) => gallery.togglePin({ id }),
   play: (p) => playback.play(p),
 });
 const session = { client: () => client, people: stage.people, run };
@@ -86,6 +91,8 @@ const timer = new TimerBadge(session);
 const distantHands = new DistantHands(session);
 const absence = new Absence(session, media, frames);
 absence.onexpired = expire;
+absence.onnewmeeting = forgetPrivateChat;
+const tabState = new TabState({ chat: chatState, poll, captions }, identifyAttendance);
 const watch = new Watch((id, text) => stage.trouble(id, text));
 const network = new Network(() => (state === "joined" ? client : null));
 
@@ -95,6 +102,13 @@ async function run(action) {
   try {
     if (client) await action(client);
   } catch (e) { showFailure(e.message); }
+}
+
+// identifyAttendance returns a token for the user and the meeting. Only the meeting view can tell two meetings apart.
+function identifyAttendance() {
+  const room = state === "joined" && client?.room;
+  if (!room?.meeting) return "";
+  return JSON.stringify([room.id, room.meeting, accountName(), personOf(client.findMember(client.id))]);
 }
 
 function setState(s) {
@@ -157,6 +171,7 @@ async function enter(mine, learn) {
       if (client === c) client = null; // what it still says is nobody's business
       c.leave();
       if (e.code === "banned") mine.attendance.store({ banned: true });
+      if (e.code === "banned" || e.code === "refused") tabState.clear();
       const denial = e.code === "password" && await explainDenial(c.dialect, mine.link, mine.room);
       if (denial) throw new Error(denial);
       if (visit !== mine || !(await learn(e, mine.want))) throw e;
@@ -191,7 +206,7 @@ function listen(c) {
     resumed: () => absence.noteJoined({}),
     member(x) {
       if (x.id !== c.id) absence.noteMember(x);
-      stage.change(x.id === c.id ? { id: x.id, talking: x.talking, hand: x.hand } : x);
+      stage.change(x.id === c.id ? { id: x.id, person: x.person, talking: x.talking, hand: x.hand } : x);
       if (x.id === c.id && x.hand !== undefined) setPressed("hand", visit.attendance.store({ hand: !!x.hand }).hand);
     },
     renamed(x) {
@@ -206,7 +221,10 @@ function listen(c) {
       gallery.repeatRequest(x.id);
     },
     chat: line,
-    chatCleared: clearChat,
+    chatCleared(x) {
+      clearChat(x);
+      poll.clearResults(x);
+    },
     caption: (x) => captions.add(x),
     problem: (x) => status(x.text, x.lasting),
     slow: () => status(tr("meeting.slow")),
@@ -232,7 +250,6 @@ function listen(c) {
       poll.show(x);
     },
     pollResults: (x) => poll.addResults(x),
-    resultsCleared: () => poll.clearResults(),
     pollStatus: (x) => poll.showStatus(x),
     timer: (x) => timer.show(x),
     whereabouts: coalesce(() => {
@@ -299,6 +316,7 @@ function entered(c, x) {
   if (state !== "joined") stage.clear();
   if (!again) forget();
   setState("joined");
+  if (!again) tabState.restore();
   visit.roomName ??= want.room || c.room?.id || x.roomID;
   captions.setOn(!!visit.attendance.state.captions);
   gallery.setAudioOnly(!!visit.attendance.state.audioOnly);
@@ -429,6 +447,9 @@ function finish(message, why = "") {
   moderation.leave();
   poll.leave();
   captions.leave();
+  forget();
+  tabState.clear();
+  for (const id of ["broadcast", "tell-waiting"]) $(id).reset();
   hideToast();
   setState("idle");
   document.title = site.title;

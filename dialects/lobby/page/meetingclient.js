@@ -43,8 +43,8 @@ export class Client extends Emitter {
   #recorder = false;
   /** @type {Map<string, Member>} the participants in the meeting's other rooms; only a moderator receives them */
   #elsewhere = new Map();
-  /** @type {Set<string>} the IDs of the waiting participants */
-  #knocking = new Set();
+  /** @type {Map<string, Member>} the waiting participants */
+  #knocking = new Map();
   /** @type {import("./types.js").Remaining | undefined} the state when the connection was lost */
   #lastRemaining;
   /** @type {Set<string>} */
@@ -151,7 +151,10 @@ export class Client extends Emitter {
       this.#showState();
     },
     ending: (room) => this.emit("problem", { text: room.ends ? text("meeting.closes", { minutes: Math.ceil(secondsLeft(room) / 60) }) : "" }),
-    moved: ({ title }) => this.emit("problem", { text: this.room?.group ? "" : title ? text("breakout.inside", { name: title }) : text("breakout.back") }),
+    moved: ({ title, chat = [], cleared = [] }) => {
+      this.#loadChat(chat, cleared, true);
+      this.emit("problem", { text: this.room?.group ? "" : title ? text("breakout.inside", { name: title }) : text("breakout.back") });
+    },
     self: (self) => {
       if (self.moderator && !this.#self?.moderator) this.emit("problem", { text: text("moderated.promoted") });
       this.#self = self;
@@ -180,14 +183,13 @@ export class Client extends Emitter {
     },
     knock: (member) => {
       if (member.gone) this.#knocking.delete(member.id);
-      else this.#knocking.add(member.id);
+      else this.#knocking.set(member.id, member);
       this.emit("knock", member);
     },
     chat: (message) => this.#showChat(message),
     caption: (caption) => this.emit("caption", caption),
     chatCleared: () => {
       this.emit("chatCleared", { group: this.room?.group });
-      this.emit("resultsCleared", {});
       this.emit("problem", { text: text("chat.cleared") });
     },
     renamed: ({ name }) => this.emit("problem", { text: text("moderated.renamed", { name }) }),
@@ -220,7 +222,7 @@ export class Client extends Emitter {
     this.#breakouts = "";
     this.#signalling.iceServers = ice;
     this.#elsewhere = new Map(elsewhere.map((m) => [m.id, m]));
-    this.#knocking = new Set(knocking.map((m) => m.id));
+    this.#knocking = new Map(knocking.map((m) => [m.id, m]));
     for (const link of [this.#camera, this.#screen, this.#downlink]) if (!resumed || link.pc?.connectionState !== "connected") link.close();
     if (resumed && !this.#downlink.pc) this.#signalling.post("resetDownlink");
     this.#view.streams = new Map(streams.map((s) => [s.id, s])); // the listener of joined calls blocked
@@ -229,9 +231,7 @@ export class Client extends Emitter {
     this.#view.load(members, streams);
     this.#showState();
     for (const member of knocking) this.emit("knock", member);
-    for (const range of cleared) this.emit("chatCleared", range);
-    if (cleared.some(({ group }) => group === room.group)) this.emit("resultsCleared", {}); // the later results follow
-    for (const message of chat) this.#showChat({ ...message, earlier: true });
+    this.#loadChat(chat, cleared, false);
     if (this.#missed.size) this.emit("problem", { text: [...this.#missed].join(" ") });
     this.#missed.clear();
     this.#pendingName.repeat(self.name);
@@ -253,7 +253,7 @@ export class Client extends Emitter {
     };
     this.#adoptName(this.#self.name);
     this.emit("can", {});
-    this.emit("member", { id: this.id, hand: raised ? Date.parse(raised) : 0 });
+    this.emit("member", { id: this.id, person: this.#self.person ?? this.id, hand: raised ? Date.parse(raised) : 0 });
     this.emit("room", { ...room, ownConsent: consent });
     const rooms = room.groups.map(({ id, name, open }) => ({ id, name, closed: !open && !manage }));
     const breakouts = rooms.length ? { rooms, current: room.group ?? null, expires: room.groupsEnd ?? null } : null;
@@ -272,12 +272,23 @@ export class Client extends Emitter {
     this.emit("renamed", { name, firstName });
   }
 
-  /** @param {import("./signalling.js").ChatMessage} message */
-  #showChat({ id, to, ...message }) {
+  /**
+   * @param {import("./signalling.js").ChatMessage[]} chat the stored messages of the user's room
+   * @param {{group?: string, before: string}[]} cleared
+   * @param {boolean} missed the user comes from another room of the meeting
+   */
+  #loadChat(chat, cleared, missed) {
+    for (const range of cleared) this.emit("chatCleared", range);
+    for (const message of chat) this.#showChat({ ...message, earlier: true, missed });
+  }
+
+  /** @param {import("./signalling.js").ChatMessage & {missed?: boolean}} message */
+  #showChat({ id, to, toName, ...message }) {
     if (this.#read.has(id)) return;
     if (this.#read.add(id).size > MAX_READ) this.#read.delete(this.#read.values().next().value ?? "");
-    const recipient = this.#view.members.get(to ?? "")?.name ?? text("people.somebody");
-    this.emit("chat", { ...message, earlier: !!message.earlier, group: this.room?.group, own: message.from === this.id, private: !!to, to: recipient });
+    const recipient = toName ?? this.#view.members.get(to ?? "")?.name ?? text("people.somebody");
+    const person = message.person ?? this.#view.members.get(message.from)?.person;
+    this.emit("chat", { ...message, id, person, earlier: !!message.earlier, group: this.room?.group, own: message.from === this.id, private: !!to, to: recipient });
   }
 
   /**
@@ -335,7 +346,8 @@ export class Client extends Emitter {
   mayWriteTo(id) {
     const recipient = this.#view.members.get(id ?? ""), chat = this.room?.chat;
     const permitted = id ? !!this.can.whisper && !recipient?.noPrivateChat : this.#self?.can.chat !== false;
-    const spared = chat?.sparesModerators && (this.#self?.moderator || recipient?.moderator);
+    const mayBeModerator = recipient ? recipient.moderator : !!id; // the server decides for a person in another room
+    const spared = chat?.sparesModerators && (this.#self?.moderator || mayBeModerator);
     return permitted && (!chat?.off || !!spared);
   }
 
@@ -362,6 +374,12 @@ export class Client extends Emitter {
   scores() { return new Map(this.#present().map((m) => [m.id, m.quality])); }
 
   handsElsewhere() { return [...this.#elsewhere.values()].filter((m) => m.hand && m.group !== this.room?.group); }
+
+  listOutside() {
+    const list = (/** @type {Map<string, Member>} */ members, /** @type {"elsewhere" | "waiting"} */ place) => (
+      [...members.values()].filter((m) => !this.findMember(m.id)).map(({ id, name, person, away }) => ({ id, name, person, away, place })));
+    return [...list(this.#elsewhere, "elsewhere"), ...list(this.#knocking, "waiting")];
+  }
 
   whereabouts() {
     const here = this.#present().map((m) => ({ ...m, group: this.room?.group }));
@@ -406,6 +424,7 @@ export class Client extends Emitter {
   }
 
   say = this.#action("say", "text", "target");
+  sayToPerson = (/** @type {string} */ message, /** @type {string} */ person) => this.#signalling.request("say", { text: message, target: person, toPerson: true });
   raiseHand = this.#action("hand", "on");
   rename = (/** @type {string} */ name) => this.#pendingName.request(name, this.#credentials.name);
   consent = this.#action("consent", "on");

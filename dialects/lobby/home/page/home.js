@@ -89,6 +89,7 @@ async function signIn() {
 }
 
 async function signOut() {
+  window.sessionStorage?.removeItem("dragoman-tab-state"); // see the lobby's tabstate.js
   await request("DELETE", "session");
   deleteDraft();
   showUser(nobody);
