@@ -307,6 +307,7 @@ func TestHistory(t *testing.T) {
 		s := db.History()
 		first := fill(func(m *bridge.Said) { m.ID, m.Origin, m.Seq = bridge.NewMessageID(), 0, 0 }) // a room instance ends with its process
 		first.Tracked = false
+		first.FromPerson, first.ToName = bridge.ParticipantID{}, "" // only private messages have them
 		ok(t, s.Append(t.Context(), "r", first, 3))
 		ok(t, s.Append(t.Context(), "r", bridge.Said{ID: first.ID, Text: "again"}, 3))
 		same(t, must(s.Last(t.Context(), "r", 5))(t), []bridge.Said{first})

@@ -35,11 +35,7 @@ func mailText(n Notice, organizer persist.Contact, link, dialIn string) string {
 	if !n.restored.At.IsZero() {
 		lines = append(lines, l.Text("mail.restored", "time", l.formatMoment(n.restored)), "")
 	}
-	if n.Next != nil && series.IsFinished(*n.Next, time.Now()) {
-		lines = append(lines, l.Text("mail.finished"))
-	} else if date := cmp.Or(n.Next, &m); !m.Timeless {
-		lines = append(lines, l.Text("mail.start", "time", l.formatMoment(date.Starts)), l.Text("mail.end", "time", l.formatMoment(date.Ends)))
-	}
+	lines = append(lines, n.dateLines()...)
 	if len(m.Recurrence) > 0 {
 		lines = append(lines, l.Text("mail.repeats", "rule", n.repetition))
 	}
@@ -66,6 +62,18 @@ func mailText(n Notice, organizer persist.Contact, link, dialIn string) string {
 		lines = append(lines, "", dialIn)
 	}
 	return strings.Join(lines, "\n") + "\n"
+}
+
+// dateLines returns the lines of a mail that give the meeting's next date.
+func (n Notice) dateLines() []string {
+	l, date := n.language, cmp.Or(n.Next, &n.Meeting)
+	switch {
+	case n.Next != nil && series.IsFinished(*n.Next, time.Now()):
+		return []string{l.Text("mail.finished")}
+	case n.Meeting.Timeless:
+		return nil
+	}
+	return []string{l.Text("mail.start", "time", l.formatMoment(date.Starts)), l.Text("mail.end", "time", l.formatMoment(date.Ends))}
 }
 
 // zoneOf returns the zone of a stored time, or UTC if the zone is unknown.
