@@ -18,6 +18,14 @@ import (
 	"dragoman/e2e/node"
 )
 
+// An open page closes its dialogs, with their input, when the user object changes. One of 0.11.0 must outlast its node's upgrade.
+func TestSessionDescribesTheUserAsEarlierReleases(t *testing.T) {
+	runSite(t, func(s *site) {
+		s.contains(s.signIn(s.start(), "jane").do(200, "GET", "session", nil).text,
+			`"user":{"name":"jane Doe","sends_mail":true,"recordings":false}`, `"account":"`)
+	})
+}
+
 // TestSessionEnds ends a session through one node, while its user is in a meeting on another.
 func TestSessionEnds(t *testing.T) {
 	for name, end := range map[string]func(jane client, n *node.Node){

@@ -214,20 +214,21 @@ func (s *Server) FindFixedName(r *http.Request) string {
 	return bridge.Truncate(cmp.Or(u.FixedName, u.Name), bridge.MaxName)
 }
 
-// userDoc describes the user, and the features that the node offers to users.
+// userDoc describes the user, and the features that the node offers to users. An open page closes its dialogs when this
+// object changes, so a new field would discard the input of open forms during an upgrade.
 type userDoc struct {
-	Account     persist.AccountID `json:"account"`
-	Name        string            `json:"name"`
-	SendsMail   bool              `json:"sends_mail"`
-	Recordings  bool              `json:"recordings"`
-	AttendsOnly bool              `json:"attends_only,omitempty"`
+	Name        string `json:"name"`
+	SendsMail   bool   `json:"sends_mail"`
+	Recordings  bool   `json:"recordings"`
+	AttendsOnly bool   `json:"attends_only,omitempty"`
 }
 
 func (s *Server) getSession(ctx context.Context, r *request) (any, error) {
 	doc := struct {
-		Password bool     `json:"password"`
-		OIDC     bool     `json:"oidc"`
-		User     *userDoc `json:"user"`
+		Password bool              `json:"password"`
+		OIDC     bool              `json:"oidc"`
+		User     *userDoc          `json:"user"`
+		Account  persist.AccountID `json:"account,omitzero"`
 	}{Password: s.cfg.Passwords != nil, OIDC: s.cfg.OIDC != nil}
 	u, err := s.authenticate(r.Request)
 	if bridge.CodeOf(err) == bridge.Unauthenticated {
@@ -235,7 +236,8 @@ func (s *Server) getSession(ctx context.Context, r *request) (any, error) {
 	}
 	s.erasePassword(ctx, r, u)
 	verdict, _ := s.cfg.Recheck.LoadHostVerdict(ctx, u.SignIn) // requireCreator reports a failure
-	doc.User = &userDoc{u.account(), u.Name, s.env.Mail != nil, s.env.Recorder != nil, s.cfg.Recheck.Hosts.Excludes(verdict)}
+	doc.Account = u.account()
+	doc.User = &userDoc{u.Name, s.env.Mail != nil, s.env.Recorder != nil, s.cfg.Recheck.Hosts.Excludes(verdict)}
 	if doc.User.AttendsOnly {
 		doc.User.Name = cmp.Or(u.FixedName, u.Name)
 	}

@@ -56,17 +56,27 @@ function showUser(current) {
   if (user !== nobody) resumeEditing(user);
 }
 
+/**
+ * Reports whether the page shows the user of a session.
+ * @param {User} current
+ * @param {string} [account] a node of 0.11.0 sends none
+ */
+function isShown(current, account) {
+  const { account: shownAccount, ...shown } = user;
+  return JSON.stringify(current) === JSON.stringify(shown) && (!account || !shownAccount || account === shownAccount);
+}
+
 /** Also detects that another tab has signed in or out. */
 async function loadSession() {
-  const { password, oidc, user: current } = await request("GET", "session");
+  const { password, oidc, account, user: current } = await request("GET", "session");
   byId("password-form").hidden = !password;
   byId("oidc").hidden = !oidc;
   byId("methods").hidden = !password && !oidc;
   byId("sign-in-what").textContent = text(password || oidc ? "signIn.what" : "signIn.none");
-  if (sessionKnown && JSON.stringify(current ?? nobody) === JSON.stringify(user)) return;
+  if (sessionKnown && isShown(current ?? nobody, account)) return;
   if (sessionKnown) byId("problem").textContent = current ? "" : text("error.signedOut");
   sessionKnown = true;
-  showUser(current ?? nobody);
+  showUser(current ? { ...current, account } : nobody);
 }
 
 async function refresh() {
