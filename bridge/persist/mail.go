@@ -21,6 +21,7 @@ type Mail struct {
 	// the recipient's queued mails whose Topic starts with its own, which are then not sent.
 	Topic     string
 	Preserves []string // the topics that the mail does not supersede; not stored
+	Restores  string   // the topic of a date that the mail announces as restored; a mail that preserves it preserves this mail
 	Update    bool     // the mail presumes an earlier invitation
 }
 

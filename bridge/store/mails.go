@@ -25,11 +25,15 @@ type mailBody struct {
 	Method   string  `json:"method,omitempty"`
 	Topic    string  `json:"topic,omitempty"`   // empty in a cancellation, which is not reported as unsent
 	Cancels  string  `json:"cancels,omitempty"` // the topic of a cancellation
+	Restores string  `json:"restores,omitempty"`
 	Update   bool    `json:"update,omitempty"`
 }
 
 func bodyOfMail(m persist.Mail) mailBody {
-	b := mailBody{ReplyTo: contact(m.ReplyTo), Subject: m.Subject, Text: m.Text, Calendar: m.Calendar, Method: m.Method, Topic: m.Topic, Update: m.Update}
+	b := mailBody{
+		ReplyTo: contact(m.ReplyTo), Subject: m.Subject, Text: m.Text, Calendar: m.Calendar, Method: m.Method,
+		Topic: m.Topic, Restores: m.Restores, Update: m.Update,
+	}
 	if m.Cancels {
 		b.Topic, b.Cancels = "", m.Topic
 	}

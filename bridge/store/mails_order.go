@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -42,6 +43,7 @@ type storedMail struct {
 	written        int64
 	queued, leased bool
 	topic, method  string
+	restores       string
 }
 
 // isSupersededBy reports whether a later mail to the same recipient makes the mail outdated.
@@ -49,7 +51,7 @@ func (old storedMail) isSupersededBy(m persist.Mail) bool {
 	if old.method == "CANCEL" && m.Calendar == "" { // only the old mail removes the entry of a meeting that has lost its time
 		return false
 	}
-	return old.queued && strings.HasPrefix(old.topic, m.Topic) && !slices.Contains(m.Preserves, old.topic)
+	return old.queued && strings.HasPrefix(old.topic, m.Topic) && !slices.Contains(m.Preserves, cmp.Or(old.restores, old.topic))
 }
 
 // lockMailsAbout returns the mails about a meeting that have not failed, by recipient. Like dropLetter, it locks the bodies first.
@@ -58,7 +60,7 @@ func (s mails) lockMailsAbout(ctx context.Context, tx *sql.Tx, meeting string, n
 	ids, err := collect(ctx, tx, func(r row) (id string, err error) {
 		var b mailBody
 		err = r.Scan(&id, jsonScanner{&b})
-		bodies[id] = storedMail{topic: b.Topic + b.Cancels, method: b.Method}
+		bodies[id] = storedMail{topic: b.Topic + b.Cancels, method: b.Method, restores: b.Restores}
 		return id, err
 	}, `SELECT id, body FROM mails WHERE `+isAboutMeeting+` ORDER BY id`+s.forUpdate, meetingPatterns(meeting)...)
 	if err != nil {
@@ -69,7 +71,8 @@ func (s mails) lockMailsAbout(ctx context.Context, tx *sql.Tx, meeting string, n
 		var body string
 		var due int64
 		err = r.Scan(&m.id, &body, &m.address, &m.written, &due, &m.queued, &m.leased)
-		m.topic, m.method, m.leased = bodies[body].topic, bodies[body].method, m.leased && due > now
+		b := bodies[body]
+		m.topic, m.method, m.restores, m.leased = b.topic, b.method, b.restores, m.leased && due > now
 		found[mailKey(m.address)] = append(found[mailKey(m.address)], m)
 		return m, err
 	}, `SELECT id, mail, address, written, due, `+strings.ReplaceAll(isQueued, "%", "%%")+`, holder NOT IN ('', `+waitingHolder+`)

@@ -158,7 +158,36 @@ func TestMailAboutDateFollowsInvitation(t *testing.T) {
 		jane.edit(200, id, object{"title": "Retro"})
 		server.setMode(mailMode{}, "gus")
 		server.receiveFor(2 * time.Minute)
-		server.expect("gus", "Cancelled: Review (Monday, 19 January 2099)", "Updated invitation: Retro")
+		server.expect("gus", "Cancelled: Review (Monday, 19 January 2099)", "Updated invitation: Review", "Updated invitation: Retro")
+	})
+}
+
+func TestRecipientLearnsOfEachRestoredDate(t *testing.T) {
+	runSite(t, func(s *site) {
+		server := s.useMailServer()
+		jane, form, days := s.signIn(s.start(), "jane"), onDay("05", "gus"), []string{"12", "19"}
+		form["repeat"] = "weekly"
+		jane.do(200, "POST", "meetings", form)
+		id := jane.only(upcoming).ID
+		for _, day := range days {
+			jane.do(200, "DELETE", "meetings/"+id+"/dates/2099-01-"+day+"T09:00:00Z", nil)
+		}
+		server.receiveFor(0)
+		clear(server.got)
+
+		server.setMode(mailMode{defers: true}, "gus")
+		for _, day := range days {
+			jane.do(200, "PUT", "meetings/"+id+"/dates/2099-01-"+day+"T09:00:00Z", onDay(day))
+		}
+		jane.edit(200, id, object{"title": "Retro"})
+		server.setMode(mailMode{}, "gus")
+		server.receiveFor(2 * time.Minute)
+		var texts string
+		for _, one := range server.got["gus"] {
+			texts += one.text
+		}
+		s.contains(texts, "12 January 2099", "19 January 2099")
+		server.expect("gus", "Updated invitation: Review", "Updated invitation: Review", "Updated invitation: Retro")
 	})
 }
 

@@ -28,7 +28,7 @@ func (s Sender) loadBacklog(ctx context.Context, n Notice) (b backlog, _ error) 
 	if err != nil || len(n.Meeting.Recurrence) == 0 {
 		return b, err
 	}
-	// The text of an update does not name the cancelled and moved dates, so their own mails are still news.
+	// The text of an update does not name the cancelled, moved and restored dates, so their own mails are still news.
 	exceptions, err := s.Env.Store.Meetings().Exceptions(ctx, n.Meeting.ID)
 	for _, x := range exceptions {
 		b.preserved = append(b.preserved, topicOf(x))
