@@ -127,6 +127,7 @@ func TestEditorKeepsItsInput(t *testing.T) {
 	for range 4 { // the browser ignores the page's objection to a repeated Escape
 		jane.strikes("\x1b")
 		jane.waitFor(`!document.querySelector("#confirm[open]")`)
+		jane.run(`new Promise((resolve) => setTimeout(resolve))`) // a key can overtake the page's timers
 		jane.strikes("\x1b")
 		jane.shows("#confirm", "Close without saving?")
 	}
