@@ -38,7 +38,7 @@ type Mailer struct {
 	mu      sync.Mutex
 	waiters map[string]chan error // by mail id: the caller that waits for the result. Capacity 1
 
-	counting sync.Mutex // keeps waiting consistent with the store
+	counting channelLock // keeps waiting consistent with the store
 	waiting  int64
 	recounts atomic.Int64 // how often waiting was read from the store
 
@@ -46,6 +46,13 @@ type Mailer struct {
 }
 
 var _ persist.Mailer = (*Mailer)(nil)
+
+// A channelLock is a mutex that may be held during a store call. A goroutine that waits for a sync.Mutex stops the clock of
+// testing/synctest, on which the store's retries depend. Its capacity must be 1.
+type channelLock chan struct{}
+
+func (l channelLock) Lock()   { l <- struct{}{} }
+func (l channelLock) Unlock() { <-l }
 
 // Timeouts of a Mailer.
 const (
@@ -72,7 +79,7 @@ func New(cfg Config, mails persist.Mails, o Options) *Mailer {
 		in: make(chan []persist.QueuedMail), work: make(chan []persist.QueuedMail),
 		staged: make(chan struct{}, 1), again: make(chan time.Duration), waiters: map[string]chan error{},
 	}
-	m.login.turn = make(chan struct{}, 1)
+	m.login.turn, m.counting = make(chan struct{}, 1), make(channelLock, 1)
 	from := cfg.Sender()
 	m.from = &mail.Address{Name: from.Name, Address: from.Mail}
 	m.ctx, m.stop = context.WithCancel(context.Background())
