@@ -20,9 +20,9 @@ type Mail struct {
 	// Topic is "MEETING/" or "MEETING/DATE", or empty. A recipient gets the mails about a meeting in order. A mail supersedes
 	// the recipient's queued mails whose Topic starts with its own, which are then not sent.
 	Topic     string
-	Preserves []string // the topics that the mail does not supersede; not stored
-	Restores  string   // the topic of a date that the mail announces as restored; a mail that preserves it preserves this mail
-	Update    bool     // the mail presumes an earlier invitation
+	Preserves func(topic string) bool // reports the topics that the mail does not supersede; may be nil; not stored
+	Restores  string                  // the topic of a date that the mail announces as restored; a mail that preserves it preserves this mail
+	Update    bool                    // the mail presumes an earlier invitation
 }
 
 // A Mailer delivers mail to an SMTP server.

@@ -51,7 +51,8 @@ func (old storedMail) isSupersededBy(m persist.Mail) bool {
 	if old.method == "CANCEL" && m.Calendar == "" { // only the old mail removes the entry of a meeting that has lost its time
 		return false
 	}
-	return old.queued && strings.HasPrefix(old.topic, m.Topic) && !slices.Contains(m.Preserves, cmp.Or(old.restores, old.topic))
+	isPreserved := m.Preserves != nil && m.Preserves(cmp.Or(old.restores, old.topic))
+	return old.queued && strings.HasPrefix(old.topic, m.Topic) && !isPreserved
 }
 
 // lockMailsAbout returns the mails about a meeting that have not failed, by recipient. Like dropLetter, it locks the bodies first.

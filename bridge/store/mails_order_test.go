@@ -64,7 +64,7 @@ func TestMailsAboutAMeetingAreOrdered(t *testing.T) {
 
 		q.put("preserved", 0, persist.Mail{Topic: "a/1", Cancels: true})
 		q.put("restored", 0, persist.Mail{Topic: "a/2", Cancels: true})
-		q.put("update", 0, persist.Mail{Topic: "a/", Preserves: []string{"a/1"}})
+		q.put("update", 0, persist.Mail{Topic: "a/", Preserves: func(topic string) bool { return topic == "a/1" }})
 		q.expectSent("preserved", "update")
 
 		q.put("timeless", 0, persist.Mail{Topic: "a/", Method: "CANCEL", Calendar: "the entry"})

@@ -162,6 +162,31 @@ func TestMailAboutDateFollowsInvitation(t *testing.T) {
 	})
 }
 
+func TestCancellationOfDateOutlastsNewTimeOfDay(t *testing.T) {
+	runSite(t, func(s *site) {
+		server := s.useMailServer()
+		jane, form := s.signIn(s.start(), "jane"), onDay("05", "gus")
+		form["repeat"] = "weekly"
+		jane.do(200, "POST", "meetings", form)
+		id := jane.only(upcoming).ID
+		server.receiveFor(0)
+		clear(server.got)
+		cancelAndMove := func(date string, starts ...string) {
+			server.setMode(mailMode{defers: true}, "gus")
+			jane.do(200, "DELETE", "meetings/"+id+"/dates/2099-01-"+date+":00:00Z", nil)
+			for _, start := range starts {
+				jane.edit(200, id, object{"starts": "2099-01-" + start + ":00:00Z", "ends": "2099-01-" + start + ":30:00Z"})
+			}
+			server.setMode(mailMode{}, "gus")
+			server.receiveFor(2 * time.Minute)
+		}
+		cancelAndMove("12T09", "05T12", "04T23") // still Monday in Berlin
+		server.expect("gus", "Cancelled: Review (Monday, 12 January 2099)", "Updated invitation: Review")
+		cancelAndMove("18T23", "06T09") // the series no longer has that day
+		server.expect("gus", "Updated invitation: Review")
+	})
+}
+
 func TestRecipientLearnsOfEachRestoredDate(t *testing.T) {
 	runSite(t, func(s *site) {
 		server := s.useMailServer()

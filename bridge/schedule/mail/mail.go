@@ -254,7 +254,7 @@ func (s Sender) newMail(d *draft, to ical.Person, link, dialIn string) persist.M
 		Sender: s.Account, Remote: s.Remote, Cancels: !n.invites(), Topic: topicOf(n.Meeting),
 	}
 	if n.Kind == Update && !d.isFirst {
-		mail.Update, mail.Preserves, mail.Restores = true, d.backlog.preserved, n.restoredTopic
+		mail.Update, mail.Preserves, mail.Restores = true, d.backlog.preserves, n.restoredTopic
 	}
 	if d.entry != nil {
 		mail.Calendar, mail.Method = d.formatCalendar(to, link, dialIn), d.entry.Method

@@ -4,14 +4,15 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"dragoman/bridge/persist"
 )
 
 // A backlog describes the unsent mails that an update of a whole meeting supersedes.
 type backlog struct {
-	uninvited map[string]bool // the lowercase addresses that have not received their invitation
-	preserved []string        // the topics of the dates whose change still applies
+	uninvited map[string]bool         // the lowercase addresses that have not received their invitation
+	preserves func(topic string) bool // see persist.Mail
 }
 
 // loadBacklog returns the zero backlog unless a notice is the update of a whole meeting.
@@ -30,11 +31,23 @@ func (s Sender) loadBacklog(ctx context.Context, n Notice) (b backlog, _ error) 
 	}
 	// The text of an update does not name the cancelled, moved and restored dates, so their own mails are still news.
 	exceptions, err := s.Env.Store.Meetings().Exceptions(ctx, n.Meeting.ID)
-	for _, x := range exceptions {
-		b.preserved = append(b.preserved, topicOf(x))
-	}
-	b.preserved = slices.DeleteFunc(b.preserved, func(topic string) bool { return topic == n.restoredTopic })
+	b.preserves = n.matchChangedDays(exceptions)
 	return b, err
+}
+
+// matchChangedDays returns a function that reports whether a topic is that of a date whose change still applies. It compares
+// days, because an exception follows its series to another time of day.
+func (n Notice) matchChangedDays(exceptions []persist.Meeting) func(topic string) bool {
+	zone, prefix, days := zoneOf(n.Meeting.Starts), topicOf(n.Meeting), map[string]bool{}
+	for _, x := range exceptions {
+		if topicOf(x) != n.restoredTopic {
+			days[x.Occurrence.In(zone).Format(time.DateOnly)] = true
+		}
+	}
+	return func(topic string) bool {
+		start, err := time.Parse(time.RFC3339, strings.TrimPrefix(topic, prefix))
+		return err == nil && days[start.In(zone).Format(time.DateOnly)]
+	}
 }
 
 // noticeFor returns the notice that a recipient's mail shows. An update that supersedes the invitation takes its place.
