@@ -133,7 +133,7 @@ func TestEditorKeepsItsInput(t *testing.T) {
 	}
 	jane.presses("#confirm [data-close]", "Keep editing")
 
-	jane.run(`(window.left = true, history.back())`)
+	jane.run(`(window.left = true, setTimeout(() => history.back(), 100))`)
 	jane.waitFor(`!window.left && !!document.getElementById("entrance")`)
 	jane.opensHome().hasValue("title", "Review")
 	jane.shows("#editor", "Your unsaved input was restored.")
