@@ -127,12 +127,13 @@ func TestEditorKeepsItsInput(t *testing.T) {
 	for range 4 { // the browser ignores the page's objection to a repeated Escape
 		jane.strikes("\x1b")
 		jane.waitFor(`!document.querySelector("#confirm[open]")`)
+		jane.run(`new Promise((resolve) => setTimeout(resolve))`) // a key can overtake the page's timers
 		jane.strikes("\x1b")
 		jane.shows("#confirm", "Close without saving?")
 	}
 	jane.presses("#confirm [data-close]", "Keep editing")
 
-	jane.run(`(window.left = true, history.back())`)
+	jane.run(`(window.left = true, setTimeout(() => history.back(), 100))`)
 	jane.waitFor(`!window.left && !!document.getElementById("entrance")`)
 	jane.opensHome().hasValue("title", "Review")
 	jane.shows("#editor", "Your unsaved input was restored.")
