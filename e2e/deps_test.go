@@ -55,7 +55,7 @@ func TestImports(t *testing.T) {
 		},
 		"dragomantest": {
 			[]string{
-				"dragoman/bridge", "dragoman/cmd/serve", "dragoman/config", "dragoman/config/textfile", "dragoman/dialects/asn", "dragoman/dialects/livekit",
+				"dragoman/bridge", "dragoman/config", "dragoman/config/textfile", "dragoman/dialects/asn", "dragoman/dialects/livekit",
 				"dragoman/e2e/driver", "dragoman/e2e/node", "dragoman/e2e/transcript", "dragoman/e2e/transcript/*", "dragoman/media/synth",
 			},
 			"it only connects nodes, drivers and replays to the tests of other modules",

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dragoman/cmd/serve"
 	"dragoman/config"
+	"dragoman/e2e/node"
 )
 
 const freePort = "127.0.0.1:0"
@@ -42,20 +42,8 @@ func readConfig(t testing.TB, o Options) (config.Config, error) {
 		if err := os.WriteFile(o.ConfigFile, []byte(o.Config), 0o600); err != nil {
 			return config.Config{}, err
 		}
-	case o.ConfigFile == "": // config.Load would read the environment
-		cfg := config.Development()
-		for _, s := range serve.Sections() {
-			cfg.Dialects = append(cfg.Dialects, config.Dialect{Name: s.Name, Enabled: true, Settings: map[string]any{}})
-		}
-		return cfg, nil
 	}
-	// Insecure accepts the file's public listeners, which isolateNetwork replaces.
-	loaded, err := config.Load(config.Options{File: o.ConfigFile, Dev: new(true), Insecure: true, Sections: serve.Sections()})
-	if err != nil {
-		return config.Config{}, err
-	}
-	serve.CloseSite(loaded)
-	return loaded.Config, nil
+	return node.LoadConfig(o.ConfigFile)
 }
 
 // isolateNetwork leaves only listeners on free ports of loopback. Without Insecure, the node refuses to start with any
