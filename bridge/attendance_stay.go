@@ -53,7 +53,7 @@ func errKicked() error {
 func IsKicked(err error) bool { return ReasonOf(err).Kind == reasonKicked }
 
 // WasKicked reports whether a join with this ID and JoinRequest.Reconnects would fail with IsKicked. It returns false if
-// the room does not respond within a second.
+// the room does not respond within a second. The caller notifies the client, so Kick.Follow no longer refuses its next join.
 func WasKicked(ctx context.Context, h Host, room RoomID, id ParticipantID, reconnects time.Time) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -86,13 +86,18 @@ func (r *room) checkReconnect(req JoinRequest) error {
 	if a != nil {
 		joined = cmp.Or(a.Stay.Joined, joined)
 	}
-	if slices.ContainsFunc(r.decided.Removals, func(k Removal) bool { return k.ID == req.ID && k.At >= joined }) {
+	if r.wasRemoved(req.ID, joined) {
+		r.attendances.dropMissedKick(req.ID)
 		return errKicked()
 	}
 	if req.Alias != nil && (a == nil || !a.isAdmitted()) {
 		return errNoMember()
 	}
 	return nil
+}
+
+func (r *room) wasRemoved(id ParticipantID, since Stamp) bool {
+	return slices.ContainsFunc(r.decided.Removals, func(k Removal) bool { return k.ID == id && k.At >= since })
 }
 
 // startStay sets the Stay of a joining member, whose group is known. was is the earlier attendance of its ID, or nil.

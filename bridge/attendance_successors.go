@@ -107,6 +107,11 @@ func (t *attendanceTable) addMissed(target *member, action missedAction) {
 	t.missed = append(t.missed, action)
 }
 
+// dropMissedKick allows the next join of a person whose client has learned of its removal.
+func (t *attendanceTable) dropMissedKick(id ParticipantID) {
+	t.missed = slices.DeleteFunc(t.missed, func(o missedAction) bool { return o.kick && o.target == id })
+}
+
 // takeMissed removes and combines the actions that wait for the person of a new member.
 func (t *attendanceTable) takeMissed(m *member, past []earlier) (all missedAction) {
 	t.missed = slices.DeleteFunc(t.missed, func(action missedAction) bool {

@@ -27,10 +27,22 @@ func (c Mute) apply(r *room, m *member) error {
 		return c.applyToTargets(r, m)
 	}
 	present, err := c.followTargets(&r.attendances)
-	if c.Targets = present; len(present) == 0 {
+	if len(present) == 0 {
 		return err
 	}
+	c.muteSuccessors(r, m, present)
+	c.Targets = present
 	return c.applyToTargets(r, m)
+}
+
+// muteSuccessors adds Once to an enforced mute of the members that the sender did not name, and so cannot mute itself.
+func (c Mute) muteSuccessors(r *room, m *member, present []ParticipantID) {
+	once := Mute{Source: c.Source, Track: c.Track, Once: true}
+	for _, id := range present {
+		if t := r.members.byID[id]; c.Enforce && !slices.Contains(c.Targets, id) && !t.Shows.Has(NoUnmuteSignal) {
+			once.applyTo(r, m, t)
+		}
+	}
 }
 
 func (c Mute) applyToTargets(r *room, m *member) error {
@@ -124,11 +136,11 @@ func (c Kick) apply(r *room, m *member) error {
 		}
 	}
 	isAbsent := !r.members.has(t)
+	if c.Follow && !c.Ban && (t.Away || isAbsent && !r.wasRemoved(t.ID, t.attendance.Stay.Joined)) {
+		r.attendances.addMissed(t, missedAction{kick: true})
+	}
 	if isAbsent {
 		r.recordAbsentKick(t, c.Ban, ban)
-	}
-	if c.Follow && !c.Ban && (isAbsent || t.Away) {
-		r.attendances.addMissed(t, missedAction{kick: true})
 	}
 	c.removeConnections(r, m, t, ban)
 	r.stopKickedAgent(m, t)

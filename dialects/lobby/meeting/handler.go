@@ -149,6 +149,7 @@ func (h *connHandler) reconnect(ctx context.Context, q joinFields) (*bridge.Sess
 		reason = endSignedOut
 	}
 	if reason != "" {
+		h.acknowledgeKick(ctx, was, reason)
 		return nil, h.end(reason)
 	}
 	if session, err = h.joinRoom(ctx, &q); err == nil {
@@ -160,6 +161,13 @@ func (h *connHandler) reconnect(ctx context.Context, q joinFields) (*bridge.Sess
 		}
 	}
 	return nil, h.refuseJoin(q, err)
+}
+
+// acknowledgeKick reports to the room that the page learns of its removal, so that the room does not refuse the next join.
+func (h *connHandler) acknowledgeKick(ctx context.Context, was receipt, reason string) {
+	if reason == describeEnd(bridge.Kicked{}) {
+		bridge.WasKicked(ctx, h.conn.Env.Host, was.Room, was.ID, was.Joined)
+	}
 }
 
 // resume returns the visit's detached session. It returns neither a session nor an error if there is none.

@@ -213,3 +213,61 @@ func TestAssignmentFollowsAReload(t *testing.T) {
 		ann.expect("not found", "renameGuest", fields{"target": ben.Self.ID, "name": "Ann's choice"})
 	})
 }
+
+// A client of another dialect may ignore the request to mute.
+func TestMuteHoldsForTheSuccessor(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host, ann := w.join(), w.join(fields{"name": "Ann"})
+		target := ann.asTarget()
+		ann = ann.reloadAs("Not Ann")
+		ann.publish(false)
+		host.expect("", "mute", target)
+		var stream streamDoc
+		if !host.take("stream", &stream) || stream.Audio != bridge.Muted {
+			t.Errorf("the host has the stream %+v", stream)
+		}
+	})
+}
+
+func TestRepeatedRemovalAllowsTheNextJoin(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host, ann := w.join(), w.join(fields{"name": "Ann"})
+		host.expect("", "kick", ann.asTarget())
+		host.request("kick", ann.asTarget()) // as a second moderator would
+		if got := ann.tryJoin("Ann"); got != "" {
+			t.Errorf("the next join: error %q", got)
+		}
+	})
+}
+
+func TestPrivateMessageOutlastsAnOutageInAnotherRoom(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host, ann := w.join(), w.join(fields{"name": "Ann"})
+		host.expect("", "openBreakouts", fields{"groups": []groupPlan{{"Red", []bridge.ParticipantID{ann.Self.ID}}}})
+		ann.ws.Close()
+		time.Sleep(time.Second)
+		host.expect("", "say", fields{"target": ann.Self.ID, "toPerson": true, "text": "while away"})
+		ann = ann.reconnect()
+		ann.receives("chat", "while away")
+		ann.ws.Close()
+		time.Sleep(time.Second)
+		host.expect("", "say", fields{"target": ann.Self.ID, "toPerson": true, "text": "long away"})
+		time.Sleep(2 * resumeTime)
+		ann = ann.reconnect()
+		ann.receives("chat", "long away")
+	})
+}
+
+func TestRemovalDuringAnOutageAllowsTheNextJoin(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host, ann := w.join(), w.join(fields{"name": "Ann"})
+		ann.ws.Close()
+		time.Sleep(time.Second)
+		host.expect("", "kick", ann.asTarget())
+		ann = ann.reconnect()
+		ann.receives("ended", "kicked")
+		if got := ann.tryJoin("Ann"); got != "" {
+			t.Errorf("the next join: error %q", got)
+		}
+	})
+}
