@@ -176,7 +176,8 @@ func (st *sessionState) fromMainRoom(e Event) Event {
 			return e
 		}
 	case Said:
-		if is.isToPerson() {
+		isOwnPrivate := is.From == st.self && !is.To.IsZero() // a room on a node of 0.11.0 ignores Say.ToPerson
+		if is.isToPerson() || isOwnPrivate {
 			return e
 		}
 	case Kicked, Ended, Relocated, Ending, Restarting, Knocked, MuteAsked, Invited, MoveFailed, Unplayable:
