@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"dragoman/e2e/node"
 )
@@ -210,6 +211,9 @@ func TestChatAroundBreakoutRooms(t *testing.T) {
 	ann.writes("Done")
 	ann.waitFor(`document.getElementById("lines").textContent.split("Five minutes left").length === 2`)
 	jane.savePictures("rooms")
+	jane.resize(Screen{Width: 360, Height: 640, Phone: true})
+	jane.run(`document.getElementById("people").scrollTop = 0`)
+	jane.waitFor(`document.getElementById("broadcast").getBoundingClientRect().bottom <= document.getElementById("people").getBoundingClientRect().bottom + 1`)
 }
 
 // TestVoteOutlastsReloads is in German, which has the longest labels.
@@ -349,4 +353,48 @@ func (w *chatWalk) takeStep(text string) string {
 		w.messages[i].annHas = w.messages[i].annHas || w.messages[i].isMain
 	}
 	return "close the room"
+}
+
+// TestHandDuringAReconnection checks that the page neither loses its raised hand nor undoes a moderator's Lower hand.
+func TestHandDuringAReconnection(t *testing.T) {
+	n := startProcesses(t, node.Binary(t))[0]
+	room, front := n.createOpenRoom(t), startBalancer(t, n.HTTP)
+	mona := followAt(t, n.operator, n.HTTP, room, "Mona", true).withoutDevices().submitsForm()
+	gus := followAt(t, n.operator, front.Addr().String(), room, "Gus", false).withoutDevices().submitsForm()
+	hasHandAfterReturn := func() bool {
+		front.setTarget(n.HTTP)
+		gus.waitFor(`!document.getElementById("status").textContent.includes("reconnect")`)
+		gus.opensPanel("chat")
+		gus.writes(fmt.Sprint("message ", rand.Int())) // follows any request to raise the hand
+		return eval[bool](gus, `document.getElementById("hand").ariaPressed === "true"`)
+	}
+	gus.presses("#hand", "")
+	mona.opensPanel("people")
+	mona.waitFor(rowOf(gus) + `?.querySelector(".hand")`)
+	if gus.goesOffline(front); !hasHandAfterReturn() {
+		t.Fatal("the reconnection has lowered the hand")
+	}
+	gus.goesOffline(front)
+	mona.actsOn(gus, "Lower hand")
+	mona.waitFor(rowOf(gus) + `?.querySelector(".hand") === null`)
+	if hasHandAfterReturn() {
+		t.Error("the page has raised the hand again")
+	}
+}
+
+func TestNewMeetingDeletesPrivateChat(t *testing.T) {
+	n := startProcesses(t, node.Binary(t))[0]
+	here := n.placeOf(n.createOpenRoom(t))
+	ben, anna := here.addViewer(t, "Ben"), here.addAbsentee(t, here.addr)
+	anna.addresses(ben)
+	anna.writes("secret")
+	anna.types("text", "secret draft")
+	anna.sleeps(func() {
+		ben.run("window.lobby.leave()")
+		<-time.After(meetingGap)
+		here.addViewer(t, "Sue")
+	})
+	anna.returns()
+	anna.hasField("Message to all", "")
+	anna.hasNoTraceOf("secret")
 }

@@ -320,7 +320,8 @@ function entered(c, x) {
   visit.roomName ??= want.room || c.room?.id || x.roomID;
   captions.setOn(!!visit.attendance.state.captions);
   gallery.setAudioOnly(!!visit.attendance.state.audioOnly);
-  if (visit.attendance.store({ joined: true, banned: false, roomID: x.roomID }).hand) c.raiseHand?.(true).catch(() => {}); // hands may be off
+  const { hand } = visit.attendance.store({ joined: true, banned: false, roomID: x.roomID });
+  if (hand && !x.knowsHand) c.raiseHand?.(true).catch(() => {}); // hands may be off
   showRoom({ title: visit.title || x.title || want.room || tr("meeting.title"), locked: !!x.locked });
   $("badge").textContent = dialect.title;
   $("text").dataset.maxBytes = c.maxChatBytes ?? "";

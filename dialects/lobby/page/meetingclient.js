@@ -215,6 +215,8 @@ export class Client extends Emitter {
 
   /** @param {import("./signalling.js").Snapshot} snapshot */
   #load({ resumed, restarted, ice, recorder, self, room, members, elsewhere, knocking, streams, chat, cleared = [] }) {
+    // A breakout room may have failed over without the hand.
+    const knowsHand = resumed || !restarted && !room.group && !!room.meeting && room.meeting === this.room?.meeting;
     Object.assign(this, { id: self.id, room });
     this.#state = "inside";
     this.#self = self;
@@ -227,7 +229,7 @@ export class Client extends Emitter {
     if (resumed && !this.#downlink.pc) this.#signalling.post("resetDownlink");
     this.#view.streams = new Map(streams.map((s) => [s.id, s])); // the listener of joined calls blocked
     const arrival = { members: [...members, ...elsewhere], meeting: room.meeting, restarted, hasBreakouts: room.groups.length > 0 };
-    this.emit("joined", { title: room.title, locked: room.locked, recording: room.recording, remaining: secondsLeft(room), ...arrival });
+    this.emit("joined", { title: room.title, locked: room.locked, recording: room.recording, remaining: secondsLeft(room), knowsHand, ...arrival });
     this.#view.load(members, streams);
     this.#showState();
     for (const member of knocking) this.emit("knock", member);
