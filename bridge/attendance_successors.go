@@ -150,7 +150,15 @@ func (t *attendanceTable) continuePerson(m *member, past []earlier, req JoinRequ
 	return nil
 }
 
-// followTargets returns the present connections of the targets. For an absent person, it stores the mute.
+// noteUnmutable records whether a mute can wait for the return of a leaving member.
+func (t *attendanceTable) noteUnmutable(m *member) {
+	if !m.Shows.reconnects() {
+		t.unmutable = append(slices.Delete(t.unmutable, 0, max(0, len(t.unmutable)+1-maxGone)), m.ID)
+	}
+}
+
+// followTargets returns the present connections of the targets. For an absent person, it stores the mute, or fails if
+// the person's client would not get it.
 func (c Mute) followTargets(t *attendanceTable) (present []ParticipantID, err error) {
 	for _, id := range c.Targets {
 		target, err := t.findFollowed(id)
@@ -159,6 +167,8 @@ func (c Mute) followTargets(t *attendanceTable) (present []ParticipantID, err er
 			return nil, err
 		case t.members.has(target):
 			present = append(present, target.ID)
+		case slices.Contains(t.unmutable, target.ID):
+			return nil, errNoMember()
 		default:
 			t.addMissed(target, missedAction{mutes: DeviceOf(c.Source, c.Track)})
 		}

@@ -19,8 +19,9 @@ type attendanceTable struct {
 
 	unclaimed map[ParticipantID]bool // see noteUnclaimed
 
-	successions []succession   // at most maxGone, oldest first
-	missed      []missedAction // of the last missedActionTime
+	successions []succession    // at most maxGone, oldest first
+	missed      []missedAction  // of the last missedActionTime
+	unmutable   []ParticipantID // the latest leavers whose clients have no Stay.TurnedOff
 }
 
 // each calls f for the attendances of absent participants and then for those of members, each oldest first. The
@@ -84,6 +85,7 @@ func (t *attendanceTable) store(m *member) {
 		t.evict()
 	}
 	t.absent = append(t.absent, m.attendance)
+	t.noteUnmutable(m)
 	t.peak.record(len(t.members.order))
 	t.expireAdmissions()
 	t.changes.markSoon()

@@ -75,8 +75,8 @@ type (
 		Once bool
 		// Publication limits Once to one stream, which may be a screen.
 		Publication PublicationID
-		// Follow is like Kick.Follow, for a mute without Force and Off. An absent person returns with the track turned off,
-		// if its client has Stay.TurnedOff. With Enforce, a successor's streams in the main room are muted as by Once.
+		// Follow is like Kick.Follow, for a mute without Force and Off. An absent person returns with the track turned off;
+		// that fails unless its client has Stay.TurnedOff. With Enforce, a successor's streams in the main room are muted as by Once.
 		Follow bool
 	}
 	// SetRole changes a participant's role. It requires Managing.

@@ -3,6 +3,7 @@ package meeting
 import (
 	"cmp"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -269,5 +270,18 @@ func TestRemovalDuringAnOutageAllowsTheNextJoin(t *testing.T) {
 		if got := ann.tryJoin("Ann"); got != "" {
 			t.Errorf("the next join: error %q", got)
 		}
+	})
+}
+
+// A client of Ahoy, asn or NkMEDIA would return with its microphone on.
+func TestMuteThatCannotWaitIsRefused(t *testing.T) {
+	inWorld(t, func(t *testing.T, w world) {
+		host := w.join()
+		ann := w.Join(bridge.JoinRequest{Room: "r", Name: "Ann", User: "ann"})
+		if err := ann.Leave(t.Context(), bridge.ByWish); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		host.expect("not found", "mute", fields{"target": ann.At.Self.ID})
 	})
 }
