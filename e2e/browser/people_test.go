@@ -169,8 +169,11 @@ func (s *peopleScene) rejoin(g *guest) {
 }
 
 var deviceActions = []hostAction{
-	{name: "Mute", followsMoves: true, worksInGap: true, verify: func(_ *peopleScene, g *guest) {
+	{name: "Mute", followsMoves: true, worksInGap: true, verify: func(s *peopleScene, g *guest) {
 		g.waitJoined()
+		// The request to mute precedes its enforcement, which would undo a click between the two.
+		s.mona.run(`lobby.lock(false)`)
+		g.run(`lobby.say("muted")`)
 		g.presses("#mute-audio[aria-pressed=true]", "")
 	}},
 	{

@@ -41,7 +41,10 @@ func TestChangedSetting(t *testing.T) {
 			first := s.join(d.Name, "Anna", "")
 			s.join("lobby", "Ben", "")
 			s.must(first.Leave(s.ctx))
-			r, result := s.replay(s.edit(s.stopTap(), `"waiting_room":false`, `"waiting_room":true`))
+			script := s.edit(s.stopTap(), `"waiting_room":false`, `"waiting_room":true`)
+			// The connection on which Ahoy creates the room may outlast the join.
+			script.Steps = slices.DeleteFunc(script.Steps, func(step transcript.Step) bool { return step.Who == "ahoy" && step.Do == "close" })
+			r, result := s.replay(script)
 			want := replay.Waiting
 			if d.Name == "livekit" { // its waiting clients only lack permissions
 				want = ""

@@ -51,10 +51,24 @@ func (t *trial) checkAdmission(ctx context.Context, e *trialConn, s *transcript.
 	if t.await(ctx, e, shortTimeout, func() bool { return len(e.waiting) > 0 }) {
 		return
 	}
-	outside := slices.DeleteFunc(slices.Collect(maps.Values(t.trialConns)), func(c *trialConn) bool { return !isOutside(c) })
-	if t.countWaiting(ctx, dialect) >= len(outside) && isOutside(e) {
+	outside := slices.DeleteFunc(slices.Collect(maps.Values(t.trialConns)), func(c *trialConn) bool { return !isOutside(c) || t.hasItsResponse(c) })
+	if t.countWaiting(ctx, dialect) >= max(1, len(outside)) && isOutside(e) {
 		t.reportWaiting(s, "nothing; the admin API lists the client in the waiting room")
 	}
+}
+
+// hasItsResponse reports whether a client's latest request has been answered. Ahoy creates a room on a connection that never joins.
+func (t *trial) hasItsResponse(e *trialConn) bool {
+	for i := t.at - 1; i >= 0; i-- {
+		switch s := &t.script.Steps[i]; {
+		case s.Who != e.who:
+		case isRequest(s):
+			return false
+		case s.Dir == "<" && e.quirks.Frame(resolve(s.Msg.V, t.vars)).IsResponse():
+			return true
+		}
+	}
+	return false
 }
 
 // joinsNow reports whether, in the recording, a client's own ID or a state followed its latest request without a user's action.
