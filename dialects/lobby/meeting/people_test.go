@@ -246,14 +246,14 @@ func TestPrivateMessageOutlastsAnOutageInAnotherRoom(t *testing.T) {
 		host, ann := w.join(), w.join(fields{"name": "Ann"})
 		host.expect("", "openBreakouts", fields{"groups": []groupPlan{{"Red", []bridge.ParticipantID{ann.Self.ID}}}})
 		ann.ws.Close()
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // virtual time
 		host.expect("", "say", fields{"target": ann.Self.ID, "toPerson": true, "text": "while away"})
 		ann = ann.reconnect()
 		ann.receives("chat", "while away")
 		ann.ws.Close()
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // virtual time
 		host.expect("", "say", fields{"target": ann.Self.ID, "toPerson": true, "text": "long away"})
-		time.Sleep(2 * resumeTime)
+		time.Sleep(2 * resumeTime) // virtual time
 		ann = ann.reconnect()
 		ann.receives("chat", "long away")
 	})
@@ -263,7 +263,7 @@ func TestRemovalDuringAnOutageAllowsTheNextJoin(t *testing.T) {
 	inWorld(t, func(t *testing.T, w world) {
 		host, ann := w.join(), w.join(fields{"name": "Ann"})
 		ann.ws.Close()
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // virtual time
 		host.expect("", "kick", ann.asTarget())
 		ann = ann.reconnect()
 		ann.receives("ended", "kicked")
