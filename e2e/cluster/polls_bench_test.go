@@ -5,14 +5,13 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/gorilla/websocket"
 
 	k3k "dragoman/dialects/k3k/client"
+	"dragoman/e2e/testkit"
 )
 
 // BenchmarkSecretVotes reports a node's CPU time for the votes of k3k guests, which arrive evenly within five seconds.
@@ -88,17 +87,6 @@ func (n *node) measureVotes(poll string, voters []*websocket.Conn) time.Duration
 	return n.readCPUTime() - before
 }
 
-// readCPUTime adds the times of the threads, which are more precise than the process's ticks.
-func (n *node) readCPUTime() (sum time.Duration) {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", n.cmd.Process.Pid))
-	for _, path := range threads {
-		var used time.Duration
-		data, _ := os.ReadFile(path) // the thread may have ended
-		_, _ = fmt.Sscan(string(data), &used)
-		sum += used
-	}
-	if sum == 0 {
-		n.t.Fatal("cannot read the node's CPU time: the kernel has no schedstat files")
-	}
-	return sum
+func (n *node) readCPUTime() time.Duration {
+	return testkit.CPUTime(n.t, n.cmd.Process.Pid)
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/thesyncim/gopus"
 
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/vacant"
 	"dragoman/media/synth"
 )
@@ -141,9 +142,9 @@ func measureAudience(t *testing.T, server *node.Process, url string) (r audience
 		c.received.Store(0)
 		c.lost.Store(0)
 	}
-	begin, before := time.Now(), readCPUTime(t, server)
+	begin, before := time.Now(), testkit.CPUTime(t, server.Process.Pid)
 	<-time.After(audienceTime)
-	used, elapsed := readCPUTime(t, server)-before, time.Since(begin)
+	used, elapsed := testkit.CPUTime(t, server.Process.Pid)-before, time.Since(begin)
 	total, fewest := int64(0), int64(math.MaxInt64)
 	for _, c := range counts {
 		n := c.received.Load()
@@ -153,16 +154,6 @@ func measureAudience(t *testing.T, server *node.Process, url string) (r audience
 	t.Logf("%d players: %v of CPU time per packet, %.2f cores, at least %.1f packets a second, %d lost; load %s",
 		len(counts), r.perPacket, used.Seconds()/elapsed.Seconds(), r.slowest, r.lost, must(os.ReadFile("/proc/loadavg"))(t)[:4])
 	return r
-}
-
-func readCPUTime(t *testing.T, p *node.Process) (sum time.Duration) {
-	for _, path := range must(filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", p.Process.Pid)))(t) {
-		var used time.Duration
-		data, _ := os.ReadFile(path) // the thread may have ended
-		_, _ = fmt.Sscan(string(data), &used)
-		sum += used
-	}
-	return sum
 }
 
 type packetCount struct{ received, lost atomic.Int64 }

@@ -76,6 +76,9 @@ func (s *Server) URL() string { return "ws://" + s.addr }
 // UDP returns the server's media address.
 func (s *Server) UDP() string { return fmt.Sprint("127.0.0.1:", s.udp) }
 
+// PID returns the ID of the server's process.
+func (s *Server) PID() int { return s.cmd.Process.Pid }
+
 // Secret returns the secret of Key.
 func (s *Server) Secret() string { return Secret }
 
