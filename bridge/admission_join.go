@@ -90,6 +90,9 @@ type JoinRequest struct {
 	ListedAs ParticipantID
 	// PersonID passes Participant.PersonID from the main room to a breakout group.
 	PersonID ParticipantID
+	// Only limits the snapshot of a service to the room's Info and a selection of participants with their publications. A
+	// Host may ignore it.
+	Only *Selection
 }
 
 // An Admitter adds members to rooms, either in this process or on another node.

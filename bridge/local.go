@@ -285,22 +285,13 @@ func (l *Local) Lookup(ctx context.Context, id RoomID) (Info, error) {
 	return callRoomByID(ctx, l, id, func(r *room) (Info, error) { return r.lookUp(), nil })
 }
 
-// List returns all rooms except unlisted ones, sorted by id.
+// List returns all rooms except unlisted ones, sorted by id. They lack Info.Speaker.
 func (l *Local) List(ctx context.Context) ([]Info, error) {
-	l.mu.Lock()
-	ids := slices.Sorted(maps.Keys(l.rooms))
-	l.mu.Unlock()
-	list := make([]Info, 0, len(ids))
-	for _, id := range ids {
-		switch i, err := l.Lookup(ctx, id); {
-		case CodeOf(err) == NotFound: // the room has ended in the meantime
-		case err != nil:
-			return nil, err
-		case !i.Unlisted:
-			list = append(list, i)
-		}
+	all, err := l.ListChanges(ctx, 0)
+	if err == nil && all.Rooms == nil {
+		return []Info{}, nil
 	}
-	return list, nil
+	return slices.DeleteFunc(all.Rooms, func(i Info) bool { return i.Unlisted }), err
 }
 
 // call runs a function in the loop of a room. It returns NotFound if the room has ended.

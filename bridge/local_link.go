@@ -176,6 +176,9 @@ func newMember(req JoinRequest, a admission, out *Outbox) *member {
 		since:   req.Since,
 		parent:  req.Of,
 	}
+	if req.isTrustedService() {
+		m.only = req.Only
+	}
 	if m.since.IsZero() {
 		m.since = now
 	}
@@ -205,7 +208,9 @@ func (r *room) checkNewMember(m *member, a admission, fresh bool) (past []earlie
 	old := r.members.byID[m.ID]
 	m.Proven, m.Owner = a.isProven(m, r.spec), r.isOwner(m)
 	m.attendance.Proven = m.Proven
-	past = r.attendances.findEarlier(&m.attendance)
+	if isPerson := !a.trusted || m.Kind != Service || m.User != ""; isPerson {
+		past = r.attendances.findEarlier(&m.attendance)
+	}
 	returns = !a.trusted && m.restorePrivileges(past)
 	if m.grant.Expired() && (!returns || !m.outlastsGrant(past)) {
 		return nil, false, errExpired()
@@ -256,7 +261,9 @@ func (r *room) addMember(m *member, a admission, req JoinRequest) error {
 	if old == nil || !r.replaceMember(old, m) {
 		r.appendMember(m)
 	}
-	r.attendances.absent = slices.DeleteFunc(r.attendances.absent, func(o Attendance) bool { return o.Visitor.ID == m.ID && !m.Kind.Hidden() })
+	if !m.Kind.Hidden() {
+		r.attendances.absent = slices.DeleteFunc(r.attendances.absent, func(o Attendance) bool { return o.Visitor.ID == m.ID })
+	}
 	r.attendances.noteJoin(m)
 	if isRecordingClient(m.Kind, m.grant) {
 		r.stampRecordingStart()

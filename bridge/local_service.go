@@ -17,7 +17,12 @@ func ServiceRequest(room RoomID, dialect string) JoinRequest {
 // AsService joins a running room as the server, calls f with the session, and leaves. It returns NotFound if the room
 // is not running.
 func AsService(ctx context.Context, h Host, room RoomID, dialect string, f func(*Session) error) error {
-	s, err := h.Join(ctx, ServiceRequest(room, dialect))
+	return WithSession(ctx, h, ServiceRequest(room, dialect), f)
+}
+
+// WithSession is AsService for a ServiceRequest that the caller has amended.
+func WithSession(ctx context.Context, h Host, req JoinRequest, f func(*Session) error) error {
+	s, err := h.Join(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -31,7 +36,9 @@ func AsService(ctx context.Context, h Host, room RoomID, dialect string, f func(
 
 // RunCommands runs commands in a room as the server, and stops at the first error; see AsService.
 func RunCommands(ctx context.Context, h Host, room RoomID, dialect string, commands ...Command) error {
-	return AsService(ctx, h, room, dialect, func(s *Session) error {
+	req := ServiceRequest(room, dialect)
+	req.Only = &Selection{}
+	return WithSession(ctx, h, req, func(s *Session) error {
 		for _, c := range commands {
 			if err := s.Do(ctx, c); err != nil {
 				return err

@@ -83,6 +83,7 @@ type member struct {
 	readmitted bool        // has joined under an earlier admission
 	returned   bool        // its client has been in the room before; see Return
 	sameRoom   bool        // see Return.SameRoom
+	only       *Selection  // see JoinRequest.Only
 	grant      Grant
 	attendance Attendance
 	answers    int       // changes of consent
@@ -280,52 +281,12 @@ func (r *room) snapshot(m *member) Snapshot {
 		s.SentBack = m.attendance.isSentBack()
 		return s
 	}
-	r.members.fillLists(&s, m)
-	for _, p := range r.pubOrder {
-		if p.owner != m {
-			s.Publications = appendSized(s.Publications, p.Publication, len(r.pubOrder))
-		}
+	if r.listMembers(&s, m); m.only != nil {
+		return s
 	}
 	s.Chat, s.Gone = slices.Clone(r.chat.stored), slices.Clip(r.gone)
 	s.Docs, s.Bans, s.Activities = r.docs.list(), r.listBans(m), r.announced
 	return s
-}
-
-// fillLists sets the lists of participants in a snapshot for m.
-func (t *memberTable) fillLists(s *Snapshot, m *member) {
-	listsGroups, inGroups := m.out == nil || !m.out.skipsElsewhere(), t.countInGroups()
-	for _, o := range t.order {
-		switch {
-		case o.isHiddenClient() && m.seesHidden():
-			s.Hidden = append(s.Hidden, o.Participant)
-		case o == m || o.Kind.Hidden():
-		case !o.In.IsZero():
-			if listsGroups {
-				s.Elsewhere = appendSized(s.Elsewhere, o.Participant, inGroups)
-			}
-		case !o.waiting:
-			s.Participants = appendSized(s.Participants, o.Participant, max(t.inside-inGroups, 0))
-		case !o.admitted && m.Can.Has(Admitting):
-			s.Knocking = append(s.Knocking, o.Participant)
-		}
-	}
-}
-
-func (t *memberTable) countInGroups() (n int) {
-	for _, m := range t.order {
-		if !m.In.IsZero() {
-			n++
-		}
-	}
-	return n
-}
-
-// appendSized is append for a list that will have about size elements.
-func appendSized[T any](list []T, v T, size int) []T {
-	if list == nil {
-		list = make([]T, 0, size)
-	}
-	return append(list, v)
 }
 
 func errNoMember() error {

@@ -10,6 +10,9 @@ type Host interface {
 	Lookup(ctx context.Context, id RoomID) (Info, error)
 	// List returns all rooms except unlisted ones, sorted by id.
 	List(ctx context.Context) ([]Info, error)
+	// ReadMembers returns the Info, the participants and the publications that a ServiceRequest would see, usually
+	// without joining. A nil selection reads all of them. It returns NotFound if the room is not running.
+	ReadMembers(ctx context.Context, id RoomID, only *Selection) (Snapshot, error)
 	// Join joins a room. Its errors, in order of precedence, are NotFound, Banned, WrongSecret, Unauthenticated (a
 	// required secret is missing), RoomLocked and RoomFull. A ban of only the address is checked after the secret.
 	Join(ctx context.Context, req JoinRequest) (*Session, error)

@@ -206,7 +206,8 @@ func (h *Host) Lookup(ctx context.Context, id bridge.RoomID) (bridge.Info, error
 	if err != nil {
 		return bridge.Info{}, err
 	}
-	return h.lookUpAt(ctx, id, at)
+	found, err := h.lookUpAt(ctx, at, link.LookUp{Room: id})
+	return found.Info, err
 }
 
 // List returns the listed rooms of all reachable nodes, sorted by ID.

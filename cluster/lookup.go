@@ -10,15 +10,65 @@ import (
 // Each join looks its room up, and the assignments to breakout groups grow with the room. The owner therefore omits them
 // for an edge whose mirror has the same ones.
 
-// lookUpAt requests a room's public information from its owner.
-func (h *Host) lookUpAt(ctx context.Context, id bridge.RoomID, at link.Located) (bridge.Info, error) {
-	mirrored := h.findMirroredBreakouts(id, at.Epoch)
-	answer, err := h.request(ctx, at.Owner, link.LookUp{Room: id, Epoch: at.Epoch, Has: identifyBreakouts(mirrored)})
+// lookUpAt sends a lookup to a room's owner.
+func (h *Host) lookUpAt(ctx context.Context, at link.Located, q link.LookUp) (link.Found, error) {
+	mirrored := h.findMirroredBreakouts(q.Room, at.Epoch)
+	q.Epoch, q.Has = at.Epoch, identifyBreakouts(mirrored)
+	answer, err := h.request(ctx, at.Owner, q)
 	found, _ := answer.(link.Found)
 	if found.SameBreakouts {
 		found.Info.Breakouts = mirrored
 	}
-	return found.Info, err
+	return found, err
+}
+
+// ReadMembers implements bridge.Host. It joins the room if a lookup is not enough, because a join waits for a room
+// that is changing nodes, and its response may have any size.
+func (h *Host) ReadMembers(ctx context.Context, id bridge.RoomID, only *bridge.Selection) (bridge.Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	at, settled, err := h.findOwner(ctx, id)
+	if err != nil {
+		return bridge.Snapshot{}, err
+	}
+	if settled {
+		inner, cancel := context.WithTimeout(ctx, requestTimeout)
+		found, err := h.lookUpAt(inner, at, link.LookUp{Room: id, Members: true, Only: only})
+		cancel()
+		if err == nil && found.Members != nil {
+			found.Members.Room = found.Info
+			return *found.Members, nil
+		}
+	}
+	return bridge.ReadRoom(ctx, h, id, "cluster")
+}
+
+// findOwner returns the node to which a join would go. settled is false while this node's members are changing owners.
+func (h *Host) findOwner(ctx context.Context, id bridge.RoomID) (at link.Located, settled bool, err error) {
+	h.mu.Lock()
+	p := h.rooms[id]
+	h.mu.Unlock()
+	if p == nil {
+		at, err = h.locate(ctx, id, false)
+		return at, true, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return link.Located{Owner: p.at.Owner, Epoch: p.at.Epoch}, !p.moving && (p.local || p.stream != nil), nil
+}
+
+// lookUpHere responds to a lookup of a room that runs on this node.
+func (h *Host) lookUpHere(ctx context.Context, from bridge.NodeID, q link.LookUp) (link.Found, error) {
+	if !q.Members {
+		info, err := h.local.Lookup(ctx, q.Room)
+		return newFound(info, q), err
+	}
+	at, err := h.local.ReadMembers(ctx, q.Room, q.Only)
+	found := newFound(at.Room, q)
+	if at.Room = (bridge.Info{}); from == h.self || snapshotBytes(at) < link.MaxMessage/8 {
+		found.Members = &at
+	}
+	return found, err
 }
 
 // findMirroredBreakouts returns nil unless this node follows the room's instance of that epoch.

@@ -139,12 +139,12 @@ func (h *Host) answerCreate(ctx context.Context, _ bridge.NodeID, q link.Create)
 }
 
 // answerLookUp follows a room that has left this node, and waits for one that is being handed to it.
-func (h *Host) answerLookUp(ctx context.Context, _ bridge.NodeID, q link.LookUp) (any, error) {
+func (h *Host) answerLookUp(ctx context.Context, from bridge.NodeID, q link.LookUp) (any, error) {
 	for begun := time.Now(); ; {
 		mayArrive := placement.HasMoved(q.Epoch) && !h.hasAnnounced(q.Room) && time.Since(begun) < handoverTime
-		info, err := h.local.Lookup(ctx, q.Room)
+		found, err := h.lookUpHere(ctx, from, q)
 		if err == nil {
-			return newFound(info, q), nil
+			return found, nil
 		}
 		if bridge.CodeOf(err) != bridge.NotFound {
 			return nil, err

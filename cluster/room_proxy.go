@@ -98,6 +98,7 @@ func (p *roomProxy) join(ctx context.Context, req bridge.JoinRequest, out *bridg
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
+	req.Only = nil // the mirror may start from the snapshot
 	at, err := p.roundTrip(ctx, mb, link.Join{Request: link.JoinRequest{JoinRequest: req}})
 	if err != nil {
 		p.release(mb)

@@ -69,6 +69,9 @@ func (h *Host) List(ctx context.Context) ([]bridge.Info, error) {
 		return nil, err
 	}
 	stopped, _ := h.ListStopped(ctx, all)
+	if len(stopped) == 0 {
+		return all, nil
+	}
 	all = append(all, stopped...)
 	slices.SortFunc(all, func(a, b bridge.Info) int { return cmp.Compare(a.ID, b.ID) })
 	return all, nil
@@ -87,9 +90,15 @@ func (h *Host) ListStopped(ctx context.Context, running []bridge.Info) (stopped 
 	for _, r := range kept {
 		defined = append(defined, r.Info())
 	}
-	seen := map[bridge.RoomID]bool{}
-	for i, info := range slices.Concat(running, defined) {
-		if i >= len(running) && !seen[info.ID] && !info.Unlisted {
+	if len(defined) == 0 {
+		return nil, err == nil
+	}
+	seen := make(map[bridge.RoomID]bool, len(running)+len(defined))
+	for i := range running {
+		seen[running[i].ID] = true
+	}
+	for _, info := range defined {
+		if !seen[info.ID] && !info.Unlisted {
 			stopped = append(stopped, info)
 		}
 		seen[info.ID] = true

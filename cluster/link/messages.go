@@ -76,6 +76,9 @@ type (
 		Room  bridge.RoomID
 		Epoch uint64      // from Located
 		Has   BreakoutsID // of the sender's mirror; may be zero
+
+		Members bool              // also return the result of bridge.Host.ReadMembers. 0.11.0 ignores it
+		Only    *bridge.Selection // with Members
 	}
 	// BreakoutsID identifies a state of open breakout groups in one instance of a room.
 	BreakoutsID struct {
@@ -86,6 +89,9 @@ type (
 	Found struct {
 		Info          bridge.Info
 		SameBreakouts bool // Info.Breakouts is omitted, because it matches LookUp.Has
+
+		// Members is the response to LookUp.Members, without its Room. It is nil if it might exceed MaxMessage.
+		Members *bridge.Snapshot
 	}
 	// ListRooms asks a node for the rooms that it owns. The response is Listed.
 	ListRooms struct {

@@ -69,11 +69,16 @@ func tokenPermission(v *auth.VideoGrant) *livekit.ParticipantPermission {
 	return p
 }
 
-// flagsOf maps each flag of grants to its field in p.
-func flagsOf(p *livekit.ParticipantPermission) map[grants]*bool {
-	return map[grants]*bool{
-		grantUpdateMetadata: &p.CanUpdateMetadata, grantMetrics: &p.CanSubscribeMetrics, grantAgentSession: &p.CanManageAgentSession,
-		grantRecorder: &p.Recorder, grantAgent: &p.Agent, //nolint:staticcheck // tokens and old clients use them
+// flagField is a flag of grants and its field in a permission.
+type flagField struct {
+	flag  grants
+	field *bool
+}
+
+func flagsOf(p *livekit.ParticipantPermission) [5]flagField {
+	return [...]flagField{
+		{grantUpdateMetadata, &p.CanUpdateMetadata}, {grantMetrics, &p.CanSubscribeMetrics}, {grantAgentSession, &p.CanManageAgentSession},
+		{grantRecorder, &p.Recorder}, {grantAgent, &p.Agent}, //nolint:staticcheck // tokens and old clients use them
 	}
 }
 
@@ -97,9 +102,9 @@ func splitPermission(p *livekit.ParticipantPermission) (can bridge.Permissions, 
 	if p.GetCanPublishData() {
 		can |= dataPermissions
 	}
-	for flag, field := range flagsOf(p) {
-		if *field {
-			g |= flag
+	for _, f := range flagsOf(p) {
+		if *f.field {
+			g |= f.flag
 		}
 	}
 	return can, g
@@ -140,8 +145,8 @@ func (p participantView) permission() *livekit.ParticipantPermission {
 	out := &livekit.ParticipantPermission{
 		CanSubscribe: p.can.Has(bridge.Subscribing), CanPublishData: p.can.Has(bridge.SendingData), Hidden: p.hidden,
 	}
-	for flag, field := range flagsOf(out) {
-		*field = p.grants&flag != 0
+	for _, f := range flagsOf(out) {
+		*f.field = p.grants&f.flag != 0
 	}
 	unlisted := p.grants&listedSources == 0
 	if unlisted && p.can.Has(publishPermissions) {

@@ -193,7 +193,7 @@ func (s ingressService) readStates(ctx context.Context, room bridge.RoomID, stat
 		for _, p := range slices.Concat(x.At.Participants, x.At.Elsewhere) {
 			if info := ingressOf(x.At.Room, p); info != nil {
 				pubs := slices.DeleteFunc(slices.Clone(x.At.Publications), func(pub bridge.Publication) bool { return pub.Owner != p.ID })
-				info.State.Tracks = viewOf(p).info(pubs).GetTracks()
+				info.State.Tracks = describe(p, pubs).GetTracks()
 				states[info.GetIngressId()] = info.GetState()
 			}
 		}

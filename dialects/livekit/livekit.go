@@ -213,9 +213,7 @@ func (d *Dialect) Mount(mux *http.ServeMux, env dialects.Env) error {
 	d.rooms = rooms
 	workers, err := agents.New(env, rooms, agents.Options{
 		Config: cfg.Agents, Create: cfg.Create, MaxRequestElements: cfg.MaxRequestElements,
-		Describe: func(p bridge.Participant, pubs []bridge.Publication) *livekit.ParticipantInfo {
-			return viewOf(p).info(pubs)
-		},
+		Describe: describe,
 	}, &d.agents)
 	if err != nil {
 		return fmt.Errorf("agents.rooms: %w", err)

@@ -52,7 +52,8 @@ func (s service) MoveParticipant(ctx context.Context, q *livekit.MoveParticipant
 	if err != nil {
 		return nil, api.TwirpError(err)
 	}
-	return &livekit.MoveParticipantResponse{}, api.TwirpError(s.server.rooms.AsModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+	room := bridge.RoomID(q.GetRoom())
+	return &livekit.MoveParticipantResponse{}, api.TwirpError(s.server.rooms.AsModeratorOf(ctx, room, api.SelectIdentity(room, q.GetIdentity()), func(x *bridge.Session) error {
 		all := slices.Concat(x.At.Participants, x.At.Elsewhere, x.At.Hidden)
 		i := api.IndexOfIdentity(all, q.GetIdentity())
 		if i < 0 {

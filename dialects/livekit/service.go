@@ -148,15 +148,33 @@ func (s service) DeleteRoom(ctx context.Context, q *livekit.DeleteRoomRequest) (
 }
 
 // participantInfos returns a room's participants, in the order of api.AllParticipants.
-func participantInfos(at bridge.Snapshot) (all []*livekit.ParticipantInfo) {
+func participantInfos(at bridge.Snapshot) []*livekit.ParticipantInfo {
 	pubs := map[bridge.ParticipantID][]bridge.Publication{}
 	for _, p := range at.Publications {
 		pubs[p.Owner] = append(pubs[p.Owner], p)
 	}
-	for _, p := range api.AllParticipants(at) {
-		all = append(all, viewOf(p).info(pubs[p.ID]))
+	all := make([]*livekit.ParticipantInfo, 0, len(at.Participants)+len(at.Hidden))
+	for _, list := range [...][]bridge.Participant{at.Participants, at.Hidden} {
+		for _, p := range list {
+			all = append(all, describe(p, pubs[p.ID]))
+		}
 	}
 	return all
+}
+
+// publicationsOf returns the publications of one participant.
+func publicationsOf(at bridge.Snapshot, owner bridge.ParticipantID) []bridge.Publication {
+	return slices.DeleteFunc(slices.Clone(at.Publications), func(pub bridge.Publication) bool { return pub.Owner != owner })
+}
+
+// findParticipant returns the participant that an identity addresses, or NotFound. It ignores waiting participants.
+func findParticipant(at bridge.Snapshot, identity string) (bridge.Participant, error) {
+	for _, list := range [...][]bridge.Participant{at.Participants, at.Hidden} {
+		if i := api.IndexOfIdentity(list, identity); i >= 0 {
+			return list[i], nil
+		}
+	}
+	return bridge.Participant{}, bridge.Errorf(bridge.NotFound, "participant does not exist")
 }
 
 // ListParticipants implements livekit.RoomService. It returns an empty list for an unknown room.
@@ -164,39 +182,47 @@ func (s service) ListParticipants(ctx context.Context, q *livekit.ListParticipan
 	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
 		return nil, err
 	}
-	out := &livekit.ListParticipantsResponse{}
-	err := s.server.withMeeting(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
-		out.Participants = participantInfos(x.At)
-		return nil
-	})
-	if bridge.CodeOf(err) == bridge.NotFound {
-		err = nil
+	at, err := s.server.readMeeting(ctx, bridge.RoomID(q.GetRoom()), nil)
+	if err != nil {
+		return &livekit.ListParticipantsResponse{}, api.TwirpError(bridge.IgnoreCode(err, bridge.NotFound))
 	}
-	return out, api.TwirpError(err)
+	return &livekit.ListParticipantsResponse{Participants: participantInfos(at)}, nil
 }
 
-// withParticipant calls f with a hidden moderator session and the participant that has the identity.
-func (s service) withParticipant(ctx context.Context, room, identity string, f func(*bridge.Session, bridge.Participant, *livekit.ParticipantInfo) error) error {
+// withParticipant calls f with a hidden moderator session and the participant that has the identity. The session's
+// snapshot has that participant's streams, also those in a breakout room.
+func (s service) withParticipant(ctx context.Context, room, identity string, f func(*bridge.Session, bridge.Participant) error) error {
 	if err := api.RequireGrant(ctx, api.IsAdminOf(room)); err != nil {
 		return err
 	}
-	return api.TwirpError(s.server.withMeeting(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
-		all := api.AllParticipants(x.At)
-		i := api.IndexOfIdentity(all, identity)
-		if i < 0 {
-			return bridge.Errorf(bridge.NotFound, "participant does not exist")
+	only := api.SelectIdentity(bridge.RoomID(room), identity)
+	return api.TwirpError(s.server.rooms.AsModeratorOf(ctx, bridge.RoomID(room), only, func(x *bridge.Session) error {
+		if err := s.server.addGroups(ctx, &x.At, only); err != nil {
+			return err
 		}
-		return f(x, all[i], participantInfos(x.At)[i])
+		p, err := findParticipant(x.At, identity)
+		if err != nil {
+			return err
+		}
+		return f(x, p)
 	}))
 }
 
 // GetParticipant implements livekit.RoomService.
-func (s service) GetParticipant(ctx context.Context, q *livekit.RoomParticipantIdentity) (out *livekit.ParticipantInfo, err error) {
-	err = s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(_ *bridge.Session, _ bridge.Participant, i *livekit.ParticipantInfo) error {
-		out = i
-		return nil
-	})
-	return out, err
+func (s service) GetParticipant(ctx context.Context, q *livekit.RoomParticipantIdentity) (*livekit.ParticipantInfo, error) {
+	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
+		return nil, err
+	}
+	room := bridge.RoomID(q.GetRoom())
+	at, err := s.server.readMeeting(ctx, room, api.SelectIdentity(room, q.GetIdentity()))
+	if err != nil {
+		return nil, api.TwirpError(err)
+	}
+	p, err := findParticipant(at, q.GetIdentity())
+	if err != nil {
+		return nil, api.TwirpError(err)
+	}
+	return describe(p, publicationsOf(at, p.ID)), nil
 }
 
 // RemoveParticipant implements livekit.RoomService. The participant is kicked even if the revocation fails.
@@ -209,8 +235,8 @@ func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipa
 	if revokes { // before the kick, so that the client cannot rejoin in between
 		revokeErr = s.server.revokeTokens(ctx, room, q.GetIdentity(), q.GetRevokeTokenTs())
 	}
-	err := s.server.withMeeting(ctx, room, func(x *bridge.Session) error {
-		all := slices.Concat(api.AllParticipants(x.At), x.At.Knocking)
+	err := s.server.rooms.AsModeratorOf(ctx, room, api.SelectIdentity(room, q.GetIdentity()), func(x *bridge.Session) error {
+		all := slices.Concat(x.At.Participants, x.At.Elsewhere, x.At.Hidden, x.At.Knocking)
 		id := api.ParticipantID(room, q.GetIdentity())
 		if i := api.IndexOfIdentity(all, q.GetIdentity()); i >= 0 {
 			id = all[i].ID
@@ -225,7 +251,7 @@ func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipa
 
 // UpdateSubscriptions implements livekit.RoomService.
 func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubscriptionsRequest) (*livekit.UpdateSubscriptionsResponse, error) {
-	return &livekit.UpdateSubscriptionsResponse{}, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
+	return &livekit.UpdateSubscriptionsResponse{}, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant) error {
 		if !api.IsNative(p) {
 			return bridge.Errorf(bridge.NotSupported, "cannot change the subscriptions of participants of other dialects")
 		}

@@ -10,35 +10,47 @@ import (
 // For RoomService, a participant in a breakout room is still in the main room. That room holds its role and its
 // attributes, but its tracks and its messages are in the group's room.
 
+// occupiedGroups returns the rooms of the breakout groups in which a snapshot has participants.
+func occupiedGroups(at bridge.Snapshot) (rooms []bridge.RoomID) {
+	for i := range at.Elsewhere {
+		if g, open := at.Room.Breakouts.Find(at.Elsewhere[i].In); open && !slices.Contains(rooms, g.Room) {
+			rooms = append(rooms, g.Room)
+		}
+	}
+	return rooms
+}
+
 // inEachGroup calls f with a hidden moderator session in each occupied breakout room of a room.
 func (srv *server) inEachGroup(ctx context.Context, at bridge.Snapshot, f func(*bridge.Session) error) error {
-	visited := map[bridge.GroupID]bool{}
-	for _, p := range at.Elsewhere {
-		g, open := at.Room.Breakouts.Find(p.In)
-		if !open || visited[g.ID] {
-			continue
-		}
-		visited[g.ID] = true
-		if err := srv.rooms.AsModerator(ctx, g.Room, f); err != nil && bridge.CodeOf(err) != bridge.NotFound { // NotFound: its room has just ended
+	for _, room := range occupiedGroups(at) {
+		if err := srv.rooms.AsModerator(ctx, room, f); err != nil && bridge.CodeOf(err) != bridge.NotFound { // NotFound: its room has just ended
 			return err
 		}
 	}
 	return nil
 }
 
-// withMeeting is AsModerator with a snapshot that includes the participants and streams of the breakout rooms.
-func (srv *server) withMeeting(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
-	return srv.rooms.AsModerator(ctx, room, func(x *bridge.Session) error {
-		x.At.Participants = slices.Concat(x.At.Participants, x.At.Elsewhere)
-		err := srv.inEachGroup(ctx, x.At, func(group *bridge.Session) error {
-			x.At.Publications = slices.Concat(x.At.Publications, group.At.Publications)
-			return nil
-		})
-		if err != nil {
+// addGroups adds the participants and streams of the breakout rooms to those of the main room.
+func (srv *server) addGroups(ctx context.Context, at *bridge.Snapshot, only *bridge.Selection) error {
+	at.Participants = append(slices.Clip(at.Participants), at.Elsewhere...)
+	at.Publications = slices.Clip(at.Publications)
+	for _, room := range occupiedGroups(*at) {
+		group, err := srv.rooms.ReadMembers(ctx, room, only)
+		if err != nil && bridge.CodeOf(err) != bridge.NotFound { // NotFound: its room has just ended
 			return err
 		}
-		return f(x)
-	})
+		at.Publications = append(at.Publications, group.Publications...)
+	}
+	return nil
+}
+
+// readMeeting returns the selected participants of a room and its breakout rooms, with their streams.
+func (srv *server) readMeeting(ctx context.Context, room bridge.RoomID, only *bridge.Selection) (bridge.Snapshot, error) {
+	at, err := srv.rooms.ReadMembers(ctx, room, only)
+	if err == nil {
+		err = srv.addGroups(ctx, &at, only)
+	}
+	return at, err
 }
 
 // inRoomOf calls f with a session whose messages reach a participant: x, or one in the participant's breakout room.

@@ -39,7 +39,7 @@ func (s service) PerformRpc(ctx context.Context, q *livekit.PerformRpcRequest) (
 		return nil, twirp.Malformed.Errorf("the payload is longer than %d bytes", maxRPCPayload)
 	}
 	limit := min(maxRPCTime, cmp.Or(time.Duration(q.GetResponseTimeoutMs())*time.Millisecond, defaultRPCTime))
-	err = s.withParticipant(ctx, q.GetRoom(), q.GetDestinationIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
+	err = s.withParticipant(ctx, q.GetRoom(), q.GetDestinationIdentity(), func(x *bridge.Session, p bridge.Participant) error {
 		if !api.IsNative(p) {
 			return bridge.Errorf(bridge.NotSupported, "participants of other dialects have no RPC methods")
 		}

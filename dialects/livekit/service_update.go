@@ -17,7 +17,7 @@ import (
 
 // UpdateParticipant implements livekit.RoomService. It applies the whole request or none of it.
 func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdateParticipantRequest) (out *livekit.ParticipantInfo, err error) {
-	err = s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
+	err = s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant) error {
 		c, err := amendment(p, q)
 		if err != nil {
 			return err
@@ -34,7 +34,7 @@ func (s service) UpdateParticipant(ctx context.Context, q *livekit.UpdatePartici
 		} else if c.Hand != nil && after.Hand.IsZero() {
 			after.Hand = time.Now()
 		}
-		out = viewOf(after).info(slices.DeleteFunc(slices.Clone(x.At.Publications), func(pub bridge.Publication) bool { return pub.Owner != p.ID }))
+		out = describe(after, publicationsOf(x.At, p.ID))
 		out.Tracks = slices.DeleteFunc(out.Tracks, func(t *livekit.TrackInfo) bool { // the change unpublishes these tracks
 			sources := out.GetPermission().GetCanPublishSources()
 			return !out.GetPermission().GetCanPublish() || len(sources) > 0 && !slices.Contains(sources, t.GetSource())
@@ -116,7 +116,7 @@ func sendToSession(ctx context.Context, x *bridge.Session, p bridge.Participant,
 // can signal an unmute.
 func (s service) MutePublishedTrack(ctx context.Context, q *livekit.MuteRoomTrackRequest) (*livekit.MuteRoomTrackResponse, error) {
 	out := &livekit.MuteRoomTrackResponse{}
-	return out, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
+	return out, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant) error {
 		for _, pub := range x.At.Publications {
 			for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
 				if pub.Owner != p.ID || pub.State(track) == bridge.Absent || api.TrackSID(pub, track) != q.GetTrackSid() {

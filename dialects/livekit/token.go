@@ -3,6 +3,7 @@ package livekit
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"strings"
@@ -64,22 +65,45 @@ func tokenOf(r *http.Request) string {
 	return r.FormValue("access_token")
 }
 
+// tokenClaims are the claims of an access token.
+type tokenClaims struct {
+	jwt.RegisteredClaims
+	auth.ClaimGrants
+
+	// An application may use the names of serverClaims for other types; see readServerClaims.
+	Refreshed json.RawMessage `json:"refreshed"`
+	Stored    json.RawMessage `json:"stored"`
+}
+
+// tokenParser has the rules of auth.APIKeyTokenVerifier, which decodes each token twice.
+var tokenParser = jwt.NewParser(jwt.WithValidMethods([]string{jwt.SigningMethodHS256.Alg()}), jwt.WithLeeway(time.Minute), jwt.WithExpirationRequired())
+
+// parseToken verifies a token with the key of its issuer.
+func (srv *server) parseToken(token string) (claims *tokenClaims, key Key, err error) {
+	claims = &tokenClaims{}
+	_, err = tokenParser.ParseWithClaims(token, claims, func(*jwt.Token) (any, error) {
+		var known bool
+		if key, known = srv.keys.find(claims.Issuer); !known || key.Secret == "" {
+			return nil, errors.New("unknown API key")
+		}
+		return []byte(key.Secret), nil
+	})
+	claims.Identity = cmp.Or(claims.Subject, claims.ID)
+	return claims, key, err
+}
+
 // verifyToken checks a token's signature and validity period.
 func (srv *server) verifyToken(token string) (tok accessToken, err error) {
-	t, err := auth.ParseAPIToken(token)
+	claims, key, err := srv.parseToken(token)
 	if err != nil {
 		return tok, err
 	}
-	key, ok := srv.keys.find(t.APIKey())
-	if !ok {
-		return tok, errors.New("unknown API key")
+	registered := &claims.RegisteredClaims
+	tok = accessToken{ClaimGrants: &claims.ClaimGrants, key: key, issued: issueTime(registered)}
+	var own serverClaims
+	if claims.Refreshed != nil || claims.Stored != nil {
+		own = readServerClaims(token)
 	}
-	registered, claims, err := t.Verify(string(key.Secret))
-	if err != nil {
-		return tok, err
-	}
-	tok = accessToken{ClaimGrants: claims, key: key, issued: issueTime(registered)}
-	own := readServerClaims(token)
 	signed := token[:strings.LastIndexByte(token, '.')+1] // the signature has many valid spellings
 	tok.refreshed, tok.stored, tok.origin = own.Refreshed, own.Stored, shortHash(signed+string(key.Secret))
 	if own.Refreshed {

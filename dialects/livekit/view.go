@@ -136,6 +136,22 @@ func (m *member) findPublication(id bridge.PublicationID) bridge.Publication {
 func viewOf(p bridge.Participant) participantView { return viewWithSID(p, api.ParticipantSID(p)) }
 
 func viewWithSID(p bridge.Participant, sid string) participantView {
+	who := viewWithoutAttributes(p, sid)
+	if own := visibleAttributes(p); len(own) > 0 {
+		text, _ := json.Marshal(own) // encoding strings cannot fail
+		who.own = string(text)
+	}
+	return who
+}
+
+// describe returns a participant's ParticipantInfo for an application, with the tracks of pubs.
+func describe(p bridge.Participant, pubs []bridge.Publication) *livekit.ParticipantInfo {
+	i := viewWithoutAttributes(p, api.ParticipantSID(p)).info(pubs)
+	i.Attributes = visibleAttributes(p)
+	return i
+}
+
+func viewWithoutAttributes(p bridge.Participant, sid string) participantView {
 	who := participantView{
 		id: p.ID, sid: sid, identity: api.IdentityOf(p), name: p.Name, metadata: p.Attrs[attrMetadata],
 		only: p.Attrs[attrOnly], kind: api.KindOf(p), can: p.Can, joined: p.SessionStart(),
@@ -148,20 +164,26 @@ func viewWithSID(p bridge.Participant, sid string) participantView {
 		who.user, who.remote, who.device, who.invitee = p.EntitledUser(), p.Remote, p.Device, p.Invitee
 	}
 	who.forwarded, who.caller = p.Attrs[attrForwarded] != "", p.CallerIdentity() != ""
-	own := map[string]string{}
+	return who
+}
+
+// visibleAttributes returns the attributes that clients see, or nil.
+func visibleAttributes(p bridge.Participant) (own map[string]string) {
+	set := func(name, value string) {
+		if own == nil {
+			own = map[string]string{}
+		}
+		own[strings.ToValidUTF8(name, "\uFFFD")] = strings.ToValidUTF8(value, "\uFFFD") // protobuf refuses other strings
+	}
 	for key, value := range p.Attrs {
 		if name, ok := strings.CutPrefix(key, attrOwn); ok && key != bridge.AttrViewers {
-			own[name] = value
+			set(name, value)
 		}
 	}
 	if !p.Hand.IsZero() {
-		own[attrHand] = strconv.FormatInt(p.Hand.UnixMilli(), 10)
+		set(attrHand, strconv.FormatInt(p.Hand.UnixMilli(), 10))
 	}
-	if len(own) > 0 {
-		text, _ := json.Marshal(own) // encoding strings cannot fail
-		who.own = string(text)
-	}
-	return who
+	return own
 }
 
 // attributes returns the client-visible attributes.
@@ -169,10 +191,12 @@ func (p participantView) attributes() (all map[string]string) {
 	if p.viewers != "" {
 		all = map[string]string{bridge.AppAttrViewers: p.viewers}
 	}
-	if p.own != "" {
-		_ = json.Unmarshal([]byte(p.own), &all) // viewOf wrote the value
+	if p.own == "" {
+		return all
 	}
-	return all
+	decoded := all                              // only this variable escapes
+	_ = json.Unmarshal([]byte(p.own), &decoded) // viewOf wrote the value
+	return decoded
 }
 
 // isFederation reports whether the client is another Dragoman server.

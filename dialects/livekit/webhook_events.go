@@ -111,12 +111,12 @@ func (w *webhookEvents) roomFinished(at bridge.Snapshot, reason bridge.Reason) {
 }
 
 func (w *webhookEvents) participantJoined(p bridge.Participant) {
-	w.emit("participant_joined", p.User, viewOf(p).info(nil), nil)
+	w.emit("participant_joined", p.User, describe(p, nil), nil)
 	w.ingressChanged(p, true)
 }
 
 func (w *webhookEvents) participantLeft(p bridge.Participant, why livekit.DisconnectReason) {
-	i := viewOf(p).info(nil)
+	i := describe(p, nil)
 	i.State, i.DisconnectReason = livekit.ParticipantInfo_DISCONNECTED, why
 	w.emit("participant_left", p.User, i, nil)
 	w.ingressChanged(p, false)
@@ -129,10 +129,10 @@ func (w *webhookEvents) tracksChanged(owner bridge.Participant, was, is bridge.P
 	}
 	for _, t := range []bridge.Track{bridge.Audio, bridge.Video} {
 		if api.IsTrackEnded(was, is, t) {
-			w.emit("track_unpublished", owner.User, viewOf(owner).info(nil), api.TrackInfo(was, t))
+			w.emit("track_unpublished", owner.User, describe(owner, nil), api.TrackInfo(was, t))
 		}
 		if started := api.IsTrackEnded(is, was, t); started {
-			w.emit("track_published", owner.User, viewOf(owner).info(nil), api.TrackInfo(is, t))
+			w.emit("track_published", owner.User, describe(owner, nil), api.TrackInfo(is, t))
 		}
 	}
 }

@@ -48,6 +48,15 @@ func IndexOfIdentity(all []bridge.Participant, identity string) int {
 	return slices.IndexFunc(all, func(p bridge.Participant) bool { return HasIdentity(p, identity) })
 }
 
+// SelectIdentity returns a selection that includes the participant that an identity addresses in a room.
+func SelectIdentity(room bridge.RoomID, identity string) *bridge.Selection {
+	var id bridge.ParticipantID
+	if text, ok := strings.CutPrefix(identity, ForeignPrefix); ok && id.UnmarshalText([]byte(text)) == nil {
+		return &bridge.Selection{ID: id}
+	}
+	return &bridge.Selection{ID: ParticipantID(room, identity), Identity: identity}
+}
+
 // IsValidIdentity reports whether a token may have the identity.
 func IsValidIdentity(s string) bool {
 	return s != "" && len(s) <= MaxIdentity && utf8.ValidString(s) && !strings.HasPrefix(s, ForeignPrefix)

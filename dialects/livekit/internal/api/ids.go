@@ -22,12 +22,12 @@ const (
 
 // DeriveSID derives a LiveKit-style id from values that all nodes know, so no table is needed.
 func DeriveSID(of string, parts ...string) string {
-	h := sha256.New()
+	text := make([]byte, 0, 128)
 	for _, p := range parts {
-		h.Write(binary.BigEndian.AppendUint32(nil, uint32(len(p))))
-		h.Write([]byte(p))
+		text = append(binary.BigEndian.AppendUint32(text, uint32(len(p))), p...)
 	}
-	return of + base32.StdEncoding.EncodeToString(h.Sum(nil)[:10])
+	sum := sha256.Sum256(text)
+	return string(base32.StdEncoding.AppendEncode(append(text[:0], of...), sum[:10]))
 }
 
 // RoomSID returns an id that changes each time the room is created.

@@ -82,18 +82,47 @@ func (r Rooms) WithAccessRules(s bridge.Spec) bridge.Spec {
 
 // AsModerator joins a room as a hidden moderator, calls f, and leaves. It acts for an application, so the room must be InScope.
 func (r Rooms) AsModerator(ctx context.Context, room bridge.RoomID, f func(*bridge.Session) error) error {
-	return bridge.AsService(ctx, r.Host, room, Name, func(x *bridge.Session) error {
-		if !r.InScope(x.At.Room) {
-			r.LogRefusal(room)
-			return ErrNoRoom()
+	return r.AsModeratorOf(ctx, room, nil, f)
+}
+
+// AsModeratorOf is AsModerator for an f that needs only a selection of the participants; see bridge.JoinRequest.Only.
+func (r Rooms) AsModeratorOf(ctx context.Context, room bridge.RoomID, only *bridge.Selection, f func(*bridge.Session) error) error {
+	req := bridge.ServiceRequest(room, Name)
+	req.Only = only
+	return bridge.WithSession(ctx, r.Host, req, func(x *bridge.Session) error {
+		if err := r.checkRunning(x.At.Room, room); err != nil {
+			return err
 		}
 		return f(x)
 	})
 }
 
+// ReadMembers is bridge.Host.ReadMembers for an application, so the room must be InScope.
+func (r Rooms) ReadMembers(ctx context.Context, room bridge.RoomID, only *bridge.Selection) (bridge.Snapshot, error) {
+	if err := (bridge.JoinRequest{Room: room}).Check(); err != nil {
+		return bridge.Snapshot{}, err
+	}
+	at, err := r.Host.ReadMembers(ctx, room, only)
+	if err == nil {
+		err = r.checkRunning(at.Room, room)
+	}
+	if err != nil {
+		return bridge.Snapshot{}, err
+	}
+	return at, nil
+}
+
+func (r Rooms) checkRunning(info bridge.Info, room bridge.RoomID) error {
+	if r.InScope(info) {
+		return nil
+	}
+	r.LogRefusal(room)
+	return ErrNoRoom()
+}
+
 // Do runs one command with AsModerator.
 func (r Rooms) Do(ctx context.Context, room bridge.RoomID, c bridge.Command) error {
-	return r.AsModerator(ctx, room, func(x *bridge.Session) error { return x.Do(ctx, c) })
+	return r.AsModeratorOf(ctx, room, &bridge.Selection{}, func(x *bridge.Session) error { return x.Do(ctx, c) })
 }
 
 // RoomInfo converts a room's state to a livekit.Room.
