@@ -33,17 +33,25 @@ func (p connectParams) encodeClient(r *http.Request) string {
 
 // decodeClient parses the value of attrClient. It ignores invalid parts, as LiveKit's server does.
 func decodeClient(text string) *livekit.ClientInfo {
-	info := &livekit.ClientInfo{}
+	protocol, capabilities := parseClient(text, nil)
+	return &livekit.ClientInfo{ClientProtocol: protocol, Capabilities: capabilities}
+}
+
+// parseClient is decodeClient without the message. It appends to capabilities.
+func parseClient(text string, capabilities []livekit.ClientInfo_Capability) (protocol int32, _ []livekit.ClientInfo_Capability) {
+	if text == "" {
+		return 0, capabilities
+	}
 	number, names, _ := strings.Cut(text, ",")
 	if n, err := strconv.ParseInt(number, 10, 32); err == nil {
-		info.ClientProtocol = int32(n)
+		protocol = int32(n)
 	}
 	for name := range strings.SplitSeq(names, ",") {
 		if c, ok := livekit.ClientInfo_Capability_value[strings.TrimSpace(name)]; ok {
-			info.Capabilities = append(info.Capabilities, livekit.ClientInfo_Capability(c))
+			capabilities = append(capabilities, livekit.ClientInfo_Capability(c))
 		}
 	}
-	return info
+	return protocol, capabilities
 }
 
 // canRead reports whether the participant's client supports the form of a stream.

@@ -142,7 +142,13 @@ func (g grants) allows(s livekit.TrackSource) bool {
 
 // permission is the inverse of splitPermission.
 func (p participantView) permission() *livekit.ParticipantPermission {
-	out := &livekit.ParticipantPermission{
+	out := &livekit.ParticipantPermission{}
+	p.fillPermission(out)
+	return out
+}
+
+func (p *participantView) fillPermission(out *livekit.ParticipantPermission) {
+	*out = livekit.ParticipantPermission{
 		CanSubscribe: p.can.Has(bridge.Subscribing), CanPublishData: p.can.Has(bridge.SendingData), Hidden: p.hidden,
 	}
 	for _, f := range flagsOf(out) {
@@ -151,7 +157,7 @@ func (p participantView) permission() *livekit.ParticipantPermission {
 	unlisted := p.grants&listedSources == 0
 	if unlisted && p.can.Has(publishPermissions) {
 		out.CanPublish = true
-		return out
+		return
 	}
 	for s := livekit.TrackSource_UNKNOWN; validSource(s); s++ {
 		permitted := p.can.Has(sourceNeeds[s]) && p.grants.allows(s)
@@ -160,7 +166,6 @@ func (p participantView) permission() *livekit.ParticipantPermission {
 		}
 	}
 	out.CanPublish = len(out.CanPublishSources) > 0
-	return out
 }
 
 // mayPublish reports whether the client may publish a track with the source that it declares.

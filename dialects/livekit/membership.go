@@ -163,14 +163,17 @@ func newUpdate(all ...*livekit.ParticipantInfo) *livekit.SignalResponse {
 func (ms *membership) sendMember(m *member) error {
 	m.version++
 	ms.shareMember(m)
-	id := m.view().id
-	sharesFrame := !ms.members.IsPrivate(id) && ms.hold == nil && !ms.isFederation()
-	// A cache key would retain the subscription permissions, which may be long.
-	if !sharesFrame || m.restricts {
+	if !ms.sharesFrame(m) {
 		return ms.sendUpdate(ms.currentInfo(m))
 	}
-	shared := ms.members.Get(id)
+	shared := ms.members.Get(m.view().id)
 	return ms.sendShared(shared, func() *livekit.SignalResponse { return newUpdate(ms.currentInfo(shared)) })
+}
+
+// sharesFrame reports whether other clients may get the same updates of a member. A cache key would retain the member's
+// subscription permissions, which may be long.
+func (ms *membership) sharesFrame(m *member) bool {
+	return !ms.members.IsPrivate(m.view().id) && ms.hold == nil && !ms.isFederation() && !m.restricts
 }
 
 // sendShared sends a message that other clients receive too. content is a comparable value that determines it.

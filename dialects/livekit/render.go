@@ -147,20 +147,29 @@ func (ms *membership) announceDelayed(ctx context.Context, m *member) error {
 }
 
 func (ms *membership) onLeft(_ context.Context, e bridge.Left) error {
-	m := ms.members.Edit(e.P.ID)
-	if m == nil || m == ms.me {
+	shared := ms.members.Get(e.P.ID)
+	if shared == nil || shared == ms.me {
 		return nil
 	}
+	m, why, sharesFrame := *shared, leaveReason(e), ms.sharesFrame(shared)
 	ms.members.Delete(e.P.ID)
 	ms.lastDeparture = time.Now()
 	if m.unannounced() {
 		m.cancelDelay()
 		return nil
 	}
-	if err := ms.handler.sendTalking(m, false); err != nil { // otherwise clients keep it in their list of active speakers
+	if err := ms.handler.sendTalking(&m, false); err != nil { // otherwise clients keep it in their list of active speakers
 		return err
 	}
-	return ms.sendUpdate(ms.disconnectedInfo(m, leaveReason(e)))
+	if !sharesFrame {
+		return ms.sendUpdate(ms.disconnectedInfo(&m, why))
+	}
+	type departure struct {
+		member *member
+		why    livekit.DisconnectReason
+	}
+	ms.goneVersion = max(ms.goneVersion, m.version+1)
+	return ms.sendShared(departure{shared, why}, func() *livekit.SignalResponse { return newUpdate(ms.disconnectedInfo(&m, why)) })
 }
 
 // onKnocked makes a client that was sent back to the waiting room reconnect, so that it sees an empty room.
@@ -312,12 +321,16 @@ func (h *connHandler) sendTalking(m *member, on bool) error {
 // speakers, because those updates may have been lost with the old connection.
 func (ms *membership) sendActiveSpeakers(at bridge.Snapshot) error {
 	var all []*livekit.SpeakerInfo
-	for _, p := range append([]bridge.Participant{at.Self}, at.Participants...) {
+	add := func(p *bridge.Participant) {
 		if m := ms.members.Get(p.ID); m != nil && (p.Talking || m.talked) {
 			m = ms.members.Edit(p.ID)
 			all = append(all, m.speakerInfo(p.Talking))
 			ms.shareMember(m)
 		}
+	}
+	add(&at.Self)
+	for i := range at.Participants {
+		add(&at.Participants[i])
 	}
 	if len(all) == 0 {
 		return nil

@@ -36,6 +36,9 @@ func (srv *server) serviceHandler(calls http.Handler) http.Handler {
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxCall)
 		ctx := context.WithValue(r.Context(), issuerKey{}, bridge.KeyIssuer(tok.key.Key))
+		if r.Header.Get("Content-Type") == "application/protobuf" {
+			ctx = context.WithValue(ctx, protobufKey{}, true)
+		}
 		calls.ServeHTTP(w, r.WithContext(api.WithGrants(ctx, tok.ClaimGrants)))
 	})
 }
@@ -129,6 +132,7 @@ func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*l
 		return out, nil
 	}
 	all, err := s.server.env.Host.List(ctx)
+	out.Rooms = make([]*livekit.Room, 0, len(all))
 	for _, info := range all {
 		add(info)
 	}
@@ -147,21 +151,6 @@ func (s service) DeleteRoom(ctx context.Context, q *livekit.DeleteRoomRequest) (
 	return &livekit.DeleteRoomResponse{}, nil
 }
 
-// participantInfos returns a room's participants, in the order of api.AllParticipants.
-func participantInfos(at bridge.Snapshot) []*livekit.ParticipantInfo {
-	pubs := map[bridge.ParticipantID][]bridge.Publication{}
-	for _, p := range at.Publications {
-		pubs[p.Owner] = append(pubs[p.Owner], p)
-	}
-	all := make([]*livekit.ParticipantInfo, 0, len(at.Participants)+len(at.Hidden))
-	for _, list := range [...][]bridge.Participant{at.Participants, at.Hidden} {
-		for _, p := range list {
-			all = append(all, describe(p, pubs[p.ID]))
-		}
-	}
-	return all
-}
-
 // publicationsOf returns the publications of one participant.
 func publicationsOf(at bridge.Snapshot, owner bridge.ParticipantID) []bridge.Publication {
 	return slices.DeleteFunc(slices.Clone(at.Publications), func(pub bridge.Publication) bool { return pub.Owner != owner })
@@ -175,18 +164,6 @@ func findParticipant(at bridge.Snapshot, identity string) (bridge.Participant, e
 		}
 	}
 	return bridge.Participant{}, bridge.Errorf(bridge.NotFound, "participant does not exist")
-}
-
-// ListParticipants implements livekit.RoomService. It returns an empty list for an unknown room.
-func (s service) ListParticipants(ctx context.Context, q *livekit.ListParticipantsRequest) (*livekit.ListParticipantsResponse, error) {
-	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
-		return nil, err
-	}
-	at, err := s.server.readMeeting(ctx, bridge.RoomID(q.GetRoom()), nil)
-	if err != nil {
-		return &livekit.ListParticipantsResponse{}, api.TwirpError(bridge.IgnoreCode(err, bridge.NotFound))
-	}
-	return &livekit.ListParticipantsResponse{Participants: participantInfos(at)}, nil
 }
 
 // withParticipant calls f with a hidden moderator session and the participant that has the identity. The session's

@@ -1,11 +1,9 @@
 package livekit
 
 import (
-	"encoding/json"
 	"maps"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"unique"
 
@@ -37,11 +35,11 @@ var handKeys = []string{attrHand, "hand", "handRaised", "hand_raised", "raisedHa
 type participantView struct {
 	id                            bridge.ParticipantID
 	sid, identity, name, metadata string
-	own                           string // client-visible attributes, as JSON
-	only                          string // subscription permissions; see allow.go
-	viewers                       string // see updateMember
-	client                        string // see attrClient
-	dataTracks                    string // see attrDataTracks
+	own                           packedAttributes // client-visible attributes
+	only                          string           // subscription permissions; see allow.go
+	viewers                       string           // see updateMember
+	client                        string           // see attrClient
+	dataTracks                    string           // see attrDataTracks
 	kind                          livekit.ParticipantInfo_Kind
 	can                           bridge.Permissions
 	grants                        grants
@@ -137,18 +135,22 @@ func viewOf(p bridge.Participant) participantView { return viewWithSID(p, api.Pa
 
 func viewWithSID(p bridge.Participant, sid string) participantView {
 	who := viewWithoutAttributes(p, sid)
-	if own := visibleAttributes(p); len(own) > 0 {
-		text, _ := json.Marshal(own) // encoding strings cannot fail
-		who.own = string(text)
-	}
+	who.own = packVisible(p)
 	return who
 }
 
 // describe returns a participant's ParticipantInfo for an application, with the tracks of pubs.
 func describe(p bridge.Participant, pubs []bridge.Publication) *livekit.ParticipantInfo {
-	i := viewWithoutAttributes(p, api.ParticipantSID(p)).info(pubs)
-	i.Attributes = visibleAttributes(p)
+	i := &livekit.ParticipantInfo{}
+	describeIn(i, p, pubs)
 	return i
+}
+
+// describeIn is describe for an existing message; see participantView.fillInfo.
+func describeIn(i *livekit.ParticipantInfo, p bridge.Participant, pubs []bridge.Publication) {
+	who := viewWithoutAttributes(p, api.ParticipantSID(p))
+	who.fillInfo(i, pubs)
+	i.Attributes = addVisible(i.Attributes, p)
 }
 
 func viewWithoutAttributes(p bridge.Participant, sid string) participantView {
@@ -167,36 +169,14 @@ func viewWithoutAttributes(p bridge.Participant, sid string) participantView {
 	return who
 }
 
-// visibleAttributes returns the attributes that clients see, or nil.
-func visibleAttributes(p bridge.Participant) (own map[string]string) {
-	set := func(name, value string) {
-		if own == nil {
-			own = map[string]string{}
-		}
-		own[strings.ToValidUTF8(name, "\uFFFD")] = strings.ToValidUTF8(value, "\uFFFD") // protobuf refuses other strings
-	}
-	for key, value := range p.Attrs {
-		if name, ok := strings.CutPrefix(key, attrOwn); ok && key != bridge.AttrViewers {
-			set(name, value)
-		}
-	}
-	if !p.Hand.IsZero() {
-		set(attrHand, strconv.FormatInt(p.Hand.UnixMilli(), 10))
-	}
-	return own
-}
-
 // attributes returns the client-visible attributes.
-func (p participantView) attributes() (all map[string]string) {
+func (p participantView) attributes() map[string]string { return p.addAttributes(nil) }
+
+func (p *participantView) addAttributes(to map[string]string) map[string]string {
 	if p.viewers != "" {
-		all = map[string]string{bridge.AppAttrViewers: p.viewers}
+		to = map[string]string{bridge.AppAttrViewers: p.viewers}
 	}
-	if p.own == "" {
-		return all
-	}
-	decoded := all                              // only this variable escapes
-	_ = json.Unmarshal([]byte(p.own), &decoded) // viewOf wrote the value
-	return decoded
+	return p.own.addTo(to)
 }
 
 // isFederation reports whether the client is another Dragoman server.
@@ -331,9 +311,23 @@ func (ms *membership) currentInfo(m *member) *livekit.ParticipantInfo {
 
 // info returns the participant's ParticipantInfo, with the tracks of pubs.
 func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInfo {
-	i := &livekit.ParticipantInfo{
+	i := &livekit.ParticipantInfo{}
+	p.fillInfo(i, pubs)
+	return i
+}
+
+// fillInfo overwrites a ParticipantInfo, and reuses its permission, attributes and lists.
+func (p *participantView) fillInfo(i *livekit.ParticipantInfo, pubs []bridge.Publication) {
+	permission := i.Permission
+	if permission == nil {
+		permission = &livekit.ParticipantPermission{}
+	}
+	p.fillPermission(permission)
+	clear(i.Attributes)
+	*i = livekit.ParticipantInfo{
 		Sid: p.sid, Identity: p.identity, Name: p.name, State: livekit.ParticipantInfo_ACTIVE, Metadata: p.metadata,
-		JoinedAt: p.joined / 1000, JoinedAtMs: p.joined, Permission: p.permission(), Kind: p.kind, Attributes: p.attributes(),
+		JoinedAt: p.joined / 1000, JoinedAtMs: p.joined, Permission: permission, Kind: p.kind, Attributes: p.addAttributes(i.Attributes),
+		Tracks: i.Tracks[:0], Capabilities: i.Capabilities[:0],
 	}
 	for _, pub := range pubs {
 		for _, track := range []bridge.Track{bridge.Audio, bridge.Video} {
@@ -345,11 +339,9 @@ func (p participantView) info(pubs []bridge.Publication) *livekit.ParticipantInf
 	if p.forwarded {
 		i.KindDetails = []livekit.ParticipantInfo_KindDetail{livekit.ParticipantInfo_FORWARDED}
 	}
-	client := decodeClient(p.client)
-	i.ClientProtocol, i.Capabilities = client.GetClientProtocol(), client.GetCapabilities()
+	i.ClientProtocol, i.Capabilities = parseClient(p.client, i.Capabilities)
 	i.DataTracks = p.dataTrackInfos()
 	i.IsPublisher = len(i.Tracks)+len(i.DataTracks) > 0
-	return i
 }
 
 // disconnectedInfo returns the ParticipantInfo of a member that has left.
