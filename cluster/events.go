@@ -120,6 +120,12 @@ func (p *roomProxy) completeCall(e *link.Envelope) {
 		return
 	}
 	if seated, ok := e.Body.(link.Seated); ok && e.Err == nil {
+		if _, joins := c.body.(link.Join); joins && c.member.req.Only != nil && !p.mirror.live {
+			// The last other member has left meanwhile, and the mirror cannot start from a selection.
+			p.sendAsync(c.member, link.Leave{Reason: bridge.ByLoss})
+			c.done <- errGone
+			return
+		}
 		c.at = seated.At
 		p.confirmMember(c.member, seated.At)
 	}

@@ -86,6 +86,9 @@ func (p *roomProxy) join(ctx context.Context, req bridge.JoinRequest, out *bridg
 		}
 		return nil, bridge.Snapshot{}, errGone
 	}
+	if !p.local && !p.mirror.live { // the mirror will start from the snapshot
+		req.Only = nil
+	}
 	p.lastN++
 	mb := &member{proxy: p, number: p.lastN, req: req, out: out, subscriptions: map[bridge.PublicationID]string{}}
 	local := p.local
@@ -98,7 +101,6 @@ func (p *roomProxy) join(ctx context.Context, req bridge.JoinRequest, out *bridg
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	req.Only = nil // the mirror may start from the snapshot
 	at, err := p.roundTrip(ctx, mb, link.Join{Request: link.JoinRequest{JoinRequest: req}})
 	if err != nil {
 		p.release(mb)
