@@ -3,10 +3,12 @@ package cluster_test
 import (
 	"fmt"
 	"reflect"
+	"strings"
 	"sync"
 	"testing"
 
 	"dragoman/bridge"
+	"dragoman/cluster/link"
 )
 
 func describeMembers(at bridge.Snapshot) (all []string) {
@@ -91,6 +93,20 @@ func TestSelectiveJoinWhileTheLastMemberLeaves(t *testing.T) {
 		callers.Wait()
 		if at, err := edge.ReadMembers(ctx, req.Room, nil); err != nil || len(at.Participants) != 1 {
 			t.Errorf("got %v, %v", describeMembers(at), err)
+		}
+	})
+}
+
+// The owner responds without the members, as one of 0.11.0 always does.
+func TestReadMembersWithLargeMetadata(t *testing.T) {
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
+		room, attrs := c.roomOf(c.Nodes[0]), map[string]string{bridge.AttrMetadata: strings.Repeat("m", bridge.MaxMetadata)}
+		const size = link.MaxMessage / 8 / bridge.MaxMetadata
+		for range size {
+			c.join(c.Nodes[0], bridge.JoinRequest{Room: room, Attrs: attrs})
+		}
+		if at, err := c.Nodes[1].ReadMembers(t.Context(), room, nil); err != nil || len(at.Participants) != size {
+			t.Errorf("got %d of %d participants: %v", len(at.Participants), size, err)
 		}
 	})
 }

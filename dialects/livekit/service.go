@@ -15,7 +15,7 @@ import (
 	"dragoman/dialects/livekit/internal/api"
 )
 
-// service implements RoomService, the API with which applications manage rooms (PROTOCOL.md 16). It acts in a room
+// service implements RoomService, the API with which applications manage rooms (PROTOCOL.md 16). It changes a room
 // as a hidden moderator.
 type service struct{ server *server }
 
