@@ -14,12 +14,12 @@ import (
 	"dragoman/e2e/dialecttest"
 )
 
-// addSilent adds the token holders p<from> to p<to-1> to the room r. They have no connection, so they cause no work.
-func (w *world) addSilent(from, to int) {
+// addSilent adds the token holders p<from> to p<to-1> to a room. They have no connection, so they cause no work.
+func (w *world) addSilent(room bridge.RoomID, from, to int) {
 	for i := from; i < to; i++ {
 		identity := fmt.Sprint("p", i)
 		_, err := w.Env.Host.Join(w.T.Context(), bridge.JoinRequest{
-			Room: "r", Create: &bridge.Spec{}, ID: api.ParticipantID("r", identity), Dialect: api.Name, Name: identity,
+			Room: room, Create: &bridge.Spec{}, ID: api.ParticipantID(room, identity), Dialect: api.Name, Name: identity,
 			Attrs: map[string]string{bridge.AttrIdentity: identity, bridge.AppAttrPrefix + "team": "sales"},
 		})
 		if err != nil {
@@ -64,9 +64,9 @@ func TestServiceCallsDoNotGrowWithTheRoom(t *testing.T) {
 			}
 			return bytes
 		}
-		w.addSilent(0, 2)
+		w.addSilent("r", 0, 2)
 		small := measure()
-		w.addSilent(2, 200)
+		w.addSilent("r", 2, 200)
 		for name, large := range measure() {
 			if large > small[name]+20<<10 { // a copy of the participants has 80 KiB
 				t.Errorf("%s allocates %d bytes in a room of 200, and %d in a room of 2", name, large, small[name])
@@ -90,7 +90,7 @@ func TestListAndGetReturnTheSameParticipants(t *testing.T) {
 		mo := w.guest("Mo")
 		mo.publish(bridge.Camera)
 		mo.publish(bridge.Screen)
-		w.addSilent(0, 1)
+		w.addSilent("r", 0, 1)
 		q := &livekit.ListParticipantsRequest{Room: "r"}
 		list, err := rooms.ListParticipants(ctx, q)
 		if err != nil || len(list.GetParticipants()) != 5 || len(list.GetParticipants()[2].GetTracks()) != 4 {
@@ -111,13 +111,16 @@ func TestListAndGetReturnTheSameParticipants(t *testing.T) {
 
 // BenchmarkRoomService includes the client, which signs a token for each call.
 func BenchmarkRoomService(b *testing.B) {
-	for _, size := range []int{2, 200, 1000} {
-		b.Run(fmt.Sprint(size), func(b *testing.B) {
+	for _, c := range []struct{ rooms, size int }{{100, 2}, {30, 40}, {1, 200}, {1, 1000}} {
+		b.Run(fmt.Sprintf("%dx%d", c.rooms, c.size), func(b *testing.B) {
 			w := &world{dialecttest.New(b, dialecttest.Options{})}
 			w.Env.Dev, w.Env.Config = true, dialecttest.Section[dialect.Config]()
 			w.Open(dialect.New())
 			defer w.Close()
-			w.addSilent(0, size)
+			w.addSilent("r", 0, c.size)
+			for i := 1; i < c.rooms; i++ {
+				w.addSilent(bridge.RoomID(fmt.Sprint("r", i)), 0, c.size)
+			}
 			calls := w.serviceCalls()
 			calls["ListParticipants"] = func() error {
 				_, err := w.roomService().ListParticipants(b.Context(), &livekit.ListParticipantsRequest{Room: "r"})
