@@ -282,9 +282,17 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 		}
 		return nil
 	}
-	return &livekit.SendDataResponse{}, api.TwirpError(s.server.rooms.AsModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+	return &livekit.SendDataResponse{}, api.TwirpError(s.server.rooms.AsModeratorOf(ctx, bridge.RoomID(q.GetRoom()), selectRecipient(q), func(x *bridge.Session) error {
 		return cmp.Or(send(x), s.server.inEachGroup(ctx, x.At, send))
 	}))
+}
+
+// selectRecipient returns nil unless a request names one recipient, by its identity.
+func selectRecipient(q *livekit.SendDataRequest) *bridge.Selection {
+	if len(q.GetDestinationIdentities()) != 1 || len(q.GetDestinationSids()) > 0 { //nolint:staticcheck // old applications set this field
+		return nil
+	}
+	return api.SelectIdentity(bridge.RoomID(q.GetRoom()), q.GetDestinationIdentities()[0])
 }
 
 // UpdateRoomMetadata implements livekit.RoomService. The metadata is stored as the room's description.

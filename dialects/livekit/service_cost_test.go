@@ -40,6 +40,10 @@ func (w *world) serviceCalls() map[string]func() error {
 			_, err := rooms.UpdateParticipant(ctx, &livekit.UpdateParticipantRequest{Room: "r", Identity: "p0", Name: "p0"})
 			return err
 		},
+		"SendData": func() error {
+			_, err := rooms.SendData(ctx, &livekit.SendDataRequest{Room: "r", DestinationIdentities: []string{"p0"}})
+			return err
+		},
 		"ListRooms": func() error {
 			_, err := rooms.ListRooms(ctx, &livekit.ListRoomsRequest{})
 			return err
