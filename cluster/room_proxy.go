@@ -86,6 +86,9 @@ func (p *roomProxy) join(ctx context.Context, req bridge.JoinRequest, out *bridg
 		}
 		return nil, bridge.Snapshot{}, errGone
 	}
+	if !p.local && !p.mirror.live { // the mirror will start from the snapshot
+		req.Only = nil
+	}
 	p.lastN++
 	mb := &member{proxy: p, number: p.lastN, req: req, out: out, subscriptions: map[bridge.PublicationID]string{}}
 	local := p.local

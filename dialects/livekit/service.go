@@ -15,7 +15,7 @@ import (
 	"dragoman/dialects/livekit/internal/api"
 )
 
-// service implements RoomService, the API with which applications manage rooms (PROTOCOL.md 16). It acts in a room
+// service implements RoomService, the API with which applications manage rooms (PROTOCOL.md 16). It changes a room
 // as a hidden moderator.
 type service struct{ server *server }
 
@@ -36,6 +36,9 @@ func (srv *server) serviceHandler(calls http.Handler) http.Handler {
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxCall)
 		ctx := context.WithValue(r.Context(), issuerKey{}, bridge.KeyIssuer(tok.key.Key))
+		if r.Header.Get("Content-Type") == "application/protobuf" {
+			ctx = context.WithValue(ctx, protobufKey{}, true)
+		}
 		calls.ServeHTTP(w, r.WithContext(api.WithGrants(ctx, tok.ClaimGrants)))
 	})
 }
@@ -129,6 +132,7 @@ func (s service) ListRooms(ctx context.Context, q *livekit.ListRoomsRequest) (*l
 		return out, nil
 	}
 	all, err := s.server.env.Host.List(ctx)
+	out.Rooms = make([]*livekit.Room, 0, len(all))
 	for _, info := range all {
 		add(info)
 	}
@@ -147,56 +151,55 @@ func (s service) DeleteRoom(ctx context.Context, q *livekit.DeleteRoomRequest) (
 	return &livekit.DeleteRoomResponse{}, nil
 }
 
-// participantInfos returns a room's participants, in the order of api.AllParticipants.
-func participantInfos(at bridge.Snapshot) (all []*livekit.ParticipantInfo) {
-	pubs := map[bridge.ParticipantID][]bridge.Publication{}
-	for _, p := range at.Publications {
-		pubs[p.Owner] = append(pubs[p.Owner], p)
-	}
-	for _, p := range api.AllParticipants(at) {
-		all = append(all, viewOf(p).info(pubs[p.ID]))
-	}
-	return all
+// publicationsOf returns the publications of one participant.
+func publicationsOf(at bridge.Snapshot, owner bridge.ParticipantID) []bridge.Publication {
+	return slices.DeleteFunc(slices.Clone(at.Publications), func(pub bridge.Publication) bool { return pub.Owner != owner })
 }
 
-// ListParticipants implements livekit.RoomService. It returns an empty list for an unknown room.
-func (s service) ListParticipants(ctx context.Context, q *livekit.ListParticipantsRequest) (*livekit.ListParticipantsResponse, error) {
-	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
-		return nil, err
+// findParticipant returns the participant that an identity addresses, or NotFound. It ignores waiting participants.
+func findParticipant(at bridge.Snapshot, identity string) (bridge.Participant, error) {
+	for _, list := range [...][]bridge.Participant{at.Participants, at.Hidden} {
+		if i := api.IndexOfIdentity(list, identity); i >= 0 {
+			return list[i], nil
+		}
 	}
-	out := &livekit.ListParticipantsResponse{}
-	err := s.server.withMeeting(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
-		out.Participants = participantInfos(x.At)
-		return nil
-	})
-	if bridge.CodeOf(err) == bridge.NotFound {
-		err = nil
-	}
-	return out, api.TwirpError(err)
+	return bridge.Participant{}, bridge.Errorf(bridge.NotFound, "participant does not exist")
 }
 
-// withParticipant calls f with a hidden moderator session and the participant that has the identity.
-func (s service) withParticipant(ctx context.Context, room, identity string, f func(*bridge.Session, bridge.Participant, *livekit.ParticipantInfo) error) error {
+// withParticipant calls f with a hidden moderator session and the participant that has the identity. The session's
+// snapshot has that participant's streams, also those in a breakout room.
+func (s service) withParticipant(ctx context.Context, room, identity string, f func(*bridge.Session, bridge.Participant) error) error {
 	if err := api.RequireGrant(ctx, api.IsAdminOf(room)); err != nil {
 		return err
 	}
-	return api.TwirpError(s.server.withMeeting(ctx, bridge.RoomID(room), func(x *bridge.Session) error {
-		all := api.AllParticipants(x.At)
-		i := api.IndexOfIdentity(all, identity)
-		if i < 0 {
-			return bridge.Errorf(bridge.NotFound, "participant does not exist")
+	only := api.SelectIdentity(bridge.RoomID(room), identity)
+	return api.TwirpError(s.server.rooms.AsModeratorOf(ctx, bridge.RoomID(room), only, func(x *bridge.Session) error {
+		if err := s.server.addGroups(ctx, &x.At, only); err != nil {
+			return err
 		}
-		return f(x, all[i], participantInfos(x.At)[i])
+		p, err := findParticipant(x.At, identity)
+		if err != nil {
+			return err
+		}
+		return f(x, p)
 	}))
 }
 
 // GetParticipant implements livekit.RoomService.
-func (s service) GetParticipant(ctx context.Context, q *livekit.RoomParticipantIdentity) (out *livekit.ParticipantInfo, err error) {
-	err = s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(_ *bridge.Session, _ bridge.Participant, i *livekit.ParticipantInfo) error {
-		out = i
-		return nil
-	})
-	return out, err
+func (s service) GetParticipant(ctx context.Context, q *livekit.RoomParticipantIdentity) (*livekit.ParticipantInfo, error) {
+	if err := api.RequireGrant(ctx, api.IsAdminOf(q.GetRoom())); err != nil {
+		return nil, err
+	}
+	room := bridge.RoomID(q.GetRoom())
+	at, err := s.server.readMeeting(ctx, room, api.SelectIdentity(room, q.GetIdentity()))
+	if err != nil {
+		return nil, api.TwirpError(err)
+	}
+	p, err := findParticipant(at, q.GetIdentity())
+	if err != nil {
+		return nil, api.TwirpError(err)
+	}
+	return describe(p, publicationsOf(at, p.ID)), nil
 }
 
 // RemoveParticipant implements livekit.RoomService. The participant is kicked even if the revocation fails.
@@ -209,8 +212,8 @@ func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipa
 	if revokes { // before the kick, so that the client cannot rejoin in between
 		revokeErr = s.server.revokeTokens(ctx, room, q.GetIdentity(), q.GetRevokeTokenTs())
 	}
-	err := s.server.withMeeting(ctx, room, func(x *bridge.Session) error {
-		all := slices.Concat(api.AllParticipants(x.At), x.At.Knocking)
+	err := s.server.rooms.AsModeratorOf(ctx, room, api.SelectIdentity(room, q.GetIdentity()), func(x *bridge.Session) error {
+		all := slices.Concat(x.At.Participants, x.At.Elsewhere, x.At.Hidden, x.At.Knocking)
 		id := api.ParticipantID(room, q.GetIdentity())
 		if i := api.IndexOfIdentity(all, q.GetIdentity()); i >= 0 {
 			id = all[i].ID
@@ -225,7 +228,7 @@ func (s service) RemoveParticipant(ctx context.Context, q *livekit.RoomParticipa
 
 // UpdateSubscriptions implements livekit.RoomService.
 func (s service) UpdateSubscriptions(ctx context.Context, q *livekit.UpdateSubscriptionsRequest) (*livekit.UpdateSubscriptionsResponse, error) {
-	return &livekit.UpdateSubscriptionsResponse{}, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant, _ *livekit.ParticipantInfo) error {
+	return &livekit.UpdateSubscriptionsResponse{}, s.withParticipant(ctx, q.GetRoom(), q.GetIdentity(), func(x *bridge.Session, p bridge.Participant) error {
 		if !api.IsNative(p) {
 			return bridge.Errorf(bridge.NotSupported, "cannot change the subscriptions of participants of other dialects")
 		}
@@ -279,9 +282,17 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 		}
 		return nil
 	}
-	return &livekit.SendDataResponse{}, api.TwirpError(s.server.rooms.AsModerator(ctx, bridge.RoomID(q.GetRoom()), func(x *bridge.Session) error {
+	return &livekit.SendDataResponse{}, api.TwirpError(s.server.rooms.AsModeratorOf(ctx, bridge.RoomID(q.GetRoom()), selectRecipient(q), func(x *bridge.Session) error {
 		return cmp.Or(send(x), s.server.inEachGroup(ctx, x.At, send))
 	}))
+}
+
+// selectRecipient returns nil unless a request names one recipient, by its identity.
+func selectRecipient(q *livekit.SendDataRequest) *bridge.Selection {
+	if len(q.GetDestinationIdentities()) != 1 || len(q.GetDestinationSids()) > 0 { //nolint:staticcheck // old applications set this field
+		return nil
+	}
+	return api.SelectIdentity(bridge.RoomID(q.GetRoom()), q.GetDestinationIdentities()[0])
 }
 
 // UpdateRoomMetadata implements livekit.RoomService. The metadata is stored as the room's description.
