@@ -34,7 +34,7 @@ func sections() []Section {
 	return []Section{{Name: "ahoy", Listen: "127.0.0.1:8082"}, {Name: "spreed", Listen: "127.0.0.1:8084", Config: o}}
 }
 
-func file(t *testing.T, text string) string {
+func file(t testing.TB, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "dragoman.yaml")
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {

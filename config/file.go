@@ -56,8 +56,9 @@ func (d *document) where(path string) string {
 type reader struct {
 	doc      *document
 	sections []Section
-	all      []string // all valid keys, for suggestions
-	lines    []string // the file's text
+	all      []string        // all valid keys, for suggestions
+	lines    []string        // the file's text
+	columns  map[int][]int32 // the byte offset of each character, by line number; see source
 	problems Problems
 }
 
@@ -78,7 +79,7 @@ func parse(name string, data []byte, root reflect.Value, sections []Section) (*d
 		return nil, Problems{{Where: fmt.Sprintf("%s:%d", name, firstNonUTF8Line(text)), Text: "is not UTF-8: save it as UTF-8"}}
 	}
 	text = replaceNoBreakSpaces(text)
-	r.lines = yamlLineBreak.Split(text, -1)
+	r.lines, r.columns = yamlLineBreak.Split(text, -1), map[int][]int32{}
 	dec := yaml.NewDecoder(strings.NewReader(text))
 	var node yaml.Node
 	if err := dec.Decode(&node); err != nil {

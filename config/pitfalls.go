@@ -45,13 +45,18 @@ func (r *reader) source(n *yaml.Node) string {
 	if n.Line < 1 || n.Line > len(r.lines) {
 		return ""
 	}
-	column := 0
-	for i := range r.lines[n.Line-1] {
-		if column++; column == n.Column {
-			return r.lines[n.Line-1][i:]
+	line := r.lines[n.Line-1]
+	if r.columns[n.Line] == nil { // a generated file may have all values on one line
+		offsets := make([]int32, 0, len(line))
+		for i := range line {
+			offsets = append(offsets, int32(i))
 		}
+		r.columns[n.Line] = offsets
 	}
-	return ""
+	if n.Column < 1 || n.Column > len(r.columns[n.Line]) {
+		return ""
+	}
+	return line[r.columns[n.Line][n.Column-1]:]
 }
 
 // startsWithSyntax reports whether YAML took the start of a scalar for a tag or an anchor.

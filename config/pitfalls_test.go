@@ -143,3 +143,34 @@ func TestUnknownLogPart(t *testing.T) {
 		t.Errorf("%v, %v", l.Warnings, err)
 	}
 }
+
+// roomsAsJSON returns a file as a program writes it, with separator between the rooms.
+func roomsAsJSON(n int, separator string) string {
+	var rooms []string
+	for i := range n {
+		rooms = append(rooms, fmt.Sprintf(`{"name":"room-%d","title":"Büro %[1]d","password":"secret-%[1]d"}`, i))
+	}
+	return `{"rooms":[` + strings.Join(rooms, ","+separator) + `]}`
+}
+
+func TestPitfallAtEndOfLongLine(t *testing.T) {
+	text := strings.TrimSuffix(roomsAsJSON(100, ""), "]}") + `,{name: last, password: !Sommer 2026}]}`
+	_, err := Load(Options{File: file(t, text), Sections: sections()})
+	if err == nil || !strings.Contains(err.Error(), "rooms[100].password") || strings.Count(err.Error(), quoteIt) != 1 {
+		t.Errorf("want one error for the last password, got %v", err)
+	}
+}
+
+// BenchmarkLoadRooms shows whether the time depends on the line breaks.
+func BenchmarkLoadRooms(b *testing.B) {
+	for _, layout := range [][2]string{{"one line", ""}, {"many lines", "\n"}} {
+		b.Run(layout[0], func(b *testing.B) {
+			o := Options{File: file(b, roomsAsJSON(5000, layout[1])), Sections: sections()}
+			for b.Loop() {
+				if _, err := Load(o); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
