@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"strconv"
 	"time"
 )
 
@@ -20,7 +19,7 @@ func (db *DB) nowMicros(ctx context.Context, tx *sql.Tx) (now int64, err error) 
 // nowSQL returns nowMicros as an expression, which needs no round trip.
 func (db *DB) nowSQL() string {
 	if db.isSQLite() {
-		return strconv.FormatInt(toMicros(time.Now()), 10)
+		return ":" + nowParameter
 	}
 	return `CAST(EXTRACT(EPOCH FROM statement_timestamp()) * 1000000 AS BIGINT)` // unlike clock_timestamp, it can use an index
 }

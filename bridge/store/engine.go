@@ -101,12 +101,12 @@ func openSQLite(path string) (engine, error) {
 		erasureLock: `SELECT 1`, erasureWait: `SELECT 1`, fileID: identifyFile(path),
 		countTable: `SELECT COUNT(*) FROM sqlite_master WHERE type = 'table' AND name = $1`,
 	}
-	if e.write, err = sql.Open("sqlite", dsn()); err != nil {
+	if e.write, err = openCachingPool(dsn()); err != nil {
 		return e, err
 	}
 	e.write.SetMaxOpenConns(1)
 	e.queues = newWriteQueues()
-	if e.read, err = sql.Open("sqlite", dsn("query_only(1)")); err != nil {
+	if e.read, err = openCachingPool(dsn("query_only(1)")); err != nil {
 		return e, err
 	}
 	e.read.SetMaxOpenConns(readers)
