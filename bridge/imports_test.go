@@ -30,7 +30,7 @@ func TestImports(t *testing.T) {
 		core + "/transcription":   {[]string{core, "github.com/livekit/protocol/livekit"}, "the LiveKit dialect and the federation import it, so it knows only the packets"},
 		core + "/usage":           {[]string{core}, "dialects import it, so it declares its store and depends on no database"},
 		core + "/udpsource":       {[]string{"golang.org/x/net"}, "dialects, media and the cluster import it, so it knows only sockets"},
-		core + "/store":           {[]string{core, core + "/persist", core + "/history", core + "/usage", core + "/recording", core + "/store/staging", "dragoman/config/textfile", "golang.org/x/sys", "golang.org/x/text", "modernc.org/sqlite", "github.com/jackc/pgx"}, "the store only maps stored data to SQL"},
+		core + "/store":           {[]string{core, core + "/persist", core + "/history", core + "/usage", core + "/recording", core + "/store/staging", "dragoman/config/textfile", "golang.org/x/sys", "golang.org/x/text", "modernc.org/sqlite", "github.com/klauspost/compress/gzip", "github.com/jackc/pgx"}, "the store only maps stored data to SQL"},
 		core + "/store/staging":   {nil, "it only replaces a file by a rename"},
 		core + "/store/storetest": {[]string{core + "/store"}, "it only prepares stores for tests"},
 		core + "/store/pgtest":    {[]string{"github.com/jackc/pgx"}, "it is a standalone PostgreSQL launcher for tests"},

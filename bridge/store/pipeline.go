@@ -23,6 +23,7 @@ const maxQueued = 256
 type (
 	queuedKey    struct{}
 	lastQueryKey struct{}
+	copyDataKey  struct{}
 )
 
 // execQueued runs a statement without waiting for its result. A later statement of the transaction may return its error.
@@ -37,6 +38,11 @@ func asQueued(ctx context.Context) context.Context { return context.WithValue(ct
 // asLastQuery returns the context for a query that also ends its transaction, if that is read-only.
 func asLastQuery(ctx context.Context) context.Context {
 	return context.WithValue(ctx, lastQueryKey{}, true)
+}
+
+// withCopyData returns the context for a statement COPY FROM STDIN, in a transaction with serverTimeouts.
+func withCopyData(ctx context.Context, data io.Reader) context.Context {
+	return context.WithValue(ctx, copyDataKey{}, data)
 }
 
 // readOnce is readTx for a single query, which then takes one round trip.
@@ -92,6 +98,13 @@ func (c *postgresConn) ExecContext(ctx context.Context, statement string, args [
 	t := c.tx
 	if t == nil {
 		return c.Conn.ExecContext(ctx, statement, args)
+	}
+	if data, isCopy := ctx.Value(copyDataKey{}).(io.Reader); isCopy {
+		if err := t.flush(ctx); err != nil {
+			return nil, err
+		}
+		tag, err := t.conn.PgConn().CopyFrom(ctx, data, statement)
+		return driver.RowsAffected(tag.RowsAffected()), err
 	}
 	if isScript := len(args) == 0 && strings.Contains(statement, ";"); isScript { // it needs the simple protocol
 		if err := t.flush(ctx); err != nil {

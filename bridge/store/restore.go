@@ -2,25 +2,25 @@ package store
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"database/sql"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/klauspost/compress/gzip"
 )
 
 // Backup is a backup whose header has been read. It can be restored once.
 type Backup struct {
 	header backupHeader
-	in     *json.Decoder
+	in     *jsontext.Decoder
 	keys   []dataKey
 	report RestoreReport
 }
@@ -36,9 +36,8 @@ func ReadBackup(from io.Reader) (*Backup, error) {
 	if err != nil {
 		return nil, errFormat
 	}
-	b := &Backup{in: json.NewDecoder(zip)}
-	b.in.UseNumber()
-	switch err := b.in.Decode(&b.header); {
+	b := &Backup{in: jsontext.NewDecoder(zip)}
+	switch err := b.readJSON(&b.header); {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, errDamaged(err)
 	case err != nil || b.header.Format != backupFormat:
@@ -186,6 +185,15 @@ func (b *Backup) load(ctx context.Context, e engine, tx *sql.Tx) (all Counts, er
 	if _, err := migrateTx(ctx, e, tx, steps); err != nil {
 		return nil, err
 	}
+	return b.loadTables(ctx, e, tx)
+}
+
+// loadTables fills the empty tables, and verifies the backup's checksum and the constraints.
+func (b *Backup) loadTables(ctx context.Context, e engine, tx *sql.Tx) (all Counts, err error) {
+	indexes, err := dropIndexes(ctx, e, tx, b.header.Migrations.tableNames())
+	if err != nil {
+		return nil, err
+	}
 	for _, name := range b.header.Migrations.backupTables() {
 		n, err := b.loadTable(ctx, e, tx, name)
 		if err != nil {
@@ -197,91 +205,13 @@ func (b *Backup) load(ctx context.Context, e engine, tx *sql.Tx) (all Counts, er
 			return nil, err
 		}
 	}
-	if _, err := b.in.Token(); !errors.Is(err, io.EOF) { // reading the end verifies the checksum
+	if _, err := b.in.ReadToken(); !errors.Is(err, io.EOF) { // reading the end verifies the checksum
 		return nil, errDamaged(errors.Join(errors.New("invalid end of file"), err))
 	}
-	return all, nil
-}
-
-var columnName = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
-
-func (b *Backup) loadTable(ctx context.Context, e engine, tx *sql.Tx, name string) (n int64, err error) {
-	var head backupTable
-	if err := b.in.Decode(&head); err != nil {
-		return 0, errDamaged(err)
-	}
-	if head.Table != name || slices.ContainsFunc(head.Columns, func(c string) bool { return !columnName.MatchString(c) }) {
-		return 0, errDamaged(errors.New("invalid table header"))
-	}
-	into := `INSERT INTO ` + name + ` ("` + strings.Join(head.Columns, `", "`) + `") VALUES `
-	if e.isSQLite() {
-		return b.loadRows(ctx, tx, into, len(head.Columns))
-	}
-	var batch [][]any
-	for sent := b.in.InputOffset(); ; n++ {
-		values, err := b.readRow(len(head.Columns))
-		if err != nil {
-			return 0, errDamaged(err)
-		}
-		if values == nil {
-			return n, insert(ctx, tx, into, batch)
-		}
-		batch = append(batch, values)
-		if len(batch) < 25 {
-			continue
-		}
-		insertCtx := asQueued(ctx)
-		if b.in.InputOffset()-sent > maxQueuedBytes {
-			insertCtx, sent = ctx, b.in.InputOffset()
-		}
-		if err := insert(insertCtx, tx, into, batch); err != nil {
-			return 0, err
-		}
-		batch = nil
-	}
-}
-
-// maxQueuedBytes is the size of the restored rows that are sent to PostgreSQL in one round trip.
-const maxQueuedBytes = 1 << 20
-
-// loadRows inserts rows with one prepared statement. SQLite has no round trips to save, and would parse each batch.
-func (b *Backup) loadRows(ctx context.Context, tx *sql.Tx, into string, columns int) (n int64, err error) {
-	statement, err := tx.PrepareContext(ctx, into+`(`+placeholders(1, columns)+`)`)
-	if err != nil {
-		return 0, err
-	}
-	defer statement.Close() //nolint:errcheck // each execution reports its own error
-	// A context that can be cancelled would cost a goroutine for each row. The transaction ends with ctx.
-	for ctx := context.WithoutCancel(ctx); ; n++ {
-		values, err := b.readRow(columns)
-		if err != nil {
-			return 0, errDamaged(err)
-		}
-		if values == nil {
-			return n, nil
-		}
-		if _, err := statement.ExecContext(ctx, values...); err != nil {
-			return 0, err
-		}
-	}
-}
-
-// readRow returns the next row of a table, or nil at its end.
-func (b *Backup) readRow(columns int) (values []any, err error) {
-	if err := b.in.Decode(&values); err != nil || values == nil {
+	if err := execAll(asQueued(ctx), tx, indexes...); err != nil {
 		return nil, err
 	}
-	if len(values) != columns {
-		return nil, errors.New("a row has the wrong number of values")
-	}
-	for i, v := range values {
-		if number, ok := v.(json.Number); ok {
-			if values[i], err = number.Int64(); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return values, nil
+	return all, execAll(ctx, tx, noLock) // sends the queued statements
 }
 
 // adoptKey encrypts the restored values with the configured key.
