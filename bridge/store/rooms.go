@@ -162,12 +162,15 @@ const notCancelled = `NOT EXISTS (SELECT 1 FROM meetings WHERE meetings.room = r
 
 // List implements persist.Rooms.
 func (s rooms) List(ctx context.Context, creator persist.AccountID, offset, limit int) (found []persist.StoredRoom, all int, err error) {
+	offset, limit = max(0, offset), clampLimit(limit, maxPage, maxPage)
 	err = s.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
-		if all, err = count(ctx, tx, `SELECT COUNT(*) FROM rooms WHERE creator = $1 AND `+notCancelled, idText(creator)); err != nil {
+		found, err = collect(ctx, tx, s.scanRoom, `SELECT `+roomColumns+` FROM rooms WHERE creator = $1 AND `+notCancelled+`
+			ORDER BY created, id LIMIT $2 OFFSET $3`, idText(creator), limit, offset)
+		all = offset + len(found)
+		if isLastPage := len(found) < limit && (len(found) > 0 || offset == 0); err != nil || isLastPage {
 			return err
 		}
-		found, err = collect(asLastQuery(ctx), tx, s.scanRoom, `SELECT `+roomColumns+` FROM rooms WHERE creator = $1 AND `+notCancelled+`
-			ORDER BY created, id LIMIT $2 OFFSET $3`, idText(creator), clampLimit(limit, maxPage, maxPage), max(0, offset))
+		all, err = count(asLastQuery(ctx), tx, `SELECT COUNT(*) FROM rooms WHERE creator = $1 AND `+notCancelled, idText(creator))
 		return err
 	})
 	return found, all, err
