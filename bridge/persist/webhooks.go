@@ -112,7 +112,7 @@ type WebhookBatch struct {
 
 // WebhookBacklog describes the queues of a receiver.
 type WebhookBacklog struct {
-	Events int
+	Events int           // a large number may be out of date by a second
 	Next   time.Duration // until a queue is due, at most the time of a lease
 }
 

@@ -52,6 +52,8 @@ type DB struct {
 	commits atomic.Uint64 // write transactions that have succeeded
 	puts    pendingPuts
 
+	webhookCounts webhookCounts
+
 	lastRead, lastCommit progress
 	backlog              cpuBacklog
 	isUnwritable         atomic.Bool // the last health check with a write has failed

@@ -15,10 +15,7 @@ import (
 // webhookBatch is the maximum number of events that Take returns of one queue.
 const webhookBatch = 50
 
-const (
-	countWebhookEvents  = `SELECT CAST(COALESCE(SUM(tail - head), 0) AS BIGINT) FROM webhook_queues WHERE receiver = $1`
-	deleteWebhookEvents = `DELETE FROM webhook_events WHERE receiver = $1 AND room = $2 AND place <= $3`
-)
+const deleteWebhookEvents = `DELETE FROM webhook_events WHERE receiver = $1 AND room = $2 AND place <= $3`
 
 // enqueueWebhooks appends the events that fit, and returns the number of lost events. The queues that have failed more
 // often than the room's give up their space, so that rejected events cannot displace accepted ones.
@@ -29,14 +26,7 @@ func (s webhooks) enqueueWebhooks(ctx context.Context, tx *sql.Tx, room bridge.R
 	if err != nil {
 		return 0, err
 	}
-	var all, protected int
-	err = tx.QueryRowContext(ctx, `SELECT CAST(SUM(tail - head) AS BIGINT), CAST(SUM(CASE WHEN tries > $1 THEN 0 ELSE tail - head END) AS BIGINT)
-		FROM webhook_queues WHERE receiver = $2`, tries, q.Receiver).Scan(&all, &protected)
-	if err != nil {
-		return 0, err
-	}
-	fitting := max(0, min(q.Limit-protected, len(q.Events)))
-	evicted, err := s.evictWebhooks(ctx, tx, q.Receiver, tries, all+fitting-q.Limit)
+	fitting, evicted, err := s.makeSpace(ctx, tx, q, tries)
 	if err != nil {
 		return 0, err
 	}
@@ -117,7 +107,7 @@ func (s webhooks) Take(ctx context.Context, receiver string, hold time.Duration,
 				return err
 			}
 		}
-		if all.Events, err = count(ctx, tx, countWebhookEvents, receiver); err != nil {
+		if all.Events, err = s.countBacklog(ctx, tx, receiver); err != nil {
 			return err
 		}
 		var next int64

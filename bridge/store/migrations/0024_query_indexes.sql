@@ -1,0 +1,2 @@
+-- A dispatcher finds the queues that are due without reading those that wait.
+CREATE INDEX webhook_queues_due ON webhook_queues (receiver, due, room);
