@@ -15,6 +15,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"dragoman/bridge"
@@ -41,6 +42,12 @@ const (
 	busyInvitee = "veronique" // is invited to 1 500 meetings
 )
 
+// A checker is a test or a benchmark whose method check ends it after an error.
+type checker interface {
+	testing.TB
+	check(error)
+}
+
 // years generates a store. The seed determines all but encrypted values, and times are relative to now.
 type years struct {
 	db     *store.DB
@@ -49,7 +56,7 @@ type years struct {
 	now    time.Time
 }
 
-func fillStore(n *installation, url string, seed uint64, scale int) {
+func fillStore(n checker, url string, seed uint64, scale int) {
 	db, err := store.Open(n.Context(), store.Config{URL: url, Key: releaseKey})
 	n.check(err)
 	y := years{db, rand.New(rand.NewPCG(seed, 0)), usualUsers * scale, time.Now()}
@@ -156,7 +163,7 @@ func (y years) addSessions(ctx context.Context, i int, room bridge.RoomID, start
 }
 
 // openSQL opens a store without the product's settings. With SQLite, deleted values stay in the file, as with 0.10.0.
-func openSQL(n *installation, url string) *sql.DB {
+func openSQL(n checker, url string) *sql.DB {
 	driver, source := "pgx", url
 	if path, ok := strings.CutPrefix(url, "sqlite:"); ok {
 		driver, source = "sqlite", path+"?_pragma=busy_timeout(10000)&_pragma=synchronous(0)&_pragma=cache_size(-500000)"
@@ -167,7 +174,7 @@ func openSQL(n *installation, url string) *sql.DB {
 	return db
 }
 
-func multiplyRows(n *installation, url string) {
+func multiplyRows(n checker, url string) {
 	db := openSQL(n, url)
 	defer db.Close()
 	exec := func(statement string) {
@@ -207,7 +214,7 @@ func multiplyRows(n *installation, url string) {
 }
 
 // encryptPasswords replaces the rooms' passwords, because an encrypted value is bound to its room.
-func encryptPasswords(n *installation, db *sql.DB) {
+func encryptPasswords(n checker, db *sql.DB) {
 	key, _ := hkdf.Key(sha256.New, []byte(releaseKey), nil, "dragoman store seal", 32)
 	block, _ := aes.NewCipher(key)
 	aead, _ := cipher.NewGCMWithRandomNonce(block)
