@@ -181,11 +181,14 @@ func organizer(claims Claims, given *rose.ConferenceContact) rose.ConferenceCont
 func (srv *server) withContacts(ctx context.Context, all []persist.Attendee) ([]persist.Attendee, error) {
 	all = slices.Clone(all)
 	for i, a := range all {
+		if a.Contact != (persist.Contact{}) {
+			continue
+		}
 		who, err := srv.env.Schedule().Links.ContactOf(ctx, a)
 		if err != nil {
 			return nil, err
 		}
-		all[i].Contact = cmp.Or(a.Contact, who)
+		all[i].Contact = who
 	}
 	return all, nil
 }
