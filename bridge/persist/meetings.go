@@ -120,6 +120,8 @@ type MeetingReader interface {
 	// Occurrence.
 	Exceptions(ctx context.Context, series MeetingID) ([]Meeting, error)
 	List(ctx context.Context, q Query) (Page, error)
+	// Count returns the number of meetings on all pages of List, but at most limit.
+	Count(ctx context.Context, q Query, limit int) (int, error)
 	// Favor sets or clears an account's favorite mark on a meeting, and reports whether it changed.
 	Favor(ctx context.Context, who AccountID, id MeetingID, on bool) (changed bool, err error)
 }

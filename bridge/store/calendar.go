@@ -149,20 +149,37 @@ func (s meetings) List(ctx context.Context, q persist.Query) (page persist.Page,
 	return page, err
 }
 
-// listQuery builds the query for one page. It scans the calendar index separately for the viewer's account and
-// address, so that each part is an index range scan, and then joins the meetings.
-func listQuery(q persist.Query, limit int) (string, []any, error) {
+// Count implements persist.Meetings. It reads only the calendar.
+func (s meetings) Count(ctx context.Context, q persist.Query, limit int) (n int, err error) {
 	a := &arguments{}
-	owners := []string{idText(q.Viewer)}
-	if o := mailOwner(q.Mail); o != "" {
-		owners = append(owners, o)
+	page, err := selectPage(q, limit, a)
+	if err != nil {
+		return 0, err
 	}
+	err = s.readOnce(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
+		n, err = count(ctx, tx, `SELECT COUNT(*) FROM (`+page+`) AS page`, a.all...)
+		return err
+	})
+	return n, err
+}
+
+// calendarOwners returns the owners of the viewer's calendar rows: the account, and then the address if there is one.
+func calendarOwners(q persist.Query) []string {
+	if o := mailOwner(q.Mail); o != "" {
+		return []string{idText(q.Viewer), o}
+	}
+	return []string{idText(q.Viewer)}
+}
+
+// selectPage builds the query for the calendar rows of one page. It scans the calendar index separately for the viewer's
+// account and address, so that each part is an index range scan.
+func selectPage(q persist.Query, limit int, a *arguments) (string, error) {
 	if err := checkText(q.Mail); err != nil {
-		return "", nil, err
+		return "", err
 	}
 	from, err := persist.ParseCursor(q.After)
 	if err != nil {
-		return "", nil, err
+		return "", err
 	}
 	filter := buildFilters(q, a)
 	if q.After != "" {
@@ -170,20 +187,31 @@ func listQuery(q persist.Query, limit int) (string, []any, error) {
 	}
 	const key = `starts, created, meeting`
 	var parts []string
+	owners, order := calendarOwners(q), ` ORDER BY `+key+limitTo(a.add(limit))
 	for i, o := range owners {
 		where := `owner = ` + a.add(o) + filter
 		if i > 0 { // if the account has the meeting too, its row and response take precedence
 			where += ` AND NOT EXISTS (SELECT 1 FROM calendar AS own WHERE own.meeting = calendar.meeting AND own.owner = ` + a.add(owners[0]) + `)`
 		}
-		parts = append(parts, fmt.Sprintf(`SELECT * FROM (SELECT %s FROM calendar WHERE %s ORDER BY %s LIMIT %s) AS part%d`, key, where, key, a.add(limit), i))
+		parts = append(parts, fmt.Sprintf(`SELECT * FROM (SELECT %s FROM calendar WHERE %s%s) AS part%d`, key, where, order, i))
 	}
-	mine := make([]string, len(owners))
-	for i, o := range owners {
-		mine[i] = `(SELECT answer FROM calendar WHERE calendar.meeting = page.meeting AND owner = ` + a.add(o) + `)`
+	return strings.Join(parts, ` UNION ALL `) + order, nil
+}
+
+// listQuery builds the query for the meetings of one page.
+func listQuery(q persist.Query, limit int) (string, []any, error) {
+	a := &arguments{}
+	page, err := selectPage(q, limit, a)
+	if err != nil {
+		return "", nil, err
 	}
-	return `WITH page AS (` + strings.Join(parts, ` UNION ALL `) + ` ORDER BY ` + key + ` LIMIT ` + a.add(limit) + `)
+	var mine []string
+	for _, o := range calendarOwners(q) {
+		mine = append(mine, `(SELECT answer FROM calendar WHERE calendar.meeting = page.meeting AND owner = `+a.add(o)+`)`)
+	}
+	return `WITH page AS (` + page + `)
 		SELECT ` + meetingColumns + `,
-		EXISTS (SELECT 1 FROM favorites WHERE favorites.meeting = page.meeting AND account = ` + a.add(owners[0]) + `),
+		EXISTS (SELECT 1 FROM favorites WHERE favorites.meeting = page.meeting AND account = ` + a.add(idText(q.Viewer)) + `),
 		COALESCE(` + strings.Join(mine, `, `) + `, 0)
 		FROM page JOIN meetings ON meetings.id = page.meeting JOIN rooms ON rooms.id = meetings.room
 		ORDER BY page.starts, page.created, page.meeting`, a.all, nil

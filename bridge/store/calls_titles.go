@@ -31,7 +31,7 @@ func (s calls) Titles(ctx context.Context, rooms []bridge.RoomID) (map[bridge.Ro
 	}
 	titles := map[bridge.RoomID]string{}
 	err := s.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) error {
-		found, err := collectIn(ctx, tx, scanTitledRoom, `SELECT room, body FROM meetings WHERE room IN (%s) AND series IS NULL ORDER BY created DESC, id DESC`, keys)
+		found, err := collectIn(ctx, tx, scanTitledRoom, `SELECT room, body FROM meetings WHERE room IN (%s) AND `+notException+` ORDER BY created DESC, id DESC`, keys)
 		for _, t := range found { // the first meeting of a room wins, as in OfRoom
 			titles[t.room] = t.body.Title
 		}

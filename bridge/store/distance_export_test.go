@@ -25,8 +25,12 @@ type distantConnector struct {
 
 func (distantConnector) Driver() driver.Driver { return &sqlite.Driver{} }
 
-func (c distantConnector) Connect(context.Context) (driver.Conn, error) {
-	conn, err := c.Driver().Open(c.dsn)
+func (c distantConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	plain, err := sqlite.NewConnector(c.dsn)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := sqliteConnector{plain}.Connect(ctx)
 	return &distantConn{Conn: conn, roundTrip: c.roundTrip}, err
 }
 

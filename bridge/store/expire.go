@@ -69,7 +69,7 @@ func (db *DB) ExpireMeetings(ctx context.Context, before time.Time) (total int64
 		var steps []step
 		err := db.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
 			page, err = collect(ctx, tx, scanMeetingBody, `SELECT id, body FROM meetings
-				WHERE id > $1 AND series IS NULL AND created < $2 ORDER BY id LIMIT 200`, after, toMicros(before))
+				WHERE id > $1 AND `+notException+` AND created < $2 ORDER BY id LIMIT 200`, after, toMicros(before))
 			if err != nil {
 				return err
 			}

@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"errors"
 	"time"
+
+	"modernc.org/sqlite"
 )
 
 // OnAll runs a statement on each connection that is open for writing.
@@ -60,3 +62,34 @@ func (db *DB) SetSchedulerLatency(d time.Duration) { db.backlog.addedLatency = d
 
 // AssumeFailover makes a Fallback act as if its database had just failed over.
 func (f *Fallback) AssumeFailover() { f.failovers.Add(1) }
+
+// CountPageReads returns the number of pages that SQLite visits during f.
+func (db *DB) CountPageReads(ctx context.Context, f func()) (pages int, err error) {
+	db.read.SetMaxOpenConns(1)
+	takeCounts := func() (n int) {
+		for _, pool := range []*sql.DB{db.read, db.write} {
+			c, failed := pool.Conn(ctx)
+			if failed != nil {
+				err = failed
+				return 0
+			}
+			err = errors.Join(err, c.Raw(func(raw any) error {
+				status := raw.(*sqliteConn).driverConn.(sqlite.DBStatus)
+				hits, _, _ := status.Status(sqlite.DBStatusCacheHit, true)
+				misses, _, err := status.Status(sqlite.DBStatusCacheMiss, true)
+				n += hits + misses
+				return err
+			}), c.Close())
+		}
+		return n
+	}
+	takeCounts()
+	f()
+	pages = takeCounts()
+	return pages, err
+}
+
+// QueryText returns the single value of a query.
+func (db *DB) QueryText(ctx context.Context, query string) (string, error) {
+	return scanText(db.read.QueryRowContext(ctx, query))
+}

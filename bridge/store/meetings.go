@@ -69,6 +69,10 @@ const meetingColumns = `meetings.id, meetings.series, meetings.occurrence, meeti
 
 const meetingTables = `meetings JOIN rooms ON rooms.id = meetings.room`
 
+// notException selects the meetings that do not replace a date of a series, which are almost all. For the plain condition,
+// SQLite would read them all through the index of the exceptions, instead of using a selective one.
+const notException = `(series IS NULL) = TRUE`
+
 // scanMeeting scans a meeting without attendees, followed by any further selected columns.
 func (db *DB) scanMeeting(r row, more ...any) (m persist.Meeting, err error) {
 	var b body

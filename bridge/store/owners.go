@@ -33,8 +33,9 @@ func (s owners) ListAccounts(ctx context.Context, text string, limit int) (found
 func (s owners) ListOwned(ctx context.Context, account persist.AccountID, address string) (found []persist.Meeting, err error) {
 	err = s.readTx(ctx, "meeting", func(ctx context.Context, tx *sql.Tx) (err error) {
 		found, err = collect(ctx, tx, func(r row) (persist.Meeting, error) { return s.scanMeeting(r) },
-			`SELECT `+meetingColumns+` FROM `+meetingTables+` WHERE series IS NULL
-			AND (rooms.creator = $1 OR meetings.creator = $1 OR meetings.id IN (SELECT meeting FROM calendar WHERE owner = $2))
+			`SELECT `+meetingColumns+` FROM `+meetingTables+` WHERE `+notException+` AND meetings.id IN (
+				SELECT id FROM meetings WHERE creator = $1 UNION SELECT meeting FROM calendar WHERE owner = $2
+				UNION SELECT meetings.id FROM `+meetingTables+` WHERE rooms.creator = $1)
 			ORDER BY meetings.created, meetings.id`, idText(account), mailOwner(address))
 		if err != nil {
 			return err

@@ -172,7 +172,7 @@ func recordingsWhere(f recording.Filter) (clause string, args []any) {
 	}
 	if f.Account != "" && f.AnyRole {
 		args = append(args, accountText(f.Account))
-		terms = append(terms, fmt.Sprintf("$%d IN (account, owner)", len(args)))
+		terms = append(terms, fmt.Sprintf("(account = $%[1]d OR owner = $%[1]d)", len(args)))
 	} else if f.Account != "" {
 		role := bridge.Moderator
 		if f.AsInvitee {

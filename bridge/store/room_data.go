@@ -72,8 +72,10 @@ func (s checkpoints) putKept(ctx context.Context, tx *sql.Tx, room bridge.RoomID
 func (db *DB) ListConfiguredNames(ctx context.Context) (names []bridge.RoomID, err error) {
 	err = db.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
 		names, err = collect(ctx, tx, func(r row) (id bridge.RoomID, err error) { return id, r.Scan(&id) },
-			`SELECT room FROM (SELECT room FROM room_definitions UNION SELECT room FROM chats UNION SELECT room FROM peerings) AS used
-			WHERE NOT EXISTS (SELECT 1 FROM rooms WHERE id = used.room) AND room NOT LIKE $1 ORDER BY room`, bridge.MeetingChat+"%")
+			// Most chats belong to stored rooms. EXCEPT merges the two indexes, instead of searching one for each chat.
+			`SELECT room FROM chats WHERE room NOT LIKE $1 EXCEPT SELECT id FROM rooms
+			UNION SELECT room FROM (SELECT room FROM room_definitions UNION SELECT room FROM peerings) AS used
+			WHERE NOT EXISTS (SELECT 1 FROM rooms WHERE id = used.room) ORDER BY 1`, bridge.MeetingChat+"%")
 		return err
 	})
 	return names, err

@@ -165,7 +165,7 @@ func (s rooms) List(ctx context.Context, creator persist.AccountID, offset, limi
 	offset, limit = max(0, offset), clampLimit(limit, maxPage, maxPage)
 	err = s.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
 		found, err = collect(ctx, tx, s.scanRoom, `SELECT `+roomColumns+` FROM rooms WHERE creator = $1 AND `+notCancelled+`
-			ORDER BY created, id LIMIT $2 OFFSET $3`, idText(creator), limit, offset)
+			ORDER BY created, id`+limitTo(`$2`)+` OFFSET $3`, idText(creator), limit, offset)
 		all = offset + len(found)
 		if isLastPage := len(found) < limit && (len(found) > 0 || offset == 0); err != nil || isLastPage {
 			return err

@@ -75,6 +75,9 @@ type statement struct {
 	hasOpenRows bool
 }
 
+// limitTo returns a LIMIT clause for a parameter. SQLite would prepare the statement again for each value of a bare one.
+func limitTo(parameter string) string { return ` LIMIT CAST(` + parameter + ` AS BIGINT)` }
+
 // isReusable excludes scripts, and pragmas, of which some take effect when they are prepared.
 func isReusable(text string) bool {
 	verb, _, _ := strings.Cut(text, " ")

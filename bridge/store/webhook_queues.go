@@ -97,7 +97,7 @@ func (s webhooks) Take(ctx context.Context, receiver string, hold time.Duration,
 			err := r.Scan(&b.Room, &b.Tries)
 			return b, err
 		}, `UPDATE webhook_queues SET lease = $1, due = $2 WHERE receiver = $3 AND due <= $4 AND room IN (
-				SELECT room FROM webhook_queues WHERE receiver = $3 AND due <= $4 ORDER BY due, room LIMIT $5`+s.forUpdate+`)
+				SELECT room FROM webhook_queues WHERE receiver = $3 AND due <= $4 ORDER BY due, room`+limitTo(`$5`)+s.forUpdate+`)
 			RETURNING room, tries`, lease, until, receiver, now, limit)
 		if err != nil {
 			return err
@@ -124,7 +124,7 @@ func readWebhookEvents(ctx context.Context, tx *sql.Tx, b *persist.WebhookBatch,
 		err = r.Scan(&e.Position, &e.ID, &e.Type, &e.Body, &queued)
 		e.Age = time.Duration(now-queued) * time.Microsecond
 		return e, err
-	}, `SELECT place, id, type, body, queued FROM webhook_events WHERE receiver = $1 AND room = $2 ORDER BY place LIMIT $3`,
+	}, `SELECT place, id, type, body, queued FROM webhook_events WHERE receiver = $1 AND room = $2 ORDER BY place`+limitTo(`$3`),
 		b.Receiver, string(b.Room), webhookBatch)
 	return err
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // queueWebhook queues messages for the receiver "app", and returns the number of lost ones.
-func queueWebhook(t *testing.T, db *store.DB, room bridge.RoomID, limit int, messages ...persist.WebhookMessage) int {
+func queueWebhook(t testing.TB, db *store.DB, room bridge.RoomID, limit int, messages ...persist.WebhookMessage) int {
 	t.Helper()
 	lost, err := db.Webhooks().Update(t.Context(), room, "", func(r *persist.ReportedRoom) error {
 		q := persist.WebhookEvents{Receiver: "app", Limit: limit}
@@ -29,7 +29,7 @@ func queueWebhook(t *testing.T, db *store.DB, room bridge.RoomID, limit int, mes
 	return lost
 }
 
-func takeWebhooks(t *testing.T, db *store.DB, hold time.Duration) ([]persist.WebhookBatch, persist.WebhookBacklog) {
+func takeWebhooks(t testing.TB, db *store.DB, hold time.Duration) ([]persist.WebhookBatch, persist.WebhookBacklog) {
 	t.Helper()
 	due, all, err := db.Webhooks().Take(t.Context(), "app", hold, 10)
 	ok(t, err)

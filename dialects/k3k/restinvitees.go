@@ -295,15 +295,7 @@ func (srv *server) answerInvitation(r *request, answer persist.Answer) (reply, e
 
 // pendingInvites handles GET users/me/pending_invites. It stops counting at Limits.Rooms.
 func (srv *server) pendingInvites(r *request) (reply, error) {
-	q := persist.Query{Viewer: r.me.ID, Mail: schedule.PersonOf(r.me).Mail, Answers: []persist.Answer{persist.Unanswered}, Limit: 100}
-	var doc struct {
-		Total int `json:"total_pending_invites"`
-	}
-	for {
-		page, err := srv.env.Schedule().Meetings().List(r.ctx(), q)
-		doc.Total += len(page.Entries)
-		if q.After = page.Next; err != nil || q.After == "" || doc.Total >= srv.cfg.Limits.Rooms {
-			return reply{body: doc}, err
-		}
-	}
+	q := persist.Query{Viewer: r.me.ID, Mail: schedule.PersonOf(r.me).Mail, Answers: []persist.Answer{persist.Unanswered}}
+	total, err := srv.env.Schedule().Meetings().Count(r.ctx(), q, max(srv.cfg.Limits.Rooms, 100))
+	return reply{body: map[string]int{"total_pending_invites": total}}, err
 }

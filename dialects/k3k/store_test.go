@@ -218,6 +218,12 @@ func (m meetings) List(_ context.Context, q persist.Query) (p persist.Page, err 
 	return p, err
 }
 
+func (m meetings) Count(ctx context.Context, q persist.Query, limit int) (int, error) {
+	q.Limit = limit
+	p, err := m.List(ctx, q)
+	return len(p.Entries), err
+}
+
 func (m meetings) Change(_ context.Context, id persist.MeetingID, change func(*persist.Meeting) error) (e persist.Meeting, err error) {
 	err = m.with(func() error {
 		for i := range m.events {
