@@ -20,14 +20,14 @@ func (c *caller) wireMeeting(ctx context.Context, m persist.Meeting) (*rose.Meet
 	if err != nil {
 		return nil, err
 	}
-	return c.wireMeetingAt(ctx, m, next)
-}
-
-// wireMeetingAt is wireMeeting for a result of schedule.Service.Next.
-func (c *caller) wireMeetingAt(ctx context.Context, m, next persist.Meeting) (_ *rose.Meeting, err error) {
 	if m.Attendees, err = c.server.withContacts(ctx, m.Attendees); err != nil {
 		return nil, err
 	}
+	return c.wireMeetingAt(ctx, m, next)
+}
+
+// wireMeetingAt is wireMeeting for attendees with contacts, and a result of schedule.Service.Next.
+func (c *caller) wireMeetingAt(ctx context.Context, m, next persist.Meeting) (*rose.Meeting, error) {
 	d := draftOf(m)
 	out := &rose.Meeting{
 		ConferenceID: string(m.Room.Spec.ID), Subject: d.subject, Start: next.Starts.At.UTC(), End: next.Ends.At.UTC(), Organizer: d.organizer,
@@ -179,14 +179,22 @@ func organizer(claims Claims, given *rose.ConferenceContact) rose.ConferenceCont
 // withContacts adds the name and address to attendees that have only an account. Other dialects invite attendees
 // that way.
 func (srv *server) withContacts(ctx context.Context, all []persist.Attendee) ([]persist.Attendee, error) {
+	return srv.withKnownContacts(ctx, all, map[persist.AccountID]persist.Contact{})
+}
+
+// withKnownContacts is withContacts for the meetings of a list, which share known, so that each account is read once.
+func (srv *server) withKnownContacts(ctx context.Context, all []persist.Attendee, known map[persist.AccountID]persist.Contact) (_ []persist.Attendee, err error) {
 	all = slices.Clone(all)
 	for i, a := range all {
 		if a.Contact != (persist.Contact{}) {
 			continue
 		}
-		who, err := srv.env.Schedule().Links.ContactOf(ctx, a)
-		if err != nil {
-			return nil, err
+		who, isKnown := known[a.Account]
+		if !isKnown {
+			if who, err = srv.env.Schedule().Links.ContactOf(ctx, a); err != nil {
+				return nil, err
+			}
+			known[a.Account] = who
 		}
 		all[i].Contact = who
 	}
@@ -314,13 +322,14 @@ func (c *caller) list(ctx context.Context, a *rose.ListScheduledMeetingsArgument
 	}
 	r := &rose.ListScheduledMeetingsResult{Meetings: []rose.Meeting{}}
 	size, limit := 0, int(c.server.cfg.Limits.ListSize)
+	contacts := map[persist.AccountID]persist.Contact{}
 	for {
 		page, err := c.server.env.Schedule().Meetings().List(ctx, q)
 		if err != nil {
 			return outcome{}, err
 		}
 		for _, e := range page.Entries {
-			m, err := c.wireListed(ctx, e.Meeting, q)
+			m, err := c.wireListed(ctx, e.Meeting, q, contacts)
 			if err != nil {
 				return outcome{}, err
 			}

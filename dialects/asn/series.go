@@ -32,9 +32,12 @@ func (srv *server) resolveSeriesTimes(ctx context.Context, m persist.Meeting, a 
 }
 
 // wireListed returns a meeting at its first date in the period of a query, or nil for a series without such a date.
-func (c *caller) wireListed(ctx context.Context, m persist.Meeting, q persist.Query) (*rose.Meeting, error) {
+func (c *caller) wireListed(ctx context.Context, m persist.Meeting, q persist.Query, contacts map[persist.AccountID]persist.Contact) (*rose.Meeting, error) {
 	next, err := c.server.env.Schedule().Next(ctx, m, q.From)
 	if err != nil || series.IsFinished(next, q.From) || !q.To.IsZero() && !next.Starts.At.Before(q.To) {
+		return nil, err
+	}
+	if m.Attendees, err = c.server.withKnownContacts(ctx, m.Attendees, contacts); err != nil {
 		return nil, err
 	}
 	return c.wireMeetingAt(ctx, m, next)
