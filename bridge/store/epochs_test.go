@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -38,6 +39,7 @@ func TestOwnerThatMissedDecisions(t *testing.T) {
 	for name, c := range map[string]struct {
 		cluster string
 		decide  func(copyOfRoom, *store.DB)
+		joiner  bridge.UserID // default: the participant of the other copy
 		want    bridge.Code
 	}{
 		"ban in a copy that ends empty": {want: bridge.Banned, decide: func(c copyOfRoom, _ *store.DB) {
@@ -45,7 +47,8 @@ func TestOwnerThatMissedDecisions(t *testing.T) {
 			c.waitUntil(func() bool { return len(c.rooms.Rooms()) == 0 })
 			must(c.rooms.Join(c.Context(), bridge.JoinRequest{Room: "room", User: "eve", Create: &bridge.Spec{}}))(c.T)
 		}},
-		"lapsed lock": {want: bridge.RoomLocked, decide: func(c copyOfRoom, _ *store.DB) {
+		// The other copy's participant was inside the locked meeting, so a merge may let her return.
+		"lapsed lock": {joiner: "ben", want: bridge.RoomLocked, decide: func(c copyOfRoom, _ *store.DB) {
 			c.do(bridge.Lock{On: true})
 			ok(c.T, c.user.Leave(c.Context(), bridge.ByWish))
 			c.waitUntil(func() bool { return len(c.rooms.Rooms()) == 0 })
@@ -70,7 +73,7 @@ func TestOwnerThatMissedDecisions(t *testing.T) {
 				epoch := must(db.Checkpoints().Read(ctx, "room"))(t).Epoch
 				stale.do(bridge.SetConsent{Consent: bridge.ConsentNo}) // a write, which needs the merge
 				stale.waitUntil(func() bool { return must(db.Checkpoints().Read(ctx, "room"))(t).Epoch > epoch })
-				_, err := stale.rooms.Join(ctx, bridge.JoinRequest{Room: "room", User: "eve"})
+				_, err := stale.rooms.Join(ctx, bridge.JoinRequest{Room: "room", User: cmp.Or(c.joiner, "eve")})
 				same(t, bridge.CodeOf(err), c.want)
 			})
 		})
