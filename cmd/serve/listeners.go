@@ -93,6 +93,7 @@ func sharedHandler(e *env, fed *federator, router http.Handler) http.Handler {
 // openShared is openPublic for http.listen, which may also carry media.
 func (ls *listeners) openShared(ctx context.Context, s *Server, h http.Handler) error {
 	b := listen.Binding{Name: "http", Key: "http.listen", Address: ls.cfg.HTTP.Listen, TLS: ls.tls.config, Slots: &ls.slots, Proxied: true}
+	b.HTTP2 = len(ls.cfg.HTTP.TrustedProxies) == 0 // a proxy may be unable to pass WebSockets or http.return_to over HTTP/2
 	if !sharesPort(&ls.cfg) {
 		return ls.open(ctx, b, h)
 	}

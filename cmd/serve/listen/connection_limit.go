@@ -65,7 +65,7 @@ func (c *slotConn) occupy() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.most == 0 || s.used < s.most:
+	case s.hasRoom():
 		c.counter = &s.used
 	case s.excess < MaxExcess:
 		c.counter = &s.excess
@@ -77,11 +77,14 @@ func (c *slotConn) occupy() bool {
 	return true
 }
 
+// hasRoom reports whether a slot is free. The lock is held.
+func (s *Slots) hasRoom() bool { return s.most == 0 || s.used < s.most }
+
 // evictIdle closes the oldest idle connection if no slot is free.
 func (s *Slots) evictIdle() {
 	var oldest *slotConn
 	s.mu.Lock()
-	if s.most > 0 && s.used >= s.most && s.idle.Len() > 0 {
+	if !s.hasRoom() && s.idle.Len() > 0 {
 		oldest, _ = s.idle.Front().Value.(*slotConn)
 	}
 	s.mu.Unlock()
@@ -117,6 +120,7 @@ type slotConn struct {
 	slots   *Slots
 	counter *int          // &slots.used or &slots.excess; nil before occupy and after Close. slots.mu guards it.
 	idle    *list.Element // in slots.idle, or nil; likewise
+	serving bool          // an HTTP/2 request uses the connection's slot; likewise
 }
 
 // takeSlot reports whether the connection has a slot, or can take one now.
@@ -125,12 +129,43 @@ func (c *slotConn) takeSlot() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c.setIdle(false) // net/http reports no state change for a pipelined request
-	if c.counter == &s.excess && (s.most == 0 || s.used < s.most) {
+	return c.promote()
+}
+
+// promote is takeSlot for a caller that holds slots.mu.
+func (c *slotConn) promote() bool {
+	s := c.slots
+	if c.counter == &s.excess && s.hasRoom() {
 		s.excess--
 		s.used++
 		c.counter = &s.used
 	}
 	return c.counter == &s.used
+}
+
+// takeStreamSlot gives an HTTP/2 request the connection's slot, or a further one if that is in use, so that the limit
+// also bounds concurrent requests. It returns nil if there is no slot.
+func (c *slotConn) takeStreamSlot() (release func()) {
+	s := c.slots
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !c.promote() || c.serving && !s.hasRoom() {
+		return nil
+	}
+	further := c.serving
+	if further {
+		s.used++
+	}
+	c.serving = true
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if further {
+			s.used--
+		} else {
+			c.serving = false
+		}
+	}
 }
 
 // setIdle records whether the connection waits for its next request. The caller holds slots.mu.
@@ -176,14 +211,33 @@ func slotConnOf(conn net.Conn) *slotConn {
 // waitForSlot reports whether a connection may be served, and counts it if not.
 func waitForSlot(ctx context.Context, conn net.Conn) bool {
 	c := slotConnOf(conn)
-	for end := time.Now().Add(slotWait); c != nil && !c.takeSlot(); <-time.After(slotWait / 20) {
+	return c == nil || c.slots.retry(ctx, c.takeSlot)
+}
+
+// retry calls take until it succeeds. After slotWait it counts a refusal, and reports false.
+func (s *Slots) retry(ctx context.Context, take func() bool) bool {
+	for end := time.Now().Add(slotWait); !take(); <-time.After(slotWait / 20) {
 		if ctx.Err() != nil || time.Now().After(end) {
-			c.slots.refused.Add(1)
+			s.refused.Add(1)
 			return false
 		}
-		c.slots.evictIdle()
+		s.evictIdle()
 	}
 	return true
+}
+
+// admitRequest is waitForSlot for a request. The caller calls release after serving an admitted request.
+func admitRequest(r *http.Request) (release func(), ok bool) {
+	conn, _ := r.Context().Value(connKey{}).(net.Conn)
+	c := slotConnOf(conn)
+	if c == nil || r.ProtoMajor != 2 {
+		return func() {}, waitForSlot(r.Context(), conn)
+	}
+	ok = c.slots.retry(r.Context(), func() bool {
+		release = c.takeStreamSlot()
+		return release != nil
+	})
+	return release, ok
 }
 
 type connKey struct{}
@@ -200,7 +254,9 @@ func limitRequests(s *http.Server) {
 		}
 	}
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if c, _ := r.Context().Value(connKey{}).(net.Conn); waitForSlot(r.Context(), c) {
+		release, ok := admitRequest(r)
+		if ok {
+			defer release()
 			next.ServeHTTP(w, r)
 			return
 		}

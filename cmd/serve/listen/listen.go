@@ -58,6 +58,7 @@ type Binding struct {
 	Proxied    bool        // trusted proxies may report the client's address
 	TLS        *tls.Config // nil for none
 	AllowPlain bool        // also accept connections without TLS
+	HTTP2      bool        // offer HTTP/2 with TLS
 	Media      *Media      // shares the port, and requires Slots; nil for none
 }
 
@@ -98,6 +99,9 @@ func (g *Group) open(ctx context.Context, b Binding) (net.Listener, []netip.Pref
 
 // OpenHTTP starts serving HTTP, and returns the bound address.
 func (g *Group) OpenHTTP(ctx context.Context, b Binding, h http.Handler) (string, error) {
+	if b.HTTP2 && b.TLS != nil {
+		b.TLS = offerHTTP2(b.TLS)
+	}
 	l, trusted, err := g.open(ctx, b)
 	if err != nil {
 		return "", err
@@ -113,6 +117,7 @@ func (g *Group) OpenHTTP(ctx context.Context, b Binding, h http.Handler) (string
 		BaseContext:       func(net.Listener) context.Context { return g.base },
 		ErrorLog:          slog.NewLogLogger(g.log.Handler(), slog.LevelDebug), // failed handshakes, mostly from port scanners
 	}
+	configureHTTP2(server)
 	if b.Slots != nil {
 		limitRequests(server)
 	}
@@ -169,7 +174,7 @@ func (g *Group) acceptAll(l net.Listener, name string, serve func(net.Conn)) {
 // withBodyTimeout closes connections whose request body does not arrive within timeout.
 func withBodyTimeout(timeout time.Duration, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Body != nil && r.Body != http.NoBody {
+		if r.ContentLength != 0 { // -1 if the length is unknown
 			conn := http.NewResponseController(w)
 			// Setting the deadline fails only without a connection, in tests.
 			_ = conn.SetReadDeadline(time.Now().Add(timeout))

@@ -100,7 +100,8 @@ func identify(c net.Conn, keys *tls.Config) (net.Conn, protocol) {
 	case keys != nil && found == protocolTLS:
 		secure := tls.Server(outer, keys)
 		inner := newBufferedConn(secure)
-		return decryptedConn{inner, secure}, inner.peekProtocol()
+		found = inner.peekProtocol()
+		return decryptedConn{inner, secure, inner.hasPrefix("PRI * HTTP")}, found
 	case keys != nil && found == protocolHTTP:
 		return tls.Server(outer, keys), found // net/http responds that the port needs HTTPS
 	default:
@@ -125,11 +126,25 @@ func (p *bufferedConn) peekProtocol() protocol {
 	return protocolHTTP
 }
 
+// hasPrefix reports whether the buffered bytes start with a text. It does not read.
+func (p *bufferedConn) hasPrefix(text string) bool {
+	head, _ := p.in.Peek(min(len(text), p.in.Buffered()))
+	return string(head) == text
+}
+
 // decryptedConn is a TLS connection whose first bytes are buffered.
 type decryptedConn struct {
 	net.Conn
-	secure *tls.Conn
+	secure     *tls.Conn
+	hasPreface bool // of HTTP/2
 }
 
-// ConnectionState lets net/http set Request.TLS.
-func (c decryptedConn) ConnectionState() tls.ConnectionState { return c.secure.ConnectionState() }
+// ConnectionState lets net/http select the protocol and set Request.TLS. A WebSocket client that shares its TLS
+// configuration with an HTTP client offers HTTP/2, but then sends HTTP/1.1.
+func (c decryptedConn) ConnectionState() tls.ConnectionState {
+	state := c.secure.ConnectionState()
+	if state.NegotiatedProtocol == alpnHTTP2 && !c.hasPreface {
+		state.NegotiatedProtocol = ""
+	}
+	return state
+}
