@@ -66,6 +66,9 @@ func (e *shared) AdvertisedAddrs() map[netip.AddrPort]netip.AddrPort {
 	return addrs
 }
 
+// SetTunnels makes the engine send directly to the clients of the node's TURN server; see port.Port.SetTunnels.
+func (e *shared) SetTunnels(find func(relay netip.AddrPort) *port.Tunnel) { e.port.SetTunnels(find) }
+
 // offered returns the advertised addresses as text.
 func (e *shared) offered() (all []string) {
 	for at := range e.AdvertisedAddrs() {

@@ -194,6 +194,7 @@ func turnMetrics() []metric[turn.Stats] {
 		newMetric(counter, "turn_allocations_total", "TURN allocations created.", func(s t) int64 { return s.Allocations }),
 		newMetric(counter, "turn_refused_total", "TURN requests refused because of invalid credentials or an allocation limit.", func(s t) int64 { return s.Refused }),
 		newMetric(counter, "turn_strangers_total", "Packets that TURN did not relay because the peer was not this node's media address.", func(s t) int64 { return s.Strangers }),
+		newMetric(counter, "turn_dropped_total", "Packets dropped because a TURN client on TCP or TLS did not read fast enough.", func(s t) int64 { return s.Dropped }),
 	}
 }
 

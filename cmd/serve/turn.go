@@ -51,6 +51,7 @@ func startTURN(_ context.Context, s *Server) error {
 		return listen.WithPortAdvice(err, "media.turn.udp")
 	}
 	s.life.onClose(func(context.Context) error { return server.Close() })
+	s.engine.SetTunnels(server.Tunnel)
 	export(s.metrics, turnMetrics(), server.Stats)
 	udp, tcp, tls := server.Addrs()
 	at := TURNPorts{addrString(udp), addrString(tcp), addrString(tls)}

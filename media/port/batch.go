@@ -32,10 +32,11 @@ var ErrFull = errFull
 
 // Target is an address to send to.
 type Target struct {
-	to   netip.AddrPort               // never changes
-	from atomic.Pointer[netip.Addr]   // source address; nil: the system chooses
-	last atomic.Int64                 // when a packet last arrived from the address, to a second; 0: never
-	at   [2 * LoopsMost]batchPosition // each is used only by one batch
+	to     netip.AddrPort               // never changes
+	from   atomic.Pointer[netip.Addr]   // source address; nil: the system chooses
+	tunnel atomic.Pointer[Tunnel]       // nil unless the address is a relay socket of the node's TURN server
+	last   atomic.Int64                 // when a packet last arrived from the address, to a second; 0: never
+	at     [2 * LoopsMost]batchPosition // each is used only by one batch
 
 	control atomic.Pointer[sourceControl] // cached by the portable device
 }
@@ -86,7 +87,7 @@ func (f *Flow) drop(b []byte) {
 // Handler's methods and Job.Finish. Port.Together lends one to other goroutines.
 type Batch struct {
 	p    *Port
-	dev  device
+	dev  output
 	id   int
 	turn uint32
 
@@ -95,6 +96,9 @@ type Batch struct {
 	packets []packet
 	dests   []dest
 	jobs    []Job
+
+	tunnelled *Batch // the packets in room that leave by a TunnelSocket; nil before the first
+	header    int    // bytes before the RTP header of each packet
 
 	// Built by buildMessages.
 	messages []message
@@ -149,6 +153,7 @@ func (b *Batch) init(p *Port, d device, id int) {
 
 // Reserve returns an empty buffer with capacity for n bytes. It is valid until Add or the next Reserve.
 func (b *Batch) Reserve(n int) []byte {
+	n += channelOverhead
 	if n > len(b.room) {
 		return make([]byte, 0, n)
 	}
@@ -163,7 +168,15 @@ func (b *Batch) Add(p []byte, to *Target, f *Flow) {
 	if len(p) == 0 {
 		return
 	}
+	if c := to.findChannel(); c != nil {
+		b.addTunnelled(p, c, f)
+		return
+	}
 	b.used += len(p)
+	b.enqueue(p, to, f)
+}
+
+func (b *Batch) enqueue(p []byte, to *Target, f *Flow) {
 	i := int32(len(b.packets))
 	b.packets = append(b.packets, packet{b: p, flow: f, next: -1})
 	at := &batchPosition{}
@@ -182,6 +195,10 @@ func (b *Batch) Add(p []byte, to *Target, f *Flow) {
 
 // Flush sends the queued packets.
 func (b *Batch) Flush() {
+	if b.tunnelled != nil {
+		b.tunnelled.Flush()
+	}
+	b.used = 0
 	if len(b.packets) == 0 {
 		return
 	}
@@ -192,7 +209,7 @@ func (b *Batch) Flush() {
 	clear(b.flows)
 	clear(b.dests)
 	clear(b.messages)
-	b.packets, b.dests, b.used = b.packets[:0], b.dests[:0], 0
+	b.packets, b.dests = b.packets[:0], b.dests[:0]
 	if b.turn++; b.turn == 0 {
 		b.turn = 1
 	}
@@ -270,7 +287,7 @@ func (b *Batch) sendSeparately(m message, full bool) bool {
 		case errors.Is(err, errFull):
 			full = true
 			b.p.counts.full.Add(1)
-			b.flows[i].drop(piece)
+			b.flows[i].drop(piece[b.header:])
 		default:
 			b.p.counts.failed.Add(1)
 		}
@@ -280,7 +297,14 @@ func (b *Batch) sendSeparately(m message, full bool) bool {
 
 // Send sends one packet immediately, from any goroutine. If the socket is full, a large packet is dropped.
 func (p *Port) Send(b []byte, to *Target) error {
-	err := p.loops[0].dev.write(b, to, len(b) < smallPacket)
+	if c := to.findChannel(); c != nil {
+		return p.sendTunnelled(b, c)
+	}
+	return p.countError(p.loops[0].dev.write(b, to, len(b) < smallPacket))
+}
+
+// countError counts the error of a write, if any, and returns it.
+func (p *Port) countError(err error) error {
 	switch {
 	case err == nil:
 	case errors.Is(err, errFull):

@@ -91,14 +91,28 @@ func newSocket(c *net.UDPConn, buffer int) (*socket, error) {
 		return nil, errors.Join(err, c.Close(), file.Close())
 	}
 	s := &socket{file: file, raw: raw}
+	s.initSending(c, buffer)
 	local, _ := c.LocalAddr().(*net.UDPAddr)
-	s.v6 = local.IP.To4() == nil
 	if local.IP.IsUnspecified() {
 		if err := enablePacketInfo(c, s.v6); err != nil {
 			return nil, errors.Join(err, c.Close(), file.Close())
 		}
 		s.in.at = new([inboxSize][sourceSize]byte)
 	}
+	if err := c.Close(); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	s.in.run = s.readSome
+	for i := range s.out {
+		s.out[i].init()
+	}
+	return s, nil
+}
+
+// initSending prepares the socket for write and sendWith.
+func (s *socket) initSending(c *net.UDPConn, buffer int) {
+	local, _ := c.LocalAddr().(*net.UDPAddr)
+	s.v6 = local.IP.To4() == nil
 	if buffer > 0 {
 		setBuffers(c, buffer)
 	}
@@ -107,13 +121,6 @@ func newSocket(c *net.UDPConn, buffer int) (*socket, error) {
 		_, err := unix.GetsockoptInt(int(fd), unix.SOL_UDP, unix.UDP_SEGMENT)
 		return err
 	}) == nil)
-	if err := c.Close(); err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	s.in.run = s.readSome
-	for i := range s.out {
-		s.out[i].init()
-	}
 	s.singles.New = func() any {
 		o := &single{}
 		o.run = func(fd uintptr) {
@@ -131,7 +138,6 @@ func newSocket(c *net.UDPConn, buffer int) (*socket, error) {
 		}
 		return o
 	}
-	return s, nil
 }
 
 // unpolled returns a descriptor of a connection's socket that blocks.

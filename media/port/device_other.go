@@ -17,3 +17,6 @@ func setBuffers(c *net.UDPConn, size int) {
 	_ = c.SetReadBuffer(size)
 	_ = c.SetWriteBuffer(size)
 }
+
+// NewTunnelSocket returns nil, because the system cannot send batches.
+func NewTunnelSocket(*net.UDPConn, int) *TunnelSocket { return nil }

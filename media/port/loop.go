@@ -10,16 +10,21 @@ import (
 
 // device is the platform-specific socket.
 type device interface {
+	output
 	// receive waits for packets and reads as many as fit. If within is not 0, it may return empty after that time,
 	// or immediately if within is negative.
 	receive(in *inbox, within time.Duration) error
+	close() error
+}
+
+// output is the sending half of a socket.
+type output interface {
 	// send sends messages without blocking. It returns the number sent, and the error of the first unsent one.
 	send(messages []message, pieces [][]byte) (int, error)
 	// write sends one packet. If wait is set, it blocks until there is buffer space.
 	write(b []byte, to *Target, wait bool) error
 	// segments reports whether a message may have several pieces.
 	segments() bool
-	close() error
 }
 
 // Errors that a device returns for an unsent message.

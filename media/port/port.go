@@ -67,6 +67,8 @@ type Port struct {
 	counts   counts
 	pool     sync.Pool // of *buffer
 
+	findTunnel atomic.Pointer[func(netip.AddrPort) *Tunnel]
+
 	lent  sync.Mutex // guards spare
 	spare Batch
 
@@ -302,6 +304,7 @@ func (p *Port) KeepAddress(ufrag string, at netip.AddrPort) {
 // are sent from the local address that received it, because clients accept no other (RFC 8445, 7.2.5.2.1).
 func (p *Port) Target(h Handler, to netip.AddrPort) *Target {
 	if t := p.ownedTarget(h, to); t != nil {
+		p.attachTunnel(t)
 		return t
 	}
 	return NewTarget(to)

@@ -74,6 +74,11 @@ func (s *socket) send(messages []message, pieces [][]byte) (int, error) {
 		o.used.Lock()
 	}
 	defer o.used.Unlock()
+	return s.sendWith(o, messages, pieces)
+}
+
+// sendWith is send with buffers that only the caller uses.
+func (s *socket) sendWith(o *sender, messages []message, pieces [][]byte) (int, error) {
 	o.vectors = o.vectors[:0]
 	count := min(len(messages), maxMessages)
 	for _, m := range messages[:count] {

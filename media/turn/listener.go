@@ -6,12 +6,14 @@ import (
 	"sync"
 
 	"dragoman/bridge/udpsource"
+	"dragoman/media/port"
 )
 
 // udpListener sends to each client from the address that the client has contacted. Pion responds to a request before
 // it reads the next one, and passes on the pointer that ReadFrom has returned. Only allocations therefore need an entry.
 type udpListener struct {
 	*udpsource.Conn
+	batched *port.TunnelSocket // nil if the system has none
 
 	mu         sync.RWMutex
 	lastClient net.Addr // of the request that is being handled
@@ -47,6 +49,15 @@ func (l *udpListener) WriteTo(b []byte, client net.Addr) (int, error) {
 		return 0, err
 	}
 	return len(b), nil
+}
+
+// findRoute returns the route to the client of an allocation. Batches cannot address an IPv6 zone.
+func (l *udpListener) findRoute(client net.Addr) (port.Channel, bool) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	to := addrPortOf(client)
+	local, ok := l.allocated[to]
+	return port.Channel{Socket: l.batched, Client: port.NewTargetFrom(local, to)}, ok && l.batched != nil && to.Addr().Zone() == ""
 }
 
 // addAllocation stores the local address of the current request. It ignores the clients of other listeners.

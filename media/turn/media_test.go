@@ -38,6 +38,7 @@ func TestMediaByRelay(t *testing.T) {
 			must(t, err)
 			defer func() { must(t, e.Close()) }()
 			s := start(t, turn.Config{UDP: any, TCP: any, Media: e.AdvertisedAddrs()})
+			e.SetTunnels(s.Tunnel)
 			udp, tcp, _ := s.Addrs()
 			at := udp
 			if strings.HasSuffix(c.url, "tcp") {

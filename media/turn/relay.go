@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/pion/turn/v5"
+
+	"dragoman/media/port"
 )
 
 // generator creates the local relay socket of an allocation.
@@ -33,8 +35,9 @@ func (g generator) AllocatePacketConn(c turn.AllocateListenerConfig) (net.Packet
 		if err != nil {
 			return nil, nil, err
 		}
-		g.s.allocated.Store(localAddr(conn), conn)
-		return &relay{UDPConn: conn, server: g.s, advertised: map[netip.AddrPort]netip.AddrPort{}}, conn.LocalAddr(), nil
+		r := &relay{UDPConn: conn, server: g.s, advertised: map[netip.AddrPort]netip.AddrPort{}, channels: map[netip.AddrPort]port.Channel{}}
+		g.s.allocated.Store(localAddr(conn), r)
+		return r, conn.LocalAddr(), nil
 	}
 	return nil, nil, errors.New("no media address in the requested IP family")
 }
@@ -52,9 +55,11 @@ func (generator) AllocateConn(turn.AllocateConnConfig) (net.Conn, error) { retur
 type relay struct {
 	*net.UDPConn
 	server *Server
+	tunnel port.Tunnel
 
 	mu         sync.Mutex
 	advertised map[netip.AddrPort]netip.AddrPort // by local address: the advertised address that the client last wrote to
+	channels   map[netip.AddrPort]port.Channel   // by advertised address; nil after Close
 }
 
 // WriteTo implements net.PacketConn. Packets to any other destination than the media port are dropped.
@@ -70,7 +75,10 @@ func (r *relay) WriteTo(b []byte, to net.Addr) (int, error) {
 		return len(b), nil
 	}
 	r.mu.Lock()
-	r.advertised[local] = advertised // bounded by the number of media addresses
+	if r.advertised[local] != advertised {
+		r.advertised[local] = advertised // bounded by the number of media addresses
+		r.updateTunnel()
+	}
 	r.mu.Unlock()
 	return r.WriteToUDPAddrPort(b, local)
 }
@@ -94,17 +102,20 @@ func (r *relay) ReadFrom(b []byte) (int, net.Addr, error) {
 
 // Close implements net.PacketConn.
 func (r *relay) Close() error {
-	r.server.allocated.CompareAndDelete(localAddr(r.UDPConn), r.UDPConn)
+	r.server.allocated.CompareAndDelete(localAddr(r.UDPConn), r)
+	r.mu.Lock()
+	r.channels = nil
+	r.updateTunnel()
+	r.mu.Unlock()
 	return r.UDPConn.Close()
 }
 
 // IsAllocation reports whether the media port receives a TURN client's packets from an address.
 func (s *Server) IsAllocation(from netip.AddrPort) bool {
-	_, ok := s.allocated.Load(from)
-	return ok
+	return s.findRelay(from) != nil
 }
 
-func localAddr(c *net.UDPConn) netip.AddrPort { return unmap(c.LocalAddr().(*net.UDPAddr).AddrPort()) }
+func localAddr(c *net.UDPConn) netip.AddrPort { return addrPortOf(c.LocalAddr()) }
 
 func unmap(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
 

@@ -32,6 +32,7 @@ import (
 	"dragoman/bridge"
 	"dragoman/bridge/udpsource"
 	"dragoman/media/handoff"
+	"dragoman/media/port"
 )
 
 // Config configures a Server. Zero fields select defaults.
@@ -53,7 +54,10 @@ type Config struct {
 	Log         *slog.Logger  // nil: none
 }
 
-const realm = "dragoman"
+const (
+	realm        = "dragoman"
+	socketBuffer = 4 << 20 // bytes; the media port sends a frame to all clients without waiting
+)
 
 // Server is a running server.
 type Server struct {
@@ -67,15 +71,18 @@ type Server struct {
 	users  quota
 	counts counts
 
-	allocated sync.Map // the relay sockets, by netip.AddrPort
+	allocated sync.Map // of *relay, by netip.AddrPort
 
 	shared  *handoff.Listener
-	conns   sync.Map // of *sharedConn, by connKey
+	conns   sync.Map // of *streamConn, by connKey
 	perUser atomic.Int64
 	warning rate.Sometimes
 }
 
-type counts struct{ allocations, refused, strangers atomic.Int64 }
+type counts struct {
+	allocations, refused, strangers atomic.Int64
+	dropped                         atomic.Uint64
+}
 
 // Stats holds a server's counters.
 type Stats struct {
@@ -83,6 +90,7 @@ type Stats struct {
 	Allocations int64 // allocations created in total
 	Refused     int64 // requests refused for a malformed or expired user name, or at an allocation limit
 	Strangers   int64 // packets dropped because they were not to or from this node's media port
+	Dropped     int64 // packets dropped because the queue of a client on TCP or TLS was full
 }
 
 // Start opens the listeners and starts the server. Close stops it.
@@ -100,6 +108,7 @@ func Start(cfg Config) (*Server, error) {
 		Realm: realm, AuthHandler: s.auth, QuotaHandler: s.mayAllocate, LoggerFactory: silentLogger(),
 		StrictAddressFamily: hasIPv4(cfg.Media), // the default of RFC 8656, 7.2; otherwise Pion uses the client's family
 		EventHandler: turn.EventHandler{
+			OnChannelCreated: s.addChannel, OnChannelDeleted: s.deleteChannel,
 			OnAllocationCreated: func(client, local net.Addr, _, user, _ string, _ net.Addr, _ int) {
 				s.counts.allocations.Add(1)
 				s.users.add(user)
@@ -153,6 +162,7 @@ func (s *Server) listen(c *turn.ServerConfig) error {
 		}
 		s.udp = p.LocalAddr()
 		s.socket.Conn, s.socket.allocated = udpsource.New(p), map[netip.AddrPort]netip.Addr{}
+		s.socket.batched = port.NewTunnelSocket(p, socketBuffer)
 		c.PacketConnConfigs = append(c.PacketConnConfigs, turn.PacketConnConfig{PacketConn: &s.socket, RelayAddressGenerator: relay, PermissionHandler: s.permit})
 	}
 	for _, l := range []struct {
@@ -174,7 +184,7 @@ func (s *Server) listen(c *turn.ServerConfig) error {
 		if l.key != nil {
 			listener = tls.NewListener(listener, l.key)
 		}
-		c.ListenerConfigs = append(c.ListenerConfigs, turn.ListenerConfig{Listener: listener, RelayAddressGenerator: relay, PermissionHandler: s.permit})
+		c.ListenerConfigs = append(c.ListenerConfigs, turn.ListenerConfig{Listener: streamListener{listener, s}, RelayAddressGenerator: relay, PermissionHandler: s.permit})
 	}
 	return nil
 }
@@ -186,7 +196,7 @@ func (s *Server) Addrs() (udp, tcp, tls net.Addr) { return s.udp, s.tcp, s.tls }
 func (s *Server) Stats() Stats {
 	return Stats{
 		Open: int64(s.users.all()), Allocations: s.counts.allocations.Load(),
-		Refused: s.counts.refused.Load(), Strangers: s.counts.strangers.Load(),
+		Refused: s.counts.refused.Load(), Strangers: s.counts.strangers.Load(), Dropped: int64(s.counts.dropped.Load()),
 	}
 }
 
@@ -195,7 +205,7 @@ func (s *Server) Close() error {
 	err := s.server.Close()
 	var closing sync.WaitGroup // TLS waits for a client that does not read
 	for _, c := range s.conns.Range {
-		closing.Go(func() { _ = c.(*sharedConn).Close() })
+		closing.Go(func() { _ = c.(*streamConn).Close() })
 	}
 	closing.Wait()
 	return err

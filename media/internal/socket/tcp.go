@@ -1,11 +1,10 @@
-// Package socket implements the ICE-TCP listener. A packet whose write would block is dropped, because waiting would
-// delay every subscriber of the same publisher.
+// Package socket implements the ICE-TCP listener, and the send queue of ICE-TCP and TURN connections. A packet whose write
+// would block is dropped, because waiting would delay every subscriber of the same publisher.
 package socket
 
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"net"
 	"sync"
@@ -14,7 +13,6 @@ import (
 
 	"dragoman/bridge"
 	"dragoman/media/handoff"
-	"dragoman/media/port"
 )
 
 // TCP accepts a limited number of ICE-TCP connections. Each has its own send queue, so a client that does not read
@@ -30,16 +28,7 @@ type TCP struct {
 }
 
 const (
-	maxTCP = 4096
-	// smallPacket is the size, in bytes, below which a packet counts as audio, RTCP or STUN.
-	smallPacket = 400
-	// tcpQueue is how many bytes may wait for a client; above videoQueue only small
-	// packets are taken.
-	tcpQueue   = 128 << 10
-	videoQueue = 96 << 10
-	// tcpWriteTimeout is how long a client may take to read anything.
-	tcpWriteTimeout = 10 * time.Second
-
+	maxTCP           = 4096
 	acceptRetryDelay = time.Second
 )
 
@@ -88,10 +77,7 @@ func (l *TCP) Accept() (net.Conn, error) {
 			_ = conn.Close()
 			continue
 		}
-		c := &tcpConn{Conn: conn, l: l}
-		c.ready.L = &c.mu
-		c.wg.Go(c.write)
-		return c, nil
+		return &tcpConn{QueuedConn: NewQueuedConn(conn, &l.full), l: l}, nil
 	}
 }
 
@@ -101,74 +87,15 @@ func (l *TCP) Connections() (open int64, refused uint64) { return l.open.Load(),
 // Dropped counts the writes that ended in port.ErrFull.
 func (l *TCP) Dropped() uint64 { return l.full.Load() }
 
-// tcpConn is a connection that is written to by a goroutine of its own.
+// tcpConn counts as open until it is closed.
 type tcpConn struct {
-	net.Conn
+	*QueuedConn
 	l    *TCP
-	wg   sync.WaitGroup
 	once sync.Once
-
-	mu     sync.Mutex
-	ready  sync.Cond // signalled when data is queued or the connection closes
-	queue  []byte
-	closed bool
-}
-
-// Write puts a packet, with its length before it (RFC 4571), into the queue.
-func (c *tcpConn) Write(b []byte) (int, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	limit := tcpQueue
-	if len(b) >= smallPacket {
-		limit = videoQueue
-	}
-	if c.closed {
-		return 0, io.ErrClosedPipe
-	}
-	if len(c.queue)+len(b) > limit {
-		c.l.full.Add(1)
-		return 0, port.ErrFull
-	}
-	c.queue = append(c.queue, b...)
-	c.ready.Signal()
-	return len(b), nil
-}
-
-func (c *tcpConn) write() {
-	var out []byte
-	for {
-		c.mu.Lock()
-		for len(c.queue) == 0 && !c.closed {
-			c.ready.Wait()
-		}
-		if c.closed {
-			c.mu.Unlock()
-			return
-		}
-		out, c.queue = c.queue, out[:0]
-		c.mu.Unlock()
-		_ = c.Conn.SetWriteDeadline(time.Now().Add(tcpWriteTimeout))
-		if _, err := c.Conn.Write(out); err != nil {
-			c.mu.Lock()
-			c.closed = true
-			c.mu.Unlock()
-			_ = c.Conn.Close() // its reader notices
-			return
-		}
-	}
 }
 
 // Close implements net.Conn.
 func (c *tcpConn) Close() error {
-	c.mu.Lock()
-	c.closed = true
-	c.ready.Signal()
-	c.mu.Unlock()
-	err := c.Conn.Close()
-	c.wg.Wait()
-	c.once.Do(func() { c.l.open.Add(-1) })
-	return err
+	defer c.once.Do(func() { c.l.open.Add(-1) })
+	return c.QueuedConn.Close()
 }
-
-// SetWriteDeadline does nothing: writes do not wait.
-func (c *tcpConn) SetWriteDeadline(time.Time) error { return nil }
