@@ -36,6 +36,12 @@ var mediaTypes = map[string]string{
 
 // Page holds the files of one page. It is safe for concurrent use.
 type Page struct {
+	read   func() *fileSet
+	loaded atomic.Pointer[fileSet]
+}
+
+// fileSet is the content of a page. It is read at the first request, because encoding the texts would slow a node's start.
+type fileSet struct {
 	files   map[string]*file
 	prefix  string
 	version string
@@ -56,7 +62,19 @@ type content struct {
 // New reads the directory "page" of an embedded file system. prefix is the files' URL relative to the document, and may
 // be empty.
 func New(embedded fs.FS, prefix string, modules ...Module) *Page {
-	p := &Page{files: map[string]*file{}, prefix: prefix}
+	return &Page{read: func() *fileSet { return readFiles(embedded, prefix, modules) }}
+}
+
+// load returns the page's files. Concurrent first calls each read them.
+func (p *Page) load() *fileSet {
+	if p.loaded.Load() == nil {
+		p.loaded.CompareAndSwap(nil, p.read())
+	}
+	return p.loaded.Load()
+}
+
+func readFiles(embedded fs.FS, prefix string, modules []Module) *fileSet {
+	p := &fileSet{files: map[string]*file{}, prefix: prefix}
 	summary := fmt.Appendln(nil, rewriteRevision)
 	entries, _ := fs.ReadDir(embedded, directory) // embedded files are always readable
 	for _, e := range entries {
@@ -65,8 +83,9 @@ func New(embedded fs.FS, prefix string, modules ...Module) *Page {
 		summary = fmt.Appendln(summary, e.Name(), Hash(data))
 	}
 	for _, m := range modules {
-		p.files[m.name] = &file{source: m.source}
-		summary = fmt.Appendln(summary, m.name, Hash([]byte(m.source)))
+		source := m.render()
+		p.files[m.name] = &file{source: source}
+		summary = fmt.Appendln(summary, m.name, Hash([]byte(source)))
 	}
 	p.version = Hash(summary)
 	return p
@@ -74,9 +93,12 @@ func New(embedded fs.FS, prefix string, modules ...Module) *Page {
 
 // WithIndex returns a page that has the same files, and one of them as its document.
 func (p *Page) WithIndex(name string) *Page {
-	other := &Page{files: maps.Clone(p.files), prefix: p.prefix, version: p.version}
-	other.files[Index] = &file{source: p.files[name].source}
-	return other
+	return &Page{read: func() *fileSet {
+		other := *p.load()
+		other.files = maps.Clone(other.files)
+		other.files[Index] = &file{source: other.files[name].source}
+		return &other
+	}}
 }
 
 // Hash returns a short hash of a file, for a URL or an entity tag.
@@ -95,7 +117,9 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // Serve responds with a file. The caller sets Cache-Control for Index, to no-cache or no-store.
-func (p *Page) Serve(w http.ResponseWriter, r *http.Request, name string) {
+func (p *Page) Serve(w http.ResponseWriter, r *http.Request, name string) { p.load().serve(w, r, name) }
+
+func (p *fileSet) serve(w http.ResponseWriter, r *http.Request, name string) {
 	f := p.files[name]
 	if f == nil {
 		http.NotFound(w, r)

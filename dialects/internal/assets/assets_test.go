@@ -51,11 +51,11 @@ func expect[T comparable](t *testing.T, what string, got, want T) {
 func TestReferences(t *testing.T) {
 	p := newPage("")
 	listVersioned := func(url string) string {
-		found := regexp.MustCompile(`[^/"]+\?v=`+p.version).FindAllString(get(p, url).Body.String(), -1)
-		return strings.ReplaceAll(strings.Join(found, " "), "?v="+p.version, "")
+		found := regexp.MustCompile(`[^/"]+\?v=`+p.load().version).FindAllString(get(p, url).Body.String(), -1)
+		return strings.ReplaceAll(strings.Join(found, " "), "?v="+p.load().version, "")
 	}
 	expect(t, "document", listVersioned(Index), "main.js a.js leaf.js main.js")
-	expect(t, "module", listVersioned("main.js?v="+p.version), "a.js icons.svg lazy.js ${client.name}.js")
+	expect(t, "module", listVersioned("main.js?v="+p.load().version), "a.js icons.svg lazy.js ${client.name}.js")
 	expect(t, "without a version", get(p, "main.js").Body.String(), mainModule)
 	expect(t, "with an invalid version", get(p, "main.js?v=%22123456789ab").Body.String(), mainModule)
 }
@@ -67,14 +67,14 @@ func TestBlankComments(t *testing.T) {
 
 func TestTwoBuildsBehindOneProxy(t *testing.T) {
 	old, upgraded := newPage("1"), newPage("2")
-	expect(t, "another node's version", newPage("1").version, old.version)
+	expect(t, "another node's version", newPage("1").load().version, old.load().version)
 	for url, want := range map[string]string{
-		"main.js?v=" + upgraded.version: "max-age=31536000, immutable", "main.js?v=" + old.version: "no-store",
-		"main.js": "no-cache", "absent.js?v=" + upgraded.version: "",
+		"main.js?v=" + upgraded.load().version: "max-age=31536000, immutable", "main.js?v=" + old.load().version: "no-store",
+		"main.js": "no-cache", "absent.js?v=" + upgraded.load().version: "",
 	} {
 		expect(t, url, get(upgraded, url).Header().Get("Cache-Control"), want)
 	}
-	late := "main.js?v=" + old.version
+	late := "main.js?v=" + old.load().version
 	expect(t, "a late import", get(upgraded, late).Body.String(), get(old, late).Body.String())
 	for _, url := range []string{Index, "leaf.js"} {
 		tag := get(old, url).Header().Get("ETag")
@@ -102,9 +102,9 @@ func TestProductPages(t *testing.T) {
 	unversioned := regexp.MustCompile(`(from |import[ (]).\./.*\.js[^?]`)
 	for dir, prefix := range map[string]string{"lobby": "lobby/", "lobby/home": "", "admin": "", "player": ""} {
 		p := New(os.DirFS("../../"+dir), prefix, Texts(nil, ""), ServerTexts(nil))
-		expect(t, dir+" preloads modules", len(p.listModules()) > 3, true)
-		for name := range p.files {
-			w := get(p, name+"?v="+p.version)
+		expect(t, dir+" preloads modules", len(p.load().listModules()) > 3, true)
+		for name := range p.load().files {
+			w := get(p, name+"?v="+p.load().version)
 			expect(t, dir+": "+name, unversioned.FindString(w.Body.String()), "")
 			expect(t, name+" has a media type", w.Header().Get("Content-Type") != "", true)
 		}

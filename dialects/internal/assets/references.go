@@ -25,12 +25,12 @@ func blankComments(source string) string {
 }
 
 // nameOf returns the file name in a reference from a module or the document.
-func (p *Page) nameOf(url string) string {
+func (p *fileSet) nameOf(url string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(url, "./"), p.prefix)
 }
 
 // addVersion appends a version to the references to the page's own files.
-func (p *Page) addVersion(source, version string) string {
+func (p *fileSet) addVersion(source, version string) string {
 	return reference.ReplaceAllStringFunc(source, func(quoted string) string {
 		end := len(quoted) - 1
 		url := quoted[1:end]
@@ -42,7 +42,7 @@ func (p *Page) addVersion(source, version string) string {
 }
 
 // listModules returns the modules that the document needs before its scripts run.
-func (p *Page) listModules() (names []string) {
+func (p *fileSet) listModules() (names []string) {
 	collect := func(pattern *regexp.Regexp, from string) {
 		for _, match := range pattern.FindAllStringSubmatch(p.files[from].source, -1) {
 			if name := p.nameOf(match[1]); p.files[name] != nil && !slices.Contains(names, name) {
@@ -58,7 +58,7 @@ func (p *Page) listModules() (names []string) {
 }
 
 // renderIndex returns the document with links that request all its modules in one round.
-func (p *Page) renderIndex() string {
+func (p *fileSet) renderIndex() string {
 	var links strings.Builder
 	for _, name := range p.listModules() {
 		fmt.Fprintf(&links, "<link rel=\"modulepreload\" href=%q>\n", p.prefix+name)

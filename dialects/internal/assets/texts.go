@@ -22,19 +22,26 @@ const (
 )
 
 // A Module is a script that the server adds to a page's files.
-type Module struct{ name, source string }
+type Module struct {
+	name   string
+	render func() string
+}
 
 // Texts returns the reader of the catalogue, together with the texts whose keys have a prefix.
 func Texts(c *catalog.Catalog, prefix string) Module {
-	return Module{readerName, strings.NewReplacer(
-		`import languages from "./languages.js";`, "const languages = "+encodeTexts(c, prefix)+";",
-		`import("./languages.js")`, `import("./`+serverTextsName+`")`,
-	).Replace(catalogReader)}
+	return Module{readerName, func() string {
+		return strings.NewReplacer(
+			`import languages from "./languages.js";`, "const languages = "+encodeTexts(c, prefix)+";",
+			`import("./languages.js")`, `import("./`+serverTextsName+`")`,
+		).Replace(catalogReader)
+	}}
 }
 
 // ServerTexts returns the texts of notices and refusals, which the reader loads on demand.
 func ServerTexts(c *catalog.Catalog) Module {
-	return Module{serverTextsName, "export default " + encodeTexts(c, "command.", "notice.", "refusal.") + ";\n"}
+	return Module{serverTextsName, func() string {
+		return "export default " + encodeTexts(c, "command.", "notice.", "refusal.") + ";\n"
+	}}
 }
 
 func encodeTexts(c *catalog.Catalog, prefixes ...string) string {

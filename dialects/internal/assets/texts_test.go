@@ -17,7 +17,7 @@ func TestPageGetsItsPartOfTheCatalog(t *testing.T) {
 		}, "", Texts(c, "notice.when."), ServerTexts(c))
 	}
 	p := build(nil)
-	version := "?v=" + p.version
+	version := "?v=" + p.load().version
 	for _, c := range []struct{ file, has, lacks string }{
 		{Index, readerName + version, serverTextsName},
 		{"main.js", `"./` + readerName + version, "internal"},
@@ -29,6 +29,22 @@ func TestPageGetsItsPartOfTheCatalog(t *testing.T) {
 		expect(t, c.file+" has "+c.has, strings.Contains(body, c.has), true)
 		expect(t, c.file+" has "+c.lacks, strings.Contains(body, c.lacks), false)
 	}
-	expect(t, "the version on another node", build(nil).version, p.version)
-	expect(t, "other texts have the same version", build(catalogtest.New()).version == p.version, false)
+	expect(t, "the version on another node", build(nil).load().version, p.load().version)
+	expect(t, "other texts have the same version", build(catalogtest.New()).load().version == p.load().version, false)
+}
+
+func TestTextsAreEncodedOnceAtTheFirstRequest(t *testing.T) {
+	calls := 0
+	p := New(fstest.MapFS{"page/watch.html": {}}, "", Module{"texts.js", func() string { calls++; return "" }})
+	other := p.WithIndex("watch.html")
+	expect(t, "calls before a request", calls, 0)
+	get(other, "texts.js")
+	get(p, "texts.js")
+	expect(t, "calls after two requests", calls, 1)
+}
+
+func BenchmarkNew(b *testing.B) {
+	for b.Loop() {
+		New(fstest.MapFS{}, "", Texts(nil, "page."), ServerTexts(nil))
+	}
 }
