@@ -1,5 +1,6 @@
 // The lobby: who, where, in which dialect; then the meeting.
 
+import { loadServerTexts } from "../../internal/assets/page/catalog.js";
 import { $ } from "./dom.js";
 import { Frames, WAITS } from "./wire.js";
 import { Panel } from "./panel.js";
@@ -508,6 +509,11 @@ function wire() {
   storeContactOnUnload(() => absence.lastContact);
 }
 
+/** Loads the client while the user types, and its indirect imports in the same round. Join reports a failure. */
+function preloadClient() {
+  Promise.allSettled([import("./meetingclient.js"), import("./signalling.js"), loadServerTexts()]);
+}
+
 async function start() {
   translatePage();
   wire();
@@ -524,7 +530,7 @@ async function start() {
   if (params.get("view") === "developer") show("wire");
   else show(site.developer ? "chat" : "people");
   if (invited === undefined) return;
-  if (!site.developer) import("./meetingclient.js").catch(() => {}); // loads while the user types; Join reports a failure
+  if (!site.developer) preloadClient();
   if (autojoins) return $("join").hidden || join();
   ([$("name"), $("room")].find((field) => !field.disabled && !field.value) || $("enter")).focus();
   if (invited && !site.developer) await controls.openDevices();
