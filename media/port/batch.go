@@ -97,8 +97,9 @@ type Batch struct {
 	dests   []dest
 	jobs    []Job
 
-	tunnelled *Batch // the packets in room that leave by a TunnelSocket; nil before the first
-	header    int    // bytes before the RTP header of each packet
+	streams   []Stream // wait for Flush
+	tunnelled *Batch   // the packets in room that leave by a TunnelSocket; nil before the first
+	header    int      // bytes before the RTP header of each packet
 
 	// Built by buildMessages.
 	messages []message
@@ -195,10 +196,15 @@ func (b *Batch) enqueue(p []byte, to *Target, f *Flow) {
 
 // Flush sends the queued packets.
 func (b *Batch) Flush() {
+	b.flushDatagrams()
 	if b.tunnelled != nil {
 		b.tunnelled.Flush()
 	}
+	b.flushStreams()
 	b.used = 0
+}
+
+func (b *Batch) flushDatagrams() {
 	if len(b.packets) == 0 {
 		return
 	}

@@ -3,7 +3,6 @@ package port
 import (
 	"encoding/binary"
 	"errors"
-	"io"
 	"net/netip"
 	"sync/atomic"
 )
@@ -23,7 +22,7 @@ type Tunnel struct{ channels atomic.Pointer[[]Channel] }
 type Channel struct {
 	Peer   netip.Addr // the port's local address
 	Number uint16
-	Stream io.Writer // must not block; returns ErrFull for a dropped packet
+	Stream Stream
 	Socket *TunnelSocket
 	Client *Target
 }
@@ -57,6 +56,9 @@ func (p *Port) attachTunnel(t *Target) {
 		t.tunnel.Store((*find)(t.to))
 	}
 }
+
+// IsTunnelled reports whether the target's packets currently take a tunnel.
+func (t *Target) IsTunnelled() bool { return t.findChannel() != nil }
 
 // findChannel returns the channel for the target's packets, or nil.
 func (t *Target) findChannel() *Channel {
@@ -94,7 +96,7 @@ func (c *Channel) wrap(p []byte) []byte {
 func (b *Batch) addTunnelled(p []byte, c *Channel, f *Flow) {
 	p = c.wrap(p)
 	if c.Stream != nil {
-		if _, err := c.Stream.Write(p); errors.Is(err, errFull) {
+		if errors.Is(b.WriteStream(c.Stream, p), errFull) {
 			f.drop(p[channelHeader:])
 		}
 		return
@@ -116,8 +118,7 @@ func (p *Port) sendTunnelled(b []byte, c *Channel) error {
 	defer p.pool.Put(buf)
 	b = c.wrap(append(buf[:0], b...))
 	if c.Stream != nil {
-		_, err := c.Stream.Write(b)
-		return err
+		return (*Batch)(nil).WriteStream(c.Stream, b)
 	}
 	return p.countError(c.Socket.dev.write(b, c.Client, false))
 }

@@ -35,14 +35,14 @@ func TestMain(m *testing.M) {
 
 const any = "127.0.0.1:0"
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-func start(t *testing.T, cfg turn.Config) *turn.Server {
+func start(t testing.TB, cfg turn.Config) *turn.Server {
 	t.Helper()
 	s, err := turn.Start(cfg)
 	must(t, err)
@@ -51,7 +51,7 @@ func start(t *testing.T, cfg turn.Config) *turn.Server {
 }
 
 // certificate returns a TLS configuration for 127.0.0.1.
-func certificate(t *testing.T) *tls.Config {
+func certificate(t testing.TB) *tls.Config {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(t, err)
@@ -101,7 +101,7 @@ func exchange(ctx context.Context, t *testing.T, e *media.Engine, devices *synth
 }
 
 // client is a TURN client on a connection.
-func client(t *testing.T, conn net.PacketConn, server net.Addr, user string, password bridge.Secret) *pion.Client {
+func client(t testing.TB, conn net.PacketConn, server net.Addr, user string, password bridge.Secret) *pion.Client {
 	t.Helper()
 	c, err := pion.NewClient(&pion.ClientConfig{
 		STUNServerAddr: server.String(), TURNServerAddr: server.String(), Conn: conn, Username: user, Password: string(password), RTO: 100 * time.Millisecond,
@@ -112,7 +112,7 @@ func client(t *testing.T, conn net.PacketConn, server net.Addr, user string, pas
 	return c
 }
 
-func packets(t *testing.T) *net.UDPConn {
+func packets(t testing.TB) *net.UDPConn {
 	t.Helper()
 	c, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.MustParseAddrPort(any)))
 	must(t, err)

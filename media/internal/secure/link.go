@@ -1,6 +1,8 @@
 package secure
 
 import (
+	"errors"
+	"io"
 	"net"
 	"net/netip"
 	"slices"
@@ -70,8 +72,9 @@ func (l *Link) AddShard(s *Link) { l.shards = append(l.shards, s) }
 
 // detour is the destination of packets that are sent by TCP.
 type detour struct {
-	path *tcpPath
-	addr net.Addr // remote address on path
+	path   *tcpPath
+	addr   net.Addr // remote address on path
+	stream Stream   // the connection to addr; may be nil
 }
 
 // Start makes the link encrypt and decrypt from now on.
@@ -127,7 +130,7 @@ func (l *Link) SelectPair(local, remote ice.Candidate) {
 		return
 	}
 	if path := l.path(local.Address(), to); path != nil {
-		l.detour.Store(&detour{path: path, addr: net.TCPAddrFromAddrPort(to)})
+		l.detour.Store(&detour{path: path, addr: net.TCPAddrFromAddrPort(to), stream: path.findStream(to)})
 		l.udp.Store(nil) // clear it last, so that there is always a destination
 	}
 }
@@ -205,20 +208,30 @@ func (l *Link) WriteRTCP(packets []rtcp.Packet) {
 		return
 	}
 	if b, err = l.send.Load().SealRTCP(append(make([]byte, 0, len(b)+srtp.MaxOverhead), b...)); err == nil {
-		_ = l.write(b)
+		_ = l.write(b, nil)
 	}
 }
 
 // hasRoute reports whether the link has a destination.
 func (l *Link) hasRoute() bool { return l.udp.Load() != nil || l.detour.Load() != nil }
 
-// write sends an encrypted packet immediately. The link must have a destination.
-func (l *Link) write(b []byte) error {
+// write sends an encrypted packet; only over TCP may it wait for out. The link must have a destination.
+func (l *Link) write(b []byte, out *port.Batch) error {
 	if to := l.udp.Load(); to != nil {
 		return l.cfg.Port.Send(b, to)
 	}
-	to := l.detour.Load()
-	_, err := to.path.WriteTo(b, to.addr)
+	return l.detour.Load().write(b, out)
+}
+
+// write sends an encrypted packet, with the other packets of out if that is not nil.
+func (d *detour) write(b []byte, out *port.Batch) error {
+	if d.stream != nil {
+		err := out.WriteStream(d.stream, b)
+		if !errors.Is(err, io.ErrClosedPipe) { // the client may have connected again from the same address
+			return err
+		}
+	}
+	_, err := d.path.WriteTo(b, d.addr)
 	return err
 }
 

@@ -20,7 +20,7 @@ func (l *Link) FilterSTUN(b []byte, from netip.AddrPort, reply func([]byte) bool
 }
 
 // SendSTUN is the roaming.Sender of the selected pair.
-func (l *Link) SendSTUN(b []byte) bool { return l.hasRoute() && isOpen(l.write(b)) }
+func (l *Link) SendSTUN(b []byte) bool { return l.hasRoute() && isOpen(l.write(b, nil)) }
 
 // isOpen reports whether a path is still open after a write. A full queue only drops the packet.
 func isOpen(writeErr error) bool { return !errors.Is(writeErr, io.ErrClosedPipe) }

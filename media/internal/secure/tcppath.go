@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dragoman/media/internal/roaming"
+	"dragoman/media/port"
 )
 
 // AddTCPPath wraps the connections of a local TCP candidate for the ICE agent. Incoming RTP and RTCP go to the link.
@@ -19,14 +20,23 @@ func (l *Link) AddTCPPath(c net.PacketConn) net.PacketConn {
 	return path
 }
 
+// Stream sends packets on one ICE-TCP connection, and adds their framing.
+type Stream = port.Stream
+
+// A streamFinder is a TCP candidate that lets media bypass Pion, which copies each packet and looks up its connection.
+type streamFinder interface {
+	// FindStream returns the connection of an address that ReadFrom has returned, or nil.
+	FindStream(remote net.Addr) Stream
+}
+
 // tcpPath is a local TCP candidate.
 type tcpPath struct {
 	net.PacketConn
 	link *Link
 
 	mu      sync.Mutex
-	remotes []netip.AddrPort // remote addresses seen, newest last
-	touched int64            // when the agent last got an empty keepalive packet; used only by its reader
+	remotes []net.Addr // remote addresses seen, newest last
+	touched int64      // when the agent last got an empty keepalive packet; used only by its reader
 }
 
 // maxRemotes is the number of remote addresses stored per candidate.
@@ -78,19 +88,36 @@ func (t *tcpPath) addRemote(from net.Addr) {
 	at := tcpPathTo(from).Remote
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if slices.Contains(t.remotes, at) {
+	if i := t.indexOf(at); i >= 0 {
+		t.remotes[i] = from
 		return
 	}
 	if len(t.remotes) == maxRemotes {
 		t.remotes = append(t.remotes[:0], t.remotes[1:]...)
 	}
-	t.remotes = append(t.remotes, at)
+	t.remotes = append(t.remotes, from)
 }
 
 func (t *tcpPath) hasRemote(at netip.AddrPort) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.Contains(t.remotes, at)
+	return t.indexOf(at) >= 0
+}
+
+// indexOf returns the index of an address in t.remotes, or -1. The lock is held.
+func (t *tcpPath) indexOf(at netip.AddrPort) int {
+	return slices.IndexFunc(t.remotes, func(a net.Addr) bool { return tcpPathTo(a).Remote == at })
+}
+
+// findStream returns the connection from an address, or nil.
+func (t *tcpPath) findStream(at netip.AddrPort) Stream {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	finder, ok := t.PacketConn.(streamFinder)
+	if i := t.indexOf(at); ok && i >= 0 {
+		return finder.FindStream(t.remotes[i])
+	}
+	return nil
 }
 
 // Close implements net.PacketConn.

@@ -107,11 +107,8 @@ func (w *Writer) seal(p *forward.Packet) error {
 	if ts, ok := w.flow.Dropped(); ok && ts == p.TS {
 		return forward.ErrCongested // the frame is damaged
 	}
-	if to == nil {
-		out = nil
-	}
 	var room []byte
-	if n := forward.HeaderSize + p.Size() + srtp.MaxOverhead; out != nil {
+	if n := forward.HeaderSize + p.Size() + srtp.MaxOverhead; out != nil && to != nil {
 		room = out.Reserve(n)
 	} else {
 		buf := buffers.Get().(*[]byte)
@@ -127,11 +124,16 @@ func (w *Writer) seal(p *forward.Packet) error {
 	if b = w.encrypter(p.SSRC).Seal(b, payload); b == nil {
 		return net.ErrClosed
 	}
-	if out != nil {
+	return w.send(b, to, out)
+}
+
+// send queues an encrypted packet in out, or sends it if out is nil. to is nil for TCP.
+func (w *Writer) send(b []byte, to *port.Target, out *port.Batch) error {
+	if out != nil && to != nil {
 		out.Add(b, to, &w.flow)
 		return nil
 	}
-	err := w.link.write(b)
+	err := w.link.write(b, out)
 	if errors.Is(err, port.ErrFull) {
 		return forward.ErrCongested
 	}

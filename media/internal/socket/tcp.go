@@ -94,6 +94,11 @@ type tcpConn struct {
 	once sync.Once
 }
 
+// Queue implements port.Stream. Unlike Write, it puts the length before the packet (RFC 4571).
+func (c *tcpConn) Queue(packet []byte) (first bool, err error) {
+	return c.enqueue([]byte{byte(len(packet) >> 8), byte(len(packet))}, packet)
+}
+
 // Close implements net.Conn.
 func (c *tcpConn) Close() error {
 	defer c.once.Do(func() { c.l.open.Add(-1) })

@@ -13,6 +13,8 @@ import (
 	"github.com/pion/ice/v4"
 	"github.com/pion/logging"
 	"github.com/pion/stun/v4"
+
+	"dragoman/media/internal/secure"
 )
 
 // TCPMux assigns ICE-TCP connections to transports. Every transport advertises the listener's candidates, but its agent
@@ -20,6 +22,7 @@ import (
 type TCPMux struct {
 	*ice.TCPMuxDefault
 	transports sync.Map // *Transport by local ufrag
+	streams    sync.Map // secure.Stream by the pointer that its RemoteAddr returns, which Pion passes on
 }
 
 // NewTCPMux accepts connections from l until it is closed.
@@ -30,7 +33,7 @@ func NewTCPMux(l net.Listener, log logging.LeveledLogger) *TCPMux {
 	)
 	m := &TCPMux{}
 	m.TCPMuxDefault = ice.NewTCPMuxDefault(ice.TCPMuxParams{
-		Listener: peekListener{l, m.onFirstPacket}, Logger: log, ReadBufferSize: readBuffer,
+		Listener: peekListener{l, m}, Logger: log, ReadBufferSize: readBuffer,
 		FirstStunBindTimeout: firstCheck, AliveDurationForConnFromStun: firstCheck,
 	})
 	return m
@@ -110,16 +113,29 @@ func (t *Transport) addTCPCandidate(ufrag string, local net.IP) {
 	if err != nil {
 		return // the listener is closed
 	}
-	path := t.cfg.Link.AddTCPPath(conn)
+	path := t.cfg.Link.AddTCPPath(candidateConns{conn, t.cfg.TCP})
 	if t.agent.AddVirtualCandidate(candidate, path) != nil { // the agent has it already, or is closed
 		_ = path.Close() // this only releases a reference
 	}
 }
 
+// candidateConns holds a transport's connections to one candidate.
+type candidateConns struct {
+	net.PacketConn
+	mux *TCPMux
+}
+
+// FindStream returns the connection of an address that ReadFrom has returned, or nil.
+func (c candidateConns) FindStream(remote net.Addr) secure.Stream {
+	found, _ := c.mux.streams.Load(remote)
+	stream, _ := found.(secure.Stream)
+	return stream
+}
+
 // peekListener reports the first packet of each connection before the connection's reader gets it.
 type peekListener struct {
 	net.Listener
-	report func(packet []byte, local net.Addr)
+	mux *TCPMux
 }
 
 // Accept implements net.Listener.
@@ -128,12 +144,15 @@ func (l peekListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &peekConn{Conn: c, report: l.report}, nil
+	remote := c.RemoteAddr()
+	l.mux.streams.Store(remote, c)
+	return &peekConn{Conn: c, mux: l.mux, remote: remote}, nil
 }
 
 type peekConn struct {
 	net.Conn
-	report func(packet []byte, local net.Addr)
+	mux    *TCPMux
+	remote net.Addr
 	in     io.Reader // nil before the first read
 }
 
@@ -145,6 +164,15 @@ func (c *peekConn) Read(b []byte) (int, error) {
 		}
 	}
 	return c.in.Read(b)
+}
+
+// RemoteAddr implements net.Conn. It always returns the same pointer.
+func (c *peekConn) RemoteAddr() net.Addr { return c.remote }
+
+// Close implements net.Conn.
+func (c *peekConn) Close() error {
+	c.mux.streams.Delete(c.remote)
+	return c.Conn.Close()
 }
 
 // peek reads the first packet and its length (RFC 4571).
@@ -162,7 +190,7 @@ func (c *peekConn) peek() error {
 	if _, err := io.ReadFull(c.Conn, frame[header:]); err != nil {
 		return err
 	}
-	c.report(frame[header:], c.LocalAddr())
+	c.mux.onFirstPacket(frame[header:], c.LocalAddr())
 	c.in = io.MultiReader(bytes.NewReader(frame), c.Conn)
 	return nil
 }
