@@ -509,7 +509,7 @@ function wire() {
   storeContactOnUnload(() => absence.lastContact);
 }
 
-/** Loads the client while the user types, and its indirect imports in the same round. Join reports a failure. */
+/** Loads the client while the form loads, and its indirect imports in the same round. Join reports a failure. */
 function preloadClient() {
   Promise.allSettled([import("./meetingclient.js"), import("./signalling.js"), loadServerTexts()]);
 }
@@ -518,6 +518,7 @@ async function start() {
   translatePage();
   wire();
   setState("idle");
+  if (params.get("view") !== "developer") preloadClient();
   let invited;
   try {
     invited = await fill(params);
@@ -530,7 +531,6 @@ async function start() {
   if (params.get("view") === "developer") show("wire");
   else show(site.developer ? "chat" : "people");
   if (invited === undefined) return;
-  if (!site.developer) preloadClient();
   if (autojoins) return $("join").hidden || join();
   ([$("name"), $("room")].find((field) => !field.disabled && !field.value) || $("enter")).focus();
   if (invited && !site.developer) await controls.openDevices();
