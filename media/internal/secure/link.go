@@ -49,7 +49,7 @@ type Link struct {
 	consent atomic.Pointer[consent] // nil: no ICE credentials yet
 	early   [][]byte                // media that came before the keys; guarded by cfg.Lock
 	overTCP atomic.Bool
-	onDTLS  atomic.Pointer[func()]
+	onDTLS  atomic.Pointer[func([]byte) bool]
 
 	selector *roaming.Selector // nil for a relay, which has no TCP candidates either
 
@@ -153,16 +153,15 @@ func (l *Link) path(local string, to netip.AddrPort) *tcpPath {
 	return found
 }
 
-// OnDTLS sets a function that is called before a DTLS packet is passed to the ICE agent. It must not block.
-func (l *Link) OnDTLS(f func()) { l.onDTLS.Store(&f) }
+// OnDTLS sets the handler of DTLS packets. It must neither block nor retain the packet, and reports false to pass the
+// packet to the ICE agent.
+func (l *Link) OnDTLS(f func(packet []byte) bool) { l.onDTLS.Store(&f) }
 
 // Packet implements port.Handler.
 func (l *Link) Packet(b []byte, now int64, out *port.Batch) bool {
 	if b[0] < 128 { // DTLS
-		if notify := l.onDTLS.Load(); notify != nil {
-			(*notify)()
-		}
-		return false
+		handle := l.onDTLS.Load()
+		return handle != nil && (*handle)(b)
 	}
 	if l.shards != nil {
 		if ssrc := port.ShardedSSRC(b); ssrc != 0 {
@@ -220,6 +219,16 @@ func (l *Link) write(b []byte) error {
 	to := l.detour.Load()
 	_, err := to.path.WriteTo(b, to.addr)
 	return err
+}
+
+// WriteSegments sends consecutive DTLS packets; see port.Port.SendSegments. It reports false, and sends nothing, unless
+// the selected pair uses UDP.
+func (l *Link) WriteSegments(b []byte, size int) bool {
+	to := l.udp.Load()
+	if to != nil {
+		l.cfg.Port.SendSegments(b, size, to)
+	}
+	return to != nil
 }
 
 // Transport returns "udp" or "tcp", or "" while the link is not active.

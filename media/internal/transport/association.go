@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
 	"net"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/pion/dtls/v3"
 	"github.com/pion/dtls/v3/pkg/protocol"
+	"github.com/pion/dtls/v3/pkg/protocol/recordlayer"
 	"github.com/pion/ice/v4"
 	"github.com/pion/logging"
 	"github.com/pion/transport/v5/packetio"
@@ -23,6 +25,7 @@ import (
 type association struct {
 	path net.Conn
 	log  logging.LoggerFactory
+	data atomic.Pointer[wire] // nil until SCTP uses the connection, which is then never suspended
 
 	mu     sync.Mutex // guards the fields below
 	wire   *wire
@@ -60,6 +63,39 @@ func (a *association) handleRecord(b []byte) {
 		return
 	}
 	_, _ = a.wire.in.Write(b, nil) // a full buffer drops the packet, as the network might
+}
+
+// openForData is open for SCTP, after the handshake. It enables handleData.
+func (a *association) openForData() (*dtls.Conn, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	conn, err := a.resume()
+	if err == nil {
+		a.data.Store(a.wire)
+	}
+	return conn, err
+}
+
+// handleData passes a packet to DTLS directly, which saves the two goroutines of the way through the ICE agent. It does
+// not block, and reports false unless the packet is one encrypted record of application data. DTLS authenticates such
+// a record, so the agent need not check its source.
+func (a *association) handleData(b []byte) bool {
+	w := a.data.Load()
+	if w == nil || !isDataRecord(b) {
+		return false
+	}
+	_, _ = w.in.Write(b, nil) // a full buffer drops the packet, as the network might
+	return true
+}
+
+// isDataRecord reports whether a packet is exactly one encrypted record of application data (RFC 6347, 4.1).
+func isDataRecord(b []byte) bool {
+	const header = recordlayer.FixedHeaderSize
+	if len(b) < header || len(b) > maxPacket || protocol.ContentType(b[0]) != protocol.ContentTypeApplicationData {
+		return false
+	}
+	epoch, length := binary.BigEndian.Uint16(b[3:]), binary.BigEndian.Uint16(b[header-2:])
+	return epoch > 0 && header+int(length) == len(b)
 }
 
 // handshake runs the handshake of the connection that open makes.
@@ -153,6 +189,13 @@ func (w *wire) WriteTo(b []byte, _ net.Addr) (int, error) {
 		return 0, err
 	}
 	return len(b), nil
+}
+
+// WriteToNonBlock implements netctx.NonBlockWritePacketConn. Pion would otherwise start a goroutine for each write, to
+// set a deadline that has no effect here.
+func (w *wire) WriteToNonBlock(b []byte, to net.Addr) (n int, written bool, err error) {
+	n, err = w.WriteTo(b, to)
+	return n, true, err
 }
 
 // Close closes the ICE agent. DTLS calls it after either end's close_notify or a failed handshake.

@@ -66,7 +66,7 @@ func (t *Transport) OpenChannels(cfg ChannelConfig) *Channels {
 		if t.Wait(t.ctx) != nil {
 			return
 		}
-		if conn, err := a.open(); err == nil {
+		if conn, err := a.openForData(); err == nil {
 			c.run(conn)
 		}
 	})

@@ -26,7 +26,7 @@ const (
 )
 
 // recordReader reads DTLS packets from an ICE connection. They are rare after the handshake, so it has a goroutine and
-// a buffer only while they arrive. RTP and RTCP do not pass through ICE.
+// a buffer only while they arrive. RTP, RTCP and the packets of data channels do not pass through ICE.
 type recordReader struct {
 	path   net.Conn
 	handle func(packet []byte)

@@ -134,12 +134,18 @@ func (t *Transport) Start(r Remote) error {
 	if err != nil {
 		return err
 	}
-	a := newAssociation(conn, t.cfg.Log)
+	a := newAssociation(&burstConn{Conn: conn, writeSegments: t.cfg.Link.WriteSegments}, t.cfg.Log)
 	reader := newRecordReader(conn, a.handleRecord, t.spawn)
 	t.mu.Lock()
 	t.dtls, t.reader = a, reader
 	t.mu.Unlock()
-	t.cfg.Link.OnDTLS(reader.wake)
+	t.cfg.Link.OnDTLS(func(packet []byte) bool {
+		handled := a.handleData(packet)
+		if !handled {
+			reader.wake()
+		}
+		return handled
+	})
 	reader.wake() // packets may already be queued
 	t.spawn(func() {
 		select {
