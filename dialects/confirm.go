@@ -63,6 +63,12 @@ func (c *Conn) requestChatConfirmation() error {
 	return c.markChatAndPing()
 }
 
+// isPublicChat reports whether an event is a chat message without a single recipient.
+func isPublicChat(e bridge.Event) bool {
+	said, ok := e.(bridge.Said)
+	return ok && said.To.IsZero()
+}
+
 // confirmChat notifies the sessions if the pending pong has arrived.
 func (c *Conn) confirmChat(ctx context.Context) {
 	if !c.chat.pending || c.chat.answered.Load() != c.chat.number {

@@ -158,7 +158,7 @@ func (c *Conn) run(ctx context.Context, s ConnHandler) error {
 			c.liveness.duplicate = false
 			c.scheduleReconnects()
 			c.confirmChat(ctx)
-			c.signalWake() // further messages may need a ping
+			err = c.requestChatConfirmation() // for further messages
 		case <-ping.C:
 			c.countUse()
 			err = c.markChatAndPing()
@@ -244,15 +244,19 @@ func (c *Conn) dispatchEvents(ctx context.Context, s ConnHandler) error {
 	return c.requestChatConfirmation()
 }
 
-// handleEvents passes events of one session to the handler. The frames of consecutive roster events are sent together.
+// handleEvents passes events of one session to the handler. The frames of consecutive roster events are sent together,
+// as are public messages and the ping that confirms them.
 func (c *Conn) handleEvents(ctx context.Context, s ConnHandler, x *bridge.Session, events []bridge.Event) (err error) {
 	const minCorked = 2
 	defer func() { err = cmp.Or(err, c.setCorked(false)) }()
+	pingFollows := false
 	for i, e := range events {
 		if !c.Has(x) {
 			break
 		}
-		if err := cmp.Or(c.setCorked(len(events) >= minCorked && bridge.IsRosterEvent(e)), c.checkLiveness(x, e)); err != nil || c.broken != nil {
+		pingFollows = isPublicChat(e) && x.NeedsChatConfirmation()
+		corked := pingFollows || len(events) >= minCorked && bridge.IsRosterEvent(e)
+		if err := cmp.Or(c.setCorked(corked), c.checkLiveness(x, e)); err != nil || c.broken != nil {
 			x.Requeue(events[i:])
 			return err
 		}
@@ -264,6 +268,9 @@ func (c *Conn) handleEvents(ctx context.Context, s ConnHandler, x *bridge.Sessio
 			x.Requeue(events[i+1:])
 			return err
 		}
+	}
+	if pingFollows {
+		return c.requestChatConfirmation()
 	}
 	return nil
 }

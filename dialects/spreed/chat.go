@@ -237,18 +237,7 @@ func (m *meeting) onSaid(e bridge.Said) error {
 	if e.From == m.self.ID || e.Group != "" || e.Attrs[attrNotice] != "" {
 		return nil // own messages were already echoed; Spreed has no group chat, and needs no notice
 	}
-	var msg wire.Message
 	extra, spreed := e.Attrs[attrChat]
-	if spreed && json.Unmarshal([]byte(extra), &msg) != nil {
-		msg = wire.Message{}
-	}
-	if !spreed {
-		msg.NoEcho = true
-	}
-	if msg.Message == "" {
-		msg.Message = e.Text
-	}
-	msg.Time = formatTime(e.At)
 	x := m.visibleMember(e.From)
 	if x == nil {
 		// The message is from the chat history, and its sender has left.
@@ -260,8 +249,9 @@ func (m *meeting) onSaid(e bridge.Said) error {
 		x.update(p)
 	}
 	if e.To.IsZero() {
-		return m.broadcastShared(x, [4]any{e.At, e.Text, extra, spreed}, func() any { return wire.Chat{Type: wire.TypeChat, Chat: &msg} })
+		return m.broadcastShared(x, [4]any{e.At, e.Text, extra, spreed}, func() any { return wire.Chat{Type: wire.TypeChat, Chat: new(messageOf(e))} })
 	}
+	msg := messageOf(e)
 	if raw, ok := e.Attrs[attrChannel]; ok && m.calls.trySendOnce(x, channelMessage{id: e.ID, mid: msg.Mid}, []byte(raw)) {
 		return nil
 	}
@@ -269,6 +259,20 @@ func (m *meeting) onSaid(e bridge.Said) error {
 		msg.Mid = e.ID.String()
 	}
 	return m.unicast(x, wire.Chat{To: m.handler.id, Type: wire.TypeChat, Chat: &msg})
+}
+
+// messageOf converts a chat message to its wire form.
+func messageOf(e bridge.Said) (msg wire.Message) {
+	if extra, spreed := e.Attrs[attrChat]; !spreed {
+		msg.NoEcho = true
+	} else if json.Unmarshal([]byte(extra), &msg) != nil {
+		msg = wire.Message{}
+	}
+	if msg.Message == "" {
+		msg.Message = e.Text
+	}
+	msg.Time = formatTime(e.At)
+	return msg
 }
 
 // onTyping reports that a member is typing to the client. The protocol has no typing indicator for room chat.
