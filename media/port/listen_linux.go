@@ -26,7 +26,7 @@ func listen(network, addr string, n, buffer int) (sockets, *net.UDPAddr, error) 
 	for i, c := range conns {
 		var d device
 		if i == 2*n { // STUN and DTLS are passed on to other goroutines, which is cheapest from Go's poller
-			d, err = newPortable(c, buffer)
+			d, err = newPolled(c, buffer)
 		} else {
 			d, err = newSocket(c, buffer)
 		}

@@ -11,11 +11,11 @@ type segmentWriter interface {
 	writeSegments(b []byte, size int, to *Target) error
 }
 
-// SendSegments is Send for consecutive packets of size bytes, of which the last may be shorter. It needs only one system
+// SendSegments is Send for one or more consecutive packets of size bytes, of which the last may be shorter. It needs only one system
 // call if the port has UDP segmentation.
 func (p *Port) SendSegments(b []byte, size int, to *Target) {
 	w, ok := p.loops[0].dev.(segmentWriter)
-	if ok && p.Segments() && len(b) > size && len(b) <= min(maxMessageBytes, maxSegments*size) {
+	if ok && (len(b) <= size || p.Segments() && len(b) <= min(maxMessageBytes, maxSegments*size)) {
 		err := w.writeSegments(b, size, to)
 		if err == nil {
 			return

@@ -39,8 +39,12 @@ func (c *burstConn) Write(b []byte) (int, error) {
 		c.flush()
 	}
 	if c.held == nil {
-		if !isData || len(b) <= sctpMTU {
+		if !isData {
 			return c.Conn.Write(b)
+		}
+		if len(b) <= sctpMTU {
+			c.send(b, len(b))
+			return len(b), nil
 		}
 		c.start(len(b))
 	}
@@ -71,11 +75,17 @@ func (c *burstConn) flush() {
 		return
 	}
 	c.timer.Stop()
-	if !c.writeSegments(c.held, c.size) {
-		for packet := range slices.Chunk(c.held, c.size) {
-			_, _ = c.Conn.Write(packet) // SCTP retransmits
-		}
-	}
+	c.send(c.held, c.size)
 	burstBuffers.Put((*[maxBurst]byte)(c.held[:maxBurst]))
 	c.held = nil
+}
+
+// send sends consecutive packets of a size.
+func (c *burstConn) send(b []byte, size int) {
+	if c.writeSegments(b, size) {
+		return
+	}
+	for packet := range slices.Chunk(b, size) {
+		_, _ = c.Conn.Write(packet) // SCTP retransmits, and the association's reader notices a closed connection
+	}
 }

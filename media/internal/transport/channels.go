@@ -154,24 +154,37 @@ func (c *Channels) read(d *datachannel.DataChannel, open bool) {
 		opened()
 	}
 	small := make([]byte, smallMessage)
-	for room := small; ; {
-		n, text, err := d.ReadDataChannel(room)
-		if errors.Is(err, io.ErrShortBuffer) { // the message waits; SCTP's window of 1 MiB bounds it
-			room = make([]byte, 4*len(room))
-			continue
-		}
+	for {
+		data, text, err := readMessage(d, small)
 		if err != nil {
 			break
 		}
 		opened()
-		c.cfg.OnMessage(d.Label, text, slices.Clone(room[:n]))
-		room = small
+		c.cfg.OnMessage(d.Label, text, data)
 	}
 	once.Do(func() {})
 	c.mu.Lock()
 	c.list = slices.DeleteFunc(c.list, func(o *datachannel.DataChannel) bool { return o == d })
 	c.mu.Unlock()
 	c.cfg.OnChange(d.Label, false)
+}
+
+var largeBuffers = sync.Pool{New: func() any { return new([MaxMessage]byte) }}
+
+// readMessage waits for a message and returns a copy. It needs a larger buffer than room only once a message has arrived.
+func readMessage(d *datachannel.DataChannel, room []byte) (data []byte, text bool, err error) {
+	n, text, err := d.ReadDataChannel(room)
+	if errors.Is(err, io.ErrShortBuffer) {
+		large := largeBuffers.Get().(*[MaxMessage]byte)
+		defer largeBuffers.Put(large)
+		room = large[:]
+		n, text, err = d.ReadDataChannel(room)
+	}
+	for errors.Is(err, io.ErrShortBuffer) { // SCTP's window of 1 MiB bounds the message
+		room = make([]byte, 4*len(room))
+		n, text, err = d.ReadDataChannel(room)
+	}
+	return slices.Clone(room[:n]), text, err
 }
 
 // Send sends a message on the newest channel with a label. A nil receiver has none.

@@ -134,7 +134,7 @@ func (t *Transport) Start(r Remote) error {
 	if err != nil {
 		return err
 	}
-	a := newAssociation(&burstConn{Conn: conn, writeSegments: t.cfg.Link.WriteSegments}, t.cfg.Log)
+	a := newAssociation(&burstConn{Conn: conn, writeSegments: t.writeSegments}, t.cfg.Log)
 	reader := newRecordReader(conn, a.handleRecord, t.spawn)
 	t.mu.Lock()
 	t.dtls, t.reader = a, reader
@@ -155,6 +155,11 @@ func (t *Transport) Start(r Remote) error {
 		}
 	})
 	return nil
+}
+
+// writeSegments sends on the link's UDP path, but not once the transport has ended: its consent may have expired.
+func (t *Transport) writeSegments(b []byte, size int) bool {
+	return t.ctx.Err() == nil && t.cfg.Link.WriteSegments(b, size)
 }
 
 // Wait waits until the link can carry media, or returns the reason why it never will.
