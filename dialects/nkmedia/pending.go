@@ -57,7 +57,11 @@ func (h *connHandler) sendRequest(cmd string, data any, onResponse responseFunc)
 		p.unanswered++
 		h.conn.Asked()
 	}
-	return h.write(serverRequest{core, cmd, data, p.last})
+	frame, err := serverRequest{core, cmd, data, p.last}.encode()
+	if err != nil {
+		return err
+	}
+	return h.conn.Write(frame)
 }
 
 // setDeadline gives the client the time d to respond to request n.

@@ -1,10 +1,15 @@
 package nkmedia
 
 import (
+	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"strconv"
 	"unicode/utf8"
+
+	"dragoman/dialects"
 )
 
 // object is a JSON object that the server builds.
@@ -36,23 +41,31 @@ func decode(data []byte) (f frame, err error) {
 	if !utf8.Valid(data) {
 		return f, errFrame // forwarding it would break the recipients' connections
 	}
-	var all map[string]json.RawMessage
-	if json.Unmarshal(data, &all) != nil || all == nil {
+	var all struct {
+		Class    json.RawMessage `json:"class"`
+		Subclass json.RawMessage `json:"subclass"`
+		Cmd      json.RawMessage `json:"cmd"`
+		Data     json.RawMessage `json:"data"`
+		TID      json.RawMessage `json:"tid"`
+		Result   json.RawMessage `json:"result"`
+		Ack      json.RawMessage `json:"ack"`
+	}
+	if jsonv2.Unmarshal(data, &all, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)) != nil {
 		return f, errFrame
 	}
-	f.data, f.tid = all["data"], all["tid"]
-	request := all["class"] != nil && all["cmd"] != nil && isTID(f.tid)
+	f.data, f.tid = all.Data, all.TID
+	request := all.Class != nil && all.Cmd != nil && isTID(f.tid)
 	switch {
 	case request:
 		f.subclass = core
-		err = errors.Join(text(all["class"], &f.class), text(all["cmd"], &f.cmd))
-		if sub := all["subclass"]; sub != nil && string(sub) != "null" {
-			err = errors.Join(err, text(sub, &f.subclass))
+		err = errors.Join(text(all.Class, &f.class), text(all.Cmd, &f.cmd))
+		if all.Subclass != nil && string(all.Subclass) != "null" {
+			err = errors.Join(err, text(all.Subclass, &f.subclass))
 		}
-	case all["result"] != nil && isTID(f.tid):
-		f.kind, f.ok = isResponse, string(all["result"]) == `"ok"`
-	case isTID(all["ack"]):
-		f.kind, f.tid = isAck, all["ack"]
+	case all.Result != nil && isTID(f.tid):
+		f.kind, f.ok = isResponse, string(all.Result) == `"ok"`
+	case isTID(all.Ack):
+		f.kind, f.tid = isAck, all.Ack
 	default:
 		err = errFrame
 	}
@@ -108,6 +121,36 @@ type (
 		Body     json.RawMessage `json:"body,omitempty"`
 	}
 )
+
+// encode returns the request's frame. Each client of a room gets an event with its own tid, so that is built without reflection.
+func (r serverRequest) encode() ([]byte, error) {
+	d, isEvent := r.Data.(delivery)
+	if !isEvent {
+		return dialects.EncodeJSON(r)
+	}
+	const around = 256 // bytes; usually enough for all but the body
+	b := make([]byte, 0, around+len(d.Body))
+	b = appendField(appendField(b, `{"class":`, r.Class), `,"cmd":`, r.Cmd)
+	b = appendField(b, `,"data":{"class":`, d.Class)
+	for _, f := range [...][2]string{{`,"subclass":`, d.Subclass}, {`,"type":`, d.Type}, {`,"obj_id":`, d.Obj}} {
+		if f[1] != "" {
+			b = appendField(b, f[0], f[1])
+		}
+	}
+	if len(d.Body) > 0 {
+		out := bytes.NewBuffer(append(b, `,"body":`...))
+		if err := json.Compact(out, d.Body); err != nil {
+			return nil, err
+		}
+		b = out.Bytes()
+	}
+	return append(strconv.AppendInt(append(b, `},"tid":`...), int64(r.TID), 10), '}'), nil
+}
+
+func appendField(b []byte, prefix, value string) []byte {
+	b, _ = jsontext.AppendQuote(append(b, prefix...), value) // it replaces invalid UTF-8, as encoding/json does
+	return b
+}
 
 // description is an offer or an answer (PROTOCOL.md 8.1).
 type description struct {

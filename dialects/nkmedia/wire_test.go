@@ -169,3 +169,17 @@ func TestReceived(t *testing.T) {
 		}
 	}
 }
+
+func TestEventIsEncodedLikeOtherRequests(t *testing.T) {
+	for _, d := range []delivery{
+		{},
+		{Class: "media", Type: "a<b>", Body: json.RawMessage(`{"text":"x y"}`)},
+		{"\"\\\n", "sub", "ü", "\x00", json.RawMessage("{ \"a\" :\n[1, \"<\"] }")},
+	} {
+		r := serverRequest{core, "event", d, 17}
+		want, _ := dialects.EncodeJSON(r)
+		if got, err := r.encode(); err != nil || string(got) != string(want) {
+			t.Errorf("%s (%v), want %s", got, err, want)
+		}
+	}
+}
