@@ -5,6 +5,7 @@ package media_test
 import (
 	"bytes"
 	"context"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -145,4 +146,24 @@ func TestDataChannelBounds(t *testing.T) {
 		n, _ := s.Unacknowledged("slow")
 		return n > 0
 	})
+}
+
+// BenchmarkDataChannel sends one message at a time to a client. The figures include the client's work.
+func BenchmarkDataChannel(b *testing.B) {
+	ctx := b.Context()
+	s := newSide(b, newEngine(b), bridge.NewParticipantID(), bridge.PeerOptions{Channels: []string{"default"}})
+	c, got := newPeer(b, newClient(b, synth.Config{})), make(chan struct{}, 1)
+	c.OnMessage(func(string, bool, []byte) { got <- struct{}{} })
+	must(b, s.Send(bridge.PublicationID{}, bridge.SendOptions{}))
+	serverOffers(ctx, b, s, c)
+	s.awaitChannel(ctx, "default", true)
+	must(b, c.WaitChannel(ctx, "default"))
+	for _, size := range []int{100, 1160, 14000, 60000} {
+		b.Run(strconv.Itoa(size), func(b *testing.B) {
+			b.ReportAllocs()
+			for data := make([]byte, size); b.Loop(); <-got {
+				must(b, s.Message("default", false, data))
+			}
+		})
+	}
 }

@@ -83,7 +83,7 @@ func limited(t *testing.T) context.Context {
 }
 
 // newEngine starts an engine on loopback.
-func newEngine(t *testing.T, change ...func(*media.Config)) *media.Engine {
+func newEngine(t testing.TB, change ...func(*media.Config)) *media.Engine {
 	t.Helper()
 	usesEngine.Store(true)
 	cfg := media.Default()
@@ -106,7 +106,7 @@ func newEngine(t *testing.T, change ...func(*media.Config)) *media.Engine {
 	return e
 }
 
-func newClient(t *testing.T, cfg synth.Config) *synth.Client {
+func newClient(t testing.TB, cfg synth.Config) *synth.Client {
 	t.Helper()
 	c := synth.NewClient(cfg)
 	t.Cleanup(c.Close)

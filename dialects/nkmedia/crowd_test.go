@@ -17,6 +17,9 @@ import (
 // BenchmarkCrowd measures a large conference in which every client publishes.
 func BenchmarkCrowd(b *testing.B) { crowdtest.Run(b, clients) }
 
+// BenchmarkChat measures a chat message to many clients.
+func BenchmarkChat(b *testing.B) { crowdtest.Chat(b, clients) }
+
 // TestBurst checks that no client is disconnected when many join, publish, mute and leave concurrently.
 func TestBurst(t *testing.T) { crowdtest.Burst(t, clients) }
 

@@ -117,3 +117,27 @@ func TestResume(t *testing.T) {
 		<-paths[1-speaker].closed
 	}
 }
+
+func TestOnlyEncryptedDataBypassesICE(t *testing.T) {
+	const record = "\x17\xfe\xfd\x00\x01\x00\x00\x00\x00\x00\x09\x00\x02ab"
+	ends, _ := resting(t, false)
+	a := ends[0]
+	if a.handleData([]byte(record)) {
+		t.Error("a suspended association has taken a record")
+	}
+	conn, err := a.openForData()
+	must(t, err)
+	defer conn.Close()
+	for packet, want := range map[string]bool{
+		record:                           true,
+		record[:5]:                       false,
+		record[:14]:                      false,
+		record + record:                  false,
+		"\x15" + record[1:]:              false,
+		record[:4] + "\x00" + record[5:]: false,
+	} {
+		if got := a.handleData([]byte(packet)); got != want {
+			t.Errorf("%q: %v, want %v", packet, got, want)
+		}
+	}
+}
