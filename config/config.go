@@ -380,7 +380,7 @@ type Runtime struct {
 	// Soft memory limit, near which the garbage collector runs more often. It is also the capacity for the node's
 	// load. 0: GOMEMLIMIT or, without it, 90% of the memory of the container or host.
 	Gomemlimit Size
-	// Heap growth between two garbage collections, in percent. 0: use GOGC, or adapt between 50 and 400 if that is unset.
+	// Heap growth between two garbage collections, in percent. 0: use GOGC, or adapt between 50 and 200 if that is unset.
 	Gogc int
 }
 

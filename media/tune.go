@@ -25,7 +25,7 @@ const (
 	// constant size may grow by churnHeadroom bytes between collections, but by at most maxGCPercent.
 	churnRate     = 2 << 20
 	churnHeadroom = 64 << 20
-	maxGCPercent  = 400
+	maxGCPercent  = 200
 )
 
 // tuning guards GOGC, which belongs to the process.
