@@ -263,11 +263,11 @@ func (s service) SendData(ctx context.Context, q *livekit.SendDataRequest) (*liv
 		topic = topicLossy
 	}
 	send := func(x *bridge.Session) error {
-		to := []bridge.ParticipantID{{}}
+		to, candidates := []bridge.ParticipantID{{}}, []bridge.Participant(nil)
 		if len(q.GetDestinationIdentities())+len(q.GetDestinationSids()) > 0 { //nolint:staticcheck // old applications set this field
-			to = nil
+			to, candidates = nil, api.AllParticipants(x.At)
 		}
-		for _, p := range api.AllParticipants(x.At) {
+		for _, p := range candidates {
 			if api.HasIdentity(p, q.GetDestinationIdentities()...) || slices.Contains(q.GetDestinationSids(), api.ParticipantSID(p)) { //nolint:staticcheck // old applications set this field
 				to = append(to, p.ID)
 			}
