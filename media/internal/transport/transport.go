@@ -134,12 +134,18 @@ func (t *Transport) Start(r Remote) error {
 	if err != nil {
 		return err
 	}
-	a := newAssociation(conn, t.cfg.Log)
+	a := newAssociation(&burstConn{Conn: conn, writeSegments: t.writeSegments}, t.cfg.Log)
 	reader := newRecordReader(conn, a.handleRecord, t.spawn)
 	t.mu.Lock()
 	t.dtls, t.reader = a, reader
 	t.mu.Unlock()
-	t.cfg.Link.OnDTLS(reader.wake)
+	t.cfg.Link.OnDTLS(func(packet []byte) bool {
+		handled := a.handleData(packet)
+		if !handled {
+			reader.wake()
+		}
+		return handled
+	})
 	reader.wake() // packets may already be queued
 	t.spawn(func() {
 		select {
@@ -149,6 +155,11 @@ func (t *Transport) Start(r Remote) error {
 		}
 	})
 	return nil
+}
+
+// writeSegments sends on the link's UDP path, but not once the transport has ended: its consent may have expired.
+func (t *Transport) writeSegments(b []byte, size int) bool {
+	return t.ctx.Err() == nil && t.cfg.Link.WriteSegments(b, size)
 }
 
 // Wait waits until the link can carry media, or returns the reason why it never will.
