@@ -15,7 +15,8 @@ type segmentWriter interface {
 // call if the port has UDP segmentation.
 func (p *Port) SendSegments(b []byte, size int, to *Target) {
 	w, ok := p.loops[0].dev.(segmentWriter)
-	if ok && (len(b) <= size || p.Segments() && len(b) <= min(maxMessageBytes, maxSegments*size)) {
+	fits := len(b) <= size || p.Segments() && len(b) <= min(maxMessageBytes, maxSegments*size)
+	if ok && fits && !to.IsTunnelled() {
 		err := w.writeSegments(b, size, to)
 		if err == nil {
 			return
