@@ -118,10 +118,14 @@ test-shaken: ## run the gate's tests of PKG, TIMES times, with goroutines that y
 mutate: ## run the tests of PKG on a seeded sample of its mutants (MUTANTS=30 SEED=1)
 	@GO=$(GO) RUN='$(value RUN)' ONLY='$(value ONLY)' .ci/mutate/run
 
-bench: build postgresql $(PREVIOUS) $(LIVEKIT) ## measure forwarding beside the previous release and a LiveKit server, and run the Go benchmarks (BENCH="--duration 3s" is short)
+bench: build postgresql $(PREVIOUS) $(LIVEKIT) ## measure forwarding and the other interfaces beside a LiveKit server, and run the Go benchmarks (BENCH="--duration 3s" is short)
 	$(GO) test -run '^$$' -bench . -benchmem -tags smoke ./bridge/... ./media/...
 	$(GO) test -run '^$$' -bench . -benchmem -tags long ./cluster/livekit
 	$(GO) test -run '^$$' -bench 'Joins|Class' -benchtime 1x -tags long ./e2e/cluster
+	$(GO) test -run '^$$' -bench 'Chat|RoomService' -benchmem ./dialects/livekit ./dialects/nkmedia ./dialects/spreed
+	$(GO) test -run '^$$' -bench . -benchmem ./config ./dialects/transcript/naming ./e2e/transcript/listing
+	$(GO) test -run '^$$' -bench Interfaces -benchtime 3x -tags long ./e2e/livekit
+	$(GO) test -run '^$$' -bench YearsOfRequests -benchtime 10x -timeout 1h -tags long ./cmd/dragoman
 	$(BIN) bench --previous $(PREVIOUS) --livekit $(LIVEKIT) $(BENCH)
 
 .PHONY: scorecard
