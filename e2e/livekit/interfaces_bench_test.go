@@ -24,10 +24,13 @@ import (
 var shapes = flag.String("shapes", "1x200,30x10", "the rooms of BenchmarkInterfaces, as a list of ROOMSxPARTICIPANTS")
 
 // A shape is a number of rooms, and the participants of each.
-type shape struct{ rooms, size int }
+type shape struct {
+	rooms, size int
+	prefix      string // of the rooms' names
+}
 
 // BenchmarkInterfaces compares the CPU time of a node with a LiveKit server's, for everything but media.
-// Run it with -benchtime 3x.
+// Run it with -benchtime 3x. Each participant needs about ten file descriptors.
 func BenchmarkInterfaces(b *testing.B) {
 	for name := range strings.SplitSeq(*shapes, ",") {
 		var s shape
@@ -45,7 +48,9 @@ func BenchmarkInterfaces(b *testing.B) {
 	for _, size := range []int{2, 30} {
 		b.Run(fmt.Sprint("data to ", size-1), func(b *testing.B) { compareData(b, size) })
 	}
-	b.Run("without webhooks", func(b *testing.B) { compareLifetimes(b, "", func(_ *testing.B, _ *contender, _ int, run func()) { run() }) })
+	b.Run("without webhooks", func(b *testing.B) {
+		compareLifetimes(b, "", func(_ *testing.B, _ *contender, _ int, run func()) { run() })
+	})
 	b.Run("with webhooks", compareWebhooks)
 	b.Run("chat to 99", compareChat)
 }
@@ -97,7 +102,7 @@ func compareData(b *testing.B, size int) {
 		})
 	}
 	for _, c := range both {
-		c.join(b, shape{1, size})
+		c.join(b, shape{rooms: 1, size: size})
 		send(b, c, 0, 1) // a client connects for its first packet
 		send(b, c, 1, 1)
 	}
@@ -143,7 +148,7 @@ func compareLifetimes(b *testing.B, webhook string, expect func(b *testing.B, c 
 	})
 	compare(b, both, "meeting of 10", 2, func(b *testing.B, c *contender, _ int) {
 		expect(b, c, 20, func() {
-			c.join(b, shape{1, 10})
+			c.join(b, shape{rooms: 1, size: 10, prefix: rand.Text()})
 			c.leave()
 		})
 	})
@@ -153,7 +158,7 @@ func compareLifetimes(b *testing.B, webhook string, expect func(b *testing.B, c 
 func compareChat(b *testing.B) {
 	const size = 100
 	both := startContenders(b, "")
-	both[1].join(b, shape{1, size})
+	both[1].join(b, shape{rooms: 1, size: size})
 	for _, d := range driver.Clients() {
 		if d.NoChat || d.Name == "livekit" {
 			continue

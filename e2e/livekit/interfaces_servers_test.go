@@ -61,7 +61,7 @@ func noError(b *testing.B, err error) {
 }
 
 // roomOf and identityOf name the client with an index.
-func (s shape) roomOf(i int) string { return fmt.Sprint("room", i%s.rooms) }
+func (s shape) roomOf(i int) string { return fmt.Sprint(s.prefix, "room", i%s.rooms) }
 func identityOf(i int) string       { return fmt.Sprint("user", i) }
 
 // join fills the rooms of a shape with clients that publish nothing. Each has two attributes.
