@@ -101,8 +101,7 @@ func (b *Backup) Restore(ctx context.Context, cfg Config, o RestoreOptions) (all
 	if err := db.requireExclusiveUse(ctx); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	// Without timeouts, because the backup may come from a slow pipe, but with queued statements.
-	err = runTx(withServerTimeouts(ctx, ""), db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = runTx(withServerTimeouts(ctx, restoreTimeouts), db.write, nil, func(ctx context.Context, tx *sql.Tx) (err error) {
 		all, err = b.replaceContent(ctx, db, tx, o)
 		return err
 	})
@@ -190,7 +189,7 @@ func (b *Backup) load(ctx context.Context, e engine, tx *sql.Tx) (all Counts, er
 
 // loadTables fills the empty tables, and verifies the backup's checksum and the constraints.
 func (b *Backup) loadTables(ctx context.Context, e engine, tx *sql.Tx) (all Counts, err error) {
-	indexes, err := dropIndexes(ctx, e, tx, b.header.Migrations.tableNames())
+	final, err := dropIndexes(ctx, e, tx, b.header.Migrations.tableNames())
 	if err != nil {
 		return nil, err
 	}
@@ -199,16 +198,17 @@ func (b *Backup) loadTables(ctx context.Context, e engine, tx *sql.Tx) (all Coun
 		if err != nil {
 			return nil, fmt.Errorf("table %s: %w", name, err)
 		}
-		if !tableNamed(name).transient {
+		if tableNamed(name).transient {
+			// An older version has written its rows. Under logical replication, the deletion needs the primary key.
+			final = append(final, `DELETE FROM `+name)
+		} else {
 			all.add(name, n)
-		} else if err := execAll(ctx, tx, `DELETE FROM `+name); err != nil { // an older version has written its rows
-			return nil, err
 		}
 	}
 	if _, err := b.in.ReadToken(); !errors.Is(err, io.EOF) { // reading the end verifies the checksum
 		return nil, errDamaged(errors.Join(errors.New("invalid end of file"), err))
 	}
-	if err := execAll(asQueued(ctx), tx, indexes...); err != nil {
+	if err := execAll(asQueued(ctx), tx, final...); err != nil {
 		return nil, err
 	}
 	return all, execAll(ctx, tx, noLock) // sends the queued statements

@@ -14,6 +14,9 @@ const (
 	// writeTimeouts also limits statements. Otherwise the lost node's transactions that wait for one lock would each get
 	// it in turn.
 	writeTimeouts = `; SET LOCAL idle_in_transaction_session_timeout = '5s'; SET LOCAL statement_timeout = '9s'` + tcpTimeouts
+	// restoreTimeouts sets none, because the backup may come from a slow pipe. It lifts the operator's limit for
+	// statements, because one of them builds the index of a whole table.
+	restoreTimeouts serverTimeouts = `; SET LOCAL statement_timeout = 0`
 )
 
 type serverTimeoutsKey struct{}
