@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"sync/atomic"
 
 	"modernc.org/sqlite"
 )
@@ -30,7 +31,7 @@ func (c distantConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, err := sqliteConnector{plain}.Connect(ctx)
+	conn, err := sqliteConnector{plain, new(atomic.Int64)}.Connect(ctx)
 	return &distantConn{Conn: conn, roundTrip: c.roundTrip}, err
 }
 

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -36,6 +37,7 @@ type engine struct {
 	erasureWait   string          // the shared form of erasureLock
 	countTable    string          // a query for the number of tables with the name $1
 	fileID        string          // of the SQLite file; see identifyFile
+	connects      *atomic.Int64   // the number of SQLite connections that were opened
 	withoutLog    bool            // the SQLite file existed without its write-ahead log
 	state         func(error) int // maps an error to one of the classes below
 }
@@ -98,15 +100,15 @@ func openSQLite(path string) (engine, error) {
 	}
 	e := engine{
 		name: "sqlite", state: sqliteState, migrationLock: `SELECT 1`, withoutLog: hasContent(path) && !hasContent(path+"-shm") && !hasContent(path+"-wal"),
-		erasureLock: `SELECT 1`, erasureWait: `SELECT 1`, fileID: identifyFile(path),
+		erasureLock: `SELECT 1`, erasureWait: `SELECT 1`, fileID: identifyFile(path), connects: new(atomic.Int64),
 		countTable: `SELECT COUNT(*) FROM sqlite_master WHERE type = 'table' AND name = $1`,
 	}
-	if e.write, err = openCachingPool(dsn()); err != nil {
+	if e.write, err = openCachingPool(dsn(), e.connects); err != nil {
 		return e, err
 	}
 	e.write.SetMaxOpenConns(1)
 	e.queues = newWriteQueues()
-	if e.read, err = openCachingPool(dsn("query_only(1)")); err != nil {
+	if e.read, err = openCachingPool(dsn("query_only(1)"), e.connects); err != nil {
 		return e, err
 	}
 	e.read.SetMaxOpenConns(readers)

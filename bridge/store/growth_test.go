@@ -67,6 +67,20 @@ func TestWebhookLimitWithManyQueues(t *testing.T) {
 	}
 }
 
+func TestWebhookLimitWithTwoNodes(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		one, other, m := open(t, url), open(t, url), persist.WebhookMessage{Type: "left", Body: []byte("{}")}
+		for _, between := range []func(){func() {}, one.CloseIdleConnections} {
+			between()
+			takeWebhooks(t, one, time.Minute)
+			lost := queueWebhook(t, one, "a", 4, m) + queueWebhook(t, other, "b", 4, m, m, m)
+			between()
+			lost += queueWebhook(t, one, "a", 4, m, m)
+			same(t, []int{lost, must(one.Webhooks().Discard(t.Context(), "app"))(t)}, []int{2, 4})
+		}
+	})
+}
+
 func TestLookupsIgnoreOtherMeetings(t *testing.T) {
 	owner := persist.AccountOf("test:owner")
 	var rooms []bridge.RoomID

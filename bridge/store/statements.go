@@ -6,6 +6,7 @@ import (
 	"database/sql/driver"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"modernc.org/sqlite"
@@ -44,16 +45,19 @@ type driverRows interface {
 	ColumnTypeDatabaseTypeName(index int) string
 }
 
-// openCachingPool returns a pool of sqliteConn.
-func openCachingPool(dsn string) (*sql.DB, error) {
+// openCachingPool returns a pool of sqliteConn, which adds each new connection to connects.
+func openCachingPool(dsn string, connects *atomic.Int64) (*sql.DB, error) {
 	c, err := sqlite.NewConnector(dsn)
 	if err != nil {
 		return nil, err
 	}
-	return sql.OpenDB(sqliteConnector{c}), nil
+	return sql.OpenDB(sqliteConnector{c, connects}), nil
 }
 
-type sqliteConnector struct{ driver.Connector }
+type sqliteConnector struct {
+	driver.Connector
+	connects *atomic.Int64
+}
 
 // Connect implements driver.Connector.
 func (c sqliteConnector) Connect(ctx context.Context) (driver.Conn, error) {
@@ -61,6 +65,7 @@ func (c sqliteConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.connects.Add(1)
 	return &sqliteConn{driverConn: conn.(driverConn), statements: map[string]*statement{}}, nil
 }
 

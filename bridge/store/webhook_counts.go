@@ -20,12 +20,28 @@ const (
 	countWebhookEvents = `SELECT CAST(COALESCE(SUM(tail - head), 0) AS BIGINT) FROM webhook_queues WHERE receiver = $1`
 )
 
-// webhookCount is the number of a receiver's events at one time, plus those that this node has queued since. With SQLite,
-// which has a single node, that is an upper bound. A transaction that fails can only make it too high, because a
-// transaction counts before it deletes.
+// webhookCount is the number of a receiver's events at one time, plus those that this node has queued since. That is an
+// upper bound until another process writes. A transaction that fails can only make it too high, because a transaction
+// counts before it deletes.
 type webhookCount struct {
-	events int
-	at     time.Time // zero: never counted
+	events  int
+	at      time.Time
+	version dataVersion
+}
+
+// dataVersion changes when another process has written to a SQLite file. It is zero with PostgreSQL.
+type dataVersion struct {
+	number   int64
+	connects int64 // the numbers of two connections cannot be compared
+}
+
+// readDataVersion needs a write transaction.
+func (db *DB) readDataVersion(ctx context.Context, tx *sql.Tx) (v dataVersion, err error) {
+	if db.isSQLite() {
+		v.connects = db.connects.Load()
+		err = tx.QueryRowContext(ctx, `PRAGMA data_version`).Scan(&v.number)
+	}
+	return v, err
 }
 
 // webhookCounts holds a webhookCount for each configured receiver.
@@ -54,9 +70,13 @@ func (s webhooks) countBacklog(ctx context.Context, tx *sql.Tx, receiver string)
 	if c := s.webhookCounts.get(receiver); c.events > cheapCount && time.Since(c.at) < countLife {
 		return c.events, nil
 	}
+	version, err := s.readDataVersion(ctx, tx)
+	if err != nil {
+		return 0, err
+	}
 	n, err := count(ctx, tx, countWebhookEvents, receiver)
 	if err == nil {
-		s.webhookCounts.set(receiver, webhookCount{n, time.Now()})
+		s.webhookCounts.set(receiver, webhookCount{n, time.Now(), version})
 	}
 	return n, err
 }
@@ -64,8 +84,12 @@ func (s webhooks) countBacklog(ctx context.Context, tx *sql.Tx, receiver string)
 // makeSpace returns how many of q's events fit, and how many events of queues with more than tries failed attempts it has
 // deleted for them.
 func (s webhooks) makeSpace(ctx context.Context, tx *sql.Tx, q persist.WebhookEvents, tries int) (fitting, evicted int, err error) {
+	version, err := s.readDataVersion(ctx, tx)
+	if err != nil {
+		return 0, 0, err
+	}
 	c := s.webhookCounts.get(q.Receiver)
-	if c.events += len(q.Events); s.isSQLite() && !c.at.IsZero() && c.events <= q.Limit {
+	if c.events += len(q.Events); s.isSQLite() && c.version == version && c.events <= q.Limit {
 		s.webhookCounts.set(q.Receiver, c)
 		return len(q.Events), 0, nil
 	}
@@ -77,6 +101,6 @@ func (s webhooks) makeSpace(ctx context.Context, tx *sql.Tx, q persist.WebhookEv
 	}
 	fitting = max(0, min(q.Limit-protected, len(q.Events)))
 	evicted, err = s.evictWebhooks(ctx, tx, q.Receiver, tries, all+fitting-q.Limit)
-	s.webhookCounts.set(q.Receiver, webhookCount{max(all, all+fitting-evicted), time.Now()})
+	s.webhookCounts.set(q.Receiver, webhookCount{max(all, all+fitting-evicted), time.Now(), version})
 	return fitting, evicted, err
 }
