@@ -52,6 +52,9 @@ func (b *Backup) restoreCopy(ctx context.Context, cfg Config, copyPath string, o
 	cfg.URL = "sqlite:" + copyPath
 	db, err := openWith(ctx, cfg, func(db *DB, ctx context.Context) error {
 		_, err := db.write.ExecContext(ctx, bulkCache+`; PRAGMA journal_mode = OFF`) // a failed copy is discarded
+		if err == nil {
+			_, err = db.write.ExecContext(ctx, sortFilesIn(filepath.Dir(copyPath)))
+		}
 		return err
 	})
 	if err != nil {
@@ -74,6 +77,12 @@ func (b *Backup) restoreCopy(ctx context.Context, cfg Config, copyPath string, o
 		_, err = db.write.ExecContext(ctx, `PRAGMA journal_mode = WAL`)
 	}
 	return all, errors.Join(err, db.Close())
+}
+
+// sortFilesIn returns the statement that sets the directory in which SQLite sorts a large index. The system's temporary
+// directory may be read-only, or in memory. The setting applies to the whole process, while the directory exists.
+func sortFilesIn(dir string) string {
+	return `PRAGMA temp_store_directory = '` + strings.ReplaceAll(dir, `'`, `''`) + `'`
 }
 
 const (

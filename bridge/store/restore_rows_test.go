@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -80,6 +81,13 @@ func TestRestoreRefusesInvalidRows(t *testing.T) {
 		}
 		same(t, rowsOf(t, to, "messages WHERE room = 'hall'"), 1)
 	}
+}
+
+// A container's temporary directory may be read-only. The test is not parallel, because the setting is global.
+func TestRestoreSortsBesideTheStore(t *testing.T) {
+	db, dir := open(t, engines[0].url(t)), filepath.Join(t.TempDir(), "ann's")
+	ok(t, restore(t, backUp(t, db), "sqlite:"+dir+"/dragoman.db", key, store.RestoreOptions{}))
+	same(t, filepath.Dir(must(db.QueryText(t.Context(), `PRAGMA temp_store_directory`))(t)), dir)
 }
 
 // BenchmarkBackup writes and restores the backup of 2 000 meetings.
