@@ -20,6 +20,9 @@ const (
 	// MaxExcess is the number of connections above the limit that may be open to receive a refusal. Further
 	// connections are closed without a response.
 	MaxExcess = 128
+	// sharesPerSlot is the number of HTTP/2 requests without a body that use one slot. A page that requests all its
+	// modules thus needs fewer slots than a browser's six HTTP/1.1 connections. A request with a body needs a whole slot.
+	sharesPerSlot = 32
 )
 
 // Slots limits the concurrent connections of several listeners together.
@@ -120,7 +123,7 @@ type slotConn struct {
 	slots   *Slots
 	counter *int          // &slots.used or &slots.excess; nil before occupy and after Close. slots.mu guards it.
 	idle    *list.Element // in slots.idle, or nil; likewise
-	serving bool          // an HTTP/2 request uses the connection's slot; likewise
+	shares  int           // of the running HTTP/2 requests; likewise
 }
 
 // takeSlot reports whether the connection has a slot, or can take one now.
@@ -143,30 +146,31 @@ func (c *slotConn) promote() bool {
 	return c.counter == &s.used
 }
 
-// takeStreamSlot gives an HTTP/2 request the connection's slot, or a further one if that is in use, so that the limit
-// also bounds concurrent requests. It returns nil if there is no slot.
-func (c *slotConn) takeStreamSlot() (release func()) {
+// takeStreamSlot admits an HTTP/2 request that needs a number of shares. The connection takes a further slot if its
+// slots are full, so that the limit also bounds concurrent requests. It returns nil if there is no slot.
+func (c *slotConn) takeStreamSlot(shares int) (release func()) {
 	s := c.slots
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !c.promote() || c.serving && !s.hasRoom() {
+	if !c.promote() || furtherSlots(c.shares+shares) > furtherSlots(c.shares) && !s.hasRoom() {
 		return nil
 	}
-	further := c.serving
-	if further {
-		s.used++
-	}
-	c.serving = true
+	c.addShares(shares)
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if further {
-			s.used--
-		} else {
-			c.serving = false
-		}
+		c.addShares(-shares)
 	}
 }
+
+// addShares changes the shares in use, and takes or frees slots for them. The caller holds slots.mu.
+func (c *slotConn) addShares(n int) {
+	c.slots.used += furtherSlots(c.shares+n) - furtherSlots(c.shares)
+	c.shares += n
+}
+
+// furtherSlots returns the slots that a number of shares needs beside the connection's own.
+func furtherSlots(shares int) int { return max(shares-1, 0) / sharesPerSlot }
 
 // setIdle records whether the connection waits for its next request. The caller holds slots.mu.
 func (c *slotConn) setIdle(idle bool) {
@@ -233,8 +237,12 @@ func admitRequest(r *http.Request) (release func(), ok bool) {
 	if c == nil || r.ProtoMajor != 2 {
 		return func() {}, waitForSlot(r.Context(), conn)
 	}
+	shares := 1
+	if r.ContentLength != 0 {
+		shares = sharesPerSlot
+	}
 	ok = c.slots.retry(r.Context(), func() bool {
-		release = c.takeStreamSlot()
+		release = c.takeStreamSlot(shares)
 		return release != nil
 	})
 	return release, ok

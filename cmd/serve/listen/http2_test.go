@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,28 +35,35 @@ func serveHTTP2(t *testing.T, cfg config.HTTP, h http.HandlerFunc) (string, *htt
 }
 
 func TestHTTP2RequestsTakeSlots(t *testing.T) {
-	at, client, slots := serveHTTP2(t, config.Default().HTTP, func(w http.ResponseWriter, r *http.Request) {
-		_ = http.NewResponseController(w).Flush()
-		<-r.Context().Done()
-	})
-	var open []io.Closer
-	for i, want := range []int{http.StatusOK, http.StatusOK, http.StatusServiceUnavailable} {
-		r, err := client.Get("https://" + at)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if r.ProtoMajor != 2 || r.StatusCode != want {
-			t.Errorf("request %d: %s %s", i+1, r.Proto, r.Status)
-		}
-		open = append(open, r.Body)
-	}
-	for _, body := range open {
-		body.Close()
-	}
-	for end := time.Now().Add(testkit.Timeout); slots.Count() != 0; <-time.After(time.Millisecond) { // polls
-		if time.Now().After(end) {
-			t.Fatalf("%d slots are still in use", slots.Count())
-		}
+	for name, c := range map[string]struct {
+		body     string
+		admitted int // by two slots
+	}{"with a body": {"text", 2}, "without a body": {"", 64}} {
+		t.Run(name, func(t *testing.T) {
+			at, client, slots := serveHTTP2(t, config.Default().HTTP, func(w http.ResponseWriter, r *http.Request) {
+				_ = http.NewResponseController(w).Flush()
+				<-r.Context().Done()
+			})
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			for i := range c.admitted + 1 {
+				request, _ := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+at, strings.NewReader(c.body))
+				r, err := client.Do(request)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer r.Body.Close()
+				if refused := r.StatusCode == http.StatusServiceUnavailable; r.ProtoMajor != 2 || refused != (i == c.admitted) {
+					t.Fatalf("request %d: %s %s", i+1, r.Proto, r.Status)
+				}
+			}
+			cancel()
+			for end := time.Now().Add(testkit.Timeout); slots.Count() != 0; <-time.After(time.Millisecond) { // polls
+				if time.Now().After(end) {
+					t.Fatalf("%d slots are still in use", slots.Count())
+				}
+			}
+		})
 	}
 }
 
