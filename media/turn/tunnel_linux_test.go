@@ -1,9 +1,12 @@
 package turn_test
 
 import (
+	"bytes"
+	"crypto/rand"
 	"crypto/tls"
 	"net"
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -103,6 +106,24 @@ func TestTunnelFollowsTheChannel(t *testing.T) {
 			}
 			must(t, x.client.Close())
 			poll(t, "the tunnel closes with the allocation", func() bool { return !x.target.IsTunnelled() })
+		})
+	}
+}
+
+func TestSegmentsReachATunnelledClient(t *testing.T) {
+	const size = 1225 // not a multiple of 4, so each packet is padded
+	for _, transport := range []string{"udp", "tcp", "tls"} {
+		t.Run(transport, func(t *testing.T) {
+			x, message, buf := startTunnelled(t, transport), make([]byte, 14000), make([]byte, 1500)
+			x.bind(t)
+			_, _ = rand.Read(message)
+			x.port.SendSegments(message, size, x.target)
+			_ = x.client.SetReadDeadline(time.Now().Add(testkit.Timeout))
+			for want := range slices.Chunk(message, size) {
+				if n, _, err := x.client.ReadFrom(buf); err != nil || !bytes.Equal(buf[:n], want) {
+					t.Fatalf("read %d bytes, want %d: %v", n, len(want), err)
+				}
+			}
 		})
 	}
 }
