@@ -144,6 +144,9 @@ func (r serverRequest) encode() ([]byte, error) {
 		}
 		b = out.Bytes()
 	}
+	if bytes.Contains(b, []byte("\u2028")) || bytes.Contains(b, []byte("\u2029")) { // other frames escape these too
+		return dialects.EncodeJSON(r)
+	}
 	return append(strconv.AppendInt(append(b, `},"tid":`...), int64(r.TID), 10), '}'), nil
 }
 

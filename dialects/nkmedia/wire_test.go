@@ -175,6 +175,8 @@ func TestEventIsEncodedLikeOtherRequests(t *testing.T) {
 		{},
 		{Class: "media", Type: "a<b>", Body: json.RawMessage(`{"text":"x y"}`)},
 		{"\"\\\n", "sub", "ü", "\x00", json.RawMessage("{ \"a\" :\n[1, \"<\"] }")},
+		{Obj: "a\u2028b"},
+		{Body: json.RawMessage("\"a\u2029b\"")},
 	} {
 		r := serverRequest{core, "event", d, 17}
 		want, _ := dialects.EncodeJSON(r)
