@@ -37,7 +37,7 @@ func TestHTTP2IsOffered(t *testing.T) {
 		version int
 	}{
 		"shared port":    {func(*config.HTTP) {}, 2},
-		"only HTTP":      {func(c *config.HTTP) { c.MediaPort = -1 }, 2},
+		"only HTTP":      {func(c *config.HTTP) { c.MediaPort = -1 }, 1},
 		"behind a proxy": {func(c *config.HTTP) { c.TrustedProxies = []string{"127.0.0.1"} }, 1},
 	} {
 		t.Run(name, func(t *testing.T) {

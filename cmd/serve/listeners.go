@@ -93,10 +93,11 @@ func sharedHandler(e *env, fed *federator, router http.Handler) http.Handler {
 // openShared is openPublic for http.listen, which may also carry media.
 func (ls *listeners) openShared(ctx context.Context, s *Server, h http.Handler) error {
 	b := listen.Binding{Name: "http", Key: "http.listen", Address: ls.cfg.HTTP.Listen, TLS: ls.tls.config, Slots: &ls.slots, Proxied: true}
-	b.HTTP2 = len(ls.cfg.HTTP.TrustedProxies) == 0 // a proxy may be unable to pass WebSockets or http.return_to over HTTP/2
 	if !sharesPort(&ls.cfg) {
 		return ls.open(ctx, b, h)
 	}
+	// Only a shared port recognizes the clients that offer HTTP/2, but then send HTTP/1.1.
+	b.HTTP2 = len(ls.cfg.HTTP.TrustedProxies) == 0 // a proxy may be unable to pass WebSockets or http.return_to over HTTP/2
 	b.Media = &listen.Media{ICE: s.engine.ServeTCP, TURN: s.turn.ServeConn}
 	offerPort := func(bound string) {
 		s.engine.SharePort(sharedPort(&ls.cfg, bound))

@@ -77,8 +77,11 @@ type flagField struct {
 
 func flagsOf(p *livekit.ParticipantPermission) [5]flagField {
 	return [...]flagField{
-		{grantUpdateMetadata, &p.CanUpdateMetadata}, {grantMetrics, &p.CanSubscribeMetrics}, {grantAgentSession, &p.CanManageAgentSession},
-		{grantRecorder, &p.Recorder}, {grantAgent, &p.Agent}, //nolint:staticcheck // tokens and old clients use them
+		{grantUpdateMetadata, &p.CanUpdateMetadata},
+		{grantMetrics, &p.CanSubscribeMetrics},
+		{grantAgentSession, &p.CanManageAgentSession},
+		{grantRecorder, &p.Recorder}, //nolint:staticcheck // tokens and old clients use it
+		{grantAgent, &p.Agent},       //nolint:staticcheck // likewise
 	}
 }
 

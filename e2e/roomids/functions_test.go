@@ -6,7 +6,6 @@ var listers = map[string]string{
 	"dialects/asn.list":                 "asn's meetings",
 	"dialects/k3k.listMeetings":         "k3k's lists",
 	"dialects/k3k.listRooms":            "k3k's lists",
-	"dialects/k3k.pendingInvites":       "k3k's lists",
 	"dialects/livekit.ListRooms":        "LiveKit's rooms",
 	"dialects/lobby.server":             "the lobby's list",
 	"dialects/lobby/home.listMeetings":  "the home page",
