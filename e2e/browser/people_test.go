@@ -187,8 +187,9 @@ var deviceActions = []hostAction{
 			s.mona.presses("#person button", "Turn camera off")
 		},
 		verify: func(_ *peopleScene, g *guest) { g.shows("#mute-video[aria-pressed=true]", "") },
-		restore: func(_ *peopleScene, g *guest) {
+		restore: func(s *peopleScene, g *guest) {
 			g.run(visibleWith("#mute-video[aria-pressed=false]", "") + "?.click()")
+			s.mona.waitFor(rowOf(g) + `?.querySelector("[aria-label='camera off']")`) // the next menu must not open before this change
 		},
 	},
 	{
