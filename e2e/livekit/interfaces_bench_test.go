@@ -30,7 +30,7 @@ type shape struct {
 }
 
 // BenchmarkInterfaces compares the CPU time of a node with a LiveKit server's, for everything but media.
-// Run it with -benchtime 3x. Each participant needs about ten file descriptors.
+// Run it with -benchtime 3x. Large shapes need a high limit of open files.
 func BenchmarkInterfaces(b *testing.B) {
 	for name := range strings.SplitSeq(*shapes, ",") {
 		var s shape
