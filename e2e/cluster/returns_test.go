@@ -29,10 +29,10 @@ var (
 // is short of CPU time. TEST_BINARY selects another release.
 func TestMassReconnection(t *testing.T) {
 	t.Run("view", func(t *testing.T) {
-		measure.Row(t, func(run *measure.Run) { reconnectAll(run, (*returner).connectView, 1.5) })
+		measure.StrictRow(t, func(run *measure.Run) { reconnectAll(run, (*returner).connectView, 1.5) })
 	})
 	t.Run("k3k", func(t *testing.T) { // a return includes a departure and a token exchange
-		measure.Row(t, func(run *measure.Run) { reconnectAll(run, (*returner).connectK3K, 1.8) })
+		measure.StrictRow(t, func(run *measure.Run) { reconnectAll(run, (*returner).connectK3K, 1.8) })
 	})
 }
 
@@ -41,7 +41,7 @@ func reconnectAll(run *measure.Run, connect connectFunc, maxRatio float64) {
 	t := run.T
 	c := &testCluster{TB: t, dir: t.TempDir()}
 	c.keys, c.database = c.keyFile("keys"), "sqlite:"+c.dir+"/db"
-	n := &node{t: c, name: "n0", binary: run.Previous, extra: []string{"GOMAXPROCS=1", "DRAGOMAN_LOAD_CORES=0"}}
+	n := &node{t: c, name: "n0", extra: []string{"GOMAXPROCS=1", "DRAGOMAN_LOAD_CORES=0"}}
 	n.start()
 	a := &audience{node: n}
 	t.Cleanup(a.tasks.Wait)

@@ -107,7 +107,19 @@ func (r *Run) Missed(prefix string) (names []string) {
 // Row calls measure in a subtest for each attempt that the verdict needs.
 func Row(t *testing.T, measure func(r *Run)) {
 	t.Helper()
-	notes, failures := judge(os.Getenv(previousVariable), func(r *Run) bool {
+	runRow(t, os.Getenv(previousVariable), measure)
+}
+
+// StrictRow is like Row, but accepts no miss. It is for limits that do not depend on the host's speed, such as the ratio
+// of two times in one run.
+func StrictRow(t *testing.T, measure func(r *Run)) {
+	t.Helper()
+	runRow(t, "", measure)
+}
+
+func runRow(t *testing.T, previous string, measure func(r *Run)) {
+	t.Helper()
+	notes, failures := judge(previous, func(r *Run) bool {
 		return t.Run(r.Attempt.String(), func(t *testing.T) {
 			r.T = t
 			measure(r)
