@@ -53,7 +53,7 @@ func TestFaults(t *testing.T) {
 	m.repairLinks()
 
 	before := m.nodes[0].list()[0].Keys
-	m.expectOutput(m.follow("reference/cluster.md", "Rotate the cluster key"), "applied", "KEYS")
+	m.expectOutput(m.follow("cluster.md", "Rotate the cluster key"), "applied", "KEYS")
 	list := m.nodes[0].list()
 	for _, n := range list {
 		if len(n.Keys) != 1 || !slices.Equal(n.Keys, list[0].Keys) || slices.Equal(n.Keys, before) {
