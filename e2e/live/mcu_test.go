@@ -142,7 +142,7 @@ func TestRoomPictureOnWeakLines(t *testing.T) {
 	})
 }
 
-// TestRoomPictureSpeed logs the figures of docs/reference/performance.md. It needs an idle host.
+// TestRoomPictureSpeed logs the figures of e2e/MEASUREMENTS.md. It needs an idle host.
 func TestRoomPictureSpeed(t *testing.T) {
 	s := newSite(t, "local")
 	n := s.start("n0", "")

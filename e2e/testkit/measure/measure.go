@@ -1,5 +1,5 @@
 // Package measure judges rates and delays that depend on the host as well as on the program. A missed limit fails a
-// test, unless the previous release does no better on the same host. See docs/reference/testing.md.
+// test, unless the previous release does no better on the same host. See TESTING.md.
 package measure
 
 import (
