@@ -14,14 +14,11 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// checkCoverage checks that the steps include each route and each command with JSON output in the release's manual.
+// checkCoverage checks that the steps include each route of the release, and each of its commands with JSON output.
 func checkCoverage(t *testing.T, all answers) {
-	readReleased := func(file string) []byte {
-		data, err := exec.Command("git", "show", path.Base(previousData)+":docs/reference/"+file).Output()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return data
+	openAPI, err := exec.Command("git", "show", path.Base(previousData)+":docs/reference/openapi.yaml").Output()
+	if err != nil {
+		t.Fatal(err)
 	}
 	steps := slices.Collect(maps.Keys(all))
 	require := func(pattern string) {
@@ -29,7 +26,7 @@ func checkCoverage(t *testing.T, all answers) {
 			t.Errorf("no step matches %s", pattern)
 		}
 	}
-	doc, err := openapi3.NewLoader().LoadFromData(readReleased("openapi.yaml"))
+	doc, err := openapi3.NewLoader().LoadFromData(openAPI)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,9 +38,9 @@ func checkCoverage(t *testing.T, all answers) {
 			require(method + " " + regexp.MustCompile(`\{\w+\}`).ReplaceAllString(route, `[^/ ]+`) + `($|[ ?])`)
 		}
 	}
-	for section := range strings.SplitSeq(string(readReleased("cli.md")), "\n## ") {
-		if command, _, _ := strings.Cut(section, "\n"); strings.Contains(section, "-o, --output") && command != "dragoman bench" {
-			require(command + " .*-o json")
+	for line := range strings.Lines(read(t, previousInterface, "commands.tsv")) {
+		if command, flags, _ := strings.Cut(line, "\t"); strings.Contains(flags, "-o,--output") && command != "bench" {
+			require("dragoman " + command + " .*-o json")
 		}
 	}
 }

@@ -2,10 +2,7 @@ package serve
 
 import (
 	"bufio"
-	"bytes"
-	"flag"
 	"net/http"
-	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -53,36 +50,6 @@ func TestMetricsAreWellNamed(t *testing.T) {
 					t.Errorf("%s has the label %s, which may have any number of values", f.GetName(), l.GetName())
 				}
 			}
-		}
-	}
-}
-
-var update = flag.Bool("update", false, "write the table of metrics")
-
-// TestTableOfMetrics: the table for operators has all metrics, and the board of Grafana asks
-// for none that there is not.
-func TestTableOfMetrics(t *testing.T) {
-	all := allMetrics()
-	var b bytes.Buffer
-	if err := writeMetrics(&b, all); err != nil {
-		t.Fatal(err)
-	}
-	const file = "../../docs/reference/metrics.md"
-	if *update {
-		if err := os.WriteFile(file, b.Bytes(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if is, err := os.ReadFile(file); err != nil || !bytes.Equal(is, b.Bytes()) {
-		t.Errorf("%s is not what the program counts (%v): run go test ./cmd/serve -run TestTableOfMetrics -update", file, err)
-	}
-	board, err := os.ReadFile("../../config/deploy/grafana.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range regexp.MustCompile(`dragoman_\w+`).FindAllString(string(board), -1) {
-		if !slices.ContainsFunc(all, func(a about) bool { return a.name == name }) {
-			t.Errorf("the board asks for %s", name)
 		}
 	}
 }
