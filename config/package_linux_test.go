@@ -44,7 +44,7 @@ done`
 	writeFiles(t, dir, map[string]string{
 		"install.sh": deployFile(t, "install.sh"), "dragoman.service": deployFile(t, "dragoman.service"), "dragoman.sysusers": "",
 		"installed.sh": "#!/bin/sh\necho changed the host\n", "notices.sh": "#!/bin/sh\n",
-		"bin/dragoman": program, "bin/cp": "#!/bin/sh\ninstall -m 600 /dev/null $3/${2##*/}\n", "bin/id": "#!/bin/sh\necho 0\n",
+		"bin/dragoman": program, "manual.sh": "#!/bin/sh\ninstall -m 600 /dev/null $1/README.md\n", "bin/id": "#!/bin/sh\necho 0\n",
 	})
 	t.Setenv("PATH", dir+"/bin:"+os.Getenv("PATH"))
 	for _, before := range []string{":", "chmod 600 $(find prefix -type f)"} {

@@ -12,9 +12,7 @@ install -d "$root$prefix/lib/systemd/system" "$root$prefix/lib/sysusers.d" "$roo
 sed "s|/usr/bin/|$prefix/bin/|" "$deploy/dragoman.service" >"$root$prefix/lib/systemd/system/dragoman.service"
 install -m 644 "$deploy/dragoman.sysusers" "$root$prefix/lib/sysusers.d/dragoman.conf"
 "$here" config init --data-dir /var/lib/dragoman >"$root$prefix/share/doc/dragoman/dragoman.yaml"
-for sample in ../../LICENSE ../../README.md ../../CHANGELOG.md ../../SECURITY.md ../../docs nginx.conf Caddyfile haproxy.cfg nginx-443.conf nginx-443-stream.conf haproxy-443.cfg nginx-cluster.conf nginx-watch.conf haproxy-cluster.cfg grafana.json alerts.yaml fail2ban; do
-  cp -R "$deploy/$sample" "$root$prefix/share/doc/dragoman/"
-done
+"$deploy/manual.sh" "$root$prefix/share/doc/dragoman"
 "$deploy/notices.sh" "$program" >"$root$prefix/share/doc/dragoman/THIRD-PARTY-NOTICES"
 # cp takes the modes of the clone, and a file that is replaced keeps those of an earlier installation.
 chmod -R u=rwX,go=rX "$root$prefix/share/doc/dragoman"

@@ -2,6 +2,7 @@ package documents
 
 import (
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +20,23 @@ func TestDocuments(t *testing.T) {
 	}
 	for _, p := range found.problems {
 		t.Error(p)
+	}
+}
+
+// TestInstalledManual checks the links of the pages that the packages install, which lack the source tree.
+func TestInstalledManual(t *testing.T) {
+	dir := t.TempDir()
+	if out, err := exec.CommandContext(t.Context(), "../../config/deploy/manual.sh", dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	found, err := check(os.DirFS(dir))
+	if err != nil || found.links < 200 {
+		t.Fatalf("only %d links were checked: %v", found.links, err)
+	}
+	for _, p := range found.problems {
+		if !strings.Contains(p, "there is no ") { // a code span may name a source file
+			t.Error(p)
+		}
 	}
 }
 

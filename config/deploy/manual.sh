@@ -1,0 +1,16 @@
+#!/bin/sh
+# Copies the manual, with the samples and wire references to which it links, into the directory given as the argument.
+set -eu
+mkdir -p "$1"
+target=$(cd "$1" && pwd)
+cd "$(dirname "$0")"
+
+cp -R ./*.conf ./*.cfg ./*.mjs compose*.yaml Caddyfile grafana.json alerts.yaml fail2ban chart "$target/"
+cd ../..
+rm -rf "$target/docs" # pages of an earlier installation
+cp -R --parents LICENSE README.md CHANGELOG.md SECURITY.md docs dialects/*/PROTOCOL.md dialects/asn/VENDOR.md dialects/asn/schema/conference.asn1 "$target/"
+
+# The samples are in the top directory, and the contributors' pages are only in the source tree.
+find "$target" -name '*.md' -exec sed -i -E \
+  -e 's|(\]\((\.\./)*)config/deploy/|\1|g' \
+  -e 's|\[([^]]+)\]\(CONTRIBUTING\.md\)|\1 (in the source tree)|' {} +
