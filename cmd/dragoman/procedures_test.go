@@ -263,7 +263,6 @@ func TestProcedureRollBack(t *testing.T) {
 		}
 	}
 	s.follow(read(t, docsDir, "upgrade.md"))
-	s.follow(read(t, docsDir, "reference/upgrade.md"))
 	s.expectData("node1")
 }
 
