@@ -147,7 +147,8 @@ func TestTwoOldServersOnOneNode(t *testing.T) {
 	_, text, _ := strings.Cut(string(page), "## Two old servers on one node")
 	_, text, _ = strings.Cut(text, "```yaml\n")
 	text, _, _ = strings.Cut(text, "```")
-	text = regexp.MustCompile(`(?m)^ +assets:.*\n`).ReplaceAllString(text, "")
+	_, text, _ = strings.Cut(text, "\ndialects:\n") // e2e/entries runs the other sections too
+	text = "dialects:\n" + regexp.MustCompile(`(?m)^ +(assets|user_file):.*\n`).ReplaceAllString(text, "")
 	flags := slices.DeleteFunc(testnode.FreePortFlags(), func(flag string) bool { return strings.HasPrefix(flag, "--dialects") })
 	ports := serveProgram(t, append(flags, "--dev", "--config", write(t, "dragoman.yaml", text))...).Ports
 	for host, frame := range map[string]string{"talk.example.org/ws": `{"Type":"Self"}`, "video.example.org/": `{"class":"core","cmd":"ping","tid":1}`} {

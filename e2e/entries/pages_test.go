@@ -81,10 +81,9 @@ func TestASNTokenIssuer(t *testing.T) {
 }
 
 func TestNkMEDIAPage(t *testing.T) {
-	withSite(t, "meet.example.org:9010", func(s *site) {
+	withSite(t, "video.example.org:9010", func(s *site) {
 		s.writeUsers()
-		s.start(s.readExample("nkmedia", 0), ":9010", "127.0.0.1:9010")
-		s.addr = s.node.Ports().Dialects["nkmedia"]
+		s.start(s.readExample("nkmedia", 0))
 		login := func(who string) string {
 			return send(who, fmt.Sprintf(`{"class":"core","subclass":"user","cmd":"login","tid":1,"data":{"user":%q,"pass":"word"}}`, who)) + "\n" +
 				expect(who, `{"result":"ok","tid":1,"data":{"session_id":{"$cap":"`+who+`"}}}`)

@@ -54,7 +54,12 @@ func (s *site) write(name, text string) string {
 
 // readExample returns a YAML block of a dialect's page.
 func (s *site) readExample(dialect string, index int) string {
-	page, err := os.ReadFile("../../docs/reference/dialects/" + dialect + ".md")
+	return s.readYAML("reference/dialects/"+dialect+".md", index)
+}
+
+// readYAML returns a YAML block of a page of the manual.
+func (s *site) readYAML(name string, index int) string {
+	page, err := os.ReadFile("../../docs/" + name)
 	s.must(err)
 	return regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(page), -1)[index][1]
 }

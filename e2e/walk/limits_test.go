@@ -80,11 +80,11 @@ func TestLimitsAreInTheReference(t *testing.T) {
 		}
 		table += fmt.Sprintf("| %s | %s | %s |\n", strings.Join(names, ", "), l.cannot, l.reason)
 	}
-	page, err := os.ReadFile("../../docs/reference/dialects.md")
+	page, err := os.ReadFile("../../dialects/README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(page), table+"\n") {
-		t.Errorf("docs/reference/dialects.md lacks this table:\n%s", table)
+		t.Errorf("dialects/README.md lacks this table:\n%s", table)
 	}
 }
