@@ -24,6 +24,8 @@ const config = api.parseJsonConfigFileContent(
       lib: ["es2023", "dom"],
       types: ["node"],
       typeRoots: [fileURLToPath(new URL("node_modules/@types", import.meta.url))],
+      // config/deploy/captions.mjs has no packages beside it. Its test uses these.
+      paths: { "@livekit/*": [fileURLToPath(new URL("../../e2e/agents/worker/node_modules/@livekit/", import.meta.url)) + "*"] },
     },
     include: ["**/*", ".ci/**/*"], // a wildcard does not match a name that starts with a dot
     exclude: [...foreign, ...tests, ...exempt].map((pattern) => pattern.replace(/\*\*$/, "**/*")),

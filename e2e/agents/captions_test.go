@@ -31,17 +31,15 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// extractWorker saves the script of docs/reference/agents.md beside its packages.
-func extractWorker(t *testing.T) string {
-	manual, err := os.ReadFile("../../docs/reference/agents.md")
+// installWorker copies the sample worker into a directory that has its packages.
+func installWorker(t *testing.T) string {
+	script, err := os.ReadFile("../../config/deploy/captions.mjs")
 	check(t, err)
-	_, script, _ := strings.Cut(string(manual), "```js\n")
-	script, _, _ = strings.Cut(script, "```")
 	packages, err := filepath.Abs("worker/node_modules")
 	check(t, err)
 	dir := t.TempDir()
 	check(t, os.Symlink(packages, filepath.Join(dir, "node_modules")))
-	check(t, os.WriteFile(filepath.Join(dir, "captions.mjs"), []byte(script), 0o600))
+	check(t, os.WriteFile(filepath.Join(dir, "captions.mjs"), script, 0o600))
 	return filepath.Join(dir, "captions.mjs")
 }
 
@@ -71,7 +69,7 @@ func TestManualsCaptionWorker(t *testing.T) {
 	t.Setenv("LIVEKIT_URL", "ws://"+n.Ports().HTTP+"/livekit/")
 	t.Setenv("LIVEKIT_API_KEY", "devkey")
 	t.Setenv("LIVEKIT_API_SECRET", "secret")
-	runWorker(ctx, t, extractWorker(t), "dev") // "start" needs a fixed port, and refuses jobs on a busy host
+	runWorker(ctx, t, installWorker(t), "dev") // "start" needs a fixed port, and refuses jobs on a busy host
 	join := func(dialect, name string, voice [][]byte) driver.Driver {
 		d, _ := driver.Lookup(dialect)
 		addr, path := n.Place(dialect)
