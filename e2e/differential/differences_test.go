@@ -9,7 +9,7 @@ import (
 
 // difference is an intended difference from a LiveKit server, and the way in which the test allows for it.
 type difference struct {
-	row    string                             // of the manual's table
+	row    string                             // of the wire reference's table
 	noCut  func(q *sequence, s step) bool     // the step is played without its cut; may be nil
 	ignore func(q *sequence, key string) bool // the fact is not compared; may be nil
 }
@@ -53,7 +53,7 @@ var differences = []difference{
 		},
 	},
 	{
-		row: "a federated room | | [has its own](../federation.md#what-crosses) identities, sids, permissions and counts on each side",
+		row: "a federated room | | [has its own](../../docs/federation.md#what-crosses) identities, sids, permissions and counts on each side",
 		ignore: func(q *sequence, key string) bool {
 			return q.federated && (strings.Contains(key, " counts ") || strings.HasSuffix(key, "far permission"))
 		},
@@ -61,7 +61,7 @@ var differences = []difference{
 }
 
 func TestManualListsTheDifferences(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/reference/dialects/livekit.md")
+	manual, err := os.ReadFile("../../dialects/livekit/PROTOCOL.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,6 +70,6 @@ func TestManualListsTheDifferences(t *testing.T) {
 		table += "| " + d.row + " |\n"
 	}
 	if !strings.Contains(string(manual), table+"\n") {
-		t.Errorf("the manual lacks this table:\n%s", table)
+		t.Errorf("dialects/livekit/PROTOCOL.md lacks this table:\n%s", table)
 	}
 }
