@@ -1072,7 +1072,7 @@ components:
         redacted: {type: boolean, description: "The key is read-only, so the bans lack name, by and account."}
     Ban:
       type: object
-      description: One banned person. A ban from release 0.5.0 or earlier may lack name, by and at.
+      description: One banned person. A ban that was stored without details lacks name, by and at.
       additionalProperties: false
       required: [id, evidence, address_only, until]
       properties:
