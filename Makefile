@@ -60,7 +60,7 @@ build: ## build bin/dragoman
 	@mkdir -p bin
 	$(GO) build $(TOOLS) -trimpath -ldflags "-X main.version=$(VERSION)" -o $(BIN) ./cmd/dragoman
 
-# Build constraints assign test files to the tiers; see docs/reference/testing.md. GOGC trades memory for CPU time.
+# Build constraints assign test files to the tiers; see TESTING.md. GOGC trades memory for CPU time.
 # The target lint includes go vet, which here would type-check every library again.
 # In the second command, the timeout includes the wait for the lock.
 GATE = GOGC=400 $(GO) test $(TOOLS) -vet=off -p $(JOBS)
@@ -191,7 +191,7 @@ $(JS_LINT): .ci/lint/package-lock.json | npm
 	npm ci --prefix .ci/lint --ignore-scripts --no-audit --no-fund --loglevel=error
 	@touch $@
 
-lint: $(JS_LINT) bin/example.work ## lint Go and JavaScript, and type-check JavaScript
+lint: $(JS_LINT) $(AGENTS_JS) bin/example.work ## lint Go and JavaScript, and type-check JavaScript
 	$(LINT) run ./...
 	linter=$$($(GO) tool -n $(LINTER)) && $(EXAMPLE) $(LINT_CACHE) "$$linter" run ./e2e/example/... # a workspace refuses -modfile
 	.ci/lint/node_modules/.bin/eslint --config .ci/lint/eslint.config.mjs --max-warnings 0 .

@@ -208,7 +208,7 @@ func randomBurst(seed uint64, alike bool, waits []time.Duration) burst {
 }
 
 // A client with a short wait is judged before any joiner's media must flow, so by an assumed cost. These two methods
-// report whether that assumption is too far from a burst's cost; docs/reference/load.md states both limits.
+// report whether that assumption is too far from a burst's cost; README.md states both limits.
 
 func (b burst) looksCheaper() bool { return b.waits[0] < maxJoinDelay && b.each > b.presentEach }
 

@@ -58,14 +58,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The database rejects the password in store.url, so the node may be unable to reconnect.
-          manual: docs/reference/cluster.md
+          manual: docs/cluster.md
       - alert: DragomanSecondDatabasePrimary
         expr: dragoman_store_extra_primaries > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A second database server accepts writes; the node's log names it.
-          manual: docs/reference/cluster.md
+          manual: docs/reference/cluster-failures.md
       - alert: DragomanQueuesHeld
         expr: dragoman_store_held_records > 0
         for: 15m
@@ -107,14 +107,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The configured rooms differ between nodes.
-          manual: docs/reference/cluster.md
+          manual: docs/cluster.md
       - alert: DragomanConfigurationsDiffer
         expr: dragoman_config_differing_nodes > 0
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: The nodes differ in keys that they should share; the doctor names them.
-          manual: docs/reference/cluster.md
+          manual: docs/cluster.md
       - alert: DragomanCertificateExpires # only if the node terminates TLS; a proxy's certificate needs a probe
         expr: dragoman_certificate_renewal_deadline_timestamp_seconds < time()
         for: 15m
@@ -135,20 +135,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The renewal of the cluster links' certificate, or of its CA, is overdue.
-          manual: docs/reference/cluster.md
+          manual: docs/cluster.md
       - alert: DragomanMailAbandoned
         # A few mistyped addresses among delivered mail are normal.
         expr: increase(dragoman_mails_given_up_total[1h]) > 0 unless increase(dragoman_mails_sent_total[1d]) > 4 * increase(dragoman_mails_given_up_total[1d])
         labels: {severity: warning}
         annotations:
           summary: Mail was not delivered; the log has the cause.
-          manual: docs/reference/deployment.md
+          manual: docs/operations.md
       - alert: DragomanRecordingFailed
         expr: increase(dragoman_recorder_failed_total[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: A recording has failed.
-          manual: docs/reference/recording.md
+          manual: docs/recording.md
       - alert: DragomanWebhooksQueued
         expr: dragoman_webhooks_queued > 0 and (increase(dragoman_webhooks_retried_total[15m]) > 0 or dragoman_webhooks_queued > 100)
         for: 15m

@@ -10,7 +10,7 @@ import (
 	"dragoman/dialects/notice"
 )
 
-// renderers lists the events that a membership handles. docs/reference/dialects/ahoy.md lists the others.
+// renderers lists the events that a membership handles. PROTOCOL.md lists the others.
 var renderers = dialects.NewRenderers(
 	dialects.On((*membership).onRoomChanged),
 	dialects.On((*membership).onRecording),

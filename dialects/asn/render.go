@@ -11,7 +11,7 @@ import (
 	"dragoman/dialects/asn/rose"
 )
 
-// renderers lists the events that a membership handles. docs/reference/dialects/asn.md lists the others.
+// renderers lists the events that a membership handles. PROTOCOL.md lists the others.
 var renderers = dialects.NewRenderers(
 	dialects.On(func(ms *membership, _ context.Context, e bridge.RoomChanged) error { ms.room = e.Room; return nil }),
 	dialects.On((*membership).onEnded),

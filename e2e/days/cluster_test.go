@@ -18,7 +18,7 @@ import (
 	"dragoman/e2e/testkit/vacant"
 )
 
-// cluster is the setup of docs/reference/cluster.md: nodes that share their keys, their seeds and a PostgreSQL database.
+// cluster is the setup of docs/cluster.md: nodes that share their keys, their seeds and a PostgreSQL database.
 type cluster struct {
 	t        *testing.T
 	postgres *pgtest.Server

@@ -1,8 +1,11 @@
 package documents
 
 import (
+	"bytes"
+	"io/fs"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -37,6 +40,35 @@ func TestInstalledManual(t *testing.T) {
 		if !strings.Contains(p, "there is no ") { // a code span may name a source file
 			t.Error(p)
 		}
+	}
+}
+
+// TestPagesThatMessagesName checks the pages and headings to which errors, alerts and samples send an operator.
+func TestPagesThatMessagesName(t *testing.T) {
+	repository, named, count := os.DirFS("../.."), regexp.MustCompile(`(?:"([^"]+)" in )?\b(docs/[\w/-]+\.md)`), 0
+	for _, folder := range []string{"cmd", "config"} {
+		err := fs.WalkDir(repository, folder, func(name string, e fs.DirEntry, err error) error {
+			if err != nil || e.IsDir() || strings.Contains(name, "testdata") || strings.Contains(name, "secrets/") {
+				return err
+			}
+			text, err := fs.ReadFile(repository, name)
+			if !bytes.Contains(text, []byte("docs/")) {
+				return err
+			}
+			for _, m := range named.FindAllStringSubmatch(string(text), -1) {
+				count++
+				if page, err := fs.ReadFile(repository, m[2]); err != nil || !bytes.Contains(page, []byte("# "+m[1])) {
+					t.Errorf("%s: there is no %s", name, m[0])
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if count < 30 {
+		t.Errorf("only %d references were checked", count)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// This file states the rules of docs/reference/access.md. It imports no code of the server.
+// This file states the rules of bridge/access/README.md. It imports no code of the server.
 
 // The parties that create the room, and the rule that each sets.
 const (

@@ -24,7 +24,7 @@ import (
 	"dragoman/config"
 )
 
-// Attributes that several spans share; docs/reference/monitoring.md lists all of them.
+// Attributes that several spans share; cmd/README.md lists all of them.
 const (
 	roomKey        = attribute.Key("dragoman.room")
 	participantKey = attribute.Key("dragoman.participant")

@@ -57,7 +57,7 @@ recorder:
   # config.recorder.s3 or existingClaim. Composing one MP4 file needs image.ffmpeg.
   enabled: false
   # A PersistentVolumeClaim for the recordings of all pods; ReadWriteMany for several.
-  # For existing recordings, see "Move recordings off a node" in docs/reference/recording.md.
+  # For existing recordings, see "Move recordings off a node" in docs/recording.md.
   existingClaim: ""
 
 # Further keys of dragoman.yaml. For example, "history: {retention: 14d}" turns on the call history, which stores

@@ -14,7 +14,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- if or $several (and (hasKey $secret "store.url") (hasKey $secret "cluster.keys")) }}true{{ end }}
 {{- else if dig "cluster" "seeds" "" $installed }}true
 {{- else if $several }}
-{{- fail "this release is a single node: move its data to store.url (docs/reference/cluster.md), then set cluster=true" }}
+{{- fail "this release is a single node: move its data to store.url (docs/cluster.md), then set cluster=true" }}
 {{- end }}
 {{- end }}
 

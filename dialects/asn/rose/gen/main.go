@@ -1,7 +1,7 @@
 // Gen generates Go code from the ASN.1 modules in ../schema: a struct for every SEQUENCE and CHOICE, with a walk
 // method that the codecs of package rose use, and the table of operations.
 //
-// With -vendor DIR, the Go names stay and the encoding is that of the modules in DIR; see docs/reference/dialects/asn-module.md.
+// With -vendor DIR, the Go names stay and the encoding is that of the modules in DIR; see dialects/asn/VENDOR.md.
 package main
 
 import (
