@@ -9,12 +9,18 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
 
+	"dragoman/bridge"
+	"dragoman/cluster/livekit/guest"
+	"dragoman/e2e/driver"
 	"dragoman/e2e/node"
+	"dragoman/e2e/testkit"
 	"dragoman/e2e/testkit/vacant"
+	"dragoman/media/synth"
 )
 
 // guidePrelude replaces the programs that would change this host, or reach another. scp delivers a small Spreed site.
@@ -76,13 +82,14 @@ func (s *site) read(name string) string {
 	return string(data)
 }
 
-// addDialects adds the missing entries of a configuration's dialects, without their own listeners.
-func (s *site) addDialects(text string) {
+// addDialects adds the missing entries of a configuration's dialects, without their own listeners. It skips the names in except.
+func (s *site) addDialects(text string, except ...any) {
 	var have, more struct{ Dialects []map[string]any }
 	must(s.t, yaml.Unmarshal([]byte(s.read("dragoman.yaml")), &have))
 	must(s.t, yaml.Unmarshal([]byte(text), &more))
 	for _, entry := range more.Dialects {
-		if !slices.ContainsFunc(have.Dialects, func(e map[string]any) bool { return e["name"] == entry["name"] }) {
+		exists := slices.ContainsFunc(have.Dialects, func(e map[string]any) bool { return e["name"] == entry["name"] })
+		if !exists && !slices.Contains(except, entry["name"]) {
 			delete(entry, "listen")
 			have.Dialects = append(have.Dialects, entry)
 		}
@@ -93,7 +100,7 @@ func (s *site) addDialects(text string) {
 }
 
 // installByGuides follows the guides for the installation, the import of a Spreed site, a mixed meeting and transcripts.
-// It leaves the start and createTeamRoom to the caller.
+// The site has Ahoy, LiveKit and Spreed. It leaves the start and createTeamRoom to the caller.
 func installByGuides(t *testing.T) *site {
 	s := &site{t: t, binary: node.Binary(t), dir: t.TempDir(), http: vacant.Addr(t), admin: vacant.Addr(t)}
 	for _, heading := range []string{"Install the program", "Get a certificate", "Configure and start", "Add a user"} {
@@ -107,10 +114,14 @@ func installByGuides(t *testing.T) *site {
 	s.addDialects(s.read("spreed.yaml"))
 	s.shell(migration[1:]...)
 
-	s.addDialects(s.localize(s.guideBlocks("mixed-meeting.md", "Enable the dialects", "yaml")[0]))
+	s.addDialects(s.readMixedDialects(), "asn", "k3k", "nkmedia")
 	s.shell(s.guideBlocks("mixed-meeting.md", "Enable the dialects", "sh")...)
 	s.configure("%s", s.localize(s.guideBlocks("transcripts.md", "Enable transcripts", "yaml")[0]))
 	return s
+}
+
+func (s *site) readMixedDialects() string {
+	return s.localize(s.guideBlocks("mixed-meeting.md", "Enable the dialects", "yaml")[0])
 }
 
 func (s *site) createTeamRoom() {
@@ -127,4 +138,126 @@ func (s *site) importedCluster(names ...string) *cluster {
 		n.shell("cp " + s.dir + "/{admin.key,livekit.secret} .")
 	}
 	return c
+}
+
+// joinMixed starts a client's join, which may have to wait. With a code, a k3k client opens that invitation instead of the room.
+func (s *site) joinMixed(dialect, name, room, password, code string) (awaitJoin func()) {
+	o := driver.Options{
+		Addr: s.http, Path: "/" + dialect, Name: name, LoginPassword: "choose a login password", Invite: code,
+		Secrets: map[bridge.Role]string{bridge.Speaker: password}, Media: synth.Config{FewCodecs: true, FPS: 5, Bitrate: 30_000},
+	}
+	if dialect == "k3k" {
+		o.Habit = driver.OpenTalkLatest
+	}
+	kind, _ := driver.Lookup(dialect)
+	client := kind.New(o)
+	if dialect == "livekit" {
+		client = driver.NewGuest(s.application(), name, guest.JoinOptions{Media: o.Media})
+	}
+	ctx, joined := limitTime(s.t, testkit.Timeout), make(chan error, 1)
+	go func() { joined <- client.Join(ctx, room, bridge.Speaker) }()
+	result := sync.OnceValue(func() error { return <-joined })
+	s.t.Cleanup(func() {
+		result()
+		client.Close()
+	})
+	return func() {
+		s.t.Helper()
+		if err := result(); err != nil {
+			s.t.Fatalf("%s cannot join %q by %s: %v", name, room, dialect, err)
+		}
+		if dialect == "nkmedia" { // its client enters an empty room only when it publishes
+			must(s.t, client.Publish(ctx, bridge.Camera))
+		}
+		s.findMember(room, name)
+	}
+}
+
+// findInOutput runs a script, and returns the groups of a pattern in its output.
+func (s *site) findInOutput(script, pattern string) []string {
+	s.t.Helper()
+	out, err := s.shellCommand(script).CombinedOutput()
+	match := regexp.MustCompile(pattern).FindStringSubmatch(string(out))
+	if err != nil || match == nil {
+		s.t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return match[1:]
+}
+
+// cardRow matches the room and the invitation code in the output of room card.
+const cardRow = `(?m)^k3k .* (\S+) +(\S+)$`
+
+func listMixedClients() map[string]string {
+	return map[string]string{"spreed": "Ben", "ahoy": "Carla", "livekit": "David", "k3k": "Emma", "asn": "Finn", "nkmedia": "gina"}
+}
+
+func installMixed(t *testing.T) *site {
+	s := installByGuides(t)
+	s.addDialects(s.readMixedDialects())
+	s.editDialect("k3k", `frontend_version: 1.22.0`) // a page of 2.x would open its media connection at the public URL
+	s.configure(`load: {cores: -1}`)                 // the sites share the host
+	return s
+}
+
+func TestMixedMeetingGuide(t *testing.T) {
+	t.Parallel()
+	s := installMixed(t).start()
+	card := s.findInOutput(s.guideBlocks("mixed-meeting.md", "Create the room", "sh")[0], cardRow)
+	for dialect, name := range listMixedClients() {
+		s.joinMixed(dialect, name, "team", "choose a password", card[1])()
+	}
+}
+
+// scheduleMixed schedules a meeting with a choice of who waits, opens it to LiveKit, and lets its host join.
+// It returns the room and the code on the guide's card, and the guide's command for another code.
+func scheduleMixed(t *testing.T, waits string) (host *browser, room, code, invite string) {
+	s := installMixed(t)
+	s.addProvider()
+	host = s.start().browser("Jane", "192.0.2.1")
+	host.signOn()
+	var created struct{ Room, URL string }
+	form := fields{"title": "Review", "starts": "2099-03-23T09:00:00Z", "ends": "2099-03-23T10:00:00Z", "zone": "UTC", "waits": waits}
+	must(t, json.Unmarshal([]byte(host.callHome("POST", "meetings", form)), &created))
+	must(t, json.Unmarshal([]byte(host.callHome("POST", "rooms/"+created.Room+"/address", nil)), &created))
+	blocks := s.guideBlocks("mixed-meeting.md", "Join a scheduled meeting", "sh")
+	withAddress := strings.NewReplacer("ADDRESS", created.URL)
+	card := s.findInOutput(withAddress.Replace(blocks[0]), `(?m)^asn .*/ws +(\S+) *(\S*)`)
+	s.editDialect("livekit", `open_rooms: [team, "`+card[0]+`"]`)
+	s.stop()
+	s.start()
+	host.is(inside, host.join(card[0], ""))
+	s.refuses("ahoy", "Vic", card[0], "")
+	return host, card[0], card[1], withAddress.Replace(blocks[1])
+}
+
+func (s *site) joinByCode(dialect, name, room, code string) (awaitJoin func()) {
+	if dialect == "k3k" {
+		return s.joinMixed(dialect, name, room, "", code)
+	}
+	return s.joinMixed(dialect, name, room, code, "")
+}
+
+func TestMixedMeetingGuideWithWaitingRoom(t *testing.T) {
+	t.Parallel()
+	host, room, code, _ := scheduleMixed(t, "everyone")
+	clients := listMixedClients()
+	delete(clients, "nkmedia") // its scripted client cannot wait with a password
+	for dialect, name := range clients {
+		awaitJoin := host.site.joinByCode(dialect, name, room, code)
+		id := host.sees("knock", `"standing"`)["id"].(string)
+		host.do("admit", fields{"target": id})
+		host.sees("member", id) // the joins of asn and k3k return in the waiting room
+		awaitJoin()
+		for host.socket.take("knock", id) != nil { // updates of the same entry
+		}
+	}
+}
+
+func TestMixedMeetingGuideWithOnlyInvitees(t *testing.T) {
+	t.Parallel()
+	host, room, _, invite := scheduleMixed(t, "invitees_enter")
+	code := host.site.findInOutput(invite, `^(\S+)`)[0]
+	for dialect, name := range listMixedClients() {
+		host.site.joinByCode(dialect, name, room, code)()
+	}
 }
