@@ -100,7 +100,7 @@ func (s *site) reload() {
 	}
 	s.run(repairConfig)
 
-	// A leaked key is replaced as in docs/access.md: the reload comes before admin.key has the new key.
+	// A leaked key is replaced as in docs/authentication.md: the reload comes before admin.key has the new key.
 	var made struct{ Key, Hash string }
 	check(s.t, json.Unmarshal([]byte(s.run("dragoman token admin -o json")), &made))
 	s.run("sed -i 's/hash: .*/hash: " + made.Hash + "/' " + configFile + "\nsystemctl reload dragoman")
