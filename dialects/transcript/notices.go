@@ -24,46 +24,23 @@ var (
 		`^notice\.(ahoy\.\w+Failed|(recording|stream)\.(omitted|noneOmitted)|spreed\.(call\.|openRoom|relayed|restarting))|^command\.(captions|recording|vote\.uncertain)\b`)
 )
 
-// laterSentences removes the sentences that were appended to notices after 0.7.0. The transcript of a single connection
-// has a notice's text and not its kind, and the target of a replay may run an earlier release.
+// laterSentences removes the sentences that some files lack in a request for consent. The transcript of a single connection
+// has a notice's text and not its kind.
 var laterSentences = strings.NewReplacer(
 	" A recording can contain your name, audio, video, shared screen, public chat messages and captions.", "",
 	" Eine Aufzeichnung kann Ihren Namen, Ihren Ton, Ihr Bild, Ihre Bildschirmfreigabe, Ihre öffentlichen Chatnachrichten und Ihre Untertitel enthalten.", "",
 )
 
-// revisedKinds lists the notices that 0.9.0 and earlier releases sent regardless of the state of the user's device.
+// revisedKinds lists the notices that depend on the state of the user's device.
 var revisedKinds = []string{"notice.muted", "notice.microphones.enabled", "notice.spreed.microphone.allowed", "notice.spreed.camera.allowed"}
 
-// revisedText matches their texts in those releases, as far as the clients of a single dialect can cause them.
-var revisedText = regexp.MustCompile(`muted you\. To speak again, turn your microphone off, wait|enabled again\. If the others cannot hear you|` +
-	`hat Sie stummgeschaltet\. Um wieder zu sprechen, schalten Sie Ihr Mikrofon aus und nach|wieder freigegeben\. Wenn die anderen Sie nicht hören`)
-
-// RecordedKind returns the argument of "$notice" for a kind. A suffix marks the current revision, because a file does not
-// name its release.
+// RecordedKind returns the argument of "$notice" for a kind. A suffix distinguishes a revised kind from the notice that
+// some files expect regardless of the device's state.
 func RecordedKind(kind string) string {
 	if slices.Contains(revisedKinds, kind) {
 		return kind + "/2"
 	}
 	return kind
-}
-
-// ExpectsOutdatedNotice reports whether a recorded step expects a notice that this release may omit or replace.
-func ExpectsOutdatedNotice(s Step) (found bool) {
-	if s.Dir == "<" && s.T > 0 {
-		ForEachObject(s.Msg.V, func(m map[string]any) {
-			for key, v := range m {
-				text, _ := v.(string)
-				found = found || key == "$notice" && slices.Contains(revisedKinds, text) || revisedText.MatchString(text)
-			}
-		})
-	}
-	return found
-}
-
-// ReplacesOutdatedNotice reports whether this release may send a text in place of such a notice.
-func ReplacesOutdatedNotice(text string) bool {
-	kind := NoticeKind(text)
-	return slices.Contains(revisedKinds, kind) || kind == "notice.microphones.ended" || strings.HasPrefix(kind, "notice.forcedMute")
 }
 
 // matchesText reports whether a received value is the expected text, apart from laterSentences.

@@ -73,26 +73,3 @@ func TestReleasedQuestionForConsentMatches(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyEarlierRecordingsHaveOutdatedNotices(t *testing.T) {
-	check := func(want bool, text any) {
-		t.Helper()
-		s := Step{Dir: "<", T: 1, Msg: Value{Set: true, V: map[string]any{"text": text}}}
-		if ExpectsOutdatedNotice(s) != want {
-			t.Errorf("%v: outdated is %t", text, !want)
-		}
-	}
-	for _, kind := range revisedKinds {
-		check(true, MatcherOf("$notice", kind))
-		check(false, MatcherOf("$notice", RecordedKind(kind)))
-	}
-	check(true, "A moderator has muted you. To speak again, turn your microphone off, wait three seconds, and turn it on.")
-	check(true, "Die Moderation hat Sie stummgeschaltet. Um wieder zu sprechen, schalten Sie Ihr Mikrofon aus und nach drei Sekunden wieder ein.")
-	check(true, "Microphones are enabled again. If the others cannot hear you, turn yours off and on.")
-	check(true, "Die Mikrofone sind wieder freigegeben. Wenn die anderen Sie nicht hören, schalten Sie Ihres aus und wieder ein.")
-	var builtIn *catalog.Catalog
-	for _, l := range builtIn.All() {
-		check(false, l.Text("notice.muted")+" "+l.Text("notice.microphone.switchOrJoin"))
-		check(false, l.Text("notice.microphones.ended")+" "+l.Text("notice.microphone.muted")+" "+l.Text("notice.microphone.pause"))
-	}
-}

@@ -287,3 +287,23 @@ func TestRacedCommand(t *testing.T) {
 		}
 	}
 }
+
+// TestEntryWithoutRequest replays a meeting in which an admitted OpenTalk page sends no enter_room. The server enters a client
+// of the older subprotocol by itself, so a tap of that client gives this form.
+func TestEntryWithoutRequest(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, 1)
+	s.startTap()
+	paula := s.join("lobby", "Paula", "")
+	s.must(paula.Publish(s.ctx, bridge.Camera))
+	s.must(paula.(driver.Requester).Request(s.ctx, "waitingRoom", fields{"on": true}))
+	kim := s.join("k3k", "Kim", "")
+	<-time.After(time.Second) // Paula must receive the knock before she sends its ID, and no event reports that
+	s.must(paula.(driver.Requester).Request(s.ctx, "admit", fields{"target": s.findID("Kim")}))
+	s.awaitVideo("Paula", bridge.Camera, kim)
+	text := s.stopTap()
+	s.expectText(text, false, "enter_room")
+	text = strings.Replace(text, `"recording":null`, `"recording":{"$any":true}`, 1) // the subprotocols differ in this field
+	text = strings.Replace(text, `"subprotocols":`, `"headers":{"Origin":"`+s.nodes[0].URL()+`"},"subprotocols":`, 1)
+	s.expectScriptMatch(s.edit(text, "k3k-signaling-json-v1.0", "opentalk-signaling-json-v1.0"))
+}

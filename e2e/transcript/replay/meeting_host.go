@@ -44,25 +44,12 @@ func isOwner(c transcript.Credential) bool { return c.Owner }
 // completeNeeds returns a copy of a script with the login of the room's owner. An owner who did not attend has no variable,
 // and any account that the meeting does not use will do.
 func completeNeeds(script *transcript.Script, o Options) *transcript.Script {
-	s, spare := *script, findSpareAccount(script, o)
-	s.Credentials = slices.Clone(s.Credentials)
-	if i := slices.IndexFunc(s.Credentials, isSession); i >= 0 && isUnnamedHost(s.Room, s.Credentials[i]) {
-		c := &s.Credentials[i]
-		if c.Owner = true; o.Values[c.Variable] == "" {
-			c.Account = spare
-		}
-		s.Room = new(*s.Room)
-		s.Room.Hosted = transcript.HostedMeeting
-	}
+	s := *upgradeHeader(script, o)
 	if createsRoom(&s, o) && s.Room.Hosted != "" && !slices.ContainsFunc(s.Credentials, isOwner) {
-		s.Credentials = append(s.Credentials, transcript.Credential{Kind: transcript.LoginCredential, Account: spare, Owner: true})
+		owner := transcript.Credential{Kind: transcript.LoginCredential, Account: findSpareAccount(&s, o), Owner: true}
+		s.Credentials = append(slices.Clip(s.Credentials), owner)
 	}
 	return &s
-}
-
-// isUnnamedHost reports whether the first session in a file of 0.6.0, which names no accounts, stands for the room's owner.
-func isUnnamedHost(room *transcript.Room, c transcript.Credential) bool {
-	return c.Account == "" && room != nil && room.Requires == "invitation"
 }
 
 func findSpareAccount(s *transcript.Script, o Options) string {

@@ -118,11 +118,7 @@ func (t *trial) prepareMeeting(ctx context.Context) (err error) {
 	if err := CheckNeeds(t.script, t.Options); err != nil {
 		return err
 	}
-	t.script = withoutLostConsent(completeNeeds(t.script, t.Options))
-	t.script = withVotesInOrder(t.script)
-	if t.script, err = withoutRanks(t.script); err != nil {
-		return err
-	}
+	t.script = withVotesInOrder(completeNeeds(t.script, t.Options))
 	t.redirectSpreedClients()
 	if t.meeting, err = newMeeting(t.script, t.world); err != nil {
 		return err

@@ -101,22 +101,6 @@ func (t *trial) isRemovedBefore(s *transcript.Step, recorded float64) bool {
 	})
 }
 
-// showsLostName reports whether a step expects a known participant without a name, just after a Spreed client has
-// reconnected. Up to release 0.7.0, such a client had no name until its next Status.
-func (t *trial) showsLostName(e *trialConn, s *transcript.Step) bool {
-	state, _ := resolve(s.Msg.V, t.vars).(map[string]any)
-	name, isText := state["name"].(string)
-	isKnown := state["state"] == "participant" && state["gone"] == nil && e.facts.Has("participant", lkview.Text(state, "id"))
-	current := e.facts.NameOf(lkview.Text(state, "id"))
-	if !isKnown || !isText || name == current {
-		return false
-	}
-	return slices.ContainsFunc(t.script.Steps[:t.at], func(dial transcript.Step) bool {
-		reconnects := dial.Dialect == "spreed" && dial.Resumes != "" && s.T-dial.T < raceTime
-		return reconnects && transcript.ParticipantOf(dial.Who) == current
-	})
-}
-
 // idVariable returns the variable that holds the ID of the entity whose state a step expects, or "".
 func idVariable(s *transcript.Step) string {
 	state, _ := s.Msg.V.(map[string]any)

@@ -150,10 +150,9 @@ func (t *trial) playSteps(parent context.Context) error {
 	var ctx context.Context
 	ctx, t.cancel = context.WithCancel(parent)
 	defer t.cancel()
-	entries := findMissingEntries(t.script.Steps)
 	for t.at = range t.script.Steps {
 		found := len(t.report.Findings)
-		err := t.stepAfter(ctx, entries[t.at])
+		err := t.step(ctx, &t.script.Steps[t.at])
 		t.dropInterrupted(parent, found)
 		switch {
 		case t.halted:
@@ -184,11 +183,10 @@ func (t *trial) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	t.dropOutdatedNotices()
+	t.upgradeSteps()
 	if err := t.prepareMeeting(ctx); err != nil {
 		return err
 	}
-	t.markDropped()
 	return t.checkNeeds()
 }
 

@@ -62,7 +62,8 @@ func (t *trial) findUnexplained(e *trialConn) (frames []*receivedFrame) {
 func (t *trial) finishReport() {
 	r := t.report
 	slices.Sort(r.Optional)
-	r.Optional = slices.Compact(r.Optional)
+	slices.Sort(r.Untried)
+	r.Optional, r.Untried = slices.Compact(r.Optional), slices.Compact(r.Untried) // steps may share a line
 	r.AcceptFindings(t.Accept)
 }
 

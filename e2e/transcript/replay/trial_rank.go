@@ -112,21 +112,3 @@ func (t *trial) redialUntilSorted(ctx context.Context, e *trialConn, s *transcri
 	}
 	return e
 }
-
-// withoutRanks returns a meeting without the order of IDs that 0.6.0 has recorded. Dragoman accepts a call from either side.
-func withoutRanks(s *transcript.Script) (*transcript.Script, error) {
-	if len(newRanking(s).lower) == 0 {
-		return s, nil
-	}
-	s, err := cloneWithLines(s)
-	if err != nil {
-		return nil, err
-	}
-	for i := range s.Steps {
-		transcript.ForEachObject(s.Steps[i].Msg.V, func(m map[string]any) {
-			delete(m, "$above")
-			delete(m, "$below")
-		})
-	}
-	return s, nil
-}

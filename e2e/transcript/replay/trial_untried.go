@@ -61,22 +61,6 @@ func (t *trial) markRemaining() {
 	}
 }
 
-// markDropped counts the steps that the preparation has removed, because only an earlier release met them.
-func (t *trial) markDropped() {
-	if len(t.script.Steps) == len(t.report.Script.Steps) {
-		return
-	}
-	kept := map[int]bool{}
-	for i := range t.script.Steps {
-		kept[t.script.Steps[i].Line] = true
-	}
-	for i := range t.report.Script.Steps {
-		if s := &t.report.Script.Steps[i]; !kept[s.Line] {
-			t.markOptional(s)
-		}
-	}
-}
-
 // reportUntried adds a finding for the first untried step, unless the replay fails anyway.
 func (r *Report) reportUntried() {
 	if len(r.Untried) == 0 || !r.Same() || slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Problem == Unplayed }) {
