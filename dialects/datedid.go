@@ -11,7 +11,8 @@ const (
 	datedIDVersion = 8
 	datedIDMask    = 1<<48 - 1
 
-	// undatedAge is assumed for a participant that 0.11.0 has admitted, whose token does not show which ends it has attended.
+	// undatedAge is assumed for a participant that the previous release has admitted, whose token does not show which
+	// ends it has attended.
 	undatedAge = 2 * time.Minute
 )
 

@@ -237,7 +237,7 @@ func (p *engineProcess) connect(ctx context.Context, peer *synth.Peer, r request
 	return peer.WaitConnected(ctx)
 }
 
-// startEngine runs a Dragoman binary as an engine. It may be an earlier release, so requests must stay compatible.
+// startEngine runs a Dragoman binary as an engine. It may be another build, so requests must stay compatible.
 func startEngine(ctx context.Context, binary string, o Options) (*engineProcess, error) {
 	cmd := exec.CommandContext(ctx, binary)
 	cmd.Env = append(os.Environ(), engineVariable+"="+o.Engine, profileVariable+"="+o.Profile)

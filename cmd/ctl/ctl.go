@@ -38,7 +38,7 @@ func isUnknownPath(err error) bool {
 	return refused && r.Message == "unknown API path"
 }
 
-// explainOldNode replaces the refusal of a request that 0.11.0 lacks, which would read as a missing room or node.
+// explainOldNode replaces the refusal of a request that the previous release lacks, which would read as a missing room or node.
 func explainOldNode(err error) error {
 	if isUnknownPath(err) {
 		return errors.New("the node is too old for this command: send it to an upgraded node")
@@ -80,7 +80,7 @@ func (c *Client) Create(ctx context.Context, s admin.Spec) (out admin.Room, err 
 // Close ends a room's meeting, and deletes nothing.
 func (c *Client) Close(ctx context.Context, name string) error {
 	err := c.Do(ctx, http.MethodPost, roomPath(name)+"/close", struct{}{}, nil)
-	// A node of 0.11.0 lacks the route. Its only other way to end a meeting deletes a kept room.
+	// A node of the previous release lacks the route. Its only other way to end a meeting deletes a kept room.
 	if isUnknownPath(err) {
 		return errors.New("cannot close the room: the node is too old to end a meeting without deleting a kept room; " +
 			"send the command to an upgraded node, or use \"room delete\" for a room that is not kept; " +

@@ -52,7 +52,7 @@ func listUnansweredNodes(nodes []admin.Node) (all []admin.Unanswered) {
 
 // writeNodes omits the cluster's columns for a single node.
 func writeNodes(t *table, nodes []admin.Node) {
-	if len(nodes) == 0 { // a single node of 0.11.0
+	if len(nodes) == 0 { // a single node of the previous release
 		t.row("this node is not part of a cluster")
 		return
 	}

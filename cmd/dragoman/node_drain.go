@@ -96,7 +96,7 @@ func (w *drainWatcher) wait(ctx context.Context) error {
 func (w *drainWatcher) check(nodes []admin.Node) (done bool, _ error) {
 	i := slices.IndexFunc(nodes, func(n admin.Node) bool { return n.ID == w.node || n.Name == w.node || w.node == "" && n.Self })
 	switch {
-	case i < 0 && w.progress == "":
+	case i < 0 && w.progress == "": // a single node of the previous release lists no nodes
 		return false, errors.New("cannot follow the drain, which continues: the node at --url is too old to report its clients")
 	case i < 0:
 		w.command.Println("the node has stopped")
@@ -107,7 +107,7 @@ func (w *drainWatcher) check(nodes []admin.Node) (done bool, _ error) {
 	switch {
 	case n.State == admin.NodeLost:
 		return false, fmt.Errorf("the drain has failed: %v", listUnansweredNodes(nodes[i : i+1])[0])
-	case n.Unanswered == admin.NodeTooOld, n.Usage == nil && n.Unanswered == "":
+	case n.Unanswered == admin.NodeTooOld, n.Usage == nil && n.Unanswered == "": // the previous release reports no usage
 		return false, fmt.Errorf("cannot follow the drain, which continues: %s, or the node at --url, is too old to report clients", n.Name)
 	case n.Usage == nil:
 		w.report(n.Name + " does not respond")

@@ -20,7 +20,7 @@ func roomBans(t *adminTarget) *cobra.Command {
 		Use: "bans ROOM", Short: "List the bans of a room", Args: cobra.ExactArgs(1),
 		Long: "Lists each banned person, what the ban applies to, and how long it lasts. The room need not be running.\n" +
 			"\"address only\" marks a ban without other evidence, which affects all unknown guests at that IP address.\n" +
-			"With other evidence, the address counts until the meeting ends, unless the ban is from release 0.5.0 or earlier.",
+			"With other evidence, the address counts until the meeting ends, unless the ban has no name and no author.",
 		RunE: func(c *cobra.Command, args []string) error {
 			client, err := t.client()
 			if err != nil {

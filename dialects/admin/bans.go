@@ -16,7 +16,7 @@ type Bans struct {
 	Redacted bool `json:"redacted,omitempty"`
 }
 
-// Ban is the record of one banned person. A ban from an earlier release may lack the name, the author and the time.
+// Ban is the record of one banned person. A stored ban may lack the name, the author and the time.
 type Ban struct {
 	ID          bridge.BanID  `json:"id"`
 	Name        string        `json:"name,omitempty"`

@@ -129,7 +129,8 @@ func (d *Dialect) create(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// applyNoWebhooks applies the parameter "no_webhooks". It is not in the body, where a node of 0.11.0 would refuse it.
+// applyNoWebhooks applies the parameter "no_webhooks". It is not in the body, where a node of the previous release
+// would refuse it.
 func applyNoWebhooks(r *http.Request, spec *bridge.Spec) error {
 	on, err := readFlag(r, "no_webhooks")
 	if on {

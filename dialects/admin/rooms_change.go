@@ -129,7 +129,7 @@ func (d *Dialect) applyPatch(ctx context.Context, id bridge.RoomID, p roomPatch)
 	case info.Keep:
 		err = d.changeKept(ctx, id, p)
 	case p.keep != nil && *p.keep:
-		// In two steps, because a node of 0.11.0 would take the settings and ignore Configure.Keep.
+		// In two steps, because a node of the previous release would take the settings and ignore Configure.Keep.
 		if err = d.keepRoom(ctx, info); err == nil && len(p.keys) > 0 {
 			err = d.changeKept(ctx, id, p)
 		}
@@ -143,7 +143,7 @@ func (d *Dialect) applyPatch(ctx context.Context, id bridge.RoomID, p roomPatch)
 	return roomOf(info), err
 }
 
-// amendRunning sends a patch to a running room. A node of 0.11.0 takes the whole definition.
+// amendRunning sends a patch to a running room. A node of the previous release takes the whole definition.
 func (d *Dialect) amendRunning(ctx context.Context, id bridge.RoomID, p roomPatch, defined bridge.Settings) error {
 	if len(p.keys) == 0 {
 		return nil
@@ -262,7 +262,7 @@ func (d *Dialect) startKeeping(ctx context.Context, spec bridge.Spec) error {
 	if err != nil {
 		return &bridge.Error{Code: bridge.Unavailable, Msg: "the room does not respond, and may not be kept yet; try again", Err: err}
 	}
-	if !info.Keep {
+	if !info.Keep { // a node of the previous release ignores Configure.Keep
 		return bridge.Errorf(bridge.NotSupported, "cannot keep the room: its node runs an older version; upgrade or drain that node")
 	}
 	return nil

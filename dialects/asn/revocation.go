@@ -21,7 +21,7 @@ func (srv *server) userFile() *gate.Users {
 	return file
 }
 
-// loadFirstStamps prepares the user file for the tokens of 0.11.0, which have no stamp.
+// loadFirstStamps prepares the user file for the tokens that have no stamp.
 func (srv *server) loadFirstStamps() {
 	file := srv.userFile()
 	if file == nil || srv.env.Revocations == nil { // the check of the configuration has no database
@@ -30,7 +30,7 @@ func (srv *server) loadFirstStamps() {
 	ctx, cancel := context.WithTimeout(context.Background(), stampsTimeout)
 	defer cancel()
 	if err := file.LoadFirstStamps(ctx, srv.env.Store.Tickets(), Name); err != nil {
-		srv.env.Log.Warn("could not load the state of the user file; tokens of the previous release may outlast a change of the password", "err", err)
+		srv.env.Log.Warn("could not load the state of the user file; tokens without a password stamp may outlast a change of the password", "err", err)
 	}
 }
 

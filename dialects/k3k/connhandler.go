@@ -80,7 +80,7 @@ func (ms *membership) hasModule(namespace string) bool {
 // Open implements dialects.ConnHandler.
 func (h *connHandler) Open(ctx context.Context, c *dialects.Conn) error {
 	h.conn, h.baseLog = c, c.Log
-	if h.claims.Admitted && h.claims.Last.Ended.IsZero() { // stored by 0.3.0 or earlier
+	if h.claims.Admitted && h.claims.Last.Ended.IsZero() { // the ticket has no lastJoin
 		h.claims.Last.Ended = time.Now()
 	}
 	h.reconnects = h.claims.Connected

@@ -9,8 +9,8 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// An import by 0.11.0 has left no records. The functions in this file decide from timestamps which server's version of
-// such an item stays. The controller dates only the edits of an event.
+// An imported item may be stored without a sourceRecord. The functions in this file decide from timestamps which server's
+// version of such an item stays. The controller dates only the edits of an event.
 
 // noRecord ends the lines about these decisions.
 const noRecord = " (no record shows which server made the change)"

@@ -23,8 +23,8 @@ const sourceRecordLife = 100 * 365 * 24 * time.Hour
 type sourceRecord struct {
 	name    string
 	was, is map[string]string // by field: at the last import, and now
-	// adopted is set if the item is stored, but has no record, as after an import by 0.11.0. keepsLocal then selects
-	// Dragoman's version of the fields that differ.
+	// adopted is set if the item is stored, but has no record. keepsLocal then selects Dragoman's version of the fields
+	// that differ.
 	adopted, keepsLocal bool
 }
 

@@ -101,7 +101,7 @@ func (im *importer) prepareNewRoom(ctx context.Context, r *roomImport, x *export
 		r.absence = deletedLocally
 		return nil
 	}
-	// An import by 0.11.0 has left no record, but the cancellation of a meeting is known for a while.
+	// An imported room may have no record, but the cancellation of a meeting is known for a while.
 	_, err := im.env.Schedule().FindCancelled(ctx, string(r.source.Spec.ID))
 	if err == nil && !im.Overwrite {
 		r.absence = deletedLocally

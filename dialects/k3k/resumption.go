@@ -18,13 +18,14 @@ import (
 // A resumption token that the store lacks has not always been redeemed: it may have expired during an outage, or a standby
 // may have lost it. A redemption therefore leaves a tombstone.
 
-// tombstoneSize keeps tombstones out of the copy of small tickets that a node of 0.11.0 holds for an outage. In bytes.
+// tombstoneSize keeps tombstones out of the copy of small tickets that a node of the previous release holds for an
+// outage. In bytes.
 const tombstoneSize = 320
 
 // retryLife is how long a client can repeat a request whose response, with the next token, was lost.
 const retryLife = time.Minute
 
-// A tombstone marks a redeemed token. Those of 0.8.0 are strings.
+// A tombstone marks a redeemed token. A stored one may also be a plain string.
 type tombstone struct {
 	Next    string    `json:"next"` // the token that has replaced it
 	At      time.Time `json:"at"`

@@ -33,8 +33,7 @@ type returnFields struct {
 	loaded *resumptionRecord // of Resumption, if the request has read it already
 }
 
-// lastJoin identifies the meeting that a client has entered, and its grant there. It is zero in the tokens of 0.3.0
-// and earlier.
+// lastJoin identifies the meeting that a client has entered, and its grant there. A stored token may lack it.
 type lastJoin struct {
 	Created time.Time      `json:"created"` // of the room
 	Grant   bridge.GrantID `json:"grant,omitempty"`
@@ -71,13 +70,13 @@ func (c *ticketClaims) resume(was *resumptionRecord) {
 		c.Connected = time.Now()
 	}
 	c.Admitted = was.Admitted && was.Last.isRecent() && !was.Live // an open connection can still be kicked
-	if c.Admitted && c.Last.Ended.IsZero() {                      // stored by 0.3.0 or earlier
+	if c.Admitted && c.Last.Ended.IsZero() {                      // the token has no lastJoin
 		c.Last.Ended = time.Now()
 	}
 }
 
 // provesAdmission reports whether the client was inside with the given grant, and the room cannot know that: it has
-// ended since, or 0.3.0 or earlier has stored the token.
+// ended since, or the token has no lastJoin.
 func (c ticketClaims) provesAdmission(room bridge.Info, grant bridge.GrantID) bool {
 	otherRealm := room.Realm != "" && c.Last.Realm != "" && room.Realm != c.Last.Realm
 	if !c.Last.isRecent() || otherRealm {
@@ -137,7 +136,7 @@ func (srv *server) checkMeeting(ctx context.Context, room bridge.RoomID) error {
 	return err
 }
 
-// isGuestOf reports whether the token was issued for an invite's grant. The tokens of 0.3.0 and earlier name no grant.
+// isGuestOf reports whether the token was issued for an invite's grant. A token that names no grant fits any invite.
 func (r *resumptionRecord) isGuestOf(grant bridge.GrantID) bool {
 	return !r.ByName && r.Caller == bridge.NoRole && (r.Grant.ID == grant || r.Grant.ID == "")
 }

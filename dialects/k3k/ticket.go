@@ -42,7 +42,7 @@ type ticketClaims struct {
 	SameGroup  bool                 `json:"same_group,omitempty"` // the resumption token was for Group, too
 	Mustang    bool                 `json:"mustang,omitempty"`    // the login or the request came from Mustang
 	Caller     bridge.Role          `json:"caller,omitempty"`     // the role of a gateway's caller; zero for other clients
-	Grant      bridge.Grant         `json:"grant,omitzero"`       // zero for the owner, with ByName, and in the tickets of 0.3.0 and earlier
+	Grant      bridge.Grant         `json:"grant,omitzero"`       // zero for the owner and with ByName; a guest's stored ticket may also lack it
 
 	FixedName string `json:"fixed_name,omitempty"` // replaces the name in the join; see findFixedName
 
@@ -63,7 +63,7 @@ type ticketClaims struct {
 // resumptionRecord is the data that a resumption token refers to.
 type resumptionRecord struct {
 	ticketClaims
-	Live       bool `json:"live,omitempty"`       // stored by 0.1.0 while its connection was open
+	Live       bool `json:"live,omitempty"`       // its connection was open; only read, because Unfinished replaces it
 	Unfinished bool `json:"unfinished,omitempty"` // its connection is open, or has ended with its node
 
 	Unopened  bool   `json:"unopened,omitempty"` // no connection has used the token, so the client may not have received it

@@ -24,7 +24,7 @@ type item struct {
 // findSpans returns the periods of the main file, of which there is at least one.
 func findSpans(r recording.Recording, notes []recording.Note) []recording.Note {
 	spans := slices.DeleteFunc(slices.Clone(notes), func(n recording.Note) bool { return n.Kind != recording.SpanNote })
-	if len(spans) == 0 { // the composition has failed, or 0.3.0 or earlier has done it
+	if len(spans) == 0 { // the composition has failed, or the stored timeline has no spans
 		return []recording.Note{{At: r.Started, Length: r.Duration}}
 	}
 	return spans

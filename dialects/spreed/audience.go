@@ -50,7 +50,7 @@ func (m *meeting) audience() *bridge.Audience {
 // isChosen reports whether the client has placed or accepted the call.
 func (l *peerConn) isChosen() bool { return l.state != stateOffered }
 
-// attrApart is how a node of 0.11.0 marks a client whose call has no audience only because it is recorded.
+// attrApart is how a node of the previous release marks a client whose call has no audience only because it is recorded.
 const attrApart = "spreed/apart"
 
 // isApart reports whether a Spreed member stays outside the meeting's calls.

@@ -30,7 +30,8 @@ const (
 	opDiscard  = "discard"  // delete them, and the result at Path, if that is set
 	opVolume   = "volume"   // return the volume, if the node is Node
 
-	// opContinueStream is opContinue for a stream. A node of 0.11.0 ignores it, but would record the stream after opContinue.
+	// opContinueStream is opContinue for a stream. A node of the previous release ignores it, but would record the stream
+	// after opContinue.
 	opContinueStream = "continue-stream"
 )
 

@@ -1,8 +1,8 @@
 // Package assets serves the files of a web page compressed, preloaded and cached, without a build step.
 //
 // The page's version is a hash of all its files. The server appends it as ?v=VERSION to each reference between them,
-// and only a response for the node's own version may be cached without revalidation. A node of 0.5.0 or earlier
-// ignores the query and sends no-cache, so nodes of different builds behind one proxy cannot poison a cache.
+// and only a response for the node's own version may be cached without revalidation. Nodes of different builds
+// behind one proxy therefore cannot poison a cache.
 package assets
 
 import (

@@ -12,8 +12,7 @@ import (
 	"dragoman/bridge/schedule/mail"
 )
 
-// accessForm holds the co-hosts of a room or a meeting, and the setting for who waits. Only getAccess returns it: a page
-// of 0.5.0 sends all fields of a form back, and these would override its changes.
+// accessForm holds the co-hosts of a room or a meeting, and the setting for who waits. Only getAccess returns it.
 type accessForm struct {
 	Waits   schedule.Waiting `json:"waits,omitempty"`   // empty: roomForm.WaitingRoom decides
 	CoHosts []string         `json:"co_hosts,omitzero"` // mail addresses; nil: unchanged

@@ -17,7 +17,7 @@ func (s *Server) describeAddress(r *request, i persist.Invite) *addressDoc {
 	return &addressDoc{mailed.AddressURL(s.env.Outside.Shared(r.Request), i), i.Good(time.Now())}
 }
 
-// ensureAddress gives an address to a room from 0.4.0 or earlier, or from another API.
+// ensureAddress gives an address to a room that was stored without one, as by another API.
 func (s *Server) ensureAddress(ctx context.Context, r *request) (any, error) {
 	m, err := s.loadOwnRoom(ctx, r)
 	if err != nil {

@@ -140,7 +140,7 @@ func (s *Server) routes() *http.ServeMux {
 		"PUT meetings/{meeting}":    s.requireUser(s.changeMeeting),
 		"DELETE meetings/{meeting}": s.requireUser(s.cancelMeeting),
 
-		// An open page of 0.11.0 uses these aliases.
+		// An open page of the previous release uses these aliases.
 		"POST v2/rooms":             s.requireCreator(s.createRoom),
 		"PUT v2/rooms/{room}":       s.requireUser(s.changeRoom),
 		"POST v2/meetings":          s.requireCreator(s.createMeeting),

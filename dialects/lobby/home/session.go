@@ -24,7 +24,7 @@ type session struct {
 	gate.SignIn
 	Name string `json:"name"`
 	Mail string `json:"mail,omitempty"` // trusted; identifies organizers and attendees
-	// FixedName is the result of gate.FixedName. A cookie of 0.8.0 lacks it.
+	// FixedName is the result of gate.FixedName. A valid cookie may lack it.
 	FixedName string `json:"fixed_name,omitempty"`
 	// Stamp is the passwordStamp at the time of the sign-in.
 	Stamp string `json:"stamp,omitempty"`

@@ -21,7 +21,7 @@ const (
 
 	// attrCreator is the room attribute by which the guest who has created the room is recognized.
 	attrCreator = Name + "/creator"
-	// attrCreatorName excludes the next user of that guest's browser. Checkpoints of 0.4.0 and earlier lack it.
+	// attrCreatorName excludes the next user of that guest's browser. A checkpoint may have attrCreator without it.
 	attrCreatorName = Name + "/creator-name"
 
 	minKeyLength = 16 // bytes

@@ -42,7 +42,7 @@ type connHandler struct {
 	restarted  bool          // see snapshotDoc.Restarted
 	ended      string        // see storedVisit.Ended
 
-	showsStreams bool                 // false for a page of 0.11.0
+	showsStreams bool                 // false for a page of the previous release
 	needed       dialects.GuestPolicy // see Options.OnJoin
 }
 

@@ -36,7 +36,8 @@ func (ms *membership) describeLive() liveDoc {
 	return d
 }
 
-// showsAsRecorded returns roomDoc.Recording. A page of 0.11.0 needs its controls for a recording to object to a stream.
+// showsAsRecorded returns roomDoc.Recording. A page of the previous release needs its controls for a recording to
+// object to a stream.
 func (ms *membership) showsAsRecorded() bool {
 	return ms.room.IsRecorded() || ms.room.Recording && !ms.handler.showsStreams
 }

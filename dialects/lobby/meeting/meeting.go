@@ -51,7 +51,7 @@ func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("heartbeat") { // see ../page/heartbeat.js
 		o.Heartbeat = 2 * time.Second
 	}
-	// A replay sends no query, because the transcripts of 0.9.0 and earlier have other rooms for every participant.
+	// A replay sends no query, because some transcripts expect the other rooms for every participant.
 	if r.URL.Query().Has("ownroom") {
 		o.OtherRooms = bridge.OtherRoomsIfManaging
 	}

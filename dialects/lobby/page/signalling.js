@@ -63,7 +63,7 @@ export class Signalling {
 
   async open() {
     await serverTexts;
-    // Only a node of 0.11.0 reads polls.
+    // Only a node of the previous release reads polls.
     const socket = this.#socket = /** @type {Socket} */ (await Socket.open(socketURL("lobby/meeting?polls&heartbeat&ownroom&live"), [], this.#frames));
     Object.assign(socket, {
       onmessage: (/** @type {{type: string, data: any}} */ m) => this.#receive(m.type, m.data),

@@ -140,7 +140,7 @@ func ReadIndex(dir string) (*Index, error) {
 	slices.SortStableFunc(events, func(a, b Event) int { return cmp.Compare(a.Millis, b.Millis) })
 	x := &Index{Start: events[0].Time, levels: map[int]levelTrack{}}
 	mix, err := os.Stat(filepath.Join(dir, MixFile))
-	x.HasMix = err == nil && !mix.IsDir() // releases up to 0.11.0 create a directory of this name until they mix
+	x.HasMix = err == nil && !mix.IsDir() // a capture without a mix may have a directory of this name
 	sources := map[int]Event{}
 	for _, e := range events {
 		x.add(e)

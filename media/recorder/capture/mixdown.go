@@ -89,8 +89,8 @@ func hasAllAudio(x *Index) bool {
 	return x.Ended && present > 0 && present == listed
 }
 
-// hasNoisyMix reports whether the MixFile has packets of the hybrid mode. Only 0.9.0 and earlier releases wrote those,
-// and they can decode to loud noise.
+// hasNoisyMix reports whether the MixFile has packets of the hybrid mode, which can decode to loud noise. The mixer
+// does not write those, but a stored capture may have them.
 func hasNoisyMix(dir string) (noisy bool) {
 	_ = readAudioFile(filepath.Join(dir, MixFile), func(_ time.Duration, packet []byte) bool { // Compose reports an error
 		noisy = len(packet) > 0 && gopus.ParseTOC(packet[0]).Mode == gopus.ModeHybrid

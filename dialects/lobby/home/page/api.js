@@ -24,7 +24,7 @@ export const events = new EventTarget();
 /** @type {Record<number, import("./texts.js").TextKey | undefined>} */
 const failures = { 401: "error.password", 404: "error.gone", 409: "error.conflict", 503: "error.unavailable" };
 
-const headers = { "Content-Type": "application/json", "Dragoman-Repetitions": "all" }; // only a node of 0.11.0 reads the second
+const headers = { "Content-Type": "application/json", "Dragoman-Repetitions": "all" }; // only a node of the previous release reads the second
 
 /** The refusal of a form that would discard the changes to single dates. */
 export class DiscardError extends Error {

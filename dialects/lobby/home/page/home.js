@@ -59,7 +59,7 @@ function showUser(current) {
 /**
  * Reports whether the page shows the user of a session.
  * @param {User} current
- * @param {string} [account] a node of 0.11.0 sends none
+ * @param {string} [account] a node of the previous release sends none
  */
 function isShown(current, account) {
   const { account: shownAccount, ...shown } = user;
