@@ -70,7 +70,7 @@ func checkPublic(ctx context.Context, c *checkup, r *serve.DryRun) []Finding {
 		// With ACME, the node selects its certificate by SNI.
 		direct, err := route{tls: &tls.Config{ServerName: public.Hostname(), InsecureSkipVerify: true}}.whoami(ctx, here.String()) // the node is local, and no secret is sent
 		if err != nil {
-			return []Finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "restart the node if http.listen or tls.mode has changed, or if it runs an older version; http.allow_from must include this host"}}
+			return []Finding{{what, "warn", "the running node did not report its ID: " + err.Error(), "restart the node if http.listen or tls.mode has changed; http.allow_from must include this host"}}
 		}
 		node = direct.Node
 	}

@@ -113,7 +113,6 @@ func formatImpaired(r history.Record) string {
 	if r.ImpairedTime() <= 0 {
 		return "-"
 	}
-	r.Settle(r.Until) // a node of release 0.4 sends no percentage
 	return fmt.Sprintf("%s (%d %%)", r.ImpairedTime(), r.ImpairedPercent)
 }
 

@@ -48,7 +48,7 @@ func (s *Service) findVolumeOf(ctx context.Context, node string) (string, error)
 			return string(volume), nil
 		}
 	}
-	return "", bridge.Errorf(bridge.Unavailable, "node %q is not running, has no recorder.dir, or runs an older version", node)
+	return "", bridge.Errorf(bridge.Unavailable, "node %q is not running, or has no recorder.dir", node)
 }
 
 // MoveHere implements recording.Mover. The other node deletes its files only after the store names this volume.

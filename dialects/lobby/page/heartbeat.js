@@ -15,18 +15,15 @@ const PROBE_TIME = 6; // steps for which it may be connecting; it may have start
 export function watchHeartbeat(ws, ondead) {
   /** @type {WebSocket | undefined} */
   let probe;
-  let beating = false, silent = 0, reachable = 0;
+  let silent = 0, reachable = 0;
   const reset = () => {
     probe?.close(1000);
     probe = undefined;
     silent = reachable = 0;
   };
-  ws.addEventListener("message", ({ data }) => {
-    beating ||= typeof data !== "string"; // a node of release 0.4 sends no heartbeat
-    reset();
-  });
+  ws.addEventListener("message", reset);
   const timer = setInterval(() => {
-    if (!beating || ++silent < SUSPECT) return;
+    if (++silent < SUSPECT) return;
     if (probe?.readyState === WebSocket.CONNECTING && (silent - SUSPECT) % PROBE_TIME === 0) {
       probe.close();
       probe = undefined;

@@ -25,7 +25,8 @@ test("an action for all reports the rest after a lost connection", async () => {
 
 /** Returns the socket that the next Signalling opens. */
 function mockSocket(t) {
-  const sent = [], socket = { sent, ws: { addEventListener() {}, close() {} }, send: (frame) => sent.push(frame), close() {} };
+  const ws = { addEventListener: (_, onheartbeat) => setInterval(onheartbeat, 2000), close() {} };
+  const sent = [], socket = { sent, ws, send: (frame) => sent.push(frame), close() {} };
   Object.assign(globalThis, { window: globalThis, location: { href: "https://meet.example/" }, addEventListener() {} });
   t.mock.timers.enable({ apis: ["setTimeout", "setInterval"] });
   t.mock.method(Socket, "open", async () => socket);

@@ -9,7 +9,6 @@ for (const [name, beats, probeState, dead] of [
   ["a healthy connection", Infinity, OPEN, false],
   ["an outage", 1, CONNECTING, false],
   ["a node that refuses new connections", 1, CLOSED, false],
-  ["a node without heartbeats", 0, OPEN, false],
 ]) {
   test(`${name} ${dead ? "ends" : "keeps"} the WebSocket`, (t) => {
     t.mock.timers.enable();
