@@ -52,7 +52,6 @@ type JoinRequest struct {
 	Group GroupID
 	// Parent is set by the session. It is the main room when Room is that of a group.
 	Parent RoomID
-	_      bool // keeps the wire numbers of the following fields
 	// Person is the name of the person for whom this client joins, if Name differs from it, as for a second connection
 	// that sends a screen.
 	Person string

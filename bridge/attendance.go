@@ -34,7 +34,6 @@ type Attendance struct {
 	Added    Permissions `json:"added,omitempty"`    // by a moderator
 	Removed  Permissions `json:"removed,omitempty"`  // by a moderator
 	Mutes    uint8       `json:"mutes,omitempty"`    // the force-muted tracks, as in Participant.ForcedMutes
-	_        bool        // keeps the wire numbers of the following fields
 	Consent  Consent     `json:"consent,omitempty"`
 
 	Decided PersonalDecisions `json:"decided,omitzero"`

@@ -38,7 +38,6 @@ type Return struct {
 	Gap      bool   // further messages are no longer stored
 	Sent     []Said // its private messages that their recipients have not confirmed
 
-	_        bool // a retired wire number
 	Withheld bool // Missed omits messages that the client may have received before a restart
 }
 

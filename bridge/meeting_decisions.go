@@ -2,7 +2,7 @@ package bridge
 
 import "reflect"
 
-// MeetingDecisions holds the decisions that apply to a whole meeting. Every field is a Decision. An appended field is
+// MeetingDecisions holds the decisions that apply to a whole meeting. Every field is a Decision. A new field is
 // stored, replicated, merged and reset without further code. The JSON form is the stored form.
 type MeetingDecisions struct {
 	Microphones Decision[*MicrophoneRule] `json:"microphones,omitzero"`

@@ -15,8 +15,7 @@ const PollInterval = 500 * time.Millisecond
 // ReplicatedSettings.Ballots. The JSON form is the stored form.
 type Ballot struct {
 	Poll    MessageID     `json:"poll"`
-	Voter   ParticipantID `json:"voter"` // see Attendance.Voter
-	_       ParticipantID // keeps the wire numbers of the following fields
+	Voter   ParticipantID `json:"voter"`   // see Attendance.Voter
 	Choices uint64        `json:"choices"` // one bit for each; 0: withdrawn
 	At      Stamp         `json:"at"`
 }

@@ -187,8 +187,6 @@ type Participant struct {
 	// Origin is like Voter, for Attendance.Origin.
 	Origin ParticipantID
 
-	_ bool // a retired wire number
-
 	// ScreenWithheld reports that Can lacks PublishScreen only because of LimitScreens. A breakout group does not set it.
 	ScreenWithheld bool
 
@@ -379,8 +377,6 @@ type Info struct {
 
 	// PreviousEnd is when the meeting before the latest one ended; see FindMeetingEnd. It is zero during the first meeting.
 	PreviousEnd time.Time
-
-	_ bool // keeps the wire numbers of the following fields
 
 	Breakouts *Breakouts // nil: the room has never had breakout groups
 	Parent    RoomID     // see Spec.Parent

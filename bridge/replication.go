@@ -15,8 +15,6 @@ type ReplicatedSettings struct {
 	Ends        time.Time // the end time; may be zero
 	Locked      bool
 	Banned      []Ban
-	_           []ForcedMute // keeps the wire numbers of the following fields
-	_           []Ban
 	Rejoining   []Visitor // disconnected by the server; they may bypass the lock
 	Attendances []Attendance
 	Decided     Decisions
@@ -47,7 +45,6 @@ type Member struct {
 	Admitted    bool          // is waiting and may Enter
 	Of          ParticipantID // see JoinRequest.Of
 	Records     bool          // this member is recording the room
-	_           bool          // keeps the wire numbers of the following fields
 	Grant       Grant
 	Key         string // see Attendance.Key
 }

@@ -195,7 +195,7 @@ func (es *edgeStream) respond(e *link.Envelope, body any, err error) {
 // order, which applies backpressure to the edge.
 func (es *edgeStream) serve(ctx context.Context, e *link.Envelope, tasks *sync.WaitGroup) {
 	if join, ok := e.Body.(link.Join); ok {
-		es.joinAsync(ctx, tasks, func() { es.join(ctx, e, join.Request.JoinRequest) })
+		es.joinAsync(ctx, tasks, func() { es.join(ctx, e, join.Request) })
 		return
 	}
 	if _, ok := e.Body.(bridge.Command); ok {

@@ -101,7 +101,7 @@ func (p *roomProxy) join(ctx context.Context, req bridge.JoinRequest, out *bridg
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	at, err := p.roundTrip(ctx, mb, link.Join{Request: link.JoinRequest{JoinRequest: req}})
+	at, err := p.roundTrip(ctx, mb, link.Join{Request: req})
 	if err != nil {
 		p.release(mb)
 		return nil, bridge.Snapshot{}, err

@@ -9,14 +9,12 @@ import (
 	"math"
 	"reflect"
 	"slices"
-	"strings"
 
 	"dragoman/bridge"
 )
 
 // Codec encodes and decodes link messages. A struct is encoded as its non-zero fields, each as number, length and
-// value, followed by a 0. Fields may therefore be appended, and older nodes skip them. Fields are numbered from 1
-// in declaration order; testdata/shapes.txt pins the numbers, and fixedNumbers has the exceptions. Channels,
+// value, followed by a 0. A node skips the numbers that it does not know. The numbers come from fieldTable. Channels,
 // functions and interfaces are not encoded.
 //
 // A Codec is built from wireTypes and is immutable.
@@ -32,72 +30,16 @@ type plan struct {
 	fields []field
 }
 
-type field struct {
-	index    []int
-	number   uint64
-	inverted bool // a boolean that is negated on the wire
-	// asGuest is the index of the struct's AsGuest, and guests the value for which this field is sent; see splitUser.
-	asGuest []int
-	guests  bool
-}
-
-// fixedNumbers lists, from number 1, the fields of the structs whose declaration order has changed, as released nodes
-// expect them. "!" marks an inverted field, and "-" a retired number.
-// A field that is not listed has its index plus 32, or plus 64 if it is a setting. Further fields of Info must be listed,
-// because their numbers would be those of its settings.
-var fixedNumbers = map[reflect.Type]string{
-	reflect.TypeFor[bridge.Spec](): "ID Title About Secrets Default Max Ends Limit WaitingRoom NoHands NoChat MaxBitrate " +
-		"NeverJoined EmptyTimeout Keep KeepChat Unlisted Home Attrs Invited Creator Users",
-	reflect.TypeFor[bridge.Info](): "ID Title About Secured Locked Members Max Ends WaitingRoom !NoHands !NoChat MaxBitrate " +
-		"Recording Created Speaker Unlisted Attrs Home Invited Users Public Subjects FirstCreated",
-	reflect.TypeFor[bridge.Participant](): "ID User Name Kind Role Can Dialect Shows Hand Talking Away Joined Remote Attrs " +
-		"Dependent Quality",
-	reflect.TypeFor[JoinRequest](): "Room Create ID New Again User Name Kind Dialect Shows Remote Attrs Secret - - - " +
-		"Since Wake - Of - - Dependent Group Parent - Person - Grant Key",
-}
-
-// numberFields returns the fields of a struct in the order of their numbers.
-func numberFields(t reflect.Type) (all []field) {
-	fixed := strings.Fields(fixedNumbers[t])
-	for _, f := range reflect.VisibleFields(t) {
-		switch at := max(slices.Index(fixed, f.Name), slices.Index(fixed, "!"+f.Name)); {
-		case len(fixed) == 0 && len(f.Index) == 1:
-			all = append(all, field{index: f.Index, number: uint64(f.Index[0] + 1)})
-		case at >= 0:
-			all = append(all, field{index: f.Index, number: uint64(at + 1), inverted: fixed[at] != f.Name})
-		case len(fixed) > 0 && !f.Anonymous:
-			all = append(all, field{index: f.Index, number: uint64(32*len(f.Index) + f.Index[len(f.Index)-1])})
-		}
-	}
-	slices.SortFunc(all, func(a, b field) int { return cmp.Compare(a.number, b.number) })
-	splitUser(t, all)
-	return all
-}
-
-// splitUser sends the User of a signed-in guest under the number of AsGuest. Under its own number, a released node would
-// give the guest the rights of an account.
-func splitUser(t reflect.Type, all []field) {
-	asGuest, ok := t.FieldByName("AsGuest")
-	if !ok {
-		return
-	}
-	user, _ := t.FieldByName("User")
-	for i, f := range all {
-		if guests := slices.Equal(f.index, asGuest.Index); guests || slices.Equal(f.index, user.Index) {
-			all[i] = field{index: user.Index, number: f.number, asGuest: asGuest.Index, guests: guests}
-		}
-	}
-}
-
 // NewCodec returns a codec for the types in wireTypes.
 func NewCodec() *Codec {
 	c := &Codec{types: map[string]reflect.Type{}, names: map[reflect.Type]string{}, plans: map[reflect.Type]*plan{}}
+	table := parseFields(fieldTable)
 	for name, v := range wireTypes() {
 		t := reflect.TypeOf(v)
 		c.types[name], c.names[t] = t, name
-		c.addPlan(t)
+		c.addPlan(t, table)
 	}
-	c.addPlan(reflect.TypeFor[head]())
+	c.addPlan(reflect.TypeFor[head](), table)
 	return c
 }
 
@@ -107,7 +49,7 @@ var (
 )
 
 // addPlan computes the plans of a type and of all types that it contains.
-func (c *Codec) addPlan(t reflect.Type) {
+func (c *Codec) addPlan(t reflect.Type, table map[string][]fieldEntry) {
 	if c.plans[t] != nil {
 		return
 	}
@@ -119,19 +61,14 @@ func (c *Codec) addPlan(t reflect.Type) {
 	}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice:
-		c.addPlan(t.Elem())
+		c.addPlan(t.Elem(), table)
 	case reflect.Map:
-		c.addPlan(t.Key())
-		c.addPlan(t.Elem())
+		c.addPlan(t.Key(), table)
+		c.addPlan(t.Elem(), table)
 	case reflect.Struct:
-		for _, numbered := range numberFields(t) {
-			f := t.FieldByIndex(numbered.index)
-			switch kind := f.Type.Kind(); {
-			case !f.IsExported(), kind == reflect.Chan, kind == reflect.Func, kind == reflect.Interface:
-			default:
-				p.fields = append(p.fields, numbered)
-				c.addPlan(f.Type)
-			}
+		p.fields = numberFields(t, table[t.String()])
+		for _, f := range p.fields {
+			c.addPlan(t.FieldByIndex(f.index).Type, table)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding"
 	"encoding/hex"
 	"errors"
-	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -202,6 +201,15 @@ func TestErrors(t *testing.T) {
 	}
 }
 
+func TestHeadKeepsItsEncoding(t *testing.T) {
+	fault := &bridge.Error{Code: bridge.NotFound, Msg: "m", Node: "n", Reason: new(bridge.Quote("q"))}
+	b, err := link.NewCodec().Encode(&link.Envelope{Seat: 1, Number: 2, To: []uint32{3}, Version: 4, Err: fault, Body: link.Over{}})
+	const want = "01010101020102030201030401040546010101050202016d0302016e043701357b226b696e64223a226e6f746963652e71756f746564222c2261726773223a7b2274657874223a7b2274657874223a2271227d7d7d000605044f7665720000"
+	if err != nil || hex.EncodeToString(b) != want {
+		t.Errorf("encoded as %x, %v; want %s", b, err, want)
+	}
+}
+
 // Secrets are transmitted although they are redacted in print. Otherwise a room would lose its passwords in a
 // failover.
 func TestSecretsAreTransmitted(t *testing.T) {
@@ -266,7 +274,7 @@ func TestSettingsKeepTheirEncoding(t *testing.T) {
 	}
 }
 
-// A released node reads field 6 as an account with rights, and field 90 as that of a guest.
+// A node reads field 6 as an account with rights, and field 90 as that of a guest.
 func TestUserOfAGuestHasItsOwnNumber(t *testing.T) {
 	for asGuest, number := range map[bool]byte{false: 6, true: 90} {
 		c, want := link.NewCodec(), link.Join{}
@@ -279,81 +287,6 @@ func TestUserOfAGuestHasItsOwnNumber(t *testing.T) {
 			t.Errorf("have %+v, %v", have, err)
 		}
 	}
-}
-
-var update = flag.Bool("update", false, "rewrite testdata/shapes.txt")
-
-// TestShapes pins the field numbers, because nodes of different versions communicate during a rolling upgrade. Add
-// fields at the end; for any other change, increment Proto.
-func TestShapes(t *testing.T) {
-	seen, lines := map[reflect.Type]bool{}, []string{}
-	for _, v := range link.Table() {
-		shapes(reflect.TypeOf(v), seen, &lines)
-	}
-	slices.Sort(lines)
-	text := strings.Join(lines, "\n") + "\n"
-	const path = "testdata/shapes.txt"
-	if *update {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if text != string(want) {
-		t.Errorf("the wire format has changed; if that is intended, run this test with -update. Got\n%s", text)
-	}
-}
-
-// TestReleasedFieldNumbers detects the changes that -update would hide.
-func TestReleasedFieldNumbers(t *testing.T) {
-	fieldsOf := func(path string) (all []string) {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(string(text)) {
-			name, fields, _ := strings.Cut(strings.TrimSpace(line), ": ")
-			for field := range strings.SplitSeq(fields, ", ") {
-				if field != "" {
-					all = append(all, name+" "+field)
-				}
-			}
-		}
-		return all
-	}
-	retired := []string{"bridge.ReportCamera 1 Held bool", "bridge.Return 5 CameraHeld bool"} // 0.11.0 does not read them
-	current := append(fieldsOf("testdata/shapes.txt"), retired...)
-	for _, field := range fieldsOf("testdata/shapes-f81e182b.txt") {
-		if !slices.Contains(current, field) && !strings.Contains(field, " _ ") {
-			t.Errorf("a released field has changed: %s", field)
-		}
-	}
-}
-
-func shapes(t reflect.Type, seen map[reflect.Type]bool, lines *[]string) {
-	if t.Kind() == reflect.Slice || t.Kind() == reflect.Pointer || t.Kind() == reflect.Map {
-		if t.Kind() == reflect.Map {
-			shapes(t.Key(), seen, lines)
-		}
-		shapes(t.Elem(), seen, lines)
-		return
-	}
-	if t.Kind() != reflect.Struct || seen[t] || t.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) {
-		return
-	}
-	seen[t] = true
-	fields := []string{}
-	all, numbers := link.NumberedFields(t)
-	for i, f := range all {
-		fields = append(fields, fmt.Sprintf("%s %s %s", numbers[i], f.Name, f.Type))
-		if f.IsExported() {
-			shapes(f.Type, seen, lines)
-		}
-	}
-	*lines = append(*lines, fmt.Sprintf("%s: %s", t, strings.Join(fields, ", ")))
 }
 
 func FuzzDecode(f *testing.F) {

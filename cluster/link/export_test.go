@@ -3,9 +3,7 @@ package link
 import (
 	"crypto/x509"
 	"maps"
-	"reflect"
 	"slices"
-	"strconv"
 	"testing"
 )
 
@@ -19,18 +17,6 @@ func Table() (all []any) {
 		all = append(all, types[name])
 	}
 	return all
-}
-
-// NumberedFields returns the fields of a struct, and their numbers. A "!" marks an inverted field.
-func NumberedFields(t reflect.Type) (fields []reflect.StructField, numbers []string) {
-	for _, f := range numberFields(t) {
-		number := strconv.FormatUint(f.number, 10)
-		if f.inverted {
-			number += "!"
-		}
-		fields, numbers = append(fields, t.FieldByIndex(f.index)), append(numbers, number)
-	}
-	return fields, numbers
 }
 
 // MakeCertificate returns a node's certificate, its key and the CA certificate, in DER.

@@ -11,7 +11,6 @@ type (
 	// Hello is the first message of a control stream in each direction.
 	Hello struct {
 		Proto uint8
-		_     bool // a retired wire number
 	}
 	// Beat is the heartbeat, sent every Config.Beat unless both ends are idle.
 	Beat struct {
@@ -104,7 +103,6 @@ type (
 	Listed struct {
 		Rooms []bridge.Info // sorted by ID
 		More  bool          // further rooms exceed MaxBytes
-		_     bool          // a retired wire number
 
 		// See bridge.RoomChanges.
 		Version uint64
@@ -177,7 +175,6 @@ type (
 	RelayWatch struct {
 		Room bridge.RoomID
 		ID   bridge.PublicationID
-		_    bool // a retired wire number
 	}
 	// RelayTake requests a layer and assigns its SSRC.
 	RelayTake struct {
@@ -244,7 +241,7 @@ type (
 		Taken []bool
 	}
 	// Join adds a member to the room. The response is Seated.
-	Join struct{ Request JoinRequest }
+	Join struct{ Request bridge.JoinRequest }
 	// Seated carries a member's snapshot of the room.
 	Seated struct{ At bridge.Snapshot }
 	// Applied precedes the response to a command that has succeeded, but is not stored yet; see bridge.Starter.

@@ -24,7 +24,6 @@ type Capacity struct {
 const (
 	capacityKnown = 1 << iota
 	capacityNoStore
-	_ // set by 0.5.0 and 0.6.0
 )
 
 // appendCapacity appends the flags, Level, Percent and the length-prefixed URL. A URL that is too long is omitted.
