@@ -33,15 +33,6 @@ func (r *room) findSentBack(past []earlier) (at Stamp) {
 	return at
 }
 
-// loadSentBack converts the accounts in the Checkpoint.Sent of 0.3.0 and earlier, which have no stamps, to attendances.
-func (t *attendanceTable) loadSentBack(all []Ban) {
-	for _, b := range all {
-		if b.At == 0 && b.User != "" {
-			t.absent = append(t.absent, Attendance{Visitor: Visitor{ID: NewParticipantID(), User: b.User}, Decided: PersonalDecisions{SentBack: 1}})
-		}
-	}
-}
-
 // admitWaiting allows a waiting member, and the other connections of its person, to Enter.
 func (r *room) admitWaiting(m *member) {
 	at, limit := r.stamp(), r.nextChatLimit(m)

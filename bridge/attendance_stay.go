@@ -24,9 +24,6 @@ type Stay struct {
 
 	Name string `json:"name,omitempty"` // a given name that does not become Attendance.Name
 
-	// CameraHeld counts as the camera in TurnedOff. Only releases up to 0.11.0 set it.
-	CameraHeld bool `json:"camera_held,omitempty"`
-
 	// TurnedOff lists the devices that a moderator has turned off, until the client confirms that or its user turns them on.
 	TurnedOff Devices `json:"turned_off,omitempty"`
 }
@@ -131,9 +128,6 @@ func (r *room) continueStay(m *member, was *Attendance) {
 	}
 	a.Stay.Name = was.Stay.Name
 	a.Stay.TurnedOff |= was.Stay.TurnedOff
-	if was.Stay.CameraHeld { // 0.8.0 has stored only this form
-		a.Stay.TurnedOff |= cameraDevice
-	}
 	m.Name = cmp.Or(a.Stay.Name, m.Name)
 	if m.waiting || was.Stay.Group != m.In {
 		return
@@ -197,10 +191,8 @@ func (m *member) endStay() {
 
 // mayReconnect reports whether an absent client has lost its connection a short time ago.
 func (a *Attendance) mayReconnect() bool {
-	return (a.Stay.Hand != 0 || a.Stay.holdsDevices() || !a.Stay.From.isZero()) && stampOf(time.Now()) < a.Absence.Expires
+	return (a.Stay.Hand != 0 || a.Stay.TurnedOff != 0 || !a.Stay.From.isZero()) && stampOf(time.Now()) < a.Absence.Expires
 }
-
-func (s Stay) holdsDevices() bool { return s.CameraHeld || s.TurnedOff != 0 }
 
 // reconnects reports whether a client has a use for its Stay.
 func (f Features) reconnects() bool { return f&(ConfirmsChat|KeepsHand) != 0 }

@@ -127,11 +127,9 @@ func (t *attendanceTable) list() (all []Attendance) {
 	return all
 }
 
-// load is the reverse of list, for a room without members. Checkpoints of 0.3.0 and earlier have only the forced mutes.
-func (t *attendanceTable) load(all []Attendance, mutes []ForcedMute) {
-	if t.absent = slices.Clone(all); len(all) == 0 {
-		t.loadMutes(mutes)
-	}
+// load is the reverse of list, for a room without members.
+func (t *attendanceTable) load(all []Attendance) {
+	t.absent = slices.Clone(all)
 	t.interruptStays()
 	t.peak.record(min(len(all), maxGone)) // the previous instance does not pass its peak on
 	t.expireAdmissions()

@@ -117,25 +117,6 @@ func TestExpireAdmissions(t *testing.T) {
 	})
 }
 
-func TestAttendancesLoadFromTheMutesOfOlderVersions(t *testing.T) {
-	muted := []Attendance{{Visitor: guestAt(1, "Ann"), Mutes: 0b1001}, {Visitor: guestAt(2, "Ben"), Mutes: 0b0010}}
-	mutes := []ForcedMute{
-		{ID: nthID(1), Of: muted[0].Visitor, Audio: true},
-		{ID: nthID(1), Of: muted[0].Visitor, Source: Screen, Video: true},
-		{ID: nthID(2), Of: muted[1].Visitor, Video: true},
-		{Source: Screen + 1, Audio: true},
-	}
-	for _, attendances := range [][]Attendance{nil, muted} {
-		table := tableOf(nil)
-		table.load(attendances, mutes)
-		for i := range table.absent {
-			expectSame(t, "has left", table.absent[i].hasLeft(), true)
-			table.absent[i].Absence = Absence{}
-		}
-		expectSame(t, "attendances", table.absent, muted)
-	}
-}
-
 func TestReattach(t *testing.T) {
 	type result struct {
 		base, role Role

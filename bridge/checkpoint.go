@@ -84,8 +84,6 @@ type Checkpoint struct {
 	Locked      bool         `json:"locked,omitempty"`
 	Rejoining   []Visitor    `json:"rejoining,omitempty"` // participants that may bypass the lock
 	Banned      []Ban        `json:"banned,omitempty"`
-	Sent        []Ban        `json:"sent_to_waiting,omitempty"` // only read; see loadSentBack
-	ForcedMutes []ForcedMute `json:"muted,omitempty"`           // only read; 0.3.0 and earlier stored no Attendances
 	Attendances []Attendance `json:"attendances,omitempty"`
 	Breakouts   *Breakouts   `json:"breakouts,omitempty"` // nil unless groups are open
 	Created     time.Time    `json:"created,omitzero"`
@@ -139,7 +137,7 @@ func (c Checkpoint) hasMeeting() bool {
 func (c Checkpoint) needsAttendance(a Attendance) bool {
 	mayShowCleared := c.Decided.Cleared != 0 && !a.Stay.From.isZero()
 	lacksChat := a.Stay.lacks(c.Unread[a.Visitor.ID])
-	hasStay := a.Stay.Hand != 0 || a.Stay.Moved || a.Stay.holdsDevices() || mayShowCleared
+	hasStay := a.Stay.Hand != 0 || a.Stay.Moved || a.Stay.TurnedOff != 0 || mayShowCleared
 	return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions() || hasStay || lacksChat
 }
 

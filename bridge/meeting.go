@@ -39,8 +39,7 @@ func (r *room) decode(c Checkpoint) {
 	r.decided, r.banned, r.lock.on = c.Decided, banList{}.with(c.Banned...), c.Locked
 	r.lock.allowRejoin(time.Now(), c.Rejoining...)
 	r.current, r.breakouts = c.Meeting, c.Breakouts
-	r.attendances.load(c.Attendances, c.ForcedMutes)
-	r.attendances.loadSentBack(c.Sent)
+	r.attendances.load(c.Attendances)
 	r.loadActivities(c)
 	r.decodeVacancy(c.Vacancy)
 }

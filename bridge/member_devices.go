@@ -36,7 +36,6 @@ func (c ReportDevices) apply(r *room, m *member) error {
 func (r *room) storeTurnedOff(m *member, all Devices) {
 	if stay := &m.attendance.Stay; stay.TurnedOff != all {
 		stay.TurnedOff = all
-		stay.CameraHeld = false
 		r.changes.markSoon() // a script that mutes a class must not wait for each write
 	}
 }

@@ -84,21 +84,3 @@ func (t *attendanceTable) liftAbsentMutes(src Source, track Track, at Stamp) {
 		*t.absent[i].Decided.mute(src, track) = at
 	}
 }
-
-// loadMutes converts Checkpoint.ForcedMutes to attendances, in a room without members.
-func (t *attendanceTable) loadMutes(all []ForcedMute) {
-	for _, s := range all {
-		if s.Source > Screen {
-			continue
-		}
-		if n := len(t.absent); n == 0 || t.absent[n-1].Visitor.ID != s.ID {
-			s.Of.ID = s.ID // Of may be empty
-			t.absent = append(t.absent, Attendance{Visitor: s.Of})
-		}
-		for track, on := range [...]bool{Audio: s.Audio, Video: s.Video} {
-			if on {
-				t.absent[len(t.absent)-1].Mutes |= muteBit(s.Source, Track(track))
-			}
-		}
-	}
-}

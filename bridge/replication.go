@@ -27,15 +27,6 @@ type ReplicatedSettings struct {
 
 func (ReplicatedSettings) key() string { return "estate" }
 
-// ForcedMute records which tracks of one source a moderator has force-muted.
-type ForcedMute struct {
-	ID     ParticipantID `json:"-"` // restored from Of
-	Source Source        `json:"source,omitempty"`
-	Audio  bool          `json:"audio,omitempty"`
-	Video  bool          `json:"video,omitempty"`
-	Of     Visitor       `json:"of"`
-}
-
 // Member is a participant together with the room's internal state for it.
 type Member struct {
 	Participant Participant

@@ -279,11 +279,6 @@ func (h *Host) checkpointSpec(ctx context.Context, id bridge.RoomID) (*bridge.Sp
 		return nil, err
 	case c.Spec.Keep, !c.Spec.Ends.IsZero() && c.Spec.Ends.Before(time.Now()): // its definition is gone, or it is over
 		return nil, nil
-	case c.Spec.Realm != "", !c.Spec.Creator.Client: // 0.3.0 and earlier stored neither the realm nor the creator
-	case c.Spec.Invited:
-		c.Spec.Realm = bridge.TokenRealm
-	default:
-		c.Spec.Realm = bridge.UnknownRealm
 	}
 	return &c.Spec, nil
 }

@@ -62,15 +62,12 @@ func decodeCheckpoint(room bridge.RoomID, data []byte) (checkpoint, error) {
 		return checkpoint{}, err
 	}
 	c := &row.Checkpoint
-	for i, m := range c.ForcedMutes {
-		c.ForcedMutes[i].ID = m.Of.ID
-	}
 	c.Spec.ID, c.Spec.Creator.Client, c.Spec.Secrets = room, row.ByClient, convertSecrets[bridge.Secret](row.Secrets)
 	c.Spec.Parent = row.Parent
 	if len(row.Defined) > 0 {
 		c.Spec.DefinedSecrets = convertSecrets[bridge.Secret](row.Defined)
 	}
-	return row, nil
+	return row, upgradeCheckpoint(c, data)
 }
 
 // Load implements bridge.Checkpoints.

@@ -17,13 +17,13 @@ func TestCheckpoints(t *testing.T) {
 		ann := bridge.Visitor{ID: bridge.NewParticipantID(), User: "test:ann", From: from, Name: "Ann", Dialect: "ahoy"}
 		want := bridge.Checkpoint{
 			Spec: bridge.Spec{
-				ID: "room", Creator: bridge.Creator{Client: true},
+				ID: "room", Creator: bridge.Creator{Client: true}, Realm: bridge.GuestRealm,
 				Secrets:  map[bridge.Role]bridge.Secret{bridge.Moderator: "hunter2"},
 				Settings: bridge.Settings{Default: bridge.Speaker},
 			},
 			Saved: noon, Locked: true, Rejoining: []bridge.Visitor{ann},
-			Banned: []bridge.Ban{{From: from}, {User: "test:eve"}}, Sent: []bridge.Ban{{User: "test:ben"}},
-			ForcedMutes: []bridge.ForcedMute{{ID: ann.ID, Source: bridge.Screen, Video: true, Of: ann}},
+			Banned:      []bridge.Ban{{From: from}, {User: "test:eve"}},
+			Attendances: []bridge.Attendance{{Visitor: ann, Mutes: 1}},
 		}
 		ok(t, db.Rooms().Create(ctx, persist.StoredRoom{Spec: bridge.Spec{ID: "room"}}))
 		saveCheckpoint(t, db, want, time.Hour)

@@ -212,3 +212,9 @@ func (db *DB) HasCurrentKey(ctx context.Context) bool {
 	})
 	return err == nil && active.index == 0
 }
+
+// IdentityKey returns the key from which all nodes derive clients' IDs, tokens and personal links.
+func (db *DB) IdentityKey() []byte { return db.crypt.ring.Identity }
+
+// IdentitySince implements persist.Store.
+func (db *DB) IdentitySince() time.Time { return db.crypt.ring.Pinned }

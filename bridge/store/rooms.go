@@ -51,20 +51,9 @@ func (r *roomScan) columns() []any {
 }
 
 func (r *roomScan) room(s encrypter) (_ persist.StoredRoom, err error) {
-	// 0.2.0 and earlier stored no consent rule. Of the rooms that users create, only those of k3k are unlisted.
-	if r.Spec.Consent == "" && r.Spec.Unlisted && !r.Creator.IsZero() {
-		r.Spec.Consent = bridge.ConsentAsk
-	}
-	r.Spec.HidesEarlierChat = r.Spec.HidesEarlierChat || r.isFromLobby()
+	upgradeRoom(&r.StoredRoom)
 	r.Spec.Secrets, err = s.decryptSecrets(r.Spec.ID, r.sealed)
 	return r.StoredRoom, err
-}
-
-// isFromLobby recognizes the rooms that the lobby of 0.5.0 or earlier has stored. Those of k3k have an EmptyTimeout, and
-// those of asn keep no chat.
-func (r *roomScan) isFromLobby() bool {
-	isHosted := !r.Creator.IsZero() && r.Spec.Invited && r.Spec.Unlisted
-	return isHosted && r.Spec.KeepChat > 0 && r.Spec.EmptyTimeout == 0
 }
 
 func (db *DB) scanRoom(r row) (persist.StoredRoom, error) {

@@ -170,7 +170,7 @@ func TestReleasedFieldNumbers(t *testing.T) {
 	renamed := strings.NewReplacer("link.JoinRequest", "bridge.JoinRequest",
 		"58 User bridge.UserID", "58 AsGuest bool", "90 User bridge.UserID", "90 AsGuest bool")
 	// The previous release works without these.
-	dropped := []string{"bridge.ReportCamera", "bridge.Return.CameraHeld", "bridge.JoinRequest.Wake"}
+	dropped := []string{"bridge.ReportCamera", "bridge.Return.CameraHeld", "bridge.Stay.CameraHeld", "bridge.JoinRequest.Wake"}
 	current := parseFields(fieldTable)
 	for owner, entries := range parseFields(renamed.Replace(string(text))) {
 		for _, e := range entries {

@@ -125,16 +125,22 @@ func abandonParts(e *recording.Entry) {
 	e.EndReason = joinReasons(e.EndReason, recording.ReasonPartLost)
 }
 
-// resetEntry derives the final entry from the current one, without the traces of earlier attempts.
-func (f *finisher) resetEntry() {
-	e := f.current()
-	if e.EndReason == "" && e.Outcome != recording.Complete { // stored by 0.3.0 or earlier
+// upgradeEntry completes an ended entry that has its EndReason only as the start of Reason, or the Path of a captured file
+// and no Target.
+func upgradeEntry(e recording.Entry) recording.Entry {
+	if e.EndReason == "" && e.Outcome != recording.Complete {
 		e.EndReason, _, _ = strings.Cut(e.Reason, "; ")
 	}
-	if e.Target == "" && strings.HasPrefix(e.Path, capturesDir+"/") { // likewise
+	if e.Target == "" && strings.HasPrefix(e.Path, capturesDir+"/") {
 		e.Path = ""
 		e.Path = intendedPath(e.Recording)
 	}
+	return e
+}
+
+// resetEntry derives the final entry from the current one, without the traces of earlier attempts.
+func (f *finisher) resetEntry() {
+	e := upgradeEntry(f.current())
 	e.State, e.Reason, e.Path, e.Target = cmp.Or(e.Outcome, recording.Failed), e.EndReason, cmp.Or(e.Target, e.Path), ""
 	e.Remnants = withoutVolume(e.Remnants, f.service.dir.volume)
 	if f.e = e; e.LacksParts() {

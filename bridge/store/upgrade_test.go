@@ -1,11 +1,13 @@
 package store_test
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
 	"dragoman/bridge"
 	"dragoman/bridge/persist"
+	"dragoman/bridge/store"
 )
 
 func TestEraseSignInCredentials(t *testing.T) {
@@ -29,5 +31,26 @@ func TestEraseSignInCredentials(t *testing.T) {
 			_, err := db.Tickets().Get(ctx, name)
 			ok(t, err)
 		}
+	})
+}
+
+func TestFirstKeyFileBecomesTheIdentity(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		first := bytes.Repeat([]byte{1}, 32)
+		for _, key := range [][]byte{first, bytes.Repeat([]byte{2}, 32)} {
+			db := open(t, url)
+			ok(t, db.PinIdentity(t.Context(), store.LocalIdentity{Key: key}))
+			same(t, db.IdentityKey(), first)
+		}
+	})
+}
+
+func TestKeptCheckpointWithoutACopyOutlastsAnotherRoom(t *testing.T) {
+	forEachURL(t, func(t *testing.T, url string) {
+		db, banned := open(t, url), []bridge.Ban{{User: "eve"}}
+		saveCheckpoint(t, db, bridge.Checkpoint{Spec: bridge.Spec{ID: "room", Keep: true}, Saved: time.Now(), Banned: banned}, time.Hour)
+		exec(t, url, `DELETE FROM tickets WHERE hash LIKE 'kept %'`)
+		saveCheckpoint(t, db, bridge.Checkpoint{Spec: bridge.Spec{ID: "room"}, Saved: time.Now()}, time.Hour)
+		same(t, must(db.CountRoomData(t.Context(), "room"))(t).Bans, 1)
 	})
 }
