@@ -70,7 +70,7 @@ func isLarger(f fs.File, limit int) bool {
 // whole, and may have at most limit bytes. Any other file is passed on unchanged.
 func NewReader(f fs.File, name string, limit int) (io.Reader, error) {
 	r := bufio.NewReader(f)
-	if mark, _ := r.Peek(2); string(mark) != "\xff\xfe" && string(mark) != "\xfe\xff" { // the next read repeats an error
+	if mark, _ := r.Peek(2); !isUTF16(mark) { // the next read repeats an error
 		return r, nil
 	}
 	if isLarger(f, limit) {

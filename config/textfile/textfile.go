@@ -1,16 +1,17 @@
 // Package textfile reads files that people edit manually, in the encodings that their editors save, and suggests
-// corrections of misspelt names. It imports only the standard library, so every folder may use it.
+// corrections of misspelt names. It imports no other code of the project, so every folder may use it.
 package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	utf "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // ErrNotText reports that a file is neither UTF-8 nor UTF-16 with a byte-order mark.
@@ -60,26 +61,20 @@ func ReadSecret(name string) (string, error) {
 // Decode decodes the encodings that text editors save: UTF-8 with or without a byte-order mark, and UTF-16
 // with one. With ErrNotText it returns the bytes unchanged.
 func Decode(data []byte) (string, error) {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte("\xef\xbb\xbf")):
-		data = data[3:]
-	case bytes.HasPrefix(data, []byte("\xff\xfe")):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte("\xfe\xff")):
-		order = binary.BigEndian
-	}
-	if order != nil && len(data)%2 == 0 {
-		units := make([]uint16, len(data)/2-1)
-		for i := range units {
-			units[i] = order.Uint16(data[2*i+2:])
-		}
-		return string(utf16.Decode(units)), nil
-	}
-	if !utf8.Valid(data) || bytes.IndexByte(data, 0) >= 0 {
+	wide := isUTF16(data)
+	if wide && len(data)%2 != 0 {
 		return string(data), ErrNotText
 	}
-	return string(data), nil
+	text, _, err := transform.Bytes(utf.BOMOverride(transform.Nop), data)
+	if err != nil || !wide && (!utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0) {
+		return string(text), ErrNotText
+	}
+	return string(text), nil
+}
+
+// isUTF16 reports whether data starts with a byte-order mark of UTF-16.
+func isUTF16(data []byte) bool {
+	return bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
 }
 
 // TrimBlank removes invisible characters from both ends of a text: spaces, including no-break and zero-width ones,
