@@ -19,7 +19,7 @@ func TestImports(t *testing.T) {
 		core + "/bridgetest":      {[]string{core, core + "/sdpscan", "dragoman/e2e/testkit"}, "tests of every package use it, so it may depend only on the room model"},
 		core + "/catalog":         {[]string{core, "golang.org/x/text"}, "dialects, mail and the federation import it, so it knows only notices and languages"},
 		core + "/directory":       {[]string{core, core + "/gate", core + "/persist"}, "it reads accounts and user files, without a database driver"},
-		core + "/gate":            {[]string{core, core + "/persist", "golang.org/x/oauth2", "dragoman/config/textfile", "golang.org/x/crypto", "golang.org/x/time", "github.com/golang-jwt", "github.com/coreos/go-oidc"}, "a gate verifies credentials: it needs their formats, not media, dialects or the cluster"},
+		core + "/gate":            {[]string{core, core + "/persist", "golang.org/x/oauth2", "dragoman/config/textfile", "golang.org/x/crypto", "golang.org/x/time", "github.com/golang-jwt", "github.com/coreos/go-oidc", "github.com/hashicorp/golang-lru/v2"}, "a gate verifies credentials: it needs their formats, not media, dialects or the cluster"},
 		core + "/gate/oidctest":   {[]string{"github.com/zitadel/oidc", "github.com/go-jose/go-jose", "golang.org/x/oauth2"}, "it is a standalone OpenID Connect provider for tests"},
 		core + "/history":         {[]string{core}, "it measures sessions through the room model and declares its store, so it depends on neither media nor a database"},
 		core + "/persist":         {[]string{core}, "dialects import it, so it declares stored data and depends on no database"},

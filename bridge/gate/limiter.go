@@ -2,7 +2,6 @@ package gate
 
 import (
 	"cmp"
-	"container/list"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -12,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"dragoman/bridge"
 )
@@ -41,8 +42,7 @@ type LoginLimiter struct {
 	salt [16]byte // HMAC key for the digests of correct secrets
 
 	mu      sync.Mutex
-	known   map[limiterKey]*list.Element // the elements hold a *failureRecord
-	recent  list.List                    // most recent failure first
+	known   *simplelru.LRU[limiterKey, *failureRecord] // ordered by the last failure
 	correct map[[sha256.Size]byte]struct{}
 	stats   LoginLimiterStats
 }
@@ -83,7 +83,6 @@ func clientKeys(c bridge.Credentials) []limiterKey {
 
 // failureRecord counts the failures from one address or at one room.
 type failureRecord struct {
-	limiterKey
 	count int       // within the window
 	since time.Time // start of the window
 	until time.Time // end of the rate limit
@@ -92,8 +91,9 @@ type failureRecord struct {
 
 // NewLoginLimiter wraps a gate in a LoginLimiter.
 func NewLoginLimiter(g bridge.Gate, cfg LoginLimiterConfig) *LoginLimiter {
-	l := &LoginLimiter{gate: g, cfg: cfg.withDefaults(), known: map[limiterKey]*list.Element{}, correct: map[[sha256.Size]byte]struct{}{}}
-	rand.Read(l.salt[:]) // never fails since Go 1.24
+	l := &LoginLimiter{gate: g, cfg: cfg.withDefaults(), correct: map[[sha256.Size]byte]struct{}{}}
+	l.known, _ = simplelru.NewLRU(l.cfg.Size, func(limiterKey, *failureRecord) { l.stats.Forgotten++ }) // the size is positive
+	rand.Read(l.salt[:])                                                                                // never fails since Go 1.24
 	return l
 }
 
@@ -103,7 +103,7 @@ func (c LoginLimiterConfig) withDefaults() LoginLimiterConfig {
 	c.RoomFailures = cmp.Or(c.RoomFailures, 100)
 	c.Window = cmp.Or(c.Window, time.Minute)
 	c.Pause = cmp.Or(c.Pause, 5*time.Minute)
-	c.Size = cmp.Or(c.Size, 20_000)
+	c.Size = cmp.Or(max(c.Size, 0), 20_000)
 	return c
 }
 
@@ -112,6 +112,7 @@ func (l *LoginLimiter) Configure(cfg LoginLimiterConfig) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.cfg = cfg.withDefaults()
+	l.known.Resize(l.cfg.Size)
 }
 
 // Admit returns TooMany while the client is rate-limited, and otherwise the result of the wrapped gate. Invalid
@@ -189,7 +190,7 @@ func (l *LoginLimiter) Stats() LoginLimiterStats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.stats
-	s.Known = l.recent.Len()
+	s.Known = l.known.Len()
 	return s
 }
 
@@ -207,12 +208,12 @@ func (l *LoginLimiter) isLimited(c bridge.Credentials, now time.Time) bool {
 }
 
 func (l *LoginLimiter) isKeyLimited(k limiterKey, c bridge.Credentials, now time.Time) bool {
-	from := l.find(k)
-	if from == nil {
+	from, ok := l.known.Peek(k)
+	if !ok {
 		return false
 	}
 	refused := now.Before(from.until)
-	if room := l.find(limiterKey{room: c.Room}); !refused && room != nil {
+	if room, ok := l.known.Peek(limiterKey{room: c.Room}); !refused && ok {
 		// While a room is rate-limited, each address gets one attempt. An address with a recent failure has used it.
 		refused = now.Before(room.until) && now.Sub(from.since) < l.cfg.Window+l.cfg.Pause
 	}
@@ -230,28 +231,13 @@ func (l *LoginLimiter) isKeyLimited(k limiterKey, c bridge.Credentials, now time
 	return true
 }
 
-func (l *LoginLimiter) find(k limiterKey) *failureRecord {
-	if e, ok := l.known[k]; ok {
-		return e.Value.(*failureRecord)
-	}
-	return nil
-}
-
 // countFailure records a failure, and starts the limit when there are most of them in the window.
 func (l *LoginLimiter) countFailure(k limiterKey, most int, now time.Time) {
-	e, ok := l.known[k]
+	r, ok := l.known.Get(k)
 	if !ok {
-		for l.recent.Len() >= l.cfg.Size {
-			oldest := l.recent.Back()
-			l.recent.Remove(oldest)
-			delete(l.known, oldest.Value.(*failureRecord).limiterKey)
-			l.stats.Forgotten++
-		}
-		e = l.recent.PushFront(&failureRecord{limiterKey: k, since: now})
-		l.known[k] = e
+		r = &failureRecord{since: now}
+		l.known.Add(k, r)
 	}
-	l.recent.MoveToFront(e)
-	r := e.Value.(*failureRecord)
 	if now.Sub(r.since) >= l.cfg.Window {
 		r.count, r.since = 0, now
 	}

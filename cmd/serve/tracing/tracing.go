@@ -11,7 +11,7 @@ import (
 	"net/textproto"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/propagation"
@@ -41,7 +41,7 @@ type Tracer struct {
 	spans    trace.Tracer
 	provider *sdktrace.TracerProvider
 	exporter *spanExporter
-	joins    *lru.Cache // maps a participantRef to the trace.SpanContext of its join
+	joins    *lru.Cache[participantRef, trace.SpanContext] // the span of each participant's join
 }
 
 // Start starts the export of spans to the collector at cfg.Endpoint. version and node identify their source.
@@ -55,7 +55,7 @@ func Start(ctx context.Context, cfg config.Traces, version, node string, log *sl
 		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
 	}
 	t := &Tracer{}
-	if t.joins, err = lru.New(cachedJoins); err != nil {
+	if t.joins, err = lru.New[participantRef, trace.SpanContext](cachedJoins); err != nil {
 		return nil, err
 	}
 	if t.exporter, err = newSpanExporter(ctx, cfg, log); err != nil {

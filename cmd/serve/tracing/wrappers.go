@@ -67,8 +67,7 @@ type tracedMedia struct {
 
 // NewPeer implements bridge.Media.
 func (m tracedMedia) NewPeer(ctx context.Context, cfg bridge.PeerConfig) (bridge.Peer, error) {
-	cached, _ := m.tracer.joins.Get(participantRef{cfg.Room, cfg.Owner})
-	join, _ := cached.(trace.SpanContext)
+	join, _ := m.tracer.joins.Get(participantRef{cfg.Room, cfg.Owner})
 	ctx, span := m.tracer.spans.Start(trace.ContextWithSpanContext(ctx, join), "negotiation", trace.WithAttributes(
 		roomKey.String(string(cfg.Room)), participantKey.String(cfg.Owner.String()), attribute.String("dragoman.peer", cfg.ID.String()),
 	))
