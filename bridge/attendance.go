@@ -51,7 +51,7 @@ type Attendance struct {
 
 	Voter ParticipantID `json:"voter,omitzero"` // the person's first participant, which identifies its Ballot; zero: Visitor.ID
 
-	CaptionsInChat bool `json:"captions_in_chat,omitempty"` // see ChatCaptionsOn
+	CaptionsInChat bool `json:"captions_in_chat,omitempty"` // see "/captions on"
 
 	Origin ParticipantID `json:"origin,omitzero"` // the first participant whose privileges this one has; zero: Visitor.ID
 

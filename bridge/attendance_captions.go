@@ -2,7 +2,7 @@ package bridge
 
 import "context"
 
-// This file lets ChatCaptionsOn outlast a reload.
+// This file lets "/captions on" outlast a reload.
 
 // ReportCaptions is the command by which a session sets Attendance.CaptionsInChat. It requires no permission.
 type ReportCaptions struct{ InChat bool }

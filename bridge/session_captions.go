@@ -5,13 +5,6 @@ import (
 	"slices"
 )
 
-// The chat commands for clients that have no controls for captions.
-const (
-	ChatCaptionsOn   = "/captions on"
-	ChatCaptionsOff  = "/captions off"
-	ChatCaptionsStop = "/captions stop"
-)
-
 // SetCaptionAgent sets the function that dispatches the operator's caption agent to a room, unless it is there.
 func (l *Local) SetCaptionAgent(dispatch func(context.Context, RoomID) error) {
 	l.captionAgent.Store(&dispatch)
@@ -54,7 +47,7 @@ func (st *sessionState) switchCaptions(ctx context.Context, line commandLine) (N
 	return NewNotice("command.captions.usage"), nil
 }
 
-// confirmCaptions returns the reply to ChatCaptionsOn. err is the result of the agent's dispatch.
+// confirmCaptions returns the reply to "/captions on". err is the result of the agent's dispatch.
 func (st *sessionState) confirmCaptions(err error) Notice {
 	var private Notice
 	if st.hasPrivateCalls() {
@@ -81,7 +74,7 @@ func (st *sessionState) hasPrivateCalls() bool {
 	return false
 }
 
-// addCaptionLines adds a notice after each final caption, if the client has sent ChatCaptionsOn.
+// addCaptionLines adds a notice after each final caption, if the client has sent "/captions on".
 func (st *sessionState) addCaptionLines(events []Event) []Event {
 	if !st.captionsInChat.Load() {
 		return events

@@ -49,7 +49,7 @@ type sessionState struct {
 	otherRooms     OtherRooms
 	hidesElsewhere bool // the client has no list of the other rooms; see syncElsewhere
 
-	captionsInChat atomic.Bool           // see ChatCaptionsOn
+	captionsInChat atomic.Bool           // see "/captions on"
 	signIn         atomic.Pointer[Grant] // see Session.BindSignIn
 
 	showsEncrypted  bool // the participant has ShowsEncrypted

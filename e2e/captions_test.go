@@ -8,7 +8,6 @@ import (
 	"github.com/livekit/protocol/livekit"
 	lksdk "github.com/livekit/server-sdk-go/v2"
 
-	"dragoman/bridge"
 	"dragoman/e2e/agents/agenttest"
 	"dragoman/e2e/driver"
 )
@@ -27,8 +26,8 @@ func captions(m *meeting) {
 			m.expectNotice(p, "An agent listens to this room")
 		}
 	}
-	m.switchCaptions(m.a, bridge.ChatCaptionsOn, "Captions appear")
-	m.switchCaptions(m.b, bridge.ChatCaptionsOn, "Captions appear")
+	m.switchCaptions(m.a, "/captions on", "Captions appear")
+	m.switchCaptions(m.b, "/captions on", "Captions appear")
 	agent.Transcribe("Anna", "first")
 	agent.Transcribe("Ben", "second")
 	for _, p := range m.all() {
@@ -36,10 +35,10 @@ func captions(m *meeting) {
 			m.saw(p, captionSight(p, "Anna", "first"))
 			m.saw(p, captionSight(p, "Ben", "second"))
 			m.expectCount(p, captionSight(p, "Anna", "first"), 1)
-			m.expectCount(p, driver.Sight{What: driver.Said, Text: bridge.ChatCaptionsOn}, 0)
+			m.expectCount(p, driver.Sight{What: driver.Said, Text: "/captions on"}, 0)
 		}
 	}
-	m.switchCaptions(m.b, bridge.ChatCaptionsOff, "Captions are off")
+	m.switchCaptions(m.b, "/captions off", "Captions are off")
 	if m.a.Shows(driver.Said) {
 		agent.Transcribe("Anna", "third")
 		m.saw(m.a, captionSight(m.a, "Anna", "third"))

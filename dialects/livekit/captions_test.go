@@ -144,7 +144,7 @@ func TestCaptionAgent(t *testing.T) {
 		bot.transcribe(mo, "to all")
 		w.expectCaption(gus, "to all")
 
-		gus.do(bridge.Say{ID: bridge.NewMessageID(), Text: bridge.ChatCaptionsOn})
+		gus.do(bridge.Say{ID: bridge.NewMessageID(), Text: "/captions on"})
 		mo.do(bridge.OpenBreakouts{Groups: []bridge.GroupPlan{{Members: []bridge.ParticipantID{gus.At.Self.ID}}}})
 		gus.Events()
 		_, second := x.accept("second")

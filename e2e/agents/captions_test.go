@@ -84,7 +84,7 @@ func TestManualsCaptionWorker(t *testing.T) {
 	check(t, kim.Publish(ctx, bridge.Camera))
 	check(t, page.Lock(ctx, true))
 	check(t, page.(driver.Requester).Request(ctx, "startCaptions", nil))
-	check(t, ann.Say(ctx, "", bridge.ChatCaptionsOn))
+	check(t, ann.Say(ctx, "", "/captions on"))
 	rest, err := ann.(driver.Reader).Read(ctx, "Kim: go forward")
 	check(t, err)
 	t.Log("recognized: go forward" + rest)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"dragoman/bridge"
 	"dragoman/e2e/agents/agenttest"
 )
 
@@ -31,7 +30,7 @@ func (s *site) readCaptions(step string) {
 		}
 		allRead(reply)
 	}
-	allSay(bridge.ChatCaptionsOn, "Captions appear in your chat")
+	allSay("/captions on", "Captions appear in your chat")
 	agent := worker.RunJob()
 	defer agent.Leave()
 	allRead("Captions are on")
@@ -40,6 +39,6 @@ func (s *site) readCaptions(step string) {
 		allRead(p.name + ": Good morning.")
 	}
 	s.savePages(step)
-	allSay(bridge.ChatCaptionsOff, "Captions are off for you")
+	allSay("/captions off", "Captions are off for you")
 	s.check(step, time.Now(), s.pages)
 }

@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"testing"
 
-	"dragoman/bridge"
 	"dragoman/e2e/agents/agenttest"
 	"dragoman/e2e/driver"
 )
@@ -53,7 +52,7 @@ func TestCaptionsSurviveOwner(t *testing.T) {
 	ann := c.enterByLink(c.nodes[1], c.nodes[1], dialect(t, "ahoy"), room, "Ann")
 	mo := c.joinFrontend(c.nodes[1], room, "Mo", true)
 	worker := agenttest.StartWorker(t, agenttest.DevDoor(c.nodes[2].ports.HTTP), agenttest.Name)
-	c.say(ann, bridge.ChatCaptionsOn)
+	c.say(ann, "/captions on")
 	agent := worker.RunJob()
 	reads := func(text string) { c.waitForEvent([]*person{ann}, driver.Sight{What: driver.Said, Text: text}) }
 	agent.Transcribe("Ann", "before")
@@ -64,7 +63,7 @@ func TestCaptionsSurviveOwner(t *testing.T) {
 	reads("Ann: after")
 	c.expectCount([]*person{ann}, driver.Sight{What: driver.Said, Text: "The agent no longer listens to this room."}, 0)
 	c.do("stop", func(ctx context.Context) error {
-		return mo.Act(ctx, "chat", "send_message", map[string]any{"scope": "global", "content": bridge.ChatCaptionsStop})
+		return mo.Act(ctx, "chat", "send_message", map[string]any{"scope": "global", "content": "/captions stop"})
 	})
 	reads("The agent no longer listens to this room.")
 }

@@ -49,7 +49,7 @@ func testCaptions(m meeting, home, other site, hidden bool) {
 	for i, at := range []site{home, other} {
 		if at.node != nil {
 			d := m.joinReader(at, strconv.Itoa(i))
-			m.must(d.Say(m.ctx, "", bridge.ChatCaptionsOn))
+			m.must(d.Say(m.ctx, "", "/captions on"))
 			m.must(d.Publish(m.ctx, bridge.Camera), d.Hears(m.ctx, "Winnie"))
 			legacy = append(legacy, d)
 		}

@@ -53,11 +53,8 @@ type Control struct {
 	Index uint64 `json:"i,omitempty"`
 }
 
-// The modes of a Control.
-const (
-	ModeBye     = "bye" // closes the connection
-	ModeRequest = "r"   // requests a file chunk
-)
+// ModeBye is the mode of a Control that closes the connection.
+const ModeBye = "bye"
 
 // DecodeControl reads a text frame of the data channel of a token connection.
 func DecodeControl(data []byte) (Control, error) {

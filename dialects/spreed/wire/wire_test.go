@@ -99,7 +99,7 @@ func TestDecodeChannel(t *testing.T) {
 func TestDecodeControl(t *testing.T) {
 	for text, want := range map[string]Control{
 		`{"m":"bye"}`:       {Mode: ModeBye},
-		`{"m":"r","i":17}`:  {Mode: ModeRequest, Index: 17},
+		`{"m":"r","i":17}`:  {Mode: "r", Index: 17},
 		`{"x":"something"}`: {},
 	} {
 		if got, err := DecodeControl([]byte(text)); err != nil || got != want {

@@ -126,7 +126,7 @@ func (l *Link) SelectPair(local, remote ice.Candidate) {
 		defer c.chosen.Store(true)
 	}
 	if local.NetworkType().IsUDP() {
-		l.udp.Store(l.cfg.Port.Target(l, to))
+		l.SelectTarget(l.cfg.Port.Target(l, to))
 		return
 	}
 	if path := l.path(local.Address(), to); path != nil {
