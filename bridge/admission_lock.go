@@ -55,7 +55,7 @@ func (l *roomLock) cancelRejoin(ids ...ParticipantID) {
 }
 
 // findRejoining returns the entries of l.rejoining that belong to a joining member. Clients of some dialects send their
-// name only after joining, and checkpoints of 0.3.0 and earlier have no attendances.
+// name only after joining, and a stored checkpoint may have no attendances.
 func (l *roomLock) findRejoining(m *member, attendances *attendanceTable) (own []ParticipantID) {
 	if len(l.rejoining) == 0 {
 		return nil

@@ -15,7 +15,7 @@ const (
 	OperatorRealm Realm = "operator" // the configuration and the admin API
 	GuestRealm    Realm = "guest"    // all clients without an account
 	TokenRealm    Realm = "livekit"  // the holders of LiveKit API keys, and the names that room codes reserve for them
-	UnknownRealm  Realm = "unknown"  // a client's room from a checkpoint of 0.3.0 or earlier
+	UnknownRealm  Realm = "unknown"  // a client's room whose checkpoint names no realm
 )
 
 const userRealmPrefix = "user:"
@@ -51,7 +51,7 @@ func (r Realm) IsAdHoc() bool {
 // IsAccount reports whether an account has stored the room. The server generates the names of such rooms.
 func (r Realm) IsAccount() bool { return strings.HasPrefix(string(r), "account:") }
 
-// realm returns Spec.Realm, or its substitute for a spec that 0.3.0 or earlier has stored.
+// realm returns Spec.Realm, or the default for a spec without one.
 func (s Spec) realm() Realm {
 	if s.Creator.Client {
 		return cmp.Or(s.Realm, UnknownRealm)

@@ -40,7 +40,7 @@ func (s Spec) WithName(kind NameKind) Spec {
 func (i Info) IsListedForClients() bool { return !i.Unlisted && !i.Invited && !i.HasSecretName() }
 
 // HasSecretName reports whether the room's name is a credential. Without a declaration, the realm and the name's form
-// decide, because pages, federated servers and earlier releases also generate names.
+// decide, because pages and federated servers also generate names, and a stored room may lack the declaration.
 func (i Info) HasSecretName() bool {
 	switch {
 	case i.Attrs[string(SecretName)] != "", i.Realm.IsAccount():

@@ -12,7 +12,7 @@ type Visitor struct {
 	From    netip.Prefix  `json:"from,omitzero"` // as in Ban
 	Name    string        `json:"name,omitempty"`
 	Dialect string        `json:"dialect,omitempty"`
-	// GuestUser replaces User for Participant.AsGuest. Checkpoints have it from 0.9.0 on.
+	// GuestUser replaces User for Participant.AsGuest. A stored visitor may lack it.
 	GuestUser UserID `json:"guest_user,omitempty"`
 }
 

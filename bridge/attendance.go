@@ -101,7 +101,7 @@ func (m *member) setGrant(g Grant) {
 func (a *Attendance) setGrant(kind Kind, user UserID, g Grant) {
 	a.Kind, a.Invitee = kind, g.Invitee
 	isCaller := kind == Phone && (user == "" || g.Kind == GrantPIN || g.Invitee != "")
-	a.Shared = isCaller || g.Kind == GrantStreamKey && g.Role == Listener // 0.11.0 joins each player separately
+	a.Shared = isCaller || g.Kind == GrantStreamKey && g.Role == Listener // the previous release joins each player separately
 	if g.Kind != GrantPassword {
 		a.Grant = g.ID
 	}

@@ -109,8 +109,8 @@ func (l banList) check(m *member, p admission, knocks bool, known *attendanceTab
 	return nil
 }
 
-// wasBanned reports whether a ban has removed the client from this meeting. The banList lacks participant ids, and the
-// secrets of the guests that 0.4.0 or earlier has banned.
+// wasBanned reports whether a ban has removed the client from this meeting. The banList lacks participant ids, and
+// a stored ban of a guest may lack the secret.
 func (t *attendanceTable) wasBanned(a *Attendance, d Decisions) bool {
 	return slices.ContainsFunc(t.absent, func(o Attendance) bool {
 		mayBeNextUser := o.Visitor.ID != a.Visitor.ID && o.identity().account != "" && a.identity().account == ""

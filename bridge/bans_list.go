@@ -17,9 +17,9 @@ const MaxBans = 1000
 type Ban struct {
 	User UserID       `json:"user,omitempty"`
 	From netip.Prefix `json:"from,omitzero"`
-	At   Stamp        `json:"at,omitempty"` // zero if 0.3.0 or earlier has stored it
+	At   Stamp        `json:"at,omitempty"` // may be zero in a stored ban
 
-	Details BanDetails `json:"details,omitzero"` // zero if 0.5.0 or earlier has stored it
+	Details BanDetails `json:"details,omitzero"` // may be zero in a stored ban
 }
 
 // BanDetails describes a piece of evidence. The JSON form is the stored form.

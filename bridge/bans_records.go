@@ -10,9 +10,9 @@ import (
 // BanRecord is the ban of one person, as moderators and operators see it. It contains no address and no secret.
 type BanRecord struct {
 	ID BanID
-	// Name is the person's, and By the moderator's. Both are empty for a ban that 0.5.0 or earlier has stored.
+	// Name is the person's, and By the moderator's. Both are empty for a ban that is stored without BanDetails.
 	Name, By string
-	At       time.Time // zero for a ban that 0.3.0 or earlier has stored
+	At       time.Time // zero for a ban that is stored without its time
 
 	// These fields are the evidence that still counts.
 	Account                UserID

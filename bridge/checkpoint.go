@@ -41,7 +41,7 @@ type RoomRecord struct {
 
 	// Replace ignores these fields.
 	Kept       *Checkpoint     // the Lasting part of a configured room's checkpoint, which other rooms of its name do not replace
-	Bans       *Checkpoint     // a copy of the bans of a user's stored room, which releases up to 0.11.0 write; it may be the only one
+	Bans       *Checkpoint     // a separately stored copy of the bans of a user's room; it may be their only record
 	Foreign    bool            // another cluster has written Checkpoint, so it is not from a copy of this room
 	Rekeyed    Stamp           // when the passwords of the stored room last changed
 	Secrets    map[Role]Secret // those passwords
@@ -103,7 +103,7 @@ type Checkpoint struct {
 	Unread map[ParticipantID]ChatPosition `json:"unread,omitempty"` // see unreadChat
 
 	// Writer identifies the instance of the room whose state this is, because a write that has timed out may still be
-	// committed. It is zero in a combination of two instances, and from 0.9.0 and earlier.
+	// committed. It is zero in a combination of two instances, and a stored checkpoint may lack it.
 	Writer uint64 `json:"writer,omitempty"`
 
 	Subjects Subjects `json:"subjects,omitempty"` // with Recorded

@@ -38,8 +38,8 @@ func (l *Local) loadRoom(ctx context.Context, s *Spec) (func(*room), error) {
 	}, err
 }
 
-// defines reports whether a spec is a version of the record's definition. A checkpoint of 0.5.0 lacks Spec.Stored, but the realm
-// identifies a user's room. A room with Keep may also be a configured one of the same name.
+// defines reports whether a spec is a version of the record's definition. Without Spec.Stored, which a checkpoint may lack,
+// the realm identifies a user's room. A room with Keep may also be a configured one of the same name.
 func (rec RoomRecord) defines(s Spec) bool {
 	d := rec.Definition
 	return d != nil && (s.Stored || !d.Keep && d.Realm == s.Realm)

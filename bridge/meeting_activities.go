@@ -85,7 +85,7 @@ func (r *room) announceActivities() {
 
 // loadActivities completes room.decode.
 func (r *room) loadActivities(c Checkpoint) {
-	r.updateResults() // 0.6.0 stores only the latest poll
+	r.updateResults() // the list may lack the latest poll, or precede a merged clearing of the chat
 	if r.announced = r.current.Activities(); r.announced.Poll.IsRunning() {
 		r.ballots = newBallotBox(r.announced.Poll)
 		r.ballots.put(c.Ballots...)

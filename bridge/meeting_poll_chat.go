@@ -147,7 +147,7 @@ func (st *sessionState) trackPolls(e Event) {
 			st.voting.remote = st.voting.remote.update(e.Data)
 		} else if e.Topic == TopicNotice && announcesPublicVote(e.AsNotice()) {
 			st.voting.sawPoll = true
-			if !st.voting.remote.isRunning() { // a node of 0.11.0 sends only the notice
+			if !st.voting.remote.isRunning() { // a node of the previous release sends only the notice
 				st.voting.remote = remotePolls{{}}
 			}
 		}

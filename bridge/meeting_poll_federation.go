@@ -80,7 +80,7 @@ func (p remotePolls) update(data []byte) remotePolls {
 }
 
 // wrapVote returns the command that forwards a vote to the latest site. attrForwardedAnswer makes a room on a node of
-// 0.11.0 withhold it too. The list must not be empty.
+// the previous release withhold it too. The list must not be empty.
 func (p remotePolls) wrapVote(text string) Say {
 	site, _ := json.Marshal(p[len(p)-1]) // strings always have an encoding
 	return Say{ID: NewMessageID(), Text: text, Attrs: map[string]string{attrForwardedAnswer: "true", attrPollSite: string(site)}}.Unstored()

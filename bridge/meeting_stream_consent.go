@@ -21,12 +21,13 @@ type StreamStanding struct {
 	Cleared  StreamID // StreamDelay has passed since then
 	Agreed   StreamID // negated: the participant has objected to that stream, and has since consented only to a recording
 
-	// Enforced marks a service whose room knows AttrStream. A room on a node of 0.11.0 does not.
+	// Enforced marks a service whose room knows AttrStream. A room on a node of the previous release does not.
 	Enforced bool
 }
 
 // ConfirmStreamNotice reports that the sender's user has received the notice that the room is public. A participant that does
-// not send it is never streamed; nodes of 0.11.0 do not. It requires no permission, and has no effect for another stream.
+// not send it is never streamed; nodes of the previous release do not. It requires no permission, and has no effect
+// for another stream.
 type ConfirmStreamNotice struct{ Stream StreamID }
 
 func (c ConfirmStreamNotice) apply(r *room, m *member) error {
@@ -181,6 +182,7 @@ func (s *Session) checkStreamStart(c Command) error {
 	if c != (Record{On: true}) || !s.state.recordable.isStream() || s.At.Self.Stream.Enforced {
 		return nil
 	}
+	// Only the previous release lacks StreamStanding.Enforced.
 	return Errorf(NotSupported, "the room cannot be streamed, because it runs on a node of release 0.11.0; upgrade or drain that node").
 		WithReason("refusal.streamOnOldNode")
 }

@@ -23,7 +23,7 @@ func (r *room) reportOmitted(now time.Time) {
 	}
 	omitted := r.listOmitted(room, now)
 	for _, m := range r.members.order {
-		// A node of 0.11.0 lacks the texts, and its members are never notified.
+		// A node of the previous release lacks the texts, and its members are never notified.
 		if !m.Can.Has(Managing) || m.Stream.Notified != room.Stream.ID || m.IsRemote() {
 			continue
 		}

@@ -113,7 +113,7 @@ const (
 	PrivateCalls
 
 	// ScreenByID means that the client gets the room's ID for its screen's connection, unless the title opens the room.
-	// Only nodes of 0.11.0 read it.
+	// Only nodes of the previous release read it.
 	ScreenByID
 
 	// With these controls, a moderator's client can lift a restriction, which then does not lapse.

@@ -197,8 +197,8 @@ type (
 	// service they are the room's new definition, and replace only the keys in which the previous one differs.
 	Configure struct {
 		Settings Settings
-		// Only limits a service's change to these keys, and also replaces the moderators' changes of them. 0.11.0 ignores it,
-		// and the following fields.
+		// Only limits a service's change to these keys, and also replaces the moderators' changes of them. A node of
+		// the previous release ignores it, and the following fields.
 		Only []string
 		// Keep gives the operator's temporary room Spec.Keep. The caller has stored it with Settings and Secrets.
 		Keep    bool

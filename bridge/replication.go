@@ -52,7 +52,7 @@ type State struct {
 	Docs         []Doc
 	Recent       []Said // the latest public messages, regardless of Spec.KeepChat; see RecentChat
 	Gone         []Departed
-	Earlier      []Said // precedes Recent; only a node of 0.11.0 sends it
+	Earlier      []Said // precedes Recent; only a node of the previous release sends it
 	Marks        []ChatMark
 	Refused      []Removal // in the result of ClaimMembers: the claims that a decision has ended
 

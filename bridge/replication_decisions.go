@@ -9,7 +9,7 @@ import (
 )
 
 // A Stamp orders decisions: it is the Unix time in nanoseconds, raised above all stamps that the room knows. Zero means
-// no decision, or one that 0.3.0 or earlier has stored.
+// no decision, or one that is stored without a stamp.
 type Stamp int64
 
 func stampOf(t time.Time) Stamp { return Stamp(t.UnixNano()) }

@@ -176,7 +176,7 @@ func (st *sessionState) fromMainRoom(e Event) Event {
 			return e
 		}
 	case Said:
-		isOwnPrivate := is.From == st.self && !is.To.IsZero() // a room on a node of 0.11.0 ignores Say.ToPerson
+		isOwnPrivate := is.From == st.self && !is.To.IsZero() // a room on a node of the previous release ignores Say.ToPerson
 		if is.isToPerson() || isOwnPrivate {
 			return e
 		}

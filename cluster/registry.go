@@ -36,7 +36,7 @@ type Registration struct {
 	Oldest    bridge.NodeID // the one of them that started first
 	Draining  bool
 	Age       time.Duration // since the last renewal
-	Gossip    string        // host:port; empty if 0.4.0 or earlier has stored it
+	Gossip    string        // host:port; a stored row may lack it
 	Confirmed bool          // the node has written it to this very database, so it was not copied from another
 }
 

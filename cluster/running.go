@@ -10,7 +10,7 @@ import (
 )
 
 // SurveyRooms is a Survey of bridge.Local.ListChanges. since has the version that the caller knows of each node. A node
-// of 0.11.0 always responds with all its rooms.
+// of the previous release always responds with all its rooms.
 func (h *Host) SurveyRooms(ctx context.Context, since map[bridge.NodeID]uint64) []Surveyed[bridge.RoomChanges] {
 	return Survey(ctx, h, func(surveying context.Context, n membership.Node) (bridge.RoomChanges, error) {
 		q := link.ListRooms{MaxBytes: firstPageBytes, Unlisted: true, Since: since[n.ID]}

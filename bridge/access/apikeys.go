@@ -54,8 +54,8 @@ func (k keyHistory) withKeys(issuers []string) keyHistory {
 	return next
 }
 
-// backs reports whether an issuer or one of its successors is configured, in the history or among the local keys. 0.3.0 and
-// earlier recorded no issuer; their grants belong to all keys of the first recorded configuration.
+// backs reports whether an issuer or one of its successors is configured, in the history or among the local keys. A grant
+// that is stored without an issuer belongs to all keys of the first recorded configuration.
 func (k keyHistory) backs(issuer string, local []string) bool {
 	var line keyHistory
 	for _, p := range k {

@@ -65,7 +65,7 @@ func listCode(ctx context.Context, s Store, code bridge.UUID, g bridge.Grant) (b
 	return s.Grants().Add(ctx, g, codeTicket(g.Room, code))
 }
 
-// findCode returns the grant of a room code, even if it has expired. It lists a code that 0.3.0 or earlier has issued.
+// findCode returns the grant of a room code, even if it has expired. It lists a code that is stored only as a ticket.
 func findCode(ctx context.Context, s Store, room bridge.RoomID, code bridge.UUID) (bridge.Grant, error) {
 	g, err := s.Grants().Get(ctx, room, CodeID(code))
 	if bridge.CodeOf(err) != bridge.NotFound {

@@ -230,7 +230,7 @@ func (h *Host) clientSpec(ctx context.Context, id bridge.RoomID, s bridge.Spec) 
 	}
 	s.Creator.Client = true
 	if s.Invited {
-		s.Realm = cmp.Or(s.Realm, bridge.TokenRealm) // the dispatch rules of 0.3.0 and earlier name none
+		s.Realm = cmp.Or(s.Realm, bridge.TokenRealm) // a stored dispatch rule may name none
 		return s, nil
 	}
 	until, err := h.reservedUntil(ctx, id)

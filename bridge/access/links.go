@@ -86,7 +86,7 @@ func (h *Host) listLink(ctx context.Context, key bridge.Secret, g bridge.Grant) 
 	return h.stored.Grants().Add(ctx, g, linkTicket(g.Room, key))
 }
 
-// findLink returns the grant of a link, even if it has expired. It lists a link that 0.3.0 or earlier has issued.
+// findLink returns the grant of a link, even if it has expired. It lists a link that is stored only as a ticket.
 func (h *Host) findLink(ctx context.Context, room bridge.RoomID, key bridge.Secret) (bridge.Grant, error) {
 	g, err := h.stored.Grants().Get(ctx, room, LinkID(key))
 	if bridge.CodeOf(err) == bridge.NotFound {

@@ -46,8 +46,8 @@ func (t userTable) collectStamps() map[string]bool {
 	return all
 }
 
-// isCurrent reports whether a user is listed, and still has the password of a login with the given stamp. A login from
-// 0.11.0 has no stamp, and lasts while its user has the first password that this release has seen.
+// isCurrent reports whether a user is listed, and still has the password of a login with the given stamp. A login without
+// a stamp lasts while its user has the password that LoadFirstStamps has recorded.
 func (u *Users) isCurrent(name, stamp string) bool {
 	current := u.Stamp(name)
 	if current == "" || stamp != "" {

@@ -21,7 +21,7 @@ type DialIn struct {
 	PIN   bridge.Secret
 	Lobby bool // stored for k3k clients; it has no effect
 
-	// The origin of the PIN. It is zero if 0.3.0 or earlier has stored the number.
+	// The origin of the PIN. A stored number may lack it.
 	Realm  bridge.Realm // empty: the PIN opens any room of the name
 	Issuer AccountID    // zero: the operator
 	Issued time.Time

@@ -22,8 +22,8 @@ func IsLinkKey(key bridge.Secret) bool {
 	return len(key) == linkKeyLength && strings.HasPrefix(string(key), linkPrefix)
 }
 
-// Grants lists the operator's links and room codes. The credential itself is one of the Tickets, which 0.3.0 and earlier
-// create, check and delete without this list. A grant is missing once its ticket is deleted, but outlasts the ticket's
+// Grants lists the operator's links and room codes. The credential itself is one of the Tickets, and may be
+// stored without an entry in this list. A grant is missing once its ticket is deleted, but outlasts the ticket's
 // expiry by a week, for the persons who attend a meeting with it. The methods behave like those of Store.
 type Grants interface {
 	// Add lists the grant of a ticket, with the ticket's expiry. It returns NotFound without that ticket. Of a grant that

@@ -32,7 +32,7 @@ type Attendee struct {
 	Role    bridge.Role // in the meeting; NoRole: the room decides
 	Answer  Answer
 
-	Invitation Invitation // zero if an import, or 0.3.0 or earlier, has stored the attendee; see InvitationTo
+	Invitation Invitation // zero if the attendee is stored without one, as by an import; see InvitationTo
 }
 
 // Moment is a time with the time zone in which the user entered it.

@@ -183,7 +183,7 @@ func (l *list) applyChanges(n *node, c bridge.RoomChanges) {
 	for _, info := range c.Rooms { // a copy, so that one entry does not retain the whole response
 		delete(n.moved, info.ID)
 		if l.cfg.Include(info) {
-			info.Speaker = bridge.ParticipantID{} // a node of 0.11.0 reports it
+			info.Speaker = bridge.ParticipantID{} // a node of the previous release reports it
 			n.rooms[info.ID], l.touched[info.ID] = &info, struct{}{}
 		} else if n.rooms[info.ID] != nil {
 			delete(n.rooms, info.ID)

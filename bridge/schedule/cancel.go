@@ -19,7 +19,8 @@ const (
 	// A Cancelled record expires this long after the meeting's next date, and after maxRecordLife at the latest.
 	recordGrace   = 30 * 24 * time.Hour
 	maxRecordLife = 365 * 24 * time.Hour
-	// minRecordSize keeps the records out of the copy of small tickets that a node of 0.11.0 holds for an outage. In bytes.
+	// minRecordSize keeps the records out of the copy of small tickets that a node of the previous release holds
+	// for an outage. In bytes.
 	minRecordSize = 320
 )
 

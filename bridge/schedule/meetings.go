@@ -48,7 +48,7 @@ func (s *Service) Create(ctx context.Context, a Actor, m persist.Meeting) (Resul
 	return a.sendMail(ctx, r, err)
 }
 
-// markDialIn sets attrDialIn. 0.4.0 and earlier gave asn's meetings no PIN, so those get one at their next change.
+// markDialIn sets attrDialIn. A meeting of asn that is stored without a PIN gets one at its next change.
 func (s *Service) markDialIn(m *persist.Meeting) {
 	if s.env.Telephone != "" && mail.IsConference(*m) {
 		attrs := map[string]string{attrDialIn: "true"}

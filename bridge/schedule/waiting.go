@@ -9,7 +9,7 @@ import (
 )
 
 // Waiting is the setting that decides which participants wait for a moderator. It is stored as Spec.WaitingRoom,
-// Spec.OpenAddress and the expiry of the address, because other APIs and earlier releases use two of those.
+// Spec.OpenAddress and the expiry of the address, because other APIs and existing stored rooms use two of those.
 type Waiting string
 
 // The values of Waiting. The owner and the co-hosts never wait.

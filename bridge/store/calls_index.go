@@ -11,7 +11,7 @@ import (
 // MaxIndexedCalls is the number of records that one call of IndexCalls indexes at most.
 const MaxIndexedCalls = 50 * callExpiryBatch
 
-// IndexCalls makes the newest records of older versions searchable by dialect and client, and returns their number.
+// IndexCalls makes the newest records with an empty client column searchable by dialect and client, and returns their number.
 func (db *DB) IndexCalls(ctx context.Context) (total int, err error) {
 	for n := callExpiryBatch; n == callExpiryBatch && total < MaxIndexedCalls; total += n {
 		var records []history.Record

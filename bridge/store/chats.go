@@ -59,7 +59,7 @@ func (s chats) Append(ctx context.Context, room bridge.RoomID, said bridge.Said,
 			ON CONFLICT (room) DO UPDATE SET last = chats.last + 1 RETURNING last, capacity`, string(room)).Scan(&number, &capacity); err != nil {
 			return err
 		}
-		if capacity == 0 { // releases up to 0.4.0 record none
+		if capacity == 0 { // a new chat, or one that is stored without its capacity
 			if err := tx.QueryRowContext(ctx, `SELECT COUNT(*) FROM messages WHERE room = $1`, string(room)).Scan(&stored); err != nil {
 				return err
 			}

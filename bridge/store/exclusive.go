@@ -13,7 +13,7 @@ const closingTime = 2 * time.Second
 
 var errInUse = errors.New("the store is in use by another process: stop all nodes first, including those of older versions")
 
-// requireExclusiveUse fails if another process has the store open. Releases up to 0.2.0 do not call RegisterNode, and a node that
+// requireExclusiveUse fails if another process has the store open. A process may not have called RegisterNode, and a node that
 // hangs does not renew its entry. db must have only one connection.
 func (db *DB) requireExclusiveUse(ctx context.Context) error {
 	var s schema

@@ -40,7 +40,7 @@ func (db *DB) Held(ctx context.Context) (h Held, err error) {
 	return h, err
 }
 
-// HeldMailLinksTo reports whether most held mails with links have one to the site at root. Releases up to 0.4.0 record no
+// HeldMailLinksTo reports whether most held mails with links have one to the site at root. A store may have no
 // Held.PublicURL, and a single link may be from a meeting's description.
 func (db *DB) HeldMailLinksTo(ctx context.Context, root string) (bool, error) {
 	var all, matching int

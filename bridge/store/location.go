@@ -54,7 +54,7 @@ func (db *DB) recordLocation(ctx context.Context, tx *sql.Tx) (moved bool, err e
 	return n > 0, err
 }
 
-// initLocation stores a location unless there is one. Releases up to 0.4.0 store none.
+// initLocation stores a location unless there is one. An existing store or a backup may have none.
 func initLocation(ctx context.Context, tx *sql.Tx, location string) error {
 	_, err := tx.ExecContext(ctx, `INSERT INTO meta (name, value) VALUES ($1, $2) ON CONFLICT (name) DO NOTHING`, metaLocation, location)
 	return err

@@ -21,7 +21,8 @@ const (
 	isOutdated     = `holder LIKE 'outdated %'`
 	// waitingHolder is the holder of a mail that waits for an earlier one. It becomes due when that mail leaves the queue.
 	waitingHolder = `'waiting'`
-	// minWait is the minimum time until a waiting mail is checked again. An erasure, or a node of 0.11.0, does not wake it.
+	// minWait is the minimum time until a waiting mail is checked again. An erasure, or a node of the previous release,
+	// does not wake it.
 	minWait = time.Minute
 	// isAboutMeeting is the SQL condition for the bodies that the first two parameters select; see meetingPatterns.
 	isAboutMeeting = `(body LIKE $1 OR body LIKE $2)`

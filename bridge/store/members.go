@@ -15,7 +15,7 @@ type Member struct {
 	Oldest    bridge.NodeID // the one of them that started first
 	Draining  bool
 	Age       time.Duration // since the last RegisterMember, by the database's clock
-	Gossip    string        // host:port; empty for 0.4.0 or earlier
+	Gossip    string        // host:port; a stored row may lack it
 	Confirmed bool          // the node has written it to this very database, so it was not copied from another
 }
 

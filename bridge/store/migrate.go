@@ -57,8 +57,8 @@ func loadMigrations() []migration {
 // accepted, and in "migrations" only if older versions must not use the database.
 const firstAdditive = 4
 
-// safeRollback is the first migration that 0.4.0 lacks. That release must refuse the database, because it deletes the
-// data of the rooms that its configuration lacks.
+// safeRollback is recorded as required. A program that lacks this migration must refuse the database, because it deletes
+// the data of the rooms that its configuration lacks.
 const safeRollback = 17
 
 // required reports whether versions that lack the migration must refuse the database.

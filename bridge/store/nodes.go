@@ -30,7 +30,7 @@ func (db *DB) RegisterNode(ctx context.Context, id, name string) error {
 		if _, err := tx.ExecContext(ctx, `DELETE FROM open_nodes WHERE expires <= $1`, now); err != nil {
 			return err
 		}
-		// The default of older is 1, which a node of 0.11.0 lists as a member that it cannot link to.
+		// The default of older is 1, which a node of the previous release lists as a member that it cannot link to.
 		_, err = tx.ExecContext(ctx, `INSERT INTO open_nodes (id, name, key_id, expires, older) VALUES ($1, $2, $3, $4, 0)
 			ON CONFLICT (id) DO UPDATE SET expires = excluded.expires`, id, name, db.crypt.keys[0].id(), now+NodeLease.Microseconds())
 		if err != nil {

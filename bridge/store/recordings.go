@@ -32,8 +32,8 @@ func recordingScanner(now int64) func(row) (recording.Entry, error) {
 	}
 }
 
-// The phases of unfinished entries. Those of streams are unknown to 0.11.0, whose sweeper would continue a stream as a
-// recording, or fail it.
+// The phases of unfinished entries. Those of streams are unknown to the previous release, whose sweeper would continue a
+// stream as a recording, or fail it.
 const (
 	runningPhases    = `'running', 'streaming'`
 	unfinishedPhases = runningPhases + `, 'ending', 'stream ending'`

@@ -157,7 +157,7 @@ func (m *accessMerge) hasEqualAccess(ctx context.Context, own storeHistory) (boo
 }
 
 // hasWritten reports whether a backup was taken from this store, or from the original of its last restore before that
-// restore's backup. A backup of 0.4.0 or earlier has no location, so it needs a shared record.
+// restore's backup. A backup without a location needs a shared record.
 func (h storeHistory) hasWritten(b restoredBackup, sharesRecord bool) bool {
 	if h.restored.Location == b.Location && !h.restored.Created.Before(b.Created) {
 		return true

@@ -14,7 +14,7 @@ import (
 	"dragoman/bridge/persist"
 )
 
-// A ticket's name cannot be read, and releases up to 0.11.0 store no kind. So tickets are recognized by their values, and
+// A ticket's name cannot be read, and its kind may be empty. So tickets are recognized by their values, and
 // found by the stored names that the packages gate and access use.
 
 // ticketForm is the meaning of a ticket for a restore.

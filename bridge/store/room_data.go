@@ -51,7 +51,7 @@ func (s checkpoints) updateKept(ctx context.Context, tx *sql.Tx, room bridge.Roo
 	if !current {
 		return err
 	}
-	return s.putKept(ctx, tx, room, c) // 0.4.0 and earlier wrote no copy
+	return s.putKept(ctx, tx, room, c) // the checkpoint may be stored without a copy
 }
 
 // putKept copies the bans and the lock of c, which may be nil. A stored room needs no copy, because its name is never free.
@@ -67,8 +67,8 @@ func (s checkpoints) putKept(ctx context.Context, tx *sql.Tx, room bridge.RoomID
 	return s.put(ctx, tx, s.keptHash(room), c.Lasting(), c.Saved.Add(bridge.KeptCheckpointLife))
 }
 
-// ListConfiguredNames returns the sorted names that are or were in a configuration, except those of stored rooms. Releases up
-// to 0.4.0 recorded no definitions, so their rooms are found by their data.
+// ListConfiguredNames returns the sorted names that are or were in a configuration, except those of stored rooms. A room
+// without a recorded definition is found by its data.
 func (db *DB) ListConfiguredNames(ctx context.Context) (names []bridge.RoomID, err error) {
 	err = db.readTx(ctx, "room", func(ctx context.Context, tx *sql.Tx) (err error) {
 		names, err = collect(ctx, tx, func(r row) (id bridge.RoomID, err error) { return id, r.Scan(&id) },

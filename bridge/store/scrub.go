@@ -29,7 +29,7 @@ var (
 
 // Scrub removes all deleted and overwritten values from the files of a SQLite database, while nodes continue to write.
 //
-// VACUUM would block them until it has copied the file. secure_delete does not suffice: releases up to 0.10.0 write
+// VACUUM would block them until it has copied the file. secure_delete does not suffice: the file may have been written
 // without it, and SQLite leaves copies of live rows behind when it rebalances a page. So Scrub reads all pages, and sets
 // their unused bytes to zero.
 func (db *DB) Scrub(ctx context.Context) error {

@@ -76,7 +76,7 @@ type (
 		Epoch uint64      // from Located
 		Has   BreakoutsID // of the sender's mirror; may be zero
 
-		Members bool              // also return the result of bridge.Host.ReadMembers. 0.11.0 ignores it
+		Members bool              // also return the result of bridge.Host.ReadMembers; the previous release ignores it
 		Only    *bridge.Selection // with Members
 	}
 	// BreakoutsID identifies a state of open breakout groups in one instance of a room.
@@ -97,7 +97,7 @@ type (
 		After    bridge.RoomID // only rooms with a greater ID
 		MaxBytes int           // approximate size of the response; 0: no limit
 		Unlisted bool          // include the unlisted rooms
-		Since    uint64        // only the changes since this Version; 0: all rooms. 0.11.0 ignores it
+		Since    uint64        // only the changes since this Version; 0: all rooms, which the previous release always lists
 	}
 	// Listed is the response to ListRooms.
 	Listed struct {

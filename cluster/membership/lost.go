@@ -16,10 +16,11 @@ const (
 	maxLost       = 256
 )
 
-// reportsLeaving is the first Release that announces Node.Leaving. An earlier one is draining when it leaves.
+// reportsLeaving is the first Release that announces Node.Leaving. A node of the previous release is draining
+// when it leaves.
 const reportsLeaving = 12
 
-// leavingNotice starts a message that continues with the ID of a stopping node. 0.11.0 ignores it.
+// leavingNotice starts a message that continues with the ID of a stopping node. A node of the previous release ignores it.
 const leavingNotice = "leaving "
 
 // Lost is a former member that has vanished without leaving the cluster.

@@ -51,7 +51,7 @@ type Node struct {
 	Media   string        // host:port for relays; may be empty
 	Version string        // program version
 	Proto   uint8         // see Proto; 0 if the metadata cannot be parsed
-	Release uint8         // see Release; 0 from 0.5.0 and earlier
+	Release uint8         // see Release; 0 if the metadata lacks it
 	State   State
 	Leaving bool  // the node is stopping, so its departure is no failure
 	Load    uint8 // load class, from 0 (idle) to 255 (full)

@@ -2,7 +2,7 @@ package membership
 
 import "fmt"
 
-// Release numbers the releases: 0.6.0 is 6, and each later one adds 1. Only consecutive releases form a cluster.
+// Release numbers the releases: each one adds 1. Only consecutive releases form a cluster.
 // Node.Version cannot decide that, because a build may have any version string.
 const Release = 12
 

@@ -88,7 +88,7 @@ func homeMetrics() []metric[*home.Counts] {
 	}
 }
 
-// erasePasswords erases the callback passwords that 0.4.0 has stored.
+// erasePasswords erases the callback passwords that are stored with sign-ins.
 func (s *Server) erasePasswords(ctx context.Context) {
 	if err := s.db.EraseSignInCredentials(ctx); err != nil && ctx.Err() == nil {
 		s.log.Warn("could not erase the passwords of earlier sign-ins; they expire after lobby.login_life", "err", err)

@@ -94,7 +94,7 @@ func readLocalIdentity(cfg config.Config) store.LocalIdentity {
 	return local
 }
 
-// copyIdentityToFile updates the key file of a single node, which releases up to 0.5.0 use after a rollback.
+// copyIdentityToFile updates the key file of a single node, which IDs reads instead of the database.
 func (d *database) copyIdentityToFile(e *env) error {
 	local := readLocalIdentity(e.cfg).Key
 	if local != nil && !bytes.Equal(local, d.IdentityKey()) {

@@ -88,7 +88,8 @@ func (r *retention) run(ctx context.Context) {
 	r.logFailure(ctx, err)
 }
 
-// expireCalls deletes old records of the call history, and indexes those of older versions. A backlog is spread over consecutive runs.
+// expireCalls deletes old records of the call history, and indexes those without search columns. A backlog is spread
+// over consecutive runs.
 func (r *retention) expireCalls(ctx context.Context) {
 	cfg := r.s.currentConfig().History
 	if cfg == r.history && time.Now().Before(r.callsDue) {

@@ -41,8 +41,8 @@ func (srv *server) listEvents(r *request) (reply, error) {
 	return a, nil
 }
 
-// listMeetings returns a page of events. A finite series that was stored without its end, as 0.2.0 and earlier did,
-// gets its end here. The page is read again if that series does not belong on it.
+// listMeetings returns a page of events. A finite series that is stored without its end, as after an interrupted
+// change, gets its end here. The page is read again if that series does not belong on it.
 func (srv *server) listMeetings(ctx context.Context, q persist.Query) (persist.Page, error) {
 	for {
 		page, err := srv.env.Schedule().Meetings().List(ctx, q)

@@ -11,8 +11,8 @@ import (
 
 func isOIDCUser(user bridge.UserID) bool { return strings.HasPrefix(string(user), "oidc:") }
 
-// checkedSignIn returns the sign-in for the Rechecker. Only a refresh token is checked, and never the password that
-// 0.4.0 has stored.
+// checkedSignIn returns the sign-in for the Rechecker. Only a refresh token is checked, and never a stored
+// callback password.
 func (u *session) checkedSignIn() gate.SignIn {
 	in := u.SignIn
 	if !isOIDCUser(u.User) {
@@ -21,7 +21,7 @@ func (u *session) checkedSignIn() gate.SignIn {
 	return in
 }
 
-// erasePassword deletes the callback password that 0.4.0 has stored for a session, and its key in the cookie.
+// erasePassword deletes a callback password that is stored for a session, and its key in the cookie.
 func (s *Server) erasePassword(ctx context.Context, r *request, u session) {
 	if u.Key == "" || isOIDCUser(u.User) {
 		return
