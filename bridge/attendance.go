@@ -34,7 +34,6 @@ type Attendance struct {
 	Added    Permissions `json:"added,omitempty"`    // by a moderator
 	Removed  Permissions `json:"removed,omitempty"`  // by a moderator
 	Mutes    uint8       `json:"mutes,omitempty"`    // the force-muted tracks, as in Participant.ForcedMutes
-	_        bool        // keeps the wire numbers of the following fields
 	Consent  Consent     `json:"consent,omitempty"`
 
 	Decided PersonalDecisions `json:"decided,omitzero"`
@@ -52,7 +51,7 @@ type Attendance struct {
 
 	Voter ParticipantID `json:"voter,omitzero"` // the person's first participant, which identifies its Ballot; zero: Visitor.ID
 
-	CaptionsInChat bool `json:"captions_in_chat,omitempty"` // see ChatCaptionsOn
+	CaptionsInChat bool `json:"captions_in_chat,omitempty"` // see "/captions on"
 
 	Origin ParticipantID `json:"origin,omitzero"` // the first participant whose privileges this one has; zero: Visitor.ID
 
@@ -102,7 +101,7 @@ func (m *member) setGrant(g Grant) {
 func (a *Attendance) setGrant(kind Kind, user UserID, g Grant) {
 	a.Kind, a.Invitee = kind, g.Invitee
 	isCaller := kind == Phone && (user == "" || g.Kind == GrantPIN || g.Invitee != "")
-	a.Shared = isCaller || g.Kind == GrantStreamKey && g.Role == Listener // 0.11.0 joins each player separately
+	a.Shared = isCaller || g.Kind == GrantStreamKey && g.Role == Listener // the previous release joins each player separately
 	if g.Kind != GrantPassword {
 		a.Grant = g.ID
 	}

@@ -41,7 +41,7 @@ type RoomRecord struct {
 
 	// Replace ignores these fields.
 	Kept       *Checkpoint     // the Lasting part of a configured room's checkpoint, which other rooms of its name do not replace
-	Bans       *Checkpoint     // a copy of the bans of a user's stored room, which releases up to 0.11.0 write; it may be the only one
+	Bans       *Checkpoint     // a separately stored copy of the bans of a user's room; it may be their only record
 	Foreign    bool            // another cluster has written Checkpoint, so it is not from a copy of this room
 	Rekeyed    Stamp           // when the passwords of the stored room last changed
 	Secrets    map[Role]Secret // those passwords
@@ -84,8 +84,6 @@ type Checkpoint struct {
 	Locked      bool         `json:"locked,omitempty"`
 	Rejoining   []Visitor    `json:"rejoining,omitempty"` // participants that may bypass the lock
 	Banned      []Ban        `json:"banned,omitempty"`
-	Sent        []Ban        `json:"sent_to_waiting,omitempty"` // only read; see loadSentBack
-	ForcedMutes []ForcedMute `json:"muted,omitempty"`           // only read; 0.3.0 and earlier stored no Attendances
 	Attendances []Attendance `json:"attendances,omitempty"`
 	Breakouts   *Breakouts   `json:"breakouts,omitempty"` // nil unless groups are open
 	Created     time.Time    `json:"created,omitzero"`
@@ -105,7 +103,7 @@ type Checkpoint struct {
 	Unread map[ParticipantID]ChatPosition `json:"unread,omitempty"` // see unreadChat
 
 	// Writer identifies the instance of the room whose state this is, because a write that has timed out may still be
-	// committed. It is zero in a combination of two instances, and from 0.9.0 and earlier.
+	// committed. It is zero in a combination of two instances, and a stored checkpoint may lack it.
 	Writer uint64 `json:"writer,omitempty"`
 
 	Subjects Subjects `json:"subjects,omitempty"` // with Recorded
@@ -139,7 +137,7 @@ func (c Checkpoint) hasMeeting() bool {
 func (c Checkpoint) needsAttendance(a Attendance) bool {
 	mayShowCleared := c.Decided.Cleared != 0 && !a.Stay.From.isZero()
 	lacksChat := a.Stay.lacks(c.Unread[a.Visitor.ID])
-	hasStay := a.Stay.Hand != 0 || a.Stay.Moved || a.Stay.holdsDevices() || mayShowCleared
+	hasStay := a.Stay.Hand != 0 || a.Stay.Moved || a.Stay.TurnedOff != 0 || mayShowCleared
 	return c.Spec.WaitingRoom || a.Grant != "" || !a.isPlain() || a.hasDecisions() || hasStay || lacksChat
 }
 

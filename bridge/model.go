@@ -113,7 +113,7 @@ const (
 	PrivateCalls
 
 	// ScreenByID means that the client gets the room's ID for its screen's connection, unless the title opens the room.
-	// Only nodes of 0.11.0 read it.
+	// Only nodes of the previous release read it.
 	ScreenByID
 
 	// With these controls, a moderator's client can lift a restriction, which then does not lapse.
@@ -186,8 +186,6 @@ type Participant struct {
 
 	// Origin is like Voter, for Attendance.Origin.
 	Origin ParticipantID
-
-	_ bool // a retired wire number
 
 	// ScreenWithheld reports that Can lacks PublishScreen only because of LimitScreens. A breakout group does not set it.
 	ScreenWithheld bool
@@ -379,8 +377,6 @@ type Info struct {
 
 	// PreviousEnd is when the meeting before the latest one ended; see FindMeetingEnd. It is zero during the first meeting.
 	PreviousEnd time.Time
-
-	_ bool // keeps the wire numbers of the following fields
 
 	Breakouts *Breakouts // nil: the room has never had breakout groups
 	Parent    RoomID     // see Spec.Parent

@@ -15,8 +15,6 @@ type ReplicatedSettings struct {
 	Ends        time.Time // the end time; may be zero
 	Locked      bool
 	Banned      []Ban
-	_           []ForcedMute // keeps the wire numbers of the following fields
-	_           []Ban
 	Rejoining   []Visitor // disconnected by the server; they may bypass the lock
 	Attendances []Attendance
 	Decided     Decisions
@@ -29,15 +27,6 @@ type ReplicatedSettings struct {
 
 func (ReplicatedSettings) key() string { return "estate" }
 
-// ForcedMute records which tracks of one source a moderator has force-muted.
-type ForcedMute struct {
-	ID     ParticipantID `json:"-"` // restored from Of
-	Source Source        `json:"source,omitempty"`
-	Audio  bool          `json:"audio,omitempty"`
-	Video  bool          `json:"video,omitempty"`
-	Of     Visitor       `json:"of"`
-}
-
 // Member is a participant together with the room's internal state for it.
 type Member struct {
 	Participant Participant
@@ -47,7 +36,6 @@ type Member struct {
 	Admitted    bool          // is waiting and may Enter
 	Of          ParticipantID // see JoinRequest.Of
 	Records     bool          // this member is recording the room
-	_           bool          // keeps the wire numbers of the following fields
 	Grant       Grant
 	Key         string // see Attendance.Key
 }
@@ -64,7 +52,7 @@ type State struct {
 	Docs         []Doc
 	Recent       []Said // the latest public messages, regardless of Spec.KeepChat; see RecentChat
 	Gone         []Departed
-	Earlier      []Said // precedes Recent; only a node of 0.11.0 sends it
+	Earlier      []Said // precedes Recent; only a node of the previous release sends it
 	Marks        []ChatMark
 	Refused      []Removal // in the result of ClaimMembers: the claims that a decision has ended
 

@@ -11,7 +11,6 @@ type (
 	// Hello is the first message of a control stream in each direction.
 	Hello struct {
 		Proto uint8
-		_     bool // a retired wire number
 	}
 	// Beat is the heartbeat, sent every Config.Beat unless both ends are idle.
 	Beat struct {
@@ -77,7 +76,7 @@ type (
 		Epoch uint64      // from Located
 		Has   BreakoutsID // of the sender's mirror; may be zero
 
-		Members bool              // also return the result of bridge.Host.ReadMembers. 0.11.0 ignores it
+		Members bool              // also return the result of bridge.Host.ReadMembers; the previous release ignores it
 		Only    *bridge.Selection // with Members
 	}
 	// BreakoutsID identifies a state of open breakout groups in one instance of a room.
@@ -98,13 +97,12 @@ type (
 		After    bridge.RoomID // only rooms with a greater ID
 		MaxBytes int           // approximate size of the response; 0: no limit
 		Unlisted bool          // include the unlisted rooms
-		Since    uint64        // only the changes since this Version; 0: all rooms. 0.11.0 ignores it
+		Since    uint64        // only the changes since this Version; 0: all rooms, which the previous release always lists
 	}
 	// Listed is the response to ListRooms.
 	Listed struct {
 		Rooms []bridge.Info // sorted by ID
 		More  bool          // further rooms exceed MaxBytes
-		_     bool          // a retired wire number
 
 		// See bridge.RoomChanges.
 		Version uint64
@@ -177,7 +175,6 @@ type (
 	RelayWatch struct {
 		Room bridge.RoomID
 		ID   bridge.PublicationID
-		_    bool // a retired wire number
 	}
 	// RelayTake requests a layer and assigns its SSRC.
 	RelayTake struct {
@@ -244,7 +241,7 @@ type (
 		Taken []bool
 	}
 	// Join adds a member to the room. The response is Seated.
-	Join struct{ Request JoinRequest }
+	Join struct{ Request bridge.JoinRequest }
 	// Seated carries a member's snapshot of the room.
 	Seated struct{ At bridge.Snapshot }
 	// Applied precedes the response to a command that has succeeded, but is not stored yet; see bridge.Starter.
