@@ -183,7 +183,7 @@ func (s *Session) checkStreamStart(c Command) error {
 		return nil
 	}
 	// Only the previous release lacks StreamStanding.Enforced.
-	return Errorf(NotSupported, "the room cannot be streamed, because it runs on a node of release 0.11.0; upgrade or drain that node").
+	return Errorf(NotSupported, "the room cannot be streamed, because it runs on a node of the previous release; upgrade or drain that node").
 		WithReason("refusal.streamOnOldNode")
 }
 

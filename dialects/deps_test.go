@@ -61,7 +61,7 @@ func TestImports(t *testing.T) {
 
 // importViolation returns why a package must not import a path, or "" if it may.
 func importViolation(from, path string) string {
-	if path == "dragoman/config/textfile" && !strings.HasPrefix(from, transcripts) { // it imports only the standard library
+	if path == "dragoman/config/textfile" && !strings.HasPrefix(from, transcripts) { // it imports no other code of the project
 		return ""
 	}
 	if pkg, ok := strings.CutPrefix(from, transcripts); ok {
