@@ -56,7 +56,7 @@ func importK3K() *cobra.Command {
 		}
 		o.TrustMail, o.Progress = loaded.OIDC.TrustMail, importProgress(c)
 		o.CheckDestination = checkDestinationWith(loaded.Recorder)
-		return serve.WithStore(c.Context(), loaded.Config, o.DryRun, func(env dialects.Env) error {
+		return withOwnedStore(c, loaded, o.DryRun, func(env dialects.Env) error {
 			env.Config = loaded.Section("k3k")
 			done, err := k3k.Import(c.Context(), env, site, o)
 			printImported(c, done, site, o.DryRun)

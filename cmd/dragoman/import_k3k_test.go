@@ -52,7 +52,8 @@ func TestImportK3KDatabase(t *testing.T) {
 	if files, _ := os.ReadDir(dir); len(files) > 0 {
 		t.Fatalf("created before an import: %v", files)
 	}
-	contains(t, dry, run(exitOK, "--tenant=main"), "events: 2, rooms without an event: 1, invites: 1", "users: 2", "numbers: 2", "series: 2", "not imported: 1")
+	summary, _, _ := strings.Cut(run(exitOK, "--tenant=main"), "if the node does not run as root")
+	contains(t, dry, summary, "events: 2, rooms without an event: 1, invites: 1", "users: 2", "numbers: 2", "series: 2", "not imported: 1")
 	contains(t, run(exitOK, "--tenant=main"), "already present: 8", "oidc.trust_mail): 2")
 	change(`ALTER TABLE rooms ADD e2e_encryption boolean; UPDATE rooms SET e2e_encryption = id = id(21)`)
 	if out := run(exitOK, "--tenant=main"); strings.Count(out, "encryption") != 1 || !strings.Contains(out, "0021 has end-to-end") {

@@ -10,9 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"dragoman/cmd/doctor"
 	"dragoman/cmd/serve"
 	"dragoman/config"
+	"dragoman/dialects"
 )
 
 // prepareOwnership creates the missing directories of a store for the node's user, so that an interrupted restore leaves
@@ -42,7 +45,34 @@ func prepareOwnership(loaded *config.Loaded, user string) (setOwner func(string)
 	return setOwner, "", nil
 }
 
-// listStoreFiles returns the files that a restore writes.
+// withOwnedStore is like serve.WithStore, but gives a store that it creates to the node's user.
+func withOwnedStore(c *cobra.Command, loaded *config.Loaded, dryRun bool, use func(dialects.Env) error) error {
+	if dryRun {
+		return serve.WithStore(c.Context(), loaded.Config, true, use)
+	}
+	setOwner, advice, err := prepareOwnership(loaded, "")
+	if err != nil {
+		return err
+	}
+	return serve.WithStore(c.Context(), loaded.Config, false, func(env dialects.Env) error {
+		if advice != "" {
+			defer c.PrintErrln(advice)
+		}
+		if setOwner == nil {
+			return use(env)
+		}
+		for _, file := range listStoreFiles(loaded.Config) {
+			for _, suffix := range []string{"", "-wal", "-shm"} { // an interruption leaves SQLite's log
+				if err := setOwner(file + suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+					return fmt.Errorf("cannot give the store to the node's user: %w", err)
+				}
+			}
+		}
+		return use(env)
+	})
+}
+
+// listStoreFiles returns the files that a restore or a first import writes.
 func listStoreFiles(cfg config.Config) (files []string) {
 	if file := serve.SQLiteFile(cfg); file != "" {
 		files = append(files, file)

@@ -28,11 +28,29 @@ func TestRestoreAsRootIntoNewDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 		want(t, 0, append([]string{"store", "restore", "--config", file, backup}, flags...)...)
-		filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
-			if err != nil || info.Sys().(*syscall.Stat_t).Uid != owner {
-				t.Errorf("%s does not belong to %d: %v", path, owner, err)
-			}
-			return err
-		})
+		expectOwner(t, dir, owner)
 	}
+}
+
+func TestImportAsRootBeforeTheFirstStart(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "new")
+	file := write(t, "new.yaml", "data_dir: "+dir+"/data")
+	if err := os.Chown(file, 4711, 4711); err != nil {
+		t.Fatal(err)
+	}
+	want(t, exitOK, "import", "k3k", "--config", file, write(t, "events.json", "[]"))
+	if _, err := os.Stat(dir + "/data/dragoman.db"); err != nil {
+		t.Fatal(err)
+	}
+	expectOwner(t, dir, 4711)
+}
+
+func expectOwner(t *testing.T, dir string, owner uint32) {
+	t.Helper()
+	filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err != nil || info.Sys().(*syscall.Stat_t).Uid != owner {
+			t.Errorf("%s does not belong to %d: %v", path, owner, err)
+		}
+		return err
+	})
 }
