@@ -77,7 +77,7 @@ func checkDirectory(c *checkup, what, dir string) Finding {
 	case errors.Is(err, syscall.EROFS):
 		return Finding{what, "fail", dir + " is on a read-only file system", "mount it writable, or configure another path"}
 	case existing != dir && (err == nil || isBelow(dir, c.unit.stateDirs()...)):
-		return Finding{what, "ok", dir + " does not exist; it is created at the first start", ""}
+		return Finding{what, "ok", dir + " does not exist; the node creates it when it needs it", ""}
 	case existing != dir:
 		return Finding{what, "fail", "cannot create " + dir + ": " + err.Error(), "install -d -m 700 -o " + userName() + " -g " + groupName() + " " + quote(dir)}
 	case err != nil:

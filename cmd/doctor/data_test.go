@@ -64,7 +64,7 @@ func TestChecksWriteNothing(t *testing.T) {
 		_, err := serve.RawListeners(c.cfg)
 		return fmt.Sprint(errors.Join(err, serve.Check(c.cfg)), checkClients(t.Context(), c), checkData(t.Context(), c), checkStore(t.Context(), c))
 	}
-	contains(t, run(), "<nil>", "is created at the first start", "the database is empty", "only from inside")
+	contains(t, run(), "<nil>", "the node creates it", "the database is empty", "only from inside")
 	if _, err := os.Stat(c.cfg.DataDir); err == nil {
 		t.Fatal("the checks created the data directory")
 	}

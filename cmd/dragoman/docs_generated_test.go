@@ -45,6 +45,7 @@ The page omits the limits, timeouts and queue sizes that few sites change.
 - Flags override environment variables, which override the file. The key 'http.public_url' has the variable 'DRAGOMAN_HTTP_PUBLIC_URL'
   and the flag '--http-public-url'. Separate their list items with commas. Keys with '[]' can be set only in the file, except those of 'dialects[]'.
 - 'dialects.k3k.create' is the key 'create' in the entry of 'dialects' whose 'name' is 'k3k'.
+- The *shared listener* serves the lobby and the dialects over HTTP. A description names other keys of its section, such as listen, by their last part.
 - Write durations as '10s' and sizes as '64KiB'.
 - To read a secret from a file, append '_file' to its key, and give the path. The flag of a secret always takes a file.
 - A relative path refers to the working directory. If a path in the file exists only beside that file, it refers to that directory.

@@ -189,7 +189,7 @@ func describeProgress(r admin.MediaRecording) string {
 
 func recorderRetry(n *adminTarget) *cobra.Command {
 	return &cobra.Command{
-		Use: "retry ID", Short: "Compose and store a recording that lacks its result again", Args: cobra.ExactArgs(1),
+		Use: "retry ID", Short: "Try again to compose and store a recording that has no result", Args: cobra.ExactArgs(1),
 		RunE: n.runWithClient(func(c *cobra.Command, client *ctl.Client, args []string) error {
 			_, err := client.ControlRecording(c.Context(), args[0], recording.Retry)
 			if err == nil {

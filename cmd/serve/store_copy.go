@@ -93,6 +93,6 @@ func (e *env) respondsAtPublicURL(ctx context.Context) bool {
 
 func heldMetrics() []metric[int64] {
 	return []metric[int64]{
-		newMetric(gauge, "store_held_records", "Mails, webhooks and room reports that a restored or copied store holds back.", func(n int64) int64 { return n }),
+		newMetric(gauge, "store_held_records", "Mails, webhook events and reports of ended meetings that a restored or copied store holds back.", func(n int64) int64 { return n }),
 	}
 }

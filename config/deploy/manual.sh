@@ -13,4 +13,4 @@ cp -R --parents LICENSE README.md CHANGELOG.md SECURITY.md docs dialects/*/PROTO
 # The samples are in the top directory, and the contributors' pages are only in the source tree.
 find "$target" -name '*.md' -exec sed -i -E \
   -e 's|(\]\((\.\./)*)config/deploy/|\1|g' \
-  -e 's|\[([^]]+)\]\(CONTRIBUTING\.md\)|\1 (in the source tree)|' {} +
+  -e 's|\[([^]]+)\]\(CONTRIBUTING\.md\)|\1 (CONTRIBUTING.md in the source tree)|' {} +
