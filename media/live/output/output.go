@@ -162,7 +162,7 @@ func isEntry(format live.Format, f live.Frame) bool {
 		return false
 	}
 	sps, pps := findParameterSets(f)
-	return pps != nil && new(h264.SPS).Unmarshal(sps) == nil // gortmplib panics at an invalid SPS
+	return pps != nil && new(h264.SPS).Unmarshal(sps) == nil // an invalid SPS would fail the connection
 }
 
 func findParameterSets(f live.Frame) (sps, pps []byte) {

@@ -53,6 +53,11 @@ func (r unlockingReader) Read(p []byte) (int, error) {
 	return r.Reader.Read(p)
 }
 
+// writeOnlyConn ends the goroutine in which gortmplib.Writer discards the received messages. Only startReading may read.
+type writeOnlyConn struct{ gortmplib.Conn }
+
+func (writeOnlyConn) Read() (message.Message, error) { return nil, io.EOF }
+
 func newRTMPConn(socket, stream net.Conn, cfg RTMPConfig) *rtmpConn {
 	if tcp, ok := socket.(*net.TCPConn); ok {
 		_ = tcp.SetWriteBuffer(sendBuffer) // the default only adds latency
@@ -124,7 +129,7 @@ func (c *rtmpConn) writeFrame(f live.Frame) (n int, err error) {
 }
 
 func (c *rtmpConn) writeHeaders(first live.Frame) error {
-	c.writer, c.origin = &gortmplib.Writer{Conn: c}, first.Time
+	c.writer, c.origin = &gortmplib.Writer{Conn: writeOnlyConn{c}}, first.Time
 	if c.format.Video {
 		sps, pps := findParameterSets(first)
 		c.video = &gortmplib.Track{Codec: &codecs.H264{SPS: sps, PPS: pps}}
