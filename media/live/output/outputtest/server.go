@@ -192,9 +192,9 @@ func (s *Server) handle(c *serverConn, m message.Message) bool {
 			c.stream.Audio = append(c.stream.Audio, m.DTS)
 		}
 	case *message.Video:
-		if m.Type == message.VideoTypeAU {
+		if m.PacketType == message.VideoPacketTypeAU {
 			c.stream.Video = append(c.stream.Video, m.DTS)
-			if m.IsKeyFrame {
+			if m.FrameType == message.VideoFrameTypeKeyFrame {
 				c.stream.Keys = append(c.stream.Keys, m.DTS)
 			}
 		}
