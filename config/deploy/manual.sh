@@ -5,7 +5,9 @@ mkdir -p "$1"
 target=$(cd "$1" && pwd)
 cd "$(dirname "$0")"
 
-cp -R ./*.conf ./*.cfg ./*.mjs compose*.yaml Caddyfile grafana.json alerts.yaml fail2ban chart "$target/"
+# A pattern would also match an operator's own files, such as compose.override.yaml, which may have secrets.
+cp -R nginx.conf nginx-443.conf nginx-443-stream.conf nginx-cluster.conf nginx-watch.conf haproxy.cfg haproxy-443.cfg haproxy-cluster.cfg \
+  Caddyfile compose.yaml compose.cluster.yaml compose.recording.yaml captions.mjs grafana.json alerts.yaml fail2ban chart "$target/"
 cd ../..
 rm -rf "$target/docs" # pages of an earlier installation
 cp -R --parents LICENSE README.md CHANGELOG.md SECURITY.md docs dialects/*/PROTOCOL.md dialects/asn/VENDOR.md dialects/asn/schema/conference.asn1 "$target/"

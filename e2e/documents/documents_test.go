@@ -43,6 +43,18 @@ func TestInstalledManual(t *testing.T) {
 	}
 }
 
+// TestInstalledManualOmitsLocalFiles checks that an operator's files beside the samples, which may have secrets, are not installed.
+func TestInstalledManualOmitsLocalFiles(t *testing.T) {
+	const script = `mkdir "$0/config" && cp -R config/deploy "$0/config" && ln -s "$PWD"/LICENSE "$PWD"/*.md "$PWD"/docs "$PWD"/dialects "$0" &&
+		cd "$0/config/deploy" && touch compose.override.yaml local.conf local.cfg local.mjs && ./manual.sh "$0/installed" && ls "$0/installed"`
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", script, t.TempDir())
+	cmd.Dir = "../.."
+	out, err := cmd.CombinedOutput()
+	if err != nil || regexp.MustCompile(`override|local`).Match(out) {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
 // TestPagesThatMessagesName checks the pages and headings to which errors, alerts and samples send an operator.
 func TestPagesThatMessagesName(t *testing.T) {
 	repository, named, count := os.DirFS("../.."), regexp.MustCompile(`(?:"([^"]+)" in )?\b(docs/[\w/-]+\.md)`), 0
