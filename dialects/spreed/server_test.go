@@ -230,7 +230,7 @@ func checkContext(t *testing.T, page string) {
 
 func TestBadPages(t *testing.T) {
 	for want, fill := range map[string]func(dir string){
-		"assets: stat static": func(string) {},
+		"assets: stat DIR/static": func(string) {},
 		"assets: the templates in html define no mainPage": func(dir string) {
 			write(t, dir, "static/x", "")
 			write(t, dir, "html/x.html", `<%define "x"%><%end%>`)
@@ -244,7 +244,7 @@ func TestBadPages(t *testing.T) {
 		fill(dir)
 		w := newWorld(t)
 		w.cfg = func(c *spreed.Config) { c.Assets = dir }
-		if err := spreed.New().Mount(http.NewServeMux(), w.Env); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if err := spreed.New().Mount(http.NewServeMux(), w.Env); err == nil || !strings.HasPrefix(err.Error(), strings.Replace(want, "DIR", dir, 1)) {
 			t.Errorf("want %q, got %v", want, err)
 		}
 		_ = w.Rooms.Close(context.Background())

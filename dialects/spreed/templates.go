@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path"
+	"path/filepath"
 )
 
 // pages holds the templates and assets of the original web client (PROTOCOL.md 1.3), or a placeholder page if the
@@ -80,7 +81,7 @@ func openAssets(cfg Config) (pages, error) {
 		return pages{page: t}, err
 	}
 	dir := os.DirFS(cfg.Assets)
-	if _, err := fs.Stat(dir, assetPath); err != nil {
+	if _, err := os.Stat(filepath.Join(cfg.Assets, assetPath)); err != nil { // unlike dir, it reports the whole path
 		return pages{}, fmt.Errorf("assets: %w", err)
 	}
 	static, err := fs.Sub(dir, assetPath) // files outside static must not be served
