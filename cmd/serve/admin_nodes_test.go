@@ -169,7 +169,10 @@ func TestLostNodeStaysUntilForgotten(t *testing.T) {
 		time.Sleep(time.Minute) // virtual time
 		later.Cluster.Node = "n4"
 		added := start(t, later)
-		wait(t, "the new node lists the lost one", func() bool { return added.nodesByName(t)["n2"].State == admin.NodeLost })
+		wait(t, "the new node is linked to both others", func() bool { return added.node.Stats().Links.Usable == 2 })
+		if all := added.nodesByName(t); all["n2"].State != admin.NodeLost {
+			t.Errorf("the new node does not list the lost one: %+v", all)
+		}
 		all := nodes[0].nodesByName(t)
 		if lost := all["n2"]; len(all) != 4 || lost.State != admin.NodeLost || lost.Answers || killed.Sub(lost.LastContact).Abs() > 3*time.Second {
 			t.Errorf("%+v", all)
