@@ -50,6 +50,7 @@ func withOwnedStore(c *cobra.Command, loaded *config.Loaded, dryRun bool, use fu
 	if dryRun {
 		return serve.WithStore(c.Context(), loaded.Config, true, use)
 	}
+	created := slices.DeleteFunc(listStoreFiles(loaded.Config), pathExists)
 	setOwner, advice, err := prepareOwnership(loaded, "")
 	if err != nil {
 		return err
@@ -61,7 +62,7 @@ func withOwnedStore(c *cobra.Command, loaded *config.Loaded, dryRun bool, use fu
 		if setOwner == nil {
 			return use(env)
 		}
-		for _, file := range listStoreFiles(loaded.Config) {
+		for _, file := range created {
 			for _, suffix := range []string{"", "-wal", "-shm"} { // an interruption leaves SQLite's log
 				if err := setOwner(file + suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 					return fmt.Errorf("cannot give the store to the node's user: %w", err)
@@ -92,14 +93,17 @@ func listNewPaths(cfg config.Config, files []string) (paths []string) {
 		}
 	}
 	for _, path := range files {
-		for ; path != filepath.Dir(path); path = filepath.Dir(path) {
-			if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-				break
-			}
+		for ; path != filepath.Dir(path) && !pathExists(path); path = filepath.Dir(path) {
 			paths = append(paths, path)
 		}
 	}
 	slices.Sort(paths)
 	slices.Reverse(paths)
 	return slices.Compact(paths)
+}
+
+// pathExists reports false only for a path that is known to be missing.
+func pathExists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist)
 }

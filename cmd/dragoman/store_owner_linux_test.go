@@ -3,6 +3,7 @@
 package main
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -43,6 +44,19 @@ func TestImportAsRootBeforeTheFirstStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectOwner(t, dir, 4711)
+}
+
+// TestImportAsRootKeepsTheStoresOwner uses a store whose node does not own the configuration file.
+func TestImportAsRootKeepsTheStoresOwner(t *testing.T) {
+	dir := t.TempDir()
+	file := write(t, "site.yaml", "store: {key: a key that replaces the file}\ndata_dir: "+dir)
+	args := []string{"import", "k3k", "--config", file, write(t, "events.json", "[]")}
+	want(t, exitOK, args...)
+	if err := errors.Join(os.RemoveAll(dir+"/identity.key"), os.Chown(file, 4711, 4711), os.Chown(dir+"/dragoman.db", 4712, 4712)); err != nil {
+		t.Fatal(err)
+	}
+	want(t, exitOK, args...)
+	expectOwner(t, dir+"/dragoman.db", 4712)
 }
 
 func expectOwner(t *testing.T, dir string, owner uint32) {
