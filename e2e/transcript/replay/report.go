@@ -54,6 +54,7 @@ type Finding struct {
 
 	about, text string // the participant or the chat message concerned, for finding the cause
 	setting     bool   // the state of the room differs, which affects all clients
+	handshake   bool   // a peer connection has not connected; Got names the likely cause
 
 	frames []*receivedFrame // the source of Arrived
 

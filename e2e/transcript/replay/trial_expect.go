@@ -78,6 +78,7 @@ func (t *trial) reportMissing(e *trialConn, s *transcript.Step, within time.Dura
 	t.reportRefusalsOfOthers(e)
 	if i := len(t.report.Findings); t.addFinding(s, f) {
 		e.overdue = append(e.overdue, overdueStep{s, i, time.Now()})
+		e.cutOff = e.cutOff || e.over && t.fails(&t.report.Findings[i])
 		t.noteMiss(e, &t.report.Findings[i])
 	}
 }

@@ -175,3 +175,33 @@ func TestHTTPFindingsHaveNoSecrets(t *testing.T) {
 		}
 	})
 }
+
+// A replay excuses a close at the end of a recording, unless an expected frame is missing because of it.
+func TestCloseThatCutsOffAFrameIsAHangUp(t *testing.T) {
+	const steps = `{"who":"b","do":"dial","path":"/","t":1}
+		{"who":"b","do":"close","t":2}
+		{"who":"a","dir":">","msg":1,"t":3}
+		{"who":"a","dir":"<","msg":{"messageType":"A_indication"},"t":4}
+		{"who":"a","do":"close","t":5}`
+	if got := describeFindings(tryAhoy(t, steps, Options{})); !strings.Contains(got, "additional hang-up") {
+		t.Error(got)
+	}
+	if r := tryAhoy(t, steps, Options{Accept: func(f *Finding) string { return map[string]string{"A_indication": "known"}[f.Frame] }}); !r.Same() {
+		t.Error("an accepted missing frame:", describeFindings(r))
+	}
+}
+
+// The replay reports a failed handshake last, although it causes the earlier differences.
+func TestFailedHandshakeIsNoFollower(t *testing.T) {
+	const offer = `{"who":"a","dir":">","t":3,"msg":{"$sdp":{"type":"offer","audio":"sendrecv"}}}`
+	for gap, follows := range map[Gap]bool{{Who: "a", Reason: "ICE did not connect"}: false, {Who: "a", Kind: "audio"}: true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := Handler(scriptedServer("?", "?", `{"result":"error"}`))
+			defer w.Close()
+			r := Try(t.Context(), recordingOf(t, "nkmedia", offer), gapStage{deadStage{w}, gap}, Options{})
+			if got := describeFindings(r); !strings.Contains(got, fmt.Sprint("unexpected error false; 0 missing no media ", follows)) {
+				t.Errorf("%+v: %s", gap, got)
+			}
+		})
+	}
+}

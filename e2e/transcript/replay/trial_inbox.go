@@ -38,6 +38,7 @@ type trialConn struct {
 	leaving  time.Time       // from when hang-ups may be absent from the recording; zero if not yet
 	refused  bool            // the last consumed frame was a refusal
 	hungUp   bool            // the server has closed the connection unexpectedly
+	cutOff   bool            // the connection has ended before a frame whose absence fails the transcript
 
 	// Only a LiveKit client has the following.
 	view    *lkview.View
@@ -67,7 +68,7 @@ func (e *trialConn) canPlay(s *transcript.Step) bool {
 		return false
 	case kind == "ignore", kind == "close":
 		leaves := !e.leaving.IsZero() || e.view != nil && e.view.Left
-		return !e.over || leaves
+		return !e.over || leaves && !e.cutOff
 	default:
 		return !e.over || kind == "hear" || kind == "closed"
 	}
