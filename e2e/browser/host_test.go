@@ -279,6 +279,6 @@ func (g *guest) checkHomeAccessibility(s installation, language string) {
 		g.presses(button, "")
 		g.shows("dialog", "")
 		g.checkAccessibility("home-" + name + "-" + language)
-		g.presses("dialog [data-close]", "")
+		g.presses("dialog [data-close], #editor-back", "")
 	}
 }
