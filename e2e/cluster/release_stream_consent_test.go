@@ -27,7 +27,7 @@ func TestPreviousReleaseIsNotStreamed(t *testing.T) {
 	start := admin.StartLiveStream{Room: r.id, NewLiveOutputs: admin.NewLiveOutputs{Watch: true}}
 
 	r.handOver(current)
-	if err := current.call(http.MethodPost, "live", start, nil); err == nil || !strings.Contains(err.Error(), "0.11.0") {
+	if err := current.call(http.MethodPost, "live", start, nil); err == nil || !strings.Contains(err.Error(), "node of the previous release") {
 		t.Fatalf("a room of the previous release: %v", err)
 	}
 
