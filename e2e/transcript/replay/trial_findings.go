@@ -96,15 +96,14 @@ func (r *Report) markFollowers() {
 	}
 }
 
-// mayFollow reports whether an earlier finding explains this one. Only a leak explains a leak, and so for promotions
-// and failed handshakes.
+// mayFollow reports whether an earlier finding explains this one. Only a leak explains a leak, and so for promotions.
 func (f *Finding) mayFollow(earlier *Finding) bool {
 	sameCause := f.Cause != "" && f.Cause == earlier.Cause
 	switch {
 	case f.Problem == Leak || f.Problem == Promotion:
 		return f.Problem == earlier.Problem && sameCause
-	case f.handshake:
-		return earlier.handshake && f.Got == earlier.Got
+	case f.lateCause:
+		return earlier.lateCause && f.Got == earlier.Got
 	case slices.Contains([]Problem{Refused, ExtraError, HangUp, Waiting}, earlier.Problem), earlier.setting:
 		return true
 	case earlier.Kind == transcript.Absent && len(earlier.Differences) == 0 && f.involves(earlier):

@@ -178,6 +178,7 @@ func TestHTTPFindingsHaveNoSecrets(t *testing.T) {
 
 // A replay excuses a close at the end of a recording, unless an expected frame is missing because of it.
 func TestCloseThatCutsOffAFrameIsAHangUp(t *testing.T) {
+	const refused = `{"who":"a","dir":"<","msg":{"messageType":"A_response","status":200},"t":1}` + "\n"
 	const steps = `{"who":"b","do":"dial","path":"/","t":1}
 		{"who":"b","do":"close","t":2}
 		{"who":"a","dir":">","msg":1,"t":3}
@@ -185,6 +186,9 @@ func TestCloseThatCutsOffAFrameIsAHangUp(t *testing.T) {
 		{"who":"a","do":"close","t":5}`
 	if got := describeFindings(tryAhoy(t, steps, Options{})); !strings.Contains(got, "additional hang-up") {
 		t.Error(got)
+	}
+	if got := describeFindings(tryAhoy(t, refused+steps, Options{}, `{"messageType":"A_response","status":403}`)); !strings.Contains(got, "hang-up false") {
+		t.Error("the close is folded under a refusal:", got)
 	}
 	if r := tryAhoy(t, steps, Options{Accept: func(f *Finding) string { return map[string]string{"A_indication": "known"}[f.Frame] }}); !r.Same() {
 		t.Error("an accepted missing frame:", describeFindings(r))

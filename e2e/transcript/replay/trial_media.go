@@ -122,7 +122,7 @@ func (t *trial) reportMedia() {
 			continue
 		}
 		f := Finding{Kind: transcript.Absent, Problem: NoMedia, Frame: "media", Want: "the peer connection " + g.Peer, Got: g.Reason}
-		if f.handshake = g.Kind == ""; !f.handshake {
+		if f.lateCause = g.Kind == ""; !f.lateCause {
 			f.Want, f.gap = g.Kind+" on "+f.Want, &g
 			f.Minor = g.Partial && t.script.Learned == 0 && !t.Strict // only Learn finds out whether the sender was muted
 		}

@@ -115,6 +115,7 @@ func (t *trial) reportClose(e *trialConn) {
 	code, reason := e.c.CloseCode()
 	t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{
 		Kind: transcript.Additional, Problem: HangUp, Frame: "close", Got: fmt.Sprintf("the server closes, code %d %q", code, reason),
+		lateCause: e.cutOff,
 	})
 }
 
