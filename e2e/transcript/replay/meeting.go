@@ -287,7 +287,9 @@ func (t *trial) compareFlows(s *transcript.Step) (wrong []Finding) {
 	m := t.meeting
 	missing := func(what, from string) {
 		want := fmt.Sprintf("the %s of %s", what, m.describe(from))
-		wrong = append(wrong, Finding{Kind: transcript.Absent, Problem: NoMedia, Frame: "media", Want: want, Got: t.explainNoMedia(s.Who, from), about: from})
+		f := Finding{Kind: transcript.Absent, Problem: NoMedia, Frame: "media", Want: want, Got: "no packets", about: from}
+		t.explainNoMedia(&f, s.Who)
+		wrong = append(wrong, f)
 	}
 	for _, from := range s.Hears {
 		if audio, _ := m.stage.Received(s.Who, from, m.acted); audio.Before(m.acted) && !m.isSwitching(from+"/off", s) {
@@ -314,14 +316,15 @@ func (t *trial) compareFlows(s *transcript.Step) (wrong []Finding) {
 	return wrong
 }
 
-// explainNoMedia names a peer connection of two clients that has not connected, if there is one.
-func (t *trial) explainNoMedia(who, from string) string {
+// explainNoMedia names a peer connection of the receiver or the sender that has not connected, if there is one.
+func (t *trial) explainNoMedia(f *Finding, receiver string) {
 	if m, ok := t.world.(Monitor); ok {
 		for _, g := range m.Missing() {
-			if g.Kind == "" && (g.Who == who || g.Who == from) {
-				return "no packets; a peer connection of " + g.Who + ": " + g.Reason
+			if g.Kind == "" && (g.Who == receiver || g.Who == f.about) {
+				f.Got += "; a peer connection of " + g.Who + ": " + g.Reason
+				f.lateCause = g.Reason
+				return
 			}
 		}
 	}
-	return "no packets"
 }

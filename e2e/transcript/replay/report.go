@@ -54,7 +54,7 @@ type Finding struct {
 
 	about, text string // the participant or the chat message concerned, for finding the cause
 	setting     bool   // the state of the room differs, which affects all clients
-	lateCause   bool   // a failed handshake or a close, which the replay reports after the differences that it causes
+	lateCause   string // the reason of a failed handshake or a close, which the replay reports after the differences that it causes
 
 	frames []*receivedFrame // the source of Arrived
 

@@ -102,8 +102,8 @@ func (f *Finding) mayFollow(earlier *Finding) bool {
 	switch {
 	case f.Problem == Leak || f.Problem == Promotion:
 		return f.Problem == earlier.Problem && sameCause
-	case f.lateCause:
-		return earlier.lateCause && f.Got == earlier.Got
+	case f.lateCause != "":
+		return f.lateCause == earlier.lateCause
 	case slices.Contains([]Problem{Refused, ExtraError, HangUp, Waiting}, earlier.Problem), earlier.setting:
 		return true
 	case earlier.Kind == transcript.Absent && len(earlier.Differences) == 0 && f.involves(earlier):

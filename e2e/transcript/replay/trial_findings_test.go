@@ -209,3 +209,21 @@ func TestFailedHandshakeIsNoFollower(t *testing.T) {
 		})
 	}
 }
+
+// silentStage is a MeetingStage whose clients receive no media.
+type silentStage struct{ MeetingStage }
+
+func (silentStage) Received(_, _ string, _ time.Time) (time.Time, int) { return time.Time{}, 0 }
+
+func TestFailedHandshakeInAMeetingIsReportedOnce(t *testing.T) {
+	run := &trial{meeting: &meeting{stage: silentStage{}, acted: time.Now()}}
+	r := Report{Findings: []Finding{{Kind: transcript.Additional, Problem: ExtraError}}}
+	for _, who := range []string{"Ann", "Ben"} {
+		run.world = gapStage{gap: Gap{Who: who, Reason: "ICE did not connect"}}
+		r.Findings = append(r.Findings, run.compareFlows(&transcript.Step{Who: who, Sees: []string{"Carla"}})...)
+	}
+	r.markFollowers()
+	if first, second := r.Findings[1], r.Findings[2]; first.Follows || !second.Follows || !strings.Contains(first.Got, "ICE did not connect") {
+		t.Errorf("%+v", r.Findings)
+	}
+}

@@ -122,7 +122,9 @@ func (t *trial) reportMedia() {
 			continue
 		}
 		f := Finding{Kind: transcript.Absent, Problem: NoMedia, Frame: "media", Want: "the peer connection " + g.Peer, Got: g.Reason}
-		if f.lateCause = g.Kind == ""; !f.lateCause {
+		if g.Kind == "" {
+			f.lateCause = g.Reason
+		} else {
 			f.Want, f.gap = g.Kind+" on "+f.Want, &g
 			f.Minor = g.Partial && t.script.Learned == 0 && !t.Strict // only Learn finds out whether the sender was muted
 		}

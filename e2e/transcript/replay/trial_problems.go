@@ -113,10 +113,11 @@ func (t *trial) reportClose(e *trialConn) {
 	}
 	e.hungUp = true
 	code, reason := e.c.CloseCode()
-	t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, Finding{
-		Kind: transcript.Additional, Problem: HangUp, Frame: "close", Got: fmt.Sprintf("the server closes, code %d %q", code, reason),
-		lateCause: e.cutOff,
-	})
+	f := Finding{Kind: transcript.Additional, Problem: HangUp, Frame: "close", Got: fmt.Sprintf("the server closes, code %d %q", code, reason)}
+	if e.cutOff {
+		f.lateCause = f.Got
+	}
+	t.addFinding(&transcript.Step{Who: e.who, Line: t.line()}, f)
 }
 
 // timeout returns how long a step waits for a kind of frame. It is short if the frame is unlikely to arrive.
