@@ -8,8 +8,10 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"io/fs"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -92,6 +94,10 @@ func TestFormerPrimaryReturns(t *testing.T) {
 	command := must(store.OpenExisting(ctx, newHost))(t)
 	s.expectWritesOn(command, s.standby)
 	ok(t, command.Close())
+	newHost.TimelineFile, newHost.IsCommand = filepath.Join(t.TempDir(), "timeline"), true
+	ok(t, s.open(newHost).Close())
+	_, err = os.Stat(newHost.TimelineFile)
+	same(t, errors.Is(err, fs.ErrNotExist), true)
 	_, err = store.AcceptTimeline(ctx, s.cfg)
 	expectText(t, err.Error(), true, "timeline 1", "timeline 2", "stop the server")
 

@@ -33,6 +33,7 @@ type Config struct {
 	MaxConnections int
 	// TimelineFile holds the latest timeline of a PostgreSQL database that this host has seen; empty: none. Only Open writes it.
 	TimelineFile string
+	IsCommand    bool // even Open only reads TimelineFile
 
 	isNode bool // set by Open
 }
@@ -72,7 +73,7 @@ const timeout = 15 * time.Second
 // Open opens a database, applies migrations and verifies the key. The error contains neither the URL's password
 // nor the key.
 func Open(ctx context.Context, cfg Config) (*DB, error) {
-	cfg.isNode = true
+	cfg.isNode = !cfg.IsCommand
 	return openWith(ctx, cfg, (*DB).prepare)
 }
 

@@ -117,7 +117,7 @@ func IDs(ctx context.Context, cfg config.Config) (dialects.IDs, error) {
 		key, err := identityKey(cfg)
 		return dialects.NewIDs(key), err
 	}
-	db, err := openStore(ctx, &env{cfg: cfg, log: slog.New(slog.DiscardHandler)})
+	db, err := openStore(ctx, &env{cfg: cfg, log: slog.New(slog.DiscardHandler)}, true)
 	if err != nil {
 		return dialects.IDs{}, err
 	}

@@ -30,7 +30,7 @@ func WithStore(ctx context.Context, cfg config.Config, dryRun bool, use func(dia
 	if err != nil {
 		return err
 	}
-	db, err := openStore(ctx, s.env)
+	db, err := openStore(ctx, s.env, true)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func withExistingStore(ctx context.Context, cfg config.Config, use func(dialects
 	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, store.ErrNoStore) {
 		return err
 	}
-	db, err := openStore(ctx, &env{key: key, log: slog.New(slog.DiscardHandler)})
+	db, err := openStore(ctx, &env{key: key, log: slog.New(slog.DiscardHandler)}, true)
 	if err != nil {
 		return err
 	}

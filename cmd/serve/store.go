@@ -62,7 +62,7 @@ func startStore(ctx context.Context, s *Server) error {
 
 // prepareStore sets s.db, and runs the steps that must precede all other use of it. It can be repeated after an error.
 func prepareStore(ctx context.Context, s *Server) (err error) {
-	if s.db, err = openStore(ctx, s.env); err != nil {
+	if s.db, err = openStore(ctx, s.env, false); err != nil {
 		return err
 	}
 	if err := s.db.PinIdentity(ctx, readLocalIdentity(s.cfg)); err != nil {
@@ -159,12 +159,12 @@ func withKeyAdvice(err error, cfg config.Config) error {
 
 // openStore opens the database. Without store.url it uses a SQLite file in the data directory or, failing that, in
 // a temporary directory.
-func openStore(ctx context.Context, e *env) (*database, error) {
+func openStore(ctx context.Context, e *env, isCommand bool) (*database, error) {
 	cfg, err := storeConfig(e.cfg, e.key)
 	if err != nil {
 		return nil, err
 	}
-	cfg.Log = e.log.With("part", "store")
+	cfg.Log, cfg.IsCommand = e.log.With("part", "store"), isCommand
 	d := &database{}
 	if cfg.URL == "" {
 		if d.scratch, err = makeScratchDir(); err != nil {
