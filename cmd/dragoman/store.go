@@ -162,7 +162,7 @@ func storeRestore() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
-		setOwner, advice, err := prepareOwnership(loaded, user)
+		setOwner, unowned, err := prepareOwnership(loaded, user)
 		if err != nil {
 			return err
 		}
@@ -178,9 +178,7 @@ func storeRestore() *cobra.Command {
 		if slices.ContainsFunc(counts, isQueue) {
 			c.PrintErrln(heldNotice)
 		}
-		if advice != "" {
-			c.PrintErrln(advice)
-		}
+		adviseOwner(c, unowned)
 		return nil
 	}
 	return c

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -19,19 +20,19 @@ import (
 )
 
 // prepareOwnership creates the missing directories of a store for the node's user, so that an interrupted restore leaves
-// none that the node cannot use. It returns store.RestoreOptions.SetOwner, and advice to print after the restore.
-func prepareOwnership(loaded *config.Loaded, user string) (setOwner func(string) error, advice string, _ error) {
+// none that the node cannot use. It returns store.RestoreOptions.SetOwner, or else the paths for adviseOwner.
+func prepareOwnership(loaded *config.Loaded, user string) (setOwner func(string) error, unowned []string, _ error) {
 	files := listStoreFiles(loaded.Config)
 	paths := listNewPaths(loaded.Config, files)
 	if len(paths) == 0 || os.Geteuid() != 0 && user == "" {
-		return nil, "", nil
+		return nil, nil, nil
 	}
 	uid, gid, err := doctor.FindNodeUser(user, loaded.Files()[""], cmp.Or(loaded.DataDir, filepath.Dir(paths[0])))
 	if err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
 	if uid == 0 && user == "" {
-		return nil, fmt.Sprintf(`if the node does not run as root, run "chown USER: %s"`, strings.Join(paths, " ")), nil
+		return nil, paths, nil
 	}
 	setOwner = func(path string) error { return os.Lchown(path, uid, gid) }
 	for _, dir := range slices.Backward(paths) {
@@ -39,10 +40,42 @@ func prepareOwnership(loaded *config.Loaded, user string) (setOwner func(string)
 			continue
 		}
 		if err := errors.Join(os.MkdirAll(dir, 0o700), setOwner(dir)); err != nil {
-			return nil, "", fmt.Errorf("cannot create a directory for the node's user: %w", err)
+			return nil, nil, fmt.Errorf("cannot create a directory for the node's user: %w", err)
 		}
 	}
-	return setOwner, "", nil
+	return setOwner, nil, nil
+}
+
+// adviseOwner names the paths that root has created without knowing the node's user.
+func adviseOwner(c *cobra.Command, paths []string) {
+	if paths = slices.DeleteFunc(paths, func(path string) bool { return !pathExists(path) }); len(paths) > 0 {
+		c.PrintErrf("if the node does not run as root, run \"chown USER: %s\"\n", strings.Join(paths, " "))
+	}
+}
+
+// createForNode gives the store's files that create adds to the node's user, also if it fails. A create that takes long
+// calls setOwners as soon as the files exist, because it may be killed. The result is for adviseOwner.
+func createForNode(loaded *config.Loaded, create func(setOwners func() error) error) (unowned []string, _ error) {
+	missing := slices.DeleteFunc(listStoreFiles(loaded.Config), pathExists)
+	setOwner, unowned, err := prepareOwnership(loaded, "")
+	if err != nil {
+		return nil, err
+	}
+	if setOwner == nil {
+		return unowned, create(func() error { return nil })
+	}
+	setOwners := sync.OnceValue(func() error {
+		for _, file := range missing {
+			for _, suffix := range []string{"", "-wal", "-shm"} { // an interruption leaves SQLite's log
+				if err := setOwner(file + suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+					return fmt.Errorf("cannot give the store to the node's user: %w", err)
+				}
+			}
+		}
+		return nil
+	})
+	err = create(setOwners)
+	return nil, cmp.Or(setOwners(), err)
 }
 
 // withOwnedStore is like serve.WithStore, but gives a store that it creates to the node's user.
@@ -50,27 +83,16 @@ func withOwnedStore(c *cobra.Command, loaded *config.Loaded, dryRun bool, use fu
 	if dryRun {
 		return serve.WithStore(c.Context(), loaded.Config, true, use)
 	}
-	created := slices.DeleteFunc(listStoreFiles(loaded.Config), pathExists)
-	setOwner, advice, err := prepareOwnership(loaded, "")
-	if err != nil {
-		return err
-	}
-	return serve.WithStore(c.Context(), loaded.Config, false, func(env dialects.Env) error {
-		if advice != "" {
-			defer c.PrintErrln(advice)
-		}
-		if setOwner == nil {
-			return use(env)
-		}
-		for _, file := range created {
-			for _, suffix := range []string{"", "-wal", "-shm"} { // an interruption leaves SQLite's log
-				if err := setOwner(file + suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
-					return fmt.Errorf("cannot give the store to the node's user: %w", err)
-				}
+	unowned, err := createForNode(loaded, func(setOwners func() error) error {
+		return serve.WithStore(c.Context(), loaded.Config, false, func(env dialects.Env) error {
+			if err := setOwners(); err != nil {
+				return err
 			}
-		}
-		return use(env)
+			return use(env)
+		})
 	})
+	adviseOwner(c, unowned)
+	return err
 }
 
 // listStoreFiles returns the files that a restore or a first import writes.

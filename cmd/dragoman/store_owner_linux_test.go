@@ -46,6 +46,18 @@ func TestImportAsRootBeforeTheFirstStart(t *testing.T) {
 	expectOwner(t, dir, 4711)
 }
 
+func TestCommandsAsRootLeaveTheKeyToTheNode(t *testing.T) {
+	for code, args := range map[int][]string{exitOK: {"token", "asn", "--user", "ann"}, exitNotFound: {"import", "k3k", write(t, "events.json", "[]")}} {
+		dir := filepath.Join(t.TempDir(), "new")
+		file := write(t, "new.yaml", "dialects: [{name: asn, user_file: "+dir+"/missing}]\ndata_dir: "+dir)
+		if err := os.Chown(file, 4711, 4711); err != nil {
+			t.Fatal(err)
+		}
+		want(t, code, append(args, "--config", file)...)
+		expectOwner(t, dir+"/identity.key", 4711)
+	}
+}
+
 // TestImportAsRootKeepsTheStoresOwner uses a store whose node does not own the configuration file.
 func TestImportAsRootKeepsTheStoresOwner(t *testing.T) {
 	dir := t.TempDir()

@@ -18,6 +18,7 @@ import (
 	"dragoman/cmd/serve"
 	"dragoman/config"
 	"dragoman/config/textfile"
+	"dragoman/dialects"
 	"dragoman/dialects/asn"
 )
 
@@ -148,7 +149,11 @@ func tokenASN() *cobra.Command {
 		if loaded.DataDir == "" && loaded.Store.URL == "" {
 			return errors.New("data_dir is not set: without it the node generates a new key at every start, and would reject this token")
 		}
-		ids, err := serve.IDs(c.Context(), loaded.Config)
+		var ids dialects.IDs
+		_, err = createForNode(loaded, func(func() error) (err error) { // no advice: scripts read the output
+			ids, err = serve.IDs(c.Context(), loaded.Config)
+			return err
+		})
 		if err != nil {
 			return err
 		}
