@@ -207,8 +207,8 @@ func (s *stage) peeringStatus(root, room, server string) (p admin.Peering, err e
 	var of struct{ Nodes []admin.Node }
 	var out struct{ Peerings []admin.Peering }
 	err = errors.Join(node.Operator(root).Do(s.ctx, http.MethodGet, "/api/v1/nodes", nil, &of), node.Operator(root).Do(s.ctx, http.MethodGet, "/api/v1/peerings", nil, &out))
-	self := func(node string) bool {
-		return len(of.Nodes) == 0 || slices.ContainsFunc(of.Nodes, func(n admin.Node) bool { return n.Self && (n.Name == node || n.ID == node) })
+	self := func(node string) bool { // outside a cluster, a peering names no node
+		return node == "" || slices.ContainsFunc(of.Nodes, func(n admin.Node) bool { return n.Self && (n.Name == node || n.ID == node) })
 	}
 	for _, p := range out.Peerings {
 		if p.Room == room && p.Server == server && self(p.Node) {
