@@ -97,20 +97,20 @@ func playGenerated(t *testing.T, runner *ffmpeg.Runner, s *h264test.Stream) {
 	r.Show(p.ID, image.Pt(256, 1000))
 	r.net.Go(func() { p.SendH264(s, true) })
 	var (
-		file []byte
-		due  []int // for each image, the number of the frame that should be shown
+		file [][]byte // joined later, because large copies would delay the ticks
+		due  []int    // for each image, the number of the frame that should be shown
 	)
 	r.run(h264test.Length*tick, func(now time.Duration) {
 		latency := r.findLatency(r.pubs[p.ID])
 		r.View(p.ID, func(img Image) {
 			if file == nil {
-				file = fmt.Appendf(nil, "YUV4MPEG2 W%d H%d F25:1 C420\n", img.Rect.Dx(), img.Rect.Dy())
+				file = append(file, fmt.Appendf(nil, "YUV4MPEG2 W%d H%d F25:1 C420\n", img.Rect.Dx(), img.Rect.Dy()))
 			}
-			file, due = slices.Concat(file, []byte("FRAME\n"), img.Y, img.Cb, img.Cr), append(due, int((now-latency+tick/2)/tick))
+			file, due = append(file, slices.Concat([]byte("FRAME\n"), img.Y, img.Cb, img.Cr)), append(due, int((now-latency+tick/2)/tick))
 		})
 	})
 	path := filepath.Join(t.TempDir(), "images.y4m")
-	if err := os.WriteFile(path, file, 0o600); err != nil {
+	if err := os.WriteFile(path, slices.Concat(file...), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	numbers, inSync := s.ReadNumbers(t, path), 0
