@@ -2,8 +2,10 @@ package replay
 
 import (
 	"errors"
+	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"dragoman/dialects/transcript"
@@ -37,6 +39,9 @@ func WithoutMedia(script *transcript.Script) (reduced *transcript.Script, omitte
 	f := newMediaFilter(script)
 	reduced = &transcript.Script{Header: script.Header}
 	for _, s := range script.Steps {
+		if f.dialects[s.Who] == "nkmedia" {
+			f.keepSessionID(&s)
+		}
 		whole := transcript.Stringify(s)
 		if subjectOf(s.Msg.V) != "" {
 			s.Msg.V = withAnyMedia(s.Msg.V, !f.hasOmittedMute)
@@ -63,6 +68,8 @@ type mediaFilter struct {
 	calling  map[string]bool            // the Spreed participants whose calls remain
 	users    map[string]string          // the login of an NkMEDIA client, as JSON
 	sessions map[string]bool            // by such a login: true if a session remains, false if all so far are omitted
+	renamed  map[string]string          // the variable of keepSessionID, by the recorded pattern as JSON
+	latest   map[string]string          // such a variable by client, until the client's own publisher state
 	states   map[string]string          // the last pattern, by client and subject
 	requests []*transcript.Step         // the latest omitted ones
 	acted    float64                    // the recorded time of a user's last omitted action
@@ -74,6 +81,7 @@ func newMediaFilter(script *transcript.Script) *mediaFilter {
 	f := &mediaFilter{
 		dialects: map[string]string{}, rules: map[string]*quirks.Dialect{}, lost: map[string]bool{}, unsaid: map[string]bool{},
 		states: map[string]string{}, calling: map[string]bool{}, users: map[string]string{}, sessions: map[string]bool{},
+		renamed: map[string]string{}, latest: map[string]string{},
 	}
 	for i, s := range script.Steps {
 		if s.Do == "dial" {
@@ -137,6 +145,29 @@ func (f *mediaFilter) trackSessions(s *transcript.Step, isOmitted bool) {
 		f.users[s.Who] = transcript.Stringify(objectAt(s.Msg.V, "data")["user"])
 	case "session/create":
 		f.sessions[f.users[s.Who]] = f.sessions[f.users[s.Who]] || !isOmitted
+	}
+}
+
+// keepSessionID lets an NkMEDIA client capture the ID of its publishing session from the response, and use it later. A
+// recording takes the ID from another client's stream if that has arrived first, but that step is omitted.
+func (f *mediaFilter) keepSessionID(s *transcript.Step) {
+	msg, _ := s.Msg.V.(map[string]any)
+	data := objectAt(msg, "data")
+	recorded := transcript.Stringify(data["session_id"])
+	replace := func(operator string) {
+		msg, data = maps.Clone(msg), maps.Clone(data)
+		s.Msg.V, msg["data"], data["session_id"] = msg, data, map[string]any{operator: f.renamed[recorded]}
+	}
+	switch {
+	case s.Dir == ">" && f.renamed[recorded] != "":
+		replace("$ref")
+	case s.Dir == "<" && data["answer"] != nil && f.usesLostVariable(recorded):
+		name := "session_of_line_" + strconv.Itoa(s.Line)
+		f.renamed[recorded], f.latest[s.Who] = name, name
+		replace("$cap")
+	case msg["state"] == "publisher" && f.latest[s.Who] != "" && transcript.Stringify(msg["name"]) == f.users[s.Who]:
+		f.renamed[strings.Replace(transcript.Stringify(msg["id"]), `"$cap"`, `"$ref"`, 1)] = f.latest[s.Who]
+		delete(f.latest, s.Who)
 	}
 }
 

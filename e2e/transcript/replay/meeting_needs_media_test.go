@@ -25,3 +25,25 @@ func TestWithoutMediaOmitsTheStateOfAListener(t *testing.T) {
 		t.Errorf("omitted lines %v, error %v", omitted, err)
 	}
 }
+
+func TestWithoutMediaKeepsASessionThatAnotherClientSawFirst(t *testing.T) {
+	script, err := transcript.Read(strings.NewReader(`{"transcript":1,"dialect":"meeting","title":"t","needs":["media"]}
+{"who":"Ann","do":"dial","t":1,"path":"/","dialect":"lobby"}
+{"who":"Gus","do":"dial","t":2,"path":"/nkmedia/","dialect":"nkmedia"}
+{"who":"Gus","dir":">","t":3,"msg":{"class":"core","subclass":"user","cmd":"login","data":{"user":"Gus"},"tid":1}}
+{"who":"Gus","dir":">","t":4,"msg":{"class":"media","subclass":"session","cmd":"create","data":{"type":"publish"},"tid":2}}
+{"who":"Ann","dir":"<","t":5,"msg":{"state":"stream","id":{"$cap":"camera"},"name":"","is":true}}
+{"who":"Gus","dir":"<","t":6,"msg":{"result":"ok","data":{"answer":{},"session_id":"session-${camera}"},"tid":2}}
+{"who":"Gus","dir":"<","t":7,"msg":{"state":"publisher","id":{"$cap":"publisher"},"name":"Gus","is":true}}
+{"who":"Gus","dir":">","t":8,"msg":{"class":"media","subclass":"session","cmd":"destroy","data":{"session_id":{"$ref":"publisher"}},"tid":3}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	reduced, omitted, err := WithoutMedia(script)
+	if err != nil || !slices.Equal(omitted, []int{6, 8}) {
+		t.Fatalf("omitted lines %v, error %v", omitted, err)
+	}
+	if text := transcript.Stringify(reduced.Steps); strings.Count(text, "session_of_line_7") != 2 {
+		t.Error("the response and the request do not share a variable:", text)
+	}
+}
