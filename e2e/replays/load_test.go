@@ -103,14 +103,6 @@ func holdWith(dialects ...string) func(*production) string {
 	}
 }
 
-// TestHundredCopies plays a meeting of five, without media.
-func TestHundredCopies(t *testing.T) {
-	text := tapOnce(t, "five", holdWith("lobby", "k3k", "spreed/"+driver.SpreedReturning, "livekit", "ahoy"))
-	if r := startProduction(t).expectCopies(text, 0, load.Options{Copies: 100, Ramp: 10 * time.Second, NoMedia: true}); r.Peak != 100 {
-		t.Errorf("only %d copies ran at a time", r.Peak)
-	}
-}
-
 // TestTimesOfAllDialects requires each time to include a known latency. A busy host can only add to it.
 func TestTimesOfAllDialects(t *testing.T) {
 	t.Parallel()
