@@ -228,7 +228,10 @@ func TestServeLifecycle(t *testing.T) {
 func TestTokenOfASN(t *testing.T) {
 	file := write(t, "c.yaml", fmt.Sprintf("http: {listen: '127.0.0.1:0'}\nmedia: {udp: '127.0.0.1:0', tcp: '127.0.0.1:0'}\nadmin: {listen: '127.0.0.1:0'}\ndata_dir: %s\n", t.TempDir()))
 	make := []string{"token", "asn", "-c", file, "--user", "ann", "--conference", "standup"}
-	token := strings.TrimSpace(want(t, exitOK, make...))
+	code, token, stderr := dragoman(make...)
+	if token = strings.TrimSpace(token); code != exitOK {
+		t.Fatal(stderr)
+	}
 	contains(t, want(t, exitOK, append(make, "-o", "json")...), `"valid_to"`)
 	for _, bad := range [][]string{{"token", "asn", "-c", file}, append(make, "--life", "-1s"), append(make, "--conference", " ")} {
 		want(t, exitUsage, bad...)

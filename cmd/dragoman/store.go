@@ -162,7 +162,7 @@ func storeRestore() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
-		setOwner, unowned, err := prepareOwnership(loaded, user)
+		setOwner, unowned, err := prepareOwnership(loaded, listStoreFiles(loaded.Config), user)
 		if err != nil {
 			return err
 		}

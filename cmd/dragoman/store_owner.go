@@ -19,10 +19,9 @@ import (
 	"dragoman/dialects"
 )
 
-// prepareOwnership creates the missing directories of a store for the node's user, so that an interrupted restore leaves
+// prepareOwnership creates the missing directories of the files for the node's user, so that an interrupted restore leaves
 // none that the node cannot use. It returns store.RestoreOptions.SetOwner, or else the paths for adviseOwner.
-func prepareOwnership(loaded *config.Loaded, user string) (setOwner func(string) error, unowned []string, _ error) {
-	files := listStoreFiles(loaded.Config)
+func prepareOwnership(loaded *config.Loaded, files []string, user string) (setOwner func(string) error, unowned []string, _ error) {
 	paths := listNewPaths(loaded.Config, files)
 	if len(paths) == 0 || os.Geteuid() != 0 && user == "" {
 		return nil, nil, nil
@@ -53,16 +52,17 @@ func adviseOwner(c *cobra.Command, paths []string) {
 	}
 }
 
-// createForNode gives the store's files that create adds to the node's user, also if it fails. A create that takes long
-// calls setOwners as soon as the files exist, because it may be killed. The result is for adviseOwner.
-func createForNode(loaded *config.Loaded, create func(setOwners func() error) error) (unowned []string, _ error) {
-	missing := slices.DeleteFunc(listStoreFiles(loaded.Config), pathExists)
-	setOwner, unowned, err := prepareOwnership(loaded, "")
+// createForNode gives the files that create adds to the node's user, also if it fails. A create that takes long
+// calls setOwners as soon as the files exist, because it may be killed.
+func createForNode(c *cobra.Command, loaded *config.Loaded, files []string, create func(setOwners func() error) error) error {
+	missing := slices.DeleteFunc(slices.Clone(files), pathExists)
+	setOwner, unowned, err := prepareOwnership(loaded, files, "")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if setOwner == nil {
-		return unowned, create(func() error { return nil })
+		defer adviseOwner(c, unowned)
+		return create(func() error { return nil })
 	}
 	setOwners := sync.OnceValue(func() error {
 		for _, file := range missing {
@@ -75,7 +75,7 @@ func createForNode(loaded *config.Loaded, create func(setOwners func() error) er
 		return nil
 	})
 	err = create(setOwners)
-	return nil, cmp.Or(setOwners(), err)
+	return cmp.Or(setOwners(), err)
 }
 
 // withOwnedStore is like serve.WithStore, but gives a store that it creates to the node's user.
@@ -83,7 +83,7 @@ func withOwnedStore(c *cobra.Command, loaded *config.Loaded, dryRun bool, use fu
 	if dryRun {
 		return serve.WithStore(c.Context(), loaded.Config, true, use)
 	}
-	unowned, err := createForNode(loaded, func(setOwners func() error) error {
+	return createForNode(c, loaded, listStoreFiles(loaded.Config), func(setOwners func() error) error {
 		return serve.WithStore(c.Context(), loaded.Config, false, func(env dialects.Env) error {
 			if err := setOwners(); err != nil {
 				return err
@@ -91,8 +91,6 @@ func withOwnedStore(c *cobra.Command, loaded *config.Loaded, dryRun bool, use fu
 			return use(env)
 		})
 	})
-	adviseOwner(c, unowned)
-	return err
 }
 
 // listStoreFiles returns the files that a restore or a first import writes.
@@ -100,10 +98,15 @@ func listStoreFiles(cfg config.Config) (files []string) {
 	if file := serve.SQLiteFile(cfg); file != "" {
 		files = append(files, file)
 	}
-	if cfg.DataDir != "" && !cfg.Cluster.Enabled() {
-		files = append(files, filepath.Join(cfg.DataDir, "identity.key"))
+	return append(files, listKeyFiles(cfg)...)
+}
+
+// listKeyFiles returns the file of the identity key, if the node has one.
+func listKeyFiles(cfg config.Config) []string {
+	if cfg.DataDir == "" || cfg.Cluster.Enabled() {
+		return nil
 	}
-	return files
+	return []string{filepath.Join(cfg.DataDir, "identity.key")}
 }
 
 // listNewPaths returns the missing files and directories of a store, and an empty data_dir. Parents come last.

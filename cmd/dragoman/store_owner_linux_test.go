@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -55,6 +56,24 @@ func TestCommandsAsRootLeaveTheKeyToTheNode(t *testing.T) {
 		}
 		want(t, code, append(args, "--config", file)...)
 		expectOwner(t, dir+"/identity.key", 4711)
+	}
+}
+
+func TestTokenAsRootNamesTheKeyOfAnUnknownUser(t *testing.T) {
+	dir := t.TempDir()
+	file := write(t, "new.yaml", "data_dir: "+dir+"/data\nstore: {url: 'sqlite:"+dir+"/db/x.db'}")
+	code, stdout, stderr := dragoman("token", "asn", "--user", "ann", "--config", file)
+	if code != exitOK || len(strings.Fields(stdout)) != 1 {
+		t.Fatalf("exit code %d, output %q, errors %q", code, stdout, stderr)
+	}
+	contains(t, stderr, "chown USER: "+dir+"/data/identity.key "+dir+`/data"`)
+
+	if err := os.Chown(file, 4711, 4711); err != nil {
+		t.Fatal(err)
+	}
+	want(t, exitOK, "token", "asn", "--user", "ann", "--config", file)
+	if pathExists(dir + "/db") {
+		t.Error("the command has created the store's directory")
 	}
 }
 

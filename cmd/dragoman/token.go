@@ -150,7 +150,7 @@ func tokenASN() *cobra.Command {
 			return errors.New("data_dir is not set: without it the node generates a new key at every start, and would reject this token")
 		}
 		var ids dialects.IDs
-		_, err = createForNode(loaded, func(func() error) (err error) { // no advice: scripts read the output
+		err = createForNode(c, loaded, listKeyFiles(loaded.Config), func(func() error) (err error) {
 			ids, err = serve.IDs(c.Context(), loaded.Config)
 			return err
 		})
