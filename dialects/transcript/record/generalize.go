@@ -348,6 +348,9 @@ func (g *generalizer) clientText(path []string, s string) string {
 		if text := g.replaceKnownName(s); text != s {
 			return text
 		}
+		if g.replaceInToken(s) != s { // derived from a known ID, as in "session-${camera}"
+			return g.insertPlaceholders(s)
+		}
 		return g.declareFresh(path, s)
 	case g.exampleFor(s) != "" && !strings.Contains(strings.ToLower(last(path)), "version"):
 		return g.exampleFor(s)

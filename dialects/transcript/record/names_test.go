@@ -39,3 +39,14 @@ func TestOmittedCaptureIsRestored(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestDerivedIDIsSentBackAsReceived(t *testing.T) {
+	const id = "b3f1c9a07e5d4c2891ab"
+	r := NewTranscriber("nkmedia", "t")
+	r.Frame(1, dialects.Out, []byte(`{"stream":"`+id+`"}`))
+	r.Frame(1, dialects.Out, []byte(`{"result":"ok","data":{"session_id":"session-`+id+`"}}`))
+	r.Frame(1, dialects.In, []byte(`{"cmd":"stop","data":{"session_id":"session-`+id+`"}}`))
+	if got := transcript.Stringify(r.Script().Steps); strings.Count(got, `"session_id":"session-${stream1}"`) != 2 {
+		t.Errorf("the response and the request differ: %s", got)
+	}
+}
