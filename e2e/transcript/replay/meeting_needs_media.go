@@ -69,7 +69,7 @@ type mediaFilter struct {
 	users    map[string]string          // the login of an NkMEDIA client, as JSON
 	sessions map[string]bool            // by such a login: true if a session remains, false if all so far are omitted
 	renamed  map[string]string          // the variable of keepSessionID, by the recorded pattern as JSON
-	latest   map[string]string          // such a variable by client, until the client's own publisher state
+	latest   map[string]string          // such a variable by client, until the client's own publisher state captures the ID
 	states   map[string]string          // the last pattern, by client and subject
 	requests []*transcript.Step         // the latest omitted ones
 	acted    float64                    // the recorded time of a user's last omitted action
@@ -153,21 +153,30 @@ func (f *mediaFilter) trackSessions(s *transcript.Step, isOmitted bool) {
 func (f *mediaFilter) keepSessionID(s *transcript.Step) {
 	msg, _ := s.Msg.V.(map[string]any)
 	data := objectAt(msg, "data")
-	recorded := transcript.Stringify(data["session_id"])
+	key := "session_id"
+	if s.Dir == "<" && data["answer"] == nil {
+		key = "obj_id" // as in an event
+	}
+	recorded := transcript.Stringify(data[key])
 	replace := func(operator string) {
 		msg, data = maps.Clone(msg), maps.Clone(data)
-		s.Msg.V, msg["data"], data["session_id"] = msg, data, map[string]any{operator: f.renamed[recorded]}
+		s.Msg.V, msg["data"], data[key] = msg, data, map[string]any{operator: f.renamed[recorded]}
 	}
 	switch {
-	case s.Dir == ">" && f.renamed[recorded] != "":
-		replace("$ref")
 	case s.Dir == "<" && data["answer"] != nil && f.usesLostVariable(recorded):
 		name := "session_of_line_" + strconv.Itoa(s.Line)
-		f.renamed[recorded], f.latest[s.Who] = name, name
+		f.renamed[recorded] = name
+		if _, isTemplate := data[key].(string); isTemplate {
+			f.latest[s.Who] = name
+		}
 		replace("$cap")
+	case f.renamed[recorded] != "":
+		replace("$ref")
 	case msg["state"] == "publisher" && f.latest[s.Who] != "" && transcript.Stringify(msg["name"]) == f.users[s.Who]:
-		f.renamed[strings.Replace(transcript.Stringify(msg["id"]), `"$cap"`, `"$ref"`, 1)] = f.latest[s.Who]
-		delete(f.latest, s.Who)
+		if captured := objectAt(msg, "id")["$cap"]; captured != nil {
+			f.renamed[transcript.Stringify(transcript.MatcherOf("$ref", captured))] = f.latest[s.Who]
+			delete(f.latest, s.Who)
+		}
 	}
 }
 
