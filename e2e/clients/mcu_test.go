@@ -3,8 +3,12 @@
 package clients
 
 import (
+	"os/exec"
 	"slices"
+	"syscall"
 	"testing"
+
+	"github.com/chromedp/chromedp"
 
 	"dragoman/dialects/admin"
 	"dragoman/e2e/node"
@@ -26,6 +30,13 @@ func TestMCU(t *testing.T) {
 	s := startSite(t, others)
 	link, err := node.Operator("http://"+loopback(adminPort)).Link(t.Context(), s.room, admin.LinkRequest{})
 	s.must(err)
+	// FFmpeg runs at a low priority. Browsers that took its CPU time would reduce the grid to four tiles.
+	nice, err := exec.LookPath("nice")
+	s.must(err)
+	s.devices = []chromedp.ExecAllocatorOption{chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) {
+		cmd.Path, cmd.Args = nice, append([]string{nice, "-n", "15"}, cmd.Args...)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	})}
 	viewers := []*page{s.addPage(mcu), s.addPage(mcu)}
 	for _, c := range append(others, lobbyClient(link.Key)) {
 		s.addPage(c)
