@@ -103,7 +103,7 @@ release-check: chromium ffmpeg postgresql iproute2 nftables nginx systemd $(RELE
 	@GO=$(GO) LOGS=$(LOGS) PREVIOUS=$(abspath $(PREVIOUS)) ONLY='$(value ONLY)' .ci/release-check
 
 test-clients: build chromium ffmpeg nginx postgresql iproute2 $(OIDC_JS) ## hold a meeting of the vendors' web clients in the directory CLIENTS; needs root
-	$(GO) test -tags clients -count=1 -v -timeout 60m ./e2e/clients -clients '$(if $(CLIENTS),$(shell realpath -m '$(CLIENTS)'))' $(FLAGS)
+	$(GO) test -tags clients -count=1 -v -timeout 90m ./e2e/clients -clients '$(if $(CLIENTS),$(shell realpath -m '$(CLIENTS)'))' $(FLAGS)
 
 TIMES ?= 10
 test-flaky: ## run the gate's tests of PKG, TIMES times, while another process keeps a core busy
