@@ -3,18 +3,14 @@
 package clients
 
 import (
-	"os/exec"
 	"slices"
-	"syscall"
 	"testing"
-
-	"github.com/chromedp/chromedp"
 
 	"dragoman/dialects/admin"
 	"dragoman/e2e/node"
 )
 
-// TestMCU puts two mcu sessions of NcClient, one on each node, into a meeting of the meeting view and up to two other clients.
+// TestMCU puts two mcu sessions of NcClient, one on each node, into a meeting of the meeting view and one other client.
 func TestMCU(t *testing.T) {
 	clients := findClients(t)
 	i := slices.IndexFunc(clients, func(c client) bool { return c.kind == "ncclient" })
@@ -24,19 +20,13 @@ func TestMCU(t *testing.T) {
 	mcu := clients[i]
 	mcu.kind, mcu.path = "ncclient-mcu", func(*page) string { return "/Simple_Echo.html" }
 	others := slices.DeleteFunc(clients, func(c client) bool { return c.kind == "ncclient" || c.kind == "opentalk" })
-	others = others[:min(len(others), len(names)-3)]
+	// The browsers can saturate the host, and a picture that lacks CPU time has at most four tiles.
+	others = others[:min(len(others), 1)]
 	setUpNetwork(t)
 	t.Setenv("DRAGOMAN_LOAD_CORES", "-1") // the browsers leave the nodes no CPU time to measure
 	s := startSite(t, others)
 	link, err := node.Operator("http://"+loopback(adminPort)).Link(t.Context(), s.room, admin.LinkRequest{})
 	s.must(err)
-	// FFmpeg runs at a low priority. Browsers that took its CPU time would reduce the grid to four tiles.
-	nice, err := exec.LookPath("nice")
-	s.must(err)
-	s.devices = []chromedp.ExecAllocatorOption{chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) {
-		cmd.Path, cmd.Args = nice, append([]string{nice, "-n", "15"}, cmd.Args...)
-		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	})}
 	viewers := []*page{s.addPage(mcu), s.addPage(mcu)}
 	for _, c := range append(others, lobbyClient(link.Key)) {
 		s.addPage(c)

@@ -32,7 +32,7 @@ type site struct {
 	pages    []*page
 	recorder http.Handler // if not nil, the pages reach the nodes through it
 
-	devices []chromedp.ExecAllocatorOption // for the next page's browser, such as its camera; may be nil
+	devices []chromedp.ExecAllocatorOption // the next page's camera and microphone; may be nil
 }
 
 // process is a node.
