@@ -59,6 +59,17 @@ func TestCommandsAsRootLeaveTheKeyToTheNode(t *testing.T) {
 	}
 }
 
+func TestTokenAsRootLeavesAnEncryptedStoreToTheNode(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "new")
+	file := write(t, "new.yaml", "data_dir: "+dir+"/data\nstore: {url: 'sqlite:"+dir+"/db/x.db', key: a key that replaces the file}")
+	if err := os.Chown(file, 4711, 4711); err != nil {
+		t.Fatal(err)
+	}
+	want(t, exitOK, "token", "asn", "--user", "ann", "--config", file)
+	expectOwner(t, dir+"/db/x.db", 4711)
+	expectOwner(t, dir, 4711)
+}
+
 func TestTokenAsRootNamesTheKeyOfAnUnknownUser(t *testing.T) {
 	dir := t.TempDir()
 	file := write(t, "new.yaml", "data_dir: "+dir+"/data\nstore: {url: 'sqlite:"+dir+"/db/x.db'}")

@@ -150,7 +150,11 @@ func tokenASN() *cobra.Command {
 			return errors.New("data_dir is not set: without it the node generates a new key at every start, and would reject this token")
 		}
 		var ids dialects.IDs
-		err = createForNode(c, loaded, listKeyFiles(loaded.Config), func(func() error) (err error) {
+		files := listKeyFiles(loaded.Config)
+		if loaded.Store.Key != "" { // serve.IDs may create the store
+			files = listStoreFiles(loaded.Config)
+		}
+		err = createForNode(c, loaded, files, func(func() error) (err error) {
 			ids, err = serve.IDs(c.Context(), loaded.Config)
 			return err
 		})
