@@ -21,7 +21,8 @@ func lobby() *Dialect {
 			Secret:  "invite key visit receipt path",
 			Plain:   "id", // a request's number; the IDs of entities look random
 		}),
-		effects: effects{hangUps: "ended", action: "type", teardowns: "leave unpublish kick ban end stopStream limitScreens allowScreen"},
+		optional: "person",
+		effects:  effects{hangUps: "ended", action: "type", teardowns: "leave unpublish kick ban end stopStream limitScreens allowScreen"},
 		frame: func(m map[string]any, f *Frame) {
 			f.Name = at(m, "type")
 			f.Kind = f.Name

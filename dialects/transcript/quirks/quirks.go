@@ -40,7 +40,7 @@ type Dialect struct {
 	omitsBinary bool
 	pageHasHost bool
 
-	optional string // keys of class Passing whose presence depends on timing
+	optional string // see IsOptional
 
 	meeting   meetingRules
 	inMeeting bool // see ForMeeting
@@ -133,7 +133,8 @@ func (d *Dialect) Member(path ...string) Sort {
 	return Plain
 }
 
-// IsOptional reports whether a field of class Passing may be absent, depending on timing.
+// IsOptional reports whether a field may be absent in a replay: one of class Passing because of timing, and one of class
+// Given because it refers to the time before the recording.
 func (d *Dialect) IsOptional(key string) bool { return listed(d.optional, key) }
 
 // IsSecret reports whether the value of a key is a secret in any protocol.

@@ -41,9 +41,10 @@ type generalizer struct {
 
 // variable describes the variable that replaces a value.
 type variable struct {
-	name   string
-	secret bool
-	plain  bool // looks like an ordinary word, so it may mean something else in other fields
+	name     string
+	secret   bool
+	plain    bool // looks like an ordinary word, so it may mean something else in other fields
+	optional bool // only optional fields have had the value
 }
 
 // namedSecret is a secret and the name of its variable.
@@ -110,6 +111,9 @@ func (g *generalizer) serverPattern(path []string, v any) any {
 	case hiddenText:
 		return v.pattern
 	case string:
+		if g.quirks.IsOptional(last(path)) {
+			return g.optionalIDPattern(path, v)
+		}
 		return g.serverStringPattern(path, v)
 	case json.Number:
 		return g.serverNumberPattern(path, v)
@@ -127,6 +131,19 @@ func (g *generalizer) serverStringPattern(path []string, s string) any {
 		return g.unlessEmbedded(s, pattern)
 	}
 	return pattern
+}
+
+// optionalIDPattern returns the pattern for an ID that may stem from before the recording. A replay may then lack the field.
+func (g *generalizer) optionalIDPattern(path []string, id string) any {
+	k, ok := g.known.get(transcript.KeyOf(id))
+	if !ok {
+		k = variable{name: g.newVarName(last(path)), optional: true}
+		g.known.put(transcript.KeyOf(id), k)
+	}
+	if !k.optional {
+		return transcript.MatcherOf("$ref", k.name)
+	}
+	return transcript.MatcherOf("$maybe", transcript.MatcherOf("$cap", k.name))
 }
 
 // passingPattern returns a pattern that matches any value. It captures a value that a client may send back.
@@ -348,8 +365,8 @@ func (g *generalizer) clientText(path []string, s string) string {
 		if text := g.replaceKnownName(s); text != s {
 			return text
 		}
-		if g.replaceInToken(s) != s { // derived from a known ID, as in "session-${camera}"
-			return g.insertPlaceholders(s)
+		if text := g.insertPlaceholders(s); text != s && g.replaceInToken(s) != s { // derived from a known ID, as in "session-${camera}"
+			return text
 		}
 		return g.declareFresh(path, s)
 	case g.exampleFor(s) != "" && !strings.Contains(strings.ToLower(last(path)), "version"):

@@ -50,3 +50,28 @@ func TestDerivedIDIsSentBackAsReceived(t *testing.T) {
 		t.Errorf("the response and the request differ: %s", got)
 	}
 }
+
+func TestNameThatResemblesADerivedIDIsRegenerated(t *testing.T) {
+	r := NewTranscriber("nkmedia", "t")
+	r.Frame(1, dialects.In, []byte(`{"cmd":"create","data":{"conf_id":"team2027@example.org"}}`))
+	r.Frame(1, dialects.In, []byte(`{"cmd":"create","data":{"session_id":"cam-team2027@example.org"}}`))
+	if got := transcript.Stringify(r.Script().Steps); strings.Contains(got, `"session_id":"cam-team2027`) {
+		t.Errorf("concurrent replays would share the ID: %s", got)
+	}
+}
+
+func TestPersonFromBeforeTheRecordingMayBeAbsent(t *testing.T) {
+	const earlier, own = "b3f1c9a07e5d4c2891ab", "7c2e91d04ab8f3566e01"
+	r := NewTranscriber("lobby", "t")
+	r.Frame(1, dialects.Out, []byte(`{"type":"member","data":{"id":"`+own+`"}}`))
+	for _, person := range []string{earlier, earlier, own} {
+		r.Frame(1, dialects.Out, []byte(`{"type":"member","data":{"person":"`+person+`"}}`))
+	}
+	r.Frame(1, dialects.In, []byte(`{"type":"say","target":"`+earlier+`"}`))
+	got := transcript.Stringify(r.Script().Steps)
+	for want, count := range map[string]int{`"person":{"$maybe":{"$cap":"person1"}}`: 2, `"person":{"$ref":"id1"}`: 1, `"target":{"$ref":"person1"}`: 1} {
+		if strings.Count(got, want) != count {
+			t.Errorf("want %s %d times in %s", want, count, got)
+		}
+	}
+}
