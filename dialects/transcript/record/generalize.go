@@ -111,9 +111,6 @@ func (g *generalizer) serverPattern(path []string, v any) any {
 	case hiddenText:
 		return v.pattern
 	case string:
-		if g.quirks.IsOptional(last(path)) {
-			return g.optionalIDPattern(path, v)
-		}
 		return g.serverStringPattern(path, v)
 	case json.Number:
 		return g.serverNumberPattern(path, v)
@@ -126,6 +123,9 @@ func (g *generalizer) serverStringPattern(path []string, s string) any {
 	if g.meeting != nil && slices.Equal(path, []string{"chat", "text"}) {
 		return g.clientText(path, s) // as its sender's step has it
 	}
+	if pattern := g.optionalIDPattern(path, s); pattern != nil {
+		return pattern
+	}
 	pattern := g.serverTextPattern(path, s)
 	if _, literal := pattern.(string); literal {
 		return g.unlessEmbedded(s, pattern)
@@ -133,15 +133,21 @@ func (g *generalizer) serverStringPattern(path []string, s string) any {
 	return pattern
 }
 
-// optionalIDPattern returns the pattern for an ID that may stem from before the recording. A replay may then lack the field.
+// optionalIDPattern returns the pattern for an ID that may stem from before the recording, and nil for other strings.
+// A replay may lack the optional fields that have such an ID.
 func (g *generalizer) optionalIDPattern(path []string, id string) any {
+	inOptionalField := g.quirks.IsOptional(last(path))
 	k, ok := g.known.get(transcript.KeyOf(id))
-	if !ok {
+	if !ok && inOptionalField && id != "" {
 		k = variable{name: g.newVarName(last(path)), optional: true}
-		g.known.put(transcript.KeyOf(id), k)
 	}
 	if !k.optional {
-		return transcript.MatcherOf("$ref", k.name)
+		return nil
+	}
+	k.optional = inOptionalField
+	g.known.put(transcript.KeyOf(id), k)
+	if !inOptionalField {
+		return transcript.MatcherOf("$cap", k.name)
 	}
 	return transcript.MatcherOf("$maybe", transcript.MatcherOf("$cap", k.name))
 }

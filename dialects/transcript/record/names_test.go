@@ -75,3 +75,17 @@ func TestPersonFromBeforeTheRecordingMayBeAbsent(t *testing.T) {
 		}
 	}
 }
+
+func TestPersonIsRequiredOnceItIsAParticipantsID(t *testing.T) {
+	const id = "b3f1c9a07e5d4c2891ab"
+	r := NewTranscriber("lobby", "t")
+	for _, member := range []string{`"person":"` + id, `"id":"` + id, `"person":"` + id, `"person":"`} {
+		r.Frame(1, dialects.Out, []byte(`{"type":"member","data":{`+member+`"}}`))
+	}
+	got := transcript.Stringify(r.Script().Steps)
+	for _, want := range []string{`"id":{"$cap":"person1"}`, `"person":{"$ref":"person1"}`, `"person":""`} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %s in %s", want, got)
+		}
+	}
+}
