@@ -23,11 +23,8 @@ var (
 	metricLine  = regexp.MustCompile(`(?m)^# TYPE dragoman_.*|^dragoman_\w+\{(dialect="\w+"|\w+=)`)
 )
 
-// TestRecordPreviousInterface writes the files of previousInterface from the release's binary.
-func TestRecordPreviousInterface(t *testing.T) {
-	if !*recordRelease {
-		t.Skip("needs -record-release")
-	}
+// recordPreviousInterface writes the files of previousInterface from the release's binary.
+func recordPreviousInterface(t *testing.T) {
 	n := &installation{T: t, binary: previousRelease}
 	shown := n.do("dragoman config show -o json -c " + previousInterface + "every-key.json").text
 	metrics := metricLine.FindAllString(scrape(t, startWithAllMetrics(t, func(t *testing.T, flags ...string) *testnode.Process {

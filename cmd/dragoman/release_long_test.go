@@ -25,7 +25,7 @@ import (
 // make test-long builds the release.
 const previousRelease = "../../bin/dragoman-f81e182b"
 
-var recordRelease = flag.Bool("record-release", false, "write the previous release's answers, and its data if that is missing")
+var recordRelease = flag.Bool("record-release", false, "write the previous release's answers and interface, and its data if that is missing")
 
 // TestPreviousReleaseAnswers compares this build with the running release, and the release with its recorded answers.
 func TestPreviousReleaseAnswers(t *testing.T) {
@@ -40,6 +40,7 @@ func TestPreviousReleaseAnswers(t *testing.T) {
 	}
 	checkCoverage(t, was)
 	if *recordRelease {
+		recordPreviousInterface(t)
 		writeJSONFile(t, previousData+"answers.json", was)
 	}
 	reportBreaks(t, "answers.json is outdated", was, recordedAnswers(t))
