@@ -29,6 +29,9 @@ var recordRelease = flag.Bool("record-release", false, "write the previous relea
 
 // TestPreviousReleaseAnswers compares this build with the running release, and the release with its recorded answers.
 func TestPreviousReleaseAnswers(t *testing.T) {
+	if *recordRelease {
+		t.Run("interface", recordPreviousInterface) // first, because the other steps set variables
+	}
 	if _, err := os.Stat(previousData + "data"); err != nil && *recordRelease {
 		recordData(t)
 	}
@@ -40,7 +43,6 @@ func TestPreviousReleaseAnswers(t *testing.T) {
 	}
 	checkCoverage(t, was)
 	if *recordRelease {
-		recordPreviousInterface(t)
 		writeJSONFile(t, previousData+"answers.json", was)
 	}
 	reportBreaks(t, "answers.json is outdated", was, recordedAnswers(t))
