@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -91,6 +92,7 @@ func maintainOldSite(t *testing.T, engine string, seed uint64, scale int) []step
 	s.url = s.newStore()
 	start := time.Now()
 	fillStore(s.installation, s.url, seed, scale)
+	syscall.Sync() // the site's commits must not wait for the generated data
 	t.Logf("generated the store of seed %d in %.0f s", seed, time.Since(start).Seconds())
 	s.startNode()
 	defer s.report()
@@ -104,6 +106,7 @@ func maintainOldSite(t *testing.T, engine string, seed uint64, scale int) []step
 	s.runErasure()
 	s.runStore()
 	s.runRetention()
+	s.runTimeline()
 	stopLoad()
 	s.stop()
 	s.checkCoverage()
@@ -367,6 +370,15 @@ func (s *oldSite) runRetention() {
 		}
 		return 0
 	})
+}
+
+func (s *oldSite) runTimeline() {
+	if s.isSQLite() {
+		contains(s.T, s.attempt("store accept-timeline").stderr, "only PostgreSQL has timelines")
+		return
+	}
+	s.command("store accept-timeline", "accepted")
+	s.measure("after accept-timeline", func() int { <-time.After(15 * time.Second); return 0 }) // the node stores its state again
 }
 
 func (s *oldSite) checkCoverage() {
