@@ -146,6 +146,7 @@ func (m *meetings) startUDP(kbps int) {
 func (d disturbance) disturb(m *meetings) phase {
 	switch {
 	case d.dropout > 0:
+		enlargeUDPBuffers(m.t)
 		m.line.Set(netline.Shape{Cut: true})
 		time.AfterFunc(d.dropout, func() { m.line.Set(d.wideShape()) })
 		return phase{name: "dropout", seconds: 10}

@@ -5,9 +5,13 @@ package sites
 import (
 	"encoding/binary"
 	"maps"
+	"os"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
+	"syscall"
+	"testing"
 	"time"
 
 	lksdk "github.com/livekit/server-sdk-go/v2"
@@ -82,6 +86,20 @@ func (s *site) startViewer(room, name string, a *audience) *lksdk.Room {
 		go a.readTrack(track, p)
 	}
 	return s.join(room, name, callback, true)
+}
+
+// enlargeUDPBuffers gives the clients' sockets the receive buffer of a browser; the SDK has no option for that. Linux's
+// default holds about 90 packets, which is half of the retransmissions after a dropout.
+func enlargeUDPBuffers(t *testing.T) {
+	const size = 1 << 20
+	files, err := os.ReadDir("/proc/self/fd")
+	check(t, err)
+	for _, file := range files {
+		fd, _ := strconv.Atoi(file.Name())
+		if protocol, _ := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_PROTOCOL); protocol == syscall.IPPROTO_UDP {
+			syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUFFORCE, size) // another row may close the socket meanwhile
+		}
+	}
 }
 
 func (a *audience) readTrack(track *webrtc.TrackRemote, p *lksdk.RemoteParticipant) {
