@@ -95,6 +95,10 @@ func testEncodeOnce(t *testing.T) {
 	if calls != 2 {
 		t.Errorf("%d encodings in two rooms", calls)
 	}
+	large := [8]string{"key"}
+	if n := testing.AllocsPerRun(10, func() { all[0].EncodeOnce(large, encode) }); n != 0 {
+		t.Errorf("finding a cached encoding allocates %v times", n)
+	}
 	for key := range 1000 {
 		all[0].EncodeOnce(key, encode)
 	}

@@ -66,11 +66,11 @@ func (s *Session) share() *roomShare {
 }
 
 // EncodeOnce returns the result of encode, or the cached result of another session of the room on this node. The
-// result must not be modified. The key must be comparable, have a type that only one caller uses, and contain
-// everything that the result depends on. A nil key or session disables the cache.
-func (s *Session) EncodeOnce(key any, encode func() ([]byte, error)) ([]byte, error) {
+// result must not be modified. The key must have a type that only one caller uses, and contain everything that the
+// result depends on. A nil key or session disables the cache. Finding a cached result does not allocate.
+func (s *Session) EncodeOnce[K comparable](key K, encode func() ([]byte, error)) ([]byte, error) {
 	share := s.share()
-	if share == nil || key == nil {
+	if share == nil || any(key) == nil {
 		return encode()
 	}
 	if data, ok := share.loadEncoded(key); ok {

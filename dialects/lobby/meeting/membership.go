@@ -111,18 +111,18 @@ func (ms *membership) load(ctx context.Context, at bridge.Snapshot, resumed bool
 	}
 	streams := slices.DeleteFunc(slices.Clone(at.Publications), func(p bridge.Publication) bool { return !ms.isMember(p.Owner) })
 	ms.loadSubscriptions(streams)
-	err := ms.sendSnapshot(snapshotDoc{
+	describe := func(p bridge.Participant) memberDoc { return ms.describeMember(ctx, p) }
+	err := ms.sendSnapshot(ctx, at.Participants, snapshotDoc{
 		Resumed: resumed, Restarted: ms.handler.restarted, ICE: ms.iceServers(), Recorder: ms.handler.conn.Env.Recorder != nil, Self: ms.describeSelf(), Room: ms.roomDoc(),
-		Members: ms.describeMembers(ctx, at.Participants), Elsewhere: convert(at.Elsewhere, memberOf), Knocking: ms.describeMembers(ctx, at.Knocking),
+		Elsewhere: convert(at.Elsewhere, memberOf), Knocking: convert(at.Knocking, describe),
 		Streams: convert(append(streams, ms.session.Published()...), ms.describeStream), Chat: convert(at.Chat, chatOf), Cleared: listCleared(at),
 	})
 	return cmp.Or(err, ms.sendActivities(ctx, at.Activities))
 }
 
-// sendSnapshot inserts the shared encodings of the members. In a large room, they are most of a return's work.
-func (ms *membership) sendSnapshot(d snapshotDoc) error {
+// sendSnapshot inserts the shared encodings of the members into d. In a large room, they are most of a return's work.
+func (ms *membership) sendSnapshot(ctx context.Context, members []bridge.Participant, d snapshotDoc) error {
 	const start, memberSize = `"members":[`, 200 // bytes; in a string, the quotes would be escaped
-	members := d.Members
 	d.Members = []memberDoc{}
 	rest, err := json.Marshal(message{"snapshot", d})
 	if err != nil {
@@ -131,7 +131,8 @@ func (ms *membership) sendSnapshot(d snapshotDoc) error {
 	at := bytes.Index(rest, []byte(start)) + len(start)
 	frame := append(make([]byte, 0, len(rest)+len(members)*memberSize), rest[:at]...)
 	for i := range members {
-		data, err := ms.session.EncodeOnce(members[i], func() ([]byte, error) { return json.Marshal(&members[i]) })
+		m := ms.describeMember(ctx, members[i])
+		data, err := ms.session.EncodeOnce(m, func() ([]byte, error) { return json.Marshal(m) })
 		if err != nil {
 			return err
 		}
@@ -272,10 +273,13 @@ func (ms *membership) sendMember(kind string, d memberDoc, gone bool) error {
 	return ms.sendShared(kind, d)
 }
 
-// sendShared sends a message that other clients receive too. doc must be comparable.
-func (ms *membership) sendShared(kind string, doc any) error {
-	m := message{kind, doc}
-	frame, err := ms.session.EncodeOnce(m, func() ([]byte, error) { return json.Marshal(m) })
+// sendShared sends a message that other clients receive too.
+func (ms *membership) sendShared[D comparable](kind string, doc D) error {
+	type key struct {
+		kind string
+		doc  D
+	}
+	frame, err := ms.session.EncodeOnce(key{kind, doc}, func() ([]byte, error) { return json.Marshal(message{kind, doc}) })
 	if err != nil {
 		return err
 	}

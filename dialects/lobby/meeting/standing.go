@@ -121,10 +121,6 @@ func (ms *membership) describeKnock(ctx context.Context, p bridge.Participant) m
 	return d
 }
 
-func (ms *membership) describeMembers(ctx context.Context, all []bridge.Participant) []memberDoc {
-	return convert(all, func(p bridge.Participant) memberDoc { return ms.describeMember(ctx, p) })
-}
-
 // sendStandings describes the present participants to a client that has just become a moderator.
 func (ms *membership) sendStandings(ctx context.Context) error {
 	all := map[bridge.ParticipantID]standingDoc{}
