@@ -19,6 +19,7 @@ const (
 type rosterPace struct {
 	refilled time.Time // when the bucket is full again
 	pending  bool      // signalBatch will wake the reader
+	awaiting bool      // checkReturns is scheduled
 
 	detached ParticipantID // the reader's own ID while it has no client; otherwise zero
 }
@@ -70,6 +71,13 @@ func (o *Outbox) signalFor(e Event) {
 		o.signal()
 		return
 	}
+	if isPresenceChange(e) && (p.awaiting || o.hasManyDetached()) {
+		if !p.awaiting {
+			p.awaiting = true
+			time.AfterFunc(presenceDelay, o.checkReturns)
+		}
+		return
+	}
 	now := time.Now()
 	debt := max(p.refilled.Sub(now), 0) + rosterGap
 	p.refilled = now.Add(min(debt, rosterBurst*rosterGap))
@@ -84,10 +92,35 @@ func (o *Outbox) signalFor(e Event) {
 }
 
 func batchDelay(first Event) time.Duration {
-	if c, ok := first.(Changed); ok && c.Changes == PresenceChanged {
+	if isPresenceChange(first) {
 		return presenceDelay
 	}
 	return rosterDelay
+}
+
+func isPresenceChange(e Event) bool {
+	c, ok := e.(Changed)
+	return ok && c.Changes == PresenceChanged
+}
+
+// hasManyDetached reports whether the room's clients on this node have lost their connections together. On a slow node, they
+// return too slowly to exhaust the token bucket, and for longer than presenceDelay.
+func (o *Outbox) hasManyDetached() bool {
+	st := o.stall.session.Load()
+	return st != nil && st.share.detached.Load() >= rosterBurst
+}
+
+// checkReturns wakes the reader for the changes of presence when most clients have returned or left.
+func (o *Outbox) checkReturns() {
+	o.mu.Lock()
+	awaiting := o.unread > 0 && o.end == nil && o.hasManyDetached()
+	o.roster.awaiting = awaiting
+	o.mu.Unlock()
+	if awaiting {
+		time.AfterFunc(presenceDelay, o.checkReturns)
+		return
+	}
+	o.queueBatch()
 }
 
 func (o *Outbox) queueBatch() {

@@ -59,6 +59,57 @@ func TestLostConnectionsArePacedLikeJoins(t *testing.T) {
 	})
 }
 
+func TestSlowReturnsPrecedeTheirAnnouncements(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLocal(LocalConfig{})
+		defer l.Close(t.Context())
+		join := func() *Session {
+			s, err := l.Join(t.Context(), JoinRequest{Room: "lecture", Create: &Spec{}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s
+		}
+		reader, wake := join(), make(chan struct{}, 1)
+		reader.WakeBy(wake)
+		read := func(after time.Duration) (events []Event) {
+			time.Sleep(after) // virtual time
+			synctest.Wait()
+			select {
+			case <-wake:
+				events, _ = reader.Drain(t.Context())
+			default:
+			}
+			return events
+		}
+		var tokens []ResumeToken
+		for range 2 * rosterBurst {
+			tokens = append(tokens, join().Detach(t.Context(), time.Minute))
+		}
+		resume := func(token ResumeToken) {
+			if _, err := l.Resume(t.Context(), token); err != nil {
+				t.Fatal(err)
+			}
+		}
+		read(10 * time.Second)
+		for i, token := range tokens[:rosterBurst] {
+			if resume(token); len(read(3*rosterGap)) > 0 {
+				t.Fatalf("return %d has woken the reader, although many clients have yet to return", i)
+			}
+		}
+		join()
+		if n := len(read(0)); n != rosterBurst+1 {
+			t.Errorf("a join has delivered %d events, want itself and the %d returns", n, rosterBurst)
+		}
+		for _, token := range tokens[rosterBurst:] {
+			resume(token)
+		}
+		if n := len(read(presenceDelay)); n != rosterBurst {
+			t.Errorf("%d of the last %d returns were delivered", n, rosterBurst)
+		}
+	})
+}
+
 func TestRosterEventsHaveOnlyTheHardLimit(t *testing.T) {
 	for want, e := range map[int]Event{burst * DefaultOutbox: Joined{}, DefaultOutbox + 100: Said{}} {
 		synctest.Test(t, func(t *testing.T) {

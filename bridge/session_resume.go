@@ -33,6 +33,8 @@ func (st *sessionState) runDetached(ctx context.Context, away *detachment, wake 
 	defer close(away.done)
 	st.out.setDetached(st.self)
 	defer st.out.setDetached(ParticipantID{})
+	st.share.detached.Add(1)
+	defer st.share.detached.Add(-1)
 	for {
 		select {
 		case <-wake:

@@ -25,6 +25,7 @@ const (
 type roomShare struct {
 	room     RoomID
 	sessions atomic.Int64
+	detached atomic.Int64 // of sessions
 	tables   sync.Map // each *rosterTable by its type
 	wakeups  wakeupQueue
 
