@@ -16,7 +16,6 @@ import (
 	"time"
 
 	lksdk "github.com/livekit/server-sdk-go/v2"
-	"github.com/pion/webrtc/v4"
 
 	"dragoman/e2e/netline"
 	"dragoman/e2e/testkit/measure"
@@ -87,9 +86,12 @@ func (d disturbance) startMeeting(run *measure.Run, subnet int) *meetings {
 	m.line.Set(d.wideShape())
 	local, far := m.selectDirection(r)
 	local.startViewer(room, "local", &m.local)
-	if r.servers == "viewer" {
+	switch {
+	case r.servers == "viewer":
 		m.routeAcrossLine(local.startViewer(room, "far", &m.far))
-	} else {
+	case r.servers == "livekit" && d.dropout > 0:
+		enlargeReceiveBuffer(m.t, findViewerPort(m.t, far.startViewer(room, "far", &m.far)))
+	default:
 		far.startViewer(room, "far", &m.far)
 	}
 	for source := d.cameras; source > 0; source-- {
@@ -108,20 +110,12 @@ func (d disturbance) startMeeting(run *measure.Run, subnet int) *meetings {
 
 // routeAcrossLine sends east's media for one client through west. Feedback stays direct, so the line's delay is the round trip.
 func (m *meetings) routeAcrossLine(client *lksdk.Room) {
-	transport := client.LocalParticipant.GetSubscriberPeerConnection().SCTP().Transport().ICETransport()
-	var pair *webrtc.ICECandidatePair
-	connected := waitFor(func() bool {
-		pair, _ = transport.GetSelectedCandidatePair()
-		return pair != nil
-	})
-	if !connected {
-		m.t.Fatal("the far viewer has no ICE candidate pair")
-	}
+	port := findViewerPort(m.t, client)
 	m.west.do(m.t, func() error { return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0) })
 	check(m.t, os.WriteFile("/proc/sys/net/ipv4/conf/all/rp_filter", []byte("0"), 0))
 	check(m.t, os.WriteFile("/proc/sys/net/ipv4/conf/"+m.west.namespace+"/rp_filter", []byte("0"), 0))
 	runIP(m.t, "-n %s route add %s via %s table 1", m.east.namespace, clientAddress, m.west.address)
-	runIP(m.t, "-n %s rule add ipproto udp dport %d table 1", m.east.namespace, pair.Local.Port)
+	runIP(m.t, "-n %s rule add ipproto udp dport %d table 1", m.east.namespace, port)
 }
 
 // startUDP sends a constant stream from east to the discard port of west.
@@ -146,7 +140,6 @@ func (m *meetings) startUDP(kbps int) {
 func (d disturbance) disturb(m *meetings) phase {
 	switch {
 	case d.dropout > 0:
-		enlargeUDPBuffers(m.t)
 		m.line.Set(netline.Shape{Cut: true})
 		time.AfterFunc(d.dropout, func() { m.line.Set(d.wideShape()) })
 		return phase{name: "dropout", seconds: 10}

@@ -88,17 +88,36 @@ func (s *site) startViewer(room, name string, a *audience) *lksdk.Room {
 	return s.join(room, name, callback, true)
 }
 
-// enlargeUDPBuffers gives the clients' sockets the receive buffer of a browser; the SDK has no option for that. Linux's
-// default holds about 90 packets, which is half of the retransmissions after a dropout.
-func enlargeUDPBuffers(t *testing.T) {
-	const size = 1 << 20
+// findViewerPort returns the UDP port on which a client receives media.
+func findViewerPort(t *testing.T, client *lksdk.Room) int {
+	transport := client.LocalParticipant.GetSubscriberPeerConnection().SCTP().Transport().ICETransport()
+	var pair *webrtc.ICECandidatePair
+	connected := waitFor(func() bool {
+		pair, _ = transport.GetSelectedCandidatePair()
+		return pair != nil
+	})
+	if !connected {
+		t.Fatal("the viewer has no ICE candidate pair")
+	}
+	return int(pair.Local.Port)
+}
+
+// enlargeReceiveBuffer gives a socket the 1 MiB that a browser requests; the SDK has no option for that. Linux's default holds
+// about 90 packets, half of what a LiveKit server forwards in one burst after a dropout. That server retransmits only three times.
+func enlargeReceiveBuffer(t *testing.T, port int) {
 	files, err := os.ReadDir("/proc/self/fd")
 	check(t, err)
+	found := false
 	for _, file := range files {
 		fd, _ := strconv.Atoi(file.Name())
-		if protocol, _ := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_PROTOCOL); protocol == syscall.IPPROTO_UDP {
-			syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUFFORCE, size) // another row may close the socket meanwhile
+		name, _ := syscall.Getsockname(fd) // nil for other files
+		if address, ok := name.(*syscall.SockaddrInet4); ok && address.Port == port {
+			found = true
+			check(t, syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUFFORCE, 1<<20/2)) // Linux doubles it
 		}
+	}
+	if !found {
+		t.Fatalf("no socket has the port %d", port)
 	}
 }
 
