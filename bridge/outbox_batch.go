@@ -13,13 +13,15 @@ const (
 	rosterDelay = 500 * time.Millisecond
 	// presenceDelay replaces rosterDelay in a burst of lost and restored connections, whose returns need the CPU time.
 	presenceDelay = 3 * time.Second
+	// maxReturnsWait limits awaitReturns. Sessions stay detached for as long.
+	maxReturnsWait = time.Minute
 )
 
 // rosterPace is a token bucket for an outbox's roster events. The outbox's mutex guards it.
 type rosterPace struct {
 	refilled time.Time // when the bucket is full again
 	pending  bool      // signalBatch will wake the reader
-	awaiting bool      // checkReturns is scheduled
+	awaiting bool      // watchReturns will wake the reader
 
 	detached ParticipantID // the reader's own ID while it has no client; otherwise zero
 }
@@ -71,11 +73,7 @@ func (o *Outbox) signalFor(e Event) {
 		o.signal()
 		return
 	}
-	if isPresenceChange(e) && (p.awaiting || o.hasManyDetached()) {
-		if !p.awaiting {
-			p.awaiting = true
-			time.AfterFunc(presenceDelay, o.checkReturns)
-		}
+	if o.awaitReturns(e) {
 		return
 	}
 	now := time.Now()
@@ -103,25 +101,37 @@ func isPresenceChange(e Event) bool {
 	return ok && c.Changes == PresenceChanged
 }
 
-// hasManyDetached reports whether the room's clients on this node have lost their connections together. On a slow node, they
-// return too slowly to exhaust the token bucket, and for longer than presenceDelay.
-func (o *Outbox) hasManyDetached() bool {
-	st := o.stall.session.Load()
-	return st != nil && st.share.detached.Load() >= rosterBurst
+// awaitReturns reports whether an event waits for the end of a mass reconnection. On a slow node, the clients return too slowly to
+// exhaust the token bucket, and for longer than presenceDelay. Recorders and other programs act on a return, so they do not wait.
+// The caller holds the mutex.
+func (o *Outbox) awaitReturns(e Event) bool {
+	st, p := o.stall.session.Load(), &o.roster
+	if st == nil || st.kind != Person && st.kind != Guest || !isPresenceChange(e) || e.(Changed).P.ID == st.mediaOwner {
+		return false
+	}
+	if !p.awaiting && st.share.hasManyDetached() {
+		p.awaiting = true
+		o.watchReturns(st.share, time.Now().Add(maxReturnsWait))
+	}
+	return p.awaiting
 }
 
-// checkReturns wakes the reader for the changes of presence when most clients have returned or left.
-func (o *Outbox) checkReturns() {
-	o.mu.Lock()
-	awaiting := o.unread > 0 && o.end == nil && o.hasManyDetached()
-	o.roster.awaiting = awaiting
-	o.mu.Unlock()
-	if awaiting {
-		time.AfterFunc(presenceDelay, o.checkReturns)
-		return
-	}
-	o.queueBatch()
+// watchReturns wakes the reader when most clients have returned or left, or at the deadline.
+func (o *Outbox) watchReturns(share *roomShare, deadline time.Time) {
+	time.AfterFunc(presenceDelay, func() {
+		o.mu.Lock()
+		awaiting := o.unread > 0 && o.end == nil && share.hasManyDetached() && time.Now().Before(deadline)
+		o.roster.awaiting = awaiting
+		o.mu.Unlock()
+		if awaiting {
+			o.watchReturns(share, deadline)
+		} else {
+			o.queueBatch()
+		}
+	})
 }
+
+func (share *roomShare) hasManyDetached() bool { return share.detached.Load() >= rosterBurst }
 
 func (o *Outbox) queueBatch() {
 	if st := o.stall.session.Load(); st != nil {

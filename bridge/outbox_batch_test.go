@@ -59,53 +59,91 @@ func TestLostConnectionsArePacedLikeJoins(t *testing.T) {
 	})
 }
 
-func TestSlowReturnsPrecedeTheirAnnouncements(t *testing.T) {
+// cutLecture is a room in which 128 clients have lost their connections.
+type cutLecture struct {
+	*testing.T
+	local  *Local
+	reader *Session
+	wake   chan struct{}
+	tokens []ResumeToken
+}
+
+func inCutLecture(t *testing.T, reader Kind, test func(*cutLecture)) {
 	synctest.Test(t, func(t *testing.T) {
-		l := NewLocal(LocalConfig{})
-		defer l.Close(t.Context())
-		join := func() *Session {
-			s, err := l.Join(t.Context(), JoinRequest{Room: "lecture", Create: &Spec{}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			return s
-		}
-		reader, wake := join(), make(chan struct{}, 1)
-		reader.WakeBy(wake)
-		read := func(after time.Duration) (events []Event) {
-			time.Sleep(after) // virtual time
-			synctest.Wait()
-			select {
-			case <-wake:
-				events, _ = reader.Drain(t.Context())
-			default:
-			}
-			return events
-		}
-		var tokens []ResumeToken
+		c := &cutLecture{T: t, local: NewLocal(LocalConfig{}), wake: make(chan struct{}, 1)}
+		defer c.local.Close(t.Context())
+		c.reader = c.join(reader)
+		c.reader.WakeBy(c.wake)
 		for range 2 * rosterBurst {
-			tokens = append(tokens, join().Detach(t.Context(), time.Minute))
+			c.tokens = append(c.tokens, c.join(Guest).Detach(t.Context(), time.Hour))
 		}
-		resume := func(token ResumeToken) {
-			if _, err := l.Resume(t.Context(), token); err != nil {
-				t.Fatal(err)
+		c.read(10 * time.Second)
+		test(c)
+	})
+}
+
+func (c *cutLecture) join(kind Kind) *Session {
+	s, err := c.local.Join(c.Context(), JoinRequest{Room: "lecture", Kind: kind, Create: &Spec{}})
+	if err != nil {
+		c.Fatal(err)
+	}
+	return s
+}
+
+func (c *cutLecture) resumeNext() {
+	if _, err := c.local.Resume(c.Context(), c.tokens[0]); err != nil {
+		c.Fatal(err)
+	}
+	c.tokens = c.tokens[1:]
+}
+
+// read returns the number of events for which the reader has been woken.
+func (c *cutLecture) read(after time.Duration) int {
+	time.Sleep(after) // virtual time
+	synctest.Wait()
+	select {
+	case <-c.wake:
+		events, _ := c.reader.Drain(c.Context())
+		return len(events)
+	default:
+		return 0
+	}
+}
+
+func TestSlowReturnsPrecedeTheirAnnouncements(t *testing.T) {
+	inCutLecture(t, Guest, func(c *cutLecture) {
+		for i := range rosterBurst {
+			if c.resumeNext(); c.read(3*rosterGap) > 0 {
+				c.Fatalf("return %d has woken the reader, although many clients have yet to return", i)
 			}
 		}
-		read(10 * time.Second)
-		for i, token := range tokens[:rosterBurst] {
-			if resume(token); len(read(3*rosterGap)) > 0 {
-				t.Fatalf("return %d has woken the reader, although many clients have yet to return", i)
+		c.join(Guest)
+		if n := c.read(0); n != rosterBurst+1 {
+			c.Errorf("a join has delivered %d events, want itself and the %d returns", n, rosterBurst)
+		}
+		for range rosterBurst {
+			c.resumeNext()
+		}
+		if n := c.read(presenceDelay); n != rosterBurst {
+			c.Errorf("%d of the last %d returns were delivered", n, rosterBurst)
+		}
+	})
+}
+
+func TestReturnIsAnnouncedWhileOthersStayAway(t *testing.T) {
+	for reader, wait := range map[Kind]time.Duration{Recorder: 0, Service: 0, Federated: 0, Person: maxReturnsWait} {
+		inCutLecture(t, reader, func(c *cutLecture) {
+			if c.resumeNext(); c.read(wait) != 1 {
+				c.Errorf("a reader of the kind %v has not received the return after %v", reader, wait)
 			}
-		}
-		join()
-		if n := len(read(0)); n != rosterBurst+1 {
-			t.Errorf("a join has delivered %d events, want itself and the %d returns", n, rosterBurst)
-		}
-		for _, token := range tokens[rosterBurst:] {
-			resume(token)
-		}
-		if n := len(read(presenceDelay)); n != rosterBurst {
-			t.Errorf("%d of the last %d returns were delivered", n, rosterBurst)
+		})
+	}
+}
+
+func TestOwnPresenceAwaitsNoReturns(t *testing.T) {
+	inCutLecture(t, Guest, func(c *cutLecture) {
+		if err := c.reader.Away(c.Context(), true, time.Minute); err != nil || c.read(0) != 1 {
+			c.Errorf("the reader has not received its own change; error: %v", err)
 		}
 	})
 }

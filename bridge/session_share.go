@@ -26,7 +26,7 @@ type roomShare struct {
 	room     RoomID
 	sessions atomic.Int64
 	detached atomic.Int64 // of sessions
-	tables   sync.Map // each *rosterTable by its type
+	tables   sync.Map     // each *rosterTable by its type
 	wakeups  wakeupQueue
 
 	mu      sync.Mutex
