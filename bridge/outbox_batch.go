@@ -21,9 +21,9 @@ const (
 type rosterPace struct {
 	refilled time.Time // when the bucket is full again
 	pending  bool      // signalBatch will wake the reader
-	awaiting bool      // watchReturns will wake the reader
 
 	detached ParticipantID // the reader's own ID while it has no client; otherwise zero
+	returned ParticipantID // the reader's own ID during awaitReturns; otherwise zero
 }
 
 // skips reports whether an event only tells a detached session of another lost or restored connection. There is nothing to
@@ -73,7 +73,7 @@ func (o *Outbox) signalFor(e Event) {
 		o.signal()
 		return
 	}
-	if o.awaitReturns(e) {
+	if p.holds(e) {
 		return
 	}
 	now := time.Now()
@@ -101,33 +101,37 @@ func isPresenceChange(e Event) bool {
 	return ok && c.Changes == PresenceChanged
 }
 
-// awaitReturns reports whether an event waits for the end of a mass reconnection. On a slow node, the clients return too slowly to
-// exhaust the token bucket, and for longer than presenceDelay. Recorders and other programs act on a return, so they do not wait.
-// The caller holds the mutex.
-func (o *Outbox) awaitReturns(e Event) bool {
-	st, p := o.stall.session.Load(), &o.roster
-	if st == nil || st.kind != Person && st.kind != Guest || !isPresenceChange(e) || e.(Changed).P.ID == st.mediaOwner {
-		return false
+// awaitReturns makes the others' changes of presence wait, if the reader has returned early in a mass reconnection. On a slow
+// node, the clients return too slowly to exhaust the token bucket, and for longer than presenceDelay.
+func (o *Outbox) awaitReturns(self Participant, share *roomShare) {
+	isProgram := self.Kind != Person && self.Kind != Guest || self.Attrs[AttrVia] != "" // it may act on a return
+	if isProgram || !share.hasManyDetached() {
+		return
 	}
-	if !p.awaiting && st.share.hasManyDetached() {
-		p.awaiting = true
-		o.watchReturns(st.share, time.Now().Add(maxReturnsWait))
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.roster.returned.IsZero() {
+		o.watchReturns(share, time.Now().Add(maxReturnsWait))
 	}
-	return p.awaiting
+	o.roster.returned = self.ID
+}
+
+// holds reports whether awaitReturns applies to an event.
+func (p *rosterPace) holds(e Event) bool {
+	return !p.returned.IsZero() && isPresenceChange(e) && e.(Changed).P.ID != p.returned
 }
 
 // watchReturns wakes the reader when most clients have returned or left, or at the deadline.
 func (o *Outbox) watchReturns(share *roomShare, deadline time.Time) {
 	time.AfterFunc(presenceDelay, func() {
-		o.mu.Lock()
-		awaiting := o.unread > 0 && o.end == nil && share.hasManyDetached() && time.Now().Before(deadline)
-		o.roster.awaiting = awaiting
-		o.mu.Unlock()
-		if awaiting {
+		if !o.Over() && share.hasManyDetached() && time.Now().Before(deadline) {
 			o.watchReturns(share, deadline)
-		} else {
-			o.queueBatch()
+			return
 		}
+		o.mu.Lock()
+		o.roster.returned = ParticipantID{}
+		o.mu.Unlock()
+		o.queueBatch()
 	})
 }
 

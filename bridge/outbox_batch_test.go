@@ -59,7 +59,7 @@ func TestLostConnectionsArePacedLikeJoins(t *testing.T) {
 	})
 }
 
-// cutLecture is a room in which 128 clients have lost their connections.
+// cutLecture is a room in which 128 clients have lost their connections. The reader is the first to return.
 type cutLecture struct {
 	*testing.T
 	local  *Local
@@ -72,12 +72,14 @@ func inCutLecture(t *testing.T, reader Kind, test func(*cutLecture)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cutLecture{T: t, local: NewLocal(LocalConfig{}), wake: make(chan struct{}, 1)}
 		defer c.local.Close(t.Context())
-		c.reader = c.join(reader)
-		c.reader.WakeBy(c.wake)
+		c.tokens = append(c.tokens, c.join(reader).Detach(t.Context(), time.Hour))
 		for range 2 * rosterBurst {
 			c.tokens = append(c.tokens, c.join(Guest).Detach(t.Context(), time.Hour))
 		}
-		c.read(10 * time.Second)
+		time.Sleep(10 * time.Second) // virtual time
+		c.reader = c.resumeNext()
+		c.reader.WakeBy(c.wake)
+		c.read(0)
 		test(c)
 	})
 }
@@ -90,11 +92,13 @@ func (c *cutLecture) join(kind Kind) *Session {
 	return s
 }
 
-func (c *cutLecture) resumeNext() {
-	if _, err := c.local.Resume(c.Context(), c.tokens[0]); err != nil {
+func (c *cutLecture) resumeNext() *Session {
+	s, err := c.local.Resume(c.Context(), c.tokens[0])
+	if err != nil {
 		c.Fatal(err)
 	}
 	c.tokens = c.tokens[1:]
+	return s
 }
 
 // read returns the number of events for which the reader has been woken.
@@ -138,6 +142,18 @@ func TestReturnIsAnnouncedWhileOthersStayAway(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestConnectedClientAwaitsNoReturns(t *testing.T) {
+	inCutLecture(t, Guest, func(c *cutLecture) {
+		c.reader.WakeBy(make(chan struct{}, 1))
+		c.reader = c.join(Guest)
+		c.reader.WakeBy(c.wake)
+		c.read(0)
+		if c.resumeNext(); c.read(0) != 1 {
+			c.Error("a client that has not lost its connection has not received a return")
+		}
+	})
 }
 
 func TestOwnPresenceAwaitsNoReturns(t *testing.T) {

@@ -93,6 +93,7 @@ func (st *sessionState) resume(ctx context.Context, away *detachment) (*Session,
 	if over {
 		return nil, errNoMember()
 	}
+	st.out.awaitReturns(at.Self, st.share)
 	st.local.places.resume(st)
 	st.applyPermissions(at.Self.Can)
 	st.applyAudiences(at)
