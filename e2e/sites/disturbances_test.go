@@ -90,7 +90,9 @@ func (d disturbance) startMeeting(run *measure.Run, subnet int) *meetings {
 	case r.servers == "viewer":
 		m.routeAcrossLine(local.startViewer(room, "far", &m.far))
 	case r.servers == "livekit" && d.dropout > 0:
-		enlargeReceiveBuffer(m.t, findViewerPort(m.t, far.startViewer(room, "far", &m.far)))
+		viewer := far.startViewer(room, "far", &m.far)
+		enlargeReceiveBuffer(m.t, findViewerPort(m.t, viewer))
+		m.far.nackSender.Store(viewer.LocalParticipant.GetSubscriberPeerConnection())
 	default:
 		far.startViewer(room, "far", &m.far)
 	}

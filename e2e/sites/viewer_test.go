@@ -5,12 +5,9 @@ package sites
 import (
 	"encoding/binary"
 	"maps"
-	"os"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -66,6 +63,8 @@ type audience struct {
 	audio, messages arrivals
 	frames          series[videoFrame] // decodable ones
 	departures      atomic.Int64       // of other participants, or of a viewer itself
+
+	nackSender atomic.Pointer[webrtc.PeerConnection] // for a nackList; usually nil
 }
 
 type videoFrame struct {
@@ -102,32 +101,17 @@ func findViewerPort(t *testing.T, client *lksdk.Room) int {
 	return int(pair.Local.Port)
 }
 
-// enlargeReceiveBuffer gives a socket the 1 MiB that a browser requests; the SDK has no option for that. Linux's default holds
-// about 90 packets, half of what a LiveKit server forwards in one burst after a dropout. That server retransmits only three times.
-func enlargeReceiveBuffer(t *testing.T, port int) {
-	files, err := os.ReadDir("/proc/self/fd")
-	check(t, err)
-	found := false
-	for _, file := range files {
-		fd, _ := strconv.Atoi(file.Name())
-		name, _ := syscall.Getsockname(fd) // nil for other files
-		if address, ok := name.(*syscall.SockaddrInet4); ok && address.Port == port {
-			found = true
-			check(t, syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUFFORCE, 1<<20/2)) // Linux doubles it
-		}
-	}
-	if !found {
-		t.Fatalf("no socket has the port %d", port)
-	}
-}
-
 func (a *audience) readTrack(track *webrtc.TrackRemote, p *lksdk.RemoteParticipant) {
 	d := &decoder{
 		output: &a.frames, partial: map[uint32]*partialFrame{}, deadline: time.Now().Add(firstFrameTimeout),
 		requestKeyFrame: func() { p.WritePLI(track.SSRC()) },
 	}
+	nacks := &nackList{conn: a.nackSender.Load(), ssrc: uint32(track.SSRC())}
 	for {
 		packet, _, err := track.ReadRTP()
+		if err == nil && nacks.conn != nil && track.Kind() == webrtc.RTPCodecTypeVideo {
+			nacks.push(packet.SequenceNumber)
+		}
 		switch {
 		case err != nil:
 			return
